@@ -102,6 +102,7 @@ var imports = map[string][]string{
 	"internal/test/canary":   {},
 	"internal/test/deptest":  {},
 	"internal/test/kept":     {},
+	"internal/test/sweep":    {},
 	"internal/test/manual":   {},
 	"internal/test/samlidp":  {},
 	"internal/test/testkit":  {all},
