@@ -29,7 +29,7 @@ type fastPathClient struct {
 	in   *bufio.Reader
 }
 
-func withFastPathClient(t *testing.T, secure bool, test func(c *fastPathClient)) {
+func withFastPathClient(t *testing.T, secure bool, test func(c *fastPathClient), configure ...func(*httpapi.Config)) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeService(t)
 		f.do = func(ctx context.Context, c *service.Call) ([]byte, error) {
@@ -46,11 +46,12 @@ func withFastPathClient(t *testing.T, secure bool, test func(c *fastPathClient))
 			}
 			return c.Body, nil
 		}
-		s, l := newServer(t, f, func(cfg *httpapi.Config) {
-			if secure {
+		if secure {
+			configure = append(configure, func(cfg *httpapi.Config) {
 				cfg.TLS = &tls.Config{Certificates: []tls.Certificate{certificate(t)}}
-			}
-		}), newPipeListener()
+			})
+		}
+		s, l := newServer(t, f, configure...), newPipeListener()
 		served := make(chan error, 1)
 		go func() { served <- s.Serve(l) }()
 		pipe := l.dial()
@@ -135,6 +136,30 @@ func TestLaneAnswersAsNetHTTP(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// TestDisableFastPath sends the same calls to a server with the fast path and to one without it.
+// The second never takes the connection from net/http, and its responses are the same.
+func TestDisableFastPath(t *testing.T) {
+	t.Parallel()
+	responses := func(secure, disable bool, wantFastPaths int64) (all []response) {
+		withFastPathClient(t, secure, func(c *fastPathClient) {
+			for range httpapi.FastPathAfter {
+				all = append(all, c.ask(c.encrypt("{}")))
+			}
+			for _, body := range []string{"{}", "fail", "panic", strings.Repeat("x", 16<<10)} {
+				all = append(all, c.ask(c.encrypt(body)))
+				c.wantFastPaths(wantFastPaths)
+			}
+		}, func(cfg *httpapi.Config) { cfg.DisableFastPath = disable })
+		return all
+	}
+	for _, secure := range []bool{false, true} {
+		enabled, disabled := responses(secure, false, 1), responses(secure, true, 0)
+		if diff := cmp.Diff(enabled, disabled, cmp.AllowUnexported(response{})); diff != "" {
+			t.Errorf("TLS %v: -enabled +disabled:\n%s", secure, diff)
+		}
 	}
 }
 

@@ -99,6 +99,10 @@ type Config struct {
 	// Drain is how long a node reports that it is not ready before it stops or leaves the cluster.
 	// The admin call for leaving may take that much longer. Default 0.
 	Drain time.Duration
+	// DisableFastPath makes net/http serve every request. By default, an HTTP/1.1 connection that
+	// carries only frequent KMS calls switches to a parser that uses less CPU. The responses are
+	// the same.
+	DisableFastPath bool
 }
 
 func (c *Config) validate() error {
@@ -215,7 +219,9 @@ type routes struct {
 func (r *routes) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	if req.Method == http.MethodPost && req.URL.Path == "/" {
 		r.call.ServeHTTP(w, req)
-		r.server.serveFastPath(w, req, r.call)
+		if !r.server.cfg.DisableFastPath {
+			r.server.serveFastPath(w, req, r.call)
+		}
 		return
 	}
 	r.Router.ServeHTTP(w, req)
