@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,6 +10,9 @@ import (
 	"os/signal"
 	"strings"
 	"syscall"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/config"
 
 	"github.com/kmsd/kmsd/internal/adminclient"
 	"github.com/kmsd/kmsd/internal/safetext"
@@ -25,6 +29,8 @@ type Streams struct {
 	Queue *LogQueue // the queue behind Err in a long-running command, otherwise nil
 	// Getenv returns an environment variable.
 	Getenv func(name string) string
+	// LoadAWSConfig returns the AWS SDK's configuration, like config.LoadDefaultConfig.
+	LoadAWSConfig func(context.Context, ...func(*config.LoadOptions) error) (aws.Config, error)
 }
 
 // Process holds the standard streams and the environment with which a command runs.
@@ -34,11 +40,16 @@ type Process struct {
 	// Getenv returns an environment variable, like os.Getenv. It does not cover the variables that
 	// set flags, which kong reads, or those that the AWS SDK and the seals read.
 	Getenv func(name string) string
+	// LoadAWSConfig returns the AWS SDK's configuration, like config.LoadDefaultConfig.
+	LoadAWSConfig func(context.Context, ...func(*config.LoadOptions) error) (aws.Config, error)
 }
 
 // NewStreams returns the streams of a command that runs in p.
 func NewStreams(p Process) *Streams {
-	return &Streams{In: p.Stdin, Out: safetext.NewWriter(p.Stdout), Err: safetext.NewWriter(p.Stderr), Raw: p.Stdout, Getenv: p.Getenv}
+	return &Streams{
+		In: p.Stdin, Out: safetext.NewWriter(p.Stdout), Err: safetext.NewWriter(p.Stderr), Raw: p.Stdout,
+		Getenv: p.Getenv, LoadAWSConfig: p.LoadAWSConfig,
+	}
 }
 
 // QueueLog protects a long-running command from readers of its output that hang or exit. From then on,
