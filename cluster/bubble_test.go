@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,7 +16,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/crypto/seal"
+	"github.com/kmsd/kmsd/internal/test/memnet"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -27,7 +28,7 @@ import (
 type bubble struct {
 	t     *testing.T
 	rand  *rand.Rand // for faults
-	net   *memNet
+	net   *memnet.Network
 	dirs  []string
 	seals []seal.Sealer
 	trace *trace
@@ -43,6 +44,16 @@ type bubble struct {
 	adapt    func(i int, cfg *cluster.Config)
 }
 
+// allProtocols selects the routes that carry every protocol.
+var allProtocols = []string{""}
+
+func newNetwork(seed uint64) *memnet.Network {
+	return memnet.New(seed, trust.ProtocolRaft, trust.ProtocolRPC, trust.ProtocolJoin)
+}
+
+// clusterAddr is the address of a machine's cluster port.
+func clusterAddr(machine int) string { return memnet.Addr(machine, 7000) }
+
 // A bubbleNode is a node and its machine's clock.
 type bubbleNode struct {
 	*cluster.Node
@@ -54,16 +65,16 @@ type bubbleNode struct {
 func newBubble(t *testing.T, size int, seed uint64, adapt ...func(int, *cluster.Config)) *bubble {
 	t.Helper()
 	b := &bubble{
-		t: t, rand: rand.New(&source{pcg: rand.NewPCG(seed, 0)}), net: newMemNet(seed), trace: new(trace),
+		t: t, rand: rand.New(&source{pcg: rand.NewPCG(seed, 0)}), net: newNetwork(seed), trace: new(trace),
 		nodes: make([]atomic.Pointer[bubbleNode], size), adapt: all(adapt...),
 	}
 	b.ledger.moved = make(chan struct{})
-	base := memDir(t)
+	base := memnet.TempDir(t)
 	var members []cluster.InitNode
 	for i := range size {
 		b.dirs = append(b.dirs, filepath.Join(base, fmt.Sprintf("node%d", i)))
 		b.seals = append(b.seals, seal.NewMemory())
-		members = append(members, cluster.InitNode{DataDir: b.dirs[i], Seal: b.seals[i], Advertise: memAddr(i).String()})
+		members = append(members, cluster.InitNode{DataDir: b.dirs[i], Seal: b.seals[i], Advertise: clusterAddr(i)})
 	}
 	if _, err := cluster.Init(t.Context(), cluster.InitConfig{Nodes: members, Now: time.Now(), Genesis: genesis}); err != nil {
 		t.Fatal(err)
@@ -75,30 +86,15 @@ func newBubble(t *testing.T, size int, seed uint64, adapt ...func(int, *cluster.
 	return b
 }
 
-// memDir returns a directory on an in-memory file system if there is one, because disk I/O is
-// irrelevant to these tests and would dominate their run time.
-func memDir(t *testing.T) string {
-	dir, err := os.MkdirTemp("/dev/shm", "kmsd-test-")
-	if err != nil {
-		return t.TempDir()
-	}
-	t.Cleanup(func() {
-		if err := os.RemoveAll(dir); err != nil {
-			t.Error(err)
-		}
-	})
-	return dir
-}
-
 // start starts a node on a machine that was just booted.
 func (b *bubble) start(i int) {
 	b.t.Helper()
 	clock := newClock(b.rand)
 	cfg := cluster.Config{
-		DataDir: b.dirs[i], Seal: b.seals[i], ListenAddr: memAddr(i).String(), Advertise: memAddr(i).String(),
+		DataDir: b.dirs[i], Seal: b.seals[i], ListenAddr: clusterAddr(i), Advertise: clusterAddr(i),
 		Logger: b.log(i), Clock: clock,
 	}
-	cfg.SetNetwork(machine{b.net, i})
+	cfg.Host.Network = b.net.Machine(i)
 	cfg.SetPromoteAfter(time.Second)
 	cfg.SetGranted(func(g cluster.LeaseGrant) { b.checkGrant(i, g) })
 	cfg.SetAcknowledged(b.inspect)
@@ -179,9 +175,9 @@ func (b *bubble) kill(i int, powerLost bool) {
 		return
 	}
 	if powerLost {
-		b.net.cut(b.around([]int{i}, true, true, memProtocols)...)
+		b.net.Cut(b.around([]int{i}, true, true, allProtocols)...)
 	}
-	defer b.net.silence(i, !powerLost)()
+	defer b.net.Disconnect(i, !powerLost)()
 	n.Kill()
 	if err := n.Close(context.Background()); err != nil {
 		b.t.Errorf("ending node %d: %v", i, err)
@@ -189,8 +185,8 @@ func (b *bubble) kill(i int, powerLost bool) {
 }
 
 // around lists the routes between some machines and all others: inbound, outbound or both.
-func (b *bubble) around(some []int, to, from bool, protocols []string) []route {
-	var out []route
+func (b *bubble) around(some []int, to, from bool, protocols []string) []memnet.Route {
+	var out []memnet.Route
 	for _, i := range some {
 		for other := range b.nodes {
 			if !slices.Contains(some, other) {
@@ -202,14 +198,14 @@ func (b *bubble) around(some []int, to, from bool, protocols []string) []route {
 }
 
 // between lists the routes between two machines: to the first, from it or both.
-func between(i, other int, to, from bool, protocols []string) []route {
-	var out []route
+func between(i, other int, to, from bool, protocols []string) []memnet.Route {
+	var out []memnet.Route
 	for _, p := range protocols {
 		if to {
-			out = append(out, route{other, i, p})
+			out = append(out, memnet.Route{From: other, To: i, Protocol: p})
 		}
 		if from {
-			out = append(out, route{i, other, p})
+			out = append(out, memnet.Route{From: i, To: other, Protocol: p})
 		}
 	}
 	return out
@@ -218,7 +214,7 @@ func between(i, other int, to, from bool, protocols []string) []route {
 // healAll clears all faults.
 func (b *bubble) healAll() {
 	b.t.Helper()
-	b.net.heal()
+	b.net.Heal()
 	b.restartNodes()
 }
 
@@ -233,7 +229,7 @@ func (b *bubble) restartNodes() {
 }
 
 func (b *bubble) end() {
-	b.net.heal()
+	b.net.Heal()
 	var all sync.WaitGroup
 	for i := range b.nodes {
 		all.Go(func() { b.stop(i) })
@@ -283,7 +279,7 @@ func (b *bubble) mustWrite(i int) {
 }
 
 // isolate cuts nodes off from all others.
-func (b *bubble) isolate(nodes ...int) { b.net.cut(b.around(nodes, true, true, memProtocols)...) }
+func (b *bubble) isolate(nodes ...int) { b.net.Cut(b.around(nodes, true, true, allProtocols)...) }
 
 // logged counts the recent log lines that contain all of these texts.
 func (b *bubble) logged(texts ...string) (count int) {

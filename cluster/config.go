@@ -11,13 +11,11 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/kmsd/kmsd/cluster/peernet"
 	"github.com/kmsd/kmsd/cluster/raftstore"
 	"github.com/kmsd/kmsd/cluster/snapstore"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/failpoint"
-	"github.com/kmsd/kmsd/internal/volume"
 )
 
 // Config configures a node for Open.
@@ -64,6 +62,8 @@ type Config struct {
 	Registerer prometheus.Registerer
 	// Clock is the node's clock. If it is nil, the system clocks are used.
 	Clock Clock
+	// Host replaces parts of the machine in tests and simulators.
+	Host Host
 
 	hooks hooks
 }
@@ -71,8 +71,6 @@ type Config struct {
 // hooks let this package's tests inject faults and override timing.
 type hooks struct {
 	tune            func(*raft.Config)
-	store           func(raft.LogStore) raft.LogStore
-	vars            func(raft.StableStore) raft.StableStore
 	heartbeat       func(context.Context) // runs before a heartbeat or a ReadIndex request is handled
 	writeTimeout    time.Duration         // instead of raftstore.WriteLimit
 	hash            time.Duration         // instead of hashEvery
@@ -82,7 +80,6 @@ type hooks struct {
 	goodbye         time.Duration         // instead of goodbyeTimeout
 	replay          uint64                // instead of maxReplayEntries
 	purge           purgeHooks
-	disk            func() volume.Room
 	// snapshot replaces the file of a snapshot that is being written.
 	snapshot func(*os.File) snapstore.File
 	// granted and acknowledged are called when the leader grants a lease and when it acknowledges a
@@ -91,10 +88,6 @@ type hooks struct {
 	acknowledged func(term, index uint64)
 	// versions overrides the cluster versions that the build supports.
 	versions versions
-	// transport overrides Raft's network transport.
-	transport func(nodeID string) peernet.RaftTransport
-	// network replaces TCP on the cluster port.
-	network peernet.Network
 }
 
 // A leaseGrant describes a lease that a leader grants. Times are on the leader's boot clock.
@@ -142,12 +135,12 @@ func (c *Config) validate() error {
 	if c.Clock == nil {
 		c.Clock = systemClock{}
 	}
-	c.hooks.setDefaults(c)
+	c.hooks.setDefaults()
 	return nil
 }
 
 // setDefaults fills in the hooks that no test has set.
-func (h *hooks) setDefaults(c *Config) {
+func (h *hooks) setDefaults() {
 	for d, fallback := range map[*time.Duration]time.Duration{
 		&h.writeTimeout: raftstore.WriteLimit, &h.hash: hashEvery, &h.renew: renewEvery,
 		&h.promote: promoteAfter, &h.askRemovedAfter: askRemovedAfter, &h.goodbye: goodbyeTimeout,
@@ -163,9 +156,6 @@ func (h *hooks) setDefaults(c *Config) {
 	if h.versions.newest == 0 {
 		h.versions = buildVersions
 	}
-	if h.network == nil {
-		h.network = peernet.TCP{}
-	}
 	if h.purge.at == nil {
 		h.purge.at = func(string) error { return nil }
 	}
@@ -177,9 +167,6 @@ func (h *hooks) setDefaults(c *Config) {
 	}
 	if h.snapshot == nil {
 		h.snapshot = func(f *os.File) snapstore.File { return f }
-	}
-	if h.disk == nil {
-		h.disk = func() volume.Room { return volume.Measure(c.DataDir) }
 	}
 }
 

@@ -79,7 +79,7 @@ func TestNoRoomToClearTheDisk(t *testing.T) {
 	c := newCluster(t, 1, func(i int, cfg *cluster.Config) {
 		purgeImmediately(i, cfg)
 		cfg.Registerer = reg
-		cfg.SetDisk(func() (uint64, uint64) { return free.Load(), total })
+		cfg.Host.DiskSpace = func() (uint64, uint64) { return free.Load(), total }
 		cfg.SetPurgeStep(func(step string) error {
 			if free.Load() < total/2 {
 				t.Errorf("step %s without room", step)

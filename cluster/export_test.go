@@ -21,13 +21,12 @@ import (
 	"github.com/kmsd/kmsd/cluster/trust"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/volume"
 )
 
 // These setters let tests inject faults and settings into a node.
 
-func (c *Config) SetStore(f func(raft.LogStore) raft.LogStore)      { c.hooks.store = f }
-func (c *Config) SetVars(f func(raft.StableStore) raft.StableStore) { c.hooks.vars = f }
+func (c *Config) SetStore(f func(raft.LogStore) raft.LogStore)      { c.Host.WrapLogStore = f }
+func (c *Config) SetVars(f func(raft.StableStore) raft.StableStore) { c.Host.WrapStableStore = f }
 func (c *Config) SetBeat(f func(context.Context))                   { c.hooks.heartbeat = f }
 func (c *Config) SetHang(d time.Duration)                           { c.hooks.writeTimeout = d }
 func (c *Config) SetHashEvery(d time.Duration)                      { c.hooks.hash = d }
@@ -44,13 +43,8 @@ func (c *Config) SetTune(f func(*raft.Config)) {
 }
 
 func (c *Config) SetTransport(f func(nodeID string) raft.LoopbackTransport) {
-	c.hooks.transport = func(id string) peernet.RaftTransport { return f(id) }
+	c.Host.RaftTransport = func(id string) peernet.RaftTransport { return f(id) }
 }
-
-// SetNetwork replaces TCP on the cluster port.
-func (c *Config) SetNetwork(over peernet.Network)        { c.hooks.network = over }
-func (c *RecoverConfig) SetNetwork(over peernet.Network) { c.network = over }
-func (c *JoinConfig) SetNetwork(over peernet.Network)    { c.network = over }
 
 func (c *Config) SetRenewEvery(d time.Duration)      { c.hooks.renew = d }
 func (c *Config) SetPromoteAfter(d time.Duration)    { c.hooks.promote = d }
@@ -86,14 +80,6 @@ func (c *Config) SetPurgeRetry(d time.Duration) { c.hooks.purge.retry = d }
 
 // SetPurgeStep sets a function that runs after every step of a purge.
 func (c *Config) SetPurgeStep(f func(step string) error) { c.hooks.purge.at = f }
-
-// SetDisk replaces the measurement of the disk.
-func (c *Config) SetDisk(f func() (free, total uint64)) {
-	c.hooks.disk = func() volume.Room {
-		free, total := f()
-		return volume.Room{Free: free, Size: total}
-	}
-}
 
 // Credentials returns the credentials that the node currently presents to its peers.
 func (n *Node) Credentials() *trust.Credentials { return n.creds.Load() }
@@ -336,7 +322,7 @@ func AnswerAsMember(c *tls.Conn, self trust.Identity, lineage trust.Lineage) (re
 // do, and decodes the reply as strictly.
 func (n *Node) AskAsEarlierRelease(ctx context.Context, addr string) (code string, members int, err error) {
 	creds := n.creds.Load()
-	c, err := dialJoin(ctx, n.cfg.hooks.network, addr, trust.JoinClient(creds.Issuer(), nil, n.clock.Wall))
+	c, err := dialJoin(ctx, n.cfg.Host.network(), addr, trust.JoinClient(creds.Issuer(), nil, n.clock.Wall))
 	if err != nil {
 		return "", 0, err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/memnet"
 )
 
 // TestFailovers injects random faults into complete nodes in virtual time until the leader has
@@ -108,7 +109,7 @@ func (b *bubble) handOver(i int) {
 // cutOff cuts a machine off from the others, from one of them, or together with that one
 // from the rest; in one direction or both, for all protocols or one.
 func (b *bubble) cutOff(victim, other int) {
-	protocols := memProtocols
+	protocols := allProtocols
 	switch b.rand.IntN(5) {
 	case 0:
 		protocols = []string{trust.ProtocolRaft}
@@ -117,7 +118,7 @@ func (b *bubble) cutOff(victim, other int) {
 	}
 	direction := b.rand.IntN(4)
 	to, from := direction != 1, direction != 2
-	var cut []route
+	var cut []memnet.Route
 	switch b.rand.IntN(5) {
 	case 0:
 		b.trace.say("is cut off from node %d; to it %v, from it %v, %q", other, to, from, protocols)
@@ -129,7 +130,7 @@ func (b *bubble) cutOff(victim, other int) {
 		b.trace.say("is cut off; to it %v, from it %v, %q", to, from, protocols)
 		cut = b.around([]int{victim}, to, from, protocols)
 	}
-	b.net.cut(cut...)
+	b.net.Cut(cut...)
 }
 
 // checkResults reports the results of the run.

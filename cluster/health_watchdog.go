@@ -37,7 +37,7 @@ const (
 func (n *Node) disk() volume.Room { return *n.diskSpace.Load() }
 
 func (n *Node) measureDisk() {
-	d := n.cfg.hooks.disk()
+	d := n.cfg.Host.diskSpace(n.cfg.DataDir)
 	n.diskSpace.Store(&d)
 }
 

@@ -21,7 +21,7 @@ func TestFullDisk(t *testing.T) {
 	var percent atomic.Uint64
 	percent.Store(50)
 	c := newCluster(t, 1, func(_ int, cfg *cluster.Config) {
-		cfg.SetDisk(func() (free, total uint64) { return percent.Load() * 1000, 100_000 })
+		cfg.Host.DiskSpace = func() (free, total uint64) { return percent.Load() * 1000, 100_000 }
 	})
 	c.ready()
 	lead := c.leader()

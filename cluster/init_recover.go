@@ -18,7 +18,7 @@ import (
 	"github.com/kmsd/kmsd/internal/durable"
 )
 
-// RecoverConfig configures Recover. All fields except Announce are required.
+// RecoverConfig configures Recover. All fields except Announce and Host are required.
 type RecoverConfig struct {
 	// Node is the surviving member. Its DataDir contains the node, which must not be running.
 	Node   InitNode
@@ -28,8 +28,8 @@ type RecoverConfig struct {
 	// Announce is called with the new node's directory, before the new node replaces the
 	// old one.
 	Announce func(dir string, f *Founded, state *fsm.Snapshot) error
-
-	network peernet.Network // replaces TCP in tests
+	// Host replaces the network in tests and simulators.
+	Host Host
 }
 
 // A Survivor describes the cluster state on a surviving member's disk.
@@ -119,12 +119,11 @@ func Recover(ctx context.Context, cfg RecoverConfig) (*Founded, error) {
 func openOffline(ctx context.Context, cfg *RecoverConfig) (n *Node, term uint64, err error) {
 	n = &Node{
 		raftDir: dirRaft,
-		cfg:     Config{DataDir: cfg.Node.DataDir, Seal: cfg.Node.Seal, Logger: cfg.Logger}, log: cfg.Logger,
+		cfg:     Config{DataDir: cfg.Node.DataDir, Seal: cfg.Node.Seal, Logger: cfg.Logger, Host: cfg.Host}, log: cfg.Logger,
 		clock: systemClock{}, dir: dataDir(cfg.Node.DataDir), machine: fsm.New(), erasures: make(chan struct{}, 1), handlersSet: make(chan struct{}),
 		timer: newElectionTimer(),
 	}
-	n.cfg.hooks.network = cfg.network
-	n.cfg.hooks.setDefaults(&n.cfg)
+	n.cfg.hooks.setDefaults()
 	n.ctx, n.cancel = context.WithCancel(ctx)
 	n.fatal = newFatalState(n.log, n.cancel)
 	if err := n.openIdentity(ctx); err != nil {
@@ -211,7 +210,7 @@ func (n *Node) survivor(term uint64) *Survivor {
 // checkNoPeerAlive fails if another member answers, because the cluster may then not be lost.
 func (n *Node) checkNoPeerAlive(ctx context.Context, others map[string]string) error {
 	port, err := peernet.Listen(peernet.Config{ // used only to dial
-		NodeID: n.id, ListenAddr: "127.0.0.1:0", Network: n.cfg.hooks.network, Logger: n.log,
+		NodeID: n.id, ListenAddr: "127.0.0.1:0", Network: n.cfg.Host.network(), Logger: n.log,
 		Wall: n.clock.Wall, Boot: n.clock.Boot, Credentials: n.creds.Load, Accept: n.isMember, Member: n.isMember, Resolve: n.resolve,
 	})
 	if err != nil {

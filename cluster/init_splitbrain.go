@@ -179,7 +179,7 @@ func (n *Node) watchFormer() {
 func (n *Node) probeFormer(addr string, former *formerCluster) {
 	ctx, cancel := context.WithTimeout(n.ctx, askTimeout)
 	defer cancel()
-	c, err := dialJoin(ctx, n.cfg.hooks.network, addr, n.creds.Load().LineageClient(n.storedLineage(), n.clock.Wall))
+	c, err := dialJoin(ctx, n.cfg.Host.network(), addr, n.creds.Load().LineageClient(n.storedLineage(), n.clock.Wall))
 	if err != nil {
 		return
 	}

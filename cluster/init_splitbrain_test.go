@@ -10,6 +10,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cluster/trust"
+	"github.com/kmsd/kmsd/internal/test/memnet"
 )
 
 // splitOff kills all three nodes and recovers node 0 into a new, running cluster. It returns the
@@ -22,14 +23,14 @@ func splitOff(t *testing.T) (*bubble, []cluster.SplitNode) {
 	b.leader()
 	var old []cluster.SplitNode
 	for i := range 3 {
-		old = append(old, cluster.SplitNode{ID: b.node(i).ID(), Address: memAddr(i).String()})
+		old = append(old, cluster.SplitNode{ID: b.node(i).ID(), Address: clusterAddr(i)})
 		b.kill(i, false)
 	}
 	cfg := cluster.RecoverConfig{
-		Node:   cluster.InitNode{DataDir: b.dirs[0], Seal: b.seals[0], Advertise: memAddr(0).String()},
+		Node:   cluster.InitNode{DataDir: b.dirs[0], Seal: b.seals[0], Advertise: clusterAddr(0)},
 		Logger: b.log(0), Agree: func(*cluster.Survivor) error { return nil },
 	}
-	cfg.SetNetwork(machine{b.net, 0})
+	cfg.Host.Network = b.net.Machine(0)
 	if _, err := cluster.Recover(t.Context(), cfg); err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +99,7 @@ func TestStrangerCannotRaiseOrHideASplit(t *testing.T) {
 		b.stop(0)
 		b.start(1)
 		connect := func(cfg *tls.Config) {
-			raw, err := machine{b.net, 2}.Dial(t.Context(), memAddr(1).String())
+			raw, err := b.net.Machine(2).Dial(t.Context(), clusterAddr(1))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -136,10 +137,10 @@ func TestJoinLogsNoErrors(t *testing.T) {
 			t.Fatal(err)
 		}
 		cfg := cluster.JoinConfig{
-			DataDir: memDir(t), Seal: b.seals[0], Advertise: memAddr(1).String(), Logger: b.log(1), Clock: newClock(b.rand),
-			Token: token, Addrs: []string{memAddr(0).String()},
+			DataDir: memnet.TempDir(t), Seal: b.seals[0], Advertise: clusterAddr(1), Logger: b.log(1), Clock: newClock(b.rand),
+			Token: token, Addrs: []string{clusterAddr(0)},
 		}
-		cfg.SetNetwork(machine{b.net, 1})
+		cfg.Host.Network = b.net.Machine(1)
 		if err := cluster.JoinCluster(t.Context(), cfg); err != nil {
 			t.Fatal(err)
 		}

@@ -42,9 +42,10 @@ type JoinConfig struct {
 	Logger *slog.Logger
 	// Clock is the node's clock. If it is nil, the system clocks are used.
 	Clock Clock
+	// Host replaces the network in tests and simulators.
+	Host Host
 
-	versions versions        // this build's, unless a test overrides them
-	network  peernet.Network // TCP, unless a test overrides it
+	versions versions // this build's, unless a test overrides them
 }
 
 func (c *JoinConfig) validate() error {
@@ -64,9 +65,6 @@ func (c *JoinConfig) validate() error {
 	}
 	if c.versions.newest == 0 {
 		c.versions = buildVersions
-	}
-	if c.network == nil {
-		c.network = peernet.TCP{}
 	}
 	return nil
 }
@@ -318,7 +316,7 @@ func (j *joiner) askAll(ctx context.Context) (*joinReply, error) {
 // askOne requests admission from the member at addr.
 func (j *joiner) askOne(ctx context.Context, addr string) (*joinReply, error) {
 	var found trust.Identity
-	c, err := dialJoin(ctx, j.cfg.network, addr, trust.JoinClient(j.token.Pin, func(i trust.Identity) { found = i }, j.cfg.Clock.Wall))
+	c, err := dialJoin(ctx, j.cfg.Host.network(), addr, trust.JoinClient(j.token.Pin, func(i trust.Identity) { found = i }, j.cfg.Clock.Wall))
 	if err != nil {
 		return nil, err
 	}
@@ -429,7 +427,7 @@ func exchangeJoin(c *tls.Conn, r *joinRequest) (*joinReply, error) {
 func (n *Node) askRemovalAt(ctx context.Context, addr string) (*joinReply, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	c, err := dialJoin(ctx, n.cfg.hooks.network, addr, trust.AskClient(n.clock.Wall))
+	c, err := dialJoin(ctx, n.cfg.Host.network(), addr, trust.AskClient(n.clock.Wall))
 	if err != nil {
 		return nil, err
 	}

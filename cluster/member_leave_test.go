@@ -162,12 +162,12 @@ func TestMemberThatStaysAfterAllCounts(t *testing.T) {
 	t.Parallel()
 	var full atomic.Bool
 	c := newCluster(t, 3, all(shortIntervals, stableLeader, func(_ int, cfg *cluster.Config) {
-		cfg.SetDisk(func() (free, total uint64) {
+		cfg.Host.DiskSpace = func() (free, total uint64) {
 			if full.Load() {
 				return 1, 100
 			}
 			return 50, 100
-		})
+		}
 	}))
 	c.ready()
 	const lead, stays, leaves = 0, 1, 2

@@ -70,7 +70,7 @@ func (b *bubble) disturb(ctx context.Context) {
 		}
 		b.cutOff(victim, (victim+1)%len(b.nodes))
 		pause(ctx, 0, 3*time.Second)
-		b.net.heal()
+		b.net.Heal()
 	}
 }
 
@@ -107,12 +107,12 @@ func (b *bubble) part(i int) {
 func (b *bubble) join(i int) {
 	b.t.Helper()
 	cfg := cluster.JoinConfig{
-		DataDir: b.dirs[i], Seal: b.seals[i], Advertise: memAddr(i).String(), Logger: b.log(i), Clock: newClock(b.rand),
+		DataDir: b.dirs[i], Seal: b.seals[i], Advertise: clusterAddr(i), Logger: b.log(i), Clock: newClock(b.rand),
 	}
-	cfg.SetNetwork(machine{b.net, i})
+	cfg.Host.Network = b.net.Machine(i)
 	for other := range b.nodes {
 		if other != i {
-			cfg.Addrs = append(cfg.Addrs, memAddr(other).String())
+			cfg.Addrs = append(cfg.Addrs, clusterAddr(other))
 		}
 	}
 	b.until("a new member", replaceTimeout, func() bool {

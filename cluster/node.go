@@ -200,7 +200,7 @@ func (n *Node) open(ctx context.Context) error {
 	n.measureDisk()
 	var err error
 	n.port, err = peernet.Listen(peernet.Config{
-		NodeID: n.id, ListenAddr: n.cfg.ListenAddr, Network: n.cfg.hooks.network, Logger: throttled(n.cfg.Logger), Gossip: n.cfg.Gossip,
+		NodeID: n.id, ListenAddr: n.cfg.ListenAddr, Network: n.cfg.Host.network(), Logger: throttled(n.cfg.Logger), Gossip: n.cfg.Gossip,
 		Wall: n.clock.Wall, Boot: n.clock.Boot, Credentials: n.creds.Load, Accept: n.accept, Member: n.isCurrentMember, Resolve: n.resolve,
 		RPC: n.serveRPC, Join: n.serveJoin,
 	})
@@ -319,8 +319,8 @@ func (n *Node) openStores(config *raft.Config) (err error) {
 		return err
 	}
 	var base raft.LogStore = n.store
-	if n.cfg.hooks.store != nil {
-		base = n.cfg.hooks.store(base)
+	if n.cfg.Host.WrapLogStore != nil {
+		base = n.cfg.Host.WrapLogStore(base)
 	}
 	if failpoint.On {
 		base = failpointLog{base}
@@ -345,8 +345,8 @@ func (n *Node) openStores(config *raft.Config) (err error) {
 // variables returns the store of Raft's term and vote.
 func (n *Node) variables() raft.StableStore {
 	var base raft.StableStore = n.store
-	if n.cfg.hooks.vars != nil {
-		base = n.cfg.hooks.vars(base)
+	if n.cfg.Host.WrapStableStore != nil {
+		base = n.cfg.Host.WrapStableStore(base)
 	}
 	if failpoint.On {
 		base = failpointVars{base}
@@ -376,8 +376,8 @@ func (n *Node) isCaughtUp() bool {
 }
 
 func (n *Node) transport(config *raft.Config) peernet.RaftTransport {
-	if n.cfg.hooks.transport != nil {
-		return peernet.Serial(n.cfg.hooks.transport(n.id))
+	if n.cfg.Host.RaftTransport != nil {
+		return peernet.Serial(n.cfg.Host.RaftTransport(n.id))
 	}
 	return peernet.NewRaftTransport(n.port, config.Logger)
 }

@@ -66,7 +66,7 @@ func (n *Node) refreshAt(ctx context.Context, addr string) error {
 	if err != nil {
 		return err
 	}
-	c, err := dialJoin(ctx, n.cfg.hooks.network, addr, trust.AskClient(n.clock.Wall))
+	c, err := dialJoin(ctx, n.cfg.Host.network(), addr, trust.AskClient(n.clock.Wall))
 	if err != nil {
 		return err
 	}

@@ -44,7 +44,7 @@ func TestRunningNodeThatMissedRenewals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, lead, _, missed := missRenewals(t)
 		old, _ := b.node(missed).Machine().View().Node(b.node(lead).ID())
-		b.net.heal()
+		b.net.Heal()
 		b.leader()
 		b.mustWrite(missed)
 		if b.node(missed).Accept(old.ID, old.SPKI) {
@@ -69,7 +69,7 @@ func TestMissedRenewalsAndASecondFailure(t *testing.T) {
 					b.start(missed)
 				}
 				time.Sleep(3 * time.Second) // the last lease ends
-				b.net.heal()
+				b.net.Heal()
 				b.leader()
 				b.mustWrite(missed)
 			})
@@ -95,7 +95,7 @@ func TestMissedJoinAndASecondFailure(t *testing.T) {
 			b.kill(i, false)
 		}
 		time.Sleep(3 * time.Second)
-		b.net.heal()
+		b.net.Heal()
 		b.until("the new member to be accepted without a leader", time.Minute, func() bool {
 			return b.node(missed).Accept(joined.NodeID, joined.SPKI)
 		})
@@ -110,7 +110,7 @@ func TestPeersAreStoredAfterARefresh(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, lead, other, missed := missRenewals(t)
 		b.kill(missed, false)
-		b.net.heal()
+		b.net.Heal()
 		b.start(missed)
 		b.leader()
 		time.Sleep(time.Second)
@@ -130,13 +130,13 @@ func TestRefreshOfAnEarlierRelease(t *testing.T) {
 		b := newBubble(t, 3, 1)
 		lead := b.leader()
 		asks, answers := (lead+1)%3, (lead+2)%3
-		if code, members, err := b.node(asks).AskAsEarlierRelease(t.Context(), memAddr(answers).String()); code != "" || members != 3 || err != nil {
+		if code, members, err := b.node(asks).AskAsEarlierRelease(t.Context(), clusterAddr(answers)); code != "" || members != 3 || err != nil {
 			t.Errorf("with a leader: %q, %d members, %v", code, members, err)
 		}
 		b.isolate(lead)
-		b.net.cut(between(asks, answers, true, true, []string{trust.ProtocolRaft})...)
+		b.net.Cut(between(asks, answers, true, true, []string{trust.ProtocolRaft})...)
 		time.Sleep(3 * time.Second)
-		if code, members, err := b.node(asks).AskAsEarlierRelease(t.Context(), memAddr(answers).String()); code == "" || members != 0 || err != nil {
+		if code, members, err := b.node(asks).AskAsEarlierRelease(t.Context(), clusterAddr(answers)); code == "" || members != 0 || err != nil {
 			t.Errorf("without a leader: %q, %d members, %v", code, members, err)
 		}
 	})
@@ -164,7 +164,7 @@ func issue(t *testing.T, ca *trust.Authority, nodeID string) (*trust.Credentials
 // number of replies. With refresh, only member lists are counted.
 func (b *bubble) standIn(i int, creds *trust.Credentials, lineage trust.Lineage, refresh bool, answers int64) {
 	b.t.Helper()
-	l, err := machine{b.net, i}.Listen(memAddr(i).String())
+	l, err := b.net.Machine(i).Listen(clusterAddr(i))
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -247,7 +247,7 @@ func TestStaleListReadmitsNobody(t *testing.T) {
 		for _, i := range []int{lead, (lead + 3) % 5, (lead + 4) % 5} {
 			b.kill(i, false)
 		}
-		b.net.heal()
+		b.net.Heal()
 		b.start(lead)
 		for range 100 {
 			if time.Sleep(100 * time.Millisecond); b.node(lead).Accept(removed.NodeID, removed.SPKI) {

@@ -116,7 +116,7 @@ func fits(size int64, free uint64) bool { return free/5*4 >= uint64(max(0, size)
 // a while. A snapshot from the leader may fill the disk, because the node cannot work at all
 // without it.
 func (n *Node) checkSnapshotSpace(size int64, received bool) error {
-	d := n.cfg.hooks.disk()
+	d := n.cfg.Host.diskSpace(n.cfg.DataDir)
 	switch {
 	case d.Size == 0: // not known
 		return nil

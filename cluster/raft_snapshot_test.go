@@ -53,7 +53,7 @@ func TestNoRoomForSnapshot(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	c := newCluster(t, 1, func(_ int, cfg *cluster.Config) {
 		cfg.Registerer = reg
-		cfg.SetDisk(func() (uint64, uint64) { return free.Load(), total })
+		cfg.Host.DiskSpace = func() (uint64, uint64) { return free.Load(), total }
 		cfg.SetSnapshotFile(func(f *os.File) snapstore.File {
 			if free.Load() < total {
 				t.Error("a snapshot was begun without room for it")
@@ -183,7 +183,7 @@ func TestSnapshotDoesNotFitOnMember(t *testing.T) {
 			cfg.Logger = slog.New(noRoomHandler{cfg.Logger.Handler(), &said})
 		}
 		if i == 2 {
-			cfg.SetDisk(func() (uint64, uint64) { return free.Load(), total })
+			cfg.Host.DiskSpace = func() (uint64, uint64) { return free.Load(), total }
 		}
 	}))
 	c.ready()

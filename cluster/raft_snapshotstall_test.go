@@ -22,9 +22,9 @@ func TestLeaderVanishesSendingSnapshot(t *testing.T) {
 		if err := b.nodes[lead].Load().Snapshot(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		b.net.expect(lead, outage{after: 64 << 10, routes: b.around([]int{lead}, true, true, memProtocols)})
+		b.net.LosePowerAfter(lead, 64<<10)
 		b.start(behind)
-		b.until("the leader's machine to die", time.Minute, func() bool { return b.net.happened(lead) })
+		b.until("the leader's machine to die", time.Minute, func() bool { return b.net.LostPower(lead) })
 		before := b.writes.Load()
 		b.until("writes without the leader", 15*time.Second, func() bool {
 			b.writeOne(t.Context(), behind, b.nodes[behind].Load())

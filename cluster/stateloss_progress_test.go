@@ -54,7 +54,7 @@ func TestTruncatedLogIsNoRollback(t *testing.T) {
 		b.isolate(old)
 		b.writeOne(t.Context(), old, b.node(old))
 		b.kill(old, false)
-		b.net.heal()
+		b.net.Heal()
 		b.leader()
 		armed.Store(true)
 		b.start(old)

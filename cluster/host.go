@@ -1,0 +1,40 @@
+package cluster
+
+import (
+	"github.com/hashicorp/raft"
+
+	"github.com/kmsd/kmsd/cluster/peernet"
+	"github.com/kmsd/kmsd/internal/volume"
+)
+
+// A Host replaces parts of the machine that a node runs on, for tests and simulators. The zero Host
+// is the real machine. The clocks are replaced by Config.Clock.
+type Host struct {
+	// Network replaces TCP on the cluster port. It does not carry gossip's UDP packets.
+	Network peernet.Network
+	// RaftTransport returns the transport for Raft's messages, which then bypass the cluster port.
+	RaftTransport func(nodeID string) peernet.RaftTransport
+	// WrapLogStore wraps the store of Raft's log.
+	WrapLogStore func(raft.LogStore) raft.LogStore
+	// WrapStableStore wraps the store of Raft's term and vote.
+	WrapStableStore func(raft.StableStore) raft.StableStore
+	// DiskSpace returns the free and the total bytes of the data directory's volume.
+	DiskSpace func() (free, total uint64)
+}
+
+// network returns the network of the cluster port.
+func (h *Host) network() peernet.Network {
+	if h.Network == nil {
+		return peernet.TCP{}
+	}
+	return h.Network
+}
+
+// diskSpace measures the volume that holds dir.
+func (h *Host) diskSpace(dir string) volume.Room {
+	if h.DiskSpace == nil {
+		return volume.Measure(dir)
+	}
+	free, total := h.DiskSpace()
+	return volume.Room{Free: free, Size: total}
+}
