@@ -14,22 +14,24 @@ import (
 )
 
 const (
-	// oldBackup is the age of the last backup above which the status warns.
-	oldBackup = 8 * 24 * time.Hour
+	// staleBackupAge is the age of the last backup above which the status warns.
+	staleBackupAge = 8 * 24 * time.Hour
 	// reportTimeout is the timeout for reporting a backup to the cluster.
 	reportTimeout = 5 * time.Second
 )
 
 // Backup implements adminapi.Node. The caller is remote, so the backup counts as stored off the
 // nodes.
-func (n adminNode) Backup(w io.Writer, state *fsm.Snapshot) error { return n.fetch(w, state, true) }
+func (n adminNode) Backup(w io.Writer, state *fsm.Snapshot) error {
+	return n.backupForCaller(w, state, true)
+}
 
 // LocalBackup is Backup for a caller at the admin socket, whose file stays on this node.
 func (n adminNode) LocalBackup(w io.Writer, state *fsm.Snapshot) error {
-	return n.fetch(w, state, false)
+	return n.backupForCaller(w, state, false)
 }
 
-func (n adminNode) fetch(w io.Writer, state *fsm.Snapshot, offNodes bool) error {
+func (n adminNode) backupForCaller(w io.Writer, state *fsm.Snapshot, offNodes bool) error {
 	mark := fsm.BackupMark{Made: n.cfg.now()().UnixMilli(), Index: state.Index()}
 	err := n.Export(w, state)
 	if err == nil {
@@ -44,15 +46,15 @@ func (n adminNode) fetch(w io.Writer, state *fsm.Snapshot, offNodes bool) error 
 // CPU time for other work. An automatic backup can run concurrently, because neither may fail when
 // the other is slow.
 func (n adminNode) Export(w io.Writer, state *fsm.Snapshot) error {
-	if !n.backing.TryLock() {
+	if !n.backupMu.TryLock() {
 		return &kms.Error{Code: kms.CodeThrottling, Message: "This node is writing another backup."}
 	}
-	defer n.backing.Unlock()
-	return n.copyState(w, state)
+	defer n.backupMu.Unlock()
+	return n.encodeBackup(w, state)
 }
 
-// copyState writes a backup.
-func (n adminNode) copyState(w io.Writer, state *fsm.Snapshot) error {
+// encodeBackup writes a backup.
+func (n adminNode) encodeBackup(w io.Writer, state *fsm.Snapshot) error {
 	meta := state.View().Meta()
 	if meta == nil {
 		return kms.ErrUnavailable
@@ -74,9 +76,9 @@ func (n adminNode) reportBackup(made fsm.RecordCoverage) {
 	}
 }
 
-// backups adds the time of the last backup, the count of keys that are in no backup, and the
+// addBackupStatus adds the time of the last backup, the count of keys that are in no backup, and the
 // related warnings. It adds nothing for an in-process cluster.
-func (n adminNode) backups(out *admin.GetStatusResponse) {
+func (n adminNode) addBackupStatus(out *admin.GetStatusResponse) {
 	state := n.cluster.State()
 	meta := state.View().Meta()
 	if meta == nil || n.cfg.InProcess {
@@ -88,15 +90,15 @@ func (n adminNode) backups(out *admin.GetStatusResponse) {
 	if meta.RecipientsFrom != 0 {
 		out.Warnings = append(out.Warnings, OldRecipientsWarning(meta))
 	}
-	since, what := n.founded(state), "no backup has been made yet"
+	since, what := n.clusterCreated(state), "no backup has been made yet"
 	if meta.LastBackup > 0 {
 		out.LastBackup = time.UnixMilli(meta.LastBackup).UTC()
 		since, what = out.LastBackup, "the last backup was made "+out.LastBackup.Format(time.RFC3339)
 	}
-	if n.cfg.now()().Sub(since) > oldBackup {
+	if n.cfg.now()().Sub(since) > staleBackupAge {
 		out.Warnings = append(out.Warnings, what+": set backup.dir, or run kmsd backup on a schedule")
 	}
-	if failing := n.backupFailing.Load(); failing != nil {
+	if failing := n.backupFailure.Load(); failing != nil {
 		out.Warnings = append(out.Warnings, "creating or deleting backups has been failing since "+failing.since.UTC().Format(time.RFC3339)+": "+failing.err.Error())
 	}
 }
@@ -113,7 +115,7 @@ func heldByBackups(destroyed *fsm.Erasure, newest *fsm.KeptBackup, now time.Time
 	if holds {
 		made = newest.Made
 	}
-	until := time.UnixMilli(made + newest.Keep).Add(backupList).UTC()
+	until := time.UnixMilli(made + newest.Keep).Add(backupListInterval).UTC()
 	switch {
 	case now.Before(until):
 		return &admin.DestroyedInBackups{Until: until}
@@ -123,9 +125,9 @@ func heldByBackups(destroyed *fsm.Erasure, newest *fsm.KeptBackup, now time.Time
 	return nil
 }
 
-// founded returns when the oldest member was added. It serves as the reference time for a cluster
+// clusterCreated returns when the oldest member was added. It serves as the reference time for a cluster
 // without any backup.
-func (n adminNode) founded(state *fsm.Snapshot) time.Time {
+func (n adminNode) clusterCreated(state *fsm.Snapshot) time.Time {
 	first := n.cfg.now()()
 	for _, rec := range state.View().Nodes() {
 		if added := time.UnixMilli(rec.Added); added.Before(first) {
@@ -144,7 +146,7 @@ func (n adminNode) suspended() *admin.Suspended {
 	}
 	out := &admin.Suspended{Since: time.UnixMilli(view.Meta().Suspended).UTC(), Overdue: []admin.Overdue{}}
 	now := n.cfg.now()().UnixMilli()
-	for _, work := range n.due {
+	for _, work := range n.scheduledTasks {
 		for _, key := range work.Find(view, now, admin.MaxOverdue) {
 			if at, ok := work.Due(key); ok && at > 0 {
 				out.Overdue = append(out.Overdue, admin.Overdue{Event: work.Event, Key: key.ARN(), Due: time.UnixMilli(at).UTC()})

@@ -9,9 +9,9 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// rootKey adds the ID of the current root key and, during a rotation, the nodes that the rotation
+// addRootKeyStatus adds the ID of the current root key and, during a rotation, the nodes that the rotation
 // is waiting for.
-func (n adminNode) rootKey(out *admin.GetStatusResponse) {
+func (n adminNode) addRootKeyStatus(out *admin.GetStatusResponse) {
 	view := n.cluster.State().View()
 	if view.Meta() == nil {
 		return

@@ -14,18 +14,18 @@ import (
 )
 
 // openCopies opens the copies of the other members' audit logs.
-func (m *Node) openCopies(registry prometheus.Registerer) (err error) {
-	m.copies, err = nodelogs.Open(nodelogs.Config{
-		Own: m.trail, Dir: m.cfg.AuditDir, Self: m.cluster.ID(), Others: m.cluster.OtherMembers, Ask: m.askRecords,
-		Keep: m.cfg.AuditRetention, OwnEvent: m.auditEvent, Now: m.cfg.now(), Logger: m.cfg.Log, Registerer: registry,
+func (n *Node) openCopies(registry prometheus.Registerer) (err error) {
+	n.logCopies, err = nodelogs.Open(nodelogs.Config{
+		Own: n.auditLog, Dir: n.cfg.AuditDir, Self: n.cluster.ID(), Others: n.cluster.OtherMembers, Ask: n.fetchRecords,
+		Keep: n.cfg.AuditRetention, OwnEvent: n.auditEvent, Now: n.cfg.now(), Logger: n.cfg.Log, Registerer: registry,
 	})
 	return err
 }
 
 // auditCopies reports how far the other members' logs have been copied. It omits the copies of
 // records that the original log has lost.
-func (m *Node) auditCopies() (out []cluster.LogCopy) {
-	heads := m.copies.Heads()
+func (n *Node) auditCopies() (out []cluster.LogCopy) {
+	heads := n.logCopies.Heads()
 	for _, name := range slices.Sorted(maps.Keys(heads)) {
 		if !strings.Contains(name, ".") {
 			out = append(out, cluster.LogCopy{Node: name, Record: heads[name].Seq, Hash: heads[name].Hash})
@@ -34,9 +34,9 @@ func (m *Node) auditCopies() (out []cluster.LogCopy) {
 	return out
 }
 
-// askRecords sends a request for audit records to another member.
-func (m *Node) askRecords(ctx context.Context, member string, question []byte) ([]byte, error) {
-	answer, err := m.cluster.AskRecords(ctx, member, question)
+// fetchRecords sends a request for audit records to another member.
+func (n *Node) fetchRecords(ctx context.Context, member string, question []byte) ([]byte, error) {
+	answer, err := n.cluster.AskRecords(ctx, member, question)
 	if errors.Is(err, cluster.ErrNoRecords) {
 		err = nodelogs.ErrUnknown
 	}

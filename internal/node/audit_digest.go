@@ -16,8 +16,8 @@ import (
 const eventSignDigests = "SignAuditDigests"
 
 // digestKey returns the key that signs the digests of audit files, once its use is recorded.
-func (m *Node) digestKey(ctx context.Context) (*delivery.DigestKey, error) {
-	key, rec, err := m.rsaKey(m.cfg.AuditTargets.DigestKey)
+func (n *Node) digestKey(ctx context.Context) (*delivery.DigestKey, error) {
+	key, rec, err := n.rsaKey(n.cfg.AuditTargets.DigestKey)
 	if err != nil {
 		return nil, err
 	}
@@ -25,16 +25,16 @@ func (m *Node) digestKey(ctx context.Context) (*delivery.DigestKey, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := m.auditEvent()
+	r := n.auditEvent()
 	if r == nil {
 		return nil, errors.New("the node has not yet verified its clock against the cluster")
 	}
 	r.EventName, r.EventSource, r.ServiceEvent, r.Region = eventSignDigests, audit.SourceAdmin, true, key.Region
 	r.Resources = []audit.Resource{{Account: key.Account, ARN: key.ARN()}}
-	if err := m.trail.Append(ctx, r); err != nil {
+	if err := n.auditLog.Append(ctx, r); err != nil {
 		return nil, err
 	}
-	private, err := kmsapi.OpenRSAKey(m.cluster.Keyring(), key, rec)
+	private, err := kmsapi.OpenRSAKey(n.cluster.Keyring(), key, rec)
 	if err != nil {
 		return nil, err
 	}
@@ -44,8 +44,8 @@ func (m *Node) digestKey(ctx context.Context) (*delivery.DigestKey, error) {
 }
 
 // rsaKey returns a key of the operator account.
-func (m *Node) rsaKey(name string) (*fsm.Key, *fsm.Material, error) {
-	v := m.cluster.State().View()
+func (n *Node) rsaKey(name string) (*fsm.Key, *fsm.Material, error) {
+	v := n.cluster.State().View()
 	if meta := v.Meta(); meta == nil {
 		return nil, nil, errors.New("the node does not know the operator account yet")
 	} else if arn, _ := kms.ParseARN(name); arn.Account != meta.OperatorAccount {

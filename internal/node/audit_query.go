@@ -41,14 +41,14 @@ func AuditQuery(ctx context.Context, search SearchFunc, view *fsm.View, in *admi
 		add(trail.Account, *in.Account)
 	}
 	if in.Principal != nil {
-		add(trail.Principal, principalNamed(*in.Principal))
+		add(trail.Principal, resolvePrincipal(*in.Principal))
 	}
 	if in.Refused != nil && *in.Refused {
 		add(trail.Refused, "true")
 	}
 	var unknown error
 	if in.Key != nil {
-		names, known, err := keysNamed(ctx, search, view, *in.Key, in.Account)
+		names, known, err := resolveKey(ctx, search, view, *in.Key, in.Account)
 		if err != nil {
 			return nil, err
 		}
@@ -59,7 +59,7 @@ func AuditQuery(ctx context.Context, search SearchFunc, view *fsm.View, in *admi
 		add(trail.ResourceName, names...)
 	}
 	if in.Operation != nil {
-		name, known, err := operationNamed(ctx, search, *in.Operation)
+		name, known, err := resolveOperation(ctx, search, *in.Operation)
 		if err != nil {
 			return nil, err
 		}
@@ -86,9 +86,9 @@ var eventNames = sync.OnceValue(func() []string {
 	return names
 })
 
-// operationNamed returns the API's spelling of an operation. It also searches the records, because
+// resolveOperation returns the API's spelling of an operation. It also searches the records, because
 // another release may have recorded an operation that this one does not know.
-func operationNamed(ctx context.Context, search SearchFunc, text string) (name string, known bool, err error) {
+func resolveOperation(ctx context.Context, search SearchFunc, text string) (name string, known bool, err error) {
 	name = text[strings.IndexByte(text, ':')+1:]
 	for _, spelled := range eventNames() {
 		if strings.EqualFold(spelled, name) {
@@ -103,17 +103,17 @@ func operationNamed(ctx context.Context, search SearchFunc, text string) (name s
 	return name, known, err
 }
 
-// principalNamed returns the name under which a principal's records are indexed.
-func principalNamed(text string) string {
+// resolvePrincipal returns the name under which a principal's records are indexed.
+func resolvePrincipal(text string) string {
 	if strings.Contains(text, ":") {
 		return text
 	}
 	return text[strings.LastIndexByte(text, '/')+1:]
 }
 
-// keysNamed returns the resource names to search for a key. For an alias, these include the keys
+// resolveKey returns the resource names to search for a key. For an alias, these include the keys
 // that records mention together with the alias, and the key that it currently points to.
-func keysNamed(ctx context.Context, search SearchFunc, view *fsm.View, name string, account *string) (names []string, known bool, err error) {
+func resolveKey(ctx context.Context, search SearchFunc, view *fsm.View, name string, account *string) (names []string, known bool, err error) {
 	names = []string{name}
 	if !strings.HasPrefix(name[strings.LastIndexByte(name, ':')+1:], "alias/") {
 		return names, true, nil
@@ -151,8 +151,8 @@ func keysOfAlias(view *fsm.View, name string, account *string) (arns []string) {
 	return arns
 }
 
-// eachRecord calls see for the records of a query, as long as it returns true.
-func eachRecord(ctx context.Context, search SearchFunc, q *trail.Query, see func(*trail.Event) bool) error {
+// eachRecord calls visit for the records of a query, as long as it returns true.
+func eachRecord(ctx context.Context, search SearchFunc, q *trail.Query, visit func(*trail.Event) bool) error {
 	var e trail.Event
 	for {
 		page, err := search(ctx, q)
@@ -160,7 +160,7 @@ func eachRecord(ctx context.Context, search SearchFunc, q *trail.Query, see func
 			return err
 		}
 		for _, found := range page.Events {
-			if err := e.Parse(found.Line); err == nil && !see(&e) {
+			if err := e.Parse(found.Line); err == nil && !visit(&e) {
 				return nil
 			}
 		}

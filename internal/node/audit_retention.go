@@ -8,18 +8,18 @@ import (
 	"github.com/kmsd/kmsd/service"
 )
 
-// regionOfNone is the Region in records of global events, as in CloudTrail.
-const regionOfNone = "us-east-1"
+// globalEventRegion is the Region in records of global events, as in CloudTrail.
+const globalEventRegion = "us-east-1"
 
 // auditEvent returns a new record for an event of the audit log itself, such as a deletion. It
 // returns nil until the node knows the operator account and that its clock is correct. Nothing is
 // deleted until then, because the clock determines which records are old.
-func (m *Node) auditEvent() *audit.Record {
-	s := m.cluster.Status()
-	if s.OperatorAccount == "" || s.LeaderID == "" || s.ClockAhead.Abs() > farClock {
+func (n *Node) auditEvent() *audit.Record {
+	s := n.cluster.Status()
+	if s.OperatorAccount == "" || s.LeaderID == "" || s.ClockAhead.Abs() > maxClockSkew {
 		return nil
 	}
-	return &audit.Record{EventID: service.NewUUID(), Region: regionOfNone, Time: m.cfg.now()().UnixMilli(), RecipientAccount: s.OperatorAccount}
+	return &audit.Record{EventID: service.NewUUID(), Region: globalEventRegion, Time: n.cfg.now()().UnixMilli(), RecipientAccount: s.OperatorAccount}
 }
 
 // evictionWarning warns that the size limit in audit.keep is deleting, or will soon delete, records

@@ -17,15 +17,15 @@ func TestEvictionWarning(t *testing.T) {
 		m.cfg.AuditRetention = audit.Keep{Age: 400 * 24 * time.Hour, Bytes: 1}
 		event := func() *audit.Record { return &audit.Record{ServiceEvent: true, RecipientAccount: "111122223333"} }
 		var err error
-		if m.trail, err = audit.Open(audit.Config{Dir: t.TempDir(), MaxFileBytes: 1, Keep: m.cfg.AuditRetention, OwnEvent: event}); err != nil {
+		if m.auditLog, err = audit.Open(audit.Config{Dir: t.TempDir(), MaxFileBytes: 1, Keep: m.cfg.AuditRetention, OwnEvent: event}); err != nil {
 			t.Fatal(err)
 		}
-		defer m.trail.Close()
+		defer m.auditLog.Close()
 		if _, warnings := m.volumeStatus(); len(warnings) > 0 {
 			t.Errorf("an empty log has the warnings %q", warnings)
 		}
 		for range 4 {
-			if err := m.trail.Append(t.Context(), event()); err != nil {
+			if err := m.auditLog.Append(t.Context(), event()); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -17,18 +17,18 @@ import (
 const searchTimeout = 10 * time.Second
 
 // searchAudit is adminapi.Config.SearchAudit.
-func (m *Node) searchAudit(ctx context.Context, view *fsm.View, in *admin.SearchAuditRequest) (*admin.SearchAuditResponse, error) {
+func (n *Node) searchAudit(ctx context.Context, view *fsm.View, in *admin.SearchAuditRequest) (*admin.SearchAuditResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
-	out, err := m.searchPage(ctx, view, in)
+	out, err := n.searchPage(ctx, view, in)
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
 		err = &kms.Error{Code: kms.CodeServiceUnavailable, Message: "The search timed out. The node may still be indexing its records: try again later."}
 	}
 	return out, err
 }
 
-func (m *Node) searchPage(ctx context.Context, view *fsm.View, in *admin.SearchAuditRequest) (*admin.SearchAuditResponse, error) {
-	q, err := AuditQuery(ctx, m.index.Search, view, in)
+func (n *Node) searchPage(ctx context.Context, view *fsm.View, in *admin.SearchAuditRequest) (*admin.SearchAuditResponse, error) {
+	q, err := AuditQuery(ctx, n.index.Search, view, in)
 	if err == nil && in.Marker != nil {
 		q.Before, err = ParseSearchMarker(*in.Marker)
 	}
@@ -38,9 +38,9 @@ func (m *Node) searchPage(ctx context.Context, view *fsm.View, in *admin.SearchA
 	if in.Limit != nil {
 		q.Limit = *in.Limit
 	}
-	out, err := NextRecords(ctx, m.index.Search, q)
+	out, err := NextRecords(ctx, n.index.Search, q)
 	if err == nil && in.Marker == nil {
-		out.Missing = slices.DeleteFunc(m.missingRecords(view), func(r admin.MissingRecords) bool {
+		out.Missing = slices.DeleteFunc(n.missingRecords(view), func(r admin.MissingRecords) bool {
 			return r.To != nil && r.To.Unix() < q.From || r.From != nil && q.To != 0 && r.From.Unix() > q.To
 		})
 	}
@@ -48,18 +48,18 @@ func (m *Node) searchPage(ctx context.Context, view *fsm.View, in *admin.SearchA
 }
 
 // missingRecords lists the parts of logs that this node does not have.
-func (m *Node) missingRecords(view *fsm.View) (out []admin.MissingRecords) {
-	for _, n := range view.Nodes() {
-		if n.ID == m.cluster.ID() || !m.copies.Lags(n.ID) {
+func (n *Node) missingRecords(view *fsm.View) (out []admin.MissingRecords) {
+	for _, member := range view.Nodes() {
+		if member.ID == n.cluster.ID() || !n.logCopies.Lags(member.ID) {
 			continue
 		}
-		r := admin.MissingRecords{NodeID: n.ID, Name: n.Name}
-		if at, ok := m.copies.Heard(n.ID); ok && m.copies.Heads()[n.ID].Seq > 0 { // else the copy may have been deleted
+		r := admin.MissingRecords{NodeID: member.ID, Name: member.Name}
+		if at, ok := n.logCopies.Heard(member.ID); ok && n.logCopies.Heads()[member.ID].Seq > 0 { // else the copy may have been deleted
 			r.From = new(at.UTC().Truncate(time.Second))
 		}
 		out = append(out, r)
 	}
-	for _, h := range trail.Holes(m.logs()) {
+	for _, h := range trail.Holes(n.searchableLogs()) {
 		r := admin.MissingRecords{NodeID: h.Node, Name: h.Name, Records: h.Records, To: new(time.Unix(h.To, 0).UTC())}
 		if h.From != 0 {
 			r.From = new(time.Unix(h.From, 0).UTC())

@@ -75,19 +75,19 @@ func TestAuditTargets(t *testing.T) {
 	c := startTest(t)
 	running := c.Nodes[0]
 	key := c.newKeyOf(running, types.KeySpecRsa2048, types.KeyUsageTypeSignVerify)
-	m := &Node{cfg: running.cfg, cluster: running.cluster, trail: running.trail}
+	m := &Node{cfg: running.cfg, cluster: running.cluster, auditLog: running.auditLog}
 	m.cfg.Stdout = &stdout
 	m.cfg.AuditTargets = config.Audit{
 		Syslog: serveSyslog(t, certFile, keyFile, func(text string) { _, _ = syslog.Write([]byte(text)) }), SyslogRoots: caFile,
 		Bucket: "s3://" + store.Name + "/trail", Stdout: true, DigestKey: kms.KeyARN(testRegion, c.cmd.Account, key),
 		Await: []string{config.TargetSyslog, config.TargetStdout}, AwaitLimit: waitTimeout,
 	}
-	if err := m.sendRecords(t.Context(), prometheus.NewRegistry()); err != nil {
+	if err := m.startAuditSenders(t.Context(), prometheus.NewRegistry()); err != nil {
 		t.Fatal(err)
 	}
 	r := m.auditEvent()
 	r.EventName, r.EventSource, r.ServiceEvent = "Awaited", audit.SourceAdmin, true
-	if err := m.recorder().Append(t.Context(), r); err != nil || !bytes.Contains(stdout.bytes(), []byte(r.EventID)) {
+	if err := m.auditDestination().Append(t.Context(), r); err != nil || !bytes.Contains(stdout.bytes(), []byte(r.EventID)) {
 		t.Errorf("Append does not wait for standard output: %v", err)
 	}
 	sign, err := m.digestKey(t.Context())
@@ -105,8 +105,8 @@ func TestAuditTargets(t *testing.T) {
 	}); err != nil {
 		t.Error(err)
 	}
-	m.stopSending(t.Context())
-	if warnings := m.unsent(); len(warnings) > 0 {
+	m.stopAuditSenders(t.Context())
+	if warnings := m.auditTargetWarnings(); len(warnings) > 0 {
 		t.Errorf("there are warnings: %q", warnings)
 	}
 

@@ -13,25 +13,25 @@ import (
 // UsageFile is the name of the database of usage totals, in the audit log directory.
 const UsageFile = "usage.db"
 
-// countUsage opens the database of usage totals. If that fails, the node still serves requests.
-func (m *Node) countUsage() {
-	hold := m.trail.Hold("usage")
+// openUsageCounter opens the database of usage totals. If that fails, the node still serves requests.
+func (n *Node) openUsageCounter() {
+	hold := n.auditLog.Hold("usage")
 	counter, err := usage.Open(usage.Config{
-		Path: filepath.Join(m.cfg.AuditDir, UsageFile), View: func() *fsm.View { return m.cluster.State().View() }, Now: m.cfg.now(), Logger: m.cfg.Log,
-		Self: m.cluster.ID(), Heard: m.copies.Heard, Lags: m.copies.Lags,
+		Path: filepath.Join(n.cfg.AuditDir, UsageFile), View: func() *fsm.View { return n.cluster.State().View() }, Now: n.cfg.now(), Logger: n.cfg.Log,
+		Self: n.cluster.ID(), Heard: n.logCopies.Heard, Lags: n.logCopies.Lags,
 		Saved: func(log string, seq uint64) {
-			if log == m.cluster.ID() {
+			if log == n.cluster.ID() {
 				hold.Done(seq)
 			}
 		},
 	})
 	if err != nil {
 		hold.Release()
-		m.usageErr = err
-		m.cfg.Log.Warn("usage is not counted until the next start", "err", err)
+		n.usageErr = err
+		n.cfg.Log.Warn("usage is not counted until the next start", "err", err)
 		return
 	}
-	m.usage = counter
+	n.usage = counter
 }
 
 // Usage implements adminapi.Node.
@@ -41,7 +41,7 @@ func (n adminNode) Usage(ctx context.Context, in *admin.GetUsageRequest) (*admin
 		return nil, &kms.Error{Code: kms.CodeValidation, Message: err.Error()}
 	}
 	if n.usage == nil {
-		return nil, uncounted(n.usageErr)
+		return nil, usageUnavailable(n.usageErr)
 	}
 	marker := ""
 	if in.Marker != nil {
@@ -49,12 +49,12 @@ func (n adminNode) Usage(ctx context.Context, in *admin.GetUsageRequest) (*admin
 	}
 	page, err := n.usage.Page(ctx, n.cluster.State().View(), month, marker, n.cfg.Prices)
 	if err != nil {
-		return nil, uncounted(err)
+		return nil, usageUnavailable(err)
 	}
 	return page, nil
 }
 
-// uncounted returns the error that explains why this node cannot report usage.
-func uncounted(err error) error {
+// usageUnavailable returns the error that explains why this node cannot report usage.
+func usageUnavailable(err error) error {
 	return &kms.Error{Code: kms.CodeServiceUnavailable, Message: "This node cannot report usage; ask another one. " + err.Error()}
 }

@@ -13,20 +13,20 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// unbackedLook is how often a node with a backup target checks for keys that are in no backup.
-const unbackedLook = time.Second
+// unbackedCheckInterval is how often a node with a backup target checks for keys that are in no backup.
+const unbackedCheckInterval = time.Second
 
 // backupCoverage tracks the keys that are missing from backups.
 type backupCoverage struct {
 	target atomic.Pointer[config.BackupTarget] // nil without backup.dir, and until it was inspected
 
 	mu                 sync.Mutex
-	anywhere, offNodes shortfall           // guarded by mu
+	anywhere, offNodes unbackedTracker     // guarded by mu
 	automatic          fsm.UnbackedCounter // guarded by mu
 }
 
-// A shortfall tracks the keys that are missing from one kind of backup.
-type shortfall struct {
+// A unbackedTracker tracks the keys that are missing from one kind of backup.
+type unbackedTracker struct {
 	counter fsm.UnbackedCounter
 	unbacked
 }
@@ -39,16 +39,16 @@ type unbacked struct {
 	since time.Time // zero if nothing is missing
 }
 
-func (u unbacked) some() bool { return u.KeyCount != admin.KeyCount{} }
+func (u unbacked) nonEmpty() bool { return u.KeyCount != admin.KeyCount{} }
 
 func (u unbacked) longerThan(d time.Duration, now time.Time) bool {
-	return u.some() && now.Sub(u.since) > d
+	return u.nonEmpty() && now.Sub(u.since) > d
 }
 
-func (s *shortfall) update(state *fsm.Snapshot, backup fsm.BackupMark, now time.Time) unbacked {
+func (s *unbackedTracker) update(state *fsm.Snapshot, backup fsm.BackupMark, now time.Time) unbacked {
 	s.Keys, s.KeyMaterials = s.counter.Count(state, backup)
 	switch made := time.UnixMilli(backup.Made); {
-	case !s.some():
+	case !s.nonEmpty():
 		s.since = time.Time{}
 	case s.since.IsZero():
 		s.since = now
@@ -60,11 +60,11 @@ func (s *shortfall) update(state *fsm.Snapshot, backup fsm.BackupMark, now time.
 
 // unbacked returns the keys that are in no backup at all, and those in no backup stored off the
 // nodes.
-func (m *Node) unbacked() (anywhere, offNodes unbacked) {
-	c := &m.coverage
+func (n *Node) unbacked() (anywhere, offNodes unbacked) {
+	c := &n.coverage
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	state, now := m.cluster.State(), m.cfg.now()() // read under the lock, so that the counters never see an older state
+	state, now := n.cluster.State(), n.cfg.now()() // read under the lock, so that the counters never see an older state
 	meta := state.View().Meta()
 	if meta == nil {
 		return anywhere, offNodes
@@ -74,19 +74,19 @@ func (m *Node) unbacked() (anywhere, offNodes unbacked) {
 }
 
 // watchUnbacked records when keys start to be missing from backups, even while a backup hangs.
-func (m *Node) watchUnbacked(ctx context.Context) {
-	for ; ctx.Err() == nil; pause(ctx, unbackedLook) {
-		m.unbacked()
+func (n *Node) watchUnbacked(ctx context.Context) {
+	for ; ctx.Err() == nil; sleep(ctx, unbackedCheckInterval) {
+		n.unbacked()
 	}
 }
 
 // targetLacksKeys reports whether an extra backup is needed. Manual backups do not replace it,
 // because the cluster does not know what happens to them.
-func (m *Node) targetLacksKeys() bool {
-	c := &m.coverage
+func (n *Node) targetLacksKeys() bool {
+	c := &n.coverage
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	state := m.cluster.State()
+	state := n.cluster.State()
 	meta := state.View().Meta()
 	if meta == nil || meta.ClusterVersion < fsm.BackupCoverage {
 		return false
@@ -102,30 +102,30 @@ func (m *Node) targetLacksKeys() bool {
 
 // reportUnbacked adds the counts of keys missing from backups, and the related warnings, to a
 // status.
-func (m *Node) reportUnbacked(meta *fsm.Cluster, out *admin.GetStatusResponse) {
-	anywhere, offNodes := m.unbacked()
+func (n *Node) reportUnbacked(meta *fsm.Cluster, out *admin.GetStatusResponse) {
+	anywhere, offNodes := n.unbacked()
 	out.Unbacked = &anywhere.KeyCount
-	target := m.coverage.target.Load()
+	target := n.coverage.target.Load()
 	if target != nil {
 		out.Warnings = append(out.Warnings, target.Warnings...)
 	}
 	if meta.ClusterVersion >= fsm.BackupCoverage {
-		if lastBackupIsUncounted(meta) && anywhere.some() {
+		if lastBackupIsUncounted(meta) && anywhere.nonEmpty() {
 			out.Unbacked = nil
-			out.Warnings = append(out.Warnings, uncountedWarnings(&m.cfg.Backups, target, anywhere, offNodes, m.cfg.now()())...)
+			out.Warnings = append(out.Warnings, uncountedWarnings(&n.cfg.Backups, target, anywhere, offNodes, n.cfg.now()())...)
 			return
 		}
 		out.OnlyOnNodes = &offNodes.KeyCount
 	} else if meta.LastBackup > 0 {
 		return // the state does not record where backups are stored, or what manual ones contain
 	}
-	out.Warnings = append(out.Warnings, coverageWarnings(&m.cfg.Backups, target, anywhere, offNodes, m.cfg.now()())...)
+	out.Warnings = append(out.Warnings, coverageWarnings(&n.cfg.Backups, target, anywhere, offNodes, n.cfg.now()())...)
 }
 
 // coverageWarnings returns the warnings about keys that exist only on the nodes. With a backup
 // target, keys may wait for up to backup.within before they cause a warning.
 func coverageWarnings(c *config.Backup, target *config.BackupTarget, anywhere, offNodes unbacked, now time.Time) []string {
-	if c.Dir == "" && anywhere.some() {
+	if c.Dir == "" && anywhere.nonEmpty() {
 		return []string{DescribeKeyCount(anywhere.KeyCount) + " are not in any backup, and automatic backups are disabled on this node: set backup.dir"}
 	}
 	var out []string
@@ -137,7 +137,7 @@ func coverageWarnings(c *config.Backup, target *config.BackupTarget, anywhere, o
 		out = append(out, fmt.Sprintf("the automatic backup of %s has been overdue since %s: check kmsd status and the log on the leader for the cause",
 			DescribeKeyCount(late.KeyCount), late.since.Add(c.Within).UTC().Format(time.RFC3339)))
 	}
-	if local := c.Dir == "" || target != nil && !target.OffNodes; local && offNodes.some() {
+	if local := c.Dir == "" || target != nil && !target.OffNodes; local && offNodes.nonEmpty() {
 		out = append(out, DescribeKeyCount(offNodes.KeyCount)+" exist only on the nodes' own disks"+
 			": set backup.dir to a bucket or a network file system, or run kmsd backup create --endpoint URL -o FILE on another host")
 	}

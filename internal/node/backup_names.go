@@ -14,9 +14,9 @@ const (
 	// backupTime is the time layout in a backup's name.
 	backupTime   = "20060102T150405Z"
 	backupSuffix = ".backup"
-	// clockError is how far in the future the time in a name may be. A backup made under a clock
+	// maxBackupClockSkew is how far in the future the time in a name may be. A backup made under a clock
 	// that was further ahead is ignored until its time is within that range.
-	clockError = time.Hour
+	maxBackupClockSkew = time.Hour
 )
 
 // backupNames generates and parses the names of one cluster's automatic backups:
@@ -39,8 +39,8 @@ func backupNamesOf(meta *fsm.Cluster) backupNames {
 	return names
 }
 
-// A madeBackup is an automatic backup.
-type madeBackup struct {
+// A backupEntry is an automatic backup.
+type backupEntry struct {
 	series string
 	at     time.Time
 	// extra is the log index of the state in an extra backup, and 0 for a regular one. It orders
@@ -49,7 +49,7 @@ type madeBackup struct {
 }
 
 // name returns the name of a backup's file.
-func (n backupNames) name(b madeBackup) string {
+func (n backupNames) name(b backupEntry) string {
 	name := b.at.Format(backupTime)
 	if b.series != "" {
 		name = b.series + "-" + name
@@ -63,7 +63,7 @@ func (n backupNames) name(b madeBackup) string {
 var backupNamePattern = regexp.MustCompile(`^kmsd-[^-]+-(?:([0-9a-f]{8})-)?(\d{8}T\d{6}Z)(?:-extra-(\d+))?\.backup$`)
 
 // parse is the inverse of name. ok is false for all other files.
-func (n backupNames) parse(name string) (b madeBackup, ok bool) {
+func (n backupNames) parse(name string) (b backupEntry, ok bool) {
 	parts := backupNamePattern.FindStringSubmatch(name)
 	if parts == nil {
 		return b, false
@@ -79,16 +79,16 @@ func (n backupNames) parse(name string) (b madeBackup, ok bool) {
 
 // owns reports whether a backup was made by this cluster, rather than by another one with the same
 // ID.
-func (n backupNames) owns(b madeBackup) bool {
+func (n backupNames) owns(b backupEntry) bool {
 	return b.series == n.series.ID || b.series == "" && b.at.UnixMilli() <= n.series.UnnamedUntil
 }
 
 // split returns the backups among files, the newest first: this cluster's, and those of other
 // clusters with the same id.
-func (n backupNames) split(files []string, now time.Time) (own, foreign []madeBackup) {
+func (n backupNames) split(files []string, now time.Time) (own, foreign []backupEntry) {
 	for _, file := range files {
 		switch b, ok := n.parse(file); {
-		case !ok || b.at.Sub(now) >= clockError:
+		case !ok || b.at.Sub(now) >= maxBackupClockSkew:
 		case n.owns(b):
 			own = append(own, b)
 		default:
@@ -100,4 +100,4 @@ func (n backupNames) split(files []string, now time.Time) (own, foreign []madeBa
 	return own, foreign
 }
 
-func newestFirst(a, b madeBackup) int { return b.at.Compare(a.at) }
+func newestFirst(a, b backupEntry) int { return b.at.Compare(a.at) }

@@ -14,63 +14,63 @@ import (
 )
 
 const (
-	// backupCheckInterval is how often a node checks whether a backup or a removal is due. backupList is the
+	// backupCheckInterval is how often a node checks whether a backup or a removal is due. backupListInterval is the
 	// longest time for which it relies on its last listing of the store.
 	backupCheckInterval = 10 * time.Second
-	backupList          = time.Hour
-	// The backoff after a failure grows from firstBackupRetry to backupRetry: one lost request must
+	backupListInterval  = time.Hour
+	// The backoff after a failure grows from firstBackupRetry to maxBackupRetry: one lost request must
 	// not delay the backup of new keys for long, and a full disk must not be refilled constantly.
 	firstBackupRetry = 30 * time.Second
-	backupRetry      = 5 * time.Minute
-	// writingLimit is the timeout for writing one backup. A file that is still unfinished after
+	maxBackupRetry   = 5 * time.Minute
+	// backupWriteTimeout is the timeout for writing one backup. A file that is still unfinished after
 	// twice that time has been abandoned.
-	writingLimit = 12 * time.Hour
+	backupWriteTimeout = 12 * time.Hour
 )
 
-// makeBackups makes automatic backups while this node is the leader. Followers only remove old
+// runBackupSchedule makes automatic backups while this node is the leader. Followers only remove old
 // backups, because each node may have its own directory.
-func (m *Node) makeBackups(ctx context.Context) {
-	if m.cfg.Backups.Dir == "" {
+func (n *Node) runBackupSchedule(ctx context.Context) {
+	if n.cfg.Backups.Dir == "" {
 		return
 	}
-	m.served.Go(func() { m.watchUnbacked(ctx) })
-	for schedule := (backupSchedule{n: adminNode{m}}); ctx.Err() == nil; pause(ctx, backupCheckInterval) {
-		schedule.look(ctx)
+	n.background.Go(func() { n.watchUnbacked(ctx) })
+	for schedule := (backupSchedule{n: adminNode{n}}); ctx.Err() == nil; sleep(ctx, backupCheckInterval) {
+		schedule.check(ctx)
 	}
 }
 
 // A backupSchedule decides when a node accesses the backup store. Only one goroutine uses it.
 type backupSchedule struct {
-	n   adminNode
-	led bool // whether the node was the leader at the previous check
+	n         adminNode
+	wasLeader bool // whether the node was the leader at the previous check
 	// next is when a regular backup or a removal is due, and nextExtra the earliest time for an
 	// extra backup.
 	next, nextExtra time.Time
 }
 
-// look makes or removes the backups that are due. Extra backups start at least half of
+// check makes or removes the backups that are due. Extra backups start at least half of
 // backup.within apart, which leaves the other half for writing one, for a retry or for an election.
-func (s *backupSchedule) look(ctx context.Context) {
+func (s *backupSchedule) check(ctx context.Context) {
 	n, cfg := s.n, &s.n.cfg.Backups
 	now, leads := n.cfg.now()(), n.cluster.Status().Leads
-	if now.Add(backupList).Before(s.next) || now.Add(max(cfg.Within, backupRetry)).Before(s.nextExtra) {
+	if now.Add(backupListInterval).Before(s.next) || now.Add(max(cfg.Within, maxBackupRetry)).Before(s.nextExtra) {
 		s.next, s.nextExtra = now, now // the clock jumped backward
 	}
 	extra := leads && !now.Before(s.nextExtra) && n.targetLacksKeys()
-	if now.Before(s.next) && leads == s.led && !extra {
+	if now.Before(s.next) && leads == s.wasLeader && !extra {
 		return
 	}
-	s.led = leads
+	s.wasLeader = leads
 	made, wait, err := n.backUp(ctx, leads, extra)
 	s.next = now.Add(wait)
 	if made != "" {
 		s.nextExtra = now.Add(cfg.Within / 2)
 		n.cfg.Log.Info("a backup was made", "file", strings.TrimSuffix(awss3.TrimProfile(cfg.Dir), "/")+"/"+made)
 	}
-	since := n.noteBackup(now, err)
+	since := n.recordBackupAttempt(now, err)
 	if err != nil && ctx.Err() == nil {
 		n.cfg.Log.Error("could not create or delete a backup", "err", err)
-		s.next = n.cfg.now()().Add(min(max(now.Sub(since), firstBackupRetry), backupRetry))
+		s.next = n.cfg.now()().Add(min(max(now.Sub(since), firstBackupRetry), maxBackupRetry))
 		if extra && made == "" {
 			s.nextExtra = s.next
 		}
@@ -84,30 +84,30 @@ type backupFailure struct {
 	err   error
 }
 
-// noteBackup records the outcome of an attempt, and returns the time of the first of the
+// recordBackupAttempt records the outcome of an attempt, and returns the time of the first of the
 // consecutive failures.
-func (m *Node) noteBackup(at time.Time, err error) time.Time {
+func (n *Node) recordBackupAttempt(at time.Time, err error) time.Time {
 	if err == nil {
-		m.backupFailing.Store(nil)
+		n.backupFailure.Store(nil)
 		return at
 	}
-	if had := m.backupFailing.Load(); had != nil {
-		at = had.since
+	if previous := n.backupFailure.Load(); previous != nil {
+		at = previous.since
 	}
-	m.backupFailing.Store(&backupFailure{at, err})
+	n.backupFailure.Store(&backupFailure{at, err})
 	return at
 }
 
 // lastBackup returns the Unix time, in seconds, of the last backup by any node.
-func (m *Node) lastBackup() float64 {
-	meta := m.cluster.State().View().Meta()
+func (n *Node) lastBackup() float64 {
+	meta := n.cluster.State().View().Meta()
 	if meta == nil {
 		return 0
 	}
 	return float64(meta.LastBackup) / 1000
 }
 
-func pause(ctx context.Context, d time.Duration) {
+func sleep(ctx context.Context, d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
@@ -125,7 +125,7 @@ type backupRound struct {
 	now   time.Time
 	// own are this cluster's backups in the store, and foreign are those of other clusters with the
 	// same ID. Both are sorted newest first.
-	own, foreign []madeBackup
+	own, foreign []backupEntry
 }
 
 // backUp makes a regular backup if this node is the leader and one is due, or else an extra one if
@@ -148,11 +148,11 @@ func (n adminNode) backUp(ctx context.Context, leads, extra bool) (name string, 
 	}
 	target.Warnings = append(target.Warnings, r.abandoned()...)
 	if regular := r.untilRegular() <= 0; leads && (regular || extra) {
-		made := madeBackup{series: r.names.series.ID, at: r.now}
+		made := backupEntry{series: r.names.series.ID, at: r.now}
 		if !regular {
 			made.extra = r.state.Index()
 		}
-		name, err = r.names.name(made), r.clear(ctx)
+		name, err = r.names.name(made), r.removePartial(ctx)
 		if failed := n.writeBackup(ctx, r, name, target.OffNodes); failed != nil {
 			return "", 0, errors.Join(failed, err)
 		}
@@ -175,7 +175,7 @@ func (n adminNode) beginRound(ctx context.Context) (*backupRound, error) {
 		return nil, err
 	}
 	r := &backupRound{cfg: &n.cfg.Backups, store: store, state: n.cluster.State(), now: n.cfg.now()().UTC()}
-	if latest := time.UnixMilli(r.state.Time()).Add(clockError).UTC(); r.now.After(latest) {
+	if latest := time.UnixMilli(r.state.Time()).Add(maxBackupClockSkew).UTC(); r.now.After(latest) {
 		r.now = latest // this node's clock is wrong, or it is cut off from the cluster
 	}
 	r.names = backupNamesOf(r.state.View().Meta())
@@ -187,7 +187,7 @@ func (n adminNode) beginRound(ctx context.Context) (*backupRound, error) {
 // untilRegular returns the time until the next regular backup is due. Extra backups do not postpone
 // it.
 func (r *backupRound) untilRegular() time.Duration {
-	i := slices.IndexFunc(r.own, func(b madeBackup) bool { return b.extra == 0 })
+	i := slices.IndexFunc(r.own, func(b backupEntry) bool { return b.extra == 0 })
 	if i < 0 {
 		return 0
 	}
@@ -198,14 +198,14 @@ func (r *backupRound) untilRegular() time.Duration {
 // extra backups that have a successor in the store, and all backups older than backup.keep. The
 // newest backup is retained unless the cluster has a newer one elsewhere, described by newest,
 // which may be nil.
-func (r *backupRound) expired(newest *fsm.KeptBackup) (old []madeBackup, wait time.Duration) {
+func (r *backupRound) expired(newest *fsm.KeptBackup) (old []backupEntry, wait time.Duration) {
 	var lastExtra uint64
 	for _, b := range r.own {
 		if r.inHistory(b) {
 			lastExtra = max(lastExtra, b.extra)
 		}
 	}
-	wait, first := backupList, true
+	wait, first := backupListInterval, true
 	for _, b := range r.own {
 		if r.inHistory(b) && b.extra < lastExtra {
 			old = append(old, b)
@@ -227,7 +227,7 @@ func (r *backupRound) expired(newest *fsm.KeptBackup) (old []madeBackup, wait ti
 // inHistory reports whether b is an extra backup of an ancestor of the current state. Only such
 // backups supersede each other: one from before a restore may be the only backup of the keys that
 // the restore removed, and one ahead of the state predates a rollback of this node's disk.
-func (r *backupRound) inHistory(b madeBackup) bool {
+func (r *backupRound) inHistory(b backupEntry) bool {
 	restored := r.state.View().Meta().Restored
 	return b.extra != 0 && restored <= b.extra && b.extra <= r.state.Index()
 }
@@ -236,7 +236,7 @@ func (r *backupRound) inHistory(b madeBackup) bool {
 // automatically: such a cluster may still be running, and its backups may contain keys that this
 // one lacks.
 func (r *backupRound) abandoned() []string {
-	i := slices.IndexFunc(r.foreign, func(b madeBackup) bool { return r.now.Sub(b.at)-2*backupList > r.cfg.Keep })
+	i := slices.IndexFunc(r.foreign, func(b backupEntry) bool { return r.now.Sub(b.at)-2*backupListInterval > r.cfg.Keep })
 	if i < 0 {
 		return nil
 	}
@@ -245,25 +245,25 @@ func (r *backupRound) abandoned() []string {
 		r.cfg.Dir, Counted(len(r.foreign)-i, "backup"), r.names.name(r.foreign[i]))}
 }
 
-// clear removes the partial files of backups that a crash interrupted.
-func (r *backupRound) clear(ctx context.Context) error {
+// removePartial removes the partial files of backups that a crash interrupted.
+func (r *backupRound) removePartial(ctx context.Context) error {
 	return r.store.Clear(ctx, r.names.prefix, func(name string) bool {
 		b, ok := r.names.parse(name)
-		return ok && r.names.owns(b) && r.now.Sub(b.at) > 2*writingLimit
+		return ok && r.names.owns(b) && r.now.Sub(b.at) > 2*backupWriteTimeout
 	})
 }
 
 // writeBackup writes the round's state to the store. It reports the backup to the cluster only
 // after the file is committed.
 func (n adminNode) writeBackup(ctx context.Context, r *backupRound, name string, offNodes bool) error {
-	ctx, cancel := context.WithTimeout(ctx, writingLimit)
+	ctx, cancel := context.WithTimeout(ctx, backupWriteTimeout)
 	defer cancel()
 	f, err := r.store.Create(ctx, name)
 	if err != nil {
 		return err
 	}
 	defer f.Abort()
-	if err := n.copyState(f, r.state); err != nil {
+	if err := n.encodeBackup(f, r.state); err != nil {
 		return err
 	}
 	if err := f.Commit(); err != nil {

@@ -149,7 +149,7 @@ func openBackupNode(t *testing.T, c *config.Config) *backupNode {
 			t.Error(err)
 		}
 	})
-	m.cluster.Serve(cluster.Handlers{Execute: m.service.Execute, Lead: m.service.Lead, Erased: m.forget})
+	m.cluster.Serve(cluster.Handlers{Execute: m.service.Execute, Lead: m.service.Lead, Erased: m.evictSecrets})
 	until(t, "the node leads", func() bool { return m.cluster.Status().Leads && m.service.Ready(t.Context()) == nil })
 	return &backupNode{adminNode: adminNode{m}, t: t, clock: clock, schedule: backupSchedule{n: adminNode{m}}}
 }
@@ -166,7 +166,7 @@ func (n *backupNode) pass(d time.Duration) {
 	for ; d > 0; d -= backupCheckInterval {
 		n.clock.ahead.Add(int64(backupCheckInterval))
 		n.unbacked()
-		n.schedule.look(n.t.Context())
+		n.schedule.check(n.t.Context())
 	}
 }
 
@@ -219,7 +219,7 @@ func (n *backupNode) wantFiles(when string, regulars, extras int) (regular, extr
 func (n *backupNode) want(when string, unbacked int, warnings ...string) {
 	n.t.Helper()
 	var s admin.GetStatusResponse
-	n.backups(&s)
+	n.addBackupStatus(&s)
 	if *s.Unbacked != (admin.KeyCount{Keys: unbacked, KeyMaterials: unbacked}) || !slices.EqualFunc(s.Warnings, warnings, strings.Contains) {
 		n.t.Fatalf("%s: in no backup are %+v with the warnings %q, want %d and %q", when, *s.Unbacked, s.Warnings, unbacked, warnings)
 	}
@@ -268,7 +268,7 @@ func TestBackupsOffNodes(t *testing.T) {
 		n.createKey()
 		n.pass(20 * time.Second)
 		var s admin.GetStatusResponse
-		if n.backups(&s); len(s.Warnings) > 0 || s.Unbacked.Keys > 9 {
+		if n.addBackupStatus(&s); len(s.Warnings) > 0 || s.Unbacked.Keys > 9 {
 			t.Fatalf("while keys are created: %+v, %q", s.Unbacked, s.Warnings)
 		}
 	}
@@ -291,7 +291,7 @@ func TestBackupsOffNodes(t *testing.T) {
 		t.Errorf("the extra backup is %s, want %s", extra[0], before[0])
 	}
 	setFault(teststore.None)
-	n.pass(backupRetry)
+	n.pass(maxBackupRetry)
 	n.want("when the bucket works again", 0)
 }
 
@@ -319,7 +319,7 @@ func TestExport(t *testing.T) {
 	n.want("after an export", 1)
 
 	w, done := blockedWriter{make(chan struct{}, 1), make(chan struct{})}, make(chan error, 2)
-	go func() { done <- n.copyState(w, n.cluster.State()) }() // as an automatic backup does
+	go func() { done <- n.encodeBackup(w, n.cluster.State()) }() // as an automatic backup does
 	<-w.began
 	go func() { done <- n.Backup(w, n.cluster.State()) }()
 	select {
@@ -426,9 +426,9 @@ func TestExtraBackupOfSlowClock(t *testing.T) {
 	t.Parallel()
 	now, s := time.Now(), testkit.Start(t)
 	s.Machine.Skip(11)
-	stale := madeBackup{at: now, extra: 10}
-	r := backupRound{cfg: &config.Backup{Keep: time.Hour}, state: s.Machine.Snapshot(), now: now, own: []madeBackup{stale, {at: now.Add(-time.Minute), extra: 11}}}
-	if old, _ := r.expired(nil); !slices.Equal(old, []madeBackup{stale}) {
+	stale := backupEntry{at: now, extra: 10}
+	r := backupRound{cfg: &config.Backup{Keep: time.Hour}, state: s.Machine.Snapshot(), now: now, own: []backupEntry{stale, {at: now.Add(-time.Minute), extra: 11}}}
+	if old, _ := r.expired(nil); !slices.Equal(old, []backupEntry{stale}) {
 		t.Errorf("removed are %+v, want %+v", old, stale)
 	}
 }
@@ -472,7 +472,7 @@ func TestExtraBackupsOfAnotherHistory(t *testing.T) {
 	s.NewKey(t)
 	r := &backupRound{cfg: &config.Backup{Keep: time.Hour}, state: s.Machine.Snapshot(), now: s.Now()}
 	for _, index := range []uint64{s.Machine.Index(), superseded, beforeRestore, s.Machine.Index() + 100} {
-		r.own = append(r.own, madeBackup{at: r.now, extra: index})
+		r.own = append(r.own, backupEntry{at: r.now, extra: index})
 	}
 	if old, _ := r.expired(nil); len(old) != 1 || old[0].extra != superseded {
 		t.Errorf("removes %+v, want only the one at index %d", old, superseded)

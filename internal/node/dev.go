@@ -95,7 +95,7 @@ func StartDev(ctx context.Context, d *DevConfig, log *slog.Logger) (_ *DevCluste
 	if err != nil {
 		return nil, err
 	}
-	file, err := d.found(ctx, dir, sealer)
+	file, err := d.loadOrCreate(ctx, dir, sealer)
 	if err != nil {
 		return nil, err
 	}
@@ -125,8 +125,8 @@ func (d *DevConfig) sealer(dir string) (seal.Sealer, error) {
 
 const devFileName = "dev.json"
 
-// found returns the cluster's description, creating the cluster first if it does not exist.
-func (d *DevConfig) found(ctx context.Context, dir string, sealer seal.Sealer) (devFile, error) {
+// loadOrCreate returns the cluster's description, creating the cluster first if it does not exist.
+func (d *DevConfig) loadOrCreate(ctx context.Context, dir string, sealer seal.Sealer) (devFile, error) {
 	path := filepath.Join(dir, devFileName)
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -195,15 +195,15 @@ func (c *DevCluster) StartNode(ctx context.Context, d *DevConfig, i int, id, dir
 	if d.AdminSockets {
 		cfg.AdminSocket = filepath.Join(dir, SocketName)
 	}
-	m, err := Open(ctx, cfg)
+	n, err := Open(ctx, cfg)
 	if err != nil {
 		return errors.Join(err, api.Close(), metrics.Close())
 	}
 	c.mu.Lock()
-	c.addrs[id] = m.cluster.Addr().String()
+	c.addrs[id] = n.cluster.Addr().String()
 	c.mu.Unlock()
-	m.Serve(ctx)
-	c.Nodes = append(c.Nodes, m)
+	n.Serve(ctx)
+	c.Nodes = append(c.Nodes, n)
 	c.log.Info("node started", "index", i, "endpoint", c.Endpoint(i), "metrics", "http://"+metrics.Addr().String()+"/metrics", "node", id)
 	return nil
 }
@@ -234,24 +234,24 @@ func (c *DevCluster) resolve(nodeID string) (string, bool) {
 	return addr, ok
 }
 
-// readyPoll is how often a starting cluster checks whether it is ready.
-const readyPoll = 20 * time.Millisecond
+// devReadyPollInterval is how often a starting cluster checks whether it is ready.
+const devReadyPollInterval = 20 * time.Millisecond
 
 // WaitReady blocks until every node is ready to serve requests.
 func (c *DevCluster) WaitReady(ctx context.Context) error {
-	tick := time.NewTicker(readyPoll)
+	tick := time.NewTicker(devReadyPollInterval)
 	defer tick.Stop()
-	for _, m := range c.Nodes {
+	for _, n := range c.Nodes {
 		for {
-			err := m.service.Ready(ctx)
+			err := n.service.Ready(ctx)
 			if err == nil {
 				break
 			}
 			select {
 			case <-ctx.Done():
 				return fmt.Errorf("the cluster did not become ready: %w", err)
-			case <-m.cluster.Fatal():
-				code, err := m.cluster.FatalError()
+			case <-n.cluster.Fatal():
+				code, err := n.cluster.FatalError()
 				return &cluster.ExitError{Code: code, Err: err}
 			case <-tick.C:
 			}
@@ -268,8 +268,8 @@ func (c *DevCluster) readRoot(ctx context.Context, d *DevConfig, file devFile) e
 	if err := c.WaitReady(starting); err != nil {
 		return err
 	}
-	node := c.Nodes[0].cluster
-	view, err := node.View(starting)
+	member := c.Nodes[0].cluster
+	view, err := member.View(starting)
 	if err != nil {
 		return err
 	}
@@ -277,7 +277,7 @@ func (c *DevCluster) readRoot(ctx context.Context, d *DevConfig, file devFile) e
 	if !ok {
 		return fmt.Errorf("access key %s of %s does not exist", file.AccessKeyID, devFileName)
 	}
-	secret, err := node.Keyring().Open(service.SecretPurpose, key.ID, key.Secret)
+	secret, err := member.Keyring().Open(service.SecretPurpose, key.ID, key.Secret)
 	if err != nil {
 		return fmt.Errorf("decrypting the root credential: %w", err)
 	}
@@ -293,8 +293,8 @@ func (c *DevCluster) Wait(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	ends := make(chan error, len(c.Nodes))
-	for _, m := range c.Nodes {
-		go func() { ends <- m.Wait(ctx) }()
+	for _, n := range c.Nodes {
+		go func() { ends <- n.Wait(ctx) }()
 	}
 	err := <-ends
 	cancel()
@@ -308,18 +308,18 @@ func (c *DevCluster) Wait(ctx context.Context) error {
 // transferring leadership.
 func (c *DevCluster) Stop(ctx context.Context) error {
 	followers, leaders := c.Nodes, []*Node(nil)
-	if i := slices.IndexFunc(c.Nodes, func(m *Node) bool { return m.cluster.Status().Leads }); i >= 0 {
+	if i := slices.IndexFunc(c.Nodes, func(n *Node) bool { return n.cluster.Status().Leads }); i >= 0 {
 		followers, leaders = slices.Delete(slices.Clone(c.Nodes), i, i+1), c.Nodes[i:i+1]
 	}
 	return errors.Join(stopAll(ctx, followers), stopAll(ctx, leaders), c.remove())
 }
 
 // stopAll stops the nodes concurrently.
-func stopAll(ctx context.Context, members []*Node) error {
-	errs := make([]error, len(members))
+func stopAll(ctx context.Context, nodes []*Node) error {
+	errs := make([]error, len(nodes))
 	var wg sync.WaitGroup
-	for i, m := range members {
-		wg.Go(func() { errs[i] = m.Stop(ctx) })
+	for i, n := range nodes {
+		wg.Go(func() { errs[i] = n.Stop(ctx) })
 	}
 	wg.Wait()
 	return errors.Join(errs...)

@@ -153,7 +153,7 @@ func TestDestroyedSecretsLeaveMemory(t *testing.T) {
 		if n := m.materials.Len(); n != 1 {
 			t.Errorf("%d opened materials, want that of the other key", n)
 		}
-		m.forget(nil)
+		m.evictSecrets(nil)
 		if n := m.materials.Len(); n != 0 {
 			t.Errorf("%d opened materials after all were forgotten", n)
 		}
@@ -170,7 +170,7 @@ func TestDestroyedSecretsWarning(t *testing.T) {
 	n := adminNode{&Node{}}
 	for age, want := range map[time.Duration]bool{0: false, 23 * time.Hour: false, 25 * time.Hour: true} {
 		s := &cluster.Status{Remnant: &cluster.Remnant{Index: 1, Since: time.Now().Add(-age)}}
-		if got := strings.Contains(strings.Join(n.warn(s), "\n"), "may still be on the disk"); got != want {
+		if got := strings.Contains(strings.Join(n.nodeWarnings(s), "\n"), "may still be on the disk"); got != want {
 			t.Errorf("after %v: warned %v, want %v", age, got, want)
 		}
 	}

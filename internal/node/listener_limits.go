@@ -30,10 +30,10 @@ type APILimits struct {
 	Share       int // percent; 0 for the API's default
 }
 
-// chosen returns the limits with defaults for those that the operator left at 0: a quarter of the
+// withDefaults returns the limits with defaults for those that the operator left at 0: a quarter of the
 // memory for connections and an eighth for requests. The garbage collector may double both, which
 // leaves a quarter for everything else.
-func (l APILimits) chosen(memory int64, files uint64) APILimits {
+func (l APILimits) withDefaults(memory int64, files uint64) APILimits {
 	if l.Connections == 0 {
 		l.Connections = int(max(1, min(maxConnections, memory/4/connectionMemory, int64(min(files/2, maxConnections)))))
 	}
@@ -100,9 +100,9 @@ func openFiles() uint64 {
 	return limit.Cur
 }
 
-// limitsHere applies chosen with this process's available memory and open file limit.
-func (l APILimits) limitsHere() APILimits {
-	return l.chosen(AvailableMemory(), openFiles())
+// forThisProcess applies withDefaults with this process's available memory and open file limit.
+func (l APILimits) forThisProcess() APILimits {
+	return l.withDefaults(AvailableMemory(), openFiles())
 }
 
 // AvailableMemory returns the memory that this process may use, in bytes, as determined on the first

@@ -66,7 +66,7 @@ func TestLimitsFollowTheMemory(t *testing.T) {
 		{APILimits{}, 4 << 30, 1<<64 - 1, APILimits{Connections: 5242, Memory: 512}},
 		{APILimits{Connections: 7, Memory: 9, Share: 11}, 1 << 30, 1024, APILimits{Connections: 7, Memory: 9, Share: 11}},
 	} {
-		if got := tt.set.chosen(tt.memory, tt.files); got != tt.want {
+		if got := tt.set.withDefaults(tt.memory, tt.files); got != tt.want {
 			t.Errorf("%+v of %d bytes and %d files: got %+v, want %+v", tt.set, tt.memory, tt.files, got, tt.want)
 		}
 	}

@@ -13,21 +13,21 @@ import (
 	"github.com/kmsd/kmsd/wire/xks"
 )
 
-// openStores returns the TLS configuration of the XKS listener, or nil if there is no such
+// xksTLSConfig returns the TLS configuration of the XKS listener, or nil if there is no such
 // listener.
-func (m *Node) openStores() (*tls.Config, error) {
-	cfg := &m.cfg.XKS
-	if m.cfg.XKSListener == nil {
+func (n *Node) xksTLSConfig() (*tls.Config, error) {
+	cfg := &n.cfg.XKS
+	if n.cfg.XKSListener == nil {
 		return nil, nil
 	}
-	source := m.source
+	source := n.apiCerts
 	if cfg.Cert != "" {
 		var err error
 		// No metrics are registered, because they would collide with those of the API certificate.
-		if m.storeSource, err = apitls.FromFiles(apitls.Config{Logger: m.cfg.Log.With("for", "xks.cert"), Now: m.cfg.now()}, cfg.Cert, cfg.Key); err != nil {
+		if n.xksCerts, err = apitls.FromFiles(apitls.Config{Logger: n.cfg.Log.With("for", "xks.cert"), Now: n.cfg.now()}, cfg.Cert, cfg.Key); err != nil {
 			return nil, fmt.Errorf("loading xks.cert and xks.key: %w", err)
 		}
-		source = m.storeSource
+		source = n.xksCerts
 	}
 	return cfg.ServerTLS(source)
 }
@@ -36,15 +36,15 @@ func (m *Node) openStores() (*tls.Config, error) {
 // AWS KMS's timeout is left for the response.
 const healthQueryTimeout = 80 * time.Millisecond
 
-// fleet describes the members for AWS KMS, this node first. A member that does not respond in time,
+// xksFleet describes the members for AWS KMS, this node first. A member that does not respond in time,
 // or reports that it is not ready, is listed as unavailable.
-func (m *Node) fleet(ctx context.Context) []xks.Manager {
+func (n *Node) xksFleet(ctx context.Context) []xks.Manager {
 	ctx, cancel := context.WithTimeout(ctx, healthQueryTimeout)
 	defer cancel()
-	reports := m.cluster.Reports(ctx)
-	out := []xks.Manager{{ID: m.cluster.ID(), Model: "kmsd " + version.Current().Version, Health: xks.HealthActive}}
-	for _, other := range m.cluster.KnownMembers() {
-		if other.ID == m.cluster.ID() || other.Role == cluster.RoleAdmitted {
+	reports := n.cluster.Reports(ctx)
+	out := []xks.Manager{{ID: n.cluster.ID(), Model: "kmsd " + version.Current().Version, Health: xks.HealthActive}}
+	for _, other := range n.cluster.KnownMembers() {
+		if other.ID == n.cluster.ID() || other.Role == cluster.RoleAdmitted {
 			continue
 		}
 		report, answers := reports[other.ID]

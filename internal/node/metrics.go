@@ -8,29 +8,29 @@ import (
 	"github.com/kmsd/kmsd/internal/version"
 )
 
-// registerOwn registers the metrics that describe the node as a whole.
-func (m *Node) registerOwn(registry prometheus.Registerer) {
+// registerNodeMetrics registers the metrics that describe the node as a whole.
+func (n *Node) registerNodeMetrics(registry prometheus.Registerer) {
 	build := prometheus.NewGaugeVec(prometheus.GaugeOpts{
 		Name: "kmsd_build_info", Help: "Always 1. The labels give the release, the source revision, the Go version, and the node's ID and name.",
 	}, []string{"version", "revision", "go", "node", "name"})
 	v := version.Current()
-	build.WithLabelValues(v.Version, v.Revision, v.Go, m.cluster.ID(), m.cfg.Name).Set(1)
+	build.WithLabelValues(v.Version, v.Revision, v.Go, n.cluster.ID(), n.cfg.Name).Set(1)
 	registry.MustRegister(build,
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "kmsd_warnings", Help: "Number of warnings in kmsd status, excluding the failure tolerance warning.",
-		}, func() float64 { return float64(len(adminNode{m}.local(context.Background()).Warnings)) }),
+		}, func() float64 { return float64(len(adminNode{n}.localStatus(context.Background()).Warnings)) }),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "kmsd_cluster_last_backup_timestamp_seconds", Help: "Unix time of the cluster's latest backup by any node, or 0 if there has been none."}, m.lastBackup),
+			Name: "kmsd_cluster_last_backup_timestamp_seconds", Help: "Unix time of the cluster's latest backup by any node, or 0 if there has been none."}, n.lastBackup),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "kmsd_cluster_unbacked_keys", Help: "Number of keys that are not in any backup.",
 		}, func() float64 {
-			lacking, _ := m.unbacked()
+			lacking, _ := n.unbacked()
 			return float64(lacking.Keys)
 		}),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "kmsd_cluster_unbacked_key_materials", Help: "Number of key materials that are not in any backup, from new keys, rotations and imports.",
 		}, func() float64 {
-			lacking, _ := m.unbacked()
+			lacking, _ := n.unbacked()
 			return float64(lacking.KeyMaterials)
 		}))
 }

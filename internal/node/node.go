@@ -46,47 +46,47 @@ const (
 
 // Node is a running kmsd node: a Raft member, the request pipeline, the audit log and the listeners.
 type Node struct {
-	cfg     Config
-	cluster *cluster.Node
-	trail   *audit.Log
-	copies  *nodelogs.Logs     // copies of the other members' audit logs
-	senders []*delivery.Sender // send audit records to the audit targets
-	index   *trail.Index       // search index over the records of all nodes
-	usage   *usage.Counter     // nil if the usage database could not be opened
+	cfg       Config
+	cluster   *cluster.Node
+	auditLog  *audit.Log
+	logCopies *nodelogs.Logs     // copies of the other members' audit logs
+	senders   []*delivery.Sender // send audit records to the audit targets
+	index     *trail.Index       // search index over the records of all nodes
+	usage     *usage.Counter     // nil if the usage database could not be opened
 	// usageErr is why the usage database could not be opened.
-	usageErr error
-	service  *service.Service
-	proxies  *xksclient.Client // client for the XKS proxies of custom key stores
+	usageErr  error
+	service   *service.Service
+	xksClient *xksclient.Client // client for the XKS proxies of custom key stores
 	// materials and verifier cache decrypted secrets in memory.
 	materials *kmscrypto.MaterialCache
 	verifier  *sigv4.Verifier
-	source    *apitls.Source // provides the API certificate; nil for plain HTTP
+	apiCerts  *apitls.Source // provides the API certificate; nil for plain HTTP
 	// storeSource provides the XKS listener's certificate, if it has its own.
-	storeSource *apitls.Source
-	volumes     []watched
-	api         *httpapi.Server
-	metrics     *http.Server
-	admin       *net.UnixListener // nil without an admin socket
-	tracer      *tracer           // nil without traces
+	xksCerts *apitls.Source
+	volumes  []monitoredVolume
+	api      *httpapi.Server
+	metrics  *http.Server
+	admin    *net.UnixListener // nil without an admin socket
+	tracer   *tracer           // nil without traces
 
-	due           []*service.DueWork            // deletion, expiry and rotation of keys
-	backing       sync.Mutex                    // held while a backup is written for a caller
-	coverage      backupCoverage                // which keys the backups lack
-	trust         outdatedTrust                 // counts outdated trust policies for a status warning
-	backupFailing atomic.Pointer[backupFailure] // nil if the last attempt worked
-	sealed        sealed                        // serves the admin socket while the node is sealed
-	sealTrouble   atomic.Pointer[[]string]      // warnings about seals that can no longer unseal the node; nil at first
+	scheduledTasks []*service.DueWork            // deletion, expiry and rotation of keys
+	backupMu       sync.Mutex                    // held while a backup is written for a caller
+	coverage       backupCoverage                // which keys the backups lack
+	trust          outdatedTrust                 // counts outdated trust policies for a status warning
+	backupFailure  atomic.Pointer[backupFailure] // nil if the last attempt worked
+	unseal         unsealServer                  // serves the admin socket while the node is sealed
+	sealWarnings   atomic.Pointer[[]string]      // warnings about seals that can no longer unseal the node; nil at first
 
-	draining atomic.Bool // /readyz answers 503, so that load balancers use other nodes
-	served   sync.WaitGroup
-	ending   context.CancelFunc // cancels the background tasks
-	failed   chan error         // receives the first fatal error of a listener
+	draining       atomic.Bool // /readyz answers 503, so that load balancers use other nodes
+	background     sync.WaitGroup
+	stopBackground context.CancelFunc // cancels the background tasks
+	failed         chan error         // receives the first fatal error of a listener
 }
 
 // Open opens the node in a data directory, and blocks until it is unsealed. The caller then calls
 // Serve, and finally Stop. An error that calls for a particular exit code wraps a *cluster.ExitError.
 func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
-	m := &Node{
+	n := &Node{
 		cfg: cfg, failed: make(chan error, 1),
 		materials: kmscrypto.NewMaterialCache(cachedMaterials), verifier: sigv4.NewVerifier(cachedSigningKeys),
 	}
@@ -101,210 +101,210 @@ func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 			func() float64 { return float64(cfg.DroppedLogLines()) }))
 	}
 	if cfg.ReserveDisk {
-		m.giveBackReserve()
+		n.releaseReserve()
 	}
-	m.watchSeals()
-	m.cluster, err = cluster.Open(ctx, cluster.Config{
-		DataDir: cfg.DataDir, Seal: cfg.Seal, Waiting: m.waitForSeal, Again: m.sealed.again, Unsealed: m.listen, ListenAddr: cfg.ClusterAddr, Advertise: cfg.Advertise, APIAddress: cfg.APIAddress, Name: cfg.Name,
+	n.prepareSeals()
+	n.cluster, err = cluster.Open(ctx, cluster.Config{
+		DataDir: cfg.DataDir, Seal: cfg.Seal, Waiting: n.waitForSeal, Again: n.unseal.retry, Unsealed: n.listen, ListenAddr: cfg.ClusterAddr, Advertise: cfg.Advertise, APIAddress: cfg.APIAddress, Name: cfg.Name,
 		Gossip: cfg.Advertise != "", Peers: cfg.Peers, Resolve: cfg.Resolve, Logger: cfg.Log, Registerer: registry, Clock: cfg.Clock,
 	})
-	err = errors.Join(err, m.sealed.close())
+	err = errors.Join(err, n.unseal.close())
 	if err != nil {
 		return nil, err
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, m.Stop(ctx))
+			err = errors.Join(err, n.Stop(ctx))
 		}
 	}()
-	m.trail, err = audit.Open(audit.Config{
-		Dir: cfg.AuditDir, Node: cfg.Name, Sync: cfg.AuditSync, Logger: cfg.Log, Registerer: registry, Now: cfg.now(), Keep: cfg.AuditRetention, OwnEvent: m.auditEvent,
+	n.auditLog, err = audit.Open(audit.Config{
+		Dir: cfg.AuditDir, Node: cfg.Name, Sync: cfg.AuditSync, Logger: cfg.Log, Registerer: registry, Now: cfg.now(), Keep: cfg.AuditRetention, OwnEvent: n.auditEvent,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("opening the audit log: %w", err)
 	}
-	if err = m.openCopies(registry); err != nil {
+	if err = n.openCopies(registry); err != nil {
 		return nil, err
 	}
-	if err = m.sendRecords(ctx, registry); err != nil {
+	if err = n.startAuditSenders(ctx, registry); err != nil {
 		return nil, err
 	}
-	m.countUsage()
-	if err = m.watchVolumes(registry); err != nil {
+	n.openUsageCounter()
+	if err = n.watchVolumes(registry); err != nil {
 		return nil, err
 	}
-	err = m.openAPI(registry)
-	return m, err
+	err = n.openAPI(registry)
+	return n, err
 }
 
 // listen creates the listeners, unless the caller has provided them.
-func (m *Node) listen() (err error) {
-	if m.cfg.Listen != nil {
-		m.cfg.APIListeners, m.cfg.MetricsListener, m.cfg.XKSListener, err = m.cfg.Listen()
+func (n *Node) listen() (err error) {
+	if n.cfg.Listen != nil {
+		n.cfg.APIListeners, n.cfg.MetricsListener, n.cfg.XKSListener, err = n.cfg.Listen()
 	}
 	return err
 }
 
 // openAPI creates the request pipeline and the HTTP servers in front of it.
-func (m *Node) openAPI(registry Registry) (err error) {
-	cfg := &m.cfg
-	m.proxies = xksclient.New(xksclient.Config{Members: m.memberAddresses, Now: cfg.now(), Logger: cfg.Log, Registerer: registry})
-	kmsConfig := kmsapi.Config{Keyring: m.cluster.Keyring(), Materials: m.materials, Proxies: m.proxies, Modules: cfg.HSMs.ByCluster}
-	m.index = trail.NewIndex(filepath.Join(cfg.AuditDir, trail.IndexDir), cfg.Log)
-	tokens, source := m.openIdentities()
-	rows := slices.Concat(kmsapi.Rows(kmsConfig), kmsapi.StoreRows(kmsConfig, m.fleet), iamapi.Rows(iamapi.Config{Keyring: m.cluster.Keyring(), WebIdentity: tokens}), trailapi.Rows(trailapi.Config{Search: m.index.Search}))
-	m.due = kmsapi.Due(kmsConfig)
-	m.registerOwn(registry)
-	var node adminapi.Node = adminNode{m}
+func (n *Node) openAPI(registry Registry) (err error) {
+	cfg := &n.cfg
+	n.xksClient = xksclient.New(xksclient.Config{Members: n.memberAddresses, Now: cfg.now(), Logger: cfg.Log, Registerer: registry})
+	kmsConfig := kmsapi.Config{Keyring: n.cluster.Keyring(), Materials: n.materials, Proxies: n.xksClient, Modules: cfg.HSMs.ByCluster}
+	n.index = trail.NewIndex(filepath.Join(cfg.AuditDir, trail.IndexDir), cfg.Log)
+	tokens, source := n.newOIDCVerifier()
+	rows := slices.Concat(kmsapi.Rows(kmsConfig), kmsapi.StoreRows(kmsConfig, n.xksFleet), iamapi.Rows(iamapi.Config{Keyring: n.cluster.Keyring(), WebIdentity: tokens}), trailapi.Rows(trailapi.Config{Search: n.index.Search}))
+	n.scheduledTasks = kmsapi.Due(kmsConfig)
+	n.registerNodeMetrics(registry)
+	var backend adminapi.Node = adminNode{n}
 	if cfg.InProcess {
-		node = devNode{adminNode{m}}
+		backend = devNode{adminNode{n}}
 	}
 	rows = append(rows, adminapi.Rows(adminapi.Config{
-		Node: node, Keyring: m.cluster.Keyring(), CheckMaterial: func(rec *fsm.Material) error { return kmsapi.CheckMaterial(m.cluster.Keyring(), rec) },
-		CheckRecipients: backup.CheckRecipients, SearchAudit: m.searchAudit,
+		Node: backend, Keyring: n.cluster.Keyring(), CheckMaterial: func(rec *fsm.Material) error { return kmsapi.CheckMaterial(n.cluster.Keyring(), rec) },
+		CheckRecipients: backup.CheckRecipients, SearchAudit: n.searchAudit,
 	})...)
-	m.service = service.New(service.Config{
-		Cluster: m.cluster, Keys: m.cluster.Keyring(), Trail: m.recorder(), Rows: rows, Due: m.due, Managed: kmsapi.Managed(kmsConfig), Logger: cfg.Log, Now: cfg.now(),
+	n.service = service.New(service.Config{
+		Cluster: n.cluster, Keys: n.cluster.Keyring(), Trail: n.auditDestination(), Rows: rows, Due: n.scheduledTasks, Managed: kmsapi.Managed(kmsConfig), Logger: cfg.Log, Now: cfg.now(),
 		UsageEvery: cfg.LastUseInterval, Registerer: registry, Drain: cfg.DrainTime, Roots: cfg.AttestationRoots, Answer: source.Answer,
 	})
 	var secured *tls.Config
 	if cfg.ServeTLS {
-		if m.source, err = m.certificates(registry); err != nil {
+		if n.apiCerts, err = n.certificates(registry); err != nil {
 			return err
 		}
-		secured = m.source.TLS()
+		secured = n.apiCerts.TLS()
 	}
-	storesTLS, err := m.openStores()
+	storesTLS, err := n.xksTLSConfig()
 	if err != nil {
 		return err
 	}
 	var trace func(*httpapi.Traced)
 	if cfg.TracesURL != "" {
-		if m.tracer, err = newTracer(cfg.TracesURL, cfg.Name, cfg.Log); err != nil {
+		if n.tracer, err = newTracer(cfg.TracesURL, cfg.Name, cfg.Log); err != nil {
 			return err
 		}
-		trace = m.tracer.tell
+		trace = n.tracer.record
 	}
-	limits := cfg.Limits.limitsHere()
-	m.api, err = httpapi.New(httpapi.Config{
-		Backend: httpapi.Wrap(m.service), Verifier: m.verifier, Logger: cfg.Log, Registerer: registry, Now: cfg.now(),
-		Admin: httpapi.WrapAdmin(m.service), TLS: secured, StoresTLS: storesTLS, ProxyCIDRs: cfg.TrustedProxies, Drain: cfg.DrainTime, Trace: trace,
+	limits := cfg.Limits.forThisProcess()
+	n.api, err = httpapi.New(httpapi.Config{
+		Backend: httpapi.Wrap(n.service), Verifier: n.verifier, Logger: cfg.Log, Registerer: registry, Now: cfg.now(),
+		Admin: httpapi.WrapAdmin(n.service), TLS: secured, StoresTLS: storesTLS, ProxyCIDRs: cfg.TrustedProxies, Drain: cfg.DrainTime, Trace: trace,
 		MaxConnections: limits.Connections, MaxMemory: int64(limits.Memory) << 20, MaxShare: limits.Share,
 	})
 	if err != nil {
 		return err
 	}
-	m.metrics = httpapi.NewMetricsServer(registry, cfg.Log)
+	n.metrics = httpapi.NewMetricsServer(registry, cfg.Log)
 	if cfg.AdminSocket != "" {
-		m.admin, err = httpapi.ListenAdmin(cfg.AdminSocket)
+		n.admin, err = httpapi.ListenAdmin(cfg.AdminSocket)
 	}
 	return err
 }
 
 // Serve starts the listeners and the background tasks, and returns. They run until Stop is called,
 // even if ctx is canceled.
-func (m *Node) Serve(ctx context.Context) {
-	m.cluster.Serve(cluster.Handlers{Execute: m.service.Execute, Lead: m.service.Lead, Erased: m.forget, Report: adminNode{m}.report, Records: m.copies.Answer})
-	ctx, m.ending = context.WithCancel(context.WithoutCancel(ctx))
-	m.runVolumes(ctx)
-	if len(m.cfg.Seals) > 0 {
-		go m.trySeals(ctx) // Stop does not wait for it, because a device could hang
+func (n *Node) Serve(ctx context.Context) {
+	n.cluster.Serve(cluster.Handlers{Execute: n.service.Execute, Lead: n.service.Lead, Erased: n.evictSecrets, Report: adminNode{n}.report, Records: n.logCopies.Answer})
+	ctx, n.stopBackground = context.WithCancel(context.WithoutCancel(ctx))
+	n.runVolumes(ctx)
+	if len(n.cfg.Seals) > 0 {
+		go n.checkSeals(ctx) // Stop does not wait for it, because a device could hang
 	}
-	m.served.Go(func() { m.copies.Run(ctx) })
-	m.served.Go(func() { m.service.GatherUsage(ctx) })
-	m.served.Go(func() { m.makeBackups(ctx) })
-	m.served.Go(func() { m.watchTrust(ctx) })
-	m.served.Go(func() { m.proxies.Watch(ctx, kmsapi.ConnectedProxies(m.cluster.Keyring(), m.cluster.State)) })
-	m.followRecords(ctx)
-	if m.source != nil {
-		m.served.Go(func() { m.source.Run(ctx) })
+	n.background.Go(func() { n.logCopies.Run(ctx) })
+	n.background.Go(func() { n.service.GatherUsage(ctx) })
+	n.background.Go(func() { n.runBackupSchedule(ctx) })
+	n.background.Go(func() { n.watchTrust(ctx) })
+	n.background.Go(func() { n.xksClient.Watch(ctx, kmsapi.ConnectedProxies(n.cluster.Keyring(), n.cluster.State)) })
+	n.followRecords(ctx)
+	if n.apiCerts != nil {
+		n.background.Go(func() { n.apiCerts.Run(ctx) })
 	}
-	if m.storeSource != nil {
-		m.served.Go(func() { m.storeSource.Run(ctx) })
+	if n.xksCerts != nil {
+		n.background.Go(func() { n.xksCerts.Run(ctx) })
 	}
-	if m.cfg.XKSListener != nil {
-		m.served.Go(func() { m.note(m.api.ServeStores(m.cfg.XKSListener)) })
+	if n.cfg.XKSListener != nil {
+		n.background.Go(func() { n.reportFailure(n.api.ServeStores(n.cfg.XKSListener)) })
 	}
-	if m.admin != nil {
-		m.served.Go(func() { m.note(m.api.ServeAdmin(m.admin)) })
+	if n.admin != nil {
+		n.background.Go(func() { n.reportFailure(n.api.ServeAdmin(n.admin)) })
 	}
-	for _, l := range m.cfg.APIListeners {
-		m.served.Go(func() { m.note(m.api.Serve(l)) })
+	for _, l := range n.cfg.APIListeners {
+		n.background.Go(func() { n.reportFailure(n.api.Serve(l)) })
 	}
-	m.served.Go(func() {
-		if err := m.metrics.Serve(httpapi.ListenMetrics(m.cfg.MetricsListener)); !errors.Is(err, http.ErrServerClosed) {
-			m.note(err)
+	n.background.Go(func() {
+		if err := n.metrics.Serve(httpapi.ListenMetrics(n.cfg.MetricsListener)); !errors.Is(err, http.ErrServerClosed) {
+			n.reportFailure(err)
 		}
 	})
 }
 
-// forget drops the cached secrets of destroyed keys and access keys. If ids is nil, it is not known
+// evictSecrets drops the cached secrets of destroyed keys and access keys. If ids is nil, it is not known
 // which keys were destroyed, so it drops all cached secrets.
-func (m *Node) forget(ids []string) {
+func (n *Node) evictSecrets(ids []string) {
 	if ids == nil {
-		m.materials.PurgeAll()
-		m.verifier.ForgetAll()
+		n.materials.PurgeAll()
+		n.verifier.ForgetAll()
 	}
 	for _, id := range ids {
-		m.materials.Purge(id)
-		m.verifier.Forget(id)
+		n.materials.Purge(id)
+		n.verifier.Forget(id)
 	}
 }
 
-// note passes the first non-nil error to Wait.
-func (m *Node) note(err error) {
+// reportFailure passes the first non-nil error to Wait.
+func (n *Node) reportFailure(err error) {
 	if err == nil {
 		return
 	}
 	select {
-	case m.failed <- err:
+	case n.failed <- err:
 	default:
 	}
 }
 
 const (
-	// trailCheck is how often the audit log's health is checked.
-	trailCheck = 500 * time.Millisecond
-	// trailRetry is how often a node tries to reopen an audit log that has failed.
-	trailRetry = 2 * time.Second
+	// auditCheckInterval is how often the audit log's health is checked.
+	auditCheckInterval = 500 * time.Millisecond
+	// auditReopenInterval is how often a node tries to reopen an audit log that has failed.
+	auditReopenInterval = 2 * time.Second
 )
 
 // Wait blocks until ctx is done and returns nil, or until the node fails and returns the cause. A
 // fatal error of the Raft member is a *cluster.ExitError. While it waits, it reopens an audit log that
 // has failed.
-func (m *Node) Wait(ctx context.Context) error {
+func (n *Node) Wait(ctx context.Context) error {
 	ctx, end := context.WithCancel(ctx)
 	var beside sync.WaitGroup
-	beside.Go(func() { m.watchTrail(ctx) })
+	beside.Go(func() { n.watchAuditLog(ctx) })
 	defer beside.Wait()
 	defer end()
 	select {
 	case <-ctx.Done():
 		return nil
-	case err := <-m.failed:
+	case err := <-n.failed:
 		return err
-	case <-m.cluster.Fatal():
-		code, err := m.cluster.FatalError()
+	case <-n.cluster.Fatal():
+		code, err := n.cluster.FatalError()
 		return &cluster.ExitError{Code: code, Err: err}
 	}
 }
 
-// watchTrail tries to reopen the audit log after a write failure, until ctx is canceled. A node
+// watchAuditLog tries to reopen the audit log after a write failure, until ctx is canceled. A node
 // that cannot write its audit log can neither serve requests nor be the leader. The process keeps
 // running, so that the operator can query the cause, and the node resumes serving once there is
 // disk space.
-func (m *Node) watchTrail(ctx context.Context) {
-	tick := time.NewTicker(trailCheck)
+func (n *Node) watchAuditLog(ctx context.Context) {
+	tick := time.NewTicker(auditCheckInterval)
 	defer tick.Stop()
 	var tried time.Time
 	for {
-		if m.trail.Healthy() != nil && time.Since(tried) > trailRetry {
+		if n.auditLog.Healthy() != nil && time.Since(tried) > auditReopenInterval {
 			tried = time.Now()
-			trying, cancel := context.WithTimeout(ctx, trailRetry) // the disk may hang
-			_ = m.trail.Reopen(trying)                             // Healthy reports the outcome
+			trying, cancel := context.WithTimeout(ctx, auditReopenInterval) // the disk may hang
+			_ = n.auditLog.Reopen(trying)                                   // Healthy reports the outcome
 			cancel()
 		}
-		m.cluster.Ail(m.service.Records())
+		n.cluster.Ail(n.service.Records())
 		select {
 		case <-ctx.Done():
 			return
@@ -315,77 +315,77 @@ func (m *Node) watchTrail(ctx context.Context) {
 
 // Drain makes /readyz return 503 and keeps serving for Config.DrainTime, so that load balancers stop
 // sending requests before the node refuses them.
-func (m *Node) Drain(ctx context.Context) {
-	m.draining.Store(true)
-	m.cfg.Log.Info("node draining", "duration", m.cfg.DrainTime)
+func (n *Node) Drain(ctx context.Context) {
+	n.draining.Store(true)
+	n.cfg.Log.Info("node draining", "duration", n.cfg.DrainTime)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() { // stop draining if the node fails, since it then serves no calls
 		select {
-		case <-m.cluster.Fatal():
+		case <-n.cluster.Fatal():
 			cancel()
 		case <-ctx.Done():
 		}
 	}()
-	m.api.Drain(ctx)
+	n.api.Drain(ctx)
 }
 
-// retire drains the node and returns when no call is in flight. Call resume to serve again.
-func (m *Node) retire(ctx context.Context) error {
-	m.Drain(ctx)
-	return m.api.Quiesce(ctx)
+// quiesce drains the node and returns when no call is in flight. Call resume to serve again.
+func (n *Node) quiesce(ctx context.Context) error {
+	n.Drain(ctx)
+	return n.api.Quiesce(ctx)
 }
 
-// resume undoes retire.
-func (m *Node) resume() {
-	m.api.Resume()
-	m.draining.Store(false)
-	m.cfg.Log.Info("node resumed serving")
+// resume undoes quiesce.
+func (n *Node) resume() {
+	n.api.Resume()
+	n.draining.Store(false)
+	n.cfg.Log.Info("node resumed serving")
 }
 
 // Stop shuts the node down. The order matters: it refuses new requests, waits for those in flight,
 // reports the last uses that only this node knows, and transfers leadership. It then closes the Raft
 // member, and the audit log last, because everything else writes to it.
-func (m *Node) Stop(ctx context.Context) error {
+func (n *Node) Stop(ctx context.Context) error {
 	var errs []error
-	if m.api != nil {
-		errs = append(errs, m.api.Shutdown(ctx))
-		m.tracer.stop(ctx)
-		m.service.HandOver(ctx)
+	if n.api != nil {
+		errs = append(errs, n.api.Shutdown(ctx))
+		n.tracer.stop(ctx)
+		n.service.HandOver(ctx)
 	}
-	errs = append(errs, m.cluster.Close(ctx))
-	if m.metrics != nil {
-		errs = append(errs, m.metrics.Close())
+	errs = append(errs, n.cluster.Close(ctx))
+	if n.metrics != nil {
+		errs = append(errs, n.metrics.Close())
 	}
-	if m.ending != nil {
-		m.ending()
+	if n.stopBackground != nil {
+		n.stopBackground()
 	}
-	m.served.Wait()
-	m.cfg.HSMs.Close()
-	if m.copies != nil {
-		errs = append(errs, m.copies.Close())
+	n.background.Wait()
+	n.cfg.HSMs.Close()
+	if n.logCopies != nil {
+		errs = append(errs, n.logCopies.Close())
 	}
-	m.stopSending(ctx)
-	if m.usage != nil {
-		errs = append(errs, m.usage.Close())
+	n.stopAuditSenders(ctx)
+	if n.usage != nil {
+		errs = append(errs, n.usage.Close())
 	}
-	if m.trail != nil {
-		errs = append(errs, m.trail.Close())
+	if n.auditLog != nil {
+		errs = append(errs, n.auditLog.Close())
 	}
 	return errors.Join(errs...)
 }
 
 // Config returns the node's configuration, with the listeners that it has opened.
-func (m *Node) Config() Config { return m.cfg }
+func (n *Node) Config() Config { return n.cfg }
 
 // Cluster returns the node's Raft member.
-func (m *Node) Cluster() *cluster.Node { return m.cluster }
+func (n *Node) Cluster() *cluster.Node { return n.cluster }
 
 // Service returns the node's request pipeline.
-func (m *Node) Service() *service.Service { return m.service }
+func (n *Node) Service() *service.Service { return n.service }
 
 // APIHandler returns the handler that serves the API listeners.
-func (m *Node) APIHandler() http.Handler { return m.api.Handler() }
+func (n *Node) APIHandler() http.Handler { return n.api.Handler() }
 
 // MetricsHandler returns the handler that serves the metrics listener.
-func (m *Node) MetricsHandler() http.Handler { return m.metrics.Handler }
+func (n *Node) MetricsHandler() http.Handler { return n.metrics.Handler }

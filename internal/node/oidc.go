@@ -8,20 +8,20 @@ import (
 	"github.com/kmsd/kmsd/webidentity"
 )
 
-// openIdentities returns the verifier of OIDC tokens, and the source that fetches the providers'
+// newOIDCVerifier returns the verifier of OIDC tokens, and the source that fetches the providers'
 // keys while this node is the leader.
-func (m *Node) openIdentities() (*webidentity.Verifier, *webidentity.Source) {
-	s := &m.cfg.OIDC
-	source := webidentity.NewSource(webidentity.SourceConfig{Networks: s.Networks, Proxy: s.Proxy, Members: m.memberAddresses, Logger: m.cfg.Log, Now: m.cfg.now()})
+func (n *Node) newOIDCVerifier() (*webidentity.Verifier, *webidentity.Source) {
+	s := &n.cfg.OIDC
+	source := webidentity.NewSource(webidentity.SourceConfig{Networks: s.Networks, Proxy: s.Proxy, Members: n.memberAddresses, Logger: n.cfg.Log, Now: n.cfg.now()})
 	return webidentity.NewVerifier(webidentity.Config{
-		Ask:   func(ctx context.Context, question []byte) ([]byte, error) { return m.service.AskLeader(ctx, question) },
-		Files: s.Files, Plain: s.AllowHTTP, Logger: m.cfg.Log, Now: m.cfg.now(),
+		Ask:   func(ctx context.Context, question []byte) ([]byte, error) { return n.service.AskLeader(ctx, question) },
+		Files: s.Files, Plain: s.AllowHTTP, Logger: n.cfg.Log, Now: n.cfg.now(),
 	}), source
 }
 
 // memberAddresses returns the IP addresses of the cluster's members.
-func (m *Node) memberAddresses(ctx context.Context) (all []netip.Addr) {
-	for _, member := range m.cluster.KnownMembers() {
+func (n *Node) memberAddresses(ctx context.Context) (all []netip.Addr) {
+	for _, member := range n.cluster.KnownMembers() {
 		for _, address := range []string{member.Address, member.APIAddress} {
 			host, _, err := net.SplitHostPort(address)
 			if err != nil {

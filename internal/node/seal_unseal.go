@@ -17,61 +17,61 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// sealed serves the admin socket while the node is waiting to be unsealed. At that point the node
+// unsealServer serves the admin socket while the node is waiting to be unsealed. At that point the node
 // has no state, and no certificate for its other ports.
-type sealed struct {
-	why    atomic.Pointer[string]
+type unsealServer struct {
+	reason atomic.Pointer[string]
 	server *http.Server  // nil before the first wait
 	shares *shamir.Seal  // nil if the node has no Shamir seal
-	again  chan struct{} // makes the node retry its seals
+	retry  chan struct{} // makes the node retry its seals
 }
 
 // waitForSeal reports to operators and to the service manager why the node is still sealed.
-func (m *Node) waitForSeal(why error) {
+func (n *Node) waitForSeal(why error) {
 	text := "the node waits for its seal: " + strings.ReplaceAll(why.Error(), "\n", "; ")
-	m.sealed.why.Store(&text)
-	m.Notify("EXTEND_TIMEOUT_USEC=60000000\nSTATUS=" + text)
-	if m.sealed.server != nil || m.cfg.AdminSocket == "" {
+	n.unseal.reason.Store(&text)
+	n.Notify("EXTEND_TIMEOUT_USEC=60000000\nSTATUS=" + text)
+	if n.unseal.server != nil || n.cfg.AdminSocket == "" {
 		return
 	}
-	l, err := httpapi.ListenAdmin(m.cfg.AdminSocket)
+	l, err := httpapi.ListenAdmin(n.cfg.AdminSocket)
 	if err != nil {
-		m.cfg.Log.Warn("listening on the admin socket", "err", err)
+		n.cfg.Log.Warn("listening on the admin socket", "err", err)
 		return
 	}
-	m.sealed.server = &http.Server{Handler: &m.sealed, ReadHeaderTimeout: time.Second, WriteTimeout: time.Second}
-	m.served.Go(func() { _ = m.sealed.server.Serve(l) }) // returns when the server is closed
+	n.unseal.server = &http.Server{Handler: &n.unseal, ReadHeaderTimeout: time.Second, WriteTimeout: time.Second}
+	n.background.Go(func() { _ = n.unseal.server.Serve(l) }) // returns when the server is closed
 }
 
-// watchSeals arranges a warning for a seal that fails while another one unseals the node. The
+// prepareSeals arranges a warning for a seal that fails while another one unseals the node. The
 // warning is logged, and stays in the status for as long as the node runs. It also makes a Shamir
 // seal take its shares from the admin socket.
-func (m *Node) watchSeals() {
-	m.cfg.Warnings = append(m.cfg.Warnings, m.cfg.Seals.CommentWarnings()...)
-	either, ok := m.cfg.Seal.(*seal.Any)
+func (n *Node) prepareSeals() {
+	n.cfg.Warnings = append(n.cfg.Warnings, n.cfg.Seals.CommentWarnings()...)
+	either, ok := n.cfg.Seal.(*seal.Any)
 	if !ok {
 		return
 	}
-	if m.sealed.shares = config.SharesOf(either); m.sealed.shares != nil {
-		m.sealed.shares.Attended(nil)
-		m.sealed.again = make(chan struct{}, 1)
+	if n.unseal.shares = config.SharesOf(either); n.unseal.shares != nil {
+		n.unseal.shares.Attended(nil)
+		n.unseal.retry = make(chan struct{}, 1)
 	}
 	either.Failed = func(kind string, why error) {
-		m.cfg.Log.Warn("a seal does not open this node, another does", "kind", kind, "err", why)
-		m.cfg.Warnings = append(m.cfg.Warnings, "when this node started, its "+kind+" seal did not open it: see the node's log for the reason")
+		n.cfg.Log.Warn("a seal does not open this node, another does", "kind", kind, "err", why)
+		n.cfg.Warnings = append(n.cfg.Warnings, "when this node started, its "+kind+" seal did not open it: see the node's log for the reason")
 	}
 }
 
 // ServeHTTP accepts shares, and answers all other requests with the reason why the node is sealed.
-func (s *sealed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (s *unsealServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	if s.shares == nil || r.Method != http.MethodPost || r.URL.Path != admin.UnsealPath {
-		refuse(w, http.StatusServiceUnavailable, kms.CodeServiceUnavailable, *s.why.Load())
+		writeError(w, http.StatusServiceUnavailable, kms.CodeServiceUnavailable, *s.reason.Load())
 		return
 	}
-	changed, err := s.take(r)
+	changed, err := s.applyUnsealRequest(r)
 	if err != nil {
-		refuse(w, http.StatusBadRequest, kms.CodeValidation, err.Error())
+		writeError(w, http.StatusBadRequest, kms.CodeValidation, err.Error())
 		return
 	}
 	out := &admin.UnsealResponse{Sets: []admin.ShareSet{}}
@@ -81,18 +81,18 @@ func (s *sealed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(out.AppendJSON(nil)) // a client that has disconnected can retry
 	if changed {
 		select {
-		case s.again <- struct{}{}:
+		case s.retry <- struct{}{}:
 		default:
 		}
 	}
 }
 
-// maxUnseal limits the size of an unseal request, in bytes.
-const maxUnseal = 4 << 10
+// maxUnsealBytes limits the size of an unseal request, in bytes.
+const maxUnsealBytes = 4 << 10
 
-// take applies an unseal request, and reports whether it has changed anything.
-func (s *sealed) take(r *http.Request) (changed bool, err error) {
-	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxUnseal))
+// applyUnsealRequest applies an unseal request, and reports whether it has changed anything.
+func (s *unsealServer) applyUnsealRequest(r *http.Request) (changed bool, err error) {
+	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxUnsealBytes))
 	if err != nil {
 		return false, err
 	}
@@ -110,14 +110,14 @@ func (s *sealed) take(r *http.Request) (changed bool, err error) {
 	return in.Share != nil || in.Reset != nil, err
 }
 
-func refuse(w http.ResponseWriter, status int, code, message string) {
+func writeError(w http.ResponseWriter, status int, code, message string) {
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(map[string]string{"__type": code, "message": message})
 }
 
 // close releases the socket for the admin API. The client that submitted the last share receives
 // its response first.
-func (s *sealed) close() error {
+func (s *unsealServer) close() error {
 	if s.server == nil {
 		return nil
 	}

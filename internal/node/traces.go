@@ -33,10 +33,10 @@ func newTracer(endpoint, node string, log *slog.Logger) (*tracer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("preparing traces: %w", err)
 	}
-	var said atomic.Pointer[string]
+	var lastError atomic.Pointer[string]
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
 		text := err.Error()
-		if last := said.Swap(&text); last == nil || *last != text {
+		if last := lastError.Swap(&text); last == nil || *last != text {
 			log.Warn("exporting traces to the collector failed", "err", err)
 		}
 	}))
@@ -48,9 +48,9 @@ func newTracer(endpoint, node string, log *slog.Logger) (*tracer, error) {
 	return &tracer{provider, provider.Tracer("github.com/kmsd/kmsd")}, nil
 }
 
-// tell adds a span for the call to its client's trace. Only the trace context is taken from the
+// record adds a span for the call to its client's trace. Only the trace context is taken from the
 // request's contents.
-func (t *tracer) tell(c *httpapi.Traced) {
+func (t *tracer) record(c *httpapi.Traced) {
 	parent := propagation.TraceContext{}.Extract(context.Background(), propagation.HeaderCarrier(c.Header))
 	if !trace.SpanContextFromContext(parent).IsSampled() {
 		return
@@ -66,15 +66,15 @@ func (t *tracer) tell(c *httpapi.Traced) {
 	span.End()
 }
 
-// lastTraces is the timeout for flushing spans at shutdown.
-const lastTraces = 2 * time.Second
+// traceFlushTimeout is the timeout for flushing spans at shutdown.
+const traceFlushTimeout = 2 * time.Second
 
 // stop flushes the queued spans. It does nothing on a nil tracer.
 func (t *tracer) stop(ctx context.Context) {
 	if t == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, lastTraces)
+	ctx, cancel := context.WithTimeout(ctx, traceFlushTimeout)
 	defer cancel()
 	_ = t.provider.Shutdown(ctx) // errors go to the error handler
 }

@@ -51,7 +51,7 @@ func TestTraces(t *testing.T) {
 	const id, parent = "4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7"
 	began := time.UnixMilli(1_798_000_000_000)
 	for _, header := range []string{"00-" + id + "-" + parent + "-01", "00-" + id + "-" + parent + "-00", "nonsense"} {
-		tracer.tell(&httpapi.Traced{
+		tracer.record(&httpapi.Traced{
 			Header:    http.Header{"Traceparent": {header}, "Authorization": {"a secret"}},
 			RequestID: "r-1", Service: "kms", Operation: "Decrypt", Code: "AccessDeniedException", Began: began,
 		})

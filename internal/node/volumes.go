@@ -14,16 +14,16 @@ import (
 )
 
 const (
-	// The status warns when less than lowDisk percent of a volume is free, or when it will be full
-	// within fullSoon.
-	lowDisk  = 10
-	fullSoon = 30 * 24 * time.Hour
-	// holdEvery is how often the node checks that its disk space reserve is in place.
-	holdEvery = 10 * time.Second
+	// The status warns when less than lowDiskPercent percent of a volume is free, or when it will be full
+	// within diskFullWarningPeriod.
+	lowDiskPercent        = 10
+	diskFullWarningPeriod = 30 * 24 * time.Hour
+	// reserveCheckInterval is how often the node checks that its disk space reserve is in place.
+	reserveCheckInterval = 10 * time.Second
 )
 
-// A watched volume is a monitored volume that the node writes to.
-type watched struct {
+// A monitoredVolume is a volume that the node writes to.
+type monitoredVolume struct {
 	*volume.Watch
 	holds []string // what is stored on it, as the admin API names it
 	name  string   // for messages
@@ -31,13 +31,13 @@ type watched struct {
 
 // watchVolumes sets up the monitoring of the volumes of the data directory and the audit log, which
 // may be the same.
-func (m *Node) watchVolumes(registry prometheus.Registerer) error {
-	cfg := &m.cfg
+func (n *Node) watchVolumes(registry prometheus.Registerer) error {
+	cfg := &n.cfg
 	if cfg.ReserveDisk {
-		m.holdReserve()
+		n.holdReserve()
 	}
 	watch := func(dir, name string, holds ...string) {
-		m.volumes = append(m.volumes, watched{volume.New(volume.Config{
+		n.volumes = append(n.volumes, monitoredVolume{volume.New(volume.Config{
 			Dir: dir, File: filepath.Join(cfg.DataDir, "room-"+holds[0]+".json"), Measure: volume.Measure, Now: cfg.now(), Logger: cfg.Log,
 		}), holds, name})
 	}
@@ -47,7 +47,7 @@ func (m *Node) watchVolumes(registry prometheus.Registerer) error {
 		watch(cfg.DataDir, "the data directory's volume", admin.HoldsData)
 		watch(cfg.AuditDir, "the audit log's volume", admin.HoldsAudit)
 	}
-	for _, v := range m.volumes {
+	for _, v := range n.volumes {
 		for _, holds := range v.holds {
 			if err := v.register(registry, holds); err != nil {
 				return err
@@ -58,7 +58,7 @@ func (m *Node) watchVolumes(registry prometheus.Registerer) error {
 }
 
 // register registers the volume's metrics, with holds as the value of the volume label.
-func (v watched) register(registry prometheus.Registerer, holds string) error {
+func (v monitoredVolume) register(registry prometheus.Registerer, holds string) error {
 	for _, gauge := range []struct {
 		name, help string
 		value      func() float64
@@ -86,22 +86,22 @@ func (v watched) register(registry prometheus.Registerer, holds string) error {
 
 // runVolumes monitors the volumes until ctx is canceled. Stop does not wait for these goroutines,
 // because a hanging disk could block it forever.
-func (m *Node) runVolumes(ctx context.Context) {
-	for _, v := range m.volumes {
+func (n *Node) runVolumes(ctx context.Context) {
+	for _, v := range n.volumes {
 		go v.Run(ctx)
 	}
-	if !m.cfg.ReserveDisk {
+	if !n.cfg.ReserveDisk {
 		return
 	}
 	go func() {
-		tick := time.NewTicker(holdEvery)
+		tick := time.NewTicker(reserveCheckInterval)
 		defer tick.Stop()
 		for {
 			select {
 			case <-ctx.Done():
 				return
 			case <-tick.C:
-				m.holdReserve()
+				n.holdReserve()
 			}
 		}
 	}()
@@ -112,42 +112,42 @@ func reserveOf(dataDir string) volume.Reserve {
 	return volume.Reserve{Dir: dataDir, File: filepath.Join(dataDir, "reserve"), Measure: volume.Measure}
 }
 
-// giveBackReserve frees the reserve if the disk is full, so that the node can start.
-func (m *Node) giveBackReserve() {
-	given, err := reserveOf(m.cfg.DataDir).GiveBack()
+// releaseReserve frees the reserve if the disk is full, so that the node can start.
+func (n *Node) releaseReserve() {
+	given, err := reserveOf(n.cfg.DataDir).GiveBack()
 	if err != nil {
-		m.cfg.Log.Warn("releasing the reserved disk space", "err", err)
+		n.cfg.Log.Warn("releasing the reserved disk space", "err", err)
 	}
 	if given {
-		m.cfg.Log.Warn("the disk is full: the node released its reserved disk space to start", "dir", m.cfg.DataDir)
+		n.cfg.Log.Warn("the disk is full: the node released its reserved disk space to start", "dir", n.cfg.DataDir)
 	}
 }
 
 // holdReserve reserves disk space, if enough is free, so that the node can start on a full disk.
-func (m *Node) holdReserve() {
-	if err := reserveOf(m.cfg.DataDir).Hold(); err != nil {
-		m.cfg.Log.Warn("reserving disk space", "err", err)
+func (n *Node) holdReserve() {
+	if err := reserveOf(n.cfg.DataDir).Hold(); err != nil {
+		n.cfg.Log.Warn("reserving disk space", "err", err)
 	}
 }
 
 // volumeStatus returns the state of the volumes, and warnings for the operator.
-func (m *Node) volumeStatus() (list []admin.Volume, warnings []string) {
-	for _, v := range m.volumes {
+func (n *Node) volumeStatus() (list []admin.Volume, warnings []string) {
+	for _, v := range n.volumes {
 		room := v.Room()
 		shown := admin.Volume{Holds: v.holds, Free: room.Free, Size: room.Size}
-		if room.Below(lowDisk) {
-			warnings = append(warnings, fmt.Sprintf("less than %d %% of %s is free", lowDisk, v.name))
+		if room.Below(lowDiskPercent) {
+			warnings = append(warnings, fmt.Sprintf("less than %d %% of %s is free", lowDiskPercent, v.name))
 		}
 		if in, ok := v.Full(); ok {
-			shown.Full = m.cfg.now()().Add(in).UTC().Truncate(time.Second)
-			if in < fullSoon {
+			shown.Full = n.cfg.now()().Add(in).UTC().Truncate(time.Second)
+			if in < diskFullWarningPeriod {
 				warnings = append(warnings, fmt.Sprintf("%s will be full on %s at the growth rate of the last few days", v.name, shown.Full.Format(time.DateOnly)))
 			}
 		}
 		list = append(list, shown)
 	}
-	if e, ok := m.trail.Eviction(); ok {
-		warnings = append(warnings, evictionWarning(e, m.cfg.AuditRetention))
+	if e, ok := n.auditLog.Eviction(); ok {
+		warnings = append(warnings, evictionWarning(e, n.cfg.AuditRetention))
 	}
 	return list, warnings
 }

@@ -33,20 +33,20 @@ func (o *outdatedTrust) count(state func() *fsm.Snapshot) int64 {
 }
 
 // watchTrust keeps the count current, so that status and metrics have little left to examine.
-func (m *Node) watchTrust(ctx context.Context) {
-	for ; ctx.Err() == nil; pause(ctx, trustInterval) {
-		m.trust.count(m.cluster.State)
+func (n *Node) watchTrust(ctx context.Context) {
+	for ; ctx.Err() == nil; sleep(ctx, trustInterval) {
+		n.trust.count(n.cluster.State)
 	}
 }
 
 // trustWarnings returns the warning about outdated trust policies, if there are any.
-func (m *Node) trustWarnings() []string {
-	n := m.trust.count(m.cluster.State)
-	switch n {
+func (n *Node) trustWarnings() []string {
+	count := n.trust.count(n.cluster.State)
+	switch count {
 	case 0:
 		return nil
 	case 1:
 		return []string{"1 stored trust policy still works but would be refused today: kmsd policy review lists it"}
 	}
-	return []string{fmt.Sprintf("%d stored trust policies still work but would be refused today: kmsd policy review lists them", n)}
+	return []string{fmt.Sprintf("%d stored trust policies still work but would be refused today: kmsd policy review lists them", count)}
 }
