@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -15,15 +14,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/kmsd/kmsd/audit"
-	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/node/operations"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
-	"github.com/kmsd/kmsd/service/adminapi"
-	"github.com/kmsd/kmsd/service/iamapi"
 	"github.com/kmsd/kmsd/service/kmsapi"
-	"github.com/kmsd/kmsd/service/trailapi"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/webidentity"
 	"github.com/kmsd/kmsd/wire/xks"
@@ -155,22 +151,17 @@ func (s *Solo) NewServiceWith(change func(*service.Config)) *service.Service {
 	tokens := webidentity.NewVerifier(webidentity.Config{
 		Ask: func(ctx context.Context, question []byte) ([]byte, error) { return s.Service.AskLeader(ctx, question) }, Logger: logger, Now: s.Now,
 	})
-	rows := slices.Concat(
-		kmsapi.Rows(kmsConfig),
-		kmsapi.StoreRows(kmsConfig, func(context.Context) []xks.Manager {
+	cfg := operations.Config(operations.Backends{
+		KMS: kmsConfig,
+		Fleet: func(context.Context) []xks.Manager {
 			return []xks.Manager{{ID: "solo", Model: "kmsd v1", Health: xks.HealthActive}}
-		}),
-		iamapi.Rows(iamapi.Config{Keyring: s.Keyring, WebIdentity: tokens}),
-		trailapi.Rows(trailapi.Config{Search: s.search}),
-		adminapi.Rows(adminapi.Config{
-			Node: s.Member, Keyring: s.Keyring, CheckMaterial: func(m *fsm.Material) error { return kmsapi.CheckMaterial(s.Keyring, m) },
-			CheckRecipients: backup.CheckRecipients,
-		}),
-	)
-	cfg := service.Config{
-		Cluster: s, Keys: s.Keyring, Trail: s.Trail, Rows: rows, Due: kmsapi.Due(kmsConfig), Managed: kmsapi.Managed(kmsConfig),
-		Logger: logger, Now: s.Now, Answer: source.Answer,
-	}
+		},
+		WebIdentity:  tokens,
+		LookupEvents: s.search,
+		Admin:        s.Member,
+	})
+	cfg.Cluster, cfg.Keys, cfg.Trail = s, s.Keyring, s.Trail
+	cfg.Logger, cfg.Now, cfg.Answer = logger, s.Now, source.Answer
 	change(&cfg)
 	return service.New(cfg)
 }

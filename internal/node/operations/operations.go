@@ -1,0 +1,61 @@
+// Package operations is the list of the services that a node serves. Nodes and test kits take their
+// operations and scheduled tasks from here, so a new service is added in one place.
+//
+// Trust: the package handles no input. Backends is trusted.
+package operations
+
+import (
+	"context"
+	"slices"
+
+	"github.com/kmsd/kmsd/backup"
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/service/adminapi"
+	"github.com/kmsd/kmsd/service/iamapi"
+	"github.com/kmsd/kmsd/service/kmsapi"
+	"github.com/kmsd/kmsd/service/trailapi"
+	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/webidentity"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// Backends are the parts of a node that the handlers use. The zero value is enough for listing the
+// operations without running them.
+type Backends struct {
+	// KMS configures KMS and the XKS proxy API. The other services use its keyring too.
+	KMS kmsapi.Config
+	// Fleet describes the members in the XKS proxy API's health check.
+	Fleet kmsapi.Fleet
+	// WebIdentity verifies OIDC tokens.
+	WebIdentity *webidentity.Verifier
+	// LookupEvents searches the audit records for CloudTrail's operation of that name.
+	LookupEvents func(context.Context, *trail.Query) (trail.Page, error)
+	// Admin is the back end of the admin API.
+	Admin adminapi.Node
+	// SearchAudit serves the admin API's operation of that name. It may be nil.
+	SearchAudit func(context.Context, *fsm.View, *admin.SearchAuditRequest) (*admin.SearchAuditResponse, error)
+}
+
+// Config returns a pipeline configuration with the operations and scheduled tasks of all services.
+// The caller sets the other fields.
+func Config(b Backends) service.Config {
+	keyring := b.KMS.Keyring
+	return service.Config{
+		Rows: slices.Concat(
+			kmsapi.Rows(b.KMS),
+			kmsapi.StoreRows(b.KMS, b.Fleet),
+			iamapi.Rows(iamapi.Config{Keyring: keyring, WebIdentity: b.WebIdentity}),
+			trailapi.Rows(trailapi.Config{Search: b.LookupEvents}),
+			adminapi.Rows(adminapi.Config{
+				Node:            b.Admin,
+				Keyring:         keyring,
+				CheckMaterial:   func(m *fsm.Material) error { return kmsapi.CheckMaterial(keyring, m) },
+				CheckRecipients: backup.CheckRecipients,
+				SearchAudit:     b.SearchAudit,
+			}),
+		),
+		Due:     kmsapi.Due(b.KMS),
+		Managed: kmsapi.Managed(b.KMS),
+	}
+}
