@@ -48,8 +48,10 @@ type Config struct {
 	Members func(context.Context) []netip.Addr
 	// Timeout creates every context with a timeout. The default is context.WithTimeout.
 	Timeout func(context.Context, time.Duration) (context.Context, context.CancelFunc)
-	Now     func() time.Time
-	Logger  *slog.Logger
+	// DialRoute connects to one of a Proxy's Addresses. The default is TCP.
+	DialRoute func(ctx context.Context, addr string) (net.Conn, error)
+	Now       func() time.Time
+	Logger    *slog.Logger
 	// Registerer gets the metrics. Nil means that they are not registered.
 	Registerer prometheus.Registerer
 }
@@ -85,6 +87,9 @@ type Client struct {
 func New(cfg Config) *Client {
 	if cfg.Timeout == nil {
 		cfg.Timeout = context.WithTimeout
+	}
+	if cfg.DialRoute == nil {
+		cfg.DialRoute = dialTCP
 	}
 	c := &Client{cfg: cfg, port: "443", pools: map[string]*connPool{}, calls: map[string]int{}}
 	c.latency = prometheus.NewHistogramVec(prometheus.HistogramOpts{

@@ -116,17 +116,21 @@ func (l *connPool) dial(ctx context.Context) (net.Conn, error) {
 	if len(l.addresses) == 0 {
 		return l.dialPublic(ctx)
 	}
-	var dialer net.Dialer
+	dial := l.client.cfg.DialRoute
 	first, n := l.turn.Add(1)-1, uint64(len(l.addresses))
 	for i := range n - 1 {
 		trying, cancel := l.client.cfg.Timeout(ctx, addressTimeout)
-		conn, err := dialer.DialContext(trying, "tcp", l.addresses[(first+i)%n])
+		conn, err := dial(trying, l.addresses[(first+i)%n])
 		cancel()
 		if err == nil {
 			return conn, nil
 		}
 	}
-	return dialer.DialContext(ctx, "tcp", l.addresses[(first+n-1)%n])
+	return dial(ctx, l.addresses[(first+n-1)%n])
+}
+
+func dialTCP(ctx context.Context, addr string) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, "tcp", addr)
 }
 
 // dialPublic checks each address after name resolution, so that DNS cannot direct a call to an
