@@ -138,7 +138,7 @@ func (n adminNode) apiCertificateExpiry() time.Time {
 
 // nodeWarnings returns warnings about conditions that an operator should fix.
 func (n adminNode) nodeWarnings(s *cluster.Status) []string {
-	out, now := append([]string(nil), n.cfg.Warnings...), n.cfg.now()()
+	out, now := append([]string(nil), n.cfg.Warnings...), n.cfg.now()
 	if s.ClockAhead.Abs() > maxClockSkew {
 		out = append(out, fmt.Sprintf("clock skew: the wall clock differs from the members' median by %v", s.ClockAhead))
 	}

@@ -32,7 +32,7 @@ func (n adminNode) LocalBackup(w io.Writer, state *fsm.Snapshot) error {
 }
 
 func (n adminNode) backupForCaller(w io.Writer, state *fsm.Snapshot, offNodes bool) error {
-	mark := fsm.BackupMark{Made: n.cfg.now()().UnixMilli(), Index: state.Index()}
+	mark := fsm.BackupMark{Made: n.cfg.now().UnixMilli(), Index: state.Index()}
 	err := n.Export(w, state)
 	if err == nil {
 		n.reportBackup(fsm.RecordCoverage{Backup: mark, OffNodes: offNodes})
@@ -59,7 +59,7 @@ func (n adminNode) encodeBackup(w io.Writer, state *fsm.Snapshot) error {
 	if meta == nil {
 		return kms.ErrUnavailable
 	}
-	h := backup.Header{Created: n.cfg.now()().UTC(), Release: version.Current().Version, Recipients: meta.BackupRecipients()}
+	h := backup.Header{Created: n.cfg.now().UTC(), Release: version.Current().Version, Recipients: meta.BackupRecipients()}
 	err := backup.Write(w, state, n.cluster.Keyring(), h)
 	if errors.Is(err, backup.ErrNoRecipient) {
 		err = &kms.Error{Code: kms.CodeConflict, Message: "The cluster has no backup recipients: set them with kmsd backup recipients."}
@@ -85,7 +85,7 @@ func (n adminNode) addBackupStatus(out *admin.GetStatusResponse) {
 		return
 	}
 	out.BackupRecipients = meta.BackupRecipients()
-	out.DestroyedInBackups = heldByBackups(state.View().Erasure(), meta.KeptBackup, n.cfg.now()())
+	out.DestroyedInBackups = heldByBackups(state.View().Erasure(), meta.KeptBackup, n.cfg.now())
 	n.reportUnbacked(meta, out)
 	if meta.RecipientsFrom != 0 {
 		out.Warnings = append(out.Warnings, OldRecipientsWarning(meta))
@@ -95,7 +95,7 @@ func (n adminNode) addBackupStatus(out *admin.GetStatusResponse) {
 		out.LastBackup = time.UnixMilli(meta.LastBackup).UTC()
 		since, what = out.LastBackup, "the last backup was made "+out.LastBackup.Format(time.RFC3339)
 	}
-	if n.cfg.now()().Sub(since) > staleBackupAge {
+	if n.cfg.now().Sub(since) > staleBackupAge {
 		out.Warnings = append(out.Warnings, what+": set backup.dir, or run kmsd backup on a schedule")
 	}
 	if failing := n.backupFailure.Load(); failing != nil {
@@ -128,7 +128,7 @@ func heldByBackups(destroyed *fsm.Erasure, newest *fsm.KeptBackup, now time.Time
 // clusterCreated returns when the oldest member was added. It serves as the reference time for a cluster
 // without any backup.
 func (n adminNode) clusterCreated(state *fsm.Snapshot) time.Time {
-	first := n.cfg.now()()
+	first := n.cfg.now()
 	for _, rec := range state.View().Nodes() {
 		if added := time.UnixMilli(rec.Added); added.Before(first) {
 			first = added
@@ -145,7 +145,7 @@ func (n adminNode) suspended() *admin.Suspended {
 		return nil
 	}
 	out := &admin.Suspended{Since: time.UnixMilli(view.Meta().Suspended).UTC(), Overdue: []admin.Overdue{}}
-	now := n.cfg.now()().UnixMilli()
+	now := n.cfg.now().UnixMilli()
 	for _, work := range n.scheduledTasks {
 		for _, key := range work.Find(view, now, admin.MaxOverdue) {
 			if at, ok := work.Due(key); ok && at > 0 {

@@ -16,8 +16,17 @@ import (
 // openCopies opens the copies of the other members' audit logs.
 func (n *Node) openCopies(registry prometheus.Registerer) (err error) {
 	n.logCopies, err = nodelogs.Open(nodelogs.Config{
-		Own: n.auditLog, Dir: n.cfg.AuditDir, Self: n.cluster.ID(), Others: n.cluster.OtherMembers, Ask: n.fetchRecords,
-		Keep: n.cfg.AuditRetention, OwnEvent: n.auditEvent, Now: n.cfg.now(), Logger: n.cfg.Log, Registerer: registry,
+		Own:        n.auditLog,
+		Dir:        n.cfg.AuditDir,
+		Self:       n.cluster.ID(),
+		Others:     n.cluster.OtherMembers,
+		Ask:        n.fetchRecords,
+		Keep:       n.cfg.AuditRetention,
+		OwnEvent:   n.auditEvent,
+		Room:       n.cfg.diskSpace,
+		Now:        n.cfg.now,
+		Logger:     n.cfg.Log,
+		Registerer: registry,
 	})
 	return err
 }

@@ -28,7 +28,7 @@ const (
 
 // startAuditSenders starts sending audit records to the configured targets.
 func (n *Node) startAuditSenders(ctx context.Context, registry prometheus.Registerer) error {
-	cfg, now := &n.cfg.AuditTargets, n.cfg.now()
+	cfg, now := &n.cfg.AuditTargets, n.cfg.now
 	targets := map[string]delivery.Target{}
 	if cfg.Syslog != "" {
 		targets[config.TargetSyslog] = cfg.NewSyslog(n.cfg.Name, now)
@@ -101,7 +101,7 @@ func (n *Node) auditTargetWarnings() (out []string) {
 		}
 		text := fmt.Sprintf("the audit target %s is missing %d records from this node", s.Name, s.Records)
 		if s.Err != nil {
-			text += ", and has been failing since " + n.cfg.now()().Add(-s.Failed).UTC().Format(time.RFC3339) + ": " + strings.ReplaceAll(s.Err.Error(), "\n", "; ")
+			text += ", and has been failing since " + n.cfg.now().Add(-s.Failed).UTC().Format(time.RFC3339) + ": " + strings.ReplaceAll(s.Err.Error(), "\n", "; ")
 		}
 		out = append(out, text)
 	}

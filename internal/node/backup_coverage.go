@@ -64,7 +64,7 @@ func (n *Node) unbacked() (anywhere, offNodes unbacked) {
 	c := &n.coverage
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	state, now := n.cluster.State(), n.cfg.now()() // read under the lock, so that the counters never see an older state
+	state, now := n.cluster.State(), n.cfg.now() // read under the lock, so that the counters never see an older state
 	meta := state.View().Meta()
 	if meta == nil {
 		return anywhere, offNodes
@@ -112,14 +112,14 @@ func (n *Node) reportUnbacked(meta *fsm.Cluster, out *admin.GetStatusResponse) {
 	if meta.ClusterVersion >= fsm.BackupCoverage {
 		if lastBackupIsUncounted(meta) && anywhere.nonEmpty() {
 			out.Unbacked = nil
-			out.Warnings = append(out.Warnings, uncountedWarnings(&n.cfg.Backups, target, anywhere, offNodes, n.cfg.now()())...)
+			out.Warnings = append(out.Warnings, uncountedWarnings(&n.cfg.Backups, target, anywhere, offNodes, n.cfg.now())...)
 			return
 		}
 		out.OnlyOnNodes = &offNodes.KeyCount
 	} else if meta.LastBackup > 0 {
 		return // the state does not record where backups are stored, or what manual ones contain
 	}
-	out.Warnings = append(out.Warnings, coverageWarnings(&n.cfg.Backups, target, anywhere, offNodes, n.cfg.now()())...)
+	out.Warnings = append(out.Warnings, coverageWarnings(&n.cfg.Backups, target, anywhere, offNodes, n.cfg.now())...)
 }
 
 // coverageWarnings returns the warnings about keys that exist only on the nodes. With a backup

@@ -52,7 +52,7 @@ type backupSchedule struct {
 // backup.within apart, which leaves the other half for writing one, for a retry or for an election.
 func (s *backupSchedule) check(ctx context.Context) {
 	n, cfg := s.n, &s.n.cfg.Backups
-	now, leads := n.cfg.now()(), n.cluster.Status().Leads
+	now, leads := n.cfg.now(), n.cluster.Status().Leads
 	if now.Add(backupListInterval).Before(s.next) || now.Add(max(cfg.Within, maxBackupRetry)).Before(s.nextExtra) {
 		s.next, s.nextExtra = now, now // the clock jumped backward
 	}
@@ -70,7 +70,7 @@ func (s *backupSchedule) check(ctx context.Context) {
 	since := n.recordBackupAttempt(now, err)
 	if err != nil && ctx.Err() == nil {
 		n.cfg.Log.Error("could not create or delete a backup", "err", err)
-		s.next = n.cfg.now()().Add(min(max(now.Sub(since), firstBackupRetry), maxBackupRetry))
+		s.next = n.cfg.now().Add(min(max(now.Sub(since), firstBackupRetry), maxBackupRetry))
 		if extra && made == "" {
 			s.nextExtra = s.next
 		}
@@ -105,15 +105,6 @@ func (n *Node) lastBackup() float64 {
 		return 0
 	}
 	return float64(meta.LastBackup) / 1000
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
 }
 
 // A backupRound is one pass over the store: listing it, and then writing and removing backups.
@@ -174,7 +165,7 @@ func (n adminNode) beginRound(ctx context.Context) (*backupRound, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &backupRound{cfg: &n.cfg.Backups, store: store, state: n.cluster.State(), now: n.cfg.now()().UTC()}
+	r := &backupRound{cfg: &n.cfg.Backups, store: store, state: n.cluster.State(), now: n.cfg.now().UTC()}
 	if latest := time.UnixMilli(r.state.Time()).Add(maxBackupClockSkew).UTC(); r.now.After(latest) {
 		r.now = latest // this node's clock is wrong, or it is cut off from the cluster
 	}

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -19,6 +20,8 @@ import (
 	"github.com/kmsd/kmsd/internal/apitls"
 	"github.com/kmsd/kmsd/internal/failpoint"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/volume"
+	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -63,6 +66,8 @@ type Config struct {
 	TrustedProxies []netip.Prefix
 	// Limits apply to API clients. Zero values are derived from the available memory.
 	Limits APILimits
+	// DisableFastPath makes net/http serve every request.
+	DisableFastPath bool
 
 	// ClusterAddr is the listen address of the cluster port. Advertise and APIAddress are the
 	// addresses that the node announces to the other members.
@@ -91,6 +96,16 @@ type Config struct {
 
 	// Clock is the node's clock, or nil for the system's.
 	Clock cluster.Clock
+	// Host replaces the network and the disk in tests and simulators. Its Network carries the
+	// cluster port and the routes to XKS proxies, and turns gossip off. Its DiskSpace applies to
+	// the audit log's volume too.
+	//
+	// In a testing/synctest bubble, a node needs a Clock, and must not use real sockets, because
+	// waiting on one stops virtual time: AdminSocket must be empty.
+	Host cluster.Host
+	// AdjustPipeline, if set, lets a test change the request pipeline before it is created.
+	AdjustPipeline func(*service.Config)
+
 	// Stdout receives the audit records if AuditTargets.Stdout is set.
 	Stdout io.Writer
 	Log    *slog.Logger
@@ -109,15 +124,22 @@ type Registry interface {
 	prometheus.Gatherer
 }
 
-// now returns the wall clock.
-func (c *Config) now() func() time.Time {
+// now returns the wall clock time.
+func (c *Config) now() time.Time {
 	if c.Clock == nil {
-		return machineTime
+		return failpoint.Wall(time.Now())
 	}
-	return c.Clock.Wall
+	return c.Clock.Wall()
 }
 
-func machineTime() time.Time { return failpoint.Wall(time.Now()) }
+// diskSpace measures the volume that holds dir.
+func (c *Config) diskSpace(dir string) volume.Room {
+	if c.Host.DiskSpace == nil {
+		return volume.Measure(dir)
+	}
+	free, total := c.Host.DiskSpace()
+	return volume.Room{Free: free, Size: total}
+}
 
 // SocketName is the name of the admin socket in the data directory.
 const SocketName = "admin.sock"
@@ -126,10 +148,26 @@ const SocketName = "admin.sock"
 // files that they name. The caller adds the listeners and streams.
 func NewConfig(ctx context.Context, cfg *config.Config, log *slog.Logger) (Config, error) {
 	out := Config{
-		DataDir: cfg.Data, Name: cfg.NodeName(), ReserveDisk: true, AdminSocket: filepath.Join(cfg.Data, SocketName), ServeTLS: true, TLS: cfg.TLS, Log: log,
-		ClusterAddr: cfg.Cluster.Listen, Advertise: cfg.Cluster.Advertise, Peers: cfg.Cluster.Peers, APIAddress: cfg.API.Advertise,
-		AuditDir: cfg.Audit.Dir, AuditSync: cfg.Audit.Durability == config.DurabilitySync, DrainTime: cfg.Drain, Backups: cfg.Backup, AuditTargets: cfg.Audit,
-		NewSeals: cfg.NewSeals, XKS: cfg.XKS, Limits: APILimits{cfg.API.Connections, cfg.API.Memory, cfg.API.AddressShare},
+		DataDir:         cfg.Data,
+		Name:            cfg.NodeName(),
+		ReserveDisk:     true,
+		DrainTime:       cfg.Drain,
+		NewSeals:        cfg.NewSeals,
+		XKS:             cfg.XKS,
+		AdminSocket:     filepath.Join(cfg.Data, SocketName),
+		ServeTLS:        true,
+		TLS:             cfg.TLS,
+		Limits:          APILimits{Connections: cfg.API.Connections, Memory: cfg.API.Memory, Share: cfg.API.AddressShare},
+		DisableFastPath: !cfg.API.FastPath,
+		ClusterAddr:     cfg.Cluster.Listen,
+		Advertise:       cfg.Cluster.Advertise,
+		APIAddress:      cfg.API.Advertise,
+		Peers:           cfg.Cluster.Peers,
+		AuditDir:        cfg.Audit.Dir,
+		AuditSync:       cfg.Audit.Durability == config.DurabilitySync,
+		AuditTargets:    cfg.Audit,
+		Backups:         cfg.Backup,
+		Log:             log,
 	}
 	var err error
 	if out.Seal, err = cfg.OpenSeal(ctx, false); err != nil {
@@ -159,7 +197,8 @@ func NewConfig(ctx context.Context, cfg *config.Config, log *slog.Logger) (Confi
 	if out.OIDC, err = cfg.OIDC.Read(); err != nil {
 		return out, err
 	}
-	if out.CertificateHosts, err = apitls.ParseHosts(append([]string{cfg.API.Advertise}, append(cfg.API.Name, cfg.API.Listen...)...)...); err != nil {
+	hosts := slices.Concat([]string{cfg.API.Advertise}, cfg.API.Name, cfg.API.Listen)
+	if out.CertificateHosts, err = apitls.ParseHosts(hosts...); err != nil {
 		return out, err
 	}
 	same, err := cfg.SealOnDataDisk()

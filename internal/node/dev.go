@@ -50,6 +50,7 @@ type DevConfig struct {
 	// These are passed on in each node's Config.
 	LastUseInterval time.Duration
 	Clock           cluster.Clock
+	Host            cluster.Host // its Network also carries the API and metrics listeners
 	DroppedLogLines func() uint64
 }
 
@@ -178,19 +179,31 @@ func (d *DevConfig) initialize(ctx context.Context, dir string, sealer seal.Seal
 
 // StartNode starts node i, which has the given ID and data directory, on the loopback interface.
 func (c *DevCluster) StartNode(ctx context.Context, d *DevConfig, i int, id, dir string, sealer seal.Sealer) error {
-	api, err := net.Listen("tcp", d.apiAddr(i))
+	api, err := d.listen(d.apiAddr(i))
 	if err != nil {
 		return err
 	}
-	metrics, err := net.Listen("tcp", "127.0.0.1:0")
+	metrics, err := d.listen("127.0.0.1:0")
 	if err != nil {
 		return errors.Join(err, api.Close())
 	}
 	cfg := Config{
-		DataDir: dir, Name: filepath.Base(dir), Seal: sealer, InProcess: true, AuditDir: filepath.Join(dir, "audit"),
-		APIListeners: []net.Listener{api}, MetricsListener: metrics, ClusterAddr: "127.0.0.1:0", Resolve: c.resolve,
-		Log: c.log, DroppedLogLines: d.DroppedLogLines, LastUseInterval: d.LastUseInterval, Clock: d.Clock,
-		Prices: config.AWSPrices, OIDC: config.OIDCOptions{Networks: loopback, AllowHTTP: true},
+		DataDir:         dir,
+		Name:            filepath.Base(dir),
+		InProcess:       true,
+		Seal:            sealer,
+		APIListeners:    []net.Listener{api},
+		MetricsListener: metrics,
+		ClusterAddr:     "127.0.0.1:0",
+		Resolve:         c.resolve,
+		OIDC:            config.OIDCOptions{Networks: loopback, AllowHTTP: true},
+		AuditDir:        filepath.Join(dir, "audit"),
+		Prices:          config.AWSPrices,
+		LastUseInterval: d.LastUseInterval,
+		Clock:           d.Clock,
+		Host:            d.Host,
+		Log:             c.log,
+		DroppedLogLines: d.DroppedLogLines,
 	}
 	if d.AdminSockets {
 		cfg.AdminSocket = filepath.Join(dir, SocketName)
@@ -206,6 +219,13 @@ func (c *DevCluster) StartNode(ctx context.Context, d *DevConfig, i int, id, dir
 	c.Nodes = append(c.Nodes, n)
 	c.log.Info("node started", "index", i, "endpoint", c.Endpoint(i), "metrics", "http://"+metrics.Addr().String()+"/metrics", "node", id)
 	return nil
+}
+
+func (d *DevConfig) listen(addr string) (net.Listener, error) {
+	if d.Host.Network != nil {
+		return d.Host.Network.Listen(addr)
+	}
+	return net.Listen("tcp", addr)
 }
 
 // loopback lists the networks in which a development cluster's identity providers may run.
@@ -292,14 +312,14 @@ func (c *DevCluster) readRoot(ctx context.Context, d *DevConfig, file devFile) e
 func (c *DevCluster) Wait(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	ends := make(chan error, len(c.Nodes))
+	results := make(chan error, len(c.Nodes))
 	for _, n := range c.Nodes {
-		go func() { ends <- n.Wait(ctx) }()
+		go func() { results <- n.Wait(ctx) }()
 	}
-	err := <-ends
+	err := <-results
 	cancel()
 	for range len(c.Nodes) - 1 {
-		<-ends
+		<-results
 	}
 	return err
 }

@@ -9,7 +9,7 @@ import (
 // certificates returns the source of the API's certificate: the operator's files,
 // or else the API CA in the applied state.
 func (n *Node) certificates(registry prometheus.Registerer) (*apitls.Source, error) {
-	cfg := apitls.Config{Logger: n.cfg.Log, Registerer: registry, Now: n.cfg.now()}
+	cfg := apitls.Config{Logger: n.cfg.Log, Registerer: registry, Now: n.cfg.now}
 	if n.cfg.TLS.Cert != "" {
 		return apitls.FromFiles(cfg, n.cfg.TLS.Cert, n.cfg.TLS.Key)
 	}

@@ -24,7 +24,7 @@ func (n *Node) xksTLSConfig() (*tls.Config, error) {
 	if cfg.Cert != "" {
 		var err error
 		// No metrics are registered, because they would collide with those of the API certificate.
-		if n.xksCerts, err = apitls.FromFiles(apitls.Config{Logger: n.cfg.Log.With("for", "xks.cert"), Now: n.cfg.now()}, cfg.Cert, cfg.Key); err != nil {
+		if n.xksCerts, err = apitls.FromFiles(apitls.Config{Logger: n.cfg.Log.With("for", "xks.cert"), Now: n.cfg.now}, cfg.Cert, cfg.Key); err != nil {
 			return nil, fmt.Errorf("loading xks.cert and xks.key: %w", err)
 		}
 		source = n.xksCerts

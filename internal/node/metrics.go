@@ -4,9 +4,20 @@ import (
 	"context"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/kmsd/kmsd/internal/version"
 )
+
+// registerProcessMetrics registers the metrics of the Go runtime, the process and its log.
+func (n *Node) registerProcessMetrics(registry prometheus.Registerer) {
+	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	if dropped := n.cfg.DroppedLogLines; dropped != nil {
+		registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "kmsd_log_dropped_lines_total", Help: "Process log lines that were dropped because they could not be written.",
+		}, func() float64 { return float64(dropped()) }))
+	}
+}
 
 // registerNodeMetrics registers the metrics that describe the node as a whole.
 func (n *Node) registerNodeMetrics(registry prometheus.Registerer) {
@@ -20,7 +31,8 @@ func (n *Node) registerNodeMetrics(registry prometheus.Registerer) {
 			Name: "kmsd_warnings", Help: "Number of warnings in kmsd status, excluding the failure tolerance warning.",
 		}, func() float64 { return float64(len(adminNode{n}.localStatus(context.Background()).Warnings)) }),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "kmsd_cluster_last_backup_timestamp_seconds", Help: "Unix time of the cluster's latest backup by any node, or 0 if there has been none."}, n.lastBackup),
+			Name: "kmsd_cluster_last_backup_timestamp_seconds", Help: "Unix time of the cluster's latest backup by any node, or 0 if there has been none.",
+		}, n.lastBackup),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "kmsd_cluster_unbacked_keys", Help: "Number of keys that are not in any backup.",
 		}, func() float64 {

@@ -12,10 +12,10 @@ import (
 // keys while this node is the leader.
 func (n *Node) newOIDCVerifier() (*webidentity.Verifier, *webidentity.Source) {
 	s := &n.cfg.OIDC
-	source := webidentity.NewSource(webidentity.SourceConfig{Networks: s.Networks, Proxy: s.Proxy, Members: n.memberAddresses, Logger: n.cfg.Log, Now: n.cfg.now()})
+	source := webidentity.NewSource(webidentity.SourceConfig{Networks: s.Networks, Proxy: s.Proxy, Members: n.memberAddresses, Logger: n.cfg.Log, Now: n.cfg.now})
 	return webidentity.NewVerifier(webidentity.Config{
 		Ask:   func(ctx context.Context, question []byte) ([]byte, error) { return n.service.AskLeader(ctx, question) },
-		Files: s.Files, Plain: s.AllowHTTP, Logger: n.cfg.Log, Now: n.cfg.now(),
+		Files: s.Files, Plain: s.AllowHTTP, Logger: n.cfg.Log, Now: n.cfg.now,
 	}), source
 }
 

@@ -37,9 +37,14 @@ func (n *Node) watchVolumes(registry prometheus.Registerer) error {
 		n.holdReserve()
 	}
 	watch := func(dir, name string, holds ...string) {
-		n.volumes = append(n.volumes, monitoredVolume{volume.New(volume.Config{
-			Dir: dir, File: filepath.Join(cfg.DataDir, "room-"+holds[0]+".json"), Measure: volume.Measure, Now: cfg.now(), Logger: cfg.Log,
-		}), holds, name})
+		w := volume.New(volume.Config{
+			Dir:     dir,
+			File:    filepath.Join(cfg.DataDir, "room-"+holds[0]+".json"),
+			Measure: cfg.diskSpace,
+			Now:     cfg.now,
+			Logger:  cfg.Log,
+		})
+		n.volumes = append(n.volumes, monitoredVolume{Watch: w, holds: holds, name: name})
 	}
 	if volume.Same(cfg.DataDir, cfg.AuditDir) {
 		watch(cfg.DataDir, "the data directory's volume", admin.HoldsData, admin.HoldsAudit)
@@ -107,25 +112,25 @@ func (n *Node) runVolumes(ctx context.Context) {
 	}()
 }
 
-// reserveOf returns the reserve of a data directory.
-func reserveOf(dataDir string) volume.Reserve {
-	return volume.Reserve{Dir: dataDir, File: filepath.Join(dataDir, "reserve"), Measure: volume.Measure}
+// reserve returns the disk space reserve of the data directory.
+func (n *Node) reserve() volume.Reserve {
+	return volume.Reserve{Dir: n.cfg.DataDir, File: filepath.Join(n.cfg.DataDir, "reserve"), Measure: n.cfg.diskSpace}
 }
 
 // releaseReserve frees the reserve if the disk is full, so that the node can start.
 func (n *Node) releaseReserve() {
-	given, err := reserveOf(n.cfg.DataDir).GiveBack()
+	released, err := n.reserve().GiveBack()
 	if err != nil {
 		n.cfg.Log.Warn("releasing the reserved disk space", "err", err)
 	}
-	if given {
+	if released {
 		n.cfg.Log.Warn("the disk is full: the node released its reserved disk space to start", "dir", n.cfg.DataDir)
 	}
 }
 
 // holdReserve reserves disk space, if enough is free, so that the node can start on a full disk.
 func (n *Node) holdReserve() {
-	if err := reserveOf(n.cfg.DataDir).Hold(); err != nil {
+	if err := n.reserve().Hold(); err != nil {
 		n.cfg.Log.Warn("reserving disk space", "err", err)
 	}
 }
@@ -133,18 +138,18 @@ func (n *Node) holdReserve() {
 // volumeStatus returns the state of the volumes, and warnings for the operator.
 func (n *Node) volumeStatus() (list []admin.Volume, warnings []string) {
 	for _, v := range n.volumes {
-		room := v.Room()
-		shown := admin.Volume{Holds: v.holds, Free: room.Free, Size: room.Size}
-		if room.Below(lowDiskPercent) {
+		space := v.Room()
+		status := admin.Volume{Holds: v.holds, Free: space.Free, Size: space.Size}
+		if space.Below(lowDiskPercent) {
 			warnings = append(warnings, fmt.Sprintf("less than %d %% of %s is free", lowDiskPercent, v.name))
 		}
 		if in, ok := v.Full(); ok {
-			shown.Full = n.cfg.now()().Add(in).UTC().Truncate(time.Second)
+			status.Full = n.cfg.now().Add(in).UTC().Truncate(time.Second)
 			if in < diskFullWarningPeriod {
-				warnings = append(warnings, fmt.Sprintf("%s will be full on %s at the growth rate of the last few days", v.name, shown.Full.Format(time.DateOnly)))
+				warnings = append(warnings, fmt.Sprintf("%s will be full on %s at the growth rate of the last few days", v.name, status.Full.Format(time.DateOnly)))
 			}
 		}
-		list = append(list, shown)
+		list = append(list, status)
 	}
 	if e, ok := n.auditLog.Eviction(); ok {
 		warnings = append(warnings, evictionWarning(e, n.cfg.AuditRetention))

@@ -1,0 +1,107 @@
+package node
+
+import (
+	"path/filepath"
+
+	"github.com/kmsd/kmsd/httpapi"
+	"github.com/kmsd/kmsd/internal/node/operations"
+	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/service/adminapi"
+	"github.com/kmsd/kmsd/service/kmsapi"
+	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/xksclient"
+)
+
+// openPipeline creates the request pipeline with the operations of all services.
+func (n *Node) openPipeline(registry Registry) {
+	cfg := &n.cfg
+	n.xksClient = n.newXKSClient(registry)
+	n.index = trail.NewIndex(filepath.Join(cfg.AuditDir, trail.IndexDir), cfg.Log)
+	verifier, providerKeys := n.newOIDCVerifier()
+	pipeline := operations.Config(operations.Backends{
+		KMS: kmsapi.Config{
+			Keyring:   n.cluster.Keyring(),
+			Materials: n.materials,
+			Proxies:   n.xksClient,
+			Modules:   cfg.HSMs.ByCluster,
+		},
+		Fleet:        n.xksFleet,
+		WebIdentity:  verifier,
+		LookupEvents: n.index.Search,
+		Admin:        n.adminBackend(),
+		SearchAudit:  n.searchAudit,
+	})
+	pipeline.Cluster = n.cluster
+	pipeline.Keys = n.cluster.Keyring()
+	pipeline.Trail = n.auditDestination()
+	pipeline.Answer = providerKeys.Answer
+	pipeline.Roots = cfg.AttestationRoots
+	pipeline.UsageEvery = cfg.LastUseInterval
+	pipeline.Drain = cfg.DrainTime
+	pipeline.Now = cfg.now
+	pipeline.Logger = cfg.Log
+	pipeline.Registerer = registry
+	if cfg.AdjustPipeline != nil {
+		cfg.AdjustPipeline(&pipeline)
+	}
+	n.scheduledTasks = pipeline.Due
+	n.service = service.New(pipeline)
+}
+
+func (n *Node) newXKSClient(registry Registry) *xksclient.Client {
+	cfg := xksclient.Config{Members: n.memberAddresses, Now: n.cfg.now, Logger: n.cfg.Log, Registerer: registry}
+	if network := n.cfg.Host.Network; network != nil {
+		cfg.DialRoute = network.Dial
+	}
+	return xksclient.New(cfg)
+}
+
+func (n *Node) adminBackend() adminapi.Node {
+	if n.cfg.InProcess {
+		return devNode{adminNode{n}}
+	}
+	return adminNode{n}
+}
+
+// openServers creates the HTTP servers in front of the pipeline, and the one for metrics.
+func (n *Node) openServers(registry Registry) (err error) {
+	cfg := &n.cfg
+	limits := cfg.Limits.forThisProcess()
+	api := httpapi.Config{
+		Backend:         httpapi.Wrap(n.service),
+		Admin:           httpapi.WrapAdmin(n.service),
+		Verifier:        n.verifier,
+		ProxyCIDRs:      cfg.TrustedProxies,
+		Drain:           cfg.DrainTime,
+		MaxConnections:  limits.Connections,
+		MaxMemory:       int64(limits.Memory) << 20,
+		MaxShare:        limits.Share,
+		DisableFastPath: cfg.DisableFastPath,
+		Now:             cfg.now,
+		Logger:          cfg.Log,
+		Registerer:      registry,
+	}
+	if cfg.ServeTLS {
+		if n.apiCerts, err = n.certificates(registry); err != nil {
+			return err
+		}
+		api.TLS = n.apiCerts.TLS()
+	}
+	if api.StoresTLS, err = n.xksTLSConfig(); err != nil {
+		return err
+	}
+	if cfg.TracesURL != "" {
+		if n.tracer, err = newTracer(cfg.TracesURL, cfg.Name, cfg.Log); err != nil {
+			return err
+		}
+		api.Trace = n.tracer.record
+	}
+	if n.api, err = httpapi.New(api); err != nil {
+		return err
+	}
+	n.metrics = httpapi.NewMetricsServer(registry, cfg.Log)
+	if cfg.AdminSocket != "" {
+		n.admin, err = httpapi.ListenAdmin(cfg.AdminSocket)
+	}
+	return err
+}
