@@ -97,7 +97,7 @@ func (x *exchange) refuse() {
 	}
 	x.skipBody()
 	if _, ok := x.r.Header["X-Amz-Target"]; !ok && x.route.protocol != protocolStore {
-		x.route.protocol, x.route.service = formProtocol(x.r)
+		x.route.protocol, x.route.service = x.formProtocol()
 	}
 	e, _ := kms.AsError(kms.ErrUnavailable)
 	x.fail(e)

@@ -6,10 +6,8 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/iam/sigv4"
+	"github.com/kmsd/kmsd/internal/apis"
 	"github.com/kmsd/kmsd/kms"
-	"github.com/kmsd/kmsd/wire/admin"
-	"github.com/kmsd/kmsd/wire/iam"
-	wirekms "github.com/kmsd/kmsd/wire/kms"
 )
 
 // caller is the authenticated sender of a request, and the session that the check used.
@@ -36,7 +34,8 @@ func (x *exchange) authenticate(ctx context.Context) (*caller, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := sig.CheckScope(x.route.service, x.server.regionsFor(x.route.service, x.r.Host)); err != nil {
+	scope := x.api().Scope
+	if err := sig.CheckScope(x.route.service, x.server.regionsFor(scope, x.route.service, x.r.Host)); err != nil {
 		return nil, err
 	}
 	session, err := x.server.cfg.Backend.Open(ctx)
@@ -54,7 +53,7 @@ func (x *exchange) authenticate(ctx context.Context) (*caller, error) {
 		x.server.mismatches.warn(mismatchNoHeader, x.conn.RemoteAddr())
 	}
 	region := sig.Region
-	if x.route.service == iam.ServiceName {
+	if scope == apis.Global {
 		region = globalRegion
 	}
 	return &caller{session: session, principal: principal, token: kms.SessionToken(sig.SessionToken), region: region}, nil
@@ -73,7 +72,7 @@ func (x *exchange) acceptUnsigned(ctx context.Context) (*caller, error) {
 // verify checks the signature against the access key's secret in the session. An unknown access key
 // takes as long as a wrong signature.
 func (x *exchange) verify(session Session, sig *sigv4.Signature, req *sigv4.Request) (kms.Principal, error) {
-	if x.route.service == wirekms.ServiceName && !session.Serves(sig.Region) {
+	if x.api().Scope == apis.ServedRegions && !session.Serves(sig.Region) {
 		return kms.Principal{}, sig.CheckScope(x.route.service, func(string) bool { return false })
 	}
 	now := x.server.cfg.Now()
@@ -99,12 +98,9 @@ func (x *exchange) verify(session Session, sig *sigv4.Signature, req *sigv4.Requ
 const globalRegion = "us-east-1"
 
 // regionsFor returns a function that reports whether a Region is valid in the credential scope of a
-// call to service at host. IAM and the admin API are global and accept any Region. A host name that
-// contains a Region allows only that Region. AWS's own IAM accepts only us-east-1, but a client
-// with a custom endpoint signs for its configured Region.
-func (s *Server) regionsFor(service, host string) func(string) bool {
-	switch service {
-	case iam.ServiceName, admin.ServiceName:
+// call to service at host.
+func (s *Server) regionsFor(scope apis.Scope, service, host string) func(string) bool {
+	if scope == apis.AnyRegion || scope == apis.Global {
 		return kms.ValidRegion
 	}
 	bound := hostRegion(service, host)

@@ -5,11 +5,9 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/kmsd/kmsd/kms"
-	wire "github.com/kmsd/kmsd/wire/kms"
 )
 
 // firstBuffer bounds how many bytes are allocated on the strength of Content-Length. The buffer for
@@ -24,7 +22,7 @@ const firstBuffer = 4 << 10
 //     bodyTimeout.
 //   - SerializationException otherwise, which means invalid chunked encoding.
 func (x *exchange) readBody() bool {
-	limit := bodyLimit(x.r)
+	limit := x.bodyLimit()
 	if x.route.protocol == protocolStore {
 		limit = connectionAllowance // twice what AWS KMS sends
 	}
@@ -69,17 +67,12 @@ func (x *exchange) endedEarly(err error) bool {
 // bodyLimit returns the maximum body size for the operation that the headers name, or maxBody if
 // they name none. A body that fits into the connection's allowance is always read, so that the
 // error response can say what is wrong with it.
-func bodyLimit(r *http.Request) int64 {
-	target := r.Header["X-Amz-Target"]
-	if len(target) != 1 {
+func (x *exchange) bodyLimit() int64 {
+	limit := int64(x.server.target(x.r.Header).MaxBody)
+	if limit <= 0 {
 		return maxBody
 	}
-	prefix, name, _ := strings.Cut(target[0], ".")
-	op, ok := wire.Lookup(name)
-	if !ok || op.MaxBody == 0 || prefix != wire.TargetPrefix {
-		return maxBody
-	}
-	return min(maxBody, max(connectionAllowance, int64(op.MaxBody)))
+	return min(maxBody, max(connectionAllowance, limit))
 }
 
 // readAll is like io.ReadAll. announced is the Content-Length, or negative if unknown. Allocations

@@ -142,7 +142,7 @@ func (x *exchange) succeed(out []byte) {
 	x.observe(labelOK)
 	switch x.route.protocol {
 	case protocolQuery:
-		x.writeQuery(http.StatusOK, queryResult(x.route, x.id, out))
+		x.writeQuery(http.StatusOK, queryResult(x.api(), x.route.operation, x.id, out))
 	case protocolStore:
 		x.write(http.StatusOK, typePlainJSON, out)
 	default:
@@ -157,24 +157,23 @@ func (x *exchange) fail(e *kms.Error) {
 		return
 	}
 	if e.Code == kms.CodeUnknownOperation {
-		if service := foreignService(x.r); service != "" {
+		if service := x.foreignService(); service != "" {
 			x.refuseForeign(service)
 			return
 		}
 	}
-	if x.route.protocol == protocolQuery {
-		e = queryError(e)
-	}
+	api := x.api()
+	e = api.RenameError(e)
 	x.observe(e.Code)
 	x.w.Header()["x-amzn-ErrorType"] = []string{e.Code}
-	status := kms.Info(e.Code).Status
+	status := api.ErrorInfo(e.Code).Status
 	switch x.route.protocol {
 	case protocolQuery:
-		x.writeQuery(status, queryFailure(x.route, x.id, e))
+		x.writeQuery(status, queryFailure(api, x.id, e))
 	case protocolNone:
 		x.write(http.StatusNotFound, typeXML, []byte("<UnknownOperationException/>"))
 	default:
-		x.write(status, typeJSON, jsonFailure(e))
+		x.write(status, typeJSON, jsonFailure(api, e))
 	}
 }
 

@@ -9,6 +9,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
+// NewServing is New for a given catalog.
+var NewServing = newServing
+
 // NewProxyListener returns only the listener that reads PROXY headers.
 func NewProxyListener(l net.Listener, trusted []netip.Prefix) net.Listener {
 	headers := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "headers"}, []string{"result"})

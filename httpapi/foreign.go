@@ -1,14 +1,12 @@
 package httpapi
 
 import (
-	"net/http"
+	"strconv"
 	"strings"
 
+	"github.com/kmsd/kmsd/internal/apis"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire"
-	"github.com/kmsd/kmsd/wire/admin"
-	"github.com/kmsd/kmsd/wire/cloudtrail"
-	wirekms "github.com/kmsd/kmsd/wire/kms"
 )
 
 // foreignForms holds the XML before and after an error's code and message, for unsupported services
@@ -24,22 +22,49 @@ var foreignForms = map[string][2]string{
 
 var queryForm = [2]string{"<ErrorResponse><Error>", "</Error></ErrorResponse>"}
 
-// foreignService is the service that r is signed for, if kmsd does not serve it. The
+// foreignService is the service that the request is signed for, if kmsd does not serve it. The
 // signature is not checked: the name only decides how the refusal is worded.
-func foreignService(r *http.Request) string {
-	name := scopeService(r)
-	if name == wirekms.ServiceName || name == cloudtrail.ServiceName || name == admin.ServiceName || isQueryService(name) {
+func (x *exchange) foreignService() string {
+	name := scopeService(x.r)
+	if x.server.apis.Has(name) {
 		return ""
 	}
 	return clip(name)
+}
+
+// foreignMessage says that a service is not served, and how to send only the served ones to kmsd.
+func foreignMessage(served *apis.Catalog, service string) string {
+	var names, variables []string
+	for _, s := range served.Services() {
+		if s.Protocol != apis.Admin {
+			names = append(names, s.Name)
+			variables = append(variables, s.EndpointVariable())
+		}
+	}
+	return "kmsd does not serve " + service + ", only " + enumerate(names) + ". AWS_ENDPOINT_URL applies to all services. " +
+		"To send only these " + spellCount(len(names)) + " to kmsd, set " + enumerate(variables) + " instead."
+}
+
+// enumerate joins two or more words as in "a, b and c".
+func enumerate(words []string) string {
+	last := len(words) - 1
+	return strings.Join(words[:last], ", ") + " and " + words[last]
+}
+
+// spellCount writes a number below ten as a word, and larger ones as digits.
+func spellCount(n int) string {
+	words := []string{"zero", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine"}
+	if n < len(words) {
+		return words[n]
+	}
+	return strconv.Itoa(n)
 }
 
 // refuseForeign refuses a call to a service that kmsd does not serve, in a format that the
 // service's clients understand. Such calls arrive when AWS_ENDPOINT_URL is set, because it applies
 // to all services.
 func (x *exchange) refuseForeign(service string) {
-	e := &kms.Error{Code: kms.CodeUnknownOperation, Message: "kmsd does not serve " + service + ", only kms, iam, sts and cloudtrail. " +
-		"AWS_ENDPOINT_URL applies to all services. To send only these four to kmsd, set AWS_ENDPOINT_URL_KMS, AWS_ENDPOINT_URL_IAM, AWS_ENDPOINT_URL_STS and AWS_ENDPOINT_URL_CLOUDTRAIL instead."}
+	e := &kms.Error{Code: kms.CodeUnknownOperation, Message: foreignMessage(x.server.apis, service)}
 	form, ok := foreignForms[strings.ToLower(service)]
 	if !ok && mediaType(x.r.Header["Content-Type"]) == formType {
 		form, ok = queryForm, true
@@ -48,7 +73,7 @@ func (x *exchange) refuseForeign(service string) {
 	x.w.Header()["x-amzn-ErrorType"] = []string{e.Code}
 	status := kms.Info(e.Code).Status
 	if !ok {
-		x.write(status, typeJSON, jsonFailure(e))
+		x.write(status, typeJSON, jsonFailure(x.api(), e))
 		return
 	}
 	b := wire.AppendElement([]byte(form[0]), "Code", &e.Code)

@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/apis"
 )
 
 // TestServicesThatAreNotServed sends the requests of other services' clients that AWS_ENDPOINT_URL
@@ -11,7 +13,8 @@ import (
 func TestServicesThatAreNotServed(t *testing.T) {
 	t.Parallel()
 	f := newFakeService(t)
-	addr := start(t, f)
+	served := apis.NewCatalog(apis.KMS, apis.IAM, apis.STS, apis.CloudTrail, apis.Kmsd)
+	addr := listen(t, newServerFor(t, served, f))
 	text := func(service string) string {
 		return "kmsd does not serve " + service + ", only kms, iam, sts and cloudtrail. AWS_ENDPOINT_URL applies to all services. To send only these four to kmsd, set " +
 			"AWS_ENDPOINT_URL_KMS, AWS_ENDPOINT_URL_IAM, AWS_ENDPOINT_URL_STS and AWS_ENDPOINT_URL_CLOUDTRAIL instead."

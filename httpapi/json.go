@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"github.com/kmsd/kmsd/internal/apis"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire"
 )
@@ -10,11 +11,11 @@ var typeJSON = []string{"application/x-amz-json-1.1"}
 
 // jsonFailure returns the body of an error response. The error table says how the message field is
 // capitalized for each code. An empty message is omitted.
-func jsonFailure(e *kms.Error) []byte {
+func jsonFailure(api *apis.Service, e *kms.Error) []byte {
 	b := wire.AppendString([]byte(`{"__type":`), e.Code)
 	if e.Message != "" {
 		name := `,"message":`
-		if kms.Info(e.Code).CapitalMessage {
+		if api.ErrorInfo(e.Code).CapitalMessage {
 			name = `,"Message":`
 		}
 		b = wire.AppendString(append(b, name...), e.Message)

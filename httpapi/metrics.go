@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/kmsd/kmsd/internal/apis"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -43,7 +44,7 @@ type series struct {
 	latency  prometheus.Observer
 }
 
-func newMetrics(reg prometheus.Registerer, connections *connections) (*metrics, error) {
+func newMetrics(reg prometheus.Registerer, connections *connections, served *apis.Catalog) (*metrics, error) {
 	m := &metrics{
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "kmsd_http_requests_total",
@@ -67,6 +68,11 @@ func newMetrics(reg prometheus.Registerer, connections *connections) (*metrics, 
 	m.successes.Store(&map[string]series{})
 	for _, code := range kms.Codes() {
 		m.codes[code] = struct{}{}
+	}
+	for _, s := range served.Services() {
+		for code := range s.Errors {
+			m.codes[code] = struct{}{}
+		}
 	}
 	collectors := append(connections.collectors(), m.requests, m.latency, m.inFlight, m.proxied)
 	for _, c := range collectors {

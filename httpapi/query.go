@@ -1,10 +1,12 @@
 package httpapi
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"strings"
 
+	"github.com/kmsd/kmsd/internal/apis"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire"
 )
@@ -18,17 +20,12 @@ var typeXML = []string{"text/xml"}
 // formType is the Content-Type of the query protocol's requests.
 const formType = "application/x-www-form-urlencoded"
 
-// An api is a version of a query service.
-type api struct{ service, version, namespace string }
-
-var queryAPIs = []api{
-	{"sts", "2011-06-15", "https://sts.amazonaws.com/doc/2011-06-15/"},
-	{"iam", "2010-05-08", "https://iam.amazonaws.com/doc/2010-05-08/"},
-}
+// defaultQueryService answers query requests whose service cannot be determined.
+var defaultQueryService = apis.STS
 
 // parameters is a request parsed as a query protocol call.
 type parameters struct {
-	service string // empty if the request is not for a query service
+	service *apis.Service // nil if the request is not for a query service
 	action  string
 	version string
 	values  url.Values
@@ -37,33 +34,33 @@ type parameters struct {
 
 // queryParameters reads the URL's query and, for a POST, the form. A body is a form if its
 // Content-Type says so, or if the credential scope names a query service.
-func queryParameters(r *http.Request, body []byte) *parameters {
+func (x *exchange) queryParameters(body []byte) *parameters {
 	p := &parameters{}
-	scope := scopeService(r)
-	raw := r.URL.RawQuery
-	if r.Method == http.MethodPost && (isQueryService(scope) || mediaType(r.Header["Content-Type"]) == formType) {
+	scope := scopeService(x.r)
+	if signedFor := x.server.apis.Describe(scope); signedFor.Protocol == apis.Query {
+		p.service = signedFor
+	}
+	raw := x.r.URL.RawQuery
+	if x.r.Method == http.MethodPost && (p.query() || mediaType(x.r.Header["Content-Type"]) == formType) {
 		raw = joinParameters(raw, string(body))
 	}
 	p.parse(raw)
 	p.action, p.version = p.values.Get("Action"), p.values.Get("Version")
-	switch {
-	case isQueryService(scope):
-		p.service = scope
-	case scope == "" && (p.values.Has("Action") || p.values.Has("Version")):
-		p.service = serviceOfVersion(p.version)
+	if scope == "" && (p.values.Has("Action") || p.values.Has("Version")) {
+		p.service = cmp.Or(x.server.apis.QueryService(p.version), defaultQueryService)
 	}
 	return p
 }
 
-// formProtocol finds the protocol of a request without X-Amz-Target whose body is not
-// read.
-func formProtocol(r *http.Request) (protocol, string) {
-	asked := queryParameters(r, nil)
+// formProtocol finds the protocol and the service of a request without X-Amz-Target whose body is
+// not read.
+func (x *exchange) formProtocol() (protocol, string) {
+	asked := x.queryParameters(nil)
 	switch {
 	case asked.query():
-		return protocolQuery, asked.service
-	case mediaType(r.Header["Content-Type"]) == formType:
-		return protocolQuery, queryAPIs[0].service
+		return protocolQuery, asked.service.Name
+	case mediaType(x.r.Header["Content-Type"]) == formType:
+		return protocolQuery, defaultQueryService.Name
 	}
 	return protocolJSON, ""
 }
@@ -86,7 +83,7 @@ func (p *parameters) parse(raw string) {
 }
 
 // query reports whether the request is meant for a query service.
-func (p *parameters) query() bool { return p.service != "" }
+func (p *parameters) query() bool { return p.service != nil }
 
 // check finds the operation, or says why there is none.
 func (p *parameters) check(b Backend) error {
@@ -95,7 +92,7 @@ func (p *parameters) check(b Backend) error {
 		return &kms.Error{Code: kms.CodeQueryMalformedInput, Message: wire.MessageEncoding}
 	case p.action == "":
 		return &kms.Error{Code: kms.CodeQueryMissingAction, Message: "The request is missing an action or a required parameter."}
-	case len(p.values["Action"]) > 1 || p.version != apiOf(p.service).version || !b.Knows(p.service, p.action):
+	case len(p.values["Action"]) > 1 || p.version != p.service.Version || !b.Knows(p.service.Name, p.action):
 		version := p.version
 		if version == "" {
 			version = "NO_VERSION_SPECIFIED"
@@ -138,49 +135,20 @@ func scopeService(r *http.Request) string {
 	return parts[len(parts)-2]
 }
 
-func isQueryService(name string) bool {
-	for _, a := range queryAPIs {
-		if a.service == name {
-			return true
-		}
-	}
-	return false
-}
-
-// serviceOfVersion finds the service of a call without a credential scope. For an unknown version
-// it returns STS, so the client gets STS's error.
-func serviceOfVersion(version string) string {
-	for _, a := range queryAPIs {
-		if a.version == version {
-			return a.service
-		}
-	}
-	return queryAPIs[0].service
-}
-
-func apiOf(service string) api {
-	for _, a := range queryAPIs {
-		if a.service == service {
-			return a
-		}
-	}
-	return queryAPIs[0]
-}
-
 // queryResult wraps the result element that the service made, which may be
 // empty.
-func queryResult(r route, id string, result []byte) []byte {
+func queryResult(api *apis.Service, operation, id string, result []byte) []byte {
 	b := make([]byte, 0, len(result)+256)
-	return wire.AppendQueryResponse(b, r.operation, apiOf(r.service).namespace, id, result)
+	return wire.AppendQueryResponse(b, operation, api.XMLNamespace, id, result)
 }
 
 // queryFailure is the body of an error.
-func queryFailure(r route, id string, e *kms.Error) []byte {
+func queryFailure(api *apis.Service, id string, e *kms.Error) []byte {
 	fault := "Sender"
-	if kms.Info(e.Code).Fault == kms.FaultServer {
+	if api.ErrorInfo(e.Code).Fault == kms.FaultServer {
 		fault = "Receiver"
 	}
-	b := []byte(`<ErrorResponse xmlns="` + apiOf(r.service).namespace + `"><Error>`)
+	b := []byte(`<ErrorResponse xmlns="` + api.XMLNamespace + `"><Error>`)
 	b = wire.AppendElement(b, "Type", &fault)
 	b = wire.AppendElement(b, "Code", &e.Code)
 	if e.Message != "" {
@@ -189,30 +157,4 @@ func queryFailure(r route, id string, e *kms.Error) []byte {
 	b = wire.AppendEnd(b, "Error")
 	b = wire.AppendElement(b, "RequestId", &id)
 	return wire.AppendEnd(b, "ErrorResponse")
-}
-
-// queryCodes maps error codes to their query protocol equivalents, where they differ.
-var queryCodes = map[string]string{
-	kms.CodeAccessDenied:          kms.CodeQueryAccessDenied,
-	kms.CodeIncompleteSignature:   kms.CodeQueryIncompleteSignature,
-	kms.CodeInternal:              kms.CodeQueryInternalFailure,
-	kms.CodeInvalidSignature:      kms.CodeQuerySignatureDoesNotMatch,
-	kms.CodeLimitExceeded:         kms.CodeEntityLimitExceeded,
-	kms.CodeMalformedPolicy:       kms.CodeQueryMalformedPolicy,
-	kms.CodeMissingAuthentication: kms.CodeQueryMissingAuthentication,
-	kms.CodeSerialization:         kms.CodeQueryMalformedInput,
-	kms.CodeServiceUnavailable:    kms.CodeQueryServiceUnavailable,
-	kms.CodeThrottling:            kms.CodeQueryThrottling,
-	kms.CodeUnknownOperation:      kms.CodeQueryInvalidAction,
-	kms.CodeUnrecognizedClient:    kms.CodeQueryInvalidClientTokenID,
-	kms.CodeValidation:            kms.CodeQueryValidationError,
-}
-
-// queryError translates the code of e for the query protocol. Codes without an equivalent are
-// unchanged.
-func queryError(e *kms.Error) *kms.Error {
-	if code, ok := queryCodes[e.Code]; ok {
-		return &kms.Error{Code: code, Message: e.Message}
-	}
-	return e
 }

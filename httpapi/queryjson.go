@@ -9,16 +9,15 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/wire"
-	"github.com/kmsd/kmsd/wire/sts"
 )
 
 // typePlainJSON is the Content-Type of query protocol responses that are sent as JSON.
 var typePlainJSON = []string{"application/json"}
 
-// acceptsJSON reports whether an STS call gets a JSON response. It does if Accept lists JSON first,
-// as programs do that verify another program's identity with its presigned call.
+// acceptsJSON reports whether a query call gets a JSON response. It does if the service offers JSON
+// and Accept lists it first, as programs do that verify a presigned STS call of another program.
 func (x *exchange) acceptsJSON() bool {
-	return x.route.service == sts.ServiceName && prefersJSON(x.r.Header)
+	return x.api().OffersJSON && prefersJSON(x.r.Header)
 }
 
 func prefersJSON(h http.Header) bool {

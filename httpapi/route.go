@@ -3,11 +3,9 @@ package httpapi
 import (
 	"mime"
 	"net/http"
-	"strings"
 
+	"github.com/kmsd/kmsd/internal/apis"
 	"github.com/kmsd/kmsd/kms"
-	"github.com/kmsd/kmsd/wire/cloudtrail"
-	wirekms "github.com/kmsd/kmsd/wire/kms"
 )
 
 // protocol is the wire format of a response.
@@ -31,14 +29,20 @@ type route struct {
 	label     string // the operation for metrics: from a closed set
 }
 
-// targets maps X-Amz-Target prefixes to JSON services. CloudTrail's prefix is a dotted name, of
-// which some SDKs send only the last part.
-var targets = map[string]string{
-	wirekms.TargetPrefix:    wirekms.ServiceName,
-	cloudtrail.TargetPrefix: cloudtrail.ServiceName, "CloudTrail_20131101": cloudtrail.ServiceName,
-}
-
 var errUnknownOperation = &kms.Error{Code: kms.CodeUnknownOperation}
+
+// api returns the description of the request's service. It is empty until the service is known, and
+// for the XKS proxy API.
+func (x *exchange) api() *apis.Service { return x.server.apis.Describe(x.route.service) }
+
+// target returns what the X-Amz-Target header says about a call before its body is read.
+func (s *Server) target(h http.Header) apis.Target {
+	values := h["X-Amz-Target"]
+	if len(values) != 1 {
+		return apis.Target{}
+	}
+	return s.apis.Target(values[0])
+}
 
 // resolve finds the protocol and the operation: by X-Amz-Target; else by the
 // service in the credential scope; else by Version and Action, for calls that
@@ -47,7 +51,7 @@ func (x *exchange) resolve() error {
 	if target, ok := x.r.Header["X-Amz-Target"]; ok && x.r.Method == http.MethodPost {
 		return x.resolveTarget(target)
 	}
-	asked := queryParameters(x.r, x.body)
+	asked := x.queryParameters(x.body)
 	if !asked.query() {
 		if x.r.Method == http.MethodGet {
 			x.route.protocol = protocolNone
@@ -55,7 +59,7 @@ func (x *exchange) resolve() error {
 		return errUnknownOperation
 	}
 	x.route.protocol = protocolQuery
-	x.route.service = asked.service
+	x.route.service = asked.service.Name
 	x.route.operation = asked.action
 	if err := asked.check(x.server.cfg.Backend); err != nil {
 		return err
@@ -71,16 +75,11 @@ func (x *exchange) resolveTarget(target []string) error {
 	if len(target) != 1 || !jsonType(x.r.Header["Content-Type"]) {
 		return errUnknownOperation
 	}
-	end := max(0, strings.LastIndexByte(target[0], '.'))
-	service, ok := targets[target[0][:end]]
-	if !ok {
+	service, operation := x.server.apis.SplitTarget(target[0])
+	if service == nil || !x.server.cfg.Backend.Knows(service.Name, operation) {
 		return errUnknownOperation
 	}
-	operation := target[0][end+1:]
-	if !x.server.cfg.Backend.Knows(service, operation) {
-		return errUnknownOperation
-	}
-	x.route.service, x.route.operation, x.route.label = service, operation, operation
+	x.route.service, x.route.operation, x.route.label = service.Name, operation, operation
 	x.route.input = x.body
 	return nil
 }

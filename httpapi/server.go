@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/kmsd/kmsd/iam/sigv4"
+	"github.com/kmsd/kmsd/internal/apis"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -145,6 +146,7 @@ func (c *Config) fillDefaults() {
 // Server serves the AWS endpoint of one node. It is safe for concurrent use.
 type Server struct {
 	cfg         Config
+	apis        *apis.Catalog
 	http        *http.Server
 	socket      *http.Server // for ServeAdmin
 	stores      *http.Server // for ServeStores
@@ -158,17 +160,20 @@ type Server struct {
 
 // New returns a Server that is not listening yet. It fails if cfg lacks a required field or the
 // metrics cannot be registered.
-func New(cfg Config) (*Server, error) {
+func New(cfg Config) (*Server, error) { return newServing(apis.Served, cfg) }
+
+// newServing is like New, for the given services.
+func newServing(served *apis.Catalog, cfg Config) (*Server, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
 	cfg.fillDefaults()
 	s := &Server{
-		cfg: cfg, connections: newConnections(cfg.MaxConnections, newMemory(cfg.MaxMemory, cfg.MaxShare)),
+		cfg: cfg, apis: served, connections: newConnections(cfg.MaxConnections, newMemory(cfg.MaxMemory, cfg.MaxShare)),
 		mismatches: &mismatchLog{log: cfg.Logger},
 	}
 	var err error
-	if s.metrics, err = newMetrics(cfg.Registerer, s.connections); err != nil {
+	if s.metrics, err = newMetrics(cfg.Registerer, s.connections, served); err != nil {
 		return nil, err
 	}
 	s.http, s.stores = s.newServer(s.routes(), cfg.TLS), s.newServer(s.storeRoutes(), cfg.StoresTLS)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/kmsd/kmsd/httpapi"
 	"github.com/kmsd/kmsd/iam/sigv4"
+	"github.com/kmsd/kmsd/internal/apis"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -39,21 +40,40 @@ func testLogger(t testing.TB) *slog.Logger {
 // newServer returns a server for f at the time now. Configure changes its Config.
 func newServer(t testing.TB, f *fakeService, configure ...func(*httpapi.Config)) *httpapi.Server {
 	t.Helper()
-	cfg := httpapi.Config{Backend: f, Verifier: sigv4.NewVerifier(16), Logger: testLogger(t), Now: func() time.Time { return now }}
-	for _, c := range configure {
-		c(&cfg)
-	}
-	s, err := httpapi.New(cfg)
+	s, err := httpapi.New(testConfig(t, f, configure))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return s
 }
 
+// newServerFor is like newServer, for the services of a catalog.
+func newServerFor(t testing.TB, served *apis.Catalog, f *fakeService, configure ...func(*httpapi.Config)) *httpapi.Server {
+	t.Helper()
+	s, err := httpapi.NewServing(served, testConfig(t, f, configure))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func testConfig(t testing.TB, f *fakeService, configure []func(*httpapi.Config)) httpapi.Config {
+	cfg := httpapi.Config{Backend: f, Verifier: sigv4.NewVerifier(16), Logger: testLogger(t), Now: func() time.Time { return now }}
+	for _, c := range configure {
+		c(&cfg)
+	}
+	return cfg
+}
+
 // start serves f on a loopback port until the test ends and returns the address.
 func start(t testing.TB, f *fakeService, configure ...func(*httpapi.Config)) string {
 	t.Helper()
-	s := newServer(t, f, configure...)
+	return listen(t, newServer(t, f, configure...))
+}
+
+// listen is like start, for an existing server.
+func listen(t testing.TB, s *httpapi.Server) string {
+	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

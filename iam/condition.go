@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/kmsd/kmsd/internal/apis"
 )
 
 // Context holds the condition keys of one request. Keys are in lower case, such as "aws:sourceip"
@@ -26,32 +28,34 @@ func isIdentityOnly(key string) bool {
 	return key == "kms:resourcealiases" || strings.HasPrefix(key, "aws:resourcetag/")
 }
 
+// namedKeys and multivaluedKeys are the global keys of these kinds and those of each service, in
+// lower case.
+var (
+	namedKeys = withServiceKeys(func(s *apis.Service) []string { return s.NamedKeys },
+		"aws:requesttag/", "aws:resourcetag/", "aws:principaltag/")
+	multivaluedKeys = withServiceKeys(func(s *apis.Service) []string { return s.MultivaluedKeys },
+		"aws:tagkeys", "aws:calledvia", "aws:principalservicenameslist", "aws:principalorgpaths",
+		"aws:resourceorgpaths", "aws:sourceorgpaths")
+)
+
+func withServiceKeys(list func(*apis.Service) []string, keys ...string) []string {
+	for _, key := range apis.Served.Qualified(list) {
+		keys = append(keys, strings.ToLower(key))
+	}
+	return keys
+}
+
 // isNamed reports whether a lowercase key ends in a name that callers choose: a tag key or an
 // encryption context key. Conditions ignore the case of such names, and callers can send several
 // that differ only in case. The key then has the values of all of them, but still counts as
 // single-valued: an Allow statement requires every value to match, and a Deny statement only one.
 func isNamed(key string) bool {
-	switch service, rest, _ := strings.Cut(key, ":"); service {
-	case "aws", "iam":
-		what, _, named := strings.Cut(rest, "/")
-		return named && (what == "requesttag" || what == "resourcetag" || what == "principaltag")
-	case "kms":
-		return strings.HasPrefix(rest, "encryptioncontext:")
-	}
-	return false
+	return slices.ContainsFunc(namedKeys, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 }
 
 // isMultivalued reports whether a key, in lower case, holds a set, even if a request has only one
 // member in it (AWS IAM: "Single-valued vs. multivalued context keys").
-func isMultivalued(key string) bool {
-	switch key {
-	case "aws:tagkeys", "aws:calledvia", "aws:principalservicenameslist", "aws:principalorgpaths",
-		"aws:resourceorgpaths", "aws:sourceorgpaths", "sts:transitivetagkeys", "sts:identitytokenaudience",
-		"kms:encryptioncontextkeys", "kms:grantoperations", "kms:resourcealiases":
-		return true
-	}
-	return false
-}
+func isMultivalued(key string) bool { return slices.Contains(multivaluedKeys, key) }
 
 // maxConditionKey is the length limit of a condition key in characters (AWS IAM: ContextEntry).
 const maxConditionKey = 256

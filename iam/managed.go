@@ -1,9 +1,13 @@
 package iam
 
 import (
+	"cmp"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/kmsd/kmsd/internal/apis"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -31,41 +35,43 @@ func launched(minute, second int) int64 {
 
 // awsManaged are in the order of their names (AWS: "AWS managed policies").
 var awsManaged = sync.OnceValue(func() []*ManagedPolicy {
-	list := []*ManagedPolicy{
-		{ID: "ANPAJNPP7PPPPMJRV2SA4", Created: launched(40, 40), Name: "AWSKeyManagementServicePowerUser",
-			Description: "Provides access to AWS Key Management Service (KMS).", Text: `{
-  "Version": "2012-10-17",
-  "Statement": [{
-    "Effect": "Allow",
-    "Action": ["kms:CreateAlias", "kms:CreateKey", "kms:DeleteAlias", "kms:Describe*", "kms:GenerateRandom", "kms:Get*", "kms:List*", "kms:TagResource", "kms:UntagResource", "iam:ListGroups", "iam:ListRoles", "iam:ListUsers"],
-    "Resource": "*"
-  }]
-}`},
+	list := generalPolicies()
+	for _, s := range apis.Served.Services() {
+		for _, p := range s.ManagedPolicies {
+			list = append(list, &ManagedPolicy{ID: p.ID, Name: p.Name, Description: p.Description, Text: p.Text, Created: p.Created.UnixMilli()})
+		}
+	}
+	slices.SortFunc(list, func(a, b *ManagedPolicy) int { return cmp.Compare(a.Name, b.Name) })
+	for _, p := range list {
+		p.Path = cmp.Or(p.Path, "/")
+		compiled, err := Parse(p.Text, IdentityPolicy)
+		if err != nil {
+			panic("kmsd: the policy " + p.Name + ": " + err.Error())
+		}
+		p.Policy = compiled
+	}
+	return list
+})
+
+// generalPolicies returns the policies that span all services, not yet compiled.
+func generalPolicies() []*ManagedPolicy {
+	readOnly := apis.Served.Qualified(func(s *apis.Service) []string { return s.ReadOnlyAccess })
+	audit := apis.Served.Qualified(func(s *apis.Service) []string { return s.SecurityAudit })
+	viewOnly := apis.Served.Qualified(func(s *apis.Service) []string { return s.ViewOnlyAccess })
+	slices.Sort(audit)
+	slices.Sort(viewOnly)
+	return []*ManagedPolicy{
 		{ID: "ANPAIWMBCKSKIEE64ZLYK", Created: launched(39, 46), Name: "AdministratorAccess",
 			Description: "Provides full access to AWS services and resources.", Text: `{
   "Version": "2012-10-17",
   "Statement": [{"Effect": "Allow", "Action": "*", "Resource": "*"}]
-}`},
-		{ID: "ANPAI7XKCFMBPM3QQRRVQ", Created: launched(40, 38), Name: "IAMFullAccess",
-			Description: "Provides full access to IAM via the AWS Management Console.", Text: `{
-  "Version": "2012-10-17",
-  "Statement": [{"Effect": "Allow", "Action": "iam:*", "Resource": "*"}]
-}`},
-		{ID: "ANPAJKSO7NDY4T57MWDSQ", Created: launched(40, 39), Name: "IAMReadOnlyAccess",
-			Description: "Provides read only access to IAM via the AWS Management Console.", Text: `{
-  "Version": "2012-10-17",
-  "Statement": [{
-    "Effect": "Allow",
-    "Action": ["iam:GenerateCredentialReport", "iam:GenerateServiceLastAccessedDetails", "iam:Get*", "iam:List*", "iam:SimulateCustomPolicy", "iam:SimulatePrincipalPolicy"],
-    "Resource": "*"
-  }]
 }`},
 		{ID: "ANPAILL3HVNFSB6DCOWYQ", Created: launched(39, 48), Name: "ReadOnlyAccess",
 			Description: "Provides read-only access to AWS services and resources.", Text: `{
   "Version": "2012-10-17",
   "Statement": [{
     "Effect": "Allow",
-    "Action": ["kms:Describe*", "kms:Get*", "kms:List*", "iam:Generate*", "iam:Get*", "iam:List*", "iam:Simulate*", "sts:GetAccessKeyInfo", "sts:GetCallerIdentity", "cloudtrail:LookupEvents"],
+    "Action": ` + jsonList(readOnly) + `,
     "Resource": "*"
   }]
 }`},
@@ -75,7 +81,7 @@ var awsManaged = sync.OnceValue(func() []*ManagedPolicy {
   "Statement": [{
     "Sid": "BaseSecurityAuditStatement",
     "Effect": "Allow",
-    "Action": ["cloudtrail:LookupEvents", "iam:GenerateCredentialReport", "iam:GenerateServiceLastAccessedDetails", "iam:Get*", "iam:List*", "iam:SimulateCustomPolicy", "iam:SimulatePrincipalPolicy", "kms:Describe*", "kms:Get*", "kms:List*", "sts:GetAccessKeyInfo"],
+    "Action": ` + jsonList(audit) + `,
     "Resource": "*"
   }]
 }`},
@@ -84,23 +90,15 @@ var awsManaged = sync.OnceValue(func() []*ManagedPolicy {
   "Version": "2012-10-17",
   "Statement": [{
     "Effect": "Allow",
-    "Action": ["cloudtrail:LookupEvents", "iam:GetAccountSummary", "iam:GetLoginProfile", "iam:List*", "kms:ListKeys", "kms:ListResourceTags"],
+    "Action": ` + jsonList(viewOnly) + `,
     "Resource": "*"
   }]
 }`},
 	}
-	for _, p := range list {
-		if p.Path == "" {
-			p.Path = "/"
-		}
-		compiled, err := Parse(p.Text, IdentityPolicy)
-		if err != nil {
-			panic("kmsd: the policy " + p.Name + ": " + err.Error())
-		}
-		p.Policy = compiled
-	}
-	return list
-})
+}
+
+// jsonList formats actions as a JSON array. They contain nothing that needs escaping.
+func jsonList(actions []string) string { return `["` + strings.Join(actions, `", "`) + `"]` }
 
 // AWSManagedPolicies returns the policies that AWS manages, in the order of their
 // names.

@@ -1,6 +1,11 @@
 package service
 
-import "github.com/kmsd/kmsd/wire/admin"
+import (
+	"cmp"
+	"slices"
+
+	"github.com/kmsd/kmsd/internal/apis"
+)
 
 // A Namespace is an API service that kmsd serves.
 type Namespace struct {
@@ -9,10 +14,12 @@ type Namespace struct {
 }
 
 // Namespaces lists all services, sorted by name.
-var Namespaces = []Namespace{
-	{"cloudtrail", "AWS CloudTrail"},
-	{"iam", "AWS Identity and Access Management"},
-	{kmsService, "AWS Key Management Service"},
-	{admin.ServiceName, "kmsd"},
-	{"sts", "AWS Security Token Service"},
+var Namespaces = namespaces()
+
+func namespaces() (list []Namespace) {
+	for _, s := range apis.Served.Services() {
+		list = append(list, Namespace{Name: s.Name, Title: s.Title})
+	}
+	slices.SortFunc(list, func(a, b Namespace) int { return cmp.Compare(a.Name, b.Name) })
+	return list
 }

@@ -7,6 +7,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/kmsd/kmsd/internal/apis"
 )
 
 // A Catalog holds all actions, or all condition keys, of some services. It is case-insensitive. A
@@ -17,12 +19,23 @@ type Catalog struct {
 	services map[string]bool
 }
 
-// Actions returns the catalog of the given actions, which are those of kmsd's operations, and of
-// the other actions that AWS has for the same services.
-func Actions(served []string) *Catalog { return newCatalog(served, qualified(otherActions)) }
+// Actions returns the catalog of the served services' actions. required adds the actions that
+// kmsd's operation descriptors require, which include those of the admin API.
+func Actions(required []string) *Catalog { return ActionsOf(apis.Served, required) }
 
-// ConditionKeys returns the catalog of condition keys.
-func ConditionKeys() *Catalog { return newCatalog(qualified(conditionKeys), attestationKeys()) }
+// ActionsOf is like Actions, for the given services.
+func ActionsOf(services *apis.Catalog, required []string) *Catalog {
+	return newCatalog(required, services.Actions())
+}
+
+// ConditionKeys returns the catalog of the global condition keys and those of the served services.
+func ConditionKeys() *Catalog { return ConditionKeysOf(apis.Served) }
+
+// ConditionKeysOf is like ConditionKeys, for the given services.
+func ConditionKeysOf(services *apis.Catalog) *Catalog {
+	own := services.Qualified(func(s *apis.Service) []string { return s.ConditionKeys })
+	return newCatalog(qualified(globalKeys), own)
+}
 
 func newCatalog(lists ...[]string) *Catalog {
 	c := &Catalog{names: slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...)))), services: map[string]bool{}}
