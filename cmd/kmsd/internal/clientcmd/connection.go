@@ -1,0 +1,27 @@
+package clientcmd
+
+import (
+	"context"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+)
+
+// Connection is embedded by the commands that call KMS.
+type Connection struct {
+	Endpoint []string `env:"KMSD_ENDPOINT" placeholder:"URL" help:"URL of a KMS node. Repeat the flag, or separate URLs with commas, to fail over between nodes. Default: AWS_ENDPOINT_URL_KMS, AWS_ENDPOINT_URL or the profile's endpoint_url, otherwise AWS KMS."`
+	Profile  string   `placeholder:"NAME" help:"Profile in the shared AWS configuration. Default: AWS_PROFILE. Credentials are found as by the AWS CLI."`
+	Region   string   `help:"The Region of keys that are not named by ARN. Default: AWS_REGION or the profile's region."`
+	CABundle string   `name:"ca-bundle" env:"AWS_CA_BUNDLE" placeholder:"FILE" help:"PEM file with the CA certificates to trust. Default: the profile's ca_bundle, otherwise the system's CAs."`
+}
+
+// connect returns the KMS client. It sends no request.
+func (c *Connection) connect(ctx context.Context, std *cli.Streams) (*kmsclient.Client, error) {
+	client, err := kmsclient.New(ctx, kmsclient.Options{
+		Endpoints: c.Endpoint, Profile: c.Profile, Region: c.Region, CABundle: c.CABundle, LoadConfig: std.LoadAWSConfig,
+	})
+	if err != nil {
+		return nil, &cli.ExitError{Code: cli.ExitUsage, Err: err}
+	}
+	return client, nil
+}

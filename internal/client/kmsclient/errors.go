@@ -1,0 +1,196 @@
+package kmsclient
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/aws/smithy-go"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"github.com/kmsd/kmsd/internal/safetext"
+)
+
+// Cause classifies a failed call.
+type Cause int
+
+// The causes. Only Unavailable can pass without anyone's action.
+const (
+	Other Cause = iota
+	// Unavailable means that no endpoint gave a definitive answer.
+	Unavailable
+	// Misconfigured means that the Region or the credentials are missing or were rejected.
+	Misconfigured
+	AccessDenied
+	// KeyDisabled means that the key's state forbids its use: it is disabled, pending deletion or
+	// without key material.
+	KeyDisabled
+	KeyNotFound
+	// InvalidCiphertext means that the ciphertext, its key and its encryption context do not match.
+	InvalidCiphertext
+)
+
+// Error is a failed call. Its text names the cause and the next step, with foreign text escaped.
+type Error struct {
+	Cause   Cause
+	message string
+	err     error
+}
+
+func (e *Error) Error() string { return e.message }
+func (e *Error) Unwrap() error { return e.err }
+
+// CauseOf returns the cause of the first *Error in err's tree, or Other.
+func CauseOf(err error) Cause {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Cause
+	}
+	return Other
+}
+
+// request describes a call for its error messages.
+type request struct {
+	action, key, region string
+	context             map[string]string
+}
+
+// maxQuoted limits each piece of foreign text in a message.
+const maxQuoted = 600
+
+func quoted(text string) string {
+	if len(text) > maxQuoted {
+		text = text[:maxQuoted] + "…"
+	}
+	return safetext.Line(text)
+}
+
+func (r request) explain(err error) *Error {
+	if errors.Is(err, context.Canceled) {
+		return &Error{Other, "the call to KMS was canceled", context.Canceled}
+	}
+	if unavailable, ok := errors.AsType[*unavailableError](err); ok {
+		return explainUnavailable("KMS", unavailable)
+	}
+	api, ok := errors.AsType[smithy.APIError](err)
+	if !ok {
+		return &Error{Other, "calling KMS: " + quoted(err.Error()), err}
+	}
+	cause, message := r.explainRefusal(api.ErrorCode(), quoted(api.ErrorMessage()))
+	return &Error{cause, message, err}
+}
+
+func (r request) explainRefusal(code, message string) (Cause, string) {
+	key := quoted(cmp.Or(r.key, "KEY"))
+	subject := "the key " + key
+	if r.key == "" {
+		subject = "the ciphertext's key"
+	}
+	onKey := " --region " + r.region + " --key-id " + shellWord(key)
+	if strings.Contains(r.key, "alias/") {
+		onKey = " --region " + r.region + " --key-id " + shellWord(cmp.Or(keyARN.FindString(message), "KEY")) // these calls take no alias
+	}
+	switch code {
+	case "DisabledException":
+		return KeyDisabled, subject + " is disabled\nIts administrator can enable it: aws kms enable-key" + onKey
+	case "KMSInvalidStateException":
+		return KeyDisabled, subject + " cannot be used: " + message + "\nTo see its state: aws kms describe-key" + onKey
+	case "NotFoundException":
+		return KeyNotFound, subject + " does not exist in " + r.region + "\nCheck the Region, the account and the endpoint. A deleted key cannot decrypt anything."
+	case "AccessDeniedException":
+		return AccessDenied, "no permission: " + message + "\nA kmsd operator can see why: " + r.explainCommand(message)
+	case "InvalidCiphertextException", "IncorrectKeyException":
+		return InvalidCiphertext, subject + " cannot decrypt the data key: the encryption context is wrong, or the data was changed or belongs to another key"
+	case "InvalidKeyUsageException":
+		return Other, subject + " is not a symmetric encryption key\nCreate one: aws kms create-key"
+	case "UnrecognizedClientException", "InvalidSignatureException", "InvalidClientTokenId", "ExpiredTokenException", "ExpiredToken":
+		return Misconfigured, "KMS rejected the credentials: " + message + "\nCheck the access key or profile, the endpoint, and this machine's clock."
+	}
+	return Other, fmt.Sprintf("KMS refused %s: %s: %s", r.action, quoted(code), message)
+}
+
+var (
+	keyARN = regexp.MustCompile(`arn:[\w-]+:kms:[\w-]+:\d+:key/[\w-]+`)
+	// caller finds the principal in the text of AccessDeniedException.
+	caller = regexp.MustCompile(`^User: (\S+) is not authorized`)
+)
+
+// explainCommand returns the "kmsd explain" command line for a denied request.
+func (r request) explainCommand(message string) string {
+	principal := "PRINCIPAL"
+	if match := caller.FindStringSubmatch(message); match != nil {
+		principal = match[1]
+	}
+	key := cmp.Or(r.key, "KEY")
+	words := []string{"kmsd", "explain", principal, "kms:" + r.action, key}
+	if parts := strings.Split(principal, ":"); !strings.HasPrefix(key, "arn:") && len(parts) > 4 {
+		words = append(words, "--account", parts[4], "--region", r.region)
+	}
+	const maxPairs = 10
+	names := slices.Sorted(maps.Keys(r.context))
+	for _, name := range names[:min(len(names), maxPairs)] {
+		words = append(words, "--context", "kms:EncryptionContext:"+name+"="+r.context[name])
+	}
+	for i, word := range words {
+		words[i] = shellWord(quoted(word))
+	}
+	return strings.Join(words, " ")
+}
+
+var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
+
+// shellWord quotes a word for a POSIX shell.
+func shellWord(word string) string {
+	if plainWord.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
+func explainUnavailable(service string, err *unavailableError) *Error {
+	next := "Check the endpoints and the network, and run kmsd status on a node."
+	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
+		next = "Pass the CA certificate with --ca-bundle or AWS_CA_BUNDLE (kmsd ca prints it), and use a host name that the certificate lists."
+	} else if slices.Equal(err.urls, []string{""}) {
+		next = "No endpoint is set, so the call went to AWS. For kmsd, pass --endpoint or set AWS_ENDPOINT_URL."
+	}
+	return &Error{Unavailable, service + " is unavailable: " + err.Error() + "\n" + next, err}
+}
+
+func explainCredentials(err error) *Error {
+	if errors.Is(err, context.Canceled) {
+		return &Error{Other, "the search for credentials was canceled", context.Canceled}
+	}
+	if unavailable, ok := errors.AsType[*unavailableError](err); ok {
+		return explainUnavailable("STS, which issues the profile's credentials,", unavailable)
+	}
+	cause := Misconfigured
+	if _, network := errors.AsType[*net.OpError](err); network || errors.Is(err, context.DeadlineExceeded) {
+		cause = Unavailable // the credentials come from a service that may be reachable later
+	}
+	return &Error{cause, "no AWS credentials: " + reason(err) + "\nSet AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or select a profile with --profile or AWS_PROFILE.", err}
+}
+
+// reason returns the part of the SDK's error that tells the user something.
+func reason(err error) string {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return "no response in time"
+	}
+	if failed, ok := errors.AsType[*url.Error](err); ok {
+		return quoted(failed.Err.Error())
+	}
+	if api, ok := errors.AsType[smithy.APIError](err); ok && api.ErrorCode() != "UnknownError" {
+		return quoted(api.ErrorCode() + ": " + api.ErrorMessage())
+	}
+	if response, ok := errors.AsType[*smithyhttp.ResponseError](err); ok && response.HTTPStatusCode() != 0 {
+		return fmt.Sprintf("HTTP status %d, which is not a response of KMS", response.HTTPStatusCode())
+	}
+	return quoted(err.Error())
+}

@@ -1,0 +1,136 @@
+package kmsclient
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
+	"github.com/aws/smithy-go"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+)
+
+const (
+	// attemptTimeout limits one request to one endpoint.
+	attemptTimeout = 10 * time.Second
+	// hedgeDelay is how long an endpoint may take before the next one is tried as well. It is well
+	// below the three seconds that the Kubernetes API server waits for its plugin.
+	hedgeDelay = 750 * time.Millisecond
+	// callTimeout limits a call with all its attempts.
+	callTimeout = 30 * time.Second
+)
+
+// backoff lists the pauses between rounds over all endpoints. Together they outlast the election of
+// a new leader.
+var backoff = []time.Duration{200 * time.Millisecond, 800 * time.Millisecond, 2 * time.Second}
+
+// endpoints are the URLs of one service. An empty URL stands for AWS's endpoint in the call's Region.
+type endpoints struct {
+	urls      []string
+	preferred atomic.Int32 // index of the last endpoint that answered
+}
+
+// unavailableError has the last error of each endpoint, none of which gave a definitive answer.
+type unavailableError struct {
+	urls []string
+	errs []error
+}
+
+func (e *unavailableError) Unwrap() []error { return e.errs }
+
+func (e *unavailableError) Error() string {
+	var reasons []string
+	for i, err := range e.errs {
+		reasons = append(reasons, strings.TrimPrefix(e.urls[i]+": "+reason(err), ": "))
+	}
+	return strings.Join(reasons, "; ")
+}
+
+// failover returns the first definitive answer of any endpoint. attempt must be safe to repeat. No
+// attempt is running when it returns, so the caller may then wipe the request.
+func failover[T any](parent context.Context, e *endpoints, attempt func(ctx context.Context, url string) (T, error)) (T, error) {
+	ctx, cancel := context.WithTimeout(parent, callTimeout)
+	defer cancel()
+	for round := 0; ; round++ {
+		out, err := tryAll(ctx, e, attempt)
+		if _, unavailable := errors.AsType[*unavailableError](err); !unavailable || round == len(backoff) {
+			return out, err
+		}
+		select {
+		case <-time.After(backoff[round]):
+		case <-ctx.Done():
+			if errors.Is(parent.Err(), context.Canceled) {
+				return out, parent.Err()
+			}
+			return out, err
+		}
+	}
+}
+
+// tryAll tries each endpoint once, beginning with the preferred one. It starts the next attempt when
+// one fails or takes longer than hedgeDelay.
+func tryAll[T any](ctx context.Context, e *endpoints, attempt func(context.Context, string) (T, error)) (T, error) {
+	type answer struct {
+		index int
+		out   T
+		err   error
+	}
+	var running sync.WaitGroup
+	defer running.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	answers := make(chan answer, len(e.urls))
+	first, started := int(e.preferred.Load()), 0
+	startNext := func() {
+		if started == len(e.urls) {
+			return
+		}
+		index := (first + started) % len(e.urls)
+		started++
+		running.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+			defer cancel()
+			out, err := attempt(ctx, e.urls[index])
+			answers <- answer{index, out, err}
+		})
+	}
+	failure := &unavailableError{urls: e.urls, errs: make([]error, len(e.urls))}
+	for failed := 0; failed < len(e.urls); {
+		startNext()
+		select {
+		case <-time.After(hedgeDelay):
+		case a := <-answers:
+			if a.err == nil || definitive(a.err) {
+				e.preferred.Store(int32(a.index))
+				return a.out, a.err
+			}
+			failure.errs[a.index] = a.err
+			failed++
+		}
+	}
+	var none T
+	return none, failure
+}
+
+// definitive reports whether every endpoint would answer a request with the same error.
+func definitive(err error) bool {
+	if _, invalid := errors.AsType[smithy.InvalidParamsError](err); invalid {
+		return true
+	}
+	api, isAPI := errors.AsType[smithy.APIError](err)
+	response, answered := errors.AsType[*smithyhttp.ResponseError](err)
+	if !isAPI || !answered {
+		return false
+	}
+	if _, throttled := retry.DefaultThrottleErrorCodes[api.ErrorCode()]; throttled {
+		return api.ErrorCode() == "LimitExceededException"
+	}
+	// A response without an error code comes from something else, such as a proxy.
+	status := response.HTTPStatusCode()
+	return status < http.StatusInternalServerError && status != http.StatusTooManyRequests && api.ErrorCode() != "UnknownError"
+}

@@ -1,0 +1,85 @@
+package kmsclient
+
+import (
+	"cmp"
+	"context"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
+	"github.com/aws/aws-sdk-go-v2/service/sts"
+)
+
+// roleSessions directs the STS calls of a profile that assumes a role. kmsd serves STS at its KMS
+// endpoints, so these calls fail over too, and a token meant for kmsd does not go to AWS.
+type roleSessions struct {
+	endpoints *endpoints // nil to leave the calls to the AWS configuration
+}
+
+// options returns the settings with which the AWS configuration must be loaded.
+func (r *roleSessions) options() []func(*config.LoadOptions) error {
+	return []func(*config.LoadOptions) error{
+		config.WithAssumeRoleCredentialOptions(func(o *stscreds.AssumeRoleOptions) {
+			o.Client = assumeRole{r, o.Client}
+		}),
+		config.WithWebIdentityRoleCredentialOptions(func(o *stscreds.WebIdentityRoleOptions) {
+			o.Client = assumeRoleWithWebIdentity{r, o.Client}
+		}),
+	}
+}
+
+// use sends STS calls to the endpoints that the user listed, unless they are AWS's, where STS has
+// other hosts, or the configuration names an endpoint specifically for STS.
+func (r *roleSessions) use(cfg aws.Config, listed []string, e *endpoints) {
+	ownEndpoint := aws.ToString(sts.NewFromConfig(cfg).Options().BaseEndpoint) != aws.ToString(cfg.BaseEndpoint)
+	if len(listed) > 0 && !ownEndpoint && !slices.ContainsFunc(listed, belongsToAWS) {
+		r.endpoints = e
+	}
+}
+
+func belongsToAWS(endpoint string) bool {
+	u, err := url.Parse(endpoint)
+	return err == nil && slices.ContainsFunc([]string{".amazonaws.com", ".amazonaws.com.cn", ".api.aws"}, func(suffix string) bool {
+		return strings.HasSuffix(u.Hostname(), suffix)
+	})
+}
+
+func callSTS[In, Out any](ctx context.Context, r *roleSessions, in *In, options []func(*sts.Options),
+	operation func(context.Context, *In, ...func(*sts.Options)) (*Out, error),
+) (*Out, error) {
+	if r.endpoints == nil {
+		return operation(ctx, in, options...)
+	}
+	return failover(ctx, r.endpoints, func(ctx context.Context, endpoint string) (*Out, error) {
+		return operation(ctx, in, append(slices.Clip(options), func(o *sts.Options) {
+			o.BaseEndpoint = &endpoint
+			o.Region = cmp.Or(o.Region, "us-east-1") // sessions are valid in every Region
+			o.Retryer, o.RetryMaxAttempts = aws.NopRetryer{}, 0
+		})...)
+	})
+}
+
+type assumeRole struct {
+	sessions *roleSessions
+	next     stscreds.AssumeRoleAPIClient
+}
+
+// AssumeRole implements stscreds.AssumeRoleAPIClient.
+func (a assumeRole) AssumeRole(ctx context.Context, in *sts.AssumeRoleInput, options ...func(*sts.Options)) (*sts.AssumeRoleOutput, error) {
+	return callSTS(ctx, a.sessions, in, options, a.next.AssumeRole)
+}
+
+type assumeRoleWithWebIdentity struct {
+	sessions *roleSessions
+	next     stscreds.AssumeRoleWithWebIdentityAPIClient
+}
+
+// AssumeRoleWithWebIdentity implements stscreds.AssumeRoleWithWebIdentityAPIClient.
+func (a assumeRoleWithWebIdentity) AssumeRoleWithWebIdentity(ctx context.Context, in *sts.AssumeRoleWithWebIdentityInput,
+	options ...func(*sts.Options),
+) (*sts.AssumeRoleWithWebIdentityOutput, error) {
+	return callSTS(ctx, a.sessions, in, options, a.next.AssumeRoleWithWebIdentity)
+}
