@@ -1,0 +1,86 @@
+package manual
+
+import (
+	"fmt"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// Step is a command in a page's "console" block, and the output that the page shows below it. In the
+// output, "…" stands for any text on one line.
+type Step struct{ Command, Shown string }
+
+var consoleBlock = regexp.MustCompile("(?ms)^```console\n(.*?)^```")
+
+// Steps returns the commands of a text's "console" blocks in their order. A command continues on the
+// next line after a backslash or a pipe, and while a single quote is open.
+func Steps(text string) (steps []Step) {
+	for _, block := range consoleBlock.FindAllStringSubmatch(text, -1) {
+		continued := false
+		for line := range strings.Lines(block[1]) {
+			command, begins := strings.CutPrefix(line, "$ ")
+			switch {
+			case begins:
+				steps = append(steps, Step{Command: command})
+			case continued:
+				steps[len(steps)-1].Command += line
+			case strings.TrimSpace(line) != "" && line[0] != '#':
+				steps[len(steps)-1].Shown += line
+			}
+			continued = (begins || continued) && (strings.HasSuffix(line, "\\\n") || strings.HasSuffix(line, "|\n") ||
+				strings.Count(steps[len(steps)-1].Command, "'")%2 != 0)
+		}
+	}
+	return steps
+}
+
+// Shell describes the bash process in which steps run.
+type Shell struct {
+	Dir string
+	Env []string
+	// Prelude runs before the steps.
+	Prelude string
+	// Replace lists pairs of a text in the page, such as an example's host name, and its replacement.
+	Replace []string
+}
+
+// Run runs the steps in one shell. Each command must print the output shown below it, and must
+// succeed unless that output begins with an error of the AWS CLI or of kmsd.
+func (s Shell) Run(t testing.TB, steps []Step) {
+	t.Helper()
+	if len(steps) == 0 {
+		t.Fatal("the page has no commands")
+	}
+	const end = "\n-- exit code "
+	replacer := strings.NewReplacer(s.Replace...)
+	script := "exec 2>&1\nset -o pipefail\n" + s.Prelude + "\n"
+	for _, step := range steps {
+		script += replacer.Replace(step.Command) + "printf '" + strings.ReplaceAll(end, "\n", `\n`) + "%d\\n' $?\n"
+	}
+	cmd := exec.CommandContext(t.Context(), "bash", "-c", script)
+	cmd.Dir, cmd.Env = s.Dir, s.Env
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	rest := string(out)
+	for _, step := range steps {
+		var got string
+		var code int
+		got, rest, _ = strings.Cut(rest, end)
+		if _, err := fmt.Sscanf(rest, "%d\n", &code); err != nil {
+			t.Fatalf("%s did not finish: %v\n%s", step.Command, err, got)
+		}
+		_, rest, _ = strings.Cut(rest, "\n")
+		fails := strings.HasPrefix(step.Shown, "An error occurred") || strings.HasPrefix(step.Shown, "kmsd: ")
+		if (code != 0) != fails {
+			t.Errorf("%s exited with %d:\n%s", step.Command, code, got)
+		}
+		shown := strings.ReplaceAll(regexp.QuoteMeta(strings.TrimSpace(replacer.Replace(step.Shown))), "…", ".*")
+		if !regexp.MustCompile(shown).MatchString(got) {
+			t.Errorf("%s shows\n%s\nwant\n%s", step.Command, got, step.Shown)
+		}
+	}
+}
