@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/kmsd/kmsd/httpapi/internal/fastpath"
 )
 
 const (
@@ -45,7 +47,7 @@ type connection struct {
 	// reserved for them.
 	input, inputMemory atomic.Int64
 	refusals           atomic.Int32 // refusals being sent
-	streak             atomic.Int32 // consecutive successful calls of frequent operations
+	streak             fastpath.Streak
 	closed             atomic.Bool
 	// headerless is set when a load balancer's connection has no PROXY header.
 	headerless atomic.Bool
@@ -193,7 +195,7 @@ func (c *connection) Close() error {
 	return err
 }
 
-// connectionOf finds the connection under the wrappers of net/http, TLS and the PROXY
+// connectionOf finds the connection under the wrappers of the fast path, TLS and the PROXY
 // protocol.
 func connectionOf(c net.Conn) *connection {
 	for {
@@ -206,10 +208,10 @@ func connectionOf(c net.Conn) *connection {
 			c = outer.Conn
 		case *sniffConn:
 			c = outer.Conn
-		case returned:
-			c = outer.plain().Conn
-		default:
+		case nil:
 			return nil
+		default:
+			c = fastpath.Unwrap(c)
 		}
 	}
 }

@@ -20,7 +20,7 @@
 // even without its client.
 //
 // An HTTP/1.1 connection that carries one short call after another switches to the fast path
-// (fastpath.go), which reads and writes more cheaply than net/http. The connection is handed back
+// (internal/fastpath), which reads and writes more cheaply than net/http. The connection is handed back
 // to net/http at the first request of any other form. A call on the fast path runs to completion
 // even if its client disconnects.
 //

@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kmsd/kmsd/httpapi"
+	"github.com/kmsd/kmsd/httpapi/internal/fastpath"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 )
@@ -92,7 +93,7 @@ func (c *fastPathClient) wantFastPaths(want int64) {
 }
 
 func (c *fastPathClient) enterFastPath() {
-	for range httpapi.FastPathAfter {
+	for range fastpath.Threshold {
 		c.ask(c.encrypt("{}"))
 	}
 	c.wantFastPaths(1)
@@ -145,7 +146,7 @@ func TestDisableFastPath(t *testing.T) {
 	t.Parallel()
 	responses := func(secure, disable bool, wantFastPaths int64) (all []response) {
 		withFastPathClient(t, secure, func(c *fastPathClient) {
-			for range httpapi.FastPathAfter {
+			for range fastpath.Threshold {
 				all = append(all, c.ask(c.encrypt("{}")))
 			}
 			for _, body := range []string{"{}", "fail", "panic", strings.Repeat("x", 16<<10)} {
@@ -191,7 +192,7 @@ func TestLaneLosesNoByte(t *testing.T) {
 func TestNoLaneWithoutCredential(t *testing.T) {
 	t.Parallel()
 	withFastPathClient(t, false, func(c *fastPathClient) {
-		for range 2 * httpapi.FastPathAfter {
+		for range 2 * fastpath.Threshold {
 			c.ask(strings.Replace(c.encrypt("{}"), "{}", "[]", 1))
 			c.wantFastPaths(0)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/gorilla/mux"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/kmsd/kmsd/httpapi/internal/fastpath"
 	"github.com/kmsd/kmsd/iam/sigv4"
 	"github.com/kmsd/kmsd/internal/apis"
 	"github.com/kmsd/kmsd/kms"
@@ -151,7 +152,7 @@ type Server struct {
 	socket      *http.Server // for ServeAdmin
 	stores      *http.Server // for ServeStores
 	connections *connections // shared by Serve's listeners
-	fastPaths   fastPaths
+	fastPath    *fastpath.Server
 	metrics     *metrics
 	mismatches  *mismatchLog
 	draining    atomic.Bool
@@ -176,8 +177,14 @@ func newServing(served *apis.Catalog, cfg Config) (*Server, error) {
 	if s.metrics, err = newMetrics(cfg.Registerer, s.connections, served); err != nil {
 		return nil, err
 	}
-	s.http, s.stores = s.newServer(s.routes(), cfg.TLS), s.newServer(s.storeRoutes(), cfg.StoresTLS)
+	call := s.exchange((*exchange).serveCall)
+	s.http = s.newServer(s.routes(call), cfg.TLS)
+	s.stores = s.newServer(s.storeRoutes(), cfg.StoresTLS)
 	s.socket = s.newSocketServer()
+	s.fastPath = fastpath.New(fastpath.Config{
+		Handler: call, HandBack: s.http.Serve, IdleTimeout: idleTimeout, WriteTimeout: writeGrace,
+		Eligible: func(h http.Header) bool { return s.target(h).FastPath },
+	})
 	return s, nil
 }
 
@@ -202,9 +209,8 @@ func (s *Server) newServer(handler http.Handler, secured *tls.Config) *http.Serv
 
 // routes returns the API listener's router. Paths are compared as received: cleaning them would
 // cause a redirect, which no AWS client follows with its signature intact.
-func (s *Server) routes() http.Handler {
+func (s *Server) routes(call http.Handler) http.Handler {
 	r := mux.NewRouter().SkipClean(true)
-	call := s.exchange((*exchange).serveCall)
 	r.Handle("/", call).Methods(http.MethodPost, http.MethodGet)
 	r.Handle("/", s.exchange((*exchange).servePreflight)).Methods(http.MethodOptions)
 	s.handleAdmin(r)
@@ -224,12 +230,21 @@ type routes struct {
 func (r *routes) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	if req.Method == http.MethodPost && req.URL.Path == "/" {
 		r.call.ServeHTTP(w, req)
-		if !r.server.cfg.DisableFastPath {
-			r.server.serveFastPath(w, req, r.call)
-		}
+		r.server.offerFastPath(w, req)
 		return
 	}
 	r.Router.ServeHTTP(w, req)
+}
+
+// offerFastPath lets the fast path take over the connection of a call that has been answered. Only
+// successful calls count, so a client without a credential never reaches it.
+func (s *Server) offerFastPath(w http.ResponseWriter, r *http.Request) {
+	if s.cfg.DisableFastPath {
+		return
+	}
+	//lint:ignore SA1008 responses have the name as AWS spells it
+	succeeded := w.Header()["x-amzn-ErrorType"] == nil
+	s.fastPath.AfterResponse(w, r, &s.connectionOf(r).streak, succeeded)
 }
 
 // handleRest adds the health checks and the handler for unknown routes.
@@ -292,15 +307,15 @@ func (s *Server) Drain(ctx context.Context) {
 func (s *Server) Quiesce(ctx context.Context) error {
 	s.http.SetKeepAlivesEnabled(false)
 	s.stores.SetKeepAlivesEnabled(false)
-	s.fastPaths.stop(false)
-	return awaitNone(ctx, &s.calls)
+	s.fastPath.Stop(false)
+	return awaitNone(ctx, s.calls.Load)
 }
 
 // awaitNone waits until a count is zero, or returns the error of ctx.
-func awaitNone(ctx context.Context, count *atomic.Int64) error {
+func awaitNone(ctx context.Context, count func() int64) error {
 	tick := time.NewTicker(quietPoll)
 	defer tick.Stop()
-	for count.Load() > 0 {
+	for count() > 0 {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
@@ -314,7 +329,7 @@ func awaitNone(ctx context.Context, count *atomic.Int64) error {
 func (s *Server) Resume() {
 	s.http.SetKeepAlivesEnabled(true)
 	s.stores.SetKeepAlivesEnabled(true)
-	s.fastPaths.stopped.Store(false)
+	s.fastPath.Resume()
 	s.draining.Store(false)
 }
 
@@ -323,15 +338,15 @@ func (s *Server) Resume() {
 // error.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.draining.Store(true)
-	s.fastPaths.stop(false)
+	s.fastPath.Stop(false)
 	var errs []error
 	for _, h := range []*http.Server{s.http, s.stores, s.socket} {
 		if err := h.Shutdown(ctx); err != nil {
 			errs = append(errs, err, h.Close())
 		}
 	}
-	if err := awaitNone(ctx, &s.fastPaths.count); err != nil {
-		s.fastPaths.stop(true)
+	if err := awaitNone(ctx, s.fastPath.Count); err != nil {
+		s.fastPath.Stop(true)
 		errs = append(errs, err)
 	}
 	return errors.Join(errs...)

@@ -1,4 +1,4 @@
-package httpapi
+package fastpath
 
 import (
 	"bytes"
@@ -8,62 +8,49 @@ import (
 )
 
 const (
-	// fastPathLine is the request line of every request on the fast path.
-	fastPathLine = "POST / HTTP/1.1\r\n"
-	// fastPathMaxFields bounds the number of header fields.
-	fastPathMaxFields = 32
-	// fastPathMaxBody bounds the body, in bytes. It fits into a connection's allowance, so the
-	// memory limit never leaves a body unread.
-	fastPathMaxBody = 16 << 10
+	// requestLine is the request line of every request on the fast path.
+	requestLine = "POST / HTTP/1.1\r\n"
+	// maxFields bounds the number of header fields.
+	maxFields = 32
+	// maxBody bounds the body, in bytes. It fits into the memory that httpapi allows every
+	// connection, so the memory limit never leaves a body unread.
+	maxBody = 16 << 10
 )
 
-// frequent reports whether X-Amz-Target names an operation that clients call many times a second.
-// All of them are short, so there is no need to watch for a client disconnecting.
-func frequent(h http.Header) bool {
-	target := h["X-Amz-Target"]
-	if len(target) != 1 {
-		return false
-	}
-	switch name, ok := strings.CutPrefix(target[0], "TrentService."); name {
-	case "Encrypt", "Decrypt", "ReEncrypt", "GenerateDataKey", "GenerateDataKeyWithoutPlaintext",
-		"GenerateMac", "VerifyMac", "Sign", "Verify", "DescribeKey":
-		return ok
-	}
-	return false
-}
-
-// A fastPathHead holds the parsed headers of a frequent call, in the one form that SDKs send. It is
+// A head holds the parsed headers of a call, in the one form that SDKs send. It is
 // reused for the next request.
-type fastPathHead struct {
-	host   string // from an earlier request, which net/http has validated
-	header http.Header
-	length int64 // Content-Length
-	values [fastPathMaxFields]string
+type head struct {
+	eligible func(http.Header) bool // Config.Eligible
+	host     string                 // from an earlier request, which net/http has validated
+	header   http.Header
+	length   int64 // Content-Length
+	values   [maxFields]string
 	// names caches the previous request's header names, since a client sends them in the same order
 	// each time.
-	names [fastPathMaxFields]struct{ sent, canonical string }
+	names [maxFields]struct{ sent, canonical string }
 }
 
 // parse parses the request line and headers at the start of text and returns their size in bytes.
 // It never rejects a request: if they are incomplete or in any other form, it returns 0 and leaves
 // the decision to net/http. Whatever it accepts, it must parse exactly as net/http would
-// (FuzzLaneHead).
-func (h *fastPathHead) parse(text []byte) int {
+// (FuzzParse).
+func (h *head) parse(text []byte) int {
 	end := bytes.Index(text, []byte("\r\n\r\n"))
-	if end < len(fastPathLine) || !bytes.HasPrefix(text, []byte(fastPathLine)) {
+	if end < len(requestLine) || !bytes.HasPrefix(text, []byte(requestLine)) {
 		return 0
 	}
 	clear(h.header)
 	h.length = 0
 	n := 0
-	for line := range strings.Lines(string(text[len(fastPathLine) : end+2])) {
+	for line := range strings.Lines(string(text[len(requestLine) : end+2])) {
 		line, whole := strings.CutSuffix(line, "\r\n")
-		if !whole || n == fastPathMaxFields || !h.field(n, line) {
+		if !whole || n == maxFields || !h.field(n, line) {
 			return 0
 		}
 		n++
 	}
-	if repeated := len(h.header) != n; repeated || h.header["Host"] == nil || h.length == 0 || !frequent(h.header) {
+	repeated := len(h.header) != n
+	if repeated || h.header["Host"] == nil || h.length == 0 || !h.eligible(h.header) {
 		return 0
 	}
 	delete(h.header, "Host") // as net/http does
@@ -71,7 +58,7 @@ func (h *fastPathHead) parse(text []byte) int {
 }
 
 // field parses header line i and reports whether it has the usual form.
-func (h *fastPathHead) field(i int, line string) bool {
+func (h *head) field(i int, line string) bool {
 	sent, value, _ := strings.Cut(line, ":")
 	value, spaced := strings.CutPrefix(value, " ")
 	if !spaced || sent == "" || !plainValue(value) {
@@ -93,7 +80,7 @@ func (h *fastPathHead) field(i int, line string) bool {
 	case "Content-Length":
 		length, err := strconv.ParseUint(value, 10, 32)
 		h.length = int64(length)
-		return err == nil && value[0] != '0' && length <= fastPathMaxBody
+		return err == nil && value[0] != '0' && length <= maxBody
 	case "Connection":
 		return strings.EqualFold(value, "keep-alive")
 	case "Transfer-Encoding", "Trailer", "Expect", "Upgrade", "Pragma": // net/http acts on these
