@@ -80,7 +80,7 @@ func (n *Node) intact(index uint64) ([]*raft.SnapshotMeta, error) {
 
 // verify reads a snapshot to its end. A damaged one is no longer listed afterwards.
 func (n *Node) verify(id string) error {
-	_, sealed, err := n.snapshots.Open(id) // compares the checksum
+	_, sealed, err := n.snapshots.OpenLocal(id) // compares the checksum
 	if err != nil {
 		return fmt.Errorf("reading snapshot %s: %w", id, err)
 	}

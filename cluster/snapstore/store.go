@@ -155,18 +155,25 @@ func (s *Store) Unlisted(d *Damage) error {
 	return nil
 }
 
-// Open implements raft.SnapshotStore. It reads the whole snapshot to compare its
-// checksum.
+// Open implements raft.SnapshotStore. A leader's Raft opens a snapshot only to send it to a member,
+// so the log entries after the snapshot are then retained.
 func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	meta, r, err := s.OpenLocal(id)
+	if err == nil && s.cfg.Leads() {
+		r = s.transfers.track(meta.Index, r)
+	}
+	return meta, r, err
+}
+
+// OpenLocal opens a snapshot that is not sent to a member. It reads the whole snapshot to compare
+// its checksum.
+func (s *Store) OpenLocal(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	meta, r, err := s.FileSnapshotStore.Open(id)
 	if err != nil && IsDamage(err) {
 		s.Condemn(id, err)
 	}
 	if err != nil {
 		return nil, nil, err
-	}
-	if s.cfg.Leads() {
-		r = s.transfers.track(meta.Index, r)
 	}
 	return meta, r, nil
 }
