@@ -45,8 +45,9 @@ func (n *Node) handOver(ctx context.Context) error {
 }
 
 // offerLeadership tries to transfer leadership to each reachable voter in turn until one takes
-// over. Call it only shortly before the process exits, because Raft may be unable to lead after an
-// interrupted transfer (hashicorp/raft#696).
+// over. It is called at shutdown, before leaving, and on a leader that is unhealthy and keeps
+// running. After an interrupted transfer, Raft may reject all proposals whenever this node leads
+// again (hashicorp/raft#696). watchTransfer detects that and stops the node with ExitRestart.
 func (l *leadership) offerLeadership(ctx context.Context) error {
 	err := errNoSuccessor
 	for _, id := range l.successors() {
