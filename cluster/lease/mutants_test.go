@@ -4,12 +4,13 @@ package lease_test
 
 import (
 	"encoding/json"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // A mutant is a deliberate bug in the protocol or in the simulator's use of it, given as text
@@ -108,19 +109,23 @@ var mutants = []mutant{
 		{"members.go", "if p := l.peers[id]; p != nil && p.until != 0 {", "if p := l.peers[id]; p != nil && false {"}}},
 }
 
-// TestMutantsAreFound builds the simulator with each bug and lets it find it.
+// TestMutantsAreFound builds the simulator with each bug and lets it find it. By default it
+// builds a sample, and checks only that the other mutants still apply to the sources.
 func TestMutantsAreFound(t *testing.T) {
 	t.Parallel()
 	for _, m := range mutants {
+		m.overlay(t)
+	}
+	for _, m := range sweep.Sample(t, mutants, 4) {
 		t.Run(m.name, func(t *testing.T) {
 			t.Parallel()
 			program := filepath.Join(t.TempDir(), "mutant")
-			build := exec.Command("go", "test", "-c", "-overlay", m.overlay(t), "-o", program, ".")
+			build := exec.Command("go", "test", "-c", "-vet=off", "-ldflags=-w", "-overlay", m.overlay(t), "-o", program, ".")
 			if out, err := build.CombinedOutput(); err != nil {
 				t.Fatalf("building: %v\n%s", err, out)
 			}
 			run := exec.Command(program, "-test.run", "^"+m.by)
-			run.Env = append(os.Environ(), fmt.Sprint("KMSD_TEST_SEEDS=", 1000))
+			run.Env = append(os.Environ(), "KMSD_TEST_SEED=1", "KMSD_TEST_SEEDS=1000") // these seeds find every mutant
 			out, err := run.CombinedOutput()
 			found := strings.Index(string(out), "serves version")
 			if err == nil || found < 0 {

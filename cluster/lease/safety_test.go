@@ -8,13 +8,16 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
-// These variables set the size of TestNoNodeServesAnOldState. CI runs a thousand seeds.
-var (
-	seeds     = setting("KMSD_TEST_SEEDS", 40)
-	firstSeed = setting("KMSD_TEST_SEED", 1)
-)
+// seeds is the number of seeds for each scenario of TestNoNodeServesAnOldState.
+var seeds = setting("KMSD_TEST_SEEDS", sweep.Size(24, 1000))
+
+// firstSeed returns the first of those seeds. Different values of KMSD_TEST_SEED select disjoint
+// ranges.
+func firstSeed(t *testing.T) int64 { return int64(sweep.Seed(t)-1)*int64(seeds) + 1 }
 
 const minute = 60_000 // ms of virtual time
 
@@ -47,7 +50,7 @@ type totals struct {
 }
 
 // play runs a scenario with many seeds, until one finds a violation.
-func play(sc scenario, first, seeds int, dur float64) totals {
+func play(sc scenario, first int64, seeds int, dur float64) totals {
 	p := standard()
 	sc(&p)
 	var mu sync.Mutex
@@ -71,7 +74,7 @@ func play(sc scenario, first, seeds int, dur float64) totals {
 		if found {
 			break
 		}
-		next <- int64(first + i)
+		next <- first + int64(i)
 	}
 	close(next)
 	wg.Wait()
@@ -115,7 +118,7 @@ func TestNoNodeServesAnOldState(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			began := time.Now()
-			got := play(tt.sc, firstSeed, tt.seeds, minute)
+			got := play(tt.sc, firstSeed(t), tt.seeds, minute)
 			t.Logf("%d seeds, %d writes, %d elections, %d changes of members, %d restores, %d reads, %d of them asked the leader; %v",
 				tt.seeds, got.acks, got.elections, got.changes, got.restores, got.served, got.asked, time.Since(began).Round(time.Millisecond))
 			if got.violations > 0 {
