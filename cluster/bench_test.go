@@ -50,7 +50,7 @@ func BenchmarkView(b *testing.B) {
 // their replies. An idle cluster runs four rounds per second.
 func BenchmarkBeat(b *testing.B) {
 	beats := make(chan struct{}, 1)
-	c := newCluster(b, 3, func(_ int, cfg *cluster.Config) {
+	c := newLoopbackCluster(b, 3, func(_ int, cfg *cluster.Config) {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 		cfg.SetBeat(func(context.Context) {
 			select {

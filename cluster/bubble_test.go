@@ -16,7 +16,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kmsd/kmsd/cluster"
-	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/test/memnet"
 	"github.com/kmsd/kmsd/kms"
@@ -46,10 +45,6 @@ type bubble struct {
 
 // allProtocols selects the routes that carry every protocol.
 var allProtocols = []string{""}
-
-func newNetwork(seed uint64) *memnet.Network {
-	return memnet.New(seed, trust.ProtocolRaft, trust.ProtocolRPC, trust.ProtocolJoin)
-}
 
 // clusterAddr is the address of a machine's cluster port.
 func clusterAddr(machine int) string { return memnet.Addr(machine, 7000) }

@@ -8,7 +8,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"log/slog"
-	"net"
 	"os"
 	"slices"
 	"time"
@@ -127,8 +126,8 @@ func (n *Node) Manage(ctx context.Context) (more bool, err error) {
 }
 
 // Handshake connects to a member for kmsd-rpc/1 with credentials.
-func Handshake(ctx context.Context, addr string, c *trust.Credentials, nodeID string) error {
-	raw, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
+func Handshake(ctx context.Context, over peernet.Network, addr string, c *trust.Credentials, nodeID string) error {
+	raw, err := over.Dial(ctx, addr)
 	if err != nil {
 		return err
 	}
@@ -242,9 +241,6 @@ func RaftConfig(id string) *raft.Config {
 
 // Accept is the membership check of the TLS handshake.
 func (n *Node) Accept(nodeID string, spki [32]byte) bool { return n.accept(nodeID, spki) }
-
-// SystemBoot reads the machine's boot clock.
-func SystemBoot() time.Duration { return systemClock{}.Boot() }
 
 // PurgeHour returns the number of the node's staggered hourly period that contains t.
 func (n *Node) PurgeHour(t time.Time) int64 { return (&purger{n: n}).hour(t) }

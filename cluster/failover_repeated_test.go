@@ -2,33 +2,31 @@ package cluster_test
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // TestFailovers injects random faults into complete nodes in virtual time until the leader has
 // changed often enough. Every read must see all previously acknowledged writes and everything that
-// other readers have seen. KMSD_TEST_SEED replays the faults of a run, and KMSD_TEST_FAILOVERS
+// other readers have seen. KMSD_TEST_SEED selects the faults, and KMSD_TEST_FAILOVERS
 // makes the run longer.
 func TestFailovers(t *testing.T) {
 	t.Parallel()
-	seed, moves := testSeed(t), int64(failovers)
+	seed, moves := sweep.Seed(t), int64(failovers)
 	if n, err := strconv.ParseInt(os.Getenv("KMSD_TEST_FAILOVERS"), 10, 64); err == nil {
 		moves = n
 	}
 	for i, life := range []struct{ size, percent int64 }{{3, 30}, {3, 30}, {3, 30}, {5, 10}} {
 		t.Run(fmt.Sprintf("%d of %d nodes", i, life.size), func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
 				b := newBubble(t, int(life.size), seed+uint64(i))
 				share := (moves*life.percent + 99) / 100
 				b.play(share)
@@ -36,15 +34,6 @@ func TestFailovers(t *testing.T) {
 			})
 		})
 	}
-}
-
-func testSeed(t *testing.T) uint64 {
-	seed := rand.Uint64()
-	if s, err := strconv.ParseUint(os.Getenv("KMSD_TEST_SEED"), 10, 64); err == nil {
-		seed = s
-	}
-	t.Logf("KMSD_TEST_SEED=%d", seed)
-	return seed
 }
 
 // play injects faults until the leader has changed moves times.

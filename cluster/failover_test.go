@@ -32,12 +32,9 @@ func (c *testCluster) startLoad(nodes ...int) *load {
 		n := c.nodes[i]
 		l.wg.Go(func() {
 			for ctx.Err() == nil {
+				pause(ctx, 0, 2*pollInterval)
 				id := newKeyID()
 				if _, err := n.Forward(ctx, []byte(id)); err != nil {
-					select { // a node that is stopping rejects calls immediately
-					case <-ctx.Done():
-					case <-time.After(5 * time.Millisecond):
-					}
 					continue
 				}
 				l.mu.Lock()
@@ -98,194 +95,200 @@ func (s *orderStore) StoreLogs(logs []*raft.Log) error {
 }
 
 func TestLeaderStopsUnderLoad(t *testing.T) {
-	t.Parallel()
-	var mu sync.Mutex
-	var stores []*orderStore
-	c := newCluster(t, 3, func(_ int, cfg *cluster.Config) {
-		cfg.SetStore(func(l raft.LogStore) raft.LogStore {
-			s := &orderStore{LogStore: l, first: map[uint64]fsm.Type{}}
-			s.skipLast(t)
-			mu.Lock()
-			stores = append(stores, s)
-			mu.Unlock()
-			return s
+	simulate(t, func(t *testing.T) {
+		var mu sync.Mutex
+		var stores []*orderStore
+		c := newCluster(t, 3, func(_ int, cfg *cluster.Config) {
+			cfg.SetStore(func(l raft.LogStore) raft.LogStore {
+				s := &orderStore{LogStore: l, first: map[uint64]fsm.Type{}}
+				s.skipLast(t)
+				mu.Lock()
+				stores = append(stores, s)
+				mu.Unlock()
+				return s
+			})
 		})
-	})
-	c.ready()
-	for range 2 {
-		lead, others := c.split()
-		l := c.startLoad(others...)
-		l.more(20)
-		c.stop(lead)
-		c.leader()
-		l.more(20)
-		acked := l.end()
-		c.wantKeys(acked)
-		c.start(lead)
 		c.ready()
-		c.wantKeys(acked)
-		c.wantEqual()
-	}
-	for _, s := range stores {
-		s.mu.Lock()
-		for term, kind := range s.first {
-			if kind != fsm.TypeLeaderOpen {
-				t.Errorf("term %d begins with command %d, want LeaderOpen", term, kind)
-			}
+		for range 2 {
+			lead, others := c.split()
+			l := c.startLoad(others...)
+			l.more(20)
+			c.stop(lead)
+			c.leader()
+			l.more(20)
+			acked := l.end()
+			c.wantKeys(acked)
+			c.start(lead)
+			c.ready()
+			c.wantKeys(acked)
+			c.wantEqual()
 		}
-		s.mu.Unlock()
-	}
+		for _, s := range stores {
+			s.mu.Lock()
+			for term, kind := range s.first {
+				if kind != fsm.TypeLeaderOpen {
+					t.Errorf("term %d begins with command %d, want LeaderOpen", term, kind)
+				}
+			}
+			s.mu.Unlock()
+		}
+	})
 }
 
 func TestIsolatedLeader(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, nil)
-	c.ready()
-	lead, others := c.split()
-	old := c.nodes[lead]
-	before := c.forward(lead)
-	c.isolate(lead, true)
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		c.ready()
+		lead, others := c.split()
+		old := c.nodes[lead]
+		before := c.forward(lead)
+		c.isolate(lead, true)
 
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-	defer cancel()
-	if _, err := old.Forward(ctx, []byte(newKeyID())); !errors.Is(err, kms.ErrOutcomeUnknown) && !errors.Is(err, kms.ErrUnavailable) {
-		t.Errorf("a write on the isolated leader: %v", err)
-	}
-	until(t, "the isolated leader to stop serving", func() bool { return old.Ready() != nil })
-	if _, err := old.View(t.Context()); !errors.Is(err, kms.ErrUnavailable) {
-		t.Errorf("View on the isolated leader: %v, want ErrUnavailable", err)
-	}
-	after := c.forward(others[0])
-	c.isolate(lead, false)
-	c.ready()
-	c.wantKeys([]string{before, after})
-	c.wantEqual()
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		if _, err := old.Forward(ctx, []byte(newKeyID())); !errors.Is(err, kms.ErrOutcomeUnknown) && !errors.Is(err, kms.ErrUnavailable) {
+			t.Errorf("a write on the isolated leader: %v", err)
+		}
+		until(t, "the isolated leader to stop serving", func() bool { return old.Ready() != nil })
+		if _, err := old.View(t.Context()); !errors.Is(err, kms.ErrUnavailable) {
+			t.Errorf("View on the isolated leader: %v, want ErrUnavailable", err)
+		}
+		after := c.forward(others[0])
+		c.isolate(lead, false)
+		c.ready()
+		c.wantKeys([]string{before, after})
+		c.wantEqual()
+	})
 }
 
 func TestIsolatedFollowerStopsServing(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, nil)
-	c.ready()
-	lead, others := c.split()
-	f := others[0]
-	n := c.nodes[f]
-	start := n.Now()
-	c.isolate(f, true)
-	if _, err := n.View(t.Context()); err != nil {
-		t.Logf("already stale: %v", err) // on a slow machine
-	}
-	until(t, "the isolated node to stop serving", func() bool { return n.Ready() != nil })
-	if _, err := n.View(t.Context()); !errors.Is(err, kms.ErrUnavailable) {
-		t.Errorf("View on the isolated node: %v, want ErrUnavailable", err)
-	}
-	if took := n.Now() - start; took > 20*time.Second {
-		t.Errorf("the isolated node was refusing only after %v, want about 3 s", took)
-	}
-	id := c.forward(lead)
-	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
-	defer cancel()
-	if _, err := n.Forward(ctx, []byte(newKeyID())); !errors.Is(err, kms.ErrUnavailable) {
-		t.Errorf("Forward from the isolated node: %v, want ErrUnavailable: nothing was delivered", err)
-	}
-	c.isolate(f, false)
-	c.ready()
-	c.wantKeys([]string{id})
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		c.ready()
+		lead, others := c.split()
+		f := others[0]
+		n := c.nodes[f]
+		start := n.Now()
+		c.isolate(f, true)
+		if _, err := n.View(t.Context()); err != nil {
+			t.Logf("already stale: %v", err) // on a slow machine
+		}
+		until(t, "the isolated node to stop serving", func() bool { return n.Ready() != nil })
+		if _, err := n.View(t.Context()); !errors.Is(err, kms.ErrUnavailable) {
+			t.Errorf("View on the isolated node: %v, want ErrUnavailable", err)
+		}
+		if took := n.Now() - start; took > 20*time.Second {
+			t.Errorf("the isolated node was refusing only after %v, want about 3 s", took)
+		}
+		id := c.forward(lead)
+		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+		defer cancel()
+		if _, err := n.Forward(ctx, []byte(newKeyID())); !errors.Is(err, kms.ErrUnavailable) {
+			t.Errorf("Forward from the isolated node: %v, want ErrUnavailable: nothing was delivered", err)
+		}
+		c.isolate(f, false)
+		c.ready()
+		c.wantKeys([]string{id})
+	})
 }
 
 // A follower that receives no lease heartbeats loses its lease. One write waits for that, and the
 // follower continues to serve with ReadIndex.
 func TestSilentFollower(t *testing.T) {
-	t.Parallel()
-	var silent atomic.Int64 // node + 1
-	speak := make(chan struct{})
-	c := newCluster(t, 3, all(stableLeader, func(i int, cfg *cluster.Config) {
-		cfg.SetBeat(func(context.Context) {
-			if silent.Load() == int64(i)+1 {
-				<-speak
-			}
-		})
-	}))
-	release := sync.OnceFunc(func() { close(speak) })
-	defer release()
-	c.ready()
-	lead, others := c.split()
-	f := others[0]
-	silent.Store(int64(f) + 1)
-	id := c.forward(lead)
-	if !c.has(f, id) {
-		t.Error("the silent node serves without the key")
-	}
-	if why := c.nodes[f].Status().NoLease; why == nil {
-		t.Error("the silent node has a lease after a write that it did not confirm")
-	}
-	// Once it has no lease, writes no longer wait for it, which would take two seconds.
-	until(t, "writes that wait for nobody", func() bool {
-		start := c.nodes[lead].Now()
-		for range 10 {
-			c.forward(lead)
+	simulate(t, func(t *testing.T) {
+		var silent atomic.Int64 // node + 1
+		speak := make(chan struct{})
+		c := newCluster(t, 3, all(stableLeader, func(i int, cfg *cluster.Config) {
+			cfg.SetBeat(func(context.Context) {
+				if silent.Load() == int64(i)+1 {
+					<-speak
+				}
+			})
+		}))
+		release := sync.OnceFunc(func() { close(speak) })
+		defer release()
+		c.ready()
+		lead, others := c.split()
+		f := others[0]
+		silent.Store(int64(f) + 1)
+		id := c.forward(lead)
+		if !c.has(f, id) {
+			t.Error("the silent node serves without the key")
 		}
-		return c.nodes[lead].Now()-start < 8*time.Second
+		if why := c.nodes[f].Status().NoLease; why == nil {
+			t.Error("the silent node has a lease after a write that it did not confirm")
+		}
+		// Once it has no lease, writes no longer wait for it, which would take two seconds.
+		until(t, "writes that wait for nobody", func() bool {
+			start := c.nodes[lead].Now()
+			for range 10 {
+				c.forward(lead)
+			}
+			return c.nodes[lead].Now()-start < 8*time.Second
+		})
+		silent.Store(0)
+		release()
+		until(t, "the node to have a lease again", func() bool { return c.nodes[f].Status().NoLease == nil })
+		if !c.has(f, id) {
+			t.Error("the node serves again without the key")
+		}
 	})
-	silent.Store(0)
-	release()
-	until(t, "the node to have a lease again", func() bool { return c.nodes[f].Status().NoLease == nil })
-	if !c.has(f, id) {
-		t.Error("the node serves again without the key")
-	}
 }
 
 func TestRestartOfAllFromDisk(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, nil)
-	c.ready()
-	l := c.startLoad(0, 1, 2)
-	l.more(30)
-	acked := l.end()
-	starts := c.nodes[1].Status().Starts
-	c.stopAll()
-	for i := range c.dirs {
-		c.start(i) // on new ports that the kernel chooses
-	}
-	c.ready()
-	c.wantKeys(acked)
-	c.wantEqual()
-	if got := c.nodes[1].Status().Starts; got != starts+1 {
-		t.Errorf("starts = %d, want %d", got, starts+1)
-	}
-	c.forward(0)
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		c.ready()
+		l := c.startLoad(0, 1, 2)
+		l.more(30)
+		acked := l.end()
+		starts := c.nodes[1].Status().Starts
+		c.stopAll()
+		for i := range c.dirs {
+			c.start(i) // on new ports that the kernel chooses
+		}
+		c.ready()
+		c.wantKeys(acked)
+		c.wantEqual()
+		if got := c.nodes[1].Status().Starts; got != starts+1 {
+			t.Errorf("starts = %d, want %d", got, starts+1)
+		}
+		c.forward(0)
+	})
 }
 
 func TestSnapshotAndTruncatedLog(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, func(_ int, cfg *cluster.Config) {
-		cfg.SetTune(func(r *raft.Config) { r.TrailingLogs, r.SnapshotThreshold = 2, 1<<40 })
-	})
-	c.ready()
-	_, others := c.split()
-	away := others[0]
-	c.stop(away)
-	l := c.startLoad(c.leader())
-	l.more(40)
-	for i, n := range c.nodes {
-		if n != nil {
-			if err := n.Raft().Snapshot().Error(); err != nil { // while writes continue
-				t.Fatalf("snapshot on node %d: %v", i, err)
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, func(_ int, cfg *cluster.Config) {
+			cfg.SetTune(func(r *raft.Config) { r.TrailingLogs, r.SnapshotThreshold = 2, 1<<40 })
+		})
+		c.ready()
+		_, others := c.split()
+		away := others[0]
+		c.stop(away)
+		l := c.startLoad(c.leader())
+		l.more(40)
+		for i, n := range c.nodes {
+			if n != nil {
+				if err := n.Raft().Snapshot().Error(); err != nil { // while writes continue
+					t.Fatalf("snapshot on node %d: %v", i, err)
+				}
 			}
 		}
-	}
-	l.more(5)
-	acked := l.end()
-	c.start(away) // gets a snapshot: the entries that it lacks are gone
-	c.ready()
-	c.wantKeys(acked)
-	c.wantEqual()
-	c.stopAll()
-	for i := range c.dirs {
-		c.start(i) // from snapshots
-	}
-	c.ready()
-	c.wantKeys(acked)
-	c.wantEqual()
+		l.more(5)
+		acked := l.end()
+		c.start(away) // gets a snapshot: the entries that it lacks are gone
+		c.ready()
+		c.wantKeys(acked)
+		c.wantEqual()
+		c.stopAll()
+		for i := range c.dirs {
+			c.start(i) // from snapshots
+		}
+		c.ready()
+		c.wantKeys(acked)
+		c.wantEqual()
+	})
 }
 
 // An inmemNetwork carries Raft's messages between the nodes of one cluster.
@@ -335,59 +338,61 @@ func (n *inmemNetwork) cut(id string) {
 // A node that Raft cannot reach does not learn of a new term. The new leader's lease heartbeats do
 // reach it, and must not make it serve its stale state.
 func TestBeatsOfATermThatRaftDoesNotKnow(t *testing.T) {
-	t.Parallel()
-	var net inmemNetwork
-	c := newCluster(t, 3, func(_ int, cfg *cluster.Config) { cfg.SetTransport(net.transport) })
-	c.ready()
-	lead := c.leader()
-	for net.cut(c.founded.NodeIDs[lead]); !c.nodes[lead].Status().Leads; net.cut(c.founded.NodeIDs[lead]) {
-		net.connect() // another one was elected meanwhile
-		lead = c.leader()
-	}
-	until(t, "the leader that Raft cannot reach to stop serving", func() bool { return c.nodes[lead].Ready() != nil })
-	after := c.forward((lead + 1) % 3)
-	for range 3 {
-		if v, err := c.nodes[lead].View(t.Context()); !errors.Is(err, kms.ErrUnavailable) {
-			_, ok := v.Key(region, after)
-			t.Errorf("View: %v, want ErrUnavailable (it has the key: %v)", err, ok)
+	simulate(t, func(t *testing.T) {
+		var net inmemNetwork
+		c := newCluster(t, 3, func(_ int, cfg *cluster.Config) { cfg.SetTransport(net.transport) })
+		c.ready()
+		lead := c.leader()
+		for net.cut(c.founded.NodeIDs[lead]); !c.nodes[lead].Status().Leads; net.cut(c.founded.NodeIDs[lead]) {
+			net.connect() // another one was elected meanwhile
+			lead = c.leader()
 		}
-	}
+		until(t, "the leader that Raft cannot reach to stop serving", func() bool { return c.nodes[lead].Ready() != nil })
+		after := c.forward((lead + 1) % 3)
+		for range 3 {
+			if v, err := c.nodes[lead].View(t.Context()); !errors.Is(err, kms.ErrUnavailable) {
+				_, ok := v.Key(region, after)
+				t.Errorf("View: %v, want ErrUnavailable (it has the key: %v)", err, ok)
+			}
+		}
+	})
 }
 
 // A node that has no lease and gets no reply from the leader, but has contact with a majority,
 // makes calls wait: there will be a leader soon, and the load balancer has no better node to use.
 func TestCallsWaitWithAMajority(t *testing.T) {
-	t.Parallel()
-	var silent atomic.Bool
-	speak := make(chan struct{})
-	c := newCluster(t, 3, func(i int, cfg *cluster.Config) {
-		cfg.SetBeat(func(context.Context) {
-			if silent.Load() {
-				<-speak
-			}
+	simulate(t, func(t *testing.T) {
+		var silent atomic.Bool
+		speak := make(chan struct{})
+		c := newCluster(t, 3, func(i int, cfg *cluster.Config) {
+			cfg.SetBeat(func(context.Context) {
+				if silent.Load() {
+					<-speak
+				}
+			})
 		})
+		release := sync.OnceFunc(func() { close(speak) })
+		defer release()
+		c.ready()
+		n := c.nodes[c.followers()[0]]
+		silent.Store(true)
+		until(t, "the node to have no lease", func() bool { return n.Status().NoLease != nil })
+		start := n.Now()
+		called := make(chan error, 1)
+		go func() { _, err := n.View(t.Context()); called <- err }()
+		until(t, "longer than a node waits that hears nobody", func() bool { return n.Now()-start > 1500*time.Millisecond })
+		if err := n.Ready(); err != nil {
+			t.Errorf("a node whose calls wait is not ready: %v", err)
+		}
+		select {
+		case err := <-called:
+			t.Fatalf("the call did not wait: %v", err)
+		default:
+		}
+		silent.Store(false)
+		release()
+		if err := <-called; err != nil {
+			t.Errorf("when somebody answered: %v", err)
+		}
 	})
-	release := sync.OnceFunc(func() { close(speak) })
-	defer release()
-	c.ready()
-	n := c.nodes[c.followers()[0]]
-	silent.Store(true)
-	until(t, "the node to have no lease", func() bool { return n.Status().NoLease != nil })
-	start := n.Now()
-	called := make(chan error, 1)
-	go func() { _, err := n.View(t.Context()); called <- err }()
-	until(t, "longer than a node waits that hears nobody", func() bool { return n.Now()-start > 1500*time.Millisecond })
-	if err := n.Ready(); err != nil {
-		t.Errorf("a node whose calls wait is not ready: %v", err)
-	}
-	select {
-	case err := <-called:
-		t.Fatalf("the call did not wait: %v", err)
-	default:
-	}
-	silent.Store(false)
-	release()
-	if err := <-called; err != nil {
-		t.Errorf("when somebody answered: %v", err)
-	}
 }

@@ -33,78 +33,81 @@ func wantNow(t *testing.T, got time.Time) {
 }
 
 func TestOneClockBringsNoTimeForward(t *testing.T) {
-	t.Parallel()
-	var clocks [3]steppedClock
-	c := newCluster(t, 3, all(stableLeader, func(i int, cfg *cluster.Config) { cfg.Clock = &clocks[i] }))
-	c.ready()
-	wantNow(t, c.passed())
-	f := c.followers()
-	for _, i := range f {
-		if got, ok := c.nodes[i].Passed(t.Context()); ok {
-			t.Errorf("the follower %d says that %v has passed", i, got)
+	simulate(t, func(t *testing.T) {
+		var clocks [3]steppedClock
+		c := newCluster(t, 3, all(stableLeader, func(i int, cfg *cluster.Config) { cfg.Clock = &clocks[i] }))
+		c.ready()
+		wantNow(t, c.passed())
+		f := c.followers()
+		for _, i := range f {
+			if got, ok := c.nodes[i].Passed(t.Context()); ok {
+				t.Errorf("the follower %d says that %v has passed", i, got)
+			}
 		}
-	}
-	clocks[f[0]].ahead.Store(int64(year))
-	until(t, "the wrong clock is known", func() bool { return c.nodes[f[0]].Ready() != nil })
-	for range 100 {
-		wantNow(t, c.passed())
-	}
-	clocks[f[0]].ahead.Store(-int64(year))
-	until(t, "the wrong clock is known", func() bool { return c.nodes[f[0]].Status().ClockAhead < -year/2 })
-	for range 100 {
-		wantNow(t, c.passed())
-	}
-	clocks[f[0]].ahead.Store(0)
-	c.ready()
+		clocks[f[0]].ahead.Store(int64(year))
+		until(t, "the wrong clock is known", func() bool { return c.nodes[f[0]].Ready() != nil })
+		for range 100 {
+			wantNow(t, c.passed())
+		}
+		clocks[f[0]].ahead.Store(-int64(year))
+		until(t, "the wrong clock is known", func() bool { return c.nodes[f[0]].Status().ClockAhead < -year/2 })
+		for range 100 {
+			wantNow(t, c.passed())
+		}
+		clocks[f[0]].ahead.Store(0)
+		c.ready()
 
-	// With one member gone the other two must both be past.
-	lead := c.leader()
-	f = c.followers()
-	c.stop(f[0])
-	clocks[f[1]].ahead.Store(int64(year))
-	if c.leader() == lead {
-		wantNow(t, c.passed())
-	}
+		// With one member gone the other two must both be past.
+		lead := c.leader()
+		f = c.followers()
+		c.stop(f[0])
+		clocks[f[1]].ahead.Store(int64(year))
+		if c.leader() == lead {
+			wantNow(t, c.passed())
+		}
+	})
 }
 
 // A leader whose clock is a year ahead reports no time. The next leader reports the correct one.
 func TestLeaderWithAWrongClockKnowsNothing(t *testing.T) {
-	t.Parallel()
-	var clocks [3]steppedClock
-	c := newCluster(t, 3, func(i int, cfg *cluster.Config) { cfg.Clock = &clocks[i] })
-	c.ready()
-	lead := c.leader()
-	end := c.checkNeverEarly()
-	clocks[lead].ahead.Store(int64(year))
-	until(t, "the clock is known to be wrong", func() bool { return c.nodes[lead].Status().ClockAhead > year/2 })
-	if got, ok := c.nodes[lead].Passed(t.Context()); ok {
-		t.Errorf("a leader with a wrong clock says that %v has passed", got)
-	}
-	c.awaitOtherLeader(lead)
-	wantNow(t, c.passed())
-	end()
+	simulate(t, func(t *testing.T) {
+		var clocks [3]steppedClock
+		c := newCluster(t, 3, func(i int, cfg *cluster.Config) { cfg.Clock = &clocks[i] })
+		c.ready()
+		lead := c.leader()
+		end := c.checkNeverEarly()
+		clocks[lead].ahead.Store(int64(year))
+		until(t, "the clock is known to be wrong", func() bool { return c.nodes[lead].Status().ClockAhead > year/2 })
+		if got, ok := c.nodes[lead].Passed(t.Context()); ok {
+			t.Errorf("a leader with a wrong clock says that %v has passed", got)
+		}
+		c.awaitOtherLeader(lead)
+		wantNow(t, c.passed())
+		end()
+	})
 }
 
 // A member's clock is corrected, and the leader's becomes wrong before the leader learns of that.
 // Two of the three clocks were never wrong simultaneously.
 func TestClocksGoWrongInTurn(t *testing.T) {
-	t.Parallel()
-	var clocks [3]steppedClock
-	c := newCluster(t, 3, func(i int, cfg *cluster.Config) { cfg.Clock = &clocks[i] })
-	c.ready()
-	for range 3 {
-		lead, others := c.split()
-		member := others[0]
-		clocks[member].ahead.Store(int64(year))
-		until(t, "the wrong clock is known", func() bool { return c.nodes[member].Ready() != nil })
-		end := c.checkNeverEarly()
-		clocks[member].ahead.Store(0)
-		clocks[lead].ahead.Store(int64(year))
-		c.awaitOtherLeader(lead)
-		end()
-		clocks[lead].ahead.Store(0)
+	simulate(t, func(t *testing.T) {
+		var clocks [3]steppedClock
+		c := newCluster(t, 3, func(i int, cfg *cluster.Config) { cfg.Clock = &clocks[i] })
 		c.ready()
-	}
+		for range 3 {
+			lead, others := c.split()
+			member := others[0]
+			clocks[member].ahead.Store(int64(year))
+			until(t, "the wrong clock is known", func() bool { return c.nodes[member].Ready() != nil })
+			end := c.checkNeverEarly()
+			clocks[member].ahead.Store(0)
+			clocks[lead].ahead.Store(int64(year))
+			c.awaitOtherLeader(lead)
+			end()
+			clocks[lead].ahead.Store(0)
+			c.ready()
+		}
+	})
 }
 
 // checkNeverEarly polls Passed on all nodes until end is called, and fails if it returns a future
@@ -124,7 +127,7 @@ func (c *testCluster) checkNeverEarly() (end func()) {
 			select {
 			case <-watching:
 				return
-			default:
+			case <-time.After(time.Millisecond):
 			}
 		}
 	}()
@@ -156,25 +159,26 @@ func (c *testCluster) awaitOtherLeader(i int) {
 type runningClock struct{ longer atomic.Int64 }
 
 func (c *runningClock) Boot() time.Duration {
-	return cluster.SystemBoot() + time.Duration(c.longer.Load())
+	return uptime() + time.Duration(c.longer.Load())
 }
 func (c *runningClock) Wall() time.Time { return time.Now() }
 
 func TestSingleNodeWaitsForItsClock(t *testing.T) {
-	t.Parallel()
-	var clock runningClock
-	clock.longer.Store(int64(year)) // the machine's uptime is not the node's
-	c := newCluster(t, 1, func(_ int, cfg *cluster.Config) { cfg.Clock = &clock })
-	c.ready()
-	if got, ok := c.nodes[0].Passed(t.Context()); ok {
-		t.Errorf("a node that has just started says that %v has passed", got)
-	}
-	clock.longer.Add(int64(10 * time.Minute))
-	wantNow(t, c.passed())
-	c.stop(0)
-	c.start(0)
-	c.ready()
-	if got, ok := c.nodes[0].Passed(t.Context()); ok {
-		t.Errorf("a node that has started again says that %v has passed", got)
-	}
+	simulate(t, func(t *testing.T) {
+		var clock runningClock
+		clock.longer.Store(int64(year)) // the machine's uptime is not the node's
+		c := newCluster(t, 1, func(_ int, cfg *cluster.Config) { cfg.Clock = &clock })
+		c.ready()
+		if got, ok := c.nodes[0].Passed(t.Context()); ok {
+			t.Errorf("a node that has just started says that %v has passed", got)
+		}
+		clock.longer.Add(int64(10 * time.Minute))
+		wantNow(t, c.passed())
+		c.stop(0)
+		c.start(0)
+		c.ready()
+		if got, ok := c.nodes[0].Passed(t.Context()); ok {
+			t.Errorf("a node that has started again says that %v has passed", got)
+		}
+	})
 }

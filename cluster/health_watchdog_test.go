@@ -17,188 +17,194 @@ import (
 
 // The cluster has one node, so that no election interferes.
 func TestFullDisk(t *testing.T) {
-	t.Parallel()
-	var percent atomic.Uint64
-	percent.Store(50)
-	c := newCluster(t, 1, func(_ int, cfg *cluster.Config) {
-		cfg.Host.DiskSpace = func() (free, total uint64) { return percent.Load() * 1000, 100_000 }
+	simulate(t, func(t *testing.T) {
+		var percent atomic.Uint64
+		percent.Store(50)
+		c := newCluster(t, 1, func(_ int, cfg *cluster.Config) {
+			cfg.Host.DiskSpace = func() (free, total uint64) { return percent.Load() * 1000, 100_000 }
+		})
+		c.ready()
+		lead := c.leader()
+		n := c.nodes[lead]
+		set := func(p uint64) {
+			percent.Store(p)
+			n.MeasureDisk()
+		}
+		set(4)
+		if n.Ready() == nil {
+			t.Error("ready with 4 % of the disk free")
+		}
+		c.view(lead) // still serves
+		c.forward(lead)
+		set(1)
+		before := n.Applied()
+		if _, _, err := n.Propose(t.Context(), createKey(newKeyID())); !errors.Is(err, kms.ErrUnavailable) {
+			t.Errorf("Propose with 1 %% free: %v, want ErrUnavailable", err)
+		}
+		c.view(lead)
+		if after := n.Applied(); after != before {
+			t.Errorf("something was proposed: applied %d, then %d", before, after)
+		}
+		if s := n.Status(); s.DiskFree != 1000 || s.DiskTotal != 100_000 || s.NotReady == nil {
+			t.Errorf("status %+v", s)
+		}
+		set(50)
+		c.ready()
+		c.forward(lead)
 	})
-	c.ready()
-	lead := c.leader()
-	n := c.nodes[lead]
-	set := func(p uint64) {
-		percent.Store(p)
-		n.MeasureDisk()
-	}
-	set(4)
-	if n.Ready() == nil {
-		t.Error("ready with 4 % of the disk free")
-	}
-	c.view(lead) // still serves
-	c.forward(lead)
-	set(1)
-	before := n.Applied()
-	if _, _, err := n.Propose(t.Context(), createKey(newKeyID())); !errors.Is(err, kms.ErrUnavailable) {
-		t.Errorf("Propose with 1 %% free: %v, want ErrUnavailable", err)
-	}
-	c.view(lead)
-	if after := n.Applied(); after != before {
-		t.Errorf("something was proposed: applied %d, then %d", before, after)
-	}
-	if s := n.Status(); s.DiskFree != 1000 || s.DiskTotal != 100_000 || s.NotReady == nil {
-		t.Errorf("status %+v", s)
-	}
-	set(50)
-	c.ready()
-	c.forward(lead)
 }
 
 // A steppedClock is a system clock whose wall clock a test can step.
 type steppedClock struct{ ahead atomic.Int64 }
 
-func (c *steppedClock) Boot() time.Duration { return cluster.SystemBoot() }
+func (c *steppedClock) Boot() time.Duration { return uptime() }
 func (c *steppedClock) Wall() time.Time     { return time.Now().Add(time.Duration(c.ahead.Load())) }
 
 func TestWrongWallClock(t *testing.T) {
-	t.Parallel()
-	var clocks [3]steppedClock
-	c := newCluster(t, 3, func(i int, cfg *cluster.Config) { cfg.Clock = &clocks[i] })
-	c.ready()
-	_, others := c.split()
-	f := others[0]
-	clocks[f].ahead.Store(int64(-2 * time.Minute))
-	until(t, "the follower is not ready", func() bool { return c.nodes[f].Ready() != nil })
-	if _, err := c.nodes[f].View(t.Context()); err != nil && !errors.Is(err, kms.ErrUnavailable) {
-		t.Error(err)
-	}
-	until(t, "the status says so", func() bool { return c.nodes[f].Status().ClockAhead < -time.Minute })
-	clocks[f].ahead.Store(0)
-	c.ready()
-
-	lead := c.leader()
-	clocks[lead].ahead.Store(int64(5 * time.Minute))
-	until(t, "another node leads", func() bool {
-		for i, n := range c.nodes {
-			if i != lead && n.Status().Leads {
-				return true
-			}
+	simulate(t, func(t *testing.T) {
+		var clocks [3]steppedClock
+		c := newCluster(t, 3, func(i int, cfg *cluster.Config) { cfg.Clock = &clocks[i] })
+		c.ready()
+		_, others := c.split()
+		f := others[0]
+		clocks[f].ahead.Store(int64(-2 * time.Minute))
+		until(t, "the follower is not ready", func() bool { return c.nodes[f].Ready() != nil })
+		if _, err := c.nodes[f].View(t.Context()); err != nil && !errors.Is(err, kms.ErrUnavailable) {
+			t.Error(err)
 		}
-		return false
+		until(t, "the status says so", func() bool { return c.nodes[f].Status().ClockAhead < -time.Minute })
+		clocks[f].ahead.Store(0)
+		c.ready()
+
+		lead := c.leader()
+		clocks[lead].ahead.Store(int64(5 * time.Minute))
+		until(t, "another node leads", func() bool {
+			for i, n := range c.nodes {
+				if i != lead && n.Status().Leads {
+					return true
+				}
+			}
+			return false
+		})
+		until(t, "the old leader is not ready", func() bool { return c.nodes[lead].Ready() != nil })
+		id := c.forward(lead) // it still forwards
+		clocks[lead].ahead.Store(0)
+		c.ready()
+		c.wantKeys([]string{id})
 	})
-	until(t, "the old leader is not ready", func() bool { return c.nodes[lead].Ready() != nil })
-	id := c.forward(lead) // it still forwards
-	clocks[lead].ahead.Store(0)
-	c.ready()
-	c.wantKeys([]string{id})
 }
 
 // The leader's clock jumps, so its certificate appears to be old. The new certificate is dated by
 // the other members' clocks, so that they accept it.
 func TestCertificateOfALeaderWithAWrongClock(t *testing.T) {
-	t.Parallel()
-	var clocks [3]steppedClock
-	c := newCluster(t, 3, func(i int, cfg *cluster.Config) {
-		cfg.Clock = &clocks[i]
-		cfg.SetRenewEvery(10 * time.Millisecond)
+	simulate(t, func(t *testing.T) {
+		var clocks [3]steppedClock
+		c := newCluster(t, 3, func(i int, cfg *cluster.Config) {
+			cfg.Clock = &clocks[i]
+			cfg.SetRenewEvery(10 * time.Millisecond)
+		})
+		c.ready()
+		lead := c.leader()
+		n := c.nodes[lead]
+		before := n.Credentials().Identity().SPKI
+		clocks[lead].ahead.Store(int64(year))
+		until(t, "another node leads", func() bool { return c.leader() != lead })
+		if n.Credentials().Identity().SPKI == before {
+			t.Log("the node renewed no certificate while it led") // on a slow machine
+		}
+		if ahead := time.Until(n.Credentials().NotAfter()); ahead > trust.NodeLife {
+			t.Errorf("the certificate is valid for another %v, want %v at most", ahead, trust.NodeLife)
+		}
+		clocks[lead].ahead.Store(0)
+		c.ready()
+		c.forward(lead)
+		c.wantEqual()
 	})
-	c.ready()
-	lead := c.leader()
-	n := c.nodes[lead]
-	before := n.Credentials().Identity().SPKI
-	clocks[lead].ahead.Store(int64(year))
-	until(t, "another node leads", func() bool { return c.leader() != lead })
-	if n.Credentials().Identity().SPKI == before {
-		t.Log("the node renewed no certificate while it led") // on a slow machine
-	}
-	if ahead := time.Until(n.Credentials().NotAfter()); ahead > trust.NodeLife {
-		t.Errorf("the certificate is valid for another %v, want %v at most", ahead, trust.NodeLife)
-	}
-	clocks[lead].ahead.Store(0)
-	c.ready()
-	c.forward(lead)
-	c.wantEqual()
 }
 
 // The leader's clock jumps and the CA is rotated. The new CA is dated by the other members' clocks,
 // because a CA that becomes valid next year would keep all members from connecting until then.
 func TestAuthorityOfALeaderWithAWrongClock(t *testing.T) {
-	t.Parallel()
-	var clocks [4]steppedClock
-	c := newCluster(t, 3, all(shortIntervals, func(i int, cfg *cluster.Config) { cfg.Clock = &clocks[i] }))
-	c.ready()
-	gone := c.join(0)
-	c.role(gone, cluster.RoleNonvoter)
-	lead := c.leader()
-	old := c.nodes[lead].Credentials().Issuer()
-	clocks[lead].ahead.Store(int64(year))
-	c.remove((lead+1)%3, gone)
-	until(t, "the next authority to be in use", func() bool {
-		current, err := x509.ParseCertificate(c.nodes[lead].Machine().View().Authority().Current.Cert)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if current.NotBefore.After(time.Now()) {
-			t.Fatalf("the authority begins at %v", current.NotBefore)
-		}
-		return trust.SPKI(current) != old
+	simulate(t, func(t *testing.T) {
+		var clocks [4]steppedClock
+		c := newCluster(t, 3, all(shortIntervals, func(i int, cfg *cluster.Config) { cfg.Clock = &clocks[i] }))
+		c.ready()
+		gone := c.join(0)
+		c.role(gone, cluster.RoleNonvoter)
+		lead := c.leader()
+		old := c.nodes[lead].Credentials().Issuer()
+		clocks[lead].ahead.Store(int64(year))
+		c.remove((lead+1)%3, gone)
+		until(t, "the next authority to be in use", func() bool {
+			current, err := x509.ParseCertificate(c.nodes[lead].Machine().View().Authority().Current.Cert)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if current.NotBefore.After(time.Now()) {
+				t.Fatalf("the authority begins at %v", current.NotBefore)
+			}
+			return trust.SPKI(current) != old
+		})
+		clocks[lead].ahead.Store(0)
+		c.wantEnded(gone, cluster.ErrRemoved, false)
+		c.rotated(old)
+		c.ready()
+		c.forward(lead)
 	})
-	clocks[lead].ahead.Store(0)
-	c.wantEnded(gone, cluster.ErrRemoved, false)
-	c.rotated(old)
-	c.ready()
-	c.forward(lead)
 }
 
 // With only two clocks, neither is considered wrong.
 func TestTwoClocksDiffer(t *testing.T) {
-	t.Parallel()
-	var clock steppedClock
-	c := newCluster(t, 1, shortIntervals)
-	c.ready()
-	c.adapt = func(i int, cfg *cluster.Config) {
-		shortIntervals(i, cfg)
-		cfg.Clock = &clock
-	}
-	clock.ahead.Store(int64(10 * time.Minute))
-	second := c.join(0)
-	c.role(second, cluster.RoleNonvoter)
-	c.ready()
-	if got := c.nodes[second].Status().ClockAhead; got != 0 {
-		t.Errorf("the clock is said to be ahead by %v", got)
-	}
+	simulate(t, func(t *testing.T) {
+		var clock steppedClock
+		c := newCluster(t, 1, shortIntervals)
+		c.ready()
+		c.adapt = func(i int, cfg *cluster.Config) {
+			shortIntervals(i, cfg)
+			cfg.Clock = &clock
+		}
+		clock.ahead.Store(int64(10 * time.Minute))
+		second := c.join(0)
+		c.role(second, cluster.RoleNonvoter)
+		c.ready()
+		if got := c.nodes[second].Status().ClockAhead; got != 0 {
+			t.Errorf("the clock is said to be ahead by %v", got)
+		}
+	})
 }
 
 // A node announces its shutdown, and no write waits for it.
 func TestStoppedNodeSaysGoodbye(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, all(stableLeader, func(_ int, cfg *cluster.Config) { cfg.SetGoodbye(waitTimeout / 3) }))
-	waited := func(of int) bool {
-		for _, m := range c.nodes[c.leader()].Status().Members {
-			if m.ID == c.founded.NodeIDs[of] {
-				return m.Near
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, all(stableLeader, func(_ int, cfg *cluster.Config) { cfg.SetGoodbye(waitTimeout / 3) }))
+		waited := func(of int) bool {
+			for _, m := range c.nodes[c.leader()].Status().Members {
+				if m.ID == c.founded.NodeIDs[of] {
+					return m.Near
+				}
 			}
+			return false // that node is no longer the leader
 		}
-		return false // that node is no longer the leader
-	}
-	// On a very busy machine an election can interfere with the leadership transfer. The
-	// announcement is then lost, and one write waits.
-	saysGoodbye := func(who func() int) {
-		t.Helper()
-		until(t, "a node says goodbye in time", func() bool {
+		// On a very busy machine an election can interfere with the leadership transfer. The
+		// announcement is then lost, and one write waits.
+		saysGoodbye := func(who func() int) {
+			t.Helper()
+			until(t, "a node says goodbye in time", func() bool {
+				c.ready()
+				i := who()
+				until(t, "writes wait for a member", func() bool { return waited(i) || i == c.leader() })
+				c.stop(i)
+				heard := !waited(i)
+				c.forward(c.leader())
+				c.start(i)
+				return heard
+			})
 			c.ready()
-			i := who()
-			until(t, "writes wait for a member", func() bool { return waited(i) || i == c.leader() })
-			c.stop(i)
-			heard := !waited(i)
-			c.forward(c.leader())
-			c.start(i)
-			return heard
-		})
-		c.ready()
-		c.wantEqual()
-	}
-	saysGoodbye(func() int { return 1 })
-	saysGoodbye(c.leader) // to its successor
+			c.wantEqual()
+		}
+		saysGoodbye(func() int { return 1 })
+		saysGoodbye(c.leader) // to its successor
+	})
 }
 
 // Nodes find each other through the addresses in the state, and a node that returns at another
@@ -209,7 +215,7 @@ func TestChangedAddress(t *testing.T) {
 	for i := range addrs {
 		addrs[i] = testport.Addr(t)
 	}
-	c := newCluster(t, 3, func(i int, cfg *cluster.Config) {
+	c := newLoopbackCluster(t, 3, func(i int, cfg *cluster.Config) {
 		cfg.Resolve, cfg.ListenAddr, cfg.Advertise, cfg.Gossip = nil, addrs[i], addrs[i], true
 		cfg.APIAddress = fmt.Sprintf("node%d.example:8443", i)
 	})
@@ -236,9 +242,7 @@ func TestChangedAddress(t *testing.T) {
 	}
 	c.forward(moved)
 	c.stopAll() // they find each other again through peers.json
-	for i := range c.dirs {
-		c.start(i)
-	}
+	c.startAll()
 	c.ready()
 	c.wantEqual()
 }
@@ -246,119 +250,120 @@ func TestChangedAddress(t *testing.T) {
 // All certificates are renewed while the cluster runs. The members also come back after being down
 // for longer than their certificates were valid.
 func TestCertificatesOfACluster(t *testing.T) {
-	t.Parallel()
-	var clock steppedClock
-	c := newCluster(t, 3, func(_ int, cfg *cluster.Config) {
-		cfg.Clock = &clock
-		cfg.SetRenewEvery(20 * time.Millisecond)
-	})
-	c.ready()
-	ids := func() (out [3][32]byte) {
-		for i, n := range c.nodes {
-			out[i] = n.Credentials().Identity().SPKI
-		}
-		return out
-	}
-	renewed := func(old [3][32]byte) {
-		t.Helper()
-		until(t, "all certificates are renewed", func() bool {
-			for i, spki := range ids() {
-				r, _ := c.nodes[0].Machine().View().Node(c.founded.NodeIDs[i])
-				if spki == old[i] || r.SPKI != spki || r.NextSPKI != [32]byte{} {
-					return false
-				}
-			}
-			return true
+	simulate(t, func(t *testing.T) {
+		var clock steppedClock
+		c := newCluster(t, 3, func(_ int, cfg *cluster.Config) {
+			cfg.Clock = &clock
+			cfg.SetRenewEvery(20 * time.Millisecond)
 		})
-	}
-	first := ids()
-	stolen := c.nodes[0].Credentials()
-	clock.ahead.Store(int64(trust.NodeLife * 85 / 100))
-	renewed(first)
-	c.forward(1)
-	if c.nodes[1].Accept(c.founded.NodeIDs[0], stolen.Identity().SPKI) {
-		t.Error("a key that was replaced is still accepted")
-	}
-	second := ids()
-	c.stopAll()
-	clock.ahead.Store(int64(3 * trust.NodeLife))
-	for i := range c.dirs {
-		c.start(i)
-	}
-	c.ready()
-	renewed(second)
-	c.forward(2)
-	c.wantEqual()
+		c.ready()
+		ids := func() (out [3][32]byte) {
+			for i, n := range c.nodes {
+				out[i] = n.Credentials().Identity().SPKI
+			}
+			return out
+		}
+		renewed := func(old [3][32]byte) {
+			t.Helper()
+			until(t, "all certificates are renewed", func() bool {
+				for i, spki := range ids() {
+					r, _ := c.nodes[0].Machine().View().Node(c.founded.NodeIDs[i])
+					if spki == old[i] || r.SPKI != spki || r.NextSPKI != [32]byte{} {
+						return false
+					}
+				}
+				return true
+			})
+		}
+		first := ids()
+		stolen := c.nodes[0].Credentials()
+		clock.ahead.Store(int64(trust.NodeLife * 85 / 100))
+		renewed(first)
+		c.forward(1)
+		if c.nodes[1].Accept(c.founded.NodeIDs[0], stolen.Identity().SPKI) {
+			t.Error("a key that was replaced is still accepted")
+		}
+		second := ids()
+		c.stopAll()
+		clock.ahead.Store(int64(3 * trust.NodeLife))
+		c.startAll()
+		c.ready()
+		renewed(second)
+		c.forward(2)
+		c.wantEqual()
+	})
 }
 
 // A member is down while all others renew their keys, so it recognizes none of them when it
 // returns.
 func TestMemberReturnsToRenewedKeys(t *testing.T) {
-	t.Parallel()
-	var clock steppedClock
-	c := newCluster(t, 3, func(_ int, cfg *cluster.Config) {
-		cfg.Clock = &clock
-		cfg.SetRenewEvery(20 * time.Millisecond)
-		cfg.SetAskRemovedAfter(100 * time.Millisecond)
-	})
-	c.ready()
-	lead := c.leader()
-	away := (lead + 1) % 3
-	old := map[string][32]byte{}
-	for _, r := range c.nodes[lead].Machine().View().Nodes() {
-		old[r.ID] = r.SPKI
-	}
-	c.stop(away)
-	id := c.forward(lead)
-	clock.ahead.Store(int64(trust.NodeLife * 85 / 100))
-	until(t, "the others have renewed their keys", func() bool {
+	simulate(t, func(t *testing.T) {
+		var clock steppedClock
+		c := newCluster(t, 3, func(_ int, cfg *cluster.Config) {
+			cfg.Clock = &clock
+			cfg.SetRenewEvery(20 * time.Millisecond)
+			cfg.SetAskRemovedAfter(100 * time.Millisecond)
+		})
+		c.ready()
+		lead := c.leader()
+		away := (lead + 1) % 3
+		old := map[string][32]byte{}
 		for _, r := range c.nodes[lead].Machine().View().Nodes() {
-			if r.ID != c.founded.NodeIDs[away] && (r.SPKI == old[r.ID] || r.NextSPKI != [32]byte{}) {
-				return false
+			old[r.ID] = r.SPKI
+		}
+		c.stop(away)
+		id := c.forward(lead)
+		clock.ahead.Store(int64(trust.NodeLife * 85 / 100))
+		until(t, "the others have renewed their keys", func() bool {
+			for _, r := range c.nodes[lead].Machine().View().Nodes() {
+				if r.ID != c.founded.NodeIDs[away] && (r.SPKI == old[r.ID] || r.NextSPKI != [32]byte{}) {
+					return false
+				}
+			}
+			return true
+		})
+		c.stopAll()
+		for i := range c.dirs {
+			if i != away {
+				c.start(i)
 			}
 		}
-		return true
+		c.ready()
+		c.start(away)
+		c.ready()
+		c.wantKeys([]string{id})
+		c.wantEqual()
 	})
-	c.stopAll()
-	for i := range c.dirs {
-		if i != away {
-			c.start(i)
-		}
-	}
-	c.ready()
-	c.start(away)
-	c.ready()
-	c.wantKeys([]string{id})
-	c.wantEqual()
 }
 
 // While a voter is down, only urgent renewals happen. The voter would not recognize a new key on
 // its return, and if the two nodes were needed for a quorum, no leader could tell it.
 func TestRenewalWaitsForVotersThatAreAway(t *testing.T) {
-	t.Parallel()
-	var clock steppedClock
-	c := newCluster(t, 3, func(_ int, cfg *cluster.Config) {
-		cfg.Clock = &clock
-		cfg.SetRenewEvery(20 * time.Millisecond)
-		cfg.SetAskRemovedAfter(100 * time.Millisecond)
-	})
-	c.ready()
-	lead, others := c.split()
-	away := others[0]
-	key := func(i int) [32]byte { return c.nodes[i].Credentials().Identity().SPKI }
-	first := [3][32]byte{key(0), key(1), key(2)}
-	c.stop(away)
-	clock.ahead.Store(int64(trust.NodeLife * 795 / 1000)) // due for all but 1% of certificates
-	until(t, "a renewal to be refused", func() bool { return c.refusedRenewals.Load() > 0 })
-	for _, i := range []int{lead, others[1]} {
-		if key(i) != first[i] {
-			t.Errorf("node %d renewed its key while another was away", i)
+	simulate(t, func(t *testing.T) {
+		var clock steppedClock
+		c := newCluster(t, 3, func(_ int, cfg *cluster.Config) {
+			cfg.Clock = &clock
+			cfg.SetRenewEvery(20 * time.Millisecond)
+			cfg.SetAskRemovedAfter(100 * time.Millisecond)
+		})
+		c.ready()
+		lead, others := c.split()
+		away := others[0]
+		key := func(i int) [32]byte { return c.nodes[i].Credentials().Identity().SPKI }
+		first := [3][32]byte{key(0), key(1), key(2)}
+		c.stop(away)
+		clock.ahead.Store(int64(trust.NodeLife * 795 / 1000)) // due for all but 1% of certificates
+		until(t, "a renewal to be refused", func() bool { return c.refusedRenewals.Load() > 0 })
+		for _, i := range []int{lead, others[1]} {
+			if key(i) != first[i] {
+				t.Errorf("node %d renewed its key while another was away", i)
+			}
 		}
-	}
-	c.start(away)
-	c.ready()
-	clock.ahead.Store(int64(trust.NodeLife * 81 / 100))
-	until(t, "all renew their keys", func() bool { return key(0) != first[0] && key(1) != first[1] && key(2) != first[2] })
-	c.forward(away)
-	c.wantEqual()
+		c.start(away)
+		c.ready()
+		clock.ahead.Store(int64(trust.NodeLife * 81 / 100))
+		until(t, "all renew their keys", func() bool { return key(0) != first[0] && key(1) != first[1] && key(2) != first[2] })
+		c.forward(away)
+		c.wantEqual()
+	})
 }

@@ -55,28 +55,29 @@ func countGeneses(t *testing.T, log raft.LogStore) (n int) {
 // The bootstrap node fails before it has committed the cluster's first command. The next leader
 // commits it, and it appears in the log exactly once.
 func TestFirstLeaderFailsBeforeTheGenesis(t *testing.T) {
-	t.Parallel()
-	logs := make([]raft.LogStore, 3)
-	c := newCluster(t, 3, func(i int, cfg *cluster.Config) {
-		cfg.SetStore(func(l raft.LogStore) raft.LogStore {
-			if logs[i] = l; i == 0 {
-				return &genesisStore{l}
-			}
-			return l
+	simulate(t, func(t *testing.T) {
+		logs := make([]raft.LogStore, 3)
+		c := newCluster(t, 3, func(i int, cfg *cluster.Config) {
+			cfg.SetStore(func(l raft.LogStore) raft.LogStore {
+				if logs[i] = l; i == 0 {
+					return &genesisStore{l}
+				}
+				return l
+			})
 		})
-	})
-	wantFatal(t, c.nodes[0], cluster.ExitRestart)
-	c.stop(0)
-	c.ready()
-	id := c.forward(1)
-	if !c.has(2, id) {
-		t.Error("node 2 lacks the key")
-	}
-	for i := 1; i < 3; i++ {
-		if n := countGeneses(t, logs[i]); n != 1 {
-			t.Errorf("the log of node %d has the genesis %d times, want once", i, n)
+		wantFatal(t, c.nodes[0], cluster.ExitRestart)
+		c.stop(0)
+		c.ready()
+		id := c.forward(1)
+		if !c.has(2, id) {
+			t.Error("node 2 lacks the key")
 		}
-	}
+		for i := 1; i < 3; i++ {
+			if n := countGeneses(t, logs[i]); n != 1 {
+				t.Errorf("the log of node %d has the genesis %d times, want once", i, n)
+			}
+		}
+	})
 }
 
 // An entry other than the cluster's first one, sealed before the keyring has a term,

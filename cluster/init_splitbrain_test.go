@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kmsd/kmsd/cluster"
@@ -49,8 +48,7 @@ func (b *bubble) awaitSplit(names func() []cluster.SplitNode, want ...cluster.Sp
 }
 
 func TestBothSidesOfARecoveryNoticeEachOther(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	simulate(t, func(t *testing.T) {
 		b, old := splitOff(t)
 		b.renew(0)
 		b.start(1)
@@ -82,8 +80,7 @@ func TestBothSidesOfARecoveryNoticeEachOther(t *testing.T) {
 
 // A stranger knows all IDs and lineages, but no key.
 func TestStrangerCannotRaiseOrHideASplit(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	simulate(t, func(t *testing.T) {
 		b, old := splitOff(t)
 		recovered, public := b.node(0).ID(), b.node(0).StoredLineage()
 		ca, err := trust.NewAuthority(b.node(0).ClusterID(), time.Now())
@@ -128,8 +125,7 @@ func TestStrangerCannotRaiseOrHideASplit(t *testing.T) {
 
 // The leader cannot reach a node between its join and its start. That is no error.
 func TestJoinLogsNoErrors(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	simulate(t, func(t *testing.T) {
 		b := newBubble(t, 1, 1)
 		b.leader()
 		token, err := b.token(t.Context())

@@ -5,13 +5,11 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"errors"
-	"flag"
 	"fmt"
 	"log/slog"
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,57 +17,38 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	"go.uber.org/goleak"
 
 	"github.com/kmsd/kmsd/cluster"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/memnet"
 	"github.com/kmsd/kmsd/kms"
 )
 
 const (
 	account = "123456789012"
 	region  = "eu-central-1"
-	// waitTimeout bounds every wait in a test. Only a failing test reaches it.
-	waitTimeout = 3 * time.Minute
 )
 
-// defaultParallelism is how many tests run in parallel unless -parallel is set. They spend most of
-// their time waiting for elections.
-const defaultParallelism = 6
-
-func TestMain(m *testing.M) {
-	flag.Parse()
-	given := false
-	flag.Visit(func(f *flag.Flag) { given = given || f.Name == "test.parallel" })
-	if !given {
-		if err := flag.Set("test.parallel", strconv.Itoa(defaultParallelism)); err != nil {
-			panic(err)
-		}
-	}
-	// Futures in Raft's queue never resolve after its store fails; a real process would exit.
-	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/kmsd/kmsd/cluster.wait.func1"))
-}
-
-// A testCluster is a cluster in this process, on loopback.
+// A testCluster is a cluster in this process, on an in-memory network or on loopback.
 type testCluster struct {
 	t       testing.TB
+	net     *memnet.Network // nil on loopback
 	founded *cluster.Founded
 	dirs    []string
 	seals   []seal.Sealer
 	adapt   func(i int, cfg *cluster.Config)
 
-	nodes   []*cluster.Node // nil while stopped
-	cutting sync.WaitGroup
+	nodes []*cluster.Node // nil while stopped
 
 	refusedRenewals atomic.Int64
 
-	mu     sync.Mutex
-	addrs  map[string]string            // guarded by mu
-	cut    map[string]bool              // guarded by mu; partitioned nodes
-	after  func(*cluster.Node, error)   // guarded by mu; runs when a call was executed
-	erased func(node int, ids []string) // guarded by mu; called by Handlers.Erased
+	mu        sync.Mutex
+	addrs     map[string]string            // guarded by mu
+	reconnect map[int]func()               // guarded by mu; by isolated node
+	after     func(*cluster.Node, error)   // guarded by mu; runs when a call was executed
+	erased    func(node int, ids []string) // guarded by mu; called by Handlers.Erased
 }
 
 func testLog(t testing.TB, node int) *slog.Logger {
@@ -93,16 +72,14 @@ func (h renewalHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 	return renewalHandler{h.Handler.WithAttrs(attrs), h.refused}
 }
 
-// relaxedTimeouts gives Raft the timeouts that a busy machine needs to keep a leader, since the
-// nodes of all running tests share its CPUs and disk. Real processes are tested with Raft's real
-// settings.
+// relaxedTimeouts gives Raft the timeouts that it needs to keep a leader in real time, where the
+// nodes of all running tests share the CPUs.
 func relaxedTimeouts(r *raft.Config) {
 	r.HeartbeatTimeout, r.ElectionTimeout, r.LeaderLeaseTimeout = 1500*time.Millisecond, 1500*time.Millisecond, 1500*time.Millisecond
 }
 
-// stableLeader keeps node 0 the leader while it runs, no matter how busy the machine is, because
-// the other nodes' election timeouts are five times as long. Node 0 may still lose a term and win
-// the next one.
+// stableLeader keeps node 0 the leader while it runs, because the other nodes' election timeouts
+// are five times as long. Node 0 may still lose a term and win the next one.
 func stableLeader(i int, cfg *cluster.Config) {
 	cfg.SetTune(func(r *raft.Config) {
 		if i > 0 {
@@ -120,21 +97,38 @@ func all(adapt ...func(int, *cluster.Config)) func(int, *cluster.Config) {
 	}
 }
 
-// newCluster makes a cluster and starts its nodes. adapt may be nil.
+// newCluster creates a cluster in virtual time (see simulate) and starts its nodes. adapt may be nil.
 func newCluster(t testing.TB, size int, adapt func(i int, cfg *cluster.Config)) *testCluster {
 	t.Helper()
 	c := found(t, size, adapt)
-	for i := range size {
+	c.startAll()
+	return c
+}
+
+// newLoopbackCluster is like newCluster, but uses real sockets and the system clocks.
+func newLoopbackCluster(t testing.TB, size int, adapt func(i int, cfg *cluster.Config)) *testCluster {
+	t.Helper()
+	c := found(t, size, adapt)
+	c.net = nil
+	c.startAll()
+	return c
+}
+
+func (c *testCluster) startAll() {
+	c.t.Helper()
+	for i := range c.dirs {
 		c.start(i)
 	}
-	return c
 }
 
 // found creates the directories of a cluster without starting its nodes.
 func found(t testing.TB, size int, adapt func(i int, cfg *cluster.Config)) *testCluster {
 	t.Helper()
-	c := &testCluster{t: t, adapt: adapt, addrs: map[string]string{}, cut: map[string]bool{}, nodes: make([]*cluster.Node, size)}
-	base := t.TempDir()
+	c := &testCluster{
+		t: t, net: newNetwork(1), adapt: adapt, nodes: make([]*cluster.Node, size),
+		addrs: map[string]string{}, reconnect: map[int]func(){},
+	}
+	base := memnet.TempDir(t)
 	var nodes []cluster.InitNode
 	first := genesis
 	for i := range size {
@@ -206,47 +200,36 @@ func (c *testCluster) start(i int) *cluster.Node {
 func (c *testCluster) config(i int) cluster.Config {
 	cfg := cluster.Config{
 		DataDir: c.dirs[i], Seal: c.seals[i], ListenAddr: "127.0.0.1:0",
-		Resolve: func(id string) (string, bool) { return c.resolve(i, id) },
+		Resolve: c.resolve,
 		Logger:  slog.New(renewalHandler{testLog(c.t, i).Handler(), &c.refusedRenewals}),
 	}
-	cfg.SetTune(relaxedTimeouts)
+	if c.net == nil {
+		cfg.SetTune(relaxedTimeouts)
+	} else {
+		cfg.ListenAddr, cfg.Clock, cfg.Host.Network = memnet.Addr(i, 0), new(steppedClock), c.net.Machine(i)
+	}
 	if c.adapt != nil {
 		c.adapt(i, &cfg)
 	}
 	return cfg
 }
 
-func (c *testCluster) resolve(from int, to string) (string, bool) {
+func (c *testCluster) resolve(id string) (string, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	addr, ok := c.addrs[to]
-	return addr, ok && !c.cut[c.founded.NodeIDs[from]] && !c.cut[to]
+	addr, ok := c.addrs[id]
+	return addr, ok
 }
 
-// isolate disconnects node i from the network, or reconnects it. A connection that is being dialed
-// at that moment is cut as soon as it is established.
-func (c *testCluster) isolate(i int, cut bool) {
-	id, n := c.founded.NodeIDs[i], c.nodes[i]
+// isolate breaks node i's connections and refuses new ones, or reconnects it.
+func (c *testCluster) isolate(i int, isolated bool) {
 	c.mu.Lock()
-	c.cut[id] = cut
-	c.mu.Unlock()
-	if !cut {
-		return
+	defer c.mu.Unlock()
+	if isolated {
+		c.reconnect[i] = c.net.Disconnect(i, true)
+	} else {
+		c.reconnect[i]()
 	}
-	n.CutConnections()
-	c.cutting.Go(func() {
-		tick := time.NewTicker(5 * time.Millisecond)
-		defer tick.Stop()
-		for range tick.C {
-			c.mu.Lock()
-			still := c.cut[id]
-			c.mu.Unlock()
-			if !still {
-				return
-			}
-			n.CutConnections()
-		}
-	})
 }
 
 // afterExecute sets a function that runs after a node has executed a call, before it replies.
@@ -287,10 +270,6 @@ func (c *testCluster) stop(i int) {
 }
 
 func (c *testCluster) stopAll() {
-	c.mu.Lock()
-	clear(c.cut)
-	c.mu.Unlock()
-	c.cutting.Wait()
 	var all sync.WaitGroup
 	for i := range c.nodes {
 		all.Go(func() { c.stop(i) })
@@ -365,42 +344,6 @@ func createKey(id string) fsm.Command {
 		panic(err)
 	}
 	return cmd
-}
-
-// until polls ok, a condition on the state of the nodes, until it is true.
-func until(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	deadline := time.NewTimer(waitTimeout)
-	defer deadline.Stop()
-	tick := time.NewTicker(2 * time.Millisecond)
-	defer tick.Stop()
-	for !ok() {
-		select {
-		case <-tick.C:
-		case <-deadline.C:
-			t.Fatalf("waited in vain: %s", what)
-		}
-	}
-}
-
-// retryable reports whether a client would retry: nothing was proposed, or the outcome is unknown.
-func retryable(err error) bool {
-	return errors.Is(err, kms.ErrUnavailable) || errors.Is(err, kms.ErrNotLeader) || errors.Is(err, kms.ErrOutcomeUnknown)
-}
-
-// retry retries f, as clients do, while the cluster is temporarily unavailable. It returns the
-// first result that is not retryable.
-func retry(t testing.TB, what string, f func() error) error {
-	t.Helper()
-	var err error
-	until(t, what, func() bool {
-		if err = f(); retryable(err) {
-			t.Logf("%s: %v", what, err)
-			return false
-		}
-		return true
-	})
-	return err
 }
 
 // view returns what node i serves.

@@ -36,19 +36,20 @@ func write(t *testing.T, dir, name, text string) {
 
 // The directory of an interrupted join cannot be opened as a node, and a new join resumes from it.
 func TestInterruptedJoin(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	write(t, dir, "join.json", "{}")
-	if err := openIn(t, dir); !errors.Is(err, cluster.ErrJoining) {
-		t.Errorf("Open: %v, want ErrJoining", err)
-	}
-	c := newCluster(t, 1, shortIntervals)
-	c.ready()
-	cfg := c.joinConfig(c.token(nil), 0)
-	write(t, cfg.DataDir, ".join.json.tmp-1", "half")
-	if err := cluster.JoinCluster(t.Context(), cfg); err != nil {
-		t.Errorf("joining where a temporary file was left: %v", err)
-	}
+	simulate(t, func(t *testing.T) {
+		dir := t.TempDir()
+		write(t, dir, "join.json", "{}")
+		if err := openIn(t, dir); !errors.Is(err, cluster.ErrJoining) {
+			t.Errorf("Open: %v, want ErrJoining", err)
+		}
+		c := newCluster(t, 1, shortIntervals)
+		c.ready()
+		cfg := c.joinConfig(c.token(nil), 0)
+		write(t, cfg.DataDir, ".join.json.tmp-1", "half")
+		if err := cluster.JoinCluster(t.Context(), cfg); err != nil {
+			t.Errorf("joining where a temporary file was left: %v", err)
+		}
+	})
 }
 
 // A node that left but could not erase its keys does so at its next start. A node that other

@@ -13,13 +13,14 @@ import (
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/durable"
+	"github.com/kmsd/kmsd/internal/test/memnet"
 	"github.com/kmsd/kmsd/kms"
 )
 
 // shortIntervals shortens a node's slow background intervals.
 func shortIntervals(_ int, cfg *cluster.Config) {
 	cfg.SetPromoteAfter(100 * time.Millisecond)
-	cfg.SetAskRemovedAfter(100 * time.Millisecond)
+	cfg.SetAskRemovedAfter(500 * time.Millisecond)
 }
 
 // token makes a join token through the leader.
@@ -53,9 +54,9 @@ func (c *testCluster) token(adapt func(*fsm.JoinToken)) string {
 // joinConfig returns the configuration for an additional node with its own directory.
 func (c *testCluster) joinConfig(token string, through int) cluster.JoinConfig {
 	return cluster.JoinConfig{
-		DataDir: filepath.Join(c.t.TempDir(), "joining"), Seal: seal.NewMemory(), Token: token,
+		DataDir: filepath.Join(memnet.TempDir(c.t), "joining"), Seal: seal.NewMemory(), Token: token,
 		Addrs: []string{c.nodes[through].Addr().String()}, Advertise: "joining.example:7777", APIAddress: "joining.example:8443",
-		Logger: testLog(c.t, len(c.nodes)),
+		Logger: testLog(c.t, len(c.nodes)), Clock: new(steppedClock), Host: cluster.Host{Network: c.net.Machine(len(c.nodes))},
 	}
 }
 
@@ -105,76 +106,76 @@ func (c *testCluster) role(i int, want string) {
 }
 
 func TestSecondAndThirdNodeJoinUnderLoad(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 1, shortIntervals)
-	c.ready()
-	l := c.startLoad(0)
-	l.more(20)
-	second := c.join(0)
-	c.role(second, cluster.RoleNonvoter) // two voters would be worse than one
-	l.more(20)
-	third := c.join(second) // through a member that does not lead
-	c.role(second, cluster.RoleVoter)
-	c.role(third, cluster.RoleVoter)
-	l.more(20)
-	acked := l.end()
-	c.ready()
-	c.wantKeys(acked)
-	c.wantEqual()
-	c.seenAtOnce(third)
-	// The first node is now one of three.
-	c.stop(0)
-	c.forward(second)
-	c.start(0)
-	c.ready()
-	c.wantEqual()
-	for i := range c.dirs {
-		c.stop(i)
-	}
-	for i := range c.dirs {
-		c.start(i)
-	}
-	c.ready()
-	c.wantKeys(acked)
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 1, shortIntervals)
+		c.ready()
+		l := c.startLoad(0)
+		l.more(20)
+		second := c.join(0)
+		c.role(second, cluster.RoleNonvoter) // two voters would be worse than one
+		l.more(20)
+		third := c.join(second) // through a member that does not lead
+		c.role(second, cluster.RoleVoter)
+		c.role(third, cluster.RoleVoter)
+		l.more(20)
+		acked := l.end()
+		c.ready()
+		c.wantKeys(acked)
+		c.wantEqual()
+		c.seenAtOnce(third)
+		// The first node is now one of three.
+		c.stop(0)
+		c.forward(second)
+		c.start(0)
+		c.ready()
+		c.wantEqual()
+		for i := range c.dirs {
+			c.stop(i)
+		}
+		c.startAll()
+		c.ready()
+		c.wantKeys(acked)
+	})
 }
 
 func TestJoiningAgainIsIdempotent(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 1, shortIntervals)
-	c.ready()
-	cfg := c.joinConfig(c.token(nil), 0)
-	for range 2 {
-		if err := cluster.JoinCluster(t.Context(), cfg); err != nil {
-			t.Fatal(err)
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 1, shortIntervals)
+		c.ready()
+		cfg := c.joinConfig(c.token(nil), 0)
+		for range 2 {
+			if err := cluster.JoinCluster(t.Context(), cfg); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	// The reply of the first attempt was lost: all that is left of it is join.json.
-	lost := c.joinConfig(c.token(nil), 0)
-	lost.Seal = brokenSeal{lost.Seal}
-	if err := cluster.JoinCluster(t.Context(), lost); !errors.Is(err, errBroken) {
-		t.Fatalf("joining with a seal that cannot seal the root key: %v", err)
-	}
-	lost.Seal = lost.Seal.(brokenSeal).Sealer
-	if err := cluster.JoinCluster(t.Context(), lost); err != nil {
-		t.Fatalf("taking the attempt up again: %v", err)
-	}
-	if nodes := c.nodes[0].Machine().View().Nodes(); len(nodes) != 3 {
-		t.Errorf("%d members, want 3: each joined once", len(nodes))
-	}
-	i, j := c.adopt(cfg), c.adopt(lost)
-	c.role(i, cluster.RoleVoter)
-	c.role(j, cluster.RoleVoter)
-	if err := cluster.JoinCluster(t.Context(), cfg); !errors.Is(err, durable.ErrLocked) {
-		t.Errorf("joining while the node runs: %v, want ErrLocked", err)
-	}
-	other := newCluster(t, 1, shortIntervals)
-	other.ready()
-	foreign := other.joinConfig(other.token(nil), 0)
-	foreign.DataDir = cfg.DataDir
-	c.stop(i)
-	if err := cluster.JoinCluster(t.Context(), foreign); !errors.Is(err, cluster.ErrOtherCluster) {
-		t.Errorf("joining another cluster with a member's directory: %v, want ErrOtherCluster", err)
-	}
+		// The reply of the first attempt was lost: all that is left of it is join.json.
+		lost := c.joinConfig(c.token(nil), 0)
+		lost.Seal = brokenSeal{lost.Seal}
+		if err := cluster.JoinCluster(t.Context(), lost); !errors.Is(err, errBroken) {
+			t.Fatalf("joining with a seal that cannot seal the root key: %v", err)
+		}
+		lost.Seal = lost.Seal.(brokenSeal).Sealer
+		if err := cluster.JoinCluster(t.Context(), lost); err != nil {
+			t.Fatalf("taking the attempt up again: %v", err)
+		}
+		if nodes := c.nodes[0].Machine().View().Nodes(); len(nodes) != 3 {
+			t.Errorf("%d members, want 3: each joined once", len(nodes))
+		}
+		i, j := c.adopt(cfg), c.adopt(lost)
+		c.role(i, cluster.RoleVoter)
+		c.role(j, cluster.RoleVoter)
+		if err := cluster.JoinCluster(t.Context(), cfg); !errors.Is(err, durable.ErrLocked) {
+			t.Errorf("joining while the node runs: %v, want ErrLocked", err)
+		}
+		other := newCluster(t, 1, shortIntervals)
+		other.ready()
+		foreign := other.joinConfig(other.token(nil), 0)
+		foreign.DataDir = cfg.DataDir
+		c.stop(i)
+		if err := cluster.JoinCluster(t.Context(), foreign); !errors.Is(err, cluster.ErrOtherCluster) {
+			t.Errorf("joining another cluster with a member's directory: %v, want ErrOtherCluster", err)
+		}
+	})
 }
 
 var errBroken = errors.New("the seal is broken")
@@ -192,135 +193,137 @@ func (s brokenSeal) Seal(ctx context.Context, key []byte, b seal.Binding) ([]byt
 // Two nodes have started to join when the cluster rotates its CA. The cluster has not heard of one,
 // and has admitted and removed the other. Both resume with another token and the same directories.
 func TestJoiningGoesOnAfterTheAuthorityWasReplaced(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 1, shortIntervals)
-	c.ready()
-	nobody, cancel := context.WithCancel(t.Context())
-	cancel()
-	unheard, removed := c.joinConfig(c.token(nil), 0), c.joinConfig(c.token(nil), 0)
-	if err := cluster.JoinCluster(nobody, unheard); err == nil {
-		t.Fatal("joined without asking")
-	}
-	whole := removed.Seal
-	removed.Seal = brokenSeal{whole}
-	if err := cluster.JoinCluster(t.Context(), removed); !errors.Is(err, errBroken) {
-		t.Fatalf("joining with a seal that cannot seal the root key: %v", err)
-	}
-	removed.Seal = whole
-	old := c.nodes[0].Credentials().Issuer()
-	for _, r := range c.nodes[0].Machine().View().Nodes() {
-		if r.ID == c.nodes[0].ID() {
-			continue
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 1, shortIntervals)
+		c.ready()
+		nobody, cancel := context.WithCancel(t.Context())
+		cancel()
+		unheard, removed := c.joinConfig(c.token(nil), 0), c.joinConfig(c.token(nil), 0)
+		if err := cluster.JoinCluster(nobody, unheard); err == nil {
+			t.Fatal("joined without asking")
 		}
-		if err := retry(t, "removing the node", func() error { return c.nodes[0].RemovePeer(t.Context(), r.ID, false) }); err != nil {
-			t.Fatal(err)
+		whole := removed.Seal
+		removed.Seal = brokenSeal{whole}
+		if err := cluster.JoinCluster(t.Context(), removed); !errors.Is(err, errBroken) {
+			t.Fatalf("joining with a seal that cannot seal the root key: %v", err)
 		}
-	}
-	c.rotated(old)
-	for name, cfg := range map[string]cluster.JoinConfig{"unheard": unheard, "removed": removed} {
-		if err := cluster.JoinCluster(t.Context(), cfg); !errors.Is(err, trust.ErrRefused) || !strings.Contains(err.Error(), "kmsd token create") {
-			t.Errorf("%s, with the token of before: %v, want ErrRefused and what to do", name, err)
+		removed.Seal = whole
+		old := c.nodes[0].Credentials().Issuer()
+		for _, r := range c.nodes[0].Machine().View().Nodes() {
+			if r.ID == c.nodes[0].ID() {
+				continue
+			}
+			if err := retry(t, "removing the node", func() error { return c.nodes[0].RemovePeer(t.Context(), r.ID, false) }); err != nil {
+				t.Fatal(err)
+			}
 		}
-		cfg.Token = c.token(nil)
-		if err := cluster.JoinCluster(t.Context(), cfg); err != nil {
-			t.Fatalf("%s: %v", name, err)
+		c.rotated(old)
+		for name, cfg := range map[string]cluster.JoinConfig{"unheard": unheard, "removed": removed} {
+			if err := cluster.JoinCluster(t.Context(), cfg); !errors.Is(err, trust.ErrRefused) || !strings.Contains(err.Error(), "kmsd token create") {
+				t.Errorf("%s, with the token of before: %v, want ErrRefused and what to do", name, err)
+			}
+			cfg.Token = c.token(nil)
+			if err := cluster.JoinCluster(t.Context(), cfg); err != nil {
+				t.Fatalf("%s: %v", name, err)
+			}
+			c.adopt(cfg)
 		}
-		c.adopt(cfg)
-	}
-	c.role(1, cluster.RoleVoter)
-	c.role(2, cluster.RoleVoter)
-	if nodes := c.nodes[0].Machine().View().Nodes(); len(nodes) != 3 {
-		t.Errorf("%d members, want 3", len(nodes))
-	}
-	c.wantEqual()
+		c.role(1, cluster.RoleVoter)
+		c.role(2, cluster.RoleVoter)
+		if nodes := c.nodes[0].Machine().View().Nodes(); len(nodes) != 3 {
+			t.Errorf("%d members, want 3", len(nodes))
+		}
+		c.wantEqual()
+	})
 }
 
 // A script removes a member and immediately requests a token. The token remains valid after the CA
 // rotation that the removal started.
 func TestTokenJustAfterARemoval(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, shortIntervals)
-	c.ready()
-	lead, others := c.split()
-	old := c.nodes[lead].Credentials().Issuer()
-	c.stop(others[0])
-	c.remove(lead, others[0])
-	token := c.token(nil)
-	c.rotated(old)
-	if err := cluster.JoinCluster(t.Context(), c.joinConfig(token, others[1])); err != nil {
-		t.Error(err)
-	}
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, shortIntervals)
+		c.ready()
+		lead, others := c.split()
+		old := c.nodes[lead].Credentials().Issuer()
+		c.stop(others[0])
+		c.remove(lead, others[0])
+		token := c.token(nil)
+		c.rotated(old)
+		if err := cluster.JoinCluster(t.Context(), c.joinConfig(token, others[1])); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // A member that was admitted but never started stalls a rotation. Other nodes can still join.
 func TestTokenWhileARotationIsHeldUp(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 1, shortIntervals)
-	c.ready()
-	gone := c.join(0)
-	if err := cluster.JoinCluster(t.Context(), c.joinConfig(c.token(nil), 0)); err != nil {
-		t.Fatal(err)
-	}
-	c.stop(gone)
-	c.remove(0, gone)
-	c.join(0)
-	if c.nodes[0].Machine().View().Authority().Next == nil {
-		t.Error("the rotation was not held up")
-	}
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 1, shortIntervals)
+		c.ready()
+		gone := c.join(0)
+		if err := cluster.JoinCluster(t.Context(), c.joinConfig(c.token(nil), 0)); err != nil {
+			t.Fatal(err)
+		}
+		c.stop(gone)
+		c.remove(0, gone)
+		c.join(0)
+		if c.nodes[0].Machine().View().Authority().Next == nil {
+			t.Error("the rotation was not held up")
+		}
+	})
 }
 
 func TestRefusedJoins(t *testing.T) {
-	t.Parallel()
-	c, other := newCluster(t, 1, shortIntervals), newCluster(t, 1, shortIntervals)
-	c.ready()
-	other.ready()
-	good := c.token(nil)
-	parts := strings.Split(good, ".")
-	used := c.token(nil)
-	if err := cluster.JoinCluster(t.Context(), c.joinConfig(used, 0)); err != nil {
-		t.Fatal(err)
-	}
-	another := strings.Split(c.token(nil), ".")
-	yesterday := time.Now().Add(-2 * time.Hour).UnixMilli()
-	expired := c.token(func(j *fsm.JoinToken) { j.Created, j.Expires = yesterday, yesterday+1000 })
-	elsewhere := c.token(func(j *fsm.JoinToken) { j.CIDRs = []string{"192.0.2.0/24", "2001:db8::/32"} })
-	for _, tt := range []struct {
-		name, token string
-		target      error
-		code        string
-	}{
-		{"truncated", good[:len(good)-1], trust.ErrToken, ""},
-		{"wrong pin", strings.Join([]string{parts[0], strings.Repeat("a", 52), parts[2], parts[3]}, "."), trust.ErrRefused, ""},
-		{"another cluster's token", other.token(nil), trust.ErrRefused, ""},
-		{"unknown", trust.NewToken(pinOf(t, good)).Text(), nil, kms.CodeTokenInvalid},
-		{"forged secret", strings.Join([]string{parts[0], parts[1], parts[2], another[3]}, "."), nil, kms.CodeTokenInvalid},
-		{"expired", expired, nil, kms.CodeTokenInvalid},
-		{"used up", used, nil, kms.CodeTokenInvalid},
-		{"from another network", elsewhere, nil, kms.CodeTokenInvalid},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c, other := newCluster(t, 1, shortIntervals), newCluster(t, 1, shortIntervals)
+		c.ready()
+		other.ready()
+		good := c.token(nil)
+		parts := strings.Split(good, ".")
+		used := c.token(nil)
+		if err := cluster.JoinCluster(t.Context(), c.joinConfig(used, 0)); err != nil {
+			t.Fatal(err)
+		}
+		another := strings.Split(c.token(nil), ".")
+		yesterday := time.Now().Add(-2 * time.Hour).UnixMilli()
+		expired := c.token(func(j *fsm.JoinToken) { j.Created, j.Expires = yesterday, yesterday+1000 })
+		elsewhere := c.token(func(j *fsm.JoinToken) { j.CIDRs = []string{"192.0.2.0/24", "2001:db8::/32"} })
+		for _, tt := range []struct {
+			name, token string
+			target      error
+			code        string
+		}{
+			{"truncated", good[:len(good)-1], trust.ErrToken, ""},
+			{"wrong pin", strings.Join([]string{parts[0], strings.Repeat("a", 52), parts[2], parts[3]}, "."), trust.ErrRefused, ""},
+			{"another cluster's token", other.token(nil), trust.ErrRefused, ""},
+			{"unknown", trust.NewToken(pinOf(t, good)).Text(), nil, kms.CodeTokenInvalid},
+			{"forged secret", strings.Join([]string{parts[0], parts[1], parts[2], another[3]}, "."), nil, kms.CodeTokenInvalid},
+			{"expired", expired, nil, kms.CodeTokenInvalid},
+			{"used up", used, nil, kms.CodeTokenInvalid},
+			{"from another network", elsewhere, nil, kms.CodeTokenInvalid},
+		} {
 			cfg := c.joinConfig(tt.token, 0)
 			err := cluster.JoinCluster(t.Context(), cfg)
 			var known *kms.Error
 			switch {
 			case tt.target != nil && !errors.Is(err, tt.target):
-				t.Errorf("%v, want %v", err, tt.target)
+				t.Errorf("%s: %v, want %v", tt.name, err, tt.target)
 			case tt.code != "" && (!errors.As(err, &known) || known.Code != tt.code):
-				t.Errorf("%v, want %s", err, tt.code)
+				t.Errorf("%s: %v, want %s", tt.name, err, tt.code)
 			}
 			if _, err := cluster.Open(t.Context(), cluster.Config{
 				DataDir: cfg.DataDir, Seal: cfg.Seal, ListenAddr: "127.0.0.1:0", Advertise: cfg.Advertise, Logger: cfg.Logger,
 			}); err == nil {
-				t.Error("the directory opens as a node's")
+				t.Errorf("%s: the directory opens as a node's", tt.name)
 			}
-		})
-	}
-	if nodes := c.nodes[0].Machine().View().Nodes(); len(nodes) != 2 {
-		t.Errorf("%d members, want 2", len(nodes))
-	}
-	if err := cluster.JoinCluster(t.Context(), c.joinConfig(good, 0)); err != nil {
-		t.Errorf("the good token after all that: %v", err)
-	}
+		}
+		if nodes := c.nodes[0].Machine().View().Nodes(); len(nodes) != 2 {
+			t.Errorf("%d members, want 2", len(nodes))
+		}
+		if err := cluster.JoinCluster(t.Context(), c.joinConfig(good, 0)); err != nil {
+			t.Errorf("the good token after all that: %v", err)
+		}
+	})
 }
 
 func pinOf(t *testing.T, text string) [32]byte {

@@ -89,119 +89,122 @@ func (c *testCluster) remove(through, i int) {
 }
 
 func TestFollowerAndLeaderLeaveUnderLoad(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, shortIntervals)
-	c.ready()
-	fourth := c.join(0)
-	c.role(fourth, cluster.RoleNonvoter)
-	l := c.startLoad(fourth)
-	l.more(20)
-	_, others := c.split()
-	follower := others[0] // the fourth one is the last of them
-	c.leave(follower)
-	if err := c.nodes[follower].Ready(); err == nil {
-		t.Error("a node that has left is ready")
-	}
-	c.wantEnded(follower, cluster.ErrLeft, true)
-	l.more(20)
-	c.role(fourth, cluster.RoleVoter) // three again
-	lead := c.leader()
-	if lead == fourth {
-		t.Log("the load runs on the node that leaves")
-	}
-	c.leave(lead)
-	c.wantEnded(lead, cluster.ErrLeft, true)
-	if lead != fourth {
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, shortIntervals)
+		c.ready()
+		fourth := c.join(0)
+		c.role(fourth, cluster.RoleNonvoter)
+		l := c.startLoad(fourth)
 		l.more(20)
-	}
-	acked := l.end()
-	c.ready()
-	c.wantKeys(acked)
-	c.wantEqual()
-	for i, n := range c.nodes {
-		if n != nil && len(n.Machine().View().Nodes()) != 2 {
-			t.Errorf("node %d knows %d members, want 2", i, len(n.Machine().View().Nodes()))
+		_, others := c.split()
+		follower := others[0] // the fourth one is the last of them
+		c.leave(follower)
+		if err := c.nodes[follower].Ready(); err == nil {
+			t.Error("a node that has left is ready")
 		}
-	}
+		c.wantEnded(follower, cluster.ErrLeft, true)
+		l.more(20)
+		c.role(fourth, cluster.RoleVoter) // three again
+		lead := c.leader()
+		if lead == fourth {
+			t.Log("the load runs on the node that leaves")
+		}
+		c.leave(lead)
+		c.wantEnded(lead, cluster.ErrLeft, true)
+		if lead != fourth {
+			l.more(20)
+		}
+		acked := l.end()
+		c.ready()
+		c.wantKeys(acked)
+		c.wantEqual()
+		for i, n := range c.nodes {
+			if n != nil && len(n.Machine().View().Nodes()) != 2 {
+				t.Errorf("node %d knows %d members, want 2", i, len(n.Machine().View().Nodes()))
+			}
+		}
+	})
 }
 
 // A leaving node serves until its clients are drained. If draining fails, it remains a member.
 func TestLeavingNodeServesUntilItsClientsAreGone(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, shortIntervals)
-	c.ready()
-	lead := c.leader()
-	for _, i := range []int{(lead + 1) % 3, lead} {
-		n := c.nodes[i]
-		asked := 0
-		stays := errors.New("the clients stay")
-		serves := func(context.Context) error {
-			asked++
-			if id := c.forward(i); !c.has(i, id) {
-				t.Error("a node that is about to leave does not serve")
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, shortIntervals)
+		c.ready()
+		lead := c.leader()
+		for _, i := range []int{(lead + 1) % 3, lead} {
+			n := c.nodes[i]
+			asked := 0
+			stays := errors.New("the clients stay")
+			serves := func(context.Context) error {
+				asked++
+				if id := c.forward(i); !c.has(i, id) {
+					t.Error("a node that is about to leave does not serve")
+				}
+				return stays
 			}
-			return stays
+			until(t, "the node is asked to send its clients away", func() bool { return errors.Is(n.Leave(t.Context(), false, serves), stays) })
+			if asked != 1 {
+				t.Errorf("the clients were sent away %d times", asked)
+			}
+			until(t, "the node that stays after all serves", func() bool { return n.Ready() == nil })
+			c.forward(i)
 		}
-		until(t, "the node is asked to send its clients away", func() bool { return errors.Is(n.Leave(t.Context(), false, serves), stays) })
-		if asked != 1 {
-			t.Errorf("the clients were sent away %d times", asked)
+		if got := c.leader(); got != lead {
+			t.Logf("the node %d leads in the place of %d", got, lead) // on a busy machine
 		}
-		until(t, "the node that stays after all serves", func() bool { return n.Ready() == nil })
-		c.forward(i)
-	}
-	if got := c.leader(); got != lead {
-		t.Logf("the node %d leads in the place of %d", got, lead) // on a busy machine
-	}
-	c.leave((lead + 1) % 3)
-	c.wantEnded((lead+1)%3, cluster.ErrLeft, true)
+		c.leave((lead + 1) % 3)
+		c.wantEnded((lead+1)%3, cluster.ErrLeft, true)
+	})
 }
 
 // The leader cannot write while a member tries to leave, and the caller gives up. The node remains
 // a member: it gets leases, and counts toward the quorum when another node tries to leave.
 func TestMemberThatStaysAfterAllCounts(t *testing.T) {
-	t.Parallel()
-	var full atomic.Bool
-	c := newCluster(t, 3, all(shortIntervals, stableLeader, func(_ int, cfg *cluster.Config) {
-		cfg.Host.DiskSpace = func() (free, total uint64) {
-			if full.Load() {
-				return 1, 100
+	simulate(t, func(t *testing.T) {
+		var full atomic.Bool
+		c := newCluster(t, 3, all(shortIntervals, stableLeader, func(_ int, cfg *cluster.Config) {
+			cfg.Host.DiskSpace = func() (free, total uint64) {
+				if full.Load() {
+					return 1, 100
+				}
+				return 50, 100
 			}
-			return 50, 100
-		}
-	}))
-	c.ready()
-	const lead, stays, leaves = 0, 1, 2
-	told := func() (m lease.Member) {
-		for _, m := range c.nodes[lead].Status().Members {
-			if m.ID == c.founded.NodeIDs[stays] {
-				return m
+		}))
+		c.ready()
+		const lead, stays, leaves = 0, 1, 2
+		told := func() (m lease.Member) {
+			for _, m := range c.nodes[lead].Status().Members {
+				if m.ID == c.founded.NodeIDs[stays] {
+					return m
+				}
 			}
+			return m
 		}
-		return m
-	}
-	until(t, "the leader gives leases", func() bool { return told().Until != 0 })
-	full.Store(true)
-	c.nodes[lead].MeasureDisk()
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	done := make(chan error, 1)
-	go func() { done <- c.nodes[stays].Leave(ctx, false, retired) }()
-	until(t, "the leader has taken the member's leases", func() bool { return told().Until == 0 })
-	cancel()
-	if err := <-done; !retryable(err) {
-		t.Errorf("leaving while the leader cannot write: %v", err)
-	}
-	until(t, "the member has a lease", func() bool {
-		_, _, ok := c.nodes[stays].Lease()
-		return ok
+		until(t, "the leader gives leases", func() bool { return told().Until != 0 })
+		full.Store(true)
+		c.nodes[lead].MeasureDisk()
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		done := make(chan error, 1)
+		go func() { done <- c.nodes[stays].Leave(ctx, false, retired) }()
+		until(t, "the leader has taken the member's leases", func() bool { return told().Until == 0 })
+		cancel()
+		if err := <-done; !retryable(err) {
+			t.Errorf("leaving while the leader cannot write: %v", err)
+		}
+		until(t, "the member has a lease", func() bool {
+			_, _, ok := c.nodes[stays].Lease()
+			return ok
+		})
+		full.Store(false)
+		c.nodes[lead].MeasureDisk()
+		c.role(stays, cluster.RoleVoter)
+		c.leave(leaves)
+		c.wantEnded(leaves, cluster.ErrLeft, true)
+		c.ready()
+		c.seenAtOnce(stays)
 	})
-	full.Store(false)
-	c.nodes[lead].MeasureDisk()
-	c.role(stays, cluster.RoleVoter)
-	c.leave(leaves)
-	c.wantEnded(leaves, cluster.ErrLeft, true)
-	c.ready()
-	c.seenAtOnce(stays)
 }
 
 // A gatedStore runs a callback before it writes commands of a given type.
@@ -223,131 +226,127 @@ func (s *gatedStore) StoreLogs(logs []*raft.Log) error {
 // The cluster removes a leaving member, which cannot reach any node to confirm that. Its caller
 // gets an unknown outcome. When it reconnects, it completes leaving and erases its keys.
 func TestLeavingOfUnknownOutcome(t *testing.T) {
-	t.Parallel()
-	const lead, leaves = 0, 1
-	var c *testCluster
-	lose := func() {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.cut[c.founded.NodeIDs[leaves]] = true
-	}
-	c = found(t, 3, all(shortIntervals, stableLeader, func(i int, cfg *cluster.Config) {
-		if i == lead {
-			cfg.SetStore(func(l raft.LogStore) raft.LogStore { return &gatedStore{l, fsm.TypeNodeRemove, lose} })
+	simulate(t, func(t *testing.T) {
+		const lead, leaves = 0, 1
+		var c *testCluster
+		lose := func() { c.isolate(leaves, true) }
+		c = found(t, 3, all(shortIntervals, stableLeader, func(i int, cfg *cluster.Config) {
+			if i == lead {
+				cfg.SetStore(func(l raft.LogStore) raft.LogStore { return &gatedStore{l, fsm.TypeNodeRemove, lose} })
+			}
+		}))
+		c.startAll()
+		c.ready()
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		done := make(chan error, 1)
+		go func() { done <- c.nodes[leaves].Leave(ctx, false, retired) }()
+		until(t, "the removal", func() bool {
+			_, removed := c.nodes[lead].Machine().View().Removed(c.founded.NodeIDs[leaves])
+			return removed
+		})
+		cancel()
+		if err := <-done; !errors.Is(err, kms.ErrOutcomeUnknown) {
+			t.Errorf("leaving without an answer: %v, want ErrOutcomeUnknown", err)
 		}
-	}))
-	for i := range c.dirs {
-		c.start(i)
-	}
-	c.ready()
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	done := make(chan error, 1)
-	go func() { done <- c.nodes[leaves].Leave(ctx, false, retired) }()
-	until(t, "the removal", func() bool {
-		_, removed := c.nodes[lead].Machine().View().Removed(c.founded.NodeIDs[leaves])
-		return removed
+		c.isolate(leaves, false)
+		c.wantEnded(leaves, cluster.ErrLeft, true)
+		c.ready()
+		c.seenAtOnce(2)
 	})
-	cancel()
-	if err := <-done; !errors.Is(err, kms.ErrOutcomeUnknown) {
-		t.Errorf("leaving without an answer: %v, want ErrOutcomeUnknown", err)
-	}
-	c.mu.Lock()
-	clear(c.cut)
-	c.mu.Unlock()
-	c.wantEnded(leaves, cluster.ErrLeft, true)
-	c.ready()
-	c.seenAtOnce(2)
 }
 
 // The only voter leaves, so the non-voter is promoted first.
 func TestFounderLeavesTheSecondNode(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 1, shortIntervals)
-	c.ready()
-	second := c.join(0)
-	c.role(second, cluster.RoleNonvoter)
-	id := c.forward(0)
-	c.leave(0)
-	c.wantEnded(0, cluster.ErrLeft, true)
-	c.ready()
-	c.wantKeys([]string{id})
-	c.forward(second)
-	wantCode(t, c.nodes[second].Leave(t.Context(), false, unasked(t)), kms.CodeQuorum)
-	if err := c.nodes[second].Leave(t.Context(), true, unasked(t)); err != nil {
-		t.Errorf("forced to leave, the last node: %v", err)
-	}
-	c.wantEnded(second, cluster.ErrLeft, true)
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 1, shortIntervals)
+		c.ready()
+		second := c.join(0)
+		c.role(second, cluster.RoleNonvoter)
+		id := c.forward(0)
+		c.leave(0)
+		c.wantEnded(0, cluster.ErrLeft, true)
+		c.ready()
+		c.wantKeys([]string{id})
+		c.forward(second)
+		wantCode(t, c.nodes[second].Leave(t.Context(), false, unasked(t)), kms.CodeQuorum)
+		if err := c.nodes[second].Leave(t.Context(), true, unasked(t)); err != nil {
+			t.Errorf("forced to leave, the last node: %v", err)
+		}
+		c.wantEnded(second, cluster.ErrLeft, true)
+	})
 }
 
 func TestQuorumIsNotLost(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, all(shortIntervals, stableLeader))
-	c.ready()
-	const lead, dead, alive = 0, 1, 2
-	c.stop(dead) // a moment ago it answered
-	leave := func(i int) func() error {
-		return func() error { return c.nodes[i].Leave(t.Context(), false, unasked(t)) }
-	}
-	remove := func(through int, id string) func() error {
-		return func() error { return c.nodes[through].RemovePeer(t.Context(), id, false) }
-	}
-	for what, refused := range map[string]struct {
-		code string
-		try  func() error
-	}{
-		"the leader removes the follower": {kms.CodeQuorum, remove(lead, c.founded.NodeIDs[alive])},
-		"the leader leaves":               {kms.CodeQuorum, leave(lead)},
-		"the follower leaves":             {kms.CodeQuorum, leave(alive)},
-		"the follower removes the leader": {kms.CodeConflict, remove(alive, c.founded.NodeIDs[lead])},
-		"a stranger is removed":           {kms.CodeNotFound, remove(lead, newKeyID())},
-	} {
-		wantCode(t, retry(t, what, refused.try), refused.code)
-	}
-	c.ready() // after the refusals
-	c.forward(alive)
-	// The dead one can go.
-	for range 2 { // again: nothing to do
-		c.remove(alive, dead)
-	}
-	for _, m := range c.nodes[lead].Status().Members {
-		if m.ID == c.founded.NodeIDs[dead] {
-			t.Errorf("the leader minds a member that was removed: %+v", m)
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, all(shortIntervals, stableLeader))
+		c.ready()
+		const lead, dead, alive = 0, 1, 2
+		c.stop(dead) // a moment ago it answered
+		leave := func(i int) func() error {
+			return func() error { return c.nodes[i].Leave(t.Context(), false, unasked(t)) }
 		}
-	}
-	c.forward(alive)
+		remove := func(through int, id string) func() error {
+			return func() error { return c.nodes[through].RemovePeer(t.Context(), id, false) }
+		}
+		for what, refused := range map[string]struct {
+			code string
+			try  func() error
+		}{
+			"the leader removes the follower": {kms.CodeQuorum, remove(lead, c.founded.NodeIDs[alive])},
+			"the leader leaves":               {kms.CodeQuorum, leave(lead)},
+			"the follower leaves":             {kms.CodeQuorum, leave(alive)},
+			"the follower removes the leader": {kms.CodeConflict, remove(alive, c.founded.NodeIDs[lead])},
+			"a stranger is removed":           {kms.CodeNotFound, remove(lead, newKeyID())},
+		} {
+			wantCode(t, retry(t, what, refused.try), refused.code)
+		}
+		c.ready() // after the refusals
+		c.forward(alive)
+		// The dead one can go.
+		for range 2 { // again: nothing to do
+			c.remove(alive, dead)
+		}
+		for _, m := range c.nodes[lead].Status().Members {
+			if m.ID == c.founded.NodeIDs[dead] {
+				t.Errorf("the leader minds a member that was removed: %+v", m)
+			}
+		}
+		c.forward(alive)
+	})
 }
 
 // A dead node is removed. Its directory, even if unsealed, no longer completes a handshake. When
 // the node is restarted, it learns of its removal from the signed statement.
 func TestRemovedNodeComesBack(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, shortIntervals)
-	c.ready()
-	lead := c.leader()
-	dead := (lead + 1) % 3
-	stolen := c.nodes[dead].Credentials()
-	oldPin := c.nodes[lead].Credentials().Issuer()
-	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
-	defer cancel()
-	target := c.nodes[lead].Addr().String()
-	if err := cluster.Handshake(ctx, target, stolen, c.founded.NodeIDs[lead]); err != nil {
-		t.Fatalf("a member's handshake: %v", err)
-	}
-	c.stop(dead)
-	c.remove(lead, dead)
-	if err := cluster.Handshake(ctx, target, stolen, c.founded.NodeIDs[lead]); err == nil {
-		t.Error("the removed node's key is still accepted")
-	}
-	// Neither does a new certificate for another node from the CA that it knew.
-	c.rotated(oldPin)
-	c.start(dead)
-	c.wantEnded(dead, cluster.ErrRemoved, false)
-	c.forward(lead)
-	// Another node can replace it.
-	again := c.join(lead)
-	c.role(again, cluster.RoleVoter)
-	c.wantEqual()
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, shortIntervals)
+		c.ready()
+		lead := c.leader()
+		dead := (lead + 1) % 3
+		stolen := c.nodes[dead].Credentials()
+		oldPin := c.nodes[lead].Credentials().Issuer()
+		ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
+		defer cancel()
+		target := c.nodes[lead].Addr().String()
+		if err := cluster.Handshake(ctx, c.net.Machine(dead), target, stolen, c.founded.NodeIDs[lead]); err != nil {
+			t.Fatalf("a member's handshake: %v", err)
+		}
+		c.stop(dead)
+		c.remove(lead, dead)
+		if err := cluster.Handshake(ctx, c.net.Machine(dead), target, stolen, c.founded.NodeIDs[lead]); err == nil {
+			t.Error("the removed node's key is still accepted")
+		}
+		// Neither does a new certificate for another node from the CA that it knew.
+		c.rotated(oldPin)
+		c.start(dead)
+		c.wantEnded(dead, cluster.ErrRemoved, false)
+		c.forward(lead)
+		// Another node can replace it.
+		again := c.join(lead)
+		c.role(again, cluster.RoleVoter)
+		c.wantEqual()
+	})
 }
 
 // rotated waits until every running node trusts exactly one CA, which is not the old one, and has a
@@ -378,57 +377,59 @@ func (c *testCluster) rotated(old [32]byte) {
 
 // A running node is removed. All its connections are closed, and it stops.
 func TestRunningNodeIsRemoved(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, all(shortIntervals, stableLeader))
-	c.ready()
-	const lead, gone = 0, 1
-	l := c.startLoad(lead)
-	l.more(10)
-	until(t, "the node removes itself", func() bool {
-		select {
-		case <-c.nodes[gone].Fatal(): // it may never hear the answer
-			return true
-		default:
-		}
-		err := c.nodes[gone].RemovePeer(t.Context(), c.founded.NodeIDs[gone], false)
-		if err != nil {
-			t.Log(err)
-		}
-		return err == nil
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, all(shortIntervals, stableLeader))
+		c.ready()
+		const lead, gone = 0, 1
+		l := c.startLoad(lead)
+		l.more(10)
+		until(t, "the node removes itself", func() bool {
+			select {
+			case <-c.nodes[gone].Fatal(): // it may never hear the answer
+				return true
+			default:
+			}
+			err := c.nodes[gone].RemovePeer(t.Context(), c.founded.NodeIDs[gone], false)
+			if err != nil {
+				t.Log(err)
+			}
+			return err == nil
+		})
+		c.wantEnded(gone, cluster.ErrRemoved, false)
+		l.more(10)
+		acked := l.end()
+		c.ready()
+		c.wantKeys(acked)
+		c.wantEqual()
 	})
-	c.wantEnded(gone, cluster.ErrRemoved, false)
-	l.more(10)
-	acked := l.end()
-	c.ready()
-	c.wantKeys(acked)
-	c.wantEqual()
 }
 
 // The leader dies during a rotation that a member has stalled. The next leader resumes it.
 func TestRotationSurvivesTheLeader(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 5, shortIntervals)
-	c.ready()
-	gone := c.join(0) // without a vote, so that three of five are left
-	lead, others := c.split()
-	away := others[0]
-	old := c.nodes[lead].Credentials().Issuer()
-	c.stop(away)
-	c.remove(lead, gone)
-	c.wantEnded(gone, cluster.ErrRemoved, false)
-	if a := c.nodes[lead].Machine().View().Authority(); a.Next == nil {
-		t.Error("the rotation does not wait for the member that is away")
-	}
-	c.stop(lead)
-	for _, n := range c.nodes { // two of four voters: a leader lasts only briefly
-		if n != nil && n.Machine().View().Authority().Next == nil {
-			t.Error("the rotation does not wait for the members that are away")
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 5, shortIntervals)
+		c.ready()
+		gone := c.join(0) // without a vote, so that three of five are left
+		lead, others := c.split()
+		away := others[0]
+		old := c.nodes[lead].Credentials().Issuer()
+		c.stop(away)
+		c.remove(lead, gone)
+		c.wantEnded(gone, cluster.ErrRemoved, false)
+		if a := c.nodes[lead].Machine().View().Authority(); a.Next == nil {
+			t.Error("the rotation does not wait for the member that is away")
 		}
-	}
-	c.start(lead)
-	c.start(away)
-	c.ready()
-	c.rotated(old)
-	c.forward(away)
-	c.wantEqual()
+		c.stop(lead)
+		for _, n := range c.nodes { // two of four voters: a leader lasts only briefly
+			if n != nil && n.Machine().View().Authority().Next == nil {
+				t.Error("the rotation does not wait for the members that are away")
+			}
+		}
+		c.start(lead)
+		c.start(away)
+		c.ready()
+		c.rotated(old)
+		c.forward(away)
+		c.wantEqual()
+	})
 }

@@ -29,7 +29,7 @@ func newMovable(t *testing.T, adapt func(i int, cfg *cluster.Config)) *movable {
 	for i := range m.addrs {
 		m.addrs[i] = testport.Addr(t)
 	}
-	m.testCluster = newCluster(t, 3, func(i int, cfg *cluster.Config) {
+	m.testCluster = newLoopbackCluster(t, 3, func(i int, cfg *cluster.Config) {
 		shortIntervals(i, cfg)
 		cfg.Resolve, cfg.ListenAddr, cfg.Advertise, cfg.Gossip = nil, m.addrs[i], m.addrs[i], true
 		cfg.Peers = m.hints[i]
@@ -84,9 +84,7 @@ func TestMovedMembersAreFoundByTheirNextLeader(t *testing.T) {
 			m.addrs[i] = testport.Addr(t)
 		}
 	}
-	for i := range m.dirs {
-		m.start(i)
-	}
+	m.startAll()
 	m.ready()
 	m.forward(longest)
 	m.wantEqual()
@@ -116,9 +114,7 @@ func TestAllMembersMove(t *testing.T) {
 					m.hints[i] = append(m.hints[i], m.addrs[j])
 				}
 			}
-			for i := range m.dirs {
-				m.start(i)
-			}
+			m.startAll()
 			m.ready()
 			m.wantKeys([]string{id})
 			for _, n := range m.nodes {
@@ -131,9 +127,7 @@ func TestAllMembersMove(t *testing.T) {
 			}
 			m.hints = [3][]string{} // they are needed once
 			m.stopAll()
-			for i := range m.dirs {
-				m.start(i)
-			}
+			m.startAll()
 			m.ready()
 			m.wantEqual()
 		})

@@ -44,7 +44,7 @@ func TestQuorumOf(t *testing.T) {
 func (c *testCluster) quorum(want cluster.Quorum) {
 	c.t.Helper()
 	var got cluster.Quorum
-	for end := time.Now().Add(waitTimeout); got != want; {
+	for end := time.Now().Add(waitTimeout); got != want; time.Sleep(pollInterval) {
 		ctx, cancel := context.WithTimeout(c.t.Context(), time.Second)
 		members, err := c.nodes[c.leader()].Members(ctx)
 		cancel()
@@ -60,65 +60,66 @@ func (c *testCluster) quorum(want cluster.Quorum) {
 // The cluster goes from three voters to one and back to three. Two voters remain two: every
 // acknowledged write is on both disks, and neither can commit without the other.
 func TestTwoVoters(t *testing.T) {
-	t.Parallel()
-	registries := map[int]*prometheus.Registry{}
-	c := newCluster(t, 3, func(i int, cfg *cluster.Config) {
-		shortIntervals(i, cfg)
-		registries[i] = prometheus.NewRegistry() // a restarted node is a new Node
-		cfg.Registerer = registries[i]
+	simulate(t, func(t *testing.T) {
+		registries := map[int]*prometheus.Registry{}
+		c := newCluster(t, 3, func(i int, cfg *cluster.Config) {
+			shortIntervals(i, cfg)
+			registries[i] = prometheus.NewRegistry() // a restarted node is a new Node
+			cfg.Registerer = registries[i]
+		})
+		c.ready()
+		c.quorum(cluster.Quorum{Voters: 3, Healthy: 3, Needed: 2, FailureTolerance: 1})
+		c.wantGauge(registries, 1)
+		old := c.nodes[0].Credentials().Issuer()
+		c.leave(2)
+		c.wantEnded(2, cluster.ErrLeft, true)
+		c.ready()
+		c.quorum(cluster.Quorum{Voters: 2, Healthy: 2, Needed: 2})
+		c.wantGauge(registries, 0)
+		c.manage() // nothing is to be changed
+		c.quorum(cluster.Quorum{Voters: 2, Healthy: 2, Needed: 2})
+
+		both := c.forward(0)
+		c.rotated(old) // otherwise the third node's token would soon pin an old CA
+		for i := range 2 {
+			other := 1 - i
+			c.ready()
+			c.stop(i)
+			n := c.nodes[other]
+			until(t, "the other node knows that it is alone", func() bool { return n.Ready() != nil })
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			_, err := n.Forward(ctx, []byte(newKeyID()))
+			cancel()
+			if !errors.Is(err, kms.ErrUnavailable) && !errors.Is(err, kms.ErrOutcomeUnknown) {
+				t.Errorf("a write through one of two voters: %v", err)
+			}
+			if _, ok := n.Machine().View().Key(region, both); !ok {
+				t.Errorf("node %d alone lacks what was acknowledged", other)
+			}
+			c.start(i)
+			c.ready()
+			c.forward(i)
+		}
+
+		// A third one votes again; without it the second may leave, too.
+		third := c.join(0)
+		c.role(third, cluster.RoleVoter)
+		c.quorum(cluster.Quorum{Voters: 3, Healthy: 3, Needed: 2, FailureTolerance: 1})
+		c.stop(third)
+		c.quorum(cluster.Quorum{Voters: 3, Healthy: 2, Needed: 2})
+		c.start(third)
+		c.ready()
+		c.leave(third)
+		c.wantEnded(third, cluster.ErrLeft, true)
+		c.leave(1)
+		c.wantEnded(1, cluster.ErrLeft, true)
+		c.ready()
+		c.quorum(cluster.Quorum{Voters: 1, Healthy: 1, Needed: 1})
+		c.forward(0)
+		if !c.has(0, both) {
+			t.Error("the last node lacks a key")
+		}
 	})
-	c.ready()
-	c.quorum(cluster.Quorum{Voters: 3, Healthy: 3, Needed: 2, FailureTolerance: 1})
-	c.wantGauge(registries, 1)
-	old := c.nodes[0].Credentials().Issuer()
-	c.leave(2)
-	c.wantEnded(2, cluster.ErrLeft, true)
-	c.ready()
-	c.quorum(cluster.Quorum{Voters: 2, Healthy: 2, Needed: 2})
-	c.wantGauge(registries, 0)
-	c.manage() // nothing is to be changed
-	c.quorum(cluster.Quorum{Voters: 2, Healthy: 2, Needed: 2})
-
-	both := c.forward(0)
-	c.rotated(old) // otherwise the third node's token would soon pin an old CA
-	for i := range 2 {
-		other := 1 - i
-		c.ready()
-		c.stop(i)
-		n := c.nodes[other]
-		until(t, "the other node knows that it is alone", func() bool { return n.Ready() != nil })
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		_, err := n.Forward(ctx, []byte(newKeyID()))
-		cancel()
-		if !errors.Is(err, kms.ErrUnavailable) && !errors.Is(err, kms.ErrOutcomeUnknown) {
-			t.Errorf("a write through one of two voters: %v", err)
-		}
-		if _, ok := n.Machine().View().Key(region, both); !ok {
-			t.Errorf("node %d alone lacks what was acknowledged", other)
-		}
-		c.start(i)
-		c.ready()
-		c.forward(i)
-	}
-
-	// A third one votes again; without it the second may leave, too.
-	third := c.join(0)
-	c.role(third, cluster.RoleVoter)
-	c.quorum(cluster.Quorum{Voters: 3, Healthy: 3, Needed: 2, FailureTolerance: 1})
-	c.stop(third)
-	c.quorum(cluster.Quorum{Voters: 3, Healthy: 2, Needed: 2})
-	c.start(third)
-	c.ready()
-	c.leave(third)
-	c.wantEnded(third, cluster.ErrLeft, true)
-	c.leave(1)
-	c.wantEnded(1, cluster.ErrLeft, true)
-	c.ready()
-	c.quorum(cluster.Quorum{Voters: 1, Healthy: 1, Needed: 1})
-	c.forward(0)
-	if !c.has(0, both) {
-		t.Error("the last node lacks a key")
-	}
 }
 
 // wantGauge waits until the leader's metric has a value and the others' have none.
@@ -158,20 +159,21 @@ func gaugeOf(t testing.TB, r *prometheus.Registry, name string) float64 {
 
 // Five become four, which tolerate one failure as three do, and five again.
 func TestFourVoters(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 5, shortIntervals)
-	c.ready()
-	c.quorum(cluster.Quorum{Voters: 5, Healthy: 5, Needed: 3, FailureTolerance: 2})
-	c.leave(4)
-	c.wantEnded(4, cluster.ErrLeft, true)
-	c.ready()
-	c.quorum(cluster.Quorum{Voters: 4, Healthy: 4, Needed: 3, FailureTolerance: 1})
-	c.stop(3)
-	c.quorum(cluster.Quorum{Voters: 4, Healthy: 3, Needed: 3})
-	c.forward(0)
-	c.start(3)
-	fifth := c.join(0)
-	c.role(fifth, cluster.RoleVoter)
-	c.quorum(cluster.Quorum{Voters: 5, Healthy: 5, Needed: 3, FailureTolerance: 2})
-	c.wantEqual()
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 5, shortIntervals)
+		c.ready()
+		c.quorum(cluster.Quorum{Voters: 5, Healthy: 5, Needed: 3, FailureTolerance: 2})
+		c.leave(4)
+		c.wantEnded(4, cluster.ErrLeft, true)
+		c.ready()
+		c.quorum(cluster.Quorum{Voters: 4, Healthy: 4, Needed: 3, FailureTolerance: 1})
+		c.stop(3)
+		c.quorum(cluster.Quorum{Voters: 4, Healthy: 3, Needed: 3})
+		c.forward(0)
+		c.start(3)
+		fifth := c.join(0)
+		c.role(fifth, cluster.RoleVoter)
+		c.quorum(cluster.Quorum{Voters: 5, Healthy: 5, Needed: 3, FailureTolerance: 2})
+		c.wantEqual()
+	})
 }

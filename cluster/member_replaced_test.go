@@ -4,13 +4,13 @@ import (
 	"context"
 	"os"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // replaceTimeout bounds each step of a replacement, in virtual time.
@@ -19,9 +19,8 @@ const replaceTimeout = 10 * time.Minute
 // TestReplacedMembers removes members and rejoins their machines as new members, while connections
 // fail and the root key is rotated. It checks the same guarantees as TestFailovers.
 func TestReplacedMembers(t *testing.T) {
-	t.Parallel()
-	seed := testSeed(t)
-	synctest.Test(t, func(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		seed := sweep.Seed(t)
 		b := newBubble(t, 3, seed)
 		b.changing.Store(true)
 		stop := b.clients()
@@ -38,7 +37,7 @@ func TestReplacedMembers(t *testing.T) {
 			t.Error("the root key was never replaced")
 		}
 		stop()
-		b.checkResults(replacements)
+		b.checkResults(int64(replacements))
 	})
 }
 

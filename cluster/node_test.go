@@ -81,41 +81,43 @@ func TestOpenRefuses(t *testing.T) {
 		{"no address", func(_ *testing.T, _ *testCluster, cfg *cluster.Config) { cfg.ListenAddr = "localhost" }, nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
-			c := newCluster(t, 1, nil)
-			c.ready()
-			until(t, "the genesis file to go", func() bool {
-				_, err := os.Stat(filepath.Join(c.dirs[0], "genesis"))
-				return os.IsNotExist(err)
+			simulate(t, func(t *testing.T) {
+				c := newCluster(t, 1, nil)
+				c.ready()
+				until(t, "the genesis file to go", func() bool {
+					_, err := os.Stat(filepath.Join(c.dirs[0], "genesis"))
+					return os.IsNotExist(err)
+				})
+				c.stop(0)
+				cfg := c.config(0)
+				tt.corrupt(t, c, &cfg)
+				n, err := cluster.Open(t.Context(), cfg)
+				if err == nil {
+					_ = n.Close(t.Context())
+					t.Fatal("opened")
+				}
+				if tt.target != nil && !errors.Is(err, tt.target) {
+					t.Errorf("Open: %v, want %v", err, tt.target)
+				}
 			})
-			c.stop(0)
-			cfg := c.config(0)
-			tt.corrupt(t, c, &cfg)
-			n, err := cluster.Open(t.Context(), cfg)
-			if err == nil {
-				_ = n.Close(t.Context())
-				t.Fatal("opened")
-			}
-			if tt.target != nil && !errors.Is(err, tt.target) {
-				t.Errorf("Open: %v, want %v", err, tt.target)
-			}
 		})
 	}
 }
 
 func TestOpenLeavesAnEmptyDirectoryEmpty(t *testing.T) {
-	t.Parallel()
-	c := found(t, 1, nil)
-	cfg := c.config(0)
-	for _, dir := range []string{t.TempDir(), filepath.Join(t.TempDir(), "absent")} {
-		cfg.DataDir = dir
-		if _, err := cluster.Open(t.Context(), cfg); !errors.Is(err, cluster.ErrNoNode) {
-			t.Errorf("Open: %v, want ErrNoNode", err)
+	simulate(t, func(t *testing.T) {
+		c := found(t, 1, nil)
+		cfg := c.config(0)
+		for _, dir := range []string{t.TempDir(), filepath.Join(t.TempDir(), "absent")} {
+			cfg.DataDir = dir
+			if _, err := cluster.Open(t.Context(), cfg); !errors.Is(err, cluster.ErrNoNode) {
+				t.Errorf("Open: %v, want ErrNoNode", err)
+			}
+			if entries, err := os.ReadDir(dir); err == nil && len(entries) > 0 {
+				t.Errorf("Open left %v", entries)
+			}
 		}
-		if entries, err := os.ReadDir(dir); err == nil && len(entries) > 0 {
-			t.Errorf("Open left %v", entries)
-		}
-	}
+	})
 }
 
 func remove(t *testing.T, dir, name string) {
@@ -126,126 +128,130 @@ func remove(t *testing.T, dir, name string) {
 }
 
 func TestOpenTakesTheDirectorysLock(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 1, nil)
-	if _, err := cluster.Open(t.Context(), c.config(0)); !errors.Is(err, durable.ErrLocked) {
-		t.Errorf("a second Open: %v, want ErrLocked", err)
-	}
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 1, nil)
+		if _, err := cluster.Open(t.Context(), c.config(0)); !errors.Is(err, durable.ErrLocked) {
+			t.Errorf("a second Open: %v, want ErrLocked", err)
+		}
+	})
 }
 
 func TestNothingSecretStandsInTheFiles(t *testing.T) {
-	t.Parallel()
-	c := found(t, 1, nil)
-	for _, name := range []string{"tls/node.key", "genesis"} {
-		data, err := os.ReadFile(filepath.Join(c.dirs[0], name))
+	simulate(t, func(t *testing.T) {
+		c := found(t, 1, nil)
+		for _, name := range []string{"tls/node.key", "genesis"} {
+			data, err := os.ReadFile(filepath.Join(c.dirs[0], name))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := trust.ParseKey(data); err == nil || strings.Contains(string(data), "PRIVATE") {
+				t.Errorf("%s holds a private key in the clear", name)
+			}
+		}
+		err := filepath.WalkDir(c.dirs[0], func(path string, d os.DirEntry, err error) error {
+			if err != nil {
+				return err
+			}
+			info, err := d.Info()
+			if err == nil && d.Type().IsRegular() && info.Mode().Perm()&0o077 != 0 {
+				t.Errorf("%s has mode %v", path, info.Mode())
+			}
+			return err
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := trust.ParseKey(data); err == nil || strings.Contains(string(data), "PRIVATE") {
-			t.Errorf("%s holds a private key in the clear", name)
-		}
-	}
-	err := filepath.WalkDir(c.dirs[0], func(path string, d os.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		info, err := d.Info()
-		if err == nil && d.Type().IsRegular() && info.Mode().Perm()&0o077 != 0 {
-			t.Errorf("%s has mode %v", path, info.Mode())
-		}
-		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // A member that is only in peers.json is accepted until the node has caught up with the state,
 // which does not contain it.
 func TestRememberedMembersAreAcceptedUntilCaughtUp(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 1, nil)
-	c.ready()
-	c.stop(0)
-	const gone = "aaaaaaaa-aaaa-4aaa-8aaa-aaaaaaaaaaaa"
-	path := filepath.Join(c.dirs[0], "peers.json")
-	data, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var peers []map[string]string
-	if err := json.Unmarshal(data, &peers); err != nil {
-		t.Fatal(err)
-	}
-	peers = append(peers, map[string]string{"nodeId": gone, "spki": strings.Repeat("ab", 32)})
-	if data, err = json.Marshal(peers); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path, data, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	n := c.start(0)
-	var spki [32]byte
-	for i := range spki {
-		spki[i] = 0xab
-	}
-	if n.Accept(gone, [32]byte{1}) {
-		t.Error("a remembered member is accepted with another key")
-	}
-	c.ready()
-	if n.Accept(gone, spki) {
-		t.Error("a member that the state does not name is accepted")
-	}
-	if n.Accept(n.ID(), spki) {
-		t.Error("a member is accepted with another key")
-	}
-}
-
-func TestCertificateIsRenewedInTime(t *testing.T) {
-	t.Parallel()
-	c := found(t, 1, nil)
-	clock := &shiftedClock{ahead: trust.NodeLife * 8 / 10}
-	cert := filepath.Join(c.dirs[0], "tls", "node.crt")
-	read := func() string {
-		data, err := os.ReadFile(cert)
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 1, nil)
+		c.ready()
+		c.stop(0)
+		const gone = "aaaaaaaa-aaaa-4aaa-8aaa-aaaaaaaaaaaa"
+		path := filepath.Join(c.dirs[0], "peers.json")
+		data, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return string(data)
-	}
-	before := read()
-	c.start(0)
-	c.ready()
-	c.stop(0)
-	if read() != before {
-		t.Error("a fresh certificate was renewed")
-	}
-	c.adapt = func(_ int, cfg *cluster.Config) { cfg.Clock = clock }
-	n := c.start(0)
-	until(t, "the certificate is renewed", func() bool { return read() != before })
-	until(t, "the state has the new key", func() bool {
-		r, _ := n.Machine().View().Node(n.ID())
-		return r != nil && r.SPKI == n.Credentials().Identity().SPKI && r.NextSPKI == [32]byte{}
+		var peers []map[string]string
+		if err := json.Unmarshal(data, &peers); err != nil {
+			t.Fatal(err)
+		}
+		peers = append(peers, map[string]string{"nodeId": gone, "spki": strings.Repeat("ab", 32)})
+		if data, err = json.Marshal(peers); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, data, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		n := c.start(0)
+		var spki [32]byte
+		for i := range spki {
+			spki[i] = 0xab
+		}
+		if n.Accept(gone, [32]byte{1}) {
+			t.Error("a remembered member is accepted with another key")
+		}
+		c.ready()
+		if n.Accept(gone, spki) {
+			t.Error("a member that the state does not name is accepted")
+		}
+		if n.Accept(n.ID(), spki) {
+			t.Error("a member is accepted with another key")
+		}
 	})
-	after := read()
-	c.stop(0)
-	c.start(0)
-	c.ready()
-	if read() != after {
-		t.Error("a fresh certificate was renewed again")
-	}
+}
+
+func TestCertificateIsRenewedInTime(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := found(t, 1, nil)
+		clock := &shiftedClock{ahead: trust.NodeLife * 8 / 10}
+		cert := filepath.Join(c.dirs[0], "tls", "node.crt")
+		read := func() string {
+			data, err := os.ReadFile(cert)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return string(data)
+		}
+		before := read()
+		c.start(0)
+		c.ready()
+		c.stop(0)
+		if read() != before {
+			t.Error("a fresh certificate was renewed")
+		}
+		c.adapt = func(_ int, cfg *cluster.Config) { cfg.Clock = clock }
+		n := c.start(0)
+		until(t, "the certificate is renewed", func() bool { return read() != before })
+		until(t, "the state has the new key", func() bool {
+			r, _ := n.Machine().View().Node(n.ID())
+			return r != nil && r.SPKI == n.Credentials().Identity().SPKI && r.NextSPKI == [32]byte{}
+		})
+		after := read()
+		c.stop(0)
+		c.start(0)
+		c.ready()
+		if read() != after {
+			t.Error("a fresh certificate was renewed again")
+		}
+	})
 }
 
 // A shiftedClock is a system clock whose wall clock is ahead.
 type shiftedClock struct{ ahead time.Duration }
 
-func (c *shiftedClock) Boot() time.Duration { return cluster.SystemBoot() }
+func (c *shiftedClock) Boot() time.Duration { return uptime() }
 func (c *shiftedClock) Wall() time.Time     { return time.Now().Add(c.ahead) }
 
 // Two clusters that find each other's ports never mix.
 func TestTwoClustersDoNotMix(t *testing.T) {
 	t.Parallel()
-	a, b := newCluster(t, 3, nil), newCluster(t, 1, nil)
+	a, b := newLoopbackCluster(t, 3, nil), newLoopbackCluster(t, 1, nil)
 	a.ready()
 	b.ready()
 	_, others := a.split()
@@ -296,44 +302,46 @@ func gather(t *testing.T, reg *prometheus.Registry) map[string]float64 {
 }
 
 func TestMetrics(t *testing.T) {
-	t.Parallel()
-	reg := prometheus.NewRegistry()
-	c := newCluster(t, 1, func(_ int, cfg *cluster.Config) { cfg.Registerer = reg })
-	c.ready()
-	c.forward(0)
-	for _, name := range []string{
-		"kmsd_cluster_leader", "kmsd_cluster_ready", "kmsd_cluster_term", "kmsd_cluster_applied_index",
-		"kmsd_cluster_stable_index", "kmsd_cluster_proposals_total", "kmsd_cluster_propose_seconds",
-	} {
-		until(t, name+" is more than 0", func() bool { return gather(t, reg)[name] > 0 })
-	}
-	c.stop(0)
-	c.start(0) // registers again
+	simulate(t, func(t *testing.T) {
+		reg := prometheus.NewRegistry()
+		c := newCluster(t, 1, func(_ int, cfg *cluster.Config) { cfg.Registerer = reg })
+		c.ready()
+		c.forward(0)
+		for _, name := range []string{
+			"kmsd_cluster_leader", "kmsd_cluster_ready", "kmsd_cluster_term", "kmsd_cluster_applied_index",
+			"kmsd_cluster_stable_index", "kmsd_cluster_proposals_total", "kmsd_cluster_propose_seconds",
+		} {
+			until(t, name+" is more than 0", func() bool { return gather(t, reg)[name] > 0 })
+		}
+		c.stop(0)
+		c.start(0) // registers again
+	})
 }
 
 func TestLeadIsCalledForATermAndEndsWithIt(t *testing.T) {
-	t.Parallel()
-	c := found(t, 1, nil)
-	n, err := cluster.Open(t.Context(), c.config(0))
-	if err != nil {
-		t.Fatal(err)
-	}
-	led, ended := make(chan uint64, 1), make(chan struct{})
-	n.Serve(cluster.Handlers{Lead: leadUntilDone(led, ended)})
-	select {
-	case opened := <-led:
-		if opened == 0 || n.Applied() < opened {
-			t.Errorf("opened = %d, applied %d", opened, n.Applied())
+	simulate(t, func(t *testing.T) {
+		c := found(t, 1, nil)
+		n, err := cluster.Open(t.Context(), c.config(0))
+		if err != nil {
+			t.Fatal(err)
 		}
-	case <-time.After(waitTimeout):
-		t.Error("Lead was not called")
-	}
-	if err := n.Close(t.Context()); err != nil {
-		t.Error(err)
-	}
-	select {
-	case <-ended:
-	default:
-		t.Error("Lead runs on after Close")
-	}
+		led, ended := make(chan uint64, 1), make(chan struct{})
+		n.Serve(cluster.Handlers{Lead: leadUntilDone(led, ended)})
+		select {
+		case opened := <-led:
+			if opened == 0 || n.Applied() < opened {
+				t.Errorf("opened = %d, applied %d", opened, n.Applied())
+			}
+		case <-time.After(waitTimeout):
+			t.Error("Lead was not called")
+		}
+		if err := n.Close(t.Context()); err != nil {
+			t.Error(err)
+		}
+		select {
+		case <-ended:
+		default:
+			t.Error("Lead runs on after Close")
+		}
+	})
 }

@@ -2,9 +2,11 @@
 
 package cluster_test
 
-const (
+import "github.com/kmsd/kmsd/internal/test/sweep"
+
+var (
 	// failovers is the default number of leader changes in TestFailovers.
-	failovers = 300
+	failovers = sweep.Size(60, 300)
 	// replacements is how many members TestReplacedMembers replaces.
-	replacements = 20
+	replacements = sweep.Size(5, 20)
 )

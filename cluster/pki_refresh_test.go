@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kmsd/kmsd/cluster"
@@ -40,8 +39,7 @@ func missRenewals(t *testing.T) (b *bubble, lead, other, missed int) {
 }
 
 func TestRunningNodeThatMissedRenewals(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	simulate(t, func(t *testing.T) {
 		b, lead, _, missed := missRenewals(t)
 		old, _ := b.node(missed).Machine().View().Node(b.node(lead).ID())
 		b.net.Heal()
@@ -58,8 +56,7 @@ func TestMissedRenewalsAndASecondFailure(t *testing.T) {
 	t.Parallel()
 	for name, restart := range map[string]bool{"running": false, "restarted": true} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
 				b, lead, other, missed := missRenewals(t)
 				b.kill(lead, false)
 				if restart {
@@ -79,8 +76,7 @@ func TestMissedRenewalsAndASecondFailure(t *testing.T) {
 
 // A node misses that a member was replaced, and needs the new one for a majority.
 func TestMissedJoinAndASecondFailure(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	simulate(t, func(t *testing.T) {
 		b := newBubble(t, 5, 1)
 		b.changing.Store(true)
 		lead := b.leader()
@@ -106,8 +102,7 @@ func TestMissedJoinAndASecondFailure(t *testing.T) {
 }
 
 func TestPeersAreStoredAfterARefresh(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	simulate(t, func(t *testing.T) {
 		b, lead, other, missed := missRenewals(t)
 		b.kill(missed, false)
 		b.net.Heal()
@@ -125,8 +120,7 @@ func TestPeersAreStoredAfterARefresh(t *testing.T) {
 
 // Earlier releases reject unknown fields, and treat every list as current.
 func TestRefreshOfAnEarlierRelease(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	simulate(t, func(t *testing.T) {
 		b := newBubble(t, 3, 1)
 		lead := b.leader()
 		asks, answers := (lead+1)%3, (lead+2)%3
@@ -186,8 +180,7 @@ func (b *bubble) standIn(i int, creds *trust.Credentials, lineage trust.Lineage,
 // A removed member has the current CA's key, and answers at the address of a member that is down.
 // The requesting node has no leader.
 func TestRemovedMemberWithTheCAKeyIsRefused(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	simulate(t, func(t *testing.T) {
 		b := newBubble(t, 3, 1)
 		b.changing.Store(true)
 		lead := b.leader()
@@ -234,8 +227,7 @@ func TestRemovedMemberWithTheCAKeyIsRefused(t *testing.T) {
 // A member that has missed a removal still lists the removed node. That list is not trusted, even
 // by a node whose state is too old to contain the removal.
 func TestStaleListReadmitsNobody(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	simulate(t, func(t *testing.T) {
 		b := newBubble(t, 5, 1)
 		b.changing.Store(true)
 		lead := b.leader()

@@ -2,9 +2,12 @@
 
 package cluster_test
 
-const (
+import "github.com/kmsd/kmsd/internal/test/sweep"
+
+// The race detector makes the long simulations several times slower.
+var (
 	// failovers is the default number of leader changes in TestFailovers.
-	failovers = 40
+	failovers = sweep.Size(20, 40)
 	// replacements is how many members TestReplacedMembers replaces.
-	replacements = 3
+	replacements = sweep.Size(2, 3)
 )

@@ -12,17 +12,18 @@ import (
 // TestMembersLearnOfCommitsAtOnce sets Raft's CommitTimeout to an hour. Without commit
 // announcements, a member would not apply the last write until then.
 func TestMembersLearnOfCommitsAtOnce(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, all(stableLeader, func(_ int, cfg *cluster.Config) {
-		cfg.SetTune(func(r *raft.Config) { r.CommitTimeout = time.Hour })
-	}))
-	for range 20 {
-		id := c.forward(c.leader())
-		for _, n := range c.nodes {
-			until(t, "a member applies the write", func() bool {
-				_, ok := n.Machine().View().Key(region, id)
-				return ok
-			})
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, all(stableLeader, func(_ int, cfg *cluster.Config) {
+			cfg.SetTune(func(r *raft.Config) { r.CommitTimeout = time.Hour })
+		}))
+		for range 20 {
+			id := c.forward(c.leader())
+			for _, n := range c.nodes {
+				until(t, "a member applies the write", func() bool {
+					_, ok := n.Machine().View().Key(region, id)
+					return ok
+				})
+			}
 		}
-	}
+	})
 }

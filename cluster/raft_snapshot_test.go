@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
@@ -46,41 +47,43 @@ func (c *testCluster) snapshot(i, keys int) (ids []string) {
 // TestNoRoomForSnapshot checks that a node does not start a snapshot that would block writes,
 // reports that, and resumes automatically when there is enough disk space.
 func TestNoRoomForSnapshot(t *testing.T) {
-	t.Parallel()
-	const total, failing = 1 << 30, "kmsd_cluster_snapshots_failing_seconds"
-	var free atomic.Uint64
-	free.Store(total)
-	reg := prometheus.NewRegistry()
-	c := newCluster(t, 1, func(_ int, cfg *cluster.Config) {
-		cfg.Registerer = reg
-		cfg.Host.DiskSpace = func() (uint64, uint64) { return free.Load(), total }
-		cfg.SetSnapshotFile(func(f *os.File) snapstore.File {
-			if free.Load() < total {
-				t.Error("a snapshot was begun without room for it")
-			}
-			return f
+	simulate(t, func(t *testing.T) {
+		const total, failing = 1 << 30, "kmsd_cluster_snapshots_failing_seconds"
+		var free atomic.Uint64
+		free.Store(total)
+		reg := prometheus.NewRegistry()
+		c := newCluster(t, 1, func(_ int, cfg *cluster.Config) {
+			cfg.Registerer = reg
+			cfg.Host.DiskSpace = func() (uint64, uint64) { return free.Load(), total }
+			cfg.SetSnapshotFile(func(f *os.File) snapstore.File {
+				if free.Load() < total {
+					t.Error("a snapshot was begun without room for it")
+				}
+				return f
+			})
 		})
+		c.ready()
+		n := c.nodes[0]
+		c.snapshot(0, 1)
+		before := snapshotDirs(t, c.dirs[0])
+		free.Store(total/100*2 + 1000) // less than the last snapshot above what writes need
+		c.forward(0)
+		if err := n.Snapshot(t.Context()); err == nil {
+			t.Error("a snapshot was written without room for it")
+		}
+		time.Sleep(time.Second) // the metric is the age of the failure
+		if s := n.Status().Snapshots; s == nil || !errors.Is(s.Err, cluster.ErrNoRoom) || gather(t, reg)[failing] <= 0 {
+			t.Errorf("the node says %+v and %v seconds, want ErrNoRoom", s, gather(t, reg)[failing])
+		}
+		if after := snapshotDirs(t, c.dirs[0]); len(after) != len(before) {
+			t.Errorf("on the disk are %v, want %v", after, before)
+		}
+		free.Store(total)
+		c.snapshot(0, 1)
+		if s := n.Status().Snapshots; s != nil || gather(t, reg)[failing] != 0 {
+			t.Errorf("after a snapshot the node says %+v and %v seconds", s, gather(t, reg)[failing])
+		}
 	})
-	c.ready()
-	n := c.nodes[0]
-	c.snapshot(0, 1)
-	before := snapshotDirs(t, c.dirs[0])
-	free.Store(total/100*2 + 1000) // less than the last snapshot above what writes need
-	c.forward(0)
-	if err := n.Snapshot(t.Context()); err == nil {
-		t.Error("a snapshot was written without room for it")
-	}
-	if s := n.Status().Snapshots; s == nil || !errors.Is(s.Err, cluster.ErrNoRoom) || gather(t, reg)[failing] <= 0 {
-		t.Errorf("the node says %+v and %v seconds, want ErrNoRoom", s, gather(t, reg)[failing])
-	}
-	if after := snapshotDirs(t, c.dirs[0]); len(after) != len(before) {
-		t.Errorf("on the disk are %v, want %v", after, before)
-	}
-	free.Store(total)
-	c.snapshot(0, 1)
-	if s := n.Status().Snapshots; s != nil || gather(t, reg)[failing] != 0 {
-		t.Errorf("after a snapshot the node says %+v and %v seconds", s, gather(t, reg)[failing])
-	}
 }
 
 // A failingFile is a file on a bad disk.
@@ -116,36 +119,37 @@ func (f failingFile) Close() error {
 // TestFailedSnapshotLeavesNothing checks that a failed snapshot leaves neither a file nor an open
 // descriptor that still occupies disk space (hashicorp/raft#714).
 func TestFailedSnapshotLeavesNothing(t *testing.T) {
-	t.Parallel()
-	var fail atomic.Value
-	var closed atomic.Bool
-	fail.Store("")
-	c := newCluster(t, 1, func(_ int, cfg *cluster.Config) {
-		cfg.SetSnapshotFile(func(f *os.File) snapstore.File { return failingFile{f, fail.Load().(string), &closed} })
+	simulate(t, func(t *testing.T) {
+		var fail atomic.Value
+		var closed atomic.Bool
+		fail.Store("")
+		c := newCluster(t, 1, func(_ int, cfg *cluster.Config) {
+			cfg.SetSnapshotFile(func(f *os.File) snapstore.File { return failingFile{f, fail.Load().(string), &closed} })
+		})
+		c.ready()
+		n := c.nodes[0]
+		c.snapshot(0, 1)
+		before := snapshotDirs(t, c.dirs[0])
+		for call, want := range map[string]error{"write": syscall.ENOSPC, "sync": syscall.EIO, "close": syscall.EDQUOT} {
+			fail.Store(call)
+			closed.Store(false)
+			c.forward(0)
+			if err := n.Snapshot(t.Context()); err == nil {
+				t.Errorf("%s fails: there is a snapshot", call)
+			}
+			if s := n.Status().Snapshots; s == nil || !errors.Is(s.Err, want) {
+				t.Errorf("%s fails: the node says %+v, want %v", call, s, want)
+			}
+			if after := snapshotDirs(t, c.dirs[0]); len(after) != len(before) || !closed.Load() {
+				t.Errorf("%s fails: on the disk are %v, want %v; closed: %v", call, after, before, closed.Load())
+			}
+		}
+		fail.Store("")
+		c.snapshot(0, 1)
+		if s := n.Status().Snapshots; s != nil {
+			t.Errorf("after a snapshot the node says %+v", s)
+		}
 	})
-	c.ready()
-	n := c.nodes[0]
-	c.snapshot(0, 1)
-	before := snapshotDirs(t, c.dirs[0])
-	for call, want := range map[string]error{"write": syscall.ENOSPC, "sync": syscall.EIO, "close": syscall.EDQUOT} {
-		fail.Store(call)
-		closed.Store(false)
-		c.forward(0)
-		if err := n.Snapshot(t.Context()); err == nil {
-			t.Errorf("%s fails: there is a snapshot", call)
-		}
-		if s := n.Status().Snapshots; s == nil || !errors.Is(s.Err, want) {
-			t.Errorf("%s fails: the node says %+v, want %v", call, s, want)
-		}
-		if after := snapshotDirs(t, c.dirs[0]); len(after) != len(before) || !closed.Load() {
-			t.Errorf("%s fails: on the disk are %v, want %v; closed: %v", call, after, before, closed.Load())
-		}
-	}
-	fail.Store("")
-	c.snapshot(0, 1)
-	if s := n.Status().Snapshots; s != nil {
-		t.Errorf("after a snapshot the node says %+v", s)
-	}
 }
 
 // noRoomHandler counts the leader's log messages about a snapshot that does not fit on a member's
@@ -172,35 +176,36 @@ func (h noRoomHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 // TestSnapshotDoesNotFitOnMember checks that the leader sends a snapshot only once the member has
 // enough disk space.
 func TestSnapshotDoesNotFitOnMember(t *testing.T) {
-	t.Parallel()
-	const total = 1 << 30
-	var free atomic.Uint64
-	var said atomic.Int64
-	free.Store(total)
-	c := newCluster(t, 3, all(stableLeader, func(i int, cfg *cluster.Config) {
-		cfg.SetTune(func(r *raft.Config) { r.TrailingLogs = 1 })
-		if cfg.Logger != nil { // nil while the cluster is being created
-			cfg.Logger = slog.New(noRoomHandler{cfg.Logger.Handler(), &said})
+	simulate(t, func(t *testing.T) {
+		const total = 1 << 30
+		var free atomic.Uint64
+		var said atomic.Int64
+		free.Store(total)
+		c := newCluster(t, 3, all(stableLeader, func(i int, cfg *cluster.Config) {
+			cfg.SetTune(func(r *raft.Config) { r.TrailingLogs = 1 })
+			if cfg.Logger != nil { // nil while the cluster is being created
+				cfg.Logger = slog.New(noRoomHandler{cfg.Logger.Handler(), &said})
+			}
+			if i == 2 {
+				cfg.Host.DiskSpace = func() (uint64, uint64) { return free.Load(), total }
+			}
+		}))
+		c.ready()
+		c.stop(2)
+		for range 2 {
+			c.snapshot(0, 3)
+			c.snapshot(1, 3)
 		}
-		if i == 2 {
-			cfg.Host.DiskSpace = func() (uint64, uint64) { return free.Load(), total }
+		free.Store(1000)
+		c.start(2)
+		until(t, "the leader says that there is no room", func() bool { return said.Load() > 0 })
+		if got, want := c.nodes[2].Applied(), c.nodes[c.leader()].Applied(); got >= want {
+			t.Errorf("the member has applied %d of %d without room for the snapshot", got, want)
 		}
-	}))
-	c.ready()
-	c.stop(2)
-	for range 2 {
-		c.snapshot(0, 3)
-		c.snapshot(1, 3)
-	}
-	free.Store(1000)
-	c.start(2)
-	until(t, "the leader says that there is no room", func() bool { return said.Load() > 0 })
-	if got, want := c.nodes[2].Applied(), c.nodes[c.leader()].Applied(); got >= want {
-		t.Errorf("the member has applied %d of %d without room for the snapshot", got, want)
-	}
-	free.Store(total)
-	c.ready()
-	c.wantEqual()
+		free.Store(total)
+		c.ready()
+		c.wantEqual()
+	})
 }
 
 // TestDamagedNewestSnapshot checks that the previous snapshot and the log produce the same state,
@@ -218,31 +223,32 @@ func TestDamagedNewestSnapshot(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c := newCluster(t, 1, func(_ int, cfg *cluster.Config) {
-				cfg.SetTune(func(r *raft.Config) { r.TrailingLogs = 1 })
-			})
-			c.ready()
-			ids := append(c.snapshot(0, 5), c.snapshot(0, 5)...)
-			ids = append(ids, c.snapshot(0, 5)...)
-			ids = append(ids, c.forward(0))
-			if first, err := c.nodes[0].Log().FirstIndex(); err != nil || first <= 1 {
-				t.Fatalf("the log begins with %d, %v; want more than 1", first, err)
-			}
-			c.stop(0)
-			newest := newestSnapshot(t, c.dirs[0])
-			if err := damage(t, newest); err != nil {
-				t.Fatal(err)
-			}
-			c.start(0)
-			c.ready()
-			c.wantKeys(ids)
-			if name == "without meta" || name == "cut meta" || name == "empty" { // Raft skips it
-				c.snapshot(0, 1)
-			}
-			until(t, "a good snapshot takes its place", func() bool {
-				_, err := os.Stat(newest)
-				return errors.Is(err, os.ErrNotExist)
+			simulate(t, func(t *testing.T) {
+				c := newCluster(t, 1, func(_ int, cfg *cluster.Config) {
+					cfg.SetTune(func(r *raft.Config) { r.TrailingLogs = 1 })
+				})
+				c.ready()
+				ids := append(c.snapshot(0, 5), c.snapshot(0, 5)...)
+				ids = append(ids, c.snapshot(0, 5)...)
+				ids = append(ids, c.forward(0))
+				if first, err := c.nodes[0].Log().FirstIndex(); err != nil || first <= 1 {
+					t.Fatalf("the log begins with %d, %v; want more than 1", first, err)
+				}
+				c.stop(0)
+				newest := newestSnapshot(t, c.dirs[0])
+				if err := damage(t, newest); err != nil {
+					t.Fatal(err)
+				}
+				c.start(0)
+				c.ready()
+				c.wantKeys(ids)
+				if name == "without meta" || name == "cut meta" || name == "empty" { // Raft skips it
+					c.snapshot(0, 1)
+				}
+				until(t, "a good snapshot takes its place", func() bool {
+					_, err := os.Stat(newest)
+					return errors.Is(err, os.ErrNotExist)
+				})
 			})
 		})
 	}
@@ -265,56 +271,58 @@ func newestSnapshot(t testing.TB, dir string) string {
 // TestStateLost checks that a member resyncs if its disk lacks data that it acknowledged, and that
 // a member that merely cannot open a file loses nothing.
 func TestStateLost(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, all(stableLeader, func(_ int, cfg *cluster.Config) {
-		cfg.SetTune(func(r *raft.Config) { r.TrailingLogs = 1 })
-	}))
-	c.ready()
-	c.snapshot(2, 1)
-	c.stop(2)
-	c.snapshot(0, 3)
-	c.snapshot(1, 3)
-	installed := c.nodes[0].Applied()
-	c.start(2) // gets a snapshot, which replaces its log
-	c.ready()
-	until(t, "the member has caught up", func() bool { return c.nodes[2].Applied() >= installed })
-	c.stop(2)
-	meta := filepath.Join(newestSnapshot(t, c.dirs[2]), "meta.json")
-	if err := errors.Join(os.Rename(meta, meta+".away"), os.Symlink(meta, meta)); err != nil {
-		t.Fatal(err)
-	}
-	if n, err := cluster.Open(t.Context(), c.config(2)); err == nil || errors.Is(err, cluster.ErrStateLost) {
-		t.Errorf("Open with a file that cannot be opened: %v, %v; want another error than ErrStateLost", n, err)
-	}
-	if err := os.Rename(meta+".away", meta); err != nil {
-		t.Fatal(err)
-	}
-	flipByte(t, filepath.Join(filepath.Dir(meta), "state.bin"))
-	c.start(2)
-	c.ready()
-	c.wantEqual()
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, all(stableLeader, func(_ int, cfg *cluster.Config) {
+			cfg.SetTune(func(r *raft.Config) { r.TrailingLogs = 1 })
+		}))
+		c.ready()
+		c.snapshot(2, 1)
+		c.stop(2)
+		c.snapshot(0, 3)
+		c.snapshot(1, 3)
+		installed := c.nodes[0].Applied()
+		c.start(2) // gets a snapshot, which replaces its log
+		c.ready()
+		until(t, "the member has caught up", func() bool { return c.nodes[2].Applied() >= installed })
+		c.stop(2)
+		meta := filepath.Join(newestSnapshot(t, c.dirs[2]), "meta.json")
+		if err := errors.Join(os.Rename(meta, meta+".away"), os.Symlink(meta, meta)); err != nil {
+			t.Fatal(err)
+		}
+		if n, err := cluster.Open(t.Context(), c.config(2)); err == nil || errors.Is(err, cluster.ErrStateLost) {
+			t.Errorf("Open with a file that cannot be opened: %v, %v; want another error than ErrStateLost", n, err)
+		}
+		if err := os.Rename(meta+".away", meta); err != nil {
+			t.Fatal(err)
+		}
+		flipByte(t, filepath.Join(filepath.Dir(meta), "state.bin"))
+		c.start(2)
+		c.ready()
+		c.wantEqual()
+	})
 }
 
 // TestLastSnapshot checks that a node writes a snapshot at shutdown only if its log is long.
 func TestLastSnapshot(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 1, func(_ int, cfg *cluster.Config) { cfg.SetReplay(10) })
-	c.ready()
-	c.stop(0)
-	if found := snapshotDirs(t, c.dirs[0]); len(found) != 0 {
-		t.Errorf("after a few entries there are %q", found)
-	}
-	c.start(0)
-	c.ready()
-	var ids []string
-	for range 10 {
-		ids = append(ids, c.forward(0))
-	}
-	c.stop(0)
-	if found := snapshotDirs(t, c.dirs[0]); len(found) != 1 {
-		t.Errorf("after many entries there are %q", found)
-	}
-	c.start(0)
-	c.ready()
-	c.wantKeys(ids)
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 1, func(_ int, cfg *cluster.Config) { cfg.SetReplay(10) })
+		c.ready()
+		c.stop(0)
+		if found := snapshotDirs(t, c.dirs[0]); len(found) != 0 {
+			t.Errorf("after a few entries there are %q", found)
+		}
+		c.start(0)
+		c.ready()
+		var ids []string
+		for range 10 {
+			ids = append(ids, c.forward(0))
+		}
+		c.stop(0)
+		if found := snapshotDirs(t, c.dirs[0]); len(found) != 1 {
+			t.Errorf("after many entries there are %q", found)
+		}
+		c.start(0)
+		c.ready()
+		c.wantKeys(ids)
+	})
 }

@@ -2,15 +2,13 @@ package cluster_test
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
 // A leader's machine loses power while sending a snapshot, so the connection is never closed. There
 // is no majority without the receiver's vote, and Raft reads snapshots in the goroutine that votes.
 func TestLeaderVanishesSendingSnapshot(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	simulate(t, func(t *testing.T) {
 		b := newBubble(t, 3, 1)
 		b.until("a leader", time.Minute, func() bool { return b.leads.Load() > 0 })
 		lead := int(b.leads.Load()) - 1

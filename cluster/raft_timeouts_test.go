@@ -71,8 +71,7 @@ func TestElectionsOnSlowDisks(t *testing.T) {
 		"two fast disks": {0, 0, slow, slow, slow},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
 				b, _ := newSlowBubble(t, syncs...)
 				first := b.leader()
 				b.mustWrite(first)
@@ -94,8 +93,7 @@ func TestElectionsOnSlowDisks(t *testing.T) {
 
 // Disks that were slow once do not delay later failovers.
 func TestTimeoutsReturnWithFastDisks(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	simulate(t, func(t *testing.T) {
 		const slow = 200 * time.Millisecond
 		b, disks := newSlowBubble(t, slow, slow, slow)
 		lead := b.leader()
@@ -115,8 +113,7 @@ func TestTimeoutsReturnWithFastDisks(t *testing.T) {
 
 // A write sent to a leader that then becomes unresponsive waits only for that leader's lease.
 func TestWriteForwardedToAHungLeader(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	simulate(t, func(t *testing.T) {
 		b := newBubble(t, 3, 1)
 		lead := b.leader()
 		through := (lead + 1) % 3

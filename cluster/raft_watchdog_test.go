@@ -2,7 +2,6 @@ package cluster_test
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -24,8 +23,7 @@ func halt(n *cluster.Node) (resume func()) {
 // Without its leader, a three-node cluster needs both other nodes. One of them hangs, so it exits,
 // and its next process votes.
 func TestNodeEndsWhoseRaftStandsStill(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	simulate(t, func(t *testing.T) {
 		b := newBubble(t, 3, 1)
 		b.until("a leader", time.Minute, func() bool { return b.leads.Load() > 0 })
 		lead := int(b.leads.Load()) - 1
@@ -34,6 +32,8 @@ func TestNodeEndsWhoseRaftStandsStill(t *testing.T) {
 		resume := halt(n.Node)
 		b.kill(lead, true)
 		began := time.Now()
+		time.Sleep(5 * time.Second)
+		reconnect := b.net.Disconnect(other, true) // saves ten minutes of TLS handshakes
 		select {
 		case <-n.Fatal():
 		case <-time.After(time.Hour):
@@ -45,6 +45,7 @@ func TestNodeEndsWhoseRaftStandsStill(t *testing.T) {
 		if took := time.Since(began); took < 10*time.Minute {
 			t.Errorf("the node ended after %v; a disk may take longer", took)
 		}
+		reconnect()
 		resume()
 		b.stop(stuck)
 		b.start(stuck)

@@ -2,19 +2,18 @@ package cluster_test
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // TestRootKeysWhileNodesFail rotates the root key repeatedly while nodes are killed, stopped and
 // partitioned, and the leader changes. It checks the same guarantees as TestFailovers. At the end,
 // every node starts with the same single root key.
 func TestRootKeysWhileNodesFail(t *testing.T) {
-	t.Parallel()
-	seed := testSeed(t)
-	synctest.Test(t, func(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		seed := sweep.Seed(t)
 		b := newBubble(t, 3, seed)
 		stop := b.clients()
 		b.recover()
@@ -44,7 +43,7 @@ func TestRootKeysWhileNodesFail(t *testing.T) {
 			return true
 		})
 		stop()
-		b.checkResults(replacements)
+		b.checkResults(int64(replacements))
 		for i := range b.nodes {
 			b.stop(i)
 		}

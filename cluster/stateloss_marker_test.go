@@ -81,134 +81,138 @@ func (c *testCluster) wantNoMark(i int) {
 }
 
 func TestNodeWhoseLogWasNotSyncedBeginsAnew(t *testing.T) {
-	t.Parallel()
-	fails := make([]atomic.Bool, 3)
-	c := newCluster(t, 3, all(shortIntervals, unsynced(fails)))
-	c.ready()
-	ids := []string{c.forward(0), c.forward(1)}
-	lead, others := c.split()
-	broken := others[0]
-	c.failSync(broken, fails)
-	ids = append(ids, c.forward(lead))
+	simulate(t, func(t *testing.T) {
+		fails := make([]atomic.Bool, 3)
+		c := newCluster(t, 3, all(shortIntervals, unsynced(fails)))
+		c.ready()
+		ids := []string{c.forward(0), c.forward(1)}
+		lead, others := c.split()
+		broken := others[0]
+		c.failSync(broken, fails)
+		ids = append(ids, c.forward(lead))
 
-	c.start(broken)
-	until(t, "it has its vote again", func() bool { return c.votes(c.leader(), broken) })
-	c.ready()
-	c.wantNoMark(broken)
-	c.wantKeys(ids)
-	c.wantEqual()
-	c.stop(lead) // the resynced node counts toward the quorum again
-	c.seenAtOnce(broken)
+		c.start(broken)
+		until(t, "it has its vote again", func() bool { return c.votes(c.leader(), broken) })
+		c.ready()
+		c.wantNoMark(broken)
+		c.wantKeys(ids)
+		c.wantEqual()
+		c.stop(lead) // the resynced node counts toward the quorum again
+		c.seenAtOnce(broken)
+	})
 }
 
 // Two of three nodes have lost state. No node may lead, and each reports why and how far its log
 // went.
 func TestTooFewRemember(t *testing.T) {
-	t.Parallel()
-	fails := make([]atomic.Bool, 3)
-	c := newCluster(t, 3, all(shortIntervals, unsynced(fails)))
-	c.ready()
-	id := c.forward(0)
-	lead, others := c.split()
-	broken, away := others[0], others[1]
-	c.failSync(broken, fails)
-	c.stop(away)
-	c.stop(lead)
+	simulate(t, func(t *testing.T) {
+		fails := make([]atomic.Bool, 3)
+		c := newCluster(t, 3, all(shortIntervals, unsynced(fails)))
+		c.ready()
+		id := c.forward(0)
+		lead, others := c.split()
+		broken, away := others[0], others[1]
+		c.failSync(broken, fails)
+		c.stop(away)
+		c.stop(lead)
 
-	c.start(lead)
-	n := c.start(broken)
-	says := func(i int, want string) func() bool {
-		return func() bool {
-			err := c.nodes[i].Ready()
-			return err != nil && strings.Contains(err.Error(), want)
+		c.start(lead)
+		n := c.start(broken)
+		says := func(i int, want string) func() bool {
+			return func() bool {
+				err := c.nodes[i].Ready()
+				return err != nil && strings.Contains(err.Error(), want)
+			}
 		}
-	}
-	until(t, "the node that has forgotten says so", says(broken, "may have lost Raft state"))
-	until(t, "the other one says which has", says(lead, c.founded.NodeIDs[broken]+" had entry "))
-	if n.Raft().Stats()["last_log_index"] != "0" || n.Status().Term != 0 {
-		t.Errorf("the node that has forgotten takes part: %v", n.Raft().Stats())
-	}
-	if c.nodes[lead].Status().Leads {
-		t.Error("a node leads by the vote of one that has forgotten")
-	}
+		until(t, "the node that has forgotten says so", says(broken, "may have lost Raft state"))
+		until(t, "the other one says which has", says(lead, c.founded.NodeIDs[broken]+" had entry "))
+		if n.Raft().Stats()["last_log_index"] != "0" || n.Status().Term != 0 {
+			t.Errorf("the node that has forgotten takes part: %v", n.Raft().Stats())
+		}
+		if c.nodes[lead].Status().Leads {
+			t.Error("a node leads by the vote of one that has forgotten")
+		}
 
-	c.start(away)
-	c.ready()
-	c.wantKeys([]string{id})
-	until(t, "it has its vote again", func() bool { return c.votes(c.leader(), broken) })
-	c.wantEqual()
+		c.start(away)
+		c.ready()
+		c.wantKeys([]string{id})
+		until(t, "it has its vote again", func() bool { return c.votes(c.leader(), broken) })
+		c.wantEqual()
+	})
 }
 
 // The members' shared storage fails briefly. Each node that leads and writes during that time loses
 // state, until none can lead. The procedure in docs/operate/troubleshooting.md recovers the
 // cluster.
 func TestMajorityHasForgotten(t *testing.T) {
-	t.Parallel()
-	fails := make([]atomic.Bool, 3)
-	c := newCluster(t, 3, all(shortIntervals, unsynced(fails)))
-	c.ready()
-	id := c.forward(0)
-	for i := range fails {
-		fails[i].Store(true)
-	}
-	var lost []int
-	until(t, "two of three have forgotten", func() bool {
-		lost = nil
-		for i, n := range c.nodes {
-			if code, _ := n.FatalError(); code != 0 {
-				lost = append(lost, i)
-			} else if n.Status().Leads {
-				_, _, _ = n.Propose(t.Context(), createKey(newKeyID()))
+	simulate(t, func(t *testing.T) {
+		fails := make([]atomic.Bool, 3)
+		c := newCluster(t, 3, all(shortIntervals, unsynced(fails)))
+		c.ready()
+		id := c.forward(0)
+		for i := range fails {
+			fails[i].Store(true)
+		}
+		var lost []int
+		until(t, "two of three have forgotten", func() bool {
+			lost = nil
+			for i, n := range c.nodes {
+				if code, _ := n.FatalError(); code != 0 {
+					lost = append(lost, i)
+				} else if n.Status().Leads {
+					_, _, _ = n.Propose(t.Context(), createKey(newKeyID()))
+				}
+			}
+			return len(lost) > 1
+		})
+		for i := range fails {
+			fails[i].Store(false)
+		}
+		for _, i := range lost {
+			c.stop(i)
+			c.start(i)
+		}
+		for _, i := range lost {
+			until(t, "the node says that it has forgotten", func() bool {
+				err := c.nodes[i].Ready()
+				return err != nil && strings.Contains(err.Error(), "may have lost Raft state")
+			})
+			c.stop(i)
+			dir := c.dirs[i]
+			if err := errors.Join(os.Remove(filepath.Join(dir, "forgotten.json")), os.RemoveAll(filepath.Join(dir, "raft")),
+				os.Rename(filepath.Join(dir, "raft.forgotten"), filepath.Join(dir, "raft"))); err != nil {
+				t.Fatal(err)
 			}
 		}
-		return len(lost) > 1
-	})
-	for i := range fails {
-		fails[i].Store(false)
-	}
-	for _, i := range lost {
-		c.stop(i)
-		c.start(i)
-	}
-	for _, i := range lost {
-		until(t, "the node says that it has forgotten", func() bool {
-			err := c.nodes[i].Ready()
-			return err != nil && strings.Contains(err.Error(), "may have lost Raft state")
-		})
-		c.stop(i)
-		dir := c.dirs[i]
-		if err := errors.Join(os.Remove(filepath.Join(dir, "forgotten.json")), os.RemoveAll(filepath.Join(dir, "raft")),
-			os.Rename(filepath.Join(dir, "raft.forgotten"), filepath.Join(dir, "raft"))); err != nil {
-			t.Fatal(err)
+		for _, i := range lost {
+			c.start(i)
 		}
-	}
-	for _, i := range lost {
-		c.start(i)
-	}
-	c.ready()
-	c.wantKeys([]string{id})
-	c.wantEqual()
+		c.ready()
+		c.wantKeys([]string{id})
+		c.wantEqual()
+	})
 }
 
 func TestNodeThatVotesAloneGoesOnInANewFile(t *testing.T) {
-	t.Parallel()
-	fails := make([]atomic.Bool, 1)
-	c := newCluster(t, 1, unsynced(fails))
-	c.ready()
-	ids := []string{c.forward(0), c.forward(0)}
-	file := filepath.Join(c.dirs[0], "raft", "raft.db")
-	old, err := os.Stat(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.failSync(0, fails)
-	c.start(0)
-	c.ready()
-	c.wantKeys(ids)
-	c.wantNoMark(0)
-	if now, err := os.Stat(file); err != nil || os.SameFile(old, now) {
-		t.Errorf("the file that was not synced is in use: %v", err)
-	}
+	simulate(t, func(t *testing.T) {
+		fails := make([]atomic.Bool, 1)
+		c := newCluster(t, 1, unsynced(fails))
+		c.ready()
+		ids := []string{c.forward(0), c.forward(0)}
+		file := filepath.Join(c.dirs[0], "raft", "raft.db")
+		old, err := os.Stat(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.failSync(0, fails)
+		c.start(0)
+		c.ready()
+		c.wantKeys(ids)
+		c.wantNoMark(0)
+		if now, err := os.Stat(file); err != nil || os.SameFile(old, now) {
+			t.Errorf("the file that was not synced is in use: %v", err)
+		}
+	})
 }
 
 // A member with incomplete files resyncs.
@@ -216,26 +220,27 @@ func TestMemberWithoutItsFilesBeginsAnew(t *testing.T) {
 	t.Parallel()
 	for _, missing := range []string{"raft", "raft/raft.db"} {
 		t.Run(missing, func(t *testing.T) {
-			t.Parallel()
-			c := newCluster(t, 3, shortIntervals)
-			c.ready()
-			lead, others := c.split()
-			poor := others[0]
-			ids := []string{c.forward(poor)}
-			if err := c.nodes[poor].Snapshot(t.Context()); err != nil {
-				t.Fatal(err)
-			}
-			c.stop(poor)
-			ids = append(ids, c.forward(lead))
-			if err := os.RemoveAll(filepath.Join(c.dirs[poor], filepath.FromSlash(missing))); err != nil {
-				t.Fatal(err)
-			}
-			c.start(poor)
-			until(t, "it has its vote again", func() bool { return c.votes(c.leader(), poor) })
-			c.ready()
-			c.wantKeys(ids)
-			c.wantNoMark(poor)
-			c.wantEqual()
+			simulate(t, func(t *testing.T) {
+				c := newCluster(t, 3, shortIntervals)
+				c.ready()
+				lead, others := c.split()
+				poor := others[0]
+				ids := []string{c.forward(poor)}
+				if err := c.nodes[poor].Snapshot(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+				c.stop(poor)
+				ids = append(ids, c.forward(lead))
+				if err := os.RemoveAll(filepath.Join(c.dirs[poor], filepath.FromSlash(missing))); err != nil {
+					t.Fatal(err)
+				}
+				c.start(poor)
+				until(t, "it has its vote again", func() bool { return c.votes(c.leader(), poor) })
+				c.ready()
+				c.wantKeys(ids)
+				c.wantNoMark(poor)
+				c.wantEqual()
+			})
 		})
 	}
 }
@@ -245,40 +250,41 @@ func TestDiskThatWasSetBack(t *testing.T) {
 	t.Parallel()
 	for name, restart := range map[string]bool{"within a run": false, "before a start": true} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c := newCluster(t, 3, shortIntervals)
-			c.ready()
-			lead, others := c.split()
-			back := others[0]
-			c.stop(back)
-			image := t.TempDir()
-			copyDir(t, c.dirs[back], image)
-			c.start(back)
-			c.ready()
-			ids := []string{c.forward(lead)}
-			if restart {
+			simulate(t, func(t *testing.T) {
+				c := newCluster(t, 3, shortIntervals)
+				c.ready()
+				lead, others := c.split()
+				back := others[0]
 				c.stop(back)
+				image := t.TempDir()
+				copyDir(t, c.dirs[back], image)
 				c.start(back)
 				c.ready()
-			}
-			c.wantEqual() // it has reported its progress
-			c.stop(back)
-			if err := os.RemoveAll(c.dirs[back]); err != nil {
-				t.Fatal(err)
-			}
-			copyDir(t, image, c.dirs[back])
+				ids := []string{c.forward(lead)}
+				if restart {
+					c.stop(back)
+					c.start(back)
+					c.ready()
+				}
+				c.wantEqual() // it has reported its progress
+				c.stop(back)
+				if err := os.RemoveAll(c.dirs[back]); err != nil {
+					t.Fatal(err)
+				}
+				copyDir(t, image, c.dirs[back])
 
-			err := wantFatal(t, c.start(back), cluster.ExitRestart)
-			if !strings.Contains(err.Error(), "has seen newer state of this node") {
-				t.Errorf("FatalError: %v", err)
-			}
-			c.stop(back)
-			c.start(back)
-			until(t, "it has its vote again", func() bool { return c.votes(c.leader(), back) })
-			c.ready()
-			c.wantKeys(ids)
-			c.wantNoMark(back)
-			c.wantEqual()
+				err := wantFatal(t, c.start(back), cluster.ExitRestart)
+				if !strings.Contains(err.Error(), "has seen newer state of this node") {
+					t.Errorf("FatalError: %v", err)
+				}
+				c.stop(back)
+				c.start(back)
+				until(t, "it has its vote again", func() bool { return c.votes(c.leader(), back) })
+				c.ready()
+				c.wantKeys(ids)
+				c.wantNoMark(back)
+				c.wantEqual()
+			})
 		})
 	}
 }

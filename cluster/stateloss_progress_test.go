@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -44,8 +43,7 @@ func (b *bubble) failure(i int) string {
 
 // A node starts with an entry that was never committed, deletes it as the leader demands, and dies.
 func TestTruncatedLogIsNoRollback(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	simulate(t, func(t *testing.T) {
 		var armed atomic.Bool
 		b := newBubble(t, 3, 1, func(_ int, cfg *cluster.Config) {
 			cfg.SetStore(func(l raft.LogStore) raft.LogStore { return dyingLog{l, &armed} })
@@ -72,8 +70,7 @@ func TestTruncatedLogIsNoRollback(t *testing.T) {
 
 // Only Raft's files are rolled back, within a term, and only a follower is there to notice.
 func TestRolledBackLogIsNoticedByAFollower(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	simulate(t, func(t *testing.T) {
 		b := newBubble(t, 3, 1)
 		lead := b.leader()
 		back := (lead + 1) % 3

@@ -47,46 +47,48 @@ const stopsAsLeader = "this node is stopping while it is still the leader"
 // TestHandOverToWhoCanBeReached checks that a stopping leader tries another voter if the first one
 // has failed unnoticed.
 func TestHandOverToWhoCanBeReached(t *testing.T) {
-	t.Parallel()
-	said := newMessages(t)
-	c := newCluster(t, 3, func(_ int, cfg *cluster.Config) { cfg.Logger = slog.New(said) })
-	c.ready()
-	c.forward(0)
-	lead := c.leader()
-	heirs := c.followers()
-	slices.SortFunc(heirs, func(a, b int) int { return strings.Compare(c.founded.NodeIDs[a], c.founded.NodeIDs[b]) })
-	c.isolate(heirs[0], true)
-	c.stop(lead)
-	if said.has(stopsAsLeader) {
-		t.Error("the leadership was not handed over")
-	}
-	until(t, "the other voter leads", func() bool { return c.nodes[heirs[1]].Status().Leads })
-	c.isolate(heirs[0], false)
-	c.start(lead)
-	c.ready()
-	c.wantEqual()
+	simulate(t, func(t *testing.T) {
+		said := newMessages(t)
+		c := newCluster(t, 3, func(_ int, cfg *cluster.Config) { cfg.Logger = slog.New(said) })
+		c.ready()
+		c.forward(0)
+		lead := c.leader()
+		heirs := c.followers()
+		slices.SortFunc(heirs, func(a, b int) int { return strings.Compare(c.founded.NodeIDs[a], c.founded.NodeIDs[b]) })
+		c.isolate(heirs[0], true)
+		c.stop(lead)
+		if said.has(stopsAsLeader) {
+			t.Error("the leadership was not handed over")
+		}
+		until(t, "the other voter leads", func() bool { return c.nodes[heirs[1]].Status().Leads })
+		c.isolate(heirs[0], false)
+		c.start(lead)
+		c.ready()
+		c.wantEqual()
+	})
 }
 
 // TestLastOneStops checks that a leader does not look for a successor if all other members have
 // already stopped.
 func TestLastOneStops(t *testing.T) {
-	t.Parallel()
-	said := newMessages(t)
-	c := newCluster(t, 3, func(_ int, cfg *cluster.Config) { cfg.Logger = slog.New(said) })
-	c.ready()
-	lead := c.leader()
-	var stopping sync.WaitGroup
-	for _, i := range c.followers() {
-		stopping.Go(func() { c.stop(i) })
-	}
-	stopping.Wait()
-	began := c.nodes[lead].Now()
-	n := c.nodes[lead]
-	c.stop(lead)
-	if took := n.Now() - began; took > waitTimeout/2 {
-		t.Errorf("stopping took %v", took)
-	}
-	if said.has("transferring leadership") {
-		t.Error("it tried to hand the leadership over")
-	}
+	simulate(t, func(t *testing.T) {
+		said := newMessages(t)
+		c := newCluster(t, 3, func(_ int, cfg *cluster.Config) { cfg.Logger = slog.New(said) })
+		c.ready()
+		lead := c.leader()
+		var stopping sync.WaitGroup
+		for _, i := range c.followers() {
+			stopping.Go(func() { c.stop(i) })
+		}
+		stopping.Wait()
+		began := c.nodes[lead].Now()
+		n := c.nodes[lead]
+		c.stop(lead)
+		if took := n.Now() - began; took > waitTimeout/2 {
+			t.Errorf("stopping took %v", took)
+		}
+		if said.has("transferring leadership") {
+			t.Error("it tried to hand the leadership over")
+		}
+	})
 }
