@@ -93,7 +93,7 @@ func (n *adminNode) client(t *testing.T, cfg adminclient.Config) *adminclient.Cl
 	return c
 }
 
-// closable is an account of startAdmin's nodes that nothing else is done with.
+// closable is an account on startAdmin's nodes that no other call uses.
 const closable = "777788889999"
 
 // adminCalls are the calls of the admin API, and which of them need no signature
@@ -224,7 +224,7 @@ func TestAdminOverSocket(t *testing.T) {
 	t.Parallel()
 	n := startAdmin(t)
 	for _, call := range adminCalls {
-		// A stranger's credentials are not used where none are needed.
+		// Unknown credentials are ignored where none are needed.
 		err := call.do(t.Context(), n.client(t, adminclient.Config{Socket: n.socket, Credentials: stranger}))
 		if call.local != (err == nil) {
 			t.Errorf("%s by a stranger: got %v", call.name, err)
@@ -445,7 +445,7 @@ func TestListenAdmin(t *testing.T) {
 }
 
 // A node that leaves exits soon afterwards, but the response is still sent.
-func TestAdminAnswersWhileShuttingDown(t *testing.T) {
+func TestAdminRespondsDuringShutdown(t *testing.T) {
 	t.Parallel()
 	solo := testkit.Start(t)
 	s, err := httpapi.New(httpapi.Config{

@@ -21,7 +21,7 @@ import (
 	"github.com/kmsd/kmsd/service"
 )
 
-// endless is a call whose body never ends, and size bytes of that body.
+// endless returns a call whose body never ends, with the first size bytes of that body.
 func endless(size int) string {
 	return strings.Replace(head, "Encrypt", "Decrypt", 1) + "Transfer-Encoding: chunked\r\n\r\n" + fmt.Sprintf("%x\r\n", size+1) + strings.Repeat("a", size)
 }
@@ -62,18 +62,18 @@ func heap() int64 {
 	return int64(m.HeapAlloc + m.StackInuse)
 }
 
-// TestBodiesTogether sends endless bodies over many connections from one address, far beyond the
+// TestMemoryLimitOfBodies sends endless bodies over many connections from one address, far beyond the
 // memory limit. It measures the heap, and makes calls over new connections while the limit is
 // reached. It does not run in parallel, because of the measurement.
-func TestBodiesTogether(t *testing.T) {
+func TestMemoryLimitOfBodies(t *testing.T) {
 	const (
-		room        = 16 << 20
+		memoryLimit = 16 << 20
 		connections = 200
 		sent        = 512 << 10 // of each body: 100 MiB together
 	)
 	registry := prometheus.NewRegistry()
 	f := newFakeService(t)
-	addr := start(t, f, func(c *httpapi.Config) { c.MaxMemory, c.MaxShare, c.Registerer = room, 50, registry })
+	addr := start(t, f, func(c *httpapi.Config) { c.MaxMemory, c.MaxShare, c.Registerer = memoryLimit, 50, registry })
 	body := endless(sent)
 	before := heap()
 	refused := 0
@@ -81,22 +81,22 @@ func TestBodiesTogether(t *testing.T) {
 	for range connections {
 		c := dial(t, addr)
 		go func() {
-			_, _ = io.WriteString(c, body) // the server may refuse before the end
+			_, _ = io.WriteString(c, body) // the server may refuse before the write finishes
 			status, _ := bufio.NewReader(c).ReadString('\n')
 			answers <- strings.TrimSpace(status)
 		}()
 	}
-	for refused < connections-room/2/sent { // no more than these fit into the share
+	for refused < connections-memoryLimit/2/sent { // no more than these fit into the share
 		if got := <-answers; got != "HTTP/1.1 503 Service Unavailable" {
 			t.Fatalf("got %q", got)
 		}
 		refused++
 	}
-	if held := gauge(t, registry, "kmsd_http_memory_bytes"); held > room/2 || held == 0 {
-		t.Errorf("%v bytes are held beside the allowances, the address may have %d", held, room/2)
+	if held := gauge(t, registry, "kmsd_http_memory_bytes"); held > memoryLimit/2 || held == 0 {
+		t.Errorf("%v bytes are held beyond the allowances, the address may have %d", held, memoryLimit/2)
 	}
-	if held := heap() - before; held > room/2+connections*64<<10 {
-		t.Errorf("the process holds %d bytes more, want at most %d", held, room/2+connections*64<<10)
+	if held := heap() - before; held > memoryLimit/2+connections*64<<10 {
+		t.Errorf("the process holds %d bytes more, want at most %d", held, memoryLimit/2+connections*64<<10)
 	}
 	for range 20 {
 		if got := send(t, addr, "GET /readyz HTTP/1.1\r\nHost: kms\r\n\r\n"); got.status != "HTTP/1.1 200 OK" {
@@ -108,15 +108,15 @@ func TestBodiesTogether(t *testing.T) {
 	}
 }
 
-// TestStreamsTogether opens requests without end over HTTP/2, as many as a connection
-// takes, beside which an ordinary call and /readyz get through over another one.
-func TestStreamsTogether(t *testing.T) {
+// TestMemoryLimitOfStreams fills one HTTP/2 connection with requests that never end. An ordinary
+// call and /readyz must still succeed on another connection.
+func TestMemoryLimitOfStreams(t *testing.T) {
 	t.Parallel()
-	const room = 1 << 20
+	const memoryLimit = 1 << 20
 	registry := prometheus.NewRegistry()
 	cert := certificate(t)
 	addr := start(t, newFakeService(t), func(c *httpapi.Config) {
-		c.MaxMemory, c.Registerer = room, registry
+		c.MaxMemory, c.Registerer = memoryLimit, registry
 		c.TLS = &tls.Config{Certificates: []tls.Certificate{cert}}
 	})
 	client := func() *http.Transport {
@@ -154,8 +154,8 @@ func TestStreamsTogether(t *testing.T) {
 			t.Errorf("got %d, want 503", got)
 		}
 	}
-	if held := gauge(t, registry, "kmsd_http_memory_bytes"); held > room/2 || held < room/4 {
-		t.Errorf("%v bytes are held beside the allowance, the address may have %d", held, room/2)
+	if held := gauge(t, registry, "kmsd_http_memory_bytes"); held > memoryLimit/2 || held < memoryLimit/4 {
+		t.Errorf("%v bytes are held beyond the allowance, the address may have %d", held, memoryLimit/2)
 	}
 	other := client()
 	for range 3 {
@@ -174,20 +174,20 @@ func TestStreamsTogether(t *testing.T) {
 		w.Close()
 	}
 	for range 21 {
-		<-answers // a connection with a stream under way stays open
+		<-answers // a connection with a stream in flight stays open
 	}
 	eventually(t, "nothing is held", func() bool { return gauge(t, registry, "kmsd_http_memory_bytes") == 0 })
 }
 
-// TestHeadersTogether sends headers of many short fields that never end: they take
+// TestMemoryLimitOfHeaders sends headers of many short fields that never end: they take
 // twenty times the memory of their bytes.
-func TestHeadersTogether(t *testing.T) {
+func TestMemoryLimitOfHeaders(t *testing.T) {
 	const (
-		room        = 4 << 20
+		memoryLimit = 4 << 20
 		connections = 100
 	)
 	registry := prometheus.NewRegistry()
-	addr := start(t, newFakeService(t), func(c *httpapi.Config) { c.MaxMemory, c.Registerer = room, registry })
+	addr := start(t, newFakeService(t), func(c *httpapi.Config) { c.MaxMemory, c.Registerer = memoryLimit, registry })
 	var fields strings.Builder
 	for i := 0; fields.Len() < 15<<10; i++ {
 		fmt.Fprintf(&fields, "%x:\r\n", i)
@@ -205,13 +205,13 @@ func TestHeadersTogether(t *testing.T) {
 			ended <- err
 		}()
 	}
-	for range connections - room/((15-6)<<10*20) {
+	for range connections - memoryLimit/((15-6)<<10*20) {
 		if err := <-ended; err == nil {
 			t.Error("headers that do not end were answered")
 		}
 	}
-	if held := heap() - before; held > room+connections*200<<10 {
-		t.Errorf("the process holds %d bytes more, want at most %d", held, room+connections*200<<10)
+	if held := heap() - before; held > memoryLimit+connections*200<<10 {
+		t.Errorf("the process holds %d bytes more, want at most %d", held, memoryLimit+connections*200<<10)
 	}
 	if got := send(t, addr, signedKMS(t, addr, "Encrypt", "{}")); got.status != "HTTP/1.1 200 OK" {
 		t.Errorf("a signed call: got %s %s", got.status, got.body)
@@ -221,9 +221,9 @@ func TestHeadersTogether(t *testing.T) {
 	}
 }
 
-// TestLongestIdleMakesRoom fills all slots with idle connections. The next client gets the slot of
+// TestLongestIdleIsEvicted fills all slots with idle connections. The next client gets the slot of
 // the one that has been idle longest.
-func TestLongestIdleMakesRoom(t *testing.T) {
+func TestLongestIdleIsEvicted(t *testing.T) {
 	t.Parallel()
 	registry := prometheus.NewRegistry()
 	addr := start(t, newFakeService(t), func(c *httpapi.Config) { c.MaxConnections, c.Registerer = 3, registry })
@@ -238,23 +238,23 @@ func TestLongestIdleMakesRoom(t *testing.T) {
 	for _, leaves := range []int{1, 2, 0} {
 		c := dial(t, addr)
 		if got := ask(t, c); got.body != "ok" || got.closed {
-			t.Fatalf("a client that needs a place: got %s %s", got.status, got.body)
+			t.Fatalf("a client that needs a slot: got %s %s", got.status, got.body)
 		}
 		if n, err := conns[leaves].Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
-			t.Fatalf("connection %d: read %d bytes, %v; want its end", leaves, n, err)
+			t.Fatalf("connection %d: read %d bytes, %v; want EOF", leaves, n, err)
 		}
 	}
 	if got := gauge(t, registry, "kmsd_http_connections"); got != 3 {
 		t.Errorf("%v connections are open, want 3", got)
 	}
 	if got := gauge(t, registry, "kmsd_http_connections_ended_total"); got != 3 {
-		t.Errorf("%v connections made room, want 3", got)
+		t.Errorf("%v connections were evicted, want 3", got)
 	}
 }
 
-// TestCallsKeepTheirPlaces checks that no connection is closed whose call the service
-// runs, and that the next client is served as soon as one has ended.
-func TestCallsKeepTheirPlaces(t *testing.T) {
+// TestBusyConnectionsAreNotEvicted checks that a connection is not closed while its call is running,
+// and that the next client is served once a call has finished.
+func TestBusyConnectionsAreNotEvicted(t *testing.T) {
 	t.Parallel()
 	f := newFakeService(t)
 	entered, release := make(chan struct{}), make(chan struct{})
@@ -323,19 +323,19 @@ func TestMetricsListener(t *testing.T) {
 	}
 }
 
-// BenchmarkCallBeside makes an ordinary call over a new connection while other connections send
+// BenchmarkCallUnderLoad makes an ordinary call over a new connection while other connections send
 // endless bodies: a typical number, ten times as many, and as many as there are slots. It reports
 // the memory used for them.
-func BenchmarkCallBeside(b *testing.B) {
-	const places = 1000
+func BenchmarkCallUnderLoad(b *testing.B) {
+	const slots = 1000
 	for _, part := range []struct {
 		name   string
 		others int
-	}{{"usual", 20}, {"ten_times", 200}, {"limit", places}} {
+	}{{"usual", 20}, {"ten_times", 200}, {"limit", slots}} {
 		b.Run(part.name, func(b *testing.B) {
 			f := newFakeService(b)
 			addr := start(b, f, func(c *httpapi.Config) {
-				c.MaxConnections, c.MaxMemory, c.Logger = places, 16<<20, slog.New(slog.DiscardHandler)
+				c.MaxConnections, c.MaxMemory, c.Logger = slots, 16<<20, slog.New(slog.DiscardHandler)
 			})
 			body := endless(100 << 10)
 			before := heap()
@@ -346,7 +346,7 @@ func BenchmarkCallBeside(b *testing.B) {
 					b.Fatal(err)
 				}
 				go func() {
-					_, _ = io.WriteString(c, body) // the server may refuse before the end
+					_, _ = io.WriteString(c, body) // the server may refuse before the write finishes
 					sent <- struct{}{}
 				}()
 			}

@@ -19,8 +19,8 @@ func failure(code, message string) string {
 	return `{"__type":"` + code + `","message":"` + message + `"}`
 }
 
-// TestRefusedCallers checks which refusals open a session, that those which do
-// settle it, and that none reaches the service.
+// TestRefusedCallers checks which refusals open a session, that these wait for its read
+// barrier, and that none reaches the service.
 func TestRefusedCallers(t *testing.T) {
 	t.Parallel()
 	otherKey := func(s string) string {
@@ -67,7 +67,7 @@ func TestRefusedCallers(t *testing.T) {
 
 // If the signature is valid, the service decides how to respond to a credential that has revoked
 // itself. Otherwise the credential is treated as unknown.
-func TestEndedCredential(t *testing.T) {
+func TestRevokedCredential(t *testing.T) {
 	t.Parallel()
 	f := newFakeService(t)
 	f.ended = true
@@ -81,7 +81,7 @@ func TestEndedCredential(t *testing.T) {
 	}
 }
 
-// KMS refuses a Region that the cluster's settings leave out, STS and IAM take it.
+// KMS refuses a Region that the cluster's settings leave out. STS and IAM accept it.
 func TestUnservedRegion(t *testing.T) {
 	t.Parallel()
 	f := newFakeService(t)
@@ -124,7 +124,7 @@ func TestHostNamesThatBindNoRegion(t *testing.T) {
 }
 
 // TestUnsigned checks that authentication comes after the target and before the
-// body: the bodies are no JSON.
+// body: the bodies are not JSON.
 func TestUnsigned(t *testing.T) {
 	t.Parallel()
 	f := newFakeService(t)
@@ -145,9 +145,9 @@ func TestUnsigned(t *testing.T) {
 	checkUntouched(t, f)
 }
 
-// TestBodiesAreTheServices checks that a signed body arrives unread, whatever it
-// is: an empty one included.
-func TestBodiesAreTheServices(t *testing.T) {
+// TestBodiesReachTheServiceUnparsed checks that a signed body is passed on as it is, even if it
+// is empty.
+func TestBodiesReachTheServiceUnparsed(t *testing.T) {
 	t.Parallel()
 	f := newFakeService(t)
 	addr := start(t, f)
@@ -159,7 +159,7 @@ func TestBodiesAreTheServices(t *testing.T) {
 	}
 }
 
-func TestNoSessionNoVerdict(t *testing.T) {
+func TestSessionFailures(t *testing.T) {
 	t.Parallel()
 	const unavailable = `{"__type":"ServiceUnavailableException","message":"The service cannot serve the request now. Nothing was done."}`
 	for _, c := range []struct {

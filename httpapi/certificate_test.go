@@ -112,12 +112,12 @@ func TestSDK(t *testing.T) {
 	}
 	calls := f.seen()
 	if len(calls) != 2 || calls[0].Source.IP != "127.0.0.1" || calls[1].Source.IP != "2001:db8::7" || calls[1].Source.TLSVersion != "TLSv1.3" {
-		t.Errorf("the calls came from elsewhere: %d", len(calls))
+		t.Errorf("wrong sources or number of calls: %d", len(calls))
 	}
 	_, others := apiCA(t)
 	var unknown *tls.CertificateVerificationError
 	if _, err := sdk(t, addr, others, nil).ListKeys(t.Context(), &awskms.ListKeysInput{}); !errors.As(err, &unknown) {
-		t.Errorf("a client of another authority: %v", err)
+		t.Errorf("a client that trusts another CA: %v", err)
 	}
 }
 
@@ -150,7 +150,7 @@ func TestReloadUnderLoad(t *testing.T) {
 	}
 	f := newFakeService(t)
 	addr := start(t, f, func(c *httpapi.Config) { c.TLS = source.TLS() })
-	// call asks on a connection of the transport and returns the certificate's name.
+	// call sends a request through tr and returns the certificate's name.
 	call := func(tr *http.Transport) (string, error) {
 		got, err := tr.RoundTrip(signedRequest(t, "kms", "POST", "https://"+addr+"/", kmsHeader("Encrypt"), "{}", now))
 		if err != nil {
@@ -183,7 +183,7 @@ func TestReloadUnderLoad(t *testing.T) {
 			_, newErr := call(fresh)
 			fresh.CloseIdleConnections()
 			if name, err := call(old); err != nil || newErr != nil || name != "first.example" {
-				t.Errorf("a call failed: %v, %v; the old connection is with %s", newErr, err, name)
+				t.Errorf("a call failed: %v, %v; the old connection has the certificate %s", newErr, err, name)
 				return
 			}
 		}
@@ -205,12 +205,12 @@ func TestReloadUnderLoad(t *testing.T) {
 	fresh := transport()
 	defer fresh.CloseIdleConnections()
 	if name, err := call(fresh); err != nil || name != "n19.example" {
-		t.Errorf("a new connection is with %s, %v", name, err)
+		t.Errorf("a new connection has the certificate %s, %v", name, err)
 	}
 }
 
 // TestOldTLS checks that the listener, and not only the configuration, refuses
-// what is too old, and answers plain HTTP with a hint.
+// old TLS versions, and answers plain HTTP with a hint.
 func TestOldTLS(t *testing.T) {
 	t.Parallel()
 	a, roots := apiCA(t)

@@ -8,7 +8,7 @@ import (
 
 const exposed = "x-amzn-RequestId,x-amzn-ErrorType,x-amzn-ErrorMessage,Date"
 
-// TestPreflight asks as a browser does before a page's SDK may send its first call.
+// TestPreflight sends the CORS preflight request that precedes a browser's first call.
 func TestPreflight(t *testing.T) {
 	t.Parallel()
 	f := newFakeService(t)
@@ -41,9 +41,9 @@ func TestPreflight(t *testing.T) {
 	checkUntouched(t, f)
 }
 
-// TestPagesReadAnswers checks that a page's program sees answers and refusals to calls,
-// and needs a signature like everybody.
-func TestPagesReadAnswers(t *testing.T) {
+// TestBrowsersCanReadResponses checks that a script in a browser can read responses and errors,
+// and needs a signature like any other client.
+func TestBrowsersCanReadResponses(t *testing.T) {
 	t.Parallel()
 	f := newFakeService(t)
 	f.known["iam.DeleteUser"] = true
@@ -67,9 +67,9 @@ func TestPagesReadAnswers(t *testing.T) {
 			t.Errorf("%s: got %v", c.name, got.header)
 		}
 	}
-	// No page may use the operators' API.
+	// The admin API allows no cross-origin requests.
 	got := send(t, addr, "OPTIONS /v1/status HTTP/1.1\r\nHost: kms\r\nOrigin: https://app.example.com\r\n\r\n")
 	if got.status != "HTTP/1.1 404 Not Found" || got.header["Access-Control-Allow-Origin"] != "" {
-		t.Errorf("the operators' API answers a page: %+v", got)
+		t.Errorf("the admin API allows a cross-origin request: %+v", got)
 	}
 }

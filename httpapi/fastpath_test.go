@@ -73,11 +73,11 @@ func (c *fastPathClient) encrypt(body string) string { return signedKMS(c, "kms"
 
 // write sends text, and waits until the server has done what it can.
 func (c *fastPathClient) write(text string) {
-	go func() { _, _ = io.WriteString(c.conn, text) }() // what is not read shows in the answers
+	go func() { _, _ = io.WriteString(c.conn, text) }() // a failed write shows as a missing response
 	synctest.Wait()
 }
 
-// ask returns the answer to a request, without what differs each time.
+// ask returns the response to a request, without its request ID.
 func (c *fastPathClient) ask(text string) response {
 	c.write(text)
 	got := receive(c, c.in, true)
@@ -88,7 +88,7 @@ func (c *fastPathClient) ask(text string) response {
 func (c *fastPathClient) wantFastPaths(want int64) {
 	c.Helper()
 	if synctest.Wait(); c.FastPaths() != want {
-		c.Fatalf("%d lanes, want %d", c.FastPaths(), want)
+		c.Fatalf("%d fast path connections, want %d", c.FastPaths(), want)
 	}
 }
 
@@ -99,19 +99,19 @@ func (c *fastPathClient) enterFastPath() {
 	c.wantFastPaths(1)
 }
 
-// wantEnd expects that the server closes the connection after the given time.
-func (c *fastPathClient) wantEnd(after time.Duration) {
+// wantClosed expects that the server closes the connection after the given time.
+func (c *fastPathClient) wantClosed(after time.Duration) {
 	c.Helper()
 	began := time.Now()
 	if _, err := c.in.ReadByte(); err != io.EOF || time.Since(began) != after {
-		c.Errorf("got %v after %v, want the end after %v", err, time.Since(began), after)
+		c.Errorf("got %v after %v, want EOF after %v", err, time.Since(began), after)
 	}
 	c.wantFastPaths(0)
 }
 
-// TestLaneAnswersAsNetHTTP sends the same requests before, on and after the fast path. Neither
+// TestFastPathRespondsLikeNetHTTP sends the same requests before, on and after the fast path. Neither
 // client nor service sees a difference.
-func TestLaneAnswersAsNetHTTP(t *testing.T) {
+func TestFastPathRespondsLikeNetHTTP(t *testing.T) {
 	t.Parallel()
 	for _, secure := range []bool{false, true} {
 		withFastPathClient(t, secure, func(c *fastPathClient) {
@@ -122,11 +122,11 @@ func TestLaneAnswersAsNetHTTP(t *testing.T) {
 				want := c.ask(request)
 				c.enterFastPath()
 				if diff := cmp.Diff(c.ask(request), want, cmp.AllowUnexported(response{})); diff != "" {
-					c.Errorf("-lane +net/http:\n%s", diff)
+					c.Errorf("-fast path +net/http:\n%s", diff)
 				}
 				c.wantFastPaths(1)
 				if got := c.ask(signedKMS(c, "kms", "ListKeys", "{}")); got.body != "{}" {
-					c.Errorf("after the lane: %+v", got)
+					c.Errorf("after the fast path: %+v", got)
 				}
 				c.wantFastPaths(0)
 			}
@@ -164,9 +164,9 @@ func TestDisableFastPath(t *testing.T) {
 	}
 }
 
-// TestLaneLosesNoByte pipelines requests, so that the connection switches between net/http and the
+// TestFastPathPipelining pipelines requests, so that the connection switches between net/http and the
 // fast path with some of them unread. A body that looks like a request stays a body.
-func TestLaneLosesNoByte(t *testing.T) {
+func TestFastPathPipelining(t *testing.T) {
 	t.Parallel()
 	for _, secure := range []bool{false, true} {
 		withFastPathClient(t, secure, func(c *fastPathClient) {
@@ -189,7 +189,7 @@ func TestLaneLosesNoByte(t *testing.T) {
 	}
 }
 
-func TestNoLaneWithoutCredential(t *testing.T) {
+func TestNoFastPathWithoutCredential(t *testing.T) {
 	t.Parallel()
 	withFastPathClient(t, false, func(c *fastPathClient) {
 		for range 2 * fastpath.Threshold {
@@ -199,25 +199,25 @@ func TestNoLaneWithoutCredential(t *testing.T) {
 	})
 }
 
-// TestLaneEnds checks that the timeouts apply on the fast path, and that it stops with its server.
-func TestLaneEnds(t *testing.T) {
+// TestFastPathCloses checks that the timeouts apply on the fast path, and that it stops with its server.
+func TestFastPathCloses(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]func(c *fastPathClient){
-		"idle": func(c *fastPathClient) { c.wantEnd(90 * time.Second) },
-		"half a head": func(c *fastPathClient) {
+		"idle": func(c *fastPathClient) { c.wantClosed(90 * time.Second) },
+		"incomplete headers": func(c *fastPathClient) {
 			c.write("POST / HTTP/1.1\r\n")
-			c.wantEnd(5 * time.Second)
+			c.wantClosed(5 * time.Second)
 		},
 		"half a body": func(c *fastPathClient) {
 			began := time.Now()
 			if got := c.ask(strings.TrimSuffix(c.encrypt("{}"), "}")); !strings.Contains(got.status, "503") || time.Since(began) != 10*time.Second {
 				c.Errorf("got %s after %v", got.status, time.Since(began))
 			}
-			c.wantEnd(0)
+			c.wantClosed(0)
 		},
-		"an unread answer": func(c *fastPathClient) {
+		"an unread response": func(c *fastPathClient) {
 			c.write(c.encrypt("{}"))
-			time.Sleep(10 * time.Second) // of the fake clock
+			time.Sleep(10 * time.Second) // in fake time
 			c.wantFastPaths(0)
 		},
 		"drain": func(c *fastPathClient) {
@@ -225,13 +225,13 @@ func TestLaneEnds(t *testing.T) {
 			if got := c.ask(c.encrypt("{}")); got.body != "{}" || !got.closed {
 				c.Errorf("got %+v", got)
 			}
-			c.wantEnd(0)
+			c.wantClosed(0)
 		},
 		"quiesce": func(c *fastPathClient) {
 			if err := c.Quiesce(c.Context()); err != nil {
 				c.Error(err)
 			}
-			c.wantEnd(0)
+			c.wantClosed(0)
 		},
 		"shutdown awaits the call": func(c *fastPathClient) {
 			c.write(c.encrypt("wait"))
@@ -244,7 +244,7 @@ func TestLaneEnds(t *testing.T) {
 				c.Errorf("got %q", got)
 			}
 		},
-		"shutdown gives up": func(c *fastPathClient) {
+		"shutdown times out": func(c *fastPathClient) {
 			c.write(c.encrypt("wait"))
 			ctx, cancel := context.WithTimeout(c.Context(), time.Second)
 			defer cancel()
@@ -252,7 +252,7 @@ func TestLaneEnds(t *testing.T) {
 				c.Errorf("got %v", err)
 			}
 			c.wantFastPaths(0)
-			c.wantEnd(0)
+			c.wantClosed(0)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"github.com/kmsd/kmsd/httpapi"
 )
 
-// bytesConn is a connection on which the client sends fixed bytes and hangs up.
+// bytesConn is a connection on which the client sends fixed bytes and disconnects.
 type bytesConn struct {
 	in     *bytes.Reader
 	mu     sync.Mutex
@@ -93,7 +93,7 @@ func FuzzServe(f *testing.F) {
 	})
 }
 
-// discard is net/http's ResponseWriter, as far as it costs nothing.
+// discard is an http.ResponseWriter that does no work.
 type discard struct{ header http.Header }
 
 func (d *discard) Header() http.Header         { return d.header }
@@ -103,7 +103,7 @@ func (d *discard) WriteHeader(int)             {}
 func (d *discard) SetReadDeadline(time.Time) error { return nil }
 
 // BenchmarkEncrypt measures one signed Encrypt from the parsed HTTP request to
-// the rendered answer; the service behind it does nothing.
+// the rendered response; the service behind it does nothing.
 func BenchmarkEncrypt(b *testing.B) {
 	answer := []byte(`{"CiphertextBlob":"` + strings.Repeat("A", 200) + `","KeyId":"arn:aws:kms:us-east-1:111122223333:key/1234abcd-12ab-34cd-56ef-1234567890ab","EncryptionAlgorithm":"SYMMETRIC_DEFAULT"}`)
 	handler := newServer(b, newFakeService(b), func(c *httpapi.Config) {

@@ -28,8 +28,8 @@ func newStoreService(t testing.TB) *fakeService {
 	return f
 }
 
-// askStore sends a request as AWS KMS signs it.
-func askStore(t testing.TB, h http.Handler, path, body string, change func(*http.Request)) *httptest.ResponseRecorder {
+// callStore sends a request as AWS KMS signs it.
+func callStore(t testing.TB, h http.Handler, path, body string, change func(*http.Request)) *httptest.ResponseRecorder {
 	t.Helper()
 	r := signedFor(t, "kms-xks-proxy", "eu-west-1", http.MethodPost, "https://xks.example.com"+path, map[string]string{"Content-Type": "application/json"}, body, now)
 	r.RemoteAddr = "192.0.2.7:1234"
@@ -41,7 +41,7 @@ func askStore(t testing.TB, h http.Handler, path, body string, change func(*http
 	return w
 }
 
-// wantError checks a refusal in the form of the specification.
+// wantError checks that an error has the XKS specification's format.
 func wantError(t testing.TB, w *httptest.ResponseRecorder, status int, name string) {
 	t.Helper()
 	var body struct{ ErrorName, ErrorMessage string }
@@ -58,7 +58,7 @@ func TestStoreCalls(t *testing.T) {
 	f := newStoreService(t)
 	f.do = func(ctx context.Context, _ *service.Call) ([]byte, error) {
 		if until, ok := ctx.Deadline(); !ok || time.Until(until) > 200*time.Millisecond {
-			t.Error("AWS KMS gives up before the call does")
+			t.Error("the call's timeout is longer than AWS KMS's")
 		}
 		return []byte(`{"a":1}`), nil
 	}
@@ -66,7 +66,7 @@ func TestStoreCalls(t *testing.T) {
 	for path, want := range map[string][2]string{
 		"/health": {"GetHealthStatus", ""}, "/keys/mrk-1/metadata": {"GetKeyMetadata", "mrk-1"}, "/keys/a.b_c-1/encrypt": {"Encrypt", "a.b_c-1"}, "/keys/1/decrypt": {"Decrypt", "1"},
 	} {
-		w := askStore(t, h, storePath+path, `{"b":2}`, nil)
+		w := callStore(t, h, storePath+path, `{"b":2}`, nil)
 		if w.Code != http.StatusOK || w.Body.String() != `{"a":1}` || w.Header().Get("Content-Type") != "application/json" {
 			t.Errorf("%s: got %d %s", path, w.Code, w.Body)
 		}
@@ -87,7 +87,7 @@ func TestStorePaths(t *testing.T) {
 		storePath + "/", storePath + "/keys", storePath + "/keys/1", storePath + "/keys/1/sign", storePath + "/keys/1/encrypt/", storePath + "/health/x", storePath + "/health?x=1",
 		strings.Replace(storePath, "archive", "other", 1) + "/health", strings.Replace(storePath, account, "444455556666", 1) + "/health",
 	} {
-		wantError(t, askStore(t, h, path, `{}`, nil), http.StatusNotFound, "InvalidUriPathException")
+		wantError(t, callStore(t, h, path, `{}`, nil), http.StatusNotFound, "InvalidUriPathException")
 	}
 	for _, path := range []string{"/health", "/keys/1/metadata", "/keys/1/encrypt", "/keys/1/decrypt"} {
 		r := httptest.NewRequest(http.MethodGet, storePath+path, nil)
@@ -119,7 +119,7 @@ func TestStoreSignatures(t *testing.T) {
 			r.Header.Set("Authorization", strings.Replace(r.Header.Get("Authorization"), accessKey, "AKIAIOSFODNN7EXAMPLF", 1))
 		},
 	} {
-		w := askStore(t, h, storePath+"/keys/1/encrypt", `{}`, change)
+		w := callStore(t, h, storePath+"/keys/1/encrypt", `{}`, change)
 		if w.Code != http.StatusUnauthorized {
 			t.Log(what)
 		}
@@ -158,27 +158,27 @@ func TestStoreErrors(t *testing.T) {
 	} {
 		f := newStoreService(t)
 		f.do = func(context.Context, *service.Call) ([]byte, error) { return nil, tt.err }
-		wantError(t, askStore(t, newServer(t, f).Handler(), storePath+"/keys/1/encrypt", `{}`, nil), tt.status, tt.name)
+		wantError(t, callStore(t, newServer(t, f).Handler(), storePath+"/keys/1/encrypt", `{}`, nil), tt.status, tt.name)
 	}
 	f := newStoreService(t)
 	f.openErr = kms.ErrUnavailable
 	h := newServer(t, f).Handler()
-	wantError(t, askStore(t, h, storePath+"/health", `{}`, nil), 503, "DependencyTimeoutException")
-	wantError(t, askStore(t, h, storePath+"/health", `{"a":"`+strings.Repeat("x", 64<<10)+`"}`, nil), 501, "UnsupportedOperationException")
+	wantError(t, callStore(t, h, storePath+"/health", `{}`, nil), 503, "DependencyTimeoutException")
+	wantError(t, callStore(t, h, storePath+"/health", `{"a":"`+strings.Repeat("x", 64<<10)+`"}`, nil), 501, "UnsupportedOperationException")
 }
 
 // A call that cannot be answered in time is refused before AWS KMS times out.
-func TestStoreIsNotWaitedFor(t *testing.T) {
+func TestStoreTimeout(t *testing.T) {
 	t.Parallel()
 	f := newStoreService(t)
 	f.do = func(ctx context.Context, _ *service.Call) ([]byte, error) {
 		<-ctx.Done()
 		return nil, kms.ErrUnavailable
 	}
-	wantError(t, askStore(t, newServer(t, f).Handler(), storePath+"/keys/1/decrypt", `{}`, nil), 503, "DependencyTimeoutException")
+	wantError(t, callStore(t, newServer(t, f).Handler(), storePath+"/keys/1/decrypt", `{}`, nil), 503, "DependencyTimeoutException")
 }
 
-// A listener for AWS KMS has nothing of the other APIs.
+// The XKS listener serves none of the other APIs.
 func TestStoreListener(t *testing.T) {
 	t.Parallel()
 	f := newStoreService(t)

@@ -15,7 +15,7 @@ func TestWrongStorePathAtAPI(t *testing.T) {
 		"/1234/archive/kms/xks/v1/keys/1/encrypt", "/" + storePath + "/health", "/v1/kms/xks/v1/health",
 	} {
 		for _, method := range []string{http.MethodPost, http.MethodGet, http.MethodPut} {
-			w := askStore(t, h, path, `{}`, func(r *http.Request) { r.Method = method })
+			w := callStore(t, h, path, `{}`, func(r *http.Request) { r.Method = method })
 			wantError(t, w, http.StatusNotFound, "InvalidUriPathException")
 		}
 	}

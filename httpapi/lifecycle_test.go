@@ -108,7 +108,7 @@ func TestStop(t *testing.T) {
 }
 
 // TestQuiesceAndResume checks that Drain spares idle connections, that Quiesce closes
-// them and waits for the call under way, and that Resume undoes both.
+// them and waits for the call in flight, and that Resume undoes both.
 func TestQuiesceAndResume(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -146,10 +146,10 @@ func TestQuiesceAndResume(t *testing.T) {
 		if err := <-ended; !errors.Is(err, io.EOF) {
 			t.Errorf("the idle connection ended with %v, want EOF", err)
 		}
-		time.Sleep(10 * time.Second) // of the fake clock
+		time.Sleep(10 * time.Second) // in fake time
 		select {
 		case err := <-quiet:
-			t.Errorf("Quiesce returned %v with a call under way", err)
+			t.Errorf("Quiesce returned %v with a call in flight", err)
 		default:
 		}
 		close(release)
@@ -183,8 +183,8 @@ func TestQuiesceAndResume(t *testing.T) {
 	})
 }
 
-// TestQuiesceGivesUp checks that Quiesce does not wait longer than its context.
-func TestQuiesceGivesUp(t *testing.T) {
+// TestQuiesceTimeout checks that Quiesce does not wait longer than its context.
+func TestQuiesceTimeout(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeService(t)
@@ -218,9 +218,9 @@ func TestQuiesceGivesUp(t *testing.T) {
 	})
 }
 
-// TestShutdownGivesUp checks that Shutdown cuts the connections when its context
-// ends, and says so.
-func TestShutdownGivesUp(t *testing.T) {
+// TestShutdownTimeout checks that Shutdown closes the connections when its context
+// expires, and returns an error.
+func TestShutdownTimeout(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeService(t)
@@ -270,7 +270,7 @@ func certificate(t testing.TB) tls.Certificate {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}
 }
 
-// TestTLS checks both HTTP versions over TLS, and the words of tlsDetails.
+// TestTLS checks both HTTP versions over TLS, and the values in tlsDetails.
 func TestTLS(t *testing.T) {
 	t.Parallel()
 	cert := certificate(t)
@@ -319,7 +319,7 @@ func TestTLS(t *testing.T) {
 	}
 }
 
-// TestMetrics checks the counts, and that clients cannot make labels.
+// TestMetrics checks the counts, and that clients cannot create label values.
 func TestMetrics(t *testing.T) {
 	t.Parallel()
 	registry := prometheus.NewRegistry()
@@ -389,7 +389,7 @@ func TestNewRefuses(t *testing.T) {
 	}
 }
 
-// TestServeReportsTheListener checks that a listener which breaks is an error.
+// TestServeReportsTheListener checks that Serve returns the error of a failed listener.
 func TestServeReportsTheListener(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, newFakeService(t))

@@ -15,7 +15,7 @@ import (
 )
 
 // TestMismatches checks that the log names the address, and the setting where there is one,
-// when the other side speaks something else than the port. The clients see no more than a
+// when the other side uses a different protocol than the port. The clients see no more than a
 // failed handshake.
 func TestMismatches(t *testing.T) {
 	t.Parallel()
@@ -62,7 +62,7 @@ func TestMismatches(t *testing.T) {
 					sent := make(chan struct{})
 					go func() {
 						defer close(sent)
-						_, _ = io.WriteString(conn, c.sent) // may be refused before the end
+						_, _ = io.WriteString(conn, c.sent) // may be refused before the write finishes
 					}()
 					if c.tls {
 						<-sent
@@ -78,7 +78,7 @@ func TestMismatches(t *testing.T) {
 				for range 3 {
 					exchange()
 				}
-				time.Sleep(time.Minute) // of the fake clock
+				time.Sleep(time.Minute) // in fake time
 				exchange()
 				if err := s.Shutdown(t.Context()); err != nil {
 					t.Error(err)

@@ -68,8 +68,8 @@ func trust(t testing.TB, values ...string) func(*httpapi.Config) {
 	return func(c *httpapi.Config) { c.ProxyCIDRs = prefixes(t, values...) }
 }
 
-// over serves f, in plain and over TLS, and gives check a way to send one request
-// behind a header: it returns the answer's status line, or "" for none.
+// over serves f, with and without TLS, and gives check a way to send one request
+// behind a header: it returns the response's status line, or "" for none.
 func over(t *testing.T, f func() *fakeService, configure func(*httpapi.Config), check func(t *testing.T, f *fakeService, exchange func(header string) string)) {
 	cert := certificate(t)
 	for _, secure := range []bool{false, true} {
@@ -84,7 +84,7 @@ func over(t *testing.T, f func() *fakeService, configure func(*httpapi.Config), 
 			check(t, f, func(header string) string {
 				conn := dial(t, addr)
 				defer conn.Close()
-				_, _ = io.WriteString(conn, header) // may be refused before the end
+				_, _ = io.WriteString(conn, header) // may be refused before the write finishes
 				if secure {
 					conn = tls.Client(conn, &tls.Config{InsecureSkipVerify: true})
 				}
@@ -211,7 +211,7 @@ func TestProxySpoofing(t *testing.T) {
 	}
 }
 
-// TestProxyAddresses checks which peers a range holds. Their addresses have the forms
+// TestProxyAddresses checks which peers are in a range. Their addresses have the forms
 // that package net gives them, so that the test needs no IPv6 on the machine.
 func TestProxyAddresses(t *testing.T) {
 	t.Parallel()
@@ -359,8 +359,8 @@ func TestProxyHTTP2(t *testing.T) {
 	}
 }
 
-// addressedConn is one end of a pipe that has an address. As of a connection of
-// package net, several goroutines may close it.
+// addressedConn is one end of a pipe that has an address. Like any net.Conn, it may be
+// closed by several goroutines.
 type addressedConn struct {
 	net.Conn
 	peer   net.Addr

@@ -94,8 +94,8 @@ func TestQueryOperationWithoutOutput(t *testing.T) {
 	}
 }
 
-// TestIAMCalls checks that calls for IAM reach it by the scope, whichever Region that
-// and a host name have: IAM belongs to none.
+// TestIAMCalls checks that calls are routed to IAM by their credential scope. IAM is global, so
+// the Regions in the scope and the host name do not matter.
 func TestIAMCalls(t *testing.T) {
 	t.Parallel()
 	f := newFakeService(t)
@@ -182,7 +182,7 @@ func TestQueryRefusals(t *testing.T) {
 	}
 }
 
-// TestQueryErrors checks how the service's errors leave in XML.
+// TestQueryErrors checks how the service's errors are rendered in XML.
 func TestQueryErrors(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

@@ -93,7 +93,7 @@ func listen(t testing.TB, s *httpapi.Server) string {
 	return l.Addr().String()
 }
 
-// dial connects to addr and bounds everything that the test does there.
+// dial connects to addr, with a deadline that ends a test that hangs.
 func dial(t testing.TB, addr string) net.Conn {
 	t.Helper()
 	c, err := net.Dial("tcp", addr)
@@ -115,18 +115,17 @@ type response struct {
 	closed bool // the server closed the connection after it
 }
 
-// send writes raw to a new connection, ends the sending side and reads one
-// answer and what follows.
+// send writes raw to a new connection and reads one response.
 func send(t testing.TB, addr, raw string) response {
 	t.Helper()
 	c := dial(t, addr)
 	if _, err := io.WriteString(c, raw); err != nil {
-		t.Logf("sending: %v", err) // the server may have refused before the end
+		t.Logf("sending: %v", err) // the server may have refused before the write finished
 	}
 	return receive(t, bufio.NewReader(c), !strings.HasPrefix(raw, "HEAD "))
 }
 
-// receive reads one answer without the help of net/http.
+// receive reads one response without using net/http.
 func receive(t testing.TB, r *bufio.Reader, hasBody bool) response {
 	t.Helper()
 	out := response{header: map[string]string{}}
@@ -145,7 +144,7 @@ func receive(t testing.TB, r *bufio.Reader, hasBody bool) response {
 		}
 		name, value, _ := strings.Cut(l, ": ")
 		if _, twice := out.header[name]; twice {
-			t.Errorf("header %s stands twice", name)
+			t.Errorf("header %s is repeated", name)
 		}
 		out.header[name] = value
 	}

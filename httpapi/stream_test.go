@@ -10,8 +10,8 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
-// A backup comes as it is made, over the socket and, signed, over the network.
-func TestStreamedAnswer(t *testing.T) {
+// A backup is streamed while it is created, over the socket and, signed, over the network.
+func TestStreamedResponse(t *testing.T) {
 	t.Parallel()
 	n := startAdmin(t)
 	for name, cfg := range map[string]adminclient.Config{
@@ -32,7 +32,7 @@ func TestStreamedAnswer(t *testing.T) {
 
 // A client that gets part of a streamed response learns that it is incomplete. An error before the
 // first byte is returned like any other.
-func TestStreamBreaksOff(t *testing.T) {
+func TestInterruptedStream(t *testing.T) {
 	t.Parallel()
 	torn := startAdmin(t)
 	torn.Member.Torn = errors.New("the disk of the test")

@@ -26,7 +26,7 @@ func TestBodyTooLarge(t *testing.T) {
 	t.Parallel()
 	f := newFakeService(t)
 	addr := start(t, f)
-	head := strings.Replace(head, "Encrypt", "Decrypt", 1) // which may have most
+	head := strings.Replace(head, "Encrypt", "Decrypt", 1) // which allows the largest body
 	for name, request := range map[string]string{
 		"announced":              head + "Content-Length: 1048577\r\n\r\n",
 		"announced, absurd":      head + "Content-Length: 9223372036854775807\r\n\r\n",
@@ -49,7 +49,7 @@ func TestBodyTooLarge(t *testing.T) {
 }
 
 // TestLargestBodyOfAnOperation checks that an operation reads no more than its longest
-// legal request, and that this is as long as the service takes.
+// legal request, and that the limit admits every request that the service accepts.
 func TestLargestBodyOfAnOperation(t *testing.T) {
 	t.Parallel()
 	addr := start(t, newFakeService(t))
@@ -144,7 +144,7 @@ func TestExpectContinue(t *testing.T) {
 	}
 }
 
-// TestMalformedHTTP checks that what is no HTTP is refused by its status alone,
+// TestMalformedHTTP checks that malformed HTTP is refused by its status alone,
 // or by the documented error, and that no session is opened for it.
 func TestMalformedHTTP(t *testing.T) {
 	t.Parallel()
@@ -180,7 +180,7 @@ func TestMalformedHTTP(t *testing.T) {
 	t.Cleanup(func() { checkUntouched(t, f) })
 }
 
-// TestBrokenBody checks bodies that never become whole.
+// TestBrokenBody checks incomplete bodies.
 func TestBrokenBody(t *testing.T) {
 	t.Parallel()
 	f := newFakeService(t)
@@ -289,7 +289,7 @@ func TestSlowClients(t *testing.T) {
 }
 
 // TestRequestTimeout checks on a fake clock that a call ends by its deadline,
-// and that the answer claims nothing about it.
+// and that the response claims nothing about its outcome.
 func TestRequestTimeout(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

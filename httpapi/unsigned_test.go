@@ -10,8 +10,8 @@ import (
 	"github.com/kmsd/kmsd/service"
 )
 
-// Calls that bring something else than a signature reach the service without a caller, signed or not. All
-// others need one.
+// Calls that authenticate with a token reach the service without a caller, whether or not they are
+// signed. All other calls need a signature.
 func TestUnsignedCalls(t *testing.T) {
 	t.Parallel()
 	f := newFakeService(t)

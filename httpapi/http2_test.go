@@ -14,9 +14,9 @@ import (
 	"github.com/kmsd/kmsd/httpapi"
 )
 
-// Callers may share a connection of HTTP/2. A body that one of them breaks off, or that is
-// too large, ends that call and leaves the connection to the others.
-func TestBrokenBodyLeavesTheConnection(t *testing.T) {
+// Callers may share an HTTP/2 connection. A body that is aborted or too large fails only its own
+// call, and the connection stays open for the others.
+func TestBrokenBodyKeepsTheConnectionOpen(t *testing.T) {
 	t.Parallel()
 	cert := certificate(t)
 	registry := prometheus.NewRegistry()
@@ -67,7 +67,7 @@ func TestBrokenBodyLeavesTheConnection(t *testing.T) {
 	call()
 
 	bodiless := request(strings.NewReader("{}"))
-	bodiless.Body = io.NopCloser(strings.NewReader("")) // as Go's client sends one again whose body it has closed
+	bodiless.Body = io.NopCloser(strings.NewReader("")) // Go's client does this when it retries a request whose body it has closed
 	if status, err := send(bodiless); status != http.StatusServiceUnavailable || err != nil {
 		t.Errorf("a body that is shorter than announced: %d, %v; want one that clients send again", status, err)
 	}

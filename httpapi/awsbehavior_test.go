@@ -36,7 +36,7 @@ var details = map[int]struct {
 	8: {"session tokens", testSessionTokens},
 }
 
-func TestForty(t *testing.T) {
+func TestAWSWireBehavior(t *testing.T) {
 	t.Parallel()
 	if got, want := slices.Sorted(maps.Keys(details)), []int{1, 2, 4, 5, 6, 8}; !slices.Equal(got, want) {
 		t.Errorf("details %v, want %v", got, want)
@@ -49,7 +49,7 @@ func TestForty(t *testing.T) {
 	}
 }
 
-// node is a whole service behind the protocols.
+// node is a real service behind an HTTP server.
 type node struct {
 	*testkit.Solo
 	addr string
@@ -61,13 +61,13 @@ func newNode(t *testing.T, config *fsm.Config) *node {
 	return &node{s, start(t, newFakeService(t), func(c *httpapi.Config) { c.Backend, c.Now = httpapi.Wrap(s.Service), s.Now })}
 }
 
-// call makes a signed call of the root user's.
+// call makes a signed call as the root user.
 func (n *node) call(t *testing.T, op, body string) response {
 	t.Helper()
 	return send(t, n.addr, raw(t, signedRequest(t, "kms", http.MethodPost, "http://"+n.addr+"/", kmsHeader(op), body, n.Now())))
 }
 
-// must is call for a call that has to succeed; it returns the answer's object.
+// must is like call, but requires success and returns the decoded response.
 func (n *node) must(t *testing.T, op, body string) map[string]any {
 	t.Helper()
 	got, out := n.call(t, op, body), map[string]any{}
@@ -82,7 +82,7 @@ func (n *node) must(t *testing.T, op, body string) map[string]any {
 	return out
 }
 
-// want400 checks that an answer is the body of an error, and its status 400.
+// want400 checks that a response has status 400 and the given error body.
 func want400(t *testing.T, got response, body string) {
 	t.Helper()
 	if got.status != "HTTP/1.1 400 Bad Request" || got.body != body {

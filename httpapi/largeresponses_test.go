@@ -13,11 +13,11 @@ import (
 	"github.com/kmsd/kmsd/service"
 )
 
-// A client that does not read its answer holds the memory of one large answer, and gets no other
-// meanwhile. A write whose answer is dropped must not be reported as not done.
-func TestUnreadAnswersAreBounded(t *testing.T) {
+// A client that does not read its response holds the memory of one large response, and gets no other
+// meanwhile. A write whose response is dropped must not be reported as not done.
+func TestUnreadResponsesAreBounded(t *testing.T) {
 	t.Parallel()
-	const room, size = 4 << 20, 32 << 20 // more than the buffers of a socket take
+	const memoryLimit, size = 4 << 20, 32 << 20 // more than the buffers of a socket take
 	large := bytes.Repeat([]byte(" "), size)
 	f, registry := newFakeService(t), prometheus.NewRegistry()
 	f.do = func(_ context.Context, c *service.Call) ([]byte, error) {
@@ -27,7 +27,7 @@ func TestUnreadAnswersAreBounded(t *testing.T) {
 		}
 		return large, nil
 	}
-	addr := start(t, f, func(c *httpapi.Config) { c.MaxMemory, c.Registerer = room, registry })
+	addr := start(t, f, func(c *httpapi.Config) { c.MaxMemory, c.Registerer = memoryLimit, registry })
 	held := func() float64 { return gauge(t, registry, "kmsd_http_memory_bytes") }
 	stalled := dial(t, addr)
 	if _, err := io.WriteString(stalled, signedKMS(t, addr, "ListKeys", `{}`)); err != nil {
@@ -42,6 +42,6 @@ func TestUnreadAnswersAreBounded(t *testing.T) {
 	stalled.Close()
 	eventually(t, "nothing is held", func() bool { return held() == 0 })
 	if got := send(t, addr, signedKMS(t, addr, "ListKeys", `{}`)); len(got.body) != size {
-		t.Errorf("with room again: got %s and %d bytes", got.status, len(got.body))
+		t.Errorf("after the memory was released: got %s and %d bytes", got.status, len(got.body))
 	}
 }

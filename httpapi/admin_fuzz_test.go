@@ -9,7 +9,7 @@ import (
 	"github.com/kmsd/kmsd/httpapi"
 )
 
-// Whatever a URL holds becomes one JSON object of texts and booleans, or nothing.
+// Any URL is either rejected or converted to one JSON object of strings and booleans.
 func FuzzURLMembers(f *testing.F) {
 	f.Add("1", "force=true&a=b")
 	f.Add("\"}", "%22=%00&x=%ff&X-Amz-Date=1")

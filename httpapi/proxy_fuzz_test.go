@@ -15,7 +15,7 @@ import (
 	"github.com/kmsd/kmsd/httpapi"
 )
 
-// The answers of judge.
+// The results of referenceParse.
 const (
 	believed = "believed" // the client is the header's
 	skipped  = "skipped"  // a header that says nothing about a client
@@ -23,9 +23,9 @@ const (
 	broken   = "broken"   // the connection ends
 )
 
-// judge reads a header by the words of the specification, section 2.2, and of the
-// package's rules: what becomes of it, the client, and what follows the header.
-func judge(b string) (verdict, client, rest string) {
+// referenceParse parses a header according to section 2.2 of the specification and this package's
+// rules. It returns the result, the client's address and the bytes after the header.
+func referenceParse(b string) (verdict, client, rest string) {
 	if strings.HasPrefix(b, "PROXY") {
 		return broken, "", ""
 	}
@@ -57,7 +57,7 @@ func judge(b string) (verdict, client, rest string) {
 	return believed, netip.AddrPortFrom(ip, port).String(), rest
 }
 
-// extensions reports whether s is a row of type, length and value.
+// extensions reports whether s is a sequence of type-length-value fields.
 func extensions(s string) bool {
 	for s != "" {
 		if len(s) < 3 {
@@ -95,7 +95,7 @@ func FuzzProxyHeader(f *testing.F) {
 			t.Fatal(err)
 		}
 		defer c.Close()
-		verdict, client, rest := judge(string(b))
+		verdict, client, rest := referenceParse(string(b))
 		if verdict != believed {
 			client = "192.0.2.1:1"
 		}
