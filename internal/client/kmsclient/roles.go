@@ -26,7 +26,9 @@ func (r *roleSessions) options() []func(*config.LoadOptions) error {
 			o.Client = assumeRole{r, o.Client}
 		}),
 		config.WithWebIdentityRoleCredentialOptions(func(o *stscreds.WebIdentityRoleOptions) {
-			o.Client = assumeRoleWithWebIdentity{r, o.Client}
+			if o.Client != nil { // the SDK calls this once before it has made a client
+				o.Client = assumeRoleWithWebIdentity{r, o.Client}
+			}
 		}),
 	}
 }
