@@ -69,7 +69,7 @@ func (x *exchange) endedEarly(err error) bool {
 // error response can say what is wrong with it.
 func (x *exchange) bodyLimit() int64 {
 	limit := int64(x.server.target(x.r.Header).MaxBody)
-	if limit <= 0 {
+	if limit == 0 {
 		return maxBody
 	}
 	return min(maxBody, max(connectionAllowance, limit))

@@ -50,6 +50,17 @@ func TestDescriptionsReferToNamesThatExist(t *testing.T) {
 	}
 }
 
+func TestBodyLimitsAreNotNegative(t *testing.T) {
+	t.Parallel()
+	for _, s := range apis.Served.Services() {
+		for _, op := range s.Operations {
+			if op.MaxBody < 0 {
+				t.Errorf("%s %s: MaxBody is %d", s.Name, op.Name, op.MaxBody)
+			}
+		}
+	}
+}
+
 // An OpenID Connect provider whose host is named like a service must not be able to supply that
 // service's condition keys as claims.
 func TestConditionKeyPrefixesAreReserved(t *testing.T) {

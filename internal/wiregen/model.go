@@ -100,7 +100,7 @@ func loadModel(path string) (*model, error) {
 	for name, s := range m.Shapes {
 		s.name = name
 		s.Sensitive = s.Sensitive || sensitive[name]
-		if checkedByService[name] {
+		if checkedByService[m.Metadata.EndpointPrefix+"."+name] {
 			s.unbind()
 		}
 		s.Members = slices.DeleteFunc(s.Members, func(m member) bool { return leftOut[name+"."+m.Name] })

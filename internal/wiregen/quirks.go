@@ -62,4 +62,8 @@ var ownOutput = map[string]string{
 
 // checkedByService names the shapes whose constraints the service checks itself, because the model
 // declares specific errors for them instead of ValidationException (CloudTrail: "LookupEvents").
-var checkedByService = map[string]bool{"LookupAttributeKey": true, "LookupAttributeValue": true, "EventCategory": true, "MaxResults": true}
+// The keys are "service.Shape", since other models use the same names.
+var checkedByService = map[string]bool{
+	"cloudtrail.LookupAttributeKey": true, "cloudtrail.LookupAttributeValue": true,
+	"cloudtrail.EventCategory": true, "cloudtrail.MaxResults": true,
+}

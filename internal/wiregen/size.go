@@ -48,7 +48,8 @@ func (g *generator) largestBody(op *operation) string {
 	return fmt.Sprintf("MaxBody: %d, ", size)
 }
 
-// largest returns the size of the largest legal object of a structure's members.
+// largest returns the size of the largest legal object of a structure's members, at most
+// unbounded.
 func (g *generator) largest(name string) int {
 	size := perMember
 	for _, s := range g.structures {
@@ -56,10 +57,10 @@ func (g *generator) largest(name string) int {
 			continue
 		}
 		for _, f := range s.fields {
-			size += len(f.member) + perMember + g.largestValue(f)
+			size += len(f.member) + perMember + min(g.largestValue(f), unbounded)
 		}
 	}
-	return size
+	return min(size, unbounded)
 }
 
 func (g *generator) largestValue(f *field) int {
@@ -69,7 +70,7 @@ func (g *generator) largestValue(f *field) int {
 	case kindBlob:
 		return (bound(f.shape) + 2) / 3 * 4 * perCode
 	case kindTexts:
-		return bound(f.shape) * (perMember + largestText(f.element))
+		return bound(f.shape) * min(perMember+largestText(f.element), unbounded)
 	case kindStructures:
 		return bound(f.shape) * g.largest(f.element.name)
 	case kindMap: // of keys of one byte without values, at worst

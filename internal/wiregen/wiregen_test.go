@@ -236,11 +236,12 @@ func TestCommittedOutput(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(root, "..", "shared", "aws")); err != nil {
 		t.Skipf("the models are not there: %v", err)
 	}
-	for _, args := range [][]string{
-		{"-service", "kms", "-check"},
-		{"-service", "iam", "-check"},
-		{"-service", "sts", "-check"},
-	} {
+	tables, err := filepath.Glob(filepath.Join(root, "wire", "*", "operations_gen.go"))
+	if err != nil || len(tables) == 0 {
+		t.Fatalf("found no generated packages: %v", err)
+	}
+	for _, table := range tables {
+		args := []string{"-service", filepath.Base(filepath.Dir(table)), "-check"}
 		if err := run(args); err != nil {
 			t.Errorf("wiregen %v: %v", args, err)
 		}

@@ -16,7 +16,7 @@ const APIVersion = "2013-11-01"
 const TargetPrefix = "com.amazonaws.cloudtrail.v20131101.CloudTrail_20131101"
 
 var operations = []wire.Operation{
-	{Name: "LookupEvents", New: func() wire.Request { return new(LookupEventsRequest) }, Output: wire.MembersOutput, MaxBody: -9223371931628072688, Errors: []string{
+	{Name: "LookupEvents", New: func() wire.Request { return new(LookupEventsRequest) }, Output: wire.MembersOutput, Errors: []string{
 		"InvalidLookupAttributesException",
 		"InvalidTimeRangeException",
 		"InvalidMaxResultsException",
