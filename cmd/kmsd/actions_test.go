@@ -5,18 +5,23 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kmsd/kmsd/internal/apis"
+	"github.com/kmsd/kmsd/internal/node/operations"
 	"github.com/kmsd/kmsd/service"
-	"github.com/kmsd/kmsd/service/adminapi"
-	"github.com/kmsd/kmsd/service/iamapi"
-	"github.com/kmsd/kmsd/service/kmsapi"
-	"github.com/kmsd/kmsd/service/trailapi"
 )
+
+// servedOperations returns the descriptors of all operations but those of the XKS proxy API, which
+// is not a service that policies name.
+func servedOperations() []*service.Row {
+	rows := operations.Config(operations.Backends{}).Rows
+	return slices.DeleteFunc(rows, func(row *service.Row) bool { return row.Store })
+}
 
 // Each action belongs to one operation, so that its name determines how it is authorized.
 func TestActionsBelongToOneOperation(t *testing.T) {
 	t.Parallel()
 	owner := map[string]string{}
-	for _, row := range slices.Concat(kmsapi.Rows(kmsapi.Config{}), iamapi.Rows(iamapi.Config{}), trailapi.Rows(trailapi.Config{}), adminapi.Rows(adminapi.Config{})) {
+	for _, row := range servedOperations() {
 		for _, action := range append(row.Actions(), row.Service+":"+row.Name) {
 			action, name := strings.ToLower(action), row.Service+" "+row.Name
 			if owner[action] != "" && owner[action] != name {
@@ -31,9 +36,30 @@ func TestActionsBelongToOneOperation(t *testing.T) {
 // complete.
 func TestNamespaces(t *testing.T) {
 	t.Parallel()
-	for _, row := range slices.Concat(kmsapi.Rows(kmsapi.Config{}), iamapi.Rows(iamapi.Config{}), trailapi.Rows(trailapi.Config{}), adminapi.Rows(adminapi.Config{})) {
+	for _, row := range servedOperations() {
 		if !slices.ContainsFunc(service.Namespaces, func(n service.Namespace) bool { return n.Name == row.Service }) {
 			t.Errorf("%s of %s is of no namespace", row.Name, row.Service)
+		}
+	}
+}
+
+// Policy validation takes an operation's name as an action, unless the description says otherwise.
+func TestDescriptionsAgreeWithOperations(t *testing.T) {
+	t.Parallel()
+	known := apis.Served.Actions()
+	for _, row := range servedOperations() {
+		if apis.Served.Describe(row.Service).Protocol == apis.Admin {
+			continue
+		}
+		own, required := row.Service+":"+row.Name, row.Actions()
+		isAction := len(required) == 0 || slices.Contains(required, own)
+		if slices.Contains(known, own) != isAction {
+			t.Errorf("%s requires %v, which does not agree with the description's Operations and NotActions", own, required)
+		}
+		for _, action := range required {
+			if !slices.Contains(known, action) {
+				t.Errorf("%s requires %s, which no description has", own, action)
+			}
 		}
 	}
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"flag"
-	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -10,21 +9,17 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kmsd/kmsd/crypto"
+	"github.com/kmsd/kmsd/internal/apis"
 	"github.com/kmsd/kmsd/internal/test/manual"
 	"github.com/kmsd/kmsd/service"
-	"github.com/kmsd/kmsd/service/iamapi"
-	"github.com/kmsd/kmsd/service/kmsapi"
-	"github.com/kmsd/kmsd/service/trailapi"
 	"github.com/kmsd/kmsd/wire/admin"
-	wirekms "github.com/kmsd/kmsd/wire/kms"
 )
 
 var update = flag.Bool("update", false, "rewrite the generated parts of the manual")
 
 // TestCompatibilityTable compares docs/reference/compatibility.md with the supported operations.
 func TestCompatibilityTable(t *testing.T) {
-	wantGenerated(t, manual.Compatibility, "the operation table", kmsOperations(t)+otherOperations(t))
+	wantGenerated(t, manual.Compatibility, "the operation table", kmsOperations(t)+otherOperations())
 }
 
 // wantGenerated compares the part of a page between two markers with the generated
@@ -48,27 +43,20 @@ func wantGenerated(t *testing.T, page, source, want string) {
 	}
 }
 
-// sections are the headings and introductions of the services other than KMS, in the page's order.
-var sections = []struct{ service, title, intro string }{
-	{"iam", "IAM", ""},
-	{"sts", "STS", ""},
-	{"cloudtrail", "CloudTrail", ""},
-	{admin.ServiceName, "kmsd's token issuer routes", "These public routes are not AWS operations. They serve the OIDC discovery document " +
-		"and the JWKS of an account's [token issuer](../use/federation.md#outbound-identity-tokens) under `" + admin.IssuersPath + "`: "},
-}
-
 // kmsOperations returns the section on KMS. The test fails if an operation of AWS KMS is missing.
 func kmsOperations(t *testing.T) string {
 	t.Helper()
 	served := map[string]*service.Row{}
-	for _, row := range kmsapi.Rows(kmsapi.Config{Materials: crypto.NewMaterialCache(1)}) {
-		served[row.Name] = row
+	for _, row := range servedOperations() {
+		if row.Service == apis.KMS.Name {
+			served[row.Name] = row
+		}
 	}
 	var b strings.Builder
 	b.WriteString("### KMS\n\nkmsd supports every operation of AWS KMS. Any node serves reads, and the leader executes writes. " +
 		"A deduplicated write is applied only once, even if the SDK retries it.\n\n" +
 		"| operation | kind | permission | cross-account | DryRun |\n|---|---|---|---|---|\n")
-	for _, op := range wirekms.Operations() {
+	for _, op := range apis.KMS.Operations {
 		row, ok := served[op.Name]
 		if !ok {
 			t.Fatalf("the page says that every KMS operation is supported, but %s is not", op.Name)
@@ -79,23 +67,35 @@ func kmsOperations(t *testing.T) string {
 	return b.String() + "\n"
 }
 
-// otherOperations returns one paragraph for each of the other services.
-func otherOperations(t *testing.T) string {
-	t.Helper()
-	names := map[string][]string{}
-	for _, row := range append(iamapi.Rows(iamapi.Config{}), trailapi.Rows(trailapi.Config{})...) {
-		names[row.Service] = append(names[row.Service], row.Name)
-	}
+// otherOperations returns one paragraph for each of the other AWS services, and one for the token
+// issuer's routes.
+func otherOperations() string {
 	var b strings.Builder
-	for _, s := range sections {
-		slices.Sort(names[s.service])
-		b.WriteString("### " + s.title + "\n\n" + s.intro + strings.Join(names[s.service], ", ") + ".\n\n")
-		delete(names, s.service)
+	for _, s := range apis.Served.Services() {
+		if s != apis.KMS && s.Protocol != apis.Admin {
+			names := operationNames(func(row *service.Row) bool { return row.Service == s.Name })
+			b.WriteString("### " + s.ID + "\n\n" + names + ".\n\n")
+		}
 	}
-	if len(names) > 0 {
-		t.Fatalf("these services have no section: %v", slices.Sorted(maps.Keys(names)))
-	}
+	issuerRoutes := operationNames(func(row *service.Row) bool {
+		return row.Service == admin.ServiceName && strings.HasPrefix(row.Name, "GetIssuer")
+	})
+	b.WriteString("### kmsd's token issuer routes\n\nThese public routes are not AWS operations. They serve the OIDC discovery document " +
+		"and the JWKS of an account's [token issuer](../use/federation.md#outbound-identity-tokens) under `" + admin.IssuersPath + "`: " +
+		issuerRoutes + ".\n\n")
 	return b.String()
+}
+
+// operationNames lists the selected operations in alphabetical order.
+func operationNames(selected func(*service.Row) bool) string {
+	var names []string
+	for _, row := range servedOperations() {
+		if selected(row) {
+			names = append(names, row.Name)
+		}
+	}
+	slices.Sort(names)
+	return strings.Join(names, ", ")
 }
 
 func operationKind(row *service.Row) string {
