@@ -13,7 +13,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/httpapi"
@@ -72,7 +71,7 @@ func startAdmin(t *testing.T) *adminNode {
 	go func() { served <- s.ServeAdmin(local) }()
 	go func() { served <- s.Serve(public) }()
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), hangTimeout)
 		defer cancel()
 		if err := errors.Join(s.Shutdown(ctx), <-served, <-served); err != nil {
 			t.Errorf("ending: %v", err)
@@ -463,7 +462,7 @@ func TestAdminRespondsDuringShutdown(t *testing.T) {
 	go func() { served <- s.ServeAdmin(l) }()
 	solo.Member.Fault = func(context.Context, string) error {
 		go func() {
-			ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+			ctx, cancel := context.WithTimeout(context.Background(), hangTimeout)
 			defer cancel()
 			ended <- s.Shutdown(ctx)
 		}()

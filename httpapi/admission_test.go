@@ -13,6 +13,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -43,14 +44,34 @@ func gauge(t testing.TB, g prometheus.Gatherer, name string) float64 {
 	return 0
 }
 
-// eventually waits until what is true.
-func eventually(t testing.TB, what string, is func() bool) {
+// wantNoMemoryHeld checks, once the server is idle, that requests hold no memory.
+func wantNoMemoryHeld(t testing.TB, g prometheus.Gatherer) {
 	t.Helper()
-	for end := time.Now().Add(20 * time.Second); !is(); runtime.Gosched() {
-		if time.Now().After(end) {
-			t.Fatalf("it never came that %s", what)
-		}
+	synctest.Wait()
+	if held := gauge(t, g, "kmsd_http_memory_bytes"); held != 0 {
+		t.Errorf("%v bytes are still held", held)
 	}
+}
+
+// http2Client returns a transport that has one open HTTP/2 connection to l.
+func http2Client(t testing.TB, l *pipeListener) *http.Transport {
+	tr := &http.Transport{
+		ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, // the test made the certificate
+		DialContext: func(context.Context, string, string) (net.Conn, error) { return l.connect(t), nil },
+	}
+	statusOf(t, tr, signedRequest(t, "kms", "POST", "https://kms/", kmsHeader("Encrypt"), "{}", now))
+	return tr
+}
+
+// statusOf sends r and returns the status of the response.
+func statusOf(t testing.TB, tr *http.Transport, r *http.Request) int {
+	got, err := tr.RoundTrip(r)
+	if err != nil {
+		t.Error(err)
+		return 0
+	}
+	defer got.Body.Close()
+	return got.StatusCode
 }
 
 // heap returns the bytes that this process holds.
@@ -66,6 +87,10 @@ func heap() int64 {
 // memory limit. It measures the heap, and makes calls over new connections while the limit is
 // reached. It does not run in parallel, because of the measurement.
 func TestMemoryLimitOfBodies(t *testing.T) {
+	synctest.Test(t, testMemoryLimitOfBodies)
+}
+
+func testMemoryLimitOfBodies(t *testing.T) {
 	const (
 		memoryLimit = 16 << 20
 		connections = 200
@@ -73,15 +98,15 @@ func TestMemoryLimitOfBodies(t *testing.T) {
 	)
 	registry := prometheus.NewRegistry()
 	f := newFakeService(t)
-	addr := start(t, f, func(c *httpapi.Config) { c.MaxMemory, c.MaxShare, c.Registerer = memoryLimit, 50, registry })
-	body := endless(sent)
+	l := startInMemory(t, f, func(c *httpapi.Config) { c.MaxMemory, c.MaxShare, c.Registerer = memoryLimit, 50, registry })
+	body := []byte(endless(sent))
 	before := heap()
 	refused := 0
 	answers := make(chan string, connections)
 	for range connections {
-		c := dial(t, addr)
+		c := l.connect(t)
+		go func() { _, _ = c.Write(body) }() // the server may refuse before the write finishes
 		go func() {
-			_, _ = io.WriteString(c, body) // the server may refuse before the write finishes
 			status, _ := bufio.NewReader(c).ReadString('\n')
 			answers <- strings.TrimSpace(status)
 		}()
@@ -92,6 +117,7 @@ func TestMemoryLimitOfBodies(t *testing.T) {
 		}
 		refused++
 	}
+	synctest.Wait()
 	if held := gauge(t, registry, "kmsd_http_memory_bytes"); held > memoryLimit/2 || held == 0 {
 		t.Errorf("%v bytes are held beyond the allowances, the address may have %d", held, memoryLimit/2)
 	}
@@ -99,10 +125,10 @@ func TestMemoryLimitOfBodies(t *testing.T) {
 		t.Errorf("the process holds %d bytes more, want at most %d", held, memoryLimit/2+connections*64<<10)
 	}
 	for range 20 {
-		if got := send(t, addr, "GET /readyz HTTP/1.1\r\nHost: kms\r\n\r\n"); got.status != "HTTP/1.1 200 OK" {
+		if got := l.send(t, "GET /readyz HTTP/1.1\r\nHost: kms\r\n\r\n"); got.status != "HTTP/1.1 200 OK" {
 			t.Fatalf("/readyz: got %s", got.status)
 		}
-		if got := send(t, addr, signedKMS(t, addr, "Encrypt", `{"KeyId":"`+strings.Repeat("k", 8<<10)+`"}`)); got.status != "HTTP/1.1 200 OK" {
+		if got := l.send(t, signedKMS(t, "kms", "Encrypt", `{"KeyId":"`+strings.Repeat("k", 8<<10)+`"}`)); got.status != "HTTP/1.1 200 OK" {
 			t.Fatalf("a signed call: got %s %s", got.status, got.body)
 		}
 	}
@@ -112,40 +138,30 @@ func TestMemoryLimitOfBodies(t *testing.T) {
 // call and /readyz must still succeed on another connection.
 func TestMemoryLimitOfStreams(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testMemoryLimitOfStreams)
+}
+
+func testMemoryLimitOfStreams(t *testing.T) {
 	const memoryLimit = 1 << 20
 	registry := prometheus.NewRegistry()
 	cert := certificate(t)
-	addr := start(t, newFakeService(t), func(c *httpapi.Config) {
+	l := startInMemory(t, newFakeService(t), func(c *httpapi.Config) {
 		c.MaxMemory, c.Registerer = memoryLimit, registry
 		c.TLS = &tls.Config{Certificates: []tls.Certificate{cert}}
 	})
-	client := func() *http.Transport {
-		tr := &http.Transport{ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
-		t.Cleanup(tr.CloseIdleConnections)
-		return tr
-	}
-	status := func(tr *http.Transport, r *http.Request) int {
-		got, err := tr.RoundTrip(r)
-		if err != nil {
-			t.Error(err)
-			return 0
-		}
-		defer got.Body.Close()
-		return got.StatusCode
-	}
 	const streams = 90
-	greedy := client()
+	greedy := http2Client(t, l)
 	answers := make(chan int, streams)
 	ends := make([]*io.PipeWriter, streams)
 	for i := range ends {
 		var body *io.PipeReader
 		body, ends[i] = io.Pipe()
-		r, err := http.NewRequest("POST", "https://"+addr+"/", body)
+		r, err := http.NewRequest("POST", "https://kms/", body)
 		if err != nil {
 			t.Fatal(err)
 		}
 		r.Header.Set("X-Amz-Target", "TrentService.Encrypt")
-		go func() { answers <- status(greedy, r) }()
+		go func() { answers <- statusOf(t, greedy, r) }()
 	}
 	// A request costs 24 KiB, plus 4 KiB for its body: two fit into the allowance, and another 18
 	// into half a MiB.
@@ -154,19 +170,20 @@ func TestMemoryLimitOfStreams(t *testing.T) {
 			t.Errorf("got %d, want 503", got)
 		}
 	}
+	synctest.Wait()
 	if held := gauge(t, registry, "kmsd_http_memory_bytes"); held > memoryLimit/2 || held < memoryLimit/4 {
 		t.Errorf("%v bytes are held beyond the allowance, the address may have %d", held, memoryLimit/2)
 	}
-	other := client()
+	other := http2Client(t, l)
 	for range 3 {
-		if got := status(other, signedRequest(t, "kms", "POST", "https://"+addr+"/", kmsHeader("Encrypt"), "{}", now)); got != http.StatusOK {
+		if got := statusOf(t, other, signedRequest(t, "kms", "POST", "https://kms/", kmsHeader("Encrypt"), "{}", now)); got != http.StatusOK {
 			t.Errorf("a signed call: got %d", got)
 		}
-		ready, err := http.NewRequest("GET", "https://"+addr+"/readyz", nil)
+		ready, err := http.NewRequest("GET", "https://kms/readyz", nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := status(other, ready); got != http.StatusOK {
+		if got := statusOf(t, other, ready); got != http.StatusOK {
 			t.Errorf("/readyz: got %d", got)
 		}
 	}
@@ -176,18 +193,22 @@ func TestMemoryLimitOfStreams(t *testing.T) {
 	for range 21 {
 		<-answers // a connection with a stream in flight stays open
 	}
-	eventually(t, "nothing is held", func() bool { return gauge(t, registry, "kmsd_http_memory_bytes") == 0 })
+	wantNoMemoryHeld(t, registry)
 }
 
 // TestMemoryLimitOfHeaders sends headers of many short fields that never end: they take
 // twenty times the memory of their bytes.
 func TestMemoryLimitOfHeaders(t *testing.T) {
+	synctest.Test(t, testMemoryLimitOfHeaders)
+}
+
+func testMemoryLimitOfHeaders(t *testing.T) {
 	const (
 		memoryLimit = 4 << 20
 		connections = 100
 	)
 	registry := prometheus.NewRegistry()
-	addr := start(t, newFakeService(t), func(c *httpapi.Config) { c.MaxMemory, c.Registerer = memoryLimit, registry })
+	l := startInMemory(t, newFakeService(t), func(c *httpapi.Config) { c.MaxMemory, c.Registerer = memoryLimit, registry })
 	var fields strings.Builder
 	for i := 0; fields.Len() < 15<<10; i++ {
 		fmt.Fprintf(&fields, "%x:\r\n", i)
@@ -196,7 +217,7 @@ func TestMemoryLimitOfHeaders(t *testing.T) {
 	before := heap()
 	ended := make(chan error, connections)
 	for range connections {
-		c := dial(t, addr)
+		c := l.connect(t)
 		go func() {
 			_, err := io.WriteString(c, request)
 			if err == nil {
@@ -213,10 +234,10 @@ func TestMemoryLimitOfHeaders(t *testing.T) {
 	if held := heap() - before; held > memoryLimit+connections*200<<10 {
 		t.Errorf("the process holds %d bytes more, want at most %d", held, memoryLimit+connections*200<<10)
 	}
-	if got := send(t, addr, signedKMS(t, addr, "Encrypt", "{}")); got.status != "HTTP/1.1 200 OK" {
+	if got := l.send(t, signedKMS(t, "kms", "Encrypt", "{}")); got.status != "HTTP/1.1 200 OK" {
 		t.Errorf("a signed call: got %s %s", got.status, got.body)
 	}
-	if got := send(t, addr, head+fields.String()[:4<<10]+"\r\n"); got.status != "HTTP/1.1 431 Request Header Fields Too Large" {
+	if got := l.send(t, head+fields.String()[:4<<10]+"\r\n"); got.status != "HTTP/1.1 431 Request Header Fields Too Large" {
 		t.Errorf("hundreds of fields: got %s", got.status)
 	}
 }
@@ -256,6 +277,10 @@ func TestLongestIdleIsEvicted(t *testing.T) {
 // and that the next client is served once a call has finished.
 func TestBusyConnectionsAreNotEvicted(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testBusyConnectionsAreNotEvicted)
+}
+
+func testBusyConnectionsAreNotEvicted(t *testing.T) {
 	f := newFakeService(t)
 	entered, release := make(chan struct{}), make(chan struct{})
 	f.do = func(context.Context, *service.Call) ([]byte, error) {
@@ -263,19 +288,18 @@ func TestBusyConnectionsAreNotEvicted(t *testing.T) {
 		<-release
 		return []byte("{}"), nil
 	}
-	addr := start(t, f, func(c *httpapi.Config) { c.MaxConnections = 2 })
+	l := startInMemory(t, f, func(c *httpapi.Config) { c.MaxConnections = 2 })
 	var busy []net.Conn
 	for range 2 {
-		busy = append(busy, dial(t, addr))
+		busy = append(busy, l.connect(t))
 		if _, err := io.WriteString(busy[len(busy)-1], handSigned(t, "Content-Length: 2", "{}", "{}")); err != nil {
 			t.Fatal(err)
 		}
 		<-entered
 	}
-	next := dial(t, addr)
-	if _, err := io.WriteString(next, "GET /livez HTTP/1.1\r\nHost: kms\r\n\r\n"); err != nil {
-		t.Fatal(err)
-	}
+	next := l.connect(t)
+	go func() { _, _ = io.WriteString(next, "GET /livez HTTP/1.1\r\nHost: kms\r\n\r\n") }() // blocks until it has a slot
+	synctest.Wait()
 	close(release)
 	for _, c := range busy {
 		if got := receive(t, bufio.NewReader(c), true); got.status != "HTTP/1.1 200 OK" || got.body != "{}" {

@@ -78,7 +78,7 @@ func FuzzServe(f *testing.F) {
 		l.conns <- c
 		select {
 		case <-c.closed:
-		case <-time.After(10 * time.Second):
+		case <-time.After(hangTimeout):
 			t.Fatal("the connection was not closed")
 		}
 		c.mu.Lock()

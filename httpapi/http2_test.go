@@ -8,6 +8,7 @@ import (
 	"net/http/httptrace"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -18,14 +19,17 @@ import (
 // call, and the connection stays open for the others.
 func TestBrokenBodyKeepsTheConnectionOpen(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testBrokenBodyKeepsTheConnectionOpen)
+}
+
+func testBrokenBodyKeepsTheConnectionOpen(t *testing.T) {
 	cert := certificate(t)
 	registry := prometheus.NewRegistry()
-	addr := start(t, newFakeService(t), func(c *httpapi.Config) {
+	l := startInMemory(t, newFakeService(t), func(c *httpapi.Config) {
 		c.TLS, c.Registerer = &tls.Config{Certificates: []tls.Certificate{cert}}, registry
 	})
-	shared := &http.Transport{ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
-	defer shared.CloseIdleConnections()
-	connections := 0
+	shared := http2Client(t, l)
+	connections := 1 // http2Client has made the first
 	send := func(r *http.Request) (int, error) {
 		r = r.WithContext(httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{GotConn: func(c httptrace.GotConnInfo) {
 			if !c.Reused {
@@ -40,13 +44,13 @@ func TestBrokenBodyKeepsTheConnectionOpen(t *testing.T) {
 	}
 	call := func() {
 		t.Helper()
-		status, err := send(signedRequest(t, "kms", "POST", "https://"+addr+"/", kmsHeader("Encrypt"), "{}", now))
+		status, err := send(signedRequest(t, "kms", "POST", "https://kms/", kmsHeader("Encrypt"), "{}", now))
 		if status != http.StatusOK || err != nil {
 			t.Errorf("a good call: %d, %v", status, err)
 		}
 	}
 	request := func(body io.Reader) *http.Request {
-		r, err := http.NewRequest("POST", "https://"+addr+"/", body)
+		r, err := http.NewRequest("POST", "https://kms/", body)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -58,18 +62,21 @@ func TestBrokenBodyKeepsTheConnectionOpen(t *testing.T) {
 	body, end := io.Pipe()
 	go func() {
 		_, _ = io.WriteString(end, "{")
-		end.CloseWithError(errors.New("the caller gives up"))
+		end.CloseWithError(errors.New("aborted by the caller"))
 	}()
 	if status, err := send(request(body)); err == nil {
-		t.Errorf("a body that was broken off: %d", status)
+		t.Errorf("an aborted body: %d", status)
 	}
-	eventually(t, "the server has answered", func() bool { return answered(t, registry, "ServiceUnavailableException") })
+	synctest.Wait()
+	if !answered(t, registry, "ServiceUnavailableException") {
+		t.Error("the server has not responded to the aborted body")
+	}
 	call()
 
 	bodiless := request(strings.NewReader("{}"))
 	bodiless.Body = io.NopCloser(strings.NewReader("")) // Go's client does this when it retries a request whose body it has closed
 	if status, err := send(bodiless); status != http.StatusServiceUnavailable || err != nil {
-		t.Errorf("a body that is shorter than announced: %d, %v; want one that clients send again", status, err)
+		t.Errorf("a body that is shorter than announced: %d, %v; want one that clients retry", status, err)
 	}
 	call()
 

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/kmsd/kmsd/httpapi"
@@ -170,6 +171,10 @@ func TestStoreErrors(t *testing.T) {
 // A call that cannot be answered in time is refused before AWS KMS times out.
 func TestStoreTimeout(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testStoreTimeout)
+}
+
+func testStoreTimeout(t *testing.T) {
 	f := newStoreService(t)
 	f.do = func(ctx context.Context, _ *service.Call) ([]byte, error) {
 		<-ctx.Done()
@@ -190,7 +195,7 @@ func TestStoreListener(t *testing.T) {
 	served := make(chan error, 1)
 	go func() { served <- s.ServeStores(l) }()
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		ctx, cancel := context.WithTimeout(context.Background(), hangTimeout)
 		defer cancel()
 		if err := s.Shutdown(ctx); err != nil {
 			t.Error(err)

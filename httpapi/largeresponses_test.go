@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -17,7 +18,11 @@ import (
 // meanwhile. A write whose response is dropped must not be reported as not done.
 func TestUnreadResponsesAreBounded(t *testing.T) {
 	t.Parallel()
-	const memoryLimit, size = 4 << 20, 32 << 20 // more than the buffers of a socket take
+	synctest.Test(t, testUnreadResponsesAreBounded)
+}
+
+func testUnreadResponsesAreBounded(t *testing.T) {
+	const memoryLimit, size = 4 << 20, 5 << 20
 	large := bytes.Repeat([]byte(" "), size)
 	f, registry := newFakeService(t), prometheus.NewRegistry()
 	f.do = func(_ context.Context, c *service.Call) ([]byte, error) {
@@ -27,21 +32,23 @@ func TestUnreadResponsesAreBounded(t *testing.T) {
 		}
 		return large, nil
 	}
-	addr := start(t, f, func(c *httpapi.Config) { c.MaxMemory, c.Registerer = memoryLimit, registry })
-	held := func() float64 { return gauge(t, registry, "kmsd_http_memory_bytes") }
-	stalled := dial(t, addr)
-	if _, err := io.WriteString(stalled, signedKMS(t, addr, "ListKeys", `{}`)); err != nil {
+	l := startInMemory(t, f, func(c *httpapi.Config) { c.MaxMemory, c.Registerer = memoryLimit, registry })
+	stalled := l.connect(t)
+	if _, err := io.WriteString(stalled, signedKMS(t, "kms", "ListKeys", `{}`)); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the answer is held", func() bool { return held() > size/2 })
+	synctest.Wait()
+	if held := gauge(t, registry, "kmsd_http_memory_bytes"); held < size/2 {
+		t.Fatalf("the unread response holds only %v bytes", held)
+	}
 	for op, want := range map[string]string{"ListKeys": "503", "EnableKey": "500", "DescribeKey": "200"} {
-		if got := send(t, addr, signedKMS(t, addr, op, `{}`)); !strings.HasPrefix(got.status, "HTTP/1.1 "+want) {
+		if got := l.send(t, signedKMS(t, "kms", op, `{}`)); !strings.HasPrefix(got.status, "HTTP/1.1 "+want) {
 			t.Errorf("%s: got %s, want %s", op, got.status, want)
 		}
 	}
 	stalled.Close()
-	eventually(t, "nothing is held", func() bool { return held() == 0 })
-	if got := send(t, addr, signedKMS(t, addr, "ListKeys", `{}`)); len(got.body) != size {
+	wantNoMemoryHeld(t, registry)
+	if got := l.send(t, signedKMS(t, "kms", "ListKeys", `{}`)); len(got.body) != size {
 		t.Errorf("after the memory was released: got %s and %d bytes", got.status, len(got.body))
 	}
 }

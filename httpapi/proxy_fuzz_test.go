@@ -143,7 +143,7 @@ func FuzzFirstBytes(f *testing.F) {
 		l, served := newPipeListener(), make(chan error, 1)
 		go func() { served <- s.Serve(l) }()
 		f.Cleanup(func() {
-			ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+			ctx, cancel := context.WithTimeout(context.Background(), hangTimeout)
 			defer cancel()
 			if err := s.Shutdown(ctx); err != nil {
 				f.Error(err)
@@ -158,7 +158,7 @@ func FuzzFirstBytes(f *testing.F) {
 			l.conns <- c
 			select {
 			case <-c.closed:
-			case <-time.After(20 * time.Second):
+			case <-time.After(hangTimeout):
 				t.Fatalf("the connection is still open")
 			}
 		}

@@ -3,6 +3,7 @@ package httpapi_test
 import (
 	"bufio"
 	"context"
+	"flag"
 	"io"
 	"log/slog"
 	"net"
@@ -20,7 +21,17 @@ import (
 	"github.com/kmsd/kmsd/internal/apis"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+// TestMain raises the default number of parallel tests. Many of them only wait for net/http, which
+// lingers for up to a second when it closes a connection.
+func TestMain(m *testing.M) {
+	if err := flag.Set("test.parallel", "16"); err != nil {
+		panic(err)
+	}
+	goleak.VerifyTestMain(m)
+}
+
+// hangTimeout ends a test that hangs. No test may come close to it, even on a slow machine.
+const hangTimeout = 2 * time.Minute
 
 // now is the time at which the example requests were signed. The servers under test use it as their
 // clock.
@@ -78,10 +89,39 @@ func listen(t testing.TB, s *httpapi.Server) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	serveUntilCleanup(t, s, l)
+	return l.Addr().String()
+}
+
+// startInMemory is like start, for a test in fake time. The server's timeouts then cannot expire
+// while the test is computing.
+func startInMemory(t testing.TB, f *fakeService, configure ...func(*httpapi.Config)) *pipeListener {
+	t.Helper()
+	l := newPipeListener()
+	serveUntilCleanup(t, newServer(t, f, configure...), l)
+	return l
+}
+
+// connect returns a new connection that is closed when the test ends.
+func (l *pipeListener) connect(t testing.TB) net.Conn {
+	c := l.dial()
+	t.Cleanup(func() { c.Close() })
+	return c
+}
+
+// send writes raw to a new connection and reads one response.
+func (l *pipeListener) send(t testing.TB, raw string) response {
+	t.Helper()
+	c := l.connect(t)
+	go func() { _, _ = io.WriteString(c, raw) }() // the server may refuse before the write finishes
+	return receive(t, bufio.NewReader(c), true)
+}
+
+func serveUntilCleanup(t testing.TB, s *httpapi.Server, l net.Listener) {
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(l) }()
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		ctx, cancel := context.WithTimeout(context.Background(), hangTimeout)
 		defer cancel()
 		if err := s.Shutdown(ctx); err != nil {
 			t.Errorf("Shutdown: %v", err)
@@ -90,7 +130,6 @@ func listen(t testing.TB, s *httpapi.Server) string {
 			t.Errorf("Serve: %v", err)
 		}
 	})
-	return l.Addr().String()
 }
 
 // dial connects to addr, with a deadline that ends a test that hangs.
@@ -101,7 +140,7 @@ func dial(t testing.TB, addr string) net.Conn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Close() })
-	if err := c.SetDeadline(time.Now().Add(20 * time.Second)); err != nil {
+	if err := c.SetDeadline(time.Now().Add(hangTimeout)); err != nil {
 		t.Fatal(err)
 	}
 	return c
