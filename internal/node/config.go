@@ -21,6 +21,7 @@ import (
 	"github.com/kmsd/kmsd/internal/failpoint"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/volume"
+	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -105,6 +106,8 @@ type Config struct {
 	Host cluster.Host
 	// AdjustPipeline, if set, lets a test change the request pipeline before it is created.
 	AdjustPipeline func(*service.Config)
+	// GenerateKey, if set, replaces the generation of key pairs, which is slow for RSA.
+	GenerateKey func(kms.KeySpec) (secret, public []byte, err error)
 
 	// Stdout receives the audit records if AuditTargets.Stdout is set.
 	Stdout io.Writer

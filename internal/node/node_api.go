@@ -20,10 +20,11 @@ func (n *Node) openPipeline(registry Registry) {
 	verifier, providerKeys := n.newOIDCVerifier()
 	pipeline := operations.Config(operations.Backends{
 		KMS: kmsapi.Config{
-			Keyring:   n.cluster.Keyring(),
-			Materials: n.materials,
-			Proxies:   n.xksClient,
-			Modules:   cfg.HSMs.ByCluster,
+			Keyring:     n.cluster.Keyring(),
+			Materials:   n.materials,
+			Proxies:     n.xksClient,
+			Modules:     cfg.HSMs.ByCluster,
+			GenerateKey: cfg.GenerateKey,
 		},
 		Fleet:        n.xksFleet,
 		WebIdentity:  verifier,
