@@ -5,7 +5,6 @@ import (
 	"io"
 	"log/slog"
 	"path/filepath"
-	"slices"
 	"testing"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/testcluster"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/usage"
@@ -193,7 +193,10 @@ func wantHours(t *testing.T, c *usage.Counter, s *testkit.Solo, month string, ho
 // leader, and compares the results. A Counter that crashes resumes from its last save.
 func TestUsageEqualsRecords(t *testing.T) {
 	t.Parallel()
-	cluster := testkit.StartCluster(t, 3)
+	testcluster.Run(t, testcluster.Options{}, testUsageEqualsRecords)
+}
+
+func testUsageEqualsRecords(t *testing.T, cluster *testcluster.Cluster) {
 	path := filepath.Join(t.TempDir(), "usage.db")
 	view := func() *fsm.View { return cluster.View(cluster.Leader()) }
 	c := open(t, path, view, nil)
@@ -222,7 +225,7 @@ func TestUsageEqualsRecords(t *testing.T) {
 		t.Fatal(err)
 	}
 	dead := cluster.Leader()
-	cluster.Stop(dead)
+	cluster.StopAbruptly(dead)
 	c = open(t, path, view, nil)
 	work()
 	// The next leader writes the last records of the one that died once more.
@@ -234,14 +237,12 @@ func TestUsageEqualsRecords(t *testing.T) {
 	})
 	read()
 	got := map[[2]string]uint64{}
-	for _, month := range slices.Compact([]string{month, time.Now().UTC().Format("2006-01")}) { // a month may have begun meanwhile
-		list, missing := all(t, c, view(), month)
-		if missing != nil {
-			t.Errorf("missing: %+v", missing)
-		}
-		for _, u := range list {
-			got[[2]string{u.AccountID, u.KeyARN}] += u.Requests.Plain
-		}
+	list, missing := all(t, c, view(), month)
+	if missing != nil {
+		t.Errorf("missing: %+v", missing)
+	}
+	for _, u := range list {
+		got[[2]string{u.AccountID, u.KeyARN}] += u.Requests.Plain
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("-records +usage:\n%s", diff)
@@ -249,7 +250,7 @@ func TestUsageEqualsRecords(t *testing.T) {
 }
 
 // count counts the records of requests in all logs by account and key, and how many stand twice.
-func count(t *testing.T, cluster *testkit.Cluster) (out map[[2]string]uint64, repeated int) {
+func count(t *testing.T, cluster *testcluster.Cluster) (out map[[2]string]uint64, repeated int) {
 	out = map[[2]string]uint64{}
 	seen := map[string]bool{}
 	for _, n := range cluster.Nodes {

@@ -4,18 +4,31 @@ import (
 	"bufio"
 	"bytes"
 	"compress/gzip"
+	"context"
 	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"log/slog"
+	"net/netip"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/credentials"
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/internal/apitls"
 	"github.com/kmsd/kmsd/internal/node/config"
 	store "github.com/kmsd/kmsd/internal/test/bucket"
+	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -66,31 +79,58 @@ func serveStore(t *testing.T) *store.Store {
 	return served
 }
 
+// startSingleNode starts a cluster of one node on real sockets, and returns it with a client.
+func startSingleNode(t testing.TB) (*Node, *awskms.Client) {
+	t.Helper()
+	c, err := StartDev(t.Context(), &DevConfig{
+		Nodes: 1, Listen: "127.0.0.1:0", Data: memnet.TempDir(t), Account: testkit.Account,
+		AccessKeyID: testkit.AccessKey, SecretAccessKey: testkit.RootSecret,
+	}, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := c.Stop(context.Background()); err != nil {
+			t.Error(err)
+		}
+	})
+	return c.Nodes[0], awskms.New(awskms.Options{
+		BaseEndpoint: aws.String(c.Endpoint(0)), Region: testkit.Region, RetryMaxAttempts: 20,
+		Credentials: credentials.NewStaticCredentialsProvider(c.Root.ID, c.Root.Secret, ""),
+	})
+}
+
 // TestAuditTargets: every record of a node reaches all of its targets. Digests are signed by a key
 // of the operator account, which leaves a record.
 func TestAuditTargets(t *testing.T) {
 	bucket := serveStore(t)
 	caFile, certFile, keyFile := writePair(t, t.TempDir())
 	var syslog, stdout lockedBuffer
-	c := startTest(t)
-	running := c.Nodes[0]
-	key := c.newKeyOf(running, types.KeySpecRsa2048, types.KeyUsageTypeSignVerify)
-	m := &Node{cfg: running.cfg, cluster: running.cluster, auditLog: running.auditLog}
-	m.cfg.Stdout = &stdout
-	m.cfg.AuditTargets = config.Audit{
-		Syslog: serveSyslog(t, certFile, keyFile, func(text string) { _, _ = syslog.Write([]byte(text)) }), SyslogRoots: caFile,
-		Bucket: "s3://" + store.Name + "/trail", Stdout: true, DigestKey: kms.KeyARN(testRegion, c.cmd.Account, key),
-		Await: []string{config.TargetSyslog, config.TargetStdout}, AwaitLimit: waitTimeout,
+	running, client := startSingleNode(t)
+	newKey := func(spec types.KeySpec, usage types.KeyUsageType) string {
+		out, err := client.CreateKey(t.Context(), &awskms.CreateKeyInput{KeySpec: spec, KeyUsage: usage})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return *out.KeyMetadata.KeyId
 	}
-	if err := m.startAuditSenders(t.Context(), prometheus.NewRegistry()); err != nil {
+	key := newKey(types.KeySpecRsa2048, types.KeyUsageTypeSignVerify)
+	n := &Node{cfg: running.cfg, cluster: running.cluster, auditLog: running.auditLog}
+	n.cfg.Stdout = &stdout
+	n.cfg.AuditTargets = config.Audit{
+		Syslog: serveSyslog(t, certFile, keyFile, func(text string) { _, _ = syslog.Write([]byte(text)) }), SyslogRoots: caFile,
+		Bucket: "s3://" + store.Name + "/trail", Stdout: true, DigestKey: kms.KeyARN(testkit.Region, testkit.Account, key),
+		Await: []string{config.TargetSyslog, config.TargetStdout}, AwaitLimit: testkit.Patience,
+	}
+	if err := n.startAuditSenders(t.Context(), prometheus.NewRegistry()); err != nil {
 		t.Fatal(err)
 	}
-	r := m.auditEvent()
+	r := n.auditEvent()
 	r.EventName, r.EventSource, r.ServiceEvent = "Awaited", audit.SourceAdmin, true
-	if err := m.auditDestination().Append(t.Context(), r); err != nil || !bytes.Contains(stdout.bytes(), []byte(r.EventID)) {
+	if err := n.auditDestination().Append(t.Context(), r); err != nil || !bytes.Contains(stdout.bytes(), []byte(r.EventID)) {
 		t.Errorf("Append does not wait for standard output: %v", err)
 	}
-	sign, err := m.digestKey(t.Context())
+	sign, err := n.digestKey(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,21 +139,20 @@ func TestAuditTargets(t *testing.T) {
 		t.Fatal(err)
 	}
 	sign.Done()
-	client := c.patientClient(running)
 	if _, err := client.Verify(t.Context(), &awskms.VerifyInput{
 		KeyId: &key, Message: []byte("a digest"), Signature: signature, SigningAlgorithm: types.SigningAlgorithmSpecRsassaPkcs1V15Sha256,
 	}); err != nil {
 		t.Error(err)
 	}
-	m.stopAuditSenders(t.Context())
-	if warnings := m.auditTargetWarnings(); len(warnings) > 0 {
+	n.stopAuditSenders(t.Context())
+	if warnings := n.auditTargetWarnings(); len(warnings) > 0 {
 		t.Errorf("there are warnings: %q", warnings)
 	}
 
 	var stored bytes.Buffer
 	for _, name := range bucket.Keys() {
 		text, err := gzip.NewReader(bytes.NewReader(bucket.Object(name)))
-		if err != nil || !strings.HasPrefix(name, "trail/AWSLogs/"+c.cmd.Account+"/CloudTrail/") {
+		if err != nil || !strings.HasPrefix(name, "trail/AWSLogs/"+testkit.Account+"/CloudTrail/") {
 			t.Fatalf("%s: %v", name, err)
 		}
 		if _, err := stored.ReadFrom(text); err != nil {
@@ -130,14 +169,61 @@ func TestAuditTargets(t *testing.T) {
 	}
 
 	for name, want := range map[string]string{
-		kms.KeyARN(testRegion, c.cmd.Account, c.newKey(running)): "is not an RSA signing key",
-		kms.KeyARN(testRegion, "999999999999", key):              "is not a key of the operator account",
-		kms.AliasARN(testRegion, c.cmd.Account, "alias/none"):    "there is no key",
-		kms.KeyARN("us-east-1", c.cmd.Account, key):              "there is no key",
+		kms.KeyARN(testkit.Region, testkit.Account, newKey("", "")): "is not an RSA signing key",
+		kms.KeyARN(testkit.Region, "999999999999", key):             "is not a key of the operator account",
+		kms.AliasARN(testkit.Region, testkit.Account, "alias/none"): "there is no key",
+		kms.KeyARN("eu-west-1", testkit.Account, key):               "there is no key",
 	} {
-		m.cfg.AuditTargets.DigestKey = name
-		if _, err := m.digestKey(t.Context()); err == nil || !strings.Contains(err.Error(), want) {
+		n.cfg.AuditTargets.DigestKey = name
+		if _, err := n.digestKey(t.Context()); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", name, err, want)
 		}
 	}
+}
+
+// A lockedBuffer is a buffer that is safe for concurrent use.
+type lockedBuffer struct {
+	mu sync.Mutex
+	b  bytes.Buffer // guarded by mu
+}
+
+func (l *lockedBuffer) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.b.Write(p)
+}
+
+func (l *lockedBuffer) bytes() []byte {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return bytes.Clone(l.b.Bytes())
+}
+
+// writePair writes a server certificate issued by a new CA, and returns the files of the CA, the
+// certificate and its key.
+func writePair(t *testing.T, dir string) (caFile, certFile, keyFile string) {
+	t.Helper()
+	ca, err := apitls.NewAuthority("00000000-0000-4000-8000-000000000000", time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	pair, err := ca.Issue(apitls.Hosts{Names: []string{"localhost"}, IPs: []netip.Addr{netip.MustParseAddr("127.0.0.1")}}, time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	key, err := x509.MarshalPKCS8PrivateKey(pair.PrivateKey)
+	if err != nil {
+		t.Fatal(err)
+	}
+	caFile, certFile, keyFile = filepath.Join(dir, "ca.pem"), filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
+	for path, block := range map[string]*pem.Block{
+		caFile:   {Type: "CERTIFICATE", Bytes: ca.Certificate()},
+		certFile: {Type: "CERTIFICATE", Bytes: pair.Certificate[0]},
+		keyFile:  {Type: "PRIVATE KEY", Bytes: key},
+	} {
+		if err := os.WriteFile(path, pem.EncodeToMemory(block), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return caFile, certFile, keyFile
 }

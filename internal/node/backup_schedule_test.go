@@ -1,262 +1,58 @@
 package node
 
 import (
-	"bytes"
-	"context"
-	"crypto/sha256"
 	"errors"
 	"io"
-	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"filippo.io/age"
-	"github.com/prometheus/client_golang/prometheus"
-
-	"github.com/kmsd/kmsd/backup"
-	"github.com/kmsd/kmsd/cluster"
-	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node/config"
 	teststore "github.com/kmsd/kmsd/internal/test/bucket"
 	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/internal/test/testport"
-	"github.com/kmsd/kmsd/kms"
-	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire/admin"
 )
-
-// steppedClock is a wall clock that moves only when the test says so.
-type steppedClock struct {
-	began time.Time
-	ahead atomic.Int64
-}
-
-func (c *steppedClock) Boot() time.Duration { return time.Hour + time.Since(c.began) }
-func (c *steppedClock) Wall() time.Time     { return c.began.Add(time.Duration(c.ahead.Load())) }
-
-// A backupNode is a cluster of one node whose schedule of backups the test runs.
-type backupNode struct {
-	adminNode
-	t        *testing.T
-	clock    *steppedClock
-	schedule backupSchedule
-}
-
-// backupSettings returns the settings of a new node, with a regular backup every 20 minutes, kept for 30.
-func backupSettings(t *testing.T, dir string) *config.Config {
-	t.Helper()
-	home := t.TempDir()
-	c := &config.Config{
-		Data: filepath.Join(home, "data"), Seal: "file:" + filepath.Join(home, "seal.key"), SealOnSameDisk: true,
-		Cluster: config.Cluster{Listen: testport.Addr(t)}, Metrics: config.Metrics{Listen: "127.0.0.1:0"},
-		API:    config.API{Listen: []string{"127.0.0.1:0"}, Advertise: "localhost:9400", AddressShare: 50},
-		Backup: config.Backup{Dir: dir, Every: 20 * time.Minute, Keep: 30 * time.Minute, Within: 5 * time.Minute},
-	}
-	if err := c.Finalize(); err != nil {
-		t.Fatal(err)
-	}
-	return c
-}
-
-// firstNode creates the node's seal and describes the node for a new cluster.
-func firstNode(t *testing.T, c *config.Config) cluster.InitNode {
-	t.Helper()
-	sealer, err := c.OpenSeal(t.Context(), true)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return cluster.InitNode{DataDir: c.Data, Seal: sealer, Advertise: c.Cluster.Advertise, APIAddress: c.API.Advertise}
-}
-
-// initCluster creates a cluster, as kmsd init does, and returns its recovery identity.
-func initCluster(t *testing.T, c *config.Config) *age.X25519Identity {
-	t.Helper()
-	recovery, err := age.GenerateX25519Identity()
-	if err != nil {
-		t.Fatal(err)
-	}
-	now := time.Now()
-	_, err = cluster.Init(t.Context(), cluster.InitConfig{
-		Nodes: []cluster.InitNode{firstNode(t, c)}, Now: now,
-		Genesis: func(g *fsm.Genesis, keyring *kmscrypto.Keyring) error {
-			g.RecoveryRecipient = recovery.Recipient().String()
-			return AddOperator(g, keyring, "123456789012", NewCredential(), now)
-		},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return recovery
-}
-
-func readBackup(t *testing.T, path string) *backup.File {
-	t.Helper()
-	data, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	file, err := backup.Read(bytes.NewReader(data))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return file
-}
-
-// initFromBackup creates a cluster from a backup, as kmsd init --from-backup does.
-func initFromBackup(t *testing.T, c *config.Config, file *backup.File, recovery *age.X25519Identity) {
-	t.Helper()
-	root, err := file.Root(recovery)
-	if err != nil {
-		t.Fatal(err)
-	}
-	machine, keyring, err := file.OpenWith(root)
-	if err == nil {
-		err = NoteOrigin(machine, file.Header.Created, time.Now())
-	}
-	if err == nil {
-		_, err = cluster.InitRestored(t.Context(), cluster.RestoredConfig{Node: firstNode(t, c), State: machine, Keyring: keyring, Now: time.Now()})
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-// openBackupNode opens an initialized node.
-func openBackupNode(t *testing.T, c *config.Config) *backupNode {
-	t.Helper()
-	cfg, err := NewConfig(t.Context(), c, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	cfg.Registry = prometheus.NewRegistry()
-	clock := &steppedClock{began: time.Now()}
-	cfg.Clock, cfg.AdminSocket, cfg.ReserveDisk = clock, "", false
-	m, err := Open(t.Context(), cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
-		defer cancel()
-		if err := m.Stop(ctx); err != nil {
-			t.Error(err)
-		}
-	})
-	m.cluster.Serve(cluster.Handlers{Execute: m.service.Execute, Lead: m.service.Lead, Erased: m.evictSecrets})
-	until(t, "the node leads", func() bool { return m.cluster.Status().Leads && m.service.Ready(t.Context()) == nil })
-	return &backupNode{adminNode: adminNode{m}, t: t, clock: clock, schedule: backupSchedule{n: adminNode{m}}}
-}
-
-func startBackupNode(t *testing.T, dir string) *backupNode {
-	t.Helper()
-	c := backupSettings(t, dir)
-	initCluster(t, c)
-	return openBackupNode(t, c)
-}
-
-// pass advances the clock by d, running the backup schedule at its usual interval.
-func (n *backupNode) pass(d time.Duration) {
-	for ; d > 0; d -= backupCheckInterval {
-		n.clock.ahead.Add(int64(backupCheckInterval))
-		n.unbacked()
-		n.schedule.check(n.t.Context())
-	}
-}
-
-func (n *backupNode) createKey() {
-	n.t.Helper()
-	id, now := service.NewUUID(), n.clock.Wall().UnixMilli()
-	material := strings.Repeat("ab", 32)
-	cmd, err := fsm.NewCommand(fsm.ReqKey{}, fsm.Meta{Time: now}, fsm.CreateKey{
-		Key: fsm.Key{
-			Account: n.cluster.Status().OperatorAccount, Region: testRegion, ID: id, Created: now, Spec: kms.SymmetricDefault,
-			Usage: kms.EncryptDecrypt, Origin: kms.OriginKMS, Manager: kms.ManagerCustomer, State: kms.Enabled,
-			PolicyHash: sha256.Sum256([]byte("{}")), CurrentMaterial: material,
-		},
-		Material: &fsm.Material{KeyID: id, ID: material, Created: now, Sealed: []byte("sealed")}, Policy: "{}",
-	})
-	if err == nil {
-		_, _, err = n.cluster.Propose(n.t.Context(), cmd)
-	}
-	if err != nil {
-		n.t.Fatal(err)
-	}
-}
-
-// files returns the names of the cluster's regular and extra backups, the newest first.
-func (n *backupNode) files() (regular, extra []string) {
-	n.t.Helper()
-	r, err := n.beginRound(n.t.Context())
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	for _, b := range r.own {
-		if b.extra == 0 {
-			regular = append(regular, r.names.name(b))
-		} else {
-			extra = append(extra, r.names.name(b))
-		}
-	}
-	return regular, extra
-}
-
-func (n *backupNode) wantFiles(when string, regulars, extras int) (regular, extra []string) {
-	n.t.Helper()
-	if regular, extra = n.files(); len(regular) != regulars || len(extra) != extras {
-		n.t.Fatalf("%s: there are %q and %q, want %d regular and %d extra backups", when, regular, extra, regulars, extras)
-	}
-	return regular, extra
-}
-
-// want checks the number of keys in no backup, and matches each backup warning against a substring.
-func (n *backupNode) want(when string, unbacked int, warnings ...string) {
-	n.t.Helper()
-	var s admin.GetStatusResponse
-	n.addBackupStatus(&s)
-	if *s.Unbacked != (admin.KeyCount{Keys: unbacked, KeyMaterials: unbacked}) || !slices.EqualFunc(s.Warnings, warnings, strings.Contains) {
-		n.t.Fatalf("%s: in no backup are %+v with the warnings %q, want %d and %q", when, *s.Unbacked, s.Warnings, unbacked, warnings)
-	}
-}
 
 const onOwnDisks = "exist only on the nodes' own disks"
 
 // Extra backups replace only each other, and neither postpone nor displace regular ones.
 func TestExtraBackups(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	n := startBackupNode(t, dir)
-	n.pass(4 * time.Minute)
-	first, _ := n.wantFiles("without keys", 1, 0)
-	n.want("without keys", 0)
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		n := startBackupNode(t, dir)
+		n.pass(4 * time.Minute)
+		first, _ := n.wantFiles("without keys", 1, 0)
+		n.want("without keys", 0)
 
-	var previous string
-	for keys := 1; keys <= 2; keys++ {
-		n.createKey()
-		n.want("with a new key", 1, onOwnDisks)
-		n.pass(3 * time.Minute)
-		n.want("three minutes later", 0, onOwnDisks)
-		regular, extra := n.wantFiles("three minutes later", 1, 1)
-		h := readBackup(t, filepath.Join(dir, extra[0])).Header
-		if h.Keys != keys || regular[0] != first[0] || extra[0] == previous {
-			t.Fatalf("with %d keys there are %q and %q: %+v", keys, regular, extra, h)
+		var previous string
+		for keys := 1; keys <= 2; keys++ {
+			n.createKey()
+			n.want("with a new key", 1, onOwnDisks)
+			n.pass(3 * time.Minute)
+			n.want("three minutes later", 0, onOwnDisks)
+			regular, extra := n.wantFiles("three minutes later", 1, 1)
+			h := readBackup(t, filepath.Join(dir, extra[0])).Header
+			if h.Keys != keys || regular[0] != first[0] || extra[0] == previous {
+				t.Fatalf("with %d keys there are %q and %q: %+v", keys, regular, extra, h)
+			}
+			previous = extra[0]
 		}
-		previous = extra[0]
-	}
-	n.pass(11 * time.Minute)
-	if _, extra := n.wantFiles("after backup.every", 2, 1); extra[0] != previous {
-		t.Errorf("%s was made without a new key", extra[0])
-	}
-	n.pass(10 * time.Minute)
-	n.wantFiles("after backup.keep", 1, 1)
-	n.pass(8 * time.Minute)
-	n.wantFiles("when the extra backup is older than backup.keep", 1, 0)
+		n.pass(11 * time.Minute)
+		if _, extra := n.wantFiles("after backup.every", 2, 1); extra[0] != previous {
+			t.Errorf("%s was made without a new key", extra[0])
+		}
+		n.pass(10 * time.Minute)
+		n.wantFiles("after backup.keep", 1, 1)
+		n.pass(8 * time.Minute)
+		n.wantFiles("when the extra backup is older than backup.keep", 1, 0)
+	})
 }
 
 // With a bucket that works there is never a warning. When it fails, the last extra backup stays,
@@ -311,83 +107,89 @@ func (w blockedWriter) Write([]byte) (int, error) {
 // of callers do not block each other.
 func TestExport(t *testing.T) {
 	t.Parallel()
-	n := startBackupNode(t, t.TempDir())
-	n.createKey()
-	if err := n.Export(io.Discard, n.cluster.State()); err != nil || n.lastBackup() != 0 {
-		t.Fatalf("after an export the last backup is of %v: %v", n.lastBackup(), err)
-	}
-	n.want("after an export", 1)
+	synctest.Test(t, func(t *testing.T) {
+		n := startBackupNode(t, t.TempDir())
+		n.createKey()
+		if err := n.Export(io.Discard, n.cluster.State()); err != nil || n.lastBackup() != 0 {
+			t.Fatalf("after an export the last backup is of %v: %v", n.lastBackup(), err)
+		}
+		n.want("after an export", 1)
 
-	w, done := blockedWriter{make(chan struct{}, 1), make(chan struct{})}, make(chan error, 2)
-	go func() { done <- n.encodeBackup(w, n.cluster.State()) }() // as an automatic backup does
-	<-w.began
-	go func() { done <- n.Backup(w, n.cluster.State()) }()
-	select {
-	case <-w.began:
-	case err := <-done:
-		t.Fatalf("a backup beside an automatic one: %v", err)
-	}
-	n.pass(backupCheckInterval)
-	n.wantFiles("beside a slow caller", 1, 0)
-	close(w.release)
-	if first, second := <-done, <-done; !errors.Is(first, net.ErrClosed) || !errors.Is(second, net.ErrClosed) {
-		t.Errorf("the backups ended with %v and %v", first, second)
-	}
-	n.want("after the caller has failed", 0, onOwnDisks)
+		w, done := blockedWriter{make(chan struct{}, 1), make(chan struct{})}, make(chan error, 2)
+		go func() { done <- n.encodeBackup(w, n.cluster.State()) }() // as an automatic backup does
+		<-w.began
+		go func() { done <- n.Backup(w, n.cluster.State()) }()
+		select {
+		case <-w.began:
+		case err := <-done:
+			t.Fatalf("a backup beside an automatic one: %v", err)
+		}
+		n.pass(backupCheckInterval)
+		n.wantFiles("beside a slow caller", 1, 0)
+		close(w.release)
+		if first, second := <-done, <-done; !errors.Is(first, net.ErrClosed) || !errors.Is(second, net.ErrClosed) {
+			t.Errorf("the backups ended with %v and %v", first, second)
+		}
+		n.want("after the caller has failed", 0, onOwnDisks)
+	})
 }
 
 func TestUnbackedMetrics(t *testing.T) {
 	t.Parallel()
-	n := startBackupNode(t, "")
-	n.createKey()
-	families, err := n.cfg.Registry.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
-	got := map[string]float64{}
-	for _, f := range families {
-		got[f.GetName()] = f.GetMetric()[0].GetGauge().GetValue()
-	}
-	for _, name := range []string{"kmsd_cluster_unbacked_keys", "kmsd_cluster_unbacked_key_materials"} {
-		if got[name] != 1 {
-			t.Errorf("%s is %v, want 1", name, got[name])
+	synctest.Test(t, func(t *testing.T) {
+		n := startBackupNode(t, "")
+		n.createKey()
+		families, err := n.cfg.Registry.Gather()
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
+		got := map[string]float64{}
+		for _, f := range families {
+			got[f.GetName()] = f.GetMetric()[0].GetGauge().GetValue()
+		}
+		for _, name := range []string{"kmsd_cluster_unbacked_keys", "kmsd_cluster_unbacked_key_materials"} {
+			if got[name] != 1 {
+				t.Errorf("%s is %v, want 1", name, got[name])
+			}
+		}
+	})
 }
 
 // A cluster and two that were made from one of its backups share a directory. Each makes its own
 // backups and removes no other's. Only the first owns the files without a series.
 func TestClustersShareBackupDir(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	c := backupSettings(t, dir)
-	recovery := initCluster(t, c)
-	original := openBackupNode(t, c)
-	original.pass(backupCheckInterval)
-	first, _ := original.wantFiles("at first", 1, 0)
-	unnamed := filepath.Join(dir, "kmsd-"+original.cluster.ClusterID()[:8]+"-20200101T000000Z.backup")
-	if err := os.WriteFile(unnamed, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	for range 2 {
-		other := backupSettings(t, dir)
-		initFromBackup(t, other, readBackup(t, filepath.Join(dir, first[0])), recovery)
-		restored := openBackupNode(t, other)
-		restored.pass(backupCheckInterval)
-		restored.wantFiles("in a restored cluster", 1, 0)
-		restored.want("in a restored cluster", 0, "has 1 backup older than backup.keep, up to "+filepath.Base(unnamed), "RETIRED recovery identity")
-		restored.pass(31 * time.Minute)
-	}
-	if entries, err := os.ReadDir(dir); err != nil || len(entries) != 4 {
-		t.Fatalf("the directory has %v, want a backup of each cluster and the unnamed one: %v", entries, err)
-	}
-	original.pass(31 * time.Minute)
-	if _, err := os.Stat(unnamed); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("the original cluster has not removed its old backup: %v", err)
-	}
-	if entries, err := os.ReadDir(dir); err != nil || len(entries) != 3 {
-		t.Errorf("the directory has %v, want a backup of each cluster: %v", entries, err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		c := backupSettings(t, dir)
+		recovery := initCluster(t, c)
+		original := openBackupNode(t, c)
+		original.pass(backupCheckInterval)
+		first, _ := original.wantFiles("at first", 1, 0)
+		unnamed := filepath.Join(dir, "kmsd-"+original.cluster.ClusterID()[:8]+"-19990101T000000Z.backup")
+		if err := os.WriteFile(unnamed, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		for range 2 {
+			other := backupSettings(t, dir)
+			initFromBackup(t, other, readBackup(t, filepath.Join(dir, first[0])), recovery)
+			restored := openBackupNode(t, other)
+			restored.pass(backupCheckInterval)
+			restored.wantFiles("in a restored cluster", 1, 0)
+			restored.want("in a restored cluster", 0, "has 1 backup older than backup.keep, up to "+filepath.Base(unnamed), "RETIRED recovery identity")
+			restored.pass(31 * time.Minute)
+		}
+		if entries, err := os.ReadDir(dir); err != nil || len(entries) != 4 {
+			t.Fatalf("the directory has %v, want a backup of each cluster and the unnamed one: %v", entries, err)
+		}
+		original.pass(31 * time.Minute)
+		if _, err := os.Stat(unnamed); !errors.Is(err, os.ErrNotExist) {
+			t.Errorf("the original cluster has not removed its old backup: %v", err)
+		}
+		if entries, err := os.ReadDir(dir); err != nil || len(entries) != 3 {
+			t.Errorf("the directory has %v, want a backup of each cluster: %v", entries, err)
+		}
+	})
 }
 
 func TestBackupNames(t *testing.T) {
@@ -435,27 +237,31 @@ func TestExtraBackupOfSlowClock(t *testing.T) {
 
 func TestBackupDirInsideDataDir(t *testing.T) {
 	t.Parallel()
-	c := backupSettings(t, "")
-	c.Backup.Dir = c.Data
-	initCluster(t, c)
-	running := openBackupNode(t, c)
-	running.pass(backupCheckInterval)
-	running.want("in a running node", 0, "backup.dir is inside the data directory")
+	synctest.Test(t, func(t *testing.T) {
+		c := backupSettings(t, "")
+		c.Backup.Dir = c.Data
+		initCluster(t, c)
+		running := openBackupNode(t, c)
+		running.pass(backupCheckInterval)
+		running.want("in a running node", 0, "backup.dir is inside the data directory")
+	})
 }
 
 // A cluster of version 5 cannot record what a manual backup contains, so no backup could clear a
 // warning. It therefore warns only if there has never been a backup.
 func TestUnbackedAtVersion5(t *testing.T) {
 	t.Parallel()
-	n := startBackupNode(t, "")
-	n.createKey()
-	for lastBackup, warnings := range map[int64]int{0: 1, 1: 0} {
-		var s admin.GetStatusResponse
-		n.reportUnbacked(&fsm.Cluster{ClusterVersion: 5, LastBackup: lastBackup}, &s)
-		if s.Unbacked.Keys != 1 || s.OnlyOnNodes != nil || len(s.Warnings) != warnings {
-			t.Errorf("with the last backup at %d: %+v, %+v, %q", lastBackup, s.Unbacked, s.OnlyOnNodes, s.Warnings)
+	synctest.Test(t, func(t *testing.T) {
+		n := startBackupNode(t, "")
+		n.createKey()
+		for lastBackup, warnings := range map[int64]int{0: 1, 1: 0} {
+			var s admin.GetStatusResponse
+			n.reportUnbacked(&fsm.Cluster{ClusterVersion: 5, LastBackup: lastBackup}, &s)
+			if s.Unbacked.Keys != 1 || s.OnlyOnNodes != nil || len(s.Warnings) != warnings {
+				t.Errorf("with the last backup at %d: %+v, %+v, %q", lastBackup, s.Unbacked, s.OnlyOnNodes, s.Warnings)
+			}
 		}
-	}
+	})
 }
 
 // An extra backup from before a restore, or from before the node's disk was rolled back, may have

@@ -15,6 +15,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
+
+	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
 // BenchmarkCall measures a call from the parsed headers to the response, without the network, to
@@ -34,7 +36,7 @@ func BenchmarkCall(b *testing.B) {
 		}
 	}()
 	root := aws.Credentials{AccessKeyID: c.Root.ID, SecretAccessKey: c.Root.Secret}
-	client := awskms.New(awskms.Options{BaseEndpoint: aws.String(c.Endpoint(0)), Region: testRegion, Credentials: aws.CredentialsProviderFunc(
+	client := awskms.New(awskms.Options{BaseEndpoint: aws.String(c.Endpoint(0)), Region: testkit.Region, Credentials: aws.CredentialsProviderFunc(
 		func(context.Context) (aws.Credentials, error) { return root, nil })})
 	made, err := client.CreateKey(b.Context(), &awskms.CreateKeyInput{})
 	if err != nil {
@@ -54,7 +56,7 @@ func BenchmarkCall(b *testing.B) {
 			r.Header.Set("X-Amz-Target", "TrentService."+name)
 			r.Header.Set("Content-Type", "application/x-amz-json-1.1")
 			sum := sha256.Sum256([]byte(body))
-			if err := v4.NewSigner().SignHTTP(b.Context(), root, r, hex.EncodeToString(sum[:]), "kms", testRegion, time.Now()); err != nil {
+			if err := v4.NewSigner().SignHTTP(b.Context(), root, r, hex.EncodeToString(sum[:]), "kms", testkit.Region, time.Now()); err != nil {
 				b.Fatal(err)
 			}
 			r.RemoteAddr, r.ContentLength = "127.0.0.1:1", int64(len(body))

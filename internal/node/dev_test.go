@@ -65,10 +65,3 @@ func get(t *testing.T, client *http.Client, url string) string {
 	check(t, err)
 	return string(body)
 }
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}

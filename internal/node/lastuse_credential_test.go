@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"crypto/sha256"
@@ -14,16 +14,16 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 )
 
-// query makes one signed call of the query protocol through a member and returns the
+// query makes one signed call of the query protocol through a node and returns the
 // answer's status and text; 0 when the connection failed.
-func (c *testCluster) query(m *Node, who aws.Credentials, service, region string, params ...string) (int, string) {
+func (c *testCluster) query(i int, who aws.Credentials, service, region string, params ...string) (int, string) {
 	c.t.Helper()
 	form := url.Values{"Version": {map[string]string{"iam": "2010-05-08", "sts": "2011-06-15"}[service]}, "Action": {params[0]}}
-	for i := 1; i < len(params); i += 2 {
-		form.Set(params[i], params[i+1])
+	for n := 1; n < len(params); n += 2 {
+		form.Set(params[n], params[n+1])
 	}
 	body := form.Encode()
-	r, err := http.NewRequestWithContext(c.t.Context(), http.MethodPost, "http://"+m.cfg.APIListeners[0].Addr().String()+"/", strings.NewReader(body))
+	r, err := http.NewRequestWithContext(c.t.Context(), http.MethodPost, c.Endpoint(i)+"/", strings.NewReader(body))
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -33,7 +33,7 @@ func (c *testCluster) query(m *Node, who aws.Credentials, service, region string
 		c.t.Fatal(err)
 	}
 	r.Close = true
-	answer, err := http.DefaultTransport.RoundTrip(r)
+	answer, err := c.HTTPClient().Do(r)
 	if err != nil {
 		return 0, ""
 	}
@@ -45,13 +45,13 @@ func (c *testCluster) query(m *Node, who aws.Credentials, service, region string
 	return answer.StatusCode, string(text)
 }
 
-// mustQuery is query for a call that must return the given status. It retries while the member is
+// mustQuery is query for a call that must return the given status. It retries while the node is
 // unavailable.
-func (c *testCluster) mustQuery(m *Node, status int, who aws.Credentials, service, region string, params ...string) string {
+func (c *testCluster) mustQuery(i int, status int, who aws.Credentials, service, region string, params ...string) string {
 	c.t.Helper()
 	var text string
-	until(c.t, params[0], func() bool {
-		got, answer := c.query(m, who, service, region, params...)
+	c.Until(params[0], func() bool {
+		got, answer := c.query(i, who, service, region, params...)
 		text = answer
 		if got != status && got != 0 && got < 500 {
 			c.t.Fatalf("%s: got %d %s", params[0], got, answer)
@@ -72,14 +72,14 @@ func element(answer, name string) string {
 	return text
 }
 
-// signs creates a user with an access key, and a role that trusts the user.
-func (c *testCluster) signs(root aws.Credentials) (alice aws.Credentials) {
+// createUser creates a user with an access key, and a role that trusts the user.
+func (c *testCluster) createUser() (alice aws.Credentials) {
 	c.t.Helper()
-	m := c.Nodes[0]
-	c.mustQuery(m, 200, root, "iam", "us-east-1", "CreateUser", "UserName", "alice")
-	made := c.mustQuery(m, 200, root, "iam", "us-east-1", "CreateAccessKey", "UserName", "alice")
-	c.mustQuery(m, 200, root, "iam", "us-east-1", "CreateRole", "RoleName", "App", "AssumeRolePolicyDocument",
-		`{"Statement":{"Effect":"Allow","Principal":{"AWS":"arn:aws:iam::123456789012:user/alice"},"Action":"sts:AssumeRole"}}`)
+	const i = 0
+	c.mustQuery(i, 200, root, "iam", "us-east-1", "CreateUser", "UserName", "alice")
+	made := c.mustQuery(i, 200, root, "iam", "us-east-1", "CreateAccessKey", "UserName", "alice")
+	c.mustQuery(i, 200, root, "iam", "us-east-1", "CreateRole", "RoleName", "App", "AssumeRolePolicyDocument",
+		`{"Statement":{"Effect":"Allow","Principal":{"AWS":"arn:aws:iam::111122223333:user/alice"},"Action":"sts:AssumeRole"}}`)
 	return aws.Credentials{AccessKeyID: element(made, "AccessKeyId"), SecretAccessKey: element(made, "SecretAccessKey")}
 }
 
@@ -88,54 +88,53 @@ func (c *testCluster) signs(root aws.Credentials) (alice aws.Credentials) {
 // does not verify does not count as a use.
 func TestLastSignedReachesEveryNode(t *testing.T) {
 	t.Parallel()
-	c := startWith(t, 100*time.Millisecond)
-	root := aws.Credentials{AccessKeyID: c.Root.ID, SecretAccessKey: c.Root.Secret}
-	alice := c.signs(root)
-	forged := alice
-	forged.SecretAccessKey = strings.Repeat("x", 40)
-	began := time.Now().UTC().Truncate(time.Second)
+	runReporting(t, 100*time.Millisecond, func(t *testing.T, c *testCluster) {
+		alice := c.createUser()
+		forged := alice
+		forged.SecretAccessKey = strings.Repeat("x", 40)
+		began := time.Now().UTC().Truncate(time.Second)
 
-	shown := func(m *Node, action string, params ...string) string {
-		_, answer := c.query(m, root, "iam", "us-east-1", append([]string{action}, params...)...)
-		date, err := time.Parse(time.RFC3339, element(answer, "LastUsedDate"))
-		if err == nil && (date.Before(began) || date.After(time.Now())) {
-			t.Errorf("%s on %v is not of this test", action, date)
+		shown := func(i int, action string, params ...string) string {
+			_, answer := c.query(i, root, "iam", "us-east-1", append([]string{action}, params...)...)
+			date, err := time.Parse(time.RFC3339, element(answer, "LastUsedDate"))
+			if err == nil && (date.Before(began) || date.After(time.Now())) {
+				t.Errorf("%s on %v is outside this test", action, date)
+			}
+			return element(answer, "ServiceName") + " " + element(answer, "Region")
 		}
-		return element(answer, "ServiceName") + " " + element(answer, "Region")
-	}
-	const unused = "N/A N/A"
-	key := func(m *Node) string { return shown(m, "GetAccessKeyLastUsed", "AccessKeyId", alice.AccessKeyID) }
-	role := func(m *Node) string { return shown(m, "GetRole", "RoleName", "App") }
-	everywhere := func(of func(*Node) string, want string) {
-		t.Helper()
-		for _, m := range c.Nodes {
-			until(t, want+" on every node", func() bool { return of(m) == want })
+		const unused = "N/A N/A"
+		key := func(i int) string { return shown(i, "GetAccessKeyLastUsed", "AccessKeyId", alice.AccessKeyID) }
+		role := func(i int) string { return shown(i, "GetRole", "RoleName", "App") }
+		everywhere := func(of func(int) string, want string) {
+			t.Helper()
+			for i := range c.Nodes {
+				c.Until(want+" on every node", func() bool { return of(i) == want })
+			}
 		}
-	}
 
-	everywhere(key, unused)
-	everywhere(role, " ")
-	for _, m := range c.Nodes {
-		c.mustQuery(m, 403, forged, "sts", "eu-west-1", "GetCallerIdentity")
-		until(t, "still no use", func() bool { return key(m) == unused })
-	}
-	for i, region := range []string{"eu-west-1", "eu-west-2", "eu-west-3"} {
-		m := c.Nodes[i]
-		c.mustQuery(m, 200, alice, "sts", region, "GetCallerIdentity")
-		everywhere(key, "sts "+region)
-		c.mustQuery(m, 403, forged, "sts", "us-west-1", "GetCallerIdentity")
-		until(t, "the use that was one", func() bool { return key(m) == "sts "+region })
-		c.mustQuery(m, 403, alice, "iam", "us-east-1", "GetUser", "UserName", "alice")
-		everywhere(key, "iam us-east-1")
-	}
+		everywhere(key, unused)
+		everywhere(role, " ")
+		for i := range c.Nodes {
+			c.mustQuery(i, 403, forged, "sts", "eu-west-1", "GetCallerIdentity")
+			c.Until("still no use", func() bool { return key(i) == unused })
+		}
+		for i, region := range []string{"eu-west-1", "eu-west-2", "eu-west-3"} {
+			c.mustQuery(i, 200, alice, "sts", region, "GetCallerIdentity")
+			everywhere(key, "sts "+region)
+			c.mustQuery(i, 403, forged, "sts", "us-west-1", "GetCallerIdentity")
+			c.Until("the last valid use", func() bool { return key(i) == "sts "+region })
+			c.mustQuery(i, 403, alice, "iam", "us-east-1", "GetUser", "UserName", "alice")
+			everywhere(key, "iam us-east-1")
+		}
 
-	made := c.mustQuery(c.Nodes[1], 200, alice, "sts", "eu-west-1", "AssumeRole", "RoleArn", "arn:aws:iam::123456789012:role/App", "RoleSessionName", "ci")
-	session := aws.Credentials{AccessKeyID: element(made, "AccessKeyId"), SecretAccessKey: element(made, "SecretAccessKey"), SessionToken: element(made, "SessionToken")}
-	everywhere(key, "sts eu-west-1")
-	everywhere(role, " ")
-	c.mustQuery(c.Nodes[2], 200, session, "sts", "ap-south-1", "GetCallerIdentity")
-	everywhere(role, " ap-south-1")
-	c.mustQuery(c.Nodes[0], 403, session, "iam", "us-east-1", "ListRoles")
-	everywhere(role, " us-east-1")
-	everywhere(key, "sts eu-west-1")
+		made := c.mustQuery(1, 200, alice, "sts", "eu-west-1", "AssumeRole", "RoleArn", "arn:aws:iam::111122223333:role/App", "RoleSessionName", "ci")
+		session := aws.Credentials{AccessKeyID: element(made, "AccessKeyId"), SecretAccessKey: element(made, "SecretAccessKey"), SessionToken: element(made, "SessionToken")}
+		everywhere(key, "sts eu-west-1")
+		everywhere(role, " ")
+		c.mustQuery(2, 200, session, "sts", "ap-south-1", "GetCallerIdentity")
+		everywhere(role, " ap-south-1")
+		c.mustQuery(0, 403, session, "iam", "us-east-1", "ListRoles")
+		everywhere(role, " us-east-1")
+		everywhere(key, "sts eu-west-1")
+	})
 }

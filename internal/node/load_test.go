@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"context"
@@ -9,11 +9,14 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 	"github.com/aws/smithy-go"
+
+	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
 // An outcome is what a client knows about a call.
@@ -58,6 +61,10 @@ type load struct {
 	workers []*worker
 }
 
+// thinkTime is a worker's delay between calls. It limits the number of calls that are refused
+// during an election.
+const thinkTime = 5 * time.Millisecond
+
 // workersPerLoad is how many calls are in flight at a time.
 const workersPerLoad = 6
 
@@ -65,8 +72,8 @@ func (c *testCluster) startLoad() *load {
 	ctx, cancel := context.WithCancel(context.Background())
 	l := &load{t: c.t, cluster: c, stop: cancel}
 	l.phase.Store(&phase{})
-	for _, m := range c.Nodes {
-		l.clients = append(l.clients, c.client(m))
+	for i := range c.Nodes {
+		l.clients = append(l.clients, c.client(i))
 	}
 	for i := range workersPerLoad {
 		w := &worker{load: l, number: i, rand: rand.New(rand.NewPCG(7, uint64(i))), aliases: map[string]string{}}
@@ -86,7 +93,7 @@ func (l *load) next() *phase {
 // await waits until p has n acknowledged reads and n acknowledged writes.
 func (l *load) await(p *phase, n int64) {
 	l.t.Helper()
-	until(l.t, "acknowledged calls", func() bool { return p.writes.Load() >= n && p.reads.Load() >= n })
+	l.cluster.Until("acknowledged calls", func() bool { return p.writes.Load() >= n && p.reads.Load() >= n })
 }
 
 // end stops the workers and waits for them.
@@ -99,9 +106,9 @@ func (l *load) end() {
 type record struct {
 	id      string
 	enabled bool
-	// open is set if the outcome of a write to the key is unknown. The key is not touched after
+	// uncertain is set if the outcome of a write to the key is unknown. The key is not touched after
 	// that, and either state is correct.
-	open bool
+	uncertain bool
 }
 
 // A worker belongs to one goroutine until the load has ended.
@@ -118,22 +125,23 @@ type worker struct {
 func (w *worker) run(ctx context.Context) {
 	for ctx.Err() == nil && !w.load.t.Failed() {
 		client := w.load.clients[w.rand.IntN(len(w.load.clients))]
-		call, cancel := context.WithTimeout(context.Background(), waitTimeout) // a call in flight is allowed to finish
+		call, cancel := context.WithTimeout(context.Background(), testkit.Patience) // a call in flight is allowed to finish
 		switch dice := w.rand.IntN(10); {
 		case len(w.keys) == 0 || dice < 2:
 			w.create(call, client)
 		case dice < 4:
-			w.name(call, client, w.any())
+			w.createAlias(call, client, w.anyKey())
 		case dice < 7:
-			w.toggle(call, client, w.any())
+			w.toggle(call, client, w.anyKey())
 		default:
-			w.encrypt(call, client, w.any())
+			w.encrypt(call, client, w.anyKey())
 		}
 		cancel()
+		time.Sleep(thinkTime)
 	}
 }
 
-func (w *worker) any() *record { return w.keys[w.rand.IntN(len(w.keys))] }
+func (w *worker) anyKey() *record { return w.keys[w.rand.IntN(len(w.keys))] }
 
 // wrote counts a write and returns its outcome. A definitive error is always a failure, because all
 // of the worker's calls are valid.
@@ -158,7 +166,7 @@ func (w *worker) create(ctx context.Context, client *awskms.Client) {
 	}
 }
 
-func (w *worker) name(ctx context.Context, client *awskms.Client, key *record) {
+func (w *worker) createAlias(ctx context.Context, client *awskms.Client, key *record) {
 	w.named++
 	name := fmt.Sprintf("alias/load/%d/%d", w.number, w.named)
 	_, err := client.CreateAlias(ctx, &awskms.CreateAliasInput{AliasName: &name, TargetKeyId: &key.id})
@@ -172,7 +180,7 @@ func (w *worker) name(ctx context.Context, client *awskms.Client, key *record) {
 }
 
 func (w *worker) toggle(ctx context.Context, client *awskms.Client, key *record) {
-	if key.open {
+	if key.uncertain {
 		return
 	}
 	var err error
@@ -185,7 +193,7 @@ func (w *worker) toggle(ctx context.Context, client *awskms.Client, key *record)
 	case acknowledged:
 		key.enabled = !key.enabled
 	case unknown:
-		key.open = true
+		key.uncertain = true
 	}
 }
 
@@ -197,7 +205,7 @@ func (w *worker) encrypt(ctx context.Context, client *awskms.Client, key *record
 	case o == refused || o == unknown:
 	case o == denied && !errors.As(err, &disabled):
 		w.load.t.Errorf("Encrypt: %v", err)
-	case !key.open && (o == acknowledged) != key.enabled:
+	case !key.uncertain && (o == acknowledged) != key.enabled:
 		w.load.t.Errorf("Encrypt under a key that was acknowledged as enabled: %t: %v", key.enabled, err)
 	default:
 		w.load.phase.Load().reads.Add(1)
@@ -212,7 +220,7 @@ func (l *load) check(client *awskms.Client) {
 		acked, lost = acked+len(w.keys), lost+w.lost
 		for _, key := range w.keys {
 			want := map[bool]types.KeyState{true: types.KeyStateEnabled, false: types.KeyStateDisabled}[key.enabled]
-			if got, err := describe(client, key.id); err != nil || got.KeyState != want && !key.open {
+			if got, err := describe(client, key.id); err != nil || got.KeyState != want && !key.uncertain {
 				l.t.Errorf("the acknowledged key %s: %v, %v, want %s", key.id, got, err, want)
 			}
 		}
@@ -231,12 +239,12 @@ func (l *load) check(client *awskms.Client) {
 		listed += len(page.Keys)
 	}
 	if listed < acked || listed > acked+lost {
-		l.t.Errorf("%d keys exist; %d were acknowledged and of %d nobody knew", listed, acked, lost)
+		l.t.Errorf("%d keys exist; %d were acknowledged and %d had an unknown outcome", listed, acked, lost)
 	}
 }
 
 func describe(client *awskms.Client, id string) (*types.KeyMetadata, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Patience)
 	defer cancel()
 	out, err := client.DescribeKey(ctx, &awskms.DescribeKeyInput{KeyId: &id})
 	if err != nil {
@@ -252,55 +260,31 @@ const callsBefore, callsAfter = 40, 40
 // the whole node, as when "kmsd dev" exits, or only the Raft member while the API keeps running.
 func TestLeaderStopsUnderLoad(t *testing.T) {
 	t.Parallel()
-	for name, stop := range map[string]func(context.Context, *Node) error{
-		"cleanly":    func(ctx context.Context, m *Node) error { return m.Stop(ctx) },
-		"node alone": func(ctx context.Context, m *Node) error { return m.cluster.Close(ctx) },
+	for name, stop := range map[string]func(c *testCluster, i int){
+		"whole node":       func(c *testCluster, i int) { c.Stop(i) },
+		"Raft member only": func(c *testCluster, i int) { check(c.t, c.Nodes[i].Close(c.t.Context())) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := startTest(t)
-			l := c.startLoad()
-			defer l.end()
-			l.await(l.phase.Load(), callsBefore)
-			lead := c.leader()
-			during := l.next()
-			ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
-			defer cancel()
-			if err := stop(ctx, c.Nodes[lead]); err != nil {
-				t.Errorf("stopping the leader: %v", err)
-			}
-			after := l.next()
-			l.await(after, callsAfter)
-			l.end()
-			t.Logf("acknowledged during the stop: %d writes and %d reads", during.writes.Load(), during.reads.Load())
-			if during.writes.Load()+during.reads.Load() == 0 {
-				t.Error("the run proves nothing: no call was acknowledged during the stop")
-			}
-			c.checkSurvivors(l, lead)
+			run(t, func(t *testing.T, c *testCluster) {
+				l := c.startLoad()
+				defer l.end()
+				l.await(l.phase.Load(), callsBefore)
+				leader := c.Leader()
+				during := l.next()
+				stop(c, leader)
+				l.await(l.next(), callsAfter)
+				l.end()
+				if during.writes.Load()+during.reads.Load() == 0 {
+					t.Error("the run proves nothing: no call was acknowledged during the stop")
+				}
+				c.Stop(leader)
+				c.Ready()
+				for _, i := range c.Running() {
+					l.check(c.client(i))
+				}
+				c.CheckDigests()
+			})
 		})
-	}
-}
-
-// checkSurvivors checks the nodes other than the one that was stopped.
-func (c *testCluster) checkSurvivors(l *load, stopped int) {
-	c.t.Helper()
-	var survivors []*Node
-	for i, m := range c.Nodes {
-		if i == stopped {
-			continue
-		}
-		survivors = append(survivors, m)
-		l.check(c.patientClient(m))
-	}
-	var digests [2][32]byte
-	until(c.t, "equal indexes", func() bool {
-		var indexes [2]uint64
-		for i, m := range survivors {
-			indexes[i], digests[i] = m.cluster.Digest()
-		}
-		return indexes[0] == indexes[1]
-	})
-	if digests[0] != digests[1] {
-		c.t.Error("the remaining nodes have different states at the same index")
 	}
 }

@@ -1,22 +1,39 @@
-package node
+package node_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
+)
 
 // TestRatesOnEveryNode checks that a rate limit set through one node applies on every node. Writes
 // are counted once for the cluster, and reads per node.
 func TestRatesOnEveryNode(t *testing.T) {
-	c := startTest(t)
-	for attempt := range 20 {
-		leader := c.leader()
-		term := c.Nodes[leader].cluster.Status().Term
-		reads, writes, answered := c.countPassed(leader, attempt)
-		if reads == len(c.Nodes) && writes == 1 {
-			return
+	t.Parallel()
+	run(t, func(t *testing.T, c *testCluster) {
+		follower := (c.Leader() + 1) % len(c.Nodes)
+		c.admin(follower, "SetConfig", `{"throttle":"custom","rates":{"ListKeys":0.01,"CreateAlias":0.01}}`, &obj{})
+		var reads, writes int
+		count := func(passed *int, err error) {
+			switch code := errorCode(err); {
+			case err == nil, code == "NotFoundException":
+				*passed++
+			case code != "ThrottlingException":
+				t.Fatal(err)
+			}
 		}
-		// A new leader, or a node that was restored, starts counting from zero.
-		if now := c.Nodes[leader].cluster.Status(); answered && now.Leads && now.Term == term {
-			t.Fatalf("%d reads and %d writes passed, want %d and 1", reads, writes, len(c.Nodes))
+		alias := &awskms.CreateAliasInput{AliasName: aws.String("alias/x"), TargetKeyId: aws.String("1234abcd-12ab-34cd-56ef-1234567890ab")}
+		for i := range c.Nodes {
+			for range 3 {
+				_, err := c.client(i).ListKeys(t.Context(), &awskms.ListKeysInput{})
+				count(&reads, err)
+				_, err = c.client(i).CreateAlias(t.Context(), alias)
+				count(&writes, err)
+			}
 		}
-	}
-	t.Fatal("the cluster is never calm")
+		if reads != len(c.Nodes) || writes != 1 {
+			t.Errorf("%d reads and %d writes passed, want %d and 1", reads, writes, len(c.Nodes))
+		}
+	})
 }

@@ -1,31 +1,23 @@
 package iamapi_test
 
 import (
-	"context"
 	"crypto/sha256"
-	"log/slog"
 	"testing"
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/testcluster"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
-	"github.com/kmsd/kmsd/service/iamapi"
-	"github.com/kmsd/kmsd/webidentity"
 )
 
 // Every node accepts a provider's token, and the provider is contacted once for all of them.
 func TestNodesAskProviderOnce(t *testing.T) {
 	t.Parallel()
-	c := testkit.StartClusterWith(t, 3, func(n *testkit.ClusterNode, cfg *service.Config) {
-		log := slog.New(slog.DiscardHandler)
-		source := testkit.NewKeySource(log, time.Now)
-		tokens := webidentity.NewVerifier(webidentity.Config{
-			Ask: func(ctx context.Context, question []byte) ([]byte, error) { return n.Service.AskLeader(ctx, question) }, Logger: log, Now: time.Now,
-		})
-		cfg.Answer, cfg.Rows = source.Answer, append(cfg.Rows, iamapi.Rows(iamapi.Config{Keyring: n.Keyring(), WebIdentity: tokens})...)
-	})
+	c := testcluster.Start(t, testcluster.Options{RealSockets: true, AdjustPipeline: func(cfg *service.Config) {
+		cfg.Answer = testkit.NewKeySource(cfg.Logger, cfg.Now).Answer // allows loopback, and waits longer
+	}})
 	issuer := testkit.NewIssuer(t)
 	trust := `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"Federated":"arn:aws:iam::111122223333:oidc-provider/` + issuer.Name + `"},"Action":"sts:AssumeRoleWithWebIdentity"}]}`
 	c.Apply(fsm.CreateOpenIDProvider{Provider: fsm.OpenIDProvider{Account: testkit.Account, URL: issuer.Name, ClientIDs: []string{"sts"}, Thumbprints: []string{issuer.Thumbprint}}})

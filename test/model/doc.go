@@ -6,5 +6,5 @@
 // go to random nodes while years pass on a fake clock, and nodes stop, start, change leaders and
 // write snapshots.
 //
-// Trust: a test is its cluster's root user. Nothing here is reachable from outside the machine.
+// Trust: a test is its cluster's root user. The nodes run in virtual time and open no sockets.
 package model

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/testkit"
@@ -120,6 +121,10 @@ func TestGrantsOfOneNode(t *testing.T) {
 // returns.
 func TestGrantsOfNodes(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testGrantsOfNodes)
+}
+
+func testGrantsOfNodes(t *testing.T) {
 	c := startNodes(t)
 	c.Until("the keyring is there", func() bool { return c.Nodes[0].Keyring().Current() != 0 })
 	secret, err := c.Nodes[0].Keyring().Seal(service.SecretPurpose, testkit.OtherKey, []byte("a secret of the tests"))
@@ -129,7 +134,7 @@ func TestGrantsOfNodes(t *testing.T) {
 	c.Apply(fsm.CreateAccount{Account: fsm.Account{ID: foreigner, Created: 1, Status: fsm.StatusActive},
 		AccessKey: fsm.AccessKey{ID: testkit.OtherKey, Account: foreigner, Type: kms.PrincipalRoot, UniqueID: foreigner, Status: fsm.StatusActive, Created: 1, SecretTerm: 1, Secret: secret}})
 	playGrants(t, usualSteps, &place{nodes: 3, apply: c.Apply, seal: c.Nodes[0].Keyring().Seal, now: c.now, do: c.DoAs})
-	c.sameDigests()
+	c.CheckDigests()
 }
 
 func playGrants(t *testing.T, steps int, pl *place) {

@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 )
 
 const (
@@ -138,6 +139,10 @@ type importGame struct {
 // on three nodes. KMSD_TEST_SEED repeats the steps of a run.
 func TestImportsOfNodes(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testImportsOfNodes)
+}
+
+func testImportsOfNodes(t *testing.T) {
 	seed := mathrand.Uint64()
 	if s, err := strconv.ParseUint(os.Getenv("KMSD_TEST_SEED"), 10, 64); err == nil {
 		seed = s
@@ -161,7 +166,7 @@ func TestImportsOfNodes(t *testing.T) {
 			return
 		}
 	}
-	g.c.sameDigests()
+	g.c.CheckDigests()
 	t.Log(g.count)
 	if what := g.unproven(); what != "" {
 		t.Errorf("no %s happened", what)

@@ -67,7 +67,7 @@ func (g *importGame) restart() {
 	if err := g.c.Nodes[node].Snapshot(g.t.Context()); err != nil {
 		g.t.Error(err)
 	}
-	g.c.Stop(node)
+	g.c.StopAbruptly(node)
 	g.c.Start(node)
 	g.c.Ready()
 	g.eventually()

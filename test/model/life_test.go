@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -21,6 +22,10 @@ const usualSteps = 120
 // steps of a run.
 func TestLife(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testLife)
+}
+
+func testLife(t *testing.T) {
 	seed, steps := rand.Uint64(), usualSteps
 	if s, err := strconv.ParseUint(os.Getenv("KMSD_TEST_SEED"), 10, 64); err == nil {
 		seed = s
@@ -94,10 +99,10 @@ func (g *game) turn(n int) {
 // play makes a call through any node, while something happens to the cluster, and
 // compares all nodes with the model.
 func (g *game) play(s step, meanwhile func()) {
-	through := pick(g.player, g.c.up()...)
+	through := pick(g.player, g.c.Running()...)
 	var busy sync.WaitGroup
 	if meanwhile != nil {
-		up := slices.DeleteFunc(g.c.up(), func(i int) bool { return i == g.stopped })
+		up := slices.DeleteFunc(g.c.Running(), func(i int) bool { return i == g.stopped })
 		through = pick(g.player, up...)
 		busy.Go(meanwhile)
 	}
@@ -151,7 +156,7 @@ func (g *game) settle(disturbed bool) {
 
 // compare returns how the nodes differ from the model.
 func (g *game) compare() string {
-	up := g.c.up()
+	up := g.c.Running()
 	g.c.learn(up[0], g.w)
 	want := g.w.facts()
 	diffs := make([]string, len(up))
@@ -245,7 +250,7 @@ func (p *player) mostRotated() *key {
 }
 
 func (g *game) snapshot() {
-	for _, i := range g.c.up() {
+	for _, i := range g.c.Running() {
 		g.note("node %d writes a snapshot", i)
 		if err := g.c.Nodes[i].Snapshot(g.t.Context()); err != nil {
 			g.t.Errorf("writing a snapshot on node %d: %v", i, err)
@@ -257,7 +262,7 @@ func (g *game) snapshot() {
 // restart restarts a node, stopping it first if necessary.
 func (g *game) restart(i int) {
 	g.note("node %d starts again", i)
-	g.c.Stop(i)
+	g.c.StopAbruptly(i)
 	g.c.Start(i)
 	g.c.Ready()
 	g.stopped = -1
@@ -284,7 +289,7 @@ func (g *game) stopLeaderUnder(s step) {
 	g.stopped = lead
 	g.note("node %d, which leads, stops", lead)
 	g.count["leaders stopped"]++
-	g.play(s, func() { g.c.Stop(lead) })
+	g.play(s, func() { g.c.StopAbruptly(lead) })
 }
 
 // finish starts stopped nodes and runs all scheduled work. It checks that the nodes have the same
@@ -298,7 +303,7 @@ func (g *game) finish() {
 	if g.t.Failed() {
 		return
 	}
-	g.c.sameDigests()
+	g.c.CheckDigests()
 	g.wantEvents()
 	g.count["deletions"] = len(g.w.keys) - len(g.w.alive())
 	g.count["rotations"] = g.rotations("AUTOMATIC") + g.rotations("ON_DEMAND")

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
@@ -36,6 +37,10 @@ func (c *nodes) newService() testkit.Caller {
 // soon as one has responded.
 func TestFirstUses(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testFirstUses)
+}
+
+func testFirstUses(t *testing.T) {
 	c := startNodes(t)
 	store := c.newService()
 	for round, region := range []string{"us-east-1", "us-west-2", "eu-west-1", "eu-central-1", "ap-south-1", "sa-east-1"} {
@@ -63,7 +68,7 @@ func TestFirstUses(t *testing.T) {
 			})
 		}
 		if stopped >= 0 {
-			c.Stop(stopped)
+			c.StopAbruptly(stopped)
 		}
 		calls.Wait()
 		if stopped >= 0 {
@@ -81,7 +86,7 @@ func TestFirstUses(t *testing.T) {
 	if len(events) != 6 {
 		t.Errorf("%d keys were recorded, want 6", len(events))
 	}
-	c.sameDigests()
+	c.CheckDigests()
 }
 
 // firstUse describes the key through a node, or uses it and opens what it has sealed on

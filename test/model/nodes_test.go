@@ -8,48 +8,56 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/test/testcluster"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service"
 )
 
 type obj = testkit.JSON
 
-// nodes is an in-process cluster of three, with the product's state machines, Raft, mutual TLS,
-// services and audit logs. Only the services' clock is fake. Certificates use the real clock.
+// nodes is a cluster of three whole nodes in virtual time. The request pipelines have a separate
+// clock, so that years can pass for keys while certificates stay valid.
 type nodes struct {
-	*testkit.Cluster
+	*testcluster.Cluster
 	t *testing.T
-	// clock is the services' time, in milliseconds since 1970. It only moves when the test advances
-	// it, and is ahead of the real time.
+	// clock is the pipelines' time, in milliseconds since 1970. It only moves when the test advances
+	// it, and is ahead of the nodes' clocks.
 	clock atomic.Int64
 	// held pauses the leader's scheduled work.
 	held atomic.Bool
 }
 
+// startNodes must be called in a synctest bubble.
 func startNodes(t *testing.T) *nodes {
 	t.Helper()
 	c := &nodes{t: t}
 	c.clock.Store(time.Now().AddDate(1, 0, 0).UnixMilli())
-	c.Cluster = testkit.StartClusterWith(t, 3, func(n *testkit.ClusterNode, cfg *service.Config) {
-		cfg.Cluster, cfg.Now = clockwork{n.Node, c.now}, c.now
-		for _, work := range cfg.Due {
-			work.Find = c.unlessHeld(work.Find)
-		}
+	generateKey := testkit.CycleRSAKeys(3)
+	c.Cluster = testcluster.Start(t, testcluster.Options{
+		AdjustNode:     func(cfg *node.Config) { cfg.GenerateKey = generateKey },
+		AdjustPipeline: c.adjustPipeline,
 	})
 	return c
 }
 
+func (c *nodes) adjustPipeline(cfg *service.Config) {
+	cfg.Cluster, cfg.Now = steppedCluster{cfg.Cluster.(*cluster.Node), c.now}, c.now
+	for _, work := range cfg.Due {
+		work.Find = c.unlessHeld(work.Find)
+	}
+}
+
 func (c *nodes) now() time.Time { return time.UnixMilli(c.clock.Load()).UTC() }
 
-// clockwork is a node whose service uses the fake clock.
-type clockwork struct {
+// steppedCluster is a Raft member that reports the pipelines' time.
+type steppedCluster struct {
 	*cluster.Node
 	now func() time.Time
 }
 
-// Passed returns the test's time once the node knows its members' clocks, which are
-// the machine's.
-func (c clockwork) Passed(ctx context.Context) (time.Time, bool) {
+// Passed returns the pipelines' time once the node knows its members' clocks.
+func (c steppedCluster) Passed(ctx context.Context) (time.Time, bool) {
 	_, ok := c.Node.Passed(ctx)
 	return c.now(), ok
 }
@@ -63,16 +71,6 @@ func (c *nodes) unlessHeld(find func(*fsm.View, int64, int) []*fsm.Key) func(*fs
 	}
 }
 
-// up returns the numbers of the running nodes.
-func (c *nodes) up() (out []int) {
-	for i, n := range c.Nodes {
-		if n.Node != nil {
-			out = append(out, i)
-		}
-	}
-	return out
-}
-
 // call makes a call through a node and returns the answer, or the code and text of the
 // refusal.
 func (c *nodes) call(i int, op string, body obj) (answer obj, code, message string) {
@@ -81,24 +79,6 @@ func (c *nodes) call(i int, op string, body obj) (answer obj, code, message stri
 		return nil, refusal.Code, refusal.Message
 	}
 	return answer, "", ""
-}
-
-// sameDigests waits until the nodes have applied the same and compares what they hold.
-func (c *nodes) sameDigests() {
-	c.t.Helper()
-	digests := map[[32]byte]bool{}
-	c.Until("equal indexes", func() bool {
-		clear(digests)
-		indexes := map[uint64]bool{}
-		for _, n := range c.Nodes {
-			index, digest := n.Digest()
-			indexes[index], digests[digest] = true, true
-		}
-		return len(indexes) == 1
-	})
-	if len(digests) != 1 {
-		c.t.Error("the nodes hold different states at the same index")
-	}
 }
 
 // events returns the events without a request from all nodes' audit logs, by ID. The same event may

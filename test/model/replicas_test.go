@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -33,6 +34,10 @@ type setGame struct {
 // of a run.
 func TestReplicas(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testReplicas)
+}
+
+func testReplicas(t *testing.T) {
 	seed := rand.Uint64()
 	if s, err := strconv.ParseUint(os.Getenv("KMSD_TEST_SEED"), 10, 64); err == nil {
 		seed = s
@@ -55,7 +60,7 @@ func TestReplicas(t *testing.T) {
 			t.Errorf("no %s happened", what)
 		}
 	}
-	c.sameDigests()
+	c.CheckDigests()
 }
 
 func (g *setGame) turn(n int) {
@@ -369,7 +374,7 @@ func (g *setGame) restart() {
 	if err := g.c.Nodes[i].Snapshot(g.t.Context()); err != nil {
 		g.t.Errorf("writing a snapshot on node %d: %v", i, err)
 	}
-	g.c.Stop(i)
+	g.c.StopAbruptly(i)
 	g.c.Start(i)
 	g.c.Ready()
 	g.count["restarts"]++

@@ -2,28 +2,29 @@ package xks_test
 
 import (
 	"bytes"
-	"context"
-	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
 	"io"
-	"log/slog"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/httpapi"
-	"github.com/kmsd/kmsd/iam/sigv4"
+	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/internal/test/testcluster"
 	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/internal/test/testport"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
-	"github.com/kmsd/kmsd/service/kmsapi"
-	"github.com/kmsd/kmsd/wire/xks"
 )
 
 type obj = testkit.JSON
@@ -31,15 +32,15 @@ type obj = testkit.JSON
 // pair is two clusters of three nodes. A key of user's has its external key in holder.
 type pair struct {
 	*testing.T
-	user, holder *testkit.Cluster
-	servers      []*httpapi.Server // of holder's nodes
-	direct       fsm.Route         // to these
-	between      *testkit.Proxy    // the route with injected faults
+	user, holder *testcluster.Cluster
+	network      *memnet.Network
+	direct       fsm.Route      // to holder's XKS listeners
+	between      *testkit.Proxy // the route with injected faults
 	// The ids of the store and of both keys, as requests name them.
 	store, key, external obj
 }
 
-// late is part of the error that holder causes when the machine is so busy that it has no leader.
+// late is part of the error that holder causes while it has no leader.
 const late = "in the time allotted"
 
 func (p *pair) check(err error) {
@@ -49,24 +50,32 @@ func (p *pair) check(err error) {
 	}
 }
 
+func (p *pair) listen() net.Listener {
+	l, err := p.network.Machine(0).Listen("127.0.0.1:0")
+	p.check(err)
+	return l
+}
+
+// xksSettings returns the settings of an XKS listener with the certificate of p.between.
+func (p *pair) xksSettings() config.XKS {
+	cert, dir := p.between.TLS.Certificates[0], p.TempDir()
+	key, err := x509.MarshalPKCS8PrivateKey(cert.PrivateKey)
+	p.check(err)
+	settings := config.XKS{Cert: filepath.Join(dir, "cert.pem"), Key: filepath.Join(dir, "key.pem")}
+	p.check(os.WriteFile(settings.Cert, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Certificate[0]}), 0o600))
+	p.check(os.WriteFile(settings.Key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}), 0o600))
+	return settings
+}
+
 func (p *pair) startHolder() {
-	p.holder = testkit.StartClusterWith(p.T, 3, func(n *testkit.ClusterNode, cfg *service.Config) {
-		fleet := func(context.Context) []xks.Manager { return []xks.Manager{{ID: "1", Model: "kmsd", Health: "ACTIVE"}} }
-		cfg.Rows = append(cfg.Rows, kmsapi.StoreRows(kmsapi.Config{Keyring: n.Keyring(), Materials: crypto.NewMaterialCache(10)}, fleet)...)
-	})
+	settings := p.xksSettings()
+	p.holder = testcluster.Start(p.T, testcluster.Options{Network: p.network, AdjustNode: func(cfg *node.Config) {
+		cfg.XKS, cfg.XKSListener = settings, p.listen()
+	}})
 	p.direct = p.between.Route()
 	p.direct.Addresses = nil
 	for _, n := range p.holder.Nodes {
-		server, err := httpapi.New(httpapi.Config{
-			Backend: httpapi.Wrap(n.Service), Verifier: sigv4.NewVerifier(10), Logger: slog.New(slog.DiscardHandler), Now: n.Clock.Wall,
-			StoresTLS: &tls.Config{Certificates: p.between.TLS.Certificates}, StorePatience: testkit.Patience,
-		})
-		p.check(err)
-		l, err := net.Listen("tcp", testport.Addr(p.T)) // it is still dialed after it is closed
-		p.check(err)
-		go func() { _ = server.ServeStores(l) }()
-		p.Cleanup(func() { _ = server.Shutdown(context.Background()) })
-		p.servers, p.direct.Addresses = append(p.servers, server), append(p.direct.Addresses, l.Addr().String())
+		p.direct.Addresses = append(p.direct.Addresses, n.Server.Config().XKSListener.Addr().String())
 	}
 	id := p.holder.NewKey(0)
 	secret, err := p.holder.Nodes[0].Keyring().Seal(service.SecretPurpose, testkit.ProxyKeyID, []byte(testkit.ProxySecret))
@@ -79,7 +88,9 @@ func (p *pair) startHolder() {
 }
 
 func newPair(t *testing.T) *pair {
-	p := &pair{T: t, between: testkit.StartProxy(t), user: testkit.StartCluster(t, 3)}
+	p := &pair{T: t, network: memnet.New(rand.Uint64())}
+	p.between = testkit.StartProxyOn(t, p.listen())
+	p.user = testcluster.Start(t, testcluster.Options{Network: p.network})
 	p.startHolder()
 	p.user.Apply(testkit.SetRoutes(p.direct))
 	p.store = p.must(0, "CreateCustomKeyStore", obj{
@@ -92,17 +103,17 @@ func newPair(t *testing.T) *pair {
 	return p
 }
 
-func (p *pair) do(node int, op string, body obj) (out obj, refusal *kms.Error) {
+func (p *pair) do(i int, op string, body obj) (out obj, refusal *kms.Error) {
 	p.user.Until("holder answers", func() bool {
-		out, refusal = p.user.Do(node, op, body)
+		out, refusal = p.user.Do(i, op, body)
 		return refusal == nil || !strings.Contains(refusal.Message, late)
 	})
 	return out, refusal
 }
 
-func (p *pair) must(node int, op string, body obj) obj {
+func (p *pair) must(i int, op string, body obj) obj {
 	p.Helper()
-	out, refusal := p.do(node, op, body)
+	out, refusal := p.do(i, op, body)
 	if refusal != nil {
 		p.Fatalf("%s: %v", op, refusal)
 	}
@@ -112,8 +123,8 @@ func (p *pair) must(node int, op string, body obj) obj {
 // fails expects the error common to all cryptographic operations, with a part of AWS's message.
 func (p *pair) fails(op string, body obj, text string) {
 	p.Helper()
-	for node := range 3 {
-		if _, got := p.do(node, op, body); got == nil || got.Code != "KMSInvalidStateException" || !strings.Contains(got.Message, text) {
+	for i := range 3 {
+		if _, got := p.do(i, op, body); got == nil || got.Code != "KMSInvalidStateException" || !strings.Contains(got.Message, text) {
 			p.Errorf("%s: got %v, want %q", op, got, text)
 		}
 	}
@@ -137,15 +148,24 @@ func (p *pair) connect(want any) {
 // opens decrypts a data key on every node.
 func (p *pair) opens(made obj) {
 	p.Helper()
-	for node := range 3 {
-		if p.must(node, "Decrypt", made)["Plaintext"] != made["Plaintext"] {
+	for i := range 3 {
+		if p.must(i, "Decrypt", made)["Plaintext"] != made["Plaintext"] {
 			p.Error("another data key")
 		}
 	}
 }
 
 // pass forwards a request to holder.
-func (p *pair) pass(w http.ResponseWriter, r *http.Request) { p.servers[0].Handler().ServeHTTP(w, r) }
+func (p *pair) pass(w http.ResponseWriter, r *http.Request) {
+	p.holder.Nodes[0].Server.APIHandler().ServeHTTP(w, r)
+}
+
+// hang is a proxy that never responds.
+func hang(_ http.ResponseWriter, r *http.Request) {
+	_, _ = io.Copy(io.Discard, r.Body) // or the server would not see the client leave
+	<-r.Context().Done()
+	panic(http.ErrAbortHandler)
+}
 
 // echo answers all requests as holder has answered the first.
 func (p *pair) echo() http.HandlerFunc {
@@ -163,7 +183,9 @@ func (p *pair) echo() http.HandlerFunc {
 	}
 }
 
-func TestTwoClusters(t *testing.T) {
+func TestTwoClusters(t *testing.T) { synctest.Test(t, testTwoClusters) }
+
+func testTwoClusters(t *testing.T) {
 	p := newPair(t)
 	made := p.must(2, "GenerateDataKey", p.key)
 	p.holder.Must(0, "RotateKeyOnDemand", p.external)
@@ -178,8 +200,7 @@ func TestTwoClusters(t *testing.T) {
 
 	p.user.Apply(testkit.SetRoutes(p.direct))
 	p.opens(made)
-	p.check(p.servers[0].Shutdown(t.Context())) // the first address of the route
-	p.holder.Stop(0)
+	p.holder.Stop(0) // the first address of the route
 	p.opens(made)
 	p.connect(nil)
 }
@@ -201,7 +222,7 @@ func (p *pair) faults(made obj) {
 		way        http.HandlerFunc
 		text, code string
 	}{
-		{good, p.user.Limits.Outlast, "did not respond in time", "XKS_PROXY_TIMED_OUT"},
+		{good, hang, "did not respond in time", "XKS_PROXY_TIMED_OUT"},
 		{good, cut, "cannot communicate with the external key store proxy", "XKS_PROXY_NOT_REACHABLE"},
 		{untrusted, p.pass, "cannot establish a TLS connection", "XKS_PROXY_INVALID_TLS_CONFIGURATION"},
 		{good, changed, "could not authenticate AWS KMS", "INVALID_CREDENTIALS"},
@@ -240,8 +261,8 @@ func (p *pair) replays(made obj) {
 		body, _ := io.ReadAll(r.Body)
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		p.pass(httptest.NewRecorder(), r)
-		p.holder.Pass(16 * time.Minute)
-		p.user.Pass(16 * time.Minute)
+		p.holder.Advance(16 * time.Minute)
+		p.user.Advance(16 * time.Minute)
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		p.pass(w, r)
 	})

@@ -255,12 +255,16 @@ func (s *Solo) CountInTrail(t testing.TB, text string) int {
 // Records returns the audit records written so far.
 func (s *Solo) Records(t testing.TB) []JSON {
 	t.Helper()
-	return recordsIn(t, s.AuditDir)
+	return s.recordsWith(t, "")
 }
 
-func recordsIn(t testing.TB, dir string) (out []JSON) {
+// recordsWith returns the audit records that contain a text. It decodes only those.
+func (s *Solo) recordsWith(t testing.TB, text string) (out []JSON) {
 	t.Helper()
-	for line := range strings.Lines(readAuditLog(t, dir)) {
+	for line := range strings.Lines(readAuditLog(t, s.AuditDir)) {
+		if !strings.Contains(line, text) {
+			continue
+		}
 		var rec JSON
 		check(t, json.Unmarshal([]byte(line), &rec))
 		out = append(out, rec)
@@ -268,15 +272,10 @@ func recordsIn(t testing.TB, dir string) (out []JSON) {
 	return out
 }
 
-// Events returns the records of a kind of event without a request.
-func (s *Solo) Events(t testing.TB, name string) []JSON {
+// Events returns the records with the given event name that belong to no request.
+func (s *Solo) Events(t testing.TB, name string) (out []JSON) {
 	t.Helper()
-	return eventsIn(t, s.AuditDir, name)
-}
-
-func eventsIn(t testing.TB, dir, name string) (out []JSON) {
-	t.Helper()
-	for _, rec := range recordsIn(t, dir) {
+	for _, rec := range s.recordsWith(t, name) {
 		if rec["eventName"] == name && rec["eventType"] == "AwsServiceEvent" {
 			out = append(out, rec)
 		}
@@ -285,10 +284,9 @@ func eventsIn(t testing.TB, dir, name string) (out []JSON) {
 }
 
 // RecordsOf returns the records of one request.
-func (s *Solo) RecordsOf(t testing.TB, requestID string) []JSON {
+func (s *Solo) RecordsOf(t testing.TB, requestID string) (out []JSON) {
 	t.Helper()
-	var out []JSON
-	for _, rec := range s.Records(t) {
+	for _, rec := range s.recordsWith(t, requestID) {
 		if rec["requestID"] == requestID {
 			out = append(out, rec)
 		}

@@ -22,6 +22,18 @@ func (m *keyMaker) generate(spec kms.KeySpec) (secret, public []byte, err error)
 	return crypto.GenerateKey(spec)
 }
 
+// CycleRSAKeys returns a key generator that repeats after n RSA_2048 keys. It is for tests that
+// need many wrapping keys, and do not depend on their being unique.
+func CycleRSAKeys(n int) func(kms.KeySpec) (secret, public []byte, err error) {
+	var calls atomic.Int32
+	return func(spec kms.KeySpec) (secret, public []byte, err error) {
+		if spec != kms.RSA2048 {
+			return crypto.GenerateKey(spec)
+		}
+		return sharedKeys[0].at(int(calls.Add(1))%n, spec)
+	}
+}
+
 // sharedKeys are the RSA keys of this process by spec.
 var sharedKeys [3]sharedList
 

@@ -10,6 +10,7 @@ import (
 	"encoding/pem"
 	"io"
 	"log"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"path"
@@ -37,10 +38,19 @@ type Proxy struct {
 
 // StartProxy starts a proxy that is served by Manager. It stops when the test ends.
 func StartProxy(t testing.TB) *Proxy {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	check(t, err)
+	return StartProxyOn(t, l)
+}
+
+// StartProxyOn is like StartProxy, but serves the given listener.
+func StartProxyOn(t testing.TB, l net.Listener) *Proxy {
 	p := new(Proxy)
 	p.Set(Manager)
-	p.Server = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { (*p.handler.Load())(w, r) }))
-	p.Config.ErrorLog = log.New(io.Discard, "", 0)
+	p.Server = &httptest.Server{Listener: l, Config: &http.Server{
+		Handler:  http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { (*p.handler.Load())(w, r) }),
+		ErrorLog: log.New(io.Discard, "", 0),
+	}}
 	p.StartTLS()
 	t.Cleanup(p.Close)
 	return p

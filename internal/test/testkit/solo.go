@@ -32,6 +32,7 @@ const (
 	AccessKey    = "AKIAIOSFODNN7EXAMPLE"
 	OtherAccount = "444455556666"
 	OtherKey     = "AKIAI44QH8DHBEXAMPLE"
+	RootSecret   = "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY" // of both access keys
 	Region       = "us-east-1"
 	ClusterID    = "6c2f4d0e-57a5-4c0b-9d1e-1a2b3c4d5e6f"
 )
@@ -194,7 +195,7 @@ func (s *Solo) genesis(t testing.TB, wrapped []byte, config *fsm.Config, version
 	g := fsm.Genesis{ClusterID: ClusterID, ClusterVersion: version, OperatorAccount: Account, Config: config,
 		Keyring: []fsm.KeyringTerm{{Term: 1, Wrapped: wrapped}}}
 	for account, id := range map[string]string{Account: AccessKey, OtherAccount: OtherKey} {
-		secret, err := s.Keyring.Seal(service.SecretPurpose, id, []byte("wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"))
+		secret, err := s.Keyring.Seal(service.SecretPurpose, id, []byte(RootSecret))
 		check(t, err)
 		g.Accounts = append(g.Accounts, fsm.Account{ID: account, Status: fsm.StatusActive})
 		g.AccessKeys = append(g.AccessKeys, fsm.AccessKey{ID: id, Account: account, Type: kms.PrincipalRoot, UniqueID: account,

@@ -1,0 +1,14 @@
+package node
+
+import (
+	kmscrypto "github.com/kmsd/kmsd/crypto"
+	"github.com/kmsd/kmsd/iam/sigv4"
+	"github.com/kmsd/kmsd/service/adminapi"
+)
+
+// These are for the tests that use package testcluster, which imports this one.
+
+func (n *Node) Materials() *kmscrypto.MaterialCache { return n.materials }
+func (n *Node) Verifier() *sigv4.Verifier           { return n.verifier }
+func (n *Node) EvictAllSecrets()                    { n.evictSecrets(nil) }
+func (n *Node) AdminBackend() adminapi.Node         { return n.adminBackend() }
