@@ -1,0 +1,141 @@
+package envelope
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws/arn"
+)
+
+// Policy says which messages may be decrypted. The zero value allows all.
+type Policy struct {
+	// Keys are key ARNs or key IDs, and Accounts are account IDs. If either is set, a key must
+	// match an entry of one of them. A multi-Region key matches its replicas.
+	Keys, Accounts []string
+	// Context has the entries that the encryption context must include.
+	Context map[string]string
+}
+
+const keyIDPattern = `(mrk-[0-9a-f]{32}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})`
+
+var (
+	validKeyID   = regexp.MustCompile(`^` + keyIDPattern + `$`)
+	validAccount = regexp.MustCompile(`^\d{12}$`)
+	// validKeyARN accepts any key ID, because compatible services choose their own.
+	validKeyARN = regexp.MustCompile(`^arn:[a-z0-9-]{1,32}:kms:[a-z0-9-]{1,63}:\d{12}:key/[\w-]{1,128}$`)
+)
+
+func parseKeyARN(text string) (arn.ARN, bool) {
+	key, err := arn.Parse(text)
+	return key, err == nil && validKeyARN.MatchString(text)
+}
+
+// Check reports an entry that could never match.
+func (p Policy) Check() error {
+	for _, key := range p.Keys {
+		if strings.Contains(key, "alias/") {
+			return fmt.Errorf("%s is an alias, but files name keys by ARN: pass the ARN that aws kms describe-key shows", quote(key))
+		}
+		if !validKeyARN.MatchString(key) && !validKeyID.MatchString(key) {
+			return fmt.Errorf("%s is neither a key ARN nor a key ID", quote(key))
+		}
+	}
+	for _, account := range p.Accounts {
+		if !validAccount.MatchString(account) {
+			return fmt.Errorf("%s is not an account ID of 12 digits", quote(account))
+		}
+	}
+	return nil
+}
+
+func (p Policy) checkContext(context map[string]string) error {
+	for _, key := range slices.Sorted(maps.Keys(p.Context)) {
+		value, found := context[key]
+		if !found {
+			return fmt.Errorf("%w: the file has no entry %s, which must be %s", ErrWrongContext, quote(key), quote(p.Context[key]))
+		}
+		if value != p.Context[key] {
+			return fmt.Errorf("%w: the file's %s is %s, not %s", ErrWrongContext, quote(key), quote(value), quote(p.Context[key]))
+		}
+	}
+	return nil
+}
+
+// attempt is one call of Decrypt.
+type attempt struct {
+	key        arn.ARN
+	ciphertext []byte
+}
+
+// plan returns the calls that may unwrap one of the keys, and an error for each allowed key that is
+// out of reach. A Region selects a host on AWS, so a call goes only to the configured Region or to
+// one that the policy names, never to one that only the message names.
+func (p Policy) plan(keys []WrappedKey, region string) (attempts []attempt, unreachable []error) {
+	for _, wrapped := range keys {
+		key, ok := parseKeyARN(wrapped.Info)
+		if wrapped.Provider != ProviderKMS || !ok {
+			continue
+		}
+		targets := p.named(key)
+		if len(targets) == 0 && p.allowsAnyRegion(key) {
+			local := key
+			local.Region = region
+			if region == "" || !sameKey(key, local) {
+				unreachable = append(unreachable, fmt.Errorf(
+					"the key %s is outside the configured Region: set the Region to %s, or name the key by its ARN", key, key.Region))
+				continue
+			}
+			targets = append(targets, local)
+		}
+		for _, target := range targets {
+			attempts = append(attempts, attempt{target, wrapped.Ciphertext})
+		}
+	}
+	return attempts, unreachable
+}
+
+// named returns the policy's key ARNs that can decrypt the ciphertexts of key.
+func (p Policy) named(key arn.ARN) []arn.ARN {
+	var matches []arn.ARN
+	for _, text := range p.Keys {
+		if allowed, ok := parseKeyARN(text); ok && sameKey(allowed, key) {
+			matches = append(matches, allowed)
+		}
+	}
+	return matches
+}
+
+// allowsAnyRegion reports whether the policy allows key without naming a Region for it.
+func (p Policy) allowsAnyRegion(key arn.ARN) bool {
+	unrestricted := len(p.Keys) == 0 && len(p.Accounts) == 0
+	id := strings.TrimPrefix(key.Resource, "key/")
+	return unrestricted || slices.Contains(p.Accounts, key.AccountID) || slices.Contains(p.Keys, id)
+}
+
+// sameKey reports whether a and b are one key, or replicas of one multi-Region key.
+func sameKey(a, b arn.ARN) bool {
+	if strings.HasPrefix(a.Resource, "key/mrk-") {
+		a.Region = b.Region
+	}
+	return a == b
+}
+
+func notAllowed(keys []WrappedKey) error {
+	var arns, providers []string
+	for _, key := range keys {
+		if key.Provider == ProviderKMS && validKeyARN.MatchString(key.Info) {
+			arns = append(arns, key.Info)
+		}
+		providers = append(providers, quote(key.Provider))
+	}
+	if len(arns) == 0 {
+		return unsupported("it names no KMS key by ARN; its key providers are %s", strings.Join(providers, ", "))
+	}
+	return fmt.Errorf("%w: the file names %s", ErrKeyNotAllowed, strings.Join(arns, ", "))
+}
+
+// quote shortens and escapes text from a message for an error.
+func quote(text string) string { return fmt.Sprintf("%.200q", text) }
