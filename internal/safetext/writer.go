@@ -23,6 +23,10 @@ type Writer struct {
 // NewWriter returns a Writer that writes to w.
 func NewWriter(w io.Writer) *Writer { return &Writer{w: w} }
 
+// Unfiltered returns the underlying writer, for output that has no untrusted text and must control
+// the terminal, such as a progress bar.
+func (w *Writer) Unfiltered() io.Writer { return w.w }
+
 // Write makes one write to the underlying writer.
 func (w *Writer) Write(p []byte) (int, error) {
 	w.mu.Lock()

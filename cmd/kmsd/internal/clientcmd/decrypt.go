@@ -1,0 +1,49 @@
+package clientcmd
+
+import (
+	"context"
+	"errors"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+)
+
+// Decrypt is "kmsd decrypt".
+type Decrypt struct {
+	Restrictions
+	FileStreams
+	Connection
+}
+
+// Validate checks the command line.
+func (c *Decrypt) Validate() error { return errors.Join(c.FileStreams.check(), c.policy().Check()) }
+
+// Run decrypts the input.
+func (c *Decrypt) Run(ctx context.Context, std *cli.Streams) error {
+	ctx, stop := cancelOnHangup(ctx)
+	defer stop()
+	in, err := openFileInput(ctx, std, c.Input)
+	if err != nil {
+		return err
+	}
+	defer in.close()
+	out, err := openFileOutput(ctx, std, c.Output, in)
+	if err != nil {
+		return err
+	}
+	defer out.close()
+	message, err := in.openMessage(ctx)
+	if err != nil {
+		return err
+	}
+	client, err := c.connect(ctx, std)
+	if err != nil {
+		return err
+	}
+	if err := message.Unlock(ctx, client, c.policy()); err != nil {
+		return in.blame(err)
+	}
+	if err := c.transfer(ctx, std, in, func() error { return message.Decrypt(out) }); err != nil {
+		return in.blame(err)
+	}
+	return out.commit(ctx)
+}

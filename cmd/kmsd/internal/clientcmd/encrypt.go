@@ -1,0 +1,56 @@
+package clientcmd
+
+import (
+	"context"
+	"errors"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/envelope"
+)
+
+// Encrypt is "kmsd encrypt".
+type Encrypt struct {
+	Key     []string       `required:"" sep:"none" placeholder:"KEY" help:"The KMS key: an alias, a key ID or an ARN. Repeat the flag to let any one of several keys decrypt the file."`
+	Context ContextEntries `placeholder:"KEY=VALUE" help:"Add an entry to the encryption context, which is authenticated but not secret. Repeatable."`
+	FileStreams
+	Connection
+}
+
+// Validate checks the command line.
+func (c *Encrypt) Validate() error {
+	if len(c.Key) == 0 {
+		return nil // kong reports the missing flag
+	}
+	return errors.Join(c.FileStreams.check(), envelope.CheckKeys(c.Key), envelope.CheckContext(c.Context))
+}
+
+// Run encrypts the input.
+func (c *Encrypt) Run(ctx context.Context, std *cli.Streams) error {
+	ctx, stop := cancelOnHangup(ctx)
+	defer stop()
+	in, err := openFileInput(ctx, std, c.Input)
+	if err != nil {
+		return err
+	}
+	defer in.close()
+	out, err := openFileOutput(ctx, std, c.Output, in)
+	if err != nil {
+		return err
+	}
+	defer out.close()
+	if _, terminal := out.(*terminalOutput); terminal {
+		return &cli.ExitError{Code: cli.ExitUsage, Err: errors.New("encrypted output is binary, so it is not written to a terminal: use -o FILE, or redirect it")}
+	}
+	client, err := c.connect(ctx, std)
+	if err != nil {
+		return err
+	}
+	encrypter, err := envelope.NewEncrypter(ctx, client, c.Key, c.Context)
+	if err != nil {
+		return err
+	}
+	if err := c.transfer(ctx, std, in, func() error { return encrypter.Encrypt(out, in) }); err != nil {
+		return err
+	}
+	return out.commit(ctx)
+}

@@ -1,0 +1,64 @@
+package clientcmd
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/kmsd/kmsd/internal/client/envelope"
+)
+
+// ContextEntries is an encryption context that a repeated flag builds. Unlike kong's maps, it
+// allows any character in a value and refuses a repeated key.
+type ContextEntries map[string]string
+
+// Decode implements kong.MapperValue.
+func (c *ContextEntries) Decode(ctx *kong.DecodeContext) error {
+	var entry string
+	if err := ctx.Scan.PopValueInto("context", &entry); err != nil {
+		return err
+	}
+	key, value, found := strings.Cut(entry, "=")
+	if !found || key == "" {
+		return fmt.Errorf("expected KEY=VALUE, not %q", entry)
+	}
+	if _, repeated := (*c)[key]; repeated {
+		return fmt.Errorf("the key %q is given twice", key)
+	}
+	if *c == nil {
+		*c = ContextEntries{}
+	}
+	(*c)[key] = value
+	return nil
+}
+
+// Restrictions is embedded by the commands that limit which files are decrypted.
+type Restrictions struct {
+	Key     []string       `sep:"none" placeholder:"ARN" help:"Decrypt only with this key, named by ARN or ID. Repeatable. Default: any key that the file names."`
+	Account []string       `sep:"none" placeholder:"ID" help:"Decrypt only with keys of this account, or those of --key. Repeatable."`
+	Context ContextEntries `placeholder:"KEY=VALUE" help:"Require this entry in the file's encryption context. Repeatable."`
+}
+
+func (r *Restrictions) policy() envelope.Policy {
+	return envelope.Policy{Keys: r.Key, Accounts: r.Account, Context: r.Context}
+}
+
+// FileStreams is embedded by the commands that turn one file into another.
+type FileStreams struct {
+	Input  string `arg:"" optional:"" name:"file" default:"-" help:"The file to read. Default: standard input."`
+	Output string `short:"o" default:"-" placeholder:"FILE" help:"Write to this file instead of standard output. It is created or replaced only on success, and only its owner can read it."`
+	Progress
+}
+
+// standardStream is the file name that stands for standard input or output.
+const standardStream = "-"
+
+// check refuses empty names, which usually come from a shell variable that is not set.
+func (f *FileStreams) check() error {
+	if f.Input == "" || f.Output == "" {
+		return errors.New("a file name is empty")
+	}
+	return nil
+}

@@ -1,0 +1,89 @@
+package clientcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"sync/atomic"
+
+	"golang.org/x/term"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/envelope"
+	"github.com/kmsd/kmsd/internal/safetext"
+)
+
+// fileInput is a named file or standard input. It counts the bytes read.
+type fileInput struct {
+	name     string // escaped, for messages
+	src      io.Reader
+	opened   *os.File    // nil for standard input
+	info     fs.FileInfo // nil unless the input is a regular file
+	consumed atomic.Int64
+}
+
+func openFileInput(ctx context.Context, std *cli.Streams, path string) (*fileInput, error) {
+	in := &fileInput{name: "standard input", src: std.In}
+	if path != standardStream {
+		file, err := interruptible(ctx, func() (*os.File, error) { return os.Open(path) })
+		if err != nil {
+			return nil, err
+		}
+		in.name, in.src, in.opened = safetext.Line(path), file, file
+	}
+	switch info := statStream(in.src); {
+	case info != nil && info.IsDir():
+		in.close()
+		return nil, fmt.Errorf("%s is a directory: name a file, or pipe an archive from tar", in.name)
+	case info != nil && info.Mode().IsRegular():
+		in.info = info
+	}
+	return in, nil
+}
+
+func (in *fileInput) Read(p []byte) (int, error) {
+	n, err := in.src.Read(p)
+	in.consumed.Add(int64(n))
+	return n, err
+}
+
+func (in *fileInput) close() {
+	if in.opened != nil {
+		_ = in.opened.Close() // it was only read
+	}
+}
+
+// openMessage reads the header of an encrypted input.
+func (in *fileInput) openMessage(ctx context.Context) (*envelope.Message, error) {
+	if isTerminalStream(in.src) {
+		return nil, &cli.ExitError{Code: cli.ExitUsage, Err: errors.New("the input is a terminal: name an encrypted file, or pipe one in")}
+	}
+	message, err := interruptible(ctx, func() (*envelope.Message, error) { return envelope.Open(in) })
+	return message, in.blame(err)
+}
+
+// blame adds the input's name to an error.
+func (in *fileInput) blame(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", in.name, err)
+}
+
+// statStream describes the file behind a reader or writer, or returns nil.
+func statStream(stream any) fs.FileInfo {
+	if file, ok := stream.(*os.File); ok {
+		if info, err := file.Stat(); err == nil {
+			return info
+		}
+	}
+	return nil
+}
+
+func isTerminalStream(stream any) bool {
+	file, ok := stream.(*os.File)
+	return ok && term.IsTerminal(int(file.Fd()))
+}

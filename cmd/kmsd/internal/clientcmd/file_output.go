@@ -1,0 +1,152 @@
+package clientcmd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/safetext"
+)
+
+// fileOutput is where a command writes its result.
+type fileOutput interface {
+	io.Writer
+	// commit completes the output, unless ctx is canceled.
+	commit(ctx context.Context) error
+	// close discards what it can of an uncommitted output. An interrupted Write may still be running.
+	close()
+}
+
+// openFileOutput replaces regular files atomically, and writes directly to devices and pipes.
+func openFileOutput(ctx context.Context, std *cli.Streams, path string, in *fileInput) (fileOutput, error) {
+	if path == standardStream {
+		return newStreamOutput(std.Raw, nil, in)
+	}
+	info, err := os.Stat(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		if _, err := os.Lstat(path); err == nil {
+			return nil, fmt.Errorf("%s is a symbolic link to a missing file: remove it, or name its target", safetext.Line(path))
+		}
+		return newReplacement(path)
+	case err != nil:
+		return nil, err
+	case os.SameFile(info, statStream(std.Raw)): // such as /dev/stdout
+		return newStreamOutput(std.Raw, nil, in)
+	case info.Mode().IsRegular():
+		target, err := filepath.EvalSymlinks(path)
+		if err != nil {
+			return nil, err
+		}
+		return newReplacement(target)
+	}
+	file, err := interruptible(ctx, func() (*os.File, error) { return os.OpenFile(path, os.O_WRONLY, 0) })
+	if err != nil {
+		return nil, err
+	}
+	return newStreamOutput(file, file, in)
+}
+
+// streamOutput is standard output, a device or a pipe. What it has written cannot be taken back.
+type streamOutput struct {
+	io.Writer
+	opened *os.File // nil for standard output
+}
+
+func newStreamOutput(dst io.Writer, opened *os.File, in *fileInput) (fileOutput, error) {
+	if os.SameFile(in.info, statStream(dst)) {
+		return nil, &cli.ExitError{Code: cli.ExitUsage, Err: fmt.Errorf("%s is both the input and standard output: to replace a file, use only -o", in.name)}
+	}
+	out := streamOutput{dst, opened}
+	if isTerminalStream(dst) {
+		return &terminalOutput{stream: out}, nil
+	}
+	return out, nil
+}
+
+func (o streamOutput) commit(ctx context.Context) error {
+	if ctx.Err() != nil {
+		return errInterrupted
+	}
+	if o.opened == nil {
+		return nil
+	}
+	if info := statStream(o.opened); info != nil && info.Mode().Type() == fs.ModeDevice { // a disk
+		return o.opened.Sync()
+	}
+	return nil
+}
+
+func (o streamOutput) close() {
+	if o.opened != nil {
+		_ = o.opened.Close() // commit has synced what can be synced
+	}
+}
+
+// maxTerminalOutput is the most text that is shown on a terminal.
+const maxTerminalOutput = 1 << 20
+
+var errNotForTerminal = &cli.ExitError{Code: cli.ExitUsage, Err: errors.New(
+	"the output is binary or longer than 1 MiB, so it is not written to a terminal: use -o FILE, or redirect it")}
+
+// terminalOutput holds everything back until commit, and shows it only if it is plain text.
+type terminalOutput struct {
+	stream streamOutput
+	mu     sync.Mutex
+	text   []byte // guarded by mu
+}
+
+func (o *terminalOutput) Write(p []byte) (int, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if len(o.text)+len(p) > maxTerminalOutput {
+		return 0, errNotForTerminal
+	}
+	if o.text == nil {
+		o.text = make([]byte, 0, maxTerminalOutput) // growing would leave copies that close cannot wipe
+	}
+	o.text = append(o.text, p...)
+	return len(p), nil
+}
+
+func (o *terminalOutput) commit(ctx context.Context) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if ctx.Err() != nil {
+		return errInterrupted
+	}
+	if !isPlainText(o.text) {
+		return errNotForTerminal
+	}
+	_, err := o.stream.Write(o.text)
+	return err
+}
+
+func (o *terminalOutput) close() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	clear(o.text)
+	o.stream.close()
+}
+
+// isPlainText reports whether text is UTF-8 without control characters, except tabs and line ends.
+func isPlainText(text []byte) bool {
+	for line := range bytes.Lines(text) {
+		if content, ended := bytes.CutSuffix(line, []byte("\n")); ended {
+			line = bytes.TrimSuffix(content, []byte("\r"))
+		}
+		if bytes.ContainsFunc(line, func(r rune) bool { return unicode.IsControl(r) && r != '\t' }) {
+			return false
+		}
+	}
+	return utf8.Valid(text)
+}

@@ -1,0 +1,38 @@
+package clientcmd
+
+import (
+	"os"
+	"strconv"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/kmsd/kmsd/internal/durable"
+)
+
+// createUnnamed creates a file in dir that disappears when it is closed, unless linkUnnamed names it.
+// That needs /proc and a file system with O_TMPFILE.
+func createUnnamed(dir string) (*os.File, error) {
+	file, err := os.OpenFile(dir, os.O_WRONLY|unix.O_TMPFILE, durable.FileMode)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := os.Stat(procPath(file)); err != nil {
+		_ = file.Close() // it is empty
+		return nil, err
+	}
+	return file, nil
+}
+
+func linkUnnamed(file *os.File, path string) error {
+	return unix.Linkat(unix.AT_FDCWD, procPath(file), unix.AT_FDCWD, path, unix.AT_SYMLINK_FOLLOW)
+}
+
+func procPath(file *os.File) string { return "/proc/self/fd/" + strconv.Itoa(int(file.Fd())) }
+
+// startWriteback starts writing a range to the disk, which leaves less for the final sync. That sync
+// reports any error.
+func startWriteback(file *os.File, offset, length int64) {
+	if conn, err := file.SyscallConn(); err == nil {
+		_ = conn.Control(func(fd uintptr) { _ = unix.SyncFileRange(int(fd), offset, length, unix.SYNC_FILE_RANGE_WRITE) })
+	}
+}

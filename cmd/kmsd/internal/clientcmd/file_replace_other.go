@@ -1,0 +1,14 @@
+//go:build !linux
+
+package clientcmd
+
+import (
+	"errors"
+	"os"
+)
+
+// Only Linux has unnamed files and early writeback.
+
+func createUnnamed(string) (*os.File, error) { return nil, errors.ErrUnsupported }
+func linkUnnamed(*os.File, string) error     { return errors.ErrUnsupported }
+func startWriteback(*os.File, int64, int64)  {}

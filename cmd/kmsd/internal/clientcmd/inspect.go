@@ -1,0 +1,115 @@
+package clientcmd
+
+import (
+	"context"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"slices"
+	"unicode/utf8"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/envelope"
+)
+
+// Inspect is "kmsd inspect".
+type Inspect struct {
+	Files []string `arg:"" optional:"" name:"file" default:"-" help:"The encrypted files. Default: standard input."`
+	JSON  bool     `help:"Print a JSON object for each file."`
+}
+
+// inspectedFile is the JSON form of a header.
+type inspectedFile struct {
+	File        string            `json:"file"`
+	Suite       string            `json:"suite"`
+	Signed      bool              `json:"signed"`
+	MessageID   string            `json:"messageId"`
+	FrameLength uint32            `json:"frameLength"`
+	Keys        []inspectedKey    `json:"keys"`
+	Context     map[string]string `json:"context"`
+}
+
+type inspectedKey struct {
+	Provider string `json:"provider"`
+	ARN      string `json:"arn,omitempty"`
+	// Info is what any other provider has stored, in base64.
+	Info []byte `json:"info,omitempty"`
+}
+
+// Run prints the headers. It makes no KMS call, so it cannot authenticate them.
+func (c *Inspect) Run(ctx context.Context, std *cli.Streams) error {
+	separator := ""
+	return forEachFile(ctx, std, c.Files, "read", func(path string) error {
+		in, err := openFileInput(ctx, std, path)
+		if err != nil {
+			return err
+		}
+		defer in.close()
+		message, err := in.openMessage(ctx)
+		if err != nil {
+			return err
+		}
+		file := describeHeader(path, &message.Header)
+		if c.JSON {
+			return std.JSON(file)
+		}
+		if _, err := fmt.Fprint(std.Out, separator); err != nil {
+			return err
+		}
+		separator = "\n"
+		return std.Table(file.rows()...)
+	})
+}
+
+func describeHeader(path string, h *envelope.Header) inspectedFile {
+	file := inspectedFile{
+		File: path, Suite: h.Suite.String(), Signed: h.Suite == envelope.Signed,
+		MessageID: hex.EncodeToString(h.MessageID), FrameLength: h.FrameLength, Context: h.Context,
+	}
+	for _, key := range h.Keys {
+		if key.Provider == envelope.ProviderKMS && utf8.ValidString(key.Info) {
+			file.Keys = append(file.Keys, inspectedKey{Provider: key.Provider, ARN: key.Info})
+		} else {
+			file.Keys = append(file.Keys, inspectedKey{Provider: key.Provider, Info: []byte(key.Info)})
+		}
+	}
+	return file
+}
+
+func (f inspectedFile) rows() [][]string {
+	rows := [][]string{{"file", f.File}, {"suite", f.Suite}}
+	for _, key := range f.Keys {
+		if key.ARN != "" {
+			rows = append(rows, []string{"key", key.ARN})
+		} else {
+			rows = append(rows, []string{"other key", fmt.Sprintf("%q of the provider %q", key.Info, key.Provider)})
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(f.Context)) {
+		rows = append(rows, []string{"context", name + "=" + f.Context[name]})
+	}
+	return rows
+}
+
+// forEachFile calls process for each path. It reports failures and continues, unless ctx is canceled.
+// done is the past participle of what process does.
+func forEachFile(ctx context.Context, std *cli.Streams, paths []string, done string, process func(path string) error) error {
+	if len(paths) == 1 {
+		return process(paths[0])
+	}
+	succeeded := 0
+	for _, path := range paths {
+		if ctx.Err() != nil {
+			break
+		}
+		if err := process(path); err != nil {
+			std.PrintError(err)
+		} else {
+			succeeded++
+		}
+	}
+	if succeeded < len(paths) {
+		return fmt.Errorf("%d of %d files were not %s", len(paths)-succeeded, len(paths), done)
+	}
+	return nil
+}
