@@ -107,22 +107,52 @@ func Forms(secret []byte) map[string][]byte {
 // Search returns where text, called where, has one of the canaries: at most once
 // for each form.
 func Search(where string, text []byte, canaries ...Canary) []Finding {
-	var found []Finding
+	return search(where, text, patternsOf(canaries))
+}
+
+// A pattern is one form of one canary.
+type pattern struct {
+	canary, form string
+	text         []byte
+}
+
+func patternsOf(canaries []Canary) (patterns []pattern) {
 	for _, c := range canaries {
 		all := Forms(c.Secret)
 		for _, f := range forms { // in their order
-			if at := bytes.Index(text, all[f.name]); at >= 0 {
-				found = append(found, Finding{where, at, c.Name, f.name})
-			}
+			patterns = append(patterns, pattern{c.Name, f.name, all[f.name]})
+		}
+	}
+	return patterns
+}
+
+func search(where string, text []byte, patterns []pattern) (found []Finding) {
+	used := usedLength(text)
+	for _, p := range patterns {
+		// A pattern that ends in zeros can reach into the unused part.
+		end := min(len(text), used+len(p.text))
+		if at := bytes.Index(text[:end], p.text); at >= 0 {
+			found = append(found, Finding{where, at, p.canary, p.form})
 		}
 	}
 	return found
+}
+
+// usedLength returns a length beyond which text has only zeros. A node preallocates files of many
+// megabytes, and searching them for every pattern would take seconds.
+func usedLength(text []byte) int {
+	var zeros [4096]byte
+	for bytes.HasSuffix(text, zeros[:]) {
+		text = text[:len(text)-len(zeros)]
+	}
+	return len(text)
 }
 
 // SearchFiles searches the name and the content of every file below dir for which
 // choose reports true; choose gets the path. It returns the findings and how many
 // files it has read.
 func SearchFiles(dir string, choose func(path string) bool, canaries ...Canary) (found []Finding, files int, err error) {
+	patterns := patternsOf(canaries)
 	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || !choose(path) {
 			return err
@@ -132,7 +162,7 @@ func SearchFiles(dir string, choose func(path string) bool, canaries ...Canary) 
 			return err
 		}
 		files++
-		found = slices.Concat(found, Search("the name of "+path, []byte(path), canaries...), Search(path, text, canaries...))
+		found = slices.Concat(found, search("the name of "+path, []byte(path), patterns), search(path, text, patterns))
 		return nil
 	})
 	return found, files, err

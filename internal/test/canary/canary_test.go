@@ -113,3 +113,20 @@ func check(t *testing.T, err error) {
 		t.Fatal(err)
 	}
 }
+
+// TestSecretsAmongZeros plants secrets before, after and reaching into the unused part of a
+// preallocated file.
+func TestSecretsAmongZeros(t *testing.T) {
+	t.Parallel()
+	zeros := make([]byte, 64<<10)
+	endsInZeros := append([]byte(secret), 0, 0, 0)
+	for name, text := range map[string][]byte{
+		"before": append([]byte(secret), zeros...),
+		"after":  append(bytes.Clone(zeros), endsInZeros...),
+	} {
+		found := canary.Search(name, text, canary.Canary{Name: "a key", Secret: endsInZeros})
+		if len(found) == 0 || found[0].Form != "raw" {
+			t.Errorf("%s the zeros: found %v", name, found)
+		}
+	}
+}
