@@ -11,6 +11,7 @@ import (
 // TestAccounts runs the commands of docs/operate/accounts.md, docs/operate/audit.md and
 // docs/operate/usage.md with the AWS CLI, on the cluster that docs/operate/install.md creates.
 func TestAccounts(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	install := openDocument(t, manual.Install)
 	for _, section := range []string{prepareHost, initFirstNode, joinOtherNodes, setUpBalancer} {

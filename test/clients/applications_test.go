@@ -88,7 +88,7 @@ func run(ctx context.Context) error {
 
 func (a application) goSDK(t *testing.T, dir string) {
 	source := a.write(t, dir, "main.go", fmt.Sprintf(goProgram, a.get(t, manual.SDKs, "Go", "go")))
-	cmd := exec.CommandContext(t.Context(), "go", "build", "-o", filepath.Join(dir, "example"), source)
+	cmd := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-w", "-o", filepath.Join(dir, "example"), source)
 	cmd.Env = append(slices.Clone(goEnvironment), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -14,8 +14,7 @@ import (
 
 // awsCLI is an installed AWS CLI, working in a Region of its own.
 type awsCLI struct {
-	path      string
-	socket    string // of the preloaded CLI; "" for none
+	path      string // of its launcher
 	region    string
 	byFlag    bool // needs --endpoint-url, because it ignores AWS_ENDPOINT_URL
 	materials bool // supports key material IDs
@@ -25,14 +24,10 @@ type awsCLI struct {
 // newAWSCLI detects a CLI's version and features.
 func newAWSCLI(t *testing.T, path, region string, byFlag bool) awsCLI {
 	t.Helper()
-	c := awsCLI{path: path, region: region, byFlag: byFlag, refusal: 254}
-	version, err := exec.Command(path, "--version").CombinedOutput()
-	if err != nil {
-		t.Fatalf("%s --version: %v: %s", path, err, version)
-	}
-	t.Logf("%s: %s", path, firstLine(string(version)))
-	c.socket = warm(t, path, string(version))
-	if strings.HasPrefix(string(version), "aws-cli/1.") {
+	loaded := preload(t, path)
+	t.Logf("%s: %s", path, firstLine(loaded.version))
+	c := awsCLI{path: loaded.launcher, region: region, byFlag: byFlag, refusal: 254}
+	if strings.HasPrefix(loaded.version, "aws-cli/1.") {
 		c.refusal = 255
 	}
 	// The output skeleton lists the response's members, even if the CLI rejects its own example.
@@ -48,9 +43,6 @@ func (c awsCLI) command(t *testing.T, node int, args ...string) *exec.Cmd {
 		args = append(args, "--endpoint-url", dev.endpoints[node])
 	}
 	cmd := exec.Command(c.path, args...)
-	if c.socket != "" {
-		cmd = exec.Command(warmers.program, append([]string{c.socket}, args...)...)
-	}
 	cmd.Env = dev.environment(c.region, "AWS_PAGER=")
 	if !c.byFlag {
 		cmd.Env = append(cmd.Env, "AWS_ENDPOINT_URL="+dev.endpoints[node])

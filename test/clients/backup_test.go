@@ -10,6 +10,7 @@ import (
 // TestBackup follows docs/operate/backup.md on the cluster that docs/operate/install.md creates.
 // Earlier ciphertexts must decrypt in both the restored and the recovered cluster.
 func TestBackup(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	install := openDocument(t, manual.Install)
 	for _, section := range []string{prepareHost, initFirstNode, joinOtherNodes} {

@@ -26,11 +26,7 @@ import (
 
 // testDigests stores the records of five hours in a real store, and lets the AWS CLI and kmsd validate
 // them.
-func testDigests(t *testing.T, env []string, endpoint string) {
-	store, err := awss3.Open(t.Context(), "s3://backups/trail")
-	if err != nil {
-		t.Fatal(err)
-	}
+func testDigests(t *testing.T, store *awss3.Store, env []string, endpoint string) {
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
 		t.Fatal(err)

@@ -3,10 +3,12 @@ package clients_test
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -34,7 +36,7 @@ func TestMain(m *testing.M) {
 }
 
 func run(m *testing.M) (code int, err error) {
-	if err := mandatory(); err != nil {
+	if err := errors.Join(setParallel(), mandatory()); err != nil {
 		return 1, err
 	}
 	dir, err := os.MkdirTemp("", "kmsd-clients-")
@@ -48,11 +50,11 @@ func run(m *testing.M) (code int, err error) {
 	if providerPath, err = build(dir, "provider", ".", "./provider"); err != nil {
 		return 1, err
 	}
-	warmers.dir = dir
-	if warmers.program, err = build(dir, "warm", ".", "./warm"); err != nil {
+	preloaded.dir = dir
+	if preloaded.client, err = build(dir, "warm", ".", "./warm"); err != nil {
 		return 1, err
 	}
-	defer cool()
+	defer stopPreloaded()
 	if err := ownEnvironment(dir); err != nil {
 		return 1, err
 	}
@@ -62,6 +64,20 @@ func run(m *testing.M) (code int, err error) {
 	}
 	code = m.Run()
 	return code, dev.stop(code != 0)
+}
+
+// parallelTests is how many tests run in parallel. Many of them mostly wait for nodes.
+const parallelTests = 8
+
+// setParallel applies parallelTests, unless -parallel says otherwise.
+func setParallel() error {
+	flag.Parse()
+	given := false
+	flag.Visit(func(f *flag.Flag) { given = given || f.Name == "test.parallel" })
+	if given {
+		return nil
+	}
+	return flag.Set("test.parallel", strconv.Itoa(parallelTests))
 }
 
 // mandatory reports required clients that are missing.
@@ -86,7 +102,7 @@ func build(dir, name, module, pkg string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
 	defer cancel()
 	binary := filepath.Join(dir, name)
-	cmd := exec.CommandContext(ctx, "go", "build", "-o", binary, pkg)
+	cmd := exec.CommandContext(ctx, "go", "build", "-ldflags=-w", "-o", binary, pkg)
 	cmd.Dir = module
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {

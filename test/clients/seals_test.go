@@ -11,6 +11,7 @@ import (
 // with the new seal, and replaces the root key. The page's systemd examples need a machine that
 // runs systemd.
 func TestSeals(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	install := openDocument(t, manual.Install)
 	install.run(t, s, prepareHost, "kms1")

@@ -25,6 +25,7 @@ import (
 // hostname.
 type site struct {
 	dir   string
+	cli   string // the directory of the AWS CLI
 	hosts map[string]*host
 	super *supervisor
 	// shown holds command output that a reader would paste in place of the page's examples.
@@ -66,7 +67,7 @@ func newSite(t *testing.T) *site {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	s := &site{dir: dir, hosts: map[string]*host{}, shown: map[string]string{}}
+	s := &site{dir: dir, cli: preload(t, "aws").dir(), hosts: map[string]*host{}, shown: map[string]string{}}
 	s.super = newSupervisor(t, s)
 	names := []string{"lb", "admin", "orders", "reports"}
 	for i := range siteNodes {
@@ -172,7 +173,7 @@ func (s *site) environment(h *host) []string {
 		panic(err) // there is no working directory
 	}
 	env := []string{
-		"PATH=" + bin + ":" + h.path("/usr/local/bin") + ":" + os.Getenv("PATH"),
+		"PATH=" + bin + ":" + h.path("/usr/local/bin") + ":" + s.cli + ":" + os.Getenv("PATH"),
 		"HOME=" + h.home, "TMPDIR=" + s.dir, "TZ=UTC", "LANG=C.UTF-8", "AWS_EC2_METADATA_DISABLED=true", "AWS_PAGER=",
 		"SITE_DIR=" + s.dir, "SITE_HOST=" + h.name, "SITE_SUPERVISOR=" + s.super.port(),
 	}

@@ -19,8 +19,9 @@ import (
 )
 
 // startStore starts SeaweedFS, a store that speaks S3's protocol, with an empty bucket named
-// "backups". It returns the variables by which tools of AWS find it.
-func startStore(t *testing.T) []string {
+// "backups". It returns the variables by which tools of AWS find it, and a function that waits
+// until the bucket exists.
+func startStore(t *testing.T) (endpoint string, env []string, wait func()) {
 	t.Helper()
 	program, err := exec.LookPath("weed")
 	if err != nil {
@@ -58,14 +59,15 @@ func startStore(t *testing.T) []string {
 			t.Logf("%s", text[max(0, len(text)-5000):])
 		}
 	})
-	endpoint := "http://127.0.0.1:" + port(6)
-	env := []string{"AWS_ENDPOINT_URL_S3=" + endpoint, "AWS_ACCESS_KEY_ID=" + id, "AWS_SECRET_ACCESS_KEY=" + secret, "AWS_REGION=us-east-1", "AWS_DEFAULT_REGION=us-east-1"}
-	await(t, "the store", func() bool {
-		make := exec.CommandContext(t.Context(), debianCLI, "--endpoint-url", endpoint, "s3", "mb", "s3://backups")
-		make.Env = append(append(os.Environ(), env...), "AWS_MAX_ATTEMPTS=1")
-		return make.Run() == nil
-	})
-	return env
+	endpoint = "http://127.0.0.1:" + port(6)
+	env = []string{"AWS_ENDPOINT_URL_S3=" + endpoint, "AWS_ACCESS_KEY_ID=" + id, "AWS_SECRET_ACCESS_KEY=" + secret, "AWS_REGION=us-east-1", "AWS_DEFAULT_REGION=us-east-1"}
+	return endpoint, env, func() {
+		await(t, "the store", func() bool {
+			create := exec.CommandContext(t.Context(), preload(t, debianCLI).launcher, "--endpoint-url", endpoint, "s3", "mb", "s3://backups")
+			create.Env = append(append(os.Environ(), env...), "AWS_MAX_ATTEMPTS=1")
+			return create.Run() == nil
+		})
+	}
 }
 
 // await waits for a condition that may take as long as starting a server.
@@ -79,22 +81,38 @@ func await(t *testing.T, what string, is func() bool) {
 	}
 }
 
+// openStores opens a client for each of the prefixes. The package reads the process's environment,
+// so the calling test must not have called Parallel yet.
+func openStores(t *testing.T, env []string, prefixes ...string) map[string]*awss3.Store {
+	t.Helper()
+	stores, ctx := map[string]*awss3.Store{}, t.Context()
+	opened := t.Run("open", func(t *testing.T) { // restores the environment when it ends
+		for _, v := range env {
+			name, value, _ := strings.Cut(v, "=")
+			t.Setenv(name, value)
+		}
+		for _, prefix := range prefixes {
+			store, err := awss3.Open(ctx, "s3://backups/"+prefix)
+			if err != nil {
+				t.Fatal(err)
+			}
+			stores[prefix] = store
+		}
+	})
+	if !opened {
+		t.FailNow()
+	}
+	return stores
+}
+
 // TestStore writes single-part and multipart objects to a real store, and then has a node write a
 // scheduled backup there.
 func TestStore(t *testing.T) {
-	env := startStore(t)
-	var endpoint string
-	for _, v := range env {
-		name, value, _ := strings.Cut(v, "=")
-		t.Setenv(name, value)
-		if name == "AWS_ENDPOINT_URL_S3" {
-			endpoint = value
-		}
-	}
-	store, err := awss3.Open(t.Context(), "s3://backups/objects")
-	if err != nil {
-		t.Fatal(err)
-	}
+	endpoint, env, awaitStore := startStore(t)
+	stores := openStores(t, env, "objects", "trail", "kmsd", "audit")
+	t.Parallel()
+	awaitStore()
+	store := stores["objects"]
 	for _, size := range []int{1, 8 << 20, 20 << 20} {
 		want := bytes.Repeat([]byte("0123456789abcdefg"), size/17+1)[:size]
 		u := store.Create(t.Context(), "object")
@@ -104,13 +122,14 @@ func TestStore(t *testing.T) {
 		if err := u.Commit(); err != nil {
 			t.Fatal(err)
 		}
-		get := exec.CommandContext(t.Context(), debianCLI, "--endpoint-url", endpoint, "s3", "cp", "s3://backups/objects/object", "-")
+		get := exec.CommandContext(t.Context(), preload(t, debianCLI).launcher, "--endpoint-url", endpoint, "s3", "cp", "s3://backups/objects/object", "-")
+		get.Env = append(os.Environ(), env...)
 		if got, err := get.Output(); err != nil || !bytes.Equal(got, want) {
 			t.Errorf("%d bytes came back as %d others: %v", size, len(got), err)
 		}
 	}
 
-	testDigests(t, env, endpoint)
+	testDigests(t, stores["trail"], env, endpoint)
 
 	s := newSite(t)
 	install := openDocument(t, manual.Install)
@@ -121,32 +140,25 @@ func TestStore(t *testing.T) {
 	node.env = append(append(node.env, env...), "KMSD_AUDIT_BUCKET=s3://backups/audit", "KMSD_AUDIT_SYSLOG="+server.address, "KMSD_AUDIT_SYSLOG_ROOTS="+server.ca)
 	s.run(t, "kms1", "the setting", "sudo sed -i 's|dir: /var/backups/kmsd|dir: s3://backups/kmsd|' /etc/kmsd/kmsd.yaml\nsudo systemctl restart kmsd\n")
 	var names []string
-	kept, err := awss3.Open(t.Context(), "s3://backups/kmsd")
-	if err != nil {
-		t.Fatal(err)
-	}
 	await(t, "a backup", func() bool {
-		names, err = kept.List(t.Context(), "kmsd-")
+		var err error
+		names, err = stores["kmsd"].List(t.Context(), "kmsd-")
 		return err == nil && len(names) > 0
 	})
 	s.run(t, "admin", "the identity", "echo AGE-SECRET-KEY-1EXAMPLE >recovery.txt\n")
 	wantShown(t, s.run(t, "admin", "the backup", strings.Join(env, " ")+" aws --endpoint-url "+endpoint+" s3 cp --quiet s3://backups/kmsd/"+names[0]+" kmsd.backup\n"+
 		"kmsd backup verify kmsd.backup --recovery-identity recovery.txt\n"), `Decrypted +all secrets \(0 key materials`)
 
-	testTargets(t, s, server)
+	testTargets(t, s, server, stores["audit"])
 }
 
 // testTargets kills the first node and also stops it gracefully. The bucket and the syslog server
 // must have every record in its log.
-func testTargets(t *testing.T, s *site, server *rsyslog) {
+func testTargets(t *testing.T, s *site, server *rsyslog, store *awss3.Store) {
 	s.run(t, "admin", "some records", "for i in 1 2 3 4 5; do kmsd status --endpoint https://kms1.example.com:9400; done >/dev/null\n")
 	h := s.hosts["kms1"]
 	h.units["kmsd"].kill()
 	s.run(t, "kms1", "the end", "sudo systemctl start kmsd\nsudo systemctl stop kmsd\n")
-	store, err := awss3.Open(t.Context(), "s3://backups/audit")
-	if err != nil {
-		t.Fatal(err)
-	}
 	names, err := store.List(t.Context(), "AWSLogs/123456789012/CloudTrail/us-east-1/")
 	if err != nil {
 		t.Fatal(err)

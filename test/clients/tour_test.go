@@ -89,6 +89,7 @@ func runTour(t *testing.T, steps []step, region string) {
 		t.Fatal(err)
 	}
 	cmd.Dir, cmd.Env = t.TempDir(), dev.environment(region, "AWS_PAGER=", "AWS_CONFIG_FILE="+config, "AWS_ENDPOINT_URL="+dev.endpoints[0])
+	cmd.Env = append(cmd.Env, "PATH="+preload(t, "aws").dir()+":"+os.Getenv("PATH"))
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)

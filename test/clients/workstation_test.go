@@ -137,7 +137,7 @@ func newWorkstation(t *testing.T) *workstation {
 
 	// The examples run with Debian's CLI and boto3, which ignore AWS_ENDPOINT_URL.
 	bin := t.TempDir()
-	for name, target := range map[string]string{"aws": debianCLI, "python3": debianPython, "kmsd": binaryPath} {
+	for name, target := range map[string]string{"aws": preload(t, debianCLI).launcher, "python3": debianPython, "kmsd": binaryPath} {
 		if err := os.Symlink(target, filepath.Join(bin, name)); err != nil {
 			t.Fatal(err)
 		}

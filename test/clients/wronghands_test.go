@@ -9,6 +9,7 @@ import (
 // TestWrongHands follows docs/operate/compromise.md for a compromised node, up to the reset of
 // the root access key.
 func TestWrongHands(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	install := openDocument(t, manual.Install)
 	for _, section := range []string{prepareHost, initFirstNode, joinOtherNodes} {
