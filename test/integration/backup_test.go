@@ -88,7 +88,8 @@ func TestBackupBecomesCluster(t *testing.T) {
 
 	waits := func() bool {
 		var s struct{ Suspended *json.RawMessage }
-		return anew.members[0].askSocket("/v1/status", &s) && s.Suspended != nil
+		anew.members[0].mustAsk("/v1/status", &s)
+		return s.Suspended != nil
 	}
 	if !waits() {
 		t.Error("nothing waits after the restore")
@@ -177,7 +178,7 @@ func TestBackupsByThemselves(t *testing.T) {
 
 	// The leader learns of a backup that the other node has written.
 	var before, after struct{ LastBackup time.Time }
-	poll(t, unhurried, "the leader's status", func() bool { return m.askSocket("/v1/status", &before) })
+	m.mustAsk("/v1/status", &before)
 	f.backup(other, "fetched")
 	poll(t, unhurried, "the leader to know of it", func() bool {
 		return m.askSocket("/v1/status", &after) && after.LastBackup.After(before.LastBackup)

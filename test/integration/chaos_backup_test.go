@@ -88,7 +88,7 @@ func (c *chaos) digestsWhile(do func() error) (map[uint64]string, error) {
 				select {
 				case <-done:
 					return
-				case <-time.After(time.Millisecond):
+				case <-time.After(5 * time.Millisecond):
 				}
 			}
 		})

@@ -3,28 +3,39 @@
 package integration_test
 
 import (
+	"math/rand/v2"
 	"os"
 	"slices"
 	"strings"
 	"time"
 )
 
-// tormentTime is the minimum length of a run in which all torments must occur.
-const tormentTime = 2 * time.Minute
+// longRun is the run time from which one cluster must get all severe faults and reach longMinimums.
+const longRun = 2 * time.Minute
 
-// chooseTorments selects all torments if the run is long enough. If KMSD_TEST_TORMENTS has a
-// comma-separated list, it selects only those, and no other faults.
-func (c *chaos) chooseTorments(length time.Duration) {
-	named := os.Getenv("KMSD_TEST_TORMENTS")
-	for _, f := range torments {
-		if named == "" || slices.Contains(strings.Split(named, ","), f.name) {
-			c.torments = append(c.torments, f)
+// chooseTorments selects the severe faults that must have an effect on the first or second cluster
+// (index 0 or 1). In a long run each cluster gets all of them. In a short run the seed divides them
+// between the two. If KMSD_TEST_FAULTS has a comma-separated list, both get only those, and no
+// ordinary faults.
+func (c *chaos) chooseTorments(length time.Duration, seed uint64, index int) {
+	named := os.Getenv("KMSD_TEST_FAULTS")
+	switch {
+	case named != "":
+		names := strings.Split(named, ",")
+		c.torments = slices.DeleteFunc(slices.Clone(torments), func(f fault) bool { return !slices.Contains(names, f.name) })
+		if len(c.torments) != len(names) {
+			c.t.Fatalf("KMSD_TEST_FAULTS=%q has an unknown or repeated name", named)
 		}
-	}
-	if named != "" {
 		c.faults, c.tally.only = c.torments, true
+	case length >= longRun:
+		c.torments = torments
+	default:
+		for i, at := range rand.New(rand.NewPCG(seed, 0)).Perm(len(torments)) {
+			if i%2 == index {
+				c.torments = append(c.torments, torments[at])
+			}
+		}
+		c.tally.least = shortMinimums
 	}
-	if named != "" || length >= tormentTime {
-		c.tally.torments = c.torments
-	}
+	c.tally.torments = c.torments
 }

@@ -18,19 +18,28 @@ type tally struct {
 	bites, blows             map[string]int // guarded by mu; by fault
 	leaders                  int            // guarded by mu; number of leader changes
 	backups                  int            // guarded by mu; backups that matched a node's state
+	least                    minimums       // depends on the length of the run
 	torments                 []fault        // torments that must also have occurred
 	only                     bool           // only the torments are required
 }
 
 // The minimum counts for a valid run.
 const (
-	leastWrites = 1000
-	leastServed = 0.6
-	leastLeased = 0.9
-	leastBites  = 5
-	// leastTorments is for runs of at least tormentTime.
+	leastWrites   = 1000
+	leastServed   = 0.6
+	leastLeased   = 0.9
 	leastTorments = 1
-	leastLeaders  = 20
+)
+
+// minimums are the counts for a valid run that grow with its length.
+type minimums struct {
+	bites   int // of each ordinary fault and each companion
+	leaders int // leader changes
+}
+
+var (
+	shortMinimums = minimums{bites: 2, leaders: 5}
+	longMinimums  = minimums{bites: 5, leaders: 20}
 )
 
 func (y *tally) add(to *int) {
@@ -97,13 +106,13 @@ func (y *tally) demands() []demand {
 	if y.only {
 		return out
 	}
-	count(faults, leastBites)
-	count(companions, leastBites)
+	count(faults, float64(y.least.bites))
+	count(companions, float64(y.least.bites))
 	return append(out,
 		demand{"acknowledged writes", float64(y.writes), leastWrites},
 		demand{"reads served", float64(y.served) / float64(y.reads), leastServed},
 		demand{"followers' calm reads under a lease", y.leased / y.views, leastLeased},
-		demand{"changes of leader", float64(y.leaders), leastLeaders},
+		demand{"changes of leader", float64(y.leaders), float64(y.least.leaders)},
 		demand{"backups with a state that nodes had", float64(y.backups), leastBackups})
 }
 
@@ -120,7 +129,7 @@ func (y *tally) lacking() (out []fault) {
 	}
 	pick(y.torments, leastTorments)
 	if !y.only {
-		pick(faults, leastBites)
+		pick(faults, y.least.bites)
 	}
 	return out
 }

@@ -10,26 +10,27 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"sync"
 	"testing"
 	"time"
 
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // TestLinearizable injects faults into clusters of three and five nodes, and checks that the
 // clients' histories are linearizable.
 func TestLinearizable(t *testing.T) {
+	t.Parallel()
 	seed, length := chaosSeed(t), chaosLength(t)
 	t.Logf("KMSD_TEST_SEED=%d KMSD_TEST_CHAOS=%v", seed, length)
-	for _, nodes := range []int{3, 5} {
+	for i, nodes := range []int{3, 5} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			c := newChaos(t, binary, nodes, seed)
-			c.chooseTorments(length / 2)
+			c.chooseTorments(length/2, seed, i)
 			if err := c.run(length / 2); err != nil {
 				t.Fatalf("seed %d: %v", seed, err)
 			}
@@ -42,13 +43,12 @@ func TestLinearizable(t *testing.T) {
 // TestSeededBugIsCaught builds a program that acknowledges writes while nodes still serve the old
 // state, and checks that the same test detects it.
 func TestSeededBugIsCaught(t *testing.T) {
+	t.Parallel()
 	program := filepath.Join(t.TempDir(), "kmsd")
-	args := slices.Concat([]string{"build"}, buildFlags, []string{"-tags", "failpoint,bug_nowait", "-o", program, "../../cmd/kmsd"})
-	out, err := exec.Command("go", args...).CombinedOutput()
-	must(t, string(out), 0, err)
+	must(t, "building the program with the bug", 0, build(program, raceDetector, buildTags+",bug_nowait"))
 	seed := chaosSeed(t)
 	c := newChaos(t, program, 3, seed)
-	err = c.run(bugLength)
+	err := c.run(bugLength)
 	var found *violation
 	if !errors.As(err, &found) {
 		t.Fatalf("seed %d: found within %v: %v; want a history that is not linearizable", seed, bugLength, err)
@@ -57,8 +57,10 @@ func TestSeededBugIsCaught(t *testing.T) {
 }
 
 const (
-	// chaosTime is the combined run time of both clusters, unless KMSD_TEST_CHAOS overrides it.
-	chaosTime = 4 * time.Minute
+	// chaosTime is the combined minimum run time of both clusters, and fullChaosTime is that with
+	// KMSD_TEST_FULL=1. KMSD_TEST_CHAOS overrides both.
+	chaosTime     = 30 * time.Second
+	fullChaosTime = 2 * longRun
 	// overtime bounds the wait for faults that have had no effect yet. It does not depend on the
 	// length of a run, because faults take just as long in a short one. A power failure takes half
 	// a minute.
@@ -81,7 +83,10 @@ func chaosSeed(t *testing.T) uint64 {
 func chaosLength(t *testing.T) time.Duration {
 	t.Helper()
 	text := os.Getenv("KMSD_TEST_CHAOS")
-	if text == "" {
+	switch {
+	case text == "" && sweep.Full():
+		return fullChaosTime
+	case text == "":
 		return chaosTime
 	}
 	length, err := time.ParseDuration(text)
@@ -119,6 +124,7 @@ func (c *chaos) now() time.Duration { return time.Since(c.began) }
 func newChaos(t *testing.T, program string, nodes int, seed uint64) *chaos {
 	t.Helper()
 	c := &chaos{t: t, faults: faults, f: newFleet(t), net: newNetwork(t, nodes), rand: rand.New(rand.NewPCG(seed, uint64(nodes))), began: time.Now()}
+	c.tally.least = longMinimums
 	shared := filepath.Join(c.f.dir, "cluster")
 	for i := range nodes {
 		m := c.f.newMember()

@@ -63,6 +63,7 @@ func (f *fleet) freezeLeader(tr *traffic) {
 	tr.use(others...)
 	tr.awaitMore(10)
 	<-thaw.C
+	tr.awaitMore(10) // the callers are at full speed again when the node resumes
 	tr.use(all...)
 	leader.thaw()
 }

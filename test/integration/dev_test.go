@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
@@ -33,11 +34,13 @@ func TestEnvFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	var text []byte
-	until(t, "the environment file", func() bool {
+	poll(t, 2*time.Millisecond, "the environment file", func() bool {
 		var err error
 		text, err = os.ReadFile(file)
 		return err == nil
 	})
+	// The log arrives through a pipe, possibly later than the file.
+	until(t, "the nodes' addresses", func() bool { return len(startedLine.FindAllString(p.stderr.String(), -1)) >= 3 })
 	c := &cluster{process: p}
 	if err := c.read(string(text)); err != nil {
 		t.Error(err)
@@ -243,6 +246,7 @@ func TestUsage(t *testing.T) {
 		{args: []string{"dev"}, env: []string{"KMSD_ROOT_ACCESS_KEY_ID=AKIAABCDEFGHIJKLMNOP", "KMSD_ROOT_SECRET_ACCESS_KEY=short"}, want: "at least 16 characters"},
 	} {
 		p := command(tc.args...)
+		p.cmd.Path = fastBinary
 		setenv(tc.env...)(p)
 		refused(t, p, 2, tc.want)
 		if strings.Contains(p.stderr.String(), "msg=") {

@@ -13,13 +13,21 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 )
 
-// idleTime is how long the CPU time of an idle cluster is measured.
-const idleTime = 5 * time.Second
+// An effort says how long costs are measured.
+type effort struct {
+	idle   time.Duration // for the CPU time of an idle cluster
+	blocks int           // of calls in each lease mode
+}
+
+var (
+	benchmarkEffort = effort{5 * time.Second, 3}
+	briefEffort     = effort{time.Second, 1}
+)
 
 // idleCosts compares three idle nodes with the first of them when it was the only node.
-func (f *fleet) idleCosts(alone float64) []row {
+func (f *fleet) idleCosts(alone float64, d time.Duration) []row {
 	f.t.Helper()
-	together := f.idle()
+	together := f.idle(d)
 	return []row{
 		{"CPU time of three idle nodes, as a share of one core", percentiles{percent(together), "", ""}},
 		{"of which Raft, lease heartbeats and gossip", percentiles{percent(together - 3*alone), "", ""}},
@@ -29,10 +37,10 @@ func (f *fleet) idleCosts(alone float64) []row {
 func percent(of float64) string { return fmt.Sprintf("%.1f %%", 100*of) }
 
 // idle returns the fraction of a CPU that the running members use when idle.
-func (f *fleet) idle() float64 {
+func (f *fleet) idle(d time.Duration) float64 {
 	f.t.Helper()
 	used, since := f.processorTime(), time.Now()
-	<-time.After(idleTime)
+	<-time.After(d)
 	return float64(f.processorTime()-used) / float64(time.Since(since))
 }
 
@@ -54,15 +62,12 @@ func (f *fleet) processorTime() (sum time.Duration) {
 	return sum
 }
 
-// Calls are timed in alternating blocks, so that runs with and without leases see the same machine
-// load.
-const (
-	blocks        = 3
-	callsPerBlock = 100
-)
+// callsPerBlock is the number of calls that are timed in a row. Blocks alternate, so that calls with
+// and without leases see the same machine load.
+const callsPerBlock = 100
 
 // leaseCosts compares the latency of writes and of follower reads with and without leases.
-func (f *fleet) leaseCosts() []row {
+func (f *fleet) leaseCosts(blocks int) []row {
 	f.t.Helper()
 	lead := f.leader()
 	leader, follower := f.kms(lead), f.kms(f.followers(lead)[0])

@@ -20,7 +20,8 @@ const (
 	mostGap    = 5
 )
 
-// usualKills is how often the leader is killed. KMSD_TEST_KILLS sets another number.
+// usualKills is how often the leader is killed. KMSD_TEST_KILLS sets another number. A run with
+// fewer kills is a check and not a benchmark, so it measures the costs only briefly.
 const usualKills = 10
 
 // TestFailover repeatedly kills the leader while clients read and write without retries. Each kill
@@ -35,10 +36,14 @@ func TestFailover(t *testing.T) {
 		}
 	}
 	f := found(t)
-	alone := f.idle()
+	effort := benchmarkEffort
+	if kills < usualKills {
+		effort = briefEffort
+	}
+	alone := f.idle(effort.idle)
 	f.joinTwo()
 	f.calm()
-	costs := append(f.idleCosts(alone), f.leaseCosts()...)
+	costs := append(f.idleCosts(alone, effort.idle), f.leaseCosts(effort.blocks)...)
 	var killed, quiet []window
 	for range kills {
 		killed = append(killed, f.watch(killLeader))

@@ -24,7 +24,7 @@ func (c *crashes) ofInit(t *testing.T) {
 	m := f.newMember()
 	m.env = []string{tr.env()}
 	f.ok(m.run("init"))
-	each(t, tr.moments(t), func(t *testing.T, at moment) {
+	each(t, c.sample(t, tr.moments(t)), func(t *testing.T, at moment) {
 		f := newFleet(t)
 		m := f.newMember()
 		m.env = []string{at.kill(), hasty}

@@ -19,11 +19,13 @@ const joinedPerCluster = 6
 // ofJoin kills "kmsd join" at each failpoint hit. A second join completes the same node and creates
 // no other.
 func (c *crashes) ofJoin(t *testing.T) {
-	f, tr := found(t), newTrace(t)
+	f, tr := foundHastily(t), newTrace(t)
 	m := f.newMember()
 	m.env = []string{tr.env()}
 	f.ok(m.run("join", "--token", f.token(), f.members[0].cluster))
-	for part := range slices.Chunk(tr.moments(t), joinedPerCluster) {
+	moments := c.sample(t, tr.moments(t))
+	f.end()
+	for part := range slices.Chunk(moments, joinedPerCluster) {
 		t.Run(fmt.Sprint("from ", part[0]), func(t *testing.T) {
 			t.Parallel()
 			f := foundHastily(t)
@@ -32,7 +34,7 @@ func (c *crashes) ofJoin(t *testing.T) {
 			for i, at := range part {
 				f.joinTwice(at, i%2 == 0, id)
 				c.add(at)
-				if n := len(f.list()); n != i+2 {
+				if n := f.memberCount(); n != i+2 {
 					t.Fatalf("%s: the cluster has %d members, want %d", at, n, i+2)
 				}
 			}
@@ -58,8 +60,8 @@ func (f *fleet) joinTwice(at moment, another bool, key string) {
 		m.launch()
 		m.awaitReady()
 	}
-	s, _ := m.tryStatus()
-	if m.id = s.NodeID; begun != "" && m.id != begun {
+	m.id = m.nodeID()
+	if begun != "" && m.id != begun {
 		f.t.Errorf("%s: the node that has joined is %s, not %s, as which it began", at, m.id, begun)
 	}
 	_, err := f.kms(m).DescribeKey(f.t.Context(), &kms.DescribeKeyInput{KeyId: &key})
@@ -87,7 +89,9 @@ func (c *crashes) ofAdmission(t *testing.T) {
 	tr := newTrace(t)
 	f := foundHastily(t)
 	f.admit(tr.env(), func(*member) {})
-	each(t, tr.moments(t), func(t *testing.T, at moment) {
+	moments := tr.moments(t)
+	f.end()
+	each(t, c.sample(t, moments), func(t *testing.T, at moment) {
 		f := foundHastily(t)
 		first := f.members[0]
 		id, _ := create(t, f.kms(first))
@@ -103,7 +107,7 @@ func (c *crashes) ofAdmission(t *testing.T) {
 		joined.awaitReady()
 		_, err := f.kms(joined).DescribeKey(t.Context(), &kms.DescribeKeyInput{KeyId: &id})
 		must(t, "DescribeKey through the node that has joined", 0, err)
-		if n := len(f.list()); n != 2 {
+		if n := f.memberCount(); n != 2 {
 			t.Errorf("the cluster has %d members, want 2", n)
 		}
 		f.refuses(t, "a token that was used", used, first.cluster, "used")

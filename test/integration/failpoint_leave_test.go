@@ -15,7 +15,8 @@ func (c *crashes) ofLeave(t *testing.T) {
 	if code, err := f.members[1].wait(patience); err != nil || code != 0 {
 		t.Fatalf("the member that leaves ended with code %d, %v\n%s", code, err, f.members[1].tail())
 	}
-	each(t, tr.moments(t), func(t *testing.T, at moment) {
+	f.end()
+	each(t, c.sample(t, tr.moments(t)), func(t *testing.T, at moment) {
 		f := tm.clone(t)
 		m := f.members[1]
 		m.arm(at.kill())
@@ -42,7 +43,7 @@ func (c *crashes) ofFarewell(t *testing.T) {
 	f.startTwo()
 	f.members[1].leave()
 	f.end()
-	each(t, telling(tr.moments(t)), func(t *testing.T, at moment) {
+	each(t, c.sample(t, telling(tr.moments(t))), func(t *testing.T, at moment) {
 		f := tm.clone(t)
 		lead, m := f.members[0], f.members[1]
 		lead.arm(at.kill())
@@ -84,12 +85,7 @@ func (m *member) comeBack() {
 func (m *member) settle() {
 	t := m.f.t
 	t.Helper()
-	serves := false
-	poll(t, unhurried, m.name+" to serve or to end", func() bool {
-		serves = m.isReady()
-		return serves || !m.runs()
-	})
-	if serves {
+	if m.awaitReadyOrExit() {
 		m.leave()
 		return
 	}

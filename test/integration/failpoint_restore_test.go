@@ -28,6 +28,7 @@ func (c *crashes) ofRestore(t *testing.T) {
 	old := foundHastily(t)
 	keys := old.members[0].make(nil)
 	path, _ := old.backup(old.members[0], "backup")
+	old.end()
 	restore := []string{"init", "--from-backup", path, "--recovery-identity", old.identity()}
 	prepare := func(t *testing.T, env string) (*fleet, *member) {
 		f := newFleet(t)
@@ -40,7 +41,7 @@ func (c *crashes) ofRestore(t *testing.T) {
 	tr := newTrace(t)
 	m.env = []string{tr.env()}
 	f.ok(m.run(restore...))
-	each(t, tr.moments(t), func(t *testing.T, at moment) {
+	each(t, c.sample(t, tr.moments(t)), func(t *testing.T, at moment) {
 		f, m := prepare(t, at.kill())
 		f.dies(m.run(restore...), at)
 		c.add(at)
@@ -78,7 +79,7 @@ func (c *crashes) ofRecover(t *testing.T) {
 			some = append(some, at)
 		}
 	}
-	each(t, some, func(t *testing.T, at moment) {
+	each(t, c.sample(t, some), func(t *testing.T, at moment) {
 		f := tm.clone(t)
 		m := f.members[0]
 		m.env = []string{at.kill()}

@@ -21,7 +21,7 @@ func (c *crashes) ofNewRoot(t *testing.T) {
 		f.ok(m.run("join", "--token", f.token(), f.members[0].cluster))
 		m.launch()
 		m.awaitReady()
-		m.id = m.status().NodeID
+		m.id = m.nodeID()
 		for _, m := range f.members {
 			must(t, "ending "+m.name, 0, m.terminate())
 		}
@@ -32,7 +32,7 @@ func (c *crashes) ofNewRoot(t *testing.T) {
 		f, tr := prepare(t), newTrace(t)
 		f.members[i].arm(tr.env())
 		f.replaceRoot(func() {})
-		moments[i] = ofRootKey(tr.moments(t))
+		moments[i] = c.sample(t, ofRootKey(tr.moments(t)))
 		f.end()
 	}
 	for i := range max(len(moments[0]), len(moments[1])) {

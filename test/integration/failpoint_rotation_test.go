@@ -35,7 +35,7 @@ func newTemplate(t *testing.T) *template {
 		tm.ok(m.run("join", "--token", token, tm.members[0].cluster))
 		m.launch()
 		m.awaitReady()
-		m.id = m.status().NodeID
+		m.id = m.nodeID()
 	}
 	tm.key, _ = create(t, tm.kms(tm.members[0]))
 	tm.end()
@@ -86,7 +86,7 @@ func (c *crashes) ofRotation(t *testing.T) {
 		tr, f := newTrace(t), tm.clone(t)
 		f.members[i].arm(tr.env())
 		f.removeThird(tm, func() {})
-		moments[i] = telling(tr.moments(t))
+		moments[i] = c.sample(t, telling(tr.moments(t)))
 		f.end()
 	}
 	for i := range max(len(moments[0]), len(moments[1])) {
@@ -200,7 +200,7 @@ func (f *fleet) rotated(tm *template) bool {
 // nothing is lost.
 func (f *fleet) checkRotated(tm *template) {
 	f.t.Helper()
-	if n := len(f.list()); n != 2 {
+	if n := f.memberCount(); n != 2 {
 		f.t.Errorf("the cluster has %d members, want 2", n)
 	}
 	made, _ := create(f.t, f.kms(f.members[1]))

@@ -32,7 +32,7 @@ func (c *crashes) ofNewSeal(t *testing.T) {
 	if len(forgets) == 0 {
 		t.Fatal("no moment is about the former seal")
 	}
-	each(t, forgets, func(t *testing.T, at moment) {
+	each(t, c.sample(t, forgets), func(t *testing.T, at moment) {
 		m := changed(t)
 		calm := m.env
 		m.env = append(slices.Clone(calm), at.kill())
@@ -60,7 +60,7 @@ func (c *crashes) ofSealChange(t *testing.T) {
 	tr := newTrace(t)
 	m.env = []string{tr.env()}
 	m.f.ok(m.run(change...))
-	each(t, tr.moments(t), func(t *testing.T, at moment) {
+	each(t, c.sample(t, tr.moments(t)), func(t *testing.T, at moment) {
 		m, change := prepare(t)
 		m.env = []string{at.kill()}
 		m.f.dies(m.run(change...), at)

@@ -3,6 +3,7 @@
 package integration_test
 
 import (
+	"context"
 	"slices"
 	"testing"
 
@@ -21,8 +22,17 @@ const snapshotsAfterTrace = 12
 func (m *member) make(keys []string) []string {
 	m.f.t.Helper()
 	client := m.f.kms(m)
+	ctx, cancel := context.WithCancel(m.f.t.Context())
+	defer cancel()
+	go func(ended <-chan struct{}) { // the client would retry a killed node for a minute
+		select {
+		case <-ended:
+			cancel()
+		case <-ctx.Done():
+		}
+	}(m.ended)
 	for range enough {
-		out, err := client.CreateKey(m.f.t.Context(), &kms.CreateKeyInput{})
+		out, err := client.CreateKey(ctx, &kms.CreateKeyInput{})
 		if err != nil {
 			break
 		}
@@ -65,7 +75,7 @@ func newSnapshotted(t *testing.T) *snapshotted {
 	s.ok(second.run("join", "--token", s.token(), first.cluster))
 	second.launch()
 	second.awaitReady()
-	second.id = second.status().NodeID
+	second.id = second.nodeID()
 	must(t, "stopping the second node", 0, second.terminate())
 	must(t, "stopping the first node", 0, first.terminate())
 	first.env = []string{snapshots}
@@ -85,10 +95,11 @@ func (m *member) snapshots() []string { return m.files("raft/snapshots/*/meta.js
 // are present after a restart.
 func (c *crashes) ofSnapshots(t *testing.T) {
 	tr := newTrace(t)
-	makeUntil(t, tr.env(), func(*member) bool {
+	traced, _ := makeUntil(t, tr.env(), func(*member) bool {
 		return slices.Contains(tr.moments(t), "log truncated;;2")
 	})
-	each(t, firstOfSnapshots(tr.moments(t)), func(t *testing.T, at moment) {
+	traced.crash()
+	each(t, c.sample(t, firstOfSnapshots(tr.moments(t))), func(t *testing.T, at moment) {
 		taken := map[string]bool{}
 		m, keys := makeUntil(t, at.kill(), func(m *member) bool {
 			for _, name := range m.snapshots() {
@@ -154,7 +165,7 @@ func (c *crashes) ofStart(t *testing.T) {
 	f.members[0].awaitReady()
 	moments := tr.moments(t)
 	f.end()
-	each(t, moments, func(t *testing.T, at moment) {
+	each(t, c.sample(t, moments), func(t *testing.T, at moment) {
 		f := s.clone(t)
 		m := f.members[0]
 		m.env = []string{hasty, at.kill()}
@@ -184,7 +195,7 @@ func (c *crashes) ofInstall(t *testing.T) {
 	if !slices.ContainsFunc(moments, func(m moment) bool { return m.point() == "restore done" }) {
 		t.Fatalf("the node got no snapshot: %q", moments)
 	}
-	each(t, telling(moments), func(t *testing.T, at moment) {
+	each(t, c.sample(t, telling(moments)), func(t *testing.T, at moment) {
 		f := s.clone(t)
 		first, behind := f.members[0], f.members[1]
 		first.launch()

@@ -4,6 +4,8 @@ package integration_test
 
 import (
 	"fmt"
+	"maps"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,10 +13,9 @@ import (
 	"sync"
 	"testing"
 	"time"
-)
 
-// atOnce is how many tests run in parallel. Their clusters have little to do.
-const atOnce = 8
+	"github.com/kmsd/kmsd/internal/test/sweep"
+)
 
 // codeKilled is the exit code of a process that a signal has ended.
 const codeKilled = -1
@@ -58,10 +59,11 @@ func (tr trace) moments(t *testing.T) []moment {
 	return out
 }
 
-// TestCrashPoints kills processes at every failpoint hit, recovers as an operator would, and checks
-// that nothing is lost.
+// TestCrashPoints kills processes at failpoint hits, recovers as an operator would, and checks that
+// nothing is lost. Each scenario is traced first. It is then repeated for a sample of its hits, or
+// for all of them with KMSD_TEST_FULL=1.
 func TestCrashPoints(t *testing.T) {
-	c := &crashes{}
+	c := &crashes{reached: map[string]bool{}, seen: map[string]int{}}
 	t.Run("of", func(t *testing.T) {
 		for name, run := range map[string]func(*testing.T){
 			"init": c.ofInit, "join": c.ofJoin, "admission": c.ofAdmission, "rotation": c.ofRotation, "leave": c.ofLeave,
@@ -79,9 +81,10 @@ func TestCrashPoints(t *testing.T) {
 
 // crashes tracks the failpoints at which processes were killed.
 type crashes struct {
-	mu     sync.Mutex
-	seen   map[string]int // guarded by mu; by point
-	missed []moment       // guarded by mu; hits that did not occur
+	mu      sync.Mutex
+	reached map[string]bool // guarded by mu; the points at which some scenario can kill a process
+	seen    map[string]int  // guarded by mu; by point
+	missed  []moment        // guarded by mu; hits that did not occur
 }
 
 // account records whether a process was killed at a hit. The hit may not occur, because two changes
@@ -99,17 +102,37 @@ func (c *crashes) account(m moment, ended bool) {
 func (c *crashes) add(m moment) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.seen == nil {
-		c.seen = map[string]int{}
-	}
+	c.reached[m.point()] = true
 	c.seen[m.point()]++
 }
 
-// checkAll asks the program for its failpoints, and checks that a process was killed at each.
+// sample returns the hits at which a scenario kills a process: one of each failpoint, or all hits in
+// a full run.
+func (c *crashes) sample(t *testing.T, moments []moment) []moment {
+	t.Helper()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, m := range moments {
+		c.reached[m.point()] = true
+	}
+	if sweep.Full() {
+		return moments
+	}
+	random := rand.New(rand.NewPCG(sweep.Seed(t), 0))
+	chosen := map[string]moment{}
+	for _, i := range random.Perm(len(moments)) {
+		chosen[moments[i].point()] = moments[i]
+	}
+	return slices.Sorted(maps.Values(chosen))
+}
+
+// checkAll asks the program for its failpoints, and checks that some scenario reaches each. In a
+// full run a process must have been killed at each. A sample may have drawn only hits that did not
+// occur again.
 func (c *crashes) checkAll(t *testing.T) {
 	t.Helper()
 	r := runCommand(t, []string{"KMSD_FAILPOINT=list"}, "version")
-	points := strings.Fields(strings.ReplaceAll(r.stdout, " ", "_"))
+	points := strings.Split(strings.TrimSpace(r.stdout), "\n")
 	if r.code != 0 || len(points) < 10 {
 		t.Fatalf("the program lists %q: code %d, %s", points, r.code, r.stderr)
 	}
@@ -117,9 +140,12 @@ func (c *crashes) checkAll(t *testing.T) {
 	defer c.mu.Unlock()
 	total := 0
 	for _, p := range points {
-		n := c.seen[strings.ReplaceAll(p, "_", " ")]
-		if total += n; n == 0 {
-			t.Errorf("no process has ended at the point %q", p)
+		total += c.seen[p]
+		switch {
+		case !c.reached[p]:
+			t.Errorf("no scenario reaches the failpoint %q", p)
+		case c.seen[p] == 0 && sweep.Full():
+			t.Errorf("no process was killed at the failpoint %q", p)
 		}
 	}
 	t.Logf("processes have ended at %d moments of %d points; these did not come: %q", total, len(points), c.missed)
@@ -145,12 +171,7 @@ func (m *member) starts(remedies ...string) bool {
 	t := m.f.t
 	t.Helper()
 	m.launch()
-	serves := false
-	poll(t, unhurried, m.name+" to serve or to refuse", func() bool {
-		serves = m.isReady()
-		return serves || !m.runs()
-	})
-	if serves {
+	if m.awaitReadyOrExit() {
 		return true
 	}
 	code, err := m.wait(endTime)
@@ -160,6 +181,18 @@ func (m *member) starts(remedies ...string) bool {
 		t.Errorf("%s ended with code %d, want %d; it says %q, want one of %q", m.name, code, codeNotConfigured, text, remedies)
 	}
 	return false
+}
+
+// awaitReadyOrExit waits until the server is ready or has exited, and reports whether it is ready.
+func (m *member) awaitReadyOrExit() (ready bool) {
+	m.f.t.Helper()
+	probe := m.newProbe()
+	defer probe.close()
+	poll(m.f.t, unhurried, m.name+" to be ready or to exit", func() bool {
+		ready = probe.isReady()
+		return ready || !m.runs()
+	})
+	return ready
 }
 
 // dies checks that a command was killed at a failpoint hit.
@@ -201,13 +234,12 @@ const grace = 10 * time.Second
 func (m *member) endsAt(at moment) bool {
 	t := m.f.t
 	t.Helper()
-	var ready time.Time
-	poll(t, unhurried, m.name+" to end", func() bool {
-		if ready.IsZero() && m.isReady() {
-			ready = time.Now()
+	if m.awaitReadyOrExit() {
+		select {
+		case <-m.ended:
+		case <-time.After(grace):
 		}
-		return !m.runs() || !ready.IsZero() && time.Since(ready) > grace
-	})
+	}
 	if m.runs() {
 		m.crash()
 		return false

@@ -121,7 +121,7 @@ func (f *fleet) hangingDisk() {
 	f.ok(m.run("join", "--token", f.token(), f.alive()[0].cluster))
 	m.launch()
 	m.awaitReady()
-	m.id = m.status().NodeID
+	m.id = m.nodeID()
 }
 
 // damagedLog starts a follower with an unreadable log. It receives the whole state again.

@@ -47,7 +47,14 @@ type founding struct {
 // found makes a cluster and starts its first node.
 func found(t *testing.T) *fleet {
 	t.Helper()
+	return foundWith(t, binary)
+}
+
+// foundWith is found for another build.
+func foundWith(t *testing.T, program string) *fleet {
+	t.Helper()
 	f := newFleet(t)
+	f.program = program
 	first := f.newMember()
 	f.founded(first.run("init", "--json"))
 	first.launch()
@@ -82,9 +89,15 @@ func foundThree(t *testing.T, votes bool) *fleet {
 	f := found(t)
 	f.joinTwo()
 	if votes {
-		poll(t, unhurried, "three voters", func() bool { return f.voters() == 3 })
+		f.awaitVoters(3)
 	}
 	return f
+}
+
+// awaitVoters waits until n members vote. A promotion takes ten seconds, so it polls slowly.
+func (f *fleet) awaitVoters(n int) {
+	f.t.Helper()
+	poll(f.t, 5*unhurried, fmt.Sprint(n, " voters"), func() bool { return f.voters() == n })
 }
 
 // joinTwo adds two nodes to the first.
@@ -103,9 +116,7 @@ func (f *fleet) join(token string) *member {
 	f.ok(m.run("join", "--token", token, f.alive()[0].cluster))
 	m.launch()
 	m.awaitReady()
-	var s status
-	poll(f.t, unhurried, m.name+" to tell its status", func() (ok bool) { s, ok = m.tryStatus(); return ok })
-	m.id = s.NodeID
+	m.id = m.nodeID()
 	return m
 }
 
@@ -141,6 +152,14 @@ func (f *fleet) list() []listed {
 		return nil
 	}
 	return out.Members
+}
+
+// memberCount returns the number of members that the first running node lists, once it responds.
+func (f *fleet) memberCount() int {
+	f.t.Helper()
+	var out struct{ Members []listed }
+	f.alive()[0].mustAsk("/v1/members", &out)
+	return len(out.Members)
 }
 
 func (f *fleet) voters() int {
@@ -269,9 +288,18 @@ func runProgram(t *testing.T, program string, env []string, args ...string) (r r
 	return r
 }
 
+// forCommands returns the build of a program that runs short commands.
+func forCommands(program string) string {
+	if program == binary {
+		return fastBinary
+	}
+	return program
+}
+
+// runOnce runs a program to completion, without retries.
 func runOnce(t *testing.T, program string, env []string, args ...string) result {
 	t.Helper()
-	p := commandOf(program, args...)
+	p := commandOf(forCommands(program), args...)
 	setenv(env...)(p)
 	if err := p.start(); err != nil {
 		t.Fatal(err)

@@ -36,8 +36,8 @@ func TestThreeNodes(t *testing.T) {
 		f.ok(m.run("join", "--token", token, first.cluster))
 		m.launch()
 		m.awaitReady()
-		if s, _ := m.tryStatus(); s.NodeID != m.id {
-			t.Errorf("joining again made node %s of %s", s.NodeID, m.id)
+		if id := m.nodeID(); id != m.id {
+			t.Errorf("joining again made node %s of %s", id, m.id)
 		}
 	}
 	f.checkMembers()
@@ -67,9 +67,8 @@ func (f *fleet) checkMembers() {
 		}
 	}
 	last := f.members[len(f.members)-1]
-	table, status := last.local("members"), last.local("status")
+	table, status := last.local("members"), last.readyStatus()
 	f.ok(table)
-	f.ok(status)
 	for _, m := range f.members {
 		if !strings.Contains(table.stdout, m.id) || !strings.Contains(table.stdout, m.cluster) {
 			f.t.Errorf("the table of %s lacks %s: %s", last.name, m.id, table.stdout)

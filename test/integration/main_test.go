@@ -4,9 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
-	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -17,13 +14,10 @@ import (
 // patience is the timeout for every wait in a test. It is only reached when something is wrong.
 const patience = 3 * time.Minute
 
-// binary is the program that the tests run.
-var binary string
-
 func TestMain(m *testing.M) { os.Exit(run(m)) }
 
-// setParallel lets atOnce tests run in parallel, unless -parallel says otherwise: they
-// wait for other processes most of the time.
+// setParallel runs parallelTests tests in parallel, unless -parallel says otherwise. They wait for
+// other processes most of the time.
 func setParallel() error {
 	flag.Parse()
 	given := false
@@ -31,7 +25,7 @@ func setParallel() error {
 	if given {
 		return nil
 	}
-	return flag.Set("test.parallel", strconv.Itoa(atOnce))
+	return flag.Set("test.parallel", strconv.Itoa(parallelTests))
 }
 
 func run(m *testing.M) int {
@@ -45,10 +39,8 @@ func run(m *testing.M) int {
 		return 1
 	}
 	defer os.RemoveAll(dir)
-	binary = filepath.Join(dir, "kmsd")
-	args := slices.Concat([]string{"build"}, buildFlags, buildTags, []string{"-o", binary, "../../cmd/kmsd"})
-	if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "go %q: %v\n%s", args, err, out)
+	if err := buildBinaries(dir); err != nil {
+		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
 	code := m.Run()
@@ -101,7 +93,7 @@ func newRegion() string { return "eu-test-" + strconv.FormatInt(regions.Add(1), 
 // until polls ok until it returns true.
 func until(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	poll(t, 2*time.Millisecond, what, ok)
+	poll(t, 10*time.Millisecond, what, ok)
 }
 
 // poll is like until, with a given interval, for checks that are expensive for the processes.

@@ -22,11 +22,10 @@ func TestMalformedTraffic(t *testing.T) {
 	c := shared.get(t)
 	region := newRegion()
 	id, _ := create(t, c.kms(0, region))
-	t.Run("sent", func(t *testing.T) { // ends when its parallel parts have
-		sendSlowly(t, c)
-		sendRaw(t, c, region)
-		sendSigned(t, c, region)
-	})
+	awaitTimeouts := sendSlowly(t, c)
+	sendRaw(t, c, region)
+	sendSigned(t, c, region)
+	awaitTimeouts()
 	for i, n := range c.everyKMS(region) {
 		if after := listKeys(t, n); !slices.Equal(after, []string{id}) {
 			t.Errorf("node %d lists %q, want only %s", i, after, id)
@@ -77,7 +76,6 @@ func sendRaw(t *testing.T, c *cluster, region string) {
 			"Action=GetCallerIdentity&Version=2011-06-15", 403, "<Code>MissingAuthenticationToken</Code>"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			t.Parallel()
 			for i := range c.nodes {
 				var status int
 				var body string
@@ -112,7 +110,6 @@ func sendSigned(t *testing.T, c *cluster, region string) {
 		{"no such operation", call{operation: "createKey", body: "{}"}, "UnknownOperationException"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			t.Parallel()
 			if tc.in.region == "" {
 				tc.in.region = region
 			}
@@ -126,31 +123,29 @@ func sendSigned(t *testing.T, c *cluster, region string) {
 	}
 }
 
-// sendSlowly sends the start of a request and stalls. The node must time out.
-func sendSlowly(t *testing.T, c *cluster) {
-	t.Run("slowly", func(t *testing.T) {
-		t.Parallel()
-		const headers = "POST / HTTP/1.1\r\nHost: kmsd\r\nX-Amz-Target: TrentService.CreateKey\r\n"
-		var wg sync.WaitGroup
-		for send, want := range map[string]string{
-			headers:                                "",
-			headers + "Content-Length: 2\r\n\r\n{": `{"__type":"ServiceUnavailableException","message":"The service cannot serve the request now. Nothing was done."}`,
-		} {
-			conn := dial(t, c.nodes[0].endpoint)
-			wg.Go(func() {
-				began := time.Now()
-				_, err := io.WriteString(conn, send)
-				answer, err2 := io.ReadAll(conn) // until the node ends the connection
-				if err != nil || err2 != nil || !strings.HasSuffix(string(answer), want) || want == "" && len(answer) > 0 {
-					t.Errorf("after %q the node answered %q, %v, %v, want %q and the end", send, answer, err, err2, want)
-				}
-				if took := time.Since(began); took > 30*time.Second {
-					t.Errorf("after %q the node waited for %v", send, took)
-				}
-			})
-		}
-		wg.Wait()
-	})
+// sendSlowly sends the start of a request and stalls. The node must time out, which the returned
+// function waits for.
+func sendSlowly(t *testing.T, c *cluster) (wait func()) {
+	const headers = "POST / HTTP/1.1\r\nHost: kmsd\r\nX-Amz-Target: TrentService.CreateKey\r\n"
+	var wg sync.WaitGroup
+	for send, want := range map[string]string{
+		headers:                                "",
+		headers + "Content-Length: 2\r\n\r\n{": `{"__type":"ServiceUnavailableException","message":"The service cannot serve the request now. Nothing was done."}`,
+	} {
+		conn := dial(t, c.nodes[0].endpoint)
+		wg.Go(func() {
+			began := time.Now()
+			_, err := io.WriteString(conn, send)
+			answer, err2 := io.ReadAll(conn) // until the node ends the connection
+			if err != nil || err2 != nil || !strings.HasSuffix(string(answer), want) || want == "" && len(answer) > 0 {
+				t.Errorf("after %q the node answered %q, %v, %v, want %q and the end", send, answer, err, err2, want)
+			}
+			if took := time.Since(began); took > 30*time.Second {
+				t.Errorf("after %q the node waited for %v", send, took)
+			}
+		})
+	}
+	return wg.Wait
 }
 
 // exchange sends raw bytes and reads one answer.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -106,24 +107,46 @@ func (m *member) runs() bool {
 func (m *member) awaitReady() {
 	t := m.f.t
 	t.Helper()
+	probe := m.newProbe()
+	defer probe.close()
 	poll(t, unhurried, m.name+" to be ready", func() bool {
 		if !m.runs() {
 			t.Fatalf("%s ended before it was ready: %v\n%s", m.name, m.err, m.tail())
 		}
-		return m.isReady()
+		return probe.isReady()
 	})
 }
 
 // isReady reports whether the node serves.
 func (m *member) isReady() bool {
-	client := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{TLSClientConfig: m.f.tls(), DisableKeepAlives: true}}
-	resp, err := client.Get("https://" + m.api + "/readyz")
+	probe := m.newProbe()
+	defer probe.close()
+	return probe.isReady()
+}
+
+// A probe polls a node's readiness. It reuses its connection, because a TLS handshake costs much
+// more than the request.
+type probe struct {
+	client *http.Client
+	url    string
+}
+
+func (m *member) newProbe() probe {
+	client := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{TLSClientConfig: m.f.tls()}}
+	return probe{client, "https://" + m.api + "/readyz"}
+}
+
+func (p probe) isReady() bool {
+	resp, err := p.client.Get(p.url)
 	if err != nil {
 		return false
 	}
-	_ = resp.Body.Close()
+	defer resp.Body.Close()
+	_, _ = io.Copy(io.Discard, resp.Body) // otherwise the connection is not reused
 	return resp.StatusCode == http.StatusOK
 }
+
+func (p probe) close() { p.client.CloseIdleConnections() }
 
 // saysUnready waits until a member's status reports that it is not ready for the given reason.
 func (m *member) saysUnready(why string) {
@@ -174,12 +197,38 @@ type status struct {
 	StateDigest                       string
 }
 
-// status asks with the command, once.
+// status returns the status of a member that is ready.
 func (m *member) status() status {
 	m.f.t.Helper()
 	var s status
-	m.f.json(m.local("status", "--json"), &s)
+	m.f.json(m.readyStatus("--json"), &s)
 	return s
+}
+
+// readyStatus runs "kmsd status" until it succeeds. It fails while the node is not ready, which
+// can happen at any time on a busy machine.
+func (m *member) readyStatus(flags ...string) (r result) {
+	m.f.t.Helper()
+	poll(m.f.t, unhurried, m.name+" to report that it is ready", func() bool {
+		r = m.local(append([]string{"status"}, flags...)...)
+		return r.code != 1 || !m.runs()
+	})
+	m.f.ok(r)
+	return r
+}
+
+// nodeID asks the running member for its ID.
+func (m *member) nodeID() string {
+	m.f.t.Helper()
+	var s status
+	m.mustAsk("/v1/status", &s)
+	return s.NodeID
+}
+
+// mustAsk repeats askSocket until the member responds.
+func (m *member) mustAsk(path string, into any) {
+	m.f.t.Helper()
+	poll(m.f.t, unhurried, m.name+" to respond to "+path, func() bool { return m.askSocket(path, into) })
 }
 
 // askSocket gets an admin API path from the member's socket, without credentials. It starts no

@@ -31,7 +31,7 @@ func TestMembersComeAndGo(t *testing.T) {
 
 	f.followers(f.leader())[0].leave()
 	tr.awaitMore(20)
-	poll(t, unhurried, "the fourth node to vote in the place of the one that left", func() bool { return f.voters() == 3 })
+	f.awaitVoters(3) // the fourth node replaces the one that left
 
 	f.leader().leave()
 	tr.awaitMore(20)

@@ -3,4 +3,4 @@
 package integration_test
 
 // buildTags build the program with the same tags as the test.
-var buildTags []string
+const buildTags = ""

@@ -2,5 +2,9 @@
 
 package integration_test
 
-// buildFlags build the program with the same flags as the test.
-var buildFlags []string
+const (
+	// raceDetector reports whether the tests run with the race detector.
+	raceDetector = false
+	// parallelTests is how many tests run in parallel.
+	parallelTests = 10
+)

@@ -2,5 +2,9 @@
 
 package integration_test
 
-// buildFlags build the program with the race detector, like the test.
-var buildFlags = []string{"-race"}
+const (
+	// raceDetector reports whether the tests run with the race detector.
+	raceDetector = true
+	// parallelTests is how many tests run in parallel. Even idle nodes need much CPU time here.
+	parallelTests = 6
+)

@@ -71,7 +71,7 @@ func TestRecover(t *testing.T) {
 	for _, m := range lost {
 		m.awaitWarnings("at " + survivor.cluster + " was recovered into a new cluster, and keys made here are not in it")
 	}
-	if n := len(anew.list()); n != 3 {
+	if n := anew.memberCount(); n != 3 {
 		t.Errorf("the new cluster has %d members, want 3", n)
 	}
 	if _, err := os.Stat(filepath.Join(first.data, "before-recovery", "node.json")); err != nil {

@@ -189,7 +189,7 @@ func (s *stock) awaitCopies(t *testing.T, data string, nodes int) {
 	t.Helper()
 	for i := range nodes {
 		logs := filepath.Join(data, fmt.Sprint("node", i), "audit")
-		until(t, "all records on "+logs, func() bool {
+		poll(t, unhurried, "all records on "+logs, func() bool {
 			own, err := filepath.Glob(filepath.Join(logs, "*.jsonl"))
 			must(t, "listing the log", own, err)
 			copies, err := filepath.Glob(filepath.Join(logs, "nodes", "*", "*.jsonl"))

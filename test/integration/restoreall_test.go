@@ -95,7 +95,8 @@ func TestRestoreOfARunningCluster(t *testing.T) {
 	}
 	create(t, first)
 	var s struct{ Suspended *json.RawMessage }
-	if !f.members[0].askSocket("/v1/status", &s) || s.Suspended == nil {
+	f.members[0].mustAsk("/v1/status", &s)
+	if s.Suspended == nil {
 		t.Error("nothing waits after the restore")
 	}
 	f.checkDigests()

@@ -22,7 +22,7 @@ type rootStatus struct {
 
 func (m *member) root() (s rootStatus) {
 	m.f.t.Helper()
-	m.f.json(m.local("status", "--json"), &s)
+	m.f.json(m.readyStatus("--json"), &s)
 	return s
 }
 

@@ -58,6 +58,7 @@ func TestCredentialSeal(t *testing.T) {
 func TestPassphraseSeal(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t)
+	f.program = fastBinary // for scrypt
 	m := f.newMember()
 	pipe := filepath.Join(m.dir, "pipe")
 	must(t, "making a pipe", 0, syscall.Mkfifo(pipe, 0o600))

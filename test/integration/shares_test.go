@@ -13,7 +13,7 @@ import (
 // typed runs a command of the member with standard input.
 func (m *member) typed(input string, args ...string) (code int, said string) {
 	m.f.t.Helper()
-	cmd := exec.Command(m.program, args...)
+	cmd := exec.Command(forCommands(m.program), args...)
 	cmd.Env = append(os.Environ(), append([]string{"KMSD_CONFIG=" + m.config}, m.env...)...)
 	cmd.Stdin = strings.NewReader(input)
 	out, err := cmd.CombinedOutput()

@@ -42,7 +42,7 @@ func TestJoinRefused(t *testing.T) {
 	} {
 		f.refuses(t, name, try.token, try.addr, try.text)
 	}
-	if n := len(f.list()); n != 2 {
+	if n := f.memberCount(); n != 2 {
 		t.Errorf("the cluster has %d members, want 2", n)
 	}
 	f.join(with(good[1], good[2], good[3]))
@@ -117,7 +117,7 @@ func (f *fleet) checkApart(m *member, key string, members int) {
 	if s := m.status(); s.ClusterID != f.root.ClusterID || s.NodeID != m.id {
 		f.t.Errorf("%s says that it is node %s of cluster %s", m.name, s.NodeID, s.ClusterID)
 	}
-	if n := len(f.list()); n != members {
+	if n := f.memberCount(); n != members {
 		f.t.Errorf("there are %d members, want %d", n, members)
 	}
 	if ids := listKeys(f.t, f.kms(m)); key != "" && (len(ids) != 1 || ids[0] != key) || key == "" && len(ids) > 0 {

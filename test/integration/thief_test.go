@@ -100,12 +100,17 @@ func TestThiefOfTheAuthority(t *testing.T) {
 	var before []listed
 	poll(t, unhurried, "the members' names", func() bool {
 		before = f.list()
-		return !slices.ContainsFunc(before, func(m listed) bool { return m.Name == "" })
+		return before != nil && !slices.ContainsFunc(before, func(m listed) bool { return m.Name == "" || !m.Healthy })
 	})
 	forged := th.forgeAll()
 	th.visit(forged)
 	th.plead(members)
-	if after := f.list(); len(after) != 2 || !slices.Equal(after, before) {
+	var after []listed
+	poll(t, unhurried, "all members to be healthy", func() bool {
+		after = f.list()
+		return after != nil && !slices.ContainsFunc(after, func(m listed) bool { return !m.Healthy })
+	})
+	if len(after) != 2 || !slices.Equal(after, before) {
 		t.Errorf("the members were %+v and are %+v", before, after)
 	}
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
@@ -19,6 +20,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 	"github.com/aws/smithy-go"
 	"github.com/aws/smithy-go/middleware"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // An outcome is what a client that does not retry knows about a call.
@@ -60,7 +63,9 @@ type traffic struct {
 	writes  atomic.Int64 // acknowledged
 	uses    atomic.Int64 // right answers to reads
 	again   atomic.Int64 // retryable refusals and lost answers
-	callers []*caller
+	// burstUntil is the number of acknowledged writes up to which the callers do not pause.
+	burstUntil atomic.Int64
+	callers    []*caller
 }
 
 // callersPerTraffic is the number of concurrent calls. callTime is the timeout for a call, which is
@@ -70,6 +75,15 @@ const (
 	callersPerTraffic = 4
 	callTime          = 12 * time.Second
 	breath            = 20 * time.Millisecond
+)
+
+// The callers run at full speed while a test waits for them, and for burstWrites more writes, so
+// that its next step meets calls in flight. Otherwise they pause for idlePause after each call,
+// because the CPU time of the load, and of checking it, would grow with every wait for an election.
+// With KMSD_TEST_FULL=1 they never slow down.
+const (
+	burstWrites = 30
+	idlePause   = 200 * time.Millisecond
 )
 
 // startTraffic begins at the living members.
@@ -97,9 +111,11 @@ func (tr *traffic) use(members ...*member) {
 func (tr *traffic) awaitMore(n int64) {
 	tr.t.Helper()
 	writes, uses := tr.writes.Load()+n, tr.uses.Load()+n
+	tr.burstUntil.Store(math.MaxInt64)
 	until(tr.t, "acknowledged calls", func() bool {
 		return tr.writes.Load() >= writes && tr.uses.Load() >= uses || tr.t.Failed()
 	})
+	tr.burstUntil.Store(tr.writes.Load() + burstWrites)
 	if tr.t.Failed() {
 		tr.t.FailNow()
 	}
@@ -136,12 +152,9 @@ type caller struct {
 
 func (c *caller) run(ctx context.Context) {
 	for ctx.Err() == nil && !c.traffic.t.Failed() {
-		if again := c.traffic.again.Load(); again > c.told {
-			c.told = again
-			select {
-			case <-time.After(breath):
-			case <-ctx.Done():
-			}
+		select {
+		case <-time.After(c.pause()):
+		case <-ctx.Done():
 		}
 		clients := *c.traffic.clients.Load()
 		client := clients[c.rand.IntN(len(clients))]
@@ -158,6 +171,19 @@ func (c *caller) run(ctx context.Context) {
 		}
 		cancel()
 	}
+}
+
+// pause returns how long to wait before the next call.
+func (c *caller) pause() time.Duration {
+	tr := c.traffic
+	if !sweep.Full() && tr.writes.Load() >= tr.burstUntil.Load() {
+		return idlePause
+	}
+	if again := tr.again.Load(); again > c.told {
+		c.told = again
+		return breath
+	}
+	return 0
 }
 
 func (c *caller) any() *keyRecord { return c.keys[c.rand.IntN(len(c.keys))] }

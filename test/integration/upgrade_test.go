@@ -28,14 +28,9 @@ func TestUpgrade(t *testing.T) {
 // node upgraded, both versions take a turn as leader. No acknowledged write is lost, and the states
 // match. rotatesRoot says whether the previous program can rotate the root key.
 func upgradeFrom(t *testing.T, previous string, rotatesRoot bool) {
-	f := newFleet(t)
-	f.program = previous
-	first := f.newMember()
-	f.founded(first.run("init", "--json"))
-	first.launch()
-	first.awaitReady()
+	f := foundWith(t, previous)
 	f.joinTwo()
-	poll(t, unhurried, "three voters", func() bool { return f.voters() == 3 })
+	f.awaitVoters(3)
 	elsewhere := newRegion() // the traffic needs its own Region
 	clients := f.everyKMS(f.members, func(o *kms.Options) { o.Region = elsewhere })
 	keys := useKeys(t, clients...)

@@ -29,7 +29,7 @@ func TestFullSoon(t *testing.T) {
 	f := found(t)
 	m := f.members[0]
 	var before volumeStatus
-	f.json(m.local("status", "--json"), &before)
+	f.json(m.readyStatus("--json"), &before)
 	if len(before.Volumes) != 1 || fmt.Sprint(before.Volumes[0].Holds) != "[data audit]" || before.Volumes[0].SizeBytes == 0 || !before.Volumes[0].Full.IsZero() {
 		t.Fatalf("status says %+v, want one volume, of which nothing is foretold", before)
 	}
@@ -82,8 +82,9 @@ func (m *member) metric(name string) map[string]string {
 	text, err := io.ReadAll(resp.Body)
 	must(t, "reading metrics", text, err)
 	values := map[string]string{}
+	sample := regexp.MustCompile(`^` + name + `\{\w+="(.*)"\} (.*)\n`)
 	for line := range strings.Lines(string(text)) {
-		if part := regexp.MustCompile(`^` + name + `\{\w+="(.*)"\} (.*)\n`).FindStringSubmatch(line); part != nil {
+		if part := sample.FindStringSubmatch(line); part != nil {
 			values[part[1]] = part[2]
 		}
 	}

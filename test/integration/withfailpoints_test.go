@@ -3,4 +3,4 @@
 package integration_test
 
 // buildTags give the program its failpoints.
-var buildTags = []string{"-tags", "failpoint"}
+const buildTags = "failpoint"
