@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// external makes a key of origin EXTERNAL on node 0, and returns its id.
+// external creates a key of origin EXTERNAL on node 0, and returns its id.
 func (c awsCLI) external(t *testing.T, spec, usage string) string {
 	t.Helper()
 	return strings.TrimSpace(c.text(t, 0, "kms", "create-key", "--origin", "EXTERNAL", "--key-spec", spec, "--key-usage", usage,

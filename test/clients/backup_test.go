@@ -22,7 +22,7 @@ func TestBackup(t *testing.T) {
 	wantShown(t, d.run(t, s, "Verify a backup"), `Decrypted +all secrets \(0 key materials`)
 	lost := s.run(t, "admin", "a key", "aws --endpoint-url https://kms1.example.com:9400 kms create-key --query KeyMetadata.KeyId --output text\n")
 	wantShown(t, d.run(t, s, "Roll back the cluster"), `The cluster is restored to 20`)
-	wantShown(t, s.run(t, "admin", "the key of later", "aws --endpoint-url https://kms1.example.com:9400 kms describe-key --key-id "+strings.TrimSpace(lost)+"\n"), `Disabled`)
+	wantShown(t, s.run(t, "admin", "the newer key", "aws --endpoint-url https://kms1.example.com:9400 kms describe-key --key-id "+strings.TrimSpace(lost)+"\n"), `Disabled`)
 	install.run(t, s, prepareHost, "kms4")
 	wantShown(t, d.run(t, s, "Restore into a new cluster"), `is restored as of`)
 
@@ -36,7 +36,7 @@ echo "$KEY"
 		t.Helper()
 		s.run(t, host, "the API CA", "sudo -u kmsd kmsd ca >kmsd-ca.pem\nscp kmsd-ca.pem admin.example.com:kmsd-ca.pem\n")
 		endpoint := "aws --endpoint-url https://" + host + ".example.com:9400 kms "
-		wantShown(t, s.run(t, "admin", "a ciphertext of before", endpoint+"enable-key --key-id "+arn+"\n"+
+		wantShown(t, s.run(t, "admin", "an earlier ciphertext", endpoint+"enable-key --key-id "+arn+"\n"+
 			endpoint+"decrypt --ciphertext-blob fileb://order.bin --query Plaintext --output text | base64 -d\n"), `an order$`)
 	}
 	// A key remains for a week after its deletion is scheduled. The restored cluster already lacks

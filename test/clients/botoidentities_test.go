@@ -104,7 +104,7 @@ func (b botoIdentities) groupInPages(t *testing.T, users []string) {
 	}
 }
 
-// accessKeys makes a user two access keys and reads them in pages.
+// accessKeys gives a user two access keys and reads them in pages.
 func (b botoIdentities) accessKeys(t *testing.T, user string) {
 	found := map[string]bool{}
 	for node := range 2 {
@@ -213,7 +213,7 @@ func (b botoIdentities) refusals(t *testing.T, user string) {
 		"ListUsers", object{"MaxItems": 1001})
 }
 
-// owner makes a user who has nothing but an access key.
+// owner creates a user who has nothing but an access key.
 func (b botoIdentities) owner(t *testing.T) string {
 	t.Helper()
 	name := "Owner." + b.region

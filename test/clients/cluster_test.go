@@ -21,8 +21,8 @@ const (
 	// nodes is how many it runs.
 	nodes = 3
 
-	startLimit = 3 * time.Minute
-	stopLimit  = time.Minute
+	startTimeout = 3 * time.Minute
+	stopTimeout  = time.Minute
 )
 
 // cluster is a cluster as clients see it; most tests use a running kmsd dev.
@@ -78,7 +78,7 @@ func (c *cluster) ready(lines <-chan string, envFile string) error {
 	var line string
 	select {
 	case line = <-lines:
-	case <-time.After(startLimit):
+	case <-time.After(startTimeout):
 		return errors.New("kmsd dev did not get ready")
 	}
 	file, err := os.ReadFile(envFile)
@@ -131,7 +131,7 @@ func (c *cluster) stop(failed bool) error {
 	if err == nil {
 		select {
 		case err = <-c.done:
-		case <-time.After(stopLimit):
+		case <-time.After(stopTimeout):
 			err = errors.Join(errors.New("did not stop"), c.cmd.Process.Kill(), <-c.done)
 		}
 	}

@@ -24,8 +24,8 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
-// testDigests stores the records of five hours in a real store, and lets the AWS CLI and kmsd validate
-// them.
+// testDigests stores the records of five hours in a real store, and lets the AWS CLI and kmsd
+// validate them.
 func testDigests(t *testing.T, store *awss3.Store, env []string, endpoint string) {
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {

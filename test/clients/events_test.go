@@ -14,8 +14,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/cloudtrail/types"
 )
 
-// findLimit is how long an event may take until each node finds it.
-const findLimit = 10 * time.Second
+// findTimeout is how long an event may take until each node finds it.
+const findTimeout = 10 * time.Second
 
 // TestLookupEvents asks each node for a call that another one answered, with three clients. It is
 // not parallel: the SDK reads the process's environment.
@@ -36,7 +36,7 @@ func TestLookupEvents(t *testing.T) {
 			if err == nil && len(out.Events) == 1 && aws.ToString(out.Events[0].EventName) == "CreateKey" {
 				break
 			}
-			if time.Since(began) > findLimit {
+			if time.Since(began) > findTimeout {
 				t.Fatalf("node %d does not find the event: %v, %v", i, out, err)
 			}
 		}

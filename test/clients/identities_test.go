@@ -223,9 +223,9 @@ func cliRoles(t *testing.T, i identities) {
 		"--permissions-boundary", readOnly, "--tags", "Key=team,Value=red"))
 	role["Description"], role["MaxSessionDuration"] = "of orders", 7200.0
 	expect(t, "list-roles", object{"Roles": []any{role}}, i.call(t, 1, "iam", "list-roles", "--path-prefix", i.path))
-	stranger := i.arn("user", "none")
-	i.refused(t, 2, "MalformedPolicyDocument", "UpdateAssumeRolePolicy", `Invalid principal in policy: "AWS":"`+stranger+`"`,
-		"iam", "update-assume-role-policy", "--role-name", app, "--policy-document", trusting(stranger, ""))
+	outsider := i.arn("user", "none")
+	i.refused(t, 2, "MalformedPolicyDocument", "UpdateAssumeRolePolicy", `Invalid principal in policy: "AWS":"`+outsider+`"`,
+		"iam", "update-assume-role-policy", "--role-name", app, "--policy-document", trusting(outsider, ""))
 	i.silent(t, 0, "iam", "update-assume-role-policy", "--role-name", app, "--policy-document", second)
 	expect(t, "update-role", object{}, i.answer(t, 1, "iam", "update-role", "--role-name", app, "--max-session-duration", "43200"))
 	i.silent(t, 2, "iam", "tag-role", "--role-name", app, "--tags", "Key=cost,Value=7")

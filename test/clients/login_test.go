@@ -10,9 +10,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 )
 
-// patience is the maximum number of attempts for Go SDK clients, which do not read the environment
-// here. Other clients use attempts.
-const patience = 10
+// maxAttempts is the maximum number of attempts for Go SDK clients, which do not read the
+// environment here. Other clients use attempts.
+const maxAttempts = 10
 
 // A login is a credential in the form of a client's environment variables.
 type login struct{ keyID, secret, token string }
@@ -32,23 +32,23 @@ func (c *cluster) root() login { return login{keyID: c.accessKeyID, secret: c.se
 // iamAt is a client of IAM as the root user.
 func iamAt(node int) *iam.Client {
 	return iam.New(iam.Options{
-		BaseEndpoint: &dev.endpoints[node], Region: "us-east-1", Credentials: dev.root().provider(), RetryMaxAttempts: patience,
+		BaseEndpoint: &dev.endpoints[node], Region: "us-east-1", Credentials: dev.root().provider(), RetryMaxAttempts: maxAttempts,
 	})
 }
 
 func stsAt(node int, region string, who aws.CredentialsProvider) *sts.Client {
 	return sts.New(sts.Options{
-		BaseEndpoint: &dev.endpoints[node], Region: region, Credentials: who, RetryMaxAttempts: patience,
+		BaseEndpoint: &dev.endpoints[node], Region: region, Credentials: who, RetryMaxAttempts: maxAttempts,
 	})
 }
 
 func kmsAt(node int, region string, who aws.CredentialsProvider) *kms.Client {
 	return kms.New(kms.Options{
-		BaseEndpoint: &dev.endpoints[node], Region: region, Credentials: who, RetryMaxAttempts: patience,
+		BaseEndpoint: &dev.endpoints[node], Region: region, Credentials: who, RetryMaxAttempts: maxAttempts,
 	})
 }
 
-// newUser makes a user with an access key and without rights.
+// newUser creates a user with an access key and without rights.
 func newUser(t *testing.T, name string) (arn string, who login) {
 	t.Helper()
 	user := got[iam.CreateUserOutput](t)(iamAt(0).CreateUser(t.Context(), &iam.CreateUserInput{UserName: &name}))

@@ -79,7 +79,7 @@ func TestOperations(t *testing.T) {
 			t.Error("the removed node runs")
 		}
 		if got := dead.code(); got != code {
-			t.Errorf("the removed node ended with code %d, want %d\n%s", got, code, dead.tail())
+			t.Errorf("the removed node exited with code %d, want %d\n%s", got, code, dead.tail())
 		}
 	}
 	d.run(t, s, "Rejoin a removed node")

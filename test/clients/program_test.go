@@ -83,7 +83,7 @@ func startProgram(t *testing.T, at *cluster, region string, cmd *exec.Cmd, hello
 func (p *program) read(t *testing.T, into any) {
 	t.Helper()
 	if !p.out.Scan() {
-		t.Fatalf("the program has ended: %v: %s", p.out.Err(), p.stderr)
+		t.Fatalf("the program has exited: %v: %s", p.out.Err(), p.stderr)
 	}
 	if err := json.Unmarshal(p.out.Bytes(), into); err != nil {
 		t.Fatalf("%v: %q", err, p.out.Text())
@@ -119,7 +119,7 @@ func (p *program) end(t *testing.T, c call) reply {
 func (p *program) succeed(t *testing.T, c call) object {
 	t.Helper()
 	r := p.do(t, c)
-	if r.Refusal != nil || r.Status != http.StatusOK || r.Retries != 0 && !p.at.faulty(t) || !uuid.ok(r.RequestID) {
+	if r.Refusal != nil || r.Status != http.StatusOK || r.Retries != 0 && !p.at.wasOverloaded(t) || !uuid.ok(r.RequestID) {
 		t.Fatalf("%s: got %+v (%+v), want success without retries and a request id", c.Operation, r, r.Refusal)
 	}
 	return r.Result

@@ -31,7 +31,7 @@ type roleTest struct {
 	key             string // ARN; its policy names the role
 }
 
-// newRoleTest makes a role for a user, and a key whose policy lets all sessions of the
+// newRoleTest creates a role for a user, and a key whose policy lets all sessions of the
 // role encrypt and decrypt, and those of the team "red" make data keys.
 func newRoleTest(t *testing.T, region string) *roleTest {
 	t.Helper()
@@ -112,9 +112,9 @@ func TestGoSDKRole(t *testing.T) {
 
 // deleted deletes the role. Its sessions become invalid, and a new role with the same name has none
 // of its permissions.
-func (r *roleTest) deleted(t *testing.T, living *kms.Client) {
+func (r *roleTest) deleted(t *testing.T, running *kms.Client) {
 	got[iam.DeleteRoleOutput](t)(iamAt(0).DeleteRole(t.Context(), &iam.DeleteRoleInput{RoleName: &r.role}))
-	_, err := r.encrypt(t, living)
+	_, err := r.encrypt(t, running)
 	sdkError[smithy.APIError](t, err, "UnrecognizedClientException", unknownCredential)
 	fresh := r.assumed(t, 2, func(*stscreds.AssumeRoleOptions) {})
 	_, err = r.encrypt(t, fresh)
@@ -225,7 +225,7 @@ func TestProfileRole(t *testing.T) {
 		t.Fatal(err)
 	}
 	cfg, err := config.LoadDefaultConfig(t.Context(), config.WithSharedConfigFiles([]string{path}), config.WithSharedConfigProfile("app"),
-		config.WithRetryMaxAttempts(patience))
+		config.WithRetryMaxAttempts(maxAttempts))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -249,7 +249,7 @@ func TestProfileRole(t *testing.T) {
 // identity, so that a token is only valid for one cluster.
 const clusterHeader = "x-k8s-aws-id"
 
-// TestPresignedIdentity makes a token as EKS and Vault do, and redeems it with nothing
+// TestPresignedIdentity creates a token as EKS and Vault do, and redeems it with nothing
 // but HTTP.
 func TestPresignedIdentity(t *testing.T) {
 	t.Parallel()

@@ -25,7 +25,8 @@ func startRsyslog(t *testing.T) *rsyslog {
 	return startRsyslogWith(t, `"anon"`, ` maxFrameSize="1100000"`)
 }
 
-// startRsyslogWith starts a server with the given streamDriver.authMode and further parameters of its input.
+// startRsyslogWith starts a server with the given streamDriver.authMode and further parameters of
+// its input.
 func startRsyslogWith(t *testing.T, auth, input string) *rsyslog {
 	t.Helper()
 	s := &rsyslog{address: testport.Addr(t), dir: t.TempDir()}

@@ -93,7 +93,7 @@ func same(t *testing.T, what string, want, got any) {
 	}
 }
 
-// keys makes a key on node 0 and describes it on the others.
+// keys creates a key on node 0 and describes it on the others.
 func (c goClients) keys(t *testing.T) *types.KeyMetadata {
 	made := got[kms.CreateKeyOutput](t)(c[0].CreateKey(t.Context(), &kms.CreateKeyInput{
 		Description: aws.String("made by the SDK for Go"), Tags: []types.Tag{{TagKey: aws.String("CostCenter"), TagValue: aws.String("87654")}},
@@ -220,7 +220,7 @@ func (c goClients) aliases(t *testing.T, first, second *types.KeyMetadata) {
 	// The SDK treats this error as throttling, and would retry for a minute.
 	var limit *types.LimitExceededException
 	for try := 1; !errors.As(create(50, func(o *kms.Options) { o.RetryMaxAttempts = 3 }), &limit); try++ {
-		if try == 10 || !dev.faulty(t) {
+		if try == 10 || !dev.wasOverloaded(t) {
 			t.Fatal("the 51st alias of a key is not refused with LimitExceededException")
 		}
 	}
@@ -265,7 +265,7 @@ func (c goClients) refusals(t *testing.T, key *types.KeyMetadata) {
 	}
 }
 
-// once makes a key while replies are lost.
+// once creates a key while replies are lost.
 func (c goClients) once(t *testing.T) {
 	const description = "made once"
 	proxy := newLossy(t)

@@ -45,8 +45,8 @@ type host struct {
 
 const (
 	siteNodes = 4
-	// blockLimit is the timeout for one block.
-	blockLimit = 5 * time.Minute
+	// blockTimeout is the timeout for one block.
+	blockTimeout = 5 * time.Minute
 )
 
 // The page's example values, and the patterns that find the real values in command output.
@@ -196,7 +196,7 @@ func (s *site) run(t *testing.T, name, where, script string) string {
 	vars := filepath.Join(h.root, "vars")
 	prologue := "set -euo pipefail\n[[ -e " + vars + " ]] && . " + vars + "\n"
 	epilogue := "\nexport -p | grep -E '^declare -x (AWS_|KEY=)' >" + vars + " || true\n"
-	ctx, cancel := context.WithTimeout(t.Context(), blockLimit)
+	ctx, cancel := context.WithTimeout(t.Context(), blockTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "bash", "-c", prologue+s.localize(h, script)+epilogue)
 	cmd.Dir, cmd.Env = h.home, s.environment(h)

@@ -76,7 +76,7 @@ func await(t *testing.T, what string, is func() bool) {
 	limit := time.Now().Add(2 * time.Minute)
 	for tick := time.NewTicker(100 * time.Millisecond); !is(); <-tick.C {
 		if time.Now().After(limit) {
-			t.Fatalf("%s did not come", what)
+			t.Fatalf("timed out waiting for %s", what)
 		}
 	}
 }

@@ -55,7 +55,7 @@ func newSupervisor(t *testing.T, s *site) *supervisor {
 func (v *supervisor) port() string { return strconv.Itoa(v.l.Addr().(*net.TCPAddr).Port) }
 
 // serve answers one request: a host and systemctl's arguments. The first line of
-// the answer is the exit code.
+// the response is the exit code.
 func (v *supervisor) serve(conn net.Conn) {
 	defer conn.Close()
 	line, err := bufio.NewReader(conn).ReadString('\n')
@@ -222,9 +222,9 @@ func (u *unit) start() error {
 	case <-ready:
 		return nil
 	case <-ended:
-		return fmt.Errorf("ended before it was ready\n%s", u.tail())
-	case <-time.After(startLimit):
-		return fmt.Errorf("not ready within %v\n%s", startLimit, u.tail())
+		return fmt.Errorf("exited before it was ready\n%s", u.tail())
+	case <-time.After(startTimeout):
+		return fmt.Errorf("not ready within %v\n%s", startTimeout, u.tail())
 	}
 }
 
@@ -300,13 +300,13 @@ func (u *unit) stop() error {
 	}
 	select {
 	case <-ended:
-	case <-time.After(stopLimit):
+	case <-time.After(stopTimeout):
 		_ = cmd.Process.Kill()
 		<-ended
 		return errors.New("did not stop in time")
 	}
 	if code := cmd.ProcessState.ExitCode(); code != 0 && code != u.success {
-		return fmt.Errorf("ended with code %d\n%s", code, u.tail())
+		return fmt.Errorf("exited with code %d\n%s", code, u.tail())
 	}
 	return nil
 }

@@ -70,7 +70,8 @@ func TestRsyslog(t *testing.T) {
 	})
 }
 
-// lengthen makes a record longer than the 200,000 bytes up to which rsyslog counts octets by default.
+// lengthen makes a record longer than the 200,000 bytes up to which rsyslog counts octets by
+// default.
 func lengthen(r *audit.Record) {
 	r.RequestParameters.String("long", strings.Repeat("x", 101_000))
 	r.ResponseElements.String("long", strings.Repeat("x", 101_000))
@@ -85,8 +86,8 @@ func (s *rsyslog) awaitListener(t *testing.T) {
 	})
 }
 
-// TestRsyslogLongRecord: with rsyslog's default maxFrameSize, the records behind a long one arrive as
-// messages of their own.
+// TestRsyslogLongRecord: with rsyslog's default maxFrameSize, the records behind a long one arrive
+// as messages of their own.
 func TestRsyslogLongRecord(t *testing.T) {
 	t.Parallel()
 	server := startRsyslogWith(t, `"anon"`, "")

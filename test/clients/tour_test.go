@@ -104,7 +104,7 @@ func runTour(t *testing.T, steps []step, region string) {
 		}
 		_, rest, _ = strings.Cut(rest, "\n")
 		if refused := strings.HasPrefix(s.shown, "An error occurred"); (code != 0) != refused {
-			t.Errorf("%s ended with %d:\n%s", s.command, code, got)
+			t.Errorf("%s exited with %d:\n%s", s.command, code, got)
 		}
 		shown := strings.ReplaceAll(regexp.QuoteMeta(strings.TrimSpace(s.shown)), "…", ".*")
 		if !regexp.MustCompile(shown).MatchString(got) {

@@ -140,7 +140,7 @@ func withMaterials(known bool, o object) object {
 	return o
 }
 
-// rootIdentity is the answer of GetCallerIdentity to the account's root user.
+// rootIdentity is the response of GetCallerIdentity to the account's root user.
 var rootIdentity = object{"UserId": account, "Account": account, "Arn": "arn:aws:iam::" + account + ":root"}
 
 // defaultPolicy is the key policy of a key that was made with none (developer

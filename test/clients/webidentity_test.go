@@ -255,11 +255,11 @@ func testTokenRefusals(t *testing.T, p *provider) {
 		parts[part] = base64.RawURLEncoding.EncodeToString(text)
 		return strings.Join(parts, ".")
 	}
-	stranger := startProvider(t) // whose tokens are for an audience that the account does not know
+	outsider := startProvider(t) // whose tokens are for an audience that the account does not know
 	got[iam.RemoveClientIDFromOpenIDConnectProviderOutput](t)(iamAt(2).RemoveClientIDFromOpenIDConnectProvider(t.Context(), &iam.RemoveClientIDFromOpenIDConnectProviderInput{
-		OpenIDConnectProviderArn: aws.String("arn:aws:iam::" + account + ":oidc-provider/" + stranger.host()), ClientID: aws.String(audience),
+		OpenIDConnectProviderArn: aws.String("arn:aws:iam::" + account + ":oidc-provider/" + outsider.host()), ClientID: aws.String(audience),
 	}))
-	foreign := stranger.token(t, "right")
+	foreign := outsider.token(t, "right")
 	file := filepath.Join(t.TempDir(), "token")
 	for _, tt := range []struct{ token, want string }{
 		{changed(right, 1, "exp", 1), "ExpiredTokenException: Token expired"},
@@ -276,7 +276,8 @@ func testTokenRefusals(t *testing.T, p *provider) {
 		}
 		replace(t, file, tt.token)
 		code, message, _ := strings.Cut(tt.want, ": ")
-		// The JavaScript SDK caches an InvalidIdentityToken error, so each token needs new processes.
+		// The JavaScript SDK caches an InvalidIdentityToken error, so each token needs new
+		// processes.
 		for sdk, c := range withTokenFile(t, role, file) {
 			if r := sdk.do(t, c).Refusal; r == nil || !strings.HasPrefix(r.Code, code) || !strings.HasPrefix(r.Message, message) {
 				t.Errorf("from a file: got %+v, want %s", r, tt.want)
@@ -286,7 +287,7 @@ func testTokenRefusals(t *testing.T, p *provider) {
 	}
 }
 
-// role makes a role for the subject "right", and returns its ARN.
+// role creates a role for the subject "right", and returns its ARN.
 func (p *provider) role(t *testing.T, name string) string {
 	t.Helper()
 	trust := `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":{"Federated":"arn:aws:iam::` + account + `:oidc-provider/` + p.host() + `"},` +

@@ -197,7 +197,7 @@ func (w *workstation) shell(ctx context.Context, dir, script string) *exec.Cmd {
 // run runs a script that must succeed, and returns its standard output and standard error.
 func (w *workstation) run(t *testing.T, dir, script string) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), blockLimit)
+	ctx, cancel := context.WithTimeout(t.Context(), blockTimeout)
 	defer cancel()
 	started := time.Now()
 	out, err := w.shell(ctx, dir, script).CombinedOutput()

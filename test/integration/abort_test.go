@@ -19,12 +19,12 @@ func TestCrashIsNoExitCode(t *testing.T) {
 	if err := c.cmd.Process.Signal(syscall.SIGABRT); err != nil {
 		t.Fatal(err)
 	}
-	code, err := c.wait(patience)
+	code, err := c.wait(waitTimeout)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := endSignal(c.process); got != syscall.SIGABRT {
-		t.Errorf("it ended with code %d and signal %v, want SIGABRT", code, got)
+	if got := exitSignal(c.process); got != syscall.SIGABRT {
+		t.Errorf("it exited with code %d and signal %v, want SIGABRT", code, got)
 	}
 	if c.cmd.ProcessState.Sys().(syscall.WaitStatus).CoreDump() {
 		t.Error("there is a core dump, with every key in it")

@@ -34,7 +34,7 @@ func as(c credential) func(*kms.Options) {
 	}
 }
 
-// makeAccount makes an account through a member and returns its root user's credential.
+// makeAccount creates an account through a member and returns its root user's credential.
 func (m *member) makeAccount(id string) (root credential) {
 	m.f.t.Helper()
 	m.f.json(m.admin("account", "create", "--account-id", id, "--json"), &root)
@@ -52,7 +52,7 @@ func (m *member) iam(who credential, operation string, params ...string) (answer
 	}
 	client := &http.Client{Transport: &http.Transport{TLSClientConfig: m.f.tls()}}
 	defer client.CloseIdleConnections()
-	poll(t, unhurried, operation, func() bool {
+	poll(t, pollInterval, operation, func() bool {
 		body := form.Encode()
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "https://"+m.api+"/", strings.NewReader(body))
 		must(t, operation, req, err)
@@ -72,7 +72,7 @@ func (m *member) iam(who credential, operation string, params ...string) (answer
 	return answer
 }
 
-// user makes a user with a policy through a member and returns its access key.
+// user creates a user with a policy through a member and returns its access key.
 func (m *member) user(root credential, name, policy string) (made credential) {
 	m.f.t.Helper()
 	m.iam(root, "CreateUser", "UserName", name)
@@ -106,7 +106,7 @@ func (m *member) recipients(operation string) (accounts []string) {
 
 // sharing is a key of one account and a user of another who may decrypt with it.
 type sharing struct {
-	f                     *fleet
+	f                     *deployment
 	ownerRoot, tenantRoot credential
 	user                  credential
 	blob                  []byte
@@ -118,7 +118,7 @@ const (
 )
 
 // share creates two accounts through one member, and the key and the user through another.
-func (f *fleet) share(accounts, things *member) *sharing {
+func (f *deployment) share(accounts, things *member) *sharing {
 	t := f.t
 	t.Helper()
 	s := &sharing{f: f, ownerRoot: accounts.makeAccount(owner), tenantRoot: accounts.makeAccount(tenant)}
@@ -174,7 +174,7 @@ func answered(err error) string {
 // effect on all nodes immediately.
 func TestAccounts(t *testing.T) {
 	t.Parallel()
-	f := foundThree(t, false)
+	f := startThree(t, false)
 	one, two, three := f.members[0], f.members[1], f.members[2]
 	s := f.share(one, two)
 	must(t, "Decrypt by the other account's user", 0, s.decrypt(three))

@@ -20,7 +20,7 @@ type verified struct {
 }
 
 // backup has a member write a backup, and verifies it.
-func (f *fleet) backup(m *member, name string) (path string, v verified) {
+func (f *deployment) backup(m *member, name string) (path string, v verified) {
 	f.t.Helper()
 	path = filepath.Join(f.dir, name)
 	f.ok(m.local("backup", "-o", path))
@@ -32,18 +32,18 @@ func (f *fleet) backup(m *member, name string) (path string, v verified) {
 }
 
 // identity returns a file with the recovery identity.
-func (f *fleet) identity() string {
+func (f *deployment) identity() string {
 	path := filepath.Join(f.dir, "recovery.txt")
 	must(f.t, "writing the recovery identity", 0, os.WriteFile(path, []byte(f.root.RecoveryIdentity+"\r\n"), 0o600))
 	return path
 }
 
-// restored creates the fleet's first node from a backup of another fleet.
-func (f *fleet) restored(of *fleet, path string) {
+// restored creates the deployment's first node from a backup of another deployment.
+func (f *deployment) restored(of *deployment, path string) {
 	f.t.Helper()
 	first := f.newMember()
 	r := first.run("init", "--json", "--from-backup", path, "--recovery-identity", of.identity())
-	f.founded(r)
+	f.readInit(r)
 	made := f.root
 	f.root = of.root // the credentials
 	f.root.NodeID, f.root.APICAFile = made.NodeID, made.APICAFile
@@ -55,7 +55,7 @@ func (f *fleet) restored(of *fleet, path string) {
 // All earlier acknowledged writes are present, and neither cluster accepts the other's members.
 func TestBackupBecomesCluster(t *testing.T) {
 	t.Parallel()
-	old := foundThree(t, false)
+	old := startThree(t, false)
 	tr := old.startTraffic()
 	follower := old.followers(old.leader())[0]
 	if _, v := old.backup(follower, "busy"); v.Keys == 0 || v.Materials < v.Keys {
@@ -75,26 +75,26 @@ func TestBackupBecomesCluster(t *testing.T) {
 		}
 	}
 
-	anew := newFleet(t)
-	anew.region = old.region
-	anew.restored(old, path)
-	anew.joinTwo()
-	tr.f = anew
-	for _, m := range anew.members {
+	rebuilt := newDeployment(t)
+	rebuilt.region = old.region
+	rebuilt.restored(old, path)
+	rebuilt.joinTwo()
+	tr.f = rebuilt
+	for _, m := range rebuilt.members {
 		tr.checkMember(m)
 	}
-	anew.members[0].refuses("a member of the old cluster", old.rob(old.members[0]).Papers())
-	old.members[0].refuses("a member of the new cluster", anew.rob(anew.members[0]).Papers())
+	rebuilt.members[0].refuses("a member of the old cluster", old.steal(old.members[0]).Papers())
+	old.members[0].refuses("a member of the new cluster", rebuilt.steal(rebuilt.members[0]).Papers())
 
 	waits := func() bool {
 		var s struct{ Suspended *json.RawMessage }
-		anew.members[0].mustAsk("/v1/status", &s)
+		rebuilt.members[0].mustAsk("/v1/status", &s)
 		return s.Suspended != nil
 	}
 	if !waits() {
 		t.Error("nothing waits after the restore")
 	}
-	anew.ok(anew.members[0].local("resume", "--yes"))
+	rebuilt.ok(rebuilt.members[0].local("resume", "--yes"))
 	if waits() {
 		t.Error("something waits after kmsd resume")
 	}
@@ -104,7 +104,7 @@ func TestBackupBecomesCluster(t *testing.T) {
 // identity.
 func TestRestoreRefusals(t *testing.T) {
 	t.Parallel()
-	f := found(t)
+	f := startOne(t)
 	path, _ := f.backup(f.members[0], "backup")
 	whole, err := os.ReadFile(path)
 	must(t, "reading the backup", whole, err)
@@ -112,7 +112,7 @@ func TestRestoreRefusals(t *testing.T) {
 	damaged[len(damaged)/2] ^= 1
 	bad := filepath.Join(f.dir, "damaged")
 	must(t, "writing a damaged backup", 0, os.WriteFile(bad, damaged, 0o600))
-	other := found(t)
+	other := startOne(t)
 	for name, args := range map[string][]string{
 		"a damaged backup":           {bad, "--recovery-identity", f.identity()},
 		"another cluster's":          {path, "--recovery-identity", other.identity()},
@@ -120,7 +120,7 @@ func TestRestoreRefusals(t *testing.T) {
 		"no backup":                  {f.identity(), "--recovery-identity", f.identity()},
 		"a backup that is not there": {path + "x", "--recovery-identity", f.identity()},
 	} {
-		m := newFleet(t).newMember()
+		m := newDeployment(t).newMember()
 		if r := m.run(append([]string{"init", "--from-backup"}, args...)...); r.code == 0 || r.stderr == "" {
 			t.Errorf("%s: code %d, %s", name, r.code, r.stderr)
 		}
@@ -133,15 +133,15 @@ func TestRestoreRefusals(t *testing.T) {
 	}
 }
 
-// TestBackupsByThemselves has the leader write scheduled backups to a directory. It removes only
+// TestAutomaticBackups has the leader write scheduled backups to a directory. It removes only
 // its own old backups.
-func TestBackupsByThemselves(t *testing.T) {
+func TestAutomaticBackups(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
+	f := newDeployment(t)
 	m := f.newMember()
 	dir := filepath.Join(f.dir, "backups")
 	must(t, "making the directory", 0, os.Mkdir(dir, 0o700))
-	f.founded(m.run("init", "--json"))
+	f.readInit(m.run("init", "--json"))
 	own := "kmsd-" + f.root.ClusterID[:8] + "-"
 	for _, name := range []string{own + "20200101T000000Z.backup", "kmsd-00000000-20200101T000000Z.backup", own + "20200101.backup", "notes.txt"} {
 		must(t, "writing a file", 0, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
@@ -154,13 +154,13 @@ func TestBackupsByThemselves(t *testing.T) {
 		must(t, "listing the directory", found, err)
 		return found
 	}
-	poll(t, unhurried, "a backup that takes the old one's place", func() bool { found := list(); return len(found) == 1 && !strings.Contains(found[0], "20200101T") })
+	poll(t, pollInterval, "a backup that takes the old one's place", func() bool { found := list(); return len(found) == 1 && !strings.Contains(found[0], "20200101T") })
 	var v verified
 	f.json(runCommand(t, nil, "backup", "verify", "--json", list()[0], "--recovery-identity", f.identity()), &v)
 	if entries, _ := os.ReadDir(dir); len(entries) != 4 {
 		t.Errorf("the directory holds %v", entries)
 	}
-	poll(t, unhurried, "the cluster to know of it", func() bool {
+	poll(t, pollInterval, "the cluster to know of it", func() bool {
 		var s struct{ LastBackup string }
 		return m.askSocket("/v1/status", &s) && s.LastBackup != ""
 	})
@@ -174,13 +174,13 @@ func TestBackupsByThemselves(t *testing.T) {
 	f.ok(other.run("join", "--token", f.token("--uses", "1"), m.cluster))
 	other.launch()
 	other.awaitReady()
-	poll(t, unhurried, "the old one to go", func() bool { entries, err := os.ReadDir(theirs); return err == nil && len(entries) == 0 })
+	poll(t, pollInterval, "the old one to go", func() bool { entries, err := os.ReadDir(theirs); return err == nil && len(entries) == 0 })
 
 	// The leader learns of a backup that the other node has written.
 	var before, after struct{ LastBackup time.Time }
 	m.mustAsk("/v1/status", &before)
 	f.backup(other, "fetched")
-	poll(t, unhurried, "the leader to know of it", func() bool {
+	poll(t, pollInterval, "the leader to know of it", func() bool {
 		return m.askSocket("/v1/status", &after) && after.LastBackup.After(before.LastBackup)
 	})
 
@@ -189,7 +189,7 @@ func TestBackupsByThemselves(t *testing.T) {
 	var s struct {
 		DestroyedSecretsInBackups struct{ Until time.Time }
 	}
-	poll(t, unhurried, "the other node to know of it", func() bool {
+	poll(t, pollInterval, "the other node to know of it", func() bool {
 		return other.askSocket("/v1/status", &s) && !s.DestroyedSecretsInBackups.Until.IsZero()
 	})
 	if left := time.Until(s.DestroyedSecretsInBackups.Until).Hours() / 24; left < 29.9 || left > 30.1 {
@@ -202,12 +202,12 @@ func TestBackupsByThemselves(t *testing.T) {
 func TestBackupsInStore(t *testing.T) {
 	t.Parallel()
 	store := bucket.Serve(t)
-	f := newFleet(t)
+	f := newDeployment(t)
 	m := f.newMember()
-	f.founded(m.run("init", "--json"))
+	f.readInit(m.run("init", "--json"))
 	own := "kmsd/kmsd-" + f.root.ClusterID[:8] + "-"
-	strange := []string{"kmsd-00000000-20200101T000000Z.backup", own + "20200101.backup", own + "20200101T000000.5Z.backup", "kmsd/notes.txt"}
-	for _, key := range append(strange, own+"20200101T000000Z.backup", own+"20200102T000000Z.backup") {
+	unrelated := []string{"kmsd-00000000-20200101T000000Z.backup", own + "20200101.backup", own + "20200101T000000.5Z.backup", "kmsd/notes.txt"}
+	for _, key := range append(unrelated, own+"20200101T000000Z.backup", own+"20200102T000000Z.backup") {
 		store.Put(key, nil)
 	}
 	begun := own + time.Now().UTC().Format("20060102T150405Z") + ".backup" // by another node, maybe
@@ -218,7 +218,7 @@ func TestBackupsInStore(t *testing.T) {
 	check := func(want int, says string) {
 		t.Helper()
 		if r := m.run("config", "check"); r.code != want || !strings.Contains(r.stderr, says) || !strings.Contains(r.stdout, "s3://") {
-			t.Errorf("config check ended with %d and says %s", r.code, r.stderr)
+			t.Errorf("config check exited with %d and says %s", r.code, r.stderr)
 		}
 	}
 	check(0, "")
@@ -233,26 +233,26 @@ func TestBackupsInStore(t *testing.T) {
 	}
 	m.launch()
 	m.awaitReady()
-	poll(t, unhurried, "a warning", func() bool {
+	poll(t, pollInterval, "a warning", func() bool {
 		return m.askSocket("/v1/status", &s) && strings.Contains(strings.Join(s.Warnings, "\n"), "AccessDenied")
 	})
 	// The newest backup stays. The previous one is gone if the node checked before it became
 	// leader.
 	stay := slices.DeleteFunc(store.Keys(), func(key string) bool { return key == own+"20200101T000000Z.backup" })
-	if s.LastBackup != "" || len(stay) != len(strange)+1 || !slices.Contains(stay, own+"20200102T000000Z.backup") {
+	if s.LastBackup != "" || len(stay) != len(unrelated)+1 || !slices.Contains(stay, own+"20200102T000000Z.backup") {
 		t.Errorf("the last backup was made %s, and the store has %q", s.LastBackup, store.Keys())
 	}
-	must(t, "ending the node", 0, m.terminate())
+	must(t, "stopping the node", 0, m.terminate())
 
 	for _, operation := range []string{"CreateMultipartUpload", "PutObject"} {
 		store.Break(operation, bucket.None)
 	}
 	m.launch()
 	m.awaitReady()
-	poll(t, unhurried, "the cluster to know of a backup", func() bool { return m.askSocket("/v1/status", &s) && s.LastBackup != "" })
-	poll(t, unhurried, "the old ones to go", func() bool { return len(store.Keys()) == len(strange)+1 })
+	poll(t, pollInterval, "the cluster to know of a backup", func() bool { return m.askSocket("/v1/status", &s) && s.LastBackup != "" })
+	poll(t, pollInterval, "the old ones to go", func() bool { return len(store.Keys()) == len(unrelated)+1 })
 	for _, key := range store.Keys() {
-		if slices.Contains(strange, key) {
+		if slices.Contains(unrelated, key) {
 			continue
 		}
 		path := filepath.Join(f.dir, "stored")

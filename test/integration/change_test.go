@@ -34,7 +34,7 @@ func newChange(t *testing.T, c *cluster, by int) *change {
 	t.Helper()
 	d := &change{t: t, c: c, by: by, region: newRegion()}
 	d.kms = c.kms(by, d.region)
-	d.iam = iam.New(iam.Options{BaseEndpoint: &c.nodes[by].endpoint, Region: "us-east-1", Credentials: c.credentials(), Retryer: patient()})
+	d.iam = iam.New(iam.Options{BaseEndpoint: &c.nodes[by].endpoint, Region: "us-east-1", Credentials: c.credentials(), Retryer: newRetryer()})
 	_, d.key = create(t, d.kms)
 	d.name = "Of." + d.region
 	d.createUser()
@@ -93,7 +93,7 @@ func (d *change) everywhere(want string, ask question) {
 		node := (d.by + 1 + i) % len(d.c.nodes)
 		got := said(ask(node))
 		if unavailable(got) { // the machine is too busy for a lease
-			poll(d.t, unhurried, "the node to serve", func() bool { got = said(ask(node)); return !unavailable(got) })
+			poll(d.t, pollInterval, "the node to serve", func() bool { got = said(ask(node)); return !unavailable(got) })
 		}
 		if got != want {
 			d.t.Errorf("after %s through node %d, node %d says %q, want %q", d.after, d.by, node, got, want)

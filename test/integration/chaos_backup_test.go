@@ -19,12 +19,12 @@ import (
 const (
 	// backupPause is the interval between backups during fault injection.
 	backupPause = 3 * time.Second
-	// leastBackups is the minimum number of backups that must be compared with a node's state.
-	leastBackups = 3
+	// minBackups is the minimum number of backups that must be compared with a node's state.
+	minBackups = 3
 )
 
-// letBackUp creates a recovery identity, because "kmsd dev" creates the cluster without one.
-func (c *chaos) letBackUp() error {
+// enableBackups creates a recovery identity, because "kmsd dev" creates the cluster without one.
+func (c *chaos) enableBackups() error {
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
 		return err
@@ -50,7 +50,7 @@ func (c *chaos) keepBackingUp(ctx context.Context) error {
 		}
 		text, err := h.ask("backup", "verify", "--json", "--recovery-identity", c.identity, path)
 		if err != nil {
-			return fmt.Errorf("a backup made in trouble: %w", err)
+			return fmt.Errorf("a backup taken during a fault: %w", err)
 		}
 		var v verified
 		if err := json.Unmarshal([]byte(text), &v); err != nil {
@@ -106,10 +106,10 @@ func (c *chaos) restore(t *testing.T) {
 	if c.backup == "" { // the run was short
 		return
 	}
-	anew := newFleet(t)
-	anew.region = c.f.region
-	anew.restored(c.f, c.backup)
-	out, err := anew.kms(anew.members[0]).Decrypt(t.Context(), &kms.DecryptInput{CiphertextBlob: c.shared.blob})
+	rebuilt := newDeployment(t)
+	rebuilt.region = c.f.region
+	rebuilt.restored(c.f, c.backup)
+	out, err := rebuilt.kms(rebuilt.members[0]).Decrypt(t.Context(), &kms.DecryptInput{CiphertextBlob: c.shared.blob})
 	must(t, "decrypting in the restored cluster", out, err)
 	if string(out.Plaintext) != "chaos" {
 		t.Errorf("the restored cluster decrypts %q", out.Plaintext)

@@ -18,20 +18,20 @@ import (
 type fault struct {
 	name        string
 	least, most time.Duration // bounds of its duration
-	// inflict injects the fault and then clears it. It reports whether an effect was observed.
-	inflict func(c *chaos, ctx context.Context, b blow) (bit bool, err error)
+	// inject injects the fault and then clears it. It reports whether an effect was observed.
+	inject func(c *chaos, ctx context.Context, b injection) (effective bool, err error)
 }
 
-// A blow is one injection of a fault on a host.
-type blow struct {
+// An injection is a fault that is applied once, to one host.
+type injection struct {
 	fault
 	victim *host
 	length time.Duration
-	rand   *rand.Rand // used only by this blow
+	rand   *rand.Rand // used only by this injection
 }
 
-// faults are injected one at a time, each together with one of the companions. The nodes report a
-// companion's effects themselves, so these cannot be confused with those of other faults.
+// faults are injected one at a time, each together with one of concurrentFaults. The nodes report a
+// concurrent fault's effects themselves, so these cannot be confused with those of other faults.
 var (
 	faults = []fault{
 		{"kill -9", 0, 0, (*chaos).kill},
@@ -39,40 +39,40 @@ var (
 		{"one node cut off", time.Second, 3 * time.Second, (*chaos).isolate},
 		{"two sides", time.Second, 3 * time.Second, (*chaos).split},
 		{"one way", time.Second, 3 * time.Second, (*chaos).cutIncoming},
-		{"some links", time.Second, 3 * time.Second, (*chaos).thin},
+		{"some links", time.Second, 3 * time.Second, (*chaos).cutSomeLinks},
 		{"full disk", 1500 * time.Millisecond, 3 * time.Second, (*chaos).fill},
 	}
-	// torments are more severe faults that take longer. One is injected after every few ordinary
+	// severeFaults take longer. One is injected after every few ordinary
 	// faults, in random order.
-	torments = []fault{
-		{"no room at all", time.Second, 5 * time.Second, (*chaos).cram},
+	severeFaults = []fault{
+		{"no disk space", time.Second, 5 * time.Second, (*chaos).fillCompletely},
 		{"full audit disk", time.Second, 8 * time.Second, (*chaos).fillAudit},
 		{"hanging log", time.Second, 5 * time.Second, (*chaos).hang},
-		{"unread log", time.Second, 5 * time.Second, (*chaos).silence},
-		{"machine gone", time.Second, 10 * time.Second, (*chaos).vanish},
-		{"gone sending", 5 * time.Second, 8 * time.Second, (*chaos).vanishSending},
+		{"unread log", time.Second, 5 * time.Second, (*chaos).closeLog},
+		{"power failure", time.Second, 10 * time.Second, (*chaos).powerOff},
+		{"off while sending", 5 * time.Second, 8 * time.Second, (*chaos).powerOffSending},
 		{"kill in vote", 0, 0, (*chaos).killVoting},
 		{"kill in snapshot", 0, 0, (*chaos).killInSnapshot},
 		{"kill in leave", 200 * time.Millisecond, 1500 * time.Millisecond, (*chaos).killLeaving},
 	}
-	companions = []fault{
+	concurrentFaults = []fault{
 		{"slow disk", time.Second, 2 * time.Second, (*chaos).slow},
-		{"clock", 300 * time.Millisecond, 300 * time.Millisecond, (*chaos).bend},
+		{"clock", 300 * time.Millisecond, 300 * time.Millisecond, (*chaos).skewClock},
 	}
 )
 
-// newBlow picks a random duration for a fault. Short durations are more likely.
-func newBlow(f fault, victim *host, seed uint64) blow {
-	b := blow{fault: f, victim: victim, rand: rand.New(rand.NewPCG(seed, 0))}
+// newInjection picks a random duration for a fault. Short durations are more likely.
+func newInjection(f fault, victim *host, seed uint64) injection {
+	b := injection{fault: f, victim: victim, rand: rand.New(rand.NewPCG(seed, 0))}
 	u := b.rand.Float64()
 	b.length = f.least + time.Duration(u*u*u*float64(f.most-f.least))
 	return b
 }
 
-func (c *chaos) kill(_ context.Context, b blow) (bool, error) {
+func (c *chaos) kill(_ context.Context, b injection) (bool, error) {
 	p := b.victim.process()
 	select {
-	case <-p.ended:
+	case <-p.exited:
 		return false, nil
 	default:
 	}
@@ -82,7 +82,7 @@ func (c *chaos) kill(_ context.Context, b blow) (bool, error) {
 }
 
 // pause suspends a process.
-func (c *chaos) pause(ctx context.Context, b blow) (bool, error) {
+func (c *chaos) pause(ctx context.Context, b injection) (bool, error) {
 	p := b.victim.process().cmd.Process
 	if err := p.Signal(syscall.SIGSTOP); err != nil {
 		return false, ignoreEnded(err)
@@ -101,34 +101,34 @@ func ignoreEnded(err error) error {
 }
 
 // isolate cuts a node off from all others.
-func (c *chaos) isolate(ctx context.Context, b blow) (bool, error) {
+func (c *chaos) isolate(ctx context.Context, b injection) (bool, error) {
 	return c.cut(ctx, b.length, between([]int{b.victim.at}, b.others(c, b.victim)))
 }
 
 // split partitions the cluster in two, with the victim in the minority.
-func (c *chaos) split(ctx context.Context, b blow) (bool, error) {
+func (c *chaos) split(ctx context.Context, b injection) (bool, error) {
 	others := b.others(c, b.victim)
 	few := (len(c.hosts)-1)/2 - 1 // in addition to the victim
 	return c.cut(ctx, b.length, between(append([]int{b.victim.at}, others[:few]...), others[few:]))
 }
 
 // cutIncoming drops the packets that a node sends to the others, or those that they send to it.
-func (c *chaos) cutIncoming(ctx context.Context, b blow) (bool, error) {
-	var ways []way
+func (c *chaos) cutIncoming(ctx context.Context, b injection) (bool, error) {
+	var directedLinks []directedLink
 	out := b.rand.IntN(2) == 0
 	for _, other := range b.others(c, b.victim) {
 		if out {
-			ways = append(ways, way{b.victim.at, other})
+			directedLinks = append(directedLinks, directedLink{b.victim.at, other})
 		} else {
-			ways = append(ways, way{other, b.victim.at})
+			directedLinks = append(directedLinks, directedLink{other, b.victim.at})
 		}
 	}
-	return c.cut(ctx, b.length, ways)
+	return c.cut(ctx, b.length, directedLinks)
 }
 
-// thin cuts the links between the leader and half of the other nodes, which can still reach each
-// other.
-func (c *chaos) thin(ctx context.Context, b blow) (bool, error) {
+// cutSomeLinks cuts the links between the leader and half of the other nodes, which can still reach
+// each other.
+func (c *chaos) cutSomeLinks(ctx context.Context, b injection) (bool, error) {
 	leader := c.leader()
 	if leader == nil {
 		return false, nil
@@ -138,7 +138,7 @@ func (c *chaos) thin(ctx context.Context, b blow) (bool, error) {
 }
 
 // others returns the indexes of all hosts but one, in random order.
-func (b blow) others(c *chaos, than *host) (out []int) {
+func (b injection) others(c *chaos, than *host) (out []int) {
 	for _, at := range b.rand.Perm(len(c.hosts)) {
 		if at != than.at {
 			out = append(out, at)
@@ -148,24 +148,24 @@ func (b blow) others(c *chaos, than *host) (out []int) {
 }
 
 // between returns both directions of all links between two sides.
-func between(a, b []int) (ways []way) {
+func between(a, b []int) (directedLinks []directedLink) {
 	for _, i := range a {
 		for _, j := range b {
-			ways = append(ways, way{i, j}, way{j, i})
+			directedLinks = append(directedLinks, directedLink{i, j}, directedLink{j, i})
 		}
 	}
-	return ways
+	return directedLinks
 }
 
 // cut drops packets for d. It has had an effect if a leader misses replies to lease heartbeats.
-func (c *chaos) cut(ctx context.Context, d time.Duration, ways []way) (bool, error) {
-	lost := c.lostBeats()
-	if err := c.net.cut(ways); err != nil {
+func (c *chaos) cut(ctx context.Context, d time.Duration, directedLinks []directedLink) (bool, error) {
+	lost := c.lostHeartbeats()
+	if err := c.net.cut(directedLinks); err != nil {
 		return false, err
 	}
 	wait(ctx, time.After(d))
-	err := c.net.mend(ways)
-	for at, n := range c.lostBeats() {
+	err := c.net.heal(directedLinks)
+	for at, n := range c.lostHeartbeats() {
 		if n > lost[at] {
 			return true, err
 		}
@@ -173,33 +173,33 @@ func (c *chaos) cut(ctx context.Context, d time.Duration, ways []way) (bool, err
 	return false, err
 }
 
-func (c *chaos) lostBeats() (n []float64) {
+func (c *chaos) lostHeartbeats() (n []float64) {
 	for _, m := range c.measure() {
 		n = append(n, m[`kmsd_cluster_beats_total{result="lost"}`])
 	}
 	return n
 }
 
-// leastRoom is more disk space than a node uses while its disk is being filled.
-const leastRoom = 256 << 10
+// minFreeSpace is more disk space than a node uses while its disk is being filled.
+const minFreeSpace = 256 << 10
 
 // fill leaves so little disk space that the node refuses writes, or soon runs out and exits.
-func (c *chaos) fill(ctx context.Context, b blow) (bool, error) {
-	return b.fill(ctx, b.victim.m.data, leastRoom+b.rand.Int64N(diskSize/50-leastRoom))
+func (c *chaos) fill(ctx context.Context, b injection) (bool, error) {
+	return b.fill(ctx, b.victim.m.data, minFreeSpace+b.rand.Int64N(diskSize/50-minFreeSpace))
 }
 
-// cram fills the disk completely.
-func (c *chaos) cram(ctx context.Context, b blow) (bool, error) {
+// fillCompletely fills the disk completely.
+func (c *chaos) fillCompletely(ctx context.Context, b injection) (bool, error) {
 	return b.fill(ctx, b.victim.m.data, 0)
 }
 
 // fillAudit fills the audit log's disk completely.
-func (c *chaos) fillAudit(ctx context.Context, b blow) (bool, error) {
+func (c *chaos) fillAudit(ctx context.Context, b injection) (bool, error) {
 	return b.fill(ctx, b.victim.volume(), 0)
 }
 
-// fill temporarily leaves only room bytes free on one of the victim's disks.
-func (b blow) fill(ctx context.Context, disk string, room int64) (bool, error) {
+// fill temporarily leaves only the given free space on one of the victim's disks.
+func (b injection) fill(ctx context.Context, disk string, free int64) (bool, error) {
 	signs := func() int {
 		return b.victim.said(`msg="the disk of the data directory is nearly full"`) + b.victim.said("no space left on device")
 	}
@@ -213,7 +213,7 @@ func (b blow) fill(ctx context.Context, disk string, room int64) (bool, error) {
 	for c := 0; c < 100 && errors.Is(err, syscall.ENOSPC); c++ {
 		var space syscall.Statfs_t
 		if err = syscall.Statfs(path, &space); err == nil {
-			err = syscall.Fallocate(int(f.Fd()), 0, 0, int64(space.Bavail)*space.Bsize-room)
+			err = syscall.Fallocate(int(f.Fd()), 0, 0, int64(space.Bavail)*space.Bsize-free)
 		}
 	}
 	wait(ctx, time.After(b.length))
@@ -221,24 +221,24 @@ func (b blow) fill(ctx context.Context, disk string, room int64) (bool, error) {
 }
 
 // slow delays each sync of the Raft log.
-func (c *chaos) slow(ctx context.Context, b blow) (bool, error) {
+func (c *chaos) slow(ctx context.Context, b injection) (bool, error) {
 	delay := time.Duration(50+b.rand.IntN(500)) * time.Millisecond
-	return b.victim.feel(ctx, "disk", delay.String(), b.length, "0s")
+	return b.victim.applyTemporarily(ctx, "disk", delay.String(), b.length, "0s")
 }
 
-// bend permanently changes a clock's rate, and steps the wall clock.
-func (c *chaos) bend(ctx context.Context, b blow) (bool, error) {
+// skewClock permanently changes a clock's rate, and steps the wall clock.
+func (c *chaos) skewClock(ctx context.Context, b injection) (bool, error) {
 	rate, step := 0.91+0.18*b.rand.Float64(), b.rand.IntN(5)-2
 	setting := fmt.Sprintf("%.4f %ds", rate, step)
-	return b.victim.feel(ctx, "clock", setting, b.length, setting)
+	return b.victim.applyTemporarily(ctx, "clock", setting, b.length, setting)
 }
 
-// feel temporarily changes a setting of the node's machine and reports whether the node was
+// applyTemporarily changes a setting of the node's machine for d, and reports whether the node was
 // affected.
-func (h *host) feel(ctx context.Context, setting, value string, d time.Duration, after string) (bool, error) {
-	before, err := h.felt(setting)
+func (h *host) applyTemporarily(ctx context.Context, setting, value string, d time.Duration, after string) (bool, error) {
+	before, err := h.timesApplied(setting)
 	err = errors.Join(err, h.set(setting, value))
 	wait(ctx, time.After(d))
-	felt, also := h.felt(setting)
-	return felt > before, errors.Join(err, also, h.set(setting, after))
+	timesApplied, also := h.timesApplied(setting)
+	return timesApplied > before, errors.Join(err, also, h.set(setting, after))
 }

@@ -25,8 +25,8 @@ const (
 	off value = "off"
 )
 
-// A deed is the input of an operation: a write of a value, or a read.
-type deed struct {
+// A historyInput is the input of an operation: a write of a value, or a read.
+type historyInput struct {
 	write value // empty for a read
 	at    string
 }
@@ -38,77 +38,77 @@ const never = math.MaxInt64
 var toggled = porcupine.Model{
 	Init: func() any { return on },
 	Step: func(state, input, output any) (bool, any) {
-		if d := input.(deed); d.write != "" {
+		if d := input.(historyInput); d.write != "" {
 			return true, d.write
 		}
 		return state == output, state
 	},
-	DescribeOperation: func(input, output any) string { return describeDeed(input.(deed), output.(value)) },
+	DescribeOperation: func(input, output any) string { return describeInput(input.(historyInput), output.(value)) },
 	DescribeState:     func(state any) string { return string(state.(value)) },
 }
 
-func describeDeed(d deed, v value) string {
+func describeInput(d historyInput, v value) string {
 	if d.write != "" {
 		return fmt.Sprintf("%s: set %s", d.at, d.write)
 	}
 	return fmt.Sprintf("%s: %s", d.at, v)
 }
 
-// checkTime bounds the linearizability check of one register. It takes milliseconds, unless
+// checkTimeout bounds the linearizability check of one register. It takes milliseconds, unless
 // something is wrong with the test.
-const checkTime = 20 * time.Second
+const checkTimeout = 20 * time.Second
 
 // A violation is a history that is not linearizable.
 type violation struct {
-	register string
-	picture  string // path of the visualization; removed if the violation was expected
-	story    string
+	register      string
+	visualization string // path of the visualization; removed if the violation was expected
+	excerpt       string
 }
 
 func (v *violation) Error() string {
-	return fmt.Sprintf("%s: the history is not linearizable. A picture of it is in %s\n%s", v.register, v.picture, v.story)
+	return fmt.Sprintf("%s: the history is not linearizable. A visualization is in %s\n%s", v.register, v.visualization, v.excerpt)
 }
 
 // checkHistory returns a violation, and writes a visualization to dir, if the history is not
 // linearizable.
 func checkHistory(dir, name string, history []porcupine.Operation) error {
-	result, info := porcupine.CheckOperationsVerbose(toggled, history, checkTime)
+	result, info := porcupine.CheckOperationsVerbose(toggled, history, checkTimeout)
 	switch result {
 	case porcupine.Ok:
 		return nil
 	case porcupine.Unknown:
-		return fmt.Errorf("%s: %d operations were not judged within %v", name, len(history), checkTime)
+		return fmt.Errorf("%s: %d operations were not checked within %v", name, len(history), checkTimeout)
 	}
-	picture, err := os.CreateTemp(dir, "history-*.html")
+	visualization, err := os.CreateTemp(dir, "history-*.html")
 	if err == nil {
-		err = errors.Join(porcupine.Visualize(toggled, info, picture), picture.Close())
+		err = errors.Join(porcupine.Visualize(toggled, info, visualization), visualization.Close())
 	}
 	if err != nil {
-		return fmt.Errorf("drawing a violation: %w\n%s", err, story(history))
+		return fmt.Errorf("drawing a violation: %w\n%s", err, excerpt(history))
 	}
-	return &violation{name, picture.Name(), story(history)}
+	return &violation{name, visualization.Name(), excerpt(history)}
 }
 
-// told is how much history is printed before the first operation that cannot be linearized.
-const told = 1500 * time.Millisecond
+// excerptLength is how much history is printed before the first operation that cannot be linearized.
+const excerptLength = 1500 * time.Millisecond
 
-// story describes the operations around the first one that cannot be linearized.
-func story(history []porcupine.Operation) string {
+// excerpt describes the operations around the first one that cannot be linearized.
+func excerpt(history []porcupine.Operation) string {
 	byReturn := slices.SortedFunc(slices.Values(history), func(a, b porcupine.Operation) int { return cmp.Compare(a.Return, b.Return) })
 	first := sort.Search(len(byReturn), func(i int) bool {
-		return porcupine.CheckOperationsTimeout(toggled, known(history, byReturn[i].Return), checkTime) != porcupine.Ok
+		return porcupine.CheckOperationsTimeout(toggled, known(history, byReturn[i].Return), checkTimeout) != porcupine.Ok
 	})
 	if first == len(byReturn) {
-		return "No operation alone is to blame."
+		return "No single operation causes it."
 	}
 	wrong := byReturn[first]
 	slices.SortFunc(history, func(a, b porcupine.Operation) int { return cmp.Compare(a.Call, b.Call) })
 	var b strings.Builder
 	for _, o := range history {
-		if o.Call > wrong.Return || o.Return < wrong.Call-told.Nanoseconds() {
+		if o.Call > wrong.Return || o.Return < wrong.Call-excerptLength.Nanoseconds() {
 			continue
 		}
-		fmt.Fprintf(&b, "%s to %s  %s", seconds(o.Call), seconds(o.Return), describeDeed(o.Input.(deed), o.Output.(value)))
+		fmt.Fprintf(&b, "%s to %s  %s", seconds(o.Call), seconds(o.Return), describeInput(o.Input.(historyInput), o.Output.(value)))
 		if o == wrong {
 			b.WriteString("   <- contradicts the others")
 		}
@@ -124,7 +124,7 @@ func known(history []porcupine.Operation, at int64) (out []porcupine.Operation) 
 		switch {
 		case o.Return <= at:
 			out = append(out, o)
-		case o.Call <= at && o.Input.(deed).write != "":
+		case o.Call <= at && o.Input.(historyInput).write != "":
 			o.Return = never
 			out = append(out, o)
 		}

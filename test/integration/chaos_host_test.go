@@ -45,8 +45,8 @@ type host struct {
 const (
 	// diskSize is the size of a host's data file system. It uses that much memory when it is full.
 	diskSize = 256 << 20
-	// startAgain is the delay before a node that has exited is restarted.
-	startAgain = 200 * time.Millisecond
+	// restartDelay is the delay before a node that has exited is restarted.
+	restartDelay = 200 * time.Millisecond
 )
 
 // volume returns the mount point of the host's second file system, which holds the audit log.
@@ -57,7 +57,7 @@ func (h *host) newDisk(path string) {
 	t := h.m.f.t
 	t.Helper()
 	must(t, "making a directory for a disk", 0, os.MkdirAll(path, 0o700))
-	must(t, "mounting a disk", 0, syscall.Mount(ours, path, "tmpfs", 0, fmt.Sprintf("mode=0700,size=%d", diskSize)))
+	must(t, "mounting a disk", 0, syscall.Mount(namePrefix, path, "tmpfs", 0, fmt.Sprintf("mode=0700,size=%d", diskSize)))
 	t.Cleanup(func() {
 		if err := syscall.Unmount(path, syscall.MNT_DETACH); err != nil {
 			t.Error("unmounting a disk: ", err)
@@ -73,14 +73,14 @@ func (h *host) run(ctx context.Context) error {
 			return err
 		}
 		select {
-		case <-p.ended:
+		case <-p.exited:
 		case <-ctx.Done():
 			return p.terminate()
 		}
 		if err := h.checkEnd(p); err != nil {
 			return err
 		}
-		if !wait(ctx, time.After(startAgain)) {
+		if !wait(ctx, time.After(restartDelay)) {
 			return nil
 		}
 		if h.isOut() {
@@ -138,7 +138,7 @@ func (h *host) command(args ...string) (*process, error) {
 // checkEnd returns an error if the program crashed, or exited in a way after which systemd would
 // not restart it.
 func (h *host) checkEnd(p *process) error {
-	code, err := p.wait(endTime)
+	code, err := p.wait(exitTimeout)
 	if err == nil {
 		h.latestJournal().await()
 		err = p.raced()
@@ -153,7 +153,7 @@ func (h *host) checkEnd(p *process) error {
 		err = errors.New("starting it again does not help")
 	}
 	if err != nil {
-		return fmt.Errorf("%s ended with code %d: %w\n%s", h.m.name, code, err, p.tail())
+		return fmt.Errorf("%s exited with code %d: %w\n%s", h.m.name, code, err, p.tail())
 	}
 	return nil
 }
@@ -190,8 +190,8 @@ func (h *host) set(setting, value string) error {
 	return os.Rename(next, filepath.Join(h.machine, setting))
 }
 
-// felt returns how often a machine setting has affected the node.
-func (h *host) felt(setting string) (int, error) {
+// timesApplied returns how often a machine setting has affected the node.
+func (h *host) timesApplied(setting string) (int, error) {
 	text, err := os.ReadFile(filepath.Join(h.machine, "felt"))
 	if errors.Is(err, os.ErrNotExist) {
 		return 0, nil

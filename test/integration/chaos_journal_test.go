@@ -21,20 +21,20 @@ type journal struct {
 	p       *process
 	r, w    *os.File   // the two ends of the pipe
 	reading sync.Mutex // held to keep the journal from reading
-	ended   chan struct{}
+	exited  chan struct{}
 }
 
 // newJournal makes the journal of a process that is not started yet.
 func newJournal(p *process) (*journal, error) {
 	r, w, err := os.Pipe()
 	p.cmd.Stderr = w
-	return &journal{p: p, r: r, w: w, ended: make(chan struct{})}, err
+	return &journal{p: p, r: r, w: w, exited: make(chan struct{})}, err
 }
 
-// begin reads until the process has ended, or until close.
+// begin reads until the process has exited, or until close.
 func (j *journal) begin() error {
 	go func() {
-		defer close(j.ended)
+		defer close(j.exited)
 		part := make([]byte, 64<<10)
 		for {
 			n, err := j.r.Read(part)
@@ -50,21 +50,21 @@ func (j *journal) begin() error {
 }
 
 // await waits until all of the process's output has been read.
-func (j *journal) await() { <-j.ended }
+func (j *journal) await() { <-j.exited }
 
 func (j *journal) close() error { return j.r.Close() }
 
 // hang blocks a node's log: the reader stays alive but stops reading.
-func (c *chaos) hang(ctx context.Context, b blow) (bit bool, err error) {
+func (c *chaos) hang(ctx context.Context, b injection) (effective bool, err error) {
 	j := b.victim.latestJournal()
 	j.reading.Lock()
 	defer j.reading.Unlock()
 	for end := c.now() + b.length; c.now() < end && wait(ctx, time.After(50*time.Millisecond)); {
 		j.fill()
-		b.victim.provoke()
-		bit = bit || j.isStuck()
+		b.victim.causeLogLine()
+		effective = effective || j.isStuck()
 	}
-	return bit, nil
+	return effective, nil
 }
 
 // fill fills the pipe. The process may have exited.
@@ -93,8 +93,8 @@ func (j *journal) isStuck() bool {
 	return false
 }
 
-// provoke gives the node something to log: a client that does not speak TLS.
-func (h *host) provoke() {
+// causeLogLine gives the node something to log: a client that does not speak TLS.
+func (h *host) causeLogLine() {
 	c, err := net.DialTimeout("tcp", h.m.api, 100*time.Millisecond)
 	if err != nil {
 		return
@@ -103,12 +103,12 @@ func (h *host) provoke() {
 	_ = c.Close()
 }
 
-// silence closes the reader of a node's log. The node keeps running without it until it is
+// closeLog closes the reader of a node's log. The node keeps running without it until it is
 // restarted.
-func (c *chaos) silence(ctx context.Context, b blow) (bool, error) {
+func (c *chaos) closeLog(ctx context.Context, b injection) (bool, error) {
 	j := b.victim.latestJournal()
 	select {
-	case <-j.p.ended:
+	case <-j.p.exited:
 		return false, nil
 	default:
 	}
@@ -116,10 +116,10 @@ func (c *chaos) silence(ctx context.Context, b blow) (bool, error) {
 		return false, err
 	}
 	for end := c.now() + b.length; c.now() < end && wait(ctx, time.After(50*time.Millisecond)); {
-		b.victim.provoke()
+		b.victim.causeLogLine()
 	}
 	select {
-	case <-j.p.ended:
+	case <-j.p.exited:
 		return false, nil
 	default:
 		j.p.kill()

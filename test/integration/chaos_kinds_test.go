@@ -100,8 +100,9 @@ func (c *chaos) newUser(ctx context.Context, at int) (u user, err error) {
 	return u, nil
 }
 
-// dismiss deletes a user, because an account is limited to 5,000. Faults leave some behind.
-func (c *chaos) dismiss(u user) func(ctx context.Context, at int) error {
+// userDeleter returns a function that deletes a user, because an account is limited to 5,000.
+// Faults leave some behind.
+func (c *chaos) userDeleter(u user) func(ctx context.Context, at int) error {
 	return func(ctx context.Context, at int) error {
 		root := c.hosts[at].iam(c.root)
 		_, _ = root.DeleteUserPolicy(ctx, &iam.DeleteUserPolicyInput{UserName: u.name, PolicyName: &decrypts}) // it may have none
@@ -124,7 +125,7 @@ func (c *chaos) userPolicy(ctx context.Context, at int) (*register, error) {
 		return nil, err
 	}
 	return &register{
-		name: "the policy of " + *user.name, off: "AccessDeniedException", look: c.decrypts(user.credential, c.shared), remove: c.dismiss(user),
+		name: "the policy of " + *user.name, off: "AccessDeniedException", look: c.decrypts(user.credential, c.shared), remove: c.userDeleter(user),
 		set: func(ctx context.Context, at int, v value) (err error) {
 			root := c.hosts[at].iam(c.root)
 			if v == on {
@@ -202,7 +203,7 @@ func (c *chaos) accessKey(ctx context.Context, at int) (*register, error) {
 	asks := c.everyKMS(user.credential)
 	states := map[value]iamtypes.StatusType{on: iamtypes.StatusTypeActive, off: iamtypes.StatusTypeInactive}
 	return &register{
-		name: "access key " + user.AccessKeyID, off: "UnrecognizedClientException", remove: c.dismiss(user),
+		name: "access key " + user.AccessKeyID, off: "UnrecognizedClientException", remove: c.userDeleter(user),
 		look: func(ctx context.Context, at int) error {
 			_, err := asks[at].Decrypt(ctx, &kms.DecryptInput{CiphertextBlob: c.shared.blob})
 			if code(err) == "AccessDeniedException" {

@@ -15,7 +15,7 @@ import (
 
 // killLeaving kills a node while it is leaving the cluster. Afterward it is either still a member,
 // or it has left and is recreated. The cluster has recovered when all nodes are voters.
-func (c *chaos) killLeaving(ctx context.Context, b blow) (bool, error) {
+func (c *chaos) killLeaving(ctx context.Context, b injection) (bool, error) {
 	h := b.victim
 	h.mu.Lock()
 	h.leaves = true
@@ -32,18 +32,18 @@ func (c *chaos) killLeaving(ctx context.Context, b blow) (bool, error) {
 		return false, err
 	}
 	_, err = await(ctx, b.length)
-	bit := false
+	effective := false
 	select {
-	case <-leave.ended:
+	case <-leave.exited:
 	default:
-		bit = true
+		effective = true
 	}
 	h.process().kill()
 	leave.kill()
 	if err != nil {
 		return false, err
 	}
-	return bit, c.recoverVotes(ctx)
+	return effective, c.recoverVotes(ctx)
 }
 
 // isOut reports whether the node has left the cluster on request.
@@ -71,13 +71,13 @@ func (h *host) joinAgain(ctx context.Context) error {
 				return nil
 			}
 		}
-		if !wait(ctx, time.After(unhurried)) {
+		if !wait(ctx, time.After(pollInterval)) {
 			return errors.Join(ctx.Err(), err)
 		}
 	}
 }
 
-// join makes a token through another member, and uses it there.
+// join creates a token through another member, and uses it there.
 func (h *host) join(through *host) error {
 	token, err := through.ask("token", "create", "--json")
 	if err != nil {
@@ -102,23 +102,23 @@ func (h *host) ask(args ...string) (string, error) {
 	if err := p.start(); err != nil {
 		return "", err
 	}
-	code, err := p.wait(commandTime)
+	code, err := p.wait(commandTimeout)
 	if err != nil {
 		p.kill()
 	} else if code != 0 {
-		err = fmt.Errorf("kmsd %s ended with code %d: %s", args[0], code, p.tail())
+		err = fmt.Errorf("kmsd %s exited with code %d: %s", args[0], code, p.tail())
 	}
 	return p.stdout.String(), err
 }
 
 // recoverVotes waits until all nodes serve and vote.
 func (c *chaos) recoverVotes(ctx context.Context) error {
-	limited, cancel := context.WithTimeout(ctx, recovery)
+	limited, cancel := context.WithTimeout(ctx, recoveryTimeout)
 	defer cancel()
-	for !c.isWell(nil) || c.votes() != len(c.hosts) {
-		if !wait(limited, time.After(unhurried)) {
+	for !c.isHealthy(nil) || c.votes() != len(c.hosts) {
+		if !wait(limited, time.After(pollInterval)) {
 			if ctx.Err() == nil {
-				return fmt.Errorf("%v after one was killed while it left, %d nodes vote\n%s", recovery, c.votes(), c.describe())
+				return fmt.Errorf("%v after one was killed while it left, %d nodes vote\n%s", recoveryTimeout, c.votes(), c.describe())
 			}
 			return ctx.Err()
 		}

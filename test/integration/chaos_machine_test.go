@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// vanish simulates a power failure, in which none of the node's connections is closed.
-func (c *chaos) vanish(ctx context.Context, b blow) (bool, error) {
+// powerOff simulates a power failure, in which none of the node's connections is closed.
+func (c *chaos) powerOff(ctx context.Context, b injection) (bool, error) {
 	return c.lose(ctx, b.victim, b.length)
 }
 
@@ -28,7 +28,7 @@ func (c *chaos) lose(ctx context.Context, h *host, d time.Duration) (bool, error
 	}
 	if err == nil {
 		wait(ctx, time.After(d))
-		for !c.net.isForgotten(h.at) && wait(ctx, time.After(unhurried)) {
+		for !c.net.connectionsExpired(h.at) && wait(ctx, time.After(pollInterval)) {
 		}
 	}
 	return err == nil, errors.Join(err, c.net.plug(h.at))
@@ -39,19 +39,19 @@ func (w *network) unplug(i int) error {
 	if err := w.cut(w.around(i)); err != nil {
 		return err
 	}
-	return w.tell(i, nobody+" nud permanent", 1)
+	return w.setClientLink(i, unusedMAC+" nud permanent", 1)
 }
 
 // plug undoes unplug.
 func (w *network) plug(i int) error {
-	if err := w.mend(w.around(i)); err != nil {
+	if err := w.heal(w.around(i)); err != nil {
 		return err
 	}
-	return w.tell(i, "", 0)
+	return w.setClientLink(i, "", 0)
 }
 
 // around returns all directed links from and to a node.
-func (w *network) around(i int) []way {
+func (w *network) around(i int) []directedLink {
 	var others []int
 	for j := range w.nodes {
 		if j != i {
@@ -61,14 +61,14 @@ func (w *network) around(i int) []way {
 	return between([]int{i}, others)
 }
 
-// tell sets or clears the static neighbor entries between a node and its clients, and sets how
-// often an orphaned socket tries to tell its peer that it is closed.
-func (w *network) tell(i int, address string, tries int) error {
+// setClientLink sets or clears the static neighbor entries between a node and its clients, and sets
+// how often an orphaned socket tries to tell its peer that it is closed.
+func (w *network) setClientLink(i int, address string, tries int) error {
 	verb := "del"
 	if address != "" {
 		verb, address = "replace", " lladdr "+address
 	}
-	link := fmt.Sprint(ours, "a", i+1)
+	link := fmt.Sprint(namePrefix, "a", i+1)
 	if err := ip(nil, fmt.Sprintf("neigh %s %s%s dev %s", verb, clientIP(i), address, link)); err != nil {
 		return err
 	}
@@ -88,8 +88,8 @@ func (w *network) inside(i int, line string) (string, error) {
 	return string(out), err
 }
 
-// isForgotten reports whether the kernel has given up the connections of a node that is dead.
-func (w *network) isForgotten(i int) bool {
+// connectionsExpired reports whether the kernel has given up the connections of a node that is dead.
+func (w *network) connectionsExpired(i int) bool {
 	out, err := w.inside(i, "cat /proc/net/tcp")
 	for line := range strings.Lines(out) {
 		if fields := strings.Fields(line); len(fields) > 3 && strings.Contains(" 01 04 08 09 0B ", " "+fields[3]+" ") {

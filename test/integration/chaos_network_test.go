@@ -15,9 +15,9 @@ import (
 	"testing"
 )
 
-// ours is the prefix of all namespaces, interfaces and mounts of these tests, so that a run can
-// clean up after an earlier run that was killed.
-const ours = "kmsdc"
+// namePrefix is the prefix of all namespaces, interfaces and mounts of these tests, so that a run
+// can clean up after an earlier run that was killed.
+const namePrefix = "kmsdc"
 
 // A network has one network namespace for each node. A bridge carries the traffic between nodes.
 // Each node has a separate link to its clients, in the test's namespace, so that a partition cuts
@@ -35,11 +35,11 @@ type network struct {
 func peerIP(i int) string   { return fmt.Sprint("198.19.0.", i+1) }
 func clientIP(i int) string { return fmt.Sprintf("198.18.%d.2", i+1) }
 
-func namespace(i int) string { return fmt.Sprint(ours, i+1) }
-func hardware(i int) string  { return fmt.Sprintf("02:00:00:00:00:%02x", i+1) }
+func namespace(i int) string  { return fmt.Sprint(namePrefix, i+1) }
+func macAddress(i int) string { return fmt.Sprintf("02:00:00:00:00:%02x", i+1) }
 
-// nobody is a hardware address that no interface uses.
-const nobody = "02:00:00:00:99:99"
+// unusedMAC is a hardware address that no interface uses.
+const unusedMAC = "02:00:00:00:99:99"
 
 // newNetwork creates the network. Only one test on the machine can have it at a time.
 func newNetwork(t *testing.T, nodes int) *network {
@@ -47,7 +47,7 @@ func newNetwork(t *testing.T, nodes int) *network {
 	if os.Geteuid() != 0 {
 		t.Fatal("network namespaces need root")
 	}
-	lock, err := os.OpenFile(filepath.Join(os.TempDir(), ours+".lock"), os.O_CREATE|os.O_RDWR, 0o600)
+	lock, err := os.OpenFile(filepath.Join(os.TempDir(), namePrefix+".lock"), os.O_CREATE|os.O_RDWR, 0o600)
 	must(t, "opening the lock of the network", lock, err)
 	t.Cleanup(func() { _ = lock.Close() })
 	must(t, "waiting for the network", 0, syscall.Flock(int(lock.Fd()), syscall.LOCK_EX))
@@ -63,13 +63,13 @@ func newNetwork(t *testing.T, nodes int) *network {
 }
 
 func (w *network) make() error {
-	root := []string{"link add " + ours + "br type bridge", "link set " + ours + "br up"}
+	root := []string{"link add " + namePrefix + "br type bridge", "link set " + namePrefix + "br up"}
 	for i := range w.nodes {
-		bridged, direct := fmt.Sprint(ours, "b", i+1), fmt.Sprint(ours, "a", i+1)
+		bridged, direct := fmt.Sprint(namePrefix, "b", i+1), fmt.Sprint(namePrefix, "a", i+1)
 		root = append(root,
 			"netns add "+namespace(i),
-			fmt.Sprintf("link add %s type veth peer name peers address %s netns %s", bridged, hardware(i), namespace(i)),
-			fmt.Sprintf("link set %s master %sbr up", bridged, ours),
+			fmt.Sprintf("link add %s type veth peer name peers address %s netns %s", bridged, macAddress(i), namespace(i)),
+			fmt.Sprintf("link set %s master %sbr up", bridged, namePrefix),
 			fmt.Sprintf("link add %s type veth peer name clients netns %s", direct, namespace(i)),
 			fmt.Sprintf("addr add 198.18.%d.1/24 dev %s", i+1, direct),
 			fmt.Sprintf("link set %s up", direct))
@@ -84,7 +84,7 @@ func (w *network) make() error {
 		}
 		for j := range w.nodes {
 			if i != j {
-				inside = append(inside, neighbour(j, hardware(j)))
+				inside = append(inside, neighbor(j, macAddress(j)))
 			}
 		}
 		if err := ip([]string{"-n", namespace(i)}, inside...); err != nil {
@@ -94,21 +94,23 @@ func (w *network) make() error {
 	return nil
 }
 
-func neighbour(i int, address string) string {
+func neighbor(i int, address string) string {
 	return fmt.Sprintf("neigh replace %s lladdr %s nud permanent dev peers", peerIP(i), address)
 }
 
-// A way is one direction between two nodes.
-type way struct{ from, to int }
+// A directedLink is one direction between two nodes.
+type directedLink struct{ from, to int }
 
-// cut drops all packets on the given directed links, and mend restores them.
-func (w *network) cut(ways []way) error  { return w.set(ways, func(int) string { return nobody }) }
-func (w *network) mend(ways []way) error { return w.set(ways, hardware) }
+// cut drops all packets on the given directed links, and heal restores them.
+func (w *network) cut(directedLinks []directedLink) error {
+	return w.set(directedLinks, func(int) string { return unusedMAC })
+}
+func (w *network) heal(directedLinks []directedLink) error { return w.set(directedLinks, macAddress) }
 
-func (w *network) set(ways []way, address func(int) string) error {
+func (w *network) set(directedLinks []directedLink, address func(int) string) error {
 	tables := map[int][]string{}
-	for _, way := range ways {
-		tables[way.from] = append(tables[way.from], neighbour(way.to, address(way.to)))
+	for _, directedLink := range directedLinks {
+		tables[directedLink.from] = append(tables[directedLink.from], neighbor(directedLink.to, address(directedLink.to)))
 	}
 	for from, lines := range tables {
 		if err := ip([]string{"-n", namespace(from)}, lines...); err != nil {
@@ -139,14 +141,14 @@ func clearNetwork() error {
 		return fmt.Errorf("ip netns list: %w", err)
 	}
 	var commands []string
-	for _, name := range namesOfOurs(spaces) {
+	for _, name := range namesWithPrefix(spaces) {
 		pids, err := exec.Command("ip", "netns", "pids", name).Output()
 		if err != nil {
 			return fmt.Errorf("ip netns pids: %w", err)
 		}
 		for pid := range strings.FieldsSeq(string(pids)) {
 			if n, err := strconv.Atoi(pid); err == nil {
-				_ = syscall.Kill(n, syscall.SIGKILL) // it may have ended
+				_ = syscall.Kill(n, syscall.SIGKILL) // it may have exited
 			}
 		}
 		commands = append(commands, "netns del "+name)
@@ -155,7 +157,7 @@ func clearNetwork() error {
 	if err != nil {
 		return fmt.Errorf("ip link: %w", err)
 	}
-	for _, name := range namesOfOurs(links) {
+	for _, name := range namesWithPrefix(links) {
 		name, _, _ = strings.Cut(name, "@")
 		commands = slices.Insert(commands, 0, "link del "+name)
 	}
@@ -165,10 +167,10 @@ func clearNetwork() error {
 	return ip(nil, commands...)
 }
 
-// namesOfOurs returns the first word of each line, if it has our prefix.
-func namesOfOurs(printed []byte) (names []string) {
+// namesWithPrefix returns the first word of each line, if it has our prefix.
+func namesWithPrefix(printed []byte) (names []string) {
 	for line := range strings.Lines(string(printed)) {
-		if fields := strings.Fields(line); len(fields) > 0 && strings.HasPrefix(fields[0], ours) {
+		if fields := strings.Fields(line); len(fields) > 0 && strings.HasPrefix(fields[0], namePrefix) {
 			names = append(names, fields[0])
 		}
 	}
@@ -179,7 +181,7 @@ func namesOfOurs(printed []byte) (names []string) {
 func clearMounts() error {
 	mounts, err := os.ReadFile("/proc/self/mounts")
 	for line := range strings.Lines(string(mounts)) {
-		if fields := strings.Fields(line); len(fields) > 1 && fields[0] == ours {
+		if fields := strings.Fields(line); len(fields) > 1 && fields[0] == namePrefix {
 			err = errors.Join(err, syscall.Unmount(fields[1], syscall.MNT_DETACH))
 		}
 	}

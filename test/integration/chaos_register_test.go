@@ -41,16 +41,16 @@ const (
 	// reads, over all nodes.
 	writePause = 30 * time.Millisecond
 	readPause  = 15 * time.Millisecond
-	// setTime is longer than an election.
-	setTime = 4 * time.Second
+	// setTimeout is longer than an election.
+	setTimeout = 4 * time.Second
 	// afterUnknown is how long a register is still read after a write with an unknown outcome. The
 	// write may take effect, but must not be undone afterward.
 	afterUnknown = 500 * time.Millisecond
 )
 
-// lookTimes are the read timeouts. A node that is waiting for a leader takes seconds to respond.
+// readTimeouts are chosen at random. A node that is waiting for a leader takes seconds to respond.
 // The short timeouts make requests arrive just as it resumes.
-var lookTimes = []time.Duration{300 * time.Millisecond, time.Second, 3 * time.Second}
+var readTimeouts = []time.Duration{300 * time.Millisecond, time.Second, 3 * time.Second}
 
 // live runs clients on the register until its lifetime is over or ctx is done, and checks their
 // history.
@@ -68,11 +68,11 @@ func (c *chaos) live(ctx context.Context, r *register) error {
 		return err
 	}
 	if r.remove != nil {
-		limited, cancel := context.WithTimeout(ctx, setTime)
+		limited, cancel := context.WithTimeout(ctx, setTimeout)
 		defer cancel()
 		_ = r.remove(limited, rand.IntN(len(c.hosts))) // leftovers are harmless
 	}
-	return checkHistory(c.findings, r.name, r.history)
+	return checkHistory(c.artifacts, r.name, r.history)
 }
 
 // keepWriting toggles the register until an outcome is unknown. It uses the same node as long as
@@ -83,20 +83,20 @@ func (c *chaos) keepWriting(ctx context.Context, r *register) error {
 	defer pace.Stop()
 	for end := c.now() + registerLife; c.now() < end; {
 		began := c.now()
-		limited, cancel := context.WithTimeout(ctx, setTime)
+		limited, cancel := context.WithTimeout(ctx, setTimeout)
 		err := r.set(limited, at, next)
 		cancel()
 		switch writeOutcome(err) {
 		case acknowledged:
 			c.tally.add(&c.tally.writes)
-			r.note(0, deed{next, c.hosts[at].m.name}, next, began, c.now())
+			r.note(0, historyInput{next, c.hosts[at].m.name}, next, began, c.now())
 			next = map[value]value{on: off, off: on}[next]
 		case retryable:
 			c.tally.add(&c.tally.refused)
 			at = rand.IntN(len(c.hosts))
 		case unknown:
 			c.tally.add(&c.tally.unknown)
-			r.note(0, deed{next, c.hosts[at].m.name}, next, began, never)
+			r.note(0, historyInput{next, c.hosts[at].m.name}, next, began, never)
 			wait(ctx, time.After(afterUnknown))
 			return nil
 		case denied:
@@ -124,7 +124,7 @@ func (c *chaos) keepReading(ctx context.Context, r *register, at int) {
 	defer pace.Stop()
 	for wait(ctx, pace.C) {
 		began := c.now()
-		limited, cancel := context.WithTimeout(ctx, lookTimes[rand.IntN(len(lookTimes))])
+		limited, cancel := context.WithTimeout(ctx, readTimeouts[rand.IntN(len(readTimeouts))])
 		err := r.look(limited, at)
 		cancel()
 		if ctx.Err() != nil {
@@ -133,12 +133,12 @@ func (c *chaos) keepReading(ctx context.Context, r *register, at int) {
 		seen := r.seen(err)
 		c.tally.read(seen != "")
 		if seen != "" {
-			r.note(1+at, deed{"", c.hosts[at].m.name}, seen, began, c.now())
+			r.note(1+at, historyInput{"", c.hosts[at].m.name}, seen, began, c.now())
 		}
 	}
 }
 
-func (r *register) note(client int, d deed, v value, called, returned time.Duration) {
+func (r *register) note(client int, d historyInput, v value, called, returned time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.history = append(r.history, porcupine.Operation{ClientId: client, Input: d, Output: v, Call: int64(called), Return: int64(returned)})

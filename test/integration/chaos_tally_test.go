@@ -14,32 +14,32 @@ type tally struct {
 	mu                       sync.Mutex
 	writes, refused, unknown int            // guarded by mu
 	reads, served            int            // guarded by mu
-	views, leased            float64        // guarded by mu; of followers in calm phases
-	bites, blows             map[string]int // guarded by mu; by fault
+	views, leased            float64        // guarded by mu; of followers in quiet phases
+	effects, injections      map[string]int // guarded by mu; by fault
 	leaders                  int            // guarded by mu; number of leader changes
 	backups                  int            // guarded by mu; backups that matched a node's state
 	least                    minimums       // depends on the length of the run
-	torments                 []fault        // torments that must also have occurred
-	only                     bool           // only the torments are required
+	severeFaults             []fault        // severe faults that must also have occurred
+	only                     bool           // only the severe faults are required
 }
 
 // The minimum counts for a valid run.
 const (
-	leastWrites   = 1000
-	leastServed   = 0.6
-	leastLeased   = 0.9
-	leastTorments = 1
+	minWrites        = 1000
+	minServed        = 0.6
+	minLeased        = 0.9
+	minSevereEffects = 1
 )
 
 // minimums are the counts for a valid run that grow with its length.
 type minimums struct {
-	bites   int // of each ordinary fault and each companion
+	effects int // of each ordinary fault and each concurrent fault
 	leaders int // leader changes
 }
 
 var (
-	shortMinimums = minimums{bites: 2, leaders: 5}
-	longMinimums  = minimums{bites: 5, leaders: 20}
+	shortMinimums = minimums{effects: 2, leaders: 5}
+	longMinimums  = minimums{effects: 5, leaders: 20}
 )
 
 func (y *tally) add(to *int) {
@@ -66,15 +66,15 @@ func (y *tally) viewed(leased bool, n float64) {
 	}
 }
 
-func (y *tally) inflicted(fault string, bit bool) {
+func (y *tally) injected(fault string, effective bool) {
 	y.mu.Lock()
 	defer y.mu.Unlock()
-	if y.blows == nil {
-		y.blows, y.bites = map[string]int{}, map[string]int{}
+	if y.injections == nil {
+		y.injections, y.effects = map[string]int{}, map[string]int{}
 	}
-	y.blows[fault]++
-	if bit {
-		y.bites[fault]++
+	y.injections[fault]++
+	if effective {
+		y.effects[fault]++
 	}
 }
 
@@ -84,73 +84,73 @@ func (y *tally) led(changes int) {
 	y.leaders = changes
 }
 
-// A demand is a minimum that a valid run must reach.
-type demand struct {
+// A requirement is a minimum that a valid run must reach.
+type requirement struct {
 	what       string
 	got, least float64
 }
 
 // isMet is also false for NaN, which is a fraction of a zero total.
-func (d demand) isMet() bool { return d.got >= d.least }
+func (d requirement) isMet() bool { return d.got >= d.least }
 
-func (y *tally) demands() []demand {
+func (y *tally) requirements() []requirement {
 	y.mu.Lock()
 	defer y.mu.Unlock()
-	var out []demand
+	var out []requirement
 	count := func(faults []fault, least float64) {
 		for _, f := range faults {
-			out = append(out, demand{fmt.Sprintf("%s, seen to bite, of %d", f.name, y.blows[f.name]), float64(y.bites[f.name]), least})
+			out = append(out, requirement{fmt.Sprintf("%s, had an effect, of %d", f.name, y.injections[f.name]), float64(y.effects[f.name]), least})
 		}
 	}
-	count(y.torments, leastTorments)
+	count(y.severeFaults, minSevereEffects)
 	if y.only {
 		return out
 	}
-	count(faults, float64(y.least.bites))
-	count(companions, float64(y.least.bites))
+	count(faults, float64(y.least.effects))
+	count(concurrentFaults, float64(y.least.effects))
 	return append(out,
-		demand{"acknowledged writes", float64(y.writes), leastWrites},
-		demand{"reads served", float64(y.served) / float64(y.reads), leastServed},
-		demand{"followers' calm reads under a lease", y.leased / y.views, leastLeased},
-		demand{"changes of leader", float64(y.leaders), float64(y.least.leaders)},
-		demand{"backups with a state that nodes had", float64(y.backups), leastBackups})
+		requirement{"acknowledged writes", float64(y.writes), minWrites},
+		requirement{"reads served", float64(y.served) / float64(y.reads), minServed},
+		requirement{"followers' quiet reads under a lease", y.leased / y.views, minLeased},
+		requirement{"changes of leader", float64(y.leaders), float64(y.least.leaders)},
+		requirement{"backups with a state that nodes had", float64(y.backups), minBackups})
 }
 
-// lacking returns the faults that have not had an effect often enough.
-func (y *tally) lacking() (out []fault) {
+// outstanding returns the faults that have not had an effect often enough.
+func (y *tally) outstanding() (out []fault) {
 	y.mu.Lock()
 	defer y.mu.Unlock()
 	pick := func(faults []fault, least int) {
 		for _, f := range faults {
-			if y.bites[f.name] < least {
+			if y.effects[f.name] < least {
 				out = append(out, f)
 			}
 		}
 	}
-	pick(y.torments, leastTorments)
+	pick(y.severeFaults, minSevereEffects)
 	if !y.only {
-		pick(faults, y.least.bites)
+		pick(faults, y.least.effects)
 	}
 	return out
 }
 
-// isEnough reports whether the run is valid.
-func (y *tally) isEnough() bool {
-	return !slices.ContainsFunc(y.demands(), func(d demand) bool { return !d.isMet() })
+// isValid reports whether the run is valid.
+func (y *tally) isValid() bool {
+	return !slices.ContainsFunc(y.requirements(), func(d requirement) bool { return !d.isMet() })
 }
 
-// judge fails the test if the run is not valid.
-func (y *tally) judge(t *testing.T) {
+// checkValid fails the test if the run is not valid.
+func (y *tally) checkValid(t *testing.T) {
 	t.Helper()
-	for _, d := range y.demands() {
+	for _, d := range y.requirements() {
 		line := fmt.Sprintf("%-36s %8.2f, at least %v", d.what, d.got, d.least)
 		if d.isMet() {
 			t.Log(line)
 		} else {
-			t.Error("the run does not count: ", line)
+			t.Error("the run is not valid: ", line)
 		}
 	}
 	y.mu.Lock()
 	defer y.mu.Unlock()
-	t.Logf("writes refused: %d, of unknown outcome: %d; reads: %d; views of followers in calm phases: %.0f", y.refused, y.unknown, y.reads, y.views)
+	t.Logf("writes refused: %d, of unknown outcome: %d; reads: %d; views of followers in quiet phases: %.0f", y.refused, y.unknown, y.reads, y.views)
 }

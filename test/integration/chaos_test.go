@@ -30,11 +30,11 @@ func TestLinearizable(t *testing.T) {
 	for i, nodes := range []int{3, 5} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			c := newChaos(t, binary, nodes, seed)
-			c.chooseTorments(length/2, seed, i)
+			c.chooseSevereFaults(length/2, seed, i)
 			if err := c.run(length / 2); err != nil {
 				t.Fatalf("seed %d: %v", seed, err)
 			}
-			c.tally.judge(t)
+			c.tally.checkValid(t)
 			c.restore(t)
 		})
 	}
@@ -53,7 +53,7 @@ func TestSeededBugIsCaught(t *testing.T) {
 	if !errors.As(err, &found) {
 		t.Fatalf("seed %d: found within %v: %v; want a history that is not linearizable", seed, bugLength, err)
 	}
-	t.Logf("found after %v: %s\n%s", c.now().Round(time.Second), found.register, found.story)
+	t.Logf("found after %v: %s\n%s", c.now().Round(time.Second), found.register, found.excerpt)
 }
 
 const (
@@ -96,16 +96,16 @@ func chaosLength(t *testing.T) time.Duration {
 
 // chaos is a cluster under fault injection, and the clients that record its history.
 type chaos struct {
-	t        *testing.T
-	f        *fleet
-	net      *network
-	hosts    []*host
-	rand     *rand.Rand // picks the faults, their order, victims and durations
-	faults   []fault    // to be injected
-	torments []fault    // to be injected between the faults
-	tally    tally
-	began    time.Time
-	findings string // directory for the artifacts of a failed run
+	t            *testing.T
+	f            *deployment
+	net          *network
+	hosts        []*host
+	rand         *rand.Rand // picks the faults, their order, victims and durations
+	faults       []fault    // to be injected
+	severeFaults []fault    // to be injected between the faults
+	tally        tally
+	began        time.Time
+	artifacts    string // directory for the artifacts of a failed run
 
 	root   credential
 	reader user
@@ -120,10 +120,10 @@ type chaos struct {
 
 func (c *chaos) now() time.Duration { return time.Since(c.began) }
 
-// newChaos makes a cluster of a program that has failpoints. Nothing runs yet.
+// newChaos creates a cluster of a program that has failpoints. Nothing runs yet.
 func newChaos(t *testing.T, program string, nodes int, seed uint64) *chaos {
 	t.Helper()
-	c := &chaos{t: t, faults: faults, f: newFleet(t), net: newNetwork(t, nodes), rand: rand.New(rand.NewPCG(seed, uint64(nodes))), began: time.Now()}
+	c := &chaos{t: t, faults: faults, f: newDeployment(t), net: newNetwork(t, nodes), rand: rand.New(rand.NewPCG(seed, uint64(nodes))), began: time.Now()}
 	c.tally.least = longMinimums
 	shared := filepath.Join(c.f.dir, "cluster")
 	for i := range nodes {
@@ -138,28 +138,28 @@ func newChaos(t *testing.T, program string, nodes int, seed uint64) *chaos {
 		c.hosts = append(c.hosts, h)
 	}
 	c.makeCluster(shared)
-	c.keepFindings()
+	c.keepArtifacts()
 	return c
 }
 
-// keepFindings creates the directory for visualizations and logs. It is kept if the test fails.
-func (c *chaos) keepFindings() {
+// keepArtifacts creates the directory for visualizations and logs. It is kept if the test fails.
+func (c *chaos) keepArtifacts() {
 	c.t.Helper()
 	var err error
-	c.findings, err = os.MkdirTemp("", "kmsd-chaos-")
+	c.artifacts, err = os.MkdirTemp("", "kmsd-chaos-")
 	must(c.t, "making a directory for findings", 0, err)
 	c.t.Cleanup(func() {
 		if !c.t.Failed() {
-			_ = os.RemoveAll(c.findings) // of temporary files
+			_ = os.RemoveAll(c.artifacts) // of temporary files
 			return
 		}
 		for _, h := range c.hosts {
 			for i, p := range h.runs {
-				name := filepath.Join(c.findings, fmt.Sprintf("%s-%03d.log", h.m.name, i))
+				name := filepath.Join(c.artifacts, fmt.Sprintf("%s-%03d.log", h.m.name, i))
 				must(c.t, "keeping a log", 0, os.WriteFile(name, []byte(p.stderr.String()), 0o600))
 			}
 		}
-		c.t.Logf("the logs of all nodes are in %s", c.findings)
+		c.t.Logf("the logs of all nodes are in %s", c.artifacts)
 	})
 }
 
@@ -171,7 +171,7 @@ func (c *chaos) makeCluster(dir string) {
 	dev, err := launch(c.f.dir, nil, "--nodes", fmt.Sprint(len(c.hosts)), "--data", dir)
 	must(t, "founding the cluster", dev, err)
 	c.root = credential{dev.accessKey, dev.secretKey}
-	must(t, "ending kmsd dev", 0, dev.terminate())
+	must(t, "stopping kmsd dev", 0, dev.terminate())
 	addresses := map[string]string{}
 	for i, n := range dev.nodes {
 		c.hosts[i].m.id = n.id
@@ -209,13 +209,13 @@ func (c *chaos) run(length time.Duration) error {
 	if err := c.prepare(ctx); err != nil {
 		fail(err)
 	}
-	living, end := context.WithTimeout(ctx, length+overtime)
+	survivors, end := context.WithTimeout(ctx, length+overtime)
 	defer end()
 	for name := range kinds {
-		clients.Go(func() { fail(c.keepMaking(living, name)) })
+		clients.Go(func() { fail(c.runRegisters(survivors, name)) })
 	}
-	clients.Go(func() { fail(c.keepBackingUp(living)) })
-	fail(c.torment(living, length))
+	clients.Go(func() { fail(c.keepBackingUp(survivors)) })
+	fail(c.injectFaults(survivors, length))
 	end()
 	clients.Wait()
 	if ctx.Err() == nil {
@@ -241,33 +241,33 @@ func (c *chaos) prepare(ctx context.Context) error {
 			c.t.Cleanup(tr.CloseIdleConnections)
 		})
 	}
-	return c.insist(ctx, func(at int) error {
+	return c.untilDefinite(ctx, func(at int) error {
 		var err, also error
 		c.reader, err = c.newUser(ctx, at)
 		c.shared, also = c.newSecret(ctx, at)
-		return errors.Join(err, also, c.letBackUp())
+		return errors.Join(err, also, c.enableBackups())
 	})
 }
 
-// insist tries do on each node in turn until it succeeds or a node returns a definite error.
-func (c *chaos) insist(ctx context.Context, do func(at int) error) error {
+// untilDefinite tries do on each node in turn until it succeeds or a node returns a definite error.
+func (c *chaos) untilDefinite(ctx context.Context, do func(at int) error) error {
 	for at := rand.IntN(len(c.hosts)); ; at = (at + 1) % len(c.hosts) {
 		err := do(at)
 		if o := writeOutcome(err); o == acknowledged || o == denied {
 			return err
 		}
-		if !wait(ctx, time.After(unhurried)) {
+		if !wait(ctx, time.After(pollInterval)) {
 			return ctx.Err()
 		}
 	}
 }
 
-// keepMaking runs registers of one kind, one after the other.
-func (c *chaos) keepMaking(ctx context.Context, kind string) error {
+// runRegisters runs registers of one kind, one after the other.
+func (c *chaos) runRegisters(ctx context.Context, kind string) error {
 	for ctx.Err() == nil {
 		var r *register
-		err := c.insist(ctx, func(at int) (err error) {
-			limited, cancel := context.WithTimeout(ctx, setTime)
+		err := c.untilDefinite(ctx, func(at int) (err error) {
+			limited, cancel := context.WithTimeout(ctx, setTimeout)
 			defer cancel()
 			r, err = kinds[kind](c, limited, at)
 			return err

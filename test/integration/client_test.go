@@ -21,9 +21,10 @@ import (
 	"github.com/aws/smithy-go"
 )
 
-// patient returns the SDK's retryer for server and connection errors, with more attempts, because a
-// busy machine makes a node refuse calls for a few seconds. Definite responses are never retried.
-func patient() aws.Retryer {
+// newRetryer returns the SDK's retryer for server and connection errors, with more attempts,
+// because a busy machine makes a node refuse calls for a few seconds. Definite responses are never
+// retried.
+func newRetryer() aws.Retryer {
 	return retry.NewStandard(func(o *retry.StandardOptions) {
 		o.MaxAttempts, o.MaxBackoff, o.RateLimiter = 60, time.Second, ratelimit.None
 		o.Retryables = []retry.IsErrorRetryable{
@@ -37,7 +38,7 @@ func (c *cluster) kms(i int, region string) *kms.Client { return c.kmsAt(c.nodes
 
 // kmsAt returns a client of an endpoint.
 func (c *cluster) kmsAt(endpoint, region string, adapt ...func(*kms.Options)) *kms.Client {
-	return kms.New(kms.Options{BaseEndpoint: &endpoint, Region: region, Credentials: c.credentials(), Retryer: patient()}, adapt...)
+	return kms.New(kms.Options{BaseEndpoint: &endpoint, Region: region, Credentials: c.credentials(), Retryer: newRetryer()}, adapt...)
 }
 
 // once makes a client that never retries.
@@ -54,7 +55,7 @@ func (c *cluster) everyKMS(region string) []*kms.Client {
 
 func (c *cluster) sts(i int, region string) *sts.Client {
 	return sts.New(sts.Options{
-		BaseEndpoint: &c.nodes[i].endpoint, Region: region, Credentials: c.credentials(), Retryer: patient(),
+		BaseEndpoint: &c.nodes[i].endpoint, Region: region, Credentials: c.credentials(), Retryer: newRetryer(),
 	})
 }
 
@@ -62,7 +63,7 @@ func (c *cluster) credentials() credentials.StaticCredentialsProvider {
 	return credentials.NewStaticCredentialsProvider(c.accessKey, c.secretKey, "")
 }
 
-// create makes a key and returns its metadata's id and ARN.
+// create creates a key and returns its ID and ARN.
 func create(t *testing.T, client *kms.Client) (id, arn string) {
 	t.Helper()
 	out, err := client.CreateKey(t.Context(), &kms.CreateKeyInput{})
@@ -111,7 +112,7 @@ type call struct {
 	operation, region, body, invocation string
 }
 
-// do sends the call to an endpoint and returns the answer.
+// do sends the call to an endpoint and returns the response.
 func (c *cluster) do(ctx context.Context, endpoint string, in call) (status int, body string, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, endpoint+"/", strings.NewReader(in.body))
 	if err != nil {
@@ -134,11 +135,11 @@ func (c *cluster) do(ctx context.Context, endpoint string, in call) (status int,
 	return resp.StatusCode, string(text), err
 }
 
-// insist sends the call and returns the first definite response. It retries while the node is too
-// busy or the outcome is unknown.
-func (c *cluster) insist(t *testing.T, endpoint string, in call) (status int, body string) {
+// untilDefinite sends the call and returns the first definite response. It retries while the node
+// is too busy or the outcome is unknown.
+func (c *cluster) untilDefinite(t *testing.T, endpoint string, in call) (status int, body string) {
 	t.Helper()
-	poll(t, unhurried, in.operation, func() bool {
+	poll(t, pollInterval, in.operation, func() bool {
 		var err error
 		if status, body, err = c.do(t.Context(), endpoint, in); err != nil {
 			t.Errorf("%s: %v", in.operation, err)
@@ -163,7 +164,7 @@ func sign(ctx context.Context, req *http.Request, body string, who credential, s
 // getAnswer fetches a URL, again while the node is too busy to serve.
 func getAnswer(t *testing.T, url string) (status int, body string) {
 	t.Helper()
-	poll(t, unhurried, url, func() bool {
+	poll(t, pollInterval, url, func() bool {
 		status, body = get(t, url)
 		return status != http.StatusServiceUnavailable
 	})

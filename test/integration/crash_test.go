@@ -14,7 +14,7 @@ const frozen = 5 * time.Second
 // or retryable, and the states match at the end.
 func TestCrashesUnderLoad(t *testing.T) {
 	t.Parallel()
-	f := foundThree(t, true)
+	f := startThree(t, true)
 	tr := f.startTraffic()
 
 	follower := f.followers(f.leader())[0]
@@ -54,7 +54,7 @@ func TestCrashesUnderLoad(t *testing.T) {
 
 // freezeLeader suspends the leader for five seconds while the others continue. When it resumes, it
 // must not respond from its stale state.
-func (f *fleet) freezeLeader(tr *traffic) {
+func (f *deployment) freezeLeader(tr *traffic) {
 	f.t.Helper()
 	leader := f.leader()
 	all, others := f.alive(), f.followers(leader)
@@ -70,11 +70,11 @@ func (f *fleet) freezeLeader(tr *traffic) {
 
 // checkQuorumKept kills one of three nodes. Neither of the others may then leave, because quorum
 // would be lost.
-func (f *fleet) checkQuorumKept() {
+func (f *deployment) checkQuorumKept() {
 	f.t.Helper()
 	followers := f.followers(f.leader())
 	followers[0].crash()
-	poll(f.t, unhurried, "the leader to miss a member", func() bool {
+	poll(f.t, pollInterval, "the leader to miss a member", func() bool {
 		for _, m := range f.list() {
 			if m.MemberID == followers[0].id {
 				return !m.Healthy

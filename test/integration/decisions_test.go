@@ -215,7 +215,7 @@ func session(c *ststypes.Credentials) aws.CredentialsProvider {
 // with the access key, and along with the user.
 func changeUserSession(d *change) {
 	d.putInline("Allow")
-	made, err := d.sts(d.by, d.login, patient()).GetSessionToken(d.t.Context(), &sts.GetSessionTokenInput{})
+	made, err := d.sts(d.by, d.login, newRetryer()).GetSessionToken(d.t.Context(), &sts.GetSessionTokenInput{})
 	d.done("GetSessionToken", err)
 	login := session(made.Credentials)
 	d.valid(login)
@@ -236,7 +236,7 @@ func changeUserSession(d *change) {
 	d.gone(login)
 }
 
-// createRole makes a role that trusts the user, and may encrypt.
+// createRole creates a role that trusts the user, and may encrypt.
 func (d *change) createRole() (arn *string) {
 	d.t.Helper()
 	made, err := d.iam.CreateRole(d.t.Context(), &iam.CreateRoleInput{RoleName: &d.name, AssumeRolePolicyDocument: trusting(d.user)})
@@ -280,7 +280,7 @@ func changeTrust(d *change) {
 // the role.
 func changeRole(d *change) {
 	role := d.createRole()
-	made, err := d.sts(d.by, d.login, patient()).AssumeRole(d.t.Context(), &sts.AssumeRoleInput{RoleArn: role, RoleSessionName: aws.String("living")})
+	made, err := d.sts(d.by, d.login, newRetryer()).AssumeRole(d.t.Context(), &sts.AssumeRoleInput{RoleArn: role, RoleSessionName: aws.String("living")})
 	d.done("AssumeRole", err)
 	login, arn := session(made.Credentials), "arn:aws:sts::"+account+":assumed-role/"+d.name+"/living"
 	d.valid(login)

@@ -58,7 +58,7 @@ func TestEnvFile(t *testing.T) {
 		}
 	}
 	if !regexp.MustCompile(`^AKIA[A-Z2-7]{16}$`).MatchString(c.accessKey) || !regexp.MustCompile(`^[A-Za-z0-9+/]{40}$`).MatchString(c.secretKey) {
-		t.Errorf("the credential %q has not AWS's form", c.accessKey)
+		t.Errorf("the credential %q does not have AWS's format", c.accessKey)
 	}
 	<-p.stdout.line
 	if err := p.terminate(); err != nil {
@@ -110,8 +110,8 @@ func entries(t *testing.T, dir string) []string {
 	return names
 }
 
-// TestEndBeforeReady stops a cluster before it can have become ready.
-func TestEndBeforeReady(t *testing.T) {
+// TestStopBeforeReady stops a cluster before it can have become ready.
+func TestStopBeforeReady(t *testing.T) {
 	t.Parallel()
 	tmp := t.TempDir()
 	p := command("dev", "--listen", "127.0.0.1:0")
@@ -193,14 +193,14 @@ func refused(t *testing.T, p *process, code int, text string) {
 	if err := p.start(); err != nil {
 		t.Fatal(err)
 	}
-	got, err := p.wait(patience)
+	got, err := p.wait(waitTimeout)
 	if err != nil {
 		p.kill()
 		t.Fatal(err)
 	}
 	args := p.cmd.Args[1:]
 	if got != code || !strings.Contains(p.stderr.String(), text) {
-		t.Errorf("kmsd %q ended with %d, want %d and %q:\n%s", args, got, code, text, p.tail())
+		t.Errorf("kmsd %q exited with %d, want %d and %q:\n%s", args, got, code, text, p.tail())
 	}
 	if out := p.stdout.String(); out != "" {
 		t.Errorf("kmsd %q printed %q", args, out)
@@ -261,9 +261,9 @@ func TestHelp(t *testing.T) {
 	if err := p.start(); err != nil {
 		t.Fatal(err)
 	}
-	code, err := p.wait(patience)
+	code, err := p.wait(waitTimeout)
 	if out := p.stdout.String(); err != nil || code != 0 || !strings.Contains(out, "--env-file") || strings.Contains(out, "secret") {
-		t.Errorf("kmsd dev --help ended with %d, %v and printed %q", code, err, out)
+		t.Errorf("kmsd dev --help exited with %d, %v and printed %q", code, err, out)
 	}
 }
 

@@ -15,16 +15,16 @@ import (
 const (
 	readersPerNode = 2
 	writersPerNode = 2 // of each follower
-	// writeTime is the timeout for a write. Writes run concurrently, so a write that hangs does not
-	// hide that the next would succeed.
-	writeTime = 500 * time.Millisecond
+	// writeTimeout is the timeout for a write. Writes run concurrently, so a write that hangs does
+	// not hide that the next would succeed.
+	writeTimeout = 500 * time.Millisecond
 )
 
-// bystanders are clients that read through every member and write through the followers, in closed
+// observers are clients that read through every member and write through the followers, in closed
 // loops and without retries. They never read what another client writes, because a read of a record
 // that is being changed during a crash waits until that change is decided.
-type bystanders struct {
-	f       *fleet
+type observers struct {
+	f       *deployment
 	leader  *member // when the clients started
 	term    uint64
 	ctx     context.Context
@@ -37,11 +37,11 @@ type bystanders struct {
 	after, first time.Time // of awaitWrite; guarded by mu
 }
 
-// startBystanders returns once all clients are connected and served.
-func (f *fleet) startBystanders(leader *member) *bystanders {
+// startObservers returns once all clients are connected and served.
+func (f *deployment) startObservers(leader *member) *observers {
 	f.t.Helper()
 	s, _ := leader.tryStatus()
-	b := &bystanders{f: f, leader: leader, term: s.Term}
+	b := &observers{f: f, leader: leader, term: s.Term}
 	b.ctx, b.stop = context.WithCancel(context.Background())
 	f.t.Cleanup(b.end)
 	client := f.kms(leader)
@@ -69,19 +69,19 @@ func (f *fleet) startBystanders(leader *member) *bystanders {
 }
 
 // end stops the clients and waits for them. It may be called again.
-func (b *bystanders) end() {
+func (b *observers) end() {
 	b.stop()
 	b.wg.Wait()
 }
 
 // undisturbed reports whether the initial leader has been the leader throughout.
-func (b *bystanders) undisturbed() bool {
+func (b *observers) undisturbed() bool {
 	s, ok := b.leader.tryStatus()
 	return ok && s.LeaderID == b.leader.id && s.Term == b.term
 }
 
 // leave stops the clients that read through a member.
-func (b *bystanders) leave(m *member) {
+func (b *observers) leave(m *member) {
 	for _, r := range b.readers {
 		if r.at == m {
 			r.stop()
@@ -90,7 +90,7 @@ func (b *bystanders) leave(m *member) {
 }
 
 // look keeps the window open for d.
-func (b *bystanders) look(d time.Duration) { <-time.After(d) }
+func (b *observers) look(d time.Duration) { <-time.After(d) }
 
 // A window is what the followers' clients observed during a period.
 type window struct {
@@ -98,7 +98,7 @@ type window struct {
 	reads  int
 	gap    time.Duration // the longest time that a client went without a successful read
 	failed []error       // of reads
-	outage time.Duration // from the kill to the answer to a write that was sent after it
+	outage time.Duration // from the kill to the response to a write that was sent after it
 }
 
 func (w window) String() string {
@@ -106,7 +106,7 @@ func (w window) String() string {
 }
 
 // begin begins a window.
-func (b *bystanders) begin() {
+func (b *observers) begin() {
 	b.since = time.Now()
 	for _, r := range b.readers {
 		r.mu.Lock()
@@ -116,7 +116,7 @@ func (b *bystanders) begin() {
 }
 
 // seen closes the window. A read in flight counts as having lasted until now.
-func (b *bystanders) seen() window {
+func (b *observers) seen() window {
 	now := time.Now()
 	w := window{length: now.Sub(b.since)}
 	for _, r := range b.readers {
@@ -148,7 +148,7 @@ type reader struct {
 
 func (r *reader) run(sealed []byte) {
 	for r.ctx.Err() == nil {
-		call, cancel := context.WithTimeout(r.ctx, callTime)
+		call, cancel := context.WithTimeout(r.ctx, callTimeout)
 		_, err := r.client.Decrypt(call, &kms.DecryptInput{CiphertextBlob: sealed})
 		cancel()
 		if r.ctx.Err() != nil {
@@ -175,7 +175,7 @@ func (r *reader) note(err error) {
 // pause keeps a client whose calls fail immediately from spinning.
 func pause(ctx context.Context) {
 	select {
-	case <-time.After(breath):
+	case <-time.After(retryPause):
 	case <-ctx.Done():
 	}
 }
@@ -184,7 +184,7 @@ func pause(ctx context.Context) {
 // caches.
 const warm = 100
 
-func (b *bystanders) allRead() bool {
+func (b *observers) allRead() bool {
 	for _, r := range b.readers {
 		r.mu.Lock()
 		reads := r.reads
@@ -196,9 +196,9 @@ func (b *bystanders) allRead() bool {
 	return true
 }
 
-func (b *bystanders) write(client *kms.Client, key string) {
+func (b *observers) write(client *kms.Client, key string) {
 	for n := 0; b.ctx.Err() == nil; n++ {
-		call, cancel := context.WithTimeout(b.ctx, writeTime)
+		call, cancel := context.WithTimeout(b.ctx, writeTimeout)
 		sent := time.Now()
 		_, err := client.UpdateKeyDescription(call, &kms.UpdateKeyDescriptionInput{KeyId: &key, Description: aws.String(fmt.Sprint(n))})
 		cancel()
@@ -216,7 +216,7 @@ func (b *bystanders) write(client *kms.Client, key string) {
 }
 
 // awaitWrite returns when the first write that was sent after a time was acknowledged.
-func (b *bystanders) awaitWrite(after time.Time) (first time.Time) {
+func (b *observers) awaitWrite(after time.Time) (first time.Time) {
 	b.f.t.Helper()
 	b.mu.Lock()
 	b.after, b.first = after, time.Time{}

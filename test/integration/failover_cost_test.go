@@ -25,7 +25,7 @@ var (
 )
 
 // idleCosts compares three idle nodes with the first of them when it was the only node.
-func (f *fleet) idleCosts(alone float64, d time.Duration) []row {
+func (f *deployment) idleCosts(alone float64, d time.Duration) []row {
 	f.t.Helper()
 	together := f.idle(d)
 	return []row{
@@ -37,25 +37,25 @@ func (f *fleet) idleCosts(alone float64, d time.Duration) []row {
 func percent(of float64) string { return fmt.Sprintf("%.1f %%", 100*of) }
 
 // idle returns the fraction of a CPU that the running members use when idle.
-func (f *fleet) idle(d time.Duration) float64 {
+func (f *deployment) idle(d time.Duration) float64 {
 	f.t.Helper()
-	used, since := f.processorTime(), time.Now()
+	used, since := f.totalCPUTime(), time.Now()
 	<-time.After(d)
-	return float64(f.processorTime()-used) / float64(time.Since(since))
+	return float64(f.totalCPUTime()-used) / float64(time.Since(since))
 }
 
-// processorTime returns the CPU time that the running members have used.
-func (f *fleet) processorTime() (sum time.Duration) {
+// totalCPUTime returns the CPU time that the running members have used.
+func (f *deployment) totalCPUTime() (sum time.Duration) {
 	f.t.Helper()
 	const tick = 10 * time.Millisecond // USER_HZ is 100 wherever Go runs
 	for _, m := range f.alive() {
 		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", m.cmd.Process.Pid))
-		must(f.t, "reading the processor time", stat, err)
+		must(f.t, "reading the CPU time", stat, err)
 		// The name before the bracket may hold spaces. utime and stime are fields 14 and 15.
 		fields := strings.Fields(string(stat[strings.LastIndex(string(stat), ")")+1:]))
 		for _, field := range fields[11:13] {
 			n, err := strconv.Atoi(field)
-			must(f.t, "reading the processor time", n, err)
+			must(f.t, "reading the CPU time", n, err)
 			sum += time.Duration(n) * tick
 		}
 	}
@@ -67,7 +67,7 @@ func (f *fleet) processorTime() (sum time.Duration) {
 const callsPerBlock = 100
 
 // leaseCosts compares the latency of writes and of follower reads with and without leases.
-func (f *fleet) leaseCosts(blocks int) []row {
+func (f *deployment) leaseCosts(blocks int) []row {
 	f.t.Helper()
 	lead := f.leader()
 	leader, follower := f.kms(lead), f.kms(f.followers(lead)[0])
@@ -100,7 +100,7 @@ func (f *fleet) leaseCosts(blocks int) []row {
 }
 
 // time times one call after the other.
-func (f *fleet) time(call func(n int) error) (out []time.Duration) {
+func (f *deployment) time(call func(n int) error) (out []time.Duration) {
 	f.t.Helper()
 	for n := range callsPerBlock {
 		sent := time.Now()

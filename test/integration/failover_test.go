@@ -14,10 +14,10 @@ import (
 const (
 	leaseTime = 2 * time.Second
 	drift     = leaseTime / 10 // by how much clocks may disagree about it
-	// Writes resume within mostOutage. On the other nodes, the longest gap between a client's reads
-	// is at most mostGap times the gap without a kill.
-	mostOutage = 2 * (leaseTime + drift)
-	mostGap    = 5
+	// Writes resume within maxOutage. On the other nodes, the longest gap between a client's reads
+	// is at most maxGap times the gap without a kill.
+	maxOutage = 2 * (leaseTime + drift)
+	maxGap    = 5
 )
 
 // usualKills is how often the leader is killed. KMSD_TEST_KILLS sets another number. A run with
@@ -35,14 +35,14 @@ func TestFailover(t *testing.T) {
 			t.Fatalf("KMSD_TEST_KILLS=%q is no number of kills", s)
 		}
 	}
-	f := found(t)
+	f := startOne(t)
 	effort := benchmarkEffort
 	if kills < usualKills {
 		effort = briefEffort
 	}
 	alone := f.idle(effort.idle)
 	f.joinTwo()
-	f.calm()
+	f.awaitHealthy()
 	costs := append(f.idleCosts(alone, effort.idle), f.leaseCosts(effort.blocks)...)
 	var killed, quiet []window
 	for range kills {
@@ -51,21 +51,21 @@ func TestFailover(t *testing.T) {
 		quiet = append(quiet, f.watch(killNobody(killed[len(killed)-1].length)))
 	}
 	printTable(killed, quiet, costs)
-	checkPromises(t, killed, quiet)
+	checkGuarantees(t, killed, quiet)
 }
 
-func checkPromises(t *testing.T, killed, quiet []window) {
+func checkGuarantees(t *testing.T, killed, quiet []window) {
 	t.Helper()
 	for _, w := range slices.Concat(killed, quiet) {
 		if n := len(w.failed); n > 0 {
 			t.Errorf("%d reads through nodes that live failed, the first: %v", n, w.failed[0])
 		}
 	}
-	if usual, longest := slices.Max(gaps(quiet)), slices.Max(gaps(killed)); longest > mostGap*usual {
-		t.Errorf("after a kill a client of another node waited %v for its next read, want %d times %v at most, the longest without a kill", longest, mostGap, usual)
+	if usual, longest := slices.Max(gaps(quiet)), slices.Max(gaps(killed)); longest > maxGap*usual {
+		t.Errorf("after a kill a client of another node waited %v for its next read, want %d times %v at most, the longest without a kill", longest, maxGap, usual)
 	}
-	if longest := slices.Max(outages(killed)); longest > mostOutage {
-		t.Errorf("writes were back %v after a kill, want %v at most", longest, mostOutage)
+	if longest := slices.Max(outages(killed)); longest > maxOutage {
+		t.Errorf("writes were back %v after a kill, want %v at most", longest, maxOutage)
 	}
 }
 
@@ -78,7 +78,7 @@ const (
 
 // killLeader kills the leader and observes until writes resume. It returns false if the leader had
 // already changed.
-func killLeader(b *bystanders) (outage time.Duration, ok bool) {
+func killLeader(b *observers) (outage time.Duration, ok bool) {
 	b.look(beforeKill)
 	if !b.undisturbed() {
 		return 0, false
@@ -93,8 +93,8 @@ func killLeader(b *bystanders) (outage time.Duration, ok bool) {
 
 // killNobody returns a function that only observes for d, and returns false if the leader changed
 // anyway.
-func killNobody(d time.Duration) func(*bystanders) (time.Duration, bool) {
-	return func(b *bystanders) (time.Duration, bool) {
+func killNobody(d time.Duration) func(*observers) (time.Duration, bool) {
+	return func(b *observers) (time.Duration, bool) {
 		b.look(d)
 		return 0, b.undisturbed()
 	}
@@ -102,10 +102,10 @@ func killNobody(d time.Duration) func(*bystanders) (time.Duration, bool) {
 
 // watch returns what clients observe while happen runs on a healthy cluster. It starts over if a
 // busy machine caused a leader change.
-func (f *fleet) watch(happen func(*bystanders) (outage time.Duration, ok bool)) window {
+func (f *deployment) watch(happen func(*observers) (outage time.Duration, ok bool)) window {
 	f.t.Helper()
 	for {
-		b := f.startBystanders(f.calm())
+		b := f.startObservers(f.awaitHealthy())
 		b.begin()
 		outage, ok := happen(b)
 		w := b.seen()
@@ -115,12 +115,12 @@ func (f *fleet) watch(happen func(*bystanders) (outage time.Duration, ok bool)) 
 			f.t.Log(w)
 			return w
 		}
-		f.t.Log("another node has come to lead by itself; once more")
+		f.t.Log("another node has become the leader; repeating")
 	}
 }
 
 // restart starts the node that was killed.
-func (f *fleet) restart() {
+func (f *deployment) restart() {
 	f.t.Helper()
 	for _, m := range f.members {
 		if !m.runs() {
@@ -129,10 +129,10 @@ func (f *fleet) restart() {
 	}
 }
 
-// calm waits until all members serve, vote and follow one leader, and returns it.
-func (f *fleet) calm() *member {
+// awaitHealthy waits until all members serve, vote and follow one leader, and returns it.
+func (f *deployment) awaitHealthy() *member {
 	f.t.Helper()
-	poll(f.t, unhurried, "three healthy voters", func() bool {
+	poll(f.t, pollInterval, "three healthy voters", func() bool {
 		voters := 0
 		for _, m := range f.list() {
 			if m.Healthy && (m.Role == "leader" || m.Role == "voter") {

@@ -11,31 +11,31 @@ import (
 
 // The remedies that error messages suggest.
 const (
-	nothingThere = "contains no node: run kmsd join to join an existing cluster, or kmsd init to create a new one"
-	initAgain    = "remove the directory and run kmsd init again"
-	removeIt     = "delete the directory and run kmsd init again"
-	joinAgain    = "join again, with the same directory"
+	noNode    = "contains no node: run kmsd join to join an existing cluster, or kmsd init to create a new one"
+	initAgain = "remove the directory and run kmsd init again"
+	removeIt  = "delete the directory and run kmsd init again"
+	joinAgain = "join again, with the same directory"
 )
 
 // ofInit kills "kmsd init" at each failpoint hit. A server starts only if the credentials were
 // printed.
 func (c *crashes) ofInit(t *testing.T) {
-	f, tr := newFleet(t), newTrace(t)
+	f, tr := newDeployment(t), newTrace(t)
 	m := f.newMember()
 	m.env = []string{tr.env()}
 	f.ok(m.run("init"))
-	each(t, c.sample(t, tr.moments(t)), func(t *testing.T, at moment) {
-		f := newFleet(t)
+	each(t, c.sample(t, tr.hits(t)), func(t *testing.T, at hit) {
+		f := newDeployment(t)
 		m := f.newMember()
-		m.env = []string{at.kill(), hasty}
+		m.env = []string{at.kill(), fastElections}
 		r := m.run("init", "--json")
-		m.env = []string{hasty}
-		f.dies(r, at)
+		m.env = []string{fastElections}
+		f.checkKilled(r, at)
 		c.add(at)
 		if told := json.Valid([]byte(r.stdout)); told {
-			f.founded(result{stdout: r.stdout})
+			f.readInit(result{stdout: r.stdout})
 		}
-		if m.starts(nothingThere, initAgain) {
+		if m.starts(noNode, initAgain) {
 			create(t, f.kms(m)) // with the credentials that were printed
 			m.checkLeftovers()
 			return
@@ -46,7 +46,7 @@ func (c *crashes) ofInit(t *testing.T) {
 			f.ok(m.run("init", "--json"))
 			return // the new cluster shares only the seal with the first attempt
 		}
-		f.founded(r)
+		f.readInit(r)
 		m.launch()
 		m.awaitReady()
 		create(t, f.kms(m))

@@ -19,16 +19,16 @@ const joinedPerCluster = 6
 // ofJoin kills "kmsd join" at each failpoint hit. A second join completes the same node and creates
 // no other.
 func (c *crashes) ofJoin(t *testing.T) {
-	f, tr := foundHastily(t), newTrace(t)
+	f, tr := startFast(t), newTrace(t)
 	m := f.newMember()
 	m.env = []string{tr.env()}
 	f.ok(m.run("join", "--token", f.token(), f.members[0].cluster))
-	moments := c.sample(t, tr.moments(t))
+	hits := c.sample(t, tr.hits(t))
 	f.end()
-	for part := range slices.Chunk(moments, joinedPerCluster) {
+	for part := range slices.Chunk(hits, joinedPerCluster) {
 		t.Run(fmt.Sprint("from ", part[0]), func(t *testing.T) {
 			t.Parallel()
-			f := foundHastily(t)
+			f := startFast(t)
 			first := f.members[0]
 			id, _ := create(t, f.kms(first))
 			for i, at := range part {
@@ -44,15 +44,15 @@ func (c *crashes) ofJoin(t *testing.T) {
 
 // joinTwice kills a join at a failpoint hit and repeats it, either with the same token or with a
 // new one, as an operator would after the token expired.
-func (f *fleet) joinTwice(at moment, another bool, key string) {
+func (f *deployment) joinTwice(at hit, another bool, key string) {
 	f.t.Helper()
 	first, m := f.members[0], f.newMember()
 	token := f.token()
 	m.env = []string{at.kill()}
-	f.dies(m.run("join", "--token", token, first.cluster), at)
-	m.env = []string{hasty}
+	f.checkKilled(m.run("join", "--token", token, first.cluster), at)
+	m.env = []string{fastElections}
 	begun := m.begun()
-	if !m.starts(nothingThere, initAgain, joinAgain) {
+	if !m.starts(noNode, initAgain, joinAgain) {
 		if another {
 			token = f.token()
 		}
@@ -87,22 +87,22 @@ func (m *member) begun() string {
 // still completes, and uses its token once.
 func (c *crashes) ofAdmission(t *testing.T) {
 	tr := newTrace(t)
-	f := foundHastily(t)
+	f := startFast(t)
 	f.admit(tr.env(), func(*member) {})
-	moments := tr.moments(t)
+	hits := tr.hits(t)
 	f.end()
-	each(t, c.sample(t, moments), func(t *testing.T, at moment) {
-		f := foundHastily(t)
+	each(t, c.sample(t, hits), func(t *testing.T, at hit) {
+		f := startFast(t)
 		first := f.members[0]
 		id, _ := create(t, f.kms(first))
 		used := f.admit(at.kill(), func(m *member) {
-			c.account(at, m.endsAt(at))
-			first.env = []string{hasty}
+			c.account(at, m.killedAt(at))
+			first.env = []string{fastElections}
 			first.launch()
 			first.awaitReady()
 		})
 		joined := f.members[1]
-		joined.env = []string{hasty}
+		joined.env = []string{fastElections}
 		joined.launch()
 		joined.awaitReady()
 		_, err := f.kms(joined).DescribeKey(t.Context(), &kms.DescribeKeyInput{KeyId: &id})
@@ -116,13 +116,13 @@ func (c *crashes) ofAdmission(t *testing.T) {
 	})
 }
 
-// foundHastily is like found, with a node that elects itself quickly.
-func foundHastily(t *testing.T) *fleet {
+// startFast is like startOne, with a node that elects itself quickly.
+func startFast(t *testing.T) *deployment {
 	t.Helper()
-	f := newFleet(t)
+	f := newDeployment(t)
 	first := f.newMember()
-	first.env = []string{hasty}
-	f.founded(first.run("init", "--json"))
+	first.env = []string{fastElections}
+	f.readInit(first.run("init", "--json"))
 	first.launch()
 	first.awaitReady()
 	return f
@@ -130,7 +130,7 @@ func foundHastily(t *testing.T) *fleet {
 
 // admit restarts the first node with a failpoint that counts from now on, and joins a node while
 // meanwhile runs. It returns the token.
-func (f *fleet) admit(env string, meanwhile func(first *member)) string {
+func (f *deployment) admit(env string, meanwhile func(first *member)) string {
 	t := f.t
 	t.Helper()
 	first, m := f.members[0], f.newMember()
@@ -143,10 +143,10 @@ func (f *fleet) admit(env string, meanwhile func(first *member)) string {
 	join := command("join", "--config", m.config, "--token", token, first.cluster)
 	must(t, "starting to join", 0, join.start())
 	meanwhile(first)
-	code, err := join.wait(patience)
+	code, err := join.wait(waitTimeout)
 	if err != nil || code != 0 {
 		join.kill()
-		t.Fatalf("joining ended with code %d, %v: %s", code, err, join.tail())
+		t.Fatalf("joining exited with code %d, %v: %s", code, err, join.tail())
 	}
 	return token
 }

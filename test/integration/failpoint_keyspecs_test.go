@@ -11,16 +11,16 @@ import (
 // node restarts from the snapshots, and a joining node receives the keys.
 func TestEveryKeySpecInSnapshots(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
+	f := newDeployment(t)
 	first := f.newMember()
-	f.founded(first.run("init", "--json"))
+	f.readInit(first.run("init", "--json"))
 	first.env = []string{"KMSD_FAILPOINT_SETTINGS=snapshots"}
 	first.launch()
 	first.awaitReady()
 	all := useKeys(t, f.kms(first))
 	for range 2 { // the second of them began after the keys were made
 		seen := first.snapshots()
-		poll(t, unhurried, "another snapshot", func() bool {
+		poll(t, pollInterval, "another snapshot", func() bool {
 			first.make(nil)
 			return slices.ContainsFunc(first.snapshots(), func(s string) bool { return !slices.Contains(seen, s) })
 		})

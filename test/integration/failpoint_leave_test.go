@@ -12,58 +12,58 @@ func (c *crashes) ofLeave(t *testing.T) {
 	f.members[1].arm(tr.env())
 	f.startTwo()
 	f.ok(f.members[1].local("leave", "--yes"))
-	if code, err := f.members[1].wait(patience); err != nil || code != 0 {
-		t.Fatalf("the member that leaves ended with code %d, %v\n%s", code, err, f.members[1].tail())
+	if code, err := f.members[1].wait(waitTimeout); err != nil || code != 0 {
+		t.Fatalf("the member that leaves exited with code %d, %v\n%s", code, err, f.members[1].tail())
 	}
 	f.end()
-	each(t, c.sample(t, tr.moments(t)), func(t *testing.T, at moment) {
+	each(t, c.sample(t, tr.hits(t)), func(t *testing.T, at hit) {
 		f := tm.clone(t)
 		m := f.members[1]
 		m.arm(at.kill())
 		f.startTwo()
 		leave := m.startLeaving()
-		c.account(at, m.endsAt(at))
-		if _, err := leave.wait(commandTime); err != nil {
+		c.account(at, m.killedAt(at))
+		if _, err := leave.wait(commandTimeout); err != nil {
 			t.Error(err)
 		}
-		m.env = []string{hasty}
-		m.comeBack()
-		poll(t, unhurried, "one living member and one dead", func() bool { return len(f.list()) == 2 })
+		m.env = []string{fastElections}
+		m.restartAndLeave()
+		poll(t, pollInterval, "one running member and one dead", func() bool { return len(f.list()) == 2 })
 		f.members[0].checkKeys([]string{tm.key})
 		create(t, f.kms(f.members[0]))
 	})
 }
 
-// ofFarewell kills the leader at each failpoint hit while a member is leaving. Whatever the
+// ofLeaderDuringLeave kills the leader at each failpoint hit while a member is leaving. Whatever the
 // response was, the member has either left, or is still a member and can leave.
-func (c *crashes) ofFarewell(t *testing.T) {
+func (c *crashes) ofLeaderDuringLeave(t *testing.T) {
 	tm, tr := newTemplate(t), newTrace(t)
 	f := tm.clone(t)
 	f.members[0].arm(tr.env())
 	f.startTwo()
 	f.members[1].leave()
 	f.end()
-	each(t, c.sample(t, telling(tr.moments(t))), func(t *testing.T, at moment) {
+	each(t, c.sample(t, distinctHits(tr.hits(t))), func(t *testing.T, at hit) {
 		f := tm.clone(t)
 		lead, m := f.members[0], f.members[1]
 		lead.arm(at.kill())
 		f.startTwo()
 		leave := m.startLeaving()
-		c.account(at, lead.endsAt(at))
-		lead.env = []string{hasty}
+		c.account(at, lead.killedAt(at))
+		lead.env = []string{fastElections}
 		lead.launch()
 		lead.awaitReady()
-		if _, err := leave.wait(commandTime); err != nil {
+		if _, err := leave.wait(commandTimeout); err != nil {
 			t.Error(err)
 		}
-		m.settle()
-		poll(t, unhurried, "one living member and one dead", func() bool { return len(f.list()) == 2 })
+		m.finishLeaving()
+		poll(t, pollInterval, "one running member and one dead", func() bool { return len(f.list()) == 2 })
 		lead.checkKeys([]string{tm.key})
 		create(t, f.kms(lead))
 	})
 }
 
-// startLeaving begins to leave. The answer may be lost.
+// startLeaving begins to leave. The response may be lost.
 func (m *member) startLeaving() *process {
 	m.f.t.Helper()
 	p := command("leave", "--yes")
@@ -72,25 +72,25 @@ func (m *member) startLeaving() *process {
 	return p
 }
 
-// comeBack starts a member that was interrupted while leaving. It leaves now, unless it has already
-// left or learns that it has.
-func (m *member) comeBack() {
+// restartAndLeave starts a member that was interrupted while leaving. It leaves now, unless it has
+// already left or learns that it has.
+func (m *member) restartAndLeave() {
 	m.f.t.Helper()
 	m.launch()
-	m.settle()
+	m.finishLeaving()
 }
 
-// settle waits until a member is serving and then makes it leave, or until it has exited because it
-// has already left.
-func (m *member) settle() {
+// finishLeaving waits until a member is serving and then makes it leave, or until it has exited
+// because it has already left.
+func (m *member) finishLeaving() {
 	t := m.f.t
 	t.Helper()
 	if m.awaitReadyOrExit() {
 		m.leave()
 		return
 	}
-	if code, err := m.wait(endTime); err != nil || code != 0 && code != codeNotConfigured {
-		t.Errorf("%s ended with code %d, %v\n%s", m.name, code, err, m.tail())
+	if code, err := m.wait(exitTimeout); err != nil || code != 0 && code != codeNotConfigured {
+		t.Errorf("%s exited with code %d, %v\n%s", m.name, code, err, m.tail())
 	}
 	m.mustNotStart()
 }

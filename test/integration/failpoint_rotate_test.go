@@ -14,43 +14,43 @@ import (
 // ofNewRoot kills the leader and the other member at each failpoint hit during a root key rotation.
 // Each run kills both once. The cluster resumes the rotation.
 func (c *crashes) ofNewRoot(t *testing.T) {
-	prepare := func(t *testing.T) *fleet {
-		f := foundHastily(t)
+	prepare := func(t *testing.T) *deployment {
+		f := startFast(t)
 		m := f.newMember()
-		m.env = []string{hasty}
+		m.env = []string{fastElections}
 		f.ok(m.run("join", "--token", f.token(), f.members[0].cluster))
 		m.launch()
 		m.awaitReady()
 		m.id = m.nodeID()
 		for _, m := range f.members {
-			must(t, "ending "+m.name, 0, m.terminate())
+			must(t, "stopping "+m.name, 0, m.terminate())
 		}
 		return f
 	}
-	var moments [2][]moment
-	for i := range moments {
+	var hits [2][]hit
+	for i := range hits {
 		f, tr := prepare(t), newTrace(t)
 		f.members[i].arm(tr.env())
 		f.replaceRoot(func() {})
-		moments[i] = c.sample(t, ofRootKey(tr.moments(t)))
+		hits[i] = c.sample(t, ofRootKey(tr.hits(t)))
 		f.end()
 	}
-	for i := range max(len(moments[0]), len(moments[1])) {
-		ends := [2]moment{moments[0][i%len(moments[0])], moments[1][i%len(moments[1])]}
+	for i := range max(len(hits[0]), len(hits[1])) {
+		ends := [2]hit{hits[0][i%len(hits[0])], hits[1][i%len(hits[1])]}
 		t.Run(fmt.Sprintf("leader at %s, follower at %s", ends[0], ends[1]), func(t *testing.T) {
 			t.Parallel()
 			f := prepare(t)
 			for i, at := range ends {
 				f.members[i].arm(at.kill())
 			}
-			var ended [2]bool
-			key := f.replaceRoot(func() { f.revive(ends, &ended) })
-			poll(t, unhurried, "both members to serve", func() bool {
-				f.revive(ends, &ended)
+			var exited [2]bool
+			key := f.replaceRoot(func() { f.restartKilled(ends, &exited) })
+			poll(t, pollInterval, "both members to serve", func() bool {
+				f.restartKilled(ends, &exited)
 				return f.members[0].isReady() && f.members[1].isReady()
 			})
 			for i, m := range f.members {
-				c.account(ends[i], ended[i])
+				c.account(ends[i], exited[i])
 				_, err := f.kms(m).DescribeKey(t.Context(), &kms.DescribeKeyInput{KeyId: &key})
 				must(t, "DescribeKey through "+m.name, 0, err)
 				m.checkLeftovers()
@@ -62,8 +62,8 @@ func (c *crashes) ofNewRoot(t *testing.T) {
 
 // ofRootKey keeps only the hits that concern the root key: its files, its commands, and the erasure
 // that follows.
-func ofRootKey(moments []moment) []moment {
-	return slices.DeleteFunc(telling(moments), func(m moment) bool {
+func ofRootKey(hits []hit) []hit {
+	return slices.DeleteFunc(distinctHits(hits), func(m hit) bool {
 		for _, part := range []string{"seal/", "root.", "erased.json", "command 68", "command 69", "command 70", "command 71", "command 72", "log truncated", "snapshot"} {
 			if strings.Contains(string(m), part) {
 				return false
@@ -74,7 +74,7 @@ func ofRootKey(moments []moment) []moment {
 }
 
 // replaceRoot starts the members and replaces their root key. meanwhile runs again and again.
-func (f *fleet) replaceRoot(meanwhile func()) (key string) {
+func (f *deployment) replaceRoot(meanwhile func()) (key string) {
 	t := f.t
 	t.Helper()
 	for _, m := range f.members {
@@ -89,7 +89,7 @@ func (f *fleet) replaceRoot(meanwhile func()) (key string) {
 		m.fire()
 	}
 	asked := false
-	poll(t, unhurried, "the root key to be replaced", func() bool {
+	poll(t, pollInterval, "the root key to be replaced", func() bool {
 		meanwhile()
 		if !asked { // a call to a node that died may have had no effect
 			asked = runOnce(t, f.members[0].program, []string{"KMSD_CONFIG=" + f.members[0].config}, "rotate-root").code == 0
@@ -103,12 +103,12 @@ func (f *fleet) replaceRoot(meanwhile func()) (key string) {
 // ofNewRecovery kills "kmsd rotate-recovery" after it has printed the new identity. Backups still
 // use the old one, and the next attempt succeeds.
 func (c *crashes) ofNewRecovery(t *testing.T) {
-	f := foundHastily(t)
+	f := startFast(t)
 	m := f.members[0]
-	const at moment = "recovery identity printed;;1"
+	const at hit = "recovery identity printed;;1"
 	env := []string{"KMSD_CONFIG=" + m.config, "AWS_ACCESS_KEY_ID=" + f.root.AccessKeyID, "AWS_SECRET_ACCESS_KEY=" + f.root.SecretAccessKey}
 	r := runOnce(t, m.program, append(env, at.kill()), "rotate-recovery")
-	f.dies(r, at)
+	f.checkKilled(r, at)
 	c.add(at)
 	if !strings.Contains(r.stdout, "AGE-SECRET-KEY-1") {
 		t.Errorf("it has printed %q", r.stdout)

@@ -19,19 +19,19 @@ import (
 
 // A template is a cluster whose nodes are stopped. Tests run copies of it.
 type template struct {
-	*fleet
+	*deployment
 	key   string // made before
 	third *testkit.Loot
 }
 
-// newTemplate makes a cluster of three nodes, of which the first one votes.
+// newTemplate creates a cluster of three nodes, of which the first one votes.
 func newTemplate(t *testing.T) *template {
 	t.Helper()
-	tm := &template{fleet: foundHastily(t)}
+	tm := &template{deployment: startFast(t)}
 	token := tm.token("--uses", "2")
 	for range 2 {
 		m := tm.newMember()
-		m.env = []string{hasty}
+		m.env = []string{fastElections}
 		tm.ok(m.run("join", "--token", token, tm.members[0].cluster))
 		m.launch()
 		m.awaitReady()
@@ -39,31 +39,31 @@ func newTemplate(t *testing.T) *template {
 	}
 	tm.key, _ = create(t, tm.kms(tm.members[0]))
 	tm.end()
-	tm.third = tm.rob(tm.members[2])
+	tm.third = tm.steal(tm.members[2])
 	return tm
 }
 
 // clone copies the cluster. Its nodes get addresses that no later copy reuses, because copies would
 // accept each other's nodes as members.
-func (tm *template) clone(t *testing.T) *fleet {
+func (tm *template) clone(t *testing.T) *deployment {
 	t.Helper()
-	f := newFleet(t)
+	f := newDeployment(t)
 	f.root, f.region, f.trusted, f.ports = tm.root, tm.region, tm.trusted, tm.t
 	for _, old := range tm.members {
 		m := f.newMember()
-		m.id, m.env = old.id, []string{hasty}
+		m.id, m.env = old.id, []string{fastElections}
 		for from, to := range map[string]string{old.data: m.data, old.seal: m.seal} {
 			text, err := exec.Command("cp", "-a", from, to).CombinedOutput()
 			must(t, "copying a node: "+string(text), 0, err)
 		}
 	}
-	tm.introduce(f)
+	tm.writePeers(f)
 	return f
 }
 
-// introduce gives the members of a copy each other's addresses. They cannot find each other when
+// writePeers gives the members of a copy each other's addresses. They cannot find each other when
 // all addresses change at once.
-func (tm *template) introduce(f *fleet) {
+func (tm *template) writePeers(f *deployment) {
 	t := f.t
 	t.Helper()
 	for _, m := range f.members {
@@ -81,49 +81,49 @@ func (tm *template) introduce(f *fleet) {
 // until the CA and the gossip key are replaced. Each run kills both once.
 func (c *crashes) ofRotation(t *testing.T) {
 	tm := newTemplate(t)
-	var moments [2][]moment
-	for i := range moments {
+	var hits [2][]hit
+	for i := range hits {
 		tr, f := newTrace(t), tm.clone(t)
 		f.members[i].arm(tr.env())
 		f.removeThird(tm, func() {})
-		moments[i] = c.sample(t, telling(tr.moments(t)))
+		hits[i] = c.sample(t, distinctHits(tr.hits(t)))
 		f.end()
 	}
-	for i := range max(len(moments[0]), len(moments[1])) {
-		ends := [2]moment{moments[0][i%len(moments[0])], moments[1][i%len(moments[1])]}
+	for i := range max(len(hits[0]), len(hits[1])) {
+		ends := [2]hit{hits[0][i%len(hits[0])], hits[1][i%len(hits[1])]}
 		t.Run(fmt.Sprintf("leader at %s, follower at %s", ends[0], ends[1]), func(t *testing.T) {
 			t.Parallel()
 			f := tm.clone(t)
 			for i, at := range ends {
 				f.members[i].arm(at.kill())
 			}
-			var ended [2]bool
-			f.removeThird(tm, func() { f.revive(ends, &ended) })
+			var exited [2]bool
+			f.removeThird(tm, func() { f.restartKilled(ends, &exited) })
 			for i, m := range f.members[:2] {
 				m.awaitReady()
-				c.account(ends[i], ended[i])
+				c.account(ends[i], exited[i])
 			}
 			f.checkRotated(tm)
 		})
 	}
 }
 
-// telling drops repeated hits of a failpoint, except those of the log, whose entries are different
-// steps.
-func telling(moments []moment) []moment {
-	return slices.DeleteFunc(moments, func(m moment) bool {
+// distinctHits drops repeated hits of a failpoint, except those of the log, whose entries are
+// different steps.
+func distinctHits(hits []hit) []hit {
+	return slices.DeleteFunc(hits, func(m hit) bool {
 		return m.point() != "log stored" && !strings.HasSuffix(string(m), ";1")
 	})
 }
 
-// revive restarts each server that was killed at its failpoint.
-func (f *fleet) revive(ends [2]moment, ended *[2]bool) {
+// restartKilled restarts each server that was killed at its failpoint.
+func (f *deployment) restartKilled(ends [2]hit, exited *[2]bool) {
 	f.t.Helper()
 	for i, m := range f.members[:2] {
 		if !m.runs() {
-			m.awaitDeath(ends[i])
-			ended[i] = true
-			m.env = []string{hasty}
+			m.awaitKill(ends[i])
+			exited[i] = true
+			m.env = []string{fastElections}
 			m.launch()
 		}
 	}
@@ -131,15 +131,15 @@ func (f *fleet) revive(ends [2]moment, ended *[2]bool) {
 
 // removeThird starts the first two members, removes the third, and waits until the CA is replaced.
 // It calls meanwhile repeatedly.
-func (f *fleet) removeThird(tm *template, meanwhile func()) {
+func (f *deployment) removeThird(tm *template, meanwhile func()) {
 	t := f.t
 	t.Helper()
 	f.startTwo()
 	removal := f.startRemoval()
-	poll(t, unhurried, "the third member to be removed and the authority to be replaced", func() bool {
+	poll(t, pollInterval, "the third member to be removed and the CA to be replaced", func() bool {
 		meanwhile()
 		select {
-		case <-removal.ended:
+		case <-removal.exited:
 		default:
 			return false
 		}
@@ -152,7 +152,7 @@ func (f *fleet) removeThird(tm *template, meanwhile func()) {
 }
 
 // startTwo starts the first two members. Failpoint hits count once they know each other.
-func (f *fleet) startTwo() {
+func (f *deployment) startTwo() {
 	t := f.t
 	t.Helper()
 	running := f.members[:2]
@@ -162,7 +162,7 @@ func (f *fleet) startTwo() {
 	for _, m := range running {
 		m.awaitReady()
 	}
-	poll(t, unhurried, "the members to know each other's addresses", func() bool {
+	poll(t, pollInterval, "the members to know each other's addresses", func() bool {
 		list := f.list()
 		return len(list) == 3 && !slices.ContainsFunc(running, func(m *member) bool {
 			return !slices.ContainsFunc(list, func(l listed) bool { return l.MemberID == m.id && l.Healthy && l.Address == m.cluster })
@@ -173,7 +173,7 @@ func (f *fleet) startTwo() {
 	}
 }
 
-func (f *fleet) startRemoval() *process {
+func (f *deployment) startRemoval() *process {
 	f.t.Helper()
 	p := command("remove-peer", "--yes", f.members[2].id)
 	setenv("KMSD_CONFIG="+f.members[0].config, "AWS_ACCESS_KEY_ID="+f.root.AccessKeyID, "AWS_SECRET_ACCESS_KEY="+f.root.SecretAccessKey)(p)
@@ -182,13 +182,13 @@ func (f *fleet) startRemoval() *process {
 }
 
 // rotated reports whether both members trust a single CA that differs from the template's.
-func (f *fleet) rotated(tm *template) bool {
+func (f *deployment) rotated(tm *template) bool {
 	f.t.Helper()
 	for i, m := range f.members[:2] {
 		before, err := os.ReadFile(filepath.Join(tm.members[i].data, "tls", "ca.pem"))
-		must(f.t, "reading the authorities", 0, err)
+		must(f.t, "reading the CAs", 0, err)
 		now, err := os.ReadFile(filepath.Join(m.data, "tls", "ca.pem"))
-		must(f.t, "reading the authorities", 0, err)
+		must(f.t, "reading the CAs", 0, err)
 		if bytes.Count(now, []byte("BEGIN CERTIFICATE")) != 1 || bytes.Equal(now, before) {
 			return false
 		}
@@ -198,7 +198,7 @@ func (f *fleet) rotated(tm *template) bool {
 
 // checkRotated checks that the removal and what follows it are complete, and that
 // nothing is lost.
-func (f *fleet) checkRotated(tm *template) {
+func (f *deployment) checkRotated(tm *template) {
 	f.t.Helper()
 	if n := f.memberCount(); n != 2 {
 		f.t.Errorf("the cluster has %d members, want 2", n)

@@ -9,12 +9,12 @@ import (
 	"testing"
 )
 
-// changed makes a node whose seal was just changed, and which has not started since.
+// changed creates a node whose seal was just changed, and which has not started since.
 func changed(t *testing.T) *member {
-	f := newFleet(t)
+	f := newDeployment(t)
 	m := f.newMember()
-	m.env = []string{hasty}
-	f.founded(m.run("init", "--json"))
+	m.env = []string{fastElections}
+	f.readInit(m.run("init", "--json"))
 	to := "file:" + filepath.Join(m.dir, "keys", "new.key")
 	f.ok(m.run("seal", "change", "--to", to))
 	m.env = append(m.env, "KMSD_SEAL="+to)
@@ -27,19 +27,19 @@ func (c *crashes) ofNewSeal(t *testing.T) {
 	m.env = append(m.env, tr.env())
 	m.launch()
 	m.awaitReady()
-	must(t, "ending the node", 0, m.terminate())
-	forgets := slices.DeleteFunc(tr.moments(t), func(at moment) bool { return !strings.Contains(string(at), ".former") })
-	if len(forgets) == 0 {
-		t.Fatal("no moment is about the former seal")
+	must(t, "stopping the node", 0, m.terminate())
+	ofFormerSeal := slices.DeleteFunc(tr.hits(t), func(at hit) bool { return !strings.Contains(string(at), ".former") })
+	if len(ofFormerSeal) == 0 {
+		t.Fatal("no hit concerns the former seal")
 	}
-	each(t, c.sample(t, forgets), func(t *testing.T, at moment) {
+	each(t, c.sample(t, ofFormerSeal), func(t *testing.T, at hit) {
 		m := changed(t)
-		calm := m.env
-		m.env = append(slices.Clone(calm), at.kill())
+		normal := m.env
+		m.env = append(slices.Clone(normal), at.kill())
 		m.launch()
-		m.awaitDeath(at)
+		m.awaitKill(at)
 		c.add(at)
-		m.env = calm
+		m.env = normal
 		m.launch()
 		m.awaitReady()
 		m.checkLeftovers()
@@ -50,26 +50,26 @@ func (c *crashes) ofNewSeal(t *testing.T) {
 // its configuration still names, and the change can be repeated.
 func (c *crashes) ofSealChange(t *testing.T) {
 	prepare := func(t *testing.T) (m *member, change []string) {
-		f := newFleet(t)
+		f := newDeployment(t)
 		m = f.newMember()
-		m.env = []string{hasty}
-		f.founded(m.run("init", "--json"))
+		m.env = []string{fastElections}
+		f.readInit(m.run("init", "--json"))
 		return m, []string{"seal", "change", "--to", "file:" + filepath.Join(m.dir, "keys", "new.key")}
 	}
 	m, change := prepare(t)
 	tr := newTrace(t)
 	m.env = []string{tr.env()}
 	m.f.ok(m.run(change...))
-	each(t, c.sample(t, tr.moments(t)), func(t *testing.T, at moment) {
+	each(t, c.sample(t, tr.hits(t)), func(t *testing.T, at hit) {
 		m, change := prepare(t)
 		m.env = []string{at.kill()}
-		m.f.dies(m.run(change...), at)
+		m.f.checkKilled(m.run(change...), at)
 		c.add(at)
-		m.env = []string{hasty}
+		m.env = []string{fastElections}
 		m.launch()
 		m.awaitReady()
 		m.f.ok(m.run(change...))
-		must(t, "ending the node", 0, m.terminate())
+		must(t, "stopping the node", 0, m.terminate())
 		m.env = append(m.env, "KMSD_SEAL="+change[3])
 		m.launch()
 		m.awaitReady()

@@ -11,27 +11,27 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 )
 
-// enough is the number of keys that it takes to get a snapshot and a truncated log.
-const enough = 24
+// keysPerSnapshot is the number of keys that it takes to get a snapshot and a truncated log.
+const keysPerSnapshot = 24
 
-// snapshotsAfterTrace is a number of snapshots by which a node is well past every moment of the
+// snapshotsAfterTrace is a number of snapshots by which a node is well past every hit of the
 // trace, which ends with the second truncation of the log.
 const snapshotsAfterTrace = 12
 
-// make creates keys through a member until there are enough, or until it stops responding.
+// make creates keysPerSnapshot keys through a member, unless it stops responding.
 func (m *member) make(keys []string) []string {
 	m.f.t.Helper()
 	client := m.f.kms(m)
 	ctx, cancel := context.WithCancel(m.f.t.Context())
 	defer cancel()
-	go func(ended <-chan struct{}) { // the client would retry a killed node for a minute
+	go func(exited <-chan struct{}) { // the client would retry a killed node for a minute
 		select {
-		case <-ended:
+		case <-exited:
 			cancel()
 		case <-ctx.Done():
 		}
-	}(m.ended)
-	for range enough {
+	}(m.exited)
+	for range keysPerSnapshot {
 		out, err := client.CreateKey(ctx, &kms.CreateKeyInput{})
 		if err != nil {
 			break
@@ -69,9 +69,9 @@ type snapshotted struct {
 
 func newSnapshotted(t *testing.T) *snapshotted {
 	t.Helper()
-	s := &snapshotted{template: &template{fleet: foundHastily(t)}}
+	s := &snapshotted{template: &template{deployment: startFast(t)}}
 	first, second := s.members[0], s.newMember()
-	second.env = []string{hasty}
+	second.env = []string{fastElections}
 	s.ok(second.run("join", "--token", s.token(), first.cluster))
 	second.launch()
 	second.awaitReady()
@@ -82,7 +82,7 @@ func newSnapshotted(t *testing.T) *snapshotted {
 	first.launch()
 	first.awaitReady()
 	s.keys = first.make(nil)
-	poll(t, unhurried, "a snapshot", func() bool { return len(first.snapshots()) > 0 })
+	poll(t, pollInterval, "a snapshot", func() bool { return len(first.snapshots()) > 0 })
 	s.keys = first.make(s.keys)
 	s.end()
 	return s
@@ -96,10 +96,10 @@ func (m *member) snapshots() []string { return m.files("raft/snapshots/*/meta.js
 func (c *crashes) ofSnapshots(t *testing.T) {
 	tr := newTrace(t)
 	traced, _ := makeUntil(t, tr.env(), func(*member) bool {
-		return slices.Contains(tr.moments(t), "log truncated;;2")
+		return slices.Contains(tr.hits(t), "log truncated;;2")
 	})
 	traced.crash()
-	each(t, c.sample(t, firstOfSnapshots(tr.moments(t))), func(t *testing.T, at moment) {
+	each(t, c.sample(t, firstOfSnapshots(tr.hits(t))), func(t *testing.T, at hit) {
 		taken := map[string]bool{}
 		m, keys := makeUntil(t, at.kill(), func(m *member) bool {
 			for _, name := range m.snapshots() {
@@ -109,10 +109,10 @@ func (c *crashes) ofSnapshots(t *testing.T) {
 		})
 		// The trace can include the last steps of the node's start, which another run finishes
 		// before its failpoint is armed.
-		ended := !m.runs()
-		c.account(at, ended)
-		if ended {
-			m.awaitDeath(at)
+		exited := !m.runs()
+		c.account(at, exited)
+		if exited {
+			m.awaitKill(at)
 		} else {
 			m.crash()
 		}
@@ -132,14 +132,14 @@ func (c *crashes) ofSnapshots(t *testing.T) {
 // makeUntil has a new node with a failpoint create keys and snapshots until done returns true.
 func makeUntil(t *testing.T, env string, done func(*member) bool) (m *member, keys []string) {
 	t.Helper()
-	m = foundHastily(t).members[0]
+	m = startFast(t).members[0]
 	must(t, "stopping the node", 0, m.terminate())
 	m.arm(env)
 	m.env = append(m.env, snapshots)
 	m.launch()
 	m.awaitReady()
 	m.fire()
-	poll(t, unhurried, "the node to be done", func() bool {
+	poll(t, pollInterval, "the node to be done", func() bool {
 		keys = m.make(keys)
 		return done(m)
 	})
@@ -148,9 +148,9 @@ func makeUntil(t *testing.T, env string, done func(*member) bool) (m *member, ke
 
 // firstOfSnapshots returns the hits that belong to the first snapshots, and those of some log
 // entries between them.
-func firstOfSnapshots(moments []moment) []moment {
+func firstOfSnapshots(hits []hit) []hit {
 	seen := map[string]int{}
-	return slices.DeleteFunc(moments, func(m moment) bool {
+	return slices.DeleteFunc(hits, func(m hit) bool {
 		seen[m.point()]++
 		return seen[m.point()] > 2
 	})
@@ -160,18 +160,18 @@ func firstOfSnapshots(moments []moment) []moment {
 func (c *crashes) ofStart(t *testing.T) {
 	s, tr := newSnapshotted(t), newTrace(t)
 	f := s.clone(t)
-	f.members[0].env = []string{hasty, tr.env()}
+	f.members[0].env = []string{fastElections, tr.env()}
 	f.members[0].launch()
 	f.members[0].awaitReady()
-	moments := tr.moments(t)
+	hits := tr.hits(t)
 	f.end()
-	each(t, c.sample(t, moments), func(t *testing.T, at moment) {
+	each(t, c.sample(t, hits), func(t *testing.T, at hit) {
 		f := s.clone(t)
 		m := f.members[0]
-		m.env = []string{hasty, at.kill()}
+		m.env = []string{fastElections, at.kill()}
 		m.launch()
-		c.account(at, m.endsAt(at))
-		m.env = []string{hasty}
+		c.account(at, m.killedAt(at))
+		m.env = []string{fastElections}
 		m.launch()
 		m.awaitReady()
 		m.checkKeys(s.keys)
@@ -187,23 +187,23 @@ func (c *crashes) ofInstall(t *testing.T) {
 	first, behind := f.members[0], f.members[1]
 	first.launch()
 	first.awaitReady()
-	behind.env = []string{hasty, tr.env()}
+	behind.env = []string{fastElections, tr.env()}
 	behind.launch()
 	behind.awaitReady()
-	moments := tr.moments(t)
+	hits := tr.hits(t)
 	f.end()
-	if !slices.ContainsFunc(moments, func(m moment) bool { return m.point() == "restore done" }) {
-		t.Fatalf("the node got no snapshot: %q", moments)
+	if !slices.ContainsFunc(hits, func(m hit) bool { return m.point() == "restore done" }) {
+		t.Fatalf("the node got no snapshot: %q", hits)
 	}
-	each(t, c.sample(t, telling(moments)), func(t *testing.T, at moment) {
+	each(t, c.sample(t, distinctHits(hits)), func(t *testing.T, at hit) {
 		f := s.clone(t)
 		first, behind := f.members[0], f.members[1]
 		first.launch()
 		first.awaitReady()
-		behind.env = []string{hasty, at.kill()}
+		behind.env = []string{fastElections, at.kill()}
 		behind.launch()
-		c.account(at, behind.endsAt(at))
-		behind.env = []string{hasty}
+		c.account(at, behind.killedAt(at))
+		behind.env = []string{fastElections}
 		behind.launch()
 		behind.awaitReady()
 		behind.checkKeys(s.keys)

@@ -17,26 +17,25 @@ import (
 	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
-// codeKilled is the exit code of a process that a signal has ended.
+// codeKilled is the exit code of a process that a signal has killed.
 const codeKilled = -1
 
-// A moment is a hit of a failpoint: point;detail;number. See package
-// internal/failpoint.
-type moment string
+// A hit identifies one pass of a failpoint: point;detail;number. See package internal/failpoint.
+type hit string
 
-func (m moment) point() string {
+func (m hit) point() string {
 	point, _, _ := strings.Cut(string(m), ";")
 	return point
 }
 
-// hasty suits clusters with one voting member.
-const hasty = "KMSD_FAILPOINT_SETTINGS=hasty"
+// fastElections suits clusters with one voting member.
+const fastElections = "KMSD_FAILPOINT_SETTINGS=hasty"
 
 // snapshots also suits such clusters, and makes them take snapshots constantly.
 const snapshots = "KMSD_FAILPOINT_SETTINGS=hasty,snapshots"
 
 // kill returns the setting that kills a process at this hit.
-func (m moment) kill() string { return "KMSD_FAILPOINT=kill:" + string(m) }
+func (m hit) kill() string { return "KMSD_FAILPOINT=kill:" + string(m) }
 
 // A trace is the file in which a process records its failpoint hits.
 type trace string
@@ -45,16 +44,16 @@ func newTrace(t *testing.T) trace { return trace(filepath.Join(t.TempDir(), "tra
 
 func (tr trace) env() string { return "KMSD_FAILPOINT=trace:" + string(tr) }
 
-func (tr trace) moments(t *testing.T) []moment {
+func (tr trace) hits(t *testing.T) []hit {
 	t.Helper()
 	text, err := os.ReadFile(string(tr))
-	must(t, "reading the moments", 0, err)
-	var out []moment
+	must(t, "reading the trace", 0, err)
+	var out []hit
 	for line := range strings.Lines(string(text)) {
-		out = append(out, moment(strings.TrimSpace(line)))
+		out = append(out, hit(strings.TrimSpace(line)))
 	}
 	if len(out) == 0 {
-		t.Fatal("no moments")
+		t.Fatal("the trace is empty")
 	}
 	return out
 }
@@ -63,12 +62,13 @@ func (tr trace) moments(t *testing.T) []moment {
 // nothing is lost. Each scenario is traced first. It is then repeated for a sample of its hits, or
 // for all of them with KMSD_TEST_FULL=1.
 func TestCrashPoints(t *testing.T) {
+	t.Parallel()
 	c := &crashes{reached: map[string]bool{}, seen: map[string]int{}}
 	t.Run("of", func(t *testing.T) {
 		for name, run := range map[string]func(*testing.T){
 			"init": c.ofInit, "join": c.ofJoin, "admission": c.ofAdmission, "rotation": c.ofRotation, "leave": c.ofLeave,
-			"snapshots": c.ofSnapshots, "start": c.ofStart, "install": c.ofInstall, "farewell": c.ofFarewell,
-			"seal change": c.ofSealChange, "new seal": c.ofNewSeal, "new root key": c.ofNewRoot, "new recovery identity": c.ofNewRecovery, "restore": c.ofRestore, "setback": c.ofSetback, "recover": c.ofRecover,
+			"snapshots": c.ofSnapshots, "start": c.ofStart, "install": c.ofInstall, "leader during leave": c.ofLeaderDuringLeave,
+			"seal change": c.ofSealChange, "new seal": c.ofNewSeal, "new root key": c.ofNewRoot, "new recovery identity": c.ofNewRecovery, "restore": c.ofRestore, "rollback": c.ofRollback, "recover": c.ofRecover,
 		} {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
@@ -84,13 +84,13 @@ type crashes struct {
 	mu      sync.Mutex
 	reached map[string]bool // guarded by mu; the points at which some scenario can kill a process
 	seen    map[string]int  // guarded by mu; by point
-	missed  []moment        // guarded by mu; hits that did not occur
+	missed  []hit           // guarded by mu; hits that did not occur
 }
 
 // account records whether a process was killed at a hit. The hit may not occur, because two changes
 // in quick succession share one file write.
-func (c *crashes) account(m moment, ended bool) {
-	if ended {
+func (c *crashes) account(m hit, exited bool) {
+	if exited {
 		c.add(m)
 		return
 	}
@@ -99,7 +99,7 @@ func (c *crashes) account(m moment, ended bool) {
 	c.missed = append(c.missed, m)
 }
 
-func (c *crashes) add(m moment) {
+func (c *crashes) add(m hit) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.reached[m.point()] = true
@@ -108,20 +108,20 @@ func (c *crashes) add(m moment) {
 
 // sample returns the hits at which a scenario kills a process: one of each failpoint, or all hits in
 // a full run.
-func (c *crashes) sample(t *testing.T, moments []moment) []moment {
+func (c *crashes) sample(t *testing.T, hits []hit) []hit {
 	t.Helper()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, m := range moments {
+	for _, m := range hits {
 		c.reached[m.point()] = true
 	}
 	if sweep.Full() {
-		return moments
+		return hits
 	}
 	random := rand.New(rand.NewPCG(sweep.Seed(t), 0))
-	chosen := map[string]moment{}
-	for _, i := range random.Perm(len(moments)) {
-		chosen[moments[i].point()] = moments[i]
+	chosen := map[string]hit{}
+	for _, i := range random.Perm(len(hits)) {
+		chosen[hits[i].point()] = hits[i]
 	}
 	return slices.Sorted(maps.Values(chosen))
 }
@@ -148,16 +148,16 @@ func (c *crashes) checkAll(t *testing.T) {
 			t.Errorf("no process was killed at the failpoint %q", p)
 		}
 	}
-	t.Logf("processes have ended at %d moments of %d points; these did not come: %q", total, len(points), c.missed)
+	t.Logf("processes were killed at %d hits of %d failpoints; these hits did not occur: %q", total, len(points), c.missed)
 	if len(c.missed) > total/8 {
-		t.Error("too many moments did not come")
+		t.Error("too many hits did not occur")
 	}
 }
 
-// each runs a test for every moment, some at once.
-func each(t *testing.T, moments []moment, run func(t *testing.T, m moment)) {
+// each runs a test for every hit, some at once.
+func each(t *testing.T, hits []hit, run func(t *testing.T, m hit)) {
 	t.Helper()
-	for _, m := range moments {
+	for _, m := range hits {
 		t.Run(string(m), func(t *testing.T) {
 			t.Parallel()
 			run(t, m)
@@ -174,11 +174,11 @@ func (m *member) starts(remedies ...string) bool {
 	if m.awaitReadyOrExit() {
 		return true
 	}
-	code, err := m.wait(endTime)
+	code, err := m.wait(exitTimeout)
 	must(t, "waiting for the end of "+m.name, 0, err)
 	text := m.stderr.String()
 	if code != codeNotConfigured || !slices.ContainsFunc(remedies, func(r string) bool { return strings.Contains(text, r) }) {
-		t.Errorf("%s ended with code %d, want %d; it says %q, want one of %q", m.name, code, codeNotConfigured, text, remedies)
+		t.Errorf("%s exited with code %d, want %d; it says %q, want one of %q", m.name, code, codeNotConfigured, text, remedies)
 	}
 	return false
 }
@@ -188,18 +188,18 @@ func (m *member) awaitReadyOrExit() (ready bool) {
 	m.f.t.Helper()
 	probe := m.newProbe()
 	defer probe.close()
-	poll(m.f.t, unhurried, m.name+" to be ready or to exit", func() bool {
+	poll(m.f.t, pollInterval, m.name+" to be ready or to exit", func() bool {
 		ready = probe.isReady()
 		return ready || !m.runs()
 	})
 	return ready
 }
 
-// dies checks that a command was killed at a failpoint hit.
-func (f *fleet) dies(r result, at moment) {
+// checkKilled checks that a command was killed at a failpoint hit.
+func (f *deployment) checkKilled(r result, at hit) {
 	f.t.Helper()
 	if r.code != codeKilled {
-		f.t.Fatalf("kmsd %q ended with code %d instead of at %q: %s", r.args, r.code, at, r.stderr)
+		f.t.Fatalf("kmsd %q exited with code %d instead of at %q: %s", r.args, r.code, at, r.stderr)
 	}
 }
 
@@ -208,7 +208,7 @@ func (m *member) checkLeftovers() {
 	t := m.f.t
 	t.Helper()
 	for _, name := range []string{"genesis", "joined", "join.json", ".*.tmp-*", "*/.*.tmp-*", "raft/snapshots/*.tmp"} {
-		poll(t, unhurried, fmt.Sprintf("%s to have removed %s", m.name, name), func() bool { return len(m.files(name)) == 0 })
+		poll(t, pollInterval, fmt.Sprintf("%s to have removed %s", m.name, name), func() bool { return len(m.files(name)) == 0 })
 	}
 }
 
@@ -216,7 +216,7 @@ func (m *member) checkLeftovers() {
 func (m *member) arm(env string) {
 	m.f.t.Helper()
 	must(m.f.t, "disarming", 0, os.RemoveAll(m.armFile()))
-	m.env = []string{hasty, env, "KMSD_FAILPOINT_ARM=" + m.armFile()}
+	m.env = []string{fastElections, env, "KMSD_FAILPOINT_ARM=" + m.armFile()}
 }
 
 func (m *member) armFile() string { return filepath.Join(m.dir, "arm") }
@@ -229,14 +229,14 @@ func (m *member) fire() {
 // grace is how long a ready server may still take to reach a hit.
 const grace = 10 * time.Second
 
-// endsAt waits until a server is killed at a hit. It returns false if the server finishes its work
+// killedAt waits until a server is killed at a hit. It returns false if the server finishes its work
 // or exits normally without reaching it.
-func (m *member) endsAt(at moment) bool {
+func (m *member) killedAt(at hit) bool {
 	t := m.f.t
 	t.Helper()
 	if m.awaitReadyOrExit() {
 		select {
-		case <-m.ended:
+		case <-m.exited:
 		case <-time.After(grace):
 		}
 	}
@@ -244,19 +244,19 @@ func (m *member) endsAt(at moment) bool {
 		m.crash()
 		return false
 	}
-	code, err := m.wait(patience)
+	code, err := m.wait(waitTimeout)
 	if err != nil || code != codeKilled && code != 0 {
-		t.Fatalf("%s ended with code %d, %v, instead of at %q\n%s", m.name, code, err, at, m.tail())
+		t.Fatalf("%s exited with code %d, %v, instead of at %q\n%s", m.name, code, err, at, m.tail())
 	}
 	return code == codeKilled
 }
 
-// awaitDeath waits until a server has been killed at a failpoint hit.
-func (m *member) awaitDeath(at moment) {
+// awaitKill waits until a server has been killed at a failpoint hit.
+func (m *member) awaitKill(at hit) {
 	t := m.f.t
 	t.Helper()
-	code, err := m.wait(patience)
+	code, err := m.wait(waitTimeout)
 	if err != nil || code != codeKilled {
-		t.Fatalf("%s ended with code %d, %v, instead of at %q\n%s", m.name, code, err, at, m.tail())
+		t.Fatalf("%s exited with code %d, %v, instead of at %q\n%s", m.name, code, err, at, m.tail())
 	}
 }

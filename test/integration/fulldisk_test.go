@@ -21,7 +21,7 @@ import (
 // it mounts a file system.
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
+	f := newDeployment(t)
 	m := f.newMember()
 	must(t, "making a directory for a disk", 0, os.Mkdir(m.data, 0o700))
 	must(t, "mounting a disk", 0, syscall.Mount("kmsd-full", m.data, "tmpfs", 0, "mode=0700,size=128m"))
@@ -31,17 +31,17 @@ func TestFullDisk(t *testing.T) {
 			t.Error("unmounting a disk: ", err)
 		}
 	})
-	f.founded(m.run("init", "--json"))
+	f.readInit(m.run("init", "--json"))
 	m.launch()
 	m.awaitReady()
 
 	client := f.kms(m, once)
 	create(t, client)
 	m.leaveFree(4)
-	m.saysUnready("less than 5 % of the disk is free")
+	m.awaitUnready("less than 5 % of the disk is free")
 	create(t, client)
 	m.leaveFree(1)
-	poll(t, unhurried, "writes to be refused", func() bool {
+	poll(t, pollInterval, "writes to be refused", func() bool {
 		_, err := client.CreateKey(t.Context(), &kms.CreateKeyInput{})
 		return outcomeOf(err) == retryable
 	})
@@ -57,20 +57,20 @@ func TestFullDisk(t *testing.T) {
 		m.crash()
 		m.launch()
 		var said result
-		poll(t, unhurried, "the node to tell its status", func() bool {
+		poll(t, pollInterval, "the node to tell its status", func() bool {
 			if !m.runs() {
-				t.Fatalf("the node ended: %v\n%s", m.err, m.tail())
+				t.Fatalf("the node exited: %v\n%s", m.err, m.tail())
 			}
 			said = m.local("status")
 			return strings.Contains(said.stdout, "Ready")
 		})
 		if said.code != 1 || !strings.Contains(said.stdout, "no space left on device") || m.isReady() {
-			t.Errorf("status ended with %d and says\n%s%s", said.code, said.stdout, said.stderr)
+			t.Errorf("status exited with %d and says\n%s%s", said.code, said.stdout, said.stderr)
 		}
 	}
-	must(t, "making room", 0, os.Remove(ballast))
+	must(t, "freeing disk space", 0, os.Remove(ballast))
 	m.awaitReady()
-	poll(t, unhurried, "the node to hold room again", func() bool {
+	poll(t, pollInterval, "the node to reserve disk space again", func() bool {
 		_, err := os.Stat(filepath.Join(m.data, "reserve"))
 		return err == nil
 	})
@@ -95,9 +95,9 @@ func (m *member) leaveFree(percent uint64) {
 // days ago. With enough space it does both.
 func TestNoRoomForSnapshots(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
+	f := newDeployment(t)
 	m := f.newMember()
-	f.founded(m.run("init", "--json"))
+	f.readInit(m.run("init", "--json"))
 	place := filepath.Join(m.data, "raft", "snapshots")
 	must(t, "making a directory for snapshots", 0, os.MkdirAll(place, 0o700))
 	must(t, "mounting a disk", 0, syscall.Mount("kmsd-full", place, "tmpfs", 0, "mode=0700,size=4k"))
@@ -117,26 +117,26 @@ func TestNoRoomForSnapshots(t *testing.T) {
 		f.ok(r)
 		return strings.Contains(r.stdout, what)
 	}
-	poll(t, unhurried, "a warning about snapshots", func() bool { return says(noSnapshot) })
+	poll(t, pollInterval, "a warning about snapshots", func() bool { return says(noSnapshot) })
 
 	f.json(m.local("root-credential", "reset", "--yes", "--json"), &f.root)
-	poll(t, unhurried, "destroyed secrets", func() bool { return says("Destroyed secrets") })
-	must(t, "ending the node", 0, m.terminate())
+	poll(t, pollInterval, "destroyed secrets", func() bool { return says("Destroyed secrets") })
+	must(t, "stopping the node", 0, m.terminate())
 	since := fmt.Sprintf(`{"cleared":0,"since":%d}`, time.Now().Add(-48*time.Hour).UnixMilli())
 	must(t, "making the secrets older", 0, os.WriteFile(filepath.Join(m.data, "erased.json"), []byte(since), 0o600))
 	m.launch()
 	m.awaitReady()
-	poll(t, unhurried, "a warning about destroyed secrets", func() bool { return says(destroyed) })
-	poll(t, unhurried, "the log to say why", func() bool {
+	poll(t, pollInterval, "a warning about destroyed secrets", func() bool { return says(destroyed) })
+	poll(t, pollInterval, "the log to say why", func() bool {
 		return strings.Contains(m.stderr.String(), "purging destroyed secrets from the disk failed") && strings.Contains(m.stderr.String(), "no space left on device")
 	})
 
-	must(t, "making room", 0, syscall.Mount("kmsd-full", place, "tmpfs", syscall.MS_REMOUNT, "mode=0700,size=64m"))
-	poll(t, unhurried, "snapshots", func() bool { return !says(noSnapshot) })
-	must(t, "ending the node, which would try again within ten minutes", 0, m.terminate())
+	must(t, "freeing disk space", 0, syscall.Mount("kmsd-full", place, "tmpfs", syscall.MS_REMOUNT, "mode=0700,size=64m"))
+	poll(t, pollInterval, "snapshots", func() bool { return !says(noSnapshot) })
+	must(t, "stopping the node, which would try again within ten minutes", 0, m.terminate())
 	m.launch()
 	m.awaitReady()
-	poll(t, unhurried, "a disk that is clear", func() bool { return !says(destroyed) && !says("Destroyed secrets") })
+	poll(t, pollInterval, "a disk that is clear", func() bool { return !says(destroyed) && !says("Destroyed secrets") })
 }
 
 // zeros is an endless reader.

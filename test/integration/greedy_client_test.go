@@ -68,7 +68,7 @@ type greedyCall struct {
 	request   func(n int) (region string, body any)
 }
 
-// call calls until the process is killed, and prints a line for each answer.
+// call calls until the process is killed, and prints a line for each response.
 func (g *greedy) call() {
 	trusted := x509.NewCertPool()
 	trusted.AppendCertsFromPEM([]byte(g.CA))
@@ -133,7 +133,7 @@ func (g *greedy) request(operation, region, body string) *http.Request {
 	return req
 }
 
-// send returns the answer's status, or why there is none.
+// send returns the response's status, or why there is none.
 func send(client *http.Client, req *http.Request) string {
 	resp, err := client.Do(req)
 	if err != nil {

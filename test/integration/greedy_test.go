@@ -15,17 +15,17 @@ import (
 
 const (
 	greedyBlocks = 10 // with the greedy client, and as many without
-	// mostSlowdown is the factor by which the greedy client may slow another account's calls.
-	mostSlowdown = 3
+	// maxSlowdown is the factor by which the greedy client may slow another account's calls.
+	maxSlowdown = 3
 )
 
 // TestOneAccountHarmsNobody has one account make the most expensive requests: calls with
 // maximum-length values against a key policy full of patterns, changes to that policy, AWS managed
 // keys in made-up Regions, and bodies that never end. Two other accounts encrypt meanwhile.
 func TestOneAccountHarmsNobody(t *testing.T) {
-	f := found(t)
+	f := startOne(t)
 	f.joinTwo()
-	leader := f.calm()
+	leader := f.awaitHealthy()
 	leader.iam(credential{f.root.AccessKeyID, f.root.SecretAccessKey}, "CreateRole", "RoleName", greedyService, "Tags.member.1.Key", "kmsd:service", "Tags.member.1.Value", greedyService,
 		"AssumeRolePolicyDocument", `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":{"AWS":"`+f.root.AccountID+`"},"Action":["sts:AssumeRole","sts:TagSession"]}}`)
 	g := f.newGreedy(leader, "111111111111")
@@ -50,8 +50,8 @@ func TestOneAccountHarmsNobody(t *testing.T) {
 	for i := range others {
 		usual, late := median(quiet[i]), median(beside[i])
 		t.Logf("another account's Encrypt takes %v, beside it %v, %.1f times", usual, late, float64(late)/float64(usual))
-		if late > mostSlowdown*usual {
-			t.Errorf("another account's Encrypt takes %v, beside the greedy one %v, want %d times that at most", usual, late, mostSlowdown)
+		if late > maxSlowdown*usual {
+			t.Errorf("another account's Encrypt takes %v, beside the greedy one %v, want %d times that at most", usual, late, maxSlowdown)
 		}
 	}
 	if after := leader.status(); after.Term != before.Term || after.LeaderID != before.LeaderID {
@@ -65,7 +65,7 @@ func median(d []time.Duration) time.Duration {
 }
 
 // encrypts returns a call that encrypts with a key of an account.
-func (f *fleet) encrypts(m *member, root credential) func(int) error {
+func (f *deployment) encrypts(m *member, root credential) func(int) error {
 	f.t.Helper()
 	client := f.kms(m, as(root))
 	key, _ := create(f.t, client)
@@ -75,7 +75,7 @@ func (f *fleet) encrypts(m *member, root credential) func(int) error {
 	}
 }
 
-func (f *fleet) newGreedy(m *member, account string) *greedy {
+func (f *deployment) newGreedy(m *member, account string) *greedy {
 	f.t.Helper()
 	ca := m.local("ca")
 	f.ok(ca)
@@ -86,7 +86,7 @@ func (f *fleet) newGreedy(m *member, account string) *greedy {
 
 // start starts a greedy client and returns after its first response. The returned function stops it
 // and counts its responses.
-func (f *fleet) start(g *greedy, answers map[string]int) (end func()) {
+func (f *deployment) start(g *greedy, answers map[string]int) (end func()) {
 	f.t.Helper()
 	text, err := json.Marshal(g)
 	must(f.t, "describing a client", text, err)

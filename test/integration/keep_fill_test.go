@@ -38,7 +38,7 @@ func (k *keeper) fill() {
 	k.f.ok(k.f.members[0].admin("backup", "create", "-o", filepath.Join(k.f.dir, "backup")))
 }
 
-// newKey makes a key whose last use will be compared.
+// newKey creates a key whose last use will be compared.
 func (k *keeper) newKey(body obj) string {
 	k.t.Helper()
 	id := k.do("CreateKey", body)["KeyMetadata"].(obj)["KeyId"].(string)
@@ -62,14 +62,14 @@ func (k *keeper) encrypt(id, text string) (sealed string) {
 func (k *keeper) rotate(id string) {
 	k.t.Helper()
 	k.do("RotateKeyOnDemand", obj{"KeyId": id})
-	poll(k.t, unhurried, "the rotation", func() bool {
+	poll(k.t, pollInterval, "the rotation", func() bool {
 		return k.do("GetKeyRotationStatus", obj{"KeyId": id})["OnDemandRotationStartDate"] == nil
 	})
 }
 
 func encoded(b []byte) string { return base64.StdEncoding.EncodeToString(b) }
 
-// keySpecs makes a key of each spec and usage, and something with each algorithm.
+// keySpecs creates a key of each spec and usage, and something with each algorithm.
 func (k *keeper) keySpecs() {
 	clients := k.f.everyKMS(k.f.members)
 	all := useKeys(k.t, clients...)
@@ -239,7 +239,7 @@ func (k *keeper) grants(id string) {
 	k.use(false, user, k.regions[0], "Decrypt", obj{"CiphertextBlob": sealed, "EncryptionContext": context})
 }
 
-// user makes a user with an access key.
+// user creates a user with an access key.
 func (k *keeper) user(root kept.Credential, name string) kept.Credential {
 	k.t.Helper()
 	var made credential

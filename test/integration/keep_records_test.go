@@ -12,7 +12,8 @@ import (
 	"github.com/kmsd/kmsd/internal/test/kept"
 )
 
-// fillAudit makes calls on the first node. Records that audit.keep deletes afterwards are counted only in usage.db.
+// fillAudit makes calls on the first node. Records that audit.keep deletes afterwards are counted
+// only in usage.db.
 func (k *keeper) fillAudit(calls int) {
 	x := request(k.root, k.regions[0], "GenerateRandom", obj{"NumberOfBytes": 1})
 	for range calls {
@@ -39,7 +40,7 @@ func (k *keeper) logs(m *member) []string {
 func (k *keeper) noteUsage() {
 	for _, m := range k.f.members {
 		for _, dir := range k.logs(m) {
-			poll(k.t, unhurried, dir+" to shrink", func() bool { return logSize(dir) <= 1<<20 })
+			poll(k.t, pollInterval, dir+" to shrink", func() bool { return logSize(dir) <= 1<<20 })
 		}
 	}
 	poll(k.t, 3*time.Second, "usage to settle", func() bool {
@@ -64,7 +65,8 @@ func logSize(dir string) (size int64) {
 	return size
 }
 
-// stopWithIndex stops a node and keeps its audit index, which 6085827 may delete while it shuts down.
+// stopWithIndex stops a node and keeps its audit index, which 6085827 may delete while it shuts
+// down.
 func (k *keeper) stopWithIndex(m *member) {
 	saved := map[string][]byte{}
 	for _, path := range m.files("audit/index/*/*.idx") {
@@ -72,7 +74,7 @@ func (k *keeper) stopWithIndex(m *member) {
 		must(k.t, "reading the index", content, err)
 		saved[path] = content
 	}
-	must(k.t, "ending "+m.name, 0, m.terminate())
+	must(k.t, "stopping "+m.name, 0, m.terminate())
 	for path, content := range saved {
 		must(k.t, "keeping the index", 0, os.MkdirAll(filepath.Dir(path), 0o700))
 		must(k.t, "keeping the index", 0, os.WriteFile(path, content, 0o600))

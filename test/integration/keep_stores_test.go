@@ -18,7 +18,8 @@ const (
 	keptHSMPassword = "the-password"
 )
 
-// keptModule creates a token of SoftHSM, and returns the environment in which nodes use it as keptHSM.
+// keptModule creates a token of SoftHSM, and returns the environment in which nodes use it as
+// keptHSM.
 func keptModule(t *testing.T) (env []string) {
 	dir := t.TempDir()
 	write := func(name, text string) string {
@@ -57,7 +58,8 @@ func (k *keeper) hsmStore(region string) (store obj) {
 	})
 }
 
-// keyInStore creates a key and then disconnects its store, so that nodes which open the archive dial nothing.
+// keyInStore creates a key and then disconnects its store, so that nodes which open the archive
+// dial nothing.
 func (k *keeper) keyInStore(store, key obj) {
 	k.do("ConnectCustomKeyStore", store)
 	key["CustomKeyStoreId"] = store["CustomKeyStoreId"]

@@ -30,7 +30,8 @@ func TestKeepDirectories(t *testing.T) {
 	in, err := filepath.Abs(*keepIn)
 	must(t, "finding the directory", in, err)
 	commit := strings.TrimSpace(printed(t, ".", "git", "rev-parse", "--short=7", *keepCommit))
-	// With small audit files, a small archive holds compressed ones and a log whose start was deleted.
+	// With small audit files, a small archive holds compressed ones and a log whose start was
+	// deleted.
 	smallFiles := patched(t, commit, "audit/log.go", "c.MaxFileBytes = 64 << 20", "c.MaxFileBytes = 256 << 10")
 	program := release(t, commit, "-tags", "failpoint", smallFiles)
 	printed(t, sources(t, commit), "go", "build", "-buildvcs=false", "-o", filepath.Dir(program), "./cmd/kmsd-pkcs11")
@@ -64,7 +65,7 @@ func TestKeepDirectories(t *testing.T) {
 // A keeper fills a cluster and records its responses.
 type keeper struct {
 	t       *testing.T
-	f       *fleet
+	f       *deployment
 	c       *kept.Cluster
 	client  *http.Client
 	regions []string
@@ -80,12 +81,12 @@ type obj = map[string]any
 
 // newKeeper starts a cluster that makes snapshots every few entries.
 func newKeeper(t *testing.T, program string, nodes int) *keeper {
-	f := newFleet(t)
+	f := newDeployment(t)
 	f.program, f.region = program, "eu-central-1"
 	first := f.newMember()
 	env := append(keptModule(t), "KMSD_AUDIT_KEEP=1MiB")
 	first.env = append(slices.Clone(env), "KMSD_FAILPOINT_SETTINGS=snapshots")
-	f.founded(first.run("init", "--json", "--account", "111122223333"))
+	f.readInit(first.run("init", "--json", "--account", "111122223333"))
 	first.launch()
 	first.awaitReady()
 	for range nodes - 1 {
@@ -98,7 +99,7 @@ func newKeeper(t *testing.T, program string, nodes int) *keeper {
 		s, _ := m.tryStatus()
 		m.id = s.NodeID
 	}
-	poll(t, unhurried, "voters", func() bool { return f.voters() == nodes })
+	poll(t, pollInterval, "voters", func() bool { return f.voters() == nodes })
 	k := &keeper{t: t, f: f, c: &kept.Cluster{Dir: f.dir}, regions: []string{f.region, "us-east-1"}, early: map[string]bool{}, env: env}
 	k.client = &http.Client{Transport: &http.Transport{TLSClientConfig: f.tls()}}
 	t.Cleanup(k.client.CloseIdleConnections)
@@ -108,12 +109,12 @@ func newKeeper(t *testing.T, program string, nodes int) *keeper {
 }
 
 // ask sends a request to the next node, again while it cannot serve, and returns it with
-// its answer.
+// its response.
 func (k *keeper) ask(x kept.Exchange) kept.Exchange {
 	k.t.Helper()
 	k.asked++
 	m := k.f.members[k.asked%len(k.f.members)]
-	poll(k.t, unhurried, x.String(), func() bool {
+	poll(k.t, pollInterval, x.String(), func() bool {
 		var err error
 		x.Status, x.Answer, err = x.Ask(k.t.Context(), k.client, "https://"+m.api, time.Now())
 		must(k.t, x.String(), 0, err)
@@ -159,7 +160,7 @@ func query(by kept.Credential, service, region, operation, version string, param
 	return kept.Exchange{By: by, Service: service, Region: region, Operation: operation, Body: form.Encode()}
 }
 
-// iam runs an operation of IAM that has to succeed, and reads its answer.
+// iam runs an operation of IAM that has to succeed, and reads its response.
 func (k *keeper) iam(by kept.Credential, into any, operation string, params ...string) {
 	k.t.Helper()
 	k.query(into, query(by, "iam", "us-east-1", operation, "2010-05-08", params...))

@@ -232,7 +232,7 @@ func (u *used) decapsulate(client *kms.Client) {
 // that joined later. No file may contain the secrets that were sent over the wire.
 func TestEveryKeySpec(t *testing.T) {
 	t.Parallel()
-	f := foundWith(t, fastBinary)
+	f := startOneWith(t, fastBinary)
 	f.joinTwo()
 	f.awaitVoters(3)
 	all := useKeys(t, f.everyKMS(f.members)...)

@@ -21,7 +21,7 @@ import (
 // were.
 func TestKeyStoreOutlivesTheLeader(t *testing.T) {
 	t.Parallel()
-	f := foundThree(t, true)
+	f := startThree(t, true)
 	leader := f.leader()
 	made, err := f.kms(leader).CreateKey(t.Context(), &kms.CreateKeyInput{})
 	if err != nil {
@@ -30,20 +30,20 @@ func TestKeyStoreOutlivesTheLeader(t *testing.T) {
 	store := &keyStore{t: t, key: *made.KeyMetadata.KeyId, region: f.region, transport: &http.Transport{TLSClientConfig: f.tls()}}
 	defer store.transport.CloseIdleConnections()
 	f.json(leader.admin("xks", "create", "archive", "--key", *made.KeyMetadata.Arn, "--json"), store)
-	living := f.followers(leader)
+	survivors := f.followers(leader)
 	leader.crash()
 	var replaced atomic.Bool
 	var watching sync.WaitGroup
 	t.Cleanup(watching.Wait)
 	watching.Go(func() { // a node without a leader is slow to report its status
 		for t.Context().Err() == nil && !replaced.Load() {
-			s, ok := living[0].tryStatus()
+			s, ok := survivors[0].tryStatus()
 			replaced.Store(ok && s.LeaderID != "" && s.LeaderID != leader.id)
 		}
 	})
 	until(t, "both nodes encrypt under another leader", func() bool {
 		done := replaced.Load()
-		first, second := store.encrypts(living[0]), store.encrypts(living[1])
+		first, second := store.encrypts(survivors[0]), store.encrypts(survivors[1])
 		return done && first && second
 	})
 	t.Logf("%d of %d requests were refused as late; the slowest answer took %s", store.late, store.asked, store.slowest)

@@ -33,12 +33,12 @@ func startUnread(t *testing.T, w *os.File) *process {
 	}
 	t.Cleanup(p.kill)
 	_ = w.Close()
-	limit := time.NewTimer(patience)
+	limit := time.NewTimer(waitTimeout)
 	defer limit.Stop()
 	select {
 	case <-p.stdout.line: // it says how to reach it when it is ready
-	case <-p.ended:
-		t.Fatalf("kmsd ended before it was ready: %v", p.err)
+	case <-p.exited:
+		t.Fatalf("kmsd exited before it was ready: %v", p.err)
 	case <-limit.C:
 		t.Fatal("kmsd is not ready")
 	}
@@ -113,15 +113,15 @@ func TestOutputIsCut(t *testing.T) {
 	if err := p.start(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := p.wait(patience); err != nil {
+	if _, err := p.wait(waitTimeout); err != nil {
 		t.Fatal(err)
 	}
-	if got := endSignal(p); got != syscall.SIGPIPE || p.stderr.String() != "" {
-		t.Errorf("it ended by signal %v and said %q, want SIGPIPE and nothing", got, p.stderr)
+	if got := exitSignal(p); got != syscall.SIGPIPE || p.stderr.String() != "" {
+		t.Errorf("it was killed by signal %v and said %q, want SIGPIPE and nothing", got, p.stderr)
 	}
 }
 
-// endSignal returns the signal that killed a process, or -1 if it exited normally.
-func endSignal(p *process) syscall.Signal {
+// exitSignal returns the signal that killed a process, or -1 if it exited normally.
+func exitSignal(p *process) syscall.Signal {
 	return p.cmd.ProcessState.Sys().(syscall.WaitStatus).Signal()
 }

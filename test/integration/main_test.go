@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// patience is the timeout for every wait in a test. It is only reached when something is wrong.
-const patience = 3 * time.Minute
+// waitTimeout is the timeout for every wait in a test. It is only reached when something is wrong.
+const waitTimeout = 3 * time.Minute
 
 func TestMain(m *testing.M) { os.Exit(run(m)) }
 
@@ -99,7 +99,7 @@ func until(t *testing.T, what string, ok func() bool) {
 // poll is like until, with a given interval, for checks that are expensive for the processes.
 func poll(t *testing.T, every time.Duration, what string, ok func() bool) {
 	t.Helper()
-	deadline := time.NewTimer(patience)
+	deadline := time.NewTimer(waitTimeout)
 	defer deadline.Stop()
 	tick := time.NewTicker(every)
 	defer tick.Stop()
@@ -107,7 +107,7 @@ func poll(t *testing.T, every time.Duration, what string, ok func() bool) {
 		select {
 		case <-tick.C:
 		case <-deadline.C:
-			t.Fatalf("waited in vain: %s", what)
+			t.Fatalf("timed out waiting for %s", what)
 		}
 	}
 }

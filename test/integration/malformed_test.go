@@ -79,7 +79,7 @@ func sendRaw(t *testing.T, c *cluster, region string) {
 			for i := range c.nodes {
 				var status int
 				var body string
-				poll(t, unhurried, "an answer that decides", func() bool {
+				poll(t, pollInterval, "an answer that decides", func() bool {
 					status, body = exchange(t, c.nodes[i].endpoint, tc.send)
 					return status != http.StatusServiceUnavailable
 				})
@@ -114,7 +114,7 @@ func sendSigned(t *testing.T, c *cluster, region string) {
 				tc.in.region = region
 			}
 			for _, n := range c.nodes {
-				status, body := c.insist(t, n.endpoint, tc.in)
+				status, body := c.untilDefinite(t, n.endpoint, tc.in)
 				if status != http.StatusBadRequest || !strings.HasPrefix(body, `{"__type":"`+tc.want+`"`) {
 					t.Errorf("%s: %d %s, want %s", n.endpoint, status, body, tc.want)
 				}
@@ -148,7 +148,7 @@ func sendSlowly(t *testing.T, c *cluster) (wait func()) {
 	return wg.Wait
 }
 
-// exchange sends raw bytes and reads one answer.
+// exchange sends raw bytes and reads one response.
 func exchange(t *testing.T, endpoint, send string) (status int, body string) {
 	t.Helper()
 	conn := dial(t, endpoint)
@@ -174,7 +174,7 @@ func dial(t *testing.T, endpoint string) net.Conn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(waitTimeout)); err != nil {
 		t.Fatal(err)
 	}
 	return conn

@@ -16,15 +16,15 @@ import (
 	"github.com/kmsd/kmsd/internal/test/testport"
 )
 
-// A member is one node of a fleet and, while it runs, its process.
+// A member is one node of a deployment and, while it runs, its process.
 type member struct {
-	f                       *fleet
+	f                       *deployment
 	name, id                string
 	dir, data, seal, config string   // paths
 	cluster, api, metrics   string   // addresses
 	peers                   string   // configured peer addresses; may be empty
 	program                 string   // the binary for its server and its commands
-	env                     []string // of init, join and the server, beside the configuration
+	env                     []string // of init, join and the server, in addition to the configuration
 	*process                         // the latest run; nil before the first
 }
 
@@ -79,7 +79,7 @@ func (m *member) local(args ...string) result {
 	return runProgram(m.f.t, m.program, []string{"KMSD_CONFIG=" + m.config}, args...)
 }
 
-// launch starts the node. awaitReady or an end may follow.
+// launch starts the node. It does not wait for it.
 func (m *member) launch() {
 	t := m.f.t
 	t.Helper()
@@ -90,13 +90,13 @@ func (m *member) launch() {
 	}
 }
 
-// runs reports whether the process was started and has not ended.
+// runs reports whether the process was started and has not exited.
 func (m *member) runs() bool {
 	if m.process == nil {
 		return false
 	}
 	select {
-	case <-m.ended:
+	case <-m.exited:
 		return false
 	default:
 		return true
@@ -109,9 +109,9 @@ func (m *member) awaitReady() {
 	t.Helper()
 	probe := m.newProbe()
 	defer probe.close()
-	poll(t, unhurried, m.name+" to be ready", func() bool {
+	poll(t, pollInterval, m.name+" to be ready", func() bool {
 		if !m.runs() {
-			t.Fatalf("%s ended before it was ready: %v\n%s", m.name, m.err, m.tail())
+			t.Fatalf("%s exited before it was ready: %v\n%s", m.name, m.err, m.tail())
 		}
 		return probe.isReady()
 	})
@@ -148,28 +148,28 @@ func (p probe) isReady() bool {
 
 func (p probe) close() { p.client.CloseIdleConnections() }
 
-// saysUnready waits until a member's status reports that it is not ready for the given reason.
-func (m *member) saysUnready(why string) {
+// awaitUnready waits until a member's status reports that it is not ready for the given reason.
+func (m *member) awaitUnready(why string) {
 	m.f.t.Helper()
-	poll(m.f.t, unhurried, m.name+" to say: "+why, func() bool {
+	poll(m.f.t, pollInterval, m.name+" to say: "+why, func() bool {
 		r := m.local("status")
 		return r.code == 1 && strings.Contains(r.stdout, why) && !m.isReady()
 	})
 }
 
-// endsWith waits for a member to exit with the given code, without being stopped.
-func (m *member) endsWith(want int) {
+// exitsWith waits for a member to exit with the given code, without being stopped.
+func (m *member) exitsWith(want int) {
 	m.f.t.Helper()
-	code, err := m.wait(patience)
+	code, err := m.wait(waitTimeout)
 	if err != nil || code != want {
-		m.f.t.Fatalf("%s ended with code %d, %v; want %d\n%s", m.name, code, err, want, m.tail())
+		m.f.t.Fatalf("%s exited with code %d, %v; want %d\n%s", m.name, code, err, want, m.tail())
 	}
 	if err := m.raced(); err != nil {
 		m.f.t.Error(err)
 	}
 }
 
-// crash ends the process as kill -9 does. A race detector's findings count.
+// crash kills the process as kill -9 does. A race detector's findings count.
 func (m *member) crash() {
 	m.f.t.Helper()
 	m.kill()
@@ -209,7 +209,7 @@ func (m *member) status() status {
 // can happen at any time on a busy machine.
 func (m *member) readyStatus(flags ...string) (r result) {
 	m.f.t.Helper()
-	poll(m.f.t, unhurried, m.name+" to report that it is ready", func() bool {
+	poll(m.f.t, pollInterval, m.name+" to report that it is ready", func() bool {
 		r = m.local(append([]string{"status"}, flags...)...)
 		return r.code != 1 || !m.runs()
 	})
@@ -228,7 +228,7 @@ func (m *member) nodeID() string {
 // mustAsk repeats askSocket until the member responds.
 func (m *member) mustAsk(path string, into any) {
 	m.f.t.Helper()
-	poll(m.f.t, unhurried, m.name+" to respond to "+path, func() bool { return m.askSocket(path, into) })
+	poll(m.f.t, pollInterval, m.name+" to respond to "+path, func() bool { return m.askSocket(path, into) })
 }
 
 // askSocket gets an admin API path from the member's socket, without credentials. It starts no
@@ -248,7 +248,7 @@ func (m *member) askSocket(path string, into any) bool {
 	return resp.StatusCode == http.StatusOK && json.NewDecoder(resp.Body).Decode(into) == nil
 }
 
-// tryStatus returns false for a node that does not answer.
+// tryStatus returns false for a node that does not respond.
 func (m *member) tryStatus() (s status, ok bool) {
 	ok = m.askSocket("/v1/status", &s)
 	return s, ok

@@ -18,11 +18,11 @@ const (
 	codeNotConfigured = 78
 )
 
-// TestMembersComeAndGo lets a fourth node join, a follower leave and the leader
+// TestMembersJoinAndLeave lets a fourth node join, a follower leave and the leader
 // leave, while all nodes are written to and read from.
-func TestMembersComeAndGo(t *testing.T) {
+func TestMembersJoinAndLeave(t *testing.T) {
 	t.Parallel()
-	f := foundThree(t, true)
+	f := startThree(t, true)
 	tr := f.startTraffic()
 
 	f.join(f.token())
@@ -37,7 +37,7 @@ func TestMembersComeAndGo(t *testing.T) {
 	tr.awaitMore(20)
 	tr.use(f.alive()...)
 	tr.awaitMore(10)
-	poll(t, unhurried, "two members", func() bool { return len(f.list()) == 2 })
+	poll(t, pollInterval, "two members", func() bool { return len(f.list()) == 2 })
 	tr.check()
 }
 
@@ -47,10 +47,10 @@ func TestMembersComeAndGo(t *testing.T) {
 func (m *member) leave() {
 	t := m.f.t
 	t.Helper()
-	poll(t, unhurried, m.name+" to be let go", func() bool {
+	poll(t, pollInterval, m.name+" to be allowed to leave", func() bool {
 		r := m.local("leave", "--yes")
 		switch {
-		case !m.runs(): // it has left; the answer came late
+		case !m.runs(): // it has left; the response came late
 		case refusedForNow(r):
 			t.Logf("%s stays for now: %s", m.name, r.stderr)
 			return false
@@ -59,8 +59,8 @@ func (m *member) leave() {
 		}
 		return true
 	})
-	if code, err := m.wait(endTime); code != 0 || err != nil {
-		t.Fatalf("%s left and ended with code %d, %v\n%s", m.name, code, err, m.tail())
+	if code, err := m.wait(exitTimeout); code != 0 || err != nil {
+		t.Fatalf("%s left and exited with code %d, %v\n%s", m.name, code, err, m.tail())
 	}
 	if err := m.raced(); err != nil {
 		t.Error(err)
@@ -82,7 +82,7 @@ func refusedForNow(r result) bool {
 // remove removes another member. It retries like leave.
 func (m *member) remove(other *member) {
 	m.f.t.Helper()
-	poll(m.f.t, unhurried, other.name+" to be removed", func() bool {
+	poll(m.f.t, pollInterval, other.name+" to be removed", func() bool {
 		r := m.admin("remove-peer", "--yes", other.name)
 		if refusedForNow(r) {
 			m.f.t.Logf("%s stays for now: %s", other.name, r.stderr)
@@ -110,7 +110,7 @@ func (m *member) mustNotStart() {
 // afterward, and a replacement node can join.
 func TestRemovedMember(t *testing.T) {
 	t.Parallel()
-	f := foundThree(t, false)
+	f := startThree(t, false)
 	tr := f.startTraffic()
 	leader := f.leader()
 	dead := f.followers(leader)[0]
@@ -118,7 +118,7 @@ func TestRemovedMember(t *testing.T) {
 	before := filepath.Join(f.dir, "before")
 	text, err := exec.Command("cp", "-a", dead.data, before).CombinedOutput()
 	must(t, "copying the directory: "+string(text), 0, err)
-	stolen := f.rob(dead).Papers()
+	stolen := f.steal(dead).Papers()
 	leader.admits("a member that was not removed", stolen)
 
 	leader.remove(dead)
@@ -133,16 +133,16 @@ func TestRemovedMember(t *testing.T) {
 	}
 	leader.awaitRotation()
 
-	dead.mustEnd()
+	dead.mustExit()
 	must(t, "restoring the directory", 0, os.RemoveAll(dead.data))
 	must(t, "restoring the directory", 0, os.Rename(before, dead.data))
-	dead.mustEnd() // as it was before the removal
+	dead.mustExit() // as it was before the removal
 	must(t, "wiping the directory", 0, os.RemoveAll(dead.data))
 	f.ok(dead.run("join", "--token", f.token(), leader.cluster))
 	dead.launch()
 	dead.awaitReady()
 	if id := dead.status().NodeID; id == dead.id {
-		t.Error("the node made anew has the id of the one that was removed")
+		t.Error("the node that rejoined has the id of the one that was removed")
 	} else {
 		dead.id = id
 	}
@@ -150,13 +150,13 @@ func TestRemovedMember(t *testing.T) {
 	tr.check()
 }
 
-// mustEnd starts a removed node, which must learn of its removal and exit.
-func (m *member) mustEnd() {
+// mustExit starts a removed node, which must learn of its removal and exit.
+func (m *member) mustExit() {
 	t := m.f.t
 	t.Helper()
 	m.launch()
-	if code, err := m.wait(patience); err != nil || code != 0 {
-		t.Fatalf("%s, which was removed, ended with code %d, %v; want 0\n%s", m.name, code, err, m.tail())
+	if code, err := m.wait(waitTimeout); err != nil || code != 0 {
+		t.Fatalf("%s, which was removed, exited with code %d, %v; want 0\n%s", m.name, code, err, m.tail())
 	}
 	if err := m.raced(); err != nil {
 		t.Error(err)
@@ -167,7 +167,7 @@ func (m *member) mustEnd() {
 // TestLastMemberStays refuses to let the only node leave or be removed.
 func TestLastMemberStays(t *testing.T) {
 	t.Parallel()
-	f := found(t)
+	f := startOne(t)
 	only := f.members[0]
 	if r := only.local("leave", "--yes"); r.code != codeRefused {
 		t.Errorf("leaving: code %d, want %d: %s", r.code, codeRefused, r.stderr)

@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// patched returns a flag for release that replaces a text in one source file of the commit. The cached
-// sources stay as they are.
+// patched returns a flag for release that replaces a text in one source file of the commit. The
+// cached sources stay as they are.
 func patched(t *testing.T, commit, file, old, replacement string) (flag string) {
 	t.Helper()
 	original, err := filepath.EvalSymlinks(filepath.Join(sources(t, commit), file))

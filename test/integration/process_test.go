@@ -18,15 +18,15 @@ import (
 	"time"
 )
 
-// endTime is how long a process may take to exit after SIGTERM on a busy machine.
-const endTime = time.Minute
+// exitTimeout is how long a process may take to exit after SIGTERM on a busy machine.
+const exitTimeout = time.Minute
 
 // A process is one run of kmsd.
 type process struct {
 	cmd            *exec.Cmd
 	stdout, stderr *output
-	ended          chan struct{} // closed when it has ended
-	err            error         // of Wait; written before ended is closed
+	exited         chan struct{} // closed when it has exited
+	err            error         // of Wait; written before exited is closed
 }
 
 // command returns a run of the program that is not started yet. It inherits no
@@ -40,10 +40,10 @@ func command(args ...string) *process {
 
 // commandOf is command for another build.
 func commandOf(program string, args ...string) *process {
-	p := &process{cmd: exec.Command(program, args...), stdout: newOutput(), stderr: newOutput(), ended: make(chan struct{})}
+	p := &process{cmd: exec.Command(program, args...), stdout: newOutput(), stderr: newOutput(), exited: make(chan struct{})}
 	p.cmd.Stdout, p.cmd.Stderr = p.stdout, p.stderr
-	p.cmd.WaitDelay = endTime // should a child of the process hold its output
-	// The race detector would sleep for a second at each end.
+	p.cmd.WaitDelay = exitTimeout // should a child of the process hold its output
+	// The race detector would sleep for a second at each exit.
 	p.cmd.Env = append(p.cmd.Env, "GORACE=atexit_sleep_ms=20")
 	for _, v := range os.Environ() {
 		if !strings.HasPrefix(v, "KMSD_") {
@@ -59,19 +59,19 @@ func (p *process) start() error {
 	}
 	go func() {
 		p.err = p.cmd.Wait()
-		close(p.ended)
+		close(p.exited)
 	}()
 	return nil
 }
 
-// wait waits for the end and returns the exit code.
+// wait waits for the process to exit and returns the exit code.
 func (p *process) wait(d time.Duration) (int, error) {
 	limit := time.NewTimer(d)
 	defer limit.Stop()
 	select {
-	case <-p.ended:
+	case <-p.exited:
 	case <-limit.C:
-		return -1, fmt.Errorf("kmsd did not end within %v", d)
+		return -1, fmt.Errorf("kmsd did not exit within %v", d)
 	}
 	var exit *exec.ExitError
 	if p.err != nil && !errors.As(p.err, &exit) {
@@ -85,21 +85,21 @@ func (p *process) terminate() error {
 	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		return err
 	}
-	code, err := p.wait(endTime)
+	code, err := p.wait(exitTimeout)
 	if err != nil {
 		p.kill()
 		return fmt.Errorf("%w\n%s", err, p.tail())
 	}
 	if code != 0 {
-		return fmt.Errorf("kmsd ended with code %d\n%s", code, p.tail())
+		return fmt.Errorf("kmsd exited with code %d\n%s", code, p.tail())
 	}
 	return p.raced()
 }
 
-// kill ends the process at once, as a crash does, and waits for its end.
+// kill kills the process, as a crash does, and waits for it to exit.
 func (p *process) kill() {
-	_ = p.cmd.Process.Kill() // it may have ended
-	<-p.ended
+	_ = p.cmd.Process.Kill() // it may have exited
+	<-p.exited
 }
 
 // raced reports what a race detector in the process found.
@@ -168,15 +168,15 @@ func launch(dir string, adapt func(*process), args ...string) (*cluster, error) 
 	if err := p.start(); err != nil {
 		return nil, err
 	}
-	limit := time.NewTimer(patience)
+	limit := time.NewTimer(waitTimeout)
 	defer limit.Stop()
 	select {
 	case <-p.stdout.line:
-	case <-p.ended:
-		return nil, fmt.Errorf("kmsd ended before it was ready: %v\n%s", p.err, p.tail())
+	case <-p.exited:
+		return nil, fmt.Errorf("kmsd exited before it was ready: %v\n%s", p.err, p.tail())
 	case <-limit.C:
 		p.kill()
-		return nil, fmt.Errorf("kmsd was not ready within %v\n%s", patience, p.tail())
+		return nil, fmt.Errorf("kmsd was not ready within %v\n%s", waitTimeout, p.tail())
 	}
 	// The line came through another pipe than the log.
 	tick := time.NewTicker(10 * time.Millisecond)
@@ -259,7 +259,7 @@ func startCluster(t *testing.T, adapt func(*process), args ...string) *cluster {
 	}
 	t.Cleanup(func() {
 		select {
-		case <-c.ended:
+		case <-c.exited:
 		default:
 			if err := c.terminate(); err != nil {
 				t.Error(err)

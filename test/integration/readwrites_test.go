@@ -66,7 +66,7 @@ func (w *writer) everywhere(after string, check func(*kms.Client) (ok bool, err 
 	}
 }
 
-// round makes a key and an alias and changes both. It reports whether all was well.
+// round creates a key and an alias and changes both. It reports whether all was well.
 func (w *writer) round() bool {
 	first, second := w.createKey(), w.createKey()
 	if first == "" || second == "" {
@@ -97,7 +97,7 @@ func (w *writer) round() bool {
 	return w.failures == 0
 }
 
-// createKey makes a key that every node describes at once.
+// createKey creates a key that every node describes at once.
 func (w *writer) createKey() string {
 	made, err := w.any().CreateKey(w.t.Context(), &kms.CreateKeyInput{})
 	if w.wrote("CreateKey", err); err != nil {

@@ -13,7 +13,7 @@ import (
 // are not accepted as members, and status warns on both sides.
 func TestRecover(t *testing.T) {
 	t.Parallel()
-	f := foundThree(t, true)
+	f := startThree(t, true)
 	tr := f.startTraffic()
 	tr.awaitMore(20)
 	tr.end()
@@ -25,7 +25,7 @@ func TestRecover(t *testing.T) {
 	}
 
 	lost[0].launch()
-	poll(t, unhurried, "a lost node to listen", func() bool { _, ok := lost[0].tryStatus(); return ok })
+	poll(t, pollInterval, "a lost node to listen", func() bool { _, ok := lost[0].tryStatus(); return ok })
 	if r := survivor.run("recover", "--yes"); r.code != codeRefused || !strings.Contains(r.stderr, lost[0].id) {
 		t.Fatalf("while another member lives: code %d, %s", r.code, r.stderr)
 	}
@@ -42,17 +42,17 @@ func TestRecover(t *testing.T) {
 		t.Errorf("recovered as %+v", made)
 	}
 
-	anew := newFleet(t)
-	anew.region, anew.root = f.region, f.root
+	rebuilt := newDeployment(t)
+	rebuilt.region, rebuilt.root = f.region, f.root
 	first := *survivor
-	first.f, first.id = anew, made.NodeID
-	anew.members = []*member{&first}
+	first.f, first.id = rebuilt, made.NodeID
+	rebuilt.members = []*member{&first}
 	ca, err := os.ReadFile(made.APICAFile)
 	must(t, "reading the API CA", ca, err)
-	anew.trusted.AppendCertsFromPEM(ca)
+	rebuilt.trusted.AppendCertsFromPEM(ca)
 	first.launch()
 	first.awaitReady()
-	anew.joinTwo()
+	rebuilt.joinTwo()
 
 	for _, m := range lost {
 		m.launch()
@@ -60,18 +60,18 @@ func TestRecover(t *testing.T) {
 	for _, m := range lost {
 		m.awaitReady()
 	}
-	tr.f = anew
-	for _, m := range anew.members {
+	tr.f = rebuilt
+	for _, m := range rebuilt.members {
 		tr.checkMember(m)
-		m.refuses("a lost node", f.rob(lost[0]).Papers())
+		m.refuses("a lost node", f.steal(lost[0]).Papers())
 	}
-	for _, m := range anew.members {
+	for _, m := range rebuilt.members {
 		m.awaitWarnings("at "+lost[0].cluster+" is back after kmsd recover", "at "+lost[1].cluster+" is back after kmsd recover")
 	}
 	for _, m := range lost {
 		m.awaitWarnings("at " + survivor.cluster + " was recovered into a new cluster, and keys made here are not in it")
 	}
-	if n := anew.memberCount(); n != 3 {
+	if n := rebuilt.memberCount(); n != 3 {
 		t.Errorf("the new cluster has %d members, want 3", n)
 	}
 	if _, err := os.Stat(filepath.Join(first.data, "before-recovery", "node.json")); err != nil {
@@ -82,7 +82,7 @@ func TestRecover(t *testing.T) {
 // awaitWarnings waits until kmsd status shows all of these texts.
 func (m *member) awaitWarnings(texts ...string) {
 	m.f.t.Helper()
-	poll(m.f.t, unhurried, "the warnings of "+m.name, func() bool {
+	poll(m.f.t, pollInterval, "the warnings of "+m.name, func() bool {
 		var s struct{ Warnings []string }
 		answered := m.askSocket("/v1/status", &s)
 		all := strings.Join(s.Warnings, "\n")

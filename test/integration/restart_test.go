@@ -22,18 +22,18 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 )
 
-// A stock is the data written to a cluster, which must be readable later.
-type stock struct {
+// writtenData is the data written to a cluster, which must be readable later.
+type writtenData struct {
 	keys     []string
 	requests []string // the ids of the acknowledged calls
 	disabled string
 	sealed   map[string][]byte // by alias; the plaintext is the alias
 }
 
-// fill makes keys, aliases and ciphertexts through all nodes.
-func fill(t *testing.T, c *cluster) *stock {
+// fill creates keys, aliases and ciphertexts through all nodes.
+func fill(t *testing.T, c *cluster) *writtenData {
 	t.Helper()
-	s := &stock{sealed: map[string][]byte{}}
+	s := &writtenData{sealed: map[string][]byte{}}
 	for i, n := range c.everyKMS(c.region) {
 		made, err := n.CreateKey(t.Context(), &kms.CreateKeyInput{Description: aws.String(fmt.Sprint("of node ", i))})
 		must(t, "CreateKey", made, err)
@@ -57,7 +57,7 @@ func fill(t *testing.T, c *cluster) *stock {
 }
 
 // check looks for everything through every node.
-func (s *stock) check(t *testing.T, c *cluster) {
+func (s *writtenData) check(t *testing.T, c *cluster) {
 	t.Helper()
 	for i, n := range c.everyKMS(c.region) {
 		listed := listKeys(t, n)
@@ -84,13 +84,13 @@ func (s *stock) check(t *testing.T, c *cluster) {
 // load creates keys through all nodes until the nodes stop, and records those that were
 // acknowledged. more waits until there are n of them.
 type load struct {
-	mu    sync.Mutex
-	stock *stock // guarded by mu
-	wg    sync.WaitGroup
+	mu          sync.Mutex
+	writtenData *writtenData // guarded by mu
+	wg          sync.WaitGroup
 }
 
-func startLoad(ctx context.Context, c *cluster, s *stock) *load {
-	l := &load{stock: s}
+func startLoad(ctx context.Context, c *cluster, s *writtenData) *load {
+	l := &load{writtenData: s}
 	for _, n := range c.nodes {
 		client := c.kmsAt(n.endpoint, c.region, once)
 		l.wg.Go(func() {
@@ -98,9 +98,9 @@ func startLoad(ctx context.Context, c *cluster, s *stock) *load {
 				out, err := client.CreateKey(ctx, &kms.CreateKeyInput{})
 				if err != nil {
 					select {
-					case <-c.ended:
+					case <-c.exited:
 						return
-					case <-time.After(unhurried):
+					case <-time.After(pollInterval):
 					}
 					continue
 				}
@@ -117,7 +117,7 @@ func startLoad(ctx context.Context, c *cluster, s *stock) *load {
 func (l *load) count() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.stock.keys)
+	return len(l.writtenData.keys)
 }
 
 // TestRestart restarts a cluster after a clean stop and after a kill under load, each time on new
@@ -167,7 +167,7 @@ func TestRestart(t *testing.T) {
 
 // checkTrails checks the hash chain of every node's audit log, and that one of
 // them has each acknowledged call.
-func (s *stock) checkTrails(t *testing.T, data string, nodes int) {
+func (s *writtenData) checkTrails(t *testing.T, data string, nodes int) {
 	t.Helper()
 	recorded := map[string]bool{}
 	for i := range nodes {
@@ -185,11 +185,11 @@ func (s *stock) checkTrails(t *testing.T, data string, nodes int) {
 
 // awaitCopies waits until every node has the record of each acknowledged call, in its own log or in
 // its copy of another node's.
-func (s *stock) awaitCopies(t *testing.T, data string, nodes int) {
+func (s *writtenData) awaitCopies(t *testing.T, data string, nodes int) {
 	t.Helper()
 	for i := range nodes {
 		logs := filepath.Join(data, fmt.Sprint("node", i), "audit")
-		poll(t, unhurried, "all records on "+logs, func() bool {
+		poll(t, pollInterval, "all records on "+logs, func() bool {
 			own, err := filepath.Glob(filepath.Join(logs, "*.jsonl"))
 			must(t, "listing the log", own, err)
 			copies, err := filepath.Glob(filepath.Join(logs, "nodes", "*", "*.jsonl"))

@@ -14,7 +14,7 @@ import (
 
 // readers decrypt on every node until the returned function is called, which returns the slowest
 // reader's count. No call may fail after the SDK's own retries, which a busy machine needs.
-func (f *fleet) readers(sealed []byte) (stop func() int) {
+func (f *deployment) readers(sealed []byte) (stop func() int) {
 	f.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
@@ -23,7 +23,7 @@ func (f *fleet) readers(sealed []byte) (stop func() int) {
 		wg.Go(func() {
 			for ctx.Err() == nil {
 				if _, err := client.Decrypt(ctx, &kms.DecryptInput{CiphertextBlob: sealed}); err != nil && ctx.Err() == nil {
-					f.t.Errorf("Decrypt at node %d while the cluster is set back: %v", i, err)
+					f.t.Errorf("Decrypt at node %d while the cluster is rolled back: %v", i, err)
 					return
 				}
 				counts[i]++
@@ -45,7 +45,7 @@ func (f *fleet) readers(sealed []byte) (stop func() int) {
 // beforehand, disappear from all nodes at once, and can be brought back the same way.
 func TestRestoreOfARunningCluster(t *testing.T) {
 	t.Parallel()
-	f := foundThree(t, false)
+	f := startThree(t, false)
 	clients := f.everyKMS(f.members)
 	first := clients[0]
 	kept, _ := create(t, first)
@@ -80,9 +80,9 @@ func TestRestoreOfARunningCluster(t *testing.T) {
 
 	stop := f.readers(out.CiphertextBlob)
 	f.ok(f.members[2].local(append(args, "--yes")...))
-	for i, client := range clients { // the first call at each node after the answer
+	for i, client := range clients { // the first call at each node after the response
 		if _, err := client.DescribeKey(t.Context(), &kms.DescribeKeyInput{KeyId: &later}); code(err) != "NotFoundException" {
-			t.Errorf("node %d still has the key of later: %v", i, err)
+			t.Errorf("node %d still has the newer key: %v", i, err)
 		}
 		got, err := client.DescribeKey(t.Context(), &kms.DescribeKeyInput{KeyId: aws.String("alias/orders")})
 		must(t, "DescribeKey", got, err)
@@ -107,11 +107,11 @@ func TestRestoreOfARunningCluster(t *testing.T) {
 
 	saved, err := filepath.Glob(filepath.Join(f.dir, "before-restore-*.backup"))
 	if err != nil || len(saved) != 1 {
-		t.Fatalf("the states of before are saved in %v", saved)
+		t.Fatalf("the previous states are saved in %v", saved)
 	}
 	f.ok(f.members[0].admin("restore", saved[0], "--recovery-identity", f.identity(), "--yes"))
 	back, err := clients[2].Decrypt(t.Context(), &kms.DecryptInput{CiphertextBlob: sealed.CiphertextBlob})
 	if err != nil || string(back.Plaintext) != "later" {
-		t.Errorf("the key of later is not back: %v", err)
+		t.Errorf("the newer key is not back: %v", err)
 	}
 }

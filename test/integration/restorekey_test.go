@@ -25,7 +25,7 @@ func wantText(t *testing.T, output string, texts ...string) {
 // undo file, from which a key and a rotation's material come back one by one.
 func TestRestoreNamesAndReturnsWhatItRemoves(t *testing.T) {
 	t.Parallel()
-	f := found(t)
+	f := startOne(t)
 	m := f.members[0]
 	client := f.kms(m)
 	rotated, rotatedARN := create(t, client)
@@ -82,7 +82,7 @@ func TestRestoreNamesAndReturnsWhatItRemoves(t *testing.T) {
 // both together are afterwards.
 func TestRestoreAcrossRotateRecovery(t *testing.T) {
 	t.Parallel()
-	f := found(t)
+	f := startOne(t)
 	m := f.members[0]
 	path, _ := f.backup(m, "old.backup")
 	old := filepath.Join(f.dir, "old.txt")
@@ -115,10 +115,10 @@ func TestRestoreAcrossRotateRecovery(t *testing.T) {
 // cluster came from.
 func TestClusterFromBackupWarnsOfItsRecipients(t *testing.T) {
 	t.Parallel()
-	old, f := found(t), newFleet(t)
+	old, f := startOne(t), newDeployment(t)
 	path, _ := old.backup(old.members[0], "old.backup")
 	const warning = "RETIRED recovery identity"
-	trial := newFleet(t).newMember()
+	trial := newDeployment(t).newMember()
 	wantText(t, trial.run("init", "--from-backup", path, "--recovery-identity", old.identity()).stderr, warning)
 
 	f.restored(old, path)

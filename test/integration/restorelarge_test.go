@@ -20,7 +20,7 @@ import (
 // largeBackup writes a backup of 5,000 keys and of the largest records that can be stored, and
 // returns a ciphertext of the key that has the largest policy, description and tags. It fills the
 // state in this process, which is much faster than through a node's API.
-func (f *fleet) largeBackup(path string) (ciphertext []byte) {
+func (f *deployment) largeBackup(path string) (ciphertext []byte) {
 	t := f.t
 	s := testkit.Start(t)
 	for range 4999 {
@@ -57,7 +57,7 @@ type rolledBack struct {
 // a client creates keys, then without keeping them, and then the undo file.
 func TestRestoreOfManyKeys(t *testing.T) {
 	t.Parallel()
-	source, f := newFleet(t), newFleet(t)
+	source, f := newDeployment(t), newDeployment(t)
 	path := filepath.Join(f.dir, "large.backup")
 	ciphertext := source.largeBackup(path)
 	f.restored(source, path)

@@ -26,11 +26,11 @@ func (m *member) root() (s rootStatus) {
 	return s
 }
 
-// awaitRoot waits until the living members have forgotten the root key old.
-func (f *fleet) awaitRoot(old string) {
+// awaitRoot waits until the running members have discarded the old root key.
+func (f *deployment) awaitRoot(old string) {
 	f.t.Helper()
 	for _, m := range f.alive() {
-		poll(f.t, unhurried, m.name+" to have another root key alone", func() bool { return m.hasNewRoot(old) })
+		poll(f.t, pollInterval, m.name+" to have only the new root key", func() bool { return m.hasNewRoot(old) })
 	}
 }
 
@@ -46,7 +46,7 @@ func (m *member) hasNewRoot(old string) bool {
 // backups still work.
 func TestRotateRoot(t *testing.T) {
 	t.Parallel()
-	f := foundThree(t, false)
+	f := startThree(t, false)
 	first := f.members[0]
 	elsewhere := newRegion() // the traffic needs its own Region
 	there := func(o *kms.Options) { o.Region = elsewhere }
@@ -55,35 +55,35 @@ func TestRotateRoot(t *testing.T) {
 	_, lost := create(t, f.kms(first, there)) // missing from clusters restored from that backup
 	later, _ := f.backup(first, "later")
 	old := first.root().RootKeyID
-	away := f.followers(f.leader())[0]
-	must(t, "ending a follower", 0, away.terminate())
-	loot := f.rob(away)
-	must(t, "reading the disk with what was taken from it", 0, loot.Reads(away.data))
+	down := f.followers(f.leader())[0]
+	must(t, "stopping a follower", 0, down.terminate())
+	stolenNode := f.steal(down)
+	must(t, "reading the disk with what was taken from it", 0, stolenNode.Reads(down.data))
 	tr := f.startTraffic()
 	through := f.alive()[0]
 	f.ok(through.local("rotate-root"))
-	poll(t, unhurried, "the member that is down to be the only one missing", func() bool {
+	poll(t, pollInterval, "the member that is down to be the only one missing", func() bool {
 		r := through.root().RootKeyRotation
-		return r != nil && r.Step == "sealing" && slices.Equal(r.WaitsFor, []string{away.id})
+		return r != nil && r.Step == "sealing" && slices.Equal(r.WaitsFor, []string{down.id})
 	})
-	if r := through.local("status"); !strings.Contains(r.stdout, "waiting for these nodes to seal the new key: "+away.id) {
+	if r := through.local("status"); !strings.Contains(r.stdout, "waiting for these nodes to seal the new key: "+down.id) {
 		t.Errorf("the status is\n%s", r.stdout)
 	}
 	f.ok(through.local("rotate-root")) // again, which changes nothing
-	away.launch()
-	away.awaitReady()
+	down.launch()
+	down.awaitReady()
 	f.awaitRoot(old)
 	tr.awaitMore(20)
 	tr.check()
 
 	first.awaitRotation()
 	for _, m := range f.members {
-		m.refuses("whoever has copied a disk before", loot.Papers())
+		m.refuses("the holder of an earlier copy of a disk", stolenNode.Papers())
 	}
 
 	for _, m := range f.members {
-		must(t, "ending "+m.name, 0, m.terminate())
-		if err := loot.Reads(m.data); err == nil {
+		must(t, "stopping "+m.name, 0, m.terminate())
+		if err := stolenNode.Reads(m.data); err == nil {
 			t.Errorf("the old root key opens what %s has on its disk", m.name)
 		}
 	}
@@ -96,22 +96,22 @@ func TestRotateRoot(t *testing.T) {
 		must(t, "DescribeKey through "+m.name, 0, err)
 	}
 	if r := runCommand(t, nil, "backup", "verify", path, "--recovery-identity", f.identity()); r.code != 0 {
-		t.Errorf("the backup of before does not open: %+v", r)
+		t.Errorf("the earlier backup does not open: %+v", r)
 	}
 	if _, after := f.backup(first, "after"); after.Keys < before.Keys {
-		t.Errorf("%d keys are in a backup of afterwards, want %d or more", after.Keys, before.Keys)
+		t.Errorf("%d keys are in a later backup, want %d or more", after.Keys, before.Keys)
 	}
 
 	// Restore a key from a backup whose root key has since been replaced.
-	anew := newFleet(t)
-	anew.restored(f, path)
-	m := anew.members[0]
+	rebuilt := newDeployment(t)
+	rebuilt.restored(f, path)
+	m := rebuilt.members[0]
 	f.ok(m.local("rotate-root"))
-	anew.awaitRoot(old)
+	rebuilt.awaitRoot(old)
 	f.ok(m.admin("restore", later, "--key", lost, "--recovery-identity", f.identity()))
-	_, err := anew.kms(m, there).EnableKey(t.Context(), &kms.EnableKeyInput{KeyId: &lost})
+	_, err := rebuilt.kms(m, there).EnableKey(t.Context(), &kms.EnableKeyInput{KeyId: &lost})
 	must(t, "EnableKey", 0, err)
-	_, err = anew.kms(m, there).Encrypt(t.Context(), &kms.EncryptInput{KeyId: &lost, Plaintext: []byte("x")})
+	_, err = rebuilt.kms(m, there).Encrypt(t.Context(), &kms.EncryptInput{KeyId: &lost, Plaintext: []byte("x")})
 	must(t, "Encrypt", 0, err)
 }
 
@@ -119,7 +119,7 @@ func TestRotateRoot(t *testing.T) {
 // backups.
 func TestRotateRecovery(t *testing.T) {
 	t.Parallel()
-	f := found(t)
+	f := startOne(t)
 	m := f.members[0]
 	old, _ := f.backup(m, "old")
 	was := f.identity()
@@ -145,10 +145,10 @@ func TestRotateRecovery(t *testing.T) {
 	}
 }
 
-// TestLostSealIsMended gives a running node a new seal after its old one is lost.
-func TestLostSealIsMended(t *testing.T) {
+// TestLostSealIsReplaced gives a running node a new seal after its old one is lost.
+func TestLostSealIsReplaced(t *testing.T) {
 	t.Parallel()
-	f := found(t)
+	f := startOne(t)
 	m := f.members[0]
 	key, _ := create(t, f.kms(m))
 	must(t, "losing the key file", 0, os.Remove(m.seal))
@@ -161,7 +161,7 @@ func TestLostSealIsMended(t *testing.T) {
 	if r := m.run("seal", "change", "--to", "file:"+filepath.Join(m.data, "seal.key")); r.code == 0 {
 		t.Errorf("a key file in the data directory: got %+v", r)
 	}
-	must(t, "ending the node", 0, m.terminate())
+	must(t, "stopping the node", 0, m.terminate())
 	if r := m.run("seal", "change", "--to", "file:"+filepath.Join(m.dir, "keys", "newer.key")); r.code != 1 || !strings.Contains(r.stderr, "A running node does not need the old seal, but the request to it failed: ") {
 		t.Errorf("without a node that runs: got %+v", r)
 	}

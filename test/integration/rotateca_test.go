@@ -36,7 +36,7 @@ func (m *member) trusts(cert *x509.Certificate) bool {
 // rotation can connect both before and after.
 func TestRotateCA(t *testing.T) {
 	t.Parallel()
-	f := found(t)
+	f := startOne(t)
 	m := f.members[0]
 	f.ok(m.local("rotate-ca"))
 	both := m.bundle()
@@ -53,7 +53,7 @@ func TestRotateCA(t *testing.T) {
 		t.Error("the next API CA is in use before the operator has said so")
 	}
 	f.ok(m.local("rotate-ca", "--finish", "--yes"))
-	poll(t, unhurried, "a certificate of the next API CA", func() bool { return m.trusts(both[1]) })
+	poll(t, pollInterval, "a certificate of the next API CA", func() bool { return m.trusts(both[1]) })
 	if m.trusts(both[0]) {
 		t.Error("the old API CA is still in use")
 	}

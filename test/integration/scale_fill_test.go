@@ -31,16 +31,16 @@ type ledgerEntry struct {
 	blob []byte
 }
 
-// A largeCluster is a fleet with many keys, and what the test knows about them.
+// A largeCluster is a deployment with many keys, and what the test knows about them.
 type largeCluster struct {
-	*fleet
+	*deployment
 	keys   int // how many there are now
 	users  int // each has a grant on the first key of the ledger
 	ledger []ledgerEntry
 	month  string // in which the keys were created
 	// backup and clone are made by the first step that needs them.
 	backup *largeBackup
-	clone  *fleet
+	clone  *deployment
 }
 
 // fill creates the keys through the API, so that the audit log and the usage totals are large, too.
@@ -99,7 +99,8 @@ func (c *largeCluster) inParallel(what string, n int, work func(ctx context.Cont
 	must(c.t, what, 0, context.Cause(ctx))
 }
 
-// createUser retries while the node cannot serve. A conflict means that an earlier attempt succeeded.
+// createUser retries while the node cannot serve. A conflict means that an earlier attempt
+// succeeded.
 func (c *largeCluster) createUser(ctx context.Context, web *http.Client, m *member, name string) error {
 	x := kept.Exchange{
 		By:      kept.Credential{AccessKeyID: c.root.AccessKeyID, SecretAccessKey: c.root.SecretAccessKey},
@@ -107,7 +108,7 @@ func (c *largeCluster) createUser(ctx context.Context, web *http.Client, m *memb
 	}
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	for deadline := time.Now().Add(patience); ; <-tick.C {
+	for deadline := time.Now().Add(waitTimeout); ; <-tick.C {
 		status, answer, err := x.Ask(ctx, web, "https://"+m.api, time.Now())
 		switch {
 		case err != nil || status == http.StatusOK || status == http.StatusConflict:
@@ -136,7 +137,7 @@ func (c *largeCluster) addKey() ledgerEntry {
 }
 
 // wantKeys checks that a node lists so many keys and decrypts the ledger.
-func (f *fleet) wantKeys(m *member, keys int, ledger []ledgerEntry) {
+func (f *deployment) wantKeys(m *member, keys int, ledger []ledgerEntry) {
 	t := f.t
 	t.Helper()
 	client, listed := f.kms(m), 0

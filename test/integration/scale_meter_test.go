@@ -36,13 +36,13 @@ func (m *member) measured(what string, args ...string) result {
 	cpu := p.cmd.ProcessState.UserTime() + p.cmd.ProcessState.SystemTime()
 	t.Logf("%s: %.2f s, CPU %.2f s, peak %d MB", what, time.Since(began).Seconds(), cpu.Seconds(), peak)
 	if code != 0 {
-		t.Fatalf("%s ended with code %d:\n%s", what, code, p.tail())
+		t.Fatalf("%s exited with code %d:\n%s", what, code, p.tail())
 	}
 	return result{args, code, p.stdout.String(), p.stderr.String()}
 }
 
 // measureNodes runs work, and logs the CPU time and peak memory of each running node meanwhile.
-func (f *fleet) measureNodes(what string, work func()) {
+func (f *deployment) measureNodes(what string, work func()) {
 	f.t.Helper()
 	nodes, began := f.alive(), time.Now()
 	cpu, before, peak := make([]time.Duration, len(nodes)), make([]int, len(nodes)), make([]int, len(nodes))
@@ -72,7 +72,7 @@ func (m *member) measuredStart(what string) {
 	m.launch()
 	m.f.awaitLong(m.name+" to be ready", func() bool {
 		if !m.runs() {
-			t.Fatalf("%s ended before it was ready: %v\n%s", m.name, m.err, m.tail())
+			t.Fatalf("%s exited before it was ready: %v\n%s", m.name, m.err, m.tail())
 		}
 		return m.isReady()
 	})
@@ -80,9 +80,9 @@ func (m *member) measuredStart(what string) {
 }
 
 // awaitLong is poll for work that grows with the number of keys.
-func (f *fleet) awaitLong(what string, ok func() bool) {
+func (f *deployment) awaitLong(what string, ok func() bool) {
 	f.t.Helper()
-	tick := time.NewTicker(unhurried)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for deadline := time.Now().Add(scaleTimeout); !ok(); <-tick.C {
 		if time.Now().After(deadline) {
@@ -91,7 +91,8 @@ func (f *fleet) awaitLong(what string, ok func() bool) {
 	}
 }
 
-// sampleUntilStopped calls sample every 10 ms. stop returns after the last call, and may be repeated.
+// sampleUntilStopped calls sample every 10 ms. stop returns after the last call, and may be
+// repeated.
 func sampleUntilStopped(sample func()) (stop func()) {
 	done := make(chan struct{})
 	var sampling sync.WaitGroup
@@ -113,7 +114,7 @@ func sampleUntilStopped(sample func()) (stop func()) {
 	})
 }
 
-// procFile reads a file of proc(5). It is empty once the process has ended.
+// procFile reads a file of proc(5). It is empty once the process has exited.
 func (p *process) procFile(name string) string {
 	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/%s", p.cmd.Process.Pid, name))
 	return string(text)

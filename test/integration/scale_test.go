@@ -23,7 +23,7 @@ func TestScale(t *testing.T) {
 		t.Fatalf("KMSD_TEST_KEYS must be a number, at least %d", scaleSamples)
 	}
 	t.Setenv("GOGC", "") // the figures are those of kmsd's own setting
-	c := &largeCluster{fleet: foundThree(t, true)}
+	c := &largeCluster{deployment: startThree(t, true)}
 	c.measureNodes("the creation of "+strconv.Itoa(keys)+" keys", func() { c.fill(keys) })
 	for _, step := range []struct {
 		name string
@@ -122,7 +122,8 @@ func (c *largeCluster) explainWho() {
 	}
 }
 
-// reviewPolicies gives some keys a policy with a finding, and reviews the cluster and a backup of it.
+// reviewPolicies gives some keys a policy with a finding, and reviews the cluster and a backup of
+// it.
 func (c *largeCluster) reviewPolicies() {
 	policy := `{"Version":"2012-10-17","Statement":[` +
 		`{"Effect":"Allow","Principal":{"AWS":"` + c.root.AccountID + `"},"Action":"kms:*","Resource":"*"},` +
@@ -182,17 +183,17 @@ func (c *largeCluster) verifyBackup() {
 }
 
 // cloned returns a new cluster of one node, made from the backup. The node is stopped.
-func (c *largeCluster) cloned() *fleet {
+func (c *largeCluster) cloned() *deployment {
 	if c.clone != nil {
 		c.clone.t = c.t
 		return c.clone
 	}
 	b := c.backedUp()
-	clone := newFleet(c.ports) // it outlives the step
+	clone := newDeployment(c.ports) // it outlives the step
 	clone.t, clone.region, clone.root = c.t, c.region, c.root
 	c.ports.Cleanup(func() { clone.t = c.ports })
 	m := clone.newMember()
-	clone.founded(m.measured("init --from-backup", "init", "--json", "--from-backup", b.path, "--recovery-identity", c.identity()))
+	clone.readInit(m.measured("init --from-backup", "init", "--json", "--from-backup", b.path, "--recovery-identity", c.identity()))
 	m.measuredStart("the first start")
 	defer clone.end()
 	clone.wantKeys(m, b.keys, b.ledger)
@@ -290,7 +291,7 @@ func (c *largeCluster) recoverNode() {
 		m.crash()
 	}
 	m := c.members[0]
-	var made founding
+	var made initOutput
 	c.json(m.measured("recover", "recover", "--yes", "--json"), &made)
 	ca, err := os.ReadFile(made.APICAFile)
 	must(c.t, "reading the API CA", ca, err)

@@ -27,10 +27,10 @@ func (m *member) credential(name string, content []byte) {
 // a key file to such a key.
 func TestCredentialSeal(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
+	f := newDeployment(t)
 	first := f.newMember()
 	first.credential("kmsd-seal", []byte("0123456789abcdef0123456789ABCDEF"))
-	f.founded(first.run("init", "--json"))
+	f.readInit(first.run("init", "--json"))
 	first.launch()
 	first.awaitReady()
 	if _, err := os.Stat(first.seal); !os.IsNotExist(err) {
@@ -38,14 +38,14 @@ func TestCredentialSeal(t *testing.T) {
 	}
 
 	second := f.join(f.token())
-	must(t, "ending the second node", 0, second.terminate())
+	must(t, "stopping the second node", 0, second.terminate())
 	key, err := os.ReadFile(second.seal)
 	must(t, "reading its key file", 0, err)
 	must(t, "removing its key file", 0, os.Remove(second.seal))
 	second.credential("kmsd-seal", key)
 	second.launch()
 	second.awaitReady()
-	must(t, "ending the second node", 0, second.terminate())
+	must(t, "stopping the second node", 0, second.terminate())
 
 	second.env = second.env[:1]
 	r := second.run("server")
@@ -57,7 +57,7 @@ func TestCredentialSeal(t *testing.T) {
 // TestPassphraseSeal passes a node its passphrase through a pipe.
 func TestPassphraseSeal(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
+	f := newDeployment(t)
 	f.program = fastBinary // for scrypt
 	m := f.newMember()
 	pipe := filepath.Join(m.dir, "pipe")
@@ -67,45 +67,45 @@ func TestPassphraseSeal(t *testing.T) {
 	}
 	m.env = []string{"KMSD_SEAL=passphrase:" + pipe}
 	say("correct horse battery staple")
-	f.founded(m.run("init", "--json"))
+	f.readInit(m.run("init", "--json"))
 	say("correct horse battery staple")
 	m.launch()
 	m.awaitReady()
-	must(t, "ending the node", 0, m.terminate())
+	must(t, "stopping the node", 0, m.terminate())
 
 	say("wrong horse battery staple")
 	if r := m.run("server"); r.code != 1 || !strings.Contains(r.stderr, "wrong passphrase") || strings.Contains(r.stderr, "horse") {
 		t.Errorf("with another passphrase: got %+v", r)
 	}
 	m.launch()
-	poll(t, unhurried, "the node to wait for its passphrase", func() bool { return strings.Contains(m.stderr.String(), "opening the seal") })
-	must(t, "ending a node that waits for its passphrase", 0, m.terminate())
+	poll(t, pollInterval, "the node to wait for its passphrase", func() bool { return strings.Contains(m.stderr.String(), "opening the seal") })
+	must(t, "stopping a node that waits for its passphrase", 0, m.terminate())
 }
 
-// An opener is a cluster whose KMS key is the seal of other nodes. It can be stopped and restarted
+// A sealKMS is a cluster whose KMS key is the seal of other nodes. It can be stopped and restarted
 // at the same address.
-type opener struct {
+type sealKMS struct {
 	*cluster
 	t    *testing.T
 	args []string
 	key  string // its ARN
 }
 
-func newOpener(t *testing.T) *opener {
+func newSealKMS(t *testing.T) *sealKMS {
 	t.Helper()
-	k := &opener{t: t, args: []string{"--nodes", "1", "--listen", testport.Addr(t), "--data", filepath.Join(t.TempDir(), "data")}}
+	k := &sealKMS{t: t, args: []string{"--nodes", "1", "--listen", testport.Addr(t), "--data", filepath.Join(t.TempDir(), "data")}}
 	k.start()
 	_, k.key = create(t, k.client())
 	return k
 }
 
-func (k *opener) start() { k.cluster = startCluster(k.t, nil, k.args...) }
+func (k *sealKMS) start() { k.cluster = startCluster(k.t, nil, k.args...) }
 
-func (k *opener) client() *kms.Client { return k.kms(0, k.region) }
+func (k *sealKMS) client() *kms.Client { return k.kms(0, k.region) }
 
-// seals configures the member to use the opener's key as its seal. The member contacts only the
-// opener, even for credentials.
-func (k *opener) seals(m *member) {
+// seals configures the member to use the KMS cluster's key as its seal. The member contacts only the
+// KMS cluster, even for credentials.
+func (k *sealKMS) seals(m *member) {
 	m.env = []string{
 		"KMSD_SEAL=awskms:" + k.key, "AWS_ENDPOINT_URL_KMS=" + k.nodes[0].endpoint,
 		"AWS_ACCESS_KEY_ID=" + k.accessKey, "AWS_SECRET_ACCESS_KEY=" + k.secretKey,
@@ -117,9 +117,9 @@ func (k *opener) seals(m *member) {
 // service failed, with the reason why.
 func (m *member) waitsForSeal(times int, why string) {
 	m.f.t.Helper()
-	poll(m.f.t, unhurried, m.name+" to wait for its seal", func() bool {
+	poll(m.f.t, pollInterval, m.name+" to wait for its seal", func() bool {
 		if !m.runs() {
-			m.f.t.Fatalf("%s ended instead of waiting: %v\n%s", m.name, m.err, m.tail())
+			m.f.t.Fatalf("%s exited instead of waiting: %v\n%s", m.name, m.err, m.tail())
 		}
 		said := 0
 		for line := range strings.Lines(m.stderr.String()) {
@@ -135,11 +135,11 @@ func (m *member) waitsForSeal(times int, why string) {
 // that cluster is down or refuses, and then unseal automatically.
 func TestKMSSeal(t *testing.T) {
 	t.Parallel()
-	k := newOpener(t)
-	f := newFleet(t)
+	k := newSealKMS(t)
+	f := newDeployment(t)
 	first := f.newMember()
 	k.seals(first)
-	f.founded(first.run("init", "--json"))
+	f.readInit(first.run("init", "--json"))
 	first.launch()
 	first.awaitReady()
 
@@ -148,9 +148,9 @@ func TestKMSSeal(t *testing.T) {
 	f.ok(second.run("join", "--token", f.token(), first.cluster))
 	second.launch()
 	second.awaitReady()
-	must(t, "ending the second node", 0, second.terminate())
+	must(t, "stopping the second node", 0, second.terminate())
 
-	must(t, "ending the other cluster", 0, k.terminate())
+	must(t, "stopping the other cluster", 0, k.terminate())
 	second.launch()
 	second.waitsForSeal(2, "connection refused")
 	if conn, err := net.Dial("tcp", second.api); err == nil {
@@ -165,7 +165,7 @@ func TestKMSSeal(t *testing.T) {
 	if s := second.status(); !s.Ready {
 		t.Errorf("after its seal was opened, the node tells %+v", s)
 	}
-	must(t, "ending the second node", 0, second.terminate())
+	must(t, "stopping the second node", 0, second.terminate())
 
 	_, err := k.client().DisableKey(t.Context(), &kms.DisableKeyInput{KeyId: &k.key})
 	must(t, "disabling the seal's key", 0, err)
@@ -174,7 +174,7 @@ func TestKMSSeal(t *testing.T) {
 	}
 	second.launch()
 	second.waitsForSeal(1, "DisabledException")
-	must(t, "ending a node that waits", 0, second.terminate())
+	must(t, "stopping a node that waits", 0, second.terminate())
 	_, err = k.client().EnableKey(t.Context(), &kms.EnableKeyInput{KeyId: &k.key})
 	must(t, "enabling the seal's key", 0, err)
 	second.launch()
@@ -182,22 +182,22 @@ func TestKMSSeal(t *testing.T) {
 
 	_, k.key = create(t, k.client())
 	k.seals(first)
-	must(t, "ending the first node", 0, first.terminate())
+	must(t, "stopping the first node", 0, first.terminate())
 	if r := first.run("server"); r.code != 1 || !strings.Contains(r.stderr, "another KMS key") {
 		t.Errorf("with another key: got %+v", r)
 	}
 }
 
-// profile is the opener's part of a configuration file of AWS's tools.
-func (k *opener) profile(name, settings string) string {
+// profile is the KMS cluster's part of a configuration file of AWS's tools.
+func (k *sealKMS) profile(name, settings string) string {
 	return fmt.Sprintf("[profile %s]\naws_access_key_id = %s\naws_secret_access_key = %s\n%s\n", name, k.accessKey, k.secretKey, settings)
 }
 
-// TestTwoKMSSeals makes a node with two seals, at two endpoints and with two credentials.
+// TestTwoKMSSeals creates a node with two seals, at two endpoints and with two credentials.
 func TestTwoKMSSeals(t *testing.T) {
 	t.Parallel()
-	one, two := newOpener(t), newOpener(t)
-	f := newFleet(t)
+	one, two := newSealKMS(t), newSealKMS(t)
+	f := newDeployment(t)
 	m := f.newMember()
 	file := filepath.Join(m.dir, "aws.conf")
 	must(t, "writing the profiles", 0, os.WriteFile(file, []byte(one.profile("one", "endpoint_url = "+one.nodes[0].endpoint)+
@@ -207,18 +207,18 @@ func TestTwoKMSSeals(t *testing.T) {
 		"AWS_CONFIG_FILE=" + file, "AWS_SHARED_CREDENTIALS_FILE=/dev/null", "AWS_EC2_METADATA_DISABLED=true",
 		"HTTPS_PROXY=http://" + testport.Addr(t), // nothing leaves the machine, whatever the profiles say
 	}
-	f.founded(m.run("init", "--json")) // which asks both
-	must(t, "ending the first cluster", 0, one.terminate())
+	f.readInit(m.run("init", "--json")) // which asks both
+	must(t, "stopping the first cluster", 0, one.terminate())
 	m.launch()
 	m.awaitReady()
 	if !strings.Contains(m.stderr.String(), "a seal does not open this node, another does") {
-		t.Errorf("with the first seal away, the node says\n%s", m.tail())
+		t.Errorf("with the first seal unreachable, the node says\n%s", m.tail())
 	}
 }
 
 // set overrides the seals in the member's configuration file, and gives it the settings to call the
-// opener.
-func (m *member) set(k *opener, seals ...string) {
+// KMS cluster.
+func (m *member) set(k *sealKMS, seals ...string) {
 	k.seals(m)
 	m.env = append(m.env[1:], seals...)
 }
@@ -227,8 +227,8 @@ func (m *member) set(k *opener, seals ...string) {
 // file. The old seal works until the new ones have unsealed the node.
 func TestSealChange(t *testing.T) {
 	t.Parallel()
-	k := newOpener(t)
-	f := found(t)
+	k := newSealKMS(t)
+	f := startOne(t)
 	m := f.members[0]
 	spare := filepath.Join(m.dir, "keys", "spare.key")
 	m.set(k)
@@ -239,7 +239,7 @@ func TestSealChange(t *testing.T) {
 	}
 	restart := func() {
 		t.Helper()
-		must(t, "ending the node", 0, m.terminate())
+		must(t, "stopping the node", 0, m.terminate())
 		m.launch()
 		m.awaitReady()
 	}
@@ -250,20 +250,20 @@ func TestSealChange(t *testing.T) {
 		}
 	}
 
-	must(t, "ending the other cluster", 0, k.terminate())
+	must(t, "stopping the other cluster", 0, k.terminate())
 	m.set(k, "KMSD_SEAL=awskms:"+k.key, "KMSD_SEAL_SPARE=file:"+spare)
 	restart()
 	if !strings.Contains(m.stderr.String(), "a seal does not open this node, another does") {
-		t.Errorf("with the first seal away, the node says\n%s", m.tail())
+		t.Errorf("with the first seal unreachable, the node says\n%s", m.tail())
 	}
 	if r := m.local("status"); !strings.Contains(r.stdout, "its awskms seal did not open it") {
-		t.Errorf("with the first seal away, the status is\n%s", r.stdout)
+		t.Errorf("with the first seal unreachable, the status is\n%s", r.stdout)
 	}
 	k.start()
 	m.set(k, "KMSD_SEAL=awskms:"+k.key)
 	restart()
 
-	must(t, "ending the node", 0, m.terminate())
+	must(t, "stopping the node", 0, m.terminate())
 	m.set(k)
 	if r := m.run("server"); r.code != 1 || !strings.Contains(r.stderr, "configure the key that it was sealed with") {
 		t.Errorf("with the old seal: got %+v", r)

@@ -51,13 +51,13 @@ func softToken(t *testing.T) (tokens, pin, env string) {
 func TestModuleSeal(t *testing.T) {
 	t.Parallel()
 	tokens, pin, soft := softToken(t)
-	f := newFleet(t)
+	f := newDeployment(t)
 	m := f.newMember()
 	m.env = []string{"KMSD_SEAL=pkcs11:token=node;object=seal?module-path=" + softHSM + "&pin-source=file:" + pin, soft}
-	f.founded(m.run("init", "--json"))
+	f.readInit(m.run("init", "--json"))
 	m.launch()
 	m.awaitReady()
-	must(t, "ending the node", 0, m.terminate())
+	must(t, "stopping the node", 0, m.terminate())
 
 	must(t, "taking the module away", 0, os.Rename(tokens, tokens+".away"))
 	m.launch()
@@ -71,7 +71,7 @@ func TestModuleSeal(t *testing.T) {
 func TestWrongPINSurvivesRestarts(t *testing.T) {
 	t.Parallel()
 	_, pin, soft := softToken(t)
-	f := newFleet(t)
+	f := newDeployment(t)
 	m := f.newMember()
 	shim, rejected, stores := filepath.Join(m.dir, "shim.so"), filepath.Join(m.dir, "rejected"), filepath.Join(m.dir, "modules.yaml")
 	moduleTool(t, soft, "gcc", "-shared", "-fPIC", `-DSOFTHSM="`+softHSM+`"`, "-o", shim, "../../crypto/seal/pkcs11/testdata/shim.c", "-ldl")
@@ -80,7 +80,7 @@ func TestWrongPINSurvivesRestarts(t *testing.T) {
 		"\n  account: '123456789012'\n  password: the-password\n"), 0o600))
 	m.env = []string{"KMSD_SEAL=pkcs11:token=node;object=seal" + query, "KMSD_HSM_CLUSTERS=" + stores, "SHIM_REJECTED=" + rejected, soft}
 	f.ok(m.run("config", "check"))
-	f.founded(m.run("init", "--json"))
+	f.readInit(m.run("init", "--json"))
 
 	must(t, "writing a wrong PIN", 0, os.WriteFile(pin, []byte("654321\n"), 0o600))
 	for _, want := range []string{"CKR_PIN_INCORRECT", "not be tried again"} {
@@ -89,7 +89,7 @@ func TestWrongPINSurvivesRestarts(t *testing.T) {
 		}
 		m.launch()
 		m.waitsForSeal(1, "not be tried again")
-		must(t, "ending the node", 0, m.terminate())
+		must(t, "stopping the node", 0, m.terminate())
 	}
 	if got, _ := os.ReadFile(rejected); len(got) != 1 {
 		t.Errorf("the token has rejected %d PINs, want 1", len(got))
@@ -109,9 +109,9 @@ func TestWrongPINSurvivesRestarts(t *testing.T) {
 func TestModuleStore(t *testing.T) {
 	t.Parallel()
 	_, pin, soft := softToken(t)
-	f, ctx := newFleet(t), t.Context()
+	f, ctx := newDeployment(t), t.Context()
 	first, second := f.newMember(), f.newMember()
-	f.founded(first.run("init", "--json"))
+	f.readInit(first.run("init", "--json"))
 	file := filepath.Join(f.dir, "modules.yaml")
 	must(t, "naming the module", 0, os.WriteFile(file, []byte("cluster-payments234:\n  token: pkcs11:token=node?module-path="+softHSM+"&pin-source=file:"+pin+
 		"\n  account: '"+f.root.AccountID+"'\n  password: the-password\n"), 0o600))
@@ -154,12 +154,12 @@ func TestModuleStore(t *testing.T) {
 	if _, err := b.Decrypt(ctx, blob); code(err) != "KMSInvalidStateException" {
 		t.Errorf("without the module's key: got %v", err)
 	}
-	must(t, "ending a node", 0, second.terminate())
+	must(t, "stopping a node", 0, second.terminate())
 }
 
 func succeeds[In, Out any](t *testing.T, call func(context.Context, *In, ...func(*kms.Options)) (*Out, error), in *In) (out *Out) {
 	t.Helper()
-	poll(t, unhurried, "a call to succeed", func() bool {
+	poll(t, pollInterval, "a call to succeed", func() bool {
 		var err error
 		if out, err = call(t.Context(), in); err != nil {
 			t.Log(err)

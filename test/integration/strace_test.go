@@ -65,7 +65,7 @@ func countWrites(t *testing.T) bool {
 	for _, w := range wrong {
 		t.Error(w)
 	}
-	enough := 0
+	keysPerSnapshot := 0
 	for i := range c.nodes {
 		n := before[i] - first[i]
 		t.Logf("node %d: %d syncs", i, n)
@@ -73,10 +73,10 @@ func countWrites(t *testing.T) bool {
 			t.Errorf("the leader, node %d, synced its log %d times for %d writes", i, n, serial)
 		}
 		if i != lead && n >= serial {
-			enough++
+			keysPerSnapshot++
 		}
 	}
-	if enough == 0 {
+	if keysPerSnapshot == 0 {
 		t.Errorf("no follower has synced its log %d times for as many writes", serial)
 	}
 	return true

@@ -56,25 +56,25 @@ func outcomeOf(err error) outcome {
 // writes are recorded.
 type traffic struct {
 	t       *testing.T
-	f       *fleet
+	f       *deployment
 	stop    context.CancelFunc
 	wg      sync.WaitGroup
 	clients atomic.Pointer[[]*kms.Client]
 	writes  atomic.Int64 // acknowledged
-	uses    atomic.Int64 // right answers to reads
-	again   atomic.Int64 // retryable refusals and lost answers
+	uses    atomic.Int64 // correct responses to reads
+	again   atomic.Int64 // retryable refusals and lost responses
 	// burstUntil is the number of acknowledged writes up to which the callers do not pause.
 	burstUntil atomic.Int64
 	callers    []*caller
 }
 
-// callersPerTraffic is the number of concurrent calls. callTime is the timeout for a call, which is
-// needed because a suspended process never responds. breath is the pause after a call without a
-// response.
+// callersPerTraffic is the number of concurrent calls. callTimeout is the timeout for a call, which
+// is needed because a suspended process never responds. retryPause is the pause after a call
+// without a response.
 const (
 	callersPerTraffic = 4
-	callTime          = 12 * time.Second
-	breath            = 20 * time.Millisecond
+	callTimeout       = 12 * time.Second
+	retryPause        = 20 * time.Millisecond
 )
 
 // The callers run at full speed while a test waits for them, and for burstWrites more writes, so
@@ -86,8 +86,8 @@ const (
 	idlePause   = 200 * time.Millisecond
 )
 
-// startTraffic begins at the living members.
-func (f *fleet) startTraffic() *traffic {
+// startTraffic begins at the running members.
+func (f *deployment) startTraffic() *traffic {
 	ctx, cancel := context.WithCancel(context.Background())
 	tr := &traffic{t: f.t, f: f, stop: cancel}
 	tr.use(f.alive()...)
@@ -147,7 +147,7 @@ type caller struct {
 	requests []string          // ids of acknowledged writes
 	named    int               // aliases that were tried
 	lost     int               // CreateKeys of unknown outcome
-	told     int64             // how many calls of all callers had no answer
+	told     int64             // how many calls of all callers had no response
 }
 
 func (c *caller) run(ctx context.Context) {
@@ -158,7 +158,7 @@ func (c *caller) run(ctx context.Context) {
 		}
 		clients := *c.traffic.clients.Load()
 		client := clients[c.rand.IntN(len(clients))]
-		call, cancel := context.WithTimeout(context.Background(), callTime) // a call that was begun ends
+		call, cancel := context.WithTimeout(context.Background(), callTimeout) // a call that was begun ends
 		switch dice := c.rand.IntN(20); {
 		case len(c.keys) == 0 || dice < 3:
 			c.create(call, client)
@@ -181,7 +181,7 @@ func (c *caller) pause() time.Duration {
 	}
 	if again := tr.again.Load(); again > c.told {
 		c.told = again
-		return breath
+		return retryPause
 	}
 	return 0
 }
@@ -369,12 +369,12 @@ func (tr *traffic) everything(client *kms.Client) (keys []string, aliases map[st
 	return keys, aliases
 }
 
-// checkDigests waits until all living members have applied the same entries, and
+// checkDigests waits until all running members have applied the same entries, and
 // compares the digests of their states.
-func (f *fleet) checkDigests() {
+func (f *deployment) checkDigests() {
 	f.t.Helper()
 	var all []status
-	poll(f.t, unhurried, "equal indexes", func() bool {
+	poll(f.t, pollInterval, "equal indexes", func() bool {
 		all = nil
 		for _, m := range f.alive() {
 			s, ok := m.tryStatus()

@@ -28,7 +28,7 @@ func TestUpgrade(t *testing.T) {
 // node upgraded, both versions take a turn as leader. No acknowledged write is lost, and the states
 // match. rotatesRoot says whether the previous program can rotate the root key.
 func upgradeFrom(t *testing.T, previous string, rotatesRoot bool) {
-	f := foundWith(t, previous)
+	f := startOneWith(t, previous)
 	f.joinTwo()
 	f.awaitVoters(3)
 	elsewhere := newRegion() // the traffic needs its own Region
@@ -100,11 +100,11 @@ func (m *member) rotateAmongPrevious(supported bool) {
 func (m *member) refusesDowngrade() {
 	t := m.f.t
 	t.Helper()
-	poll(t, unhurried, "the new release's cluster version", m.versions)
-	must(t, "ending "+m.name, 0, m.terminate())
+	poll(t, pollInterval, "the new release's cluster version", m.versions)
+	must(t, "stopping "+m.name, 0, m.terminate())
 	m.program = m.f.program
 	m.launch()
-	m.endsWith(codeUndecodable)
+	m.exitsWith(codeUndecodable)
 	m.program = binary
 	m.launch()
 	m.awaitReady()
@@ -113,7 +113,7 @@ func (m *member) refusesDowngrade() {
 // awaitOthers waits until a member's status lists want members that run another release.
 func (m *member) awaitOthers(want int) {
 	m.f.t.Helper()
-	poll(m.f.t, unhurried, fmt.Sprint(want, " members with another release"), func() bool {
+	poll(m.f.t, pollInterval, fmt.Sprint(want, " members with another release"), func() bool {
 		return strings.Count(m.local("status").stdout, "\nOther release") == want
 	})
 }
@@ -124,11 +124,11 @@ func (m *member) versions() bool {
 	return m.askSocket("/v1/status", &s) && s.ClusterVersion == s.SupportedClusterVersion
 }
 
-// replace ends the node as an operator does and starts it again, with a build that may be
+// replace stops the node as an operator does and starts it again, with a build that may be
 // another one.
 func (m *member) replace(program string) {
 	m.f.t.Helper()
-	must(m.f.t, "ending "+m.name, 0, m.terminate())
+	must(m.f.t, "stopping "+m.name, 0, m.terminate())
 	m.program = program
 	m.launch()
 	m.awaitReady()

@@ -22,16 +22,16 @@ type volumeStatus struct {
 	}
 }
 
-// TestFullSoon gives a node a history of shrinking free space that predicts a full disk in about
-// ten days.
-func TestFullSoon(t *testing.T) {
+// TestFullDiskForecast gives a node a history of shrinking free space that predicts a full disk in
+// about ten days.
+func TestFullDiskForecast(t *testing.T) {
 	t.Parallel()
-	f := found(t)
+	f := startOne(t)
 	m := f.members[0]
 	var before volumeStatus
 	f.json(m.readyStatus("--json"), &before)
 	if len(before.Volumes) != 1 || fmt.Sprint(before.Volumes[0].Holds) != "[data audit]" || before.Volumes[0].SizeBytes == 0 || !before.Volumes[0].Full.IsZero() {
-		t.Fatalf("status says %+v, want one volume, of which nothing is foretold", before)
+		t.Fatalf("status says %+v, want one volume, without a forecast", before)
 	}
 	if got := m.metric("kmsd_volume_full_in_seconds"); got["audit"] != "+Inf" || got["data"] != "+Inf" {
 		t.Errorf("the volumes are full in %v seconds", got)

@@ -20,7 +20,7 @@ import (
 // secrets.
 func TestThreeNodes(t *testing.T) {
 	t.Parallel()
-	f := found(t)
+	f := startOne(t)
 	first := f.members[0]
 	token := f.token("--uses", "2", "--ttl", "10m", "--cidr", "127.0.0.0/8")
 	secrets := []canary.Canary{
@@ -51,7 +51,7 @@ func TestThreeNodes(t *testing.T) {
 }
 
 // checkMembers checks what the commands say about the members.
-func (f *fleet) checkMembers() {
+func (f *deployment) checkMembers() {
 	f.t.Helper()
 	for _, m := range f.members {
 		var out struct{ Members []listed }
@@ -80,7 +80,7 @@ func (f *fleet) checkMembers() {
 }
 
 // checkCA checks that a joined node prints the API's CA certificate.
-func (f *fleet) checkCA() {
+func (f *deployment) checkCA() {
 	f.t.Helper()
 	want, err := os.ReadFile(f.root.APICAFile)
 	must(f.t, "reading the API CA", 0, err)
@@ -92,9 +92,9 @@ func (f *fleet) checkCA() {
 	}
 }
 
-// everywhere creates a key through each living member and uses it at once through
+// everywhere creates a key through each running member and uses it at once through
 // all of them. It returns the secrets that went over the wire.
-func (f *fleet) everywhere(when string) []canary.Canary {
+func (f *deployment) everywhere(when string) []canary.Canary {
 	f.t.Helper()
 	var secrets []canary.Canary
 	clients := f.everyKMS(f.alive())
@@ -121,7 +121,7 @@ func (f *fleet) everywhere(when string) []canary.Canary {
 }
 
 // checkFiles searches everything that the nodes have written.
-func (f *fleet) checkFiles(secrets []canary.Canary) {
+func (f *deployment) checkFiles(secrets []canary.Canary) {
 	f.t.Helper()
 	for _, m := range f.members {
 		key, err := os.ReadFile(m.seal)
@@ -147,7 +147,7 @@ func (f *fleet) checkFiles(secrets []canary.Canary) {
 // all nodes at once, which requires the operator to give them one peer's address.
 func TestOtherAddresses(t *testing.T) {
 	t.Parallel()
-	f := foundThree(t, false)
+	f := startThree(t, false)
 	f.everywhere("before")
 	leader := f.leader()
 	for _, m := range append(f.followers(leader)[:1], leader) {
@@ -155,7 +155,7 @@ func TestOtherAddresses(t *testing.T) {
 		m.move()
 		m.launch()
 		m.awaitReady()
-		poll(t, unhurried, "all to be ready again", func() bool { return f.healthy() == len(f.members) })
+		poll(t, pollInterval, "all to be ready again", func() bool { return f.healthy() == len(f.members) })
 		for _, other := range f.members {
 			other.awaitReady()
 		}
@@ -174,7 +174,7 @@ func TestOtherAddresses(t *testing.T) {
 	for _, m := range f.members {
 		m.awaitReady()
 	}
-	poll(t, unhurried, "all to be known at their addresses", func() bool {
+	poll(t, pollInterval, "all to be known at their addresses", func() bool {
 		known := 0
 		for _, l := range f.list() {
 			if slices.ContainsFunc(f.members, func(m *member) bool { return m.id == l.MemberID && m.cluster == l.Address && l.Healthy }) {
@@ -188,7 +188,7 @@ func TestOtherAddresses(t *testing.T) {
 	f.checkDigests()
 }
 
-func (f *fleet) healthy() int {
+func (f *deployment) healthy() int {
 	n := 0
 	for _, m := range f.list() {
 		if m.Healthy {
@@ -202,7 +202,7 @@ func (f *fleet) healthy() int {
 // is immediately invalid on every node.
 func TestRootCredentialReset(t *testing.T) {
 	t.Parallel()
-	f := found(t)
+	f := startOne(t)
 	f.join(f.token())
 	id, _ := create(t, f.kms(f.members[0]))
 	old := f.root

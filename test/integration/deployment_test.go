@@ -19,22 +19,22 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 )
 
-// A fleet is a cluster of "kmsd server" processes as operators run them: each has
+// A deployment is a cluster of "kmsd server" processes as operators run them: each has
 // its configuration file, its data directory, its seal outside of it, and ports of
 // its own on loopback; the API speaks TLS under the cluster's own CA.
-type fleet struct {
+type deployment struct {
 	t       *testing.T
 	ports   *testing.T // the members' ports are released when it ends
 	dir     string
-	root    founding
+	root    initOutput
 	region  string
 	program string         // the binary for new members
 	trusted *x509.CertPool // the API CA
 	members []*member      // including former ones, in order of creation
 }
 
-// A founding is what "kmsd init --json" prints.
-type founding struct {
+// An initOutput is what "kmsd init --json" prints.
+type initOutput struct {
 	ClusterID        string `json:"clusterId"`
 	NodeID           string `json:"nodeId"`
 	AccountID        string `json:"accountId"`
@@ -44,34 +44,34 @@ type founding struct {
 	RecoveryIdentity string `json:"recoveryIdentity"`
 }
 
-// found makes a cluster and starts its first node.
-func found(t *testing.T) *fleet {
+// startOne creates a cluster and starts its first node.
+func startOne(t *testing.T) *deployment {
 	t.Helper()
-	return foundWith(t, binary)
+	return startOneWith(t, binary)
 }
 
-// foundWith is found for another build.
-func foundWith(t *testing.T, program string) *fleet {
+// startOneWith is startOne for another build.
+func startOneWith(t *testing.T, program string) *deployment {
 	t.Helper()
-	f := newFleet(t)
+	f := newDeployment(t)
 	f.program = program
 	first := f.newMember()
-	f.founded(first.run("init", "--json"))
+	f.readInit(first.run("init", "--json"))
 	first.launch()
 	first.awaitReady()
 	return f
 }
 
-// newFleet returns a fleet without members.
-func newFleet(t *testing.T) *fleet {
+// newDeployment returns a deployment without members.
+func newDeployment(t *testing.T) *deployment {
 	t.Helper()
-	f := &fleet{t: t, ports: t, dir: t.TempDir(), region: newRegion(), program: binary, trusted: x509.NewCertPool()}
+	f := &deployment{t: t, ports: t, dir: t.TempDir(), region: newRegion(), program: binary, trusted: x509.NewCertPool()}
 	t.Cleanup(f.end)
 	return f
 }
 
-// founded reads the output of init for the first member.
-func (f *fleet) founded(r result) {
+// readInit reads the output of init for the first member.
+func (f *deployment) readInit(r result) {
 	f.t.Helper()
 	f.json(r, &f.root)
 	ca, err := os.ReadFile(f.root.APICAFile)
@@ -82,11 +82,11 @@ func (f *fleet) founded(r result) {
 	f.members[0].id = f.root.NodeID
 }
 
-// foundThree makes a cluster of three nodes. With votes it waits until all of them
+// startThree creates a cluster of three nodes. With votes it waits until all of them
 // vote, which takes ten seconds.
-func foundThree(t *testing.T, votes bool) *fleet {
+func startThree(t *testing.T, votes bool) *deployment {
 	t.Helper()
-	f := found(t)
+	f := startOne(t)
 	f.joinTwo()
 	if votes {
 		f.awaitVoters(3)
@@ -95,13 +95,13 @@ func foundThree(t *testing.T, votes bool) *fleet {
 }
 
 // awaitVoters waits until n members vote. A promotion takes ten seconds, so it polls slowly.
-func (f *fleet) awaitVoters(n int) {
+func (f *deployment) awaitVoters(n int) {
 	f.t.Helper()
-	poll(f.t, 5*unhurried, fmt.Sprint(n, " voters"), func() bool { return f.voters() == n })
+	poll(f.t, 5*pollInterval, fmt.Sprint(n, " voters"), func() bool { return f.voters() == n })
 }
 
 // joinTwo adds two nodes to the first.
-func (f *fleet) joinTwo() {
+func (f *deployment) joinTwo() {
 	f.t.Helper()
 	token := f.token("--uses", "2")
 	for range 2 {
@@ -109,8 +109,8 @@ func (f *fleet) joinTwo() {
 	}
 }
 
-// join makes a node, lets it join with a token and starts it.
-func (f *fleet) join(token string) *member {
+// join creates a node, lets it join with a token and starts it.
+func (f *deployment) join(token string) *member {
 	f.t.Helper()
 	m := f.newMember()
 	f.ok(m.run("join", "--token", token, f.alive()[0].cluster))
@@ -120,8 +120,8 @@ func (f *fleet) join(token string) *member {
 	return m
 }
 
-// token makes a join token.
-func (f *fleet) token(args ...string) string {
+// token creates a join token.
+func (f *deployment) token(args ...string) string {
 	f.t.Helper()
 	var made struct{ Token string }
 	f.json(f.alive()[0].admin(append([]string{"token", "create", "--json"}, args...)...), &made)
@@ -129,7 +129,7 @@ func (f *fleet) token(args ...string) string {
 }
 
 // alive returns the members that run.
-func (f *fleet) alive() []*member {
+func (f *deployment) alive() []*member {
 	var out []*member
 	for _, m := range f.members {
 		if m.runs() {
@@ -145,8 +145,8 @@ type listed struct {
 	Healthy                                   bool
 }
 
-// list returns the members that the first living node lists; nil while it cannot.
-func (f *fleet) list() []listed {
+// list returns the members that the first running node lists; nil while it cannot.
+func (f *deployment) list() []listed {
 	var out struct{ Members []listed }
 	if !f.alive()[0].askSocket("/v1/members", &out) {
 		return nil
@@ -155,14 +155,14 @@ func (f *fleet) list() []listed {
 }
 
 // memberCount returns the number of members that the first running node lists, once it responds.
-func (f *fleet) memberCount() int {
+func (f *deployment) memberCount() int {
 	f.t.Helper()
 	var out struct{ Members []listed }
 	f.alive()[0].mustAsk("/v1/members", &out)
 	return len(out.Members)
 }
 
-func (f *fleet) voters() int {
+func (f *deployment) voters() int {
 	n := 0
 	for _, m := range f.list() {
 		if m.Role == "leader" || m.Role == "voter" {
@@ -173,10 +173,10 @@ func (f *fleet) voters() int {
 }
 
 // leader waits until all running members agree on a running leader, and returns it.
-func (f *fleet) leader() *member {
+func (f *deployment) leader() *member {
 	f.t.Helper()
 	var found *member
-	poll(f.t, unhurried, "a leader", func() bool {
+	poll(f.t, pollInterval, "a leader", func() bool {
 		alive := f.alive()
 		var id string
 		for i, m := range alive {
@@ -195,13 +195,13 @@ func (f *fleet) leader() *member {
 	return found
 }
 
-// followers returns the living members but one.
-func (f *fleet) followers(leader *member) []*member {
+// followers returns the running members except the leader.
+func (f *deployment) followers(leader *member) []*member {
 	return slices.DeleteFunc(f.alive(), func(m *member) bool { return m == leader })
 }
 
 // end stops all running members.
-func (f *fleet) end() {
+func (f *deployment) end() {
 	for _, m := range f.alive() {
 		if err := m.terminate(); err != nil {
 			f.t.Errorf("%s: %v", m.name, err)
@@ -217,15 +217,15 @@ func (f *fleet) end() {
 }
 
 // ok fails the test if a command did not end with code 0.
-func (f *fleet) ok(r result) {
+func (f *deployment) ok(r result) {
 	f.t.Helper()
 	if r.code != 0 {
-		f.t.Fatalf("kmsd %q ended with code %d: %s", r.args, r.code, r.stderr)
+		f.t.Fatalf("kmsd %q exited with code %d: %s", r.args, r.code, r.stderr)
 	}
 }
 
 // json reads what a command has printed.
-func (f *fleet) json(r result, into any) {
+func (f *deployment) json(r result, into any) {
 	f.t.Helper()
 	f.ok(r)
 	if err := json.Unmarshal([]byte(r.stdout), into); err != nil {
@@ -233,15 +233,15 @@ func (f *fleet) json(r result, into any) {
 	}
 }
 
-// tls is how clients of the fleet speak TLS.
-func (f *fleet) tls() *tls.Config {
+// tls is how clients of the deployment speak TLS.
+func (f *deployment) tls() *tls.Config {
 	return &tls.Config{RootCAs: f.trusted, MinVersion: tls.VersionTLS12}
 }
 
 // kms returns a client of a member.
-func (f *fleet) kms(m *member, adapt ...func(*kms.Options)) *kms.Client {
+func (f *deployment) kms(m *member, adapt ...func(*kms.Options)) *kms.Client {
 	return kms.New(kms.Options{
-		BaseEndpoint: aws.String("https://" + m.api), Region: f.region, Retryer: patient(),
+		BaseEndpoint: aws.String("https://" + m.api), Region: f.region, Retryer: newRetryer(),
 		Credentials: credentials.NewStaticCredentialsProvider(f.root.AccessKeyID, f.root.SecretAccessKey, ""),
 		HTTPClient: awshttp.NewBuildableClient().WithTransportOptions(func(tr *http.Transport) {
 			tr.TLSClientConfig = f.tls()
@@ -250,7 +250,7 @@ func (f *fleet) kms(m *member, adapt ...func(*kms.Options)) *kms.Client {
 	}, adapt...)
 }
 
-func (f *fleet) everyKMS(members []*member, adapt ...func(*kms.Options)) []*kms.Client {
+func (f *deployment) everyKMS(members []*member, adapt ...func(*kms.Options)) []*kms.Client {
 	var out []*kms.Client
 	for _, m := range members {
 		out = append(out, f.kms(m, adapt...))
@@ -265,11 +265,11 @@ type result struct {
 	stdout, stderr string
 }
 
-// unhurried is the interval for polling a process.
-const unhurried = 100 * time.Millisecond
+// pollInterval is the interval for polling a process.
+const pollInterval = 100 * time.Millisecond
 
-// commandTime is the timeout for such a command. It is longer than the command's own timeout.
-const commandTime = 2 * time.Minute
+// commandTimeout is the timeout for such a command. It is longer than the command's own timeout.
+const commandTimeout = 2 * time.Minute
 
 // runCommand runs the program to completion. Like an operator, it retries while the machine is too
 // busy for any node to serve.
@@ -281,7 +281,7 @@ func runCommand(t *testing.T, env []string, args ...string) result {
 // runProgram is runCommand for another build.
 func runProgram(t *testing.T, program string, env []string, args ...string) (r result) {
 	t.Helper()
-	poll(t, unhurried, strings.Join(args, " "), func() bool {
+	poll(t, pollInterval, strings.Join(args, " "), func() bool {
 		r = runOnce(t, program, env, args...)
 		return !strings.Contains(r.stderr, "ServiceUnavailableException") && !strings.Contains(r.stderr, "KMSInternalException")
 	})
@@ -304,7 +304,7 @@ func runOnce(t *testing.T, program string, env []string, args ...string) result 
 	if err := p.start(); err != nil {
 		t.Fatal(err)
 	}
-	code, err := p.wait(commandTime)
+	code, err := p.wait(commandTimeout)
 	if err != nil {
 		p.kill()
 		t.Fatalf("kmsd %q: %v\n%s", args, err, p.tail())
@@ -316,7 +316,7 @@ func runOnce(t *testing.T, program string, env []string, args ...string) result 
 }
 
 // newMember prepares a node: its files are written, its ports chosen.
-func (f *fleet) newMember() *member {
+func (f *deployment) newMember() *member {
 	f.t.Helper()
 	name := fmt.Sprint("n", len(f.members)+1)
 	dir := filepath.Join(f.dir, name)

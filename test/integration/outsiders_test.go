@@ -19,11 +19,11 @@ import (
 // member is added, and a valid token still works.
 func TestJoinRefused(t *testing.T) {
 	t.Parallel()
-	f, other := found(t), found(t)
+	f, other := startOne(t), startOne(t)
 	first := f.members[0]
 	good, foreign := strings.Split(f.token(), "."), strings.Split(other.token(), ".")
 	if len(good) != 4 || len(foreign) != 4 {
-		t.Fatal("a token has not four parts")
+		t.Fatal("a token does not have four parts")
 	}
 	second := strings.Split(f.token(), ".")
 	used := f.token()
@@ -49,7 +49,7 @@ func TestJoinRefused(t *testing.T) {
 }
 
 // expiredToken creates a token and waits until it has expired.
-func (f *fleet) expiredToken() string {
+func (f *deployment) expiredToken() string {
 	f.t.Helper()
 	var made struct {
 		Token   string
@@ -61,7 +61,7 @@ func (f *fleet) expiredToken() string {
 }
 
 // refuses checks that a join is refused.
-func (f *fleet) refuses(t *testing.T, name, token, addr, text string) {
+func (f *deployment) refuses(t *testing.T, name, token, addr, text string) {
 	t.Helper()
 	dir := t.TempDir()
 	args := []string{"--data", filepath.Join(dir, "data"), "--seal", "file:" + filepath.Join(dir, "seal.key"), "--seal-on-same-disk",
@@ -82,36 +82,36 @@ func (f *fleet) refuses(t *testing.T, name, token, addr, text string) {
 // accepts the other.
 func TestTwoClusters(t *testing.T) {
 	t.Parallel()
-	f, other := found(t), found(t)
+	f, other := startOne(t), startOne(t)
 	second := f.join(f.token())
-	first, stranger := f.members[0], other.members[0]
+	first, outsider := f.members[0], other.members[0]
 	id, _ := create(t, f.kms(first))
 	must(t, "stopping a member", 0, second.terminate())
-	must(t, "stopping the stranger", 0, stranger.terminate())
-	stranger.cluster, second.cluster = second.cluster, stranger.cluster
-	stranger.configure()
-	stranger.launch()
-	stranger.awaitReady()
-	poll(t, unhurried, "the two to meet", func() bool {
-		return strings.Contains(stranger.stderr.String(), "connection to the cluster port refused")
+	must(t, "stopping the other cluster's node", 0, outsider.terminate())
+	outsider.cluster, second.cluster = second.cluster, outsider.cluster
+	outsider.configure()
+	outsider.launch()
+	outsider.awaitReady()
+	poll(t, pollInterval, "the two to meet", func() bool {
+		return strings.Contains(outsider.stderr.String(), "connection to the cluster port refused")
 	})
-	first.refuses("a node of the second cluster", other.rob(stranger).Papers())
-	stranger.refuses("a node of the first cluster", f.rob(second).Papers())
-	if r := stranger.run("join", "--token", f.token(), first.cluster); r.code == 0 {
+	first.refuses("a node of the second cluster", other.steal(outsider).Papers())
+	outsider.refuses("a node of the first cluster", f.steal(second).Papers())
+	if r := outsider.run("join", "--token", f.token(), first.cluster); r.code == 0 {
 		t.Error("a node of another cluster joins")
 	}
 	f.checkApart(first, id, 2)
-	other.checkApart(stranger, "", 1)
+	other.checkApart(outsider, "", 1)
 
 	second.configure()
-	second.launch() // at the stranger's old address
+	second.launch() // at the outsider's old address
 	second.awaitReady()
 	f.checkApart(second, id, 2)
 	f.checkDigests()
 }
 
 // checkApart checks that a node serves its own cluster and knows no other.
-func (f *fleet) checkApart(m *member, key string, members int) {
+func (f *deployment) checkApart(m *member, key string, members int) {
 	f.t.Helper()
 	m.awaitReady()
 	if s := m.status(); s.ClusterID != f.root.ClusterID || s.NodeID != m.id {
@@ -125,24 +125,24 @@ func (f *fleet) checkApart(m *member, key string, members int) {
 	}
 }
 
-// crowd is the number of connections that announce the same frame at once. It is below the limit on
-// concurrent unauthenticated peers.
-const crowd = 8
+// concurrentFrames is the number of connections that announce the same frame at once. It is below
+// the limit on concurrent unauthenticated peers.
+const concurrentFrames = 8
 
-// TestFramesAreBounded announces oversized messages, as a stranger and as a member. They must be
+// TestFramesAreBounded announces oversized messages, as a non-member and as a member. They must be
 // refused based on their length.
 func TestFramesAreBounded(t *testing.T) {
 	t.Parallel()
-	f := found(t)
+	f := startOne(t)
 	only := f.members[0]
 	must(t, "stopping the node", 0, only.terminate())
-	own := f.rob(only).Papers()
+	own := f.steal(only).Papers()
 	only.launch()
 	only.awaitReady()
-	only.cutsOff("a stranger", 64<<10, `msg="a non-member connected but sent no request".* err="malformed frame"`, func() (*testkit.Guest, error) {
+	only.rejectsFrames("a non-member", 64<<10, `msg="a non-member connected but sent no request".* err="malformed frame"`, func() (*testkit.Guest, error) {
 		return testkit.Approach(t.Context(), only.cluster)
 	})
-	only.cutsOff("a member", 1<<20, `msg="closing a member's connection".* err="malformed frame: length \d+"`, func() (*testkit.Guest, error) {
+	only.rejectsFrames("a member", 1<<20, `msg="closing a member's connection".* err="malformed frame: length \d+"`, func() (*testkit.Guest, error) {
 		guest, err := own.Visit(t.Context(), testkit.ProtocolRPC, only.cluster, f.root.ClusterID, only.id)
 		if err == nil {
 			err = guest.FinishReply()
@@ -153,14 +153,14 @@ func TestFramesAreBounded(t *testing.T) {
 	only.admits("a member", own)
 }
 
-// cutsOff announces messages longer than a limit, and checks that the node closes each connection
-// without a response and logs the reason.
-func (m *member) cutsOff(name string, limit uint32, line string, connect func() (*testkit.Guest, error)) {
+// rejectsFrames announces messages longer than a limit, and checks that the node closes each
+// connection without a response and logs the reason.
+func (m *member) rejectsFrames(name string, limit uint32, line string, connect func() (*testkit.Guest, error)) {
 	t := m.f.t
 	t.Helper()
 	var all sync.WaitGroup
 	for _, length := range []uint32{limit + 1, math.MaxUint32} {
-		for range crowd {
+		for range concurrentFrames {
 			all.Go(func() {
 				guest, err := connect()
 				if err != nil {
@@ -176,7 +176,7 @@ func (m *member) cutsOff(name string, limit uint32, line string, connect func() 
 	}
 	all.Wait()
 	said := regexp.MustCompile(line)
-	poll(t, unhurried, "the node to say why it hung up on "+name, func() bool {
-		return len(said.FindAllString(m.stderr.String(), -1)) == 2*crowd
+	poll(t, pollInterval, "the node to say why it hung up on "+name, func() bool {
+		return len(said.FindAllString(m.stderr.String(), -1)) == 2*concurrentFrames
 	})
 }

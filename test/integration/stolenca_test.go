@@ -14,9 +14,9 @@ import (
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
-// A thief has everything that a removed member had, plus the key of the cluster's current CA, taken
-// from the remaining members. It can therefore issue any certificate.
-type thief struct {
+// An attacker has everything that a removed member had, plus the key of the cluster's current CA,
+// taken from the remaining members. It can therefore issue any certificate.
+type attacker struct {
 	t       *testing.T
 	removed *testkit.Loot
 	members map[*member]*testkit.Loot
@@ -24,21 +24,21 @@ type thief struct {
 	api     *testkit.Authority
 }
 
-// rob copies the directory of a stopped member, and opens the copy.
-func (f *fleet) rob(m *member) *testkit.Loot {
+// steal copies the directory of a stopped member, and opens the copy.
+func (f *deployment) steal(m *member) *testkit.Loot {
 	f.t.Helper()
 	dir := filepath.Join(f.t.TempDir(), "copy")
 	text, err := exec.Command("cp", "-a", m.data, dir).CombinedOutput()
 	must(f.t, "copying the directory: "+string(text), 0, err)
-	loot, err := testkit.Steal(f.t.Context(), dir, m.seal)
+	stolenNode, err := testkit.Steal(f.t.Context(), dir, m.seal)
 	must(f.t, "opening the copy", 0, err)
-	return loot
+	return stolenNode
 }
 
 // awaitRotation waits until a leader has replaced the CA that a removed member knew.
 func (m *member) awaitRotation() {
 	m.f.t.Helper()
-	poll(m.f.t, unhurried, "the authority to be replaced", func() bool {
+	poll(m.f.t, pollInterval, "the CA to be replaced", func() bool {
 		return slices.ContainsFunc(m.f.alive(), func(m *member) bool {
 			return strings.Contains(m.stderr.String(), "the old CA is no longer trusted")
 		})
@@ -73,12 +73,12 @@ func (m *member) refuses(name string, who *testkit.Papers) {
 	}
 }
 
-// TestThiefOfTheAuthority removes a member. Its directory and seal, even with the key of the
+// TestStolenCAKey removes a member. Its directory and seal, even with the key of the
 // current CA, give no access to any member's port, and do not let their holder impersonate another
 // member.
-func TestThiefOfTheAuthority(t *testing.T) {
+func TestStolenCAKey(t *testing.T) {
 	t.Parallel()
-	f := foundThree(t, false)
+	f := startThree(t, false)
 	leader := f.leader()
 	followers := f.followers(leader)
 	dead, other := followers[0], followers[1]
@@ -86,7 +86,7 @@ func TestThiefOfTheAuthority(t *testing.T) {
 	id, _ := create(t, f.kms(leader))
 
 	dead.crash()
-	th := &thief{t: t, removed: f.rob(dead)}
+	th := &attacker{t: t, removed: f.steal(dead)}
 	held := th.enter(members)
 	leader.remove(dead)
 	for name, guest := range held {
@@ -98,15 +98,15 @@ func TestThiefOfTheAuthority(t *testing.T) {
 
 	th.take(members)
 	var before []listed
-	poll(t, unhurried, "the members' names", func() bool {
+	poll(t, pollInterval, "the members' names", func() bool {
 		before = f.list()
 		return before != nil && !slices.ContainsFunc(before, func(m listed) bool { return m.Name == "" || !m.Healthy })
 	})
 	forged := th.forgeAll()
 	th.visit(forged)
-	th.plead(members)
+	th.sendJoinRequests(members)
 	var after []listed
-	poll(t, unhurried, "all members to be healthy", func() bool {
+	poll(t, pollInterval, "all members to be healthy", func() bool {
 		after = f.list()
 		return after != nil && !slices.ContainsFunc(after, func(m listed) bool { return !m.Healthy })
 	})
@@ -114,15 +114,15 @@ func TestThiefOfTheAuthority(t *testing.T) {
 		t.Errorf("the members were %+v and are %+v", before, after)
 	}
 
-	// The leader finds the thief at the address of a member that is down.
+	// The leader finds the attacker at the address of a member that is down.
 	must(t, "stopping a member", 0, other.terminate())
-	th.lure(leader, other, testkit.ProtocolRaft, testkit.ProtocolRPC)
+	th.impersonate(leader, other, testkit.ProtocolRaft, testkit.ProtocolRPC)
 	// A member that was just started, at another address, looks for the leader, and has
 	// not heard yet who the members are.
 	must(t, "stopping the leader", 0, leader.terminate())
 	other.move()
 	other.launch()
-	th.lure(other, leader, testkit.ProtocolRPC)
+	th.impersonate(other, leader, testkit.ProtocolRPC)
 	for name, who := range forged {
 		other.refuses(name+", while it looks for the leader", who)
 	}
@@ -139,7 +139,7 @@ func TestThiefOfTheAuthority(t *testing.T) {
 
 // enter shows that the stolen identity is valid before its removal. Some of the connections are
 // kept open.
-func (th *thief) enter(members []*member) map[string]*testkit.Guest {
+func (th *attacker) enter(members []*member) map[string]*testkit.Guest {
 	th.t.Helper()
 	held := map[string]*testkit.Guest{}
 	for _, m := range members {
@@ -155,27 +155,27 @@ func (th *thief) enter(members []*member) map[string]*testkit.Guest {
 }
 
 // take copies each member's directory and extracts the CA keys from its state.
-func (th *thief) take(members []*member) {
+func (th *attacker) take(members []*member) {
 	th.t.Helper()
 	th.members = map[*member]*testkit.Loot{}
 	for _, m := range members {
 		must(th.t, "stopping a member", 0, m.terminate())
-		loot := m.f.rob(m)
+		stolenNode := m.f.steal(m)
 		m.launch()
 		m.awaitReady()
 		var err error
-		th.nodes, th.api, err = loot.Authorities()
-		must(th.t, "opening the authorities", 0, err)
-		if th.nodes.SPKI() != loot.Issuer() || th.nodes.SPKI() == th.removed.Issuer() {
-			th.t.Fatal("the stolen authority is not the one that the cluster has now")
+		th.nodes, th.api, err = stolenNode.Authorities()
+		must(th.t, "opening the CAs", 0, err)
+		if th.nodes.SPKI() != stolenNode.Issuer() || th.nodes.SPKI() == th.removed.Issuer() {
+			th.t.Fatal("the stolen CA is not the one that the cluster has now")
 		}
-		th.members[m] = loot
+		th.members[m] = stolenNode
 	}
 }
 
 // forge issues a certificate for a node, with a stolen member's key, or with a new key if of is
 // nil.
-func (th *thief) forge(by *testkit.Authority, nodeID string, of *testkit.Loot) *testkit.Papers {
+func (th *attacker) forge(by *testkit.Authority, nodeID string, of *testkit.Loot) *testkit.Papers {
 	th.t.Helper()
 	made, err := testkit.Forge(by, nodeID, of)
 	must(th.t, "forging a certificate", 0, err)
@@ -188,41 +188,41 @@ const (
 )
 
 // forgeAll creates credentials that no member may accept.
-func (th *thief) forgeAll() map[string]*testkit.Papers {
+func (th *attacker) forgeAll() map[string]*testkit.Papers {
 	th.t.Helper()
 	gone := th.removed.NodeID
 	own, err := testkit.NewAuthority(th.removed.ClusterID)
-	must(th.t, "making an authority", 0, err)
+	must(th.t, "making a CA", 0, err)
 	elsewhere, err := testkit.Rename(th.nodes, unknownCluster)
-	must(th.t, "renaming the authority", 0, err)
+	must(th.t, "renaming the CA", 0, err)
 	forged := map[string]*testkit.Papers{
-		"somebody without a certificate":                          testkit.NoPapers,
-		"the removed node as it was":                              th.removed.Papers(),
-		"the removed node with its key":                           th.forge(th.nodes, gone, th.removed),
-		"the removed node with a new key":                         th.forge(th.nodes, gone, nil),
-		"the removed node with its key, of the API's authority":   th.forge(th.api, gone, th.removed),
-		"the removed node with its key, of the thief's authority": th.forge(own, gone, th.removed),
-		"an unknown node":                                         th.forge(th.nodes, unknownNode, nil),
+		"somebody without a certificate":                      testkit.NoPapers,
+		"the removed node as it was":                          th.removed.Papers(),
+		"the removed node with its key":                       th.forge(th.nodes, gone, th.removed),
+		"the removed node with a new key":                     th.forge(th.nodes, gone, nil),
+		"the removed node with its key, of the API CA":        th.forge(th.api, gone, th.removed),
+		"the removed node with its key, of the attacker's CA": th.forge(own, gone, th.removed),
+		"an unknown node":                                     th.forge(th.nodes, unknownNode, nil),
 	}
-	for m, loot := range th.members {
-		forged["the removed node with the key of "+m.name] = th.forge(th.nodes, gone, loot)
-		forged["an unknown node with the key of "+m.name] = th.forge(th.nodes, unknownNode, loot)
+	for m, stolenNode := range th.members {
+		forged["the removed node with the key of "+m.name] = th.forge(th.nodes, gone, stolenNode)
+		forged["an unknown node with the key of "+m.name] = th.forge(th.nodes, unknownNode, stolenNode)
 		forged[m.name+" with a new key"] = th.forge(th.nodes, m.id, nil)
 		forged[m.name+" with the removed node's key"] = th.forge(th.nodes, m.id, th.removed)
-		forged[m.name+" with its key, of the API's authority"] = th.forge(th.api, m.id, loot)
-		forged[m.name+" with its key, of the thief's authority"] = th.forge(own, m.id, loot)
-		forged[m.name+" with its key, of another cluster"] = th.forge(elsewhere, m.id, loot)
+		forged[m.name+" with its key, of the API CA"] = th.forge(th.api, m.id, stolenNode)
+		forged[m.name+" with its key, of the attacker's CA"] = th.forge(own, m.id, stolenNode)
+		forged[m.name+" with its key, of another cluster"] = th.forge(elsewhere, m.id, stolenNode)
 	}
 	return forged
 }
 
 // visit connects to all members. Forged certificates for a member's own key are accepted, which
 // shows that the others are refused only because of their keys.
-func (th *thief) visit(forged map[string]*testkit.Papers) {
+func (th *attacker) visit(forged map[string]*testkit.Papers) {
 	th.t.Helper()
 	for m := range th.members {
-		for other, loot := range th.members {
-			m.admits(other.name+" with its key", th.forge(th.nodes, other.id, loot))
+		for other, stolenNode := range th.members {
+			m.admits(other.name+" with its key", th.forge(th.nodes, other.id, stolenNode))
 		}
 		for name, who := range forged {
 			m.refuses(name, who)
@@ -230,9 +230,9 @@ func (th *thief) visit(forged map[string]*testkit.Papers) {
 	}
 }
 
-// plead uses kmsd-join/1, which needs no certificate, to send every request that a member or a
-// token holder may send.
-func (th *thief) plead(members []*member) {
+// sendJoinRequests uses kmsd-join/1, which needs no certificate, to send every request that a
+// member or a token holder may send.
+func (th *attacker) sendJoinRequests(members []*member) {
 	th.t.Helper()
 	ask := func(m *member, p testkit.Plea) *testkit.Reply {
 		th.t.Helper()
@@ -276,41 +276,41 @@ func (th *thief) plead(members []*member) {
 	}
 }
 
-// lure listens at the address of a member that is down, until another member has dialed it for the
-// protocols.
-func (th *thief) lure(dialler, absent *member, protocols ...string) {
+// impersonate listens at the address of a member that is down, until another member has dialed it
+// for the protocols.
+func (th *attacker) impersonate(dialer, absent *member, protocols ...string) {
 	th.t.Helper()
 	own := th.members[absent]
 	elsewhere, err := testkit.Rename(th.nodes, unknownCluster)
-	must(th.t, "renaming the authority", 0, err)
+	must(th.t, "renaming the CA", 0, err)
 	for name, who := range map[string]*testkit.Papers{
-		"the member with a new key":                       th.forge(th.nodes, absent.id, nil),
-		"the member with the removed node's key":          th.forge(th.nodes, absent.id, th.removed),
-		"the member with its key, of the API's authority": th.forge(th.api, absent.id, own),
-		"the member with its key, of another cluster":     th.forge(elsewhere, absent.id, own),
-		"another member":                                  th.members[dialler].Papers(),
-		"the removed node with its key":                   th.forge(th.nodes, th.removed.NodeID, th.removed),
-		"the removed node as it was":                      th.removed.Papers(),
-		"an unknown node with the member's key":           th.forge(th.nodes, unknownNode, own),
+		"the member with a new key":                   th.forge(th.nodes, absent.id, nil),
+		"the member with the removed node's key":      th.forge(th.nodes, absent.id, th.removed),
+		"the member with its key, of the API CA":      th.forge(th.api, absent.id, own),
+		"the member with its key, of another cluster": th.forge(elsewhere, absent.id, own),
+		"another member":                              th.members[dialer].Papers(),
+		"the removed node with its key":               th.forge(th.nodes, th.removed.NodeID, th.removed),
+		"the removed node as it was":                  th.removed.Papers(),
+		"an unknown node with the member's key":       th.forge(th.nodes, unknownNode, own),
 	} {
-		for protocol, seen := range th.stand(name, who, absent, protocols, func(r testkit.Reception) bool { return r.Refused+r.Trusted > 0 }) {
+		for protocol, seen := range th.awaitDial(name, who, absent, protocols, func(r testkit.Reception) bool { return r.Refused+r.Trusted > 0 }) {
 			if seen.Trusted > 0 {
-				th.t.Errorf("%s takes %s for %s over %s", dialler.name, name, absent.name, protocol)
+				th.t.Errorf("%s takes %s for %s over %s", dialer.name, name, absent.name, protocol)
 			}
 		}
 	}
 	// By the same means, the member itself.
-	th.stand("the member with its key", th.forge(th.nodes, absent.id, own), absent, protocols, func(r testkit.Reception) bool { return r.Trusted > 0 })
+	th.awaitDial("the member with its key", th.forge(th.nodes, absent.id, own), absent, protocols, func(r testkit.Reception) bool { return r.Trusted > 0 })
 }
 
-// stand waits until a member has dialed for the protocols with the expected outcome.
-func (th *thief) stand(name string, who *testkit.Papers, at *member, protocols []string, outcome func(testkit.Reception) bool) map[string]testkit.Reception {
+// awaitDial waits until a member has dialed for the protocols with the expected outcome.
+func (th *attacker) awaitDial(name string, who *testkit.Papers, at *member, protocols []string, outcome func(testkit.Reception) bool) map[string]testkit.Reception {
 	th.t.Helper()
 	impostor, err := who.Impersonate(th.t.Context(), at.cluster)
 	must(th.t, "listening in a member's place", 0, err)
 	defer impostor.Close()
 	seen := map[string]testkit.Reception{}
-	poll(th.t, unhurried, fmt.Sprintf("%s to be dialled in the place of %s", name, at.name), func() bool {
+	poll(th.t, pollInterval, fmt.Sprintf("%s to be dialed in the place of %s", name, at.name), func() bool {
 		all := true
 		for _, protocol := range protocols {
 			seen[protocol] = impostor.Seen(protocol)

@@ -15,7 +15,7 @@ import (
 // must report the problem to a local operator, and resume once the limit is lifted.
 func TestNoRoomForRecords(t *testing.T) {
 	t.Parallel()
-	f := found(t)
+	f := startOne(t)
 	m := f.members[0]
 	if err := m.terminate(); err != nil {
 		t.Fatal(err)
@@ -33,20 +33,20 @@ func TestNoRoomForRecords(t *testing.T) {
 	}
 	const why = "the audit log cannot be written: file too large"
 	var said result
-	poll(t, unhurried, "the node to tell its status", func() bool {
+	poll(t, pollInterval, "the node to tell its status", func() bool {
 		if !m.runs() {
-			t.Fatalf("the node ended: %v\n%s", m.err, m.tail())
+			t.Fatalf("the node exited: %v\n%s", m.err, m.tail())
 		}
 		said = m.local("status")
 		return strings.Contains(said.stdout, "Ready")
 	})
 	if said.code != 1 || !strings.Contains(said.stdout, why) {
-		t.Errorf("status ended with %d and says\n%s%swant %q", said.code, said.stdout, said.stderr, why)
+		t.Errorf("status exited with %d and says\n%s%swant %q", said.code, said.stdout, said.stderr, why)
 	}
 	if m.isReady() {
 		t.Error("the node says that it is ready")
 	}
-	poll(t, unhurried, "the members to show the node as unwell", func() bool {
+	poll(t, pollInterval, "the members to show the node as unhealthy", func() bool {
 		r := m.local("members")
 		return r.code == 0 && strings.Contains(r.stdout, "0 of 1 voters are healthy") && strings.Contains(r.stdout, " is not ready: "+why)
 	})

@@ -27,30 +27,30 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 )
 
-// TestTroubles causes the disk, clock, seal and certificate failures of
+// TestTroubleshooting causes the disk, clock, seal and certificate failures of
 // docs/operate/troubleshooting.md in one cluster under load, and applies the documented remedies.
-func TestTroubles(t *testing.T) {
+func TestTroubleshooting(t *testing.T) {
 	t.Parallel()
-	f := foundThree(t, true)
+	f := startThree(t, true)
 	for _, m := range f.members {
-		m.getMachine()
+		m.enableFaults()
 	}
 	tr := f.startTraffic()
-	for _, trouble := range []struct {
+	for _, failure := range []struct {
 		name string
-		of   func(*fleet)
+		of   func(*deployment)
 	}{
-		{"wrong clock", (*fleet).wrongClock},
-		{"hanging disk", (*fleet).hangingDisk},
-		{"damaged log", (*fleet).damagedLog},
-		{"older image", (*fleet).olderImage},
-		{"missing seal", (*fleet).missingSeal},
+		{"wrong clock", (*deployment).wrongClock},
+		{"hanging disk", (*deployment).hangingDisk},
+		{"damaged log", (*deployment).damagedLog},
+		{"older image", (*deployment).olderImage},
+		{"missing seal", (*deployment).missingSeal},
 	} {
-		trouble.of(f)
+		failure.of(f)
 		if t.Failed() {
-			t.Fatal("this was: ", trouble.name)
+			t.Fatal("the failure was: ", failure.name)
 		}
-		poll(t, unhurried, "all to vote after: "+trouble.name, func() bool { return f.voters() == 3 && f.healthy() == 3 })
+		poll(t, pollInterval, "all to vote after: "+failure.name, func() bool { return f.voters() == 3 && f.healthy() == 3 })
 		tr.awaitMore(20)
 	}
 	tr.end()
@@ -62,8 +62,8 @@ func TestTroubles(t *testing.T) {
 	f.mostClocks()
 }
 
-// getMachine starts the member again on a machine that the test can change.
-func (m *member) getMachine() {
+// enableFaults starts the member again on a machine that the test can change.
+func (m *member) enableFaults() {
 	t := m.f.t
 	t.Helper()
 	must(t, "making the machine", 0, os.MkdirAll(m.machine(""), 0o700))
@@ -76,13 +76,13 @@ func (m *member) machine(file string) string { return filepath.Join(m.dir, "mach
 // again restarts the member.
 func (m *member) again() {
 	m.f.t.Helper()
-	must(m.f.t, "ending "+m.name, 0, m.terminate())
+	must(m.f.t, "stopping "+m.name, 0, m.terminate())
 	m.launch()
 	m.awaitReady()
 }
 
-// setMachine changes the member's machine. See package internal/failpoint.
-func (m *member) setMachine(what, value string) {
+// setFault changes the member's machine. See package internal/failpoint.
+func (m *member) setFault(what, value string) {
 	m.f.t.Helper()
 	next := m.machine("next")
 	must(m.f.t, "writing "+what, 0, os.WriteFile(next, []byte(value), 0o600))
@@ -91,31 +91,31 @@ func (m *member) setMachine(what, value string) {
 
 // wrongClock skews the leader's clock. The node stops leading and serving until the clock is
 // corrected.
-func (f *fleet) wrongClock() {
+func (f *deployment) wrongClock() {
 	f.t.Helper()
 	m := f.leader()
-	m.setMachine("clock", "1 90s")
-	m.saysUnready("the wall clock differs")
-	poll(f.t, unhurried, "another leader", func() bool { return f.leader() != m })
-	poll(f.t, unhurried, "the members to say what is wrong with "+m.name, func() bool {
+	m.setFault("clock", "1 90s")
+	m.awaitUnready("the wall clock differs")
+	poll(f.t, pollInterval, "another leader", func() bool { return f.leader() != m })
+	poll(f.t, pollInterval, "the members to say what is wrong with "+m.name, func() bool {
 		r := f.leader().local("members")
 		return strings.Contains(r.stdout, m.cluster+" is not ready: the wall clock differs") && strings.Contains(r.stdout, "2 of 3 voters are healthy")
 	})
-	m.setMachine("clock", "1 0s")
+	m.setFault("clock", "1 0s")
 	m.awaitReady()
-	poll(f.t, unhurried, m.name+" to log both", func() bool {
+	poll(f.t, pollInterval, m.name+" to log both", func() bool {
 		log := m.stderr.String()
 		return strings.Count(log, `msg="node not ready any more"`) == 1 && strings.Count(log, `msg="node ready again"`) == 1
 	})
 }
 
 // hangingDisk makes the leader exit because its disk hangs. The disk is then replaced.
-func (f *fleet) hangingDisk() {
+func (f *deployment) hangingDisk() {
 	f.t.Helper()
 	m := f.leader()
-	m.setMachine("disk", "1m")
-	m.endsWith(codeRestart)
-	m.setMachine("disk", "0s")
+	m.setFault("disk", "1m")
+	m.exitsWith(codeRestart)
+	m.setFault("disk", "0s")
 	f.leader().remove(m)
 	must(f.t, "emptying the directory", 0, os.RemoveAll(m.data))
 	f.ok(m.run("join", "--token", f.token(), f.alive()[0].cluster))
@@ -125,10 +125,10 @@ func (f *fleet) hangingDisk() {
 }
 
 // damagedLog starts a follower with an unreadable log. It receives the whole state again.
-func (f *fleet) damagedLog() {
+func (f *deployment) damagedLog() {
 	f.t.Helper()
 	m := f.followers(f.leader())[0]
-	must(f.t, "ending "+m.name, 0, m.terminate())
+	must(f.t, "stopping "+m.name, 0, m.terminate())
 	log := filepath.Join(m.data, "raft", "raft.db")
 	text, err := os.ReadFile(log)
 	must(f.t, "reading the log", 0, err)
@@ -138,31 +138,31 @@ func (f *fleet) damagedLog() {
 	must(f.t, "damaging the log", 0, os.WriteFile(log, text, 0o600))
 	m.launch()
 	m.awaitReady()
-	m.wantForgotten()
+	m.wantResync()
 }
 
 // olderImage rolls back a follower's disk. The other nodes detect the rollback.
-func (f *fleet) olderImage() {
+func (f *deployment) olderImage() {
 	f.t.Helper()
 	m := f.followers(f.leader())[0]
-	must(f.t, "ending "+m.name, 0, m.terminate())
+	must(f.t, "stopping "+m.name, 0, m.terminate())
 	image := filepath.Join(m.dir, "image")
 	text, err := exec.Command("cp", "-a", m.data, image).CombinedOutput()
 	must(f.t, "copying the directory: "+string(text), 0, err)
 	m.launch()
 	m.awaitReady()
 	create(f.t, f.kms(m))
-	must(f.t, "ending "+m.name, 0, m.terminate())
+	must(f.t, "stopping "+m.name, 0, m.terminate())
 	must(f.t, "removing the directory", 0, os.RemoveAll(m.data))
 	must(f.t, "setting the disk back", 0, os.Rename(image, m.data))
 	m.launch()
-	m.endsWith(codeRestart)
+	m.exitsWith(codeRestart)
 	m.launch()
 	m.awaitReady()
-	m.wantForgotten()
+	m.wantResync()
 }
 
-func (m *member) wantForgotten() {
+func (m *member) wantResync() {
 	m.f.t.Helper()
 	if !strings.Contains(m.stderr.String(), "this node is resyncing from the leader") {
 		m.f.t.Errorf("%s does not say that it gets the whole state:\n%s", m.name, m.tail())
@@ -170,14 +170,14 @@ func (m *member) wantForgotten() {
 }
 
 // missingSeal temporarily removes a seal's key.
-func (f *fleet) missingSeal() {
+func (f *deployment) missingSeal() {
 	f.t.Helper()
 	m := f.followers(f.leader())[0]
 	must(f.t, "taking the seal's key away", 0, os.Rename(m.seal, m.seal+".away"))
-	poll(f.t, unhurried, "a warning before the next start", func() bool {
+	poll(f.t, pollInterval, "a warning before the next start", func() bool {
 		return strings.Contains(m.local("status").stdout, "this node would fail to start again")
 	})
-	must(f.t, "ending "+m.name, 0, m.terminate())
+	must(f.t, "stopping "+m.name, 0, m.terminate())
 	if r := m.run("server"); r.code == 0 || !strings.Contains(r.stderr, m.seal) {
 		f.t.Errorf("without the seal's key: got %+v", r)
 	}
@@ -187,7 +187,7 @@ func (f *fleet) missingSeal() {
 }
 
 // endedCertificate gives a member an API certificate that has expired, and then a valid one.
-func (f *fleet) endedCertificate() {
+func (f *deployment) endedCertificate() {
 	t := f.t
 	t.Helper()
 	m := f.members[0]
@@ -209,10 +209,10 @@ func (f *fleet) endedCertificate() {
 		f.trusted.AppendCertsFromPEM(chain)
 	}
 	issue(time.Now().Add(-time.Hour))
-	must(t, "ending "+m.name, 0, m.terminate())
+	must(t, "stopping "+m.name, 0, m.terminate())
 	m.env = append(m.env, "KMSD_TLS_CERT="+cert, "KMSD_TLS_KEY="+key)
 	m.launch()
-	poll(t, unhurried, m.name+" to serve with an old certificate", func() bool { s, ok := m.tryStatus(); return ok && s.Ready })
+	poll(t, pollInterval, m.name+" to serve with an old certificate", func() bool { s, ok := m.tryStatus(); return ok && s.Ready })
 	if _, err := f.kms(m, once).ListKeys(t.Context(), &kms.ListKeysInput{}); err == nil || !strings.Contains(err.Error(), "expired") {
 		t.Errorf("with an old certificate clients get %v", err)
 	}
@@ -226,7 +226,7 @@ func (f *fleet) endedCertificate() {
 // mostClocks schedules two keys for deletion and moves one clock after another eight days ahead. No
 // key is deleted until a majority of the clocks is ahead. Then the key whose deletion was not
 // canceled is deleted.
-func (f *fleet) mostClocks() {
+func (f *deployment) mostClocks() {
 	t := f.t
 	t.Helper()
 	client := f.kms(f.members[0])
@@ -238,8 +238,8 @@ func (f *fleet) mostClocks() {
 	}
 	const ahead = 8 * 24 * time.Hour
 	later := fmt.Sprint("1 ", ahead)
-	f.members[0].setMachine("clock", later)
-	f.members[0].saysUnready("the wall clock differs")
+	f.members[0].setFault("clock", later)
+	f.members[0].awaitUnready("the wall clock differs")
 	client = f.kms(f.members[2])
 	got, err := client.DescribeKey(t.Context(), &kms.DescribeKeyInput{KeyId: &gone})
 	must(t, "DescribeKey", 0, err)
@@ -249,15 +249,15 @@ func (f *fleet) mostClocks() {
 	_, err = client.CancelKeyDeletion(t.Context(), &kms.CancelKeyDeletionInput{KeyId: &kept})
 	must(t, "CancelKeyDeletion", 0, err)
 
-	f.members[1].setMachine("clock", later)
-	f.members[2].saysUnready("the wall clock differs")
+	f.members[1].setFault("clock", later)
+	f.members[2].awaitUnready("the wall clock differs")
 	client = f.kms(f.members[1], func(o *kms.Options) { o.HTTPSignerV4 = lateSigner{v4.NewSigner(), ahead} })
-	poll(t, unhurried, "a key to be deleted early", func() bool {
+	poll(t, pollInterval, "a key to be deleted early", func() bool {
 		create(t, client) // a write makes the leader check for scheduled work
 		_, err := client.DescribeKey(t.Context(), &kms.DescribeKeyInput{KeyId: &gone})
 		return typed[*types.NotFoundException](err)
 	})
-	f.members[2].setMachine("clock", later)
+	f.members[2].setFault("clock", later)
 	for _, m := range f.members {
 		m.awaitReady()
 	}
@@ -279,22 +279,22 @@ func (s lateSigner) SignHTTP(ctx context.Context, c aws.Credentials, r *http.Req
 // its log, after which it refuses to start.
 func TestDamagedFiles(t *testing.T) {
 	t.Parallel()
-	f := foundHastily(t)
+	f := startFast(t)
 	m := f.members[0]
 	m.env = []string{snapshots}
 	m.again()
 	var keys []string
-	poll(t, unhurried, "two snapshots", func() bool {
+	poll(t, pollInterval, "two snapshots", func() bool {
 		keys = m.make(keys)
 		return len(m.snapshots()) == 2
 	})
-	must(t, "ending the node", 0, m.terminate())
+	must(t, "stopping the node", 0, m.terminate())
 	states := m.files("raft/snapshots/*/state.bin") // their names are in order
 	must(t, "damaging the newest snapshot", 0, os.Truncate(states[len(states)-1], 100))
 	m.launch()
 	m.awaitReady()
 	m.checkKeys(keys)
-	must(t, "ending the node", 0, m.terminate())
+	must(t, "stopping the node", 0, m.terminate())
 
 	log := filepath.Join(m.data, "raft", "raft.db")
 	must(t, "taking the log away", 0, os.Rename(log, log+".away"))

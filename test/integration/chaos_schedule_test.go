@@ -16,52 +16,52 @@ import (
 )
 
 const (
-	// recovery is how long all nodes may take to serve again after the faults are cleared.
-	recovery = time.Minute
-	// calmEvery is how many faults come before a calm phase, and calm is its length.
-	calmEvery = 7
-	calm      = 2 * time.Second
-	// towardsLeader is the fraction of faults that target the leader.
-	towardsLeader = 0.75
-	// inARow is the fraction of faults after which the cluster gets no time to recover.
-	inARow = 0.25
-	// tormentEvery is how many faults come before one of the torments.
-	tormentEvery = 4
+	// recoveryTimeout is how long all nodes may take to serve again after the faults are cleared.
+	recoveryTimeout = time.Minute
+	// quietEvery is how many faults come before a quiet phase, and quietTime is its length.
+	quietEvery = 7
+	quietTime  = 2 * time.Second
+	// leaderShare is the fraction of faults that target the leader.
+	leaderShare = 0.75
+	// backToBack is the fraction of faults after which the cluster gets no time to recover.
+	backToBack = 0.25
+	// severeEvery is how many faults come before a severe one.
+	severeEvery = 4
 )
 
-// torment injects one fault after another until length has passed and the run is valid, or ctx is
-// done.
-func (c *chaos) torment(ctx context.Context, length time.Duration) error {
-	main, worse, beside := c.deck(c.faults), c.deck(c.torments), c.deck(companions)
+// injectFaults injects one fault after another until length has passed and the run is valid, or ctx
+// is done.
+func (c *chaos) injectFaults(ctx context.Context, length time.Duration) error {
+	main, severe, beside := c.deck(c.faults), c.deck(c.severeFaults), c.deck(concurrentFaults)
 	end := c.now() + length
-	for n := 1; ctx.Err() == nil && (c.now() < end || !c.isEnough()); n++ {
+	for n := 1; ctx.Err() == nil && (c.now() < end || !c.isValid()); n++ {
 		victim := c.hosts[c.rand.IntN(len(c.hosts))]
-		if leader := c.leader(); c.rand.Float64() < towardsLeader && leader != nil {
+		if leader := c.leader(); c.rand.Float64() < leaderShare && leader != nil {
 			victim = leader
 		}
 		draw := main
-		if n%tormentEvery == 0 && len(c.torments) > 0 {
-			draw = worse
+		if n%severeEvery == 0 && len(c.severeFaults) > 0 {
+			draw = severe
 		}
-		if lacking := c.tally.lacking(); c.now() >= end && len(lacking) > 0 {
-			draw = c.deck(lacking)
+		if outstanding := c.tally.outstanding(); c.now() >= end && len(outstanding) > 0 {
+			draw = c.deck(outstanding)
 		}
-		first := newBlow(draw(), victim, c.rand.Uint64())
-		second := newBlow(beside(), c.hosts[c.rand.IntN(len(c.hosts))], c.rand.Uint64())
+		first := newInjection(draw(), victim, c.rand.Uint64())
+		second := newInjection(beside(), c.hosts[c.rand.IntN(len(c.hosts))], c.rand.Uint64())
 		var both sync.WaitGroup
 		var errs [2]error
-		both.Go(func() { errs[0] = c.strike(ctx, first) })
-		both.Go(func() { errs[1] = c.strike(ctx, second) })
+		both.Go(func() { errs[0] = c.injectOne(ctx, first) })
+		both.Go(func() { errs[1] = c.injectOne(ctx, second) })
 		both.Wait()
 		err := errors.Join(errs[:]...)
-		isCalm := n%calmEvery == 0
-		if c.rand.Float64() >= inARow || isCalm {
+		isQuiet := n%quietEvery == 0
+		if c.rand.Float64() >= backToBack || isQuiet {
 			err = errors.Join(err, c.recover(ctx))
 		}
 		if err != nil && ctx.Err() == nil {
 			return err
 		}
-		if isCalm {
+		if isQuiet {
 			c.rest(ctx)
 			for _, h := range c.hosts {
 				if err := h.tidy(); err != nil {
@@ -86,14 +86,14 @@ func (c *chaos) deck(of []fault) func() fault {
 	}
 }
 
-func (c *chaos) strike(ctx context.Context, b blow) error {
+func (c *chaos) injectOne(ctx context.Context, b injection) error {
 	began := c.now()
-	bit, err := b.inflict(c, ctx, b)
-	c.t.Logf("%7.1f s  %-16s on %s for %4.1f s, bit: %t", began.Seconds(), b.name, b.victim.m.name, b.length.Seconds(), bit)
+	effective, err := b.inject(c, ctx, b)
+	c.t.Logf("%7.1f s  %-16s on %s for %4.1f s, effective: %t", began.Seconds(), b.name, b.victim.m.name, b.length.Seconds(), effective)
 	if err != nil {
 		return fmt.Errorf("%s: %w", b.name, err)
 	}
-	c.tally.inflicted(b.name, bit)
+	c.tally.injected(b.name, effective)
 	return nil
 }
 
@@ -102,12 +102,12 @@ func (c *chaos) recover(ctx context.Context) error { return c.recoverWithout(ctx
 
 // recoverWithout is like recover, but does not wait for the node gone.
 func (c *chaos) recoverWithout(ctx context.Context, gone *host) error {
-	limited, cancel := context.WithTimeout(ctx, recovery)
+	limited, cancel := context.WithTimeout(ctx, recoveryTimeout)
 	defer cancel()
-	for !c.isWell(gone) {
-		if !wait(limited, time.After(unhurried)) {
+	for !c.isHealthy(gone) {
+		if !wait(limited, time.After(pollInterval)) {
 			if ctx.Err() == nil {
-				return fmt.Errorf("not all nodes serve %v after the last fault (nor count on one that is gone: %t)\n%s", recovery, gone != nil, c.describe())
+				return fmt.Errorf("not all nodes serve %v after the last fault (nor count on one that is gone: %t)\n%s", recoveryTimeout, gone != nil, c.describe())
 			}
 			return ctx.Err()
 		}
@@ -126,8 +126,8 @@ func (c *chaos) describe() string {
 	return b.String()
 }
 
-// isWell reports whether there is one leader and all nodes except gone are serving.
-func (c *chaos) isWell(gone *host) bool {
+// isHealthy reports whether there is one leader and all nodes except gone are serving.
+func (c *chaos) isHealthy(gone *host) bool {
 	leads := 0.0
 	for i, m := range c.measure() {
 		if c.hosts[i] == gone {
@@ -167,7 +167,7 @@ func (c *chaos) leader() (leader *host) {
 // state is fresh.
 func (c *chaos) rest(ctx context.Context) {
 	before := c.measure()
-	wait(ctx, time.After(calm))
+	wait(ctx, time.After(quietTime))
 	after := c.measure()
 	const views = "kmsd_cluster_views_total{"
 	for i, m := range after {
@@ -182,10 +182,10 @@ func (c *chaos) rest(ctx context.Context) {
 	}
 }
 
-// isEnough reports whether the run is already valid.
-func (c *chaos) isEnough() bool {
+// isValid reports whether the run is already valid.
+func (c *chaos) isValid() bool {
 	c.tally.led(c.leaderChanges())
-	return c.tally.isEnough()
+	return c.tally.isValid()
 }
 
 var leads = regexp.MustCompile(`msg="this node is now the leader" node=\S+ term=(\d+)`)

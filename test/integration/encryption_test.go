@@ -47,7 +47,7 @@ func TestMainJob(t *testing.T) {
 	}
 }
 
-// TestDataKeys makes data keys on each node and opens them on the next.
+// TestDataKeys creates data keys on each node and opens them on the next.
 func TestDataKeys(t *testing.T) {
 	t.Parallel()
 	c := shared.get(t)

@@ -14,9 +14,9 @@ const attempts = "AWS_MAX_ATTEMPTS=10"
 
 var faults = regexp.MustCompile(`(?m)^kmsd_http_requests_total\{code="(?:ServiceUnavailableException|KMSInternalException)",.*\} ([0-9.e+]+)$`)
 
-// faulty reports whether a node was ever too busy to respond, in which case calls may have been
-// retried.
-func (c *cluster) faulty(t *testing.T) bool {
+// wasOverloaded reports whether a node was ever too busy to respond, in which case calls may have
+// been retried.
+func (c *cluster) wasOverloaded(t *testing.T) bool {
 	t.Helper()
 	for _, url := range c.metrics {
 		res, err := http.Get(url)

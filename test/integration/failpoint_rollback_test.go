@@ -9,27 +9,27 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 )
 
-// ofSetback kills a node while it is being restored to a backup. After a restart it has all keys of
+// ofRollback kills a node while it is being restored to a backup. After a restart it has all keys of
 // either the current state or the backup, and can be restored.
-func (c *crashes) ofSetback(t *testing.T) {
-	each(t, []moment{"log stored;command 66;1", "command applied;command 66;1", "log stored;command 67;1", "command applied;command 67;1"}, func(t *testing.T, at moment) {
-		f := foundHastily(t)
+func (c *crashes) ofRollback(t *testing.T) {
+	each(t, []hit{"log stored;command 66;1", "command applied;command 66;1", "log stored;command 67;1", "command applied;command 67;1"}, func(t *testing.T, at hit) {
+		f := startFast(t)
 		m := f.members[0]
 		kept, _ := create(t, f.kms(m))
 		path, _ := f.backup(m, "backup")
 		later, _ := create(t, f.kms(m))
-		must(t, "ending the node", 0, m.terminate())
-		m.env = []string{hasty, at.kill()}
+		must(t, "stopping the node", 0, m.terminate())
+		m.env = []string{fastElections, at.kill()}
 		m.launch()
 		m.awaitReady()
 		restore := []string{"restore", path, "--recovery-identity", f.identity(), "--yes"}
 		if r := runOnce(t, binary, nil, append(restore, "--data", m.data)...); r.code == 0 {
-			t.Errorf("the restore has succeeded at a node that ended")
+			t.Errorf("the restore has succeeded at a node that was killed")
 		}
-		m.awaitDeath(at)
+		m.awaitKill(at)
 		c.add(at)
 
-		m.env = []string{hasty}
+		m.env = []string{fastElections}
 		m.launch()
 		m.awaitReady()
 		keys := listKeys(t, f.kms(m))

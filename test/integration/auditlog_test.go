@@ -18,7 +18,7 @@ import (
 // them once a retention period is set. The log can be verified throughout.
 func TestOldRecords(t *testing.T) {
 	t.Parallel()
-	f := found(t)
+	f := startOne(t)
 	m := f.members[0]
 	for range 20 {
 		_, err := f.kms(m).GenerateRandom(t.Context(), &kms.GenerateRandomInput{NumberOfBytes: aws.Int32(1)})
@@ -39,7 +39,7 @@ func TestOldRecords(t *testing.T) {
 	}
 
 	m.launch()
-	poll(t, unhurried, "the old files to be compressed", func() bool { return len(trailFiles(t, dir, ".gz")) == 4 && len(trailFiles(t, dir, ".jsonl")) == 2 })
+	poll(t, pollInterval, "the old files to be compressed", func() bool { return len(trailFiles(t, dir, ".gz")) == 4 && len(trailFiles(t, dir, ".jsonl")) == 2 })
 	if shown := verified(); !strings.Contains(shown, "Records    1 to ") {
 		t.Errorf("after compression, audit verify says\n%s", shown)
 	}
@@ -51,7 +51,7 @@ func TestOldRecords(t *testing.T) {
 	m.launch()
 	m.awaitReady()
 	// A file's last record is as old as the next file: that of 40 days ago lasts until 20 days ago.
-	poll(t, unhurried, "files of more than 30 days to be deleted", func() bool { return len(trailFiles(t, dir, ".gz")) == 2 })
+	poll(t, pollInterval, "files of more than 30 days to be deleted", func() bool { return len(trailFiles(t, dir, ".gz")) == 2 })
 	if shown := verified(); !strings.Contains(shown, "Records    5 to ") {
 		t.Errorf("after deletion, audit verify says\n%s", shown)
 	}

@@ -16,7 +16,7 @@ import (
 // reports whether it happened in time. The node must be killed afterward in either case, because it
 // may have paused just after the timeout.
 func (h *host) arm(point string) (await func(ctx context.Context, d time.Duration) (bool, error), err error) {
-	before, err := h.felt("stop")
+	before, err := h.timesApplied("stop")
 	if err == nil {
 		err = h.set("stop", point)
 	}
@@ -24,7 +24,7 @@ func (h *host) arm(point string) (await func(ctx context.Context, d time.Duratio
 		ctx, cancel := context.WithTimeout(ctx, d)
 		defer cancel()
 		for {
-			now, err := h.felt("stop")
+			now, err := h.timesApplied("stop")
 			if now > before || err != nil {
 				return now > before, err
 			}
@@ -40,10 +40,10 @@ func (h *host) arm(point string) (await func(ctx context.Context, d time.Duratio
 }
 
 // draw returns one of the points at random.
-func (b blow) draw(points ...string) string { return points[b.rand.IntN(len(points))] }
+func (b injection) draw(points ...string) string { return points[b.rand.IntN(len(points))] }
 
 // killVoting kills the leader, and then another node while it is casting its vote.
-func (c *chaos) killVoting(ctx context.Context, b blow) (bool, error) {
+func (c *chaos) killVoting(ctx context.Context, b injection) (bool, error) {
 	leader := c.leader()
 	if leader == nil {
 		return false, nil
@@ -54,24 +54,24 @@ func (c *chaos) killVoting(ctx context.Context, b blow) (bool, error) {
 		return false, err
 	}
 	leader.process().kill()
-	bit, err := await(ctx, 5*time.Second)
+	effective, err := await(ctx, 5*time.Second)
 	voter.process().kill()
-	return bit, err
+	return effective, err
 }
 
 // killInSnapshot kills a node while it writes a snapshot.
-func (c *chaos) killInSnapshot(ctx context.Context, b blow) (bool, error) {
+func (c *chaos) killInSnapshot(ctx context.Context, b injection) (bool, error) {
 	await, err := b.victim.arm(b.draw("snapshot begun", "snapshot written", "snapshot whole", "snapshot in place"))
 	if err != nil {
 		return false, err
 	}
-	bit, err := await(ctx, 10*time.Second)
+	effective, err := await(ctx, 10*time.Second)
 	b.victim.process().kill()
-	return bit, err
+	return effective, err
 }
 
-// vanishSending powers off the leader's machine while it is sending a snapshot.
-func (c *chaos) vanishSending(ctx context.Context, b blow) (bool, error) {
+// powerOffSending powers off the leader's machine while it is sending a snapshot.
+func (c *chaos) powerOffSending(ctx context.Context, b injection) (bool, error) {
 	leader := c.leader()
 	if leader == nil {
 		return false, nil
@@ -85,7 +85,7 @@ func (c *chaos) vanishSending(ctx context.Context, b blow) (bool, error) {
 	behind.process().kill()
 	leader.awaitNewSnapshots(ctx, 3*b.length)
 	behind.power.Unlock()
-	if bit, err := await(ctx, 10*time.Second); !bit || err != nil {
+	if effective, err := await(ctx, 10*time.Second); !effective || err != nil {
 		leader.process().kill()
 		return false, err
 	}
@@ -103,7 +103,7 @@ func (h *host) awaitNewSnapshots(ctx context.Context, d time.Duration) {
 		return names
 	}
 	before := list()
-	for wait(ctx, time.After(unhurried)) {
+	for wait(ctx, time.After(pollInterval)) {
 		if now := list(); len(now) > 1 && !slices.ContainsFunc(now, func(name string) bool { return slices.Contains(before, name) }) {
 			return
 		}

@@ -26,21 +26,21 @@ func TestLostReply(t *testing.T) {
 			t.Parallel()
 			region := newRegion()
 			p := newProxy(t, c.nodes[i].endpoint[len("http://"):])
-			l := &loser{t: t, proxy: p, client: c.kmsAt(p.endpoint(), region), direct: c.kms(i, region)}
+			l := &lossyClient{t: t, proxy: p, client: c.kmsAt(p.endpoint(), region), direct: c.kms(i, region)}
 			l.run()
 		})
 	}
 }
 
-// A loser calls through a proxy that loses replies.
-type loser struct {
+// A lossyClient calls through a proxy that loses replies.
+type lossyClient struct {
 	t              *testing.T
 	proxy          *proxy
 	client, direct *kms.Client // through the proxy, and past it
 }
 
-// losing makes the proxy drop the reply to one call, and checks that the SDK retried.
-func (l *loser) losing(what string, call func() (middleware.Metadata, error)) {
+// dropReply makes the proxy drop the reply to one call, and checks that the SDK retried.
+func (l *lossyClient) dropReply(what string, call func() (middleware.Metadata, error)) {
 	l.t.Helper()
 	before := l.proxy.lost.Load()
 	l.proxy.lose.Store(true)
@@ -54,11 +54,11 @@ func (l *loser) losing(what string, call func() (middleware.Metadata, error)) {
 	}
 }
 
-func (l *loser) run() {
+func (l *lossyClient) run() {
 	ctx, alias := l.t.Context(), aws.String("alias/lost")
 	before := listKeys(l.t, l.direct)
 	var id string
-	l.losing("CreateKey", func() (middleware.Metadata, error) {
+	l.dropReply("CreateKey", func() (middleware.Metadata, error) {
 		out, err := l.client.CreateKey(ctx, &kms.CreateKeyInput{Description: aws.String("once")})
 		if err != nil {
 			return middleware.Metadata{}, err
@@ -69,12 +69,12 @@ func (l *loser) run() {
 	if after := listKeys(l.t, l.direct); len(before) != 0 || !slices.Equal(after, []string{id}) {
 		l.t.Errorf("CreateKey made %s, and the keys went from %q to %q", id, before, after)
 	}
-	l.losing("CreateAlias", func() (middleware.Metadata, error) {
+	l.dropReply("CreateAlias", func() (middleware.Metadata, error) {
 		out, err := l.client.CreateAlias(ctx, &kms.CreateAliasInput{AliasName: alias, TargetKeyId: &id})
 		return metadata(out, err)
 	})
 	l.wantAliases(id, 1)
-	l.losing("DisableKey", func() (middleware.Metadata, error) {
+	l.dropReply("DisableKey", func() (middleware.Metadata, error) {
 		out, err := l.client.DisableKey(ctx, &kms.DisableKeyInput{KeyId: &id})
 		return metadata(out, err)
 	})
@@ -83,7 +83,7 @@ func (l *loser) run() {
 	if got.KeyMetadata.KeyState != types.KeyStateDisabled {
 		l.t.Errorf("after DisableKey the key is %s", got.KeyMetadata.KeyState)
 	}
-	l.losing("DeleteAlias", func() (middleware.Metadata, error) {
+	l.dropReply("DeleteAlias", func() (middleware.Metadata, error) {
 		out, err := l.client.DeleteAlias(ctx, &kms.DeleteAliasInput{AliasName: alias})
 		return metadata(out, err)
 	})
@@ -102,7 +102,7 @@ func metadata(out any, err error) (middleware.Metadata, error) {
 	return reflect.ValueOf(out).Elem().FieldByName("ResultMetadata").Interface().(middleware.Metadata), nil
 }
 
-func (l *loser) wantAliases(id string, want int) {
+func (l *lossyClient) wantAliases(id string, want int) {
 	l.t.Helper()
 	out, err := l.direct.ListAliases(l.t.Context(), &kms.ListAliasesInput{KeyId: &id})
 	must(l.t, "ListAliases", out, err)
@@ -150,7 +150,7 @@ func TestNineAttempts(t *testing.T) {
 // attempt makes a call on node i, modulo the number of nodes, and returns the KeyMetadata.
 func (c *cluster) attempt(t *testing.T, i int, in call) map[string]any {
 	t.Helper()
-	status, body := c.insist(t, c.nodes[i%len(c.nodes)].endpoint, in)
+	status, body := c.untilDefinite(t, c.nodes[i%len(c.nodes)].endpoint, in)
 	var answer struct{ KeyMetadata map[string]any }
 	err := json.Unmarshal([]byte(body), &answer)
 	if err != nil || status != http.StatusOK {
@@ -185,7 +185,7 @@ func TestPinnedInvocation(t *testing.T) {
 		operation string
 		want      types.KeyState
 	}{{"DisableKey", types.KeyStateDisabled}, {"EnableKey", types.KeyStateEnabled}, {"DisableKey", types.KeyStateDisabled}} {
-		status, answer := c.insist(t, c.nodes[i%len(c.nodes)].endpoint, call{step.operation, region, body, pinned})
+		status, answer := c.untilDefinite(t, c.nodes[i%len(c.nodes)].endpoint, call{step.operation, region, body, pinned})
 		if status != http.StatusOK {
 			t.Fatalf("%s: %d %s", step.operation, status, answer)
 		}

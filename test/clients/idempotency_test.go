@@ -35,7 +35,7 @@ func testOnce(t *testing.T, p *python, retries object) {
 		t.Helper()
 		proxy.arm(lostReplies)
 		r := p.do(t, call{Endpoint: proxy.endpoint(), Environment: p.byEnv, Service: "kms", Operation: operation, Params: params, Retries: retries})
-		retried := r.Retries == lostReplies || r.Retries > lostReplies && p.at.faulty(t)
+		retried := r.Retries == lostReplies || r.Retries > lostReplies && p.at.wasOverloaded(t)
 		if r.Refusal != nil || r.Status != http.StatusOK || !retried || proxy.losses() != lostReplies {
 			t.Fatalf("%s with %d replies lost: got %+v (%+v), want success after as many retries", operation, proxy.losses(), r, r.Refusal)
 		}

@@ -6,9 +6,9 @@ import (
 	"github.com/kmsd/kmsd/internal/test/manual"
 )
 
-// TestWrongHands follows docs/operate/compromise.md for a compromised node, up to the reset of
+// TestCompromise follows docs/operate/compromise.md for a compromised node, up to the reset of
 // the root access key.
-func TestWrongHands(t *testing.T) {
+func TestCompromise(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	install := openDocument(t, manual.Install)
