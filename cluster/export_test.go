@@ -24,11 +24,8 @@ import (
 
 // These setters let tests inject faults and settings into a node.
 
-func (c *Config) SetStore(f func(raft.LogStore) raft.LogStore)      { c.Host.WrapLogStore = f }
-func (c *Config) SetVars(f func(raft.StableStore) raft.StableStore) { c.Host.WrapStableStore = f }
-func (c *Config) SetBeat(f func(context.Context))                   { c.hooks.heartbeat = f }
-func (c *Config) SetHang(d time.Duration)                           { c.hooks.writeTimeout = d }
-func (c *Config) SetHashEvery(d time.Duration)                      { c.hooks.hash = d }
+func (c *Config) SetBeat(f func(context.Context)) { c.hooks.heartbeat = f }
+func (c *Config) SetHashEvery(d time.Duration)    { c.hooks.hash = d }
 
 // SetTune modifies Raft's settings, after any earlier SetTune function.
 func (c *Config) SetTune(f func(*raft.Config)) {
@@ -39,10 +36,6 @@ func (c *Config) SetTune(f func(*raft.Config)) {
 		}
 		f(r)
 	}
-}
-
-func (c *Config) SetTransport(f func(nodeID string) raft.LoopbackTransport) {
-	c.Host.RaftTransport = func(id string) peernet.RaftTransport { return f(id) }
 }
 
 func (c *Config) SetRenewEvery(d time.Duration)      { c.hooks.renew = d }

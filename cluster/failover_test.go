@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/cluster/peernet"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -99,14 +100,14 @@ func TestLeaderStopsUnderLoad(t *testing.T) {
 		var mu sync.Mutex
 		var stores []*orderStore
 		c := newCluster(t, 3, func(_ int, cfg *cluster.Config) {
-			cfg.SetStore(func(l raft.LogStore) raft.LogStore {
+			cfg.Host.WrapLogStore = func(l raft.LogStore) raft.LogStore {
 				s := &orderStore{LogStore: l, first: map[uint64]fsm.Type{}}
 				s.skipLast(t)
 				mu.Lock()
 				stores = append(stores, s)
 				mu.Unlock()
 				return s
-			})
+			}
 		})
 		c.ready()
 		for range 2 {
@@ -171,13 +172,13 @@ func TestIsolatedFollowerStopsServing(t *testing.T) {
 		start := n.Now()
 		c.isolate(f, true)
 		if _, err := n.View(t.Context()); err != nil {
-			t.Logf("already stale: %v", err) // on a slow machine
+			t.Errorf("View while the lease is still valid: %v", err)
 		}
 		until(t, "the isolated node to stop serving", func() bool { return n.Ready() != nil })
 		if _, err := n.View(t.Context()); !errors.Is(err, kms.ErrUnavailable) {
 			t.Errorf("View on the isolated node: %v, want ErrUnavailable", err)
 		}
-		if took := n.Now() - start; took > 20*time.Second {
+		if took := n.Now() - start; took > 5*time.Second {
 			t.Errorf("the isolated node was refusing only after %v, want about 3 s", took)
 		}
 		id := c.forward(lead)
@@ -245,7 +246,7 @@ func TestRestartOfAllFromDisk(t *testing.T) {
 		starts := c.nodes[1].Status().Starts
 		c.stopAll()
 		for i := range c.dirs {
-			c.start(i) // on new ports that the kernel chooses
+			c.start(i)
 		}
 		c.ready()
 		c.wantKeys(acked)
@@ -298,7 +299,7 @@ type inmemNetwork struct {
 }
 
 // transport returns a node's end, connected to all others.
-func (n *inmemNetwork) transport(id string) raft.LoopbackTransport {
+func (n *inmemNetwork) transport(id string) peernet.RaftTransport {
 	_, tr := raft.NewInmemTransport(raft.ServerAddress(id))
 	n.mu.Lock()
 	if n.transports == nil {
@@ -340,7 +341,7 @@ func (n *inmemNetwork) cut(id string) {
 func TestBeatsOfATermThatRaftDoesNotKnow(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		var net inmemNetwork
-		c := newCluster(t, 3, func(_ int, cfg *cluster.Config) { cfg.SetTransport(net.transport) })
+		c := newCluster(t, 3, func(_ int, cfg *cluster.Config) { cfg.Host.RaftTransport = net.transport })
 		c.ready()
 		lead := c.leader()
 		for net.cut(c.founded.NodeIDs[lead]); !c.nodes[lead].Status().Leads; net.cut(c.founded.NodeIDs[lead]) {

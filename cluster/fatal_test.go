@@ -145,7 +145,7 @@ func TestStoreErrorsOnTheLeader(t *testing.T) {
 				faults := make([]atomic.Int32, 3)
 				hang := make(chan struct{})
 				c := newCluster(t, 3, all(stableLeader, func(i int, cfg *cluster.Config) {
-					cfg.SetStore(func(l raft.LogStore) raft.LogStore { return &brokenStore{l, &faults[i], hang} })
+					cfg.Host.WrapLogStore = func(l raft.LogStore) raft.LogStore { return &brokenStore{l, &faults[i], hang} }
 				}))
 				c.ready()
 				id := c.forward(0)

@@ -23,11 +23,10 @@ func (c *testCluster) passed() time.Time {
 	return out
 }
 
-// wantNow checks that a time is not in the future and is recent, with a tolerance for slow
-// machines.
+// wantNow checks that a time is not in the future and is recent.
 func wantNow(t *testing.T, got time.Time) {
 	t.Helper()
-	if behind := time.Since(got); behind < 0 || behind > waitTimeout {
+	if behind := time.Since(got); behind < 0 || behind > 10*time.Second {
 		t.Errorf("passed: %v, which is %v ago", got, behind)
 	}
 }

@@ -110,7 +110,7 @@ func TestCertificateOfALeaderWithAWrongClock(t *testing.T) {
 		clocks[lead].ahead.Store(int64(year))
 		until(t, "another node leads", func() bool { return c.leader() != lead })
 		if n.Credentials().Identity().SPKI == before {
-			t.Log("the node renewed no certificate while it led") // on a slow machine
+			t.Error("the node renewed no certificate while it led")
 		}
 		if ahead := time.Until(n.Credentials().NotAfter()); ahead > trust.NodeLife {
 			t.Errorf("the certificate is valid for another %v, want %v at most", ahead, trust.NodeLife)
@@ -185,8 +185,8 @@ func TestStoppedNodeSaysGoodbye(t *testing.T) {
 			}
 			return false // that node is no longer the leader
 		}
-		// On a very busy machine an election can interfere with the leadership transfer. The
-		// announcement is then lost, and one write waits.
+		// An election can interfere with the leadership transfer. The announcement is then lost,
+		// and one write waits.
 		saysGoodbye := func(who func() int) {
 			t.Helper()
 			until(t, "a node says goodbye in time", func() bool {

@@ -58,12 +58,12 @@ func TestFirstLeaderFailsBeforeTheGenesis(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		logs := make([]raft.LogStore, 3)
 		c := newCluster(t, 3, func(i int, cfg *cluster.Config) {
-			cfg.SetStore(func(l raft.LogStore) raft.LogStore {
+			cfg.Host.WrapLogStore = func(l raft.LogStore) raft.LogStore {
 				if logs[i] = l; i == 0 {
 					return &genesisStore{l}
 				}
 				return l
-			})
+			}
 		})
 		wantFatal(t, c.nodes[0], cluster.ExitRestart)
 		c.stop(0)

@@ -63,7 +63,7 @@ func unasked(t *testing.T) func(context.Context) error {
 	}
 }
 
-// leave makes node i leave. On a busy machine the others may seem dead for a moment.
+// leave makes node i leave. It retries, because a new leader may not have heard from the others yet.
 func (c *testCluster) leave(i int) {
 	c.t.Helper()
 	until(c.t, "the node may leave", func() bool {
@@ -151,7 +151,7 @@ func TestLeavingNodeServesUntilItsClientsAreGone(t *testing.T) {
 			c.forward(i)
 		}
 		if got := c.leader(); got != lead {
-			t.Logf("the node %d leads in the place of %d", got, lead) // on a busy machine
+			t.Errorf("node %d leads instead of node %d", got, lead)
 		}
 		c.leave((lead + 1) % 3)
 		c.wantEnded((lead+1)%3, cluster.ErrLeft, true)
@@ -232,7 +232,7 @@ func TestLeavingOfUnknownOutcome(t *testing.T) {
 		lose := func() { c.isolate(leaves, true) }
 		c = found(t, 3, all(shortIntervals, stableLeader, func(i int, cfg *cluster.Config) {
 			if i == lead {
-				cfg.SetStore(func(l raft.LogStore) raft.LogStore { return &gatedStore{l, fsm.TypeNodeRemove, lose} })
+				cfg.Host.WrapLogStore = func(l raft.LogStore) raft.LogStore { return &gatedStore{l, fsm.TypeNodeRemove, lose} }
 			}
 		}))
 		c.startAll()

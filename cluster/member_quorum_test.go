@@ -85,17 +85,7 @@ func TestTwoVoters(t *testing.T) {
 			other := 1 - i
 			c.ready()
 			c.stop(i)
-			n := c.nodes[other]
-			until(t, "the other node knows that it is alone", func() bool { return n.Ready() != nil })
-			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-			_, err := n.Forward(ctx, []byte(newKeyID()))
-			cancel()
-			if !errors.Is(err, kms.ErrUnavailable) && !errors.Is(err, kms.ErrOutcomeUnknown) {
-				t.Errorf("a write through one of two voters: %v", err)
-			}
-			if _, ok := n.Machine().View().Key(region, both); !ok {
-				t.Errorf("node %d alone lacks what was acknowledged", other)
-			}
+			c.wantNoQuorum(other, both)
 			c.start(i)
 			c.ready()
 			c.forward(i)
@@ -176,4 +166,21 @@ func TestFourVoters(t *testing.T) {
 		c.quorum(cluster.Quorum{Voters: 5, Healthy: 5, Needed: 3, FailureTolerance: 2})
 		c.wantEqual()
 	})
+}
+
+// wantNoQuorum checks that a voter cannot write on its own, but has an acknowledged key.
+func (c *testCluster) wantNoQuorum(i int, key string) {
+	t := c.t
+	t.Helper()
+	n := c.nodes[i]
+	until(t, "the other node knows that it is alone", func() bool { return n.Ready() != nil })
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	_, err := n.Forward(ctx, []byte(newKeyID()))
+	cancel()
+	if !errors.Is(err, kms.ErrUnavailable) && !errors.Is(err, kms.ErrOutcomeUnknown) {
+		t.Errorf("a write through one of two voters: %v", err)
+	}
+	if _, ok := n.Machine().View().Key(region, key); !ok {
+		t.Errorf("node %d alone lacks what was acknowledged", i)
+	}
 }

@@ -70,77 +70,91 @@ func TestNewLeaderHearsItsMembersBeforeItRefuses(t *testing.T) {
 		"its leaving": func(ctx context.Context, lead *cluster.Node, _ string) error { return lead.Leave(ctx, false, retired) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, func(t *testing.T) {
-				var held heldBeats
-				var clocks [3]haltedClock
-				c := newCluster(t, 3, func(i int, cfg *cluster.Config) {
-					shortIntervals(i, cfg)
-					cfg.SetBeat(held.handle)
-					cfg.Clock = &clocks[i]
-				})
-				c.ready()
-				old := c.leader()
-				next, third := (old+1)%3, c.founded.NodeIDs[(old+2)%3]
-				n := c.nodes[next]
-				held.closed.Store(true)
-				for i := range clocks {
-					clocks[i].stop() // the time in which the others may answer does not pass
-				}
-				until(t, "the next leader", func() bool {
-					if n.Status().Leads {
-						return true
-					}
-					id := c.founded.NodeIDs[next]
-					for _, m := range c.nodes {
-						if m != n && m.Raft().State() == raft.Leader {
-							_ = m.Raft().LeadershipTransferToServer(raft.ServerID(id), raft.ServerAddress(id)).Error()
-						}
-					}
-					return false
-				})
-
-				done := make(chan error, 1)
-				go func() {
-					for {
-						err := act(t.Context(), n, third)
-						var known *kms.Error
-						// Once time passes again, a busy machine may need more of it to answer.
-						late := errors.As(err, &known) && known.Code == kms.CodeQuorum && !held.closed.Load()
-						if !retryable(err) && !late {
-							done <- err
-							return
-						}
-						time.Sleep(pollInterval)
-					}
-				}()
-				// If it were going to reject the request, it would have done so after two more
-				// heartbeat timeouts.
-				asked := held.came.Load()
-				until(t, "more Beats", func() bool { return held.came.Load() >= asked+4 })
-				select {
-				case err := <-done:
-					t.Fatalf("decided before the others were heard: %v", err)
-				default:
-				}
-				held.closed.Store(false)
-				until(t, "the members' answers", func() bool {
-					heard := 0
-					for _, n := range c.nodes {
-						for _, m := range n.Status().Members { // only the leader has any
-							if m.Any {
-								heard++
-							}
-						}
-					}
-					return heard == 2
-				})
-				for i := range clocks {
-					clocks[i].goOn()
-				}
-				if err := <-done; err != nil {
-					t.Errorf("with all members alive: %v", err)
-				}
-			})
+			simulate(t, func(t *testing.T) { testNewLeaderPollsMembers(t, act) })
 		})
 	}
+}
+
+func testNewLeaderPollsMembers(t *testing.T, act func(context.Context, *cluster.Node, string) error) {
+	var held heldBeats
+	var clocks [3]haltedClock
+	c := newCluster(t, 3, func(i int, cfg *cluster.Config) {
+		shortIntervals(i, cfg)
+		cfg.SetBeat(held.handle)
+		cfg.Clock = &clocks[i]
+	})
+	c.ready()
+	old := c.leader()
+	next, third := (old+1)%3, c.founded.NodeIDs[(old+2)%3]
+	n := c.nodes[next]
+	held.closed.Store(true)
+	for i := range clocks {
+		clocks[i].stop() // the time in which the others may answer does not pass
+	}
+	c.makeLeader(next)
+
+	done := make(chan error, 1)
+	go func() {
+		for {
+			err := act(t.Context(), n, third)
+			var known *kms.Error
+			// Once time passes again, the members' replies may come too late for this attempt.
+			late := errors.As(err, &known) && known.Code == kms.CodeQuorum && !held.closed.Load()
+			if !retryable(err) && !late {
+				done <- err
+				return
+			}
+			time.Sleep(pollInterval)
+		}
+	}()
+	// If it were going to reject the request, it would have done so after two more
+	// heartbeat timeouts.
+	asked := held.came.Load()
+	until(t, "more Beats", func() bool { return held.came.Load() >= asked+4 })
+	select {
+	case err := <-done:
+		t.Fatalf("decided before the others were heard: %v", err)
+	default:
+	}
+	held.closed.Store(false)
+	until(t, "the members' answers", func() bool {
+		return c.countAnswered() == 2
+	})
+	for i := range clocks {
+		clocks[i].goOn()
+	}
+	if err := <-done; err != nil {
+		t.Errorf("with all members alive: %v", err)
+	}
+}
+
+// makeLeader transfers leadership to a node.
+func (c *testCluster) makeLeader(next int) {
+	c.t.Helper()
+	n := c.nodes[next]
+	until(c.t, "the next leader", func() bool {
+		if n.Status().Leads {
+			return true
+		}
+		id := c.founded.NodeIDs[next]
+		for _, m := range c.nodes {
+			if m != n && m.Raft().State() == raft.Leader {
+				_ = m.Raft().LeadershipTransferToServer(raft.ServerID(id), raft.ServerAddress(id)).Error()
+			}
+		}
+		return false
+	})
+}
+
+// countAnswered counts the members that have replied to the leader.
+func (c *testCluster) countAnswered() int {
+	count := 0
+	for _, n := range c.nodes {
+		for _, m := range n.Status().Members { // only the leader has any
+			if m.Any {
+				count++
+			}
+		}
+	}
+	return count
 }

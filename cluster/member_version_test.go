@@ -99,6 +99,24 @@ func (c *testCluster) wantGated(key string) {
 	}
 }
 
+// wantNotGated checks that every node applies a command of version 2.
+func (c *testCluster) wantNotGated(id string) {
+	t := c.t
+	t.Helper()
+	index, err := c.decide(alias("gated", id))
+	if err != nil {
+		t.Fatalf("the command after the upgrade: %v", err)
+	}
+	for i, n := range c.nodes {
+		if err := n.WaitApplied(t.Context(), index); err != nil {
+			t.Fatal(err)
+		}
+		if a, ok := n.Machine().View().Alias(account, region, "alias/gated"); !ok || a.KeyID != id {
+			t.Errorf("node %d lacks the alias", i)
+		}
+	}
+}
+
 // A rolling upgrade: the cluster's version follows when the last member supports the
 // next one, and the new commands only then.
 func TestClusterVersionFollowsTheMembers(t *testing.T) {
@@ -110,7 +128,7 @@ func TestClusterVersionFollowsTheMembers(t *testing.T) {
 		var logged atomic.Int64
 		c := newCluster(t, 3, all(shortIntervals, stableLeader, func(i int, cfg *cluster.Config) {
 			cfg.SetVersions(1, newest[i].Load())
-			cfg.SetStore(func(l raft.LogStore) raft.LogStore { return &aliasStore{l, &logged} })
+			cfg.Host.WrapLogStore = func(l raft.LogStore) raft.LogStore { return &aliasStore{l, &logged} }
 		}))
 		c.ready()
 		c.supports(2, 2, 1)
@@ -140,18 +158,7 @@ func TestClusterVersionFollowsTheMembers(t *testing.T) {
 			}
 		}
 		c.ready()
-		index, err := c.decide(alias("gated", id))
-		if err != nil {
-			t.Fatalf("the command after the upgrade: %v", err)
-		}
-		for i, n := range c.nodes {
-			if err := n.WaitApplied(t.Context(), index); err != nil {
-				t.Fatal(err)
-			}
-			if a, ok := n.Machine().View().Alias(account, region, "alias/gated"); !ok || a.KeyID != id {
-				t.Errorf("node %d lacks the alias", i)
-			}
-		}
+		c.wantNotGated(id)
 		c.wantEqual()
 		if got := c.manage(); got != 2 {
 			t.Errorf("cluster version %d, want 2 still", got)
@@ -160,7 +167,7 @@ func TestClusterVersionFollowsTheMembers(t *testing.T) {
 		// There is no downgrade: the old release stops when it encounters the new version.
 		c.stop(2)
 		newest[2].Store(1)
-		err = wantFatal(t, c.start(2), cluster.ExitUndecodable)
+		err := wantFatal(t, c.start(2), cluster.ExitUndecodable)
 		if want := "the cluster has version 2, this build supports up to 1: install a newer release"; !strings.Contains(err.Error(), want) {
 			t.Errorf("the old release stops with %q, want %q", err, want)
 		}

@@ -56,8 +56,8 @@ func newSlowBubble(t *testing.T, syncs ...time.Duration) (*bubble, []slowDisk) {
 		disks[i].sync.Store(int64(d))
 	}
 	return newBubble(t, len(disks), 1, func(i int, cfg *cluster.Config) {
-		cfg.SetStore(func(l raft.LogStore) raft.LogStore { return slowDiskLog{l, &disks[i]} })
-		cfg.SetVars(func(v raft.StableStore) raft.StableStore { return slowDiskVars{v, &disks[i]} })
+		cfg.Host.WrapLogStore = func(l raft.LogStore) raft.LogStore { return slowDiskLog{l, &disks[i]} }
+		cfg.Host.WrapStableStore = func(v raft.StableStore) raft.StableStore { return slowDiskVars{v, &disks[i]} }
 		cfg.SetTune(func(r *raft.Config) { r.CommitTimeout = cluster.RaftConfig("").CommitTimeout })
 	}), disks
 }

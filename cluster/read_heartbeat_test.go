@@ -54,7 +54,7 @@ func TestBeatsAfterSlowHandshakes(t *testing.T) {
 func TestLeaderWhoseBeatsAreLost(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		var net inmemNetwork
-		c := newCluster(t, 3, func(_ int, cfg *cluster.Config) { cfg.SetTransport(net.transport) })
+		c := newCluster(t, 3, func(_ int, cfg *cluster.Config) { cfg.Host.RaftTransport = net.transport })
 		c.ready()
 		lead, others := c.split()
 		c.isolate(lead, true) // from what does not go through Raft

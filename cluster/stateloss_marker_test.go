@@ -33,7 +33,7 @@ func (s unsyncedStore) StoreLogs(logs []*raft.Log) error {
 // unsynced gives each node such a store.
 func unsynced(fails []atomic.Bool) func(int, *cluster.Config) {
 	return func(i int, cfg *cluster.Config) {
-		cfg.SetStore(func(l raft.LogStore) raft.LogStore { return unsyncedStore{l, &fails[i]} })
+		cfg.Host.WrapLogStore = func(l raft.LogStore) raft.LogStore { return unsyncedStore{l, &fails[i]} }
 	}
 }
 

@@ -46,7 +46,7 @@ func TestTruncatedLogIsNoRollback(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		var armed atomic.Bool
 		b := newBubble(t, 3, 1, func(_ int, cfg *cluster.Config) {
-			cfg.SetStore(func(l raft.LogStore) raft.LogStore { return dyingLog{l, &armed} })
+			cfg.Host.WrapLogStore = func(l raft.LogStore) raft.LogStore { return dyingLog{l, &armed} }
 		})
 		old := b.leader()
 		b.isolate(old)

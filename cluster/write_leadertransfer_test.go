@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/kmsd/kmsd/cluster"
 )
@@ -84,7 +85,7 @@ func TestLastOneStops(t *testing.T) {
 		began := c.nodes[lead].Now()
 		n := c.nodes[lead]
 		c.stop(lead)
-		if took := n.Now() - began; took > waitTimeout/2 {
+		if took := n.Now() - began; took > 5*time.Second {
 			t.Errorf("stopping took %v", took)
 		}
 		if said.has("transferring leadership") {

@@ -116,7 +116,7 @@ func TestMutantsAreFound(t *testing.T) {
 	for _, m := range mutants {
 		m.overlay(t)
 	}
-	for _, m := range sweep.Sample(t, mutants, 4) {
+	for _, m := range sweep.Sample(t, mutants, 8) {
 		t.Run(m.name, func(t *testing.T) {
 			t.Parallel()
 			program := filepath.Join(t.TempDir(), "mutant")

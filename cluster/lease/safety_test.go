@@ -13,7 +13,7 @@ import (
 )
 
 // seeds is the number of seeds for each scenario of TestNoNodeServesAnOldState.
-var seeds = setting("KMSD_TEST_SEEDS", sweep.Size(24, 1000))
+var seeds = setting("KMSD_TEST_SEEDS", sweep.Size(40, 1000))
 
 // firstSeed returns the first of those seeds. Different values of KMSD_TEST_SEED select disjoint
 // ranges.
@@ -96,10 +96,11 @@ func (t *totals) add(s *sim, seed int64) {
 	t.asked += s.asked
 }
 
-// TestNoNodeServesAnOldState plays the protocol with all faults, and for a quarter of the time
-// without some of them.
+// TestNoNodeServesAnOldState simulates the protocol with all faults, and on fewer seeds without
+// some of them.
 func TestNoNodeServesAnOldState(t *testing.T) {
 	t.Parallel()
+	fewer := max(seeds/4, min(seeds/2, 20)) // enough for the activity check to hold in any range of seeds
 	for _, tt := range []struct {
 		name  string
 		sc    scenario
@@ -109,11 +110,11 @@ func TestNoNodeServesAnOldState(t *testing.T) {
 		{"five", five, seeds},
 		{"three-churn", churn, seeds},
 		{"five-churn", scenario(five).and(churn), seeds},
-		{"three-fixed", fixed, seeds / 4},
-		{"five-fixed", scenario(five).and(fixed), seeds / 4},
-		{"three-fixed-churn", scenario(fixed).and(churn), seeds / 4},
-		{"five-fixed-churn", scenario(five).and(fixed).and(churn), seeds / 4},
-		{"three-off", unleased, seeds / 4},
+		{"three-fixed", fixed, fewer},
+		{"five-fixed", scenario(five).and(fixed), fewer},
+		{"three-fixed-churn", scenario(fixed).and(churn), fewer},
+		{"five-fixed-churn", scenario(five).and(fixed).and(churn), fewer},
+		{"three-off", unleased, fewer},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
