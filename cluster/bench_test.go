@@ -52,7 +52,7 @@ func BenchmarkBeat(b *testing.B) {
 	beats := make(chan struct{}, 1)
 	c := newLoopbackCluster(b, 3, func(_ int, cfg *cluster.Config) {
 		cfg.Logger = slog.New(slog.DiscardHandler)
-		cfg.SetBeat(func(context.Context) {
+		cfg.SetHeartbeatHook(func(context.Context) {
 			select {
 			case beats <- struct{}{}:
 			default:

@@ -152,7 +152,7 @@ func (b *bubble) execute(ctx context.Context, i int, n *bubbleNode, id string) (
 // stop shuts a node down gracefully.
 func (b *bubble) stop(i int) {
 	b.t.Helper()
-	b.trace.say("stops")
+	b.trace.logf("stops")
 	if n := b.nodes[i].Swap(nil); n != nil {
 		if err := n.Close(context.Background()); err != nil {
 			b.t.Errorf("closing node %d: %v", i, err)
@@ -164,7 +164,7 @@ func (b *bubble) stop(i int) {
 // machine also dies, so peers are not notified that its connections are gone.
 func (b *bubble) kill(i int, powerLost bool) {
 	b.t.Helper()
-	b.trace.say("is killed, by a loss of power: %v", powerLost)
+	b.trace.logf("is killed, by a loss of power: %v", powerLost)
 	n := b.nodes[i].Swap(nil)
 	if n == nil {
 		return
@@ -237,7 +237,7 @@ func (b *bubble) until(what string, limit time.Duration, ok func() bool) {
 	b.t.Helper()
 	for end := time.Now().Add(limit); !ok(); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(end) {
-			b.t.Fatalf("waited %v in vain: %s\n%s", limit, what, b.trace.last(200))
+			b.t.Fatalf("timed out after %v waiting for: %s\n%s", limit, what, b.trace.last(200))
 		}
 	}
 }
@@ -340,8 +340,8 @@ func (l *trace) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// say logs an action of the test script.
-func (l *trace) say(format string, args ...any) {
+// logf logs an action of the test script.
+func (l *trace) logf(format string, args ...any) {
 	_, _ = l.Write([]byte(time.Now().Format("=== 15:04:05.000 ") + fmt.Sprintf(format, args...) + "\n")) // never fails
 }
 

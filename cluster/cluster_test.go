@@ -9,7 +9,7 @@ func TestWritesAreSeenOnEveryNodeAtOnce(t *testing.T) {
 		c := newCluster(t, 3, nil)
 		c.ready()
 		for round := range 12 {
-			c.seenAtOnce(round % 3)
+			c.wantWriteVisible(round % 3)
 		}
 		c.wantEqual()
 	})

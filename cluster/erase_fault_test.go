@@ -46,7 +46,7 @@ func TestDamagedSnapshotsAreReplaced(t *testing.T) {
 			}
 		}
 		clock.ahead.Add(int64(time.Hour))
-		c.awaitCleared(0, index)
+		c.awaitPurged(0, index)
 		c.wantGone(0, d)
 		if left := intact(t, c.dirs[0]); len(left) != 2 {
 			t.Errorf("snapshots: %v, want two", left)
@@ -68,9 +68,9 @@ func TestDamagedSnapshotsAreReplaced(t *testing.T) {
 	})
 }
 
-// TestNoRoomToClearTheDisk checks that a purge does not fill the disk, and that metrics and status
+// TestNoSpaceForPurge checks that a purge does not fill the disk, and that metrics and status
 // report how long it has been pending.
-func TestNoRoomToClearTheDisk(t *testing.T) {
+func TestNoSpaceForPurge(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		var free atomic.Uint64
 		const total = 1 << 30
@@ -83,7 +83,7 @@ func TestNoRoomToClearTheDisk(t *testing.T) {
 			cfg.Host.DiskSpace = func() (uint64, uint64) { return free.Load(), total }
 			cfg.SetPurgeStep(func(step string) error {
 				if free.Load() < total/2 {
-					t.Errorf("step %s without room", step)
+					t.Errorf("step %s without disk space", step)
 				}
 				return nil
 			})
@@ -94,7 +94,7 @@ func TestNoRoomToClearTheDisk(t *testing.T) {
 		if got := gather(t, reg)[onDisk]; got > time.Since(begun).Seconds() {
 			t.Errorf("%s = %v, want less", onDisk, got)
 		}
-		until(t, "the node waits for room", func() bool { return gather(t, reg)[purges] == 1 }) // postponed
+		until(t, "the node waits for disk space", func() bool { return gather(t, reg)[purges] == 1 }) // postponed
 		s := c.nodes[0].Status().Remnant
 		if s == nil || s.Index != index || s.Since.Before(begun) || s.Since.After(time.Now()) {
 			t.Errorf("Remnant = %+v, want index %d after %v", s, index, begun)
@@ -104,16 +104,16 @@ func TestNoRoomToClearTheDisk(t *testing.T) {
 		}
 		free.Store(total / 2)
 		c.nodes[0].MeasureDisk()
-		c.awaitCleared(0, index)
+		c.awaitPurged(0, index)
 		if got := gather(t, reg)[onDisk]; got != 0 {
-			t.Errorf("%s = %v after the disk was cleared", onDisk, got)
+			t.Errorf("%s = %v after the disk was purged", onDisk, got)
 		}
 	})
 }
 
-// TestFailedStepIsRepeated checks that any failed step of a purge is retried while the node keeps
+// TestFailedPurgeStepIsRetried checks that any failed step of a purge is retried while the node keeps
 // serving.
-func TestFailedStepIsRepeated(t *testing.T) {
+func TestFailedPurgeStepIsRetried(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		var mu sync.Mutex
 		failed := map[string]bool{}
@@ -135,7 +135,7 @@ func TestFailedStepIsRepeated(t *testing.T) {
 		d := c.createTracedKey()
 		id := c.forward(0)
 		index := c.destroy(d)
-		c.awaitCleared(0, index)
+		c.awaitPurged(0, index)
 		c.wantGone(0, d)
 		c.wantKeys([]string{id})
 		mu.Lock()
@@ -146,9 +146,9 @@ func TestFailedStepIsRepeated(t *testing.T) {
 	})
 }
 
-// TestUncertainNameStopsTheNode checks that nothing is acknowledged once it is unknown whether the
+// TestUncertainRenameStopsTheNode checks that nothing is acknowledged once it is unknown whether the
 // new log file was renamed.
-func TestUncertainNameStopsTheNode(t *testing.T) {
+func TestUncertainRenameStopsTheNode(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		var broken atomic.Bool
 		broken.Store(true)
@@ -173,7 +173,7 @@ func TestUncertainNameStopsTheNode(t *testing.T) {
 		c.start(0)
 		c.ready()
 		c.wantKeys([]string{id})
-		c.awaitCleared(0, index)
+		c.awaitPurged(0, index)
 	})
 }
 
@@ -184,7 +184,7 @@ func TestMissingFilesAreRefused(t *testing.T) {
 		c := newCluster(t, 1, purgeImmediately)
 		c.ready()
 		id := c.forward(0)
-		c.awaitCleared(0, c.resetRoot())
+		c.awaitPurged(0, c.resetRoot())
 		c.stop(0)
 		whole := c.dirs[0]
 		for name, want := range map[string]string{"raft/snapshots": "no snapshot can be read", "raft/raft.db": "the Raft log is missing"} {

@@ -227,8 +227,8 @@ func (d *tracedSecret) inSnapshots(t testing.TB, dir string, k *kmscrypto.Keyrin
 	return false
 }
 
-// wantThere checks that node i's disk contains the secret. It is the positive control for wantGone.
-func (c *testCluster) wantThere(i int, d *tracedSecret) {
+// wantOnDisk checks that node i's disk contains the secret. It is the positive control for wantGone.
+func (c *testCluster) wantOnDisk(i int, d *tracedSecret) {
 	c.t.Helper()
 	log, snapshots := d.inLog(c.t, c.dirs[i]), d.inSnapshots(c.t, c.dirs[i], c.nodes[i].Keyring())
 	if !log || !snapshots {
@@ -252,8 +252,8 @@ func (c *testCluster) wantGone(i int, d *tracedSecret) {
 	}
 }
 
-// cleared returns the log index up to which a node reports its disk as purged.
-func cleared(t testing.TB, dir string) uint64 {
+// purgedIndex returns the log index up to which a node reports its disk as purged.
+func purgedIndex(t testing.TB, dir string) uint64 {
 	t.Helper()
 	data, err := os.ReadFile(filepath.Join(dir, "erased.json"))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -272,10 +272,10 @@ func cleared(t testing.TB, dir string) uint64 {
 	return f.Cleared
 }
 
-// awaitCleared waits until node i reports that its disk is purged up to index.
-func (c *testCluster) awaitCleared(i int, index uint64) {
+// awaitPurged waits until node i reports that its disk is purged up to index.
+func (c *testCluster) awaitPurged(i int, index uint64) {
 	c.t.Helper()
-	until(c.t, fmt.Sprintf("node %d clears its disk", i), func() bool {
-		return cleared(c.t, c.dirs[i]) >= index && c.nodes[i].Status().Remnant == nil
+	until(c.t, fmt.Sprintf("node %d purges its disk", i), func() bool {
+		return purgedIndex(c.t, c.dirs[i]) >= index && c.nodes[i].Status().Remnant == nil
 	})
 }

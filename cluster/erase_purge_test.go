@@ -28,11 +28,11 @@ func TestDestroyedKeyIsGoneFromEveryDisk(t *testing.T) {
 			if err := errors.Join(n.WaitApplied(t.Context(), c.nodes[c.leader()].Applied()), n.Snapshot(t.Context())); err != nil {
 				t.Fatal(err)
 			}
-			c.wantThere(i, d)
+			c.wantOnDisk(i, d)
 		}
 		index := c.destroy(d)
 		for i := range c.nodes {
-			c.awaitCleared(i, index)
+			c.awaitPurged(i, index)
 			c.wantGone(i, d)
 			first, err := c.nodes[i].Log().FirstIndex()
 			if err != nil || first < index {
@@ -51,7 +51,7 @@ func TestDestroyedKeyIsGoneFromEveryDisk(t *testing.T) {
 		index = c.resetRoot()
 		first := &tracedSecret{sealed: root.Secret}
 		for i := range c.nodes {
-			c.awaitCleared(i, index)
+			c.awaitPurged(i, index)
 			c.wantGone(i, first)
 		}
 		c.wantEqual()
@@ -99,9 +99,9 @@ func raftVars(t *testing.T, dir string) map[string]string {
 	return out
 }
 
-// TestCrashWhileTheDiskIsCleared copies the files after every step of a purge and starts a node
+// TestCrashDuringPurge copies the files after every step of a purge and starts a node
 // from each copy. Nothing is lost, term and vote are unchanged, and the purge completes.
-func TestCrashWhileTheDiskIsCleared(t *testing.T) {
+func TestCrashDuringPurge(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		images := map[string]string{}
 		var steps []string
@@ -124,10 +124,10 @@ func TestCrashWhileTheDiskIsCleared(t *testing.T) {
 			t.Fatal(err)
 		}
 		ids = append(ids, c.forward(0))
-		c.wantThere(0, d)
+		c.wantOnDisk(0, d)
 		armed.Store(true)
 		index := c.destroy(d)
-		c.awaitCleared(0, index)
+		c.awaitPurged(0, index)
 		armed.Store(false)
 		c.wantGone(0, d)
 		c.stop(0)
@@ -150,7 +150,7 @@ func TestCrashWhileTheDiskIsCleared(t *testing.T) {
 			c.start(0)
 			c.ready()
 			c.wantKeys(ids)
-			c.awaitCleared(0, index)
+			c.awaitPurged(0, index)
 			c.wantGone(0, d)
 			wantNoExtraFiles(t, filepath.Join(images[step], "raft"))
 			c.forward(0)
@@ -159,9 +159,9 @@ func TestCrashWhileTheDiskIsCleared(t *testing.T) {
 	})
 }
 
-// TestMemberThatWasDownClearsItsDiskLater checks that the leader retains the entries that a member
+// TestMemberThatWasDownPurgesLater checks that the leader retains the entries that a member
 // lacks for twelve hours. After that, the member receives a snapshot and purges its own disk.
-func TestMemberThatWasDownClearsItsDiskLater(t *testing.T) {
+func TestMemberThatWasDownPurgesLater(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		var clock steppedClock
 		c := newCluster(t, 3, func(i int, cfg *cluster.Config) {
@@ -173,50 +173,50 @@ func TestMemberThatWasDownClearsItsDiskLater(t *testing.T) {
 		ids := []string{c.forward(0)}
 		d := c.createTracedKey()
 		lead, others := c.split()
-		away, other := others[0], others[1]
+		down, other := others[0], others[1]
 		for i, n := range c.nodes {
 			until(t, "the key is everywhere", func() bool { return c.has(i, d.keyID) })
 			if err := n.Snapshot(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 		}
-		c.stop(away)
+		c.stop(down)
 		index := c.destroy(d)
-		until(t, "the nodes know that their disks are not clear", func() bool {
+		until(t, "the nodes know that their disks are not purged", func() bool {
 			return c.nodes[other].Status().Remnant != nil && c.nodes[lead].Status().Remnant != nil
 		})
 		if s := c.nodes[lead].Status().Remnant; s.Index != index {
-			t.Errorf("the leader's disk is not clear at %d, want %d", s.Index, index)
+			t.Errorf("the leader's disk is not purged at %d, want %d", s.Index, index)
 		}
 
 		clock.ahead.Add(int64(time.Hour))
-		c.awaitCleared(other, index)
+		c.awaitPurged(other, index)
 		c.wantGone(other, d)
 		clock.ahead.Add(int64(10 * time.Hour))
 		ids = append(ids, c.forward(lead))
-		there, did := d.inLog(t, c.dirs[lead]), cleared(t, c.dirs[lead]) >= index
+		there, did := d.inLog(t, c.dirs[lead]), purgedIndex(t, c.dirs[lead]) >= index
 		if c.leader() == lead && (!there || did) {
-			t.Errorf("the leader has cleared its disk although a member lacks entries")
+			t.Errorf("the leader has purged its disk although a member lacks entries")
 		}
 
 		clock.ahead.Add(int64(2 * time.Hour))
-		c.awaitCleared(lead, index)
+		c.awaitPurged(lead, index)
 		c.wantGone(lead, d)
-		if !d.inLog(t, c.dirs[away]) {
-			t.Error("the disk of the member that is down changes by itself")
+		if !d.inLog(t, c.dirs[down]) {
+			t.Error("the disk of the member that is down has changed")
 		}
-		c.start(away)
+		c.start(down)
 		c.ready()
-		ids = append(ids, c.forward(away))
+		ids = append(ids, c.forward(down))
 		c.wantKeys(ids)
-		c.awaitCleared(away, index)
-		c.wantGone(away, d)
+		c.awaitPurged(down, index)
+		c.wantGone(down, d)
 		c.wantEqual()
 	})
 }
 
-// TestWritesGoOnWhileDisksAreCleared writes while all nodes purge continuously.
-func TestWritesGoOnWhileDisksAreCleared(t *testing.T) {
+// TestWritesContinueDuringPurges writes while all nodes purge continuously.
+func TestWritesContinueDuringPurges(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := newCluster(t, 3, purgeImmediately)
 		c.ready()
@@ -246,7 +246,7 @@ func TestWritesGoOnWhileDisksAreCleared(t *testing.T) {
 		for range 5 {
 			index := c.resetRoot()
 			for i := range c.nodes {
-				until(t, fmt.Sprintf("node %d clears its disk", i), func() bool { return cleared(t, c.dirs[i]) >= index })
+				until(t, fmt.Sprintf("node %d purges its disk", i), func() bool { return purgedIndex(t, c.dirs[i]) >= index })
 			}
 		}
 		close(done)

@@ -14,9 +14,9 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 )
 
-// TestOneRewritingAnHour checks that erasures are batched, and that the members' hourly periods are
+// TestOnePurgePerHour checks that erasures are batched, and that the members' hourly periods are
 // staggered.
-func TestOneRewritingAnHour(t *testing.T) {
+func TestOnePurgePerHour(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		var clock steppedClock
 		clock.ahead.Store(int64(time.Until(time.Now().Truncate(time.Hour).Add(time.Hour + 30*time.Minute))))
@@ -42,32 +42,32 @@ func TestOneRewritingAnHour(t *testing.T) {
 		index = c.resetRoot()
 		until(t, "the erasure is seen", func() bool { s := n.Status().Remnant; return s != nil && s.Index == index })
 		if got := rewritten.Load(); got != 0 {
-			t.Errorf("%d rewritings before the hour was over", got)
+			t.Errorf("%d rewrites before the hour was over", got)
 		}
 		clock.ahead.Add(int64(20 * time.Minute))
-		c.awaitCleared(0, index)
+		c.awaitPurged(0, index)
 		c.stop(0)
 		c.start(0) // the pending erasure survives the restart
 		c.ready()
 		index = c.resetRoot()
 		until(t, "the erasure is seen", func() bool { s := c.nodes[0].Status().Remnant; return s != nil && s.Index == index })
 		if got := rewritten.Load(); got != 1 {
-			t.Errorf("%d rewritings, want one", got)
+			t.Errorf("%d rewrites, want one", got)
 		}
 		c.stop(0)
 		clock.ahead.Add(int64(time.Hour))
 		c.start(0) // an erasure from the previous hour is due immediately
-		c.awaitCleared(0, index)
+		c.awaitPurged(0, index)
 		if got := rewritten.Load(); got != 2 {
-			t.Errorf("%d rewritings, want two", got)
+			t.Errorf("%d rewrites, want two", got)
 		}
 	})
 }
 
-// TestJoinedNodeClearsItsDisk checks that a node purges secrets that were destroyed before it
+// TestJoinedNodePurgesItsDisk checks that a node purges secrets that were destroyed before it
 // joined, which it may have received with the log. Their age counts from when the node first saw
 // them.
-func TestJoinedNodeClearsItsDisk(t *testing.T) {
+func TestJoinedNodePurgesItsDisk(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		var clock steppedClock
 		clock.ahead.Store(int64(time.Until(time.Now().Truncate(time.Hour).Add(time.Hour + 5*time.Minute))))
@@ -89,22 +89,22 @@ func TestJoinedNodeClearsItsDisk(t *testing.T) {
 		second := c.adopt(cfg)
 		c.ready()
 		n := c.nodes[second]
-		until(t, "the node knows that its disk is not clear", func() bool { return n.Status().Remnant != nil })
+		until(t, "the node knows that its disk is not purged", func() bool { return n.Status().Remnant != nil })
 		if since := n.Status().Remnant.Since; since.Before(joining) {
-			t.Errorf("a disk that is new is not clear since %v, want %v or later", since, joining)
+			t.Errorf("a disk that is new is not purged since %v, want %v or later", since, joining)
 		}
 		if !d.inLog(t, c.dirs[second]) {
 			t.Error("the log of the new node never held the secret: this test shows nothing")
 		}
 		clock.ahead.Add(int64(time.Hour))
 		for i := range c.nodes {
-			c.awaitCleared(i, index)
+			c.awaitPurged(i, index)
 			c.wantGone(i, d)
 		}
 	})
 }
 
-func TestHoursOfMembersAreSpread(t *testing.T) {
+func TestPurgesAreStaggered(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := newCluster(t, 3, nil)
 		c.ready()
@@ -125,10 +125,10 @@ func TestHoursOfMembersAreSpread(t *testing.T) {
 	})
 }
 
-// TestMemoryForgetsWhatWasDestroyed checks the calls of Handlers.Erased: with IDs when a node
+// TestDestroyedSecretsAreEvicted checks the calls of Handlers.Erased: with IDs when a node
 // applies the command, without IDs when it loads a snapshot, and once more after the purge, in case
 // a request has cached a secret meanwhile.
-func TestMemoryForgetsWhatWasDestroyed(t *testing.T) {
+func TestDestroyedSecretsAreEvicted(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		var clock steppedClock
 		clock.ahead.Store(int64(time.Until(time.Now().Truncate(time.Hour).Add(time.Hour + 5*time.Minute))))
@@ -151,8 +151,8 @@ func TestMemoryForgetsWhatWasDestroyed(t *testing.T) {
 		}
 		c.ready()
 		d := c.createTracedKey()
-		away := c.followers()[0]
-		c.stop(away)
+		down := c.followers()[0]
+		c.stop(down)
 		c.destroy(d)
 		index := c.resetRoot()
 		for i, n := range c.nodes {
@@ -164,17 +164,17 @@ func TestMemoryForgetsWhatWasDestroyed(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		c.start(away)
+		c.start(down)
 		c.ready()
-		until(t, "the node that was away is told", func() bool { return count(away) == 1 })
-		if count(away, d.keyID) != 0 {
-			t.Errorf("the node that was away was told %v", told)
+		until(t, "the node that was down is told", func() bool { return count(down) == 1 })
+		if count(down, d.keyID) != 0 {
+			t.Errorf("the node that was down was told %v", told)
 		}
 		other := c.followers()[0]
 		before := count(other)
 		clock.ahead.Add(int64(time.Hour))
-		c.awaitCleared(other, index)
-		until(t, "everything is forgotten", func() bool { return count(other) == before+1 })
+		c.awaitPurged(other, index)
+		until(t, "everything is evicted", func() bool { return count(other) == before+1 })
 	})
 }
 
@@ -184,9 +184,9 @@ func TestPurgeDoesNotDelayTheNextOne(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := newCluster(t, 1, purgeImmediately)
 		c.ready()
-		c.awaitCleared(0, c.resetRoot())
+		c.awaitPurged(0, c.resetRoot())
 		began := time.Now()
-		c.awaitCleared(0, c.resetRoot())
+		c.awaitPurged(0, c.resetRoot())
 		if took := time.Since(began); took > time.Second {
 			t.Errorf("the second purge took %v of virtual time", took)
 		}

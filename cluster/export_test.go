@@ -24,8 +24,8 @@ import (
 
 // These setters let tests inject faults and settings into a node.
 
-func (c *Config) SetBeat(f func(context.Context)) { c.hooks.heartbeat = f }
-func (c *Config) SetHashEvery(d time.Duration)    { c.hooks.hash = d }
+func (c *Config) SetHeartbeatHook(f func(context.Context)) { c.hooks.heartbeat = f }
+func (c *Config) SetHashEvery(d time.Duration)             { c.hooks.hash = d }
 
 // SetTune modifies Raft's settings, after any earlier SetTune function.
 func (c *Config) SetTune(f func(*raft.Config)) {
@@ -79,12 +79,12 @@ func (n *Node) Credentials() *trust.Credentials { return n.creds.Load() }
 // Resolved lists where the node would dial a member.
 func (n *Node) Resolved(id string) []string { return n.resolve(id) }
 
-// Hint returns a member's address according to gossip.
-func (n *Node) Hint(id string) string { return n.gossipAddr(id) }
+// GossipAddr returns a member's address according to gossip.
+func (n *Node) GossipAddr(id string) string { return n.gossipAddr(id) }
 
-// KeptGossipKeys returns the number of gossip keys that the node has stored, and the index of their
+// StoredGossipKeys returns the number of gossip keys that the node has stored, and the index of their
 // record.
-func (n *Node) KeptGossipKeys() (count int, modIndex uint64, err error) {
+func (n *Node) StoredGossipKeys() (count int, modIndex uint64, err error) {
 	kept, err := n.dir.readGossipKeys(n.id, n.roots.Load())
 	if err != nil || kept == nil {
 		return 0, 0, err
@@ -101,14 +101,14 @@ func (n *Node) RequestCertificate(ctx context.Context, seen uint64) error {
 // MeasureDisk measures the disk space now.
 func (n *Node) MeasureDisk() { n.measureDisk() }
 
-// Decide proposes a command that originates on the leader.
-func (n *Node) Decide(ctx context.Context, args fsm.Args) (uint64, error) {
+// ProposeInternal proposes a command that originates on the leader.
+func (n *Node) ProposeInternal(ctx context.Context, args fsm.Args) (uint64, error) {
 	return n.proposeInternal(ctx, args, nil)
 }
 
-// Manage runs one step of the leader's reconcile loop, which changes members, version or CAs. more
+// Reconcile runs one step of the leader's reconcile loop, which changes members, version or CAs. more
 // reports whether it made a change.
-func (n *Node) Manage(ctx context.Context) (more bool, err error) {
+func (n *Node) Reconcile(ctx context.Context) (more bool, err error) {
 	l, err := n.leading(ctx)
 	if err != nil {
 		return false, err
@@ -247,9 +247,9 @@ func (c *Config) SetSnapshotFile(f func(*os.File) snapstore.File) { c.hooks.snap
 // Snapshots is the store that Raft writes its snapshots to.
 func (n *Node) Snapshots() raft.SnapshotStore { return n.snaps }
 
-// StandsStill returns how long Raft may be unresponsive before the node stops, or 0 if the node
+// StallTimeout returns how long Raft may be unresponsive before the node stops, or 0 if the node
 // does not stop within most. progress returns Raft's progress in each second.
-func StandsStill(leads bool, most time.Duration, progress func(second uint64) uint64) time.Duration {
+func StallTimeout(leads bool, most time.Duration, progress func(second uint64) uint64) time.Duration {
 	var s stallTimer
 	for t := probeRaftEvery; t <= most; t += probeRaftEvery {
 		s.tick(progress(uint64(t / time.Second)))
@@ -263,12 +263,12 @@ func StandsStill(leads bool, most time.Duration, progress func(second uint64) ui
 // RenewNow gets a certificate for a new key.
 func (n *Node) RenewNow(ctx context.Context) error { return n.renewNow(ctx, true) }
 
-// TendRoot runs one step of the node's root key rotation loop.
-func (n *Node) TendRoot(ctx context.Context) error { return n.stepRootRotation(ctx) }
+// StepRootRotation runs one step of the node's root key rotation loop.
+func (n *Node) StepRootRotation(ctx context.Context) error { return n.stepRootRotation(ctx) }
 
-// ForgetOlder reseals the files of the node in dir under the current root key and removes the older
+// RemoveOlderRoots reseals the files of the node in dir under the current root key and removes the older
 // key. Either key may have sealed the files.
-func ForgetOlder(dir, nodeID string, current, older *kmscrypto.Root) error {
+func RemoveOlderRoots(dir, nodeID string, current, older *kmscrypto.Root) error {
 	return dataDir(dir).removeOlderRoots(nodeID, &rootKeys{current, []*kmscrypto.Root{older}})
 }
 

@@ -29,18 +29,18 @@ func TestFailovers(t *testing.T) {
 			simulate(t, func(t *testing.T) {
 				b := newBubble(t, int(life.size), seed+uint64(i))
 				share := (moves*life.percent + 99) / 100
-				b.play(share)
+				b.injectFaults(share)
 				b.checkResults(share)
 			})
 		})
 	}
 }
 
-// play injects faults until the leader has changed moves times.
-func (b *bubble) play(moves int64) {
+// injectFaults injects faults until the leader has changed moves times.
+func (b *bubble) injectFaults(moves int64) {
 	b.t.Helper()
 	defer b.clients()()
-	b.recover()
+	b.awaitWrites()
 	for round := int64(0); b.moves.Load() < moves; round++ {
 		if round > 4*moves {
 			b.t.Fatalf("the leader changed %d times in %d rounds", b.moves.Load(), round)
@@ -50,15 +50,15 @@ func (b *bubble) play(moves int64) {
 			b.sleep(3 * time.Second)
 		}
 		b.healAll()
-		b.recover()
+		b.awaitWrites()
 	}
 }
 
 // sleep sleeps for a random time.
 func (b *bubble) sleep(most time.Duration) { time.Sleep(time.Duration(b.rand.Int64N(int64(most)))) }
 
-// recover waits until writes go through again.
-func (b *bubble) recover() {
+// awaitWrites waits until writes go through again.
+func (b *bubble) awaitWrites() {
 	b.t.Helper()
 	before := b.writes.Load()
 	b.until("writes", time.Minute, func() bool { return b.writes.Load() > before+3 })
@@ -71,7 +71,7 @@ func (b *bubble) injectFault() {
 	if b.rand.IntN(5) == 0 {
 		victim, other = other, victim
 	}
-	b.trace.say("node %d, while node %d leads:", victim, lead)
+	b.trace.logf("node %d, while node %d leads:", victim, lead)
 	switch kind := b.rand.IntN(10); {
 	case kind < 5:
 		b.cutOff(victim, other)
@@ -83,13 +83,13 @@ func (b *bubble) injectFault() {
 	case kind < 8:
 		b.stop(victim)
 	default:
-		b.handOver(victim)
+		b.transferLeadership(victim)
 	}
 }
 
-// handOver makes a node transfer leadership if it is the leader.
-func (b *bubble) handOver(i int) {
-	b.trace.say("hands over")
+// transferLeadership makes a node transfer leadership if it is the leader.
+func (b *bubble) transferLeadership(i int) {
+	b.trace.logf("transfers leadership")
 	if n := b.nodes[i].Load(); n != nil {
 		_ = n.Raft().LeadershipTransfer().Error() // fails if it is not the leader or no node takes over
 	}
@@ -110,13 +110,13 @@ func (b *bubble) cutOff(victim, other int) {
 	var cut []memnet.Route
 	switch b.rand.IntN(5) {
 	case 0:
-		b.trace.say("is cut off from node %d; to it %v, from it %v, %q", other, to, from, protocols)
+		b.trace.logf("is cut off from node %d; to it %v, from it %v, %q", other, to, from, protocols)
 		cut = between(victim, other, to, from, protocols)
 	case 1:
-		b.trace.say("is cut off with node %d; to them %v, from them %v, %q", other, to, from, protocols)
+		b.trace.logf("is cut off with node %d; to them %v, from them %v, %q", other, to, from, protocols)
 		cut = b.around([]int{victim, other}, to, from, protocols)
 	default:
-		b.trace.say("is cut off; to it %v, from it %v, %q", to, from, protocols)
+		b.trace.logf("is cut off; to it %v, from it %v, %q", to, from, protocols)
 		cut = b.around([]int{victim}, to, from, protocols)
 	}
 	b.net.Cut(cut...)
@@ -134,7 +134,7 @@ func (b *bubble) checkResults(moves int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if n := len(b.broken); n > 0 {
-		b.t.Errorf("%d promises were broken:\n%s\nBefore the first of them:\n%s", n, strings.Join(b.broken[:min(n, 10)], "\n"), b.logAtViolation)
+		b.t.Errorf("%d guarantees were violated:\n%s\nBefore the first of them:\n%s", n, strings.Join(b.broken[:min(n, 10)], "\n"), b.logAtViolation)
 	}
 }
 

@@ -200,7 +200,7 @@ func TestSilentFollower(t *testing.T) {
 		var silent atomic.Int64 // node + 1
 		speak := make(chan struct{})
 		c := newCluster(t, 3, all(stableLeader, func(i int, cfg *cluster.Config) {
-			cfg.SetBeat(func(context.Context) {
+			cfg.SetHeartbeatHook(func(context.Context) {
 				if silent.Load() == int64(i)+1 {
 					<-speak
 				}
@@ -265,8 +265,8 @@ func TestSnapshotAndTruncatedLog(t *testing.T) {
 		})
 		c.ready()
 		_, others := c.split()
-		away := others[0]
-		c.stop(away)
+		down := others[0]
+		c.stop(down)
 		l := c.startLoad(c.leader())
 		l.more(40)
 		for i, n := range c.nodes {
@@ -278,7 +278,7 @@ func TestSnapshotAndTruncatedLog(t *testing.T) {
 		}
 		l.more(5)
 		acked := l.end()
-		c.start(away) // gets a snapshot: the entries that it lacks are gone
+		c.start(down) // gets a snapshot: the entries that it lacks are gone
 		c.ready()
 		c.wantKeys(acked)
 		c.wantEqual()
@@ -338,7 +338,7 @@ func (n *inmemNetwork) cut(id string) {
 
 // A node that Raft cannot reach does not learn of a new term. The new leader's lease heartbeats do
 // reach it, and must not make it serve its stale state.
-func TestBeatsOfATermThatRaftDoesNotKnow(t *testing.T) {
+func TestHeartbeatsOfATermThatRaftDoesNotKnow(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		var net inmemNetwork
 		c := newCluster(t, 3, func(_ int, cfg *cluster.Config) { cfg.Host.RaftTransport = net.transport })
@@ -366,7 +366,7 @@ func TestCallsWaitWithAMajority(t *testing.T) {
 		var silent atomic.Bool
 		speak := make(chan struct{})
 		c := newCluster(t, 3, func(i int, cfg *cluster.Config) {
-			cfg.SetBeat(func(context.Context) {
+			cfg.SetHeartbeatHook(func(context.Context) {
 				if silent.Load() {
 					<-speak
 				}

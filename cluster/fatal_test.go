@@ -185,16 +185,16 @@ func TestNewTermThatCannotBeWritten(t *testing.T) {
 		c := newCluster(t, 3, stableLeader)
 		c.ready()
 		lead, others := c.split()
-		broken, heir := others[0], others[1]
+		broken, successor := others[0], others[1]
 		if err := c.nodes[broken].BreakStore(); err != nil {
 			t.Fatal(err)
 		}
-		id := raft.ServerID(c.nodes[heir].ID())
+		id := raft.ServerID(c.nodes[successor].ID())
 		if err := c.nodes[lead].Raft().LeadershipTransferToServer(id, raft.ServerAddress(id)).Error(); err != nil {
 			t.Fatal(err)
 		}
 		wantFatal(t, c.nodes[broken], cluster.ExitRestart)
-		c.forward(heir)
+		c.forward(successor)
 		c.stop(broken) // like a process exit
 		c.start(broken)
 		c.ready()

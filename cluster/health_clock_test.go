@@ -31,7 +31,7 @@ func wantNow(t *testing.T, got time.Time) {
 	}
 }
 
-func TestOneClockBringsNoTimeForward(t *testing.T) {
+func TestOneFastClockDoesNotAdvanceTime(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		var clocks [3]steppedClock
 		c := newCluster(t, 3, all(stableLeader, func(i int, cfg *cluster.Config) { cfg.Clock = &clocks[i] }))

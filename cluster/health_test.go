@@ -19,34 +19,34 @@ func (c *testCluster) healthy(through int) map[string]bool {
 	return out
 }
 
-func TestAilingLeaderHandsOver(t *testing.T) {
+func TestUnhealthyLeaderTransfersLeadership(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := newCluster(t, 3, stableLeader)
 		c.ready()
-		sick, others := c.split()
-		errSick := errors.New("no room")
-		c.nodes[sick].Ail(errSick)
-		if err := c.nodes[sick].Ready(); !errors.Is(err, errSick) {
-			t.Errorf("Ready = %v, want %v", err, errSick)
+		unhealthy, others := c.split()
+		errUnhealthy := errors.New("no disk space")
+		c.nodes[unhealthy].Ail(errUnhealthy)
+		if err := c.nodes[unhealthy].Ready(); !errors.Is(err, errUnhealthy) {
+			t.Errorf("Ready = %v, want %v", err, errUnhealthy)
 		}
 		leads := func(i int) bool { return c.nodes[i].Status().Leads }
 		until(t, "another node leads", func() bool { return leads(others[0]) || leads(others[1]) })
-		c.forward(sick) // it forwards, and the cluster writes
+		c.forward(unhealthy) // it forwards, and the cluster writes
 		through := others[0]
-		until(t, "the others show who is unwell", func() bool {
+		until(t, "the others show who is unhealthy", func() bool {
 			h := c.healthy(through)
-			return len(h) == 3 && !h[c.nodes[sick].ID()] && h[c.nodes[others[0]].ID()] && h[c.nodes[others[1]].ID()]
+			return len(h) == 3 && !h[c.nodes[unhealthy].ID()] && h[c.nodes[others[0]].ID()] && h[c.nodes[others[1]].ID()]
 		})
-		if leads(sick) {
-			t.Error("the sick node leads")
+		if leads(unhealthy) {
+			t.Error("the unhealthy node leads")
 		}
-		c.nodes[sick].Ail(nil)
-		until(t, "all are well", func() bool {
+		c.nodes[unhealthy].Ail(nil)
+		until(t, "all are healthy", func() bool {
 			h := c.healthy(through)
-			return len(h) == 3 && h[c.nodes[sick].ID()]
+			return len(h) == 3 && h[c.nodes[unhealthy].ID()]
 		})
 		c.ready()
-		if code, err := c.nodes[sick].FatalError(); code != 0 {
+		if code, err := c.nodes[unhealthy].FatalError(); code != 0 {
 			t.Error(err)
 		}
 	})

@@ -124,7 +124,7 @@ func TestCertificateOfALeaderWithAWrongClock(t *testing.T) {
 
 // The leader's clock jumps and the CA is rotated. The new CA is dated by the other members' clocks,
 // because a CA that becomes valid next year would keep all members from connecting until then.
-func TestAuthorityOfALeaderWithAWrongClock(t *testing.T) {
+func TestCAOfALeaderWithAWrongClock(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		var clocks [4]steppedClock
 		c := newCluster(t, 3, all(shortIntervals, func(i int, cfg *cluster.Config) { cfg.Clock = &clocks[i] }))
@@ -135,18 +135,18 @@ func TestAuthorityOfALeaderWithAWrongClock(t *testing.T) {
 		old := c.nodes[lead].Credentials().Issuer()
 		clocks[lead].ahead.Store(int64(year))
 		c.remove((lead+1)%3, gone)
-		until(t, "the next authority to be in use", func() bool {
+		until(t, "the next CA to be in use", func() bool {
 			current, err := x509.ParseCertificate(c.nodes[lead].Machine().View().Authority().Current.Cert)
 			if err != nil {
 				t.Fatal(err)
 			}
 			if current.NotBefore.After(time.Now()) {
-				t.Fatalf("the authority begins at %v", current.NotBefore)
+				t.Fatalf("the CA becomes valid at %v", current.NotBefore)
 			}
 			return trust.SPKI(current) != old
 		})
 		clocks[lead].ahead.Store(0)
-		c.wantEnded(gone, cluster.ErrRemoved, false)
+		c.wantStopped(gone, cluster.ErrRemoved, false)
 		c.rotated(old)
 		c.ready()
 		c.forward(lead)
@@ -187,7 +187,7 @@ func TestStoppedNodeSaysGoodbye(t *testing.T) {
 		}
 		// An election can interfere with the leadership transfer. The announcement is then lost,
 		// and one write waits.
-		saysGoodbye := func(who func() int) {
+		announcesShutdown := func(who func() int) {
 			t.Helper()
 			until(t, "a node says goodbye in time", func() bool {
 				c.ready()
@@ -202,8 +202,8 @@ func TestStoppedNodeSaysGoodbye(t *testing.T) {
 			c.ready()
 			c.wantEqual()
 		}
-		saysGoodbye(func() int { return 1 })
-		saysGoodbye(c.leader) // to its successor
+		announcesShutdown(func() int { return 1 })
+		announcesShutdown(c.leader) // to its successor
 	})
 }
 
@@ -236,7 +236,7 @@ func TestChangedAddress(t *testing.T) {
 	for i, n := range c.nodes {
 		for j, other := range c.founded.NodeIDs {
 			if i != j {
-				until(t, "gossip knows the members", func() bool { return n.Hint(other) == addrs[j] })
+				until(t, "gossip knows the members", func() bool { return n.GossipAddr(other) == addrs[j] })
 			}
 		}
 	}
@@ -306,17 +306,17 @@ func TestMemberReturnsToRenewedKeys(t *testing.T) {
 		})
 		c.ready()
 		lead := c.leader()
-		away := (lead + 1) % 3
+		down := (lead + 1) % 3
 		old := map[string][32]byte{}
 		for _, r := range c.nodes[lead].Machine().View().Nodes() {
 			old[r.ID] = r.SPKI
 		}
-		c.stop(away)
+		c.stop(down)
 		id := c.forward(lead)
 		clock.ahead.Store(int64(trust.NodeLife * 85 / 100))
 		until(t, "the others have renewed their keys", func() bool {
 			for _, r := range c.nodes[lead].Machine().View().Nodes() {
-				if r.ID != c.founded.NodeIDs[away] && (r.SPKI == old[r.ID] || r.NextSPKI != [32]byte{}) {
+				if r.ID != c.founded.NodeIDs[down] && (r.SPKI == old[r.ID] || r.NextSPKI != [32]byte{}) {
 					return false
 				}
 			}
@@ -324,12 +324,12 @@ func TestMemberReturnsToRenewedKeys(t *testing.T) {
 		})
 		c.stopAll()
 		for i := range c.dirs {
-			if i != away {
+			if i != down {
 				c.start(i)
 			}
 		}
 		c.ready()
-		c.start(away)
+		c.start(down)
 		c.ready()
 		c.wantKeys([]string{id})
 		c.wantEqual()
@@ -338,7 +338,7 @@ func TestMemberReturnsToRenewedKeys(t *testing.T) {
 
 // While a voter is down, only urgent renewals happen. The voter would not recognize a new key on
 // its return, and if the two nodes were needed for a quorum, no leader could tell it.
-func TestRenewalWaitsForVotersThatAreAway(t *testing.T) {
+func TestRenewalWaitsForVotersThatAreDown(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		var clock steppedClock
 		c := newCluster(t, 3, func(_ int, cfg *cluster.Config) {
@@ -348,22 +348,22 @@ func TestRenewalWaitsForVotersThatAreAway(t *testing.T) {
 		})
 		c.ready()
 		lead, others := c.split()
-		away := others[0]
+		down := others[0]
 		key := func(i int) [32]byte { return c.nodes[i].Credentials().Identity().SPKI }
 		first := [3][32]byte{key(0), key(1), key(2)}
-		c.stop(away)
+		c.stop(down)
 		clock.ahead.Store(int64(trust.NodeLife * 795 / 1000)) // due for all but 1% of certificates
 		until(t, "a renewal to be refused", func() bool { return c.refusedRenewals.Load() > 0 })
 		for _, i := range []int{lead, others[1]} {
 			if key(i) != first[i] {
-				t.Errorf("node %d renewed its key while another was away", i)
+				t.Errorf("node %d renewed its key while another was down", i)
 			}
 		}
-		c.start(away)
+		c.start(down)
 		c.ready()
 		clock.ahead.Store(int64(trust.NodeLife * 81 / 100))
 		until(t, "all renew their keys", func() bool { return key(0) != first[0] && key(1) != first[1] && key(2) != first[2] })
-		c.forward(away)
+		c.forward(down)
 		c.wantEqual()
 	})
 }

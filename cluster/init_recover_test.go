@@ -11,7 +11,7 @@ import (
 
 // A recovery that is interrupted at any step is completed by the next start: the new node fully
 // replaces the old one, and the old one is preserved intact.
-func TestRecoveryEndsAnywhere(t *testing.T) {
+func TestInterruptedRecoveryCompletes(t *testing.T) {
 	t.Parallel()
 	before := map[string]string{
 		"node.json": "old", "peers.json": "old", "tls/node.key": "old", "seal/current": "old", "raft/raft.db": "old", "seen.json": "old",

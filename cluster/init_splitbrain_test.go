@@ -88,7 +88,7 @@ func TestStrangerCannotRaiseOrHideASplit(t *testing.T) {
 			t.Fatal(err)
 		}
 		creds, _ := issue(t, ca, old[1].ID)
-		b.standIn(1, creds, public, false, 1)
+		b.impersonate(1, creds, public, false, 1)
 		if got := b.node(0).FormerMembers(); len(got) > 0 {
 			t.Errorf("the stranger is taken for %v", got)
 		}

@@ -426,8 +426,8 @@ func (c *testCluster) has(i int, id string) bool {
 	return ok
 }
 
-// seenAtOnce creates a key through a node and checks that every node serves it immediately.
-func (c *testCluster) seenAtOnce(through int) {
+// wantWriteVisible creates a key through a node and checks that every node serves it immediately.
+func (c *testCluster) wantWriteVisible(through int) {
 	c.t.Helper()
 	c.wantKeys([]string{c.forward(through)})
 }

@@ -88,8 +88,8 @@ func (b *bubble) reportViolation(format string, args ...any) {
 	b.broken = append(b.broken, time.Now().Format("15:04:05.000 ")+fmt.Sprintf(format, args...))
 }
 
-// settle checks the view that a reader got against its claim.
-func (b *bubble) settle(node int, c claim, v *fsm.View) {
+// checkView checks the view that a reader got against its claim.
+func (b *bubble) checkView(node int, c claim, v *fsm.View) {
 	_, ok := v.Key(region, c.key)
 	if v.Index() >= c.index && (ok || c.key == "") {
 		return
@@ -143,7 +143,7 @@ func (b *bubble) view(ctx context.Context, i int, n *bubbleNode) (*fsm.View, err
 	if leased {
 		b.leased.Add(1)
 	}
-	b.settle(i, due, v)
+	b.checkView(i, due, v)
 	return v, nil
 }
 

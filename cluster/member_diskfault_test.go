@@ -23,9 +23,9 @@ func TestFailedRenewals(t *testing.T) {
 	})
 }
 
-// TestLeavingThatCannotBeWrittenDown checks that a node that cannot record its removal keeps its
+// TestLeaveThatCannotBeRecorded checks that a node that cannot record its removal keeps its
 // keys, so that the next start can learn that it has left.
-func TestLeavingThatCannotBeWrittenDown(t *testing.T) {
+func TestLeaveThatCannotBeRecorded(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := newCluster(t, 1, shortIntervals)
 		c.ready()
@@ -38,7 +38,7 @@ func TestLeavingThatCannotBeWrittenDown(t *testing.T) {
 		}
 		<-n.Fatal()
 		if code, err := n.FatalError(); code != cluster.ExitRestart {
-			t.Errorf("the node ends with %d, %v; want %d", code, err, cluster.ExitRestart)
+			t.Errorf("the node exits with %d, %v; want %d", code, err, cluster.ExitRestart)
 		}
 		c.stop(0)
 		if _, err := os.Stat(filepath.Join(c.dirs[0], "seal", "current")); err != nil {
@@ -62,7 +62,7 @@ func TestRemovedDirectory(t *testing.T) {
 		case <-t.Context().Done():
 		}
 		if code, err := n.FatalError(); code != cluster.ExitRestart {
-			t.Errorf("the node ends with %d, %v; want %d", code, err, cluster.ExitRestart)
+			t.Errorf("the node exits with %d, %v; want %d", code, err, cluster.ExitRestart)
 		}
 	})
 }

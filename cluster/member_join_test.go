@@ -42,7 +42,7 @@ func (c *testCluster) token(adapt func(*fsm.JoinToken)) string {
 		if text, create, err = n.NewJoinToken(v, spec); err != nil {
 			return err
 		}
-		_, err = n.Decide(c.t.Context(), &create)
+		_, err = n.ProposeInternal(c.t.Context(), &create)
 		return err
 	})
 	if err != nil {
@@ -122,7 +122,7 @@ func TestSecondAndThirdNodeJoinUnderLoad(t *testing.T) {
 		c.ready()
 		c.wantKeys(acked)
 		c.wantEqual()
-		c.seenAtOnce(third)
+		c.wantWriteVisible(third)
 		// The first node is now one of three.
 		c.stop(0)
 		c.forward(second)
@@ -156,7 +156,7 @@ func TestJoiningAgainIsIdempotent(t *testing.T) {
 		}
 		lost.Seal = lost.Seal.(brokenSeal).Sealer
 		if err := cluster.JoinCluster(t.Context(), lost); err != nil {
-			t.Fatalf("taking the attempt up again: %v", err)
+			t.Fatalf("resuming the attempt: %v", err)
 		}
 		if nodes := c.nodes[0].Machine().View().Nodes(); len(nodes) != 3 {
 			t.Errorf("%d members, want 3: each joined once", len(nodes))
@@ -192,7 +192,7 @@ func (s brokenSeal) Seal(ctx context.Context, key []byte, b seal.Binding) ([]byt
 
 // Two nodes have started to join when the cluster rotates its CA. The cluster has not heard of one,
 // and has admitted and removed the other. Both resume with another token and the same directories.
-func TestJoiningGoesOnAfterTheAuthorityWasReplaced(t *testing.T) {
+func TestJoinResumesAfterCARotation(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := newCluster(t, 1, shortIntervals)
 		c.ready()
@@ -220,7 +220,7 @@ func TestJoiningGoesOnAfterTheAuthorityWasReplaced(t *testing.T) {
 		c.rotated(old)
 		for name, cfg := range map[string]cluster.JoinConfig{"unheard": unheard, "removed": removed} {
 			if err := cluster.JoinCluster(t.Context(), cfg); !errors.Is(err, trust.ErrRefused) || !strings.Contains(err.Error(), "kmsd token create") {
-				t.Errorf("%s, with the token of before: %v, want ErrRefused and what to do", name, err)
+				t.Errorf("%s, with the previous token: %v, want ErrRefused and what to do", name, err)
 			}
 			cfg.Token = c.token(nil)
 			if err := cluster.JoinCluster(t.Context(), cfg); err != nil {
@@ -256,7 +256,7 @@ func TestTokenJustAfterARemoval(t *testing.T) {
 }
 
 // A member that was admitted but never started stalls a rotation. Other nodes can still join.
-func TestTokenWhileARotationIsHeldUp(t *testing.T) {
+func TestTokenWhileARotationIsStalled(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := newCluster(t, 1, shortIntervals)
 		c.ready()
@@ -268,7 +268,7 @@ func TestTokenWhileARotationIsHeldUp(t *testing.T) {
 		c.remove(0, gone)
 		c.join(0)
 		if c.nodes[0].Machine().View().Authority().Next == nil {
-			t.Error("the rotation was not held up")
+			t.Error("the rotation was not stalled")
 		}
 	})
 }

@@ -18,14 +18,14 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
-// wantEnded waits until a node has stopped for the given reason, closes it and checks its files.
-func (c *testCluster) wantEnded(i int, why error, erased bool) {
+// wantStopped waits until a node has stopped for the given reason, closes it and checks its files.
+func (c *testCluster) wantStopped(i int, why error, erased bool) {
 	c.t.Helper()
 	n := c.nodes[i]
 	select {
 	case <-n.Fatal():
 	case <-time.After(waitTimeout):
-		c.t.Fatal("the node goes on")
+		c.t.Fatal("the node keeps running")
 	}
 	if code, err := n.FatalError(); code != 0 || !errors.Is(err, why) {
 		c.t.Errorf("FatalError: %d, %v; want 0, %v", code, err, why)
@@ -55,10 +55,10 @@ func wantCode(t *testing.T, err error, code string) {
 // retired has no clients to wait for.
 func retired(context.Context) error { return nil }
 
-// unasked returns a retire function for cases in which Leave must not call it.
-func unasked(t *testing.T) func(context.Context) error {
+// mustNotRetire returns a retire function for cases in which Leave must not call it.
+func mustNotRetire(t *testing.T) func(context.Context) error {
 	return func(context.Context) error {
-		t.Error("the node's clients were sent away")
+		t.Error("the node's clients were drained")
 		return nil
 	}
 }
@@ -102,7 +102,7 @@ func TestFollowerAndLeaderLeaveUnderLoad(t *testing.T) {
 		if err := c.nodes[follower].Ready(); err == nil {
 			t.Error("a node that has left is ready")
 		}
-		c.wantEnded(follower, cluster.ErrLeft, true)
+		c.wantStopped(follower, cluster.ErrLeft, true)
 		l.more(20)
 		c.role(fourth, cluster.RoleVoter) // three again
 		lead := c.leader()
@@ -110,7 +110,7 @@ func TestFollowerAndLeaderLeaveUnderLoad(t *testing.T) {
 			t.Log("the load runs on the node that leaves")
 		}
 		c.leave(lead)
-		c.wantEnded(lead, cluster.ErrLeft, true)
+		c.wantStopped(lead, cluster.ErrLeft, true)
 		if lead != fourth {
 			l.more(20)
 		}
@@ -143,9 +143,9 @@ func TestLeavingNodeServesUntilItsClientsAreGone(t *testing.T) {
 				}
 				return stays
 			}
-			until(t, "the node is asked to send its clients away", func() bool { return errors.Is(n.Leave(t.Context(), false, serves), stays) })
+			until(t, "the node is asked to drain its clients", func() bool { return errors.Is(n.Leave(t.Context(), false, serves), stays) })
 			if asked != 1 {
-				t.Errorf("the clients were sent away %d times", asked)
+				t.Errorf("the clients were drained %d times", asked)
 			}
 			until(t, "the node that stays after all serves", func() bool { return n.Ready() == nil })
 			c.forward(i)
@@ -154,7 +154,7 @@ func TestLeavingNodeServesUntilItsClientsAreGone(t *testing.T) {
 			t.Errorf("node %d leads instead of node %d", got, lead)
 		}
 		c.leave((lead + 1) % 3)
-		c.wantEnded((lead+1)%3, cluster.ErrLeft, true)
+		c.wantStopped((lead+1)%3, cluster.ErrLeft, true)
 	})
 }
 
@@ -201,9 +201,9 @@ func TestMemberThatStaysAfterAllCounts(t *testing.T) {
 		c.nodes[lead].MeasureDisk()
 		c.role(stays, cluster.RoleVoter)
 		c.leave(leaves)
-		c.wantEnded(leaves, cluster.ErrLeft, true)
+		c.wantStopped(leaves, cluster.ErrLeft, true)
 		c.ready()
-		c.seenAtOnce(stays)
+		c.wantWriteVisible(stays)
 	})
 }
 
@@ -250,9 +250,9 @@ func TestLeavingOfUnknownOutcome(t *testing.T) {
 			t.Errorf("leaving without an answer: %v, want ErrOutcomeUnknown", err)
 		}
 		c.isolate(leaves, false)
-		c.wantEnded(leaves, cluster.ErrLeft, true)
+		c.wantStopped(leaves, cluster.ErrLeft, true)
 		c.ready()
-		c.seenAtOnce(2)
+		c.wantWriteVisible(2)
 	})
 }
 
@@ -265,15 +265,15 @@ func TestFounderLeavesTheSecondNode(t *testing.T) {
 		c.role(second, cluster.RoleNonvoter)
 		id := c.forward(0)
 		c.leave(0)
-		c.wantEnded(0, cluster.ErrLeft, true)
+		c.wantStopped(0, cluster.ErrLeft, true)
 		c.ready()
 		c.wantKeys([]string{id})
 		c.forward(second)
-		wantCode(t, c.nodes[second].Leave(t.Context(), false, unasked(t)), kms.CodeQuorum)
-		if err := c.nodes[second].Leave(t.Context(), true, unasked(t)); err != nil {
+		wantCode(t, c.nodes[second].Leave(t.Context(), false, mustNotRetire(t)), kms.CodeQuorum)
+		if err := c.nodes[second].Leave(t.Context(), true, mustNotRetire(t)); err != nil {
 			t.Errorf("forced to leave, the last node: %v", err)
 		}
-		c.wantEnded(second, cluster.ErrLeft, true)
+		c.wantStopped(second, cluster.ErrLeft, true)
 	})
 }
 
@@ -284,7 +284,7 @@ func TestQuorumIsNotLost(t *testing.T) {
 		const lead, dead, alive = 0, 1, 2
 		c.stop(dead) // a moment ago it answered
 		leave := func(i int) func() error {
-			return func() error { return c.nodes[i].Leave(t.Context(), false, unasked(t)) }
+			return func() error { return c.nodes[i].Leave(t.Context(), false, mustNotRetire(t)) }
 		}
 		remove := func(through int, id string) func() error {
 			return func() error { return c.nodes[through].RemovePeer(t.Context(), id, false) }
@@ -309,7 +309,7 @@ func TestQuorumIsNotLost(t *testing.T) {
 		}
 		for _, m := range c.nodes[lead].Status().Members {
 			if m.ID == c.founded.NodeIDs[dead] {
-				t.Errorf("the leader minds a member that was removed: %+v", m)
+				t.Errorf("the leader tracks a member that was removed: %+v", m)
 			}
 		}
 		c.forward(alive)
@@ -340,7 +340,7 @@ func TestRemovedNodeComesBack(t *testing.T) {
 		// Neither does a new certificate for another node from the CA that it knew.
 		c.rotated(oldPin)
 		c.start(dead)
-		c.wantEnded(dead, cluster.ErrRemoved, false)
+		c.wantStopped(dead, cluster.ErrRemoved, false)
 		c.forward(lead)
 		// Another node can replace it.
 		again := c.join(lead)
@@ -395,7 +395,7 @@ func TestRunningNodeIsRemoved(t *testing.T) {
 			}
 			return err == nil
 		})
-		c.wantEnded(gone, cluster.ErrRemoved, false)
+		c.wantStopped(gone, cluster.ErrRemoved, false)
 		l.more(10)
 		acked := l.end()
 		c.ready()
@@ -411,25 +411,25 @@ func TestRotationSurvivesTheLeader(t *testing.T) {
 		c.ready()
 		gone := c.join(0) // without a vote, so that three of five are left
 		lead, others := c.split()
-		away := others[0]
+		down := others[0]
 		old := c.nodes[lead].Credentials().Issuer()
-		c.stop(away)
+		c.stop(down)
 		c.remove(lead, gone)
-		c.wantEnded(gone, cluster.ErrRemoved, false)
+		c.wantStopped(gone, cluster.ErrRemoved, false)
 		if a := c.nodes[lead].Machine().View().Authority(); a.Next == nil {
-			t.Error("the rotation does not wait for the member that is away")
+			t.Error("the rotation does not wait for the member that is down")
 		}
 		c.stop(lead)
 		for _, n := range c.nodes { // two of four voters: a leader lasts only briefly
 			if n != nil && n.Machine().View().Authority().Next == nil {
-				t.Error("the rotation does not wait for the members that are away")
+				t.Error("the rotation does not wait for the members that are down")
 			}
 		}
 		c.start(lead)
-		c.start(away)
+		c.start(down)
 		c.ready()
 		c.rotated(old)
-		c.forward(away)
+		c.forward(down)
 		c.wantEqual()
 	})
 }

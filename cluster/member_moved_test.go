@@ -15,17 +15,17 @@ import (
 	"github.com/kmsd/kmsd/internal/test/testport"
 )
 
-// A movable is a cluster whose nodes listen on the addresses in addrs and discover each other
+// A movableCluster is a cluster whose nodes listen on the addresses in addrs and discover each other
 // without a resolver.
-type movable struct {
+type movableCluster struct {
 	*testCluster
 	addrs [3]string
 	hints [3][]string // each node's Config.Peers
 }
 
-func newMovable(t *testing.T, adapt func(i int, cfg *cluster.Config)) *movable {
+func newMovableCluster(t *testing.T, adapt func(i int, cfg *cluster.Config)) *movableCluster {
 	t.Helper()
-	m := new(movable)
+	m := new(movableCluster)
 	for i := range m.addrs {
 		m.addrs[i] = testport.Addr(t)
 	}
@@ -41,9 +41,9 @@ func newMovable(t *testing.T, adapt func(i int, cfg *cluster.Config)) *movable {
 	return m
 }
 
-// unsent stops all nodes, leaves entries in one node's log that the others lack, and returns that
+// leaveUnreplicated stops all nodes, leaves entries in one node's log that the others lack, and returns that
 // node. There are no snapshots, so no node has a state at its next start.
-func (m *movable) unsent() int {
+func (m *movableCluster) leaveUnreplicated() int {
 	m.t.Helper()
 	for {
 		m.ready()
@@ -77,8 +77,8 @@ func (m *movable) unsent() int {
 // and that cannot reach them.
 func TestMovedMembersAreFoundByTheirNextLeader(t *testing.T) {
 	t.Parallel()
-	m := newMovable(t, nil)
-	longest := m.unsent()
+	m := newMovableCluster(t, nil)
+	longest := m.leaveUnreplicated()
 	for i := range m.addrs {
 		if i != longest {
 			m.addrs[i] = testport.Addr(t)
@@ -102,9 +102,9 @@ func TestAllMembersMove(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			m := newMovable(t, nil)
+			m := newMovableCluster(t, nil)
 			id := m.forward(0)
-			m.unsent()
+			m.leaveUnreplicated()
 			for i := range m.addrs {
 				m.addrs[i] = testport.Addr(t)
 			}
@@ -139,29 +139,29 @@ func TestAllMembersMove(t *testing.T) {
 func TestMemberReturnsToMovedAndRenewedMembers(t *testing.T) {
 	t.Parallel()
 	var clock steppedClock
-	m := newMovable(t, func(_ int, cfg *cluster.Config) {
+	m := newMovableCluster(t, func(_ int, cfg *cluster.Config) {
 		cfg.Clock = &clock
 		cfg.SetRenewEvery(20 * time.Millisecond)
 	})
 	lead := m.leader()
-	away := (lead + 1) % 3
+	down := (lead + 1) % 3
 	old := map[string][32]byte{}
 	for _, r := range m.nodes[lead].Machine().View().Nodes() {
 		old[r.ID] = r.SPKI
 	}
-	m.stop(away)
+	m.stop(down)
 	id := m.forward(lead)
 	clock.ahead.Store(int64(trust.NodeLife * 85 / 100))
 	until(t, "the others have renewed their keys", func() bool {
 		for _, r := range m.nodes[m.leader()].Machine().View().Nodes() {
-			if r.ID != m.founded.NodeIDs[away] && (r.SPKI == old[r.ID] || r.NextSPKI != [32]byte{}) {
+			if r.ID != m.founded.NodeIDs[down] && (r.SPKI == old[r.ID] || r.NextSPKI != [32]byte{}) {
 				return false
 			}
 		}
 		return true
 	})
 	for i := range m.nodes { // one after the other, as an operator would
-		if i == away {
+		if i == down {
 			continue
 		}
 		m.stop(i)
@@ -180,9 +180,9 @@ func TestMemberReturnsToMovedAndRenewedMembers(t *testing.T) {
 			return true
 		})
 	}
-	m.addrs[away] = testport.Addr(t)
-	m.hints[away] = []string{"127.0.0.1:1", m.addrs[lead]}
-	m.start(away)
+	m.addrs[down] = testport.Addr(t)
+	m.hints[down] = []string{"127.0.0.1:1", m.addrs[lead]}
+	m.start(down)
 	m.ready()
 	m.wantKeys([]string{id})
 	m.wantEqual()
@@ -190,17 +190,17 @@ func TestMemberReturnsToMovedAndRenewedMembers(t *testing.T) {
 
 // The gossip keys that a node stores follow the state. If the file is missing or damaged, the node
 // waits for the leader as it did at its first start.
-func TestKeptGossipKeys(t *testing.T) {
+func TestStoredGossipKeys(t *testing.T) {
 	t.Parallel()
-	m := newMovable(t, nil)
+	m := newMovableCluster(t, nil)
 	kept := func() {
 		t.Helper()
 		for i, n := range m.nodes {
 			if n == nil {
 				continue
 			}
-			until(t, fmt.Sprintf("node %d writes gossip's keys down", i), func() bool {
-				count, index, err := n.KeptGossipKeys()
+			until(t, fmt.Sprintf("node %d stores the gossip keys", i), func() bool {
+				count, index, err := n.StoredGossipKeys()
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -216,7 +216,7 @@ func TestKeptGossipKeys(t *testing.T) {
 	if err := m.nodes[lead].RemovePeer(t.Context(), m.founded.NodeIDs[gone], false); err != nil {
 		t.Fatal(err)
 	}
-	m.wantEnded(gone, cluster.ErrRemoved, false)
+	m.wantStopped(gone, cluster.ErrRemoved, false)
 	m.rotated(old)
 	kept()
 	m.stopAll()
@@ -231,12 +231,12 @@ func TestKeptGossipKeys(t *testing.T) {
 	m.start(other)
 	m.ready()
 	until(t, "gossip", func() bool {
-		return m.nodes[lead].Hint(m.founded.NodeIDs[other]) == m.addrs[other] && m.nodes[other].Hint(m.founded.NodeIDs[lead]) == m.addrs[lead]
+		return m.nodes[lead].GossipAddr(m.founded.NodeIDs[other]) == m.addrs[other] && m.nodes[other].GossipAddr(m.founded.NodeIDs[lead]) == m.addrs[lead]
 	})
 	for _, i := range []int{lead, other} {
 		n := m.nodes[i]
-		until(t, "the keys are written down again", func() bool {
-			count, _, err := n.KeptGossipKeys()
+		until(t, "the keys are stored again", func() bool {
+			count, _, err := n.StoredGossipKeys()
 			return err == nil && count == 1
 		})
 	}

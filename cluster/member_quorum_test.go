@@ -28,10 +28,10 @@ func TestQuorumOf(t *testing.T) {
 		"one and two without a vote": {[]cluster.MemberStatus{other, leader, admitted}, cluster.Quorum{Voters: 1, Healthy: 1, Needed: 1}},
 		"two":                        {[]cluster.MemberStatus{leader, voter(true)}, cluster.Quorum{Voters: 2, Healthy: 2, Needed: 2}},
 		"three":                      {[]cluster.MemberStatus{voter(true), leader, voter(true)}, cluster.Quorum{Voters: 3, Healthy: 3, Needed: 2, FailureTolerance: 1}},
-		"three, one is away":         {[]cluster.MemberStatus{voter(false), leader, voter(true)}, cluster.Quorum{Voters: 3, Healthy: 2, Needed: 2}},
-		"three, two are away":        {[]cluster.MemberStatus{voter(false), leader, voter(false)}, cluster.Quorum{Voters: 3, Healthy: 1, Needed: 2}},
+		"three, one is down":         {[]cluster.MemberStatus{voter(false), leader, voter(true)}, cluster.Quorum{Voters: 3, Healthy: 2, Needed: 2}},
+		"three, two are down":        {[]cluster.MemberStatus{voter(false), leader, voter(false)}, cluster.Quorum{Voters: 3, Healthy: 1, Needed: 2}},
 		"four":                       {[]cluster.MemberStatus{voter(true), leader, voter(true), voter(true)}, cluster.Quorum{Voters: 4, Healthy: 4, Needed: 3, FailureTolerance: 1}},
-		"four, one is away":          {[]cluster.MemberStatus{voter(true), leader, voter(true), voter(false), other}, cluster.Quorum{Voters: 4, Healthy: 3, Needed: 3}},
+		"four, one is down":          {[]cluster.MemberStatus{voter(true), leader, voter(true), voter(false), other}, cluster.Quorum{Voters: 4, Healthy: 3, Needed: 3}},
 		"five":                       {[]cluster.MemberStatus{voter(true), leader, voter(true), voter(true), voter(true)}, cluster.Quorum{Voters: 5, Healthy: 5, Needed: 3, FailureTolerance: 2}},
 	} {
 		if got := cluster.QuorumOf(tt.members); got != tt.want {
@@ -72,11 +72,11 @@ func TestTwoVoters(t *testing.T) {
 		c.wantGauge(registries, 1)
 		old := c.nodes[0].Credentials().Issuer()
 		c.leave(2)
-		c.wantEnded(2, cluster.ErrLeft, true)
+		c.wantStopped(2, cluster.ErrLeft, true)
 		c.ready()
 		c.quorum(cluster.Quorum{Voters: 2, Healthy: 2, Needed: 2})
 		c.wantGauge(registries, 0)
-		c.manage() // nothing is to be changed
+		c.reconcile() // nothing is to be changed
 		c.quorum(cluster.Quorum{Voters: 2, Healthy: 2, Needed: 2})
 
 		both := c.forward(0)
@@ -100,9 +100,9 @@ func TestTwoVoters(t *testing.T) {
 		c.start(third)
 		c.ready()
 		c.leave(third)
-		c.wantEnded(third, cluster.ErrLeft, true)
+		c.wantStopped(third, cluster.ErrLeft, true)
 		c.leave(1)
-		c.wantEnded(1, cluster.ErrLeft, true)
+		c.wantStopped(1, cluster.ErrLeft, true)
 		c.ready()
 		c.quorum(cluster.Quorum{Voters: 1, Healthy: 1, Needed: 1})
 		c.forward(0)
@@ -154,7 +154,7 @@ func TestFourVoters(t *testing.T) {
 		c.ready()
 		c.quorum(cluster.Quorum{Voters: 5, Healthy: 5, Needed: 3, FailureTolerance: 2})
 		c.leave(4)
-		c.wantEnded(4, cluster.ErrLeft, true)
+		c.wantStopped(4, cluster.ErrLeft, true)
 		c.ready()
 		c.quorum(cluster.Quorum{Voters: 4, Healthy: 4, Needed: 3, FailureTolerance: 1})
 		c.stop(3)

@@ -14,16 +14,16 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
-// A haltedClock is a system clock whose boot time can be paused, and does not catch up afterward.
-type haltedClock struct {
+// A pausableClock is a system clock whose boot time can be paused, and does not catch up afterward.
+type pausableClock struct {
 	mu   sync.Mutex
 	halt time.Duration // guarded by mu; the paused time, or 0 while running
 	lost time.Duration // guarded by mu
 }
 
-func (c *haltedClock) Wall() time.Time { return time.Now() }
+func (c *pausableClock) Wall() time.Time { return time.Now() }
 
-func (c *haltedClock) Boot() time.Duration {
+func (c *pausableClock) Boot() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.halt != 0 {
@@ -32,26 +32,26 @@ func (c *haltedClock) Boot() time.Duration {
 	return uptime() - c.lost
 }
 
-func (c *haltedClock) stop() {
+func (c *pausableClock) stop() {
 	now := c.Boot()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.halt = now
 }
 
-func (c *haltedClock) goOn() {
+func (c *pausableClock) resume() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.lost, c.halt = uptime()-c.halt, 0
 }
 
-// A heldBeats blocks replies to lease heartbeats while it is closed.
-type heldBeats struct {
+// A heartbeatBlocker blocks replies to lease heartbeats while it is closed.
+type heartbeatBlocker struct {
 	closed atomic.Bool
 	came   atomic.Int64 // while it was closed
 }
 
-func (h *heldBeats) handle(ctx context.Context) {
+func (h *heartbeatBlocker) handle(ctx context.Context) {
 	if !h.closed.Load() {
 		return
 	}
@@ -76,11 +76,11 @@ func TestNewLeaderHearsItsMembersBeforeItRefuses(t *testing.T) {
 }
 
 func testNewLeaderPollsMembers(t *testing.T, act func(context.Context, *cluster.Node, string) error) {
-	var held heldBeats
-	var clocks [3]haltedClock
+	var held heartbeatBlocker
+	var clocks [3]pausableClock
 	c := newCluster(t, 3, func(i int, cfg *cluster.Config) {
 		shortIntervals(i, cfg)
-		cfg.SetBeat(held.handle)
+		cfg.SetHeartbeatHook(held.handle)
 		cfg.Clock = &clocks[i]
 	})
 	c.ready()
@@ -110,7 +110,7 @@ func testNewLeaderPollsMembers(t *testing.T, act func(context.Context, *cluster.
 	// If it were going to reject the request, it would have done so after two more
 	// heartbeat timeouts.
 	asked := held.came.Load()
-	until(t, "more Beats", func() bool { return held.came.Load() >= asked+4 })
+	until(t, "more heartbeats", func() bool { return held.came.Load() >= asked+4 })
 	select {
 	case err := <-done:
 		t.Fatalf("decided before the others were heard: %v", err)
@@ -121,7 +121,7 @@ func testNewLeaderPollsMembers(t *testing.T, act func(context.Context, *cluster.
 		return c.countAnswered() == 2
 	})
 	for i := range clocks {
-		clocks[i].goOn()
+		clocks[i].resume()
 	}
 	if err := <-done; err != nil {
 		t.Errorf("with all members alive: %v", err)

@@ -25,16 +25,16 @@ func TestReplacedMembers(t *testing.T) {
 		b.changing.Store(true)
 		stop := b.clients()
 		for range replacements {
-			b.recover()
+			b.awaitWrites()
 			b.rotateRoot()
 			b.replace(b.rand.IntN(len(b.nodes)))
 		}
-		b.until("the end of the last replacement of the root key", replaceTimeout, func() bool {
+		b.until("the end of the last root key rotation", replaceTimeout, func() bool {
 			r, _ := b.nodes[0].Load().Machine().View().RootRotation()
 			return r == nil
 		})
 		if b.rootKeys() < 2 {
-			t.Error("the root key was never replaced")
+			t.Error("the root key was never rotated")
 		}
 		stop()
 		b.checkResults(int64(replacements))
@@ -48,23 +48,23 @@ func (b *bubble) replace(i int) {
 	over := make(chan struct{})
 	go func() {
 		defer close(over)
-		b.disturb(ctx)
+		b.partitionRandomly(ctx)
 	}()
-	b.part(i)
+	b.removeMember(i)
 	b.join(i)
 	b.until("three voters", replaceTimeout, func() bool { return b.voters() == len(b.nodes) })
 	cancel()
 	<-over
 }
 
-// disturb intermittently partitions machines until ctx is done.
-func (b *bubble) disturb(ctx context.Context) {
+// partitionRandomly intermittently partitions machines until ctx is done.
+func (b *bubble) partitionRandomly(ctx context.Context) {
 	for ctx.Err() == nil {
 		pause(ctx, 0, 4*time.Second)
 		victim := b.rand.IntN(len(b.nodes))
-		b.trace.say("node %d", victim)
+		b.trace.logf("node %d", victim)
 		if b.rand.IntN(4) == 0 {
-			b.handOver(victim)
+			b.transferLeadership(victim)
 			continue
 		}
 		b.cutOff(victim, (victim+1)%len(b.nodes))
@@ -73,12 +73,12 @@ func (b *bubble) disturb(ctx context.Context) {
 	}
 }
 
-// part makes a member leave or be removed, and waits until it has learned of that.
-func (b *bubble) part(i int) {
+// removeMember makes a member leave or be removed, and waits until it has learned of that.
+func (b *bubble) removeMember(i int) {
 	b.t.Helper()
 	n := b.nodes[i].Load()
 	alone := b.rand.IntN(2) == 0
-	b.trace.say("node %d is to go, by itself: %v", i, alone)
+	b.trace.logf("node %d is to go, by leaving: %v", i, alone)
 	b.until("the end of a member", replaceTimeout, func() bool {
 		select {
 		case <-n.Fatal():
@@ -122,18 +122,18 @@ func (b *bubble) join(i int) {
 			err = cluster.JoinCluster(ctx, cfg)
 		}
 		if err != nil {
-			b.trace.say("node %d cannot join: %v", i, err)
+			b.trace.logf("node %d cannot join: %v", i, err)
 			time.Sleep(time.Second)
 		}
 		return err == nil
 	})
 	b.start(i)
-	b.until("only members that are there", replaceTimeout, b.dropStrays)
+	b.until("only members that are there", replaceTimeout, b.removeAbandoned)
 }
 
-// dropStrays removes members that were admitted but abandoned their join. It returns true when
+// removeAbandoned removes members that were admitted but abandoned their join. It returns true when
 // there are none.
-func (b *bubble) dropStrays() bool {
+func (b *bubble) removeAbandoned() bool {
 	here := map[string]bool{}
 	for i := range b.nodes {
 		here[b.nodes[i].Load().ID()] = true
@@ -164,7 +164,7 @@ func (b *bubble) token(ctx context.Context) (string, error) {
 	now := time.Now().UnixMilli()
 	text, create, err := n.NewJoinToken(v, fsm.JoinToken{Created: now, Expires: now + time.Hour.Milliseconds(), Uses: 1})
 	if err == nil {
-		_, err = n.Decide(ctx, &create)
+		_, err = n.ProposeInternal(ctx, &create)
 	}
 	return text, err
 }

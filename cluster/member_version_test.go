@@ -14,24 +14,24 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
-// manage makes the leader apply all pending changes, and returns the resulting cluster version.
-func (c *testCluster) manage() uint32 {
+// reconcile makes the leader apply all pending changes, and returns the resulting cluster version.
+func (c *testCluster) reconcile() uint32 {
 	c.t.Helper()
 	var version uint32
 	until(c.t, "nothing is left to change", func() bool {
 		lead := c.nodes[c.leader()]
-		more, err := lead.Manage(c.t.Context())
+		more, err := lead.Reconcile(c.t.Context())
 		version = lead.Status().ClusterVersion
 		return !more && err == nil
 	})
 	return version
 }
 
-// decide proposes a command on the current leader, and retries while there is none.
-func (c *testCluster) decide(args fsm.Args) (uint64, error) {
+// proposeInternal proposes a command on the current leader, and retries while there is none.
+func (c *testCluster) proposeInternal(args fsm.Args) (uint64, error) {
 	c.t.Helper()
 	for {
-		index, err := c.nodes[c.leader()].Decide(c.t.Context(), args)
+		index, err := c.nodes[c.leader()].ProposeInternal(c.t.Context(), args)
 		if !errors.Is(err, kms.ErrNotLeader) && !errors.Is(err, kms.ErrUnavailable) {
 			return index, err
 		}
@@ -92,7 +92,7 @@ func alias(name, key string) *fsm.CreateAlias {
 // wantGated checks that the leader refuses a command of version 2.
 func (c *testCluster) wantGated(key string) {
 	c.t.Helper()
-	_, err := c.decide(alias("gated", key))
+	_, err := c.proposeInternal(alias("gated", key))
 	var refusal *kms.Error
 	if !errors.As(err, &refusal) || refusal.Code != "ServiceUnavailableException" || !strings.Contains(refusal.Message, "Nothing was done.") {
 		c.t.Errorf("a command of a later version: %v, want ServiceUnavailableException", err)
@@ -103,7 +103,7 @@ func (c *testCluster) wantGated(key string) {
 func (c *testCluster) wantNotGated(id string) {
 	t := c.t
 	t.Helper()
-	index, err := c.decide(alias("gated", id))
+	index, err := c.proposeInternal(alias("gated", id))
 	if err != nil {
 		t.Fatalf("the command after the upgrade: %v", err)
 	}
@@ -132,7 +132,7 @@ func TestClusterVersionFollowsTheMembers(t *testing.T) {
 		}))
 		c.ready()
 		c.supports(2, 2, 1)
-		if got := c.manage(); got != 1 {
+		if got := c.reconcile(); got != 1 {
 			t.Fatalf("cluster version %d while a member supports only 1", got)
 		}
 		id := c.forward(0)
@@ -141,12 +141,12 @@ func TestClusterVersionFollowsTheMembers(t *testing.T) {
 		// The old node is down, and could return with either release.
 		c.stop(2)
 		until(t, "the member is missed", func() bool { return c.silent(2) })
-		if got := c.manage(); got != 1 {
-			t.Fatalf("cluster version %d while a member is away", got)
+		if got := c.reconcile(); got != 1 {
+			t.Fatalf("cluster version %d while a member is down", got)
 		}
 		c.wantGated(id)
 		if n := logged.Load(); n != 0 {
-			t.Errorf("%d refused commands stand in the log", n)
+			t.Errorf("%d refused commands are in the log", n)
 		}
 
 		newest[2].Store(2)
@@ -160,7 +160,7 @@ func TestClusterVersionFollowsTheMembers(t *testing.T) {
 		c.ready()
 		c.wantNotGated(id)
 		c.wantEqual()
-		if got := c.manage(); got != 2 {
+		if got := c.reconcile(); got != 2 {
 			t.Errorf("cluster version %d, want 2 still", got)
 		}
 
@@ -177,7 +177,7 @@ func TestClusterVersionFollowsTheMembers(t *testing.T) {
 
 // A member that last reported support for the next version does not count while it is down, because
 // it may return with another release.
-func TestMemberThatIsAwayHoldsTheVersionUp(t *testing.T) {
+func TestMemberThatIsDownDelaysTheVersion(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		var last atomic.Uint32
 		last.Store(1)
@@ -190,9 +190,9 @@ func TestMemberThatIsAwayHoldsTheVersionUp(t *testing.T) {
 		}))
 		c.ready()
 		c.supports(2, 2, 2, 2, 1)
-		away := (c.leader() + 1) % 4 // the leader keeps its majority below, and thus what members reported
-		c.stop(away)
-		until(t, "the member is missed", func() bool { return c.silent(away) })
+		down := (c.leader() + 1) % 4 // the leader keeps its majority below, and thus what members reported
+		c.stop(down)
+		until(t, "the member is missed", func() bool { return c.silent(down) })
 		last.Store(2)
 		c.stop(4)
 		c.start(4)
@@ -205,10 +205,10 @@ func TestMemberThatIsAwayHoldsTheVersionUp(t *testing.T) {
 			}
 			return false
 		})
-		if got := c.manage(); got != 1 {
-			t.Errorf("cluster version %d while a member is away", got)
+		if got := c.reconcile(); got != 1 {
+			t.Errorf("cluster version %d while a member is down", got)
 		}
-		c.start(away)
+		c.start(down)
 		for _, n := range c.nodes {
 			until(t, "the new version", func() bool { return n.Status().ClusterVersion == 2 })
 		}
@@ -328,7 +328,7 @@ func TestJoinersMustSupportTheVersion(t *testing.T) {
 
 // A node that was admitted but has not started delays the version, because its record does not show
 // which release it will run.
-func TestAdmittedNodeHoldsTheVersionUp(t *testing.T) {
+func TestAdmittedNodeDelaysTheVersion(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		var newest atomic.Uint32
 		newest.Store(1)
@@ -346,7 +346,7 @@ func TestAdmittedNodeHoldsTheVersionUp(t *testing.T) {
 		newest.Store(2)
 		c.start(0)
 		c.ready()
-		if got := c.manage(); got != 1 {
+		if got := c.reconcile(); got != 1 {
 			t.Errorf("cluster version %d before the admitted node was heard", got)
 		}
 		i := c.adopt(cfg)

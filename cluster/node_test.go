@@ -136,7 +136,7 @@ func TestOpenTakesTheDirectorysLock(t *testing.T) {
 	})
 }
 
-func TestNothingSecretStandsInTheFiles(t *testing.T) {
+func TestFilesHoldNoPlaintextSecrets(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := found(t, 1, nil)
 		for _, name := range []string{"tls/node.key", "genesis"} {
@@ -166,7 +166,7 @@ func TestNothingSecretStandsInTheFiles(t *testing.T) {
 
 // A member that is only in peers.json is accepted until the node has caught up with the state,
 // which does not contain it.
-func TestRememberedMembersAreAcceptedUntilCaughtUp(t *testing.T) {
+func TestStoredPeersAreAcceptedUntilCaughtUp(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := newCluster(t, 1, nil)
 		c.ready()
@@ -194,7 +194,7 @@ func TestRememberedMembersAreAcceptedUntilCaughtUp(t *testing.T) {
 			spki[i] = 0xab
 		}
 		if n.Accept(gone, [32]byte{1}) {
-			t.Error("a remembered member is accepted with another key")
+			t.Error("a stored peer is accepted with another key")
 		}
 		c.ready()
 		if n.Accept(gone, spki) {
@@ -255,10 +255,10 @@ func TestTwoClustersDoNotMix(t *testing.T) {
 	a.ready()
 	b.ready()
 	_, others := a.split()
-	away := others[0]
-	a.stop(away)
+	down := others[0]
+	a.stop(down)
 	a.mu.Lock()
-	a.addrs[a.founded.NodeIDs[away]] = b.nodes[0].Addr().String()
+	a.addrs[a.founded.NodeIDs[down]] = b.nodes[0].Addr().String()
 	a.mu.Unlock()
 	raw, err := net.Dial("tcp", b.nodes[0].Addr().String())
 	if err != nil {
@@ -280,7 +280,7 @@ func TestTwoClustersDoNotMix(t *testing.T) {
 		t.Error("the clusters have each other's keys")
 	}
 	for _, m := range a.nodes[a.leader()].Status().Members {
-		if m.ID == a.founded.NodeIDs[away] && m.Last.Applied >= a.nodes[a.leader()].Applied() {
+		if m.ID == a.founded.NodeIDs[down] && m.Last.Applied >= a.nodes[a.leader()].Applied() {
 			t.Error("the other cluster's node answered for the member")
 		}
 	}
@@ -341,7 +341,7 @@ func TestLeadIsCalledForATermAndEndsWithIt(t *testing.T) {
 		select {
 		case <-ended:
 		default:
-			t.Error("Lead runs on after Close")
+			t.Error("Lead keeps running after Close")
 		}
 	})
 }

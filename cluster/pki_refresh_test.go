@@ -82,7 +82,7 @@ func TestMissedJoinAndASecondFailure(t *testing.T) {
 		lead := b.leader()
 		missed, replaced := (lead+1)%5, (lead+2)%5
 		b.isolate(missed)
-		b.part(replaced)
+		b.removeMember(replaced)
 		b.join(replaced)
 		b.until("five voters", time.Minute, func() bool { return b.voters() == 5 })
 		b.mustWrite(lead)
@@ -154,9 +154,9 @@ func issue(t *testing.T, ca *trust.Authority, nodeID string) (*trust.Credentials
 	return creds, cert
 }
 
-// standIn answers at the address of a machine whose node is down, until it has sent the given
+// impersonate answers at the address of a machine whose node is down, until it has sent the given
 // number of replies. With refresh, only member lists are counted.
-func (b *bubble) standIn(i int, creds *trust.Credentials, lineage trust.Lineage, refresh bool, answers int64) {
+func (b *bubble) impersonate(i int, creds *trust.Credentials, lineage trust.Lineage, refresh bool, answers int64) {
 	b.t.Helper()
 	l, err := b.net.Machine(i).Listen(clusterAddr(i))
 	if err != nil {
@@ -173,7 +173,7 @@ func (b *bubble) standIn(i int, creds *trust.Credentials, lineage trust.Lineage,
 			_ = c.Close()
 		}
 	}()
-	b.until("the stand-in to be asked", time.Minute, func() bool { return answered.Load() >= answers })
+	b.until("the impostor to be asked", time.Minute, func() bool { return answered.Load() >= answers })
 	time.Sleep(100 * time.Millisecond) // for the answer to arrive
 }
 
@@ -186,7 +186,7 @@ func TestRemovedMemberWithTheCAKeyIsRefused(t *testing.T) {
 		lead := b.leader()
 		gone, down := (lead+1)%3, (lead+2)%3
 		removed := b.node(gone).Credentials()
-		b.part(gone)
+		b.removeMember(gone)
 		b.until("the new CA", time.Minute, func() bool { return !b.node(lead).Credentials().Trusts(removed.Issuer()) })
 		ca, err := b.node(lead).CurrentCA()
 		if err != nil {
@@ -205,7 +205,7 @@ func TestRemovedMemberWithTheCAKeyIsRefused(t *testing.T) {
 				"no lineage": nil, "the member's lineage": public, "the removed member's lineage": byRemoved,
 				"a forged link to the member's lineage": append(byRemoved[:1:1], public...),
 			} {
-				b.standIn(down, creds, lineage, true, 1)
+				b.impersonate(down, creds, lineage, true, 1)
 				if b.node(lead).Accept(id, creds.Identity().SPKI) {
 					t.Errorf("a new key of node %s is accepted with %s", id, name)
 				}
@@ -217,7 +217,7 @@ func TestRemovedMemberWithTheCAKeyIsRefused(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		b.standIn(down, creds, genuine, true, 1)
+		b.impersonate(down, creds, genuine, true, 1)
 		if !b.node(lead).Accept(member.Identity().NodeID, creds.Identity().SPKI) {
 			t.Error("a key that the member has endorsed is refused")
 		}
@@ -234,7 +234,7 @@ func TestStaleListReadmitsNobody(t *testing.T) {
 		stale, gone := (lead+1)%5, (lead+2)%5
 		removed := b.node(gone).Credentials().Identity()
 		b.isolate(stale)
-		b.part(gone)
+		b.removeMember(gone)
 		time.Sleep(time.Second)
 		for _, i := range []int{lead, (lead + 3) % 5, (lead + 4) % 5} {
 			b.kill(i, false)

@@ -44,9 +44,9 @@ func (c *testCluster) snapshot(i, keys int) (ids []string) {
 	return ids
 }
 
-// TestNoRoomForSnapshot checks that a node does not start a snapshot that would block writes,
+// TestNoSpaceForSnapshot checks that a node does not start a snapshot that would block writes,
 // reports that, and resumes automatically when there is enough disk space.
-func TestNoRoomForSnapshot(t *testing.T) {
+func TestNoSpaceForSnapshot(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		const total, failing = 1 << 30, "kmsd_cluster_snapshots_failing_seconds"
 		var free atomic.Uint64
@@ -57,7 +57,7 @@ func TestNoRoomForSnapshot(t *testing.T) {
 			cfg.Host.DiskSpace = func() (uint64, uint64) { return free.Load(), total }
 			cfg.SetSnapshotFile(func(f *os.File) snapstore.File {
 				if free.Load() < total {
-					t.Error("a snapshot was begun without room for it")
+					t.Error("a snapshot was begun without disk space for it")
 				}
 				return f
 			})
@@ -69,7 +69,7 @@ func TestNoRoomForSnapshot(t *testing.T) {
 		free.Store(total/100*2 + 1000) // less than the last snapshot above what writes need
 		c.forward(0)
 		if err := n.Snapshot(t.Context()); err == nil {
-			t.Error("a snapshot was written without room for it")
+			t.Error("a snapshot was written without disk space for it")
 		}
 		time.Sleep(time.Second) // the metric is the age of the failure
 		if s := n.Status().Snapshots; s == nil || !errors.Is(s.Err, cluster.ErrNoRoom) || gather(t, reg)[failing] <= 0 {
@@ -152,14 +152,14 @@ func TestFailedSnapshotLeavesNothing(t *testing.T) {
 	})
 }
 
-// noRoomHandler counts the leader's log messages about a snapshot that does not fit on a member's
+// noSpaceHandler counts the leader's log messages about a snapshot that does not fit on a member's
 // disk.
-type noRoomHandler struct {
+type noSpaceHandler struct {
 	slog.Handler
 	said *atomic.Int64
 }
 
-func (h noRoomHandler) Handle(ctx context.Context, r slog.Record) error {
+func (h noSpaceHandler) Handle(ctx context.Context, r slog.Record) error {
 	r.Attrs(func(a slog.Attr) bool {
 		if err, ok := a.Value.Any().(error); ok && errors.Is(err, cluster.ErrNoRoom) && strings.Contains(r.Message, "install") {
 			h.said.Add(1)
@@ -169,8 +169,8 @@ func (h noRoomHandler) Handle(ctx context.Context, r slog.Record) error {
 	return h.Handler.Handle(ctx, r)
 }
 
-func (h noRoomHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return noRoomHandler{h.Handler.WithAttrs(attrs), h.said}
+func (h noSpaceHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return noSpaceHandler{h.Handler.WithAttrs(attrs), h.said}
 }
 
 // TestSnapshotDoesNotFitOnMember checks that the leader sends a snapshot only once the member has
@@ -184,7 +184,7 @@ func TestSnapshotDoesNotFitOnMember(t *testing.T) {
 		c := newCluster(t, 3, all(stableLeader, func(i int, cfg *cluster.Config) {
 			cfg.SetTune(func(r *raft.Config) { r.TrailingLogs = 1 })
 			if cfg.Logger != nil { // nil while the cluster is being created
-				cfg.Logger = slog.New(noRoomHandler{cfg.Logger.Handler(), &said})
+				cfg.Logger = slog.New(noSpaceHandler{cfg.Logger.Handler(), &said})
 			}
 			if i == 2 {
 				cfg.Host.DiskSpace = func() (uint64, uint64) { return free.Load(), total }
@@ -198,9 +198,9 @@ func TestSnapshotDoesNotFitOnMember(t *testing.T) {
 		}
 		free.Store(1000)
 		c.start(2)
-		until(t, "the leader says that there is no room", func() bool { return said.Load() > 0 })
+		until(t, "the leader says that there is no disk space", func() bool { return said.Load() > 0 })
 		if got, want := c.nodes[2].Applied(), c.nodes[c.leader()].Applied(); got >= want {
-			t.Errorf("the member has applied %d of %d without room for the snapshot", got, want)
+			t.Errorf("the member has applied %d of %d without disk space for the snapshot", got, want)
 		}
 		free.Store(total)
 		c.ready()

@@ -6,9 +6,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TestOlderSnapshotTakesNothingBack gives a state machine an older snapshot and then the entries
+// TestOlderSnapshotDoesNotRollBack gives a state machine an older snapshot and then the entries
 // after it, as Raft may do on a follower.
-func TestOlderSnapshotTakesNothingBack(t *testing.T) {
+func TestOlderSnapshotDoesNotRollBack(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := newCluster(t, 1, nil)
 		n := c.nodes[c.leader()]

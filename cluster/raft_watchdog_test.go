@@ -22,7 +22,7 @@ func halt(n *cluster.Node) (resume func()) {
 
 // Without its leader, a three-node cluster needs both other nodes. One of them hangs, so it exits,
 // and its next process votes.
-func TestNodeEndsWhoseRaftStandsStill(t *testing.T) {
+func TestNodeExitsWhenRaftStalls(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		b := newBubble(t, 3, 1)
 		b.until("a leader", time.Minute, func() bool { return b.leads.Load() > 0 })
@@ -37,13 +37,13 @@ func TestNodeEndsWhoseRaftStandsStill(t *testing.T) {
 		select {
 		case <-n.Fatal():
 		case <-time.After(time.Hour):
-			t.Fatal("the node runs on")
+			t.Fatal("the node keeps running")
 		}
 		if code, err := n.FatalError(); code != cluster.ExitRestart {
-			t.Errorf("the node ends with %d (%v), want %d", code, err, cluster.ExitRestart)
+			t.Errorf("the node exits with %d (%v), want %d", code, err, cluster.ExitRestart)
 		}
 		if took := time.Since(began); took < 10*time.Minute {
-			t.Errorf("the node ended after %v; a disk may take longer", took)
+			t.Errorf("the node exited after %v; a disk may take longer", took)
 		}
 		reconnect()
 		resume()
@@ -59,7 +59,7 @@ func TestNodeEndsWhoseRaftStandsStill(t *testing.T) {
 
 // How long Raft may hang depends on whether another node could lead. Time in which Raft makes
 // progress does not count.
-func TestPatienceWithRaft(t *testing.T) {
+func TestRaftStallTimeout(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		name     string
@@ -69,11 +69,11 @@ func TestPatienceWithRaft(t *testing.T) {
 	}{
 		{"leader", true, func(uint64) uint64 { return 7 }, 31 * time.Second},
 		{"follower", false, func(uint64) uint64 { return 7 }, 601 * time.Second},
-		{"it gets on, slowly", true, func(s uint64) uint64 { return s / 25 }, 0},
-		{"a snapshot over a slow line", false, func(s uint64) uint64 { return s }, 0},
+		{"slow progress", true, func(s uint64) uint64 { return s / 25 }, 0},
+		{"a snapshot over a slow link", false, func(s uint64) uint64 { return s }, 0},
 	} {
-		if got := cluster.StandsStill(tt.leads, time.Hour, tt.progress); got != tt.ends {
-			t.Errorf("%s: ends after %v, want %v", tt.name, got, tt.ends)
+		if got := cluster.StallTimeout(tt.leads, time.Hour, tt.progress); got != tt.ends {
+			t.Errorf("%s: exits after %v, want %v", tt.name, got, tt.ends)
 		}
 	}
 }

@@ -38,7 +38,7 @@ func (c slowConn) Read(b []byte) (int, error) {
 
 // Lease heartbeats get through once connections exist, even if handshakes take longer than the
 // heartbeat timeout.
-func TestBeatsAfterSlowHandshakes(t *testing.T) {
+func TestHeartbeatsAfterSlowHandshakes(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := newCluster(t, 3, func(_ int, cfg *cluster.Config) {
 			cfg.SetTune(relaxedTimeouts)
@@ -51,7 +51,7 @@ func TestBeatsAfterSlowHandshakes(t *testing.T) {
 }
 
 // If Raft reaches the members but lease heartbeats do not, another node soon becomes the leader.
-func TestLeaderWhoseBeatsAreLost(t *testing.T) {
+func TestLeaderWhoseHeartbeatsAreLost(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		var net inmemNetwork
 		c := newCluster(t, 3, func(_ int, cfg *cluster.Config) { cfg.Host.RaftTransport = net.transport })

@@ -16,23 +16,23 @@ func TestRootKeysWhileNodesFail(t *testing.T) {
 		seed := sweep.Seed(t)
 		b := newBubble(t, 3, seed)
 		stop := b.clients()
-		b.recover()
+		b.awaitWrites()
 		first, before := b.nodes[0].Load().Keyring().RootID(), 0
 		for round := 0; b.rootKeys() < replacements+1; round++ {
 			if round > 100*replacements {
-				t.Fatalf("the root key was replaced %d times in %d rounds\n%s", b.rootKeys()-1, round, b.trace.last(200))
+				t.Fatalf("the root key was rotated %d times in %d rounds\n%s", b.rootKeys()-1, round, b.trace.last(200))
 			}
 			b.rotateRoot()
 			b.injectFault()
 			b.sleep(3 * time.Second)
 			b.healAll()
-			b.recover()
+			b.awaitWrites()
 			if now := b.rootKeys(); now != before {
-				b.trace.say("the root key was replaced %d times", now-1)
+				b.trace.logf("the root key was rotated %d times", now-1)
 				before = now
 			}
 		}
-		b.until("the end of the last replacement", replaceTimeout, func() bool {
+		b.until("the end of the last rotation", replaceTimeout, func() bool {
 			for i, dir := range b.dirs {
 				n := b.nodes[i].Load()
 				r, _ := n.Machine().View().RootRotation()
@@ -56,8 +56,8 @@ func TestRootKeysWhileNodesFail(t *testing.T) {
 // is in progress.
 func (b *bubble) rotateRoot() {
 	if n := b.nodes[b.leads.Load()-1].Load(); n != nil {
-		_, err := n.Decide(b.t.Context(), fsm.RotateRoot{})
-		b.trace.say("another root key: %v", err)
+		_, err := n.ProposeInternal(b.t.Context(), fsm.RotateRoot{})
+		b.trace.logf("another root key: %v", err)
 	}
 }
 

@@ -44,7 +44,7 @@ func currentRoot(t *testing.T, dir string) string {
 func (c *testCluster) awaitRoot(old string) {
 	c.t.Helper()
 	for i, n := range c.nodes {
-		until(c.t, "the old root key is forgotten", func() bool {
+		until(c.t, "the old root key is deleted", func() bool {
 			r, _ := n.Machine().View().RootRotation()
 			now := n.Keyring().RootID()
 			return r == nil && now != old && slices.Equal(rootFiles(c.t.(*testing.T), c.dirs[i]), []string{"root." + now + ".sealed"})
@@ -62,26 +62,26 @@ func TestRootKeyIsReplaced(t *testing.T) {
 		ids := []string{c.forward(0)}
 		old := currentRoot(t, c.dirs[0])
 		_, others := c.split()
-		away := others[0]
-		c.stop(away)
+		down := others[0]
+		c.stop(down)
 		c.apply(1, &fsm.RotateRoot{})
 		lead := c.leader()
 		until(t, "only the member that is down is missing", func() bool {
 			r, missing := c.nodes[lead].Machine().View().RootRotation()
-			return r.Next != "" && slices.Equal(missing, []string{c.founded.NodeIDs[away]})
+			return r.Next != "" && slices.Equal(missing, []string{c.founded.NodeIDs[down]})
 		})
 		if got := c.nodes[lead].Keyring().RootID(); got != old {
 			t.Errorf("the root key %s is in use before every member has it", got)
 		}
 		ids = append(ids, c.forward(lead))
-		c.start(away)
+		c.start(down)
 		c.awaitRoot(old)
 		for i := range c.nodes {
 			if got := currentRoot(t, c.dirs[i]); got != c.nodes[i].Keyring().RootID() {
 				t.Errorf("node %d opens with %s, but %s is in use", i, got, c.nodes[i].Keyring().RootID())
 			}
 		}
-		ids = append(ids, c.forward(away))
+		ids = append(ids, c.forward(down))
 		c.wantKeys(ids)
 		c.wantEqual()
 		for i := range c.nodes {
@@ -141,7 +141,7 @@ func TestJoinWhileTheRootKeyIsReplaced(t *testing.T) {
 		c.ready()
 		held.Store(false)
 		c.awaitRoot(old)
-		until(t, "another authority has issued the certificates", func() bool {
+		until(t, "another CA has issued the certificates", func() bool {
 			a := c.nodes[0].Machine().View().Authority()
 			return string(a.Current.Cert) != authority && a.Next == nil && len(a.Trusted) == 1
 		})
@@ -193,7 +193,7 @@ func TestFilesUnderTheOldRootKey(t *testing.T) {
 		write("seal/"+name, nil)
 	}
 	for range 2 { // the second time after a crash at the end
-		if err := cluster.ForgetOlder(dir, "node", current, old); err != nil {
+		if err := cluster.RemoveOlderRoots(dir, "node", current, old); err != nil {
 			t.Fatal(err)
 		}
 		for name, purpose := range files {
@@ -225,7 +225,7 @@ func TestSpareSealOutsideTheSettings(t *testing.T) {
 		}
 		c.apply(1, &fsm.RotateRoot{})
 		until(t, "there is a new root key", func() bool { r, _ := n.Machine().View().RootRotation(); return r.Next != "" })
-		if err := n.TendRoot(t.Context()); err == nil || !strings.Contains(err.Error(), "the node's seal was changed") {
+		if err := n.StepRootRotation(t.Context()); err == nil || !strings.Contains(err.Error(), "the node's seal was changed") {
 			t.Errorf("with a changed seal: %v", err)
 		}
 		c.stop(0)
@@ -261,20 +261,20 @@ func TestRootKeyWaitsForTheUpgrade(t *testing.T) {
 		}))
 		c.ready()
 		c.supports(fsm.NewestVersion, 3, fsm.NewestVersion)
-		if got := c.manage(); got != 3 {
+		if got := c.reconcile(); got != 3 {
 			t.Errorf("cluster version %d, want 3", got)
 		}
 		old := currentRoot(t, c.dirs[0])
 		var refusal *kms.Error
-		if _, err := c.decide(fsm.RotateRoot{}); !errors.As(err, &refusal) || refusal.Code != "ServiceUnavailableException" || !strings.Contains(refusal.Message, "Nothing was done.") {
-			t.Errorf("with a member of before: %v", err)
+		if _, err := c.proposeInternal(fsm.RotateRoot{}); !errors.As(err, &refusal) || refusal.Code != "ServiceUnavailableException" || !strings.Contains(refusal.Message, "Nothing was done.") {
+			t.Errorf("with a member of the previous release: %v", err)
 		}
 		c.stop(1)
 		newest.Store(fsm.NewestVersion)
 		c.start(1)
 		c.supports(fsm.NewestVersion, fsm.NewestVersion, fsm.NewestVersion)
-		until(t, "the cluster version follows", func() bool { return c.manage() == fsm.NewestVersion })
-		if _, err := c.decide(fsm.RotateRoot{}); err != nil {
+		until(t, "the cluster version follows", func() bool { return c.reconcile() == fsm.NewestVersion })
+		if _, err := c.proposeInternal(fsm.RotateRoot{}); err != nil {
 			t.Fatal(err)
 		}
 		c.awaitRoot(old)

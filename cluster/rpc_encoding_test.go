@@ -20,7 +20,7 @@ func leadUntilDone(led chan<- uint64, ended chan<- struct{}) func(context.Contex
 	}
 }
 
-func TestBeatsRoundTrip(t *testing.T) {
+func TestHeartbeatsRoundTrip(t *testing.T) {
 	t.Parallel()
 	for _, b := range []lease.Beat{
 		{

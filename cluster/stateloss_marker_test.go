@@ -71,7 +71,7 @@ func (c *testCluster) votes(lead, i int) bool {
 	return false
 }
 
-func (c *testCluster) wantNoMark(i int) {
+func (c *testCluster) wantNoMarker(i int) {
 	c.t.Helper()
 	for _, name := range []string{"forgotten.json", "raft.forgotten"} {
 		if _, err := os.Stat(filepath.Join(c.dirs[i], name)); !errors.Is(err, fs.ErrNotExist) {
@@ -80,7 +80,7 @@ func (c *testCluster) wantNoMark(i int) {
 	}
 }
 
-func TestNodeWhoseLogWasNotSyncedBeginsAnew(t *testing.T) {
+func TestNodeResyncsAfterFailedFsync(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		fails := make([]atomic.Bool, 3)
 		c := newCluster(t, 3, all(shortIntervals, unsynced(fails)))
@@ -92,28 +92,28 @@ func TestNodeWhoseLogWasNotSyncedBeginsAnew(t *testing.T) {
 		ids = append(ids, c.forward(lead))
 
 		c.start(broken)
-		until(t, "it has its vote again", func() bool { return c.votes(c.leader(), broken) })
+		until(t, "it is a voter again", func() bool { return c.votes(c.leader(), broken) })
 		c.ready()
-		c.wantNoMark(broken)
+		c.wantNoMarker(broken)
 		c.wantKeys(ids)
 		c.wantEqual()
 		c.stop(lead) // the resynced node counts toward the quorum again
-		c.seenAtOnce(broken)
+		c.wantWriteVisible(broken)
 	})
 }
 
 // Two of three nodes have lost state. No node may lead, and each reports why and how far its log
 // went.
-func TestTooFewRemember(t *testing.T) {
+func TestTooFewNodesHaveState(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		fails := make([]atomic.Bool, 3)
 		c := newCluster(t, 3, all(shortIntervals, unsynced(fails)))
 		c.ready()
 		id := c.forward(0)
 		lead, others := c.split()
-		broken, away := others[0], others[1]
+		broken, down := others[0], others[1]
 		c.failSync(broken, fails)
-		c.stop(away)
+		c.stop(down)
 		c.stop(lead)
 
 		c.start(lead)
@@ -124,19 +124,19 @@ func TestTooFewRemember(t *testing.T) {
 				return err != nil && strings.Contains(err.Error(), want)
 			}
 		}
-		until(t, "the node that has forgotten says so", says(broken, "may have lost Raft state"))
+		until(t, "the node that has lost state says so", says(broken, "may have lost Raft state"))
 		until(t, "the other one says which has", says(lead, c.founded.NodeIDs[broken]+" had entry "))
 		if n.Raft().Stats()["last_log_index"] != "0" || n.Status().Term != 0 {
-			t.Errorf("the node that has forgotten takes part: %v", n.Raft().Stats())
+			t.Errorf("the node that has lost state takes part: %v", n.Raft().Stats())
 		}
 		if c.nodes[lead].Status().Leads {
-			t.Error("a node leads by the vote of one that has forgotten")
+			t.Error("a node leads by the vote of one that has lost state")
 		}
 
-		c.start(away)
+		c.start(down)
 		c.ready()
 		c.wantKeys([]string{id})
-		until(t, "it has its vote again", func() bool { return c.votes(c.leader(), broken) })
+		until(t, "it is a voter again", func() bool { return c.votes(c.leader(), broken) })
 		c.wantEqual()
 	})
 }
@@ -144,7 +144,7 @@ func TestTooFewRemember(t *testing.T) {
 // The members' shared storage fails briefly. Each node that leads and writes during that time loses
 // state, until none can lead. The procedure in docs/operate/troubleshooting.md recovers the
 // cluster.
-func TestMajorityHasForgotten(t *testing.T) {
+func TestMajorityLostState(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		fails := make([]atomic.Bool, 3)
 		c := newCluster(t, 3, all(shortIntervals, unsynced(fails)))
@@ -154,7 +154,7 @@ func TestMajorityHasForgotten(t *testing.T) {
 			fails[i].Store(true)
 		}
 		var lost []int
-		until(t, "two of three have forgotten", func() bool {
+		until(t, "two of three have lost state", func() bool {
 			lost = nil
 			for i, n := range c.nodes {
 				if code, _ := n.FatalError(); code != 0 {
@@ -173,7 +173,7 @@ func TestMajorityHasForgotten(t *testing.T) {
 			c.start(i)
 		}
 		for _, i := range lost {
-			until(t, "the node says that it has forgotten", func() bool {
+			until(t, "the node says that it has lost state", func() bool {
 				err := c.nodes[i].Ready()
 				return err != nil && strings.Contains(err.Error(), "may have lost Raft state")
 			})
@@ -193,7 +193,7 @@ func TestMajorityHasForgotten(t *testing.T) {
 	})
 }
 
-func TestNodeThatVotesAloneGoesOnInANewFile(t *testing.T) {
+func TestSoleVoterContinuesInANewFile(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		fails := make([]atomic.Bool, 1)
 		c := newCluster(t, 1, unsynced(fails))
@@ -208,7 +208,7 @@ func TestNodeThatVotesAloneGoesOnInANewFile(t *testing.T) {
 		c.start(0)
 		c.ready()
 		c.wantKeys(ids)
-		c.wantNoMark(0)
+		c.wantNoMarker(0)
 		if now, err := os.Stat(file); err != nil || os.SameFile(old, now) {
 			t.Errorf("the file that was not synced is in use: %v", err)
 		}
@@ -216,7 +216,7 @@ func TestNodeThatVotesAloneGoesOnInANewFile(t *testing.T) {
 }
 
 // A member with incomplete files resyncs.
-func TestMemberWithoutItsFilesBeginsAnew(t *testing.T) {
+func TestMemberWithoutItsFilesResyncs(t *testing.T) {
 	t.Parallel()
 	for _, missing := range []string{"raft", "raft/raft.db"} {
 		t.Run(missing, func(t *testing.T) {
@@ -224,21 +224,21 @@ func TestMemberWithoutItsFilesBeginsAnew(t *testing.T) {
 				c := newCluster(t, 3, shortIntervals)
 				c.ready()
 				lead, others := c.split()
-				poor := others[0]
-				ids := []string{c.forward(poor)}
-				if err := c.nodes[poor].Snapshot(t.Context()); err != nil {
+				damaged := others[0]
+				ids := []string{c.forward(damaged)}
+				if err := c.nodes[damaged].Snapshot(t.Context()); err != nil {
 					t.Fatal(err)
 				}
-				c.stop(poor)
+				c.stop(damaged)
 				ids = append(ids, c.forward(lead))
-				if err := os.RemoveAll(filepath.Join(c.dirs[poor], filepath.FromSlash(missing))); err != nil {
+				if err := os.RemoveAll(filepath.Join(c.dirs[damaged], filepath.FromSlash(missing))); err != nil {
 					t.Fatal(err)
 				}
-				c.start(poor)
-				until(t, "it has its vote again", func() bool { return c.votes(c.leader(), poor) })
+				c.start(damaged)
+				until(t, "it is a voter again", func() bool { return c.votes(c.leader(), damaged) })
 				c.ready()
 				c.wantKeys(ids)
-				c.wantNoMark(poor)
+				c.wantNoMarker(damaged)
 				c.wantEqual()
 			})
 		})
@@ -246,7 +246,7 @@ func TestMemberWithoutItsFilesBeginsAnew(t *testing.T) {
 }
 
 // A disk is rolled back to an image that lacks some entries or some starts.
-func TestDiskThatWasSetBack(t *testing.T) {
+func TestRolledBackDisk(t *testing.T) {
 	t.Parallel()
 	for name, restart := range map[string]bool{"within a run": false, "before a start": true} {
 		t.Run(name, func(t *testing.T) {
@@ -279,10 +279,10 @@ func TestDiskThatWasSetBack(t *testing.T) {
 				}
 				c.stop(back)
 				c.start(back)
-				until(t, "it has its vote again", func() bool { return c.votes(c.leader(), back) })
+				until(t, "it is a voter again", func() bool { return c.votes(c.leader(), back) })
 				c.ready()
 				c.wantKeys(ids)
-				c.wantNoMark(back)
+				c.wantNoMarker(back)
 				c.wantEqual()
 			})
 		})

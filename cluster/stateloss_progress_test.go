@@ -33,7 +33,7 @@ func (s dyingLog) DeleteRange(first, last uint64) error {
 func (b *bubble) failure(i int) string {
 	b.t.Helper()
 	var why error
-	b.until("the node to end", time.Minute, func() bool {
+	b.until("the node to exit", time.Minute, func() bool {
 		_, why = b.node(i).FatalError()
 		return why != nil
 	})

@@ -16,7 +16,7 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
-func TestLostReplyIsRepeatedAndAppliedOnce(t *testing.T) {
+func TestLostReplyIsRetriedAndAppliedOnce(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := newCluster(t, 3, stableLeader)
 		c.ready()
@@ -35,7 +35,7 @@ func TestLostReplyIsRepeatedAndAppliedOnce(t *testing.T) {
 			return err
 		})
 		if err != nil || string(reply) != "repeated "+id {
-			t.Errorf("Forward = %q, %v; want a repetition", reply, err)
+			t.Errorf("Forward = %q, %v; want a deduplicated retry", reply, err)
 		}
 		if n := executed.Load(); n < 2 {
 			t.Errorf("the call was executed %d times, want it repeated", n)
@@ -176,7 +176,7 @@ func TestProposeReportsTheMachinesVerdict(t *testing.T) {
 		}
 		again, _, err := propose(always(createKey(id)))
 		if err != nil || again.Repeat == nil || again.Index != index {
-			t.Errorf("the same again = %+v, %v; want a repetition of %d", again, err, index)
+			t.Errorf("the same again = %+v, %v; want a deduplicated retry of %d", again, err, index)
 		}
 		stale, err := fsm.NewCommand(reqKey("other"), fsm.Meta{Reads: []fsm.Read{{Table: 1, ID: "cluster"}}},
 			&fsm.SetKeyState{Account: account, Region: region, KeyID: id})

@@ -45,24 +45,24 @@ func (m messages) has(text string) bool {
 
 const stopsAsLeader = "this node is stopping while it is still the leader"
 
-// TestHandOverToWhoCanBeReached checks that a stopping leader tries another voter if the first one
+// TestLeadershipGoesToAReachableVoter checks that a stopping leader tries another voter if the first one
 // has failed unnoticed.
-func TestHandOverToWhoCanBeReached(t *testing.T) {
+func TestLeadershipGoesToAReachableVoter(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		said := newMessages(t)
 		c := newCluster(t, 3, func(_ int, cfg *cluster.Config) { cfg.Logger = slog.New(said) })
 		c.ready()
 		c.forward(0)
 		lead := c.leader()
-		heirs := c.followers()
-		slices.SortFunc(heirs, func(a, b int) int { return strings.Compare(c.founded.NodeIDs[a], c.founded.NodeIDs[b]) })
-		c.isolate(heirs[0], true)
+		successors := c.followers()
+		slices.SortFunc(successors, func(a, b int) int { return strings.Compare(c.founded.NodeIDs[a], c.founded.NodeIDs[b]) })
+		c.isolate(successors[0], true)
 		c.stop(lead)
 		if said.has(stopsAsLeader) {
-			t.Error("the leadership was not handed over")
+			t.Error("the leadership was not transferred")
 		}
-		until(t, "the other voter leads", func() bool { return c.nodes[heirs[1]].Status().Leads })
-		c.isolate(heirs[0], false)
+		until(t, "the other voter leads", func() bool { return c.nodes[successors[1]].Status().Leads })
+		c.isolate(successors[0], false)
 		c.start(lead)
 		c.ready()
 		c.wantEqual()
@@ -89,7 +89,7 @@ func TestLastOneStops(t *testing.T) {
 			t.Errorf("stopping took %v", took)
 		}
 		if said.has("transferring leadership") {
-			t.Error("it tried to hand the leadership over")
+			t.Error("it tried to transfer leadership")
 		}
 	})
 }

@@ -235,7 +235,7 @@ func TestMetaChangesWhileRunning(t *testing.T) {
 	// Oversized metadata is not published. The old metadata stays, and gossip continues.
 	meta.Store(&gossip.Meta{Version: 3, APIAddress: strings.Repeat("x", 600) + ":443"})
 	before := a.metric(t, "kmsd_gossip_packets_received_total", "")
-	await(t, "gossip goes on", func() bool {
+	await(t, "gossip continues", func() bool {
 		return a.metric(t, "kmsd_gossip_packets_received_total", "") > before+3
 	})
 	if m, _ := a.Member(node2); m.Meta.Version != 2 || m.Meta.APIAddress != "b.example:443" {

@@ -87,7 +87,7 @@ func TestStreamsAreBounded(t *testing.T) {
 	replacement, peer := net.Pipe()
 	c, err := add(replacement)
 	if err != nil {
-		t.Fatalf("no room after a stream was closed: %v", err)
+		t.Fatalf("no free slot after a stream was closed: %v", err)
 	}
 	open[0], peers[0] = c, peer
 	// Shutdown closes the connections, and their readers then release the streams.

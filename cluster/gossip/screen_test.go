@@ -64,16 +64,16 @@ func TestOnlyMembersMessagesLeaveStreams(t *testing.T) {
 	}
 }
 
-// A spoken stream delivers a member's bytes, and then EOF.
-type spoken struct {
+// A scriptedConn stream delivers a member's bytes, and then EOF.
+type scriptedConn struct {
 	net.Conn
 	said io.Reader
 	done func() // called on every Close, whether by the stream's user or by shutdown
 }
 
-func (s *spoken) Read(b []byte) (int, error)  { return s.said.Read(b) }
-func (s *spoken) Write(b []byte) (int, error) { return len(b), nil }
-func (s *spoken) Close() error {
+func (s *scriptedConn) Read(b []byte) (int, error)  { return s.said.Read(b) }
+func (s *scriptedConn) Write(b []byte) (int, error) { return len(b), nil }
+func (s *scriptedConn) Close() error {
 	s.done()
 	return s.Conn.Close()
 }
@@ -100,7 +100,7 @@ func FuzzStream(f *testing.F) {
 	f.Fuzz(func(t *testing.T, msg []byte) {
 		_, c := net.Pipe()
 		closed, done := context.WithCancel(t.Context())
-		streams <- &spoken{Conn: c, said: bytes.NewReader(gossip.Labelled(clusterA, msg)), done: done}
+		streams <- &scriptedConn{Conn: c, said: bytes.NewReader(gossip.Labelled(clusterA, msg)), done: done}
 		<-closed.Done()
 		if alive, known := g.Alive(node1); !alive || !known {
 			t.Error("the node does not know itself")

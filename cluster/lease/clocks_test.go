@@ -23,8 +23,8 @@ func newVoters(t *testing.T, peers ...string) *voters {
 	return &voters{t, lead(second, peers...), map[string]int64{}}
 }
 
-// says makes a member reply to a Beat at now with the given wall clock time.
-func (v *voters) says(id string, wall int64, now time.Duration) {
+// report makes a member reply to a Beat at now with the given wall clock time.
+func (v *voters) report(id string, wall int64, now time.Duration) {
 	v.t.Helper()
 	v.shows[id] = wall
 	b, ok := v.l.Next(id, at(now))
@@ -44,7 +44,7 @@ func (v *voters) passed(own int64, started, now time.Duration) (int64, bool) {
 	r := lease.Reading{Boot: now, Wall: own}
 	before := v.l.Look(r)
 	for id, wall := range v.shows {
-		v.says(id, wall, now)
+		v.report(id, wall, now)
 	}
 	return v.l.Passed(before, started, r)
 }
@@ -89,7 +89,7 @@ func TestWhatAMajorityOfClocksHasPassed(t *testing.T) {
 			ids := []string{"a", "b", "c", "d"}[:len(row.peers)]
 			v := newVoters(t, ids...)
 			for i, id := range ids {
-				v.says(id, row.peers[i], 2*second)
+				v.report(id, row.peers[i], 2*second)
 			}
 			v.want(row.own, 2*second, row.want, true)
 		})
@@ -122,7 +122,7 @@ func TestEveryCombinationOfClocks(t *testing.T) {
 				kind := rest % kinds
 				count[kind]++
 				if kind != silent {
-					v.says(ids[i], readings[kind], lease.Uptime)
+					v.report(ids[i], readings[kind], lease.Uptime)
 				}
 			}
 			majority := n/2 + 1
@@ -147,22 +147,22 @@ func TestClocksOfAMemberThatFallsSilent(t *testing.T) {
 	t.Parallel()
 	v := newVoters(t, "a", "b")
 	ahead := noon + year.Milliseconds()
-	v.says("a", ahead, 2*second)
-	v.says("b", noon, 2*second)
+	v.report("a", ahead, 2*second)
+	v.report("b", noon, 2*second)
 	v.want(noon, 2*second, noon, true)
 	// a fails with a wrong clock, and then b's clock becomes wrong. A majority was never wrong
 	// simultaneously.
 	delete(v.shows, "a")
-	v.says("b", ahead, 2500*time.Millisecond)
+	v.report("b", ahead, 2500*time.Millisecond)
 	v.want(noon+500, 2500*time.Millisecond, noon+500, true) // a was heard half a second ago
 	v.want(noon+1400, 3400*time.Millisecond, noon+1400, true)
 	delete(v.shows, "b")
 	v.want(noon+1500, 3500*time.Millisecond, unknown, false) // nobody answers
 	// A reply counts with the time that it carries, without the time elapsed since.
-	v.says("a", noon+3000, 5*second)
+	v.report("a", noon+3000, 5*second)
 	v.want(noon+3900, 6*second-1, noon+3000, true)
 	// A clock that was moved backward counts with its new time.
-	v.says("a", noon-60_000, 6*second)
+	v.report("a", noon-60_000, 6*second)
 	v.want(noon+4000, 6*second, noon-60_000, true)
 }
 
@@ -180,16 +180,16 @@ func TestClocksThatAreWrongInTurn(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			v := newVoters(t, "a", "b")
-			v.says("a", row.heard.a, 2*second)
-			v.says("b", noon, 2*second)
+			v.report("a", row.heard.a, 2*second)
+			v.report("b", noon, 2*second)
 			look := lease.Reading{Boot: 2*second + 1, Wall: row.looked.own}
 			before := v.l.Look(look)
 			if got, ok := v.l.Passed(before, 0, look); ok {
 				t.Errorf("before anybody has answered since: passed %d", got-noon)
 			}
-			v.says("a", row.looked.a, 2*second+2)
-			v.says("a", row.answered.a, 2*second+3)
-			v.says("b", noon, 2*second+3)
+			v.report("a", row.looked.a, 2*second+2)
+			v.report("a", row.answered.a, 2*second+3)
+			v.report("b", noon, 2*second+3)
 			if got, ok := v.l.Passed(before, 0, lease.Reading{Boot: 2*second + 4, Wall: row.answered.own}); got != noon || !ok {
 				t.Errorf("passed %d, %v; want 0", got-noon, ok)
 			}
@@ -201,15 +201,15 @@ func TestNewLeaderHearsARoundFirst(t *testing.T) {
 	t.Parallel()
 	v := newVoters(t, "a", "b", "c", "d")
 	v.want(noon, second, unknown, false)
-	v.says("a", noon, second+200*time.Millisecond)
-	v.says("b", noon, second+200*time.Millisecond)
-	v.says("c", noon, second+200*time.Millisecond)
+	v.report("a", noon, second+200*time.Millisecond)
+	v.report("b", noon, second+200*time.Millisecond)
+	v.report("c", noon, second+200*time.Millisecond)
 	v.want(noon, second+200*time.Millisecond, unknown, false) // d may be about to answer
-	v.says("d", noon, second+300*time.Millisecond)
+	v.report("d", noon, second+300*time.Millisecond)
 	v.want(noon, second+300*time.Millisecond, noon, true)
 
 	dead := newVoters(t, "a", "b")
-	dead.says("a", noon, second+900*time.Millisecond)
+	dead.report("a", noon, second+900*time.Millisecond)
 	dead.want(noon, 2*second-1, unknown, false)
 	dead.want(noon, 2*second, noon, true) // b did not answer for lease.Silence
 }
@@ -224,7 +224,7 @@ func TestNodeThatVotesAloneMustHaveRun(t *testing.T) {
 	}
 	// Members without a vote change nothing.
 	v.l.Add("watcher", false, at(0))
-	v.says("watcher", noon+year.Milliseconds(), 10*time.Minute)
+	v.report("watcher", noon+year.Milliseconds(), 10*time.Minute)
 	v.want(noon, 10*time.Minute, noon, true)
 	if _, ok := v.passed(noon, 5*time.Minute, 10*time.Minute); ok {
 		t.Error("a member without a vote stands for uptime")
@@ -238,8 +238,8 @@ func TestClocksWhenMembersChange(t *testing.T) {
 	v := newVoters(t)
 	v.l.Add("a", false, at(now))
 	v.l.Add("b", false, at(now))
-	v.says("a", ahead, now)
-	v.says("b", noon-1000, now)
+	v.report("a", ahead, now)
+	v.report("b", noon-1000, now)
 	v.want(noon, now, noon, true) // neither votes
 	v.l.Add("a", true, at(now))
 	v.want(noon, now, noon, true) // two voters: the one that is behind

@@ -21,7 +21,7 @@ var histories = []history{
 		// any of {0,1}.
 		"new-configuration", 3, func(s *sim) {
 			a := s.nodes[0]
-			s.at(1000, func() { s.cutBetween(beatChan, 1<<0, 1<<2|1<<3|1<<4) })
+			s.at(1000, func() { s.cutBetween(heartbeatChan, 1<<0, 1<<2|1<<3|1<<4) })
 			for i, x := range []int{3, 4} {
 				s.at(1780+float64(i)*80, func() {
 					next := *a.latestCfg()
@@ -32,7 +32,7 @@ var histories = []history{
 				})
 			}
 			s.at(2000, func() {
-				s.cutBetween(beatChan, 1<<0|1<<1, 1<<2|1<<3|1<<4)
+				s.cutBetween(heartbeatChan, 1<<0|1<<1, 1<<2|1<<3|1<<4)
 				s.cutBetween(raftChan, 1<<0|1<<1, 1<<2|1<<3|1<<4)
 				s.nodes[4].campaign()
 			})
@@ -43,15 +43,15 @@ var histories = []history{
 		// while its own Raft is still in the old term, and confirms that to the old leader
 		// again, whose majority is then {0,1,4}.
 		"old-term", 5, func(s *sim) {
-			s.at(1000, func() { s.cutBetween(beatChan, 1<<0, 1<<1|1<<2|1<<3) })
+			s.at(1000, func() { s.cutBetween(heartbeatChan, 1<<0, 1<<1|1<<2|1<<3) })
 			s.at(1600, func() {
-				s.cutBetween(beatChan, 1<<0, 1<<4)
+				s.cutBetween(heartbeatChan, 1<<0, 1<<4)
 				s.cutBetween(raftChan, 1<<0|1<<1, 1<<2|1<<3|1<<4)
 				s.nodes[2].campaign()
 			})
 			s.at(1800, func() {
-				s.cutUntil[beatChan][0][1], s.cutUntil[beatChan][1][0] = 0, 0
-				s.cutBetween(beatChan, 1<<0|1<<1, 1<<2|1<<3|1<<4)
+				s.cutUntil[heartbeatChan][0][1], s.cutUntil[heartbeatChan][1][0] = 0, 0
+				s.cutBetween(heartbeatChan, 1<<0|1<<1, 1<<2|1<<3|1<<4)
 			})
 		},
 	},
@@ -59,10 +59,10 @@ var histories = []history{
 		// Voter 1 confirmed last, restarts at once, and elects node 2, whose own last
 		// confirmation is older.
 		"restart", 3, func(s *sim) {
-			s.at(1000, func() { s.cutBetween(beatChan, 1<<0, 1<<2) })
+			s.at(1000, func() { s.cutBetween(heartbeatChan, 1<<0, 1<<2) })
 			s.at(1800, func() {
 				s.crash(s.nodes[1], 5)
-				s.cutBetween(beatChan, 1<<0, 1<<1|1<<2)
+				s.cutBetween(heartbeatChan, 1<<0, 1<<1|1<<2)
 				s.cutBetween(raftChan, 1<<0, 1<<1|1<<2)
 			})
 			s.at(1900, func() { s.nodes[2].campaign() })
@@ -74,7 +74,7 @@ var histories = []history{
 		"scaled-margin", 5, func(s *sim) {
 			s.nodes[0].rate, s.nodes[1].rate, s.nodes[2].rate = 0.905, 0.905, 1.095
 			s.at(1830, func() {
-				s.cutBetween(beatChan, 1<<0|1<<1, 1<<2|1<<3|1<<4)
+				s.cutBetween(heartbeatChan, 1<<0|1<<1, 1<<2|1<<3|1<<4)
 				s.cutBetween(raftChan, 1<<0|1<<1, 1<<2|1<<3|1<<4)
 				s.nodes[2].campaign()
 			})
@@ -85,7 +85,7 @@ var histories = []history{
 		// from the cluster: node 0 still has a lease of its own.
 		"early-removal", 3, func(s *sim) {
 			s.at(1800, func() {
-				s.cutBetween(beatChan, 1<<0, 1<<1|1<<2)
+				s.cutBetween(heartbeatChan, 1<<0, 1<<1|1<<2)
 				s.cutBetween(raftChan, 1<<0, 1<<1|1<<2)
 				s.nodes[1].campaign()
 			})
@@ -102,7 +102,7 @@ var histories = []history{
 			s.at(1000, func() { s.crash(s.nodes[1], 5) })
 			s.at(1100, func() { s.nodes[1].campaign() })
 			s.at(2500, func() {
-				s.cutBetween(beatChan, 1<<1, 1<<0|1<<2|1<<3|1<<4)
+				s.cutBetween(heartbeatChan, 1<<1, 1<<0|1<<2|1<<3|1<<4)
 				s.cutBetween(raftChan, 1<<1, 1<<0|1<<2|1<<3|1<<4)
 				s.nodes[2].campaign()
 			})

@@ -89,7 +89,7 @@ var mutants = []mutant{
 		{"leader.go", "\tl.node.confirm(l.term, now)\n", ""}}},
 	{"a new term clears what was confirmed before", random + "three$", []change{
 		{"node.go", "\t\tn.older = max(n.older, n.acked)\n", "\t\tn.older = 0\n"}}},
-	{"members without a vote are asked, too", random + "three$", []change{
+	{"non-voters are asked, too", random + "three$", []change{
 		{"terms.go", "\t\t\tif p.known {", "\t\t}\n\t\t{\n\t\t\tif p.known {"}}},
 	{"a Beat of a term that Raft does not know counts", random + "five-fixed-churn$", []change{
 		{"node.go", "if b.Term != term || !leads {", "if b.Term < term || !leads {"}}},
@@ -98,12 +98,12 @@ var mutants = []mutant{
 	{"confirmations are noted when the reply leaves", random + "five-fixed-churn$", []change{
 		{"node.go", "\tn.confirm(term, now)\n\tn.stable", "\tn.stable"},
 		{"node.go", "func (n *Node) Learn(", "func (n *Node) Late(term uint64, now Reading) { n.confirm(term, now) }\n\nfunc (n *Node) Learn("},
-		{"simlead_test.go", "n.s.send(beatChan, n.id, from.id, func() {\n", "if uint64(n.term) == b.Term {\n\t\t\tn.lease.Late(b.Term, now)\n\t\t}\n\t\tn.s.send(beatChan, n.id, from.id, func() {\n"}}},
+		{"simlead_test.go", "n.s.send(heartbeatChan, n.id, from.id, func() {\n", "if uint64(n.term) == b.Term {\n\t\t\tn.lease.Late(b.Term, now)\n\t\t}\n\t\tn.s.send(heartbeatChan, n.id, from.id, func() {\n"}}},
 	{"a new configuration is no confirmation", scripted + "new-configuration$", []change{
 		{"node.go", "{ n.older = now.Boot }", "{}"}}},
-	{"a leader vouches for its index without a quorum", random + "three-off$", []change{
+	{"a leader serves ReadIndex without a quorum", random + "three-off$", []change{
 		{"leader.go", "l.Quorum().Boot >= asked.Boot", "true"}}},
-	{"whoever stopped is done with earlier terms", scripted + "late-goodbye$", []change{
+	{"a stopped member is done with earlier terms", scripted + "late-goodbye$", []change{
 		{"leader.go", "p.done = p.done || term >= l.term", "p.done = true"}}},
 	{"a member that is removed keeps its leases", random + "three$", []change{
 		{"members.go", "if p := l.peers[id]; p != nil && p.until != 0 {", "if p := l.peers[id]; p != nil && false {"}}},

@@ -21,11 +21,11 @@ func firstSeed(t *testing.T) int64 { return int64(sweep.Seed(t)-1)*int64(seeds) 
 
 const minute = 60_000 // ms of virtual time
 
-func setting(name string, standard int) int {
+func setting(name string, fallback int) int {
 	if n, err := strconv.Atoi(os.Getenv(name)); err == nil {
 		return n
 	}
-	return standard
+	return fallback
 }
 
 // A scenario changes the parameters of a simulation.
@@ -33,7 +33,7 @@ type scenario func(*params)
 
 func five(p *params) { p.voters = 5 }
 
-// fixed turns changes of members off and leaves one that does not vote.
+// fixed turns membership changes off and leaves one that does not vote.
 func fixed(p *params) { p.membership, p.spare = false, 1 }
 
 // churn makes most faults linkChurn, and more of them.
@@ -49,9 +49,9 @@ type totals struct {
 	example                                                       string
 }
 
-// play runs a scenario with many seeds, until one finds a violation.
-func play(sc scenario, first int64, seeds int, dur float64) totals {
-	p := standard()
+// simulate runs a scenario with many seeds, until one finds a violation.
+func simulate(sc scenario, first int64, seeds int, dur float64) totals {
+	p := defaultParams()
 	sc(&p)
 	var mu sync.Mutex
 	var sum totals
@@ -119,8 +119,8 @@ func TestNoNodeServesAnOldState(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			began := time.Now()
-			got := play(tt.sc, firstSeed(t), tt.seeds, minute)
-			t.Logf("%d seeds, %d writes, %d elections, %d changes of members, %d restores, %d reads, %d of them asked the leader; %v",
+			got := simulate(tt.sc, firstSeed(t), tt.seeds, minute)
+			t.Logf("%d seeds, %d writes, %d elections, %d membership changes, %d restores, %d reads, %d of them asked the leader; %v",
 				tt.seeds, got.acks, got.elections, got.changes, got.restores, got.served, got.asked, time.Since(began).Round(time.Millisecond))
 			if got.violations > 0 {
 				t.Fatal(got.example)

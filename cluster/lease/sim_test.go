@@ -62,7 +62,7 @@ type params struct {
 // to 2 × 9.5%, and each side's margin covers its own share.
 const drift = 0.095
 
-func standard() params {
+func defaultParams() params {
 	return params{
 		voters: 3, spare: 2, drift: drift, election: 300, tickEvery: 50, loss: 0.02, late: 0.02, membership: true,
 		writeGap: 100, quietGap: 3000, faultMin: 200, fault: 3000,
@@ -124,7 +124,7 @@ func (s *sim) at(t float64, f func()) {
 // Raft and Beats use different connections: one may work without the other.
 const (
 	raftChan = iota
-	beatChan
+	heartbeatChan
 )
 
 func (s *sim) send(ch, from, to int, f func()) {

@@ -14,9 +14,9 @@ func (s *sim) linkChurn() {
 	for a := range s.nodes {
 		for b := range s.nodes {
 			if s.rnd.Float64() < share {
-				s.cut(beatChan, a, b, s.rnd.Float64()*length)
+				s.cut(heartbeatChan, a, b, s.rnd.Float64()*length)
 			} else {
-				s.cutUntil[beatChan][a][b] = 0
+				s.cutUntil[heartbeatChan][a][b] = 0
 			}
 		}
 	}
@@ -88,7 +88,7 @@ func (s *sim) randomFault() {
 	case 3, 4, 5:
 		s.isolate(n, d)
 	case 6:
-		s.split(d, raftChan, beatChan)
+		s.split(d, raftChan, heartbeatChan)
 	case 7: // a transfer of leadership: another node campaigns now
 		m := s.nodes[(n.id+1)%len(s.nodes)]
 		if m.running() && m.role != leader && m.latestCfg().voter(m.id) {
@@ -155,7 +155,7 @@ func (s *sim) pause(n *node, d float64) {
 func (s *sim) stop(n *node, d float64) {
 	inc, term := uint64(n.inc), uint64(n.term)
 	for _, l := range s.nodes {
-		s.send(beatChan, n.id, l.id, func() {
+		s.send(heartbeatChan, n.id, l.id, func() {
 			if l.led != nil {
 				l.led.Goodbye(name(n.id), inc, term)
 				l.advance()

@@ -78,11 +78,11 @@ func (n *node) kickAll() {
 	for f := range n.links {
 		n.links[f].next = never
 	}
-	n.beatAll()
+	n.sendHeartbeats()
 }
 
-// beatAll sends the Beats that are due to the members of the committed configuration.
-func (n *node) beatAll() {
+// sendHeartbeats sends the Beats that are due to the members of the committed configuration.
+func (n *node) sendHeartbeats() {
 	cfg := n.committedCfg()
 	for f := range n.s.nodes {
 		if f != n.id && cfg.member(f) {
@@ -107,7 +107,7 @@ func (n *node) beat(f int) {
 	}
 	*link = link.sent(b.Round, n.local()+every)
 	led, m := n.led, n.s.nodes[f]
-	n.s.send(beatChan, n.id, f, func() { m.onBeat(n, led, b) })
+	n.s.send(heartbeatChan, n.id, f, func() { m.onHeartbeat(n, led, b) })
 	n.after(beatTimeout, func() {
 		if n.led == led && n.links[f].busy && n.links[f].round == b.Round {
 			n.links[f].busy = false
@@ -117,8 +117,8 @@ func (n *node) beat(f int) {
 
 func (link) sent(round uint64, next float64) link { return link{busy: true, round: round, next: next} }
 
-// onBeat handles a Beat atomically, and replies once the index is applied.
-func (n *node) onBeat(from *node, led *lease.Leader, b lease.Beat) {
+// onHeartbeat handles a Beat atomically, and replies once the index is applied.
+func (n *node) onHeartbeat(from *node, led *lease.Leader, b lease.Beat) {
 	r := lease.Reply{Inc: uint64(n.inc)}
 	// Raft names the sender of the term's log its leader; here every node knows it.
 	if n.lease.Take(b, uint64(n.term), n.role == follower, uint64(n.applied), n.reading()) {
@@ -129,7 +129,7 @@ func (n *node) onBeat(from *node, led *lease.Leader, b lease.Beat) {
 		now := n.reading()
 		r.Now, r.Applied = now, uint64(n.applied)
 		r.Acked = n.lease.Acked(b.Term, now)
-		n.s.send(beatChan, n.id, from.id, func() {
+		n.s.send(heartbeatChan, n.id, from.id, func() {
 			if from.led == led {
 				from.onReply(n.id, b, r)
 			}
@@ -171,7 +171,7 @@ func (n *node) onReply(f int, b lease.Beat, r lease.Reply) {
 	}
 	if counts {
 		n.advance()
-		n.beatAll()
+		n.sendHeartbeats()
 	}
 }
 
@@ -224,13 +224,13 @@ func (n *node) ask() {
 		if l.led == nil || l.role != leader {
 			continue
 		}
-		s.send(beatChan, n.id, l.id, func() {
+		s.send(heartbeatChan, n.id, l.id, func() {
 			if l.led == nil {
 				return
 			}
-			l.vouch(l.led, l.reading(), l.applied, s.now+400, func(index int) {
+			l.readIndex(l.led, l.reading(), l.applied, s.now+400, func(index int) {
 				stable := l.lease.Stable()
-				s.send(beatChan, l.id, n.id, func() {
+				s.send(heartbeatChan, l.id, n.id, func() {
 					n.lease.Learn(stable)
 					n.readAt(index, acked, returned, s.now+400)
 				})
@@ -239,9 +239,9 @@ func (n *node) ask() {
 	}
 }
 
-// vouch replies with an index once the leader can prove that nothing later had been acknowledged at
+// readIndex replies with an index once the leader can prove that nothing later had been acknowledged at
 // the time of the request.
-func (n *node) vouch(led *lease.Leader, asked lease.Reading, index int, until float64, answer func(int)) {
+func (n *node) readIndex(led *lease.Leader, asked lease.Reading, index int, until float64, answer func(int)) {
 	if n.led != led {
 		return
 	}
@@ -252,7 +252,7 @@ func (n *node) vouch(led *lease.Leader, asked lease.Reading, index int, until fl
 	}
 	if n.s.now < until {
 		n.kickAll()
-		n.after(10, func() { n.vouch(led, asked, index, until, answer) })
+		n.after(10, func() { n.readIndex(led, asked, index, until, answer) })
 	}
 }
 

@@ -152,7 +152,7 @@ func (n *node) tick() {
 	if n.role == leader {
 		n.sendLog()
 		if n.led != nil {
-			n.beatAll()
+			n.sendHeartbeats()
 			n.change()
 			n.advance()
 		}

@@ -36,10 +36,10 @@ func TestFramesRoundTrip(t *testing.T) {
 	}
 }
 
-// An endless reader counts the bytes that were read from it.
-type endless struct{ taken int }
+// An endlessReader reader counts the bytes that were read from it.
+type endlessReader struct{ taken int }
 
-func (e *endless) Read(p []byte) (int, error) {
+func (e *endlessReader) Read(p []byte) (int, error) {
 	e.taken += len(p)
 	for i := range p {
 		p[i] = 0xff
@@ -49,7 +49,7 @@ func (e *endless) Read(p []byte) (int, error) {
 
 func TestFrameLengthIsBoundedBeforeItIsRead(t *testing.T) {
 	t.Parallel()
-	e := new(endless)
+	e := new(endlessReader)
 	if _, _, _, err := peernet.ReadRequest(e); err == nil || e.taken != 4 {
 		t.Errorf("ReadRequest: %v after %d bytes, want an error after 4", err, e.taken)
 	}

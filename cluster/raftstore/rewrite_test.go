@@ -140,8 +140,8 @@ func (m *logModel) check(t *testing.T, db *raftstore.DB) {
 	}
 }
 
-// wantAlone checks that no other file was left behind.
-func wantAlone(t *testing.T, dir string) {
+// wantNoOtherFiles checks that no other file was left behind.
+func wantNoOtherFiles(t *testing.T, dir string) {
 	t.Helper()
 	if files, err := os.ReadDir(dir); err != nil || len(files) != 1 || files[0].Name() != "raft.db" {
 		t.Errorf("the directory holds %v, %v; want raft.db alone", files, err)
@@ -205,7 +205,7 @@ func TestRewriteWhileRaftWrites(t *testing.T) {
 	m.append(t, db, m.last+1, 99, 3, 100)
 	m.set(t, db, "CurrentTerm", 99)
 	m.check(t, db)
-	wantAlone(t, dir)
+	wantNoOtherFiles(t, dir)
 	if err := db.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -316,7 +316,7 @@ func TestRewriteFails(t *testing.T) {
 		if err := rewrite(t.Context(), db, failAt(step)); !errors.Is(err, broken) || errors.Is(err, raftstore.ErrUncertain) {
 			t.Errorf("%s: got %v", step, err)
 		}
-		wantAlone(t, dir)
+		wantNoOtherFiles(t, dir)
 		m.append(t, db, m.last+1, 2, 3, 10)
 		m.set(t, db, "CurrentTerm", uint64(i)+3)
 		m.check(t, db)
@@ -344,7 +344,7 @@ func TestRewriteFails(t *testing.T) {
 			t.Errorf("%s afterwards: got %v, want ErrUncertain", what, err)
 		}
 	}
-	wantAlone(t, dir)
+	wantNoOtherFiles(t, dir)
 	if err := db.Close(); err != nil {
 		t.Fatal(err)
 	}

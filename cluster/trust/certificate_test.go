@@ -23,8 +23,8 @@ type issuer struct {
 	key  crypto.Signer
 }
 
-// thiefOf returns an issuer that has a CA's key.
-func thiefOf(t *testing.T, cert, key []byte) issuer {
+// stolenIssuer returns an issuer that has a CA's key.
+func stolenIssuer(t *testing.T, cert, key []byte) issuer {
 	t.Helper()
 	c, err := x509.ParseCertificate(cert)
 	if err != nil {
@@ -82,12 +82,12 @@ func show(key crypto.Signer, chain ...*x509.Certificate) *tls.Config {
 // a key that it would accept. Most are signed by the cluster CA.
 func TestCertificatesThatAreNoNodes(t *testing.T) {
 	t.Parallel()
-	a := authority(t, clusterA)
+	a := newCA(t, clusterA)
 	caKey, err := a.MarshalKey()
 	if err != nil {
 		t.Fatal(err)
 	}
-	ca := thiefOf(t, a.Certificate(), caKey)
+	ca := stolenIssuer(t, a.Certificate(), caKey)
 	member := credentials(t, a, a, node1)
 	key, err := trust.NewKey()
 	if err != nil {
@@ -154,9 +154,9 @@ func TestCertificatesThatAreNoNodes(t *testing.T) {
 		{"expired when it was issued", node(func(c *x509.Certificate) { c.NotAfter = c.NotBefore.Add(-time.Second) }), both},
 		{"not valid yet", node(func(c *x509.Certificate) { c.NotBefore = epoch.Add(time.Minute) }), both},
 		{"issued by a node", []*x509.Certificate{leaf.issue(t, template(clusterA, node2), key), leaf.cert}, both},
-		{"issued below the authority", []*x509.Certificate{intermediate.issue(t, template(clusterA, node2), key), intermediate.cert}, both},
-		{"signed by itself", []*x509.Certificate{issuer{template(clusterA, node2), key}.issue(t, template(clusterA, node2), key)}, both},
-		{"an authority's, with its chain", []*x509.Certificate{leaf.issue(t, template(clusterA, node2), key), ca.cert}, both},
+		{"issued below the CA", []*x509.Certificate{intermediate.issue(t, template(clusterA, node2), key), intermediate.cert}, both},
+		{"self-signed", []*x509.Certificate{issuer{template(clusterA, node2), key}.issue(t, template(clusterA, node2), key)}, both},
+		{"a CA's, with its chain", []*x509.Certificate{leaf.issue(t, template(clusterA, node2), key), ca.cert}, both},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
@@ -177,11 +177,11 @@ func TestCertificatesThatAreNoNodes(t *testing.T) {
 	}
 }
 
-// TestTheAPIAuthorityIsNoNodes presents a member with certificates from the API's CA, for a
+// TestAPICAIsNotTheNodesCA presents a member with certificates from the API's CA, for a
 // member's name and key.
-func TestTheAPIAuthorityIsNoNodes(t *testing.T) {
+func TestAPICAIsNotTheNodesCA(t *testing.T) {
 	t.Parallel()
-	a := authority(t, clusterA)
+	a := newCA(t, clusterA)
 	api, err := apitls.NewAuthority(clusterA, epoch)
 	if err != nil {
 		t.Fatal(err)
@@ -190,7 +190,7 @@ func TestTheAPIAuthorityIsNoNodes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	apiCA := thiefOf(t, api.Certificate(), apiKey)
+	apiCA := stolenIssuer(t, api.Certificate(), apiKey)
 	member := credentials(t, a, a, node1)
 	key, err := trust.NewKey()
 	if err != nil {
@@ -205,7 +205,7 @@ func TestTheAPIAuthorityIsNoNodes(t *testing.T) {
 		"a node's certificate":                  show(key, node),
 		"a node's certificate with its issuer":  show(key, node, apiCA.cert),
 		"the API's own certificate":             show(own.PrivateKey.(*ecdsa.PrivateKey), own.Leaf),
-		"the API's authority itself":            show(apiCA.key, apiCA.cert),
+		"the API's CA itself":                   show(apiCA.key, apiCA.cert),
 		"a node's certificate with the other's": show(key, node, mustParse(t, a.Certificate())),
 	} {
 		if serverErr, _ := handshake(t, member.Listen(always, now, trust.ProtocolRPC), shown); serverErr == nil {
@@ -223,21 +223,21 @@ func TestTheAPIAuthorityIsNoNodes(t *testing.T) {
 	// Editing a file cannot add it to a node's trusted CAs either.
 	cert := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: node.Raw})
 	if _, err := trust.NewCredentials(cert, key, trust.EncodeBundle([][]byte{api.Certificate()})); err == nil {
-		t.Error("a node takes a certificate of the API's authority for its own")
+		t.Error("a node takes a certificate of the API's CA for its own")
 	}
 	trusting, err := member.WithAuthorities(trust.EncodeBundle([][]byte{a.Certificate(), api.Certificate()}))
 	if err != nil {
 		return // refused as a whole
 	}
 	if serverErr, _ := handshake(t, trusting.Server(always, now, trust.ProtocolRPC), show(key, node)); serverErr == nil {
-		t.Error("the API's authority can be made the nodes'")
+		t.Error("the API's CA can be made the nodes'")
 	}
 }
 
 // A joining node knows no member's key, so it enforces certificate expiry.
-func TestJoiningNodesMindTheTime(t *testing.T) {
+func TestJoiningNodesCheckValidity(t *testing.T) {
 	t.Parallel()
-	a := authority(t, clusterA)
+	a := newCA(t, clusterA)
 	member := credentials(t, a, a, node1)
 	for at, want := range map[time.Duration]bool{
 		-2 * time.Hour: false, 0: true, trust.NodeLife: true, trust.NodeLife + time.Second: false,

@@ -62,10 +62,10 @@ func FuzzParseToken(f *testing.F) {
 	})
 }
 
-// A meeting is the two ends of one kmsd-join/1 connection.
-type meeting struct{ server, client tls.ConnectionState }
+// A joinConn is the two ends of one kmsd-join/1 connection.
+type joinConn struct{ server, client tls.ConnectionState }
 
-func meet(t *testing.T, c *trust.Credentials, client *tls.Config) (m meeting, err error) {
+func connectJoin(t *testing.T, c *trust.Credentials, client *tls.Config) (m joinConn, err error) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -103,10 +103,10 @@ func meet(t *testing.T, c *trust.Credentials, client *tls.Config) (m meeting, er
 
 func TestJoinHandshake(t *testing.T) {
 	t.Parallel()
-	a, b := authority(t, clusterA), authority(t, clusterB)
+	a, b := newCA(t, clusterA), newCA(t, clusterB)
 	c := credentials(t, a, a, node1)
 	var got trust.Identity
-	m, err := meet(t, c, trust.JoinClient(a.SPKI(), func(i trust.Identity) { got = i }, now))
+	m, err := connectJoin(t, c, trust.JoinClient(a.SPKI(), func(i trust.Identity) { got = i }, now))
 	if err != nil || got != c.Identity() {
 		t.Fatalf("joining: %v, found %+v", err, got)
 	}
@@ -114,22 +114,22 @@ func TestJoinHandshake(t *testing.T) {
 		t.Errorf("protocol %q", m.client.NegotiatedProtocol)
 	}
 	for name, client := range map[string]*tls.Config{
-		"the pin of another authority": trust.JoinClient(b.SPKI(), nil, now),
-		"no pin":                       trust.JoinClient([32]byte{}, nil, now),
+		"the pin of another CA": trust.JoinClient(b.SPKI(), nil, now),
+		"no pin":                trust.JoinClient([32]byte{}, nil, now),
 	} {
-		if _, err := meet(t, c, client); !errors.Is(err, trust.ErrRefused) {
+		if _, err := connectJoin(t, c, client); !errors.Is(err, trust.ErrRefused) {
 			t.Errorf("%s: %v, want ErrRefused", name, err)
 		}
 	}
 	// Neither a member nor a non-member can negotiate a member protocol this way.
 	mixed := trust.JoinClient(a.SPKI(), nil, now)
 	mixed.NextProtos = []string{trust.ProtocolJoin, trust.ProtocolRPC}
-	if _, err := meet(t, c, mixed); err == nil {
+	if _, err := connectJoin(t, c, mixed); err == nil {
 		t.Error("a stranger got through with two protocols")
 	}
 	anonymous := trust.AskClient(now)
 	anonymous.NextProtos = []string{trust.ProtocolRPC}
-	if _, err := meet(t, c, anonymous); err == nil {
+	if _, err := connectJoin(t, c, anonymous); err == nil {
 		t.Error("a stranger got through to kmsd-rpc/1")
 	}
 }
@@ -137,7 +137,7 @@ func TestJoinHandshake(t *testing.T) {
 // A server that presents the pinned CA with a leaf that it did not issue is refused.
 func TestJoinHandshakeChecksTheChain(t *testing.T) {
 	t.Parallel()
-	a, impostor := authority(t, clusterA), authority(t, clusterA)
+	a, impostor := newCA(t, clusterA), newCA(t, clusterA)
 	c := credentials(t, impostor, impostor, node1)
 	server := c.JoinServer(now)
 	server.Certificates[0].Certificate[1] = a.Certificate()
@@ -148,10 +148,10 @@ func TestJoinHandshakeChecksTheChain(t *testing.T) {
 
 func TestProofs(t *testing.T) {
 	t.Parallel()
-	a := authority(t, clusterA)
+	a := newCA(t, clusterA)
 	c := credentials(t, a, a, node1)
-	connect := func() meeting {
-		m, err := meet(t, c, trust.JoinClient(a.SPKI(), nil, now))
+	connect := func() joinConn {
+		m, err := connectJoin(t, c, trust.JoinClient(a.SPKI(), nil, now))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -232,7 +232,7 @@ func TestCheckRequestRefusesWhatIsNone(t *testing.T) {
 
 func TestRemovalStatement(t *testing.T) {
 	t.Parallel()
-	a, next, stranger := authority(t, clusterA), authority(t, clusterA), authority(t, clusterA)
+	a, next, stranger := newCA(t, clusterA), newCA(t, clusterA), newCA(t, clusterA)
 	c, err := credentials(t, a, a, node1).WithAuthorities(bundle(a, next))
 	if err != nil {
 		t.Fatal(err)
@@ -244,15 +244,15 @@ func TestRemovalStatement(t *testing.T) {
 		}
 		return s
 	}
-	for name, s := range map[string][]byte{"the authority": statement(a, node1), "a second authority": statement(next, node1)} {
+	for name, s := range map[string][]byte{"the CA": statement(a, node1), "a second CA": statement(next, node1)} {
 		if err := c.VerifyRemoval(node1, s); err != nil {
 			t.Errorf("a statement by %s: %v", name, err)
 		}
 	}
-	elsewhere := authority(t, clusterB)
+	elsewhere := newCA(t, clusterB)
 	for name, s := range map[string][]byte{
 		"a stranger": statement(stranger, node1), "another cluster": statement(elsewhere, node1),
-		"the authority about another node": statement(a, node2), "nobody": nil,
+		"the CA about another node": statement(a, node2), "nobody": nil,
 	} {
 		if err := c.VerifyRemoval(node1, s); !errors.Is(err, trust.ErrStatement) {
 			t.Errorf("a statement by %s: %v, want ErrStatement", name, err)
@@ -260,16 +260,16 @@ func TestRemovalStatement(t *testing.T) {
 	}
 }
 
-func TestSeveralAuthorities(t *testing.T) {
+func TestSeveralCAs(t *testing.T) {
 	t.Parallel()
-	old, next := authority(t, clusterA), authority(t, clusterA)
+	old, next := newCA(t, clusterA), newCA(t, clusterA)
 	before, after := credentials(t, old, old, node1), credentials(t, next, next, node2)
 	both, err := before.WithAuthorities(bundle(old, next))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if s, _ := handshake(t, before.Server(always, now, trust.ProtocolRPC), after.Client(trust.ProtocolRPC, node1, always, now)); s == nil {
-		t.Error("an authority that is not trusted was accepted")
+		t.Error("a CA that is not trusted was accepted")
 	}
 	afterBoth, err := after.WithAuthorities(bundle(next, old))
 	if err != nil {

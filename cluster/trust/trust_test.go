@@ -23,7 +23,7 @@ const (
 
 var epoch = time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
 
-func authority(t *testing.T, clusterID string) *trust.Authority {
+func newCA(t *testing.T, clusterID string) *trust.Authority {
 	t.Helper()
 	a, err := trust.NewAuthority(clusterID, epoch)
 	if err != nil {
@@ -99,8 +99,8 @@ func now() time.Time               { return epoch }
 
 func TestHandshake(t *testing.T) {
 	t.Parallel()
-	a, b := authority(t, clusterA), authority(t, clusterB)
-	impostor := authority(t, clusterA) // same cluster ID, another key
+	a, b := newCA(t, clusterA), newCA(t, clusterB)
+	impostor := newCA(t, clusterA) // same cluster ID, another key
 	c1, c2 := credentials(t, a, a, node1), credentials(t, a, a, node2)
 	only := func(want trust.Identity) trust.Accept {
 		return func(id string, spki [32]byte) bool { return id == want.NodeID && spki == want.SPKI }
@@ -125,10 +125,10 @@ func TestHandshake(t *testing.T) {
 		{"members", good(), c2.Client(trust.ProtocolRPC, node1, only(c1.Identity()), now), ""},
 		{"members, raft", good(), c2.Client(trust.ProtocolRaft, node1, only(c1.Identity()), now), ""},
 		{"dialled node is another one", good(), c2.Client(trust.ProtocolRPC, node3, always, now), "client"},
-		{"client of another authority", good(), credentials(t, impostor, impostor, node2).Client(trust.ProtocolRPC, node1, always, now), "both"},
-		{"server of another authority", credentials(t, impostor, impostor, node1).Server(always, now, trust.ProtocolRPC), c2.Client(trust.ProtocolRPC, node1, always, now), "client"},
+		{"client of another CA", good(), credentials(t, impostor, impostor, node2).Client(trust.ProtocolRPC, node1, always, now), "both"},
+		{"server of another CA", credentials(t, impostor, impostor, node1).Server(always, now, trust.ProtocolRPC), c2.Client(trust.ProtocolRPC, node1, always, now), "client"},
 		{"client of another cluster", good(), credentials(t, b, b, node2).Client(trust.ProtocolRPC, node1, always, now), "both"},
-		{"another cluster under the same authority", good(), foreign(t, a, node2).Client(trust.ProtocolRPC, node1, always, now), "server"},
+		{"another cluster under the same CA", good(), foreign(t, a, node2).Client(trust.ProtocolRPC, node1, always, now), "server"},
 		{"unknown node", good(), credentials(t, a, a, node3).Client(trust.ProtocolRPC, node1, always, now), "server"},
 		{"known node, another key", good(), credentials(t, a, a, node2).Client(trust.ProtocolRPC, node1, always, now), "server"},
 		{"server's key is another", good(), c2.Client(trust.ProtocolRPC, node1, only(credentials(t, a, a, node1).Identity()), now), "client"},
@@ -179,7 +179,7 @@ func foreign(t *testing.T, a *trust.Authority, nodeID string) *trust.Credentials
 
 func TestPeerNamesTheOtherSide(t *testing.T) {
 	t.Parallel()
-	a := authority(t, clusterA)
+	a := newCA(t, clusterA)
 	c1, c2 := credentials(t, a, a, node1), credentials(t, a, a, node2)
 	var got trust.Identity
 	client := c2.Client(trust.ProtocolRaft, node1, always, now)
@@ -200,7 +200,7 @@ func TestPeerNamesTheOtherSide(t *testing.T) {
 
 func TestSPKISurvivesRenewal(t *testing.T) {
 	t.Parallel()
-	a := authority(t, clusterA)
+	a := newCA(t, clusterA)
 	key, err := trust.NewKey()
 	if err != nil {
 		t.Fatal(err)
@@ -227,7 +227,7 @@ func TestSPKISurvivesRenewal(t *testing.T) {
 
 func TestIssueRefusesWhatIsNoNode(t *testing.T) {
 	t.Parallel()
-	a := authority(t, clusterA)
+	a := newCA(t, clusterA)
 	key, err := trust.NewKey()
 	if err != nil {
 		t.Fatal(err)
@@ -241,7 +241,7 @@ func TestIssueRefusesWhatIsNoNode(t *testing.T) {
 
 func TestNewCredentialsRefusesMismatches(t *testing.T) {
 	t.Parallel()
-	a, other := authority(t, clusterA), authority(t, clusterA)
+	a, other := newCA(t, clusterA), newCA(t, clusterA)
 	key, err := trust.NewKey()
 	if err != nil {
 		t.Fatal(err)
@@ -258,7 +258,7 @@ func TestNewCredentialsRefusesMismatches(t *testing.T) {
 		t.Error("another key was accepted")
 	}
 	if _, err := trust.NewCredentials(cert, key, bundle(other)); err == nil {
-		t.Error("another authority was accepted")
+		t.Error("another CA was accepted")
 	}
 	if _, err := trust.NewCredentials(append(cert, cert...), key, bundle(a)); err == nil {
 		t.Error("two certificates were accepted")
