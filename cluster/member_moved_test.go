@@ -213,9 +213,7 @@ func TestStoredGossipKeys(t *testing.T) {
 	lead := m.leader()
 	gone := (lead + 1) % 3
 	old := m.nodes[lead].Credentials().Issuer()
-	if err := m.nodes[lead].RemovePeer(t.Context(), m.founded.NodeIDs[gone], false); err != nil {
-		t.Fatal(err)
-	}
+	m.remove(lead, gone)
 	m.wantStopped(gone, cluster.ErrRemoved, false)
 	m.rotated(old)
 	kept()
