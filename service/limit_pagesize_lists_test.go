@@ -1,6 +1,7 @@
 package service_test
 
 import (
+	"cmp"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -14,13 +15,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kmsd/kmsd/internal/apis"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/wire"
 	"github.com/kmsd/kmsd/wire/admin"
-	trailwire "github.com/kmsd/kmsd/wire/cloudtrail"
-	iamwire "github.com/kmsd/kmsd/wire/iam"
 	kmswire "github.com/kmsd/kmsd/wire/kms"
-	stswire "github.com/kmsd/kmsd/wire/sts"
 )
 
 // pageLimit is 1 MiB for the items of a page, and 8 KiB for the rest of the response.
@@ -56,7 +55,7 @@ func (l pagedList) pages(t *testing.T, s *testkit.Solo) (pages []string) {
 		case l.service == "iam":
 			body = l.body + "&" + form("Marker", string(found[1]))
 		default:
-			name := map[string]string{"kms": "Marker", "kmsd": "marker", "cloudtrail": "NextToken"}[l.service]
+			name := cmp.Or(map[string]string{"kms": "Marker", "kmsd": "marker"}[l.service], "NextToken")
 			body = strings.Replace(fmt.Sprintf(`{%q:%q,%s`, name, found[2], l.body[1:]), ",}", "}", 1)
 		}
 	}
@@ -177,13 +176,11 @@ func TestOldClientsMissNothing(t *testing.T) {
 // listOperations finds the lists in the tables of all APIs.
 func listOperations(t *testing.T) map[string]bool {
 	found := map[string]bool{}
-	for service, table := range map[string][]wire.Operation{
-		"kms": kmswire.Operations(), "iam": iamwire.Operations(), "sts": stswire.Operations(), "cloudtrail": trailwire.Operations(),
-	} {
-		for _, op := range table {
+	for _, s := range apis.Served.Services() {
+		for _, op := range s.Operations {
 			_, paged := reflect.TypeOf(op.New()).Elem().FieldByNameFunc(isMarkerName)
 			if paged || strings.HasPrefix(op.Name, "List") {
-				found[service+" "+op.Name] = true
+				found[s.Name+" "+op.Name] = true
 			}
 		}
 	}

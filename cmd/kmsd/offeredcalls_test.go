@@ -3,16 +3,11 @@ package main
 import (
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strconv"
 	"testing"
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/kms"
-	"github.com/kmsd/kmsd/service/adminapi"
-	"github.com/kmsd/kmsd/service/iamapi"
-	"github.com/kmsd/kmsd/service/kmsapi"
-	"github.com/kmsd/kmsd/service/trailapi"
 )
 
 // TestOfferedOperations pins the operations of all services, with the permissions that they require
@@ -20,7 +15,7 @@ import (
 func TestOfferedOperations(t *testing.T) {
 	t.Parallel()
 	today := facts{}
-	for _, row := range slices.Concat(kmsapi.Rows(kmsapi.Config{}), iamapi.Rows(iamapi.Config{}), trailapi.Rows(trailapi.Config{}), adminapi.Rows(adminapi.Config{})) {
+	for _, row := range servedOperations() {
 		name := row.Service + " " + row.Name
 		today.add(name, row.Actions()...)
 		if row.CrossAccount {

@@ -40,9 +40,12 @@ var imports = map[string][]string{
 		"internal/apitls", "internal/durable", "internal/safetext", "internal/textfile",
 	},
 
-	"httpapi": slices.Concat([]string{"service", "iam/sigv4", "kms"}, wires),
+	"httpapi":                   slices.Concat([]string{"httpapi/internal/fastpath", "service", "iam/sigv4", "kms", "internal/apis"}, wires),
+	"httpapi/internal/fastpath": {},
+	// The descriptions of the services.
+	"internal/apis": append([]string{"kms"}, wires...),
 
-	"service":            append([]string{"crypto/attestation", "internal/policynames"}, serving...),
+	"service":            append([]string{"crypto/attestation", "internal/apis", "internal/policynames"}, serving...),
 	"service/kmsapi":     append([]string{"service", "crypto/attestation", "crypto/seal/pkcs11", "xksclient"}, serving...),
 	"service/iamapi":     append([]string{"service", "saml", "webidentity", "internal/safetext"}, serving...),
 	"service/adminapi":   append([]string{"service"}, serving...),
@@ -58,7 +61,7 @@ var imports = map[string][]string{
 	"backup/awss3":       {"internal/safetext"},
 	"delivery":           {"audit", "trail", "kms", "internal/durable"},
 	"fsm":                {"kms"},
-	"iam":                {"kms"},
+	"iam":                {"kms", "internal/apis"},
 	"iam/sigv4":          {"kms"},
 	"audit":              {"kms", "internal/durable", "internal/volume"},
 	"audit/nodelogs":     {"audit", "internal/volume"},
@@ -90,7 +93,7 @@ var imports = map[string][]string{
 	"internal/failpoint":   {},
 	"internal/harden":      {},
 	"internal/outbound":    {},
-	"internal/policynames": {},
+	"internal/policynames": {"internal/apis"},
 	"internal/safetext":    {},
 	"internal/textfile":    {},
 	"internal/version":     {},

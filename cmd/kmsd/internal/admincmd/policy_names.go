@@ -2,19 +2,11 @@ package admincmd
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/kmsd/kmsd/iam"
+	"github.com/kmsd/kmsd/internal/node/operations"
 	"github.com/kmsd/kmsd/internal/policynames"
-	"github.com/kmsd/kmsd/service/adminapi"
-	"github.com/kmsd/kmsd/service/iamapi"
-	"github.com/kmsd/kmsd/service/kmsapi"
-	"github.com/kmsd/kmsd/service/trailapi"
-	"github.com/kmsd/kmsd/wire"
-	wireiam "github.com/kmsd/kmsd/wire/iam"
-	wirekms "github.com/kmsd/kmsd/wire/kms"
-	wirests "github.com/kmsd/kmsd/wire/sts"
 )
 
 // maxNameWarnings bounds the warnings about one policy.
@@ -47,24 +39,10 @@ func (c *policyCheckCmd) nameWarnings(text string) (warnings []string) {
 	return warnings
 }
 
-// operationActions returns the actions of the operations that kmsd serves, and of the other
-// operations of AWS's models.
+// operationActions returns the actions that kmsd's operations require.
 func operationActions() (actions []string) {
-	checked := map[string]bool{} // operations whose descriptors list their actions; kms:ReEncrypt, for example, is not an action
-	rows := slices.Concat(kmsapi.Rows(kmsapi.Config{}), iamapi.Rows(iamapi.Config{}), trailapi.Rows(trailapi.Config{}),
-		adminapi.Rows(adminapi.Config{}))
-	for _, row := range rows {
+	for _, row := range operations.Config(operations.Backends{}).Rows {
 		actions = append(actions, row.Actions()...)
-		checked[row.Service+":"+row.Name] = len(row.Actions()) > 0
-	}
-	for service, operations := range map[string][]wire.Operation{
-		wirekms.ServiceName: wirekms.Operations(), wireiam.ServiceName: wireiam.Operations(), wirests.ServiceName: wirests.Operations(),
-	} {
-		for _, op := range operations {
-			if name := service + ":" + op.Name; !checked[name] {
-				actions = append(actions, name)
-			}
-		}
 	}
 	return actions
 }
