@@ -84,3 +84,14 @@ func (s Shell) Run(t testing.TB, steps []Step) {
 		}
 	}
 }
+
+// Block returns the first code block of a language in a text.
+func Block(t testing.TB, text, language string) string {
+	t.Helper()
+	_, rest, found := strings.Cut(text, "```"+language+"\n")
+	if !found {
+		t.Fatalf("the page has no block of %s", language)
+	}
+	block, _, _ := strings.Cut(rest, "```")
+	return block
+}

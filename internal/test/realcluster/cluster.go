@@ -45,9 +45,9 @@ type Node struct {
 	// DataDir is its data directory, which includes the audit log.
 	DataDir string
 
-	clusterAddr, log string
-	settings         []string
-	process          *exec.Cmd // nil while it is not running
+	clusterAddr string
+	settings    []string
+	process     *Daemon
 }
 
 // Start builds kmsd, starts a cluster and waits until all nodes vote, which takes ten seconds if
@@ -90,7 +90,7 @@ func build(t testing.TB) string {
 
 func (c *Cluster) addNode(apiNames []string) *Node {
 	dir, api := c.t.TempDir(), testport.Addr(c.t)
-	n := &Node{Endpoint: "https://" + api, DataDir: filepath.Join(dir, "data"), clusterAddr: testport.Addr(c.t), log: filepath.Join(dir, "log")}
+	n := &Node{Endpoint: "https://" + api, DataDir: filepath.Join(dir, "data"), clusterAddr: testport.Addr(c.t)}
 	n.settings = []string{
 		fmt.Sprint("KMSD_NAME=kms", len(c.Nodes)+1),
 		"KMSD_DATA=" + n.DataDir,
@@ -103,13 +103,6 @@ func (c *Cluster) addNode(apiNames []string) *Node {
 		"KMSD_METRICS_LISTEN=127.0.0.1:0",
 	}
 	c.Nodes = append(c.Nodes, n)
-	c.t.Cleanup(func() {
-		c.Kill(n)
-		if c.t.Failed() {
-			log, _ := os.ReadFile(n.log)
-			c.t.Logf("end of the log of %s:\n%s", n.Endpoint, log[max(0, len(log)-2000):])
-		}
-	})
 	return n
 }
 
@@ -123,28 +116,14 @@ func (c *Cluster) onNode(n *Node, args ...string) string {
 // Restart starts a node that is not running, and waits until it is ready.
 func (c *Cluster) Restart(n *Node) {
 	c.t.Helper()
-	log, err := os.OpenFile(n.log, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	defer log.Close()
 	server := exec.Command(c.Binary, "server")
-	server.Env, server.Stderr = n.settings, log
-	if err := server.Start(); err != nil {
-		c.t.Fatal(err)
-	}
-	n.process = server
+	server.Env = n.settings
+	n.process = StartDaemon(c.t, server)
 	Until(c.t, "a node to be ready", func() bool { return c.Command("kmsd", "status", "--endpoint", n.Endpoint).Run() == nil })
 }
 
 // Kill kills a node's process, if it is running.
-func (c *Cluster) Kill(n *Node) {
-	if n.process != nil {
-		_ = n.process.Process.Kill() // it may have exited
-		_ = n.process.Wait()         // reports the signal
-		n.process = nil
-	}
-}
+func (c *Cluster) Kill(n *Node) { n.process.Kill() }
 
 // Endpoints returns the nodes' URLs.
 func (c *Cluster) Endpoints() []string {
