@@ -1,0 +1,34 @@
+package clientcmd
+
+import (
+	"context"
+	"io"
+	"log/slog"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/k8splugin"
+)
+
+// K8sPlugin is "kmsd k8s-plugin".
+type K8sPlugin struct {
+	Connection
+	Key    string `required:"" env:"KMSD_KEY" placeholder:"KEY" help:"The KMS key that protects new secrets: an alias, a key ID or an ARN."`
+	Socket string `default:"/run/kmsd-k8s/kms.sock" help:"The Unix socket to listen on. Only this user and root can open it."`
+}
+
+// Run serves the API server until ctx is canceled.
+func (c *K8sPlugin) Run(ctx context.Context, std *cli.Streams) error {
+	client, err := c.connect(ctx, std)
+	if err != nil {
+		return err
+	}
+	listener, err := k8splugin.Listen(ctx, c.Socket)
+	if err != nil {
+		return err
+	}
+	format := func(w io.Writer) slog.Handler { return slog.NewTextHandler(w, nil) }
+	std.QueueLog(format)
+	log := slog.New(format(std.Err))
+	log.Info("listening", "socket", c.Socket)
+	return k8splugin.Serve(ctx, listener, client, c.Key, log)
+}
