@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -19,7 +20,7 @@ import (
 // middle on. KMSD_TEST_SEED repeats one run.
 func TestDeterminism(t *testing.T) {
 	t.Parallel()
-	seeds := []uint64{1, 2, 3, 4, rand.Uint64(), rand.Uint64()}
+	seeds := []uint64{1, rand.Uint64(), 2, 3, 4, rand.Uint64()}[:sweep.Size(2, 6)]
 	if s, err := strconv.ParseUint(os.Getenv("KMSD_TEST_SEED"), 10, 64); err == nil {
 		seeds = []uint64{s}
 	}

@@ -10,13 +10,14 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/iam"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/kms"
 )
 
-// pairs is how many pairs of policies and requests the test decides twice.
+// pairs returns how many random cases a test runs, normally usual, and their seed.
 // KMSD_TEST_PAIRS sets another number, KMSD_TEST_SEED repeats one run.
-func pairs(t *testing.T) (n int, seed uint64) {
-	n, seed = 20_000, rand.Uint64()
+func pairs(t *testing.T, usual int) (n int, seed uint64) {
+	n, seed = usual, rand.Uint64()
 	if s := os.Getenv("KMSD_TEST_PAIRS"); s != "" {
 		var err error
 		if n, err = strconv.Atoi(s); err != nil {
@@ -33,7 +34,7 @@ func pairs(t *testing.T) (n int, seed uint64) {
 // with the naive one.
 func TestNaiveEvaluatorAgrees(t *testing.T) {
 	t.Parallel()
-	n, seed := pairs(t)
+	n, seed := pairs(t, sweep.Size(6_000, 1_000_000))
 	t.Logf("KMSD_TEST_SEED=%d KMSD_TEST_PAIRS=%d", seed, n)
 	workers := runtime.GOMAXPROCS(0)
 	var mu sync.Mutex

@@ -63,7 +63,7 @@ func likely(r *rand.Rand, text string) string {
 // short ones, and such as are longer than what is tried at once.
 func TestPatternsMatchAsDefined(t *testing.T) {
 	t.Parallel()
-	n, seed := pairs(t)
+	n, seed := pairs(t, 20_000)
 	t.Logf("KMSD_TEST_SEED=%d KMSD_TEST_PAIRS=%d", seed, n)
 	r := rand.New(rand.NewPCG(seed, 0))
 	matched := 0

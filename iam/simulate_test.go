@@ -28,6 +28,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/iam"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -260,7 +261,7 @@ type tally struct {
 // difference may remain.
 func TestSimulatorAgrees(t *testing.T) {
 	t.Parallel()
-	n, seed := questionsAtLeast, rand.Uint64()
+	n, seed := sweep.Size(5_000, questionsAtLeast), rand.Uint64()
 	for name, set := range map[string]func(string) error{
 		"KMSD_TEST_CASES": func(s string) (err error) { n, err = strconv.Atoi(s); return err },
 		"KMSD_TEST_SEED":  func(s string) (err error) { seed, err = strconv.ParseUint(s, 10, 64); return err },

@@ -10,7 +10,7 @@ import (
 
 // oddGenerator makes policies in which many statements apply but for an odd condition.
 func oddGenerator(t *testing.T) (g *generator, n int) {
-	n, seed := pairs(t)
+	n, seed := pairs(t, 20_000)
 	t.Logf("KMSD_TEST_SEED=%d KMSD_TEST_PAIRS=%d", seed, n)
 	words := pairWords
 	words.actions, words.condition = []string{"*", "kms:*", "kms:Put*", "kms:Decrypt"}, (*generator).oddCondition
