@@ -31,9 +31,8 @@ const (
 // accounts are the files that list a machine's users and groups.
 var accounts = []string{"/etc/passwd", "/etc/group"}
 
-// TestPackages installs and removes the packages of one release. It requires root on Debian.
-func TestPackages(t *testing.T) {
-	dir, files := release(t)
+// checkPackages installs and removes the packages of a release.
+func checkPackages(t *testing.T, dir string, files []string) {
 	for _, tt := range []struct {
 		ending string
 		test   func(t *testing.T, file string)

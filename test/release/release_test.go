@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // platform is the one for which the tests build a release.
@@ -33,31 +35,46 @@ func release(t *testing.T, env ...string) (dir string, files []string) {
 	return dir, files
 }
 
-// TestReleaseIsReproducible builds the same commit twice, in different places and time zones.
-func TestReleaseIsReproducible(t *testing.T) {
-	t.Parallel()
-	first, files := release(t, "TZ=America/Lima")
+// TestRelease checks the files of one release, and installs and removes its packages, which requires
+// root on Debian. A full run builds the release twice.
+func TestRelease(t *testing.T) {
+	dir, files := release(t, "TZ=America/Lima")
+	if len(files) != 7 {
+		t.Fatalf("the release has the files %q, want two programs, their SBOMs, two packages and their sums", files)
+	}
+	checkFiles(t, dir, files)
+	checkPackages(t, dir, files)
+	if sweep.Full() {
+		checkReproducible(t, dir, files)
+	}
+}
+
+// checkReproducible builds the same commit again, in another place and time zone.
+func checkReproducible(t *testing.T, first string, files []string) {
 	second, again := release(t, "TZ=Asia/Tokyo")
-	if !slices.Equal(files, again) || len(files) != 7 {
-		t.Fatalf("the releases have the files\n%q and\n%q, want two programs, their SBOMs, two packages and their sums", files, again)
+	if !slices.Equal(files, again) {
+		t.Fatalf("the releases have the files\n%q and\n%q", files, again)
 	}
 	for _, name := range files {
 		if read(t, filepath.Join(first, name)) != read(t, filepath.Join(second, name)) {
 			t.Errorf("%s has other bytes when it is built again", name)
 		}
 	}
-	command(t, first, nil, "sha256sum", "--check", "--strict", "SHA256SUMS")
-	if got := strings.Count(read(t, filepath.Join(first, "SHA256SUMS")), "\n"); got != len(files)-1 {
+}
+
+func checkFiles(t *testing.T, dir string, files []string) {
+	command(t, dir, nil, "sha256sum", "--check", "--strict", "SHA256SUMS")
+	if got := strings.Count(read(t, filepath.Join(dir, "SHA256SUMS")), "\n"); got != len(files)-1 {
 		t.Errorf("SHA256SUMS has %d files, want %d", got, len(files)-1)
 	}
 	program := files[slices.IndexFunc(files, func(name string) bool {
 		return strings.HasPrefix(name, "kmsd_") && strings.HasSuffix(name, "_linux_amd64")
 	})]
 	commit := strings.TrimSpace(command(t, root, nil, "git", "rev-parse", "HEAD"))
-	if got := command(t, first, nil, "./"+program, "version"); !strings.HasSuffix(got, " "+platform+" commit "+commit+"\n") {
+	if got := command(t, dir, nil, "./"+program, "version"); !strings.HasSuffix(got, " "+platform+" commit "+commit+"\n") {
 		t.Errorf("the program says %q, want the commit %s", got, commit)
 	}
-	checkSBOM(t, filepath.Join(first, program+".cdx.json"))
+	checkSBOM(t, filepath.Join(dir, program+".cdx.json"))
 }
 
 // checkSBOM checks that the SBOM lists the modules from go.mod that the program is known to
