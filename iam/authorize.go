@@ -62,7 +62,7 @@ const (
 	ByBoundary Ground = iota + 1
 	BySession
 	ByIdentity
-	ByKeyPolicy // or by a trust policy
+	ByKeyPolicy // or by a trust policy or another resource policy
 	// ByGrant allows and never denies.
 	ByGrant
 	// ByKeyStore decides for a key store where no key policy denies the action.

@@ -123,6 +123,12 @@ var validStatement = map[Kind][]part{
 		{name: "Action", value: value{text: `"kms:*"`}},
 		{name: "Resource", value: value{text: `"*"`}},
 	},
+	ResourcePolicy: {
+		{name: "Effect", value: value{text: `"Allow"`}},
+		{name: "Principal", value: value{text: `{"AWS":"*"}`}},
+		{name: "Action", value: value{text: `"*"`}},
+		{name: "Resource", value: value{text: `"*"`}},
+	},
 	TrustPolicy: {
 		{name: "Effect", value: value{text: `"Allow"`}},
 		{name: "Principal", value: value{text: `{"AWS":"*"}`}},

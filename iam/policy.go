@@ -22,6 +22,9 @@ const (
 	// SessionPolicy is an identity policy that is passed to STS and kept in the session's token. As
 	// at AWS, the values of its ARN operators are not validated.
 	SessionPolicy
+	// ResourcePolicy is the optional policy of a resource other than a key or a role: it names
+	// principals and resources. Unlike a key policy, it can test the resource's tags.
+	ResourcePolicy
 )
 
 // MaxKeyPolicy is the largest key policy in bytes (AWS: "Resource quotas", key
@@ -77,7 +80,7 @@ func ParseNew(text string, kind Kind) (*Policy, error) {
 		all = append(all, checkConditionARNs)
 	}
 	switch kind {
-	case KeyPolicy:
+	case KeyPolicy, ResourcePolicy:
 		all = slices.Concat([]check{(*clause).checkNonEmptyPrincipal}, all)
 	case TrustPolicy:
 		all = slices.Concat(all, []check{(*clause).checkProviders}, newTrustChecks)
@@ -141,6 +144,7 @@ var checks = map[Kind][]check{
 	TrustPolicy:    {(*clause).checkTrust, checkKinds(true)},
 	IdentityPolicy: {(*clause).checkIdentity},
 	SessionPolicy:  {(*clause).checkIdentity},
+	ResourcePolicy: {(*clause).checkHasPrincipal, checkKinds(false), (*clause).checkResourcePrincipals},
 }
 
 func (p *Policy) check(doc *document, checks []check) error {
