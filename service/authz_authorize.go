@@ -7,14 +7,6 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
-// opaqueReason is the reason given in denials that must not distinguish another account's key from
-// a key that does not exist.
-const opaqueReason = "because the resource does not exist in this Region, no resource-based policies allow access, or a resource-based policy explicitly denies access"
-
-// NotThere notes that the call's resource does not exist, so the decision depends only on its name.
-// A retry of the call that deleted the resource is then still allowed.
-func (r *Request) NotThere() { r.resourceMissing = true }
-
 // authorizeKey authorizes one action on one key. The keys of a closed account are treated as
 // nonexistent for all principals, including the account's own.
 func (s *Service) authorizeKey(r *Request, rule *keyRule, key *Key, in any) error {
@@ -22,7 +14,7 @@ func (s *Service) authorizeKey(r *Request, rule *keyRule, key *Key, in any) erro
 	case rule.inKeyStore:
 		return s.authorizeStored(r, rule, key, in)
 	case key.Key == nil:
-		r.NotThere()
+		r.resourceMissing = true
 		return r.denied(rule, key, opaqueReason)
 	case key.Account != r.Principal.Account && (rule.identityOnly || !accountActive(r.View, key.Account)):
 		return r.denied(rule, key, opaqueReason)
@@ -43,26 +35,25 @@ func (s *Service) decideKey(r *Request, rule *keyRule, key *Key, in any) (iam.De
 	if err != nil {
 		return iam.Decision{}, err
 	}
-	policy, err := s.keyPolicy(r.View, key)
+	res := key.resource()
+	res.crossAccount = rule.CrossAccount
+	policy, err := s.resourcePolicy(r, &res)
 	if err != nil {
 		return iam.Decision{}, err
 	}
 	if store := r.keyStore(); store != nil {
-		return r.decideStore(store, rule.Action, key.Key, policy), nil
+		return r.decideStore(store, rule.Action, res, policy), nil
 	}
-	r.conditions = conditions{r: r, key: key, rule: rule, fromParams: rule.conditions(in), in: in, region: key.Region}
-	r.authzRequest = iam.Request{
-		Action: rule.Action, Resource: key.Key.ARN(), Account: key.Account,
-		Context: &r.conditions, Turn: r, Hopeful: r.simulated.isHopeful(),
-	}
+	request := r.prepare(rule.Action, &res, rule.conditions(in))
+	r.conditions.rule, r.conditions.in = rule, in
 	if rule.retires != nil {
-		return iam.AuthorizeRetire(subject, &r.authzRequest, policy, r.retirer(key)), nil
+		return iam.AuthorizeRetire(subject, request, policy, r.retirer(key)), nil
 	}
 	if rule.granted != nil {
 		r.grants = grantFinder{c: &r.conditions}
-		r.authzRequest.Grants = &r.grants
+		request.Grants = &r.grants
 	}
-	return iam.AuthorizeKey(subject, &r.authzRequest, policy, rule.CrossAccount), nil
+	return res.evaluate(subject, request, policy), nil
 }
 
 // authorizeCopy checks the permissions that a call needs in another Region to replicate a key
@@ -72,22 +63,19 @@ func (s *Service) authorizeCopy(r *Request, rule *keyRule, key *Key, in any) err
 		return nil
 	}
 	there := rule.copies(key, in)
-	err := s.authorizeIdentityIn(r, there.Region, there.Conditions, there.Identity, "*", " on resource: *")
+	err := s.authorizeOn(r, there.Identity, Resource{ARN: "*", region: there.Region}, there.Conditions)
 	for _, action := range there.Also {
 		if err != nil {
 			return err
 		}
-		err = s.authorizeIdentityIn(r, there.Region, there.Conditions, action, "*", "")
+		err = s.authorizeOn(r, action, Resource{ARN: "*", region: there.Region, unnamed: true}, there.Conditions)
 	}
 	return err
 }
 
 // keyDenial returns the error for a decision that denies an action on a key.
 func (r *Request) keyDenial(rule *keyRule, key *Key, decision iam.Decision) error {
-	if decision.Ground == iam.ByKeyPolicy && key.Account != r.Principal.Account {
-		return r.denied(rule, key, opaqueReason)
-	}
-	return r.denied(rule, key, decision.Why(rule.Action))
+	return r.denied(rule, key, denialReason(decision, rule.Action, key.Account == r.Principal.Account))
 }
 
 // denied returns the error for a denied action on a key. It reveals nothing that the call did not
@@ -122,87 +110,34 @@ func (s *Service) authorize(r *Request, in any) error {
 		return nil
 	case op.Operator != "":
 		return s.authorizeOperator(r, op.Operator)
-	case op.Identity != "":
-		arn, shown := op.resource(r, in)
-		if err := s.authorizeIdentity(r, in, op.Identity, arn, " on resource: "+shown); err != nil {
-			return err
-		}
 	}
-	arn, where := op.alsoResource(r, in)
-	for _, action := range op.also(in) {
-		if err := s.authorizeIdentity(r, in, action, arn, where); err != nil {
-			return err
-		}
+	if err := s.checkResource(r, in); err != nil {
+		return err
 	}
 	if name := op.alias(in); name != "" {
 		if _, err := r.key(0, in); err != nil {
 			return err // a missing key is reported before a denial
 		}
-		arn := kms.AliasARN(r.Region, r.Principal.Account, name)
-		return s.authorizeIdentity(r, in, op.keys[0].Action, arn, " on resource: "+arn)
+		alias := Resource{ARN: kms.AliasARN(r.Region, r.Principal.Account, name)}
+		return s.authorizeOn(r, op.keys[0].Action, alias, op.conditions(in))
 	}
 	return nil
 }
 
-// alsoResource returns the resource on which the actions of Op.Also are checked. It is the resource
-// of the Identity action, or "*" if the operation names none.
-func (op *Row) alsoResource(r *Request, in any) (arn, where string) {
-	if !op.hasResource {
-		return "*", ""
-	}
-	arn, shown := op.resource(r, in)
-	return arn, " on resource: " + shown
-}
-
-// authorizeIdentity authorizes an action that only identity policies govern. where is the phrase
-// that names the resource in a denial.
-func (s *Service) authorizeIdentity(r *Request, in any, action, resource, where string) error {
-	return s.authorizeIdentityIn(r, r.Region, r.op.conditions(in), action, resource, where)
-}
-
-// authorizeIdentityIn is like authorizeIdentity, but takes the Region and the condition keys that
-// come from the call's parameters.
-func (s *Service) authorizeIdentityIn(r *Request, region string, own func(string) []string, action, resource, where string) error {
-	decision, err := s.decideIdentity(r, region, own, action, resource)
-	if err != nil || decision.Allowed {
-		return err
-	}
-	return r.denial(decision, action, where)
-}
-
-// denial returns the error for a decision that denies an action. where is the phrase that names the
-// resource.
-func (r *Request) denial(decision iam.Decision, action, where string) error {
-	return r.notAuthorized(action, where+" "+decision.Why(action))
-}
-
-func (s *Service) decideIdentity(r *Request, region string, own func(string) []string, action, resource string) (iam.Decision, error) {
-	subject, err := s.subject(r)
-	if err != nil {
-		return iam.Decision{}, err
-	}
-	r.conditions = conditions{r: r, fromParams: own, region: region}
-	r.authzRequest = iam.Request{
-		Action: action, Resource: resource, Account: r.Principal.Account,
-		Context: &r.conditions, Own: r.serviceSelf, Turn: r, Hopeful: r.simulated.isHopeful(),
-	}
-	return iam.AuthorizeIdentity(subject, &r.authzRequest), nil
-}
-
 // authorizeOperator authorizes an action on the cluster.
 func (s *Service) authorizeOperator(r *Request, action string) error {
-	arn := r.clusterARN()
-	decision, err := s.decideOperator(r, action, arn)
+	cluster := Resource{ARN: r.clusterARN()}
+	decision, err := s.decideOperator(r, action, &cluster)
 	if err != nil || decision.Allowed {
 		return err
 	}
-	return r.denial(decision, action, " on resource: "+arn)
+	return r.denial(decision, action, &cluster)
 }
 
 // decideOperator evaluates an action on the cluster. Principals outside the operator account are
 // denied regardless of their policies.
-func (s *Service) decideOperator(r *Request, action, arn string) (iam.Decision, error) {
-	decision, err := s.decideIdentity(r, r.Region, noConditions, action, arn)
+func (s *Service) decideOperator(r *Request, action string, cluster *Resource) (iam.Decision, error) {
+	decision, err := s.decideOn(r, action, cluster, noConditions)
 	if r.Principal.Account != r.View.Meta().OperatorAccount {
 		decision = iam.Decision{Ground: iam.ByIdentity}
 	}
@@ -221,9 +156,9 @@ func (r *Request) Locks(key *Key, policy *iam.Policy) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	r.conditions = conditions{r: r, key: key, fromParams: r.conditions.fromParams, region: key.Region}
-	r.authzRequest = iam.Request{Action: "kms:PutKeyPolicy", Resource: key.Key.ARN(), Account: key.Account, Context: &r.conditions, Turn: r}
-	return !iam.AuthorizeKey(subject, &r.authzRequest, policy, false).Allowed, nil
+	res := key.resource()
+	request := r.prepare("kms:PutKeyPolicy", &res, r.conditions.fromParams)
+	return !res.evaluate(subject, request, policy).Allowed, nil
 }
 
 // AttachablePolicy reports whether arn is an AWS managed policy or an existing managed policy of

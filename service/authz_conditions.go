@@ -14,16 +14,13 @@ import (
 // conditions supplies the condition keys for one authorization decision (AWS KMS: "AWS KMS
 // condition keys"; IAM: "AWS global condition context keys"). It is owned by its Request.
 type conditions struct {
-	r *Request
-	// key is the resolved key, or nil if the action is not on a key.
-	key *Key
+	Resource // that the action is on
+	r        *Request
 	// rule is the operation's rule for the key, or nil.
 	rule *keyRule
 	// fromParams returns the values of the condition keys that come from the call's parameters.
 	fromParams func(key string) []string
 	in         any // the parameters
-	// region is the Region in which the action is authorized. Empty means the call's Region.
-	region string
 
 	// grantQuery describes the grant that would allow the call. It is valid once hasQuery is set.
 	grantQuery fsm.GrantQuery
@@ -89,17 +86,6 @@ func (c *conditions) values(name string) []string {
 		return c.r.global(rest)
 	case "sts":
 		return c.fromParams(name)
-	case "iam":
-		if v := c.fromParams(name); v != nil {
-			return v
-		}
-		if tag, ok := strings.CutPrefix(rest, "resourcetag/"); ok {
-			return c.r.tagNamed(c.r.Target.Tags, tag)
-		}
-		if rest == "permissionsboundary" {
-			return optionalValue(c.r.Target.Boundary)
-		}
-		return nil
 	case "kms":
 		if name, ok := strings.CutPrefix(rest, attestationPrefix); ok {
 			return c.r.attestation(name)
@@ -121,12 +107,29 @@ func (c *conditions) values(name string) []string {
 		case c.key != nil:
 			return c.ofKey(rest)
 		}
+	case iamService, c.service():
+		return c.ofService(service, name)
 	default:
 		if c.r.Principal.Web != nil {
 			return c.ofProvider(name)
 		}
 	}
 	return nil
+}
+
+// ofService returns the values of a service's own condition key. They come from the parameters, or
+// from the resource if it belongs to that service.
+func (c *conditions) ofService(service, name string) []string {
+	if v := c.fromParams(name); v != nil || service != c.service() {
+		return v
+	}
+	if tag, ok := strings.CutPrefix(name[len(service):], ":resourcetag/"); ok {
+		return c.resourceTag(tag)
+	}
+	if c.Conditions == nil {
+		return nil
+	}
+	return c.Conditions(name)
 }
 
 // ofKey returns the values that depend on the key, and on how the call named it.
@@ -251,12 +254,12 @@ func (c *conditions) encryptionContext(key string) (values []string) {
 	return pairNamed(c.pairs[fold(name)], name)
 }
 
-// resourceTag returns the values of a tag of the key, or of the user, role or policy that the call
-// acts on.
+// resourceTag returns the values of a tag of the resource. A key's tags are a separate record, which
+// enters the read set only if a policy tests them.
 func (c *conditions) resourceTag(name string) []string {
 	switch {
 	case c.key == nil:
-		return c.r.tagNamed(c.r.Target.Tags, name)
+		return c.r.tagNamed(c.Tags, name)
 	case c.key.NewTags != nil:
 		return c.r.tagNamed(c.key.NewTags, name)
 	}

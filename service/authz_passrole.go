@@ -14,13 +14,11 @@ func (r *Request) AuthorizePass(role *fsm.Identity, service string) error {
 		}
 		return nil
 	}
-	r.SetTarget(role)
-	return r.service.authorizeIdentityIn(r, r.Region, own, "iam:PassRole", role.ARN(), " on resource: "+role.ARN())
+	return r.service.authorizeOn(r, "iam:PassRole", r.IdentityResource(role), own)
 }
 
 // AuthorizeAlso checks an additional action on a resource of the caller's account that the call's
 // parameters refer to. It returns AccessDeniedException if the action is not allowed.
 func (r *Request) AuthorizeAlso(action, arn string, tags []fsm.Tag) error {
-	r.Target = Target{Tags: tags}
-	return r.service.authorizeIdentityIn(r, r.Region, noConditions, action, arn, " on resource: "+arn)
+	return r.service.authorizeOn(r, action, Resource{ARN: arn, Tags: tags}, noConditions)
 }

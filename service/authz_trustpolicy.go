@@ -62,20 +62,16 @@ func (s *Service) decideRole(r *Request, action string, role *fsm.Identity, own 
 	if err != nil {
 		return iam.Decision{}, err
 	}
-	trust, err := s.policy(r.View, role.Trust, iam.TrustPolicy)
+	res := r.IdentityResource(role)
+	res.Policy, res.typ, res.owner = role.Trust, roleType, role.Account
+	trust, err := s.resourcePolicy(r, &res)
 	if err != nil {
 		return iam.Decision{}, err
 	}
 	if r.Principal.IsVouchedFor() {
 		own = withoutForeignKeys(own, r.Principal.Web, trust)
 	}
-	r.SetTarget(role)
-	r.conditions = conditions{r: r, fromParams: own}
-	r.authzRequest = iam.Request{
-		Action: action, Resource: role.ARN(), Account: role.Account,
-		Context: &r.conditions, Turn: r, Hopeful: r.simulated.isHopeful(),
-	}
-	return iam.AuthorizeTrust(subject, &r.authzRequest, trust), nil
+	return res.evaluate(subject, r.prepare(action, &res, own), trust), nil
 }
 
 // withoutForeignKeys keeps a token's claims from passing for those of another provider that the trust policy names,

@@ -64,8 +64,9 @@ type Request struct {
 	Record audit.Record
 	// Proof is the verified evidence that Op.Identify returned. It is nil for signed calls.
 	Proof any
-	// Target is the user or role that an IAM call acts on, if any. Its tags and permissions
-	// boundary supply condition keys.
+	// Resource is the resource that Op.On resolved, or "*".
+	Resource Resource
+	// Target is set by Op.Resource to the user or role that the call acts on, if any.
 	Target Target
 
 	op      *Row
@@ -120,23 +121,6 @@ func (s *Service) newRequest(c *Call, op *Row, view *fsm.View) *Request {
 		r.Record.Resources = []audit.Resource{}
 	}
 	return r
-}
-
-// Target holds the attributes that policy conditions see of the identity that an IAM call acts on
-// (AWS IAM: "Actions, resources, and condition keys for AWS IAM").
-type Target struct {
-	Tags []fsm.Tag
-	// Boundary is the ARN of its permissions boundary. It is empty if there is none, or if
-	// the action does not have the condition key.
-	Boundary string
-}
-
-// SetTarget sets the user, group or role that the call acts on, for policy conditions.
-func (r *Request) SetTarget(i *fsm.Identity) {
-	r.Target = Target{Tags: i.Tags}
-	if r.op.Bounded {
-		r.Target.Boundary = i.Boundary
-	}
 }
 
 // maxKeys bounds the keys that a call names.

@@ -118,5 +118,8 @@ func (c *conditions) possibleInRealCall(name string) bool {
 		return !strings.HasPrefix(rest, "key") && !strings.HasPrefix(rest, "customermasterkey") && !strings.HasPrefix(rest, "multiregion") &&
 			!slices.Contains([]string{"viaservice", "calleraccount", "resourcealiases", "trailingdayswithoutkeyusage"}, rest)
 	}
+	if c.typ != nil && c.policyKind() == KindResource && service == c.service() {
+		return !strings.HasPrefix(rest, "resourcetag/")
+	}
 	return service == "sts" || name == "iam:policyarn"
 }

@@ -215,8 +215,9 @@ func deniedToStore(view *fsm.View, store *fsm.KeyStore, key *fsm.Key, policy *ia
 		anyCall: true, absent: map[string]bool{}, unknown: map[string]bool{},
 		given: map[string][]string{"aws:currenttime": iam.Unknowable, "aws:epochtime": iam.Unknowable},
 	}
+	res := (&Key{Key: key}).resource()
 	for _, action := range storeActions {
-		if !r.decideStore(store, action, key, policy).Allowed {
+		if !r.decideStore(store, action, res, policy).Allowed {
 			denied = append(denied, action)
 		}
 	}

@@ -186,12 +186,16 @@ const (
 	KindKey
 	KindTrust
 	KindSession
+	KindResource
 )
 
 // iamKind returns the kind that a resource policy is compiled as.
 func (k PolicyKind) iamKind() iam.Kind {
-	if k == KindTrust {
+	switch k {
+	case KindTrust:
 		return iam.TrustPolicy
+	case KindResource:
+		return iam.ResourcePolicy
 	}
 	return iam.KeyPolicy
 }
@@ -201,7 +205,7 @@ type Consulted struct {
 	Kind PolicyKind
 	// Name is an inline policy's name, a managed policy's ARN, or "default" for a key policy.
 	Name string
-	// Holder is the ARN of the user, group, role or key that the policy is attached to.
+	// Holder is the ARN of the user, group, role or resource that the policy is attached to.
 	Holder string
 	// Allows and Denies report whether a statement of this policy allows or denies the
 	// action, whatever other policies say.

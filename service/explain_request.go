@@ -194,7 +194,7 @@ type explainer struct {
 	grantID string   // Question.GrantID
 	call    *Request // the simulated call
 	arn     kms.ARN  // the resource; zero for "*"
-	// resourcePolicy is the key policy or the role's trust policy.
+	// resourcePolicy is nil if the resource has no policy.
 	resourcePolicy *Consulted
 	out            *Explanation
 }
@@ -230,6 +230,8 @@ func (x *explainer) decide() error {
 		return x.onCluster()
 	case slices.Contains(roleActions, a.name) && !(a.name == tagSession && isFederated(x.arn)):
 		return x.onRole()
+	case a.op != nil && a.op.on.Type != nil:
+		return x.onResource()
 	case onKey:
 		return x.onKey()
 	case a.rule != nil && !isKey && !(x.out.Resource == "*" && a.onWildcard()):
@@ -258,7 +260,7 @@ func (x *explainer) wrongResource(where string) error {
 // conclude stores a decision. If it denies, refusal returns the error that a real call
 // would get.
 func (x *explainer) conclude(decision iam.Decision, refusal func() error) {
-	x.out.Decision = decision
+	x.out.Decision, x.resourcePolicy = decision, x.call.conditions.consulted()
 	if !decision.Allowed {
 		e, _ := kms.AsError(refusal())
 		x.out.Message = e.Message
@@ -299,7 +301,6 @@ func (x *explainer) onKey() error {
 		return err
 	}
 	x.out.Resource = key.Key.ARN()
-	x.resourcePolicy = &Consulted{Kind: KindKey, Name: "default", Holder: x.out.Resource, ground: iam.ByKeyPolicy, hash: key.PolicyHash}
 	if decision.Ground == iam.ByGrant {
 		x.out.Grant, _ = r.View.Grant(key.Region, key.ID, cmp.Or(decision.Policy, x.grantID))
 		x.out.Grantee = ShowPrincipal(r.View, x.out.Grant.GranteeName())
@@ -321,7 +322,6 @@ func (x *explainer) onRole() error {
 	if err != nil {
 		return err
 	}
-	x.resourcePolicy = &Consulted{Kind: KindTrust, Name: "trust policy", Holder: role.ARN(), ground: iam.ByKeyPolicy, hash: role.Trust}
 	if err := r.CheckAssumes(); err != nil {
 		x.conclude(iam.Decision{}, func() error { return err })
 		return nil
@@ -335,12 +335,13 @@ func (x *explainer) onCluster() error {
 	if x.out.Resource != "*" && x.out.Resource != arn {
 		return x.wrongResource(arn)
 	}
-	decision, err := r.service.decideOperator(r, x.action.name, arn)
+	cluster := Resource{ARN: arn}
+	decision, err := r.service.decideOperator(r, x.action.name, &cluster)
 	if err != nil {
 		return err
 	}
 	x.out.Resource = arn
-	x.conclude(decision, func() error { return r.denial(decision, x.action.name, " on resource: "+arn) })
+	x.conclude(decision, func() error { return r.denial(decision, x.action.name, &cluster) })
 	return nil
 }
 
@@ -348,20 +349,18 @@ func (x *explainer) onCluster() error {
 const iamRegion = "us-east-1"
 
 func (x *explainer) onIdentity() error {
-	r, where := x.call, " on resource: "+x.out.Resource
+	r, res := x.call, Resource{ARN: x.out.Resource}
 	switch {
 	case kms.ValidAccount(x.arn.Account) && x.arn.Account != r.Principal.Account:
 		return invalid("The resource " + x.out.Resource + " is not in the principal's account, and the action " +
 			x.action.name + " does not support cross-account access.")
 	case x.action.name == tagKey:
-		where = ""
+		res.unnamed = true
 	case strings.HasPrefix(x.action.name, "iam:"):
 		r.Region = iamRegion
-		if shown := x.target(); shown != "" {
-			where = " on resource: " + shown
-		}
+		res = x.entity()
 	}
-	decision, err := r.service.decideIdentity(r, r.Region, x.paramConditions(), x.action.name, x.out.Resource)
+	decision, err := r.service.decideOn(r, x.action.name, &res, x.paramConditions())
 	if err != nil {
 		return err
 	}
@@ -369,7 +368,7 @@ func (x *explainer) onIdentity() error {
 		x.conclude(iam.Decision{}, func() error { return err })
 		return nil
 	}
-	x.conclude(decision, func() error { return r.denial(decision, x.action.name, where) })
+	x.conclude(decision, func() error { return r.denial(decision, x.action.name, &res) })
 	return nil
 }
 
@@ -423,45 +422,6 @@ func withoutKey(own func(string) []string, hidden string) func(key string) []str
 		}
 		return own(key)
 	}
-}
-
-// target sets the user, group, role, policy or provider that conditions see. It returns the name
-// that IAM's denial uses for it, or "" if the denial shows the question's ARN.
-func (x *explainer) target() (shown string) {
-	noun, path, _ := strings.Cut(x.arn.Resource, "/")
-	kind, ok := kinds[noun]
-	name := path[strings.LastIndexByte(path, '/')+1:]
-	switch {
-	case name != "" && noun == "policy":
-		return noun + " " + x.targetPolicy(name)
-	case noun == "oidc-provider" && !x.call.op.Makes:
-		if p, ok := x.call.View.OpenIDProvider(x.arn.Account, path); ok {
-			x.call.Target = Target{Tags: p.Tags}
-		}
-		return ""
-	case noun == "saml-provider" && !x.call.op.Makes:
-		if p, ok := x.call.View.SAMLProvider(x.arn.Account, path); ok {
-			x.call.Target = Target{Tags: p.Tags}
-		}
-		return ""
-	case !ok || name == "" || x.call.op.Makes:
-		return ""
-	}
-	if i, ok := identityNamed(x.call.View, x.arn.Account, kind, name); ok && i.ARN() == x.out.Resource {
-		x.call.SetTarget(i)
-	}
-	return noun + " " + name
-}
-
-// targetPolicy is like target, for a managed policy. Denials name an existing policy by its ARN.
-func (x *explainer) targetPolicy(name string) (shown string) {
-	if x.call.op.Makes {
-		return name
-	}
-	if p, ok := x.call.View.ManagedPolicy(x.out.Resource); ok {
-		x.call.Target = Target{Tags: p.Tags}
-	}
-	return x.out.Resource
 }
 
 func invalid(message string) error { return &kms.Error{Code: kms.CodeValidation, Message: message} }

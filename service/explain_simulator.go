@@ -180,20 +180,21 @@ func (s *Simulator) Decide(action, resource string) Simulated {
 	}
 	c := s.call
 	c.simulated.absent = map[string]bool{}
-	c.conditions = conditions{r: c, fromParams: noConditions, region: arn.Region}
-	c.authzRequest = iam.Request{Action: action, Resource: resource, Account: account, Context: &c.conditions}
+	request := c.prepare(action, &Resource{ARN: resource, region: arn.Region}, noConditions)
+	request.Account = account
+	request.Turn = nil // the call already has a slot for slow work
 	var out Simulated
 	if s.resource != nil {
-		out.Decision = iam.AuthorizeKey(&s.subject, &c.authzRequest, s.resource, true)
+		out.Decision = iam.AuthorizeKey(&s.subject, request, s.resource, true)
 	} else {
-		out.Decision = iam.AuthorizeIdentity(&s.subject, &c.authzRequest)
+		out.Decision = iam.AuthorizeIdentity(&s.subject, request)
 	}
 	if out.Decided() {
 		source := s.source(out.Policy)
 		out.Decisive = &source
 	}
 	if b := s.subject.Boundary.Policy; b != nil {
-		allows, denies := b.Says(&c.authzRequest, &s.subject)
+		allows, denies := b.Says(request, &s.subject)
 		out.Bounded, out.InBounds = true, allows && !denies
 	}
 	out.Missing = keyNames(c.simulated.absent)

@@ -120,7 +120,7 @@ type whoQuery struct {
 	action action
 	// onlyAccount is set if only that account's principals can be allowed.
 	onlyAccount string
-	// resourcePolicy is the key policy or the role's trust policy. It is nil for other resources.
+	// resourcePolicy is nil if the resource has no policy.
 	resourcePolicy *Consulted
 }
 

@@ -67,22 +67,15 @@ func (s *Service) authorizeStored(r *Request, rule *keyRule, key *Key, in any) e
 // decideStore evaluates an action of the calling key store on a key with the given policy.
 // Conditions see no alias, no encryption context, and nothing that AWS KMS reports about its own
 // caller.
-func (r *Request) decideStore(store *fsm.KeyStore, action string, key *fsm.Key, policy *iam.Policy) iam.Decision {
+func (r *Request) decideStore(store *fsm.KeyStore, action string, key Resource, policy *iam.Policy) iam.Decision {
 	own := storeConditions
 	if action == describeKey {
 		own = noConditions
 	}
 	r.subject = iam.Subject{Principal: &r.Principal}
-	r.conditions = conditions{r: r, key: &Key{Key: key}, fromParams: own, region: key.Region}
-	r.authzRequest = iam.Request{
-		Action: action, Resource: key.ARN(), Account: key.Account,
-		Context: &r.conditions, Hopeful: r.simulated.isHopeful(),
-	}
-	if r.service != nil { // findings are computed without a Service
-		r.authzRequest.Turn = r
-	}
-	shared := slices.Contains(storeActions, action) && slices.Contains(store.Keys, r.authzRequest.Resource)
-	return iam.AuthorizeKeyStore(&r.subject, &r.authzRequest, policy, shared)
+	key.key = &Key{Key: key.key.Key} // without what the call says about the key
+	shared := slices.Contains(storeActions, action) && slices.Contains(store.Keys, key.ARN)
+	return iam.AuthorizeKeyStore(&r.subject, r.prepare(action, &key, own), policy, shared)
 }
 
 // storeConditions has the condition keys of a key store's Encrypt and Decrypt.
@@ -106,7 +99,7 @@ func (r *Request) CheckStoreShares(store *fsm.KeyStore) error {
 			err = r.checkShare(key, own)
 		} else {
 			parts, _ := kms.ParseARN(arn)
-			err = r.service.authorizeIdentityIn(r, parts.Region, own, shareAction, arn, " on resource: "+arn)
+			err = r.service.authorizeOn(r, shareAction, Resource{ARN: arn, region: parts.Region}, own)
 		}
 		if err != nil {
 			return err

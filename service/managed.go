@@ -78,14 +78,6 @@ func (r *Request) PredefinedAliases(after string, limit int) (names []string) {
 	return names
 }
 
-// keyPolicy is the key's policy.
-func (s *Service) keyPolicy(view *fsm.View, key *Key) (*iam.Policy, error) {
-	if key.planned != nil {
-		return s.policyFromText(view, key.planned.policy, policyKey{key.PolicyHash, iam.KeyPolicy})
-	}
-	return s.policy(view, key.PolicyHash, iam.KeyPolicy)
-}
-
 // plannedKey returns the AWS managed key that the call creates, nil for none.
 func (r *Request) plannedKey() *Key {
 	for i := range r.Keys {

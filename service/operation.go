@@ -41,8 +41,8 @@ type Traits struct {
 	// Quiet is set for status queries that health checks send repeatedly. They get no audit record
 	// when they arrive over the admin socket without a credential.
 	Quiet bool
-	// Identity is the required action, such as kms:CreateKey, if only identity policies govern it.
-	// It is empty if the actions of Op.Keys apply instead.
+	// Identity is the required action, such as kms:CreateKey, on the resource of Op.On. It is empty
+	// if the actions of Op.Keys apply instead.
 	Identity string
 	// CallerAccount is set if Identity has the condition key kms:CallerAccount, which all
 	// actions on keys have.
@@ -60,11 +60,11 @@ type Traits struct {
 	Store bool
 	// Searches is set if the call is disk-intensive. Such calls have their own admission pool.
 	Searches bool
-	// Makes is set if the call creates the resource that Op.Resource names. Conditions then see no
+	// Makes is set if the call creates the resource that Op.On names. Conditions then see no
 	// resource tags.
 	Makes bool
 	// Bounded is set if the action has the condition key iam:PermissionsBoundary, for the
-	// user or role that Resource names.
+	// user or role that Op.On names.
 	Bounded bool
 	// Finishes is the Event of a scheduled task (DueWork) that a Write triggers on its first key,
 	// or empty. The task runs before the response is sent. The command must report this key as the
@@ -77,6 +77,7 @@ type Traits struct {
 // Read, Write and Act is set.
 type Op[In, Out any] struct {
 	Traits
+	ResourceTraits
 	// Keys are the keys that the call names, in the order in which they are
 	// checked.
 	Keys []KeyRule[In]
@@ -86,10 +87,13 @@ type Op[In, Out any] struct {
 	// There returns the other Region that the call affects, and the quotas that it is charged to
 	// there. It is nil for operations that affect only one Region.
 	There func(*In) (region string, quotas []Quota)
-	// Resource returns the ARN on which Identity is checked, and the name that a denial shows for
-	// it. If it is nil, the ARN is "*".
+	// On returns the resource on which Identity is checked, which need not exist. If it is nil, the
+	// resource is "*".
+	On func(*Request, *In) Resource
+	// Resource is the older form of On, without a Type. It returns the ARN and the name that a
+	// denial shows, and reports the rest through Request.Target and Request.NotThere.
 	Resource func(*Request, *In) (arn, shown string)
-	// Also returns further actions that identity policies must allow on the same resource,
+	// Also returns further actions that must be allowed on the same resource,
 	// depending on the parameters. Nil if there are none.
 	Also func(*In) []string
 	// Own reports whether a service's call concerns only the service itself and no account's
@@ -213,7 +217,7 @@ type Row struct {
 	Write          bool
 	CrossAccount   bool
 	HasDryRun      bool
-	hasResource    bool // Op.Resource is set
+	hasResource    bool // Op.On or Op.Resource is set
 	hasAlias       bool // Op.Alias is set
 	isAct          bool
 	keys           []keyRule
@@ -225,7 +229,8 @@ type Row struct {
 	grantTokens    func(in any) []string
 	recipient      func(in any) []byte
 	identify       func(ctx context.Context, r *Request, in any) (kms.Principal, any, error) // nil for signed operations
-	resource       func(r *Request, in any) (arn, shown string)
+	on             ResourceTraits
+	resource       func(r *Request, in any) Resource
 	also           func(in any) []string
 	alias          func(in any) string
 	serviceSelf    func(in any, s *kms.Service) bool
@@ -259,11 +264,15 @@ func (o Op[In, Out]) Row() *Row {
 	_, decodes := any(new(In)).(wire.Request)
 	guarded := o.Identity != "" || o.Operator != "" || o.Store || len(o.Keys) > 0
 	if !decodes || guarded == (o.Open || o.Public) || o.handlerCount() != 1 || (o.Local && o.Operator == "") || (o.Quiet && (!o.Local || o.Read == nil)) ||
-		(o.Check != nil && o.CheckAt != nil) || len(o.Keys) > maxKeys || (o.Quota != "" && !o.Quota.Known()) {
+		(o.Check != nil && o.CheckAt != nil) || len(o.Keys) > maxKeys || (o.Quota != "" && !o.Quota.Known()) || !o.validResource() {
 		panic("kmsd: operation " + o.Name + " is not described completely")
 	}
+	if o.Resource != nil {
+		o.On = resolveTarget(o.Resource)
+	}
 	op := &Row{
-		Traits: o.Traits, Write: o.Write != nil, isAct: o.Act != nil, HasDryRun: o.DryRun != nil, hasResource: o.Resource != nil, hasAlias: o.Alias != nil,
+		Traits: o.Traits, Write: o.Write != nil, isAct: o.Act != nil, HasDryRun: o.DryRun != nil, hasAlias: o.Alias != nil,
+		hasResource: o.On != nil, on: o.ResourceTraits, CrossAccount: o.CrossAccount,
 		resourcesEmpty: o.Identity != "", eventSource: eventSource(o.Service), quotaFor: eraseQuota(o.QuotaFor), otherRegion: eraseThere(o.There),
 		decode: func(body []byte) (any, error) {
 			in := new(In)
@@ -273,7 +282,7 @@ func (o Op[In, Out]) Row() *Row {
 		dryRun:      func(in any) bool { return call(o.DryRun, in) },
 		grantTokens: func(in any) []string { return call(o.GrantTokens, in) },
 		recipient:   func(in any) []byte { return call(o.Recipient, in) },
-		resource:    eraseResource(o.Resource),
+		resource:    eraseResource(o.On),
 		also:        func(in any) []string { return call(o.Also, in) },
 		alias:       func(in any) string { return call(o.Alias, in) },
 		serviceSelf: func(in any, s *kms.Service) bool { return o.Own != nil && o.Own(in.(*In), s) },
@@ -303,6 +312,14 @@ func (o *Op[In, Out]) check(in any, now int64) error {
 		return o.CheckAt(in.(*In), now)
 	}
 	return call(o.Check, in)
+}
+
+// validResource reports whether the descriptor names its resource consistently.
+func (o *Op[In, Out]) validResource() bool {
+	if t := o.Type; t != nil {
+		return o.On != nil && o.Resource == nil && o.Identity != "" && t.Service != "" && t.Find != nil && t.NotFound != nil
+	}
+	return !o.CrossAccount && (o.On == nil || o.Resource == nil)
 }
 
 // handlerCount returns how many of Read, Write and Act are set.
@@ -400,13 +417,6 @@ func eraseThere[In any](f func(*In) (string, []Quota)) func(any) (string, []Quot
 		return func(any) (string, []Quota) { return "", nil }
 	}
 	return func(in any) (string, []Quota) { return f(in.(*In)) }
-}
-
-func eraseResource[In any](f func(*Request, *In) (string, string)) func(*Request, any) (string, string) {
-	if f == nil {
-		return func(*Request, any) (string, string) { return "*", "*" }
-	}
-	return func(r *Request, in any) (string, string) { return f(r, in.(*In)) }
 }
 
 // eraseConditions binds condition keys to the parameters of a call; nil stands for a call

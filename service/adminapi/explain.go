@@ -123,5 +123,5 @@ func listAllowed(ctx context.Context, r *service.Request, in *wire.ExplainAllowe
 
 var policyKinds = map[service.PolicyKind]string{
 	service.KindIdentity: wire.PolicyIdentity, service.KindBoundary: wire.PolicyBoundary, service.KindKey: wire.PolicyKey, service.KindTrust: wire.PolicyTrust,
-	service.KindSession: wire.PolicySession,
+	service.KindSession: wire.PolicySession, service.KindResource: wire.PolicyResource,
 }

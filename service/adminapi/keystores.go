@@ -23,31 +23,33 @@ func (a *api) storeOps() []*service.Row {
 	return []*service.Row{
 		service.Op[wire.CreateKeyStoreRequest, wire.KeyStoreCredential]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "CreateKeyStore", Identity: "kmsd:CreateKeyStore", Once: true},
-			Resource: func(r *service.Request, in *wire.CreateKeyStoreRequest) (arn, shown string) {
-				return storeARN(r, in.Name)
+			On: func(r *service.Request, in *wire.CreateKeyStoreRequest) service.Resource {
+				return storeResource(r, in.Name)
 			},
 			Check:  func(in *wire.CreateKeyStoreRequest) error { return checkStoreRegions(in.Regions) },
 			Params: func(in *wire.CreateKeyStoreRequest, p *audit.Params) { recordRules(p, (*wire.KeyStoreRules)(in)) },
 			Write:  a.createKeyStore, Repeat: a.repeatStoreCredential,
 		}.Row(),
 		service.Op[wire.ListKeyStoresRequest, wire.ListKeyStoresResponse]{
-			Traits:   service.Traits{Service: wire.ServiceName, Name: "ListKeyStores", Identity: "kmsd:ListKeyStores"},
-			Resource: func(r *service.Request, _ *wire.ListKeyStoresRequest) (arn, shown string) { return storeARN(r, "*") },
-			Params:   func(in *wire.ListKeyStoresRequest, p *audit.Params) { p.OptString("marker", in.Marker) },
-			Read:     listKeyStores,
+			Traits: service.Traits{Service: wire.ServiceName, Name: "ListKeyStores", Identity: "kmsd:ListKeyStores"},
+			On:     func(r *service.Request, _ *wire.ListKeyStoresRequest) service.Resource { return storeResource(r, "*") },
+			Params: func(in *wire.ListKeyStoresRequest, p *audit.Params) { p.OptString("marker", in.Marker) },
+			Read:   listKeyStores,
 		}.Row(),
 		service.Op[wire.SetKeyStoreRequest, wire.SetKeyStoreResponse]{
-			Traits:   service.Traits{Service: wire.ServiceName, Name: "SetKeyStore", Identity: "kmsd:SetKeyStore"},
-			Resource: func(r *service.Request, in *wire.SetKeyStoreRequest) (arn, shown string) { return storeARN(r, in.Name) },
-			Check:    func(in *wire.SetKeyStoreRequest) error { return checkStoreRegions(in.Regions) },
-			Params:   func(in *wire.SetKeyStoreRequest, p *audit.Params) { recordRules(p, (*wire.KeyStoreRules)(in)) },
-			Write:    setKeyStore,
-			Repeat:   emptyResponse[wire.SetKeyStoreResponse],
+			Traits: service.Traits{Service: wire.ServiceName, Name: "SetKeyStore", Identity: "kmsd:SetKeyStore"},
+			On: func(r *service.Request, in *wire.SetKeyStoreRequest) service.Resource {
+				return storeResource(r, in.Name)
+			},
+			Check:  func(in *wire.SetKeyStoreRequest) error { return checkStoreRegions(in.Regions) },
+			Params: func(in *wire.SetKeyStoreRequest, p *audit.Params) { recordRules(p, (*wire.KeyStoreRules)(in)) },
+			Write:  setKeyStore,
+			Repeat: emptyResponse[wire.SetKeyStoreResponse],
 		}.Row(),
 		service.Op[wire.RotateKeyStoreRequest, wire.KeyStoreCredential]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "RotateKeyStore", Identity: "kmsd:RotateKeyStore", Once: true},
-			Resource: func(r *service.Request, in *wire.RotateKeyStoreRequest) (arn, shown string) {
-				return storeARN(r, in.Name)
+			On: func(r *service.Request, in *wire.RotateKeyStoreRequest) service.Resource {
+				return storeResource(r, in.Name)
 			},
 			Params: func(in *wire.RotateKeyStoreRequest, p *audit.Params) {
 				p.String("name", in.Name)
@@ -57,8 +59,8 @@ func (a *api) storeOps() []*service.Row {
 		}.Row(),
 		service.Op[wire.DeleteKeyStoreRequest, wire.DeleteKeyStoreResponse]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "DeleteKeyStore", Identity: "kmsd:DeleteKeyStore"},
-			Resource: func(r *service.Request, in *wire.DeleteKeyStoreRequest) (arn, shown string) {
-				return storeARN(r, in.Name)
+			On: func(r *service.Request, in *wire.DeleteKeyStoreRequest) service.Resource {
+				return storeResource(r, in.Name)
 			},
 			Params: func(in *wire.DeleteKeyStoreRequest, p *audit.Params) { p.String("name", in.Name) },
 			Write:  deleteKeyStore,
@@ -67,9 +69,8 @@ func (a *api) storeOps() []*service.Row {
 	}
 }
 
-func storeARN(r *service.Request, name string) (arn, shown string) {
-	arn = kms.KeyStoreARN(r.Principal.Account, name)
-	return arn, arn
+func storeResource(r *service.Request, name string) service.Resource {
+	return service.Resource{ARN: kms.KeyStoreARN(r.Principal.Account, name)}
 }
 
 func recordRules(p *audit.Params, in *wire.KeyStoreRules) {

@@ -20,8 +20,8 @@ const agreementTime = 3 * 24 * time.Hour
 func agreementOp() *service.Row {
 	return service.Op[wire.AgreeToRestoreKeyRequest, wire.AgreeToRestoreKeyResponse]{
 		Traits: service.Traits{Service: wire.ServiceName, Name: "AgreeToRestoreKey", Identity: "kmsd:AgreeToRestoreKey"},
-		Resource: func(_ *service.Request, in *wire.AgreeToRestoreKeyRequest) (arn, shown string) {
-			return in.KeyARN, in.KeyARN
+		On: func(_ *service.Request, in *wire.AgreeToRestoreKeyRequest) service.Resource {
+			return service.Resource{ARN: in.KeyARN}
 		},
 		Params: func(in *wire.AgreeToRestoreKeyRequest, p *audit.Params) { p.String("keyArn", in.KeyARN) },
 		Write:  agreeToRestoreKey,

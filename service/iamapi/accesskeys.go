@@ -15,12 +15,12 @@ import (
 func (a *api) accessKeyOps() []*service.Row {
 	return []*service.Row{
 		iamOp("CreateAccessKey", service.Op[wire.CreateAccessKeyRequest, wire.CreateAccessKeyResponse]{
-			Traits: service.Traits{Once: true}, Resource: onUserOrCaller(func(in *wire.CreateAccessKeyRequest) *string { return in.UserName }),
+			Traits: service.Traits{Once: true}, On: onUserOrCaller(func(in *wire.CreateAccessKeyRequest) *string { return in.UserName }),
 			Params: func(in *wire.CreateAccessKeyRequest, p *audit.Params) { p.OptString("userName", in.UserName) },
 			Write:  a.createAccessKey, Repeat: a.repeatAccessKey,
 		}),
 		iamOp("ListAccessKeys", service.Op[wire.ListAccessKeysRequest, wire.ListAccessKeysResponse]{
-			Resource: onUserOrCaller(func(in *wire.ListAccessKeysRequest) *string { return in.UserName }),
+			On: onUserOrCaller(func(in *wire.ListAccessKeysRequest) *string { return in.UserName }),
 			Params: func(in *wire.ListAccessKeysRequest, p *audit.Params) {
 				p.OptString("userName", in.UserName)
 				pager{marker: in.Marker, maxItems: in.MaxItems}.record(p)
@@ -28,7 +28,7 @@ func (a *api) accessKeyOps() []*service.Row {
 			Read: listAccessKeys,
 		}),
 		iamOp("UpdateAccessKey", service.Op[wire.UpdateAccessKeyRequest, service.None]{
-			Check: checkStatus, Resource: onUserOrCaller(func(in *wire.UpdateAccessKeyRequest) *string { return in.UserName }),
+			Check: checkStatus, On: onUserOrCaller(func(in *wire.UpdateAccessKeyRequest) *string { return in.UserName }),
 			Params: func(in *wire.UpdateAccessKeyRequest, p *audit.Params) {
 				p.OptString("userName", in.UserName)
 				p.String("accessKeyId", in.AccessKeyId)
@@ -37,7 +37,7 @@ func (a *api) accessKeyOps() []*service.Row {
 			Write: updateAccessKey,
 		}),
 		iamOp("DeleteAccessKey", service.Op[wire.DeleteAccessKeyRequest, service.None]{
-			Traits: service.Traits{Once: true}, Resource: onUserOrCaller(func(in *wire.DeleteAccessKeyRequest) *string { return in.UserName }),
+			Traits: service.Traits{Once: true}, On: onUserOrCaller(func(in *wire.DeleteAccessKeyRequest) *string { return in.UserName }),
 			Params: func(in *wire.DeleteAccessKeyRequest, p *audit.Params) {
 				p.OptString("userName", in.UserName)
 				p.String("accessKeyId", in.AccessKeyId)
@@ -45,7 +45,7 @@ func (a *api) accessKeyOps() []*service.Row {
 			Write: deleteAccessKey,
 		}),
 		iamOp("GetAccessKeyLastUsed", service.Op[wire.GetAccessKeyLastUsedRequest, wire.GetAccessKeyLastUsedResponse]{
-			Resource: onOwner, Params: named("accessKeyId", func(in *wire.GetAccessKeyLastUsedRequest) string { return in.AccessKeyId }),
+			On: onOwner, Params: named("accessKeyId", func(in *wire.GetAccessKeyLastUsedRequest) string { return in.AccessKeyId }),
 			Read: getAccessKeyLastUsed,
 		}),
 	}
@@ -197,13 +197,13 @@ func deleteAccessKey(_ context.Context, r *service.Request, in *wire.DeleteAcces
 }
 
 // onOwner resolves the resource of a call on an access key, which is the user who owns the key.
-func onOwner(r *service.Request, in *wire.GetAccessKeyLastUsedRequest) (arn, shown string) {
+func onOwner(r *service.Request, in *wire.GetAccessKeyLastUsedRequest) service.Resource {
 	if k, ok := r.View.AccessKey(in.AccessKeyId); ok && k.Account == r.Principal.Account {
 		if i, ok := r.View.Identity(k.UniqueID); ok {
 			return onNamed(r, fsm.KindUser, i.Name)
 		}
 	}
-	return "*", "*"
+	return service.Resource{ARN: "*"}
 }
 
 // notUsed is the service and Region that AWS reports for an unused access key.

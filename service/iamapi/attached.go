@@ -83,7 +83,7 @@ func attachment[In any](
 	name string, kind fsm.IdentityKind, of func(*In) attachCall, once bool, change func(*service.Request, *fsm.Identity, string) (fsm.Args, error),
 ) *service.Row {
 	return iamOp(name, service.Op[In, service.None]{
-		Traits: service.Traits{Once: once, Bounded: true}, Resource: on(kind, func(in *In) string { return of(in).owner }),
+		Traits: service.Traits{Once: once, Bounded: true}, On: on(kind, func(in *In) string { return of(in).owner }),
 		Conditions: func(in *In, key string) []string {
 			if key == "iam:policyarn" {
 				return []string{of(in).arn}
@@ -116,7 +116,7 @@ type attachedList struct {
 
 func listAttached[In, Out any](name string, kind fsm.IdentityKind, of func(*In) attachedList, show func(listed[wire.AttachedPolicy]) *Out) *service.Row {
 	return iamOp(name, service.Op[In, Out]{
-		Resource: on(kind, func(in *In) string { return of(in).owner }),
+		On: on(kind, func(in *In) string { return of(in).owner }),
 		Params: func(in *In, p *audit.Params) {
 			call := of(in)
 			p.String(nouns[kind]+"Name", call.owner)

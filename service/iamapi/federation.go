@@ -14,9 +14,8 @@ import (
 func (a *api) federationOp() *service.Row {
 	return service.Op[wire.GetFederationTokenRequest, wire.GetFederationTokenResponse]{
 		Traits: service.Traits{Service: "sts", Name: "GetFederationToken", Identity: "sts:GetFederationToken", Temporary: true},
-		Resource: func(r *service.Request, in *wire.GetFederationTokenRequest) (arn, shown string) {
-			arn = kms.FederatedARN(r.Principal.Account, in.Name)
-			return arn, arn
+		On: func(r *service.Request, in *wire.GetFederationTokenRequest) service.Resource {
+			return service.Resource{ARN: kms.FederatedARN(r.Principal.Account, in.Name)}
 		},
 		Also: func(in *wire.GetFederationTokenRequest) []string {
 			if len(in.Tags) == 0 {

@@ -14,8 +14,8 @@ import (
 func groupOps() []*service.Row {
 	return []*service.Row{
 		iamOp("CreateGroup", service.Op[wire.CreateGroupRequest, wire.CreateGroupResponse]{
-			Traits:   service.Traits{Once: true, Makes: true},
-			Resource: onNew(fsm.KindGroup, func(in *wire.CreateGroupRequest) (*string, string) { return in.Path, in.GroupName }),
+			Traits: service.Traits{Once: true, Makes: true},
+			On:     onNew(fsm.KindGroup, func(in *wire.CreateGroupRequest) (*string, string) { return in.Path, in.GroupName }),
 			Params: func(in *wire.CreateGroupRequest, p *audit.Params) {
 				p.OptString("path", in.Path)
 				p.String("groupName", in.GroupName)
@@ -23,7 +23,7 @@ func groupOps() []*service.Row {
 			Write: createGroup, Repeat: repeatGroup,
 		}),
 		iamOp("GetGroup", service.Op[wire.GetGroupRequest, wire.GetGroupResponse]{
-			Resource: on(fsm.KindGroup, func(in *wire.GetGroupRequest) string { return in.GroupName }),
+			On: on(fsm.KindGroup, func(in *wire.GetGroupRequest) string { return in.GroupName }),
 			Params: func(in *wire.GetGroupRequest, p *audit.Params) {
 				p.String("groupName", in.GroupName)
 				pager{marker: in.Marker, maxItems: in.MaxItems}.record(p)
@@ -31,7 +31,7 @@ func groupOps() []*service.Row {
 			Read: getGroup,
 		}),
 		iamOp("UpdateGroup", service.Op[wire.UpdateGroupRequest, service.None]{
-			Traits: service.Traits{Once: true}, Resource: on(fsm.KindGroup, func(in *wire.UpdateGroupRequest) string { return in.GroupName }),
+			Traits: service.Traits{Once: true}, On: on(fsm.KindGroup, func(in *wire.UpdateGroupRequest) string { return in.GroupName }),
 			Params: func(in *wire.UpdateGroupRequest, p *audit.Params) {
 				p.String("groupName", in.GroupName)
 				p.OptString("newPath", in.NewPath)
@@ -42,14 +42,14 @@ func groupOps() []*service.Row {
 			},
 		}),
 		iamOp("DeleteGroup", service.Op[wire.DeleteGroupRequest, service.None]{
-			Traits: service.Traits{Once: true}, Resource: on(fsm.KindGroup, func(in *wire.DeleteGroupRequest) string { return in.GroupName }),
+			Traits: service.Traits{Once: true}, On: on(fsm.KindGroup, func(in *wire.DeleteGroupRequest) string { return in.GroupName }),
 			Params: named("groupName", func(in *wire.DeleteGroupRequest) string { return in.GroupName }),
 			Write: func(_ context.Context, r *service.Request, in *wire.DeleteGroupRequest) (fsm.Args, *service.None, error) {
 				return remove(r, fsm.KindGroup, in.GroupName)
 			},
 		}),
 		iamOp("ListGroups", service.Op[wire.ListGroupsRequest, wire.ListGroupsResponse]{
-			Resource: onAll("group", func(in *wire.ListGroupsRequest) *string { return in.PathPrefix }),
+			On: onAll("group", func(in *wire.ListGroupsRequest) *string { return in.PathPrefix }),
 			Params: func(in *wire.ListGroupsRequest, p *audit.Params) {
 				p.OptString("pathPrefix", in.PathPrefix)
 				pager{marker: in.Marker, maxItems: in.MaxItems}.record(p)
@@ -57,7 +57,7 @@ func groupOps() []*service.Row {
 			Read: listGroups,
 		}),
 		iamOp("AddUserToGroup", service.Op[wire.AddUserToGroupRequest, service.None]{
-			Resource: on(fsm.KindGroup, func(in *wire.AddUserToGroupRequest) string { return in.GroupName }),
+			On: on(fsm.KindGroup, func(in *wire.AddUserToGroupRequest) string { return in.GroupName }),
 			Params: func(in *wire.AddUserToGroupRequest, p *audit.Params) {
 				p.String("groupName", in.GroupName)
 				p.String("userName", in.UserName)
@@ -67,7 +67,7 @@ func groupOps() []*service.Row {
 			},
 		}),
 		iamOp("RemoveUserFromGroup", service.Op[wire.RemoveUserFromGroupRequest, service.None]{
-			Resource: on(fsm.KindGroup, func(in *wire.RemoveUserFromGroupRequest) string { return in.GroupName }),
+			On: on(fsm.KindGroup, func(in *wire.RemoveUserFromGroupRequest) string { return in.GroupName }),
 			Params: func(in *wire.RemoveUserFromGroupRequest, p *audit.Params) {
 				p.String("groupName", in.GroupName)
 				p.String("userName", in.UserName)
@@ -77,7 +77,7 @@ func groupOps() []*service.Row {
 			},
 		}),
 		iamOp("ListGroupsForUser", service.Op[wire.ListGroupsForUserRequest, wire.ListGroupsForUserResponse]{
-			Resource: on(fsm.KindUser, func(in *wire.ListGroupsForUserRequest) string { return in.UserName }),
+			On: on(fsm.KindUser, func(in *wire.ListGroupsForUserRequest) string { return in.UserName }),
 			Params: func(in *wire.ListGroupsForUserRequest, p *audit.Params) {
 				p.String("userName", in.UserName)
 				pager{marker: in.Marker, maxItems: in.MaxItems}.record(p)

@@ -32,9 +32,8 @@ const (
 func (a *api) identityTokenOp() *service.Row {
 	return service.Op[wire.GetWebIdentityTokenRequest, wire.GetWebIdentityTokenResponse]{
 		Traits: service.Traits{Service: "sts", Name: "GetWebIdentityToken", Identity: "sts:GetWebIdentityToken", Temporary: true},
-		Resource: func(r *service.Request, _ *wire.GetWebIdentityTokenRequest) (arn, shown string) {
-			arn = "arn:" + kms.Partition + ":sts::" + r.Principal.Account + ":self"
-			return arn, arn
+		On: func(r *service.Request, _ *wire.GetWebIdentityTokenRequest) service.Resource {
+			return service.Resource{ARN: "arn:" + kms.Partition + ":sts::" + r.Principal.Account + ":self"}
 		},
 		Also: func(in *wire.GetWebIdentityTokenRequest) []string {
 			if len(in.Tags) == 0 {

@@ -85,7 +85,7 @@ func inlineOps() []*service.Row {
 
 func putInline[In any](name string, kind fsm.IdentityKind, of func(*In) inlineCall) *service.Row {
 	return iamOp(name, service.Op[In, service.None]{
-		Traits: service.Traits{Bounded: true}, Resource: on(kind, func(in *In) string { return of(in).owner }),
+		Traits: service.Traits{Bounded: true}, On: on(kind, func(in *In) string { return of(in).owner }),
 		Params: func(in *In, p *audit.Params) { of(in).record(kind, p) },
 		Write: func(_ context.Context, r *service.Request, in *In) (fsm.Args, *service.None, error) {
 			call := of(in)
@@ -105,8 +105,8 @@ func putInline[In any](name string, kind fsm.IdentityKind, of func(*In) inlineCa
 
 func getInline[In, Out any](name string, kind fsm.IdentityKind, of func(*In) inlineCall, show func(inlineCall) *Out) *service.Row {
 	return iamOp(name, service.Op[In, Out]{
-		Resource: on(kind, func(in *In) string { return of(in).owner }),
-		Params:   func(in *In, p *audit.Params) { of(in).record(kind, p) },
+		On:     on(kind, func(in *In) string { return of(in).owner }),
+		Params: func(in *In, p *audit.Params) { of(in).record(kind, p) },
 		Read: func(_ context.Context, r *service.Request, in *In) (*Out, error) {
 			i, at, err := findInline(r, kind, of(in))
 			if err != nil {
@@ -119,7 +119,7 @@ func getInline[In, Out any](name string, kind fsm.IdentityKind, of func(*In) inl
 
 func deleteInline[In any](name string, kind fsm.IdentityKind, of func(*In) inlineCall) *service.Row {
 	return iamOp(name, service.Op[In, service.None]{
-		Traits: service.Traits{Once: true, Bounded: true}, Resource: on(kind, func(in *In) string { return of(in).owner }),
+		Traits: service.Traits{Once: true, Bounded: true}, On: on(kind, func(in *In) string { return of(in).owner }),
 		Params: func(in *In, p *audit.Params) { of(in).record(kind, p) },
 		Write: func(_ context.Context, r *service.Request, in *In) (fsm.Args, *service.None, error) {
 			i, at, err := findInline(r, kind, of(in))
@@ -133,7 +133,7 @@ func deleteInline[In any](name string, kind fsm.IdentityKind, of func(*In) inlin
 
 func listInline[In, Out any](name string, kind fsm.IdentityKind, of func(*In) (string, pager), show func(listed[string]) *Out) *service.Row {
 	return iamOp(name, service.Op[In, Out]{
-		Resource: on(kind, func(in *In) string {
+		On: on(kind, func(in *In) string {
 			owner, _ := of(in)
 			return owner
 		}),

@@ -16,9 +16,9 @@ func instanceProfileOps() []*service.Row {
 	return []*service.Row{
 		iamOp("CreateInstanceProfile", service.Op[wire.CreateInstanceProfileRequest, wire.CreateInstanceProfileResponse]{
 			Traits: service.Traits{Once: true, Makes: true}, Check: func(in *wire.CreateInstanceProfileRequest) error { return resourceTags.check(in.Tags) },
-			Resource: func(r *service.Request, in *wire.CreateInstanceProfileRequest) (arn, shown string) {
+			On: func(r *service.Request, in *wire.CreateInstanceProfileRequest) service.Resource {
 				p := fsm.InstanceProfile{Account: r.Principal.Account, Path: pathOr(in.Path), Name: in.InstanceProfileName}
-				return p.ARN(), p.ARN()
+				return service.Resource{ARN: p.ARN()}
 			},
 			Also: func(in *wire.CreateInstanceProfileRequest) []string {
 				return tagAction("iam:TagInstanceProfile", in.Tags)
@@ -32,8 +32,8 @@ func instanceProfileOps() []*service.Row {
 			Write: createInstanceProfile, Repeat: repeatInstanceProfile,
 		}),
 		iamOp("GetInstanceProfile", service.Op[wire.GetInstanceProfileRequest, wire.GetInstanceProfileResponse]{
-			Resource: onProfile(func(in *wire.GetInstanceProfileRequest) string { return in.InstanceProfileName }),
-			Params:   named("instanceProfileName", func(in *wire.GetInstanceProfileRequest) string { return in.InstanceProfileName }),
+			On:     onProfile(func(in *wire.GetInstanceProfileRequest) string { return in.InstanceProfileName }),
+			Params: named("instanceProfileName", func(in *wire.GetInstanceProfileRequest) string { return in.InstanceProfileName }),
 			Read: func(_ context.Context, r *service.Request, in *wire.GetInstanceProfileRequest) (*wire.GetInstanceProfileResponse, error) {
 				p, err := findProfile(r, in.InstanceProfileName)
 				if err != nil {
@@ -45,9 +45,9 @@ func instanceProfileOps() []*service.Row {
 			},
 		}),
 		iamOp("DeleteInstanceProfile", service.Op[wire.DeleteInstanceProfileRequest, service.None]{
-			Traits:   service.Traits{Once: true},
-			Resource: onProfile(func(in *wire.DeleteInstanceProfileRequest) string { return in.InstanceProfileName }),
-			Params:   named("instanceProfileName", func(in *wire.DeleteInstanceProfileRequest) string { return in.InstanceProfileName }),
+			Traits: service.Traits{Once: true},
+			On:     onProfile(func(in *wire.DeleteInstanceProfileRequest) string { return in.InstanceProfileName }),
+			Params: named("instanceProfileName", func(in *wire.DeleteInstanceProfileRequest) string { return in.InstanceProfileName }),
 			Write: func(_ context.Context, r *service.Request, in *wire.DeleteInstanceProfileRequest) (fsm.Args, *service.None, error) {
 				p, err := findProfile(r, in.InstanceProfileName)
 				if err != nil {
@@ -57,7 +57,7 @@ func instanceProfileOps() []*service.Row {
 			},
 		}),
 		iamOp("ListInstanceProfiles", service.Op[wire.ListInstanceProfilesRequest, wire.ListInstanceProfilesResponse]{
-			Resource: onAll("instance-profile", func(in *wire.ListInstanceProfilesRequest) *string { return in.PathPrefix }),
+			On: onAll("instance-profile", func(in *wire.ListInstanceProfilesRequest) *string { return in.PathPrefix }),
 			Params: func(in *wire.ListInstanceProfilesRequest, p *audit.Params) {
 				p.OptString("pathPrefix", in.PathPrefix)
 				pager{marker: in.Marker, maxItems: in.MaxItems}.record(p)
@@ -69,7 +69,7 @@ func instanceProfileOps() []*service.Row {
 			},
 		}),
 		iamOp("ListInstanceProfilesForRole", service.Op[wire.ListInstanceProfilesForRoleRequest, wire.ListInstanceProfilesForRoleResponse]{
-			Resource: on(fsm.KindRole, func(in *wire.ListInstanceProfilesForRoleRequest) string { return in.RoleName }),
+			On: on(fsm.KindRole, func(in *wire.ListInstanceProfilesForRoleRequest) string { return in.RoleName }),
 			Params: func(in *wire.ListInstanceProfilesForRoleRequest, p *audit.Params) {
 				p.String("roleName", in.RoleName)
 				pager{marker: in.Marker, maxItems: in.MaxItems}.record(p)
@@ -85,8 +85,8 @@ func instanceProfileOps() []*service.Row {
 			},
 		}),
 		iamOp("AddRoleToInstanceProfile", service.Op[wire.AddRoleToInstanceProfileRequest, service.None]{
-			Traits:   service.Traits{Once: true},
-			Resource: onProfile(func(in *wire.AddRoleToInstanceProfileRequest) string { return in.InstanceProfileName }),
+			Traits: service.Traits{Once: true},
+			On:     onProfile(func(in *wire.AddRoleToInstanceProfileRequest) string { return in.InstanceProfileName }),
 			Params: func(in *wire.AddRoleToInstanceProfileRequest, p *audit.Params) {
 				p.String("instanceProfileName", in.InstanceProfileName)
 				p.String("roleName", in.RoleName)
@@ -94,8 +94,8 @@ func instanceProfileOps() []*service.Row {
 			Write: addRole,
 		}),
 		iamOp("RemoveRoleFromInstanceProfile", service.Op[wire.RemoveRoleFromInstanceProfileRequest, service.None]{
-			Traits:   service.Traits{Once: true},
-			Resource: onProfile(func(in *wire.RemoveRoleFromInstanceProfileRequest) string { return in.InstanceProfileName }),
+			Traits: service.Traits{Once: true},
+			On:     onProfile(func(in *wire.RemoveRoleFromInstanceProfileRequest) string { return in.InstanceProfileName }),
 			Params: func(in *wire.RemoveRoleFromInstanceProfileRequest, p *audit.Params) {
 				p.String("instanceProfileName", in.InstanceProfileName)
 				p.String("roleName", in.RoleName)
@@ -104,7 +104,7 @@ func instanceProfileOps() []*service.Row {
 		}),
 		iamOp("TagInstanceProfile", service.Op[wire.TagInstanceProfileRequest, service.None]{
 			Check:      func(in *wire.TagInstanceProfileRequest) error { return resourceTags.checkAdded(in.Tags) },
-			Resource:   onProfile(func(in *wire.TagInstanceProfileRequest) string { return in.InstanceProfileName }),
+			On:         onProfile(func(in *wire.TagInstanceProfileRequest) string { return in.InstanceProfileName }),
 			Conditions: func(in *wire.TagInstanceProfileRequest, key string) []string { return tagCondition(in.Tags, key) },
 			Params: func(in *wire.TagInstanceProfileRequest, p *audit.Params) {
 				p.String("instanceProfileName", in.InstanceProfileName)
@@ -115,7 +115,7 @@ func instanceProfileOps() []*service.Row {
 			},
 		}),
 		iamOp("UntagInstanceProfile", service.Op[wire.UntagInstanceProfileRequest, service.None]{
-			Resource: onProfile(func(in *wire.UntagInstanceProfileRequest) string { return in.InstanceProfileName }),
+			On: onProfile(func(in *wire.UntagInstanceProfileRequest) string { return in.InstanceProfileName }),
 			Conditions: func(in *wire.UntagInstanceProfileRequest, key string) []string {
 				return untagCondition(in.TagKeys, key)
 			},
@@ -128,7 +128,7 @@ func instanceProfileOps() []*service.Row {
 			},
 		}),
 		iamOp("ListInstanceProfileTags", service.Op[wire.ListInstanceProfileTagsRequest, wire.ListInstanceProfileTagsResponse]{
-			Resource: onProfile(func(in *wire.ListInstanceProfileTagsRequest) string { return in.InstanceProfileName }),
+			On: onProfile(func(in *wire.ListInstanceProfileTagsRequest) string { return in.InstanceProfileName }),
 			Params: func(in *wire.ListInstanceProfileTagsRequest, p *audit.Params) {
 				p.String("instanceProfileName", in.InstanceProfileName)
 				pager{marker: in.Marker, maxItems: in.MaxItems}.record(p)
@@ -147,15 +147,13 @@ func instanceProfileOps() []*service.Row {
 
 // onProfile is the resource of calls on one instance profile, which need not exist.
 func onProfile[In any](name func(*In) string) resource[In] {
-	return func(r *service.Request, in *In) (arn, shown string) {
-		shown = "instance profile " + name(in)
+	return func(r *service.Request, in *In) service.Resource {
+		shown := "instance profile " + name(in)
 		p, ok := r.View.InstanceProfile(r.Principal.Account, name(in))
 		if !ok {
-			r.NotThere()
-			return (&fsm.InstanceProfile{Account: r.Principal.Account, Path: "/", Name: name(in)}).ARN(), shown
+			p = &fsm.InstanceProfile{Account: r.Principal.Account, Path: "/", Name: name(in)}
 		}
-		r.Target = service.Target{Tags: p.Tags}
-		return p.ARN(), shown
+		return service.Resource{ARN: p.ARN(), Shown: shown, Missing: !ok, Tags: p.Tags}
 	}
 }
 

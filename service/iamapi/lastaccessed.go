@@ -22,11 +22,12 @@ const generateAccessed = "GenerateServiceLastAccessedDetails"
 func lastAccessedOps() []*service.Row {
 	return []*service.Row{
 		iamOp(generateAccessed, service.Op[wire.GenerateServiceLastAccessedDetailsRequest, wire.GenerateServiceLastAccessedDetailsResponse]{
-			Resource: func(r *service.Request, in *wire.GenerateServiceLastAccessedDetailsRequest) (arn, shown string) {
+			On: func(r *service.Request, in *wire.GenerateServiceLastAccessedDetailsRequest) service.Resource {
+				res := service.Resource{ARN: in.Arn}
 				if d, err := detailOf(r, in.Arn); err == nil {
-					r.Target = service.Target{Tags: d.tags()}
+					res.Tags = d.tags()
 				}
-				return in.Arn, in.Arn
+				return res
 			},
 			Params: func(in *wire.GenerateServiceLastAccessedDetailsRequest, p *audit.Params) {
 				p.String("arn", in.Arn)

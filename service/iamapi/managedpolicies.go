@@ -18,9 +18,9 @@ func policyOps() []*service.Row {
 	return []*service.Row{
 		iamOp("CreatePolicy", service.Op[wire.CreatePolicyRequest, wire.CreatePolicyResponse]{
 			Traits: service.Traits{Once: true, Makes: true}, Check: func(in *wire.CreatePolicyRequest) error { return resourceTags.check(in.Tags) },
-			Resource: func(r *service.Request, in *wire.CreatePolicyRequest) (arn, shown string) {
+			On: func(r *service.Request, in *wire.CreatePolicyRequest) service.Resource {
 				p := fsm.ManagedPolicy{Account: r.Principal.Account, Path: pathOr(in.Path), Name: in.PolicyName}
-				return p.ARN(), "policy " + in.PolicyName
+				return service.Resource{ARN: p.ARN(), Shown: "policy " + in.PolicyName}
 			},
 			Also:       func(in *wire.CreatePolicyRequest) []string { return tagAction("iam:TagPolicy", in.Tags) },
 			Conditions: func(in *wire.CreatePolicyRequest, key string) []string { return tagCondition(in.Tags, key) },
@@ -34,12 +34,12 @@ func policyOps() []*service.Row {
 			Write: createPolicy, Repeat: repeatPolicy,
 		}),
 		iamOp("GetPolicy", service.Op[wire.GetPolicyRequest, wire.GetPolicyResponse]{
-			Resource: onPolicy(func(in *wire.GetPolicyRequest) string { return in.PolicyArn }),
-			Params:   named("policyArn", func(in *wire.GetPolicyRequest) string { return in.PolicyArn }),
-			Read:     getPolicy,
+			On:     onPolicy(func(in *wire.GetPolicyRequest) string { return in.PolicyArn }),
+			Params: named("policyArn", func(in *wire.GetPolicyRequest) string { return in.PolicyArn }),
+			Read:   getPolicy,
 		}),
 		iamOp("DeletePolicy", service.Op[wire.DeletePolicyRequest, service.None]{
-			Traits: service.Traits{Once: true}, Resource: onPolicy(func(in *wire.DeletePolicyRequest) string { return in.PolicyArn }),
+			Traits: service.Traits{Once: true}, On: onPolicy(func(in *wire.DeletePolicyRequest) string { return in.PolicyArn }),
 			Params: named("policyArn", func(in *wire.DeletePolicyRequest) string { return in.PolicyArn }),
 			Write: func(_ context.Context, r *service.Request, in *wire.DeletePolicyRequest) (fsm.Args, *service.None, error) {
 				p, err := ownPolicy(r, in.PolicyArn)
@@ -51,7 +51,7 @@ func policyOps() []*service.Row {
 		}),
 		iamOp("TagPolicy", service.Op[wire.TagPolicyRequest, service.None]{
 			Check:      func(in *wire.TagPolicyRequest) error { return resourceTags.checkAdded(in.Tags) },
-			Resource:   onPolicy(func(in *wire.TagPolicyRequest) string { return in.PolicyArn }),
+			On:         onPolicy(func(in *wire.TagPolicyRequest) string { return in.PolicyArn }),
 			Conditions: func(in *wire.TagPolicyRequest, key string) []string { return tagCondition(in.Tags, key) },
 			Params: func(in *wire.TagPolicyRequest, p *audit.Params) {
 				p.String("policyArn", in.PolicyArn)
@@ -62,7 +62,7 @@ func policyOps() []*service.Row {
 			},
 		}),
 		iamOp("UntagPolicy", service.Op[wire.UntagPolicyRequest, service.None]{
-			Resource:   onPolicy(func(in *wire.UntagPolicyRequest) string { return in.PolicyArn }),
+			On:         onPolicy(func(in *wire.UntagPolicyRequest) string { return in.PolicyArn }),
 			Conditions: func(in *wire.UntagPolicyRequest, key string) []string { return untagCondition(in.TagKeys, key) },
 			Params: func(in *wire.UntagPolicyRequest, p *audit.Params) {
 				p.String("policyArn", in.PolicyArn)
@@ -73,7 +73,7 @@ func policyOps() []*service.Row {
 			},
 		}),
 		iamOp("ListPolicyTags", service.Op[wire.ListPolicyTagsRequest, wire.ListPolicyTagsResponse]{
-			Resource: onPolicy(func(in *wire.ListPolicyTagsRequest) string { return in.PolicyArn }),
+			On: onPolicy(func(in *wire.ListPolicyTagsRequest) string { return in.PolicyArn }),
 			Params: func(in *wire.ListPolicyTagsRequest, p *audit.Params) {
 				p.String("policyArn", in.PolicyArn)
 				pager{marker: in.Marker, maxItems: in.MaxItems}.record(p)
@@ -85,15 +85,12 @@ func policyOps() []*service.Row {
 
 // onPolicy is the resource of calls on one managed policy, which need not exist.
 func onPolicy[In any](arn func(*In) string) resource[In] {
-	return func(r *service.Request, in *In) (string, string) {
-		named := arn(in)
-		r.Target = service.Target{}
-		if p, err := managedPolicy(r, named); err == nil {
-			r.Target.Tags = p.Tags
-		} else {
-			r.NotThere()
+	return func(r *service.Request, in *In) service.Resource {
+		res := service.Resource{ARN: arn(in), Shown: "policy " + arn(in), Missing: true}
+		if p, err := managedPolicy(r, res.ARN); err == nil {
+			res.Tags, res.Missing = p.Tags, false
 		}
-		return named, "policy " + named
+		return res
 	}
 }
 

@@ -23,9 +23,8 @@ func openIDOps() []*service.Row {
 	return []*service.Row{
 		iamOp("CreateOpenIDConnectProvider", service.Op[wire.CreateOpenIDConnectProviderRequest, wire.CreateOpenIDConnectProviderResponse]{
 			Traits: service.Traits{Once: true, Makes: true}, Check: checkNewProvider,
-			Resource: func(r *service.Request, in *wire.CreateOpenIDConnectProviderRequest) (arn, shown string) {
-				arn = newProvider(r, in).ARN()
-				return arn, arn
+			On: func(r *service.Request, in *wire.CreateOpenIDConnectProviderRequest) service.Resource {
+				return service.Resource{ARN: newProvider(r, in).ARN()}
 			},
 			Also: func(in *wire.CreateOpenIDConnectProviderRequest) []string {
 				return tagAction("iam:TagOpenIDConnectProvider", in.Tags)
@@ -133,14 +132,12 @@ func opByARN[In, Out any](
 			others(in, p)
 		}
 	}
-	o.Resource = func(r *service.Request, in *In) (string, string) {
-		r.Target = service.Target{}
-		if tags, err := tagsOf(r, arn(in)); err == nil {
-			r.Target.Tags = tags
-		} else {
-			r.NotThere()
+	o.On = func(r *service.Request, in *In) service.Resource {
+		tags, err := tagsOf(r, arn(in))
+		if err != nil {
+			return service.Resource{ARN: arn(in), Missing: true}
 		}
-		return arn(in), arn(in)
+		return service.Resource{ARN: arn(in), Tags: tags}
 	}
 	return iamOp(name, o)
 }

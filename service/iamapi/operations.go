@@ -18,44 +18,41 @@ func iamOp[In, Out any](name string, o service.Op[In, Out]) *service.Row {
 	return o.Row()
 }
 
-// A resource function resolves the target of a call: its ARN, and its name in access denied
-// messages.
-type resource[In any] func(*service.Request, *In) (arn, shown string)
+// A resource function resolves the target of a call.
+type resource[In any] func(*service.Request, *In) service.Resource
 
 // nouns maps identity kinds to their names in ARNs and messages.
 var nouns = map[fsm.IdentityKind]string{fsm.KindUser: "user", fsm.KindGroup: "group", fsm.KindRole: "role"}
 
 // on is the resource of calls on one user, group or role, which need not exist.
 func on[In any](kind fsm.IdentityKind, name func(*In) string) resource[In] {
-	return func(r *service.Request, in *In) (arn, shown string) { return onNamed(r, kind, name(in)) }
+	return func(r *service.Request, in *In) service.Resource { return onNamed(r, kind, name(in)) }
 }
 
-func onNamed(r *service.Request, kind fsm.IdentityKind, name string) (arn, shown string) {
-	shown = nouns[kind] + " " + name
-	i, ok := r.View.IdentityNamed(r.Principal.Account, kind, name)
-	if !ok {
-		r.NotThere()
-		return newARN(r, kind, "/", name), shown
+func onNamed(r *service.Request, kind fsm.IdentityKind, name string) service.Resource {
+	var res service.Resource
+	if i, ok := r.View.IdentityNamed(r.Principal.Account, kind, name); ok {
+		res = r.IdentityResource(i)
+	} else {
+		res = service.Resource{ARN: newARN(r, kind, "/", name), Missing: true}
 	}
-	r.SetTarget(i)
-	return i.ARN(), shown
+	res.Shown = nouns[kind] + " " + name
+	return res
 }
 
 // onNew resolves the resource of a call that creates a user, group or role, that is, an operation
 // with the Makes trait.
 func onNew[In any](kind fsm.IdentityKind, named func(*In) (path *string, name string)) resource[In] {
-	return func(r *service.Request, in *In) (arn, shown string) {
+	return func(r *service.Request, in *In) service.Resource {
 		path, name := named(in)
-		arn = newARN(r, kind, pathOr(path), name)
-		return arn, arn
+		return service.Resource{ARN: newARN(r, kind, pathOr(path), name)}
 	}
 }
 
 // onAll is the resource of a call that lists a kind: "user", "group", "role", "mfa".
 func onAll[In any](kind string, prefix func(*In) *string) resource[In] {
-	return func(r *service.Request, in *In) (arn, shown string) {
-		arn = "arn:" + kms.Partition + ":iam::" + r.Principal.Account + ":" + kind + pathOr(prefix(in))
-		return arn, arn
+	return func(r *service.Request, in *In) service.Resource {
+		return service.Resource{ARN: "arn:" + kms.Partition + ":iam::" + r.Principal.Account + ":" + kind + pathOr(prefix(in))}
 	}
 }
 

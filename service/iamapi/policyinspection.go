@@ -26,12 +26,12 @@ func outlineOps() []*service.Row {
 			},
 		}),
 		iamOp("GetContextKeysForPrincipalPolicy", service.Op[wire.GetContextKeysForPrincipalPolicyRequest, wire.GetContextKeysForPrincipalPolicyResponse]{
-			Resource: onPrincipal(func(in *wire.GetContextKeysForPrincipalPolicyRequest) string { return in.PolicySourceArn }),
-			Params:   named("policySourceArn", func(in *wire.GetContextKeysForPrincipalPolicyRequest) string { return in.PolicySourceArn }),
-			Read:     getContextKeysForPrincipalPolicy,
+			On:     onPrincipal(func(in *wire.GetContextKeysForPrincipalPolicyRequest) string { return in.PolicySourceArn }),
+			Params: named("policySourceArn", func(in *wire.GetContextKeysForPrincipalPolicyRequest) string { return in.PolicySourceArn }),
+			Read:   getContextKeysForPrincipalPolicy,
 		}),
 		iamOp("ListPoliciesGrantingServiceAccess", service.Op[wire.ListPoliciesGrantingServiceAccessRequest, wire.ListPoliciesGrantingServiceAccessResponse]{
-			Resource: onPrincipal(func(in *wire.ListPoliciesGrantingServiceAccessRequest) string { return in.Arn }),
+			On: onPrincipal(func(in *wire.ListPoliciesGrantingServiceAccessRequest) string { return in.Arn }),
 			Params: func(in *wire.ListPoliciesGrantingServiceAccessRequest, p *audit.Params) {
 				p.String("arn", in.Arn)
 				p.Strings("serviceNamespaces", in.ServiceNamespaces)
@@ -44,12 +44,11 @@ func outlineOps() []*service.Row {
 
 // onPrincipal is the resource of calls that name a user, group or role by its ARN.
 func onPrincipal[In any](arn func(*In) string) resource[In] {
-	return func(r *service.Request, in *In) (string, string) {
-		named := arn(in)
-		if i, ok := r.SameAccount(named); ok {
-			r.SetTarget(i)
+	return func(r *service.Request, in *In) service.Resource {
+		if i, ok := r.SameAccount(arn(in)); ok {
+			return r.IdentityResource(i)
 		}
-		return named, named
+		return service.Resource{ARN: arn(in)}
 	}
 }
 

@@ -18,9 +18,10 @@ import (
 func policyListOps() []*service.Row {
 	return []*service.Row{
 		iamOp("ListPolicies", service.Op[wire.ListPoliciesRequest, wire.ListPoliciesResponse]{
-			Resource: func(r *service.Request, in *wire.ListPoliciesRequest) (arn, shown string) {
+			On: func(r *service.Request, in *wire.ListPoliciesRequest) service.Resource {
 				path := pathOr(in.PathPrefix)
-				return "arn:" + kms.Partition + ":iam::" + r.Principal.Account + ":policy" + path, "policy path " + path
+				arn := "arn:" + kms.Partition + ":iam::" + r.Principal.Account + ":policy" + path
+				return service.Resource{ARN: arn, Shown: "policy path " + path}
 			},
 			Params: func(in *wire.ListPoliciesRequest, p *audit.Params) {
 				p.OptString("scope", nonEmpty(in.Scope))
@@ -32,7 +33,7 @@ func policyListOps() []*service.Row {
 			Read: listPolicies,
 		}),
 		iamOp("ListEntitiesForPolicy", service.Op[wire.ListEntitiesForPolicyRequest, wire.ListEntitiesForPolicyResponse]{
-			Resource: onPolicy(func(in *wire.ListEntitiesForPolicyRequest) string { return in.PolicyArn }),
+			On: onPolicy(func(in *wire.ListEntitiesForPolicyRequest) string { return in.PolicyArn }),
 			Params: func(in *wire.ListEntitiesForPolicyRequest, p *audit.Params) {
 				p.String("policyArn", in.PolicyArn)
 				p.OptString("entityFilter", nonEmpty(in.EntityFilter))

@@ -17,20 +17,20 @@ func roleOps() []*service.Row {
 	return []*service.Row{
 		iamOp("CreateRole", service.Op[wire.CreateRoleRequest, wire.CreateRoleResponse]{
 			Traits: service.Traits{Once: true, Makes: true}, Check: func(in *wire.CreateRoleRequest) error { return checkTags(in.Tags) },
-			Resource: onNew(fsm.KindRole, func(in *wire.CreateRoleRequest) (*string, string) { return in.Path, in.RoleName }),
-			Also:     func(in *wire.CreateRoleRequest) []string { return tagAction("iam:TagRole", in.Tags) },
+			On:   onNew(fsm.KindRole, func(in *wire.CreateRoleRequest) (*string, string) { return in.Path, in.RoleName }),
+			Also: func(in *wire.CreateRoleRequest) []string { return tagAction("iam:TagRole", in.Tags) },
 			Conditions: func(in *wire.CreateRoleRequest, key string) []string {
 				return append(tagCondition(in.Tags, key), boundaryCondition(in.PermissionsBoundary, key)...)
 			},
 			Params: createRoleParams, Write: createRole, Repeat: repeatRole,
 		}),
 		iamOp("GetRole", service.Op[wire.GetRoleRequest, wire.GetRoleResponse]{
-			Resource: on(fsm.KindRole, func(in *wire.GetRoleRequest) string { return in.RoleName }),
-			Params:   named("roleName", func(in *wire.GetRoleRequest) string { return in.RoleName }),
-			Read:     getRole,
+			On:     on(fsm.KindRole, func(in *wire.GetRoleRequest) string { return in.RoleName }),
+			Params: named("roleName", func(in *wire.GetRoleRequest) string { return in.RoleName }),
+			Read:   getRole,
 		}),
 		iamOp("UpdateRole", service.Op[wire.UpdateRoleRequest, wire.UpdateRoleResponse]{
-			Resource: on(fsm.KindRole, func(in *wire.UpdateRoleRequest) string { return in.RoleName }),
+			On: on(fsm.KindRole, func(in *wire.UpdateRoleRequest) string { return in.RoleName }),
 			Params: func(in *wire.UpdateRoleRequest, p *audit.Params) {
 				p.String("roleName", in.RoleName)
 				p.OptString("description", in.Description)
@@ -39,7 +39,7 @@ func roleOps() []*service.Row {
 			Write: updateRole,
 		}),
 		iamOp("UpdateRoleDescription", service.Op[wire.UpdateRoleDescriptionRequest, wire.UpdateRoleDescriptionResponse]{
-			Resource: on(fsm.KindRole, func(in *wire.UpdateRoleDescriptionRequest) string { return in.RoleName }),
+			On: on(fsm.KindRole, func(in *wire.UpdateRoleDescriptionRequest) string { return in.RoleName }),
 			Params: func(in *wire.UpdateRoleDescriptionRequest, p *audit.Params) {
 				p.String("roleName", in.RoleName)
 				p.String("description", in.Description)
@@ -47,7 +47,7 @@ func roleOps() []*service.Row {
 			Write: updateRoleDescription,
 		}),
 		iamOp("UpdateAssumeRolePolicy", service.Op[wire.UpdateAssumeRolePolicyRequest, service.None]{
-			Resource: on(fsm.KindRole, func(in *wire.UpdateAssumeRolePolicyRequest) string { return in.RoleName }),
+			On: on(fsm.KindRole, func(in *wire.UpdateAssumeRolePolicyRequest) string { return in.RoleName }),
 			Params: func(in *wire.UpdateAssumeRolePolicyRequest, p *audit.Params) {
 				p.String("roleName", in.RoleName)
 				p.String("policyDocument", in.PolicyDocument)
@@ -55,14 +55,14 @@ func roleOps() []*service.Row {
 			Write: updateAssumeRolePolicy,
 		}),
 		iamOp("DeleteRole", service.Op[wire.DeleteRoleRequest, service.None]{
-			Traits: service.Traits{Once: true}, Resource: on(fsm.KindRole, func(in *wire.DeleteRoleRequest) string { return in.RoleName }),
+			Traits: service.Traits{Once: true}, On: on(fsm.KindRole, func(in *wire.DeleteRoleRequest) string { return in.RoleName }),
 			Params: named("roleName", func(in *wire.DeleteRoleRequest) string { return in.RoleName }),
 			Write: func(_ context.Context, r *service.Request, in *wire.DeleteRoleRequest) (fsm.Args, *service.None, error) {
 				return remove(r, fsm.KindRole, in.RoleName)
 			},
 		}),
 		iamOp("ListRoles", service.Op[wire.ListRolesRequest, wire.ListRolesResponse]{
-			Resource: onAll("role", func(in *wire.ListRolesRequest) *string { return in.PathPrefix }),
+			On: onAll("role", func(in *wire.ListRolesRequest) *string { return in.PathPrefix }),
 			Params: func(in *wire.ListRolesRequest, p *audit.Params) {
 				p.OptString("pathPrefix", in.PathPrefix)
 				pager{marker: in.Marker, maxItems: in.MaxItems}.record(p)
@@ -71,7 +71,7 @@ func roleOps() []*service.Row {
 		}),
 		iamOp("TagRole", service.Op[wire.TagRoleRequest, service.None]{
 			Check:      func(in *wire.TagRoleRequest) error { return identityTags.checkAdded(in.Tags) },
-			Resource:   on(fsm.KindRole, func(in *wire.TagRoleRequest) string { return in.RoleName }),
+			On:         on(fsm.KindRole, func(in *wire.TagRoleRequest) string { return in.RoleName }),
 			Conditions: func(in *wire.TagRoleRequest, key string) []string { return tagCondition(in.Tags, key) },
 			Params: func(in *wire.TagRoleRequest, p *audit.Params) {
 				p.String("roleName", in.RoleName)
@@ -82,7 +82,7 @@ func roleOps() []*service.Row {
 			},
 		}),
 		iamOp("UntagRole", service.Op[wire.UntagRoleRequest, service.None]{
-			Resource:   on(fsm.KindRole, func(in *wire.UntagRoleRequest) string { return in.RoleName }),
+			On:         on(fsm.KindRole, func(in *wire.UntagRoleRequest) string { return in.RoleName }),
 			Conditions: func(in *wire.UntagRoleRequest, key string) []string { return untagCondition(in.TagKeys, key) },
 			Params: func(in *wire.UntagRoleRequest, p *audit.Params) {
 				p.String("roleName", in.RoleName)
@@ -93,7 +93,7 @@ func roleOps() []*service.Row {
 			},
 		}),
 		iamOp("ListRoleTags", service.Op[wire.ListRoleTagsRequest, wire.ListRoleTagsResponse]{
-			Resource: on(fsm.KindRole, func(in *wire.ListRoleTagsRequest) string { return in.RoleName }),
+			On: on(fsm.KindRole, func(in *wire.ListRoleTagsRequest) string { return in.RoleName }),
 			Params: func(in *wire.ListRoleTagsRequest, p *audit.Params) {
 				p.String("roleName", in.RoleName)
 				pager{marker: in.Marker, maxItems: in.MaxItems}.record(p)
@@ -101,7 +101,7 @@ func roleOps() []*service.Row {
 			Read: listRoleTags,
 		}),
 		iamOp("PutRolePermissionsBoundary", service.Op[wire.PutRolePermissionsBoundaryRequest, service.None]{
-			Resource: on(fsm.KindRole, func(in *wire.PutRolePermissionsBoundaryRequest) string { return in.RoleName }),
+			On: on(fsm.KindRole, func(in *wire.PutRolePermissionsBoundaryRequest) string { return in.RoleName }),
 			Conditions: func(in *wire.PutRolePermissionsBoundaryRequest, key string) []string {
 				return boundaryCondition(&in.PermissionsBoundary, key)
 			},
@@ -114,9 +114,9 @@ func roleOps() []*service.Row {
 			},
 		}),
 		iamOp("DeleteRolePermissionsBoundary", service.Op[wire.DeleteRolePermissionsBoundaryRequest, service.None]{
-			Traits:   service.Traits{Once: true, Bounded: true},
-			Resource: on(fsm.KindRole, func(in *wire.DeleteRolePermissionsBoundaryRequest) string { return in.RoleName }),
-			Params:   named("roleName", func(in *wire.DeleteRolePermissionsBoundaryRequest) string { return in.RoleName }),
+			Traits: service.Traits{Once: true, Bounded: true},
+			On:     on(fsm.KindRole, func(in *wire.DeleteRolePermissionsBoundaryRequest) string { return in.RoleName }),
+			Params: named("roleName", func(in *wire.DeleteRolePermissionsBoundaryRequest) string { return in.RoleName }),
 			Write: func(_ context.Context, r *service.Request, in *wire.DeleteRolePermissionsBoundaryRequest) (fsm.Args, *service.None, error) {
 				return deleteBoundary(r, fsm.KindRole, in.RoleName)
 			},

@@ -21,9 +21,8 @@ func samlProviderOps() []*service.Row {
 			Check: func(in *wire.CreateSAMLProviderRequest) error {
 				return cmp.Or(resourceTags.check(in.Tags), checkUnencrypted(in.AssertionEncryptionMode, in.AddPrivateKey != nil))
 			},
-			Resource: func(r *service.Request, in *wire.CreateSAMLProviderRequest) (arn, shown string) {
-				arn = (&fsm.SAMLProvider{Account: r.Principal.Account, Name: in.Name}).ARN()
-				return arn, arn
+			On: func(r *service.Request, in *wire.CreateSAMLProviderRequest) service.Resource {
+				return service.Resource{ARN: (&fsm.SAMLProvider{Account: r.Principal.Account, Name: in.Name}).ARN()}
 			},
 			Also:       func(in *wire.CreateSAMLProviderRequest) []string { return tagAction("iam:TagSAMLProvider", in.Tags) },
 			Conditions: func(in *wire.CreateSAMLProviderRequest, key string) []string { return tagCondition(in.Tags, key) },

@@ -22,7 +22,7 @@ import (
 func simulateOps() []*service.Row {
 	return []*service.Row{
 		iamOp("SimulatePrincipalPolicy", service.Op[wire.SimulatePrincipalPolicyRequest, wire.SimulatePrincipalPolicyResponse]{
-			Resource: onPrincipal(func(in *wire.SimulatePrincipalPolicyRequest) string { return in.PolicySourceArn }),
+			On: onPrincipal(func(in *wire.SimulatePrincipalPolicyRequest) string { return in.PolicySourceArn }),
 			Params: func(in *wire.SimulatePrincipalPolicyRequest, p *audit.Params) {
 				p.String("policySourceArn", in.PolicySourceArn)
 				recordSimulation(p, in.ActionNames, in.ResourceArns, pager{marker: in.Marker, maxItems: in.MaxItems})

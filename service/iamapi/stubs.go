@@ -24,13 +24,13 @@ func stubOps() []*service.Row {
 		emptyUserList("ListServiceSpecificCredentials", func(in *wire.ListServiceSpecificCredentialsRequest) *string { return in.UserName },
 			wire.ListServiceSpecificCredentialsResponse{IsTruncated: new(false)}),
 		iamOp("ListVirtualMFADevices", service.Op[wire.ListVirtualMFADevicesRequest, wire.ListVirtualMFADevicesResponse]{
-			Resource: onAll("mfa", func(*wire.ListVirtualMFADevicesRequest) *string { return nil }),
+			On: onAll("mfa", func(*wire.ListVirtualMFADevicesRequest) *string { return nil }),
 			Read: func(context.Context, *service.Request, *wire.ListVirtualMFADevicesRequest) (*wire.ListVirtualMFADevicesResponse, error) {
 				return &wire.ListVirtualMFADevicesResponse{IsTruncated: new(false)}, nil
 			},
 		}),
 		iamOp("GetMFADevice", service.Op[wire.GetMFADeviceRequest, wire.GetMFADeviceResponse]{
-			Resource: onUserOrCaller(func(in *wire.GetMFADeviceRequest) *string { return in.UserName }),
+			On: onUserOrCaller(func(in *wire.GetMFADeviceRequest) *string { return in.UserName }),
 			Params: func(in *wire.GetMFADeviceRequest, p *audit.Params) {
 				p.String("serialNumber", in.SerialNumber)
 				p.OptString("userName", in.UserName)
@@ -51,10 +51,9 @@ func stubOps() []*service.Row {
 			},
 		}),
 		iamOp("GetServerCertificate", service.Op[wire.GetServerCertificateRequest, wire.GetServerCertificateResponse]{
-			Resource: func(r *service.Request, in *wire.GetServerCertificateRequest) (arn, shown string) {
-				r.NotThere()
-				arn = "arn:" + kms.Partition + ":iam::" + r.Principal.Account + ":server-certificate/" + in.ServerCertificateName
-				return arn, arn
+			On: func(r *service.Request, in *wire.GetServerCertificateRequest) service.Resource {
+				arn := "arn:" + kms.Partition + ":iam::" + r.Principal.Account + ":server-certificate/" + in.ServerCertificateName
+				return service.Resource{ARN: arn, Missing: true}
 			},
 			Params: named("serverCertificateName", func(in *wire.GetServerCertificateRequest) string { return in.ServerCertificateName }),
 			Read: noSuchEntityHandler[wire.GetServerCertificateRequest, wire.GetServerCertificateResponse](func(in *wire.GetServerCertificateRequest) string {
@@ -69,15 +68,15 @@ func stubOps() []*service.Row {
 				}),
 		}),
 		iamOp("GetLoginProfile", service.Op[wire.GetLoginProfileRequest, wire.GetLoginProfileResponse]{
-			Resource: onUserOrCaller(func(in *wire.GetLoginProfileRequest) *string { return in.UserName }),
-			Params:   func(in *wire.GetLoginProfileRequest, p *audit.Params) { p.OptString("userName", in.UserName) },
+			On:     onUserOrCaller(func(in *wire.GetLoginProfileRequest) *string { return in.UserName }),
+			Params: func(in *wire.GetLoginProfileRequest, p *audit.Params) { p.OptString("userName", in.UserName) },
 			Read: func(_ context.Context, r *service.Request, in *wire.GetLoginProfileRequest) (*wire.GetLoginProfileResponse, error) {
 				return nil, noLoginProfile(r, in.UserName)
 			},
 		}),
 		iamOp("DeleteLoginProfile", service.Op[wire.DeleteLoginProfileRequest, service.None]{
-			Resource: onUserOrCaller(func(in *wire.DeleteLoginProfileRequest) *string { return in.UserName }),
-			Params:   func(in *wire.DeleteLoginProfileRequest, p *audit.Params) { p.OptString("userName", in.UserName) },
+			On:     onUserOrCaller(func(in *wire.DeleteLoginProfileRequest) *string { return in.UserName }),
+			Params: func(in *wire.DeleteLoginProfileRequest, p *audit.Params) { p.OptString("userName", in.UserName) },
 			Write: func(_ context.Context, r *service.Request, in *wire.DeleteLoginProfileRequest) (fsm.Args, *service.None, error) {
 				return nil, nil, noLoginProfile(r, in.UserName)
 			},
@@ -88,8 +87,8 @@ func stubOps() []*service.Row {
 // emptyUserList describes an operation that lists a kind of resource that no user has.
 func emptyUserList[In, Out any](name string, user func(*In) *string, none Out) *service.Row {
 	return iamOp(name, service.Op[In, Out]{
-		Resource: onUserOrCaller(user),
-		Params:   func(in *In, p *audit.Params) { p.OptString("userName", user(in)) },
+		On:     onUserOrCaller(user),
+		Params: func(in *In, p *audit.Params) { p.OptString("userName", user(in)) },
 		Read: func(_ context.Context, r *service.Request, in *In) (*Out, error) {
 			if _, err := userOrCaller(r, user(in)); err != nil {
 				return nil, err
@@ -103,9 +102,8 @@ func emptyUserList[In, Out any](name string, user func(*In) *string, none Out) *
 // never exists.
 func missingResourceOp[In, Out any](name, param string, arn, message func(*In) string) *service.Row {
 	return iamOp(name, service.Op[In, Out]{
-		Resource: func(r *service.Request, in *In) (string, string) {
-			r.NotThere()
-			return arn(in), arn(in)
+		On: func(r *service.Request, in *In) service.Resource {
+			return service.Resource{ARN: arn(in), Missing: true}
 		},
 		Params: named(param, arn),
 		Read:   noSuchEntityHandler[In, Out](message),

@@ -101,17 +101,7 @@ func recordTags(p *audit.Params, tags []wire.Tag) {
 
 // tagCondition resolves the condition keys of calls with tags.
 func tagCondition(tags []wire.Tag, key string) []string {
-	if key == "aws:tagkeys" {
-		keys := make([]string, len(tags))
-		for i, t := range tags {
-			keys[i] = t.Key
-		}
-		return keys
-	}
-	if name, ok := strings.CutPrefix(key, "aws:requesttag/"); ok {
-		return service.Spelled(tags, name, func(t *wire.Tag) (string, string) { return t.Key, t.Value })
-	}
-	return nil
+	return service.RequestTags(tags, key, func(t *wire.Tag) (string, string) { return t.Key, t.Value })
 }
 
 // untagCondition is tagCondition for calls that remove tags.

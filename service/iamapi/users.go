@@ -14,20 +14,20 @@ func userOps() []*service.Row {
 	return []*service.Row{
 		iamOp("CreateUser", service.Op[wire.CreateUserRequest, wire.CreateUserResponse]{
 			Traits: service.Traits{Once: true, Makes: true}, Check: func(in *wire.CreateUserRequest) error { return checkTags(in.Tags) },
-			Resource: onNew(fsm.KindUser, func(in *wire.CreateUserRequest) (*string, string) { return in.Path, in.UserName }),
-			Also:     func(in *wire.CreateUserRequest) []string { return tagAction("iam:TagUser", in.Tags) },
+			On:   onNew(fsm.KindUser, func(in *wire.CreateUserRequest) (*string, string) { return in.Path, in.UserName }),
+			Also: func(in *wire.CreateUserRequest) []string { return tagAction("iam:TagUser", in.Tags) },
 			Conditions: func(in *wire.CreateUserRequest, key string) []string {
 				return append(tagCondition(in.Tags, key), boundaryCondition(in.PermissionsBoundary, key)...)
 			},
 			Params: createUserParams, Write: createUser, Repeat: repeatUser,
 		}),
 		iamOp("GetUser", service.Op[wire.GetUserRequest, wire.GetUserResponse]{
-			Resource: onUserOrCaller(func(in *wire.GetUserRequest) *string { return in.UserName }),
-			Params:   func(in *wire.GetUserRequest, p *audit.Params) { p.OptString("userName", in.UserName) },
-			Read:     getUser,
+			On:     onUserOrCaller(func(in *wire.GetUserRequest) *string { return in.UserName }),
+			Params: func(in *wire.GetUserRequest, p *audit.Params) { p.OptString("userName", in.UserName) },
+			Read:   getUser,
 		}),
 		iamOp("UpdateUser", service.Op[wire.UpdateUserRequest, service.None]{
-			Traits: service.Traits{Once: true}, Resource: on(fsm.KindUser, func(in *wire.UpdateUserRequest) string { return in.UserName }),
+			Traits: service.Traits{Once: true}, On: on(fsm.KindUser, func(in *wire.UpdateUserRequest) string { return in.UserName }),
 			Params: func(in *wire.UpdateUserRequest, p *audit.Params) {
 				p.String("userName", in.UserName)
 				p.OptString("newPath", in.NewPath)
@@ -38,14 +38,14 @@ func userOps() []*service.Row {
 			},
 		}),
 		iamOp("DeleteUser", service.Op[wire.DeleteUserRequest, service.None]{
-			Traits: service.Traits{Once: true}, Resource: on(fsm.KindUser, func(in *wire.DeleteUserRequest) string { return in.UserName }),
+			Traits: service.Traits{Once: true}, On: on(fsm.KindUser, func(in *wire.DeleteUserRequest) string { return in.UserName }),
 			Params: named("userName", func(in *wire.DeleteUserRequest) string { return in.UserName }),
 			Write: func(_ context.Context, r *service.Request, in *wire.DeleteUserRequest) (fsm.Args, *service.None, error) {
 				return remove(r, fsm.KindUser, in.UserName)
 			},
 		}),
 		iamOp("ListUsers", service.Op[wire.ListUsersRequest, wire.ListUsersResponse]{
-			Resource: onAll("user", func(in *wire.ListUsersRequest) *string { return in.PathPrefix }),
+			On: onAll("user", func(in *wire.ListUsersRequest) *string { return in.PathPrefix }),
 			Params: func(in *wire.ListUsersRequest, p *audit.Params) {
 				p.OptString("pathPrefix", in.PathPrefix)
 				pager{marker: in.Marker, maxItems: in.MaxItems}.record(p)
@@ -54,7 +54,7 @@ func userOps() []*service.Row {
 		}),
 		iamOp("TagUser", service.Op[wire.TagUserRequest, service.None]{
 			Check:      func(in *wire.TagUserRequest) error { return identityTags.checkAdded(in.Tags) },
-			Resource:   on(fsm.KindUser, func(in *wire.TagUserRequest) string { return in.UserName }),
+			On:         on(fsm.KindUser, func(in *wire.TagUserRequest) string { return in.UserName }),
 			Conditions: func(in *wire.TagUserRequest, key string) []string { return tagCondition(in.Tags, key) },
 			Params: func(in *wire.TagUserRequest, p *audit.Params) {
 				p.String("userName", in.UserName)
@@ -65,7 +65,7 @@ func userOps() []*service.Row {
 			},
 		}),
 		iamOp("UntagUser", service.Op[wire.UntagUserRequest, service.None]{
-			Resource:   on(fsm.KindUser, func(in *wire.UntagUserRequest) string { return in.UserName }),
+			On:         on(fsm.KindUser, func(in *wire.UntagUserRequest) string { return in.UserName }),
 			Conditions: func(in *wire.UntagUserRequest, key string) []string { return untagCondition(in.TagKeys, key) },
 			Params: func(in *wire.UntagUserRequest, p *audit.Params) {
 				p.String("userName", in.UserName)
@@ -76,7 +76,7 @@ func userOps() []*service.Row {
 			},
 		}),
 		iamOp("ListUserTags", service.Op[wire.ListUserTagsRequest, wire.ListUserTagsResponse]{
-			Resource: on(fsm.KindUser, func(in *wire.ListUserTagsRequest) string { return in.UserName }),
+			On: on(fsm.KindUser, func(in *wire.ListUserTagsRequest) string { return in.UserName }),
 			Params: func(in *wire.ListUserTagsRequest, p *audit.Params) {
 				p.String("userName", in.UserName)
 				pager{marker: in.Marker, maxItems: in.MaxItems}.record(p)
@@ -84,7 +84,7 @@ func userOps() []*service.Row {
 			Read: listUserTags,
 		}),
 		iamOp("PutUserPermissionsBoundary", service.Op[wire.PutUserPermissionsBoundaryRequest, service.None]{
-			Resource: on(fsm.KindUser, func(in *wire.PutUserPermissionsBoundaryRequest) string { return in.UserName }),
+			On: on(fsm.KindUser, func(in *wire.PutUserPermissionsBoundaryRequest) string { return in.UserName }),
 			Conditions: func(in *wire.PutUserPermissionsBoundaryRequest, key string) []string {
 				return boundaryCondition(&in.PermissionsBoundary, key)
 			},
@@ -97,9 +97,9 @@ func userOps() []*service.Row {
 			},
 		}),
 		iamOp("DeleteUserPermissionsBoundary", service.Op[wire.DeleteUserPermissionsBoundaryRequest, service.None]{
-			Traits:   service.Traits{Once: true, Bounded: true},
-			Resource: on(fsm.KindUser, func(in *wire.DeleteUserPermissionsBoundaryRequest) string { return in.UserName }),
-			Params:   named("userName", func(in *wire.DeleteUserPermissionsBoundaryRequest) string { return in.UserName }),
+			Traits: service.Traits{Once: true, Bounded: true},
+			On:     on(fsm.KindUser, func(in *wire.DeleteUserPermissionsBoundaryRequest) string { return in.UserName }),
+			Params: named("userName", func(in *wire.DeleteUserPermissionsBoundaryRequest) string { return in.UserName }),
 			Write: func(_ context.Context, r *service.Request, in *wire.DeleteUserPermissionsBoundaryRequest) (fsm.Args, *service.None, error) {
 				return deleteBoundary(r, fsm.KindUser, in.UserName)
 			},
@@ -203,14 +203,14 @@ func fullUser(i *fsm.Identity) *wire.User {
 
 // onUserOrCaller is the resource of calls on a user that is the caller by default.
 func onUserOrCaller[In any](name func(*In) *string) resource[In] {
-	return func(r *service.Request, in *In) (arn, shown string) {
+	return func(r *service.Request, in *In) service.Resource {
 		switch sent := name(in); {
 		case sent != nil:
 			return onNamed(r, fsm.KindUser, *sent)
 		case r.Principal.Type == kms.PrincipalUser:
 			return onNamed(r, fsm.KindUser, r.Principal.Name())
 		}
-		return r.Principal.ARN, r.Principal.ARN
+		return service.Resource{ARN: r.Principal.ARN}
 	}
 }
 

@@ -25,7 +25,7 @@ const firstVersion = "v1"
 func policyVersionOps() []*service.Row {
 	return []*service.Row{
 		iamOp("CreatePolicyVersion", service.Op[wire.CreatePolicyVersionRequest, wire.CreatePolicyVersionResponse]{
-			Traits: service.Traits{Once: true}, Resource: onPolicy(func(in *wire.CreatePolicyVersionRequest) string { return in.PolicyArn }),
+			Traits: service.Traits{Once: true}, On: onPolicy(func(in *wire.CreatePolicyVersionRequest) string { return in.PolicyArn }),
 			Params: func(in *wire.CreatePolicyVersionRequest, p *audit.Params) {
 				p.String("policyArn", in.PolicyArn)
 				p.String("policyDocument", in.PolicyDocument)
@@ -34,7 +34,7 @@ func policyVersionOps() []*service.Row {
 			Write: createPolicyVersion, Repeat: repeatPolicyVersion,
 		}),
 		iamOp("GetPolicyVersion", service.Op[wire.GetPolicyVersionRequest, wire.GetPolicyVersionResponse]{
-			Resource: onPolicy(func(in *wire.GetPolicyVersionRequest) string { return in.PolicyArn }),
+			On: onPolicy(func(in *wire.GetPolicyVersionRequest) string { return in.PolicyArn }),
 			Params: func(in *wire.GetPolicyVersionRequest, p *audit.Params) {
 				p.String("policyArn", in.PolicyArn)
 				p.String("versionId", in.VersionId)
@@ -42,7 +42,7 @@ func policyVersionOps() []*service.Row {
 			Read: getPolicyVersion,
 		}),
 		iamOp("ListPolicyVersions", service.Op[wire.ListPolicyVersionsRequest, wire.ListPolicyVersionsResponse]{
-			Resource: onPolicy(func(in *wire.ListPolicyVersionsRequest) string { return in.PolicyArn }),
+			On: onPolicy(func(in *wire.ListPolicyVersionsRequest) string { return in.PolicyArn }),
 			Params: func(in *wire.ListPolicyVersionsRequest, p *audit.Params) {
 				p.String("policyArn", in.PolicyArn)
 				pager{marker: in.Marker, maxItems: in.MaxItems}.record(p)
@@ -50,7 +50,7 @@ func policyVersionOps() []*service.Row {
 			Read: listPolicyVersions,
 		}),
 		iamOp("SetDefaultPolicyVersion", service.Op[wire.SetDefaultPolicyVersionRequest, service.None]{
-			Resource: onPolicy(func(in *wire.SetDefaultPolicyVersionRequest) string { return in.PolicyArn }),
+			On: onPolicy(func(in *wire.SetDefaultPolicyVersionRequest) string { return in.PolicyArn }),
 			Params: func(in *wire.SetDefaultPolicyVersionRequest, p *audit.Params) {
 				p.String("policyArn", in.PolicyArn)
 				p.String("versionId", in.VersionId)
@@ -58,7 +58,7 @@ func policyVersionOps() []*service.Row {
 			Write: setDefaultPolicyVersion,
 		}),
 		iamOp("DeletePolicyVersion", service.Op[wire.DeletePolicyVersionRequest, service.None]{
-			Traits: service.Traits{Once: true}, Resource: onPolicy(func(in *wire.DeletePolicyVersionRequest) string { return in.PolicyArn }),
+			Traits: service.Traits{Once: true}, On: onPolicy(func(in *wire.DeletePolicyVersionRequest) string { return in.PolicyArn }),
 			Params: func(in *wire.DeletePolicyVersionRequest, p *audit.Params) {
 				p.String("policyArn", in.PolicyArn)
 				p.String("versionId", in.VersionId)

@@ -2,7 +2,6 @@ package kmsapi
 
 import (
 	"strconv"
-	"strings"
 
 	"github.com/kmsd/kmsd/iam"
 	"github.com/kmsd/kmsd/kms"
@@ -75,17 +74,7 @@ func bypass(key string, sent *bool) []string {
 
 // requestTags resolves the condition keys of a call that sets tags.
 func requestTags(key string, tags []wire.Tag) []string {
-	if key == "aws:tagkeys" {
-		names := make([]string, len(tags))
-		for i, t := range tags {
-			names[i] = t.TagKey
-		}
-		return names
-	}
-	if name, ok := strings.CutPrefix(key, "aws:requesttag/"); ok {
-		return service.Spelled(tags, name, func(t *wire.Tag) (string, string) { return t.TagKey, t.TagValue })
-	}
-	return nil
+	return service.RequestTags(tags, key, func(t *wire.Tag) (string, string) { return t.TagKey, t.TagValue })
 }
 
 // createKeyAlso returns the additional permission that is required to create a key with tags.

@@ -50,6 +50,7 @@ const (
 	PolicyKey      = "key"
 	PolicyTrust    = "trust"
 	PolicySession  = "session"
+	PolicyResource = "resource"
 )
 
 // ExplainResponse is a decision with its reasons. It can show policies of any account.
