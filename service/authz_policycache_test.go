@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
@@ -19,7 +20,7 @@ func TestReplacedPoliciesAreDropped(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	key := s.NewKey(t)
-	for i := range 40 {
+	for i := range sweep.Size(8, 40) {
 		s.Must(t, "PutKeyPolicy", obj{"KeyId": key, "Policy": large(i)})
 		s.Must(t, "DescribeKey", obj{"KeyId": key})
 	}
@@ -35,14 +36,14 @@ func TestCompiledPoliciesAreBounded(t *testing.T) {
 	const most = 2 << 20
 	s.Service.KeepCompiled(most)
 	var keys []string
-	for i := range 30 {
+	for i := range sweep.Size(12, 30) {
 		keys = append(keys, s.NewKey(t))
 		s.Must(t, "PutKeyPolicy", obj{"KeyId": keys[i], "Policy": large(i)})
 	}
 	for range 2 {
 		for _, key := range keys {
 			s.Must(t, "DescribeKey", obj{"KeyId": key})
-			if n, bytes := s.Service.Compiled(); bytes > most || n == 0 {
+			if n, bytes := s.Service.Compiled(); bytes > most || n == 0 || n == len(keys) {
 				t.Fatalf("%d policies in %d bytes are kept, %d at most", n, bytes, most)
 			}
 		}

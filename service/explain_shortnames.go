@@ -119,7 +119,7 @@ func (s *Service) actions() []string {
 // services have actions that kmsd does not know, such as iam:PassRole, so for them it rejects only
 // names that look like a typo of a known action.
 func (s *Service) checkAction(name string) error {
-	known := s.actions()
+	known := s.knownActions()
 	same := func(other string) bool { return strings.EqualFold(other, name) }
 	if slices.ContainsFunc(known, same) {
 		return nil

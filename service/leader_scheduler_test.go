@@ -11,6 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
@@ -121,11 +122,15 @@ func TestRotationsOnTheDayForYears(t *testing.T) {
 		}
 		blob := s.NewBlob(t, ids[0])
 		began := s.Now()
-		stop := leads(t, s, s.Service)
+		// With the default interval, most of the test's work would be the audit log's timers.
+		const poll = 10 * time.Millisecond
+		stop := leads(t, s, s.NewServiceWith(func(c *service.Config) { c.DuePoll = poll }))
 		for today := 1; today <= 3653; today++ {
 			// At different hours of the days, from a minute after midnight to the evening.
 			late := time.Minute + time.Duration(today%20)*time.Hour
-			pass(s, began.Add(time.Duration(today)*day+late).Sub(s.Now()))
+			s.Advance(began.Add(time.Duration(today)*day + late).Sub(s.Now()))
+			time.Sleep(poll)
+			synctest.Wait()
 			for i, days := range periods {
 				if got, want := len(generations(t, s, ids[i])), 1+today/int(days); got != want {
 					t.Fatalf("day %d: the key that rotates every %d days has %d materials, want %d", today, days, got, want)
@@ -636,34 +641,32 @@ func TestDueWorkWithoutATrail(t *testing.T) {
 // Clients' writes continue while a long backlog is processed.
 func TestBacklog(t *testing.T) {
 	t.Parallel()
-	const backlog = 2000
+	backlog := int64(sweep.Size(200, 2000))
 	s := testkit.Start(t)
 	client := s.NewKey(t)
-	for _, id := range plainKeys(t, s, backlog) {
+	for _, id := range plainKeys(t, s, int(backlog)) {
 		rotateOnDemand(t, s, id)
 	}
+	// Every twentieth rotation stays in flight until a client's write has completed.
 	var rotated atomic.Int64
-	done := make(chan struct{})
+	paused, resume := make(chan struct{}, backlog), make(chan struct{})
 	s.Fault = func(cmd fsm.Command) error {
-		if cmd.Type == fsm.TypeRotateKey && rotated.Add(1) == backlog {
-			close(done)
+		if cmd.Type == fsm.TypeRotateKey && rotated.Add(1)%20 == 0 {
+			paused <- struct{}{}
+			<-resume
 		}
 		return nil
 	}
 	stop := leads(t, s, s.Service)
 	defer stop()
-	writes := int64(0)
-	for working := true; working; writes++ {
+	defer close(resume)
+	for writes := range backlog / 20 {
+		<-paused
 		s.Must(t, []string{"DisableKey", "EnableKey"}[writes%2], obj{"KeyId": client})
-		select {
-		case <-done:
-			working = false
-		default:
+		if got, want := rotated.Load(), 20*(writes+1); got != want {
+			t.Fatalf("%d rotations were proposed, want %d: only one may be in flight", got, want)
 		}
-	}
-	// Only one backlog command is in flight at a time, so about every second command is a client's.
-	if writes < backlog/20 {
-		t.Errorf("%d writes while %d keys were rotated", writes, backlog)
+		resume <- struct{}{}
 	}
 }
 

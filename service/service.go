@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime"
+	"sync"
 	"syscall"
 	"time"
 
@@ -92,10 +93,12 @@ type Service struct {
 	auditLog Trail
 	roots    *attestation.Roots
 	ops      map[opKey]*Row
-	log      *slog.Logger
-	now      func() time.Time
-	throttle *throttle
-	pools    pools
+	// knownActions returns the result of actions, which is computed once and must not be modified.
+	knownActions func() []string
+	log          *slog.Logger
+	now          func() time.Time
+	throttle     *throttle
+	pools        pools
 	// heavyWorks are the results of Heavy.
 	heavyWorks     heavyWorks
 	metrics        *metrics
@@ -126,6 +129,7 @@ func New(cfg Config) *Service {
 		policies: policyCache{maxBytes: maxCompiled},
 		throttle: newThrottle(cfg.Now), pools: newPools(int64(runtime.GOMAXPROCS(0))),
 	}
+	s.knownActions = sync.OnceValue(s.actions)
 	s.metrics = newMetrics(cfg.Registerer, &s.pools, s.throttle)
 	for _, op := range cfg.Rows {
 		k := opKey{op.Service, op.Name}

@@ -281,9 +281,8 @@ func newConditions(t *testing.T, op string) *rights {
 
 // decides makes the call as user/alice, whom the identity policy or the key policy allows the
 // action under the condition, and reports whether the call was allowed.
-func (c *conditionCase) decides(t *testing.T, body, condition string, inKeyPolicy bool) bool {
+func (c *conditionCase) decides(t *testing.T, r *rights, body, condition string, inKeyPolicy bool) bool {
 	t.Helper()
-	r := newConditions(t, c.op)
 	action := "kms:" + c.op
 	if c.action != "" {
 		action = c.action
@@ -313,7 +312,7 @@ func (c *conditionCase) decides(t *testing.T, body, condition string, inKeyPolic
 	return code == c.result
 }
 
-func (c *conditionCase) check(t *testing.T, inKeyPolicy bool) {
+func (c *conditionCase) check(t *testing.T, r *rights, restore func(testing.TB), inKeyPolicy bool) {
 	t.Helper()
 	operator := c.operator
 	if operator == "" {
@@ -321,7 +320,8 @@ func (c *conditionCase) check(t *testing.T, inKeyPolicy bool) {
 	}
 	want := func(body, condition string, want bool) {
 		t.Helper()
-		if got := c.decides(t, body, condition, inKeyPolicy); got != want {
+		restore(t)
+		if got := c.decides(t, r, body, condition, inKeyPolicy); got != want {
 			t.Errorf("%s, in a key policy %t: got allowed %t, want %t\n%s", condition, inKeyPolicy, got, want, body)
 		}
 	}
@@ -341,12 +341,22 @@ func (c *conditionCase) check(t *testing.T, inKeyPolicy bool) {
 // absent, in both identity policies and key policies.
 func TestConditionKeyValues(t *testing.T) {
 	t.Parallel()
+	byOperation := map[string][]conditionCase{}
 	for _, c := range conditionCases {
-		t.Run(c.op+" "+c.key+" "+c.action, func(t *testing.T) {
+		byOperation[c.op] = append(byOperation[c.op], c)
+	}
+	for op, cases := range byOperation {
+		t.Run(op, func(t *testing.T) {
 			t.Parallel()
-			c.check(t, false)
-			if c.op != "CreateKey" && !ofStores(c.op) && c.action != "kms:CreateKey" && c.action != "kms:TagResource" && !c.unlet {
-				c.check(t, true)
+			r := newConditions(t, op)
+			restore := checkpoint(t, r.Solo)
+			for _, c := range cases {
+				t.Run(c.key+" "+c.action, func(t *testing.T) {
+					c.check(t, r, restore, false)
+					if op != "CreateKey" && !ofStores(op) && c.action != "kms:CreateKey" && c.action != "kms:TagResource" && !c.unlet {
+						c.check(t, r, restore, true)
+					}
+				})
 			}
 		})
 	}

@@ -134,7 +134,7 @@ func TestKeyMetadata(t *testing.T) {
 // The largest CreateKey and ReplicateKey that the limits allow must fit into a log entry.
 func TestLargestCreateKey(t *testing.T) {
 	t.Parallel()
-	s := testkit.Start(t)
+	s := startWithRSA(t)
 	wide := "\U00010400" // a letter of four bytes
 	var tags []obj
 	for i := range 50 {

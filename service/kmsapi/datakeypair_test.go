@@ -29,7 +29,7 @@ var pairKinds = strings.Fields("RSA_2048 RSA_3072 RSA_4096 ECC_NIST_P256 ECC_NIS
 // ciphertext is that of exactly the private key, under the same context only.
 func TestDataKeyPairs(t *testing.T) {
 	t.Parallel()
-	s := testkit.Start(t)
+	s := startWithRSA(t)
 	key := s.NewKey(t)
 	material := materialOf(t, s, key)
 	for _, spec := range pairKinds {

@@ -95,13 +95,14 @@ func TestRefusedDryRuns(t *testing.T) {
 	for _, op := range dryRuns {
 		t.Run(op, func(t *testing.T) {
 			t.Parallel()
+			s, example := newExample(t, op)
+			restore := checkpoint(t, s.Solo)
 			for _, row := range useless {
 				if slices.Contains(strings.Fields(row.not), op) || row.only != "" && !slices.Contains(strings.Fields(row.only), op) {
 					continue
 				}
-				s, body := newExample(t, op)
-				key := s.keys[0]
-				body = with(body, row.more)
+				restore(t)
+				key, body := s.keys[0], with(example, row.more)
 				switch op { // keep only the members that the operation has
 				case "ReEncrypt":
 					delete(body, "KeyId")

@@ -115,13 +115,15 @@ func TestImportEverySpec(t *testing.T) {
 	} {
 		t.Run(tt.spec+" "+tt.usage, func(t *testing.T) {
 			t.Parallel()
-			s := testkit.Start(t)
+			s := startWithRSA(t)
 			key := newImportKey(t, s, tt.spec, tt.usage)
 			material := bytes.Repeat([]byte{7}, 32)
 			var public []byte
 			if tt.spec != "SYMMETRIC_DEFAULT" {
+				keys := newFixtureKeys()
+				keys.used[kms.RSA2048] = 4 // the service uses the first ones as wrapping keys
 				var err error
-				if material, public, err = crypto.GenerateKey(kms.KeySpec(tt.spec)); err != nil {
+				if material, public, err = keys.generate(kms.KeySpec(tt.spec)); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -170,7 +172,7 @@ func otherMaterial(arn string) outcome {
 // The rows of refusals, in their order.
 func TestImportRefuses(t *testing.T) {
 	t.Parallel()
-	s := testkit.Start(t)
+	s := startWithRSA(t)
 	key, other := newImportKey(t, s, "SYMMETRIC_DEFAULT", "ENCRYPT_DECRYPT"), newImportKey(t, s, "SYMMETRIC_DEFAULT", "ENCRYPT_DECRYPT")
 	first, second := bytes.Repeat([]byte{1}, 32), bytes.Repeat([]byte{2}, 32)
 	body := func(material []byte) obj { return wrapped(t, s, key, "RSAES_OAEP_SHA_256", "RSA_2048", material) }

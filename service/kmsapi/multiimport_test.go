@@ -47,7 +47,7 @@ func wantMaterials(t *testing.T, s *testkit.Solo, region, key, state string, mat
 // deleting its material affects no other key.
 func TestImportAcrossRegions(t *testing.T) {
 	t.Parallel()
-	s := testkit.Start(t)
+	s := startWithRSA(t)
 	const us, eu = "us-east-1", "eu-west-1"
 	key := newPrimary(t, s, obj{"Origin": "EXTERNAL"})
 	wantOutcome(t, s.Call(t, testkit.Root, "ReplicateKey", obj{"KeyId": key, "ReplicaRegion": eu}), outcome{"KMSInvalidStateException", testkit.ARN(key) + " is pending import."})

@@ -121,7 +121,7 @@ func newRights(t *testing.T, op string) *rights {
 	key, second, pending := newKeyFor(t, s, op), newKeyFor(t, s, op), newKeyFor(t, s, op)
 	s.NewAlias(t, "alias/app", key)
 	made := newMade(t, s, op, key)
-	s.SetState(t, pending, "PendingDeletion")
+	s.Must(t, "ScheduleKeyDeletion", obj{"KeyId": pending})
 	return &rights{Solo: s, keys: []string{key, second}, names: append(made,
 		"$KEY", key, "$ARN", testkit.ARN(key), "$SECONDARN", testkit.ARN(second), "$SECOND", second, "$PENDINGARN", testkit.ARN(pending), "$PENDING", pending,
 		"$THEREARN", inRegion(testkit.ARN(key), "eu-west-1"),
@@ -190,8 +190,10 @@ func eachPermission(t *testing.T, f func(t *testing.T, row *permissionCase)) {
 func TestPermissionsByIdentityPolicies(t *testing.T) {
 	t.Parallel()
 	eachPermission(t, func(t *testing.T, row *permissionCase) {
+		r := newRights(t, row.op)
+		restore := checkpoint(t, r.Solo)
 		for missing := range len(row.needs) + 1 {
-			r := newRights(t, row.op)
+			restore(t)
 			needs := r.needs(row)
 			want, have := success, needs
 			if missing < len(needs) {
@@ -252,8 +254,10 @@ func TestPermissionsAcrossAccounts(t *testing.T) {
 		if !strings.Contains(row.body, "$KEY") && !strings.Contains(row.body, "$PENDING") && !strings.Contains(row.body, "$BLOB") {
 			return // it names no key, or an alias of the caller's own account
 		}
+		r := newRights(t, row.op)
+		restore := checkpoint(t, r.Solo)
 		for _, let := range []bool{true, false} {
-			r := newRights(t, row.op)
+			restore(t)
 			who, _ := r.NewUser(t, testkit.OtherAccount, "xaver", allowing("kms:*", "*", ""))
 			none, _ := r.NewUser(t, testkit.OtherAccount, "none")
 			denied, _ := r.NewUser(t, testkit.OtherAccount, "denied", strings.Replace(allowing("kms:*", "*", ""), "Allow", "Deny", 1))
@@ -287,11 +291,11 @@ func TestPermissionsAcrossAccounts(t *testing.T) {
 func TestPermissionsOnNothing(t *testing.T) {
 	t.Parallel()
 	eachPermission(t, func(t *testing.T, row *permissionCase) {
-		r := newRights(t, row.op)
-		first := r.needs(row)[0]
-		if first.on != "*" {
+		if strings.Fields(row.needs[0])[1] != "*" {
 			return
 		}
+		r := newRights(t, row.op)
+		first := r.needs(row)[0]
 		who, _ := r.NewUser(t, testkit.Account, "alice", allowing("kms:*", "arn:aws:kms:*:111122223333:*", ""))
 		wantOutcome(t, r.Call(t, who, row.op, fill(row.body, r.names...)), first.noneBy("alice", "identity-based"))
 	})

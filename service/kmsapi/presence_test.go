@@ -193,8 +193,10 @@ func TestConditionKeyPresence(t *testing.T) {
 			}
 			inKey := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return key == "kms:ResourceAliases" || key == "aws:ResourceTag/team" })
 			onAlias := allowing("kms:*", aliases, nulls(nil))
+			r := newConditions(t, p.op)
+			restore := checkpoint(t, r.Solo)
 			for _, inKeyPolicy := range []bool{false, true} {
-				r := newConditions(t, p.op)
+				restore(t)
 				if p.op == "CancelKeyDeletion" {
 					r.SetState(t, r.keys[0], "PendingDeletion")
 				}

@@ -59,7 +59,7 @@ func (c *specCase) list() string {
 // agree; GetPublicKey shows the same of asymmetric keys.
 func TestKeyTypes(t *testing.T) {
 	t.Parallel()
-	s := testkit.Start(t)
+	s := startWithRSA(t)
 	for _, c := range specCases {
 		t.Run(c.spec+" "+c.usage, func(t *testing.T) {
 			made := s.Call(t, testkit.Root, "CreateKey", obj{"KeySpec": c.spec, "KeyUsage": c.usage, "Description": "d"})

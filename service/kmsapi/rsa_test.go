@@ -16,6 +16,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service"
 )
@@ -50,7 +51,7 @@ func badAlgorithm(algorithm, spec string) outcome {
 
 func TestOAEP(t *testing.T) {
 	t.Parallel()
-	s := testkit.Start(t)
+	s := startWithRSA(t)
 	symmetric := s.NewKey(t)
 	keys := map[string]string{}
 	for _, c := range oaepCases {
@@ -105,7 +106,7 @@ func rsaPublicOf(t testing.TB, s *testkit.Solo, key string) *rsa.PublicKey {
 // outside with the public key decrypts.
 func TestOAEPCiphertexts(t *testing.T) {
 	t.Parallel()
-	s := testkit.Start(t)
+	s := startWithRSA(t)
 	key, other := newRSA(t, s), newRSA(t, s)
 	public := rsaPublicOf(t, s, key)
 	seal := func(h hash.Hash, public *rsa.PublicKey, label string) []byte {
@@ -118,6 +119,10 @@ func TestOAEPCiphertexts(t *testing.T) {
 	// RFC 8017, section 7.2.1: what PKCS #1 v1.5 makes of the message.
 	padded := slices.Concat([]byte{0, 2}, bytes.Repeat([]byte{0xff}, 248), []byte("\x00hello"))
 	v15 := new(big.Int).Exp(new(big.Int).SetBytes(padded), big.NewInt(int64(public.E)), public.N).FillBytes(make([]byte, 256))
+	positions := make([]int, 256)
+	for i := range positions {
+		positions[i] = i
+	}
 	for algorithm, newHash := range oaepHashes {
 		decrypt := func(blob []byte) testkit.Answer {
 			return s.Call(t, testkit.Root, "Decrypt", obj{"KeyId": key, "CiphertextBlob": b64(blob), "EncryptionAlgorithm": algorithm})
@@ -136,7 +141,7 @@ func TestOAEPCiphertexts(t *testing.T) {
 			"zero": make([]byte, 256), "one": append(make([]byte, 255), 1), "the modulus": public.N.Bytes(), "all ones": bytes.Repeat([]byte{0xff}, 256),
 			"one less than the modulus": new(big.Int).Sub(public.N, big.NewInt(1)).Bytes(), "too long for any key": make([]byte, 6144),
 		}
-		for i := range 256 {
+		for _, i := range sweep.Sample(t, positions, 12) {
 			bad["byte "+strconv.Itoa(i)] = slices.Concat(good[:i], []byte{good[i] ^ 0x10}, good[i+1:])
 		}
 		for name, blob := range bad {
@@ -206,7 +211,7 @@ func TestContextOfAsymmetricKeys(t *testing.T) {
 // the id of their material.
 func TestReEncryptBetweenKinds(t *testing.T) {
 	t.Parallel()
-	s := testkit.Start(t)
+	s := startWithRSA(t)
 	kinds := []struct{ key, algorithm string }{{s.NewKey(t), "SYMMETRIC_DEFAULT"}, {s.NewKey(t), "SYMMETRIC_DEFAULT"}}
 	for _, spec := range []string{"RSA_2048", "RSA_3072"} {
 		key := newKeyOf(t, s, spec+" ENCRYPT_DECRYPT")

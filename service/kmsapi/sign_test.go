@@ -63,7 +63,7 @@ type signers struct {
 
 func newSigners(t *testing.T) *signers {
 	t.Helper()
-	s := &signers{testkit.Start(t), map[string]string{}}
+	s := &signers{startWithRSA(t), map[string]string{}}
 	for _, c := range signingCases {
 		if s.keys[c.spec] == "" {
 			s.keys[c.spec] = newKeyOf(t, s.Solo, c.spec+" SIGN_VERIFY")

@@ -97,7 +97,9 @@ func TestKeyStates(t *testing.T) {
 		t.Run(state, func(t *testing.T) {
 			t.Parallel()
 			s := testkit.Start(t)
+			restore := checkpoint(t, s)
 			for _, row := range stateMatrix {
+				restore(t) // SetState and Prune take time in proportion to the state
 				note := strings.Fields(row.notes)[column]
 				t.Run(row.op+" "+row.name, func(t *testing.T) { testState(t, s, row, state, notes[note]) })
 			}
