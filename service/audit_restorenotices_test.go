@@ -31,12 +31,12 @@ func TestRestoreIsRecordedForEachAccount(t *testing.T) {
 		s.ApplyMeta(t, fsm.Meta{Time: s.Now().UnixMilli(), RequestID: "the-call"}, restore)
 
 		s.Trail.Fault = func(*audit.Record) error { return errors.New("disk full") }
-		stop := leads(t, s, s.Service)
-		pass(s, 0)
+		stop := runLeader(t, s, s.Service)
+		advanceAndScan(s, 0)
 		stop()
 		s.Trail.Fault = nil
-		defer leads(t, s, s.NewService())()
-		pass(s, 0)
+		defer runLeader(t, s, s.NewService())()
+		advanceAndScan(s, 0)
 
 		type obj = testkit.JSON
 		details := func(change obj) obj {

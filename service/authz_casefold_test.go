@@ -32,7 +32,7 @@ func TestLookAlikeNamesInTheEncryptionContext(t *testing.T) {
 	}
 }
 
-// A look-alike tag no longer passes, except that a stored one keeps the right to replace a key's policy.
+// A look-alike tag no longer passes, except that a stored one keeps the permission to replace a key's policy.
 func TestLookAlikeNamesOfTags(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)

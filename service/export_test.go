@@ -31,9 +31,9 @@ func (s *Service) Hold(name string) (leave func()) {
 }
 
 // Limit sets the number of slots in a pool.
-func (s *Service) Limit(name string, places int64) {
+func (s *Service) Limit(name string, slots int64) {
 	limited := s.pools
-	*limited.named(name) = newPool(places, 10, queueTimeout)
+	*limited.named(name) = newPool(slots, 10, queueTimeout)
 	s.replace(limited)
 }
 

@@ -29,13 +29,13 @@ func allowUnless(condition string) string {
 	return `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"},{"Effect":"Deny","Action":"*","Resource":"*","Condition":` + condition + `}]}`
 }
 
-// renunciations lists each way in which a call can remove its caller's permission to make it again.
+// selfRevocations lists each way in which a call can remove its caller's permission to make it again.
 // No policy or condition depends on what other writes change.
 //
 // The caller is the user alice, or a session of the role alice. holder says where the policy "own"
 // is: inline on the user, on the role or on the user's group "staff", or a managed policy attached
 // to the user, whose second version denies everything.
-var renunciations = []struct {
+var selfRevocations = []struct {
 	holder, policy string
 	op             string
 	params         any // obj for KMS, []string for IAM
@@ -80,9 +80,9 @@ var renunciations = []struct {
 	{"user", allowIf(`{"StringEquals":{"aws:ResourceTag/open":"yes"}}`), "UntagSAMLProvider", []string{"SAMLProviderArn", ofAccount + "saml-provider/corp", "TagKeys.member.1", "open"}},
 }
 
-// alices sets up an account for an entry of renunciations. It returns two credentials of the
+// setUpSelfRevocation sets up an account for an entry of selfRevocations. It returns two credentials of the
 // caller, and a function that makes a call.
-func alices(t *testing.T, holder, policy string) (s *testkit.Solo, first, second testkit.Caller, call func(testkit.Caller, string, any) testkit.Answer) {
+func setUpSelfRevocation(t *testing.T, holder, policy string) (s *testkit.Solo, first, second testkit.Caller, call func(testkit.Caller, string, any) testkit.Answer) {
 	t.Helper()
 	s = testkit.Start(t)
 	key, other, multi := s.NewKey(t), s.NewKey(t), keyID(s.Call(t, testkit.Root, "CreateKey", obj{"MultiRegion": true}))
@@ -150,12 +150,12 @@ func form(params ...string) string {
 
 // A call that removed its caller's permission succeeds again when an SDK retries it, and no other
 // call does. Once someone else has changed the caller's permissions, the retry is denied.
-func TestRetriesOfRenunciations(t *testing.T) {
+func TestRetriesOfSelfRevocations(t *testing.T) {
 	t.Parallel()
-	for _, row := range renunciations {
+	for _, row := range selfRevocations {
 		t.Run(row.op, func(t *testing.T) {
 			t.Parallel()
-			s, who, second, call := alices(t, row.holder, row.policy)
+			s, who, second, call := setUpSelfRevocation(t, row.holder, row.policy)
 			first := call(who.As("one"), row.op, row.params)
 			wantCode(t, first, "")
 			s.NewIdentity(t, fsm.KindUser, testkit.Account, "carol", allowAny) // an unrelated change
@@ -179,7 +179,7 @@ func TestRetriesOfRenunciations(t *testing.T) {
 
 // A caller whose permission someone else removed is denied, even if the call itself also changed
 // something relevant.
-func TestRetriesAfterTheRightWasTaken(t *testing.T) {
+func TestRetriesAfterPermissionWasRevoked(t *testing.T) {
 	t.Parallel()
 	named := func(condition string) string { return allowIf(`{"ForAnyValue:StringEquals":` + condition + `}`) }
 	deny := []string{"UserName", "alice", "PolicyName", "theirs", "PolicyDocument", denyAll}
@@ -203,7 +203,7 @@ func TestRetriesAfterTheRightWasTaken(t *testing.T) {
 	} {
 		t.Run(row.op+" "+row.taking, func(t *testing.T) {
 			t.Parallel()
-			_, who, _, call := alices(t, "user", row.policy)
+			_, who, _, call := setUpSelfRevocation(t, "user", row.policy)
 			wantCode(t, call(who.As("one"), row.op, row.params), "")
 			wantCode(t, call(who.As("one"), row.op, row.params), "")
 			wantCode(t, call(testkit.Root, row.taking, row.taken), "")
@@ -213,10 +213,10 @@ func TestRetriesAfterTheRightWasTaken(t *testing.T) {
 }
 
 // A credential that revoked itself is accepted for retries of that call, and for nothing else.
-func TestRetriesOfEndedCredentials(t *testing.T) {
+func TestRetriesOfRevokedCredentials(t *testing.T) {
 	t.Parallel()
 	const unrecognized = "UnrecognizedClientException"
-	s, who, other, call := alices(t, "user", allowAny)
+	s, who, other, call := setUpSelfRevocation(t, "user", allowAny)
 	status := func(who testkit.Caller, status string) []string {
 		return []string{"UserName", "alice", "AccessKeyId", who.AccessKey, "Status", status}
 	}
@@ -250,11 +250,11 @@ func TestRetriesOfEndedCredentials(t *testing.T) {
 }
 
 // A node that has authenticated the credential resends the call that revoked it.
-func TestRepeatedForwardsOfEndedCredentials(t *testing.T) {
+func TestRepeatedForwardsOfRevokedCredentials(t *testing.T) {
 	t.Parallel()
 	for op, more := range map[string][]string{"UpdateAccessKey": {"Status", "Inactive"}, "DeleteAccessKey": nil} {
 		for _, caller := range []string{"user", "root"} {
-			s, who, _, call := alices(t, "user", allowAny)
+			s, who, _, call := setUpSelfRevocation(t, "user", allowAny)
 			params := append([]string{"UserName", "alice", "AccessKeyId", who.AccessKey}, more...)
 			if caller == "root" {
 				who = testkit.Root

@@ -200,7 +200,7 @@ func TestRequestsOfDeletedCredentials(t *testing.T) {
 }
 
 // Credentials that do not fit in one command are split over several.
-func TestRequestsInPieces(t *testing.T) {
+func TestRequestsInBatches(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := testkit.Start(t)

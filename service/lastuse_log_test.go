@@ -208,7 +208,7 @@ func TestUsageIsSentAgain(t *testing.T) {
 }
 
 // Uses that do not fit in one command are split over several, with each key in one of them.
-func TestUsageInPieces(t *testing.T) {
+func TestUsageInBatches(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := testkit.Start(t)

@@ -40,7 +40,7 @@ func TestImportedMaterialExpires(t *testing.T) {
 		id, other := importKey(t, s), importKey(t, s)
 		material := importMaterial(t, s, id, "a", true, s.Now().Add(day))
 		importMaterial(t, s, other, "b", true, time.Time{})
-		stop := leads(t, s, s.Service)
+		stop := runLeader(t, s, s.Service)
 		defer func() { stop() }()
 		wantEvents := func(want int) {
 			t.Helper()
@@ -48,13 +48,13 @@ func TestImportedMaterialExpires(t *testing.T) {
 				t.Fatalf("%d materials have expired, want %d", n, want)
 			}
 		}
-		pass(s, 2*day)
+		advanceAndScan(s, 2*day)
 		wantEvents(0) // while the clocks are not known
 		stop()
 		known = true
-		stop = leads(t, s, s.Service)
-		pass(s, 0)
-		pass(s, day)
+		stop = runLeader(t, s, s.Service)
+		advanceAndScan(s, 0)
+		advanceAndScan(s, day)
 		wantEvents(1)
 		wantSame(t, stateOf(t, s, id), kms.PendingImport)
 		wantSame(t, stateOf(t, s, other), kms.Enabled)
@@ -73,12 +73,12 @@ func TestRenewedMaterialStays(t *testing.T) {
 		s := testkit.Start(t)
 		id := importKey(t, s)
 		importMaterial(t, s, id, "a", true, s.Now().Add(day))
-		defer leads(t, s, s.Service)()
-		pass(s, day-time.Hour)
+		defer runLeader(t, s, s.Service)()
+		advanceAndScan(s, day-time.Hour)
 		importMaterial(t, s, id, "a", false, s.Now().Add(10*day))
-		pass(s, 5*day)
+		advanceAndScan(s, 5*day)
 		wantSame(t, stateOf(t, s, id), kms.Enabled)
-		pass(s, 6*day)
+		advanceAndScan(s, 6*day)
 		wantSame(t, stateOf(t, s, id), kms.PendingImport)
 	})
 }
@@ -92,8 +92,8 @@ func TestImportedMaterialRotates(t *testing.T) {
 		first, second := importMaterial(t, s, id, "a", true, time.Time{}), importMaterial(t, s, id, "b", true, time.Time{})
 		wantSame(t, key(t, s, id).CurrentMaterial, first)
 		rotateOnDemand(t, s, id)
-		stop := leads(t, s, s.Service)
-		pass(s, 0)
+		stop := runLeader(t, s, s.Service)
+		advanceAndScan(s, 0)
 		stop()
 		wantSame(t, key(t, s, id).CurrentMaterial, second)
 		wantSame(t, s.Events(t, "RotateKey")[0]["serviceEventDetails"], any(obj{

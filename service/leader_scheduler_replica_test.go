@@ -21,8 +21,8 @@ func TestRotationReachesReplicas(t *testing.T) {
 		}
 		rotateOnDemand(t, s, id)
 		rotateOnDemand(t, s, alone)
-		stop := leads(t, s, s.Service)
-		pass(s, 0)
+		stop := runLeader(t, s, s.Service)
+		advanceAndScan(s, 0)
 		stop()
 		current := key(t, s, id).CurrentMaterial
 		wantSame(t, generations(t, s, id)[1], current)

@@ -19,12 +19,12 @@ import (
 
 const (
 	day = 24 * time.Hour
-	// look is longer than the interval between two scans of the scheduler.
-	look = 61 * time.Second
+	// scanWait is longer than the interval between two scans of the scheduler.
+	scanWait = 61 * time.Second
 )
 
-// leads runs a service as the leader of a new term until it is stopped.
-func leads(t *testing.T, s *testkit.Solo, by *service.Service) (stop func()) {
+// runLeader runs a service as the leader of a new term until it is stopped.
+func runLeader(t *testing.T, s *testkit.Solo, by *service.Service) (stop func()) {
 	t.Helper()
 	opened := s.Apply(t, fsm.LeaderOpen{Term: 2, NodeID: "leader"})
 	ctx, cancel := context.WithCancel(context.Background())
@@ -39,10 +39,10 @@ func leads(t *testing.T, s *testkit.Solo, by *service.Service) (stop func()) {
 	}
 }
 
-// pass advances the clocks and lets the scheduler scan.
-func pass(s *testkit.Solo, d time.Duration) {
+// advanceAndScan advances the clocks and lets the scheduler scan.
+func advanceAndScan(s *testkit.Solo, d time.Duration) {
 	s.Advance(d)
-	time.Sleep(look)
+	time.Sleep(scanWait)
 	synctest.Wait()
 }
 
@@ -124,7 +124,7 @@ func TestRotationsOnTheDayForYears(t *testing.T) {
 		began := s.Now()
 		// With the default interval, most of the test's work would be the audit log's timers.
 		const poll = 10 * time.Millisecond
-		stop := leads(t, s, s.NewServiceWith(func(c *service.Config) { c.DuePoll = poll }))
+		stop := runLeader(t, s, s.NewServiceWith(func(c *service.Config) { c.DuePoll = poll }))
 		for today := 1; today <= 3653; today++ {
 			// At different hours of the days, from a minute after midnight to the evening.
 			late := time.Minute + time.Duration(today%20)*time.Hour
@@ -195,10 +195,10 @@ func TestRotationRecord(t *testing.T) {
 		s := testkit.Start(t)
 		id := s.NewKey(t)
 		rotateEvery(t, s, id, 90)
-		stop := leads(t, s, s.Service)
-		pass(s, 90*day-time.Millisecond)
+		stop := runLeader(t, s, s.Service)
+		advanceAndScan(s, 90*day-time.Millisecond)
 		wantRotations(t, s, id, 0, "")
-		pass(s, time.Millisecond)
+		advanceAndScan(s, time.Millisecond)
 		stop()
 		wantRotations(t, s, id, 1, "AUTOMATIC")
 		rec := s.Events(t, "RotateKey")[0]
@@ -229,8 +229,8 @@ func TestMissedRotation(t *testing.T) {
 		id := s.NewKey(t)
 		rotateEvery(t, s, id, 90)
 		s.Must(t, "DisableKey", obj{"KeyId": id})
-		defer leads(t, s, s.Service)()
-		pass(s, 300*day)
+		defer runLeader(t, s, s.Service)()
+		advanceAndScan(s, 300*day)
 		wantRotations(t, s, id, 0, "")
 		s.Must(t, "EnableKey", obj{"KeyId": id})
 		time.Sleep(time.Second)
@@ -241,11 +241,11 @@ func TestMissedRotation(t *testing.T) {
 		}
 		// A rotation that is not overdue when the key is enabled keeps its date.
 		s.Must(t, "DisableKey", obj{"KeyId": id})
-		pass(s, 89*day)
+		advanceAndScan(s, 89*day)
 		s.Must(t, "EnableKey", obj{"KeyId": id})
-		pass(s, day-time.Millisecond)
+		advanceAndScan(s, day-time.Millisecond)
 		wantRotations(t, s, id, 1, "AUTOMATIC")
-		pass(s, time.Millisecond)
+		advanceAndScan(s, time.Millisecond)
 		wantRotations(t, s, id, 2, "AUTOMATIC")
 	})
 }
@@ -258,7 +258,7 @@ func TestRotationOnDemand(t *testing.T) {
 		s := testkit.Start(t)
 		s.Clocks = func() (time.Time, bool) { return s.Now().Add(-time.Minute), true }
 		id := s.NewKey(t)
-		stop := leads(t, s, s.Service)
+		stop := runLeader(t, s, s.Service)
 		for n := 1; n <= 25; n++ {
 			s.Must(t, "RotateKeyOnDemand", obj{"KeyId": id})
 			time.Sleep(time.Second)
@@ -287,7 +287,7 @@ func TestClocksNotKnown(t *testing.T) {
 		scheduleDeletion(t, s, ending)
 		s.Advance(400 * day)
 		rotateOnDemand(t, s, asked)
-		stop := leads(t, s, s.Service)
+		stop := runLeader(t, s, s.Service)
 		time.Sleep(10 * time.Minute)
 		synctest.Wait()
 		wantRotations(t, s, asked, 1, "ON_DEMAND")
@@ -295,7 +295,7 @@ func TestClocksNotKnown(t *testing.T) {
 		wantSame(t, stateOf(t, s, ending), kms.PendingDeletion)
 		stop()
 		known = true
-		defer leads(t, s, s.Service)()
+		defer runLeader(t, s, s.Service)()
 		time.Sleep(2 * time.Second)
 		synctest.Wait()
 		wantRotations(t, s, scheduled, 1, "AUTOMATIC")
@@ -317,8 +317,8 @@ func TestDueWorkCarriesTheMajoritysTime(t *testing.T) {
 		due := s.Now().Add(90 * day)
 		s.Clocks = func() (time.Time, bool) { return due.Add(time.Second), true }
 		s.Advance(365 * day)
-		stop := leads(t, s, s.Service)
-		pass(s, 0)
+		stop := runLeader(t, s, s.Service)
+		advanceAndScan(s, 0)
 		stop()
 		wantRotations(t, s, id, 1, "AUTOMATIC")
 		if got, want := key(t, s, id).NextRotation, first+(90*day).Milliseconds(); got != want {
@@ -351,27 +351,27 @@ func TestDeletionIsNotEarly(t *testing.T) {
 			}
 			return nil
 		}
-		stop := leads(t, s, s.Service)
-		pass(s, 365*day) // only the leader's clock
+		stop := runLeader(t, s, s.Service)
+		advanceAndScan(s, 365*day) // only the leader's clock
 		s.Advance(-365 * day)
 		majority.Add((365 * day).Milliseconds()) // only the majority's clocks
-		pass(s, 0)
+		advanceAndScan(s, 0)
 		end := date.Add(time.Hour)
 		majority.Store(end.UnixMilli() - 1)
-		pass(s, end.Sub(s.Now())-time.Millisecond)
+		advanceAndScan(s, end.Sub(s.Now())-time.Millisecond)
 		wantSame(t, stateOf(t, s, id), kms.PendingDeletion)
 		if n := proposed.Load(); n != 0 {
 			t.Errorf("%d deletions were proposed early", n)
 		}
 		majority.Add(1)
-		pass(s, time.Millisecond)
+		advanceAndScan(s, time.Millisecond)
 		if _, ok := s.Machine.View().Key(testkit.Region, id); ok || proposed.Load() != 1 {
 			t.Errorf("an hour after its date the key is there: %v; %d deletions were proposed", ok, proposed.Load())
 		}
 		stop()
-		stop = leads(t, s, s.NewService())
+		stop = runLeader(t, s, s.NewService())
 		majority.Add((365 * day).Milliseconds())
-		pass(s, 365*day)
+		advanceAndScan(s, 365*day)
 		stop()
 		wantDeleted(t, s, id, end)
 		if n := proposed.Load(); n != 1 {
@@ -431,8 +431,8 @@ func TestKeyChangesUnderTheDecision(t *testing.T) {
 					}
 					return nil
 				}
-				defer leads(t, s, s.Service)()
-				pass(s, 90*day)
+				defer runLeader(t, s, s.Service)()
+				advanceAndScan(s, 90*day)
 				if decided != 1 {
 					t.Fatalf("decided %d times, want once", decided)
 				}
@@ -473,7 +473,7 @@ func TestLeaderDiesBeforeTheRecord(t *testing.T) {
 		s.Prune(t)
 		s.Trail.Fault = func(*audit.Record) error { return errBroken }
 		s.Advance(90 * day)
-		stop := leads(t, s, s.Service)
+		stop := runLeader(t, s, s.Service)
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
 		stop()
@@ -522,7 +522,7 @@ func TestDueWorkFails(t *testing.T) {
 				s := testkit.Start(t)
 				id := s.NewKey(t)
 				rotateOnDemand(t, s, id)
-				before, after := inTurn(row.before), inTurn(row.after)
+				before, after := failInSequence(row.before), failInSequence(row.after)
 				only := func(f func(fsm.Command) error) func(fsm.Command) error {
 					return func(cmd fsm.Command) error {
 						if cmd.Type != fsm.TypeRotateKey {
@@ -532,7 +532,7 @@ func TestDueWorkFails(t *testing.T) {
 					}
 				}
 				s.Fault, s.Lost = only(before), only(after)
-				defer leads(t, s, s.Service)()
+				defer runLeader(t, s, s.Service)()
 				time.Sleep(5 * time.Minute)
 				synctest.Wait()
 				wantRotations(t, s, id, 1, "ON_DEMAND")
@@ -554,8 +554,8 @@ func TestTwoLeaders(t *testing.T) {
 			ids = append(ids, s.NewKey(t))
 			rotateOnDemand(t, s, ids[len(ids)-1])
 		}
-		first, second := leads(t, s, s.Service), leads(t, s, s.NewService())
-		pass(s, 0)
+		first, second := runLeader(t, s, s.Service), runLeader(t, s, s.NewService())
+		advanceAndScan(s, 0)
 		first()
 		second()
 		for _, id := range ids {
@@ -596,7 +596,7 @@ func TestFailingKeysBlockNobody(t *testing.T) {
 				good := s.NewKey(t)
 				rotateEvery(t, s, good, 90)
 				s.Advance(100 * day)
-				defer leads(t, s, by)()
+				defer runLeader(t, s, by)()
 				time.Sleep(10 * time.Second)
 				synctest.Wait()
 				wantRotations(t, s, good, 1, "AUTOMATIC")
@@ -604,7 +604,7 @@ func TestFailingKeysBlockNobody(t *testing.T) {
 					t.Errorf("%d attempts at %d failing keys", n, bad)
 				}
 				healed.Store(true)
-				time.Sleep(2 * look)
+				time.Sleep(2 * scanWait)
 				synctest.Wait()
 				if n := len(s.Events(t, "RotateKey")); n != bad+1 {
 					t.Errorf("%d rotations after the failures ended, want %d", n, bad+1)
@@ -615,7 +615,7 @@ func TestFailingKeysBlockNobody(t *testing.T) {
 }
 
 // A leader that cannot write audit records runs no task that needs one.
-func TestDueWorkWithoutATrail(t *testing.T) {
+func TestDueWorkWithoutAuditLog(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := testkit.Start(t)
@@ -624,7 +624,7 @@ func TestDueWorkWithoutATrail(t *testing.T) {
 		s.Trail.Sick = audit.ErrUnhealthy
 		proposed := 0
 		s.Fault = func(fsm.Command) error { proposed++; return nil }
-		stop := leads(t, s, s.Service)
+		stop := runLeader(t, s, s.Service)
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
 		stop()
@@ -632,8 +632,8 @@ func TestDueWorkWithoutATrail(t *testing.T) {
 			t.Errorf("%d proposals", proposed)
 		}
 		s.Trail.Sick = nil
-		defer leads(t, s, s.Service)()
-		pass(s, 0)
+		defer runLeader(t, s, s.Service)()
+		advanceAndScan(s, 0)
 		wantRotations(t, s, id, 1, "ON_DEMAND")
 	})
 }
@@ -657,7 +657,7 @@ func TestBacklog(t *testing.T) {
 		}
 		return nil
 	}
-	stop := leads(t, s, s.Service)
+	stop := runLeader(t, s, s.Service)
 	defer stop()
 	defer close(resume)
 	for writes := range backlog / 20 {
@@ -679,10 +679,10 @@ func TestDueWaitsAfterRestore(t *testing.T) {
 		scheduleDeletion(t, s, dying)
 		rotateEvery(t, s, turning, 90)
 		s.ComeOutOfBackup(t)
-		stop := leads(t, s, s.Service)
+		stop := runLeader(t, s, s.Service)
 		defer stop()
 		rotateOnDemand(t, s, asked)
-		pass(s, 100*day)
+		advanceAndScan(s, 100*day)
 		if key(t, s, dying).State != kms.PendingDeletion || len(generations(t, s, turning)) != 1 {
 			t.Error("a key was destroyed or rotated by its date")
 		}
@@ -690,7 +690,7 @@ func TestDueWaitsAfterRestore(t *testing.T) {
 			t.Errorf("a rotation on demand: %d materials, want 2", n)
 		}
 		s.Apply(t, fsm.ResumeDue{})
-		pass(s, 0)
+		advanceAndScan(s, 0)
 		if _, there := s.Machine.View().Key(testkit.Region, dying); there || len(generations(t, s, turning)) != 2 {
 			t.Error("after the resumption the key was not destroyed, or the other not rotated")
 		}

@@ -31,7 +31,7 @@ func TestDataKeyPairsUnderLoad(t *testing.T) {
 
 // A call that waits to generate a key holds no other slot, waits for a limited time, and releases
 // its slots.
-func TestDataKeyPairsKeepNoPlace(t *testing.T) {
+func TestDataKeyPairsHoldNoSlot(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := testkit.Start(t)

@@ -99,7 +99,7 @@ func TestHeavyWorkThatFails(t *testing.T) {
 		synctest.Wait()
 		began := time.Now()
 		if _, err := h.heavy(t.Context(), key, h.work(0)); !errors.Is(err, errThrottled) || time.Since(began) != 3*time.Second {
-			t.Errorf("without a place: %v after %v", err, time.Since(began))
+			t.Errorf("without a slot: %v after %v", err, time.Since(began))
 		}
 		time.Sleep(time.Minute)
 		h.want(t, key, h.work(0), 2)

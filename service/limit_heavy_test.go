@@ -39,7 +39,7 @@ func TestHeavyWorkStarvesNobody(t *testing.T) {
 }
 
 // A write that waits for its heavy work holds no other slot.
-func TestHeavyWorkKeepsNoPlace(t *testing.T) {
+func TestHeavyWorkHoldsNoSlot(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := testkit.Start(t)
@@ -50,7 +50,7 @@ func TestHeavyWorkKeepsNoPlace(t *testing.T) {
 		synctest.Wait()
 		wantCode(t, s.Call(t, testkit.Root, "CreateKey", `{}`), "")
 		if len(made) != 0 {
-			t.Fatalf("the key was made without a place: %v", <-made)
+			t.Fatalf("the key was created without a slot: %v", <-made)
 		}
 		leave()
 		wantCode(t, <-made, "")

@@ -164,7 +164,7 @@ func TestEveryListEndsBySize(t *testing.T) {
 func TestOldClientsMissNothing(t *testing.T) {
 	t.Parallel()
 	const oldLimit, largestItem = 4 << 20, 300 << 10
-	for _, fill := range formerlyWhole {
+	for _, fill := range formerlyUnpaged {
 		s := testkit.Start(t)
 		l := fill(t, s)[0]
 		if first := l.check(t, s, oldLimit+largestItem)[0]; len(first) <= oldLimit {

@@ -243,8 +243,8 @@ func worstFindings(t *testing.T, s *testkit.Solo) []pagedList {
 	return []pagedList{{"kmsd", "ListAccessFindings", "{}", `"sid":"`, n, true}}
 }
 
-// formerlyWhole are the worst cases of lists that had no pages in releases up to cluster version 5.
-var formerlyWhole = []func(*testing.T, *testkit.Solo) []pagedList{worstKeyStores, worstJoinTokens}
+// formerlyUnpaged are the worst cases of lists that had no pages in releases up to cluster version 5.
+var formerlyUnpaged = []func(*testing.T, *testkit.Solo) []pagedList{worstKeyStores, worstJoinTokens}
 
 func worstKeyStores(t *testing.T, s *testkit.Solo) []pagedList {
 	const n = 20

@@ -122,7 +122,7 @@ func TestWritesInFlight(t *testing.T) {
 }
 
 // Every exit from the pipeline releases the slot.
-func TestPlacesComeBack(t *testing.T) {
+func TestSlotsAreReleased(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	for _, pool := range []string{"read", "rsa", "heavy", "search", "identity", "write", "operator"} {
@@ -167,26 +167,26 @@ func TestPoolMetrics(t *testing.T) {
 		for _, pool := range []string{"read", "rsa", "heavy", "search", "identity", "write", "operator"} {
 			want["kmsd_admission_running "+pool], want["kmsd_admission_waiting "+pool], want["kmsd_admission_refused_total "+pool] = 0, 0, 0
 		}
-		wantSame(t, measured(t, s.Registry), want)
+		wantSame(t, gatherMetrics(t, s.Registry), want)
 
 		leave := s.Service.OccupyWrites()
 		answered := make(chan testkit.Answer, 1)
 		go func() { answered <- s.Call(t, testkit.Root, "CreateKey", `{}`) }()
 		synctest.Wait()
 		want["kmsd_admission_running write"], want["kmsd_admission_waiting write"] = 2048, 1
-		wantSame(t, measured(t, s.Registry), want)
+		wantSame(t, gatherMetrics(t, s.Registry), want)
 		wantCode(t, <-answered, "ThrottlingException")
 		want["kmsd_admission_waiting write"], want["kmsd_admission_refused_total write"] = 0, 1
-		wantSame(t, measured(t, s.Registry), want)
+		wantSame(t, gatherMetrics(t, s.Registry), want)
 		leave()
 		wantCode(t, s.Call(t, testkit.Root, "CreateKey", `{}`), "")
 		want["kmsd_admission_running write"] = 0
-		wantSame(t, measured(t, s.Registry), want)
+		wantSame(t, gatherMetrics(t, s.Registry), want)
 	})
 }
 
-// measured returns the values of kmsd's metrics by name and label.
-func measured(t *testing.T, g prometheus.Gatherer) map[string]float64 {
+// gatherMetrics returns the values of kmsd's metrics by name and label.
+func gatherMetrics(t *testing.T, g prometheus.Gatherer) map[string]float64 {
 	t.Helper()
 	families, err := g.Gather()
 	if err != nil {

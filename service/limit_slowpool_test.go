@@ -8,7 +8,7 @@ import (
 )
 
 // A call moves to the pool for slow work only if its key's policy is expensive to evaluate.
-func TestLongDecisionsTakeTurns(t *testing.T) {
+func TestLongDecisionsAreQueued(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	policy := `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"AWS":"arn:aws:iam::111122223333:root"},"Action":"kms:*","Resource":"*"},` +

@@ -14,7 +14,7 @@ import (
 var testStart = time.Date(2026, 11, 24, 12, 0, 0, 0, time.UTC)
 
 // Buckets that are full again are dropped, those in use stay.
-func TestIdleBucketsGo(t *testing.T) {
+func TestIdleBucketsAreEvicted(t *testing.T) {
 	t.Parallel()
 	b, one := newBuckets(), newLimit(1000)
 	now := testStart
@@ -177,7 +177,7 @@ func TestPoolSizes(t *testing.T) {
 		}
 		for _, pool := range []*pool{p.read, p.rsa, p.write, p.operator} {
 			if pool.timeout != time.Second || pool.queue < pool.limit {
-				t.Errorf("%d processors: a pool of %d places has %d that wait for %v", cpus, pool.limit, pool.queue, pool.timeout)
+				t.Errorf("%d CPUs: a pool of %d slots has a queue of %d with a timeout of %v", cpus, pool.limit, pool.queue, pool.timeout)
 			}
 		}
 	}

@@ -42,7 +42,7 @@ func TestFailingProposals(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := testkit.Start(t)
-			s.Fault, s.Lost = inTurn(row.before), inTurn(row.after)
+			s.Fault, s.Lost = failInSequence(row.before), failInSequence(row.after)
 			a := s.Call(t, testkit.Root.As("id"), "CreateKey", obj{"Description": "x"})
 			wantAnswer(t, a, row.code, row.message)
 			made := keys(t, s)
@@ -66,8 +66,8 @@ func TestFailingProposals(t *testing.T) {
 	}
 }
 
-// inTurn returns the errors one by one, then nil.
-func inTurn(errs []error) func(fsm.Command) error {
+// failInSequence returns the errors one by one, then nil.
+func failInSequence(errs []error) func(fsm.Command) error {
 	return func(fsm.Command) error {
 		if len(errs) == 0 {
 			return nil
@@ -128,7 +128,7 @@ func TestConflicts(t *testing.T) {
 }
 
 // If a key changes between the decision and the command, the response reflects its new state.
-func TestDecisionAnew(t *testing.T) {
+func TestDecisionIsRepeated(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	key := s.NewKey(t)
@@ -191,7 +191,7 @@ func TestDeactivatedOnTheLeader(t *testing.T) {
 }
 
 // If the audit log is unhealthy, a write is refused before it is proposed.
-func TestSickTrail(t *testing.T) {
+func TestUnhealthyAuditLog(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	s.Trail.Sick = audit.ErrUnhealthy
@@ -202,7 +202,7 @@ func TestSickTrail(t *testing.T) {
 		t.Errorf("%d proposals", proposed)
 	}
 	if s.Service.Ready(t.Context()) == nil {
-		t.Error("ready without a trail")
+		t.Error("ready without an audit log")
 	}
 }
 

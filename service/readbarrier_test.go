@@ -23,7 +23,7 @@ var barrierCases = []struct{ name, op, body, restsOn, want string }{
 	{"a repeat", "CreateKey", `{}`, "repeat", ""},
 }
 
-func TestGate(t *testing.T) {
+func TestReadBarrier(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	index := map[string]uint64{"genesis": 1}
@@ -65,7 +65,7 @@ func TestGate(t *testing.T) {
 }
 
 // The absence of a record also depends on state: on the last change near where it would be stored.
-func TestGateOfAbsence(t *testing.T) {
+func TestReadBarrierOfAbsence(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	key := s.NewKey(t)

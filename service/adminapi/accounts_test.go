@@ -134,7 +134,7 @@ func TestCloseAccount(t *testing.T) {
 		wantOK(t, a)
 		wantSame(t, any(a.Body), any(obj{}))
 		if s.Known(t, user) || s.Known(t, testkit.Other) || !s.Known(t, testkit.Root) {
-			t.Error("the wrong ones are let in")
+			t.Error("the wrong credentials are accepted")
 		}
 	}
 	before := s.Machine.Digest()
@@ -147,7 +147,7 @@ func TestCloseAccount(t *testing.T) {
 }
 
 // Policies decide which operator may call which operation.
-func TestAccountRights(t *testing.T) {
+func TestAccountPermissions(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	const lists = `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"kmsd:List*","Resource":"` + cluster + `"}}`
@@ -158,7 +158,7 @@ func TestAccountRights(t *testing.T) {
 			"User: arn:aws:iam::111122223333:user/lister is not authorized to perform: kmsd:"+op+" on resource: "+cluster+
 				" because no identity-based policy allows the kmsd:"+op+" action")
 	}
-	// A role of the operator account has its rights, whoever may assume it.
+	// A role of the operator account has its permissions, regardless of who can assume it.
 	guest, _ := s.NewUser(t, testkit.OtherAccount, "guest", everything)
 	s.SetTrust(t, s.NewIdentity(t, fsm.KindRole, testkit.Account, "Lister", lists).ID, trustsAll)
 	session := assume(t, s, guest, "arn:aws:iam::111122223333:role/Lister")

@@ -22,7 +22,7 @@ func allowed(t *testing.T, s *testkit.Solo, action, resource string, more obj) (
 		if marker != "" {
 			members["marker"] = marker
 		}
-		a := s.Admin(t, testkit.Root, "ExplainAllowed", askMore("", action, resource, members))
+		a := s.Admin(t, testkit.Root, "ExplainAllowed", questionWith("", action, resource, members))
 		if a.Refusal != nil || a.Err != nil {
 			t.Fatalf("%s on %s: %v %v", action, resource, a.Refusal, a.Err)
 		}
@@ -45,7 +45,7 @@ func allowed(t *testing.T, s *testkit.Solo, action, resource string, more obj) (
 func TestAllowedGetThrough(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	callers := scene(t, s)
+	callers := createCallers(t, s)
 	seen := map[bool]int{}
 	for _, q := range questions(t, s) {
 		if q.action != "kms:"+q.op || q.resource == "*" {
@@ -69,7 +69,7 @@ func TestAllowedGetThrough(t *testing.T) {
 		}
 	}
 	if seen[true] < 200 || seen[false] < 200 {
-		t.Errorf("%d allowed and %d denied: the scene is too poor", seen[true], seen[false])
+		t.Errorf("%d allowed and %d denied: the fixture covers too few cases", seen[true], seen[false])
 	}
 }
 
@@ -88,7 +88,7 @@ func TestAllowed(t *testing.T) {
 	s.NewUser(t, testkit.OtherAccount, "xaver", allow("kms:*", "*", ""))
 	s.NewUser(t, testkit.OtherAccount, "none")
 	s.NewIdentity(t, fsm.KindRole, testkit.Account, "deploy")
-	key := testkit.ARN(newKey(t, s, let("Allow", rootLets, "kms:*", ""), let("Allow", otherLets, "kms:Decrypt", ""), let("Allow", role+"deploy/ci", "kms:Decrypt", "")))
+	key := testkit.ARN(newKey(t, s, keyStatement("Allow", rootLets, "kms:*", ""), keyStatement("Allow", otherLets, "kms:Decrypt", ""), keyStatement("Allow", role+"deploy/ci", "kms:Decrypt", "")))
 	s.Must(t, "CreateGrant", obj{"KeyId": key, "GranteePrincipal": user + "granted", "Operations": []string{"Decrypt"}, "Constraints": obj{"EncryptionContextSubset": obj{"App": "orders"}}})
 	s.NewAlias(t, "alias/orders", strings.TrimPrefix(key, testkit.ARN("")))
 	want := []string{
@@ -99,8 +99,8 @@ func TestAllowed(t *testing.T) {
 	wantSame(t, allowed(t, s, "kms:Decrypt", key, obj{"context": obj{"kms:EncryptionContext:App": []string{"orders"}, "aws:SourceIp": []string{"192.0.2.1"}}}),
 		[]string{"arn:aws:iam::111122223333:root", user + "granted", user + "orders", user + "plain", "arn:aws:iam::444455556666:root", other + "xaver", role + "deploy/ci"})
 	wantSame(t, allowed(t, s, "kms:ListKeys", "*", obj{"account": testkit.OtherAccount}), []string{"arn:aws:iam::444455556666:root", other + "xaver"})
-	wantRefusal(t, s.Admin(t, testkit.Root, "ExplainAllowed", askMore("", "kms:Decrpt", key, nil)), "ValidationException", "Unknown action kms:Decrpt. Did you mean kms:Decrypt?")
-	wantRefusal(t, s.Admin(t, testkit.Root, "ExplainAllowed", askMore("", "sts:GetCallerIdentity", "*", nil)), "ValidationException",
+	wantRefusal(t, s.Admin(t, testkit.Root, "ExplainAllowed", questionWith("", "kms:Decrpt", key, nil)), "ValidationException", "Unknown action kms:Decrpt. Did you mean kms:Decrypt?")
+	wantRefusal(t, s.Admin(t, testkit.Root, "ExplainAllowed", questionWith("", "sts:GetCallerIdentity", "*", nil)), "ValidationException",
 		"The action sts:GetCallerIdentity needs no permission: any authenticated caller can perform it.")
 }
 
@@ -120,7 +120,7 @@ func TestAllowedPages(t *testing.T) {
 	if len(names) != 751 || !slices.IsSorted(names) || len(slices.Compact(slices.Clone(names))) != 751 {
 		t.Errorf("%d names, want 751 sorted ones", len(names))
 	}
-	first := s.Admin(t, testkit.Root, "ExplainAllowed", askMore("", "kms:Decrypt", key, nil))
+	first := s.Admin(t, testkit.Root, "ExplainAllowed", questionWith("", "kms:Decrypt", key, nil))
 	if list := first.Body["allowed"].([]any); len(list) > 501 || first.Body["nextMarker"] == nil {
 		t.Errorf("the first page has %d principals and the marker %v", len(list), first.Body["nextMarker"])
 	}

@@ -18,7 +18,7 @@ func BenchmarkAllowed(b *testing.B) {
 	for b.Loop() {
 		marker := obj{}
 		for marker != nil {
-			a := s.Admin(b, testkit.Root, "ExplainAllowed", askMore("", "kms:Decrypt", key, marker))
+			a := s.Admin(b, testkit.Root, "ExplainAllowed", questionWith("", "kms:Decrypt", key, marker))
 			next, more := a.Body["nextMarker"]
 			if marker = nil; more {
 				marker = obj{"marker": next}

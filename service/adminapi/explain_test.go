@@ -36,8 +36,8 @@ func when(condition string) string {
 
 func deny(policy string) string { return strings.Replace(policy, "Allow", "Deny", 1) }
 
-// let is a statement of a key's policy.
-func let(effect, principal, action, condition string) string {
+// keyStatement is a statement of a key's policy.
+func keyStatement(effect, principal, action, condition string) string {
 	return `{"Effect":"` + effect + `","Principal":{"AWS":"` + principal + `"},"Action":"` + action + `","Resource":"*"` + when(condition) + `}`
 }
 
@@ -95,8 +95,8 @@ const (
 	sessions  = "arn:aws:sts::111122223333:assumed-role/"
 )
 
-// scene makes callers with every way in which policies reach them.
-func scene(t *testing.T, s *testkit.Solo) (callers []caller) {
+// createCallers makes callers with every way in which policies reach them.
+func createCallers(t *testing.T, s *testkit.Solo) (callers []caller) {
 	t.Helper()
 	user := func(account, name string, change func(*fsm.Identity), policies ...string) {
 		who, id := s.NewUser(t, account, "/"+name, policies...)
@@ -167,10 +167,10 @@ func questions(t *testing.T, s *testkit.Solo) (all []question) {
 	t.Helper()
 	keys := []string{
 		newKey(t, s),
-		newKey(t, s, let("Allow", "arn:aws:iam::111122223333:user/named", "kms:*", ""), let("Allow", "arn:aws:iam::111122223333:role/svc/Plain", "kms:*", "")),
-		newKey(t, s, let("Allow", rootLets, "kms:*", ""), let("Allow", sessions+"Edged/ci", "kms:Encrypt", ""), let("Deny", "arn:aws:iam::111122223333:user/administrator", "kms:*", "")),
-		newKey(t, s, let("Allow", rootLets, "kms:*", ""), let("Allow", otherLets, "kms:*", "")),
-		newKey(t, s, let("Allow", "*", "kms:*", `{"StringEquals":{"kms:CallerAccount":["111122223333","444455556666"]}}`), let("Deny", "*", "kms:Encrypt", `{"ArnNotLike":{"aws:PrincipalArn":"arn:aws:iam::*:role/svc/*"}}`)),
+		newKey(t, s, keyStatement("Allow", "arn:aws:iam::111122223333:user/named", "kms:*", ""), keyStatement("Allow", "arn:aws:iam::111122223333:role/svc/Plain", "kms:*", "")),
+		newKey(t, s, keyStatement("Allow", rootLets, "kms:*", ""), keyStatement("Allow", sessions+"Edged/ci", "kms:Encrypt", ""), keyStatement("Deny", "arn:aws:iam::111122223333:user/administrator", "kms:*", "")),
+		newKey(t, s, keyStatement("Allow", rootLets, "kms:*", ""), keyStatement("Allow", otherLets, "kms:*", "")),
+		newKey(t, s, keyStatement("Allow", "*", "kms:*", `{"StringEquals":{"kms:CallerAccount":["111122223333","444455556666"]}}`), keyStatement("Deny", "*", "kms:Encrypt", `{"ArnNotLike":{"aws:PrincipalArn":"arn:aws:iam::*:role/svc/*"}}`)),
 	}
 	s.NewAlias(t, "alias/app", keys[0])
 	onKey := func(op, resource, more string) {
@@ -227,12 +227,12 @@ func questions(t *testing.T, s *testkit.Solo) (all []question) {
 func TestExplainSaysWhatCallsGet(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	callers := scene(t, s)
+	callers := createCallers(t, s)
 	seen := map[bool]int{}
 	for _, q := range questions(t, s) {
 		for _, c := range callers {
 			if q.service == "iam" && strings.Contains(c.asked, testkit.OtherAccount) {
-				continue // nobody can name what another account has
+				continue // a call cannot name another account's entities
 			}
 			call := s.Raw(t, c.who, q.service, q.op, q.body)
 			message := ""
@@ -259,7 +259,7 @@ func TestExplainSaysWhatCallsGet(t *testing.T) {
 		}
 	}
 	if seen[true] < 200 || seen[false] < 200 {
-		t.Errorf("%d allowed and %d denied: the scene is too poor", seen[true], seen[false])
+		t.Errorf("%d allowed and %d denied: the fixture covers too few cases", seen[true], seen[false])
 	}
 }
 
@@ -270,7 +270,7 @@ func TestExplanations(t *testing.T) {
 	_, id := s.NewUser(t, testkit.Account, "alice", policyTop+`{"Sid":"Read","Effect":"Allow","Action":["kms:Describe*"],"Resource":"*"},
 		{"Sid":"Lan","Effect":"Deny","Action":"kms:*","Resource":"*","Condition":{"NotIpAddress":{"aws:SourceIp":"10.0.0.0/8"}}}]}`)
 	s.NewUser(t, testkit.OtherAccount, "xaver", allow("kms:*", "*", ""))
-	key := testkit.ARN(newKey(t, s, let("Allow", rootLets, "kms:*", ""), let("Allow", "arn:aws:iam::111122223333:user/alice", "kms:Encrypt", `{"StringEquals":{"kms:EncryptionContext:app":"orders"}}`)))
+	key := testkit.ARN(newKey(t, s, keyStatement("Allow", rootLets, "kms:*", ""), keyStatement("Allow", "arn:aws:iam::111122223333:user/alice", "kms:Encrypt", `{"StringEquals":{"kms:EncryptionContext:app":"orders"}}`)))
 	fill := strings.NewReplacer("$KEY", key, "$ID", id).Replace
 	const (
 		alice    = `"principal":{"type":"IAMUser","arn":"arn:aws:iam::111122223333:user/alice","uniqueId":"$ID"}`
@@ -318,7 +318,7 @@ func TestExplanations(t *testing.T) {
 	}
 }
 
-// Invalid questions, and questions about things that do not exist.
+// Invalid questions, and questions about resources that do not exist.
 func TestExplainRefuses(t *testing.T) {
 	t.Parallel()
 	s := start(t)
@@ -430,7 +430,7 @@ func TestExplainDefaults(t *testing.T) {
 		action         string // if it is not the operation's
 	}{
 		{"GetKeyPolicy", symmetric, ``, "kms:PolicyName", "default", ""},
-		{"PutKeyPolicy", symmetric, `,"Policy":"` + strings.ReplaceAll(policyTop+let("Allow", rootLets, "kms:*", "")+`]}`, `"`, `\"`) + `"`, "kms:PolicyName", "default", ""},
+		{"PutKeyPolicy", symmetric, `,"Policy":"` + strings.ReplaceAll(policyTop+keyStatement("Allow", rootLets, "kms:*", "")+`]}`, `"`, `\"`) + `"`, "kms:PolicyName", "default", ""},
 		{"Encrypt", symmetric, `,"Plaintext":"AA=="`, "kms:EncryptionAlgorithm", "SYMMETRIC_DEFAULT", ""},
 		{"GenerateDataKey", symmetric, `,"KeySpec":"AES_256"`, "kms:EncryptionAlgorithm", "SYMMETRIC_DEFAULT", ""},
 		{"Sign", signer, `,"Message":"AA==","SigningAlgorithm":"ECDSA_SHA_256"`, "kms:MessageType", "RAW", ""},

@@ -31,8 +31,8 @@ func TestExplainFederatedUsers(t *testing.T) {
 		may bool
 	}{
 		"his account's":                 {newKey(t, s), false},
-		"that names him":                {newKey(t, s, let("Allow", rootLets, "kms:*", ""), let("Allow", bobARN, "kms:*", "")), true},
-		"that everybody may use but he": {newKey(t, s, let("Allow", "*", "kms:*", ""), let("Deny", bobARN, "kms:*", "")), false},
+		"that names him":                {newKey(t, s, keyStatement("Allow", rootLets, "kms:*", ""), keyStatement("Allow", bobARN, "kms:*", "")), true},
+		"that everybody may use but he": {newKey(t, s, keyStatement("Allow", "*", "kms:*", ""), keyStatement("Deny", bobARN, "kms:*", "")), false},
 		"with a grant to him":           {granted, true},
 	} {
 		call := s.Call(t, bob, "DescribeKey", obj{"KeyId": testkit.ARN(tt.key)})
@@ -73,7 +73,7 @@ func TestExplainCallsClosedToFederatedUsers(t *testing.T) {
 		{"iam", "ListUsers", "*", ""},
 	} {
 		call := s.Raw(t, bob.who, tt.service, tt.op, tt.body)
-		a := s.Admin(t, testkit.Root, "Explain", askMore(bob.arn, tt.service+":"+tt.op, tt.resource, obj{"sessionPolicy": bob.sessionPolicy}))
+		a := s.Admin(t, testkit.Root, "Explain", questionWith(bob.arn, tt.service+":"+tt.op, tt.resource, obj{"sessionPolicy": bob.sessionPolicy}))
 		if call.Refusal == nil || a.Body["allowed"] != false || a.Body["message"] != call.Refusal.Message {
 			t.Errorf("%s: the call got %v, the explanation is %v %v", tt.op, call.Refusal, a.Body, a.Refusal)
 		}

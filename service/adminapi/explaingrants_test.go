@@ -16,8 +16,8 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
-// A grantScene is a cluster with a key whose policy, grants and callers are drawn at random.
-type grantScene struct {
+// A grantFixture is a cluster with a key whose policy, grants and callers are drawn at random.
+type grantFixture struct {
 	*rand.Rand
 	t       *testing.T
 	s       *testkit.Solo
@@ -31,10 +31,10 @@ type grantScene struct {
 	context map[string]obj // the condition keys that a question about a holder needs, by its ARN
 }
 
-func (g *grantScene) pick(list ...string) string { return list[g.IntN(len(list))] }
+func (g *grantFixture) pick(list ...string) string { return list[g.IntN(len(list))] }
 
 // policy returns an identity policy, or none.
-func (g *grantScene) policy() string {
+func (g *grantFixture) policy() string {
 	text := allow(g.pick("kms:*", "kms:*", "kms:Encrypt", "s3:*"), "*", "")
 	return g.pick("", "", "", text, text, text, text, deny(allow("kms:Decrypt", "*", "")))
 }
@@ -44,7 +44,7 @@ const (
 	sceneSource  = "arn:aws:s3:us-east-1:111122223333:bucket"
 )
 
-func (g *grantScene) drawCallers() {
+func (g *grantFixture) drawCallers() {
 	for i, kind := range []string{"user", "temporary user", "session", "session", "oidc session", "saml session", "federated"} {
 		p := holderPolicies{identity: g.policy(), boundary: g.pick("", g.policy()), session: g.policy()}
 		g.holders = append(g.holders, newGrantHolder(g.t, g.s, kind, g.pick(rootLets, otherLets), fmt.Sprint("holder", i), p))
@@ -58,12 +58,12 @@ func (g *grantScene) drawCallers() {
 }
 
 // principal returns one of the names that the callers have, except for the service.
-func (g *grantScene) principal() string {
+func (g *grantFixture) principal() string {
 	h := g.holders[g.IntN(len(g.holders)-1)]
 	return g.pick(h.own, cmp.Or(h.role, h.own))
 }
 
-func (g *grantScene) drawKey() {
+func (g *grantFixture) drawKey() {
 	g.key = keyOpenToGrants(g.t, g.s)
 	g.blob, g.store = g.s.NewBlob(g.t, g.key), newStoreClient(g.t, g.s, "archive", g.key)
 	for range 8 {
@@ -80,13 +80,13 @@ func (g *grantScene) drawKey() {
 	for range 1 + g.IntN(3) {
 		effect, principal := g.pick("Allow", "Allow", "Deny"), g.pick(g.principal(), rootLets, otherLets, "*")
 		g.public = g.public || effect == "Allow" && principal == "*"
-		statements = append(statements, let(effect, principal, g.pick("kms:Encrypt", "kms:Decrypt", "kms:RetireGrant", "kms:*"), ""))
+		statements = append(statements, keyStatement(effect, principal, g.pick("kms:Encrypt", "kms:Decrypt", "kms:RetireGrant", "kms:*"), ""))
 	}
 	putKeyPolicy(g.t, g.s, g.key, statements...)
 }
 
 // compare asks about an action for every caller, and makes the call. more are further members of the questions.
-func (g *grantScene) compare(op string, body, more obj) {
+func (g *grantFixture) compare(op string, body, more obj) {
 	list := allowed(g.t, g.s, "kms:"+op, g.key, more)
 	for _, h := range g.holders {
 		question := obj{"principal": h.arn, "action": "kms:" + op, "resource": g.key}
@@ -111,7 +111,7 @@ func (g *grantScene) compare(op string, body, more obj) {
 }
 
 // check compares the refusal of a call, empty for none, with the explanation and with the list of who may.
-func (g *grantScene) check(h *grantHolder, question obj, got string, list []string) {
+func (g *grantFixture) check(h *grantHolder, question obj, got string, list []string) {
 	if explained := explainedText(g.t, g.s, question); explained != got {
 		g.t.Errorf("%v:\ncall      %s\nexplained %s", question, got, explained)
 	}
@@ -132,7 +132,7 @@ func (g *grantScene) check(h *grantHolder, question obj, got string, list []stri
 }
 
 // deniedByName reports whether the key's policy has a Deny for the one session, which its role's line cannot show.
-func (g *grantScene) deniedByName(h *grantHolder, question obj) bool {
+func (g *grantFixture) deniedByName(h *grantHolder, question obj) bool {
 	a := g.s.Admin(g.t, testkit.Root, "Explain", ask(h.arn, question["action"].(string), g.key, nil))
 	statement, _ := a.Body["statement"].(obj)
 	return h.role != "" && a.Body["allowed"] == false && strings.Contains(fmt.Sprint(statement["text"]), h.arn)
@@ -146,7 +146,7 @@ func TestExplainAgreesOnGrants(t *testing.T) {
 	seed, _ := strconv.ParseUint(os.Getenv("KMSD_TEST_SEED"), 10, 64)
 	seen := map[string]int{}
 	for round := range uint64(sweep.Size(6, 20)) {
-		g := &grantScene{Rand: rand.New(rand.NewPCG(seed, round)), t: t, s: start(t), seen: seen}
+		g := &grantFixture{Rand: rand.New(rand.NewPCG(seed, round)), t: t, s: start(t), seen: seen}
 		g.drawCallers()
 		g.drawKey()
 		g.compare("Encrypt", obj{"KeyId": g.key, "Plaintext": "AA=="}, nil)
@@ -185,7 +185,7 @@ func TestExplainWithSessionPolicyOrGrant(t *testing.T) {
 	s := start(t)
 	h, key := newGrantHolder(t, s, "session", rootLets, "App", holderPolicies{identity: allow("*", "*", "")}), testkit.ARN(newKey(t, s))
 	explain := func(principal, action string, more obj) testkit.Answer {
-		return s.Admin(t, testkit.Root, "Explain", askMore(principal, action, key, more))
+		return s.Admin(t, testkit.Root, "Explain", questionWith(principal, action, key, more))
 	}
 	a := explain(h.role, "kms:Decrypt", obj{"sessionPolicy": deny(allow("kms:Decrypt", "*", ""))})
 	wantSame(t, a.Body["statement"], any(obj{"policy": "session policy", "attachedTo": sessions + "App/*", "index": 0.0,
@@ -197,5 +197,5 @@ func TestExplainWithSessionPolicyOrGrant(t *testing.T) {
 	id := strings.Repeat("a", 64)
 	wantRefusal(t, explain(h.role, "kms:Decrypt", obj{"grantId": id}), "ValidationException", "A grant can be specified only with the action kms:RetireGrant.")
 	wantRefusal(t, explain(h.role, "kms:RetireGrant", obj{"grantId": id}), "NotFoundException", "Grant ID "+id+" not found")
-	wantRefusal(t, s.Admin(t, testkit.Root, "ExplainAllowed", askMore("", "kms:RetireGrant", key, obj{"grantId": id})), "NotFoundException", "Grant ID "+id+" not found")
+	wantRefusal(t, s.Admin(t, testkit.Root, "ExplainAllowed", questionWith("", "kms:RetireGrant", key, obj{"grantId": id})), "NotFoundException", "Grant ID "+id+" not found")
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
-// askMore is ask with further members.
-func askMore(principal, action, resource string, more obj) string {
+// questionWith is ask with further members.
+func questionWith(principal, action, resource string, more obj) string {
 	body := maps.Clone(more)
 	if body == nil {
 		body = obj{}
@@ -50,7 +50,7 @@ func TestExplainNames(t *testing.T) {
 		{"ann", "iam:CreateUser", "user/new", nil, user + "eng/ann", user + "new"},
 		{"xaver", "kms:ListKeys", "*", obj{"account": testkit.OtherAccount}, "arn:aws:iam::444455556666:user/xaver", "*"},
 	} {
-		a := s.Admin(t, testkit.Root, "Explain", askMore(tt.principal, tt.action, tt.resource, tt.more))
+		a := s.Admin(t, testkit.Root, "Explain", questionWith(tt.principal, tt.action, tt.resource, tt.more))
 		if a.Refusal != nil || a.Body["principal"].(obj)["arn"] != tt.want || a.Body["resource"] != tt.on {
 			t.Errorf("%s %s %s: got %v %s", tt.principal, tt.action, tt.resource, a.Refusal, a.Raw)
 		}
@@ -72,7 +72,7 @@ func TestExplainNames(t *testing.T) {
 		if tt.resource == "*" {
 			action = "kms:ListKeys"
 		}
-		if a := s.Admin(t, testkit.Root, "Explain", askMore(tt.principal, action, tt.resource, tt.more)); a.Refusal == nil || a.Refusal.Error() != tt.want {
+		if a := s.Admin(t, testkit.Root, "Explain", questionWith(tt.principal, action, tt.resource, tt.more)); a.Refusal == nil || a.Refusal.Error() != tt.want {
 			t.Errorf("%s on %s: got %v %s, want %s", tt.principal, tt.resource, a.Refusal, a.Raw, tt.want)
 		}
 	}

@@ -14,16 +14,16 @@ func TestExplainService(t *testing.T) {
 	s := testkit.Start(t)
 	role := s.NewServiceRole(t, "s3", allow("*", "*", ""))
 	service := func(effect, action, condition string) string {
-		return strings.Replace(let(effect, "s3.amazonaws.com", action, condition), `{"AWS":`, `{"Service":`, 1)
+		return strings.Replace(keyStatement(effect, "s3.amazonaws.com", action, condition), `{"AWS":`, `{"Service":`, 1)
 	}
 	granted := newKey(t, s)
 	s.Must(t, "CreateGrant", obj{"KeyId": granted, "GranteeServicePrincipal": "s3.amazonaws.com", "RetiringServicePrincipal": "s3.amazonaws.com", "Operations": []string{"Encrypt"}, "Constraints": obj{"SourceArn": source}})
 	keys := map[string]string{
 		"default": newKey(t, s), "granted": granted,
-		"named":   newKey(t, s, let("Allow", rootLets, "kms:*", ""), service("Allow", "kms:Encrypt", "")),
-		"through": newKey(t, s, let("Allow", rootLets, "kms:*", ""), let("Allow", "*", "kms:Encrypt", `{"StringEquals":{"kms:ViaService":"s3.us-east-1.amazonaws.com","aws:PrincipalIsAWSService":"true"}}`)),
-		"source":  newKey(t, s, let("Allow", rootLets, "kms:*", ""), service("Allow", "kms:Encrypt", `{"StringEquals":{"aws:SourceArn":"`+source+`"}}`)),
-		"denied":  newKey(t, s, let("Allow", rootLets, "kms:*", ""), service("Allow", "kms:*", ""), let("Deny", "arn:aws:iam::111122223333:role/s3-service", "kms:Encrypt", "")),
+		"named":   newKey(t, s, keyStatement("Allow", rootLets, "kms:*", ""), service("Allow", "kms:Encrypt", "")),
+		"through": newKey(t, s, keyStatement("Allow", rootLets, "kms:*", ""), keyStatement("Allow", "*", "kms:Encrypt", `{"StringEquals":{"kms:ViaService":"s3.us-east-1.amazonaws.com","aws:PrincipalIsAWSService":"true"}}`)),
+		"source":  newKey(t, s, keyStatement("Allow", rootLets, "kms:*", ""), service("Allow", "kms:Encrypt", `{"StringEquals":{"aws:SourceArn":"`+source+`"}}`)),
+		"denied":  newKey(t, s, keyStatement("Allow", rootLets, "kms:*", ""), service("Allow", "kms:*", ""), keyStatement("Deny", "arn:aws:iam::111122223333:role/s3-service", "kms:Encrypt", "")),
 	}
 	for name, key := range keys {
 		for _, account := range []string{testkit.Account, testkit.OtherAccount} {

@@ -48,7 +48,7 @@ func TestExplainWebIdentities(t *testing.T) {
 			open = []any{provider}
 		}
 		if diff := cmp.Diff(open, a.Body["unboundedProviders"]); diff != "" {
-			t.Errorf("%s: whom the policy lets in: -want +got:\n%s", tt.name, diff)
+			t.Errorf("%s: whom the policy allows: -want +got:\n%s", tt.name, diff)
 		}
 	}
 	who := s.Admin(t, testkit.Root, "ExplainAllowed", `{"action":"`+action+`","resource":"role/Deploy"}`)

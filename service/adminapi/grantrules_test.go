@@ -81,8 +81,8 @@ func newGrantHolder(t *testing.T, s *testkit.Solo, kind, account, name string, p
 // keyOpenToGrants makes a key on which the root users of both accounts can create grants.
 func keyOpenToGrants(t *testing.T, s *testkit.Solo, more ...string) string {
 	t.Helper()
-	other := let("Allow", otherLets, "kms:CreateGrant", `{"StringEquals":{"aws:PrincipalType":"Account"}}`)
-	return testkit.ARN(newKey(t, s, append(more, let("Allow", rootLets, "kms:*", ""), other)...))
+	other := keyStatement("Allow", otherLets, "kms:CreateGrant", `{"StringEquals":{"aws:PrincipalType":"Account"}}`)
+	return testkit.ARN(newKey(t, s, append(more, keyStatement("Allow", rootLets, "kms:*", ""), other)...))
 }
 
 var grantedOperations = []string{"Encrypt", "Decrypt", "GenerateDataKey", "ReEncryptFrom", "ReEncryptTo", "DescribeKey", "CreateGrant", "RetireGrant"}
@@ -235,7 +235,7 @@ func TestGrantToSessionID(t *testing.T) {
 		wantRefusal(t, a, "InvalidArnException", invalid+bad)
 	}
 	for _, field := range []string{"GranteePrincipal", "RetiringPrincipal"} {
-		guarded := keyOpenToGrants(t, s, let("Deny", "*", "kms:CreateGrant", `{"StringLike":{"kms:`+field+`":"`+sessions+`App/*"}}`))
+		guarded := keyOpenToGrants(t, s, keyStatement("Deny", "*", "kms:CreateGrant", `{"StringLike":{"kms:`+field+`":"`+sessions+`App/*"}}`))
 		body := obj{"KeyId": guarded, "GranteePrincipal": rootLets, "Operations": []string{"Decrypt"}}
 		body[field] = id
 		if text := refusalText(s.Call(t, testkit.Root, "CreateGrant", body)); !strings.Contains(text, "explicit deny") {
@@ -255,7 +255,7 @@ func TestGrantFindings(t *testing.T) {
 	plain, foreign := holder("session", a, "plain", ""), holder("session", b, "foreign", "")
 	narrow, wide := holder("session", a, "narrow", allow("kms:Encrypt", "*", "")), holder("session", a, "wide", allow("kms:*", "*", ""))
 	conditional := holder("user", a, "conditional", allow("kms:*", "*", `{"IpAddress":{"aws:SourceIp":"10.0.0.0/8"}}`))
-	key := newKey(t, s, let("Allow", rootLets, "kms:*", ""), let("Allow", otherLets, "kms:*", ""))
+	key := newKey(t, s, keyStatement("Allow", rootLets, "kms:*", ""), keyStatement("Allow", otherLets, "kms:*", ""))
 	all, local := allow("kms:*", "*", ""), `{"IpAddress":{"aws:SourceIp":"10.0.0.0/8"}}`
 	outsider := func(name string, policies ...string) string {
 		return s.NewIdentity(t, fsm.KindUser, b, name, policies...).ARN()

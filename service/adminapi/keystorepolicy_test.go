@@ -64,22 +64,22 @@ func TestKeyStoreUnderKeyPolicy(t *testing.T) {
 	const ann, all = "arn:aws:iam::111122223333:user/ann", "kms:Decrypt kms:DescribeKey kms:Encrypt"
 	allButAnn := `{"Effect":"Deny","NotPrincipal":{"AWS":["` + rootLets + `","` + ann + `"]},"Action":"kms:Decrypt","Resource":"*"}`
 	for statement, denied := range map[string]string{
-		let("Allow", ann, "kms:*", ""):          "",
-		let("Deny", "*", "kms:Decrypt", ""):     "kms:Decrypt",
-		let("Deny", "*", "kms:Encrypt", ""):     "kms:Encrypt",
-		let("Deny", "*", "kms:*", ""):           all,
-		let("Deny", rootLets, "kms:*crypt", ""): "kms:Decrypt kms:Encrypt",
-		let("Deny", otherLets, "kms:*", ""):     "",
-		let("Deny", ann, "kms:*", ""):           "",
-		let("Deny", "*", "kms:CreateGrant", ""): "",
-		allButAnn:                               "kms:Decrypt",
-		let("Deny", "*", "kms:*", `{"StringNotEquals":{"aws:userid":"`+name+`"}}`):                            all,
-		let("Deny", "*", "kms:*", `{"ArnNotLike":{"aws:PrincipalArn":"`+storePrefix+`*"}}`):                   "",
-		let("Deny", "*", "kms:*", `{"ArnEquals":{"aws:PrincipalArn":"`+storePrefix+name+`"}}`):                all,
-		let("Deny", "*", "kms:*", `{"StringNotEquals":{"kms:CallerAccount":"`+rootLets+`"}}`):                 "",
-		let("Deny", "*", "kms:Decrypt", `{"Null":{"kms:EncryptionContext:app":"true"}}`):                      "kms:Decrypt",
-		let("Deny", "*", "kms:*", `{"StringEquals":{"kms:EncryptionContext:app":"orders"}}`):                  "",
-		let("Deny", "*", "kms:*crypt", `{"StringNotEquals":{"kms:EncryptionAlgorithm":"SYMMETRIC_DEFAULT"}}`): "",
+		keyStatement("Allow", ann, "kms:*", ""):          "",
+		keyStatement("Deny", "*", "kms:Decrypt", ""):     "kms:Decrypt",
+		keyStatement("Deny", "*", "kms:Encrypt", ""):     "kms:Encrypt",
+		keyStatement("Deny", "*", "kms:*", ""):           all,
+		keyStatement("Deny", rootLets, "kms:*crypt", ""): "kms:Decrypt kms:Encrypt",
+		keyStatement("Deny", otherLets, "kms:*", ""):     "",
+		keyStatement("Deny", ann, "kms:*", ""):           "",
+		keyStatement("Deny", "*", "kms:CreateGrant", ""): "",
+		allButAnn: "kms:Decrypt",
+		keyStatement("Deny", "*", "kms:*", `{"StringNotEquals":{"aws:userid":"`+name+`"}}`):                            all,
+		keyStatement("Deny", "*", "kms:*", `{"ArnNotLike":{"aws:PrincipalArn":"`+storePrefix+`*"}}`):                   "",
+		keyStatement("Deny", "*", "kms:*", `{"ArnEquals":{"aws:PrincipalArn":"`+storePrefix+name+`"}}`):                all,
+		keyStatement("Deny", "*", "kms:*", `{"StringNotEquals":{"kms:CallerAccount":"`+rootLets+`"}}`):                 "",
+		keyStatement("Deny", "*", "kms:Decrypt", `{"Null":{"kms:EncryptionContext:app":"true"}}`):                      "kms:Decrypt",
+		keyStatement("Deny", "*", "kms:*", `{"StringEquals":{"kms:EncryptionContext:app":"orders"}}`):                  "",
+		keyStatement("Deny", "*", "kms:*crypt", `{"StringNotEquals":{"kms:EncryptionAlgorithm":"SYMMETRIC_DEFAULT"}}`): "",
 	} {
 		key := testkit.ARN(newKey(t, s))
 		c := newStoreClient(t, s, name, key)
@@ -143,7 +143,7 @@ func TestKeyStoresInExplain(t *testing.T) {
 		"A key store has permissions only on keys: the resource must be the ARN of a key or of an alias.")
 
 	for _, condition := range []string{`{"DateGreaterThan":{"aws:CurrentTime":"2040-01-01"}}`, `{"NotIpAddress":{"aws:SourceIp":"10.0.0.0/8"}}`} {
-		putKeyPolicy(t, s, key, let("Allow", rootLets, "kms:PutKeyPolicy", ""), let("Deny", "*", "kms:Decrypt", condition))
+		putKeyPolicy(t, s, key, keyStatement("Allow", rootLets, "kms:PutKeyPolicy", ""), keyStatement("Deny", "*", "kms:Decrypt", condition))
 		view := s.Machine.View()
 		store, _ := view.KeyStore(testkit.Account, "plain")
 		if f, _ := service.KeyStoreFinding(view, store); f.Code != "key-store-deny" || !strings.Contains(f.Detail, key) {

@@ -39,7 +39,7 @@ func createStore(t *testing.T, s *testkit.Solo, who testkit.Caller, name, key st
 	return id
 }
 
-func TestKeyStoreLife(t *testing.T) {
+func TestKeyStoreLifecycle(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	key, name := testkit.ARN(s.NewKey(t)), strings.Repeat("a", 64)
@@ -99,7 +99,7 @@ func TestKeyStoreKeys(t *testing.T) {
 
 // A caller who exposes a key to AWS must be allowed to share that key, and operators cannot do it
 // for other accounts.
-func TestKeyStoreRights(t *testing.T) {
+func TestKeyStorePermissions(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	key := testkit.ARN(s.NewKey(t))

@@ -37,7 +37,7 @@ func TestAnswers(t *testing.T) {
 	})
 }
 
-func TestNoAuthority(t *testing.T) {
+func TestNoCA(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	wantRefusal(t, s.Anybody(t, "GetAuthority", ``), "NotFoundException", "This cluster has no certificate authority.")
@@ -100,7 +100,7 @@ func TestLeaveOutlivesItsClient(t *testing.T) {
 
 // Nothing is done while the audit log is failing. An action that was done but not recorded has an
 // unknown outcome.
-func TestActsAndTheTrail(t *testing.T) {
+func TestActsAndTheAuditLog(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	s.Trail.Sick = audit.ErrUnhealthy
@@ -132,7 +132,7 @@ func TestDiagnosisWithoutARecord(t *testing.T) {
 }
 
 // A blocked read barrier stops an action before it runs, not afterward.
-func TestActsAndTheGate(t *testing.T) {
+func TestActsAndTheReadBarrier(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	s.Shut = func(uint64) error { return kms.ErrUnavailable }

@@ -79,7 +79,7 @@ func TestRecords(t *testing.T) {
 
 // Health checks on the admin socket leave no audit record, whether or not they succeed. All other
 // calls there do.
-func TestQuietQuestions(t *testing.T) {
+func TestUnauditedStatusQueries(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	before := len(s.Records(t))

@@ -173,9 +173,9 @@ func TestAccessKeySecret(t *testing.T) {
 		}
 	}
 	if s.CountInTrail(t, secret) != 0 || strings.Contains(commands.String(), secret) {
-		t.Error("the secret stands in clear")
+		t.Error("the secret appears in plaintext")
 	}
 	if s.CountInTrail(t, id) == 0 {
-		t.Error("the trail is not what this test thinks it is")
+		t.Error("the audit log lacks the expected record")
 	}
 }

@@ -15,7 +15,7 @@ const (
 )
 
 func TestAttachedPolicies(t *testing.T) {
-	each(t, func(t *testing.T, s *testkit.Solo, k aKind, _ *fsm.Identity) {
+	each(t, func(t *testing.T, s *testkit.Solo, k identityKind, _ *fsm.Identity) {
 		s.NewManagedPolicy(t, testkit.Account, "Read", readText)
 		s.NewManagedPolicy(t, testkit.OtherAccount, "Theirs", readText)
 		put, remove, list := "Attach"+k.title+"Policy", "Detach"+k.title+"Policy", "ListAttached"+k.title+"Policies"
@@ -54,7 +54,7 @@ func TestAttachedPolicies(t *testing.T) {
 
 // At most ten policies can be attached. Their list is paginated and can be filtered by path.
 func TestAttachedPolicyPages(t *testing.T) {
-	each(t, func(t *testing.T, s *testkit.Solo, k aKind, _ *fsm.Identity) {
+	each(t, func(t *testing.T, s *testkit.Solo, k identityKind, _ *fsm.Identity) {
 		put, list := "Attach"+k.title+"Policy", "ListAttached"+k.title+"Policies"
 		for i := range 10 {
 			arn := s.NewManagedPolicy(t, testkit.Account, fmt.Sprint("P", i), readText)
@@ -77,7 +77,7 @@ func TestAttachedPolicyPages(t *testing.T) {
 
 // Policies of the account and of AWS may have one name.
 func TestAttachedNamesakes(t *testing.T) {
-	each(t, func(t *testing.T, s *testkit.Solo, k aKind, _ *fsm.Identity) {
+	each(t, func(t *testing.T, s *testkit.Solo, k identityKind, _ *fsm.Identity) {
 		own := s.NewManagedPolicy(t, testkit.Account, "AdministratorAccess", readText)
 		for _, arn := range []string{own, adminARN} {
 			ask(t, s, testkit.Root, "Attach"+k.title+"Policy", k.param, "Name", "PolicyArn", arn)
@@ -88,8 +88,8 @@ func TestAttachedNamesakes(t *testing.T) {
 	})
 }
 
-func TestAttachedPolicyAuthorisation(t *testing.T) {
-	each(t, func(t *testing.T, s *testkit.Solo, k aKind, _ *fsm.Identity) {
+func TestAttachedPolicyAuthorization(t *testing.T) {
+	each(t, func(t *testing.T, s *testkit.Solo, k identityKind, _ *fsm.Identity) {
 		wantGuarded(t, s, k, []step{
 			{"Attach" + k.title + "Policy", p(k.param, "Name", "PolicyArn", adminARN), ""},
 			{"ListAttached" + k.title + "Policies", p(k.param, "Name"), ""},
@@ -109,7 +109,7 @@ func TestAttachedPolicyAuthorisation(t *testing.T) {
 }
 
 func TestDetachRetries(t *testing.T) {
-	each(t, func(t *testing.T, s *testkit.Solo, k aKind, _ *fsm.Identity) {
+	each(t, func(t *testing.T, s *testkit.Solo, k identityKind, _ *fsm.Identity) {
 		ask(t, s, testkit.Root, "Attach"+k.title+"Policy", k.param, "Name", "PolicyArn", adminARN)
 		for range 2 {
 			if got := ask(t, s, testkit.Root.As("one"), "Detach"+k.title+"Policy", k.param, "Name", "PolicyArn", adminARN); got != "" {
@@ -120,7 +120,7 @@ func TestDetachRetries(t *testing.T) {
 }
 
 func TestAttachedPolicyRecords(t *testing.T) {
-	each(t, func(t *testing.T, s *testkit.Solo, k aKind, _ *fsm.Identity) {
+	each(t, func(t *testing.T, s *testkit.Solo, k identityKind, _ *fsm.Identity) {
 		a := s.Raw(t, testkit.Root, "iam", "Attach"+k.title+"Policy", form(k.param, "Name", "PolicyArn", adminARN))
 		got := s.Record(t, a)["requestParameters"]
 		if want := map[string]any{k.noun() + "Name": "Name", "policyArn": adminARN}; fmt.Sprint(got) != fmt.Sprint(want) {

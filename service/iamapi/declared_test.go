@@ -19,7 +19,7 @@ func TestMain(m *testing.M) {
 		fmt.Println("FAIL: answers that the model does not declare:\n  " + strings.Join(undeclared, "\n  "))
 		code = 1
 	}
-	if never := neverAnswered(); code == 0 && isWhole() && len(never) > 0 {
+	if never := neverAnswered(); code == 0 && ranAllTests() && len(never) > 0 {
 		fmt.Println("FAIL: errors that the model declares and no test was answered:\n  " + strings.Join(never, "\n  "))
 		code = 1
 	}
@@ -97,8 +97,8 @@ func neverAnswered() (out []string) {
 	return out
 }
 
-// isWhole reports whether this process runs all tests of the package.
-func isWhole() bool {
+// ranAllTests reports whether this process runs all tests of the package.
+func ranAllTests() bool {
 	for _, name := range []string{"test.run", "test.skip", "test.list"} {
 		if flag.Lookup(name).Value.String() != "" {
 			return false

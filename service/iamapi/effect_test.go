@@ -7,8 +7,8 @@ import (
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
-// reach is how a policy of a kind of identity reaches somebody who calls KMS.
-func reach(t *testing.T, s *testkit.Solo, kind fsm.IdentityKind, name string) testkit.Caller {
+// callerWithPoliciesOf is how a policy of a kind of identity reaches somebody who calls KMS.
+func callerWithPoliciesOf(t *testing.T, s *testkit.Solo, kind fsm.IdentityKind, name string) testkit.Caller {
 	t.Helper()
 	if kind == fsm.KindUser {
 		caller, _ := s.NewUser(t, testkit.Account, name)
@@ -58,7 +58,7 @@ func TestPoliciesTakeEffectAtOnce(t *testing.T) {
 		t.Run(k.title, func(t *testing.T) {
 			t.Parallel()
 			s := testkit.Start(t)
-			key, who := s.NewKey(t), reach(t, s, k.kind, "Target")
+			key, who := s.NewKey(t), callerWithPoliciesOf(t, s, k.kind, "Target")
 			put, remove := "Put"+k.title+"Policy", "Delete"+k.title+"Policy"
 			attach, detach := "Attach"+k.title+"Policy", "Detach"+k.title+"Policy"
 			own := s.NewManagedPolicy(t, testkit.Account, "Own", readText)

@@ -108,7 +108,7 @@ func TestWhoMayFederate(t *testing.T) {
 // What a federated user may do: what user and session policies both allow, and what the
 // policies of resources and grants give to its own name (AWS STS: GetFederationToken; AWS IAM:
 // "Policy evaluation logic", IAM federated user sessions).
-func TestRightsOfFederatedUsers(t *testing.T) {
+func TestPermissionsOfFederatedUsers(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	alice, _ := s.NewUser(t, testkit.Account, "alice", allowAssume, `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":["kms:DescribeKey","kms:ListKeys"],"Resource":"*"}}`)
@@ -219,7 +219,7 @@ func TestConditionsOnFederatedUsers(t *testing.T) {
 	}
 }
 
-// The session ends with the access key that asked for it, and has no more rights than its user
+// The session ends with the access key that asked for it, and has no more permissions than its user
 // at any time.
 func TestFederatedSessionsEnd(t *testing.T) {
 	t.Parallel()

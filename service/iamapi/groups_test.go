@@ -63,7 +63,7 @@ func TestGroups(t *testing.T) {
 }
 
 // What a group's policies allow, its members may do as long as they are members.
-func TestGroupGivesRights(t *testing.T) {
+func TestGroupGrantsPermissions(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	s.NewIdentity(t, fsm.KindGroup, testkit.Account, "keys", allow(`"kms:*"`, "*", ""))

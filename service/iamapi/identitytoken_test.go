@@ -109,7 +109,7 @@ func testTokenRefusals(t *testing.T, s *testkit.Solo, session testkit.Caller) {
 	}
 }
 
-func TestLifeOfAnIssuer(t *testing.T) {
+func TestIssuerLifecycle(t *testing.T) {
 	t.Parallel()
 	s, root, account := testkit.Start(t), testkit.Other, testkit.OtherAccount
 	root.Source.Host = "KMS.example.com:9400" // behind a load balancer that terminates TLS

@@ -9,19 +9,19 @@ import (
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
-// aKind is a kind of identity as the operations on its policies name it.
-type aKind struct {
+// identityKind is a kind of identity as the operations on its policies name it.
+type identityKind struct {
 	kind         fsm.IdentityKind
 	title, param string
 	size         int // of its inline policies in all
 }
 
-var kinds = []aKind{{fsm.KindUser, "User", "UserName", 2048}, {fsm.KindGroup, "Group", "GroupName", 5120}, {fsm.KindRole, "Role", "RoleName", 10240}}
+var kinds = []identityKind{{fsm.KindUser, "User", "UserName", 2048}, {fsm.KindGroup, "Group", "GroupName", 5120}, {fsm.KindRole, "Role", "RoleName", 10240}}
 
-func (k aKind) noun() string { return strings.ToLower(k.title) }
+func (k identityKind) noun() string { return strings.ToLower(k.title) }
 
 // each runs a test for every kind, on an identity "Name" of it.
-func each(t *testing.T, test func(t *testing.T, s *testkit.Solo, k aKind, i *fsm.Identity)) {
+func each(t *testing.T, test func(t *testing.T, s *testkit.Solo, k identityKind, i *fsm.Identity)) {
 	t.Parallel()
 	for _, k := range kinds {
 		t.Run(k.title, func(t *testing.T) {
@@ -41,7 +41,7 @@ const (
 )
 
 func TestInlinePolicies(t *testing.T) {
-	each(t, func(t *testing.T, s *testkit.Solo, k aKind, _ *fsm.Identity) {
+	each(t, func(t *testing.T, s *testkit.Solo, k identityKind, _ *fsm.Identity) {
 		put, get, remove, list := "Put"+k.title+"Policy", "Get"+k.title+"Policy", "Delete"+k.title+"Policy", "List"+k.title+"Policies"
 		gone := "NoSuchEntity: The " + k.noun() + " with name x cannot be found."
 		none := "NoSuchEntity: The " + k.noun() + " policy with name read cannot be found."
@@ -74,7 +74,7 @@ func TestInlinePolicies(t *testing.T) {
 }
 
 func TestInlinePolicyDocuments(t *testing.T) {
-	each(t, func(t *testing.T, s *testkit.Solo, k aKind, _ *fsm.Identity) {
+	each(t, func(t *testing.T, s *testkit.Solo, k identityKind, _ *fsm.Identity) {
 		put := "Put" + k.title + "Policy"
 		const malformed = "MalformedPolicyDocumentException: "
 		of := func(document string) []string {
@@ -100,7 +100,7 @@ func ofSize(n int) string {
 // The policies of one identity count together, and the one that a call replaces does
 // not.
 func TestInlinePolicySizes(t *testing.T) {
-	each(t, func(t *testing.T, s *testkit.Solo, k aKind, _ *fsm.Identity) {
+	each(t, func(t *testing.T, s *testkit.Solo, k identityKind, _ *fsm.Identity) {
 		put := "Put" + k.title + "Policy"
 		tooLong := fmt.Sprintf("LimitExceeded: Maximum policy size of %d bytes exceeded for %s Name", k.size, k.noun())
 		of := func(name string, size int) []string {
@@ -119,7 +119,7 @@ func TestInlinePolicySizes(t *testing.T) {
 }
 
 func TestInlinePolicyPages(t *testing.T) {
-	each(t, func(t *testing.T, s *testkit.Solo, k aKind, _ *fsm.Identity) {
+	each(t, func(t *testing.T, s *testkit.Solo, k identityKind, _ *fsm.Identity) {
 		list := "List" + k.title + "Policies"
 		for _, name := range []string{"b", "D", "a", "C", "e"} {
 			ask(t, s, testkit.Root, "Put"+k.title+"Policy", k.param, "Name", "PolicyName", name, "PolicyDocument", denyText)
@@ -167,7 +167,7 @@ func pages(t *testing.T, s *testkit.Solo, op string, params ...string) string {
 
 // A retry of an SDK's call deletes once and is answered as the first.
 func TestInlinePolicyRetries(t *testing.T) {
-	each(t, func(t *testing.T, s *testkit.Solo, k aKind, _ *fsm.Identity) {
+	each(t, func(t *testing.T, s *testkit.Solo, k identityKind, _ *fsm.Identity) {
 		ask(t, s, testkit.Root, "Put"+k.title+"Policy", k.param, "Name", "PolicyName", "p", "PolicyDocument", readText)
 		for _, invocation := range []string{"one", "one"} {
 			if got := ask(t, s, testkit.Root.As(invocation), "Delete"+k.title+"Policy", k.param, "Name", "PolicyName", "p"); got != "" {
@@ -182,8 +182,8 @@ func TestInlinePolicyRetries(t *testing.T) {
 }
 
 // Who may call: the action on the identity's ARN, and nobody else.
-func TestInlinePolicyAuthorisation(t *testing.T) {
-	each(t, func(t *testing.T, s *testkit.Solo, k aKind, _ *fsm.Identity) {
+func TestInlinePolicyAuthorization(t *testing.T) {
+	each(t, func(t *testing.T, s *testkit.Solo, k identityKind, _ *fsm.Identity) {
 		calls := []step{
 			{"Put" + k.title + "Policy", p(k.param, "Name", "PolicyName", "p", "PolicyDocument", readText), ""},
 			{"Get" + k.title + "Policy", p(k.param, "Name", "PolicyName", "p"), ""},
@@ -196,7 +196,7 @@ func TestInlinePolicyAuthorisation(t *testing.T) {
 
 // wantGuarded makes the calls on "Name" in order, and checks that each requires its action on
 // exactly that identity.
-func wantGuarded(t *testing.T, s *testkit.Solo, k aKind, calls []step) {
+func wantGuarded(t *testing.T, s *testkit.Solo, k identityKind, calls []step) {
 	t.Helper()
 	nobody, _ := s.NewUser(t, testkit.Account, "nobody", allow(`"iam:*"`, "arn:aws:iam::111122223333:"+k.noun()+"/other", ""))
 	for _, c := range calls {
@@ -212,9 +212,9 @@ func wantGuarded(t *testing.T, s *testkit.Solo, k aKind, calls []step) {
 	}
 }
 
-// The trail shows the policy's text as it was sent.
+// The audit log shows the policy's text as it was sent.
 func TestInlinePolicyRecords(t *testing.T) {
-	each(t, func(t *testing.T, s *testkit.Solo, k aKind, _ *fsm.Identity) {
+	each(t, func(t *testing.T, s *testkit.Solo, k identityKind, _ *fsm.Identity) {
 		a := s.Raw(t, testkit.Root, "iam", "Put"+k.title+"Policy", form(k.param, "Name", "PolicyName", "p", "PolicyDocument", readText))
 		got := s.Record(t, a)["requestParameters"]
 		if want := map[string]any{k.noun() + "Name": "Name", "policyName": "p", "policyDocument": readText}; fmt.Sprint(got) != fmt.Sprint(want) {

@@ -11,8 +11,8 @@ import (
 
 const boxARN = "arn:aws:iam::111122223333:instance-profile/eng/Box"
 
-// box is how answers show the instance profile Box.
-func box(roles, tags string) string {
+// profileXML is how answers show the instance profile Box.
+func profileXML(roles, tags string) string {
 	return "<Path>/eng/</Path><InstanceProfileName>Box</InstanceProfileName><InstanceProfileId>AIPA</InstanceProfileId><Arn>" + boxARN + "</Arn><CreateDate>2026-11-24T12:00:00Z</CreateDate><Roles>" + roles + "</Roles>" + tags
 }
 
@@ -24,7 +24,7 @@ func TestInstanceProfiles(t *testing.T) {
 	inBox, roleBox := p("InstanceProfileName", "Box"), p("InstanceProfileName", "BOX", "RoleName", "App")
 	role := "<member>" + app + shownTrust(rootShown) + "</member>"
 	get := func(roles, tags string) step {
-		return step{"GetInstanceProfile", inBox, "<GetInstanceProfileResult><InstanceProfile>" + box(roles, tags) + "</InstanceProfile></GetInstanceProfileResult>"}
+		return step{"GetInstanceProfile", inBox, "<GetInstanceProfileResult><InstanceProfile>" + profileXML(roles, tags) + "</InstanceProfile></GetInstanceProfileResult>"}
 	}
 	list := func(op, members string) step {
 		return step{op, p("RoleName", "App"), "<" + op + "Result><InstanceProfiles>" + members + "</InstanceProfiles>" + truncated + "</" + op + "Result>"}
@@ -34,7 +34,7 @@ func TestInstanceProfiles(t *testing.T) {
 		{"GetInstanceProfile", inBox, gone}, {"DeleteInstanceProfile", inBox, gone}, {"AddRoleToInstanceProfile", roleBox, "NoSuchEntity: Instance Profile BOX cannot be found."},
 		{"TagInstanceProfile", append(inBox, "Tags.member.1.Key", "a", "Tags.member.1.Value", "b"), gone}, {"ListInstanceProfileTags", inBox, gone},
 		{"CreateInstanceProfile", append(inBox, "Path", "/eng/", "Tags.member.1.Key", "team", "Tags.member.1.Value", "a b"),
-			"<CreateInstanceProfileResult><InstanceProfile>" + box("", kmsTags) + "</InstanceProfile></CreateInstanceProfileResult>"},
+			"<CreateInstanceProfileResult><InstanceProfile>" + profileXML("", kmsTags) + "</InstanceProfile></CreateInstanceProfileResult>"},
 		{"CreateInstanceProfile", p("InstanceProfileName", "bOX"), "EntityAlreadyExists: Instance Profile bOX already exists."},
 		{"AddRoleToInstanceProfile", roleBox, "NoSuchEntity: The role with name App cannot be found."},
 	})
@@ -45,8 +45,8 @@ func TestInstanceProfiles(t *testing.T) {
 		{"AddRoleToInstanceProfile", roleBox, ""},
 		{"AddRoleToInstanceProfile", roleBox, "LimitExceeded: Cannot exceed quota for InstanceSessionsPerInstanceProfile: 1"},
 		get(role, kmsTags),
-		list("ListInstanceProfilesForRole", "<member>"+box(role, "")+"</member>"),
-		list("ListInstanceProfiles", "<member>"+box(role, "")+"</member>"),
+		list("ListInstanceProfilesForRole", "<member>"+profileXML(role, "")+"</member>"),
+		list("ListInstanceProfiles", "<member>"+profileXML(role, "")+"</member>"),
 		{"DeleteRole", p("RoleName", "App"), inUse},
 		{"DeleteInstanceProfile", inBox, inUse},
 		{"TagInstanceProfile", append(inBox, "Tags.member.1.Key", "team", "Tags.member.1.Value", "x"), ""},
@@ -54,7 +54,7 @@ func TestInstanceProfiles(t *testing.T) {
 		{"UntagInstanceProfile", append(inBox, "TagKeys.member.1", "team"), ""},
 	})
 	details := ask(t, s, testkit.Root, "GetAccountAuthorizationDetails", "Filter.member.1", "Role")
-	if want := "<InstanceProfileList><member>" + box(role, "") + "</member></InstanceProfileList>"; !strings.Contains(masked(details), want) {
+	if want := "<InstanceProfileList><member>" + profileXML(role, "") + "</member></InstanceProfileList>"; !strings.Contains(masked(details), want) {
 		t.Errorf("the role's details: got %s, want %s", details, want)
 	}
 	walk(t, s, []step{
@@ -83,7 +83,7 @@ func TestInstanceProfilePages(t *testing.T) {
 	}
 }
 
-// Who adds a role needs the right to pass it to EC2, too.
+// Adding a role also requires the permission to pass it to EC2.
 func TestInstanceProfilePermissions(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)

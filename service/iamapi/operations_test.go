@@ -36,7 +36,7 @@ func TestSTSRows(t *testing.T) {
 }
 
 // Every operation of IAM needs the permission of its name, and only those that AWS
-// calls reads leave the state alone.
+// calls reads leave the state unchanged.
 func TestIAMRows(t *testing.T) {
 	t.Parallel()
 	for _, r := range iamapi.Rows(iamapi.Config{}) {

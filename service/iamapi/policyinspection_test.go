@@ -11,8 +11,8 @@ import (
 
 const annARN = "arn:aws:iam::111122223333:user/ann"
 
-// outlined has the user ann with a policy of each kind, one of them through her group.
-func outlined(t *testing.T) *testkit.Solo {
+// startWithPolicies has the user ann with a policy of each kind, one of them through her group.
+func startWithPolicies(t *testing.T) *testkit.Solo {
 	t.Helper()
 	s := testkit.Start(t)
 	own := s.NewManagedPolicy(t, testkit.Account, "Own", allow(`"iam:GetUser"`, "*", `,"Condition":{"Bool":{"aws:SecureTransport":"true"}}`))
@@ -26,7 +26,7 @@ func outlined(t *testing.T) *testkit.Solo {
 
 func TestContextKeysOfPolicies(t *testing.T) {
 	t.Parallel()
-	s := outlined(t)
+	s := startWithPolicies(t)
 	result := func(op string, keys ...string) string {
 		list := ""
 		for _, key := range keys {
@@ -54,7 +54,7 @@ func TestContextKeysOfPolicies(t *testing.T) {
 
 func TestListPoliciesGrantingServiceAccess(t *testing.T) {
 	t.Parallel()
-	s := outlined(t)
+	s := startWithPolicies(t)
 	const (
 		op     = "ListPoliciesGrantingServiceAccess"
 		own    = "<member><PolicyName>Own</PolicyName><PolicyType>MANAGED</PolicyType><PolicyArn>arn:aws:iam::111122223333:policy/Own</PolicyArn></member>"

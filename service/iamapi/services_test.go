@@ -11,7 +11,7 @@ import (
 )
 
 // A service gets its sessions from STS, for the accounts and resources that the trust
-// policy of its role lets it say.
+// policy of its role allows it to name.
 func TestSessionsOfServices(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)

@@ -347,7 +347,7 @@ func TestMalformedRoleARN(t *testing.T) {
 
 // The tags that mark a service's session are not inherited, so a caller who may assume a service's
 // role without tags cannot choose the account for which it calls.
-func TestServiceTagsDoNotGoOn(t *testing.T) {
+func TestServiceTagsAreNotInherited(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	alice, id := s.NewUser(t, testkit.OtherAccount, "alice", allowAssume)
@@ -377,7 +377,7 @@ func TestServiceTagsDoNotGoOn(t *testing.T) {
 	_, refusal = call(t, s, got.caller(), "AssumeRole", "RoleArn", "arn:aws:iam::111122223333:role/Store", "RoleSessionName", "two",
 		"Tags.member.1.Key", "kmsd:account", "Tags.member.1.Value", testkit.OtherAccount)
 	if refusal != "AccessDeniedException: User: arn:aws:sts::444455556666:assumed-role/First/one is not authorized to perform: sts:TagSession on resource: arn:aws:iam::111122223333:role/Store" {
-		t.Errorf("saying for whom without the right to: %q", refusal)
+		t.Errorf("naming the caller without the permission: %q", refusal)
 	}
 }
 
@@ -411,7 +411,7 @@ func TestSessionsOfClosedAccounts(t *testing.T) {
 	s.Apply(t, fsm.CloseAccount{ID: testkit.OtherAccount})
 	for who, want := range map[testkit.Caller]bool{theirs: false, one: false, two: false, through: false, ours: true, own: true, stays: true} {
 		if s.Known(t, who) != want {
-			t.Errorf("%v is let in: %t", who, !want)
+			t.Errorf("%v is allowed: %t", who, !want)
 		}
 	}
 	_, refusal := call(t, s, ours, "AssumeRole", "RoleArn", "arn:aws:iam::444455556666:role/Three", "RoleSessionName", "session")
@@ -463,7 +463,7 @@ func TestGetAccessKeyInfo(t *testing.T) {
 	}
 }
 
-// Neither secret nor token reaches the trail.
+// Neither secret nor token reaches the audit log.
 func TestNoSecretsInRecords(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
@@ -474,11 +474,11 @@ func TestNoSecretsInRecords(t *testing.T) {
 	s.Advance(time.Minute)
 	for _, secret := range []string{got.SecretAccessKey, got.SessionToken, more.SecretAccessKey, more.SessionToken} {
 		if n := s.CountInTrail(t, secret); n != 0 || secret == "" {
-			t.Errorf("a secret of %d characters stands %d times in the trail", len(secret), n)
+			t.Errorf("a secret of %d characters appears %d times in the audit log", len(secret), n)
 		}
 	}
 	if n := s.CountInTrail(t, fmt.Sprintf("%q", got.AccessKeyID)); n != 1 {
-		t.Errorf("the new access key's id stands %d times in the trail, want once", n)
+		t.Errorf("the new access key's ID appears %d times in the audit log, want once", n)
 	}
 }
 

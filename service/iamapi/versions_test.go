@@ -119,7 +119,7 @@ func TestPolicyVersionsTakeEffectAtOnce(t *testing.T) {
 			t.Run(fmt.Sprint(k.title, bounding), func(t *testing.T) {
 				t.Parallel()
 				s := testkit.Start(t)
-				key, who := s.NewKey(t), reach(t, s, k.kind, "Target")
+				key, who := s.NewKey(t), callerWithPoliciesOf(t, s, k.kind, "Target")
 				use := "Attach" + k.title + "Policy"
 				param := "PolicyArn"
 				if bounding {

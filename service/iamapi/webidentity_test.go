@@ -93,7 +93,7 @@ func TestAssumeRoleWithWebIdentity(t *testing.T) {
 	}
 	record := f.Record(t, a)
 	for member, want := range map[string]any{
-		// As the trail of an account at AWS has shown it.
+		// As seen in an account's CloudTrail log at AWS.
 		"userIdentity":      testkit.JSON{"type": "WebIdentityUser", "principalId": f.provider + ":sts.amazonaws.com:" + subject, "userName": subject, "identityProvider": f.provider},
 		"requestParameters": testkit.JSON{"roleArn": appARN, "roleSessionName": "pod"},
 		"responseElements": testkit.JSON{
@@ -235,7 +235,7 @@ func TestSessionsOfWebIdentities(t *testing.T) {
 		a := f.Stranger(t, "AssumeRoleWithWebIdentity", form("RoleArn", appARN, "WebIdentityToken", f.token(t, claims)))
 		if got := ""; a.Refusal != nil {
 			if got = a.Refusal.Error(); got != want {
-				t.Errorf("named %q by the provider alone: got %q, want %q", claim, got, want)
+				t.Errorf("named %q by the provider only: got %q, want %q", claim, got, want)
 			}
 		} else if !strings.Contains(string(a.Raw), ":build-7</AssumedRoleId>") {
 			t.Errorf("the session is %s", a.Raw)
@@ -260,7 +260,7 @@ func TestProviderIsDeletedMeanwhile(t *testing.T) {
 }
 
 // Existing sessions continue while the provider is unreachable. New sessions need it once a day.
-func TestProviderIsAway(t *testing.T) {
+func TestProviderIsUnreachable(t *testing.T) {
 	t.Parallel()
 	f := trustIssuer(t)
 	role(t, f.Solo, testkit.Account, "/svc/App", f.trust(exchange, ""), allowKMS)

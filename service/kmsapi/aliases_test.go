@@ -54,7 +54,7 @@ func TestAliasNames(t *testing.T) {
 	}
 }
 
-func TestAliasLife(t *testing.T) {
+func TestAliasLifecycle(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	first, second := s.NewKey(t), s.NewKey(t)

@@ -124,8 +124,8 @@ var recordCases = []recordCase{
 		response: `{"keyMetadata":` + strings.ReplaceAll(newMetadata, "$D", `my \"key\"`) + `}`, res: `[{"accountId":"111122223333","type":"AWS::KMS::Key","ARN":"arn:aws:kms:us-east-1:111122223333:key/$NEW"}]`},
 }
 
-// life are the records of the calls that manage a key's life, in this order.
-var life = []recordCase{
+// lifecycleRecords are the records of the calls that manage a key's life, in this order.
+var lifecycleRecords = []recordCase{
 	{op: "UpdateKeyDescription", body: `{"KeyId":"$ID","Description":"a \"b\""}`, request: `{"keyId":"$ID","description":"a \"b\""}`, response: `{"keyId":"$ARN"}`, res: `[` + keyResource + `]`},
 	{op: "TagResource", body: `{"KeyId":"$ARN","Tags":[{"TagKey":"team","TagValue":"a b"},{"TagKey":"x","TagValue":""}]}`,
 		request: `{"keyId":"$ARN","tags":[{"tagKey":"team","tagValue":"a b"},{"tagKey":"x","tagValue":""}]}`, response: `{"keyId":"$ARN"}`, res: `[` + keyResource + `]`},
@@ -153,11 +153,11 @@ var life = []recordCase{
 		errorCode: "ValidationException", errorMessage: "PendingWindowInDays must be between 7 and 30."},
 }
 
-func TestLifeRecords(t *testing.T) {
+func TestLifecycleRecords(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	key := s.NewKey(t)
-	for _, row := range life {
+	for _, row := range lifecycleRecords {
 		t.Run(row.op+" "+row.errorCode, func(t *testing.T) { testRecord(t, s, row, []string{"$ID", key, "$ARN", testkit.ARN(key)}) })
 	}
 }
@@ -224,9 +224,9 @@ func TestRecords(t *testing.T) {
 	key, to := s.NewKey(t), s.NewKey(t)
 	s.NewAlias(t, "alias/app", key)
 	signer, mac := newKeyFor(t, s, "Verify"), newKeyFor(t, s, "VerifyMac")
-	made := slices.Concat(newMade(t, s, "Verify", signer), []string{"$SIGNARN", testkit.ARN(signer), "$SIGN", signer, "$MACARN", testkit.ARN(mac), "$MACKEY", mac}, newMade(t, s, "VerifyMac", mac))
+	made := slices.Concat(prepareInputs(t, s, "Verify", signer), []string{"$SIGNARN", testkit.ARN(signer), "$SIGN", signer, "$MACARN", testkit.ARN(mac), "$MACKEY", mac}, prepareInputs(t, s, "VerifyMac", mac))
 	kem, ecdh := newKeyFor(t, s, "Decapsulate"), newKeyFor(t, s, "DeriveSharedSecret")
-	made = slices.Concat(made, newMade(t, s, "Decapsulate", kem), []string{"$KEMARN", testkit.ARN(kem), "$KEM", kem, "$ECDHARN", testkit.ARN(ecdh), "$ECDH", ecdh})
+	made = slices.Concat(made, prepareInputs(t, s, "Decapsulate", kem), []string{"$KEMARN", testkit.ARN(kem), "$KEM", kem, "$ECDHARN", testkit.ARN(ecdh), "$ECDH", ecdh})
 	tokened := s.Must(t, "CreateGrant", obj{"KeyId": key, "GranteePrincipal": testkit.Account, "Operations": []string{"Decrypt"}})
 	made = append(made, "$TOKEN", tokened["GrantToken"].(string), "$BYTOKEN", tokened["GrantId"].(string))
 	for _, name := range []string{"$GRANT", "$REVOKE", "$FOREVER"} {
@@ -323,7 +323,7 @@ func TestRecordsHoldNoSecrets(t *testing.T) {
 	s.Call(t, testkit.Root, "RetireGrant", obj{"GrantToken": granted})
 	pair := s.Must(t, "GenerateDataKeyPair", obj{"KeyId": key, "KeyPairSpec": "ECC_NIST_P256"})
 	secrets["private key of a pair"], secrets["sealed private key"] = unb64(t, pair["PrivateKeyPlaintext"]), unb64(t, pair["PrivateKeyCiphertextBlob"])
-	secrets["scalar of a pair"] = secrets["private key of a pair"][36:68] // behind the head that all P-256 keys share (RFC 5915, RFC 5208)
+	secrets["scalar of a pair"] = secrets["private key of a pair"][36:68] // after the prefix that all P-256 keys share (RFC 5915, RFC 5208)
 	for name, secret := range shareSecrets(t, s) {
 		secrets[name] = secret
 	}
@@ -397,7 +397,7 @@ func wantNowhere(t *testing.T, dir string, secrets map[string][]byte) {
 			t.Fatal(err)
 		}
 		for name, secret := range secrets {
-			for form, needle := range needles(secret) {
+			for form, needle := range searchPatterns(secret) {
 				if bytes.Contains(text, needle) {
 					t.Errorf("%s holds the %s in form %s", filepath.Base(f), name, form)
 				}
@@ -406,7 +406,7 @@ func wantNowhere(t *testing.T, dir string, secrets map[string][]byte) {
 	}
 }
 
-func needles(secret []byte) map[string][]byte {
+func searchPatterns(secret []byte) map[string][]byte {
 	part := secret[:min(len(secret), 18)]
 	out := map[string][]byte{"raw": part, "hex": []byte(hex.EncodeToString(part))}
 	for phase := range 3 {
@@ -416,11 +416,11 @@ func needles(secret []byte) map[string][]byte {
 	return out
 }
 
-func TestNeedlesFindTheirSecret(t *testing.T) {
+func TestSearchPatternsFindTheirSecret(t *testing.T) {
 	t.Parallel()
 	secret := []byte("a secret of 24 characters")
 	for phase, form := range []string{"base64 0", "base64 1", "base64 2"} {
-		if text := b64(append(bytes.Repeat([]byte("x"), 3+phase), secret...)); !strings.Contains(text, string(needles(secret)[form])) {
+		if text := b64(append(bytes.Repeat([]byte("x"), 3+phase), secret...)); !strings.Contains(text, string(searchPatterns(secret)[form])) {
 			t.Errorf("%s is not in %s", form, text)
 		}
 	}

@@ -35,7 +35,7 @@ func setPolicy(t *testing.T, s *testkit.Solo, key string, statements ...string) 
 	}
 }
 
-func lets(effect, principal, action, condition string) string {
+func keyStatement(effect, principal, action, condition string) string {
 	s := fmt.Sprintf(`{"Effect":%q,"Principal":{"AWS":%q},"Action":%q,"Resource":"*"`, effect, principal, action)
 	if condition != "" {
 		s += `,"Condition":` + condition
@@ -64,13 +64,13 @@ func TestUsersRights(t *testing.T) {
 	never, _ := s.NewUser(t, testkit.Account, "never", allowing("kms:*", "*", ""), strings.Replace(allowing("kms:Encrypt", "*", ""), "Allow", "Deny", 1))
 	wantOutcome(t, s.Call(t, never, "Encrypt", encrypt), deniedUser("never", "kms:Encrypt", arn, "with an explicit deny in an identity-based policy"))
 	wantOutcome(t, s.Call(t, never, "DescribeKey", obj{"KeyId": key}), success)
-	setPolicy(t, s, key, lets("Allow", "arn:aws:iam::111122223333:user/eng/nobody", "kms:Encrypt", ""), lets("Deny", "arn:aws:iam::111122223333:user/some", "kms:*", ""))
+	setPolicy(t, s, key, keyStatement("Allow", "arn:aws:iam::111122223333:user/eng/nobody", "kms:Encrypt", ""), keyStatement("Deny", "arn:aws:iam::111122223333:user/some", "kms:*", ""))
 	wantOutcome(t, s.Call(t, nobody, "Encrypt", encrypt), success)
 	wantOutcome(t, s.Call(t, some, "Encrypt", encrypt), deniedUser("some", "kms:Encrypt", arn, "with an explicit deny in a resource-based policy"))
 }
 
 // Operations without a key, with tags and with aliases.
-func TestIdentityOnlyRights(t *testing.T) {
+func TestIdentityOnlyPermissions(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	key := s.NewKey(t)
@@ -128,7 +128,7 @@ func TestPrincipalsAreBoundToIDs(t *testing.T) {
 	key := s.NewKey(t)
 	bob, id := s.NewUser(t, testkit.Account, "/x/bob")
 	const arn = "arn:aws:iam::111122223333:user/x/bob"
-	setPolicy(t, s, key, lets("Allow", arn, "kms:DescribeKey", ""))
+	setPolicy(t, s, key, keyStatement("Allow", arn, "kms:DescribeKey", ""))
 	wantOutcome(t, s.Call(t, bob, "DescribeKey", obj{"KeyId": key}), success)
 	policy := func() string { return s.Must(t, "GetKeyPolicy", obj{"KeyId": key})["Policy"].(string) }
 	if got := policy(); !strings.Contains(got, arn) || strings.Contains(got, id) {
@@ -152,8 +152,8 @@ func TestRolesAreBoundToIDs(t *testing.T) {
 	key := s.NewKey(t)
 	const role, session = "arn:aws:iam::111122223333:role/svc/App", "arn:aws:sts::111122223333:assumed-role/App/ci"
 	app := s.NewIdentity(t, fsm.KindRole, testkit.Account, "/svc/App")
-	setPolicy(t, s, key, lets("Allow", role, "kms:DescribeKey", ""), lets("Allow", session, "kms:Encrypt", ""),
-		strings.Replace(lets("Deny", role, "kms:Sign", ""), "Principal", "NotPrincipal", 1))
+	setPolicy(t, s, key, keyStatement("Allow", role, "kms:DescribeKey", ""), keyStatement("Allow", session, "kms:Encrypt", ""),
+		strings.Replace(keyStatement("Deny", role, "kms:Sign", ""), "Principal", "NotPrincipal", 1))
 	token := service.Token{Type: kms.PrincipalAssumedRole, Subject: app.ID, Name: "ci"}
 	wantOutcome(t, s.Call(t, sessionOf(t, s, token), "DescribeKey", obj{"KeyId": key}), success)
 	wantOutcome(t, s.Call(t, sessionOf(t, s, token), "Encrypt", obj{"KeyId": key, "Plaintext": "AA=="}), success)
@@ -222,14 +222,14 @@ func TestPutKeyPolicy(t *testing.T) {
 		"arn:aws:iam::111122223333:group/eng":   {"InvalidArnException", "An ARN in the specified key policy is invalid."},
 		"arn:aws:iam::444455556666:user/nobody": invalid, "AIDAEXAMPLEEXAMPLEEXA": invalid,
 	} {
-		policy := strings.TrimSuffix(rootPolicy, `]}`) + "," + lets("Deny", principal, "kms:Sign", "") + `]}`
+		policy := strings.TrimSuffix(rootPolicy, `]}`) + "," + keyStatement("Deny", principal, "kms:Sign", "") + `]}`
 		for _, a := range []testkit.Answer{put(testkit.Root, policy, nil), s.Call(t, testkit.Root, "CreateKey", obj{"Policy": policy})} {
 			if a.Refusal == nil && want != success || a.Refusal != nil && (outcome{a.Refusal.Code, a.Refusal.Message}) != want {
 				t.Errorf("%s: got %v, want %v", principal, a.Refusal, want)
 			}
 		}
 	}
-	onlyAlice := `{"Version":"2012-10-17","Statement":[` + lets("Allow", "arn:aws:iam::111122223333:user/eng/alice", "kms:*", "") + `]}`
+	onlyAlice := `{"Version":"2012-10-17","Statement":[` + keyStatement("Allow", "arn:aws:iam::111122223333:user/eng/alice", "kms:*", "") + `]}`
 	wantOutcome(t, put(admin, onlyAlice, nil), locked)
 	wantOutcome(t, put(admin, onlyAlice, false), locked)
 	wantOutcome(t, put(admin, rootPolicy, nil), success) // admin still reaches it by its identity policy
@@ -264,7 +264,7 @@ func TestCrossAccount(t *testing.T) {
 		return accessDenied("User: arn:aws:iam::444455556666:user/" + user + " is not authorized to perform: " + action + " on " + resource + threeReasons)
 	}
 	wantOutcome(t, s.Call(t, allowed, "Encrypt", obj{"KeyId": arn, "Plaintext": "AA=="}), three("xaver", "kms:Encrypt", "resource: "+arn))
-	setPolicy(t, s, key, lets("Allow", "444455556666", "kms:*", ""))
+	setPolicy(t, s, key, keyStatement("Allow", "444455556666", "kms:*", ""))
 	wantOutcome(t, s.Call(t, allowed, "Encrypt", obj{"KeyId": arn, "Plaintext": "AA=="}), success)
 	wantOutcome(t, s.Call(t, allowed, "Decrypt", obj{"KeyId": key, "CiphertextBlob": blob}), success)
 	wantOutcome(t, s.Call(t, allowed, "Decrypt", obj{"CiphertextBlob": blob}), success)
@@ -303,11 +303,11 @@ func TestCallersThatAreGone(t *testing.T) {
 	wantOutcome(t, s.Call(t, who, "ListKeys", `{}`), success)
 	s.Apply(t, fsm.SetAccessKeyStatus{Account: testkit.OtherAccount, ID: who.AccessKey, Status: fsm.StatusInactive})
 	if s.Known(t, who) {
-		t.Error("an inactive access key is let in")
+		t.Error("an inactive access key is accepted")
 	}
 	s.Apply(t, fsm.SetAccessKeyStatus{Account: testkit.OtherAccount, ID: who.AccessKey, Status: fsm.StatusActive})
 	s.Apply(t, fsm.CloseAccount{ID: testkit.OtherAccount})
 	if s.Known(t, who) || s.Known(t, testkit.Other) {
-		t.Error("a closed account is let in")
+		t.Error("a closed account is accepted")
 	}
 }

@@ -23,8 +23,8 @@ type conditionCase struct {
 	action string
 	// identityOnly is set if key policies do not have the key.
 	identityOnly bool
-	// unlet is set if a key policy cannot allow the call.
-	unlet bool
+	// notByKeyPolicy is set if a key policy cannot allow the call.
+	notByKeyPolicy bool
 	// result is the outcome of the call when it is allowed. Empty means success.
 	result string
 }
@@ -212,8 +212,8 @@ var grantConditionCases = []conditionCase{
 	{key: "kms:EncryptionContext:app", op: "CreateGrant", body: equalsGrant, value: "x", other: "X", absent: serviceGrant},
 	{key: "KMS:EncryptionContext:A:B", op: "CreateGrant", body: withGrant, value: "y", other: "x", absent: equalsGrant},
 	{key: "kms:EncryptionContextKeys", op: "CreateGrant", body: withGrant, operator: "ForAnyValue:StringEquals", value: "App", other: "app", absent: bareGrant},
-	{key: "kms:CallerAccount", op: "RetireGrant", body: byGrant, value: "111122223333", other: "444455556666", unlet: true},
-	{key: "aws:ResourceTag/Team", op: "RetireGrant", body: byGrant, value: "red", other: "RED", unlet: true},
+	{key: "kms:CallerAccount", op: "RetireGrant", body: byGrant, value: "111122223333", other: "444455556666", notByKeyPolicy: true},
+	{key: "aws:ResourceTag/Team", op: "RetireGrant", body: byGrant, value: "red", other: "RED", notByKeyPolicy: true},
 }
 
 // ofContext are the keys of an operation with an encryption context: "App" is "x" and
@@ -259,10 +259,10 @@ func conditional(action, condition string, inKeyPolicy bool) (statements []strin
 	}
 }
 
-// newConditions is newRights with what the cases speak of: tags on the keys, an alias
+// newConditionFixture is newPermissionFixture with what the cases refer to: tags on the keys, an alias
 // for the second, a key without anything, and a ciphertext that has a context.
-func newConditions(t *testing.T, op string) *rights {
-	r := newRights(t, op)
+func newConditionFixture(t *testing.T, op string) *permissionFixture {
+	r := newPermissionFixture(t, op)
 	key, second, bare := r.keys[0], r.keys[1], newKeyFor(t, r.Solo, op)
 	r.NewAlias(t, "alias/second", second)
 	for _, id := range r.keys {
@@ -272,7 +272,7 @@ func newConditions(t *testing.T, op string) *rights {
 		in := r.Must(t, "Encrypt", obj{"KeyId": key, "Plaintext": "AA==", "EncryptionContext": obj{"App": "x", "a:b": "y"}})
 		r.names = append(r.names, "$INPAIR", in["CiphertextBlob"].(string))
 	}
-	policy := strings.TrimSuffix(rootPolicy, `]}`) + "," + lets("Allow", "arn:aws:iam::111122223333:user/alice", "kms:PutKeyPolicy", "") + `]}`
+	policy := strings.TrimSuffix(rootPolicy, `]}`) + "," + keyStatement("Allow", "arn:aws:iam::111122223333:user/alice", "kms:PutKeyPolicy", "") + `]}`
 	r.keys = append(r.keys, bare)
 	r.names = append([]string{"$BARE", bare, "$POLICY", strings.ReplaceAll(policy, `"`, `\"`)}, r.names...)
 	r.Advance(10 * 24 * time.Hour)
@@ -281,7 +281,7 @@ func newConditions(t *testing.T, op string) *rights {
 
 // decides makes the call as user/alice, whom the identity policy or the key policy allows the
 // action under the condition, and reports whether the call was allowed.
-func (c *conditionCase) decides(t *testing.T, r *rights, body, condition string, inKeyPolicy bool) bool {
+func (c *conditionCase) decides(t *testing.T, r *permissionFixture, body, condition string, inKeyPolicy bool) bool {
 	t.Helper()
 	action := "kms:" + c.op
 	if c.action != "" {
@@ -299,7 +299,7 @@ func (c *conditionCase) decides(t *testing.T, r *rights, body, condition string,
 	}
 	who, _ := r.NewUser(t, testkit.Account, "alice", identity...)
 	if inKeyPolicy {
-		r.letIn(t, strings.Join(statements, ","))
+		r.addKeyStatement(t, strings.Join(statements, ","))
 	}
 	a := r.Call(t, who, c.op, fill(body, r.names...))
 	code := ""
@@ -312,7 +312,7 @@ func (c *conditionCase) decides(t *testing.T, r *rights, body, condition string,
 	return code == c.result
 }
 
-func (c *conditionCase) check(t *testing.T, r *rights, restore func(testing.TB), inKeyPolicy bool) {
+func (c *conditionCase) check(t *testing.T, r *permissionFixture, restore func(testing.TB), inKeyPolicy bool) {
 	t.Helper()
 	operator := c.operator
 	if operator == "" {
@@ -348,12 +348,12 @@ func TestConditionKeyValues(t *testing.T) {
 	for op, cases := range byOperation {
 		t.Run(op, func(t *testing.T) {
 			t.Parallel()
-			r := newConditions(t, op)
+			r := newConditionFixture(t, op)
 			restore := checkpoint(t, r.Solo)
 			for _, c := range cases {
 				t.Run(c.key+" "+c.action, func(t *testing.T) {
 					c.check(t, r, restore, false)
-					if op != "CreateKey" && !ofStores(op) && c.action != "kms:CreateKey" && c.action != "kms:TagResource" && !c.unlet {
+					if op != "CreateKey" && !ofStores(op) && c.action != "kms:CreateKey" && c.action != "kms:TagResource" && !c.notByKeyPolicy {
 						c.check(t, r, restore, true)
 					}
 				})
@@ -365,7 +365,7 @@ func TestConditionKeyValues(t *testing.T) {
 // A key's last use counts as soon as the call returns, before it is replicated.
 func TestTrailingDaysCountFreshUse(t *testing.T) {
 	t.Parallel()
-	r := newConditions(t, "DisableKey")
+	r := newConditionFixture(t, "DisableKey")
 	unused := condition("NumericGreaterThanEquals", "kms:TrailingDaysWithoutKeyUsage", "1")
 	who, _ := r.NewUser(t, testkit.Account, "alice", allowing("kms:DisableKey", "*", unused))
 	r.NewBlob(t, r.keys[0])

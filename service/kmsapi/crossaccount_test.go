@@ -32,10 +32,10 @@ func newAccount(t *testing.T, s *testkit.Solo) testkit.Caller {
 	return testkit.Caller{AccessKey: id, Region: testkit.Region}
 }
 
-// letAccount makes a key's policy let another account use it.
-func letAccount(t *testing.T, s *testkit.Solo, owner testkit.Caller, key, ownerAccount, account string) {
+// allowAccount makes a key's policy let another account use it.
+func allowAccount(t *testing.T, s *testkit.Solo, owner testkit.Caller, key, ownerAccount, account string) {
 	t.Helper()
-	policy := `{"Version":"2012-10-17","Statement":[` + lets("Allow", ownerAccount, "kms:*", "") + "," + lets("Allow", account, "kms:*", "") + `]}`
+	policy := `{"Version":"2012-10-17","Statement":[` + keyStatement("Allow", ownerAccount, "kms:*", "") + "," + keyStatement("Allow", account, "kms:*", "") + `]}`
 	wantOutcome(t, s.Call(t, owner, "PutKeyPolicy", obj{"KeyId": key, "Policy": policy}), success)
 }
 
@@ -89,7 +89,7 @@ func TestSharedRecords(t *testing.T) {
 	third := newAccount(t, s)
 	own, theirs, thirds := s.NewKey(t), s.NewKeyOf(t, testkit.Other), s.NewKeyOf(t, third)
 	ownARN, theirARN, thirdARN := testkit.ARN(own), testkit.OtherARN(theirs), "arn:aws:kms:us-east-1:"+thirdAccount+":key/"+thirds
-	letAccount(t, s, testkit.Other, theirs, testkit.OtherAccount, testkit.Account)
+	allowAccount(t, s, testkit.Other, theirs, testkit.OtherAccount, testkit.Account)
 	blob := s.MustAs(t, testkit.Other, "Encrypt", obj{"KeyId": theirs, "Plaintext": "aGVsbG8="})["CiphertextBlob"]
 	both := []string{testkit.Account, testkit.OtherAccount}
 	for _, row := range []struct {
@@ -122,7 +122,7 @@ func TestSharedRecords(t *testing.T) {
 			t.Errorf("%s %v: got %v", row.op, row.body, records[0])
 		}
 	}
-	letAccount(t, s, third, thirds, thirdAccount, testkit.Account)
+	allowAccount(t, s, third, thirds, thirdAccount, testkit.Account)
 	records, accounts := recipients(t, s, s.Call(t, testkit.Root, "ReEncrypt", obj{"CiphertextBlob": blob, "DestinationKeyId": thirdARN}))
 	if want := []string{testkit.Account, testkit.OtherAccount, thirdAccount}; !slices.Equal(accounts, want) {
 		t.Fatalf("recorded for %v, want %v", accounts, want)
@@ -140,7 +140,7 @@ func TestLastUseOfSharedKeys(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	own, theirs := s.NewKey(t), s.NewKeyOf(t, testkit.Other)
-	letAccount(t, s, testkit.Other, theirs, testkit.OtherAccount, testkit.Account)
+	allowAccount(t, s, testkit.Other, theirs, testkit.OtherAccount, testkit.Account)
 	blob := s.NewBlob(t, own)
 	s.Advance(time.Second) // past the use that made it
 	a := s.Call(t, testkit.Root, "ReEncrypt", obj{"CiphertextBlob": blob, "DestinationKeyId": testkit.OtherARN(theirs)})
@@ -163,7 +163,7 @@ func TestSharedRecordsBeforeReplies(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	theirs := s.NewKeyOf(t, testkit.Other)
-	letAccount(t, s, testkit.Other, theirs, testkit.OtherAccount, testkit.Account)
+	allowAccount(t, s, testkit.Other, theirs, testkit.OtherAccount, testkit.Account)
 	s.Trail.Fault = func(r *audit.Record) error {
 		if len(r.Copies) != 1 || r.Copies[0].Account != testkit.OtherAccount {
 			t.Errorf("copies %v", r.Copies)
@@ -183,7 +183,7 @@ func TestKeysOfClosedAccounts(t *testing.T) {
 	theirs := s.NewKeyOf(t, testkit.Other)
 	arn := testkit.OtherARN(theirs)
 	s.MustAs(t, testkit.Other, "CreateAlias", obj{"AliasName": "alias/theirs", "TargetKeyId": theirs})
-	letAccount(t, s, testkit.Other, theirs, testkit.OtherAccount, testkit.Account)
+	allowAccount(t, s, testkit.Other, theirs, testkit.OtherAccount, testkit.Account)
 	blob := s.Must(t, "Encrypt", obj{"KeyId": arn, "Plaintext": "aGVsbG8="})["CiphertextBlob"]
 	ours := s.NewBlob(t, s.NewKey(t))
 	const root, alias = "111122223333", "arn:aws:kms:us-east-1:444455556666:alias/theirs"

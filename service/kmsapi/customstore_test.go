@@ -77,7 +77,7 @@ func (c *custom) refuses(t *testing.T, op string, body obj, code string) {
 	}
 }
 
-func TestCustomStoreLife(t *testing.T) {
+func TestCustomStoreLifecycle(t *testing.T) {
 	t.Parallel()
 	c := newCustom(t, testkit.Start(t))
 	if !regexp.MustCompile(`^cks-[0-9a-f]{17}$`).MatchString(c.id) {
@@ -202,7 +202,7 @@ func TestCustomStoreQuotasAndPages(t *testing.T) {
 }
 
 // A write whose answer is lost between nodes is answered as the first time.
-func TestCustomStoreRepetitions(t *testing.T) {
+func TestCustomStoreRetries(t *testing.T) {
 	t.Parallel()
 	c := newCustom(t, testkit.Start(t))
 	c.Lost = func(fsm.Command) error { return kms.ErrOutcomeUnknown }

@@ -86,7 +86,7 @@ func wantPair(t *testing.T, spec string, private, public []byte) {
 
 // The DER of a private key on secp256k1: PrivateKeyInfo with ecPublicKey and the curve's
 // name (RFC 5958, RFC 5480; SEC 2: 1.3.132.0.10), around version 1 and 32 bytes (RFC
-// 5915). The point stands in both halves.
+// 5915). The point appears in both the private and the public key.
 func wantSecp256k1(t *testing.T, private, public []byte) {
 	t.Helper()
 	algorithm := unhex(t, "301006072a8648ce3d020106052b8104000a")

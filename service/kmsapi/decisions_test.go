@@ -77,15 +77,15 @@ var (
 	noKMS        = allowing("s3:*", "*", "")
 	denyKMS      = strings.Replace(allKMS, "Allow", "Deny", 1)
 	decryptK     = allowing("kms:Decrypt", "$ARN", "")
-	onlyU        = policyOf(lets("Allow", userU, "kms:Decrypt", ""))
-	deniedToAll  = policyOf(lets("Allow", rootA, "kms:*", ""), lets("Deny", rootA, "kms:Decrypt", ""))
-	sharedWithX  = policyOf(lets("Allow", rootA, "kms:*", ""), lets("Allow", rootX, "kms:*", ""))
-	unlessApp    = policyOf(lets("Allow", rootA, "kms:*", ""), lets("Deny", rootA, "kms:*", condition("StringNotEquals", "kms:EncryptionContext:app", "x")))
-	byRequest    = policyOf(lets("Allow", userU, "kms:Decrypt", condition("StringEquals", "kms:RequestAlias", "alias/app")))
-	toEverybody  = policyOf(lets("Allow", "*", "kms:Decrypt", ""))
+	onlyU        = policyOf(keyStatement("Allow", userU, "kms:Decrypt", ""))
+	deniedToAll  = policyOf(keyStatement("Allow", rootA, "kms:*", ""), keyStatement("Deny", rootA, "kms:Decrypt", ""))
+	sharedWithX  = policyOf(keyStatement("Allow", rootA, "kms:*", ""), keyStatement("Allow", rootX, "kms:*", ""))
+	unlessApp    = policyOf(keyStatement("Allow", rootA, "kms:*", ""), keyStatement("Deny", rootA, "kms:*", condition("StringNotEquals", "kms:EncryptionContext:app", "x")))
+	byRequest    = policyOf(keyStatement("Allow", userU, "kms:Decrypt", condition("StringEquals", "kms:RequestAlias", "alias/app")))
+	toEverybody  = policyOf(keyStatement("Allow", "*", "kms:Decrypt", ""))
 	dev          = condition("StringEquals", "aws:ResourceTag/env", "dev")
-	onlyV        = policyOf(lets("Allow", "arn:aws:iam::111122223333:user/V", "kms:*", ""))
-	delegating   = policyOf(lets("Allow", rootA, "kms:*", ""))
+	onlyV        = policyOf(keyStatement("Allow", "arn:aws:iam::111122223333:user/V", "kms:*", ""))
+	delegating   = policyOf(keyStatement("Allow", rootA, "kms:*", ""))
 	lockedOut    = "The new key policy will not allow you to update the key policy in the future."
 	withoutCheck = func(operator string) string {
 		return allowing("kms:PutKeyPolicy", "*", condition(operator, "kms:BypassPolicyLockoutSafetyCheck", "false"))
@@ -111,14 +111,14 @@ var decisions = []decision{
 	{n: 8, policy: deniedToAll, who: "S", identity: allKMS, op: "Decrypt", body: decryptByID, want: deniesKey},
 	{n: 8, policy: deniedToAll, who: "root", op: "Decrypt", body: decryptByID, want: deniesKey},
 	{n: 8, policy: deniedToAll, grant: decryptTo(userU), who: "U", op: "Decrypt", body: decryptByID, want: deniesKey},
-	{n: 9, policy: policyOf(lets("Allow", rootA, "kms:*", condition("StringEquals", "kms:ViaService", "s3.us-east-1.amazonaws.com"))), who: "U", identity: allKMS, op: "Decrypt", body: decryptByID, want: noResource},
-	{n: 10, policy: policyOf(lets("Allow", "arn:aws:iam::111122223333:role/R", "kms:*", "")), who: "S", session: noKMS, op: "Decrypt", body: decryptByID, want: noSession},
-	{n: 11, policy: policyOf(lets("Allow", "arn:aws:sts::111122223333:assumed-role/R/s", "kms:*", "")), who: "S", session: noKMS, op: "Decrypt", body: decryptByID},
+	{n: 9, policy: policyOf(keyStatement("Allow", rootA, "kms:*", condition("StringEquals", "kms:ViaService", "s3.us-east-1.amazonaws.com"))), who: "U", identity: allKMS, op: "Decrypt", body: decryptByID, want: noResource},
+	{n: 10, policy: policyOf(keyStatement("Allow", "arn:aws:iam::111122223333:role/R", "kms:*", "")), who: "S", session: noKMS, op: "Decrypt", body: decryptByID, want: noSession},
+	{n: 11, policy: policyOf(keyStatement("Allow", "arn:aws:sts::111122223333:assumed-role/R/s", "kms:*", "")), who: "S", session: noKMS, op: "Decrypt", body: decryptByID},
 	{n: 12, policy: onlyU, who: "U", boundary: noKMS, op: "Decrypt", body: decryptByID},
 	{n: 13, who: "U", identity: allKMS, boundary: noKMS, op: "Decrypt", body: decryptByID, want: noBoundary},
 	{n: 14, policy: sharedWithX, who: "X", op: "Decrypt", body: decryptByARN, want: noIdentity},
 	{n: 14, policy: sharedWithX, who: "X", identity: decryptK, op: "Decrypt", body: decryptByARN},
-	{n: 15, policy: policyOf(lets("Allow", "arn:aws:iam::444455556666:user/X", "kms:*", "")), who: "X", op: "Decrypt", body: decryptByARN, want: noIdentity},
+	{n: 15, policy: policyOf(keyStatement("Allow", "arn:aws:iam::444455556666:user/X", "kms:*", "")), who: "X", op: "Decrypt", body: decryptByARN, want: noIdentity},
 	{n: 16, who: "X", identity: allKMS, op: "Decrypt", body: decryptByARN, want: three},
 	{n: 17, policy: sharedWithX, who: "X", identity: allKMS, op: "DisableKey", body: `{"KeyId":"$ARN"}`, want: three},
 	{n: 17, policy: sharedWithX, who: "X", identity: allKMS, op: "TagResource", body: `{"KeyId":"$ARN","Tags":[]}`, want: three},
@@ -135,14 +135,14 @@ var decisions = []decision{
 	{n: 23, grant: within(passedTo(userU), subsetA), who: "U", op: "CreateGrant", body: grantOf(within(decryptTo(userX), `"EncryptionContextEquals":{"a":"1","c":"3"}`))},
 	{n: 23, grant: within(passedTo(userU), subsetA), who: "U", op: "CreateGrant", body: grantOf(decryptTo(userX)), want: noIdentity},
 	{n: 23, grant: within(passedTo(userU), subsetA), who: "U", op: "CreateGrant", body: grantOf(within(operationsTo(userX, "Encrypt"), subsetA)), want: noIdentity},
-	{n: 24, policy: policyOf(lets("Allow", userU, "kms:CreateGrant", condition("Bool", "kms:GrantIsForAWSResource", "true"))), who: "U", op: "CreateGrant", body: grantOf(decryptTo(userX)), want: noResource},
+	{n: 24, policy: policyOf(keyStatement("Allow", userU, "kms:CreateGrant", condition("Bool", "kms:GrantIsForAWSResource", "true"))), who: "U", op: "CreateGrant", body: grantOf(decryptTo(userX)), want: noResource},
 	{n: 25, policy: unlessApp, who: "U", identity: allKMS, op: "Encrypt", body: `{"KeyId":"$KEY","Plaintext":"AA=="}`, want: deniesKey},
 	{n: 25, policy: unlessApp, who: "U", identity: allKMS, op: "Encrypt", body: `{"KeyId":"$KEY","Plaintext":"AA==","EncryptionContext":{"app":"x"}}`},
 	{n: 26, policy: unlessApp, who: "U", identity: allKMS, op: "DescribeKey", body: byID, want: deniesKey},
 	{n: 27, policy: byRequest, who: "U", op: "Decrypt", body: `{"KeyId":"alias/app","CiphertextBlob":"$BLOB"}`},
 	{n: 27, policy: byRequest, who: "U", op: "Decrypt", body: decryptByID, want: noResource},
 	{n: 28, who: "U", identity: allowing("kms:Decrypt", "*", dev), op: "Decrypt", body: decryptByID},
-	{n: 28, policy: policyOf(lets("Allow", userU, "kms:Decrypt", dev)), who: "U", op: "Decrypt", body: decryptByID, want: noResource},
+	{n: 28, policy: policyOf(keyStatement("Allow", userU, "kms:Decrypt", dev)), who: "U", op: "Decrypt", body: decryptByID, want: noResource},
 	{n: 29, who: "U", identity: allowing("kms:CreateAlias", "arn:aws:kms:us-east-1:111122223333:alias/*", ""), op: "CreateAlias", body: `{"AliasName":"alias/new","TargetKeyId":"$KEY"}`, want: noIdentity},
 	{n: 30, policy: toEverybody, who: "U", op: "Decrypt", body: decryptByID},
 	{n: 30, policy: toEverybody, who: "X", op: "Decrypt", body: decryptByARN, want: noIdentity},
@@ -171,17 +171,17 @@ func TestDecisionsAreComplete(t *testing.T) {
 	}
 }
 
-// stage is where decisions are taken.
-type stage struct {
+// decisionFixture is where decisions are taken.
+type decisionFixture struct {
 	*testkit.Solo
 	callers map[string]testkit.Caller
 	arns    map[string]string
 	names   []string
 }
 
-// newStage makes the keys and the callers, of whom one has the decision's policies.
-func newStage(t *testing.T, d *decision) *stage {
-	s := &stage{Solo: testkit.Start(t), callers: map[string]testkit.Caller{"root": testkit.Root}, arns: map[string]string{"root": rootA}}
+// newDecisionFixture makes the keys and the callers, of whom one has the decision's policies.
+func newDecisionFixture(t *testing.T, d *decision) *decisionFixture {
+	s := &decisionFixture{Solo: testkit.Start(t), callers: map[string]testkit.Caller{"root": testkit.Root}, arns: map[string]string{"root": rootA}}
 	key, dest := s.NewKey(t), s.NewKey(t)
 	s.NewAlias(t, "alias/app", key)
 	s.Must(t, "TagResource", obj{"KeyId": key, "Tags": []obj{{"TagKey": "env", "TagValue": "dev"}}})
@@ -206,7 +206,7 @@ func newStage(t *testing.T, d *decision) *stage {
 
 // grant makes the decision's grant, and ciphertexts under contexts: {"a":"1","b":"2"},
 // and {"A":"1"}.
-func (s *stage) grant(t *testing.T, d *decision, key string) {
+func (s *decisionFixture) grant(t *testing.T, d *decision, key string) {
 	if d.grant == "" {
 		return
 	}
@@ -217,14 +217,14 @@ func (s *stage) grant(t *testing.T, d *decision, key string) {
 	}
 }
 
-func (s *stage) identityOf(d *decision, name string) []string {
+func (s *decisionFixture) identityOf(d *decision, name string) []string {
 	if d.who != name || d.identity == "" {
 		return nil
 	}
 	return []string{fill(d.identity, s.names...)}
 }
 
-func (s *stage) bound(t *testing.T, d *decision, name, account, id string) {
+func (s *decisionFixture) bound(t *testing.T, d *decision, name, account, id string) {
 	if d.who != name || d.boundary == "" {
 		return
 	}
@@ -238,7 +238,7 @@ func TestDecisions(t *testing.T) {
 	for _, d := range decisions {
 		t.Run(fmt.Sprintf("%02d %s %s", d.n, d.who, d.op), func(t *testing.T) {
 			t.Parallel()
-			s := newStage(t, &d)
+			s := newDecisionFixture(t, &d)
 			action := d.action
 			if action == "" {
 				action = "kms:" + d.op

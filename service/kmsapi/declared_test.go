@@ -54,8 +54,8 @@ func neverAnswered() (out []string) {
 	return out
 }
 
-// isWhole reports whether this process runs all tests of the package.
-func isWhole() bool {
+// ranAllTests reports whether this process runs all tests of the package.
+func ranAllTests() bool {
 	for _, name := range []string{"test.run", "test.skip", "test.list"} {
 		if flag.Lookup(name).Value.String() != "" {
 			return false
@@ -95,7 +95,7 @@ func TestNeverOccur(t *testing.T) {
 var internal = outcome{"KMSInternalException", "The request was rejected because an internal exception occurred. The request can be retried."}
 
 // A fault in a lower layer becomes KMSInternalException, without details.
-func TestFaultsBelow(t *testing.T) {
+func TestFaultsOfLowerLayers(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	bodies := map[string]string{}

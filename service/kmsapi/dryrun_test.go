@@ -15,10 +15,10 @@ var dryRuns = strings.Fields(`CreateGrant Decapsulate Decrypt DeriveSharedSecret
 
 // newExample returns a fixture in which the operation's call from the permissions table succeeds,
 // and the call's body.
-func newExample(t *testing.T, op string) (*rights, obj) {
+func newExample(t *testing.T, op string) (*permissionFixture, obj) {
 	t.Helper()
 	i := slices.IndexFunc(permissionCases, func(c permissionCase) bool { return c.op == op })
-	r, body := newRights(t, op), permissionCases[i].body
+	r, body := newPermissionFixture(t, op), permissionCases[i].body
 	if body == "" {
 		return r, obj{}
 	}
@@ -59,9 +59,9 @@ func TestDryRunOfEveryOperation(t *testing.T) {
 	}
 }
 
-// useless lists the changes that make a successful call fail: another caller, other parameters, or
+// refusedCalls lists the changes that make a successful call fail: another caller, other parameters, or
 // a change to its key.
-var useless = []struct {
+var refusedCalls = []struct {
 	name, code string
 	who        string // "" is the root user
 	more       obj
@@ -97,7 +97,7 @@ func TestRefusedDryRuns(t *testing.T) {
 			t.Parallel()
 			s, example := newExample(t, op)
 			restore := checkpoint(t, s.Solo)
-			for _, row := range useless {
+			for _, row := range refusedCalls {
 				if slices.Contains(strings.Fields(row.not), op) || row.only != "" && !slices.Contains(strings.Fields(row.only), op) {
 					continue
 				}

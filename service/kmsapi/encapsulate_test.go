@@ -127,7 +127,7 @@ func TestEncapsulationWithAnother(t *testing.T) {
 	for _, c := range kemCases {
 		t.Run(c.spec, func(t *testing.T) {
 			key := newKeyOf(t, s, c.spec+" ENCAPSULATE_DECAPSULATE")
-			public, err := c.public(publicOf(t, s, key)[22:]) // behind the algorithm (RFC 9935)
+			public, err := c.public(publicOf(t, s, key)[22:]) // after the algorithm (RFC 9935)
 			if err != nil {
 				t.Fatal(err)
 			}

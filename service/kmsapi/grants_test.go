@@ -141,7 +141,7 @@ func TestGrantsAllowTheirOperations(t *testing.T) {
 		}
 		t.Run(row.op+" "+row.body, func(t *testing.T) {
 			t.Parallel()
-			r := newRights(t, row.op)
+			r := newPermissionFixture(t, row.op)
 			who, _ := r.NewUser(t, testkit.Account, "alice")
 			if kinds[row.op] == imported {
 				for _, key := range r.keys {

@@ -77,8 +77,8 @@ const (
 	storePassword = "planted-password"
 )
 
-// hardware is a connected store in an HSM.
-type hardware struct {
+// hsmFixture is a connected store in an HSM.
+type hsmFixture struct {
 	custom
 	token  memoryToken
 	toMake obj // the body of CreateKey
@@ -88,9 +88,9 @@ func storeIn(cluster string) obj {
 	return obj{"CustomKeyStoreName": cluster, "CloudHsmClusterId": cluster, "KeyStorePassword": storePassword, "TrustAnchorCertificate": "anchor"}
 }
 
-func newHardware(t *testing.T, s *testkit.Solo) *hardware {
+func newHSMFixture(t *testing.T, s *testkit.Solo) *hsmFixture {
 	t.Helper()
-	h := &hardware{custom: custom{Solo: s}}
+	h := &hsmFixture{custom: custom{Solo: s}}
 	ours := kmsapi.Module{Account: testkit.Account, Password: storePassword, Token: &h.token}
 	s.Modules = map[string]kmsapi.Module{firstCluster: ours, secondCluster: ours, theirCluster: {Account: testkit.OtherAccount}}
 	s.Service = s.NewService()
@@ -100,12 +100,12 @@ func newHardware(t *testing.T, s *testkit.Solo) *hardware {
 	return h
 }
 
-func (h *hardware) makeKey(t *testing.T) string {
+func (h *hsmFixture) makeKey(t *testing.T) string {
 	t.Helper()
 	return h.Must(t, "CreateKey", h.toMake)["KeyMetadata"].(obj)["KeyId"].(string)
 }
 
-func (h *hardware) failsToConnect(t *testing.T, code string) {
+func (h *hsmFixture) failsToConnect(t *testing.T, code string) {
 	t.Helper()
 	h.Must(t, "ConnectCustomKeyStore", h.ref)
 	if got := h.described(t); got["ConnectionState"] != "FAILED" || got["ConnectionErrorCode"] != code {
@@ -116,7 +116,7 @@ func (h *hardware) failsToConnect(t *testing.T, code string) {
 
 func TestModuleStore(t *testing.T) {
 	t.Parallel()
-	h := newHardware(t, testkit.Start(t))
+	h := newHSMFixture(t, testkit.Start(t))
 	const update = "UpdateCustomKeyStore"
 	h.Must(t, update, with(h.ref, obj{"NewCustomKeyStoreName": "b"}))
 	wantJSON(t, h.described(t), `{"CustomKeyStoreId":"`+h.id+`","CustomKeyStoreName":"b","ConnectionState":"CONNECTED","CreationDate":1795521600.345,
@@ -140,14 +140,14 @@ func TestModuleStore(t *testing.T) {
 	h.Must(t, update, with(h.ref, obj{"CloudHsmClusterId": firstCluster, "KeyStorePassword": "planted-guess"}))
 	h.failsToConnect(t, "INVALID_CREDENTIALS")
 	if h.token.tasks != before || h.CountInTrail(t, "planted") != 0 {
-		t.Error("the module was asked, or a password was recorded")
+		t.Error("the HSM was called, or a password was recorded")
 	}
 	h.Must(t, "DeleteCustomKeyStore", h.ref)
 }
 
-func TestModuleKey(t *testing.T) {
+func TestHSMKey(t *testing.T) {
 	t.Parallel()
-	h := newHardware(t, testkit.Start(t))
+	h := newHSMFixture(t, testkit.Start(t))
 	id := h.makeKey(t)
 	key := obj{"KeyId": id}
 	m := h.Must(t, "DescribeKey", key)["KeyMetadata"].(obj)
@@ -157,7 +157,7 @@ func TestModuleKey(t *testing.T) {
 	made := h.Must(t, "GenerateDataKey", with(key, obj{"KeySpec": "AES_256"}))
 	blob := obj{"CiphertextBlob": h.Must(t, "ReEncrypt", obj{"CiphertextBlob": made["CiphertextBlob"], "DestinationKeyId": id})["CiphertextBlob"]}
 	if h.Must(t, "Decrypt", blob)["Plaintext"] != made["Plaintext"] || h.CountInTrail(t, `"backingKeyId":"`+id) == 0 {
-		t.Error("another plaintext, or no record of the module's key")
+		t.Error("another plaintext, or no record of the HSM's key")
 	}
 	h.refuses(t, "Decrypt", with(blob, obj{"EncryptionContext": obj{"a": "b"}}), "InvalidCiphertext")
 	raw, _ := base64.StdEncoding.DecodeString(blob["CiphertextBlob"].(string))
@@ -175,9 +175,9 @@ func TestModuleKey(t *testing.T) {
 }
 
 // Ciphertexts with both IV sizes decrypt, whichever size the HSM currently generates.
-func TestModuleWithLongIVs(t *testing.T) {
+func TestHSMWithLongIVs(t *testing.T) {
 	t.Parallel()
-	h := newHardware(t, testkit.Start(t))
+	h := newHSMFixture(t, testkit.Start(t))
 	encrypt := obj{"KeyId": h.makeKey(t), "Plaintext": "AAEC"}
 	short := h.Must(t, "Encrypt", encrypt)["CiphertextBlob"]
 	h.token.longIV = true
@@ -188,9 +188,9 @@ func TestModuleWithLongIVs(t *testing.T) {
 	}
 }
 
-func TestModuleFails(t *testing.T) {
+func TestHSMFails(t *testing.T) {
 	t.Parallel()
-	h := newHardware(t, testkit.Start(t))
+	h := newHSMFixture(t, testkit.Start(t))
 	blob := obj{"CiphertextBlob": h.NewBlob(t, h.makeKey(t))}
 	away := outcome{"KMSInvalidStateException", "KMS cannot communicate with your CloudHSM cluster"}
 	for fault, code := range map[error]string{pkcs11.ErrLate: "NETWORK_ERRORS", pkcs11.WrongPIN: "USER_LOCKED_OUT", pkcs11.Locked: "USER_LOCKED_OUT",
@@ -217,21 +217,21 @@ func TestModuleFails(t *testing.T) {
 	h.failsToConnect(t, "CLUSTER_NOT_FOUND")
 }
 
-func TestModuleMakesNoKeyBeyondTheQuota(t *testing.T) {
+func TestHSMCreatesNoKeyBeyondTheQuota(t *testing.T) {
 	t.Parallel()
-	h := newHardware(t, testkit.StartWith(t, &fsm.Config{KeysPerRegion: 1}))
+	h := newHSMFixture(t, testkit.StartWith(t, &fsm.Config{KeysPerRegion: 1}))
 	h.makeKey(t)
 	before := h.token.tasks
 	if h.refuses(t, "CreateKey", h.toMake, "LimitExceeded"); h.token.tasks != before {
-		t.Error("the module was asked")
+		t.Error("the HSM was called")
 	}
 }
 
 // The HSM key is destroyed only after the deletion was applied, and only in a connected store.
-func TestModuleKeyDeletion(t *testing.T) {
+func TestHSMKeyDeletion(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"applied", "lost", "disconnected"} {
-		h := newHardware(t, testkit.Start(t))
+		h := newHSMFixture(t, testkit.Start(t))
 		id, other := h.makeKey(t), h.makeKey(t)
 		h.Must(t, "ScheduleKeyDeletion", obj{"KeyId": id})
 		if name == "disconnected" {
@@ -251,16 +251,16 @@ func TestModuleKeyDeletion(t *testing.T) {
 		cancel()
 		led.Wait()
 		if !ended || h.token.has(id) != (name != "applied") || !h.token.has(other) {
-			t.Errorf("%s: ended %t; the module has the key: %t, the other one: %t", name, ended, h.token.has(id), h.token.has(other))
+			t.Errorf("%s: ended %t; the HSM has the key: %t, the other one: %t", name, ended, h.token.has(id), h.token.has(other))
 		}
 	}
 }
 
 // A restored cluster destroys only the keys that it has made itself. The cluster that the backup is
 // of may still use the others.
-func TestRestoredClusterSparesModuleKeys(t *testing.T) {
+func TestRestoredClusterKeepsHSMKeys(t *testing.T) {
 	t.Parallel()
-	h := newHardware(t, testkit.Start(t))
+	h := newHSMFixture(t, testkit.Start(t))
 	inherited := h.makeKey(t)
 	h.ComeOutOfBackup(t)
 	h.Apply(t, fsm.ResumeDue{})
@@ -275,6 +275,6 @@ func TestRestoredClusterSparesModuleKeys(t *testing.T) {
 	cancel()
 	led.Wait()
 	if !ended || !h.token.has(inherited) {
-		t.Errorf("ended %t; the module has the key out of the backup: %t", ended, h.token.has(inherited))
+		t.Errorf("ended %t; the HSM has the key out of the backup: %t", ended, h.token.has(inherited))
 	}
 }

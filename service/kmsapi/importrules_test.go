@@ -18,14 +18,14 @@ func TestImportEnablesDisabledKey(t *testing.T) {
 	key := newPrimary(t, s, obj{"Origin": "EXTERNAL"})
 	body := wrapped(t, s, key, "RSAES_OAEP_SHA_256", "RSA_2048", generation(1))
 	s.Must(t, "ImportKeyMaterial", body)
-	replicate(t, s, key, abroad.Region)
-	wantOutcome(t, importIn(t, s, abroad.Region, key, generation(1), nil), success)
-	s.MustAs(t, abroad, "DisableKey", obj{"KeyId": key})
+	replicate(t, s, key, inOtherRegion.Region)
+	wantOutcome(t, importIn(t, s, inOtherRegion.Region, key, generation(1), nil), success)
+	s.MustAs(t, inOtherRegion, "DisableKey", obj{"KeyId": key})
 	for _, want := range []string{"Enabled", "Disabled"} {
 		s.Must(t, "DisableKey", obj{"KeyId": key})
 		s.MustAs(t, testkit.Root.As("one call"), "ImportKeyMaterial", body)
 		wantMaterials(t, s, testkit.Region, key, want, "CURRENT IMPORTED")
-		wantMaterials(t, s, abroad.Region, key, "Disabled", "CURRENT IMPORTED")
+		wantMaterials(t, s, inOtherRegion.Region, key, "Disabled", "CURRENT IMPORTED")
 	}
 }
 

@@ -142,7 +142,7 @@ func TestKeyIdentifiers(t *testing.T) {
 			key, theirs := newKeyFor(t, s, call.op), s.NewKeyOf(t, testkit.Other)
 			s.NewAlias(t, "alias/app", key)
 			s.MustAs(t, testkit.Other, "CreateAlias", obj{"AliasName": "alias/theirs", "TargetKeyId": theirs})
-			names := append(newMade(t, s, call.op, key), "$KEY", key, "$THEIRS", theirs, "$ACTION", call.action, "$MEMBER", call.member)
+			names := append(prepareInputs(t, s, call.op, key), "$KEY", key, "$THEIRS", theirs, "$ACTION", call.action, "$MEMBER", call.member)
 			for _, row := range keyIDCases {
 				t.Run(row.name, func(t *testing.T) {
 					want := row.key

@@ -50,7 +50,7 @@ func TestUsages(t *testing.T) {
 				}
 				disabled := want
 				if usage == c.usage {
-					want, made = success, newMade(t, s, c.op, key)
+					want, made = success, prepareInputs(t, s, c.op, key)
 					disabled = outcome{"DisabledException", testkit.ARN(key) + " is disabled."}
 				}
 				body := fill(fill(c.body, "$GOODBLOB", s.NewBlob(t, good), "$GOOD", good, "$KEY", key), made...)

@@ -138,14 +138,14 @@ func exampleOf(t testing.TB, s *testkit.Solo, op string) (key, body string) {
 	t.Helper()
 	i := slices.IndexFunc(permissionCases, func(c permissionCase) bool { return c.op == op })
 	key = newKeyFor(t, s, op)
-	return key, fill(permissionCases[i].body, append(newMade(t, s, op, key), "$KEY", key)...)
+	return key, fill(permissionCases[i].body, append(prepareInputs(t, s, op, key), "$KEY", key)...)
 }
 
-// newMade prepares the values that the operation's requests need from earlier calls with the key:
+// prepareInputs prepares the values that the operation's requests need from earlier calls with the key:
 // $BLOB is a ciphertext, $SIGNATURE and $MAC are for the message "hello", $ENCAPSULATED is the
 // ciphertext of a shared secret, $GRANT is the ID of a grant, and $STORE the ID of a custom key
 // store. It also creates the replica that the operation needs.
-func newMade(t testing.TB, s *testkit.Solo, op, key string) []string {
+func prepareInputs(t testing.TB, s *testkit.Solo, op, key string) []string {
 	t.Helper()
 	switch op {
 	case "Decapsulate":

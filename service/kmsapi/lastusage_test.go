@@ -95,7 +95,7 @@ func TestWhichOperationsUse(t *testing.T) {
 	for _, row := range rows() {
 		body, uses := usedBy[row.Name]
 		if uses == said[row.Name] && !ofStores(row.Name) {
-			t.Errorf("%s must stand in one of the two lists", row.Name)
+			t.Errorf("%s must be in one of the two lists", row.Name)
 		}
 		if !uses {
 			continue
@@ -177,7 +177,7 @@ func TestLastUsageIsTheLater(t *testing.T) {
 	s.Advance(-time.Second) // a node whose clock is behind
 	s.Must(t, "Decrypt", obj{"CiphertextBlob": blob})
 	if got := lastUsage(t, s, key).(obj)["Operation"]; got != "Encrypt" {
-		t.Errorf("an earlier use on this node took the place of the state's: %v", got)
+		t.Errorf("an earlier use on this node replaced the one in the state: %v", got)
 	}
 	s.Advance(2 * time.Second)
 	s.Must(t, "Decrypt", obj{"CiphertextBlob": blob})

@@ -78,7 +78,7 @@ func TestListKeys(t *testing.T) {
 	wantJSON(t, entry, `[{"KeyId":"`+ids[0]+`","KeyArn":"arn:aws:kms:us-east-1:111122223333:key/`+ids[0]+`"}]`)
 }
 
-// Keys that come between two pages are listed if they sort behind the marker, and
+// Keys that come between two pages are listed if they sort after the marker, and
 // none is listed twice.
 func TestListKeysBetweenPages(t *testing.T) {
 	t.Parallel()

@@ -77,11 +77,11 @@ func benchmark(b *testing.B, op string, body func(key, blob string) string) {
 }
 
 // benchmarkKind is benchmark with a key of a spec and a usage. Its body has what fill
-// replaces: $KEY, and what newMade has made.
+// replaces: $KEY, and what prepareInputs has made.
 func benchmarkKind(b *testing.B, op, kind, body string) {
 	s := testkit.Start(b)
 	key := newKeyOf(b, s, kind)
-	benchmarkCall(b, s, op, fill(body, append(newMade(b, s, op, key), "$KEY", key)...))
+	benchmarkCall(b, s, op, fill(body, append(prepareInputs(b, s, op, key), "$KEY", key)...))
 }
 
 func benchmarkCall(b *testing.B, s *testkit.Solo, op, text string) {

@@ -119,7 +119,7 @@ func TestManagedKeyByFirstUse(t *testing.T) {
 				s := testkit.Start(t)
 				store, table := s.NewServiceRole(t, "s3", allKMS), s.NewServiceRole(t, "dynamodb", allKMS)
 				them := s.Session(t, store, forThem)
-				source := openKey(t, s, lets("Allow", "*", "kms:*", ""))
+				source := openKey(t, s, keyStatement("Allow", "*", "kms:*", ""))
 				blob := s.MustAs(t, them, "Encrypt", obj{"KeyId": source, "Plaintext": "AA=="})["CiphertextBlob"].(string)
 				body := fill(text, "$ALIAS", alias, "$BLOB", blob)
 				before := s.Prune(t)
@@ -161,7 +161,7 @@ func TestManagedKeyByNoOther(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	them := s.Session(t, s.NewServiceRole(t, "s3"), forThem)
-	source := openKey(t, s, lets("Allow", "*", "kms:*", ""))
+	source := openKey(t, s, keyStatement("Allow", "*", "kms:*", ""))
 	blob := s.MustAs(t, them, "Encrypt", obj{"KeyId": source, "Plaintext": "AA=="})["CiphertextBlob"].(string)
 	for op, body := range map[string]string{
 		"Decrypt": `{"KeyId":"alias/aws/s3","CiphertextBlob":"$BLOB"}`, "GetPublicKey": describe,
@@ -186,7 +186,7 @@ func TestManagedKeyIsUnmanageable(t *testing.T) {
 	key := s.MustAs(t, testkit.Other, "DescribeKey", describe)["KeyMetadata"].(obj)["KeyId"].(string) // beyond the quota
 	blob := s.MustAs(t, them, "Encrypt", obj{"KeyId": aliasS3, "Plaintext": "aGVsbG8="})["CiphertextBlob"].(string)
 	grant := s.MustAs(t, them, "CreateGrant", obj{"KeyId": key, "GranteePrincipal": "999999999999", "Operations": []string{"Decrypt"}})["GrantId"].(string)
-	policy := strings.ReplaceAll(policyOf(lets("Allow", rootX, "kms:*", "")), `"`, `\"`)
+	policy := strings.ReplaceAll(policyOf(keyStatement("Allow", rootX, "kms:*", "")), `"`, `\"`)
 	for op, body := range map[string]string{
 		"CancelKeyDeletion": byID, "CreateAlias": `{"AliasName":"alias/mine","TargetKeyId":"$KEY"}`, "CreateGrant": `{"KeyId":"$KEY","GranteePrincipal":"444455556666","Operations":["Decrypt"]}`,
 		"Decrypt": `{"KeyId":"$KEY","CiphertextBlob":"$BLOB"}`, "DeleteImportedKeyMaterial": byID, "DisableKey": byID, "DisableKeyRotation": byID, "EnableKey": byID, "EnableKeyRotation": byID,

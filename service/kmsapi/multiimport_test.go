@@ -60,23 +60,23 @@ func TestImportAcrossRegions(t *testing.T) {
 	waiting := outcome{"KMSInvalidStateException", there + " is pending import."}
 	decrypts := func(want outcome) {
 		t.Helper()
-		wantOutcome(t, s.Call(t, abroad, "Decrypt", obj{"CiphertextBlob": blob}), want)
+		wantOutcome(t, s.Call(t, inOtherRegion, "Decrypt", obj{"CiphertextBlob": blob}), want)
 	}
 	wantMaterials(t, s, eu, key, "PendingImport", "CURRENT PENDING_IMPORT")
 	decrypts(waiting)
 	wantOutcome(t, importIn(t, s, eu, key, generation(1), obj{"ImportType": "NEW_KEY_MATERIAL"}), unsupported(there+" is a multi-region replica key."))
 	wantOutcome(t, importIn(t, s, eu, key, generation(9), nil), otherMaterial(there))
 	// A token is for one key: the primary's is not the replica's.
-	wantOutcome(t, s.Call(t, abroad, "ImportKeyMaterial", wrapped(t, s, key, "RSAES_OAEP_SHA_256", "RSA_2048", generation(1))), outcome{"InvalidImportTokenException", ""})
+	wantOutcome(t, s.Call(t, inOtherRegion, "ImportKeyMaterial", wrapped(t, s, key, "RSAES_OAEP_SHA_256", "RSA_2048", generation(1))), outcome{"InvalidImportTokenException", ""})
 	wantOutcome(t, importIn(t, s, eu, key, generation(1), obj{"ExpirationModel": "KEY_MATERIAL_EXPIRES", "ValidTo": s.Now().Add(time.Hour).Unix()}), success)
 	wantMaterials(t, s, eu, key, "Enabled", "CURRENT IMPORTED")
 	decrypts(success)
-	s.Advance(2 * time.Hour) // each key's material expires by itself
+	s.Advance(2 * time.Hour) // each key's material expires independently
 	decrypts(waiting)
 	s.Must(t, "Decrypt", obj{"CiphertextBlob": blob})
 	wantOutcome(t, importIn(t, s, eu, key, generation(1), obj{"ImportType": "EXISTING_KEY_MATERIAL"}), success)
 	decrypts(success)
-	s.MustAs(t, abroad, "DeleteImportedKeyMaterial", obj{"KeyId": key})
+	s.MustAs(t, inOtherRegion, "DeleteImportedKeyMaterial", obj{"KeyId": key})
 	wantMaterials(t, s, eu, key, "PendingImport", "CURRENT PENDING_IMPORT")
 	wantMaterials(t, s, us, key, "Enabled", "CURRENT IMPORTED")
 	wantOutcome(t, s.Call(t, testkit.Root, "UpdatePrimaryRegion", obj{"KeyId": key, "PrimaryRegion": eu}), waiting)
@@ -104,10 +104,10 @@ func TestImportedRotationAcrossRegions(t *testing.T) {
 		outcome{"KMSInvalidStateException", "No available key material pending rotation for the key: " + testkit.ARN(key) + "."})
 	wantOutcome(t, importIn(t, s, eu, key, generation(2), nil), success)
 	wantMaterials(t, s, us, key, "Enabled", "CURRENT IMPORTED", "PENDING_ROTATION IMPORTED")
-	wantOutcome(t, s.Call(t, abroad, "RotateKeyOnDemand", obj{"KeyId": key}), unsupported(inRegion(testkit.ARN(key), eu)+" is a multi-region replica key."))
+	wantOutcome(t, s.Call(t, inOtherRegion, "RotateKeyOnDemand", obj{"KeyId": key}), unsupported(inRegion(testkit.ARN(key), eu)+" is a multi-region replica key."))
 	s.Must(t, "RotateKeyOnDemand", obj{"KeyId": key})
-	newest := s.MustAs(t, abroad, "Encrypt", obj{"KeyId": key, "Plaintext": "aGVsbG8="})["CiphertextBlob"]
-	for _, who := range []testkit.Caller{testkit.Root, abroad} {
+	newest := s.MustAs(t, inOtherRegion, "Encrypt", obj{"KeyId": key, "Plaintext": "aGVsbG8="})["CiphertextBlob"]
+	for _, who := range []testkit.Caller{testkit.Root, inOtherRegion} {
 		wantMaterials(t, s, who.Region, key, "Enabled", "NON_CURRENT IMPORTED", "CURRENT IMPORTED")
 		for n, blob := range []any{first, newest} {
 			if got := s.MustAs(t, who, "Decrypt", obj{"CiphertextBlob": blob}); got["KeyMaterialId"] != crypto.MaterialID(key, generation(byte(n+1))) {
@@ -122,7 +122,7 @@ func TestImportedRotationAcrossRegions(t *testing.T) {
 	wantOutcome(t, importIn(t, s, us, key, generation(3), obj{"ImportType": "NEW_KEY_MATERIAL"}), success)
 	wantOutcome(t, importIn(t, s, eu, key, generation(3), nil), success)
 	third := obj{"KeyId": key, "KeyMaterialId": crypto.MaterialID(key, generation(3))}
-	s.MustAs(t, abroad, "DeleteImportedKeyMaterial", third)
+	s.MustAs(t, inOtherRegion, "DeleteImportedKeyMaterial", third)
 	wantMaterials(t, s, us, key, "Enabled", "NON_CURRENT IMPORTED", "CURRENT IMPORTED", awaited+"IMPORTED")
 	s.Must(t, "DeleteImportedKeyMaterial", third)
 	wantMaterials(t, s, eu, key, "Enabled", "NON_CURRENT IMPORTED", "CURRENT IMPORTED")
@@ -145,7 +145,7 @@ func TestImportOtherKindsAcrossRegions(t *testing.T) {
 		wantOutcome(t, importIn(t, s, "us-east-1", key, material, nil), success)
 		replicate(t, s, key, "eu-west-1")
 		there := inRegion(testkit.ARN(key), "eu-west-1")
-		wantOutcome(t, s.Call(t, abroad, "GetPublicKey", obj{"KeyId": key}), pendingImport(there))
+		wantOutcome(t, s.Call(t, inOtherRegion, "GetPublicKey", obj{"KeyId": key}), pendingImport(there))
 		other := generation(6)
 		if kind.spec != "HMAC_256" {
 			other, _, _ = crypto.GenerateKey(kms.KeySpec(kind.spec))
@@ -154,10 +154,10 @@ func TestImportOtherKindsAcrossRegions(t *testing.T) {
 		wantOutcome(t, importIn(t, s, "eu-west-1", key, material, nil), success)
 		if kind.spec == "HMAC_256" {
 			mac := obj{"KeyId": key, "Message": "aGVsbG8=", "MacAlgorithm": "HMAC_SHA_256"}
-			s.MustAs(t, abroad, "VerifyMac", with(mac, obj{"Mac": s.Must(t, "GenerateMac", mac)["Mac"]}))
+			s.MustAs(t, inOtherRegion, "VerifyMac", with(mac, obj{"Mac": s.Must(t, "GenerateMac", mac)["Mac"]}))
 			continue
 		}
 		sign := obj{"KeyId": key, "Message": "aGVsbG8=", "SigningAlgorithm": "ECDSA_SHA_256"}
-		s.Must(t, "Verify", with(sign, obj{"Signature": s.MustAs(t, abroad, "Sign", sign)["Signature"]}))
+		s.Must(t, "Verify", with(sign, obj{"Signature": s.MustAs(t, inOtherRegion, "Sign", sign)["Signature"]}))
 	}
 }

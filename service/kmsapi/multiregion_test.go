@@ -43,7 +43,7 @@ func TestRelatedKeys(t *testing.T) {
 	s.Must(t, "EnableKeyRotation", obj{"KeyId": id, "RotationPeriodInDays": 90})
 	replicate(t, s, id, "eu-west-1")
 	here, there := testkit.ARN(id), inRegion(testkit.ARN(id), "eu-west-1")
-	eu := abroad
+	eu := inOtherRegion
 
 	blob := s.NewBlob(t, id)
 	if got := s.MustAs(t, eu, "Decrypt", obj{"CiphertextBlob": blob}); got["KeyId"] != there {
@@ -104,7 +104,7 @@ func TestRelatedKeysOfEveryKind(t *testing.T) {
 		t.Run(kind, func(t *testing.T) {
 			key := newPrimary(t, s, obj{"KeySpec": row.spec, "KeyUsage": row.usage})
 			replicate(t, s, key, "eu-west-1")
-			for _, order := range [][2]testkit.Caller{{testkit.Root, abroad}, {abroad, testkit.Root}} {
+			for _, order := range [][2]testkit.Caller{{testkit.Root, inOtherRegion}, {inOtherRegion, testkit.Root}} {
 				first := with(row.parameters, obj{"KeyId": key})
 				switch row.make {
 				case "Encrypt":
@@ -128,7 +128,7 @@ func TestRelatedKeysOfEveryKind(t *testing.T) {
 			if row.spec == "SYMMETRIC_DEFAULT" || row.usage == "GENERATE_VERIFY_MAC" {
 				return
 			}
-			if here, there := s.Must(t, "GetPublicKey", obj{"KeyId": key}), s.MustAs(t, abroad, "GetPublicKey", obj{"KeyId": key}); here["PublicKey"] != there["PublicKey"] {
+			if here, there := s.Must(t, "GetPublicKey", obj{"KeyId": key}), s.MustAs(t, inOtherRegion, "GetPublicKey", obj{"KeyId": key}); here["PublicKey"] != there["PublicKey"] {
 				t.Errorf("the public keys differ: %v, %v", here, there)
 			}
 		})
@@ -147,7 +147,7 @@ func TestRotationAcrossRegions(t *testing.T) {
 		s.Advance(oneDay)
 		s.Must(t, "RotateKeyOnDemand", obj{"KeyId": key})
 		materials = append(materials, materialOf(t, s, key))
-		blobs = append(blobs, s.MustAs(t, abroad, "Encrypt", obj{"KeyId": key, "Plaintext": "aGVsbG8="})["CiphertextBlob"])
+		blobs = append(blobs, s.MustAs(t, inOtherRegion, "Encrypt", obj{"KeyId": key, "Plaintext": "aGVsbG8="})["CiphertextBlob"])
 	}
 	replicate(t, s, key, "ap-south-1")
 	list := s.Must(t, "ListKeyRotations", obj{"KeyId": key, "IncludeKeyMaterial": "ALL_KEY_MATERIAL"})
@@ -183,7 +183,7 @@ func TestDeletionAcrossRegions(t *testing.T) {
 	replicate(t, s, key, "eu-west-1")
 	replicate(t, s, key, "ap-south-1")
 	s.Must(t, "CreateAlias", obj{"AliasName": "alias/app", "TargetKeyId": key})
-	s.MustAs(t, abroad, "CreateAlias", obj{"AliasName": "alias/app", "TargetKeyId": key})
+	s.MustAs(t, inOtherRegion, "CreateAlias", obj{"AliasName": "alias/app", "TargetKeyId": key})
 	blob := s.NewBlob(t, key)
 	wantJSON(t, s.Must(t, "ScheduleKeyDeletion", obj{"KeyId": key, "PendingWindowInDays": 9}),
 		`{"KeyId":"`+testkit.ARN(key)+`","KeyState":"PendingReplicaDeletion","PendingWindowInDays":9}`)
@@ -193,8 +193,8 @@ func TestDeletionAcrossRegions(t *testing.T) {
 	}
 	s.Must(t, "ScheduleKeyDeletion", obj{"KeyId": key, "PendingWindowInDays": 9})
 	destroy(t, s, "eu-west-1", key)
-	wantOutcome(t, s.Call(t, abroad, "DescribeKey", obj{"KeyId": "alias/app"}), notFound("Alias arn:aws:kms:eu-west-1:111122223333:alias/app is not found."))
-	wantOutcome(t, s.Call(t, abroad, "Decrypt", obj{"CiphertextBlob": blob}), deniedBlob("111122223333", "kms:Decrypt"))
+	wantOutcome(t, s.Call(t, inOtherRegion, "DescribeKey", obj{"KeyId": "alias/app"}), notFound("Alias arn:aws:kms:eu-west-1:111122223333:alias/app is not found."))
+	wantOutcome(t, s.Call(t, inOtherRegion, "Decrypt", obj{"CiphertextBlob": blob}), deniedBlob("111122223333", "kms:Decrypt"))
 	s.Advance(100 * oneDay)
 	m := metadata(t, s, key)
 	if m["KeyState"] != "PendingReplicaDeletion" || m["DeletionDate"] != nil || len(m["MultiRegionConfiguration"].(obj)["ReplicaKeys"].([]any)) != 1 {

@@ -12,17 +12,17 @@ import (
 // permissionCase is a row of AWS's table of permissions (AWS KMS: "AWS KMS
 // permissions"). needs are the actions in the order in which they are checked, each
 // with what it is on; a third word says how a refusal names that: "unnamed" for not at
-// all, "blob" for the key of a ciphertext. x tells that other accounts may be let in.
-// Keys, aliases and the rest are named as in rights.
+// all, "blob" for the key of a ciphertext. x is set if other accounts can be allowed.
+// Keys, aliases and the rest are named as in permissionFixture.
 type permissionCase struct {
 	op, body string
 	needs    []string
 	x        bool
-	// unlet is set if the grant, and not the key policy, allows the call.
-	unlet bool
+	// notByKeyPolicy is set if the grant, and not the key policy, allows the call.
+	notByKeyPolicy bool
 }
 
-// onKey is what an operation needs that is checked against its key alone.
+// onKey is what an operation needs that is checked only against its key.
 func onKey(op string) []string { return []string{"kms:" + op + " $ARN"} }
 
 func onNothing(op string) []string { return []string{"kms:" + op + " *"} }
@@ -78,7 +78,7 @@ var permissionCases = []permissionCase{
 	{op: "ReplicateKey", body: `{"KeyId":"$KEY","ReplicaRegion":"eu-west-1"}`, needs: []string{"kms:ReplicateKey $ARN", "kms:CreateKey *"}},
 	{op: "ReplicateKey", body: `{"KeyId":"$KEY","ReplicaRegion":"eu-west-1","Policy":"$POLICY","BypassPolicyLockoutSafetyCheck":true,"Tags":[{"TagKey":"a","TagValue":"b"}]}`,
 		needs: []string{"kms:ReplicateKey $ARN", "kms:CreateKey *", "kms:TagResource * unnamed"}},
-	{op: "RetireGrant", body: `{"KeyId":"$KEY","GrantId":"$GRANT"}`, needs: onKey("RetireGrant"), x: true, unlet: true},
+	{op: "RetireGrant", body: `{"KeyId":"$KEY","GrantId":"$GRANT"}`, needs: onKey("RetireGrant"), x: true, notByKeyPolicy: true},
 	{op: "RevokeGrant", body: `{"KeyId":"$KEY","GrantId":"$GRANT"}`, needs: onKey("RevokeGrant"), x: true},
 	{op: "RotateKeyOnDemand", body: `{"KeyId":"$KEY"}`, needs: onKey("RotateKeyOnDemand")},
 	{op: "ScheduleKeyDeletion", body: `{"KeyId":"$KEY"}`, needs: onKey("ScheduleKeyDeletion")},
@@ -108,39 +108,39 @@ func TestPermissionsAreComplete(t *testing.T) {
 	}
 }
 
-// rights is the fixture for one call: two keys of Account that suit its operation, the first with
+// permissionFixture is the fixture for one call: two keys of Account that suit its operation, the first with
 // the alias alias/app, and one key that is pending deletion.
-type rights struct {
+type permissionFixture struct {
 	*testkit.Solo
 	keys  []string // $KEY and $SECOND
-	names []string // what the rows call things
+	names []string // placeholders of the rows, and their values
 }
 
-func newRights(t *testing.T, op string) *rights {
+func newPermissionFixture(t *testing.T, op string) *permissionFixture {
 	s := testkit.Start(t)
 	key, second, pending := newKeyFor(t, s, op), newKeyFor(t, s, op), newKeyFor(t, s, op)
 	s.NewAlias(t, "alias/app", key)
-	made := newMade(t, s, op, key)
+	made := prepareInputs(t, s, op, key)
 	s.Must(t, "ScheduleKeyDeletion", obj{"KeyId": pending})
-	return &rights{Solo: s, keys: []string{key, second}, names: append(made,
+	return &permissionFixture{Solo: s, keys: []string{key, second}, names: append(made,
 		"$KEY", key, "$ARN", testkit.ARN(key), "$SECONDARN", testkit.ARN(second), "$SECOND", second, "$PENDINGARN", testkit.ARN(pending), "$PENDING", pending,
 		"$THEREARN", inRegion(testkit.ARN(key), "eu-west-1"),
 		"$OWN", "arn:aws:kms:us-east-1:111122223333", "$POLICY", strings.ReplaceAll(rootPolicy, `"`, `\"`),
 	)}
 }
 
-// letIn adds a statement to the policies of both keys.
-func (r *rights) letIn(t *testing.T, statement string) {
+// addKeyStatement adds a statement to the policies of both keys.
+func (r *permissionFixture) addKeyStatement(t *testing.T, statement string) {
 	t.Helper()
 	for _, key := range r.keys {
 		setPolicy(t, r.Solo, key, statement)
 	}
 }
 
-// need is one action on one thing.
+// need is one action on one resource.
 type need struct{ action, on, shown string }
 
-func (r *rights) needs(row *permissionCase) (out []need) {
+func (r *permissionFixture) needs(row *permissionCase) (out []need) {
 	for _, text := range row.needs {
 		words := append(strings.Fields(fill(text, r.names...)), "")
 		out = append(out, need{words[0], words[1], words[2]})
@@ -190,7 +190,7 @@ func eachPermission(t *testing.T, f func(t *testing.T, row *permissionCase)) {
 func TestPermissionsByIdentityPolicies(t *testing.T) {
 	t.Parallel()
 	eachPermission(t, func(t *testing.T, row *permissionCase) {
-		r := newRights(t, row.op)
+		r := newPermissionFixture(t, row.op)
 		restore := checkpoint(t, r.Solo)
 		for missing := range len(row.needs) + 1 {
 			restore(t)
@@ -209,17 +209,17 @@ func TestPermissionsByIdentityPolicies(t *testing.T) {
 func TestPermissionsByKeyPolicies(t *testing.T) {
 	t.Parallel()
 	eachPermission(t, func(t *testing.T, row *permissionCase) {
-		r := newRights(t, row.op)
+		r := newPermissionFixture(t, row.op)
 		others := slices.DeleteFunc(r.needs(row), need.onKey)
 		who, _ := r.NewUser(t, testkit.Account, "alice")
 		with, _ := r.NewUser(t, testkit.Account, "bob", policiesFor(others)...)
 		r.keys = append(r.keys, fill("$PENDING", r.names...))
-		r.letIn(t, `{"Effect":"Allow","Principal":{"AWS":["arn:aws:iam::111122223333:user/alice","arn:aws:iam::111122223333:user/bob"]},"Action":"kms:*","Resource":"*"}`)
+		r.addKeyStatement(t, `{"Effect":"Allow","Principal":{"AWS":["arn:aws:iam::111122223333:user/alice","arn:aws:iam::111122223333:user/bob"]},"Action":"kms:*","Resource":"*"}`)
 		if len(others) > 0 {
 			wantOutcome(t, r.Call(t, who, row.op, fill(row.body, r.names...)), others[0].noneBy("alice", "identity-based"))
 		}
 		want := success
-		if row.unlet {
+		if row.notByKeyPolicy {
 			want = r.needs(row)[0].noneBy("bob", "identity-based")
 		}
 		wantOutcome(t, r.Call(t, with, row.op, fill(row.body, r.names...)), want)
@@ -230,15 +230,15 @@ func TestPermissionsByKeyPolicies(t *testing.T) {
 func TestPermissionsWithoutDelegation(t *testing.T) {
 	t.Parallel()
 	eachPermission(t, func(t *testing.T, row *permissionCase) {
-		r := newRights(t, row.op)
+		r := newPermissionFixture(t, row.op)
 		who, _ := r.NewUser(t, testkit.Account, "alice", allowing("kms:*", "*", ""))
 		r.NewUser(t, testkit.Account, "bob")
 		for _, key := range append(r.keys, fill("$PENDING", r.names...)) {
-			policy := `{"Version":"2012-10-17","Statement":[` + lets("Allow", "arn:aws:iam::111122223333:user/bob", "kms:*", "") + `]}`
+			policy := `{"Version":"2012-10-17","Statement":[` + keyStatement("Allow", "arn:aws:iam::111122223333:user/bob", "kms:*", "") + `]}`
 			r.Must(t, "PutKeyPolicy", obj{"KeyId": key, "Policy": policy, "BypassPolicyLockoutSafetyCheck": true})
 		}
 		want, needs := success, r.needs(row)
-		if i := slices.IndexFunc(needs, need.onKey); i >= 0 && !row.unlet {
+		if i := slices.IndexFunc(needs, need.onKey); i >= 0 && !row.notByKeyPolicy {
 			want = needs[i].noneBy("alice", "resource-based")
 		}
 		wantOutcome(t, r.Call(t, who, row.op, fill(row.body, r.names...)), want)
@@ -254,7 +254,7 @@ func TestPermissionsAcrossAccounts(t *testing.T) {
 		if !strings.Contains(row.body, "$KEY") && !strings.Contains(row.body, "$PENDING") && !strings.Contains(row.body, "$BLOB") {
 			return // it names no key, or an alias of the caller's own account
 		}
-		r := newRights(t, row.op)
+		r := newPermissionFixture(t, row.op)
 		restore := checkpoint(t, r.Solo)
 		for _, let := range []bool{true, false} {
 			restore(t)
@@ -263,7 +263,7 @@ func TestPermissionsAcrossAccounts(t *testing.T) {
 			denied, _ := r.NewUser(t, testkit.OtherAccount, "denied", strings.Replace(allowing("kms:*", "*", ""), "Allow", "Deny", 1))
 			if let {
 				r.keys = append(r.keys, fill("$PENDING", r.names...))
-				r.letIn(t, lets("Allow", "444455556666", "kms:*", ""))
+				r.addKeyStatement(t, keyStatement("Allow", "444455556666", "kms:*", ""))
 			}
 			body := fill(fill(row.body, "$KEY", "$ARN", "$SECOND", "$SECONDARN", "$PENDING", "$PENDINGARN"), r.names...)
 			first := need{"kms:" + row.op, testkit.ARN(r.keys[0]), ""}
@@ -273,7 +273,7 @@ func TestPermissionsAcrossAccounts(t *testing.T) {
 			three := func(name string) outcome {
 				return first.refusal("444455556666", name, strings.TrimPrefix(threeReasons, " "))
 			}
-			if !row.x || !let || row.unlet {
+			if !row.x || !let || row.notByKeyPolicy {
 				wantOutcome(t, r.Call(t, who, row.op, body), three("xaver"))
 				if row.op != "CreateAlias" && row.op != "ListAliases" {
 					wantOutcome(t, r.Call(t, denied, row.op, body), three("denied"))
@@ -294,7 +294,7 @@ func TestPermissionsOnNothing(t *testing.T) {
 		if strings.Fields(row.needs[0])[1] != "*" {
 			return
 		}
-		r := newRights(t, row.op)
+		r := newPermissionFixture(t, row.op)
 		first := r.needs(row)[0]
 		who, _ := r.NewUser(t, testkit.Account, "alice", allowing("kms:*", "arn:aws:kms:*:111122223333:*", ""))
 		wantOutcome(t, r.Call(t, who, row.op, fill(row.body, r.names...)), first.noneBy("alice", "identity-based"))

@@ -28,13 +28,13 @@ const (
 )
 
 // presence lists the condition keys that a call has beyond the generic ones, when its body has all
-// the relevant parameters. bare is set if it lacks even the generic keys. unlet is set if a key
+// the relevant parameters. bare is set if it lacks even the generic keys. notByKeyPolicy is set if a key
 // policy cannot allow the call and the key's aliases are unknown to it. created are the keys of the
 // actions that are authorized on the key that the call creates.
 type presence struct {
-	op, body, keys string
-	bare, unlet    bool
-	created        string
+	op, body, keys       string
+	bare, notByKeyPolicy bool
+	created              string
 }
 
 var presences = []presence{
@@ -90,7 +90,7 @@ var presences = []presence{
 		keys: "kms:ReplicaRegion kms:MultiRegionKeyType",
 		created: `kms:BypassPolicyLockoutSafetyCheck kms:KeySpec kms:CustomerMasterKeySpec kms:KeyUsage kms:CustomerMasterKeyUsage kms:KeyOrigin kms:MultiRegion
 			kms:MultiRegionKeyType kms:CallerAccount aws:RequestTag/a aws:TagKeys`},
-	{op: "RetireGrant", body: byGrant, unlet: true},
+	{op: "RetireGrant", body: byGrant, notByKeyPolicy: true},
 	{op: "RevokeGrant", body: byGrant, keys: "kms:GrantIsForAWSResource"},
 	{op: "RotateKeyOnDemand", body: byID},
 	{op: "ScheduleKeyDeletion", body: `{"KeyId":"$KEY","PendingWindowInDays":8}`, keys: "kms:ScheduleKeyDeletionPendingWindowInDays kms:TrailingDaysWithoutKeyUsage"},
@@ -150,7 +150,7 @@ func TestConditionKeysAreComplete(t *testing.T) {
 			t.Errorf("no row tries %s", key)
 		}
 	}
-	has["kms:ViaService"] = serviceKeys["kms:ViaService"] != "" // of services alone
+	has["kms:ViaService"] = serviceKeys["kms:ViaService"] != "" // only services have it
 	for _, key := range documented {
 		if has[key] == (neverPresent[key] != "") {
 			t.Errorf("%s: some operation has it %t, reason to have none %q", key, has[key], neverPresent[key])
@@ -188,12 +188,12 @@ func TestConditionKeyPresence(t *testing.T) {
 			if !p.bare {
 				keys = append(keys, genericKeys...)
 			}
-			if p.unlet {
+			if p.notByKeyPolicy {
 				keys = slices.DeleteFunc(keys, func(key string) bool { return key == "kms:ResourceAliases" })
 			}
 			inKey := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return key == "kms:ResourceAliases" || key == "aws:ResourceTag/team" })
 			onAlias := allowing("kms:*", aliases, nulls(nil))
-			r := newConditions(t, p.op)
+			r := newConditionFixture(t, p.op)
 			restore := checkpoint(t, r.Solo)
 			for _, inKeyPolicy := range []bool{false, true} {
 				restore(t)
@@ -207,12 +207,12 @@ func TestConditionKeyPresence(t *testing.T) {
 				switch {
 				case !inKeyPolicy:
 					identity = append(identity, strings.Replace(allowing("kms:*", aliases, nulls(keys)), "Resource", "NotResource", 1))
-				case p.bare || p.unlet:
+				case p.bare || p.notByKeyPolicy:
 					continue
 				}
 				who, _ := r.NewUser(t, testkit.Account, "alice", identity...)
 				if inKeyPolicy {
-					r.letIn(t, lets("Allow", "arn:aws:iam::111122223333:user/alice", "kms:*", nulls(inKey)))
+					r.addKeyStatement(t, keyStatement("Allow", "arn:aws:iam::111122223333:user/alice", "kms:*", nulls(inKey)))
 				}
 				want := success
 				if p.op == "ImportKeyMaterial" {
@@ -242,7 +242,7 @@ func sessionOf(t *testing.T, s *testkit.Solo, token service.Token) testkit.Calle
 // $USER and $ROLE are unique ids.
 var globalKeys = map[string][4]string{
 	"aws:PrincipalArn":       {"arn:aws:iam::111122223333:root", "arn:aws:iam::111122223333:user/eng/alice", "arn:aws:iam::111122223333:user/eng/alice", "arn:aws:iam::111122223333:role/svc/App"},
-	"aws:PrincipalAccount":   alike("111122223333"),
+	"aws:PrincipalAccount":   sameForAll("111122223333"),
 	"aws:PrincipalType":      {"Account", "User", "User", "AssumedRole"},
 	"aws:PrincipalTag/Team":  {"", "red", "red", "blue"}, // the session's own goes before the role's
 	"aws:PrincipalTag/stage": {"", "dev", "dev", "prod"},
@@ -255,22 +255,22 @@ var globalKeys = map[string][4]string{
 	"aws:MultiFactorAuthPresent": {"", "", "false", "false"},
 	"aws:MultiFactorAuthAge":     {},
 	"aws:FederatedProvider":      {},
-	"aws:PrincipalIsAWSService":  alike("false"),
-	"aws:ViaAWSService":          alike("false"),
-	"aws:SecureTransport":        alike("true"),
-	"aws:SourceIp":               alike("192.0.2.7"),
-	"aws:UserAgent":              alike("test/1"),
+	"aws:PrincipalIsAWSService":  sameForAll("false"),
+	"aws:ViaAWSService":          sameForAll("false"),
+	"aws:SecureTransport":        sameForAll("true"),
+	"aws:SourceIp":               sameForAll("192.0.2.7"),
+	"aws:UserAgent":              sameForAll("test/1"),
 	"aws:Referer":                {},
-	"aws:CurrentTime":            alike("2026-11-24T12:00:00Z"),
-	"aws:EpochTime":              alike("1795521600"),
-	"aws:RequestedRegion":        alike("us-east-1"),
-	"aws:ResourceAccount":        alike("111122223333"),
+	"aws:CurrentTime":            sameForAll("2026-11-24T12:00:00Z"),
+	"aws:EpochTime":              sameForAll("1795521600"),
+	"aws:RequestedRegion":        sameForAll("us-east-1"),
+	"aws:ResourceAccount":        sameForAll("111122223333"),
 
 	"aws:PrincipalOrgID": {}, "aws:PrincipalOrgPaths": {}, "aws:SourceVpc": {}, "aws:SourceVpce": {}, "aws:VpcSourceIp": {}, "aws:SourceArn": {}, "aws:SourceAccount": {},
 	"aws:CalledVia": {}, "aws:CalledViaFirst": {}, "aws:CalledViaLast": {},
 }
 
-func alike(value string) [4]string { return [4]string{value, value, value, value} }
+func sameForAll(value string) [4]string { return [4]string{value, value, value, value} }
 
 // The global keys of all kinds of callers.
 func TestGlobalConditionKeys(t *testing.T) {
@@ -293,7 +293,7 @@ func TestGlobalConditionKeys(t *testing.T) {
 					right, wrong = condition("Null", key, "true"), condition("Null", key, "false")
 				}
 				for cond, want := range map[string]bool{right: true, wrong: false} {
-					policy := `{"Version":"2012-10-17","Statement":[` + lets("Allow", "*", "kms:DescribeKey", cond) + `]}`
+					policy := `{"Version":"2012-10-17","Statement":[` + keyStatement("Allow", "*", "kms:DescribeKey", cond) + `]}`
 					id := s.Must(t, "CreateKey", obj{"Policy": policy, "BypassPolicyLockoutSafetyCheck": true})["KeyMetadata"].(obj)["KeyId"]
 					if a := s.Call(t, who, "DescribeKey", obj{"KeyId": id}); a.Err != nil || (a.Refusal == nil) != want {
 						t.Errorf("caller %d, %s: got %v %v, want allowed %t", i, cond, a.Refusal, a.Err, want)

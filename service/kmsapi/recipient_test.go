@@ -226,13 +226,13 @@ func TestAttestationConditions(t *testing.T) {
 	}
 }
 
-// A key policy that lets nobody decrypt outside of an image holds for everybody, whatever
+// A key policy that denies decryption outside an image applies to every caller, whatever
 // else allows.
 func TestAttestationKeyPolicy(t *testing.T) {
 	t.Parallel()
 	s, e := startAttested(t)
 	key := s.NewKey(t)
-	setPolicy(t, s, key, lets("Deny", "*", "kms:Decrypt", condition("StringNotEquals", "kms:RecipientAttestation:ImageSha384", registerA)))
+	setPolicy(t, s, key, keyStatement("Deny", "*", "kms:Decrypt", condition("StringNotEquals", "kms:RecipientAttestation:ImageSha384", registerA)))
 	body := obj{"KeyId": key, "CiphertextBlob": s.NewBlob(t, key)}
 	denied := accessDenied("User: arn:aws:iam::111122223333:root is not authorized to perform: kms:Decrypt on resource: " + testkit.ARN(key) + " with an explicit deny in a resource-based policy")
 	wantOutcome(t, s.Call(t, testkit.Root, "Decrypt", body), denied)

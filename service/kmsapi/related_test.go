@@ -11,7 +11,7 @@ func TestUpdatePrimaryRegionToItsOwn(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	alone, key := newPrimary(t, s, nil), newPrimary(t, s, nil)
-	replicate(t, s, key, abroad.Region)
+	replicate(t, s, key, inOtherRegion.Region)
 	nobody, _ := s.NewUser(t, testkit.Account, "nobody")
 	for _, key := range []string{alone, key} {
 		body := obj{"KeyId": key, "PrimaryRegion": testkit.Region}
@@ -36,18 +36,18 @@ func TestDecryptWithARNOfRelatedKey(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	key := newPrimary(t, s, nil)
-	replicate(t, s, key, abroad.Region)
-	here, there, blob := testkit.ARN(key), inRegion(testkit.ARN(key), abroad.Region), s.NewBlob(t, key)
+	replicate(t, s, key, inOtherRegion.Region)
+	here, there, blob := testkit.ARN(key), inRegion(testkit.ARN(key), inOtherRegion.Region), s.NewBlob(t, key)
 	incorrect := outcome{"IncorrectKeyException", "The key ID in the request does not identify a CMK that can perform this operation."}
 	for _, row := range []struct {
 		who  testkit.Caller
 		arn  string
 		want outcome
 	}{
-		{abroad, here, incorrect},
+		{inOtherRegion, here, incorrect},
 		{testkit.Root, there, incorrect},
 		{testkit.Root.In("ap-south-1"), here, notFound("Invalid arn us-east-1")},
-		{testkit.Other.In(abroad.Region), here, notFound("Invalid arn us-east-1")},
+		{testkit.Other.In(inOtherRegion.Region), here, notFound("Invalid arn us-east-1")},
 	} {
 		wantOutcome(t, s.Call(t, row.who, "Decrypt", obj{"CiphertextBlob": blob, "KeyId": row.arn}), row.want)
 		wantOutcome(t, s.Call(t, row.who, "ReEncrypt", obj{"CiphertextBlob": blob, "SourceKeyId": row.arn, "DestinationKeyId": key}), row.want)

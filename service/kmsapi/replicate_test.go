@@ -10,8 +10,8 @@ import (
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
-// abroad is the root user of Account in the Region of the replicas.
-var abroad = testkit.Root.In("eu-west-1")
+// inOtherRegion is the root user of Account in the Region of the replicas.
+var inOtherRegion = testkit.Root.In("eu-west-1")
 
 // newPrimary creates a multi-Region primary key in us-east-1.
 func newPrimary(t testing.TB, s *testkit.Solo, more obj) string {
@@ -90,9 +90,9 @@ func TestMultiRegionRefusals(t *testing.T) {
 	single, key, off, busy := s.NewKey(t), newPrimary(t, s, nil), newPrimary(t, s, nil), newPrimary(t, s, nil)
 	replicate(t, s, key, "eu-west-1")
 	replicate(t, s, busy, "eu-west-1")
-	s.MustAs(t, abroad, "ScheduleKeyDeletion", obj{"KeyId": busy})
+	s.MustAs(t, inOtherRegion, "ScheduleKeyDeletion", obj{"KeyId": busy})
 	replicate(t, s, off, "eu-west-1")
-	s.MustAs(t, abroad, "DisableKey", obj{"KeyId": off})
+	s.MustAs(t, inOtherRegion, "DisableKey", obj{"KeyId": off})
 	const none = "mrk-1234abcd12ab34cd56ef1234567890ab"
 	there := func(key string) string { return inRegion(testkit.ARN(key), "eu-west-1") }
 	notPrimary := func(arn string) outcome { return unsupported(arn + " is not a multi-region primary key.") }
@@ -112,16 +112,16 @@ func TestMultiRegionRefusals(t *testing.T) {
 		{testkit.Root, "ReplicateKey", obj{"KeyId": busy, "ReplicaRegion": "eu-west-1"}, exists(busy)},
 		{testkit.Root, "ReplicateKey", obj{"KeyId": key, "ReplicaRegion": "eu-west-2", "Policy": "{"}, outcome{"MalformedPolicyDocumentException", "Policy contains invalid json"}},
 		{testkit.Root, "ReplicateKey", obj{"KeyId": key, "ReplicaRegion": "eu-west-2", "Tags": []obj{{"TagKey": "aws:x", "TagValue": ""}}}, outcome{"TagException", "Tags beginning with aws: are reserved"}},
-		{abroad, "ReplicateKey", obj{"KeyId": key, "ReplicaRegion": "eu-west-2"}, notPrimary(there(key))},
-		{abroad, "ReplicateKey", obj{"KeyId": testkit.ARN(key), "ReplicaRegion": "eu-west-2"}, notFound("Invalid arn us-east-1")},
+		{inOtherRegion, "ReplicateKey", obj{"KeyId": key, "ReplicaRegion": "eu-west-2"}, notPrimary(there(key))},
+		{inOtherRegion, "ReplicateKey", obj{"KeyId": testkit.ARN(key), "ReplicaRegion": "eu-west-2"}, notFound("Invalid arn us-east-1")},
 		{testkit.Root, "UpdatePrimaryRegion", obj{"KeyId": none, "PrimaryRegion": "eu-west-1"}, notFound("Key '" + testkit.ARN(none) + "' does not exist")},
 		{testkit.Root, "UpdatePrimaryRegion", obj{"KeyId": "arn:aws:s3:::x", "PrimaryRegion": "eu-west-1"}, badARN},
 		{testkit.Root, "UpdatePrimaryRegion", obj{"KeyId": single, "PrimaryRegion": "eu-west-1"}, notPrimary(testkit.ARN(single))},
 		{testkit.Root, "UpdatePrimaryRegion", obj{"KeyId": key, "PrimaryRegion": "eu-west-2"}, validation(testkit.ARN(key) + " has no replica in the Region eu-west-2.")},
 		{testkit.Root, "UpdatePrimaryRegion", obj{"KeyId": off, "PrimaryRegion": "eu-west-1"}, outcome{"DisabledException", there(off) + " is disabled."}},
 		{testkit.Root, "UpdatePrimaryRegion", obj{"KeyId": busy, "PrimaryRegion": "eu-west-1"}, outcome{"KMSInvalidStateException", there(busy) + " is pending deletion."}},
-		{abroad, "UpdatePrimaryRegion", obj{"KeyId": key, "PrimaryRegion": "us-east-1"}, isReplica(there(key))},
-		{abroad, "UpdatePrimaryRegion", obj{"KeyId": key, "PrimaryRegion": "eu-west-1"}, isReplica(there(key))},
+		{inOtherRegion, "UpdatePrimaryRegion", obj{"KeyId": key, "PrimaryRegion": "us-east-1"}, isReplica(there(key))},
+		{inOtherRegion, "UpdatePrimaryRegion", obj{"KeyId": key, "PrimaryRegion": "eu-west-1"}, isReplica(there(key))},
 	} {
 		t.Run(row.op+" "+row.want.message, func(t *testing.T) {
 			before := s.Prune(t)
@@ -148,10 +148,10 @@ func TestReplicasCountTowardsTheQuota(t *testing.T) {
 	s := testkit.StartWith(t, &fsm.Config{KeysPerRegion: 2})
 	one, two := newPrimary(t, s, nil), newPrimary(t, s, nil)
 	full := outcome{"LimitExceededException", "You have exceeded the number of KMS keys allowed for this account and Region."}
-	s.MustAs(t, abroad, "CreateKey", obj{})
+	s.MustAs(t, inOtherRegion, "CreateKey", obj{})
 	replicate(t, s, one, "eu-west-1")
 	wantOutcome(t, s.Call(t, testkit.Root, "ReplicateKey", obj{"KeyId": two, "ReplicaRegion": "eu-west-1"}), full)
-	wantOutcome(t, s.Call(t, abroad, "CreateKey", obj{}), full)
+	wantOutcome(t, s.Call(t, inOtherRegion, "CreateKey", obj{}), full)
 	replicate(t, s, two, "eu-west-2")
 }
 
@@ -162,7 +162,7 @@ func TestReplicaLockout(t *testing.T) {
 	s := testkit.Start(t)
 	key := newPrimary(t, s, nil)
 	locked := outcome{"MalformedPolicyDocumentException", "The new key policy will not allow you to update the key policy in the future."}
-	others := `{"Version":"2012-10-17","Statement":[` + lets("Allow", "arn:aws:iam::999999999999:root", "kms:*", "") + `]}`
+	others := `{"Version":"2012-10-17","Statement":[` + keyStatement("Allow", "arn:aws:iam::999999999999:root", "kms:*", "") + `]}`
 	body := obj{"KeyId": key, "ReplicaRegion": "eu-west-1", "Policy": others}
 	wantOutcome(t, s.Call(t, testkit.Root, "ReplicateKey", body), locked)
 	wantOutcome(t, s.Call(t, testkit.Root, "ReplicateKey", with(body, obj{"BypassPolicyLockoutSafetyCheck": true, "ReplicaRegion": "eu-west-3"})), success)
@@ -185,7 +185,7 @@ func TestReplicaLockout(t *testing.T) {
 		tags := []obj{{"TagKey": "team", "TagValue": "red"}}
 		wantOutcome(t, s.Call(t, who, "ReplicateKey", obj{"KeyId": key, "ReplicaRegion": "eu-west-1", "Policy": rootPolicy, "Tags": tags}), row.want)
 		if name == "there" {
-			s.MustAs(t, abroad, "ScheduleKeyDeletion", obj{"KeyId": key})
+			s.MustAs(t, inOtherRegion, "ScheduleKeyDeletion", obj{"KeyId": key})
 		}
 	}
 }
@@ -201,7 +201,7 @@ func TestRepeatedMultiRegionCalls(t *testing.T) {
 	wantOutcome(t, first, success)
 	wantOutcome(t, again, success)
 	if string(first.Raw) != string(again.Raw) {
-		t.Errorf("the repetition is answered %s, not %s", again.Raw, first.Raw)
+		t.Errorf("the retry returned %s, not %s", again.Raw, first.Raw)
 	}
 	original, rec := s.RecordsOf(t, first.RequestID)[0], s.Record(t, again)
 	wantJSON(t, rec["additionalEventData"], fill(`{"repeatOf":"$FIRST"}`, "$FIRST", first.RequestID))
@@ -261,7 +261,7 @@ func TestUpdatePrimaryRegion(t *testing.T) {
 		}
 	}
 	wantOutcome(t, s.Call(t, testkit.Root, "DisableKeyRotation", obj{"KeyId": key}), unsupported(testkit.ARN(key)+" is a multi-region replica key."))
-	wantOutcome(t, s.Call(t, abroad, "DisableKeyRotation", obj{"KeyId": key}), success)
+	wantOutcome(t, s.Call(t, inOtherRegion, "DisableKeyRotation", obj{"KeyId": key}), success)
 	if got := status(t, s, key); got["KeyRotationEnabled"] != false {
 		t.Errorf("after the new primary's change: %v", got)
 	}
@@ -273,15 +273,15 @@ func TestUpdatePrimaryRegionNeedsBothPolicies(t *testing.T) {
 	s := testkit.Start(t)
 	alice, _ := s.NewUser(t, testkit.Account, "alice", allowing("kms:*", "*", ""))
 	s.NewUser(t, testkit.Account, "bob")
-	for region, shut := range map[string]testkit.Caller{"us-east-1": testkit.Root, "eu-west-1": abroad} {
+	for region, shut := range map[string]testkit.Caller{"us-east-1": testkit.Root, "eu-west-1": inOtherRegion} {
 		key := newPrimary(t, s, nil)
 		replicate(t, s, key, "eu-west-1")
-		policy := `{"Version":"2012-10-17","Statement":[` + lets("Allow", "arn:aws:iam::111122223333:user/bob", "kms:*", "") + `]}`
+		policy := `{"Version":"2012-10-17","Statement":[` + keyStatement("Allow", "arn:aws:iam::111122223333:user/bob", "kms:*", "") + `]}`
 		s.MustAs(t, shut, "PutKeyPolicy", obj{"KeyId": key, "Policy": policy, "BypassPolicyLockoutSafetyCheck": true})
 		a := s.Call(t, alice, "UpdatePrimaryRegion", obj{"KeyId": key, "PrimaryRegion": "eu-west-1"})
 		arn := inRegion(testkit.ARN(key), region)
 		wantOutcome(t, a, deniedUser("alice", "kms:UpdatePrimaryRegion", arn, "because no resource-based policy allows the kms:UpdatePrimaryRegion action"))
-		// The record in the caller's Region shows the key there alone.
+		// The record in the caller's Region shows only the key in that Region.
 		wantJSON(t, s.Record(t, a)["resources"], fill(`[{"accountId":"111122223333","type":"AWS::KMS::Key","ARN":"$ARN"}]`, "$ARN", testkit.ARN(key)))
 	}
 }
@@ -347,7 +347,7 @@ func TestReplicasAcrossAccounts(t *testing.T) {
 	s := testkit.Start(t)
 	key := newPrimary(t, s, nil)
 	replicate(t, s, key, "eu-west-1")
-	setPolicy(t, s, key, lets("Allow", "444455556666", "kms:*", ""))
+	setPolicy(t, s, key, keyStatement("Allow", "444455556666", "kms:*", ""))
 	for _, call := range []struct{ op, body string }{{"ReplicateKey", `{"KeyId":"$ARN","ReplicaRegion":"eu-west-2"}`}, {"UpdatePrimaryRegion", `{"KeyId":"$ARN","PrimaryRegion":"eu-west-1"}`}} {
 		wantOutcome(t, s.Call(t, testkit.Other, call.op, fill(call.body, "$ARN", testkit.ARN(key))), deniedTo("444455556666", "kms:"+call.op, testkit.ARN(key)))
 	}

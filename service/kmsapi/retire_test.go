@@ -75,7 +75,7 @@ func TestWhoMayRetire(t *testing.T) {
 			t.Parallel()
 			r := newRetiring(t)
 			arn := testkit.ARN(r.key)
-			setPolicy(t, r.Solo, r.key, lets("Allow", "*", "kms:RetireGrant", ""), lets("Allow", testkit.OtherAccount, "kms:CreateGrant", ""))
+			setPolicy(t, r.Solo, r.key, keyStatement("Allow", "*", "kms:RetireGrant", ""), keyStatement("Allow", testkit.OtherAccount, "kms:CreateGrant", ""))
 			made := r.MustAs(t, r.callers[c.by], "CreateGrant", with(granting(arn, testkit.Account, "Decrypt"), c.more))
 			byID, byToken := obj{"KeyId": arn, "GrantId": made["GrantId"]}, obj{"GrantToken": made["GrantToken"]}
 			may := strings.Split(c.may, ", ")
@@ -105,7 +105,7 @@ func TestWhoMayRetire(t *testing.T) {
 	}
 }
 
-// What RetireGrant and RevokeGrant refuse, and that a denial counts more than a right.
+// What RetireGrant and RevokeGrant refuse, and that a Deny overrides an Allow.
 func TestRetireRefuses(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
@@ -143,7 +143,7 @@ func TestRetireRefuses(t *testing.T) {
 	if s.Prune(t) != before {
 		t.Error("refused calls changed the state")
 	}
-	setPolicy(t, s, key, lets("Deny", rootA, "kms:RetireGrant", ""))
+	setPolicy(t, s, key, keyStatement("Deny", rootA, "kms:RetireGrant", ""))
 	denied := accessDenied("User: arn:aws:iam::111122223333:root is not authorized to perform: kms:RetireGrant on resource: " + testkit.ARN(key) + " with an explicit deny in a resource-based policy")
 	wantOutcome(t, s.Call(t, testkit.Root, "RetireGrant", obj{"GrantToken": token}), denied)
 	wantOutcome(t, s.Call(t, testkit.Root, "RevokeGrant", obj{"KeyId": key, "GrantId": id}), success)
@@ -189,7 +189,7 @@ func TestGrantsEnd(t *testing.T) {
 	}
 }
 
-// Tokens are of grants: those of another key's are ignored, whoever presents them.
+// Tokens of another key's grants are ignored for every caller.
 func TestGrantTokensOfOtherKeys(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
@@ -370,7 +370,7 @@ func TestGrantQuota(t *testing.T) {
 	wantOutcome(t, s.Call(t, testkit.Root, "CreateGrant", body), success)
 }
 
-// fillGrants makes n grants on a key of Account behind the service's back: to an account
+// fillGrants makes n grants on a key of Account directly in the state: to an account
 // of no caller, for Decrypt and DescribeKey, each under a context of its own.
 func fillGrants(t testing.TB, s *testkit.Solo, key string, n int) {
 	t.Helper()

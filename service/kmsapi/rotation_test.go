@@ -26,7 +26,7 @@ func TestEnablingRotationAgain(t *testing.T) {
 	for _, version := range []uint32{5, fsm.NewestVersion} {
 		s := testkit.StartInVersion(t, version)
 		key := newPrimary(t, s, obj{"Description": "kept"})
-		replicate(t, s, key, abroad.Region)
+		replicate(t, s, key, inOtherRegion.Region)
 		none, ninety := obj{"KeyId": key}, obj{"KeyId": key, "RotationPeriodInDays": 90}
 		s.Must(t, "EnableKeyRotation", ninety)
 		next := s.Now().Add(90 * oneDay)
@@ -38,19 +38,19 @@ func TestEnablingRotationAgain(t *testing.T) {
 			wantOutcome(t, a, success)
 			wantJSON(t, s.Record(t, a)["responseElements"], `{"keyId":"`+testkit.ARN(key)+`"}`)
 			wantSchedule(t, s, testkit.Region, key, 90, next)
-			wantSchedule(t, s, abroad.Region, key, 90, next)
+			wantSchedule(t, s, inOtherRegion.Region, key, 90, next)
 		}
 		if got := metadata(t, s, key)["Description"]; got != "kept" {
 			t.Errorf("the description is %q", got)
 		}
-		s.Must(t, "UpdatePrimaryRegion", obj{"KeyId": key, "PrimaryRegion": abroad.Region})
-		s.MustAs(t, abroad, "EnableKeyRotation", none)
+		s.Must(t, "UpdatePrimaryRegion", obj{"KeyId": key, "PrimaryRegion": inOtherRegion.Region})
+		s.MustAs(t, inOtherRegion, "EnableKeyRotation", none)
 		wantSchedule(t, s, testkit.Region, key, 90, next)
 
-		s.MustAs(t, abroad, "EnableKeyRotation", obj{"KeyId": key, "RotationPeriodInDays": 100})
+		s.MustAs(t, inOtherRegion, "EnableKeyRotation", obj{"KeyId": key, "RotationPeriodInDays": 100})
 		wantSchedule(t, s, testkit.Region, key, 100, s.Now().Add(100*oneDay))
-		s.MustAs(t, abroad, "DisableKeyRotation", none)
-		s.MustAs(t, abroad, "EnableKeyRotation", none)
+		s.MustAs(t, inOtherRegion, "DisableKeyRotation", none)
+		s.MustAs(t, inOtherRegion, "EnableKeyRotation", none)
 		wantSchedule(t, s, testkit.Region, key, 365, s.Now().Add(365*oneDay))
 	}
 }
@@ -77,7 +77,7 @@ func TestRotationStatusInPendingReplicaDeletion(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	key := newPrimary(t, s, nil)
-	replicate(t, s, key, abroad.Region)
+	replicate(t, s, key, inOtherRegion.Region)
 	s.Must(t, "EnableKeyRotation", obj{"KeyId": key})
 	s.Must(t, "ScheduleKeyDeletion", obj{"KeyId": key})
 	wantSchedule(t, s, testkit.Region, key, 365, s.Now().Add(365*oneDay))

@@ -24,13 +24,13 @@ const (
 // openKey makes a key of OtherAccount with statements beside the default one.
 func openKey(t testing.TB, s *testkit.Solo, statements ...string) string {
 	t.Helper()
-	policy := policyOf(append([]string{lets("Allow", rootX, "kms:*", "")}, statements...)...)
+	policy := policyOf(append([]string{keyStatement("Allow", rootX, "kms:*", "")}, statements...)...)
 	return s.MustAs(t, testkit.Other, "CreateKey", obj{"Policy": policy})["KeyMetadata"].(obj)["KeyId"].(string)
 }
 
-// letsService is lets for a service principal.
-func letsService(effect, principal, action, condition string) string {
-	return strings.Replace(lets(effect, principal, action, condition), `{"AWS":`, `{"Service":`, 1)
+// serviceStatement is keyStatement for a service principal.
+func serviceStatement(effect, principal, action, condition string) string {
+	return strings.Replace(keyStatement(effect, principal, action, condition), `{"AWS":`, `{"Service":`, 1)
 }
 
 // deniedService is the refusal of a call of the service s3 on a key.
@@ -74,7 +74,7 @@ func TestWhoIsAService(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := testkit.Start(t)
-			key := openKey(t, s, lets("Allow", "*", "kms:Encrypt", `{"StringEquals":{"kms:ViaService":"s3.us-east-1.amazonaws.com","kms:CallerAccount":"444455556666"}}`))
+			key := openKey(t, s, keyStatement("Allow", "*", "kms:Encrypt", `{"StringEquals":{"kms:ViaService":"s3.us-east-1.amazonaws.com","kms:CallerAccount":"444455556666"}}`))
 			role := s.NewIdentity(t, fsm.KindRole, c.account, "Role", allKMS)
 			s.Change(t, role.ID, func(i *fsm.Identity) { i.Tags = []fsm.Tag{{Key: c.key, Value: c.value}} })
 			who := s.Session(t, role, c.session...)
@@ -113,7 +113,7 @@ func invokedBy(records []testkit.JSON) string {
 func TestUserIsNoService(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
-	key := openKey(t, s, lets("Allow", "*", "kms:Encrypt", throughS3))
+	key := openKey(t, s, keyStatement("Allow", "*", "kms:Encrypt", throughS3))
 	alice, id := s.NewUser(t, testkit.Account, "alice", allKMS)
 	s.Change(t, id, func(i *fsm.Identity) {
 		i.Tags = []fsm.Tag{{Key: "kmsd:service", Value: "s3"}, {Key: "kmsd:account", Value: testkit.OtherAccount}}
@@ -144,7 +144,7 @@ func TestServiceEnds(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := testkit.Start(t)
-			key := openKey(t, s, lets("Allow", "*", "kms:Encrypt", throughS3))
+			key := openKey(t, s, keyStatement("Allow", "*", "kms:Encrypt", throughS3))
 			role := s.NewServiceRole(t, "s3")
 			who := s.Session(t, role, forThem)
 			body := obj{"KeyId": testkit.OtherARN(key), "Plaintext": "AA=="}
@@ -163,25 +163,25 @@ func TestServiceEnds(t *testing.T) {
 
 // What the service may: what its role's policies allow counts for nothing, neither in
 // the account for which it calls nor in its own.
-func TestServiceRights(t *testing.T) {
+func TestServicePermissions(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	role := s.NewServiceRole(t, "s3", allKMS)
 	us, them := s.Session(t, role, forUs), s.Session(t, role, forThem)
 	closed, ours := openKey(t, s), s.NewKey(t)
-	named := openKey(t, s, letsService("Allow", "s3.amazonaws.com", "kms:*", ""))
-	everybody := openKey(t, s, lets("Allow", "*", "kms:*", ""))
-	fromBucket := openKey(t, s, letsService("Allow", "s3.amazonaws.com", "kms:Encrypt", condition("ArnLike", "aws:SourceArn", bucket)))
+	named := openKey(t, s, serviceStatement("Allow", "s3.amazonaws.com", "kms:*", ""))
+	everybody := openKey(t, s, keyStatement("Allow", "*", "kms:*", ""))
+	fromBucket := openKey(t, s, serviceStatement("Allow", "s3.amazonaws.com", "kms:Encrypt", condition("ArnLike", "aws:SourceArn", bucket)))
 	byBucket := s.Session(t, role, forUs, "kmsd:source-arn="+bucket)
 	byAnother := s.Session(t, role, forUs, "kmsd:source-arn="+otherBucket)
-	const unlet = "because no resource-based policy allows the kms:Encrypt action"
+	const notByKeyPolicy = "because no resource-based policy allows the kms:Encrypt action"
 	for name, c := range map[string]struct {
 		who  testkit.Caller
 		key  string
 		want outcome
 	}{
-		"default policy":                    {them, closed, deniedService("kms:Encrypt", testkit.OtherARN(closed), unlet)},
-		"default policy, its own account":   {us, testkit.ARN(ours), deniedService("kms:Encrypt", testkit.ARN(ours), unlet)},
+		"default policy":                    {them, closed, deniedService("kms:Encrypt", testkit.OtherARN(closed), notByKeyPolicy)},
+		"default policy, its own account":   {us, testkit.ARN(ours), deniedService("kms:Encrypt", testkit.ARN(ours), notByKeyPolicy)},
 		"named":                             {them, named, success},
 		"named, for another account":        {us, testkit.OtherARN(named), success},
 		"everybody":                         {them, everybody, success},
@@ -213,7 +213,7 @@ func TestDecisionsThroughServices(t *testing.T) {
 	s := testkit.Start(t)
 	role := s.NewServiceRole(t, "s3")
 	who := s.Session(t, role, forThem)
-	nine := openKey(t, s, lets("Allow", "*", "kms:*crypt", throughS3))
+	nine := openKey(t, s, keyStatement("Allow", "*", "kms:*crypt", throughS3))
 	sealed := s.MustAs(t, who, "Encrypt", obj{"KeyId": nine, "Plaintext": "aGVsbG8="})["CiphertextBlob"]
 	if opened := s.MustAs(t, who, "Decrypt", obj{"CiphertextBlob": sealed}); opened["Plaintext"] != "aGVsbG8=" {
 		t.Errorf("opened %v", opened)
@@ -221,7 +221,7 @@ func TestDecisionsThroughServices(t *testing.T) {
 	wantOutcome(t, s.Call(t, who.In("eu-west-1"), "Decrypt", obj{"CiphertextBlob": sealed}), accessDenied(
 		"User: s3.amazonaws.com is not authorized to perform: kms:Decrypt on the resource associated with this ciphertext"+threeReasons))
 
-	forResources := openKey(t, s, lets("Allow", "*", "kms:*Grant*", condition("Bool", "kms:GrantIsForAWSResource", "true")))
+	forResources := openKey(t, s, keyStatement("Allow", "*", "kms:*Grant*", condition("Bool", "kms:GrantIsForAWSResource", "true")))
 	grant := obj{"KeyId": forResources, "GranteePrincipal": testkit.OtherAccount, "Operations": []string{"Decrypt"}}
 	id := s.MustAs(t, who, "CreateGrant", grant)["GrantId"]
 	wantOutcome(t, s.Call(t, who, "ListGrants", obj{"KeyId": forResources}), success)
@@ -256,7 +256,7 @@ func TestServiceConditionKeys(t *testing.T) {
 			right, wrong = condition("Null", key, "true"), condition("Null", key, "false")
 		}
 		for cond, want := range map[string]bool{right: true, wrong: false} {
-			id := openKey(t, s, lets("Allow", "*", "kms:DescribeKey", cond))
+			id := openKey(t, s, keyStatement("Allow", "*", "kms:DescribeKey", cond))
 			if a := s.Call(t, who, "DescribeKey", obj{"KeyId": id}); a.Err != nil || (a.Refusal == nil) != want {
 				t.Errorf("%s: got %v %v, want allowed %t", cond, a.Refusal, a.Err, want)
 			}
@@ -264,9 +264,9 @@ func TestServiceConditionKeys(t *testing.T) {
 	}
 	// Where nothing was said of a source there is none, and a direct call goes through no
 	// service.
-	id := openKey(t, s, lets("Allow", "*", "kms:DescribeKey", `{"Null":{"aws:SourceArn":"true","aws:SourceAccount":"true"}}`))
+	id := openKey(t, s, keyStatement("Allow", "*", "kms:DescribeKey", `{"Null":{"aws:SourceArn":"true","aws:SourceAccount":"true"}}`))
 	wantOutcome(t, s.Call(t, s.Session(t, role, forThem), "DescribeKey", obj{"KeyId": id}), success)
-	direct := s.MustAs(t, testkit.Other, "CreateKey", obj{"Policy": policyOf(lets("Allow", "*", "kms:DescribeKey", `{"Null":{"kms:ViaService":"true","aws:SourceArn":"true"}}`)), "BypassPolicyLockoutSafetyCheck": true})
+	direct := s.MustAs(t, testkit.Other, "CreateKey", obj{"Policy": policyOf(keyStatement("Allow", "*", "kms:DescribeKey", `{"Null":{"kms:ViaService":"true","aws:SourceArn":"true"}}`)), "BypassPolicyLockoutSafetyCheck": true})
 	wantOutcome(t, s.Call(t, testkit.Other, "DescribeKey", obj{"KeyId": direct["KeyMetadata"].(obj)["KeyId"]}), success)
 }
 
@@ -284,7 +284,7 @@ func TestServiceBounds(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := testkit.Start(t)
-			key := openKey(t, s, letsService("Allow", "s3.amazonaws.com", "kms:*", ""))
+			key := openKey(t, s, serviceStatement("Allow", "s3.amazonaws.com", "kms:*", ""))
 			var policies []string
 			if c.policy != "" {
 				policies = []string{c.policy}
@@ -320,11 +320,11 @@ func TestGrantsToServices(t *testing.T) {
 	encrypt := func(role *fsm.Identity, tags ...string) testkit.Answer {
 		return s.Call(t, s.Session(t, role, tags...), "Encrypt", obj{"KeyId": arn, "Plaintext": "AA=="})
 	}
-	const unlet = "because no resource-based policy allows the kms:Encrypt action"
+	const notByKeyPolicy = "because no resource-based policy allows the kms:Encrypt action"
 	wantOutcome(t, encrypt(store, forThem, fromBucket), success)
 	wantOutcome(t, encrypt(store, forUs, fromBucket), success) // as on AWS: the source decides
-	wantOutcome(t, encrypt(store, forThem), deniedService("kms:Encrypt", arn, unlet))
-	wantOutcome(t, encrypt(store, forThem, "kmsd:source-arn="+otherBucket), deniedService("kms:Encrypt", arn, unlet))
+	wantOutcome(t, encrypt(store, forThem), deniedService("kms:Encrypt", arn, notByKeyPolicy))
+	wantOutcome(t, encrypt(store, forThem, "kmsd:source-arn="+otherBucket), deniedService("kms:Encrypt", arn, notByKeyPolicy))
 	for _, a := range []testkit.Answer{encrypt(table, forThem, fromBucket), encrypt(s.NewIdentity(t, fsm.KindRole, testkit.Account, "plain", allKMS), forThem, fromBucket)} {
 		if a.Refusal == nil || a.Refusal.Code != "AccessDeniedException" {
 			t.Errorf("another than the grantee: %v %v", a.Refusal, a.Err)
@@ -352,18 +352,18 @@ func TestGrantsToServices(t *testing.T) {
 		"User: arn:aws:sts::111122223333:assumed-role/dynamodb-service/node-1 is not authorized to perform: kms:RetireGrant on resource: "+arn+threeReasons))
 	a := s.Call(t, s.Session(t, table, forThem), "RetireGrant", obj{"GrantToken": global["GrantToken"]})
 	wantOutcome(t, a, success)
-	wantOutcome(t, encrypt(store, forThem, fromBucket), deniedService("kms:Encrypt", arn, unlet))
+	wantOutcome(t, encrypt(store, forThem, fromBucket), deniedService("kms:Encrypt", arn, notByKeyPolicy))
 	again := grantTo("s3.amazonaws.com", "Encrypt", "RetireGrant")
 	wantOutcome(t, s.Call(t, s.Session(t, store, forThem), "RetireGrant", obj{"KeyId": arn, "GrantId": again["GrantId"]}), success)
 }
 
 // The role's policies decide the actions that affect only the service's own resources.
-func TestServicesOwnMatters(t *testing.T) {
+func TestServiceCallsOnItself(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	role := s.NewServiceRole(t, "s3", allKMS)
 	them, us := s.Session(t, role, forThem), s.Session(t, role, forUs)
-	unlet := s.Session(t, s.NewServiceRole(t, "ebs"), forThem)
+	notByKeyPolicy := s.Session(t, s.NewServiceRole(t, "ebs"), forThem)
 	var ids []string
 	for range 3 {
 		ids = append(ids, s.MustAs(t, testkit.Other, "CreateGrant", obj{"KeyId": openKey(t, s), "GranteePrincipal": "999999999999", "RetiringServicePrincipal": "s3.amazonaws.com",
@@ -391,8 +391,8 @@ func TestServicesOwnMatters(t *testing.T) {
 	denied := func(service, action string) outcome {
 		return accessDenied("User: " + service + ".amazonaws.com is not authorized to perform: " + action + " on resource: * because no identity-based policy allows the " + action + " action")
 	}
-	wantOutcome(t, s.Call(t, unlet, "GenerateRandom", obj{"NumberOfBytes": 1}), denied("ebs", "kms:GenerateRandom"))
-	wantOutcome(t, s.Call(t, unlet, "ListRetirableGrants", obj{"RetiringServicePrincipal": "ebs.amazonaws.com"}), denied("ebs", "kms:ListRetirableGrants"))
+	wantOutcome(t, s.Call(t, notByKeyPolicy, "GenerateRandom", obj{"NumberOfBytes": 1}), denied("ebs", "kms:GenerateRandom"))
+	wantOutcome(t, s.Call(t, notByKeyPolicy, "ListRetirableGrants", obj{"RetiringServicePrincipal": "ebs.amazonaws.com"}), denied("ebs", "kms:ListRetirableGrants"))
 	wantOutcome(t, s.Call(t, them, "ListRetirableGrants", obj{"RetiringServicePrincipal": "ebs.amazonaws.com"}), denied("s3", "kms:ListRetirableGrants"))
 	wantOutcome(t, s.Call(t, testkit.Other, "ListRetirableGrants", obj{"RetiringServicePrincipal": "s3.amazonaws.com"}), validation("RetiringServicePrincipal can be used by service principals only."))
 }
@@ -402,7 +402,7 @@ func TestListGrantsOfService(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	who := s.Session(t, s.NewServiceRole(t, "s3"), forThem)
-	key := openKey(t, s, letsService("Allow", "s3.amazonaws.com", "kms:ListGrants", ""))
+	key := openKey(t, s, serviceStatement("Allow", "s3.amazonaws.com", "kms:ListGrants", ""))
 	want := map[string]string{}
 	for _, name := range []string{"s3.amazonaws.com", "dynamodb.amazonaws.com"} {
 		want[name] = s.MustAs(t, testkit.Other, "CreateGrant", obj{"KeyId": key, "GranteeServicePrincipal": name, "RetiringPrincipal": rootX,
@@ -445,7 +445,7 @@ func TestServiceElsewhere(t *testing.T) {
 func TestServiceRecords(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
-	key := openKey(t, s, letsService("Allow", "s3.amazonaws.com", "kms:*", ""))
+	key := openKey(t, s, serviceStatement("Allow", "s3.amazonaws.com", "kms:*", ""))
 	role := s.NewServiceRole(t, "s3")
 	who := s.Session(t, role, forThem)
 	for op, body := range map[string]obj{

@@ -235,7 +235,7 @@ func TestSigningAlgorithms(t *testing.T) {
 	}
 }
 
-// A signature is one key's, for one algorithm, and outlives the process and the rights to
+// A signature is one key's, for one algorithm, and outlives the process and the permissions to
 // make it.
 func TestSignaturesOfOtherKeys(t *testing.T) {
 	t.Parallel()
@@ -256,7 +256,7 @@ func TestSignaturesOfOtherKeys(t *testing.T) {
 }
 
 // Signatures are randomised but for those that must not be (RFC 8017 §8.2, RFC 8032).
-func TestSignaturesAreRandomised(t *testing.T) {
+func TestSignaturesAreRandomized(t *testing.T) {
 	t.Parallel()
 	s := newSigners(t)
 	for _, c := range signingCases {

@@ -112,7 +112,7 @@ func testState(t *testing.T, s *testkit.Solo, row stateCase, state string, want 
 	if strings.Contains(row.body, "$GOODBLOB") {
 		row.body = fill(row.body, "$GOODBLOB", s.NewBlob(t, good))
 	}
-	body := fill(fill(row.body, newMade(t, s, row.op, key)...), "$KEY", key, "$GOODALIAS", s.NewAlias(t, "alias/good-"+good, good),
+	body := fill(fill(row.body, prepareInputs(t, s, row.op, key)...), "$KEY", key, "$GOODALIAS", s.NewAlias(t, "alias/good-"+good, good),
 		"$GOOD", good, "$ALIAS", s.NewAlias(t, "alias/it-"+key, key), "alias/new", "alias/new-"+key, "$POLICY", strings.ReplaceAll(rootPolicy, `"`, `\"`))
 	s.SetState(t, key, state)
 	before := s.Prune(t)

@@ -45,7 +45,7 @@ func (h *hexBytes) UnmarshalText(text []byte) (err error) {
 }
 
 // vector is one of Wycheproof's. Which members it has depends on the file. The keys of
-// signatures and of RSA stand in the vector's group.
+// signatures and of RSA are in the vector's group.
 type vector struct {
 	ID                            int `json:"tcId"`
 	Result                        string
@@ -121,7 +121,7 @@ func verifyCase(file, spec, algorithm string) vectorCase {
 		func(v *vector) obj {
 			return obj{"Message": b64(v.Msg), "Signature": b64(v.Sig), "SigningAlgorithm": algorithm}
 		},
-		// Verify opens no secret: what stands in its place is never looked at.
+		// Verify opens no secret: the placeholder is never read.
 		func(_ *testing.T, v *vector) (secret, public []byte) { return v.PublicKeyDER, v.PublicKeyDER },
 		func(*vector) (string, any) { return "SignatureValid", true }, badSignature}
 }
@@ -201,9 +201,9 @@ func keyOfScalar(t *testing.T, v *vector) (secret, public []byte) {
 	return secret, marshalPublic(t, key.Public())
 }
 
-// plant puts a key with a given secret into the state and returns its id. Everything but
+// insertKey puts a key with a given secret into the state and returns its id. Everything but
 // the material, the spec and the usage is that of a symmetric key.
-func plant(t *testing.T, s *testkit.Solo, kind string, secret, public []byte) string {
+func insertKey(t *testing.T, s *testkit.Solo, kind string, secret, public []byte) string {
 	t.Helper()
 	symmetric := s.NewKey(t)
 	made, ok := s.Machine.View().Key(testkit.Region, symmetric)
@@ -236,7 +236,7 @@ func TestPublishedVectors(t *testing.T) {
 			for _, v := range chosenVectors(t, &c) {
 				s := testkit.Start(t)
 				secret, public := c.key(t, &v)
-				a := s.Call(t, testkit.Root, c.op, with(c.body(&v), obj{"KeyId": plant(t, s, c.kind, secret, public)}))
+				a := s.Call(t, testkit.Root, c.op, with(c.body(&v), obj{"KeyId": insertKey(t, s, c.kind, secret, public)}))
 				if v.Result != "valid" {
 					wantOutcome(t, a, c.refusal)
 					continue

@@ -14,8 +14,8 @@ import (
 	"github.com/kmsd/kmsd/service/kmsapi"
 )
 
-// overhear returns the bodies of the next requests to the proxy.
-func (c *custom) overhear() <-chan obj {
+// captureRequests returns the bodies of the next requests to the proxy.
+func (c *custom) captureRequests() <-chan obj {
 	heard := make(chan obj, 100)
 	c.proxy.Set(func(w http.ResponseWriter, r *http.Request) {
 		text, _ := io.ReadAll(r.Body)
@@ -35,7 +35,7 @@ func TestDoubleEncryption(t *testing.T) {
 	m := c.Must(t, "DescribeKey", obj{"KeyId": key})["KeyMetadata"].(obj)
 	wantJSON(t, []any{m["Origin"], m["CustomKeyStoreId"], m["XksKeyConfiguration"], m["CurrentKeyMaterialId"]}, `["EXTERNAL_KEY_STORE","`+c.id+`",{"Id":"a"},null]`)
 
-	heard, context := c.overhear(), obj{"k": strings.Repeat("v", 8191)}
+	heard, context := c.captureRequests(), obj{"k": strings.Repeat("v", 8191)}
 	a := c.Call(t, testkit.Root, "Encrypt", obj{"KeyId": key, "Plaintext": bytesOf(4096), "EncryptionContext": context})
 	wantOutcome(t, a, success)
 	sent, blob := <-heard, a.Body["CiphertextBlob"]
@@ -186,7 +186,7 @@ func TestSlowProxyHoldsNothing(t *testing.T) {
 	for _, f := range families {
 		for _, m := range f.Metric {
 			if f.GetName() == "kmsd_admission_running" && m.Gauge.GetValue() != 0 {
-				t.Errorf("a place is held: %v", m)
+				t.Errorf("a slot is held: %v", m)
 			}
 		}
 	}

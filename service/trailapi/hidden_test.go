@@ -30,7 +30,7 @@ func TestPaddedCallsAreFound(t *testing.T) {
 	policy := `{"Version":"2012-10-17",` + padding + `"Statement":{"Effect":"Allow","Action":"*","Resource":"*"}}`
 	body := "UserName=bob&PolicyName=all&PolicyDocument=" + url.QueryEscape(policy)
 	if s.Raw(t, bob, "iam", "PutUserPolicy", body).Refusal == nil {
-		t.Fatal("bob has given himself rights")
+		t.Fatal("bob has given himself permissions")
 	}
 	succeed(t, s.Raw(t, testkit.Root, "iam", "PutUserPolicy", body))
 	got, _ := lookup(t, s, testkit.Root, by("ResourceName", "bob"))

@@ -187,7 +187,7 @@ func testImportTokens(t *testing.T, s *testkit.Solo) {
 	ecc := newImportKey(t, s, "ECC_NIST_P256", "SIGN_VERIFY")
 	pair := s.Must(t, "GenerateDataKeyPair", obj{"KeyId": s.NewKey(t), "KeyPairSpec": "ECC_NIST_P256"})
 	pkcs8 := unb64(t, pair["PrivateKeyPlaintext"])
-	wantOutcome(t, s.Call(t, testkit.Root, "ImportKeyMaterial", wrapped(t, s, ecc, "RSAES_OAEP_SHA_256", "RSA_2048", pkcs8[36:68])), invalidCiphertext) // the scalar alone
+	wantOutcome(t, s.Call(t, testkit.Root, "ImportKeyMaterial", wrapped(t, s, ecc, "RSAES_OAEP_SHA_256", "RSA_2048", pkcs8[36:68])), invalidCiphertext) // only the scalar
 	wantOutcome(t, s.Call(t, testkit.Root, "ImportKeyMaterial", wrapped(t, s, ecc, "RSAES_OAEP_SHA_256", "RSA_2048", pkcs8)), success)
 	if got := s.Must(t, "GetPublicKey", obj{"KeyId": ecc})["PublicKey"]; got != pair["PublicKey"] {
 		t.Error("another key was imported")
@@ -268,7 +268,7 @@ func testDelegation(t *testing.T, s *testkit.Solo) {
 	admin, _ := s.NewUser(t, testkit.Account, "admin", allowing("kms:*", "*", ""))
 	wantOutcome(t, s.Call(t, nobody, "Encrypt", encrypt), deniedUser("nobody", "kms:Encrypt", arn, "because no identity-based policy allows the kms:Encrypt action"))
 	wantOutcome(t, s.Call(t, admin, "Encrypt", encrypt), success)
-	s.Must(t, "PutKeyPolicy", obj{"KeyId": key, "BypassPolicyLockoutSafetyCheck": true, "Policy": policyOf(lets("Allow", "arn:aws:iam::111122223333:user/nobody", "kms:Encrypt", ""))})
+	s.Must(t, "PutKeyPolicy", obj{"KeyId": key, "BypassPolicyLockoutSafetyCheck": true, "Policy": policyOf(keyStatement("Allow", "arn:aws:iam::111122223333:user/nobody", "kms:Encrypt", ""))})
 	wantOutcome(t, s.Call(t, nobody, "Encrypt", encrypt), success)
 	wantOutcome(t, s.Call(t, admin, "Encrypt", encrypt), deniedUser("admin", "kms:Encrypt", arn, "because no resource-based policy allows the kms:Encrypt action"))
 	wantOutcome(t, s.Call(t, testkit.Root, "Encrypt", encrypt), accessDenied("User: arn:aws:iam::111122223333:root is not authorized to perform: kms:Encrypt on resource: "+arn+" because no resource-based policy allows the kms:Encrypt action"))
@@ -284,7 +284,7 @@ func testTwoSides(t *testing.T, s *testkit.Solo) {
 		return accessDenied("User: arn:aws:iam::444455556666:user/" + name + " is not authorized to perform: " + action + " on resource: " + arn + why)
 	}
 	wantOutcome(t, s.Call(t, may, "Encrypt", encrypt), denied("may", "kms:Encrypt", threeReasons))
-	letAccount(t, s, testkit.Root, key, testkit.Account, testkit.OtherAccount)
+	allowAccount(t, s, testkit.Root, key, testkit.Account, testkit.OtherAccount)
 	wantOutcome(t, s.Call(t, may, "Encrypt", encrypt), success)
 	wantOutcome(t, s.Call(t, neither, "Encrypt", encrypt), denied("neither", "kms:Encrypt", " because no identity-based policy allows the kms:Encrypt action"))
 	wantOutcome(t, s.Call(t, may, "DescribeKey", obj{"KeyId": arn}), success)
@@ -297,13 +297,13 @@ func testLockout(t *testing.T, s *testkit.Solo) {
 	locked := outcome{"MalformedPolicyDocumentException", "The new key policy will not allow you to update the key policy in the future."}
 	s.NewUser(t, testkit.Account, "V")
 	maker, _ := s.NewUser(t, testkit.Account, "maker", allowing("kms:CreateKey", "*", ""))
-	delegating := policyOf(lets("Allow", "arn:aws:iam::111122223333:root", "kms:*", ""))
-	mine := policyOf(lets("Allow", "arn:aws:iam::111122223333:user/maker", "kms:*", ""))
+	delegating := policyOf(keyStatement("Allow", "arn:aws:iam::111122223333:root", "kms:*", ""))
+	mine := policyOf(keyStatement("Allow", "arn:aws:iam::111122223333:user/maker", "kms:*", ""))
 	for _, who := range []testkit.Caller{testkit.Root, maker} {
 		wantOutcome(t, s.Call(t, who, "CreateKey", obj{"Policy": onlyV}), locked)
 		wantOutcome(t, s.Call(t, who, "CreateKey", obj{"Policy": onlyV, "BypassPolicyLockoutSafetyCheck": true}), success)
 	}
-	// The same policies let the root user in and not this caller, or the other way round.
+	// The same policies allow the root user and not this caller, or the other way round.
 	wantOutcome(t, s.Call(t, testkit.Root, "CreateKey", obj{"Policy": delegating}), success)
 	wantOutcome(t, s.Call(t, maker, "CreateKey", obj{"Policy": delegating}), locked)
 	wantOutcome(t, s.Call(t, testkit.Root, "CreateKey", obj{"Policy": mine}), locked)
@@ -365,7 +365,7 @@ func testRecordForms(t *testing.T, s *testkit.Solo) {
 		t.Errorf("ScheduleKeyDeletion is recorded as %v", rec)
 	}
 	theirs := s.NewKeyOf(t, testkit.Other)
-	letAccount(t, s, testkit.Other, theirs, testkit.OtherAccount, testkit.Account)
+	allowAccount(t, s, testkit.Other, theirs, testkit.OtherAccount, testkit.Account)
 	data := s.Call(t, testkit.Root, "GenerateDataKey", obj{"KeyId": testkit.OtherARN(theirs), "KeySpec": "AES_256"})
 	records, accounts := recipients(t, s, data)
 	if !slices.Equal(accounts, []string{testkit.Account, testkit.OtherAccount}) {

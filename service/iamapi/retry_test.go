@@ -54,7 +54,7 @@ func TestRepeatsOfRemovals(t *testing.T) {
 			if a := s.Raw(t, c.who.As(c.op), "iam", c.op, form(c.params...)); a.Refusal != nil {
 				t.Errorf("%s %v, %s: %v", c.op, c.params, when, a.Refusal)
 			}
-			must("CreateUser", "UserName", fmt.Sprint("other", i, when)) // others go on
+			must("CreateUser", "UserName", fmt.Sprint("other", i, when)) // unrelated changes continue
 		}
 	}
 }

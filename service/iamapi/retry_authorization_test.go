@@ -46,7 +46,7 @@ func must(t *testing.T, s *testkit.Solo, who testkit.Caller, op string, params .
 
 // A stored response belongs to the credential that made the call. The same call from another
 // session of the role is a new call.
-func TestRepetitionBelongsToTheCredential(t *testing.T) {
+func TestRetryBelongsToTheCredential(t *testing.T) {
 	t.Parallel()
 	s, first, second := sessions(t)
 	made := must(t, s, first, "CreateAccessKey", "UserName", "bob")
@@ -59,7 +59,7 @@ func TestRepetitionBelongsToTheCredential(t *testing.T) {
 }
 
 // A caller who has lost the permission does not get the stored response either.
-func TestRepetitionNeedsTheRight(t *testing.T) {
+func TestRetryNeedsThePermission(t *testing.T) {
 	t.Parallel()
 	s, who, _ := sessions(t)
 	must(t, s, who, "CreateAccessKey", "UserName", "bob")
@@ -71,7 +71,7 @@ func TestRepetitionNeedsTheRight(t *testing.T) {
 
 // A retry is not rejected because of the call's own changes, such as a deleted resource or a
 // permission that the caller lost by it.
-func TestRepetitionAfterItsOwnChange(t *testing.T) {
+func TestRetryAfterItsOwnChange(t *testing.T) {
 	t.Parallel()
 	s, who, _ := sessions(t)
 	for _, c := range [][]string{
@@ -79,13 +79,13 @@ func TestRepetitionAfterItsOwnChange(t *testing.T) {
 		{"DeleteGroup", "GroupName", "staff"},
 		{"UpdateUser", "UserName", "bob", "NewUserName", "rob"},
 		{"DeleteUser", "UserName", "rob"},
-		{"DeleteRolePolicy", "RoleName", "admin", "PolicyName", "rights"}, // the caller's only right
+		{"DeleteRolePolicy", "RoleName", "admin", "PolicyName", "rights"}, // the caller's only permission
 	} {
 		if first, again := must(t, s, who, c[0], c[1:]...), must(t, s, who, c[0], c[1:]...); first != again {
 			t.Errorf("%s: the retry was answered %q, want %q", c[0], again, first)
 		}
 	}
 	if _, refusal := repeatable(t, s, who, "CreateGroup", "GroupName", "staff"); refusal != "AccessDeniedException" {
-		t.Errorf("an older call after the right was gone: got %q", refusal)
+		t.Errorf("an older call after the permission was revoked: got %q", refusal)
 	}
 }

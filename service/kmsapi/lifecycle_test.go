@@ -466,7 +466,7 @@ func TestOldCiphertextsDecrypt(t *testing.T) {
 }
 
 // The attempts of one SDK call have one effect and one answer.
-func TestRepeatedLifeCalls(t *testing.T) {
+func TestRetriedLifecycleCalls(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	key := s.NewKey(t)
