@@ -123,13 +123,13 @@ func TestRotationsOnTheDayForYears(t *testing.T) {
 		blob := s.NewBlob(t, ids[0])
 		began := s.Now()
 		// With the default interval, most of the test's work would be the audit log's timers.
-		const poll = 10 * time.Millisecond
+		const poll = 100 * time.Millisecond
 		stop := runLeader(t, s, s.NewServiceWith(func(c *service.Config) { c.DuePoll = poll }))
 		for today := 1; today <= 3653; today++ {
 			// At different hours of the days, from a minute after midnight to the evening.
 			late := time.Minute + time.Duration(today%20)*time.Hour
 			s.Advance(began.Add(time.Duration(today)*day + late).Sub(s.Now()))
-			time.Sleep(poll)
+			time.Sleep(2 * poll)
 			synctest.Wait()
 			for i, days := range periods {
 				if got, want := len(generations(t, s, ids[i])), 1+today/int(days); got != want {

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -145,7 +144,7 @@ func TestExplainAgreesOnGrants(t *testing.T) {
 	t.Parallel()
 	seed, _ := strconv.ParseUint(os.Getenv("KMSD_TEST_SEED"), 10, 64)
 	seen := map[string]int{}
-	for round := range uint64(sweep.Size(6, 20)) {
+	for round := range uint64(20) {
 		g := &grantFixture{Rand: rand.New(rand.NewPCG(seed, round)), t: t, s: start(t), seen: seen}
 		g.drawCallers()
 		g.drawKey()

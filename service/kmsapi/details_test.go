@@ -192,7 +192,8 @@ func testRelatedDecrypt(t *testing.T, s *testkit.Solo) {
 	}
 }
 
-func testEncryptLimits(t *testing.T, s *testkit.Solo) {
+func testEncryptLimits(t *testing.T, _ *testkit.Solo) {
+	s := startWithRSA(t)
 	wantOutcome(t, s.Call(t, testkit.Root, "Encrypt", obj{"KeyId": s.NewKey(t), "Plaintext": bytesOf(4096)}), success)
 	for spec, most := range map[string]map[string]int{
 		"RSA_2048": {"RSAES_OAEP_SHA_256": 190, "RSAES_OAEP_SHA_1": 214}, "RSA_3072": {"RSAES_OAEP_SHA_256": 318, "RSAES_OAEP_SHA_1": 342}, "RSA_4096": {"RSAES_OAEP_SHA_256": 446, "RSAES_OAEP_SHA_1": 470},

@@ -132,7 +132,7 @@ func TestImportedRotationAcrossRegions(t *testing.T) {
 // the private one.
 func TestImportOtherKindsAcrossRegions(t *testing.T) {
 	t.Parallel()
-	s := testkit.Start(t)
+	s := startWithRSA(t)
 	for _, kind := range []struct{ spec, usage string }{{"ECC_NIST_P256", "SIGN_VERIFY"}, {"HMAC_256", "GENERATE_VERIFY_MAC"}} {
 		key := newPrimary(t, s, obj{"Origin": "EXTERNAL", "KeySpec": kind.spec, "KeyUsage": kind.usage})
 		material := generation(5)

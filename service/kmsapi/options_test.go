@@ -59,7 +59,7 @@ func TestGrantTokensAreRefused(t *testing.T) {
 // A dry run goes through every check and does nothing.
 func TestDryRun(t *testing.T) {
 	t.Parallel()
-	s := testkit.Start(t)
+	s := startWithRSA(t)
 	key, disabled := s.NewKey(t), s.NewKey(t)
 	blob := s.NewBlob(t, key)
 	s.Must(t, "DisableKey", obj{"KeyId": disabled})
