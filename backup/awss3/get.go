@@ -20,7 +20,7 @@ func (s *Store) Get(ctx context.Context, name string) (content io.ReadCloser, me
 		return nil, nil, fs.ErrNotExist
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("reading %s: %w", name, &failure{err})
+		return nil, nil, fmt.Errorf("reading %s: %w", name, &failure{err, s.envCABundle})
 	}
 	return out.Body, out.Metadata, nil
 }

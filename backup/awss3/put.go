@@ -12,7 +12,7 @@ import (
 // once the store has acknowledged all of it.
 func (s *Store) Put(ctx context.Context, name string, content []byte, metadata map[string]string) error {
 	key, sum := s.prefix+name, checksum(content)
-	out, err := call(ctx, func(ctx context.Context) (*s3.PutObjectOutput, error) {
+	out, err := call(ctx, s, func(ctx context.Context) (*s3.PutObjectOutput, error) {
 		return s.client.PutObject(ctx, &s3.PutObjectInput{
 			Bucket: &s.bucket, Key: &key, Body: bytes.NewReader(content), ChecksumSHA256: &sum, Metadata: metadata,
 		})

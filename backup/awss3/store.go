@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"strings"
 	"time"
 
@@ -28,10 +27,17 @@ type Store struct {
 	prefix string // empty, or ends with "/"
 	// thirdParty is set if the settings name an endpoint, which is then probably not Amazon's.
 	thirdParty bool
+	// envCABundle is set if the environment variable AWS_CA_BUNDLE names the trusted CAs.
+	envCABundle bool
 }
 
 // Open returns the store of a URL. It reads the settings and sends no request.
 func Open(ctx context.Context, url string) (*Store, error) {
+	return OpenWith(ctx, url, config.LoadDefaultConfig)
+}
+
+// OpenWith is like Open, but calls load in place of config.LoadDefaultConfig.
+func OpenWith(ctx context.Context, url string, load func(context.Context, ...func(*config.LoadOptions) error) (aws.Config, error)) (*Store, error) {
 	at, err := parse(url)
 	if err != nil {
 		return nil, err
@@ -40,7 +46,7 @@ func Open(ctx context.Context, url string) (*Store, error) {
 	if at.profile != "" {
 		options = append(options, config.WithSharedConfigProfile(at.profile))
 	}
-	settings, err := config.LoadDefaultConfig(ctx, options...)
+	settings, err := load(ctx, options...)
 	if err != nil {
 		return nil, fmt.Errorf("loading the AWS configuration: %w", err)
 	}
@@ -48,6 +54,11 @@ func Open(ctx context.Context, url string) (*Store, error) {
 		return nil, errors.New("the store has no Region: set AWS_REGION, or the profile's region")
 	}
 	s := &Store{bucket: at.bucket, prefix: at.prefix}
+	for _, source := range settings.ConfigSources {
+		if env, ok := source.(config.EnvConfig); ok {
+			s.envCABundle = env.CustomCABundle != ""
+		}
+	}
 	s.client = s3.NewFromConfig(settings, func(o *s3.Options) {
 		s.thirdParty = o.BaseEndpoint != nil
 		if s.thirdParty {
@@ -75,7 +86,7 @@ func (s *Store) each(ctx context.Context, prefix string, visit func(name string,
 	prefix = s.prefix + prefix
 	pages := s3.NewListObjectsV2Paginator(s.client, &s3.ListObjectsV2Input{Bucket: &s.bucket, Prefix: &prefix})
 	for pages.HasMorePages() {
-		page, err := call(ctx, func(ctx context.Context) (*s3.ListObjectsV2Output, error) { return pages.NextPage(ctx) })
+		page, err := call(ctx, s, func(ctx context.Context) (*s3.ListObjectsV2Output, error) { return pages.NextPage(ctx) })
 		if err != nil {
 			return fmt.Errorf("listing the bucket %s: %w", s.bucket, err)
 		}
@@ -91,7 +102,7 @@ func (s *Store) each(ctx context.Context, prefix string, visit func(name string,
 // Remove deletes an object. A missing object is not an error.
 func (s *Store) Remove(ctx context.Context, name string) error {
 	key := s.prefix + name
-	_, err := call(ctx, func(ctx context.Context) (*s3.DeleteObjectOutput, error) {
+	_, err := call(ctx, s, func(ctx context.Context) (*s3.DeleteObjectOutput, error) {
 		return s.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &s.bucket, Key: &key})
 	})
 	if err != nil {
@@ -136,7 +147,7 @@ func (s *Store) unfinished(ctx context.Context, filter *string, prefix string) (
 	var uploads []types.MultipartUpload
 	pages := s3.NewListMultipartUploadsPaginator(s.client, &s3.ListMultipartUploadsInput{Bucket: &s.bucket, Prefix: filter})
 	for pages.HasMorePages() {
-		page, err := call(ctx, func(ctx context.Context) (*s3.ListMultipartUploadsOutput, error) { return pages.NextPage(ctx) })
+		page, err := call(ctx, s, func(ctx context.Context) (*s3.ListMultipartUploadsOutput, error) { return pages.NextPage(ctx) })
 		if err != nil {
 			return nil, fmt.Errorf("listing incomplete multipart uploads: %w", err)
 		}
@@ -150,7 +161,7 @@ func (s *Store) unfinished(ctx context.Context, filter *string, prefix string) (
 }
 
 func (s *Store) abort(ctx context.Context, key string, id *string) error {
-	_, err := call(ctx, func(ctx context.Context) (*s3.AbortMultipartUploadOutput, error) {
+	_, err := call(ctx, s, func(ctx context.Context) (*s3.AbortMultipartUploadOutput, error) {
 		return s.client.AbortMultipartUpload(ctx, &s3.AbortMultipartUploadInput{Bucket: &s.bucket, Key: &key, UploadId: id})
 	})
 	if err != nil {
@@ -190,19 +201,22 @@ func (s *Store) CheckPut(ctx context.Context) error {
 const checkName = "kmsd-check"
 
 // call makes one request with requestTimeout, and wraps its error in a failure.
-func call[Out any](ctx context.Context, request func(context.Context) (Out, error)) (Out, error) {
+func call[Out any](ctx context.Context, s *Store, request func(context.Context) (Out, error)) (Out, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	out, err := request(ctx)
 	if err != nil {
-		err = &failure{err}
+		err = &failure{err, s.envCABundle}
 	}
 	return out, err
 }
 
 // A failure is an error whose text may come from the store, and is sanitized for logs and
 // terminals.
-type failure struct{ error }
+type failure struct {
+	error
+	envCABundle bool // as in Store
+}
 
 // maxText bounds a failure's text, in characters.
 const maxText = 500
@@ -213,7 +227,7 @@ func (f *failure) Error() string {
 	if len(text) > maxText {
 		text = append(text[:maxText], '…')
 	}
-	if _, untrusted := errors.AsType[x509.UnknownAuthorityError](f.error); untrusted && os.Getenv("AWS_CA_BUNDLE") != "" {
+	if _, untrusted := errors.AsType[x509.UnknownAuthorityError](f.error); untrusted && f.envCABundle {
 		return string(text) + " (AWS_CA_BUNDLE is set: it replaces the host's CAs and every profile's ca_bundle)"
 	}
 	return string(text)

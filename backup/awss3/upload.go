@@ -92,7 +92,7 @@ func (u *Upload) commit() error {
 	if err := u.send(); err != nil {
 		return err
 	}
-	_, err := call(u.ctx, func(ctx context.Context) (*s3.CompleteMultipartUploadOutput, error) {
+	_, err := call(u.ctx, u.s, func(ctx context.Context) (*s3.CompleteMultipartUploadOutput, error) {
 		return u.s.client.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{
 			Bucket: &u.s.bucket, Key: &key, UploadId: u.id, MultipartUpload: &types.CompletedMultipartUpload{Parts: u.parts},
 		})
@@ -121,7 +121,7 @@ func status(err error) int {
 
 // begin starts a multipart upload.
 func (s *Store) begin(ctx context.Context, key string) (id *string, err error) {
-	out, err := call(ctx, func(ctx context.Context) (*s3.CreateMultipartUploadOutput, error) {
+	out, err := call(ctx, s, func(ctx context.Context) (*s3.CreateMultipartUploadOutput, error) {
 		return s.client.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{
 			Bucket: &s.bucket, Key: &key, ChecksumAlgorithm: types.ChecksumAlgorithmSha256,
 		})
@@ -141,7 +141,7 @@ func (u *Upload) send() (err error) {
 		}
 	}
 	sum, number := checksum(u.part), int32(len(u.parts)+1)
-	out, err := call(u.ctx, func(ctx context.Context) (*s3.UploadPartOutput, error) {
+	out, err := call(u.ctx, u.s, func(ctx context.Context) (*s3.UploadPartOutput, error) {
 		return u.s.client.UploadPart(ctx, &s3.UploadPartInput{
 			Bucket: &u.s.bucket, Key: &key, UploadId: u.id, PartNumber: &number, Body: bytes.NewReader(u.part), ChecksumSHA256: &sum,
 		})

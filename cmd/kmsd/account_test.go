@@ -10,6 +10,7 @@ import (
 
 // TestAccountCommands takes an account through its lifecycle with the CLI.
 func TestAccountCommands(t *testing.T) {
+	t.Parallel()
 	n := newTestNode(t, "")
 	n.init("--account", "111122223333")
 	n.serve()

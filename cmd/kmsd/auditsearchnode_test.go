@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/test/testport"
 )
 
 // A search for an unknown name says so, because empty output would suggest that no such call was
@@ -55,76 +55,83 @@ func TestAuditSearchForTheUnknown(t *testing.T) {
 
 // One node answers for all nodes, and each command reports the node that is down.
 func TestAskingANodeAboutRecords(t *testing.T) {
-	c := startTest(t)
-	lead := c.leader()
-	asked, dead := c.Nodes[lead], c.except(lead)[0]
-	ask := func(what string, ok func(result) bool, args ...string) (got result) {
-		t.Helper()
-		until(t, what, func() bool {
-			got = runAs(t, c.Root, append(args, "--endpoint", "http://"+asked.Config().APIListeners[0].Addr().String())...)
-			return ok(got)
-		})
-		return got
-	}
-	key := c.newKey(asked)
-	if _, err := c.patientClient(asked).CreateAlias(t.Context(), &awskms.CreateAliasInput{AliasName: new("alias/orders"), TargetKeyId: &key}); err != nil {
-		t.Fatal(err)
-	}
-	for _, m := range c.Nodes {
-		c.encrypt(m, key)
-	}
-	search := []string{"audit", "search", "--key=alias/orders", "--operation=encrypt", "--since=-1h"}
-	remote := ask("the records of all nodes", func(r result) bool { return r.err == "" && strings.Count(r.out, "\n") >= 3 }, search...)
-	// Within one second, records are ordered by the name of their log, and a directory does not
-	// know its own log's name.
-	sorted := func(r result) result {
-		r.out = strings.Join(slices.Sorted(strings.Lines(r.out)), "")
-		return r
-	}
-	if local := runCLI(t, append(search, asked.Config().AuditDir)...); sorted(local) != sorted(remote) {
-		t.Errorf("from the directory: %+v\nfrom the node: %+v", local, remote)
-	}
-	for _, wrong := range []string{"--operation=Decrpt", "--key=alias/ordres"} {
-		_, name, _ := strings.Cut(wrong, "=")
-		ask("the refusal of "+wrong, func(r result) bool { return r.code == cli.ExitRefused && strings.Contains(r.err, name) }, "audit", "search", wrong)
-	}
-	ask("the hint at a principal", func(r result) bool {
-		return r.code == cli.ExitOK && r.out == "" && strings.Contains(r.err, `No audit record mentions the principal "nobody".`)
-	}, "audit", "search", "--principal=nobody")
-	ask("complete usage", func(r result) bool { return r.code == cli.ExitOK && !strings.Contains(r.out, "Not counted") }, "usage")
-	if err := dead.Stop(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	names := func(label string) func(result) bool {
-		return func(r result) bool {
-			_, line, _ := strings.Cut(r.out+r.err, label)
-			return r.code == cli.ExitOK && (strings.Contains(line, dead.Cluster().ID()) || dead.Config().Name != "" && strings.Contains(line, dead.Config().Name))
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := startTest(t)
+		lead := c.leader()
+		asked, dead := c.Nodes[lead], c.except(lead)[0]
+		ask := func(what string, ok func(result) bool, args ...string) (got result) {
+			t.Helper()
+			until(t, what, func() bool {
+				got = c.run(append(args, "--endpoint", "http://"+asked.Config().APIListeners[0].Addr().String())...)
+				return ok(got)
+			})
+			return got
 		}
-	}
-	ask("search to name the dead node", names("Not searched"), search...)
-	ask("usage to name the dead node", names("Not counted"), "usage")
-	ask("verify to name the dead node", names("Not compared"), "audit", "verify", "--members", asked.Config().AuditDir)
+		key := c.newKey(asked)
+		if _, err := c.patientClient(asked).CreateAlias(t.Context(), &awskms.CreateAliasInput{AliasName: new("alias/orders"), TargetKeyId: &key}); err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range c.Nodes {
+			c.encrypt(m, key)
+		}
+		search := []string{"audit", "search", "--key=alias/orders", "--operation=encrypt", "--since=-1h"}
+		remote := ask("the records of all nodes", func(r result) bool { return r.err == "" && strings.Count(r.out, "\n") >= 3 }, search...)
+		// Within one second, records are ordered by the name of their log, and a directory does not
+		// know its own log's name.
+		sorted := func(r result) result {
+			r.out = strings.Join(slices.Sorted(strings.Lines(r.out)), "")
+			return r
+		}
+		if local := runCLI(t, append(search, asked.Config().AuditDir)...); sorted(local) != sorted(remote) {
+			t.Errorf("from the directory: %+v\nfrom the node: %+v", local, remote)
+		}
+		for _, wrong := range []string{"--operation=Decrpt", "--key=alias/ordres"} {
+			_, name, _ := strings.Cut(wrong, "=")
+			ask("the refusal of "+wrong, func(r result) bool { return r.code == cli.ExitRefused && strings.Contains(r.err, name) }, "audit", "search", wrong)
+		}
+		ask("the hint at a principal", func(r result) bool {
+			return r.code == cli.ExitOK && r.out == "" && strings.Contains(r.err, `No audit record mentions the principal "nobody".`)
+		}, "audit", "search", "--principal=nobody")
+		ask("complete usage", func(r result) bool { return r.code == cli.ExitOK && !strings.Contains(r.out, "Not counted") }, "usage")
+		if err := dead.Stop(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		names := func(label string) func(result) bool {
+			return func(r result) bool {
+				_, line, _ := strings.Cut(r.out+r.err, label)
+				return r.code == cli.ExitOK && (strings.Contains(line, dead.Cluster().ID()) || dead.Config().Name != "" && strings.Contains(line, dead.Config().Name))
+			}
+		}
+		ask("search to name the dead node", names("Not searched"), search...)
+		ask("usage to name the dead node", names("Not counted"), "usage")
+		ask("verify to name the dead node", names("Not compared"), "audit", "verify", "--members", asked.Config().AuditDir)
+	})
 }
 
 // After kmsd recover the survivor's records are counted and found once.
 func TestRecordsAfterRecover(t *testing.T) {
-	n := newTestNode(t, "")
-	n.init()
-	n.serve()
-	if _, err := n.kms().GenerateRandom(t.Context(), &awskms.GenerateRandomInput{NumberOfBytes: new(int32(1))}); err != nil {
-		t.Fatal(err)
-	}
-	look := func() string {
-		search := runCLI(t, "audit", "search", "--config", n.config, "--operation=GenerateRandom")
-		return n.ask("usage", "--csv").out + search.out
-	}
-	before := look()
-	n.end()
-	if got := runCLI(t, "recover", "--yes", "--config", n.config); got.code != cli.ExitOK {
-		t.Fatalf("recover: %+v", got)
-	}
-	n.serve("--cluster-listen", testport.Addr(t))
-	if after := look(); after != before || strings.Count(before, "\n") < 3 {
-		t.Errorf("before:\n%s\nafter:\n%s", before, after)
-	}
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.init()
+		n.serve()
+		n.asRoot()
+		if _, err := n.kms().GenerateRandom(t.Context(), &awskms.GenerateRandomInput{NumberOfBytes: new(int32(1))}); err != nil {
+			t.Fatal(err)
+		}
+		look := func() string {
+			search := runCLI(t, "audit", "search", "--config", n.config, "--operation=GenerateRandom")
+			return n.ask("usage", "--csv").out + search.out
+		}
+		before := look()
+		n.end()
+		if got := n.run("recover", "--yes", "--config", n.config); got.code != cli.ExitOK {
+			t.Fatalf("recover: %+v", got)
+		}
+		n.serve()
+		if after := look(); after != before || strings.Count(before, "\n") < 3 {
+			t.Errorf("before:\n%s\nafter:\n%s", before, after)
+		}
+	})
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
@@ -48,34 +49,36 @@ func canaryPolicy(account string) *string {
 // contain what CloudTrail shows and nothing else.
 func TestCanaries(t *testing.T) {
 	t.Parallel()
-	c := startTest(t)
-	if err := (&nodecmd.Dev{Region: testRegion}).Announce(t.Context(), c.DevCluster, &cli.Streams{Out: c.out, Err: c.out}); err != nil {
-		t.Fatal(err)
-	}
-	secrets := []canary.Canary{{Name: "the root user's secret key", Secret: []byte(c.Root.Secret)}}
-	for _, m := range c.Nodes {
-		secrets = append(secrets, c.plant(c.patientClient(m))...)
-	}
-	for i, m := range c.Nodes {
-		if err := m.Cluster().Snapshot(t.Context()); err != nil {
-			t.Fatalf("writing a snapshot on node %d: %v", i, err)
+	synctest.Test(t, func(t *testing.T) {
+		c := startTest(t)
+		if err := (&nodecmd.Dev{Region: testRegion}).Announce(t.Context(), c.DevCluster, &cli.Streams{Out: c.out, Err: c.out}); err != nil {
+			t.Fatal(err)
 		}
-	}
-	secrets = append(secrets, c.plant(c.patientClient(c.Nodes[0]))...) // after the snapshots
-	secrets = append(secrets, c.materials()...)
-	all := append(secrets, recorded...)
-	c.wantCleanMetrics(all)
-	c.end()
+		secrets := []canary.Canary{{Name: "the root user's secret key", Secret: []byte(c.Root.Secret)}}
+		for _, m := range c.Nodes {
+			secrets = append(secrets, c.plant(c.patientClient(m))...)
+		}
+		for i, m := range c.Nodes {
+			if err := m.Cluster().Snapshot(t.Context()); err != nil {
+				t.Fatalf("writing a snapshot on node %d: %v", i, err)
+			}
+		}
+		secrets = append(secrets, c.plant(c.patientClient(c.Nodes[0]))...) // after the snapshots
+		secrets = append(secrets, c.materials()...)
+		all := append(secrets, recorded...)
+		c.wantCleanMetrics(all)
+		c.end()
 
-	inAudit := func(path string) bool { // includes the copies on other nodes, but not files derived from the records
-		return strings.Contains(path, "/audit/") && strings.HasSuffix(path, ".jsonl")
-	}
-	elsewhere := func(path string) bool { return !inAudit(path) }
-	c.wantNone("outside the audit logs", elsewhere, 20, all)
-	c.wantNone("in the audit logs", inAudit, 3, secrets)
-	c.wantCleanLog(all)
-	c.wantRecorded(inAudit)
-	c.wantSnapshots()
+		inAudit := func(path string) bool { // includes the copies on other nodes, but not files derived from the records
+			return strings.Contains(path, "/audit/") && strings.HasSuffix(path, ".jsonl")
+		}
+		elsewhere := func(path string) bool { return !inAudit(path) }
+		c.wantNone("outside the audit logs", elsewhere, 20, all)
+		c.wantNone("in the audit logs", inAudit, 3, secrets)
+		c.wantCleanLog(all)
+		c.wantRecorded(inAudit)
+		c.wantSnapshots()
+	})
 }
 
 // wantNone checks that the chosen files contain no canary, and that enough files were searched.
@@ -108,7 +111,8 @@ func (c *testCluster) wantCleanLog(canaries []canary.Canary) {
 func (c *testCluster) wantCleanMetrics(canaries []canary.Canary) {
 	c.t.Helper()
 	for i, m := range c.Nodes {
-		res, err := http.Get("http://" + m.Config().MetricsListener.Addr().String() + "/metrics")
+		client := &http.Client{Transport: c.transport()}
+		res, err := client.Get("http://" + m.Config().MetricsListener.Addr().String() + "/metrics")
 		c.must("scraping", err)
 		text, err := io.ReadAll(res.Body)
 		c.must("scraping", errors.Join(err, res.Body.Close()))

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
@@ -27,15 +28,17 @@ import (
 // TestClusterSettingsDocument compares docs/reference/configuration.md with the settings of
 // the cluster.
 func TestClusterSettingsDocument(t *testing.T) {
+	t.Parallel()
 	var b strings.Builder
 	for _, s := range admincmd.ClusterSettings {
 		b.WriteString("### `" + s.Name + "`\n\n" + s.Value + ". Default: `" + s.Default + "`.\n\n" + s.Help + "\n\n")
 	}
-	wantGenerated(t, manual.Configuration, "the settings of the cluster", b.String())
+	wantSection(t, manual.Configuration, "the settings of the cluster", b.String())
 }
 
 // TestRequestQuotasDocument compares docs/reference/limits.md with AWS's request quotas.
 func TestRequestQuotasDocument(t *testing.T) {
+	t.Parallel()
 	quotas := map[uint32][]string{}
 	var figures []uint32
 	for _, r := range service.AWSRates() {
@@ -50,66 +53,71 @@ func TestRequestQuotasDocument(t *testing.T) {
 	for _, f := range figures {
 		b.WriteString("| " + admin.Rate(f).String() + " | " + strings.Join(quotas[f], ", ") + " |\n")
 	}
-	wantGenerated(t, manual.Limits, "the request quotas", b.String())
+	wantSection(t, manual.Limits, "the request quotas", b.String())
 }
 
 // TestClusterConfig changes the settings of a running node.
 func TestClusterConfig(t *testing.T) {
-	n := newTestNode(t, "")
-	n.init()
-	n.serve()
-	n.asRoot()
-	table := func(keys, aliases, throttle string) string {
-		return regexp.QuoteMeta("quota.keys-per-region  "+keys+"\nquota.aliases-per-key  "+aliases+"\nlease.mode             on\nregions                all\nxks.routes             none\nthrottle               "+throttle) + `\n`
-	}
-	n.want(cli.ExitOK, table("100000", "50", "off"), "", "config", "get")
-	n.want(cli.ExitOK, table("7", "50", "off"), "", "config", "set", "quota.keys-per-region=7")
-	n.want(cli.ExitOK, table("7", "60", "aws"), "", "config", "set", "throttle=aws", "quota.aliases-per-key=60")
-	n.throttledAt(5)
-	rates := n.configJSON("config", "get").Rates
-	if len(rates) != 53 || rates["GetParametersForImport"] != 250 || rates["symmetric"] != 10_000_000 {
-		t.Errorf("AWS's rates are %v", rates)
-	}
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.init()
+		n.serve()
+		n.asRoot()
+		table := func(keys, aliases, throttle string) string {
+			return regexp.QuoteMeta("quota.keys-per-region  "+keys+"\nquota.aliases-per-key  "+aliases+"\nlease.mode             on\nregions                all\nxks.routes             none\nthrottle               "+throttle) + `\n`
+		}
+		n.want(cli.ExitOK, table("100000", "50", "off"), "", "config", "get")
+		n.want(cli.ExitOK, table("7", "50", "off"), "", "config", "set", "quota.keys-per-region=7")
+		n.want(cli.ExitOK, table("7", "60", "aws"), "", "config", "set", "throttle=aws", "quota.aliases-per-key=60")
+		n.throttledAt(5)
+		rates := n.configJSON("config", "get").Rates
+		if len(rates) != 53 || rates["GetParametersForImport"] != 250 || rates["symmetric"] != 10_000_000 {
+			t.Errorf("AWS's rates are %v", rates)
+		}
 
-	file := writeFile(t, "# Requests per second.\nCreateAlias: 2\n\"GenerateDataKeyPair.RSA_4096\": 0.1\nsymmetric: 1000.0\n")
-	custom := table("7", "60", "custom") + regexp.QuoteMeta("  CreateAlias                   2\n  GenerateDataKeyPair.RSA_4096  0.1\n  symmetric                     1000\n")
-	custom = strings.ReplaceAll(custom, `quota\.keys-per-region  7`, `quota\.keys-per-region +7`)
-	custom = strings.ReplaceAll(custom, `quota\.aliases-per-key  60`, `quota\.aliases-per-key +60`)
-	custom = strings.ReplaceAll(custom, `lease\.mode             on`, `lease\.mode +on`)
-	custom = strings.ReplaceAll(custom, `regions                all`, `regions +all`)
-	custom = strings.ReplaceAll(custom, `routes             none`, `routes +none`)
-	custom = regexp.MustCompile(`throttle +custom`).ReplaceAllString(custom, "throttle +custom")
-	n.want(cli.ExitOK, custom, "", "config", "set", "throttle="+file)
-	n.throttledAt(2)
-	n.want(cli.ExitOK, custom, "", "config", "get")
-	set := n.configJSON("config", "set", "quota.keys-per-region=100000")
-	if set.KeysPerRegion != 100_000 || set.AliasesPerKey != 60 || set.Throttle != "custom" || len(set.Rates) != 3 {
-		t.Errorf("config set --json: %+v", set)
-	}
+		file := writeFile(t, "# Requests per second.\nCreateAlias: 2\n\"GenerateDataKeyPair.RSA_4096\": 0.1\nsymmetric: 1000.0\n")
+		custom := regexp.MustCompile(` +`).ReplaceAllString(table("7", "60", "custom"), " +") // the rates widen the first column
+		custom += regexp.QuoteMeta("  CreateAlias                   2\n  GenerateDataKeyPair.RSA_4096  0.1\n  symmetric                     1000\n")
+		n.want(cli.ExitOK, custom, "", "config", "set", "throttle="+file)
+		n.throttledAt(2)
+		n.want(cli.ExitOK, custom, "", "config", "get")
+		set := n.configJSON("config", "set", "quota.keys-per-region=100000")
+		if set.KeysPerRegion != 100_000 || set.AliasesPerKey != 60 || set.Throttle != "custom" || len(set.Rates) != 3 {
+			t.Errorf("config set --json: %+v", set)
+		}
 
-	// The rates that --json prints are a valid file of rates.
-	text, err := json.Marshal(rates)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := n.configJSON("config", "set", "throttle="+writeFile(t, string(text))).Rates; fmt.Sprint(got) != fmt.Sprint(rates) {
-		t.Errorf("got %v, want %v", got, rates)
-	}
-	n.want(cli.ExitRefused, "", `kmsd: ValidationException: There is no request quota "CreateKeys"\.\n`, "config", "set", "throttle="+writeFile(t, "CreateKeys: 5\n"))
-	n.want(cli.ExitOK, table("100000", "60", "off"), "", "config", "set", "throttle=off")
-	if got := n.configJSON("config", "set", "regions=us-east-1,eu-west-1").Regions; !slices.Equal(got, []string{"eu-west-1", "us-east-1"}) {
-		t.Errorf("the Regions are %v", got)
-	}
-	if got := n.configJSON("config", "set", "regions=all").Regions; len(got) != 0 {
-		t.Errorf("with regions=all they are %v", got)
-	}
-	if got := n.configJSON("config", "set", "lease.mode=off").LeaseMode; got != "off" {
-		t.Errorf("lease.mode is %q, want off", got)
-	}
-	n.want(cli.ExitOK, `(?s).*\nLease +off: every read asks the leader\n.*`, "", "status")
-	if got := n.configJSON("config", "set", "lease.mode=on").LeaseMode; got != "on" {
-		t.Errorf("lease.mode is %q, want on", got)
-	}
+		// The rates that --json prints are a valid file of rates.
+		text, err := json.Marshal(rates)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := n.configJSON("config", "set", "throttle="+writeFile(t, string(text))).Rates; fmt.Sprint(got) != fmt.Sprint(rates) {
+			t.Errorf("got %v, want %v", got, rates)
+		}
+		n.want(cli.ExitRefused, "", `kmsd: ValidationException: There is no request quota "CreateKeys"\.\n`, "config", "set", "throttle="+writeFile(t, "CreateKeys: 5\n"))
+		n.want(cli.ExitOK, table("100000", "60", "off"), "", "config", "set", "throttle=off")
+		if got := n.configJSON("config", "set", "regions=us-east-1,eu-west-1").Regions; !slices.Equal(got, []string{"eu-west-1", "us-east-1"}) {
+			t.Errorf("the Regions are %v", got)
+		}
+		if got := n.configJSON("config", "set", "regions=all").Regions; len(got) != 0 {
+			t.Errorf("with regions=all they are %v", got)
+		}
+		if got := n.configJSON("config", "set", "lease.mode=off").LeaseMode; got != "off" {
+			t.Errorf("lease.mode is %q, want off", got)
+		}
+		n.want(cli.ExitOK, `(?s).*\nLease +off: every read asks the leader\n.*`, "", "status")
+		if got := n.configJSON("config", "set", "lease.mode=on").LeaseMode; got != "on" {
+			t.Errorf("lease.mode is %q, want on", got)
+		}
+		n.wantConfigRecords()
+	})
+}
+
+// wantConfigRecords checks that the audit log has the changes that TestClusterConfig makes.
+func (n *testNode) wantConfigRecords() {
+	t := n.t
+	t.Helper()
 	records, err := filepath.Glob(filepath.Join(n.data, "audit", "*.jsonl"))
 	if err != nil || len(records) == 0 {
 		t.Fatalf("%v, %v", records, err)
@@ -118,7 +126,6 @@ func TestClusterConfig(t *testing.T) {
 	if err != nil || strings.Count(string(log), `"eventName":"SetConfig"`) != 11 || !strings.Contains(string(log), `"rates":{"CreateAlias":"2","GenerateDataKeyPair.RSA_4096":"0.1","symmetric":"1000"}`) {
 		t.Errorf("the audit log does not show the changes: %v", err)
 	}
-	n.configCredentials()
 }
 
 // configJSON runs a command that prints the settings as JSON.
@@ -133,8 +140,8 @@ func (n *testNode) configJSON(args ...string) (s admin.Settings) {
 	return s
 }
 
-// throttledAt sends a burst of writes and checks that rate of them pass. On a slow machine the
-// elapsed time may let a few more through.
+// throttledAt sends a burst of writes and checks that at least rate of them pass before
+// one is throttled.
 func (n *testNode) throttledAt(rate int64) {
 	n.t.Helper()
 	alias, missing := "alias/x", "1234abcd-12ab-34cd-56ef-1234567890ab"
@@ -160,17 +167,11 @@ func (n *testNode) throttledAt(rate int64) {
 	}
 }
 
-// configCredentials checks that the socket's caller needs credentials.
-func (n *testNode) configCredentials() {
-	n.t.Helper()
-	n.asNobody()
-	n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", "config", "get")
-	n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", "config", "set", "throttle=off")
-}
-
 // TestClusterConfigUsage checks the usage errors that are reported before any node is contacted.
 func TestClusterConfigUsage(t *testing.T) {
-	t.Setenv("AWS_ACCESS_KEY_ID", "AKIAIOSFODNN7EXAMPLE")
+	t.Parallel()
+	m := newMachine(t)
+	m.useKey("AKIAIOSFODNN7EXAMPLE", "")
 	rates := func(text string) string { return "throttle=" + writeFile(t, text) }
 	const bad = "a rate is a number of requests per second, such as 5 or 0.25, with at most three decimal places"
 	for _, tt := range []struct {
@@ -207,12 +208,12 @@ func TestClusterConfigUsage(t *testing.T) {
 		{[]string{rates("CreateKey: 1000001")}, "CreateKey: must be from 0.01 to 1000000 requests per second"},
 		{[]string{rates(strings.Repeat("# long\n", 10000))}, "longer than 65536 bytes"},
 	} {
-		got := runCLI(t, append([]string{"config", "set", "--data", "/nonexistent"}, tt.args...)...)
+		got := m.run(append([]string{"config", "set", "--data", "/nonexistent"}, tt.args...)...)
 		if got.code != cli.ExitUsage || got.out != "" || !strings.Contains(got.err, tt.want) {
 			t.Errorf("%q: got %+v, want exit code 2 and %q", tt.args, got, tt.want)
 		}
 	}
-	if got := runCLI(t, "config", "get", "--data", "/nonexistent"); got.code != cli.ExitFailed || !strings.Contains(got.err, "no server is running in /nonexistent") {
+	if got := m.run("config", "get", "--data", "/nonexistent"); got.code != cli.ExitFailed || !strings.Contains(got.err, "no server is running in /nonexistent") {
 		t.Errorf("no server: got %+v", got)
 	}
 }

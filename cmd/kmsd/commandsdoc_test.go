@@ -1,7 +1,6 @@
 package main
 
 import (
-	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -16,7 +15,7 @@ import (
 func TestCommandsDocument(t *testing.T) {
 	t.Parallel()
 	var b strings.Builder
-	commands := newParser(io.Discard, io.Discard).Model.Leaves(true)
+	commands := commandModel().Leaves(true)
 	asks := commands[slices.IndexFunc(commands, func(n *kong.Node) bool { return n.Name == "status" })]
 	b.WriteString("### Common flags of admin commands\n\n")
 	writeFlags(&b, asks.Flags, map[string]bool{"help": true})

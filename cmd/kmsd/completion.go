@@ -38,8 +38,8 @@ type completeCmd struct {
 }
 
 // Run prints a line for each candidate: the word, a tab and its help.
-func (c *completeCmd) Run(std *cli.Streams, command *kong.Context) error {
-	for _, w := range complete(command.Model.Node, c.Words) {
+func (c *completeCmd) Run(std *cli.Streams) error {
+	for _, w := range complete(commandModel().Node, c.Words) {
 		if _, err := fmt.Fprintf(std.Out, "%s\t%s\n", w.text, w.help); err != nil {
 			return err
 		}

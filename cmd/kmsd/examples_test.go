@@ -1,7 +1,6 @@
 package main
 
 import (
-	"io"
 	"regexp"
 	"strings"
 	"testing"
@@ -16,7 +15,7 @@ var commandLines = regexp.MustCompile(`\bkmsd [^>|)\n]+`)
 // TestExamples checks that the help of each command shows an example, and that the example parses.
 func TestExamples(t *testing.T) {
 	t.Parallel()
-	model := newParser(io.Discard, io.Discard).Model
+	model := commandModel()
 	understood(t, "", model.Detail)
 	for _, command := range model.Leaves(true) {
 		got := runCLI(t, append(strings.Fields(command.Path()), "--help")...)
@@ -40,7 +39,7 @@ func understood(t *testing.T, command, text string) {
 	}
 	for _, line := range lines {
 		line = real.Replace(line)
-		parsed, err := newParser(io.Discard, io.Discard).Parse(strings.Fields(line)[1:])
+		parsed, err := parse(t, strings.Fields(line)[1:]...)
 		if err != nil {
 			t.Errorf("%s: %s: %v", command, line, err)
 		} else if command != "" && parsed.Selected().Path() != command {
@@ -57,7 +56,7 @@ func TestManual(t *testing.T) {
 	if got.code != cli.ExitOK || !strings.HasPrefix(got.out, ".TH KMSD 1 ") {
 		t.Fatalf("got %.200q", got.out)
 	}
-	for _, command := range newParser(io.Discard, io.Discard).Model.Leaves(true) {
+	for _, command := range commandModel().Leaves(true) {
 		if !strings.Contains(got.out, "\n.SS kmsd "+roff(command.Path())) {
 			t.Errorf("kmsd %s is missing", command.Path())
 		}

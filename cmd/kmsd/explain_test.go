@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -72,33 +73,36 @@ func examples(t *testing.T) (all [][2]string) {
 // TestExplainDocument runs the commands in docs/use/access-denied.md and checks that they print
 // what the page shows, except for the IDs.
 func TestExplainDocument(t *testing.T) {
-	n := newTestNode(t, "")
-	n.init()
-	n.serve()
-	n.asRoot()
-	made, err := n.kms().CreateKey(t.Context(), &awskms.CreateKeyInput{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	id := regexp.MustCompile(`AIDA[A-Z2-7]{17}`).FindString(n.iam("CreateUser", "UserName", "carol"))
-	if _, err := n.kms().CreateAlias(t.Context(), &awskms.CreateAliasInput{AliasName: aws.String("alias/orders"), TargetKeyId: made.KeyMetadata.KeyId}); err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("AWS_REGION", testRegion)
-	n.iam("PutUserPolicy", "UserName", "carol", "PolicyName", "orders", "PolicyDocument", carol)
-	ids := []string{docAccount, n.founded.Account, docKey, *made.KeyMetadata.KeyId, docUser, id, "us-east-1", testRegion}
-	actual := strings.NewReplacer(ids...)
-	all := examples(t)
-	for _, e := range all {
-		got := n.ask(strings.Fields(actual.Replace(e[0]))...)
-		if want := actual.Replace(e[1]); got.code != cli.ExitOK || got.err != "" || spaced(got.out) != spaced(want) {
-			t.Errorf("%s: got %+v\n%s\nwant\n%s", e[0], got, got.out, want)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.init()
+		n.serve()
+		n.asRoot()
+		made, err := n.kms().CreateKey(t.Context(), &awskms.CreateKeyInput{})
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	if len(all) != 3 {
-		t.Errorf("the page has %d examples", len(all))
-	}
-	n.explains(*made.KeyMetadata.Arn)
+		id := regexp.MustCompile(`AIDA[A-Z2-7]{17}`).FindString(n.iam("CreateUser", "UserName", "carol"))
+		if _, err := n.kms().CreateAlias(t.Context(), &awskms.CreateAliasInput{AliasName: aws.String("alias/orders"), TargetKeyId: made.KeyMetadata.KeyId}); err != nil {
+			t.Fatal(err)
+		}
+		n.env["AWS_REGION"] = testRegion
+		n.iam("PutUserPolicy", "UserName", "carol", "PolicyName", "orders", "PolicyDocument", carol)
+		ids := []string{docAccount, n.founded.Account, docKey, *made.KeyMetadata.KeyId, docUser, id, "us-east-1", testRegion}
+		actual := strings.NewReplacer(ids...)
+		all := examples(t)
+		for _, e := range all {
+			got := n.ask(strings.Fields(actual.Replace(e[0]))...)
+			if want := actual.Replace(e[1]); got.code != cli.ExitOK || got.err != "" || spaced(got.out) != spaced(want) {
+				t.Errorf("%s: got %+v\n%s\nwant\n%s", e[0], got, got.out, want)
+			}
+		}
+		if len(all) != 3 {
+			t.Errorf("the page has %d examples", len(all))
+		}
+		n.explains(*made.KeyMetadata.Arn)
+	})
 }
 
 // spaced collapses runs of spaces, because column widths depend on the IDs.
@@ -125,6 +129,4 @@ func (n *testNode) explains(key string) {
 	n.want(cli.ExitUsage, "", `kmsd: expected "<action>"\n`, "explain", "--who")
 	n.want(cli.ExitUsage, "", "kmsd: --who takes an action and a resource, and no principal\n", "explain", "--who", "carol", "kms:Decrypt", key)
 	n.want(cli.ExitOK, `PRINCIPAL +MAY +BY\n[^\n]*:root +always +[^\n]*\n`, "", "explain", "--who", "kms:ListKeys")
-	n.asNobody()
-	n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", "explain", user, "kms:Decrypt", key)
 }

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"unicode"
 	"unicode/utf8"
 
@@ -112,48 +113,52 @@ func (n *testNode) plantHostileText() string {
 
 // Text that an account has written cannot control the operator's terminal.
 func TestTextOfAccountsStaysText(t *testing.T) {
-	n := newTestNode(t, "")
-	n.init()
-	n.serve()
-	n.asRoot()
-	before, after, identity := filepath.Join(n.dir, "before"), filepath.Join(n.dir, "after"), writeFile(t, n.founded.RecoveryIdentity)
-	n.want(cli.ExitOK, "(?s).*", "", "backup", "create", "-o", before)
-	key := n.plantHostileText()
-	n.want(cli.ExitOK, "(?s).*", "", "backup", "create", "-o", after)
-	for _, args := range [][]string{
-		{"explain", "carol", "kms:Decrypt", key},
-		{"explain", "carol", "kms:ListKeys"},
-		{"explain", "--who", "kms:Decrypt", key},
-		{"xks", "list"},
-	} {
-		what := strings.Join(args, " ")
-		wantText(t, what, n.want(cli.ExitOK, "(?s).*", "", args...).out)
-		wantValue(t, what+" --json", n.want(cli.ExitOK, "(?s).*", "", append(args, "--json")...).out, hostile)
-	}
-	wantText(t, "a node's refusal", n.want(cli.ExitRefused, "", "kmsd: .*\n", "explain", hostile, "kms:Decrypt", key).err)
-	wantText(t, "backup verify", runCLI(t, "backup", "verify", after, "--list", "--recovery-identity", identity).out)
-	wantValue(t, "backup verify --json", runCLI(t, "backup", "verify", after, "--list", "--json", "--recovery-identity", identity).out, hostile)
-	var records bytes.Buffer
-	terminal := admincmd.RecordPrinter{Out: cli.NewStreams(cli.Process{Stdout: &records}).Out}
-	if err := terminal.Page(strings.Split(n.ask("audit", "search").out, "\n")); err != nil {
-		t.Fatal(err)
-	}
-	wantValue(t, "audit search --json", records.String(), hostile)
-	for _, args := range [][]string{
-		{"status"}, {"members"}, {"account", "list"}, {"config", "get"}, {"usage", "--keys"}, {"usage", "--csv"},
-		{"restore", before, "--recovery-identity", identity, "--yes"}, {"restore", after, "--recovery-identity", identity, "--yes", "--json"},
-	} {
-		got := n.want(cli.ExitOK, "(?s).+", "(?s).*", args...)
-		wantHarmless(t, args[0], got.out+got.err)
-		if args[0] != "restore" && forged.MatchString(got.out) {
-			t.Errorf("%s has a forged line or column: %s", args[0], got.out)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.init()
+		n.serve()
+		n.asRoot()
+		before, after, identity := filepath.Join(n.dir, "before"), filepath.Join(n.dir, "after"), writeFile(t, n.founded.RecoveryIdentity)
+		n.want(cli.ExitOK, "(?s).*", "", "backup", "create", "-o", before)
+		key := n.plantHostileText()
+		n.want(cli.ExitOK, "(?s).*", "", "backup", "create", "-o", after)
+		for _, args := range [][]string{
+			{"explain", "carol", "kms:Decrypt", key},
+			{"explain", "carol", "kms:ListKeys"},
+			{"explain", "--who", "kms:Decrypt", key},
+			{"xks", "list"},
+		} {
+			what := strings.Join(args, " ")
+			wantText(t, what, n.want(cli.ExitOK, "(?s).*", "", args...).out)
+			wantValue(t, what+" --json", n.want(cli.ExitOK, "(?s).*", "", append(args, "--json")...).out, hostile)
 		}
-	}
-	wantHarmless(t, "the log", string(n.out.bytes()))
+		wantText(t, "a node's refusal", n.want(cli.ExitRefused, "", "kmsd: .*\n", "explain", hostile, "kms:Decrypt", key).err)
+		wantText(t, "backup verify", runCLI(t, "backup", "verify", after, "--list", "--recovery-identity", identity).out)
+		wantValue(t, "backup verify --json", runCLI(t, "backup", "verify", after, "--list", "--json", "--recovery-identity", identity).out, hostile)
+		var records bytes.Buffer
+		terminal := admincmd.RecordPrinter{Out: cli.NewStreams(cli.Process{Stdout: &records}).Out}
+		if err := terminal.Page(strings.Split(runCLI(t, "audit", "search", "--data", n.data).out, "\n")); err != nil {
+			t.Fatal(err)
+		}
+		wantValue(t, "audit search --json", records.String(), hostile)
+		for _, args := range [][]string{
+			{"status"}, {"members"}, {"account", "list"}, {"config", "get"}, {"usage", "--keys"}, {"usage", "--csv"},
+			{"restore", before, "--recovery-identity", identity, "--yes"}, {"restore", after, "--recovery-identity", identity, "--yes", "--json"},
+		} {
+			got := n.want(cli.ExitOK, "(?s).+", "(?s).*", args...)
+			wantHarmless(t, args[0], got.out+got.err)
+			if args[0] != "restore" && forged.MatchString(got.out) {
+				t.Errorf("%s has a forged line or column: %s", args[0], got.out)
+			}
+		}
+		wantHarmless(t, "the log", string(n.out.bytes()))
+	})
 }
 
 // Commands do not rely on a node to have sanitized its responses.
 func TestTextOfNodesStaysText(t *testing.T) {
+	t.Parallel()
 	answers := map[string]any{
 		"/v1/status":   admin.GetStatusResponse{Ready: true, Name: hostile, Warnings: []string{hostile}},
 		"/v1/members":  admin.ListMembersResponse{Members: []admin.Member{{Name: "a", Address: hostile, Warnings: []string{hostile}, NotReady: []string{hostile}}}},
@@ -169,10 +174,10 @@ func TestTextOfNodesStaysText(t *testing.T) {
 		_ = json.NewEncoder(w).Encode(answer)
 	}))
 	defer node.Close()
-	t.Setenv("AWS_ACCESS_KEY_ID", "AKIAEXAMPLE")
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "example")
+	m := newMachine(t)
+	m.useKey("AKIAEXAMPLE", "example")
 	ask := func(command string) result {
-		return runCLI(t, append(strings.Fields(command), "--endpoint", node.URL)...)
+		return m.run(append(strings.Fields(command), "--endpoint", node.URL)...)
 	}
 	for _, command := range []string{"status", "members", "usage", "account list"} {
 		wantText(t, command, ask(command).out)

@@ -16,28 +16,34 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
-	"github.com/kmsd/kmsd/internal/test/testport"
 )
 
 // A testNode is the environment of a node: its configuration file and the paths that it names.
 type testNode struct {
-	t                 *testing.T
+	*machine
 	dir, data, config string
 	founded           nodecmd.InitResult
 	out               *lockedBuffer // the server's output
 	end               func() int    // stops the server and returns its exit code
 	api               string        // address
+	clusterAddr       string
 }
 
-// newTestNode writes a configuration. The kernel chooses its ports, except for the cluster port,
-// which must be free for both TCP and UDP. The seal's key file is next to the data directory, in
-// the same temporary directory.
-func newTestNode(t *testing.T, more string) *testNode {
+// newTestNode configures a node on real sockets. Commands reach it through its admin socket.
+func newTestNode(t *testing.T, more string) *testNode { return newMachine(t).newNode(more) }
+
+// newSimulatedNode configures a node in a synctest bubble. Commands reach it through its API.
+func newSimulatedNode(t *testing.T) *testNode { return newSimulatedMachine(t).newNode("") }
+
+// newNode writes a configuration that ends with more. The node chooses its ports, except for the
+// cluster port. The seal's key file is next to the data directory, in the same temporary directory.
+func (m *machine) newNode(more string) *testNode {
+	t := m.t
 	t.Helper()
-	n := &testNode{t: t, dir: t.TempDir()}
+	n := &testNode{machine: m, dir: t.TempDir(), clusterAddr: m.freeAddr()}
 	n.data, n.config = filepath.Join(n.dir, "data"), filepath.Join(n.dir, "kmsd.yaml")
 	text := "data: " + n.data + "\nseal: file:" + filepath.Join(n.dir, "seal.key") + "\nseal-on-same-disk: true\ndrain: 100ms\n" +
-		"cluster: {listen: '" + testport.Addr(t) + "', advertise: '127.0.0.1:9'}\n" +
+		"cluster: {listen: '" + n.clusterAddr + "'}\n" +
 		"api: {listen: '127.0.0.1:0', advertise: 'localhost:9400'}\nmetrics: {listen: '127.0.0.1:0'}\n" + more
 	if err := os.WriteFile(n.config, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
@@ -48,7 +54,7 @@ func newTestNode(t *testing.T, more string) *testNode {
 // init creates a cluster and saves the command's output.
 func (n *testNode) init(args ...string) {
 	n.t.Helper()
-	got := runCLI(n.t, append([]string{"init", "--json", "--config", n.config}, args...)...)
+	got := n.run(append([]string{"init", "--json", "--config", n.config}, args...)...)
 	if warns := slices.Contains(args, "--from-backup"); got.code != cli.ExitOK || warns != (got.err != "") {
 		n.t.Fatalf("init: %+v", got)
 	}
@@ -75,14 +81,14 @@ The key file of this node's seal is DIR/seal.key; without it the node does not s
 The API CA, for AWS_CA_BUNDLE, is DATA/api-ca.pem.
 
 Start the node with kmsd server. To add a node, create a token with kmsd token create,
-run kmsd join --token TOKEN 127.0.0.1:9 on the new host, and start kmsd server there.
+run kmsd join --token TOKEN ADDRESS on the new host, and start kmsd server there.
 `
 
 func TestInitPrintsForPeople(t *testing.T) {
 	t.Parallel()
 	n := newTestNode(t, "")
 	got := runCLI(t, "init", "--config", n.config)
-	pattern := strings.NewReplacer(".", `\.`, "UUID", "[0-9a-f-]{36}", "DATA", n.data, "DIR", n.dir).Replace(wantInit)
+	pattern := strings.NewReplacer(".", `\.`, "UUID", "[0-9a-f-]{36}", "DATA", n.data, "DIR", n.dir, "ADDRESS", n.clusterAddr).Replace(wantInit)
 	if got.code != cli.ExitOK || got.err != "" || !regexp.MustCompile("^"+pattern+"$").MatchString(got.out) {
 		t.Errorf("got %+v, want\n%s", got, pattern)
 	}
@@ -159,7 +165,7 @@ func TestInitTellsOrMakesNothing(t *testing.T) {
 	for _, args := range [][]string{{"init"}, {"init", "--json"}} {
 		n := newTestNode(t, "")
 		var stderr lockedBuffer
-		code := run(t.Context(), append(args, "--config", n.config), testProcess(full{}, &stderr))
+		code := run(t.Context(), append(args, "--config", n.config), n.process(full{}, &stderr))
 		if text := string(stderr.bytes()); code != cli.ExitFailed || !strings.Contains(text, "Remove "+n.data+" and run kmsd init again") {
 			t.Errorf("%q: code %d, %s", args, code, text)
 		}

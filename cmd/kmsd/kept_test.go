@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/kmsd/kmsd/crypto/seal"
@@ -14,41 +15,31 @@ import (
 	"github.com/kmsd/kmsd/internal/test/kept"
 )
 
-// A shiftedClock runs at the rate of the system clock, with a fixed offset.
-type shiftedClock struct {
-	began time.Time
-	ahead time.Duration
-}
-
-func (c shiftedClock) Boot() time.Duration { return time.Hour + time.Since(c.began) }
-func (c shiftedClock) Wall() time.Time     { return time.Now().Add(c.ahead) }
-
 // A keptCluster runs in the directories that an earlier version has written.
 type keptCluster struct {
 	*testCluster
 	kept   *kept.Cluster
-	clock  shiftedClock
 	client *http.Client
 	sent   int // requests, including retries
 }
 
-// openKept opens all nodes of an archived cluster, with their clocks set to the time that at
-// returns.
+// openKept opens all nodes of an archived cluster, at the virtual time that at returns.
 func openKept(t *testing.T, name string, at func(made time.Time) time.Time) *keptCluster {
 	t.Helper()
 	c := kept.Unpack(t, name)
-	return startKept(t, c, at(c.Made))
+	time.Sleep(time.Until(at(c.Made)))
+	return startKept(t, c)
 }
 
-// startKept starts the nodes of an unpacked cluster, with their clocks set to at.
-func startKept(t *testing.T, c *kept.Cluster, at time.Time) *keptCluster {
+// startKept starts the nodes of an unpacked cluster in a synctest bubble.
+func startKept(t *testing.T, c *kept.Cluster) *keptCluster {
 	t.Helper()
-	k := &keptCluster{kept: c, client: &http.Client{Transport: &http.Transport{}}}
-	t.Cleanup(k.client.CloseIdleConnections)
-	k.clock = shiftedClock{time.Now(), time.Until(at)}
+	m := newSimulatedMachine(t)
+	m.useKey(c.Root.AccessKeyID, c.Root.SecretAccessKey)
+	k := &keptCluster{kept: c, client: &http.Client{Transport: m.transport()}}
 	out := &lockedBuffer{}
 	log := slog.New(slog.NewTextHandler(out, nil))
-	k.testCluster = &testCluster{t: t, out: out, cmd: &node.DevConfig{Listen: "127.0.0.1:0", AdminSockets: true, Clock: k.clock}}
+	k.testCluster = &testCluster{machine: m, out: out, cmd: &node.DevConfig{Listen: "127.0.0.1:0", Host: m.host, Clock: m.clock}}
 	k.DevCluster = node.NewDevCluster(log)
 	t.Cleanup(k.end)
 	for i, n := range k.kept.Nodes {
@@ -68,7 +59,7 @@ func startKept(t *testing.T, c *kept.Cluster, at time.Time) *keptCluster {
 	return k
 }
 
-// ask sends a request to a member, retrying while the member is too busy to serve.
+// ask sends a request to a member, retrying while the member is unavailable.
 func (k *keptCluster) ask(i int, x *kept.Exchange) (status int, answer string) {
 	k.t.Helper()
 	until(k.t, x.String(), func() bool {
@@ -135,22 +126,29 @@ func (k *keptCluster) wantAnswers(all []kept.Exchange, passing bool) {
 	}
 }
 
+// forArchives runs a parallel subtest for each archive, in virtual time.
+func forArchives(t *testing.T, names []string, test func(t *testing.T, name string)) {
+	for _, name := range names {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) { test(t, name) })
+		})
+	}
+}
+
 // TestKeptDirectories opens the data directories of earlier versions, a minute after they stopped,
 // and checks that everything is unchanged: keys with their policies, grants, tags and last uses,
 // users, roles, accounts, ciphertexts, signatures, shared secrets and the usage totals.
 func TestKeptDirectories(t *testing.T) {
 	t.Parallel()
-	for _, name := range kept.Archives(t) {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			k := openKept(t, name, func(made time.Time) time.Time { return made.Add(time.Minute) })
-			if k.kept.Usage != nil {
-				k.wantUsage()
-			}
-			k.wantAnswers(k.kept.Reads, true)
-			k.wantAnswers(k.kept.Uses, true)
-		})
-	}
+	forArchives(t, kept.Archives(t), func(t *testing.T, name string) {
+		k := openKept(t, name, func(made time.Time) time.Time { return made.Add(time.Minute) })
+		if k.kept.Usage != nil {
+			k.wantUsage()
+		}
+		k.wantAnswers(k.kept.Reads, true)
+		k.wantAnswers(k.kept.Uses, true)
+	})
 }
 
 // TestKeptDirectoriesYearsLater opens the same directories after the nodes were off for three
@@ -158,24 +156,21 @@ func TestKeptDirectories(t *testing.T) {
 // Everything that had an expiration date is gone, and everything else still works.
 func TestKeptDirectoriesYearsLater(t *testing.T) {
 	t.Parallel()
-	for _, name := range kept.Archives(t) {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			k := openKept(t, name, func(made time.Time) time.Time { return made.AddDate(3, 0, 0) })
-			until(t, "new certificates", func() bool {
-				for _, m := range k.Nodes {
-					if !m.Cluster().Status().CertificateEnds.After(k.clock.Wall()) {
-						return false
-					}
+	forArchives(t, kept.Archives(t), func(t *testing.T, name string) {
+		k := openKept(t, name, func(made time.Time) time.Time { return made.AddDate(3, 0, 0) })
+		until(t, "new certificates", func() bool {
+			for _, m := range k.Nodes {
+				if !m.Cluster().Status().CertificateEnds.After(k.clock.Wall()) {
+					return false
 				}
-				return true
-			})
-			if len(k.Nodes) > 1 { // a single node waits ten minutes before it trusts its clock
-				k.awaitEnd()
 			}
-			k.wantAnswers(k.kept.Uses, false)
+			return true
 		})
-	}
+		if len(k.Nodes) > 1 { // a single node waits ten minutes before it trusts its clock
+			k.awaitEnd()
+		}
+		k.wantAnswers(k.kept.Uses, false)
+	})
 }
 
 // awaitEnd waits until the key that was pending deletion has been deleted.

@@ -21,12 +21,7 @@ func forKeptBackups(t *testing.T, test func(t *testing.T, name string)) {
 	if len(names) == 0 {
 		t.Fatal("no archive has a backup")
 	}
-	for _, name := range names {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			test(t, name)
-		})
-	}
+	forArchives(t, names, test)
 }
 
 // decodeResult checks that a command has succeeded, and decodes its output.
@@ -73,12 +68,12 @@ func TestKeptBackups(t *testing.T) {
 			t.Errorf("backup verify: got %+v, want %+v", got, *c.Backup)
 		}
 
-		n := newTestNode(t, "")
+		time.Sleep(time.Until(c.Made.Add(time.Minute)))
+		n := newSimulatedNode(t)
 		var made struct{ NodeID string }
 		decodeResult(t, runCLI(t, "init", "--json", "--config", n.config, "--from-backup", file, identity), &made)
 		c.Nodes = []kept.Node{{ID: made.NodeID, Data: n.data, Seal: filepath.Join(n.dir, "seal.key")}}
-		// The node's certificate is issued today, but its state dates from the day of the backup.
-		k := startKept(t, c, slices.MaxFunc([]time.Time{time.Now(), c.Made}, time.Time.Compare))
+		k := startKept(t, c)
 		k.wantAnswers(c.Uses, false)
 	})
 }
@@ -102,10 +97,10 @@ func TestKeptBackupsRestore(t *testing.T) {
 	})
 }
 
-// command runs a command against a member's socket, retrying while the member is too busy to serve.
+// command runs a command against a member, retrying while the member is unavailable.
 func (k *keptCluster) command(i int, args ...string) result {
 	k.t.Helper()
-	return (&testNode{t: k.t, data: k.kept.Nodes[i].Data}).ask(args...)
+	return (&testNode{machine: k.machine, data: k.kept.Nodes[i].Data}).ask(append(args, "--endpoint", k.Endpoint(i))...)
 }
 
 // disableKeys disables the operator account's keys that have decrypted something.

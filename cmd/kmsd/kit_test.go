@@ -9,7 +9,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -21,16 +20,15 @@ import (
 	awsmiddleware "github.com/aws/aws-sdk-go-v2/aws/middleware"
 	"github.com/aws/aws-sdk-go-v2/aws/ratelimit"
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
-	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 	"github.com/aws/smithy-go"
 
 	"github.com/kmsd/kmsd/audit"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/node"
 	store "github.com/kmsd/kmsd/internal/test/bucket"
+	"github.com/kmsd/kmsd/internal/test/memnet"
 )
 
 const oneModule = `cluster-payments234:
@@ -48,7 +46,7 @@ const testRegion = "eu-test-1"
 // testCluster is a cluster that runs in the test.
 type testCluster struct {
 	*node.DevCluster
-	t   *testing.T
+	*machine
 	cmd *node.DevConfig
 	out *lockedBuffer // the log
 }
@@ -71,20 +69,16 @@ func (l *lockedBuffer) bytes() []byte {
 	return bytes.Clone(l.b.Bytes())
 }
 
-// startTest starts three nodes, as "kmsd dev --data DIR" does, and waits until they are ready. They
-// are stopped at the end of the test at the latest.
+// startTest starts three nodes in a synctest bubble, as "kmsd dev --data DIR" does, and waits until
+// they are ready. They are stopped at the end of the test at the latest. Commands use the root
+// credential.
 func startTest(t *testing.T) *testCluster {
 	t.Helper()
-	return startWith(t, 0)
-}
-
-// startWith is startTest with a custom interval at which the nodes report the last uses of keys.
-func startWith(t *testing.T, usageEvery time.Duration) *testCluster {
-	t.Helper()
-	c := &testCluster{t: t, out: &lockedBuffer{}, cmd: &node.DevConfig{
-		Nodes: 3, Listen: "127.0.0.1:0", Data: filepath.Join(t.TempDir(), "data"), Account: "123456789012",
-		LastUseInterval: usageEvery,
-	}}
+	c := &testCluster{machine: newSimulatedMachine(t), out: &lockedBuffer{}}
+	c.cmd = &node.DevConfig{
+		Nodes: 3, Listen: "127.0.0.1:0", Data: filepath.Join(memnet.TempDir(t), "data"), Account: "123456789012",
+		Host: c.host, Clock: c.clock,
+	}
 	var log io.Writer = c.out
 	if testing.Verbose() {
 		log = io.MultiWriter(c.out, t.Output())
@@ -94,6 +88,7 @@ func startWith(t *testing.T, usageEvery time.Duration) *testCluster {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.end)
+	c.useKey(c.Root.ID, c.Root.Secret)
 	return c
 }
 
@@ -132,10 +127,7 @@ func (c *testCluster) clientOf(m *node.Node, retryer aws.Retryer) *awskms.Client
 	return awskms.New(awskms.Options{
 		BaseEndpoint: &endpoint, Region: testRegion, Retryer: retryer,
 		Credentials: credentials.NewStaticCredentialsProvider(c.Root.ID, c.Root.Secret, ""),
-		HTTPClient: awshttp.NewBuildableClient().WithTransportOptions(func(tr *http.Transport) {
-			tr.MaxIdleConnsPerHost = 32
-			c.t.Cleanup(tr.CloseIdleConnections)
-		}),
+		HTTPClient:  &http.Client{Transport: c.transport()},
 	})
 }
 
@@ -157,16 +149,12 @@ func (c *testCluster) leader() int {
 // until polls ok, whose result depends on other goroutines, until it is true.
 func until(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	deadline := time.NewTimer(waitTimeout)
-	defer deadline.Stop()
-	tick := time.NewTicker(2 * time.Millisecond)
-	defer tick.Stop()
-	for !ok() {
-		select {
-		case <-tick.C:
-		case <-deadline.C:
-			t.Fatalf("waited in vain: %s", what)
+	deadline := time.Now().Add(waitTimeout)
+	for interval := 2 * time.Millisecond; !ok(); interval = min(interval*3/2, time.Second/2) {
+		if time.Now().After(deadline) {
+			t.Fatalf("timed out waiting for %s", what)
 		}
+		time.Sleep(interval)
 	}
 }
 
@@ -233,15 +221,26 @@ func serveSyslog(t *testing.T, certFile, keyFile string, got func(text string)) 
 	return l.Addr().String()
 }
 
-// serveStore starts an S3 store and sets the environment variables that point this process to it.
-func serveStore(t *testing.T) *store.Store {
+// serveStore starts an S3 store and returns the environment variables that point to it.
+func serveStore(t *testing.T) map[string]string {
 	t.Helper()
-	served := store.Serve(t)
-	for _, v := range append(served.Env(), "AWS_CONFIG_FILE=/dev/null", "AWS_SHARED_CREDENTIALS_FILE=/dev/null", "AWS_MAX_ATTEMPTS=1") {
+	env := map[string]string{}
+	for _, v := range store.Serve(t).Env() {
 		name, value, _ := strings.Cut(v, "=")
-		t.Setenv(name, value)
+		env[name] = value
 	}
-	return served
+	return env
+}
+
+// pagesMu serializes the tests that may rewrite sections of the same page.
+var pagesMu sync.Mutex
+
+// wantSection is wantGenerated for a page with several generated sections.
+func wantSection(t *testing.T, page, source, want string) {
+	t.Helper()
+	pagesMu.Lock()
+	defer pagesMu.Unlock()
+	wantGenerated(t, page, source, want)
 }
 
 const onOwnDisks = "exist only on the nodes' own disks"
@@ -286,20 +285,4 @@ func (c *testCluster) except(i int) []*node.Node {
 		}
 	}
 	return out
-}
-
-// testProcess returns a process with the given output streams, no input, and the test's environment.
-func testProcess(stdout, stderr io.Writer) cli.Process {
-	return cli.Process{Stdin: strings.NewReader(""), Stdout: stdout, Stderr: stderr, Getenv: os.Getenv}
-}
-
-// runAs runs a command whose environment has only an access key.
-func runAs(t *testing.T, key node.Credential, args ...string) result {
-	t.Helper()
-	var out, err lockedBuffer
-	p := testProcess(&out, &err)
-	env := map[string]string{"AWS_ACCESS_KEY_ID": key.ID, "AWS_SECRET_ACCESS_KEY": key.Secret}
-	p.Getenv = func(name string) string { return env[name] }
-	code := run(t.Context(), args, p)
-	return result{code, string(out.bytes()), string(err.bytes())}
 }

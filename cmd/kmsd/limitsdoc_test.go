@@ -47,7 +47,7 @@ func TestLimitsDocument(t *testing.T) {
 		}
 		table += "| " + grouped(n) + " | " + l.what + " | " + beyond + " |\n"
 	}
-	wantGenerated(t, manual.Limits, "the limits", table)
+	wantSection(t, manual.Limits, "the limits", table)
 }
 
 // grouped writes a number with a comma between thousands.

@@ -7,14 +7,10 @@ package main
 import (
 	"context"
 	"errors"
-	"io"
 	"os"
 	"os/signal"
 	"slices"
 	"syscall"
-
-	"github.com/alecthomas/kong"
-	"github.com/aws/aws-sdk-go-v2/config"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -63,25 +59,9 @@ func main() {
 	harden.Memory()
 	failpoint.Start()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	code := run(ctx, os.Args[1:], cli.Process{
-		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
-		Getenv: os.Getenv, LoadAWSConfig: config.LoadDefaultConfig,
-	})
+	code := run(ctx, os.Args[1:], cli.CurrentProcess())
 	stop()
 	os.Exit(code)
-}
-
-// newParser returns the command-line parser.
-func newParser(stdout, stderr io.Writer) *kong.Kong {
-	file := cli.NewFileResolver()
-	parser, err := kong.New(new(commandTree), kong.Name("kmsd"), kong.Writers(stdout, stderr),
-		kong.Description("A key management service with the API of AWS KMS."),
-		kong.Vars{"settingsHelp": admincmd.SettingsHelp()}, kong.Resolvers(file), kong.WithBeforeResolve(file.Load), kong.Exit(func(int) { panic(errHelp) }),
-		kong.PostBuild(showExamples))
-	if err != nil {
-		panic("kmsd: command line: " + err.Error())
-	}
-	return parser
 }
 
 // run parses the arguments, runs the command until it finishes or ctx is canceled, and returns the
@@ -90,7 +70,7 @@ func run(ctx context.Context, args []string, p cli.Process) (code int) {
 	if slices.Equal(args, []string{"--version"}) { // the conventional spelling
 		args = []string{"version"}
 	}
-	parser, std := newParser(p.Stdout, p.Stderr), cli.NewStreams(p)
+	std := cli.NewStreams(p)
 	defer func() {
 		if r := recover(); r != nil {
 			if r != errHelp {
@@ -99,7 +79,7 @@ func run(ctx context.Context, args []string, p cli.Process) (code int) {
 			code = cli.ExitOK
 		}
 	}()
-	command, err := parser.Parse(args)
+	command, err := parserFor(args, p).Parse(args)
 	if err != nil {
 		std.PrintError(err)
 		return cli.ExitUsage
@@ -119,6 +99,3 @@ func run(ctx context.Context, args []string, p cli.Process) (code int) {
 	std.PrintError(err)
 	return code
 }
-
-// errHelp unwinds the parser when it has printed the help.
-var errHelp = errors.New("help was printed")

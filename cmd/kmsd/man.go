@@ -15,8 +15,8 @@ import (
 type manCmd struct{}
 
 // Run prints the manual page.
-func (*manCmd) Run(std *cli.Streams, command *kong.Context) error {
-	_, err := std.Out.Write([]byte(manualPage(command.Model)))
+func (*manCmd) Run(std *cli.Streams) error {
+	_, err := std.Out.Write([]byte(manualPage(commandModel())))
 	return err
 }
 

@@ -226,12 +226,13 @@ func addSettings(f facts, path string) {
 // TestPrinters compares printers with the command tree, and with what the commands print when run
 // against a node.
 func TestPrinters(t *testing.T) {
+	t.Parallel()
 	n := newTestNode(t, "")
 	n.init("--account=999988887777")
 	n.serve()
 	n.asRoot()
 	unknown := map[string]bool{}
-	notePrinting(unknown, commandLine(t).Node)
+	notePrinting(unknown, commandModel().Node)
 	printing := maps.Clone(unknown) // a command may print several things
 	for _, p := range printers {
 		if !printing[p.command] {

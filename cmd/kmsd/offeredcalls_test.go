@@ -41,6 +41,7 @@ func TestOfferedErrors(t *testing.T) {
 // TestOfferedExitCodes pins the meaning of the exit codes, mostly by running a command that exits
 // with each.
 func TestOfferedExitCodes(t *testing.T) {
+	t.Parallel()
 	answers := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet {
 			panic(http.ErrAbortHandler) // the outcome is unknown to the client
@@ -49,9 +50,8 @@ func TestOfferedExitCodes(t *testing.T) {
 		_, _ = w.Write([]byte(`{"__type":"ValidationException"}`))
 	}))
 	defer answers.Close()
-	t.Setenv("AWS_ACCESS_KEY_ID", "AKIAAAAAAAAAAAAAAAAA")
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 	n := newTestNode(t, "")
+	n.useKey("AKIAAAAAAAAAAAAAAAAA", "secret")
 	today := facts{}
 	for meaning, code := range map[string]int{
 		"done":                                   runCLI(t, "version").code,

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"io"
 	"reflect"
 	"strconv"
 	"strings"
@@ -16,21 +15,11 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// commandLine returns the parser's model of the command line.
-func commandLine(t *testing.T) *kong.Application {
-	t.Helper()
-	parser, err := kong.New(new(commandTree), kong.Name("kmsd"), kong.Writers(io.Discard, io.Discard), kong.Vars{"settingsHelp": admincmd.SettingsHelp()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return parser.Model
-}
-
 // TestOfferedCommands pins the commands with their flags and arguments.
 func TestOfferedCommands(t *testing.T) {
 	t.Parallel()
 	today := facts{}
-	addCommand(today, commandLine(t).Node)
+	addCommand(today, commandModel().Node)
 	wantOffered(t, "commands", today)
 }
 

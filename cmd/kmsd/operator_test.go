@@ -9,37 +9,27 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/node"
-	"github.com/kmsd/kmsd/internal/test/testport"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // asRoot makes the commands of this test use the root credential of the node.
-func (n *testNode) asRoot() {
-	n.t.Setenv("AWS_ACCESS_KEY_ID", n.founded.AccessKeyID)
-	n.t.Setenv("AWS_SECRET_ACCESS_KEY", n.founded.SecretAccessKey)
-	n.t.Setenv("AWS_SESSION_TOKEN", "")
-}
+func (n *testNode) asRoot() { n.useKey(n.founded.AccessKeyID, n.founded.SecretAccessKey) }
 
-// asNobody removes the credentials, including those of the user who runs the test.
-func (n *testNode) asNobody() {
-	for _, name := range []string{"AWS_ACCESS_KEY_ID", "AWS_PROFILE", "AWS_WEB_IDENTITY_TOKEN_FILE"} {
-		n.t.Setenv(name, "")
-	}
-	n.t.Setenv("AWS_CONFIG_FILE", filepath.Join(n.dir, "no-config"))
-	n.t.Setenv("AWS_SHARED_CREDENTIALS_FILE", filepath.Join(n.dir, "no-credentials"))
-}
+// asNobody removes the credential.
+func (n *testNode) asNobody() { n.useKey("", "") }
 
-// ask runs a command against the node's socket. It runs it again, as an operator
-// would, when the machine is so busy that the node cannot serve.
+// ask runs a command against the node. It runs it again, as an operator would,
+// when the machine is so busy that the node cannot serve.
 func (n *testNode) ask(args ...string) (got result) {
 	n.t.Helper()
 	until(n.t, strings.Join(args, " "), func() bool {
-		got = runCLI(n.t, append(args, "--data", n.data)...)
+		got = n.run(append(args, "--data", n.data)...)
 		return !strings.Contains(got.err, "ServiceUnavailableException") && !strings.Contains(got.err, "KMSInternalException")
 	})
 	return got
@@ -85,6 +75,7 @@ Warning            the seal's key file is on the data directory's file system: a
 `
 
 func TestOperatorCommands(t *testing.T) {
+	t.Parallel()
 	n := newTestNode(t, "")
 	n.init()
 	n.serve()
@@ -93,7 +84,7 @@ func TestOperatorCommands(t *testing.T) {
 	until(t, "the status of a node that is ready", func() bool { return !strings.Contains(n.ask("status").out, "Ready              no") })
 	n.want(cli.ExitOK, status, "", "status")
 	n.want(cli.ExitOK, `ID +NAME +ROLE +HEALTHY +ADDRESS +API +HEARD +LAG +LEASE +VERSION +RELEASE\n`+
-		n.founded.NodeID+` +\S+ +leader +yes +127\.0\.0\.1:9 +localhost:9400 +0s ago +0 +\d\S*s +\d+ +v\S+\n\n\S+ at 127\.0\.0\.1:9 warns: the seal's key file is on .*\n(?:.* warns: .*\n)*1 of 1 voters are healthy, 1 are needed: the cluster tolerates no failure\.\n`, "", "members")
+		n.founded.NodeID+` +\S+ +leader +yes +`+n.clusterAddr+` +localhost:9400 +0s ago +0 +\d\S*s +\d+ +v\S+\n\n\S+ at `+n.clusterAddr+` warns: the seal's key file is on .*\n(?:.* warns: .*\n)*1 of 1 voters are healthy, 1 are needed: the cluster tolerates no failure\.\n`, "", "members")
 	n.want(cli.ExitOK, `kmsd1\.[a-z2-7]{52}\.\S+\.[a-z2-7]{52}\n`,
 		`Valid until 20\S+Z for 3 node\(s\)\. Keep it secret: a node that joins can read every key\.\n`, "token", "create", "--uses=3", "--cidr=127.0.0.0/8")
 	ca, err := os.ReadFile(n.founded.CAFile)
@@ -116,7 +107,7 @@ func (n *testNode) resetRoot() {
 	n.t.Helper()
 	old := n.kms()
 	n.want(cli.ExitUsage, "", `(?s)All access keys of the root user .* will be revoked immediately\..*not confirmed.*\n`, "account", "reset-root", n.founded.Account)
-	n.t.Setenv("AWS_ACCESS_KEY_ID", "") // the socket needs none
+	n.asNobody() // the socket needs none
 	got := n.want(cli.ExitOK, `(?s).*`, "", "account", "reset-root", n.founded.Account, "--yes", "--json")
 	var key struct{ AccountID, AccessKeyID, SecretAccessKey string }
 	if err := json.Unmarshal([]byte(got.out), &key); err != nil || key.AccountID != n.founded.Account {
@@ -137,49 +128,53 @@ func (n *testNode) resetRoot() {
 
 // TestOperatorJSON decodes the commands' JSON output.
 func TestOperatorJSON(t *testing.T) {
-	n := newTestNode(t, "")
-	n.init()
-	n.serve()
-	n.asRoot()
-	decode := func(into any, args ...string) {
-		t.Helper()
-		got := n.ask(append(args, "--json")...)
-		dec := json.NewDecoder(strings.NewReader(got.out))
-		dec.DisallowUnknownFields()
-		if err := dec.Decode(into); err != nil || got.code != cli.ExitOK || got.err != "" || dec.More() {
-			t.Errorf("%q: got %+v, %v", args, got, err)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.init()
+		n.serve()
+		n.asRoot()
+		decode := func(into any, args ...string) {
+			t.Helper()
+			got := n.ask(append(args, "--json")...)
+			dec := json.NewDecoder(strings.NewReader(got.out))
+			dec.DisallowUnknownFields()
+			if err := dec.Decode(into); err != nil || got.code != cli.ExitOK || got.err != "" || dec.More() {
+				t.Errorf("%q: got %+v, %v", args, got, err)
+			}
 		}
-	}
-	var status admin.GetStatusResponse
-	decode(&status, "status")
-	if status.NodeID != n.founded.NodeID || !status.Ready || status.Role != admin.RoleLeader || len(status.StateDigest) != 64 || status.DiskFree == 0 {
-		t.Errorf("status: %+v", status)
-	}
-	var members admin.ListMembersResponse
-	decode(&members, "members")
-	if want := (admin.Quorum{Voters: 1, Healthy: 1, Needed: 1}); members.Quorum != want || status.Quorum == nil || *status.Quorum != want {
-		t.Errorf("status says %+v and members %+v, want %+v", status.Quorum, members.Quorum, want)
-	}
-	if len(members.Members) != 1 || members.Members[0].MemberID != n.founded.NodeID {
-		t.Errorf("members: %+v", members)
-	}
-	var token struct {
-		TokenID, Token, Expires string
-		Uses                    int
-	}
-	decode(&token, "token", "create")
-	if !strings.HasPrefix(token.Token, "kmsd1.") || token.Uses != 1 || token.Expires == "" {
-		t.Errorf("token create: %+v", token)
-	}
-	var ca admin.GetAuthorityResponse
-	decode(&ca, "ca")
-	if !strings.HasPrefix(ca.Certificate, "-----BEGIN CERTIFICATE-----\n") {
-		t.Errorf("ca: %+v", ca)
-	}
+		var status admin.GetStatusResponse
+		decode(&status, "status")
+		if status.NodeID != n.founded.NodeID || !status.Ready || status.Role != admin.RoleLeader || len(status.StateDigest) != 64 || status.DiskFree == 0 {
+			t.Errorf("status: %+v", status)
+		}
+		var members admin.ListMembersResponse
+		decode(&members, "members")
+		if want := (admin.Quorum{Voters: 1, Healthy: 1, Needed: 1}); members.Quorum != want || status.Quorum == nil || *status.Quorum != want {
+			t.Errorf("status says %+v and members %+v, want %+v", status.Quorum, members.Quorum, want)
+		}
+		if len(members.Members) != 1 || members.Members[0].MemberID != n.founded.NodeID {
+			t.Errorf("members: %+v", members)
+		}
+		var token struct {
+			TokenID, Token, Expires string
+			Uses                    int
+		}
+		decode(&token, "token", "create")
+		if !strings.HasPrefix(token.Token, "kmsd1.") || token.Uses != 1 || token.Expires == "" {
+			t.Errorf("token create: %+v", token)
+		}
+		var ca admin.GetAuthorityResponse
+		decode(&ca, "ca")
+		if !strings.HasPrefix(ca.Certificate, "-----BEGIN CERTIFICATE-----\n") {
+			t.Errorf("ca: %+v", ca)
+		}
+	})
 }
 
 // TestOperatorCredentials checks which commands need credentials, and how they fail.
 func TestOperatorCredentials(t *testing.T) {
+	t.Parallel()
 	n := newTestNode(t, "")
 	n.init()
 	n.serve()
@@ -189,18 +184,21 @@ func TestOperatorCredentials(t *testing.T) {
 	n.want(cli.ExitFailed, "", "kmsd: .*certificate signed by unknown authority\n", "members", "--endpoint", endpoint)
 	n.want(cli.ExitFailed, "", "kmsd: reading --ca-bundle: .*\n", "members", "--endpoint", endpoint, "--ca-bundle", "/nonexistent")
 	n.want(cli.ExitFailed, "", "kmsd: --ca-bundle: .* contains no certificate: .*\n", "members", "--endpoint", endpoint, "--ca-bundle", n.config)
-	t.Setenv("AWS_SECRET_ACCESS_KEY", strings.Repeat("x", 40))
+	n.env["AWS_SECRET_ACCESS_KEY"] = strings.Repeat("x", 40)
 	n.want(cli.ExitRefused, "", "kmsd: InvalidSignatureException: .*\n", "token", "create")
 	n.want(cli.ExitRefused, "", "kmsd: InvalidSignatureException: .*\n", "status", "--endpoint", endpoint, "--ca-bundle", bundle)
-	t.Setenv("AWS_ACCESS_KEY_ID", "AKIAAAAAAAAAAAAAAAAA")
+	n.env["AWS_ACCESS_KEY_ID"] = "AKIAAAAAAAAAAAAAAAAA"
 	n.want(cli.ExitRefused, "", "kmsd: UnrecognizedClientException: .*\n", "token", "create")
 	n.asNobody()
 	n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", "token", "create")
 	n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", "remove-peer", n.founded.NodeID, "--yes")
 	n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", "status", "--endpoint", endpoint, "--ca-bundle", bundle)
+	for _, command := range []string{"config get", "config set throttle=off", "explain carol kms:Decrypt"} {
+		n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", strings.Fields(command)...)
+	}
 	file := writeFile(t, "[ana]\naws_access_key_id = "+n.founded.AccessKeyID+"\naws_secret_access_key = "+n.founded.SecretAccessKey+"\n")
-	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", file)
-	t.Setenv("AWS_PROFILE", "ana")
+	n.env["AWS_SHARED_CREDENTIALS_FILE"] = file
+	n.env["AWS_PROFILE"] = "ana"
 	n.want(cli.ExitOK, "(?s)ID .*", "", "members", "--endpoint", endpoint, "--ca-bundle", bundle)
 	n.want(cli.ExitOK, "(?s)-----BEGIN CERTIFICATE-----.*", "", "ca", "--endpoint", endpoint, "--ca-bundle", bundle)
 }
@@ -228,11 +226,11 @@ func TestOperatorUsage(t *testing.T) {
 
 // TestOperatorLearnsThatTheOutcomeIsUnknown drops the response to a write and to a read.
 func TestOperatorLearnsThatTheOutcomeIsUnknown(t *testing.T) {
+	t.Parallel()
 	lossy := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 	defer lossy.Close()
 	n := newTestNode(t, "")
-	t.Setenv("AWS_ACCESS_KEY_ID", "AKIAAAAAAAAAAAAAAAAA")
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
+	n.useKey("AKIAAAAAAAAAAAAAAAAA", "secret")
 	n.want(cli.ExitUnknown, "", "kmsd: it is not known whether the command took effect: .*\n", "token", "create", "--endpoint", lossy.URL)
 	n.want(cli.ExitFailed, "", "kmsd: .*EOF\n", "members", "--endpoint", lossy.URL)
 }
@@ -240,6 +238,7 @@ func TestOperatorLearnsThatTheOutcomeIsUnknown(t *testing.T) {
 // TestResetWithoutAStateToLookInto asks a node that knows no operator account: nothing
 // is reset, whichever account was meant.
 func TestResetWithoutAStateToLookInto(t *testing.T) {
+	t.Parallel()
 	stateless := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet {
 			t.Errorf("%s %s", r.Method, r.URL)
@@ -248,26 +247,24 @@ func TestResetWithoutAStateToLookInto(t *testing.T) {
 	}))
 	defer stateless.Close()
 	n := newTestNode(t, "")
-	t.Setenv("AWS_ACCESS_KEY_ID", "AKIAAAAAAAAAAAAAAAAA")
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
+	n.useKey("AKIAAAAAAAAAAAAAAAAA", "secret")
 	n.want(cli.ExitFailed, "", "kmsd: the node does not know the operator account yet\n", "root-credential", "reset", "--yes", "--endpoint", stateless.URL)
 }
 
 // TestJoinAndLeave grows a cluster by a node, which leaves again.
 func TestJoinAndLeave(t *testing.T) {
-	first := testport.Addr(t)
+	t.Parallel()
 	n := newTestNode(t, "")
-	n.init("--cluster-listen", first, "--cluster-advertise", first)
-	n.serve("--cluster-listen", first, "--cluster-advertise", first)
+	first := n.clusterAddr
+	n.init()
+	n.serve()
 	n.asRoot()
 	token := strings.TrimSpace(n.ask("token", "create").out)
 
 	second := newTestNode(t, "")
-	addr := testport.Addr(t)
-	places := []string{"--config", second.config, "--cluster-listen", addr, "--cluster-advertise", addr}
 	join := func(token, to string) result {
 		t.Helper()
-		return runCLI(t, append([]string{"join", "--token", token, to, "--wait", waitTimeout.String()}, places...)...)
+		return runCLI(t, "join", "--token", token, to, "--wait", waitTimeout.String(), "--config", second.config)
 	}
 	flipped := token[:10] + map[bool]string{true: "b", false: "a"}[token[10] == 'a'] + token[11:] // another pin
 	if got := join("kmsd1.nonsense", first); got.code != cli.ExitUsage || !strings.Contains(got.err, "--token: not a join token") {
@@ -310,7 +307,7 @@ func TestJoinAndLeave(t *testing.T) {
 		t.Errorf("a token that was revoked: %+v", got)
 	}
 	second.founded = n.founded
-	second.serve(places[2:]...)
+	second.serve()
 	until(t, "two voters", func() bool {
 		return regexp.MustCompile(`(?s)127\.0\.0\.1:\d+ .*127\.0\.0\.1:\d+ `).MatchString(n.ask("members").out)
 	})

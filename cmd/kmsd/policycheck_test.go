@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"os"
 	"path/filepath"
 	"strings"
@@ -45,16 +44,15 @@ func TestPolicyCheck(t *testing.T) {
 		if tt.kind != "" {
 			args = append(args, "--kind", tt.kind)
 		}
-		var out, errs bytes.Buffer
-		code := run(t.Context(), args, testProcess(&out, &errs))
+		got := runCLI(t, args...)
 		wantOut, wantErr, wantCode := "", "", cli.ExitOK
 		if tt.err != "" {
 			wantErr, wantCode = "kmsd: "+file+", "+tt.err+"\n", cli.ExitFailed
 		} else {
 			wantOut = file + " is a valid " + tt.out + " policy\n"
 		}
-		if code != wantCode || out.String() != wantOut || errs.String() != wantErr {
-			t.Errorf("%q: got %d %q %q, want %d %q %q", tt.text, code, out.String(), errs.String(), wantCode, wantOut, wantErr)
+		if want := (result{wantCode, wantOut, wantErr}); got != want {
+			t.Errorf("%q: got %+v, want %+v", tt.text, got, want)
 		}
 	}
 }

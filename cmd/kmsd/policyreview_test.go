@@ -39,6 +39,7 @@ func outdatedBackup(t *testing.T) (file, identityFile string, findings []string)
 
 // TestPolicyReview reviews a backup and a cluster with the same state, and follows the warning of status.
 func TestPolicyReview(t *testing.T) {
+	t.Parallel()
 	file, identity, want := outdatedBackup(t)
 	offline := []string{"policy", "review", "--backup", file, "--recovery-identity", identity}
 	var list admin.ListAccessFindingsResponse
@@ -110,6 +111,7 @@ func TestPolicyReviewOfKeptBackups(t *testing.T) {
 }
 
 func TestPolicyReviewErrors(t *testing.T) {
+	t.Parallel()
 	// This is how a node of cluster version 5 answers a GET of an unknown path.
 	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("x-amzn-ErrorType", "UnknownOperationException")
@@ -117,8 +119,8 @@ func TestPolicyReviewErrors(t *testing.T) {
 		fmt.Fprint(w, "<UnknownOperationException/>")
 	}))
 	defer old.Close()
-	t.Setenv("AWS_ACCESS_KEY_ID", testkit.AccessKey)
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
+	m := newMachine(t)
+	m.useKey(testkit.AccessKey, "secret")
 	file, identity, _ := outdatedBackup(t)
 	for _, c := range []struct {
 		args []string
@@ -132,7 +134,7 @@ func TestPolicyReviewErrors(t *testing.T) {
 		{[]string{"--backup", identity, "--recovery-identity", identity}, cli.ExitFailed, "this is not a kmsd backup"},
 		{[]string{"--backup", file, "--recovery-identity", identity, "--account", "000000000042"}, cli.ExitFailed, "000000000042 does not exist"},
 	} {
-		got := runCLI(t, append([]string{"policy", "review", "--data", t.TempDir()}, c.args...)...)
+		got := m.run(append([]string{"policy", "review", "--data", t.TempDir()}, c.args...)...)
 		if got.code != c.code || got.out != "" || !strings.Contains(got.err, c.want) {
 			t.Errorf("%q: got %+v, want exit code %d and %q", c.args, got, c.code, c.want)
 		}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"os"
 	"path/filepath"
 	"strings"
@@ -24,10 +23,10 @@ func TestPolicyCheckWarnsOfOpenTrust(t *testing.T) {
 		if err := os.WriteFile(file, []byte(strings.Replace(trust, "MORE", more, 1)), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		var out, errs bytes.Buffer
-		code := run(t.Context(), []string{"policy", "check", file}, testProcess(&out, &errs))
-		if want = file + " is a valid trust policy\n" + want; code != cli.ExitOK || out.String() != want || errs.Len() > 0 {
-			t.Errorf("got %d %q %q, want %q", code, out.String(), errs.String(), want)
+		got := runCLI(t, "policy", "check", file)
+		want = file + " is a valid trust policy\n" + want
+		if got != (result{cli.ExitOK, want, ""}) {
+			t.Errorf("got %+v, want %q", got, want)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -17,39 +18,46 @@ const printedIdentity = `(?s).*AGE-SECRET-KEY-1.*`
 
 // No identity is printed for a caller that the cluster refuses.
 func TestRotateRecoveryIsRefusedBeforeItPrints(t *testing.T) {
-	n := newTestNode(t, "")
-	n.init()
-	n.serve()
-	n.wantReady(n.https(n.founded.CAFile))
-	recipient := func() string { return regexp.MustCompile(`age1\w+`).FindString(n.ask("status").out) }
-	before := recipient()
-	n.iam("CreateUser", "UserName", "ana")
-	key := regexp.MustCompile(`<AccessKeyId>([^<]+)|<SecretAccessKey>([^<]+)`).FindAllStringSubmatch(n.iam("CreateAccessKey", "UserName", "ana"), 2)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.init()
+		n.serve()
+		n.wantReady(n.https(n.founded.CAFile))
+		recipient := func() string {
+			n.asRoot()
+			return regexp.MustCompile(`age1\w+`).FindString(n.want(cli.ExitOK, `(?s).*age1.*`, "", "status").out)
+		}
+		before := recipient()
+		n.iam("CreateUser", "UserName", "ana")
+		key := regexp.MustCompile(`<AccessKeyId>([^<]+)|<SecretAccessKey>([^<]+)`).FindAllStringSubmatch(n.iam("CreateAccessKey", "UserName", "ana"), 2)
 
-	n.asRoot()
-	t.Setenv("AWS_SECRET_ACCESS_KEY", strings.Repeat("x", 40))
-	n.want(cli.ExitRefused, "", "kmsd: InvalidSignatureException: .*\n", "rotate-recovery")
-	t.Setenv("AWS_ACCESS_KEY_ID", key[0][1]+key[1][1])
-	t.Setenv("AWS_SECRET_ACCESS_KEY", key[0][2]+key[1][2])
-	n.want(cli.ExitRefused, "", "kmsd: AccessDeniedException: .*kmsd:SetRecoveryRecipient.*\n", "rotate-recovery")
-	n.want(cli.ExitRefused, "", "kmsd: AccessDeniedException: .*\n", "rotate-recovery", "--json")
-	if got := recipient(); got != before {
-		t.Errorf("backups are for %s, want %s", got, before)
-	}
+		n.asRoot()
+		n.env["AWS_SECRET_ACCESS_KEY"] = strings.Repeat("x", 40)
+		n.want(cli.ExitRefused, "", "kmsd: InvalidSignatureException: .*\n", "rotate-recovery")
+		id, secret := key[0][1]+key[1][1], key[0][2]+key[1][2]
+		n.useKey(id, secret)
+		n.want(cli.ExitRefused, "", "kmsd: AccessDeniedException: .*kmsd:SetRecoveryRecipient.*\n", "rotate-recovery")
+		n.want(cli.ExitRefused, "", "kmsd: AccessDeniedException: .*\n", "rotate-recovery", "--json")
+		if got := recipient(); got != before {
+			t.Errorf("backups are for %s, want %s", got, before)
+		}
 
-	n.iam("PutUserPolicy", "UserName", "ana", "PolicyName", "rotate", "PolicyDocument",
-		`{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"kmsd:SetRecoveryRecipient","Resource":"*"}}`)
-	got := n.want(cli.ExitOK, printedIdentity, "", "rotate-recovery", "--json")
-	if after := recipient(); after == before || !strings.Contains(got.out, `"`+after+`"`) {
-		t.Errorf("backups are for %s, which was not printed", after)
-	}
+		n.iam("PutUserPolicy", "UserName", "ana", "PolicyName", "rotate", "PolicyDocument",
+			`{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"kmsd:SetRecoveryRecipient","Resource":"*"}}`)
+		n.useKey(id, secret)
+		got := n.want(cli.ExitOK, printedIdentity, "", "rotate-recovery", "--json")
+		if after := recipient(); after == before || !strings.Contains(got.out, `"`+after+`"`) {
+			t.Errorf("backups are for %s, which was not printed", after)
+		}
+	})
 }
 
 // If the change itself fails, the identity has been printed, and the error says whether to keep it.
 func TestRotateRecoveryFailsAfterItPrints(t *testing.T) {
+	t.Parallel()
 	n := newTestNode(t, "")
-	t.Setenv("AWS_ACCESS_KEY_ID", "AKIAAAAAAAAAAAAAAAAA")
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
+	n.useKey("AKIAAAAAAAAAAAAAAAAA", "secret")
 	const lost, invalid = "", "ValidationException"
 	for _, tt := range []struct {
 		probe, change string // the errors with which they are answered

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -36,10 +37,11 @@ func (n *testNode) serve(args ...string) {
 	if testing.Verbose() {
 		log = io.MultiWriter(n.out, n.t.Output())
 	}
+	p := n.process(log, log)
 	code, ended := 0, make(chan struct{})
 	go func() {
 		defer close(ended)
-		code = run(ctx, append([]string{"server", "--config", n.config}, args...), testProcess(log, log))
+		code = run(ctx, append([]string{"server", "--config", n.config}, args...), p)
 	}()
 	n.end = func() int {
 		cancel()
@@ -56,6 +58,9 @@ func (n *testNode) serve(args ...string) {
 		return strings.Contains(string(n.out.bytes()), `msg="node ready"`)
 	})
 	n.api = serverStarted.FindStringSubmatch(string(n.out.bytes()))[1]
+	if n.simulated() {
+		n.env["KMSD_ENDPOINT"], n.env["AWS_CA_BUNDLE"] = "https://"+n.api, n.founded.CAFile
+	}
 }
 
 // https returns a client that trusts the API CA, or another, by the name localhost.
@@ -69,7 +74,8 @@ func (n *testNode) https(caFile string) *http.Client {
 	if !pool.AppendCertsFromPEM(text) {
 		n.t.Fatalf("no certificate in %s", caFile)
 	}
-	tr := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool, ServerName: "localhost"}, DisableKeepAlives: true}
+	tr := n.transport()
+	tr.TLSClientConfig, tr.DisableKeepAlives = &tls.Config{RootCAs: pool, ServerName: "localhost"}, true
 	return &http.Client{Transport: tr}
 }
 
@@ -110,58 +116,51 @@ func (n *testNode) kmsOf(retryer aws.Retryer) *awskms.Client {
 // TestServerServes runs a node twice, and checks that its data survives the restart.
 func TestServerServes(t *testing.T) {
 	t.Parallel()
-	n := newTestNode(t, "")
-	n.init()
-	n.serve()
-	made, err := n.kms().CreateKey(t.Context(), &awskms.CreateKeyInput{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if code := n.end(); code != cli.ExitOK {
-		t.Errorf("the server ended with %d:\n%s", code, n.out.bytes())
-	}
-	n.serve()
-	if _, err := n.kms().DescribeKey(t.Context(), &awskms.DescribeKeyInput{KeyId: made.KeyMetadata.KeyId}); err != nil {
-		t.Error(err)
-	}
-	if _, err := os.Stat(filepath.Join(n.data, "audit")); err != nil {
-		t.Error(err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.init()
+		n.serve()
+		made, err := n.kms().CreateKey(t.Context(), &awskms.CreateKeyInput{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if code := n.end(); code != cli.ExitOK {
+			t.Errorf("the server ended with %d:\n%s", code, n.out.bytes())
+		}
+		n.serve()
+		if _, err := n.kms().DescribeKey(t.Context(), &awskms.DescribeKeyInput{KeyId: made.KeyMetadata.KeyId}); err != nil {
+			t.Error(err)
+		}
+		if _, err := os.Stat(filepath.Join(n.data, "audit")); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // TestServerDrains checks that before the node stops, it reports that it is not ready and continues
 // to serve.
 func TestServerDrains(t *testing.T) {
 	t.Parallel()
-	n := newTestNode(t, "")
-	n.init()
-	client := n.https(n.founded.CAFile)
-	// On a busy machine the drain can end before the call is made. In that case, retry with a
-	// longer one.
-	for drain := 5 * time.Second; ; drain *= 2 {
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.init()
+		client := n.https(n.founded.CAFile)
+		const drain = 5 * time.Second
 		n.serve("--drain", drain.String())
 		n.wantReady(client)
-		calls, ended, begin := n.kms(), make(chan int, 1), time.Now()
+		ended, begin := make(chan int, 1), time.Now()
 		go func() { ended <- n.end() }()
-		drains := false
-		for !drains && time.Since(begin) < drain {
+		until(t, "the node to report that it is shutting down", func() bool {
 			status, body, err := n.readyz(client)
-			drains = err == nil && status == http.StatusServiceUnavailable && strings.Contains(body, "shutting down")
+			return err == nil && status == http.StatusServiceUnavailable && strings.Contains(body, "shutting down")
+		})
+		if _, err := n.kmsOf(aws.NopRetryer{}).CreateKey(t.Context(), &awskms.CreateKeyInput{}); err != nil {
+			t.Errorf("a call while the node drains: %v", err)
 		}
-		ctx, cancel := context.WithDeadline(t.Context(), begin.Add(drain))
-		_, err := calls.CreateKey(ctx, &awskms.CreateKeyInput{})
-		cancel()
-		late := time.Since(begin) >= drain
-		if code := <-ended; code != cli.ExitOK {
-			t.Errorf("the server ended with %d", code)
+		if code := <-ended; code != cli.ExitOK || time.Since(begin) < drain {
+			t.Errorf("the server exited with %d after %v", code, time.Since(begin))
 		}
-		switch {
-		case drains && err == nil:
-			return
-		case !late || drain > waitTimeout:
-			t.Fatalf("a call while the node drains, which it says (%v): %v", drains, err)
-		}
-	}
+	})
 }
 
 // writePair writes a server certificate issued by a new CA, and returns the files of the CA, the
@@ -196,27 +195,34 @@ func writePair(t *testing.T, dir string) (caFile, certFile, keyFile string) {
 // TestServerReloadsItsCertificate replaces the operator's certificate and sends
 // SIGHUP.
 func TestServerReloadsItsCertificate(t *testing.T) {
-	n := newTestNode(t, "")
-	caFile, certFile, keyFile := writePair(t, n.dir)
-	n.init()
-	n.serve("--tls-cert", certFile, "--tls-key", keyFile)
-	n.wantReady(n.https(caFile)) // with the operator's certificate
-	writePair(t, n.dir)          // in place of the first
-	second := n.https(caFile)
-	if err := syscall.Kill(os.Getpid(), syscall.SIGHUP); err != nil {
-		t.Fatal(err)
-	}
-	until(t, "the new certificate", func() bool {
-		res, err := second.Get("https://" + n.api + "/readyz")
-		if err != nil {
-			return false
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		caFile, certFile, keyFile := writePair(t, n.dir)
+		n.init()
+		n.serve("--tls-cert", certFile, "--tls-key", keyFile)
+		n.wantReady(n.https(caFile)) // with the operator's certificate
+		writePair(t, n.dir)          // in place of the first
+		second := n.https(caFile)
+		server := <-n.hangups
+		server <- syscall.SIGHUP
+		sent := time.Now()
+		until(t, "the new certificate", func() bool {
+			res, err := second.Get("https://" + n.api + "/readyz")
+			if err != nil {
+				return false
+			}
+			return res.Body.Close() == nil && res.StatusCode == http.StatusOK
+		})
+		if delay := time.Since(sent); delay > 100*time.Millisecond {
+			t.Errorf("the certificate was reloaded after %v of virtual time, so not because of the signal", delay)
 		}
-		return res.Body.Close() == nil && res.StatusCode == http.StatusOK
 	})
 }
 
 // TestServerTellsItsSupervisor listens for notifications as a service manager does (sd_notify(3)).
 func TestServerTellsItsSupervisor(t *testing.T) {
+	t.Parallel()
 	n := newTestNode(t, "")
 	n.init()
 	path := filepath.Join(n.dir, "notify")
@@ -225,7 +231,7 @@ func TestServerTellsItsSupervisor(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	t.Setenv("NOTIFY_SOCKET", path)
+	n.env["NOTIFY_SOCKET"] = path
 	// The shutdown may take the configured drain time of 100 ms plus 30 seconds.
 	const stopping = "STOPPING=1\nEXTEND_TIMEOUT_USEC=30100000"
 	n.serve()

@@ -1,9 +1,12 @@
 package main
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -16,6 +19,7 @@ import (
 
 // TestSettingsDocument compares docs/reference/configuration.md with the settings.
 func TestSettingsDocument(t *testing.T) {
+	t.Parallel()
 	var b strings.Builder
 	for _, s := range config.Settings() {
 		b.WriteString("### `" + s.Key + "`\n\n`--" + s.Flag + "`, `" + s.Env + "`")
@@ -24,21 +28,7 @@ func TestSettingsDocument(t *testing.T) {
 		}
 		b.WriteString(".\n\n" + s.Tag.Get("help") + "\n\n")
 	}
-	wantGenerated(t, manual.Configuration, "the settings", b.String())
-}
-
-// A result is the outcome of one run of the program.
-type result struct {
-	code     int
-	out, err string
-}
-
-// runCLI runs the program in this process.
-func runCLI(t *testing.T, args ...string) result {
-	t.Helper()
-	var out, err lockedBuffer
-	code := run(t.Context(), args, testProcess(&out, &err))
-	return result{code, string(out.bytes()), string(err.bytes())}
+	wantSection(t, manual.Configuration, "the settings", b.String())
 }
 
 // writeFile writes a file of the test and returns its path.
@@ -54,9 +44,14 @@ func writeFile(t *testing.T, text string) string {
 // effectiveConfig returns the lines of "config check".
 func effectiveConfig(t *testing.T, args ...string) string {
 	t.Helper()
-	got := runCLI(t, append([]string{"config", "check"}, args...)...)
+	return newMachine(t).effectiveConfig(args...)
+}
+
+func (m *machine) effectiveConfig(args ...string) string {
+	m.t.Helper()
+	got := m.run(append([]string{"config", "check"}, args...)...)
 	if got.code != cli.ExitOK || got.err != "" {
-		t.Fatalf("config check %q: %+v", args, got)
+		m.t.Errorf("config check %q: %+v", args, got)
 	}
 	return got.out
 }
@@ -82,6 +77,7 @@ api:
   connections: 0
   memory: 0
   address-share: 50
+  fast-path: true
 tls:
   cert: ""
   key: ""
@@ -131,6 +127,7 @@ drain: 5s
 `
 
 func TestConfigCheckPrintsWhatIsInEffect(t *testing.T) {
+	t.Parallel()
 	file := writeFile(t, base)
 	if diff := cmp.Diff(wantBase, effectiveConfig(t, "--config", file)); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
@@ -142,7 +139,7 @@ func TestConfigCheckPrintsWhatIsInEffect(t *testing.T) {
 	got := effectiveConfig(t, "--json", "--config", file)
 	const want = `{"data": "/nonexistent/kmsd", "name": "", "seal": "file:/nonexistent.key", "seal-spare": "", "seal-on-same-disk": true, ` +
 		`"cluster": {"listen": "192.0.2.1:9500", "advertise": "192.0.2.1:9500", "peers": []}, ` +
-		`"api": {"listen": [":9400"], "advertise": "192.0.2.1:9400", "name": [], "proxy-protocol": [], "connections": 0, "memory": 0, "address-share": 50}, ` +
+		`"api": {"listen": [":9400"], "advertise": "192.0.2.1:9400", "name": [], "proxy-protocol": [], "connections": 0, "memory": 0, "address-share": 50, "fast-path": true}, ` +
 		`"tls": {"cert": "", "key": ""}, "xks": {"listen": "", "cert": "", "key": "", "client-roots": "", "client-name": []}, "metrics": {"listen": "127.0.0.1:9600"}, ` +
 		`"audit": {"dir": "/nonexistent/kmsd/audit", "durability": "second", "keep": [], "syslog": "", "syslog-roots": "", "syslog-cert": "", "syslog-key": "", ` +
 		`"bucket": "", "digest-key": "", "stdout": false, "await": [], "await-limit": "2s", "unsent": "skip"}, "usage": {"prices": []}, "traces": {"endpoint": ""}, "backup": {"dir": "", "every": "24h0m0s", "keep": "720h0m0s", "within": "5m0s"}, "log": {"level": "info", "format": "text"}, "attestation": {"roots": ""}, "oidc": {"networks": [], "keys": [], "proxy": ""}, "hsm": {"clusters": ""}, "drain": "5s"}` + "\n"
@@ -153,39 +150,39 @@ func TestConfigCheckPrintsWhatIsInEffect(t *testing.T) {
 
 // TestPrecedence sets one setting in every combination of flag, environment variable and file.
 func TestPrecedence(t *testing.T) {
+	t.Parallel()
 	for bits := range 8 {
 		args, want := []string{}, "drain: 5s\n"
 		text := base
 		if bits&1 != 0 {
 			text, want = text+"drain: 1s\n", "drain: 1s\n"
 		}
-		file := writeFile(t, text)
-		t.Setenv("KMSD_CONFIG", file)
+		m := newMachine(t)
+		m.env["KMSD_CONFIG"] = writeFile(t, text)
 		if bits&2 != 0 {
-			t.Setenv("KMSD_DRAIN", "2s")
+			m.env["KMSD_DRAIN"] = "2s"
 			want = "drain: 2s\n"
 		}
 		if bits&4 != 0 {
 			args, want = append(args, "--drain", "3s"), "drain: 3s\n"
 		}
-		if got := effectiveConfig(t, args...); !strings.HasSuffix(got, want) {
+		if got := m.effectiveConfig(args...); !strings.HasSuffix(got, want) {
 			t.Errorf("file %t, environment %t, flag %t: got %q, want %q", bits&1 != 0, bits&2 != 0, bits&4 != 0, got, want)
-		}
-		if err := os.Unsetenv("KMSD_DRAIN"); err != nil {
-			t.Fatal(err)
 		}
 	}
 }
 
 // TestEverySettingIsInAllThreePlaces sets each setting individually, by each of its names.
 func TestEverySettingIsInAllThreePlaces(t *testing.T) {
+	t.Parallel()
 	caFile, certFile, keyFile := writePair(t, t.TempDir())
 	syslog := serveSyslog(t, certFile, keyFile, func(string) {})
-	serveStore(t)
+	storeEnv := serveStore(t)
 	other := map[string]string{
 		"data": "/nonexistent/other", "name": "other", "seal": "file:/other.key", "seal-spare": "credential:kmsd-seal", "seal-on-same-disk": "true",
 		"cluster.listen": "192.0.2.2:1", "cluster.advertise": "other:2", "cluster.peers": "other:6", "api.listen": "192.0.2.2:3", "api.advertise": "other:4",
-		"api.name": "other.example", "api.proxy-protocol": "192.0.2.0/24", "api.connections": "123", "api.memory": "456", "api.address-share": "78", "tls.cert": certFile, "tls.key": keyFile,
+		"api.name": "other.example", "api.proxy-protocol": "192.0.2.0/24", "api.connections": "123", "api.memory": "456", "api.address-share": "78",
+		"api.fast-path": "false", "tls.cert": certFile, "tls.key": keyFile,
 		"xks.listen": "192.0.2.2:6", "xks.cert": certFile, "xks.key": keyFile, "xks.client-roots": caFile, "xks.client-name": "cks.kms.eu-west-1.amazonaws.com",
 		"metrics.listen": "192.0.2.2:5", "audit.dir": "/nonexistent/audit", "audit.durability": "sync", "audit.keep": "400d",
 		"audit.syslog": syslog, "audit.syslog-roots": caFile, "audit.syslog-cert": certFile, "audit.syslog-key": keyFile, "audit.bucket": "s3://" + store.Name + "/trail",
@@ -197,47 +194,45 @@ func TestEverySettingIsInAllThreePlaces(t *testing.T) {
 		"oidc.networks": "10.0.0.0/8", "oidc.proxy": "http://proxy.example:3128",
 		"oidc.keys": "https://kubernetes.default.svc=" + writeFile(t, `{"keys":[{"kty":"OKP","crv":"Ed25519","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}]}`), // RFC 8037, appendix A.2
 	}
+	companions := map[string][]string{ // the flags without which a setting is invalid
+		"tls.cert":           {"--tls-key", keyFile},
+		"tls.key":            {"--tls-cert", certFile},
+		"xks.cert":           {"--xks-listen=:443", "--xks-key", keyFile},
+		"xks.key":            {"--xks-listen=:443", "--xks-cert", certFile},
+		"xks.client-roots":   {"--xks-listen=:443", "--xks-client-name=a"},
+		"xks.client-name":    {"--xks-listen=:443", "--xks-client-roots", caFile},
+		"audit.syslog":       {"--audit-syslog-roots", caFile},
+		"audit.syslog-roots": {"--audit-syslog", syslog},
+		"audit.syslog-cert":  {"--audit-syslog", syslog, "--audit-syslog-roots", caFile, "--audit-syslog-key", keyFile},
+		"audit.syslog-key":   {"--audit-syslog", syslog, "--audit-syslog-roots", caFile, "--audit-syslog-cert", certFile},
+		"audit.await":        {"--audit-stdout"},
+	}
+	// The check of a syslog server waits for four seconds, so all checks run at once.
+	var checks sync.WaitGroup
 	for _, s := range config.Settings() {
-		value := other[s.Key]
-		if value == "" {
-			t.Errorf("the test knows no value for %s", s.Key)
-			continue
-		}
-		t.Run(s.Key, func(t *testing.T) {
-			args := []string{"--config", writeFile(t, base)}
-			switch s.Key { // the two belong together
-			case "tls.cert":
-				args = append(args, "--tls-key", keyFile)
-			case "tls.key":
-				args = append(args, "--tls-cert", certFile)
-			case "xks.cert":
-				args = append(args, "--xks-listen=:443", "--xks-key", keyFile)
-			case "xks.key":
-				args = append(args, "--xks-listen=:443", "--xks-cert", certFile)
-			case "xks.client-roots":
-				args = append(args, "--xks-listen=:443", "--xks-client-name=a")
-			case "xks.client-name":
-				args = append(args, "--xks-listen=:443", "--xks-client-roots", caFile)
-			case "audit.syslog":
-				args = append(args, "--audit-syslog-roots", caFile)
-			case "audit.syslog-roots":
-				args = append(args, "--audit-syslog", syslog)
-			case "audit.syslog-cert":
-				args = append(args, "--audit-syslog", syslog, "--audit-syslog-roots", caFile, "--audit-syslog-key", keyFile)
-			case "audit.syslog-key":
-				args = append(args, "--audit-syslog", syslog, "--audit-syslog-roots", caFile, "--audit-syslog-cert", certFile)
-			case "audit.await":
-				args = append(args, "--audit-stdout")
-			}
-			asFlag := effectiveConfig(t, append(args, "--"+s.Flag+"="+value)...)
-			if !strings.Contains(asFlag, value) {
-				t.Errorf("the flag has no effect:\n%s", asFlag)
-			}
-			t.Setenv(s.Env, value)
-			if got := effectiveConfig(t, args...); got != asFlag {
-				t.Errorf("%s has another effect than the flag:\n%s", s.Env, cmp.Diff(asFlag, got))
-			}
-		})
+		args := append([]string{"--config", writeFile(t, base)}, companions[s.Key]...)
+		checks.Go(func() { wantFlagAndVariable(t, s, other[s.Key], storeEnv, args) })
+	}
+	checks.Wait()
+}
+
+// wantFlagAndVariable checks that a setting's flag has an effect, and that its variable has the same.
+func wantFlagAndVariable(t *testing.T, s config.Setting, value string, env map[string]string, args []string) {
+	if value == "" {
+		t.Errorf("the test has no value for %s", s.Key)
+		return
+	}
+	withFlag, withVariable := newMachine(t), newMachine(t)
+	withFlag.env, withVariable.env = env, maps.Clone(env)
+	withVariable.env[s.Env] = value
+	asVariable := make(chan string, 1)
+	go func() { asVariable <- withVariable.effectiveConfig(args...) }()
+	asFlag := withFlag.effectiveConfig(append(slices.Clone(args), "--"+s.Flag+"="+value)...)
+	if !strings.Contains(asFlag, value) {
+		t.Errorf("--%s has no effect:\n%s", s.Flag, asFlag)
+	}
+	if diff := cmp.Diff(asFlag, <-asVariable); diff != "" {
+		t.Errorf("%s has another effect than the flag:\n%s", s.Env, diff)
 	}
 }
 
@@ -406,11 +401,13 @@ func TestValidate(t *testing.T) {
 // TestDevIgnoresTheServersSettings checks that none of the server's environment variables affects
 // "kmsd dev".
 func TestDevIgnoresTheServersSettings(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
 	for _, s := range config.Settings() {
-		t.Setenv(s.Env, "nonsense")
+		m.env[s.Env] = "nonsense"
 	}
-	t.Setenv("KMSD_CONFIG", "/nonexistent")
-	got := runCLI(t, "dev", "--nodes", "2")
+	m.env["KMSD_CONFIG"] = "/nonexistent"
+	got := m.run("dev", "--nodes", "2")
 	if got.code != cli.ExitUsage || !strings.Contains(got.err, "--nodes must be 1, 3 or 5") {
 		t.Errorf("got %+v", got)
 	}

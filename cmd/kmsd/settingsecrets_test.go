@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"errors"
-	"io"
 	"log/slog"
 	"reflect"
 	"strings"
@@ -35,7 +34,7 @@ func TestConfigCheckHidesThePasswordOfTheProxy(t *testing.T) {
 func TestNoSettingEchoesCredentials(t *testing.T) {
 	t.Parallel()
 	const value = "https://ann:planted/planted@127.0.0.1:1"
-	parsed, err := newParser(io.Discard, io.Discard).Parse([]string{"config", "check", "--config", writeFile(t, base)})
+	parsed, err := parse(t, "config", "check", "--config", writeFile(t, base))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +49,7 @@ func TestNoSettingEchoesCredentials(t *testing.T) {
 			continue
 		}
 		var out bytes.Buffer
-		std := cli.NewStreams(cli.Process{Stdout: &out, Stderr: &out})
+		std := cli.NewStreams(newMachine(t).process(&out, &out))
 		err := command.Validate()
 		if err == nil {
 			err = command.Run(t.Context(), std)

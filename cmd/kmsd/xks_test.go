@@ -19,6 +19,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -26,7 +27,6 @@ import (
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/test/testport"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -86,18 +86,8 @@ type externalStore struct {
 
 const causedBy = `"requestMetadata":{"awsPrincipalArn":"arn:aws:iam::123456789012:user/Alice","kmsKeyArn":"arn:aws:kms:eu-test-1:123456789012:key/a","kmsOperation":"Encrypt","kmsRequestId":"1"}`
 
-// ask repeats askOnce until the node responds within its 200 ms limit.
+// ask signs and sends a request, and returns the response's status and fields.
 func (e *externalStore) ask(path, more string) (status int, body map[string]string) {
-	e.t.Helper()
-	until(e.t, "an answer in time", func() bool {
-		status, body = e.askOnce(path, more)
-		return status != http.StatusServiceUnavailable
-	})
-	return status, body
-}
-
-// askOnce signs and sends a request, and returns the response's status and fields.
-func (e *externalStore) askOnce(path, more string) (status int, body map[string]string) {
 	e.t.Helper()
 	text := "{" + causedBy + more + "}"
 	r, err := http.NewRequestWithContext(e.t.Context(), http.MethodPost, "https://"+e.addr+e.URIPathPrefix+"/kms/xks/v1"+path, strings.NewReader(text))
@@ -129,58 +119,62 @@ func (e *externalStore) askOnce(path, more string) (status int, body map[string]
 
 // TestExternalKeyStore has AWS KMS use a key of a node over mutual TLS, until the key is disabled.
 func TestExternalKeyStore(t *testing.T) {
-	addr, clients := testport.Addr(t), newClientAuthority(t)
-	caFile, certFile, keyFile := writePair(t, t.TempDir())
-	n := newTestNode(t, "xks: {listen: '"+addr+"', cert: "+certFile+", key: "+keyFile+", client-roots: "+clients.file+", client-name: cks.kms.eu-test-1.amazonaws.com}\n")
-	n.init()
-	n.serve()
-	n.asRoot()
-	made, err := n.kms().CreateKey(t.Context(), &awskms.CreateKeyInput{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	connect := func(certificates ...tls.Certificate) *http.Client {
-		client := n.https(caFile)
-		client.Transport.(*http.Transport).TLSClientConfig.Certificates = certificates
-		return client
-	}
-	store := &externalStore{t: t, addr: addr, http: connect(clients.named("cks.kms.eu-test-1.amazonaws.com")), KeyStoreCredential: n.newKeyStore("xks", "create", "archive", "--key", *made.KeyMetadata.Arn)}
-	for name, client := range map[string]*http.Client{"no certificate": connect(), "another name": connect(clients.named("cks.kms.eu-test-2.amazonaws.com")), "another authority": connect(newClientAuthority(t).named("cks.kms.eu-test-1.amazonaws.com"))} {
-		if res, err := client.Get("https://" + addr + "/readyz"); err == nil {
-			res.Body.Close()
-			t.Errorf("%s: the node answers %s", name, res.Status)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := newSimulatedMachine(t)
+		addr, clients := m.freeAddr(), newClientAuthority(t)
+		caFile, certFile, keyFile := writePair(t, t.TempDir())
+		n := m.newNode("xks: {listen: '" + addr + "', cert: " + certFile + ", key: " + keyFile + ", client-roots: " + clients.file + ", client-name: cks.kms.eu-test-1.amazonaws.com}\n")
+		n.init()
+		n.serve()
+		n.asRoot()
+		made, err := n.kms().CreateKey(t.Context(), &awskms.CreateKeyInput{})
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
+		connect := func(certificates ...tls.Certificate) *http.Client {
+			client := n.https(caFile)
+			client.Transport.(*http.Transport).TLSClientConfig.Certificates = certificates
+			return client
+		}
+		store := &externalStore{t: t, addr: addr, http: connect(clients.named("cks.kms.eu-test-1.amazonaws.com")), KeyStoreCredential: n.newKeyStore("xks", "create", "archive", "--key", *made.KeyMetadata.Arn)}
+		for name, client := range map[string]*http.Client{"no certificate": connect(), "another name": connect(clients.named("cks.kms.eu-test-2.amazonaws.com")), "another authority": connect(newClientAuthority(t).named("cks.kms.eu-test-1.amazonaws.com"))} {
+			if res, err := client.Get("https://" + addr + "/readyz"); err == nil {
+				res.Body.Close()
+				t.Errorf("%s: the node answers %s", name, res.Status)
+			}
+		}
 
-	if status, _ := store.ask("/health", ""); status != http.StatusOK {
-		t.Errorf("health: got %d", status)
-	}
-	key := "/keys/" + *made.KeyMetadata.KeyId
-	status, parts := store.ask(key+"/encrypt", `,"plaintext":"SGVsbG8gV29ybGQh","encryptionAlgorithm":"AES_GCM"`)
-	if status != http.StatusOK {
-		t.Fatalf("encrypt: got %d %v", status, parts)
-	}
-	text, err := json.Marshal(parts)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ciphertext := "," + string(bytes.Trim(text, "{}")) + `,"encryptionAlgorithm":"AES_GCM"`
-	if status, got := store.ask(key+"/decrypt", ciphertext); status != http.StatusOK || got["plaintext"] != "SGVsbG8gV29ybGQh" {
-		t.Errorf("decrypt: got %d %v", status, got)
-	}
-	if _, err := n.kms().DisableKey(t.Context(), &awskms.DisableKeyInput{KeyId: made.KeyMetadata.KeyId}); err != nil {
-		t.Fatal(err)
-	}
-	if status, got := store.ask(key+"/decrypt", ciphertext); status != http.StatusBadRequest || got["errorName"] != "InvalidStateException" {
-		t.Errorf("decrypt with a disabled key: got %d %v", status, got)
-	}
-	n.rotateStore(store)
+		if status, _ := store.ask("/health", ""); status != http.StatusOK {
+			t.Errorf("health: got %d", status)
+		}
+		key := "/keys/" + *made.KeyMetadata.KeyId
+		status, parts := store.ask(key+"/encrypt", `,"plaintext":"SGVsbG8gV29ybGQh","encryptionAlgorithm":"AES_GCM"`)
+		if status != http.StatusOK {
+			t.Fatalf("encrypt: got %d %v", status, parts)
+		}
+		text, err := json.Marshal(parts)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ciphertext := "," + string(bytes.Trim(text, "{}")) + `,"encryptionAlgorithm":"AES_GCM"`
+		if status, got := store.ask(key+"/decrypt", ciphertext); status != http.StatusOK || got["plaintext"] != "SGVsbG8gV29ybGQh" {
+			t.Errorf("decrypt: got %d %v", status, got)
+		}
+		if _, err := n.kms().DisableKey(t.Context(), &awskms.DisableKeyInput{KeyId: made.KeyMetadata.KeyId}); err != nil {
+			t.Fatal(err)
+		}
+		if status, got := store.ask(key+"/decrypt", ciphertext); status != http.StatusBadRequest || got["errorName"] != "InvalidStateException" {
+			t.Errorf("decrypt with a disabled key: got %d %v", status, got)
+		}
+		n.rotateStore(store)
+	})
 }
 
 // newKeyStore runs a command that prints a credential.
 func (n *testNode) newKeyStore(args ...string) (out admin.KeyStoreCredential) {
 	n.t.Helper()
-	got := runCLI(n.t, append(args, "--json", "--config", n.config, "--data", n.data)...)
+	got := n.run(append(args, "--json", "--config", n.config, "--data", n.data)...)
 	if got.code != cli.ExitOK {
 		n.t.Fatalf("%q: %+v", args, got)
 	}
@@ -195,7 +189,7 @@ func (n *testNode) rotateStore(store *externalStore) {
 	n.t.Helper()
 	run := func(want string, args ...string) {
 		n.t.Helper()
-		if got := runCLI(n.t, append(append([]string{"xks"}, args...), "--config", n.config, "--data", n.data)...); got.code != cli.ExitOK || !strings.Contains(got.out, want) {
+		if got := n.run(append(append([]string{"xks"}, args...), "--config", n.config, "--data", n.data)...); got.code != cli.ExitOK || !strings.Contains(got.out, want) {
 			n.t.Errorf("%q: %+v, want %s", args, got, want)
 		}
 	}

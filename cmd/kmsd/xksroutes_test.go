@@ -17,6 +17,7 @@ import (
 // TestCustomKeyStore sets a route as an operator does, and uses it with the AWS SDK. The node has
 // its real 250 ms timeout, so calls that reach the proxy are retried until they succeed.
 func TestCustomKeyStore(t *testing.T) {
+	t.Parallel()
 	n, route := newTestNode(t, ""), testkit.StartProxy(t).Route()
 	n.init()
 	n.serve()

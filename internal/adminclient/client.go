@@ -62,6 +62,8 @@ type Config struct {
 	Region string
 	// TLS holds the CAs to trust for HTTPS endpoints. The default is the system's CAs.
 	TLS *tls.Config
+	// Dial connects to the socket or the endpoint. The default is the operating system's network.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// Timeout bounds one call. Default 70 s.
 	Timeout time.Duration
 	// UserAgent is shown in audit records. Default "kmsd".
@@ -88,13 +90,12 @@ func New(cfg Config) (*Client, error) {
 	}
 	c := &Client{cfg: cfg, base: url.URL{Scheme: "http", Host: socketHost}, signer: v4.NewSigner()}
 	c.cfg.fillDefaults()
-	dialer := &net.Dialer{Timeout: dialTimeout}
 	// Each call uses a new connection. On a reused one, net/http could retry a call whose outcome
 	// is unknown.
-	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: cfg.TLS, TLSHandshakeTimeout: dialTimeout, DialContext: dialer.DialContext}
+	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: cfg.TLS, TLSHandshakeTimeout: dialTimeout, DialContext: c.dial}
 	if cfg.Socket != "" {
 		transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return dialer.DialContext(ctx, "unix", cfg.Socket)
+			return c.dial(ctx, "unix", cfg.Socket)
 		}
 	} else {
 		if err := c.setEndpoint(cfg.Endpoint); err != nil {
@@ -109,7 +110,17 @@ func New(cfg Config) (*Client, error) {
 	return c, nil
 }
 
+// dial connects with dialTimeout.
+func (c *Client) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	return c.cfg.Dial(ctx, network, address)
+}
+
 func (c *Config) fillDefaults() {
+	if c.Dial == nil {
+		c.Dial = new(net.Dialer).DialContext
+	}
 	if c.Region == "" {
 		c.Region = defaultRegion
 	}

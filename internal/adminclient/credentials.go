@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials/processcreds"
 	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
@@ -14,9 +15,9 @@ import (
 // FindCredentials looks for credentials where AWS's tools do: in environment variables, and in the
 // AWS_PROFILE profile of ~/.aws/config and ~/.aws/credentials. It never queries an instance or
 // container metadata service. If it finds none, it returns ErrNoCredentials wrapped with the places
-// that it searched.
-func FindCredentials(ctx context.Context) (*Credentials, error) {
-	settings, err := config.LoadDefaultConfig(ctx, config.WithEC2IMDSClientEnableState(imds.ClientDisabled), config.WithDefaultRegion(defaultRegion))
+// that it searched. load is config.LoadDefaultConfig or a substitute.
+func FindCredentials(ctx context.Context, load func(context.Context, ...func(*config.LoadOptions) error) (aws.Config, error)) (*Credentials, error) {
+	settings, err := load(ctx, config.WithEC2IMDSClientEnableState(imds.ClientDisabled), config.WithDefaultRegion(defaultRegion))
 	if err != nil {
 		return nil, fmt.Errorf("looking for credentials: %w", err)
 	}

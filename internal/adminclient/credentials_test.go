@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/aws/aws-sdk-go-v2/config"
+
 	"github.com/kmsd/kmsd/internal/adminclient"
 )
 
@@ -47,23 +49,23 @@ func TestFindCredentials(t *testing.T) {
 		"program": {AccessKeyID: "AKIAPROGRAM", SecretAccessKey: "four"},
 	} {
 		t.Setenv("AWS_PROFILE", profile)
-		if got, err := adminclient.FindCredentials(t.Context()); err != nil || *got != want {
+		if got, err := adminclient.FindCredentials(t.Context(), config.LoadDefaultConfig); err != nil || *got != want {
 			t.Errorf("%s: got %+v, %v", profile, got, err)
 		}
 	}
 	for _, profile := range []string{"", "empty", "machine", "behind"} {
 		t.Setenv("AWS_PROFILE", profile)
-		_, err := adminclient.FindCredentials(t.Context())
+		_, err := adminclient.FindCredentials(t.Context(), config.LoadDefaultConfig)
 		if !errors.Is(err, adminclient.ErrNoCredentials) || !strings.Contains(err.Error(), settings) || !strings.Contains(err.Error(), secrets) {
 			t.Errorf("%q: got %v, want where was looked", profile, err)
 		}
 	}
 	t.Setenv("AWS_PROFILE", "broken")
-	if _, err := adminclient.FindCredentials(t.Context()); err == nil || !strings.Contains(err.Error(), "credential_process") || strings.Contains(err.Error(), "hunter2") {
+	if _, err := adminclient.FindCredentials(t.Context(), config.LoadDefaultConfig); err == nil || !strings.Contains(err.Error(), "credential_process") || strings.Contains(err.Error(), "hunter2") {
 		t.Errorf("got %v", err)
 	}
 	t.Setenv("AWS_PROFILE", "absent")
-	if _, err := adminclient.FindCredentials(t.Context()); err == nil || !strings.Contains(err.Error(), "absent") {
+	if _, err := adminclient.FindCredentials(t.Context(), config.LoadDefaultConfig); err == nil || !strings.Contains(err.Error(), "absent") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -56,6 +56,11 @@ func ParseName(text string) (key, profile string, err error) {
 // Open returns the seal of a KMS key, named as for ParseName. It loads the AWS configuration and
 // sends no request.
 func Open(ctx context.Context, name string) (*seal.Remote, error) {
+	return OpenWith(ctx, name, config.LoadDefaultConfig)
+}
+
+// OpenWith is like Open, but calls load in place of config.LoadDefaultConfig.
+func OpenWith(ctx context.Context, name string, load func(context.Context, ...func(*config.LoadOptions) error) (aws.Config, error)) (*seal.Remote, error) {
 	key, profile, err := ParseName(name)
 	if err != nil {
 		return nil, err
@@ -67,7 +72,7 @@ func Open(ctx context.Context, name string) (*seal.Remote, error) {
 	if name, err := arn.Parse(key); err == nil {
 		options = append(options, config.WithRegion(name.Region))
 	}
-	settings, err := config.LoadDefaultConfig(ctx, options...)
+	settings, err := load(ctx, options...)
 	if err != nil {
 		return nil, fmt.Errorf("loading the AWS configuration: %w", err)
 	}

@@ -91,6 +91,11 @@ func (c *Audit) NewSyslog(name string, now func() time.Time) *delivery.Syslog {
 	})
 }
 
+// OpenBucket opens the store that audit.bucket names, without contacting it.
+func (c *Audit) OpenBucket(ctx context.Context) (*awss3.Store, error) {
+	return awss3.OpenWith(ctx, c.Bucket, c.env.orProcess().LoadAWSConfig)
+}
+
 // Check tests whether the targets would accept records.
 func (c *Audit) Check(ctx context.Context) error {
 	if c.Syslog != "" {
@@ -101,7 +106,7 @@ func (c *Audit) Check(ctx context.Context) error {
 	if c.Bucket == "" {
 		return nil
 	}
-	s, err := awss3.Open(ctx, c.Bucket)
+	s, err := c.OpenBucket(ctx)
 	if err == nil {
 		err = s.CheckPut(ctx)
 	}

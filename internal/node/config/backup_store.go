@@ -38,8 +38,12 @@ func (c *Backup) Store(ctx context.Context) (BackupStore, error) {
 	if !c.remote() {
 		return backupDir(c.Dir), nil
 	}
-	s, err := awss3.Open(ctx, c.Dir)
+	s, err := c.openBucket(ctx)
 	return bucket{s}, err
+}
+
+func (c *Backup) openBucket(ctx context.Context) (*awss3.Store, error) {
+	return awss3.OpenWith(ctx, c.Dir, c.env.orProcess().LoadAWSConfig)
 }
 
 // remote reports whether backups go to a service instead of into a directory.
@@ -53,7 +57,7 @@ func (c *Backup) Check(ctx context.Context) error {
 	if !c.remote() {
 		return backupDir(c.Dir).check(ctx)
 	}
-	s, err := awss3.Open(ctx, c.Dir)
+	s, err := c.openBucket(ctx)
 	if err != nil {
 		return err
 	}

@@ -44,6 +44,8 @@ type Config struct {
 	HSM         HSM         `embed:"" prefix:"hsm-" envprefix:"KMSD_HSM_"`
 
 	Drain time.Duration `env:"KMSD_DRAIN" default:"5s" help:"How long /readyz fails before a node that is stopping or leaving the cluster stops accepting requests. Set it longer than the load balancer's health checks take to mark the node unhealthy. At most 5m."`
+
+	env *Environment // see SetEnvironment
 }
 
 // Cluster configures the port for traffic between members.
@@ -92,6 +94,8 @@ type Audit struct {
 	Await       []string      `env:"AWAIT" placeholder:"TARGET" help:"Audit targets that must receive a record before the response is sent: syslog, stdout or both. Default: none; only this node's audit log is required."`
 	AwaitLimit  time.Duration `env:"AWAIT_LIMIT" default:"2s" help:"Timeout for the targets in --audit-await. After a target times out, responses do not wait for it until it has caught up. At most 10s."`
 	Unsent      string        `env:"UNSENT" default:"skip" enum:"skip,refuse" help:"What to do when audit targets do not accept records. With skip, calls are still served, and unsent records are deleted if they exceed audit.keep and the volume has less than 10% free disk space. With refuse, calls are rejected while a target in audit.await is behind, and unsent records are never deleted."`
+
+	env *Environment // see Config.SetEnvironment
 }
 
 // Usage configures kmsd usage.
@@ -110,6 +114,8 @@ type Backup struct {
 	Every  time.Duration `env:"EVERY" default:"24h" help:"Interval between regular automatic backups, measured from the newest one in backup.dir. At least 1m."`
 	Keep   time.Duration `env:"KEEP" default:"720h" help:"Retention period of automatic backups. The cluster's newest backup is always kept."`
 	Within time.Duration `env:"WITHIN" default:"5m" help:"Maximum time until new keys and key material are in an automatic backup. The leader makes an extra backup for them, which replaces the previous extra one, and kmsd status warns if it is late. At least 1m."`
+
+	env *Environment // see Config.SetEnvironment
 }
 
 // Log configures the process log on standard error.

@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"os"
 	"slices"
 
 	"github.com/kmsd/kmsd/cluster"
@@ -54,7 +53,7 @@ func (s *Seal) whyNotChecked(spare bool) string {
 	switch {
 	case s.Interactive():
 		return "it would wait for input"
-	case s.Kind == SealCredential && os.Getenv(credentialsDir) == "":
+	case s.Kind == SealCredential && s.env.orProcess().Getenv(credentialsDir) == "":
 		return "systemd provides its credential only to the service"
 	case s.Kind == SealFile && spare && !isRegularFile(s.value): // a spare key file is normally kept offline
 		return "its key file is missing"

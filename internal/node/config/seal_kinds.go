@@ -37,6 +37,7 @@ type Seal struct {
 	flag        string // "--seal"
 	Kind, value string
 	data        string // the node's data directory; empty for the target of a seal change
+	env         *Environment
 }
 
 // parseSeal parses a seal setting. The text after an unknown kind may be a secret, so errors never
@@ -118,9 +119,10 @@ func (s *Seal) onDataDisk(data string) (bool, error) {
 
 // Open opens the seal without contacting any service. If create is set, it creates a missing key file.
 func (s *Seal) Open(ctx context.Context, create bool) (seal.Sealer, error) {
+	env := s.env.orProcess()
 	switch s.Kind {
 	case SealAWSKMS:
-		return awskms.Open(ctx, s.value)
+		return awskms.OpenWith(ctx, s.value, env.LoadAWSConfig)
 	case SealPKCS11:
 		program, err := moduleProgram()
 		if err != nil {
@@ -134,10 +136,11 @@ func (s *Seal) Open(ctx context.Context, create bool) (seal.Sealer, error) {
 		if err != nil {
 			return nil, err
 		}
-		cfg.Create, cfg.Ask = create, AskShare
+		cfg.Create = create
+		cfg.Ask = func(ctx context.Context, why string) (string, error) { return AskShare(ctx, env.Stdin, why) }
 		return shamir.New(cfg)
 	case SealCredential:
-		dir := os.Getenv(credentialsDir)
+		dir := env.Getenv(credentialsDir)
 		if dir == "" {
 			return nil, s.error("systemd passed no credentials to this process: $%s is not set. The unit needs LoadCredentialEncrypted=%s:FILE; run other commands through systemd-run with the same property", credentialsDir, s.value)
 		}

@@ -4,12 +4,11 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/crypto/seal/shamir"
@@ -61,10 +60,10 @@ func (list Seals) DescribeShares(shares []string, node string) string {
 	return b.String()
 }
 
-// AskShare reads a share from the terminal without echo, or else from standard input.
-func AskShare(ctx context.Context, why string) (string, error) {
-	r := &secretReader{what: "share", question: why + "\nShare: ", extract: shareIn, echo: make(chan func(), 1)}
-	if _, err := unix.IoctlGetTermios(int(os.Stdin.Fd()), getTermios); err == nil {
+// AskShare reads a share from stdin, without echo if it is a terminal.
+func AskShare(ctx context.Context, stdin io.Reader, why string) (string, error) {
+	r := &secretReader{stdin: stdin, what: "share", question: why + "\nShare: ", extract: shareIn, echo: make(chan func(), 1)}
+	if f, ok := stdin.(*os.File); ok && IsTerminal(f) {
 		r.path = "/dev/tty" // unlike the terminal's own device, this can be opened by other users
 	}
 	text, err := r.wait(ctx)

@@ -24,7 +24,7 @@ func (c *Config) Seals() (Seals, error) {
 	if err != nil {
 		return nil, err
 	}
-	first.data = c.Data
+	first.data, first.env = c.Data, c.env
 	if c.SealSpare == "" {
 		return Seals{first}, nil
 	}
@@ -32,7 +32,7 @@ func (c *Config) Seals() (Seals, error) {
 	if err != nil {
 		return nil, err
 	}
-	spare.data = c.Data
+	spare.data, spare.env = c.Data, c.env
 	return Seals{first, spare}, nil
 }
 
@@ -192,7 +192,7 @@ func CheckEmptyDir(dir string) error {
 }
 
 // ParseSeals parses the new seals that kmsd seal change names.
-func ParseSeals(names []string) (Seals, error) {
+func (c *Config) ParseSeals(names []string) (Seals, error) {
 	if len(names) > 2 {
 		return nil, errors.New("--to: a node can have at most two seals")
 	}
@@ -202,6 +202,7 @@ func ParseSeals(names []string) (Seals, error) {
 		if err != nil {
 			return nil, err
 		}
+		s.env = c.env
 		out = append(out, s)
 	}
 	return out, nil
@@ -209,7 +210,7 @@ func ParseSeals(names []string) (Seals, error) {
 
 // NewSeals opens the new seals for a running node, and creates missing key files.
 func (c *Config) NewSeals(ctx context.Context, names []string) (seal.Sealer, error) {
-	seals, err := ParseSeals(names)
+	seals, err := c.ParseSeals(names)
 	if err == nil {
 		err = errors.Join(seals.Validate(c.Data), c.CheckSealDisk(seals))
 	}

@@ -20,10 +20,11 @@ const maxPassphrase = 1024
 
 // A secretReader reads a one-line secret from a terminal, a pipe, a file descriptor or a file.
 type secretReader struct {
-	path     string // empty for standard input, which is then not a terminal and stays open
-	what     string // "passphrase"
-	question string // the prompt on a terminal
-	isNew    bool   // on a terminal, ask twice
+	path     string
+	stdin    io.Reader // used if path is empty; it is then not a terminal, and stays open
+	what     string    // "passphrase"
+	question string    // the prompt on a terminal
+	isNew    bool      // on a terminal, ask twice
 	// extract returns the secret in a line, or nothing if the line is to be skipped. If it is nil,
 	// the first line is the secret.
 	extract func(line []byte) []byte
@@ -64,7 +65,7 @@ func (r *secretReader) wait(ctx context.Context) ([]byte, error) {
 
 func (r *secretReader) read() ([]byte, error) {
 	if r.path == "" {
-		return r.readLine(os.Stdin)
+		return r.readLine(r.stdin)
 	}
 	f, err := os.Open(r.path)
 	if err != nil {

@@ -28,6 +28,9 @@ func Settings() []Setting {
 func appendSettings(list []Setting, t reflect.Type, above Setting) []Setting {
 	for i := range t.NumField() {
 		f := t.Field(i)
+		if !f.IsExported() {
+			continue
+		}
 		s := Setting{
 			Index: append(slices.Clone(above.Index), i), Tag: f.Tag, Type: f.Type,
 			Key: above.Key, Flag: above.Flag, Env: above.Env,

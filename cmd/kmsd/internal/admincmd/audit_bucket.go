@@ -51,7 +51,7 @@ func (c *auditVerifyCmd) verifyBucket(ctx context.Context, std *cli.Streams) err
 		}
 		keys[fingerprint] = key
 	}
-	store, err := awss3.Open(ctx, c.Dir)
+	store, err := awss3.OpenWith(ctx, c.Dir, std.LoadAWSConfig)
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package admincmd
 
 import (
 	"bytes"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
@@ -38,7 +39,10 @@ func (o *operator) client(std *cli.Streams) (*adminclient.Client, error) {
 // clientWithTimeout returns a client that waits up to timeout for a response. 0 selects the default
 // timeout.
 func (o *operator) clientWithTimeout(std *cli.Streams, timeout time.Duration) (*adminclient.Client, error) {
-	cfg := adminclient.Config{UserAgent: "kmsd/" + version.Current().Version, Timeout: timeout, Find: adminclient.FindCredentials}
+	cfg := adminclient.Config{UserAgent: "kmsd/" + version.Current().Version, Timeout: timeout, Dial: std.Dial}
+	cfg.Find = func(ctx context.Context) (*adminclient.Credentials, error) {
+		return adminclient.FindCredentials(ctx, std.LoadAWSConfig)
+	}
 	if id := std.Getenv("AWS_ACCESS_KEY_ID"); id != "" {
 		cfg.Credentials = &adminclient.Credentials{
 			AccessKeyID: id, SecretAccessKey: std.Getenv("AWS_SECRET_ACCESS_KEY"), SessionToken: std.Getenv("AWS_SESSION_TOKEN"),

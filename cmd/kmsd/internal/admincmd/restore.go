@@ -53,7 +53,7 @@ func (c *Restore) Run(ctx context.Context, std *cli.Streams) error {
 		keys.Fallbacks = append(keys.Fallbacks, func() (*kmscrypto.Root, error) { return currentRoot(ctx, client, keys), nil })
 	}
 	if c.Seal != "" {
-		keys.Fallbacks = append(keys.Fallbacks, func() (*kmscrypto.Root, error) { return c.rootKey(ctx, c.Data) })
+		keys.Fallbacks = append(keys.Fallbacks, func() (*kmscrypto.Root, error) { return c.rootKey(ctx, std, c.Data) })
 	}
 	b, err := keys.Open(c.File)
 	if err != nil {

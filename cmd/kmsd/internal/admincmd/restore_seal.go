@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/internal/node/config"
 )
@@ -18,8 +19,9 @@ type nodeSeal struct {
 }
 
 // rootKey unseals the node's root key, which decrypts the backups created under it.
-func (n *nodeSeal) rootKey(ctx context.Context, data string) (*kmscrypto.Root, error) {
+func (n *nodeSeal) rootKey(ctx context.Context, std *cli.Streams, data string) (*kmscrypto.Root, error) {
 	node := config.Config{Data: data, Seal: n.Seal, SealSpare: n.SealSpare, SealOnSameDisk: n.SealOnSameDisk}
+	node.SetEnvironment(std.Environment())
 	sealer, err := node.OpenSeal(ctx, false)
 	if err != nil {
 		return nil, err

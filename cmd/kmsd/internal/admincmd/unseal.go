@@ -35,7 +35,7 @@ func (c *Unseal) Run(ctx context.Context, std *cli.Streams) error {
 	out, err := client.Unseal(ctx, in)
 	if err == nil && !c.Reset {
 		var share string
-		if share, err = config.AskShare(ctx, describeSets(out)); err != nil {
+		if share, err = config.AskShare(ctx, std.In, describeSets(out)); err != nil {
 			return err
 		}
 		out, err = client.Unseal(ctx, &admin.UnsealRequest{Share: &share})

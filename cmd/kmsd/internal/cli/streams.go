@@ -7,14 +7,18 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
+	"os"
 	"os/signal"
 	"strings"
 	"syscall"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/config"
+	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 
+	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/internal/adminclient"
+	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/safetext"
 )
 
@@ -29,27 +33,41 @@ type Streams struct {
 	Queue *LogQueue // the queue behind Err in a long-running command, otherwise nil
 	// Getenv returns an environment variable.
 	Getenv func(name string) string
-	// LoadAWSConfig returns the AWS SDK's configuration, like config.LoadDefaultConfig.
-	LoadAWSConfig func(context.Context, ...func(*config.LoadOptions) error) (aws.Config, error)
-}
-
-// Process holds the standard streams and the environment with which a command runs.
-type Process struct {
-	Stdin          io.Reader
-	Stdout, Stderr io.Writer
-	// Getenv returns an environment variable, like os.Getenv. It does not cover the variables that
-	// set flags, which kong reads, or those that the AWS SDK and the seals read.
-	Getenv func(name string) string
-	// LoadAWSConfig returns the AWS SDK's configuration, like config.LoadDefaultConfig.
-	LoadAWSConfig func(context.Context, ...func(*config.LoadOptions) error) (aws.Config, error)
+	// LoadAWSConfig returns the AWS SDK's configuration, like its LoadDefaultConfig.
+	LoadAWSConfig func(context.Context, ...func(*awsconfig.LoadOptions) error) (aws.Config, error)
+	// These are as in Process.
+	NotifyHangup func(c chan<- os.Signal) (stop func())
+	Host         cluster.Host
+	Clock        cluster.Clock
 }
 
 // NewStreams returns the streams of a command that runs in p.
 func NewStreams(p Process) *Streams {
 	return &Streams{
 		In: p.Stdin, Out: safetext.NewWriter(p.Stdout), Err: safetext.NewWriter(p.Stderr), Raw: p.Stdout,
-		Getenv: p.Getenv, LoadAWSConfig: p.LoadAWSConfig,
+		Getenv: p.Getenv, LoadAWSConfig: p.LoadAWSConfig, NotifyHangup: p.NotifyHangup, Host: p.Host, Clock: p.Clock,
 	}
+}
+
+// Environment returns the part of the environment that a node's seals and stores read.
+func (s *Streams) Environment() *config.Environment {
+	return &config.Environment{Stdin: s.In, Getenv: s.Getenv, LoadAWSConfig: s.LoadAWSConfig}
+}
+
+// Dial connects to an address on the process's network.
+func (s *Streams) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if s.Host.Network != nil {
+		return s.Host.Network.Dial(ctx, address)
+	}
+	return new(net.Dialer).DialContext(ctx, network, address)
+}
+
+// Listen listens on a TCP address on the process's network.
+func (s *Streams) Listen(address string) (net.Listener, error) {
+	if s.Host.Network != nil {
+		return s.Host.Network.Listen(address)
+	}
+	return net.Listen("tcp", address)
 }
 
 // QueueLog protects a long-running command from readers of its output that hang or exit. From then on,

@@ -29,6 +29,7 @@ func (c *ConfigCheck) Validate() error { return c.Config.Finalize() }
 
 // Run prints the configuration.
 func (c *ConfigCheck) Run(ctx context.Context, std *cli.Streams) error {
+	c.Config.SetEnvironment(std.Environment())
 	_, err := c.Config.Attestation.Read()
 	stores, hsmErr := c.Config.HSM.Read(ctx, slog.New(slog.DiscardHandler))
 	//lint:ignore SA5001 Read also returns the stores that it opened before an error.

@@ -71,6 +71,7 @@ func (d *Dev) Run(ctx context.Context, std *cli.Streams) error {
 	cfg := &node.DevConfig{
 		Nodes: d.Nodes, Listen: d.Listen, Data: d.Data, Account: d.Account,
 		AccessKeyID: d.AccessKeyID, SecretAccessKey: d.SecretAccessKey, DroppedLogLines: std.Queue.Dropped,
+		Host: std.Host, Clock: std.Clock,
 	}
 	c, err := node.StartDev(ctx, cfg, log.Logger(std.Err))
 	if err != nil && ctx.Err() != nil {

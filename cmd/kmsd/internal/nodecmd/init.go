@@ -72,6 +72,7 @@ type InitResult struct {
 
 // Run creates a single-node cluster.
 func (c *Init) Run(ctx context.Context, std *cli.Streams) error {
+	c.Config.SetEnvironment(std.Environment())
 	found := c.found
 	if c.FromBackup != "" {
 		found = c.restore

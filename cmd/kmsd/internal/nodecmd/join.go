@@ -51,6 +51,7 @@ type JoinResult struct {
 
 // Run makes this node a member.
 func (c *Join) Run(ctx context.Context, std *cli.Streams) error {
+	c.Config.SetEnvironment(std.Environment())
 	sealer, err := c.Config.OpenSeal(ctx, true)
 	if err != nil {
 		return err
@@ -60,6 +61,7 @@ func (c *Join) Run(ctx context.Context, std *cli.Streams) error {
 	err = cluster.JoinCluster(ctx, cluster.JoinConfig{
 		DataDir: c.Config.Data, Seal: sealer, Token: c.Token, Addrs: c.Addrs,
 		Advertise: c.Config.Cluster.Advertise, APIAddress: c.Config.API.Advertise, Logger: c.Config.Log.Logger(std.Err),
+		Host: std.Host, Clock: std.Clock,
 	})
 	out := JoinResult{c.Config.Data, config.TakeShares(sealer)}
 	if err == nil || out.SealShares != nil {

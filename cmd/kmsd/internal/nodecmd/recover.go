@@ -40,6 +40,7 @@ type RecoverResult struct {
 
 // Run creates a single-node cluster from this node's data.
 func (c *Recover) Run(ctx context.Context, std *cli.Streams) error {
+	c.Config.SetEnvironment(std.Environment())
 	sealer, err := c.Config.OpenSeal(ctx, false)
 	if err != nil {
 		return err
@@ -49,6 +50,7 @@ func (c *Recover) Run(ctx context.Context, std *cli.Streams) error {
 	made, err := cluster.Recover(ctx, cluster.RecoverConfig{
 		Node:   cluster.InitNode{DataDir: c.Config.Data, Seal: sealer, Advertise: c.Config.Cluster.Advertise, APIAddress: c.Config.API.Advertise},
 		Logger: log,
+		Host:   std.Host,
 		Agree: func(s *cluster.Survivor) error {
 			for id := range s.Others {
 				out.Lost = append(out.Lost, id)

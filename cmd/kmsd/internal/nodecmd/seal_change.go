@@ -39,7 +39,7 @@ func (c *sealChangeCmd) Validate() error {
 	return errors.Join(to.Validate(c.Config.Data), c.Config.Finalize())
 }
 
-func (c *sealChangeCmd) to() (config.Seals, error) { return config.ParseSeals(c.To) }
+func (c *sealChangeCmd) to() (config.Seals, error) { return c.Config.ParseSeals(c.To) }
 
 // SealChangeResult is the output of "kmsd seal change".
 type SealChangeResult struct {
@@ -52,7 +52,8 @@ type SealChangeResult struct {
 
 // Run reseals the root key with the new seals.
 func (c *sealChangeCmd) Run(ctx context.Context, std *cli.Streams) error {
-	out, err := c.change(ctx)
+	c.Config.SetEnvironment(std.Environment())
+	out, err := c.change(ctx, std)
 	if err != nil {
 		return fmt.Errorf("changing the seal: %w", err)
 	}
@@ -86,7 +87,7 @@ The old seal keeps working until the node has started with the new one.
 	return err
 }
 
-func (c *sealChangeCmd) change(ctx context.Context) (*SealChangeResult, error) {
+func (c *sealChangeCmd) change(ctx context.Context, std *cli.Streams) (*SealChangeResult, error) {
 	seals, err := c.to()
 	if err == nil {
 		err = c.Config.CheckSealDisk(seals)
@@ -111,7 +112,7 @@ func (c *sealChangeCmd) change(ctx context.Context) (*SealChangeResult, error) {
 		out.SealShares, lost = config.TakeShares(to), errors.Is(err, cluster.ErrSealed)
 	}
 	if lost {
-		out.NodeID, out.SealShares, err = c.askNode(ctx, names, err)
+		out.NodeID, out.SealShares, err = c.askNode(ctx, std, names, err)
 	}
 	if errors.Is(err, cluster.ErrNoNode) || errors.Is(err, cluster.ErrJoining) || errors.Is(err, cluster.ErrRemoved) {
 		err = notConfigured(err)
@@ -121,8 +122,10 @@ func (c *sealChangeCmd) change(ctx context.Context) (*SealChangeResult, error) {
 
 // askNode asks the running node to reseal its root key, which does not require the old seal. why is
 // the old seal's error.
-func (c *sealChangeCmd) askNode(ctx context.Context, seals []string, why error) (nodeID string, shares []string, err error) {
-	client, err := adminclient.New(adminclient.Config{Socket: filepath.Join(c.Config.Data, node.SocketName), UserAgent: "kmsd/" + version.Current().Version})
+func (c *sealChangeCmd) askNode(ctx context.Context, std *cli.Streams, seals []string, why error) (nodeID string, shares []string, err error) {
+	client, err := adminclient.New(adminclient.Config{
+		Socket: filepath.Join(c.Config.Data, node.SocketName), Dial: std.Dial, UserAgent: "kmsd/" + version.Current().Version,
+	})
 	if err != nil {
 		return "", nil, err
 	}

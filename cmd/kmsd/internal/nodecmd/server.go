@@ -7,10 +7,8 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"os/signal"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/kmsd/kmsd/cluster"
@@ -34,6 +32,7 @@ const serverStop = 30 * time.Second
 
 // Run runs the node until ctx is canceled or the node fails.
 func (c *Server) Run(ctx context.Context, std *cli.Streams) error {
+	c.Config.SetEnvironment(std.Environment())
 	std.QueueLog(c.Config.Log.Handler)
 	harden.AbortOnPanic()
 	collectLess(std.Getenv)
@@ -52,7 +51,7 @@ func (c *Server) Run(ctx context.Context, std *cli.Streams) error {
 	running, end := context.WithCancel(ctx)
 	var beside sync.WaitGroup
 	beside.Go(func() { m.ReportReadiness(running) })
-	beside.Go(func() { reloadOnHangup(running, m) })
+	beside.Go(func() { reloadOnHangup(running, std, m) })
 	err = withExitCode(m.Wait(ctx))
 	end()
 	beside.Wait()
@@ -76,6 +75,10 @@ func (c *Server) open(ctx context.Context, log *slog.Logger, std *cli.Streams) (
 		return nil, err
 	}
 	cfg.DroppedLogLines, cfg.Stdout, cfg.NotifySocket = std.Queue.Dropped, std.Raw, std.Getenv("NOTIFY_SOCKET")
+	cfg.Host, cfg.Clock = std.Host, std.Clock
+	if std.Host.Network != nil {
+		cfg.AdminSocket = ""
+	}
 	var listeners []net.Listener
 	cfg.Listen = func() (api []net.Listener, metrics, stores net.Listener, err error) {
 		addrs := append(slices.Clone(c.Config.API.Listen), c.Config.Metrics.Listen)
@@ -83,7 +86,7 @@ func (c *Server) open(ctx context.Context, log *slog.Logger, std *cli.Streams) (
 			addrs = append(addrs, c.Config.XKS.Listen)
 		}
 		for _, addr := range addrs {
-			l, err := net.Listen("tcp", addr)
+			l, err := std.Listen(addr)
 			if err != nil {
 				return nil, nil, nil, err
 			}
@@ -124,10 +127,10 @@ func addresses(listeners []net.Listener) []string {
 }
 
 // reloadOnHangup reloads the TLS certificates on each SIGHUP.
-func reloadOnHangup(ctx context.Context, m *node.Node) {
+func reloadOnHangup(ctx context.Context, std *cli.Streams, m *node.Node) {
 	hangups := make(chan os.Signal, 1)
-	signal.Notify(hangups, syscall.SIGHUP)
-	defer signal.Stop(hangups)
+	stop := std.NotifyHangup(hangups)
+	defer stop()
 	for {
 		select {
 		case <-ctx.Done():

@@ -1,0 +1,50 @@
+package cli
+
+import (
+	"context"
+	"io"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/config"
+
+	"github.com/kmsd/kmsd/cluster"
+)
+
+// Process holds the standard streams and the environment with which a command runs. Only the
+// variables that libraries read on their own are not covered: those for HTTP proxies, the system's
+// CAs, OpenTelemetry and the width of the help.
+type Process struct {
+	Stdin          io.Reader
+	Stdout, Stderr io.Writer
+	// Getenv returns an environment variable, like os.Getenv.
+	Getenv func(name string) string
+	// LookupEnv is like os.LookupEnv. It is used for the variables that set flags, where an empty
+	// value overrides the default and the configuration file.
+	LookupEnv func(name string) (value string, set bool)
+	// LoadAWSConfig returns the AWS SDK's configuration, like config.LoadDefaultConfig.
+	LoadAWSConfig func(context.Context, ...func(*config.LoadOptions) error) (aws.Config, error)
+	// NotifyHangup relays SIGHUP to c until stop is called.
+	NotifyHangup func(c chan<- os.Signal) (stop func())
+
+	// Host and Clock replace the network, disk and clocks of nodes in tests. Their zero values are
+	// the real machine. With a simulated network, a server has no admin socket.
+	Host  cluster.Host
+	Clock cluster.Clock
+}
+
+// CurrentProcess returns the real streams and environment.
+func CurrentProcess() Process {
+	return Process{
+		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
+		Getenv: os.Getenv, LookupEnv: os.LookupEnv, LoadAWSConfig: config.LoadDefaultConfig,
+		NotifyHangup: notifyHangup,
+	}
+}
+
+func notifyHangup(c chan<- os.Signal) (stop func()) {
+	signal.Notify(c, syscall.SIGHUP)
+	return func() { signal.Stop(c) }
+}

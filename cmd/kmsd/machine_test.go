@@ -1,0 +1,166 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"net/http"
+	"os"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	awsconfig "github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials"
+
+	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/internal/test/testport"
+)
+
+// TestMain hides the developer's AWS variables, which the SDK reads whatever its options are.
+func TestMain(m *testing.M) {
+	for _, variable := range os.Environ() {
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "AWS_") {
+			os.Unsetenv(name)
+		}
+	}
+	os.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+	debug.SetGCPercent(400) // as a server does
+	m.Run()
+}
+
+// A machine runs the program in this process, with its own environment variables.
+type machine struct {
+	t       *testing.T
+	env     map[string]string
+	host    cluster.Host
+	clock   cluster.Clock
+	hangups chan chan<- os.Signal // receives the channel on which a server waits for SIGHUP
+}
+
+// newMachine returns a machine with real sockets and no environment variables.
+func newMachine(t *testing.T) *machine {
+	return &machine{t: t, env: map[string]string{}, hangups: make(chan chan<- os.Signal, 1)}
+}
+
+// newSimulatedMachine returns a machine with its own network, for use in a synctest bubble.
+func newSimulatedMachine(t *testing.T) *machine {
+	m := newMachine(t)
+	m.host.Network, m.clock = memnet.New(1).Machine(0), memnet.NewClock()
+	return m
+}
+
+func (m *machine) simulated() bool { return m.host.Network != nil }
+
+// freeAddr returns a loopback address whose port is free for TCP and UDP.
+func (m *machine) freeAddr() string {
+	if !m.simulated() {
+		return testport.Addr(m.t)
+	}
+	l, err := m.host.Network.Listen("127.0.0.1:0")
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	defer l.Close()
+	return l.Addr().String()
+}
+
+// transport returns an HTTP transport on the machine's network.
+func (m *machine) transport() *http.Transport {
+	std := &cli.Streams{Host: m.host}
+	tr := &http.Transport{DialContext: std.Dial}
+	m.t.Cleanup(tr.CloseIdleConnections)
+	return tr
+}
+
+// useKey makes commands sign with an access key.
+func (m *machine) useKey(id, secret string) {
+	m.env["AWS_ACCESS_KEY_ID"], m.env["AWS_SECRET_ACCESS_KEY"] = id, secret
+}
+
+// process returns a process without input, with a copy of the machine's current environment.
+func (m *machine) process(stdout, stderr io.Writer) cli.Process {
+	env := variables(maps.Clone(m.env))
+	return cli.Process{
+		Stdin: strings.NewReader(""), Stdout: stdout, Stderr: stderr,
+		Getenv: env.get, LookupEnv: env.lookup, LoadAWSConfig: env.loadAWSConfig,
+		NotifyHangup: m.notifyHangup, Host: m.host, Clock: m.clock,
+	}
+}
+
+func (m *machine) notifyHangup(c chan<- os.Signal) (stop func()) {
+	m.hangups <- c
+	return func() {
+		select {
+		case <-m.hangups:
+		default: // the test has taken it
+		}
+	}
+}
+
+// A result is the outcome of one run of the program.
+type result struct {
+	code     int
+	out, err string
+}
+
+// run runs a command to completion.
+func (m *machine) run(args ...string) result {
+	var out, err lockedBuffer
+	code := run(m.t.Context(), args, m.process(&out, &err))
+	return result{code, string(out.bytes()), string(err.bytes())}
+}
+
+// runCLI runs a command without environment variables.
+func runCLI(t *testing.T, args ...string) result { return newMachine(t).run(args...) }
+
+// variables are the environment variables of a process.
+type variables map[string]string
+
+func (v variables) get(name string) string { return v[name] }
+
+func (v variables) lookup(name string) (string, bool) {
+	value, set := v[name]
+	return value, set
+}
+
+// loadAWSConfig is LoadDefaultConfig for the variables that the tests set. Clients can reach only
+// the test's S3 store.
+func (v variables) loadAWSConfig(ctx context.Context, options ...func(*awsconfig.LoadOptions) error) (aws.Config, error) {
+	env := awsconfig.EnvConfig{
+		Credentials:           aws.Credentials{AccessKeyID: v["AWS_ACCESS_KEY_ID"], SecretAccessKey: v["AWS_SECRET_ACCESS_KEY"]},
+		SharedConfigProfile:   v["AWS_PROFILE"],
+		SharedCredentialsFile: cmp.Or(v["AWS_SHARED_CREDENTIALS_FILE"], os.DevNull),
+	}
+	fromEnv := func(o *awsconfig.LoadOptions) error {
+		o.SharedConfigFiles, o.SharedCredentialsFiles = []string{os.DevNull}, []string{env.SharedCredentialsFile}
+		o.SharedConfigProfile, o.Region, o.RetryMaxAttempts = env.SharedConfigProfile, v["AWS_REGION"], 1
+		if env.Credentials.HasKeys() {
+			o.Credentials = credentials.StaticCredentialsProvider{Value: env.Credentials}
+		}
+		if o.BaseEndpoint = v["AWS_ENDPOINT_URL_S3"]; o.BaseEndpoint == "" {
+			o.BaseEndpoint, o.HTTPClient = "https://aws.invalid", offline{}
+			return nil
+		}
+		roots, err := os.ReadFile(v["AWS_CA_BUNDLE"])
+		o.CustomCABundle = bytes.NewReader(roots)
+		return err
+	}
+	cfg, err := awsconfig.LoadDefaultConfig(ctx, slices.Insert(options, 0, fromEnv)...)
+	cfg.ConfigSources = append(cfg.ConfigSources, env)
+	return cfg, err
+}
+
+// offline is an HTTP client that sends nothing.
+type offline struct{}
+
+func (offline) Do(*http.Request) (*http.Response, error) {
+	return nil, errors.New("the test has no AWS service")
+}

@@ -1,0 +1,50 @@
+package main
+
+import (
+	"errors"
+	"reflect"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+)
+
+// errHelp unwinds the parser when it has printed the help.
+var errHelp = errors.New("help was printed")
+
+// newParser returns a parser for the commands in tree, which points to a struct like commandTree.
+func newParser(tree any, p cli.Process) *kong.Kong {
+	options := []kong.Option{
+		kong.Name("kmsd"),
+		kong.Description("A key management service with the API of AWS KMS."),
+		kong.Writers(p.Stdout, p.Stderr),
+		kong.Vars{"settingsHelp": admincmd.SettingsHelp()},
+		kong.Exit(func(int) { panic(errHelp) }),
+		kong.PostBuild(showExamples),
+	}
+	parser, err := kong.New(tree, append(options, cli.FlagSources(p.LookupEnv)...)...)
+	if err != nil {
+		panic("kmsd: command line: " + err.Error())
+	}
+	return parser
+}
+
+// parserFor returns a parser for args. If they start with a command, the parser knows only that
+// one, because building the whole tree takes longer than running most commands.
+func parserFor(args []string, p cli.Process) *kong.Kong {
+	for field := range reflect.TypeFor[commandTree]().Fields() {
+		if len(args) == 0 || !strings.EqualFold(field.Name, strings.ReplaceAll(args[0], "-", "")) {
+			continue
+		}
+		tree := reflect.New(reflect.StructOf([]reflect.StructField{field}))
+		if parser := newParser(tree.Interface(), p); childOf(parser.Model.Node, args[0]) != nil {
+			return parser
+		}
+	}
+	return newParser(new(commandTree), p)
+}
+
+// commandModel describes all commands.
+func commandModel() *kong.Application { return newParser(new(commandTree), cli.Process{}).Model }
