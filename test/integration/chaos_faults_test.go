@@ -209,15 +209,31 @@ func (b injection) fill(ctx context.Context, disk string, free int64) (bool, err
 	if err != nil {
 		return false, err
 	}
-	err = syscall.ENOSPC // also when the node was faster
-	for c := 0; c < 100 && errors.Is(err, syscall.ENOSPC); c++ {
-		var space syscall.Statfs_t
-		if err = syscall.Statfs(path, &space); err == nil {
-			err = syscall.Fallocate(int(f.Fd()), 0, 0, int64(space.Bavail)*space.Bsize-free)
-		}
-	}
+	err = growUntil(f, free)
 	wait(ctx, time.After(b.length))
 	return signs() > before, errors.Join(err, f.Close(), os.Remove(path))
+}
+
+// growUntil grows a file until only free bytes are left on its disk. It takes half of the excess at
+// a time, because a node writes there, too, and an allocation that fails is undone completely.
+func growUntil(f *os.File, free int64) error {
+	for size := int64(0); ; {
+		var space syscall.Statfs_t
+		if err := syscall.Fstatfs(int(f.Fd()), &space); err != nil {
+			return err
+		}
+		excess := int64(space.Bavail) - (free+space.Bsize-1)/space.Bsize // in blocks
+		if excess <= 0 {
+			return nil
+		}
+		step := max(excess/2, 1) * space.Bsize
+		switch err := syscall.Fallocate(int(f.Fd()), 0, size, step); {
+		case err == nil:
+			size += step
+		case !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EINTR):
+			return err
+		}
+	}
 }
 
 // slow delays each sync of the Raft log.
