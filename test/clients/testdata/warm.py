@@ -74,7 +74,7 @@ def main():
             connection, _ = listener.accept()
             if os.fork() == 0:
                 signal.signal(signal.SIGCHLD, signal.SIG_DFL)
-                os.nice(10)  # nodes and load balancers must not wait for the CPU behind clients
+                os.nice(5)  # nodes and load balancers must not wait for the CPU behind clients
                 receive(connection)
                 code = run()
                 sys.stdout.flush()
