@@ -52,7 +52,8 @@ func (n adminNode) localStatus(ctx context.Context) *admin.GetStatusResponse {
 	n.addBackupStatus(out)
 	n.addRootKeyStatus(out)
 	out.Warnings = append(out.Warnings, n.trustWarnings()...)
-	if out.Suspended = n.suspended(); out.Suspended != nil {
+	out.Suspended = n.suspended()
+	if out.Suspended != nil {
 		out.Warnings = append(out.Warnings, "the cluster was restored from a backup, and key deletion, expiration and rotation have been suspended since "+
 			out.Suspended.Since.Format(time.RFC3339)+": run kmsd resume to resume them")
 	}
@@ -63,15 +64,31 @@ func (n adminNode) localStatus(ctx context.Context) *admin.GetStatusResponse {
 func (n adminNode) nodeStatus(ctx context.Context) *admin.GetStatusResponse {
 	s := n.cluster.Status()
 	out := &admin.GetStatusResponse{
-		ClusterID: s.ClusterID, NodeID: s.NodeID, Name: n.cfg.Name, OperatorAccount: s.OperatorAccount, Release: version.Current().Version, ClusterVersion: s.ClusterVersion, SupportedVersion: s.Supports,
-		Role: admin.RoleUnknown, LeaderID: s.LeaderID, Term: s.Term, Applied: s.Applied, Stable: s.Stable,
-		Starts: s.Starts,
-		Seal:   s.SealKind, DiskFree: s.DiskFree, DiskSize: s.DiskTotal, WallOffset: s.ClockAhead.Milliseconds(),
-		CertificateExpires: s.CertificateEnds, APICertificateExpires: n.apiCertificateExpiry(), Warnings: n.nodeWarnings(&s),
+		ClusterID:             s.ClusterID,
+		NodeID:                s.NodeID,
+		Name:                  n.cfg.Name,
+		OperatorAccount:       s.OperatorAccount,
+		Release:               version.Current().Version,
+		ClusterVersion:        s.ClusterVersion,
+		SupportedVersion:      s.Supports,
+		Role:                  admin.RoleUnknown,
+		LeaderID:              s.LeaderID,
+		Term:                  s.Term,
+		Applied:               s.Applied,
+		Stable:                s.Stable,
+		Starts:                s.Starts,
+		Seal:                  s.SealKind,
+		DiskFree:              s.DiskFree,
+		DiskSize:              s.DiskTotal,
+		WallOffset:            s.ClockAhead.Milliseconds(),
+		CertificateExpires:    s.CertificateEnds,
+		APICertificateExpires: n.apiCertificateExpiry(),
+		Warnings:              n.nodeWarnings(&s),
 	}
 	out.Warnings = append(out.Warnings, splitWarnings(n.cluster.FormerMembers(), n.cluster.RecoveredMembers())...)
-	volumes, full := n.volumeStatus()
-	out.Volumes, out.Warnings = volumes, append(out.Warnings, full...)
+	volumes, volumeWarnings := n.volumeStatus()
+	out.Volumes = volumes
+	out.Warnings = append(out.Warnings, volumeWarnings...)
 	out.Lease = &admin.Lease{Mode: admin.LeasesOn, Remaining: s.Lease.Milliseconds()}
 	if s.LeasesOff {
 		out.Lease.Mode = admin.LeasesOff
@@ -101,8 +118,8 @@ func (n adminNode) report(ctx context.Context) cluster.Report {
 	return cluster.Report{Name: s.Name, Release: s.Release, NotReady: s.NotReady, Warnings: s.Warnings, Copies: n.auditCopies()}
 }
 
-// addClusterStatus asks the leader, if there is one, for this node's role, the other members' releases and the
-// cluster's failure tolerance, and adds them to out.
+// addClusterStatus asks the leader, if there is one, for this node's role, the other members'
+// releases and the cluster's failure tolerance, and adds them to out.
 func (n adminNode) addClusterStatus(ctx context.Context, out *admin.GetStatusResponse) {
 	if out.LeaderID == "" {
 		return
@@ -114,15 +131,22 @@ func (n adminNode) addClusterStatus(ctx context.Context, out *admin.GetStatusRes
 		return
 	}
 	for _, member := range list.Members {
-		switch isDown := member.Release == "" && !member.Healthy && member.Version == out.SupportedVersion; {
+		isDown := member.Release == "" && !member.Healthy && member.Version == out.SupportedVersion
+		switch {
 		case member.MemberID == out.NodeID:
 			out.Role = member.Role
 		case member.Release != out.Release && !isDown:
-			out.OtherReleases = append(out.OtherReleases, admin.OtherRelease{MemberID: member.MemberID, Name: member.Name, Address: member.Address, Release: member.Release})
+			out.OtherReleases = append(out.OtherReleases, admin.OtherRelease{
+				MemberID: member.MemberID,
+				Name:     member.Name,
+				Address:  member.Address,
+				Release:  member.Release,
+			})
 		}
 	}
 	out.Warnings = addSplitWarnings(out.Warnings, list.Members)
-	if out.Quorum = &list.Quorum; out.Quorum.FailureTolerance == 0 {
+	out.Quorum = &list.Quorum
+	if out.Quorum.FailureTolerance == 0 {
 		out.Warnings = append(out.Warnings, out.Quorum.String())
 	}
 }
@@ -138,7 +162,8 @@ func (n adminNode) apiCertificateExpiry() time.Time {
 
 // nodeWarnings returns warnings about conditions that an operator should fix.
 func (n adminNode) nodeWarnings(s *cluster.Status) []string {
-	out, now := append([]string(nil), n.cfg.Warnings...), n.cfg.now()
+	out := append([]string(nil), n.cfg.Warnings...)
+	now := n.cfg.now()
 	if s.ClockAhead.Abs() > maxClockSkew {
 		out = append(out, fmt.Sprintf("clock skew: the wall clock differs from the members' median by %v", s.ClockAhead))
 	}
@@ -148,8 +173,8 @@ func (n adminNode) nodeWarnings(s *cluster.Status) []string {
 	if s.SpareLost {
 		out = append(out, "a spare seal that is not in this node's settings can no longer unseal it, because the root key was rotated: add it again with kmsd seal change")
 	}
-	if ends := n.apiCertificateExpiry(); !ends.IsZero() && ends.Sub(now) < apiCertWarningPeriod {
-		out = append(out, "the API certificate expires at "+ends.Format(time.RFC3339)+": renew tls.cert and tls.key or, if kmsd issues the certificate, check the log for the cause")
+	if expiry := n.apiCertificateExpiry(); !expiry.IsZero() && expiry.Sub(now) < apiCertWarningPeriod {
+		out = append(out, "the API certificate expires at "+expiry.Format(time.RFC3339)+": renew tls.cert and tls.key or, if kmsd issues the certificate, check the log for the cause")
 	}
 	if failing := n.sealWarnings.Load(); failing != nil {
 		out = append(out, *failing...)
@@ -167,9 +192,9 @@ func (n adminNode) nodeWarnings(s *cluster.Status) []string {
 // Members implements adminapi.Node. Without a leader it asks the members directly, because that is
 // when an operator most needs to know which of them are reachable.
 func (n adminNode) Members(ctx context.Context) (*admin.ListMembersResponse, error) {
-	waiting, cancel := context.WithTimeout(ctx, leaderWaitTimeout)
+	leaderCtx, cancel := context.WithTimeout(ctx, leaderWaitTimeout)
 	defer cancel()
-	out, err := n.membersFromLeader(waiting)
+	out, err := n.membersFromLeader(leaderCtx)
 	if known := n.cluster.KnownMembers(); err != nil && len(known) > 0 {
 		reports := n.cluster.Reports(ctx)
 		for i := range known {
@@ -197,11 +222,23 @@ func listMembers(list []cluster.MemberStatus, reports map[string]cluster.Report)
 	for i, member := range list {
 		report := reports[member.ID]
 		out.Members[i] = admin.Member{
-			MemberID: member.ID, Name: cmp.Or(member.Name, report.Name), Address: member.Address, APIAddress: member.APIAddress, Role: member.Role, Healthy: member.Healthy, Version: member.Version,
-			Release: report.Release, NotReady: report.NotReady, Warnings: report.Warnings,
+			MemberID:   member.ID,
+			Name:       cmp.Or(member.Name, report.Name),
+			Address:    member.Address,
+			APIAddress: member.APIAddress,
+			Role:       member.Role,
+			Healthy:    member.Healthy,
+			Version:    member.Version,
+			Release:    report.Release,
+			NotReady:   report.NotReady,
+			Warnings:   report.Warnings,
 		}
 		for _, c := range report.Copies {
-			out.Members[i].AuditCopies = append(out.Members[i].AuditCopies, admin.AuditCopy{MemberID: c.Node, LastRecord: c.Record, LastHash: hex.EncodeToString(c.Hash[:])})
+			out.Members[i].AuditCopies = append(out.Members[i].AuditCopies, admin.AuditCopy{
+				MemberID:   c.Node,
+				LastRecord: c.Record,
+				LastHash:   hex.EncodeToString(c.Hash[:]),
+			})
 		}
 		if member.Role != cluster.RoleAdmitted {
 			silent, lease := member.SilentFor.Milliseconds(), member.Lease.Milliseconds()

@@ -9,8 +9,8 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// addRootKeyStatus adds the ID of the current root key and, during a rotation, the nodes that the rotation
-// is waiting for.
+// addRootKeyStatus adds the ID of the current root key and, during a rotation, the nodes that the
+// rotation is waiting for.
 func (n adminNode) addRootKeyStatus(out *admin.GetStatusResponse) {
 	view := n.cluster.State().View()
 	if view.Meta() == nil {
@@ -21,7 +21,11 @@ func (n adminNode) addRootKeyStatus(out *admin.GetStatusResponse) {
 	if r == nil {
 		return
 	}
-	out.RootKeyRotation = &admin.RootKeyRotation{Since: time.UnixMilli(r.Since).UTC(), Step: admin.RootSealing, WaitsFor: append([]string{}, missing...)}
+	out.RootKeyRotation = &admin.RootKeyRotation{
+		Since:    time.UnixMilli(r.Since).UTC(),
+		Step:     admin.RootSealing,
+		WaitsFor: append([]string{}, missing...),
+	}
 	if r.InUse {
 		out.RootKeyRotation.Step = admin.RootClearing
 	}

@@ -44,10 +44,10 @@ func (n *Node) auditCopies() (out []cluster.LogCopy) {
 }
 
 // fetchRecords sends a request for audit records to another member.
-func (n *Node) fetchRecords(ctx context.Context, member string, question []byte) ([]byte, error) {
-	answer, err := n.cluster.AskRecords(ctx, member, question)
+func (n *Node) fetchRecords(ctx context.Context, member string, request []byte) ([]byte, error) {
+	response, err := n.cluster.AskRecords(ctx, member, request)
 	if errors.Is(err, cluster.ErrNoRecords) {
 		err = nodelogs.ErrUnknown
 	}
-	return answer, err
+	return response, err
 }

@@ -46,9 +46,11 @@ func (n *Node) digestKey(ctx context.Context) (*delivery.DigestKey, error) {
 // rsaKey returns a key of the operator account.
 func (n *Node) rsaKey(name string) (*fsm.Key, *fsm.Material, error) {
 	v := n.cluster.State().View()
-	if meta := v.Meta(); meta == nil {
+	meta := v.Meta()
+	if meta == nil {
 		return nil, nil, errors.New("the node does not know the operator account yet")
-	} else if arn, _ := kms.ParseARN(name); arn.Account != meta.OperatorAccount {
+	}
+	if arn, _ := kms.ParseARN(name); arn.Account != meta.OperatorAccount {
 		return nil, nil, fmt.Errorf("%s is not a key of the operator account", name)
 	}
 	return kmsapi.RSAKey(v, name)

@@ -9,16 +9,12 @@ import (
 	"sync"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/apis"
+	"github.com/kmsd/kmsd/internal/node/operations"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
-	"github.com/kmsd/kmsd/service/adminapi"
-	"github.com/kmsd/kmsd/service/kmsapi"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/wire/admin"
-	wiretrail "github.com/kmsd/kmsd/wire/cloudtrail"
-	wireiam "github.com/kmsd/kmsd/wire/iam"
-	wirekms "github.com/kmsd/kmsd/wire/kms"
-	wirests "github.com/kmsd/kmsd/wire/sts"
 )
 
 // SearchFunc searches audit records, either in a directory or in a node's index.
@@ -73,15 +69,20 @@ func AuditQuery(ctx context.Context, search SearchFunc, view *fsm.View, in *admi
 
 // eventNames are the operations of all services and the events that kmsd records without a call.
 var eventNames = sync.OnceValue(func() []string {
-	names := []string{eventSignDigests, "DeleteAuditRecords", "FindLostAuditRecords", "RestoreCluster", "SuppressAuditRecords", "SynchronizeMultiRegionKey"}
-	for _, op := range slices.Concat(wirekms.Operations(), wireiam.Operations(), wirests.Operations(), wiretrail.Operations()) {
+	names := []string{
+		eventSignDigests, "DeleteAuditRecords", "FindLostAuditRecords", "RestoreCluster", "SuppressAuditRecords", "SynchronizeMultiRegionKey",
+	}
+	for _, s := range apis.Served.Services() {
+		for _, op := range s.Operations {
+			names = append(names, op.Name)
+		}
+	}
+	pipeline := operations.Config(operations.Backends{})
+	for _, op := range pipeline.Rows { // these include the admin and XKS proxy APIs
 		names = append(names, op.Name)
 	}
-	for _, row := range slices.Concat(adminapi.Rows(adminapi.Config{}), kmsapi.StoreRows(kmsapi.Config{}, nil)) {
-		names = append(names, row.Name)
-	}
-	for _, work := range kmsapi.Due(kmsapi.Config{}) {
-		names = append(names, work.Event)
+	for _, task := range pipeline.Due {
+		names = append(names, task.Event)
 	}
 	return names
 })
@@ -159,8 +160,8 @@ func eachRecord(ctx context.Context, search SearchFunc, q *trail.Query, visit fu
 		if err != nil {
 			return err
 		}
-		for _, found := range page.Events {
-			if err := e.Parse(found.Line); err == nil && !visit(&e) {
+		for _, event := range page.Events {
+			if err := e.Parse(event.Line); err == nil && !visit(&e) {
 				return nil
 			}
 		}
@@ -178,13 +179,13 @@ func NextRecords(ctx context.Context, search SearchFunc, q *trail.Query) (*admin
 		return nil, err
 	}
 	out, budget := &admin.SearchAuditResponse{}, service.Budget{}
-	for i, found := range page.Events {
-		fits := budget.Take([]string{string(found.Line)})
+	for i, event := range page.Events {
+		fits := budget.Take([]string{string(event.Line)})
 		if !fits {
 			page.Next = &page.Events[i-1].Place
 			break
 		}
-		out.Records = append(out.Records, string(found.Line))
+		out.Records = append(out.Records, string(event.Line))
 	}
 	q.Before = page.Next
 	if p := page.Next; p != nil {

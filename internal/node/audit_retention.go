@@ -19,7 +19,12 @@ func (n *Node) auditEvent() *audit.Record {
 	if s.OperatorAccount == "" || s.LeaderID == "" || s.ClockAhead.Abs() > maxClockSkew {
 		return nil
 	}
-	return &audit.Record{EventID: service.NewUUID(), Region: globalEventRegion, Time: n.cfg.now().UnixMilli(), RecipientAccount: s.OperatorAccount}
+	return &audit.Record{
+		EventID:          service.NewUUID(),
+		Region:           globalEventRegion,
+		Time:             n.cfg.now().UnixMilli(),
+		RecipientAccount: s.OperatorAccount,
+	}
 }
 
 // evictionWarning warns that the size limit in audit.keep is deleting, or will soon delete, records

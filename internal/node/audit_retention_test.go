@@ -9,7 +9,8 @@ import (
 	"github.com/kmsd/kmsd/audit"
 )
 
-// TestEvictionWarning: the status warns while the size in audit.keep deletes records that its age would keep.
+// TestEvictionWarning: the status warns while the size in audit.keep deletes records that its age
+// would keep.
 func TestEvictionWarning(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

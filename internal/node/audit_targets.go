@@ -20,8 +20,8 @@ import (
 const (
 	// finalSendTimeout is how long a stopping node waits for the targets to accept the remaining records.
 	finalSendTimeout = 5 * time.Second
-	// The status warns when a target has been failing for targetFailureThreshold, or is missing records that
-	// are older than targetLagThreshold.
+	// The status warns when a target has been failing for targetFailureThreshold, or is missing
+	// records that are older than targetLagThreshold.
 	targetFailureThreshold = time.Minute
 	targetLagThreshold     = 15 * time.Minute
 )
@@ -55,8 +55,15 @@ func (n *Node) startAuditSenders(ctx context.Context, registry prometheus.Regist
 			continue
 		}
 		s, err := delivery.Start(delivery.Config{
-			Name: name, Log: n.auditLog, Dir: n.cfg.AuditDir, File: filepath.Join(n.cfg.DataDir, "sent-"+name+".json"), Target: targets[name],
-			Urgent: slices.Contains(cfg.Await, name), Keep: cfg.Unsent == config.UnsentRefuse, Now: now, Logger: n.cfg.Log,
+			Name:   name,
+			Log:    n.auditLog,
+			Dir:    n.cfg.AuditDir,
+			File:   filepath.Join(n.cfg.DataDir, "sent-"+name+".json"),
+			Target: targets[name],
+			Urgent: slices.Contains(cfg.Await, name),
+			Keep:   cfg.Unsent == config.UnsentRefuse,
+			Now:    now,
+			Logger: n.cfg.Log,
 		})
 		if err != nil {
 			return err
@@ -78,10 +85,16 @@ func (n *Node) auditDestination() service.Trail {
 	if awaited == nil {
 		return n.auditLog
 	}
-	return &delivery.AwaitedLog{Log: n.auditLog, Targets: awaited, Limit: n.cfg.AuditTargets.AwaitLimit, Refuse: n.cfg.AuditTargets.Unsent == config.UnsentRefuse}
+	return &delivery.AwaitedLog{
+		Log:     n.auditLog,
+		Targets: awaited,
+		Limit:   n.cfg.AuditTargets.AwaitLimit,
+		Refuse:  n.cfg.AuditTargets.Unsent == config.UnsentRefuse,
+	}
 }
 
-// stopAuditSenders stops the senders, giving the targets up to finalSendTimeout to accept the remaining records.
+// stopAuditSenders stops the senders, giving the targets up to finalSendTimeout to accept the
+// remaining records.
 func (n *Node) stopAuditSenders(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, finalSendTimeout)
 	defer cancel()

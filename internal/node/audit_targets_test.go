@@ -32,7 +32,8 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
-// serveSyslog starts a syslog server and returns its address. Each piece of text that it reads goes to got.
+// serveSyslog starts a syslog server and returns its address. Each piece of text that it reads goes
+// to got.
 func serveSyslog(t *testing.T, certFile, keyFile string, got func(text string)) string {
 	t.Helper()
 	pair, err := tls.LoadX509KeyPair(certFile, keyFile)

@@ -17,8 +17,13 @@ const UsageFile = "usage.db"
 func (n *Node) openUsageCounter() {
 	hold := n.auditLog.Hold("usage")
 	counter, err := usage.Open(usage.Config{
-		Path: filepath.Join(n.cfg.AuditDir, UsageFile), View: func() *fsm.View { return n.cluster.State().View() }, Now: n.cfg.now, Logger: n.cfg.Log,
-		Self: n.cluster.ID(), Heard: n.logCopies.Heard, Lags: n.logCopies.Lags,
+		Path:   filepath.Join(n.cfg.AuditDir, UsageFile),
+		View:   func() *fsm.View { return n.cluster.State().View() },
+		Now:    n.cfg.now,
+		Logger: n.cfg.Log,
+		Self:   n.cluster.ID(),
+		Heard:  n.logCopies.Heard,
+		Lags:   n.logCopies.Lags,
 		Saved: func(log string, seq uint64) {
 			if log == n.cluster.ID() {
 				hold.Done(seq)

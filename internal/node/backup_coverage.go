@@ -25,7 +25,7 @@ type backupCoverage struct {
 	automatic          fsm.UnbackedCounter // guarded by mu
 }
 
-// A unbackedTracker tracks the keys that are missing from one kind of backup.
+// An unbackedTracker tracks the keys that are missing from one kind of backup.
 type unbackedTracker struct {
 	counter fsm.UnbackedCounter
 	unbacked
@@ -75,8 +75,9 @@ func (n *Node) unbacked() (anywhere, offNodes unbacked) {
 
 // watchUnbacked records when keys start to be missing from backups, even while a backup hangs.
 func (n *Node) watchUnbacked(ctx context.Context) {
-	for ; ctx.Err() == nil; sleep(ctx, unbackedCheckInterval) {
+	for ctx.Err() == nil {
 		n.unbacked()
+		sleep(ctx, unbackedCheckInterval)
 	}
 }
 
@@ -100,7 +101,7 @@ func (n *Node) targetLacksKeys() bool {
 	return keys+materials > 0
 }
 
-// reportUnbacked adds the counts of keys missing from backups, and the related warnings, to a
+// reportUnbacked adds the counts of keys missing from backups, and the reoverdued warnings, to a
 // status.
 func (n *Node) reportUnbacked(meta *fsm.Cluster, out *admin.GetStatusResponse) {
 	anywhere, offNodes := n.unbacked()
@@ -129,13 +130,13 @@ func coverageWarnings(c *config.Backup, target *config.BackupTarget, anywhere, o
 		return []string{DescribeKeyCount(anywhere.KeyCount) + " are not in any backup, and automatic backups are disabled on this node: set backup.dir"}
 	}
 	var out []string
-	late := anywhere
+	overdue := anywhere
 	if target != nil && target.OffNodes {
-		late = offNodes
+		overdue = offNodes
 	}
-	if c.Dir != "" && late.longerThan(c.Within, now) {
+	if c.Dir != "" && overdue.longerThan(c.Within, now) {
 		out = append(out, fmt.Sprintf("the automatic backup of %s has been overdue since %s: check kmsd status and the log on the leader for the cause",
-			DescribeKeyCount(late.KeyCount), late.since.Add(c.Within).UTC().Format(time.RFC3339)))
+			DescribeKeyCount(overdue.KeyCount), overdue.since.Add(c.Within).UTC().Format(time.RFC3339)))
 	}
 	if local := c.Dir == "" || target != nil && !target.OffNodes; local && offNodes.nonEmpty() {
 		out = append(out, DescribeKeyCount(offNodes.KeyCount)+" exist only on the nodes' own disks"+

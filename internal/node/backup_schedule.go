@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// backupCheckInterval is how often a node checks whether a backup or a removal is due. backupListInterval is the
-	// longest time for which it relies on its last listing of the store.
+	// backupCheckInterval is how often a node checks whether a backup or a removal is due.
+	// backupListInterval is the longest time for which it relies on its last listing of the store.
 	backupCheckInterval = 10 * time.Second
 	backupListInterval  = time.Hour
 	// The backoff after a failure grows from firstBackupRetry to maxBackupRetry: one lost request must
@@ -34,8 +34,10 @@ func (n *Node) runBackupSchedule(ctx context.Context) {
 		return
 	}
 	n.background.Go(func() { n.watchUnbacked(ctx) })
-	for schedule := (backupSchedule{n: adminNode{n}}); ctx.Err() == nil; sleep(ctx, backupCheckInterval) {
+	schedule := backupSchedule{n: adminNode{n}}
+	for ctx.Err() == nil {
 		schedule.check(ctx)
+		sleep(ctx, backupCheckInterval)
 	}
 }
 
@@ -143,7 +145,8 @@ func (n adminNode) backUp(ctx context.Context, leads, extra bool) (name string, 
 		if !regular {
 			made.extra = r.state.Index()
 		}
-		name, err = r.names.name(made), r.removePartial(ctx)
+		name = r.names.name(made)
+		err = r.removePartial(ctx)
 		if failed := n.writeBackup(ctx, r, name, target.OffNodes); failed != nil {
 			return "", 0, errors.Join(failed, err)
 		}

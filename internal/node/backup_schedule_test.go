@@ -223,7 +223,8 @@ func TestBackupNames(t *testing.T) {
 	}
 }
 
-// The successor of an extra backup is the one with the newer state, even if its leader's clock was behind.
+// The successor of an extra backup is the one with the newer state, even if its leader's clock was
+// behind.
 func TestExtraBackupOfSlowClock(t *testing.T) {
 	t.Parallel()
 	now, s := time.Now(), testkit.Start(t)

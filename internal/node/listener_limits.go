@@ -47,7 +47,7 @@ func (l APILimits) withDefaults(memory int64, files uint64) APILimits {
 // machine's memory, the limits of its cgroups and GOMEMLIMIT. root is the root file system, and
 // goLimit is the value of GOMEMLIMIT.
 func processMemory(root fs.FS, goLimit int64) int64 {
-	least := min(machineMemory(root), goLimit)
+	limit := min(machineMemory(root), goLimit)
 	groups, _ := fs.ReadFile(root, "proc/self/cgroup") // none outside of Linux
 	for line := range strings.Lines(string(groups)) {
 		// "4:memory:/a/b", or "0::/a/b" of version 2 (cgroups(7)).
@@ -55,25 +55,25 @@ func processMemory(root fs.FS, goLimit int64) int64 {
 		controllers, group, _ := strings.Cut(rest, ":")
 		switch {
 		case controllers == "":
-			least = min(least, groupLimit(root, "sys/fs/cgroup", group, "memory.max"))
+			limit = min(limit, groupLimit(root, "sys/fs/cgroup", group, "memory.max"))
 		case strings.Contains(","+controllers+",", ",memory,"):
-			least = min(least, groupLimit(root, "sys/fs/cgroup/memory", group, "memory.limit_in_bytes"))
+			limit = min(limit, groupLimit(root, "sys/fs/cgroup/memory", group, "memory.limit_in_bytes"))
 		}
 	}
-	return least
+	return limit
 }
 
 // groupLimit returns the smallest limit of a cgroup and its ancestors. In a container the cgroup's
 // own path may not exist; its limit then appears at the root.
 func groupLimit(root fs.FS, mount, group, file string) int64 {
-	least := int64(math.MaxInt64)
+	limit := int64(math.MaxInt64)
 	for group = path.Clean("/" + group); ; group = path.Dir(group) {
 		text, err := fs.ReadFile(root, path.Join(mount, group, file))
 		if n, parseErr := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil && parseErr == nil && n > 0 {
-			least = min(least, n) // "max" does not parse and is skipped
+			limit = min(limit, n) // "max" does not parse and is skipped
 		}
 		if group == "/" {
-			return least
+			return limit
 		}
 	}
 }

@@ -47,9 +47,9 @@ func (n *Node) xksFleet(ctx context.Context) []xks.Manager {
 		if other.ID == n.cluster.ID() || other.Role == cluster.RoleAdmitted {
 			continue
 		}
-		report, answers := reports[other.ID]
+		report, responded := reports[other.ID]
 		manager := xks.Manager{ID: other.ID, Model: "kmsd " + cmp.Or(report.Release, "unknown"), Health: xks.HealthUnavailable}
-		if answers && len(report.NotReady) == 0 {
+		if responded && len(report.NotReady) == 0 {
 			manager.Health = xks.HealthActive
 		}
 		out = append(out, manager)

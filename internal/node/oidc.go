@@ -12,10 +12,19 @@ import (
 // keys while this node is the leader.
 func (n *Node) newOIDCVerifier() (*webidentity.Verifier, *webidentity.Source) {
 	s := &n.cfg.OIDC
-	source := webidentity.NewSource(webidentity.SourceConfig{Networks: s.Networks, Proxy: s.Proxy, Members: n.memberAddresses, Logger: n.cfg.Log, Now: n.cfg.now})
+	source := webidentity.NewSource(webidentity.SourceConfig{
+		Networks: s.Networks,
+		Proxy:    s.Proxy,
+		Members:  n.memberAddresses,
+		Logger:   n.cfg.Log,
+		Now:      n.cfg.now,
+	})
 	return webidentity.NewVerifier(webidentity.Config{
-		Ask:   func(ctx context.Context, question []byte) ([]byte, error) { return n.service.AskLeader(ctx, question) },
-		Files: s.Files, Plain: s.AllowHTTP, Logger: n.cfg.Log, Now: n.cfg.now,
+		Ask:    func(ctx context.Context, request []byte) ([]byte, error) { return n.service.AskLeader(ctx, request) },
+		Files:  s.Files,
+		Plain:  s.AllowHTTP,
+		Logger: n.cfg.Log,
+		Now:    n.cfg.now,
 	}), source
 }
 
@@ -27,8 +36,8 @@ func (n *Node) memberAddresses(ctx context.Context) (all []netip.Addr) {
 			if err != nil {
 				continue // the address is not set
 			}
-			found, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", host) // a name that does not resolve adds no addresses
-			all = append(all, found...)
+			addrs, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", host) // a name that does not resolve adds no addresses
+			all = append(all, addrs...)
 		}
 	}
 	return all

@@ -27,8 +27,8 @@ type unsealServer struct {
 }
 
 // waitForSeal reports to operators and to the service manager why the node is still sealed.
-func (n *Node) waitForSeal(why error) {
-	text := "the node waits for its seal: " + strings.ReplaceAll(why.Error(), "\n", "; ")
+func (n *Node) waitForSeal(cause error) {
+	text := "the node waits for its seal: " + strings.ReplaceAll(cause.Error(), "\n", "; ")
 	n.unseal.reason.Store(&text)
 	n.Notify("EXTEND_TIMEOUT_USEC=60000000\nSTATUS=" + text)
 	if n.unseal.server != nil || n.cfg.AdminSocket == "" {
@@ -48,16 +48,17 @@ func (n *Node) waitForSeal(why error) {
 // seal take its shares from the admin socket.
 func (n *Node) prepareSeals() {
 	n.cfg.Warnings = append(n.cfg.Warnings, n.cfg.Seals.CommentWarnings()...)
-	either, ok := n.cfg.Seal.(*seal.Any)
+	seals, ok := n.cfg.Seal.(*seal.Any)
 	if !ok {
 		return
 	}
-	if n.unseal.shares = config.SharesOf(either); n.unseal.shares != nil {
+	n.unseal.shares = config.SharesOf(seals)
+	if n.unseal.shares != nil {
 		n.unseal.shares.Attended(nil)
 		n.unseal.retry = make(chan struct{}, 1)
 	}
-	either.Failed = func(kind string, why error) {
-		n.cfg.Log.Warn("a seal does not open this node, another does", "kind", kind, "err", why)
+	seals.Failed = func(kind string, cause error) {
+		n.cfg.Log.Warn("a seal does not open this node, another does", "kind", kind, "err", cause)
 		n.cfg.Warnings = append(n.cfg.Warnings, "when this node started, its "+kind+" seal did not open it: see the node's log for the reason")
 	}
 }

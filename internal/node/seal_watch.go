@@ -24,12 +24,12 @@ const (
 
 // sealCheckDue reports whether a seal is due for a test after the given time has passed. Seals that may
 // need interactive input never are.
-func sealCheckDue(s *config.Seal, passed time.Duration) bool {
+func sealCheckDue(s *config.Seal, elapsed time.Duration) bool {
 	switch s.Kind {
 	case config.SealFile, config.SealCredential:
 		return true
 	case config.SealAWSKMS, config.SealPKCS11:
-		return passed%remoteSealCheckInterval == 0
+		return elapsed%remoteSealCheckInterval == 0
 	}
 	return false
 }
@@ -38,12 +38,13 @@ func sealCheckDue(s *config.Seal, passed time.Duration) bool {
 // at the next restart, on all nodes at once.
 func (n *Node) checkSeals(ctx context.Context) {
 	failing := make([]string, len(n.cfg.Seals))
-	for passed := sealCheckInterval; ; passed += sealCheckInterval {
-		if sleep(ctx, sealCheckInterval); ctx.Err() != nil {
+	for elapsed := sealCheckInterval; ; elapsed += sealCheckInterval {
+		sleep(ctx, sealCheckInterval)
+		if ctx.Err() != nil {
 			return
 		}
 		for i, s := range n.cfg.Seals {
-			if failing[i] == "" && !sealCheckDue(s, passed) {
+			if failing[i] == "" && !sealCheckDue(s, elapsed) {
 				continue
 			}
 			err := n.checkSeal(ctx, s)

@@ -56,9 +56,13 @@ func (t *tracer) record(c *httpapi.Traced) {
 		return
 	}
 	service := strings.ToUpper(c.Service)
-	_, span := t.spans.Start(parent, service+"/"+c.Operation, trace.WithSpanKind(trace.SpanKindServer), trace.WithTimestamp(c.Began), trace.WithAttributes(
-		attribute.String("rpc.system", "aws-api"), attribute.String("rpc.service", service), attribute.String("rpc.method", c.Operation),
-		attribute.String("aws.request_id", c.RequestID)))
+	attributes := trace.WithAttributes(
+		attribute.String("rpc.system", "aws-api"),
+		attribute.String("rpc.service", service),
+		attribute.String("rpc.method", c.Operation),
+		attribute.String("aws.request_id", c.RequestID),
+	)
+	_, span := t.spans.Start(parent, service+"/"+c.Operation, trace.WithSpanKind(trace.SpanKindServer), trace.WithTimestamp(c.Began), attributes)
 	if c.Code != "OK" {
 		span.SetAttributes(attribute.String("error.type", c.Code))
 		span.SetStatus(codes.Error, c.Code)

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// The status warns when less than lowDiskPercent percent of a volume is free, or when it will be full
+	// The status warns when less than lowDiskPercent of a volume is free, or when it will be full
 	// within diskFullWarningPeriod.
 	lowDiskPercent        = 10
 	diskFullWarningPeriod = 30 * 24 * time.Hour

@@ -34,8 +34,9 @@ func (o *outdatedTrust) count(state func() *fsm.Snapshot) int64 {
 
 // watchTrust keeps the count current, so that status and metrics have little left to examine.
 func (n *Node) watchTrust(ctx context.Context) {
-	for ; ctx.Err() == nil; sleep(ctx, trustInterval) {
+	for ctx.Err() == nil {
 		n.trust.count(n.cluster.State)
+		sleep(ctx, trustInterval)
 	}
 }
 
