@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	badToken  = "InvalidGrantTokenException"
-	isDryRun  = "DryRunOperationException"
-	foreigner = testkit.OtherAccount
+	badToken     = "InvalidGrantTokenException"
+	isDryRun     = "DryRunOperationException"
+	otherAccount = testkit.OtherAccount
 )
 
 // grant models a grant (AWS KMS: "Grants in AWS KMS").
@@ -48,8 +48,8 @@ func (g *grant) same(h *grant) bool {
 
 func (g *grant) permits(op string) bool { return slices.Contains(g.operations, op) }
 
-// lets reports whether a call with the context is within the grant's constraint.
-func (g *grant) lets(context map[string]string) bool {
+// allowsContext reports whether a call with the context is within the grant's constraint.
+func (g *grant) allowsContext(context map[string]string) bool {
 	switch g.kind {
 	case "EncryptionContextEquals":
 		return maps.Equal(g.context, context)
@@ -86,32 +86,32 @@ func (g *grant) covers(child *grant) bool {
 }
 
 // mayRetire reports whether p may retire the grant.
-func (g *grant) mayRetire(p *person) bool {
-	return p.root && (p.account == testkit.Account || p.account == g.issuer) || p.mayHave(g.retiring, g.issuer) || g.permits("RetireGrant") && p.mayHave(g.grantee, g.issuer)
+func (g *grant) mayRetire(p *principal) bool {
+	return p.root && (p.account == testkit.Account || p.account == g.issuer) || p.matchesARN(g.retiring, g.issuer) || g.permits("RetireGrant") && p.matchesARN(g.grantee, g.issuer)
 }
 
 func (g *grant) String() string {
 	return fmt.Sprintf("%.6s on %.8s to %s, %s, %v %s %v %q", g.id, g.key.id, g.grantee, g.retiring, g.operations, g.kind, g.context, g.name)
 }
 
-// grantGame runs random steps against a place and the model.
-type grantGame struct {
+// grantRun runs random steps against a target and the model.
+type grantRun struct {
 	*rand.Rand
-	t      *testing.T
-	place  *place
-	people []*person
-	keys   []*grantKey
-	grants []*grant
-	trace  []string
-	count  map[string]int
+	t          *testing.T
+	target     *target
+	principals []*principal
+	keys       []*grantKey
+	grants     []*grant
+	trace      []string
+	count      map[string]int
 }
 
-// TestGrantsOfOneNode plays many random steps on one state machine. KMSD_TEST_SEED
+// TestGrantsOfOneNode runs many random steps on one state machine. KMSD_TEST_SEED
 // repeats the steps of a run.
 func TestGrantsOfOneNode(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
-	playGrants(t, 3000, &place{
+	runGrants(t, 3000, &target{
 		nodes: 1, apply: func(args fsm.Args) { s.Apply(t, args) }, seal: s.Keyring.Seal, now: s.Now,
 		do: func(_ int, who testkit.Caller, op string, body obj) (obj, *kms.Error) { return s.Do(t, who, op, body) },
 	})
@@ -131,19 +131,19 @@ func testGrantsOfNodes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.Apply(fsm.CreateAccount{Account: fsm.Account{ID: foreigner, Created: 1, Status: fsm.StatusActive},
-		AccessKey: fsm.AccessKey{ID: testkit.OtherKey, Account: foreigner, Type: kms.PrincipalRoot, UniqueID: foreigner, Status: fsm.StatusActive, Created: 1, SecretTerm: 1, Secret: secret}})
-	playGrants(t, usualSteps, &place{nodes: 3, apply: c.Apply, seal: c.Nodes[0].Keyring().Seal, now: c.now, do: c.DoAs})
+	c.Apply(fsm.CreateAccount{Account: fsm.Account{ID: otherAccount, Created: 1, Status: fsm.StatusActive},
+		AccessKey: fsm.AccessKey{ID: testkit.OtherKey, Account: otherAccount, Type: kms.PrincipalRoot, UniqueID: otherAccount, Status: fsm.StatusActive, Created: 1, SecretTerm: 1, Secret: secret}})
+	runGrants(t, defaultSteps, &target{nodes: 3, apply: c.Apply, seal: c.Nodes[0].Keyring().Seal, now: c.now, do: c.DoAs})
 	c.CheckDigests()
 }
 
-func playGrants(t *testing.T, steps int, pl *place) {
+func runGrants(t *testing.T, steps int, pl *target) {
 	seed := rand.Uint64()
 	if s, err := strconv.ParseUint(os.Getenv("KMSD_TEST_SEED"), 10, 64); err == nil {
 		seed = s
 	}
 	t.Logf("KMSD_TEST_SEED=%d", seed)
-	g := &grantGame{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, place: pl, people: pl.people(t), count: map[string]int{}}
+	g := &grantRun{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, target: pl, principals: pl.principals(t), count: map[string]int{}}
 	for range 2 {
 		made, _ := pl.do(0, testkit.Root, "CreateKey", obj{})
 		g.keys = append(g.keys, &grantKey{id: made["KeyMetadata"].(obj)["KeyId"].(string)})
@@ -164,7 +164,7 @@ func playGrants(t *testing.T, steps int, pl *place) {
 	}
 }
 
-func (g *grantGame) step() {
+func (g *grantRun) step() {
 	switch dice := g.IntN(100); {
 	case dice < 30:
 		g.create()
@@ -181,15 +181,15 @@ func (g *grantGame) step() {
 	}
 }
 
-func choose[T any](g *grantGame, of ...T) T { return of[g.IntN(len(of))] }
+func choose[T any](g *grantRun, of ...T) T { return of[g.IntN(len(of))] }
 
 // alive are the grants that have not ended.
-func (g *grantGame) alive() []*grant {
+func (g *grantRun) alive() []*grant {
 	return slices.DeleteFunc(slices.Clone(g.grants), func(h *grant) bool { return h.over })
 }
 
 // anyGrant draws a grant, mostly one that is alive; nil without any.
-func (g *grantGame) anyGrant() *grant {
+func (g *grantRun) anyGrant() *grant {
 	if alive := g.alive(); len(alive) > 0 && g.IntN(6) > 0 {
 		return choose(g, alive...)
 	}
@@ -200,10 +200,10 @@ func (g *grantGame) anyGrant() *grant {
 }
 
 // call makes a call through a node and expects the given code.
-func (g *grantGame) call(p *person, op string, body obj, want string) obj {
+func (g *grantRun) call(p *principal, op string, body obj, want string) obj {
 	g.t.Helper()
-	node := g.IntN(g.place.nodes)
-	answer, refusal := g.place.do(node, p.caller, op, body)
+	node := g.IntN(g.target.nodes)
+	answer, refusal := g.target.do(node, p.caller, op, body)
 	got := ok
 	if refusal != nil {
 		got = refusal.Code
@@ -215,7 +215,7 @@ func (g *grantGame) call(p *person, op string, body obj, want string) obj {
 	return answer
 }
 
-func (g *grantGame) context() map[string]string {
+func (g *grantRun) context() map[string]string {
 	out := map[string]string{}
 	for _, name := range []string{"a", "A", "b"} {
 		if g.IntN(2) == 0 {
@@ -226,7 +226,7 @@ func (g *grantGame) context() map[string]string {
 }
 
 // draw makes up a grant.
-func (g *grantGame) draw() *grant {
+func (g *grantRun) draw() *grant {
 	h := &grant{key: choose(g, g.keys...), grantee: choose(g, g.arns()...), name: choose(g, "", "", "n", "m")}
 	for _, op := range []string{"Encrypt", "GenerateDataKeyWithoutPlaintext", "CreateGrant", "RetireGrant", "DescribeKey"} {
 		if g.IntN(5) < 2 {
@@ -256,9 +256,9 @@ func (g *grantGame) draw() *grant {
 }
 
 // arns returns the principals that grants can name.
-func (g *grantGame) arns() []string {
-	out := []string{rootOf(testkit.Account), rootOf(foreigner)}
-	for _, p := range g.people {
+func (g *grantRun) arns() []string {
+	out := []string{rootOf(testkit.Account), rootOf(otherAccount)}
+	for _, p := range g.principals {
 		out = append(out, p.names...)
 	}
 	return out
@@ -266,17 +266,17 @@ func (g *grantGame) arns() []string {
 
 // create creates a grant. The key policy allows the root user, and everyone else needs a grant. No
 // policy delegates to anyone here.
-func (g *grantGame) create() {
-	h, p := g.draw(), choose(g, g.people...)
+func (g *grantRun) create() {
+	h, p := g.draw(), choose(g, g.principals...)
 	if dice := g.IntN(3); dice == 0 {
-		p = g.people[0]
+		p = g.principals[0]
 	} else if dice == 1 {
 		p = g.chained(h, p)
 	}
 	h.issuer = p.account
-	may := p == g.people[0]
+	may := p == g.principals[0]
 	for _, parent := range g.alive() {
-		may = may || parent.key == h.key && p.mayHave(parent.grantee, parent.issuer) && parent.covers(h)
+		may = may || parent.key == h.key && p.matchesARN(parent.grantee, parent.issuer) && parent.covers(h)
 	}
 	want := ok
 	switch {
@@ -305,7 +305,7 @@ func (g *grantGame) create() {
 }
 
 // chained makes the grant resemble one that its caller can delegate, if there is one.
-func (g *grantGame) chained(h *grant, p *person) *person {
+func (g *grantRun) chained(h *grant, p *principal) *principal {
 	parents := slices.DeleteFunc(g.alive(), func(h *grant) bool { return !h.permits("CreateGrant") })
 	if len(parents) == 0 {
 		return p
@@ -320,8 +320,8 @@ func (g *grantGame) chained(h *grant, p *person) *person {
 			h.kind, h.context = "", nil
 		}
 	}
-	for _, holder := range g.people {
-		if holder.mayHave(parent.grantee, parent.issuer) {
+	for _, holder := range g.principals {
+		if holder.matchesARN(parent.grantee, parent.issuer) {
 			p = holder
 		}
 	}
@@ -329,7 +329,7 @@ func (g *grantGame) chained(h *grant, p *person) *person {
 }
 
 // made records a grant that a call created, or found by its name.
-func (g *grantGame) made(h *grant, p *person) {
+func (g *grantRun) made(h *grant, p *principal) {
 	slices.Sort(h.operations)
 	for _, old := range g.grants {
 		again := !old.over && h.name != "" && old.same(h)
@@ -343,31 +343,31 @@ func (g *grantGame) made(h *grant, p *person) {
 		}
 	}
 	by := "another"
-	if p == g.people[0] {
+	if p == g.principals[0] {
 		by = "root"
 	}
 	g.count["CreateGrant by "+by]++
 	g.grants = append(g.grants, h)
-	g.everywhere(h)
+	g.checkOnAllNodes(h)
 }
 
-// everywhere checks on every node whether the grant is in force, with a call by its grantee that no
+// checkOnAllNodes checks on every node whether the grant is in force, with a call by its grantee that no
 // other grant allows.
-func (g *grantGame) everywhere(h *grant) {
+func (g *grantRun) checkOnAllNodes(h *grant) {
 	op, body := "Encrypt", obj{"KeyId": testkit.ARN(h.key.id), "Plaintext": "AA==", "EncryptionContext": h.context, "DryRun": true}
 	if !h.permits(op) || h.key.disabled {
 		return
 	}
-	for _, p := range g.people[2:] {
-		if !p.mayHave(h.grantee, h.issuer) {
+	for _, p := range g.principals[2:] {
+		if !p.matchesARN(h.grantee, h.issuer) {
 			continue
 		}
 		want := isDryRun
 		if !g.allowed(p, h.key, op, h.context) {
 			want = denied
 		}
-		for node := range g.place.nodes {
-			if _, refusal := g.place.do(node, p.caller, op, body); refusal.Code != want {
+		for node := range g.target.nodes {
+			if _, refusal := g.target.do(node, p.caller, op, body); refusal.Code != want {
 				g.t.Errorf("node %d, %s with %v: answered %v, want %s", node, p.name, h, refusal, want)
 			}
 		}
@@ -376,15 +376,15 @@ func (g *grantGame) everywhere(h *grant) {
 
 // allowed reports whether a call is allowed. The key policy allows the root user of the key's
 // account.
-func (g *grantGame) allowed(p *person, key *grantKey, op string, context map[string]string) bool {
-	return p == g.people[0] || slices.ContainsFunc(g.alive(), func(h *grant) bool {
-		return h.key == key && p.mayHave(h.grantee, h.issuer) && h.permits(op) && (op == "DescribeKey" || h.lets(context))
+func (g *grantRun) allowed(p *principal, key *grantKey, op string, context map[string]string) bool {
+	return p == g.principals[0] || slices.ContainsFunc(g.alive(), func(h *grant) bool {
+		return h.key == key && p.matchesARN(h.grantee, h.issuer) && h.permits(op) && (op == "DescribeKey" || h.allowsContext(context))
 	})
 }
 
 // use calls an operation that grants can allow, sometimes with a grant token.
-func (g *grantGame) use() {
-	p, key, context := choose(g, g.people...), choose(g, g.keys...), g.context()
+func (g *grantRun) use() {
+	p, key, context := choose(g, g.principals...), choose(g, g.keys...), g.context()
 	if h := g.anyGrant(); h != nil && g.IntN(2) == 0 {
 		if key = h.key; h.kind != "" {
 			context = maps.Clone(h.context)
@@ -416,8 +416,8 @@ func (g *grantGame) use() {
 }
 
 // retire ends a grant by its token or by its id.
-func (g *grantGame) retire() {
-	h, p := g.anyGrant(), choose(g, g.people...)
+func (g *grantRun) retire() {
+	h, p := g.anyGrant(), choose(g, g.principals...)
 	if h == nil {
 		return
 	}
@@ -439,17 +439,17 @@ func (g *grantGame) retire() {
 }
 
 // revoke revokes a grant. Only the key policy can allow this, never a grant.
-func (g *grantGame) revoke() {
-	h, p := g.anyGrant(), g.people[0]
+func (g *grantRun) revoke() {
+	h, p := g.anyGrant(), g.principals[0]
 	if h == nil {
 		return
 	}
 	if g.IntN(4) == 0 {
-		p = choose(g, g.people...)
+		p = choose(g, g.principals...)
 	}
 	want := ok
 	switch {
-	case p != g.people[0]:
+	case p != g.principals[0]:
 		want = denied
 	case h.over:
 		want = notFound
@@ -458,28 +458,28 @@ func (g *grantGame) revoke() {
 	g.end(h, "RevokeGrant", want)
 }
 
-func (g *grantGame) end(h *grant, op, code string) {
+func (g *grantRun) end(h *grant, op, code string) {
 	g.count[strings.TrimSpace(op+" "+code)]++
 	if code == ok {
 		h.over = true
-		g.everywhere(h)
+		g.checkOnAllNodes(h)
 	}
 }
 
-func (g *grantGame) switchKey() {
+func (g *grantRun) switchKey() {
 	key := choose(g, g.keys...)
 	op := map[bool]string{true: "EnableKey", false: "DisableKey"}[key.disabled]
-	g.call(g.people[0], op, obj{"KeyId": key.id}, ok)
+	g.call(g.principals[0], op, obj{"KeyId": key.id}, ok)
 	key.disabled = !key.disabled
 }
 
 // compare lists all grants on a node, by key and by who may retire them.
-func (g *grantGame) compare() {
-	node := g.IntN(g.place.nodes)
+func (g *grantRun) compare() {
+	node := g.IntN(g.target.nodes)
 	want, retirable := map[string]string{}, map[string]string{}
 	for _, h := range g.alive() {
 		want[h.id] = h.String()
-		if h.retiring == g.people[2].names[0] {
+		if h.retiring == g.principals[2].names[0] {
 			retirable[h.id] = h.String()
 		}
 	}
@@ -487,16 +487,16 @@ func (g *grantGame) compare() {
 	for _, key := range g.keys {
 		maps.Copy(got, g.list(node, "ListGrants", obj{"KeyId": key.id}))
 	}
-	found := g.list(node, "ListRetirableGrants", obj{"RetiringPrincipal": g.people[2].names[0]})
+	found := g.list(node, "ListRetirableGrants", obj{"RetiringPrincipal": g.principals[2].names[0]})
 	if !maps.Equal(got, want) || !maps.Equal(found, retirable) {
 		g.t.Errorf("node %d lists\n%v\nand to retire\n%v\nwant\n%v\nand\n%v", node, got, found, want, retirable)
 	}
 }
 
-func (g *grantGame) list(node int, op string, body obj) map[string]string {
+func (g *grantRun) list(node int, op string, body obj) map[string]string {
 	out := map[string]string{}
 	for body["Limit"] = 1 + g.IntN(20); ; {
-		page, refusal := g.place.do(node, testkit.Root, op, body)
+		page, refusal := g.target.do(node, testkit.Root, op, body)
 		if refusal != nil {
 			g.t.Errorf("%s: %v", op, refusal)
 			return nil
@@ -516,7 +516,7 @@ func (g *grantGame) list(node int, op string, body obj) map[string]string {
 }
 
 // listed converts a list entry to the model's representation.
-func (g *grantGame) listed(e obj) *grant {
+func (g *grantRun) listed(e obj) *grant {
 	text := func(name string) string { s, _ := e[name].(string); return s }
 	h := &grant{id: text("GrantId"), grantee: text("GranteePrincipal"), retiring: text("RetiringPrincipal"), name: text("Name")}
 	for _, key := range g.keys {

@@ -125,8 +125,8 @@ func showEnd(at int64) string {
 	return fmt.Sprint("KEY_MATERIAL_EXPIRES ", at)
 }
 
-// importGame runs random imports against the nodes and the model.
-type importGame struct {
+// importRun runs random imports against the nodes and the model.
+type importRun struct {
 	*mathrand.Rand
 	t     *testing.T
 	c     *nodes
@@ -135,7 +135,7 @@ type importGame struct {
 	count map[string]int
 }
 
-// TestImportsOfNodes imports, lets expire, deletes, imports again and rotates at random
+// TestImportsOfNodes randomly imports, expires, deletes, reimports and rotates key material
 // on three nodes. KMSD_TEST_SEED repeats the steps of a run.
 func TestImportsOfNodes(t *testing.T) {
 	t.Parallel()
@@ -148,13 +148,13 @@ func testImportsOfNodes(t *testing.T) {
 		seed = s
 	}
 	t.Logf("KMSD_TEST_SEED=%d", seed)
-	g := &importGame{Rand: mathrand.New(mathrand.NewPCG(seed, 0)), t: t, c: startNodes(t), count: map[string]int{}}
+	g := &importRun{Rand: mathrand.New(mathrand.NewPCG(seed, 0)), t: t, c: startNodes(t), count: map[string]int{}}
 	for range 2 {
 		made := g.c.Must(g.IntN(3), "CreateKey", obj{"Origin": "EXTERNAL"})
 		g.keys = append(g.keys, &importKey{id: made["KeyMetadata"].(obj)["KeyId"].(string), state: pendingImport})
 	}
-	for n := 0; n < 2*usualSteps || g.unproven() != "" && n < 20*usualSteps; n++ {
-		if n == usualSteps {
+	for n := 0; n < 2*defaultSteps || g.uncoveredCase() != "" && n < 20*defaultSteps; n++ {
+		if n == defaultSteps {
 			g.restart()
 		}
 		g.step()
@@ -168,13 +168,13 @@ func testImportsOfNodes(t *testing.T) {
 	}
 	g.c.CheckDigests()
 	t.Log(g.count)
-	if what := g.unproven(); what != "" {
+	if what := g.uncoveredCase(); what != "" {
 		t.Errorf("no %s happened", what)
 	}
 }
 
-// unproven returns a case that the run must cover and has not covered yet.
-func (g *importGame) unproven() string {
+// uncoveredCase returns a case that the run must cover and has not covered yet.
+func (g *importRun) uncoveredCase() string {
 	for _, what := range []string{"ImportKeyMaterial", "ImportKeyMaterial " + wrongMaterial, "DeleteImportedKeyMaterial", "RotateKeyOnDemand", "expired", "Encrypt", "Decrypt", "Decrypt " + invalidState} {
 		if g.count[what] == 0 {
 			return what
@@ -183,15 +183,15 @@ func (g *importGame) unproven() string {
 	return ""
 }
 
-func (g *importGame) key() *importKey { return g.keys[g.IntN(len(g.keys))] }
+func (g *importRun) key() *importKey { return g.keys[g.IntN(len(g.keys))] }
 
-func (g *importGame) step() {
+func (g *importRun) step() {
 	k := g.key()
 	switch dice := g.IntN(100); {
 	case dice < 35:
-		g.bring(k)
+		g.importMaterialInto(k)
 	case dice < 45:
-		g.take(k)
+		g.deleteMaterial(k)
 	case dice < 57:
 		g.rotate(k)
 	case dice < 67:
@@ -205,7 +205,7 @@ func (g *importGame) step() {
 
 // call makes a call through any node, and reports whether it was answered as the model
 // says.
-func (g *importGame) call(op string, body obj, want string) (obj, bool) {
+func (g *importRun) call(op string, body obj, want string) (obj, bool) {
 	node := g.IntN(3)
 	answer, code, message := g.c.call(node, op, body)
 	g.trace = append(g.trace, fmt.Sprintf("node %d: %s %v: %s %s", node, op, body, code, message))
@@ -217,7 +217,7 @@ func (g *importGame) call(op string, body obj, want string) (obj, bool) {
 }
 
 // params gets the import parameters, which are valid for a day.
-func (g *importGame) params(k *importKey) bool {
+func (g *importRun) params(k *importKey) bool {
 	want := ok
 	if k.state == pending {
 		want = invalidState
@@ -241,8 +241,8 @@ func (g *importGame) params(k *importKey) bool {
 	return true
 }
 
-// bring imports material.
-func (g *importGame) bring(k *importKey) {
+// importMaterialInto imports material.
+func (g *importRun) importMaterialInto(k *importKey) {
 	now := g.c.clock.Load()
 	if (k.public == nil || now > k.tokenTo && g.IntN(3) > 0) && !g.params(k) || k.public == nil {
 		return
@@ -308,7 +308,7 @@ func (g *importGame) bring(k *importKey) {
 }
 
 // needed returns what an operator would import next: a missing material, or a new one.
-func (g *importGame) needed(k *importKey) (fill byte, kind string) {
+func (g *importRun) needed(k *importKey) (fill byte, kind string) {
 	for _, m := range k.materials {
 		if !m.present {
 			return m.fill, "EXISTING_KEY_MATERIAL"
@@ -317,9 +317,9 @@ func (g *importGame) needed(k *importKey) (fill byte, kind string) {
 	return byte(1 + g.IntN(250)), "NEW_KEY_MATERIAL"
 }
 
-// take deletes the current material or a random one, whether or not it is present. An ID that the
+// deleteMaterial deletes the current material or a random one, whether or not it is present. An ID that the
 // key does not know is refused.
-func (g *importGame) take(k *importKey) {
+func (g *importRun) deleteMaterial(k *importKey) {
 	if g.IntN(8) == 0 {
 		g.call("DeleteImportedKeyMaterial", obj{"KeyId": k.id, "KeyMaterialId": strings.Repeat("0", 64)}, badRequest)
 	}
@@ -335,7 +335,7 @@ func (g *importGame) take(k *importKey) {
 }
 
 // any returns one of the materials, nil for none.
-func (k *importKey) any(g *importGame) *importMaterial {
+func (k *importKey) any(g *importRun) *importMaterial {
 	all := slices.Clone(k.materials)
 	if k.waiting != nil {
 		all = append(all, k.waiting)
@@ -347,7 +347,7 @@ func (k *importKey) any(g *importGame) *importMaterial {
 }
 
 // rotate makes the pending material current.
-func (g *importGame) rotate(k *importKey) {
+func (g *importRun) rotate(k *importKey) {
 	want := k.use()
 	switch {
 	case want != ok:
@@ -366,8 +366,8 @@ func (g *importGame) rotate(k *importKey) {
 
 // pass advances the clock. Expired material is immediately unusable on every node, even if the
 // leader has not deleted it yet.
-func (g *importGame) pass() {
-	g.c.held.Store(true)
+func (g *importRun) pass() {
+	g.c.paused.Store(true)
 	now := g.c.clock.Load() + []int64{minute, hour, day, 10 * day}[g.IntN(4)]
 	g.c.clock.Store(now)
 	g.trace = append(g.trace, fmt.Sprint("it is ", now))
@@ -387,12 +387,12 @@ func (g *importGame) pass() {
 			}
 		}
 	}
-	g.c.held.Store(false)
+	g.c.paused.Store(false)
 	g.eventually()
 }
 
 // change enables, disables, schedules the deletion of, or cancels it.
-func (g *importGame) change(k *importKey) {
+func (g *importRun) change(k *importKey) {
 	gate := map[string]string{pendingImport: invalidState, pending: invalidState}[k.state]
 	switch g.IntN(4) {
 	case 0:
@@ -421,7 +421,7 @@ func (g *importGame) change(k *importKey) {
 }
 
 // use encrypts, or decrypts what was encrypted before.
-func (g *importGame) use(k *importKey) {
+func (g *importRun) use(k *importKey) {
 	if len(k.blobs) == 0 || g.IntN(2) == 0 {
 		plain := base64.StdEncoding.EncodeToString(fmt.Appendf(nil, "text %d", g.IntN(1000)))
 		if answer, done := g.call("Encrypt", obj{"KeyId": k.id, "Plaintext": plain}, k.use()); done {

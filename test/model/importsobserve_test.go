@@ -10,7 +10,7 @@ import (
 )
 
 // shown is what a node shows of the key.
-func (g *importGame) shown(node int, k *importKey) string {
+func (g *importRun) shown(node int, k *importKey) string {
 	m := g.c.Must(node, "DescribeKey", obj{"KeyId": k.id})["KeyMetadata"].(obj)
 	out := fmt.Sprint(m["KeyState"])
 	if m["Enabled"] != (out == enabled) {
@@ -33,7 +33,7 @@ func (g *importGame) shown(node int, k *importKey) string {
 }
 
 // diff is how the nodes differ from the model.
-func (g *importGame) diff() string {
+func (g *importRun) diff() string {
 	for node := range g.c.Nodes {
 		got, want := map[string]string{}, map[string]string{}
 		for _, k := range g.keys {
@@ -46,7 +46,7 @@ func (g *importGame) diff() string {
 	return ""
 }
 
-func (g *importGame) compare() {
+func (g *importRun) compare() {
 	g.t.Helper()
 	if diff := g.diff(); diff != "" {
 		g.t.Error(diff)
@@ -54,7 +54,7 @@ func (g *importGame) compare() {
 }
 
 // eventually waits for the leader's background work.
-func (g *importGame) eventually() {
+func (g *importRun) eventually() {
 	diff := ""
 	if !testkit.Eventually(func() bool { diff = g.diff(); return diff == "" }) {
 		g.t.Error(diff)
@@ -62,7 +62,7 @@ func (g *importGame) eventually() {
 }
 
 // restart stops a follower and starts it again, after a snapshot.
-func (g *importGame) restart() {
+func (g *importRun) restart() {
 	node := (g.c.Leader() + 1) % 3
 	if err := g.c.Nodes[node].Snapshot(g.t.Context()); err != nil {
 		g.t.Error(err)

@@ -15,10 +15,10 @@ import (
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
-// usualSteps fit into half a minute of a slow machine with the race detector. KMSD_TEST_STEPS sets another number.
-const usualSteps = 120
+// defaultSteps is the length of a run. KMSD_TEST_STEPS overrides it for TestLife.
+const defaultSteps = 120
 
-// TestLife plays random lives of keys against the model. KMSD_TEST_SEED repeats the
+// TestLife runs random key lifecycles against the model. KMSD_TEST_SEED repeats the
 // steps of a run.
 func TestLife(t *testing.T) {
 	t.Parallel()
@@ -26,7 +26,7 @@ func TestLife(t *testing.T) {
 }
 
 func testLife(t *testing.T) {
-	seed, steps := rand.Uint64(), usualSteps
+	seed, steps := rand.Uint64(), defaultSteps
 	if s, err := strconv.ParseUint(os.Getenv("KMSD_TEST_SEED"), 10, 64); err == nil {
 		seed = s
 	}
@@ -35,24 +35,24 @@ func testLife(t *testing.T) {
 	}
 	t.Logf("KMSD_TEST_SEED=%d KMSD_TEST_STEPS=%d", seed, steps)
 	c := startNodes(t)
-	g := &game{t: t, c: c, count: map[string]int{}, stopped: -1}
-	g.player = &player{Rand: rand.New(rand.NewPCG(seed, 0)), w: &world{now: c.clock.Load(), aliases: map[string]*key{}}}
+	g := &lifeRun{t: t, c: c, count: map[string]int{}, stopped: -1}
+	g.generator = &generator{Rand: rand.New(rand.NewPCG(seed, 0)), w: &world{now: c.clock.Load(), aliases: map[string]*key{}}}
 	for n := range steps {
 		g.turn(n)
 		if t.Failed() {
-			g.tell()
+			g.logTrace()
 			return
 		}
 	}
 	g.finish()
 	if t.Failed() {
-		g.tell()
+		g.logTrace()
 	}
 }
 
-// game runs random steps against the nodes and the model.
-type game struct {
-	*player
+// lifeRun runs random steps against the nodes and the model.
+type lifeRun struct {
+	*generator
 	t       *testing.T
 	c       *nodes
 	trace   []string
@@ -60,12 +60,12 @@ type game struct {
 	stopped int            // a node that is stopped, or -1
 }
 
-func (g *game) note(format string, args ...any) {
+func (g *lifeRun) tracef(format string, args ...any) {
 	g.trace = append(g.trace, fmt.Sprintf(format, args...))
 }
 
-// tell logs the steps that led to a failure.
-func (g *game) tell() {
+// logTrace logs the steps that led to a failure.
+func (g *lifeRun) logTrace() {
 	g.t.Logf("%v", g.count)
 	for _, line := range g.trace[max(0, len(g.trace)-40):] {
 		g.t.Log(line)
@@ -73,12 +73,12 @@ func (g *game) tell() {
 }
 
 // turn runs one step. Every few turns it also advances the clock or disturbs the cluster.
-func (g *game) turn(n int) {
+func (g *lifeRun) turn(n int) {
 	switch {
 	case n%20 == 4:
-		g.hold(true)
+		g.pauseScheduler(true)
 	case n%20 == 14:
-		g.hold(false)
+		g.pauseScheduler(false)
 	case n%4 == 1:
 		g.advance(g.pass())
 	case n%25 == 12:
@@ -92,24 +92,24 @@ func (g *game) turn(n int) {
 	case n%20 == 19:
 		g.rotateOften(4 + g.IntN(6))
 	default:
-		g.play(g.draw(), nil)
+		g.runStep(g.draw(), nil)
 	}
 }
 
-// play makes a call through any node, while something happens to the cluster, and
+// runStep makes a call through any node, while something happens to the cluster, and
 // compares all nodes with the model.
-func (g *game) play(s step, meanwhile func()) {
-	through := pick(g.player, g.c.Running()...)
+func (g *lifeRun) runStep(s step, meanwhile func()) {
+	through := pick(g.generator, g.c.Running()...)
 	var busy sync.WaitGroup
 	if meanwhile != nil {
 		up := slices.DeleteFunc(g.c.Running(), func(i int) bool { return i == g.stopped })
-		through = pick(g.player, up...)
+		through = pick(g.generator, up...)
 		busy.Go(meanwhile)
 	}
-	g.note("node %d: %s", through, s.String())
+	g.tracef("node %d: %s", through, s.String())
 	answer, code, message := g.c.call(through, s.op, s.body)
 	busy.Wait()
-	if !s.right(code) {
+	if !s.accepts(code) {
 		g.t.Errorf("%s: answered %q, %q", s.String(), code, message)
 		return
 	}
@@ -129,7 +129,7 @@ func (g *game) play(s step, meanwhile func()) {
 }
 
 // wantUse checks that the node that served a use shows it.
-func (g *game) wantUse(i int, k *key, op string) {
+func (g *lifeRun) wantUse(i int, k *key, op string) {
 	answer, code, _ := g.c.call(i, "GetKeyLastUsage", obj{"KeyId": k.id})
 	last, _ := answer["KeyLastUsage"].(obj)
 	if code != ok || millis(last["Timestamp"]) != g.w.now || last["Operation"] == nil {
@@ -139,9 +139,9 @@ func (g *game) wantUse(i int, k *key, op string) {
 
 // settle applies scheduled changes to the model and compares. Only background changes may lag. The
 // effect of a completed call must be visible on every node immediately.
-func (g *game) settle(disturbed bool) {
+func (g *lifeRun) settle(disturbed bool) {
 	g.t.Helper()
-	late := g.w.ripen() || disturbed
+	late := g.w.applyDue() || disturbed
 	diff := g.compare()
 	if late && diff != "" {
 		testkit.Eventually(func() bool {
@@ -155,7 +155,7 @@ func (g *game) settle(disturbed bool) {
 }
 
 // compare returns how the nodes differ from the model.
-func (g *game) compare() string {
+func (g *lifeRun) compare() string {
 	up := g.c.Running()
 	g.c.learn(up[0], g.w)
 	want := g.w.facts()
@@ -197,9 +197,9 @@ func (c *nodes) decryptOldest(i int, w *world) string {
 }
 
 // advance lets time pass.
-func (g *game) advance(d int64) {
+func (g *lifeRun) advance(d int64) {
 	g.w.now += d
-	g.note("%d days, %d ms pass", d/day, d%day)
+	g.tracef("%d days, %d ms pass", d/day, d%day)
 	before := g.rotations("AUTOMATIC")
 	g.c.clock.Store(g.w.now)
 	g.settle(false)
@@ -208,7 +208,7 @@ func (g *game) advance(d int64) {
 }
 
 // rotations counts all of a kind.
-func (g *game) rotations(kind string) (n int) {
+func (g *lifeRun) rotations(kind string) (n int) {
 	for _, k := range g.w.keys {
 		for _, m := range k.materials {
 			if m.kind == kind {
@@ -219,19 +219,19 @@ func (g *game) rotations(kind string) (n int) {
 	return n
 }
 
-// hold pauses or resumes the leader's scheduled work.
-func (g *game) hold(held bool) {
-	g.note("what is due waits: %t", held)
-	g.w.held = held
-	g.c.held.Store(held)
+// pauseScheduler pauses or resumes the leader's scheduled work.
+func (g *lifeRun) pauseScheduler(paused bool) {
+	g.tracef("what is due waits: %t", paused)
+	g.w.paused = paused
+	g.c.paused.Store(paused)
 	g.settle(false)
 }
 
 // rotateOften rotates a key on demand, again and again.
-func (g *game) rotateOften(times int) {
+func (g *lifeRun) rotateOften(times int) {
 	k := g.mostRotated()
 	for range times {
-		if g.play(g.rotateKey(k), nil); g.t.Failed() {
+		if g.runStep(g.rotateKey(k), nil); g.t.Failed() {
 			return
 		}
 	}
@@ -239,7 +239,7 @@ func (g *game) rotateOften(times int) {
 
 // mostRotated returns the enabled key with the most on-demand rotations, in order to reach the
 // limit. If no key is enabled, it returns any key.
-func (p *player) mostRotated() *key {
+func (p *generator) mostRotated() *key {
 	rank := func(k *key) int {
 		if k.state != enabled {
 			return k.askedEver - 100
@@ -249,9 +249,9 @@ func (p *player) mostRotated() *key {
 	return slices.MaxFunc(p.w.alive(), func(a, b *key) int { return rank(a) - rank(b) })
 }
 
-func (g *game) snapshot() {
+func (g *lifeRun) snapshot() {
 	for _, i := range g.c.Running() {
-		g.note("node %d writes a snapshot", i)
+		g.tracef("node %d writes a snapshot", i)
 		if err := g.c.Nodes[i].Snapshot(g.t.Context()); err != nil {
 			g.t.Errorf("writing a snapshot on node %d: %v", i, err)
 		}
@@ -260,8 +260,8 @@ func (g *game) snapshot() {
 }
 
 // restart restarts a node, stopping it first if necessary.
-func (g *game) restart(i int) {
-	g.note("node %d starts again", i)
+func (g *lifeRun) restart(i int) {
+	g.tracef("node %d starts again", i)
 	g.c.StopAbruptly(i)
 	g.c.Start(i)
 	g.c.Ready()
@@ -270,7 +270,7 @@ func (g *game) restart(i int) {
 	g.settle(true)
 }
 
-func (g *game) restartFollower() {
+func (g *lifeRun) restartFollower() {
 	if g.stopped >= 0 {
 		g.restart(g.stopped)
 		return
@@ -281,21 +281,21 @@ func (g *game) restartFollower() {
 
 // stopLeaderUnder stops the leader while a call is in flight through another node. It stays down
 // for a few turns.
-func (g *game) stopLeaderUnder(s step) {
+func (g *lifeRun) stopLeaderUnder(s step) {
 	if g.stopped >= 0 {
 		g.restart(g.stopped)
 	}
 	lead := g.c.Leader()
 	g.stopped = lead
-	g.note("node %d, which leads, stops", lead)
+	g.tracef("node %d, which leads, stops", lead)
 	g.count["leaders stopped"]++
-	g.play(s, func() { g.c.StopAbruptly(lead) })
+	g.runStep(s, func() { g.c.StopAbruptly(lead) })
 }
 
 // finish starts stopped nodes and runs all scheduled work. It checks that the nodes have the same
 // state, that every event was recorded once, and that the run covered enough.
-func (g *game) finish() {
-	g.hold(false)
+func (g *lifeRun) finish() {
+	g.pauseScheduler(false)
 	if g.stopped >= 0 {
 		g.restart(g.stopped)
 	}
@@ -317,7 +317,7 @@ func (g *game) finish() {
 
 // wantEvents waits until the audit logs hold one event for each rotation and each
 // deletion, and checks that there is no other.
-func (g *game) wantEvents() {
+func (g *lifeRun) wantEvents() {
 	want := map[string]int{}
 	for _, k := range g.w.keys {
 		for i, m := range k.materials[1:] {

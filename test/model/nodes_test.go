@@ -24,8 +24,8 @@ type nodes struct {
 	// clock is the pipelines' time, in milliseconds since 1970. It only moves when the test advances
 	// it, and is ahead of the nodes' clocks.
 	clock atomic.Int64
-	// held pauses the leader's scheduled work.
-	held atomic.Bool
+	// paused pauses the leader's scheduled work.
+	paused atomic.Bool
 }
 
 // startNodes must be called in a synctest bubble.
@@ -44,7 +44,7 @@ func startNodes(t *testing.T) *nodes {
 func (c *nodes) adjustPipeline(cfg *service.Config) {
 	cfg.Cluster, cfg.Now = steppedCluster{cfg.Cluster.(*cluster.Node), c.now}, c.now
 	for _, work := range cfg.Due {
-		work.Find = c.unlessHeld(work.Find)
+		work.Find = c.unlessPaused(work.Find)
 	}
 }
 
@@ -62,9 +62,9 @@ func (c steppedCluster) Passed(ctx context.Context) (time.Time, bool) {
 	return c.now(), ok
 }
 
-func (c *nodes) unlessHeld(find func(*fsm.View, int64, int) []*fsm.Key) func(*fsm.View, int64, int) []*fsm.Key {
+func (c *nodes) unlessPaused(find func(*fsm.View, int64, int) []*fsm.Key) func(*fsm.View, int64, int) []*fsm.Key {
 	return func(v *fsm.View, at int64, limit int) []*fsm.Key {
-		if c.held.Load() {
+		if c.paused.Load() {
 			return nil
 		}
 		return find(v, at, limit)

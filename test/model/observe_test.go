@@ -18,7 +18,7 @@ func millis(v any) int64 {
 func (c *nodes) facts(i int, w *world) facts {
 	f := facts{}
 	for _, k := range w.keys {
-		c.look(i, k, f)
+		c.observe(i, k, f)
 	}
 	var ids, names []string
 	for _, page := range c.pages(i, "ListKeys", obj{"Limit": 3}, "Keys") {
@@ -33,8 +33,8 @@ func (c *nodes) facts(i int, w *world) facts {
 	return f
 }
 
-// look adds what a node reports for one key, in the format of key.show.
-func (c *nodes) look(i int, k *key, f facts) {
+// observe adds what a node reports for one key, in the format of key.show.
+func (c *nodes) observe(i int, k *key, f facts) {
 	answer, code, _ := c.call(i, "DescribeKey", obj{"KeyId": k.id})
 	if code != "" {
 		f[k.String()] = code

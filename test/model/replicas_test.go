@@ -17,18 +17,18 @@ import (
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
-// setGame runs random steps against the nodes and the model.
-type setGame struct {
+// replicaRun runs random steps against the nodes and the model.
+type replicaRun struct {
 	*rand.Rand
 	t     *testing.T
 	c     *nodes
 	now   int64
-	sets  []*keySet // the last one is played with
+	sets  []*keySet // the last one is the current one
 	trace []string
 	count map[string]int
 }
 
-// TestReplicas plays random lives of multi-Region keys on three nodes against the model:
+// TestReplicas runs random lifecycles of multi-Region keys on three nodes against the model:
 // replicas come and go, the primary moves, keys rotate, and what is encrypted in one
 // Region is decrypted in another, through whichever node. KMSD_TEST_SEED repeats the steps
 // of a run.
@@ -44,8 +44,8 @@ func testReplicas(t *testing.T) {
 	}
 	t.Logf("KMSD_TEST_SEED=%d", seed)
 	c := startNodes(t)
-	g := &setGame{Rand: rand.New(rand.NewPCG(seed, 3)), t: t, c: c, now: c.clock.Load(), count: map[string]int{}}
-	for n := range 3 * usualSteps {
+	g := &replicaRun{Rand: rand.New(rand.NewPCG(seed, 3)), t: t, c: c, now: c.clock.Load(), count: map[string]int{}}
+	for n := range 3 * defaultSteps {
 		if g.turn(n); t.Failed() {
 			for _, line := range g.trace[max(0, len(g.trace)-30):] {
 				t.Log(line)
@@ -63,7 +63,7 @@ func testReplicas(t *testing.T) {
 	c.CheckDigests()
 }
 
-func (g *setGame) turn(n int) {
+func (g *replicaRun) turn(n int) {
 	switch {
 	case len(g.sets) == 0 || len(g.set().keys) == 0:
 		g.create()
@@ -79,10 +79,10 @@ func (g *setGame) turn(n int) {
 	}
 }
 
-func (g *setGame) set() *keySet { return g.sets[len(g.sets)-1] }
+func (g *replicaRun) set() *keySet { return g.sets[len(g.sets)-1] }
 
 // region draws a Region, most of the time one where the set has a key.
-func (g *setGame) region() string {
+func (g *replicaRun) region() string {
 	if have := slices.Sorted(maps.Keys(g.set().keys)); len(have) > 0 && g.IntN(3) > 0 {
 		return have[g.IntN(len(have))]
 	}
@@ -91,7 +91,7 @@ func (g *setGame) region() string {
 
 // regionIn draws a Region where the key is in a state, if there is one, and now and then
 // any.
-func (g *setGame) regionIn(states ...string) string {
+func (g *replicaRun) regionIn(states ...string) string {
 	at := g.region()
 	for tries := 0; tries < 6 && (g.set().keys[at] == nil || !slices.Contains(states, g.set().keys[at].state)); tries++ {
 		at = g.region()
@@ -99,8 +99,8 @@ func (g *setGame) regionIn(states ...string) string {
 	return at
 }
 
-// rather draws the primary's Region most of the time.
-func (g *setGame) rather() string {
+// primaryOrAnyRegion draws the primary's Region most of the time.
+func (g *replicaRun) primaryOrAnyRegion() string {
 	if g.IntN(4) > 0 {
 		return g.set().primary
 	}
@@ -108,7 +108,7 @@ func (g *setGame) rather() string {
 }
 
 // call makes a call in a Region through any node and expects the given code.
-func (g *setGame) call(region, op string, body obj, want string) (answer obj, done bool) {
+func (g *replicaRun) call(region, op string, body obj, want string) (answer obj, done bool) {
 	g.t.Helper()
 	node := g.IntN(3)
 	answer, refusal := g.c.DoAs(node, testkit.Root.In(region), op, body)
@@ -126,7 +126,7 @@ func (g *setGame) call(region, op string, body obj, want string) (answer obj, do
 	return answer, got == ok && want == ok
 }
 
-func (g *setGame) create() {
+func (g *replicaRun) create() {
 	s := &keySet{primary: setRegions[g.IntN(len(setRegions))], keys: map[string]*regional{}}
 	answer, done := g.call(s.primary, "CreateKey", obj{"MultiRegion": true}, ok)
 	if !done {
@@ -138,7 +138,7 @@ func (g *setGame) create() {
 	g.sets = append(g.sets, s)
 }
 
-func (g *setGame) step() {
+func (g *replicaRun) step() {
 	switch dice := g.IntN(100); {
 	case dice < 16:
 		g.replicate()
@@ -161,8 +161,8 @@ func (g *setGame) step() {
 	}
 }
 
-func (g *setGame) replicate() {
-	s, at, to := g.set(), g.rather(), setRegions[g.IntN(len(setRegions))]
+func (g *replicaRun) replicate() {
+	s, at, to := g.set(), g.primaryOrAnyRegion(), setRegions[g.IntN(len(setRegions))]
 	if to == at {
 		to = setRegions[g.IntN(len(setRegions))]
 	}
@@ -182,8 +182,8 @@ func (g *setGame) replicate() {
 	}
 }
 
-func (g *setGame) promote() {
-	s, at, to := g.set(), g.rather(), g.region()
+func (g *replicaRun) promote() {
+	s, at, to := g.set(), g.primaryOrAnyRegion(), g.region()
 	want := s.usable(at)
 	switch {
 	case want != ok:
@@ -200,7 +200,7 @@ func (g *setGame) promote() {
 }
 
 // change enables a key, most of the time, or disables it.
-func (g *setGame) change() {
+func (g *replicaRun) change() {
 	s, at, op, state := g.set(), g.regionIn(disabled), "EnableKey", enabled
 	if g.IntN(6) == 0 {
 		at, op, state = g.region(), "DisableKey", disabled
@@ -218,7 +218,7 @@ func (g *setGame) change() {
 }
 
 // schedule: a primary with replicas gets its date when the last of them is gone.
-func (g *setGame) schedule() {
+func (g *replicaRun) schedule() {
 	s, at, days := g.set(), g.region(), 7+g.IntN(3)
 	want := ok
 	switch {
@@ -236,7 +236,7 @@ func (g *setGame) schedule() {
 	}
 }
 
-func (g *setGame) cancel() {
+func (g *replicaRun) cancel() {
 	s, at := g.set(), g.regionIn(pending, waitsForReplicas)
 	want := ok
 	switch {
@@ -251,8 +251,8 @@ func (g *setGame) cancel() {
 }
 
 // rotate rotates a set. All nodes must then report the same new material in all Regions.
-func (g *setGame) rotate() {
-	s, at := g.set(), g.rather()
+func (g *replicaRun) rotate() {
+	s, at := g.set(), g.primaryOrAnyRegion()
 	want := s.onlyPrimary(at)
 	if want == ok && s.asked == 25 {
 		want = limit
@@ -270,8 +270,8 @@ func (g *setGame) rotate() {
 }
 
 // setPeriod changes the automatic rotation schedule. No run lasts until such a rotation.
-func (g *setGame) setPeriod() {
-	s, at := g.set(), g.rather()
+func (g *replicaRun) setPeriod() {
+	s, at := g.set(), g.primaryOrAnyRegion()
 	op, body, period := "EnableKeyRotation", obj{"KeyId": s.id, "RotationPeriodInDays": 2560}, 2560
 	if g.IntN(2) == 0 {
 		op, body, period = "DisableKeyRotation", obj{"KeyId": s.id}, 0
@@ -281,7 +281,7 @@ func (g *setGame) setPeriod() {
 	}
 }
 
-func (g *setGame) encrypt() {
+func (g *replicaRun) encrypt() {
 	s, at := g.set(), g.region()
 	if answer, done := g.call(at, "Encrypt", obj{"KeyId": s.id, "Plaintext": "aGVsbG8="}, s.usable(at)); done {
 		s.blobs = append(s.blobs, setBlob{len(s.materials) - 1, answer["CiphertextBlob"].(string)})
@@ -290,7 +290,7 @@ func (g *setGame) encrypt() {
 
 // decrypt decrypts a ciphertext of any generation, from any Region, in any other. The error for a
 // key that does not exist reveals nothing.
-func (g *setGame) decrypt() {
+func (g *replicaRun) decrypt() {
 	s, at := g.set(), g.region()
 	if g.IntN(8) == 0 {
 		s = g.sets[g.IntN(len(g.sets))]
@@ -310,7 +310,7 @@ func (g *setGame) decrypt() {
 
 // finish deletes the set: first the replicas, then the primary, which makes its ciphertexts
 // unreadable.
-func (g *setGame) finish() {
+func (g *replicaRun) finish() {
 	s := g.set()
 	for range 2 { // the primary's waiting period begins when the replicas are gone
 		for _, region := range slices.Sorted(maps.Keys(s.keys)) {
@@ -334,7 +334,7 @@ func (g *setGame) finish() {
 }
 
 // advance advances the clock, preferably to a deadline.
-func (g *setGame) advance() {
+func (g *replicaRun) advance() {
 	d := 1 + g.Int64N(10*day)
 	for _, k := range g.set().keys {
 		if k.deletion != 0 && g.IntN(2) == 0 {
@@ -344,16 +344,16 @@ func (g *setGame) advance() {
 	g.pass(d)
 }
 
-func (g *setGame) pass(d int64) {
+func (g *replicaRun) pass(d int64) {
 	g.now += d
 	g.trace = append(g.trace, fmt.Sprintf("%d days, %d ms pass", d/day, d%day))
-	g.ripen()
+	g.applyDue()
 	g.c.clock.Store(g.now)
 }
 
-// ripen deletes the keys whose waiting period is over. The primary's waiting period begins when the
+// applyDue deletes the keys whose waiting period is over. The primary's waiting period begins when the
 // last replica is gone.
-func (g *setGame) ripen() {
+func (g *replicaRun) applyDue() {
 	s := g.set()
 	for _, region := range setRegions {
 		k := s.keys[region]
@@ -368,7 +368,7 @@ func (g *setGame) ripen() {
 	}
 }
 
-func (g *setGame) restart() {
+func (g *replicaRun) restart() {
 	i := g.IntN(3)
 	g.trace = append(g.trace, fmt.Sprintf("node %d writes a snapshot and starts again", i))
 	if err := g.c.Nodes[i].Snapshot(g.t.Context()); err != nil {
@@ -380,8 +380,8 @@ func (g *setGame) restart() {
 	g.count["restarts"]++
 }
 
-// look returns what a node reports, in the format of facts.
-func (g *setGame) look(node int, region string) string {
+// observe returns what a node reports, in the format of facts.
+func (g *replicaRun) observe(node int, region string) string {
 	s, who := g.set(), testkit.Root.In(region)
 	answer, refusal := g.c.DoAs(node, who, "DescribeKey", obj{"KeyId": s.id})
 	if refusal != nil {
@@ -411,7 +411,7 @@ func (g *setGame) look(node int, region string) string {
 }
 
 // compare checks every node against the model. Only the leader's background work may lag.
-func (g *setGame) compare() {
+func (g *replicaRun) compare() {
 	g.t.Helper()
 	want, diff := g.set().facts(), ""
 	differ := func() bool {
@@ -421,7 +421,7 @@ func (g *setGame) compare() {
 			all.Go(func() {
 				got[i] = facts{}
 				for _, region := range setRegions {
-					got[i][region] = g.look(i, region)
+					got[i][region] = g.observe(i, region)
 				}
 			})
 		}

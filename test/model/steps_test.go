@@ -27,18 +27,18 @@ type step struct {
 	uses []*key
 }
 
-// player draws steps from a seed.
-type player struct {
+// generator draws steps from a seed.
+type generator struct {
 	*rand.Rand
 	w *world
 }
 
 // pick draws one of a list.
-func pick[T any](p *player, of ...T) T { return of[p.IntN(len(of))] }
+func pick[T any](p *generator, of ...T) T { return of[p.IntN(len(of))] }
 
 // anyKey picks a key, usually one that exists and is among the first, so that those have long
 // histories.
-func (p *player) anyKey() *key {
+func (p *generator) anyKey() *key {
 	alive := p.w.alive()
 	if len(alive) == 0 || p.IntN(25) == 0 {
 		return pick(p, p.w.keys...)
@@ -47,7 +47,7 @@ func (p *player) anyKey() *key {
 }
 
 // keyIn draws a key in a state, if there is one, and now and then any.
-func (p *player) keyIn(state string) *key {
+func (p *generator) keyIn(state string) *key {
 	k := p.anyKey()
 	for tries := 0; k.state != state && tries < 5; tries++ {
 		k = p.anyKey()
@@ -56,10 +56,10 @@ func (p *player) keyIn(state string) *key {
 }
 
 // idOf is a way to name the key where aliases are not accepted.
-func (p *player) idOf(k *key) string { return pick(p, k.id, k.arn()) }
+func (p *generator) idOf(k *key) string { return pick(p, k.id, k.arn()) }
 
 // nameOf is a way to name the key in cryptography.
-func (p *player) nameOf(k *key) string {
+func (p *generator) nameOf(k *key) string {
 	names := []string{k.id, k.arn()}
 	for _, name := range p.w.namesOf(k) {
 		names = append(names, name, testkit.AliasARN(name))
@@ -70,15 +70,15 @@ func (p *player) nameOf(k *key) string {
 // weighted are the steps and how often they are drawn.
 var weighted = []struct {
 	weight int
-	draw   func(*player) step
+	draw   func(*generator) step
 }{
-	{2, (*player).create}, {12, (*player).enable}, {5, (*player).disable}, {11, (*player).schedule}, {7, (*player).cancel}, {3, (*player).describe},
-	{5, (*player).tag}, {3, (*player).untag}, {12, (*player).enableRotation}, {4, (*player).disableRotation}, {9, (*player).rotate},
-	{9, (*player).createAlias}, {2, (*player).updateAlias}, {1, (*player).deleteAlias},
-	{8, (*player).encrypt}, {3, (*player).dataKey}, {16, (*player).decrypt}, {4, (*player).reEncrypt},
+	{2, (*generator).create}, {12, (*generator).enable}, {5, (*generator).disable}, {11, (*generator).schedule}, {7, (*generator).cancel}, {3, (*generator).describe},
+	{5, (*generator).tag}, {3, (*generator).untag}, {12, (*generator).enableRotation}, {4, (*generator).disableRotation}, {9, (*generator).rotate},
+	{9, (*generator).createAlias}, {2, (*generator).updateAlias}, {1, (*generator).deleteAlias},
+	{8, (*generator).encrypt}, {3, (*generator).dataKey}, {16, (*generator).decrypt}, {4, (*generator).reEncrypt},
 }
 
-func (p *player) draw() step {
+func (p *generator) draw() step {
 	if len(p.w.alive()) < 3 {
 		return p.create()
 	}
@@ -95,7 +95,7 @@ func (p *player) draw() step {
 	panic("unreachable")
 }
 
-func (p *player) create() step {
+func (p *generator) create() step {
 	if len(p.w.alive()) >= 5 {
 		return p.encrypt()
 	}
@@ -111,19 +111,19 @@ func (p *player) create() step {
 	}}
 }
 
-func (p *player) enable() step {
+func (p *generator) enable() step {
 	k := p.keyIn(disabled)
 	return step{op: "EnableKey", body: obj{"KeyId": p.idOf(k)}, want: k.notPending(), apply: func(obj) { k.state = enabled }}
 }
 
-func (p *player) disable() step {
+func (p *generator) disable() step {
 	k := p.anyKey()
 	return step{op: "DisableKey", body: obj{"KeyId": p.idOf(k)}, want: k.notPending(), apply: func(obj) { k.state = disabled }}
 }
 
 // schedule schedules a deletion. The waiting period is 7 to 30 days and defaults to 30. Other
 // values are refused before any further check.
-func (p *player) schedule() step {
+func (p *generator) schedule() step {
 	k, days := p.anyKey(), 30
 	body, want := obj{"KeyId": p.idOf(k)}, k.notPending()
 	if p.IntN(4) != 0 {
@@ -141,7 +141,7 @@ func (p *player) schedule() step {
 }
 
 // cancel leaves the key disabled, whatever it was before.
-func (p *player) cancel() step {
+func (p *generator) cancel() step {
 	k := p.keyIn(pending)
 	want := k.anyState()
 	if k.state == enabled || k.state == disabled {
@@ -151,7 +151,7 @@ func (p *player) cancel() step {
 		apply: func(obj) { k.state, k.deletion = disabled, 0 }}
 }
 
-func (p *player) describe() step {
+func (p *generator) describe() step {
 	k, text := p.anyKey(), pick(p, "", "another", `"<&> é`, "the third")
 	return step{op: "UpdateKeyDescription", body: obj{"KeyId": p.idOf(k), "Description": text}, want: k.notPending(),
 		apply: func(obj) { k.description = text }}
@@ -163,7 +163,7 @@ var tagNames = []string{"a", "A", "b", "owner", "é"}
 func bulk(n int) string { return fmt.Sprint("bulk", n) }
 
 // tag adds tags. Invalid tags are refused first, and the limit of 50 tags per key is checked last.
-func (p *player) tag() step {
+func (p *generator) tag() step {
 	k := p.anyKey()
 	given := map[string]string{}
 	var list []obj
@@ -198,7 +198,7 @@ func (p *player) tag() step {
 }
 
 // untag ignores tags that do not exist.
-func (p *player) untag() step {
+func (p *generator) untag() step {
 	k, names := p.anyKey(), []string{"nobody"}
 	if _, many := k.tags[bulk(0)]; many && p.IntN(2) == 0 {
 		names = nil
@@ -216,7 +216,7 @@ func (p *player) untag() step {
 }
 
 // enableRotation counts from now, unless the key rotates already and the call gives the same period or none.
-func (p *player) enableRotation() step {
+func (p *generator) enableRotation() step {
 	k := p.keyIn(enabled)
 	days := cmp.Or(k.period, 365)
 	body, want := obj{"KeyId": p.idOf(k)}, k.onlyEnabled()
@@ -234,18 +234,18 @@ func (p *player) enableRotation() step {
 	return step{op: "EnableKeyRotation", body: body, want: want, apply: func(obj) { k.period, k.next = days, next }}
 }
 
-func (p *player) disableRotation() step {
+func (p *generator) disableRotation() step {
 	k := p.keyIn(enabled)
 	return step{op: "DisableKeyRotation", body: obj{"KeyId": p.idOf(k)}, want: k.onlyEnabled(), apply: func(obj) { k.period, k.next = 0, 0 }}
 }
 
 // rotate rotates a key, 25 times in its life at most, and not within 20 minutes of an
 // automatic rotation.
-func (p *player) rotate() step {
+func (p *generator) rotate() step {
 	return p.rotateKey(p.keyIn(enabled))
 }
 
-func (p *player) rotateKey(k *key) step {
+func (p *generator) rotateKey(k *key) step {
 	s := step{op: "RotateKeyOnDemand", body: obj{"KeyId": p.idOf(k)}, want: k.onlyEnabled(), shows: obj{"KeyId": testkit.ARN(k.id)}}
 	busy := k.period != 0 && k.next-p.w.now <= 20*minute
 	switch {
@@ -267,7 +267,7 @@ func (p *player) rotateKey(k *key) step {
 // aliasNames is short, so that names collide.
 var aliasNames = []string{"alias/a", "alias/b/c", "alias/A", "alias/0"}
 
-func (p *player) createAlias() step {
+func (p *generator) createAlias() step {
 	k, name := p.anyKey(), pick(p, aliasNames...)
 	want := k.notPending()
 	if want == ok && p.w.aliases[name] != nil {
@@ -277,7 +277,7 @@ func (p *player) createAlias() step {
 }
 
 // updateAlias checks only the state of the new key.
-func (p *player) updateAlias() step {
+func (p *generator) updateAlias() step {
 	k, name := p.anyKey(), pick(p, aliasNames...)
 	s := step{op: "UpdateAlias", body: obj{"AliasName": name, "TargetKeyId": p.idOf(k)}, want: k.notPending(), apply: func(obj) { p.w.aliases[name] = k }}
 	switch missing := p.w.aliases[name] == nil; {
@@ -289,7 +289,7 @@ func (p *player) updateAlias() step {
 	return s
 }
 
-func (p *player) deleteAlias() step {
+func (p *generator) deleteAlias() step {
 	name := pick(p, aliasNames...)
 	s := step{op: "DeleteAlias", body: obj{"AliasName": name}, apply: func(obj) { delete(p.w.aliases, name) }}
 	if p.w.aliases[name] == nil {
@@ -298,15 +298,17 @@ func (p *player) deleteAlias() step {
 	return s
 }
 
-func (p *player) context() obj { return pick(p, obj{}, obj{"app": "a"}, obj{"app": "a", "user": "é"}) }
+func (p *generator) context() obj {
+	return pick(p, obj{}, obj{"app": "a"}, obj{"app": "a", "user": "é"})
+}
 
 // keep remembers a ciphertext that was made under the key's current material.
-func (p *player) keep(k *key, answer obj, plain string, context obj) {
+func (p *generator) keep(k *key, answer obj, plain string, context obj) {
 	text, _ := answer["CiphertextBlob"].(string)
 	p.w.blobs = append(p.w.blobs, &blob{key: k, material: k.current(), text: text, plain: plain, context: context})
 }
 
-func (p *player) encrypt() step {
+func (p *generator) encrypt() step {
 	k, context := p.anyKey(), p.context()
 	plain := base64.StdEncoding.EncodeToString(fmt.Append(nil, "plaintext ", p.Uint64()))
 	return step{op: "Encrypt", body: obj{"KeyId": p.nameOf(k), "Plaintext": plain, "EncryptionContext": context}, want: k.onlyEnabled(),
@@ -315,7 +317,7 @@ func (p *player) encrypt() step {
 	}
 }
 
-func (p *player) dataKey() step {
+func (p *generator) dataKey() step {
 	k, context := p.anyKey(), p.context()
 	return step{op: pick(p, "GenerateDataKey", "GenerateDataKeyWithoutPlaintext"), want: k.onlyEnabled(),
 		body:  obj{"KeyId": p.nameOf(k), "KeySpec": "AES_256", "EncryptionContext": context},
@@ -328,7 +330,7 @@ func (p *player) dataKey() step {
 }
 
 // anyBlob picks a ciphertext, preferably one that decrypts.
-func (p *player) anyBlob() *blob {
+func (p *generator) anyBlob() *blob {
 	n := len(p.w.blobs)
 	b := p.w.blobs[p.IntN(n)]
 	for tries := 0; b.readable() != ok && tries < 2; tries++ {
@@ -354,7 +356,7 @@ func (b *blob) shows() obj {
 	return out
 }
 
-func (p *player) decrypt() step {
+func (p *generator) decrypt() step {
 	if len(p.w.blobs) == 0 {
 		return p.encrypt()
 	}
@@ -374,7 +376,7 @@ func (p *player) decrypt() step {
 }
 
 // reEncrypt brings a ciphertext under a key's current material.
-func (p *player) reEncrypt() step {
+func (p *generator) reEncrypt() step {
 	if len(p.w.blobs) == 0 {
 		return p.encrypt()
 	}
@@ -393,7 +395,7 @@ func (p *player) reEncrypt() step {
 
 // pass draws how much time passes: up to just before, at, or after a date at which
 // something is due, or any time, up to years.
-func (p *player) pass() int64 {
+func (p *generator) pass() int64 {
 	dates := p.w.dates()
 	if k := slices.IndexFunc(p.w.keys, func(k *key) bool { return k.state == pending }); k >= 0 && p.IntN(3) != 0 {
 		dates = []int64{p.w.keys[k].deletion + hour}
@@ -420,8 +422,8 @@ func (s *step) String() string {
 	return fmt.Sprintf("%s %v %s", s.op, body, want)
 }
 
-// right reports whether the code is one that the step allows.
-func (s *step) right(code string) bool {
+// accepts reports whether the code is one that the step allows.
+func (s *step) accepts(code string) bool {
 	return code == s.want || s.or != "" && code == s.or
 }
 

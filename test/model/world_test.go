@@ -45,7 +45,7 @@ type world struct {
 	// aliases are the names and their keys.
 	aliases map[string]*key
 	blobs   []*blob
-	held    bool // scheduled work is paused
+	paused  bool // scheduled work is paused
 }
 
 // key is the model of one key's life (AWS: "Key states", ScheduleKeyDeletion,
@@ -130,10 +130,10 @@ func (k *key) onlyEnabled() string {
 	return k.notPending()
 }
 
-// ripen applies the scheduled changes that are due and reports whether there were any. An automatic
+// applyDue applies the scheduled changes that are due and reports whether there were any. An automatic
 // rotation keeps the schedule of later ones, unless the next date has also passed.
-func (w *world) ripen() (changed bool) {
-	if w.held {
+func (w *world) applyDue() (changed bool) {
+	if w.paused {
 		return false
 	}
 	for _, k := range w.alive() {

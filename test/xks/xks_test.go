@@ -29,19 +29,20 @@ import (
 
 type obj = testkit.JSON
 
-// pair is two clusters of three nodes. A key of user's has its external key in holder.
+// pair is two clusters of three nodes. The user cluster has a key whose external key is in the
+// provider cluster.
 type pair struct {
 	*testing.T
-	user, holder *testcluster.Cluster
-	network      *memnet.Network
-	direct       fsm.Route      // to holder's XKS listeners
-	between      *testkit.Proxy // the route with injected faults
+	user, provider *testcluster.Cluster
+	network        *memnet.Network
+	direct         fsm.Route      // to the provider's XKS listeners
+	proxy          *testkit.Proxy // the route with injected faults
 	// The ids of the store and of both keys, as requests name them.
 	store, key, external obj
 }
 
-// late is part of the error that holder causes while it has no leader.
-const late = "in the time allotted"
+// noLeader is part of the error that the provider causes while it has no leader.
+const noLeader = "in the time allotted"
 
 func (p *pair) check(err error) {
 	p.Helper()
@@ -56,9 +57,9 @@ func (p *pair) listen() net.Listener {
 	return l
 }
 
-// xksSettings returns the settings of an XKS listener with the certificate of p.between.
+// xksSettings returns the settings of an XKS listener with the certificate of p.proxy.
 func (p *pair) xksSettings() config.XKS {
-	cert, dir := p.between.TLS.Certificates[0], p.TempDir()
+	cert, dir := p.proxy.TLS.Certificates[0], p.TempDir()
 	key, err := x509.MarshalPKCS8PrivateKey(cert.PrivateKey)
 	p.check(err)
 	settings := config.XKS{Cert: filepath.Join(dir, "cert.pem"), Key: filepath.Join(dir, "key.pem")}
@@ -67,20 +68,20 @@ func (p *pair) xksSettings() config.XKS {
 	return settings
 }
 
-func (p *pair) startHolder() {
+func (p *pair) startProvider() {
 	settings := p.xksSettings()
-	p.holder = testcluster.Start(p.T, testcluster.Options{Network: p.network, AdjustNode: func(cfg *node.Config) {
+	p.provider = testcluster.Start(p.T, testcluster.Options{Network: p.network, AdjustNode: func(cfg *node.Config) {
 		cfg.XKS, cfg.XKSListener = settings, p.listen()
 	}})
-	p.direct = p.between.Route()
+	p.direct = p.proxy.Route()
 	p.direct.Addresses = nil
-	for _, n := range p.holder.Nodes {
+	for _, n := range p.provider.Nodes {
 		p.direct.Addresses = append(p.direct.Addresses, n.Server.Config().XKSListener.Addr().String())
 	}
-	id := p.holder.NewKey(0)
-	secret, err := p.holder.Nodes[0].Keyring().Seal(service.SecretPurpose, testkit.ProxyKeyID, []byte(testkit.ProxySecret))
+	id := p.provider.NewKey(0)
+	secret, err := p.provider.Nodes[0].Keyring().Seal(service.SecretPurpose, testkit.ProxyKeyID, []byte(testkit.ProxySecret))
 	p.check(err)
-	p.holder.Apply(fsm.CreateKeyStore{
+	p.provider.Apply(fsm.CreateKeyStore{
 		Store:     fsm.KeyStore{Account: testkit.Account, Name: "a", Keys: []string{testkit.ARN(id)}, Principals: []string{kms.RootARN(testkit.Account)}, Regions: []string{testkit.Region}},
 		AccessKey: fsm.AccessKey{ID: testkit.ProxyKeyID, Account: testkit.Account, Type: kms.PrincipalKeyStore, UniqueID: "a", Status: fsm.StatusActive, SecretTerm: 1, Secret: secret},
 	})
@@ -89,9 +90,9 @@ func (p *pair) startHolder() {
 
 func newPair(t *testing.T) *pair {
 	p := &pair{T: t, network: memnet.New(rand.Uint64())}
-	p.between = testkit.StartProxyOn(t, p.listen())
+	p.proxy = testkit.StartProxyOn(t, p.listen())
 	p.user = testcluster.Start(t, testcluster.Options{Network: p.network})
-	p.startHolder()
+	p.startProvider()
 	p.user.Apply(testkit.SetRoutes(p.direct))
 	p.store = p.must(0, "CreateCustomKeyStore", obj{
 		"CustomKeyStoreName": "a", "CustomKeyStoreType": "EXTERNAL_KEY_STORE", "XksProxyConnectivity": "PUBLIC_ENDPOINT", "XksProxyUriEndpoint": "https://" + testkit.ProxyName,
@@ -104,9 +105,9 @@ func newPair(t *testing.T) *pair {
 }
 
 func (p *pair) do(i int, op string, body obj) (out obj, refusal *kms.Error) {
-	p.user.Until("holder answers", func() bool {
+	p.user.Until("the provider responds", func() bool {
 		out, refusal = p.user.Do(i, op, body)
-		return refusal == nil || !strings.Contains(refusal.Message, late)
+		return refusal == nil || !strings.Contains(refusal.Message, noLeader)
 	})
 	return out, refusal
 }
@@ -134,7 +135,7 @@ func (p *pair) fails(op string, body obj, text string) {
 func (p *pair) connect(want any) {
 	p.Helper()
 	var got any
-	p.user.Until("holder answers", func() bool {
+	p.user.Until("the provider responds", func() bool {
 		p.user.Do(0, "DisconnectCustomKeyStore", p.store)
 		p.user.Do(1, "ConnectCustomKeyStore", p.store)
 		got = p.must(2, "DescribeCustomKeyStores", p.store)["CustomKeyStores"].([]any)[0].(obj)["ConnectionErrorCode"]
@@ -145,8 +146,8 @@ func (p *pair) connect(want any) {
 	}
 }
 
-// opens decrypts a data key on every node.
-func (p *pair) opens(made obj) {
+// decrypts decrypts a data key on every node.
+func (p *pair) decrypts(made obj) {
 	p.Helper()
 	for i := range 3 {
 		if p.must(i, "Decrypt", made)["Plaintext"] != made["Plaintext"] {
@@ -155,9 +156,9 @@ func (p *pair) opens(made obj) {
 	}
 }
 
-// pass forwards a request to holder.
-func (p *pair) pass(w http.ResponseWriter, r *http.Request) {
-	p.holder.Nodes[0].Server.APIHandler().ServeHTTP(w, r)
+// forward forwards a request to the provider.
+func (p *pair) forward(w http.ResponseWriter, r *http.Request) {
+	p.provider.Nodes[0].Server.APIHandler().ServeHTTP(w, r)
 }
 
 // hang is a proxy that never responds.
@@ -167,7 +168,7 @@ func hang(_ http.ResponseWriter, r *http.Request) {
 	panic(http.ErrAbortHandler)
 }
 
-// echo answers all requests as holder has answered the first.
+// echo answers all requests as the provider answered the first.
 func (p *pair) echo() http.HandlerFunc {
 	var mu sync.Mutex
 	var first *httptest.ResponseRecorder
@@ -176,7 +177,7 @@ func (p *pair) echo() http.HandlerFunc {
 		defer mu.Unlock()
 		if first == nil || first.Code != http.StatusOK {
 			first = httptest.NewRecorder()
-			p.pass(first, r)
+			p.forward(first, r)
 		}
 		w.WriteHeader(first.Code)
 		_, _ = w.Write(first.Body.Bytes())
@@ -188,20 +189,20 @@ func TestTwoClusters(t *testing.T) { synctest.Test(t, testTwoClusters) }
 func testTwoClusters(t *testing.T) {
 	p := newPair(t)
 	made := p.must(2, "GenerateDataKey", p.key)
-	p.holder.Must(0, "RotateKeyOnDemand", p.external)
-	p.opens(made)
-	p.holder.Must(1, "DisableKey", p.external)
+	p.provider.Must(0, "RotateKeyOnDemand", p.external)
+	p.decrypts(made)
+	p.provider.Must(1, "DisableKey", p.external)
 	p.fails("Decrypt", made, "the external key is not enabled")
-	p.holder.Must(2, "EnableKey", p.external)
-	p.opens(made)
+	p.provider.Must(2, "EnableKey", p.external)
+	p.decrypts(made)
 
 	p.faults(made)
 	p.replays(made)
 
 	p.user.Apply(testkit.SetRoutes(p.direct))
-	p.opens(made)
-	p.holder.Stop(0) // the first address of the route
-	p.opens(made)
+	p.decrypts(made)
+	p.provider.Stop(0) // the first address of the route
+	p.decrypts(made)
 	p.connect(nil)
 }
 
@@ -209,13 +210,13 @@ func testTwoClusters(t *testing.T) {
 // after each fault.
 func (p *pair) faults(made obj) {
 	own := obj{"KeyId": p.user.NewKey(0), "KeySpec": "AES_256"}
-	good, untrusted := p.between.Route(), p.direct
+	good, untrusted := p.proxy.Route(), p.direct
 	untrusted.Roots = ""
 	cut := func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
 	changed := func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		r.Body = io.NopCloser(bytes.NewReader(bytes.Replace(body, []byte("kmsOp"), []byte("KMSOp"), 1)))
-		p.pass(w, r)
+		p.forward(w, r)
 	}
 	for _, f := range []struct {
 		route      fsm.Route
@@ -224,19 +225,19 @@ func (p *pair) faults(made obj) {
 	}{
 		{good, hang, "did not respond in time", "XKS_PROXY_TIMED_OUT"},
 		{good, cut, "cannot communicate with the external key store proxy", "XKS_PROXY_NOT_REACHABLE"},
-		{untrusted, p.pass, "cannot establish a TLS connection", "XKS_PROXY_INVALID_TLS_CONFIGURATION"},
+		{untrusted, p.forward, "cannot establish a TLS connection", "XKS_PROXY_INVALID_TLS_CONFIGURATION"},
 		{good, changed, "could not authenticate AWS KMS", "INVALID_CREDENTIALS"},
 	} {
 		p.user.Apply(testkit.SetRoutes(f.route))
-		p.between.Set(f.way)
+		p.proxy.Set(f.way)
 		p.fails("Decrypt", made, f.text)
 		p.fails("GenerateDataKey", p.key, f.text)
-		p.opens(p.must(0, "GenerateDataKey", own))
+		p.decrypts(p.must(0, "GenerateDataKey", own))
 		p.connect(f.code)
 		p.fails("Decrypt", made, "is unavailable")
 		p.user.Apply(testkit.SetRoutes(p.direct))
 		p.connect(nil)
-		p.opens(made)
+		p.decrypts(made)
 	}
 	_, got := p.do(0, "UpdateCustomKeyStore", obj{"CustomKeyStoreId": p.store["CustomKeyStoreId"],
 		"XksProxyAuthenticationCredential": obj{"AccessKeyId": testkit.ProxyKeyID, "RawSecretAccessKey": strings.Repeat("a", 43)}})
@@ -248,23 +249,23 @@ func (p *pair) faults(made obj) {
 // replays sends genuine responses to other requests, and a genuine request long after it was
 // signed.
 func (p *pair) replays(made obj) {
-	p.user.Apply(testkit.SetRoutes(p.between.Route()))
-	p.between.Set(p.echo())
+	p.user.Apply(testkit.SetRoutes(p.proxy.Route()))
+	p.proxy.Set(p.echo())
 	other := p.must(0, "GenerateDataKey", p.key)
 	p.fails("GenerateDataKey", p.key, "cannot interpret the response")
 	p.fails("Decrypt", made, "cannot interpret the response")
-	p.between.Set(p.echo())
-	p.opens(other)
+	p.proxy.Set(p.echo())
+	p.decrypts(other)
 	p.fails("Decrypt", made, "The ciphertext that the external key store proxy submitted for decryption")
 
-	p.between.Set(func(w http.ResponseWriter, r *http.Request) {
+	p.proxy.Set(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		r.Body = io.NopCloser(bytes.NewReader(body))
-		p.pass(httptest.NewRecorder(), r)
-		p.holder.Advance(16 * time.Minute)
+		p.forward(httptest.NewRecorder(), r)
+		p.provider.Advance(16 * time.Minute)
 		p.user.Advance(16 * time.Minute)
 		r.Body = io.NopCloser(bytes.NewReader(body))
-		p.pass(w, r)
+		p.forward(w, r)
 	})
 	p.fails("Decrypt", made, "could not authenticate AWS KMS")
 }

@@ -21,13 +21,13 @@ import (
 // JSON is a decoded object.
 type JSON = map[string]any
 
-// Caller signs calls: a root user in a Region. Invocation is the SDK's name for a
-// call and its retries.
+// Caller signs calls: a root user in a Region. Invocation is the ID that the SDKs give
+// a call and its retries.
 type Caller struct {
 	AccessKey, Region, Invocation string
-	// Token is that of temporary credentials.
+	// Token is the session token of temporary credentials.
 	Token kms.SessionToken
-	// ExternalKey is what the path of a key store's requests names.
+	// ExternalKey is the key ID in the path of an XKS request.
 	ExternalKey string
 	// Source is where the calls come from: the variable Source if it is the zero value.
 	Source kms.Source
@@ -39,7 +39,7 @@ var (
 	Other = Caller{AccessKey: OtherKey, Region: Region}
 )
 
-// As returns the caller with the name of an SDK's call.
+// As returns the caller with an SDK invocation ID.
 func (c Caller) As(invocation string) Caller {
 	c.Invocation = invocation
 	return c
@@ -54,7 +54,7 @@ func (c Caller) In(region string) Caller {
 // Answer is the result of a call.
 type Answer struct {
 	RequestID string
-	Raw       []byte // the body of a success, as it came
+	Raw       []byte // the undecoded body of a successful response
 	Body      JSON   // nil for an empty body
 	Refusal   *kms.Error
 	// Err is an error that is not an API response: one of package kms's sentinel errors.
@@ -163,13 +163,13 @@ func (s *Solo) with(ctx context.Context, session *service.Session, principal kms
 		a.Err = err
 	}
 	if serviceName != xks.ServiceName { // which has operations of the same names
-		note(op, &a)
+		recordErrorCode(op, &a)
 	}
 	return a
 }
 
 // Do runs one KMS call and returns the answer's object, nil for an empty body, or
-// the refusal. An error that is no answer fails the test.
+// the refusal. An error that is not an API response fails the test.
 func (s *Solo) Do(t testing.TB, who Caller, op string, body any) (JSON, *kms.Error) {
 	t.Helper()
 	a := s.Call(t, who, op, body)

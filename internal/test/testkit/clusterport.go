@@ -50,44 +50,43 @@ func dial(ctx context.Context, cfg *tls.Config, addr string) (*Guest, error) {
 	c := tls.Client(raw, cfg)
 	if err := c.HandshakeContext(ctx); err != nil {
 		_ = raw.Close()
-		return nil, hungUp(err)
+		return nil, markRejected(err)
 	}
 	return &Guest{c}, nil
 }
 
-// Ask sends a message and waits for the first byte of an answer. What else there is
-// stays unread.
+// Ask sends a message and waits for the first byte of the response. The rest stays unread.
 func (g *Guest) Ask(message []byte) error {
 	if err := g.c.SetDeadline(time.Now().Add(exchangeTimeout)); err != nil {
 		return err
 	}
-	_, unsent := g.c.Write(message) // fails if the peer hangs up meanwhile, which reading tells
+	_, unsent := g.c.Write(message) // if the peer has closed the connection, the read fails too
 	_, err := io.ReadFull(g.c, make([]byte, 1))
 	if err != nil {
-		return hungUp(errors.Join(err, unsent))
+		return markRejected(errors.Join(err, unsent))
 	}
 	return nil
 }
 
 // FinishReply reads the rest of a reply over kmsd-rpc/1, so that the next one can be
-// told from it.
+// read.
 func (g *Guest) FinishReply() error {
 	rest := make([]byte, 3) // of the length, of which Ask has read the first byte
 	if _, err := io.ReadFull(g.c, rest); err != nil {
-		return hungUp(err)
+		return markRejected(err)
 	}
 	length := int64(rest[0])<<16 | int64(rest[1])<<8 | int64(rest[2])
 	_, err := io.CopyN(io.Discard, g.c, length)
 	return err
 }
 
-// AwaitEnd waits until the peer hangs up. Any other end is an error.
+// AwaitEnd waits until the peer closes the connection. Anything else is an error.
 func (g *Guest) AwaitEnd() error {
 	if err := g.c.SetDeadline(time.Now().Add(exchangeTimeout)); err != nil {
 		return err
 	}
 	_, err := io.Copy(io.Discard, g.c)
-	if err == nil || errors.Is(hungUp(err), ErrTurnedAway) {
+	if err == nil || errors.Is(markRejected(err), ErrTurnedAway) {
 		return nil
 	}
 	return err
@@ -96,9 +95,9 @@ func (g *Guest) AwaitEnd() error {
 // Close ends the connection.
 func (g *Guest) Close() { _ = g.c.NetConn().Close() }
 
-// hungUp marks the errors that say that the peer ended the connection, with an alert
-// or without.
-func hungUp(err error) error {
+// markRejected wraps ErrTurnedAway around errors that mean that the peer closed the connection, with
+// or without a TLS alert.
+func markRejected(err error) error {
 	var op *net.OpError
 	alert := errors.As(err, &op) && op.Op == "remote error"
 	for _, end := range []error{io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE} {
@@ -123,7 +122,7 @@ func probeMessage(protocol, clusterID, nodeID string) []byte {
 	}
 }
 
-// Length is how kmsd-rpc/1 and kmsd-join/1 announce a message.
+// Length returns the length prefix of a kmsd-rpc/1 or kmsd-join/1 message.
 func Length(n uint32) []byte { return binary.BigEndian.AppendUint32(nil, n) }
 
 // rpcFrame is a request of kmsd-rpc/1.

@@ -5,28 +5,27 @@ import (
 	"sync"
 )
 
-// seen holds the error codes that calls of this test process were answered, by
-// operation.
-var seen struct {
+// seenCodes holds the error codes that calls in this test process have returned, by operation.
+var seenCodes struct {
 	sync.Mutex
 	codes map[string][]string
 }
 
-func note(op string, a *Answer) {
-	seen.Lock()
-	defer seen.Unlock()
-	if seen.codes == nil {
-		seen.codes = map[string][]string{}
+func recordErrorCode(op string, a *Answer) {
+	seenCodes.Lock()
+	defer seenCodes.Unlock()
+	if seenCodes.codes == nil {
+		seenCodes.codes = map[string][]string{}
 	}
-	if a.Refusal != nil && !slices.Contains(seen.codes[op], a.Refusal.Code) {
-		seen.codes[op] = append(seen.codes[op], a.Refusal.Code)
+	if a.Refusal != nil && !slices.Contains(seenCodes.codes[op], a.Refusal.Code) {
+		seenCodes.codes[op] = append(seenCodes.codes[op], a.Refusal.Code)
 	}
 }
 
-// Seen returns the error codes that the process's calls of the operation were
-// answered so far, sorted.
+// Seen returns the error codes that this process's calls of the operation have returned so far,
+// sorted.
 func Seen(op string) []string {
-	seen.Lock()
-	defer seen.Unlock()
-	return slices.Sorted(slices.Values(seen.codes[op]))
+	seenCodes.Lock()
+	defer seenCodes.Unlock()
+	return slices.Sorted(slices.Values(seenCodes.codes[op]))
 }

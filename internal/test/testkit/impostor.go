@@ -90,7 +90,7 @@ func (i *Impostor) receive(raw net.Conn, server *tls.Config) {
 	switch {
 	case err == nil:
 		r.Trusted++
-	case errors.Is(hungUp(err), ErrTurnedAway):
+	case errors.Is(markRejected(err), ErrTurnedAway):
 		r.Refused++
 	}
 	i.seen[protocol] = r

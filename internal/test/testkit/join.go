@@ -104,7 +104,7 @@ func (g *Guest) sendJoin(message []byte) (*Reply, error) {
 	_, unsent := g.c.Write(frame)
 	head := make([]byte, 4)
 	if _, err := io.ReadFull(g.c, head); err != nil {
-		return nil, hungUp(errors.Join(err, unsent))
+		return nil, markRejected(errors.Join(err, unsent))
 	}
 	body := make([]byte, binary.BigEndian.Uint32(head))
 	if _, err := io.ReadFull(g.c, body); err != nil {

@@ -84,7 +84,7 @@ func (m *Member) Backup(w io.Writer, state *fsm.Snapshot) error {
 	return errors.Join(err, m.Torn)
 }
 
-// Members returns two members, not in their order.
+// Members returns two members, unsorted.
 func (m *Member) Members(ctx context.Context) (*admin.ListMembersResponse, error) {
 	if err := m.begin(ctx, "Members", ""); err != nil {
 		return nil, err
@@ -105,12 +105,12 @@ func (m *Member) Usage(ctx context.Context, in *admin.GetUsageRequest) (*admin.G
 	return &admin.GetUsageResponse{Month: in.Month, Usage: []admin.Usage{{AccountID: Account, KeyMonths: 0.5}}}, nil
 }
 
-// Leave notes that the node left.
+// Leave records that the node left.
 func (m *Member) Leave(ctx context.Context, force bool) error {
 	return m.begin(ctx, "Leave", forced(force))
 }
 
-// RemovePeer notes that a member was removed. It knows only the other one.
+// RemovePeer records that a member was removed. It knows only the other one.
 func (m *Member) RemovePeer(ctx context.Context, id string, force bool) error {
 	if id != OtherMemberID {
 		return &kms.Error{Code: kms.CodeNotFound, Message: "The member " + id + " does not exist."}
@@ -118,7 +118,7 @@ func (m *Member) RemovePeer(ctx context.Context, id string, force bool) error {
 	return m.begin(ctx, "RemovePeer", " "+id+forced(force))
 }
 
-// ChangeSeal notes that the seals were changed.
+// ChangeSeal records that the seals were changed.
 func (m *Member) ChangeSeal(ctx context.Context, seals []string) (string, []string, error) {
 	return MemberID, nil, m.begin(ctx, "ChangeSeal", fmt.Sprint(" to ", seals))
 }

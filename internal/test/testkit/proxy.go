@@ -56,10 +56,10 @@ func StartProxyOn(t testing.TB, l net.Listener) *Proxy {
 	return p
 }
 
-// Set says how the next requests are answered.
+// Set sets the handler of the next requests.
 func (p *Proxy) Set(h http.HandlerFunc) { p.handler.Store(&h) }
 
-// Answer lets the proxy answer all requests alike.
+// Answer makes the proxy give the same response to all requests.
 func (p *Proxy) Answer(status int, body string) {
 	p.Set(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(status)

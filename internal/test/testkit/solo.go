@@ -71,7 +71,7 @@ type Solo struct {
 	mu    sync.Mutex // guards index
 	index uint64
 	now   atomic.Int64 // milliseconds since 1970
-	made  keyMaker
+	made  keyGenerator
 }
 
 // Trail is an audit log that can be made to fail.
@@ -136,8 +136,7 @@ func startSolo(t testing.TB, config *fsm.Config, version uint32) *Solo {
 	return s
 }
 
-// NewService returns another service on the same state and trail, as the process
-// of a new leader has it.
+// NewService returns another service with the same state and audit log, like that of a new leader.
 func (s *Solo) NewService() *service.Service { return s.NewServiceWith(func(*service.Config) {}) }
 
 // NewServiceWith is NewService with other settings.
@@ -167,7 +166,7 @@ func (s *Solo) NewServiceWith(change func(*service.Config)) *service.Service {
 	return service.New(cfg)
 }
 
-// search finds events in the audit log, as a node does that has followed it to its end.
+// search finds events in the audit log, like a node that has indexed all of it.
 func (s *Solo) search(ctx context.Context, q *trail.Query) (trail.Page, error) {
 	index := trail.NewIndex("", slog.New(slog.DiscardHandler))
 	following, end := context.WithCancel(ctx)
@@ -224,7 +223,7 @@ func (s *Solo) ComeOutOfBackup(t testing.TB) {
 	})
 }
 
-// ApplyMeta is Apply with the command's first part.
+// ApplyMeta is like Apply, and sets the command's metadata.
 func (s *Solo) ApplyMeta(t testing.TB, meta fsm.Meta, args fsm.Args) uint64 {
 	t.Helper()
 	cmd, err := fsm.NewCommand(fsm.ReqKey{}, meta, args)
@@ -282,7 +281,7 @@ func (s *Solo) Propose(_ context.Context, cmd fsm.Command) (fsm.Result, uint64, 
 	return result, index, nil
 }
 
-// Forwards is how often Forward tries.
+// Forwards is the number of attempts that Forward makes.
 const Forwards = 3
 
 // Forward executes the call locally, and retries while the outcome is unknown.
@@ -324,7 +323,7 @@ func (s *Solo) Settle(_ context.Context, index uint64) error {
 // Ready returns nil unless the Solo is down.
 func (s *Solo) Ready() error { return s.Down }
 
-// Passed returns the Solo's time, which is every clock's.
+// Passed returns the Solo's time, on which all clocks agree.
 func (s *Solo) Passed(context.Context) (time.Time, bool) {
 	if s.Clocks != nil {
 		return s.Clocks()

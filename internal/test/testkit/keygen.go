@@ -9,11 +9,11 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
-// A keyMaker generates the keys of one Solo. An RSA key takes a second to generate, so all Solos
+// A keyGenerator generates the keys of one Solo. An RSA key takes a second to generate, so all Solos
 // share one sequence of them. No key repeats within a Solo.
-type keyMaker struct{ made [3]atomic.Int32 }
+type keyGenerator struct{ made [3]atomic.Int32 }
 
-func (m *keyMaker) generate(spec kms.KeySpec) (secret, public []byte, err error) {
+func (m *keyGenerator) generate(spec kms.KeySpec) (secret, public []byte, err error) {
 	for i, s := range []kms.KeySpec{kms.RSA2048, kms.RSA3072, kms.RSA4096} {
 		if s == spec {
 			return sharedKeys[i].at(int(m.made[i].Add(1))-1, spec)

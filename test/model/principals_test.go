@@ -14,8 +14,8 @@ import (
 	"github.com/kmsd/kmsd/service"
 )
 
-// place is the target of a grantGame: nodes that serve one state.
-type place struct {
+// A target is what a grantRun calls: nodes that serve one state.
+type target struct {
 	nodes int
 	apply func(fsm.Args)
 	seal  func(purpose, id string, secret []byte) ([]byte, error)
@@ -23,25 +23,25 @@ type place struct {
 	do    func(node int, who testkit.Caller, op string, body obj) (obj, *kms.Error)
 }
 
-// person is a caller. Policies allow the root users of both accounts everything that
+// principal is a caller. Policies allow the root users of both accounts everything that
 // key policies let them, and nobody else anything.
-type person struct {
+type principal struct {
 	name, account string
 	names         []string // the ARNs of grants that are for it by name
 	root          bool
 	caller        testkit.Caller
 }
 
-// mayHave reports whether a principal ARN in a grant applies to the person.
-func (p *person) mayHave(arn, issuer string) bool {
+// matchesARN reports whether a principal ARN in a grant applies to the principal.
+func (p *principal) matchesARN(arn, issuer string) bool {
 	// Nobody here has a policy, which a grant of another account would need.
 	return slices.Contains(p.names, arn) && issuer == p.account || p.root && arn == rootOf(p.account)
 }
 
 func rootOf(account string) string { return "arn:aws:iam::" + account + ":root" }
 
-// people makes the callers.
-func (pl *place) people(t *testing.T) []*person {
+// principals creates the callers.
+func (pl *target) principals(t *testing.T) []*principal {
 	t.Helper()
 	must := func(b []byte, err error) []byte {
 		if err != nil {
@@ -53,21 +53,21 @@ func (pl *place) people(t *testing.T) []*person {
 		return fsm.AccessKey{ID: id, Account: account, Type: owner, UniqueID: unique, Status: fsm.StatusActive, Created: pl.now().UnixMilli(), SecretTerm: 1,
 			Secret: must(pl.seal(service.SecretPurpose, id, []byte("a secret of the tests")))}
 	}
-	all := []*person{
+	all := []*principal{
 		{name: "root", account: testkit.Account, root: true, caller: testkit.Root},
-		{name: "their root", account: foreigner, root: true, caller: testkit.Caller{AccessKey: "AKIATHEIRROOTTHEIRRO", Region: testkit.Region}},
+		{name: "their root", account: otherAccount, root: true, caller: testkit.Caller{AccessKey: "AKIATHEIRROOTTHEIRRO", Region: testkit.Region}},
 	}
-	pl.apply(fsm.CreateAccessKey{AccessKey: key(all[1].caller.AccessKey, foreigner, kms.PrincipalRoot, foreigner)})
+	pl.apply(fsm.CreateAccessKey{AccessKey: key(all[1].caller.AccessKey, otherAccount, kms.PrincipalRoot, otherAccount)})
 	for i, name := range []string{"alice", "bob", "xaver"} {
 		account := testkit.Account
 		if name == "xaver" {
-			account = foreigner
+			account = otherAccount
 		}
 		unique, id := fmt.Sprintf("AIDA%017d", i), fmt.Sprintf("AKIA%016d", i)
 		pl.apply(fsm.CreateIdentity{Identity: fsm.Identity{ID: unique, Kind: fsm.KindUser, Account: account, Name: name, Path: "/", Created: pl.now().UnixMilli()}})
 		pl.apply(fsm.CreateAccessKey{AccessKey: key(id, account, kms.PrincipalUser, unique)})
 		arn := "arn:aws:iam::" + account + ":user/" + name
-		all = append(all, &person{name: name, account: account, names: []string{arn}, caller: testkit.Caller{AccessKey: id, Region: testkit.Region}})
+		all = append(all, &principal{name: name, account: account, names: []string{arn}, caller: testkit.Caller{AccessKey: id, Region: testkit.Region}})
 	}
 	const trust = `{"Version":"2012-10-17","Statement":[]}`
 	role := fsm.Identity{ID: "AROA00000000000000007", Kind: fsm.KindRole, Account: testkit.Account, Name: "App", Path: "/", Created: pl.now().UnixMilli(), Trust: sha256.Sum256([]byte(trust)), MaxSession: 3600}
@@ -79,7 +79,7 @@ func (pl *place) people(t *testing.T) []*person {
 		if err != nil {
 			t.Fatal(err)
 		}
-		all = append(all, &person{name: "session " + session, account: testkit.Account,
+		all = append(all, &principal{name: "session " + session, account: testkit.Account,
 			names:  []string{"arn:aws:iam::111122223333:role/App", "arn:aws:sts::111122223333:assumed-role/App/" + session},
 			caller: testkit.Caller{AccessKey: token.AccessKeyID, Region: testkit.Region, Token: sealed}})
 	}
