@@ -11,7 +11,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/kmsd/kmsd/backup/awss3"
 	"github.com/kmsd/kmsd/delivery"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/service"
@@ -37,7 +36,7 @@ func (n *Node) startAuditSenders(ctx context.Context, registry prometheus.Regist
 		targets[config.TargetStdout] = delivery.NewStream(n.cfg.Stdout, now)
 	}
 	if cfg.Bucket != "" {
-		store, err := awss3.Open(ctx, cfg.Bucket)
+		store, err := cfg.OpenBucket(ctx)
 		if err != nil {
 			return fmt.Errorf("opening the audit bucket: %w", err)
 		}

@@ -9,6 +9,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"log/slog"
+	"net/http"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -18,6 +19,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
@@ -69,14 +71,25 @@ func serveSyslog(t *testing.T, certFile, keyFile string, got func(text string)) 
 	return l.Addr().String()
 }
 
-// serveStore starts an S3 store and sets the environment variables that point this process to it.
-func serveStore(t *testing.T) *store.Store {
+// serveStore starts an S3 store, and makes it the only AWS endpoint of the settings.
+func serveStore(t *testing.T, settings *config.Config) *store.Store {
 	t.Helper()
 	served := store.Serve(t)
-	for _, v := range append(served.Env(), "AWS_CONFIG_FILE=/dev/null", "AWS_SHARED_CREDENTIALS_FILE=/dev/null", "AWS_MAX_ATTEMPTS=1") {
-		name, value, _ := strings.Cut(v, "=")
-		t.Setenv(name, value)
+	ca, err := os.ReadFile(served.CA)
+	if err != nil {
+		t.Fatal(err)
 	}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(ca)
+	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}
+	t.Cleanup(client.CloseIdleConnections)
+	load := func(context.Context, ...func(*awsconfig.LoadOptions) error) (aws.Config, error) {
+		return aws.Config{
+			Region: "us-east-1", BaseEndpoint: &served.URL, HTTPClient: client, RetryMaxAttempts: 1,
+			Credentials: credentials.NewStaticCredentialsProvider(store.AccessKeyID, testkit.RootSecret, ""),
+		}, nil
+	}
+	settings.SetEnvironment(&config.Environment{Getenv: func(string) string { return "" }, LoadAWSConfig: load})
 	return served
 }
 
@@ -104,7 +117,7 @@ func startSingleNode(t testing.TB) (*Node, *awskms.Client) {
 // TestAuditTargets: every record of a node reaches all of its targets. Digests are signed by a key
 // of the operator account, which leaves a record.
 func TestAuditTargets(t *testing.T) {
-	bucket := serveStore(t)
+	t.Parallel()
 	caFile, certFile, keyFile := writePair(t, t.TempDir())
 	var syslog, stdout lockedBuffer
 	running, client := startSingleNode(t)
@@ -118,11 +131,13 @@ func TestAuditTargets(t *testing.T) {
 	key := newKey(types.KeySpecRsa2048, types.KeyUsageTypeSignVerify)
 	n := &Node{cfg: running.cfg, cluster: running.cluster, auditLog: running.auditLog}
 	n.cfg.Stdout = &stdout
-	n.cfg.AuditTargets = config.Audit{
+	settings := &config.Config{Audit: config.Audit{
 		Syslog: serveSyslog(t, certFile, keyFile, func(text string) { _, _ = syslog.Write([]byte(text)) }), SyslogRoots: caFile,
 		Bucket: "s3://" + store.Name + "/trail", Stdout: true, DigestKey: kms.KeyARN(testkit.Region, testkit.Account, key),
 		Await: []string{config.TargetSyslog, config.TargetStdout}, AwaitLimit: testkit.Patience,
-	}
+	}}
+	bucket := serveStore(t, settings)
+	n.cfg.AuditTargets = settings.Audit
 	if err := n.startAuditSenders(t.Context(), prometheus.NewRegistry()); err != nil {
 		t.Fatal(err)
 	}

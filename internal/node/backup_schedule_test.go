@@ -58,8 +58,11 @@ func TestExtraBackups(t *testing.T) {
 // With a bucket that works there is never a warning. When it fails, the last extra backup stays,
 // and the warning comes after backup.within.
 func TestBackupsOffNodes(t *testing.T) {
-	store := serveStore(t)
-	n := startBackupNode(t, "s3://"+teststore.Name+"/kmsd")
+	t.Parallel()
+	settings := backupSettings(t, "s3://"+teststore.Name+"/kmsd")
+	store := serveStore(t, settings)
+	initCluster(t, settings)
+	n := openBackupNode(t, settings)
 	for range 21 {
 		n.createKey()
 		n.pass(20 * time.Second)
