@@ -13,7 +13,11 @@ section: admin
 contents:
   - { src: bin/package/kmsd, dst: /usr/bin/kmsd, file_info: { mode: 0755 } }
   - { src: bin/package/kmsd-pkcs11, dst: /usr/bin/kmsd-pkcs11, file_info: { mode: 0755 } }
-  - { src: bin/package/kmsd.service, dst: /usr/lib/systemd/system/kmsd.service }
+  - { src: kmsd, dst: /usr/bin/age-plugin-kmsd, type: symlink }
+  - { src: bin/package/kmsd.service, dst: /usr/lib/systemd/system/kmsd.service, file_info: { mode: 0644 } }
+  - { src: bin/package/kmsd-disk.socket, dst: /usr/lib/systemd/system/kmsd-disk.socket, file_info: { mode: 0644 } }
+  - { src: bin/package/kmsd-disk@.service, dst: /usr/lib/systemd/system/kmsd-disk@.service, file_info: { mode: 0644 } }
+  - { src: bin/package/kmsd-k8s-plugin.service, dst: /usr/lib/systemd/system/kmsd-k8s-plugin.service, file_info: { mode: 0644 } }
   - { dst: /etc/kmsd, type: dir }
   - { src: bin/package/kmsd.1.gz, dst: /usr/share/man/man1/kmsd.1.gz }
   - { src: cmd/kmsd/completion/kmsd.bash, dst: /usr/share/bash-completion/completions/kmsd }

@@ -72,11 +72,15 @@ func testDebian(t *testing.T, deb string) {
 
 	checkOperatorUnit(t, deb)
 	unit := readUnit(t)
+	units := packagedUnits(t)
 	if path, err := exec.LookPath("systemd-analyze"); err == nil {
 		// It exits with 0 even if it complains about a setting.
-		if said, err := exec.Command(path, "verify", packagedUnit).CombinedOutput(); err != nil || strings.Contains(string(said), "kmsd") {
+		if said, err := exec.Command(path, append([]string{"verify"}, units...)...).CombinedOutput(); err != nil || strings.Contains(string(said), "kmsd") {
 			t.Errorf("systemd-analyze verify: %v\n%s", err, said)
 		}
+	}
+	if target, err := filepath.EvalSymlinks("/usr/bin/age-plugin-kmsd"); err != nil || target != "/usr/bin/kmsd" {
+		t.Errorf("the age plugin's link leads to %q, %v", target, err)
 	}
 	runNode(t, unit)
 
@@ -86,6 +90,24 @@ func testDebian(t *testing.T, deb string) {
 		t.Errorf("after purging: user: %v, data: %v, program: %v; want the program gone alone", err, exists(t, dataDir), exists(t, "/usr/bin/kmsd"))
 	}
 	dpkg(t, "--install", deb)
+}
+
+// packagedUnits returns the installed copy of each unit in deploy/systemd. None may name the binary
+// of a manual installation.
+func packagedUnits(t *testing.T) (paths []string) {
+	t.Helper()
+	units, err := os.ReadDir(filepath.Join(root, "deploy", "systemd"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, unit := range units {
+		path := filepath.Join(filepath.Dir(packagedUnit), unit.Name())
+		if strings.Contains(read(t, path), "/usr/local/bin") {
+			t.Errorf("%s names /usr/local/bin", path)
+		}
+		paths = append(paths, path)
+	}
+	return paths
 }
 
 // checkOperatorUnit installs the package on a machine with an operator's own unit. An older unit is

@@ -113,14 +113,15 @@ func testRPM(t *testing.T, file string) {
 	_, calls = m.rpm(t, "--nodeps", "--reinstall", file) // as an upgrade: the new one comes, then the old one goes
 	wantCalls("replaced", calls, "daemon-reload", "daemon-reload")
 	_, calls = m.rpm(t, "--erase", "kmsd")
-	wantCalls("removed beside the operator's unit", calls, "daemon-reload")
+	const disk, plugin = "disable --now kmsd-disk.socket", "disable --now kmsd-k8s-plugin.service"
+	wantCalls("removed beside the operator's unit", calls, disk, plugin, "daemon-reload")
 
 	if err := os.Remove(m.path(operatorUnit)); err != nil {
 		t.Fatal(err)
 	}
 	m.rpm(t, "--nodeps", "--install", file)
 	_, calls = m.rpm(t, "--erase", "kmsd")
-	wantCalls("removed", calls, "disable --now kmsd.service", "daemon-reload")
+	wantCalls("removed", calls, "disable --now kmsd.service", disk, plugin, "daemon-reload")
 	m.checkOwner(t)
 	if left := m.named(t, "kmsd"); !slices.Equal(left, []string{backupDir, dataDir}) {
 		t.Errorf("the package left %q, want only the backup and data directories", left)
