@@ -7,9 +7,9 @@ BENCHTIME ?= 1s
 # Which steps "make scale" runs: a regular expression.
 STEPS ?= .*
 
-.PHONY: build man release test check lint generate clients bench bench-server bench-scale bench-failover scale vulncheck ci
+.PHONY: build man release test check lint generate clients bench bench-server bench-scale bench-failover scale vulncheck release-check ci
 
-build: # a static binary, bin/kmsd, and bin/kmsd-pkcs11 for seals in hardware modules
+build: # a static binary, bin/kmsd, and bin/kmsd-pkcs11 for HSMs
 	mkdir -p bin
 	CGO_ENABLED=0 $(GO) build -trimpath -o bin ./cmd/kmsd ./cmd/kmsd-pkcs11
 
@@ -58,6 +58,9 @@ scale: # every operator command against 100,000 keys, or KMSD_TEST_KEYS
 
 vulncheck: # known vulnerabilities: needs the database at vuln.go.dev
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.9.0 ./...
+
+release-check: # CI with every long sweep in full
+	KMSD_TEST_FULL=1 bash .ci/run
 
 ci:
 	bash .ci/run

@@ -1,0 +1,68 @@
+# Runs each check of .ci/run as a job of its own.
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_dispatch:
+    inputs:
+      full:
+        description: Run the long sweeps in full, as "make release-check" does
+        type: boolean
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  list:
+    runs-on: ubuntu-24.04
+    outputs:
+      checks: ${{ steps.list.outputs.checks }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - id: list
+        run: echo "checks=$(.ci/run --checks)" >>"$GITHUB_OUTPUT"
+
+  check:
+    name: ${{ matrix.check }}
+    needs: list
+    runs-on: ubuntu-24.04
+    timeout-minutes: ${{ inputs.full && 180 || 45 }}
+    strategy:
+      fail-fast: false
+      matrix:
+        check: ${{ fromJSON(needs.list.outputs.checks) }}
+    # The checks install Debian's packages, create network namespaces and mount file systems.
+    container:
+      image: buildpack-deps:bookworm
+      options: --privileged --init --shm-size 1g
+    env:
+      KMSD_TEST_FULL: ${{ inputs.full && '1' || '' }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the upgrade tests and apidiff build earlier commits
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+          cache-dependency-path: "**/go.sum"
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      # AWS's API models are not in the repository, so lint cannot compare the generated code here.
+      - run: .ci/run "$CHECK"
+        env:
+          CHECK: ${{ matrix.check }}
+          KMSD_WITHOUT_MODELS: "1"
