@@ -28,10 +28,15 @@ type replacement struct {
 }
 
 func newReplacement(path string) (*replacement, error) {
+	return newReplacementWith(createUnnamed, path)
+}
+
+// newReplacementWith falls back to a file with a temporary name if unnamed fails.
+func newReplacementWith(unnamed func(dir string) (*os.File, error), path string) (*replacement, error) {
 	dir, _ := filepath.Split(path) // not filepath.Dir, which would resolve ".." before symbolic links
 	r := &replacement{path: path, tempPath: dir + ".kmsd-" + rand.Text() + ".tmp"}
 	var err error
-	if r.file, err = createUnnamed(dir + "."); err != nil {
+	if r.file, err = unnamed(dir + "."); err != nil {
 		r.file, err = os.OpenFile(r.tempPath, os.O_WRONLY|os.O_CREATE|os.O_EXCL, durable.FileMode)
 		r.named = true
 	}
