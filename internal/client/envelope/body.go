@@ -8,7 +8,7 @@ import (
 
 // maxFrameLength bounds the memory for decryption: a frame must be complete before it can be
 // authenticated. The SDKs write frames of 4 KiB by default.
-const maxFrameLength = 8 << 20
+const maxFrameLength = 4 << 20
 
 // bodyReader parses what follows the header.
 type bodyReader struct {

@@ -7,7 +7,7 @@
 // which are processed on several cores.
 //
 // Trust: an attacker who controls a message cannot make this package allocate more than a header
-// of 512 KiB and 8 MiB of frames, try more than MaxKeys wrapped keys, or use a key that the Policy
+// of 512 KiB and 4 MiB of frames, try more than MaxKeys wrapped keys, or use a key that the Policy
 // excludes. A Header is unauthenticated until Unlock succeeds. Decrypt writes only authenticated
 // frames, in order, but the attacker can make it fail after any of them. Anyone who can unwrap the
 // data key of an unsigned message can forge another with the same header.

@@ -233,7 +233,7 @@ func TestClaimedLengthsAreBounded(t *testing.T) {
 		"65,535 keys":    start,
 		"oversized keys": start + "\x00\x20",
 		"regular frame":  headerOf(envelope.MaxFrameLength+1) + "\x00\x00\x00\x01" + nonce,
-		"final frame":    headerOf(envelope.MaxFrameLength+1) + "\xff\xff\xff\xff\x00\x00\x00\x01" + nonce + "\x00\x80\x00\x01",
+		"final frame":    headerOf(envelope.MaxFrameLength+1) + "\xff\xff\xff\xff\x00\x00\x00\x01" + nonce + "\x00\x40\x00\x01",
 		"unframed body":  string(unframed[:len(unframed)-8-100-16]),
 	} {
 		var before, after runtime.MemStats

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"syscall"
@@ -15,6 +16,11 @@ import (
 	"github.com/kmsd/kmsd/internal/client/envelope"
 	"github.com/kmsd/kmsd/internal/safetext"
 )
+
+// largeFile is the size above which a file can need large buffers.
+const largeFile = 1 << 20
+
+var errFileChanged = errors.New("another program has changed the file: run the command again")
 
 // Rewrap is "kmsd rewrap".
 type Rewrap struct {
@@ -63,6 +69,9 @@ func (c *Rewrap) rewrap(ctx context.Context, std *cli.Streams, client envelope.K
 		return err
 	}
 	defer in.close()
+	if in.info == nil { // it was replaced after the check
+		return in.blame(errFileChanged)
+	}
 	message, err := in.openMessage(ctx)
 	if err != nil {
 		return err
@@ -73,6 +82,9 @@ func (c *Rewrap) rewrap(ctx context.Context, std *cli.Streams, client envelope.K
 	encrypter, err := envelope.NewEncrypter(ctx, client, c.Key, message.UserContext())
 	if err != nil {
 		return in.blame(err)
+	}
+	if in.info.Size() > largeFile {
+		debug.FreeOSMemory() // the buffers of earlier files must not add to this one's
 	}
 	err = replaceInput(ctx, in, func(out io.Writer) error {
 		return c.transfer(ctx, std, in, func() error { return reencrypt(out, message, encrypter) })
@@ -115,7 +127,7 @@ func replaceInput(ctx context.Context, in *fileInput, write func(io.Writer) erro
 	out.precondition = func() error {
 		now, err := os.Lstat(target)
 		if err != nil || !os.SameFile(now, in.info) || now.Size() != in.info.Size() || !now.ModTime().Equal(in.info.ModTime()) {
-			return errors.New("another program has changed the file: run the command again")
+			return errFileChanged
 		}
 		return nil
 	}
