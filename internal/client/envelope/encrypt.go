@@ -84,6 +84,10 @@ func (s *plaintextSource) next(buf []byte) (frame, error) {
 	return f, nil
 }
 
+// contentOffset leaves room for a frame's prefix, and aligns the content to a cache line. At an
+// offset of maxFramePrefix, reading a file took over twice as long on an AMD EPYC.
+const contentOffset = 64
+
 // encryptWorker encrypts one frame per batch.
 type encryptWorker struct {
 	source *plaintextSource
@@ -94,16 +98,16 @@ type encryptWorker struct {
 
 func (w *encryptWorker) read() (last bool, err error) {
 	if w.buf == nil {
-		w.buf = make([]byte, maxFramePrefix+w.source.frameLength+tagSize)
+		w.buf = make([]byte, contentOffset+w.source.frameLength+tagSize)
 	}
-	w.frame, err = w.source.next(w.buf[maxFramePrefix:])
+	w.frame, err = w.source.next(w.buf[contentOffset:])
 	return w.frame.last(), err
 }
 
 func (w *encryptWorker) transform() ([]byte, error) {
-	w.cipher.seal(w.frame, w.buf[maxFramePrefix:])
+	w.cipher.seal(w.frame, w.buf[contentOffset:])
 	prefix := appendFramePrefix(make([]byte, 0, maxFramePrefix), w.frame)
-	output := w.buf[maxFramePrefix-len(prefix) : maxFramePrefix+w.frame.length+tagSize]
+	output := w.buf[contentOffset-len(prefix) : contentOffset+w.frame.length+tagSize]
 	copy(output, prefix)
 	return output, nil
 }
