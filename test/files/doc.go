@@ -1,0 +1,6 @@
+// Package files tests the commands that encrypt files, with the real binary and a real cluster. The
+// AWS Encryption SDKs for Go and JavaScript and the real age check their output. It is a separate
+// module, so that kmsd does not depend on the SDK.
+//
+// The tests need age, GNU time, Debian's AWS CLI, and the npm packages of test/clients.
+package files
