@@ -46,7 +46,7 @@ func TestAccountCommands(t *testing.T) {
 		}
 	}
 	// Without credentials, a caller on the socket can only replace a root credential.
-	n.asNobody()
+	n.withoutCredentials()
 	for _, args := range [][]string{{"create"}, {"list"}, {"close", "777788889999", "--yes"}} {
 		n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", append([]string{"account"}, args...)...)
 	}

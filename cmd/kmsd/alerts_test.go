@@ -33,7 +33,7 @@ func TestAlerts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	exposed := exposes(t)
+	exposed := exposedMetrics(t)
 	for _, rule := range file.Groups[0].Rules {
 		labels := wantExposed(t, rule.Alert, rule.Expr, exposed)
 		for _, label := range regexp.MustCompile(`\$labels\.(\w+)`).FindAllStringSubmatch(rule.Annotations["summary"], -1) {

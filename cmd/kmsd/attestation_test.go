@@ -17,9 +17,9 @@ import (
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
-// TestServerKnowsItsRoots checks that a server trusts attestation documents that chain to its
+// TestServerUsesAttestationRoots checks that a server trusts attestation documents that chain to its
 // configured root, and none if it has no root.
-func TestServerKnowsItsRoots(t *testing.T) {
+func TestServerUsesAttestationRoots(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n, e := newSimulatedNode(t), testkit.NewEnclave(t, time.Now())
@@ -41,7 +41,7 @@ func TestServerKnowsItsRoots(t *testing.T) {
 		if len(got.Plaintext) != 0 || len(e.Open(t, got.CiphertextForRecipient)) != 24 {
 			t.Errorf("got %d bytes for the caller", len(got.Plaintext))
 		}
-		n.end()
+		n.stop()
 		n.serve()
 		_, err = random()
 		if failure := smithy.APIError(nil); !errors.As(err, &failure) || failure.ErrorCode() != "ValidationException" || !strings.Contains(failure.ErrorMessage(), "no root certificate is configured for attestation documents") {

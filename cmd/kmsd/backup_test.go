@@ -27,7 +27,7 @@ func TestUnbackedStatus(t *testing.T) {
 	n.want(cli.ExitOK, `(?s).*\nIn no backup +1 key and 1 key material\n.*Warning +1 key and 1 key material are not in any backup, .*`, "", "status")
 	n.want(cli.ExitOK, `.*\n`, "", "backup", "create", "-o", filepath.Join(n.dir, "local.backup"))
 	n.want(cli.ExitOK, `(?s).*\nIn no backup +0 keys and 0 key materials\nOnly on the nodes +1 key and 1 key material\n.*`+onOwnDisks+`.*`, "", "status")
-	n.env["AWS_CA_BUNDLE"] = n.founded.CAFile
+	n.env["AWS_CA_BUNDLE"] = n.created.CAFile
 	endpoint := "https://" + strings.Replace(n.api, "127.0.0.1", "localhost", 1)
 	if got := n.run("backup", "create", "-o", filepath.Join(n.dir, "fetched.backup"), "--endpoint", endpoint); got.code != cli.ExitOK {
 		t.Fatalf("%+v", got)

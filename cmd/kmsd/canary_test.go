@@ -50,24 +50,24 @@ func canaryPolicy(account string) *string {
 func TestCanaries(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := startTest(t)
+		c := startCluster(t)
 		if err := (&nodecmd.Dev{Region: testRegion}).Announce(t.Context(), c.DevCluster, &cli.Streams{Out: c.out, Err: c.out}); err != nil {
 			t.Fatal(err)
 		}
 		secrets := []canary.Canary{{Name: "the root user's secret key", Secret: []byte(c.Root.Secret)}}
 		for _, m := range c.Nodes {
-			secrets = append(secrets, c.plant(c.patientClient(m))...)
+			secrets = append(secrets, c.plant(c.retryingClient(m))...)
 		}
 		for i, m := range c.Nodes {
 			if err := m.Cluster().Snapshot(t.Context()); err != nil {
 				t.Fatalf("writing a snapshot on node %d: %v", i, err)
 			}
 		}
-		secrets = append(secrets, c.plant(c.patientClient(c.Nodes[0]))...) // after the snapshots
+		secrets = append(secrets, c.plant(c.retryingClient(c.Nodes[0]))...) // after the snapshots
 		secrets = append(secrets, c.materials()...)
 		all := append(secrets, recorded...)
 		c.wantCleanMetrics(all)
-		c.end()
+		c.stop()
 
 		inAudit := func(path string) bool { // includes the copies on other nodes, but not files derived from the records
 			return strings.Contains(path, "/audit/") && strings.HasSuffix(path, ".jsonl")
@@ -98,11 +98,11 @@ func (c *testCluster) wantNone(where string, choose func(string) bool, some int,
 func (c *testCluster) wantCleanLog(canaries []canary.Canary) {
 	c.t.Helper()
 	before, line, found := bytes.Cut(c.out.bytes(), []byte("export AWS_ENDPOINT_URL="))
-	_, behind, _ := bytes.Cut(line, []byte("\n"))
-	if !found || len(before) == 0 || len(behind) == 0 {
-		c.t.Errorf("the log is not there, or not whole: %d and %d bytes", len(before), len(behind))
+	_, after, _ := bytes.Cut(line, []byte("\n"))
+	if !found || len(before) == 0 || len(after) == 0 {
+		c.t.Errorf("the log is not there, or not whole: %d and %d bytes", len(before), len(after))
 	}
-	for _, f := range canary.Search("the log", slices.Concat(before, behind), canaries...) {
+	for _, f := range canary.Search("the log", slices.Concat(before, after), canaries...) {
 		c.t.Errorf("found: %v", f)
 	}
 }

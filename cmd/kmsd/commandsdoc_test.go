@@ -16,11 +16,11 @@ func TestCommandsDocument(t *testing.T) {
 	t.Parallel()
 	var b strings.Builder
 	commands := commandModel().Leaves(true)
-	asks := commands[slices.IndexFunc(commands, func(n *kong.Node) bool { return n.Name == "status" })]
+	isAdmin := commands[slices.IndexFunc(commands, func(n *kong.Node) bool { return n.Name == "status" })]
 	b.WriteString("### Common flags of admin commands\n\n")
-	writeFlags(&b, asks.Flags, map[string]bool{"help": true})
+	writeFlags(&b, isAdmin.Flags, map[string]bool{"help": true})
 	common := map[string]bool{"help": true}
-	for _, f := range asks.Flags {
+	for _, f := range isAdmin.Flags {
 		common[f.Name+f.Help] = true
 	}
 	for _, s := range config.Settings() {
@@ -38,12 +38,12 @@ func writeCommand(b *strings.Builder, n *kong.Node, common map[string]bool) {
 	for _, arg := range n.Positional {
 		usage += " " + arg.Summary()
 	}
-	asks, serves, compares := false, false, false
+	isAdmin, isNodeCommand, hasMembersFlag := false, false, false
 	for _, f := range n.Flags {
 		if f.Required {
 			usage += " --" + f.Name + "=" + f.FormatPlaceHolder()
 		}
-		asks, serves, compares = asks || f.Name == "endpoint", serves || f.Name == "cluster-listen", compares || f.Name == "members"
+		isAdmin, isNodeCommand, hasMembersFlag = isAdmin || f.Name == "endpoint", isNodeCommand || f.Name == "cluster-listen", hasMembersFlag || f.Name == "members"
 	}
 	b.WriteString("### " + n.FullPath() + "\n\n")
 	if usage != n.FullPath() {
@@ -51,11 +51,11 @@ func writeCommand(b *strings.Builder, n *kong.Node, common map[string]bool) {
 	}
 	b.WriteString(n.Help)
 	switch {
-	case serves:
+	case isNodeCommand:
 		b.WriteString(" It accepts the [node settings](configuration.md#node-settings) as flags.")
-	case compares:
+	case hasMembersFlag:
 		b.WriteString(" With `--members` it is an [admin command](#common-flags-of-admin-commands).")
-	case asks:
+	case isAdmin:
 		b.WriteString(" This is an [admin command](#common-flags-of-admin-commands).")
 	}
 	b.WriteString("\n\nExample: `" + n.Tag.Get("example") + "`\n\n")

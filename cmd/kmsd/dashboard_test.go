@@ -26,7 +26,7 @@ func TestDashboard(t *testing.T) {
 	if err := json.Unmarshal(text, &board); err != nil || len(board.Panels) < 20 {
 		t.Fatalf("got %d panels, %v", len(board.Panels), err)
 	}
-	exposed, ids, taken := exposes(t), map[int]string{}, map[[2]int]string{}
+	exposed, ids, taken := exposedMetrics(t), map[int]string{}, map[[2]int]string{}
 	for _, panel := range board.Panels {
 		if other, ok := ids[panel.ID]; ok || panel.Title == "" {
 			t.Errorf("the panel %q has the id of %q", panel.Title, other)

@@ -12,7 +12,7 @@ import (
 func TestDevServesOperators(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := startTest(t)
+		c := startCluster(t)
 		ask := func(args ...string) (int, string) {
 			got := c.run(append(args, "--endpoint", c.Endpoint(1))...)
 			return got.code, got.out + got.err

@@ -16,7 +16,7 @@ var commandLines = regexp.MustCompile(`\bkmsd [^>|)\n]+`)
 func TestExamples(t *testing.T) {
 	t.Parallel()
 	model := commandModel()
-	understood(t, "", model.Detail)
+	wantExamplesParse(t, "", model.Detail)
 	for _, command := range model.Leaves(true) {
 		got := runCLI(t, append(strings.Fields(command.Path()), "--help")...)
 		_, example, found := strings.Cut(got.out, "\nExample:\n\n    ")
@@ -25,12 +25,12 @@ func TestExamples(t *testing.T) {
 			t.Errorf("%s: the help shows the example %q", command.Path(), example)
 			continue
 		}
-		understood(t, command.Path(), example)
+		wantExamplesParse(t, command.Path(), example)
 	}
 }
 
-// understood parses all examples in a text.
-func understood(t *testing.T, command, text string) {
+// wantExamplesParse parses all examples in a text.
+func wantExamplesParse(t *testing.T, command, text string) {
 	t.Helper()
 	real := strings.NewReplacer("/etc/kmsd/kmsd.yaml", "../../deploy/kmsd.yaml", "kmsd1.EXAMPLE", trust.NewToken([32]byte{}).Text())
 	lines := commandLines.FindAllString(text, -1)

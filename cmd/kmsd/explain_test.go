@@ -45,11 +45,11 @@ func (n *testNode) iam(op string, params ...string) string {
 	}
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	sum := sha256.Sum256([]byte(body))
-	key := aws.Credentials{AccessKeyID: n.founded.AccessKeyID, SecretAccessKey: n.founded.SecretAccessKey}
+	key := aws.Credentials{AccessKeyID: n.created.AccessKeyID, SecretAccessKey: n.created.SecretAccessKey}
 	if err := v4.NewSigner().SignHTTP(n.t.Context(), key, r, hex.EncodeToString(sum[:]), "iam", "us-east-1", time.Now()); err != nil {
 		n.t.Fatal(err)
 	}
-	res, err := n.https(n.founded.CAFile).Do(r)
+	res, err := n.https(n.created.CAFile).Do(r)
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -89,29 +89,29 @@ func TestExplainDocument(t *testing.T) {
 		}
 		n.env["AWS_REGION"] = testRegion
 		n.iam("PutUserPolicy", "UserName", "carol", "PolicyName", "orders", "PolicyDocument", carol)
-		ids := []string{docAccount, n.founded.Account, docKey, *made.KeyMetadata.KeyId, docUser, id, "us-east-1", testRegion}
+		ids := []string{docAccount, n.created.Account, docKey, *made.KeyMetadata.KeyId, docUser, id, "us-east-1", testRegion}
 		actual := strings.NewReplacer(ids...)
 		all := examples(t)
 		for _, e := range all {
 			got := n.ask(strings.Fields(actual.Replace(e[0]))...)
-			if want := actual.Replace(e[1]); got.code != cli.ExitOK || got.err != "" || spaced(got.out) != spaced(want) {
+			if want := actual.Replace(e[1]); got.code != cli.ExitOK || got.err != "" || collapseSpaces(got.out) != collapseSpaces(want) {
 				t.Errorf("%s: got %+v\n%s\nwant\n%s", e[0], got, got.out, want)
 			}
 		}
 		if len(all) != 3 {
 			t.Errorf("the page has %d examples", len(all))
 		}
-		n.explains(*made.KeyMetadata.Arn)
+		n.checkExplainOptions(*made.KeyMetadata.Arn)
 	})
 }
 
-// spaced collapses runs of spaces, because column widths depend on the IDs.
-func spaced(text string) string { return regexp.MustCompile(` +`).ReplaceAllString(text, " ") }
+// collapseSpaces collapses runs of spaces, because column widths depend on the IDs.
+func collapseSpaces(text string) string { return regexp.MustCompile(` +`).ReplaceAllString(text, " ") }
 
-// explains checks the command's other features: JSON output, multivalued keys and exit codes.
-func (n *testNode) explains(key string) {
+// checkExplainOptions checks the command's other features: JSON output, multivalued keys and exit codes.
+func (n *testNode) checkExplainOptions(key string) {
 	n.t.Helper()
-	user := "arn:aws:iam::" + n.founded.Account + ":user/carol"
+	user := "arn:aws:iam::" + n.created.Account + ":user/carol"
 	got := n.ask("explain", user, "kms:Decrypt", key, "--context", "kms:EncryptionContext:app=orders", "--context", "KMS:encryptioncontext:APP=orders", "--json")
 	var out admin.ExplainResponse
 	dec := json.NewDecoder(bytes.NewReader([]byte(got.out)))
@@ -119,7 +119,7 @@ func (n *testNode) explains(key string) {
 	if err := dec.Decode(&out); err != nil || got.code != cli.ExitOK || !out.Allowed || out.Statement == nil || out.Statement.Sid != "Orders" || len(out.Policies) != 2 {
 		n.t.Errorf("--json: got %+v, %v", got, err)
 	}
-	n.want(cli.ExitOK, `(?s)Decision +allowed, implicitly, as an account's root user\n.*Resource +\*\n`, "", "explain", n.founded.Account, "kms:ListKeys")
+	n.want(cli.ExitOK, `(?s)Decision +allowed, implicitly, as an account's root user\n.*Resource +\*\n`, "", "explain", n.created.Account, "kms:ListKeys")
 	n.want(cli.ExitOK, `(?s)Decision +allowed, without any permission\n.*`, "", "explain", user, "sts:GetCallerIdentity")
 	n.want(cli.ExitRefused, "", "kmsd: NotFoundException: The principal "+user+"2 does not exist\\.\n", "explain", user+"2", "kms:Decrypt", key)
 	n.want(cli.ExitRefused, "", "kmsd: ValidationException: .*\n", "explain", user, "Decrypt", key)

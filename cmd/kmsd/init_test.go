@@ -22,9 +22,9 @@ import (
 type testNode struct {
 	*machine
 	dir, data, config string
-	founded           nodecmd.InitResult
+	created           nodecmd.InitResult
 	out               *lockedBuffer // the server's output
-	end               func() int    // stops the server and returns its exit code
+	stop              func() int    // stops the server and returns its exit code
 	api               string        // address
 	clusterAddr       string
 }
@@ -58,7 +58,7 @@ func (n *testNode) init(args ...string) {
 	if warns := slices.Contains(args, "--from-backup"); got.code != cli.ExitOK || warns != (got.err != "") {
 		n.t.Fatalf("init: %+v", got)
 	}
-	if err := json.Unmarshal([]byte(got.out), &n.founded); err != nil {
+	if err := json.Unmarshal([]byte(got.out), &n.created); err != nil {
 		n.t.Fatal(err)
 	}
 }
@@ -84,7 +84,7 @@ Start the node with kmsd server. To add a node, create a token with kmsd token c
 run kmsd join --token TOKEN ADDRESS on the new host, and start kmsd server there.
 `
 
-func TestInitPrintsForPeople(t *testing.T) {
+func TestInitPrintsText(t *testing.T) {
 	t.Parallel()
 	n := newTestNode(t, "")
 	got := runCLI(t, "init", "--config", n.config)
@@ -99,11 +99,11 @@ func TestInitPrintsForPeople(t *testing.T) {
 	}
 }
 
-func TestInitPrintsForMachines(t *testing.T) {
+func TestInitPrintsJSON(t *testing.T) {
 	t.Parallel()
 	n := newTestNode(t, "")
 	n.init("--account", "000123456789")
-	f := n.founded
+	f := n.created
 	if f.Account != "000123456789" || !regexp.MustCompile(`^AKIA[A-Z2-7]{16}$`).MatchString(f.AccessKeyID) || len(f.SecretAccessKey) != 40 || f.CAFile != filepath.Join(n.data, "api-ca.pem") {
 		t.Errorf("got %+v", f)
 	}
@@ -153,19 +153,19 @@ func TestInitIsForEmptyDirectories(t *testing.T) {
 	}
 }
 
-// A full is a writer that always fails, like a full disk.
-type full struct{}
+// A fullDisk is a writer that always fails, like a full disk.
+type fullDisk struct{}
 
-func (full) Write([]byte) (int, error) { return 0, errors.New("no space left") }
+func (fullDisk) Write([]byte) (int, error) { return 0, errors.New("no space left") }
 
-// TestInitTellsOrMakesNothing checks that a node cannot start if its credentials could not be
+// TestInitFailsIfCredentialsCannotBePrinted checks that a node cannot start if its credentials could not be
 // printed.
-func TestInitTellsOrMakesNothing(t *testing.T) {
+func TestInitFailsIfCredentialsCannotBePrinted(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{{"init"}, {"init", "--json"}} {
 		n := newTestNode(t, "")
 		var stderr lockedBuffer
-		code := run(t.Context(), append(args, "--config", n.config), n.process(full{}, &stderr))
+		code := run(t.Context(), append(args, "--config", n.config), n.process(fullDisk{}, &stderr))
 		if text := string(stderr.bytes()); code != cli.ExitFailed || !strings.Contains(text, "Remove "+n.data+" and run kmsd init again") {
 			t.Errorf("%q: code %d, %s", args, code, text)
 		}

@@ -41,7 +41,7 @@ func startKept(t *testing.T, c *kept.Cluster) *keptCluster {
 	log := slog.New(slog.NewTextHandler(out, nil))
 	k.testCluster = &testCluster{machine: m, out: out, cmd: &node.DevConfig{Listen: "127.0.0.1:0", Host: m.host, Clock: m.clock}}
 	k.DevCluster = node.NewDevCluster(log)
-	t.Cleanup(k.end)
+	t.Cleanup(k.stop)
 	for i, n := range k.kept.Nodes {
 		sealer, err := seal.OpenFile(n.Seal)
 		if err != nil {
@@ -80,20 +80,20 @@ var emptyAlias = regexp.MustCompile(`\{"AliasName":"alias/aws/\w+","AliasArn":"[
 // laterPolicy matches the AWS managed policies that earlier versions did not have.
 var laterPolicy = regexp.MustCompile(`<member><PolicyName>(IAMReadOnlyAccess|SecurityAudit|ViewOnlyAccess)</PolicyName>.*?</member>`)
 
-// summed is an entry of an account's summary.
-var summed = regexp.MustCompile(`<entry><key>(\w+)</key><value>\d+</value></entry>`)
+// summaryEntry is an entry of an account's summary.
+var summaryEntry = regexp.MustCompile(`<entry><key>(\w+)</key><value>\d+</value></entry>`)
 
 // keyIDAsARN is the start of a member KeyId that has a key's ARN.
 var keyIDAsARN = regexp.MustCompile(`"KeyId":"arn:aws:kms:[^"]+:key/`)
 
-// asBefore converts a response that has since been corrected or extended to what earlier versions
+// inOldFormat converts a response that has since been corrected or extended to what earlier versions
 // returned.
-func asBefore(x *kept.Exchange, answer string) string {
+func inOldFormat(x *kept.Exchange, answer string) string {
 	switch {
 	case strings.HasPrefix(answer, "<ListPoliciesResponse "):
 		return laterPolicy.ReplaceAllString(answer, "")
 	case strings.HasPrefix(answer, "<GetAccountSummaryResponse "):
-		return summed.ReplaceAllStringFunc(answer, func(entry string) string {
+		return summaryEntry.ReplaceAllStringFunc(answer, func(entry string) string {
 			if key, _, _ := strings.Cut(entry, "<value>"); !strings.Contains(x.Answer, key) {
 				return ""
 			}
@@ -119,7 +119,7 @@ func (k *keptCluster) wantAnswers(all []kept.Exchange, passing bool) {
 			if x.Passing && !passing {
 				continue
 			}
-			if status, answer := k.ask(i, &x); status != x.Status || answer != x.Answer && asBefore(&x, answer) != x.Answer {
+			if status, answer := k.ask(i, &x); status != x.Status || answer != x.Answer && inOldFormat(&x, answer) != x.Answer {
 				k.t.Errorf("node %d: %v\n got %d %s\nwant %d %s", i, &x, status, answer, x.Status, x.Answer)
 			}
 		}
@@ -167,14 +167,14 @@ func TestKeptDirectoriesYearsLater(t *testing.T) {
 			return true
 		})
 		if len(k.Nodes) > 1 { // a single node waits ten minutes before it trusts its clock
-			k.awaitEnd()
+			k.awaitKeyDeletion()
 		}
 		k.wantAnswers(k.kept.Uses, false)
 	})
 }
 
-// awaitEnd waits until the key that was pending deletion has been deleted.
-func (k *keptCluster) awaitEnd() {
+// awaitKeyDeletion waits until the key that was pending deletion has been deleted.
+func (k *keptCluster) awaitKeyDeletion() {
 	k.t.Helper()
 	for _, x := range k.kept.Uses {
 		if strings.HasSuffix(x.Answer, `is pending deletion."}`) {

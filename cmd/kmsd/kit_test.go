@@ -31,7 +31,7 @@ import (
 	"github.com/kmsd/kmsd/internal/test/memnet"
 )
 
-const oneModule = `cluster-payments234:
+const oneHSM = `cluster-payments234:
   token: pkcs11:token=a?module-path=/nonexistent/m.so
   account: '012345678901'
   password: 'planted-word'
@@ -69,10 +69,10 @@ func (l *lockedBuffer) bytes() []byte {
 	return bytes.Clone(l.b.Bytes())
 }
 
-// startTest starts three nodes in a synctest bubble, as "kmsd dev --data DIR" does, and waits until
+// startCluster starts three nodes in a synctest bubble, as "kmsd dev --data DIR" does, and waits until
 // they are ready. They are stopped at the end of the test at the latest. Commands use the root
 // credential.
-func startTest(t *testing.T) *testCluster {
+func startCluster(t *testing.T) *testCluster {
 	t.Helper()
 	c := &testCluster{machine: newSimulatedMachine(t), out: &lockedBuffer{}}
 	c.cmd = &node.DevConfig{
@@ -87,13 +87,13 @@ func startTest(t *testing.T) *testCluster {
 	if c.DevCluster, err = node.StartDev(t.Context(), c.cmd, slog.New(slog.NewTextHandler(log, nil))); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(c.end)
+	t.Cleanup(c.stop)
 	c.useKey(c.Root.ID, c.Root.Secret)
 	return c
 }
 
-// end stops all members. It may be called again.
-func (c *testCluster) end() {
+// stop stops all members. It may be called again.
+func (c *testCluster) stop() {
 	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	members := c.Nodes
@@ -105,9 +105,9 @@ func (c *testCluster) end() {
 	}
 }
 
-// patient returns the SDK's standard retryer with more attempts, because on a busy machine a node
+// persistentRetryer returns the SDK's standard retryer with more attempts, because on a busy machine a node
 // can refuse calls for several seconds.
-func patient() aws.Retryer {
+func persistentRetryer() aws.Retryer {
 	return retry.NewStandard(func(o *retry.StandardOptions) {
 		o.MaxAttempts, o.MaxBackoff, o.RateLimiter = 60, time.Second, ratelimit.None
 		o.Retryables = []retry.IsErrorRetryable{
@@ -119,8 +119,10 @@ func patient() aws.Retryer {
 // client returns a client of a member that never retries.
 func (c *testCluster) client(m *node.Node) *awskms.Client { return c.clientOf(m, aws.NopRetryer{}) }
 
-// patientClient returns a client of a member that retries.
-func (c *testCluster) patientClient(m *node.Node) *awskms.Client { return c.clientOf(m, patient()) }
+// retryingClient returns a client of a member that retries.
+func (c *testCluster) retryingClient(m *node.Node) *awskms.Client {
+	return c.clientOf(m, persistentRetryer())
+}
 
 func (c *testCluster) clientOf(m *node.Node, retryer aws.Retryer) *awskms.Client {
 	endpoint := "http://" + m.Config().APIListeners[0].Addr().String()

@@ -10,7 +10,7 @@ import (
 )
 
 // limits are the limits that the code defines as constants, in the order of docs/reference/limits.md.
-var limits = []struct{ what, file, constant, beyond string }{
+var limits = []struct{ what, file, constant, whenExceeded string }{
 	{"customer managed keys per account and Region", "fsm/cluster_config.go", "DefaultKeysPerRegion", "LimitExceededException"},
 	{"aliases per key", "fsm/cluster_config.go", "DefaultAliasesPerKey", "LimitExceededException"},
 	{"grants per key", "fsm/kms_grants.go", "maxGrants", "LimitExceededException"},
@@ -41,11 +41,11 @@ func TestLimitsDocument(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		beyond := l.beyond
-		if !strings.Contains(beyond, " ") {
-			beyond = "`" + beyond + "`"
+		whenExceeded := l.whenExceeded
+		if !strings.Contains(whenExceeded, " ") {
+			whenExceeded = "`" + whenExceeded + "`"
 		}
-		table += "| " + grouped(n) + " | " + l.what + " | " + beyond + " |\n"
+		table += "| " + grouped(n) + " | " + l.what + " | " + whenExceeded + " |\n"
 	}
 	wantSection(t, manual.Limits, "the limits", table)
 }

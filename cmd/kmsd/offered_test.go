@@ -71,7 +71,7 @@ func (f facts) broken(today facts) (out []string) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(today)) {
 		for _, detail := range today[name] {
-			if f.binds(name, detail) {
+			if f.restricts(name, detail) {
 				out = append(out, name+" has got: "+detail)
 			}
 		}
@@ -79,8 +79,8 @@ func (f facts) broken(today facts) (out []string) {
 	return out
 }
 
-// binds reports whether a new detail breaks callers who rely on f.
-func (f facts) binds(name, detail string) bool {
+// restricts reports whether a new detail breaks callers who rely on f.
+func (f facts) restricts(name, detail string) bool {
 	before, known := f[name]
 	switch {
 	case slices.Contains(before, detail):

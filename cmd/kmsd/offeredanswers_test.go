@@ -232,7 +232,7 @@ func TestPrinters(t *testing.T) {
 	n.serve()
 	n.asRoot()
 	unknown := map[string]bool{}
-	notePrinting(unknown, commandModel().Node)
+	findJSONCommands(unknown, commandModel().Node)
 	printing := maps.Clone(unknown) // a command may print several things
 	for _, p := range printers {
 		if !printing[p.command] {
@@ -248,15 +248,15 @@ func TestPrinters(t *testing.T) {
 	}
 }
 
-// notePrinting notes the commands that have the flag --json.
-func notePrinting(found map[string]bool, n *kong.Node) {
+// findJSONCommands notes the commands that have the flag --json.
+func findJSONCommands(found map[string]bool, n *kong.Node) {
 	for _, flag := range n.Flags {
 		if flag.Name == "json" {
 			found[n.FullPath()] = true
 		}
 	}
 	for _, below := range n.Children {
-		notePrinting(found, below)
+		findJSONCommands(found, below)
 	}
 }
 

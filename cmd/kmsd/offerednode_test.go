@@ -99,11 +99,11 @@ func TestOfferedByANode(t *testing.T) {
 	}
 	// Some appear shortly after the node is ready. Those that never appear are reported below.
 	var metrics, files facts
-	enough := time.Now().Add(waitTimeout / 2)
+	deadline := time.Now().Add(waitTimeout / 2)
 	until(t, "metrics and files", func() bool {
 		metrics, files = registry.facts(t), filesIn(t, m.Config().DataDir)
 		missing := append(keptFacts(t, "metrics").broken(metrics), keptFacts(t, "files").broken(files)...)
-		return len(missing) == 0 || time.Now().After(enough)
+		return len(missing) == 0 || time.Now().After(deadline)
 	})
 	wantOffered(t, "metrics", metrics)
 	wantOffered(t, "files", files)
@@ -157,8 +157,8 @@ func filesIn(t *testing.T, dir string) facts {
 
 // described parses a client_golang descriptor, which exposes its parts only as text.
 var (
-	described = regexp.MustCompile(`^Desc\{fqName: "(\w+)", help: .*, constLabels: \{(.*)\}, variableLabels: \{(.*)\}\}$`)
-	typed     = regexp.MustCompile(`(?m)^# TYPE (\w+) (\w+)$`)
+	descriptorText = regexp.MustCompile(`^Desc\{fqName: "(\w+)", help: .*, constLabels: \{(.*)\}, variableLabels: \{(.*)\}\}$`)
+	typed          = regexp.MustCompile(`(?m)^# TYPE (\w+) (\w+)$`)
 )
 
 // facts are the names of the metrics with their types and labels.
@@ -173,7 +173,7 @@ func (r *metricsRecorder) facts(t *testing.T) facts {
 		c.Describe(all)
 		close(all)
 		for d := range all {
-			parts := described.FindStringSubmatch(d.String())
+			parts := descriptorText.FindStringSubmatch(d.String())
 			if parts == nil {
 				t.Fatalf("%v is not understood", d)
 			}

@@ -19,10 +19,10 @@ import (
 )
 
 // asRoot makes the commands of this test use the root credential of the node.
-func (n *testNode) asRoot() { n.useKey(n.founded.AccessKeyID, n.founded.SecretAccessKey) }
+func (n *testNode) asRoot() { n.useKey(n.created.AccessKeyID, n.created.SecretAccessKey) }
 
-// asNobody removes the credential.
-func (n *testNode) asNobody() { n.useKey("", "") }
+// withoutCredentials removes the credential.
+func (n *testNode) withoutCredentials() { n.useKey("", "") }
 
 // ask runs a command against the node. It runs it again, as an operator would,
 // when the machine is so busy that the node cannot serve.
@@ -80,14 +80,14 @@ func TestOperatorCommands(t *testing.T) {
 	n.init()
 	n.serve()
 	n.asRoot()
-	status := strings.NewReplacer("NODE", n.founded.NodeID, "CLUSTER", n.founded.ClusterID, "ACCOUNT", n.founded.Account).Replace(wantStatus)
+	status := strings.NewReplacer("NODE", n.created.NodeID, "CLUSTER", n.created.ClusterID, "ACCOUNT", n.created.Account).Replace(wantStatus)
 	until(t, "the status of a node that is ready", func() bool { return !strings.Contains(n.ask("status").out, "Ready              no") })
 	n.want(cli.ExitOK, status, "", "status")
 	n.want(cli.ExitOK, `ID +NAME +ROLE +HEALTHY +ADDRESS +API +HEARD +LAG +LEASE +VERSION +RELEASE\n`+
-		n.founded.NodeID+` +\S+ +leader +yes +`+n.clusterAddr+` +localhost:9400 +0s ago +0 +\d\S*s +\d+ +v\S+\n\n\S+ at `+n.clusterAddr+` warns: the seal's key file is on .*\n(?:.* warns: .*\n)*1 of 1 voters are healthy, 1 are needed: the cluster tolerates no failure\.\n`, "", "members")
+		n.created.NodeID+` +\S+ +leader +yes +`+n.clusterAddr+` +localhost:9400 +0s ago +0 +\d\S*s +\d+ +v\S+\n\n\S+ at `+n.clusterAddr+` warns: the seal's key file is on .*\n(?:.* warns: .*\n)*1 of 1 voters are healthy, 1 are needed: the cluster tolerates no failure\.\n`, "", "members")
 	n.want(cli.ExitOK, `kmsd1\.[a-z2-7]{52}\.\S+\.[a-z2-7]{52}\n`,
 		`Valid until 20\S+Z for 3 node\(s\)\. Keep it secret: a node that joins can read every key\.\n`, "token", "create", "--uses=3", "--cidr=127.0.0.0/8")
-	ca, err := os.ReadFile(n.founded.CAFile)
+	ca, err := os.ReadFile(n.created.CAFile)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -96,7 +96,7 @@ func TestOperatorCommands(t *testing.T) {
 	n.want(cli.ExitRefused, "", `kmsd: QuorumAtRiskException: .*\n`, "leave", "--yes")
 	// Without --yes, the end of standard input does not count as confirmation.
 	n.want(cli.ExitUsage, "", `(?s)Node `+uuid+` will permanently leave cluster `+uuid+`\. .*Continue\? Type yes: kmsd: not confirmed, nothing was done: .*\n`, "leave")
-	n.want(cli.ExitUsage, "", `(?s)Member localhost \(`+n.founded.NodeID+`\) will be permanently removed.*not confirmed.*\n`, "remove-peer", "localhost")
+	n.want(cli.ExitUsage, "", `(?s)Member localhost \(`+n.created.NodeID+`\) will be permanently removed.*not confirmed.*\n`, "remove-peer", "localhost")
 	n.want(cli.ExitRefused, "", `kmsd: no member has the ID, name or address "x"\n`, "remove-peer", "x", "--yes")
 	n.want(cli.ExitRefused, "", `kmsd: NotFoundException: .*\n`, "account", "reset-root", "000000000000", "--yes")
 	n.resetRoot()
@@ -106,14 +106,14 @@ func TestOperatorCommands(t *testing.T) {
 func (n *testNode) resetRoot() {
 	n.t.Helper()
 	old := n.kms()
-	n.want(cli.ExitUsage, "", `(?s)All access keys of the root user .* will be revoked immediately\..*not confirmed.*\n`, "account", "reset-root", n.founded.Account)
-	n.asNobody() // the socket needs none
-	got := n.want(cli.ExitOK, `(?s).*`, "", "account", "reset-root", n.founded.Account, "--yes", "--json")
+	n.want(cli.ExitUsage, "", `(?s)All access keys of the root user .* will be revoked immediately\..*not confirmed.*\n`, "account", "reset-root", n.created.Account)
+	n.withoutCredentials() // the socket needs none
+	got := n.want(cli.ExitOK, `(?s).*`, "", "account", "reset-root", n.created.Account, "--yes", "--json")
 	var key struct{ AccountID, AccessKeyID, SecretAccessKey string }
-	if err := json.Unmarshal([]byte(got.out), &key); err != nil || key.AccountID != n.founded.Account {
+	if err := json.Unmarshal([]byte(got.out), &key); err != nil || key.AccountID != n.created.Account {
 		n.t.Fatalf("%q: %v", got.out, err)
 	}
-	n.founded.AccessKeyID, n.founded.SecretAccessKey = key.AccessKeyID, key.SecretAccessKey
+	n.created.AccessKeyID, n.created.SecretAccessKey = key.AccessKeyID, key.SecretAccessKey
 	if _, err := n.kms().ListKeys(n.t.Context(), &awskms.ListKeysInput{}); err != nil {
 		n.t.Errorf("the new credential: %v", err)
 	}
@@ -121,8 +121,8 @@ func (n *testNode) resetRoot() {
 		n.t.Errorf("the old credential: %v", err)
 	}
 	// The operator account need not be specified, and the prompt still names it.
-	n.want(cli.ExitUsage, "", `(?s)All access keys of the root user of account `+n.founded.Account+` will be revoked immediately\..*\n`, "root-credential", "reset")
-	n.want(cli.ExitOK, `Account +`+n.founded.Account+`\nAccess key id +AKIA[A-Z2-7]{16}\nSecret access key +[A-Za-z0-9+/]{40}\n`, "",
+	n.want(cli.ExitUsage, "", `(?s)All access keys of the root user of account `+n.created.Account+` will be revoked immediately\..*\n`, "root-credential", "reset")
+	n.want(cli.ExitOK, `Account +`+n.created.Account+`\nAccess key id +AKIA[A-Z2-7]{16}\nSecret access key +[A-Za-z0-9+/]{40}\n`, "",
 		"root-credential", "reset", "--yes")
 }
 
@@ -145,7 +145,7 @@ func TestOperatorJSON(t *testing.T) {
 		}
 		var status admin.GetStatusResponse
 		decode(&status, "status")
-		if status.NodeID != n.founded.NodeID || !status.Ready || status.Role != admin.RoleLeader || len(status.StateDigest) != 64 || status.DiskFree == 0 {
+		if status.NodeID != n.created.NodeID || !status.Ready || status.Role != admin.RoleLeader || len(status.StateDigest) != 64 || status.DiskFree == 0 {
 			t.Errorf("status: %+v", status)
 		}
 		var members admin.ListMembersResponse
@@ -153,7 +153,7 @@ func TestOperatorJSON(t *testing.T) {
 		if want := (admin.Quorum{Voters: 1, Healthy: 1, Needed: 1}); members.Quorum != want || status.Quorum == nil || *status.Quorum != want {
 			t.Errorf("status says %+v and members %+v, want %+v", status.Quorum, members.Quorum, want)
 		}
-		if len(members.Members) != 1 || members.Members[0].MemberID != n.founded.NodeID {
+		if len(members.Members) != 1 || members.Members[0].MemberID != n.created.NodeID {
 			t.Errorf("members: %+v", members)
 		}
 		var token struct {
@@ -178,7 +178,7 @@ func TestOperatorCredentials(t *testing.T) {
 	n := newTestNode(t, "")
 	n.init()
 	n.serve()
-	endpoint, bundle := "https://localhost:"+n.api[strings.LastIndexByte(n.api, ':')+1:], n.founded.CAFile
+	endpoint, bundle := "https://localhost:"+n.api[strings.LastIndexByte(n.api, ':')+1:], n.created.CAFile
 	n.asRoot()
 	n.want(cli.ExitOK, "(?s)ID .*", "", "members", "--endpoint", endpoint, "--ca-bundle", bundle)
 	n.want(cli.ExitFailed, "", "kmsd: .*certificate signed by unknown authority\n", "members", "--endpoint", endpoint)
@@ -189,14 +189,14 @@ func TestOperatorCredentials(t *testing.T) {
 	n.want(cli.ExitRefused, "", "kmsd: InvalidSignatureException: .*\n", "status", "--endpoint", endpoint, "--ca-bundle", bundle)
 	n.env["AWS_ACCESS_KEY_ID"] = "AKIAAAAAAAAAAAAAAAAA"
 	n.want(cli.ExitRefused, "", "kmsd: UnrecognizedClientException: .*\n", "token", "create")
-	n.asNobody()
+	n.withoutCredentials()
 	n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", "token", "create")
-	n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", "remove-peer", n.founded.NodeID, "--yes")
+	n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", "remove-peer", n.created.NodeID, "--yes")
 	n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", "status", "--endpoint", endpoint, "--ca-bundle", bundle)
 	for _, command := range []string{"config get", "config set throttle=off", "explain carol kms:Decrypt"} {
 		n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", strings.Fields(command)...)
 	}
-	file := writeFile(t, "[ana]\naws_access_key_id = "+n.founded.AccessKeyID+"\naws_secret_access_key = "+n.founded.SecretAccessKey+"\n")
+	file := writeFile(t, "[ana]\naws_access_key_id = "+n.created.AccessKeyID+"\naws_secret_access_key = "+n.created.SecretAccessKey+"\n")
 	n.env["AWS_SHARED_CREDENTIALS_FILE"] = file
 	n.env["AWS_PROFILE"] = "ana"
 	n.want(cli.ExitOK, "(?s)ID .*", "", "members", "--endpoint", endpoint, "--ca-bundle", bundle)
@@ -235,9 +235,9 @@ func TestOperatorLearnsThatTheOutcomeIsUnknown(t *testing.T) {
 	n.want(cli.ExitFailed, "", "kmsd: .*EOF\n", "members", "--endpoint", lossy.URL)
 }
 
-// TestResetWithoutAStateToLookInto asks a node that knows no operator account: nothing
+// TestResetWithUnknownOperatorAccount asks a node that knows no operator account: nothing
 // is reset, whichever account was meant.
-func TestResetWithoutAStateToLookInto(t *testing.T) {
+func TestResetWithUnknownOperatorAccount(t *testing.T) {
 	t.Parallel()
 	stateless := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet {
@@ -306,7 +306,7 @@ func TestJoinAndLeave(t *testing.T) {
 	if got := runCLI(t, "join", "--token", strings.Join(lost, "."), first, "--config", third.config); got.code != cli.ExitRefused {
 		t.Errorf("a token that was revoked: %+v", got)
 	}
-	second.founded = n.founded
+	second.created = n.created
 	second.serve()
 	until(t, "two voters", func() bool {
 		return regexp.MustCompile(`(?s)127\.0\.0\.1:\d+ .*127\.0\.0\.1:\d+ `).MatchString(n.ask("members").out)
@@ -333,7 +333,7 @@ func (n *testNode) leave() {
 		n.t.Errorf("leave: got %+v", got)
 	}
 	until(n.t, "the server has ended", func() bool { return strings.Contains(string(n.out.bytes()), "has left its cluster") })
-	if code := n.end(); code != cli.ExitOK {
+	if code := n.stop(); code != cli.ExitOK {
 		n.t.Errorf("the server that left ended with %d", code)
 	}
 	for _, name := range []string{"seal", "tls", "raft", node.SocketName} {

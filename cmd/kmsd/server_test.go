@@ -28,7 +28,7 @@ import (
 
 var serverStarted = regexp.MustCompile(`msg="node started" node=\S+ cluster=\S+ api=\[(\S+)\] cluster_port=(\S+)`)
 
-// serve runs "kmsd server" in this process until the test ends or calls n.end.
+// serve runs "kmsd server" in this process until the test ends or calls n.stop.
 func (n *testNode) serve(args ...string) {
 	n.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -43,12 +43,12 @@ func (n *testNode) serve(args ...string) {
 		defer close(ended)
 		code = run(ctx, append([]string{"server", "--config", n.config}, args...), p)
 	}()
-	n.end = func() int {
+	n.stop = func() int {
 		cancel()
 		<-ended
 		return code
 	}
-	n.t.Cleanup(func() { n.end() })
+	n.t.Cleanup(func() { n.stop() })
 	until(n.t, "the server is ready", func() bool {
 		select {
 		case <-ended:
@@ -59,7 +59,7 @@ func (n *testNode) serve(args ...string) {
 	})
 	n.api = serverStarted.FindStringSubmatch(string(n.out.bytes()))[1]
 	if n.simulated() {
-		n.env["KMSD_ENDPOINT"], n.env["AWS_CA_BUNDLE"] = "https://"+n.api, n.founded.CAFile
+		n.env["KMSD_ENDPOINT"], n.env["AWS_CA_BUNDLE"] = "https://"+n.api, n.created.CAFile
 	}
 }
 
@@ -103,13 +103,13 @@ func (n *testNode) wantReady(client *http.Client) {
 }
 
 // kms returns an AWS client with the root credential, which retries.
-func (n *testNode) kms() *awskms.Client { return n.kmsOf(patient()) }
+func (n *testNode) kms() *awskms.Client { return n.kmsOf(persistentRetryer()) }
 
 func (n *testNode) kmsOf(retryer aws.Retryer) *awskms.Client {
 	endpoint := "https://" + n.api
 	return awskms.New(awskms.Options{
-		BaseEndpoint: &endpoint, Region: testRegion, Retryer: retryer, HTTPClient: n.https(n.founded.CAFile),
-		Credentials: credentials.NewStaticCredentialsProvider(n.founded.AccessKeyID, n.founded.SecretAccessKey, ""),
+		BaseEndpoint: &endpoint, Region: testRegion, Retryer: retryer, HTTPClient: n.https(n.created.CAFile),
+		Credentials: credentials.NewStaticCredentialsProvider(n.created.AccessKeyID, n.created.SecretAccessKey, ""),
 	})
 }
 
@@ -124,7 +124,7 @@ func TestServerServes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if code := n.end(); code != cli.ExitOK {
+		if code := n.stop(); code != cli.ExitOK {
 			t.Errorf("the server ended with %d:\n%s", code, n.out.bytes())
 		}
 		n.serve()
@@ -144,12 +144,12 @@ func TestServerDrains(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedNode(t)
 		n.init()
-		client := n.https(n.founded.CAFile)
+		client := n.https(n.created.CAFile)
 		const drain = 5 * time.Second
 		n.serve("--drain", drain.String())
 		n.wantReady(client)
 		ended, begin := make(chan int, 1), time.Now()
-		go func() { ended <- n.end() }()
+		go func() { ended <- n.stop() }()
 		until(t, "the node to report that it is shutting down", func() bool {
 			status, body, err := n.readyz(client)
 			return err == nil && status == http.StatusServiceUnavailable && strings.Contains(body, "shutting down")
@@ -163,9 +163,9 @@ func TestServerDrains(t *testing.T) {
 	})
 }
 
-// writePair writes a server certificate issued by a new CA, and returns the files of the CA, the
+// writeServerCertificate writes a server certificate issued by a new CA, and returns the files of the CA, the
 // certificate and its key.
-func writePair(t *testing.T, dir string) (caFile, certFile, keyFile string) {
+func writeServerCertificate(t *testing.T, dir string) (caFile, certFile, keyFile string) {
 	t.Helper()
 	ca, err := apitls.NewAuthority("00000000-0000-4000-8000-000000000000", time.Now())
 	if err != nil {
@@ -198,11 +198,11 @@ func TestServerReloadsItsCertificate(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedNode(t)
-		caFile, certFile, keyFile := writePair(t, n.dir)
+		caFile, certFile, keyFile := writeServerCertificate(t, n.dir)
 		n.init()
 		n.serve("--tls-cert", certFile, "--tls-key", keyFile)
-		n.wantReady(n.https(caFile)) // with the operator's certificate
-		writePair(t, n.dir)          // in place of the first
+		n.wantReady(n.https(caFile))     // with the operator's certificate
+		writeServerCertificate(t, n.dir) // in place of the first
 		second := n.https(caFile)
 		server := <-n.hangups
 		server <- syscall.SIGHUP
@@ -220,8 +220,8 @@ func TestServerReloadsItsCertificate(t *testing.T) {
 	})
 }
 
-// TestServerTellsItsSupervisor listens for notifications as a service manager does (sd_notify(3)).
-func TestServerTellsItsSupervisor(t *testing.T) {
+// TestServerNotifiesSystemd listens for notifications as a service manager does (sd_notify(3)).
+func TestServerNotifiesSystemd(t *testing.T) {
 	t.Parallel()
 	n := newTestNode(t, "")
 	n.init()
@@ -235,25 +235,25 @@ func TestServerTellsItsSupervisor(t *testing.T) {
 	// The shutdown may take the configured drain time of 100 ms plus 30 seconds.
 	const stopping = "STOPPING=1\nEXTEND_TIMEOUT_USEC=30100000"
 	n.serve()
-	go n.end()
-	var told []string
+	go n.stop()
+	var notifications []string
 	for b := make([]byte, 4096); ; {
 		if err := conn.SetReadDeadline(time.Now().Add(waitTimeout)); err != nil {
 			t.Fatal(err)
 		}
 		size, err := conn.Read(b)
 		if err != nil {
-			t.Fatalf("told %q, then %v", told, err)
+			t.Fatalf("told %q, then %v", notifications, err)
 		}
-		told = append(told, string(b[:size]))
-		if told[len(told)-1] == stopping {
+		notifications = append(notifications, string(b[:size]))
+		if notifications[len(notifications)-1] == stopping {
 			break
 		}
 	}
-	if got := strings.Join(told, "\n"); strings.Count(got, "READY=1\nSTATUS=serving") != 1 {
-		t.Errorf("told %q", told)
+	if got := strings.Join(notifications, "\n"); strings.Count(got, "READY=1\nSTATUS=serving") != 1 {
+		t.Errorf("told %q", notifications)
 	}
-	for _, state := range told[:len(told)-2] {
+	for _, state := range notifications[:len(notifications)-2] {
 		if !strings.HasPrefix(state, "EXTEND_TIMEOUT_USEC=30000000\nSTATUS=") {
 			t.Errorf("told %q before it was ready", state)
 		}

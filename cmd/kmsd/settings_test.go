@@ -175,7 +175,7 @@ func TestPrecedence(t *testing.T) {
 // TestEverySettingIsInAllThreePlaces sets each setting individually, by each of its names.
 func TestEverySettingIsInAllThreePlaces(t *testing.T) {
 	t.Parallel()
-	caFile, certFile, keyFile := writePair(t, t.TempDir())
+	caFile, certFile, keyFile := writeServerCertificate(t, t.TempDir())
 	syslog := serveSyslog(t, certFile, keyFile, func(string) {})
 	storeEnv := serveStore(t)
 	other := map[string]string{
@@ -190,7 +190,7 @@ func TestEverySettingIsInAllThreePlaces(t *testing.T) {
 		"backup.dir": t.TempDir(), "backup.every": "2h0m0s", "backup.keep": "48h0m0s", "backup.within": "7m0s",
 		"usage.prices": "keyMonth=2", "traces.endpoint": "https://collector.example:4318",
 		"log.level": "warn", "log.format": "json", "drain": "7s", "attestation.roots": caFile,
-		"hsm.clusters":  writeFile(t, oneModule),
+		"hsm.clusters":  writeFile(t, oneHSM),
 		"oidc.networks": "10.0.0.0/8", "oidc.proxy": "http://proxy.example:3128",
 		"oidc.keys": "https://kubernetes.default.svc=" + writeFile(t, `{"keys":[{"kty":"OKP","crv":"Ed25519","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}]}`), // RFC 8037, appendix A.2
 	}

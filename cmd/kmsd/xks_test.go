@@ -30,18 +30,18 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// clientAuthority is a CA that issues client certificates like those of AWS KMS. Its own
+// clientCA is a CA that issues client certificates like those of AWS KMS. Its own
 // certificate is in a file.
-type clientAuthority struct {
+type clientCA struct {
 	t    *testing.T
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
 	file string
 }
 
-func newClientAuthority(t *testing.T) *clientAuthority {
+func newClientCA(t *testing.T) *clientCA {
 	t.Helper()
-	a := &clientAuthority{t: t, file: filepath.Join(t.TempDir(), "clients.pem")}
+	a := &clientCA{t: t, file: filepath.Join(t.TempDir(), "clients.pem")}
 	a.cert = &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "clients"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
 	pair := a.issue(a.cert)
@@ -52,7 +52,7 @@ func newClientAuthority(t *testing.T) *clientAuthority {
 	return a
 }
 
-func (a *clientAuthority) issue(template *x509.Certificate) tls.Certificate {
+func (a *clientCA) issue(template *x509.Certificate) tls.Certificate {
 	a.t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -70,7 +70,7 @@ func (a *clientAuthority) issue(template *x509.Certificate) tls.Certificate {
 }
 
 // named returns a client's certificate.
-func (a *clientAuthority) named(name string) tls.Certificate {
+func (a *clientCA) named(name string) tls.Certificate {
 	a.t.Helper()
 	return a.issue(&x509.Certificate{SerialNumber: big.NewInt(2), Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
@@ -84,12 +84,12 @@ type externalStore struct {
 	admin.KeyStoreCredential
 }
 
-const causedBy = `"requestMetadata":{"awsPrincipalArn":"arn:aws:iam::123456789012:user/Alice","kmsKeyArn":"arn:aws:kms:eu-test-1:123456789012:key/a","kmsOperation":"Encrypt","kmsRequestId":"1"}`
+const requestMetadata = `"requestMetadata":{"awsPrincipalArn":"arn:aws:iam::123456789012:user/Alice","kmsKeyArn":"arn:aws:kms:eu-test-1:123456789012:key/a","kmsOperation":"Encrypt","kmsRequestId":"1"}`
 
 // ask signs and sends a request, and returns the response's status and fields.
 func (e *externalStore) ask(path, more string) (status int, body map[string]string) {
 	e.t.Helper()
-	text := "{" + causedBy + more + "}"
+	text := "{" + requestMetadata + more + "}"
 	r, err := http.NewRequestWithContext(e.t.Context(), http.MethodPost, "https://"+e.addr+e.URIPathPrefix+"/kms/xks/v1"+path, strings.NewReader(text))
 	if err != nil {
 		e.t.Fatal(err)
@@ -122,8 +122,8 @@ func TestExternalKeyStore(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m := newSimulatedMachine(t)
-		addr, clients := m.freeAddr(), newClientAuthority(t)
-		caFile, certFile, keyFile := writePair(t, t.TempDir())
+		addr, clients := m.freeAddr(), newClientCA(t)
+		caFile, certFile, keyFile := writeServerCertificate(t, t.TempDir())
 		n := m.newNode("xks: {listen: '" + addr + "', cert: " + certFile + ", key: " + keyFile + ", client-roots: " + clients.file + ", client-name: cks.kms.eu-test-1.amazonaws.com}\n")
 		n.init()
 		n.serve()
@@ -138,7 +138,7 @@ func TestExternalKeyStore(t *testing.T) {
 			return client
 		}
 		store := &externalStore{t: t, addr: addr, http: connect(clients.named("cks.kms.eu-test-1.amazonaws.com")), KeyStoreCredential: n.newKeyStore("xks", "create", "archive", "--key", *made.KeyMetadata.Arn)}
-		for name, client := range map[string]*http.Client{"no certificate": connect(), "another name": connect(clients.named("cks.kms.eu-test-2.amazonaws.com")), "another authority": connect(newClientAuthority(t).named("cks.kms.eu-test-1.amazonaws.com"))} {
+		for name, client := range map[string]*http.Client{"no certificate": connect(), "another name": connect(clients.named("cks.kms.eu-test-2.amazonaws.com")), "another authority": connect(newClientCA(t).named("cks.kms.eu-test-1.amazonaws.com"))} {
 			if res, err := client.Get("https://" + addr + "/readyz"); err == nil {
 				res.Body.Close()
 				t.Errorf("%s: the node answers %s", name, res.Status)

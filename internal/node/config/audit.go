@@ -15,13 +15,13 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
-// keepForm matches a limit in audit.keep: an age in days or a size.
-var keepForm = regexp.MustCompile(`^([1-9][0-9]{0,4})(d|MiB|GiB|TiB)$`)
+// retentionPattern matches a limit in audit.keep: an age in days or a size.
+var retentionPattern = regexp.MustCompile(`^([1-9][0-9]{0,4})(d|MiB|GiB|TiB)$`)
 
 // Retention parses the retention limits of the audit log.
 func (c *Audit) Retention() (out audit.Keep, err error) {
 	for _, text := range c.Keep {
-		m := keepForm.FindStringSubmatch(text)
+		m := retentionPattern.FindStringSubmatch(text)
 		if m == nil {
 			return out, fmt.Errorf("--audit-keep: %q is neither an age such as 400d nor a size such as 50GiB", text)
 		}
@@ -69,9 +69,9 @@ func (c *Audit) validateTargets() error {
 	if arn, ok := kms.ParseARN(c.DigestKey); c.DigestKey != "" && (!ok || arn.Service != "kms" || !kms.ValidRegion(arn.Region)) {
 		return errors.New("--audit-digest-key must be a key ARN or an alias ARN")
 	}
-	there := map[string]bool{TargetSyslog: c.Syslog != "", TargetStdout: c.Stdout}
+	configured := map[string]bool{TargetSyslog: c.Syslog != "", TargetStdout: c.Stdout}
 	for _, name := range c.Await {
-		if !there[name] {
+		if !configured[name] {
 			return fmt.Errorf("--audit-await: %q is not syslog or stdout, or that target is not configured", name)
 		}
 	}

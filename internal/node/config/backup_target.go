@@ -27,7 +27,7 @@ func (c *Backup) Inspect(dataDir string) BackupTarget {
 	if err != nil {
 		return BackupTarget{}
 	}
-	if _, _, inside, _ := between(dataDir, dir); inside {
+	if _, _, inside, _ := resolveContainment(dataDir, dir); inside {
 		return BackupTarget{Warnings: []string{"backup.dir is inside the data directory: if that directory is lost or wiped, the backups are lost too"}}
 	}
 	var stat unix.Stat_t

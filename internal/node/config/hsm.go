@@ -68,7 +68,7 @@ func (all *HSMs) add(ctx context.Context, id string, members map[string]any, log
 	case length < 7 || length > 32: // AWS: KeyStorePasswordType
 		return errors.New("password must be 7 to 32 characters, in quotes")
 	}
-	program, err := moduleProgram()
+	program, err := pkcs11HelperPath()
 	if err != nil {
 		return err
 	}
@@ -91,8 +91,8 @@ func (all *HSMs) Close() {
 	}
 }
 
-// moduleProgram returns the path of kmsd-pkcs11, the program that loads HSM libraries.
-func moduleProgram() (string, error) {
+// pkcs11HelperPath returns the path of kmsd-pkcs11, the program that loads HSM libraries.
+func pkcs11HelperPath() (string, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return "", fmt.Errorf("finding %s beside this program: %w", pkcs11.Program, err)

@@ -6,18 +6,18 @@ import (
 	"testing"
 )
 
-const oneModule = `cluster-payments234:
+const oneHSM = `cluster-payments234:
   token: pkcs11:token=a?module-path=/nonexistent/m.so
   account: '012345678901'
   password: 'planted-word'
 `
 
-func TestFileOfModules(t *testing.T) {
+func TestHSMFile(t *testing.T) {
 	t.Parallel()
 	read := func(text string) (HSMs, error) {
 		return (&HSM{Clusters: writeFile(t, text)}).Read(t.Context(), slog.New(slog.DiscardHandler))
 	}
-	all, err := read(oneModule)
+	all, err := read(oneHSM)
 	if m := all.ByCluster["cluster-payments234"]; err != nil || m.Account != "012345678901" || m.Password != "planted-word" {
 		t.Errorf("got %v, %v", m, err)
 	}
@@ -32,7 +32,7 @@ func TestFileOfModules(t *testing.T) {
 		{"m.so", "m.so&pin-value=planted", "must not appear in settings"},
 		{"m.so", "m.so&pin-source=" + writeFile(t, "planted-word\n"), "must not be the token's PIN"},
 	} {
-		_, err := read(strings.Replace(oneModule, tt.old, tt.new, 1))
+		_, err := read(strings.Replace(oneHSM, tt.old, tt.new, 1))
 		if err == nil || !strings.Contains(err.Error(), tt.want) || strings.Contains(err.Error(), "planted") {
 			t.Errorf("%s: got %v, want %q", tt.new, err, tt.want)
 		}

@@ -92,7 +92,7 @@ func (s *Seal) validate(data string) error {
 	if s.Kind != SealFile && s.Kind != sealPassphrase {
 		return nil
 	}
-	_, _, inside, err := between(data, s.value)
+	_, _, inside, err := resolveContainment(data, s.value)
 	if err == nil && inside {
 		err = s.error("the key file must be outside the data directory: together they expose every key")
 	}
@@ -105,7 +105,7 @@ func (s *Seal) onDataDisk(data string) (bool, error) {
 	if s.Kind != SealFile && s.Kind != sealPassphrase {
 		return false, nil
 	}
-	dir, file, _, err := between(data, s.value)
+	dir, file, _, err := resolveContainment(data, s.value)
 	if err != nil {
 		return false, err
 	}
@@ -124,7 +124,7 @@ func (s *Seal) Open(ctx context.Context, create bool) (seal.Sealer, error) {
 	case SealAWSKMS:
 		return awskms.OpenWith(ctx, s.value, env.LoadAWSConfig)
 	case SealPKCS11:
-		program, err := moduleProgram()
+		program, err := pkcs11HelperPath()
 		if err != nil {
 			return nil, s.error("%w", err)
 		}

@@ -135,9 +135,9 @@ func (list Seals) Open(ctx context.Context, create bool) (*seal.Any, error) {
 	return out, nil
 }
 
-// between resolves the symbolic links in the existing parts of dir and path, and reports whether
+// resolveContainment resolves the symbolic links in the existing parts of dir and path, and reports whether
 // path is inside dir.
-func between(dir, path string) (realDir, realPath string, inside bool, err error) {
+func resolveContainment(dir, path string) (realDir, realPath string, inside bool, err error) {
 	if dir, err = filepath.Abs(dir); err != nil {
 		return "", "", false, err
 	}

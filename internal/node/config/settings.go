@@ -25,15 +25,15 @@ func Settings() []Setting {
 	return appendSettings(nil, reflect.TypeFor[Config](), Setting{})
 }
 
-func appendSettings(list []Setting, t reflect.Type, above Setting) []Setting {
+func appendSettings(list []Setting, t reflect.Type, parent Setting) []Setting {
 	for i := range t.NumField() {
 		f := t.Field(i)
 		if !f.IsExported() {
 			continue
 		}
 		s := Setting{
-			Index: append(slices.Clone(above.Index), i), Tag: f.Tag, Type: f.Type,
-			Key: above.Key, Flag: above.Flag, Env: above.Env,
+			Index: append(slices.Clone(parent.Index), i), Tag: f.Tag, Type: f.Type,
+			Key: parent.Key, Flag: parent.Flag, Env: parent.Env,
 		}
 		if prefix, ok := f.Tag.Lookup("prefix"); ok {
 			s.Flag += prefix

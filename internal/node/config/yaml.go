@@ -47,23 +47,23 @@ func parseYAML(data []byte) (map[string]any, error) {
 	text := plainSpaces(textfile.Decode(data))
 	var tree map[string]any
 	err := yaml.Unmarshal([]byte(text), &tree)
-	if err == nil && (utf8.ValidString(text) || !garbled(tree)) {
+	if err == nil && (utf8.ValidString(text) || !hasInvalidText(tree)) {
 		return tree, nil
 	}
 	if at := invalidByte(text); at >= 0 {
 		line, column := textfile.Position(text, at)
 		return nil, fmt.Errorf("line %d, column %d: this is not valid UTF-8: save the file as UTF-8", line, column)
 	}
-	var placed yaml.Error
-	if errors.As(err, &placed) && placed.GetToken() != nil && placed.GetToken().Position != nil {
-		at := placed.GetToken().Position
-		return nil, fmt.Errorf("line %d, column %d: %s", at.Line, at.Column, yamlFault(placed.GetMessage()))
+	var positioned yaml.Error
+	if errors.As(err, &positioned) && positioned.GetToken() != nil && positioned.GetToken().Position != nil {
+		at := positioned.GetToken().Position
+		return nil, fmt.Errorf("line %d, column %d: %s", at.Line, at.Column, describeYAMLError(positioned.GetMessage()))
 	}
-	return nil, errors.New(yamlFault(""))
+	return nil, errors.New(describeYAMLError(""))
 }
 
-// yamlFaults replace the parser's messages, which quote the file and so may quote a password.
-var yamlFaults = []struct{ sign, text string }{
+// yamlErrorTexts replace the parser's messages, which quote the file and so may quote a password.
+var yamlErrorTexts = []struct{ sign, text string }{
 	{"already defined at", "this key is already defined"},
 	{"duplicate key", "this key is already defined"},
 	{"tab character", "YAML is indented with spaces, not with tabs"},
@@ -76,9 +76,9 @@ var yamlFaults = []struct{ sign, text string }{
 	{"not allowed in this context", "this is not allowed here: check the indentation, and put values with special characters in quotes"},
 }
 
-// yamlFault translates a message of the parser into one that does not quote the file.
-func yamlFault(message string) string {
-	for _, fault := range yamlFaults {
+// describeYAMLError translates a message of the parser into one that does not quote the file.
+func describeYAMLError(message string) string {
+	for _, fault := range yamlErrorTexts {
 		if strings.Contains(message, fault.sign) {
 			return fault.text
 		}
@@ -105,17 +105,17 @@ func plainSpaces(text string) string {
 	return string(runes)
 }
 
-// garbled reports whether a name or a value contains the replacement character, which the parser
+// hasInvalidText reports whether a name or a value contains the replacement character, which the parser
 // substitutes for invalid UTF-8. Comments may contain invalid bytes.
-func garbled(value any) bool {
+func hasInvalidText(value any) bool {
 	switch v := value.(type) {
 	case string:
 		return strings.ContainsRune(v, utf8.RuneError)
 	case []any:
-		return slices.ContainsFunc(v, garbled)
+		return slices.ContainsFunc(v, hasInvalidText)
 	case map[string]any:
 		for name, element := range v {
-			if garbled(name) || garbled(element) {
+			if hasInvalidText(name) || hasInvalidText(element) {
 				return true
 			}
 		}

@@ -134,8 +134,8 @@ func (c *accountResetRootCmd) Run(ctx context.Context, std *cli.Streams) error {
 
 // resetRoot asks for confirmation, replaces the access keys of an account's root user with a new
 // one, and prints it.
-func (o *operator) resetRoot(ctx context.Context, std *cli.Streams, client *adminclient.Client, agreed *cli.Confirmation, account string) error {
-	if err := agreed.Ask(std, "All access keys of the root user of account "+account+" will be revoked immediately."); err != nil {
+func (o *operator) resetRoot(ctx context.Context, std *cli.Streams, client *adminclient.Client, confirmation *cli.Confirmation, account string) error {
+	if err := confirmation.Ask(std, "All access keys of the root user of account "+account+" will be revoked immediately."); err != nil {
 		return err
 	}
 	key, err := client.ResetRootCredential(ctx, account)

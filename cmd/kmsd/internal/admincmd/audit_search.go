@@ -38,9 +38,9 @@ type auditFilter struct {
 // auditSearchCmd is "kmsd audit search".
 type auditSearchCmd struct {
 	auditFilter
-	Since moment `placeholder:"TIME" help:"Only records from this time on: today, yesterday, a relative time such as -2h or -3d, 2026-12-01, or \"2026-12-01 15:04\". Times are in the local time zone."`
-	Until moment `placeholder:"TIME" help:"Only records up to this time, in the same formats as --since. A date includes the whole day."`
-	Limit int    `default:"100" placeholder:"N" help:"Maximum number of records to show; 0 shows all."`
+	Since timeArg `placeholder:"TIME" help:"Only records from this time on: today, yesterday, a relative time such as -2h or -3d, 2026-12-01, or \"2026-12-01 15:04\". Times are in the local time zone."`
+	Until timeArg `placeholder:"TIME" help:"Only records up to this time, in the same formats as --since. A date includes the whole day."`
+	Limit int     `default:"100" placeholder:"N" help:"Maximum number of records to show; 0 shows all."`
 	operator
 	AuditDir string `env:"KMSD_AUDIT_DIR" placeholder:"DIR" help:"The directory to read if neither <dir> nor --endpoint is given. Default: the audit subdirectory of --data."`
 }
@@ -87,15 +87,15 @@ func (c *auditSearchCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	printed, err := c.print(std, next)
 	if err == nil && printed == 0 {
-		c.tellUnknown(ctx, std)
+		c.reportUnknown(ctx, std)
 	}
 	return err
 }
 
-// tellUnknown reports a key, principal or account that appears in no record at all, so that a typo
+// reportUnknown reports a key, principal or account that appears in no record at all, so that a typo
 // is not mistaken for an absence of calls. It is only a hint, and prints nothing if its own search
 // fails.
-func (c *auditSearchCmd) tellUnknown(ctx context.Context, std *cli.Streams) {
+func (c *auditSearchCmd) reportUnknown(ctx context.Context, std *cli.Streams) {
 	for _, given := range []struct {
 		noun, name string
 		alone      auditFilter
@@ -134,7 +134,7 @@ func (c *auditSearchCmd) pages(ctx context.Context, std *cli.Streams, in *admin.
 }
 
 // bound returns the time in the format of a request, or nil if it is not set.
-func (m moment) bound(now time.Time, end bool) (*int64, error) {
+func (m timeArg) bound(now time.Time, end bool) (*int64, error) {
 	seconds, err := m.seconds(now, end)
 	if err != nil || m == "" {
 		return nil, err
@@ -187,7 +187,7 @@ func (c *auditSearchCmd) print(std *cli.Streams, next pager) (printed int, err e
 			return printed, err
 		}
 	}
-	return printed, tellMissing(std.Err, "Not searched", missing)
+	return printed, reportMissing(std.Err, "Not searched", missing)
 }
 
 // Run prints the latest records, and then follows new ones.
@@ -270,9 +270,9 @@ func checkAuditDir(dir string) error {
 
 // RecordPrinter prints audit records, as a table or as JSON lines.
 type RecordPrinter struct {
-	Out   io.Writer
-	Table bool
-	begun bool
+	Out           io.Writer
+	Table         bool
+	headerPrinted bool
 }
 
 // newRecordPrinter returns a printer that gives pipes and files the exact bytes of the records.
@@ -302,8 +302,8 @@ func (p *RecordPrinter) event(e *trail.Event) error {
 		_, err := fmt.Fprintf(p.Out, "%s\n", e.Line)
 		return err
 	}
-	if !p.begun {
-		p.begun = true
+	if !p.headerPrinted {
+		p.headerPrinted = true
 		if err := p.row("TIME", "ACCOUNT", "WHO", "OPERATION", "ANSWER", "ON"); err != nil {
 			return err
 		}
@@ -313,24 +313,24 @@ func (p *RecordPrinter) event(e *trail.Event) error {
 		answer = string(e.ErrorCode)
 	}
 	on := ""
-	if things := e.Things(); len(things) > 0 {
-		name := string(things[0].Name)
+	if resources := e.Things(); len(resources) > 0 {
+		name := string(resources[0].Name)
 		on = name[strings.LastIndexByte(name, ':')+1:]
 	}
-	return p.row(time.Unix(e.Time, 0).Format(time.DateTime), string(e.Account), who(&e.Caller), string(e.Name), answer, on)
+	return p.row(time.Unix(e.Time, 0).Format(time.DateTime), string(e.Account), callerName(&e.Caller), string(e.Name), answer, on)
 }
 
 // row prints a line of the table. The columns have fixed widths, because later rows are not known
 // yet.
-func (p *RecordPrinter) row(at, account, who, operation, answer, on string) error {
+func (p *RecordPrinter) row(at, account, callerName, operation, answer, on string) error {
 	cell := safetext.Cell
-	line := fmt.Sprintf("%-19s  %-12s  %-20s  %-20s  %-14s  %s", at, cell(account), cell(who), cell(operation), cell(answer), cell(on))
+	line := fmt.Sprintf("%-19s  %-12s  %-20s  %-20s  %-14s  %s", at, cell(account), cell(callerName), cell(operation), cell(answer), cell(on))
 	_, err := fmt.Fprintln(p.Out, strings.TrimRight(line, " "))
 	return err
 }
 
-// who returns a short, readable name for a caller.
-func who(c *trail.Caller) string {
+// callerName returns a short, readable name for a caller.
+func callerName(c *trail.Caller) string {
 	name := string(c.Username())
 	if role := string(c.RoleARN); role != "" {
 		name = role[strings.LastIndexByte(role, '/')+1:] + "/" + name

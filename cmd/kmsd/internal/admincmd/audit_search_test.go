@@ -65,7 +65,7 @@ func TestAuditTail(t *testing.T) {
 	}
 }
 
-func TestMoments(t *testing.T) {
+func TestTimeArguments(t *testing.T) {
 	t.Parallel()
 	zone := time.FixedZone("", 3600)
 	now := time.Date(2026, 3, 1, 12, 30, 0, 0, zone)
@@ -88,13 +88,13 @@ func TestMoments(t *testing.T) {
 		{"2026-01-31 15:04:05", false, "2026-01-31 15:04:05"},
 		{"2026-01-31T15:04:05Z", false, "2026-01-31 16:04:05"},
 	} {
-		got, err := moment(c.text).seconds(now, c.end)
+		got, err := timeArg(c.text).seconds(now, c.end)
 		if text := time.Unix(got, 0).In(zone).Format(time.DateTime); err != nil || text != c.want {
 			t.Errorf("%s: got %s, %v, want %s", c.text, text, err, c.want)
 		}
 	}
 	for _, wrong := range []string{"-", "-x", "--2h", "-1", "2026-13-01", "tomorrow"} {
-		if _, err := moment(wrong).seconds(now, false); err == nil {
+		if _, err := timeArg(wrong).seconds(now, false); err == nil {
 			t.Errorf("%q is taken for a time", wrong)
 		}
 	}

@@ -10,17 +10,17 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// A moment is a time as typed on the command line: yesterday, -2h, 2026-12-01.
-type moment string
+// A timeArg is a time as typed on the command line: yesterday, -2h, 2026-12-01.
+type timeArg string
 
 // ago matches a relative time such as -2h, which kong would parse as a flag.
 var ago = regexp.MustCompile(`^-\d`)
 
 // Decode implements kong.MapperValue.
-func (m *moment) Decode(ctx *kong.DecodeContext) error {
+func (m *timeArg) Decode(ctx *kong.DecodeContext) error {
 	if text, ok := ctx.Scan.Peek().Value.(string); ok && ago.MatchString(text) {
 		ctx.Scan.Pop()
-		*m = moment(text)
+		*m = timeArg(text)
 		return nil
 	}
 	return ctx.Scan.PopValueInto("time", m)
@@ -28,7 +28,7 @@ func (m *moment) Decode(ctx *kong.DecodeContext) error {
 
 // seconds returns the Unix time, or 0 if m is empty. If end is set, a date means the last second of
 // that day.
-func (m moment) seconds(now time.Time, end bool) (int64, error) {
+func (m timeArg) seconds(now time.Time, end bool) (int64, error) {
 	text := string(m)
 	day := func(year int, month time.Month, day int) int64 {
 		if end {

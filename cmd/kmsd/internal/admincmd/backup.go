@@ -94,8 +94,8 @@ func (c *backupRecipientsCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return c.outcome(err)
 	}
 	what := "Future backups will be encrypted to these public keys:\n  " + strings.Join(c.Recipients, "\n  ")
-	if gone := slices.DeleteFunc(s.BackupRecipients, func(r string) bool { return slices.Contains(c.Recipients, r) }); len(gone) > 0 {
-		what += "\nand no longer to these:\n  " + strings.Join(gone, "\n  ")
+	if removed := slices.DeleteFunc(s.BackupRecipients, func(r string) bool { return slices.Contains(c.Recipients, r) }); len(removed) > 0 {
+		what += "\nand no longer to these:\n  " + strings.Join(removed, "\n  ")
 	}
 	if err := c.Ask(std, what); err != nil {
 		return err

@@ -38,7 +38,7 @@ func (*Explain) Help() string {
 
 // Run prints how the permission is decided.
 func (c *Explain) Run(ctx context.Context, std *cli.Streams) error {
-	if err := c.place(); err != nil {
+	if err := c.assignArguments(); err != nil {
 		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
 	}
 	in := &admin.ExplainRequest{Principal: c.Principal, Action: c.Action, Resource: c.Resource}
@@ -72,9 +72,9 @@ func (c *Explain) Run(ctx context.Context, std *cli.Streams) error {
 	return printExplanation(std, out)
 }
 
-// place assigns the positional arguments to their fields. With --who there is no principal, so they
+// assignArguments assigns the positional arguments to their fields. With --who there is no principal, so they
 // shift by one.
-func (c *Explain) place() error {
+func (c *Explain) assignArguments() error {
 	if c.Who {
 		if c.Resource != "*" {
 			return errors.New("--who takes an action and a resource, and no principal")
@@ -96,17 +96,17 @@ func parseContext(args []string) (map[string][]string, error) {
 	if len(args) == 0 {
 		return nil, nil
 	}
-	context, spelt := map[string][]string{}, map[string]string{}
+	context, spellings := map[string][]string{}, map[string]string{}
 	for _, arg := range args {
 		key, value, ok := strings.Cut(arg, "=")
 		if !ok || key == "" {
 			return nil, errors.New("--context must look like aws:SourceIp=10.0.0.1")
 		}
 		folded := strings.ToLower(key)
-		if _, again := spelt[folded]; !again {
-			spelt[folded] = key
+		if _, again := spellings[folded]; !again {
+			spellings[folded] = key
 		}
-		context[spelt[folded]] = append(context[spelt[folded]], value)
+		context[spellings[folded]] = append(context[spellings[folded]], value)
 	}
 	return context, nil
 }
@@ -130,7 +130,7 @@ func printExplanation(std *cli.Streams, e *admin.ExplainResponse) error {
 	rows := [][]string{{}, {"POLICIES", "NAME", "ATTACHED TO", "SAYS"}}
 	for i := range e.Policies {
 		p := &e.Policies[i]
-		rows = append(rows, []string{p.Kind, p.Policy, p.Holder, says(p)})
+		rows = append(rows, []string{p.Kind, p.Policy, p.Holder, verdict(p)})
 	}
 	return std.Table(rows...)
 }
@@ -141,7 +141,7 @@ func explanationRows(e *admin.ExplainResponse) [][]string {
 		decision = "allowed"
 	}
 	rows := [][]string{
-		{"Decision", decision + ", " + because(e)},
+		{"Decision", decision + ", " + reasonText(e)},
 		{"Principal", strings.TrimSuffix(e.Principal.ARN+" ("+e.Principal.UniqueID+")", " ()")},
 		{"Action", e.Action},
 		{"Resource", e.Resource},
@@ -163,23 +163,23 @@ func explanationRows(e *admin.ExplainResponse) [][]string {
 		rows = append(rows, []string{"Absent", strings.Join(e.AbsentKeys, ", ")})
 	}
 	for _, provider := range e.Unbounded {
-		rows = append(rows, []string{"Warning", trustsAll(provider)})
+		rows = append(rows, []string{"Warning", openTrustWarning(provider)})
 	}
-	if text := leftOut(e); text != "" {
+	if text := omittedInputs(e); text != "" {
 		rows = append(rows, []string{"Left out", text})
 	}
 	return rows
 }
 
-// trustsAll returns the warning about a trust policy that allows every identity of an OIDC
+// openTrustWarning returns the warning about a trust policy that allows every identity of an OIDC
 // provider.
-func trustsAll(provider string) string {
+func openTrustWarning(provider string) string {
 	_, url, _ := strings.Cut(provider, ":oidc-provider/")
 	return "the trust policy allows every identity that " + url + " authenticates: add a condition on " + url + ":sub"
 }
 
-// because describes the reason for the decision.
-func because(e *admin.ExplainResponse) string {
+// reasonText describes the reason for the decision.
+func reasonText(e *admin.ExplainResponse) string {
 	switch {
 	case e.Explicit:
 		return "explicitly, by a statement of " + withArticle(e.Ground)
@@ -204,7 +204,7 @@ func withArticle(noun string) string {
 	return "a " + noun
 }
 
-func says(p *admin.PolicySay) string {
+func verdict(p *admin.PolicySay) string {
 	switch {
 	case p.Allows && p.Denies:
 		return "allow, deny"

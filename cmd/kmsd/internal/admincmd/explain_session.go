@@ -30,9 +30,9 @@ func (c *Explain) addSessionAndGrant(in *admin.ExplainRequest, stdin io.Reader) 
 	return nil
 }
 
-// leftOut describes the inputs of a real call by the principal that the explanation cannot take
+// omittedInputs describes the inputs of a real call by the principal that the explanation cannot take
 // into account. It returns "" if there are none.
-func leftOut(e *admin.ExplainResponse) string {
+func omittedInputs(e *admin.ExplainResponse) string {
 	given := slices.ContainsFunc(e.Policies, func(p admin.PolicySay) bool { return p.Kind == admin.PolicySession })
 	switch kms.PrincipalType(e.Principal.Type) {
 	case kms.PrincipalAssumedRole, kms.PrincipalService:

@@ -71,27 +71,27 @@ func statusRows(s *admin.GetStatusResponse) [][]string {
 		{"Role", s.Role},
 		{"Leader", leader},
 		{"Failure tolerance", tolerance},
-		{"Term", number(s.Term)},
-		{"Applied", number(s.Applied)},
-		{"Stable", number(s.Stable)},
+		{"Term", formatNumber(s.Term)},
+		{"Applied", formatNumber(s.Applied)},
+		{"Stable", formatNumber(s.Stable)},
 		{"Release", s.Release},
 		{"Cluster version", fmt.Sprintf("%d (this node supports %d)", s.ClusterVersion, s.SupportedVersion)},
 	}
 	for _, m := range s.OtherReleases {
-		says := "runs " + m.Release
+		release := "runs " + m.Release
 		if m.Release == "" {
-			says = "does not report its release"
+			release = "does not report its release"
 		}
-		rows = append(rows, []string{"Other release", called(m.Name, m.Address) + " " + says})
+		rows = append(rows, []string{"Other release", memberLabel(m.Name, m.Address) + " " + release})
 	}
 	rows = append(rows, [][]string{
-		{"Starts", number(s.Starts)},
+		{"Starts", formatNumber(s.Starts)},
 		{"Seal", s.Seal},
-		{"Disk", fmt.Sprintf("%s of %s free", size(s.DiskFree), size(s.DiskSize))},
+		{"Disk", fmt.Sprintf("%s of %s free", formatSize(s.DiskFree), formatSize(s.DiskSize))},
 	}...)
 	for _, v := range s.Volumes {
 		if !slices.Contains(v.Holds, admin.HoldsData) {
-			rows = append(rows, []string{"Audit disk", fmt.Sprintf("%s of %s free", size(v.Free), size(v.Size))})
+			rows = append(rows, []string{"Audit disk", fmt.Sprintf("%s of %s free", formatSize(v.Free), formatSize(v.Size))})
 		}
 	}
 	rows = append(rows, []string{"Clock", fmt.Sprintf("%+d ms from the members' median", s.WallOffset)})
@@ -151,15 +151,15 @@ func leaseText(l *admin.Lease) string {
 	return (time.Duration(l.Remaining) * time.Millisecond).String() + " left"
 }
 
-func number(n uint64) string { return strconv.FormatUint(n, 10) }
+func formatNumber(n uint64) string { return strconv.FormatUint(n, 10) }
 
-// size formats a number of bytes with a unit.
-func size(n uint64) string {
+// formatSize formats a number of bytes with a unit.
+func formatSize(n uint64) string {
 	const gib, mib = 1 << 30, 1 << 20
 	if n >= 10*gib {
-		return number(n/gib) + " GiB"
+		return formatNumber(n/gib) + " GiB"
 	}
-	return number(n/mib) + " MiB"
+	return formatNumber(n/mib) + " MiB"
 }
 
 // Members is "kmsd members".
@@ -183,10 +183,10 @@ func (c *Members) Run(ctx context.Context, std *cli.Streams) error {
 	for _, m := range out.Members {
 		rows = append(rows, memberRow(&m))
 		for _, why := range m.NotReady {
-			text += safetext.Cell(called(m.Name, m.Address)+" is not ready: "+why) + "\n"
+			text += safetext.Cell(memberLabel(m.Name, m.Address)+" is not ready: "+why) + "\n"
 		}
 		for _, what := range m.Warnings {
-			text += safetext.Cell(called(m.Name, m.Address)+" warns: "+what) + "\n"
+			text += safetext.Cell(memberLabel(m.Name, m.Address)+" warns: "+what) + "\n"
 		}
 	}
 	if err := std.Table(rows...); err != nil {
@@ -200,8 +200,8 @@ func (c *Members) Run(ctx context.Context, std *cli.Streams) error {
 	return err
 }
 
-// called returns the name and address by which messages refer to a member.
-func called(name, address string) string {
+// memberLabel returns the name and address by which messages refer to a member.
+func memberLabel(name, address string) string {
 	switch "" {
 	case name:
 		return address
@@ -212,21 +212,21 @@ func called(name, address string) string {
 }
 
 func memberRow(m *admin.Member) []string {
-	healthy, heard, lag, lease := "no", "-", "-", "-"
+	healthy, lastContact, lag, lease := "no", "-", "-", "-"
 	if m.Healthy {
 		healthy = "yes"
 	}
 	if m.LastContact != nil {
-		heard = (time.Duration(*m.LastContact) * time.Millisecond).String() + " ago"
+		lastContact = (time.Duration(*m.LastContact) * time.Millisecond).String() + " ago"
 	}
 	if m.Lag != nil {
-		lag = number(*m.Lag)
+		lag = formatNumber(*m.Lag)
 	}
 	if m.Lease != nil {
 		lease = (time.Duration(*m.Lease) * time.Millisecond).String()
 	}
 	return []string{m.MemberID, cmp.Or(m.Name, "-"), m.Role, healthy, cmp.Or(m.Address, "-"), cmp.Or(m.APIAddress, "-"),
-		heard, lag, lease, number(uint64(m.Version)), cmp.Or(m.Release, "-")}
+		lastContact, lag, lease, formatNumber(uint64(m.Version)), cmp.Or(m.Release, "-")}
 }
 
 // leaveTimeout is enough for a node that leaves after the longest drain.
@@ -278,18 +278,18 @@ func (c *RemovePeer) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	whom := c.ID
-	if id != whom {
-		whom += " (" + id + ")"
+	member := c.ID
+	if id != member {
+		member += " (" + id + ")"
 	}
-	what := fmt.Sprintf("Member %s will be permanently removed. Make sure that it is dead. To add it back, you must wipe it and join it again.", whom)
+	what := fmt.Sprintf("Member %s will be permanently removed. Make sure that it is dead. To add it back, you must wipe it and join it again.", member)
 	if err := c.Ask(std, what); err != nil {
 		return err
 	}
 	if err := client.RemoveMember(ctx, id, c.Force); err != nil {
 		return c.outcome(err)
 	}
-	return c.done(std, &admin.RemoveMemberResponse{}, "Member "+whom+" was removed.")
+	return c.done(std, &admin.RemoveMemberResponse{}, "Member "+member+" was removed.")
 }
 
 // memberID matches a member ID.

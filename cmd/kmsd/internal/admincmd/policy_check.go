@@ -47,7 +47,7 @@ func (c *policyCheckCmd) Run(std *cli.Streams) error {
 		}
 	}
 	if fault := iam.Diagnose(text, policyKinds[kind]); fault != nil {
-		return errors.New(c.at(text, fault.Offset) + safetext.Line(describeFault(text, fault)))
+		return errors.New(c.at(text, fault.Offset) + safetext.Line(describeSyntaxError(text, fault)))
 	}
 	if i := strings.IndexFunc(text, isInvisible); i >= 0 {
 		char, _ := utf8.DecodeRuneInString(text[i:])
@@ -68,7 +68,7 @@ func (c *policyCheckCmd) warn(std *cli.Streams, text string, kind iam.Kind) erro
 			return err
 		}
 		for _, provider := range policy.Unbounded() {
-			warnings = append(warnings, trustsAll(provider))
+			warnings = append(warnings, openTrustWarning(provider))
 		}
 	}
 	for _, warning := range warnings {
@@ -101,8 +101,8 @@ func (c *policyCheckCmd) at(text string, offset int) string {
 	return fmt.Sprintf("%s, line %d, column %d: ", c.File, line, column)
 }
 
-// describeFault describes the error, including the message that a client would receive.
-func describeFault(text string, f *iam.Fault) string {
+// describeSyntaxError describes the error, including the message that a client would receive.
+func describeSyntaxError(text string, f *iam.Fault) string {
 	answer := f.Refusal.Message
 	switch {
 	case f.Element == "" && f.Reason == "" && strings.TrimSpace(text[f.Offset:]) == "":

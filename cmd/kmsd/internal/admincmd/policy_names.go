@@ -31,8 +31,8 @@ func (c *policyCheckCmd) nameWarnings(text string) (warnings []string) {
 			return append(warnings, "more names are unknown")
 		}
 		warning := c.at(text, m.Offset) + fmt.Sprintf(format, m.Name)
-		if meant := catalog.Suggest(m.Name); len(meant) > 0 {
-			warning += " Did you mean " + strings.Join(meant, " or ") + "?"
+		if suggestions := catalog.Suggest(m.Name); len(suggestions) > 0 {
+			warning += " Did you mean " + strings.Join(suggestions, " or ") + "?"
 		}
 		warnings = append(warnings, warning)
 	}

@@ -59,12 +59,12 @@ func TestPolicyCheckWarnsOfUnknownConditionKeys(t *testing.T) {
 	check := func(keys ...string) string {
 		return warningsOf(t, `"Action":"*","Resource":"*","Condition":{"Null":{"`+strings.Join(keys, `":"true","`)+`":"true"}}`)
 	}
-	for key, meant := range map[string]string{
+	for key, suggestions := range map[string]string{
 		"kms:ViaServce": "kms:ViaService", "aws:ViaService": "kms:ViaService", "asw:SourceIp": "aws:SourceIp",
 		"aws:PrincipalTags/team": "aws:PrincipalTag/team", "kms:EncryptionContxt:app": "kms:EncryptionContext:app",
 		"kms:EncryptionContext/app": "kms:EncryptionContext:app", "sts:ExternalIds": "sts:ExternalId",
 	} {
-		if got, want := check(key), "there is no condition key "+key+". Did you mean "+meant+"?"; got != want {
+		if got, want := check(key), "there is no condition key "+key+". Did you mean "+suggestions+"?"; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -56,9 +56,9 @@ func (r *RestoreResult) losesMaterial() bool {
 
 // changeGroups are the headings of the list. Lost key material comes last, next to the question.
 var changeGroups = []struct {
-	title string
-	fate  fsm.Fate
-	lost  bool
+	title  string
+	effect fsm.Fate
+	lost   bool
 }{
 	{"Revived", fsm.FateRevived, false},
 	{"Reverted to the backup", fsm.FateReverted, false},
@@ -74,7 +74,7 @@ func (r *RestoreResult) print(to io.Writer, recipients []string) error {
 	for _, g := range changeGroups {
 		var lines []string
 		for _, c := range r.Changes {
-			if c.Fate == g.fate && c.LosesMaterial() == g.lost {
+			if c.Fate == g.effect && c.LosesMaterial() == g.lost {
 				lines = append(lines, describeChange(&c))
 			}
 		}

@@ -37,8 +37,8 @@ func rootText(r *admin.RootKeyRotation) string {
 	if len(r.WaitsFor) == 0 {
 		return text
 	}
-	todo := map[string]string{admin.RootSealing: "seal the new key", admin.RootClearing: "purge the data that depends on the old key"}
-	return text + ": waiting for these nodes to " + todo[r.Step] + ": " + strings.Join(r.WaitsFor, ", ")
+	pendingStep := map[string]string{admin.RootSealing: "seal the new key", admin.RootClearing: "purge the data that depends on the old key"}
+	return text + ": waiting for these nodes to " + pendingStep[r.Step] + ": " + strings.Join(r.WaitsFor, ", ")
 }
 
 // RotateRecovery is "kmsd rotate-recovery".
@@ -63,11 +63,11 @@ func (c *RotateRecovery) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.checkPermission(ctx, client); err != nil {
 		return err
 	}
-	made, err := age.GenerateX25519Identity()
+	identity, err := age.GenerateX25519Identity()
 	if err != nil {
 		return fmt.Errorf("generating the recovery key pair: %w", err)
 	}
-	out := &RotateRecoveryResult{made.String(), made.Recipient().String()}
+	out := &RotateRecoveryResult{identity.String(), identity.Recipient().String()}
 	if c.JSON {
 		err = std.JSON(out)
 	} else {

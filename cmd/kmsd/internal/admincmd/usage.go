@@ -59,7 +59,7 @@ func (c *Usage) Run(ctx context.Context, std *cli.Streams) error {
 	case c.JSON:
 		return c.answer(std, &all)
 	case c.CSV:
-		return tellMissing(std.Err, "Not counted", all.Missing)
+		return reportMissing(std.Err, "Not counted", all.Missing)
 	}
 	if !c.Keys {
 		all.Usage = sums(all.Usage)
@@ -76,7 +76,7 @@ func (c *Usage) Run(ctx context.Context, std *cli.Streams) error {
 	if err := std.Table(rows...); err != nil {
 		return err
 	}
-	return tellMissing(std.Out, "Not counted", all.Missing)
+	return reportMissing(std.Out, "Not counted", all.Missing)
 }
 
 // sums adds up the usage of each account.
@@ -102,13 +102,13 @@ func usageRow(u *admin.Usage, decimals int) []string {
 	r := &u.Requests
 	row := []string{u.AccountID, u.KeyARN, strconv.FormatFloat(u.KeyMonths, 'f', decimals, 64)}
 	for _, n := range []uint64{r.Plain, r.RSA2048, r.Asymmetric, r.DataKeyPairECC, r.DataKeyPairRSA} {
-		row = append(row, number(n))
+		row = append(row, formatNumber(n))
 	}
 	return append(row, strconv.FormatFloat(u.Cost, 'f', decimals, 64))
 }
 
-// tellMissing prints a line, prefixed with label, for each range of missing records.
-func tellMissing(w io.Writer, label string, missing []admin.MissingRecords) error {
+// reportMissing prints a line, prefixed with label, for each range of missing records.
+func reportMissing(w io.Writer, label string, missing []admin.MissingRecords) error {
 	for _, m := range missing {
 		if err := safetext.Fprintf(w, "%s: %s\n", label, describeMissing(&m)); err != nil {
 			return err
@@ -131,7 +131,7 @@ func describeMissing(m *admin.MissingRecords) string {
 	case m.Reason == admin.MissingDamagedTotals:
 		return "totals" + span + ", if their records have been deleted: this node's " + node.UsageFile + " was damaged. Compare with another node"
 	case m.Records != 0:
-		return number(m.Records) + " records of " + called(m.Name, m.NodeID) + span
+		return formatNumber(m.Records) + " records of " + memberLabel(m.Name, m.NodeID) + span
 	}
-	return "records of " + called(m.Name, m.NodeID) + span
+	return "records of " + memberLabel(m.Name, m.NodeID) + span
 }

@@ -90,7 +90,7 @@ func (k *Keys) rootOf(file *backup.File) (*kmscrypto.Root, error) {
 	if !errors.Is(err, backup.ErrOtherIdentity) {
 		return root, err
 	}
-	errs := []error{k.notForUs(&file.Header)}
+	errs := []error{k.wrongIdentityError(&file.Header)}
 	for {
 		for _, root := range k.roots {
 			if root.ID() == file.Header.RootID {
@@ -109,8 +109,8 @@ func (k *Keys) rootOf(file *backup.File) (*kmscrypto.Root, error) {
 	}
 }
 
-// notForUs returns an error that names the identities that would decrypt the backup.
-func (k *Keys) notForUs(h *backup.Header) error {
+// wrongIdentityError returns an error that names the identities that would decrypt the backup.
+func (k *Keys) wrongIdentityError(h *backup.Header) error {
 	recipients := strings.Join(h.Recipients, " or ")
 	if len(k.Identities) == 0 {
 		return fmt.Errorf("%w than this node's: pass --recovery-identity with the identity of %s", backup.ErrOtherRoot, recipients)

@@ -35,7 +35,7 @@ func plainText(w io.Writer) slog.Handler {
 
 const lostLine = `level=WARN msg="log lines were dropped because the log output was blocked or failing" lines=`
 
-func TestLogQueueDropsWhatNobodyReads(t *testing.T) {
+func TestLogQueueDropsLinesWhenFull(t *testing.T) {
 	t.Parallel()
 	r := &slowReader{writing: make(chan struct{}, 10), tokens: make(chan error, 10)}
 	q := newLogQueue(r, plainText)
@@ -99,8 +99,8 @@ func TestLogQueueKeepsTheOrder(t *testing.T) {
 	}
 }
 
-// TestLogQueueFlushEnds checks that a reader that hangs does not keep the process alive.
-func TestLogQueueFlushEnds(t *testing.T) {
+// TestLogQueueFlushTimesOut checks that a reader that hangs does not keep the process alive.
+func TestLogQueueFlushTimesOut(t *testing.T) {
 	t.Parallel()
 	r := &slowReader{writing: make(chan struct{}, 1), tokens: make(chan error)}
 	q := newLogQueue(r, plainText)

@@ -37,7 +37,7 @@ func (c *ConfigCheck) Run(ctx context.Context, std *cli.Streams) error {
 	if err := errors.Join(c.Config.CheckOwnSealDisk(), c.Config.TLS.Check(), err, c.Config.OIDC.Check(), hsmErr); err != nil {
 		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
 	}
-	tree := effective(&c.Config)
+	tree := effectiveSettings(&c.Config)
 	var options []yaml.EncodeOption
 	if c.JSON {
 		options = append(options, yaml.JSON())
@@ -61,12 +61,12 @@ func (c *ConfigCheck) Run(ctx context.Context, std *cli.Streams) error {
 	return c.Config.Audit.Check(ctx)
 }
 
-// effective returns the settings in the format of the configuration file, with sections in the
+// effectiveSettings returns the settings in the format of the configuration file, with sections in the
 // order of config.Config. Credentials are redacted.
-func effective(c *config.Config) yaml.MapSlice {
+func effectiveSettings(c *config.Config) yaml.MapSlice {
 	var tree yaml.MapSlice
 	for _, s := range config.Settings() {
-		value := shown(reflect.ValueOf(c).Elem().FieldByIndex(s.Index).Interface())
+		value := displayValue(reflect.ValueOf(c).Elem().FieldByIndex(s.Index).Interface())
 		section, name, nested := strings.Cut(s.Key, ".")
 		if !nested {
 			tree = append(tree, yaml.MapItem{Key: s.Key, Value: value})
@@ -81,8 +81,8 @@ func effective(c *config.Config) yaml.MapSlice {
 	return tree
 }
 
-// shown returns the value of a setting as it is printed.
-func shown(value any) any {
+// displayValue returns the value of a setting as it is printed.
+func displayValue(value any) any {
 	switch v := value.(type) {
 	case time.Duration:
 		return v.String()

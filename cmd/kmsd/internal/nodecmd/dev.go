@@ -67,7 +67,7 @@ func (d *Dev) Run(ctx context.Context, std *cli.Streams) error {
 	log := config.Log{Level: d.LogLevel}
 	std.QueueLog(log.Handler)
 	harden.AbortOnPanic()
-	collectLess(std.Getenv)
+	tuneGC(std.Getenv)
 	cfg := &node.DevConfig{
 		Nodes: d.Nodes, Listen: d.Listen, Data: d.Data, Account: d.Account,
 		AccessKeyID: d.AccessKeyID, SecretAccessKey: d.SecretAccessKey, DroppedLogLines: std.Queue.Dropped,

@@ -12,13 +12,13 @@ import (
 // collecting less often gains almost nothing.
 const maxGarbage = 256 << 20
 
-// collectLess makes the garbage collector run less often than by default. With a state of a few
+// tuneGC makes the garbage collector run less often than by default. With a state of a few
 // MiB, Go's default collects many times a second and uses a fifth of the CPU time. GOGC and
 // GOMEMLIMIT take precedence if the operator has set them.
 //
 // A memory limit makes the collector run more often as the process approaches its available memory.
 // The limit is soft, so a state that needs more slows the node down instead of terminating it.
-func collectLess(getenv func(string) string) {
+func tuneGC(getenv func(string) string) {
 	memory := node.AvailableMemory()
 	if getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(memory / 4 * 3)

@@ -30,7 +30,7 @@ type Init struct {
 	Config  config.Config `embed:""`
 	Account string        `placeholder:"ID" help:"The 12-digit ID of the operator account, whose root user has all permissions. Default: random."`
 	Regions []string      `placeholder:"NAME,…" help:"The Regions in which KMS is served. You can change them later with kmsd config set regions. Default: all."`
-	restoring
+	restoreFlags
 	JSON bool `help:"Print JSON."`
 }
 
@@ -47,7 +47,7 @@ func (c *Init) Validate() error {
 			return fmt.Errorf("--regions: %q is not a valid Region name", region)
 		}
 	}
-	if err := c.restoring.validate(c.Account != "" || len(c.Regions) > 0); err != nil {
+	if err := c.restoreFlags.validate(c.Account != "" || len(c.Regions) > 0); err != nil {
 		return err
 	}
 	return c.Config.Finalize()
@@ -73,20 +73,20 @@ type InitResult struct {
 // Run creates a single-node cluster.
 func (c *Init) Run(ctx context.Context, std *cli.Streams) error {
 	c.Config.SetEnvironment(std.Environment())
-	found := c.found
+	create := c.create
 	if c.FromBackup != "" {
-		found = c.restore
+		create = c.restore
 	}
-	if err := found(ctx, std); err != nil {
+	if err := create(ctx, std); err != nil {
 		return fmt.Errorf("creating the cluster: %w", err)
 	}
 	return nil
 }
 
-// announced is hit after the credentials are printed and before they become valid.
-var announced = failpoint.New("credentials printed")
+// credentialsPrinted is hit after the credentials are printed and before they become valid.
+var credentialsPrinted = failpoint.New("credentials printed")
 
-func (c *Init) found(ctx context.Context, std *cli.Streams) error {
+func (c *Init) create(ctx context.Context, std *cli.Streams) error {
 	// Check this before opening the seal, which may create a key file.
 	if err := config.CheckEmptyDir(c.Config.Data); err != nil {
 		return err
@@ -146,13 +146,13 @@ func (c *Init) announce(std *cli.Streams, f *InitResult) error {
 	if err := show(std, f); err != nil {
 		return fmt.Errorf("printing the credentials: %w", err)
 	}
-	announced.Hit("")
+	credentialsPrinted.Hit("")
 	return nil
 }
 
 // show prints the result in human-readable form.
 func (c *Init) show(std *cli.Streams, f *InitResult) error {
-	needs, _ := c.Config.Seals() // checked by Validate
+	seals, _ := c.Config.Seals() // checked by Validate
 	var b strings.Builder
 	fmt.Fprintf(&b, "Created cluster %s. %s is the data directory of its first node, %s.\n\n", f.ClusterID, c.Config.Data, f.NodeID)
 	fmt.Fprintf(&b, "Save these credentials now. They are shown only once.\n\n")
@@ -162,8 +162,8 @@ func (c *Init) show(std *cli.Streams, f *InitResult) error {
 	fmt.Fprintf(&b, "  recovery identity   %s\n\n", f.RecoveryIdentity)
 	fmt.Fprintf(&b, "The access key belongs to the operator account's root user. The recovery identity restores the cluster\n"+
 		"if every seal is lost. Store it offline: anyone who has it and a backup can read every key.\n\n")
-	b.WriteString(needs.DescribeShares(f.SealShares, c.Config.Cluster.Advertise))
-	fmt.Fprintln(&b, needs.Advice())
+	b.WriteString(seals.DescribeShares(f.SealShares, c.Config.Cluster.Advertise))
+	fmt.Fprintln(&b, seals.Advice())
 	fmt.Fprintf(&b, "The API CA, for AWS_CA_BUNDLE, is %s.\n\n", f.CAFile)
 	fmt.Fprintf(&b, "Start the node with kmsd server. To add a node, create a token with kmsd token create,\n"+
 		"run kmsd join --token TOKEN %s on the new host, and start kmsd server there.\n", c.Config.Cluster.Advertise)

@@ -18,13 +18,13 @@ import (
 	"github.com/kmsd/kmsd/internal/node/config"
 )
 
-// restoring holds the flags with which "kmsd init" creates the cluster from a backup.
-type restoring struct {
+// restoreFlags holds the flags with which "kmsd init" creates the cluster from a backup.
+type restoreFlags struct {
 	FromBackup string `placeholder:"FILE" help:"Restore the cluster's accounts, keys and credentials from this backup. Requires --recovery-identity."`
 	backupfile.RecoveryFlags
 }
 
-func (r *restoring) validate(fresh bool) error {
+func (r *restoreFlags) validate(fresh bool) error {
 	switch {
 	case r.FromBackup == "" && len(r.RecoveryIdentity) > 0:
 		return errors.New("--recovery-identity requires --from-backup")
@@ -36,8 +36,8 @@ func (r *restoring) validate(fresh bool) error {
 	return nil
 }
 
-// restored is the output of "kmsd init --from-backup".
-type restored struct {
+// restoreResult is the output of "kmsd init --from-backup".
+type restoreResult struct {
 	ClusterID string        `json:"clusterId"`
 	NodeID    string        `json:"nodeId"`
 	CAFile    string        `json:"apiCaFile"`
@@ -69,7 +69,7 @@ func (c *Init) restore(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	out := &restored{CAFile: filepath.Join(c.Config.Data, caFileName), Backup: b.Header}
+	out := &restoreResult{CAFile: filepath.Join(c.Config.Data, caFileName), Backup: b.Header}
 	_, err = cluster.InitRestored(ctx, cluster.RestoredConfig{
 		Node:  cluster.InitNode{DataDir: c.Config.Data, Seal: sealer, Advertise: c.Config.Cluster.Advertise, APIAddress: c.Config.API.Advertise},
 		State: b.Machine, Keyring: b.Keyring, Now: time.Now(),
@@ -92,7 +92,7 @@ func (c *Init) restore(ctx context.Context, std *cli.Streams) error {
 	return c.showRestored(std, out)
 }
 
-func (c *Init) showRestored(std *cli.Streams, r *restored) error {
+func (c *Init) showRestored(std *cli.Streams, r *restoreResult) error {
 	_, err := fmt.Fprintf(std.Out, `Cluster %s is restored as of %s: %d keys in %d accounts. %s is the data directory of its first node, %s.
 
 All credentials come from the backup. The API CA is new; set AWS_CA_BUNDLE to %s.

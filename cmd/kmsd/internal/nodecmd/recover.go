@@ -47,7 +47,7 @@ func (c *Recover) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	log := slog.New(slog.NewTextHandler(std.Err, &slog.HandlerOptions{Level: slog.LevelWarn, ReplaceAttr: config.RedactAttr}))
 	out := &RecoverResult{CAFile: filepath.Join(c.Config.Data, caFileName)}
-	made, err := cluster.Recover(ctx, cluster.RecoverConfig{
+	recovered, err := cluster.Recover(ctx, cluster.RecoverConfig{
 		Node:   cluster.InitNode{DataDir: c.Config.Data, Seal: sealer, Advertise: c.Config.Cluster.Advertise, APIAddress: c.Config.API.Advertise},
 		Logger: log,
 		Host:   std.Host,
@@ -68,7 +68,7 @@ func (c *Recover) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return fmt.Errorf("recovering the cluster: %w", err)
 	}
-	out.ClusterID, out.NodeID = made.ClusterID, made.NodeIDs[0]
+	out.ClusterID, out.NodeID = recovered.ClusterID, recovered.NodeIDs[0]
 	if c.JSON {
 		return std.JSON(out)
 	}

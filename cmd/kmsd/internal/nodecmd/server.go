@@ -35,7 +35,7 @@ func (c *Server) Run(ctx context.Context, std *cli.Streams) error {
 	c.Config.SetEnvironment(std.Environment())
 	std.QueueLog(c.Config.Log.Handler)
 	harden.AbortOnPanic()
-	collectLess(std.Getenv)
+	tuneGC(std.Getenv)
 	log := c.Config.Log.Logger(std.Err)
 	m, err := c.open(ctx, log, std)
 	switch {
@@ -48,13 +48,13 @@ func (c *Server) Run(ctx context.Context, std *cli.Streams) error {
 	m.Serve(ctx)
 	log.Info("node started", "node", m.Cluster().ID(), "cluster", m.Cluster().ClusterID(), "api", addresses(m.Config().APIListeners),
 		"cluster_port", m.Cluster().Addr().String(), "metrics", m.Config().MetricsListener.Addr().String(), "name", m.Config().Name)
-	running, end := context.WithCancel(ctx)
-	var beside sync.WaitGroup
-	beside.Go(func() { m.ReportReadiness(running) })
-	beside.Go(func() { reloadOnHangup(running, std, m) })
+	running, stopBackground := context.WithCancel(ctx)
+	var background sync.WaitGroup
+	background.Go(func() { m.ReportReadiness(running) })
+	background.Go(func() { reloadOnHangup(running, std, m) })
 	err = withExitCode(m.Wait(ctx))
-	end()
-	beside.Wait()
+	stopBackground()
+	background.Wait()
 	limit := c.Config.Drain + serverStop
 	m.Notify(fmt.Sprintf("STOPPING=1\nEXTEND_TIMEOUT_USEC=%d", limit.Microseconds()))
 	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)

@@ -36,8 +36,8 @@ var (
 // wantHarmless checks that output contains no character that can control a terminal.
 func wantHarmless(t *testing.T, what, output string) {
 	t.Helper()
-	steers := func(r rune) bool { return r != '\n' && unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp) }
-	if !utf8.ValidString(output) || strings.ContainsFunc(output, steers) {
+	isControl := func(r rune) bool { return r != '\n' && unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp) }
+	if !utf8.ValidString(output) || strings.ContainsFunc(output, isControl) {
 		t.Errorf("%s steers the terminal: %q", what, output)
 	}
 }
@@ -87,7 +87,7 @@ func (n *testNode) plantHostileText() string {
 	ctx, text := n.t.Context(), asJSON(hostile)
 	n.iam("CreateUser", "UserName", "carol")
 	statement := func(sid, principal, condition string) string {
-		return `{"Sid":` + sid + `,"Effect":"Allow","Principal":{"AWS":"arn:aws:iam::` + n.founded.Account + `:` + principal +
+		return `{"Sid":` + sid + `,"Effect":"Allow","Principal":{"AWS":"arn:aws:iam::` + n.created.Account + `:` + principal +
 			`"},"Action":"kms:*","Resource":"*"` + condition + `}`
 	}
 	condition := `,"Condition":{"StringNotEquals":{` + asJSON("kms:EncryptionContext:"+hostile) + `:` + text + `}}`
@@ -106,7 +106,7 @@ func (n *testNode) plantHostileText() string {
 	_, _ = n.kms().TagResource(ctx, &awskms.TagResourceInput{KeyId: key, Tags: []types.Tag{{TagKey: new(hostile), TagValue: new(hostile)}}})
 	_, _ = n.kms().CreateAlias(ctx, &awskms.CreateAliasInput{TargetKeyId: key, AliasName: new("alias/" + hostile)})
 	_, _ = n.kms().CreateGrant(ctx, &awskms.CreateGrantInput{KeyId: key, Name: new(hostile), Operations: []types.GrantOperation{"Decrypt"},
-		GranteePrincipal: new("arn:aws:iam::" + n.founded.Account + ":user/carol")})
+		GranteePrincipal: new("arn:aws:iam::" + n.created.Account + ":user/carol")})
 	n.want(cli.ExitOK, "(?s).*", "", "xks", "create", "store", "--key", *key, "--principal", hostile, "--via", hostile)
 	return *key
 }
@@ -119,7 +119,7 @@ func TestTextOfAccountsStaysText(t *testing.T) {
 		n.init()
 		n.serve()
 		n.asRoot()
-		before, after, identity := filepath.Join(n.dir, "before"), filepath.Join(n.dir, "after"), writeFile(t, n.founded.RecoveryIdentity)
+		before, after, identity := filepath.Join(n.dir, "before"), filepath.Join(n.dir, "after"), writeFile(t, n.created.RecoveryIdentity)
 		n.want(cli.ExitOK, "(?s).*", "", "backup", "create", "-o", before)
 		key := n.plantHostileText()
 		n.want(cli.ExitOK, "(?s).*", "", "backup", "create", "-o", after)

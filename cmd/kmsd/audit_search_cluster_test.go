@@ -15,7 +15,7 @@ import (
 
 // A search for an unknown name says so, because empty output would suggest that no such call was
 // made.
-func TestAuditSearchForTheUnknown(t *testing.T) {
+func TestAuditSearchReportsUnknownNames(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()
 	dir, config := filepath.Join(data, "audit"), filepath.Join(data, "kmsd.yaml")
@@ -54,10 +54,10 @@ func TestAuditSearchForTheUnknown(t *testing.T) {
 }
 
 // One node answers for all nodes, and each command reports the node that is down.
-func TestAskingANodeAboutRecords(t *testing.T) {
+func TestAuditCommandsCoverAllNodes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := startTest(t)
+		c := startCluster(t)
 		lead := c.leader()
 		asked, dead := c.Nodes[lead], c.except(lead)[0]
 		ask := func(what string, ok func(result) bool, args ...string) (got result) {
@@ -69,7 +69,7 @@ func TestAskingANodeAboutRecords(t *testing.T) {
 			return got
 		}
 		key := c.newKey(asked)
-		if _, err := c.patientClient(asked).CreateAlias(t.Context(), &awskms.CreateAliasInput{AliasName: new("alias/orders"), TargetKeyId: &key}); err != nil {
+		if _, err := c.retryingClient(asked).CreateAlias(t.Context(), &awskms.CreateAliasInput{AliasName: new("alias/orders"), TargetKeyId: &key}); err != nil {
 			t.Fatal(err)
 		}
 		for _, m := range c.Nodes {
@@ -125,7 +125,7 @@ func TestRecordsAfterRecover(t *testing.T) {
 			return n.ask("usage", "--csv").out + search.out
 		}
 		before := look()
-		n.end()
+		n.stop()
 		if got := n.run("recover", "--yes", "--config", n.config); got.code != cli.ExitOK {
 			t.Fatalf("recover: %+v", got)
 		}

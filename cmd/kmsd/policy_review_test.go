@@ -59,7 +59,7 @@ func TestPolicyReview(t *testing.T) {
 	n := newTestNode(t, "")
 	n.init("--from-backup", file, "--recovery-identity", identity)
 	n.serve()
-	n.asNobody()
+	n.withoutCredentials()
 	for _, flags := range [][]string{{"--config", n.config}, {"--json"}, {"--account", testkit.OtherAccount}} {
 		live, backup := n.ask(append([]string{"policy", "review"}, flags...)...), runCLI(t, append(offline, flags...)...)
 		if live != backup || live.code != cli.ExitOK {
@@ -68,9 +68,9 @@ func TestPolicyReview(t *testing.T) {
 	}
 	n.want(cli.ExitRefused, ``, `kmsd: NotFoundException: The account 000000000042 does not exist.\n`, "policy", "review", "--account=000000000042")
 
-	n.founded.AccessKeyID, n.founded.SecretAccessKey = testkit.AccessKey, "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"
+	n.created.AccessKeyID, n.created.SecretAccessKey = testkit.AccessKey, "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"
 	n.asRoot()
-	if remote := n.ask("policy", "review", "--endpoint", "https://"+n.api, "--ca-bundle", n.founded.CAFile); remote != runCLI(t, offline...) {
+	if remote := n.ask("policy", "review", "--endpoint", "https://"+n.api, "--ca-bundle", n.created.CAFile); remote != runCLI(t, offline...) {
 		t.Errorf("over the network: %+v", remote)
 	}
 	n.awaitTrustWarning("2 stored trust policies still work but would be refused today: kmsd policy review lists them")

@@ -24,9 +24,9 @@ func TestExplainSessionsGrantsAndStores(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		key, role := *made.KeyMetadata.Arn, "arn:aws:iam::"+n.founded.Account+":role/app"
+		key, role := *made.KeyMetadata.Arn, "arn:aws:iam::"+n.created.Account+":role/app"
 		n.iam("CreateRole", "RoleName", "app", "AssumeRolePolicyDocument",
-			`{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":{"AWS":"`+n.founded.Account+`"},"Action":"sts:AssumeRole"}}`)
+			`{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":{"AWS":"`+n.created.Account+`"},"Action":"sts:AssumeRole"}}`)
 		grant, err := n.kms().CreateGrant(t.Context(), &awskms.CreateGrantInput{
 			KeyId: &key, GranteePrincipal: &role, RetiringPrincipal: &role, Operations: []types.GrantOperation{types.GrantOperationDecrypt},
 		})
@@ -45,7 +45,7 @@ func TestExplainSessionsGrantsAndStores(t *testing.T) {
 		n.want(cli.ExitOK, `(?s)Decision +allowed, by a grant\n.*`, "", "explain", role, "kms:RetireGrant", key, "--grant", *grant.GrantId)
 		n.want(cli.ExitOK, `(?s).*assumed-role/app/\* +always +grant `+*grant.GrantId+"\n", "", "explain", "--who", "kms:RetireGrant", key, "--grant", *grant.GrantId)
 
-		store := "arn:aws:kmsd::" + n.founded.Account + ":key-store/archive"
+		store := "arn:aws:kmsd::" + n.created.Account + ":key-store/archive"
 		if got := n.ask("xks", "create", "archive", "--key", key); got.code != cli.ExitOK {
 			t.Fatalf("xks create: %+v", got)
 		}

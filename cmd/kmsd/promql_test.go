@@ -10,19 +10,19 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
-// ofPrometheus are labels and values that Prometheus adds to what a node exposes.
-const ofPrometheus = "`instance` `job` `le` `alertname` `alertstate` firing Kmsd.+"
+// prometheusLabels are labels and values that Prometheus adds to what a node exposes.
+const prometheusLabels = "`instance` `job` `le` `alertname` `alertstate` firing Kmsd.+"
 
 var (
-	metricName  = regexp.MustCompile(`\b(?:kmsd|process|go)_\w+`)
-	labelLists  = regexp.MustCompile(`\b(?:by|without|on|ignoring|group_left|group_right) \(([^)]*)\)`)
-	labelMatch  = regexp.MustCompile(`(\w+)\s*(?:=~|!~|!=|=)\s*"([^"]*)"`)
-	ofHistogram = regexp.MustCompile(`_(?:bucket|sum|count)$`)
+	metricName      = regexp.MustCompile(`\b(?:kmsd|process|go)_\w+`)
+	labelLists      = regexp.MustCompile(`\b(?:by|without|on|ignoring|group_left|group_right) \(([^)]*)\)`)
+	labelMatch      = regexp.MustCompile(`(\w+)\s*(?:=~|!~|!=|=)\s*"([^"]*)"`)
+	histogramSuffix = regexp.MustCompile(`_(?:bucket|sum|count)$`)
 )
 
-// exposes maps the name of each metric that a node exposes to a text that lists its labels. The
+// exposedMetrics maps the name of each metric that a node exposes to a text that lists its labels. The
 // tests of docs/reference/metrics.md and the TestOffered tests compare these with a real node.
-func exposes(t *testing.T) map[string]string {
+func exposedMetrics(t *testing.T) map[string]string {
 	t.Helper()
 	all := map[string]string{}
 	for name, details := range keptFacts(t, "metrics") {
@@ -38,10 +38,10 @@ func exposes(t *testing.T) map[string]string {
 // superset of the labels of the query's result.
 func wantExposed(t *testing.T, where, query string, exposed map[string]string) string {
 	t.Helper()
-	labels := ofPrometheus
+	labels := prometheusLabels
 	for _, name := range metricName.FindAllString(query, -1) {
 		text, ok := exposed[name]
-		if histogram := ofHistogram.ReplaceAllString(name, ""); !ok {
+		if histogram := histogramSuffix.ReplaceAllString(name, ""); !ok {
 			text, ok = exposed[histogram]
 			ok = ok && strings.Contains(text, "histogram")
 		}
@@ -54,7 +54,7 @@ func wantExposed(t *testing.T, where, query string, exposed map[string]string) s
 	for _, list := range labelLists.FindAllStringSubmatch(query, -1) {
 		named = append(named, strings.FieldsFunc(list[1], func(r rune) bool { return r == ',' || r == ' ' })...)
 	}
-	values := manual.Read(t, manual.Metrics) + ofPrometheus
+	values := manual.Read(t, manual.Metrics) + prometheusLabels
 	for _, match := range labelMatch.FindAllStringSubmatch(query, -1) {
 		named = append(named, match[1])
 		for value := range strings.SplitSeq(match[2], "|") {

@@ -72,7 +72,7 @@ func TestErrorsDoNotEchoCredentials(t *testing.T) {
 		append(check, "--oidc-keys", "https://ann:planted planted@issuer.example.com"),
 		append(check, "--seal", "pkcs11:object=a?module-path=/m.so;pin-value=planted"),
 		append(check, "--tls-cert", writeFile(t, ""), "--tls-key="+pem),
-		append(check, "--hsm-clusters", oneModule),
+		append(check, "--hsm-clusters", oneHSM),
 		append(check, "http://ann:planted@127.0.0.1:1"),
 		{"config", "check", "--config", writeFile(t, "oidc: {proxy:http://ann:planted@a}\n")},
 		{"config", "check", "--config", writeFile(t, "oidc: {proxy: http://ann:a,planted@a}\n")},
@@ -93,7 +93,7 @@ func TestYAMLErrorsDoNotQuoteTheFile(t *testing.T) {
 		"*planted", "|planted", ">planted", "&planted", "!planted", "@planted", "`planted", "[planted", "{planted", `"planted\q"`,
 		"!!bool planted", "planted: x", "{planted: 1, planted: 2}", "a\n%YAML planted\n---", "'planted",
 	} {
-		modules := writeFile(t, strings.Replace(oneModule, "'planted-word'", password, 1))
+		modules := writeFile(t, strings.Replace(oneHSM, "'planted-word'", password, 1))
 		_, err := (&config.HSM{Clusters: modules}).Read(t.Context(), slog.New(slog.DiscardHandler))
 		if err == nil || !strings.Contains(err.Error(), modules) || strings.Contains(err.Error(), "lanted") {
 			t.Errorf("%s: got %v", password, err)

@@ -30,7 +30,7 @@ func TestFlawedPassphraseDoesNotSeal(t *testing.T) {
 		goodPassphrase + " \n":                     config.ErrPassphraseSpace,
 		"correct horse battery sta\u0308ple\n":     config.ErrPassphraseAccents,
 	} {
-		for name, data := range saved(text) {
+		for name, data := range editorEncodings(text) {
 			got := runCLI(t, "init", "--config", n.config, "--seal", "passphrase:"+writeBytes(t, data))
 			if got.code != cli.ExitFailed || !strings.Contains(got.err, want.Error()) || strings.Contains(got.err, "horse") || config.CheckEmptyDir(n.data) != nil {
 				t.Fatalf("%q, %s: got %+v, want %q", text, name, got, want)

@@ -78,7 +78,7 @@ func (n *testNode) rotateAndVerify() {
 		return got.code == cli.ExitOK && !strings.Contains(got.out, "rootKeyRotation")
 	})
 	n.want(cli.ExitOK, anything, anything, "backup", "create", "-o", path)
-	if got := runCLI(n.t, "backup", "verify", path, "--recovery-identity", writeFile(n.t, n.founded.RecoveryIdentity)); got.code != cli.ExitOK {
+	if got := runCLI(n.t, "backup", "verify", path, "--recovery-identity", writeFile(n.t, n.created.RecoveryIdentity)); got.code != cli.ExitOK {
 		n.t.Errorf("verify: %+v", got)
 	}
 }

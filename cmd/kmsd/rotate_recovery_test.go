@@ -23,7 +23,7 @@ func TestRotateRecoveryIsRefusedBeforeItPrints(t *testing.T) {
 		n := newSimulatedNode(t)
 		n.init()
 		n.serve()
-		n.wantReady(n.https(n.founded.CAFile))
+		n.wantReady(n.https(n.created.CAFile))
 		recipient := func() string {
 			n.asRoot()
 			return regexp.MustCompile(`age1\w+`).FindString(n.want(cli.ExitOK, `(?s).*age1.*`, "", "status").out)

@@ -50,8 +50,8 @@ func recordOf(id, name, user string, minute int, refused bool, on ...string) *au
 	return r
 }
 
-// searched creates a node's audit directory that includes a copy of another node's log.
-func searched(t *testing.T) (dir string) {
+// writeSearchableLogs creates a node's audit directory that includes a copy of another node's log.
+func writeSearchableLogs(t *testing.T) (dir string) {
 	dir = t.TempDir()
 	writeLog(t, dir, recordOf("1", "CreateAlias", "ann", 1, false, searchedAlias, searchedKey), recordOf("2", "Decrypt", "bob", 3, false, searchedKey))
 	writeLog(t, filepath.Join(dir, "nodes", "b"), recordOf("3", "Encrypt", "ann\x1b[2J", 2, true, searchedKey), recordOf("4", "ListKeys", "ann", 4, false))
@@ -70,7 +70,7 @@ func idsOf(out string) string {
 
 func TestAuditSearch(t *testing.T) {
 	t.Parallel()
-	dir := searched(t)
+	dir := writeSearchableLogs(t)
 	for flags, want := range map[string]string{
 		"":                       "4 2 3 1",
 		"--limit=0":              "4 2 3 1",

@@ -10,9 +10,9 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 )
 
-// saved returns text in the encodings and line endings that editors and shells produce, keyed by a
+// editorEncodings returns text in the encodings and line endings that editors and shells produce, keyed by a
 // description of each variant.
-func saved(text string) map[string][]byte {
+func editorEncodings(text string) map[string][]byte {
 	little, big := []byte{0xff, 0xfe}, []byte{0xfe, 0xff}
 	crlf := strings.ReplaceAll(text, "\n", "\r\n")
 	for _, unit := range utf16.Encode([]rune(crlf)) {
@@ -42,7 +42,7 @@ func TestSavedConfiguration(t *testing.T) {
 	if !strings.Contains(want, ":9443") {
 		t.Fatalf("got %s", want)
 	}
-	files := saved(text)
+	files := editorEncodings(text)
 	files["no-break spaces"] = []byte("\u00a0\n" + strings.NewReplacer(": ", ":\u00a0", "  ", "\u00a0 ", "- ", "-\u00a0", "\n", "\u00a0\n").Replace(text))
 	files["a comment in Latin-1"] = []byte(strings.Replace(text, "ä", "\xe4", 1))
 	for name, data := range files {

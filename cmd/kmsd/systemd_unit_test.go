@@ -29,9 +29,9 @@ func unitSettings(t *testing.T) map[string]string {
 	return out
 }
 
-// TestUnitStartsAgain checks that systemd leaves a node down only after failures that a restart
+// TestUnitRestartPolicy checks that systemd leaves a node down only after failures that a restart
 // cannot fix.
-func TestUnitStartsAgain(t *testing.T) {
+func TestUnitRestartPolicy(t *testing.T) {
 	t.Parallel()
 	unit := unitSettings(t)
 	var final []int
