@@ -90,7 +90,7 @@ func TestAuditCommandsCoverAllNodes(t *testing.T) {
 			_, name, _ := strings.Cut(wrong, "=")
 			ask("the refusal of "+wrong, func(r result) bool { return r.code == cli.ExitRefused && strings.Contains(r.err, name) }, "audit", "search", wrong)
 		}
-		ask("the hint at a principal", func(r result) bool {
+		ask("the hint about a principal", func(r result) bool {
 			return r.code == cli.ExitOK && r.out == "" && strings.Contains(r.err, `No audit record mentions the principal "nobody".`)
 		}, "audit", "search", "--principal=nobody")
 		ask("complete usage", func(r result) bool { return r.code == cli.ExitOK && !strings.Contains(r.out, "Not counted") }, "usage")

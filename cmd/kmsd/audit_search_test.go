@@ -94,7 +94,7 @@ func TestAuditSearch(t *testing.T) {
 		}
 	}
 	if got := runCLI(t, "audit", "search", dir, "--limit=2"); got.code != cli.ExitOK || idsOf(got.out) != "4 2" || !strings.Contains(got.err, "--limit=0 shows all") {
-		t.Errorf("a list that is cut off: got %+v", got)
+		t.Errorf("a truncated list: got %+v", got)
 	}
 	for _, wrong := range []string{"--since=soon", "--until=-x"} {
 		if got := runCLI(t, "audit", "search", dir, wrong); got.code != cli.ExitUsage {
@@ -102,6 +102,6 @@ func TestAuditSearch(t *testing.T) {
 		}
 	}
 	if got := runCLI(t, "audit", "search", filepath.Join(dir, "nothing")); got.code != cli.ExitFailed {
-		t.Errorf("a folder that is not there: got %+v", got)
+		t.Errorf("a missing directory: got %+v", got)
 	}
 }

@@ -39,7 +39,7 @@ func TestAuditVerify(t *testing.T) {
 		}
 	}
 	if got := runCLI(t, "audit", "verify", dir, "--after=4:"+head); got.code != cli.ExitFailed || !strings.Contains(got.err, "the newest records are missing") {
-		t.Errorf("after a record that is not there: got %+v", got)
+		t.Errorf("after a missing record: got %+v", got)
 	}
 	for _, wrong := range []string{head, "0:" + head, "3:" + head[1:], "3", "3:x"} {
 		if got := runCLI(t, "audit", "verify", dir, "--after="+wrong); got.code != cli.ExitUsage {

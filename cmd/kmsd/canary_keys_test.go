@@ -62,7 +62,7 @@ func (c *testCluster) plantShared(client *awskms.Client) []canary.Canary {
 		KeyId: one, PublicKey: agreed.SharedSecret, KeyAgreementAlgorithm: types.KeyAgreementAlgorithmSpecEcdh,
 	})
 	if outcomeOf(err) != denied {
-		c.t.Errorf("DeriveSharedSecret with a public key that is none: %v", err)
+		c.t.Errorf("DeriveSharedSecret with an invalid public key: %v", err)
 	}
 	return []canary.Canary{
 		{Name: "an agreed secret", Secret: agreed.SharedSecret},

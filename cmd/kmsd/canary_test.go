@@ -100,7 +100,7 @@ func (c *testCluster) wantCleanLog(canaries []canary.Canary) {
 	before, line, found := bytes.Cut(c.out.bytes(), []byte("export AWS_ENDPOINT_URL="))
 	_, after, _ := bytes.Cut(line, []byte("\n"))
 	if !found || len(before) == 0 || len(after) == 0 {
-		c.t.Errorf("the log is not there, or not whole: %d and %d bytes", len(before), len(after))
+		c.t.Errorf("the log is missing or incomplete: %d and %d bytes", len(before), len(after))
 	}
 	for _, f := range canary.Search("the log", slices.Concat(before, after), canaries...) {
 		c.t.Errorf("found: %v", f)
@@ -117,7 +117,7 @@ func (c *testCluster) wantCleanMetrics(canaries []canary.Canary) {
 		text, err := io.ReadAll(res.Body)
 		c.must("scraping", errors.Join(err, res.Body.Close()))
 		if !bytes.Contains(text, []byte(`"DeriveSharedSecret"`)) {
-			c.t.Errorf("the metrics of node %d do not tell of the calls", i)
+			c.t.Errorf("the metrics of node %d do not count the calls", i)
 		}
 		for _, f := range canary.Search("the metrics", text, canaries...) {
 			c.t.Errorf("found: %v", f)
@@ -205,7 +205,7 @@ func (c *testCluster) plant(client *awskms.Client) []canary.Canary {
 		{Name: "random bytes", Secret: random.Plaintext},
 		{Name: "a ciphertext", Secret: sealed.CiphertextBlob},
 		{Name: "a ciphertext of a data key", Secret: data.CiphertextBlob},
-		{Name: "a ciphertext made anew", Secret: moved.CiphertextBlob},
+		{Name: "a ciphertext from ReEncrypt", Secret: moved.CiphertextBlob},
 	}...)
 }
 

@@ -223,6 +223,6 @@ func TestClusterConfigBounds(t *testing.T) {
 	t.Parallel()
 	if admin.MaxKeysPerRegion != fsm.MaxKeysPerRegion || admin.MaxAliasesPerKey != fsm.MaxAliasesPerKey ||
 		admin.MinRate != fsm.MinRate || admin.MaxRate != fsm.MaxRate {
-		t.Error("the admin API takes what the state refuses, or refuses what it takes")
+		t.Error("the admin API and the replicated state have different bounds")
 	}
 }

@@ -36,7 +36,7 @@ func TestDashboard(t *testing.T) {
 		for x := at.X; x < at.X+at.W; x++ {
 			for y := at.Y; y < at.Y+at.H; y++ {
 				if other, ok := taken[[2]int{x, y}]; ok || x >= 24 {
-					t.Fatalf("the panel %q lies on %q, or beyond the border", panel.Title, other)
+					t.Fatalf("the panel %q overlaps %q or the border", panel.Title, other)
 				}
 				taken[[2]int{x, y}] = panel.Title
 			}

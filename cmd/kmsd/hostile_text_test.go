@@ -38,7 +38,7 @@ func wantHarmless(t *testing.T, what, output string) {
 	t.Helper()
 	isControl := func(r rune) bool { return r != '\n' && unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp) }
 	if !utf8.ValidString(output) || strings.ContainsFunc(output, isControl) {
-		t.Errorf("%s steers the terminal: %q", what, output)
+		t.Errorf("%s has terminal control characters: %q", what, output)
 	}
 }
 
@@ -185,12 +185,14 @@ func TestTextOfNodesStaysText(t *testing.T) {
 	}
 	for _, command := range []string{"config get", "token list", "xks list", "ca", "audit search", "rotate-root"} {
 		got := ask(command)
-		if wantText(t, command, got.err); got.code != cli.ExitRefused || strings.Count(got.err, "\n") != 1 {
+		wantText(t, command, got.err)
+		if got.code != cli.ExitRefused || strings.Count(got.err, "\n") != 1 {
 			t.Errorf("%s: got %+v", command, got)
 		}
 	}
 	got := ask("usage --csv")
-	if wantHarmless(t, "usage --csv", got.out+got.err); !strings.Contains(got.out, "\n'=1+1,\\x1b[2K") || strings.Count(got.out, "\n") != 2 {
+	wantHarmless(t, "usage --csv", got.out+got.err)
+	if !strings.Contains(got.out, "\n'=1+1,\\x1b[2K") || strings.Count(got.out, "\n") != 2 {
 		t.Errorf("usage --csv: got %+v", got)
 	}
 }
@@ -225,7 +227,8 @@ func TestTextOfFilesAndArgumentsStaysText(t *testing.T) {
 	wantText(t, "a warning", runCLI(t, "policy", "check", writeFile(t, top+`"Condition":{"Null":{`+asJSON("kms:"+hostile)+`:"true"}}}}`)).out)
 	for _, args := range [][]string{{hostile + "\xff"}, {"policy", "check", hostile + "\xff"}} {
 		got := runCLI(t, args...)
-		if wantHarmless(t, args[0], got.err); strings.Contains(got.err, "\nFORGED") || !strings.Contains(got.err, "FORGED") {
+		wantHarmless(t, args[0], got.err)
+		if strings.Contains(got.err, "\nFORGED") || !strings.Contains(got.err, "FORGED") {
 			t.Errorf("%q: got %+v", args, got)
 		}
 	}

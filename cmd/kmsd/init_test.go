@@ -109,7 +109,7 @@ func TestInitPrintsJSON(t *testing.T) {
 	}
 	identity, err := age.ParseX25519Identity(f.RecoveryIdentity)
 	if err != nil || identity.Recipient().String() != f.RecoveryRecipient {
-		t.Errorf("the recovery key pair is none: %v", err)
+		t.Errorf("the recovery key pair is invalid: %v", err)
 	}
 	text, err := os.ReadFile(f.CAFile)
 	if err != nil {
@@ -120,7 +120,7 @@ func TestInitPrintsJSON(t *testing.T) {
 		t.Fatalf("the API CA is %q", text)
 	}
 	if ca, err := x509.ParseCertificate(block.Bytes); err != nil || !ca.IsCA {
-		t.Errorf("the API CA is none: %v", err)
+		t.Errorf("the API CA is invalid: %v", err)
 	}
 }
 

@@ -178,7 +178,7 @@ func (k *keptCluster) awaitKeyDeletion() {
 	k.t.Helper()
 	for _, x := range k.kept.Uses {
 		if strings.HasSuffix(x.Answer, `is pending deletion."}`) {
-			until(k.t, "the end of a key", func() bool {
+			until(k.t, "the deletion of a key", func() bool {
 				_, answer := k.ask(0, &x)
 				return !strings.Contains(answer, "is pending deletion")
 			})

@@ -209,7 +209,8 @@ func serveSyslog(t *testing.T, certFile, keyFile string, got func(text string)) 
 				defer conn.Close()
 				for in := bufio.NewReader(conn); ; {
 					text, err := in.ReadString('}')
-					if got(text); err != nil {
+					got(text)
+					if err != nil {
 						return
 					}
 				}

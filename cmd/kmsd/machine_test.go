@@ -145,7 +145,8 @@ func (v variables) loadAWSConfig(ctx context.Context, options ...func(*awsconfig
 		if env.Credentials.HasKeys() {
 			o.Credentials = credentials.StaticCredentialsProvider{Value: env.Credentials}
 		}
-		if o.BaseEndpoint = v["AWS_ENDPOINT_URL_S3"]; o.BaseEndpoint == "" {
+		o.BaseEndpoint = v["AWS_ENDPOINT_URL_S3"]
+		if o.BaseEndpoint == "" {
 			o.BaseEndpoint, o.HTTPClient = "https://aws.invalid", offline{}
 			return nil
 		}

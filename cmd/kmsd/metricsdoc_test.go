@@ -17,7 +17,7 @@ func TestMetricsDocument(t *testing.T) {
 	t.Parallel()
 	_, registry := openOffered(t)
 	// Gossip begins a moment after the node is ready, and registers this one last.
-	until(t, "gossip has begun", func() bool { return registry.facts(t)["kmsd_gossip_streams_total"] != nil })
+	until(t, "gossip to start", func() bool { return registry.facts(t)["kmsd_gossip_streams_total"] != nil })
 	known, help := registry.facts(t), map[string]string{}
 	descriptions := make(chan *prometheus.Desc, 1000)
 	registry.Describe(descriptions)

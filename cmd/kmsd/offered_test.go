@@ -113,7 +113,7 @@ func wantOffered(t *testing.T, name string, today facts) {
 	t.Helper()
 	kept := keptFacts(t, name)
 	for _, problem := range kept.broken(today) {
-		t.Errorf("%s: %s. Callers rely on it: let it go on working as it did", offeredFile(name), problem)
+		t.Errorf("%s: %s. Callers rely on it: keep it working", offeredFile(name), problem)
 	}
 	if !*addOffered {
 		return

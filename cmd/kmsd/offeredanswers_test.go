@@ -271,11 +271,11 @@ func (n *testNode) wantAnswer(command, operation string, args []string) {
 	for field := range reflect.TypeOf(adminCalls[operation][1]).Fields() {
 		name, options, _ := strings.Cut(field.Tag.Get("json"), ",")
 		if _, ok := members[name]; !ok && options == "" {
-			n.t.Errorf("%s does not print %s, which answers of %s have", command, name, operation)
+			n.t.Errorf("%s does not print %s, which the response of %s has", command, name, operation)
 		}
 		delete(members, name)
 	}
 	if len(members) > 0 {
-		n.t.Errorf("%s prints what is not of %s: %v", command, operation, slices.Sorted(maps.Keys(members)))
+		n.t.Errorf("%s prints fields that the response of %s lacks: %v", command, operation, slices.Sorted(maps.Keys(members)))
 	}
 }

@@ -84,7 +84,7 @@ func openOffered(t *testing.T) (*node.Node, *metricsRecorder) {
 			t.Error(err)
 		}
 	})
-	until(t, "the node is ready", func() bool { return m.Service().Ready(t.Context()) == nil })
+	until(t, "the node to be ready", func() bool { return m.Service().Ready(t.Context()) == nil })
 	return m, registry
 }
 

@@ -262,32 +262,13 @@ func TestJoinAndLeave(t *testing.T) {
 	token := strings.TrimSpace(n.ask("token", "create").out)
 
 	second := newTestNode(t, "")
-	join := func(token, to string) result {
-		t.Helper()
-		return runCLI(t, "join", "--token", token, to, "--wait", waitTimeout.String(), "--config", second.config)
-	}
-	flipped := token[:10] + map[bool]string{true: "b", false: "a"}[token[10] == 'a'] + token[11:] // another pin
-	if got := join("kmsd1.nonsense", first); got.code != cli.ExitUsage || !strings.Contains(got.err, "--token: not a join token") {
-		t.Errorf("a malformed token: %+v", got)
-	}
-	if got := join(flipped, first); got.code != cli.ExitFailed || strings.Contains(got.err, token) {
-		t.Errorf("a token of another cluster: %+v", got)
-	}
-	plain := httptest.NewServer(http.NotFoundHandler())
-	defer plain.Close()
-	for to, kind := range map[string]string{n.api: "API port", plain.Listener.Addr().String(): "metrics port"} {
-		got := join(token, to)
-		if got.code != cli.ExitFailed || !strings.Contains(got.err, to+": this is not a cluster port: ") ||
-			!strings.Contains(got.err, kind) || !strings.Contains(got.err, "9500") || strings.Count(got.err, "\n") != 1 {
-			t.Errorf("another port: %+v", got)
-		}
-	}
+	second.wantBadJoinsFail(n, token)
 	if err := os.RemoveAll(second.data); err != nil {
 		t.Fatal(err)
 	}
 	want := result{cli.ExitOK, "The node in " + second.data + " has joined the cluster. Start it with kmsd server.\n", ""}
 	for range 2 { // joining again is harmless
-		if got := join(token, first); got.code != want.code || got.out != want.out {
+		if got := second.join(token, first); got.code != want.code || got.out != want.out {
 			t.Fatalf("join: got %+v, want %+v", got, want)
 		}
 	}
@@ -321,20 +302,47 @@ func TestJoinAndLeave(t *testing.T) {
 	second.leave()
 }
 
+// join runs kmsd join with a member's cluster address.
+func (n *testNode) join(token, addr string) result {
+	return n.run("join", "--token", token, addr, "--wait", waitTimeout.String(), "--config", n.config)
+}
+
+// wantBadJoinsFail tries to join a member with wrong tokens, and at wrong ports with a valid one.
+func (n *testNode) wantBadJoinsFail(member *testNode, token string) {
+	t := n.t
+	t.Helper()
+	flipped := token[:10] + map[bool]string{true: "b", false: "a"}[token[10] == 'a'] + token[11:] // another pin
+	if got := n.join("kmsd1.nonsense", member.clusterAddr); got.code != cli.ExitUsage || !strings.Contains(got.err, "--token: not a join token") {
+		t.Errorf("a malformed token: %+v", got)
+	}
+	if got := n.join(flipped, member.clusterAddr); got.code != cli.ExitFailed || strings.Contains(got.err, token) {
+		t.Errorf("a token of another cluster: %+v", got)
+	}
+	plain := httptest.NewServer(http.NotFoundHandler())
+	defer plain.Close()
+	for to, kind := range map[string]string{member.api: "API port", plain.Listener.Addr().String(): "metrics port"} {
+		got := n.join(token, to)
+		if got.code != cli.ExitFailed || !strings.Contains(got.err, to+": this is not a cluster port: ") ||
+			!strings.Contains(got.err, kind) || !strings.Contains(got.err, "9500") || strings.Count(got.err, "\n") != 1 {
+			t.Errorf("another port: %+v", got)
+		}
+	}
+}
+
 // leave makes the node leave the cluster, and checks what remains of it.
 func (n *testNode) leave() {
 	n.t.Helper()
 	var got result
-	until(n.t, "the node may leave", func() bool { // on a busy machine the others may seem dead for a moment
+	until(n.t, "the node to be allowed to leave", func() bool { // on a busy machine the others may seem dead for a moment
 		got = n.ask("leave", "--yes")
 		return !strings.Contains(got.err, "QuorumAtRiskException")
 	})
 	if got.code != cli.ExitOK || got.err != "" || !regexp.MustCompile("^Node "+uuid+` has left the cluster\.\n$`).MatchString(got.out) {
 		n.t.Errorf("leave: got %+v", got)
 	}
-	until(n.t, "the server has ended", func() bool { return strings.Contains(string(n.out.bytes()), "has left its cluster") })
+	until(n.t, "the server to exit", func() bool { return strings.Contains(string(n.out.bytes()), "has left its cluster") })
 	if code := n.stop(); code != cli.ExitOK {
-		n.t.Errorf("the server that left ended with %d", code)
+		n.t.Errorf("the server that left exited with %d", code)
 	}
 	for _, name := range []string{"seal", "tls", "raft", node.SocketName} {
 		if _, err := os.Stat(filepath.Join(n.data, name)); !os.IsNotExist(err) {

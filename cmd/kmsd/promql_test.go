@@ -46,7 +46,7 @@ func wantExposed(t *testing.T, where, query string, exposed map[string]string) s
 			ok = ok && strings.Contains(text, "histogram")
 		}
 		if !ok {
-			t.Errorf("%s asks for %s, which is no metric", where, name)
+			t.Errorf("%s uses %s, which is not a metric", where, name)
 		}
 		labels += text
 	}
@@ -59,7 +59,7 @@ func wantExposed(t *testing.T, where, query string, exposed map[string]string) s
 		named = append(named, match[1])
 		for value := range strings.SplitSeq(match[2], "|") {
 			if !strings.HasPrefix(value, "$") && !slices.Contains(kms.Codes(), value) && !strings.Contains(values, value) {
-				t.Errorf("%s asks for %s=%q, which is nowhere in the manual", where, match[1], value)
+				t.Errorf("%s uses %s=%q, which is nowhere in the manual", where, match[1], value)
 			}
 		}
 	}
@@ -72,7 +72,7 @@ func wantLabels(t *testing.T, where, labels string, named ...string) {
 	t.Helper()
 	for _, label := range named {
 		if !strings.Contains(labels, "`"+label+"`") {
-			t.Errorf("%s asks for the label %s, which its metrics do not have", where, label)
+			t.Errorf("%s uses the label %s, which its metrics do not have", where, label)
 		}
 	}
 }

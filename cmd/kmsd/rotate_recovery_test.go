@@ -40,7 +40,7 @@ func TestRotateRecoveryIsRefusedBeforeItPrints(t *testing.T) {
 		n.want(cli.ExitRefused, "", "kmsd: AccessDeniedException: .*kmsd:SetRecoveryRecipient.*\n", "rotate-recovery")
 		n.want(cli.ExitRefused, "", "kmsd: AccessDeniedException: .*\n", "rotate-recovery", "--json")
 		if got := recipient(); got != before {
-			t.Errorf("backups are for %s, want %s", got, before)
+			t.Errorf("backups are encrypted to %s, want %s", got, before)
 		}
 
 		n.iam("PutUserPolicy", "UserName", "ana", "PolicyName", "rotate", "PolicyDocument",
@@ -48,7 +48,7 @@ func TestRotateRecoveryIsRefusedBeforeItPrints(t *testing.T) {
 		n.useKey(id, secret)
 		got := n.want(cli.ExitOK, printedIdentity, "", "rotate-recovery", "--json")
 		if after := recipient(); after == before || !strings.Contains(got.out, `"`+after+`"`) {
-			t.Errorf("backups are for %s, which was not printed", after)
+			t.Errorf("backups are encrypted to %s, which was not printed", after)
 		}
 	})
 }

@@ -49,10 +49,10 @@ func (n *testNode) serve(args ...string) {
 		return code
 	}
 	n.t.Cleanup(func() { n.stop() })
-	until(n.t, "the server is ready", func() bool {
+	until(n.t, "the server to be ready", func() bool {
 		select {
 		case <-ended:
-			n.t.Fatalf("the server ended with %d:\n%s", code, n.out.bytes())
+			n.t.Fatalf("the server exited with %d:\n%s", code, n.out.bytes())
 		default:
 		}
 		return strings.Contains(string(n.out.bytes()), `msg="node ready"`)
@@ -93,7 +93,7 @@ func (n *testNode) readyz(client *http.Client) (status int, body string, err err
 // wantReady waits until the node says that it is ready, to a client that can reach it.
 func (n *testNode) wantReady(client *http.Client) {
 	n.t.Helper()
-	until(n.t, "the node is ready", func() bool {
+	until(n.t, "the node to be ready", func() bool {
 		status, _, err := n.readyz(client)
 		if err != nil {
 			n.t.Fatal(err)
@@ -125,7 +125,7 @@ func TestServerServes(t *testing.T) {
 			t.Fatal(err)
 		}
 		if code := n.stop(); code != cli.ExitOK {
-			t.Errorf("the server ended with %d:\n%s", code, n.out.bytes())
+			t.Errorf("the server exited with %d:\n%s", code, n.out.bytes())
 		}
 		n.serve()
 		if _, err := n.kms().DescribeKey(t.Context(), &awskms.DescribeKeyInput{KeyId: made.KeyMetadata.KeyId}); err != nil {
@@ -243,7 +243,7 @@ func TestServerNotifiesSystemd(t *testing.T) {
 		}
 		size, err := conn.Read(b)
 		if err != nil {
-			t.Fatalf("told %q, then %v", notifications, err)
+			t.Fatalf("got the notifications %q, then %v", notifications, err)
 		}
 		notifications = append(notifications, string(b[:size]))
 		if notifications[len(notifications)-1] == stopping {
@@ -251,11 +251,11 @@ func TestServerNotifiesSystemd(t *testing.T) {
 		}
 	}
 	if got := strings.Join(notifications, "\n"); strings.Count(got, "READY=1\nSTATUS=serving") != 1 {
-		t.Errorf("told %q", notifications)
+		t.Errorf("got the notifications %q", notifications)
 	}
 	for _, state := range notifications[:len(notifications)-2] {
 		if !strings.HasPrefix(state, "EXTEND_TIMEOUT_USEC=30000000\nSTATUS=") {
-			t.Errorf("told %q before it was ready", state)
+			t.Errorf("got the notifications %q before it was ready", state)
 		}
 	}
 }

@@ -80,7 +80,8 @@ func TestErrorsDoNotEchoCredentials(t *testing.T) {
 		{"backup", "verify", "file", "--recovery-identity", "AGE-SECRET-KEY-1PLANTEDPLANTEDPLANTED"},
 	} {
 		got := runCLI(t, args...)
-		if wantNoSecret(t, args[len(args)-1], got); got.out+got.err == "" {
+		wantNoSecret(t, args[len(args)-1], got)
+		if got.out+got.err == "" {
 			t.Errorf("%q printed nothing", args)
 		}
 	}

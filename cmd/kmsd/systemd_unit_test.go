@@ -38,12 +38,12 @@ func TestUnitRestartPolicy(t *testing.T) {
 	for word := range strings.FieldsSeq(unit["RestartPreventExitStatus"]) {
 		code, err := strconv.Atoi(word)
 		if err != nil {
-			t.Fatalf("%q is no exit code: a crash by a signal must start again", word)
+			t.Fatalf("%q is not an exit code: a crash by a signal must cause a restart", word)
 		}
 		final = append(final, code)
 	}
 	if want := []int{cli.ExitUsage, cluster.ExitUndecodable, cli.ExitNotConfigured}; !slices.Equal(final, want) {
-		t.Errorf("the unit does not start again after %v, want %v", final, want)
+		t.Errorf("the unit does not restart after %v, want %v", final, want)
 	}
 	for name, want := range map[string]string{"Restart": "on-failure", "StartLimitIntervalSec": "0", "LimitCORE": "0"} {
 		if unit[name] != want {

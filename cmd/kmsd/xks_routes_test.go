@@ -73,7 +73,7 @@ func (n *testNode) rotateAndVerify() {
 	const anything = `(?s).*`
 	path := filepath.Join(n.dir, "backup")
 	n.want(cli.ExitOK, anything, anything, "rotate-root")
-	until(n.t, "the root key is replaced", func() bool {
+	until(n.t, "the root key to be rotated", func() bool {
 		got := n.ask("status", "--json")
 		return got.code == cli.ExitOK && !strings.Contains(got.out, "rootKeyRotation")
 	})

@@ -138,7 +138,7 @@ func TestExternalKeyStore(t *testing.T) {
 			return client
 		}
 		store := &externalStore{t: t, addr: addr, http: connect(clients.named("cks.kms.eu-test-1.amazonaws.com")), KeyStoreCredential: n.newKeyStore("xks", "create", "archive", "--key", *made.KeyMetadata.Arn)}
-		for name, client := range map[string]*http.Client{"no certificate": connect(), "another name": connect(clients.named("cks.kms.eu-test-2.amazonaws.com")), "another authority": connect(newClientCA(t).named("cks.kms.eu-test-1.amazonaws.com"))} {
+		for name, client := range map[string]*http.Client{"no certificate": connect(), "another name": connect(clients.named("cks.kms.eu-test-2.amazonaws.com")), "another CA": connect(newClientCA(t).named("cks.kms.eu-test-1.amazonaws.com"))} {
 			if res, err := client.Get("https://" + addr + "/readyz"); err == nil {
 				res.Body.Close()
 				t.Errorf("%s: the node answers %s", name, res.Status)
@@ -208,6 +208,6 @@ func (n *testNode) rotateStore(store *externalStore) {
 	run("--via=* ", "list")
 	run("The key store archive was deleted.", "delete", "archive", "--yes")
 	if status, _ := store.ask("/health", ""); status != http.StatusUnauthorized {
-		n.t.Errorf("the key store has ended: got %d", status)
+		n.t.Errorf("a deleted key store: got %d", status)
 	}
 }

@@ -162,7 +162,11 @@ func (c *Config) Finalize() error {
 	if c.TLS.Cert != "" && len(c.API.Name) > 0 {
 		return errors.New("--api-name cannot be used with --tls-cert: it applies only to the certificate that the API CA issues")
 	}
-	for _, check := range []func() error{c.validateSeal, c.validateCluster, c.validateAPI, c.validateProxies, c.validateXKS, c.validateAudit, c.validateUsage, c.validateTraces, c.validateBackup, c.validateOIDC} {
+	checks := []func() error{
+		c.validateSeal, c.validateCluster, c.validateAPI, c.validateProxies, c.validateXKS,
+		c.validateAudit, c.validateUsage, c.validateTraces, c.validateBackup, c.validateOIDC,
+	}
+	for _, check := range checks {
 		if err := check(); err != nil {
 			return err
 		}

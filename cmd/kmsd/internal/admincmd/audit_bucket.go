@@ -62,7 +62,11 @@ func (c *auditVerifyCmd) verifyBucket(ctx context.Context, std *cli.Streams) err
 	if c.JSON {
 		return json.NewEncoder(std.Out).Encode(found)
 	}
-	rows := [][]string{{"Digests", strconv.Itoa(found.Digests)}, {"Files", strconv.Itoa(found.Files)}, {"Files in no digest", strconv.Itoa(found.Unnamed)}}
+	rows := [][]string{
+		{"Digests", strconv.Itoa(found.Digests)},
+		{"Files", strconv.Itoa(found.Files)},
+		{"Files in no digest", strconv.Itoa(found.Unnamed)},
+	}
 	for _, chain := range slices.Sorted(maps.Keys(found.Until)) {
 		rows = append(rows, []string{chain, "until " + found.Until[chain]})
 	}

@@ -98,7 +98,7 @@ func (c *auditSearchCmd) Run(ctx context.Context, std *cli.Streams) error {
 func (c *auditSearchCmd) reportUnknown(ctx context.Context, std *cli.Streams) {
 	for _, given := range []struct {
 		noun, name string
-		alone      auditFilter
+		filter     auditFilter
 	}{
 		{"key", c.Key, auditFilter{Key: c.Key}},
 		{"principal", c.Principal, auditFilter{Principal: c.Principal}},
@@ -107,7 +107,7 @@ func (c *auditSearchCmd) reportUnknown(ctx context.Context, std *cli.Streams) {
 		if given.name == "" {
 			continue
 		}
-		if next, err := c.pages(ctx, std, given.alone.request()); err == nil && next.isEmpty() {
+		if next, err := c.pages(ctx, std, given.filter.request()); err == nil && next.isEmpty() {
 			fmt.Fprintf(std.Err, "No audit record mentions the %s %q.\n", given.noun, given.name)
 		}
 	}
@@ -180,7 +180,9 @@ func (c *auditSearchCmd) print(std *cli.Streams, next pager) (printed int, err e
 		if err := out.Page(page.Records); err != nil {
 			return printed, err
 		}
-		printed, more, missing = printed+len(page.Records), page.NextMarker != "", append(missing, page.Missing...)
+		printed += len(page.Records)
+		more = page.NextMarker != ""
+		missing = append(missing, page.Missing...)
 	}
 	if more {
 		if _, err := fmt.Fprintf(std.Err, "These are the newest %d records. There may be more: --limit=0 shows all.\n", c.Limit); err != nil {

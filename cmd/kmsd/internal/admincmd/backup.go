@@ -151,7 +151,8 @@ func (c *backupVerifyCmd) Run(_ context.Context, std *cli.Streams) error {
 			rows = append(rows, []string{"  " + string(state), fmt.Sprint(n)})
 		}
 	}
-	rows = append(rows, []string{"Decrypted", fmt.Sprintf("all secrets (%s, %s)", node.Counted(found.Materials, "key material"), node.Counted(found.AccessKeys, "access key"))})
+	materials, accessKeys := node.Counted(found.Materials, "key material"), node.Counted(found.AccessKeys, "access key")
+	rows = append(rows, []string{"Decrypted", fmt.Sprintf("all secrets (%s, %s)", materials, accessKeys)})
 	if err := std.Table(rows...); err != nil || found.List == nil {
 		return err
 	}

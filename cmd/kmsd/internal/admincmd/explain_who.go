@@ -16,7 +16,9 @@ func (c *Explain) listAllowed(ctx context.Context, std *cli.Streams, in *admin.E
 	if err != nil {
 		return err
 	}
-	out, err := client.Allowed(ctx, &admin.ExplainAllowedRequest{Action: in.Action, Resource: in.Resource, Account: in.Account, Region: in.Region, Context: in.Context, GrantID: in.GrantID})
+	out, err := client.Allowed(ctx, &admin.ExplainAllowedRequest{
+		Action: in.Action, Resource: in.Resource, Account: in.Account, Region: in.Region, Context: in.Context, GrantID: in.GrantID,
+	})
 	if err != nil {
 		return c.outcome(err)
 	}

@@ -42,7 +42,8 @@ func (c *policyCheckCmd) Run(std *cli.Streams) error {
 	text := textfile.Decode(data)
 	kind := c.Kind
 	if kind == "auto" {
-		if kind = policyKindOf(text); kind == "" {
+		kind = policyKindOf(text)
+		if kind == "" {
 			return &cli.ExitError{Code: cli.ExitUsage, Err: errors.New("some statements have a Resource and others have none: specify the policy type with --kind")}
 		}
 	}

@@ -82,7 +82,8 @@ func (c *Init) restore(ctx context.Context, std *cli.Streams) error {
 		return fmt.Errorf("%w. Remove %s and run kmsd init again", err, c.Config.Data)
 	}
 	defer fmt.Fprintln(std.Err, "\nWARNING: "+node.OldRecipientsWarning(b.Machine.View().Meta())+".") // the last thing on the screen
-	if out.SealShares = config.TakeShares(sealer); c.JSON {
+	out.SealShares = config.TakeShares(sealer)
+	if c.JSON {
 		return std.JSON(out)
 	}
 	seals, _ := c.Config.Seals() // checked by Validate

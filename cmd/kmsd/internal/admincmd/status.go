@@ -1,0 +1,165 @@
+package admincmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// Status is "kmsd status". Its exit code reports whether the node is ready, so that it can be used
+// as a health check.
+type Status struct{ operator }
+
+// Run prints the state of the node.
+func (c *Status) Run(ctx context.Context, std *cli.Streams) error {
+	client, err := c.client(std)
+	if err != nil {
+		return err
+	}
+	s, err := client.Status(ctx)
+	if err != nil {
+		return c.outcome(err)
+	}
+	if c.JSON {
+		err = c.answer(std, s)
+	} else {
+		err = std.Table(statusRows(s)...)
+	}
+	if err == nil && !s.Ready {
+		err = errors.New("the node is not ready to serve requests")
+	}
+	return err
+}
+
+func statusRows(s *admin.GetStatusResponse) [][]string {
+	rows := slices.Concat(nodeRows(s), hostRows(s), secretRows(s), backupRows(s))
+	for _, w := range s.Warnings {
+		rows = append(rows, []string{"Warning", w})
+	}
+	return rows
+}
+
+// nodeRows describes the node's role and progress in the cluster.
+func nodeRows(s *admin.GetStatusResponse) [][]string {
+	tolerance := "not known"
+	if s.Quorum != nil {
+		tolerance = strconv.Itoa(s.Quorum.FailureTolerance)
+	}
+	ready := "yes"
+	if !s.Ready {
+		ready = "no: " + strings.Join(s.NotReady, "; ")
+	}
+	rows := [][]string{
+		{"Ready", ready},
+		{"Name", s.Name},
+		{"Node", s.NodeID},
+		{"Cluster", s.ClusterID},
+		{"Operator account", cmp.Or(s.OperatorAccount, "not known")},
+		{"Role", s.Role},
+		{"Leader", cmp.Or(s.LeaderID, "not known")},
+		{"Failure tolerance", tolerance},
+		{"Term", formatNumber(s.Term)},
+		{"Applied", formatNumber(s.Applied)},
+		{"Stable", formatNumber(s.Stable)},
+		{"Release", s.Release},
+		{"Cluster version", fmt.Sprintf("%d (this node supports %d)", s.ClusterVersion, s.SupportedVersion)},
+	}
+	for _, m := range s.OtherReleases {
+		release := "runs " + m.Release
+		if m.Release == "" {
+			release = "does not report its release"
+		}
+		rows = append(rows, []string{"Other release", memberLabel(m.Name, m.Address) + " " + release})
+	}
+	return rows
+}
+
+// hostRows describes the node's seal, disks, clock and certificates.
+func hostRows(s *admin.GetStatusResponse) [][]string {
+	rows := [][]string{
+		{"Starts", formatNumber(s.Starts)},
+		{"Seal", s.Seal},
+		{"Disk", fmt.Sprintf("%s of %s free", formatSize(s.DiskFree), formatSize(s.DiskSize))},
+	}
+	for _, v := range s.Volumes {
+		if !slices.Contains(v.Holds, admin.HoldsData) {
+			rows = append(rows, []string{"Audit disk", fmt.Sprintf("%s of %s free", formatSize(v.Free), formatSize(v.Size))})
+		}
+	}
+	rows = append(rows, []string{"Clock", fmt.Sprintf("%+d ms from the members' median", s.WallOffset)})
+	if s.Lease != nil {
+		rows = append(rows, []string{"Lease", leaseText(s.Lease)})
+	}
+	if !s.CertificateExpires.IsZero() {
+		rows = append(rows, []string{"Node certificate", "until " + s.CertificateExpires.UTC().Format(time.RFC3339)})
+	}
+	if !s.APICertificateExpires.IsZero() {
+		rows = append(rows, []string{"API certificate", "until " + s.APICertificateExpires.UTC().Format(time.RFC3339)})
+	}
+	return rows
+}
+
+// secretRows describes where destroyed secrets remain, and a rotation of the root key.
+func secretRows(s *admin.GetStatusResponse) (rows [][]string) {
+	if d := s.DestroyedSecrets; d != nil {
+		rows = append(rows, []string{"Destroyed secrets", "on the disk, sealed, since " + d.Since.UTC().Format(time.RFC3339)})
+	}
+	if d := s.DestroyedInBackups; d != nil {
+		until := "until the next backup is created"
+		if !d.Until.IsZero() {
+			until = "until " + d.Until.UTC().Format(time.DateOnly)
+		}
+		rows = append(rows, []string{"Destroyed secrets", "in the cluster's own backups " + until})
+	}
+	if r := s.RootKeyRotation; r != nil {
+		rows = append(rows, []string{"Root key", rootText(r)})
+	}
+	return rows
+}
+
+func backupRows(s *admin.GetStatusResponse) (rows [][]string) {
+	for _, r := range s.BackupRecipients {
+		rows = append(rows, []string{"Backup recipient", r})
+	}
+	if !s.LastBackup.IsZero() {
+		rows = append(rows, []string{"Last backup", s.LastBackup.UTC().Format(time.RFC3339)})
+	}
+	if s.Unbacked == nil {
+		return rows
+	}
+	rows = append(rows, []string{"In no backup", node.DescribeKeyCount(*s.Unbacked)})
+	if s.OnlyOnNodes != nil && *s.OnlyOnNodes != *s.Unbacked {
+		rows = append(rows, []string{"Only on the nodes", node.DescribeKeyCount(*s.OnlyOnNodes)})
+	}
+	return rows
+}
+
+func leaseText(l *admin.Lease) string {
+	switch {
+	case l.Mode == admin.LeasesOff:
+		return "off: every read asks the leader"
+	case l.Missing != "":
+		return "none: " + l.Missing
+	}
+	return (time.Duration(l.Remaining) * time.Millisecond).String() + " left"
+}
+
+func formatNumber(n uint64) string { return strconv.FormatUint(n, 10) }
+
+// formatSize formats a number of bytes with a unit.
+func formatSize(n uint64) string {
+	const gib, mib = 1 << 30, 1 << 20
+	if n >= 10*gib {
+		return formatNumber(n/gib) + " GiB"
+	}
+	return formatNumber(n/mib) + " MiB"
+}
