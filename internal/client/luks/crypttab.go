@@ -1,0 +1,119 @@
+package luks
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+)
+
+const maxCrypttab = 1 << 20
+
+// An Entry is a line of crypttab.
+type Entry struct {
+	Name string
+	// Header is the path of the LUKS header: the device, or the value of the option header.
+	Header  string
+	KeyFile string
+}
+
+// ReadCrypttab reads a crypttab file.
+func ReadCrypttab(file string) ([]Entry, error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, maxCrypttab+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(text) > maxCrypttab {
+		return nil, fmt.Errorf("%s is larger than 1 MiB", file)
+	}
+	return parseCrypttab(string(text)), nil
+}
+
+// parseCrypttab reads lines as systemd-cryptsetup-generator does. In particular, it skips lines with
+// fewer than two fields, and ignores fields after the fourth.
+func parseCrypttab(text string) []Entry {
+	var entries []Entry
+	for line := range strings.Lines(text) {
+		fields := strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune(" \t\r\n\v\f", r) })
+		if len(fields) < 2 || strings.HasPrefix(fields[0], "#") {
+			continue
+		}
+		fields = append(fields, "", "")
+		e := Entry{Name: unescape(fields[0]), Header: DevicePath(fields[1]), KeyFile: unescape(fields[2])}
+		if e.Header == fields[1] {
+			e.Header = unescape(e.Header)
+		}
+		for _, option := range optionPattern.FindAllString(fields[3], -1) {
+			if value, ok := strings.CutPrefix(option, "header="); ok && value != "" {
+				e.Header = headerPath(fields[0], value)
+			}
+		}
+		entries = append(entries, e)
+	}
+	return entries
+}
+
+// optionPattern matches one of the comma-separated options. A backslash escapes a comma.
+var optionPattern = regexp.MustCompile(`(?:\\.|[^,])+`)
+
+// headerPath resolves header=PATH and header=PATH:DEVICE. systemd mounts such a device while it
+// opens the volume.
+func headerPath(volume, value string) string {
+	if i := strings.LastIndexByte(value, ':'); i >= 0 && path.IsAbs(DevicePath(value[i+1:])) {
+		return path.Join("/run/systemd/cryptsetup", "headerdev-"+volume, unescape(value[:i]))
+	}
+	return unescape(value)
+}
+
+var escapePattern = regexp.MustCompile(`\\([0-3][0-7]{2}|x[0-9a-fA-F]{2}|[\\,s])`)
+
+// unescape replaces escapes such as \040 and \x20.
+func unescape(field string) string {
+	return escapePattern.ReplaceAllStringFunc(field, func(escape string) string {
+		if escape == `\s` {
+			return " "
+		}
+		if b, _, _, err := strconv.UnquoteChar(escape, 0); err == nil {
+			return string([]byte{byte(b)})
+		}
+		return escape[1:]
+	})
+}
+
+// DevicePath returns udev's link for UUID=, PARTUUID=, LABEL= and PARTLABEL=. It returns anything
+// else unchanged.
+func DevicePath(device string) string {
+	tag, value, found := strings.Cut(device, "=")
+	if !found || tag != "UUID" && tag != "PARTUUID" && tag != "LABEL" && tag != "PARTLABEL" {
+		return device
+	}
+	if n := len(value); n >= 2 && value[0] == value[n-1] && (value[0] == '"' || value[0] == '\'') {
+		value = value[1 : n-1]
+	}
+	return "/dev/disk/by-" + strings.ToLower(tag) + "/" + udevEncode(value)
+}
+
+// udevEncode escapes the bytes that udev does not allow in the name of a link.
+func udevEncode(value string) string {
+	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789#+-.:=@_"
+	var name strings.Builder
+	for value != "" {
+		r, size := utf8.DecodeRuneInString(value)
+		if size > 1 || strings.ContainsRune(allowed, r) {
+			name.WriteString(value[:size])
+		} else {
+			fmt.Fprintf(&name, `\x%02x`, value[0])
+		}
+		value = value[size:]
+	}
+	return name.String()
+}

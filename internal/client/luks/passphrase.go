@@ -1,0 +1,33 @@
+package luks
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"strings"
+
+	"github.com/kmsd/kmsd/internal/textfile"
+)
+
+// maxPassphrase is cryptsetup's default limit for a key file.
+const maxPassphrase = 8 << 20
+
+// ReadPassphrase returns the passphrases that a file may stand for: its exact contents, which is how
+// cryptsetup reads a key file, and its first line as text, which is what one would type.
+func ReadPassphrase(r io.Reader) ([][]byte, error) {
+	exact, err := io.ReadAll(io.LimitReader(r, maxPassphrase+1))
+	switch {
+	case err != nil:
+		return nil, err
+	case len(exact) == 0:
+		return nil, errors.New("it is empty")
+	case len(exact) > maxPassphrase:
+		return nil, errors.New("it is larger than 8 MiB")
+	}
+	first, _, _ := strings.Cut(textfile.Decode(exact), "\n")
+	line := []byte(strings.TrimSuffix(first, "\r"))
+	if len(line) == 0 || bytes.Equal(line, exact) {
+		return [][]byte{exact}, nil
+	}
+	return [][]byte{line, exact}, nil
+}
