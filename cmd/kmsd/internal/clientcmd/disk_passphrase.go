@@ -1,0 +1,64 @@
+package clientcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"golang.org/x/term"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/luks"
+)
+
+// DiskPassphrase is embedded by the commands that may need a volume's recovery passphrase.
+type DiskPassphrase struct {
+	PassphraseFile string `placeholder:"FILE" help:"Read the recovery passphrase from this file: its first line, or all of a binary key file. Default: ask on the terminal, or read standard input if that is not one."`
+}
+
+// read returns the passphrase's possible spellings.
+func (p *DiskPassphrase) read(ctx context.Context, std *cli.Streams) ([][]byte, error) {
+	if p.PassphraseFile != "" && p.PassphraseFile != standardStream {
+		return interruptible(ctx, p.readFile)
+	}
+	if isTerminalStream(std.In) {
+		return askDiskPassphrase(ctx, std, int(std.In.(*os.File).Fd()))
+	}
+	spellings, err := interruptible(ctx, func() ([][]byte, error) { return luks.ReadPassphrase(std.In) })
+	if err != nil {
+		return nil, fmt.Errorf("reading the recovery passphrase from standard input: %w\nRun the command on a terminal, or pass --passphrase-file", err)
+	}
+	return spellings, nil
+}
+
+func (p *DiskPassphrase) readFile() ([][]byte, error) {
+	f, err := os.Open(p.PassphraseFile)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	spellings, err := luks.ReadPassphrase(f)
+	if err != nil {
+		return nil, fmt.Errorf("reading the recovery passphrase from %s: %w", p.PassphraseFile, err)
+	}
+	return spellings, nil
+}
+
+func askDiskPassphrase(ctx context.Context, std *cli.Streams, terminal int) ([][]byte, error) {
+	state, err := term.GetState(terminal)
+	if err != nil {
+		return nil, err
+	}
+	defer term.Restore(terminal, state) // an interrupted read leaves echo off
+	fmt.Fprint(std.Err, "Recovery passphrase: ")
+	defer fmt.Fprintln(std.Err)
+	typed, err := interruptible(ctx, func() ([]byte, error) { return term.ReadPassword(terminal) })
+	if err != nil {
+		return nil, err
+	}
+	if len(typed) == 0 {
+		return nil, errors.New("no passphrase was entered")
+	}
+	return [][]byte{typed}, nil
+}
