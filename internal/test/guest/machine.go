@@ -1,0 +1,159 @@
+package guest
+
+import (
+	"bytes"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// HostAddress is the address at which the guest reaches the forwarded ports.
+const HostAddress = "10.0.2.100"
+
+const kernelArguments = "console=ttyS0 quiet panic=-1 net.ifnames=0 mitigations=off cryptomgr.notests " +
+	"no_timer_check systemd.show_status=1 systemd.unit=multi-user.target"
+
+// Options configure one boot.
+type Options struct {
+	// Ports maps ports of HostAddress to ports of the host's 127.0.0.1.
+	Ports map[int]int
+	// Offline leaves the network down until the guest runs the command network-up.
+	Offline bool
+}
+
+// A Machine is a running guest.
+type Machine struct {
+	// Console shows systemd's messages and password prompts.
+	Console *Terminal
+
+	shell *Terminal
+	qemu  *exec.Cmd
+}
+
+// Boot starts the guest and returns as soon as it has a root shell, which is early in the boot. If
+// the test fails, it logs the output of the console and the shell.
+func (im *Image) Boot(t testing.TB, o Options) *Machine {
+	t.Helper()
+	m := &Machine{qemu: exec.Command("qemu-system-x86_64", im.arguments(o)...)}
+	var stderr bytes.Buffer
+	m.qemu.Stderr, m.qemu.SysProcAttr = &stderr, qemuAttributes()
+	m.Console = m.addSerialPort(t)
+	m.shell = m.addSerialPort(t)
+	check(t, m.qemu.Start())
+	for _, f := range m.qemu.ExtraFiles {
+		f.Close()
+	}
+	t.Cleanup(func() {
+		_ = m.qemu.Process.Kill() // it may have exited
+		_ = m.qemu.Wait()
+		if t.Failed() {
+			t.Logf("QEMU:\n%s\nconsole:\n%s\nshell:\n%s", &stderr, m.Console.Output(), m.shell.Output())
+		}
+	})
+	m.shell.Expect(t, "shell is ready\n")
+	return m
+}
+
+func (im *Image) arguments(o Options) []string {
+	network := "user,restrict=on,ipv6=off,model=virtio-net-pci"
+	for guestPort, hostPort := range o.Ports {
+		// Only the form with a command supports more than one connection.
+		network += fmt.Sprintf(",guestfwd=tcp:%s:%d-cmd:%s nc 127.0.0.1 %d", HostAddress, guestPort, filepath.Join(im.base, "busybox"), hostPort)
+	}
+	kernel := kernelArguments
+	if o.Offline {
+		kernel += " guest.offline"
+	}
+	args := []string{
+		"-accel", "tcg", "-m", "1024", "-nodefaults", "-display", "none", "-no-reboot",
+		"-kernel", filepath.Join(im.base, "vmlinuz"), "-initrd", filepath.Join(im.base, "initrd"), "-append", kernel,
+		"-device", "virtio-rng-pci", "-nic", network,
+	}
+	for _, disk := range im.disks {
+		args = append(args, "-drive", "if=virtio,format=raw,cache=unsafe,file="+disk)
+	}
+	return args
+}
+
+// addSerialPort connects the guest's next serial port to a socket that QEMU inherits.
+func (m *Machine) addSerialPort(t testing.TB) *Terminal {
+	t.Helper()
+	syscall.ForkLock.RLock()
+	fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
+	if err == nil {
+		syscall.CloseOnExec(fds[0])
+		syscall.CloseOnExec(fds[1])
+	}
+	syscall.ForkLock.RUnlock()
+	check(t, err)
+	ours := os.NewFile(uintptr(fds[0]), "serial port")
+	defer ours.Close()
+	conn, err := net.FileConn(ours)
+	check(t, err)
+	t.Cleanup(func() { conn.Close() })
+
+	fd := 3 + len(m.qemu.ExtraFiles)
+	m.qemu.ExtraFiles = append(m.qemu.ExtraFiles, os.NewFile(uintptr(fds[1]), "serial port"))
+	m.qemu.Args = append(m.qemu.Args, "-chardev", fmt.Sprintf("socket,id=fd%d,fd=%[1]d", fd), "-serial", fmt.Sprintf("chardev:fd%d", fd))
+	return newTerminal(conn)
+}
+
+// An Answer is typed when a command prints a prompt.
+type Answer struct {
+	Prompt string // a regular expression
+	Line   string
+}
+
+// Try runs a command of at most 3,000 bytes in the guest's root shell, and returns its output and
+// exit code. The shell keeps its variables and directory between commands.
+func (m *Machine) Try(t testing.TB, command string, answers ...Answer) (string, int) {
+	t.Helper()
+	quoted := strings.NewReplacer(`\`, `\\`, `'`, `\'`, "\n", `\n`, "\t", `\t`).Replace(command)
+	m.shell.Type(t, "eval $'"+quoted+`'; echo "[exit code $?]"`)
+	for _, answer := range answers {
+		if got := m.shell.Expect(t, answer.Prompt+`|\[exit code`); got[0] == "[exit code" {
+			t.Fatalf("%s: no prompt %q", command, answer.Prompt)
+		}
+		m.shell.Type(t, answer.Line)
+	}
+	groups := m.shell.Expect(t, `(?s)^(.*?)\[exit code (\d+)\]\n`)
+	code, err := strconv.Atoi(groups[2])
+	check(t, err)
+	return groups[1], code
+}
+
+// Run is like Try, but fails the test unless the command succeeds.
+func (m *Machine) Run(t testing.TB, command string, answers ...Answer) string {
+	t.Helper()
+	out, code := m.Try(t, command, answers...)
+	if code != 0 {
+		t.Fatalf("%s: exit code %d\n%s", command, code, out)
+	}
+	return out
+}
+
+// WaitForBoot waits until systemd has finished starting, and fails the test if a unit has failed or
+// systemd had to break an ordering cycle.
+func (m *Machine) WaitForBoot(t testing.TB) {
+	t.Helper()
+	if state, code := m.Try(t, "systemctl is-system-running --wait"); code != 0 {
+		t.Fatalf("the system is %s%s", state, m.Run(t, "systemctl --failed; journalctl -b -n 60"))
+	}
+	if strings.Contains(m.Console.Output(), "rdering cycle") {
+		t.Fatal("systemd found an ordering cycle")
+	}
+}
+
+// PowerOff shuts the guest down cleanly.
+func (m *Machine) PowerOff(t testing.TB) {
+	t.Helper()
+	m.shell.Type(t, "systemctl poweroff")
+	m.Console.Expect(t, "reboot: Power down")
+	check(t, m.qemu.Wait())
+}
