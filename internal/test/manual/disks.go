@@ -1,0 +1,7 @@
+package manual
+
+// The pages whose commands test/disks runs.
+const (
+	Disks     = "docs/use/disks.md"
+	Databases = "docs/use/databases.md"
+)

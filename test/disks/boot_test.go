@@ -1,0 +1,208 @@
+//go:build disks
+
+package disks
+
+import (
+	"bytes"
+	"encoding/json"
+	"net/url"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/kms"
+
+	"github.com/kmsd/kmsd/internal/test/guest"
+	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/internal/test/realcluster"
+)
+
+// cardNumber is what the databases page stores.
+const cardNumber = "4111-1111-1111-1111"
+
+// installPostgreSQL does what the scripts of Debian's package do. The guest has the package's files,
+// but no access to a mirror.
+const installPostgreSQL = `useradd --system --user-group --home-dir /var/lib/postgresql postgres &&
+	chown postgres: /var/lib/postgresql && systemctl enable --no-reload postgresql &&
+	pg_createcluster --start "$(ls /usr/lib/postgresql)" main -- --no-sync`
+
+// A site is a machine that is set up as the pages describe, and its administrator's shell.
+type site struct {
+	*testing.T
+	cluster *realcluster.Cluster
+	admin   manual.Shell
+	image   *guest.Image
+	machine *guest.Machine
+
+	dataKey, postgresKey string
+	postgresDisk         string
+}
+
+// testBoot follows both pages in a guest with two volumes, each under its own key, and boots it twice
+// more.
+func testBoot(t *testing.T, c *realcluster.Cluster) {
+	s := newSite(t, c)
+	s.boot(false)
+	s.machine.WaitForBoot(t)
+	s.setUp()
+	s.checkOtherVolume()
+	s.machine.PowerOff(t)
+	if disk := readFile(t, s.postgresDisk); bytes.Contains(disk, []byte(cardNumber)) || bytes.Contains(disk, []byte("pg_catalog")) {
+		t.Error("the database's disk contains plaintext")
+	}
+
+	s.bootWithLateNetwork()
+	s.machine.PowerOff(t)
+
+	s.bootWithDisabledKey()
+	s.onMachine(manual.Disks, "Change or end the enrollment", exampleUUID, s.uuid("/dev/vdb"))
+	s.checkKeyFile()
+}
+
+func newSite(t *testing.T, c *realcluster.Cluster) *site {
+	s := &site{T: t, cluster: c, admin: c.Shell(), image: guest.NewImage(t, "cryptsetup-bin", "e2fsprogs", "postgresql")}
+	s.asAdmin("Create a key and a user")
+	described, err := c.KMS().DescribeKey(t.Context(), &kms.DescribeKeyInput{KeyId: aws.String("alias/disks")})
+	check(t, err)
+	s.dataKey, s.postgresKey = *described.KeyMetadata.Arn, c.NewKey("alias/postgres")
+
+	var created struct {
+		AccessKey struct{ AccessKeyID, SecretAccessKey string }
+	}
+	check(t, json.Unmarshal(readFile(t, filepath.Join(s.admin.Dir, "host1.json")), &created))
+	settings := strings.NewReplacer(
+		"kms1.example.com", "127.0.0.1", // nothing listens there in the guest, so every call fails over
+		"kms2.example.com", guest.HostAddress,
+		"AKIAEXAMPLE", created.AccessKey.AccessKeyID,
+		"SECRETEXAMPLE", created.AccessKey.SecretAccessKey,
+	).Replace(codeBlocks(manual.Read(t, manual.Disks), "ini")[0])
+	s.image.WriteFile(t, "/etc/kmsd/disk.env", settings+"KMSD_DISK_WAIT=1h\n", 0o644)
+	s.image.WriteFile(t, "/root/recovery", recovery, 0o600)
+	s.image.Copy(t, c.CAFile, "/etc/kmsd/ca.pem")
+	s.image.Copy(t, c.Binary, "/usr/local/bin/kmsd")
+	for _, unit := range []string{"kmsd-disk.socket", "kmsd-disk@.service"} {
+		s.image.Copy(t, manual.Path(t, "deploy/systemd/"+unit), "/etc/systemd/system/"+unit)
+	}
+	s.image.AddDisk(emptyFile(t, filepath.Join(t.TempDir(), "data"), 32<<20))
+	s.postgresDisk = emptyFile(t, filepath.Join(t.TempDir(), "postgres"), 128<<20)
+	s.image.AddDisk(s.postgresDisk)
+	return s
+}
+
+func (s *site) boot(offline bool) {
+	endpoint, err := url.Parse(s.cluster.Nodes[0].Endpoint)
+	check(s.T, err)
+	port, err := strconv.Atoi(endpoint.Port())
+	check(s.T, err)
+	s.machine = s.image.Boot(s.T, guest.Options{Ports: map[int]int{9400: port}, Offline: offline})
+}
+
+func (s *site) setUp() {
+	s.onMachine(manual.Disks, "Configure the machine")
+	s.addVolume("/dev/vdb", exampleARN, s.dataKey)
+	s.addVolume("/dev/vdc", exampleARN, s.postgresKey, "alias/disks", "alias/postgres", "/srv/data", "/var/lib/postgresql", "data", "postgres")
+	s.onMachine(manual.Databases, "PostgreSQL on an encrypted volume", "apt-get install -y postgresql", installPostgreSQL)
+	s.run("echo hello >/srv/data/file")
+	s.run("grep -rqF " + cardNumber + " /var/lib/postgresql/*/main/pg_wal") // the search of the disk would find it
+	contains(s.T, s.run("stat -c '%a %U' /run/kmsd-disk.sock"), "600 root")
+}
+
+// addVolume follows the page for one volume. replace has pairs of the page's text and its replacement.
+func (s *site) addVolume(device string, replace ...string) {
+	format := "luksFormat --batch-mode --key-file=/root/recovery " + cheapKDF
+	s.onMachine(manual.Disks, "Format the volume", "/dev/vdb", device, "luksFormat", format, exampleUUID, "…")
+	replace = append(replace, "/dev/vdb", device, exampleUUID, s.uuid(device))
+	s.asAdmin("Allow the machine to unlock it", replace...)
+	s.run("udevadm settle")
+	s.onMachine(manual.Disks, "Enroll the volume", replace...)
+}
+
+// checkOtherVolume shows that the machine's policy does not cover another volume under the same key.
+func (s *site) checkOtherVolume() {
+	admin := "AWS_ACCESS_KEY_ID=" + s.cluster.AccessKeyID + " AWS_SECRET_ACCESS_KEY=" + s.cluster.SecretAccessKey
+	s.run("truncate -s 20M /root/other && cryptsetup luksFormat --batch-mode --key-file=/root/recovery " + cheapKDF + " /root/other")
+	s.run(admin + " kmsd disk enroll /root/other --key alias/disks --passphrase-file /root/recovery")
+	out, code := s.machine.Try(s.T, "kmsd disk key /root/other >/dev/null")
+	if code == 0 {
+		s.Fatal("the machine got the key of another volume")
+	}
+	contains(s.T, out, "no permission", "kmsd explain", "kms:EncryptionContext:kmsd:volume="+s.uuid("/root/other"))
+}
+
+func (s *site) bootWithLateNetwork() {
+	s.boot(true)
+	s.machine.Console.Expect(s.T, `waiting up to \S+ to unlock`)
+	s.run("test ! -e /dev/mapper/data && test ! -e /dev/mapper/postgres && network-up")
+	s.machine.WaitForBoot(s.T)
+	contains(s.T, s.run("cat /srv/data/file"), "hello")
+
+	s.cluster.SetEnabled(s.postgresKey, false) // this does not affect the open volume
+	contains(s.T, s.run("cd / && runuser -u postgres -- psql -c 'TABLE cards'"), cardNumber)
+}
+
+func (s *site) bootWithDisabledKey() {
+	s.boot(false)
+	s.machine.Console.Expect(s.T, `Please enter passphrase for disk [^\n]*postgres`)
+	s.run("systemctl start srv-data.mount") // waits for the volume whose key is enabled
+	contains(s.T, s.run("cat /srv/data/file"), "hello")
+	s.run("test ! -e /dev/mapper/postgres && test ! -e /run/postgresql/.s.PGSQL.5432")
+	contains(s.T, s.run("journalctl --sync; journalctl -b -t kmsd-disk"), "cannot unlock postgres: the key "+s.postgresKey+" is disabled")
+	contains(s.T, s.machine.Console.Output(), "is disabled")
+
+	s.machine.Console.Type(s.T, recovery)
+	s.machine.WaitForBoot(s.T)
+	s.run("test -S /run/postgresql/.s.PGSQL.5432")
+	s.run("set -a; . /etc/kmsd/disk.env; set +a")
+}
+
+// checkKeyFile runs the commands for ZFS, which the guest does not have. They must give it one key.
+func (s *site) checkKeyFile() {
+	s.asAdmin("Allow the machine to unlock it", exampleARN, s.dataKey, exampleUUID, "tank", "unlock-data", "unlock-tank")
+	s.run(`zfs() { cat >"/run/zfs-$1"; }`)
+	s.onMachine(manual.Disks, "ZFS and scripts")
+	s.run("grep -Eqx '[0-9a-f]{64}' /run/zfs-create && test $(</run/zfs-create) = $(</run/zfs-load-key)")
+	out, _ := s.machine.Try(s.T, "kmsd disk key /etc/kmsd/tank.key --name tank")
+	contains(s.T, out, "refusing to write a key to a terminal")
+}
+
+func (s *site) run(command string) string {
+	s.Helper()
+	return s.machine.Run(s.T, command)
+}
+
+func (s *site) uuid(device string) string {
+	return strings.TrimSpace(s.run("cryptsetup luksUUID " + device))
+}
+
+func (s *site) asAdmin(heading string, replace ...string) {
+	s.Helper()
+	shell := s.admin
+	shell.Replace = slices.Concat(shell.Replace, replace)
+	shell.Run(s.T, manual.Steps(manual.Section(s.T, manual.Disks, heading)))
+}
+
+// onMachine runs a section's commands in the guest, and compares their output with the page.
+func (s *site) onMachine(page, heading string, replace ...string) {
+	s.Helper()
+	replacer := strings.NewReplacer(replace...)
+	steps := manual.Steps(manual.Section(s.T, page, heading))
+	if len(steps) == 0 {
+		s.Fatalf("%s has no commands", heading)
+	}
+	for _, step := range steps {
+		var answers []guest.Answer
+		shown, asks := strings.CutPrefix(replacer.Replace(step.Shown), "Recovery passphrase:")
+		if asks {
+			answers = append(answers, guest.Answer{Prompt: "Recovery passphrase: ", Line: recovery})
+		}
+		out := s.machine.Run(s.T, replacer.Replace(step.Command), answers...)
+		pattern := strings.ReplaceAll(regexp.QuoteMeta(strings.TrimSpace(shown)), "…", ".*")
+		if !regexp.MustCompile(pattern).MatchString(out) {
+			s.Fatalf("%s shows\n%s\nwant\n%s", step.Command, out, shown)
+		}
+	}
+}

@@ -1,0 +1,81 @@
+//go:build disks
+
+package disks
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/guest"
+	"github.com/kmsd/kmsd/internal/test/realcluster"
+)
+
+const (
+	// The pages' example values.
+	exampleUUID = "6f1c0b7e-52d4-4a39-9c1e-0d8a7b3e5f21"
+	exampleARN  = "arn:aws:kms:us-east-1:123456789012:key/1234abcd-12ab-34cd-56ef-1234567890ab"
+
+	recovery = "correct horse battery staple"
+	// cheapKDF keeps cryptsetup from spending seconds on each passphrase.
+	cheapKDF = "--pbkdf=pbkdf2 --pbkdf-force-iterations=1000"
+)
+
+// TestDisks shares one cluster between the tests, each of which has its own keys.
+func TestDisks(t *testing.T) {
+	c := realcluster.Start(t, 1, guest.HostAddress)
+	for name, test := range map[string]func(*testing.T, *realcluster.Cluster){
+		"Boot":          testBoot,
+		"Lifecycle":     testLifecycle,
+		"Refusals":      testRefusals,
+		"CopiedToken":   testCopiedToken,
+		"Crashes":       testCrashes,
+		"UnlockService": testUnlockService,
+		"MongoDB":       testMongoDB,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, c)
+		})
+	}
+}
+
+// codeBlocks returns the contents of a text's code blocks in one language.
+func codeBlocks(text, language string) (blocks []string) {
+	for _, match := range regexp.MustCompile("(?ms)^```"+language+"\n(.*?)^```").FindAllStringSubmatch(text, -1) {
+		blocks = append(blocks, match[1])
+	}
+	return blocks
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func contains(t *testing.T, text string, wanted ...string) {
+	t.Helper()
+	for _, want := range wanted {
+		if !strings.Contains(text, want) {
+			t.Fatalf("want %q in:\n%s", want, text)
+		}
+	}
+}
+
+func readFile(t *testing.T, path string) []byte {
+	t.Helper()
+	data, err := os.ReadFile(path)
+	check(t, err)
+	return data
+}
+
+// emptyFile creates a sparse file.
+func emptyFile(t *testing.T, path string, size int64) string {
+	t.Helper()
+	check(t, os.WriteFile(path, nil, 0o600))
+	check(t, os.Truncate(path, size))
+	return path
+}
