@@ -37,8 +37,8 @@ func (res *Resource) consulted() *Consulted {
 	return &Consulted{Kind: kind, Name: policyNames[kind], Holder: res.ARN, ground: iam.ByKeyPolicy, hash: res.Policy}
 }
 
-// entity returns the user, group, role, policy or provider that the question names, with the name
-// that IAM's denials use for it.
+// entity returns the user, group, role, policy, provider or instance profile that the question
+// names, with the name that IAM's denials use for it.
 func (x *explainer) entity() Resource {
 	r, res := x.call, Resource{ARN: x.out.Resource}
 	noun, path, _ := strings.Cut(x.arn.Resource, "/")
@@ -58,6 +58,11 @@ func (x *explainer) entity() Resource {
 		}
 	case noun == "saml-provider":
 		if p, ok := r.View.SAMLProvider(x.arn.Account, path); ok {
+			res.Tags = p.Tags
+		}
+	case noun == "instance-profile" && name != "":
+		res.Shown = "instance profile " + name
+		if p, ok := r.View.InstanceProfile(x.arn.Account, name); ok && p.ARN() == res.ARN {
 			res.Tags = p.Tags
 		}
 	case kinds[noun] != 0 && name != "":
