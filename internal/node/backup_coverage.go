@@ -101,7 +101,7 @@ func (n *Node) targetLacksKeys() bool {
 	return keys+materials > 0
 }
 
-// reportUnbacked adds the counts of keys missing from backups, and the reoverdued warnings, to a
+// reportUnbacked adds the counts of keys missing from backups, and the related warnings, to a
 // status.
 func (n *Node) reportUnbacked(meta *fsm.Cluster, out *admin.GetStatusResponse) {
 	anywhere, offNodes := n.unbacked()
