@@ -111,8 +111,12 @@ func readCABundle(path string) ([]byte, error) {
 // Region returns the configured Region, or "" if there is none.
 func (c *Client) Region() string { return c.region }
 
-// regionName matches what is safe as one label of a host name.
-var regionName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,62}$`)
+var (
+	regionName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,62}$`)
+	// awsRegionName is stricter, because it becomes part of a host name: kms.s3.amazonaws.com is
+	// somebody's bucket.
+	awsRegionName = regexp.MustCompile(`^[a-z]{2,4}(-[a-z]+){1,2}-\d{1,2}$`)
+)
 
 // regionOf returns the Region in which a key is called: that of its ARN, or else the configured one.
 func (c *Client) regionOf(key string) (string, error) {
@@ -123,7 +127,7 @@ func (c *Client) regionOf(key string) (string, error) {
 	switch {
 	case region == "":
 		return "", errors.New("no Region is set: name the key by its ARN, pass --region, or set AWS_REGION")
-	case !regionName.MatchString(region):
+	case !regionName.MatchString(region) || c.endpoints.urls[0] == "" && !awsRegionName.MatchString(region):
 		return "", fmt.Errorf("%.64q is not a Region's name", region)
 	}
 	return region, nil

@@ -199,3 +199,17 @@ func TestBadSettings(t *testing.T) {
 		t.Errorf("without credentials: %v", err)
 	}
 }
+
+// Without an endpoint, the Region selects the host. The test sends no request.
+func TestARNCannotSelectAnotherHost(t *testing.T) {
+	useEnvironment(t, "")
+	c := newClient(t, Options{})
+	for region, want := range map[string]bool{
+		"us-east-1": true, "us-gov-west-1": true, "ap-southeast-7": true, "eusc-de-east-1": true,
+		"s3": false, "s3-us-west-2": false, "s3-website-us-east-1": false, "compute-1": false,
+	} {
+		if _, err := c.regionOf("arn:aws:kms:" + region + ":111122223333:key/k"); (err == nil) != want {
+			t.Errorf("%s: %v", region, err)
+		}
+	}
+}
