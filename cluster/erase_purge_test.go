@@ -215,10 +215,29 @@ func TestMemberThatWasDownPurgesLater(t *testing.T) {
 	})
 }
 
+// slowPurges makes the steps of a purge take virtual time, so that writes arrive between them. It adds
+// to overlapped how many were acknowledged while a node was rewriting its log.
+func slowPurges(acked, overlapped *atomic.Int64) func(int, *cluster.Config) {
+	return func(_ int, cfg *cluster.Config) {
+		cfg.SetPurgeStep(func(step string) error {
+			if step == "complete" || step == "renamed" { // the log store is locked
+				return nil
+			}
+			before := acked.Load()
+			time.Sleep(2 * pollInterval)
+			if step == "copied" {
+				overlapped.Add(acked.Load() - before)
+			}
+			return nil
+		})
+	}
+}
+
 // TestWritesContinueDuringPurges writes while all nodes purge continuously.
 func TestWritesContinueDuringPurges(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		c := newCluster(t, 3, purgeImmediately)
+		var acked, overlapped atomic.Int64
+		c := newCluster(t, 3, all(purgeImmediately, slowPurges(&acked, &overlapped)))
 		c.ready()
 		var mu sync.Mutex
 		var ids []string
@@ -237,6 +256,7 @@ func TestWritesContinueDuringPurges(t *testing.T) {
 						t.Errorf("a write through node %d failed: %v", i, err)
 						continue
 					}
+					acked.Add(1)
 					mu.Lock()
 					ids = append(ids, id)
 					mu.Unlock()
@@ -251,6 +271,9 @@ func TestWritesContinueDuringPurges(t *testing.T) {
 		}
 		close(done)
 		writers.Wait()
+		if overlapped.Load() == 0 {
+			t.Error("no write was acknowledged while a log was rewritten")
+		}
 		c.wantEqual()
 		c.wantKeys(ids)
 		for i := range c.nodes {

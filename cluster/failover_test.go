@@ -19,6 +19,8 @@ import (
 // A load creates keys through some nodes until it is stopped.
 type load struct {
 	c     *testCluster
+	nodes []*cluster.Node
+	ctx   context.Context
 	stop  context.CancelFunc
 	wg    sync.WaitGroup
 	count atomic.Int64
@@ -26,33 +28,49 @@ type load struct {
 	acked []string // guarded by mu
 }
 
+// burstWrites is how many writes follow each other without a pause in a burst.
+const burstWrites = 10
+
 func (c *testCluster) startLoad(nodes ...int) *load {
-	ctx, cancel := context.WithCancel(context.Background())
-	l := &load{c: c, stop: cancel}
+	l := &load{c: c}
+	l.ctx, l.stop = context.WithCancel(context.Background())
 	for _, i := range nodes {
 		n := c.nodes[i]
+		l.nodes = append(l.nodes, n)
 		l.wg.Go(func() {
-			for ctx.Err() == nil {
-				pause(ctx, 0, 2*pollInterval)
-				id := newKeyID()
-				if _, err := n.Forward(ctx, []byte(id)); err != nil {
-					continue
-				}
-				l.mu.Lock()
-				l.acked = append(l.acked, id)
-				l.mu.Unlock()
-				l.count.Add(1)
+			for l.ctx.Err() == nil {
+				pause(l.ctx, 0, 2*pollInterval)
+				l.write(n)
 			}
 		})
 	}
 	return l
 }
 
-// more waits until n further keys are acknowledged.
+func (l *load) write(n *cluster.Node) {
+	id := newKeyID()
+	if _, err := n.Forward(l.ctx, []byte(id)); err != nil {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.acked = append(l.acked, id)
+	l.count.Add(1)
+}
+
+// more waits until n further keys are acknowledged. It then starts a burst on each node, so that
+// writes are in flight during the test's next step, which may take almost no virtual time.
 func (l *load) more(n int64) {
 	l.c.t.Helper()
 	want := l.count.Load() + n
 	until(l.c.t, "acknowledged writes", func() bool { return l.count.Load() >= want })
+	for _, node := range l.nodes {
+		l.wg.Go(func() {
+			for range burstWrites {
+				l.write(node)
+			}
+		})
+	}
 }
 
 func (l *load) end() []string {
