@@ -16,7 +16,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service"
 )
@@ -119,10 +118,6 @@ func TestOAEPCiphertexts(t *testing.T) {
 	// RFC 8017, section 7.2.1: what PKCS #1 v1.5 makes of the message.
 	padded := slices.Concat([]byte{0, 2}, bytes.Repeat([]byte{0xff}, 248), []byte("\x00hello"))
 	v15 := new(big.Int).Exp(new(big.Int).SetBytes(padded), big.NewInt(int64(public.E)), public.N).FillBytes(make([]byte, 256))
-	positions := make([]int, 256)
-	for i := range positions {
-		positions[i] = i
-	}
 	for algorithm, newHash := range oaepHashes {
 		decrypt := func(blob []byte) testkit.Answer {
 			return s.Call(t, testkit.Root, "Decrypt", obj{"KeyId": key, "CiphertextBlob": b64(blob), "EncryptionAlgorithm": algorithm})
@@ -141,7 +136,7 @@ func TestOAEPCiphertexts(t *testing.T) {
 			"zero": make([]byte, 256), "one": append(make([]byte, 255), 1), "the modulus": public.N.Bytes(), "all ones": bytes.Repeat([]byte{0xff}, 256),
 			"one less than the modulus": new(big.Int).Sub(public.N, big.NewInt(1)).Bytes(), "too long for any key": make([]byte, 6144),
 		}
-		for _, i := range sweep.Sample(t, positions, 12) {
+		for i := range 256 {
 			bad["byte "+strconv.Itoa(i)] = slices.Concat(good[:i], []byte{good[i] ^ 0x10}, good[i+1:])
 		}
 		for name, blob := range bad {

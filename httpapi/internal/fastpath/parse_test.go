@@ -7,8 +7,6 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-
-	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 const usualHead = "POST / HTTP/1.1\r\nHost: kms\r\nX-Amz-Target: TrentService.Encrypt\r\namz-sdk-request: attempt=1; max=3\r\n" +
@@ -81,7 +79,7 @@ func TestMutatedHeadersParseAsInNetHTTP(t *testing.T) {
 	t.Parallel()
 	random, before, read := rand.New(rand.NewPCG(1, 2)), "", 0
 	parts := append([]string{"", "\r", "\n", "\r\n", " ", "\t", ":", "-", "0", "a", "Z"}, ambiguousFields...)
-	runs := sweep.Size(10_000, 50_000)
+	const runs = 50_000
 	for range runs {
 		text := usualHead + "{}"
 		for range 1 + random.IntN(2) {
