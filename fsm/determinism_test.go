@@ -17,13 +17,14 @@ import (
 
 // TestDeterminism feeds random commands to one machine singly, to a second in
 // batches, and to a third that is a restored snapshot from somewhere in the
-// middle on. KMSD_TEST_SEED repeats one run.
+// middle on. KMSD_TEST_SEED replaces the random seed.
 func TestDeterminism(t *testing.T) {
 	t.Parallel()
-	seeds := []uint64{1, rand.Uint64(), 2, 3, 4, rand.Uint64()}[:sweep.Size(2, 6)]
+	first := rand.Uint64()
 	if s, err := strconv.ParseUint(os.Getenv("KMSD_TEST_SEED"), 10, 64); err == nil {
-		seeds = []uint64{s}
+		first = s
 	}
+	seeds := []uint64{first, 1, 2, 3, 4, first + 1}[:sweep.Size(2, 6)]
 	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
