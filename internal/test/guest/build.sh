@@ -52,6 +52,9 @@ cd root
 cp usr/share/base-passwd/passwd.master etc/passwd
 cp usr/share/base-passwd/group.master etc/group
 echo 0123456789abcdef0123456789abcdef >etc/machine-id
+echo 127.0.0.1 localhost >etc/hosts
+rm -rf var/run
+ln -s /run var/run
 touch etc/fstab var/lib/dpkg/status
 mkdir -p usr/local/bin etc/systemd/system.conf.d etc/systemd/system/{sysinit,multi-user}.target.wants
 
