@@ -147,7 +147,7 @@ func (s *site) bootWithLateNetwork() {
 func (s *site) bootWithDisabledKey() {
 	s.boot(false)
 	s.machine.Console.Expect(s.T, `Please enter passphrase for disk [^\n]*postgres`)
-	s.run("systemctl start srv-data.mount") // waits for the volume whose key is enabled
+	s.run("systemctl start --no-ask-password srv-data.mount") // waits for the volume whose key is enabled
 	contains(s.T, s.run("cat /srv/data/file"), "hello")
 	s.run("test ! -e /dev/mapper/postgres && test ! -e /run/postgresql/.s.PGSQL.5432")
 	contains(s.T, s.run("journalctl --sync; journalctl -b -t kmsd-disk"), "cannot unlock postgres: the key "+s.postgresKey+" is disabled")
