@@ -74,7 +74,7 @@ func (m *machine) freeAddr() string {
 
 // transport returns an HTTP transport on the machine's network.
 func (m *machine) transport() *http.Transport {
-	std := &cli.Streams{Host: m.host}
+	std := &cli.Streams{Network: m.host.Network}
 	tr := &http.Transport{DialContext: std.Dial}
 	m.t.Cleanup(tr.CloseIdleConnections)
 	return tr
@@ -91,7 +91,7 @@ func (m *machine) process(stdout, stderr io.Writer) cli.Process {
 	return cli.Process{
 		Stdin: strings.NewReader(""), Stdout: stdout, Stderr: stderr,
 		Getenv: env.get, LookupEnv: env.lookup, LoadAWSConfig: env.loadAWSConfig,
-		NotifyHangup: m.notifyHangup, Host: m.host, Clock: m.clock,
+		NotifyHangup: m.notifyHangup, Network: m.host.Network, Clock: m.clock,
 	}
 }
 

@@ -1,7 +1,7 @@
 // Command kmsd is a key management service with the API of AWS KMS.
 //
 // This package parses the command line, runs the command and exits. No other package exits the
-// process. The commands are in internal/nodecmd and internal/admincmd below this directory.
+// process. The commands are in internal/nodecmd, admincmd and clientcmd below this directory.
 package main
 
 import (
@@ -14,6 +14,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
 	"github.com/kmsd/kmsd/internal/failpoint"
 	"github.com/kmsd/kmsd/internal/harden"
@@ -49,6 +50,13 @@ type commandTree struct {
 	Audit            admincmd.Audit            `cmd:"" help:"Search and verify the audit log."`
 	Explain          admincmd.Explain          `cmd:"" help:"Explain why a request is allowed or denied, and show the deciding statement. The exit code is 0 in both cases." example:"kmsd explain ann kms:Decrypt alias/orders"`
 	Policy           admincmd.Policy           `cmd:"" help:"Check policies."`
+	Encrypt          clientcmd.Encrypt         `cmd:"" help:"Encrypt a file of any size under a KMS key, in the AWS Encryption SDK's format." example:"kmsd encrypt --key alias/app --context app=billing -o report.enc report.pdf"`
+	Decrypt          clientcmd.Decrypt         `cmd:"" help:"Decrypt a file from kmsd encrypt or an AWS Encryption SDK. Standard output is unverified until the exit code is 0." example:"kmsd decrypt --context app=billing -o report.pdf report.enc"`
+	Inspect          clientcmd.Inspect         `cmd:"" help:"Show the keys and the encryption context of encrypted files. It makes no KMS call, so what it shows is not authenticated." example:"kmsd inspect report.enc"`
+	Rewrap           clientcmd.Rewrap          `cmd:"" help:"Move encrypted files to another KMS key, in place. Each is encrypted again with a new data key." example:"kmsd rewrap --key alias/new report.enc"`
+	Age              clientcmd.Age             `cmd:"" help:"Create recipients and identities for the age plugin, age-plugin-kmsd."`
+	Disk             clientcmd.Disk            `cmd:"" help:"Unlock LUKS2 volumes and ZFS datasets with a KMS key."`
+	K8sPlugin        clientcmd.K8sPlugin       `cmd:"" name:"k8s-plugin" help:"Serve the Kubernetes API server as its KMS v2 plugin, which encrypts secrets in etcd." example:"kmsd k8s-plugin --key alias/kubernetes"`
 	Version          versionCmd                `cmd:"" help:"Print the version." example:"kmsd version --json"`
 	Completion       completionCmd             `cmd:"" help:"Print a shell completion script." example:"source <(kmsd completion bash)"`
 	Complete         completeCmd               `cmd:"" hidden:"" help:"Print the completions for the last word of a command line. The completion scripts call this."`
@@ -59,7 +67,7 @@ func main() {
 	harden.Memory()
 	failpoint.Start()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	code := run(ctx, os.Args[1:], cli.CurrentProcess())
+	code := run(ctx, clientcmd.Arguments(os.Args), cli.CurrentProcess())
 	stop()
 	os.Exit(code)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
 )
 
 // errHelp unwinds the parser when it has printed the help.
@@ -24,7 +25,7 @@ func newParser(tree any, p cli.Process) *kong.Kong {
 		kong.Exit(func(int) { panic(errHelp) }),
 		kong.PostBuild(showExamples),
 	}
-	parser, err := kong.New(tree, append(options, cli.FlagSources(p.LookupEnv)...)...)
+	parser, err := kong.New(tree, append(options, settings.FlagSources(p.LookupEnv)...)...)
 	if err != nil {
 		panic("kmsd: command line: " + err.Error())
 	}

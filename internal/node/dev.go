@@ -44,8 +44,6 @@ type DevConfig struct {
 	Account string
 	// AccessKeyID and SecretAccessKey are the root credential. It is random if they are empty.
 	AccessKeyID, SecretAccessKey string
-	// AdminSockets gives each node an admin socket in its data directory.
-	AdminSockets bool
 
 	// These are passed on in each node's Config.
 	LastUseInterval time.Duration
@@ -204,9 +202,6 @@ func (c *DevCluster) StartNode(ctx context.Context, d *DevConfig, i int, id, dir
 		Host:            d.Host,
 		Log:             c.log,
 		DroppedLogLines: d.DroppedLogLines,
-	}
-	if d.AdminSockets {
-		cfg.AdminSocket = filepath.Join(dir, SocketName)
 	}
 	n, err := Open(ctx, cfg)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/internal/node/config"
 )
@@ -21,7 +22,7 @@ type nodeSeal struct {
 // rootKey unseals the node's root key, which decrypts the backups created under it.
 func (n *nodeSeal) rootKey(ctx context.Context, std *cli.Streams, data string) (*kmscrypto.Root, error) {
 	node := config.Config{Data: data, Seal: n.Seal, SealSpare: n.SealSpare, SealOnSameDisk: n.SealOnSameDisk}
-	node.SetEnvironment(std.Environment())
+	node.SetEnvironment(settings.Environment(std))
 	sealer, err := node.OpenSeal(ctx, false)
 	if err != nil {
 		return nil, err

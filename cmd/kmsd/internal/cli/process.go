@@ -3,14 +3,14 @@ package cli
 import (
 	"context"
 	"io"
+	"net"
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
-
-	"github.com/kmsd/kmsd/cluster"
 )
 
 // Process holds the standard streams and the environment with which a command runs. Only the
@@ -29,10 +29,22 @@ type Process struct {
 	// NotifyHangup relays SIGHUP to c until stop is called.
 	NotifyHangup func(c chan<- os.Signal) (stop func())
 
-	// Host and Clock replace the network, disk and clocks of nodes in tests. Their zero values are
-	// the real machine. With a simulated network, a server has no admin socket.
-	Host  cluster.Host
-	Clock cluster.Clock
+	// Network and Clock replace the machine's in tests, unless they are nil. With a simulated network,
+	// a server has no admin socket.
+	Network Network
+	Clock   Clock
+}
+
+// Network carries TCP connections.
+type Network interface {
+	Listen(address string) (net.Listener, error)
+	Dial(ctx context.Context, address string) (net.Conn, error)
+}
+
+// Clock tells the time since the machine booted, and the wall clock time.
+type Clock interface {
+	Boot() time.Duration
+	Wall() time.Time
 }
 
 // CurrentProcess returns the real streams and environment.

@@ -14,11 +14,9 @@ import (
 	"syscall"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	awsconfig "github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/config"
 
-	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/internal/adminclient"
-	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/safetext"
 )
 
@@ -34,38 +32,33 @@ type Streams struct {
 	// Getenv returns an environment variable.
 	Getenv func(name string) string
 	// LoadAWSConfig returns the AWS SDK's configuration, like its LoadDefaultConfig.
-	LoadAWSConfig func(context.Context, ...func(*awsconfig.LoadOptions) error) (aws.Config, error)
+	LoadAWSConfig func(context.Context, ...func(*config.LoadOptions) error) (aws.Config, error)
 	// These are as in Process.
 	NotifyHangup func(c chan<- os.Signal) (stop func())
-	Host         cluster.Host
-	Clock        cluster.Clock
+	Network      Network
+	Clock        Clock
 }
 
 // NewStreams returns the streams of a command that runs in p.
 func NewStreams(p Process) *Streams {
 	return &Streams{
 		In: p.Stdin, Out: safetext.NewWriter(p.Stdout), Err: safetext.NewWriter(p.Stderr), Raw: p.Stdout,
-		Getenv: p.Getenv, LoadAWSConfig: p.LoadAWSConfig, NotifyHangup: p.NotifyHangup, Host: p.Host, Clock: p.Clock,
+		Getenv: p.Getenv, LoadAWSConfig: p.LoadAWSConfig, NotifyHangup: p.NotifyHangup, Network: p.Network, Clock: p.Clock,
 	}
-}
-
-// Environment returns the part of the environment that a node's seals and stores read.
-func (s *Streams) Environment() *config.Environment {
-	return &config.Environment{Stdin: s.In, Getenv: s.Getenv, LoadAWSConfig: s.LoadAWSConfig}
 }
 
 // Dial connects to an address on the process's network.
 func (s *Streams) Dial(ctx context.Context, network, address string) (net.Conn, error) {
-	if s.Host.Network != nil {
-		return s.Host.Network.Dial(ctx, address)
+	if s.Network != nil {
+		return s.Network.Dial(ctx, address)
 	}
 	return new(net.Dialer).DialContext(ctx, network, address)
 }
 
 // Listen listens on a TCP address on the process's network.
 func (s *Streams) Listen(address string) (net.Listener, error) {
-	if s.Host.Network != nil {
-		return s.Host.Network.Listen(address)
+	if s.Network != nil {
+		return s.Network.Listen(address)
 	}
 	return net.Listen("tcp", address)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/safetext"
 )
@@ -29,7 +30,7 @@ func (c *ConfigCheck) Validate() error { return c.Config.Finalize() }
 
 // Run prints the configuration.
 func (c *ConfigCheck) Run(ctx context.Context, std *cli.Streams) error {
-	c.Config.SetEnvironment(std.Environment())
+	c.Config.SetEnvironment(settings.Environment(std))
 	_, err := c.Config.Attestation.Read()
 	stores, hsmErr := c.Config.HSM.Read(ctx, slog.New(slog.DiscardHandler))
 	//lint:ignore SA5001 Read also returns the stores that it opened before an error.

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strconv"
 
+	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/durable"
 	"github.com/kmsd/kmsd/internal/harden"
@@ -71,7 +72,7 @@ func (d *Dev) Run(ctx context.Context, std *cli.Streams) error {
 	cfg := &node.DevConfig{
 		Nodes: d.Nodes, Listen: d.Listen, Data: d.Data, Account: d.Account,
 		AccessKeyID: d.AccessKeyID, SecretAccessKey: d.SecretAccessKey, DroppedLogLines: std.Queue.Dropped,
-		Host: std.Host, Clock: std.Clock,
+		Host: cluster.Host{Network: std.Network}, Clock: std.Clock,
 	}
 	c, err := node.StartDev(ctx, cfg, log.Logger(std.Err))
 	if err != nil && ctx.Err() != nil {

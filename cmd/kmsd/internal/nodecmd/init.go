@@ -13,6 +13,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/apitls"
@@ -72,7 +73,7 @@ type InitResult struct {
 
 // Run creates a single-node cluster.
 func (c *Init) Run(ctx context.Context, std *cli.Streams) error {
-	c.Config.SetEnvironment(std.Environment())
+	c.Config.SetEnvironment(settings.Environment(std))
 	create := c.create
 	if c.FromBackup != "" {
 		create = c.restore

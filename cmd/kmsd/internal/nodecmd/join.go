@@ -10,6 +10,7 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -51,7 +52,7 @@ type JoinResult struct {
 
 // Run makes this node a member.
 func (c *Join) Run(ctx context.Context, std *cli.Streams) error {
-	c.Config.SetEnvironment(std.Environment())
+	c.Config.SetEnvironment(settings.Environment(std))
 	sealer, err := c.Config.OpenSeal(ctx, true)
 	if err != nil {
 		return err
@@ -61,7 +62,7 @@ func (c *Join) Run(ctx context.Context, std *cli.Streams) error {
 	err = cluster.JoinCluster(ctx, cluster.JoinConfig{
 		DataDir: c.Config.Data, Seal: sealer, Token: c.Token, Addrs: c.Addrs,
 		Advertise: c.Config.Cluster.Advertise, APIAddress: c.Config.API.Advertise, Logger: c.Config.Log.Logger(std.Err),
-		Host: std.Host, Clock: std.Clock,
+		Host: cluster.Host{Network: std.Network}, Clock: std.Clock,
 	})
 	out := JoinResult{c.Config.Data, config.TakeShares(sealer)}
 	if err == nil || out.SealShares != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/apitls"
 	"github.com/kmsd/kmsd/internal/durable"
@@ -40,7 +41,7 @@ type RecoverResult struct {
 
 // Run creates a single-node cluster from this node's data.
 func (c *Recover) Run(ctx context.Context, std *cli.Streams) error {
-	c.Config.SetEnvironment(std.Environment())
+	c.Config.SetEnvironment(settings.Environment(std))
 	sealer, err := c.Config.OpenSeal(ctx, false)
 	if err != nil {
 		return err
@@ -50,7 +51,7 @@ func (c *Recover) Run(ctx context.Context, std *cli.Streams) error {
 	recovered, err := cluster.Recover(ctx, cluster.RecoverConfig{
 		Node:   cluster.InitNode{DataDir: c.Config.Data, Seal: sealer, Advertise: c.Config.Cluster.Advertise, APIAddress: c.Config.API.Advertise},
 		Logger: log,
-		Host:   std.Host,
+		Host:   cluster.Host{Network: std.Network},
 		Agree: func(s *cluster.Survivor) error {
 			for id := range s.Others {
 				out.Lost = append(out.Lost, id)

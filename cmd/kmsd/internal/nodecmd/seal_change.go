@@ -10,6 +10,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/adminclient"
 	"github.com/kmsd/kmsd/internal/node"
@@ -52,7 +53,7 @@ type SealChangeResult struct {
 
 // Run reseals the root key with the new seals.
 func (c *sealChangeCmd) Run(ctx context.Context, std *cli.Streams) error {
-	c.Config.SetEnvironment(std.Environment())
+	c.Config.SetEnvironment(settings.Environment(std))
 	out, err := c.change(ctx, std)
 	if err != nil {
 		return fmt.Errorf("changing the seal: %w", err)

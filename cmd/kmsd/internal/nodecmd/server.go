@@ -13,6 +13,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
 	"github.com/kmsd/kmsd/internal/harden"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
@@ -32,7 +33,7 @@ const serverStop = 30 * time.Second
 
 // Run runs the node until ctx is canceled or the node fails.
 func (c *Server) Run(ctx context.Context, std *cli.Streams) error {
-	c.Config.SetEnvironment(std.Environment())
+	c.Config.SetEnvironment(settings.Environment(std))
 	std.QueueLog(c.Config.Log.Handler)
 	harden.AbortOnPanic()
 	tuneGC(std.Getenv)
@@ -75,8 +76,8 @@ func (c *Server) open(ctx context.Context, log *slog.Logger, std *cli.Streams) (
 		return nil, err
 	}
 	cfg.DroppedLogLines, cfg.Stdout, cfg.NotifySocket = std.Queue.Dropped, std.Raw, std.Getenv("NOTIFY_SOCKET")
-	cfg.Host, cfg.Clock = std.Host, std.Clock
-	if std.Host.Network != nil {
+	cfg.Host, cfg.Clock = cluster.Host{Network: std.Network}, std.Clock
+	if std.Network != nil {
 		cfg.AdminSocket = ""
 	}
 	var listeners []net.Listener
