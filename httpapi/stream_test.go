@@ -35,7 +35,7 @@ func TestStreamedResponse(t *testing.T) {
 func TestInterruptedStream(t *testing.T) {
 	t.Parallel()
 	torn := startAdmin(t)
-	torn.Member.Torn = errors.New("the disk of the test")
+	torn.Member.BackupErr = errors.New("the disk of the test")
 	var got strings.Builder
 	if err := torn.client(t, adminclient.Config{Socket: torn.socket}).Backup(t.Context(), &got); err == nil {
 		t.Errorf("a part was taken for the whole: %q", &got)

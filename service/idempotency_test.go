@@ -159,7 +159,7 @@ func TestRacingAttempts(t *testing.T) {
 	wantSame(t, rec["additionalEventData"], any(obj{"repeatOf": inner.RequestID}))
 	wantSame(t, rec["responseElements"], original["responseElements"])
 	wantSame(t, rec["resources"], original["resources"])
-	if n := s.CountInTrail(t, `"keyMetadata"`); n != 2 {
+	if n := s.CountInAuditLog(t, `"keyMetadata"`); n != 2 {
 		t.Errorf("two records show %d keys", n)
 	}
 }
@@ -179,7 +179,7 @@ func TestRequestKeys(t *testing.T) {
 	s.Call(t, testkit.Root.As("id"), "DisableKey", obj{"KeyId": key})
 	s.Call(t, testkit.Root.As("id"), "CreateKey", obj{})
 	s.Call(t, testkit.Root.As("id"), "CreateKey", obj{})
-	if len(seen) != 4*testkit.Forwards {
+	if len(seen) != 4*testkit.ForwardAttempts {
 		t.Fatalf("%d proposals", len(seen))
 	}
 	distinct := slices.Compact(slices.Clone(seen))

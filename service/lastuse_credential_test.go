@@ -93,7 +93,7 @@ func TestRequestsThatDoNotCount(t *testing.T) {
 			}
 		}
 		wantCode(t, s.Local(t, 0, "ListMembers", "{}"), "")
-		wantCode(t, s.Anybody(t, "GetAuthority", "{}"), "NotFoundException")
+		wantCode(t, s.AdminAnonymous(t, "GetAuthority", "{}"), "NotFoundException")
 		wantSigned(t, s, testkit.AccessKey, nil)
 		wantSigned(t, s, role.ID, nil)
 		if n := s.Service.HeldCredentials(); n != 0 {

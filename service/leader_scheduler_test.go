@@ -621,7 +621,7 @@ func TestDueWorkWithoutAuditLog(t *testing.T) {
 		s := testkit.Start(t)
 		id := s.NewKey(t)
 		rotateOnDemand(t, s, id)
-		s.Trail.Sick = audit.ErrUnhealthy
+		s.Trail.HealthErr = audit.ErrUnhealthy
 		proposed := 0
 		s.Fault = func(fsm.Command) error { proposed++; return nil }
 		stop := runLeader(t, s, s.Service)
@@ -631,7 +631,7 @@ func TestDueWorkWithoutAuditLog(t *testing.T) {
 		if proposed != 0 {
 			t.Errorf("%d proposals", proposed)
 		}
-		s.Trail.Sick = nil
+		s.Trail.HealthErr = nil
 		defer runLeader(t, s, s.Service)()
 		advanceAndScan(s, 0)
 		wantRotations(t, s, id, 1, "ON_DEMAND")
@@ -678,7 +678,7 @@ func TestDueWaitsAfterRestore(t *testing.T) {
 		dying, turning, asked := s.NewKey(t), s.NewKey(t), s.NewKey(t)
 		scheduleDeletion(t, s, dying)
 		rotateEvery(t, s, turning, 90)
-		s.ComeOutOfBackup(t)
+		s.RestoreFromBackup(t)
 		stop := runLeader(t, s, s.Service)
 		defer stop()
 		rotateOnDemand(t, s, asked)

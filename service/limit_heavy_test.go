@@ -68,14 +68,14 @@ func TestHeavyWorkOfRepeatedWrites(t *testing.T) {
 	var ids []string
 	s.Fault = func(cmd fsm.Command) error {
 		ids = append(ids, string(newARN.FindSubmatch(cmd.Body)[1]))
-		if len(ids) < testkit.Forwards {
+		if len(ids) < testkit.ForwardAttempts {
 			return kms.ErrNotLeader
 		}
 		return nil
 	}
 	a := s.Call(t, testkit.Root, "CreateKey", newRSA)
 	wantCode(t, a, "")
-	if want := slices.Repeat([]string{keyID(a)}, testkit.Forwards); !slices.Equal(ids, want) {
+	if want := slices.Repeat([]string{keyID(a)}, testkit.ForwardAttempts); !slices.Equal(ids, want) {
 		t.Errorf("proposed %v, want %v", ids, want)
 	}
 	wantCode(t, s.Call(t, testkit.Root, "Sign", obj{"KeyId": keyID(a), "Message": "AA==", "SigningAlgorithm": "RSASSA_PKCS1_V1_5_SHA_512"}), "")

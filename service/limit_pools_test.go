@@ -56,7 +56,7 @@ func TestPoolsStarveNobody(t *testing.T) {
 		{"the operator's change", "operator", "", func() testkit.Answer { return s.Admin(t, testkit.Root, "CreateJoinToken", ``) }},
 		{"a stranger's question", "read", "AccessDeniedException", func() testkit.Answer { return s.Admin(t, testkit.Other, "GetStatus", ``) }},
 		{"a stranger's change", "write", "AccessDeniedException", func() testkit.Answer { return s.Admin(t, testkit.Other, "CreateJoinToken", ``) }},
-		{"anybody's question", "read", "NotFoundException", func() testkit.Answer { return s.Anybody(t, "GetAuthority", ``) }},
+		{"anybody's question", "read", "NotFoundException", func() testkit.Answer { return s.AdminAnonymous(t, "GetAuthority", ``) }},
 	}
 	before := map[string]string{}
 	for _, c := range calls { // the responses when slots are free
@@ -151,7 +151,7 @@ func TestSlotsAreReleased(t *testing.T) {
 		s.Fault = nil
 		wantCode(t, s.Admin(t, testkit.Root, "LeaveCluster", `{}`), "")
 		wantCode(t, s.Admin(t, testkit.Root, "RemoveMember", `{"memberId":"0b9c1f0e-3333-4a4a-8b8b-000000000003"}`), "NotFoundException")
-		wantCode(t, s.Anybody(t, "GetAuthority", ``), "NotFoundException")
+		wantCode(t, s.AdminAnonymous(t, "GetAuthority", ``), "NotFoundException")
 	}
 }
 

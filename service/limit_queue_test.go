@@ -56,6 +56,6 @@ func TestWaitingPublicCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := testkit.Start(t)
 		time.AfterFunc(500*time.Millisecond, s.Service.Hold("read"))
-		wantCode(t, s.Anybody(t, "GetAuthority", ``), "NotFoundException")
+		wantCode(t, s.AdminAnonymous(t, "GetAuthority", ``), "NotFoundException")
 	})
 }

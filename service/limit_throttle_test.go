@@ -164,7 +164,7 @@ func TestForwardsCountOnce(t *testing.T) {
 	key := s.NewKey(t) // the first of three
 	fail := func(fsm.Command) error { return kms.ErrUnavailable }
 	var refused, changed *int
-	s.Fault, refused = times(testkit.Forwards-1, fail)
+	s.Fault, refused = times(testkit.ForwardAttempts-1, fail)
 	wantCode(t, s.Call(t, testkit.Root, "CreateKey", `{}`), "")
 	s.Lost, _ = times(1, func(fsm.Command) error { return kms.ErrOutcomeUnknown })
 	wantCode(t, s.Call(t, testkit.Root, "CreateKey", `{}`), "")
@@ -178,7 +178,7 @@ func TestForwardsCountOnce(t *testing.T) {
 	wantCode(t, s.Call(t, testkit.Root, "DisableKey", obj{"KeyId": key}), "")
 	s.Fault = nil
 	wantCode(t, s.Call(t, testkit.Root, "DisableKey", obj{"KeyId": key}), "ThrottlingException")
-	if *refused != testkit.Forwards-1 || *changed != 5 {
+	if *refused != testkit.ForwardAttempts-1 || *changed != 5 {
 		t.Errorf("%d proposals failed and %d met another state", *refused, *changed)
 	}
 }

@@ -83,10 +83,10 @@ func TestEveryReplyIsLost(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	s.Lost = func(fsm.Command) error { return kms.ErrOutcomeUnknown }
-	s.Shut = func(uint64) error { return kms.ErrUnavailable } // no reply to repeats either
+	s.ReadBarrier = func(uint64) error { return kms.ErrUnavailable } // no reply to repeats either
 	a := s.Call(t, testkit.Root.As("id"), "CreateKey", obj{})
 	wantAnswer(t, a, "KMSInternalException", unknownOutcome)
-	s.Lost, s.Shut = nil, nil
+	s.Lost, s.ReadBarrier = nil, nil
 	made := keys(t, s)
 	if len(made) != 1 {
 		t.Fatalf("%d keys", len(made))
@@ -194,7 +194,7 @@ func TestDeactivatedOnTheLeader(t *testing.T) {
 func TestUnhealthyAuditLog(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
-	s.Trail.Sick = audit.ErrUnhealthy
+	s.Trail.HealthErr = audit.ErrUnhealthy
 	proposed := 0
 	s.Fault = func(fsm.Command) error { proposed++; return nil }
 	wantAnswer(t, s.Call(t, testkit.Root, "CreateKey", obj{}), "ServiceUnavailableException", nothingDone)

@@ -44,13 +44,13 @@ func TestReadBarrier(t *testing.T) {
 	for _, row := range barrierCases {
 		t.Run(row.name, func(t *testing.T) {
 			var settled uint64
-			s.Shut = func(i uint64) error { settled = max(settled, i); return nil }
+			s.ReadBarrier = func(i uint64) error { settled = max(settled, i); return nil }
 			a := s.Call(t, testkit.Root.As("id"), row.op, fill(row.body, names))
 			wantCode(t, a, row.want)
 			if settled < index[row.restsOn] {
 				t.Errorf("waited for index %d, want at least %d", settled, index[row.restsOn])
 			}
-			s.Shut = func(uint64) error { return kms.ErrUnavailable }
+			s.ReadBarrier = func(uint64) error { return kms.ErrUnavailable }
 			a = s.Call(t, testkit.Root.As("id"), row.op, fill(row.body, names))
 			want := "ServiceUnavailableException"
 			if row.restsOn == "repeat" {
@@ -73,7 +73,7 @@ func TestReadBarrierOfAbsence(t *testing.T) {
 	s.Must(t, "DeleteAlias", obj{"AliasName": "alias/app"})
 	deleted := s.Machine.Index()
 	var settled uint64
-	s.Shut = func(i uint64) error { settled = i; return nil }
+	s.ReadBarrier = func(i uint64) error { settled = i; return nil }
 	wantCode(t, s.Call(t, testkit.Root, "DescribeKey", obj{"KeyId": "alias/app"}), "NotFoundException")
 	if settled < deleted {
 		t.Errorf("waited for index %d, want %d", settled, deleted)
@@ -98,7 +98,7 @@ func TestSessionSettles(t *testing.T) {
 		t.Error("an unknown access key authenticates")
 	}
 	var settled uint64
-	s.Shut = func(i uint64) error { settled = i; return kms.ErrUnavailable }
+	s.ReadBarrier = func(i uint64) error { settled = i; return kms.ErrUnavailable }
 	if err := session.Settle(context.Background()); !errors.Is(err, kms.ErrUnavailable) || settled < changed {
 		t.Errorf("got %v at index %d, want %d", err, settled, changed)
 	}

@@ -47,7 +47,7 @@ func TestAfterRecover(t *testing.T) {
 	wantCounted(t, c, s, 15)
 	must(t, c.Close())
 	s.Advance(time.Minute)
-	s.ComeOutOfBackup(t)
+	s.RestoreFromBackup(t)
 	cfg.Self = "another"
 	for range 2 {
 		var held uint64
@@ -83,7 +83,7 @@ func TestAfterInitFromBackup(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	s.Advance(time.Minute)
-	s.ComeOutOfBackup(t)
+	s.RestoreFromBackup(t)
 	c := openWith(t, usage.Config{Path: filepath.Join(t.TempDir(), "usage.db"), View: s.Machine.View, Now: s.Now, Self: "another"})
 	pending := call(1, 0) // the backup has the record of its last write
 	pending.ReadOnly = false
@@ -117,7 +117,7 @@ func TestCopyComesBack(t *testing.T) {
 func TestLaggingMember(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
-	s.ComeOutOfBackup(t) // gives the state the member "another"
+	s.RestoreFromBackup(t) // gives the state the member "another"
 	s.Advance(time.Second)
 	lags := true
 	c := openWith(t, usage.Config{Path: filepath.Join(t.TempDir(), "usage.db"), View: s.Machine.View, Now: s.Now, Self: "a",

@@ -49,7 +49,7 @@ func TestJudge(t *testing.T) {
 func ask(t *testing.T, cfg webidentity.SourceConfig, issuer, thumbprints string) (answer struct{ Pinned bool }, err error) {
 	t.Helper()
 	cfg.Logger, cfg.Now = slog.New(slog.DiscardHandler), func() time.Time { return began }
-	cfg.Patience = cmp.Or(cfg.Patience, testkit.Patience)
+	cfg.Patience = cmp.Or(cfg.Patience, testkit.Timeout)
 	question, err := json.Marshal(map[string]string{"account": "111122223333", "url": issuer, "thumbprints": thumbprints})
 	if err != nil {
 		t.Fatal(err)

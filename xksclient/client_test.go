@@ -76,7 +76,7 @@ func TestOddAnswers(t *testing.T) {
 	r.want(t, xksclient.Malformed)
 	r.server.Set(func(w http.ResponseWriter, req *http.Request) { // the body never comes
 		_ = http.NewResponseController(w).Flush()
-		r.limits.Outlast(w, req)
+		r.limits.Hang(w, req)
 	})
 	r.want(t, xksclient.TimedOut)
 	r.server.Set(func(w http.ResponseWriter, req *http.Request) {

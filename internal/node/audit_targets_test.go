@@ -134,7 +134,7 @@ func TestAuditTargets(t *testing.T) {
 	settings := &config.Config{Audit: config.Audit{
 		Syslog: serveSyslog(t, certFile, keyFile, func(text string) { _, _ = syslog.Write([]byte(text)) }), SyslogRoots: caFile,
 		Bucket: "s3://" + store.Name + "/trail", Stdout: true, DigestKey: kms.KeyARN(testkit.Region, testkit.Account, key),
-		Await: []string{config.TargetSyslog, config.TargetStdout}, AwaitLimit: testkit.Patience,
+		Await: []string{config.TargetSyslog, config.TargetStdout}, AwaitLimit: testkit.Timeout,
 	}}
 	bucket := serveStore(t, settings)
 	n.cfg.AuditTargets = settings.Audit

@@ -140,7 +140,7 @@ func openBackupNode(t *testing.T, c *config.Config) *backupNode {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), testkit.Patience)
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 		defer cancel()
 		if err := n.Stop(ctx); err != nil {
 			t.Error(err)

@@ -148,7 +148,7 @@ func TestDestroyedSecretsLeaveMemory(t *testing.T) {
 		// The status reports that the secrets are still on the disks.
 		c.Until("the status reports the secrets", func() bool {
 			s, err := c.Nodes[0].Server.AdminBackend().Status(t.Context())
-			return err == nil && s.DestroyedSecrets != nil && s.DestroyedSecrets.Index > 0 && time.Since(s.DestroyedSecrets.Since) < testkit.Patience
+			return err == nil && s.DestroyedSecrets != nil && s.DestroyedSecrets.Index > 0 && time.Since(s.DestroyedSecrets.Since) < testkit.Timeout
 		})
 	})
 }

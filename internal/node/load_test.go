@@ -125,7 +125,7 @@ type worker struct {
 func (w *worker) run(ctx context.Context) {
 	for ctx.Err() == nil && !w.load.t.Failed() {
 		client := w.load.clients[w.rand.IntN(len(w.load.clients))]
-		call, cancel := context.WithTimeout(context.Background(), testkit.Patience) // a call in flight is allowed to finish
+		call, cancel := context.WithTimeout(context.Background(), testkit.Timeout) // a call in flight is allowed to finish
 		switch dice := w.rand.IntN(10); {
 		case len(w.keys) == 0 || dice < 2:
 			w.create(call, client)
@@ -244,7 +244,7 @@ func (l *load) check(client *awskms.Client) {
 }
 
 func describe(client *awskms.Client, id string) (*types.KeyMetadata, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), testkit.Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 	defer cancel()
 	out, err := client.DescribeKey(ctx, &awskms.DescribeKeyInput{KeyId: &id})
 	if err != nil {

@@ -172,7 +172,7 @@ func TestLeaderStopsBeforeTheRecord(t *testing.T) {
 		var eventID string
 		select {
 		case eventID = <-reached:
-		case <-time.After(testkit.Patience):
+		case <-time.After(testkit.Timeout):
 			t.Fatal("nothing was recorded")
 		}
 		c.StopAbruptly(lead)

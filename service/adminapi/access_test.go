@@ -196,7 +196,7 @@ func TestNobody(t *testing.T) {
 	t.Parallel()
 	for _, call := range bodies {
 		s := start(t)
-		a := s.Anybody(t, call.op, call.body)
+		a := s.AdminAnonymous(t, call.op, call.body)
 		if slices.Contains(public, call.op) {
 			wantOK(t, a)
 			if n := len(s.RecordsOf(t, a.RequestID)); n != 0 {

@@ -12,7 +12,7 @@ func TestRotateAuthority(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	trusted := func() (certs []string) {
-		rest := []byte(s.Anybody(t, "GetAuthority", ``).Body["certificate"].(string))
+		rest := []byte(s.AdminAnonymous(t, "GetAuthority", ``).Body["certificate"].(string))
 		for block, rest := pem.Decode(rest); block != nil; block, rest = pem.Decode(rest) {
 			certs = append(certs, string(block.Bytes))
 		}

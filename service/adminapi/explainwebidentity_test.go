@@ -32,7 +32,7 @@ func TestExplainWebIdentities(t *testing.T) {
 	} {
 		s.SetTrust(t, role.ID, tt.trust)
 		token := issuer.Sign(t, obj{"iss": issuer.URL, "aud": "sts", "sub": tt.subject, "iat": s.Now().Unix(), "exp": s.Now().Unix() + 60})
-		call := s.Stranger(t, "AssumeRoleWithWebIdentity", form("RoleArn", role.ARN(), "RoleSessionName", "ci", "WebIdentityToken", token))
+		call := s.CallUnsigned(t, "AssumeRoleWithWebIdentity", form("RoleArn", role.ARN(), "RoleSessionName", "ci", "WebIdentityToken", token))
 		a := s.Admin(t, testkit.Root, "Explain", ask(provider, action, "role/Deploy", obj{issuer.Name + ":sub": []string{tt.subject}, issuer.Name + ":aud": []string{"sts"}}))
 		if a.Refusal != nil {
 			t.Fatalf("%s: %v", tt.name, a.Refusal)

@@ -101,7 +101,7 @@ func TestFindingsWaitForTheirState(t *testing.T) {
 	s := start(t)
 	changed := s.Apply(t, affectedKey(0))
 	var awaited uint64
-	s.Shut = func(index uint64) error {
+	s.ReadBarrier = func(index uint64) error {
 		awaited = index
 		return nil
 	}

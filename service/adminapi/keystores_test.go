@@ -33,7 +33,7 @@ func createStore(t *testing.T, s *testkit.Solo, who testkit.Caller, name, key st
 	if opened, err := found.Open(); err != nil || string(opened) != secret {
 		t.Errorf("the state has another secret: %v", err)
 	}
-	if n := s.CountInTrail(t, secret); n != 0 {
+	if n := s.CountInAuditLog(t, secret); n != 0 {
 		t.Error("the records have the secret")
 	}
 	return id

@@ -40,9 +40,9 @@ func TestAnswers(t *testing.T) {
 func TestNoCA(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
-	wantRefusal(t, s.Anybody(t, "GetAuthority", ``), "NotFoundException", "This cluster has no certificate authority.")
+	wantRefusal(t, s.AdminAnonymous(t, "GetAuthority", ``), "NotFoundException", "This cluster has no certificate authority.")
 	s.Down = kms.ErrUnavailable
-	wantRefusal(t, s.Anybody(t, "GetAuthority", ``), "ServiceUnavailableException", nothingDone)
+	wantRefusal(t, s.AdminAnonymous(t, "GetAuthority", ``), "ServiceUnavailableException", nothingDone)
 }
 
 const (
@@ -93,7 +93,7 @@ func TestLeaveOutlivesItsClient(t *testing.T) {
 		return inner.Err()
 	}
 	wantOK(t, s.LocalIn(ctx, t, uid, "LeaveCluster", `{}`))
-	if n := s.CountInTrail(t, `"eventName":"LeaveCluster"`); n != 1 {
+	if n := s.CountInAuditLog(t, `"eventName":"LeaveCluster"`); n != 1 {
 		t.Errorf("%d records", n)
 	}
 }
@@ -103,11 +103,11 @@ func TestLeaveOutlivesItsClient(t *testing.T) {
 func TestActsAndTheAuditLog(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	s.Trail.Sick = audit.ErrUnhealthy
+	s.Trail.HealthErr = audit.ErrUnhealthy
 	wantRefusal(t, s.Local(t, uid, "LeaveCluster", `{}`), "ServiceUnavailableException", nothingDone)
 	wantSame(t, len(s.Member.Done()), 0)
 
-	s.Trail.Sick = nil
+	s.Trail.HealthErr = nil
 	s.Trail.Fault = func(*audit.Record) error { return audit.ErrUnhealthy }
 	if a := s.Local(t, uid, "LeaveCluster", `{}`); !errors.Is(a.Err, kms.ErrOutcomeUnknown) {
 		t.Errorf("done and not recorded: got %v, %v", a.Refusal, a.Err)
@@ -135,12 +135,12 @@ func TestDiagnosisWithoutARecord(t *testing.T) {
 func TestActsAndTheReadBarrier(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	s.Shut = func(uint64) error { return kms.ErrUnavailable }
+	s.ReadBarrier = func(uint64) error { return kms.ErrUnavailable }
 	wantRefusal(t, s.Admin(t, testkit.Root, "LeaveCluster", `{}`), "ServiceUnavailableException", nothingDone)
 	wantSame(t, len(s.Member.Done()), 0)
-	s.Shut = nil
+	s.ReadBarrier = nil
 	s.Member.Fault = func(context.Context, string) error {
-		s.Shut = func(uint64) error { return kms.ErrUnavailable }
+		s.ReadBarrier = func(uint64) error { return kms.ErrUnavailable }
 		return nil
 	}
 	wantOK(t, s.Admin(t, testkit.Root, "LeaveCluster", `{}`))

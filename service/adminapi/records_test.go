@@ -107,7 +107,7 @@ func TestRecordOfNewLeader(t *testing.T) {
 		ctx, resign := context.WithTimeout(t.Context(), time.Second)
 		defer resign()
 		s.NewService().Lead(ctx, s.Machine.Index())
-		if n := s.CountInTrail(t, `"userIdentity":{"type":"LocalOperator","uid":"1000"}`); n != 2 {
+		if n := s.CountInAuditLog(t, `"userIdentity":{"type":"LocalOperator","uid":"1000"}`); n != 2 {
 			t.Errorf("%d records of the local operator, want that of the old leader and that of the new one", n)
 		}
 	})

@@ -26,7 +26,7 @@ func TestRoutes(t *testing.T) {
 			t.Errorf("%.100s: got %v", bad, got)
 		}
 	}
-	if s.CountInTrail(t, "c2VjcmV0") > 0 {
+	if s.CountInAuditLog(t, "c2VjcmV0") > 0 {
 		t.Error("a private key is in a record")
 	}
 	s.Admin(t, testkit.Root, "SetConfig", `{"aliasesPerKey":3}`)

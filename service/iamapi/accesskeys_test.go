@@ -172,10 +172,10 @@ func TestAccessKeySecret(t *testing.T) {
 			t.Errorf("the record is %v", rec)
 		}
 	}
-	if s.CountInTrail(t, secret) != 0 || strings.Contains(commands.String(), secret) {
+	if s.CountInAuditLog(t, secret) != 0 || strings.Contains(commands.String(), secret) {
 		t.Error("the secret appears in plaintext")
 	}
-	if s.CountInTrail(t, id) == 0 {
+	if s.CountInAuditLog(t, id) == 0 {
 		t.Error("the audit log lacks the expected record")
 	}
 }

@@ -52,7 +52,7 @@ func TestRefusedTokensAreBounded(t *testing.T) {
 			t.Fatalf("got %q, at first %q", refusal, first)
 		}
 	}
-	if n, counted := f.CountInTrail(t, `"userName":"stranger"`), suppressedMetric(t, f.Solo); n != 20 || counted != 30 {
+	if n, counted := f.CountInAuditLog(t, `"userName":"stranger"`), suppressedMetric(t, f.Solo); n != 20 || counted != 30 {
 		t.Errorf("%d records and %v counted, want 20 and 30", n, counted)
 	}
 	_, _, a = f.exchange(t, f.token(t, testkit.JSON{"sub": "misconfigured"}))
@@ -62,7 +62,7 @@ func TestRefusedTokensAreBounded(t *testing.T) {
 			t.Fatal(refusal)
 		}
 	}
-	if n := f.CountInTrail(t, `"userName":"`+subject+`"`); n != 25 {
+	if n := f.CountInAuditLog(t, `"userName":"`+subject+`"`); n != 25 {
 		t.Errorf("%d records of 25 successful calls", n)
 	}
 
@@ -98,13 +98,13 @@ func TestRefusedAssertionsAreBounded(t *testing.T) {
 				t.Fatal("a session of no role")
 			}
 		}
-		if n, counted := s.CountInTrail(t, `"eventName":"AssumeRoleWithSAML"`), suppressedMetric(t, s); n != 20 || counted != 3 {
+		if n, counted := s.CountInAuditLog(t, `"eventName":"AssumeRoleWithSAML"`), suppressedMetric(t, s); n != 20 || counted != 3 {
 			t.Errorf("%d records and %v counted, want 20 and 3", n, counted)
 		}
 		ctx, stop := context.WithTimeout(t.Context(), 61*time.Second)
 		defer stop()
 		s.Service.GatherUsage(ctx)
-		if n := s.CountInTrail(t, `"identityProvider":"`+corpARN+`","refusals":3,`); n != 1 {
+		if n := s.CountInAuditLog(t, `"identityProvider":"`+corpARN+`","refusals":3,`); n != 1 {
 			t.Errorf("%d records of the count", n)
 		}
 	})

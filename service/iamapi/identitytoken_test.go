@@ -30,7 +30,7 @@ func identityToken(t *testing.T, s *testkit.Solo, who testkit.Caller, params ...
 func verified(t *testing.T, s *testkit.Solo, account string, a testkit.Answer) (claims testkit.JSON) {
 	t.Helper()
 	var keys jose.JSONWebKeySet
-	if err := json.Unmarshal(s.Anybody(t, "GetIssuerKeys", `{"accountId":"`+account+`"}`).Raw, &keys); err != nil {
+	if err := json.Unmarshal(s.AdminAnonymous(t, "GetIssuerKeys", `{"accountId":"`+account+`"}`).Raw, &keys); err != nil {
 		t.Fatal(err)
 	}
 	token, err := jose.ParseSignedCompact(between(t, textOf(t, a), "WebIdentityToken"), []jose.SignatureAlgorithm{jose.RS256, jose.ES384})
@@ -65,7 +65,7 @@ func TestGetWebIdentityToken(t *testing.T) {
 		if diff := cmp.Diff(want, verified(t, s, testkit.Account, a)); diff != "" {
 			t.Errorf("%s: -want +got:\n%s", algorithm, diff)
 		}
-		if s.CountInTrail(t, strings.Split(between(t, string(a.Raw), "WebIdentityToken"), ".")[2]) > 0 {
+		if s.CountInAuditLog(t, strings.Split(between(t, string(a.Raw), "WebIdentityToken"), ".")[2]) > 0 {
 			t.Error("the token is recorded")
 		}
 	}
@@ -120,7 +120,7 @@ func TestIssuerLifecycle(t *testing.T) {
 			t.Errorf("got %s, want %s", got, part)
 		}
 	}
-	configuration := func() string { return textOf(t, s.Anybody(t, "GetIssuer", `{"accountId":"`+account+`"}`)) }
+	configuration := func() string { return textOf(t, s.AdminAnonymous(t, "GetIssuer", `{"accountId":"`+account+`"}`)) }
 	want(configuration(), "NotFoundException")
 	want(ask(t, s, root, disable), "FeatureDisabled: ")
 	astray := root

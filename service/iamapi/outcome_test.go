@@ -68,11 +68,11 @@ func TestPolicyUnknownOutcomes(t *testing.T) {
 			}
 			applied := 0
 			s.Lost = func(fsm.Command) error { applied++; return kms.ErrOutcomeUnknown }
-			s.Shut = func(uint64) error { return kms.ErrUnavailable }
+			s.ReadBarrier = func(uint64) error { return kms.ErrUnavailable }
 			if got := ask(t, s, testkit.Root.As("kept"), c.op, c.params...); got != unknownOutcome {
 				t.Errorf("replies lost: got %s", got)
 			}
-			s.Lost, s.Shut = nil, nil
+			s.Lost, s.ReadBarrier = nil, nil
 			after := shownPolicies(t, s)
 			if after == before || applied != 1 {
 				t.Errorf("%d commands were applied", applied)

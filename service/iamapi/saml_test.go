@@ -44,7 +44,7 @@ func forApp(s *testkit.Solo, attributes ...string) string {
 
 func logIn(t *testing.T, s *testkit.Solo, assertion string, params ...string) testkit.Answer {
 	t.Helper()
-	return s.Stranger(t, "AssumeRoleWithSAML", form(append(p("RoleArn", appARN, "PrincipalArn", corpARN, "SAMLAssertion", samlidp.One().Respond(assertion)), params...)...))
+	return s.CallUnsigned(t, "AssumeRoleWithSAML", form(append(p("RoleArn", appARN, "PrincipalArn", corpARN, "SAMLAssertion", samlidp.One().Respond(assertion)), params...)...))
 }
 
 func sessionOf(t *testing.T, a testkit.Answer) (out answer) {
@@ -184,14 +184,14 @@ func TestSAMLProviders(t *testing.T) {
 		{"ListSAMLProviders", nil, "<ListSAMLProvidersResult><SAMLProviderList><member><Arn>" + corpARN +
 			"</Arn><ValidUntil>2126-11-24T12:00:00Z</ValidUntil><CreateDate>2026-11-24T12:00:00Z</CreateDate></member></SAMLProviderList></ListSAMLProvidersResult>"},
 	}...))
-	if s.CountInTrail(t, "private-canary") > 0 {
+	if s.CountInAuditLog(t, "private-canary") > 0 {
 		t.Error("a private key is recorded")
 	}
 	wantSuccess(t, "the summary", s.Raw(t, testkit.Root, "iam", "GetAccountSummary", ""), "<key>Providers</key><value>1</value>")
 	longest := metadata + strings.Repeat(" ", 128<<10-len(metadata))
 	must(t, s, testkit.Root, "UpdateSAMLProvider", on("SAMLMetadataDocument", longest)...)
 	byTag, _ := s.NewUser(t, testkit.Account, "bob", allow(`"iam:Get*"`, corpARN, `,"Condition":{"StringEquals":{"aws:ResourceTag/a":"1"}}`))
-	if html.UnescapeString(between(t, must(t, s, byTag, "GetSAMLProvider", on()...), "SAMLMetadataDocument")) != longest || s.CountInTrail(t, fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(longest)))) != 1 {
+	if html.UnescapeString(between(t, must(t, s, byTag, "GetSAMLProvider", on()...), "SAMLMetadataDocument")) != longest || s.CountInAuditLog(t, fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(longest)))) != 1 {
 		t.Error("the longest document is not shown, or its hash not recorded")
 	}
 	calls = append(calls, step{"GetSAMLProvider", on(), ""}, step{"DeleteSAMLProvider", on(), ""})
@@ -218,7 +218,7 @@ func TestSizesOfSessionTokens(t *testing.T) {
 		"GetSessionToken":           s.Raw(t, alice, "sts", "GetSessionToken", body),
 		"GetFederationToken":        s.Raw(t, alice, "sts", "GetFederationToken", body),
 		"GetScopedCredentials":      s.Raw(t, s.Session(t, app), "sts", "GetScopedCredentials", body),
-		"AssumeRoleWithWebIdentity": s.Stranger(t, "AssumeRoleWithWebIdentity", body),
+		"AssumeRoleWithWebIdentity": s.CallUnsigned(t, "AssumeRoleWithWebIdentity", body),
 		"AssumeRoleWithSAML":        logIn(t, s, forApp(s), "MinimumSessionTokenSize", "4096"),
 	} {
 		size := len(sessionOf(t, a).SessionToken)

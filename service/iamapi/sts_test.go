@@ -473,11 +473,11 @@ func TestNoSecretsInRecords(t *testing.T) {
 	more, _ := call(t, s, testkit.Root, "GetSessionToken")
 	s.Advance(time.Minute)
 	for _, secret := range []string{got.SecretAccessKey, got.SessionToken, more.SecretAccessKey, more.SessionToken} {
-		if n := s.CountInTrail(t, secret); n != 0 || secret == "" {
+		if n := s.CountInAuditLog(t, secret); n != 0 || secret == "" {
 			t.Errorf("a secret of %d characters appears %d times in the audit log", len(secret), n)
 		}
 	}
-	if n := s.CountInTrail(t, fmt.Sprintf("%q", got.AccessKeyID)); n != 1 {
+	if n := s.CountInAuditLog(t, fmt.Sprintf("%q", got.AccessKeyID)); n != 1 {
 		t.Errorf("the new access key's ID appears %d times in the audit log, want once", n)
 	}
 }
@@ -496,7 +496,7 @@ func TestCodesAreNotRecorded(t *testing.T) {
 			t.Errorf("%s: got %q", op, refusal)
 		}
 	}
-	if n := s.CountInTrail(t, "8675309"); n != 0 {
+	if n := s.CountInAuditLog(t, "8675309"); n != 0 {
 		t.Errorf("%d records hold the code", n)
 	}
 }

@@ -64,8 +64,8 @@ func TestAtMostTenPolicyARNs(t *testing.T) {
 	for op, a := range map[string]testkit.Answer{
 		"AssumeRole":                s.Raw(t, alice, "sts", "AssumeRole", body),
 		"GetFederationToken":        s.Raw(t, alice, "sts", "GetFederationToken", body),
-		"AssumeRoleWithWebIdentity": s.Stranger(t, "AssumeRoleWithWebIdentity", body),
-		"AssumeRoleWithSAML":        s.Stranger(t, "AssumeRoleWithSAML", body),
+		"AssumeRoleWithWebIdentity": s.CallUnsigned(t, "AssumeRoleWithWebIdentity", body),
+		"AssumeRoleWithSAML":        s.CallUnsigned(t, "AssumeRoleWithSAML", body),
 	} {
 		const want = "ValidationException: 1 validation error detected: Value at 'policyArns' failed to satisfy constraint: " +
 			"Member must have length less than or equal to 10"
@@ -73,7 +73,7 @@ func TestAtMostTenPolicyARNs(t *testing.T) {
 			t.Errorf("%s: got %s", op, got)
 		}
 	}
-	if n := s.CountInTrail(t, "-canary"); n > 0 {
+	if n := s.CountInAuditLog(t, "-canary"); n > 0 {
 		t.Errorf("the ARNs are recorded %d times", n)
 	}
 }

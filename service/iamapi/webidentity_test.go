@@ -60,7 +60,7 @@ func (f *federation) token(t *testing.T, changed testkit.JSON) string {
 func (f *federation) exchange(t *testing.T, token string, params ...string) (out webAnswer, refusal string, a testkit.Answer) {
 	t.Helper()
 	defaults := []string{"RoleArn", appARN, "RoleSessionName", "pod", "WebIdentityToken", token}
-	a = f.Stranger(t, "AssumeRoleWithWebIdentity", form(append(defaults, params...)...))
+	a = f.CallUnsigned(t, "AssumeRoleWithWebIdentity", form(append(defaults, params...)...))
 	if a.Refusal != nil {
 		return out, a.Refusal.Error(), a
 	}
@@ -232,7 +232,7 @@ func TestSessionsOfWebIdentities(t *testing.T) {
 		if claim != "" {
 			claims[aws+"role_session_name"] = claim
 		}
-		a := f.Stranger(t, "AssumeRoleWithWebIdentity", form("RoleArn", appARN, "WebIdentityToken", f.token(t, claims)))
+		a := f.CallUnsigned(t, "AssumeRoleWithWebIdentity", form("RoleArn", appARN, "WebIdentityToken", f.token(t, claims)))
 		if got := ""; a.Refusal != nil {
 			if got = a.Refusal.Error(); got != want {
 				t.Errorf("named %q by the provider only: got %q, want %q", claim, got, want)

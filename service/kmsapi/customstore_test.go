@@ -235,7 +235,7 @@ func TestCustomStoreRecords(t *testing.T) {
 	if err := c.Machine.Snapshot().Persist(kept); err != nil {
 		t.Fatal(err)
 	}
-	if secret := testkit.ProxySecret[:30]; c.CountInTrail(t, secret) > 0 || strings.Contains(kept.String(), secret) {
+	if secret := testkit.ProxySecret[:30]; c.CountInAuditLog(t, secret) > 0 || strings.Contains(kept.String(), secret) {
 		t.Error("the secret is in a record, in the log or in the state")
 	}
 }

@@ -104,7 +104,7 @@ func TestFaultsOfLowerLayers(t *testing.T) {
 			_, bodies[row.name] = exampleOf(t, s, row.name)
 		}
 	}
-	s.Shut = func(uint64) error { return errors.New("a broken node") }
+	s.ReadBarrier = func(uint64) error { return errors.New("a broken node") }
 	for op, body := range bodies {
 		wantOutcome(t, s.Call(t, testkit.Root, op, body), internal)
 	}

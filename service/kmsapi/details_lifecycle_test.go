@@ -372,7 +372,7 @@ func testRecordForms(t *testing.T, s *testkit.Solo) {
 		t.Fatalf("recorded for %v", accounts)
 	}
 	wantShared(t, records, testkit.Account, rootIdentity)
-	if s.CountInTrail(t, "cGxhaW50ZXh0IG9mIGRldGFpbCA0MA") != 0 || s.CountInTrail(t, data.Body["Plaintext"].(string)) != 0 {
+	if s.CountInAuditLog(t, "cGxhaW50ZXh0IG9mIGRldGFpbCA0MA") != 0 || s.CountInAuditLog(t, data.Body["Plaintext"].(string)) != 0 {
 		t.Error("the log holds a plaintext")
 	}
 }

@@ -139,7 +139,7 @@ func TestModuleStore(t *testing.T) {
 	h.refuses(t, update, with(h.ref, obj{"CloudHsmClusterId": theirCluster}), "CloudHsmClusterNotFound")
 	h.Must(t, update, with(h.ref, obj{"CloudHsmClusterId": firstCluster, "KeyStorePassword": "planted-guess"}))
 	h.failsToConnect(t, "INVALID_CREDENTIALS")
-	if h.token.tasks != before || h.CountInTrail(t, "planted") != 0 {
+	if h.token.tasks != before || h.CountInAuditLog(t, "planted") != 0 {
 		t.Error("the HSM was called, or a password was recorded")
 	}
 	h.Must(t, "DeleteCustomKeyStore", h.ref)
@@ -156,7 +156,7 @@ func TestHSMKey(t *testing.T) {
 	}
 	made := h.Must(t, "GenerateDataKey", with(key, obj{"KeySpec": "AES_256"}))
 	blob := obj{"CiphertextBlob": h.Must(t, "ReEncrypt", obj{"CiphertextBlob": made["CiphertextBlob"], "DestinationKeyId": id})["CiphertextBlob"]}
-	if h.Must(t, "Decrypt", blob)["Plaintext"] != made["Plaintext"] || h.CountInTrail(t, `"backingKeyId":"`+id) == 0 {
+	if h.Must(t, "Decrypt", blob)["Plaintext"] != made["Plaintext"] || h.CountInAuditLog(t, `"backingKeyId":"`+id) == 0 {
 		t.Error("another plaintext, or no record of the HSM's key")
 	}
 	h.refuses(t, "Decrypt", with(blob, obj{"EncryptionContext": obj{"a": "b"}}), "InvalidCiphertext")
@@ -262,7 +262,7 @@ func TestRestoredClusterKeepsHSMKeys(t *testing.T) {
 	t.Parallel()
 	h := newHSMFixture(t, testkit.Start(t))
 	inherited := h.makeKey(t)
-	h.ComeOutOfBackup(t)
+	h.RestoreFromBackup(t)
 	h.Apply(t, fsm.ResumeDue{})
 	own := h.makeKey(t)
 	h.Must(t, "ScheduleKeyDeletion", obj{"KeyId": inherited, "PendingWindowInDays": 7})

@@ -203,11 +203,11 @@ func TestGetKeyLastUsageErrors(t *testing.T) {
 	wantOutcome(t, call(own+"alias/app"), noAliases)
 	wantOutcome(t, call("arn:aws:s3:::bucket"), invalidArn("arn:aws:s3:::bucket"))
 	wantOutcome(t, s.Call(t, testkit.Other, "GetKeyLastUsage", obj{"KeyId": testkit.ARN(key)}), deniedTo(testkit.OtherAccount, "kms:GetKeyLastUsage", testkit.ARN(key)))
-	s.Shut = func(uint64) error { return errors.New("broken") }
+	s.ReadBarrier = func(uint64) error { return errors.New("broken") }
 	if a := call(key); a.Refusal == nil || a.Refusal.Code != "KMSInternalException" || strings.Contains(a.Refusal.Message, "broken") {
 		t.Errorf("a fault of the node: %+v", a)
 	}
-	s.Shut = nil
+	s.ReadBarrier = nil
 	for _, code := range []string{"NotFoundException", "InvalidArnException", "KMSInternalException"} {
 		if !slices.Contains(testkit.Seen("GetKeyLastUsage"), code) {
 			t.Errorf("no call was answered %s", code)

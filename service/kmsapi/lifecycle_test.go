@@ -354,7 +354,7 @@ func TestRotationOnDemandByTheLoop(t *testing.T) {
 		}
 		return nil
 	}
-	s.Shut = func(index uint64) error {
+	s.ReadBarrier = func(index uint64) error {
 		settled = max(settled, index)
 		return nil
 	}

@@ -268,7 +268,7 @@ func TestExternalRecords(t *testing.T) {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 	for _, secret := range []string{"SGVsbG8gV29ybGQh", "Hello World!", "cHJvamVjdD1uaWxl", "project=nile"} {
-		if k.CountInTrail(t, secret) > 0 {
+		if k.CountInAuditLog(t, secret) > 0 {
 			t.Errorf("the records have %s", secret)
 		}
 	}

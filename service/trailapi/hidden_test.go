@@ -68,7 +68,7 @@ func TestUnservedRegions(t *testing.T) {
 			t.Errorf("%s in %s: got %q, want %q", who.AccessKey, who.Region, got.names(), want)
 		}
 	}
-	if n := s.CountInTrail(t, `"awsRegion":"zz-hidden-7"`); n != 0 {
+	if n := s.CountInAuditLog(t, `"awsRegion":"zz-hidden-7"`); n != 0 {
 		t.Errorf("%d records in the invented Region", n)
 	}
 }

@@ -83,8 +83,8 @@ func TestBackupBecomesCluster(t *testing.T) {
 	for _, m := range rebuilt.members {
 		tr.checkMember(m)
 	}
-	rebuilt.members[0].refuses("a member of the old cluster", old.steal(old.members[0]).Papers())
-	old.members[0].refuses("a member of the new cluster", rebuilt.steal(rebuilt.members[0]).Papers())
+	rebuilt.members[0].refuses("a member of the old cluster", old.steal(old.members[0]).PeerCredentials())
+	old.members[0].refuses("a member of the new cluster", rebuilt.steal(rebuilt.members[0]).PeerCredentials())
 
 	waits := func() bool {
 		var s struct{ Suspended *json.RawMessage }

@@ -21,7 +21,7 @@ import (
 type template struct {
 	*deployment
 	key   string // made before
-	third *testkit.Loot
+	third *testkit.CompromisedNode
 }
 
 // newTemplate creates a cluster of three nodes, of which the first one votes.
@@ -205,7 +205,7 @@ func (f *deployment) checkRotated(tm *template) {
 	}
 	made, _ := create(f.t, f.kms(f.members[1]))
 	for _, m := range f.members[:2] {
-		m.refuses("the node that was removed", tm.third.Papers())
+		m.refuses("the node that was removed", tm.third.PeerCredentials())
 		for _, id := range []string{tm.key, made} {
 			_, err := f.kms(m).DescribeKey(f.t.Context(), &kms.DescribeKeyInput{KeyId: &id})
 			must(f.t, "DescribeKey through "+m.name, 0, err)

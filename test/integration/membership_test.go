@@ -118,7 +118,7 @@ func TestRemovedMember(t *testing.T) {
 	before := filepath.Join(f.dir, "before")
 	text, err := exec.Command("cp", "-a", dead.data, before).CombinedOutput()
 	must(t, "copying the directory: "+string(text), 0, err)
-	stolen := f.steal(dead).Papers()
+	stolen := f.steal(dead).PeerCredentials()
 	leader.admits("a member that was not removed", stolen)
 
 	leader.remove(dead)

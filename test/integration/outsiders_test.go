@@ -95,8 +95,8 @@ func TestTwoClusters(t *testing.T) {
 	poll(t, pollInterval, "the two to meet", func() bool {
 		return strings.Contains(outsider.stderr.String(), "connection to the cluster port refused")
 	})
-	first.refuses("a node of the second cluster", other.steal(outsider).Papers())
-	outsider.refuses("a node of the first cluster", f.steal(second).Papers())
+	first.refuses("a node of the second cluster", other.steal(outsider).PeerCredentials())
+	outsider.refuses("a node of the first cluster", f.steal(second).PeerCredentials())
 	if r := outsider.run("join", "--token", f.token(), first.cluster); r.code == 0 {
 		t.Error("a node of another cluster joins")
 	}
@@ -136,14 +136,14 @@ func TestFramesAreBounded(t *testing.T) {
 	f := startOne(t)
 	only := f.members[0]
 	must(t, "stopping the node", 0, only.terminate())
-	own := f.steal(only).Papers()
+	own := f.steal(only).PeerCredentials()
 	only.launch()
 	only.awaitReady()
-	only.rejectsFrames("a non-member", 64<<10, `msg="a non-member connected but sent no request".* err="malformed frame"`, func() (*testkit.Guest, error) {
-		return testkit.Approach(t.Context(), only.cluster)
+	only.rejectsFrames("a non-member", 64<<10, `msg="a non-member connected but sent no request".* err="malformed frame"`, func() (*testkit.PeerConn, error) {
+		return testkit.DialJoin(t.Context(), only.cluster)
 	})
-	only.rejectsFrames("a member", 1<<20, `msg="closing a member's connection".* err="malformed frame: length \d+"`, func() (*testkit.Guest, error) {
-		guest, err := own.Visit(t.Context(), testkit.ProtocolRPC, only.cluster, f.root.ClusterID, only.id)
+	only.rejectsFrames("a member", 1<<20, `msg="closing a member's connection".* err="malformed frame: length \d+"`, func() (*testkit.PeerConn, error) {
+		guest, err := own.DialMember(t.Context(), testkit.ProtocolRPC, only.cluster, f.root.ClusterID, only.id)
 		if err == nil {
 			err = guest.FinishReply()
 		}
@@ -155,7 +155,7 @@ func TestFramesAreBounded(t *testing.T) {
 
 // rejectsFrames announces messages longer than a limit, and checks that the node closes each
 // connection without a response and logs the reason.
-func (m *member) rejectsFrames(name string, limit uint32, line string, connect func() (*testkit.Guest, error)) {
+func (m *member) rejectsFrames(name string, limit uint32, line string, connect func() (*testkit.PeerConn, error)) {
 	t := m.f.t
 	t.Helper()
 	var all sync.WaitGroup
@@ -168,7 +168,7 @@ func (m *member) rejectsFrames(name string, limit uint32, line string, connect f
 					return
 				}
 				defer guest.Close()
-				if err := guest.Ask(testkit.Length(length)); !errors.Is(err, testkit.ErrTurnedAway) {
+				if err := guest.Ask(testkit.Length(length)); !errors.Is(err, testkit.ErrRejected) {
 					t.Errorf("%s announces %d bytes: %v, want to be turned away", name, length, err)
 				}
 			})

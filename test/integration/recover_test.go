@@ -63,7 +63,7 @@ func TestRecover(t *testing.T) {
 	tr.f = rebuilt
 	for _, m := range rebuilt.members {
 		tr.checkMember(m)
-		m.refuses("a lost node", f.steal(lost[0]).Papers())
+		m.refuses("a lost node", f.steal(lost[0]).PeerCredentials())
 	}
 	for _, m := range rebuilt.members {
 		m.awaitWarnings("at "+lost[0].cluster+" is back after kmsd recover", "at "+lost[1].cluster+" is back after kmsd recover")

@@ -78,7 +78,7 @@ func TestRotateRoot(t *testing.T) {
 
 	first.awaitRotation()
 	for _, m := range f.members {
-		m.refuses("the holder of an earlier copy of a disk", stolenNode.Papers())
+		m.refuses("the holder of an earlier copy of a disk", stolenNode.PeerCredentials())
 	}
 
 	for _, m := range f.members {

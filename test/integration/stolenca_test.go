@@ -18,14 +18,14 @@ import (
 // taken from the remaining members. It can therefore issue any certificate.
 type attacker struct {
 	t       *testing.T
-	removed *testkit.Loot
-	members map[*member]*testkit.Loot
+	removed *testkit.CompromisedNode
+	members map[*member]*testkit.CompromisedNode
 	nodes   *testkit.Authority
 	api     *testkit.Authority
 }
 
 // steal copies the directory of a stopped member, and opens the copy.
-func (f *deployment) steal(m *member) *testkit.Loot {
+func (f *deployment) steal(m *member) *testkit.CompromisedNode {
 	f.t.Helper()
 	dir := filepath.Join(f.t.TempDir(), "copy")
 	text, err := exec.Command("cp", "-a", m.data, dir).CombinedOutput()
@@ -46,10 +46,10 @@ func (m *member) awaitRotation() {
 }
 
 // admits checks that a member accepts these credentials on every member protocol.
-func (m *member) admits(name string, who *testkit.Papers) {
+func (m *member) admits(name string, who *testkit.PeerCredentials) {
 	m.f.t.Helper()
 	for _, protocol := range testkit.MemberProtocols {
-		guest, err := who.Visit(m.f.t.Context(), protocol, m.cluster, m.f.root.ClusterID, m.id)
+		guest, err := who.DialMember(m.f.t.Context(), protocol, m.cluster, m.f.root.ClusterID, m.id)
 		if err != nil {
 			m.f.t.Errorf("%s does not serve %s over %s: %v", m.name, name, protocol, err)
 			continue
@@ -59,15 +59,15 @@ func (m *member) admits(name string, who *testkit.Papers) {
 }
 
 // refuses checks that a member serves nothing to a peer with these credentials.
-func (m *member) refuses(name string, who *testkit.Papers) {
+func (m *member) refuses(name string, who *testkit.PeerCredentials) {
 	m.f.t.Helper()
 	for _, protocol := range testkit.MemberProtocols {
-		guest, err := who.Visit(m.f.t.Context(), protocol, m.cluster, m.f.root.ClusterID, m.id)
+		guest, err := who.DialMember(m.f.t.Context(), protocol, m.cluster, m.f.root.ClusterID, m.id)
 		switch {
 		case err == nil:
 			guest.Close()
 			m.f.t.Errorf("%s serves %s over %s", m.name, name, protocol)
-		case !errors.Is(err, testkit.ErrTurnedAway):
+		case !errors.Is(err, testkit.ErrRejected):
 			m.f.t.Errorf("%s, %s over %s: %v, want to be turned away", m.name, name, protocol, err)
 		}
 	}
@@ -90,7 +90,7 @@ func TestStolenCAKey(t *testing.T) {
 	held := th.enter(members)
 	leader.remove(dead)
 	for name, guest := range held {
-		if err := guest.AwaitEnd(); err != nil {
+		if err := guest.AwaitClose(); err != nil {
 			t.Errorf("a connection %s outlives the membership: %v", name, err)
 		}
 	}
@@ -139,13 +139,13 @@ func TestStolenCAKey(t *testing.T) {
 
 // enter shows that the stolen identity is valid before its removal. Some of the connections are
 // kept open.
-func (th *attacker) enter(members []*member) map[string]*testkit.Guest {
+func (th *attacker) enter(members []*member) map[string]*testkit.PeerConn {
 	th.t.Helper()
-	held := map[string]*testkit.Guest{}
+	held := map[string]*testkit.PeerConn{}
 	for _, m := range members {
-		m.admits("a member that was not removed", th.removed.Papers())
+		m.admits("a member that was not removed", th.removed.PeerCredentials())
 		for _, protocol := range []string{testkit.ProtocolRaft, testkit.ProtocolRPC} {
-			guest, err := th.removed.Papers().Visit(th.t.Context(), protocol, m.cluster, m.f.root.ClusterID, m.id)
+			guest, err := th.removed.PeerCredentials().DialMember(th.t.Context(), protocol, m.cluster, m.f.root.ClusterID, m.id)
 			must(th.t, "connecting as a member", 0, err)
 			th.t.Cleanup(guest.Close)
 			held["with "+m.name+" over "+protocol] = guest
@@ -157,7 +157,7 @@ func (th *attacker) enter(members []*member) map[string]*testkit.Guest {
 // take copies each member's directory and extracts the CA keys from its state.
 func (th *attacker) take(members []*member) {
 	th.t.Helper()
-	th.members = map[*member]*testkit.Loot{}
+	th.members = map[*member]*testkit.CompromisedNode{}
 	for _, m := range members {
 		must(th.t, "stopping a member", 0, m.terminate())
 		stolenNode := m.f.steal(m)
@@ -175,7 +175,7 @@ func (th *attacker) take(members []*member) {
 
 // forge issues a certificate for a node, with a stolen member's key, or with a new key if of is
 // nil.
-func (th *attacker) forge(by *testkit.Authority, nodeID string, of *testkit.Loot) *testkit.Papers {
+func (th *attacker) forge(by *testkit.Authority, nodeID string, of *testkit.CompromisedNode) *testkit.PeerCredentials {
 	th.t.Helper()
 	made, err := testkit.Forge(by, nodeID, of)
 	must(th.t, "forging a certificate", 0, err)
@@ -188,16 +188,16 @@ const (
 )
 
 // forgeAll creates credentials that no member may accept.
-func (th *attacker) forgeAll() map[string]*testkit.Papers {
+func (th *attacker) forgeAll() map[string]*testkit.PeerCredentials {
 	th.t.Helper()
 	gone := th.removed.NodeID
 	own, err := testkit.NewAuthority(th.removed.ClusterID)
 	must(th.t, "making a CA", 0, err)
 	elsewhere, err := testkit.Rename(th.nodes, unknownCluster)
 	must(th.t, "renaming the CA", 0, err)
-	forged := map[string]*testkit.Papers{
-		"somebody without a certificate":                      testkit.NoPapers,
-		"the removed node as it was":                          th.removed.Papers(),
+	forged := map[string]*testkit.PeerCredentials{
+		"somebody without a certificate":                      testkit.NoCredentials,
+		"the removed node as it was":                          th.removed.PeerCredentials(),
 		"the removed node with its key":                       th.forge(th.nodes, gone, th.removed),
 		"the removed node with a new key":                     th.forge(th.nodes, gone, nil),
 		"the removed node with its key, of the API CA":        th.forge(th.api, gone, th.removed),
@@ -218,7 +218,7 @@ func (th *attacker) forgeAll() map[string]*testkit.Papers {
 
 // visit connects to all members. Forged certificates for a member's own key are accepted, which
 // shows that the others are refused only because of their keys.
-func (th *attacker) visit(forged map[string]*testkit.Papers) {
+func (th *attacker) visit(forged map[string]*testkit.PeerCredentials) {
 	th.t.Helper()
 	for m := range th.members {
 		for other, stolenNode := range th.members {
@@ -234,9 +234,9 @@ func (th *attacker) visit(forged map[string]*testkit.Papers) {
 // member or a token holder may send.
 func (th *attacker) sendJoinRequests(members []*member) {
 	th.t.Helper()
-	ask := func(m *member, p testkit.Plea) *testkit.Reply {
+	ask := func(m *member, p testkit.JoinRequest) *testkit.Reply {
 		th.t.Helper()
-		reply, err := testkit.Plead(th.t.Context(), m.cluster, th.nodes.SPKI(), p)
+		reply, err := testkit.SendJoin(th.t.Context(), m.cluster, th.nodes.SPKI(), p)
 		must(th.t, "asking "+m.name, 0, err)
 		return reply
 	}
@@ -245,7 +245,7 @@ func (th *attacker) sendJoinRequests(members []*member) {
 	forged := testkit.NewToken(th.nodes)
 	for _, m := range members {
 		// A member may ask who the other members are.
-		reply := ask(m, testkit.Plea{NodeID: m.id, Key: th.members[m].Key, Refresh: true})
+		reply := ask(m, testkit.JoinRequest{NodeID: m.id, Key: th.members[m].Key, Refresh: true})
 		if reply.Code != "" || len(reply.Peers) != len(members) || len(reply.Root) > 0 {
 			th.t.Errorf("%s tells a member %+v", m.name, reply)
 		}
@@ -254,7 +254,7 @@ func (th *attacker) sendJoinRequests(members []*member) {
 			ids = append(ids, other.id)
 		}
 		for _, id := range ids {
-			for i, p := range []testkit.Plea{
+			for i, p := range []testkit.JoinRequest{
 				{NodeID: id, Key: th.removed.Key, Refresh: true}, {NodeID: id, Key: th.removed.Key}, {NodeID: id, Key: th.removed.Key, Token: forged},
 				{NodeID: id, Key: key, Refresh: true}, {NodeID: id, Key: key}, {NodeID: id, Key: key, Token: forged},
 			} {
@@ -264,12 +264,12 @@ func (th *attacker) sendJoinRequests(members []*member) {
 				}
 				// Anyone may learn that a node was removed. See below.
 				told := id == th.removed.NodeID && !p.Refresh
-				if reply := ask(m, p); reply.Code != want || reply.Gives() || len(reply.Statement) > 0 != told {
+				if reply := ask(m, p); reply.Code != want || reply.Discloses() || len(reply.Statement) > 0 != told {
 					th.t.Errorf("%s, asked for node %s, plea %d: %+v, want %s", m.name, id, i, reply, want)
 				}
 			}
-			reply := ask(m, testkit.Plea{NodeID: id})
-			if told := len(reply.Statement) > 0; told != (id == th.removed.NodeID) || reply.Gives() {
+			reply := ask(m, testkit.JoinRequest{NodeID: id})
+			if told := len(reply.Statement) > 0; told != (id == th.removed.NodeID) || reply.Discloses() {
 				th.t.Errorf("%s, asked whether node %s was removed: %+v", m.name, id, reply)
 			}
 		}
@@ -283,33 +283,33 @@ func (th *attacker) impersonate(dialer, absent *member, protocols ...string) {
 	own := th.members[absent]
 	elsewhere, err := testkit.Rename(th.nodes, unknownCluster)
 	must(th.t, "renaming the CA", 0, err)
-	for name, who := range map[string]*testkit.Papers{
+	for name, who := range map[string]*testkit.PeerCredentials{
 		"the member with a new key":                   th.forge(th.nodes, absent.id, nil),
 		"the member with the removed node's key":      th.forge(th.nodes, absent.id, th.removed),
 		"the member with its key, of the API CA":      th.forge(th.api, absent.id, own),
 		"the member with its key, of another cluster": th.forge(elsewhere, absent.id, own),
-		"another member":                              th.members[dialer].Papers(),
+		"another member":                              th.members[dialer].PeerCredentials(),
 		"the removed node with its key":               th.forge(th.nodes, th.removed.NodeID, th.removed),
-		"the removed node as it was":                  th.removed.Papers(),
+		"the removed node as it was":                  th.removed.PeerCredentials(),
 		"an unknown node with the member's key":       th.forge(th.nodes, unknownNode, own),
 	} {
-		for protocol, seen := range th.awaitDial(name, who, absent, protocols, func(r testkit.Reception) bool { return r.Refused+r.Trusted > 0 }) {
+		for protocol, seen := range th.awaitDial(name, who, absent, protocols, func(r testkit.HandshakeCounts) bool { return r.Refused+r.Trusted > 0 }) {
 			if seen.Trusted > 0 {
 				th.t.Errorf("%s takes %s for %s over %s", dialer.name, name, absent.name, protocol)
 			}
 		}
 	}
 	// By the same means, the member itself.
-	th.awaitDial("the member with its key", th.forge(th.nodes, absent.id, own), absent, protocols, func(r testkit.Reception) bool { return r.Trusted > 0 })
+	th.awaitDial("the member with its key", th.forge(th.nodes, absent.id, own), absent, protocols, func(r testkit.HandshakeCounts) bool { return r.Trusted > 0 })
 }
 
 // awaitDial waits until a member has dialed for the protocols with the expected outcome.
-func (th *attacker) awaitDial(name string, who *testkit.Papers, at *member, protocols []string, outcome func(testkit.Reception) bool) map[string]testkit.Reception {
+func (th *attacker) awaitDial(name string, who *testkit.PeerCredentials, at *member, protocols []string, outcome func(testkit.HandshakeCounts) bool) map[string]testkit.HandshakeCounts {
 	th.t.Helper()
 	impostor, err := who.Impersonate(th.t.Context(), at.cluster)
 	must(th.t, "listening in a member's place", 0, err)
 	defer impostor.Close()
-	seen := map[string]testkit.Reception{}
+	seen := map[string]testkit.HandshakeCounts{}
 	poll(th.t, pollInterval, fmt.Sprintf("%s to be dialed in the place of %s", name, at.name), func() bool {
 		all := true
 		for _, protocol := range protocols {

@@ -112,7 +112,7 @@ func (c *Cluster) Stop(i int) {
 	}
 	n.Node = nil
 	n.stopWaiting()
-	ctx, cancel := context.WithTimeout(context.Background(), testkit.Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 	defer cancel()
 	if err := n.Server.Stop(ctx); err != nil {
 		c.t.Errorf("stopping node %d: %v", i, err)
@@ -124,7 +124,7 @@ func (c *Cluster) Stop(i int) {
 func (c *Cluster) StopAbruptly(i int) {
 	c.t.Helper()
 	if member := c.Nodes[i].Node; member != nil {
-		ctx, cancel := context.WithTimeout(context.Background(), testkit.Patience)
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 		defer cancel()
 		if err := member.Close(ctx); err != nil {
 			c.t.Errorf("closing the Raft member of node %d: %v", i, err)

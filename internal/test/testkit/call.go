@@ -107,8 +107,8 @@ func (s *Solo) LocalIn(ctx context.Context, t testing.TB, uid uint32, op, body s
 	return a
 }
 
-// Anybody runs one call of the admin API without a caller.
-func (s *Solo) Anybody(t testing.TB, op, body string) Answer {
+// AdminAnonymous runs one call of the admin API without a caller.
+func (s *Solo) AdminAnonymous(t testing.TB, op, body string) Answer {
 	t.Helper()
 	a := s.In(s.Service.OpenLocal(context.Background()), kms.Principal{}, Root, "kmsd", op, body)
 	a.decode(t)
@@ -246,8 +246,8 @@ func readAuditLog(t testing.TB, dir string) string {
 	return out.String()
 }
 
-// CountInTrail counts how often the audit log holds a text.
-func (s *Solo) CountInTrail(t testing.TB, text string) int {
+// CountInAuditLog counts how often the audit log holds a text.
+func (s *Solo) CountInAuditLog(t testing.TB, text string) int {
 	t.Helper()
 	return strings.Count(readAuditLog(t, s.AuditDir), text)
 }
@@ -329,8 +329,8 @@ func Rotate(t testing.TB, s *Solo, k *fsm.Key, due int64, kind kms.RotationType)
 	return id
 }
 
-// Stranger runs a call of STS without a signature.
-func (s *Solo) Stranger(t testing.TB, op, body string) Answer {
+// CallUnsigned runs a call of STS without a signature.
+func (s *Solo) CallUnsigned(t testing.TB, op, body string) Answer {
 	t.Helper()
 	session, err := s.Service.Open(t.Context())
 	check(t, err)

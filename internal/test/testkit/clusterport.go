@@ -15,18 +15,18 @@ import (
 // exchangeTimeout limits each exchange with a peer.
 const exchangeTimeout = 30 * time.Second
 
-// ErrTurnedAway is returned when a peer was reached but closed the connection without serving
+// ErrRejected is returned when a peer was reached but closed the connection without serving
 // anything.
-var ErrTurnedAway = errors.New("the peer ends the connection")
+var ErrRejected = errors.New("the peer ends the connection")
 
-// A Guest is a client connection to a member's cluster port.
-type Guest struct{ c *tls.Conn }
+// A PeerConn is a client connection to a member's cluster port.
+type PeerConn struct{ c *tls.Conn }
 
-// Visit connects to a node's cluster port at addr with one of the MemberProtocols, sends a request
-// without side effects, and returns when the peer responds. The error is ErrTurnedAway if the peer
+// DialMember connects to a node's cluster port at addr with one of the MemberProtocols, sends a request
+// without side effects, and returns when the peer responds. The error is ErrRejected if the peer
 // closed the connection instead. Any other error leaves open whether the peer accepts the
 // credentials.
-func (p *Papers) Visit(ctx context.Context, protocol, addr, clusterID, nodeID string) (*Guest, error) {
+func (p *PeerCredentials) DialMember(ctx context.Context, protocol, addr, clusterID, nodeID string) (*PeerConn, error) {
 	g, err := dial(ctx, p.client(protocol), addr)
 	if err != nil {
 		return nil, err
@@ -40,7 +40,7 @@ func (p *Papers) Visit(ctx context.Context, protocol, addr, clusterID, nodeID st
 	return g, nil
 }
 
-func dial(ctx context.Context, cfg *tls.Config, addr string) (*Guest, error) {
+func dial(ctx context.Context, cfg *tls.Config, addr string) (*PeerConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
 	raw, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
@@ -52,11 +52,11 @@ func dial(ctx context.Context, cfg *tls.Config, addr string) (*Guest, error) {
 		_ = raw.Close()
 		return nil, markRejected(err)
 	}
-	return &Guest{c}, nil
+	return &PeerConn{c}, nil
 }
 
 // Ask sends a message and waits for the first byte of the response. The rest stays unread.
-func (g *Guest) Ask(message []byte) error {
+func (g *PeerConn) Ask(message []byte) error {
 	if err := g.c.SetDeadline(time.Now().Add(exchangeTimeout)); err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (g *Guest) Ask(message []byte) error {
 
 // FinishReply reads the rest of a reply over kmsd-rpc/1, so that the next one can be
 // read.
-func (g *Guest) FinishReply() error {
+func (g *PeerConn) FinishReply() error {
 	rest := make([]byte, 3) // of the length, of which Ask has read the first byte
 	if _, err := io.ReadFull(g.c, rest); err != nil {
 		return markRejected(err)
@@ -80,22 +80,22 @@ func (g *Guest) FinishReply() error {
 	return err
 }
 
-// AwaitEnd waits until the peer closes the connection. Anything else is an error.
-func (g *Guest) AwaitEnd() error {
+// AwaitClose waits until the peer closes the connection. Anything else is an error.
+func (g *PeerConn) AwaitClose() error {
 	if err := g.c.SetDeadline(time.Now().Add(exchangeTimeout)); err != nil {
 		return err
 	}
 	_, err := io.Copy(io.Discard, g.c)
-	if err == nil || errors.Is(markRejected(err), ErrTurnedAway) {
+	if err == nil || errors.Is(markRejected(err), ErrRejected) {
 		return nil
 	}
 	return err
 }
 
 // Close ends the connection.
-func (g *Guest) Close() { _ = g.c.NetConn().Close() }
+func (g *PeerConn) Close() { _ = g.c.NetConn().Close() }
 
-// markRejected wraps ErrTurnedAway around errors that mean that the peer closed the connection, with
+// markRejected wraps ErrRejected around errors that mean that the peer closed the connection, with
 // or without a TLS alert.
 func markRejected(err error) error {
 	var op *net.OpError
@@ -104,7 +104,7 @@ func markRejected(err error) error {
 		alert = alert || errors.Is(err, end)
 	}
 	if alert {
-		return fmt.Errorf("%w: %w", ErrTurnedAway, err)
+		return fmt.Errorf("%w: %w", ErrRejected, err)
 	}
 	return err
 }

@@ -43,18 +43,18 @@ func NewKey() (*ecdsa.PrivateKey, error) { return trust.NewKey() }
 // NewToken returns a join token that pins a CA but is unknown to the cluster.
 func NewToken(a *Authority) string { return trust.NewToken(a.SPKI()).Text() }
 
-// Papers are TLS credentials for a cluster port: a certificate and its key. They bypass package
+// PeerCredentials are TLS credentials for a cluster port: a certificate and its key. They bypass package
 // trust's local checks, so only the peer validates them.
-type Papers struct {
+type PeerCredentials struct {
 	pair tls.Certificate
 }
 
-// NoPapers has no client certificate.
-var NoPapers = &Papers{}
+// NoCredentials has no client certificate.
+var NoCredentials = &PeerCredentials{}
 
 // Forge issues a certificate for any node with a CA's key. It certifies a compromised member's key
 // or, if of is nil, a new key.
-func Forge(by *Authority, nodeID string, of *Loot) (*Papers, error) {
+func Forge(by *Authority, nodeID string, of *CompromisedNode) (*PeerCredentials, error) {
 	key, err := trust.NewKey()
 	if err != nil {
 		return nil, err
@@ -69,16 +69,16 @@ func Forge(by *Authority, nodeID string, of *Loot) (*Papers, error) {
 	return newPapers(cert, key)
 }
 
-func newPapers(certPEM []byte, key *ecdsa.PrivateKey) (*Papers, error) {
+func newPapers(certPEM []byte, key *ecdsa.PrivateKey) (*PeerCredentials, error) {
 	block, rest := pem.Decode(certPEM)
 	if block == nil || len(rest) > 0 {
 		return nil, errors.New("not one certificate")
 	}
-	return &Papers{tls.Certificate{Certificate: [][]byte{block.Bytes}, PrivateKey: key}}, nil
+	return &PeerCredentials{tls.Certificate{Certificate: [][]byte{block.Bytes}, PrivateKey: key}}, nil
 }
 
 // client returns a TLS client configuration for a protocol. It does not verify the server.
-func (p *Papers) client(protocol string) *tls.Config {
+func (p *PeerCredentials) client(protocol string) *tls.Config {
 	cfg := &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{protocol}, InsecureSkipVerify: true}
 	if len(p.pair.Certificate) > 0 {
 		cfg.Certificates = []tls.Certificate{p.pair}
@@ -87,7 +87,7 @@ func (p *Papers) client(protocol string) *tls.Config {
 }
 
 // server returns a TLS server configuration that accepts any client certificate.
-func (p *Papers) server() *tls.Config {
+func (p *PeerCredentials) server() *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: MemberProtocols, ClientAuth: tls.RequireAnyClientCert, Certificates: []tls.Certificate{p.pair},
 	}

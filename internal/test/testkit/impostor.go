@@ -16,23 +16,23 @@ type Impostor struct {
 	work sync.WaitGroup
 
 	mu   sync.Mutex
-	seen map[string]Reception // guarded by mu; by protocol
-	open map[net.Conn]bool    // guarded by mu; nil once closed
+	seen map[string]HandshakeCounts // guarded by mu; by protocol
+	open map[net.Conn]bool          // guarded by mu; nil once closed
 }
 
-// A Reception counts the clients that rejected and accepted the Impostor.
-type Reception struct {
+// A HandshakeCounts counts the clients that rejected and accepted the Impostor.
+type HandshakeCounts struct {
 	// Refused clients disconnected after seeing the certificate. Trusted clients sent data.
 	Refused, Trusted int
 }
 
 // Impersonate listens at addr.
-func (p *Papers) Impersonate(ctx context.Context, addr string) (*Impostor, error) {
+func (p *PeerCredentials) Impersonate(ctx context.Context, addr string) (*Impostor, error) {
 	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}
-	i := &Impostor{l: l, seen: map[string]Reception{}, open: map[net.Conn]bool{}}
+	i := &Impostor{l: l, seen: map[string]HandshakeCounts{}, open: map[net.Conn]bool{}}
 	i.work.Go(func() {
 		for {
 			c, err := l.Accept()
@@ -46,7 +46,7 @@ func (p *Papers) Impersonate(ctx context.Context, addr string) (*Impostor, error
 }
 
 // Seen returns the counts for the clients of a protocol.
-func (i *Impostor) Seen(protocol string) Reception {
+func (i *Impostor) Seen(protocol string) HandshakeCounts {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	return i.seen[protocol]
@@ -90,7 +90,7 @@ func (i *Impostor) receive(raw net.Conn, server *tls.Config) {
 	switch {
 	case err == nil:
 		r.Trusted++
-	case errors.Is(markRejected(err), ErrTurnedAway):
+	case errors.Is(markRejected(err), ErrRejected):
 		r.Refused++
 	}
 	i.seen[protocol] = r

@@ -13,9 +13,9 @@ import (
 	"github.com/kmsd/kmsd/cluster/trust"
 )
 
-// A Plea is a kmsd-join/1 request from a client without a member's certificate. Without a Key, it
+// A JoinRequest is a kmsd-join/1 request from a client without a member's certificate. Without a Key, it
 // only asks whether NodeID was removed.
-type Plea struct {
+type JoinRequest struct {
 	NodeID string
 	Key    *ecdsa.PrivateKey
 	// Token is the text of a join token; "" for none.
@@ -36,13 +36,13 @@ type Reply struct {
 	Statement   []byte            `cbor:"8,keyasint"` // of removal
 }
 
-// Gives reports whether a reply reveals anything about the cluster other than a removal statement.
-func (r *Reply) Gives() bool {
+// Discloses reports whether a reply reveals anything about the cluster other than a removal statement.
+func (r *Reply) Discloses() bool {
 	return r.ClusterID != "" || len(r.Certificate)+len(r.Authorities)+len(r.Peers)+len(r.Root) > 0
 }
 
-// Plead sends a join request to the member at addr, whose CA has the public key hash pin.
-func Plead(ctx context.Context, addr string, pin [32]byte, p Plea) (*Reply, error) {
+// SendJoin sends a join request to the member at addr, whose CA has the public key hash pin.
+func SendJoin(ctx context.Context, addr string, pin [32]byte, p JoinRequest) (*Reply, error) {
 	g, err := dial(ctx, trust.JoinClient(pin, nil, time.Now), addr)
 	if err != nil {
 		return nil, err
@@ -55,7 +55,7 @@ func Plead(ctx context.Context, addr string, pin [32]byte, p Plea) (*Reply, erro
 	return g.sendJoin(message)
 }
 
-func (p *Plea) encode(g *Guest) ([]byte, error) {
+func (p *JoinRequest) encode(g *PeerConn) ([]byte, error) {
 	fields := map[int]any{1: p.NodeID, 6: "127.0.0.1:1", 7: "127.0.0.1:2", 8: 1}
 	if p.Key == nil {
 		return cbor.Marshal(fields)
@@ -96,7 +96,7 @@ func encodeStrictly(fields map[int]any) ([]byte, error) {
 }
 
 // sendJoin sends a length-prefixed message and reads the reply.
-func (g *Guest) sendJoin(message []byte) (*Reply, error) {
+func (g *PeerConn) sendJoin(message []byte) (*Reply, error) {
 	if err := g.c.SetDeadline(time.Now().Add(exchangeTimeout)); err != nil {
 		return nil, err
 	}
@@ -114,7 +114,7 @@ func (g *Guest) sendJoin(message []byte) (*Reply, error) {
 	return reply, cbor.Unmarshal(body, reply)
 }
 
-// Approach connects to the cluster port at addr over kmsd-join/1, and asks nothing yet.
-func Approach(ctx context.Context, addr string) (*Guest, error) {
+// DialJoin connects to the cluster port at addr over kmsd-join/1, and asks nothing yet.
+func DialJoin(ctx context.Context, addr string) (*PeerConn, error) {
 	return dial(ctx, trust.AskClient(time.Now), addr)
 }

@@ -27,8 +27,8 @@ const (
 type Member struct {
 	// Fault, if set, runs with the method's name before each method. The method returns its error.
 	Fault func(ctx context.Context, method string) error
-	// Torn is the error that Backup returns after writing the first bytes.
-	Torn error
+	// BackupErr is the error that Backup returns after writing the first bytes.
+	BackupErr error
 
 	mu     sync.Mutex
 	done   []string // guarded by mu
@@ -81,7 +81,7 @@ func (m *Member) Backup(w io.Writer, state *fsm.Snapshot) error {
 		return err
 	}
 	_, err := io.WriteString(w, "backup")
-	return errors.Join(err, m.Torn)
+	return errors.Join(err, m.BackupErr)
 }
 
 // Members returns two members, unsorted.

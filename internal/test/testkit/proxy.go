@@ -117,7 +117,7 @@ type Limits struct {
 
 // Timeout is for xksclient.Config.
 func (l *Limits) Timeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithTimeout(ctx, Patience)
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	l.running.Store(&cancel, d)
 	return ctx, func() {
 		l.running.Delete(&cancel)
@@ -134,8 +134,8 @@ func (l *Limits) Pass(d time.Duration) {
 	}
 }
 
-// Outlast is a handler that never responds, and expires the 250 ms timeout of AWS's specification.
-func (l *Limits) Outlast(_ http.ResponseWriter, r *http.Request) {
+// Hang is a handler that never responds, and expires the 250 ms timeout of AWS's specification.
+func (l *Limits) Hang(_ http.ResponseWriter, r *http.Request) {
 	_, _ = io.Copy(io.Discard, r.Body) // or the server would not see the client leave
 	l.Pass(250 * time.Millisecond)
 	<-r.Context().Done()

@@ -63,8 +63,8 @@ type Solo struct {
 	Fault, Lost func(fsm.Command) error
 	// Down, if set, is the error that View returns.
 	Down error
-	// Shut, if set, supplies the result of Settle, the read barrier.
-	Shut func(index uint64) error
+	// ReadBarrier, if set, supplies the result of Settle, the read barrier.
+	ReadBarrier func(index uint64) error
 	// Clocks is what Passed returns, where it is set; otherwise the Solo's time.
 	Clocks func() (t time.Time, ok bool)
 
@@ -77,10 +77,10 @@ type Solo struct {
 // Trail is an audit log that can be made to fail.
 type Trail struct {
 	*audit.Log
-	// Fault, if set, runs before a record is appended, and Append returns its error. Sick, if set,
+	// Fault, if set, runs before a record is appended, and Append returns its error. HealthErr, if set,
 	// is the error that Healthy returns.
-	Fault func(*audit.Record) error
-	Sick  error
+	Fault     func(*audit.Record) error
+	HealthErr error
 }
 
 // Append appends the record.
@@ -95,8 +95,8 @@ func (l *Trail) Append(ctx context.Context, r *audit.Record) error {
 
 // Healthy returns nil while records can be written.
 func (l *Trail) Healthy() error {
-	if l.Sick != nil {
-		return l.Sick
+	if l.HealthErr != nil {
+		return l.HealthErr
 	}
 	return l.Log.Healthy()
 }
@@ -209,8 +209,8 @@ func (s *Solo) Apply(t testing.TB, args fsm.Args) uint64 {
 	return s.ApplyMeta(t, fsm.Meta{Time: s.now.Load()}, args)
 }
 
-// ComeOutOfBackup makes this a new cluster with the same state, as a restore does.
-func (s *Solo) ComeOutOfBackup(t testing.TB) {
+// RestoreFromBackup makes this a new cluster with the same state, as a restore does.
+func (s *Solo) RestoreFromBackup(t testing.TB) {
 	t.Helper()
 	authority := fsm.AuthorityKey{Cert: []byte("new"), SealedKey: []byte("sealed")}
 	s.Apply(t, fsm.RestoreCluster{
@@ -281,13 +281,13 @@ func (s *Solo) Propose(_ context.Context, cmd fsm.Command) (fsm.Result, uint64, 
 	return result, index, nil
 }
 
-// Forwards is the number of attempts that Forward makes.
-const Forwards = 3
+// ForwardAttempts is the number of attempts that Forward makes.
+const ForwardAttempts = 3
 
 // Forward executes the call locally, and retries while the outcome is unknown.
 func (s *Solo) Forward(ctx context.Context, call []byte) (reply []byte, err error) {
 	unknown := false
-	for range Forwards {
+	for range ForwardAttempts {
 		reply, _, err = s.Service.Execute(ctx, call)
 		switch {
 		case err == nil:
@@ -314,8 +314,8 @@ func (s *Solo) View(context.Context) (*fsm.View, error) {
 
 // Settle returns at once: a single state is what every node serves.
 func (s *Solo) Settle(_ context.Context, index uint64) error {
-	if s.Shut != nil {
-		return s.Shut(index)
+	if s.ReadBarrier != nil {
+		return s.ReadBarrier(index)
 	}
 	return nil
 }

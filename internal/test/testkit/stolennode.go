@@ -19,35 +19,35 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 )
 
-// A Loot holds the secrets that an attacker gets from a copy of a member's data directory and its
+// A CompromisedNode holds the secrets that an attacker gets from a copy of a member's data directory and its
 // seal's key file. The copy was made while the node was stopped.
-type Loot struct {
+type CompromisedNode struct {
 	ClusterID, NodeID string
 	// Key is the member's private key.
 	Key *ecdsa.PrivateKey
 
 	dir    string
 	root   *kmscrypto.Root
-	papers *Papers
+	papers *PeerCredentials
 	issuer [32]byte
 }
 
 // Steal unseals a copied data directory and loads the member's key and certificate.
-func Steal(ctx context.Context, dataDir, sealFile string) (*Loot, error) {
-	l := &Loot{dir: dataDir}
+func Steal(ctx context.Context, dataDir, sealFile string) (*CompromisedNode, error) {
+	l := &CompromisedNode{dir: dataDir}
 	if err := l.open(ctx, sealFile); err != nil {
 		return nil, fmt.Errorf("stealing the node in %s: %w", dataDir, err)
 	}
 	return l, nil
 }
 
-// Papers are the member's own: its key and the certificate on its disk.
-func (l *Loot) Papers() *Papers { return l.papers }
+// PeerCredentials are the member's own: its key and the certificate on its disk.
+func (l *CompromisedNode) PeerCredentials() *PeerCredentials { return l.papers }
 
 // Issuer returns the public key hash of the CA that issued the certificate.
-func (l *Loot) Issuer() [32]byte { return l.issuer }
+func (l *CompromisedNode) Issuer() [32]byte { return l.issuer }
 
-func (l *Loot) open(ctx context.Context, sealFile string) error {
+func (l *CompromisedNode) open(ctx context.Context, sealFile string) error {
 	var node struct{ ClusterID, NodeID string }
 	text, err := l.read("node.json")
 	if err != nil {
@@ -88,11 +88,11 @@ func (l *Loot) open(ctx context.Context, sealFile string) error {
 	return err
 }
 
-func (l *Loot) read(name string) ([]byte, error) {
+func (l *CompromisedNode) read(name string) ([]byte, error) {
 	return os.ReadFile(filepath.Join(l.dir, filepath.FromSlash(name)))
 }
 
-func (l *Loot) unseal(ctx context.Context, sealFile string) error {
+func (l *CompromisedNode) unseal(ctx context.Context, sealFile string) error {
 	current, err := l.read("seal/current")
 	if err != nil {
 		return err
@@ -116,7 +116,7 @@ func (l *Loot) unseal(ctx context.Context, sealFile string) error {
 
 // Authorities replays the snapshot and the log, and returns the CAs in the resulting state: the
 // node CA, and the API CA loaded as if it were a node CA.
-func (l *Loot) Authorities() (nodes, api *Authority, err error) {
+func (l *CompromisedNode) Authorities() (nodes, api *Authority, err error) {
 	r := &replay{machine: fsm.New(), keyring: kmscrypto.NewKeyring(l.ClusterID, l.root)}
 	if err := r.run(filepath.Join(l.dir, "raft")); err != nil {
 		return nil, nil, fmt.Errorf("opening the state in %s: %w", l.dir, err)
@@ -134,7 +134,7 @@ func (l *Loot) Authorities() (nodes, api *Authority, err error) {
 
 // Reads decrypts the state in a later copy of a member's directory, using only this copy's root key
 // and keyring terms. No seal is needed with those.
-func (l *Loot) Reads(dataDir string) error {
+func (l *CompromisedNode) Reads(dataDir string) error {
 	r := &replay{machine: fsm.New(), keyring: kmscrypto.NewKeyring(l.ClusterID, l.root)}
 	if err := r.run(filepath.Join(l.dir, "raft")); err != nil {
 		return fmt.Errorf("opening the state in %s: %w", l.dir, err)
