@@ -5,6 +5,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/kmsd/kmsd/internal/test/sweep"
 )
@@ -37,10 +39,11 @@ func buildBinaries(dir string) error {
 func build(path string, race bool, tags string) error {
 	args := []string{"build", "-ldflags=-w", "-tags=" + tags, fmt.Sprint("-race=", race), "-o", path, "../../cmd/kmsd"}
 	cmd := exec.Command("go", args...)
-	// CI enables cgo for the race detector, and builds everything else without it. If CGO_ENABLED
-	// is unset, keep the default, because changing it would recompile every library.
+	// CI enables cgo and sets compiler flags for the race detector, and builds everything else without
+	// them. If CGO_ENABLED is unset, keep the default, because changing it would recompile every library.
 	if raceDetector && !race && os.Getenv("CGO_ENABLED") != "" {
-		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+		flags := slices.DeleteFunc(strings.Fields(os.Getenv("GOFLAGS")), func(flag string) bool { return strings.HasPrefix(flag, "-gcflags=") })
+		cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS="+strings.Join(flags, " "))
 	}
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("go %q: %w\n%s", args, err, out)
