@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -175,6 +176,21 @@ func TestRules(t *testing.T) {
 		ours := !strings.Contains(tc.path, ".")
 		if reason := allowed(tc.pkg, tc.path, ours, tc.test); (reason == "") != tc.want {
 			t.Errorf("%s imports %s (test: %t): got %q, want allowed: %t", tc.pkg, tc.path, tc.test, reason, tc.want)
+		}
+	}
+}
+
+// The commands that encrypt users' data must work with any KMS, so they may share only plain helpers
+// and wire types with the server.
+func TestClientsImportNothingOfTheServer(t *testing.T) {
+	t.Parallel()
+	shared := []string{
+		"cmd/kmsd/internal/cli", "cmd/kmsd/internal/clientcmd", "internal/adminclient", "internal/durable", "internal/failpoint",
+		"internal/safetext", "internal/textfile", "kms", "wire", "wire/admin",
+	}
+	for pkg := range below("cmd/kmsd/internal/clientcmd") {
+		if !strings.HasPrefix(pkg, "internal/client/") && !slices.Contains(shared, pkg) {
+			t.Errorf("the client commands may import %s", pkg)
 		}
 	}
 }

@@ -19,21 +19,31 @@ var (
 // imports lists, for each package, the packages of the module that it may import. Dependencies
 // point downward. Every package has a row.
 var imports = map[string][]string{
-	"cmd/kmsd":        {"cmd/kmsd/internal/admincmd", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/nodecmd", "internal/failpoint", "internal/harden", "internal/version"},
+	"cmd/kmsd":        {"cmd/kmsd/internal/admincmd", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/nodecmd", "cmd/kmsd/internal/settings", "internal/failpoint", "internal/harden", "internal/version"},
 	"cmd/kmsd-pkcs11": {"crypto/seal/pkcs11", "internal/harden"},
 
 	// The commands and their shared code.
 	"cmd/kmsd/internal/admincmd":   {all},
 	"cmd/kmsd/internal/nodecmd":    {all},
 	"cmd/kmsd/internal/backupfile": {"cmd/kmsd/internal/cli", "backup", "crypto", "fsm", "kms", "service", "service/kmsapi", "internal/textfile"},
-	"cmd/kmsd/internal/cli":        {"internal/adminclient", "internal/node/config", "internal/safetext"},
+	"cmd/kmsd/internal/cli":        {"internal/adminclient", "internal/safetext"},
+	"cmd/kmsd/internal/settings":   {"cmd/kmsd/internal/cli", "internal/node/config"},
+
+	// The clients of any KMS endpoint. They import nothing of the server.
+	"cmd/kmsd/internal/clientcmd": {"cmd/kmsd/internal/cli", "internal/client/ageplugin", "internal/client/envelope", "internal/client/k8splugin", "internal/client/kmsclient", "internal/client/luks", "internal/durable", "internal/safetext"},
+	"internal/client/ageplugin":   {"internal/client/envelope"},
+	"internal/client/envelope":    {"internal/client/kmsclient"},
+	"internal/client/k8splugin":   {"internal/client/kmsclient"},
+	"internal/client/kmsclient":   {"internal/safetext", "internal/textfile"},
+	"internal/client/luks":        {"internal/client/kmsclient", "internal/safetext", "internal/textfile"},
 
 	// The server, which assembles all the others.
 	"internal/node": slices.Concat([]string{
-		"internal/node/config", "httpapi", "service", "service/adminapi", "service/iamapi", "service/kmsapi", "service/trailapi", "cluster",
+		"internal/node/config", "internal/node/operations", "internal/apis", "httpapi", "service", "service/adminapi", "service/kmsapi", "cluster",
 		"audit/nodelogs", "backup", "backup/awss3", "crypto/attestation", "crypto/seal", "crypto/seal/shamir", "delivery", "trail", "usage",
 		"webidentity", "xksclient", "internal/apitls", "internal/durable", "internal/failpoint", "internal/version", "internal/volume",
 	}, serving),
+	"internal/node/operations": {"service", "service/adminapi", "service/iamapi", "service/kmsapi", "service/trailapi", "backup", "fsm", "trail", "webidentity", "wire/admin"},
 	"internal/node/config": {
 		"service/kmsapi", "cluster", "audit", "backup/awss3", "crypto/attestation", "crypto/seal", "crypto/seal/awskms", "crypto/seal/pkcs11",
 		"crypto/seal/shamir", "delivery", "fsm", "kms", "webidentity", "wire", "wire/admin",
@@ -100,20 +110,29 @@ var imports = map[string][]string{
 	"internal/volume":      {"internal/durable"},
 	// The generator of the packages under wire.
 	"internal/wiregen": {},
-	// Packages that only tests import. The test kit builds whole nodes.
-	"internal/test/bucket":   {},
-	"internal/test/canary":   {},
-	"internal/test/deptest":  {},
-	"internal/test/kept":     {},
-	"internal/test/sweep":    {},
-	"internal/test/manual":   {},
-	"internal/test/samlidp":  {},
-	"internal/test/testkit":  {all},
-	"internal/test/testport": {},
+	// Packages that only tests import.
+	"internal/test/bucket":      {},
+	"internal/test/canary":      {},
+	"internal/test/deptest":     {},
+	"internal/test/kept":        {},
+	"internal/test/sweep":       {},
+	"internal/test/manual":      {},
+	"internal/test/samlidp":     {},
+	"internal/test/fakekms":     {"internal/client/kmsclient"},
+	"internal/test/guest":       {},
+	"internal/test/memnet":      {},
+	"internal/test/realcluster": {"internal/test/canary", "internal/test/manual", "internal/test/testport"},
+	"internal/test/testcluster": {all},
+	"internal/test/testkit":     {all},
+	"internal/test/testport":    {},
 	// Black-box tests and benchmarks of real processes.
 	"bench/server":     {},    // measures other processes
 	"bench/scale":      {all}, // builds whole states for them
 	"test/integration": {"kms"},
+	// The client commands, with real programs.
+	"test/buckets":    {},
+	"test/disks":      {},
+	"test/kubernetes": {},
 	// Tests of the release artifacts.
 	"test/release": {},
 	// Three whole nodes, compared with a model of the key lifecycle.
@@ -129,10 +148,10 @@ func testOnly(pkg string) bool { return strings.HasPrefix(pkg, "internal/test/")
 // test-only packages may use all of them. An empty list means tests only.
 var libraries = map[string][]string{
 	// The recovery key pair, whose identity leaves the process once.
-	"filippo.io/age": {"backup", "cmd/kmsd/internal/admincmd", "cmd/kmsd/internal/backupfile", "cmd/kmsd/internal/nodecmd"},
+	"filippo.io/age": {"backup", "cmd/kmsd/internal/admincmd", "cmd/kmsd/internal/backupfile", "cmd/kmsd/internal/nodecmd", "internal/client/ageplugin"},
 	// ML-DSA, until Go 1.27 has it.
 	"filippo.io/mldsa":           {"crypto"},
-	"github.com/alecthomas/kong": {"cmd/kmsd", "cmd/kmsd/internal/admincmd", "cmd/kmsd/internal/cli"},
+	"github.com/alecthomas/kong": {"cmd/kmsd", "cmd/kmsd/internal/admincmd", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/settings"},
 	// ML-KEM-512, which crypto/mlkem lacks, and secret sharing.
 	"github.com/cloudflare/circl": {"crypto", "crypto/seal/shamir"},
 	// ECDSA on a curve that crypto/ecdsa lacks.
@@ -164,12 +183,15 @@ var libraries = map[string][]string{
 	"go.etcd.io/bbolt":                    {"cluster/raftstore", "usage"},
 	"go.opentelemetry.io/otel":            {"internal/node"},
 	"golang.org/x/crypto":                 {"crypto", "crypto/seal", "cluster/trust"},
-	"golang.org/x/sys":                    {"internal/durable", "internal/harden", "internal/volume", "cmd/kmsd-pkcs11", "cluster", "cluster/peernet", "audit", "delivery", "internal/node/config", "httpapi"},
+	"golang.org/x/sys":                    {"internal/durable", "internal/harden", "internal/volume", "cmd/kmsd-pkcs11", "cluster", "cluster/peernet", "audit", "delivery", "internal/node/config", "httpapi", "cmd/kmsd/internal/clientcmd"},
 	"golang.org/x/time":                   {"service"}, // token buckets
+	"golang.org/x/term":                   {"cmd/kmsd/internal/clientcmd"},
+	"google.golang.org/grpc":              {"internal/client/k8splugin"},
+	"k8s.io/kms":                          {"internal/client/k8splugin"},
 	// The linearizability checker.
 	"github.com/anishathalye/porcupine":  {},
-	"github.com/aws/aws-sdk-go-v2":       {"internal/adminclient", "crypto/seal/awskms", "backup/awss3", "bench/scale", "xksclient"},
-	"github.com/aws/smithy-go":           {},
+	"github.com/aws/aws-sdk-go-v2":       {"internal/adminclient", "crypto/seal/awskms", "backup/awss3", "bench/scale", "xksclient", "cmd/kmsd/internal/cli", "internal/node/config", "internal/client/kmsclient", "internal/client/envelope"},
+	"github.com/aws/smithy-go":           {"internal/client/kmsclient"},
 	"github.com/c2sp/wycheproof":         {},
 	"github.com/google/go-cmp":           {},
 	"github.com/prometheus/client_model": {},
