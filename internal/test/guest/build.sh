@@ -89,7 +89,7 @@ Type=oneshot
 ExecStart=/usr/local/bin/network-up
 END
 ln -s ../guest-shell.service sysinit.target.wants/
-ln -s ../guest-network.service multi-user.target.wants/
+ln -s ../guest-network.service /lib/systemd/system/remote-fs.target multi-user.target.wants/
 cd ../../..
 cat >usr/local/bin/network-up <<END
 #!/bin/sh -e
