@@ -119,7 +119,7 @@ func (u *Unwrapper) try(ctx context.Context, a attempt, encryptionContext map[st
 		return nil, err
 	}
 	decrypted, err := u.kms.Decrypt(ctx, a.key.String(), a.ciphertext, encryptionContext)
-	if cause := kmsclient.CauseOf(err); cause == kmsclient.Unavailable || cause == kmsclient.Misconfigured {
+	if kmsclient.AffectsAllKeys(err) {
 		u.outages[a.key.Region] = err
 	}
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 	"net/url"
 	"os"
 	"regexp"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/aws/arn"
@@ -40,8 +41,8 @@ type Options struct {
 	LoadConfig func(context.Context, ...func(*config.LoadOptions) error) (aws.Config, error)
 }
 
-// Client calls KMS. It is safe for concurrent use. Each call returns within about half a minute, and
-// a call that fails returns an *Error.
+// Client calls KMS. It is safe for concurrent use. Each call returns within half a minute, after at
+// most a minute for the credentials. A call that fails returns an *Error.
 type Client struct {
 	api         *kms.Client
 	credentials aws.CredentialsProvider
@@ -161,9 +162,14 @@ func invoke[In, Out any](ctx context.Context, c *Client, r request, in *In,
 	return out, nil
 }
 
+// credentialsTimeout is the time that the SDK gives a credential_process, which may prompt the user.
+const credentialsTimeout = time.Minute
+
 func (c *Client) retrieveCredentials(ctx context.Context) (aws.Credentials, error) {
 	if c.credentials == nil {
 		return aws.Credentials{}, errors.New("none are configured")
 	}
+	ctx, cancel := context.WithTimeout(ctx, credentialsTimeout)
+	defer cancel()
 	return c.credentials.Retrieve(ctx)
 }

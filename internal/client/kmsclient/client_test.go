@@ -213,3 +213,15 @@ func TestARNCannotSelectAnotherHost(t *testing.T) {
 		}
 	}
 }
+
+// The audit log records the User-Agent.
+func TestCallsNameTheProgram(t *testing.T) {
+	useEnvironment(t, "")
+	endpoint := serve(t, func(w http.ResponseWriter, r *http.Request) {
+		if !strings.Contains(r.UserAgent(), " app/kmsd") {
+			t.Errorf("the User-Agent is %q", r.UserAgent())
+		}
+		echoSigner(w, r)
+	})
+	wantSigner(t, newClient(t, Options{Endpoints: []string{endpoint}}), testKey, "AKIDENVIRONMENT in eu-west-3")
+}

@@ -56,6 +56,15 @@ func CauseOf(err error) Cause {
 	return Other
 }
 
+// AffectsAllKeys reports whether calls with the Region's other keys would fail like this one.
+func AffectsAllKeys(err error) bool {
+	if unavailable, ok := errors.AsType[*unavailableError](err); ok {
+		return !unavailable.onlyTheKey()
+	}
+	cause := CauseOf(err)
+	return cause == Unavailable || cause == Misconfigured
+}
+
 // request describes a call for its error messages.
 type request struct {
 	action, key, region string
@@ -156,7 +165,9 @@ func shellWord(word string) string {
 
 func explainUnavailable(service string, err *unavailableError) *Error {
 	next := "Check the endpoints and the network, and run kmsd status on a node."
-	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
+	if err.onlyTheKey() {
+		next = "Check the key's custom key store: aws kms describe-custom-key-stores"
+	} else if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
 		next = "Pass the CA certificate with --ca-bundle or AWS_CA_BUNDLE (kmsd ca prints it), and use a host name that the certificate lists."
 	} else if slices.Equal(err.urls, []string{""}) {
 		next = "No endpoint is set, so the call went to AWS. For kmsd, pass --endpoint or set AWS_ENDPOINT_URL."

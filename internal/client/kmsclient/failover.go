@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -48,6 +49,14 @@ func (e *unavailableError) Error() string {
 		reasons = append(reasons, strings.TrimPrefix(e.urls[i]+": "+reason(err), ": "))
 	}
 	return strings.Join(reasons, "; ")
+}
+
+// onlyTheKey reports whether an endpoint is working, but could not reach the key in its HSM.
+func (e *unavailableError) onlyTheKey() bool {
+	return slices.ContainsFunc(e.errs, func(err error) bool {
+		api, ok := errors.AsType[smithy.APIError](err)
+		return ok && api.ErrorCode() == "KeyUnavailableException"
+	})
 }
 
 // failover returns the first definitive answer of any endpoint. attempt must be safe to repeat. No

@@ -53,6 +53,10 @@ func callSTS[In, Out any](ctx context.Context, r *roleSessions, in *In, options 
 	operation func(context.Context, *In, ...func(*sts.Options)) (*Out, error),
 ) (*Out, error) {
 	if r.endpoints == nil {
+		// The SDK's credentials cache removes the caller's deadline, and makes all later callers
+		// wait for this call.
+		ctx, cancel := context.WithTimeout(ctx, callTimeout)
+		defer cancel()
 		return operation(ctx, in, options...)
 	}
 	return failover(ctx, r.endpoints, func(ctx context.Context, endpoint string) (*Out, error) {
