@@ -174,3 +174,16 @@ func TestListen(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestListenRefusesASharedDirectory(t *testing.T) {
+	t.Parallel()
+	path := socketPath(t)
+	for _, mode := range []os.FileMode{0o770, 0o777 | os.ModeSticky} {
+		if err := os.Chmod(filepath.Dir(path), mode); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := k8splugin.Listen(t.Context(), path); err == nil || !strings.Contains(err.Error(), "other users can write") {
+			t.Errorf("%v: got %v", mode, err)
+		}
+	}
+}

@@ -29,6 +29,9 @@ func Listen(ctx context.Context, path string) (net.Listener, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return nil, fmt.Errorf("creating the socket's directory: %w", err)
 	}
+	if err := checkDirectory(filepath.Dir(path)); err != nil {
+		return nil, err
+	}
 	if err := removeStale(path); err != nil {
 		return nil, err
 	}
@@ -45,6 +48,20 @@ func Listen(ctx context.Context, path string) (net.Listener, error) {
 		return nil, errors.Join(err, l.Close())
 	}
 	return l, nil
+}
+
+// checkDirectory refuses a directory in which another user could put their own socket, and receive
+// the API server's seeds. The sticky bit does not help while the plugin is stopped.
+func checkDirectory(dir string) error {
+	info, err := os.Stat(dir)
+	if err != nil {
+		return err
+	}
+	owner := int(info.Sys().(*syscall.Stat_t).Uid)
+	if owner != 0 && owner != os.Geteuid() || info.Mode().Perm()&0o022 != 0 {
+		return fmt.Errorf("other users can write to %s and impersonate the plugin: put the socket into a directory of its own", dir)
+	}
+	return nil
 }
 
 func removeStale(path string) error {
