@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"syscall"
 	"unicode"
 	"unicode/utf8"
 
@@ -31,13 +32,35 @@ func openFileOutput(ctx context.Context, std *cli.Streams, path string, in *file
 	if path == standardStream {
 		return newStreamOutput(std.Raw, nil, in)
 	}
+	entry, err := os.Lstat(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return newReplacement(path)
+	case err != nil:
+		return nil, err
+	case os.SameFile(entry, statStream(std.Raw)):
+		return newStreamOutput(std.Raw, nil, in)
+	case entry.Mode().IsRegular():
+		return newReplacement(path) // this follows no link, even if one has taken the file's place
+	case mayRedirect(entry, os.Geteuid()):
+		return nil, fmt.Errorf("%s belongs to another user and is not a regular file: choose another name, or redirect standard output", safetext.Line(path))
+	}
+	return openIndirectOutput(ctx, std, path, in)
+}
+
+// mayRedirect reports whether another user could have placed an entry to receive the output, or to
+// have it replace a file of their choice. Only root can create devices.
+func mayRedirect(entry fs.FileInfo, user int) bool {
+	owner := int(entry.Sys().(*syscall.Stat_t).Uid)
+	return owner != user && owner != 0 && entry.Mode()&fs.ModeDevice == 0
+}
+
+// openIndirectOutput opens a symbolic link, a device or a pipe.
+func openIndirectOutput(ctx context.Context, std *cli.Streams, path string, in *fileInput) (fileOutput, error) {
 	info, err := os.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		if _, err := os.Lstat(path); err == nil {
-			return nil, fmt.Errorf("%s is a symbolic link to a missing file: remove it, or name its target", safetext.Line(path))
-		}
-		return newReplacement(path)
+		return nil, fmt.Errorf("%s is a symbolic link to a missing file: remove it, or name its target", safetext.Line(path))
 	case err != nil:
 		return nil, err
 	case os.SameFile(info, statStream(std.Raw)): // such as /dev/stdout
@@ -67,10 +90,20 @@ func newStreamOutput(dst io.Writer, opened *os.File, in *fileInput) (fileOutput,
 		return nil, &cli.ExitError{Code: cli.ExitUsage, Err: fmt.Errorf("%s is both the input and standard output: to replace a file, use only -o", in.name)}
 	}
 	out := streamOutput{dst, opened}
+	if sameDisk(statStream(in.src), statStream(dst)) {
+		out.close()
+		return nil, &cli.ExitError{Code: cli.ExitUsage, Err: fmt.Errorf("%s is both the input and the output, and a disk cannot be converted in place: write to another one", in.name)}
+	}
 	if isTerminalStream(dst) {
 		return &terminalOutput{stream: out}, nil
 	}
 	return out, nil
+}
+
+// sameDisk reports whether a and b, which may be nil, are the same block device.
+func sameDisk(a, b fs.FileInfo) bool {
+	isDisk := func(info fs.FileInfo) bool { return info != nil && info.Mode().Type() == fs.ModeDevice }
+	return isDisk(a) && isDisk(b) && a.Sys().(*syscall.Stat_t).Rdev == b.Sys().(*syscall.Stat_t).Rdev
 }
 
 func (o streamOutput) commit(ctx context.Context) error {

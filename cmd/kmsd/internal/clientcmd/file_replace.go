@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/kmsd/kmsd/internal/durable"
 	"github.com/kmsd/kmsd/internal/safetext"
 )
@@ -19,9 +21,14 @@ const writebackSize = 8 << 20
 // replacement is an owner-only file that takes its path when it is complete and synced. Where the
 // system allows, it has no name until then, so that not even a killed process leaves a part of it.
 type replacement struct {
-	file             *os.File
-	path, tempPath   string
-	named            bool // whether the file is at tempPath
+	file *os.File
+	path string // for messages
+	// dir is opened once, so that whoever owns a part of the path cannot redirect the later steps.
+	// It is nil if it may be written but not read. name and tempName are relative to dirFD.
+	dir              *os.File
+	dirFD            int
+	name, tempName   string
+	named            bool // whether the file is at tempName
 	written, flushed int64
 	// precondition, if not nil, is checked just before the file takes its path.
 	precondition func() error
@@ -32,18 +39,46 @@ func newReplacement(path string) (*replacement, error) {
 }
 
 // newReplacementWith falls back to a file with a temporary name if unnamed fails.
-func newReplacementWith(unnamed func(dir string) (*os.File, error), path string) (*replacement, error) {
-	dir, _ := filepath.Split(path) // not filepath.Dir, which would resolve ".." before symbolic links
-	r := &replacement{path: path, tempPath: dir + ".kmsd-" + rand.Text() + ".tmp"}
+func newReplacementWith(unnamed func(dirFD int, dir string) (*os.File, error), path string) (*replacement, error) {
+	dir, name := filepath.Split(path) // not filepath.Dir, which would resolve ".." before symbolic links
+	r := &replacement{path: path, dirFD: unix.AT_FDCWD}
 	var err error
-	if r.file, err = unnamed(dir + "."); err != nil {
-		r.file, err = os.OpenFile(r.tempPath, os.O_WRONLY|os.O_CREATE|os.O_EXCL, durable.FileMode)
-		r.named = true
+	if r.dir, err = os.Open(dir + "."); err == nil {
+		r.dirFD, dir = int(r.dir.Fd()), ""
+	} else if !errors.Is(err, fs.ErrPermission) {
+		return nil, r.failure(err)
+	}
+	r.name, r.tempName = dir+name, dir+".kmsd-"+rand.Text()+".tmp"
+	if r.file, err = unnamed(r.dirFD, dir+"."); err != nil {
+		r.file, err = createAt(r.dirFD, r.tempName, unix.O_CREAT|unix.O_EXCL)
+		r.named = err == nil
 	}
 	if err != nil {
+		r.close()
 		return nil, r.failure(err)
 	}
 	return r, nil
+}
+
+func createAt(dirFD int, name string, flags int) (*os.File, error) {
+	for {
+		fd, err := unix.Openat(dirFD, name, flags|unix.O_WRONLY|unix.O_CLOEXEC, uint32(durable.FileMode))
+		if err == nil {
+			return os.NewFile(uintptr(fd), name), nil
+		}
+		if err != unix.EINTR {
+			return nil, err
+		}
+	}
+}
+
+// replaces reports whether committing would remove the only name of an open file.
+func (r *replacement) replaces(file *os.File) bool {
+	var named, opened unix.Stat_t
+	if unix.Fstatat(r.dirFD, r.name, &named, unix.AT_SYMLINK_NOFOLLOW) != nil || unix.Fstat(int(file.Fd()), &opened) != nil {
+		return false
+	}
+	return named.Dev == opened.Dev && named.Ino == opened.Ino && named.Nlink <= 1
 }
 
 func (r *replacement) Write(p []byte) (int, error) {
@@ -73,18 +108,19 @@ func (r *replacement) commit(ctx context.Context) error {
 		}
 	}
 	if !r.named {
-		if err := linkUnnamed(r.file, r.tempPath); err != nil {
+		if err := linkUnnamed(r.file, r.dirFD, r.tempName); err != nil {
 			return r.failure(err)
 		}
 		r.named = true
 	}
-	if err := os.Rename(r.tempPath, r.path); err != nil {
+	if err := unix.Renameat(r.dirFD, r.tempName, r.dirFD, r.name); err != nil {
 		return r.failure(err)
 	}
 	r.named = false
-	// A directory that may be written but not read cannot be synced.
-	dir, _ := filepath.Split(r.path)
-	if err := durable.SyncDir(dir + "."); err != nil && !errors.Is(err, fs.ErrPermission) {
+	if r.dir == nil { // it cannot be synced
+		return nil
+	}
+	if err := r.dir.Sync(); err != nil {
 		return fmt.Errorf("%s is complete, but may not survive a crash: %w", safetext.Line(r.path), err)
 	}
 	return nil
@@ -93,8 +129,9 @@ func (r *replacement) commit(ctx context.Context) error {
 func (r *replacement) close() {
 	_ = r.file.Close() // it is synced or unwanted
 	if r.named {
-		_ = os.Remove(r.tempPath) // the command is already failing
+		_ = unix.Unlinkat(r.dirFD, r.tempName, 0) // the command is already failing
 	}
+	_ = r.dir.Close() // it was only read, or is nil
 }
 
 // failure reports an error under the name that the user knows.

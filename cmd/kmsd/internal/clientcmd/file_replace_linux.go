@@ -5,14 +5,12 @@ import (
 	"strconv"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/kmsd/kmsd/internal/durable"
 )
 
 // createUnnamed creates a file in dir that disappears when it is closed, unless linkUnnamed names it.
 // That needs /proc and a file system with O_TMPFILE.
-func createUnnamed(dir string) (*os.File, error) {
-	file, err := os.OpenFile(dir, os.O_WRONLY|unix.O_TMPFILE, durable.FileMode)
+func createUnnamed(dirFD int, dir string) (*os.File, error) {
+	file, err := createAt(dirFD, dir, unix.O_TMPFILE)
 	if err != nil {
 		return nil, err
 	}
@@ -23,8 +21,8 @@ func createUnnamed(dir string) (*os.File, error) {
 	return file, nil
 }
 
-func linkUnnamed(file *os.File, path string) error {
-	return unix.Linkat(unix.AT_FDCWD, procPath(file), unix.AT_FDCWD, path, unix.AT_SYMLINK_FOLLOW)
+func linkUnnamed(file *os.File, dirFD int, name string) error {
+	return unix.Linkat(unix.AT_FDCWD, procPath(file), dirFD, name, unix.AT_SYMLINK_FOLLOW)
 }
 
 func procPath(file *os.File) string { return "/proc/self/fd/" + strconv.Itoa(int(file.Fd())) }

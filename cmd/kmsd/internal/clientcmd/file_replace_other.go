@@ -9,6 +9,6 @@ import (
 
 // Only Linux has unnamed files and early writeback.
 
-func createUnnamed(string) (*os.File, error) { return nil, errors.ErrUnsupported }
-func linkUnnamed(*os.File, string) error     { return errors.ErrUnsupported }
-func startWriteback(*os.File, int64, int64)  {}
+func createUnnamed(int, string) (*os.File, error) { return nil, errors.ErrUnsupported }
+func linkUnnamed(*os.File, int, string) error     { return errors.ErrUnsupported }
+func startWriteback(*os.File, int64, int64)       {}

@@ -73,6 +73,12 @@ func TestOutputThatIsNoRegularFile(t *testing.T) {
 	}
 
 	f.kms.Calls()
+	if os.Getuid() == 0 {
+		for _, name := range []string{"link", "fifo"} {
+			f.must(os.Lchown(f.path(name), 1234, 1234))
+			f.fail("belongs to another user", message, "decrypt", "-o", f.path(name))
+		}
+	}
 	f.fail("is a directory", message, "decrypt", "-o", f.dir)
 	f.fail("is a directory", "", "encrypt", "--key", "alias/app", f.dir)
 	f.fail("writing "+f.path("missing/out")+": no such file", message, "decrypt", "-o", f.path("missing/out"))

@@ -125,8 +125,8 @@ func replaceInput(ctx context.Context, in *fileInput, write func(io.Writer) erro
 	}
 	defer out.close()
 	out.precondition = func() error {
-		now, err := os.Lstat(target)
-		if err != nil || !os.SameFile(now, in.info) || now.Size() != in.info.Size() || !now.ModTime().Equal(in.info.ModTime()) {
+		now, err := in.opened.Stat()
+		if err != nil || !out.replaces(in.opened) || now.Size() != in.info.Size() || !now.ModTime().Equal(in.info.ModTime()) {
 			return errFileChanged
 		}
 		return nil
