@@ -41,6 +41,8 @@ func copyExtendedAttributes(dst, src int) error {
 		return err
 	}
 	names := strings.FieldsFunc(string(buf[:n]), func(r rune) bool { return r == 0 })
+	// The directory's default ACL must not add access. Removing it fails where there is none.
+	_ = unix.Fremovexattr(dst, "system.posix_acl_access")
 	// Setting user.* needs write permission, which the list in system.* may take away.
 	slices.Sort(names)
 	for _, name := range slices.Backward(names) {
