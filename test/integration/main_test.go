@@ -21,7 +21,7 @@ func TestMain(m *testing.M) { os.Exit(run(m)) }
 func setParallel() error {
 	flag.Parse()
 	given := false
-	flag.DialMember(func(f *flag.Flag) { given = given || f.Name == "test.parallel" })
+	flag.Visit(func(f *flag.Flag) { given = given || f.Name == "test.parallel" })
 	if given {
 		return nil
 	}
