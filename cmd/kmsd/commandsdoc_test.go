@@ -16,12 +16,15 @@ func TestCommandsDocument(t *testing.T) {
 	t.Parallel()
 	var b strings.Builder
 	commands := commandModel().Leaves(true)
-	isAdmin := commands[slices.IndexFunc(commands, func(n *kong.Node) bool { return n.Name == "status" })]
-	b.WriteString("### Common flags of admin commands\n\n")
-	writeFlags(&b, isAdmin.Flags, map[string]bool{"help": true})
 	common := map[string]bool{"help": true}
-	for _, f := range isAdmin.Flags {
-		common[f.Name+f.Help] = true
+	for _, group := range []struct{ name, example string }{{"admin", "status"}, {"client", "k8s-plugin"}} {
+		example := commands[slices.IndexFunc(commands, func(n *kong.Node) bool { return n.Name == group.example })]
+		flags := slices.DeleteFunc(slices.Clone(example.Flags), func(f *kong.Flag) bool { return f.Name == "key" || f.Name == "socket" })
+		b.WriteString("### Common flags of " + group.name + " commands\n\n")
+		writeFlags(&b, flags, map[string]bool{"help": true})
+		for _, f := range flags {
+			common[f.Name+f.Help] = true
+		}
 	}
 	for _, s := range config.Settings() {
 		common[s.Flag+s.Tag.Get("help")] = true
@@ -38,12 +41,12 @@ func writeCommand(b *strings.Builder, n *kong.Node, common map[string]bool) {
 	for _, arg := range n.Positional {
 		usage += " " + arg.Summary()
 	}
-	isAdmin, isNodeCommand, hasMembersFlag := false, false, false
+	has := map[string]bool{}
 	for _, f := range n.Flags {
 		if f.Required {
 			usage += " --" + f.Name + "=" + f.FormatPlaceHolder()
 		}
-		isAdmin, isNodeCommand, hasMembersFlag = isAdmin || f.Name == "endpoint", isNodeCommand || f.Name == "cluster-listen", hasMembersFlag || f.Name == "members"
+		has[f.Name] = true
 	}
 	b.WriteString("### " + n.FullPath() + "\n\n")
 	if usage != n.FullPath() {
@@ -51,11 +54,13 @@ func writeCommand(b *strings.Builder, n *kong.Node, common map[string]bool) {
 	}
 	b.WriteString(n.Help)
 	switch {
-	case isNodeCommand:
+	case has["cluster-listen"]:
 		b.WriteString(" It accepts the [node settings](configuration.md#node-settings) as flags.")
-	case hasMembersFlag:
+	case has["members"]:
 		b.WriteString(" With `--members` it is an [admin command](#common-flags-of-admin-commands).")
-	case isAdmin:
+	case has["profile"]:
+		b.WriteString(" This is a [client command](#common-flags-of-client-commands).")
+	case has["endpoint"]:
 		b.WriteString(" This is an [admin command](#common-flags-of-admin-commands).")
 	}
 	b.WriteString("\n\nExample: `" + n.Tag.Get("example") + "`\n\n")

@@ -16,6 +16,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/version"
@@ -145,6 +146,7 @@ var printers = []struct {
 	{"kmsd restore", admincmd.RestoreResult{}, nil}, // without --key
 	{"kmsd seal change", nodecmd.SealChangeResult{}, nil},
 	{"kmsd unseal", admin.UnsealResponse{}, nil},
+	{"kmsd inspect", clientcmd.InspectResult{}, nil},
 	{"kmsd version", version.Info{}, nil},
 	{"kmsd config check", config.Config{}, nil},
 	{"kmsd audit search", json.RawMessage{}, nil}, // records, as the log has them

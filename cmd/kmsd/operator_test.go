@@ -221,6 +221,7 @@ func TestOperatorUsage(t *testing.T) {
 	}
 	n.want(cli.ExitFailed, "", none, "root-credential", "reset")
 	n.want(cli.ExitUsage, "", `kmsd: expected "<id>"\n`, "remove-peer")
+	n.want(cli.ExitFailed, "", "kmsd: an admin command calls one node: .*\n", "leave", "--yes", "--endpoint", "https://localhost:1,https://localhost:2")
 	n.want(cli.ExitFailed, "", "kmsd: the endpoint must look like .*\n", "members", "--endpoint", "kms.example.com")
 }
 

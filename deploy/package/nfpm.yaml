@@ -35,7 +35,7 @@ scripts:
   preremove: deploy/package/preremove.sh
   postremove: deploy/package/postremove.sh
 overrides:
-  deb: { depends: [passwd] }
-  rpm: { depends: [shadow-utils] }
+  deb: { depends: [passwd], suggests: [cryptsetup-bin] }
+  rpm: { depends: [shadow-utils], suggests: [cryptsetup] }
 rpm:
   buildhost: kmsd # fixed, for reproducible builds

@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
@@ -51,6 +52,9 @@ func (o *operator) clientWithTimeout(std *cli.Streams, timeout time.Duration) (*
 	if o.Endpoint == "" {
 		cfg.Socket = filepath.Join(o.Data, node.SocketName)
 		return adminclient.New(cfg)
+	}
+	if strings.Contains(o.Endpoint, ",") { // KMSD_ENDPOINT may list several for the client commands
+		return nil, errors.New("an admin command calls one node: name it with --endpoint")
 	}
 	cfg.Endpoint = o.Endpoint
 	if o.CABundle != "" {

@@ -18,8 +18,8 @@ type Inspect struct {
 	JSON  bool     `help:"Print a JSON object for each file."`
 }
 
-// inspectedFile is the JSON form of a header.
-type inspectedFile struct {
+// InspectResult is what "kmsd inspect --json" prints for a file.
+type InspectResult struct {
 	File        string            `json:"file"`
 	Suite       string            `json:"suite"`
 	Signed      bool              `json:"signed"`
@@ -61,8 +61,8 @@ func (c *Inspect) Run(ctx context.Context, std *cli.Streams) error {
 	})
 }
 
-func describeHeader(path string, h *envelope.Header) inspectedFile {
-	file := inspectedFile{
+func describeHeader(path string, h *envelope.Header) InspectResult {
+	file := InspectResult{
 		File: path, Suite: h.Suite.String(), Signed: h.Suite == envelope.Signed,
 		MessageID: hex.EncodeToString(h.MessageID), FrameLength: h.FrameLength, Context: h.Context,
 	}
@@ -76,7 +76,7 @@ func describeHeader(path string, h *envelope.Header) inspectedFile {
 	return file
 }
 
-func (f inspectedFile) rows() [][]string {
+func (f InspectResult) rows() [][]string {
 	rows := [][]string{{"file", f.File}, {"suite", f.Suite}}
 	for _, key := range f.Keys {
 		if key.ARN != "" {
