@@ -8,14 +8,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/kmsd/kmsd/backup/awss3"
 	"github.com/kmsd/kmsd/internal/test/manual"
-	"github.com/kmsd/kmsd/internal/test/testport"
+	"github.com/kmsd/kmsd/internal/test/realcluster"
 )
 
 // startStore starts SeaweedFS, a store that speaks S3's protocol, with an empty bucket named
@@ -23,11 +22,6 @@ import (
 // until the bucket exists.
 func startStore(t *testing.T) (endpoint string, env []string, wait func()) {
 	t.Helper()
-	program, err := exec.LookPath("weed")
-	if err != nil {
-		t.Fatalf("SeaweedFS must be on the PATH (micromamba create -y -p DIR -c conda-forge seaweedfs): %v", err)
-	}
-	dir := t.TempDir()
 	const id, secret = "AKIAI44QH8DHBEXAMPLE", "je7MtGbClwBF/2Zp9Utk/h3yCo8nvbEXAMPLEKEY"
 	identities, err := json.Marshal(object{"identities": []object{{
 		"name": "kmsd", "actions": []string{"Admin"}, "credentials": []object{{"accessKey": id, "secretKey": secret}},
@@ -35,31 +29,7 @@ func startStore(t *testing.T) (endpoint string, env []string, wait func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	file := filepath.Join(dir, "s3.json")
-	if err := os.WriteFile(file, identities, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	first := testport.Row(t, 8)
-	port := func(n int) string { return strconv.Itoa(first + n) }
-	cmd := exec.Command(program, "server", "-dir="+dir, "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-filer", "-s3", "-s3.config="+file, "-master.volumeSizeLimitMB=64",
-		"-master.port="+port(0), "-master.port.grpc="+port(1), "-volume.port="+port(2), "-volume.port.grpc="+port(3),
-		"-filer.port="+port(4), "-filer.port.grpc="+port(5), "-s3.port="+port(6), "-s3.port.grpc="+port(7), "-s3.port.iceberg=0")
-	log, err := os.Create(filepath.Join(dir, "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, log, log
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait() // it was killed
-		if text, err := os.ReadFile(log.Name()); t.Failed() && err == nil {
-			t.Logf("%s", text[max(0, len(text)-5000):])
-		}
-	})
-	endpoint = "http://127.0.0.1:" + port(6)
+	endpoint, _ = realcluster.StartSeaweedFS(t, string(identities))
 	env = []string{"AWS_ENDPOINT_URL_S3=" + endpoint, "AWS_ACCESS_KEY_ID=" + id, "AWS_SECRET_ACCESS_KEY=" + secret, "AWS_REGION=us-east-1", "AWS_DEFAULT_REGION=us-east-1"}
 	return endpoint, env, func() {
 		await(t, "the store", func() bool {

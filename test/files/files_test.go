@@ -43,14 +43,10 @@ func (c cluster) page(t *testing.T) {
 	c.Shell().Run(t, manual.Steps(manual.Read(t, manual.Files)))
 }
 
-// findAge puts age on the PATH if ".ci/run tools" has installed it.
 func findAge(t testing.TB) {
 	t.Helper()
-	if cache, err := os.UserCacheDir(); err == nil {
-		t.Setenv("PATH", os.Getenv("PATH")+string(filepath.ListSeparator)+filepath.Join(cache, "kmsd-tools", "bin"))
-	}
 	if _, err := exec.LookPath("age"); err != nil {
-		t.Fatalf("%v: install it, or run .ci/run tools", err)
+		t.Fatalf("%v: install it, or run .ci/run files", err)
 	}
 }
 
