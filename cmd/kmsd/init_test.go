@@ -87,8 +87,8 @@ run kmsd join --token TOKEN ADDRESS on the new host, and start kmsd server there
 func TestInitPrintsText(t *testing.T) {
 	t.Parallel()
 	n := newTestNode(t, "")
-	got := runCLI(t, "init", "--config", n.config)
-	pattern := strings.NewReplacer(".", `\.`, "UUID", "[0-9a-f-]{36}", "DATA", n.data, "DIR", n.dir, "ADDRESS", n.clusterAddr).Replace(wantInit)
+	got := runCLI(t, "init", "--config", n.config, "--cluster-advertise=127.0.0.1:9")
+	pattern := strings.NewReplacer(".", `\.`, "UUID", "[0-9a-f-]{36}", "DATA", n.data, "DIR", n.dir, "ADDRESS", "127.0.0.1:9").Replace(wantInit)
 	if got.code != cli.ExitOK || got.err != "" || !regexp.MustCompile("^"+pattern+"$").MatchString(got.out) {
 		t.Errorf("got %+v, want\n%s", got, pattern)
 	}
