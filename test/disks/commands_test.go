@@ -100,7 +100,8 @@ func testCopiedToken(t *testing.T, c *realcluster.Cluster) {
 	to.cryptsetup(strings.Replace(token, `"keyslots":["1"]`, `"keyslots":["0"]`, 1), "token", "import")
 
 	to.refused("the encryption context is wrong", "", "key")
-	contains(t, to.kmsd(recovery, "rekey"), "The slot is kept")
+	to.refused("Name the KMS key with --key", recovery, "rekey")
+	contains(t, to.kmsd(recovery, "rekey", "--key", key), "The slot is kept")
 	to.expect(2, 1)
 	to.key()
 }

@@ -16,6 +16,7 @@
 //
 // Trust: whoever can write to a disk controls its header, including the UUID and the tokens. A token
 // names a key and a ciphertext of bounded size, but neither the endpoint nor the encryption context.
-// A decrypted key is released only if it opens the volume. A forged token cannot cause the removal of
-// a slot with ordinary key derivation settings.
+// A decrypted key is released only if it opens the volume, and not if the header names a null cipher.
+// A forged token cannot choose the KMS key of a new slot, or cause the removal of a slot with ordinary
+// key derivation settings.
 package luks

@@ -60,7 +60,7 @@ func (v *Volume) confirm(ctx context.Context, h *header, e *enrollment) error {
 }
 
 // Rekey replaces the enrollment with a new one under key, or under the current KMS key if key is
-// empty. It needs a recovery passphrase only if the current enrollment does not work.
+// empty. If the current enrollment does not work, it needs key and a recovery passphrase.
 func (v *Volume) Rekey(ctx context.Context, key string) (Result, error) {
 	h, unlock, err := v.lock(ctx)
 	if err != nil {
@@ -72,7 +72,9 @@ func (v *Volume) Rekey(ctx context.Context, key string) (Result, error) {
 		return Result{}, ErrNotEnrolled
 	}
 	if key == "" {
-		key = current.KeyARN
+		if key, err = v.provenKey(ctx, h, current); err != nil {
+			return Result{}, err
+		}
 	}
 	wrapped, passphrase, err := newWrappedKey(ctx, v.kms, key, h.uuid)
 	if err != nil {
@@ -85,6 +87,20 @@ func (v *Volume) Rekey(ctx context.Context, key string) (Result, error) {
 	}
 	defer clear(authority.passphrase)
 	return v.replace(ctx, wrapped, passphrase, authority, keep...)
+}
+
+// provenKey returns an enrollment's KMS key if the enrollment works. Anyone who can write to the disk
+// can add a token that names their own KMS key, and a new slot under it would give them the volume.
+func (v *Volume) provenKey(ctx context.Context, h *header, e *enrollment) (string, error) {
+	passphrase, err := v.unlock(ctx, h, e)
+	if kmsclient.CauseOf(err) == kmsclient.Unavailable {
+		return "", err
+	}
+	if err != nil {
+		return "", fmt.Errorf("the current enrollment does not work: %w\nName the KMS key with --key, because the header may have been altered", err)
+	}
+	clear(passphrase)
+	return e.KeyARN, nil
 }
 
 // rekeyAuthority returns a credential for adding a slot, and the tokens to keep until the new

@@ -217,6 +217,30 @@ func TestForgedTokens(t *testing.T) {
 	}
 }
 
+func TestForgedTokenCannotChooseTheNewKey(t *testing.T) {
+	t.Parallel()
+	f := enrolled(t)
+	f.tokens[1] = maps.Clone(f.tokens[0])
+	maps.Copy(f.tokens[1], map[string]any{"key_arn": keyB, "generation": 2})
+	_, err := f.volume(recovery).Rekey(t.Context(), "")
+	wantError(t, err, "Name the KMS key with --key")
+	f.expect(t, 2, 2)
+}
+
+func TestNullCipherGetsNoKey(t *testing.T) {
+	t.Parallel()
+	f := enrolled(t)
+	for _, change := range [][2]string{
+		{`{"digests"`, `{"segments":{"0":{"encryption":"cipher_null-ecb"}},"digests"`},
+		{`{"kdf"`, `{"area":{"encryption":"cipher_null-ecb"},"kdf"`},
+	} {
+		h, err := parseHeader(testUUID, []byte(strings.Replace(string(f.metadata()), change[0], change[1], 1)))
+		must(t, err)
+		_, _, err = f.volume("").unlockAny(t.Context(), h)
+		wantError(t, err, "null cipher")
+	}
+}
+
 func TestDuplicateTokenKeepsSlot(t *testing.T) {
 	t.Parallel()
 	f := enrolled(t)

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 const (
@@ -59,6 +60,8 @@ type header struct {
 	tokenIDs  []int
 	// enrollments has all tokens of type kmsd, the newest first.
 	enrollments []*enrollment
+	// nullCipher means that data would be written as plaintext, or that any passphrase opens a slot.
+	nullCipher bool
 }
 
 type keySlot struct {
@@ -66,7 +69,13 @@ type keySlot struct {
 		Type       string
 		Iterations int
 	}
+	Area encrypted
 }
+
+// encrypted is a data segment, or the storage of a key slot.
+type encrypted struct{ Encryption string }
+
+func (e encrypted) null() bool { return strings.Contains(strings.ToLower(e.Encryption), "null") }
 
 var uuidPattern = regexp.MustCompile(`^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$`)
 
@@ -79,12 +88,15 @@ func parseHeader(uuid string, metadata []byte) (*header, error) {
 		Keyslots map[int]keySlot
 		Tokens   map[int]json.RawMessage
 		Digests  map[int]struct{ Keyslots, Segments []string }
+		Segments map[string]encrypted
 	}
 	if json.Unmarshal(metadata, &raw) != nil || len(raw.Keyslots) > maxIDs || len(raw.Tokens) > maxIDs {
 		return nil, errors.New("the LUKS header's metadata is malformed")
 	}
 	h := &header{uuid: uuid, slots: raw.Keyslots, tokenIDs: slices.Sorted(maps.Keys(raw.Tokens))}
+	h.nullCipher = slices.ContainsFunc(slices.Collect(maps.Values(raw.Segments)), encrypted.null)
 	for _, slot := range slices.Sorted(maps.Keys(h.slots)) {
+		h.nullCipher = h.nullCipher || h.slots[slot].Area.null()
 		for _, digest := range raw.Digests {
 			if slot >= 0 && len(digest.Segments) > 0 && slices.Contains(digest.Keyslots, strconv.Itoa(slot)) {
 				h.dataSlots = append(h.dataSlots, slot)

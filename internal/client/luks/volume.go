@@ -72,13 +72,16 @@ func (v *Volume) unlock(ctx context.Context, h *header, e *enrollment) ([]byte, 
 	if e.invalid != nil {
 		return nil, e.invalid
 	}
+	if h.nullCipher {
+		return nil, errors.New("the LUKS header names a null cipher, which encrypts nothing\nUnless the volume was formatted that way, someone has altered it: restore the header from a backup")
+	}
 	key, err := e.unwrap(ctx, v.kms, h.uuid)
 	if err != nil {
 		return nil, err
 	}
 	opens, err := v.device.opens(ctx, e.slot, key)
 	if err == nil && !opens {
-		err = fmt.Errorf("the key in token %d does not open key slot %d\nReplace it with kmsd disk rekey", e.id, e.slot)
+		err = fmt.Errorf("the key in token %d does not open key slot %d\nReplace it with kmsd disk rekey --key KEY", e.id, e.slot)
 	}
 	if err != nil {
 		clear(key)
