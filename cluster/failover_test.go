@@ -187,6 +187,7 @@ func TestIsolatedFollowerStopsServing(t *testing.T) {
 		lead, others := c.split()
 		f := others[0]
 		n := c.nodes[f]
+		until(t, "a lease", func() bool { return n.Status().Lease > time.Second })
 		start := n.Now()
 		c.isolate(f, true)
 		if _, err := n.View(t.Context()); err != nil {

@@ -210,7 +210,7 @@ func TestStoppedNodeSaysGoodbye(t *testing.T) {
 // Nodes find each other through the addresses in the state, and a node that returns at another
 // address registers it.
 func TestChangedAddress(t *testing.T) {
-	t.Parallel()
+	inRealTime(t)
 	var addrs [3]string
 	for i := range addrs {
 		addrs[i] = testport.Addr(t)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"runtime"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,6 +27,7 @@ const (
 
 func TestMain(m *testing.M) {
 	// The tests on real sockets mostly wait, so they all start at once. simulations limits the rest.
+	flag.Parse()
 	if err := flag.Set("test.parallel", "1000"); err != nil {
 		panic(err)
 	}
@@ -36,10 +38,23 @@ func TestMain(m *testing.M) {
 // simulations limits how many tests run in virtual time at once. Each one keeps a CPU busy.
 var simulations = make(chan struct{}, runtime.GOMAXPROCS(0)+1)
 
+// realTimeTests counts the unfinished tests on real sockets.
+var realTimeTests sync.WaitGroup
+
+// inRealTime runs a test in parallel with the others on real sockets, and before the simulations,
+// which would starve its nodes of CPU time.
+func inRealTime(t *testing.T) {
+	realTimeTests.Add(1)
+	t.Cleanup(realTimeTests.Done)
+	t.Parallel()
+}
+
 // simulate runs a test in virtual time, in parallel with other tests. Time advances only while
-// every goroutine is blocked, so a loop that waits for something must sleep.
+// every goroutine is blocked, so a loop that waits for something must sleep. If t is a subtest, its
+// parent must be parallel too.
 func simulate(t *testing.T, test func(*testing.T)) {
 	t.Parallel()
+	realTimeTests.Wait()
 	simulations <- struct{}{}
 	defer func() { <-simulations }()
 	defer deferLeaksToGoleak()

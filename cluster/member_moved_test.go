@@ -76,7 +76,7 @@ func (m *movableCluster) leaveUnreplicated() int {
 // Only one node can win the election, and it is the one that the others can reach
 // and that cannot reach them.
 func TestMovedMembersAreFoundByTheirNextLeader(t *testing.T) {
-	t.Parallel()
+	inRealTime(t)
 	m := newMovableCluster(t, nil)
 	longest := m.leaveUnreplicated()
 	for i := range m.addrs {
@@ -93,7 +93,7 @@ func TestMovedMembersAreFoundByTheirNextLeader(t *testing.T) {
 // All nodes have moved. The operator configures one node's address on the others, or some node's
 // address on each.
 func TestAllMembersMove(t *testing.T) {
-	t.Parallel()
+	inRealTime(t)
 	for name, hints := range map[string][3][]int{
 		"one is named":        {{}, {0}, {0}},
 		"a chain":             {{1}, {2}, {}},
@@ -137,7 +137,7 @@ func TestAllMembersMove(t *testing.T) {
 // While a member was down, all others moved and renewed their keys, so it recognizes none of them
 // and has no valid address. It moves as well.
 func TestMemberReturnsToMovedAndRenewedMembers(t *testing.T) {
-	t.Parallel()
+	inRealTime(t)
 	var clock steppedClock
 	m := newMovableCluster(t, func(_ int, cfg *cluster.Config) {
 		cfg.Clock = &clock
@@ -191,7 +191,7 @@ func TestMemberReturnsToMovedAndRenewedMembers(t *testing.T) {
 // The gossip keys that a node stores follow the state. If the file is missing or damaged, the node
 // waits for the leader as it did at its first start.
 func TestStoredGossipKeys(t *testing.T) {
-	t.Parallel()
+	inRealTime(t)
 	m := newMovableCluster(t, nil)
 	kept := func() {
 		t.Helper()
@@ -210,10 +210,13 @@ func TestStoredGossipKeys(t *testing.T) {
 		}
 	}
 	kept()
-	lead := m.leader()
-	gone := (lead + 1) % 3
-	old := m.nodes[lead].Credentials().Issuer()
-	m.remove(lead, gone)
+	old := m.nodes[m.leader()].Credentials().Issuer()
+	var lead, gone int
+	until(t, "a follower is removed", func() bool { // on a busy machine, it may have become the leader
+		lead = m.leader()
+		gone = (lead + 1) % 3
+		return m.nodes[lead].RemovePeer(t.Context(), m.founded.NodeIDs[gone], false) == nil
+	})
 	m.wantStopped(gone, cluster.ErrRemoved, false)
 	m.rotated(old)
 	kept()

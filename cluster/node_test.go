@@ -250,7 +250,7 @@ func (c *shiftedClock) Wall() time.Time     { return time.Now().Add(c.ahead) }
 
 // Two clusters that find each other's ports never mix.
 func TestTwoClustersDoNotMix(t *testing.T) {
-	t.Parallel()
+	inRealTime(t)
 	a, b := newLoopbackCluster(t, 3, nil), newLoopbackCluster(t, 1, nil)
 	a.ready()
 	b.ready()
