@@ -21,6 +21,8 @@ import (
 	"github.com/kmsd/kmsd/internal/test/realcluster"
 )
 
+const kubernetesPage = "docs/use/kubernetes.md"
+
 // cardNumber is what the databases page stores.
 const cardNumber = "4111-1111-1111-1111"
 
@@ -43,24 +45,31 @@ type site struct {
 }
 
 // testBoot follows both pages in a guest with two volumes, each under its own key, and boots it twice
-// more.
+// more. In each of those boots, one key is disabled.
 func testBoot(t *testing.T, c *realcluster.Cluster) {
 	s := newSite(t, c)
 	s.boot(false)
 	s.machine.WaitForBoot(t)
 	s.setUp()
 	s.checkOtherVolume()
+	s.addNofail()
 	s.machine.PowerOff(t)
 	if disk := readFile(t, s.postgresDisk); bytes.Contains(disk, []byte(cardNumber)) || bytes.Contains(disk, []byte("pg_catalog")) {
 		t.Error("the database's disk contains plaintext")
 	}
 
+	c.SetEnabled(s.dataKey, false)
 	s.bootWithLateNetwork()
+	s.unlockAfterBoot()
+	c.SetEnabled(s.dataKey, true)
+	c.SetEnabled(s.postgresKey, false) // this does not affect the open volume
+	s.checkDatabase()
 	s.machine.PowerOff(t)
 
 	s.bootWithDisabledKey()
 	s.onMachine(manual.Disks, "Change or end the enrollment", exampleUUID, s.uuid("/dev/vdb"))
 	s.checkKeyFile()
+	s.checkKubernetesUnit()
 }
 
 func newSite(t *testing.T, c *realcluster.Cluster) *site {
@@ -70,27 +79,34 @@ func newSite(t *testing.T, c *realcluster.Cluster) *site {
 	check(t, err)
 	s.dataKey, s.postgresKey = *described.KeyMetadata.Arn, c.NewKey("alias/postgres")
 
-	var created struct {
-		AccessKey struct{ AccessKeyID, SecretAccessKey string }
-	}
-	check(t, json.Unmarshal(readFile(t, filepath.Join(s.admin.Dir, "host1.json")), &created))
-	settings := strings.NewReplacer(
-		"kms1.example.com", "127.0.0.1", // nothing listens there in the guest, so every call fails over
-		"kms2.example.com", guest.HostAddress,
-		"AKIAEXAMPLE", created.AccessKey.AccessKeyID,
-		"SECRETEXAMPLE", created.AccessKey.SecretAccessKey,
-	).Replace(codeBlocks(manual.Read(t, manual.Disks), "ini")[0])
-	s.image.WriteFile(t, "/etc/kmsd/disk.env", settings+"KMSD_DISK_WAIT=1h\n", 0o644)
+	s.image.WriteFile(t, "/etc/kmsd/disk.env", s.settings(manual.Disks, "host1.json")+"KMSD_DISK_WAIT=1h\n", 0o644)
+	// The guest's default is infinity, which would hide that a volume inherits this timeout.
+	s.image.WriteFile(t, "/etc/systemd/system.conf.d/test.conf", "[Manager]\nDefaultDeviceTimeoutSec=1h\n", 0o644)
 	s.image.WriteFile(t, "/root/recovery", recovery, 0o600)
 	s.image.Copy(t, c.CAFile, "/etc/kmsd/ca.pem")
 	s.image.Copy(t, c.Binary, "/usr/local/bin/kmsd")
-	for _, unit := range []string{"kmsd-disk.socket", "kmsd-disk@.service"} {
+	for _, unit := range []string{"kmsd-disk.socket", "kmsd-disk@.service", "kmsd-k8s-plugin.service"} {
 		s.image.Copy(t, manual.Path(t, "deploy/systemd/"+unit), "/etc/systemd/system/"+unit)
 	}
 	s.image.AddDisk(emptyFile(t, filepath.Join(t.TempDir(), "data"), 32<<20))
 	s.postgresDisk = emptyFile(t, filepath.Join(t.TempDir(), "postgres"), 128<<20)
 	s.image.AddDisk(s.postgresDisk)
 	return s
+}
+
+// settings returns a page's environment file, with the access key that the administrator has saved.
+func (s *site) settings(page, accessKeyFile string) string {
+	var created struct {
+		AccessKey struct{ AccessKeyID, SecretAccessKey string }
+	}
+	check(s.T, json.Unmarshal(readFile(s.T, filepath.Join(s.admin.Dir, accessKeyFile)), &created))
+	return strings.NewReplacer(
+		"kms1.example.com", "127.0.0.1", // nothing listens there in the guest, so every call fails over
+		"kms2.example.com", guest.HostAddress,
+		"kms3.example.com", "127.0.0.2",
+		"AKIAEXAMPLE", created.AccessKey.AccessKeyID,
+		"SECRETEXAMPLE", created.AccessKey.SecretAccessKey,
+	).Replace(codeBlocks(manual.Read(s.T, page), "ini")[0])
 }
 
 func (s *site) boot(offline bool) {
@@ -133,15 +149,37 @@ func (s *site) checkOtherVolume() {
 	contains(s.T, out, "no permission", "kmsd explain", "kms:EncryptionContext:kmsd:volume="+s.uuid("/root/other"))
 }
 
+// addNofail lets the boot continue without the volume data. The mount must wait for the passphrase
+// without a timeout, like that of the other volume.
+func (s *site) addNofail() {
+	s.run(`sed -i '/^data /s/$/,nofail/' /etc/crypttab`)
+	s.run(`sed -i '/mapper.data /s/_netdev/&,nofail,x-systemd.device-timeout=0/' /etc/fstab`)
+}
+
+// bootWithLateNetwork shows that the boot waits for KMS, but not for a locked volume with nofail.
 func (s *site) bootWithLateNetwork() {
 	s.boot(true)
-	s.machine.Console.Expect(s.T, `waiting up to \S+ to unlock`)
+	s.machine.Console.Expect(s.T, `waiting up to \S+ to unlock postgres`)
 	s.run("test ! -e /dev/mapper/data && test ! -e /dev/mapper/postgres && network-up")
+	s.run("systemctl start --no-ask-password multi-user.target") // waits for the boot
+	s.checkDatabase()
+}
+
+// unlockAfterBoot answers the pending passphrase request of the volume with nofail.
+func (s *site) unlockAfterBoot() {
+	s.run("until grep -qs data /run/systemd/ask-password/ask.*; do sleep 1; done; test ! -e /dev/mapper/data")
+	timeouts := s.run("systemctl show --value -p JobRunningTimeoutUSec dev-mapper-data.device dev-mapper-postgres.device")
+	if !slices.Equal(strings.Fields(timeouts), []string{"infinity", "infinity"}) {
+		s.Errorf("a mount would stop waiting for the passphrase. The timeouts are:\n%s", timeouts)
+	}
+	s.machine.Run(s.T, "systemd-tty-ask-password-agent", guest.Answer{Prompt: "Please enter passphrase for disk", Line: recovery})
 	s.machine.WaitForBoot(s.T)
 	contains(s.T, s.run("cat /srv/data/file"), "hello")
+}
 
-	s.cluster.SetEnabled(s.postgresKey, false) // this does not affect the open volume
-	contains(s.T, s.run("cd / && runuser -u postgres -- psql -c 'TABLE cards'"), cardNumber)
+func (s *site) checkDatabase() {
+	s.Helper()
+	contains(s.T, s.run("cd / && runuser -u postgres -- psql --pset pager=off -c 'TABLE cards'"), cardNumber)
 }
 
 func (s *site) bootWithDisabledKey() {
@@ -155,7 +193,7 @@ func (s *site) bootWithDisabledKey() {
 
 	s.machine.Console.Type(s.T, recovery)
 	s.machine.WaitForBoot(s.T)
-	s.run("test -S /run/postgresql/.s.PGSQL.5432")
+	s.checkDatabase()
 	s.run("set -a; . /etc/kmsd/disk.env; set +a")
 }
 
@@ -167,6 +205,18 @@ func (s *site) checkKeyFile() {
 	s.run("grep -Eqx '[0-9a-f]{64}' /run/zfs-create && test $(</run/zfs-create) = $(</run/zfs-load-key)")
 	out, _ := s.machine.Try(s.T, "kmsd disk key /etc/kmsd/tank.key --name tank")
 	contains(s.T, out, "refusing to write a key to a terminal")
+}
+
+// checkKubernetesUnit starts the plugin under the restrictions of its unit. It is here because the
+// tests with the API server have no systemd.
+func (s *site) checkKubernetesUnit() {
+	s.admin.Run(s.T, manual.Steps(manual.Section(s.T, kubernetesPage, "Create a key and a user")))
+	settings := s.settings(kubernetesPage, "access-key.json") + "AWS_EC2_METADATA_DISABLED=true\n"
+	s.run("install -m 600 /dev/stdin /etc/kmsd/k8s-plugin.env <<END\n" + settings + "END")
+	s.run("systemctl enable --now kmsd-k8s-plugin")
+	log := s.run("journalctl -f -n all -u kmsd-k8s-plugin | sed -uE '/the key is ready|Main process exited/q'")
+	contains(s.T, log, "the key is ready")
+	contains(s.T, s.run("stat -c '%a %U %F' /run/kmsd-k8s/kms.sock"), "600 root socket")
 }
 
 func (s *site) run(command string) string {
