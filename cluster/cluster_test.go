@@ -24,7 +24,7 @@ func TestSingleNode(t *testing.T) {
 		}
 		c.stop(0)
 		c.start(0)
-		c.ready()
+		c.serving()
 		if !c.has(0, id) {
 			t.Error("the key is missing after a restart")
 		}

@@ -58,7 +58,7 @@ func TestDamagedSnapshotsAreReplaced(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.start(0)
-		c.ready()
+		c.serving()
 		c.wantKeys(ids)
 		for _, path := range []string{dir, left} {
 			if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
@@ -171,7 +171,7 @@ func TestUncertainRenameStopsTheNode(t *testing.T) {
 		broken.Store(false)
 		c.stop(0)
 		c.start(0)
-		c.ready()
+		c.serving()
 		c.wantKeys([]string{id})
 		c.awaitPurged(0, index)
 	})
@@ -202,7 +202,7 @@ func TestMissingFilesAreRefused(t *testing.T) {
 		}
 		c.dirs[0] = whole
 		c.start(0)
-		c.ready()
+		c.serving()
 		c.wantKeys([]string{id})
 	})
 }

@@ -148,7 +148,7 @@ func TestCrashDuringPurge(t *testing.T) {
 				t.Errorf("Raft's variables: -got+want:\n%s", diff)
 			}
 			c.start(0)
-			c.ready()
+			c.serving()
 			c.wantKeys(ids)
 			c.awaitPurged(0, index)
 			c.wantGone(0, d)

@@ -138,7 +138,7 @@ func TestLeaderStopsUnderLoad(t *testing.T) {
 			acked := l.end()
 			c.wantKeys(acked)
 			c.start(lead)
-			c.ready()
+			c.serving()
 			c.wantKeys(acked)
 			c.wantEqual()
 		}
@@ -174,7 +174,7 @@ func TestIsolatedLeader(t *testing.T) {
 		}
 		after := c.forward(others[0])
 		c.isolate(lead, false)
-		c.ready()
+		c.serving()
 		c.wantKeys([]string{before, after})
 		c.wantEqual()
 	})
@@ -207,7 +207,7 @@ func TestIsolatedFollowerStopsServing(t *testing.T) {
 			t.Errorf("Forward from the isolated node: %v, want ErrUnavailable: nothing was delivered", err)
 		}
 		c.isolate(f, false)
-		c.ready()
+		c.serving()
 		c.wantKeys([]string{id})
 	})
 }
@@ -267,7 +267,7 @@ func TestRestartOfAllFromDisk(t *testing.T) {
 		for i := range c.dirs {
 			c.start(i)
 		}
-		c.ready()
+		c.serving()
 		c.wantKeys(acked)
 		c.wantEqual()
 		if got := c.nodes[1].Status().Starts; got != starts+1 {
@@ -298,14 +298,14 @@ func TestSnapshotAndTruncatedLog(t *testing.T) {
 		l.more(5)
 		acked := l.end()
 		c.start(down) // gets a snapshot: the entries that it lacks are gone
-		c.ready()
+		c.serving()
 		c.wantKeys(acked)
 		c.wantEqual()
 		c.stopAll()
 		for i := range c.dirs {
 			c.start(i) // from snapshots
 		}
-		c.ready()
+		c.serving()
 		c.wantKeys(acked)
 		c.wantEqual()
 	})

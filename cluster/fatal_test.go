@@ -169,7 +169,7 @@ func TestStoreErrorsOnTheLeader(t *testing.T) {
 				c.stop(lead) // like a process exit
 				c.forward(1)
 				c.start(lead)
-				c.ready()
+				c.serving()
 				if !c.has(lead, id) {
 					t.Error("the key is gone")
 				}
@@ -280,7 +280,7 @@ func TestDamagedSnapshot(t *testing.T) {
 			flipByte(t, f) // restore it
 		}
 		c.start(0)
-		c.ready()
+		c.serving()
 		c.wantKeys(ids)
 	})
 }

@@ -167,7 +167,7 @@ func TestSingleNodeWaitsForItsClock(t *testing.T) {
 		var clock runningClock
 		clock.longer.Store(int64(year)) // the machine's uptime is not the node's
 		c := newCluster(t, 1, func(_ int, cfg *cluster.Config) { cfg.Clock = &clock })
-		c.ready()
+		c.serving()
 		if got, ok := c.nodes[0].Passed(t.Context()); ok {
 			t.Errorf("a node that has just started says that %v has passed", got)
 		}
@@ -175,7 +175,7 @@ func TestSingleNodeWaitsForItsClock(t *testing.T) {
 		wantNow(t, c.passed())
 		c.stop(0)
 		c.start(0)
-		c.ready()
+		c.serving()
 		if got, ok := c.nodes[0].Passed(t.Context()); ok {
 			t.Errorf("a node that has started again says that %v has passed", got)
 		}

@@ -89,7 +89,7 @@ func TestWrongWallClock(t *testing.T) {
 		until(t, "the old leader is not ready", func() bool { return c.nodes[lead].Ready() != nil })
 		id := c.forward(lead) // it still forwards
 		clocks[lead].ahead.Store(0)
-		c.ready()
+		c.serving()
 		c.wantKeys([]string{id})
 	})
 }
@@ -330,7 +330,7 @@ func TestMemberReturnsToRenewedKeys(t *testing.T) {
 		}
 		c.ready()
 		c.start(down)
-		c.ready()
+		c.serving()
 		c.wantKeys([]string{id})
 		c.wantEqual()
 	})

@@ -359,14 +359,34 @@ func (c *testCluster) view(i int) *fsm.View {
 	return v
 }
 
-// ready waits until every running node serves.
-func (c *testCluster) ready() {
+// serving waits until every running node serves, and no longer. It suits a test of what a node
+// must know before it serves.
+func (c *testCluster) serving() {
 	c.t.Helper()
 	for _, n := range c.nodes {
 		if n != nil {
 			until(c.t, "node serves", func() bool { return n.Ready() == nil })
 		}
 	}
+}
+
+// ready waits until the running nodes serve and agree on a leader, and each has a lease from it and
+// has applied what was stable. A node that merely serves may have no lease, or one of an old term.
+func (c *testCluster) ready() {
+	c.t.Helper()
+	c.serving()
+	stable := c.nodes[c.leader()].Stable()
+	until(c.t, "the cluster to settle", func() bool {
+		lead := c.nodes[c.leader()].Status()
+		return !slices.ContainsFunc(c.nodes, func(n *cluster.Node) bool { return n != nil && !follows(n, lead, stable) })
+	})
+}
+
+// follows reports whether a node serves with a lease from the leader, and has applied index.
+func follows(n *cluster.Node, lead cluster.Status, index uint64) bool {
+	s := n.Status()
+	term, _, leased := n.Lease()
+	return s.NotReady == nil && s.LeaderID == lead.NodeID && s.Applied >= index && leased && term == lead.Term
 }
 
 // leader waits for a leader that serves.

@@ -119,7 +119,7 @@ func TestSecondAndThirdNodeJoinUnderLoad(t *testing.T) {
 		c.role(third, cluster.RoleVoter)
 		l.more(20)
 		acked := l.end()
-		c.ready()
+		c.serving()
 		c.wantKeys(acked)
 		c.wantEqual()
 		c.wantWriteVisible(third)
@@ -133,7 +133,7 @@ func TestSecondAndThirdNodeJoinUnderLoad(t *testing.T) {
 			c.stop(i)
 		}
 		c.startAll()
-		c.ready()
+		c.serving()
 		c.wantKeys(acked)
 	})
 }

@@ -115,7 +115,7 @@ func TestFollowerAndLeaderLeaveUnderLoad(t *testing.T) {
 			l.more(20)
 		}
 		acked := l.end()
-		c.ready()
+		c.serving()
 		c.wantKeys(acked)
 		c.wantEqual()
 		for i, n := range c.nodes {
@@ -266,7 +266,7 @@ func TestFounderLeavesTheSecondNode(t *testing.T) {
 		id := c.forward(0)
 		c.leave(0)
 		c.wantStopped(0, cluster.ErrLeft, true)
-		c.ready()
+		c.serving()
 		c.wantKeys([]string{id})
 		c.forward(second)
 		wantCode(t, c.nodes[second].Leave(t.Context(), false, mustNotRetire(t)), kms.CodeQuorum)
@@ -398,7 +398,7 @@ func TestRunningNodeIsRemoved(t *testing.T) {
 		c.wantStopped(gone, cluster.ErrRemoved, false)
 		l.more(10)
 		acked := l.end()
-		c.ready()
+		c.serving()
 		c.wantKeys(acked)
 		c.wantEqual()
 	})

@@ -281,7 +281,7 @@ func TestOldEntriesAreNoPresentVersion(t *testing.T) {
 		c.stop(0)
 		oldest.Store(2)
 		c.start(0)
-		c.ready()
+		c.serving()
 		if !c.has(0, id) {
 			t.Error("the key is missing")
 		}

@@ -196,7 +196,7 @@ func TestStoredPeersAreAcceptedUntilCaughtUp(t *testing.T) {
 		if n.Accept(gone, [32]byte{1}) {
 			t.Error("a stored peer is accepted with another key")
 		}
-		c.ready()
+		c.serving()
 		if n.Accept(gone, spki) {
 			t.Error("a member that the state does not name is accepted")
 		}

@@ -240,7 +240,7 @@ func TestDamagedNewestSnapshot(t *testing.T) {
 					t.Fatal(err)
 				}
 				c.start(0)
-				c.ready()
+				c.serving()
 				c.wantKeys(ids)
 				if name == "without meta" || name == "cut meta" || name == "empty" { // Raft skips it
 					c.snapshot(0, 1)
@@ -322,7 +322,7 @@ func TestLastSnapshot(t *testing.T) {
 			t.Errorf("after many entries there are %q", found)
 		}
 		c.start(0)
-		c.ready()
+		c.serving()
 		c.wantKeys(ids)
 	})
 }

@@ -25,8 +25,7 @@ func halt(n *cluster.Node) (resume func()) {
 func TestNodeExitsWhenRaftStalls(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		b := newBubble(t, 3, 1)
-		b.until("a leader", time.Minute, func() bool { return b.leads.Load() > 0 })
-		lead := int(b.leads.Load()) - 1
+		lead := b.leader()
 		stuck, other := (lead+1)%3, (lead+2)%3
 		n := b.nodes[stuck].Load()
 		resume := halt(n.Node)

@@ -93,7 +93,7 @@ func TestNodeResyncsAfterFailedFsync(t *testing.T) {
 
 		c.start(broken)
 		until(t, "it is a voter again", func() bool { return c.votes(c.leader(), broken) })
-		c.ready()
+		c.serving()
 		c.wantNoMarker(broken)
 		c.wantKeys(ids)
 		c.wantEqual()
@@ -134,7 +134,7 @@ func TestTooFewNodesHaveState(t *testing.T) {
 		}
 
 		c.start(down)
-		c.ready()
+		c.serving()
 		c.wantKeys([]string{id})
 		until(t, "it is a voter again", func() bool { return c.votes(c.leader(), broken) })
 		c.wantEqual()
@@ -187,7 +187,7 @@ func TestMajorityLostState(t *testing.T) {
 		for _, i := range lost {
 			c.start(i)
 		}
-		c.ready()
+		c.serving()
 		c.wantKeys([]string{id})
 		c.wantEqual()
 	})
@@ -206,7 +206,7 @@ func TestSoleVoterContinuesInANewFile(t *testing.T) {
 		}
 		c.failSync(0, fails)
 		c.start(0)
-		c.ready()
+		c.serving()
 		c.wantKeys(ids)
 		c.wantNoMarker(0)
 		if now, err := os.Stat(file); err != nil || os.SameFile(old, now) {
@@ -236,7 +236,7 @@ func TestMemberWithoutItsFilesResyncs(t *testing.T) {
 				}
 				c.start(damaged)
 				until(t, "it is a voter again", func() bool { return c.votes(c.leader(), damaged) })
-				c.ready()
+				c.serving()
 				c.wantKeys(ids)
 				c.wantNoMarker(damaged)
 				c.wantEqual()
@@ -280,7 +280,7 @@ func TestRolledBackDisk(t *testing.T) {
 				c.stop(back)
 				c.start(back)
 				until(t, "it is a voter again", func() bool { return c.votes(c.leader(), back) })
-				c.ready()
+				c.serving()
 				c.wantKeys(ids)
 				c.wantNoMarker(back)
 				c.wantEqual()
