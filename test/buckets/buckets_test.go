@@ -6,6 +6,8 @@ import (
 	"bytes"
 	"crypto/rand"
 	"encoding/hex"
+	"errors"
+	"fmt"
 	"io"
 	"path/filepath"
 	"strings"
@@ -70,7 +72,9 @@ func TestBuckets(t *testing.T) {
 	s.want("before", large)
 
 	s.checkOtherBucketIsRefused()
+	s.checkBucketKey()
 	s.checkCopyFault([]byte(marker))
+	s.checkRangeFault(large)
 }
 
 func followPage(t *testing.T) *store {
@@ -142,6 +146,33 @@ func (s *store) checkOtherBucketIsRefused() {
 	})
 	if err == nil {
 		s.t.Error("the page's policy lets the store use the key for another bucket")
+	}
+}
+
+func (s *store) checkBucketKey() {
+	_, err := s.s3.PutObject(s.t.Context(), &s3.PutObjectInput{
+		Bucket: aws.String(bucket), Key: aws.String("bucket-key"), Body: strings.NewReader("x"),
+		ServerSideEncryption: types.ServerSideEncryptionAwsKms, SSEKMSKeyId: aws.String(alias), BucketKeyEnabled: aws.Bool(true),
+	})
+	if err != nil {
+		s.t.Fatalf("with an S3 Bucket Key: %v", err)
+	}
+	s.want("bucket-key", []byte("x"))
+}
+
+// checkRangeFault fails when the page's warning no longer applies to the tested version.
+func (s *store) checkRangeFault(content []byte) {
+	const size = 1024
+	for start, wantCorrect := range map[int]bool{7 << 20: true, 9 << 20: false} {
+		span := fmt.Sprintf("bytes=%d-%d", start, start+size-1)
+		out, err := s.s3.GetObject(s.t.Context(), &s3.GetObjectInput{Bucket: aws.String(bucket), Key: aws.String("before"), Range: &span})
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		got, err := io.ReadAll(out.Body)
+		if correct := bytes.Equal(got, content[start:start+size]); errors.Join(err, out.Body.Close()) != nil || correct != wantCorrect {
+			s.t.Errorf("%s: correct is %v (%v), unlike what %s says", span, correct, err, page)
+		}
 	}
 }
 
