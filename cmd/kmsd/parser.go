@@ -24,6 +24,8 @@ func newParser(tree any, p cli.Process) *kong.Kong {
 		kong.Vars{"settingsHelp": admincmd.SettingsHelp()},
 		kong.Exit(func(int) { panic(errHelp) }),
 		kong.PostBuild(showExamples),
+		kong.KindMapper(reflect.String, kong.MapperFunc(decodeString)),
+		kong.TypeMapper(reflect.TypeFor[[]string](), stringsMapper()),
 	}
 	parser, err := kong.New(tree, append(options, settings.FlagSources(p.LookupEnv)...)...)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/alecthomas/kong"
 
@@ -16,6 +17,9 @@ type ContextEntries map[string]string
 
 // Decode implements kong.MapperValue.
 func (c *ContextEntries) Decode(ctx *kong.DecodeContext) error {
+	if text, ok := ctx.Scan.Peek().Value.(string); ok && !utf8.ValidString(text) { // kong would alter it
+		return fmt.Errorf("%q is not valid UTF-8", text)
+	}
 	var entry string
 	if err := ctx.Scan.PopValueInto("context", &entry); err != nil {
 		return err
