@@ -41,7 +41,6 @@ func (c cluster) noPermission(t *testing.T) {
 	_, arguments, _ := strings.Cut(fail(t, decrypt, message, "no permission", "kmsd explain "), "kmsd explain ")
 
 	explain := c.Command("bash", "-c", "kmsd explain "+arguments)
-	explain.Env = c.Env("KMSD_ENDPOINT=" + c.Nodes[0].Endpoint)
 	if answer := succeed(t, explain, nil); !bytes.Contains(bytes.ToLower(answer), []byte("denied")) {
 		t.Errorf("the suggested command prints:\n%s", answer)
 	}

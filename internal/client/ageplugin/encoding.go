@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 
 	"filippo.io/age"
 	"filippo.io/age/plugin"
@@ -28,6 +29,9 @@ type recipientData struct {
 }
 
 func (r recipientData) check() error {
+	if strings.Contains(r.Key, ",") {
+		return errors.New("a recipient has one key: create one recipient for each")
+	}
 	return errors.Join(envelope.CheckKeys([]string{r.Key}), checkContext(r.Context))
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
@@ -19,13 +20,18 @@ type KMS interface {
 	Region() string
 }
 
-// CheckKeys reports whether a message can be written for this number of keys.
+// CheckKeys reports whether a message can be written for these keys.
 func CheckKeys(keys []string) error {
 	if len(keys) == 0 || len(keys) > MaxKeys {
 		return fmt.Errorf("a file needs 1 to %d keys, not %d", MaxKeys, len(keys))
 	}
 	if slices.Contains(keys, "") {
 		return errors.New("a key's name is empty")
+	}
+	for _, key := range keys {
+		if strings.Contains(key, ",") {
+			return fmt.Errorf("%s is a list: repeat --key for each key", quote(key))
+		}
 	}
 	return nil
 }
@@ -111,7 +117,7 @@ func (u *Unwrapper) Unwrap(ctx context.Context, keys []WrappedKey, encryptionCon
 			failures = append(failures, err)
 		}
 	}
-	return nil, errors.Join(append(failures, unreachable...)...)
+	return nil, &keyFailures{append(failures, unreachable...)}
 }
 
 func (u *Unwrapper) try(ctx context.Context, a attempt, encryptionContext map[string]string) ([]byte, error) {

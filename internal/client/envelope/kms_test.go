@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -175,5 +176,37 @@ func TestMessageIDsDiffer(t *testing.T) {
 	kms := new(fakekms.KMS)
 	if a, b := encryptUnder(t, kms, local)[3:35], encryptUnder(t, kms, local)[3:35]; bytes.Equal(a, b) {
 		t.Errorf("two messages have the ID %x", a)
+	}
+}
+
+type regionlessKMS struct{ *fakekms.KMS }
+
+func (regionlessKMS) Region() string { return "" }
+
+func TestMissingRegionIsNamed(t *testing.T) {
+	t.Parallel()
+	kms := regionlessKMS{new(fakekms.KMS)}
+	err := decryptStream(io.Discard, bytes.NewReader(encryptUnder(t, kms, local)), kms, envelope.Policy{})
+	if err == nil || !strings.Contains(err.Error(), "no Region is set") || !strings.Contains(err.Error(), "--region us-east-1") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestErrorsListOnlyTheFirstKeys(t *testing.T) {
+	t.Parallel()
+	kms := new(fakekms.KMS)
+	var keys list
+	for i := range envelope.MaxKeys {
+		keys = append(keys, fakekms.ARN(strconv.Itoa(i)))
+	}
+	message := encryptUnder(t, kms, keys...)
+	for _, key := range keys {
+		kms.Fail(key, errors.New(key+" is denied"))
+	}
+	for _, policy := range []envelope.Policy{{}, {Keys: list{local}}} {
+		err := decryptStream(io.Discard, bytes.NewReader(message), kms, policy)
+		if err == nil || strings.Count(err.Error(), "arn:") != 3 || !strings.HasSuffix(err.Error(), "and 29 more keys") {
+			t.Errorf("got %v", err)
+		}
 	}
 }

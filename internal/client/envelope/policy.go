@@ -36,6 +36,9 @@ func parseKeyARN(text string) (arn.ARN, bool) {
 // Check reports an entry that could never match.
 func (p Policy) Check() error {
 	for _, key := range p.Keys {
+		if strings.Contains(key, ",") {
+			return fmt.Errorf("%s is a list: repeat the flag for each key", quote(key))
+		}
 		if strings.Contains(key, "alias/") {
 			return fmt.Errorf("%s is an alias, but files name keys by ARN: pass the ARN that aws kms describe-key shows", quote(key))
 		}
@@ -84,8 +87,7 @@ func (p Policy) plan(keys []WrappedKey, region string) (attempts []attempt, unre
 			local := key
 			local.Region = region
 			if region == "" || !sameKey(key, local) {
-				unreachable = append(unreachable, fmt.Errorf(
-					"the key %s is outside the configured Region: set the Region to %s, or name the key by its ARN", key, key.Region))
+				unreachable = append(unreachable, wrongRegion(key, region))
 				continue
 			}
 			targets = append(targets, local)
@@ -95,6 +97,13 @@ func (p Policy) plan(keys []WrappedKey, region string) (attempts []attempt, unre
 		}
 	}
 	return attempts, unreachable
+}
+
+func wrongRegion(key arn.ARN, configured string) error {
+	if configured == "" {
+		return fmt.Errorf("no Region is set: for the key %s, pass --region %s or set AWS_REGION", key, key.Region)
+	}
+	return fmt.Errorf("the key %s is outside the configured Region: set the Region to %s, or name the key by its ARN", key, key.Region)
 }
 
 // named returns the policy's key ARNs that can decrypt the ciphertexts of key.
@@ -132,9 +141,9 @@ func notAllowed(keys []WrappedKey) error {
 		providers = append(providers, quote(key.Provider))
 	}
 	if len(arns) == 0 {
-		return unsupported("it names no KMS key by ARN; its key providers are %s", strings.Join(providers, ", "))
+		return unsupported("it names no KMS key by ARN; its key providers are %s", abridge(providers, ", "))
 	}
-	return fmt.Errorf("%w: the file names %s", ErrKeyNotAllowed, strings.Join(arns, ", "))
+	return fmt.Errorf("%w: the file names %s", ErrKeyNotAllowed, abridge(arns, ", "))
 }
 
 // quote shortens and escapes text from a message for an error.

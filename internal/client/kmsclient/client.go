@@ -23,6 +23,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws/arn"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
+	"github.com/aws/smithy-go/logging"
 
 	"github.com/kmsd/kmsd/internal/textfile"
 )
@@ -47,6 +48,7 @@ type Client struct {
 	api         *kms.Client
 	credentials aws.CredentialsProvider
 	region      string
+	caBundle    string
 	endpoints   *endpoints
 }
 
@@ -59,6 +61,7 @@ func New(ctx context.Context, o Options) (*Client, error) {
 	}
 	roles := new(roleSessions)
 	options := append(roles.options(), config.WithSharedConfigProfile(o.Profile), config.WithRegion(o.Region), config.WithAppID("kmsd"))
+	options = append(options, config.WithLogger(logging.Nop{})) // the SDK would print warnings on standard error
 	if o.CABundle != "" {
 		bundle, err := readCABundle(o.CABundle)
 		if err != nil {
@@ -70,7 +73,7 @@ func New(ctx context.Context, o Options) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("loading the AWS configuration: %w", err)
 	}
-	c := &Client{credentials: cfg.Credentials, region: cfg.Region}
+	c := &Client{credentials: cfg.Credentials, region: cfg.Region, caBundle: o.CABundle}
 	c.api = kms.NewFromConfig(cfg, func(o *kms.Options) {
 		o.Retryer, o.RetryMaxAttempts = aws.NopRetryer{}, 0 // failover retries instead
 	})
@@ -142,19 +145,23 @@ func invoke[In, Out any](ctx context.Context, c *Client, r request, in *In,
 	if err != nil {
 		return nil, &Error{Cause: Misconfigured, message: err.Error()}
 	}
-	r.region = region
+	r.region, r.caBundle = region, c.caBundle
 	credentials, err := c.retrieveCredentials(ctx)
 	if err != nil {
 		return nil, explainCredentials(err)
 	}
 	out, err := failover(ctx, c.endpoints, func(ctx context.Context, endpoint string) (*Out, error) {
-		return operation(ctx, in, func(o *kms.Options) {
+		out, err := operation(ctx, in, func(o *kms.Options) {
 			o.Region = region
 			o.Credentials = aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) { return credentials, nil })
 			if endpoint != "" {
 				o.BaseEndpoint = &endpoint
 			}
 		})
+		if err != nil {
+			return nil, &endpointError{err, endpoint}
+		}
+		return out, nil
 	})
 	if err != nil {
 		return nil, r.explain(err)

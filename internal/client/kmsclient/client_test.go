@@ -15,6 +15,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/smithy-go/logging"
 )
 
 const (
@@ -152,7 +153,9 @@ func TestErrorsNameTheNextStep(t *testing.T) {
 	}{
 		{testKey, "DisabledException", "", KeyDisabled, "aws kms enable-key --region eu-west-3 --key-id " + testKey},
 		{"alias/a", "DisabledException", testKey + " is disabled.", KeyDisabled, "--key-id " + testKey},
-		{testKey, "KMSInvalidStateException", "pending deletion", KeyDisabled, "pending deletion"},
+		{testKey, "KMSInvalidStateException", "pending deletion", KeyDisabled, "aws kms cancel-key-deletion --region eu-west-3 --key-id " + testKey},
+		{testKey, "KMSInvalidStateException", "pending import", KeyDisabled, "pending import\nTo see its state"},
+		{"app", "NotFoundException", "", KeyNotFound, "write alias/app."},
 		{"alias/a", "NotFoundException", "", KeyNotFound, "alias/a does not exist in us-east-1"},
 		{testKey, "AccessDeniedException", denied, AccessDenied, "kmsd explain " + testUser + " kms:Decrypt " + testKey + " --context kms:EncryptionContext:k=v"},
 		{"alias/a", "AccessDeniedException", denied, AccessDenied, "alias/a --account 111122223333 --region us-east-1"},
@@ -224,4 +227,38 @@ func TestCallsNameTheProgram(t *testing.T) {
 		echoSigner(w, r)
 	})
 	wantSigner(t, newClient(t, Options{Endpoints: []string{endpoint}}), testKey, "AKIDENVIRONMENT in eu-west-3")
+}
+
+func TestExplainCommandNamesTheEndpointThatAnswered(t *testing.T) {
+	useEnvironment(t, "")
+	endpoints := []string{serve(t, failWith(503, "ServiceUnavailable", "")), serve(t, failWith(400, "AccessDeniedException", ""))}
+	_, err := newClient(t, Options{Endpoints: endpoints}).KeyARN(t.Context(), testKey)
+	if err == nil || !strings.HasSuffix(err.Error(), " --endpoint "+endpoints[1]) {
+		t.Errorf("got %v", err)
+	}
+	for endpoint, want := range map[string]string{ // no request is sent
+		"":                                     "no permission: denied",
+		"https://kms.us-east-1.amazonaws.com":  "no permission: denied",
+		"https://ann:hunter2@kms1.example.com": " --endpoint https://kms1.example.com --ca-bundle ca.pem",
+	} {
+		_, got := request{endpoint: endpoint, caBundle: "ca.pem"}.explainRefusal("AccessDeniedException", "denied")
+		if !strings.HasSuffix(got, want) {
+			t.Errorf("%s: got %q, want it to end in %q", endpoint, got, want)
+		}
+	}
+}
+
+func TestHTTPOnATLSPort(t *testing.T) {
+	server := httptest.NewUnstartedServer(http.HandlerFunc(echoSigner))
+	server.Config.ErrorLog = log.New(io.Discard, "", 0)
+	server.StartTLS()
+	defer server.Close()
+	useEnvironment(t, "")
+	c := newClient(t, Options{Endpoints: []string{"http://" + server.Listener.Addr().String()}})
+	if _, err := c.KeyARN(t.Context(), testKey); err == nil || !strings.Contains(err.Error(), "with https://") {
+		t.Errorf("got %v", err)
+	}
+	if logger := c.api.Options().Logger; logger != (logging.Nop{}) {
+		t.Errorf("the SDK logs to a %T", logger)
+	}
 }

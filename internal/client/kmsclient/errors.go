@@ -69,7 +69,17 @@ func AffectsAllKeys(err error) bool {
 type request struct {
 	action, key, region string
 	context             map[string]string
+	// endpoint is the URL that answered, or "" for AWS's own. caBundle is as in Options.
+	endpoint, caBundle string
 }
+
+// endpointError records which endpoint an error came from.
+type endpointError struct {
+	error
+	url string
+}
+
+func (e *endpointError) Unwrap() error { return e.error }
 
 // maxQuoted limits each piece of foreign text in a message.
 const maxQuoted = 600
@@ -92,6 +102,9 @@ func (r request) explain(err error) *Error {
 	if !ok {
 		return &Error{Other, "calling KMS: " + quoted(err.Error()), err}
 	}
+	if from, ok := errors.AsType[*endpointError](err); ok {
+		r.endpoint = from.url
+	}
 	cause, message := r.explainRefusal(api.ErrorCode(), quoted(api.ErrorMessage()))
 	return &Error{cause, message, err}
 }
@@ -110,10 +123,19 @@ func (r request) explainRefusal(code, message string) (Cause, string) {
 	case "DisabledException":
 		return KeyDisabled, subject + " is disabled\nIts administrator can enable it: aws kms enable-key" + onKey
 	case "KMSInvalidStateException":
+		if pendingDeletion.MatchString(message) {
+			return KeyDisabled, subject + " is pending deletion\nIts administrator can keep it, and then enable it: aws kms cancel-key-deletion" + onKey
+		}
 		return KeyDisabled, subject + " cannot be used: " + message + "\nTo see its state: aws kms describe-key" + onKey
 	case "NotFoundException":
+		if r.key != "" && !wellFormedKey.MatchString(r.key) {
+			return KeyNotFound, subject + " does not exist in " + r.region + "\nIf it is an alias, write " + shellWord("alias/"+key) + "."
+		}
 		return KeyNotFound, subject + " does not exist in " + r.region + "\nCheck the Region, the account and the endpoint. A deleted key cannot decrypt anything."
 	case "AccessDeniedException":
+		if r.endpoint == "" || belongsToAWS(r.endpoint) {
+			return AccessDenied, "no permission: " + message
+		}
 		return AccessDenied, "no permission: " + message + "\nA kmsd operator can see why: " + r.explainCommand(message)
 	case "InvalidCiphertextException", "IncorrectKeyException":
 		return InvalidCiphertext, subject + " cannot decrypt the data key: the encryption context is wrong, or the data was changed or belongs to another key"
@@ -127,6 +149,9 @@ func (r request) explainRefusal(code, message string) (Cause, string) {
 
 var (
 	keyARN = regexp.MustCompile(`arn:[\w-]+:kms:[\w-]+:\d+:key/[\w-]+`)
+	// wellFormedKey matches an ARN, an alias or a key ID.
+	wellFormedKey   = regexp.MustCompile(`^(arn:|alias/|mrk-[0-9a-f]{32}$|[0-9a-f-]{36}$)`)
+	pendingDeletion = regexp.MustCompile(`(?i)pending ?(replica ?)?deletion`)
 	// caller finds the principal in the text of AccessDeniedException.
 	caller = regexp.MustCompile(`^User: (\S+) is not authorized`)
 )
@@ -146,6 +171,13 @@ func (r request) explainCommand(message string) string {
 	names := slices.Sorted(maps.Keys(r.context))
 	for _, name := range names[:min(len(names), maxPairs)] {
 		words = append(words, "--context", "kms:EncryptionContext:"+name+"="+r.context[name])
+	}
+	if endpoint, err := url.Parse(r.endpoint); err == nil && endpoint.Host != "" {
+		endpoint.User = nil // the AWS configuration may have a password here
+		words = append(words, "--endpoint", endpoint.String())
+	}
+	if r.caBundle != "" {
+		words = append(words, "--ca-bundle", r.caBundle)
 	}
 	for i, word := range words {
 		words[i] = shellWord(quoted(word))
@@ -169,6 +201,8 @@ func explainUnavailable(service string, err *unavailableError) *Error {
 		next = "Check the key's custom key store: aws kms describe-custom-key-stores"
 	} else if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
 		next = "Pass the CA certificate with --ca-bundle or AWS_CA_BUNDLE (kmsd ca prints it), and use a host name that the certificate lists."
+	} else if err.mayNeedTLS() {
+		next = "The port may expect TLS: write the endpoint with https:// instead of http://."
 	} else if slices.Equal(err.urls, []string{""}) {
 		next = "No endpoint is set, so the call went to AWS. For kmsd, pass --endpoint or set AWS_ENDPOINT_URL."
 	}

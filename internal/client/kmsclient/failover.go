@@ -3,11 +3,13 @@ package kmsclient
 import (
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
@@ -57,6 +59,21 @@ func (e *unavailableError) onlyTheKey() bool {
 		api, ok := errors.AsType[smithy.APIError](err)
 		return ok && api.ErrorCode() == "KeyUnavailableException"
 	})
+}
+
+// mayNeedTLS reports whether an http:// endpoint reacted as a TLS port does: with a status 400 that
+// is not from KMS, or by closing the connection.
+func (e *unavailableError) mayNeedTLS() bool {
+	for i, err := range e.errs {
+		response, answered := errors.AsType[*smithyhttp.ResponseError](err)
+		api, isAPI := errors.AsType[smithy.APIError](err)
+		rejected := answered && response.HTTPStatusCode() == http.StatusBadRequest && (!isAPI || api.ErrorCode() == "UnknownError")
+		closed := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+		if strings.HasPrefix(e.urls[i], "http://") && (rejected || closed) {
+			return true
+		}
+	}
+	return false
 }
 
 // failover returns the first definitive answer of any endpoint. attempt must be safe to repeat. No
