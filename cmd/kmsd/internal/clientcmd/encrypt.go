@@ -3,6 +3,7 @@ package clientcmd
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/envelope"
@@ -48,6 +49,9 @@ func (c *Encrypt) Run(ctx context.Context, std *cli.Streams) error {
 	encrypter, err := envelope.NewEncrypter(ctx, client, c.Key, c.Context)
 	if err != nil {
 		return err
+	}
+	if isTerminalStream(in.src) {
+		fmt.Fprintln(std.Err, "kmsd: reading from the terminal; press Ctrl-D to finish, or Ctrl-C to cancel")
 	}
 	if err := c.transfer(ctx, std, in, func() error { return encrypter.Encrypt(out, in) }); err != nil {
 		return err

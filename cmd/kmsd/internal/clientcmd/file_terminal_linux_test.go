@@ -2,6 +2,8 @@ package clientcmd_test
 
 import (
 	"bufio"
+	"context"
+	"fmt"
 	"io"
 	"os"
 	"regexp"
@@ -89,4 +91,22 @@ func TestProgressBar(t *testing.T) {
 			t.Errorf("the terminal shows %q", lines)
 		}
 	}
+}
+
+func TestEncryptSaysThatItReadsTheTerminal(t *testing.T) {
+	f := newFileFixture(t)
+	terminal, _ := f.openTerminal()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	messages, stderr := io.Pipe()
+	go func() {
+		stderr.CloseWithError(f.runIn(ctx, cli.Process{Stdin: terminal, Stdout: io.Discard, Stderr: stderr}, "encrypt", "--key", "alias/app"))
+	}()
+	hint, err := bufio.NewReader(messages).ReadString('\n')
+	if err != nil || !strings.Contains(hint, "Ctrl-D") {
+		t.Errorf("got %q, %v", hint, err)
+	}
+	cancel()
+	_, err = io.Copy(io.Discard, messages)
+	f.want(fmt.Sprint(err), "interrupted")
 }

@@ -3,6 +3,7 @@ package clientcmd
 import (
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/envelope"
+	"github.com/kmsd/kmsd/internal/safetext"
 )
 
 // Inspect is "kmsd inspect".
@@ -62,6 +64,9 @@ func (c *Inspect) Run(ctx context.Context, std *cli.Streams) error {
 }
 
 func describeHeader(path string, h *envelope.Header) InspectResult {
+	if !utf8.ValidString(path) { // JSON cannot hold these bytes
+		path = safetext.Line(path)
+	}
 	file := InspectResult{
 		File: path, Suite: h.Suite.String(), Signed: h.Suite == envelope.Signed,
 		MessageID: hex.EncodeToString(h.MessageID), FrameLength: h.FrameLength, Context: h.Context,
@@ -91,25 +96,30 @@ func (f InspectResult) rows() [][]string {
 	return rows
 }
 
-// forEachFile calls process for each path. It reports failures and continues, unless ctx is canceled.
-// done is the past participle of what process does.
+// fatalError is the failure of one file that the remaining files would repeat.
+type fatalError struct{ error }
+
+func (e fatalError) Unwrap() error { return e.error }
+
+// forEachFile calls process for each path. It reports failures and continues, unless ctx is canceled
+// or the failure is a fatalError. done is the past participle of what process does.
 func forEachFile(ctx context.Context, std *cli.Streams, paths []string, done string, process func(path string) error) error {
 	if len(paths) == 1 {
 		return process(paths[0])
 	}
-	succeeded := 0
-	for _, path := range paths {
-		if ctx.Err() != nil {
-			break
-		}
-		if err := process(path); err != nil {
+	tried, failed := 0, 0
+	for fatal := false; tried < len(paths) && !fatal && ctx.Err() == nil; tried++ {
+		if err := process(paths[tried]); err != nil {
 			std.PrintError(err)
-		} else {
-			succeeded++
+			failed++
+			_, fatal = errors.AsType[fatalError](err)
 		}
 	}
-	if succeeded < len(paths) {
-		return fmt.Errorf("%d of %d files were not %s", len(paths)-succeeded, len(paths), done)
+	if skipped := len(paths) - tried; skipped > 0 {
+		return fmt.Errorf("stopped early: %d of %d files were not %s (%d failed, %d not tried)", failed+skipped, len(paths), done, failed, skipped)
+	}
+	if failed > 0 {
+		return fmt.Errorf("%d of %d files were not %s", failed, len(paths), done)
 	}
 	return nil
 }

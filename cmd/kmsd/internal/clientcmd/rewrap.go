@@ -14,6 +14,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/envelope"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/safetext"
 )
 
@@ -57,10 +58,17 @@ func (c *Rewrap) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	return forEachFile(ctx, std, c.Files, "rewrapped", func(path string) error { return c.rewrap(ctx, std, client, path) })
+	target := &rewrapTarget{kms: client, keys: c.Key}
+	return forEachFile(ctx, std, c.Files, "rewrapped", func(path string) error {
+		err := c.rewrap(ctx, std, target, path)
+		if kmsclient.AffectsAllKeys(err) {
+			return fatalError{err}
+		}
+		return err
+	})
 }
 
-func (c *Rewrap) rewrap(ctx context.Context, std *cli.Streams, client envelope.KMS, path string) error {
+func (c *Rewrap) rewrap(ctx context.Context, std *cli.Streams, target *rewrapTarget, path string) error {
 	if err := checkReplaceable(path); err != nil {
 		return err
 	}
@@ -76,15 +84,19 @@ func (c *Rewrap) rewrap(ctx context.Context, std *cli.Streams, client envelope.K
 	if err != nil {
 		return err
 	}
-	if err := message.Unlock(ctx, client, c.policy()); err != nil {
-		return in.blame(err)
+	if in.info.Size() > largeFile {
+		debug.FreeOSMemory() // the buffers of earlier files must not add to this one's
 	}
-	encrypter, err := envelope.NewEncrypter(ctx, client, c.Key, message.UserContext())
+	err = message.Unlock(ctx, target.kms, c.policy())
+	if errors.Is(err, envelope.ErrKeyNotAllowed) {
+		return in.blame(c.confirmRewrapped(ctx, std, target, in, message, err))
+	}
 	if err != nil {
 		return in.blame(err)
 	}
-	if in.info.Size() > largeFile {
-		debug.FreeOSMemory() // the buffers of earlier files must not add to this one's
+	encrypter, err := target.newEncrypter(ctx, message)
+	if err != nil {
+		return in.blame(err)
 	}
 	err = replaceInput(ctx, in, func(out io.Writer) error {
 		return c.transfer(ctx, std, in, func() error { return reencrypt(out, message, encrypter) })
@@ -96,7 +108,30 @@ func (c *Rewrap) rewrap(ctx context.Context, std *cli.Streams, client envelope.K
 	if message.Suite == envelope.Signed {
 		note = " (no longer signed)"
 	}
-	return std.Printf("%s: %s -> %s%s\n", path, keyNames(message.Keys), keyNames(encrypter.Keys), note)
+	from, to := strings.Join(keyNames(message.Keys), ", "), strings.Join(keyNames(encrypter.Keys), ", ")
+	return std.Printf("%s: %s -> %s%s\n", path, from, to, note)
+}
+
+// confirmRewrapped accepts a file that has exactly the new keys, and returns refusal for any other.
+// Anyone can write a header, so the whole file must decrypt with a new key.
+func (c *Rewrap) confirmRewrapped(ctx context.Context, std *cli.Streams, target *rewrapTarget, in *fileInput, message *envelope.Message, refusal error) error {
+	if target.arns == nil {
+		// This resolves aliases without the permission for DescribeKey.
+		if _, err := target.newEncrypter(ctx, message); err != nil {
+			return errors.Join(refusal, fmt.Errorf("cannot tell whether it is already rewrapped: %w", err))
+		}
+	}
+	if !slices.Equal(sortedKeyNames(message.Keys), target.arns) {
+		return refusal
+	}
+	err := message.Unlock(ctx, target.kms, envelope.Policy{Keys: target.arns, Context: c.Context})
+	if err == nil {
+		err = c.transfer(ctx, std, in, func() error { return message.Decrypt(io.Discard) })
+	}
+	if err != nil {
+		return fmt.Errorf("it names the new keys, but could not be verified: %w", err)
+	}
+	return std.Printf("%s: already rewrapped\n", in.name)
 }
 
 func checkReplaceable(path string) error {
@@ -148,7 +183,7 @@ func reencrypt(dst io.Writer, from *envelope.Message, to *envelope.Encrypter) er
 	return to.Encrypt(dst, plaintext)
 }
 
-func keyNames(keys []envelope.WrappedKey) string {
+func keyNames(keys []envelope.WrappedKey) []string {
 	var names []string
 	for _, key := range keys {
 		if key.Provider == envelope.ProviderKMS {
@@ -157,5 +192,5 @@ func keyNames(keys []envelope.WrappedKey) string {
 			names = append(names, fmt.Sprintf("a key of %q", key.Provider))
 		}
 	}
-	return strings.Join(names, ", ")
+	return names
 }

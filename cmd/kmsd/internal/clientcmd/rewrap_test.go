@@ -1,6 +1,8 @@
 package clientcmd_test
 
 import (
+	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -93,4 +95,56 @@ func TestRewrapDoesNotOverwriteANewerFile(t *testing.T) {
 	f.fail("another program has changed the file", "", "rewrap", "--key", "alias/new", path)
 	f.want(f.read("file"), "written meanwhile")
 	f.wantFiles("file")
+}
+
+func TestRewrapResumes(t *testing.T) {
+	f := newFileFixture(t)
+	first, second := f.write("first", f.encrypt(severalFrames)), f.write("second", f.encrypt("hello"))
+	rewrap := func(paths ...string) []string {
+		return append([]string{"rewrap", "--from-key", fakekms.ARN("app"), "--key", "alias/new"}, paths...)
+	}
+	f.run("", rewrap(first)...)
+	done := f.read("first")
+	f.want(f.run("", rewrap(first, second)...), first+": already rewrapped\n"+second+": "+fakekms.ARN("app")+" -> "+fakekms.ARN("new")+"\n")
+	f.want(f.read("first"), done)
+
+	old := f.encrypt("hello")
+	for name, c := range map[string]struct{ content, refusal string }{
+		"relabeled": {strings.Replace(old, "key/app", "key/new", 1), "could not be verified"},
+		"appended":  {done + old, "could not be verified"},
+		"truncated": {done[:len(done)-1], "truncated"},
+		"extra key": {f.run("hello", "encrypt", "--key", "alias/new", "--key", "alias/other"), "allowed key"},
+	} {
+		f.fail(c.refusal, "", rewrap(f.write(name, c.content))...)
+	}
+	f.fail("wrong encryption context", "", rewrap(first, "--context", "app=billing")...)
+}
+
+func TestRewrapStopsWhenEveryFileWouldFail(t *testing.T) {
+	f := newFileFixture(t)
+	message, args := f.encrypt("hello"), []string{"rewrap", "--key", "alias/new"}
+	for i := range 12 {
+		args = append(args, f.write(fmt.Sprint(i), message))
+	}
+	for _, c := range []struct{ key, code, want string }{
+		{"new", "NotFoundException", "(1 failed, 11 not tried)"},
+		{"new", "DisabledException", "(1 failed, 11 not tried)"},
+		{"new", "AccessDeniedException", "(10 failed, 2 not tried)"},
+		{"app", "UnrecognizedClientException", "(1 failed, 11 not tried)"},
+		{"app", "DisabledException", "kmsd: 12 of 12 files were not rewrapped\n"},
+	} {
+		f.kms.Fail(fakekms.ARN(c.key), errors.New(c.code))
+		f.fail(c.want, "", args...)
+	}
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }))
+	defer proxy.Close()
+	f.endpoint = proxy.URL
+	f.fail("(1 failed, 11 not tried)", "", args...)
+}
+
+func TestKeyListsAreRefused(t *testing.T) {
+	f := newFileFixture(t)
+	f.fail("repeat --key", "", "encrypt", "--key", "alias/a,alias/b")
+	f.fail("repeat the flag", "", "rewrap", "--key", "alias/a", "--from-key", fakekms.ARN("a")+","+fakekms.ARN("b"), "file")
+	f.fail("one recipient for each", "", "age", "recipient", "--key", "alias/a,alias/b")
 }
