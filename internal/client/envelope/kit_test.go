@@ -82,7 +82,8 @@ func decryptStream(dst io.Writer, src io.Reader, kms envelope.KMS, policy envelo
 // decrypt returns what was written, also after an error.
 func decrypt(message []byte) ([]byte, error) {
 	var plaintext bytes.Buffer
-	err := decryptStream(&plaintext, bytes.NewReader(message), gullibleKMS{}, envelope.Policy{})
+	// After an error a read may still be pending, so it gets a copy that the caller cannot change.
+	err := decryptStream(&plaintext, bytes.NewReader(bytes.Clone(message)), gullibleKMS{}, envelope.Policy{})
 	return plaintext.Bytes(), err
 }
 

@@ -204,7 +204,7 @@ func TestErrorsListOnlyTheFirstKeys(t *testing.T) {
 		kms.Fail(key, errors.New(key+" is denied"))
 	}
 	for _, policy := range []envelope.Policy{{}, {Keys: list{local}}} {
-		err := decryptStream(io.Discard, bytes.NewReader(message), kms, policy)
+		err := decryptStream(io.Discard, bytes.NewReader(bytes.Clone(message)), kms, policy)
 		if err == nil || strings.Count(err.Error(), "arn:") != 3 || !strings.HasSuffix(err.Error(), "and 29 more keys") {
 			t.Errorf("got %v", err)
 		}
