@@ -153,7 +153,7 @@ func (h *header) plan(key wrappedKey) (*enrollment, error) {
 	e := &enrollment{token: token{wrappedKey: key, Keyslots: []string{}, Generation: 1}, ownsSlot: true}
 	e.id, e.slot = firstFree(h.tokenIDs), firstFree(slices.Collect(maps.Keys(h.slots)))
 	if e.slot == maxIDs {
-		return nil, errors.New("all key slots are in use\nRemove one with cryptsetup luksKillSlot")
+		return nil, errors.New("all key slots are in use\nRemove an unused one with cryptsetup luksKillSlot, but keep the recovery passphrase's")
 	}
 	if e.id == maxIDs {
 		return nil, errors.New("all tokens are in use\nRemove one with cryptsetup token remove")

@@ -114,7 +114,7 @@ func (v *Volume) recoveryCredential(ctx context.Context, h *header) (credential,
 			}
 		}
 	}
-	return credential{}, errors.New("the passphrase is not a recovery passphrase of the volume")
+	return credential{}, errors.New("the passphrase is not a recovery passphrase of the volume\nCheck it with cryptsetup open --test-passphrase")
 }
 
 func (v *Volume) warnf(format string, args ...any) {
