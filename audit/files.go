@@ -169,7 +169,7 @@ func syncDir(dir string) error {
 }
 
 // lockDir locks the directory exclusively, because two writers would break the chain. The lock is
-// released when the returned file is closed or the process exits.
+// released by durable.UnlockAndClose, or when the process exits.
 func lockDir(dir string) (*os.File, error) {
 	d, err := os.Open(dir)
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/kmsd/kmsd/internal/durable"
 	"github.com/kmsd/kmsd/internal/volume"
 )
 
@@ -198,7 +199,7 @@ func (l *Log) closeFiles() error {
 	if seg := l.current.Load(); seg != nil {
 		err = seg.close()
 	}
-	return errors.Join(err, l.dir.Close())
+	return errors.Join(err, durable.UnlockAndClose(l.dir))
 }
 
 // Append writes a record, its copies and its cross-Region records. It returns nil once the kernel

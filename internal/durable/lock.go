@@ -48,4 +48,10 @@ func flock(f *os.File) error {
 }
 
 // Release unlocks the directory. The Lock must not be used afterward.
-func (l *Lock) Release() error { return l.f.Close() }
+func (l *Lock) Release() error { return UnlockAndClose(l.f) }
+
+// UnlockAndClose releases a file's flock and closes the file. Closing is not enough while another
+// goroutine starts a program, because the child shares the lock until it calls exec.
+func UnlockAndClose(f *os.File) error {
+	return errors.Join(unix.Flock(int(f.Fd()), unix.LOCK_UN), f.Close())
+}

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/kmsd/kmsd/internal/durable"
 )
 
@@ -75,5 +77,28 @@ func TestLockDirNeedsTheDirectory(t *testing.T) {
 	t.Parallel()
 	if _, err := durable.LockDir(filepath.Join(t.TempDir(), "absent")); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("got %v, want fs.ErrNotExist", err)
+	}
+}
+
+// Between fork and exec, a child has a duplicate of each descriptor.
+func TestUnlockWhileAChildHasTheFile(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	for range 2 {
+		f, err := os.Open(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+			t.Fatal(err)
+		}
+		duplicate, err := unix.FcntlInt(f.Fd(), unix.F_DUPFD_CLOEXEC, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = unix.Close(duplicate) })
+		if err := durable.UnlockAndClose(f); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
