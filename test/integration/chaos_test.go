@@ -47,13 +47,23 @@ func TestSeededBugIsCaught(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "kmsd")
 	must(t, "building the program with the bug", 0, build(program, raceDetector, buildTags+",bug_nowait"))
 	seed := chaosSeed(t)
-	c := newChaos(t, program, 3, seed)
-	err := c.run(bugLength)
-	var found *violation
-	if !errors.As(err, &found) {
-		t.Fatalf("seed %d: found within %v: %v; want a history that is not linearizable", seed, bugLength, err)
+	// The bug can also end a run in another way, for example when a deposed leader refuses a write
+	// because of its stale state. Only a history that is not linearizable counts.
+	for attempt := range uint64(3) {
+		var found *violation
+		t.Run(fmt.Sprint("seed ", seed+attempt), func(t *testing.T) {
+			c := newChaos(t, program, 3, seed+attempt)
+			if err := c.run(bugLength); !errors.As(err, &found) {
+				t.Logf("the run ended with %v", err)
+				return
+			}
+			t.Logf("found after %v: %s\n%s", c.now().Round(time.Second), found.register, found.excerpt)
+		})
+		if found != nil {
+			return
+		}
 	}
-	t.Logf("found after %v: %s\n%s", c.now().Round(time.Second), found.register, found.excerpt)
+	t.Error("no run found a history that is not linearizable")
 }
 
 const (

@@ -151,7 +151,7 @@ func (f *deployment) olderImage() {
 	must(f.t, "copying the directory: "+string(text), 0, err)
 	m.launch()
 	m.awaitReady()
-	create(f.t, f.kms(m))
+	create(f.t, f.kms(m, func(o *kms.Options) { o.Region = newRegion() })) // the traffic counts the keys of its Region
 	must(f.t, "stopping "+m.name, 0, m.terminate())
 	must(f.t, "removing the directory", 0, os.RemoveAll(m.data))
 	must(f.t, "setting the disk back", 0, os.Rename(image, m.data))
