@@ -106,7 +106,7 @@ func TestReaderGoesOnBehindGaps(t *testing.T) {
 			appendRecords(t, l, 20, 22)
 			closeLog(t, l)
 		}, "13:21", "12>9 9:8 10:9 11:10 12:20 13:21"},
-		"begun anew": {func(t *testing.T, dir string, paths []string) {
+		"started again": {func(t *testing.T, dir string, paths []string) {
 			for _, path := range paths {
 				if err := os.Remove(path); err != nil {
 					t.Fatal(err)

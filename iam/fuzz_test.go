@@ -68,7 +68,7 @@ func FuzzParse(f *testing.F) {
 			}
 			q, err := iam.Parse(again, kind)
 			if err != nil && len(again) <= iam.MaxKeyPolicy {
-				t.Fatalf("%q, written anew %q: %v", text, again, err)
+				t.Fatalf("%q, written again %q: %v", text, again, err)
 			}
 			if err == nil {
 				sameDecisions(t, p, q, kind, who, asked)
@@ -141,7 +141,7 @@ func sameDecisions(t *testing.T, p, q *iam.Policy, kind iam.Kind, who []*iam.Sub
 	for _, s := range who {
 		for _, r := range asked {
 			if first, second := decideBy(s, r, p, kind), decideBy(s, r, q, kind); first != second {
-				t.Fatalf("%s: %+v, written anew %+v", r.Action, first, second)
+				t.Fatalf("%s: %+v, written again %+v", r.Action, first, second)
 			}
 		}
 	}

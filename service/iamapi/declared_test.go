@@ -44,7 +44,7 @@ var undocumented = map[string][]string{
 // covers the operations in accounted.
 var neverOccur = []struct{ code, operations, why string }{
 	{"ServiceFailure", "*", "AWS's common error InternalFailure stands for it"},
-	{"ConcurrentModification", "CreatePolicy TagPolicy UntagPolicy", "a write under which the state changes is decided anew; at last it answers Throttling"},
+	{"ConcurrentModification", "CreatePolicy TagPolicy UntagPolicy", "a write under which the state changes is decided again; in the end it returns Throttling"},
 	{"LimitExceeded", "DeletePolicy DeletePolicyVersion SetDefaultPolicyVersion", "they add nothing"},
 	{"ConcurrentModification", `CreateOpenIDConnectProvider AddClientIDToOpenIDConnectProvider RemoveClientIDFromOpenIDConnectProvider
 		UpdateOpenIDConnectProviderThumbprint TagOpenIDConnectProvider UntagOpenIDConnectProvider`, "as above"},

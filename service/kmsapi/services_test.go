@@ -380,7 +380,7 @@ func TestServiceCallsOnItself(t *testing.T) {
 		if page["Truncated"] == false {
 			break
 		}
-		// Whoever calls for another account goes another way through the list.
+		// A call for another account takes another path through the list.
 		wantOutcome(t, s.Call(t, us, "ListRetirableGrants", with(body, obj{"Marker": page["NextMarker"]})), outcome{"InvalidMarkerException", "Could not deserialize marker '" + page["NextMarker"].(string) + "'"})
 	}
 	slices.Sort(got)

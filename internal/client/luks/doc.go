@@ -14,7 +14,7 @@
 //  4. Assign the token to the slot, which completes the enrollment.
 //  5. Remove earlier enrollments: first the slot, then the token.
 //
-// Trust: whoever can write to a disk controls its header, including the UUID and the tokens. A token
+// Trust: anyone who can write to a disk controls its header, including the UUID and the tokens. A token
 // names a key and a ciphertext of bounded size, but neither the endpoint nor the encryption context.
 // A decrypted key is released only if it opens the volume, and not if the header names a null cipher.
 // A forged token cannot choose the KMS key of a new slot, or cause the removal of a slot with ordinary

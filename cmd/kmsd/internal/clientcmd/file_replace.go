@@ -23,7 +23,7 @@ const writebackSize = 8 << 20
 type replacement struct {
 	file *os.File
 	path string // for messages
-	// dir is opened once, so that whoever owns a part of the path cannot redirect the later steps.
+	// dir is opened once, so that the owner of a part of the path cannot redirect the later steps.
 	// It is nil if it may be written but not read. name and tempName are relative to dirFD.
 	dir              *os.File
 	dirFD            int

@@ -50,7 +50,7 @@ func (c *Rewrap) Validate() error {
 }
 
 // Run encrypts each file again with a new data key. Wrapping the old data key again would be
-// faster, but whoever could use the old KMS key may have kept it.
+// faster, but anyone who could use the old KMS key may have kept it.
 func (c *Rewrap) Run(ctx context.Context, std *cli.Streams) error {
 	ctx, stop := cancelOnHangup(ctx)
 	defer stop()
