@@ -16,7 +16,7 @@ func restored(id string) fsm.RestoreCluster {
 	a.Trusted = [][]byte{a.Current.Cert}
 	return fsm.RestoreCluster{
 		Node:      fsm.NodeRecord{ID: id, SPKI: [32]byte{77}, Address: id + ".example:7777", Version: 3},
-		Authority: a, GossipKeys: fsm.GossipKeys{Keys: [][]byte{[]byte("sealed again")}}, ClusterVersion: 3,
+		Authority: a, GossipKeys: fsm.GossipKeys{Keys: [][]byte{[]byte("sealed anew")}}, ClusterVersion: 3,
 	}
 }
 
@@ -33,7 +33,7 @@ func TestRestoreCluster(t *testing.T) {
 	if nodes := v.Nodes(); len(nodes) != 1 || nodes[0].ID != "node-z" || len(v.JoinTokens()) != 0 {
 		t.Errorf("got %d members and %d tokens, want node-z alone", len(nodes), len(v.JoinTokens()))
 	}
-	if string(v.Authority().Current.Cert) != "certificate of node-z" || string(v.GossipKeys().Keys[0]) != "sealed again" {
+	if string(v.Authority().Current.Cert) != "certificate of node-z" || string(v.GossipKeys().Keys[0]) != "sealed anew" {
 		t.Error("the old authority or the old keys of gossip are there")
 	}
 	want := before
