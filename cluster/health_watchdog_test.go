@@ -352,7 +352,7 @@ func TestRenewalWaitsForVotersThatAreDown(t *testing.T) {
 		key := func(i int) [32]byte { return c.nodes[i].Credentials().Identity().SPKI }
 		first := [3][32]byte{key(0), key(1), key(2)}
 		c.stop(down)
-		clock.ahead.Store(int64(trust.NodeLife * 7999 / 10000)) // due for nearly all certificates
+		clock.ahead.Store(int64(trust.NodeLife * 795 / 1000)) // due for all but 1% of certificates
 		until(t, "a renewal to be refused", func() bool { return c.refusedRenewals.Load() > 0 })
 		for _, i := range []int{lead, others[1]} {
 			if key(i) != first[i] {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -26,9 +27,15 @@ type HandshakeCounts struct {
 	Refused, Trusted int
 }
 
-// Impersonate listens at addr.
+// Impersonate listens at addr. It waits for the previous listener to disappear, which a child process
+// of another test shares between fork and exec.
 func (p *PeerCredentials) Impersonate(ctx context.Context, addr string) (*Impostor, error) {
-	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", addr)
+	var l net.Listener
+	var err error
+	Eventually(func() bool {
+		l, err = (&net.ListenConfig{}).Listen(ctx, "tcp", addr)
+		return !errors.Is(err, syscall.EADDRINUSE)
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -18,6 +18,7 @@ import (
 	"os"
 	"strconv"
 	"sync"
+	"syscall"
 	"testing"
 )
 
@@ -115,6 +116,7 @@ func (b *block) mark(first, n int, taken bool) {
 // bindable reports whether the address is free. Another program, or a test process that is still
 // exiting, may be listening on it.
 func bindable(addr string) bool {
+	defer awaitForks()
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return false
@@ -158,4 +160,11 @@ func kernelRange() (low, high int) {
 		return 49_152, highest
 	}
 	return low, high
+}
+
+// awaitForks waits for the child processes that other tests are starting. Until they call exec, they
+// share sockets that this process has closed.
+func awaitForks() {
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
 }
