@@ -28,7 +28,7 @@ var (
 // supports the version that added it, so no member receives a command that it does not know.
 const (
 	OldestVersion uint32 = 1
-	NewestVersion uint32 = 6
+	NewestVersion uint32 = 7
 )
 
 // CredentialOnce is the first cluster version in which idempotency keys depend on the caller's
@@ -249,5 +249,7 @@ var commands = func() *registry {
 	register(r, TypeRestoreCluster, 2, restoreClusterWithSeries)
 	register(r, TypeRecordCoverage, 1, recordCoverage)
 	register(r, TypeBeginBackupSeries, 1, beginBackupSeries)
+
+	r.since = 7
 	return r
 }()
