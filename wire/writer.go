@@ -84,7 +84,11 @@ func AppendTexts(dst []byte, name string, list []string) []byte {
 	if list == nil {
 		return dst
 	}
-	dst = append(AppendName(dst, name), '[')
+	return appendStrings(AppendName(dst, name), list)
+}
+
+func appendStrings(dst []byte, list []string) []byte {
+	dst = append(dst, '[')
 	for i, v := range list {
 		if i > 0 {
 			dst = append(dst, ',')
@@ -106,6 +110,25 @@ func AppendTextMap(dst []byte, name string, m map[string]string) []byte {
 		}
 		dst = append(AppendString(dst, k), ':')
 		dst = AppendString(dst, m[k])
+	}
+	return append(dst, '}')
+}
+
+// AppendTextListMap appends a map of lists of strings, sorted by key, unless it is nil. Keys whose
+// list is nil are left out.
+func AppendTextListMap(dst []byte, name string, m map[string][]string) []byte {
+	if m == nil {
+		return dst
+	}
+	dst = append(AppendName(dst, name), '{')
+	for _, k := range slices.Sorted(maps.Keys(m)) {
+		if m[k] == nil {
+			continue
+		}
+		if dst[len(dst)-1] != '{' {
+			dst = append(dst, ',')
+		}
+		dst = appendStrings(append(AppendString(dst, k), ':'), m[k])
 	}
 	return append(dst, '}')
 }

@@ -55,6 +55,8 @@ func (m *field) appender() string {
 		return "AppendTime"
 	case kindTexts:
 		return "AppendTexts"
+	case kindTextLists:
+		return "AppendTextListMap"
 	case kindMap:
 		return "AppendTextMap"
 	}

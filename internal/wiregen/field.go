@@ -30,6 +30,8 @@ func (f *field) goType() string {
 		return "[]" + f.element.name
 	case kindMap:
 		return "map[string]string"
+	case kindTextLists:
+		return "map[string][]string"
 	case kindCounts:
 		return "map[string]int"
 	}

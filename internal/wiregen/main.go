@@ -1,5 +1,5 @@
-// Command wiregen generates the request and response types of wire/kms, wire/iam, wire/sts and
-// wire/cloudtrail from AWS's API models (botocore's service-2.json files). It is run by go
+// Command wiregen generates the request and response types of the AWS services below wire
+// from AWS's API models (botocore's service-2.json files). It is run by go
 // generate, and its output is committed and never edited.
 //
 // It takes names, types and constraints from a model, but none of its documentation. quirks.go

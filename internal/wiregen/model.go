@@ -39,6 +39,7 @@ type reference struct {
 
 type shape struct {
 	name      string
+	service   string
 	Type      string     `json:"type"`
 	Members   members    `json:"members"`
 	Required  []string   `json:"required"`
@@ -98,9 +99,9 @@ func loadModel(path string) (*model, error) {
 		return nil, fmt.Errorf("adding to %s: %w", path, err)
 	}
 	for name, s := range m.Shapes {
-		s.name = name
-		s.Sensitive = s.Sensitive || sensitive[name]
-		if checkedByService[m.Metadata.EndpointPrefix+"."+name] {
+		s.name, s.service = name, m.Metadata.EndpointPrefix
+		s.Sensitive = s.Sensitive || sensitive[s.qualified()]
+		if checkedByService[s.qualified()] {
 			s.unbind()
 		}
 		s.Members = slices.DeleteFunc(s.Members, func(m member) bool { return leftOut[name+"."+m.Name] })
@@ -114,6 +115,10 @@ func loadModel(path string) (*model, error) {
 	}
 	return m, nil
 }
+
+// qualified returns "service.Shape", the key of the tables that correct a shape. Different models
+// use the same names for different shapes.
+func (s *shape) qualified() string { return s.service + "." + s.name }
 
 // unbind removes all of the shape's constraints except those implied by its type.
 func (s *shape) unbind() {

@@ -20,6 +20,7 @@ const (
 	kindStructures // list of structures
 	kindMap        // map of strings
 	kindCounts     // map of integers
+	kindTextLists  // map of lists of strings
 	kindStructure
 )
 
@@ -154,7 +155,7 @@ func (p *plan) fieldOf(m *member) (*field, error) {
 		f.kind = kindBlob
 	case s.Type == "boolean":
 		f.kind = kindBool
-	case s.Type == "integer":
+	case s.Type == "integer" || s.Type == "long":
 		f.kind = kindInt
 	case s.Type == "timestamp":
 		f.kind = kindTime
@@ -187,8 +188,8 @@ func (p *plan) listField(f *field) error {
 	return nil
 }
 
-// mapField accepts maps of strings without constraints, and maps to integers,
-// whose keys may be an enum.
+// mapField accepts maps of strings without constraints, maps to integers, whose keys may be an
+// enum, and maps to lists of strings, which only responses can hold.
 func (p *plan) mapField(f *field) error {
 	key, err := p.model.shape(f.shape.Key)
 	if err != nil {
@@ -200,6 +201,8 @@ func (p *plan) mapField(f *field) error {
 	}
 	bounded := f.shape.constrained() || value.constrained() || key.Sensitive || value.Sensitive
 	switch {
+	case key.Type == "string" && !key.Sensitive && p.isTextList(value):
+		f.kind = kindTextLists
 	case key.Type == "string" && value.Type == "integer" && !bounded:
 		f.kind = kindCounts
 	case key.Type == "string" && value.Type == "string" && !bounded && !key.constrained():
@@ -208,6 +211,11 @@ func (p *plan) mapField(f *field) error {
 		return fmt.Errorf("map %s: only strings and numbers without constraints are supported", f.shape.name)
 	}
 	return nil
+}
+
+func (p *plan) isTextList(s *shape) bool {
+	list := &field{shape: s}
+	return s.Type == "list" && !s.Sensitive && p.listField(list) == nil && list.kind == kindTexts
 }
 
 func (s *shape) constrained() bool {
@@ -236,15 +244,15 @@ func (p *plan) restrict() error {
 // unread are the kinds that the protocol's requests cannot hold.
 func (p *plan) unread() []kind {
 	if p.model.query() {
-		return []kind{kindBlob, kindTime, kindMap, kindCounts, kindStructure}
+		return []kind{kindBlob, kindTime, kindMap, kindCounts, kindTextLists, kindStructure}
 	}
-	return []kind{kindCounts}
+	return []kind{kindCounts, kindTextLists}
 }
 
 // unwritten are the kinds that the protocol's responses cannot hold.
 func (p *plan) unwritten() []kind {
 	if p.model.query() {
-		return []kind{kindMap}
+		return []kind{kindMap, kindTextLists}
 	}
 	return []kind{kindCounts}
 }

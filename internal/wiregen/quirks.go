@@ -28,6 +28,7 @@ var unpublished = map[string]string{
 var matchedAs = map[string]string{
 	`^\p{ASCII}+$`: `^[\u0000-\u007F]*$`,
 	`^[a-z0-9]([a-z0-9]|-(?!-)){1,61}[a-z0-9]$`: `^[a-z0-9](-?[a-z0-9])+$`,
+	`^(?!\s*$).+`: `^\s*[^\s][\u0000-\x{10FFFF}]*$`,
 }
 
 // elementOrder is the order of a result's XML elements, where the service's is
@@ -40,11 +41,11 @@ var elementOrder = map[string][]string{
 // hidden names the shapes whose values stay out of messages although the model
 // does not call them sensitive: messages reach the audit log, and a grant token
 // must not (AWS: "Using a grant token"), nor may the code of a second factor.
-var hidden = map[string]bool{"GrantTokenType": true, "tokenCodeType": true}
+var hidden = map[string]bool{"kms.GrantTokenType": true, "sts.tokenCodeType": true}
 
 // sensitive names the shapes that hold secrets although the model does not call
 // them sensitive: a session token is half of a credential.
-var sensitive = map[string]bool{"tokenType": true}
+var sensitive = map[string]bool{"sts.tokenType": true}
 
 // leftOut names the optional members that kmsd does not use: "Structure.Member". Responses never
 // have them, and a request with an exclusion list is rejected regardless of its content.
@@ -62,7 +63,6 @@ var ownOutput = map[string]string{
 
 // checkedByService names the shapes whose constraints the service checks itself, because the model
 // declares specific errors for them instead of ValidationException (CloudTrail: "LookupEvents").
-// The keys are "service.Shape", since other models use the same names.
 var checkedByService = map[string]bool{
 	"cloudtrail.LookupAttributeKey": true, "cloudtrail.LookupAttributeValue": true,
 	"cloudtrail.EventCategory": true, "cloudtrail.MaxResults": true,

@@ -74,6 +74,9 @@ func (g *generator) emitReadField(f *source, m *field) {
 		value = "r.Bool()"
 	case kindInt:
 		value = "r.Int()"
+		if m.shape.Type == "long" {
+			value = "r.Long()"
+		}
 	case kindTime:
 		value = "r.Time()"
 	case kindTexts:
@@ -174,7 +177,9 @@ func (g *generator) emitCheckField(f *source, m *field) {
 	case kindBlob:
 		f.line("c.Blob(%q, v.%s, &%s)", m.path(), m.name, m.rule)
 	case kindInt:
-		f.line("c.Int(%q, v.%s, &%s)", m.path(), m.name, m.rule)
+		if m.rule != "" {
+			f.line("c.Int(%q, v.%s, &%s)", m.path(), m.name, m.rule)
+		}
 	case kindTexts:
 		f.line("c.Texts(%q, v.%s, &%s)", m.path(), m.name, m.rule)
 	case kindMap:

@@ -25,6 +25,10 @@ func (p *plan) declareRule(s *structure, f *field) error {
 	case kindBlob:
 		rule, err = blobRule(f.shape)
 	case kindInt:
+		if f.shape.Type == "long" && !f.shape.constrained() && !f.shape.Sensitive {
+			f.rule = ""
+			break
+		}
 		rule, err = intRule(f.shape)
 	case kindTexts:
 		rule, err = p.listRule(f)
@@ -88,7 +92,7 @@ func textRule(s, listed *shape) (string, error) {
 		}
 		parts = append(parts, fmt.Sprintf("Pattern: wire.MustPattern(%s, %s)", quote(pattern), quote(re2)))
 	}
-	if s.Sensitive || hidden[s.name] {
+	if s.Sensitive || hidden[s.qualified()] {
 		parts = append(parts, "Hidden: true")
 	}
 	return "wire.TextRule{" + strings.Join(parts, ", ") + "}", nil

@@ -24,12 +24,29 @@ const (
 // quotas bound what the model leaves open or bounds above what the service takes: the
 // elements of a list, the bytes of a text or map (AWS KMS: "Resource quotas"; docs/reference/compatibility.md).
 var quotas = map[string]int{
-	"DryRunModifierList":    50,
-	"EncryptionContextType": 8192,
-	"GrantOperationList":    50,
-	"PolicyType":            32768,
-	"TagKeyList":            50,
-	"TagList":               50,
+	"kms.DryRunModifierList":    50,
+	"kms.EncryptionContextType": 8192,
+	"kms.GrantOperationList":    50,
+	"kms.PolicyType":            32768,
+	"kms.TagKeyList":            50,
+	"kms.TagList":               50,
+
+	"secretsmanager.AddReplicaRegionListType":           20,
+	"secretsmanager.ExternalSecretRotationMetadataType": 10,
+	"secretsmanager.RemoveReplicaRegionListType":        50,
+	"secretsmanager.SecretStringType":                   65536,
+	"secretsmanager.TagKeyListType":                     50,
+	"secretsmanager.TagListType":                        50,
+
+	"ssm.KeyList":          50,
+	"ssm.NextToken":        4096,
+	"ssm.PSParameterValue": 32768,
+	"ssm.Policy":           20480,
+	"ssm.PolicyHash":       256,
+	"ssm.PolicyId":         256,
+	"ssm.ResourceId":       2048,
+	"ssm.String":           4096,
+	"ssm.TagList":          50,
 }
 
 // encoded names the texts that are base64: nothing else is valid there.
@@ -89,8 +106,8 @@ func largestText(s *shape) int {
 			longest = max(longest, len(v))
 		}
 		return longest * perByte
-	case quotas[s.name] > 0:
-		return quotas[s.name] * perByte
+	case quotas[s.qualified()] > 0:
+		return quotas[s.qualified()] * perByte
 	case encoded[s.name]:
 		return bound(s) * perCode
 	}
@@ -100,8 +117,8 @@ func largestText(s *shape) int {
 // bound is how many elements, characters or bytes a value may have.
 func bound(s *shape) int {
 	switch {
-	case quotas[s.name] > 0:
-		return quotas[s.name]
+	case quotas[s.qualified()] > 0:
+		return quotas[s.qualified()]
 	case s.Max != nil:
 		return *s.Max
 	}
