@@ -3,7 +3,7 @@
 // call to the service. It writes the response as awsJson 1.1 or as the query protocol's XML. It
 // also serves /livez, /readyz and, under /v1/, kmsd's admin API. These are served on a Unix socket
 // too, where callers may omit the signature if the service allows it. Finally, it serves the
-// external key store (XKS) proxy API that AWS KMS calls.
+// external key store (XKS) proxy API that AWS KMS calls, and the web console's files.
 //
 // The steps of a request, in order:
 //

@@ -59,6 +59,9 @@ type Config struct {
 	// Admin opens sessions for callers of the admin API without a credential. Nil means
 	// that there is no admin API and no ServeAdmin.
 	Admin Admin
+	// Console serves the web console's files at /console/. Nil means that there is no console, and
+	// that its sign-in links can be neither created nor used on this server.
+	Console http.Handler
 	// Verifier checks signatures and caches signing keys. Required.
 	Verifier *sigv4.Verifier
 	// Logger receives each internal error once, with the request ID. Required.
@@ -215,6 +218,7 @@ func (s *Server) routes(call http.Handler) http.Handler {
 	r.Handle("/", s.exchange((*exchange).servePreflight)).Methods(http.MethodOptions)
 	s.handleAdmin(r)
 	s.handleStores(r)
+	s.handleConsole(r)
 	s.handleRest(r)
 	return &routes{r, s, call}
 }

@@ -69,6 +69,8 @@ type Config struct {
 	Limits APILimits
 	// DisableFastPath makes net/http serve every request.
 	DisableFastPath bool
+	// Console configures the web console.
+	Console config.Console
 
 	// ClusterAddr is the listen address of the cluster port. Advertise and APIAddress are the
 	// addresses that the node announces to the other members.
@@ -162,6 +164,7 @@ func NewConfig(ctx context.Context, cfg *config.Config, log *slog.Logger) (Confi
 		TLS:             cfg.TLS,
 		Limits:          APILimits{Connections: cfg.API.Connections, Memory: cfg.API.Memory, Share: cfg.API.AddressShare},
 		DisableFastPath: !cfg.API.FastPath,
+		Console:         cfg.Console,
 		ClusterAddr:     cfg.Cluster.Listen,
 		Advertise:       cfg.Cluster.Advertise,
 		APIAddress:      cfg.API.Advertise,

@@ -46,6 +46,7 @@ type DevConfig struct {
 	AccessKeyID, SecretAccessKey string
 
 	// These are passed on in each node's Config.
+	Console         config.Console
 	LastUseInterval time.Duration
 	Clock           cluster.Clock
 	Host            cluster.Host // its Network also carries the API and metrics listeners
@@ -197,6 +198,7 @@ func (c *DevCluster) StartNode(ctx context.Context, d *DevConfig, i int, id, dir
 		OIDC:            config.OIDCOptions{Networks: loopback, AllowHTTP: true},
 		AuditDir:        filepath.Join(dir, "audit"),
 		Prices:          config.AWSPrices,
+		Console:         d.Console,
 		LastUseInterval: d.LastUseInterval,
 		Clock:           d.Clock,
 		Host:            d.Host,

@@ -82,6 +82,9 @@ func (n *Node) openServers(registry Registry) (err error) {
 		Logger:          cfg.Log,
 		Registerer:      registry,
 	}
+	if api.Console, err = n.newConsole(); err != nil {
+		return err
+	}
 	if cfg.ServeTLS {
 		if n.apiCerts, err = n.certificates(registry); err != nil {
 			return err

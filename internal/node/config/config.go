@@ -32,6 +32,7 @@ type Config struct {
 	API     API     `embed:"" prefix:"api-" envprefix:"KMSD_API_"`
 	TLS     TLS     `embed:"" prefix:"tls-" envprefix:"KMSD_TLS_"`
 	XKS     XKS     `embed:"" prefix:"xks-" envprefix:"KMSD_XKS_"`
+	Console Console `embed:"" prefix:"console-" envprefix:"KMSD_CONSOLE_"`
 	Metrics Metrics `embed:"" prefix:"metrics-" envprefix:"KMSD_METRICS_"`
 	Audit   Audit   `embed:"" prefix:"audit-" envprefix:"KMSD_AUDIT_"`
 	Usage   Usage   `embed:"" prefix:"usage-" envprefix:"KMSD_USAGE_"`
@@ -164,7 +165,7 @@ func (c *Config) Finalize() error {
 	}
 	checks := []func() error{
 		c.validateSeal, c.validateCluster, c.validateAPI, c.validateProxies, c.validateXKS,
-		c.validateAudit, c.validateUsage, c.validateTraces, c.validateBackup, c.validateOIDC,
+		c.validateAudit, c.validateUsage, c.validateTraces, c.validateBackup, c.validateOIDC, c.Console.Check,
 	}
 	for _, check := range checks {
 		if err := check(); err != nil {

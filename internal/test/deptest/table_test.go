@@ -41,13 +41,13 @@ var imports = map[string][]string{
 	"internal/node": slices.Concat([]string{
 		"internal/node/config", "internal/node/operations", "internal/apis", "httpapi", "service", "service/adminapi", "service/kmsapi", "cluster",
 		"audit/nodelogs", "backup", "backup/awss3", "crypto/attestation", "crypto/seal", "crypto/seal/shamir", "delivery", "trail", "usage",
-		"webidentity", "xksclient", "internal/apitls", "internal/durable", "internal/failpoint", "internal/version", "internal/volume",
+		"webidentity", "xksclient", "internal/apitls", "internal/console", "internal/durable", "internal/failpoint", "internal/version", "internal/volume",
 	}, serving),
 	"internal/node/operations": {"service", "service/adminapi", "service/iamapi", "service/kmsapi", "service/trailapi", "backup", "fsm", "trail", "webidentity", "wire/admin"},
 	"internal/node/config": {
 		"service/kmsapi", "cluster", "audit", "backup/awss3", "crypto/attestation", "crypto/seal", "crypto/seal/awskms", "crypto/seal/pkcs11",
 		"crypto/seal/shamir", "delivery", "fsm", "kms", "webidentity", "wire", "wire/admin",
-		"internal/apitls", "internal/durable", "internal/safetext", "internal/textfile",
+		"internal/apitls", "internal/console", "internal/durable", "internal/safetext", "internal/textfile",
 	},
 
 	"httpapi":                   slices.Concat([]string{"httpapi/internal/fastpath", "service", "iam/sigv4", "kms", "internal/apis"}, wires),
@@ -101,6 +101,7 @@ var imports = map[string][]string{
 	"internal/apitls": {"internal/textfile"},
 	// The client that operator commands use to call a running node.
 	"internal/adminclient": {"kms", "wire", "wire/admin"},
+	"internal/console":     {},
 	"internal/durable":     {"kms", "internal/failpoint"},
 	"internal/failpoint":   {},
 	"internal/harden":      {},

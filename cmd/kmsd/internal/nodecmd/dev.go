@@ -26,6 +26,9 @@ type Dev struct {
 	Region   string `default:"us-east-1" help:"The Region in the printed environment variables. All Regions are served."`
 	EnvFile  string `placeholder:"FILE" help:"Write the printed environment variables to this file when the cluster is ready."`
 	LogLevel string `default:"error" enum:"debug,info,warn,error" help:"Minimum log level: debug, info, warn or error. info also shows the nodes' metrics addresses."`
+
+	Console config.Console `embed:"" prefix:"console-" envprefix:"KMSD_CONSOLE_"`
+
 	// The root credential. It is random if these are empty.
 	AccessKeyID     string `env:"KMSD_ROOT_ACCESS_KEY_ID" hidden:""`
 	SecretAccessKey string `env:"KMSD_ROOT_SECRET_ACCESS_KEY" hidden:""`
@@ -55,7 +58,7 @@ func (d *Dev) Validate() error {
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || int(n)+d.Nodes > 65536 {
 		return errors.New("--listen: the port must be a number, and the last node's port must not exceed 65535")
 	}
-	return nil
+	return d.Console.Check()
 }
 
 func isLoopback(host string) bool {
@@ -72,7 +75,7 @@ func (d *Dev) Run(ctx context.Context, std *cli.Streams) error {
 	cfg := &node.DevConfig{
 		Nodes: d.Nodes, Listen: d.Listen, Data: d.Data, Account: d.Account,
 		AccessKeyID: d.AccessKeyID, SecretAccessKey: d.SecretAccessKey, DroppedLogLines: std.Queue.Dropped,
-		Host: cluster.Host{Network: std.Network}, Clock: std.Clock,
+		Host: cluster.Host{Network: std.Network}, Clock: std.Clock, Console: d.Console,
 	}
 	c, err := node.StartDev(ctx, cfg, log.Logger(std.Err))
 	if err != nil && ctx.Err() != nil {

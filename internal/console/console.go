@@ -1,0 +1,95 @@
+// Package console serves the web console: the embedded bundle that is built from the directory
+// console, and the public configuration that it needs before sign-in. The console has no rights of
+// its own. The browser signs ordinary API calls, which never pass through this package.
+//
+// Trust: requests are unauthenticated. An attacker learns the bundle, the served Regions and the
+// OpenID Connect settings. Each file is compressed once, and all responses share its bytes.
+package console
+
+import (
+	"context"
+	"embed"
+	"encoding/json"
+	"io/fs"
+	"net/http"
+	"strings"
+)
+
+// Path is the URL path of the console.
+const Path = "/console/"
+
+//go:embed dist
+var embedded embed.FS
+
+// Config configures the console.
+type Config struct {
+	// Provider is the OpenID Connect provider that users can sign in with, or nil.
+	Provider *Provider
+	// Regions returns the served Regions, or none if all are served. Required.
+	Regions func(context.Context) ([]string, error)
+}
+
+type handler struct {
+	cfg     Config
+	files   map[string]*file
+	headers http.Header
+}
+
+// New returns the handler of GET and HEAD requests for Path and everything below it.
+func New(cfg Config) (http.Handler, error) {
+	bundle, err := fs.Sub(embedded, "dist")
+	if err != nil {
+		return nil, err
+	}
+	return newHandler(cfg, bundle)
+}
+
+func newHandler(cfg Config, bundle fs.FS) (http.Handler, error) {
+	files, err := listFiles(bundle)
+	if err != nil {
+		return nil, err
+	}
+	return &handler{cfg: cfg, files: files, headers: securityHeaders(cfg.Provider)}, nil
+}
+
+func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	for name, values := range h.headers {
+		w.Header()[name] = values
+	}
+	name, below := strings.CutPrefix(r.URL.Path, Path)
+	switch {
+	case !below:
+		http.Redirect(w, r, Path, http.StatusFound)
+	case name == "":
+		h.serveFile(w, r, "index.html")
+	case name == "config.json":
+		h.serveConfig(w, r)
+	default:
+		h.serveFile(w, r, name)
+	}
+}
+
+func (h *handler) serveFile(w http.ResponseWriter, r *http.Request, name string) {
+	if f, ok := h.files[name]; ok {
+		f.ServeHTTP(w, r)
+		return
+	}
+	http.NotFound(w, r)
+}
+
+// publicConfig is config.json. Anyone can read it.
+type publicConfig struct {
+	Regions []string  `json:"regions"`
+	OIDC    *Provider `json:"oidc,omitempty"`
+}
+
+func (h *handler) serveConfig(w http.ResponseWriter, r *http.Request) {
+	regions, err := h.cfg.Regions(r.Context())
+	if err != nil {
+		http.Error(w, "This node cannot serve requests now.", http.StatusServiceUnavailable)
+		return
+	}
+	w.Header().Set("Content-Type", contentTypes[".json"])
+	config := publicConfig{Regions: append([]string{}, regions...), OIDC: h.cfg.Provider}
+	_ = json.NewEncoder(w).Encode(config) // an error means that the client has disconnected
+}
