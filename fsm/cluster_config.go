@@ -216,6 +216,9 @@ func setConfig(t *txn, c *SetConfig) (*kms.Error, error) {
 			return &kms.Error{Code: kms.CodeConflict,
 				Message: "There are keys in the Region " + region + ", which is not among those named. Nothing was changed."}, nil
 		}
+		if region := t.excludedRegionWithParameters(*c.Regions); region != "" {
+			return conflictError("There are parameters in the Region " + region + ", which is not among those named. Nothing was changed."), nil
+		}
 		changed.Regions = *c.Regions
 	}
 	if c.Routes != nil {

@@ -25,6 +25,10 @@ func (t *txn) erase(ids ...string) {
 	t.erased = append(t.erased, ids...)
 }
 
+// eraseValues notes that the command destroys values of parameters or secrets. Unlike erase, it
+// evicts nothing from memory, because no node caches their plaintext.
+func (t *txn) eraseValues() { t.put(tableErasures, &Erasure{Time: t.now}) }
+
 // Erasure returns when secrets were last destroyed, nil if none ever were.
 func (v *View) Erasure() *Erasure {
 	e, _ := v.get(tableErasures, erasureID).(*Erasure)

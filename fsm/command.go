@@ -117,6 +117,15 @@ const (
 
 	TypeRecordCoverage    Type = 110
 	TypeBeginBackupSeries Type = 111
+
+	TypePutParameter        Type = 140
+	TypeDeleteParameters    Type = 141
+	TypeLabelParameter      Type = 142
+	TypeUnlabelParameter    Type = 143
+	TypeSetParameterTags    Type = 144
+	TypeShareParameter      Type = 145
+	TypeRunParameterPolicy  Type = 146
+	TypeSetParameterSetting Type = 147
 )
 
 const (

@@ -24,7 +24,7 @@ var writeGolden = flag.Bool("write-golden", false, "write golden files that do n
 
 // goldens holds one fixed value per command and version. A changed encoding is a
 // new version, never a new golden file.
-var goldens = append(slices.Concat(iamGoldens, grantGoldens, openIDGoldens, federationGoldens, profileGoldens, restoreGoldens, coverageGoldens), []fsm.Args{
+var goldens = append(slices.Concat(iamGoldens, grantGoldens, openIDGoldens, federationGoldens, profileGoldens, restoreGoldens, coverageGoldens, parameterGoldens), []fsm.Args{
 	genesisWithConfig(),
 	fsm.LeaderOpen{Term: 7, NodeID: "node-a"},
 	fsm.HashCheck{PrevIndex: 1000, PrevDigest: [32]byte{1, 2, 3}},
@@ -220,6 +220,9 @@ func TestSince(t *testing.T) {
 		"80 version 1": 5, "81 version 1": 5, "82 version 1": 5, "83 version 1": 5, "84 version 1": 5, "44 version 2": 5}
 	for _, c := range fsm.Registered() {
 		name := fmt.Sprintf("%d version %d", c.Type, c.Version)
+		if c.Type >= 120 {
+			later[name] = 7
+		}
 		if got, want := c.Since(), max(1, later[name]); got != want {
 			t.Errorf("command type %s came with cluster version %d, want %d", name, got, want)
 		}

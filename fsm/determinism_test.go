@@ -187,6 +187,9 @@ func (g *generator) args(m *fsm.Machine) fsm.Args {
 	if g.rng.IntN(20) == 0 {
 		return g.restoreArgs(m)
 	}
+	if g.rng.IntN(12) == 0 {
+		return g.parameterArgs()
+	}
 	switch g.rng.IntN(8) {
 	case 0, 1:
 		return g.memberArgs()

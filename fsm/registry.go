@@ -251,5 +251,13 @@ var commands = func() *registry {
 	register(r, TypeBeginBackupSeries, 1, beginBackupSeries)
 
 	r.since = 7
+	register(r, TypePutParameter, 1, putParameter)
+	register(r, TypeDeleteParameters, 1, deleteParameters)
+	register(r, TypeLabelParameter, 1, labelParameter)
+	register(r, TypeUnlabelParameter, 1, unlabelParameter)
+	register(r, TypeSetParameterTags, 1, setParameterTags)
+	register(r, TypeShareParameter, 1, shareParameter)
+	register(r, TypeRunParameterPolicy, 1, runParameterPolicy)
+	register(r, TypeSetParameterSetting, 1, setParameterSetting)
 	return r
 }()

@@ -41,6 +41,11 @@ const (
 	customStoresByOwner // account/Region → custom key stores by ID
 	keysByStore         // account/Region/ID of a custom key store → IDs of the external keys in use
 	noticesInOrder      // "" → notices of restores by log index and number
+
+	parametersByPath   // account/Region → parameters by path; the weight counts advanced ones
+	parametersByParent // account/Region → parameters by parentKey
+	parametersByDue    // "" → parameters by the time of their next policy, account, Region and path
+
 	indexCount
 )
 

@@ -124,6 +124,10 @@ func compareID(rec record, id []byte) int {
 		own = rec.appendID(buf[:0])
 	case *Account:
 		own = rec.appendID(buf[:0])
+	case *Parameter:
+		own = rec.appendID(buf[:0])
+	case *ParameterVersion:
+		own = rec.appendID(buf[:0])
 	case *ordered:
 		own = rec.appendID(buf[:0])
 	default:

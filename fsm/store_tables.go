@@ -33,7 +33,12 @@ const (
 	tableCustomStores     uint8 = 28
 	tableSAMLProviders    uint8 = 29
 	tableNotices          uint8 = 30
-	tableCount                  = 31
+
+	tableParameters        uint8 = 31
+	tableParameterVersions uint8 = 32
+	tableParameterSettings uint8 = 33
+
+	tableCount = 34
 )
 
 // A collection describes one table. Persist, Restore, Digest, the ordered indexes and the
@@ -85,6 +90,10 @@ func init() {
 		tableCustomStores:     {"customStores", of[CustomStore](), customStoreIndexEntries, false},
 		tableSAMLProviders:    {"samlProviders", of[SAMLProvider](), samlIndexEntries, false},
 		tableNotices:          {"restoreNotices", of[RestoreNotice](), noticeIndexEntries, true},
+
+		tableParameters:        {"parameters", of[Parameter](), parameterIndexEntries, false},
+		tableParameterVersions: {"parameterVersions", of[ParameterVersion](), nil, false},
+		tableParameterSettings: {"parameterSettings", of[ParameterSetting](), nil, false},
 	}
 }
 
