@@ -21,7 +21,7 @@ var source = sync.OnceValues(func() (map[string][]*ast.File, error) {
 		switch {
 		case err != nil:
 			return err
-		case entry.IsDir() && (name == "test" || name == "testdata" || name == "testkit" || name == "wiregen" || len(name) > 2 && name[0] == '.'):
+		case entry.IsDir() && (name == "test" || name == "testdata" || name == "testkit" || name == "wiregen" || name == "node_modules" || len(name) > 2 && name[0] == '.'):
 			return filepath.SkipDir
 		case !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") || strings.HasSuffix(name, "_gen.go"):
 			return nil

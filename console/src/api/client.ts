@@ -1,0 +1,80 @@
+import { isCredentialRejected } from './errors';
+import { canonicalQuery, type Credential, type HttpRequest } from './sigv4';
+import { send } from './transport';
+import { Xml } from './xml';
+
+const targetPrefixes = {
+  kms: 'TrentService',
+  cloudtrail: 'CloudTrail_20131101',
+  secretsmanager: 'secretsmanager',
+  ssm: 'AmazonSSM',
+};
+
+const queryVersions = { iam: '2010-05-08', sts: '2011-06-15' };
+
+export interface CallOptions {
+  signal?: AbortSignal;
+  /** The default is the client's Region. */
+  region?: string;
+  /** Makes a call that the user repeats a retry of the first one. The default is a new ID. */
+  invocationId?: string;
+}
+
+type QueryParameters = Record<string, string | number | boolean | undefined>;
+
+function encode(parameters: object): string {
+  const present = Object.entries(parameters as QueryParameters).filter(([, value]) => value !== undefined);
+  return canonicalQuery(present.map(([name, value]) => [name, String(value)]));
+}
+
+/** Calls the API of the node that served the page. Without a credential, calls are not signed. */
+export class Client {
+  constructor(
+    readonly region: string,
+    private readonly credential?: Credential,
+    private readonly onCredentialRejected?: () => void,
+  ) {}
+
+  kms<Output>(operation: string, input: object, options?: CallOptions): Promise<Output> {
+    return this.json('kms', operation, input, options);
+  }
+
+  /** Calls a service that uses AWS's JSON protocol. */
+  async json<Output>(service: keyof typeof targetPrefixes, operation: string, input: object, options?: CallOptions) {
+    const target = `${targetPrefixes[service]}.${operation}`;
+    const headers = { 'content-type': 'application/x-amz-json-1.1', 'x-amz-target': target };
+    const request = { method: 'POST', url: new URL('/', location.origin), headers, body: JSON.stringify(input) };
+    return JSON.parse((await this.send(service, request, options)) || '{}') as Output;
+  }
+
+  /** Calls a service that uses AWS's Query protocol, and returns the result element. */
+  async query(service: keyof typeof queryVersions, action: string, input: QueryParameters, options?: CallOptions) {
+    const headers = { 'content-type': 'application/x-www-form-urlencoded' };
+    const body = encode({ ...input, Action: action, Version: queryVersions[service] });
+    const request = { method: 'POST', url: new URL('/', location.origin), headers, body };
+    return Xml.parse(await this.send(service, request, options)).child(`${action}Result`);
+  }
+
+  /** Calls one of kmsd's own routes. The input of a GET is sent as the query string. */
+  async admin<Output>(method: string, path: string, input: object = {}, options?: CallOptions) {
+    const request: HttpRequest = { method, url: new URL(path, location.origin), headers: {} };
+    if (method === 'GET') {
+      request.url.search = encode(input);
+    } else {
+      request.headers['content-type'] = 'application/json';
+      request.body = JSON.stringify(input);
+    }
+    return JSON.parse((await this.send('kmsd', request, options)) || '{}') as Output;
+  }
+
+  private async send(service: string, request: HttpRequest, options: CallOptions = {}): Promise<string> {
+    const { region = this.region, signal, invocationId } = options;
+    const signer = this.credential && { credential: this.credential, scope: { region, service } };
+    try {
+      return await send({ ...request, signer, signal, invocationId });
+    } catch (error) {
+      if (isCredentialRejected(error)) this.onCredentialRejected?.();
+      throw error;
+    }
+  }
+}

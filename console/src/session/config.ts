@@ -1,0 +1,18 @@
+import { send } from '../api/transport';
+
+export interface OidcConfig {
+  issuer: string;
+  clientId: string;
+  scopes: string[];
+  roles: string[];
+}
+
+export interface Config {
+  /** Empty if the cluster serves every Region. */
+  regions: string[];
+  oidc?: OidcConfig;
+}
+
+export async function loadConfig(): Promise<Config> {
+  return JSON.parse(await send({ method: 'GET', url: new URL('config.json', location.href), headers: {} })) as Config;
+}

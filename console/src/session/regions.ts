@@ -1,0 +1,33 @@
+import { useEffect, useState } from 'react';
+import { readPreference, writePreference } from '../shell/preferences';
+import { useLocation } from '../shell/router';
+
+/** What the selector offers if the cluster serves every Region. A link can name any other. */
+const awsRegions = `us-east-1 us-east-2 us-west-1 us-west-2 af-south-1 ap-east-1 ap-east-2 ap-northeast-1 ap-northeast-2
+  ap-northeast-3 ap-south-1 ap-south-2 ap-southeast-1 ap-southeast-2 ap-southeast-3 ap-southeast-4 ap-southeast-5
+  ap-southeast-6 ap-southeast-7 ca-central-1 ca-west-1 eu-central-1 eu-central-2 eu-north-1 eu-south-1 eu-south-2
+  eu-west-1 eu-west-2 eu-west-3 il-central-1 me-central-1 me-south-1 mx-central-1 sa-east-1`.split(/\s+/);
+
+export const defaultRegion = 'us-east-1';
+
+function accepted(region: string | null, served: string[]): string | undefined {
+  if (region === null) return undefined;
+  return (served.length > 0 ? served.includes(region) : /^[a-z][a-z\d-]{1,31}$/.test(region)) ? region : undefined;
+}
+
+/** Returns the selected Region: the one in the route's query, or else the last one that was used. */
+export function useRegion(served: string[]) {
+  const linked = accepted(useLocation().query.get('region'), served);
+  const [last, select] = useState(() => accepted(readPreference('region'), served) ?? served[0] ?? defaultRegion);
+  const region = linked ?? last;
+
+  useEffect(() => {
+    select(region);
+    writePreference('region', region);
+  }, [region]);
+  return { region, select };
+}
+
+export function offeredRegions(served: string[], selected: string): string[] {
+  return served.length > 0 ? served : [...new Set([...awsRegions, selected])];
+}

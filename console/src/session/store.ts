@@ -1,0 +1,81 @@
+import { useSyncExternalStore } from 'react';
+import type { Credential } from '../api/sigv4';
+import type { Identity } from './context';
+
+// A sign-in exists only in the memory of the console's tabs. A new tab asks the others for it, and
+// receives the signing key as a CryptoKey that it cannot read either.
+
+export interface SignIn {
+  id: string;
+  credential: Credential;
+  identity: Identity;
+  /** In milliseconds, by the browser's clock. */
+  endsAt: number;
+}
+
+interface State {
+  signIn?: SignIn;
+  /** Why the last sign-in ended. */
+  notice?: string;
+}
+
+type Message = { type: 'ask' } | { type: 'offer'; signIn: SignIn } | { type: 'end'; id: string; notice: string };
+
+const expired = 'Your session has expired. Sign in again to continue.';
+const channel = new BroadcastChannel('kmsd-console');
+const listeners = new Set<() => void>();
+let state: State = {};
+let asking = false;
+let timers: number[] = [];
+
+function post(message: Message): void {
+  channel.postMessage(message);
+}
+
+function set(next: State): void {
+  state = next;
+  asking = false;
+  timers.forEach(clearTimeout);
+  // The timeout holds if the clock is set back, and the interval if the computer sleeps.
+  timers = next.signIn ? watchExpiry(next.signIn) : [];
+  listeners.forEach((listener) => listener());
+}
+
+function watchExpiry({ endsAt }: SignIn): number[] {
+  const check = () => {
+    if (Date.now() >= endsAt) signOut(expired);
+  };
+  return [window.setTimeout(() => signOut(expired), endsAt - Date.now()), window.setInterval(check, 1000)];
+}
+
+channel.onmessage = ({ data }: MessageEvent<Message>) => {
+  const { signIn } = state;
+  if (data.type === 'ask' && signIn && Date.now() < signIn.endsAt) post({ type: 'offer', signIn });
+  if (data.type === 'offer' && asking) set({ signIn: data.signIn });
+  if (data.type === 'end' && data.id === signIn?.id) set({ notice: data.notice });
+};
+
+export function askOtherTabs(): void {
+  asking = true;
+  post({ type: 'ask' });
+}
+
+export function beginSession(signIn: SignIn): void {
+  set({ signIn });
+}
+
+/** Ends a sign-in in every tab that shares it. The default is this tab's current one. */
+export function signOut(notice: string, id = state.signIn?.id): void {
+  if (id === undefined || id !== state.signIn?.id) return;
+  post({ type: 'end', id, notice });
+  set({ notice });
+}
+
+function subscribe(listener: () => void): () => void {
+  listeners.add(listener);
+  return () => listeners.delete(listener);
+}
+
+export function useSignIn(): State {
+  return useSyncExternalStore(subscribe, () => state);
+}

@@ -1,0 +1,36 @@
+import { useMemo } from 'react';
+import { useLoad } from '../ui/useLoad';
+import { useSession } from './context';
+
+export interface May {
+  (action: string): boolean;
+  loading: boolean;
+  /** Asks again, for example after a policy has changed. */
+  reload: () => void;
+}
+
+interface Answer {
+  results: { action: string; decision: 'allowed' | 'denied' | 'maybe' }[];
+}
+
+/**
+ * Asks which of up to 100 actions the user may perform. This only decides what is offered: the
+ * cluster authorizes every call. So everything is offered if the question fails.
+ */
+export function useMay(actions: readonly string[], resource?: string): May {
+  const { client } = useSession();
+  const asked = actions.join(' ');
+  const { data, error, reload } = useLoad(
+    async (signal) => {
+      if (!asked) return new Set<string>();
+      const checks = asked.split(' ').map((action) => ({ action, resource }));
+      const { results } = await client.admin<Answer>('POST', '/v1/access/check', { checks }, { signal });
+      return new Set(results.filter(({ decision }) => decision !== 'denied').map(({ action }) => action));
+    },
+    [client, asked, resource],
+  );
+  return useMemo(() => {
+    const may = (action: string) => data?.has(action) ?? error !== undefined;
+    return Object.assign(may, { loading: !data && !error, reload });
+  }, [data, error, reload]);
+}

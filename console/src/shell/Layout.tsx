@@ -1,0 +1,67 @@
+import AppLayout from '@cloudscape-design/components/app-layout';
+import BreadcrumbGroup from '@cloudscape-design/components/breadcrumb-group';
+import Flashbar from '@cloudscape-design/components/flashbar';
+import SideNavigation from '@cloudscape-design/components/side-navigation';
+import { useEffect, useState } from 'react';
+import { useSession } from '../session/context';
+import { NotifyContext, useNotifications } from '../ui/notifications';
+import { BreadcrumbContext, type Crumb } from '../ui/Page';
+import { CurrentPage } from './CurrentPage';
+import { Home } from './Home';
+import { navigationItems, sectionOf, useOffered } from './navigation';
+import { href, useLocation } from './router';
+
+const warningMs = 5 * 60_000;
+
+const labels = {
+  navigation: 'Pages',
+  navigationToggle: 'Open the navigation',
+  navigationClose: 'Close the navigation',
+  notifications: 'Notifications',
+};
+
+export function Layout({ endsAt }: { endsAt: number }) {
+  const { region, identity } = useSession();
+  const { path } = useLocation();
+  const { offered, loading } = useOffered();
+  const [crumbs, setCrumbs] = useState<Crumb[]>([]);
+  const [notifications, notify] = useNotifications(path);
+
+  useEffect(() => {
+    const warn = () => notify('warning', 'Your session ends within five minutes. Save your changes before then.');
+    const timer = setTimeout(warn, endsAt - warningMs - Date.now());
+    return () => clearTimeout(timer);
+  }, [endsAt, notify]);
+
+  const account = { text: `Account ${identity.account}`, href: href('/') };
+  return (
+    <AppLayout
+      headerSelector="#top-bar"
+      ariaLabels={labels}
+      toolsHide
+      navigationWidth={240}
+      maxContentWidth={1600}
+      stickyNotifications
+      notifications={<Flashbar items={notifications} />}
+      breadcrumbs={<BreadcrumbGroup ariaLabel="Breadcrumbs" items={[account, ...crumbs]} />}
+      navigation={
+        <SideNavigation
+          header={{ text: 'Console', href: href('/') }}
+          activeHref={href(sectionOf(path))}
+          items={navigationItems(offered)}
+        />
+      }
+      content={
+        <NotifyContext.Provider value={notify}>
+          <BreadcrumbContext.Provider value={setCrumbs}>
+            {path === '/' ? (
+              <Home first={offered[0]?.path} loading={loading} />
+            ) : (
+              <CurrentPage key={`${region} ${path}`} path={path} />
+            )}
+          </BreadcrumbContext.Provider>
+        </NotifyContext.Provider>
+      }
+    />
+  );
+}

@@ -1,0 +1,64 @@
+import { useMemo } from 'react';
+import { Client } from '../api/client';
+import { SessionContext, type Identity } from '../session/context';
+import { offeredRegions, useRegion } from '../session/regions';
+import { signOut, type SignIn } from '../session/store';
+import { formatTime } from '../ui/format';
+import { Layout } from './Layout';
+import { sectionOf } from './navigation';
+import { href, navigate, useLocation } from './router';
+import { choices, TopBar, type Menu } from './TopBar';
+
+const rejected = 'Your credentials have expired or were revoked. Sign in again to continue.';
+
+/** Returns "root", a user's name, or a role's name with the session's. */
+function shortName({ arn }: Identity): string {
+  return arn.replace(/^.*:(?:assumed-role\/|(?:federated-)?user\/(?:.*\/)?|(?=root$))/, '');
+}
+
+function accountMenu({ identity, endsAt }: SignIn): Menu {
+  return {
+    type: 'menu-dropdown',
+    iconName: 'user-profile',
+    text: shortName(identity),
+    ariaLabel: `Signed in as ${shortName(identity)}`,
+    title: `Account ${identity.account}`,
+    description: `Account ${identity.account}, until ${formatTime(new Date(endsAt))}`,
+    items: [
+      { id: 'licenses', text: 'Third-party licenses', href: 'licenses.txt', external: true },
+      { id: 'sign-out', text: 'Sign out' },
+    ],
+    onItemClick: ({ detail }) => {
+      if (detail.id !== 'sign-out') return;
+      signOut('You have signed out.');
+      navigate(href('/'));
+    },
+  };
+}
+
+export function SignedIn({ signIn, served }: { signIn: SignIn; served: string[] }) {
+  const { path } = useLocation();
+  const { region, select } = useRegion(served);
+  const session = useMemo(() => {
+    const client = new Client(region, signIn.credential, () => signOut(rejected, signIn.id));
+    return { client, identity: signIn.identity, region, regions: offeredRegions(served, region) };
+  }, [signIn, region, served]);
+
+  const switchRegion = (next: string) => {
+    select(next);
+    navigate(href(sectionOf(path), { region: next })); // a key of one Region does not exist in the next
+  };
+  const regionMenu: Menu = {
+    ...choices(Object.fromEntries(session.regions.map((name) => [name, name])), region, switchRegion),
+    text: region,
+    ariaLabel: `Region: ${region}`,
+    title: 'Region',
+  };
+
+  return (
+    <SessionContext.Provider value={session}>
+      <TopBar menus={[regionMenu, accountMenu(signIn)]} />
+      <Layout endsAt={signIn.endsAt} />
+    </SessionContext.Provider>
+  );
+}

@@ -1,0 +1,67 @@
+import { useSyncExternalStore } from 'react';
+import { Client } from '../api/client';
+import { toError } from '../api/errors';
+import { defaultRegion } from '../session/regions';
+import { askOtherTabs, signOut } from '../session/store';
+import { href, navigate } from '../shell/router';
+import { finishOidc } from './oidc';
+import { startSession, type Secrets } from './start';
+
+/** The progress of a sign-in that the page's URL started: a link, or the return from the OpenID provider. */
+export interface Arrival {
+  running: boolean;
+  error?: Error;
+}
+
+const listeners = new Set<() => void>();
+let arrival: Arrival = { running: false };
+
+function report(next: Arrival): void {
+  arrival = next;
+  listeners.forEach((listener) => listener());
+}
+
+export function clearArrival(): void {
+  report({ running: false });
+}
+
+function track(obtain: () => Promise<Secrets>): void {
+  if (!isSecureContext) return; // The page cannot sign, so it must not use up the link.
+  report({ running: true });
+  obtain()
+    .then(startSession)
+    .then(clearArrival, (error: unknown) => report({ running: false, error: toError(error) }));
+}
+
+function takeLink(): boolean {
+  const fragment = new URLSearchParams(location.hash.slice(1));
+  const token = fragment.get('signin');
+  if (token === null) return false;
+  navigate(href('/', { region: fragment.get('region') ?? undefined }), { replace: true });
+  signOut('');
+  track(() => new Client(defaultRegion).admin<Secrets>('POST', '/v1/console/login', { token }));
+  return true;
+}
+
+function takeOidcResponse(): boolean {
+  const response = new URLSearchParams(location.search);
+  if (!response.has('code') && !response.has('error')) return false;
+  history.replaceState(null, '', location.pathname);
+  track(() => finishOidc(response));
+  return true;
+}
+
+/** Removes a link's token or an authorization code from the URL and the history, and signs in with it. */
+export function watchArrivals(): void {
+  if (!takeLink() && !takeOidcResponse()) askOtherTabs();
+  window.addEventListener('hashchange', takeLink);
+}
+
+function subscribe(listener: () => void): () => void {
+  listeners.add(listener);
+  return () => listeners.delete(listener);
+}
+
+export function useArrival(): Arrival {
+  return useSyncExternalStore(subscribe, () => arrival);
+}

@@ -1,0 +1,140 @@
+import { Client } from '../api/client';
+import { loadConfig, type OidcConfig } from '../session/config';
+import { defaultRegion } from '../session/regions';
+import { navigate } from '../shell/router';
+import type { Secrets } from './start';
+
+// The authorization code flow with PKCE (RFC 7636). The cluster verifies the ID token.
+
+/** What must survive the visit to the provider. It grants nothing without the code, and is deleted on return. */
+interface Pending {
+  state: string;
+  nonce: string;
+  verifier: string;
+  role: string;
+  route: string;
+}
+
+interface Provider {
+  issuer?: string;
+  authorization_endpoint: string;
+  token_endpoint: string;
+}
+
+type Claims = Partial<Record<'nonce' | 'email' | 'preferred_username' | 'sub', string>>;
+
+const storageKey = 'kmsd.oidc';
+const timeoutMs = 30_000;
+
+function base64Url(bytes: Uint8Array): string {
+  return btoa(String.fromCharCode(...bytes))
+    .replaceAll('+', '-')
+    .replaceAll('/', '_')
+    .replaceAll('=', '');
+}
+
+function random(): string {
+  return base64Url(crypto.getRandomValues(new Uint8Array(32)));
+}
+
+function redirectUri(): string {
+  return `${location.origin}/console/`;
+}
+
+async function askProvider<Answer>(url: string, form?: Record<string, string>): Promise<Answer> {
+  const post = form && { method: 'POST', body: new URLSearchParams(form) };
+  const response = await fetch(url, { ...post, credentials: 'omit', signal: AbortSignal.timeout(timeoutMs) }).catch(
+    () => {
+      throw new Error(`Could not reach ${url}. The provider must allow requests from ${location.origin} (CORS).`);
+    },
+  );
+  const answer = (await response.json().catch(() => undefined)) as Record<string, string | undefined> | undefined;
+  if (response.ok && answer) return answer as Answer;
+  const reason = answer?.error_description ?? answer?.error ?? `HTTP status ${response.status}`;
+  throw new Error(`The identity provider refused the request: ${reason}`);
+}
+
+async function discover({ issuer }: OidcConfig): Promise<Provider> {
+  const provider = await askProvider<Provider>(`${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`);
+  if (provider.issuer !== issuer) throw new Error(`The provider's issuer differs from the configured one, ${issuer}.`);
+  return provider;
+}
+
+/** Leaves the console for the provider's sign-in page. */
+export async function beginOidc(config: OidcConfig, role: string): Promise<void> {
+  const url = new URL((await discover(config)).authorization_endpoint);
+  if (!['https:', new URL(config.issuer).protocol].includes(url.protocol)) {
+    throw new Error("The provider's authorization endpoint does not use HTTPS.");
+  }
+  const pending: Pending = { state: random(), nonce: random(), verifier: random(), role, route: location.hash };
+  const challenge = await crypto.subtle.digest('SHA-256', new TextEncoder().encode(pending.verifier));
+  const request = {
+    response_type: 'code',
+    client_id: config.clientId,
+    redirect_uri: redirectUri(),
+    scope: config.scopes.join(' '),
+    state: pending.state,
+    nonce: pending.nonce,
+    code_challenge: base64Url(new Uint8Array(challenge)),
+    code_challenge_method: 'S256',
+  };
+  for (const [name, value] of Object.entries(request)) url.searchParams.set(name, value);
+  sessionStorage.setItem(storageKey, JSON.stringify(pending));
+  location.assign(url);
+}
+
+function takePending(response: URLSearchParams): Pending {
+  const pending = JSON.parse(sessionStorage.getItem(storageKey) ?? 'null') as Pending | null;
+  sessionStorage.removeItem(storageKey);
+  if (pending?.state !== response.get('state')) {
+    throw new Error('The response does not belong to a sign-in that was started in this tab. Start again.');
+  }
+  return pending;
+}
+
+function claimsOf(token: string): Claims {
+  const payload = atob((token.split('.')[1] ?? '').replaceAll('-', '+').replaceAll('_', '/'));
+  return JSON.parse(new TextDecoder().decode(Uint8Array.from(payload, (c) => c.charCodeAt(0)))) as Claims;
+}
+
+async function redeem(code: string, pending: Pending): Promise<string> {
+  const { oidc } = await loadConfig();
+  if (!oidc) throw new Error('This node has no identity provider configured.');
+  const { id_token: token } = await askProvider<{ id_token?: string }>((await discover(oidc)).token_endpoint, {
+    grant_type: 'authorization_code',
+    code,
+    client_id: oidc.clientId,
+    redirect_uri: redirectUri(),
+    code_verifier: pending.verifier,
+  });
+  if (!token) throw new Error('The identity provider returned no ID token. The scopes must include openid.');
+  if (claimsOf(token).nonce !== pending.nonce) throw new Error('The ID token was issued for another sign-in.');
+  return token;
+}
+
+async function assumeRole(role: string, token: string): Promise<Secrets> {
+  const { email, preferred_username: username, sub = '' } = claimsOf(token);
+  const name = (email ?? username ?? sub)
+    .replace(/[^\w+=,.@-]/g, '-')
+    .slice(0, 64)
+    .padEnd(2, '-');
+  const input = { RoleArn: role, RoleSessionName: name, WebIdentityToken: token, DurationSeconds: 3600 };
+  const issued = (await new Client(defaultRegion).query('sts', 'AssumeRoleWithWebIdentity', input)).child(
+    'Credentials',
+  );
+  return {
+    accessKeyId: issued.text('AccessKeyId'),
+    secretAccessKey: issued.text('SecretAccessKey'),
+    sessionToken: issued.text('SessionToken'),
+    expiration: issued.text('Expiration'),
+  };
+}
+
+/** Exchanges the provider's response for a credential of the role that the user chose. */
+export async function finishOidc(response: URLSearchParams): Promise<Secrets> {
+  const pending = takePending(response);
+  navigate(pending.route || '#/', { replace: true });
+  const refusal = response.get('error_description') ?? response.get('error');
+  if (refusal !== null) throw new Error(`The identity provider refused the sign-in: ${refusal}`);
+  return assumeRole(pending.role, await redeem(response.get('code') ?? '', pending));
+}

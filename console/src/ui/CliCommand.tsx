@@ -1,0 +1,12 @@
+import ExpandableSection from '@cloudscape-design/components/expandable-section';
+import { Code } from './Code';
+
+/** Shows the command that does the same as an action of the console. */
+export function CliCommand({ command, expanded = false }: { command: string; expanded?: boolean }) {
+  const label = command.startsWith('aws ') ? 'AWS CLI command' : 'kmsd command';
+  return (
+    <ExpandableSection headerText={label} defaultExpanded={expanded}>
+      <Code text={command} label={label} />
+    </ExpandableSection>
+  );
+}

@@ -1,0 +1,47 @@
+/** The AWS CLI replaces a value with such a prefix by the contents of a file or URL. */
+const loadedByCli = /^(fileb?|https?):\/\//;
+
+/** Quotes a word for POSIX shells. */
+export function shellQuote(word: string): string {
+  return /^[\w@%+:,./-][\w@%+=:,./-]*$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
+}
+
+function kebabCase(name: string): string {
+  return name
+    .replace(/([A-Z]+)([A-Z][a-z])/g, '$1-$2')
+    .replace(/([a-z\d])([A-Z])/g, '$1-$2')
+    .toLowerCase();
+}
+
+function option(name: string, value: unknown): string {
+  const text = typeof value === 'string' ? value : JSON.stringify(value);
+  return `--${name}${text.startsWith('-') ? '=' : ' '}${shellQuote(text)}`;
+}
+
+function awsOption([member, value]: [string, unknown]): string {
+  const name = kebabCase(member);
+  if (typeof value === 'boolean') return value ? `--${name}` : `--no-${name}`;
+  return option(name, value);
+}
+
+function present(input: object): [string, unknown][] {
+  return Object.entries(input).filter(([, value]) => value !== undefined);
+}
+
+/** Returns the AWS CLI command for an operation and its input, both as the API names them. */
+export function awsCli(service: string, operation: string, input: object, region?: string, endpoint = location.origin) {
+  const members = present(input);
+  const needsJson = members.some(([, value]) => typeof value === 'string' && loadedByCli.test(value));
+  const options = needsJson ? [option('cli-input-json', input)] : members.map(awsOption);
+  const target = present({ region, 'endpoint-url': endpoint }).map(([name, value]) => option(name, value));
+  return ['aws', service, kebabCase(operation), ...options, ...target].join(' ');
+}
+
+/** Returns a kmsd command. Flags that are undefined or false are left out, and a list repeats its flag. */
+export function kmsdCli(words: string[], flags: object = {}, endpoint = location.origin): string {
+  const options = present({ ...flags, endpoint }).flatMap(([name, value]) => {
+    if (typeof value === 'boolean') return value ? [`--${name}`] : [];
+    return [value].flat().map((each) => option(name, each));
+  });
+  return ['kmsd', ...words.map(shellQuote), ...options].join(' ');
+}
