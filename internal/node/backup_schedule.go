@@ -48,6 +48,8 @@ type backupSchedule struct {
 	// next is when a regular backup or a removal is due, and nextExtra the earliest time for an
 	// extra backup.
 	next, nextExtra time.Time
+	// kept is the cluster's latest automatic backup at the previous pass over the store.
+	kept fsm.KeptBackup
 }
 
 // check makes or removes the backups that are due. Extra backups start at least half of
@@ -59,10 +61,11 @@ func (s *backupSchedule) check(ctx context.Context) {
 		s.next, s.nextExtra = now, now // the clock jumped backward
 	}
 	extra := leads && !now.Before(s.nextExtra) && n.targetLacksKeys()
-	if now.Before(s.next) && leads == s.wasLeader && !extra {
+	kept := n.keptBackup()
+	if now.Before(s.next) && leads == s.wasLeader && !extra && !s.gainedBackup(kept, now) {
 		return
 	}
-	s.wasLeader = leads
+	s.wasLeader, s.kept = leads, kept
 	made, wait, err := n.backUp(ctx, leads, extra)
 	s.next = now.Add(wait)
 	if made != "" {
@@ -77,6 +80,23 @@ func (s *backupSchedule) check(ctx context.Context) {
 			s.nextExtra = s.next
 		}
 	}
+}
+
+// gainedBackup reports whether a follower has learned of a current backup, and knew of none at its
+// previous pass, as happens while it catches up. That pass retained the store's newest backup
+// whatever its age.
+func (s *backupSchedule) gainedBackup(kept fsm.KeptBackup, now time.Time) bool {
+	oldest := now.Add(-s.n.cfg.Backups.Keep).UnixMilli()
+	return !s.wasLeader && s.kept.Made <= oldest && kept.Made > oldest
+}
+
+// keptBackup returns the cluster's latest automatic backup, or the zero value.
+func (n *Node) keptBackup() fsm.KeptBackup {
+	meta := n.cluster.State().View().Meta()
+	if meta == nil || meta.KeptBackup == nil {
+		return fsm.KeptBackup{}
+	}
+	return *meta.KeptBackup
 }
 
 // A backupFailure records since when, and why, this node has been failing to make or remove
