@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -19,6 +18,7 @@ import (
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/durable"
+	"github.com/kmsd/kmsd/internal/test/memnet"
 )
 
 func flipByte(t *testing.T, path string) {
@@ -250,40 +250,44 @@ func (c *shiftedClock) Wall() time.Time     { return time.Now().Add(c.ahead) }
 
 // Two clusters that find each other's ports never mix.
 func TestTwoClustersDoNotMix(t *testing.T) {
-	inRealTime(t)
-	a, b := newLoopbackCluster(t, 3, nil), newLoopbackCluster(t, 1, nil)
-	a.ready()
-	b.ready()
-	_, others := a.split()
-	down := others[0]
-	a.stop(down)
-	a.mu.Lock()
-	a.addrs[a.founded.NodeIDs[down]] = b.nodes[0].Addr().String()
-	a.mu.Unlock()
-	raw, err := net.Dial("tcp", b.nodes[0].Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := raw.Write([]byte("GET / HTTP/1.1\r\nHost: x\r\n\r\n")); err != nil {
-		t.Fatal(err)
-	}
-	if err := raw.SetReadDeadline(time.Now().Add(waitTimeout)); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := io.Copy(io.Discard, raw); errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Error("the port keeps a connection that speaks HTTP")
-	}
-	_ = raw.Close()
-	idA := a.forward(a.leader())
-	idB := b.forward(0)
-	if b.has(0, idA) || a.has(a.leader(), idB) {
-		t.Error("the clusters have each other's keys")
-	}
-	for _, m := range a.nodes[a.leader()].Status().Members {
-		if m.ID == a.founded.NodeIDs[down] && m.Last.Applied >= a.nodes[a.leader()].Applied() {
-			t.Error("the other cluster's node answered for the member")
+	simulate(t, func(t *testing.T) {
+		a := newCluster(t, 3, nil)
+		b := newCluster(t, 1, func(_ int, cfg *cluster.Config) {
+			cfg.ListenAddr, cfg.Host.Network = memnet.Addr(3, 0), a.net.Machine(3)
+		})
+		a.ready()
+		b.ready()
+		_, others := a.split()
+		down := others[0]
+		a.stop(down)
+		a.mu.Lock()
+		a.addrs[a.founded.NodeIDs[down]] = b.nodes[0].Addr().String()
+		a.mu.Unlock()
+		raw, err := a.net.Machine(4).Dial(t.Context(), b.nodes[0].Addr().String())
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
+		if _, err := raw.Write([]byte("GET / HTTP/1.1\r\nHost: x\r\n\r\n")); err != nil {
+			t.Fatal(err)
+		}
+		if err := raw.SetReadDeadline(time.Now().Add(waitTimeout)); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := io.Copy(io.Discard, raw); errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Error("the port keeps a connection that speaks HTTP")
+		}
+		_ = raw.Close()
+		idA := a.forward(a.leader())
+		idB := b.forward(0)
+		if b.has(0, idA) || a.has(a.leader(), idB) {
+			t.Error("the clusters have each other's keys")
+		}
+		for _, m := range a.nodes[a.leader()].Status().Members {
+			if m.ID == a.founded.NodeIDs[down] && m.Last.Applied >= a.nodes[a.leader()].Applied() {
+				t.Error("the other cluster's node answered for the member")
+			}
+		}
+	})
 }
 
 // gather returns the first value of every metric.

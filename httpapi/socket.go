@@ -76,7 +76,11 @@ func (s *Server) newSocketServer() *http.Server {
 // ServeAdmin serves the admin API and health checks on a socket from ListenAdmin until Shutdown,
 // and then returns nil. It returns an error if it stops for any other reason. It closes l, which
 // removes the socket. Config.Admin must be set.
-func (s *Server) ServeAdmin(l *net.UnixListener) error {
+func (s *Server) ServeAdmin(l *net.UnixListener) error { return s.ServeAdminListener(l) }
+
+// ServeAdminListener is ServeAdmin for any listener, such as a simulated one. A caller needs no
+// credentials if its connection is a *net.UnixConn or has the method PeerUID() (uint32, error).
+func (s *Server) ServeAdminListener(l net.Listener) error {
 	if s.cfg.Admin == nil {
 		return errors.Join(errors.New("httpapi: Config lacks Admin"), l.Close())
 	}
@@ -97,11 +101,16 @@ func (s *Server) withPeer(ctx context.Context, c net.Conn) context.Context {
 	if counted := connectionOf(c); counted != nil {
 		c = counted.Conn
 	}
-	unix, ok := c.(*net.UnixConn)
-	if !ok {
+	var uid uint32
+	var err error
+	switch c := c.(type) {
+	case *net.UnixConn:
+		uid, err = peerUID(c)
+	case interface{ PeerUID() (uint32, error) }:
+		uid, err = c.PeerUID()
+	default:
 		return ctx
 	}
-	uid, err := peerUID(unix)
 	if err != nil {
 		s.cfg.Logger.Error("the peer of the admin socket is not known", "error", err)
 		return ctx

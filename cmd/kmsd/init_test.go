@@ -29,10 +29,10 @@ type testNode struct {
 	clusterAddr       string
 }
 
-// newTestNode configures a node on real sockets. Commands reach it through its admin socket.
+// newTestNode configures a node on real sockets.
 func newTestNode(t *testing.T, more string) *testNode { return newMachine(t).newNode(more) }
 
-// newSimulatedNode configures a node in a synctest bubble. Commands reach it through its API.
+// newSimulatedNode configures a node in a synctest bubble.
 func newSimulatedNode(t *testing.T) *testNode { return newSimulatedMachine(t).newNode("") }
 
 // newNode writes a configuration that ends with more. The node chooses its ports, except for the

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"os"
 	"runtime/debug"
@@ -64,12 +65,18 @@ func (m *machine) freeAddr() string {
 	if !m.simulated() {
 		return testport.Addr(m.t)
 	}
+	l := m.listen()
+	defer l.Close()
+	return l.Addr().String()
+}
+
+// listen listens on a free port of a simulated machine.
+func (m *machine) listen() net.Listener {
 	l, err := m.host.Network.Listen("127.0.0.1:0")
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	defer l.Close()
-	return l.Addr().String()
+	return l
 }
 
 // transport returns an HTTP transport on the machine's network.

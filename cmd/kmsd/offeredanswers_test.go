@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -229,25 +230,27 @@ func addSettings(f facts, path string) {
 // against a node.
 func TestPrinters(t *testing.T) {
 	t.Parallel()
-	n := newTestNode(t, "")
-	n.init("--account=999988887777")
-	n.serve()
-	n.asRoot()
-	unknown := map[string]bool{}
-	findJSONCommands(unknown, commandModel().Node)
-	printing := maps.Clone(unknown) // a command may print several things
-	for _, p := range printers {
-		if !printing[p.command] {
-			t.Errorf("%s has no --json", p.command)
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.init("--account=999988887777")
+		n.serve()
+		n.asRoot()
+		unknown := map[string]bool{}
+		findJSONCommands(unknown, commandModel().Node)
+		printing := maps.Clone(unknown) // a command may print several things
+		for _, p := range printers {
+			if !printing[p.command] {
+				t.Errorf("%s has no --json", p.command)
+			}
+			delete(unknown, p.command)
+			if p.args != nil {
+				n.wantAnswer(p.command, p.what.(string), p.args)
+			}
 		}
-		delete(unknown, p.command)
-		if p.args != nil {
-			n.wantAnswer(p.command, p.what.(string), p.args)
+		if len(unknown) > 0 {
+			t.Errorf("printers lacks %v", slices.Sorted(maps.Keys(unknown)))
 		}
-	}
-	if len(unknown) > 0 {
-		t.Errorf("printers lacks %v", slices.Sorted(maps.Keys(unknown)))
-	}
+	})
 }
 
 // findJSONCommands notes the commands that have the flag --json.

@@ -76,30 +76,32 @@ Warning            the seal's key file is on the data directory's file system: a
 
 func TestOperatorCommands(t *testing.T) {
 	t.Parallel()
-	n := newTestNode(t, "")
-	n.init()
-	n.serve()
-	n.asRoot()
-	status := strings.NewReplacer("NODE", n.created.NodeID, "CLUSTER", n.created.ClusterID, "ACCOUNT", n.created.Account).Replace(wantStatus)
-	until(t, "the status of a node that is ready", func() bool { return !strings.Contains(n.ask("status").out, "Ready              no") })
-	n.want(cli.ExitOK, status, "", "status")
-	n.want(cli.ExitOK, `ID +NAME +ROLE +HEALTHY +ADDRESS +API +HEARD +LAG +LEASE +VERSION +RELEASE\n`+
-		n.created.NodeID+` +\S+ +leader +yes +`+n.clusterAddr+` +localhost:9400 +0s ago +0 +\d\S*s +\d+ +v\S+\n\n\S+ at `+n.clusterAddr+` warns: the seal's key file is on .*\n(?:.* warns: .*\n)*1 of 1 voters are healthy, 1 are needed: the cluster tolerates no failure\.\n`, "", "members")
-	n.want(cli.ExitOK, `kmsd1\.[a-z2-7]{52}\.\S+\.[a-z2-7]{52}\n`,
-		`Valid until 20\S+Z for 3 node\(s\)\. Keep it secret: a node that joins can read every key\.\n`, "token", "create", "--uses=3", "--cidr=127.0.0.0/8")
-	ca, err := os.ReadFile(n.created.CAFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	n.want(cli.ExitOK, regexp.QuoteMeta(string(ca)), "", "ca")
-	n.want(cli.ExitRefused, "", `kmsd: NotFoundException: .*\n`, "remove-peer", "00000000-0000-4000-8000-000000000000", "--yes")
-	n.want(cli.ExitRefused, "", `kmsd: QuorumAtRiskException: .*\n`, "leave", "--yes")
-	// Without --yes, the end of standard input does not count as confirmation.
-	n.want(cli.ExitUsage, "", `(?s)Node `+uuid+` will permanently leave cluster `+uuid+`\. .*Continue\? Type yes: kmsd: not confirmed, nothing was done: .*\n`, "leave")
-	n.want(cli.ExitUsage, "", `(?s)Member localhost \(`+n.created.NodeID+`\) will be permanently removed.*not confirmed.*\n`, "remove-peer", "localhost")
-	n.want(cli.ExitRefused, "", `kmsd: no member has the ID, name or address "x"\n`, "remove-peer", "x", "--yes")
-	n.want(cli.ExitRefused, "", `kmsd: NotFoundException: .*\n`, "account", "reset-root", "000000000000", "--yes")
-	n.resetRoot()
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.init()
+		n.serve()
+		n.asRoot()
+		status := strings.NewReplacer("NODE", n.created.NodeID, "CLUSTER", n.created.ClusterID, "ACCOUNT", n.created.Account).Replace(wantStatus)
+		until(t, "the status of a node that is ready", func() bool { return !strings.Contains(n.ask("status").out, "Ready              no") })
+		n.want(cli.ExitOK, status, "", "status")
+		n.want(cli.ExitOK, `ID +NAME +ROLE +HEALTHY +ADDRESS +API +HEARD +LAG +LEASE +VERSION +RELEASE\n`+
+			n.created.NodeID+` +\S+ +leader +yes +`+n.clusterAddr+` +localhost:9400 +0s ago +0 +\d\S*s +\d+ +v\S+\n\n\S+ at `+n.clusterAddr+` warns: the seal's key file is on .*\n(?:.* warns: .*\n)*1 of 1 voters are healthy, 1 are needed: the cluster tolerates no failure\.\n`, "", "members")
+		n.want(cli.ExitOK, `kmsd1\.[a-z2-7]{52}\.\S+\.[a-z2-7]{52}\n`,
+			`Valid until 20\S+Z for 3 node\(s\)\. Keep it secret: a node that joins can read every key\.\n`, "token", "create", "--uses=3", "--cidr=127.0.0.0/8")
+		ca, err := os.ReadFile(n.created.CAFile)
+		if err != nil {
+			t.Fatal(err)
+		}
+		n.want(cli.ExitOK, regexp.QuoteMeta(string(ca)), "", "ca")
+		n.want(cli.ExitRefused, "", `kmsd: NotFoundException: .*\n`, "remove-peer", "00000000-0000-4000-8000-000000000000", "--yes")
+		n.want(cli.ExitRefused, "", `kmsd: QuorumAtRiskException: .*\n`, "leave", "--yes")
+		// Without --yes, the end of standard input does not count as confirmation.
+		n.want(cli.ExitUsage, "", `(?s)Node `+uuid+` will permanently leave cluster `+uuid+`\. .*Continue\? Type yes: kmsd: not confirmed, nothing was done: .*\n`, "leave")
+		n.want(cli.ExitUsage, "", `(?s)Member localhost \(`+n.created.NodeID+`\) will be permanently removed.*not confirmed.*\n`, "remove-peer", "localhost")
+		n.want(cli.ExitRefused, "", `kmsd: no member has the ID, name or address "x"\n`, "remove-peer", "x", "--yes")
+		n.want(cli.ExitRefused, "", `kmsd: NotFoundException: .*\n`, "account", "reset-root", "000000000000", "--yes")
+		n.resetRoot()
+	})
 }
 
 // resetRoot replaces the root credential, and uses the new one from then on.
@@ -175,32 +177,34 @@ func TestOperatorJSON(t *testing.T) {
 // TestOperatorCredentials checks which commands need credentials, and how they fail.
 func TestOperatorCredentials(t *testing.T) {
 	t.Parallel()
-	n := newTestNode(t, "")
-	n.init()
-	n.serve()
-	endpoint, bundle := "https://localhost:"+n.api[strings.LastIndexByte(n.api, ':')+1:], n.created.CAFile
-	n.asRoot()
-	n.want(cli.ExitOK, "(?s)ID .*", "", "members", "--endpoint", endpoint, "--ca-bundle", bundle)
-	n.want(cli.ExitFailed, "", "kmsd: .*certificate signed by unknown authority\n", "members", "--endpoint", endpoint)
-	n.want(cli.ExitFailed, "", "kmsd: reading --ca-bundle: .*\n", "members", "--endpoint", endpoint, "--ca-bundle", "/nonexistent")
-	n.want(cli.ExitFailed, "", "kmsd: --ca-bundle: .* contains no certificate: .*\n", "members", "--endpoint", endpoint, "--ca-bundle", n.config)
-	n.env["AWS_SECRET_ACCESS_KEY"] = strings.Repeat("x", 40)
-	n.want(cli.ExitRefused, "", "kmsd: InvalidSignatureException: .*\n", "token", "create")
-	n.want(cli.ExitRefused, "", "kmsd: InvalidSignatureException: .*\n", "status", "--endpoint", endpoint, "--ca-bundle", bundle)
-	n.env["AWS_ACCESS_KEY_ID"] = "AKIAAAAAAAAAAAAAAAAA"
-	n.want(cli.ExitRefused, "", "kmsd: UnrecognizedClientException: .*\n", "token", "create")
-	n.withoutCredentials()
-	n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", "token", "create")
-	n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", "remove-peer", n.created.NodeID, "--yes")
-	n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", "status", "--endpoint", endpoint, "--ca-bundle", bundle)
-	for _, command := range []string{"config get", "config set throttle=off", "explain carol kms:Decrypt"} {
-		n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", strings.Fields(command)...)
-	}
-	file := writeFile(t, "[ana]\naws_access_key_id = "+n.created.AccessKeyID+"\naws_secret_access_key = "+n.created.SecretAccessKey+"\n")
-	n.env["AWS_SHARED_CREDENTIALS_FILE"] = file
-	n.env["AWS_PROFILE"] = "ana"
-	n.want(cli.ExitOK, "(?s)ID .*", "", "members", "--endpoint", endpoint, "--ca-bundle", bundle)
-	n.want(cli.ExitOK, "(?s)-----BEGIN CERTIFICATE-----.*", "", "ca", "--endpoint", endpoint, "--ca-bundle", bundle)
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.init()
+		n.serve()
+		endpoint, bundle := "https://localhost:"+n.api[strings.LastIndexByte(n.api, ':')+1:], n.created.CAFile
+		n.asRoot()
+		n.want(cli.ExitOK, "(?s)ID .*", "", "members", "--endpoint", endpoint, "--ca-bundle", bundle)
+		n.want(cli.ExitFailed, "", "kmsd: .*certificate signed by unknown authority\n", "members", "--endpoint", endpoint)
+		n.want(cli.ExitFailed, "", "kmsd: reading --ca-bundle: .*\n", "members", "--endpoint", endpoint, "--ca-bundle", "/nonexistent")
+		n.want(cli.ExitFailed, "", "kmsd: --ca-bundle: .* contains no certificate: .*\n", "members", "--endpoint", endpoint, "--ca-bundle", n.config)
+		n.env["AWS_SECRET_ACCESS_KEY"] = strings.Repeat("x", 40)
+		n.want(cli.ExitRefused, "", "kmsd: InvalidSignatureException: .*\n", "token", "create")
+		n.want(cli.ExitRefused, "", "kmsd: InvalidSignatureException: .*\n", "status", "--endpoint", endpoint, "--ca-bundle", bundle)
+		n.env["AWS_ACCESS_KEY_ID"] = "AKIAAAAAAAAAAAAAAAAA"
+		n.want(cli.ExitRefused, "", "kmsd: UnrecognizedClientException: .*\n", "token", "create")
+		n.withoutCredentials()
+		n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", "token", "create")
+		n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", "remove-peer", n.created.NodeID, "--yes")
+		n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", "status", "--endpoint", endpoint, "--ca-bundle", bundle)
+		for _, command := range []string{"config get", "config set throttle=off", "explain carol kms:Decrypt"} {
+			n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", strings.Fields(command)...)
+		}
+		file := writeFile(t, "[ana]\naws_access_key_id = "+n.created.AccessKeyID+"\naws_secret_access_key = "+n.created.SecretAccessKey+"\n")
+		n.env["AWS_SHARED_CREDENTIALS_FILE"] = file
+		n.env["AWS_PROFILE"] = "ana"
+		n.want(cli.ExitOK, "(?s)ID .*", "", "members", "--endpoint", endpoint, "--ca-bundle", bundle)
+		n.want(cli.ExitOK, "(?s)-----BEGIN CERTIFICATE-----.*", "", "ca", "--endpoint", endpoint, "--ca-bundle", bundle)
+	})
 }
 
 func TestOperatorUsage(t *testing.T) {
@@ -255,52 +259,61 @@ func TestResetWithUnknownOperatorAccount(t *testing.T) {
 // TestJoinAndLeave grows a cluster by a node, which leaves again.
 func TestJoinAndLeave(t *testing.T) {
 	t.Parallel()
-	n := newTestNode(t, "")
-	first := n.clusterAddr
-	n.init()
-	n.serve()
-	n.asRoot()
-	token := strings.TrimSpace(n.ask("token", "create").out)
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		first := n.clusterAddr
+		n.init()
+		n.serve()
+		n.asRoot()
+		token := strings.TrimSpace(n.ask("token", "create").out)
 
-	second := newTestNode(t, "")
-	second.wantBadJoinsFail(n, token)
-	if err := os.RemoveAll(second.data); err != nil {
-		t.Fatal(err)
-	}
-	want := result{cli.ExitOK, "The node in " + second.data + " has joined the cluster. Start it with kmsd server.\n", ""}
-	for range 2 { // joining again is harmless
-		if got := second.join(token, first); got.code != want.code || got.out != want.out {
-			t.Fatalf("join: got %+v, want %+v", got, want)
+		second := n.neighbor()
+		second.wantBadJoinsFail(n, token)
+		if err := os.RemoveAll(second.data); err != nil {
+			t.Fatal(err)
 		}
-	}
-	third := newTestNode(t, "")
-	if got := runCLI(t, "join", "--token", token, first, "--config", third.config); got.code != cli.ExitRefused || !strings.Contains(got.err, "InvalidJoinTokenException") {
-		t.Errorf("a token that is used up: %+v", got)
-	}
-	lost := strings.Split(strings.TrimSpace(n.ask("token", "create", "--cidr", "127.0.0.0/8").out), ".")
-	if got := n.ask("token", "list"); got.code != cli.ExitOK || !strings.Contains(got.out, lost[2]) || !strings.Contains(got.out, "127.0.0.0/8") || strings.Contains(got.out, lost[3]) {
-		t.Errorf("token list: %+v", got)
-	}
-	n.want(cli.ExitUsage, "", "kmsd: .*not the token itself\n", "token", "revoke", strings.Join(lost, "."))
-	if got := n.ask("token", "revoke", lost[2]); got.code != cli.ExitOK {
-		t.Errorf("token revoke: %+v", got)
-	}
-	if got := runCLI(t, "join", "--token", strings.Join(lost, "."), first, "--config", third.config); got.code != cli.ExitRefused {
-		t.Errorf("a token that was revoked: %+v", got)
-	}
-	second.created = n.created
-	second.serve()
-	until(t, "two voters", func() bool {
-		return regexp.MustCompile(`(?s)127\.0\.0\.1:\d+ .*127\.0\.0\.1:\d+ `).MatchString(n.ask("members").out)
+		want := result{cli.ExitOK, "The node in " + second.data + " has joined the cluster. Start it with kmsd server.\n", ""}
+		for range 2 { // joining again is harmless
+			if got := second.join(token, first); got.code != want.code || got.out != want.out {
+				t.Fatalf("join: got %+v, want %+v", got, want)
+			}
+		}
+		third := n.neighbor()
+		if got := third.run("join", "--token", token, first, "--config", third.config); got.code != cli.ExitRefused || !strings.Contains(got.err, "InvalidJoinTokenException") {
+			t.Errorf("a token that is used up: %+v", got)
+		}
+		lost := strings.Split(strings.TrimSpace(n.ask("token", "create", "--cidr", "127.0.0.0/8").out), ".")
+		if got := n.ask("token", "list"); got.code != cli.ExitOK || !strings.Contains(got.out, lost[2]) || !strings.Contains(got.out, "127.0.0.0/8") || strings.Contains(got.out, lost[3]) {
+			t.Errorf("token list: %+v", got)
+		}
+		n.want(cli.ExitUsage, "", "kmsd: .*not the token itself\n", "token", "revoke", strings.Join(lost, "."))
+		if got := n.ask("token", "revoke", lost[2]); got.code != cli.ExitOK {
+			t.Errorf("token revoke: %+v", got)
+		}
+		if got := third.run("join", "--token", strings.Join(lost, "."), first, "--config", third.config); got.code != cli.ExitRefused {
+			t.Errorf("a token that was revoked: %+v", got)
+		}
+		second.created = n.created
+		second.serve()
+		until(t, "two voters", func() bool {
+			return regexp.MustCompile(`(?s)127\.0\.0\.1:\d+ .*127\.0\.0\.1:\d+ `).MatchString(n.ask("members").out)
+		})
+		made, err := second.kms().CreateKey(t.Context(), &awskms.CreateKeyInput{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := n.kms().DescribeKey(t.Context(), &awskms.DescribeKeyInput{KeyId: made.KeyMetadata.KeyId}); err != nil {
+			t.Error(err)
+		}
+		second.leave()
 	})
-	made, err := second.kms().CreateKey(t.Context(), &awskms.CreateKeyInput{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := n.kms().DescribeKey(t.Context(), &awskms.DescribeKeyInput{KeyId: made.KeyMetadata.KeyId}); err != nil {
-		t.Error(err)
-	}
-	second.leave()
+}
+
+// neighbor configures another node on the same simulated machine.
+func (n *testNode) neighbor() *testNode {
+	m := newMachine(n.t)
+	m.host, m.clock = n.host, n.clock
+	return m.newNode("")
 }
 
 // join runs kmsd join with a member's cluster address.
@@ -319,7 +332,8 @@ func (n *testNode) wantBadJoinsFail(member *testNode, token string) {
 	if got := n.join(flipped, member.clusterAddr); got.code != cli.ExitFailed || strings.Contains(got.err, token) {
 		t.Errorf("a token of another cluster: %+v", got)
 	}
-	plain := httptest.NewServer(http.NotFoundHandler())
+	plain := &httptest.Server{Listener: member.listen(), Config: &http.Server{Handler: http.NotFoundHandler()}}
+	plain.Start()
 	defer plain.Close()
 	for to, kind := range map[string]string{member.api: "API port", plain.Listener.Addr().String(): "metrics port"} {
 		got := n.join(token, to)

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"filippo.io/age"
 
@@ -40,47 +41,49 @@ func outdatedBackup(t *testing.T) (file, identityFile string, findings []string)
 // TestPolicyReview reviews a backup and a cluster with the same state, and follows the warning of status.
 func TestPolicyReview(t *testing.T) {
 	t.Parallel()
-	file, identity, want := outdatedBackup(t)
-	offline := []string{"policy", "review", "--backup", file, "--recovery-identity", identity}
-	var list admin.ListAccessFindingsResponse
-	decodeResult(t, runCLI(t, append(offline, "--json")...), &list)
-	var got []string
-	for _, f := range list.Findings {
-		got = append(got, fmt.Sprintf("%s %s %s %s %d %s", f.AccountID, f.Resource, f.Kind, f.Name, f.StatementIndex(), f.Code))
-	}
-	if !slices.Equal(got, want) {
-		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
-	}
-	line := regexp.MustCompile(`(?m)^111122223333 +arn:aws:iam::111122223333:role/open +trust-policy +0 \(All\) +any-principal +\S`)
-	if text := runCLI(t, offline...); text.code != cli.ExitOK || !line.MatchString(text.out) {
-		t.Errorf("got %+v", text)
-	}
-
-	n := newTestNode(t, "")
-	n.init("--from-backup", file, "--recovery-identity", identity)
-	n.serve()
-	n.withoutCredentials()
-	for _, flags := range [][]string{{"--config", n.config}, {"--json"}, {"--account", testkit.OtherAccount}} {
-		live, backup := n.ask(append([]string{"policy", "review"}, flags...)...), runCLI(t, append(offline, flags...)...)
-		if live != backup || live.code != cli.ExitOK {
-			t.Errorf("%q: the node gives %+v, the backup %+v", flags, live, backup)
+	synctest.Test(t, func(t *testing.T) {
+		file, identity, want := outdatedBackup(t)
+		offline := []string{"policy", "review", "--backup", file, "--recovery-identity", identity}
+		var list admin.ListAccessFindingsResponse
+		decodeResult(t, runCLI(t, append(offline, "--json")...), &list)
+		var got []string
+		for _, f := range list.Findings {
+			got = append(got, fmt.Sprintf("%s %s %s %s %d %s", f.AccountID, f.Resource, f.Kind, f.Name, f.StatementIndex(), f.Code))
 		}
-	}
-	n.want(cli.ExitRefused, ``, `kmsd: NotFoundException: The account 000000000042 does not exist.\n`, "policy", "review", "--account=000000000042")
+		if !slices.Equal(got, want) {
+			t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+		}
+		line := regexp.MustCompile(`(?m)^111122223333 +arn:aws:iam::111122223333:role/open +trust-policy +0 \(All\) +any-principal +\S`)
+		if text := runCLI(t, offline...); text.code != cli.ExitOK || !line.MatchString(text.out) {
+			t.Errorf("got %+v", text)
+		}
 
-	n.created.AccessKeyID, n.created.SecretAccessKey = testkit.AccessKey, "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"
-	n.asRoot()
-	if remote := n.ask("policy", "review", "--endpoint", "https://"+n.api, "--ca-bundle", n.created.CAFile); remote != runCLI(t, offline...) {
-		t.Errorf("over the network: %+v", remote)
-	}
-	n.awaitTrustWarning("2 stored trust policies still work but would be refused today: kmsd policy review lists them")
-	n.iam("UpdateAssumeRolePolicy", "RoleName", "open", "PolicyDocument",
-		`{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":{"AWS":"111122223333"},"Action":"sts:AssumeRole"}}`)
-	n.awaitTrustWarning("1 stored trust policy still works but would be refused today: kmsd policy review lists it")
-	n.ask("account", "close", testkit.OtherAccount, "--yes")
-	n.awaitTrustWarning("")
-	n.want(cli.ExitOK, `No findings in the stored policies, grants and key stores\.\n\nSession policies (?s:.*)`, ``,
-		"policy", "review", "--account", testkit.OtherAccount)
+		n := newSimulatedNode(t)
+		n.init("--from-backup", file, "--recovery-identity", identity)
+		n.serve()
+		n.withoutCredentials()
+		for _, flags := range [][]string{{"--config", n.config}, {"--json"}, {"--account", testkit.OtherAccount}} {
+			live, backup := n.ask(append([]string{"policy", "review"}, flags...)...), runCLI(t, append(offline, flags...)...)
+			if live != backup || live.code != cli.ExitOK {
+				t.Errorf("%q: the node gives %+v, the backup %+v", flags, live, backup)
+			}
+		}
+		n.want(cli.ExitRefused, ``, `kmsd: NotFoundException: The account 000000000042 does not exist.\n`, "policy", "review", "--account=000000000042")
+
+		n.created.AccessKeyID, n.created.SecretAccessKey = testkit.AccessKey, "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"
+		n.asRoot()
+		if remote := n.ask("policy", "review", "--endpoint", "https://"+n.api, "--ca-bundle", n.created.CAFile); remote != runCLI(t, offline...) {
+			t.Errorf("over the network: %+v", remote)
+		}
+		n.awaitTrustWarning("2 stored trust policies still work but would be refused today: kmsd policy review lists them")
+		n.iam("UpdateAssumeRolePolicy", "RoleName", "open", "PolicyDocument",
+			`{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":{"AWS":"111122223333"},"Action":"sts:AssumeRole"}}`)
+		n.awaitTrustWarning("1 stored trust policy still works but would be refused today: kmsd policy review lists it")
+		n.ask("account", "close", testkit.OtherAccount, "--yes")
+		n.awaitTrustWarning("")
+		n.want(cli.ExitOK, `No findings in the stored policies, grants and key stores\.\n\nSession policies (?s:.*)`, ``,
+			"policy", "review", "--account", testkit.OtherAccount)
+	})
 }
 
 // awaitTrustWarning waits until status succeeds and has the warning, as text and as JSON; "" for none.

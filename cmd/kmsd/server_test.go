@@ -58,9 +58,6 @@ func (n *testNode) serve(args ...string) {
 		return strings.Contains(string(n.out.bytes()), `msg="node ready"`)
 	})
 	n.api = serverStarted.FindStringSubmatch(string(n.out.bytes()))[1]
-	if n.simulated() {
-		n.env["KMSD_ENDPOINT"], n.env["AWS_CA_BUNDLE"] = "https://"+n.api, n.created.CAFile
-	}
 }
 
 // https returns a client that trusts the API CA, or another, by the name localhost.
@@ -301,21 +298,20 @@ func TestServerNeedsANode(t *testing.T) {
 // ones that it had already bound.
 func TestServerNeedsItsPorts(t *testing.T) {
 	t.Parallel()
-	n := newTestNode(t, "")
-	n.init()
-	taken, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer taken.Close()
-	for _, flag := range []string{"--api-listen", "--metrics-listen", "--cluster-listen"} {
-		got := runCLI(t, "server", "--config", n.config, flag, taken.Addr().String())
-		if got.code != cli.ExitFailed || !strings.Contains(got.err, "address already in use") {
-			t.Errorf("%s: got %+v", flag, got)
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.init()
+		taken := n.listen()
+		defer taken.Close()
+		for _, flag := range []string{"--api-listen", "--metrics-listen", "--cluster-listen"} {
+			got := n.run("server", "--config", n.config, flag, taken.Addr().String())
+			if got.code != cli.ExitFailed || !strings.Contains(got.err, "address already in use") {
+				t.Errorf("%s: got %+v", flag, got)
+			}
 		}
-	}
-	n.serve()
-	if got := runCLI(t, "server", "--config", n.config); got.code != cli.ExitFailed || !strings.Contains(got.err, "in use by another process") {
-		t.Errorf("a second server: got %+v", got)
-	}
+		n.serve()
+		if got := n.run("server", "--config", n.config); got.code != cli.ExitFailed || !strings.Contains(got.err, "in use by another process") {
+			t.Errorf("a second server: got %+v", got)
+		}
+	})
 }

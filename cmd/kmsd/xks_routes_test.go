@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
@@ -18,53 +19,56 @@ import (
 // its real 250 ms timeout, so calls that reach the proxy are retried until they succeed.
 func TestCustomKeyStore(t *testing.T) {
 	t.Parallel()
-	n, route := newTestNode(t, ""), testkit.StartProxy(t).Route()
-	n.init()
-	n.serve()
-	n.asRoot()
-	file := writeFile(t, "XKS.example.com: {addresses: ['"+route.Addresses[0]+"'], roots: proxy.pem}\n")
-	if err := os.WriteFile(filepath.Join(filepath.Dir(file), "proxy.pem"), []byte(route.Roots), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if got := n.configJSON("config", "set", "xks.routes="+file).Routes; len(got) != 1 || got[0].Name != route.Name {
-		t.Fatalf("got %+v", got)
-	}
-	ctx, client := t.Context(), n.kms()
-	store := eventually(t, func() (*awskms.CreateCustomKeyStoreOutput, error) {
-		return client.CreateCustomKeyStore(ctx, &awskms.CreateCustomKeyStoreInput{
-			CustomKeyStoreName: new("a"), CustomKeyStoreType: types.CustomKeyStoreTypeExternalKeyStore, XksProxyConnectivity: types.XksProxyConnectivityTypePublicEndpoint,
-			XksProxyUriEndpoint: new("https://xks.example.com"), XksProxyUriPath: new("/kms/xks/v1"),
-			XksProxyAuthenticationCredential: &types.XksProxyAuthenticationCredentialType{AccessKeyId: new(testkit.ProxyKeyID), RawSecretAccessKey: new(testkit.ProxySecret)},
-		})
-	}).CustomKeyStoreId
-	key := eventually(t, func() (*awskms.CreateKeyOutput, error) {
-		_, _ = client.DisconnectCustomKeyStore(ctx, &awskms.DisconnectCustomKeyStoreInput{CustomKeyStoreId: store}) // if it has failed
-		if _, err := client.ConnectCustomKeyStore(ctx, &awskms.ConnectCustomKeyStoreInput{CustomKeyStoreId: store}); err != nil {
-			return nil, err
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		route := testkit.StartProxyOn(t, n.listen()).Route()
+		n.init()
+		n.serve()
+		n.asRoot()
+		file := writeFile(t, "XKS.example.com: {addresses: ['"+route.Addresses[0]+"'], roots: proxy.pem}\n")
+		if err := os.WriteFile(filepath.Join(filepath.Dir(file), "proxy.pem"), []byte(route.Roots), 0o600); err != nil {
+			t.Fatal(err)
 		}
-		return client.CreateKey(ctx, &awskms.CreateKeyInput{Origin: types.OriginTypeExternalKeyStore, CustomKeyStoreId: store, XksKeyId: new("k")})
-	}).KeyMetadata
-	blob := eventually(t, func() (*awskms.EncryptOutput, error) {
-		return client.Encrypt(ctx, &awskms.EncryptInput{KeyId: key.KeyId, Plaintext: []byte("hello")})
-	}).CiphertextBlob
-	n.rotateAndVerify()
-	opened := eventually(t, func() (*awskms.DecryptOutput, error) {
-		return client.Decrypt(ctx, &awskms.DecryptInput{CiphertextBlob: blob})
+		if got := n.configJSON("config", "set", "xks.routes="+file).Routes; len(got) != 1 || got[0].Name != route.Name {
+			t.Fatalf("got %+v", got)
+		}
+		ctx, client := t.Context(), n.kms()
+		store := eventually(t, func() (*awskms.CreateCustomKeyStoreOutput, error) {
+			return client.CreateCustomKeyStore(ctx, &awskms.CreateCustomKeyStoreInput{
+				CustomKeyStoreName: new("a"), CustomKeyStoreType: types.CustomKeyStoreTypeExternalKeyStore, XksProxyConnectivity: types.XksProxyConnectivityTypePublicEndpoint,
+				XksProxyUriEndpoint: new("https://xks.example.com"), XksProxyUriPath: new("/kms/xks/v1"),
+				XksProxyAuthenticationCredential: &types.XksProxyAuthenticationCredentialType{AccessKeyId: new(testkit.ProxyKeyID), RawSecretAccessKey: new(testkit.ProxySecret)},
+			})
+		}).CustomKeyStoreId
+		key := eventually(t, func() (*awskms.CreateKeyOutput, error) {
+			_, _ = client.DisconnectCustomKeyStore(ctx, &awskms.DisconnectCustomKeyStoreInput{CustomKeyStoreId: store}) // if it has failed
+			if _, err := client.ConnectCustomKeyStore(ctx, &awskms.ConnectCustomKeyStoreInput{CustomKeyStoreId: store}); err != nil {
+				return nil, err
+			}
+			return client.CreateKey(ctx, &awskms.CreateKeyInput{Origin: types.OriginTypeExternalKeyStore, CustomKeyStoreId: store, XksKeyId: new("k")})
+		}).KeyMetadata
+		blob := eventually(t, func() (*awskms.EncryptOutput, error) {
+			return client.Encrypt(ctx, &awskms.EncryptInput{KeyId: key.KeyId, Plaintext: []byte("hello")})
+		}).CiphertextBlob
+		n.rotateAndVerify()
+		opened := eventually(t, func() (*awskms.DecryptOutput, error) {
+			return client.Decrypt(ctx, &awskms.DecryptInput{CiphertextBlob: blob})
+		})
+		if string(opened.Plaintext) != "hello" || *key.XksKeyConfiguration.Id != "k" {
+			t.Errorf("got %q of %+v", opened.Plaintext, key)
+		}
+		if _, err := client.UpdateCustomKeyStore(ctx, &awskms.UpdateCustomKeyStoreInput{CustomKeyStoreId: store, NewCustomKeyStoreName: new("b")}); err != nil {
+			t.Error(err)
+		}
+		list, err := client.DescribeCustomKeyStores(ctx, &awskms.DescribeCustomKeyStoresInput{CustomKeyStoreName: new("b")})
+		if err != nil || list.CustomKeyStores[0].ConnectionState != types.ConnectionStateTypeConnected {
+			t.Errorf("got %+v, %v", list, err)
+		}
+		_, err = client.DeleteCustomKeyStore(ctx, &awskms.DeleteCustomKeyStoreInput{CustomKeyStoreId: store})
+		if _, ok := errors.AsType[*types.CustomKeyStoreHasCMKsException](err); !ok {
+			t.Errorf("got %v", err)
+		}
 	})
-	if string(opened.Plaintext) != "hello" || *key.XksKeyConfiguration.Id != "k" {
-		t.Errorf("got %q of %+v", opened.Plaintext, key)
-	}
-	if _, err := client.UpdateCustomKeyStore(ctx, &awskms.UpdateCustomKeyStoreInput{CustomKeyStoreId: store, NewCustomKeyStoreName: new("b")}); err != nil {
-		t.Error(err)
-	}
-	list, err := client.DescribeCustomKeyStores(ctx, &awskms.DescribeCustomKeyStoresInput{CustomKeyStoreName: new("b")})
-	if err != nil || list.CustomKeyStores[0].ConnectionState != types.ConnectionStateTypeConnected {
-		t.Errorf("got %+v, %v", list, err)
-	}
-	_, err = client.DeleteCustomKeyStore(ctx, &awskms.DeleteCustomKeyStoreInput{CustomKeyStoreId: store})
-	if _, ok := errors.AsType[*types.CustomKeyStoreHasCMKsException](err); !ok {
-		t.Errorf("got %v", err)
-	}
 }
 
 // rotateAndVerify rotates the root key, then creates a backup and decrypts all of its secrets.

@@ -56,11 +56,11 @@ type Node struct {
 	// The servers.
 	api      *httpapi.Server
 	metrics  *http.Server
-	admin    *net.UnixListener // nil without an admin socket
-	unseal   unsealServer      // serves the admin socket while the node is sealed
-	apiCerts *apitls.Source    // provides the API certificate; nil for plain HTTP
-	xksCerts *apitls.Source    // provides the XKS listener's certificate, if it has its own
-	tracer   *tracer           // nil without traces
+	admin    net.Listener   // nil without an admin socket
+	unseal   unsealServer   // serves the admin socket while the node is sealed
+	apiCerts *apitls.Source // provides the API certificate; nil for plain HTTP
+	xksCerts *apitls.Source // provides the XKS listener's certificate, if it has its own
+	tracer   *tracer        // nil without traces
 
 	// Backups and monitoring.
 	backupMu      sync.Mutex                    // held while a backup is written for a caller

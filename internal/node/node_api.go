@@ -1,6 +1,7 @@
 package node
 
 import (
+	"net"
 	"path/filepath"
 
 	"github.com/kmsd/kmsd/httpapi"
@@ -105,7 +106,19 @@ func (n *Node) openServers(registry Registry) (err error) {
 	}
 	n.metrics = httpapi.NewMetricsServer(registry, cfg.Log)
 	if cfg.AdminSocket != "" {
-		n.admin, err = httpapi.ListenAdmin(cfg.AdminSocket)
+		n.admin, err = n.listenAdmin()
 	}
 	return err
+}
+
+// listenAdmin creates the admin socket.
+func (n *Node) listenAdmin() (net.Listener, error) {
+	if network := n.cfg.Host.Network; network != nil {
+		return network.Listen(n.cfg.AdminSocket)
+	}
+	l, err := httpapi.ListenAdmin(n.cfg.AdminSocket)
+	if err != nil {
+		return nil, err
+	}
+	return l, nil
 }

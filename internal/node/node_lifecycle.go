@@ -51,7 +51,7 @@ func (n *Node) serveListeners() {
 		n.background.Go(func() { n.reportFailure(n.api.ServeStores(n.cfg.XKSListener)) })
 	}
 	if n.admin != nil {
-		n.background.Go(func() { n.reportFailure(n.api.ServeAdmin(n.admin)) })
+		n.background.Go(func() { n.reportFailure(n.api.ServeAdminListener(n.admin)) })
 	}
 	for _, l := range n.cfg.APIListeners {
 		n.background.Go(func() { n.reportFailure(n.api.Serve(l)) })

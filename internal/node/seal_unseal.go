@@ -11,7 +11,6 @@ import (
 
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/crypto/seal/shamir"
-	"github.com/kmsd/kmsd/httpapi"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -34,7 +33,7 @@ func (n *Node) waitForSeal(cause error) {
 	if n.unseal.server != nil || n.cfg.AdminSocket == "" {
 		return
 	}
-	l, err := httpapi.ListenAdmin(n.cfg.AdminSocket)
+	l, err := n.listenAdmin()
 	if err != nil {
 		n.cfg.Log.Warn("listening on the admin socket", "err", err)
 		return

@@ -41,11 +41,14 @@ func split(addr string) (host string, port int, err error) {
 	return host, int(number), err
 }
 
-// Listen listens on host:port. Port 0 selects a free port.
+// Listen listens on host:port, or on the absolute path of a Unix socket. Port 0 selects a free port.
 //
 // Any host is accepted, and every machine can dial it, even a loopback address. If the host is a
 // name, empty or an unspecified address, the listener is bound to the machine's IP address.
 func (m Machine) Listen(addr string) (net.Listener, error) {
+	if isSocket(addr) {
+		return m.listenSocket(addr)
+	}
 	host, port, err := split(addr)
 	if err != nil {
 		return nil, &net.OpError{Op: "listen", Net: "tcp", Err: err}
@@ -56,7 +59,7 @@ func (m Machine) Listen(addr string) (net.Listener, error) {
 		port = m.net.nextPort()
 	}
 	ip := net.ParseIP(host)
-	l := &listener{machine: m, queue: make(chan *conn, backlog), closed: make(chan struct{})}
+	l := m.newListener()
 	if ip == nil && host != "" {
 		l.names = append(l.names, hostPort(host, port))
 	}
@@ -74,8 +77,15 @@ func (m Machine) Listen(addr string) (net.Listener, error) {
 	return l, nil
 }
 
-// Dial connects to the listener at host:port. It blocks while the route is cut.
+func (m Machine) newListener() *listener {
+	return &listener{machine: m, queue: make(chan *conn, backlog), closed: make(chan struct{})}
+}
+
+// Dial connects to the listener at an address. It blocks while the route is cut.
 func (m Machine) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	if isSocket(addr) {
+		return m.dialSocket(addr)
+	}
 	c, err := m.dial(ctx, addr)
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}

@@ -29,13 +29,12 @@ type Process struct {
 	// NotifyHangup relays SIGHUP to c until stop is called.
 	NotifyHangup func(c chan<- os.Signal) (stop func())
 
-	// Network and Clock replace the machine's in tests, unless they are nil. With a simulated network,
-	// a server has no admin socket.
+	// Network and Clock replace the machine's in tests, unless they are nil.
 	Network Network
 	Clock   Clock
 }
 
-// Network carries TCP connections.
+// Network carries TCP connections, and those to the admin socket, whose address is its path.
 type Network interface {
 	Listen(address string) (net.Listener, error)
 	Dial(ctx context.Context, address string) (net.Conn, error)

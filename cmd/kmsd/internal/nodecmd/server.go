@@ -77,9 +77,6 @@ func (c *Server) open(ctx context.Context, log *slog.Logger, std *cli.Streams) (
 	}
 	cfg.DroppedLogLines, cfg.Stdout, cfg.NotifySocket = std.Queue.Dropped, std.Raw, std.Getenv("NOTIFY_SOCKET")
 	cfg.Host, cfg.Clock = cluster.Host{Network: std.Network}, std.Clock
-	if std.Network != nil {
-		cfg.AdminSocket = ""
-	}
 	var listeners []net.Listener
 	cfg.Listen = func() (api []net.Listener, metrics, stores net.Listener, err error) {
 		addrs := append(slices.Clone(c.Config.API.Listen), c.Config.Metrics.Listen)
