@@ -219,6 +219,9 @@ func setConfig(t *txn, c *SetConfig) (*kms.Error, error) {
 		if region := t.excludedRegionWithParameters(*c.Regions); region != "" {
 			return conflictError("There are parameters in the Region " + region + ", which is not among those named. Nothing was changed."), nil
 		}
+		if region := t.excludedRegionWithSecrets(*c.Regions); region != "" {
+			return conflictError("There are secrets in the Region " + region + ", which is not among those named. Nothing was changed."), nil
+		}
 		changed.Regions = *c.Regions
 	}
 	if c.Routes != nil {

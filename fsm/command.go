@@ -118,6 +118,12 @@ const (
 	TypeRecordCoverage    Type = 110
 	TypeBeginBackupSeries Type = 111
 
+	TypeSetSecret             Type = 120
+	TypeDestroySecret         Type = 121
+	TypeCollectSecretVersions Type = 122
+	TypePromoteSecret         Type = 123
+	TypeRecordSecretReads     Type = 124
+
 	TypePutParameter        Type = 140
 	TypeDeleteParameters    Type = 141
 	TypeLabelParameter      Type = 142

@@ -190,6 +190,9 @@ func (g *generator) args(m *fsm.Machine) fsm.Args {
 	if g.rng.IntN(12) == 0 {
 		return g.parameterArgs()
 	}
+	if g.rng.IntN(10) == 0 {
+		return g.secretArgs(m)
+	}
 	switch g.rng.IntN(8) {
 	case 0, 1:
 		return g.memberArgs()

@@ -251,6 +251,11 @@ var commands = func() *registry {
 	register(r, TypeBeginBackupSeries, 1, beginBackupSeries)
 
 	r.since = 7
+	register(r, TypeSetSecret, 1, setSecret)
+	register(r, TypeDestroySecret, 1, destroySecret)
+	register(r, TypeCollectSecretVersions, 1, collectSecretVersions)
+	register(r, TypePromoteSecret, 1, promoteSecret)
+	register(r, TypeRecordSecretReads, 1, recordSecretReads)
 	register(r, TypePutParameter, 1, putParameter)
 	register(r, TypeDeleteParameters, 1, deleteParameters)
 	register(r, TypeLabelParameter, 1, labelParameter)

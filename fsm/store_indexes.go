@@ -46,6 +46,13 @@ const (
 	parametersByParent // account/Region → parameters by parentKey
 	parametersByDue    // "" → parameters by the time of their next policy, account, Region and path
 
+	secretsByName       // account/Region → secrets by name
+	secretsByCreated    // account/Region → secrets by creation date and name
+	secretsByChanged    // account/Region → secrets by the date of their last change and name
+	secretsByAccessed   // account/Region → access dates of secrets by day and name
+	secretsByDeletion   // "" → secrets by the date of their destruction and ID
+	secretsByCollection // "" → secrets by Collect and ID
+	versionsBySecret    // account/Region/name → versions by Seq
 	indexCount
 )
 

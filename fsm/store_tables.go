@@ -38,7 +38,10 @@ const (
 	tableParameterVersions uint8 = 32
 	tableParameterSettings uint8 = 33
 
-	tableCount = 34
+	tableSecrets        uint8 = 34
+	tableSecretVersions uint8 = 35
+	tableSecretAccess   uint8 = 36
+	tableCount                = 37
 )
 
 // A collection describes one table. Persist, Restore, Digest, the ordered indexes and the
@@ -94,6 +97,9 @@ func init() {
 		tableParameters:        {"parameters", of[Parameter](), parameterIndexEntries, false},
 		tableParameterVersions: {"parameterVersions", of[ParameterVersion](), nil, false},
 		tableParameterSettings: {"parameterSettings", of[ParameterSetting](), nil, false},
+		tableSecrets:           {"secrets", of[Secret](), secretIndexEntries, false},
+		tableSecretVersions:    {"secretVersions", of[SecretVersion](), secretVersionIndexEntries, false},
+		tableSecretAccess:      {"secretAccess", of[SecretAccess](), secretAccessIndexEntries, false},
 	}
 }
 
