@@ -53,6 +53,8 @@ type forwardedCall struct {
 	// If Coverage is set, the message only reports a backup. It replaces Backup from cluster
 	// version 6 on.
 	Coverage *fsm.RecordCoverage `cbor:"19,keyasint,omitempty"`
+	// If SecretReads is set, the message only reports reads of secrets, like Usage.
+	SecretReads []fsm.SecretRead `cbor:"21,keyasint,omitempty"`
 }
 
 // caller returns the caller's identifier from the message. identify looks it up in the state.
@@ -155,6 +157,10 @@ func (s *Service) Execute(ctx context.Context, data []byte) (reply []byte, index
 	}
 	if len(f.Usage) > 0 || len(f.Credentials) > 0 {
 		s.lastUse.merge(f.Usage, f.Credentials)
+		return nil, 0, nil
+	}
+	if len(f.SecretReads) > 0 {
+		s.secretReads.add(f.SecretReads...)
 		return nil, 0, nil
 	}
 	if f.Coverage != nil {

@@ -110,6 +110,9 @@ func (s *Service) HandOver(ctx context.Context) {
 
 // replicateLastUse runs one round. It proposes no command if there is nothing new.
 func (s *Service) replicateLastUse(ctx context.Context) error {
+	if err := s.replicateSecretReads(ctx); err != nil {
+		return err
+	}
 	if !s.lastUse.collect() {
 		return nil
 	}

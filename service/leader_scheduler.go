@@ -59,12 +59,14 @@ type scheduler struct {
 	// skipped maps the records of keys whose task failed to the end of their backoff. A key that
 	// has changed since has a new record, and is not skipped.
 	skipped map[fsm.Key]time.Time
+	// failed is like skipped, for the resources of a Task.
+	failed map[failedTask]time.Time
 }
 
 // runScheduler runs scheduled tasks until ctx is done. After a failure it waits, even if new
 // commands are applied meanwhile.
 func (s *Service) runScheduler(ctx context.Context) {
-	d := &scheduler{Service: s, skipped: map[fsm.Key]time.Time{}}
+	d := &scheduler{Service: s, skipped: map[fsm.Key]time.Time{}, failed: map[failedTask]time.Time{}}
 	for wait(ctx, taskPause) {
 		delay, ok := d.round(ctx)
 		if !ok {
@@ -109,7 +111,8 @@ func (d *scheduler) round(ctx context.Context) (delay time.Duration, ok bool) {
 		}
 		delay = min(delay, next)
 	}
-	return delay, true
+	next, ok := d.resourceRound(ctx)
+	return min(delay, next), ok
 }
 
 // batch runs one kind of task on the next keys, and returns the delay until more are due. An error

@@ -64,6 +64,8 @@ type Config struct {
 	Trail   Trail
 	Rows    []*Row
 	Due     []*DueWork
+	// Tasks are the scheduled tasks on resources other than keys.
+	Tasks []*Task
 	// Managed creates AWS managed keys.
 	Managed MakeManaged
 	Logger  *slog.Logger
@@ -105,12 +107,14 @@ type Service struct {
 	policies       policyCache
 	recorded       durableIndexes
 	tasks          []*DueWork
+	resourceTasks  []*Task
 	makeManaged    MakeManaged
 	queryHandler   func(ctx context.Context, question []byte) ([]byte, error)
 	taskPoll       time.Duration
 	drain          time.Duration
 	commandApplied chan struct{} // holds a token when a command was applied
 	lastUse        *lastUseLog
+	secretReads    secretReadLog
 
 	lastUseInterval time.Duration // between GatherUsage's rounds
 }
@@ -123,7 +127,7 @@ func New(cfg Config) *Service {
 	s := &Service{
 		cluster: cfg.Cluster, keys: cfg.Keys, auditLog: cfg.Trail, log: cfg.Logger, now: cfg.Now, roots: cfg.Roots,
 		ops:   make(map[opKey]*Row, len(cfg.Rows)),
-		tasks: cfg.Due, makeManaged: cfg.Managed, queryHandler: cfg.Answer,
+		tasks: cfg.Due, resourceTasks: cfg.Tasks, makeManaged: cfg.Managed, queryHandler: cfg.Answer,
 		taskPoll: cmp.Or(cfg.DuePoll, defaultTaskPoll), drain: cfg.Drain, commandApplied: make(chan struct{}, 1),
 		lastUse: newLastUseLog(), lastUseInterval: cmp.Or(cfg.UsageEvery, defaultLastUseInterval),
 		policies: policyCache{maxBytes: maxCompiled},
