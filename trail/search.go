@@ -67,11 +67,25 @@ const (
 // Search returns a page of the events that match q. An event that is in several logs is returned
 // once. The only error is the context's, which includes the wait for the Index to catch up with the
 // logs.
-func (x *Index) Search(ctx context.Context, q *Query) (Page, error) {
+func (x *Index) Search(ctx context.Context, q *Query) (Page, error) { return x.search(ctx, q, nil) }
+
+// Scan calls visit for the events that match q, roughly newest first, with the work of one page. It
+// ignores Limit and Before, and visits an event that is in several logs once for each. It returns
+// the time from which it has visited all events, which is q.From unless the work was too much. It
+// may then have visited some earlier events too.
+func (x *Index) Scan(ctx context.Context, q *Query, visit func(*Event)) (since int64, err error) {
+	page, err := x.search(ctx, &Query{Conditions: q.Conditions, From: q.From, To: q.To, Limit: 1}, visit)
+	if page.Next != nil {
+		return page.Next.Time + 1, nil
+	}
+	return q.From, err
+}
+
+func (x *Index) search(ctx context.Context, q *Query, visit func(*Event)) (Page, error) {
 	x.mu.Lock()
 	logs := slices.Collect(maps.Values(x.logs))
 	x.mu.Unlock()
-	s := &search{Query: q, top: q.To, shown: map[string]bool{}}
+	s := &search{Query: q, top: q.To, shown: map[string]bool{}, visit: visit}
 	if s.top == 0 {
 		s.top = math.MaxInt64
 	}
@@ -101,6 +115,8 @@ type search struct {
 	// shown has the IDs of the events in second top that earlier pages returned, since another log
 	// may have them too.
 	shown map[string]bool
+	// visit, if set, receives the events instead of the page.
+	visit func(*Event)
 }
 
 // A part is a segment of a log, or a block of one.
@@ -298,6 +314,10 @@ func (s *search) read(p *part) {
 	s.work += workBlock
 	p.log.lines(p.log.start(p.number)+uint64(p.block)*p.log.blockLines, p.log.blockLines, func(e *Event) {
 		if e.Time < s.From || e.Time > s.top || !e.matches(s.Conditions) {
+			return
+		}
+		if s.visit != nil {
+			s.visit(e)
 			return
 		}
 		at := Place{e.Time, p.log.Name, e.Seq}
