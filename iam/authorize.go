@@ -21,6 +21,8 @@ type Request struct {
 	// Turn is consulted once by an expensive evaluation. If it is nil, the evaluation continues
 	// without waiting.
 	Turn Turn
+	// Steps, if set, is increased by the work of AuthorizeKey. A step takes a few nanoseconds.
+	Steps *int
 }
 
 // Turn limits how many expensive evaluations run concurrently, like a semaphore.
@@ -196,7 +198,11 @@ func (s *Subject) authorizeIdentity(r *Request, o *callerResult) Decision {
 // grant can allow an action that the policies do not, unless a policy explicitly denies it.
 func AuthorizeKey(s *Subject, r *Request, policy *Policy, crossAccount bool) Decision {
 	e := s.evaluate(r)
+	budget := e.left
 	d := s.authorizeKey(&e, policy, crossAccount)
+	if r.Steps != nil {
+		*r.Steps += budget - e.left
+	}
 	if !d.Allowed && e.metOutdated && r.Action == getKeyPolicy {
 		if repair := s.authorizeRepair(r, policy, crossAccount); repair.Allowed {
 			return repair
