@@ -8,6 +8,7 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
 	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // Question is a simulated request. It asks how one permission would be decided.
@@ -153,7 +154,8 @@ func (s *Service) actionNamed(name string) action {
 			return action{name: own, op: op, open: true}
 		}
 		for _, known := range op.Actions() {
-			if strings.EqualFold(known, name) {
+			borrowed := op.Service == admin.ServiceName && !strings.HasPrefix(known, operatorPrefix)
+			if !borrowed && strings.EqualFold(known, name) {
 				return action{known, op, op.rule(known), false}
 			}
 		}

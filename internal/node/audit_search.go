@@ -40,11 +40,17 @@ func (n *Node) searchPage(ctx context.Context, view *fsm.View, in *admin.SearchA
 	}
 	out, err := NextRecords(ctx, n.index.Search, q)
 	if err == nil && in.Marker == nil {
-		out.Missing = slices.DeleteFunc(n.missingRecords(view), func(r admin.MissingRecords) bool {
-			return r.To != nil && r.To.Unix() < q.From || r.From != nil && q.To != 0 && r.From.Unix() > q.To
-		})
+		out.Missing = n.missingBetween(view, q.From, q.To)
 	}
 	return out, err
+}
+
+// missingBetween is like missingRecords, for a period in Unix seconds. A to of 0 means no upper
+// bound.
+func (n *Node) missingBetween(view *fsm.View, from, to int64) []admin.MissingRecords {
+	return slices.DeleteFunc(n.missingRecords(view), func(r admin.MissingRecords) bool {
+		return r.To != nil && r.To.Unix() < from || r.From != nil && to != 0 && r.From.Unix() > to
+	})
 }
 
 // missingRecords lists the parts of logs that this node does not have.

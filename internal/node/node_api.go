@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 
 	"github.com/kmsd/kmsd/httpapi"
+	"github.com/kmsd/kmsd/internal/inventory"
 	"github.com/kmsd/kmsd/internal/node/operations"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/service/adminapi"
@@ -30,6 +31,7 @@ func (n *Node) openPipeline(registry Registry) {
 		Fleet:        n.xksFleet,
 		WebIdentity:  verifier,
 		LookupEvents: n.index.Search,
+		Records:      inventory.Records{Scan: n.index.Scan, Missing: n.missingBetween},
 		Admin:        n.adminBackend(),
 		SearchAudit:  n.searchAudit,
 	})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/inventory"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/service/adminapi"
 	"github.com/kmsd/kmsd/service/iamapi"
@@ -31,6 +32,8 @@ type Backends struct {
 	WebIdentity *webidentity.Verifier
 	// LookupEvents searches the audit records for CloudTrail's operation of that name.
 	LookupEvents func(context.Context, *trail.Query) (trail.Page, error)
+	// Records are the audit records from which a key's activity is counted.
+	Records inventory.Records
 	// Admin is the back end of the admin API.
 	Admin adminapi.Node
 	// SearchAudit serves the admin API's operation of that name. It may be nil.
@@ -47,6 +50,7 @@ func Config(b Backends) service.Config {
 			kmsapi.StoreRows(b.KMS, b.Fleet),
 			iamapi.Rows(iamapi.Config{Keyring: keyring, WebIdentity: b.WebIdentity}),
 			trailapi.Rows(trailapi.Config{Search: b.LookupEvents}),
+			inventory.Rows(b.Records),
 			adminapi.Rows(adminapi.Config{
 				Node:            b.Admin,
 				Keyring:         keyring,

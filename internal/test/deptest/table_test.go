@@ -39,11 +39,11 @@ var imports = map[string][]string{
 
 	// The server, which assembles all the others.
 	"internal/node": slices.Concat([]string{
-		"internal/node/config", "internal/node/operations", "internal/apis", "httpapi", "service", "service/adminapi", "service/kmsapi", "cluster",
+		"internal/node/config", "internal/node/operations", "internal/inventory", "internal/apis", "httpapi", "service", "service/adminapi", "service/kmsapi", "cluster",
 		"audit/nodelogs", "backup", "backup/awss3", "crypto/attestation", "crypto/seal", "crypto/seal/shamir", "delivery", "trail", "usage",
 		"webidentity", "xksclient", "internal/apitls", "internal/console", "internal/durable", "internal/failpoint", "internal/version", "internal/volume",
 	}, serving),
-	"internal/node/operations": {"service", "service/adminapi", "service/iamapi", "service/kmsapi", "service/trailapi", "backup", "fsm", "trail", "webidentity", "wire/admin"},
+	"internal/node/operations": {"internal/inventory", "service", "service/adminapi", "service/iamapi", "service/kmsapi", "service/trailapi", "backup", "fsm", "trail", "webidentity", "wire/admin"},
 	"internal/node/config": {
 		"service/kmsapi", "cluster", "audit", "backup/awss3", "crypto/attestation", "crypto/seal", "crypto/seal/awskms", "crypto/seal/pkcs11",
 		"crypto/seal/shamir", "delivery", "fsm", "kms", "webidentity", "wire", "wire/admin",
@@ -59,6 +59,7 @@ var imports = map[string][]string{
 	"service/kmsapi":      append([]string{"service", "crypto/attestation", "crypto/seal/pkcs11", "xksclient"}, serving...),
 	"service/iamapi":      append([]string{"service", "saml", "webidentity", "internal/safetext"}, serving...),
 	"service/adminapi":    append([]string{"service"}, serving...),
+	"internal/inventory":  {"audit", "fsm", "kms", "service", "trail", "wire/admin"},
 	"service/trailapi":    append([]string{"service", "trail"}, serving...),
 	"cluster":             {"cluster/gossip", "cluster/lease", "cluster/peernet", "cluster/raftstore", "cluster/snapstore", "cluster/trust", "fsm", "crypto", "crypto/seal", "kms", "internal/durable", "internal/failpoint", "internal/apitls", "internal/safetext", "internal/volume"},
 	"cluster/gossip":      {"cluster/trust"}, // its tests run over real handshakes

@@ -16,12 +16,14 @@ import (
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/inventory"
 	"github.com/kmsd/kmsd/internal/node/operations"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/service/kmsapi"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/webidentity"
+	"github.com/kmsd/kmsd/wire/admin"
 	"github.com/kmsd/kmsd/wire/xks"
 	"github.com/kmsd/kmsd/xksclient"
 )
@@ -158,6 +160,7 @@ func (s *Solo) NewServiceWith(change func(*service.Config)) *service.Service {
 		},
 		WebIdentity:  tokens,
 		LookupEvents: s.search,
+		Records:      inventory.Records{Scan: s.scan, Missing: func(*fsm.View, int64, int64) []admin.MissingRecords { return nil }},
 		Admin:        s.Member,
 	})
 	cfg.Cluster, cfg.Keys, cfg.Trail = s, s.Keyring, s.Trail
@@ -168,13 +171,21 @@ func (s *Solo) NewServiceWith(change func(*service.Config)) *service.Service {
 
 // search finds events in the audit log, like a node that has indexed all of it.
 func (s *Solo) search(ctx context.Context, q *trail.Query) (trail.Page, error) {
+	return s.indexAuditLog(ctx).Search(ctx, q)
+}
+
+func (s *Solo) scan(ctx context.Context, q *trail.Query, visit func(*trail.Event)) (int64, error) {
+	return s.indexAuditLog(ctx).Scan(ctx, q, visit)
+}
+
+func (s *Solo) indexAuditLog(ctx context.Context) *trail.Index {
 	index := trail.NewIndex("", slog.New(slog.DiscardHandler))
 	following, end := context.WithCancel(ctx)
 	defer end()
 	trail.NewFollower(slog.New(slog.DiscardHandler), index).Follow(following, trail.Log{
 		Name: "solo", Dir: s.AuditDir, Wait: func(context.Context, uint64) error { end(); return nil },
 	})
-	return index.Search(ctx, q)
+	return index
 }
 
 // Now returns the Solo's time, which changes only through Advance.

@@ -1,0 +1,59 @@
+package inventory
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// A cursor says where a page begins. The zero value is the first page.
+type cursor struct {
+	// The batch has the keys whose IDs follow from, up to and including to. An empty to means that
+	// the batch has no end, or that the first page has yet to find it.
+	from, to string
+	// last is the last key of the batch's previous page. Its id is empty for a batch's first page.
+	last position
+}
+
+func (c *cursor) beginsBatch() bool { return c.last.id == "" }
+
+// bindingOf returns a hash of the list that a request asks for. It is part of each marker, so that
+// a marker of another list is rejected.
+func bindingOf(r *service.Request, in admin.ListKeyInventoryRequest) string {
+	in.Limit, in.Marker = nil, nil
+	query, _ := json.Marshal(in) // the type can always be encoded
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s/%s/%s", r.Principal.Account, r.Region, query))
+	return fmt.Sprintf("%x", sum[:8])
+}
+
+func (c *cursor) marker(binding string) string {
+	fields := []string{binding, c.from, c.to, c.last.id, strconv.FormatInt(c.last.time, 10), c.last.text}
+	return base64.RawURLEncoding.EncodeToString([]byte(strings.Join(fields, "/")))
+}
+
+var errMarker = &kms.Error{
+	Code: kms.CodeInvalidMarker, Message: "The marker is invalid. Use the nextMarker of a request with the same filters and order.",
+}
+
+func parseMarker(marker *string, binding string) (cursor, error) {
+	if marker == nil {
+		return cursor{}, nil
+	}
+	text, err := base64.RawURLEncoding.Strict().DecodeString(*marker)
+	fields := strings.SplitN(string(text), "/", 6)
+	if err != nil || len(fields) != 6 || fields[0] != binding {
+		return cursor{}, errMarker
+	}
+	time, err := strconv.ParseInt(fields[4], 10, 64)
+	if err != nil {
+		return cursor{}, errMarker
+	}
+	return cursor{from: fields[1], to: fields[2], last: position{value{fields[5], time}, fields[3]}}, nil
+}

@@ -1,0 +1,68 @@
+// Package inventory implements the admin API's two overviews of an account's keys: the list with
+// search, filters and sorting (ListKeyInventory), and a key's use over time (GetKeyActivity).
+// Principals of any account can call them for their own account. They have no actions of their own:
+// each fact requires the action of the AWS operation that returns it.
+//
+// Trust: a caller chooses how much is examined, up to a fixed amount of work for each call. A fact
+// is not read unless the caller may read it, so it cannot affect matches, order, counts or markers.
+// A marker holds only a position, and forging one gains nothing.
+package inventory
+
+import (
+	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// activityCallsPerSecond limits GetKeyActivity for an account in a Region, on each node.
+const activityCallsPerSecond = 5
+
+// Rows returns the descriptors of the operations.
+func Rows(records Records) []*service.Row {
+	return []*service.Row{
+		service.Op[admin.ListKeyInventoryRequest, admin.ListKeyInventoryResponse]{
+			Traits: service.Traits{
+				Service: admin.ServiceName, Name: "ListKeyInventory", Identity: "kms:ListKeys", Quota: "ListKeys", Searches: true,
+			},
+			Params: listParams, Read: listKeys,
+		}.Row(),
+		service.Op[admin.GetKeyActivityRequest, admin.GetKeyActivityResponse]{
+			Traits: service.Traits{
+				Service: admin.ServiceName, Name: "GetKeyActivity", Identity: "cloudtrail:LookupEvents",
+				Rate: activityCallsPerSecond, Searches: true,
+			},
+			CheckAt: checkActivity, Params: activityParams, Read: records.keyActivity,
+		}.Row(),
+	}
+}
+
+func listParams(in *admin.ListKeyInventoryRequest, p *audit.Params) {
+	p.OptString("search", in.Search)
+	p.Strings("states", in.States)
+	p.Strings("keySpecs", in.KeySpecs)
+	p.Strings("keyUsages", in.KeyUsages)
+	p.Strings("origins", in.Origins)
+	p.OptString("keyManager", in.KeyManager)
+	p.OptBool("multiRegion", in.MultiRegion)
+	p.OptBool("rotationEnabled", in.RotationEnabled)
+	audit.OptInt(p, "unusedSince", in.UnusedSince)
+	p.Strings("tags", in.Tags)
+	p.OptString("sort", in.Sort)
+	p.OptBool("descending", in.Descending)
+	audit.OptInt(p, "limit", in.Limit)
+}
+
+func activityParams(in *admin.GetKeyActivityRequest, p *audit.Params) {
+	p.String("keyId", in.KeyID)
+	audit.OptInt(p, "since", in.Since)
+	audit.OptInt(p, "until", in.Until)
+	p.OptString("interval", in.Interval)
+}
+
+// valueOr returns an optional member of a request, or its default.
+func valueOr[T any](member *T, standard T) T {
+	if member == nil {
+		return standard
+	}
+	return *member
+}

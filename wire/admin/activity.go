@@ -1,0 +1,97 @@
+package admin
+
+import (
+	"time"
+
+	"github.com/kmsd/kmsd/wire"
+)
+
+// GetKeyActivityRequest is POST /v1/key-activity. It summarizes the caller's account's audit
+// records of one key.
+type GetKeyActivityRequest struct {
+	// KeyID is a key ARN, or the ID of a key in the caller's account and Region.
+	KeyID string `json:"keyId"`
+	// Since and Until are inclusive bounds, in Unix seconds. The defaults are seven days before
+	// Until, and now.
+	Since *int64 `json:"since,omitempty"`
+	Until *int64 `json:"until,omitempty"`
+	// Interval is the length of a bucket: "hour" (the default) or "day", in UTC.
+	Interval *string `json:"interval,omitempty"`
+}
+
+// GetKeyActivityResponse counts the calls on a key.
+type GetKeyActivityResponse struct {
+	KeyARN string `json:"keyArn"`
+	// Since and Until are the period that the counts cover.
+	Since    time.Time `json:"since"`
+	Until    time.Time `json:"until"`
+	Interval string    `json:"interval"`
+	// Buckets are the intervals that have calls, oldest first.
+	Buckets []ActivityBucket `json:"buckets"`
+	// Operations are the totals of the period.
+	Operations []OperationCalls `json:"operations"`
+	// Callers are the latest callers, latest first. MoreCallers is set if there were others.
+	Callers     []KeyCaller `json:"callers"`
+	MoreCallers bool        `json:"moreCallers,omitempty"`
+	// Truncated is set if one call cannot read all records. Since is then later than requested.
+	Truncated bool `json:"truncated,omitempty"`
+	// Incomplete is set if this node lacks a part of some node's audit log in the period.
+	Incomplete bool `json:"incomplete,omitempty"`
+}
+
+// CallCounts counts calls, in total and by operation.
+type CallCounts struct {
+	Calls int `json:"calls"`
+	// Errors is how many of the calls were refused or failed.
+	Errors int `json:"errors"`
+	// Operations has the most frequent operation first.
+	Operations []OperationCalls `json:"operations"`
+}
+
+// OperationCalls counts the calls of one operation.
+type OperationCalls struct {
+	Operation string `json:"operation"`
+	Calls     int    `json:"calls"`
+	Errors    int    `json:"errors"`
+	// Cryptographic is set if the operation uses the key's material.
+	Cryptographic bool `json:"cryptographic,omitempty"`
+}
+
+// ActivityBucket counts the calls of one interval.
+type ActivityBucket struct {
+	Start time.Time `json:"start"`
+	CallCounts
+}
+
+// KeyCaller counts the calls of one principal.
+type KeyCaller struct {
+	// Principal is the ARN of a user or a role, the name of a service, or the ID of another account.
+	Principal string `json:"principal"`
+	CallCounts
+	LastCall time.Time `json:"lastCall"`
+	// LastUse is the time of the last successful cryptographic operation.
+	LastUse time.Time `json:"lastUse,omitzero"`
+}
+
+var (
+	ruleActivityKey      = wire.TextRule{Min: 1, Max: 2048}
+	ruleActivityInterval = wire.TextRule{Values: []string{"hour", "day"}}
+)
+
+// Decode implements wire.Request.
+func (v *GetKeyActivityRequest) Decode(body []byte) error {
+	v.KeyID = wire.Absent
+	return zeroOnError(v, decode(body,
+		func(c *wire.Checker) {
+			c.RequiredText("keyId", &v.KeyID, &ruleActivityKey)
+			c.OptionalText("interval", v.Interval, &ruleActivityInterval)
+		},
+		member{"keyId", func(r *wire.Reader) { v.KeyID = r.Text() }},
+		member{"since", func(r *wire.Reader) { v.Since = unixSeconds(r.Time()) }},
+		member{"until", func(r *wire.Reader) { v.Until = unixSeconds(r.Time()) }},
+		member{"interval", func(r *wire.Reader) { v.Interval = r.OptionalText() }},
+	))
+}
+
+// AppendJSON implements wire.Response.
+func (v *GetKeyActivityResponse) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }

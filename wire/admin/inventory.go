@@ -1,0 +1,155 @@
+package admin
+
+import (
+	"time"
+
+	"github.com/kmsd/kmsd/wire"
+)
+
+// MaxInventoryLimit is the maximum number of keys in a ListKeyInventory page.
+const MaxInventoryLimit = 1000
+
+// ListKeyInventoryRequest is POST /v1/key-inventory. It returns the keys of the caller's account, in
+// the Region of the signature, that match every given filter. A fact that the caller may not read
+// matches no filter, and sorts like a missing one.
+type ListKeyInventoryRequest struct {
+	// Search is a case-insensitive substring of a key's ID, an alias or the description. Text that
+	// begins with "alias/" is compared only with aliases. A whole key ID or ARN finds only that key.
+	Search *string `json:"search,omitempty"`
+	// A key matches each of these lists if it has one of the values.
+	States    []string `json:"states,omitempty"`
+	KeySpecs  []string `json:"keySpecs,omitempty"`
+	KeyUsages []string `json:"keyUsages,omitempty"`
+	Origins   []string `json:"origins,omitempty"`
+
+	KeyManager      *string `json:"keyManager,omitempty"`
+	MultiRegion     *bool   `json:"multiRegion,omitempty"`
+	RotationEnabled *bool   `json:"rotationEnabled,omitempty"`
+	// UnusedSince matches keys with no cryptographic use at or after this time, in Unix seconds.
+	UnusedSince *int64 `json:"unusedSince,omitempty"`
+	// Tags must all match. Each is KEY=VALUE, or KEY for any value.
+	Tags []string `json:"tags,omitempty"`
+	// Sort is the JSON name of a member of InventoryKey, or "alias" for the first alias. The default
+	// is keyId. Keys without a value come last in both directions.
+	Sort       *string `json:"sort,omitempty"`
+	Descending *bool   `json:"descending,omitempty"`
+	// Limit is the maximum number of keys in the page. The default is 50.
+	Limit *int `json:"limit,omitempty"`
+	// Marker is the NextMarker of the previous page. Only Limit may differ from that page's request.
+	Marker *string `json:"marker,omitempty"`
+}
+
+// ListKeyInventoryResponse is a page of keys.
+type ListKeyInventoryResponse struct {
+	Keys []InventoryKey `json:"keys"`
+	// Total is the number of examined keys that match, over all pages.
+	Total int `json:"total"`
+	// KeyCount is the number of the account's keys in the Region.
+	KeyCount int `json:"keyCount"`
+	// Examined is the number of keys that the filters, the order and Total cover.
+	Examined int `json:"examined"`
+	// Partial is set if one call cannot examine all keys. They are then examined in batches, and
+	// the markers lead through the pages of one batch after another. A page may be empty.
+	Partial bool `json:"partial,omitempty"`
+	// Unreadable counts, by action, the examined keys on which a filter or the order needed an action
+	// that the caller is denied.
+	Unreadable map[string]int `json:"unreadable,omitempty"`
+	// NextMarker gets the next page; empty on the last one.
+	NextMarker string `json:"nextMarker,omitempty"`
+}
+
+// InventoryKey holds the facts about a key that the caller may read.
+type InventoryKey struct {
+	KeyID  string `json:"keyId"`
+	KeyARN string `json:"keyArn"`
+	// Aliases requires kms:ListAliases.
+	Aliases []string `json:"aliases,omitempty"`
+	// These require kms:DescribeKey.
+	Description  string    `json:"description,omitempty"`
+	State        string    `json:"state,omitempty"`
+	KeySpec      string    `json:"keySpec,omitempty"`
+	KeyUsage     string    `json:"keyUsage,omitempty"`
+	Origin       string    `json:"origin,omitempty"`
+	KeyManager   string    `json:"keyManager,omitempty"`
+	MultiRegion  bool      `json:"multiRegion,omitempty"`
+	Created      time.Time `json:"created,omitzero"`
+	DeletionDate time.Time `json:"deletionDate,omitzero"`
+	// These require kms:GetKeyLastUsage.
+	LastUsed      time.Time `json:"lastUsed,omitzero"`
+	LastOperation string    `json:"lastOperation,omitempty"`
+	// These require kms:GetKeyRotationStatus.
+	RotationEnabled bool      `json:"rotationEnabled,omitempty"`
+	NextRotation    time.Time `json:"nextRotation,omitzero"`
+	// Tags requires kms:ListResourceTags.
+	Tags []InventoryTag `json:"tags,omitempty"`
+	// Denied lists those of the five actions that the caller is denied on this key.
+	Denied []string `json:"denied,omitempty"`
+}
+
+// InventoryTag is a tag of a key.
+type InventoryTag struct {
+	Key   string `json:"key"`
+	Value string `json:"value"`
+}
+
+func listOf(values ...string) wire.ListRule {
+	return wire.ListRule{Max: len(values), Element: &wire.TextRule{Values: values}}
+}
+
+var (
+	ruleInventorySearch = wire.TextRule{Min: 1, Max: 256}
+	ruleInventoryStates = listOf(
+		"Creating", "Enabled", "Disabled", "PendingDeletion", "PendingImport", "PendingReplicaDeletion", "Unavailable", "Updating",
+	)
+	ruleInventorySpecs = listOf(
+		"SYMMETRIC_DEFAULT", "RSA_2048", "RSA_3072", "RSA_4096", "ECC_NIST_P256", "ECC_NIST_P384", "ECC_NIST_P521",
+		"ECC_SECG_P256K1", "ECC_NIST_EDWARDS25519", "HMAC_224", "HMAC_256", "HMAC_384", "HMAC_512", "SM2",
+		"ML_DSA_44", "ML_DSA_65", "ML_DSA_87", "ML_KEM_512", "ML_KEM_768", "ML_KEM_1024",
+	)
+	ruleInventoryUsages  = listOf("ENCRYPT_DECRYPT", "SIGN_VERIFY", "GENERATE_VERIFY_MAC", "KEY_AGREEMENT", "ENCAPSULATE_DECAPSULATE")
+	ruleInventoryOrigins = listOf("AWS_KMS", "EXTERNAL", "AWS_CLOUDHSM", "EXTERNAL_KEY_STORE")
+	ruleInventoryManager = wire.TextRule{Values: []string{"CUSTOMER", "AWS"}}
+	ruleInventoryTags    = wire.ListRule{Max: 10, Element: &wire.TextRule{Min: 1, Max: 128 + len("=") + 256}}
+	ruleInventorySort    = wire.TextRule{Values: []string{
+		"keyId", "alias", "description", "state", "keySpec", "keyUsage", "origin", "created", "lastUsed", "nextRotation",
+		"deletionDate", "tags",
+	}}
+	ruleInventoryLimit  = wire.IntRule{Min: 1, Max: MaxInventoryLimit}
+	ruleInventoryMarker = wire.TextRule{Min: 1, Max: 1024}
+)
+
+// Decode implements wire.Request.
+func (v *ListKeyInventoryRequest) Decode(body []byte) error {
+	return zeroOnError(v, decode(body, v.check,
+		member{"search", func(r *wire.Reader) { v.Search = r.OptionalText() }},
+		member{"states", func(r *wire.Reader) { v.States = r.Texts() }},
+		member{"keySpecs", func(r *wire.Reader) { v.KeySpecs = r.Texts() }},
+		member{"keyUsages", func(r *wire.Reader) { v.KeyUsages = r.Texts() }},
+		member{"origins", func(r *wire.Reader) { v.Origins = r.Texts() }},
+		member{"keyManager", func(r *wire.Reader) { v.KeyManager = r.OptionalText() }},
+		member{"multiRegion", func(r *wire.Reader) { v.MultiRegion = r.Bool() }},
+		member{"rotationEnabled", func(r *wire.Reader) { v.RotationEnabled = r.Bool() }},
+		member{"unusedSince", func(r *wire.Reader) { v.UnusedSince = unixSeconds(r.Time()) }},
+		member{"tags", func(r *wire.Reader) { v.Tags = r.Texts() }},
+		member{"sort", func(r *wire.Reader) { v.Sort = r.OptionalText() }},
+		member{"descending", func(r *wire.Reader) { v.Descending = r.Bool() }},
+		member{"limit", func(r *wire.Reader) { v.Limit = r.Int() }},
+		member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }},
+	))
+}
+
+func (v *ListKeyInventoryRequest) check(c *wire.Checker) {
+	c.OptionalText("search", v.Search, &ruleInventorySearch)
+	c.Texts("states", v.States, &ruleInventoryStates)
+	c.Texts("keySpecs", v.KeySpecs, &ruleInventorySpecs)
+	c.Texts("keyUsages", v.KeyUsages, &ruleInventoryUsages)
+	c.Texts("origins", v.Origins, &ruleInventoryOrigins)
+	c.OptionalText("keyManager", v.KeyManager, &ruleInventoryManager)
+	c.Texts("tags", v.Tags, &ruleInventoryTags)
+	c.OptionalText("sort", v.Sort, &ruleInventorySort)
+	c.Int("limit", v.Limit, &ruleInventoryLimit)
+	c.OptionalText("marker", v.Marker, &ruleInventoryMarker)
+}
+
+// AppendJSON implements wire.Response.
+func (v *ListKeyInventoryResponse) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }
