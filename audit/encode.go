@@ -49,6 +49,8 @@ type recordV1 struct {
 	Session  string `cbor:"26,keyasint,omitempty"`
 	// Provider is the ARN of the identity provider that authenticated the session's holder.
 	Provider string `cbor:"27,keyasint,omitempty"`
+	// Console is set for a session from a sign-in link. It needs cluster version 7.
+	Console bool `cbor:"29,keyasint,omitempty"`
 
 	IP         string `cbor:"20,keyasint,omitempty"`
 	UserAgent  string `cbor:"21,keyasint,omitempty"`
@@ -175,7 +177,7 @@ func (r *Record) v1() *recordV1 {
 		v.Copies = append(v.Copies, copyV1{EventID: c.EventID, Account: c.Account})
 	}
 	if session := r.Principal.Session; session != nil {
-		v.Issued, v.SourceIdentity = session.Issued, session.SourceIdentity
+		v.Issued, v.SourceIdentity, v.Console = session.Issued, session.SourceIdentity, session.Console
 		if session.IssuerID != "" {
 			v.RoleID, v.RoleARN = session.IssuerID, session.IssuerARN
 		}
@@ -240,7 +242,7 @@ func (v *recordV1) record() (*Record, bool) {
 		r.Copies = append(r.Copies, Copy{EventID: c.EventID, Account: c.Account})
 	}
 	if v.Issued != 0 || v.SourceIdentity != "" {
-		r.Principal.Session = &kms.Session{Issued: v.Issued, SourceIdentity: v.SourceIdentity}
+		r.Principal.Session = &kms.Session{Issued: v.Issued, SourceIdentity: v.SourceIdentity, Console: v.Console}
 	}
 	if s := r.Principal.Session; s != nil && r.Principal.Type == kms.PrincipalFederated {
 		s.IssuerID, s.IssuerARN = v.RoleID, v.RoleARN

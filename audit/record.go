@@ -127,7 +127,11 @@ func (r *Record) AppendJSON(dst []byte) []byte {
 	if r.ServiceEvent {
 		return append(r.appendDetails(dst), '}')
 	}
-	return append(r.appendTLS(dst), '}')
+	dst = r.appendTLS(dst)
+	if s := r.Principal.Session; s != nil && s.Console && !r.copied {
+		dst = appendMember(dst, "sessionCredentialFromConsole", "true")
+	}
+	return append(dst, '}')
 }
 
 // The types of events (CloudTrail record contents).

@@ -132,6 +132,9 @@ const (
 	TypeShareParameter      Type = 145
 	TypeRunParameterPolicy  Type = 146
 	TypeSetParameterSetting Type = 147
+
+	TypeCreateConsoleLink Type = 160
+	TypeUseConsoleLink    Type = 161
 )
 
 const (

@@ -264,5 +264,7 @@ var commands = func() *registry {
 	register(r, TypeShareParameter, 1, shareParameter)
 	register(r, TypeRunParameterPolicy, 1, runParameterPolicy)
 	register(r, TypeSetParameterSetting, 1, setParameterSetting)
+	register(r, TypeCreateConsoleLink, 1, createConsoleLink)
+	register(r, TypeUseConsoleLink, 1, useConsoleLink)
 	return r
 }()

@@ -60,7 +60,7 @@ func (c *RestoreCluster) apply(t *txn, adjust func(next *Cluster)) (*kms.Error, 
 	case t.state.get(tableNodes, c.Node.ID) != nil || t.state.get(tableRemoved, c.Node.ID) != nil:
 		return conflictError("The node " + c.Node.ID + " is, or was, a member already."), nil
 	}
-	for _, table := range []uint8{tableNodes, tableJoinTokens} {
+	for _, table := range []uint8{tableNodes, tableJoinTokens, tableConsoleLinks} {
 		t.state.tables[table].each(func(rec record) bool {
 			t.drop(table, rec)
 			return true

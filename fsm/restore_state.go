@@ -275,7 +275,7 @@ func (s *state) adopt(staged *root, index uint64) {
 // unchanged.
 func isClusterIndex(index int) bool {
 	switch index {
-	case auditByIndex, nodesByID, keyringByTerm, tokensByExpiry, noticesInOrder:
+	case auditByIndex, nodesByID, keyringByTerm, tokensByExpiry, noticesInOrder, linksByExpiry, linksByOwner:
 		return true
 	}
 	return false

@@ -53,6 +53,9 @@ const (
 	secretsByDeletion   // "" → secrets by the date of their destruction and ID
 	secretsByCollection // "" → secrets by Collect and ID
 	versionsBySecret    // account/Region/name → versions by Seq
+
+	linksByExpiry // "" → console links by expiry and hash
+	linksByOwner  // owner → console links by expiry and hash
 	indexCount
 )
 

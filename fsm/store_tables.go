@@ -41,7 +41,9 @@ const (
 	tableSecrets        uint8 = 34
 	tableSecretVersions uint8 = 35
 	tableSecretAccess   uint8 = 36
-	tableCount                = 37
+
+	tableConsoleLinks uint8 = 37
+	tableCount              = 38
 )
 
 // A collection describes one table. Persist, Restore, Digest, the ordered indexes and the
@@ -100,6 +102,7 @@ func init() {
 		tableSecrets:           {"secrets", of[Secret](), secretIndexEntries, false},
 		tableSecretVersions:    {"secretVersions", of[SecretVersion](), secretVersionIndexEntries, false},
 		tableSecretAccess:      {"secretAccess", of[SecretAccess](), secretAccessIndexEntries, false},
+		tableConsoleLinks:      {"consoleLinks", of[ConsoleLink](), linkIndexEntries, true},
 	}
 }
 

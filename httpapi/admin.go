@@ -50,6 +50,8 @@ type adminRoute struct {
 	public bool
 	// plain is set for routes whose clients are not AWS SDKs and expect application/json.
 	plain bool
+	// console is set for routes that exist only if the web console is served.
+	console bool
 }
 
 var adminRoutes = []adminRoute{
@@ -88,6 +90,8 @@ var adminRoutes = []adminRoute{
 	{method: http.MethodPost, path: "/v1/restore/parts", operation: "StageBackup"},
 	{method: http.MethodPost, path: "/v1/restore", operation: "RestoreBackup"},
 	{method: http.MethodPost, path: "/v1/resume", operation: "ResumeDue"},
+	{method: http.MethodPost, path: "/v1/console/links", operation: "CreateConsoleLink", console: true},
+	{method: http.MethodPost, path: "/v1/console/login", operation: "ConsoleLogin", public: true, console: true},
 	{method: http.MethodGet, path: "/v1/ca", operation: "GetAuthority", public: true},
 	{method: http.MethodPost, path: "/v1/ca/rotation", operation: "RotateAuthority"},
 	{
@@ -106,6 +110,9 @@ func (s *Server) handleAdmin(r *mux.Router) {
 		return
 	}
 	for _, a := range adminRoutes {
+		if a.console && s.cfg.Console == nil {
+			continue
+		}
 		r.Handle(a.path, s.exchange(func(x *exchange) { x.serveAdmin(a) })).Methods(a.method)
 	}
 }

@@ -48,6 +48,11 @@ type Session struct {
 	// From lists the other accounts whose principals assumed roles in the chain that led to this
 	// session.
 	From []string
+	// Console is set for a session that began with a sign-in link of the web console.
+	Console bool
+	// StandsFor is the long-term access key whose rights a console session has. It is empty if the
+	// link was created with temporary credentials.
+	StandsFor string
 }
 
 // SessionTag is a tag of a session.

@@ -283,7 +283,7 @@ func (r *Request) global(name string) []string {
 	if tag, ok := strings.CutPrefix(name, "principaltag/"); ok {
 		return r.principalTag(tag)
 	}
-	if p.Session != nil {
+	if isTemporary(p) {
 		switch name {
 		case "tokenissuetime":
 			return []string{time.UnixMilli(p.Session.Issued).UTC().Format(time.RFC3339)}

@@ -34,7 +34,7 @@ func (s *Service) check(r *Request, in any) error {
 // GetFederationToken that the operation does not accept. Such credentials cannot call IAM without
 // MFA, nor most of STS (AWS STS: GetSessionToken, GetFederationToken).
 func (op *Row) rejectsSession(p *kms.Principal) bool {
-	return p.Session != nil && p.RoleID == "" && !op.Open && !op.Temporary && (op.Service == "iam" || op.Service == "sts")
+	return isTemporary(p) && p.RoleID == "" && !op.Open && !op.Temporary && (op.Service == "iam" || op.Service == "sts")
 }
 
 func (s *Service) checkKey(r *Request, i int, in any) error {

@@ -35,7 +35,8 @@ import (
 // node for reads, and the leader for writes. The node that received a write audits it only if
 // the leader has not. Finally, the receiving node notes the use of the credential that signed
 // the call. The signature was verified before do is called. An unsigned call is authenticated
-// after step 4, because verifying its token or assertion is expensive.
+// after step 4, because verifying its token or assertion is expensive. For an unsigned write, the
+// receiving node does that before step 2, and the leader repeats it.
 func (s *Service) do(ctx context.Context, c *Call, view *fsm.View) ([]byte, error) {
 	op := s.ops[opKey{c.Service, c.Operation}]
 	if op == nil {
@@ -153,6 +154,9 @@ func (s *Service) act(ctx context.Context, r *Request, in any) ([]byte, error) {
 // forwardWrite sends a decoded write to the leader, which writes the audit record. This node writes
 // it only if there was no leader or the outcome is unknown.
 func (s *Service) forwardWrite(ctx context.Context, r *Request, in any) ([]byte, error) {
+	if err := s.screenUnsigned(ctx, r, in); err != nil {
+		return nil, s.refuse(ctx, r, err)
+	}
 	r.sentKey = requestKey(r.Call, r.op.Once)
 	reply, err := s.forward(ctx, r.Call)
 	if err == nil && r.op.Operator != "" && reply.Message != noticesWritten {
@@ -200,6 +204,9 @@ func (s *Service) write(ctx context.Context, r *Request, in any) ([]byte, uint64
 	}
 	if s.auditLog.Healthy() != nil {
 		return nil, 0, kms.ErrUnavailable
+	}
+	if err := r.identify(ctx, in); err != nil {
+		return nil, 0, s.refuseWrite(ctx, r, err)
 	}
 	defer r.release()
 	if err := s.admit(ctx, r, in); err != nil { // 4

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,11 +39,11 @@ func (s *Service) noteKeyUse(r *Request) {
 // noteCredentialUse notes a call as the last use of the access key that signed it, or of the
 // session's role. Denied calls count too (AWS IAM: GenerateServiceLastAccessedDetails includes all
 // authenticated attempts). A user's temporary credentials are not tracked, because no response
-// shows their use.
+// shows their use, but a console session counts for the access key that it stands in for.
 func (s *Service) noteCredentialUse(r *Request) {
 	id := r.Principal.AccessKeyID
 	if r.Principal.Session != nil {
-		id = r.Principal.RoleID
+		id = cmp.Or(r.Principal.RoleID, r.Principal.Session.StandsFor)
 	}
 	if id != "" {
 		s.lastUse.noteCredential(id, r.Service, r.Region, r.Now)

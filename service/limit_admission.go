@@ -85,7 +85,7 @@ func (p *pools) forRequest(r *Request) *pool {
 	switch {
 	case r.op.Operator != "" && !r.op.Searches && r.isOperator():
 		return p.operator
-	case r.op.identify != nil:
+	case r.op.identify != nil && (!r.op.Write || r.unidentified()):
 		return p.identity
 	case r.op.Write:
 		return p.write

@@ -51,6 +51,11 @@ type Token struct {
 	Scopes []string `cbor:"16,keyasint,omitempty"`
 	// Web is the OIDC or SAML identity that assumed the role, or nil for other sessions.
 	Web *kms.WebIdentity `cbor:"20,keyasint,omitempty"`
+	// Console is kms.Session.Console.
+	Console bool `cbor:"18,keyasint,omitempty"`
+	// StandsIn is set if the session has the rights of the access key By, instead of those of
+	// temporary credentials.
+	StandsIn bool `cbor:"19,keyasint,omitempty"`
 	// Padding extends the token to the requested size.
 	Padding []byte `cbor:"17,keyasint,omitempty"`
 }
@@ -66,17 +71,21 @@ type Sealer interface {
 
 // Seal encrypts and encodes the token for the client.
 func (t *Token) Seal(keyring Sealer) (kms.SessionToken, error) {
-	var buf bytes.Buffer
-	if err := tokenEncoder.NewEncoder(&buf).Encode(t); err != nil {
-		return "", err
-	}
 	purpose := TokenPurpose
 	if len(t.Scopes) > 0 {
 		purpose = scopedPurpose
 	}
-	sealed, err := keyring.Seal(purpose, t.AccessKeyID, buf.Bytes())
-	clear(buf.Bytes())
+	sealed, err := t.sealAs(keyring, purpose, t.AccessKeyID)
 	return kms.SessionToken(base64.StdEncoding.EncodeToString(sealed)), err
+}
+
+func (t *Token) sealAs(keyring Sealer, purpose, name string) ([]byte, error) {
+	var buf bytes.Buffer
+	if err := tokenEncoder.NewEncoder(&buf).Encode(t); err != nil {
+		return nil, err
+	}
+	defer clear(buf.Bytes())
+	return keyring.Seal(purpose, name, buf.Bytes())
 }
 
 var (
@@ -129,7 +138,10 @@ func (t *Token) principal(view *fsm.View) (kms.Principal, bool) {
 	p := kms.Principal{Type: t.Type, Account: t.Account, AccessKeyID: t.AccessKeyID, UniqueID: t.Subject}
 	p.Session = &kms.Session{
 		Issued: t.Issued, Policies: t.Policies, PolicyARNs: t.PolicyARNs, Tags: t.Tags,
-		SourceIdentity: t.SourceIdentity, From: t.From, Scopes: t.Scopes,
+		SourceIdentity: t.SourceIdentity, From: t.From, Scopes: t.Scopes, Console: t.Console,
+	}
+	if t.StandsIn {
+		p.Session.StandsFor = t.By
 	}
 	if t.By != "" {
 		_, by, ok := accessKeyOwner(view, t.By)

@@ -24,6 +24,19 @@ func (r *Request) identify(ctx context.Context, in any) error {
 	return nil
 }
 
+// screenUnsigned authenticates the caller of an unsigned write before it is forwarded, so that
+// callers without a valid proof cause no work on the leader.
+func (s *Service) screenUnsigned(ctx context.Context, r *Request, in any) error {
+	if !r.unidentified() {
+		return nil
+	}
+	defer r.release()
+	if err := s.admit(ctx, r, in); err != nil {
+		return err
+	}
+	return r.identify(ctx, in)
+}
+
 // Aside runs wait, which blocks on another server, and releases the call's admission slot
 // meanwhile. The call continues with a new View, so anything read from the old one must be read
 // again.

@@ -28,6 +28,10 @@ func (s *Service) begin(ctx context.Context, c *Call, op *Row) (*Request, error)
 		return nil, err
 	}
 	c.bindRequestKey(view, op.Once)
+	if op.identify != nil { // write authenticates the caller
+		c.Principal = kms.Principal{}
+		return s.newRequest(c, op, view), nil
+	}
 	principal, active := s.identify(view, c)
 	if active {
 		c.Principal = principal

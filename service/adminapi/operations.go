@@ -107,6 +107,7 @@ func Rows(cfg Config) []*service.Row {
 	a := &api{cfg.Node, cfg.Keyring, cfg.CheckMaterial, cfg.CheckRecipients}
 	return slices.Concat(
 		a.memberOps(), a.secretOps(), tokenOps(), a.accountOps(), a.backupOps(), a.sealOps(), configOps(), a.storeOps(), explainOps(),
+		a.consoleOps(),
 		[]*service.Row{agreementOp(), a.usageOp(), searchAuditOp(cfg), findingsOp()},
 	)
 }

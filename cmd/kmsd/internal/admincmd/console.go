@@ -1,0 +1,63 @@
+package admincmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/adminclient"
+	"github.com/kmsd/kmsd/kms"
+)
+
+// Console is "kmsd console". It never uses the admin socket, whose caller is no principal that a
+// browser could sign calls as.
+type Console struct {
+	Endpoint string `env:"KMSD_ENDPOINT" placeholder:"URL" help:"URL of a node or load balancer, as the browser reaches it. Default: AWS_ENDPOINT_URL_KMS, AWS_ENDPOINT_URL or the profile's endpoint_url. Credentials of any account work; they are taken from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY or else from the profile AWS_PROFILE in ~/.aws."`
+	CABundle string `name:"ca-bundle" env:"AWS_CA_BUNDLE" placeholder:"FILE" help:"PEM file with the CA certificates to trust for --endpoint. Default: the system's CAs."`
+	Region   string `help:"The Region that the console starts in. Default: AWS_REGION or the profile's region."`
+}
+
+// Validate checks the Region.
+func (c *Console) Validate() error {
+	if c.Region != "" && !kms.ValidRegion(c.Region) {
+		return errors.New("--region is not a valid Region name")
+	}
+	return nil
+}
+
+// Run prints a sign-in link.
+func (c *Console) Run(ctx context.Context, std *cli.Streams) error {
+	endpoint, region, err := adminclient.FindEndpoint(ctx, std.LoadAWSConfig)
+	if err != nil {
+		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
+	}
+	o := operator{Endpoint: cmp.Or(c.Endpoint, std.Getenv("AWS_ENDPOINT_URL_KMS"), endpoint), CABundle: c.CABundle}
+	if o.Endpoint == "" {
+		return usageError("name the cluster's URL with --endpoint or AWS_ENDPOINT_URL")
+	}
+	client, err := o.client(std)
+	if err != nil {
+		return err
+	}
+	link, err := client.ConsoleLink(ctx, cmp.Or(c.Region, region))
+	if err != nil {
+		return linkFailure(&o, err)
+	}
+	return std.Printf("%s\n", link)
+}
+
+// linkFailure returns the command's error for a link that was not created.
+func linkFailure(o *operator, err error) error {
+	refusal, answered := errors.AsType[*adminclient.Error](err)
+	switch {
+	case errors.Is(err, adminclient.ErrNoCredentials):
+		return usageError("this command needs your credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE")
+	case answered && refusal.Code == kms.CodeUnknownOperation:
+		err = errors.New("this node has no console: it runs with --console-enabled=false, or an older release")
+		return &cli.ExitError{Code: cli.ExitRefused, Err: err}
+	}
+	return o.outcome(err)
+}
+
+func usageError(text string) error { return &cli.ExitError{Code: cli.ExitUsage, Err: errors.New(text)} }

@@ -1,0 +1,58 @@
+package admin
+
+import (
+	"time"
+
+	"github.com/kmsd/kmsd/wire"
+)
+
+// CreateConsoleLinkRequest is POST /v1/console/links.
+type CreateConsoleLinkRequest struct{}
+
+// CreateConsoleLinkResponse has the token of a sign-in link, which cannot be retrieved later.
+type CreateConsoleLinkResponse struct {
+	Token   wire.SensitiveString `json:"token"`
+	Expires time.Time            `json:"expires"`
+}
+
+// ConsoleLoginRequest is POST /v1/console/login. It is not signed.
+type ConsoleLoginRequest struct {
+	Token wire.SensitiveString `json:"token"`
+}
+
+// ConsoleLoginResponse has the temporary credentials of the link's creator.
+type ConsoleLoginResponse struct {
+	AccessKeyID     string               `json:"accessKeyId"`
+	SecretAccessKey wire.SensitiveString `json:"secretAccessKey"`
+	SessionToken    wire.SensitiveString `json:"sessionToken"`
+	Expiration      time.Time            `json:"expiration"`
+	ARN             string               `json:"arn"`
+	AccountID       string               `json:"accountId"`
+}
+
+// Decode implements wire.Request.
+func (v *CreateConsoleLinkRequest) Decode(body []byte) error { return decode(body, noCheck) }
+
+// Decode implements wire.Request. The token has no constraints, because their errors quote values.
+func (v *ConsoleLoginRequest) Decode(body []byte) error {
+	return zeroOnError(v, decode(body,
+		func(c *wire.Checker) { c.Required("token", v.Token != "" && v.Token != wire.Absent) },
+		member{"token", func(r *wire.Reader) { v.Token = wire.SensitiveString(r.Text()) }},
+	))
+}
+
+// AppendJSON implements wire.Response.
+func (v *CreateConsoleLinkResponse) AppendJSON(dst []byte) []byte {
+	dst = wire.AppendText(append(dst, '{'), "token", string(v.Token))
+	return append(wire.AppendText(dst, "expires", v.Expires.UTC().Format(time.RFC3339Nano)), '}')
+}
+
+// AppendJSON implements wire.Response.
+func (v *ConsoleLoginResponse) AppendJSON(dst []byte) []byte {
+	dst = wire.AppendText(append(dst, '{'), "accessKeyId", v.AccessKeyID)
+	dst = wire.AppendText(dst, "secretAccessKey", string(v.SecretAccessKey))
+	dst = wire.AppendText(dst, "sessionToken", string(v.SessionToken))
+	dst = wire.AppendText(dst, "expiration", v.Expiration.UTC().Format(time.RFC3339Nano))
+	dst = wire.AppendText(dst, "arn", v.ARN)
+	return append(wire.AppendText(dst, "accountId", v.AccountID), '}')
+}
