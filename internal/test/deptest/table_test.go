@@ -103,6 +103,7 @@ var imports = map[string][]string{
 	// The client that operator commands use to call a running node.
 	"internal/adminclient": {"kms", "wire", "wire/admin"},
 	"internal/console":     {},
+	"internal/demo":        {"internal/apis"},
 	"internal/durable":     {"kms", "internal/failpoint"},
 	"internal/failpoint":   {},
 	"internal/harden":      {},
@@ -194,7 +195,7 @@ var libraries = map[string][]string{
 	"k8s.io/kms":                          {"internal/client/k8splugin"},
 	// The linearizability checker.
 	"github.com/anishathalye/porcupine":  {},
-	"github.com/aws/aws-sdk-go-v2":       {"internal/adminclient", "crypto/seal/awskms", "backup/awss3", "bench/scale", "xksclient", "cmd/kmsd/internal/cli", "internal/node/config", "internal/client/kmsclient", "internal/client/envelope"},
+	"github.com/aws/aws-sdk-go-v2":       {"internal/adminclient", "internal/demo", "crypto/seal/awskms", "backup/awss3", "bench/scale", "xksclient", "cmd/kmsd/internal/cli", "internal/node/config", "internal/client/kmsclient", "internal/client/envelope"},
 	"github.com/aws/smithy-go":           {"internal/client/kmsclient"},
 	"github.com/c2sp/wycheproof":         {},
 	"github.com/google/go-cmp":           {},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"path/filepath"
 	"strconv"
@@ -24,6 +25,7 @@ type Dev struct {
 	Data     string `placeholder:"DIR" help:"Store the cluster's data in this directory. Without it, all data is discarded when the process exits."`
 	Account  string `default:"123456789012" help:"The 12-digit account ID."`
 	Region   string `default:"us-east-1" help:"The Region in the printed environment variables. All Regions are served."`
+	Demo     bool   `help:"Add sample users, roles, keys and calls, so that the console has something to show. Samples that exist are left unchanged."`
 	EnvFile  string `placeholder:"FILE" help:"Write the printed environment variables to this file when the cluster is ready."`
 	LogLevel string `default:"error" enum:"debug,info,warn,error" help:"Minimum log level: debug, info, warn or error. info also shows the nodes' metrics addresses."`
 
@@ -84,13 +86,30 @@ func (d *Dev) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return withExitCode(err)
 	}
-	err = d.Announce(ctx, c, std)
+	err = d.prepare(ctx, c, std)
 	if err == nil {
 		err = c.Wait(ctx)
 	}
 	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), node.DevStopTimeout)
 	defer cancel()
 	return errors.Join(withExitCode(err), c.Stop(stopping))
+}
+
+// prepare adds the sample data and announces the cluster. The console's link goes to standard error,
+// because a shell may evaluate standard output.
+func (d *Dev) prepare(ctx context.Context, c *node.DevCluster, std *cli.Streams) error {
+	if err := d.fill(ctx, c, std); err != nil && ctx.Err() == nil {
+		return err
+	}
+	hint := d.consoleHint(ctx, c, std)
+	if ctx.Err() != nil {
+		return nil // stopped before it was ready
+	}
+	if err := d.Announce(ctx, c, std); err != nil {
+		return err
+	}
+	_, _ = io.WriteString(std.Err, hint) // like a log line, it may be lost
+	return nil
 }
 
 // Announce waits until every node is ready and prints how to reach the cluster. The
