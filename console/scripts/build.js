@@ -19,7 +19,7 @@ const englishOnly = {
   name: 'english-only',
   setup(bundler) {
     const contents = 'export const importMessages = undefined;';
-    bundler.onLoad({ filter: /components[\\/]i18n[\\/]dynamic-import\.js$/ }, () => ({ contents }));
+    bundler.onLoad({ filter: /components[\\/]i18n[\\/]dynamic\.js$/ }, () => ({ contents }));
   },
 };
 

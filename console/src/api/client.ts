@@ -27,12 +27,18 @@ function encode(parameters: object): string {
   return canonicalQuery(present.map(([name, value]) => [name, String(value)]));
 }
 
-/** Calls the API of the node that served the page. Without a credential, calls are not signed. */
+interface ClientOptions {
+  /** The default is the origin of the page. */
+  endpoint?: string;
+  onCredentialRejected?: () => void;
+}
+
+/** Calls kmsd's API. Without a credential, calls are not signed. */
 export class Client {
   constructor(
     readonly region: string,
     private readonly credential?: Credential,
-    private readonly onCredentialRejected?: () => void,
+    private readonly options: ClientOptions = {},
   ) {}
 
   kms<Output>(operation: string, input: object, options?: CallOptions): Promise<Output> {
@@ -43,7 +49,7 @@ export class Client {
   async json<Output>(service: keyof typeof targetPrefixes, operation: string, input: object, options?: CallOptions) {
     const target = `${targetPrefixes[service]}.${operation}`;
     const headers = { 'content-type': 'application/x-amz-json-1.1', 'x-amz-target': target };
-    const request = { method: 'POST', url: new URL('/', location.origin), headers, body: JSON.stringify(input) };
+    const request = { method: 'POST', url: this.url('/'), headers, body: JSON.stringify(input) };
     return JSON.parse((await this.send(service, request, options)) || '{}') as Output;
   }
 
@@ -51,13 +57,13 @@ export class Client {
   async query(service: keyof typeof queryVersions, action: string, input: QueryParameters, options?: CallOptions) {
     const headers = { 'content-type': 'application/x-www-form-urlencoded' };
     const body = encode({ ...input, Action: action, Version: queryVersions[service] });
-    const request = { method: 'POST', url: new URL('/', location.origin), headers, body };
+    const request = { method: 'POST', url: this.url('/'), headers, body };
     return Xml.parse(await this.send(service, request, options)).child(`${action}Result`);
   }
 
   /** Calls one of kmsd's own routes. The input of a GET is sent as the query string. */
   async admin<Output>(method: string, path: string, input: object = {}, options?: CallOptions) {
-    const request: HttpRequest = { method, url: new URL(path, location.origin), headers: {} };
+    const request: HttpRequest = { method, url: this.url(path), headers: {} };
     if (method === 'GET') {
       request.url.search = encode(input);
     } else {
@@ -67,13 +73,17 @@ export class Client {
     return JSON.parse((await this.send('kmsd', request, options)) || '{}') as Output;
   }
 
+  private url(path: string): URL {
+    return new URL(path, this.options.endpoint ?? location.origin);
+  }
+
   private async send(service: string, request: HttpRequest, options: CallOptions = {}): Promise<string> {
     const { region = this.region, signal, invocationId } = options;
     const signer = this.credential && { credential: this.credential, scope: { region, service } };
     try {
       return await send({ ...request, signer, signal, invocationId });
     } catch (error) {
-      if (isCredentialRejected(error)) this.onCredentialRejected?.();
+      if (isCredentialRejected(error)) this.options.onCredentialRejected?.();
       throw error;
     }
   }

@@ -40,7 +40,8 @@ export function SignedIn({ signIn, served }: { signIn: SignIn; served: string[] 
   const { path } = useLocation();
   const { region, select } = useRegion(served);
   const session = useMemo(() => {
-    const client = new Client(region, signIn.credential, () => signOut(rejected, signIn.id));
+    const onCredentialRejected = () => signOut(rejected, signIn.id);
+    const client = new Client(region, signIn.credential, { onCredentialRejected });
     return { client, identity: signIn.identity, region, regions: offeredRegions(served, region) };
   }, [signIn, region, served]);
 

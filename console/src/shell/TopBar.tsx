@@ -24,7 +24,7 @@ export function TopBar({ menus = [] }: { menus?: Menu[] }) {
   return (
     <div id="top-bar">
       <TopNavigation
-        identity={{ href: '#/', title: 'kmsd', logo: { src: 'icon.svg', alt: '' } }}
+        identity={{ href: '#/', title: 'kmsd', logo: { src: 'icon.svg', alt: 'Logo' } }}
         utilities={[appearance, ...menus]}
       />
     </div>

@@ -1,0 +1,60 @@
+import { AxeBuilder } from '@axe-core/playwright';
+import { expect, type Page } from '@playwright/test';
+
+const narrow = { width: 390, height: 844 };
+
+async function settle(page: Page): Promise<void> {
+  await expect(page.locator('[data-loading]')).toHaveCount(0);
+  await page.evaluate(async () => {
+    await document.fonts.ready;
+    await new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve)));
+    const finite = document.getAnimations().filter(({ effect }) => effect?.getTiming().iterations !== Infinity);
+    await Promise.allSettled(finite.map(({ finished }) => finished));
+  });
+}
+
+async function expectAccessible(page: Page, what: string, rules?: string[]): Promise<void> {
+  const axe = new AxeBuilder({ page }).setLegacyMode().options({ resultTypes: ['violations'] });
+  const { violations } = await (rules ? axe.withRules(rules) : axe).analyze();
+  const found = violations.flatMap(({ id, nodes }) =>
+    nodes.map((node) => `${id}: ${node.html} ${node.failureSummary ?? ''}`),
+  );
+  expect.soft(found, `axe on ${what}`).toEqual([]);
+}
+
+async function capture(page: Page, name: string): Promise<void> {
+  const fullPage = (await page.getByRole('dialog').count()) === 0;
+  await page.screenshot({ path: `screenshots/${name}.png`, fullPage });
+}
+
+async function useScheme(page: Page, colorScheme: 'light' | 'dark'): Promise<void> {
+  await page.emulateMedia({ colorScheme });
+  await expect(page.locator('body.awsui-dark-mode')).toHaveCount(colorScheme === 'dark' ? 1 : 0);
+  await settle(page);
+}
+
+/**
+ * Checks the page as it is now with axe, in light and dark, and that it fits a narrow screen. It writes
+ * screenshots/NAME.png, and with KMSD_CONSOLE_SCREENSHOTS=all also NAME-dark.png and NAME-narrow.png.
+ */
+export async function review(page: Page, name: string): Promise<void> {
+  const all = process.env.KMSD_CONSOLE_SCREENSHOTS === 'all';
+  const wide = page.viewportSize() ?? narrow;
+  await page.mouse.move(0, 0);
+  await settle(page);
+  await capture(page, name);
+  await expectAccessible(page, name);
+
+  await useScheme(page, 'dark');
+  if (all) await capture(page, `${name}-dark`);
+  await expectAccessible(page, `${name} in dark mode`, ['color-contrast', 'link-in-text-block']); // the rules on colors
+  await useScheme(page, 'light');
+
+  await page.setViewportSize(narrow);
+  await settle(page);
+  const width = () => page.evaluate(() => document.documentElement.scrollWidth);
+  await expect.poll(width, `${name} fits a narrow screen`).toBeLessThanOrEqual(narrow.width);
+  if (all) await capture(page, `${name}-narrow`);
+  await page.setViewportSize(wide);
+  await settle(page);
+}
