@@ -17,11 +17,15 @@ import (
 // data is header ‖ canonical context, which is unambiguous because the header has a fixed size.
 // The commitment ensures that a blob decrypts under at most one key, which AES-GCM does not
 // guarantee.
+//
+// The blobs of the built-in services, Secrets Manager and Parameter Store, differ only in their
+// version, 'S'. It is part of the associated data, so nobody can turn one kind into the other.
 const (
 	blobInfo = "kmsd/enc/v1"
 
-	blobVersion   = 1
-	blobAlgorithm = 1 // AES-256-GCM, key and commitment by HKDF-SHA-256
+	blobVersion    = 1
+	builtInVersion = 'S'
+	blobAlgorithm  = 1 // AES-256-GCM, key and commitment by HKDF-SHA-256
 
 	keyIDUUID = 1 // the 32 digits of a UUID
 	keyIDMRK  = 2 // the 32 digits after "mrk-"
@@ -65,7 +69,10 @@ type Blob struct {
 // while it is used. It returns ErrCiphertext unless b has a known version and
 // algorithm, a key id in one of its forms and BlobOverhead to MaxBlob bytes.
 func ParseBlob(b []byte) (Blob, error) {
-	if len(b) < BlobOverhead || len(b) > MaxBlob || b[0] != blobVersion || b[1] != blobAlgorithm && b[1] != doubleAlgorithm {
+	if len(b) < BlobOverhead || len(b) > MaxBlob {
+		return Blob{}, ErrCiphertext
+	}
+	if b[0] != blobVersion && b[0] != builtInVersion || b[1] != blobAlgorithm && b[1] != doubleAlgorithm {
 		return Blob{}, ErrCiphertext
 	}
 	keyID, ok := formatKeyID(b[keyIDAt:materialIDAt])
@@ -77,6 +84,10 @@ func ParseBlob(b []byte) (Blob, error) {
 
 // Size is the length of the whole ciphertext, in bytes.
 func (b *Blob) Size() int { return len(b.raw) }
+
+// BuiltIn reports whether the blob claims to come from Material.EncryptBuiltIn. It decrypts only if
+// the claim is true.
+func (b *Blob) BuiltIn() bool { return len(b.raw) > 0 && b.raw[0] == builtInVersion }
 
 // appendKeyID appends the blob's form of a key id: its kind, then 16 bytes.
 func appendKeyID(dst []byte, keyID string) ([]byte, error) {

@@ -95,12 +95,21 @@ func (m *Material) Wipe() {
 // plaintext has at most MaxPlaintext bytes (else ErrPlaintextTooLarge) and must
 // not overlap dst's spare capacity.
 func (m *Material) Encrypt(dst, context, plaintext []byte) ([]byte, error) {
+	return m.encrypt(blobVersion, dst, context, plaintext)
+}
+
+// EncryptBuiltIn is like Encrypt, but marks the blob as made for a built-in service (Blob.BuiltIn).
+func (m *Material) EncryptBuiltIn(dst, context, plaintext []byte) ([]byte, error) {
+	return m.encrypt(builtInVersion, dst, context, plaintext)
+}
+
+func (m *Material) encrypt(version byte, dst, context, plaintext []byte) ([]byte, error) {
 	if len(plaintext) > MaxPlaintext {
 		return nil, ErrPlaintextTooLarge
 	}
 	start := len(dst)
 	dst = slices.Grow(dst, BlobOverhead+len(plaintext))
-	dst = append(dst, m.prefix[:]...)
+	dst = append(append(dst, version), m.prefix[1:]...)
 	salt := dst[start+saltAt : start+commitmentAt]
 	_, _ = rand.Read(salt) // never fails: see Random
 	keys := m.derive(salt)
@@ -119,7 +128,7 @@ func (m *Material) Decrypt(dst, context []byte, b Blob) ([]byte, error) {
 	head, box := b.raw[:blobHeadSize], b.raw[blobHeadSize:]
 	keys := m.derive(head[saltAt:commitmentAt])
 	defer Wipe(keys)
-	genuine := subtle.ConstantTimeCompare(head[:saltAt], m.prefix[:]) &
+	genuine := subtle.ConstantTimeCompare(head[1:saltAt], m.prefix[1:]) & // GCM authenticates the version
 		subtle.ConstantTimeCompare(head[commitmentAt:], keys[keySize:])
 	// GCM runs even if the commitment check has failed, so that timing does not reveal which of the
 	// two failed.
