@@ -71,5 +71,9 @@ func (r *Record) appendCopy(dst []byte, c Copy) []byte {
 func (r *Record) appendOtherAccount(dst []byte) []byte {
 	dst = appendMember(append(dst, '{'), "type", "AWSAccount")
 	dst = appendMember(dst, "principalId", r.Principal.UniqueID)
-	return append(appendMember(dst, "accountId", r.Principal.Account), '}')
+	dst = appendMember(dst, "accountId", r.Principal.Account)
+	if r.InvokedBy != "" {
+		dst = appendMember(dst, "invokedBy", r.InvokedBy)
+	}
+	return append(dst, '}')
 }

@@ -70,6 +70,8 @@ type recordV1 struct {
 	Shared    string        `cbor:"43,keyasint,omitempty"`
 	Copies    []copyV1      `cbor:"44,keyasint,omitempty"`
 	Elsewhere []elsewhereV1 `cbor:"46,keyasint,omitempty"`
+	// Subcalls exist from cluster version 7 on.
+	Subcalls []subcallV1 `cbor:"47,keyasint,omitempty"`
 }
 
 type resourceV1 struct {
@@ -197,6 +199,9 @@ func (r *Record) v1() *recordV1 {
 			Request: request.json(), Response: response.json(), Resources: resourcesV1(e.Resources),
 		})
 	}
+	for _, sub := range r.Subcalls {
+		v.Subcalls = append(v.Subcalls, sub.subcallV1())
+	}
 	if r.Err != nil {
 		v.Err = &errorV1{Code: r.Err.Code, Message: r.Err.Message}
 	}
@@ -261,6 +266,10 @@ func (v *recordV1) record() (*Record, bool) {
 		there := Elsewhere{EventID: e.EventID, EventName: e.EventName, Region: e.Region, RequestID: e.RequestID, Resources: resources(e.Resources)}
 		ok = ok && there.RequestParameters.parse(e.Request) && there.ResponseElements.parse(e.Response)
 		r.Elsewhere = append(r.Elsewhere, there)
+	}
+	for i := range v.Subcalls {
+		sub, valid := v.Subcalls[i].record(r)
+		r.Subcalls, ok = append(r.Subcalls, sub), ok && valid
 	}
 	if v.Err != nil {
 		r.Err = &kms.Error{Code: v.Err.Code, Message: v.Err.Message}

@@ -202,8 +202,8 @@ func (l *Log) closeFiles() error {
 	return errors.Join(err, durable.UnlockAndClose(l.dir))
 }
 
-// Append writes a record, its copies and its cross-Region records. It returns nil once the kernel
-// has all of their lines, or with Config.Sync, once the disk has. Records that are waiting at the
+// Append writes a record, its copies, cross-Region records and subcalls. It returns nil once the
+// kernel has all of their lines, or with Config.Sync, once the disk has. Records that are waiting at the
 // same time share one write. Append does not retain r. After an error, some of the lines may have
 // been written.
 //
@@ -214,8 +214,8 @@ func (l *Log) Append(ctx context.Context, r *Record) error {
 	if err := l.Healthy(); err != nil {
 		return err
 	}
-	if copies, there := r.copies(), r.elsewhere(); len(copies) > 0 || len(there) > 0 {
-		return l.appendAll(ctx, r, copies, there)
+	if len(r.copies())+len(r.elsewhere())+len(r.Subcalls) > 0 {
+		return l.appendAll(ctx, r)
 	}
 	e := l.entries.Get().(*entry)
 	e.line = l.named(r.AppendJSON(e.line[:0]))
@@ -236,22 +236,31 @@ func (l *Log) named(line []byte) []byte {
 	return append(appendMember(line[:len(line)-1], "kmsdNode", l.cfg.Node), '}')
 }
 
-// appendAll writes a record with its copies and cross-Region records. It queues them all, then
-// waits for each and returns the first error.
-func (l *Log) appendAll(ctx context.Context, r *Record, copies []Copy, there []Elsewhere) error {
-	var all []*entry
+// appendLines appends to all an entry for each line of a record: its own, its copies, its cross-Region
+// records and its subcalls.
+func (l *Log) appendLines(all []*entry, r *Record) []*entry {
 	add := func(line func(dst []byte) []byte) {
 		e := l.entries.Get().(*entry)
 		e.line = l.named(line(e.line[:0]))
 		all = append(all, e)
 	}
 	add(r.AppendJSON)
-	for _, c := range copies {
+	for _, c := range r.copies() {
 		add(func(dst []byte) []byte { return r.appendCopy(dst, c) })
 	}
-	for i := range there {
-		add(func(dst []byte) []byte { return r.appendElsewhere(dst, &there[i]) })
+	for i := range r.elsewhere() {
+		add(func(dst []byte) []byte { return r.appendElsewhere(dst, &r.Elsewhere[i]) })
 	}
+	for _, sub := range r.Subcalls {
+		all = l.appendLines(all, sub)
+	}
+	return all
+}
+
+// appendAll writes a record of several lines. It queues them all, so that they usually share one
+// write, then waits for each and returns the first error.
+func (l *Log) appendAll(ctx context.Context, r *Record) error {
+	all := l.appendLines(make([]*entry, 0, 4), r)
 	if slices.ContainsFunc(all, (*entry).tooLarge) {
 		return ErrTooLarge
 	}
@@ -289,7 +298,9 @@ func (l *Log) enqueue(ctx context.Context, e *entry) error {
 func (l *Log) await(ctx context.Context, e *entry) error {
 	// Yield, so that the writer runs on this CPU and has usually finished by the time this
 	// goroutine resumes. Blocking and being woken costs more.
-	runtime.Gosched()
+	if len(e.done) == 0 {
+		runtime.Gosched()
+	}
 	select {
 	case err := <-e.done:
 		return l.finish(e, err)

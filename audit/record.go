@@ -20,8 +20,8 @@ const (
 // contents).
 const eventVersion = "1.11"
 
-// A Resource is a key or an alias that a call used, or a role that was assumed. CloudTrail gives
-// both keys and aliases the type AWS::KMS::Key.
+// A Resource is a key, an alias, a secret or a parameter that a call used, or a role that was assumed.
+// CloudTrail gives both keys and aliases the type AWS::KMS::Key.
 type Resource struct {
 	Account string // 12 digits: the owner
 	ARN     string
@@ -77,6 +77,13 @@ type Record struct {
 	Elsewhere []Elsewhere
 	// crossRegion is set in such a record.
 	crossRegion bool
+	// Subcalls are the records of the calls that the service made with the caller's permissions while
+	// it served this one. They are written after it, whatever its outcome. They must have its
+	// Principal and Time, an InvokedBy, and no Subcalls or Elsewhere of their own.
+	Subcalls []*Record
+	// InvokedBy is the event source of the service that made such a call. The record shows it instead
+	// of Source.
+	InvokedBy string
 	// invokedBy is the service that used the caller's session, if the record shows both.
 	invokedBy string
 
@@ -151,6 +158,9 @@ func (r *Record) appendSource(dst []byte) []byte {
 	if r.crossRegion {
 		return appendMember(appendMember(dst, "sourceIPAddress", SourceKMS), "userAgent", SourceKMS)
 	}
+	if r.InvokedBy != "" {
+		return appendMember(appendMember(dst, "sourceIPAddress", r.InvokedBy), "userAgent", r.InvokedBy)
+	}
 	if r.Principal.IsService() {
 		by := r.Principal.Service.Principal()
 		return appendMember(appendMember(dst, "sourceIPAddress", by), "userAgent", by)
@@ -201,8 +211,8 @@ func (r *Record) appendIdentity(dst []byte) []byte {
 	if r.crossRegion {
 		dst = appendMember(dst, "invokedBy", SourceKMS)
 	}
-	if r.invokedBy != "" {
-		dst = appendMember(dst, "invokedBy", r.invokedBy)
+	if by := cmp.Or(r.InvokedBy, r.invokedBy); by != "" {
+		dst = appendMember(dst, "invokedBy", by)
 	}
 	return append(dst, '}')
 }
@@ -317,16 +327,26 @@ func (r *Record) appendResources(dst []byte) []byte {
 	return append(dst, ']')
 }
 
+// kind returns CloudTrail's name of the resource's type.
 func (r *Resource) kind() string {
-	if strings.HasPrefix(r.ARN, "arn:"+kms.Partition+":iam:") {
+	service, rest, _ := strings.Cut(strings.TrimPrefix(r.ARN, "arn:"+kms.Partition+":"), ":")
+	switch service {
+	case "iam":
 		return "AWS::IAM::Role"
+	case "secretsmanager":
+		return "AWS::SecretsManager::Secret"
+	case "ssm":
+		if _, resource, _ := strings.Cut(rest, r.Account+":"); strings.HasPrefix(resource, "servicesetting/") {
+			return "AWS::SSM::ServiceSetting"
+		}
+		return "AWS::SSM::Parameter"
 	}
 	return "AWS::KMS::Key"
 }
 
 // appendTLS appends tlsDetails, which CloudTrail shows only for TLS.
 func (r *Record) appendTLS(dst []byte) []byte {
-	if r.Source.TLSVersion == "" || r.crossRegion || r.Principal.IsService() {
+	if r.Source.TLSVersion == "" || r.crossRegion || r.InvokedBy != "" || r.Principal.IsService() {
 		return dst
 	}
 	dst = append(appendName(dst, "tlsDetails"), '{')
