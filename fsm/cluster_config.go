@@ -33,6 +33,10 @@ type Config struct {
 	Regions Regions `cbor:"5,keyasint,omitempty"`
 	// Routes are the network routes to the XKS proxies of custom key stores; nil for none.
 	Routes *Routes `cbor:"6,keyasint,omitempty"`
+	// BytesPerAccount and BytesPerCluster bound the secrets and parameters of one account, in all
+	// Regions, and of all accounts together.
+	BytesPerAccount uint64 `cbor:"7,keyasint,omitempty"`
+	BytesPerCluster uint64 `cbor:"8,keyasint,omitempty"`
 }
 
 func (*Config) appendID(dst []byte) []byte { return append(dst, configID...) }
@@ -112,6 +116,8 @@ func (c *Config) withDefaults() Config {
 	if out.AliasesPerKey == 0 {
 		out.AliasesPerKey = DefaultAliasesPerKey
 	}
+	out.BytesPerAccount = cmp.Or(out.BytesPerAccount, DefaultBytesPerAccount)
+	out.BytesPerCluster = cmp.Or(out.BytesPerCluster, DefaultBytesPerCluster)
 	return out
 }
 
@@ -158,11 +164,17 @@ type SetConfig struct {
 	Regions *Regions `cbor:"5,keyasint,omitempty"`
 	// Routes replaces the routes. Version 3 of the command added this field.
 	Routes *Routes `cbor:"6,keyasint,omitempty"`
+	// Version 4 of the command added the byte quotas.
+	BytesPerAccount *uint64 `cbor:"7,keyasint,omitempty"`
+	BytesPerCluster *uint64 `cbor:"8,keyasint,omitempty"`
 }
 
 // command returns the first version that has all fields which are set, so that members of
 // earlier cluster versions know the command.
 func (c SetConfig) command() (Type, uint8) {
+	if c.BytesPerAccount != nil || c.BytesPerCluster != nil {
+		return TypeSetConfig, 4
+	}
 	if c.Routes != nil {
 		return TypeSetConfig, 3
 	}
@@ -174,9 +186,10 @@ func (c SetConfig) command() (Type, uint8) {
 
 func (c SetConfig) check() error {
 	switch {
-	case c.KeysPerRegion == nil && c.AliasesPerKey == nil && c.Throttle == nil && c.LeasesOff == nil && c.Regions == nil && c.Routes == nil:
+	case c == SetConfig{}:
 		return errors.New("a change of no setting")
-	case outOfRange(c.KeysPerRegion, MaxKeysPerRegion) || outOfRange(c.AliasesPerKey, MaxAliasesPerKey):
+	case outOfRange(c.KeysPerRegion, MaxKeysPerRegion) || outOfRange(c.AliasesPerKey, MaxAliasesPerKey),
+		outOfRange(c.BytesPerAccount, MaxStoredBytes) || outOfRange(c.BytesPerCluster, MaxStoredBytes):
 		return errors.New("a quota out of range")
 	}
 	errs := []error{c.Routes.check()}
@@ -189,7 +202,7 @@ func (c SetConfig) check() error {
 	return errors.Join(errs...)
 }
 
-func outOfRange(quota *uint32, most uint32) bool {
+func outOfRange[N uint32 | uint64](quota *N, most N) bool {
 	return quota != nil && (*quota == 0 || *quota > most)
 }
 
@@ -204,6 +217,12 @@ func setConfig(t *txn, c *SetConfig) (*kms.Error, error) {
 	}
 	if c.AliasesPerKey != nil {
 		changed.AliasesPerKey = *c.AliasesPerKey
+	}
+	if c.BytesPerAccount != nil {
+		changed.BytesPerAccount = *c.BytesPerAccount
+	}
+	if c.BytesPerCluster != nil {
+		changed.BytesPerCluster = *c.BytesPerCluster
 	}
 	if c.Throttle != nil {
 		changed.setThrottle(c.Throttle)

@@ -216,7 +216,7 @@ func TestSince(t *testing.T) {
 		"94 version 1": 5, "95 version 1": 5, "96 version 1": 5, "97 version 1": 5,
 		"17 version 2": 4, "66 version 1": 4, "67 version 1": 4, "68 version 1": 4, "69 version 1": 4,
 		"70 version 1": 4, "71 version 1": 4, "72 version 1": 4, "73 version 1": 4, "63 version 2": 4, "74 version 1": 4, "64 version 2": 4,
-		"85 version 1": 5, "86 version 1": 5, "87 version 1": 5, "4 version 2": 5, "64 version 3": 5, "31 version 3": 5,
+		"85 version 1": 5, "86 version 1": 5, "87 version 1": 5, "4 version 2": 5, "64 version 3": 5, "31 version 3": 5, "31 version 4": 7,
 		"75 version 1": 5, "76 version 1": 5, "77 version 1": 5, "78 version 1": 5, "79 version 1": 5,
 		"80 version 1": 5, "81 version 1": 5, "82 version 1": 5, "83 version 1": 5, "84 version 1": 5, "44 version 2": 5}
 	for _, c := range fsm.Registered() {

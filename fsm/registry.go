@@ -55,6 +55,9 @@ const EnablingImports uint32 = 6
 // Names is the first cluster version in which members have names.
 const Names uint32 = 4
 
+// SecretStorage is the first cluster version that serves Secrets Manager and Parameter Store.
+const SecretStorage uint32 = 7
+
 // An entry holds the functions that decode and apply one version of one command.
 type entry struct {
 	since uint32 // the cluster version that added it
@@ -251,6 +254,7 @@ var commands = func() *registry {
 	register(r, TypeBeginBackupSeries, 1, beginBackupSeries)
 
 	r.since = 7
+	register(r, TypeSetConfig, 4, setConfig)
 	register(r, TypeSetSecret, 1, setSecret)
 	register(r, TypeDestroySecret, 1, destroySecret)
 	register(r, TypeCollectSecretVersions, 1, collectSecretVersions)

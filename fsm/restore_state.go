@@ -257,7 +257,7 @@ func (t *txn) applyOptions(o *RestoreOptions, staged *root) *kms.Error {
 // staged, so readers rely on floor and restored to learn that every record may have changed.
 func (s *state) adopt(staged *root, index uint64) {
 	next := s.root
-	next.floor, next.settings = index, staged.settings
+	next.floor, next.settings, next.stored = index, staged.settings, staged.stored
 	for table := range next.tables {
 		if !collections[table].clusterOwned {
 			next.tables[table] = staged.tables[table]

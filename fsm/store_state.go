@@ -13,6 +13,7 @@ type root struct {
 	seed    [seedSize]byte
 	tables  [tableCount]*table
 	indexes [indexCount]*table
+	stored  byteUsage
 	check   *checkpoint
 	// settings is the only record of table config, or nil before Genesis. It is cached here because
 	// every request reads it.
@@ -97,6 +98,8 @@ func (s *state) load(table uint8, index uint64, rec record) (replaced bool) {
 func (s *state) store(table uint8, index uint64, rec record, seeded []byte, at slot) (stored, old record) {
 	stored = s.packed(rec)
 	s.tables[table], old = s.tables[table].put(s.epoch, index, at, seeded[seedSize:], stored)
+	s.meter(old, -1, index)
+	s.meter(rec, 1, index)
 	switch rec := rec.(type) {
 	case *Config:
 		s.settings = rec
@@ -114,6 +117,7 @@ func (s *state) drop(table uint8, index uint64, rec record) {
 	b := rec.appendID(s.seeded(buf[:0]))
 	t, old := s.tables[table].drop(s.epoch, index, slotOf(b), b[seedSize:])
 	s.tables[table] = t
+	s.meter(old, -1, index)
 	s.reindex(table, index, old, nil, nil)
 }
 

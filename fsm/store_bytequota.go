@@ -1,0 +1,138 @@
+package fsm
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/kmsd/kmsd/kms"
+)
+
+// Every node keeps the whole state in memory, and writes it to every snapshot and backup. The byte
+// quotas therefore bound what accounts can store as values: secrets and parameters.
+const (
+	DefaultBytesPerAccount = 128 << 20
+	DefaultBytesPerCluster = 512 << 20
+	// MaxStoredBytes is the highest value of both settings.
+	MaxStoredBytes = 1 << 40
+)
+
+// recordOverhead is added to each record's own bytes, for its fixed fields and its entries in the
+// table and the indexes. Changing it would make nodes of different releases decide differently.
+const recordOverhead = 512
+
+// A meteredRecord counts toward the byte quotas.
+type meteredRecord interface {
+	// storedBytes returns the owner, and the total length of the record's variable fields. It must
+	// depend only on the record.
+	storedBytes() (account string, n int)
+}
+
+// meteredBytes returns what a record adds to its owner's usage, which is 0 for nil and for most types.
+func meteredBytes(rec record) (account string, n int64) {
+	metered, ok := rec.(meteredRecord)
+	if !ok {
+		return "", 0
+	}
+	account, size := metered.storedBytes()
+	return account, int64(size) + recordOverhead
+}
+
+// byteUsage is the sum over the metered records. Like the ordered indexes, it is derived from the
+// tables and not written to snapshots.
+type byteUsage struct {
+	total    int64
+	accounts *table // of accountBytes; accounts that store nothing have no entry
+}
+
+type accountBytes struct {
+	Versioned
+	account string
+	n       int64
+}
+
+func (a *accountBytes) appendID(dst []byte) []byte { return append(dst, a.account...) }
+
+// bytesOf returns an account's usage.
+func (r *root) bytesOf(account string) int64 {
+	var buf idBuffer
+	if rec, _, ok := r.find(r.stored.accounts, r.seeded(buf[:0], account)); ok {
+		return rec.(*accountBytes).n
+	}
+	return 0
+}
+
+// meter adds a record to the usage if sign is 1, and subtracts it if sign is -1.
+func (s *state) meter(rec record, sign int64, index uint64) {
+	account, n := meteredBytes(rec)
+	if n == 0 {
+		return
+	}
+	s.stored.total += sign * n
+	sum := &accountBytes{account: account, n: s.bytesOf(account) + sign*n}
+	var buf idBuffer
+	at := slotOf(s.seeded(buf[:0], account))
+	if sum.n == 0 {
+		s.stored.accounts, _ = s.stored.accounts.drop(s.epoch, index, at, []byte(account))
+		return
+	}
+	s.stored.accounts, _ = s.stored.accounts.put(s.epoch, index, at, []byte(account), sum)
+}
+
+// checkStoredBytes refuses a command whose changes so far would raise the usage of an account or of
+// the cluster above its quota. A command that does not raise the usage always passes.
+func (t *txn) checkStoredBytes() *kms.Error {
+	growth, config := t.byteGrowth(), t.state.config()
+	var total int64
+	for _, account := range slices.Sorted(maps.Keys(growth)) {
+		n := growth[account]
+		if n > 0 && t.state.bytesOf(account)+n > int64(config.BytesPerAccount) {
+			return &kms.Error{Code: kms.CodeLimitExceeded, Message: "The account's secrets and parameters would exceed its quota of " +
+				strconv.FormatUint(config.BytesPerAccount, 10) + " bytes."}
+		}
+		total += n
+	}
+	if total > 0 && t.state.stored.total+total > int64(config.BytesPerCluster) {
+		return &kms.Error{Code: kms.CodeLimitExceeded, Message: "The cluster has no room for more secrets and parameters."}
+	}
+	return nil
+}
+
+// byteGrowth returns how the changes so far affect the usage of each account.
+func (t *txn) byteGrowth() map[string]int64 {
+	type recordKey struct {
+		table uint8
+		id    string
+	}
+	growth, seen := map[string]int64{}, map[recordKey]bool{}
+	for _, c := range slices.Backward(t.changes) { // the last change of a record counts
+		account, n := meteredBytes(c.rec)
+		key := recordKey{c.table, string(c.rec.appendID(nil))}
+		if n == 0 || seen[key] {
+			continue
+		}
+		seen[key] = true
+		if !c.drop {
+			growth[account] += n
+		}
+		if account, n := meteredBytes(t.state.get(c.table, key.id)); n > 0 {
+			growth[account] -= n
+		}
+	}
+	return growth
+}
+
+// StoredBytes returns what counts toward the cluster's byte quota. Neither it nor StoredBytesByAccount
+// changes the read set or MaxIndex, so no decision may depend on them.
+func (v *View) StoredBytes() int64 { return v.root.stored.total }
+
+// StoredBytesByAccount returns what counts toward the byte quota of each account that stores anything.
+func (v *View) StoredBytesByAccount() map[string]int64 {
+	usage := map[string]int64{}
+	v.root.stored.accounts.each(func(rec record) bool {
+		sum := rec.(*accountBytes)
+		usage[sum.account] = sum.n
+		return true
+	})
+	return usage
+}
