@@ -89,6 +89,7 @@ var goldens = append(slices.Concat(iamGoldens, grantGoldens, openIDGoldens, fede
 	fsm.DeleteKeyStore{Account: account, Name: "archive"},
 	fsm.CreateCustomStore{Store: customStore(1, "DISCONNECTED")}, fsm.SetCustomStore{Store: failedStore()}, endCustomStore,
 	createInStore(1, "a"), restoreInStore(1, "a"), setRoutes,
+	fsm.SetConfig{BytesPerAccount: ptr[uint64](1 << 20), BytesPerCluster: ptr[uint64](1 << 33)},
 }...)
 
 // moreGoldens are more values of commands, by the suffixes of their files: fields

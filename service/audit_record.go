@@ -104,6 +104,7 @@ func (s *Service) refuse(ctx context.Context, r *Request, err error) error {
 	if appendErr := s.auditLog.Append(ctx, &r.Record); appendErr != nil {
 		return s.auditFailure(ctx, r, err, appendErr)
 	}
+	s.noteSubcalls(r)
 	return r.Record.Err
 }
 

@@ -18,6 +18,8 @@ func (s *Service) authorizeKey(r *Request, rule *keyRule, key *Key, in any) erro
 		return r.denied(rule, key, opaqueReason)
 	case key.Account != r.Principal.Account && (rule.identityOnly || !accountActive(r.View, key.Account)):
 		return r.denied(rule, key, opaqueReason)
+	case key.hasBuiltInBlob() && r.parent == nil && r.isServiceRole():
+		return r.denied(rule, key, builtInReason)
 	case rule.identityOnly:
 		return nil
 	case rule.retires != nil:
@@ -49,7 +51,7 @@ func (s *Service) decideKey(r *Request, rule *keyRule, key *Key, in any) (iam.De
 	if rule.retires != nil {
 		return iam.AuthorizeRetire(subject, request, policy, r.retirer(key)), nil
 	}
-	if rule.granted != nil {
+	if rule.granted != nil && r.mayUseGrants(key) {
 		r.grants = grantFinder{c: &r.conditions}
 		request.Grants = &r.grants
 	}

@@ -100,6 +100,8 @@ func (c *conditions) values(name string) []string {
 			return []string{displayPrincipal(c.r.View, v[0])} // a unique ID must not evade a Deny that names the ARN
 		case v != nil:
 			return v
+		case rest == "viaservice" && c.r.parent != nil:
+			return []string{c.r.ViaService()}
 		case rest == "viaservice" && c.r.Principal.IsService() && (c.key != nil || c.r.op.CallerAccount):
 			return []string{c.r.Principal.Service.Via()}
 		case rest == "calleraccount" && (c.key != nil || c.r.op.CallerAccount):
@@ -308,8 +310,12 @@ func (r *Request) global(name string) []string {
 		if p.Type == kms.PrincipalUser {
 			return []string{p.Name()}
 		}
-	case "principalisawsservice", "viaawsservice":
+	case "principalisawsservice":
 		return []string{"false"}
+	case "viaawsservice":
+		return []string{strconv.FormatBool(r.calledVia() != nil)}
+	case "calledvia", "calledviafirst", "calledvialast":
+		return calledViaKey(name, r.calledVia())
 	case "sourceip":
 		return optionalValue(r.Source.IP)
 	case "useragent":

@@ -5,10 +5,10 @@ import (
 	"github.com/kmsd/kmsd/iam"
 )
 
-// A Permission decides whether the caller of a request could also call another operation. A handler
+// A OperationPermission decides whether the caller of a request could also call another operation. A handler
 // that returns what several operations would return asks it for each fact. The decision is that of a
 // real call that names its key by ID and has no other parameters. It leaves no audit record.
-type Permission struct {
+type OperationPermission struct {
 	r  *Request
 	op *Row
 	in any
@@ -19,31 +19,31 @@ type Permission struct {
 
 // Permission returns the caller's permission for a read operation. It panics if there is no such
 // operation.
-func (r *Request) Permission(service, operation string) *Permission {
+func (r *Request) Permission(service, operation string) *OperationPermission {
 	op := r.service.ops[opKey{service, operation}]
 	if op == nil || op.Write {
 		panic("kmsd: there is no read operation " + operation)
 	}
 	in, _ := op.decode([]byte("{}")) // the missing key is irrelevant
-	return &Permission{r: r, op: op, in: in}
+	return &OperationPermission{r: r, op: op, in: in}
 }
 
 // InRegion decides an operation that names no resource, as if it were called in a Region.
-func (p *Permission) InRegion(region string) (bool, error) {
+func (p *OperationPermission) InRegion(region string) (bool, error) {
 	return p.decide(func() (iam.Decision, error) {
 		return p.r.service.decideOn(p.r, p.op.Identity, &Resource{ARN: "*", region: region}, noConditions)
 	})
 }
 
 // OnKey decides an operation on a key of the caller's account.
-func (p *Permission) OnKey(key *fsm.Key) (bool, error) {
+func (p *OperationPermission) OnKey(key *fsm.Key) (bool, error) {
 	p.key.Key = key
 	return p.decide(func() (iam.Decision, error) {
 		return p.r.service.decideKey(p.r, &p.op.keys[0], &p.key, p.in)
 	})
 }
 
-func (p *Permission) decide(evaluate func() (iam.Decision, error)) (bool, error) {
+func (p *OperationPermission) decide(evaluate func() (iam.Decision, error)) (bool, error) {
 	r, own := p.r, p.r.op
 	if r.Principal.Service != nil && p.op.Service == kmsService {
 		return false, nil // in KMS, the session does not have its role's permissions

@@ -91,6 +91,13 @@ type Request struct {
 	serviceSelf     bool              // a service's call that concerns only the service itself
 	resourceMissing bool              // the call's resource does not exist
 	revokedBy       *fsm.Once         // the earlier attempt of this call that revoked its own credential
+	// ctx is the call's context, from the first decision on.
+	ctx context.Context
+	// parent is the call whose handler made this one, or nil for a client's call. The client's call
+	// holds all subcalls, in order, and the error with which one of them aborted it.
+	parent   *Request
+	subcalls []*subcall
+	aborted  error
 	// keys and keyErrs cache the results of the first resolved key rules.
 	keys     [maxKeys]Key
 	keyErrs  [maxKeys]error
@@ -107,13 +114,22 @@ var requestPool = sync.Pool{New: func() any { return new(Request) }}
 
 // recycle returns the Request to requestPool. It must not be used afterward.
 func (r *Request) recycle() {
+	for _, sub := range r.subcalls {
+		sub.recycle()
+	}
 	*r = Request{}
 	requestPool.Put(r)
 }
 
 func (s *Service) newRequest(c *Call, op *Row, view *fsm.View) *Request {
 	r := requestPool.Get().(*Request)
-	*r = Request{Call: c, View: view, Now: s.now().UnixMilli(), op: op, lastUse: s.lastUse, service: s}
+	s.initRequest(r, c, op, view, s.now().UnixMilli())
+	return r
+}
+
+// initRequest fills in a zero Request.
+func (s *Service) initRequest(r *Request, c *Call, op *Row, view *fsm.View, now int64) {
+	r.Call, r.View, r.Now, r.op, r.lastUse, r.service = c, view, now, op, s.lastUse, s
 	r.Record = audit.Record{
 		EventID: NewUUID(), RequestID: c.RequestID, EventName: c.Operation, EventSource: op.eventSource,
 		Region: recordedRegion(c, view), Time: r.Now, Principal: c.Principal, Source: c.Source, ReadOnly: op.readOnly(),
@@ -121,7 +137,6 @@ func (s *Service) newRequest(c *Call, op *Row, view *fsm.View) *Request {
 	if op.resourcesEmpty {
 		r.Record.Resources = []audit.Resource{}
 	}
-	return r
 }
 
 // maxKeys bounds the keys that a call names.

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -20,7 +21,7 @@ import (
 //  5. Check combinations of parameters that need no state.
 //  6. For each key: resolve it, check grant tokens, authorize, and check usage and state. If
 //     the call is the first to use an AWS managed key, the leader creates the key now.
-//  7. Run the handler.
+//  7. Run the handler. Its subcalls run steps 4 to 7 on the same View (subcall.go).
 //  8. Stop if the call is a dry run.
 //  9. Propose the command (leader).
 //  10. Pass the read barrier: wait until every node serves the state that the response
@@ -47,12 +48,14 @@ func (s *Service) do(ctx context.Context, c *Call, view *fsm.View) ([]byte, erro
 	}
 	c.ReadOnly = !op.Write && !op.isAct
 	r := s.newRequest(c, op, view)
-	if len(op.keys) > 0 && !op.Write { // the frequent calls; nothing refers to r after they return
+	if (len(op.keys) > 0 || op.on.Type != nil) && !op.Write { // the frequent calls; nothing refers to r after they return
 		defer r.recycle()
 	}
 	defer s.noteCredentialUse(r)
 	in, err := op.decode(c.Body) // 1
 	switch {
+	case op.Since > 0 && view != nil && view.ClusterVersion() < op.Since:
+		return nil, s.refuse(ctx, r, errUpgrading)
 	case err != nil && op.Public:
 		return nil, s.clientError(c, err)
 	case err != nil:
@@ -68,6 +71,12 @@ func (s *Service) do(ctx context.Context, c *Call, view *fsm.View) ([]byte, erro
 }
 
 var errDryRun = &kms.Error{Code: kms.CodeDryRun, Message: "The request would have succeeded, but the DryRun option is set."}
+
+// errUpgrading is the cluster's response to a command that not all of its members know.
+var errUpgrading = &kms.Error{
+	Code:    kms.CodeServiceUnavailable,
+	Message: "The cluster is being upgraded. The request can be served when every node runs the new release. Nothing was done.",
+}
 
 // read serves a call from the View.
 func (s *Service) read(ctx context.Context, r *Request, in any) ([]byte, error) {
@@ -88,6 +97,7 @@ func (s *Service) read(ctx context.Context, r *Request, in any) ([]byte, error) 
 		}
 	}
 	out, err := r.op.read(ctx, r, in) // 7
+	err = cmp.Or(r.aborted, err)
 	if err == nil && r.op.dryRun(in) {
 		err = errDryRun // 8
 	}
@@ -103,6 +113,7 @@ func (s *Service) read(ctx context.Context, r *Request, in any) ([]byte, error) 
 		return nil, err
 	}
 	s.noteKeyUse(r)
+	s.noteSubcalls(r)
 	return body, nil
 }
 
@@ -183,13 +194,16 @@ func (s *Service) executeWrite(ctx context.Context, c *Call) ([]byte, uint64, er
 		return nil, 0, kms.ErrNotLeader
 	}
 	var r *Request
-	for range maxAttempts {
+	for attempts := 0; attempts < maxAttempts; attempts++ {
 		if r, err = s.begin(ctx, c, op); err != nil {
 			return nil, 0, err
 		}
 		body, index, err := s.write(ctx, r, in)
 		if !errors.Is(err, errConflict) {
 			return body, index, err
+		}
+		if errors.Is(err, errKeyCreated) {
+			attempts-- // the call made progress, and MaxManagedKeys limits how often
 		}
 	}
 	return nil, 0, s.refuseWrite(ctx, r, errThrottled)
@@ -219,6 +233,10 @@ func (s *Service) write(ctx context.Context, r *Request, in any) ([]byte, uint64
 		return nil, 0, s.refuseWrite(ctx, r, err)
 	}
 	args, out, err := r.op.write(ctx, r, in) // 7
+	err = cmp.Or(r.aborted, err)
+	if errors.Is(err, errConflict) {
+		return nil, 0, err
+	}
 	if err == nil && r.op.dryRun(in) {
 		err = errDryRun // 8
 	}
@@ -237,6 +255,7 @@ func (s *Service) write(ctx context.Context, r *Request, in any) ([]byte, uint64
 	if err := s.recordWrite(ctx, r, index); err != nil { // 11
 		return nil, 0, err
 	}
+	s.noteSubcalls(r)
 	if result.Err != nil {
 		return nil, index, result.Err
 	}

@@ -12,7 +12,7 @@ func (x *explainer) onResource() error {
 	if x.arn.Service != op.on.Type.Service {
 		return x.wrongResource("the ARN of a resource of " + op.on.Type.Service)
 	}
-	res := op.on.complete(r, op.on.Type.lookUp(r, x.out.Resource))
+	res := op.on.complete(r, op.on.Type.LookUp(r, x.out.Resource))
 	if op.on.requires(op, &res) {
 		return notFound("resource", x.out.Resource)
 	}

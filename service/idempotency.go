@@ -147,7 +147,12 @@ func (s *Service) answerRetry(ctx context.Context, r *Request, in any, once *fsm
 		return nil, 0, s.refuseWrite(ctx, r, err)
 	}
 	r.resetRecord()
+	r.ctx = ctx
 	out, err := r.op.repeat(ctx, r, in, once)
+	r.dropSubcalls()
+	if r.aborted != nil {
+		return nil, 0, kms.ErrOutcomeUnknown
+	}
 	if err != nil {
 		return nil, 0, s.refuseWrite(ctx, r, err)
 	}
@@ -188,6 +193,7 @@ func (s *Service) answerDeleted(ctx context.Context, r *Request, in any, once *f
 func (r *Request) resetRecord() {
 	r.Record.ResponseElements, r.Record.Additional, r.Record.Resources = audit.Params{}, audit.Params{}, nil
 	r.Record.SharedEventID, r.Record.Copies, r.Record.Elsewhere = "", nil, nil
+	r.dropSubcalls()
 }
 
 // authorizeRetry authorizes a retry again, and returns the denial if the caller is no longer

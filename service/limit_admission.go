@@ -171,9 +171,7 @@ const staleAfter = 100 * time.Millisecond
 // release. A call that was queued for a long time is decided from a new View, in which its
 // credential must still be active.
 func (s *Service) admit(ctx context.Context, r *Request, in any) error {
-	charges := r.charges(in)
-	if quota, err := s.throttle.admit(r, charges); err != nil {
-		s.metrics.throttled.WithLabelValues(string(quota)).Inc()
+	if err := s.chargeQuotas(r, in); err != nil {
 		return err
 	}
 	r.recipient.signed = r.op.recipient(in)
@@ -195,6 +193,15 @@ func (s *Service) admit(ctx context.Context, r *Request, in any) error {
 		return err
 	}
 	return nil
+}
+
+// chargeQuotas counts the call against its request quotas.
+func (s *Service) chargeQuotas(r *Request, in any) error {
+	quota, err := s.throttle.admit(r, r.charges(in))
+	if err != nil {
+		s.metrics.throttled.WithLabelValues(string(quota)).Inc()
+	}
+	return err
 }
 
 // release frees the call's admission slot, if it has one.

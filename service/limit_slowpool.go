@@ -26,14 +26,20 @@ func (r *Request) Await() bool {
 // pool for slow work. Afterward a write returns to its own pool, because it then waits for disks
 // instead of the CPU.
 func (s *Service) decide(ctx context.Context, r *Request, in any) error {
-	own := r.pool
+	r.ctx = ctx
+	return r.deciding(func() error { return s.check(r, in) })
+}
+
+// deciding runs authorization decisions, which may move the call to the pool for slow work.
+func (r *Request) deciding(decisions func() error) error {
+	own, ctx := r.pool, r.ctx
 	r.decisionCtx, r.overloaded = ctx, false
-	err := s.check(r, in)
+	err := decisions()
 	r.decisionCtx = nil
 	switch {
 	case err != nil && r.overloaded:
 		return errThrottled
-	case err != nil || r.pool == own || !r.op.Write:
+	case err != nil || r.pool == own || !r.root().op.Write:
 		return err
 	}
 	r.release()

@@ -76,7 +76,7 @@ func (t *throttle) admit(r *Request, charges []charge) (Quota, error) {
 		return "", nil
 	}
 	now := t.now()
-	if r.op.Write && !t.counted.add(r.RequestID, now) {
+	if r.root().op.Write && !t.counted.add(r.countedAs(), now) {
 		return "", nil
 	}
 	for _, c := range charges {

@@ -42,14 +42,14 @@ type plannedKey struct{ service, policy string }
 func (r *Request) planManagedKey(key *Key, rule *keyRule) bool {
 	name, ok := strings.CutPrefix(key.Alias, kms.ManagedAliasPrefix)
 	account, p := r.Principal.Account, &r.Principal
-	byService := p.IsService() && p.Service.Name == name
+	byService := p.IsService() && p.Service.Name == name || r.parent != nil && r.parent.Service == name && r.root().op.Write
 	if !ok || r.simulated != nil || rule.Managed == ManagedNever || rule.Managed == ManagedByService && !byService {
 		return false
 	}
-	if _, ok := r.View.ServiceRole(r.View.Meta().OperatorAccount, name); !ok || r.View.ManagedKeys(account) >= MaxManagedKeys {
+	policy, ok := r.managedKeyPolicy(name)
+	if !ok || r.View.ManagedKeys(account) >= MaxManagedKeys {
 		return false
 	}
-	policy := iam.ManagedKeyPolicy(account, r.Region, name)
 	key.planned = &plannedKey{service: name, policy: policy}
 	key.Key = &fsm.Key{
 		Account: account, Region: r.Region, ID: NewUUID(), Created: r.Now,
@@ -59,6 +59,17 @@ func (r *Request) planManagedKey(key *Key, rule *keyRule) bool {
 	}
 	key.ARN, key.aliasARN = key.Key.ARN(), kms.AliasARN(r.Region, account, key.Alias)
 	return true
+}
+
+// managedKeyPolicy returns the policy of a new AWS managed key, and reports whether the service
+// exists. If a service role has the name of a built-in service, the key gets the policy that the role
+// needs, which serves both.
+func (r *Request) managedKeyPolicy(service string) (string, bool) {
+	if _, ok := r.View.ServiceRole(r.View.Meta().OperatorAccount, service); ok {
+		return iam.ManagedKeyPolicy(r.Principal.Account, r.Region, service), true
+	}
+	policy, ok := builtInKeyPolicy(r.Principal.Account, r.Region, service)
+	return policy, ok && r.View.ClusterVersion() >= fsm.SecretStorage
 }
 
 // PredefinedAliases returns the names of aliases whose AWS managed keys do not exist yet and would
@@ -152,11 +163,15 @@ func (s *Service) firstUse(ctx context.Context, r *Request, in any) (index uint6
 		}
 		return 0, err
 	}
-	key := r.plannedKey()
-	switch {
-	case key == nil:
-		return r.View.MaxIndex(), s.readBarrier(ctx, r)
-	case s.auditLog.Healthy() != nil:
+	if key := r.plannedKey(); key != nil {
+		return s.createManagedKey(ctx, r, key)
+	}
+	return r.View.MaxIndex(), s.readBarrier(ctx, r)
+}
+
+// createManagedKey commits a planned key, on the leader.
+func (s *Service) createManagedKey(ctx context.Context, r *Request, key *Key) (index uint64, err error) {
+	if s.auditLog.Healthy() != nil {
 		return 0, kms.ErrUnavailable
 	}
 	args, err := s.makeManaged(key.planned.service, key.Key, key.planned.policy)

@@ -70,6 +70,9 @@ type Traits struct {
 	// or empty. The task runs before the response is sent. The command must report this key as the
 	// only ID that it created.
 	Finishes string
+	// Since is the cluster version that added the operation. A cluster of a lower version refuses it,
+	// even if it only reads.
+	Since uint32
 }
 
 // Op is the descriptor of one operation. The pipeline uses its fields for everything that
@@ -237,6 +240,7 @@ type Row struct {
 	conditions     func(in any) func(key string) []string
 	params         func(in any, p *audit.Params)
 	read           func(context.Context, *Request, any) (output, error) // Op.Read or Op.Act
+	invoke         func(context.Context, *Request, any) (any, error)    // Op.Read with its *Out; nil for other handlers
 	write          func(context.Context, *Request, any) (fsm.Args, output, error)
 	repeat         func(context.Context, *Request, any, *fsm.Once) (output, error)
 	resourcesEmpty bool
@@ -297,6 +301,9 @@ func (o Op[In, Out]) Row() *Row {
 		op.identify = func(ctx context.Context, r *Request, in any) (kms.Principal, any, error) {
 			return o.Identify(ctx, r, in.(*In))
 		}
+	}
+	if o.Read != nil {
+		op.invoke = func(ctx context.Context, r *Request, in any) (any, error) { return o.Read(ctx, r, in.(*In)) }
 	}
 	op.Quota = o.quota()
 	for _, k := range o.Keys {

@@ -74,10 +74,11 @@ type ResourceTraits struct {
 // Type. Denials show another account's resource only as the call named it, so they do not reveal
 // the rest of its ARN.
 func ByName[In any](name func(*In) string) func(*Request, *In) Resource {
-	return func(r *Request, in *In) Resource { return r.op.on.Type.lookUp(r, name(in)) }
+	return func(r *Request, in *In) Resource { return r.op.on.Type.LookUp(r, name(in)) }
 }
 
-func (t *ResourceType) lookUp(r *Request, name string) Resource {
+// LookUp is like Find, and limits what denials show as ByName does.
+func (t *ResourceType) LookUp(r *Request, name string) Resource {
 	res := t.Find(r, name)
 	if ownerOf(res.ARN) != r.Principal.Account {
 		res.Shown = name

@@ -87,7 +87,7 @@ type collector struct {
 	calls []call
 	// A key's records are in its own Region, except those of XKS requests. regions has the decision
 	// on LookupEvents for each Region that occurred.
-	lookUp  *service.Permission
+	lookUp  *service.OperationPermission
 	regions map[string]bool
 	// writes has the event IDs of writes, which can be in the logs of two nodes.
 	writes map[string]bool

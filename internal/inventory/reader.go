@@ -30,7 +30,7 @@ func (s source) action() string { return "kms:" + operations[s] }
 // each getter reports false without reading its fact if the caller may not read it.
 type reader struct {
 	r           *service.Request
-	permissions [sourceCount]*service.Permission
+	permissions [sourceCount]*service.OperationPermission
 	mayAliases  bool
 	meter
 	// err is the first error of a decision. Such a decision counts as a denial.

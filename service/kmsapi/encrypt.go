@@ -70,7 +70,11 @@ func (a *api) sealWith(
 	if err != nil {
 		return nil, err
 	}
-	blob, err := m.Encrypt(nil, canonical, plaintext)
+	encrypt := m.Encrypt
+	if r.ViaService() != "" {
+		encrypt = m.EncryptBuiltIn
+	}
+	blob, err := encrypt(nil, canonical, plaintext)
 	if err != nil || key.External == nil {
 		return blob, err
 	}
@@ -106,7 +110,7 @@ func (a *api) open(
 	if err != nil {
 		return nil, nil, err
 	}
-	if key.BlobErr != nil {
+	if key.BlobErr != nil || r.ViaService() != "" && !key.Blob.BuiltIn() {
 		return nil, nil, invalidCiphertext(crypto.DummyDecrypt(canonical, ciphertext))
 	}
 	h, ok, err := a.material(r, key, key.Blob.MaterialID)

@@ -105,6 +105,7 @@ func (a *api) checkProxy(ctx context.Context, r *service.Request, s *fsm.CustomS
 // causeOf returns the request metadata that is sent to a proxy.
 func causeOf(r *service.Request, keyARN string) xksclient.Cause {
 	cause := xksclient.Cause{Principal: r.Principal.PolicyARN(), KeyARN: keyARN, Operation: r.Operation, RequestID: r.RequestID}
+	cause.ViaService = r.ViaService()
 	if r.Principal.IsService() {
 		cause.Principal, cause.ViaService = r.Principal.Service.Principal(), r.Principal.Service.Via()
 	}

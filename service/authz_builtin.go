@@ -1,0 +1,37 @@
+package service
+
+import "github.com/kmsd/kmsd/kms"
+
+// A service role may be named like a built-in service. Its calls then have the same kms:ViaService,
+// so key policies cannot tell the two apart. The ciphertexts can (crypto.Blob.BuiltIn), and these rules
+// keep those of the built-in services closed to every service role:
+//
+//   - Only a subcall creates such a ciphertext, and a subcall decrypts no other.
+//   - No session of a service role decrypts or re-encrypts one.
+//   - No grant allows a client to do so, because a service role may have created the grant.
+//
+// Other principals whom the key policy allows can decrypt them directly, as on AWS.
+
+const builtInReason = "because service roles cannot decrypt the ciphertexts of Secrets Manager and Parameter Store"
+
+// hasBuiltInBlob reports whether the call would decrypt a built-in service's ciphertext with the key.
+func (k *Key) hasBuiltInBlob() bool { return k.Blob.BuiltIn() && !k.Spec.Asymmetric() }
+
+// isServiceRole reports whether the caller is a session of a service role, even if it acts for no
+// account.
+func (r *Request) isServiceRole() bool {
+	if r.Principal.RoleID == "" || r.Principal.Service != nil {
+		return r.Principal.Service != nil
+	}
+	role, ok := r.View.Identity(r.Principal.RoleID)
+	return ok && role.Service() != "" && role.Account == r.View.Meta().OperatorAccount
+}
+
+// mayUseGrants reports whether a grant can allow the call on the key. The grants of an AWS managed key
+// all come from a service role, so they do not count for subcalls either.
+func (r *Request) mayUseGrants(key *Key) bool {
+	if r.parent != nil {
+		return key.Manager != kms.ManagerAWS
+	}
+	return !key.hasBuiltInBlob()
+}

@@ -1,0 +1,56 @@
+package service
+
+import (
+	"slices"
+
+	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/iam"
+)
+
+// A Permission is an action on a resource that a handler needs besides those of its descriptor.
+type Permission struct {
+	Action string
+	ResourceTraits
+	Resource Resource
+	// Conditions is like Op.Conditions. It may be nil.
+	Conditions func(key string) []string
+	// Policy, if set, is evaluated instead of the resource's stored policy.
+	Policy *iam.Policy
+}
+
+// Authorize returns the denial if the caller lacks the permission. Otherwise it returns the resource,
+// which may be Missing.
+func (r *Request) Authorize(p Permission) (Resource, error) {
+	res := p.ResourceTraits.complete(r, p.Resource)
+	if p.Conditions == nil {
+		p.Conditions = noConditions
+	}
+	err := r.deciding(func() error {
+		if p.Policy == nil {
+			return r.service.authorizeOn(r, p.Action, res, p.Conditions)
+		}
+		return r.authorizeWith(p, &res)
+	})
+	if err != nil {
+		return Resource{}, err
+	}
+	return res, nil
+}
+
+func (r *Request) authorizeWith(p Permission, res *Resource) error {
+	subject, err := r.service.subject(r)
+	if err != nil {
+		return err
+	}
+	if decision := res.evaluate(subject, r.prepare(p.Action, res, p.Conditions), p.Policy); !decision.Allowed {
+		return r.denial(decision, p.Action, res)
+	}
+	return nil
+}
+
+// RecordResource adds a resource that Authorize returned to the audit record, unless it is already there.
+func (r *Request) RecordResource(res Resource) {
+	if !slices.ContainsFunc(r.Record.Resources, func(listed audit.Resource) bool { return listed.ARN == res.ARN }) {
+		r.recordResource(&res)
+	}
+}
