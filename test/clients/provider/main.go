@@ -1,8 +1,9 @@
 // Command provider is an OpenID Connect provider for tests. It runs the example server of
 // zitadel/oidc over TLS on a loopback port. Its arguments are the client IDs. Any user name is
-// accepted and becomes the token's subject, and the secret is always "secret". The first line of
-// output gives its address as JSON. A POST to /rotate changes its signing key. It exits when its
-// standard input is closed.
+// accepted and becomes the token's subject, and the secret is always "secret". The client "console"
+// always exists: it is public, needs PKCE, and redirects to /console/ on any loopback port. The
+// first line of output gives its address as JSON. A POST to /rotate changes its signing key. It
+// exits when its standard input is closed.
 package main
 
 import (
@@ -53,7 +54,7 @@ func serve(log *slog.Logger) error {
 		return err
 	}
 	issuer := "https://localhost:" + port
-	clients := map[string]*storage.Client{}
+	clients := map[string]*storage.Client{"console": storage.NativeClient("console", "http://localhost/console/")}
 	for _, id := range os.Args[1:] {
 		clients[id] = storage.WebClient(id, secret, "http://localhost/callback")
 	}
