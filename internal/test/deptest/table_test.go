@@ -108,6 +108,7 @@ var imports = map[string][]string{
 	"internal/failpoint":   {},
 	"internal/harden":      {},
 	"internal/outbound":    {},
+	"internal/pagetoken":   {},
 	"internal/policynames": {"internal/apis"},
 	"internal/safetext":    {},
 	"internal/textfile":    {},
