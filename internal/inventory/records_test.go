@@ -1,0 +1,35 @@
+package inventory
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+func TestWriteInTwoLogsCountsOnce(t *testing.T) {
+	t.Parallel()
+	c := &collector{regions: map[string]bool{"": true}, writes: map[string]bool{}, texts: map[string]string{}}
+	for _, id := range []string{"a", "b", "a"} {
+		c.add(&trail.Event{ID: []byte(id)})
+	}
+	if len(c.calls) != 2 {
+		t.Errorf("got %d calls", len(c.calls))
+	}
+}
+
+// A truncated scan may have visited calls from before the time from which it is complete.
+func TestSummaryKeepsThePeriodAndTheLatestCallers(t *testing.T) {
+	t.Parallel()
+	var calls []call
+	for i := range 200 {
+		calls = append(calls, call{time: int64(i), operation: "Sign", principal: fmt.Sprint(i)})
+	}
+	out := &admin.GetKeyActivityResponse{Since: time.Unix(50, 0), Interval: "hour"}
+	summarize(out, calls)
+	if out.Operations[0].Calls != 150 || len(out.Callers) != 100 || out.Callers[99].Principal != "100" || !out.MoreCallers {
+		t.Errorf("got %+v and %d callers", out.Operations, len(out.Callers))
+	}
+}
