@@ -193,6 +193,9 @@ func (g *generator) args(m *fsm.Machine) fsm.Args {
 	if g.rng.IntN(10) == 0 {
 		return g.secretArgs(m)
 	}
+	if g.rng.IntN(40) == 0 {
+		return g.linkArgs()
+	}
 	switch g.rng.IntN(8) {
 	case 0, 1:
 		return g.memberArgs()

@@ -48,6 +48,7 @@ func populated(t testing.TB) *driver {
 	t.Helper()
 	d := populatedFederation(t)
 	d.addParameters()
+	d.ok(createLink(1, account, d.time+linkLife))
 	d.addSecrets()
 	d.PutNotice(fsm.RestoreNotice{Index: 1, Account: account, Changes: []fsm.Change{{Fate: fsm.FateRemoved, Kind: "key", Name: keyARN(9)}}})
 	for name, n := range d.TableSizes() {

@@ -29,6 +29,8 @@ import (
 var adminCalls = map[string][2]any{
 	"AgreeToRestoreKey":    {admin.AgreeToRestoreKeyRequest{}, admin.AgreeToRestoreKeyResponse{}},
 	"CloseAccount":         {admin.CloseAccountRequest{}, admin.CloseAccountResponse{}},
+	"ConsoleLogin":         {admin.ConsoleLoginRequest{}, admin.ConsoleLoginResponse{}},
+	"CreateConsoleLink":    {admin.CreateConsoleLinkRequest{}, admin.CreateConsoleLinkResponse{}},
 	"CreateAccount":        {admin.CreateAccountRequest{}, admin.RootCredential{}},
 	"CreateJoinToken":      {admin.CreateJoinTokenRequest{}, admin.CreateJoinTokenResponse{}},
 	"Explain":              {admin.ExplainRequest{}, admin.ExplainResponse{}},

@@ -7,7 +7,6 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
-	"github.com/kmsd/kmsd/service/adminapi"
 )
 
 // local are the operations that need no credentials on the admin socket, public
@@ -22,7 +21,7 @@ var (
 
 func TestRows(t *testing.T) {
 	t.Parallel()
-	rows := adminapi.Rows(adminapi.Config{})
+	rows := guardedRows()
 	var got []string
 	for _, r := range rows {
 		got = append(got, r.Name)
@@ -70,7 +69,7 @@ func bodyOf(t *testing.T, op string) string {
 func TestAccounts(t *testing.T) {
 	t.Parallel()
 	const their = "arn:aws:iam::444455556666:"
-	for _, row := range adminapi.Rows(adminapi.Config{}) {
+	for _, row := range guardedRows() {
 		t.Run(row.Name, func(t *testing.T) {
 			t.Parallel()
 			body := bodyOf(t, row.Name)

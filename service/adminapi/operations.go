@@ -2,7 +2,8 @@
 // descriptors and handlers. Only principals of the operator account can be allowed the actions
 // kmsd:*, on the resource arn:aws:kmsd::<operator account>:cluster/<cluster id>. There are
 // exceptions: GetAuthority needs no credentials, and each account authorizes the calls on its own
-// keys (AgreeToRestoreKey) and key stores.
+// keys (AgreeToRestoreKey) and key stores. Every principal may create a sign-in link for the
+// console, and ConsoleLogin needs only that link.
 //
 // Over a node's admin socket, no credentials are needed to read status, members, usage and
 // findings, to make that node leave, to reset a root credential, to fetch an encrypted backup, to

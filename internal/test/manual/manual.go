@@ -23,6 +23,7 @@ const (
 	Commands      = "docs/reference/commands.md"
 	Compatibility = "docs/reference/compatibility.md"
 	Configuration = "docs/reference/configuration.md"
+	Console       = "docs/use/console.md"
 	Explain       = "docs/use/access-denied.md"
 	ExternalKeys  = "docs/use/xks-proxy.md"
 	Federation    = "docs/use/federation.md"
