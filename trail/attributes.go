@@ -18,7 +18,7 @@ const (
 	// Username is the user's name, "root", or the name of an assumed role's session or of a federated user.
 	Username
 	ResourceType
-	// ResourceName is an ARN, or its last part: a key's id, an alias, the name of a role.
+	// ResourceName is an ARN, or its last part: a key's id, an alias, the name of a role, a secret or a parameter.
 	ResourceName
 	EventSource
 	AccessKeyID
@@ -173,11 +173,13 @@ func (e *Event) terms(yield func(Attribute, []byte)) {
 	for _, name := range [...][]byte{c.Username(), c.ARN, c.AccessKeyID, c.Account, c.InvokedBy, c.UID, c.RoleARN, shortName(c.RoleARN)} {
 		yield(Principal, name)
 	}
+	byName := func(name []byte) { yield(ResourceName, name) }
 	e.eachResource(func(t Thing) {
 		yield(ResourceType, t.Type)
 		yield(ResourceName, t.Name)
-		yield(ResourceName, shortName(t.Name))
+		t.eachShortName(byName)
 	})
+	e.eachRequestedValue(byName)
 }
 
 // matches reports whether the event matches all conditions.

@@ -42,6 +42,15 @@ func AuditQuery(ctx context.Context, search SearchFunc, view *fsm.View, in *admi
 	if in.Refused != nil && *in.Refused {
 		add(trail.Refused, "true")
 	}
+	if in.Secret != nil {
+		add(trail.EventSource, trail.SourceSecrets)
+		add(trail.ResourceName, *in.Secret)
+	}
+	if in.Parameter != nil {
+		path := strings.TrimPrefix(*in.Parameter, "/")
+		add(trail.EventSource, trail.SourceParameters)
+		add(trail.ResourceName, path, "/"+path)
+	}
 	var unknown error
 	if in.Key != nil {
 		names, known, err := resolveKey(ctx, search, view, *in.Key, in.Account)
@@ -82,6 +91,9 @@ var eventNames = sync.OnceValue(func() []string {
 		names = append(names, op.Name)
 	}
 	for _, task := range pipeline.Due {
+		names = append(names, task.Event)
+	}
+	for _, task := range pipeline.Tasks {
 		names = append(names, task.Event)
 	}
 	return names

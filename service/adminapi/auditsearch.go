@@ -26,6 +26,8 @@ func searchAuditOp(cfg Config) *service.Row {
 
 func searchAuditParams(in *wire.SearchAuditRequest, p *audit.Params) {
 	p.OptString("key", in.Key)
+	p.OptString("secret", in.Secret)
+	p.OptString("parameter", in.Parameter)
 	p.OptString("principal", in.Principal)
 	p.OptString("operation", in.Operation)
 	p.OptString("account", in.Account)

@@ -14,6 +14,9 @@ const MaxSearchAuditLimit = 500
 type SearchAuditRequest struct {
 	// Key is an ID, an ARN or an alias. An alias matches every key that it has referred to.
 	Key *string `json:"key,omitempty"`
+	// Secret and Parameter are names or ARNs. They match the calls of Secrets Manager and Parameter Store.
+	Secret    *string `json:"secret,omitempty"`
+	Parameter *string `json:"parameter,omitempty"`
 	// Principal is the name of a user, a role or a session, an ARN, an access key, an account or a service.
 	Principal *string `json:"principal,omitempty"`
 	Operation *string `json:"operation,omitempty"`
@@ -52,6 +55,8 @@ func (v *SearchAuditRequest) Decode(body []byte) error {
 	return zeroOnError(v, decode(body,
 		func(c *wire.Checker) {
 			c.OptionalText("key", v.Key, &ruleSearchText)
+			c.OptionalText("secret", v.Secret, &ruleSearchText)
+			c.OptionalText("parameter", v.Parameter, &ruleSearchText)
 			c.OptionalText("principal", v.Principal, &ruleSearchText)
 			c.OptionalText("operation", v.Operation, &ruleSearchText)
 			c.OptionalText("account", v.Account, &ruleAccountID)
@@ -59,6 +64,8 @@ func (v *SearchAuditRequest) Decode(body []byte) error {
 			c.OptionalText("marker", v.Marker, &ruleSearchMarker)
 		},
 		member{"key", func(r *wire.Reader) { v.Key = r.OptionalText() }},
+		member{"secret", func(r *wire.Reader) { v.Secret = r.OptionalText() }},
+		member{"parameter", func(r *wire.Reader) { v.Parameter = r.OptionalText() }},
 		member{"principal", func(r *wire.Reader) { v.Principal = r.OptionalText() }},
 		member{"operation", func(r *wire.Reader) { v.Operation = r.OptionalText() }},
 		member{"account", func(r *wire.Reader) { v.Account = r.OptionalText() }},

@@ -29,6 +29,8 @@ import (
 type auditFilter struct {
 	Dir       string `arg:"" optional:"" default:"/var/lib/kmsd/audit" help:"A node's audit log directory, which also contains copies of the other nodes' logs. The node does not have to be running."`
 	Key       string `placeholder:"KEY" help:"Only records for this key, given as an ID, ARN or alias. An alias matches every key that it has pointed to."`
+	Secret    string `placeholder:"NAME" help:"Only Secrets Manager records for this secret, given as a name or an ARN." xor:"value"`
+	Parameter string `placeholder:"NAME" help:"Only Parameter Store records for this parameter, given as a name or an ARN." xor:"value"`
 	Principal string `placeholder:"WHO" help:"Only calls by this principal: a user, role or session name, an ARN, an access key ID, an account or a service."`
 	Operation string `placeholder:"NAME" help:"Only calls of this operation, such as Decrypt."`
 	Account   string `placeholder:"ID" help:"Only records of this account."`
@@ -92,7 +94,7 @@ func (c *auditSearchCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return err
 }
 
-// reportUnknown reports a key, principal or account that appears in no record at all, so that a typo
+// reportUnknown reports a resource, principal or account that appears in no record at all, so that a typo
 // is not mistaken for an absence of calls. It is only a hint, and prints nothing if its own search
 // fails.
 func (c *auditSearchCmd) reportUnknown(ctx context.Context, std *cli.Streams) {
@@ -101,6 +103,8 @@ func (c *auditSearchCmd) reportUnknown(ctx context.Context, std *cli.Streams) {
 		filter     auditFilter
 	}{
 		{"key", c.Key, auditFilter{Key: c.Key}},
+		{"secret", c.Secret, auditFilter{Secret: c.Secret}},
+		{"parameter", c.Parameter, auditFilter{Parameter: c.Parameter}},
 		{"principal", c.Principal, auditFilter{Principal: c.Principal}},
 		{"account", c.Account, auditFilter{Account: c.Account}},
 	} {
@@ -232,6 +236,7 @@ func (f *auditFilter) request() *admin.SearchAuditRequest {
 		return &text
 	}
 	in := &admin.SearchAuditRequest{Key: given(f.Key), Principal: given(f.Principal), Operation: given(f.Operation), Account: given(f.Account)}
+	in.Secret, in.Parameter = given(f.Secret), given(f.Parameter)
 	if f.Refused {
 		in.Refused = new(true)
 	}
@@ -317,7 +322,7 @@ func (p *RecordPrinter) event(e *trail.Event) error {
 	on := ""
 	if resources := e.Things(); len(resources) > 0 {
 		name := string(resources[0].Name)
-		on = name[strings.LastIndexByte(name, ':')+1:]
+		on = cmp.Or(string(resources[0].ValueName()), name[strings.LastIndexByte(name, ':')+1:])
 	}
 	return p.row(time.Unix(e.Time, 0).Format(time.DateTime), string(e.Account), callerName(&e.Caller), string(e.Name), answer, on)
 }
