@@ -19,7 +19,7 @@ const (
 
 // recordOverhead is added to each record's own bytes, for its fixed fields and its entries in the
 // table and the indexes. Changing it would make nodes of different releases decide differently.
-const recordOverhead = 512
+const recordOverhead = 384
 
 // A meteredRecord counts toward the byte quotas.
 type meteredRecord interface {

@@ -180,6 +180,7 @@ func (n adminNode) nodeWarnings(s *cluster.Status) []string {
 		out = append(out, *failing...)
 	}
 	out = append(out, n.auditTargetWarnings()...)
+	out = append(out, byteQuotaWarnings(n.cluster.State().View())...)
 	if s.Snapshots != nil {
 		out = append(out, "writing snapshots has been failing since "+s.Snapshots.Since.UTC().Format(time.RFC3339)+", so the Raft log keeps growing: "+s.Snapshots.Err.Error())
 	}

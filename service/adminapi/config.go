@@ -33,6 +33,8 @@ func configOps() []*service.Row {
 				p.Strings("regions", in.Regions)
 				p.Map("rates", rateTexts(in.Rates))
 				recordRoutes(p, in.Routes)
+				audit.OptInt(p, "accountBytes", in.AccountBytes)
+				audit.OptInt(p, "clusterBytes", in.ClusterBytes)
 			},
 			Write:  setConfig,
 			Repeat: func(r *service.Request, _ *fsm.Once) (*wire.Settings, error) { return settings(r.View.Config()), nil },
@@ -45,6 +47,7 @@ func settings(c fsm.Config) *wire.Settings {
 	out := &wire.Settings{
 		KeysPerRegion: int(c.KeysPerRegion), AliasesPerKey: int(c.AliasesPerKey),
 		Throttle: wire.ThrottleOff, LeaseMode: wire.LeasesOn, Regions: c.Regions.Names(),
+		AccountBytes: int(c.BytesPerAccount), ClusterBytes: int(c.BytesPerCluster),
 	}
 	for _, route := range c.Routes.All() {
 		out.Routes = append(out.Routes, wire.Route(route))
@@ -71,7 +74,7 @@ func checkConfig(in *wire.SetConfigRequest) error {
 	custom := in.Throttle != nil && *in.Throttle == wire.ThrottleCustom
 	switch {
 	case in.KeysPerRegion == nil && in.AliasesPerKey == nil && in.Throttle == nil && in.Rates == nil &&
-		in.LeaseMode == nil && in.Regions == nil && in.Routes == nil:
+		in.LeaseMode == nil && in.Regions == nil && in.Routes == nil && in.AccountBytes == nil && in.ClusterBytes == nil:
 		return invalid("The request specifies no setting.")
 	case custom && len(in.Rates) == 0:
 		return invalid("The throttle mode custom requires rates.")
@@ -93,13 +96,22 @@ func checkConfig(in *wire.SetConfigRequest) error {
 // setConfig responds with the settings after the change. The command has the precondition that the
 // settings have not changed in the meantime.
 func setConfig(_ context.Context, r *service.Request, in *wire.SetConfigRequest) (fsm.Args, *wire.Settings, error) {
-	change := fsm.SetConfig{KeysPerRegion: quota(in.KeysPerRegion), AliasesPerKey: quota(in.AliasesPerKey)}
+	change := fsm.SetConfig{
+		KeysPerRegion: quota[uint32](in.KeysPerRegion), AliasesPerKey: quota[uint32](in.AliasesPerKey),
+		BytesPerAccount: quota[uint64](in.AccountBytes), BytesPerCluster: quota[uint64](in.ClusterBytes),
+	}
 	after := r.View.Config()
 	if change.KeysPerRegion != nil {
 		after.KeysPerRegion = *change.KeysPerRegion
 	}
 	if change.AliasesPerKey != nil {
 		after.AliasesPerKey = *change.AliasesPerKey
+	}
+	if change.BytesPerAccount != nil {
+		after.BytesPerAccount = *change.BytesPerAccount
+	}
+	if change.BytesPerCluster != nil {
+		after.BytesPerCluster = *change.BytesPerCluster
 	}
 	if in.Throttle != nil {
 		change.Throttle = throttle(*in.Throttle, in.Rates)
@@ -123,12 +135,11 @@ func setConfig(_ context.Context, r *service.Request, in *wire.SetConfigRequest)
 	return change, settings(after), nil
 }
 
-func quota(n *int) *uint32 {
+func quota[N uint32 | uint64](n *int) *N {
 	if n == nil {
 		return nil
 	}
-	v := uint32(*n)
-	return &v
+	return new(N(*n))
 }
 
 func throttle(value string, rates map[string]wire.Rate) *fsm.Throttle {

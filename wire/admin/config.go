@@ -31,6 +31,7 @@ const (
 const (
 	MaxKeysPerRegion = 10_000_000
 	MaxAliasesPerKey = 100_000
+	MaxStoredBytes   = 1 << 40
 	MaxRates         = 256
 	MaxRegions       = 100
 	maxQuotaName     = 64 // bytes
@@ -91,6 +92,10 @@ type SetConfigRequest struct {
 	Regions []string `json:"regions,omitzero"`
 	// Routes replace all routes to the proxies of custom key stores; decoding bounds only their number.
 	Routes []Route `json:"xksRoutes,omitzero"`
+	// AccountBytes and ClusterBytes bound the secrets and parameters of one account and of all
+	// accounts: 1 byte to 1 TiB.
+	AccountBytes *int `json:"accountBytes,omitempty"`
+	ClusterBytes *int `json:"clusterBytes,omitempty"`
 }
 
 // Settings are the cluster's current settings, as returned by GetConfig and SetConfig.
@@ -104,11 +109,15 @@ type Settings struct {
 	// Regions lists the Regions in which KMS is served. It is empty if all are.
 	Regions []string `json:"regions,omitempty"`
 	Routes  []Route  `json:"xksRoutes,omitempty"`
+	// AccountBytes and ClusterBytes are 0 in the response of a release that stores no secrets.
+	AccountBytes int `json:"accountBytes,omitempty"`
+	ClusterBytes int `json:"clusterBytes,omitempty"`
 }
 
 var (
 	ruleKeysPerRegion = wire.IntRule{Min: 1, Max: MaxKeysPerRegion}
 	ruleAliasesPerKey = wire.IntRule{Min: 1, Max: MaxAliasesPerKey}
+	ruleStoredBytes   = wire.IntRule{Min: 1, Max: MaxStoredBytes}
 	ruleLeaseMode     = wire.TextRule{Values: []string{LeasesOn, LeasesOff}}
 	ruleRegion        = wire.TextRule{Min: 1, Max: 32, Pattern: wire.MustPattern(regionPattern, regionPattern)}
 	ruleRegions       = wire.ListRule{Max: MaxRegions, Element: &ruleRegion}
@@ -128,6 +137,8 @@ func (v *SetConfigRequest) Decode(body []byte) error {
 			c.OptionalText("throttle", v.Throttle, &ruleThrottle)
 			c.OptionalText("leaseMode", v.LeaseMode, &ruleLeaseMode)
 			c.Texts("regions", v.Regions, &ruleRegions)
+			c.Int("accountBytes", v.AccountBytes, &ruleStoredBytes)
+			c.Int("clusterBytes", v.ClusterBytes, &ruleStoredBytes)
 		},
 		member{"keysPerRegion", func(r *wire.Reader) { v.KeysPerRegion = r.Int() }},
 		member{"aliasesPerKey", func(r *wire.Reader) { v.AliasesPerKey = r.Int() }},
@@ -136,6 +147,8 @@ func (v *SetConfigRequest) Decode(body []byte) error {
 		member{"regions", func(r *wire.Reader) { v.Regions = r.Texts() }},
 		member{"rates", func(r *wire.Reader) { v.Rates, ratesProblem = readRates(r) }},
 		member{"xksRoutes", func(r *wire.Reader) { v.Routes, routesProblem = readRoutes(r) }},
+		member{"accountBytes", func(r *wire.Reader) { v.AccountBytes = r.Long() }},
+		member{"clusterBytes", func(r *wire.Reader) { v.ClusterBytes = r.Long() }},
 	)
 	if problem := cmp.Or(ratesProblem, routesProblem); err == nil && problem != "" {
 		err = &wire.SerializationError{Message: problem}

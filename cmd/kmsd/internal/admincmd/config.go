@@ -56,7 +56,7 @@ var ClusterSettings = []ClusterSetting{
 	},
 	{
 		Name: "regions", Value: "comma-separated names, or all", Default: "all",
-		Help: "The Regions in which KMS is served. Calls for other Regions are rejected as AWS rejects a credential scoped to the wrong Region; IAM and STS accept signatures for any Region. A Region that has keys cannot be removed, unless they are all unused AWS managed keys.",
+		Help: "The Regions in which KMS, Secrets Manager and Parameter Store are served. Calls for other Regions are rejected as AWS rejects a credential scoped to the wrong Region; IAM and STS accept signatures for any Region. A Region that has keys cannot be removed, unless they are all unused AWS managed keys, nor can one that has secrets or parameters.",
 		Set: func(in *admin.SetConfigRequest, value string) error {
 			in.Regions = []string{}
 			if value != cli.AllRegions {
@@ -82,6 +82,24 @@ var ClusterSettings = []ClusterSetting{
 		Help: "Request rate limits: off for none, aws for AWS's quotas, or a YAML file that maps quota names to requests per second. The file is read on the host where you run the command.",
 		Set:  setThrottle,
 		get:  func(s *admin.Settings) string { return s.Throttle },
+	},
+	{
+		Name: "quota.account-bytes", Value: "a size up to 1TiB", Default: "128MiB",
+		Help: "Maximum size of one account's secrets and parameters, in all Regions and with all versions. Give bytes, or a number followed by KiB, MiB, GiB or TiB. Beyond it, writes that would store more fail with LimitExceededException or ParameterLimitExceeded. Lowering it deletes nothing.",
+		Set: func(in *admin.SetConfigRequest, value string) (err error) {
+			in.AccountBytes, err = settingSize(value)
+			return err
+		},
+		get: func(s *admin.Settings) string { return sizeText(s.AccountBytes) },
+	},
+	{
+		Name: "quota.cluster-bytes", Value: "a size up to 1TiB", Default: "512MiB",
+		Help: "Like quota.account-bytes, for all accounts together. Every node keeps these bytes in memory and writes them to each snapshot and backup, so check the nodes' memory before you raise it (see docs/reference/limits.md).",
+		Set: func(in *admin.SetConfigRequest, value string) (err error) {
+			in.ClusterBytes, err = settingSize(value)
+			return err
+		},
+		get: func(s *admin.Settings) string { return sizeText(s.ClusterBytes) },
 	},
 }
 

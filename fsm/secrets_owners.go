@@ -1,0 +1,39 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// An Owner is an account in a Region.
+type Owner struct{ Account, Region string }
+
+// ValueOwners returns the accounts and Regions that have secrets or parameters, in order. No command
+// depends on it.
+func (v *View) ValueOwners() []Owner { return v.root.valueOwners() }
+
+func (r *root) valueOwners() (owners []Owner) {
+	for _, index := range []uint8{secretsByName, parametersByPath} {
+		r.indexes[index].each(func(rec record) bool {
+			account, region, _ := strings.Cut(rec.(*ordered).owner, "/")
+			owners = append(owners, Owner{account, region})
+			return true
+		})
+	}
+	slices.SortFunc(owners, func(a, b Owner) int {
+		return cmp.Or(cmp.Compare(a.Account, b.Account), cmp.Compare(a.Region, b.Region))
+	})
+	return slices.Compact(owners)
+}
+
+// excludedRegionWithValues returns a Region that has secrets or parameters but is not in regions, or ""
+// for none.
+func (r *root) excludedRegionWithValues(regions Regions) string {
+	for _, owner := range r.valueOwners() {
+		if !regions.Has(owner.Region) {
+			return owner.Region
+		}
+	}
+	return ""
+}
