@@ -37,3 +37,11 @@ func (r *root) excludedRegionWithValues(regions Regions) string {
 	}
 	return ""
 }
+
+// AdvancedParameters counts the parameters of the advanced tier. No command depends on it.
+func (v *View) AdvancedParameters(owner Owner) int {
+	if o, _ := v.root.owned(parametersByPath, owner.Account, owner.Region); o != nil {
+		return o.weight
+	}
+	return 0
+}

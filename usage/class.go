@@ -25,7 +25,15 @@ const (
 	// DataKeyPairRSA is the generation of RSA data key pairs.
 	DataKeyPairRSA
 
-	classes = int(DataKeyPairRSA) + 1
+	// secretCalls are the calls of Secrets Manager, and parameterCalls the charged interactions with
+	// parameters.
+	secretCalls
+	parameterCalls
+	// secretHours and parameterHours are not requests, but are added to the totals in the same way.
+	secretHours
+	parameterHours
+
+	classes = int(parameterHours) + 1
 )
 
 // classOfKey is the class of requests that use a KMS key of the spec.

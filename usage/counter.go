@@ -118,8 +118,12 @@ func (c *Counter) Run(ctx context.Context) {
 	observe, save := time.NewTicker(observeEvery), time.NewTicker(saveEvery)
 	defer observe.Stop()
 	defer save.Stop()
+	began := c.cfg.Now()
 	for ended := false; !ended; {
 		_ = c.observe() // it fails only if a save does, which is reported below
+		if c.cfg.Now().Sub(began) >= catchUpTime {
+			c.accrue()
+		}
 		select {
 		case <-observe.C:
 			continue
@@ -165,16 +169,17 @@ func (c *Counter) Add(log string, e *trail.Event) {
 // a service called. It reports false for all other records of the call, which are copies for other
 // accounts.
 func (c *Counter) payer(e *trail.Event) (account []byte, ok bool) {
-	if string(e.Source) != audit.SourceKMS || string(e.Type) != "AwsApiCall" || len(e.Account) != accountSize {
+	if string(e.Source) != audit.SourceKMS && !isValueService(e.Source) || string(e.Type) != "AwsApiCall" || len(e.Account) != accountSize {
 		return nil, false
 	}
-	if e.Caller.InvokedBy != nil && string(e.Caller.Type) != string(kms.PrincipalService) {
+	subcall := isValueService(e.Caller.InvokedBy) && bytes.Equal(e.IP, e.Caller.InvokedBy) && e.Caller.Account != nil
+	if e.Caller.InvokedBy != nil && !subcall && string(e.Caller.Type) != string(kms.PrincipalService) {
 		return nil, false // the operator account's view of a service's call, or KMS's own call in another Region
 	}
 	if e.Caller.Account != nil && string(e.Caller.Account) != string(e.Account) {
 		return nil, false
 	}
-	if !e.ReadOnly {
+	if !e.ReadOnly || subcall && isPartOfWrite(e) {
 		isNew := c.remember(e.Time, e.ID)
 		if !isNew {
 			return nil, false
@@ -227,15 +232,24 @@ func hashID(id []byte) uint64 {
 
 // count adds a request to the totals.
 func (c *Counter) count(account []byte, e *trail.Event) {
-	key := usedKey(e)
+	if isValueService(e.Source) {
+		c.countValueCall(account, e)
+		return
+	}
+	t := c.tally(monthOf(e.Time), account, usedKey(e))
+	t.n[classOf(e, t.ofKey)]++
+}
+
+// tally returns the current batch's counts for an account and the ARN of a key, which may be nil.
+func (c *Counter) tally(month Month, account, key []byte) *tally {
 	var buf [160]byte
-	row := append(append(monthOf(e.Time).appendTo(buf[:0]), account...), key...)
+	row := append(append(month.appendTo(buf[:0]), account...), key...)
 	t := c.now.rows[string(row)]
 	if t == nil {
 		t = &tally{ofKey: classOfKey(c.spec(key))}
 		c.now.rows[string(row)] = t
 	}
-	t.n[classOf(e, t.ofKey)]++
+	return t
 }
 
 // usedKey returns the ARN of the KMS key that a request is counted with; nil for none. Of the two

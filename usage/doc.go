@@ -11,6 +11,8 @@
 // for deletion. The Counter also stores each key's lifetime, for use after a deletion or a restore
 // has removed the key from the state.
 //
+// Secrets, advanced parameters and their calls are counted for each account (secrets.go).
+//
 // The file is derived data, so no damage to it may stop the node. It is checked when it is opened.
 //
 // Trust: an attacker who can write to the audit log directory can forge usage. Callers can

@@ -28,6 +28,11 @@ type history struct {
 	Earliest int64 // the oldest read that was seen
 	Founded  int64 // when the cluster was recreated from an earlier state, if that predates this file
 	Damaged  int64 // when this file replaced a damaged one
+
+	// Accrued is the hour, counted from 1970, before which the hours of secrets and parameters are in
+	// the totals. Secrets is set once the totals have anything about them.
+	Accrued int64 `cbor:",omitempty"`
+	Secrets bool  `cbor:",omitempty"`
 }
 
 // see updates the history from an event. Only reads show how far back the logs reach, because a

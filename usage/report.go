@@ -48,6 +48,12 @@ func (c *Counter) Page(ctx context.Context, view *fsm.View, month Month, marker 
 	c.mu.Unlock()
 	err := c.read(func(tx *bbolt.Tx) error {
 		m.totals, m.lives = bucket(tx, bucketRows, string(month.appendTo(nil))), bucket(tx, bucketLives)
+		var saved history // the one that belongs to these totals
+		if err := decode(bucket(tx, bucketHistory).Get(onlyKey), &saved); err != nil {
+			return err
+		}
+		m.accrued, m.owners = saved.Accrued, view.ValueOwners()
+		out.Secrets = saved.Secrets || len(m.owners) > 0
 		return m.fill(ctx, out, marker)
 	})
 	return out, err
@@ -63,6 +69,8 @@ type monthly struct {
 	regions       []string // in the order of paths
 	restores      []int64
 	now           int64
+	owners        []fsm.Owner // of secrets and parameters
+	accrued       int64       // history.Accrued
 }
 
 // fill adds the rows of one page.
@@ -133,10 +141,15 @@ func (r *row) usage(account string, month Month, prices *admin.Prices) *admin.Us
 	if r.hours == 0 && r.n == (counts{}) {
 		return nil
 	}
-	u := &admin.Usage{AccountID: account, KeyARN: arnAt(r.path), KeyMonths: float64(r.hours) / month.add(1).begin().Sub(month.begin()).Hours()}
+	hours := month.add(1).begin().Sub(month.begin()).Hours()
+	u := &admin.Usage{
+		AccountID: account, KeyARN: arnAt(r.path), KeyMonths: float64(r.hours) / hours,
+		SecretMonths: float64(r.n[secretHours]) / hours, ParameterMonths: float64(r.n[parameterHours]) / hours,
+	}
 	u.Requests = admin.Requests{Plain: r.n[Requests], RSA2048: r.n[RSA2048], Asymmetric: r.n[Asymmetric],
-		DataKeyPairECC: r.n[DataKeyPairECC], DataKeyPairRSA: r.n[DataKeyPairRSA]}
-	u.Cost = prices.Cost(u.KeyMonths, &u.Requests)
+		DataKeyPairECC: r.n[DataKeyPairECC], DataKeyPairRSA: r.n[DataKeyPairRSA],
+		Secrets: r.n[secretCalls], Parameters: r.n[parameterCalls]}
+	u.Cost = prices.Cost(u.KeyMonths, &u.Requests) + u.SecretMonths*prices.SecretMonth + u.ParameterMonths*prices.ParameterMonth
 	return u
 }
 
@@ -150,6 +163,11 @@ func (m *monthly) next(account, after string, limit int) ([]row, bool, error) {
 		more = seek(m.totals, account, after, limit, func(path string, value []byte) {
 			found[path] = row{path: path, n: parseCounts(value)}
 		})
+	}
+	if after == "" {
+		if recent := m.recentHours(account); recent != (counts{}) {
+			found[noKey] = row{path: noKey, n: found[noKey].n.plus(recent)}
+		}
 	}
 	from, to := m.month.begin().UnixMilli(), min(m.month.add(1).begin().UnixMilli(), m.now)
 	charge := func(path string, l lifetime) {

@@ -18,6 +18,8 @@ type GetUsageResponse struct {
 	Month  string  `json:"month"`
 	Prices Prices  `json:"prices"`
 	Usage  []Usage `json:"usage"`
+	// Secrets is set if the cluster has, or has had, secrets or parameters.
+	Secrets bool `json:"secrets,omitempty"`
 	// Missing are records that are not counted, since this node does not have them. It is on the
 	// first page.
 	Missing []MissingRecords `json:"missing,omitempty"`
@@ -25,13 +27,17 @@ type GetUsageResponse struct {
 	NextMarker string `json:"nextMarker,omitempty"`
 }
 
-// Usage is one account's charge for one key, or for requests without a key.
+// Usage is one account's charge for one key, or for everything without a key: such requests,
+// secrets and parameters.
 type Usage struct {
 	AccountID string `json:"accountId"`
 	KeyARN    string `json:"keyArn,omitempty"`
 	// KeyMonths are charged to the key's owner: the key's hours divided by the hours in the month,
 	// with another key-month for each of the first two rotations.
 	KeyMonths float64 `json:"keyMonths"`
+	// SecretMonths and ParameterMonths are like KeyMonths, for secrets and advanced parameters.
+	SecretMonths    float64 `json:"secretMonths,omitempty"`
+	ParameterMonths float64 `json:"parameterMonths,omitempty"`
 	// Requests are charged to the calling account.
 	Requests Requests `json:"requests"`
 	Cost     float64  `json:"cost"` // in the currency of the prices
@@ -44,9 +50,12 @@ type Requests struct {
 	Asymmetric     uint64 `json:"asymmetric"`
 	DataKeyPairECC uint64 `json:"dataKeyPairEcc"`
 	DataKeyPairRSA uint64 `json:"dataKeyPairRsa"`
+	// Secrets are the calls of Secrets Manager. Parameters are the charged interactions of Parameter Store.
+	Secrets    uint64 `json:"secrets,omitempty"`
+	Parameters uint64 `json:"parameters,omitempty"`
 }
 
-// Prices are for one key-month, and for 10,000 requests of each class.
+// Prices are for one month of a key, a secret or an advanced parameter, and for 10,000 requests of each class.
 type Prices struct {
 	KeyMonth       float64 `json:"keyMonth"`
 	Plain          float64 `json:"plain"`
@@ -54,12 +63,18 @@ type Prices struct {
 	Asymmetric     float64 `json:"asymmetric"`
 	DataKeyPairECC float64 `json:"dataKeyPairEcc"`
 	DataKeyPairRSA float64 `json:"dataKeyPairRsa"`
+	// The following are omitted if they are 0.
+	SecretMonth    float64 `json:"secretMonth,omitempty"`
+	ParameterMonth float64 `json:"parameterMonth,omitempty"`
+	Secrets        float64 `json:"secrets,omitempty"`
+	Parameters     float64 `json:"parameters,omitempty"`
 }
 
 // Cost returns what key-months and requests cost.
 func (p *Prices) Cost(keyMonths float64, r *Requests) float64 {
 	return keyMonths*p.KeyMonth + (float64(r.Plain)*p.Plain+float64(r.RSA2048)*p.RSA2048+float64(r.Asymmetric)*p.Asymmetric+
-		float64(r.DataKeyPairECC)*p.DataKeyPairECC+float64(r.DataKeyPairRSA)*p.DataKeyPairRSA)/10_000
+		float64(r.DataKeyPairECC)*p.DataKeyPairECC+float64(r.DataKeyPairRSA)*p.DataKeyPairRSA+
+		float64(r.Secrets)*p.Secrets+float64(r.Parameters)*p.Parameters)/10_000
 }
 
 // MissingRecords is a part of a node's audit log that is not counted, or not searched.

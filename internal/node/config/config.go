@@ -101,7 +101,7 @@ type Audit struct {
 
 // Usage configures kmsd usage.
 type Usage struct {
-	Prices []string `env:"PRICES" placeholder:"WHAT=PRICE" help:"The prices that kmsd usage charges to accounts, in any currency. keyMonth is the price per key and month; plain, rsa2048, asymmetric, dataKeyPairEcc and dataKeyPairRsa are prices per 10,000 requests of that class. Omitted prices default to those of AWS KMS in us-east-1: keyMonth=1, plain=0.03, rsa2048=0.03, asymmetric=0.15, dataKeyPairEcc=0.1 and dataKeyPairRsa=12."`
+	Prices []string `env:"PRICES" placeholder:"WHAT=PRICE" help:"The prices that kmsd usage charges to accounts, in any currency. keyMonth, secretMonth and parameterMonth are the monthly prices of a key, a secret and an advanced parameter; plain, rsa2048, asymmetric, dataKeyPairEcc, dataKeyPairRsa, secrets and parameters are prices per 10,000 requests of that class. Omitted prices default to those of AWS in us-east-1: keyMonth=1, secretMonth=0.4, parameterMonth=0.05, plain=0.03, rsa2048=0.03, asymmetric=0.15, dataKeyPairEcc=0.1, dataKeyPairRsa=12, secrets=0.05 and parameters=0.05."`
 }
 
 // Traces configures the export of traces.

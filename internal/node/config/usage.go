@@ -9,8 +9,11 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// AWSPrices are the prices of AWS KMS in us-east-1, in US dollars.
-var AWSPrices = admin.Prices{KeyMonth: 1, Plain: 0.03, RSA2048: 0.03, Asymmetric: 0.15, DataKeyPairECC: 0.10, DataKeyPairRSA: 12}
+// AWSPrices are the prices of AWS in us-east-1, in US dollars.
+var AWSPrices = admin.Prices{
+	KeyMonth: 1, Plain: 0.03, RSA2048: 0.03, Asymmetric: 0.15, DataKeyPairECC: 0.10, DataKeyPairRSA: 12,
+	SecretMonth: 0.40, Secrets: 0.05, ParameterMonth: 0.05, Parameters: 0.05,
+}
 
 // PriceList returns AWSPrices with the configured prices applied.
 func (c *Usage) PriceList() (admin.Prices, error) {
@@ -18,6 +21,7 @@ func (c *Usage) PriceList() (admin.Prices, error) {
 	names := map[string]*float64{
 		"keyMonth": &out.KeyMonth, "plain": &out.Plain, "rsa2048": &out.RSA2048, "asymmetric": &out.Asymmetric,
 		"dataKeyPairEcc": &out.DataKeyPairECC, "dataKeyPairRsa": &out.DataKeyPairRSA,
+		"secretMonth": &out.SecretMonth, "secrets": &out.Secrets, "parameterMonth": &out.ParameterMonth, "parameters": &out.Parameters,
 	}
 	for _, text := range c.Prices {
 		name, value, _ := strings.Cut(text, "=")

@@ -37,21 +37,21 @@ func (c *Usage) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	all := admin.GetUsageResponse{Usage: []admin.Usage{}}
-	lines := [][]string{ // CSV lines not yet printed
-		{"month", "account", "key", "key-months", "plain", "rsa2048", "asymmetric", "data-key-pair-ecc", "data-key-pair-rsa", "cost"},
-	}
 	err = client.Usage(ctx, c.Month, func(page *admin.GetUsageResponse) error {
+		var lines [][]string // of CSV
+		if all.Month == "" {
+			all.Secrets = page.Secrets
+			lines = append(lines, usageCSVHeader(all.Secrets))
+		}
 		all.Month, all.Prices, all.Missing = page.Month, page.Prices, append(all.Missing, page.Missing...)
 		if !c.CSV {
 			all.Usage = append(all.Usage, page.Usage...)
 			return nil
 		}
 		for i := range page.Usage {
-			lines = append(lines, append([]string{page.Month}, usageRow(&page.Usage[i], 6)...))
+			lines = append(lines, append([]string{page.Month}, usageRow(&page.Usage[i], 6, all.Secrets)...))
 		}
-		err := safetext.CSV(std.Out, lines...)
-		lines = nil
-		return err
+		return safetext.CSV(std.Out, lines...)
 	})
 	switch {
 	case err != nil:
@@ -65,8 +65,11 @@ func (c *Usage) Run(ctx context.Context, std *cli.Streams) error {
 		all.Usage = sums(all.Usage)
 	}
 	rows := [][]string{{"ACCOUNT", "KEY", "KEY-MONTHS", "PLAIN", "RSA 2048", "ASYMMETRIC", "PAIRS ECC", "PAIRS RSA", "COST"}}
+	if all.Secrets {
+		rows[0] = append(rows[0], "SECRET-MONTHS", "SECRET CALLS", "PARAMETER-MONTHS", "PARAMETER CALLS")
+	}
 	for i := range all.Usage {
-		rows = append(rows, usageRow(&all.Usage[i], 2))
+		rows = append(rows, usageRow(&all.Usage[i], 2, all.Secrets))
 	}
 	if !c.Keys {
 		for i, row := range rows {
@@ -87,6 +90,10 @@ func sums(list []admin.Usage) (out []admin.Usage) {
 		}
 		sum := &out[len(out)-1]
 		sum.KeyMonths += u.KeyMonths
+		sum.SecretMonths += u.SecretMonths
+		sum.ParameterMonths += u.ParameterMonths
+		sum.Requests.Secrets += u.Requests.Secrets
+		sum.Requests.Parameters += u.Requests.Parameters
 		sum.Cost += u.Cost
 		sum.Requests.Plain += u.Requests.Plain
 		sum.Requests.RSA2048 += u.Requests.RSA2048
@@ -97,14 +104,28 @@ func sums(list []admin.Usage) (out []admin.Usage) {
 	return out
 }
 
-// usageRow returns the columns of a row, starting with the account.
-func usageRow(u *admin.Usage, decimals int) []string {
+func usageCSVHeader(secrets bool) []string {
+	names := []string{"month", "account", "key", "key-months", "plain", "rsa2048", "asymmetric", "data-key-pair-ecc", "data-key-pair-rsa", "cost"}
+	if secrets {
+		return append(names, "secret-months", "secret-calls", "parameter-months", "parameter-calls")
+	}
+	return names
+}
+
+// usageRow returns the columns of a row, starting with the account. Those of secrets and parameters
+// come last and are optional, so that the other columns keep their positions.
+func usageRow(u *admin.Usage, decimals int, secrets bool) []string {
 	r := &u.Requests
-	row := []string{u.AccountID, u.KeyARN, strconv.FormatFloat(u.KeyMonths, 'f', decimals, 64)}
+	fraction := func(f float64) string { return strconv.FormatFloat(f, 'f', decimals, 64) }
+	row := []string{u.AccountID, u.KeyARN, fraction(u.KeyMonths)}
 	for _, n := range []uint64{r.Plain, r.RSA2048, r.Asymmetric, r.DataKeyPairECC, r.DataKeyPairRSA} {
 		row = append(row, formatNumber(n))
 	}
-	return append(row, strconv.FormatFloat(u.Cost, 'f', decimals, 64))
+	row = append(row, fraction(u.Cost))
+	if secrets {
+		return append(row, fraction(u.SecretMonths), formatNumber(r.Secrets), fraction(u.ParameterMonths), formatNumber(r.Parameters))
+	}
+	return row
 }
 
 // reportMissing prints a line, prefixed with label, for each range of missing records.
