@@ -15,7 +15,7 @@ import (
 // other (AWS IAM: "Forward access sessions").
 type Subcall struct {
 	Service, Operation string
-	// Region and RequestID default to those of the client's call.
+	// Region defaults to that of the client's call, and RequestID to a new one.
 	Region, RequestID string
 }
 
@@ -80,7 +80,10 @@ func (r *Request) newSubcall(call Subcall) *Request {
 	root, sub := r.root(), subcallPool.Get().(*subcall)
 	sub.call = Call{
 		Service: call.Service, Operation: call.Operation, Principal: r.Principal, Source: r.Source,
-		Region: cmp.Or(call.Region, root.Region), RequestID: cmp.Or(call.RequestID, root.RequestID),
+		Region: cmp.Or(call.Region, root.Region), RequestID: call.RequestID,
+	}
+	if call.RequestID == "" {
+		sub.call.RequestID = NewUUID()
 	}
 	r.service.initRequest(&sub.Request, &sub.call, op, r.View, r.Now)
 	sub.parent, sub.subject, sub.tags = r, r.subject, r.tags
