@@ -1,7 +1,6 @@
 package service
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -262,83 +261,6 @@ type keyRule struct {
 	checkStoreRules func(store *fsm.KeyStore, in any) error // set if inKeyStore is
 }
 
-// Row erases the type parameters. It panics if the descriptor is incomplete or inconsistent. A test
-// builds every descriptor.
-func (o Op[In, Out]) Row() *Row {
-	_, decodes := any(new(In)).(wire.Request)
-	guarded := o.Identity != "" || o.Operator != "" || o.Store || len(o.Keys) > 0
-	if !decodes || guarded == (o.Open || o.Public) || o.handlerCount() != 1 || (o.Local && o.Operator == "") || (o.Quiet && (!o.Local || o.Read == nil)) ||
-		(o.Check != nil && o.CheckAt != nil) || len(o.Keys) > maxKeys || (o.Quota != "" && !o.Quota.Known()) || !o.validResource() {
-		panic("kmsd: operation " + o.Name + " is not described completely")
-	}
-	if o.Resource != nil {
-		o.On = resolveTarget(o.Resource)
-	}
-	op := &Row{
-		Traits: o.Traits, Write: o.Write != nil, isAct: o.Act != nil, HasDryRun: o.DryRun != nil, hasAlias: o.Alias != nil,
-		hasResource: o.On != nil, on: o.ResourceTraits, CrossAccount: o.CrossAccount,
-		resourcesEmpty: o.Identity != "", eventSource: eventSource(o.Service), quotaFor: eraseQuota(o.QuotaFor), otherRegion: eraseThere(o.There),
-		decode: func(body []byte) (any, error) {
-			in := new(In)
-			return in, decodeError(any(in).(wire.Request).Decode(body))
-		},
-		check:       o.check,
-		dryRun:      func(in any) bool { return call(o.DryRun, in) },
-		grantTokens: func(in any) []string { return call(o.GrantTokens, in) },
-		recipient:   func(in any) []byte { return call(o.Recipient, in) },
-		resource:    eraseResource(o.On),
-		also:        func(in any) []string { return call(o.Also, in) },
-		alias:       func(in any) string { return call(o.Alias, in) },
-		serviceSelf: func(in any, s *kms.Service) bool { return o.Own != nil && o.Own(in.(*In), s) },
-		conditions:  eraseConditions(o.Conditions),
-		params: func(in any, p *audit.Params) {
-			if o.Params != nil {
-				o.Params(in.(*In), p)
-			}
-		},
-	}
-	if o.Identify != nil {
-		op.identify = func(ctx context.Context, r *Request, in any) (kms.Principal, any, error) {
-			return o.Identify(ctx, r, in.(*In))
-		}
-	}
-	if o.Read != nil {
-		op.invoke = func(ctx context.Context, r *Request, in any) (any, error) { return o.Read(ctx, r, in.(*In)) }
-	}
-	op.Quota = o.quota()
-	for _, k := range o.Keys {
-		op.CrossAccount = op.CrossAccount || k.CrossAccount
-		op.keys = append(op.keys, k.erase(o.Identity))
-	}
-	op.setHandlers(o.handlers())
-	return op
-}
-
-func (o *Op[In, Out]) check(in any, now int64) error {
-	if o.CheckAt != nil {
-		return o.CheckAt(in.(*In), now)
-	}
-	return call(o.Check, in)
-}
-
-// validResource reports whether the descriptor names its resource consistently.
-func (o *Op[In, Out]) validResource() bool {
-	if t := o.Type; t != nil {
-		return o.On != nil && o.Resource == nil && o.Identity != "" && t.Service != "" && t.Find != nil && t.NotFound != nil
-	}
-	return !o.CrossAccount && (o.On == nil || o.Resource == nil)
-}
-
-// handlerCount returns how many of Read, Write and Act are set.
-func (o Op[In, Out]) handlerCount() (n int) {
-	for _, set := range []bool{o.Read != nil, o.Write != nil, o.Act != nil} {
-		if set {
-			n++
-		}
-	}
-	return n
-}
-
 // quota returns the operation's fixed quota, or "" if it has none or the quota depends on its keys.
 func (t *Traits) quota() Quota {
 	if q := Quota(t.Name); t.Quota == "" && t.Service == kmsService && q.Known() {
@@ -374,107 +296,6 @@ func (r *Row) Actions() []string {
 		}
 	}
 	return out
-}
-
-// call runs f on the typed input, or returns the zero value if f is nil.
-func call[In, R any](f func(*In) R, in any) (zero R) {
-	if f == nil {
-		return zero
-	}
-	return f(in.(*In))
-}
-
-func (k KeyRule[In]) erase(identity string) keyRule {
-	rule := keyRule{
-		id:         func(in any) string { return call(k.ID, in) },
-		conditions: eraseConditions(k.Conditions),
-		KeyTraits:  k.KeyTraits, identityOnly: k.Action == "",
-	}
-	rule.Action = cmp.Or(k.Action, identity)
-	if k.Blob != nil {
-		rule.blob = func(in any) []byte { return k.Blob(in.(*In)) }
-	}
-	if k.Related != nil {
-		rule.related = func(in any) string { return k.Related(in.(*In)) }
-	}
-	if k.Copies != nil {
-		rule.copies = func(key *Key, in any) Elsewhere { return k.Copies(key, in.(*In)) }
-	}
-	if k.Granted != nil {
-		rule.granted = func(in any) fsm.GrantQuery { return k.Granted(in.(*In)) }
-	}
-	if k.Retires != nil {
-		rule.retires = func(in any) GrantRef { return k.Retires(in.(*In)) }
-	}
-	if k.Stored != nil {
-		rule.inKeyStore, rule.checkStoreRules = true, func(s *fsm.KeyStore, in any) error { return k.Stored(s, in.(*In)) }
-	}
-	return rule
-}
-
-func eraseQuota[In any](f func(*In) Quota) func(any) Quota {
-	if f == nil {
-		return nil
-	}
-	return func(in any) Quota { return f(in.(*In)) }
-}
-
-func eraseThere[In any](f func(*In) (string, []Quota)) func(any) (string, []Quota) {
-	if f == nil {
-		return func(any) (string, []Quota) { return "", nil }
-	}
-	return func(in any) (string, []Quota) { return f(in.(*In)) }
-}
-
-// eraseConditions binds condition keys to the parameters of a call; nil stands for a call
-// without parameters.
-func eraseConditions[In any](f func(*In, string) []string) func(in any) func(string) []string {
-	if f == nil {
-		return func(any) func(string) []string { return noConditions }
-	}
-	return func(in any) func(string) []string {
-		call, ok := in.(*In)
-		if !ok {
-			call = new(In)
-		}
-		return func(key string) []string { return f(call, key) }
-	}
-}
-
-type handlers struct {
-	read   func(context.Context, *Request, any) (output, error)
-	write  func(context.Context, *Request, any) (fsm.Args, output, error)
-	repeat func(context.Context, *Request, any, *fsm.Once) (output, error)
-}
-
-func (r *Row) setHandlers(h handlers) { r.read, r.write, r.repeat = h.read, h.write, h.repeat }
-
-func (o Op[In, Out]) handlers() handlers {
-	read := o.Read
-	if o.Act != nil {
-		read = o.Act
-	}
-	return handlers{
-		read: func(ctx context.Context, r *Request, in any) (output, error) {
-			out, err := read(ctx, r, in.(*In))
-			return render(out), err
-		},
-		write: func(ctx context.Context, r *Request, in any) (fsm.Args, output, error) {
-			args, out, err := o.Write(ctx, r, in.(*In))
-			return args, render(out), err
-		},
-		repeat: func(ctx context.Context, r *Request, in any, once *fsm.Once) (output, error) {
-			if o.Repeat != nil {
-				out, err := o.Repeat(r, once)
-				return render(out), err
-			}
-			if _, none := any(new(Out)).(*None); none {
-				return nil, nil
-			}
-			_, out, err := o.Write(ctx, r, in.(*In))
-			return render(out), err
-		},
-	}
 }
 
 // decodeError converts the wire package's errors to errors for the client.

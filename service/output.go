@@ -20,16 +20,13 @@ func (o output) body() []byte {
 	return o(make([]byte, 0, replySize))
 }
 
-func render[Out any](out *Out) output {
-	if out == nil {
-		return nil
-	}
-	switch out := any(out).(type) {
+func render(out any) output {
+	switch out := out.(type) {
 	case wire.Response:
 		return out.AppendJSON
 	case wire.XMLResponse:
 		return out.AppendXML
-	case *None:
+	case nil, *None:
 		return nil
 	}
 	panic(fmt.Sprintf("kmsd: %T cannot be rendered", out))

@@ -86,13 +86,6 @@ func (t *ResourceType) LookUp(r *Request, name string) Resource {
 	return res
 }
 
-func eraseResource[In any](f func(*Request, *In) Resource) func(*Request, any) Resource {
-	if f == nil {
-		return func(*Request, any) Resource { return Resource{ARN: "*"} }
-	}
-	return func(r *Request, in any) Resource { return f(r, in.(*In)) }
-}
-
 // complete adds what the traits say about a resource that was just resolved. The resources of a
 // closed account count as missing. An existing resource has no influence on a call that would
 // create one with the same name.

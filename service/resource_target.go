@@ -24,8 +24,8 @@ func (r *Request) NotThere() { r.resourceMissing = true }
 
 // resolveTarget converts an Op.Resource function, which reports attributes through the Request, to
 // the form of Op.On.
-func resolveTarget[In any](f func(*Request, *In) (arn, shown string)) func(*Request, *In) Resource {
-	return func(r *Request, in *In) Resource {
+func resolveTarget[In any](f func(*Request, In) (arn, shown string)) func(*Request, In) Resource {
+	return func(r *Request, in In) Resource {
 		arn, shown := f(r, in)
 		return Resource{
 			ARN: arn, Shown: shown, Missing: r.resourceMissing,
