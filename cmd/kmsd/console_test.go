@@ -125,7 +125,7 @@ func TestConsoleTurnedOff(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m := newSimulatedMachine(t)
-		m.env["KMSD_CONSOLE_ENABLED"] = "false"
+		m.env["KMSD_DEV_CONSOLE_ENABLED"] = "false"
 		d, browser := m.runDev("--nodes", "1"), &http.Client{Transport: m.transport()}
 		if status, _ := browse(t, browser, "GET", d.endpoint+"/console/", ""); status != http.StatusNotFound || len(d.log.bytes()) > 0 {
 			t.Errorf("got %d and the log %q", status, d.log.bytes())
@@ -164,6 +164,32 @@ func TestDemoOnKeptData(t *testing.T) {
 				t.Errorf("got %v and %d denied calls, want 6: %s", err, n, denied.err)
 			}
 			d.stop()
+		}
+	})
+}
+
+func TestServerServesTheConsoleOverHTTP2(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const role = "arn:aws:iam::123456789012:role/auditor"
+		n := newSimulatedNode(t)
+		n.init()
+		n.serve("--console-issuer=https://login.example.com", "--console-client=kmsd", "--console-roles="+role)
+		browser := n.https(n.created.CAFile)
+		browser.Transport.(*http.Transport).ForceAttemptHTTP2 = true
+		page, err := browser.Get("https://" + n.api + "/console/")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer page.Body.Close()
+		policy := page.Header.Get("Content-Security-Policy")
+		if page.ProtoMajor != 2 || !page.Uncompressed || !strings.Contains(policy, "connect-src 'self' https://login.example.com;") {
+			t.Errorf("got %+v", page)
+		}
+		want := `{"regions":[],"oidc":{"issuer":"https://login.example.com","clientId":"kmsd",` +
+			`"scopes":["openid","email","profile"],"roles":["` + role + `"]}}` + "\n"
+		if _, got := browse(t, browser, "GET", "https://"+n.api+"/console/config.json", ""); string(got) != want {
+			t.Errorf("got %s, want %s", got, want)
 		}
 	})
 }

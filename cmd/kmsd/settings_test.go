@@ -87,6 +87,16 @@ xks:
   key: ""
   client-roots: ""
   client-name: []
+console:
+  enabled: true
+  issuer: ""
+  client: ""
+  roles: []
+  scopes:
+  - openid
+  - email
+  - profile
+  origins: []
 metrics:
   listen: 127.0.0.1:9600
 audit:
@@ -178,6 +188,7 @@ func TestEverySettingIsInAllThreePlaces(t *testing.T) {
 	caFile, certFile, keyFile := writeServerCertificate(t, t.TempDir())
 	syslog := serveSyslog(t, certFile, keyFile, func(string) {})
 	storeEnv := serveStore(t)
+	const issuer, role = "https://login.example", "arn:aws:iam::123456789012:role/auditor"
 	other := map[string]string{
 		"data": "/nonexistent/other", "name": "other", "seal": "file:/other.key", "seal-spare": "credential:kmsd-seal", "seal-on-same-disk": "true",
 		"cluster.listen": "192.0.2.2:1", "cluster.advertise": "other:2", "cluster.peers": "other:6", "api.listen": "192.0.2.2:3", "api.advertise": "other:4",
@@ -190,6 +201,8 @@ func TestEverySettingIsInAllThreePlaces(t *testing.T) {
 		"backup.dir": t.TempDir(), "backup.every": "2h0m0s", "backup.keep": "48h0m0s", "backup.within": "7m0s",
 		"usage.prices": "keyMonth=2", "traces.endpoint": "https://collector.example:4318",
 		"log.level": "warn", "log.format": "json", "drain": "7s", "attestation.roots": caFile,
+		"console.enabled": "false", "console.issuer": issuer, "console.client": "kmsd-console", "console.roles": role,
+		"console.scopes": "openid", "console.origins": "https://tokens.example",
 		"hsm.clusters":  writeFile(t, oneHSM),
 		"oidc.networks": "10.0.0.0/8", "oidc.proxy": "http://proxy.example:3128",
 		"oidc.keys": "https://kubernetes.default.svc=" + writeFile(t, `{"keys":[{"kty":"OKP","crv":"Ed25519","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}]}`), // RFC 8037, appendix A.2
@@ -206,6 +219,10 @@ func TestEverySettingIsInAllThreePlaces(t *testing.T) {
 		"audit.syslog-cert":  {"--audit-syslog", syslog, "--audit-syslog-roots", caFile, "--audit-syslog-key", keyFile},
 		"audit.syslog-key":   {"--audit-syslog", syslog, "--audit-syslog-roots", caFile, "--audit-syslog-cert", certFile},
 		"audit.await":        {"--audit-stdout"},
+		"console.issuer":     {"--console-client=c", "--console-roles", role},
+		"console.client":     {"--console-issuer", issuer, "--console-roles", role},
+		"console.roles":      {"--console-issuer", issuer, "--console-client=c"},
+		"console.origins":    {"--console-issuer", issuer, "--console-client=c", "--console-roles", role},
 	}
 	// The check of a syslog server waits for four seconds, so all checks run at once.
 	var checks sync.WaitGroup

@@ -29,7 +29,8 @@ type Dev struct {
 	EnvFile  string `placeholder:"FILE" help:"Write the printed environment variables to this file when the cluster is ready."`
 	LogLevel string `default:"error" enum:"debug,info,warn,error" help:"Minimum log level: debug, info, warn or error. info also shows the nodes' metrics addresses."`
 
-	Console config.Console `embed:"" prefix:"console-" envprefix:"KMSD_CONSOLE_"`
+	// Console has its own variables, because those of a server on this host must not affect dev.
+	Console config.Console `embed:"" prefix:"console-" envprefix:"KMSD_DEV_CONSOLE_"`
 
 	// The root credential. It is random if these are empty.
 	AccessKeyID     string `env:"KMSD_ROOT_ACCESS_KEY_ID" hidden:""`
