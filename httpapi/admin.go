@@ -79,6 +79,7 @@ var adminRoutes = []adminRoute{
 	{method: http.MethodPut, path: "/v1/config", operation: "SetConfig"},
 	{method: http.MethodPost, path: "/v1/explain", operation: "Explain"},
 	{method: http.MethodPost, path: "/v1/explain/allowed", operation: "ExplainAllowed"},
+	{method: http.MethodPost, path: "/v1/access/check", operation: "CheckAccess"},
 	{method: http.MethodGet, path: "/v1/access-findings", operation: "ListAccessFindings"},
 	{method: http.MethodGet, path: "/v1/backup", operation: "GetBackup"},
 	{method: http.MethodPut, path: "/v1/backup/recipients", operation: "SetBackupRecipients"},

@@ -3,6 +3,7 @@ package iam
 import (
 	"bytes"
 	"encoding/json"
+	"slices"
 	"strings"
 )
 
@@ -83,4 +84,19 @@ func StatementSpan(document string, index int) (from, to int) {
 		return to - len(raw), to
 	}
 	panic("kmsd: a policy without statements")
+}
+
+// CanAllow reports whether an Allow statement covers the action, for any resource and under any
+// conditions.
+func (p *Policy) CanAllow(action string) bool {
+	e := evaluation{Request: &Request{Action: action}, left: maxSteps}
+	return slices.ContainsFunc(p.statements, func(s statement) bool { return !s.deny && !s.void && s.appliesToAction(&e) })
+}
+
+// ServicePrincipals returns the service principals that the policy names, as written.
+func (p *Policy) ServicePrincipals() (names []string) {
+	for i := range p.statements {
+		names = append(names, p.statements[i].principals.services...)
+	}
+	return names
 }

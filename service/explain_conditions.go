@@ -18,6 +18,11 @@ type simulatedContext struct {
 	// are then unknown instead of absent. hopeful is iam.Request.Hopeful.
 	anyCall, hopeful bool
 	unknown          map[string]bool
+	// observed is set if the caller's source and session are those of a real call.
+	observed bool
+	// override, if set, takes precedence over the state for the keys that are not given. It returns
+	// iam.Unknowable for a key whose value is unknown.
+	override func(c *conditions, name string) (values []string, ok bool)
 }
 
 // isHopeful returns hopeful. It is false for real calls, whose simulatedContext is nil.
@@ -79,7 +84,12 @@ func isClaim(web *kms.WebIdentity, key string) bool {
 
 func (h *simulatedContext) values(c *conditions, name string) ([]string, bool) {
 	values, given := h.given[name]
-	if !given && !realCallKeys[name] || given && isClaim(c.r.Principal.Web, name) {
+	if !given && h.override != nil {
+		if values, ok := h.override(c, name); ok {
+			return h.note(name, values)
+		}
+	}
+	if !given && (h.observed || !realCallKeys[name]) || given && isClaim(c.r.Principal.Web, name) {
 		values = c.values(name)
 	}
 	if h.anyCall && iam.IsDefault(values) {
@@ -91,6 +101,17 @@ func (h *simulatedContext) values(c *conditions, name string) ([]string, bool) {
 			h.unknown[name] = true
 			return iam.Unknowable, true
 		}
+	}
+	return values, len(values) > 0
+}
+
+// note records whether an overridden condition key is absent or unknown.
+func (h *simulatedContext) note(name string, values []string) ([]string, bool) {
+	switch {
+	case len(values) == 0:
+		h.absent[name] = true
+	case &values[0] == &iam.Unknowable[0]:
+		h.unknown[name] = true
 	}
 	return values, len(values) > 0
 }

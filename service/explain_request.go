@@ -8,7 +8,6 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
 	"github.com/kmsd/kmsd/kms"
-	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // Question is a simulated request. It asks how one permission would be decided.
@@ -143,26 +142,6 @@ const tagSession = "sts:TagSession"
 // operatorPrefix is the prefix of actions on the cluster.
 const operatorPrefix = "kmsd:"
 
-func (s *Service) actionNamed(name string) action {
-	for _, known := range roleActions {
-		if strings.EqualFold(known, name) {
-			return action{name: known}
-		}
-	}
-	for _, op := range s.ops {
-		if own := op.Service + ":" + op.Name; (op.Open || op.Public) && strings.EqualFold(own, name) {
-			return action{name: own, op: op, open: true}
-		}
-		for _, known := range op.Actions() {
-			borrowed := op.Service == admin.ServiceName && !strings.HasPrefix(known, operatorPrefix)
-			if !borrowed && strings.EqualFold(known, name) {
-				return action{known, op, op.rule(known), false}
-			}
-		}
-	}
-	return action{name: name}
-}
-
 // rule returns the first key rule with the action, or nil.
 func (r *Row) rule(action string) *keyRule {
 	for i := range r.keys {
@@ -199,6 +178,8 @@ type explainer struct {
 	// resourcePolicy is nil if the resource has no policy.
 	resourcePolicy *Consulted
 	out            *Explanation
+	// standIn is set if the caller's stored policies take no part in the decision.
+	standIn bool
 }
 
 // decide finds the kind of the resource, and decides by the policies that apply to it.
@@ -208,7 +189,7 @@ func (x *explainer) decide() error {
 	if !ok && x.out.Resource != "*" {
 		return invalid("The value " + x.out.Resource + " at 'resource' is neither an ARN nor *.")
 	}
-	x.call.Region = x.arn.Region
+	x.call.Region = cmp.Or(x.arn.Region, x.call.Region)
 	isAlias := strings.HasPrefix(x.arn.Resource, kms.AliasPrefix)
 	isKey := x.arn.Service == kmsService && (isAlias || strings.HasPrefix(x.arn.Resource, "key/"))
 	a := &x.action
@@ -361,6 +342,10 @@ func (x *explainer) onIdentity() error {
 	case strings.HasPrefix(x.action.name, "iam:"):
 		r.Region = iamRegion
 		res = x.entity()
+	case x.arn.Service == kmsService:
+		if key, ok := storedKey(r.View, res.ARN); ok {
+			res.Tags = r.View.Tags(key.Region, key.ID)
+		}
 	}
 	decision, err := r.service.decideOn(r, x.action.name, &res, x.paramConditions())
 	if err != nil {

@@ -97,6 +97,8 @@ type Service struct {
 	ops      map[opKey]*Row
 	// knownActions returns the result of actions, which is computed once and must not be modified.
 	knownActions func() []string
+	// actionIndex returns the result of indexActions, in the same way.
+	actionIndex func() map[string]action
 	log          *slog.Logger
 	now          func() time.Time
 	throttle     *throttle
@@ -134,6 +136,7 @@ func New(cfg Config) *Service {
 		throttle: newThrottle(cfg.Now), pools: newPools(int64(runtime.GOMAXPROCS(0))),
 	}
 	s.knownActions = sync.OnceValue(s.actions)
+	s.actionIndex = sync.OnceValue(s.indexActions)
 	s.metrics = newMetrics(cfg.Registerer, &s.pools, s.throttle)
 	for _, op := range cfg.Rows {
 		k := opKey{op.Service, op.Name}

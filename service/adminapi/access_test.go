@@ -14,6 +14,9 @@ import (
 var (
 	local  = []string{"GetStatus", "ListMembers", "LeaveCluster", "ResetRootCredential", "GetBackup", "GetUsage", "ListAccessFindings", "StageBackup", "RestoreBackup", "ResumeDue", "RotateAuthority", "RotateRootKey", "ChangeSeal"}
 	public = []string{"GetAuthority"}
+	// aboutAccess are the operations under /v1/access, which any account may call, with the actions
+	// that their descriptors name.
+	aboutAccess = map[string][]string{"CheckAccess": nil}
 	// ofAccounts are the operations that each account authorizes with its own policies, on its own
 	// resources.
 	ofAccounts = []string{"AgreeToRestoreKey", "CreateKeyStore", "DeleteKeyStore", "ListKeyStores", "RotateKeyStore", "SetKeyStore"}
@@ -24,6 +27,12 @@ func TestRows(t *testing.T) {
 	rows := guardedRows()
 	var got []string
 	for _, r := range rows {
+		if actions, ok := aboutAccess[r.Name]; ok {
+			if r.Write || r.Public || r.Local || r.CrossAccount || r.Operator != "" || !slices.Equal(r.Actions(), actions) {
+				t.Errorf("got the row %+v", r)
+			}
+			continue
+		}
 		got = append(got, r.Name)
 		actions := []string{"kmsd:" + r.Name}
 		if slices.Contains(public, r.Name) {
@@ -70,6 +79,9 @@ func TestAccounts(t *testing.T) {
 	t.Parallel()
 	const their = "arn:aws:iam::444455556666:"
 	for _, row := range guardedRows() {
+		if _, ok := aboutAccess[row.Name]; ok {
+			continue // their own tests cover who may call them
+		}
 		t.Run(row.Name, func(t *testing.T) {
 			t.Parallel()
 			body := bodyOf(t, row.Name)

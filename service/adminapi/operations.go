@@ -109,7 +109,7 @@ func Rows(cfg Config) []*service.Row {
 	return slices.Concat(
 		a.memberOps(), a.secretOps(), tokenOps(), a.accountOps(), a.backupOps(), a.sealOps(), configOps(), a.storeOps(), explainOps(),
 		a.consoleOps(),
-		[]*service.Row{agreementOp(), a.usageOp(), searchAuditOp(cfg), findingsOp()},
+		[]*service.Row{agreementOp(), a.usageOp(), searchAuditOp(cfg), findingsOp(), checkAccessOp()},
 	)
 }
 

@@ -1,0 +1,107 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kmsd/kmsd/iam"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// quickChecks is how long CheckAccess works before it moves to the pool for slow work.
+const quickChecks = 5 * time.Millisecond
+
+// CheckAccess reports which actions the caller is allowed, with its real session and source. It
+// reveals nothing that making the calls would not: a resource that does not exist counts as denied,
+// and other accounts' resources are not looked up, because their owners would get no audit record.
+func (r *Request) CheckAccess(ctx context.Context, in *admin.CheckAccessRequest) (*admin.CheckAccessResponse, error) {
+	out := &admin.CheckAccessResponse{Results: make([]admin.AccessResult, len(in.Checks))}
+	began := time.Now()
+	for i, check := range in.Checks {
+		if r.pool != r.service.pools.rsa && time.Since(began) > quickChecks {
+			if err := r.Slowly(ctx); err != nil {
+				return nil, err
+			}
+		}
+		decision, err := r.checkOwn(check)
+		if err != nil {
+			return nil, err
+		}
+		out.Results[i] = admin.AccessResult{AccessCheck: check, Decision: decision}
+	}
+	return out, nil
+}
+
+func (r *Request) checkOwn(check admin.AccessCheck) (string, error) {
+	s := r.ownScenario(check.Action, *cmp.Or(check.Resource, new("*")))
+	if isForeign(s.resource, r.Principal.Account) || s.resource == "*" && s.action.needsResource() {
+		return admin.DecisionMaybe, nil
+	}
+	b, err := s.bound(r, (*explainer).decide)
+	switch {
+	case isRefusal(err):
+		return admin.DecisionDenied, nil
+	case err != nil:
+		return "", err
+	case b.always():
+		return admin.DecisionAllowed, nil
+	case b.never() && !b.best.mayDifferByResource():
+		return admin.DecisionDenied, nil
+	}
+	return admin.DecisionMaybe, nil
+}
+
+// ownScenario returns a call by the current caller whose parameters are unknown.
+func (r *Request) ownScenario(action, resource string) *scenario {
+	q := Question{Resource: resource, Account: r.Principal.Account, Region: r.Region}
+	s := &scenario{
+		action: r.service.actionNamed(action), resource: q.resourceARN(r.View), now: r.Now,
+		call:    Call{Source: r.Source, Region: r.Region},
+		context: simulatedContext{observed: true, override: unknownParameters},
+	}
+	s.call.Service, _, _ = strings.Cut(s.action.name, ":")
+	s.call.Principal = s.call.caller(r.Principal)
+	return s
+}
+
+func unknownParameters(c *conditions, name string) ([]string, bool) {
+	return iam.Unknowable, c.isParameterKey(name)
+}
+
+// needsResource reports whether the policy of a key, a role or another resource takes part in every
+// decision on the action.
+func (a *action) needsResource() bool {
+	if a.op == nil {
+		return a.name == "sts:AssumeRole"
+	}
+	return a.rule != nil && !a.onWildcard() || a.op.on.Type != nil
+}
+
+// mayDifferByResource reports whether a denial on "*" leaves open that the action is allowed on some
+// resource.
+func (x *explainer) mayDifferByResource() bool {
+	d, op := &x.out.Decision, x.action.op
+	if x.out.Resource != "*" || op == nil || !op.hasResource || d.Explicit || d.Ground == 0 {
+		return false
+	}
+	return slices.ContainsFunc(x.call.subject.Identity, func(p iam.Attached) bool { return p.CanAllow(x.action.name) })
+}
+
+// isForeign reports whether an ARN names an account other than the given one.
+func isForeign(arn, account string) bool {
+	owner := ownerOf(arn)
+	return kms.ValidAccount(owner) && owner != account
+}
+
+// isRefusal reports whether an error is a response to a question, and not a fault.
+func isRefusal(err error) bool {
+	if err == nil {
+		return false
+	}
+	_, ok := kms.AsError(err)
+	return ok
+}
