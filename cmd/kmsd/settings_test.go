@@ -150,7 +150,9 @@ func TestConfigCheckPrintsWhatIsInEffect(t *testing.T) {
 	const want = `{"data": "/nonexistent/kmsd", "name": "", "seal": "file:/nonexistent.key", "seal-spare": "", "seal-on-same-disk": true, ` +
 		`"cluster": {"listen": "192.0.2.1:9500", "advertise": "192.0.2.1:9500", "peers": []}, ` +
 		`"api": {"listen": [":9400"], "advertise": "192.0.2.1:9400", "name": [], "proxy-protocol": [], "connections": 0, "memory": 0, "address-share": 50, "fast-path": true}, ` +
-		`"tls": {"cert": "", "key": ""}, "xks": {"listen": "", "cert": "", "key": "", "client-roots": "", "client-name": []}, "metrics": {"listen": "127.0.0.1:9600"}, ` +
+		`"tls": {"cert": "", "key": ""}, "xks": {"listen": "", "cert": "", "key": "", "client-roots": "", "client-name": []}, ` +
+		`"console": {"enabled": true, "issuer": "", "client": "", "roles": [], "scopes": ["openid", "email", "profile"], "origins": []}, ` +
+		`"metrics": {"listen": "127.0.0.1:9600"}, ` +
 		`"audit": {"dir": "/nonexistent/kmsd/audit", "durability": "second", "keep": [], "syslog": "", "syslog-roots": "", "syslog-cert": "", "syslog-key": "", ` +
 		`"bucket": "", "digest-key": "", "stdout": false, "await": [], "await-limit": "2s", "unsent": "skip"}, "usage": {"prices": []}, "traces": {"endpoint": ""}, "backup": {"dir": "", "every": "24h0m0s", "keep": "720h0m0s", "within": "5m0s"}, "log": {"level": "info", "format": "text"}, "attestation": {"roots": ""}, "oidc": {"networks": [], "keys": [], "proxy": ""}, "hsm": {"clusters": ""}, "drain": "5s"}` + "\n"
 	if diff := cmp.Diff(want, got); diff != "" {
