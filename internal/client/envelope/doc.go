@@ -1,14 +1,6 @@
-// Package envelope encrypts and decrypts streams in the AWS Encryption SDK's message format 2, with
-// data keys that a KMS wraps. It writes the unsigned suite with key commitment, and also reads the
-// signed one.
+// Package envelope encrypts and decrypts streams in the AWS Encryption SDK's message format, which
+// package esdk implements, with data keys that a KMS wraps.
 //
-// A message is a header, a body and, if it is signed, a footer. The header holds the encryption
-// context and the wrapped copies of the data key. The body is a sequence of AES-256-GCM frames,
-// which are processed on several cores.
-//
-// Trust: an attacker who controls a message cannot make this package allocate more than a header
-// of 512 KiB and 4 MiB of frames, try more than MaxKeys wrapped keys, or use a key that the Policy
-// excludes. A Header is unauthenticated until Unlock succeeds. Decrypt writes only authenticated
-// frames, in order, but the attacker can make it fail after any of them. Anyone who can unwrap the
-// data key of an unsigned message can forge another with the same header.
+// Trust: an attacker who controls a message cannot make this package try more than MaxKeys wrapped
+// keys, or use a key that the Policy excludes. A Header is unauthenticated until Unlock succeeds.
 package envelope

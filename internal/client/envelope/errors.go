@@ -3,36 +3,14 @@ package envelope
 import (
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 )
 
-// The reasons for which a message is refused. They are wrapped with details.
+// The reasons for which a Policy refuses a message. They are wrapped with details.
 var (
-	ErrNotEncrypted  = errors.New("not an encrypted file")
-	ErrUnsupported   = errors.New("unsupported encrypted file")
-	ErrTruncated     = errors.New("the encrypted file is truncated: restore it from another copy")
-	ErrCorrupt       = errors.New("the encrypted file is corrupt or was altered")
 	ErrWrongContext  = errors.New("wrong encryption context")
 	ErrKeyNotAllowed = errors.New("not encrypted under an allowed key")
 )
-
-func corrupt(format string, args ...any) error {
-	return fmt.Errorf("%w (%s): restore it from another copy", ErrCorrupt, fmt.Sprintf(format, args...))
-}
-
-func unsupported(format string, args ...any) error {
-	return fmt.Errorf("%w (%s): decrypt it with the AWS Encryption SDK", ErrUnsupported, fmt.Sprintf(format, args...))
-}
-
-// readFull fills p from a message that must not end before p is full.
-func readFull(r io.Reader, p []byte) error {
-	_, err := io.ReadFull(r, p)
-	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return ErrTruncated
-	}
-	return err
-}
 
 // maxListed is the number of keys that an error describes.
 const maxListed = 3

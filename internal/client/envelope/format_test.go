@@ -15,6 +15,7 @@ import (
 	"testing/iotest"
 
 	"github.com/kmsd/kmsd/internal/client/envelope"
+	"github.com/kmsd/kmsd/internal/esdk"
 	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
@@ -50,7 +51,7 @@ func TestWritesWhatTheSDKWrites(t *testing.T) {
 
 func TestRoundTrip(t *testing.T) {
 	t.Parallel()
-	const batch = envelope.FrameLength
+	const batch = esdk.FrameLength
 	random := rand.New(rand.NewPCG(sweep.Seed(t), 0))
 	cases := [][2]int{{1, 0}, {1, batch/17 - 1}, {1, batch / 17}, {1, batch/17 + 1}, {4096, 63 * 4096}, {4096, 126 * 4096}, {batch - 16, 2 * (batch - 16)}}
 	for _, size := range []int{0, 1, batch - 1, batch, batch + 1, 9 * batch} {
@@ -149,8 +150,8 @@ func TestRearrangedFramesAreRefused(t *testing.T) {
 // plaintext.
 func TestEmptyFinalFrameReleasesNothingEarly(t *testing.T) {
 	t.Parallel()
-	const size = 2 * envelope.FrameLength
-	message := encrypt(t, encrypterFor(t, testHeader(envelope.FrameLength)), size)
+	const size = 2 * esdk.FrameLength
+	message := encrypt(t, encrypterFor(t, testHeader(esdk.FrameLength)), size)
 	wantRefused(t, append(message, 0), size, "extended")
 	for cut := 1; cut <= 41; cut += 10 {
 		wantRefused(t, message[:len(message)-cut], size, "without %d bytes", cut)
@@ -232,8 +233,8 @@ func TestClaimedLengthsAreBounded(t *testing.T) {
 	for name, prefix := range map[string]string{
 		"65,535 keys":    start,
 		"oversized keys": start + "\x00\x20",
-		"regular frame":  headerOf(envelope.MaxFrameLength+1) + "\x00\x00\x00\x01" + nonce,
-		"final frame":    headerOf(envelope.MaxFrameLength+1) + "\xff\xff\xff\xff\x00\x00\x00\x01" + nonce + "\x00\x40\x00\x01",
+		"regular frame":  headerOf(esdk.MaxFrameLength+1) + "\x00\x00\x00\x01" + nonce,
+		"final frame":    headerOf(esdk.MaxFrameLength+1) + "\xff\xff\xff\xff\x00\x00\x00\x01" + nonce + "\x00\x40\x00\x01",
 		"unframed body":  string(unframed[:len(unframed)-8-100-16]),
 	} {
 		var before, after runtime.MemStats

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kmsd/kmsd/internal/client/envelope"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/esdk"
 	"github.com/kmsd/kmsd/internal/test/fakekms"
 )
 
@@ -56,7 +57,7 @@ func testHeader(frameLength int) envelope.Header {
 
 func encrypterFor(t testing.TB, h envelope.Header) *envelope.Encrypter {
 	t.Helper()
-	e, err := envelope.NewEncrypterWithHeader(h, pattern(32))
+	e, err := esdk.NewEncrypter(h, pattern(32))
 	must(t, err)
 	return e
 }

@@ -2,13 +2,13 @@ package envelope
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/esdk"
 )
 
 // KMS wraps and unwraps data keys. *kmsclient.Client implements it.
@@ -51,27 +51,25 @@ func NewEncrypter(ctx context.Context, kms KMS, keys []string, encryptionContext
 	if err := errors.Join(CheckKeys(keys), CheckContext(encryptionContext)); err != nil {
 		return nil, err
 	}
-	generated, err := kms.GenerateDataKey(ctx, keys[0], keySize, encryptionContext)
+	generated, err := kms.GenerateDataKey(ctx, keys[0], esdk.KeySize, encryptionContext)
 	if err != nil {
 		return nil, err
 	}
 	defer clear(generated.Plaintext)
-	wrapped := []WrappedKey{{ProviderKMS, generated.KeyARN, generated.Ciphertext}}
+	wrapped := []WrappedKey{{Provider: ProviderKMS, Info: generated.KeyARN, Ciphertext: generated.Ciphertext}}
 	for _, key := range keys[1:] {
 		encrypted, err := kms.Encrypt(ctx, key, generated.Plaintext, encryptionContext)
 		if err != nil {
 			return nil, err
 		}
-		wrapped = append(wrapped, WrappedKey{ProviderKMS, encrypted.KeyARN, encrypted.Ciphertext})
+		wrapped = append(wrapped, WrappedKey{Provider: ProviderKMS, Info: encrypted.KeyARN, Ciphertext: encrypted.Ciphertext})
 	}
 	for _, key := range wrapped {
 		if err := CheckReturnedARN(key.Info); err != nil {
 			return nil, err
 		}
 	}
-	h := Header{Suite: Unsigned, MessageID: make([]byte, messageIDSize), Context: encryptionContext, Keys: wrapped, FrameLength: frameLength}
-	rand.Read(h.MessageID)
-	return newEncrypter(h, generated.Plaintext)
+	return esdk.NewEncrypter(esdk.NewHeader(encryptionContext, wrapped...), generated.Plaintext)
 }
 
 // Unlock unwraps the message's data key and authenticates the header.
@@ -81,7 +79,7 @@ func (m *Message) Unlock(ctx context.Context, kms KMS, policy Policy) error {
 		return err
 	}
 	defer clear(dataKey)
-	return m.authenticate(dataKey)
+	return m.Authenticate(dataKey)
 }
 
 // An Unwrapper decrypts the wrapped keys of one file.

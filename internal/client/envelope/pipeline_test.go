@@ -66,11 +66,3 @@ func TestMessagesAreProcessedOnce(t *testing.T) {
 		t.Error("a locked message was decrypted")
 	}
 }
-
-func TestSequenceNumberCannotWrap(t *testing.T) {
-	t.Parallel()
-	must(t, envelope.ReadHighestFrame(strings.NewReader("")))
-	if envelope.ReadHighestFrame(strings.NewReader("x")) == nil {
-		t.Error("a regular frame has the final frame's marker as its number")
-	}
-}

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws/arn"
+
+	"github.com/kmsd/kmsd/internal/esdk"
 )
 
 // Policy says which messages may be decrypted. The zero value allows all.
@@ -141,7 +143,7 @@ func notAllowed(keys []WrappedKey) error {
 		providers = append(providers, quote(key.Provider))
 	}
 	if len(arns) == 0 {
-		return unsupported("it names no KMS key by ARN; its key providers are %s", abridge(providers, ", "))
+		return esdk.Unsupported("it names no KMS key by ARN; its key providers are %s", abridge(providers, ", "))
 	}
 	return fmt.Errorf("%w: the file names %s", ErrKeyNotAllowed, abridge(arns, ", "))
 }

@@ -32,7 +32,7 @@ var imports = map[string][]string{
 	// The clients of any KMS endpoint. They import nothing of the server.
 	"cmd/kmsd/internal/clientcmd": {"cmd/kmsd/internal/cli", "internal/client/ageplugin", "internal/client/envelope", "internal/client/k8splugin", "internal/client/kmsclient", "internal/client/luks", "internal/durable", "internal/safetext"},
 	"internal/client/ageplugin":   {"internal/client/envelope"},
-	"internal/client/envelope":    {"internal/client/kmsclient"},
+	"internal/client/envelope":    {"internal/client/kmsclient", "internal/esdk"},
 	"internal/client/k8splugin":   {"internal/client/kmsclient"},
 	"internal/client/kmsclient":   {"internal/safetext", "internal/textfile"},
 	"internal/client/luks":        {"internal/client/kmsclient", "internal/safetext", "internal/textfile"},
@@ -105,6 +105,7 @@ var imports = map[string][]string{
 	"internal/console":     {},
 	"internal/demo":        {"internal/apis"},
 	"internal/durable":     {"kms", "internal/failpoint"},
+	"internal/esdk":        {},
 	"internal/failpoint":   {},
 	"internal/harden":      {},
 	"internal/outbound":    {},

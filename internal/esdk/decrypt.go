@@ -1,4 +1,4 @@
-package envelope
+package esdk
 
 import (
 	"bufio"
@@ -9,7 +9,7 @@ import (
 )
 
 // batchSize is how much of a body a worker takes at a time, unless one frame is larger.
-const batchSize = frameLength
+const batchSize = FrameLength
 
 // readBufferSize is small, so that most of a large frame bypasses the buffer.
 const readBufferSize = 16 << 10
@@ -46,8 +46,8 @@ func Open(src io.Reader) (*Message, error) {
 	return m, nil
 }
 
-// authenticate checks the header against the data key, and prepares the message for Decrypt.
-func (m *Message) authenticate(dataKey []byte) error {
+// Authenticate checks the header against the data key, and prepares the message for Decrypt.
+func (m *Message) Authenticate(dataKey []byte) error {
 	aead, commitment, err := deriveKeys(&m.Header, dataKey)
 	if err != nil {
 		return err
@@ -70,7 +70,7 @@ func (m *Message) authenticate(dataKey []byte) error {
 func (m *Message) Decrypt(dst io.Writer) error {
 	aead := m.aead
 	if aead == nil {
-		return errors.New("envelope: the Message is locked or was already decrypted")
+		return errors.New("esdk: the Message is locked or was already decrypted")
 	}
 	m.aead = nil
 	body := newBodyReader(m)

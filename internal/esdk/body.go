@@ -1,4 +1,4 @@
-package envelope
+package esdk
 
 import (
 	"bufio"
@@ -6,9 +6,9 @@ import (
 	"io"
 )
 
-// maxFrameLength bounds the memory for decryption: a frame must be complete before it can be
+// MaxFrameLength bounds the memory for decryption: a frame must be complete before it can be
 // authenticated. The SDKs write frames of 4 KiB by default.
-const maxFrameLength = 4 << 20
+const MaxFrameLength = 4 << 20
 
 // bodyReader parses what follows the header.
 type bodyReader struct {
@@ -68,8 +68,8 @@ func (b *bodyReader) accept(label string, nonce []byte, length uint64) error {
 	if [nonceSize]byte(nonce) != nonceOf(sequence) {
 		return corrupt("frame %d has the wrong nonce", sequence)
 	}
-	if length > maxFrameLength {
-		return unsupported("it has a frame or unframed body of %d bytes, and the limit is %d MiB", length, maxFrameLength>>20)
+	if length > MaxFrameLength {
+		return Unsupported("it has a frame or unframed body of %d bytes, and the limit is %d MiB", length, MaxFrameLength>>20)
 	}
 	b.next = frame{label: label, sequence: sequence, length: int(length)}
 	return nil

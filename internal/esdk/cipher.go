@@ -1,4 +1,4 @@
-package envelope
+package esdk
 
 import (
 	"crypto/aes"
@@ -9,8 +9,10 @@ import (
 	"fmt"
 )
 
+// KeySize is the size of a data key, in bytes.
+const KeySize = 32
+
 const (
-	keySize   = 32
 	nonceSize = 12
 	tagSize   = 16
 )
@@ -27,20 +29,20 @@ const finalMarker = 0xFFFFFFFF
 
 // deriveKeys returns a message's cipher and the commitment to its data key.
 func deriveKeys(h *Header, dataKey []byte) (cipher.AEAD, []byte, error) {
-	if len(dataKey) != keySize {
-		return nil, nil, fmt.Errorf("the KMS returned a data key of %d bytes instead of %d", len(dataKey), keySize)
+	if len(dataKey) != KeySize {
+		return nil, nil, fmt.Errorf("the KMS returned a data key of %d bytes instead of %d", len(dataKey), KeySize)
 	}
 	secret, err := hkdf.Extract(sha512.New, dataKey, h.MessageID)
 	if err != nil {
 		return nil, nil, err
 	}
 	defer clear(secret)
-	commitment, err := hkdf.Expand(sha512.New, secret, "COMMITKEY", keySize)
+	commitment, err := hkdf.Expand(sha512.New, secret, "COMMITKEY", KeySize)
 	if err != nil {
 		return nil, nil, err
 	}
 	suiteID := binary.BigEndian.AppendUint16(nil, uint16(h.Suite))
-	key, err := hkdf.Expand(sha512.New, secret, string(suiteID)+"DERIVEKEY", keySize)
+	key, err := hkdf.Expand(sha512.New, secret, string(suiteID)+"DERIVEKEY", KeySize)
 	if err != nil {
 		return nil, nil, err
 	}

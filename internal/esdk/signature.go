@@ -1,4 +1,4 @@
-package envelope
+package esdk
 
 import (
 	"crypto/ecdsa"

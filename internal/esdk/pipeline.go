@@ -1,4 +1,4 @@
-package envelope
+package esdk
 
 import (
 	"io"
@@ -21,7 +21,7 @@ type worker interface {
 
 // workerCount returns how many workers to run, given the size of each one's buffer.
 func workerCount(bufferSize int64) int {
-	affordable := int(max(1, maxFrameLength/bufferSize))
+	affordable := int(max(1, MaxFrameLength/bufferSize))
 	return min(runtime.GOMAXPROCS(0)+1, maxWorkers, affordable)
 }
 

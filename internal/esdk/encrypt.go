@@ -1,4 +1,4 @@
-package envelope
+package esdk
 
 import (
 	"crypto/cipher"
@@ -7,9 +7,9 @@ import (
 	"io"
 )
 
-// frameLength is the size of the frames that this package writes. A message can have 2³² − 1
+// FrameLength is the size of the frames of a stream. A message can have 2³² − 1
 // frames, which is 1 PiB.
-const frameLength = 256 << 10
+const FrameLength = 256 << 10
 
 // maxFramePrefix is the size of the fields before the final frame's ciphertext: the marker, the
 // sequence number, the nonce and the length.
@@ -22,7 +22,8 @@ type Encrypter struct {
 	aead cipher.AEAD
 }
 
-func newEncrypter(h Header, dataKey []byte) (*Encrypter, error) {
+// NewEncrypter prepares a message under a data key, which the header's keys must wrap.
+func NewEncrypter(h Header, dataKey []byte) (*Encrypter, error) {
 	aead, commitment, err := deriveKeys(&h, dataKey)
 	if err != nil {
 		return nil, err
@@ -42,7 +43,7 @@ func newEncrypter(h Header, dataKey []byte) (*Encrypter, error) {
 func (e *Encrypter) Encrypt(dst io.Writer, src io.Reader) error {
 	aead := e.aead
 	if aead == nil {
-		return errors.New("envelope: the Encrypter was already used")
+		return errors.New("esdk: the Encrypter was already used")
 	}
 	e.aead = nil
 	if _, err := dst.Write(e.raw); err != nil {

@@ -1,7 +1,8 @@
-package envelope
+package esdk
 
 import (
 	"bytes"
+	"crypto/rand"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -66,6 +67,13 @@ type Header struct {
 	commitment []byte
 }
 
+// NewHeader returns the header of a new, unsigned message.
+func NewHeader(context map[string]string, keys ...WrappedKey) Header {
+	h := Header{Suite: Unsigned, MessageID: make([]byte, messageIDSize), Context: context, Keys: keys, FrameLength: FrameLength}
+	rand.Read(h.MessageID)
+	return h
+}
+
 // marshal returns the header without its authentication tag.
 func (h *Header) marshal() ([]byte, error) {
 	b := binary.BigEndian.AppendUint16([]byte{formatVersion}, uint16(h.Suite))
@@ -110,7 +118,7 @@ func (r *fieldReader) fail(err error) {
 // bytes reads n bytes, where n is at most 65,535.
 func (r *fieldReader) bytes(n int) []byte {
 	if len(r.raw)+n > maxHeaderSize {
-		r.fail(unsupported("its header exceeds %d KiB", maxHeaderSize>>10))
+		r.fail(Unsupported("its header exceeds %d KiB", maxHeaderSize>>10))
 	}
 	b := make([]byte, n)
 	if r.err == nil {
@@ -146,7 +154,7 @@ func (r *fieldReader) header() Header {
 	if !framed && !unframed {
 		r.fail(corrupt("content type %d with frame length %d", contentType, h.FrameLength))
 	}
-	h.commitment = r.bytes(keySize)
+	h.commitment = r.bytes(KeySize)
 	return h
 }
 
@@ -156,7 +164,7 @@ func (r *fieldReader) wrappedKeys() []WrappedKey {
 		r.fail(corrupt("it has no wrapped key"))
 	}
 	if count > MaxKeys {
-		r.fail(unsupported("it has %d wrapped keys, and the limit is %d", count, MaxKeys))
+		r.fail(Unsupported("it has %d wrapped keys, and the limit is %d", count, MaxKeys))
 	}
 	var keys []WrappedKey
 	for len(keys) < count && r.err == nil {
@@ -179,7 +187,7 @@ func checkFormat(magic []byte) error {
 	case len(magic) == 0:
 		return fmt.Errorf("%w: the input is empty", ErrNotEncrypted)
 	case startsWith("\x01\x80"):
-		return unsupported("it has message format 1, without key commitment")
+		return Unsupported("it has message format 1, without key commitment")
 	case startsWith("AgR4", "AgV4"):
 		return fmt.Errorf("%w: it looks like one in base64, so decode it first with base64 -d", ErrNotEncrypted)
 	case startsWith("age-"):
