@@ -29,7 +29,7 @@ func setParameterTags(t *txn, c *SetParameterTags) (*kms.Error, error) {
 		p.Tags = c.Tags
 		t.put(tableParameters, p)
 	}
-	return nil, nil
+	return t.checkStoredBytes(), nil
 }
 
 // ShareParameter sets a parameter's resource policy, or removes it if PolicyID and Policy are empty.
@@ -67,7 +67,7 @@ func shareParameter(t *txn, c *ShareParameter) (*kms.Error, error) {
 	p.Share = share
 	t.put(tableParameters, p)
 	t.createdIDs = []string{share.ID, share.Revision()}
-	return nil, nil
+	return t.checkStoredBytes(), nil
 }
 
 // Revision returns the PolicyHash that Parameter Store's API shows.

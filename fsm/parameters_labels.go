@@ -46,7 +46,7 @@ func labelParameter(t *txn, c *LabelParameter) (*kms.Error, error) {
 	}
 	t.put(tableParameters, p)
 	t.createdIDs = []string{strconv.FormatInt(c.Version, 10)}
-	return nil, nil
+	return t.checkStoredBytes(), nil
 }
 
 // UnlabelParameter removes labels from a version, and ignores those that it does not have. The

@@ -63,7 +63,7 @@ func putParameter(t *txn, c *PutParameter) (*kms.Error, error) {
 	t.put(tableParameters, &p)
 	t.put(tableParameterVersions, v)
 	t.createdIDs = []string{strconv.FormatInt(v.Number, 10), strconv.FormatBool(v.Advanced)}
-	return nil, nil
+	return t.checkStoredBytes(), nil
 }
 
 func (t *txn) parameter(id ParameterID) *Parameter {

@@ -78,14 +78,14 @@ func (r *root) countParameters(account, region string) (standard, advanced int) 
 
 // DueParameters returns up to limit parameters with a policy that is due by the time before, in
 // milliseconds since 1970, in the order of those times.
-func (v *View) DueParameters(before int64, limit int) []*Parameter {
+func (v *View) DueParameters(before int64, limit int) (due []Due) {
 	found, _ := v.page(parametersByDue, "", limit, "")
-	for i, e := range found {
-		if dueDate(e.id) > before {
-			return cast[*Parameter](found[:i])
+	for _, e := range found {
+		if p, at := e.rec.(*Parameter), dueDate(e.id); at <= before {
+			due = append(due, Due{At: at, Account: p.Account, Region: p.Region, Name: p.Path})
 		}
 	}
-	return cast[*Parameter](found)
+	return due
 }
 
 // EachParameter yields every parameter, as EachKey does.
