@@ -1,0 +1,44 @@
+package ssmapi
+
+import (
+	"errors"
+
+	"github.com/kmsd/kmsd/kms"
+)
+
+// The error codes that several files use.
+const (
+	codeNotFound        = "ParameterNotFound"
+	codeVersionNotFound = "ParameterVersionNotFound"
+)
+
+var (
+	errNotFound  = refusal(codeNotFound, "") // AWS sends no message
+	errNextToken = refusal("InvalidNextToken", "The specified token isn't valid.")
+)
+
+func refusal(code, message string) *kms.Error { return &kms.Error{Code: code, Message: message} }
+
+func invalid(message string) *kms.Error { return refusal(kms.CodeValidation, message) }
+
+// keyError converts an error of a KMS call. Parameter Store passes denials on, and reports any other
+// problem with the key as InvalidKeyId, with KMS's message.
+func keyError(err error) error {
+	if refused, ok := finalRefusal(err); ok && refused.Code != kms.CodeAccessDenied {
+		return refusal("InvalidKeyId", refused.Message)
+	}
+	return err
+}
+
+// finalRefusal returns the error of a call to another service, unless a retry may succeed.
+func finalRefusal(err error) (*kms.Error, bool) {
+	refused, ok := errors.AsType[*kms.Error](err)
+	if !ok {
+		return nil, false
+	}
+	switch refused.Code {
+	case kms.CodeThrottling, kms.CodeInternal, "InternalServiceError":
+		return nil, false
+	}
+	return refused, true
+}

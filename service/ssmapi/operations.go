@@ -1,0 +1,185 @@
+package ssmapi
+
+import (
+	"slices"
+
+	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/service"
+	wire "github.com/kmsd/kmsd/wire/ssm"
+)
+
+const actionPrefix = wire.ServiceName + ":"
+
+// The resources of the operations. Other accounts can only read.
+var (
+	existingParameter = service.ResourceTraits{Type: parameters}
+	optionalParameter = service.ResourceTraits{Type: parameters, Optional: true}
+	readable          = service.ResourceTraits{Type: parameters, Optional: true, CrossAccount: true}
+	tagged            = service.ResourceTraits{Type: taggedParameters}
+	shared            = service.ResourceTraits{Type: sharedParameters}
+	setting           = service.ResourceTraits{Type: serviceSettings}
+)
+
+// Rows returns the descriptors of Parameter Store's operations.
+func Rows() []*service.Row {
+	return slices.Concat(readRows(), writeRows(), tagRows(), sharingRows(), settingRows())
+}
+
+func traits(name string) service.Traits {
+	return service.Traits{Service: wire.ServiceName, Name: name, Identity: actionPrefix + name, Since: fsm.SecretStorage}
+}
+
+// once returns the traits of an operation whose retries must not be applied again.
+func once(name string) service.Traits {
+	t := traits(name)
+	t.Once = true
+	return t
+}
+
+// repeatEmpty answers the retry of a write whose response has no members.
+func repeatEmpty[Out any](*service.Request, *fsm.Once) (*Out, error) { return new(Out), nil }
+
+func readRows() []*service.Row {
+	return []*service.Row{
+		service.Op[wire.GetParameterRequest, wire.GetParameterResult]{
+			Traits: traits("GetParameter"), ResourceTraits: readable,
+			On:    service.ByName(func(in *wire.GetParameterRequest) string { return in.Name }),
+			Check: checkGet, Params: getParams, Read: getParameter,
+		}.Row(),
+		service.Op[wire.GetParametersRequest, wire.GetParametersResult]{
+			Traits: traits("GetParameters"), ResourceTraits: readable,
+			On:     service.ByName(func(in *wire.GetParametersRequest) string { return in.Names[0] }),
+			Check:  func(in *wire.GetParametersRequest) error { return checkBatch(in.Names) },
+			Params: batchParams, Read: getParameters,
+		}.Row(),
+		service.Op[wire.GetParameterHistoryRequest, wire.GetParameterHistoryResult]{
+			Traits: traits("GetParameterHistory"), ResourceTraits: service.ResourceTraits{Type: parameters, CrossAccount: true},
+			On:     service.ByName(func(in *wire.GetParameterHistoryRequest) string { return in.Name }),
+			Check:  func(in *wire.GetParameterHistoryRequest) error { return splitName(in.Name).checkWhole() },
+			Params: historyParams, Read: getParameterHistory,
+		}.Row(),
+		service.Op[wire.GetParametersByPathRequest, wire.GetParametersByPathResult]{
+			Traits: traits("GetParametersByPath"), ResourceTraits: service.ResourceTraits{Type: hierarchies},
+			On:         service.ByName(func(in *wire.GetParametersByPathRequest) string { return in.Path }),
+			Check:      checkByPath,
+			Conditions: pathConditions, Params: pathParams, Read: getParametersByPath,
+		}.Row(),
+		service.Op[wire.DescribeParametersRequest, wire.DescribeParametersResult]{
+			Traits: traits("DescribeParameters"), Params: describeParams, Read: describeParameters,
+		}.Row(),
+	}
+}
+
+func writeRows() []*service.Row {
+	return []*service.Row{
+		service.Op[wire.PutParameterRequest, wire.PutParameterResult]{
+			Traits: once("PutParameter"), ResourceTraits: optionalParameter,
+			On:    service.ByName(func(in *wire.PutParameterRequest) string { return in.Name }),
+			Check: checkPut, Also: putAlso, Conditions: putConditions, Params: putParams, Write: putParameter, Repeat: repeatPut,
+		}.Row(),
+		service.Op[wire.DeleteParameterRequest, wire.DeleteParameterResult]{
+			Traits: once("DeleteParameter"), ResourceTraits: existingParameter,
+			On:     service.ByName(func(in *wire.DeleteParameterRequest) string { return in.Name }),
+			Check:  func(in *wire.DeleteParameterRequest) error { return splitName(in.Name).checkPlain() },
+			Params: func(in *wire.DeleteParameterRequest, p *audit.Params) { p.String("name", in.Name) },
+			Write:  deleteParameter, Repeat: repeatEmpty[wire.DeleteParameterResult],
+		}.Row(),
+		service.Op[wire.DeleteParametersRequest, wire.DeleteParametersResult]{
+			Traits: once("DeleteParameters"), ResourceTraits: optionalParameter,
+			On:     service.ByName(func(in *wire.DeleteParametersRequest) string { return in.Names[0] }),
+			Check:  func(in *wire.DeleteParametersRequest) error { return checkBatch(in.Names) },
+			Params: func(in *wire.DeleteParametersRequest, p *audit.Params) { p.Strings("names", in.Names) },
+			Write:  deleteParameters, Repeat: repeatDeletions,
+		}.Row(),
+		service.Op[wire.LabelParameterVersionRequest, wire.LabelParameterVersionResult]{
+			Traits: traits("LabelParameterVersion"), ResourceTraits: existingParameter,
+			On:    service.ByName(func(in *wire.LabelParameterVersionRequest) string { return in.Name }),
+			Check: func(in *wire.LabelParameterVersionRequest) error { return splitName(in.Name).checkPlain() },
+			Params: func(in *wire.LabelParameterVersionRequest, p *audit.Params) {
+				labelParams(in.Name, in.ParameterVersion, in.Labels, p)
+			},
+			Write: labelVersion, Repeat: repeatLabel,
+		}.Row(),
+		service.Op[wire.UnlabelParameterVersionRequest, wire.UnlabelParameterVersionResult]{
+			Traits: once("UnlabelParameterVersion"), ResourceTraits: existingParameter,
+			On:    service.ByName(func(in *wire.UnlabelParameterVersionRequest) string { return in.Name }),
+			Check: func(in *wire.UnlabelParameterVersionRequest) error { return splitName(in.Name).checkPlain() },
+			Params: func(in *wire.UnlabelParameterVersionRequest, p *audit.Params) {
+				labelParams(in.Name, in.ParameterVersion, in.Labels, p)
+			},
+			Write: unlabelVersion, Repeat: repeatUnlabel,
+		}.Row(),
+	}
+}
+
+func tagRows() []*service.Row {
+	return []*service.Row{
+		service.Op[wire.AddTagsToResourceRequest, wire.AddTagsToResourceResult]{
+			Traits: traits("AddTagsToResource"), ResourceTraits: tagged,
+			On:         service.ByName(func(in *wire.AddTagsToResourceRequest) string { return in.ResourceId }),
+			Conditions: func(in *wire.AddTagsToResourceRequest, key string) []string { return tagConditions(in.Tags, key) },
+			Check:      checkAddTags, Params: addTagsParams, Write: addTags, Repeat: repeatEmpty[wire.AddTagsToResourceResult],
+		}.Row(),
+		service.Op[wire.RemoveTagsFromResourceRequest, wire.RemoveTagsFromResourceResult]{
+			Traits: traits("RemoveTagsFromResource"), ResourceTraits: tagged,
+			On:         service.ByName(func(in *wire.RemoveTagsFromResourceRequest) string { return in.ResourceId }),
+			Check:      func(in *wire.RemoveTagsFromResourceRequest) error { return checkTagged(in.ResourceType, in.ResourceId) },
+			Conditions: untagConditions, Params: removeTagsParams,
+			Write: removeTags, Repeat: repeatEmpty[wire.RemoveTagsFromResourceResult],
+		}.Row(),
+		service.Op[wire.ListTagsForResourceRequest, wire.ListTagsForResourceResult]{
+			Traits: traits("ListTagsForResource"), ResourceTraits: tagged,
+			On:    service.ByName(func(in *wire.ListTagsForResourceRequest) string { return in.ResourceId }),
+			Check: func(in *wire.ListTagsForResourceRequest) error { return checkTagged(in.ResourceType, in.ResourceId) },
+			Params: func(in *wire.ListTagsForResourceRequest, p *audit.Params) {
+				taggedParams(in.ResourceType, in.ResourceId, p)
+			},
+			Read: listTags,
+		}.Row(),
+	}
+}
+
+func sharingRows() []*service.Row {
+	return []*service.Row{
+		service.Op[wire.PutResourcePolicyRequest, wire.PutResourcePolicyResponse]{
+			Traits: once("PutResourcePolicy"), ResourceTraits: shared,
+			On:    service.ByName(func(in *wire.PutResourcePolicyRequest) string { return in.ResourceArn }),
+			Check: checkPutPolicy, Params: putPolicyParams, Write: putResourcePolicy, Repeat: repeatPutPolicy,
+		}.Row(),
+		service.Op[wire.DeleteResourcePolicyRequest, wire.DeleteResourcePolicyResponse]{
+			Traits: once("DeleteResourcePolicy"), ResourceTraits: shared,
+			On:     service.ByName(func(in *wire.DeleteResourcePolicyRequest) string { return in.ResourceArn }),
+			Check:  func(in *wire.DeleteResourcePolicyRequest) error { return checkResourceARN(in.ResourceArn) },
+			Params: deletePolicyParams, Write: deleteResourcePolicy, Repeat: repeatEmpty[wire.DeleteResourcePolicyResponse],
+		}.Row(),
+		service.Op[wire.GetResourcePoliciesRequest, wire.GetResourcePoliciesResponse]{
+			Traits: traits("GetResourcePolicies"), ResourceTraits: shared,
+			On:     service.ByName(func(in *wire.GetResourcePoliciesRequest) string { return in.ResourceArn }),
+			Check:  func(in *wire.GetResourcePoliciesRequest) error { return checkResourceARN(in.ResourceArn) },
+			Params: getPoliciesParams, Read: getResourcePolicies,
+		}.Row(),
+	}
+}
+
+func settingRows() []*service.Row {
+	return []*service.Row{
+		service.Op[wire.GetServiceSettingRequest, wire.GetServiceSettingResult]{
+			Traits: traits("GetServiceSetting"), ResourceTraits: setting,
+			On:     service.ByName(func(in *wire.GetServiceSettingRequest) string { return in.SettingId }),
+			Params: func(in *wire.GetServiceSettingRequest, p *audit.Params) { p.String("settingId", in.SettingId) },
+			Read:   getSetting,
+		}.Row(),
+		service.Op[wire.UpdateServiceSettingRequest, wire.UpdateServiceSettingResult]{
+			Traits: traits("UpdateServiceSetting"), ResourceTraits: setting,
+			On:     service.ByName(func(in *wire.UpdateServiceSettingRequest) string { return in.SettingId }),
+			Params: updateSettingParams, Write: updateSetting, Repeat: repeatEmpty[wire.UpdateServiceSettingResult],
+		}.Row(),
+		service.Op[wire.ResetServiceSettingRequest, wire.ResetServiceSettingResult]{
+			Traits: traits("ResetServiceSetting"), ResourceTraits: setting,
+			On:     service.ByName(func(in *wire.ResetServiceSettingRequest) string { return in.SettingId }),
+			Params: func(in *wire.ResetServiceSettingRequest, p *audit.Params) { p.String("settingId", in.SettingId) },
+			Write:  resetSetting,
+		}.Row(),
+	}
+}
