@@ -48,11 +48,13 @@ var table = map[string]operation{
 	"DescribeKey": {usage: "ENCRYPT_DECRYPT", spec: "SYMMETRIC_DEFAULT", body: func(_ *client, key string, _ int) (object, error) {
 		return object{"KeyId": key}, nil
 	}},
-	"CreateKey":   {body: func(*client, string, int) (object, error) { return object{"Description": "made by a benchmark"}, nil }},
-	"SignECDSA":   signing("Sign", "ECC_NIST_P256", "ECDSA_SHA_256"),
-	"VerifyECDSA": signing("Verify", "ECC_NIST_P256", "ECDSA_SHA_256"),
-	"SignRSA":     signing("Sign", "RSA_2048", "RSASSA_PSS_SHA_256"),
-	"VerifyRSA":   signing("Verify", "RSA_2048", "RSASSA_PSS_SHA_256"),
+	"GetSecretValue": {usage: "ENCRYPT_DECRYPT", spec: "SYMMETRIC_DEFAULT", body: storedSecret},
+	"GetParameter":   {usage: "ENCRYPT_DECRYPT", spec: "SYMMETRIC_DEFAULT", body: storedParameter},
+	"CreateKey":      {body: func(*client, string, int) (object, error) { return object{"Description": "made by a benchmark"}, nil }},
+	"SignECDSA":      signing("Sign", "ECC_NIST_P256", "ECDSA_SHA_256"),
+	"VerifyECDSA":    signing("Verify", "ECC_NIST_P256", "ECDSA_SHA_256"),
+	"SignRSA":        signing("Sign", "RSA_2048", "RSASSA_PSS_SHA_256"),
+	"VerifyRSA":      signing("Verify", "RSA_2048", "RSASSA_PSS_SHA_256"),
 }
 
 func operations() []string { return slices.Sorted(maps.Keys(table)) }
@@ -88,9 +90,10 @@ type client struct {
 func (c *client) text(name string, body []byte) []byte {
 	id := make([]byte, 16)
 	_, _ = rand.Read(id)
-	return c.request(c.address, "kms", map[string]string{
+	api := apiOf(name)
+	return c.request(c.address, api.service, map[string]string{
 		"amz-sdk-invocation-id": hex.EncodeToString(id), "amz-sdk-request": "attempt=1; max=3",
-		"content-type": "application/x-amz-json-1.1", "x-amz-target": "TrentService." + name,
+		"content-type": "application/x-amz-json-1.1", "x-amz-target": api.target + "." + name,
 	}, body, time.Now())
 }
 

@@ -6,6 +6,7 @@
 //	go run ./bench/server                        # the most frequent operations
 //	go run ./bench/server -writes                # CreateKey beside etcd's put, three nodes each
 //	go run ./bench/server -audit -op Encrypt     # what the audit log costs
+//	go run ./bench/server -secrets               # GetSecretValue and GetParameter beside Decrypt
 //	go run ./bench/server -kmsd old=./old -kmsd new=./new -op Encrypt
 //
 // The last form compares two builds.
@@ -19,6 +20,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -35,6 +37,7 @@ type plan struct {
 	nodes    int
 	writes   bool
 	audit    bool
+	secrets  bool
 	rounds   int
 	time     time.Duration
 	dir      string
@@ -56,6 +59,7 @@ func main() {
 	flag.IntVar(&p.nodes, "nodes", 1, "nodes of each cluster")
 	flag.BoolVar(&p.writes, "writes", false, "measure CreateKey beside etcd's put, three nodes each")
 	flag.BoolVar(&p.audit, "audit", false, "compare with builds that drop their audit records, and that do not index them")
+	flag.BoolVar(&p.secrets, "secrets", false, "measure GetSecretValue and GetParameter beside Decrypt")
 	flag.IntVar(&p.rounds, "rounds", 5, "rounds, whose median counts")
 	flag.DurationVar(&p.time, "time", time.Second, "time of each measurement")
 	flag.Func("kmsd", "a build, as NAME=FILE; may be repeated. Default: this checkout's", func(s string) error {
@@ -119,6 +123,9 @@ func (p *plan) run() (err error) {
 	head, compare := tableHead, p.compare
 	if p.audit {
 		head, compare = auditHead, p.compareAudit
+	}
+	if p.secrets {
+		p.ops, compare = []string{"Decrypt"}, p.compareSecrets
 	}
 	fmt.Println(head)
 	for _, op := range p.ops {
@@ -187,9 +194,15 @@ func (p *plan) subjects(ctx context.Context, dir string) (all []*subject, err er
 
 // measure loads each subject in each round, and returns the median of the rounds.
 func (p *plan) measure(ctx context.Context, subjects []*subject, w work) ([]row, error) {
+	return p.measureEach(ctx, subjects, slices.Repeat([]work{w}, len(subjects)))
+}
+
+// measureEach is like measure, with a workload for each subject.
+func (p *plan) measureEach(ctx context.Context, subjects []*subject, works []work) ([]row, error) {
 	rows := make([]row, len(subjects))
 	loads := make([]*load, len(subjects))
 	for i, s := range subjects {
+		w := works[i]
 		calls, err := s.prepare(w)
 		if err != nil {
 			return nil, fmt.Errorf("%s: preparing %s: %w", s.name, w.op, err)
@@ -201,7 +214,7 @@ func (p *plan) measure(ctx context.Context, subjects []*subject, w work) ([]row,
 		for i, l := range loads {
 			r, err := l.run(ctx, p.time)
 			if err != nil {
-				return nil, fmt.Errorf("%s: %s: %w", l.subject.name, w.op, err)
+				return nil, fmt.Errorf("%s: %s: %w", l.subject.name, l.work.op, err)
 			}
 			rows[i].rounds = append(rows[i].rounds, r)
 		}
