@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 
+	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -166,8 +167,8 @@ func (r *Request) Locks(key *Key, policy *iam.Policy) (bool, error) {
 // AttachablePolicy reports whether arn is an AWS managed policy or an existing managed policy of
 // the account.
 func (r *Request) AttachablePolicy(account, arn string) bool {
-	if _, ok := iam.AWSManaged(arn); ok {
-		return true
+	if p, ok := iam.AWSManaged(arn); ok {
+		return r.View.ClusterVersion() >= fsm.SecretStorage || !isBuiltInPolicy(p.Name) // older members do not know those
 	}
 	p, ok := r.View.ManagedPolicy(arn)
 	return ok && p.Account == account

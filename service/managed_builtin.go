@@ -2,7 +2,9 @@ package service
 
 import (
 	"fmt"
+	"slices"
 
+	"github.com/kmsd/kmsd/internal/apis"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -30,6 +32,12 @@ func builtInKeyPolicy(account, region, service string) (string, bool) {
 	}
 	via := kms.Service{Name: service, Region: region}
 	return fmt.Sprintf(builtInKeyTemplate, parts.id, parts.title, parts.use, account, via.Via(), kms.RootARN(account), parts.manage), true
+}
+
+// isBuiltInPolicy reports whether an AWS managed policy belongs to Secrets Manager or Parameter Store.
+func isBuiltInPolicy(name string) bool {
+	policies := slices.Concat(apis.SecretsManager.ManagedPolicies, apis.SSM.ManagedPolicies)
+	return slices.ContainsFunc(policies, func(p apis.ManagedPolicy) bool { return p.Name == name })
 }
 
 const builtInKeyTemplate = `{

@@ -99,10 +99,10 @@ type Service struct {
 	knownActions func() []string
 	// actionIndex returns the result of indexActions, in the same way.
 	actionIndex func() map[string]action
-	log          *slog.Logger
-	now          func() time.Time
-	throttle     *throttle
-	pools        pools
+	log         *slog.Logger
+	now         func() time.Time
+	throttle    *throttle
+	pools       pools
 	// heavyWorks are the results of Heavy.
 	heavyWorks     heavyWorks
 	metrics        *metrics

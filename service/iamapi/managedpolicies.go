@@ -117,7 +117,7 @@ func managedPolicy(r *service.Request, arn string) (*fsm.ManagedPolicy, error) {
 	}
 	switch parsed.Account {
 	case awsAccount:
-		if p, ok := iam.AWSManaged(arn); ok {
+		if p, ok := iam.AWSManaged(arn); ok && r.AttachablePolicy(r.Principal.Account, arn) {
 			return awsPolicy(p), nil
 		}
 	case r.Principal.Account:
