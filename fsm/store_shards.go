@@ -116,6 +116,10 @@ func compareID(rec record, id []byte) int {
 		own = rec.appendID(buf[:0])
 	case singletonAlias:
 		own = rec.appendID(buf[:0])
+	case *tagSet:
+		own = rec.appendID(buf[:0])
+	case *Usage:
+		own = rec.appendID(buf[:0])
 	case *policy:
 		own = rec.appendID(buf[:0])
 	case *AccessKey:

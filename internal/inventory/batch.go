@@ -2,7 +2,6 @@ package inventory
 
 import (
 	"context"
-	"iter"
 	"strings"
 
 	"github.com/kmsd/kmsd/kms"
@@ -37,7 +36,7 @@ var errGrown = &kms.Error{
 // scan examines the batch's keys. For a batch's first page, it ends the batch when the work is
 // spent.
 func (b *batch) scan(ctx context.Context) error {
-	for id := range keyIDs(b.keys.r, b.from) {
+	for id := range b.keys.idsAfter(b.from) {
 		switch {
 		case b.to != "" && id > b.to:
 			return nil
@@ -53,23 +52,6 @@ func (b *batch) scan(ctx context.Context) error {
 	}
 	b.to = ""
 	return nil
-}
-
-const idsPerRead = 1024
-
-// keyIDs yields the IDs of the caller's keys that follow after, in ascending order.
-func keyIDs(r *service.Request, after string) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		for more := true; more; {
-			var ids []string
-			ids, more = r.View.ListKeys(r.Principal.Account, r.Region, after, idsPerRead)
-			for _, after = range ids {
-				if !yield(after) {
-					return
-				}
-			}
-		}
-	}
 }
 
 // find examines only the key with an ID, if the caller's account has it.

@@ -2,6 +2,7 @@ package inventory
 
 import (
 	"cmp"
+	"iter"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/kms"
@@ -33,6 +34,8 @@ type reader struct {
 	permissions [sourceCount]*service.OperationPermission
 	mayAliases  bool
 	meter
+	// asked has the sources that were needed for any key so far.
+	asked [sourceCount]bool
 	// err is the first error of a decision. Such a decision counts as a denial.
 	err error
 
@@ -53,6 +56,35 @@ func newReader(r *service.Request) *reader {
 	return k
 }
 
+// idsPerRead is small enough for the keys' records to stay in the CPU's cache.
+const idsPerRead = 128
+
+// idsAfter yields the IDs of the caller's keys that follow after, in ascending order.
+func (k *reader) idsAfter(after string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for more := true; more; {
+			var ids []string
+			ids, more = k.r.View.ListKeys(k.r.Principal.Account, k.r.Region, after, idsPerRead)
+			k.prefetch(ids)
+			for _, after = range ids {
+				if !yield(after) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// prefetch prepares the kinds of records that earlier keys needed.
+func (k *reader) prefetch(ids []string) {
+	if k.asked[listAliases] && k.mayAliases {
+		k.r.View.PrefetchAliases(k.r.Principal.Account, k.r.Region, ids)
+	}
+	if len(k.policies) > 0 {
+		k.r.View.PrefetchKeys(k.r.Region, ids, k.asked[getKeyLastUsage])
+	}
+}
+
 // moveTo makes a key of the caller's account the current one.
 func (k *reader) moveTo(id string) {
 	k.r.View.ForgetReads()
@@ -64,6 +96,7 @@ func (k *reader) moveTo(id string) {
 // may reports whether the caller may call an operation on the current key.
 func (k *reader) may(s source) bool {
 	if !k.allowed[s] && !k.denied[s] {
+		k.asked[s] = true
 		k.allowed[s] = k.decide(s)
 		k.denied[s] = !k.allowed[s]
 	}
