@@ -34,6 +34,7 @@ type commandTree struct {
 	RemovePeer       admincmd.RemovePeer       `cmd:"" help:"Permanently remove a dead member from the cluster." example:"kmsd remove-peer MEMBER-ID --endpoint https://kms.example.com"`
 	RootCredential   admincmd.RootCredential   `cmd:"" help:"Replace the operator account's root credential."`
 	Account          admincmd.Account          `cmd:"" help:"Create, list and close accounts, and replace their root credentials."`
+	Key              admincmd.Key              `cmd:"" help:"List an account's keys."`
 	XKS              admincmd.XKS              `cmd:"" name:"xks" help:"Manage the external key stores (XKS) through which AWS KMS uses keys of this cluster."`
 	Usage            admincmd.Usage            `cmd:"" help:"Show each account's usage and cost for a month, in key-months and requests as on the AWS KMS price list." example:"kmsd usage --month 2026-12"`
 	Backup           admincmd.Backup           `cmd:"" help:"Create and verify backups of the whole cluster."`

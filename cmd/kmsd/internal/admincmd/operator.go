@@ -30,6 +30,8 @@ type operator struct {
 	Endpoint string `env:"KMSD_ENDPOINT" placeholder:"URL" help:"Connect to a node at this URL instead of the admin socket, for example https://kms.example.com:9400. Requests are signed with the operator account's credentials, taken from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY or else from the profile AWS_PROFILE in ~/.aws."`
 	CABundle string `name:"ca-bundle" env:"AWS_CA_BUNDLE" placeholder:"FILE" help:"PEM file with the CA certificates to trust for --endpoint. Default: the system's CAs."`
 	JSON     bool   `help:"Print JSON."`
+	// region is the Region that requests are signed for, where it matters.
+	region string
 }
 
 // client returns a client of the node.
@@ -40,7 +42,7 @@ func (o *operator) client(std *cli.Streams) (*adminclient.Client, error) {
 // clientWithTimeout returns a client that waits up to timeout for a response. 0 selects the default
 // timeout.
 func (o *operator) clientWithTimeout(std *cli.Streams, timeout time.Duration) (*adminclient.Client, error) {
-	cfg := adminclient.Config{UserAgent: "kmsd/" + version.Current().Version, Timeout: timeout, Dial: std.Dial}
+	cfg := adminclient.Config{UserAgent: "kmsd/" + version.Current().Version, Timeout: timeout, Dial: std.Dial, Region: o.region}
 	cfg.Find = func(ctx context.Context) (*adminclient.Credentials, error) {
 		return adminclient.FindCredentials(ctx, std.LoadAWSConfig)
 	}

@@ -1,0 +1,117 @@
+package admincmd
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/adminclient"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// Key groups the commands on an account's keys.
+type Key struct {
+	List keyListCmd `cmd:"" help:"List the keys of your own account, which can be any account, with their aliases, state, type, last use, next rotation, deletion date and tags. Each column and filter needs the permission of the KMS operation that returns it." example:"kmsd key list --endpoint https://kms.example.com --state Enabled --unused-since 90d --sort lastUsed"`
+}
+
+// keyListCmd is "kmsd key list".
+type keyListCmd struct {
+	operator
+	Search      string   `arg:"" optional:"" help:"Only keys with this text in their ID, an alias or the description, in any case."`
+	Region      string   `env:"AWS_REGION,AWS_DEFAULT_REGION" default:"us-east-1" help:"The Region of the keys."`
+	State       []string `placeholder:"STATE" help:"Only keys in one of these states, such as Enabled or PendingDeletion."`
+	Spec        []string `placeholder:"SPEC" help:"Only keys of one of these key specs, such as SYMMETRIC_DEFAULT."`
+	Usage       []string `placeholder:"USAGE" help:"Only keys with one of these key usages, such as SIGN_VERIFY."`
+	Origin      []string `placeholder:"ORIGIN" help:"Only keys with one of these origins, such as EXTERNAL."`
+	Manager     string   `placeholder:"CUSTOMER|AWS" help:"Only customer managed keys, or only AWS managed keys."`
+	MultiRegion *bool    `help:"Only multi-Region keys. With =false, only the others."`
+	Rotation    *bool    `help:"Only keys with automatic rotation. With =false, only the others."`
+	UnusedSince timeArg  `placeholder:"TIME" help:"Only keys with no cryptographic use since this time, such as 90d or 2026-12-01."`
+	Tag         []string `placeholder:"KEY[=VALUE]" sep:"none" help:"Only keys with this tag. Repeat the flag to require several."`
+	Sort        string   `default:"keyId" enum:"keyId,alias,description,state,keySpec,keyUsage,origin,created,lastUsed,nextRotation,deletionDate,tags" help:"The column to sort by: ${enum}."`
+	Descending  bool     `help:"Sort in descending order."`
+	Limit       int      `default:"0" placeholder:"N" help:"Maximum number of keys to show; 0 shows all."`
+}
+
+// Validate checks the flags that the node does not get as they are.
+func (c *keyListCmd) Validate() error {
+	if c.Limit < 0 {
+		return errors.New("--limit must not be negative")
+	}
+	_, err := c.UnusedSince.seconds(time.Now(), false)
+	return err
+}
+
+// Run prints the keys.
+func (c *keyListCmd) Run(ctx context.Context, std *cli.Streams) error {
+	c.region = c.Region
+	client, err := c.client(std)
+	if err != nil {
+		return err
+	}
+	all, err := c.collect(ctx, client)
+	switch {
+	case err != nil:
+		return c.outcome(err)
+	case c.JSON:
+		return c.answer(std, all)
+	}
+	if err := std.Table(keyRows(all.Keys)...); err != nil {
+		return err
+	}
+	return printKeyNotes(std.Err, all)
+}
+
+func (c *keyListCmd) request() *admin.ListKeyInventoryRequest {
+	in := &admin.ListKeyInventoryRequest{
+		States: c.State, KeySpecs: c.Spec, KeyUsages: c.Usage, Origins: c.Origin, MultiRegion: c.MultiRegion,
+		RotationEnabled: c.Rotation, Tags: c.Tag, Sort: &c.Sort, Descending: &c.Descending,
+	}
+	if c.Search != "" {
+		in.Search = &c.Search
+	}
+	if c.Manager != "" {
+		in.KeyManager = &c.Manager
+	}
+	if c.UnusedSince != "" {
+		since, _ := c.UnusedSince.seconds(time.Now(), false) // Validate has checked it
+		in.UnusedSince = &since
+	}
+	return in
+}
+
+// collect follows the pages and returns them as one. Its NextMarker is set if --limit ended the
+// list.
+func (c *keyListCmd) collect(ctx context.Context, client *adminclient.Client) (*admin.ListKeyInventoryResponse, error) {
+	in, all := c.request(), &admin.ListKeyInventoryResponse{Keys: []admin.InventoryKey{}, Unreadable: map[string]int{}}
+	for {
+		in.Limit = new(admin.MaxInventoryLimit)
+		if c.Limit > 0 {
+			*in.Limit = min(*in.Limit, c.Limit-len(all.Keys))
+		}
+		page, err := client.KeyInventory(ctx, in)
+		if err != nil {
+			return nil, err
+		}
+		addKeyPage(all, page)
+		if page.NextMarker == "" || c.Limit > 0 && len(all.Keys) >= c.Limit {
+			return all, nil
+		}
+		in.Marker = &page.NextMarker
+	}
+}
+
+// addKeyPage adds a page to the earlier ones. Every page of a batch repeats the batch's counts, so
+// they are added only once the matches that were counted before have all arrived.
+func addKeyPage(all, page *admin.ListKeyInventoryResponse) {
+	if all.NextMarker == "" || page.Partial && len(all.Keys) >= all.Total {
+		all.Total += page.Total
+		all.Examined += page.Examined
+		for action, n := range page.Unreadable {
+			all.Unreadable[action] += n
+		}
+	}
+	all.Keys = append(all.Keys, page.Keys...)
+	all.KeyCount, all.Partial, all.NextMarker = page.KeyCount, all.Partial || page.Partial, page.NextMarker
+}
