@@ -28,6 +28,8 @@ type Report struct {
 	Name     string   `cbor:"4,keyasint,omitempty"`
 	// Copies are the audit logs of other nodes that the member has copied, 100 at most.
 	Copies []LogCopy `cbor:"5,keyasint,omitempty"`
+	// Details is further status in a format of the caller's choice. It is not sanitized.
+	Details []byte `cbor:"6,keyasint,omitempty"`
 }
 
 // A LogCopy describes how much of another node's audit log a member has copied.

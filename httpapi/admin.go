@@ -74,6 +74,8 @@ var adminRoutes = []adminRoute{
 	{method: http.MethodPost, path: "/v1/key-inventory", operation: "ListKeyInventory"},
 	{method: http.MethodPost, path: "/v1/key-activity", operation: "GetKeyActivity"},
 	{method: http.MethodGet, path: "/v1/usage", operation: "GetUsage"},
+	{method: http.MethodGet, path: "/v1/account/usage", operation: "GetAccountUsage"},
+	{method: http.MethodGet, path: "/v1/traffic", operation: "GetTraffic"},
 	{method: http.MethodPost, path: "/v1/audit/search", operation: "SearchAudit"},
 	{method: http.MethodGet, path: "/v1/config", operation: "GetConfig"},
 	{method: http.MethodPut, path: "/v1/config", operation: "SetConfig"},

@@ -27,6 +27,13 @@ const (
 // previous page's NextMarker. view determines which keys exist. prices are used for the costs and
 // included in the response.
 func (c *Counter) Page(ctx context.Context, view *fsm.View, month Month, marker string, prices admin.Prices) (*admin.GetUsageResponse, error) {
+	return c.AccountPage(ctx, view, "", month, marker, prices)
+}
+
+// AccountPage is like Page, for one account, or for all if account is empty.
+func (c *Counter) AccountPage(
+	ctx context.Context, view *fsm.View, account string, month Month, marker string, prices admin.Prices,
+) (*admin.GetUsageResponse, error) {
 	out := &admin.GetUsageResponse{Month: month.String(), Prices: prices, Usage: []admin.Usage{}}
 	if marker == "" {
 		c.catchUp(ctx)
@@ -41,7 +48,7 @@ func (c *Counter) Page(ctx context.Context, view *fsm.View, month Month, marker 
 			return nil, err
 		}
 	}
-	m := &monthly{state: view.Snapshot(), month: month, regions: view.KeyRegions(), now: c.cfg.Now().UnixMilli()}
+	m := &monthly{state: view.Snapshot(), only: account, month: month, regions: view.KeyRegions(), now: c.cfg.Now().UnixMilli()}
 	slices.SortFunc(m.regions, func(a, b string) int { return cmp.Compare(a+"/", b+"/") })
 	c.mu.Lock()
 	m.restores = c.history.Restores
@@ -65,6 +72,7 @@ type monthly struct {
 	// read.
 	state         *fsm.Snapshot
 	totals, lives *bbolt.Bucket // totals is nil for a month without requests
+	only          string        // the account to report; empty for all
 	month         Month
 	regions       []string // in the order of paths
 	restores      []int64
@@ -77,9 +85,9 @@ type monthly struct {
 func (m *monthly) fill(ctx context.Context, out *admin.GetUsageResponse, marker string) error {
 	account, after := marker[:min(accountSize, len(marker))], marker[min(accountSize, len(marker)):]
 	if marker == "" {
-		account = m.accountAfter("")
+		account = cmp.Or(m.only, m.accountAfter(""))
 	}
-	for looked := 0; account != ""; looked++ {
+	for looked := 0; account != "" && (m.only == "" || account == m.only); looked++ {
 		if len(out.Usage) >= pageRows || looked >= pageKeys || ctx.Err() != nil {
 			out.NextMarker = account + after
 			return ctx.Err()

@@ -51,11 +51,11 @@ func (n adminNode) localStatus(ctx context.Context) *admin.GetStatusResponse {
 	out := n.nodeStatus(ctx)
 	n.addBackupStatus(out)
 	n.addRootKeyStatus(out)
-	out.Warnings = append(out.Warnings, n.trustWarnings()...)
+	warn(out, warningsWith(showPolicies, n.trustWarnings())...)
 	out.Suspended = n.suspended()
 	if out.Suspended != nil {
-		out.Warnings = append(out.Warnings, "the cluster was restored from a backup, and key deletion, expiration and rotation have been suspended since "+
-			out.Suspended.Since.Format(time.RFC3339)+": run kmsd resume to resume them")
+		warn(out, warning{"the cluster was restored from a backup, and key deletion, expiration and rotation have been suspended since " +
+			out.Suspended.Since.Format(time.RFC3339) + ": run kmsd resume to resume them", fixResume})
 	}
 	return out
 }
@@ -83,12 +83,12 @@ func (n adminNode) nodeStatus(ctx context.Context) *admin.GetStatusResponse {
 		WallOffset:            s.ClockAhead.Milliseconds(),
 		CertificateExpires:    s.CertificateEnds,
 		APICertificateExpires: n.apiCertificateExpiry(),
-		Warnings:              n.nodeWarnings(&s),
 	}
-	out.Warnings = append(out.Warnings, splitWarnings(n.cluster.FormerMembers(), n.cluster.RecoveredMembers())...)
+	warn(out, n.nodeWarnings(&s)...)
+	warn(out, warningsWith(fixBackupOld, splitWarnings(n.cluster.FormerMembers(), n.cluster.RecoveredMembers()))...)
 	volumes, volumeWarnings := n.volumeStatus()
 	out.Volumes = volumes
-	out.Warnings = append(out.Warnings, volumeWarnings...)
+	warn(out, volumeWarnings...)
 	out.Lease = &admin.Lease{Mode: admin.LeasesOn, Remaining: s.Lease.Milliseconds()}
 	if s.LeasesOff {
 		out.Lease.Mode = admin.LeasesOff
@@ -110,12 +110,6 @@ func (n adminNode) nodeStatus(ctx context.Context) *admin.GetStatusResponse {
 	}
 	out.Ready = len(out.NotReady) == 0
 	return out
-}
-
-// report returns the status that this node reports to the other members.
-func (n adminNode) report(ctx context.Context) cluster.Report {
-	s := n.nodeStatus(ctx)
-	return cluster.Report{Name: s.Name, Release: s.Release, NotReady: s.NotReady, Warnings: s.Warnings, Copies: n.auditCopies()}
 }
 
 // addClusterStatus asks the leader, if there is one, for this node's role, the other members'
@@ -144,10 +138,10 @@ func (n adminNode) addClusterStatus(ctx context.Context, out *admin.GetStatusRes
 			})
 		}
 	}
-	out.Warnings = addSplitWarnings(out.Warnings, list.Members)
+	addSplitWarnings(out, list.Members)
 	out.Quorum = &list.Quorum
 	if out.Quorum.FailureTolerance == 0 {
-		out.Warnings = append(out.Warnings, out.Quorum.String())
+		warn(out, quorumWarning(out.Quorum))
 	}
 }
 
@@ -161,33 +155,40 @@ func (n adminNode) apiCertificateExpiry() time.Time {
 }
 
 // nodeWarnings returns warnings about conditions that an operator should fix.
-func (n adminNode) nodeWarnings(s *cluster.Status) []string {
-	out := append([]string(nil), n.cfg.Warnings...)
+func (n adminNode) nodeWarnings(s *cluster.Status) []warning {
+	out := append([]warning(nil), n.cfg.warnings...)
+	add := func(fix command, text string) { out = append(out, warning{text, fix}) }
 	now := n.cfg.now()
 	if s.ClockAhead.Abs() > maxClockSkew {
-		out = append(out, fmt.Sprintf("clock skew: the wall clock differs from the members' median by %v", s.ClockAhead))
+		add(fixClock, fmt.Sprintf("clock skew: the wall clock differs from the members' median by %v", s.ClockAhead))
 	}
 	if !s.CertificateEnds.IsZero() && s.CertificateEnds.Sub(now) < nodeCertWarningPeriod {
-		out = append(out, "the node's certificate expires at "+s.CertificateEnds.UTC().Format(time.RFC3339)+" and has not been renewed")
+		add(showLog, "the node's certificate expires at "+s.CertificateEnds.UTC().Format(time.RFC3339)+" and has not been renewed")
 	}
 	if s.SpareLost {
-		out = append(out, "a spare seal that is not in this node's settings can no longer unseal it, because the root key was rotated: add it again with kmsd seal change")
+		add(fixSpareSeal, "a spare seal that is not in this node's settings can no longer unseal it, because the root key was rotated: add it again with kmsd seal change")
 	}
 	if expiry := n.apiCertificateExpiry(); !expiry.IsZero() && expiry.Sub(now) < apiCertWarningPeriod {
-		out = append(out, "the API certificate expires at "+expiry.Format(time.RFC3339)+": renew tls.cert and tls.key or, if kmsd issues the certificate, check the log for the cause")
+		add(n.apiCertificateFix(), "the API certificate expires at "+expiry.Format(time.RFC3339)+": renew tls.cert and tls.key or, if kmsd issues the certificate, check the log for the cause")
 	}
 	if failing := n.sealWarnings.Load(); failing != nil {
-		out = append(out, *failing...)
+		out = append(out, warningsWith(fixSeal, *failing)...)
 	}
-	out = append(out, n.auditTargetWarnings()...)
-	out = append(out, byteQuotaWarnings(n.cluster.State().View())...)
+	out = append(out, warningsWith(showLog, n.auditTargetWarnings())...)
 	if s.Snapshots != nil {
-		out = append(out, "writing snapshots has been failing since "+s.Snapshots.Since.UTC().Format(time.RFC3339)+", so the Raft log keeps growing: "+s.Snapshots.Err.Error())
+		add(showLog, "writing snapshots has been failing since "+s.Snapshots.Since.UTC().Format(time.RFC3339)+", so the Raft log keeps growing: "+s.Snapshots.Err.Error())
 	}
 	if s.Remnant != nil && now.Sub(s.Remnant.Since) > cluster.PurgeLimit {
-		out = append(out, "secrets that were destroyed at "+s.Remnant.Since.UTC().Format(time.RFC3339)+" may still be on the disk: check the log for the cause")
+		add(showLog, "secrets that were destroyed at "+s.Remnant.Since.UTC().Format(time.RFC3339)+" may still be on the disk: check the log for the cause")
 	}
 	return out
+}
+
+func (n adminNode) apiCertificateFix() command {
+	if n.cfg.TLS.Cert == "" {
+		return showLog
+	}
+	return fixCertificate
 }
 
 // Members implements adminapi.Node. Without a leader it asks the members directly, because that is
@@ -234,6 +235,7 @@ func listMembers(list []cluster.MemberStatus, reports map[string]cluster.Report)
 			NotReady:   report.NotReady,
 			Warnings:   report.Warnings,
 		}
+		addDetails(&out.Members[i], &report)
 		for _, c := range report.Copies {
 			out.Members[i].AuditCopies = append(out.Members[i].AuditCopies, admin.AuditCopy{
 				MemberID:   c.Node,

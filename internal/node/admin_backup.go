@@ -88,7 +88,7 @@ func (n adminNode) addBackupStatus(out *admin.GetStatusResponse) {
 	out.DestroyedInBackups = heldByBackups(state.View().Erasure(), meta.KeptBackup, n.cfg.now())
 	n.reportUnbacked(meta, out)
 	if meta.RecipientsFrom != 0 {
-		out.Warnings = append(out.Warnings, OldRecipientsWarning(meta))
+		warn(out, warning{OldRecipientsWarning(meta), fixRecovery})
 	}
 	since, what := n.clusterCreated(state), "no backup has been made yet"
 	if meta.LastBackup > 0 {
@@ -96,10 +96,10 @@ func (n adminNode) addBackupStatus(out *admin.GetStatusResponse) {
 		since, what = out.LastBackup, "the last backup was made "+out.LastBackup.Format(time.RFC3339)
 	}
 	if n.cfg.now().Sub(since) > staleBackupAge {
-		out.Warnings = append(out.Warnings, what+": set backup.dir, or run kmsd backup on a schedule")
+		warn(out, warning{what + ": set backup.dir, or run kmsd backup on a schedule", fixBackup})
 	}
 	if failing := n.backupFailure.Load(); failing != nil {
-		out.Warnings = append(out.Warnings, "creating or deleting backups has been failing since "+failing.since.UTC().Format(time.RFC3339)+": "+failing.err.Error())
+		warn(out, warning{"creating or deleting backups has been failing since " + failing.since.UTC().Format(time.RFC3339) + ": " + failing.err.Error(), showLog})
 	}
 }
 

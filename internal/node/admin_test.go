@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -13,7 +14,7 @@ func TestDestroyedSecretsWarning(t *testing.T) {
 	n := adminNode{&Node{}}
 	for age, want := range map[time.Duration]bool{0: false, 23 * time.Hour: false, 25 * time.Hour: true} {
 		s := &cluster.Status{Remnant: &cluster.Remnant{Index: 1, Since: time.Now().Add(-age)}}
-		if got := strings.Contains(strings.Join(n.nodeWarnings(s), "\n"), "may still be on the disk"); got != want {
+		if got := strings.Contains(fmt.Sprint(n.nodeWarnings(s)), "may still be on the disk"); got != want {
 			t.Errorf("after %v: warned %v, want %v", age, got, want)
 		}
 	}

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"path/filepath"
 
 	"github.com/kmsd/kmsd/fsm"
@@ -41,6 +42,27 @@ func (n *Node) openUsageCounter() {
 
 // Usage implements adminapi.Node.
 func (n adminNode) Usage(ctx context.Context, in *admin.GetUsageRequest) (*admin.GetUsageResponse, error) {
+	return n.usagePage(ctx, "", in)
+}
+
+// accountUsage is adminapi.Config.AccountUsage. It removes what concerns only operators: the nodes,
+// the number of missing records of all accounts, and the causes of errors.
+func (n *Node) accountUsage(ctx context.Context, account string, in *admin.GetUsageRequest) (*admin.GetUsageResponse, error) {
+	page, err := n.usagePage(ctx, account, in)
+	if errors.Is(err, &kms.Error{Code: kms.CodeServiceUnavailable}) {
+		return nil, kms.ErrUnavailable
+	}
+	if err != nil {
+		return nil, err
+	}
+	for i, m := range page.Missing {
+		page.Missing[i] = admin.MissingRecords{From: m.From, To: m.To, Reason: m.Reason}
+	}
+	return page, nil
+}
+
+// usagePage reports on one account, or on all if account is empty.
+func (n *Node) usagePage(ctx context.Context, account string, in *admin.GetUsageRequest) (*admin.GetUsageResponse, error) {
 	month, err := usage.ParseMonth(in.Month)
 	if err != nil {
 		return nil, &kms.Error{Code: kms.CodeValidation, Message: err.Error()}
@@ -52,7 +74,7 @@ func (n adminNode) Usage(ctx context.Context, in *admin.GetUsageRequest) (*admin
 	if in.Marker != nil {
 		marker = *in.Marker
 	}
-	page, err := n.usage.Page(ctx, n.cluster.State().View(), month, marker, n.cfg.Prices)
+	page, err := n.usage.AccountPage(ctx, n.cluster.State().View(), account, month, marker, n.cfg.Prices)
 	if err != nil {
 		return nil, usageUnavailable(err)
 	}

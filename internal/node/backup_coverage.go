@@ -108,39 +108,40 @@ func (n *Node) reportUnbacked(meta *fsm.Cluster, out *admin.GetStatusResponse) {
 	out.Unbacked = &anywhere.KeyCount
 	target := n.coverage.target.Load()
 	if target != nil {
-		out.Warnings = append(out.Warnings, target.Warnings...)
+		warn(out, warningsWith(fixSettings, target.Warnings)...)
+		warn(out, warningsWith(deleteBackups(&n.cfg.Backups), target.Abandoned)...)
 	}
 	if meta.ClusterVersion >= fsm.BackupCoverage {
 		if lastBackupIsUncounted(meta) && anywhere.nonEmpty() {
 			out.Unbacked = nil
-			out.Warnings = append(out.Warnings, uncountedWarnings(&n.cfg.Backups, target, anywhere, offNodes, n.cfg.now())...)
+			warn(out, uncountedWarnings(&n.cfg.Backups, target, anywhere, offNodes, n.cfg.now())...)
 			return
 		}
 		out.OnlyOnNodes = &offNodes.KeyCount
 	} else if meta.LastBackup > 0 {
 		return // the state does not record where backups are stored, or what manual ones contain
 	}
-	out.Warnings = append(out.Warnings, coverageWarnings(&n.cfg.Backups, target, anywhere, offNodes, n.cfg.now())...)
+	warn(out, coverageWarnings(&n.cfg.Backups, target, anywhere, offNodes, n.cfg.now())...)
 }
 
 // coverageWarnings returns the warnings about keys that exist only on the nodes. With a backup
 // target, keys may wait for up to backup.within before they cause a warning.
-func coverageWarnings(c *config.Backup, target *config.BackupTarget, anywhere, offNodes unbacked, now time.Time) []string {
+func coverageWarnings(c *config.Backup, target *config.BackupTarget, anywhere, offNodes unbacked, now time.Time) []warning {
 	if c.Dir == "" && anywhere.nonEmpty() {
-		return []string{DescribeKeyCount(anywhere.KeyCount) + " are not in any backup, and automatic backups are disabled on this node: set backup.dir"}
+		return []warning{{DescribeKeyCount(anywhere.KeyCount) + " are not in any backup, and automatic backups are disabled on this node: set backup.dir", fixBackup}}
 	}
-	var out []string
+	var out []warning
 	overdue := anywhere
 	if target != nil && target.OffNodes {
 		overdue = offNodes
 	}
 	if c.Dir != "" && overdue.longerThan(c.Within, now) {
-		out = append(out, fmt.Sprintf("the automatic backup of %s has been overdue since %s: check kmsd status and the log on the leader for the cause",
-			DescribeKeyCount(overdue.KeyCount), overdue.since.Add(c.Within).UTC().Format(time.RFC3339)))
+		out = append(out, warning{fmt.Sprintf("the automatic backup of %s has been overdue since %s: check kmsd status and the log on the leader for the cause",
+			DescribeKeyCount(overdue.KeyCount), overdue.since.Add(c.Within).UTC().Format(time.RFC3339)), fixBackup})
 	}
 	if local := c.Dir == "" || target != nil && !target.OffNodes; local && offNodes.nonEmpty() {
-		out = append(out, DescribeKeyCount(offNodes.KeyCount)+" exist only on the nodes' own disks"+
-			": set backup.dir to a bucket or a network file system, or run kmsd backup create --endpoint URL -o FILE on another host")
+		out = append(out, warning{DescribeKeyCount(offNodes.KeyCount) + " exist only on the nodes' own disks" +
+			": set backup.dir to a bucket or a network file system, or run kmsd backup create --endpoint URL -o FILE on another host", fixBackup})
 	}
 	return out
 }

@@ -159,7 +159,7 @@ func (n adminNode) backUp(ctx context.Context, leads, extra bool) (name string, 
 	if err != nil {
 		return "", 0, err
 	}
-	target.Warnings = append(target.Warnings, r.abandoned()...)
+	target.Abandoned = r.abandoned()
 	if regular := r.untilRegular() <= 0; leads && (regular || extra) {
 		made := backupEntry{series: r.names.series.ID, at: r.now}
 		if !regular {

@@ -21,14 +21,14 @@ func lastBackupIsUncounted(meta *fsm.Cluster) bool {
 }
 
 // uncountedWarnings replaces coverageWarnings while some keys can only be in such a backup.
-func uncountedWarnings(c *config.Backup, target *config.BackupTarget, anywhere, offNodes unbacked, now time.Time) []string {
+func uncountedWarnings(c *config.Backup, target *config.BackupTarget, anywhere, offNodes unbacked, now time.Time) []warning {
 	unknown := "the last backup was made before the upgrade, so it is not known whether it has " +
 		DescribeKeyCount(anywhere.KeyCount) + ": make a new one with kmsd backup create"
 	if c.Dir == "" {
-		return []string{unknown + ", or set backup.dir"}
+		return []warning{{unknown + ", or set backup.dir", fixBackup}}
 	}
 	if target == nil || !target.OffNodes {
 		offNodes = unbacked{} // where that backup is stored is not known either
 	}
-	return append(coverageWarnings(c, target, anywhere, offNodes, now), unknown)
+	return append(coverageWarnings(c, target, anywhere, offNodes, now), warning{unknown, fixBackup})
 }

@@ -36,8 +36,8 @@ type Config struct {
 	InProcess bool
 	// DrainTime is how long /readyz returns 503 before the node stops or leaves its cluster.
 	DrainTime time.Duration
-	// Warnings are shown by kmsd status for as long as the node runs.
-	Warnings []string
+	// warnings are shown by kmsd status for as long as the node runs.
+	warnings []warning
 
 	// Seal decrypts the root key.
 	Seal seal.Sealer
@@ -209,7 +209,7 @@ func NewConfig(ctx context.Context, cfg *config.Config, log *slog.Logger) (Confi
 	}
 	same, err := cfg.SealOnDataDisk()
 	if same {
-		out.Warnings = append(out.Warnings, "the seal's key file is on the data directory's file system: anyone who gets that disk can decrypt every key")
+		out.warnings = append(out.warnings, warning{"the seal's key file is on the data directory's file system: anyone who gets that disk can decrypt every key", fixSeal})
 	}
 	return out, errors.Join(err, cfg.TLS.Check(), cfg.OIDC.Check(), cfg.XKS.Check())
 }

@@ -67,7 +67,8 @@ type Node struct {
 	coverage      backupCoverage                // which keys the backups lack
 	backupFailure atomic.Pointer[backupFailure] // nil if the last attempt succeeded
 	volumes       []monitoredVolume
-	trust         outdatedTrust            // counts outdated trust policies for a status warning
+	trust         outdatedTrust // counts outdated trust policies for a status warning
+	traffic       traffic
 	sealWarnings  atomic.Pointer[[]string] // about seals that can no longer unseal the node; nil at first
 
 	draining       atomic.Bool        // /readyz returns 503, so that load balancers use other nodes

@@ -34,6 +34,8 @@ func (n *Node) openPipeline(registry Registry) {
 		Records:      inventory.Records{Scan: n.index.Scan, Missing: n.missingBetween},
 		Admin:        n.adminBackend(),
 		SearchAudit:  n.searchAudit,
+		AccountUsage: n.accountUsage,
+		Traffic:      n.clusterTraffic,
 	})
 	pipeline.Cluster = n.cluster
 	pipeline.Keys = n.cluster.Keyring()
@@ -83,7 +85,7 @@ func (n *Node) openServers(registry Registry) (err error) {
 		DisableFastPath: cfg.DisableFastPath,
 		Now:             cfg.now,
 		Logger:          cfg.Log,
-		Registerer:      registry,
+		Registerer:      n.traffic.observe(registry),
 	}
 	if api.Console, err = n.newConsole(); err != nil {
 		return err

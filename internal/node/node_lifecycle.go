@@ -36,6 +36,7 @@ func (n *Node) startBackgroundTasks(ctx context.Context) {
 	n.background.Go(func() { n.service.GatherUsage(ctx) })
 	n.background.Go(func() { n.runBackupSchedule(ctx) })
 	n.background.Go(func() { n.watchTrust(ctx) })
+	n.background.Go(func() { n.traffic.run(ctx, n.cfg.now) })
 	n.background.Go(func() { n.xksClient.Watch(ctx, kmsapi.ConnectedProxies(n.cluster.Keyring(), n.cluster.State)) })
 	n.followRecords(ctx)
 	if n.apiCerts != nil {

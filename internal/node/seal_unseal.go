@@ -46,7 +46,7 @@ func (n *Node) waitForSeal(cause error) {
 // warning is logged, and stays in the status for as long as the node runs. It also makes a Shamir
 // seal take its shares from the admin socket.
 func (n *Node) prepareSeals() {
-	n.cfg.Warnings = append(n.cfg.Warnings, n.cfg.Seals.CommentWarnings()...)
+	n.cfg.warnings = append(n.cfg.warnings, warningsWith(fixSeal, n.cfg.Seals.CommentWarnings())...)
 	seals, ok := n.cfg.Seal.(*seal.Any)
 	if !ok {
 		return
@@ -58,7 +58,8 @@ func (n *Node) prepareSeals() {
 	}
 	seals.Failed = func(kind string, cause error) {
 		n.cfg.Log.Warn("a seal does not open this node, another does", "kind", kind, "err", cause)
-		n.cfg.Warnings = append(n.cfg.Warnings, "when this node started, its "+kind+" seal did not open it: see the node's log for the reason")
+		text := "when this node started, its " + kind + " seal did not open it: see the node's log for the reason"
+		n.cfg.warnings = append(n.cfg.warnings, warning{text, showLog})
 	}
 }
 

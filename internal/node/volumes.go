@@ -27,6 +27,7 @@ type monitoredVolume struct {
 	*volume.Watch
 	holds []string // what is stored on it, as the admin API names it
 	name  string   // for messages
+	dir   string
 }
 
 // watchVolumes sets up the monitoring of the volumes of the data directory and the audit log, which
@@ -44,7 +45,7 @@ func (n *Node) watchVolumes(registry prometheus.Registerer) error {
 			Now:     cfg.now,
 			Logger:  cfg.Log,
 		})
-		n.volumes = append(n.volumes, monitoredVolume{Watch: w, holds: holds, name: name})
+		n.volumes = append(n.volumes, monitoredVolume{Watch: w, holds: holds, name: name, dir: dir})
 	}
 	if volume.Same(cfg.DataDir, cfg.AuditDir) {
 		watch(cfg.DataDir, "the data directory's volume", admin.HoldsData, admin.HoldsAudit)
@@ -136,23 +137,24 @@ func (n *Node) holdReserve() {
 }
 
 // volumeStatus returns the state of the volumes, and warnings for the operator.
-func (n *Node) volumeStatus() (list []admin.Volume, warnings []string) {
+func (n *Node) volumeStatus() (list []admin.Volume, warnings []warning) {
 	for _, v := range n.volumes {
 		space := v.Room()
 		status := admin.Volume{Holds: v.holds, Free: space.Free, Size: space.Size}
 		if space.Below(lowDiskPercent) {
-			warnings = append(warnings, fmt.Sprintf("less than %d %% of %s is free", lowDiskPercent, v.name))
+			warnings = append(warnings, warning{fmt.Sprintf("less than %d %% of %s is free", lowDiskPercent, v.name), showDiskUse(v.dir)})
 		}
 		if in, ok := v.Full(); ok {
 			status.Full = n.cfg.now().Add(in).UTC().Truncate(time.Second)
 			if in < diskFullWarningPeriod {
-				warnings = append(warnings, fmt.Sprintf("%s will be full on %s at the growth rate of the last few days", v.name, status.Full.Format(time.DateOnly)))
+				text := fmt.Sprintf("%s will be full on %s at the growth rate of the last few days", v.name, status.Full.Format(time.DateOnly))
+				warnings = append(warnings, warning{text, showDiskUse(v.dir)})
 			}
 		}
 		list = append(list, status)
 	}
 	if e, ok := n.auditLog.Eviction(); ok {
-		warnings = append(warnings, evictionWarning(e, n.cfg.AuditRetention))
+		warnings = append(warnings, warning{evictionWarning(e, n.cfg.AuditRetention), fixSettings})
 	}
 	return list, warnings
 }

@@ -35,13 +35,12 @@ func describeSplitNode(m cluster.SplitNode) string {
 
 // addSplitWarnings adds the split warnings that other members report. They concern the whole
 // cluster, but nodes that joined after the recovery cannot detect the other side themselves.
-func addSplitWarnings(warnings []string, members []admin.Member) []string {
+func addSplitWarnings(out *admin.GetStatusResponse, members []admin.Member) {
 	for _, m := range members {
 		for _, w := range m.Warnings {
-			if strings.HasPrefix(w, splitPrefix) && !slices.Contains(warnings, w) {
-				warnings = append(warnings, w)
+			if strings.HasPrefix(w, splitPrefix) && !slices.Contains(out.Warnings, w) {
+				warn(out, warning{w, fixBackupOld})
 			}
 		}
 	}
-	return warnings
 }

@@ -2,7 +2,7 @@
 // descriptors and handlers. Only principals of the operator account can be allowed the actions
 // kmsd:*, on the resource arn:aws:kmsd::<operator account>:cluster/<cluster id>. There are
 // exceptions: GetAuthority needs no credentials, and each account authorizes the calls on its own
-// keys (AgreeToRestoreKey) and key stores. Every principal may create a sign-in link for the
+// keys (AgreeToRestoreKey), usage and key stores. Every principal may create a sign-in link for the
 // console, and ConsoleLogin needs only that link.
 //
 // Over a node's admin socket, no credentials are needed to read status, members, usage and
@@ -83,7 +83,7 @@ type Keyring interface {
 }
 
 // Config holds the dependencies of the operations, other than the pipeline. All fields except
-// SearchAudit are required.
+// SearchAudit, AccountUsage and Traffic are required.
 type Config struct {
 	Node    Node
 	Keyring Keyring
@@ -94,6 +94,11 @@ type Config struct {
 	// SearchAudit returns a page of audit records from this node's log and its copies of the other
 	// nodes' logs. If it is nil, the operation fails as unsupported.
 	SearchAudit func(context.Context, *fsm.View, *wire.SearchAuditRequest) (*wire.SearchAuditResponse, error)
+	// AccountUsage is like Node.Usage, for one account. It must reveal nothing about other accounts
+	// or the nodes.
+	AccountUsage func(ctx context.Context, account string, in *wire.GetUsageRequest) (*wire.GetUsageResponse, error)
+	// Traffic returns the recent requests of all members that respond.
+	Traffic func(context.Context) *wire.GetTrafficResponse
 }
 
 type api struct {
@@ -109,7 +114,7 @@ func Rows(cfg Config) []*service.Row {
 	return slices.Concat(
 		a.memberOps(), a.secretOps(), tokenOps(), a.accountOps(), a.backupOps(), a.sealOps(), configOps(), a.storeOps(), explainOps(),
 		a.consoleOps(),
-		[]*service.Row{agreementOp(), a.usageOp(), searchAuditOp(cfg), findingsOp(), checkAccessOp()},
+		[]*service.Row{agreementOp(), a.usageOp(), accountUsageOp(cfg), trafficOp(cfg), searchAuditOp(cfg), findingsOp(), checkAccessOp()},
 	)
 }
 

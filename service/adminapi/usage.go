@@ -11,12 +11,14 @@ import (
 func (a *api) usageOp() *service.Row {
 	return service.Op[wire.GetUsageRequest, wire.GetUsageResponse]{
 		Traits: service.Traits{Service: wire.ServiceName, Name: "GetUsage", Operator: "kmsd:GetUsage", Local: true},
-		Params: func(in *wire.GetUsageRequest, p *audit.Params) {
-			p.String("month", in.Month)
-			p.OptString("marker", in.Marker)
-		},
+		Params: usageParams,
 		Read: func(ctx context.Context, _ *service.Request, in *wire.GetUsageRequest) (*wire.GetUsageResponse, error) {
 			return a.node.Usage(ctx, in)
 		},
 	}.Row()
+}
+
+func usageParams(in *wire.GetUsageRequest, p *audit.Params) {
+	p.String("month", in.Month)
+	p.OptString("marker", in.Marker)
 }

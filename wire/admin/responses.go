@@ -39,12 +39,14 @@ type GetStatusResponse struct {
 	// Warnings lists conditions that an operator should fix, such as a nearly full disk, a wrong
 	// clock, or a seal stored with the data that it protects.
 	Warnings []string `json:"warnings,omitempty"`
-	Role     string   `json:"role"`
-	LeaderID string   `json:"leaderId,omitempty"` // absent while none is known
-	Quorum   *Quorum  `json:"quorum,omitempty"`   // absent while no leader answers
-	Term     uint64   `json:"term"`
-	Applied  uint64   `json:"appliedIndex"` // of the node's state
-	Stable   uint64   `json:"stableIndex"`  // the log index that every node has reached for reads
+	// Fixes has an entry for each of the Warnings, in the same order.
+	Fixes    []Fix   `json:"fixes,omitempty"`
+	Role     string  `json:"role"`
+	LeaderID string  `json:"leaderId,omitempty"` // absent while none is known
+	Quorum   *Quorum `json:"quorum,omitempty"`   // absent while no leader answers
+	Term     uint64  `json:"term"`
+	Applied  uint64  `json:"appliedIndex"` // of the node's state
+	Stable   uint64  `json:"stableIndex"`  // the log index that every node has reached for reads
 	// StateDigest is of the node's state at log index DigestIndex, in hexadecimal.
 	// Nodes with the same index have the same digest.
 	StateDigest string `json:"stateDigest,omitempty"`
@@ -83,6 +85,13 @@ type GetStatusResponse struct {
 	RootKeyID string `json:"rootKeyId,omitempty"`
 	// RootKeyRotation is absent unless the root key is being replaced.
 	RootKeyRotation *RootKeyRotation `json:"rootKeyRotation,omitempty"`
+}
+
+// Fix is a warning with the command that fixes it or, where no single command can, shows its cause.
+type Fix struct {
+	Warning string `json:"warning"`
+	// Command is a shell command for the node's host. Words in uppercase are placeholders.
+	Command string `json:"command"`
 }
 
 // RootKeyRotation describes a root key rotation in progress.
@@ -197,6 +206,11 @@ type Member struct {
 	Release  string   `json:"release,omitempty"`
 	NotReady []string `json:"notReady,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
+	// These are reported in the same way, by releases that support cluster version 7.
+	Fixes                 []Fix     `json:"fixes,omitempty"`
+	Volumes               []Volume  `json:"volumes,omitempty"`
+	CertificateExpires    time.Time `json:"certificateExpires,omitzero"`
+	APICertificateExpires time.Time `json:"apiCertificateExpires,omitzero"`
 	// AuditCopies are the copies of other nodes' audit logs on the member's disk.
 	AuditCopies []AuditCopy `json:"auditCopies,omitempty"`
 }

@@ -7,6 +7,7 @@ import (
 )
 
 // GetUsageRequest is GET /v1/usage?month=2026-12&marker=…: what the accounts have used in a month.
+// GET /v1/account/usage takes the same parameters, and reports only the caller's account.
 type GetUsageRequest struct {
 	Month string `json:"month"` // in UTC, like 2026-12
 	// Marker is the NextMarker of the previous page; nil for the first one.

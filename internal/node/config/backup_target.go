@@ -15,6 +15,8 @@ type BackupTarget struct {
 	// OffNodes is set for a bucket and for a directory on a network file system.
 	OffNodes bool
 	Warnings []string
+	// Abandoned warns of old backups that are not deleted automatically. Inspect does not set it.
+	Abandoned []string
 }
 
 // Inspect determines what storage backup.dir is on. Unknown storage counts as the node's own disk. It

@@ -39,6 +39,9 @@ type Backends struct {
 	Admin adminapi.Node
 	// SearchAudit serves the admin API's operation of that name. It may be nil.
 	SearchAudit func(context.Context, *fsm.View, *admin.SearchAuditRequest) (*admin.SearchAuditResponse, error)
+	// AccountUsage and Traffic are those of adminapi.Config. They may be nil.
+	AccountUsage func(context.Context, string, *admin.GetUsageRequest) (*admin.GetUsageResponse, error)
+	Traffic      func(context.Context) *admin.GetTrafficResponse
 }
 
 // Config returns a pipeline configuration with the operations and scheduled tasks of all services.
@@ -59,6 +62,8 @@ func Config(b Backends) service.Config {
 				CheckMaterial:   func(m *fsm.Material) error { return kmsapi.CheckMaterial(keyring, m) },
 				CheckRecipients: backup.CheckRecipients,
 				SearchAudit:     b.SearchAudit,
+				AccountUsage:    b.AccountUsage,
+				Traffic:         b.Traffic,
 			}),
 		),
 		Due:     kmsapi.Due(b.KMS),

@@ -41,7 +41,7 @@ var imports = map[string][]string{
 	"internal/node": slices.Concat([]string{
 		"internal/node/config", "internal/node/operations", "internal/inventory", "internal/apis", "httpapi", "service", "service/adminapi", "service/kmsapi", "cluster",
 		"audit/nodelogs", "backup", "backup/awss3", "crypto/attestation", "crypto/seal", "crypto/seal/shamir", "delivery", "trail", "usage",
-		"webidentity", "xksclient", "internal/apitls", "internal/console", "internal/durable", "internal/failpoint", "internal/version", "internal/volume",
+		"webidentity", "xksclient", "internal/apitls", "internal/console", "internal/durable", "internal/failpoint", "internal/safetext", "internal/version", "internal/volume",
 	}, serving),
 	"internal/node/operations": {"internal/inventory", "service", "service/adminapi", "service/iamapi", "service/kmsapi", "service/ssmapi", "service/trailapi", "backup", "fsm", "trail", "webidentity", "wire/admin"},
 	"internal/node/config": {

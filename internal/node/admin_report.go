@@ -1,0 +1,71 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/internal/safetext"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// reportDetails is the content of cluster.Report.Details, in JSON. Later releases may add members.
+type reportDetails struct {
+	// Commands are the fixes of the report's warnings, in the same order.
+	Commands              []string              `json:"commands"`
+	Volumes               []admin.Volume        `json:"volumes"`
+	CertificateExpires    time.Time             `json:"certificateExpires"`
+	APICertificateExpires time.Time             `json:"apiCertificateExpires"`
+	Traffic               []admin.TrafficMinute `json:"traffic"`
+}
+
+// report returns the status that this node reports to the other members.
+func (n adminNode) report(ctx context.Context) cluster.Report {
+	s := n.nodeStatus(ctx)
+	details := reportDetails{
+		Volumes: s.Volumes, CertificateExpires: s.CertificateExpires, APICertificateExpires: s.APICertificateExpires,
+		Traffic: n.traffic.lastHour(n.cfg.now()),
+	}
+	for _, fix := range s.Fixes {
+		details.Commands = append(details.Commands, fix.Command)
+	}
+	text, _ := json.Marshal(details) // after an error, the report has no details
+	return cluster.Report{
+		Name: s.Name, Release: s.Release, NotReady: s.NotReady, Warnings: s.Warnings, Copies: n.auditCopies(), Details: text,
+	}
+}
+
+// detailsOf reports false for a member whose release sends no details.
+func detailsOf(report *cluster.Report) (details reportDetails, ok bool) {
+	ok = json.Unmarshal(report.Details, &details) == nil && len(details.Commands) == len(report.Warnings)
+	return details, ok
+}
+
+// addDetails adds the details of its report to a member.
+func addDetails(member *admin.Member, report *cluster.Report) {
+	details, ok := detailsOf(report)
+	if !ok {
+		return
+	}
+	member.Volumes = details.Volumes
+	member.CertificateExpires, member.APICertificateExpires = details.CertificateExpires, details.APICertificateExpires
+	for i, text := range report.Warnings {
+		member.Fixes = append(member.Fixes, admin.Fix{Warning: text, Command: safetext.Line(details.Commands[i])})
+	}
+}
+
+// clusterTraffic is adminapi.Config.Traffic.
+func (n *Node) clusterTraffic(ctx context.Context) *admin.GetTrafficResponse {
+	out := &admin.GetTrafficResponse{Nodes: []admin.NodeTraffic{}}
+	reports := n.cluster.Reports(ctx)
+	for _, id := range slices.Sorted(maps.Keys(reports)) {
+		report := reports[id]
+		if details, ok := detailsOf(&report); ok {
+			out.Nodes = append(out.Nodes, admin.NodeTraffic{MemberID: id, Name: report.Name, Minutes: details.Traffic})
+		}
+	}
+	return out
+}

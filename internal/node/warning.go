@@ -1,0 +1,72 @@
+package node
+
+import (
+	"strings"
+
+	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// A command fixes the cause of a warning. Where no single command can, it shows the cause. Words
+// in uppercase are placeholders. A test in cmd/kmsd parses those that run kmsd.
+type command struct{ line string }
+
+var (
+	fixAddNode     = command{"kmsd token create --ttl 10m"}
+	fixBackup      = command{"kmsd backup create --endpoint URL -o FILE"}
+	fixBackupOld   = command{"kmsd backup create --endpoint OLD-CLUSTER-URL -o FILE"}
+	fixCertificate = command{"cp NEW-CERTIFICATE TLS-CERT-FILE && cp NEW-KEY TLS-KEY-FILE"}
+	fixClock       = command{"timedatectl set-ntp true"}
+	fixMember      = command{"ssh UNHEALTHY-MEMBER sudo systemctl restart kmsd"}
+	fixOldBackups  = command{"rm OLD-BACKUP-FILES"}
+	fixOldObjects  = command{"aws s3 rm OLD-BACKUP-URL"}
+	fixRecovery    = command{"kmsd rotate-recovery --endpoint URL"}
+	fixResume      = command{"kmsd resume"}
+	fixSeal        = command{"kmsd seal change --config /etc/kmsd/kmsd.yaml --to file:NEW-KEY-FILE"}
+	fixSettings    = command{"sudoedit /etc/kmsd/kmsd.yaml && sudo systemctl restart kmsd"}
+	fixSpareSeal   = command{"kmsd seal change --config /etc/kmsd/kmsd.yaml --to SEAL --to SPARE-SEAL"}
+	showLog        = command{"journalctl -u kmsd --since yesterday"}
+	showPolicies   = command{"kmsd policy review"}
+)
+
+// showDiskUse lists what takes the space in a directory.
+func showDiskUse(dir string) command {
+	return command{"du -xh --max-depth=2 '" + strings.ReplaceAll(dir, "'", `'\''`) + "'"}
+}
+
+func deleteBackups(c *config.Backup) command {
+	if strings.Contains(c.Dir, "://") {
+		return fixOldObjects
+	}
+	return fixOldBackups
+}
+
+// A warning is a condition that an operator should fix.
+type warning struct {
+	text string
+	fix  command
+}
+
+// warningsWith gives several warnings the same fix.
+func warningsWith(fix command, texts []string) (warnings []warning) {
+	for _, text := range texts {
+		warnings = append(warnings, warning{text, fix})
+	}
+	return warnings
+}
+
+// warn adds warnings to a status. Nothing else may, so that each has a fix.
+func warn(out *admin.GetStatusResponse, warnings ...warning) {
+	for _, w := range warnings {
+		out.Warnings = append(out.Warnings, w.text)
+		out.Fixes = append(out.Fixes, admin.Fix{Warning: w.text, Command: w.fix.line})
+	}
+}
+
+// quorumWarning is for a cluster that tolerates no further failure.
+func quorumWarning(q *admin.Quorum) warning {
+	if q.Healthy < q.Voters {
+		return warning{q.String(), fixMember}
+	}
+	return warning{q.String(), fixAddNode}
+}

@@ -1,0 +1,23 @@
+package adminapi
+
+import (
+	"context"
+
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/service"
+	wire "github.com/kmsd/kmsd/wire/admin"
+)
+
+func trafficOp(cfg Config) *service.Row {
+	return service.Op[wire.GetTrafficRequest, wire.GetTrafficResponse]{
+		Traits: service.Traits{Service: wire.ServiceName, Name: "GetTraffic", Operator: "kmsd:GetTraffic"},
+		Read: func(ctx context.Context, _ *service.Request, _ *wire.GetTrafficRequest) (*wire.GetTrafficResponse, error) {
+			if cfg.Traffic == nil {
+				return nil, errNotOnThisNode
+			}
+			return cfg.Traffic(ctx), nil
+		},
+	}.Row()
+}
+
+var errNotOnThisNode = &kms.Error{Code: kms.CodeUnsupportedOperation, Message: "The operation is not available on this node."}
