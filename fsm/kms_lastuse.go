@@ -113,8 +113,7 @@ func (t *txn) dropUsage(region, keyID string) {
 
 // usage returns a key's last use, nil for none, and whether there is such a key.
 func (r *root) usage(region, keyID string) (u *Usage, exists bool) {
-	var buf idBuffer
-	if _, _, ok := r.find(r.tables[tableKeys], r.seeded(buf[:0], region, keyID)); !ok {
+	if r.get(tableKeys, region, keyID) == nil {
 		return nil, false
 	}
 	u, _ = r.get(tableUsage, region, keyID).(*Usage)

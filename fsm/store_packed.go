@@ -210,7 +210,14 @@ func (p *packedKey) appendID(dst []byte) []byte {
 
 func (p *packedKey) unpack() record {
 	id, material := unpackIDs(p.id(), &p.material)
-	k := &Key{
+	k := new(Key)
+	p.unpackInto(k, id, material)
+	return k
+}
+
+// unpackInto sets k to the key, whose IDs the caller has unpacked.
+func (p *packedKey) unpackInto(k *Key, id, material string) {
+	*k = Key{
 		Versioned: p.Versioned, Account: p.kind.account, Region: p.kind.region, ID: id, Created: p.created, Spec: p.kind.spec,
 		Usage: p.kind.usage, Origin: p.kind.origin, Manager: p.kind.manager, State: p.kind.state, MultiRegion: p.kind.multiRegion,
 		PolicyHash: p.policy, CurrentMaterial: material,
@@ -220,7 +227,6 @@ func (p *packedKey) unpack() record {
 		k.ValidTo, k.NextExpiry, k.PendingMaterial, k.PendingWindow = r.validTo, r.nextExpiry, r.pendingMaterial, r.pendingWindow
 		k.RotationPeriod, k.OnDemandCount, k.Replica, k.Incomplete = r.period, r.onDemandCount, r.replica, r.incomplete
 	}
-	return k
 }
 
 // A packedMaterial is the packed form of a Material that was not imported and has no public key.

@@ -21,8 +21,17 @@ type Request struct {
 	// Turn is consulted once by an expensive evaluation. If it is nil, the evaluation continues
 	// without waiting.
 	Turn Turn
-	// Steps, if set, is increased by the work of AuthorizeKey. A step takes a few nanoseconds.
-	Steps *int
+	// Effort, if set, is filled in by AuthorizeKey.
+	Effort *Effort
+}
+
+// Effort describes what a decision took.
+type Effort struct {
+	// Steps is the work. A step takes a few nanoseconds.
+	Steps int
+	// General is set if the decision looked at neither the resource's ARN, a condition key nor a
+	// grant. It then holds for every resource of the account that has the same policy.
+	General bool
 }
 
 // Turn limits how many expensive evaluations run concurrently, like a semaphore.
@@ -200,8 +209,8 @@ func AuthorizeKey(s *Subject, r *Request, policy *Policy, crossAccount bool) Dec
 	e := s.evaluate(r)
 	budget := e.left
 	d := s.authorizeKey(&e, policy, crossAccount)
-	if r.Steps != nil {
-		*r.Steps += budget - e.left
+	if r.Effort != nil {
+		*r.Effort = Effort{Steps: budget - e.left, General: !e.specific && !e.metOutdated && !e.exceeded()}
 	}
 	if !d.Allowed && e.metOutdated && r.Action == getKeyPolicy {
 		if repair := s.authorizeRepair(r, policy, crossAccount); repair.Allowed {
@@ -216,6 +225,7 @@ func (s *Subject) authorizeKey(e *evaluation, policy *Policy, crossAccount bool)
 	by, deny := s.decideKey(policy, e)
 	d := s.authorizeByPolicies(e.Request, &o, &by, deny, crossAccount)
 	if !d.Allowed && !d.Explicit && e.Grants != nil {
+		e.specific = true
 		d = s.authorizeGranted(e.Request, &o, d)
 	}
 	return s.scoped(e, d)

@@ -27,6 +27,8 @@ type evaluation struct {
 	awaitAt int
 	// uncertain is set if a comparison could not be made.
 	uncertain bool
+	// specific is set once the resource's ARN, a condition key or a grant was looked at.
+	specific bool
 	// caller is nil where a policy is examined without one.
 	caller *kms.Principal
 	// metOutdated is set once a statement about the action was one that ParseNew refuses.
@@ -81,6 +83,7 @@ func (e *evaluation) values(key string) []string {
 	if !e.spend(lookUpSteps) {
 		return Unknowable
 	}
+	e.specific = true
 	values, ok := e.Context.Values(key)
 	if !ok {
 		return nil

@@ -5,16 +5,19 @@ import (
 	"github.com/kmsd/kmsd/iam"
 )
 
-// A OperationPermission decides whether the caller of a request could also call another operation. A handler
-// that returns what several operations would return asks it for each fact. The decision is that of a
-// real call that names its key by ID and has no other parameters. It leaves no audit record.
+// An OperationPermission decides whether the caller of a request could also call another operation.
+// A handler that returns what several operations would return asks it for each fact. The decision
+// is that of a real call that names its key by ID and has no other parameters. It leaves no audit
+// record.
 type OperationPermission struct {
 	r  *Request
 	op *Row
 	in any
-	// Steps is the work of all decisions so far, in the policy engine's steps.
-	Steps int
-	key   Key // reused, so that a decision does not allocate it
+	// Effort is that of the last call of OnKey. It has no steps if an earlier decision was reused.
+	Effort iam.Effort
+	// general has the decisions that hold for every key with a policy, by the policy's hash.
+	general map[[32]byte]bool
+	key     Key // reused, so that a decision does not allocate it
 }
 
 // Permission returns the caller's permission for a read operation. It panics if there is no such
@@ -25,7 +28,7 @@ func (r *Request) Permission(service, operation string) *OperationPermission {
 		panic("kmsd: there is no read operation " + operation)
 	}
 	in, _ := op.decode([]byte("{}")) // the missing key is irrelevant
-	return &OperationPermission{r: r, op: op, in: in}
+	return &OperationPermission{r: r, op: op, in: in, general: map[[32]byte]bool{}}
 }
 
 // InRegion decides an operation that names no resource, as if it were called in a Region.
@@ -37,10 +40,21 @@ func (p *OperationPermission) InRegion(region string) (bool, error) {
 
 // OnKey decides an operation on a key of the caller's account.
 func (p *OperationPermission) OnKey(key *fsm.Key) (bool, error) {
-	p.key.Key = key
-	return p.decide(func() (iam.Decision, error) {
+	p.key.Key, p.Effort = key, iam.Effort{}
+	if key.Account != p.r.Principal.Account {
+		return false, nil
+	}
+	if allowed, ok := p.general[key.PolicyHash]; ok {
+		p.Effort.General = true
+		return allowed, nil
+	}
+	allowed, err := p.decide(func() (iam.Decision, error) {
 		return p.r.service.decideKey(p.r, &p.op.keys[0], &p.key, p.in)
 	})
+	if p.Effort.General {
+		p.general[key.PolicyHash] = allowed
+	}
+	return allowed, err
 }
 
 func (p *OperationPermission) decide(evaluate func() (iam.Decision, error)) (bool, error) {
@@ -48,8 +62,8 @@ func (p *OperationPermission) decide(evaluate func() (iam.Decision, error)) (boo
 	if r.Principal.Service != nil && p.op.Service == kmsService {
 		return false, nil // in KMS, the session does not have its role's permissions
 	}
-	r.op, r.steps = p.op, &p.Steps
+	r.op, r.effort = p.op, &p.Effort
 	decision, err := evaluate()
-	r.op, r.steps = own, nil
+	r.op, r.effort = own, nil
 	return decision.Allowed, err
 }

@@ -86,7 +86,7 @@ type Request struct {
 	authzRequest    iam.Request
 	grants          grantFinder
 	recipient       lazyAttestation
-	steps           *int              // counts the work of decisions for a Permission; otherwise nil
+	effort          *iam.Effort       // set while an OperationPermission decides
 	simulated       *simulatedContext // nil for real calls
 	serviceSelf     bool              // a service's call that concerns only the service itself
 	resourceMissing bool              // the call's resource does not exist

@@ -54,6 +54,11 @@ func (s *Service) noteCredentialUse(r *Request) {
 // That is the use in the replicated state, or a later one that has not been replicated yet.
 func (r *Request) LastUsage(key *fsm.Key) *fsm.Usage {
 	state, _ := r.View.Usage(key.Region, key.ID)
+	return r.LatestUsage(key, state)
+}
+
+// LatestUsage is LastUsage for a caller that has read the key's use in the replicated state.
+func (r *Request) LatestUsage(key *fsm.Key, state *fsm.Usage) *fsm.Usage {
 	what := usedKey(key.Region, key.ID)
 	if held := r.lastUse.last(what); held != nil && (state == nil || held.ofKey(what).After(state)) {
 		return held.ofKey(what)

@@ -36,19 +36,24 @@ var errGrown = &kms.Error{
 // scan examines the batch's keys. For a batch's first page, it ends the batch when the work is
 // spent.
 func (b *batch) scan(ctx context.Context) error {
-	for id := range b.keys.idsAfter(b.from) {
-		switch {
-		case b.to != "" && id > b.to:
-			return nil
-		case b.beginsBatch() && b.keys.work > batchWork:
-			b.to = b.keys.id
-			return nil
-		case b.keys.work > repeatWork && !b.beginsBatch():
-			return errGrown
-		case b.examined%idsPerRead == 0 && ctx.Err() != nil:
+	previous := b.from
+	for ids := range b.keys.idsAfter(b.from) {
+		for i := range b.keys.visit(ids) {
+			switch {
+			case b.to != "" && ids[i] > b.to:
+				return nil
+			case b.beginsBatch() && b.keys.work > batchWork:
+				b.to = previous
+				return nil
+			case b.keys.work > repeatWork:
+				return errGrown
+			}
+			b.examine()
+			previous = ids[i]
+		}
+		if ctx.Err() != nil {
 			return kms.ErrUnavailable
 		}
-		b.examine(id)
 	}
 	b.to = ""
 	return nil
@@ -60,7 +65,9 @@ func (b *batch) find(id string) {
 	b.filters = b.filters[1:] // the search
 	b.from, b.to = "", ""
 	if key, ok := r.View.Key(r.Region, id); ok && key.Account == r.Principal.Account {
-		b.examine(id)
+		for range b.keys.visit([]string{id}) {
+			b.examine()
+		}
 	}
 	b.examined = r.View.CountKeys(r.Principal.Account, r.Region)
 }
@@ -72,12 +79,12 @@ func namedKey(r *service.Request, search *string) (id string, ok bool) {
 	return id, kms.ValidKeyID(id)
 }
 
-func (b *batch) examine(id string) {
-	b.keys.moveTo(id)
+// examine counts and ranks the reader's current key.
+func (b *batch) examine() {
 	b.examined++
 	if b.keyMatches() {
 		b.matches++
-		if at := (position{b.column(b.keys), id}); b.beginsBatch() || b.compare(at, b.last) > 0 {
+		if at := (position{b.column(b.keys), b.keys.id}); b.beginsBatch() || b.compare(at, b.last) > 0 {
 			b.add(at)
 		}
 	}

@@ -2,7 +2,9 @@ package inventory_test
 
 import (
 	"fmt"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/testkit"
@@ -50,11 +52,21 @@ func benchmarkQueries(b *testing.B, s *testkit.Solo) {
 		{"few-rights-by-last-use", limited, obj{"sort": "lastUsed"}},
 	} {
 		b.Run(c.name, func(b *testing.B) {
-			examined := 0
+			examined, began := 0, cpuTime(b)
 			for b.Loop() {
 				examined = list(b, s, c.who, c.in).Examined
 			}
 			b.ReportMetric(float64(examined), "examined")
+			b.ReportMetric(float64((cpuTime(b)-began).Milliseconds())/float64(b.N), "cpu-ms/op")
 		})
 	}
+}
+
+// cpuTime returns the process's CPU time, which other processes affect less than the elapsed time.
+func cpuTime(b *testing.B) time.Duration {
+	var usage syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
+		b.Fatal(err)
+	}
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }

@@ -69,8 +69,12 @@ func (b *batch) fill(out *admin.ListKeyInventoryResponse) *cursor {
 	var size service.Budget
 	b.keys.work = 0
 	positions := b.first()
+	ids := make([]string, len(positions))
 	for i, at := range positions {
-		if i == b.size-1 || b.keys.work > pageWork || !addRow(out, &size, b.keys.row(at.id)) {
+		ids[i] = at.id
+	}
+	for i := range b.keys.visit(ids) {
+		if i == b.size-1 || b.keys.work > pageWork || !addRow(out, &size, b.keys.row()) {
 			return &cursor{from: b.from, to: b.to, last: positions[i-1]}
 		}
 	}
@@ -89,15 +93,14 @@ func addRow(out *admin.ListKeyInventoryResponse, size *service.Budget, row admin
 	return fits
 }
 
-// row reads all columns of a key.
-func (k *reader) row(id string) admin.InventoryKey {
-	k.moveTo(id)
+// row reads all columns of the current key.
+func (k *reader) row() admin.InventoryKey {
 	aliases, _ := k.aliases()
 	m, _ := k.metadata()
 	used, operation, _ := k.lastUse()
 	rotation, _ := k.nextRotation()
 	row := admin.InventoryKey{
-		KeyID: id, KeyARN: kms.KeyARN(k.r.Region, k.r.Principal.Account, id), Aliases: slices.Clone(aliases),
+		KeyID: k.id, KeyARN: kms.KeyARN(k.r.Region, k.r.Principal.Account, k.id), Aliases: slices.Clone(aliases),
 		Description: m.description, State: m.state, KeySpec: m.spec, KeyUsage: m.usage, Origin: m.origin, KeyManager: m.manager,
 		MultiRegion: m.multiRegion, Created: timeOf(m.created), DeletionDate: timeOf(m.deletion),
 		LastUsed: timeOf(used), LastOperation: operation, RotationEnabled: rotation != 0, NextRotation: timeOf(rotation),

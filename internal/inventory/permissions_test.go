@@ -23,6 +23,8 @@ func TestColumnsAreDeniedAsInTheAPI(t *testing.T) {
 		allow(`"kms:*"`, everywhere),
 		allow(`"kms:DescribeKey","kms:ListAliases"`, everywhere),
 		allow(`"kms:Get*","kms:ListResourceTags"`, `"Resource":"`+testkit.ARN(keyID(2))+`"`),
+		allow(`"kms:*"`, `"NotResource":"`+testkit.ARN(keyID(2))+`"`),
+		allow(`"kms:*"`, `"Resource":"`+testkit.ARN(keyID(1))+`"`),
 		condition(`{"StringEquals":{"aws:ResourceTag/team":"payments"}}`),
 		condition(`{"ForAnyValue:StringLike":{"kms:ResourceAliases":"alias/web*"}}`),
 		condition(`{"StringEquals":{"kms:KeySpec":"HMAC_256"}}`),

@@ -34,17 +34,17 @@ type reader struct {
 	permissions [sourceCount]*service.OperationPermission
 	mayAliases  bool
 	meter
-	// asked has the sources that were needed for any key so far.
-	asked [sourceCount]bool
 	// err is the first error of a decision. Such a decision counts as a denial.
 	err error
 
 	// These belong to the current key.
-	id              string
-	key             *fsm.Key // nil until it is needed
-	allowed, denied [sourceCount]bool
-	names           []string
-	hasNames        bool
+	id               string
+	block            *fsm.KeyBlock
+	at               int // the position in block
+	key              fsm.Key
+	allowed, denied  [sourceCount]bool
+	names            []string
+	hasKey, hasNames bool
 }
 
 func newReader(r *service.Request) *reader {
@@ -56,47 +56,41 @@ func newReader(r *service.Request) *reader {
 	return k
 }
 
-// idsPerRead is small enough for the keys' records to stay in the CPU's cache.
-const idsPerRead = 128
+// blockSize is small enough for the keys' records to stay in the CPU's cache.
+const blockSize = 128
 
-// idsAfter yields the IDs of the caller's keys that follow after, in ascending order.
-func (k *reader) idsAfter(after string) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		for more := true; more; {
-			var ids []string
-			ids, more = k.r.View.ListKeys(k.r.Principal.Account, k.r.Region, after, idsPerRead)
-			k.prefetch(ids)
-			for _, after = range ids {
-				if !yield(after) {
-					return
-				}
+// idsAfter yields the IDs of the caller's keys that follow after, in ascending blocks.
+func (k *reader) idsAfter(after string) iter.Seq[[]string] {
+	return func(yield func([]string) bool) {
+		for {
+			ids, more := k.r.View.ListKeys(k.r.Principal.Account, k.r.Region, after, blockSize)
+			if !yield(ids) || !more {
+				return
+			}
+			after = ids[len(ids)-1]
+		}
+	}
+}
+
+// visit makes each of some keys of the caller's account the current one, and yields its position.
+func (k *reader) visit(ids []string) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		k.block = k.r.View.KeyBlock(k.r.Principal.Account, k.r.Region, ids)
+		for k.at, k.id = range ids {
+			k.r.View.ForgetReads()
+			k.hasKey, k.hasNames = false, false
+			k.allowed, k.denied = [sourceCount]bool{}, [sourceCount]bool{}
+			k.work += workID
+			if !yield(k.at) {
+				return
 			}
 		}
 	}
 }
 
-// prefetch prepares the kinds of records that earlier keys needed.
-func (k *reader) prefetch(ids []string) {
-	if k.asked[listAliases] && k.mayAliases {
-		k.r.View.PrefetchAliases(k.r.Principal.Account, k.r.Region, ids)
-	}
-	if len(k.policies) > 0 {
-		k.r.View.PrefetchKeys(k.r.Region, ids, k.asked[getKeyLastUsage])
-	}
-}
-
-// moveTo makes a key of the caller's account the current one.
-func (k *reader) moveTo(id string) {
-	k.r.View.ForgetReads()
-	k.id, k.key, k.hasNames = id, nil, false
-	k.allowed, k.denied = [sourceCount]bool{}, [sourceCount]bool{}
-	k.work += workID
-}
-
 // may reports whether the caller may call an operation on the current key.
 func (k *reader) may(s source) bool {
 	if !k.allowed[s] && !k.denied[s] {
-		k.asked[s] = true
 		k.allowed[s] = k.decide(s)
 		k.denied[s] = !k.allowed[s]
 	}
@@ -107,15 +101,18 @@ func (k *reader) decide(s source) bool {
 	if s == listAliases {
 		return k.mayAliases
 	}
-	if k.key == nil {
-		k.key, _ = k.r.View.Key(k.r.Region, k.id)
+	if !k.hasKey {
+		k.block.Key(k.at, &k.key)
+		k.hasKey = true
 		k.work += workLookup
 	}
 	permission := k.permissions[s]
-	permission.Steps = 0
-	allowed, err := permission.OnKey(k.key)
+	if !permission.Effort.General {
+		k.block.Tags(k.at) // brings the tags into the CPU's cache, for conditions
+	}
+	allowed, err := permission.OnKey(&k.key)
 	k.err = cmp.Or(k.err, err)
-	k.countDecision(k.r.View, k.key.PolicyHash, permission.Steps)
+	k.countDecision(k.r.View, k.key.PolicyHash, permission.Effort.Steps)
 	return allowed && err == nil
 }
 
@@ -125,7 +122,7 @@ func (k *reader) aliases() (names []string, ok bool) {
 		return nil, false
 	}
 	if !k.hasNames {
-		k.names = k.r.View.AppendAliasNames(k.names[:0], k.r.Principal.Account, k.r.Region, k.id)
+		k.names = k.block.AppendAliasNames(k.names[:0], k.at)
 		k.hasNames = true
 		k.work += workLookup + len(k.names)*workItem
 	}
@@ -145,7 +142,7 @@ func (k *reader) metadata() (m metadata, ok bool) {
 	if !k.may(describeKey) {
 		return m, false
 	}
-	key := k.key
+	key := &k.key
 	k.work += len(key.Description) / textBytesPerWork
 	return metadata{
 		description: key.Description, state: string(k.r.View.StateOf(key)), spec: string(key.Spec), usage: string(key.Usage),
@@ -160,7 +157,7 @@ func (k *reader) lastUse() (time int64, operation string, ok bool) {
 		return 0, "", false
 	}
 	k.work += workLookup
-	if u := k.r.LastUsage(k.key); u != nil {
+	if u := k.r.LatestUsage(&k.key, k.block.Usage(k.at)); u != nil {
 		return u.Time, u.Operation, true
 	}
 	return 0, "", true
@@ -174,14 +171,14 @@ func (k *reader) nextRotation() (time int64, ok bool) {
 	if k.key.State == kms.PendingDeletion {
 		return 0, true
 	}
-	return k.r.View.Primary(k.key).NextRotation, true
+	return k.r.View.Primary(&k.key).NextRotation, true
 }
 
 func (k *reader) tags() (tags []fsm.Tag, ok bool) {
 	if !k.may(listResourceTags) {
 		return nil, false
 	}
-	tags = k.r.View.Tags(k.r.Region, k.id)
+	tags = k.block.Tags(k.at)
 	k.work += workLookup + len(tags)*workItem
 	return tags, true
 }

@@ -13,8 +13,8 @@ const (
 	pageWork = 400_000
 
 	workID       = 1 // listing a key and ranking it
-	workLookup   = 5 // finding a record
-	workDecision = 5 // a decision with policies of ordinary size
+	workLookup   = 4 // finding a record
+	workDecision = 9 // a decision that is evaluated
 	workItem     = 1 // an alias or a tag
 
 	textBytesPerWork = 64  // searching a description
@@ -31,6 +31,7 @@ type meter struct {
 }
 
 // countDecision counts a decision under a key policy, and the policy's compilation if it is new.
+// A decision that was reused has no steps.
 func (m *meter) countDecision(view *fsm.View, policy [32]byte, steps int) {
 	size, seen := m.policies[policy]
 	if !seen {
@@ -42,5 +43,8 @@ func (m *meter) countDecision(view *fsm.View, policy [32]byte, steps int) {
 		m.policies[policy] = size
 		m.work += size * workCompile
 	}
-	m.work += workDecision + size/2 + steps/stepsPerWork
+	if steps > 0 {
+		m.work += workDecision + steps/stepsPerWork
+	}
+	m.work += 1 + size/2
 }

@@ -45,8 +45,8 @@ func TestLargeIdentityPoliciesEndABatch(t *testing.T) {
 	const keys = 2000
 	s := testkit.Start(t)
 	s.ApplyAll(t, keys, func(i int) fsm.Args { return newKey(keyID(i), "", "") })
-	// The first resource matches, but the engine counts all of them in advance.
-	resources := `"Resource":[` + strings.Repeat(`"*",`, 9999) + `"*"]`
+	// The second resource matches, but the engine counts all of them in advance.
+	resources := `"Resource":["` + testkit.ARN(keyID(0)) + `",` + strings.Repeat(`"*",`, 9999) + `"*"]`
 	user := newUser(t, s, "auditor", allow(`"kms:*"`, resources))
 	in := obj{"search": "no such key"}
 	if p := list(t, s, user, in); !p.Partial || p.Examined >= keys {

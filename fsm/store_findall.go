@@ -1,0 +1,118 @@
+package fsm
+
+import "runtime"
+
+// findAll looks up many IDs, whose slots are given, and returns nil for the missing ones.
+//
+// A lookup follows about six pointers, and in a large state each is a cache miss that has to wait
+// for the previous one. findAll first takes each step for all IDs in one short loop, so that the CPU
+// overlaps the misses.
+func (t *table) findAll(slots []slot, ids [][]byte) []record {
+	leaves, recs := make([]*leaf, len(slots)), make([]record, len(slots))
+	for i, s := range slots {
+		leaves[i] = t.at(s)
+	}
+	prefetchLeaves(leaves)
+	for i, l := range leaves {
+		recs[i] = l.candidate(slots[i])
+	}
+	prefetchRecords(recs)
+	for i, l := range leaves {
+		recs[i] = nil
+		if at, ok := l.search(slots[i], ids[i]); ok {
+			recs[i] = l.recs[at]
+		}
+	}
+	return recs
+}
+
+// candidate returns the first record with the slot's hash tag, or nil.
+func (l *leaf) candidate(s slot) record {
+	for i := range l.records() {
+		if l.hashTags[i] == s.hashTag {
+			return l.recs[i]
+		}
+	}
+	return nil
+}
+
+func prefetchLeaves(leaves []*leaf) {
+	sum := 0 // uses the loaded values, so that the compiler keeps the loads
+	for _, l := range leaves {
+		if l != nil {
+			sum += len(l.recs) + len(l.hashTags)
+		}
+	}
+	for _, l := range leaves {
+		if recs := l.records(); len(recs) > 0 && recs[0] != nil && recs[len(recs)-1] != nil {
+			sum += int(l.hashTags[0])
+		}
+	}
+	runtime.KeepAlive(sum)
+}
+
+func prefetchRecords(recs []record) {
+	sum := 0
+	for _, load := range [...]func(record) int{loadFields, loadReferences, loadTexts} {
+		for _, rec := range recs {
+			sum += load(rec)
+		}
+	}
+	runtime.KeepAlive(sum)
+}
+
+// loadFields loads the beginning and the end of a record.
+func loadFields(rec record) int {
+	switch rec := rec.(type) {
+	case *packedKey:
+		return int(rec.ModIndex) + int(rec.material[0]) + int(rec.digits[15])
+	case *tagSet:
+		return int(rec.ModIndex) + len(rec.Tags)
+	case *Usage:
+		return int(rec.ModIndex) + int(rec.Time)
+	case singletonAlias:
+		return int(rec.ModIndex) + len(rec.KeyID)
+	}
+	return 0
+}
+
+// loadReferences loads what a record points to.
+func loadReferences(rec record) int {
+	switch rec := rec.(type) {
+	case *packedKey:
+		if rec.extra != nil {
+			return len(rec.extra.description) + int(rec.extra.period)
+		}
+	case *tagSet:
+		if len(rec.Tags) > 0 {
+			return firstByte(rec.Region) + firstByte(rec.KeyID) + len(rec.Tags[0].Key)
+		}
+	case *Usage:
+		return firstByte(rec.Region) + firstByte(rec.KeyID)
+	case singletonAlias:
+		return firstByte(rec.Account) + firstByte(rec.Region) + firstByte(rec.KeyID) + firstByte(rec.Name)
+	}
+	return 0
+}
+
+// loadTexts loads the texts that are two pointers away from a record.
+func loadTexts(rec record) int {
+	switch rec := rec.(type) {
+	case *packedKey:
+		if rec.extra != nil {
+			return firstByte(rec.extra.description)
+		}
+	case *tagSet:
+		if len(rec.Tags) > 0 {
+			return firstByte(rec.Tags[0].Key) + firstByte(rec.Tags[0].Value)
+		}
+	}
+	return 0
+}
+
+func firstByte(s string) int {
+	if s == "" {
+		return 0
+	}
+	return int(s[0])
+}
