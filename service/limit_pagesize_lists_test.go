@@ -132,6 +132,7 @@ var otherLists = map[string]string{
 	"kmsd ListKeyStores":               "TestOldClientsMissNothing",
 	"kmsd ListJoinTokens":              "TestOldClientsMissNothing",
 	"kmsd SearchAudit":                 "a Budget in internal/node, where it is tested",
+	"kmsd ListKeyInventory":            "a Budget in internal/inventory, where it is tested",
 }
 
 // Every operation that has a marker, or is called List…, needs a worst case that shows its bound.

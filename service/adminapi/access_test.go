@@ -19,7 +19,7 @@ var (
 	aboutAccess = map[string][]string{"CheckAccess": nil}
 	// ofAccounts are the operations that each account authorizes with its own policies, on its own
 	// resources.
-	ofAccounts = []string{"AgreeToRestoreKey", "CreateKeyStore", "DeleteKeyStore", "ListKeyStores", "RotateKeyStore", "SetKeyStore"}
+	ofAccounts = []string{"AgreeToRestoreKey", "CreateKeyStore", "DeleteKeyStore", "GetAccountUsage", "ListKeyStores", "RotateKeyStore", "SetKeyStore"}
 )
 
 func TestRows(t *testing.T) {
@@ -48,7 +48,7 @@ func TestRows(t *testing.T) {
 	for _, name := range got {
 		bodyOf(t, name) // no row without the tests that go through bodies
 	}
-	wantSame(t, got, []string{"AgreeToRestoreKey", "ChangeSeal", "CloseAccount", "CreateAccount", "CreateJoinToken", "CreateKeyStore", "DeleteKeyStore", "Explain", "ExplainAllowed", "GetAuthority", "GetBackup", "GetConfig", "GetStatus", "GetUsage", "LeaveCluster", "ListAccessFindings", "ListAccounts", "ListJoinTokens", "ListKeyStores", "ListMembers", "RemoveMember", "ResetRootCredential", "RestoreBackup", "RestoreKey", "ResumeDue", "RevokeJoinToken", "RotateAuthority", "RotateKeyStore", "RotateRootKey", "SearchAudit", "SetBackupRecipients", "SetConfig", "SetKeyStore", "SetRecoveryRecipient", "StageBackup"})
+	wantSame(t, got, []string{"AgreeToRestoreKey", "ChangeSeal", "CloseAccount", "CreateAccount", "CreateJoinToken", "CreateKeyStore", "DeleteKeyStore", "Explain", "ExplainAllowed", "GetAccountUsage", "GetAuthority", "GetBackup", "GetConfig", "GetStatus", "GetTraffic", "GetUsage", "LeaveCluster", "ListAccessFindings", "ListAccounts", "ListJoinTokens", "ListKeyStores", "ListMembers", "RemoveMember", "ResetRootCredential", "RestoreBackup", "RestoreKey", "ResumeDue", "RevokeJoinToken", "RotateAuthority", "RotateKeyStore", "RotateRootKey", "SearchAudit", "SetBackupRecipients", "SetConfig", "SetKeyStore", "SetRecoveryRecipient", "StageBackup"})
 }
 
 // start returns a Solo whose cluster has a CA.
@@ -127,6 +127,8 @@ func wantAllowed(t *testing.T, a testkit.Answer, op string) {
 		wantRefusal(t, a, "NotFoundException", "The key store archive does not exist.")
 	case "SearchAudit":
 		wantRefusal(t, a, "UnsupportedOperationException", "Audit log search is not available on this node.")
+	case "GetAccountUsage", "GetTraffic":
+		wantRefusal(t, a, "UnsupportedOperationException", "The operation is not available on this node.")
 	case "RevokeJoinToken":
 		wantRefusal(t, a, "NotFoundException", "The join token abcdefgh234567ij does not exist.")
 	default:

@@ -29,6 +29,8 @@ var bodies = []struct{ op, body string }{
 	{"CreateAccount", `{}`},
 	{"ListAccounts", ``},
 	{"GetUsage", `{"month":"2026-12"}`},
+	{"GetAccountUsage", `{"month":"2026-12"}`},
+	{"GetTraffic", ``},
 	{"SearchAudit", `{"operation":"Decrypt"}`},
 	{"CloseAccount", `{"accountId":"` + testkit.OtherAccount + `"}`},
 	{"ResetRootCredential", `{"accountId":"` + testkit.OtherAccount + `"}`},

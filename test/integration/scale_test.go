@@ -31,6 +31,7 @@ func TestScale(t *testing.T) {
 	}{
 		{"status", c.showStatus},
 		{"usage", c.countUsage},
+		{"key-list", c.listKeys},
 		{"audit-search", c.searchAudit},
 		{"explain-who", c.explainWho},
 		{"policy-review", c.reviewPolicies},
@@ -90,6 +91,25 @@ func (c *largeCluster) countUsage() {
 	r := c.command("usage --keys", "usage", "--keys", "--month", c.month)
 	if got := strings.Count(r.stdout, ":key/"); got != c.keys {
 		c.t.Errorf("usage --keys shows %d keys, want %d", got, c.keys)
+	}
+}
+
+// listKeys gets first pages that each need every key, and then all pages.
+func (c *largeCluster) listKeys() {
+	region := strings.Split(c.ledger[0].arn, ":")[3]
+	for _, step := range []struct {
+		args string
+		want int
+	}{{"--limit=50", 50}, {"--limit=50 --sort=lastUsed", 50}, {"key-0", 1}, {"--state=Enabled --limit=50", 50}, {"--limit=0", c.keys}} {
+		var out struct {
+			Keys    []struct{}
+			Partial bool
+		}
+		args := append([]string{"key", "list", "--json", "--region", region}, strings.Fields(step.args)...)
+		c.json(c.command("key list "+step.args, args...), &out)
+		if len(out.Keys) != step.want || out.Partial {
+			c.t.Errorf("key list %s shows %d keys, want %d; partial: %t", step.args, len(out.Keys), step.want, out.Partial)
+		}
 	}
 }
 

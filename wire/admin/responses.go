@@ -90,7 +90,7 @@ type GetStatusResponse struct {
 // Fix is a warning with the command that fixes it or, where no single command can, shows its cause.
 type Fix struct {
 	Warning string `json:"warning"`
-	// Command is a shell command for the node's host. Words in uppercase are placeholders.
+	// Command is a shell command. Words in uppercase are placeholders.
 	Command string `json:"command"`
 }
 
