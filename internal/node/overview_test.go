@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"encoding/json"
+	"errors"
 	"testing"
 	"time"
 
@@ -66,34 +67,37 @@ func (c *testCluster) wantTraffic(nodes int) {
 func TestAccountSeesOnlyItsOwnUsage(t *testing.T) {
 	t.Parallel()
 	run(t, func(t *testing.T, c *testCluster) {
-		callers := map[string]testkit.Caller{testkit.Account: testkit.Root, testkit.OtherAccount: testkit.Other}
+		var created struct{ AccessKeyID string }
+		c.admin(0, "CreateAccount", `{"accountId":"`+testkit.OtherAccount+`"}`, &created)
+		other := kms.RootPrincipal(testkit.OtherAccount, created.AccessKeyID)
+		callers := []kms.Principal{kms.RootPrincipal(testkit.Account, testkit.AccessKey), other}
 		for _, who := range callers {
-			c.DoAs(0, who, "CreateKey", obj{})
+			check(t, c.callAs(who, "kms", "CreateKey", `{}`, new(obj)))
 		}
 		time.Sleep(2 * time.Second)
 		month := `{"month":"` + time.Now().UTC().Format("2006-01") + `"`
-		for account, who := range callers {
-			usage, err := c.accountUsage(account, who, month+`}`)
-			check(t, err)
-			if u := usage.Usage; len(u) == 0 || u[0].AccountID != account || u[len(u)-1].AccountID != account || usage.NextMarker != "" {
-				t.Errorf("%s got %+v", account, usage)
+		for _, who := range callers {
+			var usage admin.GetUsageResponse
+			check(t, c.callAs(who, "kmsd", "GetAccountUsage", month+`}`, &usage))
+			if u := usage.Usage; len(u) == 0 || u[0].AccountID != who.Account || u[len(u)-1].AccountID != who.Account || usage.NextMarker != "" {
+				t.Errorf("%s got %+v", who.Account, usage)
 			}
 		}
-		if usage, err := c.accountUsage(testkit.OtherAccount, testkit.Other, month+`,"marker":"`+testkit.Account+`"}`); err == nil {
-			t.Errorf("another account's marker gave %+v", usage)
+		err := c.callAs(other, "kmsd", "GetAccountUsage", month+`,"marker":"`+testkit.Account+`"}`, new(obj))
+		if !errors.Is(err, &kms.Error{Code: kms.CodeValidation}) {
+			t.Errorf("another account's marker gave %v", err)
 		}
 	})
 }
 
-func (c *testCluster) accountUsage(account string, who testkit.Caller, body string) (out admin.GetUsageResponse, err error) {
+func (c *testCluster) callAs(who kms.Principal, serviceName, op, body string, out any) error {
 	session, err := c.Nodes[0].Service.Open(c.t.Context())
 	check(c.t, err)
 	response, err := session.Do(c.t.Context(), &service.Call{
-		Service: admin.ServiceName, Operation: "GetAccountUsage", Body: []byte(body), Region: testkit.Region,
-		RequestID: service.NewUUID(), Principal: kms.RootPrincipal(account, who.AccessKey),
+		Service: serviceName, Operation: op, Body: []byte(body), Region: testkit.Region, RequestID: service.NewUUID(), Principal: who,
 	})
 	if err != nil {
-		return out, err
+		return err
 	}
-	return out, json.Unmarshal(response, &out)
+	return json.Unmarshal(response, out)
 }
