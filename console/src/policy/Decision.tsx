@@ -1,0 +1,84 @@
+import Alert from '@cloudscape-design/components/alert';
+import Box from '@cloudscape-design/components/box';
+import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
+import SpaceBetween from '@cloudscape-design/components/space-between';
+import StatusIndicator from '@cloudscape-design/components/status-indicator';
+import Table, { type TableProps } from '@cloudscape-design/components/table';
+import { Code } from '../ui/Code';
+import { policyName, statementName, type Explanation } from './access';
+import { PrincipalName } from './PrincipalName';
+
+type Policy = NonNullable<Explanation['policies']>[number];
+
+const kinds: Record<string, string> = {
+  identity: 'Identity policy',
+  boundary: 'Permissions boundary',
+  session: 'Session policy',
+  key: 'Key policy',
+  trust: 'Trust policy',
+  resource: 'Resource policy',
+};
+
+function reason({ allowed, statement, grant, ground, principal, resource }: Explanation): string {
+  if (statement) {
+    const verb = allowed ? 'allowed' : 'denied';
+    return `It is ${verb} by ${statementName(statement)} in ${policyName(statement)}.`;
+  }
+  if (grant) return 'It is allowed by a grant.';
+  if (allowed)
+    return principal.type === 'Root' ? "It is allowed for the account's root user." : 'No policy forbids it.';
+  if (ground === 'resource-based policy' && resource.includes(':kms:')) return 'The key policy does not allow it.';
+  return `No ${ground ?? 'policy'} allows it.`;
+}
+
+function says({ allows, denies }: Policy) {
+  if (denies) return <StatusIndicator type="error">Denies</StatusIndicator>;
+  return allows ? (
+    <StatusIndicator>Allows</StatusIndicator>
+  ) : (
+    <StatusIndicator type="stopped">No statement applies</StatusIndicator>
+  );
+}
+
+const columns: TableProps.ColumnDefinition<Policy>[] = [
+  { header: 'Evaluated', cell: ({ kind }) => kinds[kind] ?? kind, isRowHeader: true },
+  { header: 'Name', cell: ({ policy }) => <span className="wrap">{policy.split('/').at(-1)}</span>, minWidth: 120 },
+  { header: 'Result', cell: says, minWidth: 120 },
+];
+
+function Grant({ grant }: { grant: NonNullable<Explanation['grant']> }) {
+  const items = [
+    { label: 'Grant', value: <span className="wrap">{grant.name ? `${grant.name} (${grant.id})` : grant.id}</span> },
+    { label: 'Grantee', value: <PrincipalName arn={grant.granteePrincipal} inline /> },
+    { label: 'Operations', value: grant.operations.join(', ') },
+  ];
+  return <KeyValuePairs items={items} />;
+}
+
+/** Shows whether an action is allowed, and the statement or grant that decides. */
+export function Decision({ explanation }: { explanation: Explanation }) {
+  const { allowed, action, statement, grant, policies = [], absentContextKeys = [], key } = explanation;
+  return (
+    <SpaceBetween size="m">
+      <Alert type={allowed ? 'success' : 'error'} header={`${action} is ${allowed ? 'allowed' : 'denied'}`}>
+        <div className="wrap">{reason(explanation)}</div>
+        {absentContextKeys.length > 0 && (
+          <div className="wrap">This is the result for a request without {absentContextKeys.join(', ')}.</div>
+        )}
+      </Alert>
+      {statement && <Code text={JSON.stringify(statement.text, null, 2)} label="Deciding statement" />}
+      {grant && <Grant grant={grant} />}
+      {policies.length > 0 && (
+        <Table
+          variant="embedded"
+          wrapLines
+          ariaLabels={{ tableLabel: `Policies evaluated for ${action}` }}
+          columnDefinitions={columns}
+          items={policies}
+        />
+      )}
+      {key && <Box variant="h3">The KMS key behind it</Box>}
+      {key && <Decision explanation={key} />}
+    </SpaceBetween>
+  );
+}

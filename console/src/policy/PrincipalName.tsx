@@ -1,0 +1,31 @@
+import Box from '@cloudscape-design/components/box';
+import { useSession } from '../session/context';
+
+/** Returns a short name for a principal, given as an ARN, an account ID or the name of a service. */
+export function describePrincipal(arn: string, ownAccount: string): { name: string; kind: string } {
+  if (arn === '*') return { name: 'Anyone', kind: 'In any account' };
+  const match = /^arn:[^:]*:(?:iam|sts)::(\d+):(.*)$/.exec(/^\d{12}$/.test(arn) ? `arn:aws:iam::${arn}:root` : arn);
+  if (!match) return { name: arn, kind: arn.endsWith('.amazonaws.com') ? 'Service' : '' };
+  const [, account = '', resource = ''] = match;
+  const own = account === ownAccount;
+  const [type = '', ...path] = resource.split('/');
+  if (type === 'root') return { name: `Account ${account}`, kind: own ? 'This account' : 'Another account' };
+  const kinds: Record<string, string> = { user: 'User', role: 'Role', 'federated-user': 'Federated user' };
+  const where = own ? '' : ` in account ${account}`;
+  if (type !== 'assumed-role') return { name: path.at(-1) ?? arn, kind: (kinds[type] ?? type) + where };
+  const [role = '', session = ''] = path;
+  return { name: role, kind: (session === '*' ? 'Role' : `Role, session ${session}`) + where };
+}
+
+/** Shows a principal's name, with its kind below it or, if inline, after it. */
+export function PrincipalName({ arn, kind, inline = false }: { arn: string; kind?: string; inline?: boolean }) {
+  const described = describePrincipal(arn, useSession().identity.account);
+  return (
+    <span className="wrap" title={arn}>
+      <Box variant="strong">{described.name}</Box>{' '}
+      <Box variant="small" display={inline ? 'inline' : 'block'}>
+        {kind ?? described.kind}
+      </Box>
+    </span>
+  );
+}

@@ -1,0 +1,156 @@
+import Alert from '@cloudscape-design/components/alert';
+import Box, { type BoxProps } from '@cloudscape-design/components/box';
+import Button from '@cloudscape-design/components/button';
+import ColumnLayout from '@cloudscape-design/components/column-layout';
+import Link from '@cloudscape-design/components/link';
+import SpaceBetween from '@cloudscape-design/components/space-between';
+import StatusIndicator from '@cloudscape-design/components/status-indicator';
+import Table, { type TableProps } from '@cloudscape-design/components/table';
+import { href } from '../shell/router';
+import { Empty } from '../ui/Empty';
+import { formatCount, formatTime } from '../ui/format';
+import { Loaded } from '../ui/Loaded';
+import { Time } from '../ui/Time';
+import { statementName } from './access';
+import { PrincipalName } from './PrincipalName';
+import { useReplay, type Change, type Effect, type Replay } from './useReplay';
+import { counted } from './words';
+
+const effects = {
+  refused: { label: 'Would be refused', type: 'error', color: 'text-status-error' },
+  allowed: { label: 'Newly let in', type: 'warning', color: 'text-status-warning' },
+  undetermined: { label: 'Cannot tell', type: 'info', color: 'text-status-info' },
+} as const;
+
+const order = Object.keys(effects) as Effect[];
+
+function reason({ effect, statement, missing = [] }: Change): string {
+  if (effect === 'undetermined')
+    return missing.length > 0 ? `The record lacks ${missing.join(', ')}` : 'The record lacks a detail';
+  if (!statement) return effect === 'refused' ? 'No statement allows it' : 'The new policy allows it';
+  const name = statementName(statement);
+  if (statement.policy === 'proposed') return effect === 'refused' ? `Denied by ${name}` : `Allowed by ${name}`;
+  return effect === 'refused' ? `No longer allowed by ${name}` : `No longer denied by ${name}`;
+}
+
+const columns: TableProps.ColumnDefinition<Change>[] = [
+  {
+    header: 'Outcome',
+    minWidth: 180,
+    cell: ({ effect }) => <StatusIndicator type={effects[effect].type}>{effects[effect].label}</StatusIndicator>,
+  },
+  {
+    header: 'Caller',
+    isRowHeader: true,
+    minWidth: 170,
+    cell: ({ principal }) => <PrincipalName arn={principal.arn} />,
+  },
+  { header: 'Action', cell: ({ action }) => action },
+  { header: 'Calls', cell: ({ count }) => formatCount(count) },
+  {
+    header: 'Latest call',
+    minWidth: 140,
+    cell: ({ lastEventId, lastTime }) => (
+      <Link variant="primary" href={href('/audit', { eventId: lastEventId })}>
+        <Time value={lastTime} relative />
+      </Link>
+    ),
+  },
+  { header: 'Why', minWidth: 220, cell: (change) => <span className="wrap">{reason(change)}</span> },
+];
+
+function Figure({
+  label,
+  calls,
+  detail,
+  color,
+}: {
+  label: string;
+  calls: number;
+  detail: string;
+  color?: BoxProps.Color;
+}) {
+  return (
+    <div role="group" aria-label={label}>
+      <Box variant="awsui-key-label">{label}</Box>
+      <Box fontSize="display-l" fontWeight="bold" color={calls > 0 ? color : 'text-body-secondary'}>
+        {formatCount(calls)}
+      </Box>
+      <Box variant="small">
+        {calls === 1 ? 'call' : 'calls'} {detail}
+      </Box>
+    </div>
+  );
+}
+
+function Figures({ replay: { changes = [], unchanged, calls } }: { replay: Replay }) {
+  const figures = order.map((effect) => {
+    const own = changes.filter((change) => change.effect === effect);
+    const callers = new Set(own.map(({ principal }) => principal.arn + (principal.uniqueId ?? ''))).size;
+    const sum = own.reduce((total, { count }) => total + count, 0);
+    const { label, color } = effects[effect];
+    const detail = callers > 0 ? `by ${counted(callers, 'caller')}` : '';
+    return <Figure key={effect} label={label} calls={sum} color={color} detail={detail} />;
+  });
+  return (
+    <ColumnLayout columns={4} variant="text-grid" minColumnWidth={130}>
+      {figures}
+      <Figure label="Unchanged" calls={unchanged} detail={`of ${formatCount(calls)} replayed`} />
+    </ColumnLayout>
+  );
+}
+
+function Changes({ replay }: { replay: Replay }) {
+  const { calls, changes = [] } = replay;
+  if (calls === 0) {
+    return <Empty title="No calls to replay">Nothing shows how the change affects callers. Try a longer period.</Empty>;
+  }
+  const sorted = changes.toSorted((a, b) => order.indexOf(a.effect) - order.indexOf(b.effect) || b.count - a.count);
+  return (
+    <SpaceBetween size="m">
+      <Figures replay={replay} />
+      {changes.length === 0 ? (
+        <StatusIndicator>The new policy decides every replayed call as the current one does.</StatusIndicator>
+      ) : (
+        <Table
+          variant="embedded"
+          wrapLines
+          ariaLabels={{ tableLabel: 'Affected callers' }}
+          columnDefinitions={columns}
+          items={sorted}
+        />
+      )}
+    </SpaceBetween>
+  );
+}
+
+/** Shows which recorded calls a policy would have refused or newly allowed. */
+export function ReplayResult(request: { keyId: string; policy: string; days: number }) {
+  const state = useReplay(request);
+  const more = (
+    <Button loading={state.loading} onClick={state.more}>
+      Replay older calls
+    </Button>
+  );
+  return (
+    <Loaded state={state} what="the replay">
+      {(replay) => (
+        <SpaceBetween size="s">
+          {replay.nextMarker && (
+            <Alert type="warning" header="The replay is not complete" action={more}>
+              {replay.oldest
+                ? `It covers the calls since ${formatTime(replay.oldest)}.`
+                : 'It covers only the newest calls.'}
+            </Alert>
+          )}
+          <Changes replay={replay} />
+          {replay.notes?.map((note) => (
+            <Box key={note} variant="small">
+              {note}
+            </Box>
+          ))}
+        </SpaceBetween>
+      )}
+    </Loaded>
+  );
+}

@@ -1,0 +1,68 @@
+import Box from '@cloudscape-design/components/box';
+import StatusIndicator from '@cloudscape-design/components/status-indicator';
+import Table, { type TableProps } from '@cloudscape-design/components/table';
+import type { ReactNode } from 'react';
+import { Empty } from '../ui/Empty';
+import { list, statementsOf, type Principals, type Statement } from './document';
+import { Lines } from './Lines';
+import { PrincipalName } from './PrincipalName';
+
+function except(heading: string, items: ReactNode[]): ReactNode[] {
+  return items.length === 0 ? [] : [<Box variant="strong">{heading}</Box>, ...items];
+}
+
+function principals(value?: Principals): ReactNode[] {
+  const arns = typeof value === 'string' ? [value] : Object.values(value ?? {}).flat();
+  return arns.map((arn) => <PrincipalName arn={arn} inline />);
+}
+
+function conditions({ Condition = {}, Resource, NotResource }: Statement): string[] {
+  const tests = Object.entries(Condition).flatMap(([operator, keys]) =>
+    Object.entries(keys).map(([key, values]) => `${key} ${operator} ${list(values).join(', ')}`),
+  );
+  if (NotResource) return [`The resource is not ${list(NotResource).join(', ')}`, ...tests];
+  if (!Resource) return ['Never: the statement names no resource'];
+  return list(Resource).includes('*') ? tests : [`The resource is ${list(Resource).join(' or ')}`, ...tests];
+}
+
+const columns: TableProps.ColumnDefinition<Statement & { number: number }>[] = [
+  {
+    header: 'Statement',
+    isRowHeader: true,
+    minWidth: 160,
+    cell: ({ Sid, number }) => <span className="wrap">{Sid || `Statement ${number}`}</span>,
+  },
+  {
+    header: 'Effect',
+    minWidth: 110,
+    cell: ({ Effect }) => <StatusIndicator type={Effect === 'Allow' ? 'success' : 'error'}>{Effect}</StatusIndicator>,
+  },
+  {
+    header: 'Who',
+    minWidth: 220,
+    cell: (row) => (
+      <Lines items={[...principals(row.Principal), ...except('Everyone except', principals(row.NotPrincipal))]} />
+    ),
+  },
+  {
+    header: 'Actions',
+    minWidth: 220,
+    cell: ({ Action, NotAction }) => (NotAction ? `All except ${list(NotAction).join(', ')}` : list(Action).join(', ')),
+  },
+  { header: 'Only if', minWidth: 200, cell: (row) => <Lines items={conditions(row)} /> },
+];
+
+/** Shows a stored policy as a table, for readers who prefer that to JSON. */
+export function Statements({ policy }: { policy: string }) {
+  return (
+    <Table
+      variant="embedded"
+      wrapLines
+      cellVerticalAlign="top"
+      ariaLabels={{ tableLabel: 'Statements' }}
+      columnDefinitions={columns}
+      items={statementsOf(policy).map((statement, index) => ({ ...statement, number: index + 1 }))}
+      empty={<Empty title="No statements">This policy allows nothing.</Empty>}
+    />
+  );
+}

@@ -1,0 +1,80 @@
+import type { Client } from '../api/client';
+import { allPages } from '../api/pages';
+
+export interface Principal {
+  type: string;
+  arn: string;
+  uniqueId?: string;
+}
+
+export interface StatementRef {
+  policy: string;
+  attachedTo: string;
+  /** Counted from 0. */
+  index: number;
+  sid?: string;
+}
+
+interface Reason {
+  statement?: StatementRef;
+  grantId?: string;
+}
+
+/** A principal that may perform an action. */
+export interface Allowed extends Reason {
+  principal: Principal;
+  /** Another account or a service, whose own policies are not evaluated. */
+  external?: boolean;
+  /** What only a real request can settle, such as condition keys. */
+  if?: string[];
+  /** For a secret or parameter, what allows the KMS key behind it. */
+  key?: Reason & { resource: string };
+}
+
+export interface Explanation {
+  allowed: boolean;
+  explicit: boolean;
+  ground?: string;
+  statement?: StatementRef & { text: unknown };
+  grant?: { id: string; name?: string; granteePrincipal: string; operations: string[] };
+  message?: string;
+  principal: Principal;
+  action: string;
+  resource: string;
+  policies?: { kind: string; policy: string; attachedTo: string; allows?: boolean; denies?: boolean }[];
+  absentContextKeys?: string[];
+  key?: Explanation;
+}
+
+export interface Question {
+  principal: string;
+  action: string;
+  resource: string;
+  context?: Record<string, string[]>;
+}
+
+export function whoMay(client: Client, action: string, resource: string, signal: AbortSignal): Promise<Allowed[]> {
+  return allPages(async (marker) => {
+    type Output = { allowed?: Allowed[]; nextMarker?: string };
+    const page = await client.admin<Output>('POST', '/v1/access/who', { action, resource, marker }, { signal });
+    return { items: page.allowed ?? [], next: page.nextMarker };
+  });
+}
+
+export function explain(client: Client, question: Question, signal: AbortSignal): Promise<Explanation> {
+  return client.admin('POST', '/v1/access/explain', question, { signal });
+}
+
+/** Names a statement by its Sid, or else by its position. */
+export function statementName({ index, sid }: { index: number; sid?: string }): string {
+  return sid ? `“${sid}”` : `statement ${index + 1}`;
+}
+
+/** Names a policy. Those of IAM have names, and a resource has only one. */
+export function policyName({ policy, attachedTo }: { policy: string; attachedTo: string }): string {
+  const [, , service, , , ...resource] = attachedTo.split(':');
+  if (service === 'kms') return 'the key policy';
+  if (service !== 'iam' && service !== 'sts') return 'the resource policy';
+  const path = resource.join(':').split('/');
+  return `policy ${policy.split('/').at(-1) ?? policy} of ${path[0] ?? ''} ${path.at(-1) ?? ''}`;
+}
