@@ -12,6 +12,14 @@ export interface Route {
 /** The first route that matches is used. The first entry that a user may open is the start page. */
 export const routes: Route[] = [
   // Keys
+  {
+    path: '/keys',
+    page: () => import('./keys/KeyListPage'),
+    nav: { section: 'Keys', text: 'Keys', needs: ['kms:ListKeys'] },
+  },
+  { path: '/keys/create', page: () => import('./keys/create/CreateKeyPage') },
+  { path: '/keys/:keyId', page: () => import('./keys/KeyPage') },
+  { path: '/keys/:keyId/policy', page: () => import('./keys/EditPolicyPage') },
 
   // Audit and access
 ];

@@ -1,0 +1,78 @@
+import Box from '@cloudscape-design/components/box';
+import Button from '@cloudscape-design/components/button';
+import Modal, { type ModalProps } from '@cloudscape-design/components/modal';
+import SpaceBetween from '@cloudscape-design/components/space-between';
+import { useState, type FormEvent, type ReactNode } from 'react';
+import { useSession } from '../session/context';
+import { ErrorAlert } from '../ui/ErrorAlert';
+import { useNotify } from '../ui/notifications';
+import { useAction } from '../ui/useAction';
+import type { Call } from './api';
+import { Commands } from './Commands';
+import type { Key } from './useKey';
+
+export interface DialogProps {
+  subject: Key;
+  /** Is called when the dialog closes, however it does, because a failed action may have changed something. */
+  onClose: () => void;
+}
+
+interface Props {
+  title: string;
+  submit: string;
+  /** They are made in order. */
+  calls: Call[];
+  /** The notification after success. */
+  done: string;
+  /** Says why the action cannot be submitted yet. */
+  blocked?: string;
+  size?: ModalProps.Size;
+  onClose: () => void;
+  children: ReactNode;
+}
+
+/** Confirms a change of a key, and shows the AWS CLI commands for exactly the calls that it makes. */
+export function ActionDialog({ title, submit, calls, done, blocked, size, onClose, children }: Props) {
+  const { client } = useSession();
+  const notify = useNotify();
+  // With the same ID, submitting again after a lost response does not repeat the change.
+  const [invocationId] = useState(() => crypto.randomUUID());
+  const action = useAction(async () => {
+    for (const { operation, input } of calls) await client.kms(operation, input, { invocationId });
+    notify('success', <span className="wrap">{done}</span>);
+    onClose();
+  });
+  const onSubmit = (event: FormEvent) => {
+    event.preventDefault();
+    if (!blocked) action.run();
+  };
+  const footer = (
+    <Box float="right">
+      <SpaceBetween direction="horizontal" size="xs">
+        <Button variant="link" onClick={onClose}>
+          Cancel
+        </Button>
+        <Button
+          variant="primary"
+          loading={action.running}
+          disabled={Boolean(blocked)}
+          disabledReason={blocked}
+          onClick={() => action.run()}
+        >
+          {submit}
+        </Button>
+      </SpaceBetween>
+    </Box>
+  );
+  return (
+    <Modal visible size={size} header={<span className="wrap">{title}</span>} footer={footer} onDismiss={onClose}>
+      <SpaceBetween size="m">
+        {action.error && <ErrorAlert key="error" error={action.error} header="The change failed" />}
+        <form key="form" onSubmit={onSubmit}>
+          <SpaceBetween size="m">{children}</SpaceBetween>
+        </form>
+        <Commands key="commands" calls={calls} expanded />
+      </SpaceBetween>
+    </Modal>
+  );
+}

@@ -1,0 +1,53 @@
+import { useCollection } from '@cloudscape-design/collection-hooks';
+import Box from '@cloudscape-design/components/box';
+import Pagination from '@cloudscape-design/components/pagination';
+import Table, { type TableProps } from '@cloudscape-design/components/table';
+import { PrincipalName } from '../policy/PrincipalName';
+import { formatCount } from '../ui/format';
+import { Time } from '../ui/Time';
+import { failures, successes, type Caller } from './activity';
+
+function calls({ operations }: Caller) {
+  const failed = failures(operations);
+  return (
+    <>
+      {formatCount(successes(operations))}
+      {failed > 0 && (
+        <Box variant="small" display="block" color="text-status-error">
+          and {formatCount(failed)} failed
+        </Box>
+      )}
+    </>
+  );
+}
+
+interface Props extends Pick<TableProps, 'variant' | 'header' | 'empty'> {
+  callers: Caller[];
+  pageSize: number;
+  /** Whether the callers' operations are only the cryptographic ones. */
+  cryptographic: boolean;
+}
+
+export function CallerTable({ callers, pageSize, cryptographic, ...rest }: Props) {
+  const { items, paginationProps } = useCollection(callers, { pagination: { pageSize } });
+  const columns: TableProps.ColumnDefinition<Caller>[] = [
+    { header: 'Caller', isRowHeader: true, minWidth: 160, cell: ({ principal }) => <PrincipalName arn={principal} /> },
+    { header: 'Operations', cell: ({ operations }) => operations.map(({ operation }) => operation).join(', ') },
+    { header: 'Calls', minWidth: 110, cell: calls },
+    {
+      header: cryptographic ? 'Last use' : 'Last call',
+      minWidth: 140,
+      cell: ({ lastUse, lastCall }) => <Time value={cryptographic ? lastUse : lastCall} relative />,
+    },
+  ];
+  return (
+    <Table
+      {...rest}
+      wrapLines
+      ariaLabels={{ tableLabel: 'Callers' }}
+      columnDefinitions={columns}
+      items={items}
+      footer={paginationProps.pagesCount > 1 && <Pagination {...paginationProps} />}
+    />
+  );
+}

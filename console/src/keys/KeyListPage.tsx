@@ -1,0 +1,160 @@
+import Alert from '@cloudscape-design/components/alert';
+import Button from '@cloudscape-design/components/button';
+import CollectionPreferences from '@cloudscape-design/components/collection-preferences';
+import Pagination from '@cloudscape-design/components/pagination';
+import SpaceBetween from '@cloudscape-design/components/space-between';
+import Table from '@cloudscape-design/components/table';
+import { useCallback, useMemo } from 'react';
+import { counted } from '../policy/words';
+import { useSession } from '../session/context';
+import { useMay } from '../session/useMay';
+import { useQuery } from '../shell/router';
+import { CliCommand } from '../ui/CliCommand';
+import { Empty } from '../ui/Empty';
+import { ErrorAlert } from '../ui/ErrorAlert';
+import { formatCount } from '../ui/format';
+import { Page } from '../ui/Page';
+import { filters, inventoryQuery, listCommand, listKeys, type Inventory, type KeyRow } from './inventory';
+import { KeyFilters } from './KeyFilters';
+import { defaultColumns, listColumns } from './listColumns';
+import { usePage } from './usePage';
+
+const pageSizes = [25, 50, 100];
+const filterNames = ['search', 'tag', ...filters.map(({ name }) => name)];
+
+function useInventory(parameters: URLSearchParams, limit: number) {
+  const { client } = useSession();
+  const selection = new URLSearchParams(
+    [...parameters].filter(([name]) => name !== 'page' && name !== 'columns'),
+  ).toString();
+  // A marker is valid only for the same query, so a query that depends on the time must not be rebuilt.
+  const query = useMemo(() => inventoryQuery(new URLSearchParams(selection)), [selection]);
+  const read = useCallback(
+    (marker: string | undefined, signal: AbortSignal) => listKeys(client, { ...query, limit, marker }, signal),
+    [client, query, limit],
+  );
+  const page = Math.max(Number.parseInt(parameters.get('page') ?? '', 10) || 1, 1);
+  return { ...usePage(read, page), query, page };
+}
+
+function Limits({ inventory, filtered }: { inventory: Inventory; filtered: boolean }) {
+  const { partial, examined, keyCount, unreadable = {} } = inventory;
+  // Without a filter no key is hidden, and the cells say what cannot be read.
+  const lacking = filtered ? Object.entries(unreadable) : [];
+  if (!partial && lacking.length === 0) return null;
+  return (
+    <Alert>
+      {partial && (
+        <div>
+          The count and the order cover {formatCount(examined)} of {formatCount(keyCount)} keys. Later pages cover the
+          rest.
+        </div>
+      )}
+      {lacking.map(([action, count]) => (
+        <div key={action}>
+          Matches may be missing, because you lack {action} on {counted(count, 'key')}.
+        </div>
+      ))}
+    </Alert>
+  );
+}
+
+function counter({ total, keyCount, partial }: Inventory): string {
+  if (partial) return `(${formatCount(total)}+)`;
+  return total === keyCount ? `(${formatCount(total)})` : `(${formatCount(total)} of ${formatCount(keyCount)})`;
+}
+
+function Preferences({ pageSize, columns }: { pageSize: number; columns: string[] }) {
+  const [, setQuery] = useQuery();
+  const options = listColumns.map(({ id, header }) => ({ id, label: header, editable: id !== 'alias' }));
+  return (
+    <CollectionPreferences
+      preferences={{ pageSize, visibleContent: columns }}
+      pageSizePreference={{ options: pageSizes.map((value) => ({ value, label: `${value} keys` })) }}
+      visibleContentPreference={{ title: 'Columns', options: [{ label: 'Shown in the list', options }] }}
+      onConfirm={({ detail }) =>
+        setQuery({ size: String(detail.pageSize), columns: detail.visibleContent?.join(' '), page: undefined })
+      }
+    />
+  );
+}
+
+export default function KeyListPage() {
+  const { region } = useSession();
+  const may = useMay(['kms:CreateKey']);
+  const [parameters, setQuery] = useQuery();
+  const pageSize = pageSizes.find((size) => String(size) === parameters.get('size')) ?? 25;
+  const columns = parameters.get('columns')?.split(' ') ?? defaultColumns;
+  const { data, error, loading, reload, query, page } = useInventory(parameters, pageSize);
+  const change = useCallback(
+    (name: string, value?: string) => setQuery({ [name]: value, page: undefined }),
+    [setQuery],
+  );
+  const filtered = filterNames.some((name) => parameters.has(name));
+  const shownPage = data?.number ?? page;
+
+  function empty() {
+    if (error) return <ErrorAlert error={error} what="the keys" onRetry={reload} />;
+    if (data?.nextMarker) return <Empty title="No matches so far">Go to the next page to search more keys.</Empty>;
+    if (!filtered) {
+      const advice = may('kms:CreateKey') ? 'Create a key, or choose' : 'Choose';
+      return <Empty title={`No keys in ${region}`}>{advice} another Region at the top of the page.</Empty>;
+    }
+    const clear = () => setQuery(Object.fromEntries([...filterNames, 'page'].map((name) => [name, undefined])));
+    return (
+      <Empty title="No matches" action={<Button onClick={clear}>Clear filters</Button>}>
+        No key in {region} matches the search and the filters.
+      </Empty>
+    );
+  }
+  const actions = (
+    <SpaceBetween direction="horizontal" size="xs">
+      <Button iconName="refresh" ariaLabel="Refresh" onClick={reload} />
+      {may('kms:CreateKey') && (
+        <Button variant="primary" href="#/keys/create">
+          Create key
+        </Button>
+      )}
+    </SpaceBetween>
+  );
+  return (
+    <Page title="Keys" counter={data && counter(data)} actions={actions}>
+      <KeyFilters query={parameters} change={change} />
+      <div>
+        {data && <Limits inventory={data} filtered={filtered} />}
+        <Table<KeyRow>
+          wrapLines
+          ariaLabels={{ tableLabel: 'Keys' }}
+          columnDefinitions={listColumns.filter(({ id }) => id === 'alias' || columns.includes(id))}
+          items={error ? [] : (data?.keys ?? [])}
+          trackBy="keyId"
+          loading={loading}
+          loadingText="Loading keys"
+          empty={empty()}
+          renderAriaLive={() => (data ? `${counted(data.total, 'key')}, page ${shownPage}` : '')}
+          sortingColumn={{ sortingField: query.sort }}
+          sortingDescending={query.descending}
+          onSortingChange={({ detail: { sortingColumn, isDescending } }) =>
+            setQuery({
+              sort: sortingColumn.sortingField,
+              order: isDescending ? 'descending' : undefined,
+              page: undefined,
+            })
+          }
+          footer={
+            <div className="key-list-footer">
+              <Pagination
+                currentPageIndex={shownPage}
+                pagesCount={data?.nextMarker ? shownPage + 1 : shownPage}
+                openEnd={Boolean(data?.nextMarker)}
+                onChange={({ detail }) => setQuery({ page: String(detail.currentPageIndex) })}
+              />
+              <Preferences pageSize={pageSize} columns={columns} />
+            </div>
+          }
+        />
+      </div>
+      <CliCommand command={listCommand(query, region)} />
+    </Page>
+  );
+}

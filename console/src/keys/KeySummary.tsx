@@ -1,0 +1,105 @@
+import Alert from '@cloudscape-design/components/alert';
+import Container from '@cloudscape-design/components/container';
+import CopyToClipboard from '@cloudscape-design/components/copy-to-clipboard';
+import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
+import SpaceBetween from '@cloudscape-design/components/space-between';
+import { useSession } from '../session/context';
+import { formatDate, formatRelative, formatTime } from '../ui/format';
+import { Time } from '../ui/Time';
+import type { KeyMetadata } from './api';
+import { KeyState } from './KeyState';
+import { originName, rotates, specName, typeOf } from './kinds';
+import { NoPermission } from './NoPermission';
+import type { Key } from './useKey';
+
+function StateNotice({ metadata: { KeyState, DeletionDate, PendingDeletionWindowInDays } }: { metadata: KeyMetadata }) {
+  if (DeletionDate) {
+    return (
+      <Alert type="warning" header={`This key will be destroyed ${formatRelative(DeletionDate)}`}>
+        It does not work now. To keep it, cancel the deletion before {formatTime(DeletionDate)}.
+      </Alert>
+    );
+  }
+  if (KeyState === 'PendingReplicaDeletion') {
+    return (
+      <Alert type="warning" header="This key will be destroyed">
+        It does not work now. Its waiting period of {PendingDeletionWindowInDays} days starts when its replicas have
+        been deleted.
+      </Alert>
+    );
+  }
+  if (KeyState === 'PendingImport') {
+    return (
+      <Alert>This key has no key material. Import it with the AWS CLI: the console never handles key material.</Alert>
+    );
+  }
+  return (
+    <Alert type="warning">
+      This key does not work because its key store is disconnected. Ask an operator to connect it.
+    </Alert>
+  );
+}
+
+const noticed = ['PendingDeletion', 'PendingReplicaDeletion', 'PendingImport', 'Unavailable'];
+
+function lastUse({ usage }: Key) {
+  if (!usage) return <NoPermission action="kms:GetKeyLastUsage" />;
+  if (!usage.KeyLastUsage) return 'Never';
+  return (
+    <>
+      <Time value={usage.KeyLastUsage.Timestamp} relative /> ({usage.KeyLastUsage.Operation})
+    </>
+  );
+}
+
+export function nextRotation({ metadata, rotation }: Key) {
+  if (!rotates(metadata)) return 'This type does not rotate';
+  if (!rotation) return <NoPermission action="kms:GetKeyRotationStatus" />;
+  if (rotation.NextRotationDate) return formatDate(rotation.NextRotationDate);
+  return metadata.Origin === 'EXTERNAL' ? 'On demand only' : 'Not scheduled';
+}
+
+function material({ Origin, KeyManager, ValidTo }: KeyMetadata): string {
+  if (KeyManager === 'AWS') return 'AWS managed key';
+  return ValidTo ? `${originName(Origin)}, expires ${formatDate(ValidTo)}` : originName(Origin);
+}
+
+function regions({ MultiRegionConfiguration: related }: KeyMetadata, own: string): string {
+  if (!related) return own;
+  return [`${related.PrimaryKey.Region} (primary)`, ...(related.ReplicaKeys ?? []).map(({ Region }) => Region)].join(
+    ', ',
+  );
+}
+
+export function KeySummary({ subject }: { subject: Key }) {
+  const { metadata } = subject;
+  const { region } = useSession();
+  const copy = (
+    <CopyToClipboard
+      variant="inline"
+      textToCopy={metadata.Arn}
+      textToDisplay={metadata.KeyId}
+      copyButtonAriaLabel="Copy the key's ARN"
+      copySuccessText="ARN copied"
+      copyErrorText="The browser did not allow copying"
+    />
+  );
+  const items = [
+    { label: 'State', value: <KeyState state={metadata.KeyState} /> },
+    { label: 'Type', value: `${typeOf(metadata).label}, ${specName(metadata.KeySpec)}` },
+    { label: 'Last use', value: lastUse(subject) },
+    { label: 'Next rotation', value: nextRotation(subject) },
+    { label: 'Created', value: formatDate(metadata.CreationDate) },
+    { label: 'Origin', value: material(metadata) },
+    { label: metadata.MultiRegionConfiguration ? 'Regions' : 'Region', value: regions(metadata, region) },
+    { label: 'Key ID', value: copy },
+  ];
+  return (
+    <SpaceBetween size="l">
+      {noticed.includes(metadata.KeyState) && <StateNotice metadata={metadata} />}
+      <Container>
+        <KeyValuePairs columns={4} minColumnWidth={140} items={items} />
+      </Container>
+    </SpaceBetween>
+  );
+}

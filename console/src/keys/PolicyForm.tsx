@@ -1,0 +1,144 @@
+import Alert from '@cloudscape-design/components/alert';
+import Button from '@cloudscape-design/components/button';
+import Container from '@cloudscape-design/components/container';
+import Form from '@cloudscape-design/components/form';
+import Header from '@cloudscape-design/components/header';
+import SpaceBetween from '@cloudscape-design/components/space-between';
+import { useEffect, useRef, useState } from 'react';
+import { Conflict } from '../policy/Conflict';
+import { samePolicy, withinSizeLimit, type Problem } from '../policy/document';
+import { KeyPolicyEditor } from '../policy/KeyPolicyEditor';
+import { Lines } from '../policy/Lines';
+import { PolicyDiff } from '../policy/PolicyDiff';
+import { ReplayPanel } from '../policy/ReplayPanel';
+import { useDraft, type Draft } from '../policy/useDraft';
+import { checkKeyPolicy, hasErrors } from '../policy/usePolicyCheck';
+import { useSession } from '../session/context';
+import { navigate } from '../shell/router';
+import { ErrorAlert } from '../ui/ErrorAlert';
+import { useNotify } from '../ui/notifications';
+import { useAction } from '../ui/useAction';
+import { getPolicy, type Call, type KeyMetadata } from './api';
+import { Commands } from './Commands';
+import { keyHref } from './links';
+
+type Stage = { name: 'edit' } | { name: 'review'; warnings: Problem[] } | { name: 'conflict'; theirs: string };
+
+function putPolicy(KeyId: string, text: string): Call {
+  return { operation: 'PutKeyPolicy', input: { KeyId, PolicyName: 'default', Policy: withinSizeLimit(text) } };
+}
+
+function Review({ metadata, draft, warnings }: { metadata: KeyMetadata; draft: Draft; warnings: Problem[] }) {
+  return (
+    <SpaceBetween size="l">
+      {warnings.length > 0 && (
+        <Alert type="warning" header="The policy is valid, but may not do what you mean">
+          <Lines items={warnings.map(({ message }) => message)} />
+        </Alert>
+      )}
+      <ReplayPanel keyArn={metadata.Arn} policy={withinSizeLimit(draft.text)} />
+      <Container
+        header={<Header>What changes?</Header>}
+        footer={<Commands calls={[putPolicy(metadata.KeyId, draft.text)]} />}
+      >
+        <PolicyDiff before={draft.base} after={draft.text} label="Your changes" />
+      </Container>
+    </SpaceBetween>
+  );
+}
+
+/** Moves the focus to the top of a stage when it replaces another. */
+function useStageFocus(name: Stage['name']) {
+  const top = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    window.scrollTo(0, 0);
+    top.current?.focus({ preventScroll: true });
+  }, [name]);
+  return top;
+}
+
+/** Leads from editing through the review to saving. */
+export function PolicyForm({ metadata, stored }: { metadata: KeyMetadata; stored: string }) {
+  const { client } = useSession();
+  const notify = useNotify();
+  const { draft, changed, update, discard } = useDraft(metadata.Arn, stored);
+  const [stage, setStage] = useState<Stage>({ name: 'edit' });
+  const [invalid, setInvalid] = useState<string>();
+  const top = useStageFocus(stage.name);
+
+  const leave = () => {
+    discard();
+    navigate(keyHref(metadata.KeyId, { tab: 'policy' }));
+  };
+  // PutKeyPolicy has no precondition, so the policy is read again before the review and before saving.
+  const conflicts = async () => {
+    const theirs = await getPolicy(client, metadata.Arn);
+    const conflict = !samePolicy(theirs, draft.base) && !samePolicy(theirs, draft.text);
+    if (conflict) setStage({ name: 'conflict', theirs });
+    return conflict;
+  };
+  const review = async () => {
+    const problems = await checkKeyPolicy(client, draft.text, metadata.Arn);
+    setInvalid(hasErrors(problems) ? draft.text : undefined);
+    if (hasErrors(problems) || (await conflicts())) return;
+    setStage({ name: 'review', warnings: problems });
+  };
+  const save = async () => {
+    if (await conflicts()) return;
+    const { operation, input } = putPolicy(metadata.KeyId, draft.text);
+    await client.kms(operation, input);
+    notify('success', 'The key policy is saved.');
+    leave();
+  };
+  const next = useAction(stage.name === 'edit' ? review : save);
+  const edit = (resumed: Draft) => {
+    update(resumed);
+    next.reset();
+    setStage({ name: 'edit' });
+  };
+
+  const actions = stage.name !== 'conflict' && (
+    <SpaceBetween direction="horizontal" size="xs">
+      <Button key="cancel" variant="link" onClick={leave}>
+        Cancel
+      </Button>
+      {stage.name === 'review' && (
+        <Button key="back" onClick={() => edit(draft)}>
+          Back to the editor
+        </Button>
+      )}
+      <Button
+        key={stage.name}
+        variant="primary"
+        loading={next.running}
+        disabled={!changed}
+        disabledReason="Nothing has changed."
+        onClick={() => next.run()}
+      >
+        {stage.name === 'edit' ? 'Review changes' : 'Save policy'}
+      </Button>
+    </SpaceBetween>
+  );
+  return (
+    <div ref={top} className="page" tabIndex={-1}>
+      <Form
+        actions={actions}
+        errorText={invalid === draft.text ? 'Correct the errors in the policy first.' : undefined}
+      >
+        <SpaceBetween size="l">
+          {stage.name === 'edit' && (
+            <KeyPolicyEditor
+              kind={metadata}
+              keyArn={metadata.Arn}
+              value={draft.text}
+              onChange={(text) => update({ ...draft, text })}
+            />
+          )}
+          {stage.name === 'review' && <Review metadata={metadata} draft={draft} warnings={stage.warnings} />}
+          {stage.name === 'conflict' && <Conflict draft={draft} theirs={stage.theirs} onResolve={edit} />}
+          {next.error && <ErrorAlert error={next.error} header="The policy was not saved" />}
+        </SpaceBetween>
+      </Form>
+    </div>
+  );
+}

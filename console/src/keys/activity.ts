@@ -1,0 +1,93 @@
+import { serverNow } from '../api/clock';
+import { useSession } from '../session/context';
+import { formatTime } from '../ui/format';
+import { useLoad, type Load } from '../ui/useLoad';
+
+export interface OperationCount {
+  operation: string;
+  /** Includes the errors. */
+  calls: number;
+  errors?: number;
+  cryptographic?: boolean;
+}
+
+export interface Caller {
+  principal: string;
+  lastCall: string;
+  /** The time of the last successful cryptographic call. */
+  lastUse?: string;
+  operations: OperationCount[];
+}
+
+export interface Bucket {
+  start: string;
+  operations: OperationCount[];
+}
+
+/** A key's calls, counted from the audit log. */
+export interface Activity {
+  since: string;
+  until: string;
+  interval: 'hour' | 'day';
+  /** Only those that have calls. */
+  buckets?: Bucket[];
+  operations?: OperationCount[];
+  callers?: Caller[];
+  moreCallers?: boolean;
+  truncated?: boolean;
+  incomplete?: boolean;
+}
+
+const intervalMs = { hour: 3_600_000, day: 86_400_000 };
+
+export function useActivity(keyId: string, days: number): Load<Activity> {
+  const { client } = useSession();
+  return useLoad(
+    (signal) => {
+      const interval = days > 1 ? 'day' : 'hour';
+      // The period starts with a whole interval, so that the first bar can be compared with the others.
+      const start =
+        Math.ceil((serverNow() - days * intervalMs.day + 60_000) / intervalMs[interval]) * intervalMs[interval];
+      return client.admin<Activity>('POST', '/v1/key-activity', { keyId, since: start / 1000, interval }, { signal });
+    },
+    [client, keyId, days],
+  );
+}
+
+/** Returns a bucket for every interval of the period, including the empty ones. */
+export function allBuckets({ since, until, interval, buckets = [] }: Activity): Bucket[] {
+  const step = intervalMs[interval];
+  const filled = new Map(buckets.map((bucket) => [Date.parse(bucket.start), bucket]));
+  const all: Bucket[] = [];
+  for (let time = Math.floor(Date.parse(since) / step) * step; time <= Date.parse(until); time += step) {
+    all.push(filled.get(time) ?? { start: new Date(time).toISOString(), operations: [] });
+  }
+  return all;
+}
+
+export function successes(operations: OperationCount[]): number {
+  return operations.reduce((sum, { calls, errors = 0 }) => sum + calls - errors, 0);
+}
+
+export function failures(operations: OperationCount[]): number {
+  return operations.reduce((sum, { errors = 0 }) => sum + errors, 0);
+}
+
+/** Returns a sentence for each reason why calls or callers may be missing. */
+export function gaps({ since, truncated, incomplete, moreCallers }: Activity): string[] {
+  return [
+    truncated && `The audit log is too long to count at once, so this covers only the time since ${formatTime(since)}.`,
+    incomplete && "A part of another node's audit log is not available, so calls may be missing.",
+    moreCallers && 'Only the 100 latest callers are listed.',
+  ].filter((sentence) => typeof sentence === 'string');
+}
+
+/** Leaves out the calls that only read or change the key's settings. */
+export function onlyCryptographic(activity: Activity): Activity {
+  const keep = <Part extends { operations?: OperationCount[] }>(part: Part) => ({
+    ...part,
+    operations: (part.operations ?? []).filter(({ cryptographic }) => cryptographic),
+  });
+  const callers = activity.callers?.map(keep).filter(({ operations }) => operations.length > 0);
+  return { ...keep(activity), buckets: activity.buckets?.map(keep), callers };
+}

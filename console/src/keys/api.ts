@@ -1,0 +1,60 @@
+import type { Client } from '../api/client';
+import { allPages } from '../api/pages';
+
+// Shapes of the KMS API. Times are seconds since 1970.
+
+export interface RelatedKey {
+  Arn: string;
+  Region: string;
+}
+
+export interface KeyMetadata {
+  KeyId: string;
+  Arn: string;
+  CreationDate: number;
+  Description?: string;
+  KeyState: string;
+  KeySpec: string;
+  KeyUsage: string;
+  KeyManager: string;
+  Origin: string;
+  DeletionDate?: number;
+  PendingDeletionWindowInDays?: number;
+  ValidTo?: number;
+  MultiRegionConfiguration?: { MultiRegionKeyType: string; PrimaryKey: RelatedKey; ReplicaKeys?: RelatedKey[] };
+}
+
+export interface RotationStatus {
+  KeyRotationEnabled: boolean;
+  RotationPeriodInDays?: number;
+  NextRotationDate?: number;
+  OnDemandRotationStartDate?: number;
+}
+
+export interface LastUsage {
+  KeyLastUsage?: { Operation: string; Timestamp: number };
+}
+
+export interface Tag {
+  TagKey: string;
+  TagValue: string;
+}
+
+/** A call of the KMS API. The console sends it, and shows it as an AWS CLI command. */
+export interface Call {
+  operation: string;
+  input: object;
+}
+
+/** Reads all pages of a list operation, whose items are in the given member of its output. */
+export function listAll<Item>(client: Client, { operation, input }: Call, member: string, signal: AbortSignal) {
+  return allPages<Item>(async (Marker) => {
+    const page = await client.kms<Record<string, unknown>>(operation, { ...input, Marker }, { signal });
+    return { items: (page[member] ?? []) as Item[], next: page.NextMarker as string | undefined };
+  });
+}
+
+export async function getPolicy(client: Client, KeyId: string, signal?: AbortSignal): Promise<string> {
+  const { Policy } = await client.kms<{ Policy: string }>('GetKeyPolicy', { KeyId, PolicyName: 'default' }, { signal });
+  return Policy;
+}

@@ -1,0 +1,63 @@
+import Alert from '@cloudscape-design/components/alert';
+import Button from '@cloudscape-design/components/button';
+import { useState } from 'react';
+import { useMay } from '../../session/useMay';
+import { ErrorAlert } from '../../ui/ErrorAlert';
+import { Loading } from '../../ui/Loaded';
+import { Page } from '../../ui/Page';
+import { keysCrumb } from '../links';
+import { CreateWizard } from './CreateWizard';
+import { FinishSetup } from './FinishSetup';
+import { defaultPlan, type Plan } from './plan';
+import { useCreation } from './useCreation';
+
+export default function CreateKeyPage() {
+  const may = useMay(['kms:CreateKey', 'kms:CreateAlias', 'kms:TagResource', 'kms:EnableKeyRotation', 'kms:ListKeys']);
+  const [chosen, setChosen] = useState(defaultPlan);
+  const { run, running, error, unfinished, unanswered } = useCreation();
+  const offered = {
+    alias: may('kms:CreateAlias'),
+    tags: may('kms:TagResource'),
+    rotation: may('kms:EnableKeyRotation'),
+    search: may('kms:ListKeys'),
+  };
+  const plan = { ...chosen, rotate: chosen.rotate && offered.rotation };
+  const change = (changes: Partial<Plan>) => setChosen((previous) => ({ ...previous, ...changes }));
+  const props = { plan, change, running };
+  const submit = () => run(plan);
+
+  function instead() {
+    if (may.loading) return <Loading what="your permissions" />;
+    if (unfinished) return <FinishSetup {...props} unfinished={unfinished} onRetry={submit} />;
+    if (unanswered) {
+      return (
+        <div role="alert">
+          <Alert
+            type="warning"
+            header="It is not known whether the key was created"
+            action={
+              <Button loading={running} onClick={submit}>
+                Retry
+              </Button>
+            }
+          >
+            {error?.message} Retrying here does not create a second key.
+          </Alert>
+        </div>
+      );
+    }
+    if (may('kms:CreateKey')) return undefined;
+    return (
+      <Alert type="warning" header="You do not have permission to create keys">
+        Ask your account's administrator for kms:CreateKey.
+      </Alert>
+    );
+  }
+  const other = instead();
+  const failure = error && <ErrorAlert error={error} header="The key was not created" />;
+  return (
+    <Page title="Create key" parents={[keysCrumb]} bare={!other}>
+      {other ?? <CreateWizard {...props} offered={offered} failure={failure} onSubmit={submit} />}
+    </Page>
+  );
+}

@@ -1,0 +1,51 @@
+import Alert from '@cloudscape-design/components/alert';
+import Button from '@cloudscape-design/components/button';
+import Container from '@cloudscape-design/components/container';
+import Form from '@cloudscape-design/components/form';
+import SpaceBetween from '@cloudscape-design/components/space-between';
+import { ErrorAlert } from '../../ui/ErrorAlert';
+import { aliasError, AliasField } from '../fields';
+import { keyHref } from '../links';
+import type { StepProps } from './plan';
+import type { Unfinished } from './useCreation';
+
+interface Props extends StepProps {
+  unfinished: Unfinished;
+  running: boolean;
+  onRetry: () => void;
+}
+
+/** Replaces the wizard once the key exists, so that nothing on the page can create a second one. */
+export function FinishSetup({ plan, change, unfinished: { keyId, failed }, running, onRetry }: Props) {
+  const needsAlias = failed.some(({ operation }) => operation === 'CreateAlias');
+  const invalid = needsAlias ? aliasError(plan.alias) : undefined;
+  const actions = (
+    <SpaceBetween direction="horizontal" size="xs">
+      <Button href={keyHref(keyId)}>Go to the key</Button>
+      <Button variant="primary" loading={running} disabled={Boolean(invalid)} onClick={onRetry}>
+        Finish setup
+      </Button>
+    </SpaceBetween>
+  );
+  return (
+    <Form actions={actions}>
+      <SpaceBetween size="m">
+        <Alert type="success" header="The key is created">
+          Its ID is {keyId}. You can finish its setup here, or later on its page.
+        </Alert>
+        {failed.map(({ operation, error }) => (
+          <ErrorAlert
+            key={operation}
+            error={error}
+            header={operation === 'CreateAlias' ? 'The key has no alias yet' : 'Automatic rotation is not on yet'}
+          />
+        ))}
+        {needsAlias && (
+          <Container>
+            <AliasField value={plan.alias} error={invalid} onChange={(alias) => change({ alias })} />
+          </Container>
+        )}
+      </SpaceBetween>
+    </Form>
+  );
+}

@@ -1,0 +1,68 @@
+import Alert from '@cloudscape-design/components/alert';
+import Button from '@cloudscape-design/components/button';
+import Container from '@cloudscape-design/components/container';
+import Header from '@cloudscape-design/components/header';
+import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
+import SpaceBetween from '@cloudscape-design/components/space-between';
+import { KeyPolicyEditor } from '../../policy/KeyPolicyEditor';
+import { Lines } from '../../policy/Lines';
+import { Statements } from '../../policy/Statements';
+import { useSession } from '../../session/context';
+import { awsCli } from '../../ui/cli';
+import { CliCommand } from '../../ui/CliCommand';
+import { filledTags, fullAlias } from '../fields';
+import { specName } from '../kinds';
+import { createCall, kindOf, policyOf, setupCalls, willRotate, type Plan, type StepProps } from './plan';
+
+/** Returns a shell script that passes the new key's ID to the later commands. */
+function script(plan: Plan, account: string, region: string): string {
+  const { operation, input } = createCall(plan, account);
+  const placeholder = crypto.randomUUID();
+  const create = `KEY=$(${awsCli('kms', operation, input, region)} --query KeyMetadata.KeyId --output text)`;
+  const setup = setupCalls(plan, placeholder).map((call) => awsCli('kms', call.operation, call.input, region));
+  return [create, ...setup.map((line) => line.replace(placeholder, '"$KEY"'))].join('\n');
+}
+
+function Policy({ plan, change }: StepProps) {
+  const policy = policyOf(plan, useSession().identity.account);
+  if (plan.editedPolicy === undefined) {
+    const edit = <Button onClick={() => change({ editedPolicy: policy })}>Edit policy</Button>;
+    return (
+      <Container header={<Header actions={edit}>Key policy</Header>}>
+        <Statements policy={policy} />
+      </Container>
+    );
+  }
+  return (
+    <SpaceBetween size="s">
+      <Alert action={<Button onClick={() => change({ editedPolicy: undefined })}>Discard edits</Button>}>
+        While you edit the policy, it does not follow changes in the earlier steps.
+      </Alert>
+      <KeyPolicyEditor kind={kindOf(plan)} value={policy} onChange={(editedPolicy) => change({ editedPolicy })} />
+    </SpaceBetween>
+  );
+}
+
+export function ReviewStep({ plan, change }: StepProps) {
+  const { identity, region } = useSession();
+  const items = [
+    { label: 'Alias', value: <span className="wrap">{plan.alias.trim() ? fullAlias(plan.alias) : '–'}</span> },
+    { label: 'Type', value: `${plan.type.label}, ${specName(plan.spec)}` },
+    { label: 'Region', value: plan.multiRegion ? `${region}, multi-Region` : region },
+    { label: 'Description', value: <span className="wrap">{plan.description || '–'}</span> },
+    { label: 'Automatic rotation', value: willRotate(plan) ? `Every ${plan.rotationDays} days` : 'Off' },
+    {
+      label: 'Tags',
+      value: <Lines items={filledTags(plan.tags).map(({ TagKey, TagValue }) => `${TagKey}=${TagValue}`)} />,
+    },
+  ];
+  return (
+    <SpaceBetween size="l">
+      <Container>
+        <KeyValuePairs columns={3} items={items} />
+      </Container>
+      <Policy plan={plan} change={change} />
+      <CliCommand command={script(plan, identity.account, region)} />
+    </SpaceBetween>
+  );
+}

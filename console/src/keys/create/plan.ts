@@ -1,0 +1,81 @@
+import { withinSizeLimit } from '../../policy/document';
+import { newKeyPolicy, type KeyAccess, type KeyKind } from '../../policy/templates';
+import type { Call, Tag } from '../api';
+import { filledTags, fullAlias } from '../fields';
+import { symmetric, type KeyType } from '../kinds';
+import { defaultRotationDays, enableRotation } from '../rotationDialogs';
+
+/** What the user has chosen for a new key. */
+export interface Plan extends KeyAccess {
+  type: KeyType;
+  spec: string;
+  multiRegion: boolean;
+  rotate: boolean;
+  rotationDays: string;
+  alias: string;
+  description: string;
+  tags: Tag[];
+  /** The policy as the user has edited it. Without it, the policy follows from the other choices. */
+  editedPolicy?: string;
+}
+
+/** The optional parts that the user is allowed. */
+export interface Offered {
+  alias: boolean;
+  tags: boolean;
+  rotation: boolean;
+  /** Whether the user can search for an alias. */
+  search: boolean;
+}
+
+export interface StepProps {
+  plan: Plan;
+  change: (changes: Partial<Plan>) => void;
+}
+
+export const defaultPlan: Plan = {
+  type: symmetric,
+  spec: symmetric.specs[0],
+  multiRegion: false,
+  rotate: true,
+  rotationDays: defaultRotationDays,
+  alias: '',
+  description: '',
+  tags: [],
+  administrators: [],
+  administratorsMayDelete: true,
+  users: [],
+};
+
+export function kindOf({ spec, type }: Plan): KeyKind {
+  return { KeySpec: spec, KeyUsage: type.usage };
+}
+
+export function policyOf(plan: Plan, account: string): string {
+  return plan.editedPolicy ?? newKeyPolicy(account, kindOf(plan), plan);
+}
+
+export function willRotate({ type, rotate }: Plan): boolean {
+  return type === symmetric && rotate;
+}
+
+export function createCall(plan: Plan, account: string): Call {
+  const tags = filledTags(plan.tags);
+  const input = {
+    ...kindOf(plan),
+    Description: plan.description || undefined,
+    MultiRegion: plan.multiRegion || undefined,
+    Tags: tags.length > 0 ? tags : undefined,
+    Policy: withinSizeLimit(policyOf(plan, account)),
+  };
+  return { operation: 'CreateKey', input };
+}
+
+/** Returns the calls that follow CreateKey. */
+export function setupCalls(plan: Plan, KeyId: string): Call[] {
+  const alias = { operation: 'CreateAlias', input: { AliasName: fullAlias(plan.alias), TargetKeyId: KeyId } };
+  return [
+    ...(plan.alias.trim() ? [alias] : []),
+    ...(willRotate(plan) ? [enableRotation(KeyId, plan.rotationDays)] : []),
+  ];
+}

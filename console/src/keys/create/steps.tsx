@@ -1,0 +1,131 @@
+import Alert from '@cloudscape-design/components/alert';
+import Checkbox from '@cloudscape-design/components/checkbox';
+import Container from '@cloudscape-design/components/container';
+import FormField from '@cloudscape-design/components/form-field';
+import Header from '@cloudscape-design/components/header';
+import Select from '@cloudscape-design/components/select';
+import SpaceBetween from '@cloudscape-design/components/space-between';
+import Tiles from '@cloudscape-design/components/tiles';
+import { PrincipalPicker } from '../../policy/PrincipalInput';
+import { usePrincipals } from '../../policy/usePrincipals';
+import { AliasField, DaysField, DescriptionField, rotationPeriods, TagsField } from '../fields';
+import { keyTypes, specName, symmetric } from '../kinds';
+import type { Offered, StepProps } from './plan';
+
+function SpecField({ plan: { type, spec }, change }: StepProps) {
+  const options = type.specs.map((value) => ({ value, label: specName(value), labelTag: value }));
+  return (
+    <FormField label="Algorithm" description="Keep the default unless the other party needs another.">
+      <Select
+        options={options}
+        selectedOption={options.find(({ value }) => value === spec) ?? null}
+        onChange={({ detail }) => change({ spec: detail.selectedOption.value ?? spec })}
+      />
+    </FormField>
+  );
+}
+
+export function TypeStep({ plan, change, offered }: StepProps & { offered: Offered }) {
+  const choose = (chosen: string) => {
+    const type = keyTypes.find(({ id }) => id === chosen) ?? symmetric;
+    change({ type, spec: type.specs[0] });
+  };
+  const rotatable = plan.type === symmetric && offered.rotation;
+  return (
+    <Container>
+      <SpaceBetween size="l">
+        <FormField label="What is the key for?" description="This cannot be changed later." stretch>
+          <Tiles
+            columns={2}
+            items={keyTypes.map(({ id, label, description }) => ({ value: id, label, description }))}
+            value={plan.type.id}
+            onChange={({ detail }) => choose(detail.value)}
+          />
+        </FormField>
+        {plan.type !== symmetric && <SpecField plan={plan} change={change} />}
+        {rotatable && (
+          <Checkbox
+            checked={plan.rotate}
+            description="Old ciphertexts still decrypt."
+            onChange={({ detail }) => change({ rotate: detail.checked })}
+          >
+            Rotate the key automatically
+          </Checkbox>
+        )}
+        {rotatable && plan.rotate && (
+          <DaysField
+            label="Rotation period"
+            range={rotationPeriods}
+            value={plan.rotationDays}
+            onChange={(rotationDays) => change({ rotationDays })}
+          />
+        )}
+        <Checkbox
+          checked={plan.multiRegion}
+          description="The key can have replicas in other Regions. This cannot be changed later."
+          onChange={({ detail }) => change({ multiRegion: detail.checked })}
+        >
+          Multi-Region key
+        </Checkbox>
+      </SpaceBetween>
+    </Container>
+  );
+}
+
+export function NameStep({ plan, change, offered, aliasError }: StepProps & { offered: Offered; aliasError?: string }) {
+  return (
+    <SpaceBetween size="l">
+      <Container>
+        <SpaceBetween size="l">
+          {offered.alias && (
+            <AliasField value={plan.alias} error={aliasError} onChange={(alias) => change({ alias })} />
+          )}
+          <DescriptionField value={plan.description} onChange={(description) => change({ description })} />
+        </SpaceBetween>
+      </Container>
+      {offered.tags && (
+        <Container header={<Header description="Tags help to find keys, and policies can test them.">Tags</Header>}>
+          <TagsField value={plan.tags} onChange={(tags) => change({ tags })} />
+        </Container>
+      )}
+    </SpaceBetween>
+  );
+}
+
+export function AccessStep({ plan, change }: StepProps) {
+  const principals = usePrincipals();
+  return (
+    <SpaceBetween size="l">
+      <Container>
+        <SpaceBetween size="l">
+          <PrincipalPicker
+            label="Key users"
+            description="They can perform the key's cryptographic operations. Usually these are the roles of applications."
+            principals={principals}
+            value={plan.users}
+            onChange={(users) => change({ users })}
+          />
+          <PrincipalPicker
+            label="Key administrators"
+            description="They can change the key and its policy, but not use the key."
+            principals={principals}
+            value={plan.administrators}
+            onChange={(administrators) => change({ administrators })}
+          />
+          {plan.administrators.length > 0 && (
+            <Checkbox
+              checked={plan.administratorsMayDelete}
+              onChange={({ detail }) => change({ administratorsMayDelete: detail.checked })}
+            >
+              Key administrators may delete the key
+            </Checkbox>
+          )}
+        </SpaceBetween>
+      </Container>
+      <Alert>
+        The account's IAM policies can also give access, so the key stays manageable if these roles and users are
+        deleted. You can change that in the next step.
+      </Alert>
+    </SpaceBetween>
+  );
+}

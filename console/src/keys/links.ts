@@ -1,0 +1,12 @@
+import { href } from '../shell/router';
+
+export const keysCrumb = { text: 'Keys', href: '#/keys' };
+
+export function keyHref(keyId: string, query?: { tab?: string; region?: string }): string {
+  return href(`/keys/${encodeURIComponent(keyId)}`, query);
+}
+
+/** Returns an alias without its prefix, which all aliases share. */
+export function aliasName(alias: string): string {
+  return alias.replace(/^alias\//, '');
+}

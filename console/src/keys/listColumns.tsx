@@ -1,0 +1,102 @@
+import Box from '@cloudscape-design/components/box';
+import Link from '@cloudscape-design/components/link';
+import type { TableProps } from '@cloudscape-design/components/table';
+import type { ReactNode } from 'react';
+import { Lines } from '../policy/Lines';
+import { formatDate, formatRelative } from '../ui/format';
+import { Time } from '../ui/Time';
+import type { KeyRow } from './inventory';
+import { KeyState } from './KeyState';
+import { originName, rotates, specName, typeOf } from './kinds';
+import { aliasName, keyHref } from './links';
+import { NoPermission } from './NoPermission';
+
+function WithDetail({ detail, children }: { detail?: ReactNode; children: ReactNode }) {
+  return (
+    <>
+      <div>{children}</div>
+      <Box variant="small">{detail}</Box>
+    </>
+  );
+}
+
+function muted(text: string) {
+  return <Box color="text-status-inactive">{text}</Box>;
+}
+
+function name({ keyId, aliases = [], description, denied = [] }: KeyRow) {
+  const [first, ...others] = aliases.map(aliasName);
+  const text = first ?? keyId;
+  const fallback = denied.includes('kms:ListAliases') ? 'No permission to read aliases' : 'No alias';
+  return (
+    <div className="wrap">
+      {denied.includes('kms:DescribeKey') ? (
+        text
+      ) : (
+        <Link variant="primary" href={keyHref(keyId)}>
+          {text}
+        </Link>
+      )}
+      {others.length > 0 && <Box variant="small"> and {others.length > 1 ? `${others.length} more` : others[0]}</Box>}
+      <Box variant="small">
+        <span className="key-description">{description || (first ? keyId : fallback)}</span>
+      </Box>
+    </div>
+  );
+}
+
+function type({ keySpec = '', keyUsage = '', origin = '', keyManager, multiRegion }: KeyRow) {
+  const traits = [
+    specName(keySpec),
+    origin !== 'AWS_KMS' && originName(origin),
+    multiRegion && 'Multi-Region',
+    keyManager === 'AWS' && 'AWS managed',
+  ];
+  const { label } = typeOf({ KeySpec: keySpec, KeyUsage: keyUsage });
+  return <WithDetail detail={traits.filter(Boolean).join(' · ')}>{label}</WithDetail>;
+}
+
+function lastUse({ lastUsed, lastOperation }: KeyRow) {
+  if (!lastUsed) return muted('Never');
+  return (
+    <WithDetail detail={lastOperation}>
+      <Time value={lastUsed} relative />
+    </WithDetail>
+  );
+}
+
+function date(value?: string) {
+  return value ? <WithDetail detail={formatRelative(value)}>{formatDate(value)}</WithDetail> : muted('–');
+}
+
+function rotation({ nextRotation, keySpec, origin = '' }: KeyRow) {
+  if (nextRotation) return date(nextRotation);
+  if (keySpec && !rotates({ KeySpec: keySpec, Origin: origin })) return muted('–');
+  return muted(origin === 'EXTERNAL' ? 'On demand' : 'Off');
+}
+
+function tags(row: KeyRow) {
+  return <Lines items={(row.tags ?? []).map(({ key, value }) => (value ? `${key}=${value}` : key))} />;
+}
+
+function column(id: string, header: string, minWidth: number, cell: (row: KeyRow) => ReactNode, action?: string) {
+  const guarded = (row: KeyRow) =>
+    action && row.denied?.includes(action) ? <NoPermission action={action} /> : cell(row);
+  const ariaLabel = ({ sorted, descending }: TableProps.LabelData) =>
+    `${header}, ${sorted ? `sorted ${descending ? 'descending' : 'ascending'}` : 'not sorted'}`;
+  return { id, header, minWidth, cell: guarded, sortingField: id, ariaLabel, isRowHeader: id === 'alias' };
+}
+
+export const listColumns = [
+  column('alias', 'Alias', 220, name),
+  column('keyId', 'Key ID', 320, ({ keyId }) => keyId),
+  column('state', 'State', 170, ({ state = '' }) => <KeyState state={state} />, 'kms:DescribeKey'),
+  column('keySpec', 'Type', 190, type, 'kms:DescribeKey'),
+  column('lastUsed', 'Last use', 150, lastUse, 'kms:GetKeyLastUsage'),
+  column('nextRotation', 'Next rotation', 150, rotation, 'kms:GetKeyRotationStatus'),
+  column('deletionDate', 'Deletion date', 150, ({ deletionDate }) => date(deletionDate), 'kms:DescribeKey'),
+  column('created', 'Created', 150, ({ created }) => date(created), 'kms:DescribeKey'),
+  column('tags', 'Tags', 180, tags, 'kms:ListResourceTags'),
+];
+
+export const defaultColumns = ['alias', 'state', 'keySpec', 'lastUsed', 'nextRotation', 'deletionDate'];

@@ -1,0 +1,100 @@
+import Checkbox from '@cloudscape-design/components/checkbox';
+import { useState } from 'react';
+import { serverNow } from '../api/clock';
+import { formatDate } from '../ui/format';
+import { ActionDialog, type DialogProps } from './ActionDialog';
+import { DaysField, daysError, DescriptionField, descriptionError, waitingPeriods } from './fields';
+import { RecentUse } from './RecentUse';
+
+export function DisableDialog({ subject, onClose }: DialogProps) {
+  const calls = [{ operation: 'DisableKey', input: { KeyId: subject.metadata.KeyId } }];
+  return (
+    <ActionDialog
+      title={`Disable ${subject.name}?`}
+      submit="Disable key"
+      done="The key is disabled."
+      size="large"
+      calls={calls}
+      onClose={onClose}
+    >
+      <div>The key stops working on every node at once. You can enable it again at any time.</div>
+      <RecentUse subject={subject} />
+    </ActionDialog>
+  );
+}
+
+export function EnableDialog({ subject, onClose }: DialogProps) {
+  const calls = [{ operation: 'EnableKey', input: { KeyId: subject.metadata.KeyId } }];
+  return (
+    <ActionDialog
+      title={`Enable ${subject.name}?`}
+      submit="Enable key"
+      done="The key is enabled."
+      calls={calls}
+      onClose={onClose}
+    >
+      <div>Everyone whom its policies and grants allow can use the key again.</div>
+    </ActionDialog>
+  );
+}
+
+export function DeleteDialog({ subject, onClose }: DialogProps) {
+  const { KeyId, MultiRegionConfiguration: related } = subject.metadata;
+  const [days, setDays] = useState(String(waitingPeriods.max));
+  const [confirmed, setConfirmed] = useState(false);
+  const error = daysError(days, waitingPeriods);
+  const hasReplicas = related?.MultiRegionKeyType === 'PRIMARY' && Boolean(related.ReplicaKeys?.length);
+  const when =
+    error || hasReplicas ? 'after the waiting period' : `on ${formatDate(serverNow() / 1000 + Number(days) * 86_400)}`;
+  return (
+    <ActionDialog
+      title={`Schedule deletion of ${subject.name}?`}
+      submit="Schedule deletion"
+      done="The key is scheduled for deletion."
+      size="large"
+      calls={error ? [] : [{ operation: 'ScheduleKeyDeletion', input: { KeyId, PendingWindowInDays: Number(days) } }]}
+      blocked={error ?? (confirmed ? undefined : 'Confirm that you understand the consequence.')}
+      onClose={onClose}
+    >
+      <div>
+        The key stops working at once, and is destroyed {when}. Until then you can cancel the deletion.
+        {hasReplicas && ' The waiting period starts when its replicas have been deleted.'}
+      </div>
+      <RecentUse subject={subject} />
+      <DaysField label="Waiting period" range={waitingPeriods} value={days} onChange={setDays} />
+      <Checkbox checked={confirmed} onChange={({ detail }) => setConfirmed(detail.checked)}>
+        I understand that whatever depends on this key is lost when it is destroyed.
+      </Checkbox>
+    </ActionDialog>
+  );
+}
+
+export function CancelDeletionDialog({ subject, onClose }: DialogProps) {
+  return (
+    <ActionDialog
+      title={`Cancel the deletion of ${subject.name}?`}
+      submit="Keep key"
+      done="The deletion is canceled. The key does not work until it is enabled."
+      calls={[{ operation: 'CancelKeyDeletion', input: { KeyId: subject.metadata.KeyId } }]}
+      onClose={onClose}
+    >
+      <div>The key will not be destroyed. It stays disabled until someone enables it.</div>
+    </ActionDialog>
+  );
+}
+
+export function DescriptionDialog({ subject: { metadata }, onClose }: DialogProps) {
+  const [text, setText] = useState(metadata.Description ?? '');
+  return (
+    <ActionDialog
+      title="Edit description"
+      submit="Save"
+      done="The description is saved."
+      calls={[{ operation: 'UpdateKeyDescription', input: { KeyId: metadata.KeyId, Description: text } }]}
+      blocked={descriptionError(text)}
+      onClose={onClose}
+    >
+      <DescriptionField value={text} onChange={setText} />
+    </ActionDialog>
+  );
+}

@@ -1,0 +1,135 @@
+import Box from '@cloudscape-design/components/box';
+import Button from '@cloudscape-design/components/button';
+import Header from '@cloudscape-design/components/header';
+import Pagination from '@cloudscape-design/components/pagination';
+import Table, { type TableProps } from '@cloudscape-design/components/table';
+import { useCallback, useState } from 'react';
+import { Lines } from '../../policy/Lines';
+import { PrincipalName } from '../../policy/PrincipalName';
+import { useSession } from '../../session/context';
+import { Empty } from '../../ui/Empty';
+import { ErrorAlert } from '../../ui/ErrorAlert';
+import { formatDate } from '../../ui/format';
+import { ActionDialog, type DialogProps } from '../ActionDialog';
+import { Commands } from '../Commands';
+import { useDialog } from '../useDialog';
+import type { KeyProps } from '../useKey';
+import { usePage } from '../usePage';
+
+interface Grant {
+  GrantId: string;
+  Name?: string;
+  CreationDate: number;
+  GranteePrincipal?: string;
+  GranteeServicePrincipal?: string;
+  Operations: string[];
+  Constraints?: {
+    EncryptionContextSubset?: Record<string, string>;
+    EncryptionContextEquals?: Record<string, string>;
+    SourceArn?: string;
+  };
+}
+
+const grantee = (grant: Grant) => grant.GranteePrincipal ?? grant.GranteeServicePrincipal ?? '';
+const grantName = ({ Name, GrantId }: Grant) => Name || `${GrantId.slice(0, 12)}…`;
+
+function constraints({ Constraints = {} }: Grant): string[] {
+  const { EncryptionContextSubset: subset, EncryptionContextEquals: equals, SourceArn } = Constraints;
+  const pairs = (context: object) =>
+    Object.entries(context)
+      .map((pair) => pair.join('='))
+      .join(', ');
+  return [
+    subset && `Encryption context includes ${pairs(subset)}`,
+    equals && `Encryption context is ${pairs(equals) || 'empty'}`,
+    SourceArn && `Source is ${SourceArn}`,
+  ].filter((text) => typeof text === 'string');
+}
+
+const columns: TableProps.ColumnDefinition<Grant>[] = [
+  {
+    header: 'Grant',
+    isRowHeader: true,
+    minWidth: 150,
+    cell: (grant) => (
+      <span className="wrap" title={grant.GrantId}>
+        {grantName(grant)}
+      </span>
+    ),
+  },
+  { header: 'Grantee', minWidth: 170, cell: (grant) => <PrincipalName arn={grantee(grant)} /> },
+  { header: 'Operations', cell: ({ Operations }) => Operations.join(', ') },
+  { header: 'Only if', minWidth: 200, cell: (grant) => <Lines items={constraints(grant)} /> },
+  { header: 'Created', minWidth: 130, cell: ({ CreationDate }) => formatDate(CreationDate) },
+];
+
+function RevokeDialog({ subject, grant, onClose }: DialogProps & { grant: Grant }) {
+  const calls = [{ operation: 'RevokeGrant', input: { KeyId: subject.metadata.KeyId, GrantId: grant.GrantId } }];
+  return (
+    <ActionDialog
+      title={`Revoke grant ${grantName(grant)}?`}
+      submit="Revoke"
+      done="The grant is revoked."
+      calls={calls}
+      onClose={onClose}
+    >
+      <PrincipalName arn={grantee(grant)} />
+      <div>The grantee loses {grant.Operations.join(', ')} at once, unless a policy or another grant allows it.</div>
+    </ActionDialog>
+  );
+}
+
+export function GrantsTab({ subject }: KeyProps) {
+  const { client } = useSession();
+  const { KeyId, Arn } = subject.metadata;
+  const [page, setPage] = useState(1);
+  const read = useCallback(
+    async (Marker: string | undefined, signal: AbortSignal) => {
+      const input = { KeyId: Arn, Limit: 25, Marker };
+      const output = await client.kms<{ Grants?: Grant[]; NextMarker?: string }>('ListGrants', input, { signal });
+      return { grants: output.Grants ?? [], nextMarker: output.NextMarker };
+    },
+    [client, Arn],
+  );
+  const { data, error, loading, reload } = usePage(read, page);
+  const [dialog, open] = useDialog({ subject, reload });
+  const revoke = (grant: Grant) => (
+    <Button
+      variant="inline-link"
+      wrapText={false}
+      ariaLabel={`Revoke ${grantName(grant)}`}
+      onClick={() => open((props) => <RevokeDialog {...props} grant={grant} />)}
+    >
+      Revoke
+    </Button>
+  );
+  const pagination = (page > 1 || data?.nextMarker) && (
+    <Pagination
+      currentPageIndex={page}
+      pagesCount={data?.nextMarker ? page + 1 : page}
+      openEnd={Boolean(data?.nextMarker)}
+      onChange={({ detail }) => setPage(detail.currentPageIndex)}
+    />
+  );
+  const none = <Empty title="No grants">Services and applications create grants with kms:CreateGrant.</Empty>;
+  return (
+    <Box>
+      <Table
+        header={<Header description="A grant allows operations in addition to the key policy.">Grants</Header>}
+        wrapLines
+        ariaLabels={{ tableLabel: 'Grants' }}
+        columnDefinitions={
+          subject.offers('kms:RevokeGrant') ? [...columns, { header: 'Actions', cell: revoke }] : columns
+        }
+        items={error ? [] : (data?.grants ?? [])}
+        trackBy="GrantId"
+        loading={loading && !data}
+        loadingText="Loading grants"
+        empty={error ? <ErrorAlert error={error} what="the grants" onRetry={reload} /> : none}
+        pagination={pagination}
+        footer={<Commands calls={[{ operation: 'ListGrants', input: { KeyId } }]} />}
+      />
+      {dialog}
+    </Box>
+  );
+}

@@ -1,0 +1,99 @@
+import Button from '@cloudscape-design/components/button';
+import FormField from '@cloudscape-design/components/form-field';
+import Header from '@cloudscape-design/components/header';
+import Link from '@cloudscape-design/components/link';
+import Select from '@cloudscape-design/components/select';
+import Table, { type TableProps } from '@cloudscape-design/components/table';
+import { useState } from 'react';
+import { compact } from '../../policy/document';
+import { useSession } from '../../session/context';
+import { Loaded } from '../../ui/Loaded';
+import { useLoad } from '../../ui/useLoad';
+import { ActionDialog, type DialogProps } from '../ActionDialog';
+import { getPolicy, type KeyMetadata, type RelatedKey } from '../api';
+import { keyHref } from '../links';
+import { useDialog } from '../useDialog';
+import type { KeyProps } from '../useKey';
+
+function relatedKeys({ MultiRegionConfiguration: related }: KeyMetadata): RelatedKey[] {
+  return related ? [related.PrimaryKey, ...(related.ReplicaKeys ?? [])] : [];
+}
+
+function freeRegions(metadata: KeyMetadata, regions: string[]): string[] {
+  return regions.filter((region) => !relatedKeys(metadata).some(({ Region }) => Region === region));
+}
+
+function ReplicateDialog({ subject: { metadata }, onClose }: DialogProps) {
+  const { client, regions } = useSession();
+  const { KeyId, Arn, Description } = metadata;
+  const [region, setRegion] = useState<string>();
+  // Without a policy the replica would get the default one, which may allow more than the primary's.
+  const policy = useLoad((signal) => getPolicy(client, Arn, signal), [client, Arn]);
+  const input = region && policy.data && { KeyId, ReplicaRegion: region, Description, Policy: compact(policy.data) };
+  return (
+    <ActionDialog
+      title="Add a replica"
+      submit="Add"
+      done={`The key has a replica in ${region ?? ''}.`}
+      calls={input ? [{ operation: 'ReplicateKey', input }] : []}
+      blocked={input ? undefined : 'Choose a Region.'}
+      onClose={onClose}
+    >
+      <div>The replica starts with this key's policy and description. Aliases, tags and grants are not copied.</div>
+      <Loaded state={policy} what="the key policy">
+        {() => (
+          <FormField label="Region of the replica">
+            <Select
+              placeholder="Choose a Region"
+              expandToViewport
+              options={freeRegions(metadata, regions).map((value) => ({ value }))}
+              selectedOption={region ? { value: region } : null}
+              onChange={({ detail }) => setRegion(detail.selectedOption.value)}
+            />
+          </FormField>
+        )}
+      </Loaded>
+    </ActionDialog>
+  );
+}
+
+export function RegionsTab(props: KeyProps) {
+  const { metadata, offers } = props.subject;
+  const { regions } = useSession();
+  const [dialog, open] = useDialog(props);
+  const keys = relatedKeys(metadata);
+  const link = ({ Arn, Region }: RelatedKey) =>
+    Arn === metadata.Arn ? (
+      `${Region} (this key)`
+    ) : (
+      <Link variant="primary" href={keyHref(metadata.KeyId, { region: Region, tab: 'regions' })}>
+        {Region}
+      </Link>
+    );
+  const columns: TableProps.ColumnDefinition<RelatedKey>[] = [
+    { header: 'Region', isRowHeader: true, cell: link },
+    { header: 'Role', cell: (key) => (key === keys[0] ? 'Primary' : 'Replica') },
+    { header: 'ARN', cell: ({ Arn }) => Arn },
+  ];
+  const replicable =
+    offers('kms:ReplicateKey') && offers('kms:GetKeyPolicy') && freeRegions(metadata, regions).length > 0;
+  return (
+    <div>
+      <Table
+        header={
+          <Header
+            counter={`(${keys.length})`}
+            description="These keys decrypt each other's ciphertexts. They are in the same cluster, so a replica is not a backup."
+            actions={replicable && <Button onClick={() => open(ReplicateDialog)}>Add replica</Button>}
+          >
+            Regions
+          </Header>
+        }
+        ariaLabels={{ tableLabel: 'Regions' }}
+        columnDefinitions={columns}
+        items={keys}
+      />
+      {dialog}
+    </div>
+  );
+}

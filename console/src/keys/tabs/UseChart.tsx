@@ -1,0 +1,102 @@
+import BarChart from '@cloudscape-design/components/bar-chart';
+import { useCollection } from '@cloudscape-design/collection-hooks';
+import Pagination from '@cloudscape-design/components/pagination';
+import Table, { type TableProps } from '@cloudscape-design/components/table';
+import {
+  colorChartsStatusHigh,
+  colorChartsBlue1500,
+  colorChartsTeal300,
+  colorChartsPurple500,
+  colorChartsOrange300,
+  colorChartsStatusNeutral,
+} from '@cloudscape-design/design-tokens';
+import { formatCount } from '../../ui/format';
+import { allBuckets, failures, successes, type Activity, type Bucket } from '../activity';
+
+interface Series {
+  title: string;
+  color: string;
+  count: (bucket: Bucket) => number;
+}
+
+/** Red is kept for failed calls. */
+const palette = [colorChartsBlue1500, colorChartsTeal300, colorChartsPurple500, colorChartsOrange300];
+const dayFormat = new Intl.DateTimeFormat('en-US', { month: 'short', day: 'numeric', timeZone: 'UTC' });
+const hourFormat = new Intl.DateTimeFormat('en-US', {
+  weekday: 'short',
+  hour: '2-digit',
+  minute: '2-digit',
+  hourCycle: 'h23',
+});
+const compactFormat = new Intl.NumberFormat('en-US', { notation: 'compact' });
+
+const axes = { day: { title: 'Day (UTC)', format: dayFormat }, hour: { title: 'Hour', format: hourFormat } };
+
+/** Returns a series for each of the most frequent operations, one for the others, and one for failed calls. */
+function seriesOf({ operations = [] }: Activity): Series[] {
+  const named = operations
+    .filter((count) => successes([count]) > 0)
+    .slice(0, palette.length)
+    .map(({ operation }) => operation);
+  const series = named.map((title, index): Series => ({
+    title,
+    color: palette[index] ?? colorChartsStatusNeutral,
+    count: (bucket) => successes(bucket.operations.filter(({ operation }) => operation === title)),
+  }));
+  const rest: Series[] = [
+    {
+      title: 'Other operations',
+      color: colorChartsStatusNeutral,
+      count: (bucket) => successes(bucket.operations.filter(({ operation }) => !named.includes(operation))),
+    },
+    { title: 'Failed calls', color: colorChartsStatusHigh, count: (bucket) => failures(bucket.operations) },
+  ];
+  return [...series, ...rest.filter(({ count }) => count({ start: '', operations }) > 0)];
+}
+
+export function UseChart({ activity }: { activity: Activity }) {
+  const buckets = allBuckets(activity);
+  const { title, format } = axes[activity.interval];
+  return (
+    <BarChart
+      ariaLabel="Calls over time"
+      stackedBars
+      hideFilter
+      height={200}
+      xScaleType="categorical"
+      xTitle={title}
+      xDomain={buckets.map(({ start }) => start)}
+      xTickFormatter={(start) => format.format(new Date(start))}
+      yTickFormatter={(count) => (Number.isInteger(count) ? compactFormat.format(count) : '')}
+      series={seriesOf(activity).map((series) => ({
+        type: 'bar',
+        title: series.title,
+        color: series.color,
+        valueFormatter: formatCount,
+        data: buckets.map((bucket) => ({ x: bucket.start, y: series.count(bucket) })),
+      }))}
+    />
+  );
+}
+
+/** Shows the chart's numbers, the newest first. */
+export function UseTable({ activity }: { activity: Activity }) {
+  const { items, paginationProps } = useCollection(allBuckets(activity).toReversed(), { pagination: { pageSize: 10 } });
+  const { title, format } = axes[activity.interval];
+  const columns: TableProps.ColumnDefinition<Bucket>[] = [
+    { header: title, isRowHeader: true, cell: ({ start }) => format.format(new Date(start)) },
+    ...seriesOf(activity).map((series) => ({
+      header: series.title,
+      cell: (bucket: Bucket) => formatCount(series.count(bucket)),
+    })),
+  ];
+  return (
+    <Table
+      variant="embedded"
+      ariaLabels={{ tableLabel: 'Calls over time' }}
+      columnDefinitions={columns}
+      items={items}
+      footer={paginationProps.pagesCount > 1 && <Pagination {...paginationProps} />}
+    />
+  );
+}

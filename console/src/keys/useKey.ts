@@ -1,0 +1,119 @@
+import { useEffect } from 'react';
+import type { Client } from '../api/client';
+import { isDenied } from '../api/errors';
+import { useSession } from '../session/context';
+import { useLoad, type Load } from '../ui/useLoad';
+import { listAll, type KeyMetadata, type LastUsage, type RotationStatus } from './api';
+import { rotates } from './kinds';
+import { aliasName } from './links';
+
+const pendingDeletion = (state: string) => state === 'PendingDeletion' || state === 'PendingReplicaDeletion';
+const always = () => true;
+const enabled = ({ KeyState }: KeyMetadata) => KeyState === 'Enabled';
+const editable = ({ KeyState }: KeyMetadata) => !pendingDeletion(KeyState);
+const rotatable = (key: KeyMetadata) =>
+  enabled(key) && rotates(key) && key.MultiRegionConfiguration?.MultiRegionKeyType !== 'REPLICA';
+
+/** The actions of the key's pages, and for which keys each can succeed. */
+const actions = {
+  'kms:EnableKey': ({ KeyState }) => KeyState === 'Disabled',
+  'kms:DisableKey': ({ KeyState }) => KeyState === 'Enabled' || KeyState === 'Unavailable',
+  'kms:ScheduleKeyDeletion': editable,
+  'kms:CancelKeyDeletion': ({ KeyState }) => pendingDeletion(KeyState),
+  'kms:UpdateKeyDescription': editable,
+  'kms:EnableKeyRotation': (key) => rotatable(key) && key.Origin === 'AWS_KMS',
+  'kms:DisableKeyRotation': (key) => rotatable(key) && key.Origin === 'AWS_KMS',
+  'kms:RotateKeyOnDemand': rotatable,
+  'kms:GetKeyRotationStatus': rotates,
+  'kms:ListKeyRotations': rotates,
+  'kms:ReplicateKey': (key) => enabled(key) && key.MultiRegionConfiguration?.MultiRegionKeyType === 'PRIMARY',
+  'kms:CreateAlias': editable,
+  'kms:DeleteAlias': always,
+  'kms:TagResource': editable,
+  'kms:UntagResource': always,
+  'kms:ListResourceTags': always,
+  'kms:GetKeyLastUsage': always,
+  'kms:GetKeyPolicy': always,
+  'kms:PutKeyPolicy': always,
+  'kms:ListGrants': always,
+  'kms:RevokeGrant': always,
+  'kms:GetPublicKey': always,
+  'kmsd:ExplainAccess': always,
+  'kms:ListAliases': always,
+  'cloudtrail:LookupEvents': always,
+} satisfies Record<string, (key: KeyMetadata) => boolean>;
+
+export type KeyAction = keyof typeof actions;
+
+const accountActions = ['kms:ListAliases', 'cloudtrail:LookupEvents'];
+
+/** A key as its pages show it. The facts that the user may not read are absent. */
+export interface Key {
+  metadata: KeyMetadata;
+  /** The first alias, or else the key ID. */
+  name: string;
+  aliases?: string[];
+  rotation?: RotationStatus;
+  usage?: LastUsage;
+  /** Reports whether the user is allowed an action, and the key's kind and state permit it. */
+  offers: (action: KeyAction) => boolean;
+}
+
+/** What each part of the key's page receives. */
+export interface KeyProps {
+  subject: Key;
+  reload: () => void;
+}
+
+async function offeredActions(client: Client, key: KeyMetadata, signal: AbortSignal): Promise<Set<string>> {
+  const checks = Object.entries(actions)
+    .filter(([, possible]) => possible(key))
+    .map(([action]) => ({ action, resource: accountActions.includes(action) ? undefined : key.Arn }));
+  type Output = { results: { action: string; decision: string }[] };
+  const { results } = await client.admin<Output>('POST', '/v1/access/check', { checks }, { signal });
+  return new Set(results.filter(({ decision }) => decision !== 'denied').map(({ action }) => action));
+}
+
+function absentIfDenied(error: unknown): undefined {
+  if (!isDenied(error)) throw error;
+  return undefined;
+}
+
+async function loadKey(client: Client, keyId: string, signal: AbortSignal): Promise<Key> {
+  const { KeyMetadata: metadata } = await client.kms<{ KeyMetadata: KeyMetadata }>(
+    'DescribeKey',
+    { KeyId: keyId },
+    { signal },
+  );
+  // Asking first keeps AccessDenied events, which nobody meant to cause, out of the audit log.
+  const offered = await offeredActions(client, metadata, signal);
+  const input = { KeyId: metadata.Arn };
+  const read = <Output>(operation: string, call = () => client.kms<Output>(operation, input, { signal })) =>
+    offered.has(`kms:${operation}`) ? call().catch(absentIfDenied) : undefined;
+  const [entries, rotation, usage] = await Promise.all([
+    read('ListAliases', () =>
+      listAll<{ AliasName: string }>(client, { operation: 'ListAliases', input }, 'Aliases', signal),
+    ),
+    read<RotationStatus>('GetKeyRotationStatus'),
+    read<LastUsage>('GetKeyLastUsage'),
+  ]);
+  const aliases = entries?.map(({ AliasName }) => AliasName);
+  const name = aliases?.[0] ? aliasName(aliases[0]) : metadata.KeyId;
+  return { metadata, name, aliases, rotation, usage, offers: (action) => offered.has(action) };
+}
+
+const pollMs = 1000;
+
+/** Loads a key, and keeps reloading it during a change that the cluster finishes by itself. */
+export function useKey(keyId: string): Load<Key> {
+  const { client } = useSession();
+  const state = useLoad((signal) => loadKey(client, keyId, signal), [client, keyId]);
+  const { data, reload } = state;
+  useEffect(() => {
+    const rotating = data?.metadata.KeyState === 'Enabled' && data.rotation?.OnDemandRotationStartDate;
+    if (!rotating && data?.metadata.KeyState !== 'Creating' && data?.metadata.KeyState !== 'Updating') return;
+    const timer = setTimeout(reload, pollMs);
+    return () => clearTimeout(timer);
+  }, [data, reload]);
+  return state;
+}
