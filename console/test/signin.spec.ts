@@ -31,6 +31,33 @@ test('temporary credentials sign in with their session token', async ({ page, ac
   await expect(accountMenu(page)).toHaveAccessibleName('Signed in as administrator');
 });
 
+test('a link signs in once, and leaves the URL and the history', async ({ page, account, cluster, balancer }) => {
+  const link = await cluster.kmsd(account.admin, 'console');
+  const token = new URLSearchParams(new URL(link).hash.slice(1)).get('signin') ?? '';
+  await page.goto(link);
+  await expect(accountMenu(page)).toHaveAccessibleName('Signed in as administrator');
+
+  const devTools = await page.context().newCDPSession(page);
+  const { entries } = await devTools.send('Page.getNavigationHistory');
+  expect(entries.filter(({ url }) => url.includes(token))).toEqual([]);
+  expect(JSON.stringify(balancer.exchanges)).not.toContain(token); // neither in a URL nor in a header
+
+  balancer.prefer('kms3');
+  await page.goto(link);
+  await expect(page.getByRole('alert')).toContainText('You are not signed in');
+  await expect(accountMenu(page)).toBeHidden();
+  expect(page.url()).not.toContain(token);
+});
+
+test('deleting the access key ends the session', async ({ page, account }) => {
+  const user = await account.createUser('auditor', ['iam:ListUsers']);
+  await signIn(page, user, '/users');
+  await expect(page.getByRole('link', { name: 'auditor' })).toBeVisible();
+  await account.admin.client.query('iam', 'DeleteAccessKey', { UserName: user.name, AccessKeyId: user.accessKeyId });
+  await page.getByRole('button', { name: 'Refresh' }).click();
+  await expect(page.getByText('Your credentials have expired or were revoked')).toBeVisible();
+});
+
 test('a session ends after an hour', async ({ page, account }) => {
   await page.clock.install();
   await signIn(page, account.admin, '/nowhere');

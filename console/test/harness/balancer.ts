@@ -86,7 +86,7 @@ export class Balancer {
   /** Serves a local file with the security headers that the node sends for its own. */
   private async serveLocal(request: IncomingMessage, file: string): Promise<Reply> {
     const { headers } = await this.forward(request, '/console/', Buffer.alloc(0));
-    const body = gzipSync(readFileSync(file), { level: 4 });
+    const body = gzipSync(readFileSync(file), { level: 6 });
     delete headers.etag;
     headers['content-type'] = types[path.extname(file)] ?? 'application/octet-stream';
     return {

@@ -2,7 +2,7 @@ import { expect } from '@playwright/test';
 import { Client } from '../../src/api/client';
 import { importCredential } from '../../src/api/sigv4';
 import type { Balancer } from './balancer';
-import { run } from './node';
+import { run } from './programs';
 import { isolated, region, shared } from './shared';
 
 export interface Keys {

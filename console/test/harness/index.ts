@@ -17,7 +17,6 @@ interface Fixtures {
   account: Account;
   /** An administrator of the operator account. */
   operator: User;
-  guard: undefined;
 }
 
 export const test = base.extend<Fixtures>({
@@ -38,17 +37,14 @@ export const test = base.extend<Fixtures>({
   operator: async ({ cluster }, use) => {
     await use(await cluster.createAdministrator(await cluster.root(), `operator-${randomBytes(2).toString('hex')}`));
   },
-  guard: [
-    async ({ context, page, balancer, cluster }, use) => {
-      const { provider, nodes } = shared();
-      const own = [balancer.url, ...nodes.map(({ port }) => `https://localhost:${port}`)];
-      const problems = await watch(context, [...own, provider.issuer]);
-      await use(undefined);
-      expect(problems).toEqual([]);
-      if (own.includes(new URL(page.url()).origin)) await expectNothingStored(page, cluster.secrets);
-    },
-    { auto: true },
-  ],
+  page: async ({ context, page, balancer, cluster }, use) => {
+    const { issuer, nodes } = shared();
+    const own = [balancer.url, ...nodes.map(({ port }) => `https://localhost:${port}`)];
+    const problems = await watch(context, [...own, issuer]);
+    await use(page);
+    expect(problems).toEqual([]);
+    if (own.includes(new URL(page.url()).origin)) await expectNothingStored(page, cluster.secrets);
+  },
 });
 
 export async function enterKeys(page: Page, { accessKeyId, secretAccessKey, sessionToken }: Keys): Promise<void> {

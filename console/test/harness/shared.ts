@@ -18,7 +18,8 @@ export interface Shared {
   root: { accessKeyId: string; secretAccessKey: string };
   /** Takes POST /kill/NAME and POST /start/NAME. */
   control: string;
-  provider: { issuer: string; clientId: string; roles: string[]; privateKey: string };
+  /** The URL of the OpenID provider. */
+  issuer: string;
 }
 
 export function shared(): Shared {
