@@ -1,9 +1,19 @@
 /** The AWS CLI replaces a value with such a prefix by the contents of a file or URL. */
 const loadedByCli = /^(fileb?|https?):\/\//;
 
+/** Characters that a terminal would act on when they are pasted, or that hide or reorder text. */
+const invisible = /(?!\n)[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
+
+/** Interrupts single quotes with a command that prints a character. */
+function printed(character: string): string {
+  const octal = Array.from(new TextEncoder().encode(character), (byte) => `\\${byte.toString(8).padStart(3, '0')}`);
+  return `'"$(printf '${octal.join('')}')"'`;
+}
+
 /** Quotes a word for POSIX shells. */
 export function shellQuote(word: string): string {
-  return /^[\w@%+:,./-][\w@%+=:,./-]*$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
+  if (/^[\w@%+:,./-][\w@%+=:,./-]*$/.test(word)) return word;
+  return `'${word.replaceAll("'", String.raw`'\''`).replace(invisible, printed)}'`;
 }
 
 function kebabCase(name: string): string {
