@@ -22,4 +22,43 @@ export const routes: Route[] = [
   { path: '/keys/:keyId/policy', page: () => import('./keys/EditPolicyPage') },
 
   // Audit and access
+  {
+    path: '/audit',
+    page: () => import('./audit/AuditPage'),
+    nav: { section: 'Account', text: 'Audit events', needs: ['cloudtrail:LookupEvents'] },
+  },
+  {
+    path: '/users',
+    page: () => import('./iam/UsersPage'),
+    nav: { section: 'Account', text: 'Users', needs: ['iam:ListUsers'] },
+  },
+  { path: '/users/:name', page: () => import('./iam/UserPage') },
+  {
+    path: '/roles',
+    page: () => import('./iam/RolesPage'),
+    nav: { section: 'Account', text: 'Roles', needs: ['iam:ListRoles'] },
+  },
+  { path: '/roles/:name', page: () => import('./iam/RolePage') },
+  {
+    path: '/usage',
+    page: () => import('./usage/UsagePage'),
+    nav: { section: 'Account', text: 'Usage and cost', needs: ['kmsd:GetAccountUsage'] },
+  },
+
+  // For operators
+  {
+    path: '/cluster',
+    page: () => import('./cluster/ClusterPage'),
+    nav: { section: 'Operations', text: 'Cluster', needs: ['kmsd:GetStatus'] },
+  },
+  {
+    path: '/all-accounts/audit',
+    page: () => import('./audit/ClusterAuditPage'),
+    nav: { section: 'Operations', text: 'Audit of all accounts', needs: ['kmsd:SearchAudit'] },
+  },
+  {
+    path: '/all-accounts/usage',
+    page: () => import('./usage/ClusterUsagePage'),
+    nav: { section: 'Operations', text: 'Usage of all accounts', needs: ['kmsd:GetUsage'] },
+  },
 ];

@@ -31,11 +31,11 @@ class Boundary extends Component<{ children: ReactNode }, { error?: Error }> {
   }
 }
 
-let preloading: Promise<unknown> | undefined;
-
 /** Fetches the other pages, so that they still open after an upgrade has replaced the node's files. */
 function preload(): void {
-  preloading ??= Promise.allSettled(routes.map(({ page }) => page()));
+  if (performance.getEntriesByName('preload').length > 0) return;
+  performance.mark('preload');
+  void Promise.allSettled(routes.map(({ page }) => page()));
 }
 
 function RoutePage({ route, params }: PageProps & { route: Route }) {

@@ -20,10 +20,23 @@ const labels = {
   notifications: 'Notifications',
 };
 
+/** The navigation is open on wide screens and closed on narrow ones, until the user says otherwise. */
+function useNavigationOpen() {
+  const [narrow] = useState(() => matchMedia('(max-width: 688px)')); // Cloudscape's breakpoint
+  const [open, setOpen] = useState(!narrow.matches);
+  useEffect(() => {
+    const adapt = () => setOpen(!narrow.matches);
+    narrow.addEventListener('change', adapt);
+    return () => narrow.removeEventListener('change', adapt);
+  }, [narrow]);
+  return [open, setOpen] as const;
+}
+
 export function Layout({ endsAt }: { endsAt: number }) {
   const { region, identity } = useSession();
   const { path } = useLocation();
   const { offered, loading } = useOffered();
+  const [navigationOpen, setNavigationOpen] = useNavigationOpen();
   const [crumbs, setCrumbs] = useState<Crumb[]>([]);
   const [notifications, notify] = useNotifications(path);
 
@@ -39,6 +52,8 @@ export function Layout({ endsAt }: { endsAt: number }) {
       headerSelector="#top-bar"
       ariaLabels={labels}
       toolsHide
+      navigationOpen={navigationOpen}
+      onNavigationChange={({ detail }) => setNavigationOpen(detail.open)}
       navigationWidth={240}
       maxContentWidth={1600}
       stickyNotifications

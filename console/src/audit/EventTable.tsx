@@ -1,0 +1,112 @@
+import Box from '@cloudscape-design/components/box';
+import Button from '@cloudscape-design/components/button';
+import SpaceBetween from '@cloudscape-design/components/space-between';
+import Table, { type TableProps } from '@cloudscape-design/components/table';
+import { useState, type ReactNode } from 'react';
+import { PrincipalName } from '../policy/PrincipalName';
+import { Empty } from '../ui/Empty';
+import { ErrorAlert } from '../ui/ErrorAlert';
+import { formatCount, formatTime } from '../ui/format';
+import { Loading } from '../ui/Loaded';
+import { MissingAlert } from '../ui/MissingAlert';
+import { ResourceLink } from '../ui/ResourceLink';
+import { Time } from '../ui/Time';
+import { EventDialog } from './EventDialog';
+import { Outcome } from './Outcome';
+import { callerOf, wasDenied, type AuditEvent } from './record';
+import type { useEvents } from './useEvents';
+
+type Column = TableProps.ColumnDefinition<AuditEvent>;
+
+const accountColumn: Column = {
+  header: 'Account',
+  cell: ({ recipientAccountId, awsRegion }) => (
+    <>
+      <span className="nowrap">{recipientAccountId ?? '–'}</span>
+      <Box variant="small" display="block">
+        {awsRegion}
+      </Box>
+    </>
+  ),
+};
+
+function columns(open: (event: AuditEvent) => void): Column[] {
+  const opener = (event: AuditEvent, text: string, label?: string) => (
+    <Button variant="inline-link" wrapText={false} ariaLabel={label} onClick={() => open(event)}>
+      {text}
+    </Button>
+  );
+  const result = (event: AuditEvent) => (
+    <span className="inline-row">
+      <Outcome event={event} />
+      {wasDenied(event) && opener(event, 'Why?', `Why? Explain the refusal of ${event.eventName}`)}
+    </span>
+  );
+  const resources = ({ subjects }: AuditEvent) =>
+    subjects.map((arn, index) => (
+      <div key={index}>
+        <ResourceLink arn={arn} />
+      </div>
+    ));
+  return [
+    { header: 'Event', isRowHeader: true, cell: (event) => opener(event, event.eventName) },
+    { header: 'Result', cell: result },
+    { header: 'Time', minWidth: 220, cell: ({ eventTime }) => <Time value={eventTime} /> },
+    { header: 'Caller', minWidth: 180, cell: (event) => <PrincipalName arn={callerOf(event)} inline /> },
+    { header: 'Resource', minWidth: 220, cell: (event) => (event.subjects.length > 0 ? resources(event) : '–') },
+  ];
+}
+
+interface Props {
+  search: ReturnType<typeof useEvents>;
+  filters: ReactNode;
+  /** What to try if nothing was found. */
+  advice: string;
+  showAccounts?: boolean;
+}
+
+function Footer({ search: { data, more } }: Pick<Props, 'search'>) {
+  if (!data) return null;
+  const count = `${formatCount(data.events.length)} ${data.events.length === 1 ? 'event' : 'events'}`;
+  return (
+    <SpaceBetween size="xs" alignItems="center">
+      {more.error && <ErrorAlert error={more.error} what="older events" />}
+      <div role="status">
+        <Box color="text-body-secondary" textAlign="center">
+          {data.next ? `${count}${data.oldest ? ` back to ${formatTime(data.oldest)}` : ' so far'}` : `${count} in all`}
+        </Box>
+      </div>
+      {data.next && (
+        <Button loading={more.running} onClick={() => more.run()}>
+          Search older events
+        </Button>
+      )}
+    </SpaceBetween>
+  );
+}
+
+export function EventTable({ search, filters, advice, showAccounts = false }: Props) {
+  const [opened, setOpened] = useState<AuditEvent>();
+  const { data, error, loading, reload } = search;
+  const nothing = data?.next ? (
+    <Empty title="No match among the newest events">Search older events, or narrow the search.</Empty>
+  ) : (
+    <Empty title="No events match">{advice}</Empty>
+  );
+  return (
+    <SpaceBetween size="l">
+      {error && <ErrorAlert error={error} what="the audit events" onRetry={reload} />}
+      {data?.missing && <MissingAlert missing={data.missing} header="Some records were not searched" />}
+      <Table
+        wrapLines
+        ariaLabels={{ tableLabel: 'Audit events' }}
+        header={filters}
+        columnDefinitions={[...columns(setOpened), ...(showAccounts ? [accountColumn] : [])]}
+        items={data?.events ?? []}
+        empty={loading ? <Loading what="events" /> : data && nothing}
+        footer={data && (data.events.length > 0 || data.next) ? <Footer search={search} /> : undefined}
+      />
+      {opened && <EventDialog event={opened} onClose={() => setOpened(undefined)} />}
+    </SpaceBetween>
+  );
+}

@@ -1,0 +1,81 @@
+import Alert from '@cloudscape-design/components/alert';
+import SpaceBetween from '@cloudscape-design/components/space-between';
+import type { Client } from '../api/client';
+import type { Explanation } from '../policy/access';
+import { Decision } from '../policy/Decision';
+import { useSession } from '../session/context';
+import { useMay } from '../session/useMay';
+import { Loaded, Loading } from '../ui/Loaded';
+import { useLoad } from '../ui/useLoad';
+import type { AuditEvent } from './record';
+
+interface Denial {
+  /** By today's policies. */
+  decision: 'denied' | 'allowed' | 'undetermined';
+  explanation?: Explanation;
+  missing?: string[];
+  notes?: string[];
+}
+
+const headers = {
+  denied: undefined,
+  allowed: "Today's policies allow this call",
+  undetermined: 'The record does not settle this',
+};
+
+/** An operator asks about another account's event with the names in its error message. */
+async function askAsOperator(client: Client, event: AuditEvent, signal: AbortSignal): Promise<Denial> {
+  const [, principal, action, resource] =
+    /^User: (\S+) is not authorized to perform: (\S+) on resource: (arn:\S+|\*)/.exec(event.errorMessage ?? '') ?? [];
+  if (!principal)
+    return { decision: 'undetermined', notes: ['The error message does not name a resource to evaluate.'] };
+  const options = { signal, region: event.awsRegion };
+  const explanation = await client.admin<Explanation>('POST', '/v1/explain', { principal, action, resource }, options);
+  const notes = ["This is evaluated with today's policies, and without the parameters and session policy of the call."];
+  return { decision: explanation.allowed ? 'undetermined' : 'denied', explanation, notes };
+}
+
+function Answer({ event, own }: { event: AuditEvent; own: boolean }) {
+  const { client } = useSession();
+  const denial = useLoad(
+    (signal) => {
+      if (!own) return askAsOperator(client, event, signal);
+      const options = { signal, region: event.awsRegion };
+      return client.admin<Denial>('POST', '/v1/access/denial', { eventId: event.eventID }, options);
+    },
+    [client, event, own],
+  );
+  return (
+    <Loaded state={denial} what="the explanation">
+      {({ decision, explanation, missing = [], notes = [] }) => (
+        <SpaceBetween size="m">
+          {(headers[decision] ?? notes.length + missing.length > 0) && (
+            <Alert header={headers[decision]}>
+              {notes.map((note) => (
+                <div key={note} className="wrap">
+                  {note}
+                </div>
+              ))}
+              {missing.length > 0 && <div className="wrap">The record lacks: {missing.join(', ')}.</div>}
+            </Alert>
+          )}
+          {explanation && <Decision explanation={explanation} />}
+        </SpaceBetween>
+      )}
+    </Loaded>
+  );
+}
+
+export function WhyRefused({ event }: { event: AuditEvent }) {
+  const own = event.recipientAccountId === useSession().identity.account;
+  const needed = own ? 'kmsd:ExplainAccess' : 'kmsd:Explain';
+  const may = useMay([needed]);
+  if (may.loading) return <Loading what="the explanation" />;
+  if (may(needed)) return <Answer event={event} own={own} />;
+  return (
+    <Alert>
+      The error message below gives the reason in brief. To see the deciding statement, ask your administrator for the
+      permission {needed}.
+    </Alert>
+  );
+}

@@ -1,0 +1,58 @@
+import { useSession } from '../session/context';
+import { useMay } from '../session/useMay';
+import { kmsdCli } from '../ui/cli';
+import { CliCommand } from '../ui/CliCommand';
+import { Loaded, Loading } from '../ui/Loaded';
+import { Page } from '../ui/Page';
+import { RefreshButton } from '../ui/RefreshButton';
+import { useLoad } from '../ui/useLoad';
+import { MemberTable } from './MemberTable';
+import { Overview } from './Overview';
+import { asMember, warningsOf, type Members, type Status, type Traffic } from './status';
+import { TrafficCharts } from './TrafficCharts';
+import { Warnings } from './Warnings';
+
+const actions = ['kmsd:ListMembers', 'kmsd:GetTraffic'];
+
+/** Reads a route again and again. The data is null if the route is not wanted. */
+function usePolled<Data>(path: string, wanted: boolean, refreshMs: number) {
+  const { client } = useSession();
+  return useLoad(
+    async (signal) => (wanted ? client.admin<Data>('GET', path, {}, { signal }) : null),
+    [client, path, wanted],
+    { refreshMs },
+  );
+}
+
+export default function ClusterPage() {
+  const may = useMay(actions);
+  const status = usePolled<Status>('/v1/status', true, 15_000);
+  const members = usePolled<Members>('/v1/members', may('kmsd:ListMembers'), 15_000);
+  const traffic = usePolled<Traffic>('/v1/traffic', may('kmsd:GetTraffic'), 60_000);
+
+  const self = status.data ? [asMember(status.data)] : [];
+  const listed = members.data?.members;
+  const reporting = [...self, ...(listed ?? [])];
+  const refresh = () => [status, members, traffic].forEach(({ reload }) => reload());
+  return (
+    <Page title="Cluster" description="Updated every 15 seconds." actions={<RefreshButton onClick={refresh} />}>
+      <Loaded state={status} what="the cluster's status">
+        {(data) => data && <Overview status={data} members={reporting} />}
+      </Loaded>
+      {warningsOf(reporting).length > 0 && <Warnings nodes={reporting} />}
+      {may.loading ? (
+        <Loading what="the members" />
+      ) : (
+        <Loaded state={members} what="the members">
+          {() => (listed ?? self).length > 0 && <MemberTable members={listed ?? self} />}
+        </Loaded>
+      )}
+      {may('kmsd:GetTraffic') && (
+        <Loaded state={traffic} what="the traffic">
+          {(data) => data && <TrafficCharts traffic={data} />}
+        </Loaded>
+      )}
+      <CliCommand command={[kmsdCli(['status']), kmsdCli(['members'])].join('\n')} />
+    </Page>
+  );
+}

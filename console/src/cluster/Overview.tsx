@@ -1,0 +1,79 @@
+import Container from '@cloudscape-design/components/container';
+import Header from '@cloudscape-design/components/header';
+import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
+import StatusIndicator from '@cloudscape-design/components/status-indicator';
+import { Figure } from '../ui/Figure';
+import { formatCount, formatRelative } from '../ui/format';
+import { Time } from '../ui/Time';
+import { nameOf, type Member, type Quorum, type Status } from './status';
+
+function Voters({ quorum }: { quorum?: Quorum }) {
+  if (!quorum) {
+    return (
+      <Figure value="Unknown">
+        <StatusIndicator type="error">No leader answers</StatusIndicator>
+      </Figure>
+    );
+  }
+  const { healthyVoters, voters, failureTolerance: spare } = quorum;
+  return (
+    <Figure value={`${healthyVoters} of ${voters}`}>
+      <StatusIndicator type={spare > 0 && healthyVoters === voters ? 'success' : 'warning'}>
+        Tolerates {spare === 0 ? 'no failure' : `${spare} ${spare === 1 ? 'failure' : 'failures'}`}
+      </StatusIndicator>
+    </Figure>
+  );
+}
+
+function LastBackup({ time }: { time?: string }) {
+  if (time) {
+    return (
+      <Figure value={formatRelative(time).replace(/^j/, 'J')}>
+        <Time value={time} />
+      </Figure>
+    );
+  }
+  return (
+    <Figure value="Never">
+      <StatusIndicator type="warning">No backup was made</StatusIndicator>
+    </Figure>
+  );
+}
+
+function Unbacked({ status: { unbacked, onlyOnNodes } }: { status: Status }) {
+  const keys = unbacked?.keys ?? 0;
+  const materials = unbacked?.keyMaterials ?? 0;
+  const local = (onlyOnNodes?.keys ?? 0) - keys;
+  const risks = [
+    ...(keys + materials > 0
+      ? [`${formatCount(materials)} key ${materials === 1 ? 'material' : 'materials'} in no backup`]
+      : []),
+    ...(local > 0 ? [`${formatCount(local)} only on the nodes' disks`] : []),
+  ];
+  return (
+    <Figure value={formatCount(keys)}>
+      <StatusIndicator type={risks.length > 0 ? 'warning' : 'success'}>
+        {risks.join('; ') || 'No key is at risk'}
+      </StatusIndicator>
+    </Figure>
+  );
+}
+
+export function Overview({ status, members }: { status: Status; members: Member[] }) {
+  const leader = members.find(({ memberId }) => memberId === status.leaderId);
+  const items = [
+    { label: 'Healthy voters', value: <Voters quorum={status.quorum} /> },
+    {
+      label: 'Leader',
+      value: <Figure value={leader ? nameOf(leader) : (status.leaderId ?? 'None')}>Term {status.term}</Figure>,
+    },
+    { label: 'Last backup', value: <LastBackup time={status.lastBackup} /> },
+    { label: 'Keys in no backup', value: <Unbacked status={status} /> },
+  ];
+  const about = `Cluster ${status.clusterId}, version ${status.clusterVersion}, as ${status.name ?? status.nodeId} reports it.`;
+  return (
+    <Container header={<Header description={<span className="wrap">{about}</span>}>Overview</Header>}>
+      <KeyValuePairs columns={4} items={items} />
+    </Container>
+  );
+}

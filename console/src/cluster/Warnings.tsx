@@ -1,0 +1,46 @@
+import Box from '@cloudscape-design/components/box';
+import Container from '@cloudscape-design/components/container';
+import Header from '@cloudscape-design/components/header';
+import Icon from '@cloudscape-design/components/icon';
+import { Code } from '../ui/Code';
+import { warningsOf, type Member } from './status';
+import './cluster.css';
+
+/** Warnings are written for a terminal, in lowercase and without a period. */
+function sentence(text: string): string {
+  return text
+    .replace(
+      /^(the|an?|no|this|there|backups?|keys?|node|member) /,
+      (word) => word.charAt(0).toUpperCase() + word.slice(1),
+    )
+    .replace(/\.?$/, '.');
+}
+
+export function Warnings({ nodes }: { nodes: Member[] }) {
+  const warnings = warningsOf(nodes);
+  const description = 'Run each command on a node that reports the warning. Replace the words in capitals.';
+  return (
+    <Container
+      header={
+        <Header counter={`(${warnings.length})`} description={description}>
+          Warnings
+        </Header>
+      }
+    >
+      <ul className="warnings" aria-label="Warnings">
+        {warnings.map(({ warning, command, nodes: names }) => (
+          <li key={warning}>
+            <Icon name="status-warning" variant="warning" />
+            <div className="wrap">
+              {sentence(warning)}
+              <Box variant="small" display="block" padding={{ bottom: 'xxs' }}>
+                Reported by {names.join(', ')}
+              </Box>
+              {command && <Code text={command} label="Command that fixes it" />}
+            </div>
+          </li>
+        ))}
+      </ul>
+    </Container>
+  );
+}

@@ -1,0 +1,79 @@
+import Container from '@cloudscape-design/components/container';
+import CopyToClipboard from '@cloudscape-design/components/copy-to-clipboard';
+import Header from '@cloudscape-design/components/header';
+import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
+import SpaceBetween from '@cloudscape-design/components/space-between';
+import type { ReactNode } from 'react';
+import type { Xml } from '../api/xml';
+import { useSession } from '../session/context';
+import { href } from '../shell/router';
+import { awsCli } from '../ui/cli';
+import { CliCommand } from '../ui/CliCommand';
+import { Loaded } from '../ui/Loaded';
+import { Page } from '../ui/Page';
+import { Time } from '../ui/Time';
+import { useLoad } from '../ui/useLoad';
+import { PolicyList } from './PolicyList';
+
+interface Props {
+  kind: 'User' | 'Role';
+  name: string;
+  actions?: ReactNode;
+  /** Facts that only this kind has. */
+  facts?: (entity: Xml) => { label: string; value: ReactNode }[];
+  /** Sections that only this kind has. */
+  children: (entity: Xml) => ReactNode;
+}
+
+function commonFacts(entity: Xml) {
+  const tags = entity.list('Tags').map((tag) => `${tag.text('Key')} = ${tag.text('Value')}`);
+  const arn = (
+    <CopyToClipboard
+      variant="inline"
+      textToCopy={entity.text('Arn')}
+      copyButtonAriaLabel="Copy the ARN"
+      copySuccessText="Copied"
+      copyErrorText="The browser did not allow copying"
+    />
+  );
+  return [
+    { label: 'ARN', value: arn },
+    { label: 'Created', value: <Time value={entity.text('CreateDate')} /> },
+    { label: 'Tags', value: <span className="wrap">{tags.join(', ') || 'None'}</span> },
+  ];
+}
+
+/** What the pages of a user and of a role have in common. */
+export function EntityPage({ kind, name, actions, facts, children }: Props) {
+  const { client } = useSession();
+  const entity = useLoad(
+    async (signal) => (await client.query('iam', `Get${kind}`, { [`${kind}Name`]: name }, { signal })).child(kind),
+    [client, kind, name],
+  );
+  const noun = kind.toLowerCase();
+  return (
+    <Page
+      title={name}
+      parents={[{ text: `${kind}s`, href: href(`/${noun}s`) }]}
+      description={entity.data?.text('Description') && <span className="wrap">{entity.data.text('Description')}</span>}
+      actions={actions}
+    >
+      <Loaded state={entity} what={`this ${noun}`}>
+        {(data) => (
+          <SpaceBetween size="l">
+            <Container header={<Header>Summary</Header>}>
+              <KeyValuePairs columns={3} items={[...commonFacts(data), ...(facts?.(data) ?? [])]} />
+            </Container>
+            <PolicyList
+              kind={kind}
+              name={name}
+              boundary={data.child('PermissionsBoundary').text('PermissionsBoundaryArn')}
+            />
+            {children(data)}
+          </SpaceBetween>
+        )}
+      </Loaded>
+      <CliCommand command={awsCli('iam', `Get${kind}`, { [`${kind}Name`]: name })} />
+    </Page>
+  );
+}

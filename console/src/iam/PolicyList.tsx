@@ -1,0 +1,88 @@
+import Alert from '@cloudscape-design/components/alert';
+import Container from '@cloudscape-design/components/container';
+import ExpandableSection from '@cloudscape-design/components/expandable-section';
+import Header from '@cloudscape-design/components/header';
+import SpaceBetween from '@cloudscape-design/components/space-between';
+import { useState } from 'react';
+import { formatPolicy } from '../policy/document';
+import { useSession } from '../session/context';
+import { CliCommand } from '../ui/CliCommand';
+import { Code } from '../ui/Code';
+import { Empty } from '../ui/Empty';
+import { Loaded } from '../ui/Loaded';
+import { useLoad } from '../ui/useLoad';
+import { listPolicies, managed, type PolicyEntry } from './policies';
+
+function Document({ entry }: { entry: PolicyEntry }) {
+  const policy = useLoad((signal) => entry.read(signal), [entry]);
+  return (
+    <Loaded state={policy} what="this policy">
+      {({ document, command }) => (
+        <SpaceBetween size="xs">
+          <Code text={formatPolicy(document)} label={`Policy ${entry.name}`} />
+          <CliCommand command={command} />
+        </SpaceBetween>
+      )}
+    </Loaded>
+  );
+}
+
+function Policy({ entry, open }: { entry: PolicyEntry; open: boolean }) {
+  const [expanded, setExpanded] = useState(open);
+  return (
+    <ExpandableSection
+      headerText={<span className="wrap">{entry.name}</span>}
+      headerDescription={entry.origin}
+      headingTagOverride="h3"
+      expanded={expanded}
+      onChange={({ detail }) => setExpanded(detail.expanded)}
+    >
+      {expanded && <Document entry={entry} />}
+    </ExpandableSection>
+  );
+}
+
+interface Props {
+  kind: 'User' | 'Role';
+  name: string;
+  /** The ARN of the permissions boundary, or empty. */
+  boundary: string;
+}
+
+export function PolicyList({ kind, name, boundary }: Props) {
+  const { client } = useSession();
+  const policies = useLoad(
+    async (signal) => {
+      const { entries, denied } = await listPolicies(client, kind, name, signal);
+      const limit = boundary
+        ? [managed(client, boundary, 'Permissions boundary: limits what the other policies allow')]
+        : [];
+      return { entries: [...entries, ...limit], denied };
+    },
+    [client, kind, name, boundary],
+  );
+  const counter = policies.data && `(${policies.data.entries.length})`;
+  return (
+    <Container header={<Header counter={counter}>Policies</Header>}>
+      <Loaded state={policies} what="the policies">
+        {({ entries, denied }) => (
+          <SpaceBetween size="s">
+            {denied.length > 0 && (
+              <Alert type="warning" header="This list may be incomplete">
+                To see all policies, ask your administrator for {denied.join(', ')}.
+              </Alert>
+            )}
+            {entries.length + denied.length === 0 && (
+              <Empty title="No policies">
+                This {kind.toLowerCase()} can do only what key policies and grants allow it directly.
+              </Empty>
+            )}
+            {entries.map((entry, index) => (
+              <Policy key={index} entry={entry} open={entries.length === 1} />
+            ))}
+          </SpaceBetween>
+        )}
+      </Loaded>
+    </Container>
+  );
+}

@@ -1,0 +1,28 @@
+import Container from '@cloudscape-design/components/container';
+import Header from '@cloudscape-design/components/header';
+import type { Xml } from '../api/xml';
+import { formatPolicy } from '../policy/document';
+import type { PageProps } from '../shell/router';
+import { Code } from '../ui/Code';
+import { Time } from '../ui/Time';
+import { EntityPage } from './EntityPage';
+
+function facts(role: Xml) {
+  const lastUsed = role.child('RoleLastUsed').text('LastUsedDate');
+  return [
+    { label: 'Last used', value: lastUsed ? <Time value={lastUsed} relative /> : 'No use recorded' },
+    { label: 'Longest session', value: `${Math.round(Number(role.text('MaxSessionDuration')) / 60)} minutes` },
+  ];
+}
+
+export default function RolePage({ params: { name = '' } }: PageProps) {
+  return (
+    <EntityPage kind="Role" name={name} facts={facts}>
+      {(role) => (
+        <Container header={<Header description="Who can assume this role.">Trust policy</Header>}>
+          <Code text={formatPolicy(decodeURIComponent(role.text('AssumeRolePolicyDocument')))} label="Trust policy" />
+        </Container>
+      )}
+    </EntityPage>
+  );
+}

@@ -1,0 +1,5 @@
+import { EntityList } from './EntityList';
+
+export default function RolesPage() {
+  return <EntityList kind="Role" />;
+}

@@ -1,0 +1,89 @@
+import Button from '@cloudscape-design/components/button';
+import Header from '@cloudscape-design/components/header';
+import StatusIndicator from '@cloudscape-design/components/status-indicator';
+import Table, { type TableProps } from '@cloudscape-design/components/table';
+import type { Client } from '../api/client';
+import { isDenied } from '../api/errors';
+import type { Xml } from '../api/xml';
+import { useSession } from '../session/context';
+import { useMay } from '../session/useMay';
+import { href, type PageProps } from '../shell/router';
+import { Empty } from '../ui/Empty';
+import { Loaded } from '../ui/Loaded';
+import { Time } from '../ui/Time';
+import { useLoad } from '../ui/useLoad';
+import { listAll } from './api';
+import { EntityPage } from './EntityPage';
+
+interface AccessKey {
+  id: string;
+  active: boolean;
+  created: string;
+  /** Empty if it was never used, and absent if the user may not know. */
+  lastUsed?: string;
+}
+
+async function describe(client: Client, key: Xml, signal: AbortSignal): Promise<AccessKey> {
+  const id = key.text('AccessKeyId');
+  const use = await client
+    .query('iam', 'GetAccessKeyLastUsed', { AccessKeyId: id }, { signal })
+    .catch((error: unknown) => {
+      if (!isDenied(error)) throw error;
+    });
+  const lastUsed = use?.child('AccessKeyLastUsed').text('LastUsedDate');
+  return { id, active: key.text('Status') === 'Active', created: key.text('CreateDate'), lastUsed };
+}
+
+const columns: TableProps.ColumnDefinition<AccessKey>[] = [
+  { header: 'Access key ID', isRowHeader: true, cell: ({ id }) => id },
+  {
+    header: 'Status',
+    cell: ({ active }) => (
+      <StatusIndicator type={active ? 'success' : 'stopped'}>{active ? 'Active' : 'Inactive'}</StatusIndicator>
+    ),
+  },
+  { header: 'Created', cell: ({ created }) => <Time value={created} /> },
+  {
+    header: 'Last used',
+    cell: ({ lastUsed }) => (lastUsed === '' ? 'No use recorded' : <Time value={lastUsed} relative />),
+  },
+];
+
+function KeyTable({ name }: { name: string }) {
+  const { client } = useSession();
+  const keys = useLoad(
+    async (signal) => {
+      const listed = await listAll(client, 'ListAccessKeys', 'AccessKeyMetadata', { UserName: name }, signal);
+      return Promise.all(listed.map((key) => describe(client, key, signal)));
+    },
+    [client, name],
+  );
+  return (
+    <Loaded state={keys} what="the access keys">
+      {(items) => (
+        <Table
+          header={<Header counter={`(${items.length})`}>Access keys</Header>}
+          ariaLabels={{ tableLabel: 'Access keys' }}
+          columnDefinitions={columns}
+          items={items}
+          empty={<Empty title="No access keys">Create one with aws iam create-access-key.</Empty>}
+        />
+      )}
+    </Loaded>
+  );
+}
+
+function AccessKeys({ user }: { user: Xml }) {
+  const may = useMay(['iam:ListAccessKeys'], user.text('Arn'));
+  return may('iam:ListAccessKeys') && <KeyTable name={user.text('UserName')} />;
+}
+
+export default function UserPage({ params: { name = '' } }: PageProps) {
+  const may = useMay(['cloudtrail:LookupEvents']);
+  const calls = may('cloudtrail:LookupEvents') && <Button href={href('/audit', { user: name })}>View calls</Button>;
+  return (
+    <EntityPage kind="User" name={name} actions={calls}>
+      {(user) => <AccessKeys user={user} />}
+    </EntityPage>
+  );
+}

@@ -1,0 +1,5 @@
+import { EntityList } from './EntityList';
+
+export default function UsersPage() {
+  return <EntityList kind="User" />;
+}

@@ -1,0 +1,24 @@
+import Link from '@cloudscape-design/components/link';
+import { useSession } from '../session/context';
+import { href } from '../shell/router';
+
+function routeOf(service: string, region: string, resource: string): string | undefined {
+  const [type, ...path] = resource.split('/');
+  const name = encodeURIComponent(path.at(-1) ?? '');
+  if (service === 'kms' && type === 'key') return href(`/keys/${name}`, { region });
+  if (service === 'iam' && (type === 'user' || type === 'role')) return href(`/${type}s/${name}`);
+  return undefined;
+}
+
+/** Shows an ARN without its prefix, as a link if the console has a page for it. Other text is shown as it is. */
+export function ResourceLink({ arn, text }: { arn: string; text?: string }) {
+  const { identity } = useSession();
+  const [, service = '', region = '', account, resource = arn] =
+    /^arn:[^:]*:([^:]*):([^:]*):([^:]*):(.*)$/.exec(arn) ?? [];
+  const route = account === identity.account ? routeOf(service, region, resource) : undefined;
+  return (
+    <span className="wrap" title={arn}>
+      {route ? <Link href={route}>{text ?? resource}</Link> : (text ?? resource)}
+    </span>
+  );
+}

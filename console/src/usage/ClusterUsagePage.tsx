@@ -1,0 +1,5 @@
+import { Usage } from './Usage';
+
+export default function ClusterUsagePage() {
+  return <Usage allAccounts />;
+}

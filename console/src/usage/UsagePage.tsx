@@ -1,0 +1,5 @@
+import { Usage } from './Usage';
+
+export default function UsagePage() {
+  return <Usage allAccounts={false} />;
+}

@@ -1,0 +1,70 @@
+import type { Client } from '../api/client';
+import { serverNow } from '../api/clock';
+import { allPages } from '../api/pages';
+import type { MissingRecords } from '../ui/MissingAlert';
+
+/** The classes of requests on the price list. */
+export const requestClasses = {
+  plain: 'Standard requests',
+  rsa2048: 'RSA 2048 requests',
+  asymmetric: 'Other asymmetric requests',
+  dataKeyPairEcc: 'ECC data key pairs',
+  dataKeyPairRsa: 'RSA data key pairs',
+};
+
+export type RequestClass = keyof typeof requestClasses;
+
+/** One account's charge for one key, or for its requests without a key. */
+export interface Line {
+  accountId: string;
+  keyArn?: string;
+  keyMonths: number;
+  requests: Record<RequestClass, number>;
+  cost: number;
+}
+
+export interface Report {
+  prices: Record<RequestClass | 'keyMonth', number>;
+  usage: Line[];
+  missing?: MissingRecords[];
+}
+
+export async function loadReport(client: Client, path: string, month: string, signal: AbortSignal): Promise<Report> {
+  const read = (marker?: string) =>
+    client.admin<Report & { nextMarker?: string }>('GET', path, { month, marker }, { signal });
+  const first = await read();
+  const usage = await allPages(async (marker) => {
+    const page = marker ? await read(marker) : first;
+    return { items: page.usage, next: page.nextMarker };
+  });
+  return { ...first, usage };
+}
+
+export function sum(lines: Line[], of: (line: Line) => number): number {
+  return lines.reduce((total, line) => total + of(line), 0);
+}
+
+export function totals(lines: Line[]) {
+  return {
+    keyMonths: sum(lines, (line) => line.keyMonths),
+    requests: sum(lines, (line) => Object.values(line.requests).reduce((a, b) => a + b, 0)),
+    cost: sum(lines, (line) => line.cost),
+  };
+}
+
+/** Returns months such as 2026-12, in UTC, from the current one backward. */
+export function recentMonths(count: number): string[] {
+  const now = new Date(serverNow());
+  const start = (back: number) => new Date(Date.UTC(now.getUTCFullYear(), now.getUTCMonth() - back));
+  return Array.from({ length: count }, (_, back) => start(back).toISOString().slice(0, 7));
+}
+
+export function formatMonth(month: string, length: 'long' | 'short' = 'long'): string {
+  return new Date(`${month}-01`).toLocaleDateString('en-US', { year: 'numeric', month: length, timeZone: 'UTC' });
+}
+
+/** Formats a cost or a number of key-months. The cluster's prices name no currency. */
+export function formatAmount(amount: number): string {
+  if (amount > 0 && amount < 0.005) return '< 0.01';
+  return amount.toLocaleString('en-US', { minimumFractionDigits: 2, maximumFractionDigits: 2 });
+}

@@ -1,0 +1,100 @@
+import type { Page } from '@playwright/test';
+import { isDenied } from '../src/api/errors';
+import { expect, markup, policy, review, signIn, test, type Account } from './harness';
+
+/** Creates a key whose policy denies Encrypt to one user, who then tries it. */
+async function refuseACall(account: Account) {
+  const { client } = account.admin;
+  const app = await account.createUser('reports-app', ['kms:*']);
+  const Policy = policy(
+    { Effect: 'Allow', Principal: { AWS: `arn:aws:iam::${account.id}:root` }, Action: 'kms:*', Resource: '*' },
+    { Sid: 'ReportsOnlyRead', Effect: 'Deny', Principal: { AWS: app.arn }, Action: 'kms:Encrypt', Resource: '*' },
+  );
+  const created = await client.kms<{ KeyMetadata: { KeyId: string } }>('CreateKey', { Policy, Description: markup });
+  const { KeyId } = created.KeyMetadata;
+  await client.kms('Encrypt', { KeyId, Plaintext: 'AAAA' });
+  await app.client.kms('DescribeKey', { KeyId });
+  expect(await app.client.kms('Encrypt', { KeyId, Plaintext: 'AAAA' }).catch(isDenied)).toBe(true);
+  return KeyId;
+}
+
+function eventNames(page: Page) {
+  return page.getByRole('table', { name: 'Audit events' }).getByRole('rowheader');
+}
+
+/** Searches until the events are the expected ones. Nodes copy each other's records asynchronously. */
+async function expectEvents(page: Page, names: string[]): Promise<void> {
+  await expect(async () => {
+    await page.getByRole('button', { name: 'Search', exact: true }).click();
+    await expect(page.locator('[data-loading]')).toHaveCount(0);
+    await expect
+      .poll(async () => (await eventNames(page).allInnerTexts()).sort(), { timeout: 3000 })
+      .toEqual(names.toSorted());
+  }).toPass({ timeout: 120_000 });
+}
+
+async function choose(page: Page, label: string, option: string): Promise<void> {
+  await page.getByRole('button', { name: new RegExp(`^${label}`) }).click();
+  await page.getByRole('option', { name: option, exact: true }).click();
+}
+
+test("an administrator searches a key's events and learns why one was refused", async ({ page, account }) => {
+  const keyId = await refuseACall(account);
+  await signIn(page, account.admin, '/audit');
+  await page.getByLabel('Exact value').fill(keyId);
+  await expectEvents(page, ['CreateKey', 'Encrypt', 'DescribeKey', 'Encrypt']);
+  await page.getByRole('button', { name: 'AWS CLI command' }).click();
+  await expect(page.getByText(`aws cloudtrail lookup-events --lookup-attributes`)).toContainText(keyId);
+  await review(page, 'audit');
+
+  await page.getByRole('button', { name: 'CreateKey' }).click();
+  await expect(page.getByRole('dialog').getByRole('group', { name: 'Audit record' }).last()).toContainText(
+    'onerror=alert(1)',
+  );
+  await page.keyboard.press('Escape');
+  await expect(page.getByRole('button', { name: 'CreateKey' })).toBeFocused();
+
+  await choose(page, 'Show', 'Refused or failed');
+  await expect(eventNames(page)).toHaveText(['Encrypt']);
+  await page.getByRole('button', { name: 'Why?' }).click();
+  await expect(page.getByRole('dialog')).toContainText('It is denied by “ReportsOnlyRead” in the key policy.');
+  await review(page, 'audit-refused');
+});
+
+test('a search can be narrowed by time, continued, and come up empty', async ({ page, account }) => {
+  await Promise.all(Array.from({ length: 60 }, () => account.admin.client.kms('GenerateRandom', { NumberOfBytes: 1 })));
+  await signIn(page, account.admin, '/audit');
+  await choose(page, 'Search by', 'Event name');
+  await page.getByLabel('Exact value').fill('GenerateRandom');
+  await page.getByRole('button', { name: /^Time/ }).click();
+  await page.getByRole('radio', { name: 'Last 1 hour' }).check();
+  await page.getByRole('button', { name: 'Apply' }).click();
+  await expectEvents(page, Array<string>(50).fill('GenerateRandom'));
+  await page.getByRole('button', { name: 'Search older events' }).click();
+  await expect(page.getByText('60 events in all')).toBeVisible();
+
+  await page.getByLabel('Exact value').fill(markup);
+  await page.keyboard.press('Enter');
+  await expect(page.getByText('Values must match exactly')).toBeVisible();
+});
+
+test('an auditor who may not ask why is told the permission', async ({ page, account }) => {
+  await refuseACall(account);
+  await signIn(page, await account.createUser('auditor', ['cloudtrail:LookupEvents']), '/audit?user=reports-app');
+  await expectEvents(page, ['DescribeKey', 'Encrypt']);
+  await page.getByRole('button', { name: 'Why?' }).click();
+  await expect(page.getByRole('dialog')).toContainText('permission kmsd:ExplainAccess');
+  await expect(page.getByRole('dialog')).toContainText('is not authorized to perform: kms:Encrypt');
+  await expect(page.getByRole('dialog')).not.toContainText('ReportsOnlyRead');
+});
+
+test("an operator searches another account's events", async ({ page, account, operator }) => {
+  await refuseACall(account);
+  await signIn(page, operator, '/all-accounts/audit');
+  await page.getByRole('textbox', { name: 'Account' }).fill(account.id);
+  await page.getByLabel('Caller').fill('reports-app');
+  await expectEvents(page, ['DescribeKey', 'Encrypt']);
+  await review(page, 'audit-all-accounts');
+  await page.getByRole('button', { name: 'Why?' }).click();
+  await expect(page.getByRole('dialog')).toContainText('ReportsOnlyRead');
+});

@@ -1,0 +1,77 @@
+import type { Page } from '@playwright/test';
+import type { Traffic } from '../src/cluster/status';
+import { expect, review, signIn, test, visit } from './harness';
+
+function member(page: Page, name: string) {
+  return page.getByRole('table', { name: 'Members' }).getByRole('row', { name });
+}
+
+/** Refreshes the page until an assertion holds. */
+async function eventually(page: Page, holds: () => Promise<void>): Promise<void> {
+  await expect(async () => {
+    await page.getByRole('button', { name: 'Refresh' }).click();
+    await holds();
+  }).toPass({ timeout: 120_000 });
+}
+
+test('the cluster page survives the death of the leader that serves it', async ({ page, cluster, operator }) => {
+  const first = await cluster.healthy();
+  await operator.client.kms('CreateKey', {});
+  await signIn(page, operator, '/cluster');
+  await expect(member(page, first)).toContainText(/Healthy\s*Leader.*free.*API: in/);
+  await expect(page.getByText('Tolerates 1 failure')).toBeVisible();
+  await expect(page.getByText(/key materials? in no backup/)).toBeVisible();
+  const warnings = page.getByRole('list', { name: 'Warnings' }).getByRole('listitem');
+  await expect(warnings.filter({ hasText: 'backup' }).first().getByRole('group')).toContainText('kmsd backup');
+  await expect(warnings.filter({ hasNot: page.getByRole('group') })).toHaveCount(0);
+  await review(page, 'cluster');
+
+  const killed = await cluster.killLeader();
+  await visit(page, '/users'); // This page's code and data are loaded during the election.
+  await expect(page.getByRole('link', { name: operator.name })).toBeVisible();
+  await visit(page, '/cluster');
+  await eventually(page, () => expect(member(page, killed)).toContainText('Unhealthy', { timeout: 3000 }));
+  await eventually(page, () => expect(page.getByText('Tolerates no failure')).toBeVisible({ timeout: 3000 }));
+  await expect(member(page, 'Leader')).not.toContainText(killed);
+  await review(page, 'cluster-degraded');
+
+  await cluster.restartKilled();
+  await eventually(page, () => expect(member(page, killed)).toContainText('Healthy', { timeout: 3000 }));
+});
+
+test('the charts show each node, in requests per second and milliseconds', async ({ page, operator }) => {
+  // The nodes are too young to have an hour of traffic, so this adds minutes to what they report.
+  await page.route('**/v1/traffic', async (route) => {
+    const { nodes = [] } = (await (await route.fetch()).json()) as Traffic;
+    const now = Math.floor(Date.now() / 60_000);
+    const minutes = (node: number) =>
+      Array.from({ length: 60 }, (_, index) => ({
+        start: new Date((now - 60 + index) * 60_000).toISOString(),
+        requests: 6000 * (node + 1) + 60 * index,
+        p99Milliseconds: 2 + node + (index % 5) / 4,
+      }));
+    const sorted = nodes.toSorted((a, b) => (a.name ?? '').localeCompare(b.name ?? ''));
+    await route.fulfill({ json: { nodes: sorted.map((node, index) => ({ ...node, minutes: minutes(index) })) } });
+  });
+  await signIn(page, operator, '/cluster');
+  await page.getByRole('application', { name: 'Request rate of each node' }).focus();
+  await expect(page.getByRole('dialog')).toContainText(/kms1\s*100\s*kms2\s*200/);
+  await page.getByRole('application', { name: 'Latency of each node' }).focus();
+  await expect(page.getByRole('dialog')).toContainText(/kms1\s*2\s*kms2\s*3/);
+  await page.getByRole('button', { name: 'Refresh' }).focus();
+  await review(page, 'cluster-traffic');
+});
+
+test("an operator who may read only the status sees one node, and other accounts' users nothing", async ({
+  page,
+  cluster,
+  account,
+}) => {
+  await signIn(page, await cluster.createUser(await cluster.root(), `on-call-${account.id}`, ['kmsd:GetStatus']));
+  await expect(page.getByRole('table', { name: 'Members' }).getByRole('rowheader')).toHaveText(['kms1']);
+  await expect(page.getByRole('heading', { name: 'Latency' })).toBeHidden();
+  await expect(page.getByRole('alert')).toHaveCount(0);
+
+  await signIn(page, account.admin, '/cluster');
+  await expect(page.getByRole('alert')).toContainText('You do not have permission');
+});

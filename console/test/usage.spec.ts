@@ -1,0 +1,47 @@
+import type { Client } from '../src/api/client';
+import { expect, review, signIn, test } from './harness';
+
+interface Report {
+  usage: { requests: { dataKeyPairRsa: number } }[];
+}
+
+/** Makes two requests of the most expensive class, 12.00 for 10,000, and waits until they are counted. */
+async function makeRequests(client: Client): Promise<void> {
+  const { KeyId } = (await client.kms<{ KeyMetadata: { KeyId: string } }>('CreateKey', {})).KeyMetadata;
+  await client.kms('CreateAlias', { AliasName: 'alias/payments', TargetKeyId: KeyId });
+  const generate = () => client.kms('GenerateDataKeyPairWithoutPlaintext', { KeyId, KeyPairSpec: 'RSA_2048' });
+  await generate();
+  await generate();
+  const counted = async () => {
+    const { usage } = await client.admin<Report>('GET', '/v1/account/usage', {
+      month: new Date().toISOString().slice(0, 7),
+    });
+    return usage.reduce((sum, { requests }) => sum + requests.dataKeyPairRsa, 0);
+  };
+  await expect.poll(counted).toBe(2);
+}
+
+test('an account sees its usage by month, and an operator that of every account', async ({
+  page,
+  account,
+  operator,
+}) => {
+  await makeRequests(account.admin.client);
+  await signIn(page, account.admin, '/usage');
+  await expect(page.getByRole('row', { name: 'RSA data key pairs' }).getByRole('cell')).toHaveText([
+    '2',
+    '12.00 / 10,000',
+    '< 0.01',
+  ]);
+  await expect(page.getByRole('link', { name: 'alias/payments' })).toBeVisible();
+  await review(page, 'usage');
+
+  await page.getByRole('button', { name: /^Month/ }).click();
+  await page.getByRole('option').nth(2).click();
+  await expect(page.getByText('No usage in this month')).toBeVisible();
+
+  await signIn(page, operator, '/all-accounts/usage');
+  await page.getByRole('searchbox', { name: 'Search accounts' }).fill(account.id);
+  await expect(page.getByRole('table', { name: 'accounts' }).getByRole('rowheader')).toHaveText([account.id]);
+  await review(page, 'usage-all-accounts');
+});
