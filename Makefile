@@ -7,7 +7,7 @@ BENCHTIME ?= 1s
 # Which steps "make scale" runs: a regular expression.
 STEPS ?= .*
 
-.PHONY: build man release test check lint generate clients bench bench-server bench-scale bench-failover scale vulncheck release-check ci
+.PHONY: build man release test check lint generate clients console console-test console-screenshots bench bench-server bench-scale bench-failover scale vulncheck release-check ci
 
 build: # a static binary, bin/kmsd, and bin/kmsd-pkcs11 for HSMs
 	mkdir -p bin
@@ -40,6 +40,23 @@ generate: # wire types from AWS's API models, and the generated parts of the man
 clients: # real clients: needs the packages awscli, python3-boto3, haproxy, rsyslog and rsyslog-gnutls, and Node.js 20
 	npm --prefix test/clients/testdata/js ci --omit=dev --ignore-scripts --no-audit --no-fund
 	cd test/clients && $(GO) test -count=1 ./...
+
+console: console/node_modules # the web console's bundle, internal/console/dist: needs Node.js 20
+	npm --prefix console run build
+
+console-test: console # the console's types, ESLint and browser tests: needs the packages chromium and awscli
+	npm --prefix console run types
+	npm --prefix console run lint
+	npm --prefix console test
+
+console-screenshots: console # the README's pictures, from the browser tests
+	npm --prefix console test -- keys policy
+	cp console/screenshots/key-list.png docs/images/console-keys.png
+	cp console/screenshots/policy-replay.png docs/images/console-replay.png
+
+console/node_modules: console/package-lock.json
+	npm --prefix console ci
+	touch $@
 
 bench: # every benchmark, side by side: two-level state against a flat one, and so on
 	$(GO) test -run '^$$' -bench '$(BENCH)' -benchtime $(BENCHTIME) -benchmem ./... | awk -f bench/table.awk

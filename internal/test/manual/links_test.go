@@ -24,6 +24,7 @@ var (
 	mention  = regexp.MustCompile(`[\w./-]*\w\.md\b`)
 	source   = regexp.MustCompile("`([\\w/]+\\.go|(?:Test|Benchmark)[A-Z]\\w+)`")
 	mentions = []string{".go", ".md", ".yaml", ".service", ".cfg", "Makefile", "Dockerfile", llmsIndex}
+	skipped  = []string{"testdata", "node_modules", "test-results"}
 )
 
 // files returns the files of the repository that may speak of a page, relative to its root.
@@ -33,7 +34,7 @@ func files(t *testing.T, root string) (found []string) {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && (strings.HasPrefix(d.Name(), ".git") || d.Name() == "testdata" || d.Name() == "node_modules"):
+		case d.IsDir() && (strings.HasPrefix(d.Name(), ".git") || slices.Contains(skipped, d.Name())):
 			return filepath.SkipDir
 		case !d.IsDir() && slices.ContainsFunc(mentions, func(end string) bool { return strings.HasSuffix(path, end) }):
 			rel, err := filepath.Rel(root, path)
