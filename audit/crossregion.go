@@ -19,6 +19,9 @@ type Elsewhere struct {
 	RequestParameters Params
 	ResponseElements  Params
 	Resources         []Resource
+	// Details, if it is not empty, makes this a service event that the call caused, in any Region. It
+	// has no caller, and belongs to the account of its first resource.
+	Details Params
 }
 
 // maxCrossRegionObject bounds each object of an Elsewhere, in bytes of JSON.
@@ -34,6 +37,13 @@ func (r *Record) elsewhere() []Elsewhere {
 
 // appendElsewhere appends the record of another Region, as AppendJSON does.
 func (r *Record) appendElsewhere(dst []byte, e *Elsewhere) []byte {
+	if !e.Details.Empty() && len(e.Resources) > 0 {
+		event := Record{
+			EventID: e.EventID, EventName: e.EventName, EventSource: r.EventSource, Region: e.Region, Time: r.Time,
+			Resources: e.Resources, RecipientAccount: e.Resources[0].Account, ServiceEvent: true, Details: e.Details,
+		}
+		return event.AppendJSON(dst)
+	}
 	there := *r
 	there.EventID, there.EventName, there.Region = e.EventID, e.EventName, e.Region
 	there.RequestID = cmp.Or(e.RequestID, r.RequestID)

@@ -94,6 +94,7 @@ type elsewhereV1 struct {
 	Response  []byte       `cbor:"5,keyasint,omitempty"`
 	Resources []resourceV1 `cbor:"6,keyasint"`
 	RequestID string       `cbor:"7,keyasint,omitempty"`
+	Details   []byte       `cbor:"8,keyasint,omitempty"`
 }
 
 type errorV1 struct {
@@ -196,7 +197,7 @@ func (r *Record) v1() *recordV1 {
 		request, response := e.RequestParameters.Shortened(maxCrossRegionObject), e.ResponseElements.Shortened(maxCrossRegionObject)
 		v.Elsewhere = append(v.Elsewhere, elsewhereV1{
 			EventID: e.EventID, EventName: e.EventName, Region: e.Region, RequestID: e.RequestID,
-			Request: request.json(), Response: response.json(), Resources: resourcesV1(e.Resources),
+			Request: request.json(), Response: response.json(), Resources: resourcesV1(e.Resources), Details: e.Details.json(),
 		})
 	}
 	for _, sub := range r.Subcalls {
@@ -264,7 +265,7 @@ func (v *recordV1) record() (*Record, bool) {
 	r.Resources = resources(v.Resources)
 	for _, e := range v.Elsewhere {
 		there := Elsewhere{EventID: e.EventID, EventName: e.EventName, Region: e.Region, RequestID: e.RequestID, Resources: resources(e.Resources)}
-		ok = ok && there.RequestParameters.parse(e.Request) && there.ResponseElements.parse(e.Response)
+		ok = ok && there.RequestParameters.parse(e.Request) && there.ResponseElements.parse(e.Response) && there.Details.parse(e.Details)
 		r.Elsewhere = append(r.Elsewhere, there)
 	}
 	for i := range v.Subcalls {
