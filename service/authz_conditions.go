@@ -128,6 +128,11 @@ func (c *conditions) ofService(service, name string) []string {
 	if tag, ok := strings.CutPrefix(name[len(service):], ":resourcetag/"); ok {
 		return c.resourceTag(tag)
 	}
+	if c.Requested != nil {
+		if v := c.Requested(name); v != nil {
+			return v
+		}
+	}
 	if c.Conditions == nil {
 		return nil
 	}

@@ -168,7 +168,7 @@ func (s *Service) forwardWrite(ctx context.Context, r *Request, in any) ([]byte,
 	if err := s.screenUnsigned(ctx, r, in); err != nil {
 		return nil, s.refuse(ctx, r, err)
 	}
-	r.sentKey = requestKey(r.Call, r.op.Once)
+	r.sentKey = r.op.requestKey(r.Call)
 	reply, err := s.forward(ctx, r.Call)
 	if err == nil && r.op.Operator != "" && reply.Message != noticesWritten {
 		s.notifyForOldLeader(ctx, r, in, reply.Body)

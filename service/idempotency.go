@@ -43,6 +43,14 @@ func requestKey(c *Call, once bool) (k fsm.ReqKey) {
 	return k
 }
 
+// requestKey returns the idempotency key of a call of the operation.
+func (op *Row) requestKey(c *Call) fsm.ReqKey {
+	if op.Confidential {
+		c = new(Call) // has no invocation ID
+	}
+	return requestKey(c, op.Once)
+}
+
 // callHash returns a hash over the call as the client sent it, and over its caller.
 func callHash(c *Call, label string, more ...string) []byte {
 	h := sha256.New()

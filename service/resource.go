@@ -26,6 +26,9 @@ type Resource struct {
 	// Conditions returns the values of the service's condition keys that describe the resource, by
 	// their names in lower case. It may be nil.
 	Conditions func(key string) []string
+	// Requested is like Conditions, for keys that depend on both the parameters and the state. It also
+	// applies if the resource is missing or being created.
+	Requested func(key string) []string
 	// Record is the resource's record, for the handler.
 	Record any
 
