@@ -94,7 +94,10 @@ func setSecret(t *txn, c *SetSecret) (*kms.Error, error) {
 	}
 	t.updatePolicyRefs(st.removed, st.added, []string{c.Policy})
 	t.createdIDs = []string{next.Suffix, c.VersionID}
-	return nil, nil
+	if t.conflict {
+		return nil, nil
+	}
+	return t.checkStoredBytes(), nil
 }
 
 // replaces reports whether next was derived from old, which is nil if the name is free.

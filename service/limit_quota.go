@@ -56,6 +56,13 @@ var awsRates = func() map[Quota]uint32 {
 		{500, "GenerateDataKeyPair.RSA_3072"},
 		{100, "GenerateDataKeyPair.RSA_4096"},
 		{250, "GetParametersForImport"},
+		// AWS: "AWS Secrets Manager quotas". A quota that operations share has the name of one of them.
+		{40_000_000, "secretsmanager.DescribeSecret"},
+		{10_000_000, "secretsmanager.GetSecretValue"},
+		{100_000, "secretsmanager.BatchGetSecretValue secretsmanager.ListSecrets"},
+		{50_000, "secretsmanager.CreateSecret secretsmanager.DeleteSecret secretsmanager.GetRandomPassword " +
+			"secretsmanager.ListSecretVersionIds secretsmanager.PutResourcePolicy secretsmanager.PutSecretValue " +
+			"secretsmanager.RestoreSecret secretsmanager.TagResource"},
 	} {
 		for name := range strings.FieldsSeq(entry.quotas) {
 			rates[Quota(name)] = entry.milli

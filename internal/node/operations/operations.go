@@ -15,6 +15,7 @@ import (
 	"github.com/kmsd/kmsd/service/adminapi"
 	"github.com/kmsd/kmsd/service/iamapi"
 	"github.com/kmsd/kmsd/service/kmsapi"
+	"github.com/kmsd/kmsd/service/secretsapi"
 	"github.com/kmsd/kmsd/service/ssmapi"
 	"github.com/kmsd/kmsd/service/trailapi"
 	"github.com/kmsd/kmsd/trail"
@@ -54,6 +55,7 @@ func Config(b Backends) service.Config {
 			kmsapi.StoreRows(b.KMS, b.Fleet),
 			iamapi.Rows(iamapi.Config{Keyring: keyring, WebIdentity: b.WebIdentity}),
 			ssmapi.Rows(),
+			secretsapi.Rows(),
 			trailapi.Rows(trailapi.Config{Search: b.LookupEvents}),
 			inventory.Rows(b.Records),
 			adminapi.Rows(adminapi.Config{
@@ -67,7 +69,7 @@ func Config(b Backends) service.Config {
 			}),
 		),
 		Due:     kmsapi.Due(b.KMS),
-		Tasks:   ssmapi.Tasks(),
+		Tasks:   slices.Concat(secretsapi.Tasks(), ssmapi.Tasks()),
 		Managed: kmsapi.Managed(b.KMS),
 	}
 }

@@ -43,7 +43,7 @@ var imports = map[string][]string{
 		"audit/nodelogs", "backup", "backup/awss3", "crypto/attestation", "crypto/seal", "crypto/seal/shamir", "delivery", "trail", "usage",
 		"webidentity", "xksclient", "internal/apitls", "internal/console", "internal/durable", "internal/failpoint", "internal/safetext", "internal/version", "internal/volume",
 	}, serving),
-	"internal/node/operations": {"internal/inventory", "service", "service/adminapi", "service/iamapi", "service/kmsapi", "service/ssmapi", "service/trailapi", "backup", "fsm", "trail", "webidentity", "wire/admin"},
+	"internal/node/operations": {"internal/inventory", "service", "service/adminapi", "service/iamapi", "service/kmsapi", "service/secretsapi", "service/ssmapi", "service/trailapi", "backup", "fsm", "trail", "webidentity", "wire/admin"},
 	"internal/node/config": {
 		"service/kmsapi", "cluster", "audit", "backup/awss3", "crypto/attestation", "crypto/seal", "crypto/seal/awskms", "crypto/seal/pkcs11",
 		"crypto/seal/shamir", "delivery", "fsm", "kms", "webidentity", "wire", "wire/admin",
@@ -61,6 +61,7 @@ var imports = map[string][]string{
 	"service/adminapi":    append([]string{"service"}, serving...),
 	"internal/inventory":  {"audit", "fsm", "kms", "service", "trail", "wire/admin"},
 	"service/ssmapi":      append([]string{"service", "internal/esdk", "internal/pagetoken"}, serving...),
+	"service/secretsapi":  append([]string{"service", "internal/pagetoken"}, serving...),
 	"service/trailapi":    append([]string{"service", "trail"}, serving...),
 	"cluster":             {"cluster/gossip", "cluster/lease", "cluster/peernet", "cluster/raftstore", "cluster/snapstore", "cluster/trust", "fsm", "crypto", "crypto/seal", "kms", "internal/durable", "internal/failpoint", "internal/apitls", "internal/safetext", "internal/volume"},
 	"cluster/gossip":      {"cluster/trust"}, // its tests run over real handshakes

@@ -1,0 +1,28 @@
+package secretsapi
+
+import (
+	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/internal/pagetoken"
+	"github.com/kmsd/kmsd/kms"
+)
+
+// maxPage is the default and the maximum of MaxResults.
+const maxPage = 100
+
+var errInvalidToken = &kms.Error{Code: kms.CodeInvalidNextToken, Message: "The NextToken value is invalid."}
+
+// pageStart returns where a page starts, which is "" for the first.
+func pageStart(pages pagetoken.Query, token *string) (string, error) {
+	from, ok := pages.Position(token)
+	if !ok {
+		return "", errInvalidToken
+	}
+	return from, nil
+}
+
+func pageParams(maxResults *int, token *string, p *audit.Params) {
+	if maxResults != nil {
+		p.Int("maxResults", int64(*maxResults))
+	}
+	p.OptString("nextToken", token)
+}

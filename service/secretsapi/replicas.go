@@ -1,0 +1,151 @@
+package secretsapi
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/service"
+	wire "github.com/kmsd/kmsd/wire/secretsmanager"
+)
+
+var errTooManyReplicas = invalidParameter("A secret can't be replicated to more than 100 regions.")
+
+var replicateSecretOp = onSecret("ReplicateSecretToRegions", writeQuota,
+	func(in *wire.ReplicateSecretToRegionsRequest) string { return in.SecretId },
+	service.Op[wire.ReplicateSecretToRegionsRequest, wire.ReplicateSecretToRegionsResponse]{
+		On: func(r *service.Request, in *wire.ReplicateSecretToRegionsRequest) service.Resource {
+			return withKeyARNs(r, find(r, in.SecretId), nil, in.AddReplicaRegions)
+		},
+		Conditions: func(in *wire.ReplicateSecretToRegionsRequest, key string) []string {
+			return replicaConditions(key, in.AddReplicaRegions, in.ForceOverwriteReplicaSecret)
+		},
+		Check: func(in *wire.ReplicateSecretToRegionsRequest) error { return checkReplicas(in.AddReplicaRegions) },
+		Params: func(in *wire.ReplicateSecretToRegionsRequest, p *audit.Params) {
+			replicaParams(in.AddReplicaRegions, in.ForceOverwriteReplicaSecret, p)
+		},
+		Write: replicateSecret,
+		Repeat: func(r *service.Request, once *fsm.Once) (*wire.ReplicateSecretToRegionsResponse, error) {
+			arn, _, _ := applied(r, once)
+			return &wire.ReplicateSecretToRegionsResponse{ARN: arn, ReplicationStatus: replicationStatus(r, secretOf(r))}, nil
+		},
+	})
+
+func checkReplicas(list []wire.ReplicaRegionType) error {
+	if len(list) > fsm.MaxRegions {
+		return errTooManyReplicas
+	}
+	for i, replica := range list {
+		region := value(replica.Region)
+		if !kms.ValidRegion(region) || slices.ContainsFunc(list[:i], func(r wire.ReplicaRegionType) bool { return *r.Region == region }) {
+			return invalidParameter("Each replica needs a valid region of its own.")
+		}
+	}
+	return nil
+}
+
+func replicaParams(list []wire.ReplicaRegionType, force *bool, p *audit.Params) {
+	if list != nil {
+		p.Objects("addReplicaRegions", len(list), func(i int, p *audit.Params) {
+			p.OptString("region", list[i].Region)
+			p.OptString("kmsKeyId", list[i].KmsKeyId)
+		})
+	}
+	p.OptBool("forceOverwriteReplicaSecret", force)
+}
+
+func replicateSecret(
+	ctx context.Context, r *service.Request, in *wire.ReplicateSecretToRegionsRequest,
+) (fsm.Args, *wire.ReplicateSecretToRegionsResponse, error) {
+	c, err := changeOf(r)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer c.wipe()
+	if err := c.addReplicas(ctx, in.AddReplicaRegions, in.ForceOverwriteReplicaSecret); err != nil {
+		return nil, nil, err
+	}
+	return c.command(), &wire.ReplicateSecretToRegionsResponse{ARN: &r.Resource.ARN, ReplicationStatus: replicationStatus(r, &c.Secret)}, nil
+}
+
+var removeRegionsOp = onSecret("RemoveRegionsFromReplication", writeQuota,
+	func(in *wire.RemoveRegionsFromReplicationRequest) string { return in.SecretId },
+	service.Op[wire.RemoveRegionsFromReplicationRequest, wire.RemoveRegionsFromReplicationResponse]{
+		Traits: service.Traits{Once: true},
+		Params: func(in *wire.RemoveRegionsFromReplicationRequest, p *audit.Params) {
+			p.Strings("removeReplicaRegions", in.RemoveReplicaRegions)
+		},
+		Write: removeRegions,
+		Repeat: func(r *service.Request, once *fsm.Once) (*wire.RemoveRegionsFromReplicationResponse, error) {
+			arn, _, _ := applied(r, once)
+			return remainingReplicas(r, arn, secretOf(r)), nil
+		},
+	})
+
+func removeRegions(
+	_ context.Context, r *service.Request, in *wire.RemoveRegionsFromReplicationRequest,
+) (fsm.Args, *wire.RemoveRegionsFromReplicationResponse, error) {
+	c, err := changeOf(r)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, region := range in.RemoveReplicaRegions {
+		if c.old.Replica(region) == nil {
+			return nil, nil, invalidParameter("The secret is not replicated to " + region + ".")
+		}
+	}
+	removed := func(replica fsm.SecretReplica) bool { return slices.Contains(in.RemoveReplicaRegions, replica.Region) }
+	c.Secret.Replicas = slices.DeleteFunc(c.Secret.Replicas, removed)
+	return c.command(), remainingReplicas(r, &r.Resource.ARN, &c.Secret), nil
+}
+
+func remainingReplicas(r *service.Request, arn *string, s *fsm.Secret) *wire.RemoveRegionsFromReplicationResponse {
+	status := append([]wire.ReplicationStatusType{}, replicationStatus(r, s)...)
+	return &wire.RemoveRegionsFromReplicationResponse{ARN: arn, ReplicationStatus: status}
+}
+
+var stopReplicationOp = onSecret("StopReplicationToReplica", writeQuota,
+	func(in *wire.StopReplicationToReplicaRequest) string { return in.SecretId },
+	service.Op[wire.StopReplicationToReplicaRequest, wire.StopReplicationToReplicaResponse]{
+		Traits: service.Traits{Once: true},
+		Write:  stopReplication,
+		Repeat: func(r *service.Request, once *fsm.Once) (*wire.StopReplicationToReplicaResponse, error) {
+			arn, _, _ := applied(r, once)
+			return &wire.StopReplicationToReplicaResponse{ARN: arn}, nil
+		},
+	})
+
+func stopReplication(
+	_ context.Context, r *service.Request, _ *wire.StopReplicationToReplicaRequest,
+) (fsm.Args, *wire.StopReplicationToReplicaResponse, error) {
+	s := secretOf(r)
+	if s.Primary == "" {
+		return nil, nil, invalidRequest("The secret is not a replica. Call this operation in the replica's region.")
+	}
+	r.Record.ResponseElements.String("arn", r.Resource.ARN)
+	return fsm.PromoteSecret{Secret: s.Ref()}, &wire.StopReplicationToReplicaResponse{ARN: &r.Resource.ARN}, nil
+}
+
+// replicationStatus describes the replicas of a secret, which may be nil.
+func replicationStatus(r *service.Request, s *fsm.Secret) (list []wire.ReplicationStatusType) {
+	if s == nil {
+		return nil
+	}
+	for _, replica := range s.Replicas {
+		status := wire.ReplicationStatusType{
+			Region: &replica.Region, KmsKeyId: new(cmp.Or(replica.KeyID, defaultKey)),
+			Status: "InSync", StatusMessage: new(cmp.Or(replica.Failure, "Replication succeeded")),
+		}
+		if replica.Failure != "" {
+			status.Status = "Failed"
+		}
+		if there, ok := r.View.Secret(s.Account, replica.Region, s.Name); ok && there.Primary == s.Region {
+			status.LastAccessedDate = date(lastRead(r, there))
+		}
+		list = append(list, status)
+	}
+	return list
+}

@@ -1,0 +1,165 @@
+package secretsapi
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/crypto"
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/service"
+	wire "github.com/kmsd/kmsd/wire/secretsmanager"
+)
+
+// addReplicas replicates the secret to more Regions, and retries those that failed. A Region that
+// fails is kept with the reason, and does not fail the call.
+func (c *change) addReplicas(ctx context.Context, list []wire.ReplicaRegionType, force *bool) error {
+	for _, given := range list {
+		region := *given.Region
+		switch {
+		case region == c.Secret.Region:
+			return invalidParameter("You can't replicate a secret to its own region.")
+		case !c.r.View.Serves(region):
+			return invalidParameter("Invalid replica region " + region + ".")
+		case c.Secret.Replica(region) == nil:
+			c.Secret.Replicas = append(c.Secret.Replicas, fsm.SecretReplica{Region: region})
+		}
+	}
+	if len(c.Secret.Replicas) > fsm.MaxRegions {
+		return errTooManyReplicas
+	}
+	for _, given := range list {
+		if err := c.addReplica(ctx, c.Secret.Replica(*given.Region), value(given.KmsKeyId), value(force)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *change) addReplica(ctx context.Context, replica *fsm.SecretReplica, keyID string, force bool) error {
+	if replica.Linked && keyID != replica.KeyID {
+		return invalidParameter("The secret is already replicated to " + replica.Region +
+			" with another key. To change the key, call UpdateSecret in that region.")
+	}
+	if replica.Linked {
+		return c.sync(ctx, replica)
+	}
+	replica.KeyID = keyID
+	err := c.checkDestination(ctx, replica, force)
+	if err == nil {
+		err = c.copyVersions(ctx, replica)
+	}
+	replica.Linked = err == nil
+	return setStatus(replica, err)
+}
+
+// sync copies the labeled versions to a linked replica that lacks them.
+func (c *change) sync(ctx context.Context, replica *fsm.SecretReplica) error {
+	return setStatus(replica, c.copyVersions(ctx, replica))
+}
+
+// setStatus stores a refusal as the replica's status, and returns other errors.
+func setStatus(replica *fsm.SecretReplica, err error) error {
+	replica.Failure = ""
+	if refused := refusal(err); refused != nil {
+		replica.Failure = "Replication failed: " + shorten(refused.Message)
+		return nil
+	}
+	return err
+}
+
+// shorten limits a status message, which can quote the caller's parameters.
+func shorten(message string) string {
+	const limit = 512
+	return strings.ToValidUTF8(message[:min(len(message), limit)], "")
+}
+
+// inRegion returns the secret as its replica has it.
+func (c *change) inRegion(replica *fsm.SecretReplica) *fsm.Secret {
+	s := c.Secret
+	s.Region, s.KeyID = replica.Region, replica.KeyID
+	return &s
+}
+
+// checkDestination checks the name and the key of a new replica.
+func (c *change) checkDestination(ctx context.Context, replica *fsm.SecretReplica, force bool) error {
+	s := c.inRegion(replica)
+	if existing, ok := c.r.View.Secret(s.Account, s.Region, s.Name); ok {
+		if err := c.checkOverwrite(existing, force); err != nil {
+			return err
+		}
+	}
+	if isDefaultKey(s.KeyID) && s.Account == c.r.Principal.Account {
+		return nil
+	}
+	dataKey, _, err := generateDataKey(ctx, c.r, s, validationVersion)
+	crypto.Wipe(dataKey)
+	return err
+}
+
+// checkOverwrite checks that a replica can replace a secret. That destroys the secret, so its own
+// policy and tags must allow the call too.
+func (c *change) checkOverwrite(existing *fsm.Secret, force bool) error {
+	switch {
+	case !force:
+		return exists("Secret with this name already exists in this region")
+	case primaryRegion(existing) != "":
+		return exists("Secret with this name already exists in this region, and is replicated")
+	}
+	res, err := c.r.Authorize(service.Permission{
+		Action: action("ReplicateSecretToRegions"), ResourceTraits: service.ResourceTraits{Type: secrets, CrossAccount: true},
+		Resource: resourceOf(existing, existing.Name),
+		Conditions: func(key string) []string {
+			return replicaConditions(key, []wire.ReplicaRegionType{{Region: &existing.Region}}, &force)
+		},
+	})
+	if err == nil {
+		c.r.RecordResource(res)
+	}
+	return err
+}
+
+// copyVersions encrypts the data keys of the labeled versions that a replica lacks under its KMS key.
+// It adds either all of them to the command, or none.
+func (c *change) copyVersions(ctx context.Context, replica *fsm.SecretReplica) error {
+	s := c.inRegion(replica)
+	var copies []fsm.VersionKeys
+	for _, stage := range s.Stages {
+		v, ok := c.version(stage.VersionID)
+		if !ok || slices.ContainsFunc(copies, func(k fsm.VersionKeys) bool { return k.VersionID == v.ID }) {
+			continue
+		}
+		if has, ok := c.r.View.SecretVersion(s, v.ID); ok && replica.Linked && has.Seq == v.Seq {
+			continue
+		}
+		dataKey, err := c.dataKey(ctx, v)
+		if err != nil {
+			return err
+		}
+		key, err := wrapDataKey(ctx, c.r, s, v.ID, dataKey)
+		if err != nil {
+			return err
+		}
+		copies = append(copies, fsm.VersionKeys{Region: s.Region, VersionID: v.ID, Keys: []fsm.WrappedKey{key}})
+	}
+	c.Keys = append(c.Keys, copies...)
+	return nil
+}
+
+// changeReplicaKey changes the KMS key of a replica, the only thing that it does not take from its
+// primary.
+func changeReplicaKey(ctx context.Context, r *service.Request, replica *fsm.Secret, keyID string) (fsm.Args, error) {
+	primary, ok := r.View.Secret(replica.Account, replica.Primary, replica.Name)
+	if !ok {
+		return nil, errReplica
+	}
+	c, next := newChange(r, primary), *replica
+	c.Secret.Replica(replica.Region).KeyID, next.KeyID = keyID, keyID
+	if err := validateKey(ctx, r, &next); err != nil {
+		return nil, err
+	}
+	if err := c.rewrap(ctx, &next, replica); err != nil {
+		return nil, err
+	}
+	return c.command(), nil
+}
