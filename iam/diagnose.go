@@ -25,8 +25,8 @@ type Fault struct {
 
 // Diagnose returns the first fault of a policy that is about to be stored, or nil if it is valid.
 // It relies only on the parser: it inserts each part of the rejected policy into a valid policy,
-// until the parser rejects that with the same error. This takes many parses, so it is never used to
-// serve API calls.
+// until the parser rejects that with the same error. This takes many parses, so a server must treat
+// it as slow work.
 func Diagnose(text string, kind Kind) *Fault {
 	refusal := refused(text, kind)
 	if refusal == nil {

@@ -1,5 +1,7 @@
 package iam
 
+import "strings"
+
 // valueForms say how the values of an operator are written (AWS: "Condition operators").
 var valueForms = map[family]string{
 	familyDate:    `a date must be written as "2030-12-31", "2030-12-31T23:59:59Z", "2030-12-31T23:59:59+01:00" or in seconds since 1970`,
@@ -18,6 +20,10 @@ func explainConditionValue(condition value, f *Fault) {
 		inside := p.value.at < f.Offset && f.Offset < p.value.at+len(p.text)
 		if form := valueForms[op.family]; known && inside && form != "" {
 			f.Reason = form
+		}
+		if !known && inside && strings.HasSuffix(f.Refusal.Message, p.name) {
+			statement, _, _ := strings.Cut(f.Element, ".")
+			f.Offset, f.Element, f.Reason = p.at, statement+".Condition."+p.name, "there is no such operator"
 		}
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// A Mention is an action or a condition key as a policy spells it.
+// A Mention is an action, a condition key or a principal as a policy spells it.
 type Mention struct {
 	Name string
 	// IsAction is set for an action or a pattern of actions, and not for a condition key.
@@ -84,4 +84,19 @@ func (v value) oneOrList() []value {
 func (v value) unquoted() (text string) {
 	_ = json.Unmarshal([]byte(v.text), &text)
 	return text
+}
+
+// PrincipalMentions returns the AWS principals of a policy, in the order of its text. It returns nil if
+// the policy does not follow the grammar.
+func PrincipalMentions(text string) (found []Mention) {
+	doc, err := parseDocument(text)
+	if err != nil {
+		return nil
+	}
+	for i := range doc.statements {
+		for _, t := range doc.statements[i].principalText {
+			found = append(found, Mention{Name: t.value, Offset: t.from})
+		}
+	}
+	return found
 }

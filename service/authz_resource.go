@@ -76,6 +76,8 @@ func (s *Service) decideOn(r *Request, action string, res *Resource, fromParams 
 func (s *Service) resourcePolicy(r *Request, res *Resource) (*iam.Policy, error) {
 	kind := res.policyKind()
 	switch {
+	case r.simulated != nil && r.simulated.keyPolicy != nil && kind == KindKey:
+		return r.simulated.keyPolicy, nil
 	case res.key != nil && res.key.planned != nil:
 		return s.policyFromText(r.View, res.key.planned.policy, policyKey{res.Policy, kind.iamKind()})
 	case kind == KindResource && res.Policy == [32]byte{}:

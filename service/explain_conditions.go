@@ -20,10 +20,15 @@ type simulatedContext struct {
 	unknown          map[string]bool
 	// observed is set if the caller's source and session are those of a real call.
 	observed bool
-	// override, if set, takes precedence over the state for the keys that are not given. It returns
-	// iam.Unknowable for a key whose value is unknown.
-	override func(c *conditions, name string) (values []string, ok bool)
+	// override, if set, takes precedence over the state for the keys that are not given.
+	override overrideFunc
+	// keyPolicy, if set, replaces the key's policy.
+	keyPolicy *iam.Policy
 }
+
+// An overrideFunc returns the values of a condition key, or iam.Unknowable if they are unknown. ok is
+// false if the key has its usual values.
+type overrideFunc func(c *conditions, name string) (values []string, ok bool)
 
 // isHopeful returns hopeful. It is false for real calls, whose simulatedContext is nil.
 func (h *simulatedContext) isHopeful() bool { return h != nil && h.hopeful }

@@ -36,7 +36,7 @@ func notFound(what, name string) error {
 }
 
 func lookupPrincipal(view *fsm.View, text string) (p kms.Principal, ok bool, err error) {
-	id, session, isSession := strings.Cut(text, ":")
+	id, session, _ := strings.Cut(text, ":")
 	arn, isARN := kms.ParseARN(text)
 	kind, name, _ := strings.Cut(arn.Resource, "/")
 	account := arn.Account
@@ -45,7 +45,7 @@ func lookupPrincipal(view *fsm.View, text string) (p kms.Principal, ok bool, err
 		return simulatedRoot(view, text)
 	case !isARN && strings.HasSuffix(text, kms.ServiceSuffix):
 		return simulatedService(view, strings.TrimSuffix(text, kms.ServiceSuffix))
-	case strings.HasPrefix(id, "AIDA") && !isSession, strings.HasPrefix(id, "AROA") && session != "" == isSession:
+	case isPrincipalID(text):
 		i, found := view.Identity(id)
 		return callerOf(i, session), found, nil
 	case !isARN || arn.Partition != kms.Partition || arn.Region != "" || !kms.ValidAccount(account):
@@ -77,7 +77,17 @@ func lookupPrincipal(view *fsm.View, text string) (p kms.Principal, ok bool, err
 		_, found := view.Account(account)
 		return simulatedFederatedUser(account, name), found, nil
 	}
-	return p, false, invalid("The value " + text +
+	return p, false, invalidPrincipal(text)
+}
+
+// isPrincipalID reports whether the text has the form of the unique ID of a user, a role or a session.
+func isPrincipalID(text string) bool {
+	id, session, isSession := strings.Cut(text, ":")
+	return strings.HasPrefix(id, "AIDA") && !isSession || strings.HasPrefix(id, "AROA") && session != "" == isSession
+}
+
+func invalidPrincipal(text string) error {
+	return invalid("The value " + text +
 		" at 'principal' must be a unique ID, a service principal, or the ARN of a user, a role, a session or an account's root user.")
 }
 
@@ -264,7 +274,7 @@ func (x *explainer) consultOwn() error {
 	r := x.call
 	id, _, _ := strings.Cut(r.Principal.UniqueID, ":")
 	identity, ok := r.View.Identity(id)
-	if !ok || r.Principal.Type == kms.PrincipalKeyStore {
+	if !ok || x.standIn || r.Principal.Type == kms.PrincipalKeyStore {
 		return nil // a root user, a federated user or a key store
 	}
 	holders := []*fsm.Identity{identity}

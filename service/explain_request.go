@@ -34,6 +34,8 @@ type Question struct {
 	// GrantID is the grant that kms:RetireGrant would retire. If it is empty, the result is the one
 	// that holds for all grants on the key.
 	GrantID string
+
+	confinedTo string // the account that asks, if Request.Confine was called
 }
 
 // Explanation is the decision on a Question, with its reasons.
@@ -63,6 +65,8 @@ type Explanation struct {
 	// Absent are the condition keys that policies use but neither the state nor the
 	// question has a value for. They are in lower case and sorted.
 	Absent []string
+	// Key is the decision on the KMS subcall that the action makes (ResourceType.KeyUse), or nil.
+	Key *Explanation
 }
 
 // Explain decides the question as Session.Do would decide a call, using the current call's View and
@@ -94,11 +98,19 @@ func (r *Request) Explain(q *Question) (*Explanation, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := x.finish(); err != nil {
+		return nil, err
+	}
+	return x.out, x.explainKeyUse(q.confinedTo)
+}
+
+// finish adds the reasons to a decision.
+func (x *explainer) finish() (err error) {
 	if !x.out.Open {
 		err = x.consult()
 	}
 	x.out.Absent = keyNames(x.call.simulated.absent)
-	return x.out, err
+	return err
 }
 
 // simulateCall decides the question for one principal and action. It stores the question's
@@ -180,6 +192,9 @@ type explainer struct {
 	out            *Explanation
 	// standIn is set if the caller's stored policies take no part in the decision.
 	standIn bool
+	// session and in are as in scenario.
+	session *[]iam.Attached
+	in      any
 }
 
 // decide finds the kind of the resource, and decides by the policies that apply to it.
@@ -279,6 +294,9 @@ func (x *explainer) onKey() error {
 		own = withoutKey(own, "kms:encryptionalgorithm") // whose default does not work with the key
 	}
 	rule.conditions = func(any) func(string) []string { return own }
+	if x.in != nil && x.action.rule != nil {
+		x.useParameters(&rule, &key)
+	}
 	decision, err := r.service.decideKey(r, &rule, &key, nil)
 	if err != nil {
 		return err

@@ -18,9 +18,12 @@ import (
 // role do.
 func (q *Question) expandNames(view *fsm.View) (*Question, error) {
 	whole := *q
-	whole.Account = cmp.Or(q.Account, view.Meta().OperatorAccount)
+	whole.Account = cmp.Or(q.Account, q.confinedTo, view.Meta().OperatorAccount)
 	whole.Region = cmp.Or(q.Region, iamRegion)
 	whole.Resource = whole.resourceARN(view)
+	if err := whole.checkConfined(view); err != nil {
+		return nil, err
+	}
 	var err error
 	whole.Principal, err = whole.principalARN(view)
 	return &whole, err

@@ -229,6 +229,8 @@ type Row struct {
 	quotaFor       func(in any) Quota // nil if the quota does not depend on the parameters
 	otherRegion    func(in any) (region string, quotas []Quota)
 	decode         func(body []byte) (any, error)
+	newInput       func() any
+	takesRecipient bool // Op.Recipient is set
 	check          func(in any, now int64) error
 	dryRun         func(in any) bool
 	grantTokens    func(in any) []string

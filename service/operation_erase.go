@@ -106,6 +106,8 @@ func countSet(flags ...bool) (n int) {
 
 // eraseParameters sets the functions that read a call's parameters.
 func eraseParameters[In, Out any](op *Row, o *pointerOp[In, Out]) {
+	op.newInput = func() any { return o.newInput() }
+	op.takesRecipient = o.recipient != nil
 	op.decode = func(body []byte) (any, error) {
 		in := any(o.newInput())
 		return in, decodeError(in.(wire.Request).Decode(body))

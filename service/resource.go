@@ -50,6 +50,9 @@ type ResourceType struct {
 	Find func(r *Request, name string) Resource
 	// NotFound is the error for a missing resource. Only authorized callers of its account get it.
 	NotFound *kms.Error
+	// KeyUse returns the KMS subcall that an action makes on the resource with the given
+	// Resource.Record, or nil if it makes none. Only explanations use it. It may be nil.
+	KeyUse func(r *Request, record any, action string) *KeyUse
 
 	policyKind PolicyKind // zero means KindResource
 }

@@ -16,7 +16,11 @@ var (
 	public = []string{"GetAuthority"}
 	// aboutAccess are the operations under /v1/access, which any account may call, with the actions
 	// that their descriptors name.
-	aboutAccess = map[string][]string{"CheckAccess": nil}
+	aboutAccess = map[string][]string{
+		"CheckAccess": nil, "ExplainAccess": {"kmsd:ExplainAccess"}, "ExplainAccessAllowed": {"kmsd:ExplainAccess"},
+		"ExplainDenial": {"cloudtrail:LookupEvents"}, "CheckKeyPolicy": {"kms:PutKeyPolicy"},
+		"ReplayKeyPolicy": {"cloudtrail:LookupEvents", "kms:GetKeyPolicy"},
+	}
 	// ofAccounts are the operations that each account authorizes with its own policies, on its own
 	// resources.
 	ofAccounts = []string{"AgreeToRestoreKey", "CreateKeyStore", "DeleteKeyStore", "GetAccountUsage", "ListKeyStores", "RotateKeyStore", "SetKeyStore"}

@@ -3,11 +3,9 @@ package adminapi
 import (
 	"context"
 	"encoding/json"
-	"maps"
-	"slices"
 	"strings"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/iam"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/admin"
 )
@@ -20,30 +18,13 @@ func explainOps() []*service.Row {
 	return []*service.Row{
 		service.Op[wire.ExplainRequest, wire.ExplainResponse]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "Explain", Operator: "kmsd:Explain"},
-			Params: func(in *wire.ExplainRequest, p *audit.Params) {
-				p.String("principalArn", in.Principal)
-				p.String("action", in.Action)
-				p.String("resource", in.Resource)
-				p.OptString("account", in.Account)
-				p.OptString("region", in.Region)
-				p.Strings("contextKeys", slices.Sorted(maps.Keys(in.Context)))
-				p.OptString("sessionPolicy", in.SessionPolicy)
-				p.OptString("grantId", in.GrantID)
-			},
-			Read: explain,
+			Params: explainParams,
+			Read:   explain,
 		}.Row(),
 		service.Op[wire.ExplainAllowedRequest, wire.ExplainAllowedResponse]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "ExplainAllowed", Operator: "kmsd:ExplainAllowed"},
-			Params: func(in *wire.ExplainAllowedRequest, p *audit.Params) {
-				p.String("action", in.Action)
-				p.String("resource", in.Resource)
-				p.OptString("account", in.Account)
-				p.OptString("region", in.Region)
-				p.Strings("contextKeys", slices.Sorted(maps.Keys(in.Context)))
-				p.OptString("grantId", in.GrantID)
-				p.OptString("marker", in.Marker)
-			},
-			Read: listAllowed,
+			Params: allowedParams,
+			Read:   listAllowed,
 		}.Row(),
 	}
 }
@@ -52,12 +33,23 @@ func explainOps() []*service.Row {
 const contextPrefix = "kms:EncryptionContext:"
 
 func explain(_ context.Context, r *service.Request, in *wire.ExplainRequest) (*wire.ExplainResponse, error) {
+	return explainResponse(r.Explain(explainQuestion(in)))
+}
+
+func explainQuestion(in *wire.ExplainRequest) *service.Question {
 	q := question(in.Action, in.Resource, in.Account, in.Region, in.Context)
 	q.Principal, q.SessionPolicy, q.GrantID = in.Principal, orEmpty(in.SessionPolicy), orEmpty(in.GrantID)
-	e, err := r.Explain(q)
+	return q
+}
+
+func explainResponse(e *service.Explanation, err error) (*wire.ExplainResponse, error) {
 	if err != nil {
 		return nil, err
 	}
+	return showExplanation(e), nil
+}
+
+func showExplanation(e *service.Explanation) *wire.ExplainResponse {
 	p, d := &e.Principal, &e.Decision
 	out := &wire.ExplainResponse{
 		Allowed: d.Allowed, Explicit: d.Decided(), Ground: d.Ground.String(), Message: e.Message,
@@ -74,7 +66,10 @@ func explain(_ context.Context, r *service.Request, in *wire.ExplainRequest) (*w
 	if g := e.Grant; g != nil {
 		out.Grant = &wire.GrantSeen{ID: g.ID, Name: g.Name, Grantee: e.Grantee, Operations: g.Operations.Names()}
 	}
-	return out, nil
+	if e.Key != nil {
+		out.Key = showExplanation(e.Key)
+	}
+	return out
 }
 
 // question builds the part of the query that both operations share.
@@ -98,9 +93,16 @@ func orEmpty(member *string) string {
 }
 
 func listAllowed(ctx context.Context, r *service.Request, in *wire.ExplainAllowedRequest) (*wire.ExplainAllowedResponse, error) {
+	return allowedResponse(r.Who(ctx, allowedQuestion(in), orEmpty(in.Marker)))
+}
+
+func allowedQuestion(in *wire.ExplainAllowedRequest) *service.Question {
 	q := question(in.Action, in.Resource, in.Account, in.Region, in.Context)
 	q.GrantID = orEmpty(in.GrantID)
-	page, err := r.Who(ctx, q, orEmpty(in.Marker))
+	return q
+}
+
+func allowedResponse(page *service.AllowedPage, err error) (*wire.ExplainAllowedResponse, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -108,17 +110,34 @@ func listAllowed(ctx context.Context, r *service.Request, in *wire.ExplainAllowe
 		Action: page.Action, Resource: page.Resource, Allowed: make([]wire.AllowedPrincipal, len(page.Allowed)), NextMarker: page.Next,
 	}
 	for i := range page.Allowed {
-		a := &page.Allowed[i]
-		p := &a.Principal
-		out.Allowed[i] = wire.AllowedPrincipal{Principal: wire.PrincipalSeen{Type: string(p.Type), ARN: p.ARN, UniqueID: p.UniqueID}, If: a.If}
-		if c := a.Decisive; c != nil {
-			out.Allowed[i].Statement = &wire.StatementRef{Policy: c.Name, Holder: c.Holder, Index: a.Decision.Statement, Sid: a.Decision.Sid}
-		}
-		if a.Grant != nil {
-			out.Allowed[i].GrantID = a.Grant.ID
-		}
+		out.Allowed[i] = showAllowed(&page.Allowed[i])
 	}
 	return out, nil
+}
+
+func showAllowed(a *service.Allowed) wire.AllowedPrincipal {
+	p := &a.Principal
+	out := wire.AllowedPrincipal{
+		Principal: wire.PrincipalSeen{Type: string(p.Type), ARN: p.ARN, UniqueID: p.UniqueID},
+		If:        a.If, External: a.External, Statement: statementRef(a.Decisive, a.Decision),
+	}
+	if a.Grant != nil {
+		out.GrantID = a.Grant.ID
+	}
+	if k := a.Key; k != nil {
+		out.Key = &wire.AllowedKey{Resource: k.Resource, Statement: statementRef(k.Decisive, k.Decision)}
+		if k.Grant != nil {
+			out.Key.GrantID = k.Grant.ID
+		}
+	}
+	return out
+}
+
+func statementRef(c *service.Consulted, d iam.Decision) *wire.StatementRef {
+	if c == nil {
+		return nil
+	}
+	return &wire.StatementRef{Policy: c.Name, Holder: c.Holder, Index: d.Statement, Sid: d.Sid}
 }
 
 var policyKinds = map[service.PolicyKind]string{

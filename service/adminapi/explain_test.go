@@ -60,9 +60,9 @@ func form(params ...string) string {
 }
 
 // assume returns a session of a role.
-func assume(t *testing.T, s *testkit.Solo, by testkit.Caller, role string) testkit.Caller {
+func assume(t *testing.T, s *testkit.Solo, by testkit.Caller, role string, params ...string) testkit.Caller {
 	t.Helper()
-	a := s.Raw(t, by, "sts", "AssumeRole", form("RoleArn", role, "RoleSessionName", "ci"))
+	a := s.Raw(t, by, "sts", "AssumeRole", form(append(params, "RoleArn", role, "RoleSessionName", "ci")...))
 	var out struct {
 		ID    string `xml:"Credentials>AccessKeyId"`
 		Token string `xml:"Credentials>SessionToken"`

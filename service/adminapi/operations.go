@@ -25,6 +25,7 @@ import (
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/trail"
 	wire "github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -82,8 +83,8 @@ type Keyring interface {
 	Open(purpose, id string, sealed []byte) ([]byte, error)
 }
 
-// Config holds the dependencies of the operations, other than the pipeline. All fields except
-// SearchAudit, AccountUsage and Traffic are required.
+// Config holds the dependencies of the operations, other than the pipeline. All fields up to
+// CheckRecipients are required.
 type Config struct {
 	Node    Node
 	Keyring Keyring
@@ -99,6 +100,12 @@ type Config struct {
 	AccountUsage func(ctx context.Context, account string, in *wire.GetUsageRequest) (*wire.GetUsageResponse, error)
 	// Traffic returns the recent requests of all members that respond.
 	Traffic func(context.Context) *wire.GetTrafficResponse
+	// LookupEvents finds events, as trail.Index.Search does. If it is nil, ExplainDenial and
+	// ReplayKeyPolicy fail as unsupported.
+	LookupEvents func(context.Context, *trail.Query) (trail.Page, error)
+	// MissingRecords lists the parts of logs that this node lacks in a period, in Unix seconds. It may
+	// be nil.
+	MissingRecords func(view *fsm.View, from, to int64) []wire.MissingRecords
 }
 
 type api struct {
@@ -113,8 +120,8 @@ func Rows(cfg Config) []*service.Row {
 	a := &api{cfg.Node, cfg.Keyring, cfg.CheckMaterial, cfg.CheckRecipients}
 	return slices.Concat(
 		a.memberOps(), a.secretOps(), tokenOps(), a.accountOps(), a.backupOps(), a.sealOps(), configOps(), a.storeOps(), explainOps(),
-		a.consoleOps(),
-		[]*service.Row{agreementOp(), a.usageOp(), accountUsageOp(cfg), trafficOp(cfg), searchAuditOp(cfg), findingsOp(), checkAccessOp()},
+		a.consoleOps(), accessOps(cfg),
+		[]*service.Row{agreementOp(), a.usageOp(), accountUsageOp(cfg), trafficOp(cfg), searchAuditOp(cfg), findingsOp()},
 	)
 }
 

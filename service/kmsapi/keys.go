@@ -69,7 +69,7 @@ func firstPolicy(r *service.Request, key *fsm.Key, in *wire.CreateKeyRequest) (s
 	if in.Policy == nil {
 		return iam.DefaultKeyPolicy(key.Account), nil
 	}
-	return newPolicy(r, &service.Key{Key: key, ARN: key.ARN(), NewTags: tags(in.Tags)}, *in.Policy, isTrue(in.BypassPolicyLockoutSafetyCheck))
+	return r.NewKeyPolicy(&service.Key{Key: key, ARN: key.ARN(), NewTags: tags(in.Tags)}, *in.Policy, isTrue(in.BypassPolicyLockoutSafetyCheck))
 }
 
 // createdKey rebuilds the response for a retry of a CreateKey that was already applied.

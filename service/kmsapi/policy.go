@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/iam"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/kms"
@@ -53,37 +52,10 @@ func putKeyPolicy(_ context.Context, r *service.Request, in *wire.PutKeyPolicyRe
 		return nil, nil, err
 	}
 	key := &r.Keys[0]
-	policy, err := newPolicy(r, key, in.Policy, isTrue(in.BypassPolicyLockoutSafetyCheck))
+	policy, err := r.NewKeyPolicy(key, in.Policy, isTrue(in.BypassPolicyLockoutSafetyCheck))
 	if err != nil {
 		return nil, nil, err
 	}
 	r.Record.ResponseElements.String("keyId", key.ARN)
 	return fsm.PutKeyPolicy{Account: key.Account, Region: key.Region, KeyID: key.ID, Policy: policy}, nil, nil
-}
-
-// errLockedOut is the error for a policy that would prevent the caller from changing it again.
-var errLockedOut = &kms.Error{Code: kms.CodeMalformedPolicy, Message: "The new key policy will not allow you to update the key policy in the future."}
-
-// newPolicy validates a policy for a key (AWS: PutKeyPolicy) and returns it in the
-// form in which it is stored: users and roles by their unique ids.
-func newPolicy(r *service.Request, key *service.Key, text string, bypass bool) (string, error) {
-	policy, err := iam.ParseNew(text, iam.KeyPolicy)
-	if err != nil {
-		return "", err
-	}
-	stored, err := service.BindPolicy(r.View, text)
-	if err != nil {
-		return "", err
-	}
-	if stored != text {
-		policy, err = iam.Parse(stored, iam.KeyPolicy)
-	}
-	if err != nil || bypass {
-		return stored, err
-	}
-	locks, err := r.Locks(key, policy)
-	if err == nil && locks {
-		err = errLockedOut
-	}
-	return stored, err
 }

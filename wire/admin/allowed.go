@@ -8,7 +8,7 @@ import (
 )
 
 // ExplainAllowedRequest is POST /v1/explain/allowed. It lists who may perform an action, and why.
-// The fields are as in ExplainRequest.
+// POST /v1/access/who is the same within the caller's account. The fields are as in ExplainRequest.
 type ExplainAllowedRequest struct {
 	Action   string              `json:"action"`
 	Resource string              `json:"resource"`
@@ -40,6 +40,18 @@ type AllowedPrincipal struct {
 	// allowed. It can also hold "its session policy" for a federated user and "its rules" for a key
 	// store. It is absent if every call is allowed.
 	If        []string      `json:"if,omitempty"`
+	Statement *StatementRef `json:"statement,omitempty"`
+	GrantID   string        `json:"grantId,omitempty"`
+	// External is set by /v1/access/who for a service, a principal of another account, or "*" for any
+	// other account. Only the resource's policy and grants were evaluated for it.
+	External bool `json:"external,omitempty"`
+	// Key says what allows the use of the KMS key behind a secret or a parameter.
+	Key *AllowedKey `json:"key,omitempty"`
+}
+
+// AllowedKey is a key, with the statement or grant that allows its use.
+type AllowedKey struct {
+	Resource  string        `json:"resource"`
 	Statement *StatementRef `json:"statement,omitempty"`
 	GrantID   string        `json:"grantId,omitempty"`
 }

@@ -19,7 +19,7 @@ const (
 )
 
 // ExplainRequest is POST /v1/explain. It asks how an authorization request would be decided, and
-// why.
+// why. POST /v1/access/explain is the same within the caller's account, which is then the default.
 type ExplainRequest struct {
 	// Principal is the ARN of a user, a role (any session of it), a session, a key store or an
 	// account's root user, a unique id, or the name of a user or a role: "ann" or, where
@@ -83,6 +83,8 @@ type ExplainResponse struct {
 	// Unbounded lists the ARNs of the identity providers for which a role's trust policy admits
 	// every subject, because it checks at most the audience.
 	Unbounded []string `json:"unboundedProviders,omitempty"`
+	// Key is the decision on the KMS key behind a secret or a parameter, which must allow the call too.
+	Key *ExplainResponse `json:"key,omitempty"`
 }
 
 // Statement is a statement of a policy.

@@ -66,6 +66,8 @@ func Config(b Backends) service.Config {
 				SearchAudit:     b.SearchAudit,
 				AccountUsage:    b.AccountUsage,
 				Traffic:         b.Traffic,
+				LookupEvents:    b.LookupEvents,
+				MissingRecords:  b.Records.Missing,
 			}),
 		),
 		Due:     kmsapi.Due(b.KMS),

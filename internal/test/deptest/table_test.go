@@ -58,7 +58,7 @@ var imports = map[string][]string{
 	"service":             append([]string{"crypto/attestation", "internal/apis", "internal/policynames"}, serving...),
 	"service/kmsapi":      append([]string{"service", "crypto/attestation", "crypto/seal/pkcs11", "xksclient"}, serving...),
 	"service/iamapi":      append([]string{"service", "saml", "webidentity", "internal/safetext"}, serving...),
-	"service/adminapi":    append([]string{"service"}, serving...),
+	"service/adminapi":    append([]string{"service", "trail"}, serving...),
 	"internal/inventory":  {"audit", "fsm", "kms", "service", "trail", "wire/admin"},
 	"service/ssmapi":      append([]string{"service", "internal/esdk", "internal/pagetoken"}, serving...),
 	"service/secretsapi":  append([]string{"service", "internal/pagetoken"}, serving...),

@@ -1,0 +1,29 @@
+package policynames
+
+import "strings"
+
+// A Checker warns about the actions and condition keys that do not exist.
+type Checker struct{ actions, keys *Catalog }
+
+// NewChecker returns a Checker for the served services. required is as for Actions.
+func NewChecker(required []string) Checker { return Checker{Actions(required), ConditionKeys()} }
+
+// Warning returns the warning about an action, a pattern of actions or a condition key, with likely
+// corrections. It returns "" if the name is not known to be wrong.
+func (c Checker) Warning(name string, isAction bool) string {
+	catalog, warning := c.actions, ""
+	switch isPattern := strings.ContainsAny(name, "*?"); {
+	case isAction && isPattern && c.actions.MatchesNothing(name):
+		warning = name + " matches no action."
+	case isAction && !isPattern && c.actions.Unknown(name):
+		warning = "there is no action " + name + "."
+	case !isAction && c.keys.Unknown(name):
+		catalog, warning = c.keys, "there is no condition key "+name+"."
+	default:
+		return ""
+	}
+	if suggestions := catalog.Suggest(name); len(suggestions) > 0 {
+		warning += " Did you mean " + strings.Join(suggestions, " or ") + "?"
+	}
+	return warning
+}

@@ -1,0 +1,165 @@
+package adminapi
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"strconv"
+	"time"
+
+	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/trail"
+	wire "github.com/kmsd/kmsd/wire/admin"
+)
+
+// checksPerSecond limits CheckKeyPolicy, per account and Region.
+const checksPerSecond = 10
+
+// checkKeyPolicyOp describes CheckKeyPolicy. It needs the permission to store the policy, because
+// validation shows which principals exist. The audit records of this operation and of ReplayKeyPolicy
+// leave the policy out, since an editor sends many drafts.
+func checkKeyPolicyOp() *service.Row {
+	return service.Op[wire.CheckKeyPolicyRequest, wire.CheckKeyPolicyResponse]{
+		Traits: service.Traits{Service: wire.ServiceName, Name: "CheckKeyPolicy", Rate: checksPerSecond},
+		Keys: []service.KeyRule[wire.CheckKeyPolicyRequest]{{
+			ID:        func(in *wire.CheckKeyPolicyRequest) string { return orEmpty(in.KeyID) },
+			KeyTraits: service.KeyTraits{Optional: true, Action: "kms:PutKeyPolicy", States: service.AnyState},
+			Conditions: func(in *wire.CheckKeyPolicyRequest, key string) []string {
+				if key == "kms:bypasspolicylockoutsafetycheck" && in.Bypass != nil {
+					return []string{strconv.FormatBool(*in.Bypass)}
+				}
+				return defaultPolicyName(key)
+			},
+		}},
+		Params: func(in *wire.CheckKeyPolicyRequest, p *audit.Params) {
+			p.OptString("keyId", in.KeyID)
+			p.OptBool("bypassPolicyLockoutSafetyCheck", in.Bypass)
+		},
+		Read: func(ctx context.Context, r *service.Request, in *wire.CheckKeyPolicyRequest) (*wire.CheckKeyPolicyResponse, error) {
+			return r.CheckKeyPolicy(ctx, in.Policy, in.Bypass != nil && *in.Bypass)
+		},
+	}.Row()
+}
+
+// defaultPolicyName resolves kms:PolicyName.
+func defaultPolicyName(key string) []string {
+	if key != "kms:policyname" {
+		return nil
+	}
+	return []string{"default"}
+}
+
+func replayKeyPolicyOp(cfg Config) *service.Row {
+	return service.Op[wire.ReplayKeyPolicyRequest, wire.ReplayKeyPolicyResponse]{
+		Traits: service.Traits{Service: wire.ServiceName, Name: "ReplayKeyPolicy", Identity: lookupEventsAction, Searches: true, Rate: searchesPerSecond},
+		Keys: []service.KeyRule[wire.ReplayKeyPolicyRequest]{{
+			ID:         func(in *wire.ReplayKeyPolicyRequest) string { return in.KeyID },
+			KeyTraits:  service.KeyTraits{Action: "kms:GetKeyPolicy", States: service.AnyState},
+			Conditions: func(_ *wire.ReplayKeyPolicyRequest, key string) []string { return defaultPolicyName(key) },
+		}},
+		Params: func(in *wire.ReplayKeyPolicyRequest, p *audit.Params) {
+			p.String("keyId", in.KeyID)
+			audit.OptInt(p, "days", in.Days)
+			p.OptString("marker", in.Marker)
+		},
+		Read: cfg.replayKeyPolicy,
+	}.Row()
+}
+
+const (
+	defaultReplayDays = 7
+	// A page of a replay ends after replayEvents or replayTime. They are read replayBatch at a time.
+	replayEvents = 50_000
+	replayTime   = 500 * time.Millisecond
+	replayBatch  = 1000
+)
+
+// The notes of a replay.
+const (
+	noteState      = "Calls are rebuilt from their audit records and decided with the current identity policies, grants and tags."
+	noteExternal   = "Denied calls from other accounts are not in this account's records, so those callers never appear as newly allowed."
+	noteIncomplete = "This node lacks some audit records of the period."
+)
+
+func (cfg Config) replayKeyPolicy(ctx context.Context, r *service.Request, in *wire.ReplayKeyPolicyRequest) (*wire.ReplayKeyPolicyResponse, error) {
+	days := *cmp.Or(in.Days, new(defaultReplayDays))
+	since := time.UnixMilli(r.Now).UTC().AddDate(0, 0, -days).Truncate(time.Second)
+	q := ownEvents(r, since, trail.Condition{Attribute: trail.ResourceName, Values: []string{r.Keys[0].ARN}})
+	q.Limit = replayBatch
+	var err error
+	if q.Before, err = parseReplayMarker(in.Marker); err != nil {
+		return nil, err
+	}
+	replay, err := r.Replay(in.Policy)
+	if err != nil {
+		return nil, err
+	}
+	next, err := cfg.replayPage(ctx, replay, q)
+	if err != nil {
+		return nil, err
+	}
+	out := replay.Result()
+	out.Since, out.NextMarker, out.Notes = since, replayMarker(next), []string{noteState, noteExternal}
+	if cfg.MissingRecords != nil && len(cfg.MissingRecords(r.View, since.Unix(), 0)) > 0 {
+		out.Notes = append(out.Notes, noteIncomplete)
+	}
+	return out, nil
+}
+
+// replayPage replays events until the page is full. It returns where the next page begins, or nil after
+// the last event.
+func (cfg Config) replayPage(ctx context.Context, replay *service.Replay, q *trail.Query) (*trail.Place, error) {
+	began := time.Now()
+	for n := 0; ; n += replayBatch {
+		page, err := cfg.search(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+		found := time.Now() // a slow search does not count against its own events
+		for i := range page.Events {
+			e := &page.Events[i]
+			if added, err := replay.Add(e.Line, time.Unix(e.Time, 0).UTC()); err != nil || !added {
+				return q.Before, err
+			}
+			q.Before = &e.Place
+			if time.Since(found) > replayTime {
+				return q.Before, nil
+			}
+		}
+		q.Before = page.Next
+		if page.Next == nil || n+replayBatch >= replayEvents || time.Since(began) > replayTime {
+			return page.Next, nil
+		}
+	}
+}
+
+// A replay's marker is a position among the events. Only the caller's own are read from there, even if
+// it is forged.
+type replayPosition struct {
+	Time int64  `json:"t"`
+	Log  []byte `json:"l"` // need not be UTF-8
+	Seq  uint64 `json:"s"`
+}
+
+func replayMarker(p *trail.Place) string {
+	if p == nil {
+		return ""
+	}
+	text, _ := json.Marshal(replayPosition{p.Time, []byte(p.Log), p.Seq}) // cannot fail for this type
+	return base64.RawURLEncoding.EncodeToString(text)
+}
+
+func parseReplayMarker(marker *string) (*trail.Place, error) {
+	if marker == nil {
+		return nil, nil
+	}
+	var p replayPosition
+	text, err := base64.RawURLEncoding.DecodeString(*marker)
+	if err != nil || json.Unmarshal(text, &p) != nil || p.Time <= 0 {
+		return nil, &kms.Error{Code: kms.CodeInvalidMarker, Message: "The marker is not valid."}
+	}
+	return &trail.Place{Time: p.Time, Log: string(p.Log), Seq: p.Seq}, nil
+}

@@ -1,0 +1,98 @@
+package adminapi_test
+
+import (
+	"strings"
+	"testing"
+	"unicode/utf16"
+
+	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// marked returns the part of a policy that a problem encloses.
+func marked(policy string, p admin.PolicyProblem) string {
+	if p.Start == nil {
+		return ""
+	}
+	return string(utf16.Decode(utf16.Encode([]rune(policy))[p.Start.Offset:p.End.Offset]))
+}
+
+// The check gives PutKeyPolicy's error, marks its cause, and changes nothing.
+func TestCheckKeyPolicy(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	key := tenantKey(t, s, delegation)
+	with := func(statement string) string { return policyOf(delegation, "\n"+statement) }
+	for policy, mark := range map[string]string{
+		`{"Id":"é",,}`: ",",
+		`{"Id":`:       "",
+		``:             "",
+		`{"Id":"😀"}`:   "😀",
+		with(keyStatement("Permit", tenant, "kms:*", "")):                              `"Effect"`,
+		with(keyStatement("Allow", "arn:aws:iam::12:root", "kms:*", "")):               `"AWS"`,
+		with(keyStatement("Allow", tenantIAM+"user/nobody", "kms:*", "")):              `"` + tenantIAM + `user/nobody"`,
+		with(keyStatement("Allow", tenant, "kms:*", `{"StringEqual":{"aws:a":"b"}}`)):  `"StringEqual"`,
+		with(keyStatement("Allow", tenant, "kms:*", `{"Bool":{"aws:a":["true",[]]}}`)): `"aws:a"`,
+		with(keyStatement("Deny", "*", "kms:PutKeyPolicy", "")):                        "",
+		policyOf(delegation + strings.Repeat(" ", 32768)):                              "",
+	} {
+		before := s.Machine.Digest()
+		got := mustAccess[admin.CheckKeyPolicyResponse](t, s, testkit.Other, "CheckKeyPolicy", obj{"keyId": key, "policy": policy})
+		wantSame(t, s.Machine.Digest(), before)
+		want := s.Call(t, testkit.Other, "PutKeyPolicy", obj{"KeyId": key, "Policy": policy}).Refusal
+		if got.Valid || len(got.Problems) != 1 {
+			t.Fatalf("%.200s: got %+v", policy, got)
+		}
+		p := got.Problems[0]
+		isSame := p.Code == want.Code && (p.Message == want.Message || p.Code == "ValidationException")
+		if !isSame || marked(policy, p) != mark || p.Lockout != strings.Contains(policy, "Deny") {
+			t.Errorf("%.300s: got %+v at %q, want %v at %q", policy, p, marked(policy, p), want, mark)
+		}
+	}
+}
+
+func TestCheckKeyPolicyWarnsAboutUnknownNames(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	policy := policyOf(delegation, "\n"+keyStatement("Deny", "*", "kms:Decrpt", ""))
+	got := mustAccess[admin.CheckKeyPolicyResponse](t, s, testkit.Other, "CheckKeyPolicy", obj{"policy": policy})
+	at, column := strings.Index(policy, `"kms:Decrpt"`), len(`{"Effect":"Deny","Principal":{"AWS":"*"},"Action":`)+1
+	wantSame(t, got, admin.CheckKeyPolicyResponse{Valid: true, Problems: []admin.PolicyProblem{{
+		Severity: "warning", Code: "UnknownName", Message: "There is no action kms:Decrpt. Did you mean kms:Decrypt?",
+		Start: &admin.TextPosition{Offset: at, Line: 2, Column: column}, End: &admin.TextPosition{Offset: at + 12, Line: 2, Column: column + 12},
+	}}})
+}
+
+func TestCheckKeyPolicyNeedsThePermissionToStoreIt(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	key, locking := tenantKey(t, s, delegation), policyOf(keyStatement("Allow", tenant, "kms:Encrypt", ""))
+	reader, _ := s.NewUser(t, tenant, "/reader", allow("kms:Get*", "*", ""))
+	wantErrorCode(t, callAccess(t, s, reader, "CheckKeyPolicy", obj{"keyId": key, "policy": locking}), "AccessDeniedException")
+	wantErrorCode(t, callAccess(t, s, reader, "CheckKeyPolicy", obj{"policy": locking}), "AccessDeniedException")
+	wantErrorCode(t, callAccess(t, s, testkit.Root, "CheckKeyPolicy", obj{"keyId": key, "policy": locking}), "AccessDeniedException")
+	for _, bypass := range []bool{false, true} {
+		in := obj{"policy": locking, "bypassPolicyLockoutSafetyCheck": bypass}
+		wantSame(t, callAccess(t, s, testkit.Other, "CheckKeyPolicy", in).Body["valid"], bypass)
+	}
+}
+
+// Whatever the text, each problem lies within it.
+func FuzzCheckKeyPolicy(f *testing.F) {
+	for _, seed := range []string{`[`, "{\"é\x01", `{"Statement":[1]}`, policyOf(keyStatement("Allow", "AIDAAAAAAAAAAAAAAAAAA", "kms:x", ""))} {
+		f.Add(seed)
+	}
+	s := testkit.Start(f)
+	f.Fuzz(func(t *testing.T, policy string) {
+		policy = string([]rune(policy[:min(len(policy), 1<<15)]))
+		got := mustAccess[admin.CheckKeyPolicyResponse](t, s, testkit.Other, "CheckKeyPolicy", obj{"policy": policy})
+		for _, p := range got.Problems {
+			if !strings.Contains(policy, marked(policy, p)) {
+				t.Errorf("the range of %+v splits a character", p)
+			}
+		}
+		if !got.Valid && len(got.Problems) == 0 {
+			t.Error("an invalid policy has no problem")
+		}
+	})
+}

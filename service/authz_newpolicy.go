@@ -1,0 +1,33 @@
+package service
+
+import (
+	"github.com/kmsd/kmsd/iam"
+	"github.com/kmsd/kmsd/kms"
+)
+
+// errLockedOut is the error for a policy that would prevent the caller from changing it again.
+var errLockedOut = &kms.Error{Code: kms.CodeMalformedPolicy, Message: "The new key policy will not allow you to update the key policy in the future."}
+
+// NewKeyPolicy validates a policy for a key (AWS: PutKeyPolicy) and returns it in the form in which
+// it is stored: users and roles by their unique IDs. bypass skips the lockout check.
+func (r *Request) NewKeyPolicy(key *Key, text string, bypass bool) (string, error) {
+	policy, err := iam.ParseNew(text, iam.KeyPolicy)
+	if err != nil {
+		return "", err
+	}
+	stored, err := BindPolicy(r.View, text)
+	if err != nil {
+		return "", err
+	}
+	if stored != text {
+		policy, err = iam.Parse(stored, iam.KeyPolicy)
+	}
+	if err != nil || bypass {
+		return stored, err
+	}
+	locks, err := r.Locks(key, policy)
+	if err == nil && locks {
+		err = errLockedOut
+	}
+	return stored, err
+}

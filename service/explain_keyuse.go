@@ -1,0 +1,99 @@
+package service
+
+import (
+	"strings"
+)
+
+// A KeyUse is the KMS subcall that an action on a resource makes, such as the decryption of a secret.
+type KeyUse struct {
+	// Key is the ARN of the key.
+	Key string
+	// Action is the action on the key, such as kms:Decrypt.
+	Action string
+	// Context is the encryption context.
+	Context map[string]string
+}
+
+// IfForeignKey is the value of Allowed.If for a resource whose key belongs to another account, in a
+// confined question.
+const IfForeignKey = "another account's key"
+
+// keyUse returns the subcall that the decided action makes, or nil.
+func (x *explainer) keyUse() *KeyUse {
+	if res := &x.call.conditions.Resource; res.typ != nil && res.typ.KeyUse != nil && res.Record != nil {
+		return res.typ.KeyUse(x.call, res.Record, x.action.name)
+	}
+	return nil
+}
+
+// decideKeyUse decides the subcall for the same caller. It returns NotFoundException if the key does
+// not exist.
+func (x *explainer) decideKeyUse(use *KeyUse) (*explainer, error) {
+	r := x.call
+	s := scenario{
+		action: r.service.actionNamed(use.Action), resource: use.Key, call: *r.Call, now: r.Now, context: *r.simulated,
+		via: x.arn.Service,
+	}
+	if x.standIn {
+		s.subject = &r.subject
+	}
+	outer := r.simulated.override
+	s.context.context = use.Context
+	s.context.override = func(c *conditions, name string) ([]string, bool) {
+		switch {
+		case strings.HasPrefix(name, kmsService+":"): // the service chooses all parameters
+			return c.values(name), true
+		case outer != nil:
+			return outer(c, name)
+		}
+		return nil, false
+	}
+	key := s.prepare(r, r.simulated.hopeful)
+	return key, key.decide()
+}
+
+// explainKeyUse adds the decision on the subcall to the explanation. It leaves out a key that does not
+// exist, and in a confined question another account's.
+func (x *explainer) explainKeyUse(confinedTo string) error {
+	use := x.keyUse()
+	if use == nil || confinedTo != "" && isForeign(use.Key, confinedTo) {
+		return nil
+	}
+	key, err := x.decideKeyUse(use)
+	if isRefusal(err) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	x.out.Key = key.out
+	return key.finish()
+}
+
+// allowKeyUse completes the entry of a principal who is allowed the action. It returns nil if the
+// principal may not make the action's subcall.
+func (w *whoQuery) allowKeyUse(x *explainer, a *Allowed) (*Allowed, error) {
+	use := x.keyUse()
+	switch {
+	case use == nil:
+		return a, nil
+	case w.q.confinedTo != "" && isForeign(use.Key, w.q.confinedTo):
+		a.If = append(a.If, IfForeignKey)
+		return a, nil
+	}
+	key, err := x.decideKeyUse(use)
+	switch {
+	case isRefusal(err):
+		return nil, nil
+	case err != nil || !key.out.Decision.Allowed:
+		return nil, err
+	}
+	if err := key.consult(); err != nil {
+		return nil, err
+	}
+	a.Key = key.out
+	if key.call.simulated.hopeful {
+		a.If = union(a.If, keyNames(key.call.simulated.unknown))
+	}
+	return a, nil
+}

@@ -1,0 +1,174 @@
+package service
+
+import (
+	"context"
+	"encoding/json"
+	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
+
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/iam"
+	"github.com/kmsd/kmsd/internal/policynames"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/admin"
+	wirekms "github.com/kmsd/kmsd/wire/kms"
+)
+
+// maxPolicyProblems bounds the errors, and the warnings, about one policy.
+const maxPolicyProblems = 50
+
+// CheckKeyPolicy validates a policy as PutKeyPolicy does for the call's first key, or as CreateKey
+// does if the call names none. It moves the call to the pool for slow work.
+func (r *Request) CheckKeyPolicy(ctx context.Context, text string, bypass bool) (*admin.CheckKeyPolicyResponse, error) {
+	key, err := r.checkedKey()
+	if err != nil {
+		return nil, err
+	}
+	if err := r.Slowly(ctx); err != nil {
+		return nil, err
+	}
+	c := &policyCheck{r: r, text: text, problems: []admin.PolicyProblem{}}
+	if err = checkPolicyText(text); err == nil {
+		_, err = r.NewKeyPolicy(key, text, bypass)
+	}
+	if err != nil && !isRefusal(err) {
+		return nil, err
+	}
+	if err != nil {
+		c.locate(err)
+	}
+	c.warn()
+	return &admin.CheckKeyPolicyResponse{Valid: err == nil, Problems: c.problems}, nil
+}
+
+// checkedKey returns the key whose policy is checked. Without one it returns a key as CreateKey makes
+// it by default, if the caller may be allowed that.
+func (r *Request) checkedKey() (*Key, error) {
+	if r.Principal.Service != nil { // in KMS, the session does not have its role's permissions
+		return nil, &kms.Error{Code: kms.CodeAccessDenied, Message: "Services cannot check key policies."}
+	}
+	if key := &r.Keys[0]; key.Key != nil {
+		return key, nil
+	}
+	const createKey = "kms:CreateKey"
+	if decision, err := r.checkOwn(admin.AccessCheck{Action: createKey}); err != nil || decision == admin.DecisionDenied {
+		return nil, errOr(err, r.require(createKey, "*"))
+	}
+	key := &fsm.Key{
+		Account: r.Principal.Account, Region: r.Region, ID: NewUUID(), Created: r.Now, Spec: kms.SymmetricDefault,
+		Usage: kms.EncryptDecrypt, Origin: kms.OriginKMS, Manager: kms.ManagerCustomer, State: kms.Enabled,
+	}
+	return &Key{Key: key, ARN: key.ARN(), NewTags: []fsm.Tag{}}, nil
+}
+
+// checkPolicyText applies the API model's constraints on a key policy.
+func checkPolicyText(text string) error {
+	body, err := json.Marshal(map[string]string{"KeyId": "any", "Policy": text})
+	if err != nil {
+		return err
+	}
+	return decodeError(new(wirekms.PutKeyPolicyRequest).Decode(body))
+}
+
+// policyCheck collects the problems of one policy.
+type policyCheck struct {
+	r        *Request
+	text     string
+	problems []admin.PolicyProblem
+}
+
+// locate adds the error for which the policy is refused, with its position.
+func (c *policyCheck) locate(err error) {
+	e, _ := kms.AsError(err)
+	problem := admin.PolicyProblem{Severity: admin.SeverityError, Code: e.Code, Message: e.Message}
+	switch {
+	case err == errLockedOut: // errors.Is compares only codes
+		problem.Lockout = true
+		c.problems = append(c.problems, problem)
+	case e.Code == kms.CodeLimitExceeded, c.text == "":
+		c.problems = append(c.problems, problem)
+	case e.Code == kms.CodeValidation:
+		at := max(0, strings.IndexFunc(c.text, func(r rune) bool { return r > 0xff || r < ' ' && !strings.ContainsRune("\t\n\r", r) }))
+		problem.Message = "A key policy can contain only printable Latin-1 characters, tabs and line breaks."
+		c.add(problem, at, c.characterEnd(at))
+	default:
+		c.locateFault(problem)
+	}
+}
+
+func (c *policyCheck) locateFault(problem admin.PolicyProblem) {
+	fault := iam.Diagnose(c.text, iam.KeyPolicy)
+	switch {
+	case fault == nil:
+		c.locatePrincipals(problem)
+	case !json.Valid([]byte(c.text)):
+		c.add(problem, fault.Offset, c.characterEnd(fault.Offset))
+	default:
+		problem.Reason, problem.Element = fault.Reason, fault.Element
+		c.add(problem, fault.Offset, c.tokenEnd(fault.Offset))
+	}
+}
+
+// locatePrincipals adds an error for each principal that does not exist.
+func (c *policyCheck) locatePrincipals(problem admin.PolicyProblem) {
+	for _, m := range iam.PrincipalMentions(c.text) {
+		if !KnownPrincipal(c.r.View, m.Name) && len(c.problems) < maxPolicyProblems {
+			problem.Reason = "the principal " + m.Name + " does not exist"
+			c.add(problem, m.Offset, c.tokenEnd(m.Offset))
+		}
+	}
+	if len(c.problems) == 0 { // the policy is too large in its stored form
+		c.problems = append(c.problems, problem)
+	}
+}
+
+// warn adds a warning for each action and condition key that does not exist.
+func (c *policyCheck) warn() {
+	if _, err := iam.Parse(c.text, iam.KeyPolicy); err != nil {
+		return
+	}
+	names, warnings := policynames.NewChecker(c.r.service.knownActions()), 0
+	for _, m := range iam.Mentions(c.text) {
+		if text := names.Warning(m.Name, m.IsAction); text != "" {
+			problem := admin.PolicyProblem{Severity: admin.SeverityWarning, Code: "UnknownName", Message: strings.Replace(text, "there", "There", 1)}
+			c.add(problem, m.Offset, c.tokenEnd(m.Offset))
+			warnings++
+		}
+		if warnings == maxPolicyProblems {
+			return
+		}
+	}
+}
+
+// add adds a problem in a range of bytes.
+func (c *policyCheck) add(problem admin.PolicyProblem, from, to int) {
+	problem.Start, problem.End = c.position(from), c.position(to)
+	c.problems = append(c.problems, problem)
+}
+
+func (c *policyCheck) position(offset int) *admin.TextPosition {
+	p := &admin.TextPosition{Line: 1, Column: 1}
+	for _, r := range c.text[:offset] {
+		p.Offset += utf16.RuneLen(r)
+		p.Column += utf16.RuneLen(r)
+		if r == '\n' {
+			p.Line, p.Column = p.Line+1, 1
+		}
+	}
+	return p
+}
+
+func (c *policyCheck) characterEnd(offset int) int {
+	_, size := utf8.DecodeRuneInString(c.text[offset:])
+	return offset + size
+}
+
+// tokenEnd returns the end of the JSON value, or of the member's name, that begins at an offset.
+func (c *policyCheck) tokenEnd(offset int) int {
+	d := json.NewDecoder(strings.NewReader(c.text[offset:]))
+	if d.Decode(new(json.RawMessage)) != nil {
+		return c.characterEnd(offset)
+	}
+	return offset + int(d.InputOffset())
+}

@@ -1,0 +1,265 @@
+package service
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kmsd/kmsd/iam"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// A Replay decides a key's recorded calls under its current policy and under a proposed one. Both see
+// the same rebuilt request and the same state, so only the policies can make a difference. It is valid
+// only during its Request.
+//
+// A proposed policy could test any fact, so the facts that the caller may not read count as unknown.
+type Replay struct {
+	r                 *Request
+	key               *Key
+	current, proposed *iam.Policy
+	differing         []differingStatement
+	// The caller's permissions to read facts about the key.
+	readsTags, readsAliases, describes bool
+	// holders caches what the caller may read of users and roles, by their unique IDs.
+	holders map[string]holderAccess
+	// verdicts caches the changes of calls whose records differ only in their time and IDs.
+	verdicts map[[sha256.Size]byte]verdict
+	groups   map[string]int // indexes of out.Changes
+	budget   Budget
+	out      admin.ReplayKeyPolicyResponse
+}
+
+// A verdict is the result of replaying one record.
+type verdict struct {
+	isCall  bool // a policy of the key was evaluated
+	changes []admin.PolicyChange
+	timed   bool // a condition tested the time
+}
+
+// Replay begins a replay for the call's first key. It returns the errors of PutKeyPolicy for an invalid
+// policy, and AccessDeniedException unless the caller may list the key's grants.
+func (r *Request) Replay(text string) (*Replay, error) {
+	p := &Replay{
+		r: r, key: &r.Keys[0], holders: map[string]holderAccess{}, verdicts: map[[sha256.Size]byte]verdict{}, groups: map[string]int{},
+		out: admin.ReplayKeyPolicyResponse{Changes: []admin.PolicyChange{}},
+	}
+	for _, action := range []string{"kms:GetKeyPolicy", "kms:ListGrants"} {
+		if err := r.require(action, p.key.ARN); err != nil {
+			return nil, err
+		}
+	}
+	p.readsTags = r.may("kms:ListResourceTags", p.key.ARN)
+	p.readsAliases = r.may("kms:ListAliases", "*")
+	p.describes = r.may(describeKey, p.key.ARN)
+	return p, p.compile(text)
+}
+
+func (p *Replay) compile(text string) error {
+	current, _ := p.r.View.PolicyText(p.key.PolicyHash)
+	if err := checkPolicyText(text); err != nil {
+		return err
+	}
+	if err := p.checkNewPrincipals(current, text); err != nil {
+		return err
+	}
+	proposed, err := p.r.NewKeyPolicy(p.key, text, true)
+	if err != nil {
+		return err
+	}
+	if p.current, err = p.r.service.policy(p.r.View, p.key.PolicyHash, iam.KeyPolicy); err != nil {
+		return err
+	}
+	if p.proposed, err = iam.Parse(proposed, iam.KeyPolicy); err != nil {
+		return err
+	}
+	p.differing, err = differingStatements(current, proposed)
+	return err
+}
+
+// checkNewPrincipals keeps a replay from showing which users and roles exist, and what their unique IDs
+// are. A policy can add one only if the caller could store it, or may examine that principal.
+func (p *Replay) checkNewPrincipals(current, text string) error {
+	proposed, err := iam.ParseNew(text, iam.KeyPolicy)
+	if err != nil {
+		return err
+	}
+	denial := p.r.require("kms:PutKeyPolicy", p.key.ARN)
+	if denial == nil {
+		return nil
+	}
+	known := map[string]bool{}
+	for _, m := range iam.PrincipalMentions(current) {
+		known[ShowPrincipal(p.r.View, m.Name)] = true
+	}
+	for _, name := range proposed.Principals() {
+		if account, _ := iam.GranteeARN(name); name == "*" || account != "" || known[name] {
+			continue
+		}
+		if ownerOf(name) != p.key.Account || !p.r.may(simulateAction, name) {
+			return denial
+		}
+		known[name] = true
+	}
+	return nil
+}
+
+// Add replays the record of an event of the key's account. Records must come newest first. It reports
+// false, and ignores the record, if the response is full.
+func (p *Replay) Add(line []byte, at time.Time) (bool, error) {
+	id := fingerprint(line)
+	v, known := p.verdicts[id]
+	if !known {
+		var err error
+		if v, err = p.replay(line); err != nil {
+			return false, err
+		}
+		if !v.timed {
+			p.verdicts[id] = v
+		}
+	}
+	if !p.fits(v.changes) {
+		return false, nil
+	}
+	p.count(v, line, at)
+	return true, nil
+}
+
+// fingerprint hashes a record without its time, its IDs and its position in the log. The names that it
+// searches for cannot occur in strings, where quotes are escaped. Members whose names callers choose
+// come only between the first occurrence of eventSource and the last of requestID.
+func fingerprint(line []byte) [sha256.Size]byte {
+	first := func(name string) int { return bytes.Index(line, []byte(name)) }
+	last := func(name string) int { return bytes.LastIndex(line, []byte(name)) }
+	cuts := []int{0, first(`,"eventTime":`), first(`,"eventSource":`), last(`,"requestID":`), last(`,"readOnly":`), last(`,"managementEvent":`)}
+	if !slices.IsSorted(cuts) {
+		return sha256.Sum256(line)
+	}
+	h := sha256.New()
+	for i := 0; i < len(cuts); i += 2 {
+		h.Write(line[cuts[i]:cuts[i+1]])
+	}
+	if last(`,"tlsDetails":`) > cuts[len(cuts)-1] {
+		h.Write([]byte("TLS"))
+	}
+	return [sha256.Size]byte(h.Sum(nil))
+}
+
+// fits reports whether the response has room for the groups that the changes would add.
+func (p *Replay) fits(changes []admin.PolicyChange) bool {
+	var added []any
+	for i := range changes {
+		if _, ok := p.groups[groupOf(&changes[i])]; !ok {
+			added = append(added, changes[i], NewUUID())
+		}
+	}
+	return added == nil || p.budget.Take(added...)
+}
+
+func (p *Replay) count(v verdict, line []byte, at time.Time) {
+	if !v.isCall {
+		return
+	}
+	p.out.Calls++
+	p.out.Oldest = &at
+	if len(v.changes) == 0 {
+		p.out.Unchanged++
+	}
+	for _, change := range v.changes {
+		name := groupOf(&change)
+		if _, ok := p.groups[name]; !ok {
+			rec, _ := parseRecord(line) // a record with the same fingerprint was parsed
+			change.LastTime, change.LastEventID = at, rec.EventID
+			p.groups[name], p.out.Changes = len(p.out.Changes), append(p.out.Changes, change)
+		}
+		p.out.Changes[p.groups[name]].Count++
+	}
+}
+
+// groupOf returns what the changes of one group have in common.
+func groupOf(c *admin.PolicyChange) string {
+	parts := []string{c.Effect, c.Likely, c.Principal.ARN, c.Principal.UniqueID, c.Action}
+	if s := c.Statement; s != nil {
+		parts = append(parts, fmt.Sprint(s.Policy, s.Index))
+	}
+	return strings.Join(append(parts, c.Missing...), "\x00")
+}
+
+// Result returns the response for the records so far, without its period, notes and marker.
+func (p *Replay) Result() *admin.ReplayKeyPolicyResponse { return &p.out }
+
+// replay decides each action that a record's call needed on the key.
+func (p *Replay) replay(line []byte) (v verdict, err error) {
+	rec, err := parseRecord(line)
+	if err != nil {
+		return v, err
+	}
+	op := rec.operation(p.r.service)
+	if op == nil || !rec.isCall() || op.Service == admin.ServiceName {
+		return v, nil
+	}
+	for i, arn := range rec.keys() {
+		if arn != p.key.ARN || i >= len(op.keys) || op.keys[i].identityOnly || op.keys[i].related != nil {
+			continue
+		}
+		c := p.newComparison(rec, op, &op.keys[i])
+		change, err := c.run()
+		if err != nil {
+			return v, err
+		}
+		v.isCall, v.timed = true, v.timed || c.timed
+		if change != nil && (len(v.changes) == 0 || v.changes[0].Action != change.Action) {
+			v.changes = append(v.changes, *change)
+		}
+	}
+	return v, nil
+}
+
+// simulateAction reveals what the policies of a user or role allow.
+const simulateAction = "iam:SimulatePrincipalPolicy"
+
+// holderAccess says what the replay's caller may read of a user or role.
+type holderAccess struct {
+	tags bool
+	// missing says why its policies are not evaluated. It is empty if they are.
+	missing string
+}
+
+// access returns what the caller may read of the user or role whose policies apply to a principal.
+func (p *Replay) access(who *kms.Principal) holderAccess {
+	id, arn, listTags := policyHolder(who), who.PolicyARN(), "iam:ListUserTags"
+	switch {
+	case id == "":
+		return holderAccess{tags: true}
+	case who.Type == kms.PrincipalFederated:
+		arn = who.Session.IssuerARN
+	case who.RoleID != "":
+		listTags = "iam:ListRoleTags"
+	}
+	if a, ok := p.holders[id]; ok {
+		return a
+	}
+	identity, exists := p.r.View.Identity(id)
+	if exists {
+		arn = identity.ARN() // it may have been renamed
+	}
+	a := holderAccess{missing: admin.MissingIdentityPolicies}
+	switch reads := p.r.may(simulateAction, arn); {
+	case reads && exists:
+		a = holderAccess{tags: p.r.may(listTags, arn)}
+	case reads:
+		a.missing = admin.MissingPrincipal
+	}
+	p.holders[id] = a
+	return a
+}
+
+// hides reports whether a condition key describes something that the caller may not read.
+func (p *Replay) hides(name string, holder holderAccess) bool {
+	return !p.readsTags && strings.Contains(name, ":resourcetag/") || !p.readsAliases && name == "kms:resourcealiases" ||
+		!p.describes && describesKey(name) || !holder.tags && strings.HasPrefix(name, "aws:principaltag/")
+}

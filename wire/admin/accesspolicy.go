@@ -1,0 +1,145 @@
+package admin
+
+import (
+	"time"
+
+	"github.com/kmsd/kmsd/wire"
+)
+
+// CheckKeyPolicyRequest is POST /v1/access/policy-check. It validates a policy as PutKeyPolicy does,
+// and changes nothing.
+type CheckKeyPolicyRequest struct {
+	// KeyID is a key ID or ARN. Without it, the policy is validated as for CreateKey.
+	KeyID  *string `json:"keyId,omitempty"`
+	Policy string  `json:"policy"`
+	Bypass *bool   `json:"bypassPolicyLockoutSafetyCheck,omitempty"`
+}
+
+// CheckKeyPolicyResponse lists the problems of a policy, errors first.
+type CheckKeyPolicyResponse struct {
+	Valid    bool            `json:"valid"` // there is no error
+	Problems []PolicyProblem `json:"problems"`
+}
+
+// The values of PolicyProblem.Severity.
+const (
+	SeverityError   = "error"
+	SeverityWarning = "warning"
+)
+
+// PolicyProblem is an error for which a policy is refused, or a warning about a name that does not
+// exist.
+type PolicyProblem struct {
+	Severity string `json:"severity"`
+	// Code and Message are those of PutKeyPolicy's error. A warning has the code UnknownName.
+	Code    string `json:"code"`
+	Message string `json:"message"`
+	Reason  string `json:"reason,omitempty"`  // adds detail to Message
+	Element string `json:"element,omitempty"` // such as Statement[1].Effect
+	// Lockout is set if the caller could not change the policy again.
+	Lockout bool `json:"lockout,omitempty"`
+	// Start and End enclose the problem. They are absent if it concerns the whole policy.
+	Start *TextPosition `json:"start,omitempty"`
+	End   *TextPosition `json:"end,omitempty"`
+}
+
+// TextPosition is a position between characters, which are counted in UTF-16 code units.
+type TextPosition struct {
+	Offset int `json:"offset"` // from 0
+	Line   int `json:"line"`   // from 1
+	Column int `json:"column"` // from 1
+}
+
+// ReplayKeyPolicyRequest is POST /v1/access/policy-replay. It decides a key's recorded calls under
+// its current policy and under a proposed one.
+type ReplayKeyPolicyRequest struct {
+	KeyID  string `json:"keyId"` // a key ID or ARN
+	Policy string `json:"policy"`
+	Days   *int   `json:"days,omitempty"` // 1 to 90; the default is 7
+	// Marker is the NextMarker of the previous page; nil for the first one.
+	Marker *string `json:"marker,omitempty"`
+}
+
+// ReplayKeyPolicyResponse covers one page of calls, the newest first. Several pages can have a change
+// for the same principal and action.
+type ReplayKeyPolicyResponse struct {
+	Since time.Time `json:"since"` // the start of the period
+	// Calls is the number of calls on this page. Unchanged of them are decided as before.
+	Calls      int            `json:"calls"`
+	Unchanged  int            `json:"unchanged"`
+	Oldest     *time.Time     `json:"oldest,omitempty"` // of the page's calls
+	Changes    []PolicyChange `json:"changes"`
+	Notes      []string       `json:"notes"` // sentences for people
+	NextMarker string         `json:"nextMarker,omitempty"`
+}
+
+// The values of PolicyChange.Effect.
+const (
+	EffectRefused      = "refused"
+	EffectAllowed      = "allowed"
+	EffectUndetermined = "undetermined"
+)
+
+// PolicyChange is a group of calls that the proposed policy decides differently, or may do so.
+type PolicyChange struct {
+	Effect string `json:"effect"`
+	// Likely is, for EffectUndetermined, the effect if the caller's own policies allow the calls. It
+	// is absent if that is undetermined too.
+	Likely string `json:"likely,omitempty"`
+	// Principal is the caller. A role stands for its sessions.
+	Principal PrincipalSeen `json:"principal"`
+	// External is set for services and other accounts' callers, whose own policies are assumed to
+	// allow the calls.
+	External    bool      `json:"external,omitempty"`
+	Action      string    `json:"action"`
+	Count       int       `json:"count"`
+	LastTime    time.Time `json:"lastTime"`
+	LastEventID string    `json:"lastEventId"`
+	// Statement is the one that makes the difference. Its policy is "current" or "proposed".
+	Statement *StatementRef `json:"statement,omitempty"`
+	// Missing lists why the effect is undetermined: lowercase condition keys, and Missing… constants.
+	Missing []string `json:"missing,omitempty"`
+}
+
+var (
+	rulePolicyKeyID = wire.TextRule{Min: 1, Max: 2048}
+	rulePolicyText  = wire.TextRule{Max: 131072, Hidden: true}
+	ruleReplayDays  = wire.IntRule{Min: 1, Max: 90}
+)
+
+// Decode implements wire.Request.
+func (v *CheckKeyPolicyRequest) Decode(body []byte) error {
+	v.Policy = wire.Absent
+	return zeroOnError(v, decode(body,
+		func(c *wire.Checker) {
+			c.OptionalText("keyId", v.KeyID, &rulePolicyKeyID)
+			c.RequiredText("policy", &v.Policy, &rulePolicyText)
+		},
+		member{"keyId", func(r *wire.Reader) { v.KeyID = r.OptionalText() }},
+		member{"policy", func(r *wire.Reader) { v.Policy = r.Text() }},
+		member{"bypassPolicyLockoutSafetyCheck", func(r *wire.Reader) { v.Bypass = r.Bool() }},
+	))
+}
+
+// Decode implements wire.Request.
+func (v *ReplayKeyPolicyRequest) Decode(body []byte) error {
+	v.KeyID, v.Policy = wire.Absent, wire.Absent
+	return zeroOnError(v, decode(body,
+		func(c *wire.Checker) {
+			c.RequiredText("keyId", &v.KeyID, &rulePolicyKeyID)
+			c.RequiredText("policy", &v.Policy, &rulePolicyText)
+			c.Int("days", v.Days, &ruleReplayDays)
+			c.OptionalText("marker", v.Marker, &ruleMarker)
+		},
+		member{"keyId", func(r *wire.Reader) { v.KeyID = r.Text() }},
+		member{"policy", func(r *wire.Reader) { v.Policy = r.Text() }},
+		member{"days", func(r *wire.Reader) { v.Days = r.Int() }},
+		member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }},
+	))
+}
+
+// AppendJSON implements wire.Response.
+func (v *CheckKeyPolicyResponse) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }
+
+// AppendJSON implements wire.Response.
+func (v *ReplayKeyPolicyResponse) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }
