@@ -26,10 +26,10 @@ type KeyBlock struct {
 	view            *View
 	account, region string
 	ids             []string
-	// Keys, tags and uses have the same IDs in their tables, and so the same slots.
-	slots                      []slot
-	tableIDs                   [][]byte
-	keys, tags, usage, aliases []record
+	// Keys, tags, uses and the owners of grants have the same IDs, and so the same slots.
+	slots                              []slot
+	tableIDs                           [][]byte
+	keys, tags, usage, grants, aliases []record
 }
 
 // KeyBlock returns a block of an account's keys.
@@ -39,7 +39,7 @@ func (v *View) KeyBlock(account, region string, ids []string) *KeyBlock {
 
 // Key sets key to a key's record. It may leave out CurrentMaterial.
 func (b *KeyBlock) Key(i int, key *Key) {
-	if p, ok := b.record(&b.keys, tableKeys, i).(*packedKey); ok {
+	if p, ok := b.record(&b.keys, b.view.root.tables[tableKeys], i).(*packedKey); ok {
 		p.unpackInto(key, b.ids[i], "")
 	} else {
 		*key = *b.keys[i].(*Key)
@@ -48,7 +48,7 @@ func (b *KeyBlock) Key(i int, key *Key) {
 
 // Tags is like View.Tags.
 func (b *KeyBlock) Tags(i int) []Tag {
-	if s, ok := b.record(&b.tags, tableTags, i).(*tagSet); ok {
+	if s, ok := b.record(&b.tags, b.view.root.tables[tableTags], i).(*tagSet); ok {
 		return s.Tags
 	}
 	return nil
@@ -56,8 +56,13 @@ func (b *KeyBlock) Tags(i int) []Tag {
 
 // Usage is like View.Usage.
 func (b *KeyBlock) Usage(i int) *Usage {
-	u, _ := b.record(&b.usage, tableUsage, i).(*Usage)
+	u, _ := b.record(&b.usage, b.view.root.tables[tableUsage], i).(*Usage)
 	return u
+}
+
+// HasGrants reports whether a key has any grant.
+func (b *KeyBlock) HasGrants(i int) bool {
+	return b.record(&b.grants, b.view.root.indexes[grantsByKey], i) != nil
 }
 
 // AppendAliasNames appends the names of a key's aliases, in ascending order.
@@ -75,12 +80,12 @@ func (b *KeyBlock) AppendAliasNames(names []string, i int) []string {
 	return names
 }
 
-func (b *KeyBlock) record(found *[]record, table uint8, i int) record {
+func (b *KeyBlock) record(found *[]record, t *table, i int) record {
 	if b.slots == nil {
 		b.slots, b.tableIDs = b.locate(b.region)
 	}
 	if *found == nil {
-		*found = b.findAll(b.view.root.tables[table], b.slots, b.tableIDs)
+		*found = b.findAll(t, b.slots, b.tableIDs)
 	}
 	return (*found)[i]
 }

@@ -32,6 +32,8 @@ type Effort struct {
 	// General is set if the decision looked at neither the resource's ARN, a condition key nor a
 	// grant. It then holds for every resource of the account that has the same policy.
 	General bool
+	// AnyARN is set if the decision did not depend on the resource's ARN.
+	AnyARN bool
 }
 
 // Turn limits how many expensive evaluations run concurrently, like a semaphore.
@@ -210,7 +212,8 @@ func AuthorizeKey(s *Subject, r *Request, policy *Policy, crossAccount bool) Dec
 	budget := e.left
 	d := s.authorizeKey(&e, policy, crossAccount)
 	if r.Effort != nil {
-		*r.Effort = Effort{Steps: budget - e.left, General: !e.specific && !e.metOutdated && !e.exceeded()}
+		anyARN := !e.comparedARN && !e.metOutdated && !e.exceeded()
+		*r.Effort = Effort{Steps: budget - e.left, General: anyARN && !e.specific, AnyARN: anyARN}
 	}
 	if !d.Allowed && e.metOutdated && r.Action == getKeyPolicy {
 		if repair := s.authorizeRepair(r, policy, crossAccount); repair.Allowed {

@@ -27,8 +27,8 @@ type evaluation struct {
 	awaitAt int
 	// uncertain is set if a comparison could not be made.
 	uncertain bool
-	// specific is set once the resource's ARN, a condition key or a grant was looked at.
-	specific bool
+	// comparedARN is set once the resource's ARN was looked at, specific for a condition key or a grant.
+	comparedARN, specific bool
 	// caller is nil where a policy is examined without one.
 	caller *kms.Principal
 	// metOutdated is set once a statement about the action was one that ParseNew refuses.

@@ -453,7 +453,7 @@ func (s *statement) coversResource(m *matcher) bool {
 		return false
 	}
 	for i := range s.resources {
-		m.specific = m.specific || !s.resources[i].isAny()
+		m.comparedARN = m.comparedARN || !s.resources[i].isAny()
 		if s.resources[i].matchesARN(m.Resource, m) {
 			return !s.notResource
 		}

@@ -41,6 +41,9 @@ func (c *conditions) Values(name string) ([]string, bool) {
 	if c.r.simulated != nil {
 		return c.r.simulated.values(c, name)
 	}
+	if p := c.r.permission; p != nil {
+		p.memo.lookedUp(name)
+	}
 	values, ok := c.cache[name]
 	if !ok {
 		values = c.values(name)
@@ -269,6 +272,8 @@ func (c *conditions) resourceTag(name string) []string {
 		return c.r.tagNamed(c.Tags, name)
 	case c.key.NewTags != nil:
 		return c.r.tagNamed(c.key.NewTags, name)
+	case c.r.permission != nil:
+		return c.r.tagNamed(c.r.permission.block.Tags(c.r.permission.at), name)
 	}
 	return c.r.tagNamed(c.r.View.Tags(c.key.Region, c.key.ID), name)
 }

@@ -66,6 +66,9 @@ func (g *grantFinder) held(grantee, issuer string) string {
 	if grantee == "" { // the RoleID of a caller without a role
 		return ""
 	}
+	if p := g.c.r.permission; p != nil && !p.block.HasGrants(p.at) {
+		return ""
+	}
 	if !g.hasQuery {
 		g.query, g.hasQuery = *g.c.query(), true
 		source := g.c.source()

@@ -13,11 +13,17 @@ type OperationPermission struct {
 	r  *Request
 	op *Row
 	in any
-	// Effort is that of the last call of OnKey. It has no steps if an earlier decision was reused.
+	// Effort is that of the last call of OnKey. It has no steps if a general decision was reused.
 	Effort iam.Effort
 	// general has the decisions that hold for every key with a policy, by the policy's hash.
 	general map[[32]byte]bool
-	key     Key // reused, so that a decision does not allocate it
+	memo    decisionMemo
+	// conditions are those of key, for the memo.
+	conditions conditions
+	key        Key // reused, so that a decision does not allocate it
+	// block has the key's other records, at position at.
+	block *fsm.KeyBlock
+	at    int
 }
 
 // Permission returns the caller's permission for a read operation. It panics if there is no such
@@ -38,9 +44,9 @@ func (p *OperationPermission) InRegion(region string) (bool, error) {
 	})
 }
 
-// OnKey decides an operation on a key of the caller's account.
-func (p *OperationPermission) OnKey(key *fsm.Key) (bool, error) {
-	p.key.Key, p.Effort = key, iam.Effort{}
+// OnKey decides an operation on a key of the caller's account, which is at a position in a block.
+func (p *OperationPermission) OnKey(key *fsm.Key, block *fsm.KeyBlock, at int) (bool, error) {
+	p.key.Key, p.block, p.at, p.Effort = key, block, at, iam.Effort{}
 	if key.Account != p.r.Principal.Account {
 		return false, nil
 	}
@@ -48,13 +54,26 @@ func (p *OperationPermission) OnKey(key *fsm.Key) (bool, error) {
 		p.Effort.General = true
 		return allowed, nil
 	}
-	allowed, err := p.decide(func() (iam.Decision, error) {
-		return p.r.service.decideKey(p.r, &p.op.keys[0], &p.key, p.in)
-	})
+	allowed, err := p.decide(p.decideKey)
 	if p.Effort.General {
 		p.general[key.PolicyHash] = allowed
 	}
 	return allowed, err
+}
+
+// decideKey reports the original effort for a decision from the memo. Otherwise the effort would
+// reveal which keys have equal tags.
+func (p *OperationPermission) decideKey() (iam.Decision, error) {
+	if d, ok := p.memo.get(&p.conditions); ok && !p.block.HasGrants(p.at) {
+		p.Effort = d.effort
+		return iam.Decision{Allowed: d.allowed}, nil
+	}
+	decision, err := p.r.service.decideKey(p.r, &p.op.keys[0], &p.key, p.in)
+	if p.Effort.AnyARN && !p.Effort.General && !p.block.HasGrants(p.at) {
+		p.conditions = p.r.conditions // its key is p.key, and so always the current one
+		p.memo.put(&p.conditions, memoized{decision.Allowed, p.Effort})
+	}
+	return decision, err
 }
 
 func (p *OperationPermission) decide(evaluate func() (iam.Decision, error)) (bool, error) {
@@ -62,8 +81,8 @@ func (p *OperationPermission) decide(evaluate func() (iam.Decision, error)) (boo
 	if r.Principal.Service != nil && p.op.Service == kmsService {
 		return false, nil // in KMS, the session does not have its role's permissions
 	}
-	r.op, r.effort = p.op, &p.Effort
+	r.op, r.permission = p.op, p
 	decision, err := evaluate()
-	r.op, r.effort = own, nil
+	r.op, r.permission = own, nil
 	return decision.Allowed, err
 }

@@ -92,7 +92,10 @@ func (r *Request) prepare(action string, res *Resource, fromParams func(string) 
 	r.conditions = conditions{Resource: *res, r: r, fromParams: fromParams}
 	r.authzRequest = iam.Request{
 		Action: action, Resource: res.ARN, Account: cmp.Or(res.owner, r.Principal.Account),
-		Context: &r.conditions, Own: r.serviceSelf && res.typ == nil, Hopeful: r.simulated.isHopeful(), Effort: r.effort,
+		Context: &r.conditions, Own: r.serviceSelf && res.typ == nil, Hopeful: r.simulated.isHopeful(),
+	}
+	if r.permission != nil {
+		r.authzRequest.Effort = &r.permission.Effort
 	}
 	if r.service != nil { // findings are computed without a Service
 		r.authzRequest.Turn = r

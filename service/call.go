@@ -86,11 +86,11 @@ type Request struct {
 	authzRequest    iam.Request
 	grants          grantFinder
 	recipient       lazyAttestation
-	effort          *iam.Effort       // set while an OperationPermission decides
-	simulated       *simulatedContext // nil for real calls
-	serviceSelf     bool              // a service's call that concerns only the service itself
-	resourceMissing bool              // the call's resource does not exist
-	revokedBy       *fsm.Once         // the earlier attempt of this call that revoked its own credential
+	permission      *OperationPermission // set during its decisions
+	simulated       *simulatedContext    // nil for real calls
+	serviceSelf     bool                 // a service's call that concerns only the service itself
+	resourceMissing bool                 // the call's resource does not exist
+	revokedBy       *fsm.Once            // the earlier attempt of this call that revoked its own credential
 	// ctx is the call's context, from the first decision on.
 	ctx context.Context
 	// parent is the call whose handler made this one, or nil for a client's call. The client's call

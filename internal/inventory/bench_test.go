@@ -37,6 +37,8 @@ func benchmarkQueries(b *testing.B, s *testkit.Solo) {
 	administrator := newUser(b, s, "administrator", allow(`"*"`, everywhere))
 	limited := newUser(b, s, "payments-app", allow(`"kms:ListKeys","kms:ListAliases"`, everywhere),
 		allow(`"kms:*"`, everywhere+`,"Condition":{"StringEquals":{"aws:ResourceTag/team":"team-7"}}`))
+	twoKeys := newUser(b, s, "billing-app", allow(`"kms:ListKeys","kms:ListAliases"`, everywhere),
+		allow(`"kms:DescribeKey"`, `"Resource":["`+testkit.ARN(keyID(1))+`","`+testkit.ARN(keyID(2))+`"]`))
 	for _, c := range []struct {
 		name string
 		who  testkit.Caller
@@ -49,6 +51,7 @@ func benchmarkQueries(b *testing.B, s *testkit.Solo) {
 		{"tag", administrator, obj{"tags": []string{"team=team-7"}}},
 		{"search-and-sort", administrator, obj{"search": "tenant", "sort": "lastUsed"}},
 		{"few-rights-search", limited, obj{"search": "tenant 47"}},
+		{"two-keys-search", twoKeys, obj{"search": "tenant 47"}},
 		{"few-rights-by-last-use", limited, obj{"sort": "lastUsed"}},
 	} {
 		b.Run(c.name, func(b *testing.B) {

@@ -45,6 +45,36 @@ func TestColumnsAreDeniedAsInTheAPI(t *testing.T) {
 	}
 }
 
+// Decisions are shared only between keys for which the API decides alike.
+func TestSharedDecisionsAgreeWithTheAPI(t *testing.T) {
+	t.Parallel()
+	s, random := testkit.Start(t), rand.New(rand.NewPCG(1, 0))
+	user := newUser(t, s, "auditor", allow(`"kms:ListKeys"`, everywhere),
+		allow(`"kms:*"`, everywhere+`,"Condition":{"StringEquals":{"aws:ResourceTag/a":"1","aws:ResourceTag/b":"1"}}`),
+		allow(`"kms:GetKeyLastUsage"`, `"Resource":"`+testkit.ARN("0000001*")+`"`),
+		allow(`"kms:DescribeKey"`, everywhere+`,"Condition":{"ForAnyValue:StringLike":{"kms:ResourceAliases":"alias/0-*"}}`))
+	closed := `{"Statement":[{"Effect":"Allow","Principal":{"AWS":"*"},"Action":"kms:CreateGrant","Resource":"*"}]}`
+	for i := range 80 {
+		tag := func(name string) fsm.Tag { return fsm.Tag{Key: name, Value: fmt.Sprint(random.IntN(2))} }
+		s.Apply(t, newKey(keyID(i), "", []string{"", "", closed}[random.IntN(3)], tag("a"), tag("b")))
+		if random.IntN(4) == 0 {
+			s.Apply(t, newAlias(fmt.Sprint(random.IntN(2), "-", i), keyID(i)))
+		}
+		if random.IntN(6) == 0 {
+			s.Must(t, "CreateGrant", obj{
+				"KeyId": keyID(i), "GranteePrincipal": "arn:aws:iam::" + testkit.Account + ":user/auditor", "Operations": []string{"DescribeKey"},
+			})
+		}
+	}
+	for _, descending := range []bool{false, true} {
+		keys := list(t, s, user, obj{"limit": 80, "descending": descending}).Keys
+		wantSame(t, "keys", len(keys), 80)
+		for _, key := range keys {
+			wantSame(t, key.KeyID, key.Denied, deniedByAPI(t, s, user, key.KeyID))
+		}
+	}
+}
+
 func deniedByAPI(t *testing.T, s *testkit.Solo, who testkit.Caller, id string) (actions []string) {
 	for _, op := range columnOperations {
 		if _, refusal := s.Do(t, who, op, obj{"KeyId": id}); refusal != nil && refusal.Code == "AccessDeniedException" {

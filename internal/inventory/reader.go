@@ -107,10 +107,7 @@ func (k *reader) decide(s source) bool {
 		k.work += workLookup
 	}
 	permission := k.permissions[s]
-	if !permission.Effort.General {
-		k.block.Tags(k.at) // brings the tags into the CPU's cache, for conditions
-	}
-	allowed, err := permission.OnKey(&k.key)
+	allowed, err := permission.OnKey(&k.key, k.block, k.at)
 	k.err = cmp.Or(k.err, err)
 	k.countDecision(k.r.View, k.key.PolicyHash, permission.Effort.Steps)
 	return allowed && err == nil

@@ -6,15 +6,15 @@ import "github.com/kmsd/kmsd/fsm"
 // cached, so that every node ends a batch at the same key.
 const (
 	// batchWork is the work after which a batch of keys ends.
-	batchWork = 3_000_000
+	batchWork = 2_700_000
 	// repeatWork bounds a later page of a batch, which may have grown since the first.
 	repeatWork = batchWork * 5 / 4
 	// pageWork is the work of reading a page's columns, after which the page ends.
 	pageWork = 400_000
 
-	workID       = 1 // listing a key and ranking it
-	workLookup   = 4 // finding a record
-	workDecision = 9 // a decision that is evaluated
+	workID       = 2 // listing a key and ranking it
+	workLookup   = 6 // finding a record
+	workDecision = 8 // a decision that is evaluated
 	workItem     = 1 // an alias or a tag
 
 	textBytesPerWork = 64  // searching a description

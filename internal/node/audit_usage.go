@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"slices"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/kms"
@@ -46,7 +47,7 @@ func (n adminNode) Usage(ctx context.Context, in *admin.GetUsageRequest) (*admin
 }
 
 // accountUsage is adminapi.Config.AccountUsage. It removes what concerns only operators: the nodes,
-// the number of missing records of all accounts, and the causes of errors.
+// the causes of errors, and what other accounts have done.
 func (n *Node) accountUsage(ctx context.Context, account string, in *admin.GetUsageRequest) (*admin.GetUsageResponse, error) {
 	page, err := n.usagePage(ctx, account, in)
 	if errors.Is(err, &kms.Error{Code: kms.CodeServiceUnavailable}) {
@@ -55,6 +56,9 @@ func (n *Node) accountUsage(ctx context.Context, account string, in *admin.GetUs
 	if err != nil {
 		return nil, err
 	}
+	page.Secrets = slices.ContainsFunc(page.Usage, func(u admin.Usage) bool {
+		return u.SecretMonths+u.ParameterMonths > 0 || u.Requests.Secrets+u.Requests.Parameters > 0
+	})
 	for i, m := range page.Missing {
 		page.Missing[i] = admin.MissingRecords{From: m.From, To: m.To, Reason: m.Reason}
 	}

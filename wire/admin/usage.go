@@ -19,7 +19,8 @@ type GetUsageResponse struct {
 	Month  string  `json:"month"`
 	Prices Prices  `json:"prices"`
 	Usage  []Usage `json:"usage"`
-	// Secrets is set if the cluster has, or has had, secrets or parameters.
+	// Secrets is set if the cluster has, or has had, secrets or parameters. For one account, it is
+	// set if the page has their usage.
 	Secrets bool `json:"secrets,omitempty"`
 	// Missing are records that are not counted, since this node does not have them. It is on the
 	// first page.
