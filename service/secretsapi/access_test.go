@@ -107,13 +107,13 @@ func TestTags(t *testing.T) {
 	t.Parallel()
 	k := start(t)
 	k.create("s")
-	k.same(k.must("TagResource", id("s", tags("team", "red", "Team", ""))), nil)
+	k.same(k.must("TagResource", id("s", tags("team", "red", "env", ""))), nil)
 	k.must("TagResource", id("s", tags("team", "blue")))
-	k.same(k.describe("s")["Tags"], tags("team", "blue", "Team", "")["Tags"])
+	k.same(k.describe("s")["Tags"], tags("team", "blue", "env", "")["Tags"])
 
 	blue := k.user("blue", allow("secretsmanager:*", when("StringEquals", "aws:ResourceTag/team", "blue")))
 	lockedOut := outcome{denied.code, "You can't change these tags"}
-	k.want(success, blue, "UntagResource", id("s", obj{"TagKeys": []string{"Team", "absent"}}))
+	k.want(success, blue, "UntagResource", id("s", obj{"TagKeys": []string{"env", "absent"}}))
 	k.want(lockedOut, blue, "TagResource", id("s", tags("team", "red")))
 	k.want(lockedOut, blue, "UntagResource", id("s", obj{"TagKeys": []string{"team"}}))
 	k.must("UntagResource", id("s", obj{"TagKeys": []string{"team"}}))
