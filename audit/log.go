@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"os"
 	"runtime"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -139,6 +138,7 @@ type failure struct{ err error }
 // An entry is a record on its way to the writer.
 type entry struct {
 	line   []byte
+	ends   []int      // where each line of a record ends in line
 	linked *linked    // nil for a record, which gets its link when it is written
 	done   chan error // capacity 1: the writer never waits for an appender
 }
@@ -214,11 +214,9 @@ func (l *Log) Append(ctx context.Context, r *Record) error {
 	if err := l.Healthy(); err != nil {
 		return err
 	}
-	if len(r.copies())+len(r.elsewhere())+len(r.Subcalls) > 0 {
-		return l.appendAll(ctx, r)
-	}
 	e := l.entries.Get().(*entry)
-	e.line = l.named(r.AppendJSON(e.line[:0]))
+	e.line, e.ends = e.line[:0], e.ends[:0]
+	l.addLines(e, r)
 	if e.tooLarge() {
 		return ErrTooLarge
 	}
@@ -236,48 +234,40 @@ func (l *Log) named(line []byte) []byte {
 	return append(appendMember(line[:len(line)-1], "kmsdNode", l.cfg.Node), '}')
 }
 
-// appendLines appends to all an entry for each line of a record: its own, its copies, its cross-Region
-// records and its subcalls.
-func (l *Log) appendLines(all []*entry, r *Record) []*entry {
-	add := func(line func(dst []byte) []byte) {
-		e := l.entries.Get().(*entry)
-		e.line = l.named(line(e.line[:0]))
-		all = append(all, e)
-	}
-	add(r.AppendJSON)
+// addLines adds the lines of a record to an entry: its own, its copies, its cross-Region records and
+// its subcalls.
+func (l *Log) addLines(e *entry, r *Record) {
+	e.endLine(l.named(r.AppendJSON(e.line)))
 	for _, c := range r.copies() {
-		add(func(dst []byte) []byte { return r.appendCopy(dst, c) })
+		e.endLine(l.named(r.appendCopy(e.line, c)))
 	}
 	for i := range r.elsewhere() {
-		add(func(dst []byte) []byte { return r.appendElsewhere(dst, &r.Elsewhere[i]) })
+		e.endLine(l.named(r.appendElsewhere(e.line, &r.Elsewhere[i])))
 	}
 	for _, sub := range r.Subcalls {
-		all = l.appendLines(all, sub)
+		l.addLines(e, sub)
 	}
-	return all
 }
 
-// appendAll writes a record of several lines. It queues them all, so that they usually share one
-// write, then waits for each and returns the first error.
-func (l *Log) appendAll(ctx context.Context, r *Record) error {
-	all := l.appendLines(make([]*entry, 0, 4), r)
-	if slices.ContainsFunc(all, (*entry).tooLarge) {
-		return ErrTooLarge
+// endLine stores the entry's text after a line was appended to it.
+func (e *entry) endLine(text []byte) { e.line, e.ends = text, append(e.ends, len(text)) }
+
+// lineAt returns one of the entry's lines.
+func (e *entry) lineAt(i int) []byte {
+	if i == 0 {
+		return e.line[:e.ends[0]]
 	}
-	for _, e := range all {
-		if err := l.enqueue(ctx, e); err != nil {
-			return err
-		}
-	}
-	for _, e := range all {
-		if err := l.await(ctx, e); err != nil {
-			return err
-		}
-	}
-	return nil
+	return e.line[e.ends[i-1]:e.ends[i]]
 }
 
-func (e *entry) tooLarge() bool { return len(e.line)+maxLink > maxLine }
+func (e *entry) tooLarge() bool {
+	for i := range e.ends {
+		if len(e.lineAt(i))+maxLink > maxLine {
+			return true
+		}
+	}
+	return false
+}
 
 func (l *Log) enqueue(ctx context.Context, e *entry) error {
 	select {
@@ -298,9 +288,7 @@ func (l *Log) enqueue(ctx context.Context, e *entry) error {
 func (l *Log) await(ctx context.Context, e *entry) error {
 	// Yield, so that the writer runs on this CPU and has usually finished by the time this
 	// goroutine resumes. Blocking and being woken costs more.
-	if len(e.done) == 0 {
-		runtime.Gosched()
-	}
+	runtime.Gosched()
 	select {
 	case err := <-e.done:
 		return l.finish(e, err)

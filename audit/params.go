@@ -2,7 +2,6 @@ package audit
 
 import (
 	"encoding/json"
-	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -79,13 +78,13 @@ func (p *Params) Map(name string, m map[string]string) {
 		return
 	}
 	p.Object(name, func(p *Params) {
-		if len(m) == 1 {
-			for k, v := range m {
-				p.String(k, v)
-			}
-			return
+		var few [4]string // most maps need no allocation for their keys
+		keys := few[:0]
+		for k := range m {
+			keys = append(keys, k)
 		}
-		for _, k := range slices.Sorted(maps.Keys(m)) {
+		slices.Sort(keys)
+		for _, k := range keys {
 			p.String(k, m[k])
 		}
 	})

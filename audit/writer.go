@@ -81,15 +81,19 @@ func (l *Log) writeBatch() error {
 		return f.err
 	}
 	l.w.buf = l.w.buf[:0]
-	first := l.w.chain.seq + 1
+	first, records := l.w.chain.seq+1, 0
 	for _, e := range l.w.batch {
 		if e.linked != nil {
 			first = e.linked.first
 			l.w.buf = append(l.w.buf, e.line...)
 			l.w.chain = e.linked.last
+			records++
 			continue
 		}
-		l.w.buf = l.w.chain.seal(l.w.buf, e.line)
+		for i := range e.ends {
+			l.w.buf = l.w.chain.seal(l.w.buf, e.lineAt(i))
+		}
+		records += len(e.ends)
 	}
 	size := int64(len(l.w.buf))
 	l.w.uncheckedBytes += size
@@ -113,7 +117,7 @@ func (l *Log) writeBatch() error {
 			return err
 		}
 	}
-	l.metrics.records.Add(float64(len(l.w.batch)))
+	l.metrics.records.Add(float64(records))
 	l.metrics.bytes.Add(float64(size))
 	l.setHead(l.w.chain)
 	return nil

@@ -1,7 +1,6 @@
 package crypto
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/kmsd/kmsd/kms"
@@ -27,14 +26,18 @@ func CanonicalContext(context map[string]string) ([]byte, error) {
 		return nil, nil
 	}
 	size := 0
+	var few [4]string // most contexts need no allocation for their keys
+	keys := few[:0]
 	for key, value := range context {
+		keys = append(keys, key)
 		size += len(key) + len(value)
 		if size > MaxContext {
 			return nil, ErrContextTooLarge
 		}
 	}
 	out := make([]byte, 0, size+8*len(context))
-	for _, key := range slices.Sorted(maps.Keys(context)) {
+	slices.Sort(keys)
+	for _, key := range keys {
 		out = appendField(out, key)
 		out = appendField(out, context[key])
 	}
