@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/apis"
 	"github.com/kmsd/kmsd/internal/policynames"
 	"github.com/kmsd/kmsd/kms"
 	wireiam "github.com/kmsd/kmsd/wire/iam"
@@ -30,10 +31,14 @@ func (q *Question) expandNames(view *fsm.View) (*Question, error) {
 }
 
 // resourceARN expands a key ID, or a name with its kind such as alias/orders or role/deploy, to an
-// ARN. It returns other text unchanged.
+// ARN, and for their services' actions the name of a secret or a parameter. It returns other text
+// unchanged.
 func (q *Question) resourceARN(view *fsm.View) string {
 	kind, _, qualified := strings.Cut(q.Resource, "/")
-	switch {
+	service, _, _ := strings.Cut(strings.ToLower(q.Action), ":")
+	switch isName := q.Resource != "*" && !strings.HasPrefix(q.Resource, "arn:"); {
+	case isName && valuePrefixes[service] != "":
+		return q.valueARN(service)
 	case kms.ValidKeyID(strings.ToLower(q.Resource)):
 		return kms.KeyARN(q.Region, q.Account, q.Resource)
 	case !qualified:
@@ -45,6 +50,19 @@ func (q *Question) resourceARN(view *fsm.View) string {
 		return q.identityARN(view, q.Resource)
 	}
 	return q.Resource
+}
+
+// valuePrefixes are what precedes the name in the ARNs of secrets and parameters.
+var valuePrefixes = map[string]string{apis.SecretsManager.Name: "secret:", apis.SSM.Name: "parameter/"}
+
+// valueARN expands the name of a secret or a parameter. A secret's ARN lacks its suffix, which its
+// ResourceType finds.
+func (q *Question) valueARN(service string) string {
+	name := q.Resource
+	if service == apis.SSM.Name {
+		name = strings.TrimPrefix(name, "/")
+	}
+	return strings.Join([]string{"arn", kms.Partition, service, q.Region, q.Account, valuePrefixes[service] + name}, ":")
 }
 
 // identityARN returns the ARN of a user, group or role, which is named with its kind. The
@@ -113,6 +131,9 @@ func (s *Service) actions() []string {
 	}
 	for _, op := range wirests.Operations() {
 		unserved(wirests.ServiceName, op.Name)
+	}
+	for _, name := range apis.SSM.OtherActions {
+		unserved(apis.SSM.Name, name)
 	}
 	slices.Sort(all)
 	return slices.Compact(all)

@@ -11,7 +11,7 @@ import (
 
 // The resource types. The operations on a parameter differ in how they report a missing one.
 var (
-	parameters       = &service.ResourceType{Service: wire.ServiceName, Find: findParameter, NotFound: errNotFound}
+	parameters       = &service.ResourceType{Service: wire.ServiceName, Find: findParameter, NotFound: errNotFound, KeyUse: keyUse}
 	taggedParameters = &service.ResourceType{Service: wire.ServiceName, Find: findParameter, NotFound: errResourceID}
 	sharedParameters = &service.ResourceType{Service: wire.ServiceName, Find: findParameter, NotFound: errNoResource}
 	hierarchies      = &service.ResourceType{Service: wire.ServiceName, Find: findHierarchy, NotFound: errNotFound}

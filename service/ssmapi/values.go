@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
+	"strings"
 
 	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
@@ -72,4 +73,17 @@ func decryptValue(ctx context.Context, r *service.Request, v *fsm.ParameterVersi
 	return esdk.OpenShort(v.Value, func(h *esdk.Header) ([]byte, error) {
 		return keys.Decrypt(ctx, bound, h.Keys[0].Ciphertext)
 	})
+}
+
+// keyUse tells explanations which KMS call decrypts the latest version of a SecureString.
+func keyUse(r *service.Request, record any, action string) *service.KeyUse {
+	p, ok := record.(*fsm.Parameter)
+	if !ok || !strings.HasPrefix(action, actionPrefix+"GetParameter") {
+		return nil
+	}
+	v, ok := r.View.ParameterVersion(p, p.Latest)
+	if !ok || v.Type != typeSecure {
+		return nil
+	}
+	return &service.KeyUse{Key: v.KeyARN, Action: "kms:Decrypt", Context: encryptionContext(p.ARN())}
 }

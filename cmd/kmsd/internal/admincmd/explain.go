@@ -20,7 +20,7 @@ type Explain struct {
 	Who       bool     `help:"List all principals that are allowed the action, with the statement or grant that allows it: kmsd explain --who kms:Decrypt alias/orders."`
 	Principal string   `arg:"" optional:"" help:"The caller: a user or role by name (ann, user/ann) or ARN, the ARN of a session, key store or root user, a unique ID, or a service (s3.amazonaws.com). A role means any of its sessions. A service calls on behalf of the key's account unless kms:CallerAccount is given."`
 	Action    string   `arg:"" optional:"" help:"The action, such as kms:Decrypt, iam:GetUser, sts:AssumeRole or kmsd:GetStatus."`
-	Resource  string   `arg:"" optional:"" default:"*" help:"The resource, by name or ARN: an alias (alias/orders), a key, a role (role/deploy) or another IAM resource, or *."`
+	Resource  string   `arg:"" optional:"" default:"*" help:"The resource, by name or ARN: an alias (alias/orders), a key, a secret, a parameter, a role (role/deploy) or another IAM resource, or *."`
 	Account   string   `placeholder:"ID" help:"The account in which to look up names that are not ARNs. Default: the operator account."`
 	Region    string   `env:"AWS_REGION,AWS_DEFAULT_REGION" default:"us-east-1" help:"The Region of aliases and keys that are not given as ARNs."`
 	Context   []string `sep:"none" placeholder:"KEY=VALUE" help:"A condition key that the cluster cannot know, such as kms:EncryptionContext:app=orders or aws:SourceIp=10.0.0.1. Repeat the flag to give a key several values. A value given here overrides the cluster's own."`
