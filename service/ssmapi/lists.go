@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/pagetoken"
 	"github.com/kmsd/kmsd/service"
@@ -65,6 +66,7 @@ func getParametersByPath(ctx context.Context, r *service.Request, in *wire.GetPa
 		i, err := newItem(ctx, r, v, p.Name, p.ARN(), isSet(in.WithDecryption))
 		if err == nil {
 			out.Parameters = append(out.Parameters, i.Parameter)
+			r.Record.Resources = append(r.Record.Resources, audit.Resource{Account: p.Account, ARN: i.arn})
 		}
 		return taken, err
 	})
