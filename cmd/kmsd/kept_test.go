@@ -77,8 +77,8 @@ func (k *keptCluster) ask(i int, x *kept.Exchange) (status int, answer string) {
 // emptyAlias matches the alias of an AWS managed key that does not exist yet.
 var emptyAlias = regexp.MustCompile(`\{"AliasName":"alias/aws/\w+","AliasArn":"[^"]+"\},?`)
 
-// laterPolicy matches the AWS managed policies that earlier versions did not have.
-var laterPolicy = regexp.MustCompile(`<member><PolicyName>(IAMReadOnlyAccess|SecurityAudit|ViewOnlyAccess)</PolicyName>.*?</member>`)
+// awsPolicy matches an AWS managed policy in a list, up to the end of its name in the first group.
+var awsPolicy = regexp.MustCompile(`(<member><PolicyName>\w+</PolicyName>)<PolicyId>\w+</PolicyId><Arn>arn:aws:iam::aws:.*?</member>`)
 
 // summaryEntry is an entry of an account's summary.
 var summaryEntry = regexp.MustCompile(`<entry><key>(\w+)</key><value>\d+</value></entry>`)
@@ -91,7 +91,12 @@ var keyIDAsARN = regexp.MustCompile(`"KeyId":"arn:aws:kms:[^"]+:key/`)
 func inOldFormat(x *kept.Exchange, answer string) string {
 	switch {
 	case strings.HasPrefix(answer, "<ListPoliciesResponse "):
-		return laterPolicy.ReplaceAllString(answer, "")
+		return awsPolicy.ReplaceAllStringFunc(answer, func(policy string) string {
+			if !strings.Contains(x.Answer, awsPolicy.FindStringSubmatch(policy)[1]) {
+				return "" // it was added later
+			}
+			return policy
+		})
 	case strings.HasPrefix(answer, "<GetAccountSummaryResponse "):
 		return summaryEntry.ReplaceAllStringFunc(answer, func(entry string) string {
 			if key, _, _ := strings.Cut(entry, "<value>"); !strings.Contains(x.Answer, key) {

@@ -44,7 +44,9 @@ func listAccount(t *testing.T) *testkit.Solo {
 func TestListPolicies(t *testing.T) {
 	t.Parallel()
 	s := listAccount(t)
-	const managed, own = "AdministratorAccess AWSKeyManagementServicePowerUser IAMFullAccess IAMReadOnlyAccess ReadOnlyAccess SecurityAudit ViewOnlyAccess", "Attached Both Bounding idle"
+	const managed = "AdministratorAccess AmazonSSMFullAccess AmazonSSMReadOnlyAccess AWSKeyManagementServicePowerUser IAMFullAccess " +
+		"IAMReadOnlyAccess ReadOnlyAccess SecretsManagerReadWrite SecurityAudit ViewOnlyAccess"
+	const own = "Attached Both Bounding idle"
 	for _, c := range []struct {
 		params []string
 		want   string
@@ -72,7 +74,8 @@ func TestListPolicies(t *testing.T) {
 			}
 		}
 	}
-	if got := pages(t, s, "ListPolicies", "MaxItems", "3"); got != "AdministratorAccess AWSKeyManagementServicePowerUser IAMFullAccess|IAMReadOnlyAccess ReadOnlyAccess SecurityAudit|ViewOnlyAccess Attached Both|Bounding idle" {
+	if got := pages(t, s, "ListPolicies", "MaxItems", "3"); got != "AdministratorAccess AmazonSSMFullAccess AmazonSSMReadOnlyAccess|"+
+		"AWSKeyManagementServicePowerUser IAMFullAccess IAMReadOnlyAccess|ReadOnlyAccess SecretsManagerReadWrite SecurityAudit|ViewOnlyAccess Attached Both|Bounding idle" {
 		t.Errorf("got %q", got)
 	}
 	const both = "<PolicyName>Both</PolicyName><PolicyId>ANPA</PolicyId><Arn>arn:aws:iam::111122223333:policy/eng/Both</Arn><Path>/eng/</Path><DefaultVersionId>v1</DefaultVersionId>"
