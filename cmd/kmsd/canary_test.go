@@ -55,8 +55,8 @@ func TestCanaries(t *testing.T) {
 			t.Fatal(err)
 		}
 		secrets := []canary.Canary{{Name: "the root user's secret key", Secret: []byte(c.Root.Secret)}}
-		for _, m := range c.Nodes {
-			secrets = append(secrets, c.plant(c.retryingClient(m))...)
+		for i, m := range c.Nodes {
+			secrets = slices.Concat(secrets, c.plant(c.retryingClient(m)), c.plantValues(i))
 		}
 		for i, m := range c.Nodes {
 			if err := m.Cluster().Snapshot(t.Context()); err != nil {

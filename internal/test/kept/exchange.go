@@ -18,7 +18,7 @@ import (
 // An Exchange is a request and its answer.
 type Exchange struct {
 	By Credential
-	// Service is kms or iam.
+	// Service is iam, or one of targetPrefixes.
 	Service, Region string
 	// Operation is in the body already for IAM.
 	Operation, Body string
@@ -39,9 +39,9 @@ func (x *Exchange) Ask(ctx context.Context, client *http.Client, endpoint string
 		return 0, "", err
 	}
 	req.Header.Set("Content-Type", "application/x-www-form-urlencoded; charset=utf-8")
-	if x.Service == "kms" {
+	if prefix := targetPrefixes[x.Service]; prefix != "" {
 		req.Header.Set("Content-Type", "application/x-amz-json-1.1")
-		req.Header.Set("X-Amz-Target", "TrentService."+x.Operation)
+		req.Header.Set("X-Amz-Target", prefix+"."+x.Operation)
 	}
 	sum := sha256.Sum256([]byte(x.Body))
 	by := aws.Credentials{AccessKeyID: x.By.AccessKeyID, SecretAccessKey: x.By.SecretAccessKey, SessionToken: x.By.SessionToken}
@@ -58,3 +58,6 @@ func (x *Exchange) Ask(ctx context.Context, client *http.Client, endpoint string
 }
 
 func (x *Exchange) String() string { return fmt.Sprintf("%s %s %s", x.Region, x.Operation, x.Body) }
+
+// targetPrefixes are the services that speak JSON.
+var targetPrefixes = map[string]string{"kms": "TrentService", "secretsmanager": "secretsmanager", "ssm": "AmazonSSM"}
