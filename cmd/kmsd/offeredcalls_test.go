@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/internal/apis"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -34,6 +35,11 @@ func TestOfferedErrors(t *testing.T) {
 	today := facts{}
 	for _, code := range kms.Codes() {
 		today.add(code, "HTTP "+strconv.Itoa(kms.Info(code).Status))
+	}
+	for _, s := range apis.Served.Services() {
+		for code, info := range s.Errors {
+			today.add(s.Name+" "+code, "HTTP "+strconv.Itoa(info.Status))
+		}
 	}
 	wantOffered(t, "errors", today)
 }

@@ -1,6 +1,7 @@
 package apis_test
 
 import (
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -45,6 +46,20 @@ func TestDescriptionsReferToNamesThatExist(t *testing.T) {
 			_, own := s.Errors[to]
 			if !slices.Contains(kms.Codes(), from) || !own && !slices.Contains(kms.Codes(), to) {
 				t.Errorf("%s renames %s to %s, but one of them is not described", s.Name, from, to)
+			}
+		}
+	}
+}
+
+// A code that a description lacks would be sent with HTTP status 500.
+func TestErrorsOfTheModelsAreDescribed(t *testing.T) {
+	t.Parallel()
+	for s, internal := range map[*apis.Service]string{apis.SecretsManager: "InternalServiceError", apis.SSM: "InternalServerError"} {
+		for _, op := range s.Operations {
+			for _, code := range op.Errors {
+				if status := s.ErrorInfo(code).Status; (status == http.StatusBadRequest) == (code == internal) {
+					t.Errorf("%s %s: %s has the status %d", s.Name, op.Name, code, status)
+				}
 			}
 		}
 	}
