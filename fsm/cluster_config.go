@@ -241,10 +241,6 @@ func setConfig(t *txn, c *SetConfig) (*kms.Error, error) {
 		if region := t.excludedRegionWithSecrets(*c.Regions); region != "" {
 			return conflictError("There are secrets in the Region " + region + ", which is not among those named. Nothing was changed."), nil
 		}
-		if region := t.state.excludedRegionWithValues(*c.Regions); region != "" {
-			return &kms.Error{Code: kms.CodeConflict,
-				Message: "There are secrets or parameters in the Region " + region + ", which is not among those named. Nothing was changed."}, nil
-		}
 		changed.Regions = *c.Regions
 	}
 	if c.Routes != nil {

@@ -162,6 +162,7 @@ func (m *Machine) DumpIndexes() string {
 			return true
 		})
 	}
+	out = append(out, fmt.Sprint("bytes ", m.View().StoredBytes(), m.View().StoredBytesByAccount()))
 	return strings.Join(out, "\n")
 }
 

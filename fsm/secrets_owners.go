@@ -11,11 +11,9 @@ type Owner struct{ Account, Region string }
 
 // ValueOwners returns the accounts and Regions that have secrets or parameters, in order. No command
 // depends on it.
-func (v *View) ValueOwners() []Owner { return v.root.valueOwners() }
-
-func (r *root) valueOwners() (owners []Owner) {
+func (v *View) ValueOwners() (owners []Owner) {
 	for _, index := range []uint8{secretsByName, parametersByPath} {
-		r.indexes[index].each(func(rec record) bool {
+		v.root.indexes[index].each(func(rec record) bool {
 			account, region, _ := strings.Cut(rec.(*ordered).owner, "/")
 			owners = append(owners, Owner{account, region})
 			return true
@@ -25,17 +23,6 @@ func (r *root) valueOwners() (owners []Owner) {
 		return cmp.Or(cmp.Compare(a.Account, b.Account), cmp.Compare(a.Region, b.Region))
 	})
 	return slices.Compact(owners)
-}
-
-// excludedRegionWithValues returns a Region that has secrets or parameters but is not in regions, or ""
-// for none.
-func (r *root) excludedRegionWithValues(regions Regions) string {
-	for _, owner := range r.valueOwners() {
-		if !regions.Has(owner.Region) {
-			return owner.Region
-		}
-	}
-	return ""
 }
 
 // AdvancedParameters counts the parameters of the advanced tier. No command depends on it.

@@ -65,7 +65,7 @@ func TestClusterConfig(t *testing.T) {
 		n.serve()
 		n.asRoot()
 		table := func(keys, aliases, throttle string) string {
-			return regexp.QuoteMeta("quota.keys-per-region  "+keys+"\nquota.aliases-per-key  "+aliases+"\nlease.mode             on\nregions                all\nxks.routes             none\nthrottle               "+throttle) + `\n`
+			return regexp.QuoteMeta("quota.keys-per-region  "+keys+"\nquota.aliases-per-key  "+aliases+"\nquota.account-bytes    128MiB\nquota.cluster-bytes    512MiB\nlease.mode             on\nregions                all\nxks.routes             none\nthrottle               "+throttle) + `\n`
 		}
 		n.want(cli.ExitOK, table("100000", "50", "off"), "", "config", "get")
 		n.want(cli.ExitOK, table("7", "50", "off"), "", "config", "set", "quota.keys-per-region=7")
@@ -179,13 +179,16 @@ func TestClusterConfigUsage(t *testing.T) {
 		want string
 	}{
 		{nil, `expected "<setting> ..."`},
-		{[]string{"quota=5"}, `unknown cluster setting "quota"; the settings are quota.keys-per-region, quota.aliases-per-key, lease.mode, regions, xks.routes, throttle`},
+		{[]string{"quota=5"}, `unknown cluster setting "quota"; the settings are quota.keys-per-region, quota.aliases-per-key, quota.account-bytes, quota.cluster-bytes, lease.mode, regions, xks.routes, throttle`},
 		{[]string{"throttle=aws", "Throttle=off"}, `unknown cluster setting "Throttle"`},
 		{[]string{"throttle"}, "throttle needs a value: throttle=VALUE"},
 		{[]string{"throttle=off", "throttle=aws"}, "throttle is given twice"},
 		{[]string{"quota.keys-per-region=0"}, "quota.keys-per-region: must be a number from 1 to 10000000"},
 		{[]string{"quota.keys-per-region=10000001"}, "quota.keys-per-region: must be a number from 1 to 10000000"},
 		{[]string{"quota.keys-per-region=many"}, "quota.keys-per-region: must be a number from 1 to 10000000"},
+		{[]string{"quota.account-bytes=0"}, "quota.account-bytes: must be a size from 1 byte to 1TiB"},
+		{[]string{"quota.account-bytes=5MB"}, "quota.account-bytes: must be a size from 1 byte to 1TiB"},
+		{[]string{"quota.cluster-bytes=1025GiB"}, "quota.cluster-bytes: must be a size from 1 byte to 1TiB"},
 		{[]string{"lease.mode=maybe"}, "lease.mode: must be on or off"},
 		{[]string{"quota.aliases-per-key="}, "quota.aliases-per-key: must be a number from 1 to 100000"},
 		{[]string{"quota.aliases-per-key=100001"}, "quota.aliases-per-key: must be a number from 1 to 100000"},
@@ -221,7 +224,7 @@ func TestClusterConfigUsage(t *testing.T) {
 // The bounds are those of the replicated state.
 func TestClusterConfigBounds(t *testing.T) {
 	t.Parallel()
-	if admin.MaxKeysPerRegion != fsm.MaxKeysPerRegion || admin.MaxAliasesPerKey != fsm.MaxAliasesPerKey ||
+	if admin.MaxStoredBytes != fsm.MaxStoredBytes || admin.MaxKeysPerRegion != fsm.MaxKeysPerRegion || admin.MaxAliasesPerKey != fsm.MaxAliasesPerKey ||
 		admin.MinRate != fsm.MinRate || admin.MaxRate != fsm.MaxRate {
 		t.Error("the admin API and the replicated state have different bounds")
 	}

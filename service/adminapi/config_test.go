@@ -28,23 +28,23 @@ const awsFigures = `"CancelKeyDeletion":5,"ConnectCustomKeyStore":5,"CreateAlias
 func TestConfig(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
-	want := `{"keysPerRegion":100000,"aliasesPerKey":50,"leaseMode":"on","throttle":"off"}`
+	want := `{"keysPerRegion":100000,"aliasesPerKey":50,"leaseMode":"on",` + defaultBytes + `,"throttle":"off"}`
 	a := s.Admin(t, testkit.Root, "GetConfig", ``)
 	wantOK(t, a)
 	wantSame(t, any(a.Body), parse(t, want))
 	for _, step := range []struct{ body, want string }{
-		{`{"keysPerRegion":7}`, `{"keysPerRegion":7,"aliasesPerKey":50,"leaseMode":"on","throttle":"off"}`},
-		{`{"aliasesPerKey":100000,"throttle":"aws"}`, `{"keysPerRegion":7,"aliasesPerKey":100000,"leaseMode":"on","throttle":"aws","rates":{` + awsFigures + `}}`},
-		{`{"keysPerRegion":10000000}`, `{"keysPerRegion":10000000,"aliasesPerKey":100000,"leaseMode":"on","throttle":"aws","rates":{` + awsFigures + `}}`},
+		{`{"keysPerRegion":7}`, `{"keysPerRegion":7,"aliasesPerKey":50,"leaseMode":"on",` + defaultBytes + `,"throttle":"off"}`},
+		{`{"aliasesPerKey":100000,"throttle":"aws"}`, `{"keysPerRegion":7,"aliasesPerKey":100000,"leaseMode":"on",` + defaultBytes + `,"throttle":"aws","rates":{` + awsFigures + `}}`},
+		{`{"keysPerRegion":10000000}`, `{"keysPerRegion":10000000,"aliasesPerKey":100000,"leaseMode":"on",` + defaultBytes + `,"throttle":"aws","rates":{` + awsFigures + `}}`},
 		{`{"throttle":"custom","rates":{"rsa":0.01,"CreateKey":1000000}}`,
-			`{"keysPerRegion":10000000,"aliasesPerKey":100000,"leaseMode":"on","throttle":"custom","rates":{"rsa":0.01,"CreateKey":1000000}}`},
-		{`{"throttle":"custom","rates":{"symmetric":2.5}}`, `{"keysPerRegion":10000000,"aliasesPerKey":100000,"leaseMode":"on","throttle":"custom","rates":{"symmetric":2.5}}`},
-		{`{"throttle":"custom","rates":{` + awsFigures + `}}`, `{"keysPerRegion":10000000,"aliasesPerKey":100000,"leaseMode":"on","throttle":"custom","rates":{` + awsFigures + `}}`},
-		{`{"throttle":"off","keysPerRegion":1,"aliasesPerKey":1}`, `{"keysPerRegion":1,"aliasesPerKey":1,"leaseMode":"on","throttle":"off"}`},
-		{`{"throttle":"off"}`, `{"keysPerRegion":1,"aliasesPerKey":1,"leaseMode":"on","throttle":"off"}`},
-		{`{"leaseMode":"off"}`, `{"keysPerRegion":1,"aliasesPerKey":1,"leaseMode":"off","throttle":"off"}`},
-		{`{"aliasesPerKey":2}`, `{"keysPerRegion":1,"aliasesPerKey":2,"leaseMode":"off","throttle":"off"}`},
-		{`{"leaseMode":"on"}`, `{"keysPerRegion":1,"aliasesPerKey":2,"leaseMode":"on","throttle":"off"}`},
+			`{"keysPerRegion":10000000,"aliasesPerKey":100000,"leaseMode":"on",` + defaultBytes + `,"throttle":"custom","rates":{"rsa":0.01,"CreateKey":1000000}}`},
+		{`{"throttle":"custom","rates":{"symmetric":2.5}}`, `{"keysPerRegion":10000000,"aliasesPerKey":100000,"leaseMode":"on",` + defaultBytes + `,"throttle":"custom","rates":{"symmetric":2.5}}`},
+		{`{"throttle":"custom","rates":{` + awsFigures + `}}`, `{"keysPerRegion":10000000,"aliasesPerKey":100000,"leaseMode":"on",` + defaultBytes + `,"throttle":"custom","rates":{` + awsFigures + `}}`},
+		{`{"throttle":"off","keysPerRegion":1,"aliasesPerKey":1}`, `{"keysPerRegion":1,"aliasesPerKey":1,"leaseMode":"on",` + defaultBytes + `,"throttle":"off"}`},
+		{`{"throttle":"off"}`, `{"keysPerRegion":1,"aliasesPerKey":1,"leaseMode":"on",` + defaultBytes + `,"throttle":"off"}`},
+		{`{"leaseMode":"off"}`, `{"keysPerRegion":1,"aliasesPerKey":1,"leaseMode":"off",` + defaultBytes + `,"throttle":"off"}`},
+		{`{"aliasesPerKey":2}`, `{"keysPerRegion":1,"aliasesPerKey":2,"leaseMode":"off",` + defaultBytes + `,"throttle":"off"}`},
+		{`{"leaseMode":"on"}`, `{"keysPerRegion":1,"aliasesPerKey":2,"leaseMode":"on",` + defaultBytes + `,"throttle":"off"}`},
 	} {
 		for range 2 { // setting it again changes nothing
 			a := s.Admin(t, testkit.Root, "SetConfig", step.body)
@@ -65,7 +65,7 @@ func TestRegions(t *testing.T) {
 	set := func(regions string) testkit.Answer {
 		return s.Admin(t, testkit.Root, "SetConfig", `{"regions":`+regions+`}`)
 	}
-	const others = `"keysPerRegion":100000,"aliasesPerKey":50,"leaseMode":"on","throttle":"off"`
+	const others = `"keysPerRegion":100000,"aliasesPerKey":50,"leaseMode":"on",` + defaultBytes + `,"throttle":"off"`
 	a := set(`["us-east-1","eu-west-1","us-east-1"]`)
 	wantOK(t, a)
 	wantSame(t, any(a.Body), parse(t, `{`+others+`,"regions":["eu-west-1","us-east-1"]}`))
@@ -148,7 +148,7 @@ func TestConfigRace(t *testing.T) {
 	}
 	a := s.Admin(t, testkit.Root, "SetConfig", `{"aliasesPerKey":8}`)
 	wantOK(t, a)
-	wantSame(t, any(a.Body), parse(t, `{"keysPerRegion":9,"aliasesPerKey":8,"leaseMode":"on","throttle":"off"}`))
+	wantSame(t, any(a.Body), parse(t, `{"keysPerRegion":9,"aliasesPerKey":8,"leaseMode":"on",`+defaultBytes+`,"throttle":"off"}`))
 }
 
 // The leader's reply is lost after the settings have changed.
@@ -164,7 +164,7 @@ func TestConfigReplyLost(t *testing.T) {
 	}
 	a := s.Admin(t, testkit.Root, "SetConfig", `{"aliasesPerKey":8}`)
 	wantOK(t, a)
-	wantSame(t, any(a.Body), parse(t, `{"keysPerRegion":100000,"aliasesPerKey":8,"leaseMode":"on","throttle":"off"}`))
+	wantSame(t, any(a.Body), parse(t, `{"keysPerRegion":100000,"aliasesPerKey":8,"leaseMode":"on",`+defaultBytes+`,"throttle":"off"}`))
 }
 
 // Rate limits apply only to AWS KMS operations, so the operator can always lift them and any caller
@@ -187,3 +187,6 @@ func TestOperatorIsNotThrottled(t *testing.T) {
 	wantRefusal(t, s.Raw(t, testkit.Root, "kms", "CreateKey", `{}`), "ThrottlingException",
 		"You have exceeded the rate at which you may call KMS. Reduce the frequency of your calls.")
 }
+
+// defaultBytes are the default byte quotas: 128 MiB and 512 MiB.
+const defaultBytes = `"accountBytes":134217728,"clusterBytes":536870912`

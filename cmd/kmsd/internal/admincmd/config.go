@@ -43,6 +43,24 @@ var ClusterSettings = []ClusterSetting{
 		get: func(s *admin.Settings) string { return strconv.Itoa(s.AliasesPerKey) },
 	},
 	{
+		Name: "quota.account-bytes", Value: "a size up to 1TiB", Default: "128MiB",
+		Help: "Maximum size of one account's secrets and parameters, in all Regions and with all versions. Give bytes, or a number followed by KiB, MiB, GiB or TiB. Beyond it, writes that would store more fail with LimitExceededException or ParameterLimitExceeded. Lowering it deletes nothing.",
+		Set: func(in *admin.SetConfigRequest, value string) (err error) {
+			in.AccountBytes, err = settingSize(value)
+			return err
+		},
+		get: func(s *admin.Settings) string { return sizeText(s.AccountBytes) },
+	},
+	{
+		Name: "quota.cluster-bytes", Value: "a size up to 1TiB", Default: "512MiB",
+		Help: "Like quota.account-bytes, for all accounts together. Every node keeps these bytes in memory and writes them to each snapshot and backup, so check the nodes' memory before you raise it (see docs/reference/limits.md).",
+		Set: func(in *admin.SetConfigRequest, value string) (err error) {
+			in.ClusterBytes, err = settingSize(value)
+			return err
+		},
+		get: func(s *admin.Settings) string { return sizeText(s.ClusterBytes) },
+	},
+	{
 		Name: "lease.mode", Value: "on or off", Default: "on",
 		Help: "Whether nodes use leases to serve reads, which requires the hosts' clocks to run at the same rate within 10%. With off, reads do not depend on clocks, but each costs one or two round trips between nodes. Use off if hosts can be paused together with their clocks, as with some VM snapshots (see docs/design/consistency.md). Leases that were already granted remain valid for up to 2 seconds.",
 		Set: func(in *admin.SetConfigRequest, value string) error {
@@ -82,24 +100,6 @@ var ClusterSettings = []ClusterSetting{
 		Help: "Request rate limits: off for none, aws for AWS's quotas, or a YAML file that maps quota names to requests per second. The file is read on the host where you run the command.",
 		Set:  setThrottle,
 		get:  func(s *admin.Settings) string { return s.Throttle },
-	},
-	{
-		Name: "quota.account-bytes", Value: "a size up to 1TiB", Default: "128MiB",
-		Help: "Maximum size of one account's secrets and parameters, in all Regions and with all versions. Give bytes, or a number followed by KiB, MiB, GiB or TiB. Beyond it, writes that would store more fail with LimitExceededException or ParameterLimitExceeded. Lowering it deletes nothing.",
-		Set: func(in *admin.SetConfigRequest, value string) (err error) {
-			in.AccountBytes, err = settingSize(value)
-			return err
-		},
-		get: func(s *admin.Settings) string { return sizeText(s.AccountBytes) },
-	},
-	{
-		Name: "quota.cluster-bytes", Value: "a size up to 1TiB", Default: "512MiB",
-		Help: "Like quota.account-bytes, for all accounts together. Every node keeps these bytes in memory and writes them to each snapshot and backup, so check the nodes' memory before you raise it (see docs/reference/limits.md).",
-		Set: func(in *admin.SetConfigRequest, value string) (err error) {
-			in.ClusterBytes, err = settingSize(value)
-			return err
-		},
-		get: func(s *admin.Settings) string { return sizeText(s.ClusterBytes) },
 	},
 }
 

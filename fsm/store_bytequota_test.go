@@ -1,0 +1,70 @@
+package fsm_test
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/kms"
+)
+
+// putSized is putParameter with a value of the given size.
+func putSized(path string, number int64, size int) fsm.PutParameter {
+	put := putParameter(path, number)
+	put.Version.Value = bytes.Repeat([]byte("x"), size)
+	return put
+}
+
+func TestByteQuotas(t *testing.T) {
+	t.Parallel()
+	d := started(t, nil)
+	d.ok(putSized("a", 1, 1000))
+	one := uint64(d.View().StoredBytes())
+	if one < 1000 || one > 2500 {
+		t.Fatalf("a parameter of 1,000 bytes counts as %d", one)
+	}
+	d.ok(fsm.SetConfig{BytesPerAccount: new(2 * one)})
+	d.refused(putSized("b", 1, 1001), kms.CodeLimitExceeded,
+		fmt.Sprintf("The account's secrets and parameters would exceed its quota of %d bytes.", 2*one))
+	d.ok(putSized("b", 1, 1000))
+
+	d.ok(fsm.SetConfig{BytesPerAccount: new(10 * one), BytesPerCluster: new(2 * one)})
+	d.refused(putSized("c", 1, 1), kms.CodeLimitExceeded, "The cluster has no room for more secrets and parameters.")
+	d.ok(createKey(1))
+	d.ok(fsm.DeleteParameters{IDs: []fsm.ParameterID{parameterID("a")}})
+	d.ok(putSized("c", 1, 1000))
+	d.ok(fsm.DeleteParameters{IDs: []fsm.ParameterID{parameterID("b"), parameterID("c")}})
+	if v := d.View(); v.StoredBytes() != 0 || len(v.StoredBytesByAccount()) != 0 {
+		t.Errorf("an empty state counts %d bytes: %v", v.StoredBytes(), v.StoredBytesByAccount())
+	}
+}
+
+// A new version that evicts the oldest stores no more than before.
+func TestWritesThatDoNotGrowPassAFullQuota(t *testing.T) {
+	t.Parallel()
+	d := started(t, nil)
+	for number := range int64(100) {
+		d.ok(putSized("a", number+1, 10))
+	}
+	d.ok(fsm.SetConfig{BytesPerAccount: new(uint64(1)), BytesPerCluster: new(uint64(1))})
+	d.ok(putSized("a", 101, 10))
+	if r := d.do(putSized("a", 102, 11)); r.Err == nil {
+		t.Error("a larger version passed")
+	}
+}
+
+func TestStoredBytesFollowARestore(t *testing.T) {
+	t.Parallel()
+	d := started(t, nil)
+	d.ok(putSized("a", 1, 1000))
+	before, backup, id := d.View(), d.Snapshot(), [16]byte{1}
+	want := before.StoredBytes()
+	d.ok(putSized("b", 1, 2000))
+	d.ok(fsm.RestoreState{Restore: id, Parts: d.stage(backup, id)})
+	for _, v := range []*fsm.View{before, d.View()} {
+		if v.StoredBytes() != want || v.StoredBytesByAccount()[account] != want {
+			t.Errorf("got %d bytes, %v, want %d", v.StoredBytes(), v.StoredBytesByAccount(), want)
+		}
+	}
+}
