@@ -18,6 +18,7 @@ const (
 	noteSession   = "Audit records do not contain session policies. The explanation is for a session without one."
 	noteExternal  = "The resource belongs to another account, whose policy is not shown. The explanation covers only the caller's own policies."
 	noteNoPolicy  = "The call was not refused by a policy. The recorded message gives the reason."
+	noteSubcall   = "The resource's own policies did not refuse the call. If its KMS key did, that is a separate KMS event at the same time."
 	noteNoCaller  = "The record does not describe the caller well enough to rebuild the call."
 	noteDeleted   = "The caller has been deleted, along with its policies."
 	noteHiddenKey = "The key belongs to another account or does not exist, so the record does not name it."
@@ -29,9 +30,9 @@ type denialQuery struct {
 	rec *recorded
 	op  *Row
 	out *admin.ExplainDenialResponse
-	// reason is the end of the recorded message.
-	reason      string
-	explanation *Explanation
+	// shown and reason are the resource and the reason in the recorded message.
+	shown, reason string
+	explanation   *Explanation
 }
 
 // ExplainDenial decides the call of an audit record again. line must be a record of the caller's
@@ -67,7 +68,7 @@ func (d *denialQuery) locate() action {
 		return action{}
 	}
 	a := d.r.service.actionNamed(name)
-	d.reason, d.out.Action, d.out.Resource = reason, a.name, d.resourceARN(shown)
+	d.shown, d.reason, d.out.Action, d.out.Resource = shown, reason, a.name, d.resourceARN(shown)
 	keys := d.rec.keys()
 	for i := range d.op.keys {
 		if rule := &d.op.keys[i]; rule.Action == name && !rule.identityOnly && !d.op.Store {
@@ -96,6 +97,8 @@ func (d *denialQuery) resourceARN(shown string) string {
 		return role.RoleARN
 	case shown == "":
 		return "*"
+	case d.op.on.Type != nil && shown != "*" && !strings.HasPrefix(shown, "arn:"):
+		return d.op.on.Type.LookUp(d.r, shown).ARN
 	case strings.HasPrefix(shown, "arn:") || d.op.Service != iamService || name == "":
 		return shown
 	case strings.HasPrefix(name, "arn:"):
@@ -110,6 +113,8 @@ func (d *denialQuery) explain(a action) error {
 	p, external := d.rec.caller()
 	_, exists := d.r.View.Identity(policyHolder(&p))
 	switch {
+	case a.name == "" && d.op != nil && d.op.on.Type != nil && d.op.on.Type.KeyUse != nil:
+		d.note(noteSubcall)
 	case a.name == "":
 		d.note(noteNoPolicy)
 	case d.out.Resource == "":
@@ -126,7 +131,8 @@ func (d *denialQuery) explain(a action) error {
 }
 
 func (d *denialQuery) rebuild(s *scenario) error {
-	d.out.External = isForeign(s.resource, d.r.Principal.Account)
+	d.out.External = d.op.Operator == "" && isForeign(s.resource, d.r.Principal.Account)
+	s.shown = d.shown
 	decide := (*explainer).decide
 	if d.out.External {
 		decide = (*explainer).onOwnSide

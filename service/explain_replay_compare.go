@@ -112,6 +112,12 @@ func (c *comparison) try(assumptions []assumption) ([]trial, error) {
 func (c *comparison) decide(a assumption, policy *iam.Policy) (bounds, error) {
 	s := *c.base
 	s.subject, s.session, s.context.keyPolicy = a.subject, a.session, policy
+	if i := c.holder.identity; i != nil && a.subject != nil { // key policies see these, too
+		s.tags = i.Tags
+		if i.Boundary != "" {
+			s.subject = &iam.Subject{Identity: a.subject.Identity, Boundary: allowAllSubject().Identity[0]}
+		}
+	}
 	return s.bound(c.r, (*explainer).decide)
 }
 

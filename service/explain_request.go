@@ -192,9 +192,10 @@ type explainer struct {
 	out            *Explanation
 	// standIn is set if the caller's stored policies take no part in the decision.
 	standIn bool
-	// session and in are as in scenario.
+	// session, in and shown are as in scenario.
 	session *[]iam.Attached
 	in      any
+	shown   string
 }
 
 // decide finds the kind of the resource, and decides by the policies that apply to it.

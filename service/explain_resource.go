@@ -13,7 +13,9 @@ func (x *explainer) onResource() error {
 		return x.wrongResource("the ARN of a resource of " + op.on.Type.Service)
 	}
 	res := op.on.complete(r, op.on.Type.LookUp(r, x.out.Resource))
-	if op.on.requires(op, &res) {
+	if x.shown != "" {
+		res.Shown = x.shown
+	} else if op.on.requires(op, &res) {
 		return notFound("resource", x.out.Resource)
 	}
 	decision, err := r.service.decideOn(r, x.action.name, &res, defaultConditions(op.conditions))

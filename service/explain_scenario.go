@@ -21,12 +21,16 @@ type scenario struct {
 	context  simulatedContext
 	// subject, if set, replaces the caller's stored policies.
 	subject *iam.Subject
+	tags    []fsm.Tag // the caller's tags, if subject is set
 	// session, if set, replaces the caller's session policies.
 	session *[]iam.Attached
 	// via is the built-in service that makes the call with the caller's permissions, if any.
 	via string
 	// in holds the call's parameters, if they are known.
 	in any
+	// shown is the name by which a recorded denial shows a resource with a ResourceType. Such a
+	// resource need not exist.
+	shown string
 }
 
 // The values of scenario.session. An empty policy allows nothing.
@@ -40,12 +44,12 @@ func (s *scenario) prepare(r *Request, hopeful bool) *explainer {
 	h, call := s.context, s.call
 	h.hopeful, h.absent, h.unknown = hopeful, map[string]bool{}, map[string]bool{}
 	x := &explainer{
-		action: s.action, grantID: s.grantID, standIn: s.subject != nil, session: s.session, in: s.in,
+		action: s.action, grantID: s.grantID, standIn: s.subject != nil, session: s.session, in: s.in, shown: s.shown,
 		call: &Request{Call: &call, View: r.View, Now: s.now, lastUse: r.lastUse, service: r.service, op: s.action.simulatedOp(), simulated: &h},
 		out:  &Explanation{Principal: call.Principal, Action: s.action.name, Resource: s.resource},
 	}
 	if s.subject != nil {
-		x.call.subject = *s.subject
+		x.call.subject, x.call.tags = *s.subject, s.tags
 		x.call.subject.Principal = &call.Principal
 	}
 	if p := &call.Principal; p.IsService() && p.Service.Operator == "" { // a stand-in, which a Deny for this account covers

@@ -228,7 +228,10 @@ func worstAllowed(t *testing.T, s *testkit.Solo) []pagedList {
 		s.NewIdentity(t, fsm.KindUser, testkit.Account, fmt.Sprint("u", i))
 	}
 	body := `{"action":"kms:Decrypt","resource":"` + key + `"}`
-	return []pagedList{{"kmsd", "ExplainAllowed", body, `"arn":"` + ofAccount + "user/", users, true}}
+	return []pagedList{
+		{"kmsd", "ExplainAllowed", body, `"arn":"` + ofAccount + "user/", users, true},
+		{"kmsd", "ExplainAccessAllowed", body, `"arn":"` + ofAccount + "user/", users, true},
+	}
 }
 
 // worstFindings has many findings with the longest resource and Sid, in the longest escapes.

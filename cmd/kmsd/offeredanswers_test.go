@@ -35,6 +35,12 @@ var adminCalls = map[string][2]any{
 	"CreateJoinToken":      {admin.CreateJoinTokenRequest{}, admin.CreateJoinTokenResponse{}},
 	"Explain":              {admin.ExplainRequest{}, admin.ExplainResponse{}},
 	"ExplainAllowed":       {admin.ExplainAllowedRequest{}, admin.ExplainAllowedResponse{}},
+	"CheckAccess":          {admin.CheckAccessRequest{}, admin.CheckAccessResponse{}},
+	"ExplainAccess":        {admin.ExplainRequest{}, admin.ExplainResponse{}},
+	"ExplainAccessAllowed": {admin.ExplainAllowedRequest{}, admin.ExplainAllowedResponse{}},
+	"ExplainDenial":        {admin.ExplainDenialRequest{}, admin.ExplainDenialResponse{}},
+	"CheckKeyPolicy":       {admin.CheckKeyPolicyRequest{}, admin.CheckKeyPolicyResponse{}},
+	"ReplayKeyPolicy":      {admin.ReplayKeyPolicyRequest{}, admin.ReplayKeyPolicyResponse{}},
 	"GetAuthority":         {admin.GetAuthorityRequest{}, admin.GetAuthorityResponse{}},
 	"GetBackup":            {admin.GetBackupRequest{}, admin.GetBackupResponse{}},
 	"GetConfig":            {admin.GetConfigRequest{}, admin.Settings{}},
@@ -208,6 +214,10 @@ func addValue(f facts, path string, t reflect.Type, whole string) {
 		f.add(path, "object")
 		for field := range t.Fields() {
 			name, options, _ := strings.Cut(field.Tag.Get("json"), ",")
+			if field.Type == reflect.PointerTo(t) {
+				f.add(path+"."+name, "object") // with the same fields
+				continue
+			}
 			addValue(f, path+"."+name, field.Type, whole)
 			if options == "" {
 				f.add(path+"."+name, whole)

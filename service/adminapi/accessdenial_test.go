@@ -37,6 +37,7 @@ func TestDenialsAreRebuilt(t *testing.T) {
 		deny(allow("kms:ScheduleKeyDeletion", "*", `{"NumericLessThan":{"kms:ScheduleKeyDeletionPendingWindowInDays":"10"}}`)),
 		deny(allow("iam:AttachUserPolicy", "*", `{"ArnEquals":{"iam:PolicyARN":"`+adminARN+`"}}`)),
 		allow("kms:CreateKey", "*", `{"StringEquals":{"kms:KeySpec":"HMAC_256"}}`))
+	reader, _ := s.NewUser(t, tenant, "/reader", replayRights[:2]...)
 	for _, a := range []testkit.Answer{
 		s.Call(t, app, "Encrypt", encryptWith(key, obj{"app": "billing"})),
 		s.Call(t, app, "GenerateDataKey", obj{"KeyId": "alias/orders", "KeySpec": "AES_256"}),
@@ -57,6 +58,9 @@ func TestDenialsAreRebuilt(t *testing.T) {
 		s.Raw(t, app, "sts", "AssumeRole", form("RoleArn", tenantIAM+"role/deploy", "RoleSessionName", "ci")),
 		s.Raw(t, app, "cloudtrail", "LookupEvents", `{}`),
 		s.Admin(t, app, "ListKeyStores", `{}`),
+		s.Admin(t, app, "GetStatus", `{}`),
+		s.Admin(t, app, "CheckKeyPolicy", jsonText(obj{"keyId": key, "policy": "{}"})),
+		s.Admin(t, reader, "ReplayKeyPolicy", jsonText(obj{"keyId": key, "policy": "{}"})),
 	} {
 		got := whyDenied(t, s, deniedEvent(t, s, a))
 		if got.Decision != "denied" || got.Explanation.Message != a.Refusal.Message || got.Missing != nil {

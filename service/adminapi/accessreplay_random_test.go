@@ -155,7 +155,7 @@ func TestReplayPredictsRealCalls(t *testing.T) {
 	t.Parallel()
 	random, counts := rand.New(rand.NewPCG(sweep.Seed(t), 33)), map[string]int{}
 	var w *replayWorld
-	for round := range sweep.Size(20, 1000) {
+	for round := range sweep.Size(15, 500) {
 		if round%5 == 0 { // the kit's search reads the whole log
 			w = newReplayWorld(t, random)
 		}

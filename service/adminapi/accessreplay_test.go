@@ -1,7 +1,12 @@
 package adminapi_test
 
 import (
+	"bytes"
+	"context"
 	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -9,12 +14,31 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/service/adminapi"
+	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-func replay(t testing.TB, s *testkit.Solo, who testkit.Caller, key string, statements ...string) admin.ReplayKeyPolicyResponse {
+// replay returns all pages as one, since load can end a page anywhere.
+func replay(t testing.TB, s *testkit.Solo, who testkit.Caller, key string, statements ...string) (all admin.ReplayKeyPolicyResponse) {
 	t.Helper()
-	return mustAccess[admin.ReplayKeyPolicyResponse](t, s, who, "ReplayKeyPolicy", obj{"keyId": key, "policy": policyOf(statements...)})
+	for in := (obj{"keyId": key, "policy": policyOf(statements...)}); in["marker"] != ""; {
+		page := mustAccess[admin.ReplayKeyPolicyResponse](t, s, who, "ReplayKeyPolicy", in)
+		in["marker"], all.Calls, all.Unchanged = page.NextMarker, all.Calls+page.Calls, all.Unchanged+page.Unchanged
+		for _, c := range page.Changes {
+			sameGroup := func(o admin.PolicyChange) bool {
+				o.Count, o.LastTime, o.LastEventID = c.Count, c.LastTime, c.LastEventID
+				return reflect.DeepEqual(o, c)
+			}
+			if i := slices.IndexFunc(all.Changes, sameGroup); i >= 0 {
+				all.Changes[i].Count += c.Count
+			} else {
+				all.Changes = append(all.Changes, c)
+			}
+		}
+	}
+	return all
 }
 
 // changesOf returns a sorted line for each change.
@@ -174,4 +198,47 @@ func TestReplayPages(t *testing.T) {
 		in["marker"] = page.NextMarker
 	}
 	wantSame(t, []any{len(seen), calls, pages > 1}, []any{users, users, true})
+}
+
+// BenchmarkReplay replays 1,000 calls that are all different, and 1,000 that are all the same. The
+// records come from memory, so the search is not measured.
+func BenchmarkReplay(b *testing.B) {
+	for _, distinct := range []int{1000, 1} {
+		b.Run(fmt.Sprint("distinct=", distinct), func(b *testing.B) {
+			s := testkit.Start(b)
+			key := tenantKey(b, s, delegation)
+			for i := range 1000 {
+				s.MustAs(b, testkit.Other, "Encrypt", encryptWith(key, obj{"row": fmt.Sprint(i % distinct)}))
+			}
+			s.Service = s.NewServiceWith(func(cfg *service.Config) { cfg.Rows = withEvents(cfg.Rows, loggedEvents(b, s)) })
+			in := obj{"keyId": key, "policy": policyOf(delegation, keyStatement("Deny", "*", "kms:Encrypt", ""))}
+			for b.Loop() {
+				if got := mustAccess[admin.ReplayKeyPolicyResponse](b, s, testkit.Other, "ReplayKeyPolicy", in); got.Calls == 0 {
+					b.Fatalf("got %+v", got)
+				}
+			}
+		})
+	}
+}
+
+// loggedEvents returns the lines of the audit log as one page.
+func loggedEvents(t testing.TB, s *testkit.Solo) (page trail.Page) {
+	files, _ := filepath.Glob(filepath.Join(s.AuditDir, "*.jsonl"))
+	for _, name := range files {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for line := range bytes.Lines(text) {
+			page.Events = append(page.Events, trail.Found{Line: line})
+		}
+	}
+	return page
+}
+
+// withEvents replaces the admin API's operations by ones whose searches find the page.
+func withEvents(rows []*service.Row, page trail.Page) []*service.Row {
+	search := func(context.Context, *trail.Query) (trail.Page, error) { return page, nil }
+	rows = slices.DeleteFunc(rows, func(r *service.Row) bool { return r.Service == admin.ServiceName })
+	return append(rows, adminapi.Rows(adminapi.Config{LookupEvents: search})...)
 }

@@ -21,7 +21,7 @@ type Explain struct {
 	Principal string   `arg:"" optional:"" help:"The caller: a user or role by name (ann, user/ann) or ARN, the ARN of a session, key store or root user, a unique ID, or a service (s3.amazonaws.com). A role means any of its sessions. A service calls on behalf of the key's account unless kms:CallerAccount is given."`
 	Action    string   `arg:"" optional:"" help:"The action, such as kms:Decrypt, iam:GetUser, sts:AssumeRole or kmsd:GetStatus."`
 	Resource  string   `arg:"" optional:"" default:"*" help:"The resource, by name or ARN: an alias (alias/orders), a key, a secret, a parameter, a role (role/deploy) or another IAM resource, or *."`
-	Account   string   `placeholder:"ID" help:"The account in which to look up names that are not ARNs. Default: the operator account."`
+	Account   string   `placeholder:"ID" help:"The account in which to look up names that are not ARNs. Default: the caller's account."`
 	Region    string   `env:"AWS_REGION,AWS_DEFAULT_REGION" default:"us-east-1" help:"The Region of aliases and keys that are not given as ARNs."`
 	Context   []string `sep:"none" placeholder:"KEY=VALUE" help:"A condition key that the cluster cannot know, such as kms:EncryptionContext:app=orders or aws:SourceIp=10.0.0.1. Repeat the flag to give a key several values. A value given here overrides the cluster's own."`
 
@@ -33,7 +33,8 @@ type Explain struct {
 func (*Explain) Help() string {
 	return "Evaluates the policies as for a real call made now. Keys, tags, aliases, the principal and its policies come from the cluster. " +
 		"Request parameters, the source address and session tags are absent unless you pass them with --context. " +
-		"The output can include policies from any account."
+		"With the operators' permissions, the output can include policies from any account. " +
+		"With kmsd:ExplainAccess, it covers only the caller's account."
 }
 
 // Run prints how the permission is decided.
@@ -62,7 +63,11 @@ func (c *Explain) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	out, err := client.Explain(ctx, in)
+	explain := client.Explain
+	if client.Denied(ctx, "kmsd:Explain") {
+		explain = client.ExplainAccess
+	}
+	out, err := explain(ctx, in)
 	if err != nil {
 		return c.outcome(err)
 	}
@@ -112,6 +117,16 @@ func parseContext(args []string) (map[string][]string, error) {
 }
 
 func printExplanation(std *cli.Streams, e *admin.ExplainResponse) error {
+	if err := printDecision(std, e); err != nil || e.Key == nil {
+		return err
+	}
+	if err := std.Printf("\nReading the value also needs its key:\n\n"); err != nil {
+		return err
+	}
+	return printDecision(std, e.Key)
+}
+
+func printDecision(std *cli.Streams, e *admin.ExplainResponse) error {
 	if err := std.Table(explanationRows(e)...); err != nil {
 		return err
 	}

@@ -16,7 +16,11 @@ func (c *Explain) listAllowed(ctx context.Context, std *cli.Streams, in *admin.E
 	if err != nil {
 		return err
 	}
-	out, err := client.Allowed(ctx, &admin.ExplainAllowedRequest{
+	list := client.Allowed
+	if client.Denied(ctx, "kmsd:ExplainAllowed") {
+		list = client.AccessAllowed
+	}
+	out, err := list(ctx, &admin.ExplainAllowedRequest{
 		Action: in.Action, Resource: in.Resource, Account: in.Account, Region: in.Region, Context: in.Context, GrantID: in.GrantID,
 	})
 	if err != nil {
@@ -31,9 +35,12 @@ func (c *Explain) listAllowed(ctx context.Context, std *cli.Streams, in *admin.E
 	rows := [][]string{{"PRINCIPAL", "MAY", "BY"}}
 	for i := range out.Allowed {
 		a := &out.Allowed[i]
-		may := "always"
-		if len(a.If) > 0 {
-			may = "depending on " + strings.Join(a.If, ", ")
+		may, conditions := "always", a.If
+		if a.External {
+			conditions = append(conditions, "its own policies")
+		}
+		if len(conditions) > 0 {
+			may = "depending on " + strings.Join(conditions, ", ")
 		}
 		rows = append(rows, []string{a.Principal.ARN, may, by(a)})
 	}
