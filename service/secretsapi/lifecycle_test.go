@@ -209,3 +209,51 @@ func requestQuotas(t *testing.T, k *kit) {
 	k.want(outcome{"ThrottlingException", ""}, root, "TagResource", id("s", tags("a", "b")))
 	k.describe("s")
 }
+
+// The read is served by a service that cannot propose, and sends its dates to the leader.
+func TestFollowerReportsItsReads(t *testing.T) {
+	t.Parallel()
+	k := start(t)
+	k.create("s")
+	k.reads(root, id("s"), "value 1")
+	follower := k.Service
+	k.Service = k.NewService()
+	k.Fault = func(fsm.Command) error { return kms.ErrNotLeader }
+	follower.HandOver(t.Context())
+	k.Fault = nil
+	k.Service.HandOver(t.Context())
+	k.Service = k.NewService()
+	k.same(k.describe("s")["LastAccessedDate"], k.Now().Truncate(day).Unix())
+}
+
+func TestSDKRetryOfAPolicyThatRevokesItsCaller(t *testing.T) {
+	t.Parallel()
+	k := start(t)
+	k.create("s")
+	body := id("s", obj{"ResourcePolicy": policy(deny("secretsmanager:PutResourcePolicy", to("*")))})
+	first := k.want(success, root.As("first"), "PutResourcePolicy", body)
+	k.same(k.want(success, root.As("first"), "PutResourcePolicy", body).Body, first.Body)
+	k.want(denied, root.As("second"), "PutResourcePolicy", body)
+}
+
+// The next leader writes the service events of a call whose own leader failed before recording it.
+func TestServiceEventSurvivesTheLeader(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		k := start(t)
+		arn := k.create("s")
+		k.Prune(t)
+		k.Lost = func(fsm.Command) error {
+			k.Lost = nil
+			return kms.ErrOutcomeUnknown
+		}
+		k.must("DeleteSecret", id("s"))
+		k.hasEvents("StartSecretVersionDelete")
+		ctx, cancel := context.WithCancel(t.Context())
+		go k.NewService().Lead(ctx, k.Machine.Index())
+		k.pass(0)
+		cancel()
+		synctest.Wait()
+		k.hasEvents("StartSecretVersionDelete", arn)
+	})
+}

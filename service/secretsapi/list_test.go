@@ -138,3 +138,24 @@ func TestBatch(t *testing.T) {
 	k.same([]any{column(first["SecretValues"], "Name"), len(column(first["Errors"], "")), column(second["SecretValues"], "Name"), second["NextToken"]},
 		[]any{[]string{"a"}, 2, []string{"z"}, nil})
 }
+
+// BenchmarkListSecrets compares a page among few and among many secrets.
+func BenchmarkListSecrets(b *testing.B) {
+	for _, n := range []int{200, 200_000} {
+		k := start(b)
+		k.ApplyAll(b, n, func(i int) fsm.Args {
+			return fsm.SetSecret{Secret: fsm.Secret{
+				Account: testkit.Account, Region: testkit.Region, Name: fmt.Sprintf("s%06d", i), Suffix: "AbCdEf", Created: 1,
+			}}
+		})
+		for name, query := range map[string]obj{"all": {}, "name": filter("name", "s0001"), "no match": filter("all", "absent")} {
+			b.Run(fmt.Sprint(name, "/", n), func(b *testing.B) {
+				for body := toJSON(query); b.Loop(); {
+					if a := k.Raw(b, root, "secretsmanager", "ListSecrets", body); a.Raw == nil {
+						b.Fatal(a.Err, a.Refusal)
+					}
+				}
+			})
+		}
+	}
+}
