@@ -24,7 +24,7 @@ var (
 	fixResume      = command{"kmsd resume"}
 	fixSeal        = command{"kmsd seal change --config /etc/kmsd/kmsd.yaml --to file:NEW-KEY-FILE"}
 	fixSettings    = command{"sudoedit /etc/kmsd/kmsd.yaml && sudo systemctl restart kmsd"}
-	fixSpareSeal   = command{"kmsd seal change --config /etc/kmsd/kmsd.yaml --to file:KEY-FILE --to passphrase:PASSPHRASE-FILE"}
+	fixSpareSeal   = command{"kmsd seal change --config /etc/kmsd/kmsd.yaml --to file:KEY-FILE --to passphrase:/dev/tty"}
 	showLog        = command{"journalctl -u kmsd --since yesterday"}
 	showPolicies   = command{"kmsd policy review"}
 )
