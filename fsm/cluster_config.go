@@ -37,6 +37,8 @@ type Config struct {
 	// Regions, and of all accounts together.
 	BytesPerAccount uint64 `cbor:"7,keyasint,omitempty"`
 	BytesPerCluster uint64 `cbor:"8,keyasint,omitempty"`
+	// RotationFunctions are the endpoints that rotate secrets; nil for none.
+	RotationFunctions *RotationFunctions `cbor:"9,keyasint,omitempty"`
 }
 
 func (*Config) appendID(dst []byte) []byte { return append(dst, configID...) }
@@ -164,15 +166,16 @@ type SetConfig struct {
 	Regions *Regions `cbor:"5,keyasint,omitempty"`
 	// Routes replaces the routes. Version 3 of the command added this field.
 	Routes *Routes `cbor:"6,keyasint,omitempty"`
-	// Version 4 of the command added the byte quotas.
-	BytesPerAccount *uint64 `cbor:"7,keyasint,omitempty"`
-	BytesPerCluster *uint64 `cbor:"8,keyasint,omitempty"`
+	// Version 4 of the command added the byte quotas and the rotation functions.
+	BytesPerAccount   *uint64            `cbor:"7,keyasint,omitempty"`
+	BytesPerCluster   *uint64            `cbor:"8,keyasint,omitempty"`
+	RotationFunctions *RotationFunctions `cbor:"9,keyasint,omitempty"`
 }
 
 // command returns the first version that has all fields which are set, so that members of
 // earlier cluster versions know the command.
 func (c SetConfig) command() (Type, uint8) {
-	if c.BytesPerAccount != nil || c.BytesPerCluster != nil {
+	if c.BytesPerAccount != nil || c.BytesPerCluster != nil || c.RotationFunctions != nil {
 		return TypeSetConfig, 4
 	}
 	if c.Routes != nil {
@@ -192,7 +195,7 @@ func (c SetConfig) check() error {
 		outOfRange(c.BytesPerAccount, MaxStoredBytes) || outOfRange(c.BytesPerCluster, MaxStoredBytes):
 		return errors.New("a quota out of range")
 	}
-	errs := []error{c.Routes.check()}
+	errs := []error{c.Routes.check(), c.RotationFunctions.check()}
 	if c.Throttle != nil {
 		errs = append(errs, c.Throttle.check())
 	}
@@ -247,6 +250,12 @@ func setConfig(t *txn, c *SetConfig) (*kms.Error, error) {
 		changed.Routes = c.Routes
 		if len(c.Routes.List) == 0 {
 			changed.Routes = nil
+		}
+	}
+	if c.RotationFunctions != nil {
+		changed.RotationFunctions = c.RotationFunctions
+		if len(c.RotationFunctions.List) == 0 {
+			changed.RotationFunctions = nil
 		}
 	}
 	if changed != *existing {

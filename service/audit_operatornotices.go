@@ -123,20 +123,24 @@ func recordOperator(details *audit.Params, o fsm.Operator) {
 	})
 }
 
-// sharedDetails returns the details of a call that every affected account sees. It omits routes,
-// which name other accounts' hosts, and networks, which name the operators' hosts.
+// sharedDetails returns the details of a call that every affected account sees. It omits routes and
+// rotation functions, which name other accounts' hosts, and networks, which name the operators' hosts.
 func sharedDetails(call *audit.Record) (details audit.Params) {
 	details.String("requestId", call.RequestID)
 	recordOperator(&details, ShownOperator(&call.Principal))
 	var shown audit.Params
-	shown.Include(call.RequestParameters, "xksRoutes", "cidrs", "accountId")
+	shown.Include(call.RequestParameters, "xksRoutes", "rotationFunctions", "cidrs", "accountId")
 	shown.Include(call.ResponseElements)
 	details.Include(shown.Shortened(maxNotice))
 	var named struct {
-		Routes any `json:"xksRoutes"`
+		Routes    any `json:"xksRoutes"`
+		Functions any `json:"rotationFunctions"`
 	}
 	if call.RequestParameters.Unmarshal(&named) == nil && named.Routes != nil {
 		details.Bool("xksRoutesReplaced", true)
+	}
+	if named.Functions != nil {
+		details.Bool("rotationFunctionsReplaced", true)
 	}
 	return details
 }

@@ -1,6 +1,7 @@
 package adminapi
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -14,7 +15,7 @@ import (
 
 // configOps are the operations on the cluster's settings. A retry of SetConfig
 // sets the same values again.
-func configOps() []*service.Row {
+func configOps(keyring service.Sealer) []*service.Row {
 	return []*service.Row{
 		service.Op[wire.GetConfigRequest, wire.Settings]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "GetConfig", Operator: "kmsd:GetConfig"},
@@ -35,8 +36,11 @@ func configOps() []*service.Row {
 				recordRoutes(p, in.Routes)
 				audit.OptInt(p, "accountBytes", in.AccountBytes)
 				audit.OptInt(p, "clusterBytes", in.ClusterBytes)
+				recordFunctions(p, in.RotationFunctions)
 			},
-			Write:  setConfig,
+			Write: func(_ context.Context, r *service.Request, in *wire.SetConfigRequest) (fsm.Args, *wire.Settings, error) {
+				return setConfig(keyring, r, in)
+			},
 			Repeat: func(r *service.Request, _ *fsm.Once) (*wire.Settings, error) { return settings(r.View.Config()), nil },
 		}.Row(),
 	}
@@ -48,6 +52,7 @@ func settings(c fsm.Config) *wire.Settings {
 		KeysPerRegion: int(c.KeysPerRegion), AliasesPerKey: int(c.AliasesPerKey),
 		Throttle: wire.ThrottleOff, LeaseMode: wire.LeasesOn, Regions: c.Regions.Names(),
 		AccountBytes: int(c.BytesPerAccount), ClusterBytes: int(c.BytesPerCluster),
+		RotationFunctions: shownFunctions(c.RotationFunctions),
 	}
 	for _, route := range c.Routes.All() {
 		out.Routes = append(out.Routes, wire.Route(route))
@@ -74,7 +79,8 @@ func checkConfig(in *wire.SetConfigRequest) error {
 	custom := in.Throttle != nil && *in.Throttle == wire.ThrottleCustom
 	switch {
 	case in.KeysPerRegion == nil && in.AliasesPerKey == nil && in.Throttle == nil && in.Rates == nil &&
-		in.LeaseMode == nil && in.Regions == nil && in.Routes == nil && in.AccountBytes == nil && in.ClusterBytes == nil:
+		in.LeaseMode == nil && in.Regions == nil && in.Routes == nil && in.AccountBytes == nil && in.ClusterBytes == nil &&
+		in.RotationFunctions == nil:
 		return invalid("The request specifies no setting.")
 	case custom && len(in.Rates) == 0:
 		return invalid("The throttle mode custom requires rates.")
@@ -90,12 +96,12 @@ func checkConfig(in *wire.SetConfigRequest) error {
 			return invalid("The rate of " + name + " must be between " + wire.MinRate.String() + " and " + wire.MaxRate.String() + " requests per second.")
 		}
 	}
-	return checkRoutes(in.Routes)
+	return cmp.Or(checkRoutes(in.Routes), checkFunctions(in.RotationFunctions))
 }
 
 // setConfig responds with the settings after the change. The command has the precondition that the
 // settings have not changed in the meantime.
-func setConfig(_ context.Context, r *service.Request, in *wire.SetConfigRequest) (fsm.Args, *wire.Settings, error) {
+func setConfig(keyring service.Sealer, r *service.Request, in *wire.SetConfigRequest) (_ fsm.Args, _ *wire.Settings, err error) {
 	change := fsm.SetConfig{
 		KeysPerRegion: quota[uint32](in.KeysPerRegion), AliasesPerKey: quota[uint32](in.AliasesPerKey),
 		BytesPerAccount: quota[uint64](in.AccountBytes), BytesPerCluster: quota[uint64](in.ClusterBytes),
@@ -132,7 +138,11 @@ func setConfig(_ context.Context, r *service.Request, in *wire.SetConfigRequest)
 		change.Routes = storedRoutes(in.Routes)
 		after.Routes = change.Routes
 	}
-	return change, settings(after), nil
+	if in.RotationFunctions != nil {
+		change.RotationFunctions, err = storedFunctions(keyring, in.RotationFunctions)
+		after.RotationFunctions = change.RotationFunctions
+	}
+	return change, settings(after), err
 }
 
 func quota[N uint32 | uint64](n *int) *N {

@@ -119,7 +119,7 @@ type api struct {
 func Rows(cfg Config) []*service.Row {
 	a := &api{cfg.Node, cfg.Keyring, cfg.CheckMaterial, cfg.CheckRecipients}
 	return slices.Concat(
-		a.memberOps(), a.secretOps(), tokenOps(), a.accountOps(), a.backupOps(), a.sealOps(), configOps(), a.storeOps(), explainOps(),
+		a.memberOps(), a.secretOps(), tokenOps(), a.accountOps(), a.backupOps(), a.sealOps(), configOps(cfg.Keyring), a.storeOps(), explainOps(),
 		a.consoleOps(), accessOps(cfg),
 		[]*service.Row{agreementOp(), a.usageOp(), accountUsageOp(cfg), trafficOp(cfg), searchAuditOp(cfg), findingsOp()},
 	)

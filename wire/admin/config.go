@@ -96,6 +96,8 @@ type SetConfigRequest struct {
 	// accounts: 1 byte to 1 TiB.
 	AccountBytes *int `json:"accountBytes,omitempty"`
 	ClusterBytes *int `json:"clusterBytes,omitempty"`
+	// RotationFunctions replace all rotation functions; decoding bounds only their number.
+	RotationFunctions []RotationFunction `json:"rotationFunctions,omitzero"`
 }
 
 // Settings are the cluster's current settings, as returned by GetConfig and SetConfig.
@@ -112,6 +114,8 @@ type Settings struct {
 	// AccountBytes and ClusterBytes are 0 in the response of a release that stores no secrets.
 	AccountBytes int `json:"accountBytes,omitempty"`
 	ClusterBytes int `json:"clusterBytes,omitempty"`
+	// RotationFunctions have no keys.
+	RotationFunctions []RotationFunction `json:"rotationFunctions,omitempty"`
 }
 
 var (
@@ -129,7 +133,7 @@ func (v *GetConfigRequest) Decode(body []byte) error { return decode(body, noChe
 
 // Decode implements wire.Request.
 func (v *SetConfigRequest) Decode(body []byte) error {
-	var ratesProblem, routesProblem string
+	var ratesProblem, routesProblem, functionsProblem string
 	err := decode(body,
 		func(c *wire.Checker) {
 			c.Int("keysPerRegion", v.KeysPerRegion, &ruleKeysPerRegion)
@@ -149,8 +153,9 @@ func (v *SetConfigRequest) Decode(body []byte) error {
 		member{"xksRoutes", func(r *wire.Reader) { v.Routes, routesProblem = readRoutes(r) }},
 		member{"accountBytes", func(r *wire.Reader) { v.AccountBytes = r.Long() }},
 		member{"clusterBytes", func(r *wire.Reader) { v.ClusterBytes = r.Long() }},
+		member{"rotationFunctions", func(r *wire.Reader) { v.RotationFunctions, functionsProblem = readRotationFunctions(r) }},
 	)
-	if problem := cmp.Or(ratesProblem, routesProblem); err == nil && problem != "" {
+	if problem := cmp.Or(ratesProblem, routesProblem, functionsProblem); err == nil && problem != "" {
 		err = &wire.SerializationError{Message: problem}
 	}
 	return zeroOnError(v, err)

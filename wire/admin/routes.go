@@ -47,10 +47,15 @@ func readRoutes(r *wire.Reader) (routes []Route, problem string) {
 }
 
 func (v *Route) read(r *wire.Reader) (problem string) {
+	texts := map[string]*string{"name": &v.Name, "roots": &v.Roots, "service": &v.Service}
+	return readTextsAndList(r, texts, "addresses", &v.Addresses)
+}
+
+// readTextsAndList reads an object whose members are strings, and one list of strings.
+func readTextsAndList(r *wire.Reader, texts map[string]*string, listName string, list *[]string) (problem string) {
 	if !r.Object() {
 		return ""
 	}
-	texts := map[string]*string{"name": &v.Name, "roots": &v.Roots, "service": &v.Service}
 	var seen []string
 	for r.Next() {
 		name := string(r.Name())
@@ -58,8 +63,8 @@ func (v *Route) read(r *wire.Reader) (problem string) {
 		case slices.Contains(seen, name):
 			problem = messageTwice
 			r.Skip()
-		case name == "addresses":
-			seen, v.Addresses = append(seen, name), r.Texts()
+		case name == listName:
+			seen, *list = append(seen, name), r.Texts()
 		case texts[name] == nil:
 			problem = messageUnknown
 			r.Skip()

@@ -96,6 +96,12 @@ var ClusterSettings = []ClusterSetting{
 		get:  routeNames,
 	},
 	{
+		Name: "rotation.functions", Value: "none or a file", Default: "none",
+		Help: "The HTTPS endpoints that rotate secrets, and the accounts that may use each, as a YAML file on the host where you run the command (see docs/use/secret-rotation.md). The file replaces all functions.",
+		Set:  setFunctions,
+		get:  functionARNs,
+	},
+	{
 		Name: "throttle", Value: "off, aws or a file", Default: "off",
 		Help: "Request rate limits: off for none, aws for AWS's quotas, or a YAML file that maps quota names to requests per second. The file is read on the host where you run the command.",
 		Set:  setThrottle,

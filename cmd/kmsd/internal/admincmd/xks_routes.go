@@ -59,10 +59,7 @@ func routeOf(value any, dir string) (route admin.Route, err error) {
 		case name == "service" && text != "":
 			route.Service = text
 		case name == "roots" && text != "":
-			if !filepath.IsAbs(text) {
-				text = filepath.Join(dir, text)
-			}
-			route.Roots, err = readRouteRoots(text)
+			route.Roots, err = readRouteRoots(resolvePath(dir, text))
 		default:
 			return route, errRoute
 		}
