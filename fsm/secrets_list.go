@@ -33,6 +33,9 @@ func secretIndexEntries(rec record) []indexEntry {
 	if s.Collect != 0 && s.DeletionDate == 0 {
 		out = append(out, indexEntry{index: secretsByCollection, key: s.dueKey(s.Collect)})
 	}
+	if s.rotates() {
+		out = append(out, s.rotationIndexEntry())
+	}
 	return out
 }
 

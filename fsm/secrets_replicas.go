@@ -133,6 +133,9 @@ func promoteSecret(t *txn, c *PromoteSecret) (*kms.Error, error) {
 	}
 	next := *replica
 	next.Primary, next.Changed = "", t.meta.Time
+	if next.Rotation != nil { // otherwise two secrets would rotate one credential
+		next.Rotation = next.Rotation.Stopped()
+	}
 	next.Collect = nextCollection(&next, t.state.secretVersions(replica))
 	t.put(tableSecrets, &next)
 	t.createdIDs = []string{next.Suffix, ""}

@@ -72,19 +72,6 @@ type SecretStage struct {
 	VersionID string `cbor:"2,keyasint"`
 }
 
-// SecretRotation holds a secret's rotation settings and dates.
-type SecretRotation struct {
-	Enabled     bool   `cbor:"1,keyasint,omitempty"`
-	FunctionARN string `cbor:"2,keyasint,omitempty"`
-	// AfterDays, Schedule and Duration are the members of AWS's RotationRules.
-	AfterDays int64  `cbor:"3,keyasint,omitempty"`
-	Schedule  string `cbor:"4,keyasint,omitempty"`
-	Duration  string `cbor:"5,keyasint,omitempty"`
-	// Last and Next are the dates of the last and the next rotation, or 0.
-	Last int64 `cbor:"6,keyasint,omitempty"`
-	Next int64 `cbor:"7,keyasint,omitempty"`
-}
-
 func (s *Secret) appendID(dst []byte) []byte { return appendJoined(dst, s.Account, s.Region, s.Name) }
 
 // ARN returns the secret's full ARN.
@@ -184,7 +171,7 @@ func (v *View) Secret(account, region, name string) (*Secret, bool) {
 }
 
 func (s *Secret) storedBytes() (account string, n int) {
-	n = len(s.Name) + len(s.Description) + len(s.KeyID) + len(s.Token) + s.PolicySize
+	n = len(s.Name) + len(s.Description) + len(s.KeyID) + len(s.Token) + s.PolicySize + s.Rotation.size()
 	for _, tag := range s.Tags {
 		n += len(tag.Key) + len(tag.Value)
 	}

@@ -52,6 +52,7 @@ const (
 	secretsByAccessed   // account/Region → access dates of secrets by day and name
 	secretsByDeletion   // "" → secrets by the date of their destruction and ID
 	secretsByCollection // "" → secrets by Collect and ID
+	secretsByRotation   // account → secrets by RotationDue and ID; the weight counts failing ones
 	versionsBySecret    // account/Region/name → versions by Seq
 
 	linksByExpiry // "" → console links by expiry and hash

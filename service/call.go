@@ -46,6 +46,8 @@ type Call struct {
 	// firstUse is set if a read is forwarded only so that the leader creates the AWS managed key
 	// that it needs.
 	firstUse bool
+	// delegation identifies the caller of a call that a Job makes. It is nil for clients' calls.
+	delegation *delegation
 }
 
 // Request is the state of a call in the pipeline. It is used by one goroutine, which must keep no
@@ -133,6 +135,9 @@ func (s *Service) initRequest(r *Request, c *Call, op *Row, view *fsm.View, now 
 	r.Record = audit.Record{
 		EventID: NewUUID(), RequestID: c.RequestID, EventName: c.Operation, EventSource: op.eventSource,
 		Region: recordedRegion(c, view), Time: r.Now, Principal: c.Principal, Source: c.Source, ReadOnly: op.readOnly(),
+	}
+	if c.delegation != nil {
+		r.Record.InvokedBy = op.eventSource
 	}
 	if op.resourcesEmpty {
 		r.Record.Resources = []audit.Resource{}

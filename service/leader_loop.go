@@ -25,6 +25,7 @@ const pruneInterval = time.Minute
 func (s *Service) Lead(ctx context.Context, opened uint64) {
 	var background sync.WaitGroup
 	background.Go(func() { s.runScheduler(ctx) })
+	background.Go(func() { s.runJobs(ctx) })
 	defer background.Wait()
 	for !s.recoverRecords(ctx, opened) {
 		if !wait(ctx, time.Second) {

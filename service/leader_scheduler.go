@@ -296,6 +296,7 @@ func (s *Service) commitInternal(ctx context.Context, view *fsm.View, record *au
 // wakeScheduler triggers a scan after a command was applied, because the command may have made a
 // task due.
 func (s *Service) wakeScheduler() {
+	s.wakeJobs()
 	select {
 	case s.commandApplied <- struct{}{}:
 	default:

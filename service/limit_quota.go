@@ -62,7 +62,7 @@ var awsRates = func() map[Quota]uint32 {
 		{100_000, "secretsmanager.BatchGetSecretValue secretsmanager.ListSecrets"},
 		{50_000, "secretsmanager.CreateSecret secretsmanager.DeleteSecret secretsmanager.GetRandomPassword " +
 			"secretsmanager.ListSecretVersionIds secretsmanager.PutResourcePolicy secretsmanager.PutSecretValue " +
-			"secretsmanager.RestoreSecret secretsmanager.TagResource"},
+			"secretsmanager.RestoreSecret secretsmanager.RotateSecret secretsmanager.TagResource"},
 	} {
 		for name := range strings.FieldsSeq(entry.quotas) {
 			rates[Quota(name)] = entry.milli

@@ -66,6 +66,8 @@ type Config struct {
 	Due     []*DueWork
 	// Tasks are the scheduled tasks on resources other than keys.
 	Tasks []*Task
+	// Job is the scheduled work that calls other servers. It may be nil.
+	Job *Job
 	// Managed creates AWS managed keys.
 	Managed MakeManaged
 	Logger  *slog.Logger
@@ -110,6 +112,8 @@ type Service struct {
 	recorded       durableIndexes
 	tasks          []*DueWork
 	resourceTasks  []*Task
+	job            *Job
+	jobsChanged    chan struct{} // holds a token when a command was applied or a run has ended
 	makeManaged    MakeManaged
 	queryHandler   func(ctx context.Context, question []byte) ([]byte, error)
 	taskPoll       time.Duration
@@ -131,6 +135,7 @@ func New(cfg Config) *Service {
 		ops:   make(map[opKey]*Row, len(cfg.Rows)),
 		tasks: cfg.Due, resourceTasks: cfg.Tasks, makeManaged: cfg.Managed, queryHandler: cfg.Answer,
 		taskPoll: cmp.Or(cfg.DuePoll, defaultTaskPoll), drain: cfg.Drain, commandApplied: make(chan struct{}, 1),
+		job: cfg.Job, jobsChanged: make(chan struct{}, 1),
 		lastUse: newLastUseLog(), lastUseInterval: cmp.Or(cfg.UsageEvery, defaultLastUseInterval),
 		policies: policyCache{maxBytes: maxCompiled},
 		throttle: newThrottle(cfg.Now), pools: newPools(int64(runtime.GOMAXPROCS(0))),

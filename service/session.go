@@ -141,6 +141,9 @@ func (x *Session) Do(ctx context.Context, c *Call) ([]byte, error) {
 // credential is active. It also returns the owner of an inactive credential. A local operator
 // belongs to the operator account.
 func (s *Service) identify(view *fsm.View, c *Call) (kms.Principal, bool) {
+	if c.delegation != nil {
+		return c.delegation.principal(view)
+	}
 	if c.Principal.Type == kms.PrincipalLocalOperator {
 		named := c.Principal
 		named.Account = view.Meta().OperatorAccount

@@ -35,6 +35,9 @@ func (n *Node) registerNodeMetrics(registry prometheus.Registerer) {
 			Name: "kmsd_cluster_last_backup_timestamp_seconds", Help: "Unix time of the cluster's latest backup by any node, or 0 if there has been none.",
 		}, n.lastBackup),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "kmsd_cluster_failing_secret_rotations", Help: "Number of secrets whose latest rotation attempt or test failed.",
+		}, func() float64 { return float64(n.cluster.State().View().FailingSecretRotations()) }),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "kmsd_cluster_unbacked_keys", Help: "Number of keys that are not in any backup.",
 		}, func() float64 {
 			lacking, _ := n.unbacked()

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"net"
 	"path/filepath"
 
@@ -34,6 +35,8 @@ func (n *Node) openPipeline(registry Registry) {
 		Records:      inventory.Records{Scan: n.index.Scan, Missing: n.missingBetween},
 		Admin:        n.adminBackend(),
 		SearchAudit:  n.searchAudit,
+		Dial:         n.injectedDial(),
+		Now:          cfg.now,
 		AccountUsage: n.accountUsage,
 		Traffic:      n.clusterTraffic,
 	})
@@ -56,10 +59,16 @@ func (n *Node) openPipeline(registry Registry) {
 
 func (n *Node) newXKSClient(registry Registry) *xksclient.Client {
 	cfg := xksclient.Config{Members: n.memberAddresses, Now: n.cfg.now, Logger: n.cfg.Log, Registerer: registry}
-	if network := n.cfg.Host.Network; network != nil {
-		cfg.DialRoute = network.Dial
-	}
+	cfg.DialRoute = n.injectedDial()
 	return xksclient.New(cfg)
+}
+
+// injectedDial returns the dialer of the injected network, or nil for the host's.
+func (n *Node) injectedDial() func(context.Context, string) (net.Conn, error) {
+	if network := n.cfg.Host.Network; network != nil {
+		return network.Dial
+	}
+	return nil
 }
 
 func (n *Node) adminBackend() adminapi.Node {

@@ -41,7 +41,9 @@ func listEntry(r *service.Request, s *fsm.Secret) wire.SecretListEntry {
 	}
 	if rotation := s.Rotation; rotation != nil {
 		e.RotationEnabled, e.RotationLambdaARN = &rotation.Enabled, optional(rotation.FunctionARN)
-		e.LastRotatedDate, e.NextRotationDate = date(rotation.Last), date(rotation.Next)
+		if rotation.Enabled {
+			e.LastRotatedDate, e.NextRotationDate = date(rotation.Last), date(rotation.Next)
+		}
 		e.RotationRules = optional(wire.RotationRulesType{
 			AutomaticallyAfterDays: optional(int(rotation.AfterDays)),
 			ScheduleExpression:     optional(rotation.Schedule), Duration: optional(rotation.Duration),

@@ -178,5 +178,8 @@ func (c *change) putStaged(ctx context.Context, id string, p plaintext, stages [
 	for _, stage := range stages {
 		s.MoveStage(stage, id)
 	}
+	if added && s.Holder(fsm.StageCurrent) == id {
+		c.noteManualValue(id)
+	}
 	return nil
 }

@@ -6,7 +6,9 @@ package operations
 
 import (
 	"context"
+	"net"
 	"slices"
+	"time"
 
 	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/fsm"
@@ -36,6 +38,9 @@ type Backends struct {
 	LookupEvents func(context.Context, *trail.Query) (trail.Page, error)
 	// Records are the audit records from which a key's activity is counted.
 	Records inventory.Records
+	// Dial connects to the endpoints of rotation functions, and Now is the node's clock. Either may be nil.
+	Dial func(ctx context.Context, address string) (net.Conn, error)
+	Now  func() time.Time
 	// Admin is the back end of the admin API.
 	Admin adminapi.Node
 	// SearchAudit serves the admin API's operation of that name. It may be nil.
@@ -72,6 +77,7 @@ func Config(b Backends) service.Config {
 		),
 		Due:     kmsapi.Due(b.KMS),
 		Tasks:   slices.Concat(secretsapi.Tasks(), ssmapi.Tasks()),
+		Job:     secretsapi.Rotations(b.Dial, b.Now),
 		Managed: kmsapi.Managed(b.KMS),
 	}
 }

@@ -61,7 +61,7 @@ var imports = map[string][]string{
 	"service/adminapi":    append([]string{"service", "trail"}, serving...),
 	"internal/inventory":  {"audit", "fsm", "kms", "service", "trail", "wire/admin"},
 	"service/ssmapi":      append([]string{"service", "internal/esdk", "internal/pagetoken"}, serving...),
-	"service/secretsapi":  append([]string{"service", "internal/pagetoken"}, serving...),
+	"service/secretsapi":  append([]string{"service", "internal/pagetoken", "internal/rotation/endpoint", "internal/rotation/schedule"}, serving...),
 	"service/trailapi":    append([]string{"service", "trail"}, serving...),
 	"cluster":             {"cluster/gossip", "cluster/lease", "cluster/peernet", "cluster/raftstore", "cluster/snapstore", "cluster/trust", "fsm", "crypto", "crypto/seal", "kms", "internal/durable", "internal/failpoint", "internal/apitls", "internal/safetext", "internal/volume"},
 	"cluster/gossip":      {"cluster/trust"}, // its tests run over real handshakes
@@ -114,9 +114,13 @@ var imports = map[string][]string{
 	"internal/pagetoken":   {},
 	"internal/policynames": {"internal/apis"},
 	"internal/safetext":    {},
-	"internal/textfile":    {},
-	"internal/version":     {},
-	"internal/volume":      {"internal/durable"},
+
+	"internal/rotation/endpoint": {},
+	"internal/rotation/schedule": {},
+
+	"internal/textfile": {},
+	"internal/version":  {},
+	"internal/volume":   {"internal/durable"},
 	// The generator of the packages under wire.
 	"internal/wiregen": {},
 	// Packages that only tests import.
