@@ -52,6 +52,7 @@ func (n adminNode) localStatus(ctx context.Context) *admin.GetStatusResponse {
 	n.addBackupStatus(out)
 	n.addRootKeyStatus(out)
 	warn(out, warningsWith(showPolicies, n.trustWarnings())...)
+	warn(out, warningsWith(fixByteQuota, byteQuotaWarnings(n.cluster.State().View()))...)
 	out.Suspended = n.suspended()
 	if out.Suspended != nil {
 		warn(out, warning{"the cluster was restored from a backup, and key deletion, expiration and rotation have been suspended since " +
