@@ -18,8 +18,8 @@ func mustCall(t *testing.T, s *testkit.Solo, service, op, body string) {
 	}
 }
 
-// wantHours checks the hours of secrets and advanced parameters in a month of the given days.
-func wantHours(t *testing.T, c *usage.Counter, s *testkit.Solo, month string, days, secrets, parameters float64) {
+// wantValueHours checks the hours of secrets and advanced parameters in a month of the given days.
+func wantValueHours(t *testing.T, c *usage.Counter, s *testkit.Solo, month string, days, secrets, parameters float64) {
 	t.Helper()
 	list, _ := all(t, c, s.Machine.View(), month)
 	got := [2]float64{math.Round(list[0].SecretMonths * days * 24), math.Round(list[0].ParameterMonths * days * 24)}
@@ -37,7 +37,7 @@ func TestHoursOfSecretsAndParameters(t *testing.T) {
 	mustCall(t, s, "secretsmanager", "CreateSecret", `{"Name":"scheduled"}`)
 	mustCall(t, s, "secretsmanager", "CreateSecret", `{"Name":"destroyed"}`)
 	mustCall(t, s, "ssm", "PutParameter", `{"Name":"p","Type":"String","Value":"1"}`)
-	wantHours(t, c, s, "2026-11", 30, 3, 0)
+	wantValueHours(t, c, s, "2026-11", 30, 3, 0)
 
 	s.Advance(10 * time.Hour)
 	c.Accrue()
@@ -45,7 +45,7 @@ func TestHoursOfSecretsAndParameters(t *testing.T) {
 	mustCall(t, s, "secretsmanager", "DeleteSecret", `{"SecretId":"destroyed","ForceDeleteWithoutRecovery":true}`)
 	s.Advance(2 * time.Hour)
 	mustCall(t, s, "ssm", "PutParameter", `{"Name":"p","Value":"2","Overwrite":true,"Tier":"Advanced"}`)
-	wantHours(t, c, s, "2026-11", 30, 13+10+10, 1)
+	wantValueHours(t, c, s, "2026-11", 30, 13+10+10, 1)
 
 	if err := c.Close(); err != nil {
 		t.Fatal(err)
@@ -53,8 +53,8 @@ func TestHoursOfSecretsAndParameters(t *testing.T) {
 	s.Advance(7 * 24 * time.Hour) // December 2, at midnight
 	c = open(t, path, s.Machine.View, s.Now)
 	for range 2 {
-		wantHours(t, c, s, "2026-11", 30, 156+10+10, 144)
-		wantHours(t, c, s, "2026-12", 31, 25, 25)
+		wantValueHours(t, c, s, "2026-11", 30, 156+10+10, 144)
+		wantValueHours(t, c, s, "2026-12", 31, 25, 25)
 		c.Accrue()
 	}
 }

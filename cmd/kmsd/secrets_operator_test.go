@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 // TestOperatorCommandsKnowSecrets runs the operator's commands on a cluster with a secret and a parameter.
@@ -22,22 +23,23 @@ func TestOperatorCommandsKnowSecrets(t *testing.T) {
 		}
 		shows := func(want string, args ...string) {
 			t.Helper()
-			until(t, strings.Join(args, " ")+" to show "+want, func() bool {
-				return strings.Contains(operator.ask(append(args, "--endpoint", k.Endpoint(1))...).out, want)
-			})
+			if got := operator.ask(append(args, "--endpoint", k.Endpoint(1))...); !strings.Contains(got.out, want) {
+				t.Errorf("kmsd %v does not show %q: %+v", args, want, got)
+			}
 		}
 		secret := in{"Name": "prod/db", "SecretString": strings.Repeat("x", 4000), "ClientRequestToken": strings.Repeat("1", 32)}
 		parameter := in{"Name": "/prod/url", "Type": "SecureString", "Value": "x"}
 		call("secretsmanager", "CreateSecret", secret, "")
 		call("ssm", "PutParameter", parameter, "")
 
+		time.Sleep(5 * time.Second) // for the copies of the audit log
 		shows(`"eventName":"CreateSecret"`, "audit", "search", "--secret", "prod/db")
 		shows(`"type":"AWS::SSM::Parameter"`, "audit", "search", "--parameter", "/prod/url")
 		shows(",cost,secret-months,secret-calls,", "usage", "--csv", "--month", k.clock.Wall().UTC().Format("2006-01"))
 		root := "arn:aws:iam::" + k.cmd.Account + ":root"
-		shows(":secret:prod/db-", "explain", root, "secretsmanager:GetSecretValue", "prod/db")
-		shows("kms:Decrypt", "explain", root, "secretsmanager:GetSecretValue", "prod/db")
-		shows("kms:Decrypt", "explain", root, "ssm:GetParameter", "/prod/url")
+		shows(":secret:prod/db-", "explain", "--region", testRegion, root, "secretsmanager:GetSecretValue", "prod/db")
+		shows("kms:Decrypt", "explain", "--region", testRegion, root, "secretsmanager:GetSecretValue", "prod/db")
+		shows("kms:Decrypt", "explain", "--region", testRegion, root, "ssm:GetParameter", "/prod/url")
 
 		shows("quota.cluster-bytes    4KiB", "config", "set", "quota.cluster-bytes=4096")
 		shows("of quota.cluster-bytes", "status")
