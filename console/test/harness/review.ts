@@ -1,6 +1,10 @@
-import { AxeBuilder } from '@axe-core/playwright';
+import { readFileSync } from 'node:fs';
 import { expect, type Page } from '@playwright/test';
+import type Axe from 'axe-core';
 
+declare const axe: typeof Axe; // in the page
+
+const axeSource = readFileSync(new URL(import.meta.resolve('axe-core/axe.min.js')), 'utf8');
 const narrow = { width: 390, height: 844 };
 
 async function settle(page: Page): Promise<void> {
@@ -14,16 +18,23 @@ async function settle(page: Page): Promise<void> {
 }
 
 async function expectAccessible(page: Page, what: string, rules?: string[]): Promise<void> {
-  const axe = new AxeBuilder({ page }).setLegacyMode().options({ resultTypes: ['violations'] });
-  const { violations } = await (rules ? axe.withRules(rules) : axe).analyze();
-  const found = violations.flatMap(({ id, nodes }) =>
-    nodes.map((node) => `${id}: ${node.html} ${node.failureSummary ?? ''}`),
-  );
+  if (!(await page.evaluate(() => 'axe' in window))) await page.evaluate(axeSource);
+  const found = await page.evaluate(async (runOnly) => {
+    const { violations } = await axe.run(document, {
+      resultTypes: ['violations'],
+      preload: false,
+      ...(runOnly && { runOnly }),
+    });
+    return violations.flatMap(({ id, nodes }) =>
+      nodes.map((node) => `${id}: ${node.html} ${node.failureSummary ?? ''}`),
+    );
+  }, rules);
   expect.soft(found, `axe on ${what}`).toEqual([]);
 }
 
 async function capture(page: Page, name: string): Promise<void> {
   const fullPage = (await page.getByRole('dialog').count()) === 0;
+  if (fullPage) await page.evaluate(() => scrollTo(0, 0)); // Otherwise the top bar is drawn in the middle.
   await page.screenshot({ path: `screenshots/${name}.png`, fullPage });
 }
 
