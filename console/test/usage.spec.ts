@@ -5,10 +5,12 @@ interface Report {
   usage: { requests: { dataKeyPairRsa: number } }[];
 }
 
-/** Makes two requests of the most expensive class, 12.00 for 10,000, and waits until they are counted. */
+/** Creates a key and a secret, makes two requests that cost 12.00 for 10,000, and waits until they are counted. */
 async function makeRequests(client: Client): Promise<void> {
   const { KeyId } = (await client.kms<{ KeyMetadata: { KeyId: string } }>('CreateKey', {})).KeyMetadata;
   await client.kms('CreateAlias', { AliasName: 'alias/payments', TargetKeyId: KeyId });
+  const secret = { Name: 'database', SecretString: 'test', ClientRequestToken: crypto.randomUUID() };
+  await client.json('secretsmanager', 'CreateSecret', secret);
   const generate = () => client.kms('GenerateDataKeyPairWithoutPlaintext', { KeyId, KeyPairSpec: 'RSA_2048' });
   await generate();
   await generate();
@@ -29,11 +31,12 @@ test('an account sees its usage by month, and an operator that of every account'
   await makeRequests(account.admin.client);
   await signIn(page, account.admin, '/usage');
   await expect(page.getByRole('row', { name: 'RSA data key pairs' }).getByRole('cell')).toHaveText([
+    '< 0.01',
     '2',
     '12.00 / 10,000',
-    '< 0.01',
   ]);
   await expect(page.getByRole('link', { name: 'alias/payments' })).toBeVisible();
+  await expect(page.getByRole('row', { name: 'Secret-months' })).toContainText('0.40');
   await review(page, 'usage');
 
   await page.getByRole('button', { name: /^Month/ }).click();

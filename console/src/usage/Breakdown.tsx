@@ -15,9 +15,9 @@ type Row = ReturnType<typeof totals> & { id: string; name: string; region?: stri
 type Column = TableProps.ColumnDefinition<Row>;
 
 const amounts: Column[] = [
+  numberColumn('Cost', ({ cost }) => formatAmount(cost), 'cost'),
   numberColumn('Key-months', ({ keyMonths }) => formatAmount(keyMonths), 'keyMonths'),
   numberColumn('Requests', ({ requests }) => formatCount(requests), 'requests'),
-  numberColumn('Cost', ({ cost }) => formatAmount(cost), 'cost'),
 ];
 
 const empty = (
@@ -67,7 +67,7 @@ export function ByKey({ lines }: { lines: Line[] }) {
     const keys = group(lines, ({ keyArn = '' }) => keyArn);
     return keys.map((row) => ({
       ...row,
-      name: row.id ? named(row.id) : 'Requests without a key',
+      name: row.id ? named(row.id) : 'Secrets, parameters and requests without a key',
       region: row.id.split(':')[3],
     }));
   }, [lines, aliases]);
@@ -76,11 +76,11 @@ export function ByKey({ lines }: { lines: Line[] }) {
       header: 'Key',
       sortingField: 'name',
       isRowHeader: true,
-      minWidth: 200,
+      minWidth: 160,
       cell: (row) => <ResourceLink arn={row.id} text={row.name} />,
     },
-    { header: 'Region', sortingField: 'region', minWidth: 140, cell: ({ region }) => region ?? '–' },
     ...amounts,
+    { header: 'Region', sortingField: 'region', minWidth: 140, cell: ({ region }) => region ?? '–' },
   ];
   const shared = { items: rows, columns, empty, searched: ['id', 'name'] };
   return <ListTable {...shared} noun="keys" sortedBy="cost" descending header={<Header>By key</Header>} />;

@@ -1,8 +1,18 @@
+import Container from '@cloudscape-design/components/container';
 import Header from '@cloudscape-design/components/header';
 import Table, { type TableProps } from '@cloudscape-design/components/table';
+import { Empty } from '../ui/Empty';
 import { formatCount } from '../ui/format';
 import { numberColumn } from './columns';
-import { formatAmount, requestClasses, sum, totals, type Report, type RequestClass } from './report';
+import {
+  formatAmount,
+  monthlyClasses,
+  requestClasses,
+  sum,
+  type MonthlyClass,
+  type Report,
+  type RequestClass,
+} from './report';
 
 interface Charge {
   item: string;
@@ -13,31 +23,43 @@ interface Charge {
 
 const columns: TableProps.ColumnDefinition<Charge>[] = [
   { header: 'Item', isRowHeader: true, cell: ({ item }) => item },
+  numberColumn('Cost', ({ cost }) => formatAmount(cost)),
   numberColumn('Quantity', ({ quantity }) => quantity),
   numberColumn('Price', ({ price }) => price),
-  numberColumn('Cost', ({ cost }) => formatAmount(cost)),
 ];
 
+function formatPrice(price: number): string {
+  return price.toLocaleString('en-US', { minimumFractionDigits: 2, maximumFractionDigits: 6 });
+}
+
+/** Returns a charge for each class that was used. */
 function chargesOf({ usage, prices }: Report): Charge[] {
-  const { keyMonths } = totals(usage);
-  const price = (amount: number) =>
-    amount.toLocaleString('en-US', { minimumFractionDigits: 2, maximumFractionDigits: 6 });
-  const requests = (Object.keys(requestClasses) as RequestClass[]).map((name) => {
-    const count = sum(usage, (line) => line.requests[name]);
-    const cost = (count * prices[name]) / 10_000;
-    return { item: requestClasses[name], quantity: formatCount(count), price: `${price(prices[name])} / 10,000`, cost };
+  const monthly = (Object.keys(monthlyClasses) as MonthlyClass[]).flatMap((name) => {
+    const months = sum(usage, (line) => line[`${name}s`]);
+    const price = prices[name] ?? 0;
+    const texts = { item: monthlyClasses[name], quantity: formatAmount(months), price: formatPrice(price) };
+    return months > 0 ? [{ ...texts, cost: months * price }] : [];
   });
-  const keys = { quantity: formatAmount(keyMonths), price: price(prices.keyMonth), cost: keyMonths * prices.keyMonth };
-  return [{ item: 'Key-months', ...keys }, ...requests];
+  const requests = (Object.keys(requestClasses) as RequestClass[]).flatMap((name) => {
+    const count = sum(usage, (line) => line.requests[name]);
+    const price = prices[name] ?? 0;
+    const texts = { item: requestClasses[name], quantity: formatCount(count), price: `${formatPrice(price)} / 10,000` };
+    return count > 0 ? [{ ...texts, cost: (count * price) / 10_000 }] : [];
+  });
+  return [...monthly, ...requests];
 }
 
 export function Charges({ report }: { report: Report }) {
   return (
-    <Table
-      header={<Header>Charges</Header>}
-      ariaLabels={{ tableLabel: 'Charges' }}
-      columnDefinitions={columns}
-      items={chargesOf(report)}
-    />
+    <Container fitHeight header={<Header>Charges</Header>}>
+      <Table
+        variant="embedded"
+        wrapLines
+        ariaLabels={{ tableLabel: 'Charges' }}
+        columnDefinitions={columns}
+        items={chargesOf(report)}
+        empty={<Empty title="No charges">Nothing was used in this month.</Empty>}
+      />
+    </Container>
   );
 }

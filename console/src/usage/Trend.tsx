@@ -34,7 +34,7 @@ export function Trend({ path }: { path: string }) {
             height={210}
             hideFilter
             hideLegend
-            empty={<Empty title="No cost in the last six months">Keys and KMS requests are charged.</Empty>}
+            empty={<Empty title="No cost in the last six months">Keys, secrets and requests are charged.</Empty>}
           />
         )}
       </Loaded>

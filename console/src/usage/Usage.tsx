@@ -58,7 +58,7 @@ export function Usage({ allAccounts }: { allAccounts: boolean }) {
   return (
     <Page
       title={allAccounts ? 'Usage and cost of all accounts' : 'Usage and cost'}
-      description="Keys and KMS requests in all Regions. Months are in UTC."
+      description="Keys, secrets, parameters and requests in all Regions. Months are in UTC."
       actions={selector}
     >
       <Loaded state={report} what="the usage">

@@ -10,21 +10,30 @@ export const requestClasses = {
   asymmetric: 'Other asymmetric requests',
   dataKeyPairEcc: 'ECC data key pairs',
   dataKeyPairRsa: 'RSA data key pairs',
+  secrets: 'Secret calls',
+  parameters: 'Parameter calls',
+};
+
+/** What is charged by the month. */
+export const monthlyClasses = {
+  keyMonth: 'Key-months',
+  secretMonth: 'Secret-months',
+  parameterMonth: 'Parameter-months',
 };
 
 export type RequestClass = keyof typeof requestClasses;
+export type MonthlyClass = keyof typeof monthlyClasses;
 
-/** One account's charge for one key, or for its requests without a key. */
-export interface Line {
+/** One account's charge for one key, or for its secrets, parameters and requests without a key. */
+export interface Line extends Partial<Record<`${MonthlyClass}s`, number>> {
   accountId: string;
   keyArn?: string;
-  keyMonths: number;
-  requests: Record<RequestClass, number>;
+  requests: Partial<Record<RequestClass, number>>;
   cost: number;
 }
 
 export interface Report {
-  prices: Record<RequestClass | 'keyMonth', number>;
+  prices: Partial<Record<RequestClass | MonthlyClass, number>>;
   usage: Line[];
   missing?: MissingRecords[];
 }
@@ -40,8 +49,8 @@ export async function loadReport(client: Client, path: string, month: string, si
   return { ...first, usage };
 }
 
-export function sum(lines: Line[], of: (line: Line) => number): number {
-  return lines.reduce((total, line) => total + of(line), 0);
+export function sum(lines: Line[], of: (line: Line) => number | undefined): number {
+  return lines.reduce((total, line) => total + (of(line) ?? 0), 0);
 }
 
 export function totals(lines: Line[]) {
