@@ -15,7 +15,7 @@ export const routes: Route[] = [
   {
     path: '/keys',
     page: () => import('./keys/KeyListPage'),
-    nav: { section: 'Keys', text: 'Keys', needs: ['kms:ListKeys'] },
+    nav: { section: 'Resources', text: 'Keys', needs: ['kms:ListKeys'] },
   },
   { path: '/keys/create', page: () => import('./keys/create/CreateKeyPage') },
   { path: '/keys/:keyId', page: () => import('./keys/KeyPage') },

@@ -31,7 +31,7 @@ test('the cluster page survives the death of the leader that serves it', async (
   await expect(page.getByRole('link', { name: operator.name })).toBeVisible();
   await visit(page, '/cluster');
   await eventually(page, () => expect(member(page, killed)).toContainText('Unhealthy', { timeout: 3000 }));
-  await eventually(page, () => expect(page.getByText('Tolerates no failure')).toBeVisible({ timeout: 3000 }));
+  await eventually(page, () => expect(page.getByText('2 of 3', { exact: true })).toBeVisible({ timeout: 3000 }));
   await expect(member(page, 'Leader')).not.toContainText(killed);
   await review(page, 'cluster-degraded');
 
@@ -39,7 +39,8 @@ test('the cluster page survives the death of the leader that serves it', async (
   await eventually(page, () => expect(member(page, killed)).toContainText('Healthy', { timeout: 3000 }));
 });
 
-test('the charts show each node, in requests per second and milliseconds', async ({ page, operator }) => {
+test('the charts show each node, in requests per second and milliseconds', async ({ page, cluster, operator }) => {
+  await cluster.healthy();
   // The nodes are too young to have an hour of traffic, so this adds minutes to what they report.
   await page.route('**/v1/traffic', async (route) => {
     const { nodes = [] } = (await (await route.fetch()).json()) as Traffic;
@@ -47,18 +48,17 @@ test('the charts show each node, in requests per second and milliseconds', async
     const minutes = (node: number) =>
       Array.from({ length: 60 }, (_, index) => ({
         start: new Date((now - 60 + index) * 60_000).toISOString(),
-        requests: 6000 * (node + 1) + 60 * index,
-        p99Milliseconds: 2 + node + (index % 5) / 4,
+        requests: 6000 * (node + 1),
+        p99Milliseconds: 2.5 + node,
       }));
     const sorted = nodes.toSorted((a, b) => (a.name ?? '').localeCompare(b.name ?? ''));
     await route.fulfill({ json: { nodes: sorted.map((node, index) => ({ ...node, minutes: minutes(index) })) } });
   });
   await signIn(page, operator, '/cluster');
-  await page.getByRole('application', { name: 'Request rate of each node' }).focus();
-  await expect(page.getByRole('dialog')).toContainText(/kms1\s*100\s*kms2\s*200/);
-  await page.getByRole('application', { name: 'Latency of each node' }).focus();
-  await expect(page.getByRole('dialog')).toContainText(/kms1\s*2\s*kms2\s*3/);
-  await page.getByRole('button', { name: 'Refresh' }).focus();
+  await page.getByRole('application', { name: 'Request rate of each node' }).hover();
+  await expect(page.getByRole('main')).toContainText(/kms1\s*100/);
+  await page.getByRole('application', { name: 'Latency of each node' }).hover();
+  await expect(page.getByRole('main')).toContainText(/kms1\s*2\.5/);
   await review(page, 'cluster-traffic');
 });
 

@@ -18,7 +18,7 @@ function sentence(text: string): string {
 
 export function Warnings({ nodes }: { nodes: Member[] }) {
   const warnings = warningsOf(nodes);
-  const description = 'Run each command on a node that reports the warning. Replace the words in capitals.';
+  const description = 'Each warning has the command that fixes it. Replace the words in capitals.';
   return (
     <Container
       header={
@@ -36,7 +36,12 @@ export function Warnings({ nodes }: { nodes: Member[] }) {
               <Box variant="small" display="block" padding={{ bottom: 'xxs' }}>
                 Reported by {names.join(', ')}
               </Box>
-              {command && <Code text={command} label="Command that fixes it" />}
+              {command && (
+                <Code
+                  text={command.replace('--endpoint URL', `--endpoint ${location.origin}`)}
+                  label="Command that fixes it"
+                />
+              )}
             </div>
           </li>
         ))}

@@ -28,8 +28,8 @@ export function ErrorAlert({ error, what = 'this page', header, onRetry }: Props
         header={header ?? (denied ? `You do not have permission to see ${what}` : `Could not load ${what}`)}
         action={onRetry && <Button onClick={onRetry}>Retry</Button>}
       >
-        <div>{error.message}</div>
         <div>{advice(error)}</div>
+        <div>{error.message}</div>
         {error instanceof ApiError && error.requestId && (
           <Box variant="small" color="inherit">
             {error.code}, request ID {error.requestId}

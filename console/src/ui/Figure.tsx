@@ -8,7 +8,7 @@ export function Figure({ value, children }: { value: string; children?: ReactNod
       <Box fontSize="heading-xl" fontWeight="bold" padding={{ top: 'xxs' }}>
         <span className="wrap">{value}</span>
       </Box>
-      {children && <Box color="text-body-secondary">{children}</Box>}
+      {children && <div className="remark">{children}</div>}
     </>
   );
 }
