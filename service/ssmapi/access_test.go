@@ -181,3 +181,22 @@ func TestClosedAccountSharesNothing(t *testing.T) {
 	c.refused("GetParameter", decrypted(arn), denied)
 	c.refused("GetParameters", obj{"Names": list{"own", arn}}, denied)
 }
+
+// A call that removed its caller's permission succeeds again when an SDK retries it.
+func TestRetriesOfSelfRevocations(t *testing.T) {
+	t.Parallel()
+	c := start(t)
+	for op, in := range map[string]obj{
+		"AddTagsToResource":      tagged("p", "Tags", tags("open", "no")),
+		"RemoveTagsFromResource": tagged("p", "TagKeys", list{"open"}),
+		"PutResourcePolicy":      {"ResourceArn": arnPrefix + "/p", "Policy": policy(with(deny("ssm:Put*", "*"), "Principal", "*"))},
+		"DeleteParameter":        {"Name": "p"},
+	} {
+		c.put("p", "v", "Tier", "Advanced", "Tags", tags("open", "yes"))
+		user := c.user(op, when(allow("ssm:*", "*"), "StringEquals", "aws:ResourceTag/open", "yes"))
+		retrying := user.as(user.who.As("one"))
+		same(t, retrying.must(op, in), retrying.must(op, in))
+		user.refused(op, in, denied)
+		c.must("DeleteParameters", obj{"Names": list{"p"}})
+	}
+}
