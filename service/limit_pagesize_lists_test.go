@@ -47,7 +47,7 @@ func (l pagedList) pages(t *testing.T, s *testkit.Solo) (pages []string) {
 			t.Fatalf("%s, page %d: %v %.300v", l.op, len(pages)+1, a.Err, a.Refusal)
 		}
 		pages = append(pages, string(a.Raw))
-		tail := a.Raw[max(0, len(a.Raw)-500):]
+		tail := a.Raw[max(0, len(a.Raw)-2000):]
 		found := nextMarker.FindSubmatch(tail)
 		switch {
 		case found == nil:

@@ -50,6 +50,21 @@ func TestAuditRecords(t *testing.T) {
 	}
 }
 
+func TestRecordsListWhatWasRead(t *testing.T) {
+	t.Parallel()
+	c := start(t)
+	c.put("/a/p", "v")
+	c.put("/a/q", "v")
+	listed := func(op string, in obj) (names list) {
+		for _, resource := range c.Record(t, c.call(op, in))["resources"].(list) {
+			names = append(names, strings.TrimPrefix(resource.(obj)["ARN"].(string), arnPrefix))
+		}
+		return names
+	}
+	same(t, listed("GetParameters", obj{"Names": list{"/a/p", "/a/q", "/a/p:1"}}), list{"/a/p", "/a/q"})
+	same(t, listed("GetParametersByPath", obj{"Path": "/a"}), list{"/a", "/a/p", "/a/q"})
+}
+
 func TestKMSCallsAreRecorded(t *testing.T) {
 	t.Parallel()
 	c := start(t)

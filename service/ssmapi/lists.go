@@ -50,7 +50,7 @@ func newScan(r *service.Request, filters []filter, maxTaken, maxVisits int) *sca
 }
 
 // getParametersByPath is authorized on the path alone. As at AWS, a Deny on a parameter below it has
-// no effect.
+// no effect. The audit record lists the returned parameters.
 func getParametersByPath(ctx context.Context, r *service.Request, in *wire.GetParametersByPathRequest) (*wire.GetParametersByPathResult, error) {
 	filters, err := filtersByPath(in)
 	if err != nil {
