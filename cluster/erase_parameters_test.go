@@ -31,7 +31,7 @@ func TestEvictedValuesAreErasedHourly(t *testing.T) {
 		id, number := fsm.ParameterID{Account: account, Region: region, Path: "p"}, int64(0)
 		put := func(value []byte) uint64 {
 			number++
-			return c.apply(1, fsm.PutParameter{Name: "p", Version: fsm.ParameterVersion{ParameterID: id, Number: number, Value: value}})
+			return c.apply(clock.Wall().UnixMilli(), fsm.PutParameter{Name: "p", Version: fsm.ParameterVersion{ParameterID: id, Number: number, Value: value}})
 		}
 		putTraced := func() *tracedSecret {
 			d := &tracedSecret{sealed: []byte(rand.Text())}
@@ -55,7 +55,7 @@ func TestEvictedValuesAreErasedHourly(t *testing.T) {
 		}
 		wantPurged(evicted, put([]byte("value")))
 		deleted := putTraced()
-		wantPurged(deleted, c.apply(1, fsm.DeleteParameters{IDs: []fsm.ParameterID{id}}))
+		wantPurged(deleted, c.apply(clock.Wall().UnixMilli(), fsm.DeleteParameters{IDs: []fsm.ParameterID{id}}))
 		if got := rewritten.Load(); got != 2 {
 			t.Errorf("%d rewrites in two hours", got)
 		}
