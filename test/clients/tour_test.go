@@ -21,6 +21,7 @@ func TestTour(t *testing.T) {
 	for _, page := range []struct{ name, section, region string }{
 		{manual.Readme, "Quick start", "eu-west-3"},
 		{manual.Keys, "", "af-south-1"},
+		{manual.Parameters, "", "ap-southeast-5"},
 		{manual.Services, "", "mx-central-1"},
 		{manual.Federation, "", "eu-south-2"},
 	} {

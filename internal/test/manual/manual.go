@@ -32,6 +32,7 @@ const (
 	Limits        = "docs/reference/limits.md"
 	Metrics       = "docs/reference/metrics.md"
 	Operations    = "docs/operate/operations.md"
+	Parameters    = "docs/use/parameters.md"
 	Seals         = "docs/operate/seals.md"
 	Services      = "docs/use/services.md"
 	Usage         = "docs/operate/usage.md"
