@@ -22,8 +22,8 @@ type Traits struct {
 	// different result than applying it once. All retries of one SDK call then produce a single
 	// command.
 	Once bool
-	// Confidential is set if the parameters include a secret value, and the call has a token of its own
-	// that identifies retries. The request key is then random, because a hash would allow guessing.
+	// Confidential is set if the parameters include a secret value. The request key is then random,
+	// because a hash would allow guessing. Only a token of the call's own identifies an SDK's retries.
 	Confidential bool
 	// Open is set if every authenticated caller may make the call without a permission
 	// (sts:GetCallerIdentity).

@@ -37,6 +37,14 @@ func once(name string) service.Traits {
 	return t
 }
 
+// confidential returns the traits of an operation that takes a value. As at AWS, an SDK's retry of
+// it is a new call.
+func confidential(name string) service.Traits {
+	t := traits(name)
+	t.Confidential = true
+	return t
+}
+
 // repeatEmpty answers the retry of a write whose response has no members.
 func repeatEmpty[Out any](*service.Request, *fsm.Once) (*Out, error) { return new(Out), nil }
 
@@ -74,7 +82,7 @@ func readRows() []*service.Row {
 func writeRows() []*service.Row {
 	return []*service.Row{
 		service.Op[wire.PutParameterRequest, wire.PutParameterResult]{
-			Traits: once("PutParameter"), ResourceTraits: optionalParameter,
+			Traits: confidential("PutParameter"), ResourceTraits: optionalParameter,
 			On:    service.ByName(func(in *wire.PutParameterRequest) string { return in.Name }),
 			Check: checkPut, Also: putAlso, Conditions: putConditions, Params: putParams, Write: putParameter, Repeat: repeatPut,
 		}.Row(),

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/kms"
 )
 
 const validation = "ValidationException"
@@ -186,8 +187,7 @@ func TestRetries(t *testing.T) {
 		}
 		return first
 	}
-	twice("PutParameter", newString("p", "1", "Type", "SecureString", "KeyId", c.NewKey(t), "Tier", "Advanced"))
-	twice("PutParameter", newString("p", "2", "Overwrite", true))
+	c.put("p", "1", "Tier", "Advanced")
 	c.label("p", 1, "a")
 	twice("UnlabelParameterVersion", obj{"Name": "p", "ParameterVersion": 1, "Labels": list{"b", "a"}})
 	id := twice("PutResourcePolicy", obj{"ResourceArn": arnPrefix + "/p", "Policy": shareWithOther("/p")})
@@ -195,6 +195,41 @@ func TestRetries(t *testing.T) {
 	c.put("q", "1")
 	twice("DeleteParameters", obj{"Names": list{"missing", "?", "q"}})
 	twice("DeleteParameter", obj{"Name": "p"})
+}
+
+// A node resends a write whose outcome it does not know.
+func TestResentWritesApplyOnce(t *testing.T) {
+	t.Parallel()
+	c := start(t)
+	key := c.NewKey(t)
+	resent := func(op string, in obj) obj {
+		c.Lost = func(fsm.Command) error {
+			c.Lost = nil
+			return kms.ErrOutcomeUnknown
+		}
+		return c.must(op, in)
+	}
+	same(t, resent("PutParameter", newString("p", "1", "Type", "SecureString", "KeyId", key)), obj{"Version": 1, "Tier": "Standard"})
+	same(t, resent("PutParameter", newString("p", "2", "Overwrite", true, "Tier", "Advanced")), obj{"Version": 2, "Tier": "Advanced"})
+	same(t, resent("LabelParameterVersion", obj{"Name": "p", "Labels": list{"a", "1"}}), obj{"ParameterVersion": 2, "InvalidLabels": list{"1"}})
+	same(t, resent("ResetServiceSetting", obj{"SettingId": throughput})["ServiceSetting"].(obj)["SettingValue"], "false")
+	same(t, c.get("p")["Version"], 2)
+}
+
+// The request key is stored unencrypted, so it must not be a hash of the value. Some programs also use
+// one invocation ID for many calls, of which the last must win.
+func TestRequestKeysDoNotDependOnValues(t *testing.T) {
+	t.Parallel()
+	c := start(t).as(testkit.Root.As("constant"))
+	prefixes := map[[8]byte]bool{}
+	c.Fault = func(cmd fsm.Command) error {
+		prefixes[[8]byte(cmd.ReqKey[:])] = true
+		return nil
+	}
+	for _, value := range []string{"a", "b", "a"} {
+		c.overwrite("p", value, "Type", "String")
+	}
+	same(t, list{c.get("p")["Value"], len(prefixes)}, list{"a", 3})
 }
 
 func TestOlderClusterRefuses(t *testing.T) {

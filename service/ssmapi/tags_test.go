@@ -3,6 +3,7 @@ package ssmapi_test
 import (
 	"testing"
 
+	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
@@ -45,6 +46,22 @@ func TestTags(t *testing.T) {
 		c.refused(op, with(in, "ResourceId", "/a/q"), "InvalidResourceId")
 		c.refused(op, with(in, "ResourceId", "/a/p:1"), "InvalidResourceId")
 	}
+}
+
+func TestByteQuota(t *testing.T) {
+	t.Parallel()
+	c := start(t)
+	c.put("p", "v", "Tier", "Advanced", "Tags", tags("a", "b"))
+	c.label("p", 1, "a")
+	c.Apply(t, fsm.SetConfig{BytesPerAccount: new(uint64(1))})
+	const full = "ParameterLimitExceeded"
+	c.refused("PutParameter", newString("p", "v", "Overwrite", true), full)
+	c.refused("AddTagsToResource", tagged("p", "Tags", tags("c", "d")), full)
+	c.refused("LabelParameterVersion", obj{"Name": "p", "Labels": list{"b"}}, full)
+	c.refused("PutResourcePolicy", obj{"ResourceArn": arnPrefix + "/p", "Policy": shareWithOther("/p")}, full)
+	c.must("RemoveTagsFromResource", tagged("p", "TagKeys", list{"a"}))
+	c.must("UnlabelParameterVersion", obj{"Name": "p", "ParameterVersion": 1, "Labels": list{"a"}})
+	c.must("DeleteParameter", obj{"Name": "p"})
 }
 
 func TestServiceSettings(t *testing.T) {
