@@ -37,7 +37,7 @@ func finalRefusal(err error) (*kms.Error, bool) {
 		return nil, false
 	}
 	switch refused.Code {
-	case kms.CodeThrottling, kms.CodeInternal, "InternalServiceError":
+	case kms.CodeThrottling, kms.CodeInternal, kms.CodeServiceUnavailable, kms.CodeKeyUnavailable, kms.CodeDependencyTimeout:
 		return nil, false
 	}
 	return refused, true

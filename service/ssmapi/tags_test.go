@@ -54,7 +54,7 @@ func TestByteQuota(t *testing.T) {
 	c.put("p", "v", "Tier", "Advanced", "Tags", tags("a", "b"))
 	c.label("p", 1, "a")
 	c.Apply(t, fsm.SetConfig{BytesPerAccount: new(uint64(1))})
-	const full = "ParameterLimitExceeded"
+	const full = "LimitExceededException" // which the protocol layer renames to ParameterLimitExceeded
 	c.refused("PutParameter", newString("p", "v", "Overwrite", true), full)
 	c.refused("AddTagsToResource", tagged("p", "Tags", tags("c", "d")), full)
 	c.refused("LabelParameterVersion", obj{"Name": "p", "Labels": list{"b"}}, full)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/esdk"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
@@ -116,6 +117,16 @@ func TestUnusableKeys(t *testing.T) {
 			c.refused("PutParameter", newString("p", "v", "Type", "SecureString", "Tier", tier, "KeyId", key), "InvalidKeyId")
 		}
 	}
+}
+
+// SDKs retry a throttled call, but not InvalidKeyId.
+func TestThrottledKMSCallsAreReportedAsSuch(t *testing.T) {
+	t.Parallel()
+	c := start(t)
+	c.put("p", "v", "Type", "SecureString")
+	c.Apply(t, fsm.SetConfig{Throttle: fsm.NewThrottle([]fsm.Rate{{Quota: "symmetric", Milli: 1000}})})
+	c.get("p")
+	c.refused("GetParameter", decrypted("p"), "ThrottlingException")
 }
 
 func BenchmarkGetParameter(b *testing.B) {
