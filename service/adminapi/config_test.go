@@ -16,7 +16,7 @@ import (
 const awsFigures = `"secretsmanager.BatchGetSecretValue":100,"secretsmanager.CreateSecret":50,"secretsmanager.DeleteSecret":50,
 	"secretsmanager.DescribeSecret":40000,"secretsmanager.GetRandomPassword":50,"secretsmanager.GetSecretValue":10000,
 	"secretsmanager.ListSecretVersionIds":50,"secretsmanager.ListSecrets":100,"secretsmanager.PutResourcePolicy":50,
-	"secretsmanager.PutSecretValue":50,"secretsmanager.RestoreSecret":50,"secretsmanager.TagResource":50,
+	"secretsmanager.PutSecretValue":50,"secretsmanager.RestoreSecret":50,"secretsmanager.RotateSecret":50,"secretsmanager.TagResource":50,
 	"CancelKeyDeletion":5,"ConnectCustomKeyStore":5,"CreateAlias":5,"CreateCustomKeyStore":5,"CreateGrant":50,"CreateKey":5,
 	"DeleteAlias":15,"DeleteCustomKeyStore":5,"DeleteImportedKeyMaterial":5,"DescribeCustomKeyStores":5,"DescribeKey":2000,"DisableKey":5,
 	"DisableKeyRotation":5,"DisconnectCustomKeyStore":5,"EnableKey":5,"EnableKeyRotation":15,
