@@ -19,7 +19,7 @@ const explainAccessAction = "kmsd:ExplainAccess"
 // the question's, under its canonical ARN and with its tags.
 func (r *Request) Confine(q *Question) Resource {
 	q.confinedTo, q.Region = r.Principal.Account, cmp.Or(q.Region, r.Region)
-	whole := Question{Resource: q.Resource, Account: q.confinedTo, Region: q.Region}
+	whole := Question{Action: q.Action, Resource: q.Resource, Account: q.confinedTo, Region: q.Region}
 	whole.Resource = whole.resourceARN(r.View)
 	res := Resource{ARN: whole.Resource, Shown: q.Resource}
 	if isForeign(res.ARN, q.confinedTo) {

@@ -57,7 +57,7 @@ func (r *Request) checkOwn(check admin.AccessCheck) (string, error) {
 
 // ownScenario returns a call by the current caller whose parameters are unknown.
 func (r *Request) ownScenario(action, resource string) *scenario {
-	q := Question{Resource: resource, Account: r.Principal.Account, Region: r.Region}
+	q := Question{Action: action, Resource: resource, Account: r.Principal.Account, Region: r.Region}
 	s := &scenario{
 		action: r.service.actionNamed(action), resource: q.resourceARN(r.View), now: r.Now,
 		call:    Call{Source: r.Source, Region: r.Region},

@@ -54,6 +54,19 @@ func TestWhoIncludesTheKeyBehindAValue(t *testing.T) {
 	wantSame(t, denyVia("s3.*"), []string(nil))
 }
 
+// The permission is checked on a secret's whole ARN, however the question names it.
+func TestExplainAccessOfASecretByName(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	auditor, _ := s.NewUser(t, tenant, "/auditor", everything, deny(allow("kmsd:ExplainAccess", "arn:aws:secretsmanager:*:*:secret:db-??????", "")))
+	for _, name := range []string{"db", "other"} {
+		wantOK(t, s.Raw(t, testkit.Other, "secretsmanager", "CreateSecret", jsonText(obj{"Name": name})))
+		wantSame(t, mayDo(t, s, auditor, "secretsmanager:DescribeSecret", name), "allowed")
+		a := callAccess(t, s, auditor, "ExplainAccessAllowed", obj{"action": "secretsmanager:DescribeSecret", "resource": name})
+		wantSame(t, a.Refusal != nil, name == "db")
+	}
+}
+
 func TestDenialOfASecret(t *testing.T) {
 	t.Parallel()
 	s := start(t)
