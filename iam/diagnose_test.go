@@ -28,7 +28,7 @@ func TestDiagnose(t *testing.T) {
 		{iam.KeyPolicy, top + `{` + key + `,^"Effect":"Deny"}}`, "Statement[0].Effect", "it appears twice"},
 		{iam.KeyPolicy, top + `{` + key + `,^"NotAction":"kms:*"}}`, "Statement[0].NotAction", "a statement can have Action or NotAction, not both"},
 		{iam.KeyPolicy, top + `{"Effect":"Allow","Principal":{"AWS":["111122223333",^"ann"]},"Action":"kms:*","Resource":"*"}}`, "Statement[0].Principal.AWS[1]", `it must be "*", or an object such as {"AWS": "123456789012"}`},
-		{iam.KeyPolicy, top + `{` + key + `,"Condition":{"StringEquals":{"aws:username":"a"},^"StringEqual":{"aws:username":"a"}}}}`, "Statement[0].Condition.StringEqual.aws:username", "such as"},
+		{iam.KeyPolicy, top + `{` + key + `,"Condition":{"StringEquals":{"aws:username":"a"},^"StringEqual":{"aws:username":"a"}}}}`, "Statement[0].Condition.StringEqual", "no such operator"},
 		{iam.IdentityPolicy, top + `{` + own + `,^"Principal":"*"}}`, "Statement[0].Principal", ""},
 		{iam.IdentityPolicy, top + `{"Effect":"Allow","Action":["kms:Decrypt",^"Decrypt"],"Resource":"*"}}`, "Statement[0].Action[1]", ""},
 		{iam.TrustPolicy, top + `{"Effect":"Allow","Principal":"*","Action":"sts:AssumeRole",^"Resource":"*"}}`, "Statement[0].Resource", ""},
