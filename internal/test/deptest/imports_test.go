@@ -181,11 +181,11 @@ func TestRules(t *testing.T) {
 }
 
 // The commands that encrypt users' data must work with any KMS, so they may share only plain helpers
-// and wire types with the server.
+// and formats with the server.
 func TestClientsImportNothingOfTheServer(t *testing.T) {
 	t.Parallel()
 	shared := []string{
-		"cmd/kmsd/internal/cli", "cmd/kmsd/internal/clientcmd", "internal/adminclient", "internal/durable", "internal/failpoint",
+		"cmd/kmsd/internal/cli", "cmd/kmsd/internal/clientcmd", "internal/adminclient", "internal/durable", "internal/esdk", "internal/failpoint",
 		"internal/safetext", "internal/textfile", "kms", "wire", "wire/admin",
 	}
 	for pkg := range below("cmd/kmsd/internal/clientcmd") {
