@@ -2,14 +2,21 @@ import type { Page } from '@playwright/test';
 import { isDenied } from '../src/api/errors';
 import { expect, markup, policy, review, signIn, test, type Account } from './harness';
 
+function ownerStatement({ id }: Account) {
+  return { Effect: 'Allow', Principal: { AWS: `arn:aws:iam::${id}:root` }, Action: 'kms:*', Resource: '*' };
+}
+
 /** Creates a key whose policy denies Encrypt to one user, who then tries it. */
 async function refuseACall(account: Account) {
   const { client } = account.admin;
   const app = await account.createUser('reports-app', ['kms:*']);
-  const Policy = policy(
-    { Effect: 'Allow', Principal: { AWS: `arn:aws:iam::${account.id}:root` }, Action: 'kms:*', Resource: '*' },
-    { Sid: 'ReportsOnlyRead', Effect: 'Deny', Principal: { AWS: app.arn }, Action: 'kms:Encrypt', Resource: '*' },
-  );
+  const Policy = policy(ownerStatement(account), {
+    Sid: 'ReportsOnlyRead',
+    Effect: 'Deny',
+    Principal: { AWS: app.arn },
+    Action: 'kms:Encrypt',
+    Resource: '*',
+  });
   const created = await client.kms<{ KeyMetadata: { KeyId: string } }>('CreateKey', { Policy, Description: markup });
   const { KeyId } = created.KeyMetadata;
   await client.kms('Encrypt', { KeyId, Plaintext: 'AAAA' });
@@ -59,6 +66,11 @@ test("an administrator searches a key's events and learns why one was refused", 
   await page.getByRole('button', { name: 'Why?' }).click();
   await expect(page.getByRole('dialog')).toContainText('It is denied by “ReportsOnlyRead” in the key policy.');
   await review(page, 'audit-refused');
+
+  await page.keyboard.press('Escape');
+  await account.admin.client.kms('PutKeyPolicy', { KeyId: keyId, Policy: policy(ownerStatement(account)) });
+  await page.getByRole('button', { name: 'Why?' }).click();
+  await expect(page.getByRole('dialog')).toContainText("Today's policies allow this call");
 });
 
 test('a search can be narrowed by time, continued, and come up empty', async ({ page, account }) => {

@@ -45,7 +45,12 @@ export function EventDialog({ event, onClose }: { event: AuditEvent; onClose: ()
     >
       <SpaceBetween size="l">
         {denied && <WhyRefused event={event} />}
-        <KeyValuePairs columns={2} items={facts(event)} />
+        {denied && (
+          <Box variant="h3" padding="n">
+            The recorded call
+          </Box>
+        )}
+        <KeyValuePairs columns={2} minColumnWidth={240} items={facts(event)} />
         {event.errorMessage && (
           <KeyValuePairs
             items={[{ label: 'Error message', value: <span className="wrap">{event.errorMessage}</span> }]}

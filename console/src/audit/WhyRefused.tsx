@@ -1,4 +1,5 @@
 import Alert from '@cloudscape-design/components/alert';
+import Box from '@cloudscape-design/components/box';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import type { Client } from '../api/client';
 import type { Explanation } from '../policy/access';
@@ -35,6 +36,20 @@ async function askAsOperator(client: Client, event: AuditEvent, signal: AbortSig
   return { decision: explanation.allowed ? 'undetermined' : 'denied', explanation, notes };
 }
 
+/** The notes come first if they qualify the answer, and last if the answer is clear. */
+function Verdict({ decision, explanation, missing = [], notes = [] }: Denial) {
+  const lacks = missing.length > 0 ? [`The record lacks: ${missing.join(', ')}.`] : [];
+  const remarks = <span className="wrap">{[...notes, ...lacks].join(' ')}</span>;
+  const clear = decision === 'denied' && explanation !== undefined;
+  return (
+    <SpaceBetween size="m">
+      {!clear && <Alert header={headers[decision]}>{remarks}</Alert>}
+      {explanation && <Decision explanation={explanation} />}
+      {clear && <Box variant="small">{remarks}</Box>}
+    </SpaceBetween>
+  );
+}
+
 function Answer({ event, own }: { event: AuditEvent; own: boolean }) {
   const { client } = useSession();
   const denial = useLoad(
@@ -47,21 +62,7 @@ function Answer({ event, own }: { event: AuditEvent; own: boolean }) {
   );
   return (
     <Loaded state={denial} what="the explanation">
-      {({ decision, explanation, missing = [], notes = [] }) => (
-        <SpaceBetween size="m">
-          {(headers[decision] ?? notes.length + missing.length > 0) && (
-            <Alert header={headers[decision]}>
-              {notes.map((note) => (
-                <div key={note} className="wrap">
-                  {note}
-                </div>
-              ))}
-              {missing.length > 0 && <div className="wrap">The record lacks: {missing.join(', ')}.</div>}
-            </Alert>
-          )}
-          {explanation && <Decision explanation={explanation} />}
-        </SpaceBetween>
-      )}
+      {(data) => <Verdict {...data} />}
     </Loaded>
   );
 }
