@@ -32,7 +32,8 @@ export function Page({ title, parents = [], description, actions, counter, bare 
   }, [title]);
   useEffect(() => {
     window.scrollTo(0, 0);
-    frame.current?.focus({ preventScroll: true });
+    const menuOpen = document.querySelector('#top-bar [aria-expanded="true"]'); // It would close.
+    if (!menuOpen) frame.current?.focus({ preventScroll: true });
   }, []);
 
   return (
