@@ -38,7 +38,7 @@ function localFile(url: string): string | undefined {
   return existsSync(file) ? file : undefined;
 }
 
-/** A load balancer on localhost. It sends every request to the first node that accepts the connection. */
+/** A load balancer on localhost. It uses the first node that accepts the connection, and repeats only GET requests. */
 export class Balancer {
   readonly exchanges: Exchange[] = [];
   private nodes = shared().nodes;
@@ -104,7 +104,7 @@ export class Balancer {
         sent.on('error', () => undefined); // Reading the body reports it.
         return { status: reply.statusCode ?? 0, headers: reply.headers, body: await buffer(reply) };
       } catch (error) {
-        if ((error as NodeJS.ErrnoException).code !== 'ECONNREFUSED') throw error;
+        if (method !== 'GET' && (error as NodeJS.ErrnoException).code !== 'ECONNREFUSED') throw error;
       }
     }
     throw new Error('no node is running');

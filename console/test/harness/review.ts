@@ -6,6 +6,7 @@ declare const axe: typeof Axe; // in the page
 
 const axeSource = readFileSync(new URL(import.meta.resolve('axe-core/axe.min.js')), 'utf8');
 const narrow = { width: 390, height: 844 };
+const all = process.env.KMSD_CONSOLE_SCREENSHOTS === 'all';
 
 async function settle(page: Page): Promise<void> {
   await expect(page.locator('[data-loading]')).toHaveCount(0);
@@ -33,9 +34,9 @@ async function expectAccessible(page: Page, what: string, rules?: string[]): Pro
 }
 
 async function capture(page: Page, name: string): Promise<void> {
-  const fullPage = (await page.getByRole('dialog').count()) === 0;
-  if (fullPage) await page.evaluate(() => scrollTo(0, 0)); // Otherwise the top bar is drawn in the middle.
-  await page.screenshot({ path: `screenshots/${name}.png`, fullPage });
+  const dialog = (await page.getByRole('dialog').count()) > 0;
+  if (!dialog) await page.evaluate(() => scrollTo(0, 0));
+  await page.screenshot({ path: `screenshots/${name}.png`, fullPage: all && !dialog });
 }
 
 async function useScheme(page: Page, colorScheme: 'light' | 'dark'): Promise<void> {
@@ -49,7 +50,6 @@ async function useScheme(page: Page, colorScheme: 'light' | 'dark'): Promise<voi
  * screenshots/NAME.png, and with KMSD_CONSOLE_SCREENSHOTS=all also NAME-dark.png and NAME-narrow.png.
  */
 export async function review(page: Page, name: string): Promise<void> {
-  const all = process.env.KMSD_CONSOLE_SCREENSHOTS === 'all';
   const wide = page.viewportSize() ?? narrow;
   await page.mouse.move(0, 0);
   await settle(page);
