@@ -46,7 +46,7 @@ function Chart({ title, traffic, measures }: { title: string; traffic: Traffic; 
   const now = Math.floor(serverNow() / 60_000) * 60_000;
   const control = (
     <SegmentedControl
-      label={title}
+      label="Show"
       options={measures.map(({ text }) => ({ id: text, text }))}
       selectedId={measure.text}
       onChange={({ detail }) => setMeasure(measures.find(({ text }) => text === detail.selectedId) ?? measure)}

@@ -62,7 +62,11 @@ export function EntityPage({ kind, name, actions, facts, children }: Props) {
         {(data) => (
           <SpaceBetween size="l">
             <Container header={<Header>Summary</Header>}>
-              <KeyValuePairs columns={3} items={[...commonFacts(data), ...(facts?.(data) ?? [])]} />
+              <KeyValuePairs
+                columns={3}
+                minColumnWidth={240}
+                items={[...commonFacts(data), ...(facts?.(data) ?? [])]}
+              />
             </Container>
             <PolicyList
               kind={kind}
