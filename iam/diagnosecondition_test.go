@@ -17,7 +17,7 @@ func TestDiagnoseConditionValues(t *testing.T) {
 		`{"Null":{"aws:k":"yes"}}`:                     `it must be "true" or "false"`,
 		`{"NotIpAddress":{"aws:SourceIp":"10.0.0.*"}}`: "an address must",
 		`{"BinaryEquals":{"aws:k":"!"}}`:               "it must be base64",
-		`{"DateLessThen":{"aws:CurrentTime":"2030"}}`:  general,
+		`{"DateLessThen":{"aws:CurrentTime":"2030"}}`:  "there is no such operator",
 		`{"DateLessThan":"2030"}`:                      general,
 	} {
 		text := `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"kms:*","Resource":"*","Condition":` + condition + `}}`
