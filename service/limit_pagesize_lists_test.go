@@ -131,6 +131,7 @@ var otherLists = map[string]string{
 	"kmsd ListMembers":                 "it has one entry for each node",
 	"kmsd ListKeyStores":               "TestOldClientsMissNothing",
 	"kmsd ListJoinTokens":              "TestOldClientsMissNothing",
+	"kmsd ReplayKeyPolicy":             "a Budget, which TestReplayPages in service/adminapi tests",
 	"kmsd SearchAudit":                 "a Budget in internal/node, where it is tested",
 	"kmsd ListKeyInventory":            "a Budget in internal/inventory, where it is tested",
 }
