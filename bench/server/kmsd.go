@@ -142,7 +142,8 @@ func awaitVoters(ctx context.Context, path string, access []string, nodes int) e
 // userPolicy is a typical policy: a few statements, one of which allows the calls.
 const userPolicy = `{"Version":"2012-10-17","Statement":[
 {"Sid":"OwnKeys","Effect":"Allow","Action":["iam:ListAccessKeys","iam:CreateAccessKey"],"Resource":"arn:aws:iam::*:user/${aws:username}"},
-{"Sid":"Keys","Effect":"Allow","Action":["kms:Encrypt","kms:Decrypt","kms:ReEncrypt*","kms:GenerateDataKey*","kms:DescribeKey","kms:Sign","kms:Verify","kms:GenerateMac","kms:CreateKey"],"Resource":"*"}]}`
+{"Sid":"Keys","Effect":"Allow","Action":["kms:Encrypt","kms:Decrypt","kms:ReEncrypt*","kms:GenerateDataKey*","kms:DescribeKey","kms:Sign","kms:Verify","kms:GenerateMac","kms:CreateKey",
+"secretsmanager:CreateSecret","secretsmanager:GetSecretValue","ssm:PutParameter","ssm:GetParameter"],"Resource":"*"}]}`
 
 // newUser creates a user with an access key and userPolicy.
 func newUser(root *client) (signer, error) {
