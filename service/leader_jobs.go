@@ -23,6 +23,10 @@ const (
 	jobPause = 50 * time.Millisecond
 )
 
+// Immediately is the due time of a Job's work that depends on no clock. It also runs while the members'
+// clocks are unknown, and while scheduled tasks are paused after a restore.
+const Immediately = 1
+
 // A Job is like a Task, for work that waits for other servers. Each run has its own goroutine, so it
 // delays no Task. Accounts take turns.
 type Job struct {
@@ -50,19 +54,24 @@ func (l Leader) Open(purpose, id string, sealed []byte) ([]byte, error) {
 }
 
 // Commit replicates the command that plan returns, with a service event about a resource. plan is
-// like Task.Plan, and also sets the event's name. It runs again if the state changes first.
-func (l Leader) Commit(ctx context.Context, due fsm.Due, plan func(v *fsm.View, now int64, record *audit.Record) fsm.Args) error {
+// like Task.Plan, and also sets the event's name. Work is due up to the time cutoff, and record.Time is
+// the command's time. plan runs again if the state changes first.
+func (l Leader) Commit(ctx context.Context, due fsm.Due, plan func(v *fsm.View, cutoff int64, record *audit.Record) fsm.Args) error {
 	for range maxAttempts {
 		view, err := l.View(ctx)
 		if err != nil {
 			return err
 		}
-		now := l.s.quorumTime(ctx)
-		if now == 0 || l.s.auditLog.Healthy() != nil {
+		if l.s.auditLog.Healthy() != nil {
 			return kms.ErrUnavailable
 		}
+		cutoff := l.s.jobCutoff(ctx, view)
+		now := cutoff // so that a wrong clock on this node cannot shift later dates
+		if cutoff == Immediately {
+			now = l.s.now().UnixMilli()
+		}
 		record := &audit.Record{EventID: NewUUID(), Region: due.Region, Time: now, RecipientAccount: due.Account, ServiceEvent: true}
-		args := plan(view, now, record)
+		args := plan(view, cutoff, record)
 		if args == nil {
 			return nil
 		}
@@ -71,6 +80,14 @@ func (l Leader) Commit(ctx context.Context, due fsm.Due, plan func(v *fsm.View, 
 		}
 	}
 	return kms.ErrUnavailable
+}
+
+// jobCutoff returns the time up to which work is due.
+func (s *Service) jobCutoff(ctx context.Context, view *fsm.View) int64 {
+	if view.Suspended() {
+		return Immediately
+	}
+	return max(s.quorumTime(ctx), Immediately)
 }
 
 // jobRunner starts the runs of the Job during one term. Its maps are used by one goroutine.
@@ -119,16 +136,16 @@ func (j *jobRunner) scan(ctx context.Context) time.Duration {
 		return taskRetryDelay
 	}
 	next := j.candidates(view)
-	if len(next) == 0 || view.Suspended() {
+	if len(next) == 0 {
 		return j.taskPoll
 	}
 	first := slices.MinFunc(next, func(a, b fsm.Due) int { return cmp.Compare(a.At, b.At) }).At
 	cutoff := j.now().UnixMilli()
 	if first <= cutoff { // due by this node's clock, but the quorum's clocks decide
-		cutoff = j.quorumTime(ctx)
+		cutoff = j.jobCutoff(ctx, view)
 	}
 	switch {
-	case cutoff == 0:
+	case first > cutoff && cutoff == Immediately:
 		return taskRetryDelay
 	case first > cutoff:
 		return time.Duration(min(first-cutoff, j.taskPoll.Milliseconds())) * time.Millisecond

@@ -165,7 +165,7 @@ func (c *change) requestRotation(ctx context.Context, test bool) error {
 	s.MoveStage(fsm.StagePending, id)
 	scheduleNext(rotation, c.r.Now)
 	rotation.VersionID, rotation.Active, rotation.Test = id, true, test
-	rotation.Start, rotation.Failures, rotation.Failure = immediately, 0, ""
+	rotation.Start, rotation.Failures, rotation.Failure = service.Immediately, 0, ""
 	return nil
 }
 

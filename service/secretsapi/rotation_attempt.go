@@ -55,19 +55,19 @@ func (a *attempt) run(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return nil // the term has ended
 	}
-	return a.leader.Commit(ctx, a.due, func(v *fsm.View, now int64, record *audit.Record) fsm.Args {
-		return a.end(v, failure, now, record)
+	return a.leader.Commit(ctx, a.due, func(v *fsm.View, _ int64, record *audit.Record) fsm.Args {
+		return a.end(v, failure, record.Time, record)
 	})
 }
 
 // begin plans the command that takes the lease, and starts a scheduled rotation.
-func (a *attempt) begin(v *fsm.View, now int64, record *audit.Record) fsm.Args {
+func (a *attempt) begin(v *fsm.View, cutoff int64, record *audit.Record) fsm.Args {
 	a.secret = nil
 	stored, ok := v.Secret(a.due.Account, a.due.Region, a.due.Name)
-	if !ok || stored.RotationDue() > now || v.Suspended() {
+	if !ok || stored.RotationDue() > cutoff {
 		return nil
 	}
-	s := *stored
+	s, now := *stored, record.Time
 	r := editRotation(&s)
 	if !r.Active {
 		if s.Holder(fsm.StagePending) == "" && len(s.Stages) >= fsm.MaxSecretStages {

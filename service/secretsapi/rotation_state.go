@@ -8,8 +8,6 @@ import (
 )
 
 const (
-	// immediately is a start time that has passed on every clock.
-	immediately = 1
 	// firstBackoff is the delay after the first failed attempt. It doubles with each further one.
 	firstBackoff = time.Minute
 	// attemptsPerRound is the number of failures after which a rotation is abandoned until its next
