@@ -145,6 +145,13 @@ tests:
     promql_expr_test:
       - { eval_time: 30m, expr: *firing }
       - { eval_time: 31m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdKeysNotBackedUp", instance="kms2"}', value: 1 }] }
+  - name: KmsdSecretRotationFailing
+    interval: 1m
+    input_series:
+      - { series: 'kmsd_cluster_failing_secret_rotations{instance="kms1"}', values: 0 2x40 }
+    promql_expr_test:
+      - { eval_time: 30m, expr: *firing }
+      - { eval_time: 31m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdSecretRotationFailing"}', value: 1 }] }
   - name: KmsdClockWrong
     interval: 1m
     input_series:

@@ -118,6 +118,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} reports {{ $value }} key materials that have no backup outside the nodes"
           description: "They would be lost with the nodes' disks. Set backup.dir to external storage. If it is already set, run kmsd status on the leader to see why backups fail."
+      - alert: KmsdSecretRotationFailing
+        expr: max(kmsd_cluster_failing_secret_rotations) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "The rotation of {{ $value }} secrets is failing"
+          description: "Search the audit log for RotationFailed and TestRotationFailed, which name the secret and the reason. The cause may be in a tenant's account."
       - alert: KmsdClockWrong
         expr: abs(kmsd_cluster_clock_offset_seconds) > 1
         for: 5m
