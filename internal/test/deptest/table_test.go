@@ -144,6 +144,7 @@ var imports = map[string][]string{
 	"test/integration": {"kms"},
 	// The client commands, with real programs.
 	"test/buckets":    {},
+	"test/rotation":   {},
 	"test/disks":      {},
 	"test/kubernetes": {},
 	// Tests of the release artifacts.

@@ -1,0 +1,6 @@
+// Package rotation runs the page about rotating secrets with a real cluster, the page's endpoint and
+// a PostgreSQL server that it starts itself.
+//
+// The test needs the build tag postgres, and Debian's packages awscli, openssl, postgresql and
+// python3-boto3.
+package rotation
