@@ -89,7 +89,9 @@ var goldens = append(slices.Concat(linkGoldens, iamGoldens, grantGoldens, openID
 	fsm.DeleteKeyStore{Account: account, Name: "archive"},
 	fsm.CreateCustomStore{Store: customStore(1, "DISCONNECTED")}, fsm.SetCustomStore{Store: failedStore()}, endCustomStore,
 	createInStore(1, "a"), restoreInStore(1, "a"), setRoutes,
-	fsm.SetConfig{BytesPerAccount: ptr[uint64](1 << 20), BytesPerCluster: ptr[uint64](1 << 33)},
+	fsm.SetConfig{BytesPerAccount: ptr[uint64](1 << 20), BytesPerCluster: ptr[uint64](1 << 33), RotationFunctions: &fsm.RotationFunctions{
+		List: []fsm.RotationFunction{{ARN: "function", URL: "https://a", Accounts: []string{account}, Roots: "roots", Key: []byte{1}}},
+	}},
 }...)
 
 // moreGoldens are more values of commands, by the suffixes of their files: fields

@@ -41,7 +41,11 @@ func fullSecret(name string) fsm.SetSecret {
 	s.Tags, s.Tagged = []fsm.Tag{{Key: "team", Value: "payments"}}, true
 	s.PolicyHash, s.PolicySize = sha256.Sum256([]byte(policy)), len(policy)
 	s.Replicas = []fsm.SecretReplica{{Region: replicaRegion, KeyID: "alias/replica", Linked: true}}
-	s.Rotation = &fsm.SecretRotation{FunctionARN: "function", AfterDays: 30, Duration: "3h", Last: start}
+	s.Rotation = &fsm.SecretRotation{
+		FunctionARN: "function", AfterDays: 30, Duration: "3h", Last: start,
+		Enabled: true, Schedule: "rate(1 day)", Next: start + 1, Start: start + 2, Lease: start + 3,
+		VersionID: "pending", Active: true, Test: true, Failures: 1, Failure: "reason", Caller: []byte{1},
+	}
 	c := putVersion(s, "v1", start)
 	c.Policy = policy
 	return c

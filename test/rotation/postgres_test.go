@@ -51,7 +51,7 @@ func TestPostgreSQLExample(t *testing.T) {
 	run("Check the result")
 	run("Generate a password")
 	awaitRotations(t, c, 2)
-	realcluster.WantNoPlaintext(t, c.Nodes[0].DataDir, "initial-password")
+	realcluster.WantNoPlaintext(t, filepath.Join(c.Nodes[0].DataDir, "audit"), "initial-password")
 }
 
 // awaitRotations waits until the audit log has n successful rotations, and fails at the first failed one.

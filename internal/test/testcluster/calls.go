@@ -39,6 +39,11 @@ func (c *Cluster) Do(i int, op string, body testkit.JSON) (out testkit.JSON, ref
 
 // DoAs is like Do, but makes the call as who.
 func (c *Cluster) DoAs(i int, who testkit.Caller, op string, body testkit.JSON) (out testkit.JSON, refusal *kms.Error) {
+	return c.DoIn(i, who, "kms", op, body)
+}
+
+// DoIn is like DoAs, for an operation of any service.
+func (c *Cluster) DoIn(i int, who testkit.Caller, serviceName, op string, body testkit.JSON) (out testkit.JSON, refusal *kms.Error) {
 	text, err := json.Marshal(body)
 	if err != nil {
 		panic(err)
@@ -46,7 +51,7 @@ func (c *Cluster) DoAs(i int, who testkit.Caller, op string, body testkit.JSON) 
 	var raw []byte
 	invocation := service.NewUUID()
 	answered := testkit.Eventually(func() bool {
-		raw, err = c.call(c.Nodes[i], who, op, text, invocation)
+		raw, err = c.call(c.Nodes[i], who, serviceName, op, text, invocation)
 		refusal, _ = kms.AsError(err)
 		return err == nil || kms.Info(refusal.Code).Fault == kms.FaultClient
 	})
@@ -62,7 +67,7 @@ func (c *Cluster) DoAs(i int, who testkit.Caller, op string, body testkit.JSON) 
 	return out, nil
 }
 
-func (c *Cluster) call(n *Node, who testkit.Caller, op string, body []byte, invocation string) ([]byte, error) {
+func (c *Cluster) call(n *Node, who testkit.Caller, serviceName, op string, body []byte, invocation string) ([]byte, error) {
 	session, err := n.Service.Open(c.t.Context())
 	if err != nil {
 		return nil, err
@@ -72,7 +77,7 @@ func (c *Cluster) call(n *Node, who testkit.Caller, op string, body []byte, invo
 		return nil, kms.ErrUnavailable
 	}
 	return session.Do(c.t.Context(), &service.Call{
-		Service: "kms", Operation: op, Body: body, Region: who.Region, Principal: principal, SessionToken: who.Token,
+		Service: serviceName, Operation: op, Body: body, Region: who.Region, Principal: principal, SessionToken: who.Token,
 		Source: testkit.Source, RequestID: service.NewUUID(), InvocationID: invocation,
 	})
 }
