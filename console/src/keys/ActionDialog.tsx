@@ -20,6 +20,7 @@ export interface DialogProps {
 interface Props {
   title: string;
   submit: string;
+  dismiss?: string;
   /** They are made in order. */
   calls: Call[];
   /** The notification after success. */
@@ -32,7 +33,7 @@ interface Props {
 }
 
 /** Confirms a change of a key, and shows the AWS CLI commands for exactly the calls that it makes. */
-export function ActionDialog({ title, submit, calls, done, blocked, size, onClose, children }: Props) {
+export function ActionDialog({ title, submit, dismiss = 'Cancel', calls, done, blocked, size, onClose, children }: Props) {
   const { client } = useSession();
   const notify = useNotify();
   // With the same ID, submitting again after a lost response does not repeat the change.
@@ -49,8 +50,7 @@ export function ActionDialog({ title, submit, calls, done, blocked, size, onClos
   const footer = (
     <Box float="right">
       <SpaceBetween direction="horizontal" size="xs">
-        <Button variant="link" onClick={onClose}>
-          Cancel
+        <Button variant="link" onClick={onClose}>{dismiss}
         </Button>
         <Button
           variant="primary"

@@ -7,18 +7,9 @@ import { formatCount } from '../ui/format';
 import { Time } from '../ui/Time';
 import { failures, successes, type Caller } from './activity';
 
-function calls({ operations }: Caller) {
-  const failed = failures(operations);
-  return (
-    <>
-      {formatCount(successes(operations))}
-      {failed > 0 && (
-        <Box variant="small" display="block" color="text-status-error">
-          and {formatCount(failed)} failed
-        </Box>
-      )}
-    </>
-  );
+function failed({ operations }: Caller) {
+  const count = failures(operations);
+  return <Box color={count > 0 ? 'text-status-error' : 'text-status-inactive'}>{formatCount(count)}</Box>;
 }
 
 interface Props extends Pick<TableProps, 'variant' | 'header' | 'empty'> {
@@ -33,7 +24,8 @@ export function CallerTable({ callers, pageSize, cryptographic, ...rest }: Props
   const columns: TableProps.ColumnDefinition<Caller>[] = [
     { header: 'Caller', isRowHeader: true, minWidth: 160, cell: ({ principal }) => <PrincipalName arn={principal} /> },
     { header: 'Operations', cell: ({ operations }) => operations.map(({ operation }) => operation).join(', ') },
-    { header: 'Calls', minWidth: 110, cell: calls },
+    { header: 'Succeeded', cell: ({ operations }) => formatCount(successes(operations)) },
+{ header: 'Failed', cell: failed },
     {
       header: cryptographic ? 'Last use' : 'Last call',
       minWidth: 140,

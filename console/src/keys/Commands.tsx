@@ -1,11 +1,22 @@
+import Box from '@cloudscape-design/components/box';
 import { useSession } from '../session/context';
 import { awsCli } from '../ui/cli';
 import { CliCommand } from '../ui/CliCommand';
 import type { Call } from './api';
 
+function needsRecentCli({ operation, input }: Call): boolean {
+  return operation === 'RotateKeyOnDemand' || ('RotationPeriodInDays' in input && input.RotationPeriodInDays !== undefined);
+}
+
 /** Shows calls as AWS CLI commands, one on each line. */
 export function Commands({ calls, expanded }: { calls: Call[]; expanded?: boolean }) {
   const { region } = useSession();
+  if (calls.length === 0) return null;
   const lines = calls.map(({ operation, input }) => awsCli('kms', operation, input, region));
-  return lines.length > 0 && <CliCommand command={lines.join('\n')} expanded={expanded} />;
+  return (
+    <div>
+      <CliCommand command={lines.join('\n')} expanded={expanded} />
+      {calls.some(needsRecentCli) && <Box variant="small">Older AWS CLIs, such as 2.9, cannot run this command.</Box>}
+    </div>
+  );
 }

@@ -1,6 +1,7 @@
+import FormField from '@cloudscape-design/components/form-field';
 import Input, { type InputProps } from '@cloudscape-design/components/input';
-import Select from '@cloudscape-design/components/select';
 import { useEffect, useState } from 'react';
+import { Choice } from '../ui/Choice';
 import { filters, maxSearchLength, type Filter } from './inventory';
 import './keys.css';
 
@@ -28,46 +29,25 @@ function DelayedInput({ name, value, change, ...rest }: InputProps & { name: str
   );
 }
 
-function Choice({ filter, value, change }: { filter: Filter; value: string | null; change: Change }) {
-  const any = { value: '', label: 'Any' };
-  const options = [any, ...filter.options.map((option) => ({ value: option.value, label: option.label }))];
-  return (
-    <Select
-      inlineLabelText={filter.label}
-      options={options}
-      selectedOption={options.find((option) => option.value === value) ?? any}
-      onChange={({ detail }) => change(filter.name, detail.selectedOption.value)}
-    />
-  );
+function FilterChoice({ filter, value, change }: { filter: Filter; value: string | null; change: Change }) {
+  const options = Object.fromEntries([['', 'Any'] as const, ...filter.options.map((option) => [option.value, option.label] as const)]);
+  const known = filter.options.find((option) => option.value === value)?.value ?? '';
+  return <Choice label={filter.label} options={options} value={known} onChange={(chosen) => change(filter.name, chosen)} />;
 }
 
 export function KeyFilters({ query, change }: { query: URLSearchParams; change: Change }) {
+  const text = (name: string) => ({ name, value: query.get(name) ?? '', change });
   return (
-    <div className="key-filters" role="search" aria-label="Keys">
-      <div>
-        <DelayedInput
-          type="search"
-          name="search"
-          ariaLabel="Search keys"
-          placeholder="Find an alias, description or key ID"
-          value={query.get('search') ?? ''}
-          change={change}
-        />
-      </div>
+    <div className="filters key-filters" role="search" aria-label="Keys">
+      <FormField label="Search keys" stretch>
+        <DelayedInput {...text('search')} type="search" placeholder="Alias, description or key ID" />
+      </FormField>
       {filters.map((filter) => (
-        <div key={filter.name}>
-          <Choice filter={filter} value={query.get(filter.name)} change={change} />
-        </div>
+        <FilterChoice key={filter.name} filter={filter} value={query.get(filter.name)} change={change} />
       ))}
-      <div>
-        <DelayedInput
-          name="tag"
-          ariaLabel="Tag"
-          placeholder="tag=value"
-          value={query.get('tag') ?? ''}
-          change={change}
-        />
-      </div>
+      <FormField label="Tag" stretch>
+        <DelayedInput {...text('tag')} placeholder="name=value" />
+      </FormField>
     </div>
   );
 }

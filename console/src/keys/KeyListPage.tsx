@@ -14,6 +14,8 @@ import { Empty } from '../ui/Empty';
 import { ErrorAlert } from '../ui/ErrorAlert';
 import { formatCount } from '../ui/format';
 import { Page } from '../ui/Page';
+import { RefreshButton } from '../ui/RefreshButton';
+import './keys.css';
 import { filters, inventoryQuery, listCommand, listKeys, type Inventory, type KeyRow } from './inventory';
 import { KeyFilters } from './KeyFilters';
 import { defaultColumns, listColumns } from './listColumns';
@@ -66,7 +68,7 @@ function counter({ total, keyCount, partial }: Inventory): string {
 
 function Preferences({ pageSize, columns }: { pageSize: number; columns: string[] }) {
   const [, setQuery] = useQuery();
-  const options = listColumns.map(({ id, header }) => ({ id, label: header, editable: id !== 'alias' }));
+  const options = listColumns.map(({ id, title }) => ({ id, label: title, editable: id !== 'alias' }));
   return (
     <CollectionPreferences
       preferences={{ pageSize, visibleContent: columns }}
@@ -109,7 +111,7 @@ export default function KeyListPage() {
   }
   const actions = (
     <SpaceBetween direction="horizontal" size="xs">
-      <Button iconName="refresh" ariaLabel="Refresh" onClick={reload} />
+      <RefreshButton onClick={reload} />
       {may('kms:CreateKey') && (
         <Button variant="primary" href="#/keys/create">
           Create key
@@ -119,10 +121,8 @@ export default function KeyListPage() {
   );
   return (
     <Page title="Keys" counter={data && counter(data)} actions={actions}>
-      <KeyFilters query={parameters} change={change} />
-      <div>
-        {data && <Limits inventory={data} filtered={filtered} />}
-        <Table<KeyRow>
+      <Table<KeyRow>
+header={<><KeyFilters query={parameters} change={change} />{data && <Limits inventory={data} filtered={filtered} />}</>}
           wrapLines
           ariaLabels={{ tableLabel: 'Keys' }}
           columnDefinitions={listColumns.filter(({ id }) => id === 'alias' || columns.includes(id))}
@@ -152,9 +152,7 @@ export default function KeyListPage() {
               <Preferences pageSize={pageSize} columns={columns} />
             </div>
           }
-        />
-      </div>
-      <CliCommand command={listCommand(query, region)} />
+        /><CliCommand command={listCommand(query, region)} />
     </Page>
   );
 }

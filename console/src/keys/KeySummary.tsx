@@ -44,7 +44,7 @@ const noticed = ['PendingDeletion', 'PendingReplicaDeletion', 'PendingImport', '
 
 function lastUse({ usage }: Key) {
   if (!usage) return <NoPermission action="kms:GetKeyLastUsage" />;
-  if (!usage.KeyLastUsage) return 'Never';
+  if (!usage.KeyLastUsage.Timestamp) return 'Never';
   return (
     <>
       <Time value={usage.KeyLastUsage.Timestamp} relative /> ({usage.KeyLastUsage.Operation})
@@ -59,8 +59,8 @@ export function nextRotation({ metadata, rotation }: Key) {
   return metadata.Origin === 'EXTERNAL' ? 'On demand only' : 'Not scheduled';
 }
 
-function material({ Origin, KeyManager, ValidTo }: KeyMetadata): string {
-  if (KeyManager === 'AWS') return 'AWS managed key';
+function material({ Origin, ValidTo }: KeyMetadata): string {
+  
   return ValidTo ? `${originName(Origin)}, expires ${formatDate(ValidTo)}` : originName(Origin);
 }
 
@@ -78,7 +78,7 @@ export function KeySummary({ subject }: { subject: Key }) {
     <CopyToClipboard
       variant="inline"
       textToCopy={metadata.Arn}
-      textToDisplay={metadata.KeyId}
+      
       copyButtonAriaLabel="Copy the key's ARN"
       copySuccessText="ARN copied"
       copyErrorText="The browser did not allow copying"
@@ -92,13 +92,13 @@ export function KeySummary({ subject }: { subject: Key }) {
     { label: 'Created', value: formatDate(metadata.CreationDate) },
     { label: 'Origin', value: material(metadata) },
     { label: metadata.MultiRegionConfiguration ? 'Regions' : 'Region', value: regions(metadata, region) },
-    { label: 'Key ID', value: copy },
+    { label: 'Managed by', value: metadata.KeyManager === 'AWS' ? 'A service (AWS managed)' : 'This account' },
   ];
   return (
     <SpaceBetween size="l">
       {noticed.includes(metadata.KeyState) && <StateNotice metadata={metadata} />}
       <Container>
-        <KeyValuePairs columns={4} minColumnWidth={140} items={items} />
+        <SpaceBetween size="m"><KeyValuePairs columns={4} minColumnWidth={140} items={items} /><KeyValuePairs items={[{ label: 'ARN', value: copy }]} /></SpaceBetween>
       </Container>
     </SpaceBetween>
   );

@@ -5,7 +5,7 @@ import Icon from '@cloudscape-design/components/icon';
 export function NoPermission({ action }: { action: string }) {
   return (
     <Box variant="span" color="text-status-inactive">
-      <span title={`This needs ${action}.`}>
+      <span className="nowrap" title={`This needs ${action}.`}>
         <Icon name="lock-private" /> No permission
       </span>
     </Box>

@@ -14,8 +14,9 @@ const unknown = 'It is not known who uses this key';
 
 function lastUse({ usage }: Key): string {
   if (!usage) return '';
-  if (!usage.KeyLastUsage) return 'No use of the key has been recorded.';
-  return `The key was last used ${formatRelative(usage.KeyLastUsage.Timestamp)}, for ${usage.KeyLastUsage.Operation}.`;
+  const { Timestamp, Operation = '' } = usage.KeyLastUsage;
+  if (!Timestamp) return 'No use of the key has been recorded.';
+  return `The key was last used ${formatRelative(Timestamp)}, for ${Operation}.`;
 }
 
 function RecentCallers({ subject }: { subject: Key }) {
@@ -51,7 +52,7 @@ function RecentCallers({ subject }: { subject: Key }) {
     );
   }
   // The audit log may be kept for fewer days, and the key's own record then knows more.
-  const usedLately = (subject.usage?.KeyLastUsage?.Timestamp ?? 0) > serverNow() / 1000 - (days - 1) * 86_400;
+  const usedLately = (subject.usage?.KeyLastUsage.Timestamp ?? 0) > serverNow() / 1000 - (days - 1) * 86_400;
   if (usedLately || caveats.length > 0) {
     return (
       <Alert type="warning" header={unknown}>

@@ -32,7 +32,8 @@ export interface RotationStatus {
 }
 
 export interface LastUsage {
-  KeyLastUsage?: { Operation: string; Timestamp: number };
+  /** Is empty for a key that was never used. */
+  KeyLastUsage: { Operation?: string; Timestamp?: number };
 }
 
 export interface Tag {

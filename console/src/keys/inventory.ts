@@ -65,7 +65,7 @@ export interface Filter {
 export const maxSearchLength = 256;
 
 const unused = (days: number) => ({
-  value: String(days),
+  value: `${days}d`,
   label: `Not in ${days} days`,
   query: () => ({ unusedSince: Math.floor(serverNow() / 1000) - days * 86_400 }),
 });

@@ -6,6 +6,7 @@ import { Lines } from '../policy/Lines';
 import { formatDate, formatRelative } from '../ui/format';
 import { Time } from '../ui/Time';
 import type { KeyRow } from './inventory';
+import './keys.css';
 import { KeyState } from './KeyState';
 import { originName, rotates, specName, typeOf } from './kinds';
 import { aliasName, keyHref } from './links';
@@ -15,7 +16,7 @@ function WithDetail({ detail, children }: { detail?: ReactNode; children: ReactN
   return (
     <>
       <div>{children}</div>
-      <Box variant="small">{detail}</Box>
+      <Box variant="small" display="block">{detail}</Box>
     </>
   );
 }
@@ -28,20 +29,12 @@ function name({ keyId, aliases = [], description, denied = [] }: KeyRow) {
   const [first, ...others] = aliases.map(aliasName);
   const text = first ?? keyId;
   const fallback = denied.includes('kms:ListAliases') ? 'No permission to read aliases' : 'No alias';
+  const detail = <span className="key-description wrap">{description || (first ? keyId : fallback)}</span>;
   return (
-    <div className="wrap">
-      {denied.includes('kms:DescribeKey') ? (
-        text
-      ) : (
-        <Link variant="primary" href={keyHref(keyId)}>
-          {text}
-        </Link>
-      )}
-      {others.length > 0 && <Box variant="small"> and {others.length > 1 ? `${others.length} more` : others[0]}</Box>}
-      <Box variant="small">
-        <span className="key-description">{description || (first ? keyId : fallback)}</span>
-      </Box>
-    </div>
+    <WithDetail detail={detail}>
+      <span className="wrap">{denied.includes('kms:DescribeKey') ? text : <Link href={keyHref(keyId)}>{text}</Link>}</span>
+      {others.length > 0 && <Box variant="small">&nbsp;and {others.length} more</Box>}
+    </WithDetail>
   );
 }
 
@@ -84,15 +77,15 @@ function column(id: string, header: string, minWidth: number, cell: (row: KeyRow
     action && row.denied?.includes(action) ? <NoPermission action={action} /> : cell(row);
   const ariaLabel = ({ sorted, descending }: TableProps.LabelData) =>
     `${header}, ${sorted ? `sorted ${descending ? 'descending' : 'ascending'}` : 'not sorted'}`;
-  return { id, header, minWidth, cell: guarded, sortingField: id, ariaLabel, isRowHeader: id === 'alias' };
+  return { id, title: header, header: <span className="nowrap">{header}</span>, minWidth, cell: guarded, sortingField: id, ariaLabel, isRowHeader: id === 'alias' };
 }
 
 export const listColumns = [
   column('alias', 'Alias', 220, name),
   column('keyId', 'Key ID', 320, ({ keyId }) => keyId),
-  column('state', 'State', 170, ({ state = '' }) => <KeyState state={state} />, 'kms:DescribeKey'),
+  column('state', 'State', 130, ({ state = '' }) => <KeyState state={state} />, 'kms:DescribeKey'),
   column('keySpec', 'Type', 190, type, 'kms:DescribeKey'),
-  column('lastUsed', 'Last use', 150, lastUse, 'kms:GetKeyLastUsage'),
+  column('lastUsed', 'Last use', 130, lastUse, 'kms:GetKeyLastUsage'),
   column('nextRotation', 'Next rotation', 150, rotation, 'kms:GetKeyRotationStatus'),
   column('deletionDate', 'Deletion date', 150, ({ deletionDate }) => date(deletionDate), 'kms:DescribeKey'),
   column('created', 'Created', 150, ({ created }) => date(created), 'kms:DescribeKey'),

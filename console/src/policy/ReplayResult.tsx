@@ -13,7 +13,8 @@ import { Loaded } from '../ui/Loaded';
 import { Time } from '../ui/Time';
 import { statementName } from './access';
 import { PrincipalName } from './PrincipalName';
-import { useReplay, type Change, type Effect, type Replay } from './useReplay';
+import type { Change, Effect, Replay } from './replay';
+import { useReplay } from './useReplay';
 import { counted } from './words';
 
 const effects = {

@@ -62,7 +62,9 @@ export function syntaxProblem(text: string): Problem | undefined {
   return { severity: 'error', message, from: first.offset, to: first.offset + first.length };
 }
 
+/** Removes all white space between tokens. Text that is not JSON is returned unchanged. */
 export function compact(text: string): string {
+  if (syntaxProblem(text)) return text;
   const scanner = createScanner(text, true);
   const tokens: string[] = [];
   for (scanner.scan(); scanner.getTokenOffset() < text.length; scanner.scan()) {

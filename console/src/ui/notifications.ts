@@ -33,7 +33,8 @@ export function useNotifications(path: string): [FlashbarProps.MessageDefinition
 
   const notify = useCallback<Notify>((type, content) => {
     const added = { id: crypto.randomUUID(), type, content, visit: visits.current };
-    setAll((list) => [added, ...list].slice(0, shown));
+    // An earlier success may no longer be true, such as that of disabling a key that is now enabled.
+    setAll((list) => [added, ...list.filter((other) => other.type !== 'success')].slice(0, shown));
   }, []);
 
   const items = all.map<FlashbarProps.MessageDefinition>(({ id, type, content }) => ({

@@ -6,6 +6,7 @@ import SegmentedControl from '@cloudscape-design/components/segmented-control';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import Toggle from '@cloudscape-design/components/toggle';
 import { useState } from 'react';
+import { serverNow } from '../../api/clock';
 import { PeriodControl } from '../../policy/PeriodControl';
 import { counted } from '../../policy/words';
 import { href } from '../../shell/router';
@@ -44,17 +45,15 @@ function Calls({ activity, view }: { activity: Activity; view: string }) {
 }
 
 export function UseTab({ subject: { metadata } }: KeyProps) {
-  const [days, setDays] = useState(7);
+  const isNew = serverNow() / 1000 - metadata.CreationDate < 86_400;
+  const [days, setDays] = useState(isNew ? 1 : 7);
   const [view, setView] = useState('chart');
   const [management, setManagement] = useState(false);
   const state = useActivity(metadata.Arn, days);
   const activity = state.data && (management ? state.data : onlyCryptographic(state.data));
   const callers = activity?.callers ?? [];
   const controls = (
-    <SpaceBetween direction="horizontal" size="s" alignItems="center">
-      <Toggle checked={management} onChange={({ detail }) => setManagement(detail.checked)}>
-        Management calls
-      </Toggle>
+    <SpaceBetween direction="horizontal" size="xs">
       <PeriodControl days={days} onChange={setDays} />
       <SegmentedControl
         label="View"
@@ -64,11 +63,11 @@ export function UseTab({ subject: { metadata } }: KeyProps) {
       />
     </SpaceBetween>
   );
-  const audit = <Button href={href('/audit', { resource: metadata.Arn })}>View audit events</Button>;
+  const toggle = (<Toggle checked={management} onChange={({ detail }) => setManagement(detail.checked)}>Include management calls, such as DescribeKey</Toggle>);
+const audit = <Button href={href('/audit', { resource: metadata.Arn })}>View audit events</Button>;
   return (
     <SpaceBetween size="l">
-      <Container
-        header={
+      <Container footer={toggle} header={
           <Header actions={controls} description={activity ? summary(activity) : 'From the audit log'}>
             Use over time
           </Header>
