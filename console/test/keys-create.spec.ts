@@ -1,6 +1,16 @@
 import type { Page } from '@playwright/test';
 import { expect, markup, review, signIn, test, visit, type User } from './harness';
-import { button, createKey, createRole, describeKey, pickPrincipal, rows, runInShell, shownCommand, storedPolicy } from './keys';
+import {
+  button,
+  createKey,
+  createRole,
+  describeKey,
+  pickPrincipal,
+  rows,
+  runInShell,
+  shownCommand,
+  storedPolicy,
+} from './keys';
 
 async function next(page: Page, title: string): Promise<void> {
   await button(page, 'Next').click();
@@ -64,14 +74,21 @@ test('a failure after CreateKey neither loses the key nor creates another', asyn
   await next(page, 'Review and create');
   await button(page, 'Edit policy').click();
   const editor = page.getByRole('textbox', { name: 'Key policy' });
-  await editor.fill(JSON.stringify({ Version: '2012-10-17', Statement: { Sid: `It's $HOME`, Effect: 'Allow', Principal: { AWS: account.id }, Action: 'kms:*', Resource: '*' } }));
+  await editor.fill(
+    JSON.stringify({
+      Version: '2012-10-17',
+      Statement: { Sid: `It's $HOME`, Effect: 'Allow', Principal: { AWS: account.id }, Action: 'kms:*', Resource: '*' },
+    }),
+  );
   await expect(page.getByText('The policy is valid')).toBeVisible();
 
   // The commands that the review shows do the same, and so take the alias.
   await runInShell(cluster, admin, await shownCommand(page));
   const scripted = await describeKey(admin, 'alias/payments');
   expect(scripted.Description).toBe(markup);
-  expect(await admin.client.kms('GetKeyRotationStatus', { KeyId: scripted.KeyId })).toMatchObject({ KeyRotationEnabled: true });
+  expect(await admin.client.kms('GetKeyRotationStatus', { KeyId: scripted.KeyId })).toMatchObject({
+    KeyRotationEnabled: true,
+  });
 
   await button(page, 'Create key').click();
   await expect(page.getByText('The key has no alias yet')).toBeVisible();
@@ -84,22 +101,23 @@ test('a failure after CreateKey neither loses the key nor creates another', asyn
   expect(await storedPolicy(admin, KeyId)).toEqual(await storedPolicy(admin, scripted.KeyId));
 });
 
-test('the wizard offers only what a user may do', async ({ page, account }) => {
+test('a user with few rights creates a signing key', async ({ page, account }) => {
   const creator = await account.createUser('developer', ['kms:CreateKey', 'kms:PutKeyPolicy', 'kms:DescribeKey']);
   await signIn(page, creator, '/keys/create');
-  await expect(page.getByLabel('Multi-Region key')).toBeVisible();
-  await expect(page.getByLabel('Rotate the key automatically')).toHaveCount(0);
+
   await page.getByRole('radio', { name: /^Signing/ }).check();
   await next(page, 'Name the key');
-  await expect(page.getByLabel('Alias')).toHaveCount(0);
-  await expect(button(page, 'Add tag')).toHaveCount(0);
+  await page.getByLabel('Alias').fill('releases');
+  await button(page, 'Next').click();
+  await expect(page.getByText('You lack kms:CreateAlias for this alias.').first()).toBeVisible();
+  await page.getByLabel('Alias').clear();
   await next(page, 'Choose who has access');
   await page.getByRole('combobox', { name: 'Key users' }).fill(creator.arn);
   await page.keyboard.press('Enter');
   await next(page, 'Review and create');
   await button(page, 'Create key').click();
-  await expect(page.getByText('Signing, P-256')).toBeVisible();
   await expect(page.getByRole('tab')).toHaveText(['Aliases and tags', 'Public key']);
+  await expect(page.getByText('Signing, P-256')).toBeVisible();
 
   await account.admin.client.query('iam', 'DeleteUserPolicy', { UserName: creator.name, PolicyName: 'permissions' });
   await visit(page, '/keys/create');

@@ -7,11 +7,16 @@ async function fill({ admin }: Account) {
   const { client } = admin;
   const create = (alias: string, Description: string, input = {}) => createKey(admin, alias, { Description, ...input });
   const signing = { KeySpec: 'ECC_NIST_P256', KeyUsage: 'SIGN_VERIFY' };
-  const payments = await create('payments', 'Card data of the payment service', { Tags: [{ TagKey: 'team', TagValue: 'payments' }] });
+  const payments = await create('payments', 'Card data of the payment service', {
+    Tags: [{ TagKey: 'team', TagValue: 'payments' }],
+  });
   const orders = await create('orders-database', 'Tablespaces of the orders database');
   const sessions = await create('sessions', 'Session cookies in all Regions', { MultiRegion: true });
   const releases = await create('release-signing', 'Signs container images and packages', signing);
-  const webhooks = await create('webhooks', 'Authenticates outgoing webhooks', { KeySpec: 'HMAC_256', KeyUsage: 'GENERATE_VERIFY_MAC' });
+  const webhooks = await create('webhooks', 'Authenticates outgoing webhooks', {
+    KeySpec: 'HMAC_256',
+    KeyUsage: 'GENERATE_VERIFY_MAC',
+  });
   const legacy = await create('legacy-reports', 'Exports of the former reporting system');
   const loadTest = await create('load-test', 'Left over from a load test');
   await create('firmware-signing', 'Post-quantum signatures for devices', { ...signing, KeySpec: 'ML_DSA_65' });
@@ -39,7 +44,8 @@ test('the key list is searched, filtered and sorted through its URL', async ({ p
   await expect(page.getByText('No keys in us-east-1')).toBeVisible();
   await fill(account);
   await button(page, 'Refresh').click();
-  const row = (alias: string) => rows(page, 'Keys').filter({ has: page.getByRole('link', { name: alias, exact: true }) });
+  const row = (alias: string) =>
+    rows(page, 'Keys').filter({ has: page.getByRole('link', { name: alias, exact: true }) });
   await expect(row('payments')).toContainText(/Enabled.*Symmetric encryption.*Encrypt.*in (3 months|90 days)/);
   await expect(row('load-test')).toContainText(/Pending deletion.*Never.*in 14 days/);
   await review(page, 'key-list');

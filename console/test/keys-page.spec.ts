@@ -2,7 +2,21 @@ import { createPublicKey, verify } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import type { Page } from '@playwright/test';
 import { expect, markup, policy, review, signIn, test, visit } from './harness';
-import { allow, allowAccount, button, choose, createKey, createRole, describeKey, openAction, repeat, rows, runInShell, shownCommand, submit } from './keys';
+import {
+  allow,
+  allowAccount,
+  button,
+  choose,
+  createKey,
+  createRole,
+  describeKey,
+  openAction,
+  repeat,
+  rows,
+  runInShell,
+  shownCommand,
+  submit,
+} from './keys';
 
 const openTab = (page: Page, name: string) => page.getByRole('tab', { name, exact: true }).click();
 
@@ -23,9 +37,14 @@ test('a key shows its use, and who would miss it', async ({ page, account, clust
   await expect(rows(page, 'Callers')).toHaveCount(2);
   await review(page, 'key-use');
   await button(page, 'Table').click();
- await button(page, '7 days').click();
+  await button(page, '7 days').click();
   await expect(rows(page, 'Calls over time')).toHaveCount(7);
-  await expect(page.getByRole('table', { name: 'Calls over time' }).getByRole('columnheader')).toHaveText([/Day/, /Encrypt/, /GenerateDataKey/, /Failed/]);
+  await expect(page.getByRole('table', { name: 'Calls over time' }).getByRole('columnheader')).toHaveText([
+    /Day/,
+    /Encrypt/,
+    /GenerateDataKey/,
+    /Failed/,
+  ]);
 
   await button(page, 'Disable').click();
   await expect(rows(page.getByRole('dialog'), 'Callers')).toHaveText([/payments-app.*Encrypt, GenerateDataKey17/]);
@@ -91,7 +110,10 @@ test('a key is rotated and replicated', async ({ page, account, balancer }) => {
 
 test('descriptions, aliases and tags are edited, and stay text', async ({ page, account, cluster }) => {
   const { admin } = account;
-  const { KeyId } = await createKey(admin, 'payments', { Description: markup, Tags: [{ TagKey: 'old', TagValue: '' }] });
+  const { KeyId } = await createKey(admin, 'payments', {
+    Description: markup,
+    Tags: [{ TagKey: 'old', TagValue: '' }],
+  });
   await signIn(page, admin, `/keys/${KeyId}?tab=names`);
   await expect(page.getByText(markup)).toBeVisible();
 
@@ -137,9 +159,17 @@ test('descriptions, aliases and tags are edited, and stay text', async ({ page, 
 test('a signing key shows its public key and its grants', async ({ page, account, cluster }) => {
   const { client } = account.admin;
   const pipeline = await createRole(cluster, account, 'release-pipeline');
-  const { KeyId } = await createKey(account.admin, 'release-signing', { KeySpec: 'ECC_NIST_P256', KeyUsage: 'SIGN_VERIFY' });
+  const { KeyId } = await createKey(account.admin, 'release-signing', {
+    KeySpec: 'ECC_NIST_P256',
+    KeyUsage: 'SIGN_VERIFY',
+  });
   await client.kms('CreateGrant', { KeyId, Name: 'releases', GranteePrincipal: pipeline.arn, Operations: ['Sign'] });
-  const sign = () => pipeline.client.kms<{ Signature: string }>('Sign', { KeyId, Message: btoa('image'), SigningAlgorithm: 'ECDSA_SHA_256' });
+  const sign = () =>
+    pipeline.client.kms<{ Signature: string }>('Sign', {
+      KeyId,
+      Message: btoa('image'),
+      SigningAlgorithm: 'ECDSA_SHA_256',
+    });
   const signature = Buffer.from((await sign()).Signature, 'base64');
 
   await signIn(page, account.admin, `/keys/${KeyId}?tab=public-key`);
@@ -174,7 +204,9 @@ test('a key offers only what a user may do', async ({ page, account, balancer })
   await submit(page, 'Disable key');
   await expect(page.getByText('Disabled', { exact: true })).toBeVisible();
   await expect(button(page, 'Enable')).toHaveCount(0);
-  const reads = balancer.exchanges.map(({ operation }) => operation).filter((name) => /^(List|GetKey|\/v1\/key)/.test(name));
+  const reads = balancer.exchanges
+    .map(({ operation }) => operation)
+    .filter((name) => /^(List|GetKey|\/v1\/key)/.test(name));
   expect(reads, 'calls that would be denied').toEqual([]);
 
   await visit(page, `/keys/${KeyId}/policy`);

@@ -1,6 +1,13 @@
 import { expect, test } from '@playwright/test';
 import { collapse, diffPolicies, mergePolicies } from '../src/policy/diff';
-import { formatPolicy, samePolicy, statementsOf, syntaxProblem, withinSizeLimit, withStatement } from '../src/policy/document';
+import {
+  formatPolicy,
+  samePolicy,
+  statementsOf,
+  syntaxProblem,
+  withinSizeLimit,
+  withStatement,
+} from '../src/policy/document';
 import { mergeReplays, type Change } from '../src/policy/replay';
 
 const numbers = (count: number, from = 0) => JSON.stringify(Array.from({ length: count }, (_, index) => from + index));
@@ -55,9 +62,21 @@ test('changes are merged unless they overlap', () => {
 
 test('pages of a replay add up, and keep the latest call', () => {
   const principal = { type: 'IAMUser', arn: 'arn:aws:iam::123456789012:user/auditor' };
-  const change: Change = { effect: 'refused', principal, action: 'kms:Decrypt', count: 2, lastTime: '', lastEventId: 'new' };
+  const change: Change = {
+    effect: 'refused',
+    principal,
+    action: 'kms:Decrypt',
+    count: 2,
+    lastTime: '',
+    lastEventId: 'new',
+  };
   const other = { ...change, action: 'kms:Encrypt' };
   const newer = { calls: 5, unchanged: 3, changes: [change], nextMarker: 'next', notes: ['note'] };
   const older = { calls: 4, unchanged: 0, changes: [{ ...change, lastEventId: 'old' }, other], notes: ['note'] };
-  expect(mergeReplays(newer, older)).toEqual({ calls: 9, unchanged: 3, changes: [{ ...change, count: 4 }, other], notes: ['note'] });
+  expect(mergeReplays(newer, older)).toEqual({
+    calls: 9,
+    unchanged: 3,
+    changes: [{ ...change, count: 4 }, other],
+    notes: ['note'],
+  });
 });

@@ -33,7 +33,17 @@ interface Props {
 }
 
 /** Confirms a change of a key, and shows the AWS CLI commands for exactly the calls that it makes. */
-export function ActionDialog({ title, submit, dismiss = 'Cancel', calls, done, blocked, size, onClose, children }: Props) {
+export function ActionDialog({
+  title,
+  submit,
+  dismiss = 'Cancel',
+  calls,
+  done,
+  blocked,
+  size,
+  onClose,
+  children,
+}: Props) {
   const { client } = useSession();
   const notify = useNotify();
   // With the same ID, submitting again after a lost response does not repeat the change.
@@ -50,7 +60,8 @@ export function ActionDialog({ title, submit, dismiss = 'Cancel', calls, done, b
   const footer = (
     <Box float="right">
       <SpaceBetween direction="horizontal" size="xs">
-        <Button variant="link" onClick={onClose}>{dismiss}
+        <Button variant="link" onClick={onClose}>
+          {dismiss}
         </Button>
         <Button
           variant="primary"

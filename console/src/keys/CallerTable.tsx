@@ -25,7 +25,7 @@ export function CallerTable({ callers, pageSize, cryptographic, ...rest }: Props
     { header: 'Caller', isRowHeader: true, minWidth: 160, cell: ({ principal }) => <PrincipalName arn={principal} /> },
     { header: 'Operations', cell: ({ operations }) => operations.map(({ operation }) => operation).join(', ') },
     { header: 'Succeeded', cell: ({ operations }) => formatCount(successes(operations)) },
-{ header: 'Failed', cell: failed },
+    { header: 'Failed', cell: failed },
     {
       header: cryptographic ? 'Last use' : 'Last call',
       minWidth: 140,

@@ -5,7 +5,9 @@ import { CliCommand } from '../ui/CliCommand';
 import type { Call } from './api';
 
 function needsRecentCli({ operation, input }: Call): boolean {
-  return operation === 'RotateKeyOnDemand' || ('RotationPeriodInDays' in input && input.RotationPeriodInDays !== undefined);
+  return (
+    operation === 'RotateKeyOnDemand' || ('RotationPeriodInDays' in input && input.RotationPeriodInDays !== undefined)
+  );
 }
 
 /** Shows calls as AWS CLI commands, one on each line. */

@@ -24,7 +24,17 @@ export default function EditPolicyPage({ params: { keyId = '' } }: PageProps) {
   const state = useKey(keyId);
   const parent = { text: state.data?.name ?? 'Key', href: keyHref(keyId, { tab: 'policy' }) };
   return (
-    <Page title="Edit key policy" parents={[keysCrumb, parent]}>
+    <Page
+      title="Edit key policy"
+      description={
+        state.data && (
+          <span className="wrap">
+            For the key {state.data.name}. Nothing changes until you have reviewed and saved it.
+          </span>
+        )
+      }
+      parents={[keysCrumb, parent]}
+    >
       <LoadedKey state={state}>
         {({ metadata, offers }) =>
           offers('kms:GetKeyPolicy') && offers('kms:PutKeyPolicy') ? (

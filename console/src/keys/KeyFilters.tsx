@@ -30,9 +30,14 @@ function DelayedInput({ name, value, change, ...rest }: InputProps & { name: str
 }
 
 function FilterChoice({ filter, value, change }: { filter: Filter; value: string | null; change: Change }) {
-  const options = Object.fromEntries([['', 'Any'] as const, ...filter.options.map((option) => [option.value, option.label] as const)]);
+  const options = Object.fromEntries([
+    ['', 'Any'] as const,
+    ...filter.options.map((option) => [option.value, option.label] as const),
+  ]);
   const known = filter.options.find((option) => option.value === value)?.value ?? '';
-  return <Choice label={filter.label} options={options} value={known} onChange={(chosen) => change(filter.name, chosen)} />;
+  return (
+    <Choice label={filter.label} options={options} value={known} onChange={(chosen) => change(filter.name, chosen)} />
+  );
 }
 
 export function KeyFilters({ query, change }: { query: URLSearchParams; change: Change }) {

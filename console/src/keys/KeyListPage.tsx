@@ -122,37 +122,43 @@ export default function KeyListPage() {
   return (
     <Page title="Keys" counter={data && counter(data)} actions={actions}>
       <Table<KeyRow>
-header={<><KeyFilters query={parameters} change={change} />{data && <Limits inventory={data} filtered={filtered} />}</>}
-          wrapLines
-          ariaLabels={{ tableLabel: 'Keys' }}
-          columnDefinitions={listColumns.filter(({ id }) => id === 'alias' || columns.includes(id))}
-          items={error ? [] : (data?.keys ?? [])}
-          trackBy="keyId"
-          loading={loading}
-          loadingText="Loading keys"
-          empty={empty()}
-          renderAriaLive={() => (data ? `${counted(data.total, 'key')}, page ${shownPage}` : '')}
-          sortingColumn={{ sortingField: query.sort }}
-          sortingDescending={query.descending}
-          onSortingChange={({ detail: { sortingColumn, isDescending } }) =>
-            setQuery({
-              sort: sortingColumn.sortingField,
-              order: isDescending ? 'descending' : undefined,
-              page: undefined,
-            })
-          }
-          footer={
-            <div className="key-list-footer">
-              <Pagination
-                currentPageIndex={shownPage}
-                pagesCount={data?.nextMarker ? shownPage + 1 : shownPage}
-                openEnd={Boolean(data?.nextMarker)}
-                onChange={({ detail }) => setQuery({ page: String(detail.currentPageIndex) })}
-              />
-              <Preferences pageSize={pageSize} columns={columns} />
-            </div>
-          }
-        /><CliCommand command={listCommand(query, region)} />
+        header={
+          <>
+            <KeyFilters query={parameters} change={change} />
+            {data && <Limits inventory={data} filtered={filtered} />}
+          </>
+        }
+        wrapLines
+        ariaLabels={{ tableLabel: 'Keys' }}
+        columnDefinitions={listColumns.filter(({ id }) => id === 'alias' || columns.includes(id))}
+        items={error ? [] : (data?.keys ?? [])}
+        trackBy="keyId"
+        loading={loading}
+        loadingText="Loading keys"
+        empty={empty()}
+        renderAriaLive={() => (data ? `${counted(data.total, 'key')}, page ${shownPage}` : '')}
+        sortingColumn={{ sortingField: query.sort }}
+        sortingDescending={query.descending}
+        onSortingChange={({ detail: { sortingColumn, isDescending } }) =>
+          setQuery({
+            sort: sortingColumn.sortingField,
+            order: isDescending ? 'descending' : undefined,
+            page: undefined,
+          })
+        }
+        footer={
+          <div className="key-list-footer">
+            <Pagination
+              currentPageIndex={shownPage}
+              pagesCount={data?.nextMarker ? shownPage + 1 : shownPage}
+              openEnd={Boolean(data?.nextMarker)}
+              onChange={({ detail }) => setQuery({ page: String(detail.currentPageIndex) })}
+            />
+            <Preferences pageSize={pageSize} columns={columns} />
+          </div>
+        }
+      />
+      <CliCommand command={listCommand(query, region)} />
     </Page>
   );
 }

@@ -60,7 +60,6 @@ export function nextRotation({ metadata, rotation }: Key) {
 }
 
 function material({ Origin, ValidTo }: KeyMetadata): string {
-  
   return ValidTo ? `${originName(Origin)}, expires ${formatDate(ValidTo)}` : originName(Origin);
 }
 
@@ -78,7 +77,7 @@ export function KeySummary({ subject }: { subject: Key }) {
     <CopyToClipboard
       variant="inline"
       textToCopy={metadata.Arn}
-      
+
       copyButtonAriaLabel="Copy the key's ARN"
       copySuccessText="ARN copied"
       copyErrorText="The browser did not allow copying"
@@ -98,7 +97,10 @@ export function KeySummary({ subject }: { subject: Key }) {
     <SpaceBetween size="l">
       {noticed.includes(metadata.KeyState) && <StateNotice metadata={metadata} />}
       <Container>
-        <SpaceBetween size="m"><KeyValuePairs columns={4} minColumnWidth={140} items={items} /><KeyValuePairs items={[{ label: 'ARN', value: copy }]} /></SpaceBetween>
+        <SpaceBetween size="m">
+          <KeyValuePairs columns={4} minColumnWidth={140} items={items} />
+          <KeyValuePairs items={[{ label: 'ARN', value: copy }]} />
+        </SpaceBetween>
       </Container>
     </SpaceBetween>
   );

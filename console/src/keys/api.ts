@@ -59,3 +59,14 @@ export async function getPolicy(client: Client, KeyId: string, signal?: AbortSig
   const { Policy } = await client.kms<{ Policy: string }>('GetKeyPolicy', { KeyId, PolicyName: 'default' }, { signal });
   return Policy;
 }
+
+/** Returns the actions that are not certain to be denied. */
+export async function allowedActions(
+  client: Client,
+  checks: { action: string; resource?: string }[],
+  signal?: AbortSignal,
+) {
+  type Output = { results: { action: string; decision: string }[] };
+  const { results } = await client.admin<Output>('POST', '/v1/access/check', { checks }, { signal });
+  return new Set(results.filter(({ decision }) => decision !== 'denied').map(({ action }) => action));
+}

@@ -16,7 +16,9 @@ function WithDetail({ detail, children }: { detail?: ReactNode; children: ReactN
   return (
     <>
       <div>{children}</div>
-      <Box variant="small" display="block">{detail}</Box>
+      <Box variant="small" display="block">
+        {detail}
+      </Box>
     </>
   );
 }
@@ -32,7 +34,9 @@ function name({ keyId, aliases = [], description, denied = [] }: KeyRow) {
   const detail = <span className="key-description wrap">{description || (first ? keyId : fallback)}</span>;
   return (
     <WithDetail detail={detail}>
-      <span className="wrap">{denied.includes('kms:DescribeKey') ? text : <Link href={keyHref(keyId)}>{text}</Link>}</span>
+      <span className="wrap">
+        {denied.includes('kms:DescribeKey') ? text : <Link href={keyHref(keyId)}>{text}</Link>}
+      </span>
       {others.length > 0 && <Box variant="small">&nbsp;and {others.length} more</Box>}
     </WithDetail>
   );
@@ -77,7 +81,16 @@ function column(id: string, header: string, minWidth: number, cell: (row: KeyRow
     action && row.denied?.includes(action) ? <NoPermission action={action} /> : cell(row);
   const ariaLabel = ({ sorted, descending }: TableProps.LabelData) =>
     `${header}, ${sorted ? `sorted ${descending ? 'descending' : 'ascending'}` : 'not sorted'}`;
-  return { id, title: header, header: <span className="nowrap">{header}</span>, minWidth, cell: guarded, sortingField: id, ariaLabel, isRowHeader: id === 'alias' };
+  return {
+    id,
+    title: header,
+    header: <span className="nowrap">{header}</span>,
+    minWidth,
+    cell: guarded,
+    sortingField: id,
+    ariaLabel,
+    isRowHeader: id === 'alias',
+  };
 }
 
 export const listColumns = [

@@ -73,7 +73,8 @@ export function CancelDeletionDialog({ subject, onClose }: DialogProps) {
   return (
     <ActionDialog
       title={`Cancel the deletion of ${subject.name}?`}
-      submit="Keep key" dismiss="Leave it scheduled"
+      submit="Keep key"
+      dismiss="Leave it scheduled"
       done="The deletion is canceled. The key does not work until it is enabled."
       calls={[{ operation: 'CancelKeyDeletion', input: { KeyId: subject.metadata.KeyId } }]}
       onClose={onClose}

@@ -3,7 +3,7 @@ import type { Client } from '../api/client';
 import { isDenied } from '../api/errors';
 import { useSession } from '../session/context';
 import { useLoad, type Load } from '../ui/useLoad';
-import { listAll, type KeyMetadata, type LastUsage, type RotationStatus } from './api';
+import { allowedActions, listAll, type KeyMetadata, type LastUsage, type RotationStatus } from './api';
 import { rotates } from './kinds';
 import { aliasName } from './links';
 
@@ -65,13 +65,11 @@ export interface KeyProps {
   reload: () => void;
 }
 
-async function offeredActions(client: Client, key: KeyMetadata, signal: AbortSignal): Promise<Set<string>> {
+function offeredActions(client: Client, key: KeyMetadata, signal: AbortSignal): Promise<Set<string>> {
   const checks = Object.entries(actions)
     .filter(([, possible]) => possible(key))
     .map(([action]) => ({ action, resource: accountActions.includes(action) ? undefined : key.Arn }));
-  type Output = { results: { action: string; decision: string }[] };
-  const { results } = await client.admin<Output>('POST', '/v1/access/check', { checks }, { signal });
-  return new Set(results.filter(({ decision }) => decision !== 'denied').map(({ action }) => action));
+  return allowedActions(client, checks, signal);
 }
 
 function absentIfDenied(error: unknown): undefined {

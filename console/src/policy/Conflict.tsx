@@ -1,5 +1,8 @@
 import Alert from '@cloudscape-design/components/alert';
 import Button from '@cloudscape-design/components/button';
+import Container from '@cloudscape-design/components/container';
+import Form from '@cloudscape-design/components/form';
+import Header from '@cloudscape-design/components/header';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { mergePolicies } from './diff';
 import { PolicyDiff } from './PolicyDiff';
@@ -15,22 +18,30 @@ interface Props {
 /** Shows what someone else has changed since the draft was started, and lets the user decide. */
 export function Conflict({ draft, theirs, onResolve }: Props) {
   const merged = mergePolicies(draft.base, draft.text, theirs);
+  const actions = (
+    <SpaceBetween direction="horizontal" size="xs">
+      <Button onClick={() => onResolve(freshDraft(theirs))}>Discard my draft</Button>
+      <Button onClick={() => onResolve({ base: theirs, text: draft.text })}>Discard their changes</Button>
+      {merged && (
+        <Button variant="primary" onClick={() => onResolve({ base: theirs, text: merged })}>
+          Keep both changes
+        </Button>
+      )}
+    </SpaceBetween>
+  );
   return (
-    <div role="alert">
-      <Alert type="warning" header="Someone else has changed this policy">
-        <SpaceBetween size="s">
-          <div>
-            Your draft has not been saved. These are their changes
-            {merged ? '.' : ', which are too close to yours to be combined automatically.'}
-          </div>
+    <Form actions={actions}>
+      <SpaceBetween size="l">
+        <div role="alert">
+          <Alert type="warning" header="Someone else has changed this policy">
+            Your draft has not been saved. Choose how to continue in the editor.
+            {!merged && ' Their changes are too close to yours to be combined automatically.'}
+          </Alert>
+        </div>
+        <Container header={<Header>Their changes</Header>}>
           <PolicyDiff before={draft.base} after={theirs} label="Their changes" />
-          <SpaceBetween direction="horizontal" size="xs">
-            {merged && <Button onClick={() => onResolve({ base: theirs, text: merged })}>Keep both changes</Button>}
-            <Button onClick={() => onResolve(freshDraft(theirs))}>Discard my draft</Button>
-            <Button onClick={() => onResolve({ base: theirs, text: draft.text })}>Discard their changes</Button>
-          </SpaceBetween>
-        </SpaceBetween>
-      </Alert>
-    </div>
+        </Container>
+      </SpaceBetween>
+    </Form>
   );
 }

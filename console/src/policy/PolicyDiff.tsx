@@ -2,7 +2,7 @@ import Box from '@cloudscape-design/components/box';
 import Checkbox from '@cloudscape-design/components/checkbox';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useMemo, useState } from 'react';
-import { colors } from './colors';
+
 import { collapse, diffPolicies, type DiffLine } from './diff';
 import './policy.css';
 import { counted } from './words';
@@ -40,7 +40,7 @@ export function PolicyDiff({ before, after, label }: { before: string; after: st
           Show the whole policy
         </Checkbox>
       </div>
-      <ul className="policy-diff" style={colors} aria-label={label}>
+      <ul className="policy-diff" aria-label={label}>
         {(whole ? lines : collapse(lines)).map((line, index) => (
           <Line key={index} line={line} />
         ))}

@@ -7,7 +7,7 @@ import { ErrorAlert } from '../ui/ErrorAlert';
 import { Loaded } from '../ui/Loaded';
 import { useLoad } from '../ui/useLoad';
 import type { Editor } from './codemirror';
-import { colors } from './colors';
+
 import { positionOf, type Problem } from './document';
 import './policy.css';
 import type { PolicyCheck } from './usePolicyCheck';
@@ -91,7 +91,7 @@ export function PolicyField({ label, value, onChange, check }: Props) {
   return (
     <SpaceBetween size="xs">
       <Loaded state={library} what="the editor">
-        {() => <div ref={host} style={colors} />}
+        {() => <div ref={host} />}
       </Loaded>
       <div role="status" aria-label="Problems">
         <Problems check={check} text={value} editor={editor} />

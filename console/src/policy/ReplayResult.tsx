@@ -96,7 +96,7 @@ function Figures({ replay: { changes = [], unchanged, calls } }: { replay: Repla
   return (
     <ColumnLayout columns={4} variant="text-grid" minColumnWidth={130}>
       {figures}
-      <Figure label="Unchanged" calls={unchanged} detail={`of ${formatCount(calls)} replayed`} />
+      <Figure label="Unchanged" calls={unchanged} detail={`out of ${formatCount(calls)}`} />
     </ColumnLayout>
   );
 }
@@ -109,7 +109,9 @@ function Changes({ replay }: { replay: Replay }) {
   const sorted = changes.toSorted((a, b) => order.indexOf(a.effect) - order.indexOf(b.effect) || b.count - a.count);
   return (
     <SpaceBetween size="m">
-      <Figures replay={replay} />
+      <Box padding={{ top: 'xs' }}>
+        <Figures replay={replay} />
+      </Box>
       {changes.length === 0 ? (
         <StatusIndicator>The new policy decides every replayed call as the current one does.</StatusIndicator>
       ) : (
@@ -145,11 +147,7 @@ export function ReplayResult(request: { keyId: string; policy: string; days: num
             </Alert>
           )}
           <Changes replay={replay} />
-          {replay.notes?.map((note) => (
-            <Box key={note} variant="small">
-              {note}
-            </Box>
-          ))}
+          <Box variant="small">{replay.notes?.join(' ')}</Box>
         </SpaceBetween>
       )}
     </Loaded>

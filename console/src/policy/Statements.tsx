@@ -13,7 +13,7 @@ function except(heading: string, items: ReactNode[]): ReactNode[] {
 
 function principals(value?: Principals): ReactNode[] {
   const arns = typeof value === 'string' ? [value] : Object.values(value ?? {}).flat();
-  return arns.map((arn) => <PrincipalName arn={arn} inline />);
+  return arns.map((arn) => <PrincipalName arn={arn} />);
 }
 
 function conditions({ Condition = {}, Resource, NotResource }: Statement): string[] {
@@ -39,29 +39,36 @@ const columns: TableProps.ColumnDefinition<Statement & { number: number }>[] = [
   },
   {
     header: 'Who',
-    minWidth: 220,
+    minWidth: 200,
     cell: (row) => (
       <Lines items={[...principals(row.Principal), ...except('Everyone except', principals(row.NotPrincipal))]} />
     ),
   },
   {
     header: 'Actions',
-    minWidth: 220,
+    minWidth: 280,
     cell: ({ Action, NotAction }) => (NotAction ? `All except ${list(NotAction).join(', ')}` : list(Action).join(', ')),
   },
-  { header: 'Only if', minWidth: 200, cell: (row) => <Lines items={conditions(row)} /> },
 ];
+
+const conditionColumn = {
+  header: 'Only if',
+  minWidth: 200,
+  cell: (row: Statement) => <Lines items={conditions(row)} />,
+};
 
 /** Shows a stored policy as a table, for readers who prefer that to JSON. */
 export function Statements({ policy }: { policy: string }) {
+  const rows = statementsOf(policy).map((statement, index) => ({ ...statement, number: index + 1 }));
+  const conditional = rows.some((row) => conditions(row).length > 0);
   return (
     <Table
       variant="embedded"
       wrapLines
       cellVerticalAlign="top"
       ariaLabels={{ tableLabel: 'Statements' }}
-      columnDefinitions={columns}
-      items={statementsOf(policy).map((statement, index) => ({ ...statement, number: index + 1 }))}
+      columnDefinitions={conditional ? [...columns, conditionColumn] : columns}
+      items={rows}
       empty={<Empty title="No statements">This policy allows nothing.</Empty>}
     />
   );

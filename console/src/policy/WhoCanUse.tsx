@@ -85,8 +85,8 @@ function columns(account: string, onExplain: (row: Allowed) => void): TableProps
     </Button>
   );
   return [
-    { header: 'Principal', cell: name, isRowHeader: true, minWidth: 190 },
-    { header: 'When', cell: (row) => <When row={row} />, minWidth: 170 },
+    { header: 'Principal', cell: name, isRowHeader: true, minWidth: 200 },
+    { header: 'When', cell: (row) => <When row={row} />, minWidth: 200 },
     { header: 'Allowed by', cell: (row) => <Reason row={row} />, minWidth: 240 },
     { header: 'Details', cell: why, minWidth: 100 },
   ];

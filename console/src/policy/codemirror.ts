@@ -18,7 +18,7 @@ function markStyles(severity: Problem['severity']) {
   const color = `var(--policy-${severity})`;
   return {
     [`.cm-lintRange-${severity}`]: {
-      background: `var(--policy-${severity}-background)`,
+      background: `color-mix(in srgb, ${color} 10%, transparent)`,
       textDecoration: `underline wavy ${color}`,
       textUnderlineOffset: '3px',
     },
@@ -32,15 +32,15 @@ const theme = EditorView.theme({
     overflow: 'hidden',
     border: '1px solid var(--policy-border)',
     borderRadius: '8px',
-    background: 'var(--policy-background)',
-    color: 'var(--policy-text)',
+    background: 'var(--surface)',
+    color: 'var(--text)',
   },
-  '&.cm-focused': { outline: '2px solid var(--policy-focus)', outlineOffset: '-1px' },
+  '&.cm-focused': { outline: '2px solid var(--policy-accent)', outlineOffset: '-1px' },
   '.cm-scroller': { overflow: 'auto', font: '13px/20px var(--policy-font)' },
-  '.cm-content': { minHeight: '200px', padding: '8px 0', caretColor: 'var(--policy-text)' },
-  '.cm-gutters': { border: 'none', background: 'var(--policy-shade)', color: 'var(--policy-secondary)' },
+  '.cm-content': { minHeight: '200px', padding: '8px 0', caretColor: 'var(--text)' },
+  '.cm-gutters': { border: 'none', background: 'var(--code-surface)', color: 'var(--muted)' },
   '.cm-lint-marker': { marginTop: '1px' },
-  '.cm-tooltip': { border: '1px solid var(--policy-border)', background: 'var(--policy-background)' },
+  '.cm-tooltip': { border: '1px solid var(--policy-border)', background: 'var(--surface)' },
   ...markStyles('error'),
   ...markStyles('warning'),
 });

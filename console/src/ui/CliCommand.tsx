@@ -3,7 +3,7 @@ import { Code } from './Code';
 
 /** Shows the command that does the same as an action of the console. */
 export function CliCommand({ command, expanded = false }: { command: string; expanded?: boolean }) {
-  const label = command.startsWith('aws ') ? 'AWS CLI command' : 'kmsd command';
+  const label = command.startsWith('kmsd ') ? 'kmsd command' : 'AWS CLI command';
   return (
     <ExpandableSection headerText={label} defaultExpanded={expanded}>
       <Code text={command} label={label} />

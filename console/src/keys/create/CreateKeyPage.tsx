@@ -12,17 +12,10 @@ import { defaultPlan, type Plan } from './plan';
 import { useCreation } from './useCreation';
 
 export default function CreateKeyPage() {
-  const may = useMay(['kms:CreateKey', 'kms:CreateAlias', 'kms:TagResource', 'kms:EnableKeyRotation', 'kms:ListKeys']);
-  const [chosen, setChosen] = useState(defaultPlan);
+  const may = useMay(['kms:CreateKey']);
+  const [plan, setPlan] = useState(defaultPlan);
   const { run, running, error, unfinished, unanswered } = useCreation();
-  const offered = {
-    alias: may('kms:CreateAlias'),
-    tags: may('kms:TagResource'),
-    rotation: may('kms:EnableKeyRotation'),
-    search: may('kms:ListKeys'),
-  };
-  const plan = { ...chosen, rotate: chosen.rotate && offered.rotation };
-  const change = (changes: Partial<Plan>) => setChosen((previous) => ({ ...previous, ...changes }));
+  const change = (changes: Partial<Plan>) => setPlan((previous) => ({ ...previous, ...changes }));
   const props = { plan, change, running };
   const submit = () => run(plan);
 
@@ -57,7 +50,7 @@ export default function CreateKeyPage() {
   const failure = error && <ErrorAlert error={error} header="The key was not created" />;
   return (
     <Page title="Create key" parents={[keysCrumb]} bare={!other}>
-      {other ?? <CreateWizard {...props} offered={offered} failure={failure} onSubmit={submit} />}
+      {other ?? <CreateWizard {...props} failure={failure} onSubmit={submit} />}
     </Page>
   );
 }

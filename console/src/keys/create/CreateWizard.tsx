@@ -1,57 +1,62 @@
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import Wizard, { type WizardProps } from '@cloudscape-design/components/wizard';
 import { useState, type ReactNode } from 'react';
-import type { Client } from '../../api/client';
-import { useSession } from '../../session/context';
+import { useSession, type Session } from '../../session/context';
 import { navigate } from '../../shell/router';
 import { useAction } from '../../ui/useAction';
+import { allowedActions } from '../api';
 import { aliasError, daysError, descriptionError, fullAlias, rotationPeriods, tagsError } from '../fields';
 import { listKeys } from '../inventory';
 import { keysCrumb } from '../links';
-import { willRotate, type Offered, type StepProps } from './plan';
+import { willRotate, type StepProps } from './plan';
 import { ReviewStep } from './ReviewStep';
 import { AccessStep, NameStep, TypeStep } from './steps';
 
+const nameStep = 1;
+
 interface Props extends StepProps {
-  offered: Offered;
   running: boolean;
   /** Why the last attempt failed. */
   failure: ReactNode;
   onSubmit: () => void;
 }
 
-/** Only saves a later error: CreateAlias decides. */
-async function isTaken(client: Client, alias: string): Promise<boolean> {
-  const found = await listKeys(client, { search: alias, sort: 'alias' }).catch(() => undefined);
-  return found?.keys.some(({ aliases }) => aliases?.includes(alias)) ?? false;
+/** Returns why CreateAlias would fail, as far as that can be known before the key exists. */
+async function aliasObstacle({ client, identity, region }: Session, alias: string): Promise<string | undefined> {
+  const resource = `arn:aws:kms:${region}:${identity.account}:${alias}`;
+  const allowed = await allowedActions(client, [{ action: 'kms:CreateAlias', resource }, { action: 'kms:ListKeys' }]);
+  if (!allowed.has('kms:CreateAlias'))
+    return 'You lack kms:CreateAlias for this alias. Choose another, or leave it empty.';
+  const found = allowed.has('kms:ListKeys') ? await listKeys(client, { search: alias, sort: 'alias' }) : undefined;
+  return found?.keys.some(({ aliases }) => aliases?.includes(alias))
+    ? 'Another key in this Region has this alias.'
+    : undefined;
 }
 
-export function CreateWizard({ plan, change, offered, running, failure, onSubmit }: Props) {
-  const { client } = useSession();
+export function CreateWizard({ plan, change, running, failure, onSubmit }: Props) {
+  const session = useSession();
   const [step, setStep] = useState(0);
-  const [triedName, setTriedName] = useState(false);
-  const [taken, setTaken] = useState<string>();
-  const alias = fullAlias(plan.alias);
-  const aliasProblem =
-    alias === taken ? 'Another key in this Region has this alias.' : offered.alias ? aliasError(plan.alias) : undefined;
+  const [obstacle, setObstacle] = useState<{ alias: string; message?: string }>();
+  const alias = plan.alias.trim() && fullAlias(plan.alias);
+  const malformed = alias ? aliasError(plan.alias) : undefined;
   const errors = [
     willRotate(plan) && daysError(plan.rotationDays, rotationPeriods),
-    aliasProblem ?? descriptionError(plan.description) ?? tagsError(plan.tags),
+    malformed ?? descriptionError(plan.description) ?? tagsError(plan.tags),
   ];
 
   const move = useAction(async (wanted: number) => {
-    if (wanted >= 2) setTriedName(true);
     const invalid = errors.slice(0, wanted).findIndex(Boolean);
-    const clash =
-      invalid < 0 && step < 2 && wanted >= 2 && offered.alias && offered.search && (await isTaken(client, alias));
-    if (clash) setTaken(alias);
+    const leavesName = invalid < 0 && alias !== '' && step <= nameStep && wanted > nameStep;
+    const message = leavesName ? await aliasObstacle(session, alias).catch(() => undefined) : undefined;
+    setObstacle({ alias, message });
     if (invalid >= 0) setStep(invalid);
-    else setStep(clash ? 1 : wanted);
+    else setStep(message ? nameStep : wanted);
   });
-  const props = { plan, change, offered };
+  const aliasProblem = malformed ?? (obstacle?.alias === alias ? obstacle.message : undefined);
+  const props = { plan, change };
   const steps: WizardProps.Step[] = [
     { title: 'Choose the type', content: <TypeStep {...props} /> },
-    { title: 'Name the key', content: <NameStep {...props} aliasError={triedName ? aliasProblem : undefined} /> },
+    { title: 'Name the key', content: <NameStep {...props} aliasError={aliasProblem} /> },
     { title: 'Choose who has access', isOptional: true, content: <AccessStep {...props} /> },
     {
       title: 'Review and create',

@@ -19,15 +19,6 @@ export interface Plan extends KeyAccess {
   editedPolicy?: string;
 }
 
-/** The optional parts that the user is allowed. */
-export interface Offered {
-  alias: boolean;
-  tags: boolean;
-  rotation: boolean;
-  /** Whether the user can search for an alias. */
-  search: boolean;
-}
-
 export interface StepProps {
   plan: Plan;
   change: (changes: Partial<Plan>) => void;

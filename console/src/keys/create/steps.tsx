@@ -10,7 +10,7 @@ import { PrincipalPicker } from '../../policy/PrincipalInput';
 import { usePrincipals } from '../../policy/usePrincipals';
 import { AliasField, DaysField, DescriptionField, rotationPeriods, TagsField } from '../fields';
 import { keyTypes, specName, symmetric } from '../kinds';
-import type { Offered, StepProps } from './plan';
+import type { StepProps } from './plan';
 
 function SpecField({ plan: { type, spec }, change }: StepProps) {
   const options = type.specs.map((value) => ({ value, label: specName(value), labelTag: value }));
@@ -25,12 +25,12 @@ function SpecField({ plan: { type, spec }, change }: StepProps) {
   );
 }
 
-export function TypeStep({ plan, change, offered }: StepProps & { offered: Offered }) {
+export function TypeStep({ plan, change }: StepProps) {
   const choose = (chosen: string) => {
     const type = keyTypes.find(({ id }) => id === chosen) ?? symmetric;
     change({ type, spec: type.specs[0] });
   };
-  const rotatable = plan.type === symmetric && offered.rotation;
+  const rotatable = plan.type === symmetric;
   return (
     <Container>
       <SpaceBetween size="l">
@@ -72,22 +72,19 @@ export function TypeStep({ plan, change, offered }: StepProps & { offered: Offer
   );
 }
 
-export function NameStep({ plan, change, offered, aliasError }: StepProps & { offered: Offered; aliasError?: string }) {
+export function NameStep({ plan, change, aliasError }: StepProps & { aliasError?: string }) {
   return (
     <SpaceBetween size="l">
       <Container>
         <SpaceBetween size="l">
-          {offered.alias && (
-            <AliasField value={plan.alias} error={aliasError} onChange={(alias) => change({ alias })} />
-          )}
+          <AliasField value={plan.alias} error={aliasError} onChange={(alias) => change({ alias })} />
           <DescriptionField value={plan.description} onChange={(description) => change({ description })} />
         </SpaceBetween>
       </Container>
-      {offered.tags && (
-        <Container header={<Header description="Tags help to find keys, and policies can test them.">Tags</Header>}>
-          <TagsField value={plan.tags} onChange={(tags) => change({ tags })} />
-        </Container>
-      )}
+
+      <Container header={<Header description="Tags help to find keys, and policies can test them.">Tags</Header>}>
+        <TagsField value={plan.tags} onChange={(tags) => change({ tags })} />
+      </Container>
     </SpaceBetween>
   );
 }

@@ -2,16 +2,9 @@ import BarChart from '@cloudscape-design/components/bar-chart';
 import { useCollection } from '@cloudscape-design/collection-hooks';
 import Pagination from '@cloudscape-design/components/pagination';
 import Table, { type TableProps } from '@cloudscape-design/components/table';
-import {
-  colorChartsStatusHigh,
-  colorChartsBlue1500,
-  colorChartsTeal300,
-  colorChartsPurple500,
-  colorChartsOrange300,
-  colorChartsStatusNeutral,
-} from '@cloudscape-design/design-tokens';
 import { formatCount } from '../../ui/format';
 import { allBuckets, failures, successes, type Activity, type Bucket } from '../activity';
+import '../keys.css';
 
 interface Series {
   title: string;
@@ -20,7 +13,8 @@ interface Series {
 }
 
 /** Red is kept for failed calls. */
-const palette = [colorChartsBlue1500, colorChartsTeal300, colorChartsPurple500, colorChartsOrange300];
+const palette = [1, 2, 3, 4].map((number) => `var(--key-chart-${number})`);
+const otherColor = 'var(--key-chart-other)';
 const dayFormat = new Intl.DateTimeFormat('en-US', { month: 'short', day: 'numeric', timeZone: 'UTC' });
 const hourFormat = new Intl.DateTimeFormat('en-US', {
   weekday: 'short',
@@ -40,16 +34,16 @@ function seriesOf({ operations = [] }: Activity): Series[] {
     .map(({ operation }) => operation);
   const series = named.map((title, index): Series => ({
     title,
-    color: palette[index] ?? colorChartsStatusNeutral,
+    color: palette[index] ?? otherColor,
     count: (bucket) => successes(bucket.operations.filter(({ operation }) => operation === title)),
   }));
   const rest: Series[] = [
     {
       title: 'Other operations',
-      color: colorChartsStatusNeutral,
+      color: otherColor,
       count: (bucket) => successes(bucket.operations.filter(({ operation }) => !named.includes(operation))),
     },
-    { title: 'Failed calls', color: colorChartsStatusHigh, count: (bucket) => failures(bucket.operations) },
+    { title: 'Failed calls', color: 'var(--key-chart-failed)', count: (bucket) => failures(bucket.operations) },
   ];
   return [...series, ...rest.filter(({ count }) => count({ start: '', operations }) > 0)];
 }

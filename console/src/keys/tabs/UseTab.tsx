@@ -63,11 +63,17 @@ export function UseTab({ subject: { metadata } }: KeyProps) {
       />
     </SpaceBetween>
   );
-  const toggle = (<Toggle checked={management} onChange={({ detail }) => setManagement(detail.checked)}>Include management calls, such as DescribeKey</Toggle>);
-const audit = <Button href={href('/audit', { resource: metadata.Arn })}>View audit events</Button>;
+  const toggle = (
+    <Toggle checked={management} onChange={({ detail }) => setManagement(detail.checked)}>
+      Include management calls, such as DescribeKey
+    </Toggle>
+  );
+  const audit = <Button href={href('/audit', { resource: metadata.Arn })}>View audit events</Button>;
   return (
     <SpaceBetween size="l">
-      <Container footer={toggle} header={
+      <Container
+        footer={toggle}
+        header={
           <Header actions={controls} description={activity ? summary(activity) : 'From the audit log'}>
             Use over time
           </Header>
