@@ -1,4 +1,4 @@
-import type { Page } from '@playwright/test';
+import type { Page, Route } from '@playwright/test';
 import { expect, markup, review, signIn, test, visit, type User } from './harness';
 import {
   button,
@@ -99,6 +99,26 @@ test('a failure after CreateKey neither loses the key nor creates another', asyn
   expect(await countKeys(admin)).toBe(2);
   const { KeyId } = await describeKey(admin, 'alias/payments-2');
   expect(await storedPolicy(admin, KeyId)).toEqual(await storedPolicy(admin, scripted.KeyId));
+});
+
+test('a CreateKey that gets no answer can be retried', async ({ page, account, balancer }) => {
+  await signIn(page, account.admin, '/keys/create');
+  for (const title of ['Name the key', 'Choose who has access', 'Review and create']) await next(page, title);
+  // The response is lost after the client's time for automatic retries has run out.
+  const expire = async (route: Route) => {
+    await page.evaluate(() => {
+      const now = performance.now.bind(performance);
+      performance.now = () => now() + 60_000;
+    });
+    await route.continue();
+  };
+  await page.route(`${balancer.url}/`, expire, { times: 1 });
+  balancer.loseNextResponse('CreateKey');
+  await button(page, 'Create key').click();
+  await expect(page.getByText('It is not known whether the key was created')).toBeVisible();
+  await button(page, 'Retry').click();
+  await expect(page.getByText('The key is created.')).toBeVisible();
+  expect(await countKeys(account.admin)).toBe(1);
 });
 
 test('a user with few rights creates a signing key', async ({ page, account }) => {

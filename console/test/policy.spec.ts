@@ -88,7 +88,7 @@ test('the editor marks errors where they are', async ({ page, account, cluster }
   await expect(problems).toContainText('Line 7, column 7: A comma is missing before this.');
   await editor.fill(valid.replace('"Allow"', '"Permit"'));
   await expect(problems).toContainText(/Line 6.*Statement\[0\]\.Effect/);
-  await expect(editor.locator('.cm-lintRange-error').last()).toContainText('"Permit"');
+  await expect(editor.locator('.cm-lintRange-error')).toHaveText('"Effect"');
   await button(page, 'Review changes').click();
   await expect(page.getByText('Correct the errors in the policy first.').first()).toBeVisible();
   await review(page, 'policy-error');
