@@ -26,6 +26,7 @@ func settings(d *driver) fsm.Config {
 
 func wantSettings(t *testing.T, d *driver, want fsm.Config) {
 	t.Helper()
+	want.BytesPerAccount, want.BytesPerCluster = 128<<20, 512<<20
 	if diff := cmp.Diff(settings(d), want, ignoreBlank); diff != "" {
 		t.Errorf("settings: -got+want:\n%s", diff)
 	}

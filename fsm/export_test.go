@@ -162,7 +162,7 @@ func (m *Machine) DumpIndexes() string {
 			return true
 		})
 	}
-	out = append(out, fmt.Sprint("bytes ", m.View().StoredBytes(), m.View().StoredBytesByAccount()))
+	out = append(out, fmt.Sprint("bytes ", m.View().StoredBytes()), fmt.Sprint(m.View().LargestAccount()))
 	return strings.Join(out, "\n")
 }
 

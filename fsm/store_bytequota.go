@@ -1,7 +1,7 @@
 package fsm
 
 import (
-	"maps"
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -82,15 +82,14 @@ func (s *state) meter(rec record, sign int64, index uint64) {
 // checkStoredBytes refuses a command whose changes so far would raise the usage of an account or of
 // the cluster above its quota. A command that does not raise the usage always passes.
 func (t *txn) checkStoredBytes() *kms.Error {
-	growth, config := t.byteGrowth(), t.state.config()
+	config := t.state.config()
 	var total int64
-	for _, account := range slices.Sorted(maps.Keys(growth)) {
-		n := growth[account]
-		if n > 0 && t.state.bytesOf(account)+n > int64(config.BytesPerAccount) {
+	for _, growth := range t.byteGrowth() {
+		if growth.n > 0 && t.state.bytesOf(growth.account)+growth.n > int64(config.BytesPerAccount) {
 			return &kms.Error{Code: kms.CodeLimitExceeded, Message: "The account's secrets and parameters would exceed its quota of " +
 				strconv.FormatUint(config.BytesPerAccount, 10) + " bytes."}
 		}
-		total += n
+		total += growth.n
 	}
 	if total > 0 && t.state.stored.total+total > int64(config.BytesPerCluster) {
 		return &kms.Error{Code: kms.CodeLimitExceeded, Message: "The cluster has no room for more secrets and parameters."}
@@ -98,41 +97,54 @@ func (t *txn) checkStoredBytes() *kms.Error {
 	return nil
 }
 
-// byteGrowth returns how the changes so far affect the usage of each account.
-func (t *txn) byteGrowth() map[string]int64 {
-	type recordKey struct {
-		table uint8
-		id    string
-	}
-	growth, seen := map[string]int64{}, map[recordKey]bool{}
-	for _, c := range slices.Backward(t.changes) { // the last change of a record counts
+// byteGrowth returns how the changes so far affect the usage of each account that they concern.
+func (t *txn) byteGrowth() (growth []accountBytes) {
+	for _, c := range t.lastChanges() {
 		account, n := meteredBytes(c.rec)
-		key := recordKey{c.table, string(c.rec.appendID(nil))}
-		if n == 0 || seen[key] {
+		if n == 0 {
 			continue
 		}
-		seen[key] = true
-		if !c.drop {
-			growth[account] += n
+		if c.drop {
+			n = 0
 		}
-		if account, n := meteredBytes(t.state.get(c.table, key.id)); n > 0 {
-			growth[account] -= n
+		_, before := meteredBytes(t.state.get(c.table, c.id)) // a record never changes its owner
+		i := slices.IndexFunc(growth, func(g accountBytes) bool { return g.account == account })
+		if i < 0 {
+			i, growth = len(growth), append(growth, accountBytes{account: account})
 		}
+		growth[i].n += n - before
 	}
 	return growth
 }
 
-// StoredBytes returns what counts toward the cluster's byte quota. Neither it nor StoredBytesByAccount
-// changes the read set or MaxIndex, so no decision may depend on them.
+// An identifiedChange is a change with the ID of its record.
+type identifiedChange struct {
+	change
+	id string
+}
+
+// lastChanges returns the last change so far to each record.
+func (t *txn) lastChanges() (changes []identifiedChange) {
+	for _, c := range slices.Backward(t.changes) {
+		changes = append(changes, identifiedChange{c, string(c.rec.appendID(nil))})
+	}
+	byRecord := func(a, b identifiedChange) int { return cmp.Or(cmp.Compare(a.table, b.table), cmp.Compare(a.id, b.id)) }
+	slices.SortStableFunc(changes, byRecord)
+	return slices.CompactFunc(changes, func(a, b identifiedChange) bool { return byRecord(a, b) == 0 })
+}
+
+// StoredBytes returns what counts toward the cluster's byte quota. Neither it nor LargestAccount changes
+// the read set or MaxIndex, so no decision may depend on them.
 func (v *View) StoredBytes() int64 { return v.root.stored.total }
 
-// StoredBytesByAccount returns what counts toward the byte quota of each account that stores anything.
-func (v *View) StoredBytesByAccount() map[string]int64 {
-	usage := map[string]int64{}
+// LargestAccount returns the account with the most that counts toward its byte quota, and that amount.
+// It returns "" if no account stores anything.
+func (v *View) LargestAccount() (account string, bytes int64) {
 	v.root.stored.accounts.each(func(rec record) bool {
-		sum := rec.(*accountBytes)
-		usage[sum.account] = sum.n
+		if sum := rec.(*accountBytes); sum.n > bytes {
+			account, bytes = sum.account, sum.n
+		}
 		return true
 	})
-	return usage
+	return account, bytes
 }

@@ -35,8 +35,8 @@ func TestByteQuotas(t *testing.T) {
 	d.ok(fsm.DeleteParameters{IDs: []fsm.ParameterID{parameterID("a")}})
 	d.ok(putSized("c", 1, 1000))
 	d.ok(fsm.DeleteParameters{IDs: []fsm.ParameterID{parameterID("b"), parameterID("c")}})
-	if v := d.View(); v.StoredBytes() != 0 || len(v.StoredBytesByAccount()) != 0 {
-		t.Errorf("an empty state counts %d bytes: %v", v.StoredBytes(), v.StoredBytesByAccount())
+	if largest, _ := d.View().LargestAccount(); d.View().StoredBytes() != 0 || largest != "" {
+		t.Errorf("an empty state counts %d bytes, most for %q", d.View().StoredBytes(), largest)
 	}
 }
 
@@ -63,8 +63,8 @@ func TestStoredBytesFollowARestore(t *testing.T) {
 	d.ok(putSized("b", 1, 2000))
 	d.ok(fsm.RestoreState{Restore: id, Parts: d.stage(backup, id)})
 	for _, v := range []*fsm.View{before, d.View()} {
-		if v.StoredBytes() != want || v.StoredBytesByAccount()[account] != want {
-			t.Errorf("got %d bytes, %v, want %d", v.StoredBytes(), v.StoredBytesByAccount(), want)
+		if largest, n := v.LargestAccount(); v.StoredBytes() != want || largest != account || n != want {
+			t.Errorf("got %d bytes, %d of them for %q, want %d", v.StoredBytes(), n, largest, want)
 		}
 	}
 }

@@ -2,8 +2,6 @@ package node
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -26,22 +24,11 @@ func (n *Node) registerByteQuotaMetrics(registry prometheus.Registerer) {
 	}
 	gauge("kmsd_cluster_stored_bytes", used, "cluster", func(v *fsm.View) float64 { return float64(v.StoredBytes()) })
 	gauge("kmsd_cluster_stored_bytes", used, "account", func(v *fsm.View) float64 {
-		_, bytes := largestAccount(v)
+		_, bytes := v.LargestAccount()
 		return float64(bytes)
 	})
 	gauge("kmsd_cluster_stored_bytes_limit", limit, "cluster", func(v *fsm.View) float64 { return float64(v.Config().BytesPerCluster) })
 	gauge("kmsd_cluster_stored_bytes_limit", limit, "account", func(v *fsm.View) float64 { return float64(v.Config().BytesPerAccount) })
-}
-
-// largestAccount returns the account that stores the most, and its usage.
-func largestAccount(view *fsm.View) (account string, bytes int64) {
-	usage := view.StoredBytesByAccount()
-	for _, id := range slices.Sorted(maps.Keys(usage)) {
-		if usage[id] > bytes {
-			account, bytes = id, usage[id]
-		}
-	}
-	return account, bytes
 }
 
 // byteQuotaWarnings returns a warning if the cluster's byte quota is nearly used up. It does not warn
@@ -51,7 +38,7 @@ func byteQuotaWarnings(view *fsm.View) []string {
 	if percent < byteQuotaWarning {
 		return nil
 	}
-	account, bytes := largestAccount(view)
+	account, bytes := view.LargestAccount()
 	return []string{fmt.Sprintf("secrets and parameters take %d%% of quota.cluster-bytes, and %d%% of them belong to the account %s: "+
 		"have old values deleted, or raise the quota with kmsd config set", percent, bytes*100/view.StoredBytes(), account)}
 }
