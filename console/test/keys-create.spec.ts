@@ -5,6 +5,7 @@ import {
   createKey,
   createRole,
   describeKey,
+  enterPolicy,
   pickPrincipal,
   rows,
   runInShell,
@@ -73,8 +74,8 @@ test('a failure after CreateKey neither loses the key nor creates another', asyn
   await next(page, 'Choose who has access');
   await next(page, 'Review and create');
   await button(page, 'Edit policy').click();
-  const editor = page.getByRole('textbox', { name: 'Key policy' });
-  await editor.fill(
+  await enterPolicy(
+    page,
     JSON.stringify({
       Version: '2012-10-17',
       Statement: { Sid: `It's $HOME`, Effect: 'Allow', Principal: { AWS: account.id }, Action: 'kms:*', Resource: '*' },

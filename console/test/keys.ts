@@ -94,3 +94,9 @@ export async function runInShell(cluster: Cluster, user: User, script: string): 
   const env = { ...cluster.environment(user), LC_ALL: 'C.UTF-8', PATH: `/usr/bin:${process.env.PATH ?? ''}` };
   return (await run('/bin/sh', ['-ec', script], { env })).stdout;
 }
+
+/** Replaces the text in the policy editor by keyboard. */
+export async function enterPolicy(page: Page, text: string): Promise<void> {
+  await page.getByRole('textbox', { name: 'Key policy' }).press('ControlOrMeta+a');
+  await page.keyboard.insertText(text);
+}

@@ -1,4 +1,3 @@
-import type { Page } from '@playwright/test';
 import { expect, markup, policy, review, signIn, test, visit } from './harness';
 import {
   allow,
@@ -7,6 +6,7 @@ import {
   choose,
   createKey,
   createRole,
+  enterPolicy,
   pickPrincipal,
   repeat,
   rows,
@@ -16,7 +16,6 @@ import {
   submit,
 } from './keys';
 
-const editorOf = (page: Page) => page.getByRole('textbox', { name: 'Key policy' });
 const indented = (...statements: object[]) => JSON.stringify(JSON.parse(policy(...statements)), null, 2);
 const forCheckout = { StringEquals: { 'kms:EncryptionContext:app': 'checkout' } };
 
@@ -80,13 +79,13 @@ test('the editor marks errors where they are', async ({ page, account, cluster }
   const { KeyId } = await createKey(admin, 'payments');
   await signIn(page, admin, `/keys/${KeyId}?tab=policy`);
   await page.getByRole('link', { name: 'Edit policy' }).click();
-  const editor = editorOf(page);
+  const editor = page.getByRole('textbox', { name: 'Key policy' });
   const problems = page.getByRole('status', { name: 'Problems' });
   const valid = indented({ ...allowAccount(account), Sid: `é ${markup}` });
 
-  await editor.fill(valid.replace('"Allow",', '"Allow"'));
+  await enterPolicy(page, valid.replace('"Allow",', '"Allow"'));
   await expect(problems).toContainText('Line 7, column 7: A comma is missing before this.');
-  await editor.fill(valid.replace('"Allow"', '"Permit"'));
+  await enterPolicy(page, valid.replace('"Allow"', '"Permit"'));
   await expect(problems).toContainText(/Line 6.*Statement\[0\]\.Effect/);
   await expect(editor.locator('.cm-lintRange-error')).toHaveText('"Effect"');
   await button(page, 'Review changes').click();
@@ -97,12 +96,12 @@ test('the editor marks errors where they are', async ({ page, account, cluster }
   await expect(editor).toBeFocused();
   await page.keyboard.press('Tab');
   await expect(editor).not.toBeFocused();
-  await editor.fill(valid.replace('kms:*', 'kms:Describe*'));
+  await enterPolicy(page, valid.replace('kms:*', 'kms:Describe*'));
   await expect(problems).toContainText('Keep a statement that allows you kms:PutKeyPolicy.');
-  await editor.fill(valid.replace('"kms:*"', '["kms:*", "kms:Decrpt"]'));
+  await enterPolicy(page, valid.replace('"kms:*"', '["kms:*", "kms:Decrpt"]'));
   await expect(problems).toContainText(/Warning.*Did you mean kms:Decrypt/);
 
-  await editor.fill(valid);
+  await enterPolicy(page, valid);
   await button(page, 'Add statement').click();
   await pickPrincipal(page, 'Who', 'auditor');
   await page.getByRole('radio', { name: 'Allow audit' }).check();
@@ -138,7 +137,7 @@ test('the replay shows whom a new policy would refuse or let in', async ({ page,
     allow('Backups', job.arn, use, { StringEquals: { 'aws:PrincipalTag/team': 'storage' } }),
     allow('Reports', reports.arn, 'kms:Decrypt'),
   ];
-  await editorOf(page).fill(indented(...statements));
+  await enterPolicy(page, indented(...statements));
   await button(page, 'Review changes').click();
   const affected = [
     /Would be refused.*payments-app.*kms:GenerateDataKey23.*No longer allowed by “Payments”/,
@@ -170,7 +169,7 @@ test('the editor notices that someone else has changed the policy', async ({ pag
   const last = allow('Last', editor.arn, 'kms:Encrypt');
   const { KeyId } = await createKey(admin, 'payments', { Policy: policy(first, root, last) });
   await signIn(page, editor, `/keys/${KeyId}/policy`);
-  await editorOf(page).fill(indented(first, root, { ...last, Sid: 'Mine' }));
+  await enterPolicy(page, indented(first, root, { ...last, Sid: 'Mine' }));
   await button(page, 'Review changes').click();
   await expect(page.getByText('The replay needs cloudtrail:LookupEvents and kms:ListGrants.')).toBeVisible();
 

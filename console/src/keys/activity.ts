@@ -46,8 +46,7 @@ export function useActivity(keyId: string, days: number): Load<Activity> {
     (signal) => {
       const interval = days > 1 ? 'day' : 'hour';
       // The period starts with a whole interval, so that the first bar can be compared with the others.
-      const start =
-        Math.ceil((serverNow() - days * intervalMs.day + 60_000) / intervalMs[interval]) * intervalMs[interval];
+      const start = Math.ceil((serverNow() - days * intervalMs.day) / intervalMs[interval]) * intervalMs[interval];
       return client.admin<Activity>('POST', '/v1/key-activity', { keyId, since: start / 1000, interval }, { signal });
     },
     [client, keyId, days],

@@ -56,6 +56,16 @@ function showProblems(view: EditorView, problems: Problem[]): void {
   view.contentDOM.ariaInvalid = String(problems.some(({ severity }) => severity === 'error'));
 }
 
+/**
+ * Replaces selected text by typed text. If Chromium does that itself, it adds style attributes to keep the colors,
+ * and reports them as violations of the content security policy.
+ */
+function typeOverSelection({ inputType, data, cancelable }: InputEvent, view: EditorView): boolean {
+  if (inputType !== 'insertText' || data === null || !cancelable || view.state.selection.main.empty) return false;
+  view.dispatch(view.state.replaceSelection(data), { userEvent: 'input.type', scrollIntoView: true });
+  return true;
+}
+
 /** Mounts an editor. Tab is not bound, so it moves the focus as in any other field. */
 export function createEditor(host: HTMLElement, label: string, doc: string, onChange: (text: string) => void): Editor {
   // In a shadow root CodeMirror uses constructed style sheets. Elsewhere it adds a style element,
@@ -65,6 +75,7 @@ export function createEditor(host: HTMLElement, label: string, doc: string, onCh
     [json(), syntaxHighlighting(highlighting), bracketMatching(), indentOnInput(), history()],
     [theme, lineNumbers(), lintGutter(), EditorView.lineWrapping],
     keymap.of([...defaultKeymap, ...historyKeymap, { key: 'F8', run: nextDiagnostic }]),
+    EditorView.domEventHandlers({ beforeinput: typeOverSelection }),
     EditorView.contentAttributes.of({ 'aria-label': label, tabindex: '0' }),
     EditorView.updateListener.of(({ docChanged, state }) => {
       if (docChanged) onChange(state.doc.toString());
