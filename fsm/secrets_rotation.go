@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"cmp"
-	"math"
 	"slices"
 )
 
@@ -35,10 +34,10 @@ type SecretRotation struct {
 	Caller []byte `cbor:"15,keyasint,omitempty"`
 }
 
-// RotationDue returns when the secret's next rotation attempt is due, or math.MaxInt64 for never.
+// RotationDue returns when the secret's next rotation attempt is due, or the highest int64 for never.
 func (s *Secret) RotationDue() int64 {
 	if !s.rotates() || s.Rotation.Start == 0 {
-		return math.MaxInt64
+		return 1<<63 - 1
 	}
 	return max(s.Rotation.Start, s.Rotation.Lease)
 }

@@ -1,7 +1,5 @@
 package fsm
 
-import "runtime"
-
 // findAll looks up many IDs, whose slots are given, and returns nil for the missing ones.
 //
 // A lookup follows about six pointers, and in a large state each is a cache miss that has to wait
@@ -36,8 +34,11 @@ func (l *leaf) candidate(s slot) record {
 	return nil
 }
 
-func prefetchLeaves(leaves []*leaf) {
-	sum := 0 // uses the loaded values, so that the compiler keeps the loads
+// prefetchLeaves returns a sum over the loaded values and is not inlined, so that the compiler keeps
+// the loads.
+//
+//go:noinline
+func prefetchLeaves(leaves []*leaf) (sum int) {
 	for _, l := range leaves {
 		if l != nil {
 			sum += len(l.recs) + len(l.hashTags)
@@ -48,17 +49,19 @@ func prefetchLeaves(leaves []*leaf) {
 			sum += int(l.hashTags[0])
 		}
 	}
-	runtime.KeepAlive(sum)
+	return sum
 }
 
-func prefetchRecords(recs []record) {
-	sum := 0
+// prefetchRecords is like prefetchLeaves, for records.
+//
+//go:noinline
+func prefetchRecords(recs []record) (sum int) {
 	for _, load := range [...]func(record) int{loadFields, loadReferences, loadTexts} {
 		for _, rec := range recs {
 			sum += load(rec)
 		}
 	}
-	runtime.KeepAlive(sum)
+	return sum
 }
 
 // loadFields loads the beginning and the end of a record.
