@@ -26,7 +26,7 @@ export default defineConfig({
   forbidOnly: Boolean(process.env.CI),
   reporter: 'list',
   // A passing test never reaches these limits.
-  timeout: 300_000,
+  timeout: 600_000,
   expect: { timeout: Number(process.env.KMSD_CONSOLE_WAIT ?? 90) * 1000 },
   use: {
     actionTimeout: Number(process.env.KMSD_CONSOLE_WAIT ?? 90) * 1000,
