@@ -29,7 +29,7 @@ const columns: TableProps.ColumnDefinition<Statement & { number: number }>[] = [
   {
     header: 'Statement',
     isRowHeader: true,
-    minWidth: 160,
+    minWidth: 240,
     cell: ({ Sid, number }) => <span className="wrap">{Sid || `Statement ${number}`}</span>,
   },
   {
