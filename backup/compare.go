@@ -55,8 +55,10 @@ func Compare(now, then *fsm.Snapshot) []Difference {
 func name(c *fsm.Change, v *fsm.View) string {
 	_, keyID, _ := strings.Cut(c.Of, ":key/")
 	switch c.Kind {
-	case "access key", "key store", "custom key store":
+	case "access key", "key store", "custom key store", "service setting":
 		return c.Name + " of account " + c.Account
+	case "secret version", "parameter version":
+		return c.Name + " of " + c.Of
 	case "grant":
 		return c.Name + " for the key " + keyID
 	case fsm.ChangeOfMaterial:

@@ -231,7 +231,12 @@ func (p *restorePlan) keepAttached(k *Key) {
 			p.write(tableAliases, a)
 		}
 	}
-	if live, ok := p.liveOnly(tableAccounts, k.Account).(*Account); ok {
+	p.keepAccount(k.Account)
+}
+
+// keepAccount keeps the account of a kept resource, if the backup lacks it.
+func (p *restorePlan) keepAccount(id string) {
+	if live, ok := p.liveOnly(tableAccounts, id).(*Account); ok {
 		account := *live
 		if taken, _ := p.backup.owned(accountsByAlias, account.Alias); taken != nil {
 			account.Alias = ""
@@ -270,6 +275,32 @@ func (p *restorePlan) keepPolicy(hash [32]byte) {
 		next.Text = live.Text
 	}
 	p.write(tablePolicies, next)
+}
+
+// keepValues carries over the secrets, parameters and versions that the backup lacks. The byte quotas
+// do not apply, because nothing may be lost.
+func (p *restorePlan) keepValues() {
+	p.superseded = map[record]bool{}
+	p.keepSecrets()
+	p.keepParameters()
+	for _, hash := range p.released { // last, because keepPolicy cannot follow a removal
+		p.releasePolicy(hash)
+	}
+}
+
+// releasePolicy counts one use less of a policy's text in the backup.
+func (p *restorePlan) releasePolicy(hash [32]byte) {
+	old, ok := p.backup.get(tablePolicies, string(hash[:])).(*policy)
+	if !ok {
+		return
+	}
+	switch now, ok := p.outcome(tablePolicies, pair{backup: old}).(*policy); {
+	case !ok:
+	case now.Uses > 1:
+		p.write(tablePolicies, &policy{Hash: hash, Text: now.Text, Uses: now.Uses - 1})
+	default:
+		p.remove(tablePolicies, now)
+	}
 }
 
 // keepStore keeps the custom key store of a kept key, if it has one.

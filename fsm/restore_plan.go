@@ -7,7 +7,7 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
-// A Fate is the effect of a restore on a resource: removed, revived, reverted or kept.
+// A Fate is the effect of a restore on a resource: removed, revived, reverted, kept or superseded.
 type Fate string
 
 // The values of Fate.
@@ -16,6 +16,8 @@ const (
 	FateRevived  Fate = "revived"  // only the backup has it
 	FateReverted Fate = "reverted" // both have it, and the backup's version wins
 	FateKept     Fate = "kept"     // only the live state has it, and it stays; a key is disabled
+	// FateSuperseded is for a secret or parameter of the backup that yields to a kept one.
+	FateSuperseded Fate = "superseded"
 )
 
 // The kinds of changes that concern key material.
@@ -31,7 +33,8 @@ type Change struct {
 	Kind string `cbor:"2,keyasint" json:"type"`
 	// Name is the resource's ARN, or its ID if it has none.
 	Name string `cbor:"3,keyasint" json:"name"`
-	// Of is the ARN of the key that a material or grant belongs to, or of an access key's user.
+	// Of is the ARN of the key that a material or grant belongs to, of an access key's user, or
+	// of a version's secret or parameter.
 	Of      string `cbor:"4,keyasint,omitempty" json:"of,omitempty"`
 	Account string `cbor:"5,keyasint" json:"accountId"`
 	// Region is empty for resources of IAM and of the cluster.
@@ -44,7 +47,7 @@ func (c *Change) LosesMaterial() bool {
 }
 
 // DigestChanges returns the hash with which RestoreState verifies the list that the operator
-// reviewed. It omits kept resources, so that clients may create and rotate keys in the meantime.
+// reviewed. It omits kept resources, so that clients may add keys and values in the meantime.
 func DigestChanges(changes []Change) [32]byte {
 	h := sha256.New()
 	var line []byte
@@ -84,7 +87,12 @@ type restorePlan struct {
 	keys, materials []pair
 	// owners has the backup's key for the owner of each material that differs; nil unless both
 	// states have that key.
-	owners map[string]*Key
+	owners              map[string]*Key
+	secrets, parameters valueDiff
+	// superseded marks the backup's secrets and parameters that yield to kept ones.
+	superseded map[record]bool
+	// released has a policy's hash for each use of it that the plan removes from the backup.
+	released [][32]byte
 	// writes turn the backup's tables into those that the restore leaves behind. overlay finds them
 	// by table and ID.
 	writes  []change
@@ -96,12 +104,17 @@ func planRestore(live, backup *root, keepNewer bool) (*restorePlan, *kms.Error) 
 	p := &restorePlan{live: live, backup: backup}
 	p.keys, p.materials = differing(tableKeys, live, backup), differing(tableMaterials, live, backup)
 	p.findOwners()
+	p.secrets = p.diffValues(tableSecrets, tableSecretVersions)
+	p.parameters = p.diffValues(tableParameters, tableParameterVersions)
 	if keepNewer {
 		if refusal := p.keepNewer(); refusal != nil {
 			return nil, refusal
 		}
+		p.keepValues()
 	}
 	p.list()
+	p.listValues(&p.secrets, tableSecrets, tableSecretVersions)
+	p.listValues(&p.parameters, tableParameters, tableParameterVersions)
 	return p, nil
 }
 
@@ -137,6 +150,7 @@ func (p *restorePlan) findOwners() {
 var listedTables = []uint8{
 	tableConfig, tableAccounts, tableAccessKeys, tableIdentities, tableManagedPolicies, tableInstanceProfiles,
 	tableOpenIDProviders, tableSAMLProviders, tableKeyStores, tableCustomStores, tableAliases, tableGrants,
+	tableParameterSettings,
 }
 
 // list adds the removed, revived and reverted resources to the changes.
@@ -246,6 +260,8 @@ func (p *restorePlan) add(fate Fate, rec record) {
 		c = Change{Kind: "alias", Name: r.ARN(), Account: r.Account, Region: r.Region}
 	case *Grant:
 		c = Change{Kind: "grant", Name: r.ID, Of: kms.KeyARN(r.Region, r.Account, r.KeyID), Account: r.Account, Region: r.Region}
+	case *ParameterSetting:
+		c = Change{Kind: "service setting", Name: r.ID, Account: r.Account, Region: r.Region}
 	case *Key:
 		c = Change{Kind: ChangeOfKey, Name: r.ARN(), Account: r.Account, Region: r.Region}
 	}

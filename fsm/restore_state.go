@@ -122,11 +122,28 @@ func (t *txn) stagePart(c *StageState, isFragment bool) *kms.Error {
 		}
 	}
 	opened, err := c.open()
-	if err != nil || c.isFragment() != isFragment || len(c.Records[0].Record) > MaxBody+partSize {
+	if err != nil || c.isFragment() != isFragment || len(c.Records[0].Record) > MaxBody+partSize || t.tooNew(opened) {
 		return conflictError("A part of the backup cannot be read.")
 	}
 	t.put(tableStaged, &stagedPart{StageState: *c, Time: begun, opened: opened})
 	return nil
+}
+
+// tooNew reports whether a member with the cluster's version could not decode one of the records. All
+// members must refuse such a part alike.
+func (t *txn) tooNew(records []record) bool {
+	meta, ok := t.state.get(tableMeta, "cluster").(*Cluster)
+	return ok && meta.ClusterVersion < SecretStorage && slices.ContainsFunc(records, needsSecretStorage)
+}
+
+func needsSecretStorage(rec record) bool {
+	switch r := rec.(type) {
+	case *Secret, *SecretVersion, *SecretAccess, *Parameter, *ParameterVersion, *ParameterSetting:
+		return true
+	case *Config:
+		return r.BytesPerAccount != 0 || r.BytesPerCluster != 0 || r.RotationFunctions != nil
+	}
+	return false
 }
 
 var errUnstaged = conflictError("The backup has not arrived as a whole. Begin the restore anew.")
@@ -177,12 +194,13 @@ type RestoreState struct {
 // applied, so that no write can come between the check and the restore.
 type RestoreOptions struct {
 	// Seen is the log index of the state that the operator reviewed. Without KeepNewer, the restore
-	// is refused if key material was created after it.
+	// is refused if key material or a value was created after it.
 	Seen uint64 `cbor:"1,keyasint"`
 	// Changes is DigestChanges of the list that the operator saw. The restore is refused if it
 	// would change anything else. Zero accepts any list.
 	Changes [32]byte `cbor:"2,keyasint,omitzero"`
-	// KeepNewer keeps the keys and key materials that the backup lacks. Such keys are disabled.
+	// KeepNewer keeps the keys, key materials, secrets, parameters and versions that the backup
+	// lacks. Such keys are disabled.
 	KeepNewer bool `cbor:"3,keyasint,omitempty"`
 	// BackupTime is when the backup was made, in milliseconds since 1970; 0 if unknown.
 	BackupTime int64 `cbor:"4,keyasint,omitempty"`
@@ -193,6 +211,7 @@ type RestoreOptions struct {
 // The refusals of a restore whose preview is out of date.
 var (
 	ErrMaterialMade = conflictError("Key material was made since you have seen what would be lost. Look again.")
+	ErrValueWritten = conflictError("A secret or parameter got a new value since the list of changes was made.")
 	ErrStaleChanges = conflictError("The cluster has changed since the list of changes was made. Nothing was restored.")
 )
 
@@ -240,6 +259,9 @@ func restoreState(t *txn, c *RestoreState) (*kms.Error, error) {
 func (t *txn) applyOptions(o *RestoreOptions, staged *root) *kms.Error {
 	if !o.KeepNewer && t.state.madeSince(o.Seen) {
 		return ErrMaterialMade
+	}
+	if !o.KeepNewer && t.state.hasValueSince(o.Seen) {
+		return ErrValueWritten
 	}
 	plan, refusal := planRestore(&t.state.root, staged, o.KeepNewer)
 	if refusal != nil {

@@ -16,6 +16,7 @@ var restoreID = [16]byte{5}
 // stage uploads a state in parts, and returns their number.
 func (d *driver) stage(s *fsm.Snapshot, id [16]byte) uint32 {
 	d.t.Helper()
+	d.UpgradeFor(s)
 	n := uint32(0)
 	for records := range s.Parts() {
 		d.ok(fsm.StageState{Restore: id, Part: n, Records: records})

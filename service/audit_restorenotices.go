@@ -67,8 +67,8 @@ func derivedUUID(text string) string {
 // timeText formats a time, in milliseconds since 1970, for the details of an audit event.
 func timeText(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
 
-// noticeRecord returns the audit record of a notice. It shows nothing of other accounts. Keys and
-// aliases are its resources, so that a search by key finds it.
+// noticeRecord returns the audit record of a notice. It shows nothing of other accounts. Keys,
+// aliases, secrets and parameters are its resources, so that a search for one of them finds it.
 func noticeRecord(n *fsm.RestoreNotice) *audit.Record {
 	id := derivedUUID(fmt.Sprintf("kmsd/restore-notice/v1 %d %d %d %s", n.Index, n.Seq, n.Time, n.RequestID))
 	r := &audit.Record{
@@ -99,7 +99,7 @@ func noticeRecord(n *fsm.RestoreNotice) *audit.Record {
 	named := map[string]bool{}
 	for _, c := range n.Changes {
 		arn := cmp.Or(c.Of, c.Name)
-		if isKMS(arn) && !named[arn] {
+		if isSearchable(arn) && !named[arn] {
 			named[arn] = true
 			r.Resources = append(r.Resources, audit.Resource{Account: n.Account, ARN: arn})
 		}
@@ -107,7 +107,7 @@ func noticeRecord(n *fsm.RestoreNotice) *audit.Record {
 	return r
 }
 
-func isKMS(name string) bool {
+func isSearchable(name string) bool {
 	arn, ok := kms.ParseARN(name)
-	return ok && arn.Service == "kms"
+	return ok && slices.Contains([]string{"kms", "secretsmanager", "ssm"}, arn.Service)
 }

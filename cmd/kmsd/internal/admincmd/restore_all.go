@@ -62,7 +62,7 @@ func (c *Restore) restoreAll(ctx context.Context, std *cli.Streams, client *admi
 	case c.JSON:
 		return std.JSON(r)
 	}
-	_, err = fmt.Fprintf(std.Out, "The cluster is restored to %s. No key is deleted or rotated until you run kmsd resume.\nTo undo the restore, restore %s.\n",
+	_, err = fmt.Fprintf(std.Out, "The cluster is restored to %s. No key, secret or parameter is deleted or rotated on schedule until you run kmsd resume.\nTo undo the restore, restore %s.\n",
 		r.BackupCreated.Format(time.RFC3339), r.UndoFile)
 	return err
 }
@@ -72,6 +72,8 @@ func withRestoreAdvice(refusal *adminclient.Error) error {
 	switch refusal.Message {
 	case fsm.ErrMaterialMade.Message:
 		return fmt.Errorf("%w\nNothing was restored, and no undo file is kept. With --keep-newer, clients may create and rotate keys during the restore", refusal)
+	case fsm.ErrValueWritten.Message:
+		return fmt.Errorf("%w\nNothing was restored, and no undo file is kept. With --keep-newer, clients may write values during the restore", refusal)
 	case fsm.ErrStaleChanges.Message:
 		return fmt.Errorf("%w\nNo undo file is kept. Run the command again for a new list", refusal)
 	}
@@ -108,6 +110,10 @@ func (c *Restore) prepare(ctx context.Context, std *cli.Streams, client *admincl
 	}
 	if live.Header.ClusterVersion < fsm.CheckedRestores {
 		return nil, &cli.ExitError{Code: cli.ExitRefused, Err: errors.New("the cluster is being upgraded: restore when every member runs this release, or remove those that cannot")}
+	}
+	if need, has := b.Header.ClusterVersion, live.Header.ClusterVersion; need > has {
+		err := fmt.Errorf("%s needs cluster version %d, but the cluster has version %d: upgrade every member first", c.File, need, has)
+		return nil, &cli.ExitError{Code: cli.ExitRefused, Err: err}
 	}
 	if err := c.confirm(std, r, live, b); err != nil {
 		return nil, err

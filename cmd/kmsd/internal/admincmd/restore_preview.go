@@ -33,8 +33,8 @@ func (c *Restore) confirm(std *cli.Streams, r *RestoreResult, live, b *backupfil
 		return err
 	}
 	question := "Continue? Type yes: "
-	if r.losesMaterial() {
-		question = "Type keep to restore but keep the newer keys and key material (recommended; as --keep-newer),\nor yes to remove them: "
+	if !r.KeepNewer && slices.ContainsFunc(r.Changes, func(c fsm.Change) bool { return lossOf(&c) != noLoss }) {
+		question = "Type keep to restore but keep the newer keys, key material and values (recommended; as --keep-newer),\nor yes to remove them: "
 	}
 	if _, err := io.WriteString(w, question); err != nil {
 		return err
@@ -50,21 +50,38 @@ func (c *Restore) confirm(std *cli.Streams, r *RestoreResult, live, b *backupfil
 	return &cli.ExitError{Code: cli.ExitUsage, Err: errors.New("not confirmed, nothing was done: answer yes, or pass --yes")}
 }
 
-func (r *RestoreResult) losesMaterial() bool {
-	return slices.ContainsFunc(r.Changes, func(c fsm.Change) bool { return c.LosesMaterial() })
+// A loss is what a change destroys.
+type loss int
+
+const (
+	noLoss loss = iota
+	lossOfValue
+	lossOfMaterial
+)
+
+func lossOf(c *fsm.Change) loss {
+	switch {
+	case c.LosesMaterial():
+		return lossOfMaterial
+	case c.LosesValue():
+		return lossOfValue
+	}
+	return noLoss
 }
 
 // changeGroups are the headings of the list. Lost key material comes last, next to the question.
 var changeGroups = []struct {
 	title  string
 	effect fsm.Fate
-	lost   bool
+	lost   loss
 }{
-	{"Revived", fsm.FateRevived, false},
-	{"Reverted to the backup", fsm.FateReverted, false},
-	{"Kept, because the backup lacks them (keys are disabled)", fsm.FateKept, false},
-	{"Removed", fsm.FateRemoved, false},
-	{"KEY MATERIAL IS LOST, and data encrypted under it can no longer be decrypted", fsm.FateRemoved, true},
+	{"Revived", fsm.FateRevived, noLoss},
+	{"Reverted to the backup", fsm.FateReverted, noLoss},
+	{"Kept, because the backup lacks them (keys are disabled)", fsm.FateKept, noLoss},
+	{"Not restored, because a kept secret or parameter replaces them", fsm.FateSuperseded, noLoss},
+	{"Removed", fsm.FateRemoved, noLoss},
+	{"VALUES ARE LOST", fsm.FateRemoved, lossOfValue},
+	{"KEY MATERIAL IS LOST, and data encrypted under it can no longer be decrypted", fsm.FateRemoved, lossOfMaterial},
 }
 
 // print writes the changes, and names the undo file with its recipients.
@@ -74,7 +91,7 @@ func (r *RestoreResult) print(to io.Writer, recipients []string) error {
 	for _, g := range changeGroups {
 		var lines []string
 		for _, c := range r.Changes {
-			if c.Fate == g.effect && c.LosesMaterial() == g.lost {
+			if c.Fate == g.effect && lossOf(&c) == g.lost {
 				lines = append(lines, describeChange(&c))
 			}
 		}
@@ -91,7 +108,7 @@ func (r *RestoreResult) print(to io.Writer, recipients []string) error {
 		fmt.Fprintln(w, "Nothing differs.")
 	}
 	if r.KeepNewer {
-		fmt.Fprintln(w, "Keys that clients create until the restore takes effect are kept and disabled, too.")
+		fmt.Fprintln(w, "Keys that clients create until the restore takes effect are kept and disabled, too. New values are also kept.")
 	}
 	fmt.Fprintf(w, "All sessions will be revoked. The current state is saved in the undo file %s,\nwhich can be decrypted with the identity of %s.\n",
 		r.UndoFile, strings.Join(recipients, " or "))
