@@ -41,6 +41,8 @@ type Header struct {
 	RootID         string `json:"rootId"`
 	Accounts       int    `json:"accounts"`
 	Keys           int    `json:"keys"`
+	Secrets        int    `json:"secrets,omitempty"`
+	Parameters     int    `json:"parameters,omitempty"`
 	// Recipients are the age public keys whose identities can decrypt the backup.
 	Recipients []string `json:"recipients"`
 }
@@ -63,6 +65,7 @@ func Write(w io.Writer, state *fsm.Snapshot, keyring *crypto.Keyring, h Header) 
 	}
 	h.ClusterID, h.RootID, h.ClusterVersion = keyring.ClusterID(), keyring.RootID(), meta.ClusterVersion
 	h.Index, h.Accounts, h.Keys = state.Index(), state.Accounts(), state.Keys()
+	h.Secrets, h.Parameters = state.Secrets(), state.Parameters()
 	head, err := h.encode(keyring.Root())
 	if err != nil {
 		return err

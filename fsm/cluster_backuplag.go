@@ -2,8 +2,8 @@ package fsm
 
 import "github.com/kmsd/kmsd/kms"
 
-// An UnbackedCounter counts the keys and key materials that a backup lacks. It caches the count of
-// each shard, so that a call reads only the shards that have changed since the previous call or
+// An UnbackedCounter counts the keys, key materials and values that a backup lacks. It caches the
+// count of each shard, so that a call reads only the shards that have changed since the previous call or
 // since the backup. It reads all of them once after a snapshot was loaded.
 //
 // The zero value is ready for use. A counter serves one machine, and is not safe for concurrent
@@ -11,8 +11,9 @@ import "github.com/kmsd/kmsd/kms"
 type UnbackedCounter struct {
 	backup BackupMark
 	// index is the log index of the state that was last counted.
-	index           uint64
-	keys, materials shardCounts
+	index               uint64
+	keys, materials     shardCounts
+	secrets, parameters shardCounts // of their versions
 }
 
 // Count returns how many keys and key materials of a state are not in a backup.
@@ -21,13 +22,24 @@ type UnbackedCounter struct {
 // counts while it is present, and counts again after any change, because the state does not
 // distinguish a reimport from other changes.
 func (c *UnbackedCounter) Count(s *Snapshot, backup BackupMark) (keys, materials int) {
-	r := s.root
+	c.update(s.root, backup)
+	return c.keys.total, c.materials.total
+}
+
+// CountValues returns how many versions of secrets and parameters are not in a backup. A secret's
+// version counts in each Region, and counts again after it was encrypted under another key.
+func (c *UnbackedCounter) CountValues(s *Snapshot, backup BackupMark) int {
+	c.update(s.root, backup)
+	return c.secrets.total + c.parameters.total
+}
+
+func (c *UnbackedCounter) update(r *root, backup BackupMark) {
 	if backup != c.backup || r.index < c.index {
 		*c = UnbackedCounter{backup: backup, index: backup.Index} // at that index the backup lacked nothing
 	}
 	since := c.index
 	if since < r.floor { // the shards do not know what changed before floor
-		c.keys, c.materials, since = shardCounts{}, shardCounts{}, 0
+		*c, since = UnbackedCounter{backup: backup}, 0
 	}
 	c.keys.update(r.tables[tableKeys], since, func(rec record) bool {
 		return rec.mod() > backup.Index && r.keyIsNewer(rec, backup)
@@ -36,8 +48,10 @@ func (c *UnbackedCounter) Count(s *Snapshot, backup BackupMark) (keys, materials
 		m, plain := rec.(*Material) // a packed one is always present
 		return rec.mod() > backup.Index && (!plain || m.Present())
 	})
+	newer := func(rec record) bool { return rec.mod() > backup.Index }
+	c.secrets.update(r.tables[tableSecretVersions], since, newer)
+	c.parameters.update(r.tables[tableParameterVersions], since, newer)
 	c.index = r.index
-	return c.keys.total, c.materials.total
 }
 
 // keyIsNewer reports whether a key whose record was written after a backup was also created after

@@ -152,6 +152,16 @@ tests:
     promql_expr_test:
       - { eval_time: 30m, expr: *firing }
       - { eval_time: 31m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdSecretRotationFailing"}', value: 1 }] }
+  - name: KmsdValuesNotBackedUp
+    interval: 1m
+    input_series:
+      - { series: 'kmsd_cluster_unbacked_values{instance="kms1"}', values: 3x70 }
+      - { series: 'kmsd_cluster_last_backup_timestamp_seconds{instance="kms1"}', values: 0+60x70 }
+      - { series: 'kmsd_cluster_unbacked_values{instance="kms2"}', values: 1x70 }
+      - { series: 'kmsd_cluster_last_backup_timestamp_seconds{instance="kms2"}', values: 0x70 }
+    promql_expr_test:
+      - { eval_time: 60m, expr: *firing }
+      - { eval_time: 61m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdValuesNotBackedUp", instance="kms2"}', value: 1 }] }
   - name: KmsdClockWrong
     interval: 1m
     input_series:

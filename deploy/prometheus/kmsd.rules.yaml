@@ -125,6 +125,14 @@ groups:
         annotations:
           summary: "The rotation of {{ $value }} secrets is failing"
           description: "Search the audit log for RotationFailed and TestRotationFailed, which name the secret and the reason. The cause may be in a tenant's account."
+      - alert: KmsdValuesNotBackedUp
+        # Values may be written all the time, so the last backup must also be old.
+        expr: kmsd_cluster_unbacked_values > 0 and time() - kmsd_cluster_last_backup_timestamp_seconds > 1800
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $value }} values of secrets and parameters that are in no backup"
+          description: "They would be lost with the nodes' disks. Set backup.dir to external storage. If it is already set, run kmsd status on the leader to see why backups fail."
       - alert: KmsdClockWrong
         expr: abs(kmsd_cluster_clock_offset_seconds) > 1
         for: 5m

@@ -137,7 +137,7 @@ func (n adminNode) clusterCreated(state *fsm.Snapshot) time.Time {
 	return first
 }
 
-// suspended returns the scheduled key tasks that are overdue because a restore suspended them. It
+// suspended returns the scheduled tasks that are overdue because a restore suspended them. It
 // returns nil if they are not suspended.
 func (n adminNode) suspended() *admin.Suspended {
 	view := n.cluster.State().View()
@@ -146,6 +146,7 @@ func (n adminNode) suspended() *admin.Suspended {
 	}
 	out := &admin.Suspended{Since: time.UnixMilli(view.Meta().Suspended).UTC(), Overdue: []admin.Overdue{}}
 	now := n.cfg.now().UnixMilli()
+	out.OverdueValues = overdueValues(view, now)
 	for _, work := range n.scheduledTasks {
 		for _, key := range work.Find(view, now, admin.MaxOverdue) {
 			if at, ok := work.Due(key); ok && at > 0 {

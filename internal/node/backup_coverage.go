@@ -16,7 +16,7 @@ import (
 // unbackedCheckInterval is how often a node with a backup target checks for keys that are in no backup.
 const unbackedCheckInterval = time.Second
 
-// backupCoverage tracks the keys that are missing from backups.
+// backupCoverage tracks the keys and values that are missing from backups.
 type backupCoverage struct {
 	target atomic.Pointer[config.BackupTarget] // nil without backup.dir, and until it was inspected
 
@@ -47,6 +47,7 @@ func (u unbacked) longerThan(d time.Duration, now time.Time) bool {
 
 func (s *unbackedTracker) update(state *fsm.Snapshot, backup fsm.BackupMark, now time.Time) unbacked {
 	s.Keys, s.KeyMaterials = s.counter.Count(state, backup)
+	s.Values = s.counter.CountValues(state, backup)
 	switch made := time.UnixMilli(backup.Made); {
 	case !s.nonEmpty():
 		s.since = time.Time{}
@@ -98,7 +99,7 @@ func (n *Node) targetLacksKeys() bool {
 		mark = marks.OffNodes // the last automatic backup went to a node's disk
 	}
 	keys, materials := c.automatic.Count(state, mark)
-	return keys+materials > 0
+	return keys+materials+c.automatic.CountValues(state, mark) > 0
 }
 
 // reportUnbacked adds the counts of keys missing from backups, and the related warnings, to a
@@ -146,8 +147,12 @@ func coverageWarnings(c *config.Backup, target *config.BackupTarget, anywhere, o
 	return out
 }
 
-// DescribeKeyCount formats a count as "2 keys and 3 key materials".
+// DescribeKeyCount formats a count as "2 keys and 3 key materials". It names values only if there are any.
 func DescribeKeyCount(c admin.KeyCount) string {
+	if c.Values > 0 {
+		return Counted(c.Keys, "key") + ", " + Counted(c.KeyMaterials, "key material") + " and " +
+			Counted(c.Values, "secret or parameter value")
+	}
 	return Counted(c.Keys, "key") + " and " + Counted(c.KeyMaterials, "key material")
 }
 

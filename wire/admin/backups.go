@@ -1,8 +1,10 @@
 package admin
 
-// KeyCount is a number of keys and of key materials. A key has one material for each rotation,
+// KeyCount is a number of keys, key materials and values. A key has one material for each rotation,
 // and multi-Region keys share theirs.
 type KeyCount struct {
 	Keys         int `json:"keys"`
 	KeyMaterials int `json:"keyMaterials"`
+	// Values counts versions of secrets and parameters.
+	Values int `json:"values,omitempty"`
 }

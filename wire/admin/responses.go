@@ -73,7 +73,7 @@ type GetStatusResponse struct {
 	DestroyedInBackups *DestroyedInBackups `json:"destroyedSecretsInBackups,omitempty"`
 	// LastBackup is the time of the latest backup by any node. It is absent before the first.
 	LastBackup time.Time `json:"lastBackup,omitzero"`
-	// Unbacked counts the keys and key materials that are in no backup. OnlyOnNodes also counts
+	// Unbacked counts the keys, key materials and values in no backup. OnlyOnNodes also counts
 	// those that are only in backups on the nodes' own disks; it is absent below cluster version 6.
 	Unbacked    *KeyCount `json:"unbacked,omitempty"`
 	OnlyOnNodes *KeyCount `json:"onlyOnNodes,omitempty"`
@@ -127,6 +127,16 @@ type Suspended struct {
 	// Overdue lists the tasks that will run immediately on resume. Key deletions come first. Each
 	// kind is sorted with the longest overdue first, and limited to MaxOverdue.
 	Overdue []Overdue `json:"overdue"`
+	// OverdueValues is like Overdue, for secrets and parameters.
+	OverdueValues []OverdueValue `json:"overdueValues,omitempty"`
+}
+
+// OverdueValue is a scheduled task on a secret or parameter that is past its due date.
+type OverdueValue struct {
+	// Action is DeleteSecret, DeleteParameter, DeleteSecretVersions or RotateSecret.
+	Action string    `json:"action"`
+	ARN    string    `json:"arn"`
+	Due    time.Time `json:"due"`
 }
 
 // MaxOverdue bounds how much overdue work of each kind is listed.

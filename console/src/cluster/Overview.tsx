@@ -44,11 +44,16 @@ function Unbacked({ status: { unbacked, onlyOnNodes } }: { status: Status }) {
   const keys = unbacked?.keys ?? 0;
   const materials = unbacked?.keyMaterials ?? 0;
   const local = (onlyOnNodes?.keys ?? 0) - keys;
+  const values = unbacked?.values ?? 0;
+  const localValues = (onlyOnNodes?.values ?? 0) - values;
+  const countValues = (n: number) => `${formatCount(n)} secret or parameter ${n === 1 ? 'value' : 'values'}`;
   const risks = [
     ...(keys + materials > 0
       ? [`${formatCount(materials)} key ${materials === 1 ? 'material' : 'materials'} in no backup`]
       : []),
     ...(local > 0 ? [`${formatCount(local)} only on the nodes' disks`] : []),
+    ...(values > 0 ? [`${countValues(values)} in no backup`] : []),
+    ...(localValues > 0 ? [`${countValues(localValues)} only on the nodes' disks`] : []),
   ];
   return (
     <Figure value={formatCount(keys)}>

@@ -22,6 +22,7 @@ export interface Quorum {
 export interface KeyCount {
   keys: number;
   keyMaterials: number;
+  values?: number;
 }
 
 /** What a node reports about itself. */

@@ -98,8 +98,9 @@ func (c *Init) showRestored(std *cli.Streams, r *restoreResult) error {
 
 All credentials come from the backup. The API CA is new; set AWS_CA_BUNDLE to %s.
 
-Key deletion, expiration and rotation are suspended. Start the node with kmsd server, check
-kmsd status, then run kmsd resume. To add a node, create a token with kmsd token create,
+Key deletion, expiration and rotation are suspended, as are those of secrets and parameters.
+Start the node with kmsd server, check kmsd status, then run kmsd resume.
+To add a node, create a token with kmsd token create,
 run kmsd join --token TOKEN %s on the new host, and start kmsd server there.
 
 If the original cluster is still running, the two clusters are independent and will diverge.

@@ -75,8 +75,8 @@ func (c *Recover) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	_, err = fmt.Fprintf(std.Out, `Cluster %s was recovered on this node, %s. It has a new API CA: %s.
 
-Deletion, expiry and rotation of keys are paused until you run kmsd resume. Start the node with
-kmsd server, then join new nodes. The lost nodes are no longer members: wipe their disks.
+Deletion, expiry and rotation of keys, secrets and parameters are paused until you run kmsd resume.
+Start the node with kmsd server, then join new nodes. The lost nodes are no longer members: wipe their disks.
 This node's previous data is in %s: remove it once the cluster is running.
 `, out.ClusterID, out.NodeID, out.CAFile, filepath.Join(c.Config.Data, "before-recovery"))
 	return err
