@@ -25,7 +25,7 @@ var imports = map[string][]string{
 	// The commands and their shared code.
 	"cmd/kmsd/internal/admincmd":   {all},
 	"cmd/kmsd/internal/nodecmd":    {all},
-	"cmd/kmsd/internal/backupfile": {"cmd/kmsd/internal/cli", "backup", "crypto", "fsm", "kms", "service", "service/kmsapi", "internal/textfile"},
+	"cmd/kmsd/internal/backupfile": {"cmd/kmsd/internal/cli", "backup", "crypto", "fsm", "kms", "service", "service/kmsapi", "service/secretsapi", "service/ssmapi", "internal/textfile"},
 	"cmd/kmsd/internal/cli":        {"internal/adminclient", "internal/safetext"},
 	"cmd/kmsd/internal/settings":   {"cmd/kmsd/internal/cli", "internal/node/config"},
 

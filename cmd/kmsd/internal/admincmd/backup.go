@@ -22,7 +22,7 @@ import (
 type Backup struct {
 	Create     backupCreateCmd     `cmd:"" default:"withargs" help:"Write the cluster's complete state to a file, encrypted to the recovery identity. The cluster keeps serving requests." example:"kmsd backup create -o kmsd-2026-12-24.backup"`
 	Recipients backupRecipientsCmd `cmd:"" help:"Replace the list of age public keys that future backups are encrypted to. Include the public key of the recovery identity if it should still open them." example:"kmsd backup recipients age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p --endpoint https://kms.example.com"`
-	Verify     backupVerifyCmd     `cmd:"" help:"Verify that a backup is complete and that every key in it can be decrypted. This changes nothing and does not need a cluster." example:"kmsd backup verify kmsd-2026-12-24.backup --recovery-identity recovery.txt"`
+	Verify     backupVerifyCmd     `cmd:"" help:"Verify that a backup is complete and that every key, secret and parameter in it can be decrypted. This changes nothing and does not need a cluster." example:"kmsd backup verify kmsd-2026-12-24.backup --recovery-identity recovery.txt"`
 }
 
 // backupCreateCmd is "kmsd backup".
@@ -59,8 +59,16 @@ func (c *backupCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return std.JSON(header)
 	}
 	_, err = fmt.Fprintf(std.Out, "%s contains %s in %s, as of %s.\n", c.Output,
-		node.Counted(header.Keys, "key"), node.Counted(header.Accounts, "account"), header.Created.Format(time.RFC3339))
+		describeContents(header), node.Counted(header.Accounts, "account"), header.Created.Format(time.RFC3339))
 	return err
+}
+
+func describeContents(h *backup.Header) string {
+	keys := node.Counted(h.Keys, "key")
+	if h.Secrets+h.Parameters == 0 {
+		return keys
+	}
+	return keys + ", " + node.Counted(h.Secrets, "secret") + " and " + node.Counted(h.Parameters, "parameter")
 }
 
 func readHeader(path string) (*backup.Header, error) {
@@ -110,7 +118,7 @@ func (c *backupRecipientsCmd) Run(ctx context.Context, std *cli.Streams) error {
 type backupVerifyCmd struct {
 	backupfile.RecoveryFlags
 	File string `arg:"" help:"The backup file."`
-	List bool   `help:"Also list the backup's accounts and keys."`
+	List bool   `help:"Also list the backup's accounts, keys, secrets and parameters."`
 	JSON bool   `help:"Print JSON."`
 }
 
@@ -133,6 +141,9 @@ func (c *backupVerifyCmd) Run(_ context.Context, std *cli.Streams) error {
 		return err
 	}
 	found, err := b.Check()
+	if err == nil {
+		found.Values, err = b.CheckValues()
+	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", c.File, err)
 	}
@@ -153,10 +164,27 @@ func (c *backupVerifyCmd) Run(_ context.Context, std *cli.Streams) error {
 	}
 	materials, accessKeys := node.Counted(found.Materials, "key material"), node.Counted(found.AccessKeys, "access key")
 	rows = append(rows, []string{"Decrypted", fmt.Sprintf("all secrets (%s, %s)", materials, accessKeys)})
+	rows = append(rows, valueRows(found)...)
 	if err := std.Table(rows...); err != nil || found.List == nil {
 		return err
 	}
 	return found.List.Print(std)
+}
+
+// valueRows describes a backup's secrets and parameters, if it has any.
+func valueRows(found *backupfile.Contents) [][]string {
+	if found.Secrets+found.Parameters == 0 {
+		return nil
+	}
+	rows := [][]string{
+		{"Secrets", fmt.Sprint(found.Secrets)}, {"Parameters", fmt.Sprint(found.Parameters)},
+		{"Readable", node.Counted(found.Values.Readable, "value")},
+	}
+	if n := found.Values.Unchecked; n > 0 {
+		why := " whose key material was deleted or is in a custom key store (--json names them)"
+		rows = append(rows, []string{"Not checked", node.Counted(n, "value") + why})
+	}
+	return rows
 }
 
 // Resume is "kmsd resume".
@@ -180,10 +208,13 @@ func (c *Resume) Run(ctx context.Context, std *cli.Streams) error {
 		return c.done(std, &admin.ResumeDueResponse{}, "Nothing is suspended.")
 	}
 	what := "Nothing is overdue."
-	if len(s.Suspended.Overdue) > 0 {
+	if len(s.Suspended.Overdue)+len(s.Suspended.OverdueValues) > 0 {
 		what = "These overdue actions will run immediately:\n"
 		for _, o := range s.Suspended.Overdue {
 			what += fmt.Sprintf("  %s  %s  %s\n", o.Due.Format(time.RFC3339), o.Event, o.Key)
+		}
+		for _, o := range s.Suspended.OverdueValues {
+			what += fmt.Sprintf("  %s  %s  %s\n", o.Due.Format(time.RFC3339), o.Action, o.ARN)
 		}
 	}
 	if err := c.Ask(std, what); err != nil {

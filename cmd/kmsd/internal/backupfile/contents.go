@@ -6,6 +6,7 @@ import (
 
 	"github.com/kmsd/kmsd/backup"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
+	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/service/kmsapi"
@@ -19,10 +20,12 @@ type Contents struct {
 	KeysByState map[kms.KeyState]int `json:"keysByState"`
 	Materials   int                  `json:"materials"`
 	AccessKeys  int                  `json:"accessKeys"`
-	List        *Listing             `json:"list,omitempty"`
+	// Values is set only by kmsd backup verify.
+	Values *Values  `json:"values,omitempty"`
+	List   *Listing `json:"list,omitempty"`
 }
 
-// Check decrypts every secret in the backup to verify it, and returns a summary.
+// Check decrypts the backup's key materials and credentials to verify it, and returns a summary.
 func (b *Backup) Check() (*Contents, error) {
 	digest := b.Machine.Digest()
 	found := &Contents{Header: b.Header, StateDigest: hex.EncodeToString(digest[:]), KeysByState: map[kms.KeyState]int{}}
@@ -48,6 +51,13 @@ func (b *Backup) Check() (*Contents, error) {
 		if _, err := kmsapi.StoreSecret(b.Keyring, s); err != nil {
 			return nil, err
 		}
+	}
+	for _, f := range state.View().Config().RotationFunctions.All() {
+		key, err := b.Keyring.Open(fsm.RotationKeyPurpose, f.ARN, f.Key)
+		if err != nil {
+			return nil, fmt.Errorf("the signing key of %s: %w", f.ARN, err)
+		}
+		kmscrypto.Wipe(key)
 	}
 	return found, nil
 }

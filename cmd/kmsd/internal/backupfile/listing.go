@@ -11,10 +11,17 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
-// A Listing is what "kmsd backup verify --list" adds: the accounts and keys of a backup.
+// A Listing is what "kmsd backup verify --list" adds: the accounts, keys, secrets and parameters
+// of a backup.
 type Listing struct {
 	Accounts []listedAccount `json:"accounts"`
 	Keys     []listedKey     `json:"keys"`
+	Values   []listedValue   `json:"secretsAndParameters,omitempty"`
+}
+
+type listedValue struct {
+	ARN      string `json:"arn"`
+	Versions int    `json:"versions"`
 }
 
 type listedAccount struct {
@@ -32,7 +39,7 @@ type listedKey struct {
 	Description string       `json:"description,omitempty"`
 }
 
-// List returns the accounts, sorted by ID, and the keys, sorted by ARN.
+// List returns the accounts, sorted by ID, and the other resources, sorted by ARN.
 func List(state *fsm.Snapshot) *Listing {
 	materials, aliases, keys := map[string]int{}, map[string][]string{}, map[string]int{}
 	for m := range state.EachMaterial() {
@@ -56,10 +63,22 @@ func List(state *fsm.Snapshot) *Listing {
 	}
 	slices.SortFunc(out.Accounts, func(a, b listedAccount) int { return strings.Compare(a.ID, b.ID) })
 	slices.SortFunc(out.Keys, func(a, b listedKey) int { return strings.Compare(a.ARN, b.ARN) })
+	out.Values = listValues(state)
 	return out
 }
 
-// Print writes two tables. Aliases and description share the last column, which is not padded:
+func listValues(state *fsm.Snapshot) (out []listedValue) {
+	for s := range state.EachSecret() {
+		out = append(out, listedValue{s.ARN(), len(state.View().SecretVersions(s))})
+	}
+	for p := range state.EachParameter() {
+		out = append(out, listedValue{p.ARN(), int(p.Latest - p.Oldest + 1)})
+	}
+	slices.SortFunc(out, func(a, b listedValue) int { return strings.Compare(a.ARN, b.ARN) })
+	return out
+}
+
+// Print writes the tables. Aliases and description share the last column, which is not padded:
 // one long description must not widen every line.
 func (l *Listing) Print(std *cli.Streams) error {
 	rows := [][]string{{}, {"ACCOUNT", "STATUS", "KEYS"}}
@@ -73,6 +92,12 @@ func (l *Listing) Print(std *cli.Streams) error {
 			names = append(slices.Clip(names), strconv.Quote(k.Description))
 		}
 		rows = append(rows, []string{k.ARN, string(k.State), k.Created.Format(time.RFC3339), strconv.Itoa(k.Materials), strings.Join(names, " ")})
+	}
+	if len(l.Values) > 0 {
+		rows = append(rows, []string{}, []string{"VERSIONS", "SECRET OR PARAMETER"})
+	}
+	for _, v := range l.Values {
+		rows = append(rows, []string{strconv.Itoa(v.Versions), v.ARN})
 	}
 	return std.Table(rows...)
 }
