@@ -21,6 +21,22 @@ export const routes: Route[] = [
   { path: '/keys/:keyId', page: () => import('./keys/KeyPage') },
   { path: '/keys/:keyId/policy', page: () => import('./keys/EditPolicyPage') },
 
+  // Secrets and parameters. Any single segment can be a name, so the pages that create one have two.
+  {
+    path: '/secrets',
+    page: () => import('./secrets/SecretListPage'),
+    nav: { section: 'Resources', text: 'Secrets', needs: ['secretsmanager:ListSecrets'] },
+  },
+  { path: '/secrets/-/create', page: () => import('./secrets/CreateSecretPage') },
+  { path: '/secrets/:name', page: () => import('./secrets/SecretPage') },
+  {
+    path: '/parameters',
+    page: () => import('./parameters/ParameterListPage'),
+    nav: { section: 'Resources', text: 'Parameters', needs: ['ssm:DescribeParameters'] },
+  },
+  { path: '/parameters/-/create', page: () => import('./parameters/CreateParameterPage') },
+  { path: '/parameters/:name', page: () => import('./parameters/ParameterPage') },
+
   // Audit and access
   {
     path: '/audit',

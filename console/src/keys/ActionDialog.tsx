@@ -32,7 +32,7 @@ interface Props {
   children: ReactNode;
 }
 
-/** Confirms a change of a key, and shows the AWS CLI commands for exactly the calls that it makes. */
+/** Confirms a change, and shows the AWS CLI commands for exactly the calls that it makes. */
 export function ActionDialog({
   title,
   submit,
@@ -49,7 +49,9 @@ export function ActionDialog({
   // With the same ID, submitting again after a lost response does not repeat the change.
   const [invocationId] = useState(() => crypto.randomUUID());
   const action = useAction(async () => {
-    for (const { operation, input } of calls) await client.kms(operation, input, { invocationId });
+    for (const { service = 'kms', operation, input } of calls) {
+      await client.json(service, operation, input, { invocationId });
+    }
     notify('success', <span className="wrap">{done}</span>);
     onClose();
   });

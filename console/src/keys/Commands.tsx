@@ -1,6 +1,6 @@
 import Box from '@cloudscape-design/components/box';
 import { useSession } from '../session/context';
-import { awsCli } from '../ui/cli';
+import { awsCli, fileOption } from '../ui/cli';
 import { CliCommand } from '../ui/CliCommand';
 import type { Call } from './api';
 
@@ -10,11 +10,17 @@ function needsRecentCli({ operation, input }: Call): boolean {
   );
 }
 
+function commandOf({ service = 'kms', operation, input, confidential }: Call, region: string): string {
+  if (!confidential) return awsCli(service, operation, input, region);
+  const rest = { ...input, [confidential]: undefined };
+  return `${awsCli(service, operation, rest, region)} ${fileOption(confidential, 'value.txt')}`;
+}
+
 /** Shows calls as AWS CLI commands, one on each line. */
 export function Commands({ calls, expanded }: { calls: Call[]; expanded?: boolean }) {
   const { region } = useSession();
   if (calls.length === 0) return null;
-  const lines = calls.map(({ operation, input }) => awsCli('kms', operation, input, region));
+  const lines = calls.map((call) => commandOf(call, region));
   return (
     <div>
       <CliCommand command={lines.join('\n')} expanded={expanded} />

@@ -10,7 +10,7 @@ const typingPauseMs = 250;
 type Change = (name: string, value?: string) => void;
 
 /** An input that reports its text when the user stops typing. */
-function DelayedInput({ name, value, change, ...rest }: InputProps & { name: string; change: Change }) {
+export function DelayedInput({ name, value, change, ...rest }: InputProps & { name: string; change: Change }) {
   const [typed, setTyped] = useState<string>();
   useEffect(() => {
     if (typed === undefined) return;

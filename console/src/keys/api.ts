@@ -41,10 +41,14 @@ export interface Tag {
   TagValue: string;
 }
 
-/** A call of the KMS API. The console sends it, and shows it as an AWS CLI command. */
+/** A call of the API. The console sends it, and shows it as an AWS CLI command. */
 export interface Call {
+  /** The default is KMS. */
+  service?: 'kms' | 'secretsmanager' | 'ssm';
   operation: string;
   input: object;
+  /** The member of the input that must not be shown. The command reads it from a file. */
+  confidential?: string;
 }
 
 /** Reads all pages of a list operation, whose items are in the given member of its output. */

@@ -6,6 +6,10 @@ function routeOf(service: string, region: string, resource: string): string | un
   const [type, ...path] = resource.split('/');
   const name = encodeURIComponent(path.at(-1) ?? '');
   if (service === 'kms' && type === 'key') return href(`/keys/${name}`, { region });
+  if (service === 'ssm' && type === 'parameter' && path.length > 0)
+    return href(`/parameters/${encodeURIComponent(path.join('/'))}`, { region });
+  if (service === 'secretsmanager' && resource.startsWith('secret:'))
+    return href(`/secrets/${encodeURIComponent(resource.replace(/^secret:|-\?{6}$/g, ''))}`, { region });
   if (service === 'iam' && (type === 'user' || type === 'role')) return href(`/${type}s/${name}`);
   return undefined;
 }

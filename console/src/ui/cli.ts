@@ -34,6 +34,11 @@ function awsOption([member, value]: [string, unknown]): string {
   return option(name, value);
 }
 
+/** Returns the option with which the AWS CLI reads a member of the input from a file. */
+export function fileOption(member: string, file: string): string {
+  return option(kebabCase(member), `file://${file}`);
+}
+
 function present(input: object): [string, unknown][] {
   return Object.entries(input).filter(([, value]) => value !== undefined);
 }

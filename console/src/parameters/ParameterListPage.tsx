@@ -1,0 +1,70 @@
+import FormField from '@cloudscape-design/components/form-field';
+import type { TableProps } from '@cloudscape-design/components/table';
+import { useMemo } from 'react';
+import { DelayedInput } from '../keys/KeyFilters';
+import { useQuery } from '../shell/router';
+import { Choice } from '../ui/Choice';
+import { Time } from '../ui/Time';
+import { NameCell } from '../values/cells';
+import { shortKeyName } from '../values/KeyName';
+import { ListPage, useFilterChange } from '../values/ListPage';
+import { defaultKey, describeCall, parameterHref, type ParameterMetadata } from './api';
+
+function keyOf({ KeyId }: ParameterMetadata) {
+  if (!KeyId) return '–';
+  return <span className="wrap">{KeyId === defaultKey ? 'Default' : shortKeyName(KeyId)}</span>;
+}
+
+const columns: TableProps.ColumnDefinition<ParameterMetadata>[] = [
+  {
+    header: 'Name',
+    isRowHeader: true,
+    minWidth: 240,
+    cell: ({ Name, Description }) => <NameCell name={Name} href={parameterHref(Name)} description={Description} />,
+  },
+  { header: 'Type', minWidth: 130, cell: ({ Type }) => Type },
+  { header: 'Key', minWidth: 150, cell: keyOf },
+  { header: 'Version', minWidth: 100, cell: ({ Version }) => Version },
+  { header: 'Last change', minWidth: 140, cell: ({ LastModifiedDate }) => <Time value={LastModifiedDate} relative /> },
+];
+
+const types = { '': 'Any', SecureString: 'SecureString', String: 'String', StringList: 'StringList' };
+
+function listCall(path: string, search: string, type: string) {
+  const levels = path.trim().split('/').filter(Boolean);
+  const filters = [
+    { Key: 'Path', Option: 'Recursive', Values: [levels.length > 0 ? `/${levels.join('/')}` : ''] },
+    { Key: 'Name', Option: 'Contains', Values: [search.trim()] },
+    { Key: 'Type', Option: 'Equals', Values: [type] },
+  ];
+  return describeCall(filters.filter(({ Values }) => Values[0] !== ''));
+}
+
+export default function ParameterListPage() {
+  const [query] = useQuery();
+  const change = useFilterChange();
+  const [path = '', search = '', type = ''] = ['path', 'search', 'type'].map((name) => query.get(name) ?? '');
+  const call = useMemo(() => listCall(path, search, type), [path, search, type]);
+  return (
+    <ListPage
+      title="Parameters"
+      noun="parameter"
+      call={call}
+      create={{ action: 'ssm:PutParameter', href: '#/parameters/-/create' }}
+      columns={columns}
+      filters={['path', 'search', 'type']}
+    >
+      <div className="wide">
+        <FormField label="Search parameters" stretch>
+          <DelayedInput name="search" value={search} change={change} type="search" placeholder="Part of the name" />
+        </FormField>
+      </div>
+      <div className="wide">
+        <FormField label="Below the path" stretch>
+          <DelayedInput name="path" value={path} change={change} placeholder="/shop/production" spellcheck={false} />
+        </FormField>
+      </div>
+      <Choice label="Type" options={types} value={type} onChange={(value) => change('type', value)} />
+    </ListPage>
+  );
+}

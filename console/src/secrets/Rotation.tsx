@@ -1,0 +1,118 @@
+import Alert from '@cloudscape-design/components/alert';
+import Container from '@cloudscape-design/components/container';
+import Header from '@cloudscape-design/components/header';
+import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
+import Link from '@cloudscape-design/components/link';
+import StatusIndicator from '@cloudscape-design/components/status-indicator';
+import type { Client } from '../api/client';
+import { serverNow } from '../api/clock';
+import { counted } from '../policy/words';
+import { useSession } from '../session/context';
+import { href } from '../shell/router';
+import { Empty } from '../ui/Empty';
+import { Time } from '../ui/Time';
+import { useLoad } from '../ui/useLoad';
+import type { SecretMetadata } from './api';
+
+interface Props {
+  metadata: SecretMetadata;
+}
+
+/** Returns the version of a rotation that is running or has failed. The API does not tell the two apart. */
+function unfinishedVersion(metadata: SecretMetadata): string | undefined {
+  if (!metadata.RotationEnabled) return undefined;
+  const versions = Object.entries(metadata.VersionIdsToStages ?? metadata.SecretVersionsToStages ?? {});
+  return versions.find(([, stages]) => stages.includes('AWSPENDING') && !stages.includes('AWSCURRENT'))?.[0];
+}
+
+function isOverdue({ NextRotationDate, DeletedDate }: SecretMetadata): boolean {
+  return !DeletedDate && NextRotationDate !== undefined && NextRotationDate * 1000 < serverNow();
+}
+
+export function RotationState({ metadata }: Props) {
+  if (!metadata.RotationEnabled) return <>Off</>;
+  if (unfinishedVersion(metadata)) return <StatusIndicator type="warning">Not finished</StatusIndicator>;
+  if (isOverdue(metadata)) return <StatusIndicator type="warning">Overdue</StatusIndicator>;
+  return <StatusIndicator>{metadata.NextRotationDate ? 'Automatic' : 'On demand'}</StatusIndicator>;
+}
+
+interface Failure {
+  eventID: string;
+  eventTime: string;
+  resources?: { ARN?: string }[];
+  serviceEventDetails?: { reason?: string };
+}
+
+/** Finds the secret among the account's latest failures since its last successful rotation. */
+async function lastFailure(
+  client: Client,
+  arn: string,
+  since: number | undefined,
+  pending: boolean,
+  signal: AbortSignal,
+) {
+  const AttributeValue = pending ? 'RotationFailed' : 'TestRotationFailed';
+  const input = { LookupAttributes: [{ AttributeKey: 'EventName', AttributeValue }], StartTime: since };
+  type Output = { Events: { CloudTrailEvent: string }[] };
+  const { Events } = await client.json<Output>('cloudtrail', 'LookupEvents', input, { signal });
+  const failures = Events.map(({ CloudTrailEvent }) => JSON.parse(CloudTrailEvent) as Failure);
+  return failures.find(({ resources = [] }) => resources.some(({ ARN }) => ARN === arn));
+}
+
+/** Warns of a rotation that is late. With `audited`, it takes the reason from the audit log. */
+export function RotationNotice({ metadata, audited }: Props & { audited: boolean }) {
+  const { client } = useSession();
+  const pending = unfinishedVersion(metadata) !== undefined;
+  const { data: failure } = useLoad(
+    async (signal) =>
+      audited ? lastFailure(client, metadata.ARN, metadata.LastRotatedDate, pending, signal) : undefined,
+    [client, metadata, pending, audited],
+  );
+  if (!failure) {
+    return (
+      <Alert type="warning" header={pending ? 'A rotation has not finished' : 'The rotation is overdue'}>
+        It is still running, or it has failed. The audit event RotationFailed gives the reason for a failure.
+      </Alert>
+    );
+  }
+  return (
+    <Alert type="error" header="The rotation has failed">
+      <div className="wrap">{failure.serviceEventDetails?.reason}</div>
+      The last attempt was <Time value={failure.eventTime} relative />.{' '}
+      <Link variant="primary" href={href('/audit', { eventId: failure.eventID })}>
+        Show its audit event
+      </Link>
+    </Alert>
+  );
+}
+
+export function isRotationLate(metadata: SecretMetadata): boolean {
+  return unfinishedVersion(metadata) !== undefined || isOverdue(metadata);
+}
+
+function schedule({ RotationRules: rules = {} }: SecretMetadata): string {
+  const days = rules.AutomaticallyAfterDays;
+  const when = rules.ScheduleExpression ?? (days ? `Every ${counted(days, 'day')}` : 'None');
+  return rules.Duration ? `${when}, within ${rules.Duration}` : when;
+}
+
+export function RotationTab({ metadata }: Props) {
+  const name = metadata.RotationLambdaARN?.split(':function:').at(-1);
+  const items = [
+    { label: 'State', value: <RotationState metadata={metadata} /> },
+    { label: 'Schedule', value: schedule(metadata) },
+    { label: 'Function', value: <span title={metadata.RotationLambdaARN}>{name}</span> },
+    { label: 'Last rotation', value: <Time value={metadata.LastRotatedDate} /> },
+    { label: 'Next rotation, at the latest', value: <Time value={metadata.NextRotationDate} /> },
+    { label: 'Pending version', value: unfinishedVersion(metadata) ?? '–' },
+  ];
+  return (
+    <Container header={<Header>Rotation</Header>}>
+      {metadata.RotationEnabled ? (
+        <KeyValuePairs columns={3} items={items} />
+      ) : (
+        <Empty title="Rotation is off">To turn it on, run aws secretsmanager rotate-secret.</Empty>
+      )}
+    </Container>
+  );
+}

@@ -1,0 +1,81 @@
+import FormField from '@cloudscape-design/components/form-field';
+import StatusIndicator from '@cloudscape-design/components/status-indicator';
+import type { TableProps } from '@cloudscape-design/components/table';
+import { useMemo } from 'react';
+import { DelayedInput } from '../keys/KeyFilters';
+import { useQuery } from '../shell/router';
+import { Choice } from '../ui/Choice';
+import { Time } from '../ui/Time';
+import { NameCell } from '../values/cells';
+import { shortKeyName } from '../values/KeyName';
+import { ListPage, useFilterChange } from '../values/ListPage';
+import { formatLastRead, isReplica, secretCall, secretHref, type SecretMetadata } from './api';
+import { RotationState } from './Rotation';
+
+function Name({ secret }: { secret: SecretMetadata }) {
+  return (
+    <>
+      <NameCell name={secret.Name} href={secretHref(secret.Name)} description={secret.Description} />
+      {secret.DeletedDate && <StatusIndicator type="warning">Scheduled for deletion</StatusIndicator>}
+      {isReplica(secret) && <StatusIndicator type="info">Replica of {secret.PrimaryRegion}</StatusIndicator>}
+    </>
+  );
+}
+
+const columns: TableProps.ColumnDefinition<SecretMetadata>[] = [
+  { header: 'Name', isRowHeader: true, minWidth: 240, cell: (secret) => <Name secret={secret} /> },
+  {
+    header: 'Key',
+    minWidth: 150,
+    cell: ({ KmsKeyId }) => <span className="wrap">{KmsKeyId ? shortKeyName(KmsKeyId) : 'Default'}</span>,
+  },
+  { header: 'Rotation', minWidth: 150, cell: (secret) => <RotationState metadata={secret} /> },
+  { header: 'Last read', minWidth: 130, cell: ({ LastAccessedDate }) => formatLastRead(LastAccessedDate) },
+  { header: 'Last change', minWidth: 140, cell: ({ LastChangedDate }) => <Time value={LastChangedDate} relative /> },
+];
+
+const scopes = { '': 'Hide', shown: 'Show' };
+
+function listCall(search: string, deleted: boolean) {
+  // A filter allows only these characters. The others would only separate words.
+  const words = search.replace(/[^\w :@/+=.-]/g, ' ').trim();
+  const Filters = words ? [{ Key: 'all', Values: [words] }] : undefined;
+  const input = { Filters, IncludePlannedDeletion: deleted || undefined };
+  return { ...secretCall('ListSecrets', input), member: 'SecretList', order: { SortBy: 'name' } };
+}
+
+export default function SecretListPage() {
+  const [query] = useQuery();
+  const change = useFilterChange();
+  const search = query.get('search') ?? '';
+  const deleted = query.get('deleted') === 'shown';
+  const call = useMemo(() => listCall(search, deleted), [search, deleted]);
+  return (
+    <ListPage
+      title="Secrets"
+      noun="secret"
+      call={call}
+      create={{ action: 'secretsmanager:CreateSecret', href: '#/secrets/-/create' }}
+      columns={columns}
+      filters={['search']}
+    >
+      <div style={{ flex: '4 1 312px' }}>
+        <FormField label="Search secrets" stretch>
+          <DelayedInput
+            name="search"
+            value={search}
+            change={change}
+            type="search"
+            placeholder="Words of the name, description or tags"
+          />
+        </FormField>
+      </div>
+      <Choice
+        label="Scheduled for deletion"
+        options={scopes}
+        value={deleted ? 'shown' : ''}
+        onChange={(value) => change('deleted', value)}
+      />
+    </ListPage>
+  );
+}

@@ -1,0 +1,61 @@
+import Alert from '@cloudscape-design/components/alert';
+import Link from '@cloudscape-design/components/link';
+import SpaceBetween from '@cloudscape-design/components/space-between';
+import { Commands } from '../keys/Commands';
+import { formatDate } from '../ui/format';
+import { Time } from '../ui/Time';
+import { Summary } from '../values/details';
+import { KeyName } from '../values/KeyName';
+import { defaultKey, formatLastRead, isReplica, secretCall, secretHref, type SecretMetadata } from './api';
+import { isRotationLate, RotationNotice, RotationState } from './Rotation';
+
+function DeletionNotice({ metadata: { ARN } }: { metadata: SecretMetadata }) {
+  return (
+    <Alert type="warning" header="This secret is scheduled for deletion">
+      Nobody can read or change it. Until its recovery window ends, this command restores it.
+      <Commands calls={[secretCall('RestoreSecret', { SecretId: ARN })]} expanded />
+    </Alert>
+  );
+}
+
+function ReplicaNotice({ metadata: { Name, PrimaryRegion = '' } }: { metadata: SecretMetadata }) {
+  return (
+    <Alert>
+      This is a replica. To change it, go to{' '}
+      <Link variant="primary" href={secretHref(Name, { region: PrimaryRegion })}>
+        the primary secret in {PrimaryRegion}
+      </Link>
+      .
+    </Alert>
+  );
+}
+
+export function SecretSummary({ metadata, audited }: { metadata: SecretMetadata; audited: boolean }) {
+  const stale = (metadata.ReplicationStatus ?? []).filter(({ Status }) => Status === 'Failed');
+  const items = [
+    { label: 'Key', value: <KeyName keyId={metadata.KmsKeyId ?? defaultKey} /> },
+    { label: 'Rotation', value: <RotationState metadata={metadata} /> },
+    { label: 'Last read', value: formatLastRead(metadata.LastAccessedDate) },
+    {
+      label: 'Last change',
+      value: (
+        <>
+          <Time value={metadata.LastChangedDate} relative /> (created {formatDate(metadata.CreatedDate)})
+        </>
+      ),
+    },
+  ];
+  return (
+    <SpaceBetween size="l">
+      {metadata.DeletedDate !== undefined && <DeletionNotice metadata={metadata} />}
+      {isReplica(metadata) && <ReplicaNotice metadata={metadata} />}
+      {isRotationLate(metadata) && <RotationNotice metadata={metadata} audited={audited} />}
+      {stale.length > 0 && (
+        <Alert type="error" header="Replication has failed">
+          Readers in {stale.map(({ Region }) => Region).join(', ')} get an old value, or none.
+        </Alert>
+      )}
+      <Summary items={items} arn={metadata.ARN} />
+    </SpaceBetween>
+  );
+}

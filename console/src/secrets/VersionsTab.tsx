@@ -1,0 +1,80 @@
+import Header from '@cloudscape-design/components/header';
+import SpaceBetween from '@cloudscape-design/components/space-between';
+import type { TableProps } from '@cloudscape-design/components/table';
+import { Commands } from '../keys/Commands';
+import { Lines } from '../policy/Lines';
+import { useSession } from '../session/context';
+import { Empty } from '../ui/Empty';
+import { ListTable } from '../ui/ListTable';
+import { Loaded } from '../ui/Loaded';
+import { ResourceLink } from '../ui/ResourceLink';
+import { Time } from '../ui/Time';
+import { useLoad } from '../ui/useLoad';
+import { readAll } from '../values/api';
+import { Labels } from '../values/cells';
+import { shortKeyName } from '../values/KeyName';
+import { VersionValue } from '../values/Value';
+import { formatLastRead, secretCall, type Secret } from './api';
+
+interface Version {
+  VersionId: string;
+  VersionStages?: string[];
+  /** Is absent for a pending version that has no value yet. */
+  KmsKeyIds?: string[];
+  CreatedDate?: number;
+  LastAccessedDate?: number;
+}
+
+type Row = Version & { position: number };
+
+function keyOf(id: string) {
+  return id === 'DefaultEncryptionKey' ? (
+    'Default'
+  ) : (
+    <ResourceLink arn={id} text={`${shortKeyName(id).slice(0, 8)}…`} />
+  );
+}
+
+const columns: TableProps.ColumnDefinition<Row>[] = [
+  { header: 'Version', isRowHeader: true, minWidth: 200, cell: (row) => <span className="wrap">{row.VersionId}</span> },
+  { header: 'Labels', minWidth: 150, cell: (row) => <Labels labels={row.VersionStages} /> },
+  { header: 'Created', minWidth: 130, cell: (row) => <Time value={row.CreatedDate} relative /> },
+  { header: 'Last read', minWidth: 130, cell: (row) => formatLastRead(row.LastAccessedDate) },
+  { header: 'Keys', minWidth: 120, cell: ({ KmsKeyIds = [] }) => <Lines items={KmsKeyIds.map(keyOf)} /> },
+];
+
+function valueColumn(SecretId: string): TableProps.ColumnDefinition<Row> {
+  const cell = ({ VersionId, KmsKeyIds }: Row) => {
+    const call = secretCall('GetSecretValue', { SecretId, VersionId });
+    return KmsKeyIds ? <VersionValue key={VersionId} call={call} version={VersionId} /> : 'None yet';
+  };
+  return { header: 'Value', minWidth: 130, cell };
+}
+
+function listCall(SecretId: string) {
+  return { ...secretCall('ListSecretVersionIds', { SecretId, IncludeDeprecated: true }), member: 'Versions' };
+}
+
+export function VersionsTab({ secret, readable }: { secret: Secret; readable: boolean }) {
+  const { client } = useSession();
+  const versions = useLoad((signal) => readAll<Version>(client, listCall(secret.arn), signal), [client, secret]);
+  return (
+    <SpaceBetween size="l">
+      <Loaded state={versions} what="the versions">
+        {(list) => (
+          <ListTable<Row>
+            noun="versions"
+            header={<Header counter={`(${list.length})`}>Versions</Header>}
+            items={list.map((version, position) => ({ ...version, position }))}
+            columns={readable ? [...columns, valueColumn(secret.arn)] : columns}
+            searched={['VersionId', 'VersionStages']}
+            sortedBy="position"
+            descending
+            empty={<Empty title="No versions">The secret has no value yet.</Empty>}
+          />
+        )}
+      </Loaded>
+      <Commands calls={[listCall(secret.arn)]} />
+    </SpaceBetween>
+  );
+}

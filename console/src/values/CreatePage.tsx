@@ -1,0 +1,82 @@
+import Button from '@cloudscape-design/components/button';
+import Container from '@cloudscape-design/components/container';
+import Form from '@cloudscape-design/components/form';
+import SpaceBetween from '@cloudscape-design/components/space-between';
+import { useState, type ReactNode } from 'react';
+import type { Call } from '../keys/api';
+import { Commands } from '../keys/Commands';
+import { useSession } from '../session/context';
+import { useMay } from '../session/useMay';
+import { navigate } from '../shell/router';
+import { Empty } from '../ui/Empty';
+import { ErrorAlert } from '../ui/ErrorAlert';
+import { Loading } from '../ui/Loaded';
+import { useNotify } from '../ui/notifications';
+import { Page, type Crumb } from '../ui/Page';
+import { useAction } from '../ui/useAction';
+
+interface Props {
+  noun: string;
+  list: Crumb;
+  call: Call & Required<Pick<Call, 'service'>>;
+  /** The page of what the call creates. */
+  created: string;
+  /** Says why the form cannot be submitted yet. */
+  blocked?: string;
+  children: ReactNode;
+}
+
+function CreateForm({ noun, list, call, created, blocked, children }: Props) {
+  const { client } = useSession();
+  const notify = useNotify();
+  // With the same ID, submitting again after a lost response does not fail because the name is taken.
+  const [invocationId] = useState(() => crypto.randomUUID());
+  const action = useAction(async () => {
+    await client.json(call.service, call.operation, call.input, { invocationId });
+    notify('success', `The ${noun} is created.`);
+    navigate(created, { replace: true });
+  });
+  const actions = (
+    <SpaceBetween direction="horizontal" size="xs">
+      <Button variant="link" href={list.href}>
+        Cancel
+      </Button>
+      <Button
+        variant="primary"
+        loading={action.running}
+        disabled={Boolean(blocked)}
+        disabledReason={blocked}
+        onClick={() => action.run()}
+      >
+        Create {noun}
+      </Button>
+    </SpaceBetween>
+  );
+  return (
+    <Form actions={actions}>
+      <SpaceBetween size="l">
+        <Container key="fields" footer={<Commands calls={[call]} />}>
+          <SpaceBetween size="l">{children}</SpaceBetween>
+        </Container>
+        {action.error && <ErrorAlert key="error" error={action.error} header={`The ${noun} was not created`} />}
+      </SpaceBetween>
+    </Form>
+  );
+}
+
+export function CreatePage(props: Props) {
+  const { noun, list, call } = props;
+  const needed = `${call.service}:${call.operation}`;
+  const may = useMay([needed]);
+  const refusal = (
+    <Empty title="No permission">
+      To create a {noun}, ask for {needed}.
+    </Empty>
+  );
+  return (
+    <Page title={`Create ${noun}`} parents={[list]}>
+      {may.loading && <Loading what="the form" />}
+      {!may.loading && (may(needed) ? <CreateForm {...props} /> : refusal)}
+    </Page>
+  );
+}

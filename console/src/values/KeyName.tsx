@@ -1,0 +1,33 @@
+import Link from '@cloudscape-design/components/link';
+import StatusIndicator from '@cloudscape-design/components/status-indicator';
+import { allowedActions, type KeyMetadata } from '../keys/api';
+import { keyHref } from '../keys/links';
+import { useSession } from '../session/context';
+import { useLoad } from '../ui/useLoad';
+
+/** Returns a key's alias or ID, without the rest of its ARN. */
+export function shortKeyName(keyId: string): string {
+  return keyId.replace(/^arn:([^:]*:){4}(key\/)?/, '');
+}
+
+/** Names the key behind a value. Those who may describe it get a link, and a warning if it cannot decrypt. */
+export function KeyName({ keyId }: { keyId: string }) {
+  const { client, identity } = useSession();
+  const { data: key } = useLoad(
+    async (signal) => {
+      const allowed = await allowedActions(client, [{ action: 'kms:DescribeKey', resource: keyId }], signal);
+      if (allowed.size === 0) return undefined;
+      return (await client.kms<{ KeyMetadata: KeyMetadata }>('DescribeKey', { KeyId: keyId }, { signal })).KeyMetadata;
+    },
+    [client, keyId],
+  );
+  const own = key?.Arn.split(':')[4] === identity.account;
+  return (
+    <div className="wrap" title={keyId}>
+      <div>{key && own ? <Link href={keyHref(key.KeyId)}>{shortKeyName(keyId)}</Link> : shortKeyName(keyId)}</div>
+      {key && key.KeyState !== 'Enabled' && (
+        <StatusIndicator type="error">Not enabled: it decrypts nothing</StatusIndicator>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,103 @@
+import Box from '@cloudscape-design/components/box';
+import Button from '@cloudscape-design/components/button';
+import Container from '@cloudscape-design/components/container';
+import Header from '@cloudscape-design/components/header';
+import Modal from '@cloudscape-design/components/modal';
+import SpaceBetween from '@cloudscape-design/components/space-between';
+import type { Client } from '../api/client';
+import type { Call } from '../keys/api';
+import { Commands } from '../keys/Commands';
+import { useSession } from '../session/context';
+import { Code } from '../ui/Code';
+import { Empty } from '../ui/Empty';
+import { ErrorAlert } from '../ui/ErrorAlert';
+import { Loading } from '../ui/Loaded';
+import { send } from './api';
+import { useRead, type Read } from './useRead';
+
+interface Value {
+  text: string;
+  remark: string;
+}
+
+/** The output of GetSecretValue or GetParameter. */
+interface Output {
+  VersionId?: string;
+  SecretString?: string;
+  SecretBinary?: string;
+  Parameter?: { Value: string; Version: number };
+}
+
+async function readValue(client: Client, call: Call, signal: AbortSignal): Promise<Value> {
+  const { Parameter, SecretString = '', SecretBinary, VersionId = '' } = await send<Output>(client, call, signal);
+  if (Parameter) return { text: Parameter.Value, remark: `Version ${Parameter.Version}` };
+  if (SecretBinary) return { text: SecretBinary, remark: `Version ${VersionId}. It is binary, and shown in Base64.` };
+  return { text: SecretString, remark: `Version ${VersionId}` };
+}
+
+function Result({ read: { data, error, running } }: { read: Read<Value> }) {
+  if (running) return <Loading what="the value" />;
+  if (error) return <ErrorAlert error={error} what="the value" />;
+  if (!data) return <Empty title="The value is hidden">It is not fetched until you choose to show it.</Empty>;
+  // Browsers send the text that they translate to a server.
+  return (
+    <div translate="no">
+      <Code text={data.text} label="Value" />
+      <Box variant="small" display="block" padding={{ top: 'xxs' }}>
+        {data.remark}
+      </Box>
+    </div>
+  );
+}
+
+/** Makes the call, GetSecretValue or GetParameter, each time the user asks for the value. */
+export function ValuePanel({ call }: { call: Call }) {
+  const { client } = useSession();
+  const read = useRead<Value>();
+  const shown = read.running || read.data !== undefined;
+  const toggle = shown ? read.clear : () => read.start((signal) => readValue(client, call, signal));
+  const header = (
+    <Header
+      description="Showing the value is recorded in the audit log as a read by you."
+      actions={<Button onClick={toggle}>{shown ? 'Hide value' : 'Show value'}</Button>}
+    >
+      Current value
+    </Header>
+  );
+  return (
+    <Container header={header} footer={<Commands calls={[call]} />}>
+      <Result read={read} />
+    </Container>
+  );
+}
+
+/** A link in a table of versions, which reads one and shows it in a dialog. */
+export function VersionValue({ call, version }: { call: Call; version: string }) {
+  const { client } = useSession();
+  const read = useRead<Value>();
+  const footer = (
+    <Box float="right">
+      <Button onClick={read.clear}>Hide value</Button>
+    </Box>
+  );
+  return (
+    <>
+      <Button
+        variant="inline-link"
+        wrapText={false}
+        ariaLabel={`Show value of version ${version}`}
+        onClick={() => read.start((signal) => readValue(client, call, signal))}
+      >
+        Show value
+      </Button>
+      {(read.running || (read.data ?? read.error)) && (
+        <Modal visible size="large" header="Value of a version" footer={footer} onDismiss={read.clear}>
+          <SpaceBetween size="m">
+            <Result read={read} />
+            <Commands calls={[call]} expanded />
+          </SpaceBetween>
+        </Modal>
+      )}
+    </>
+  );
+}

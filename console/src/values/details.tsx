@@ -1,0 +1,107 @@
+import Button from '@cloudscape-design/components/button';
+import Container from '@cloudscape-design/components/container';
+import CopyToClipboard from '@cloudscape-design/components/copy-to-clipboard';
+import Header from '@cloudscape-design/components/header';
+import KeyValuePairs, { type KeyValuePairsProps } from '@cloudscape-design/components/key-value-pairs';
+import SpaceBetween from '@cloudscape-design/components/space-between';
+import Table, { type TableProps } from '@cloudscape-design/components/table';
+import Tabs, { type TabsProps } from '@cloudscape-design/components/tabs';
+import type { Call } from '../keys/api';
+import { Commands } from '../keys/Commands';
+import { formatPolicy } from '../policy/document';
+import { Statements } from '../policy/Statements';
+import { useSession } from '../session/context';
+import { href, useQuery } from '../shell/router';
+import { Code } from '../ui/Code';
+import { Empty } from '../ui/Empty';
+import { Loaded } from '../ui/Loaded';
+import type { Crumb } from '../ui/Page';
+import type { Load } from '../ui/useLoad';
+import type { Tag } from './api';
+
+// The parts that the page of a secret and the page of a parameter share.
+
+export function NotFound({ noun, list }: { noun: string; list: Crumb }) {
+  const { region } = useSession();
+  return (
+    <Empty title={`No such ${noun}`} action={<Button href={list.href}>Show all {noun}s</Button>}>
+      There is no such {noun} in {region}. It may be in another Region, or it may have been deleted.
+    </Empty>
+  );
+}
+
+export function Summary({ items, arn }: { items: KeyValuePairsProps.Item[]; arn: string }) {
+  const copy = (
+    <CopyToClipboard
+      variant="inline"
+      textToCopy={arn}
+      copyButtonAriaLabel="Copy the ARN"
+      copySuccessText="ARN copied"
+      copyErrorText="The browser did not allow copying"
+    />
+  );
+  return (
+    <Container>
+      <SpaceBetween size="m">
+        <KeyValuePairs columns={4} minColumnWidth={140} items={items} />
+        <KeyValuePairs items={[{ label: 'ARN', value: copy }]} />
+      </SpaceBetween>
+    </Container>
+  );
+}
+
+export function EventsButton({ arn }: { arn: string }) {
+  return <Button href={href('/audit', { resource: arn })}>Audit events</Button>;
+}
+
+/** Keeps the selected tab in the URL. Only that tab is mounted, so leaving a tab drops the values that it shows. */
+export function DetailTabs({ noun, tabs }: { noun: string; tabs: (TabsProps.Tab & { shown: boolean })[] }) {
+  const [query, setQuery] = useQuery();
+  const offered = tabs.filter(({ shown }) => shown);
+  const active = offered.find(({ id }) => id === query.get('tab')) ?? offered[0];
+  if (!active) return null;
+  return (
+    <Tabs
+      ariaLabel={`Details of the ${noun}`}
+      tabs={offered}
+      activeTabId={active.id}
+      onChange={({ detail }) => setQuery({ tab: detail.activeTabId })}
+    />
+  );
+}
+
+const tagColumns: TableProps.ColumnDefinition<Tag>[] = [
+  { header: 'Name', isRowHeader: true, cell: ({ Key }) => <span className="wrap">{Key}</span> },
+  { header: 'Value', cell: ({ Value }) => <span className="wrap">{Value || '–'}</span> },
+];
+
+export function TagTable({ tags = [] }: { tags?: Tag[] }) {
+  return (
+    <Table
+      header={<Header counter={`(${tags.length})`}>Tags</Header>}
+      wrapLines
+      ariaLabels={{ tableLabel: 'Tags' }}
+      columnDefinitions={tagColumns}
+      items={tags}
+      empty={<Empty title="No tags">Policies can test tags. Add them with the AWS CLI.</Empty>}
+    />
+  );
+}
+
+/** The policy is empty if there is none. */
+export function PolicyPanel({ noun, policy, call }: { noun: string; policy: Load<string>; call: Call }) {
+  const show = (text: string) => (
+    <SpaceBetween size="m">
+      <Statements policy={text} />
+      <Code text={formatPolicy(text)} label="Resource policy" />
+    </SpaceBetween>
+  );
+  const none = <Empty title="No resource policy">Only this account's IAM policies give access to the {noun}.</Empty>;
+  return (
+    <Container header={<Header>Resource policy</Header>} footer={<Commands calls={[call]} />}>
+      <Loaded state={policy} what="the resource policy">
+        {(text) => (text ? show(text) : none)}
+      </Loaded>
+    </Container>
+  );
+}
