@@ -19,6 +19,7 @@ const (
 	noteExternal  = "The resource belongs to another account, whose policy is not shown. The explanation covers only the caller's own policies."
 	noteNoPolicy  = "The call was not refused by a policy. The recorded message gives the reason."
 	noteSubcall   = "The resource's own policies did not refuse the call. If its KMS key did, that is a separate KMS event at the same time."
+	noteKey       = "The call is allowed, but the use of its KMS key is not. The key shown is that of the current version."
 	noteNoCaller  = "The record does not describe the caller well enough to rebuild the call."
 	noteDeleted   = "The caller has been deleted, along with its policies."
 	noteHiddenKey = "The key belongs to another account or does not exist, so the record does not name it."
@@ -33,6 +34,8 @@ type denialQuery struct {
 	// shown and reason are the resource and the reason in the recorded message.
 	shown, reason string
 	explanation   *Explanation
+	// subcall is set if the call passed its own authorization, and was probably refused by its KMS key.
+	subcall bool
 }
 
 // ExplainDenial decides the call of an audit record again. line must be a record of the caller's
@@ -64,6 +67,9 @@ func (r *Request) ExplainDenial(line []byte) (*admin.ExplainDenialResponse, *Exp
 // locate finds the action that was denied, and its resource.
 func (d *denialQuery) locate() action {
 	name, shown, reason := d.rec.denial()
+	if d.op != nil && d.op.on.Type != nil && (name == "" || strings.HasPrefix(name, kmsService+":")) {
+		return d.locateSubcall(name)
+	}
 	if name == "" || d.op == nil {
 		return action{}
 	}
@@ -113,7 +119,7 @@ func (d *denialQuery) explain(a action) error {
 	p, external := d.rec.caller()
 	_, exists := d.r.View.Identity(policyHolder(&p))
 	switch {
-	case a.name == "" && d.op != nil && d.op.on.Type != nil && d.op.on.Type.KeyUse != nil:
+	case a.name == "" && d.subcall:
 		d.note(noteSubcall)
 	case a.name == "":
 		d.note(noteNoPolicy)
@@ -124,6 +130,8 @@ func (d *denialQuery) explain(a action) error {
 		d.note(noteNoCaller)
 	case !external && policyHolder(&p) != "" && !exists:
 		d.note(noteDeleted)
+	case d.subcall:
+		return d.rebuildSubcall(d.rec.scenario(d.op, a, d.out.Resource))
 	default:
 		return d.rebuild(d.rec.scenario(d.op, a, d.out.Resource))
 	}

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"strings"
 )
 
@@ -8,6 +9,8 @@ import (
 type KeyUse struct {
 	// Key is the ARN of the key.
 	Key string
+	// Fallbacks are the ARNs of the keys that the service tries next, if the caller cannot use Key.
+	Fallbacks []string
 	// Action is the action on the key, such as kms:Decrypt.
 	Action string
 	// Context is the encryption context.
@@ -26,12 +29,33 @@ func (x *explainer) keyUse() *KeyUse {
 	return nil
 }
 
-// decideKeyUse decides the subcall for the same caller. It returns NotFoundException if the key does
+// decideKeyUse decides the subcall on each of its keys, and returns the first decision that allows it,
+// or else the first one. It skips a key that does not exist, and in a confined question another
+// account's, which it reports as foreign. The decision is nil if it skips all keys.
+func (x *explainer) decideKeyUse(use *KeyUse, confinedTo string) (first *explainer, foreign bool, err error) {
+	for _, arn := range append([]string{use.Key}, use.Fallbacks...) {
+		if confinedTo != "" && isForeign(arn, confinedTo) {
+			foreign = true
+			continue
+		}
+		key, err := x.decideOnKey(use, arn)
+		if isRefusal(err) {
+			continue
+		}
+		if err != nil || key.out.Decision.Allowed {
+			return key, false, err
+		}
+		first = cmp.Or(first, key)
+	}
+	return first, foreign, nil
+}
+
+// decideOnKey decides the subcall for the same caller. It returns NotFoundException if the key does
 // not exist.
-func (x *explainer) decideKeyUse(use *KeyUse) (*explainer, error) {
+func (x *explainer) decideOnKey(use *KeyUse, arn string) (*explainer, error) {
 	r := x.call
 	s := scenario{
-		action: r.service.actionNamed(use.Action), resource: use.Key, call: *r.Call, now: r.Now, context: *r.simulated,
+		action: r.service.actionNamed(use.Action), resource: arn, call: *r.Call, now: r.Now, context: *r.simulated,
 		via: x.arn.Service,
 	}
 	if x.standIn {
@@ -56,14 +80,11 @@ func (x *explainer) decideKeyUse(use *KeyUse) (*explainer, error) {
 // exist, and in a confined question another account's.
 func (x *explainer) explainKeyUse(confinedTo string) error {
 	use := x.keyUse()
-	if use == nil || confinedTo != "" && isForeign(use.Key, confinedTo) {
+	if use == nil {
 		return nil
 	}
-	key, err := x.decideKeyUse(use)
-	if isRefusal(err) {
-		return nil
-	}
-	if err != nil {
+	key, foreign, err := x.decideKeyUse(use, confinedTo)
+	if err != nil || key == nil || foreign {
 		return err
 	}
 	x.out.Key = key.out
@@ -74,18 +95,15 @@ func (x *explainer) explainKeyUse(confinedTo string) error {
 // principal may not make the action's subcall.
 func (w *whoQuery) allowKeyUse(x *explainer, a *Allowed) (*Allowed, error) {
 	use := x.keyUse()
-	switch {
-	case use == nil:
-		return a, nil
-	case w.q.confinedTo != "" && isForeign(use.Key, w.q.confinedTo):
-		a.If = append(a.If, IfForeignKey)
+	if use == nil {
 		return a, nil
 	}
-	key, err := x.decideKeyUse(use)
+	key, foreign, err := x.decideKeyUse(use, w.q.confinedTo)
 	switch {
-	case isRefusal(err):
-		return nil, nil
-	case err != nil || !key.out.Decision.Allowed:
+	case foreign:
+		a.If = append(a.If, IfForeignKey)
+		return a, nil
+	case err != nil || key == nil || !key.out.Decision.Allowed:
 		return nil, err
 	}
 	if err := key.consult(); err != nil {

@@ -83,3 +83,44 @@ func TestDenialOfASecret(t *testing.T) {
 		}
 	}
 }
+
+// After a change of key, the old one still opens the current version.
+func TestWhoIncludesTheFormerKeyOfASecret(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	old, current := tenantKey(t, s, delegation), tenantKey(t, s, delegation)
+	wantOK(t, s.Raw(t, testkit.Other, "secretsmanager", "CreateSecret", jsonText(obj{"Name": "db", "SecretString": "x", "KmsKeyId": old})))
+	wantOK(t, s.Raw(t, testkit.Other, "secretsmanager", "UpdateSecret", jsonText(obj{"SecretId": "db", "KmsKeyId": current})))
+	app, _ := s.NewUser(t, tenant, "/app", allow("secretsmanager:GetSecretValue", "*", ""), allow("kms:Decrypt", old, ""))
+	wantOK(t, s.Raw(t, app, "secretsmanager", "GetSecretValue", `{"SecretId":"db"}`))
+
+	got := map[string]string{}
+	for in := (obj{"action": "secretsmanager:GetSecretValue", "resource": "db"}); in["marker"] != ""; {
+		page := mustAccess[admin.ExplainAllowedResponse](t, s, testkit.Other, "ExplainAccessAllowed", in)
+		for _, a := range page.Allowed {
+			got[a.Principal.ARN] = a.Key.Resource
+		}
+		in["marker"] = page.NextMarker
+	}
+	wantSame(t, got, map[string]string{tenantIAM + "root": current, tenantIAM + "user/app": old})
+}
+
+func TestDenialByTheKeyBehindAValue(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	key := tenantKey(t, s, delegation)
+	wantOK(t, s.Raw(t, testkit.Other, "secretsmanager", "CreateSecret", jsonText(obj{"Name": "db", "SecretString": "x", "KmsKeyId": key})))
+	wantOK(t, s.Raw(t, testkit.Other, "ssm", "PutParameter", jsonText(obj{"Name": "/db", "Value": "x", "Type": "SecureString", "KeyId": key})))
+	app, _ := s.NewUser(t, tenant, "/app", everything, deny(allow("kms:Decrypt", "*", `{"Null":{"kms:ViaService":"false"}}`)))
+	for _, a := range []testkit.Answer{
+		s.Raw(t, app, "secretsmanager", "GetSecretValue", `{"SecretId":"db"}`),
+		s.Raw(t, app, "ssm", "GetParameter", `{"Name":"/db","WithDecryption":true}`),
+	} {
+		got := whyDenied(t, s, deniedEvent(t, s, a))
+		if got.Explanation == nil || got.Explanation.Key == nil {
+			t.Fatalf("%s: got %+v, want a decision on the key", a.Refusal.Message, got)
+		}
+		e := got.Explanation
+		wantSame(t, []any{got.Decision == "denied", e.Allowed, e.Key.Explicit, e.Key.Resource}, []any{true, true, true, key})
+	}
+}

@@ -17,7 +17,7 @@ func keyUse(r *service.Request, record any, action string) *service.KeyUse {
 	switch _, operation, _ := strings.Cut(action, ":"); operation {
 	case "GetSecretValue":
 		if v, ok := r.View.SecretVersion(s, s.Holder(fsm.StageCurrent)); ok {
-			return &service.KeyUse{Key: v.Keys[0].KeyARN, Action: "kms:Decrypt", Context: keyContext(s.ARN(), v.ID)}
+			return decryptionOf(s, v)
 		}
 	case "PutSecretValue":
 		if key := r.KMS(s.Account, s.Region).KeyARN(cmp.Or(s.KeyID, defaultKey)); key != "" {
@@ -25,4 +25,13 @@ func keyUse(r *service.Request, record any, action string) *service.KeyUse {
 		}
 	}
 	return nil
+}
+
+// decryptionOf names all keys of a version, because unwrapDataKey accepts any of them.
+func decryptionOf(s *fsm.Secret, v *fsm.SecretVersion) *service.KeyUse {
+	use := &service.KeyUse{Key: v.Keys[0].KeyARN, Action: "kms:Decrypt", Context: keyContext(s.ARN(), v.ID)}
+	for _, key := range v.Keys[1:] {
+		use.Fallbacks = append(use.Fallbacks, key.KeyARN)
+	}
+	return use
 }
