@@ -152,16 +152,16 @@ func TestDemoOnKeptData(t *testing.T) {
 			d := m.runDev("--nodes", "1", "--demo", "--data", data)
 			page := useLink(t, &http.Client{Transport: m.transport()}, string(d.log.bytes()), d.endpoint)
 			keys, err := page.ListKeys(t.Context(), &awskms.ListKeysInput{})
-			if err != nil || len(keys.Keys) != 10 {
-				t.Fatalf("got %+v, %v; want 10 keys", keys, err)
+			if err != nil || len(keys.Keys) != 13 {
+				t.Fatalf("got %+v, %v; want 11 sample keys and 2 AWS managed keys", keys, err)
 			}
 			key, err := page.DescribeKey(t.Context(), &awskms.DescribeKeyInput{KeyId: aws.String("alias/payments")})
 			if err == nil {
 				_, err = page.DisableKey(t.Context(), &awskms.DisableKeyInput{KeyId: key.KeyMetadata.KeyId})
 			}
 			denied := m.run("audit", "search", "--endpoint", d.endpoint, "--limit=0", "--json")
-			if n := strings.Count(denied.out, `"AccessDenied"`); err != nil || n != 6 {
-				t.Errorf("got %v and %d denied calls, want 6: %s", err, n, denied.err)
+			if n := strings.Count(denied.out, `"AccessDenied"`); err != nil || n != 8 {
+				t.Errorf("got %v and %d denied calls, want 8: %s", err, n, denied.err)
 			}
 			d.stop()
 		}

@@ -31,8 +31,12 @@ var identities = []identity{
 	)},
 	{kind: "Role", name: "auditor", team: "security", inline: auditorPolicy},
 	{kind: "Role", name: "key-administrator", team: "security", inline: keyAdministratorPolicy},
-	{kind: "Role", name: "payments-app", team: "payments"},
-	{kind: "Role", name: "reports-app", team: "finance"},
+	{kind: "Role", name: "payments-app", team: "payments", inline: policy(
+		allow("ReadSettings", "secretsmanager:GetSecretValue", "ssm:GetParameter").when("aws:ResourceTag/team", "payments"),
+	)},
+	{kind: "Role", name: "reports-app", team: "finance", inline: policy(
+		allow("ReadSecrets", "secretsmanager:GetSecretValue"),
+	)},
 	{kind: "Role", name: "backup-job", team: "platform"},
 	{kind: "Role", name: "release-pipeline", team: "platform", inline: policy(
 		allow("SignReleases", "kms:Sign", "kms:GetPublicKey").when("aws:ResourceTag/team", "platform"),

@@ -44,6 +44,9 @@ func (f *filler) symmetricKeys() []key {
 		statements: []statement{allow("PaymentsUsesTheKey", "kms:Encrypt", "kms:Decrypt").to(f.arn("role/payments-app"))},
 		then:       []keyCall{{"ReplicateKey", object{"ReplicaRegion": f.otherRegion(), "Description": "Session cookies"}}},
 	}, {
+		alias: "payments-secrets", description: "Secrets and parameters of the payments service", team: "payments", environment: "production",
+		statements: []statement{allow("PaymentsReadsItsSecrets", "kms:Decrypt").to(f.arn("role/payments-app"))},
+	}, {
 		alias: "legacy-reports", description: "Reports of the old billing system", team: "finance", environment: "production",
 		then: []keyCall{{"GenerateDataKey", object{"KeySpec": "AES_256"}}, {"DisableKey", nil}},
 	}, {
