@@ -19,7 +19,7 @@ test('not even a plain value is fetched before a click', async ({ page, account,
   await put(admin, '/shop/db/password', 'password', { Type: 'SecureString', Description: 'Of the user shop' });
   await put(admin, '/shopping/hosts', 'a,b', { Type: 'StringList' });
   const byPath = { Effect: 'Allow', Action: 'ssm:GetParametersByPath', Resource: 'arn:aws:ssm:*:*:parameter/shop' };
-  await account.createUser('shop-app', [], byPath);
+  await account.createUser('shop-app', byPath);
   await signIn(page, admin, '/parameters');
   const names = page.getByRole('table', { name: 'Parameters' }).getByRole('link');
   await expect(names).toHaveCount(3);

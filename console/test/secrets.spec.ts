@@ -126,7 +126,7 @@ test('the list is searched and paged by the server, and a failed rotation shows 
   await expect(rows(page, 'Secrets')).toHaveText([/shop\/seed.*Not finished/]);
   await review(page, 'secret-list');
 
-  await expect.poll(() => callers(admin, 'RotationFailed'), { timeout: 120_000 }).not.toEqual([]);
+  await expect.poll(() => callers(admin, 'RotationFailed'), { timeout: 120_000 }).not.toHaveLength(0);
   await page.getByRole('link', { name: 'shop/seed' }).click();
   await openTab(page, 'Rotation');
   await expect(page.getByText('The rotation has failed')).toBeVisible();

@@ -12,7 +12,8 @@ function needsRecentCli({ operation, input }: Call): boolean {
 
 function commandOf({ service = 'kms', operation, input, confidential }: Call, region: string): string {
   if (!confidential) return awsCli(service, operation, input, region);
-  const rest = { ...input, [confidential]: undefined };
+  // The AWS CLI generates a new request token each time.
+  const rest = { ...input, [confidential]: undefined, ClientRequestToken: undefined };
   return `${awsCli(service, operation, rest, region)} ${fileOption(confidential, 'value.txt')}`;
 }
 

@@ -6,6 +6,7 @@ import { CreatePage } from '../values/CreatePage';
 import { descriptionError, DescriptionField, NameField, tagsInput, valueError, ValueField } from '../values/fields';
 import { keyError, KeyField } from '../values/KeyField';
 import { defaultKey, maxDescriptionLength, maxValueBytes, secretCall, secretHref, secretsCrumb } from './api';
+import { useRequestToken } from './useRequestToken';
 
 function nameError(name: string): string | undefined {
   if (name === '') return 'Enter a name.';
@@ -23,6 +24,7 @@ export default function CreateSecretPage() {
   const call = secretCall('CreateSecret', {
     Name: name,
     SecretString: value,
+    ClientRequestToken: useRequestToken(value),
     Description: description || undefined,
     KmsKeyId: key?.trim(),
     Tags: tagsInput(tags),

@@ -36,14 +36,9 @@ export function SecretSummary({ metadata, audited }: { metadata: SecretMetadata;
     { label: 'Key', value: <KeyName keyId={metadata.KmsKeyId ?? defaultKey} /> },
     { label: 'Rotation', value: <RotationState metadata={metadata} /> },
     { label: 'Last read', value: formatLastRead(metadata.LastAccessedDate) },
-    {
-      label: 'Last change',
-      value: (
-        <>
-          <Time value={metadata.LastChangedDate} relative /> (created {formatDate(metadata.CreatedDate)})
-        </>
-      ),
-    },
+    { label: 'Last change', value: <Time value={metadata.LastChangedDate} relative /> },
+    { label: 'Created', value: formatDate(metadata.CreatedDate) },
+    { label: 'Replicas', value: metadata.ReplicationStatus?.map(({ Region }) => Region).join(', ') || '–' },
   ];
   return (
     <SpaceBetween size="l">

@@ -4,10 +4,12 @@ import { ActionDialog } from '../keys/ActionDialog';
 import { descriptionError, DescriptionField, valueError, ValueField } from '../values/fields';
 import { keyError, KeyField } from '../values/KeyField';
 import { defaultKey, maxDescriptionLength, maxValueBytes, secretCall, type SecretMetadata } from './api';
+import { useRequestToken } from './useRequestToken';
 
 export function NewValueDialog({ arn, onClose }: { arn: string; onClose: () => void }) {
   const [value, setValue] = useState('');
-  const call = secretCall('PutSecretValue', { SecretId: arn, SecretString: value });
+  const ClientRequestToken = useRequestToken(value);
+  const call = secretCall('PutSecretValue', { SecretId: arn, SecretString: value, ClientRequestToken });
   return (
     <ActionDialog
       title="Store a new value"

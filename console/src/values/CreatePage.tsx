@@ -1,8 +1,10 @@
+import Alert from '@cloudscape-design/components/alert';
 import Button from '@cloudscape-design/components/button';
 import Container from '@cloudscape-design/components/container';
 import Form from '@cloudscape-design/components/form';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import { useState, type ReactNode } from 'react';
+import type { ReactNode } from 'react';
+import { hasCode } from '../api/errors';
 import type { Call } from '../keys/api';
 import { Commands } from '../keys/Commands';
 import { useSession } from '../session/context';
@@ -14,6 +16,7 @@ import { Loading } from '../ui/Loaded';
 import { useNotify } from '../ui/notifications';
 import { Page, type Crumb } from '../ui/Page';
 import { useAction } from '../ui/useAction';
+import { send } from './api';
 
 interface Props {
   noun: string;
@@ -26,13 +29,25 @@ interface Props {
   children: ReactNode;
 }
 
+/** PutParameter has no request token, so its retry after a lost response finds the name taken. */
+function Failure({ noun, error, existing }: { noun: string; error: Error; existing: string }) {
+  if (!hasCode(error, 'ResourceExistsException', 'ParameterAlreadyExists')) {
+    return <ErrorAlert error={error} header={`Creating the ${noun} failed`} />;
+  }
+  return (
+    <div role="alert">
+      <Alert type="error" header="The name is taken" action={<Button href={existing}>Open the {noun}</Button>}>
+        Choose another name, or store a new value in the existing {noun}.
+      </Alert>
+    </div>
+  );
+}
+
 function CreateForm({ noun, list, call, created, blocked, children }: Props) {
   const { client } = useSession();
   const notify = useNotify();
-  // With the same ID, submitting again after a lost response does not fail because the name is taken.
-  const [invocationId] = useState(() => crypto.randomUUID());
   const action = useAction(async () => {
-    await client.json(call.service, call.operation, call.input, { invocationId });
+    await send(client, call);
     notify('success', `The ${noun} is created.`);
     navigate(created, { replace: true });
   });
@@ -58,7 +73,7 @@ function CreateForm({ noun, list, call, created, blocked, children }: Props) {
         <Container key="fields" footer={<Commands calls={[call]} />}>
           <SpaceBetween size="l">{children}</SpaceBetween>
         </Container>
-        {action.error && <ErrorAlert key="error" error={action.error} header={`The ${noun} was not created`} />}
+        {action.error && <Failure key="error" noun={noun} error={action.error} existing={created} />}
       </SpaceBetween>
     </Form>
   );

@@ -3,7 +3,7 @@ import Input from '@cloudscape-design/components/input';
 import Textarea from '@cloudscape-design/components/textarea';
 import { filledTags } from '../keys/fields';
 import type { Tag as KeyTag } from '../keys/api';
-import { formatBytes, formatCount } from '../ui/format';
+import { formatCount } from '../ui/format';
 import type { Tag } from './api';
 
 interface Props {
@@ -17,7 +17,7 @@ function byteLength(text: string): number {
 
 export function valueError(text: string, maxBytes: number): string | undefined {
   if (text === '') return 'Enter a value.';
-  return byteLength(text) > maxBytes ? `The value is larger than ${formatBytes(maxBytes)}.` : undefined;
+  return byteLength(text) > maxBytes ? `The value is larger than ${maxBytes / 1024} KiB.` : undefined;
 }
 
 /** Keeps the browser from storing the text, and from sending it to a spelling or translation service. */
@@ -31,7 +31,7 @@ export function ValueField({
     <div translate="no">
       <FormField
         label={label}
-        constraintText={`Up to ${formatBytes(maxBytes)}. It never appears in the audit log.`}
+        constraintText={`Up to ${maxBytes / 1024} KiB. It never appears in the audit log.`}
         errorText={value && valueError(value, maxBytes)}
         warningText={value !== value.trim() && 'The value begins or ends with a space or a line break.'}
       >
