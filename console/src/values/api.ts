@@ -33,7 +33,12 @@ const pageSize = 25;
 const maxCallsPerPage = 20;
 
 /** Reads a page of a table. A search examines only so many records in one call, so that can take several. */
-export async function fillPage<Item>(client: Client, call: ListCall, marker: string | undefined, signal: AbortSignal) {
+export async function fillPage<Item>(
+  client: Client,
+  call: ListCall,
+  marker: string | undefined,
+  signal: AbortSignal,
+): Promise<{ items: Item[]; nextMarker?: string }> {
   const items: Item[] = [];
   let nextMarker = marker;
   for (let calls = 0; calls < maxCallsPerPage && items.length < pageSize; calls++) {
