@@ -26,7 +26,7 @@ type Fault struct {
 // Diagnose returns the first fault of a policy that is about to be stored, or nil if it is valid.
 // It relies only on the parser: it inserts each part of the rejected policy into a valid policy,
 // until the parser rejects that with the same error. This takes many parses, so a server must treat
-// it as slow work.
+// it as slow work. Their total size is bounded: beyond that, the fault's position is less precise.
 func Diagnose(text string, kind Kind) *Fault {
 	refusal := refused(text, kind)
 	if refusal == nil {
@@ -41,8 +41,7 @@ func Diagnose(text string, kind Kind) *Fault {
 		}
 		return f
 	}
-	d := diagnosis{kind: kind, refusal: refusal, version: strconv.Quote(version2012)}
-	d.document(value{text, 0}, f)
+	newDiagnosis(text, kind, refusal).document(value{text, 0}, f)
 	return f
 }
 
@@ -102,10 +101,24 @@ type diagnosis struct {
 	kind    Kind
 	refusal *kms.Error
 	version string // as JSON
+	// left is how many more bytes may be parsed. Each trial repeats the names around its part, so
+	// without a limit, long names and many parts would multiply.
+	left int
 }
 
-// same reports whether a policy is rejected with the same message.
+// maxFaultDepth is how far a fault can lie inside an element: an operator, a condition key and a value.
+const maxFaultDepth = 3
+
+func newDiagnosis(text string, kind Kind, refusal *kms.Error) *diagnosis {
+	return &diagnosis{kind: kind, refusal: refusal, version: strconv.Quote(version2012), left: 64<<10 + 32*len(text)}
+}
+
+// same reports whether a policy is rejected with the same message. It reports false once the
+// limit is reached.
 func (d *diagnosis) same(text string) bool {
+	if d.left -= len(text); d.left < 0 {
+		return false
+	}
 	e := refused(text, d.kind)
 	return e != nil && e.Message == d.refusal.Message
 }
@@ -192,6 +205,9 @@ func (d *diagnosis) document(v value, f *Fault) {
 		list = []part{{at: statements.value.at, value: statements.value}}
 	}
 	for i, s := range list {
+		if d.left < 0 {
+			return
+		}
 		if d.same(d.around(s.text)) {
 			f.Offset, f.Element = s.at, "Statement["+strconv.Itoa(i)+"]"
 			d.statement(s.value, f)
@@ -213,7 +229,7 @@ func (d *diagnosis) statement(v value, f *Fault) {
 	for _, e := range elements {
 		if d.same(d.with(e.name, e.text)) {
 			f.Offset, f.Element, f.Reason = e.at, f.Element+"."+e.name, reason(e.name, statementElements)
-			d.narrow(e.value, f, func(text string) string { return d.with(e.name, text) })
+			d.narrow(e.value, f, maxFaultDepth, func(text string) string { return d.with(e.name, text) })
 			if d.kind == TrustPolicy && strings.HasSuffix(e.name, "Principal") {
 				f.Reason = strings.Replace(f.Reason, `"*", or `, "", 1) // a trust policy takes no bare "*"
 			}
@@ -239,9 +255,12 @@ func (d *diagnosis) statement(v value, f *Fault) {
 }
 
 // narrow finds the innermost part of a value that is enough to cause the error.
-func (d *diagnosis) narrow(v value, f *Fault, put func(text string) string) {
+func (d *diagnosis) narrow(v value, f *Fault, depth int, put func(text string) string) {
 	parts, isList := v.parts()
 	for i, p := range parts {
+		if depth == 0 || d.left < 0 {
+			return
+		}
 		inside := func(text string) string { return put(text) }
 		element := "[" + strconv.Itoa(i) + "]"
 		if !isList {
@@ -250,7 +269,7 @@ func (d *diagnosis) narrow(v value, f *Fault, put func(text string) string) {
 		}
 		if d.same(inside(p.text)) {
 			f.Offset, f.Element = p.at, f.Element+element
-			d.narrow(p.value, f, inside)
+			d.narrow(p.value, f, depth-1, inside)
 			return
 		}
 	}
