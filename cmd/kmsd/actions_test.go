@@ -17,13 +17,31 @@ func servedOperations() []*service.Row {
 	return slices.DeleteFunc(rows, func(row *service.Row) bool { return row.Store })
 }
 
+// borrowedActions lists the operations that require another operation's action, because they show
+// the same facts. kmsd explain decides such an action as the other operation does.
+var borrowedActions = map[string][]string{
+	"kmsd CheckKeyPolicy":       {"kms:PutKeyPolicy"},
+	"kmsd ExplainAccessAllowed": {"kmsd:ExplainAccess"},
+	"kmsd ExplainDenial":        {"cloudtrail:LookupEvents"},
+	"kmsd GetKeyActivity":       {"cloudtrail:LookupEvents"},
+	"kmsd ListKeyInventory":     {"kms:ListKeys"},
+	"kmsd ReplayKeyPolicy":      {"cloudtrail:LookupEvents", "kms:GetKeyPolicy"},
+}
+
 // Each action belongs to one operation, so that its name determines how it is authorized.
 func TestActionsBelongToOneOperation(t *testing.T) {
 	t.Parallel()
 	owner := map[string]string{}
 	for _, row := range servedOperations() {
-		for _, action := range append(row.Actions(), row.Service+":"+row.Name) {
-			action, name := strings.ToLower(action), row.Service+" "+row.Name
+		name, required := row.Service+" "+row.Name, row.Actions()
+		if borrowed, ok := borrowedActions[name]; ok {
+			if !slices.Equal(required, borrowed) || row.Write {
+				t.Errorf("%s requires %v, want a read that requires %v", name, required, borrowed)
+			}
+			required = nil
+		}
+		for _, action := range append(required, row.Service+":"+row.Name) {
+			action := strings.ToLower(action)
 			if owner[action] != "" && owner[action] != name {
 				t.Errorf("%s is of %s and of %s", action, owner[action], name)
 			}

@@ -19,6 +19,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
+	"github.com/kmsd/kmsd/internal/inventory"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/version"
 	"github.com/kmsd/kmsd/service/adminapi"
@@ -85,7 +86,7 @@ func TestAdminCalls(t *testing.T) {
 	}
 	inspect(t, func(dir string, n ast.Node) {
 		row, ok := n.(*ast.CompositeLit)
-		if !ok || dir != "service/adminapi" {
+		if !ok || dir != "service/adminapi" && dir != "internal/inventory" {
 			return
 		}
 		op, ok := row.Type.(*ast.IndexListExpr)
@@ -99,7 +100,7 @@ func TestAdminCalls(t *testing.T) {
 			}
 		}
 	})
-	if !maps.Equal(got, want) || len(want) != len(adminapi.Rows(adminapi.Config{})) {
+	if !maps.Equal(got, want) || len(want) != len(adminapi.Rows(adminapi.Config{}))+len(inventory.Rows(inventory.Records{})) {
 		t.Errorf("got %v\nwant %v", got, want)
 	}
 }
