@@ -77,6 +77,8 @@ type Request struct {
 	service *Service
 	// pool is the pool in which the call holds a slot, or nil.
 	pool *pool
+	// endTurn ends the account's turn in that pool. It is nil if the pool has no turns.
+	endTurn func()
 	// decisionCtx is the call's context while decide runs. overloaded is set if an expensive policy
 	// evaluation was abandoned because it got no slot.
 	decisionCtx context.Context

@@ -23,6 +23,7 @@ type pool struct {
 	waiting atomic.Int64
 	refused atomic.Int64
 	wake    chan struct{}
+	turns   *turns // nil unless accounts take turns
 }
 
 // pools are the admission pools of step 4 (see do). Each kind of work has its own pool, so that no
@@ -37,6 +38,7 @@ type pools struct {
 	// quarter of the CPUs, so that it can run alongside a full rsa pool.
 	heavy *pool
 	// search is for disk-intensive calls (Traits.Searches). It also gets a quarter of the CPUs.
+	// Accounts take turns in it, because a few calls can occupy it for seconds.
 	search *pool
 	// write is for calls that the leader decides and proposes. A call holds its slot until its
 	// command is acknowledged.
@@ -72,7 +74,7 @@ func newPools(cpus int64) pools {
 		read:     newPool(cpus*readsPerCPU, cpus*queuedReadsPerCPU, queueTimeout),
 		rsa:      newPool(max(1, cpus/2), cpus*queuedRSAPerCPU, queueTimeout),
 		heavy:    newPool(max(1, cpus/4), cpus*queuedHeavyPerCPU, heavyQueueTimeout),
-		search:   newPool(max(1, cpus/4), cpus*queuedHeavyPerCPU, heavyQueueTimeout),
+		search:   newFairPool(max(1, cpus/4), cpus*queuedHeavyPerCPU, heavyQueueTimeout),
 		identity: newPool(max(1, cpus/4), cpus*queuedRSAPerCPU, queueTimeout),
 		write:    newPool(writes, queuedWrites, queueTimeout),
 		operator: newPool(operatorCalls, queuedOperator, queueTimeout),
@@ -176,15 +178,14 @@ func (s *Service) admit(ctx context.Context, r *Request, in any) error {
 	}
 	r.recipient.signed = r.op.recipient(in)
 	pool := s.pools.forRequest(r)
-	if pool.tryAcquire() {
+	if pool.turns == nil && pool.tryAcquire() {
 		r.pool = pool
 		return nil
 	}
 	began := time.Now()
-	if err := pool.acquire(ctx); err != nil {
+	if err := r.enter(ctx, pool); err != nil {
 		return err
 	}
-	r.pool = pool
 	if time.Since(began) <= staleAfter {
 		return nil
 	}
@@ -192,6 +193,21 @@ func (s *Service) admit(ctx context.Context, r *Request, in any) error {
 		r.release()
 		return err
 	}
+	return nil
+}
+
+// enter waits for the account's turn, if the pool has turns, and for a slot.
+func (r *Request) enter(ctx context.Context, pool *pool) (err error) {
+	if pool.turns != nil {
+		if r.endTurn, err = pool.awaitTurn(ctx, r.Principal.Account); err != nil {
+			return err
+		}
+	}
+	if err := pool.acquire(ctx); err != nil {
+		r.release()
+		return err
+	}
+	r.pool = pool
 	return nil
 }
 
@@ -209,6 +225,10 @@ func (r *Request) release() {
 	if r.pool != nil {
 		r.pool.release()
 		r.pool = nil
+	}
+	if r.endTurn != nil {
+		r.endTurn()
+		r.endTurn = nil
 	}
 }
 
