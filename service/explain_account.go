@@ -16,7 +16,7 @@ const explainAccessAction = "kmsd:ExplainAccess"
 
 // Confine limits a question to the caller's account. Short names then refer to that account, and by
 // default to the call's Region. It returns the resource on which the caller needs kmsd:ExplainAccess:
-// the question's, under its canonical ARN and with its tags.
+// the question's, under its canonical ARN, with its tags and in its own Region.
 func (r *Request) Confine(q *Question) Resource {
 	q.confinedTo, q.Region = r.Principal.Account, cmp.Or(q.Region, r.Region)
 	whole := Question{Action: q.Action, Resource: q.Resource, Account: q.confinedTo, Region: q.Region}
@@ -30,6 +30,8 @@ func (r *Request) Confine(q *Question) Resource {
 	if err == nil {
 		res.ARN, res.Tags = x.out.Resource, x.resourceTags()
 	}
+	arn, _ := kms.ParseARN(res.ARN)
+	res.region = arn.Region
 	return res
 }
 

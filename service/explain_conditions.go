@@ -24,6 +24,8 @@ type simulatedContext struct {
 	override overrideFunc
 	// keyPolicy, if set, replaces the key's policy.
 	keyPolicy *iam.Policy
+	// expensive is set once an evaluation has become slow work (Request.Await).
+	expensive bool
 }
 
 // An overrideFunc returns the values of a condition key, or iam.Unknowable if they are unknown. ok is

@@ -52,7 +52,7 @@ func (r *Request) checkedKey() (*Key, error) {
 		return key, nil
 	}
 	const createKey = "kms:CreateKey"
-	if decision, err := r.checkOwn(admin.AccessCheck{Action: createKey}); err != nil || decision == admin.DecisionDenied {
+	if decision, _, err := r.checkOwn(admin.AccessCheck{Action: createKey}); err != nil || decision == admin.DecisionDenied {
 		return nil, errOr(err, r.require(createKey, "*"))
 	}
 	key := &fsm.Key{

@@ -15,44 +15,56 @@ import (
 // quickChecks is how long CheckAccess works before it moves to the pool for slow work.
 const quickChecks = 5 * time.Millisecond
 
+// maxExpensiveChecks is how many checks of one call may need an expensive policy evaluation. The
+// checks after them are not decided, so that a call cannot hold a slot for seconds.
+const maxExpensiveChecks = 4
+
 // CheckAccess reports which actions the caller is allowed, with its real session and source. It
 // reveals nothing that making the calls would not: a resource that does not exist counts as denied,
 // and other accounts' resources are not looked up, because their owners would get no audit record.
 func (r *Request) CheckAccess(ctx context.Context, in *admin.CheckAccessRequest) (*admin.CheckAccessResponse, error) {
 	out := &admin.CheckAccessResponse{Results: make([]admin.AccessResult, len(in.Checks))}
-	began := time.Now()
+	began, expensive := time.Now(), 0
 	for i, check := range in.Checks {
+		out.Results[i] = admin.AccessResult{AccessCheck: check, Decision: admin.DecisionMaybe}
+		if expensive == maxExpensiveChecks {
+			continue
+		}
 		if r.pool != r.service.pools.rsa && time.Since(began) > quickChecks {
 			if err := r.Slowly(ctx); err != nil {
 				return nil, err
 			}
 		}
-		decision, err := r.checkOwn(check)
+		decision, wasExpensive, err := r.checkOwn(check)
 		if err != nil {
 			return nil, err
 		}
-		out.Results[i] = admin.AccessResult{AccessCheck: check, Decision: decision}
+		out.Results[i].Decision = decision
+		if wasExpensive {
+			expensive++
+		}
 	}
 	return out, nil
 }
 
-func (r *Request) checkOwn(check admin.AccessCheck) (string, error) {
+func (r *Request) checkOwn(check admin.AccessCheck) (decision string, expensive bool, err error) {
 	s := r.ownScenario(check.Action, *cmp.Or(check.Resource, new("*")))
 	if isForeign(s.resource, r.Principal.Account) || s.resource == "*" && s.action.needsResource() {
-		return admin.DecisionMaybe, nil
+		return admin.DecisionMaybe, false, nil
 	}
 	b, err := s.bound(r, (*explainer).decide)
+	expensive = b.worst.call.simulated.expensive || b.best.call.simulated.expensive
 	switch {
 	case isRefusal(err):
-		return admin.DecisionDenied, nil
+		return admin.DecisionDenied, expensive, nil
 	case err != nil:
-		return "", err
+		return "", expensive, err
 	case b.always():
-		return admin.DecisionAllowed, nil
+		return admin.DecisionAllowed, expensive, nil
 	case b.never() && !b.best.mayDifferByResource():
-		return admin.DecisionDenied, nil
+		return admin.DecisionDenied, expensive, nil
 	}
-	return admin.DecisionMaybe, nil
+	return admin.DecisionMaybe, expensive, nil
 }
 
 // ownScenario returns a call by the current caller whose parameters are unknown.

@@ -9,6 +9,9 @@ import "context"
 // Await implements iam.Turn. It moves the call from its pool to the pool for slow work, and reports
 // whether the evaluation may continue.
 func (r *Request) Await() bool {
+	if r.simulated != nil {
+		r.simulated.expensive = true
+	}
 	slow := r.service.pools.rsa
 	if r.decisionCtx == nil || r.pool == nil || r.pool == slow || r.pool == r.service.pools.operator {
 		return true

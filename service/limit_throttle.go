@@ -10,6 +10,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // throttle enforces the rate limits of the replicated settings with token buckets. A bucket holds
@@ -58,7 +59,7 @@ func newLimit(milli uint32) limit {
 // admit counts the call's charges. It counts them once, even if the forwarding node resends the
 // call. If a quota is exceeded, it returns that quota and ThrottlingException.
 func (t *throttle) admit(r *Request, charges []charge) (Quota, error) {
-	if n := r.op.Rate; n > 0 && !t.fixed.take(bucketKey{r.Principal.Account, Quota(r.op.Name), r.Region}, limit{rate.Limit(n), n}, t.now()) {
+	if n := r.op.Rate; n > 0 && !t.fixed.take(r.rateBucket(), limit{rate.Limit(n), n}, t.now()) {
 		return Quota(r.op.Name), errRate
 	}
 	if store := r.keyStore(); store != nil && store.Rate > 0 && len(r.op.keys) > 0 {
@@ -86,6 +87,16 @@ func (t *throttle) admit(r *Request, charges []charge) (Quota, error) {
 		}
 	}
 	return "", nil
+}
+
+// rateBucket returns the bucket for the call's Traits.Rate. The admin API has one for all Regions,
+// because its callers can sign the same call for any Region.
+func (r *Request) rateBucket() bucketKey {
+	key := bucketKey{account: r.Principal.Account, quota: Quota(r.op.Name)}
+	if r.op.Service != admin.ServiceName {
+		key.region = r.Region
+	}
+	return key
 }
 
 // quotaStore is the metric label for the rate limits of key stores.

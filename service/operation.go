@@ -56,7 +56,7 @@ type Traits struct {
 	// names, instead of Quota.
 	QuotaOf func(kms.KeySpec) Quota
 	// Rate is a fixed limit of calls per second that each node enforces per account and Region,
-	// regardless of the settings. Zero means no such limit.
+	// regardless of the settings. In the admin API it covers all Regions. Zero means no such limit.
 	Rate int
 	// Store is set for XKS operations, which only key stores can call.
 	Store bool

@@ -14,7 +14,7 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// activityCallsPerSecond limits GetKeyActivity for an account in a Region, on each node.
+// activityCallsPerSecond limits GetKeyActivity for an account, on each node.
 const activityCallsPerSecond = 5
 
 // Rows returns the descriptors of the operations.

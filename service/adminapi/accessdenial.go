@@ -16,7 +16,7 @@ const (
 	lookupEventsAction = "cloudtrail:LookupEvents"
 	// lookBack is how far back LookupEvents finds events.
 	lookBack = 90 * 24 * time.Hour
-	// searchesPerSecond limits each operation that searches the audit records, per account and Region.
+	// searchesPerSecond limits each operation that searches the audit records, per account.
 	searchesPerSecond = 5
 )
 

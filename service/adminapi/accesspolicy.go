@@ -15,7 +15,7 @@ import (
 	wire "github.com/kmsd/kmsd/wire/admin"
 )
 
-// checksPerSecond limits CheckKeyPolicy, per account and Region.
+// checksPerSecond limits CheckKeyPolicy, per account.
 const checksPerSecond = 10
 
 // checkKeyPolicyOp describes CheckKeyPolicy. It needs the permission to store the policy, because
