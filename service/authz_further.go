@@ -12,6 +12,8 @@ type Permission struct {
 	Action string
 	ResourceTraits
 	Resource Resource
+	// Region is aws:RequestedRegion, if it is not the call's.
+	Region string
 	// Conditions is like Op.Conditions. It may be nil.
 	Conditions func(key string) []string
 	// Policy, if set, is evaluated instead of the resource's stored policy.
@@ -21,7 +23,8 @@ type Permission struct {
 // Authorize returns the denial if the caller lacks the permission. Otherwise it returns the resource,
 // which may be Missing.
 func (r *Request) Authorize(p Permission) (Resource, error) {
-	res := p.ResourceTraits.complete(r, p.Resource)
+	res := p.ResourceTraits.apply(r, p.Resource)
+	res.region = p.Region
 	if p.Conditions == nil {
 		p.Conditions = noConditions
 	}

@@ -92,10 +92,18 @@ func (t *ResourceType) LookUp(r *Request, name string) Resource {
 	return res
 }
 
-// complete adds what the traits say about a resource that was just resolved. The resources of a
-// closed account count as missing. An existing resource has no influence on a call that would
-// create one with the same name.
+// complete is like apply, for the resource that the call names. An existing resource has no influence
+// on a call that would create one with the same name.
 func (t *ResourceTraits) complete(r *Request, res Resource) Resource {
+	if t.Type != nil && r.op.Makes {
+		res.Tags, res.Policy, res.Conditions = nil, [32]byte{}, nil
+	}
+	return t.apply(r, res)
+}
+
+// apply adds what the traits say about a resource that was just resolved. The resources of a closed
+// account count as missing.
+func (t *ResourceTraits) apply(r *Request, res Resource) Resource {
 	if t.Type == nil {
 		res.Policy = [32]byte{}
 		return res
@@ -104,7 +112,7 @@ func (t *ResourceTraits) complete(r *Request, res Resource) Resource {
 	if !res.ownedBy(r.Principal.Account) && !accountActive(r.View, res.owner) {
 		res.Missing, res.Record = true, nil
 	}
-	if res.Missing || r.op.Makes {
+	if res.Missing {
 		res.Tags, res.Policy, res.Conditions = nil, [32]byte{}, nil
 	}
 	return res

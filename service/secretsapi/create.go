@@ -117,6 +117,7 @@ func create(ctx context.Context, r *service.Request, in *wire.CreateSecretReques
 }
 
 // replayCreate accepts a call that repeats an earlier one's token and value, and changes nothing.
+// The response confirms the value, so the secret's own policy and tags must allow the call too.
 func replayCreate(ctx context.Context, r *service.Request, s *fsm.Secret, in *wire.CreateSecretRequest) (*change, error) {
 	if s.Deleted != 0 {
 		return nil, invalidRequest("You can't create this secret because a secret with this name is already scheduled for deletion.")
@@ -124,8 +125,11 @@ func replayCreate(ctx context.Context, r *service.Request, s *fsm.Secret, in *wi
 	c, token, p := newChange(r, s), value(in.ClientRequestToken), plaintextOf(in.SecretString, in.SecretBinary)
 	c.Secret.Changed = s.Changed
 	v, versioned := c.version(token)
+	_, err := authorizeOn(r, s, "CreateSecret", func(key string) []string { return createConditions(in, key) })
 	switch {
-	case s.Primary != "" || token == "":
+	case err != nil && !isDenial(err):
+		return nil, err
+	case err != nil || s.Primary != "" || token == "":
 	case p.data != nil && versioned:
 		c.VersionID = token
 		return c, c.checkReplay(ctx, v, p)

@@ -50,6 +50,9 @@ func (c *change) addReplica(ctx context.Context, replica *fsm.SecretReplica, key
 		err = c.copyVersions(ctx, replica)
 	}
 	replica.Linked = err == nil
+	if replaced, ok := c.r.View.Secret(c.Secret.Account, replica.Region, c.Secret.Name); ok && replica.Linked {
+		addServiceEvent(c.r, eventDestroyed, replaced)
+	}
 	return setStatus(replica, err)
 }
 
@@ -97,8 +100,8 @@ func (c *change) checkDestination(ctx context.Context, replica *fsm.SecretReplic
 	return err
 }
 
-// checkOverwrite checks that a replica can replace a secret. That destroys the secret, so its own
-// policy and tags must allow the call too.
+// checkOverwrite checks that a replica can replace a secret. That destroys the secret, so the caller
+// must also be allowed the call and a forced deletion on it, in its Region.
 func (c *change) checkOverwrite(existing *fsm.Secret, force bool) error {
 	switch {
 	case !force:
@@ -106,13 +109,16 @@ func (c *change) checkOverwrite(existing *fsm.Secret, force bool) error {
 	case primaryRegion(existing) != "":
 		return exists("Secret with this name already exists in this region, and is replicated")
 	}
-	res, err := c.r.Authorize(service.Permission{
-		Action: action("ReplicateSecretToRegions"), ResourceTraits: service.ResourceTraits{Type: secrets, CrossAccount: true},
-		Resource: resourceOf(existing, existing.Name),
-		Conditions: func(key string) []string {
-			return replicaConditions(key, []wire.ReplicaRegionType{{Region: &existing.Region}}, &force)
-		},
-	})
+	replicating := func(key string) []string {
+		return replicaConditions(key, []wire.ReplicaRegionType{{Region: &existing.Region}}, &force)
+	}
+	deleting := func(key string) []string {
+		return deleteConditions(&wire.DeleteSecretRequest{ForceDeleteWithoutRecovery: &force}, key)
+	}
+	if _, err := authorizeOn(c.r, existing, "ReplicateSecretToRegions", replicating); err != nil {
+		return err
+	}
+	res, err := authorizeOn(c.r, existing, "DeleteSecret", deleting)
 	if err == nil {
 		c.r.RecordResource(res)
 	}

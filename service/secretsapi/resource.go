@@ -92,6 +92,14 @@ func resourceOf(s *fsm.Secret, shown string) service.Resource {
 	}
 }
 
+// authorizeOn checks that the caller may call an operation on a secret, in the secret's Region.
+func authorizeOn(r *service.Request, s *fsm.Secret, operation string, conditions func(string) []string) (service.Resource, error) {
+	return r.Authorize(service.Permission{
+		Action: action(operation), ResourceTraits: service.ResourceTraits{Type: secrets, CrossAccount: true},
+		Resource: resourceOf(s, s.Name), Region: s.Region, Conditions: conditions,
+	})
+}
+
 // secretOf returns the secret that the call names. It is nil only for operations that accept a
 // missing one.
 func secretOf(r *service.Request) *fsm.Secret {
