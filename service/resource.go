@@ -74,6 +74,9 @@ type ResourceTraits struct {
 	CrossAccount bool
 	// Optional is set if the handler also runs for a missing resource. Traits.Makes implies it.
 	Optional bool
+	// Unlocks is set for the operations that manage the resource policy. That policy does not apply to
+	// the owner's root user, so that no policy can lock the account out for good.
+	Unlocks bool
 }
 
 // ByName returns Op.On for a call that gives the name or the ARN of a resource of the operation's
@@ -114,6 +117,9 @@ func (t *ResourceTraits) apply(r *Request, res Resource) Resource {
 	}
 	if res.Missing {
 		res.Tags, res.Policy, res.Conditions = nil, [32]byte{}, nil
+	}
+	if t.Unlocks && r.Principal.Type == kms.PrincipalRoot && res.ownedBy(r.Principal.Account) {
+		res.Policy = [32]byte{}
 	}
 	return res
 }

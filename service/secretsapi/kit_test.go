@@ -79,6 +79,21 @@ func (k *kit) want(want outcome, who testkit.Caller, op string, body obj) testki
 	return a
 }
 
+// ssm is like want, for Parameter Store. It checks only the error code, and returns the response.
+func (k *kit) ssm(want outcome, who testkit.Caller, op string, body obj) (out obj) {
+	k.t.Helper()
+	a, code := k.Raw(k.t, who, "ssm", op, toJSON(body)), ""
+	if a.Refusal != nil {
+		code = a.Refusal.Code
+	} else if err := json.Unmarshal(a.Raw, &out); err != nil {
+		k.t.Fatalf("%s answered %q: %v", op, a.Raw, a.Err)
+	}
+	if code != want.code {
+		k.t.Errorf("%s %.300s: got %v, want %q", op, toJSON(body), a.Refusal, want.code)
+	}
+	return out
+}
+
 // must makes a call that succeeds, as the root user.
 func (k *kit) must(op string, body obj) obj {
 	k.t.Helper()

@@ -230,10 +230,11 @@ func TestSDKRetryOfAPolicyThatRevokesItsCaller(t *testing.T) {
 	t.Parallel()
 	k := start(t)
 	k.create("s")
+	admin := k.user("admin", allow("*"))
 	body := id("s", obj{"ResourcePolicy": policy(deny("secretsmanager:PutResourcePolicy", to("*")))})
-	first := k.want(success, root.As("first"), "PutResourcePolicy", body)
-	k.same(k.want(success, root.As("first"), "PutResourcePolicy", body).Body, first.Body)
-	k.want(denied, root.As("second"), "PutResourcePolicy", body)
+	first := k.want(success, admin.As("first"), "PutResourcePolicy", body)
+	k.same(k.want(success, admin.As("first"), "PutResourcePolicy", body).Body, first.Body)
+	k.want(denied, admin.As("second"), "PutResourcePolicy", body)
 }
 
 // The next leader writes the service events of a call whose own leader failed before recording it.

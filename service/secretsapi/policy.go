@@ -15,6 +15,8 @@ import (
 
 const publicMessage = "You can not attach a resource policy that grants Public access to your secret."
 
+var unlocks = service.ResourceTraits{Unlocks: true}
+
 // A newPolicy is a valid resource policy that a call sends.
 type newPolicy struct {
 	stored   string // names users and roles by their unique IDs
@@ -49,6 +51,7 @@ func parsePolicy(view *fsm.View, text string) (p newPolicy, err error) {
 var putResourcePolicyOp = onSecret("PutResourcePolicy", policyQuota,
 	func(in *wire.PutResourcePolicyRequest) string { return in.SecretId },
 	service.Op[wire.PutResourcePolicyRequest, wire.PutResourcePolicyResponse]{
+		ResourceTraits: unlocks,
 		Conditions: func(in *wire.PutResourcePolicyRequest, key string) []string {
 			return policyConditions(key, in.BlockPublicPolicy)
 		},
@@ -90,7 +93,8 @@ func putResourcePolicy(_ context.Context, r *service.Request, in *wire.PutResour
 var deleteResourcePolicyOp = onSecret("DeleteResourcePolicy", policyQuota,
 	func(in *wire.DeleteResourcePolicyRequest) string { return in.SecretId },
 	service.Op[wire.DeleteResourcePolicyRequest, wire.DeleteResourcePolicyResponse]{
-		Write: deleteResourcePolicy,
+		ResourceTraits: unlocks,
+		Write:          deleteResourcePolicy,
 		Repeat: func(r *service.Request, once *fsm.Once) (*wire.DeleteResourcePolicyResponse, error) {
 			arn, name, _ := applied(r, once)
 			return &wire.DeleteResourcePolicyResponse{ARN: arn, Name: name}, nil
@@ -108,7 +112,7 @@ func deleteResourcePolicy(_ context.Context, r *service.Request, _ *wire.DeleteR
 
 var getResourcePolicyOp = onSecret("GetResourcePolicy", policyQuota,
 	func(in *wire.GetResourcePolicyRequest) string { return in.SecretId },
-	service.Op[wire.GetResourcePolicyRequest, wire.GetResourcePolicyResponse]{Read: getResourcePolicy})
+	service.Op[wire.GetResourcePolicyRequest, wire.GetResourcePolicyResponse]{ResourceTraits: unlocks, Read: getResourcePolicy})
 
 func getResourcePolicy(_ context.Context, r *service.Request, _ *wire.GetResourcePolicyRequest) (*wire.GetResourcePolicyResponse, error) {
 	s := secretOf(r)

@@ -17,7 +17,7 @@ var (
 	optionalParameter = service.ResourceTraits{Type: parameters, Optional: true}
 	readable          = service.ResourceTraits{Type: parameters, Optional: true, CrossAccount: true}
 	tagged            = service.ResourceTraits{Type: taggedParameters}
-	shared            = service.ResourceTraits{Type: sharedParameters}
+	shared            = service.ResourceTraits{Type: sharedParameters, Unlocks: true}
 	setting           = service.ResourceTraits{Type: serviceSettings}
 )
 
