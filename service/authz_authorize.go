@@ -19,7 +19,7 @@ func (s *Service) authorizeKey(r *Request, rule *keyRule, key *Key, in any) erro
 		return r.denied(rule, key, opaqueReason)
 	case key.Account != r.Principal.Account && (rule.identityOnly || !accountActive(r.View, key.Account)):
 		return r.denied(rule, key, opaqueReason)
-	case key.hasBuiltInBlob() && r.parent == nil && r.isServiceRole():
+	case key.hasBuiltInBlob() && r.barredAsService():
 		return r.denied(rule, key, builtInReason)
 	case rule.identityOnly:
 		return nil

@@ -8,6 +8,7 @@ import "github.com/kmsd/kmsd/kms"
 //
 //   - Only a subcall creates such a ciphertext, and a subcall decrypts no other.
 //   - No session of a service role decrypts or re-encrypts one.
+//   - A role that is named like a built-in service does not do so through a subcall either.
 //   - No grant allows a client to do so, because a service role may have created the grant.
 //
 // Other principals whom the key policy allows can decrypt them directly, as on AWS.
@@ -17,14 +18,28 @@ const builtInReason = "because service roles cannot decrypt the ciphertexts of S
 // hasBuiltInBlob reports whether the call would decrypt a built-in service's ciphertext with the key.
 func (k *Key) hasBuiltInBlob() bool { return k.Blob.BuiltIn() && !k.Spec.Asymmetric() }
 
-// isServiceRole reports whether the caller is a session of a service role, even if it acts for no
-// account.
-func (r *Request) isServiceRole() bool {
-	if r.Principal.RoleID == "" || r.Principal.Service != nil {
-		return r.Principal.Service != nil
+// barredAsService reports whether the caller is a service role that must not decrypt a built-in service's
+// ciphertext. In a subcall it has only the permissions of a role session, whatever account it acts for.
+func (r *Request) barredAsService() bool {
+	name := r.serviceRoleName()
+	_, builtInName := builtInKeys[name]
+	return builtInName || name != "" && r.parent == nil
+}
+
+// serviceRoleName returns the service of whose role the caller is a session, even if it acts for no
+// account. It returns "" for other callers.
+func (r *Request) serviceRoleName() string {
+	switch p := &r.Principal; {
+	case p.Service != nil:
+		return p.Service.Name
+	case p.RoleID == "":
+		return ""
 	}
 	role, ok := r.View.Identity(r.Principal.RoleID)
-	return ok && role.Service() != "" && role.Account == r.View.Meta().OperatorAccount
+	if !ok || role.Account != r.View.Meta().OperatorAccount {
+		return ""
+	}
+	return role.Service()
 }
 
 // mayUseGrants reports whether a grant can allow the call on the key. The grants of an AWS managed key
