@@ -68,3 +68,11 @@ func (k *Keyring) recordAAD(head []byte, purpose, id string) []byte {
 	aad = appendField(aad, purpose)
 	return appendField(aad, id)
 }
+
+const blindInfo = "kmsd/blind/v1"
+
+// Blind returns a keyed hash of a hash, which lets nobody without the keyring test guesses at what was
+// hashed. The result changes with the current term.
+func (k *Keyring) Blind(hash []byte) []byte {
+	return deriveKey(k.terms.Load().current.key.Bytes(), hash, blindInfo, keySize)
+}

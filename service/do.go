@@ -168,7 +168,7 @@ func (s *Service) forwardWrite(ctx context.Context, r *Request, in any) ([]byte,
 	if err := s.screenUnsigned(ctx, r, in); err != nil {
 		return nil, s.refuse(ctx, r, err)
 	}
-	r.sentKey = r.op.requestKey(r.Call)
+	r.sentKey = s.requestKey(r.Call, r.op)
 	reply, err := s.forward(ctx, r.Call)
 	if err == nil && r.op.Operator != "" && reply.Message != noticesWritten {
 		s.notifyForOldLeader(ctx, r, in, reply.Body)
@@ -231,6 +231,9 @@ func (s *Service) write(ctx context.Context, r *Request, in any) ([]byte, uint64
 			return s.answerRetry(ctx, r, in, once)
 		}
 		return nil, 0, s.refuseWrite(ctx, r, err)
+	}
+	if once, ok := r.storedValue(); ok {
+		return s.answerRetry(ctx, r, in, once)
 	}
 	args, out, err := r.op.write(ctx, r, in) // 7
 	err = cmp.Or(r.aborted, err)

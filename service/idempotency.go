@@ -44,11 +44,15 @@ func requestKey(c *Call, once bool) (k fsm.ReqKey) {
 }
 
 // requestKey returns the idempotency key of a call of the operation.
-func (op *Row) requestKey(c *Call) fsm.ReqKey {
-	if op.Confidential {
-		c = new(Call) // has no invocation ID
+func (s *Service) requestKey(c *Call, op *Row) fsm.ReqKey {
+	if !op.Confidential {
+		return requestKey(c, op.Once)
 	}
-	return requestKey(c, op.Once)
+	k := requestKey(new(Call), false) // random, because the call has no invocation ID
+	if keyring, ok := s.keys.(interface{ Blind([]byte) []byte }); ok && c.InvocationID != "" {
+		copy(k[:setterHashSize], keyring.Blind(callHash(c, setterLabel, c.Principal.AccessKeyID)))
+	}
+	return k
 }
 
 // callHash returns a hash over the call as the client sent it, and over its caller.
@@ -107,6 +111,16 @@ func (r *Request) causedBy(refusal error) (*fsm.Once, bool) {
 	return once, ok && r.issued(once, r.op)
 }
 
+// storedValue returns the earlier attempt of a Confidential call, if that made the latest change to the
+// call's resource. Applying the call again would add a second version, or fail because the name is taken.
+func (r *Request) storedValue() (*fsm.Once, bool) {
+	if !r.op.Confidential {
+		return nil, false
+	}
+	once, ok := r.View.OnceAt(r.Resource.ModIndex)
+	return once, ok && r.issued(once, r.op)
+}
+
 // Retries reports whether an earlier attempt of this call made the change at a log index. A setter
 // checks this before it reports that something to be removed is already gone.
 func (r *Request) Retries(index uint64) bool {
@@ -133,7 +147,7 @@ func (s *Service) retriesSetter(c *Call, once *fsm.Once) bool {
 	if op == nil || !op.Write || op.Once {
 		return false
 	}
-	again := Call{sentKey: requestKey(c, false)}
+	again := Call{sentKey: s.requestKey(c, op)}
 	return again.issued(once, op)
 }
 

@@ -22,8 +22,8 @@ type Traits struct {
 	// different result than applying it once. All retries of one SDK call then produce a single
 	// command.
 	Once bool
-	// Confidential is set if the parameters include a secret value. The request key is then random,
-	// because a hash would allow guessing. Only a token of the call's own identifies an SDK's retries.
+	// Confidential is set if the parameters include a secret value. The hash in the request key is then
+	// keyed, and a retry is not applied again unless the resource has changed since. It excludes Once.
 	Confidential bool
 	// Open is set if every authenticated caller may make the call without a permission
 	// (sts:GetCallerIdentity).

@@ -31,6 +31,8 @@ type Resource struct {
 	Requested func(key string) []string
 	// Record is the resource's record, for the handler.
 	Record any
+	// ModIndex is the log index of the record's latest change. Only Confidential operations need it.
+	ModIndex uint64
 
 	typ          *ResourceType // nil for IAM entities, the cluster and "*"
 	owner        string        // the owning account; empty means the caller's

@@ -69,3 +69,16 @@ func (k *kit) session(role *fsm.Identity, team, policy string) testkit.Caller {
 	}
 	return testkit.Caller{AccessKey: token.AccessKeyID, Region: testkit.Region, Token: sealed}
 }
+
+// A retry needs neither a ClientRequestToken nor kms:Decrypt.
+func TestRetriesOfAnSDKAddNoVersion(t *testing.T) {
+	t.Parallel()
+	k := start(t)
+	writer := k.user("writer", allow("*"), deny("kms:Decrypt")).As("one invocation ID")
+	for _, op := range []string{"CreateSecret", "PutSecretValue", "UpdateSecret"} {
+		body := id("s", obj{"Name": "s", "SecretString": op})
+		k.same(k.want(success, writer, op, body).Body, k.want(success, writer, op, body).Body)
+	}
+	versions := k.must("ListSecretVersionIds", id("s", obj{"IncludeDeprecated": true}))["Versions"]
+	k.same(len(column(versions, "VersionId")), 3)
+}

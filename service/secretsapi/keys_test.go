@@ -111,24 +111,17 @@ func TestValuesAreNeitherStoredNorRecorded(t *testing.T) {
 	const value = "a value that must not leak, 0123456789"
 	hash := sha256.Sum256([]byte(value))
 	forms := []string{value, base64.StdEncoding.EncodeToString([]byte(value)), string(hash[:])}
-	keys := map[fsm.ReqKey]bool{}
 	k.Fault = func(c fsm.Command) error {
 		for _, form := range forms {
 			if bytes.Contains(c.Body, []byte(form)) {
 				t.Errorf("command %d contains %q", c.Type, form)
 			}
 		}
-		if c.ReqKey != (fsm.ReqKey{}) {
-			keys[fsm.ReqKey(append(c.ReqKey[:8:8], make([]byte, 8)...))] = true
-		}
 		return nil
 	}
 	sdk, body := root.As("one invocation ID"), obj{"Name": "s", "SecretId": "s", "SecretString": value, "ClientRequestToken": v(1)}
 	for _, op := range []string{"CreateSecret", "CreateSecret", "PutSecretValue", "PutSecretValue", "UpdateSecret", "UpdateSecret"} {
 		k.want(success, sdk, op, body)
-	}
-	if len(keys) != 6 {
-		t.Errorf("6 calls have %d request keys, so a key is derived from a value", len(keys))
 	}
 	k.must("PutSecretValue", id("s", obj{"SecretBinary": []byte(value), "RotationToken": "rotation-token-" + v(7)}))
 	k.must("GetSecretValue", id("s"))

@@ -87,7 +87,7 @@ func findByARN(v *fsm.View, arn kms.ARN, name string) *fsm.Secret {
 
 func resourceOf(s *fsm.Secret, shown string) service.Resource {
 	return service.Resource{
-		ARN: s.ARN(), Shown: shown, Tags: s.Tags, Policy: s.PolicyHash, Record: s,
+		ARN: s.ARN(), Shown: shown, Tags: s.Tags, Policy: s.PolicyHash, Record: s, ModIndex: s.ModIndex,
 		Conditions: func(key string) []string { return secretConditions(s, key) },
 	}
 }

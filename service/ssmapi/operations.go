@@ -37,8 +37,7 @@ func once(name string) service.Traits {
 	return t
 }
 
-// confidential returns the traits of an operation that takes a value. As at AWS, an SDK's retry of
-// it is a new call.
+// confidential returns the traits of an operation that takes a value.
 func confidential(name string) service.Traits {
 	t := traits(name)
 	t.Confidential = true

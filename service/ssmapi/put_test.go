@@ -216,20 +216,35 @@ func TestResentWritesApplyOnce(t *testing.T) {
 	same(t, c.get("p")["Version"], 2)
 }
 
-// The request key is stored unencrypted, so it must not be a hash of the value. Some programs also use
-// one invocation ID for many calls, of which the last must win.
-func TestRequestKeysDoNotDependOnValues(t *testing.T) {
+// The request key is stored unencrypted, so it must depend on a key that a reader of the disk lacks.
+func TestRequestKeysAllowNoGuessing(t *testing.T) {
+	t.Parallel()
+	prefixes := map[[8]byte]bool{}
+	for range 2 {
+		c := start(t).as(testkit.Root.As("constant"))
+		c.Fault = func(cmd fsm.Command) error {
+			prefixes[[8]byte(cmd.ReqKey[:])] = true
+			return nil
+		}
+		c.put("p", "a")
+	}
+	same(t, len(prefixes), 2)
+}
+
+// Some programs use one invocation ID for many calls, of which the last must win.
+func TestRetriesOfAnSDKAddNoVersion(t *testing.T) {
 	t.Parallel()
 	c := start(t).as(testkit.Root.As("constant"))
-	prefixes := map[[8]byte]bool{}
-	c.Fault = func(cmd fsm.Command) error {
-		prefixes[[8]byte(cmd.ReqKey[:])] = true
-		return nil
+	for range 2 {
+		same(t, c.put("p", "a", "Type", "SecureString"), obj{"Version": 1, "Tier": "Standard"})
 	}
-	for _, value := range []string{"a", "b", "a"} {
-		c.overwrite("p", value, "Type", "String")
+	for _, who := range []client{c.as(testkit.Root.As("another")), c.user("admin", allow("*", "*"))} {
+		who.refused("PutParameter", newString("p", "a", "Type", "SecureString"), "ParameterAlreadyExists")
 	}
-	same(t, list{c.get("p")["Value"], len(prefixes)}, list{"a", 3})
+	for i, value := range []string{"b", "b", "c", "c", "b"} {
+		same(t, c.overwrite("p", value, "Type", "String")["Version"], 2+i/2)
+	}
+	same(t, c.get("p")["Value"], "b")
 }
 
 func TestOlderClusterRefuses(t *testing.T) {

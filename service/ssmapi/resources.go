@@ -23,7 +23,7 @@ func findParameter(r *service.Request, text string) service.Resource {
 	id := splitName(text).id(r)
 	if id.Region == r.Region {
 		if p, ok := r.View.Parameter(id); ok {
-			return service.Resource{ARN: id.ARN(), Tags: p.Tags, Policy: p.Share.Hash, Record: p}
+			return service.Resource{ARN: id.ARN(), Tags: p.Tags, Policy: p.Share.Hash, Record: p, ModIndex: p.ModIndex}
 		}
 	}
 	return service.Resource{ARN: id.ARN(), Missing: true}
