@@ -64,13 +64,6 @@ func (r *SecretRotation) Stopped() *SecretRotation {
 	}
 }
 
-func (r *SecretRotation) size() int {
-	if r == nil {
-		return 0
-	}
-	return len(r.FunctionARN) + len(r.Schedule) + len(r.Caller)
-}
-
 // NextSecretRotations returns, for each active account, up to limit secrets in the order in which
 // their rotations are due. No command depends on it.
 func (v *View) NextSecretRotations(limit int) (byAccount [][]Due) {

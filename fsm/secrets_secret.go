@@ -169,14 +169,3 @@ func (v *View) Secret(account, region, name string) (*Secret, bool) {
 	}
 	return s, true
 }
-
-func (s *Secret) storedBytes() (account string, n int) {
-	n = len(s.Name) + len(s.Description) + len(s.KeyID) + len(s.Token) + s.PolicySize + s.Rotation.size()
-	for _, tag := range s.Tags {
-		n += len(tag.Key) + len(tag.Value)
-	}
-	for _, r := range s.Replicas {
-		n += len(r.Region) + len(r.KeyID)
-	}
-	return s.Account, n
-}
