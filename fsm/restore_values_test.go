@@ -166,7 +166,7 @@ func TestValuesWrittenDuringRestore(t *testing.T) {
 		before := d.Snapshot()
 		d.ok(restore)
 		wantEqual(t, "values", storedValues(d.Snapshot()), storedValues(before))
-		wantEqual(t, "bytes", d.View().StoredBytesByAccount(), before.View().StoredBytesByAccount())
+		wantEqual(t, "bytes", d.View().StoredBytes(), before.View().StoredBytes())
 		if r := d.do(putParameter("c", 1)); r.Err == nil {
 			t.Error("the restored quota does not apply")
 		}
