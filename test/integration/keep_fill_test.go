@@ -29,6 +29,7 @@ func (k *keeper) fill() {
 	k.sets()
 	k.people()
 	k.accounts()
+	k.values()
 	k.f.ok(k.f.members[0].admin("config", "set", "quota.aliases-per-key=60", "quota.keys-per-region=5000"))
 	k.f.token("--uses", "3") // one that nobody has used up
 	identity, err := age.ParseX25519Identity(k.f.root.RecoveryIdentity)
@@ -301,6 +302,7 @@ func (k *keeper) fillLog() {
 	k.user(k.root, "newcomer")
 	k.logProviders()
 	k.logStores()
+	k.logValues()
 }
 
 // logProviders creates, changes and deletes identity providers and instance profiles.

@@ -42,6 +42,7 @@ func TestScale(t *testing.T) {
 		{"restore-all", c.restoreAndUndo},
 		{"rotate-root", c.rotateRoot},
 		{"join", c.joinNode},
+		{"values", c.storeValues},
 		{"recover", c.recoverNode}, // last, because it ends the cluster
 	} {
 		t.Run(step.name, func(sub *testing.T) {

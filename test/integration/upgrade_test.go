@@ -54,6 +54,7 @@ func upgradeFrom(t *testing.T, previous string, rotatesRoot bool) {
 	tr.awaitMore(20)
 	tr.check()
 	checkKeys(t, "with one node upgraded", keys, clients...)
+	upgraded.refusesValues()
 	upgraded.rotateAmongPrevious(rotatesRoot)
 
 	f.region = newRegion()
@@ -71,11 +72,34 @@ func upgradeFrom(t *testing.T, previous string, rotatesRoot bool) {
 	checkKeys(t, "with all nodes upgraded", keys, clients[0])
 
 	upgraded.refusesDowngrade()
+	f.storesValues()
 
 	old := upgraded.root().RootKeyID
 	f.ok(upgraded.local("rotate-root"))
 	f.awaitRoot(old)
 	checkKeys(t, "with another root key", keys, clients[0])
+}
+
+// refusesValues checks that an upgraded node refuses secrets and parameters while others are not.
+func (m *member) refusesValues() {
+	c := m.values()
+	_, secret := c.ask("secretsmanager", "CreateSecret", fields{"Name": "db"})
+	_, parameter := c.ask("ssm", "PutParameter", fields{"Name": "db", "Value": "early", "Type": "String"})
+	_, read := c.ask("ssm", "GetParameter", fields{"Name": "db"})
+	for _, answer := range []string{secret, parameter, read} {
+		wantText(m.f.t, answer, "The cluster is being upgraded")
+	}
+}
+
+// storesValues writes a secret and a parameter through one node, and reads them through all.
+func (f *deployment) storesValues() {
+	c := f.members[0].values()
+	c.createSecret("db", "secret", "")
+	c.putParameter("db", "parameter", "Standard")
+	for _, m := range f.members {
+		m.values().wantSecret("db", "secret")
+		m.values().wantParameter("db", "parameter")
+	}
 }
 
 // rotateAmongPrevious replaces the root key while the other members run the previous program.

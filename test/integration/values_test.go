@@ -1,0 +1,83 @@
+package integration_test
+
+import (
+	"encoding/json"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/kmsd/kmsd/internal/test/kept"
+	"github.com/kmsd/kmsd/service"
+)
+
+// A valueClient calls Secrets Manager and Parameter Store on one node, as the root user.
+type valueClient struct {
+	m   *member
+	web *http.Client
+}
+
+type fields = map[string]any
+
+func (m *member) values() valueClient {
+	web := &http.Client{Transport: &http.Transport{TLSClientConfig: m.f.tls(), MaxIdleConnsPerHost: 128}}
+	m.f.t.Cleanup(web.CloseIdleConnections)
+	return valueClient{m, web}
+}
+
+func (c valueClient) exchange(api, operation string, body fields) kept.Exchange {
+	text, _ := json.Marshal(body) // maps of texts and numbers
+	by := kept.Credential{AccessKeyID: c.m.f.root.AccessKeyID, SecretAccessKey: c.m.f.root.SecretAccessKey}
+	return kept.Exchange{By: by, Service: api, Region: c.m.f.region, Operation: operation, Body: string(text)}
+}
+
+// ask sends a request, again while the node cannot serve for another reason than an upgrade.
+func (c valueClient) ask(api, operation string, body fields) (status int, answer string) {
+	t, x := c.m.f.t, c.exchange(api, operation, body)
+	t.Helper()
+	poll(t, pollInterval, operation, func() bool {
+		var err error
+		status, answer, err = x.Ask(t.Context(), c.web, "https://"+c.m.api, time.Now())
+		must(t, operation, 0, err)
+		return status < http.StatusInternalServerError || strings.Contains(answer, "being upgraded")
+	})
+	return status, answer
+}
+
+// must sends a request that has to succeed, and whose answer has to contain the texts.
+func (c valueClient) must(api, operation string, body fields, texts ...string) {
+	c.m.f.t.Helper()
+	status, answer := c.ask(api, operation, body)
+	if status != http.StatusOK {
+		c.m.f.t.Fatalf("%s: %d %s", operation, status, answer)
+	}
+	wantText(c.m.f.t, answer, texts...)
+}
+
+func (c valueClient) createSecret(name, value, key string) {
+	c.m.f.t.Helper()
+	body := fields{"Name": name, "SecretString": value, "ClientRequestToken": service.NewUUID()}
+	if key != "" {
+		body["KmsKeyId"] = key
+	}
+	c.must("secretsmanager", "CreateSecret", body)
+}
+
+func (c valueClient) putSecret(name, value string) {
+	c.m.f.t.Helper()
+	c.must("secretsmanager", "PutSecretValue", fields{"SecretId": name, "SecretString": value, "ClientRequestToken": service.NewUUID()})
+}
+
+func (c valueClient) putParameter(name, value, tier string) {
+	c.m.f.t.Helper()
+	c.must("ssm", "PutParameter", fields{"Name": name, "Value": value, "Type": "SecureString", "Tier": tier, "Overwrite": true})
+}
+
+func (c valueClient) wantSecret(name, value string) {
+	c.m.f.t.Helper()
+	c.must("secretsmanager", "GetSecretValue", fields{"SecretId": name}, `"`+value+`"`)
+}
+
+func (c valueClient) wantParameter(name, value string) {
+	c.m.f.t.Helper()
+	c.must("ssm", "GetParameter", fields{"Name": name, "WithDecryption": true}, `"`+value+`"`)
+}
