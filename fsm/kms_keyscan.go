@@ -1,7 +1,5 @@
 package fsm
 
-import "runtime"
-
 // These getters serve calls that read very many keys from one View.
 
 // ForgetReads empties the read set, which would otherwise make each read slower than the last.
@@ -100,12 +98,11 @@ func (b *KeyBlock) findAll(t *table, slots []slot, ids [][]byte) []record {
 
 // locate returns the IDs prefix/KEY-ID, and their slots.
 func (b *KeyBlock) locate(prefix string) (slots []slot, ids [][]byte) {
-	size, prefetched := 0, 0
+	prefetchIDs(b.ids)
+	size := 0
 	for _, id := range b.ids {
 		size += seedSize + len(prefix) + 1 + len(id)
-		prefetched += firstByte(id)
 	}
-	runtime.KeepAlive(prefetched)
 	slots, ids = make([]slot, len(b.ids)), make([][]byte, len(b.ids))
 	free := make([]byte, size)
 	for i, id := range b.ids {
@@ -113,4 +110,14 @@ func (b *KeyBlock) locate(prefix string) (slots []slot, ids [][]byte) {
 		slots[i], ids[i], free = slotOf(seeded), seeded[seedSize:], free[len(seeded):]
 	}
 	return slots, ids
+}
+
+// prefetchIDs is like prefetchLeaves, for the texts of IDs.
+//
+//go:noinline
+func prefetchIDs(ids []string) (sum int) {
+	for _, id := range ids {
+		sum += firstByte(id)
+	}
+	return sum
 }
