@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/apis"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
@@ -53,7 +54,7 @@ func (c *Cluster) DoIn(i int, who testkit.Caller, serviceName, op string, body t
 	answered := testkit.Eventually(func() bool {
 		raw, err = c.call(c.Nodes[i], who, serviceName, op, text, invocation)
 		refusal, _ = kms.AsError(err)
-		return err == nil || kms.Info(refusal.Code).Fault == kms.FaultClient
+		return err == nil || apis.Served.Describe(serviceName).ErrorInfo(refusal.Code).Fault == kms.FaultClient
 	})
 	switch {
 	case err != nil:
