@@ -194,16 +194,21 @@ func (s *Service) executeWrite(ctx context.Context, c *Call) ([]byte, uint64, er
 		return nil, 0, kms.ErrNotLeader
 	}
 	var r *Request
+	place := &turn{lines: &s.writeLines}
+	defer place.end()
 	for attempts := 0; attempts < maxAttempts; attempts++ {
 		if r, err = s.begin(ctx, c, op); err != nil {
 			return nil, 0, err
 		}
-		body, index, err := s.write(ctx, r, in)
+		body, index, err := s.write(ctx, r, in, place)
 		if !errors.Is(err, errConflict) {
 			return body, index, err
 		}
 		if errors.Is(err, errKeyCreated) {
 			attempts-- // the call made progress, and MaxManagedKeys limits how often
+		}
+		if errors.Is(err, errNotMyTurn) {
+			place.wait(ctx)
 		}
 	}
 	return nil, 0, s.refuseWrite(ctx, r, errThrottled)
@@ -211,7 +216,7 @@ func (s *Service) executeWrite(ctx context.Context, c *Call) ([]byte, uint64, er
 
 // write makes one attempt at the call, from the leader's View. The call holds its admission slot
 // until its command is acknowledged.
-func (s *Service) write(ctx context.Context, r *Request, in any) ([]byte, uint64, error) {
+func (s *Service) write(ctx context.Context, r *Request, in any, place *turn) ([]byte, uint64, error) {
 	r.op.params(in, &r.Record.RequestParameters)
 	if once, ok := r.findApplied(); ok { // 3
 		return s.answerRetry(ctx, r, in, once)
@@ -234,6 +239,9 @@ func (s *Service) write(ctx context.Context, r *Request, in any) ([]byte, uint64
 	}
 	if once, ok := r.storedValue(); ok {
 		return s.answerRetry(ctx, r, in, once)
+	}
+	if err := place.ask(r.Resource.ARN); err != nil {
+		return nil, 0, err
 	}
 	args, out, err := r.op.write(ctx, r, in) // 7
 	err = cmp.Or(r.aborted, err)

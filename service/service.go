@@ -110,6 +110,7 @@ type Service struct {
 	metrics        *metrics
 	policies       policyCache
 	recorded       durableIndexes
+	writeLines     writeLines
 	tasks          []*DueWork
 	resourceTasks  []*Task
 	job            *Job
