@@ -1,5 +1,6 @@
 // Package model compares three whole nodes, with real replication, against simple models of the key
-// lifecycle, multi-Region keys, grants, and imported key material. It contains only tests.
+// lifecycle, multi-Region keys, grants, imported key material, secrets and parameters. It contains
+// only tests.
 //
 // The model is written from AWS's documentation and shares nothing with the code under test. It
 // predicts the response to every call and the state that every node reports afterward. Random calls
