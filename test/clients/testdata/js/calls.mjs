@@ -5,7 +5,12 @@
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 
-import * as sdk from "@aws-sdk/client-kms";
+// The package and the client's class of each service. A package is loaded by its first call.
+const services = {
+  kms: ["@aws-sdk/client-kms", "KMSClient"],
+  secretsmanager: ["@aws-sdk/client-secrets-manager", "SecretsManagerClient"],
+  ssm: ["@aws-sdk/client-ssm", "SSMClient"],
+};
 
 const packed = (value) => {
   if (value instanceof Uint8Array) return { $bytes: Buffer.from(value).toString("base64") };
@@ -24,23 +29,25 @@ const unpacked = (value) => {
   return Object.fromEntries(Object.entries(value).map(([name, member]) => [name, unpacked(member)]));
 };
 
-const client = (call) => {
+const connect = async (call) => {
+  const [name, clientClass] = services[call.service || "kms"];
+  const sdk = await import(name);
   process.env.AWS_ENDPOINT_URL = call.endpoint;
-  return new sdk.KMSClient(call.retries ?? {});
+  return { sdk, client: new sdk[clientClass](call.retries ?? {}) };
 };
 
-const run = async (kms, call) => {
+const run = async ({ sdk, client }, call) => {
   const params = unpacked(call.params ?? {});
-  if (call.renew) await kms.config.credentials({ forceRefresh: true });
+  if (call.renew) await client.config.credentials({ forceRefresh: true });
   if (call.paginate) {
     const pages = [];
-    for await (const page of sdk[`paginate${call.operation}`]({ client: kms, pageSize: call.paginate }, params)) {
+    for await (const page of sdk[`paginate${call.operation}`]({ client, pageSize: call.paginate }, params)) {
       delete page.$metadata;
       pages.push(packed(page));
     }
     return { pages };
   }
-  const { $metadata, ...result } = await kms.send(new sdk[`${call.operation}Command`](params));
+  const { $metadata, ...result } = await client.send(new sdk[`${call.operation}Command`](params));
   return { result: packed(result), ...sent($metadata) };
 };
 
@@ -65,8 +72,8 @@ console.log(JSON.stringify({ node: process.version, sdk: version }));
 const clients = new Map();
 for await (const line of createInterface({ input: process.stdin })) {
   const call = JSON.parse(line);
-  const which = JSON.stringify([call.endpoint, call.retries]);
-  if (!clients.has(which)) clients.set(which, client(call));
+  const which = JSON.stringify([call.endpoint, call.service, call.retries]);
+  if (!clients.has(which)) clients.set(which, await connect(call));
   const reply = await run(clients.get(which), call).catch(refusal);
   console.log(JSON.stringify(reply));
 }
