@@ -21,7 +21,7 @@ var goEnvironment = os.Environ()
 
 const (
 	printsHello  = `(?m)^hello$`
-	installTools = "micromamba create -y -p DIR -c conda-forge go-sops opentofu terraform-provider-aws vault cosign"
+	installTools = "micromamba create -y -p DIR -c conda-forge go-sops opentofu terraform-provider-aws vault cosign helmfile"
 )
 
 // application is a workstation that is configured as docs/use/sdks.md describes.
@@ -33,13 +33,15 @@ type application struct {
 // TestApplications runs the examples of the pages for application developers.
 func TestApplications(t *testing.T) {
 	t.Parallel()
-	a := application{newWorkstation(t), readSnippets(t, manual.SDKs, manual.EnvelopeEncryption, manual.Tools, manual.Testing, manual.MigrateFromAWS)}
+	pages := []string{manual.SDKs, manual.EnvelopeEncryption, manual.Tools, manual.SecretsTools, manual.Testing, manual.MigrateFromAWS}
+	a := application{newWorkstation(t), readSnippets(t, pages...)}
 	a.profile = a.get(t, manual.SDKs, "", "sh") + a.get(t, manual.SDKs, "Retries and failover", "sh")
 	a.profile += a.run(t, a.home, a.get(t, manual.SDKs, "AWS CLI", "sh")+"declare -f aws\ndeclare -p KEY\n")
+	a.run(t, a.home, a.get(t, manual.SecretsTools, "", "sh"))
 	for name, test := range map[string]func(*testing.T, string){
 		"Go": a.goSDK, "Python": a.python, "JavaScript": a.javaScript,
 		"SOPS": a.sops, "OpenTofu": a.openTofu, "Vault": a.vault, "cosign": a.cosign,
-		"test suite": a.testSuite, "migration": a.migration,
+		"test suite": a.testSuite, "migration": a.migration, "helmfile": a.helmfile, "Ansible": a.ansible,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -145,13 +147,18 @@ func (a application) openTofu(t *testing.T, dir string) {
 	const resources = "Terraform and OpenTofu resources"
 	a.write(t, dir, "main.tf", a.get(t, manual.Tools, resources, "hcl"))
 	a.write(t, dir, "encryption.tf", a.get(t, manual.Tools, "OpenTofu state encryption", "hcl"))
-	wantShown(t, a.run(t, dir, settings+a.get(t, manual.Tools, resources, "sh")), `2 added`)
+	a.writeSecretResources(t, dir) // in the same configuration, because the provider takes seconds to start
+	applied := a.run(t, dir, settings+a.get(t, manual.Tools, resources, "sh"))
+	wantShown(t, applied, `18 added`)
+	wantSecretOutputs(t, applied, "first", 1)
 	if state := a.run(t, dir, "cat terraform.tfstate\n"); !strings.Contains(state, "encrypted_data") || strings.Contains(state, "invoices") {
 		t.Error("the state is not encrypted")
 	}
 	// The plan decrypts the state, and exits with 2 if what kmsd returns differs from it.
 	wantShown(t, a.run(t, dir, settings+"tofu plan -detailed-exitcode -out=plan\ncat plan\n"), `encrypted_data`)
-	wantShown(t, a.run(t, dir, settings+"tofu apply -destroy\n"), `2 destroyed`)
+	a.changeSecretResources(t, dir, settings)
+	wantShown(t, a.run(t, dir, settings+"tofu apply -destroy\n"), `18 destroyed`)
+	a.wantSecretResourcesGone(t, dir)
 }
 
 // vault initializes a server with the page's seal. After a restart it must unseal automatically.

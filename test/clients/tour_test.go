@@ -22,6 +22,7 @@ func TestTour(t *testing.T) {
 		{manual.Readme, "Quick start", "eu-west-3"},
 		{manual.Keys, "", "af-south-1"},
 		{manual.Parameters, "", "ap-southeast-5"},
+		{manual.Secrets, "", "ap-southeast-7"},
 		{manual.Services, "", "mx-central-1"},
 		{manual.Federation, "", "eu-south-2"},
 	} {

@@ -150,7 +150,7 @@ func newWorkstation(t *testing.T) *workstation {
 	t.Cleanup(proxy.Close)
 	w.env = append(os.Environ(), "HOME="+home, "PATH="+bin+":"+os.Getenv("PATH"), "AWS_PAGER=",
 		"HTTP_PROXY="+proxy.URL, "HTTPS_PROXY="+proxy.URL, "NO_PROXY=127.0.0.1",
-		"CHECKPOINT_DISABLE=1", "SOPS_DISABLE_VERSION_CHECK=true")
+		"CHECKPOINT_DISABLE=1", "SOPS_DISABLE_VERSION_CHECK=true", "HELMFILE_UPGRADE_NOTICE_DISABLED=true")
 	return w
 }
 

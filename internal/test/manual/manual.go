@@ -34,6 +34,8 @@ const (
 	Operations    = "docs/operate/operations.md"
 	Parameters    = "docs/use/parameters.md"
 	Seals         = "docs/operate/seals.md"
+	Secrets       = "docs/use/secrets.md"
+	SecretsTools  = "docs/use/secrets-tools.md"
 	Services      = "docs/use/services.md"
 	Usage         = "docs/operate/usage.md"
 	WrongHands    = "docs/operate/compromise.md"

@@ -31,7 +31,7 @@ def preload_models():
     list_services = functools.cache(loader.list_available_services)
     files.load_file = lambda _, path: load_file(path)
     loader_class.list_available_services = lambda _, type_name: list_services(type_name)
-    for service in "kms", "iam", "sts":
+    for service in "kms", "iam", "sts", "secretsmanager", "ssm":
         for kind in "service-2", "paginators-1", "waiters-2", "endpoint-rule-set-1":
             if service in list_services(kind):
                 loader.load_service_model(service, kind)
