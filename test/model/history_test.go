@@ -146,7 +146,7 @@ func (h *history) play(subjects []subject) {
 
 func (h *history) turn(n int, s subject) {
 	switch {
-	case n%500 == 30:
+	case n%250 == 30:
 		h.fillUp(s)
 	case n%500 == 60:
 		h.snapshot()

@@ -11,21 +11,37 @@ import (
 )
 
 func (p *parameter) draw() prediction {
+	if len(p.versions) == keptVersions && p.IntN(2) == 0 {
+		return p.aroundEviction()
+	}
 	switch n := p.IntN(100); {
 	case n < 35, !p.exists() && n < 70:
 		return p.put(p.anyWrite())
-	case n < 42 && len(p.versions) == keptVersions:
-		return p.put(parameterWrite{overwrite: true, expires: keep})
 	case n < 58:
 		return p.label()
 	case n < 68:
-		return p.unlabel()
+		return p.unlabel(p.anyNumber())
 	case n < 92:
-		return p.get()
+		return p.get(p.anySelector())
 	case n < 98:
 		return p.getMany()
 	}
 	return p.delete()
+}
+
+// aroundEviction returns a call that concerns the oldest version of a full history.
+func (p *parameter) aroundEviction() prediction {
+	oldest := p.versions[0].number
+	switch p.IntN(6) {
+	case 0:
+		return p.labelVersion(oldest, true)
+	case 1:
+		return p.unlabel(oldest)
+	case 2, 3:
+		evicted := max(1, oldest-1)
+		return p.get(":"+strconv.Itoa(evicted), evicted, "read by number")
+	}
+	return p.put(parameterWrite{overwrite: true, expires: keep})
 }
 
 // fill stops when the next write would evict a version.
@@ -148,10 +164,16 @@ func (p *parameter) anyLabels() (labels []string) {
 }
 
 func (p *parameter) label() prediction {
-	number, labels := p.latest().number, p.anyLabels()
+	if p.IntN(3) == 0 {
+		return p.labelVersion(p.latest().number, false)
+	}
+	return p.labelVersion(p.anyNumber(), true)
+}
+
+func (p *parameter) labelVersion(number int, named bool) prediction {
+	labels := p.anyLabels()
 	call := prediction{op: "LabelParameterVersion", body: obj{"Name": p.name, "Labels": labels}}
-	if p.IntN(3) > 0 {
-		number = p.anyNumber()
+	if named {
 		call.body["ParameterVersion"] = number
 	}
 	outcome, after, invalid := "labeled", map[string]int{}, []string{}
@@ -177,8 +199,7 @@ func (p *parameter) label() prediction {
 	return call.succeeds(outcome, obj{"ParameterVersion": number, "InvalidLabels": invalid}, func(obj) { p.labels = after })
 }
 
-func (p *parameter) unlabel() prediction {
-	number := p.anyNumber()
+func (p *parameter) unlabel(number int) prediction {
 	removed, absent := keysWith(p.labels, number), []string{}
 	if label := p.anyLabel(); p.labels[label] != number && len(removed) < maxVersionLabels {
 		absent = append(absent, label)
@@ -217,8 +238,7 @@ func (p *parameter) selected(selector string, v parameterVersion) obj {
 	return shows
 }
 
-func (p *parameter) get() prediction {
-	selector, number, outcome := p.anySelector()
+func (p *parameter) get(selector string, number int, outcome string) prediction {
 	call := prediction{op: "GetParameter", body: obj{"Name": p.name + selector, "WithDecryption": true}}
 	v, found := p.version(number)
 	switch {
