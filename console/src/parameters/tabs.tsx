@@ -1,4 +1,5 @@
 import Alert from '@cloudscape-design/components/alert';
+import Box from '@cloudscape-design/components/box';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useState } from 'react';
 import { WhoCanUse, type ActionOption } from '../policy/WhoCanUse';
@@ -67,16 +68,19 @@ const byPath: [ActionOption] = [{ value: 'ssm:GetParametersByPath', label: 'Read
 export function AccessTab({ parameter }: Props) {
   const [path, setPath] = useState('');
   const policy = usePolicy(parameter).data;
-  const paths = ['/', ...pathsOf(nameOf(parameter))].toReversed();
+  // Policies see a path as the caller writes it, with or without a final slash.
+  const paths = ['/', ...pathsOf(nameOf(parameter)).flatMap((each) => [`${each}/`, each])].toReversed();
   const options = { '': 'By its name', ...Object.fromEntries(paths.map((each) => [each, `Through the path ${each}`])) };
   const pathArn = parameter.arn.slice(0, parameter.arn.indexOf('/')) + path;
   return (
     <SpaceBetween size="m">
-      <div key="way" className="filters">
-        <Choice label="How it is read" options={options} value={path} onChange={setPath} />
-        <div className="wide remark">
-          Whoever may read a path above the parameter gets it too, whatever policies say about its name.
+      <div key="way">
+        <div style={{ maxWidth: 480 }}>
+          <Choice label="How it is read" options={options} value={path} onChange={setPath} />
         </div>
+        <Box variant="small">
+          Whoever may read a path above the parameter gets it too, whatever policies say about its name.
+        </Box>
       </div>
       {path && parameter.metadata?.Type === 'SecureString' && (
         <Alert key="key">

@@ -55,12 +55,18 @@ function Grant({ grant }: { grant: NonNullable<Explanation['grant']> }) {
   return <KeyValuePairs items={items} />;
 }
 
+function verdict({ allowed, action, key }: Explanation) {
+  if (!allowed) return { type: 'error', header: `${action} is denied` } as const;
+  if (!key || key.allowed) return { type: 'success', header: `${action} is allowed` } as const;
+  return { type: 'warning', header: `${action} is allowed, but the use of its KMS key is not` } as const;
+}
+
 /** Shows whether an action is allowed, and the statement or grant that decides. */
 export function Decision({ explanation }: { explanation: Explanation }) {
   const { allowed, action, statement, grant, policies = [], absentContextKeys = [], key } = explanation;
   return (
     <SpaceBetween size="m">
-      <Alert type={allowed ? 'success' : 'error'} header={`${action} is ${allowed ? 'allowed' : 'denied'}`}>
+      <Alert {...verdict(explanation)}>
         <div className="wrap">{reason(explanation)}</div>
         {absentContextKeys.length > 0 && (
           <div className="wrap">This is the result for a request without {absentContextKeys.join(', ')}.</div>

@@ -29,6 +29,11 @@ export function readAll<Item>(client: Client, call: ListCall, signal?: AbortSign
   return allPages((NextToken) => readPage<Item>(client, call, { NextToken }, signal));
 }
 
+interface TablePage<Item> {
+  items: Item[];
+  nextMarker?: string;
+}
+
 const pageSize = 25;
 const maxCallsPerPage = 20;
 
@@ -38,7 +43,7 @@ export async function fillPage<Item>(
   call: ListCall,
   marker: string | undefined,
   signal: AbortSignal,
-): Promise<{ items: Item[]; nextMarker?: string }> {
+): Promise<TablePage<Item>> {
   const items: Item[] = [];
   let nextMarker = marker;
   for (let calls = 0; calls < maxCallsPerPage && items.length < pageSize; calls++) {
