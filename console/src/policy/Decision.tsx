@@ -63,7 +63,7 @@ function verdict({ allowed, action, key }: Explanation) {
 
 /** Shows whether an action is allowed, and the statement or grant that decides. */
 export function Decision({ explanation }: { explanation: Explanation }) {
-  const { allowed, action, statement, grant, policies = [], absentContextKeys = [], key } = explanation;
+  const { action, statement, grant, policies = [], absentContextKeys = [], key } = explanation;
   return (
     <SpaceBetween size="m">
       <Alert {...verdict(explanation)}>
