@@ -22,7 +22,10 @@ var pureImports = []string{
 
 // pureMaps are the names of the maps of the package. They may be looked up but
 // not ranged over.
-var pureMaps = []string{"versions", "stateTexts", "kinds", "owners", "overlay", "merged", "batches", "notified"}
+var pureMaps = []string{
+	"versions", "stateTexts", "kinds", "owners", "overlay", "merged", "batches", "notified",
+	"superseded", "newer", "lineages", "liveLineages", "oldLineages", "sequence",
+}
 
 // TestPure parses the package and refuses constructs that could make two machines diverge.
 func TestPure(t *testing.T) {

@@ -4,7 +4,7 @@ import "slices"
 
 // keepParameters carries over the live parameters that have versions that the backup lacks.
 func (p *restorePlan) keepParameters() {
-	for _, d := range p.parameters.owners {
+	for _, d := range p.parameters.resources {
 		live, isLive := d.live.(*Parameter)
 		old, inBackup := d.backup.(*Parameter)
 		switch {

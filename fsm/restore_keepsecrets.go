@@ -15,23 +15,24 @@ func (s *Secret) lineage() lineage { return lineage{s.Account, s.Name, s.Suffix}
 func (p *restorePlan) keepSecrets() {
 	var order []lineage
 	newer := map[lineage]bool{}
-	for _, d := range p.secrets.owners {
+	for _, d := range p.secrets.resources {
 		if s, ok := d.live.(*Secret); ok && !newer[s.lineage()] && p.isNewerSecret(s) {
 			newer[s.lineage()] = true
 			order = append(order, s.lineage())
 		}
 	}
-	live, old := p.live.secretsOf(newer), p.backup.secretsOf(newer)
+	liveLineages, oldLineages := p.live.secretsOf(newer), p.backup.secretsOf(newer)
 	var displaced []*Secret
 	for _, l := range order {
-		numbers := p.numberVersions(live[l], old[l])
-		for _, s := range live[l] {
+		live, old := liveLineages[l], oldLineages[l]
+		sequence := p.numberVersions(live, old)
+		for _, s := range live {
 			if taken := p.backup.secretNamed(s.Account, s.Region, s.Name); taken != nil {
 				p.removeSecret(taken)
 				p.superseded[taken] = taken.Suffix != s.Suffix
 				displaced = append(displaced, taken)
 			}
-			p.keepSecret(s, old[l], numbers)
+			p.keepSecret(s, old, sequence)
 		}
 	}
 	for _, s := range displaced {
@@ -45,22 +46,22 @@ func (p *restorePlan) isNewerSecret(s *Secret) bool {
 }
 
 // secretsOf returns the records of the given lineages.
-func (r *root) secretsOf(wanted map[lineage]bool) map[lineage][]*Secret {
-	if len(wanted) == 0 {
+func (r *root) secretsOf(newer map[lineage]bool) (lineages map[lineage][]*Secret) {
+	if len(newer) == 0 {
 		return nil
 	}
-	found := map[lineage][]*Secret{}
+	lineages = map[lineage][]*Secret{}
 	for rec := range r.tables[tableSecrets].each {
-		if s := rec.(*Secret); wanted[s.lineage()] {
-			found[s.lineage()] = append(found[s.lineage()], s)
+		if s := rec.(*Secret); newer[s.lineage()] {
+			lineages[s.lineage()] = append(lineages[s.lineage()], s)
 		}
 	}
-	return found
+	return lineages
 }
 
 // numberVersions returns a new Seq for each version ID of a lineage. The two states may have given
 // one number to different versions, and a replica must use its primary's numbers.
-func (p *restorePlan) numberVersions(live, old []*Secret) map[string]uint64 {
+func (p *restorePlan) numberVersions(live, old []*Secret) (sequence map[string]uint64) {
 	var all []*SecretVersion
 	for _, s := range live {
 		all = append(all, p.live.secretVersions(s)...)
@@ -71,33 +72,33 @@ func (p *restorePlan) numberVersions(live, old []*Secret) map[string]uint64 {
 	slices.SortFunc(all, func(a, b *SecretVersion) int {
 		return cmp.Or(cmp.Compare(a.Created, b.Created), cmp.Compare(a.Seq, b.Seq), cmp.Compare(a.ID, b.ID))
 	})
-	numbers := map[string]uint64{}
+	sequence = map[string]uint64{}
 	for _, v := range all {
-		if numbers[v.ID] == 0 {
-			numbers[v.ID] = uint64(len(numbers)) + 1
+		if sequence[v.ID] == 0 {
+			sequence[v.ID] = uint64(len(sequence)) + 1
 		}
 	}
-	return numbers
+	return sequence
 }
 
 // keepSecret writes a live secret with its versions, staging labels and links. Its other settings
 // come from the backup's records of its lineage, if there are any.
-func (p *restorePlan) keepSecret(live *Secret, old []*Secret, numbers map[string]uint64) {
+func (p *restorePlan) keepSecret(live *Secret, old []*Secret, sequence map[string]uint64) {
 	next := *live
 	next.Deleted, next.DeletionDate = 0, 0
 	if len(old) > 0 {
 		primary := slices.IndexFunc(old, func(s *Secret) bool { return s.Region == cmp.Or(live.Primary, live.Region) })
 		next.rollBackTo(old[max(primary, 0)])
 	}
-	versions := p.mergeVersions(live)
-	for i, v := range versions {
+	kept := p.mergeVersions(live)
+	for i, v := range kept {
 		numbered := *v
-		numbered.Seq = numbers[v.ID]
-		versions[i] = &numbered
+		numbered.Seq = sequence[v.ID]
+		kept[i] = &numbered
 		p.write(tableSecretVersions, &numbered)
 	}
-	slices.SortFunc(versions, func(a, b *SecretVersion) int { return cmp.Compare(a.Seq, b.Seq) })
-	next.Collect = nextCollection(&next, versions)
+	slices.SortFunc(kept, func(a, b *SecretVersion) int { return cmp.Compare(a.Seq, b.Seq) })
+	next.Collect = nextCollection(&next, kept)
 	p.write(tableSecrets, &next)
 	if access := p.live.secretAccess(live); access != nil {
 		p.write(tableSecretAccess, access)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"iter"
-	"reflect"
 	"slices"
 	"strconv"
 )
@@ -51,7 +50,7 @@ func sameValue(a, b record) bool {
 
 // valueDiff holds the secrets or the parameters that differ between two states.
 type valueDiff struct {
-	owners []pair
+	resources []pair
 	// versions are the versions that differ, by the ID of their owner.
 	versions map[string][]pair
 }
@@ -59,7 +58,8 @@ type valueDiff struct {
 // diffValues compares a table of secrets or parameters, and that of their versions. It encodes no
 // record, because writes are blocked meanwhile.
 func (p *restorePlan) diffValues(owners, versions uint8) valueDiff {
-	diff := valueDiff{versions: map[string][]pair{}}
+	var diff valueDiff
+	diff.versions = map[string][]pair{}
 	eachPair(p.live.tables[versions], p.backup.tables[versions], func(d pair) {
 		if !sameValue(d.live, d.backup) {
 			id := ownerID(cmp.Or(d.live, d.backup))
@@ -70,7 +70,7 @@ func (p *restorePlan) diffValues(owners, versions uint8) valueDiff {
 	eachPair(p.live.tables[owners], p.backup.tables[owners], func(d pair) {
 		id = cmp.Or(d.live, d.backup).appendID(id[:0])
 		if diff.versions[string(id)] != nil || !sameSettings(d.live, d.backup) {
-			diff.owners = append(diff.owners, d)
+			diff.resources = append(diff.resources, d)
 		}
 	})
 	return diff
@@ -108,15 +108,13 @@ func sameRotation(a, b *SecretRotation) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
-	settings := func(r *SecretRotation) []any {
-		return []any{r.Enabled, r.FunctionARN, r.AfterDays, r.Schedule, r.Duration, r.Caller}
-	}
-	return reflect.DeepEqual(settings(a), settings(b))
+	return a.Enabled == b.Enabled && a.FunctionARN == b.FunctionARN && a.AfterDays == b.AfterDays &&
+		a.Schedule == b.Schedule && a.Duration == b.Duration && bytes.Equal(a.Caller, b.Caller)
 }
 
 // listValues adds the changes of secrets or parameters.
 func (p *restorePlan) listValues(diff *valueDiff, owners, versions uint8) {
-	for _, d := range diff.owners {
+	for _, d := range diff.resources {
 		after := p.outcome(owners, d)
 		if d.backup != nil && p.superseded[d.backup] {
 			p.addValue(FateSuperseded, d.backup)
@@ -142,7 +140,7 @@ func (p *restorePlan) listValues(diff *valueDiff, owners, versions uint8) {
 	}
 }
 
-func (p *restorePlan) listVersions(owner record, table uint8, versions []pair) {
+func (p *restorePlan) listVersions(owner record, table uint8, differing []pair) {
 	of := valueChange(owner)
 	add := func(fate Fate, version record) {
 		c := Change{Fate: fate, Of: of.Name, Account: of.Account, Region: of.Region}
@@ -154,7 +152,7 @@ func (p *restorePlan) listVersions(owner record, table uint8, versions []pair) {
 		}
 		p.changes = append(p.changes, c)
 	}
-	for _, d := range versions {
+	for _, d := range differing {
 		after := p.outcome(table, d)
 		if d.live != nil && sameValue(d.live, after) {
 			add(FateKept, after)
