@@ -14,14 +14,14 @@ func (s *Secret) lineage() lineage { return lineage{s.Account, s.Name, s.Suffix}
 // keepSecrets carries over every live lineage that has a secret or a value that the backup lacks.
 func (p *restorePlan) keepSecrets() {
 	var order []lineage
-	newer := map[lineage]bool{}
+	wanted := map[lineage]bool{}
 	for _, d := range p.secrets.resources {
-		if s, ok := d.live.(*Secret); ok && !newer[s.lineage()] && p.isNewerSecret(s) {
-			newer[s.lineage()] = true
+		if s, ok := d.live.(*Secret); ok && !wanted[s.lineage()] && p.isNewerSecret(s) {
+			wanted[s.lineage()] = true
 			order = append(order, s.lineage())
 		}
 	}
-	liveLineages, oldLineages := p.live.secretsOf(newer), p.backup.secretsOf(newer)
+	liveLineages, oldLineages := p.live.secretsOf(wanted), p.backup.secretsOf(wanted)
 	var displaced []*Secret
 	for _, l := range order {
 		live, old := liveLineages[l], oldLineages[l]
@@ -46,13 +46,13 @@ func (p *restorePlan) isNewerSecret(s *Secret) bool {
 }
 
 // secretsOf returns the records of the given lineages.
-func (r *root) secretsOf(newer map[lineage]bool) (lineages map[lineage][]*Secret) {
-	if len(newer) == 0 {
+func (r *root) secretsOf(wanted map[lineage]bool) (lineages map[lineage][]*Secret) {
+	if len(wanted) == 0 {
 		return nil
 	}
 	lineages = map[lineage][]*Secret{}
 	for rec := range r.tables[tableSecrets].each {
-		if s := rec.(*Secret); newer[s.lineage()] {
+		if s := rec.(*Secret); wanted[s.lineage()] {
 			lineages[s.lineage()] = append(lineages[s.lineage()], s)
 		}
 	}
