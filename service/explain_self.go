@@ -49,6 +49,10 @@ func (r *Request) CheckAccess(ctx context.Context, in *admin.CheckAccessRequest)
 
 func (r *Request) checkOwn(check admin.AccessCheck) (decision string, expensive bool, err error) {
 	s := r.ownScenario(check.Action, *cmp.Or(check.Resource, new("*")))
+	if check.New != nil && *check.New {
+		decision, err = r.checkOnNew(s.action.name)
+		return decision, false, err
+	}
 	if isForeign(s.resource, r.Principal.Account) || s.resource == "*" && s.action.needsResource() {
 		return admin.DecisionMaybe, false, nil
 	}
@@ -65,6 +69,20 @@ func (r *Request) checkOwn(check admin.AccessCheck) (decision string, expensive 
 		return admin.DecisionDenied, expensive, nil
 	}
 	return admin.DecisionMaybe, expensive, nil
+}
+
+// checkOnNew decides an action on a resource that has no name and no policy yet, so that only an
+// identity policy could allow it.
+func (r *Request) checkOnNew(action string) (decision string, err error) {
+	subject, err := r.service.subject(r)
+	if err != nil {
+		return "", err
+	}
+	couldAllow := func(p iam.Attached) bool { return p.CanAllow(action) }
+	if policyHolder(&r.Principal) == "" || slices.ContainsFunc(subject.Identity, couldAllow) {
+		return admin.DecisionMaybe, nil
+	}
+	return admin.DecisionDenied, nil
 }
 
 // ownScenario returns a call by the current caller whose parameters are unknown.

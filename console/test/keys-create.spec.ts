@@ -123,12 +123,17 @@ test('a CreateKey that gets no answer can be retried', async ({ page, account, b
 });
 
 test('a user with few rights creates a signing key', async ({ page, account }) => {
-  const creator = await account.createUser('developer', ['kms:CreateKey', 'kms:PutKeyPolicy', 'kms:DescribeKey']);
+  const creator = await account.createUser('developer', ['kms:CreateKey', 'kms:PutKeyPolicy', 'kms:DescribeKey'], {
+    Effect: 'Allow',
+    Action: 'kms:CreateAlias',
+    Resource: 'arn:aws:kms:*:*:alias/dev-*',
+  });
   await signIn(page, creator, '/keys/create');
 
   await page.getByRole('radio', { name: /^Signing/ }).check();
   await next(page, 'Name the key');
   await page.getByLabel('Alias').fill('releases');
+  await expect(page.getByRole('heading', { name: 'Tags' })).toHaveCount(0);
   await button(page, 'Next').click();
   await expect(page.getByText('You lack kms:CreateAlias for this alias.').first()).toBeVisible();
   await page.getByLabel('Alias').clear();

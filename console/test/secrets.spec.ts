@@ -169,6 +169,7 @@ test('a user with few rights is offered only those', async ({ page, account }) =
   await signIn(page, auditor);
   await expect(page).toHaveTitle('Secrets | kmsd');
   await expect(rows(page, 'Secrets')).toContainText('shop/db');
+  await expect(page.getByRole('link', { name: 'Create secret' })).toHaveCount(0);
   await page.getByRole('link', { name: 'shop/db' }).click();
   await expect(page.getByRole('tab')).toHaveText(['Versions', 'Rotation', 'Replicas', 'Tags']);
   await expect(rows(page, 'versions')).toContainText('AWSCURRENT');
@@ -178,6 +179,8 @@ test('a user with few rights is offered only those', async ({ page, account }) =
   await expect(page.getByRole('tab')).toHaveText(['Value']);
   await button(page, 'Show value').click();
   await expect(shownValue(page)).toHaveText('password');
+  await visit(page, '/secrets/-/create');
+  await expect(page.getByText('ask for secretsmanager:CreateSecret')).toBeVisible();
   await visit(page, '/secrets');
   await expect(page.getByRole('alert')).toContainText('You do not have permission to see the secrets');
 });

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/testkit"
+	wire "github.com/kmsd/kmsd/wire/admin"
 )
 
 func jsonText(v any) string {
@@ -72,6 +73,27 @@ func TestCheckAccess(t *testing.T) {
 	} {
 		if got := mayDo(t, s, c.who, c.action, c.resource); got != c.want {
 			t.Errorf("%s on %q: got %v, want %s", c.action, c.resource, got, c.want)
+		}
+	}
+}
+
+func TestCheckAccessOnNewResources(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	app, _ := s.NewUser(t, testkit.Account, "app", allow("secretsmanager:Create*", "arn:aws:secretsmanager:*:*:secret:app/*", ""))
+	for _, c := range []struct {
+		who          testkit.Caller
+		action, want string
+	}{
+		{app, "secretsmanager:CreateSecret", "maybe"},
+		{app, "secretsmanager:TagResource", "denied"},
+		{app, "ssm:PutParameter", "denied"},
+		{app, "kms:CreateAlias", "denied"},
+		{testkit.Root, "ssm:PutParameter", "maybe"},
+	} {
+		out := mustAccess[wire.CheckAccessResponse](t, s, c.who, "CheckAccess", obj{"checks": []obj{{"action": c.action, "new": true}}})
+		if got := out.Results[0].Decision; got != c.want {
+			t.Errorf("%s: got %s, want %s", c.action, got, c.want)
 		}
 	}
 }

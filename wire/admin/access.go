@@ -19,6 +19,8 @@ type CheckAccessRequest struct {
 type AccessCheck struct {
 	Action   string  `json:"action"`
 	Resource *string `json:"resource,omitempty"` // the default is "*"
+	// New asks about a resource that the caller is about to create, in place of Resource.
+	New *bool `json:"new,omitempty"`
 }
 
 // CheckAccessResponse has a result for each check, in the same order.
@@ -101,6 +103,8 @@ func (v *AccessCheck) read(r *wire.Reader) (problem string) {
 			seen, v.Action = append(seen, name), r.Text()
 		case name == "resource":
 			seen, v.Resource = append(seen, name), r.OptionalText()
+		case name == "new":
+			seen, v.New = append(seen, name), r.Bool()
 		default:
 			problem = messageUnknown
 			r.Skip()

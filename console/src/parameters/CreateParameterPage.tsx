@@ -3,7 +3,7 @@ import RadioGroup from '@cloudscape-design/components/radio-group';
 import { useState } from 'react';
 import type { Tag } from '../keys/api';
 import { tagsError, TagsField } from '../keys/fields';
-import { useMay } from '../session/useMay';
+import { useMayOnNew } from '../session/useMay';
 import { CreatePage } from '../values/CreatePage';
 import { descriptionError, DescriptionField, NameField, tagsInput, valueError, ValueField } from '../values/fields';
 import { keyError, KeyField } from '../values/KeyField';
@@ -27,7 +27,7 @@ function nameError(name: string): string | undefined {
 }
 
 export default function CreateParameterPage() {
-  const may = useMay(['ssm:AddTagsToResource']);
+  const may = useMayOnNew(['ssm:AddTagsToResource']);
   const [name, setName] = useState('');
   const [type, setType] = useState('SecureString');
   const [tier, setTier] = useState('Standard');

@@ -1,7 +1,7 @@
 import { useState } from 'react';
 import type { Tag } from '../keys/api';
 import { tagsError, TagsField } from '../keys/fields';
-import { useMay } from '../session/useMay';
+import { useMayOnNew } from '../session/useMay';
 import { CreatePage } from '../values/CreatePage';
 import { descriptionError, DescriptionField, NameField, tagsInput, valueError, ValueField } from '../values/fields';
 import { keyError, KeyField } from '../values/KeyField';
@@ -15,7 +15,7 @@ function nameError(name: string): string | undefined {
 }
 
 export default function CreateSecretPage() {
-  const may = useMay(['secretsmanager:TagResource']);
+  const may = useMayOnNew(['secretsmanager:TagResource']);
   const [name, setName] = useState('');
   const [value, setValue] = useState('');
   const [description, setDescription] = useState('');

@@ -18,16 +18,25 @@ interface Answer {
  * cluster authorizes every call. So everything is offered if the question fails.
  */
 export function useMay(actions: readonly string[], resource?: string): May {
+  return useChecks(actions, resource, undefined);
+}
+
+/** Like useMay, for a resource that the user is about to create. */
+export function useMayOnNew(actions: readonly string[]): May {
+  return useChecks(actions, undefined, true);
+}
+
+function useChecks(actions: readonly string[], resource: string | undefined, isNew: true | undefined): May {
   const { client } = useSession();
   const asked = actions.join(' ');
   const { data, error, reload } = useLoad(
     async (signal) => {
       if (!asked) return new Set<string>();
-      const checks = asked.split(' ').map((action) => ({ action, resource }));
+      const checks = asked.split(' ').map((action) => ({ action, resource, new: isNew }));
       const { results } = await client.admin<Answer>('POST', '/v1/access/check', { checks }, { signal });
       return new Set(results.filter(({ decision }) => decision !== 'denied').map(({ action }) => action));
     },
-    [client, asked, resource],
+    [client, asked, resource, isNew],
   );
   return useMemo(() => {
     const may = (action: string) => data?.has(action) ?? error !== undefined;

@@ -8,7 +8,7 @@ import { hasCode } from '../api/errors';
 import type { Call } from '../keys/api';
 import { Commands } from '../keys/Commands';
 import { useSession } from '../session/context';
-import { useMay } from '../session/useMay';
+import { useMayOnNew } from '../session/useMay';
 import { navigate } from '../shell/router';
 import { Empty } from '../ui/Empty';
 import { ErrorAlert } from '../ui/ErrorAlert';
@@ -82,7 +82,7 @@ function CreateForm({ noun, list, call, created, blocked, children }: Props) {
 export function CreatePage(props: Props) {
   const { noun, list, call } = props;
   const needed = `${call.service}:${call.operation}`;
-  const may = useMay([needed]);
+  const may = useMayOnNew([needed]);
   const refusal = (
     <Empty title="No permission">
       To create a {noun}, ask for {needed}.

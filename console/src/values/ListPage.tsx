@@ -8,7 +8,7 @@ import { Commands } from '../keys/Commands';
 import { usePage } from '../keys/usePage';
 import { counted } from '../policy/words';
 import { useSession } from '../session/context';
-import { useMay } from '../session/useMay';
+import { useMayOnNew } from '../session/useMay';
 import { useQuery } from '../shell/router';
 import { Empty } from '../ui/Empty';
 import { ErrorAlert } from '../ui/ErrorAlert';
@@ -39,7 +39,7 @@ interface Props<Item> {
 /** A list that the server searches and divides into pages. */
 export function ListPage<Item>({ title, noun, call, create, columns, filters, children }: Props<Item>) {
   const { client, region } = useSession();
-  const creates = useMay([create.action])(create.action);
+  const creates = useMayOnNew([create.action])(create.action);
   const [query, setQuery] = useQuery();
   const wanted = Math.max(Number.parseInt(query.get('page') ?? '', 10) || 1, 1);
   const read = useCallback(

@@ -8,6 +8,8 @@ import SpaceBetween from '@cloudscape-design/components/space-between';
 import Tiles from '@cloudscape-design/components/tiles';
 import { PrincipalPicker } from '../../policy/PrincipalInput';
 import { usePrincipals } from '../../policy/usePrincipals';
+import { useMayOnNew } from '../../session/useMay';
+import { Loading } from '../../ui/Loaded';
 import { AliasField, DaysField, DescriptionField, rotationPeriods, TagsField } from '../fields';
 import { keyTypes, specName, symmetric } from '../kinds';
 import type { StepProps } from './plan';
@@ -73,18 +75,24 @@ export function TypeStep({ plan, change }: StepProps) {
 }
 
 export function NameStep({ plan, change, aliasError }: StepProps & { aliasError?: string }) {
+  const may = useMayOnNew(['kms:CreateAlias', 'kms:TagResource']);
+  if (may.loading) return <Loading what="your permissions" />;
   return (
     <SpaceBetween size="l">
       <Container>
         <SpaceBetween size="l">
-          <AliasField value={plan.alias} error={aliasError} onChange={(alias) => change({ alias })} />
+          {may('kms:CreateAlias') && (
+            <AliasField value={plan.alias} error={aliasError} onChange={(alias) => change({ alias })} />
+          )}
           <DescriptionField value={plan.description} onChange={(description) => change({ description })} />
         </SpaceBetween>
       </Container>
 
-      <Container header={<Header description="Tags help to find keys, and policies can test them.">Tags</Header>}>
-        <TagsField value={plan.tags} onChange={(tags) => change({ tags })} />
-      </Container>
+      {may('kms:TagResource') && (
+        <Container header={<Header description="Tags help to find keys, and policies can test them.">Tags</Header>}>
+          <TagsField value={plan.tags} onChange={(tags) => change({ tags })} />
+        </Container>
+      )}
     </SpaceBetween>
   );
 }
