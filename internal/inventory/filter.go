@@ -33,7 +33,7 @@ func filtersOf(in *admin.ListKeyInventoryRequest) (filters []filter) {
 
 // containing searches for lowercase text.
 func containing(text string) filter {
-	contains := func(s string) bool { return strings.Contains(strings.ToLower(s), text) }
+	contains := newFinder(text).in
 	if strings.HasPrefix(text, aliasPrefix) {
 		return withAlias(contains)
 	}
