@@ -6,10 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-const maxCallers = 100
+const maxCallers = 1000
 
 // cryptographic lists the operations that count as a use of a key (AWS KMS: GetKeyLastUsage).
 var cryptographic = []string{
@@ -77,7 +78,8 @@ func summarize(out *admin.GetKeyActivityResponse, calls []call) {
 		}
 	}
 	out.Operations, out.Buckets = total.counts().Operations, oldestFirst(buckets)
-	out.Callers, out.MoreCallers = latestCallers(callers), len(callers) > maxCallers
+	out.Callers = latestCallers(callers)
+	out.MoreCallers = len(callers) > len(out.Callers)
 }
 
 func oldestFirst(buckets tallies[int64]) []admin.ActivityBucket {
@@ -88,16 +90,25 @@ func oldestFirst(buckets tallies[int64]) []admin.ActivityBucket {
 	return list
 }
 
+// latestCallers puts the key's users first, so that callers who only describe the key or are
+// refused cannot push them off the list.
 func latestCallers(callers tallies[string]) []admin.KeyCaller {
 	names := slices.SortedFunc(maps.Keys(callers), func(a, b string) int {
-		return cmp.Or(cmp.Compare(callers[b].lastCall, callers[a].lastCall), cmp.Compare(a, b))
+		x, y := callers[a], callers[b]
+		return cmp.Or(cmp.Compare(y.lastUse, x.lastUse), cmp.Compare(y.lastCall, x.lastCall), cmp.Compare(a, b))
 	})
+	var size service.Budget
 	list := []admin.KeyCaller{}
 	for _, name := range names[:min(len(names), maxCallers)] {
-		t := callers[name]
-		list = append(list, admin.KeyCaller{
-			Principal: name, CallCounts: t.counts(), LastCall: timeOf(t.lastCall * 1000), LastUse: timeOf(t.lastUse * 1000),
-		})
+		if caller := callers[name].caller(name); size.Take(caller) {
+			list = append(list, caller)
+		}
 	}
 	return list
+}
+
+func (t *tally) caller(name string) admin.KeyCaller {
+	return admin.KeyCaller{
+		Principal: name, CallCounts: t.counts(), LastCall: timeOf(t.lastCall * 1000), LastUse: timeOf(t.lastUse * 1000),
+	}
 }

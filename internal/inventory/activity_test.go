@@ -43,8 +43,8 @@ func TestActivity(t *testing.T) {
 			{Start: start, CallCounts: encryptions(2, 0)}, {Start: start.Add(2 * time.Hour), CallCounts: encryptions(1, 1)},
 		},
 		Callers: []admin.KeyCaller{
-			{Principal: iam + ":user/auditor", CallCounts: encryptions(1, 1), LastCall: s.Now()},
 			{Principal: iam + ":role/payments-app", CallCounts: encryptions(2, 0), LastCall: start, LastUse: start},
+			{Principal: iam + ":user/auditor", CallCounts: encryptions(1, 1), LastCall: s.Now()},
 		},
 	})
 	days := activity(t, s, auditor, obj{"keyId": testkit.ARN(key), "interval": "day"}).Buckets

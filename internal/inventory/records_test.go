@@ -24,12 +24,26 @@ func TestWriteInTwoLogsCountsOnce(t *testing.T) {
 func TestSummaryKeepsThePeriodAndTheLatestCallers(t *testing.T) {
 	t.Parallel()
 	var calls []call
-	for i := range 200 {
+	for i := range 2000 {
 		calls = append(calls, call{time: int64(i), operation: "Sign", principal: fmt.Sprint(i)})
 	}
 	out := &admin.GetKeyActivityResponse{Since: time.Unix(50, 0), Interval: "hour"}
 	summarize(out, calls)
-	if out.Operations[0].Calls != 150 || len(out.Callers) != 100 || out.Callers[99].Principal != "100" || !out.MoreCallers {
+	if out.Operations[0].Calls != 1950 || len(out.Callers) != 1000 || out.Callers[999].Principal != "1000" || !out.MoreCallers {
 		t.Errorf("got %+v and %d callers", out.Operations, len(out.Callers))
+	}
+}
+
+func TestLaterCallersDoNotHideAUser(t *testing.T) {
+	t.Parallel()
+	calls := []call{{time: 1, operation: "Decrypt", principal: "payments-app"}}
+	for i := range maxCallers {
+		calls = append(calls, call{time: 2, operation: "Decrypt", principal: fmt.Sprint("refused-", i), failed: true},
+			call{time: 3, operation: "DescribeKey", principal: fmt.Sprint("scanner-", i)})
+	}
+	out := &admin.GetKeyActivityResponse{Interval: "hour"}
+	summarize(out, calls)
+	if out.Callers[0].Principal != "payments-app" || out.Callers[1].Principal != "scanner-0" || !out.MoreCallers {
+		t.Errorf("got %+v", out.Callers[:2])
 	}
 }

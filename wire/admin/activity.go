@@ -30,7 +30,8 @@ type GetKeyActivityResponse struct {
 	Buckets []ActivityBucket `json:"buckets"`
 	// Operations are the totals of the period.
 	Operations []OperationCalls `json:"operations"`
-	// Callers are the latest callers, latest first. MoreCallers is set if there were others.
+	// Callers are in the order of their last use and then of their last call, latest first.
+	// MoreCallers is set if there were others.
 	Callers     []KeyCaller `json:"callers"`
 	MoreCallers bool        `json:"moreCallers,omitempty"`
 	// Truncated is set if one call cannot read all records. Since is then later than requested.

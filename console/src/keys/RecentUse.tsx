@@ -5,8 +5,9 @@ import { serverNow } from '../api/clock';
 import { counted } from '../policy/words';
 import { formatRelative } from '../ui/format';
 import { Loading } from '../ui/Loaded';
-import { gaps, onlyCryptographic, useActivity } from './activity';
+import { gaps, onlyCryptographic } from './activity';
 import { CallerTable } from './CallerTable';
+import { useActivity } from './useActivity';
 import type { Key } from './useKey';
 
 const days = 30;
@@ -42,9 +43,10 @@ function RecentCallers({ subject }: { subject: Key }) {
   const callers = (onlyCryptographic(data).callers ?? []).filter((caller) => caller.lastUse);
   const caveats = gaps(data);
   if (callers.length > 0) {
+    const count = `${caveats.length > 0 ? 'At least ' : ''}${counted(callers.length, 'caller')}`;
     return (
       <SpaceBetween size="xs">
-        <Alert type="warning" header={`${counted(callers.length, 'caller')} used this key in the last ${days} days`}>
+        <Alert type="warning" header={`${count} used this key in the last ${days} days`}>
           Their calls will fail. {caveats.join(' ')}
         </Alert>
         <CallerTable variant="embedded" callers={callers} pageSize={5} cryptographic />

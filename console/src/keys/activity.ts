@@ -1,7 +1,4 @@
-import { serverNow } from '../api/clock';
-import { useSession } from '../session/context';
 import { formatTime } from '../ui/format';
-import { useLoad, type Load } from '../ui/useLoad';
 
 export interface OperationCount {
   operation: string;
@@ -38,20 +35,7 @@ export interface Activity {
   incomplete?: boolean;
 }
 
-const intervalMs = { hour: 3_600_000, day: 86_400_000 };
-
-export function useActivity(keyId: string, days: number): Load<Activity> {
-  const { client } = useSession();
-  return useLoad(
-    (signal) => {
-      const interval = days > 1 ? 'day' : 'hour';
-      // The period starts with a whole interval, so that the first bar can be compared with the others.
-      const start = Math.ceil((serverNow() - days * intervalMs.day) / intervalMs[interval]) * intervalMs[interval];
-      return client.admin<Activity>('POST', '/v1/key-activity', { keyId, since: start / 1000, interval }, { signal });
-    },
-    [client, keyId, days],
-  );
-}
+export const intervalMs = { hour: 3_600_000, day: 86_400_000 };
 
 /** Returns a bucket for every interval of the period, including the empty ones. */
 export function allBuckets({ since, until, interval, buckets = [] }: Activity): Bucket[] {
@@ -77,7 +61,7 @@ export function gaps({ since, truncated, incomplete, moreCallers }: Activity): s
   return [
     truncated && `The audit log is too long to count at once, so this covers only the time since ${formatTime(since)}.`,
     incomplete && "A part of another node's audit log is not available, so calls may be missing.",
-    moreCallers && 'Only the 100 latest callers are listed.',
+    moreCallers && 'There are more callers than can be listed.',
   ].filter((sentence) => typeof sentence === 'string');
 }
 

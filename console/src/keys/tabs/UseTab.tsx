@@ -13,8 +13,9 @@ import { href } from '../../shell/router';
 import { Empty } from '../../ui/Empty';
 import { formatCount } from '../../ui/format';
 import { Loaded } from '../../ui/Loaded';
-import { failures, gaps, onlyCryptographic, successes, useActivity, type Activity } from '../activity';
+import { failures, gaps, onlyCryptographic, successes, type Activity } from '../activity';
 import { CallerTable } from '../CallerTable';
+import { useActivity } from '../useActivity';
 import type { KeyProps } from '../useKey';
 import { UseChart, UseTable } from './UseChart';
 
@@ -86,7 +87,7 @@ export function UseTab({ subject: { metadata } }: KeyProps) {
       {callers.length > 0 && (
         <CallerTable
           header={
-            <Header counter={`(${callers.length})`} actions={audit}>
+            <Header counter={`(${formatCount(callers.length)}${activity?.moreCallers ? '+' : ''})`} actions={audit}>
               Callers
             </Header>
           }
