@@ -25,14 +25,21 @@ type KeyBlock struct {
 	account, region string
 	ids             []string
 	// Keys, tags, uses and the owners of grants have the same IDs, and so the same slots.
-	slots                              []slot
-	tableIDs                           [][]byte
+	byKey, byAliasOwner lookup
+	// Each of these is empty until it is needed.
 	keys, tags, usage, grants, aliases []record
 }
 
-// KeyBlock returns a block of an account's keys.
-func (v *View) KeyBlock(account, region string, ids []string) *KeyBlock {
-	return &KeyBlock{view: v, account: account, region: region, ids: ids}
+// KeyBlock returns an empty block for an account's keys.
+func (v *View) KeyBlock(account, region string) *KeyBlock {
+	return &KeyBlock{view: v, account: account, region: region}
+}
+
+// Reset replaces the block's keys. It keeps the block's memory, so that a scan of many blocks does
+// not cause a garbage collection.
+func (b *KeyBlock) Reset(ids []string) {
+	b.ids, b.byKey.ids = ids, b.byKey.ids[:0]
+	b.keys, b.tags, b.usage, b.grants, b.aliases = b.keys[:0], b.tags[:0], b.usage[:0], b.grants[:0], b.aliases[:0]
 }
 
 // Key sets key to a key's record. It may leave out CurrentMaterial.
@@ -65,9 +72,9 @@ func (b *KeyBlock) HasGrants(i int) bool {
 
 // AppendAliasNames appends the names of a key's aliases, in ascending order.
 func (b *KeyBlock) AppendAliasNames(names []string, i int) []string {
-	if b.aliases == nil {
-		slots, owners := b.locate(b.account + "/" + b.region)
-		b.aliases = b.findAll(b.view.root.indexes[aliasesByKey], slots, owners)
+	if len(b.aliases) == 0 {
+		b.locate(&b.byAliasOwner, b.account+"/"+b.region)
+		b.aliases = b.findAll(b.view.root.indexes[aliasesByKey], &b.byAliasOwner, b.aliases)
 	}
 	switch rec := b.aliases[i].(type) {
 	case singletonAlias:
@@ -79,37 +86,36 @@ func (b *KeyBlock) AppendAliasNames(names []string, i int) []string {
 }
 
 func (b *KeyBlock) record(found *[]record, t *table, i int) record {
-	if b.slots == nil {
-		b.slots, b.tableIDs = b.locate(b.region)
+	if len(b.byKey.ids) == 0 {
+		b.locate(&b.byKey, b.region)
 	}
-	if *found == nil {
-		*found = b.findAll(t, b.slots, b.tableIDs)
+	if len(*found) == 0 {
+		*found = b.findAll(t, &b.byKey, *found)
 	}
 	return (*found)[i]
 }
 
-func (b *KeyBlock) findAll(t *table, slots []slot, ids [][]byte) []record {
+func (b *KeyBlock) findAll(t *table, q *lookup, recs []record) []record {
 	b.view.raiseMaxIndex(max(b.view.root.floor, b.view.root.restored))
 	if t != nil {
 		b.view.raiseMaxIndex(t.mod)
 	}
-	return t.findAll(slots, ids)
+	return t.findAll(q, recs)
 }
 
-// locate returns the IDs prefix/KEY-ID, and their slots.
-func (b *KeyBlock) locate(prefix string) (slots []slot, ids [][]byte) {
+// locate sets a lookup to the IDs prefix/KEY-ID.
+func (b *KeyBlock) locate(q *lookup, prefix string) {
 	prefetchIDs(b.ids)
 	size := 0
 	for _, id := range b.ids {
 		size += seedSize + len(prefix) + 1 + len(id)
 	}
-	slots, ids = make([]slot, len(b.ids)), make([][]byte, len(b.ids))
-	free := make([]byte, size)
+	q.slots, q.ids, q.seeded = resized(q.slots, len(b.ids)), resized(q.ids, len(b.ids)), resized(q.seeded, size)
+	free := q.seeded
 	for i, id := range b.ids {
 		seeded := b.view.root.seeded(free[:0], prefix, id)
-		slots[i], ids[i], free = slotOf(seeded), seeded[seedSize:], free[len(seeded):]
+		q.slots[i], q.ids[i], free = slotOf(seeded), seeded[seedSize:], free[len(seeded):]
 	}
-	return slots, ids
 }
 
 // prefetchIDs is like prefetchLeaves, for the texts of IDs.

@@ -1,12 +1,26 @@
 package fsm
 
-// findAll looks up many IDs, whose slots are given, and returns nil for the missing ones.
+import "slices"
+
+// A lookup has the IDs that findAll looks for. Its memory is reused for the next IDs.
+type lookup struct {
+	ids    [][]byte
+	slots  []slot
+	seeded []byte // the memory of ids
+	leaves []*leaf
+}
+
+// resized returns a slice of length n, in the memory of s if it fits.
+func resized[T any](s []T, n int) []T { return slices.Grow(s[:0], n)[:n] }
+
+// findAll looks up many IDs, and returns nil for the missing ones. It reuses the memory of recs.
 //
 // A lookup follows about six pointers, and in a large state each is a cache miss that has to wait
 // for the previous one. findAll first takes each step for all IDs in one short loop, so that the CPU
 // overlaps the misses.
-func (t *table) findAll(slots []slot, ids [][]byte) []record {
-	leaves, recs := make([]*leaf, len(slots)), make([]record, len(slots))
+func (t *table) findAll(q *lookup, recs []record) []record {
+	q.leaves, recs = resized(q.leaves, len(q.ids)), resized(recs, len(q.ids))
+	ids, slots, leaves := q.ids, q.slots, q.leaves
 	for i, s := range slots {
 		leaves[i] = t.at(s)
 	}

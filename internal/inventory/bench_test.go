@@ -55,6 +55,7 @@ func benchmarkQueries(b *testing.B, s *testkit.Solo) {
 		{"few-rights-by-last-use", limited, obj{"sort": "lastUsed"}},
 	} {
 		b.Run(c.name, func(b *testing.B) {
+			b.ReportAllocs()
 			examined, began := 0, cpuTime(b)
 			for b.Loop() {
 				examined = list(b, s, c.who, c.in).Examined

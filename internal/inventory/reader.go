@@ -48,7 +48,7 @@ type reader struct {
 }
 
 func newReader(r *service.Request) *reader {
-	k := &reader{r: r}
+	k := &reader{r: r, block: r.View.KeyBlock(r.Principal.Account, r.Region)}
 	for s, operation := range operations {
 		k.permissions[s] = r.Permission("kms", operation)
 	}
@@ -75,7 +75,7 @@ func (k *reader) idsAfter(after string) iter.Seq[[]string] {
 // visit makes each of some keys of the caller's account the current one, and yields its position.
 func (k *reader) visit(ids []string) iter.Seq[int] {
 	return func(yield func(int) bool) {
-		k.block = k.r.View.KeyBlock(k.r.Principal.Account, k.r.Region, ids)
+		k.block.Reset(ids)
 		for k.at, k.id = range ids {
 			k.r.View.ForgetReads()
 			k.hasKey, k.hasNames = false, false
