@@ -52,3 +52,10 @@ test('a user with few rights sees what is missing, and no access keys', async ({
   await expect(page.getByRole('heading', { name: 'Access keys' })).toBeHidden();
   await expect(page.getByRole('link', { name: 'View calls' })).toBeHidden();
 });
+
+test('a list has no links for a user who may not open its entries', async ({ page, account }) => {
+  await signIn(page, await account.createUser('key-administrator', ['iam:ListUsers']), '/users');
+  const names = page.getByRole('table', { name: 'users' }).getByRole('rowheader');
+  await expect(names).toHaveText(['administrator', 'key-administrator']);
+  await expect(names.getByRole('link')).toHaveCount(0);
+});

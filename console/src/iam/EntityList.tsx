@@ -1,5 +1,6 @@
 import type { TableProps } from '@cloudscape-design/components/table';
 import { useSession } from '../session/context';
+import { useMay } from '../session/useMay';
 import { awsCli } from '../ui/cli';
 import { CliCommand } from '../ui/CliCommand';
 import { Empty } from '../ui/Empty';
@@ -15,13 +16,14 @@ import { listEntities, type Entity } from './api';
 
 type Column = TableProps.ColumnDefinition<Entity>;
 
-const name: Column = {
+const name = (linked: boolean): Column => ({
   header: 'Name',
   sortingField: 'name',
   isRowHeader: true,
   minWidth: 180,
-  cell: (entity) => <ResourceLink arn={entity.arn} text={entity.name} />,
-};
+  cell: (entity) =>
+    linked ? <ResourceLink arn={entity.arn} text={entity.name} /> : <span className="wrap">{entity.name}</span>,
+});
 const created: Column = {
   header: 'Created',
   sortingField: 'created',
@@ -38,17 +40,18 @@ const text = (header: string, field: 'arn' | 'description'): Column => ({
 const kinds = {
   User: {
     description: 'People and programs that sign their calls with access keys.',
-    columns: [name, text('ARN', 'arn'), created],
+    columns: [text('ARN', 'arn'), created],
   },
   Role: {
     description: 'Sets of permissions that users, workloads and services assume for a limited time.',
-    columns: [name, text('Description', 'description'), created],
+    columns: [text('Description', 'description'), created],
   },
 };
 
 export function EntityList({ kind }: { kind: 'User' | 'Role' }) {
   const { client } = useSession();
   const entities = useLoad((signal) => listEntities(client, kind, signal), [client, kind]);
+  const mayOpen = useMay([`iam:Get${kind}`])(`iam:Get${kind}`);
   const noun = kind.toLowerCase();
   return (
     <Page
@@ -62,7 +65,7 @@ export function EntityList({ kind }: { kind: 'User' | 'Role' }) {
           <ListTable
             noun={`${noun}s`}
             items={items}
-            columns={kinds[kind].columns}
+            columns={[name(mayOpen), ...kinds[kind].columns]}
             searched={['arn', 'description']}
             sortedBy="name"
             empty={<Empty title={`This account has no ${noun}s`}>Create one with aws iam create-{noun}.</Empty>}
