@@ -42,7 +42,7 @@ interface Aliases {
 }
 
 /** Returns an alias for each key ID of the selected Region, as far as the first thousand aliases go. */
-function useAliases(): Map<string | undefined, string> | undefined {
+function useAliases(): { names: Map<string | undefined, string>; partial: boolean } | undefined {
   const { client } = useSession();
   const allowed = useMay(['kms:ListAliases'])('kms:ListAliases');
   const load = useLoad(
@@ -53,7 +53,7 @@ function useAliases(): Map<string | undefined, string> | undefined {
         page = await client.kms<Aliases>('ListAliases', { Limit: 100, Marker: page?.NextMarker }, { signal });
         page.Aliases.forEach(({ TargetKeyId, AliasName }) => names.set(TargetKeyId, AliasName));
       }
-      return names;
+      return { names, partial: Boolean(page?.NextMarker) };
     },
     [client, allowed],
   );
@@ -63,7 +63,7 @@ function useAliases(): Map<string | undefined, string> | undefined {
 export function ByKey({ lines }: { lines: Line[] }) {
   const aliases = useAliases();
   const rows = useMemo(() => {
-    const named = (arn: string) => aliases?.get(arn.split('/')[1]) ?? arn.split('/')[1] ?? arn;
+    const named = (arn: string) => aliases?.names.get(arn.split('/')[1]) ?? arn.split('/')[1] ?? arn;
     const keys = group(lines, ({ keyArn = '' }) => keyArn);
     return keys.map((row) => ({
       ...row,
@@ -83,7 +83,10 @@ export function ByKey({ lines }: { lines: Line[] }) {
     { header: 'Region', sortingField: 'region', minWidth: 140, cell: ({ region }) => region ?? '–' },
   ];
   const shared = { items: rows, columns, empty, searched: ['id', 'name'] };
-  return <ListTable {...shared} noun="keys" sortedBy="cost" descending header={<Header>By key</Header>} />;
+  const note = aliases?.partial && 'Only the first 1,000 aliases are shown and searched. Find other keys by their ID.';
+  return (
+    <ListTable {...shared} noun="keys" sortedBy="cost" descending header={<Header description={note}>By key</Header>} />
+  );
 }
 
 export function ByAccount({ lines }: { lines: Line[] }) {
