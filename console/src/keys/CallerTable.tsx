@@ -1,10 +1,9 @@
-import { useCollection } from '@cloudscape-design/collection-hooks';
 import Box from '@cloudscape-design/components/box';
-import Pagination from '@cloudscape-design/components/pagination';
 import Table, { type TableProps } from '@cloudscape-design/components/table';
 import { PrincipalName } from '../policy/PrincipalName';
 import { formatCount } from '../ui/format';
 import { Time } from '../ui/Time';
+import { useLongList } from '../ui/useLongList';
 import { failures, successes, type Caller } from './activity';
 
 function failed({ operations }: Caller) {
@@ -20,7 +19,7 @@ interface Props extends Pick<TableProps, 'variant' | 'header' | 'empty'> {
 }
 
 export function CallerTable({ callers, pageSize, cryptographic, ...rest }: Props) {
-  const { items, paginationProps } = useCollection(callers, { pagination: { pageSize } });
+  const list = useLongList(callers, { noun: 'callers', pageSize, textOf: ({ principal }) => principal });
   const columns: TableProps.ColumnDefinition<Caller>[] = [
     { header: 'Caller', isRowHeader: true, minWidth: 160, cell: ({ principal }) => <PrincipalName arn={principal} /> },
     { header: 'Operations', cell: ({ operations }) => operations.map(({ operation }) => operation).join(', ') },
@@ -32,14 +31,5 @@ export function CallerTable({ callers, pageSize, cryptographic, ...rest }: Props
       cell: ({ lastUse, lastCall }) => <Time value={cryptographic ? lastUse : lastCall} relative />,
     },
   ];
-  return (
-    <Table
-      {...rest}
-      wrapLines
-      ariaLabels={{ tableLabel: 'Callers' }}
-      columnDefinitions={columns}
-      items={items}
-      footer={paginationProps.pagesCount > 1 && <Pagination {...paginationProps} />}
-    />
-  );
+  return <Table {...rest} wrapLines ariaLabels={{ tableLabel: 'Callers' }} columnDefinitions={columns} {...list} />;
 }

@@ -11,6 +11,7 @@ import { Empty } from '../ui/Empty';
 import { formatCount, formatTime } from '../ui/format';
 import { Loaded } from '../ui/Loaded';
 import { Time } from '../ui/Time';
+import { useLongList } from '../ui/useLongList';
 import { statementName } from './access';
 import { PrincipalName } from './PrincipalName';
 import type { Change, Effect, Replay } from './replay';
@@ -101,12 +102,29 @@ function Figures({ replay: { changes = [], unchanged, calls } }: { replay: Repla
   );
 }
 
+function textOf(change: Change): string {
+  return [effects[change.effect].label, change.principal.arn, change.action, reason(change)].join(' ');
+}
+
+function ChangeTable({ changes }: { changes: Change[] }) {
+  const sorted = changes.toSorted((a, b) => order.indexOf(a.effect) - order.indexOf(b.effect) || b.count - a.count);
+  const list = useLongList(sorted, { noun: 'affected callers', pageSize: 10, textOf });
+  return (
+    <Table
+      variant="embedded"
+      wrapLines
+      ariaLabels={{ tableLabel: 'Affected callers' }}
+      columnDefinitions={columns}
+      {...list}
+    />
+  );
+}
+
 function Changes({ replay }: { replay: Replay }) {
   const { calls, changes = [] } = replay;
   if (calls === 0) {
     return <Empty title="No calls to replay">Nothing shows how the change affects callers. Try a longer period.</Empty>;
   }
-  const sorted = changes.toSorted((a, b) => order.indexOf(a.effect) - order.indexOf(b.effect) || b.count - a.count);
   return (
     <SpaceBetween size="m">
       <Box padding={{ top: 'xs' }}>
@@ -115,13 +133,7 @@ function Changes({ replay }: { replay: Replay }) {
       {changes.length === 0 ? (
         <StatusIndicator>The new policy decides every replayed call as the current one does.</StatusIndicator>
       ) : (
-        <Table
-          variant="embedded"
-          wrapLines
-          ariaLabels={{ tableLabel: 'Affected callers' }}
-          columnDefinitions={columns}
-          items={sorted}
-        />
+        <ChangeTable changes={changes} />
       )}
     </SpaceBetween>
   );

@@ -1,10 +1,8 @@
-import { useCollection } from '@cloudscape-design/collection-hooks';
 import Box from '@cloudscape-design/components/box';
 import Button from '@cloudscape-design/components/button';
 import ColumnLayout from '@cloudscape-design/components/column-layout';
 import FormField from '@cloudscape-design/components/form-field';
 import Header from '@cloudscape-design/components/header';
-import Pagination from '@cloudscape-design/components/pagination';
 import Select from '@cloudscape-design/components/select';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import Table, { type TableProps } from '@cloudscape-design/components/table';
@@ -14,6 +12,7 @@ import { Empty } from '../ui/Empty';
 import { ErrorAlert } from '../ui/ErrorAlert';
 import { formatCount } from '../ui/format';
 import { useLoad } from '../ui/useLoad';
+import { useLongList } from '../ui/useLongList';
 import { policyName, statementName, whoMay, type Allowed } from './access';
 import { ExplainDialog } from './ExplainDialog';
 import { PrincipalInput } from './PrincipalInput';
@@ -40,6 +39,10 @@ interface Props {
 function source({ statement, grantId }: Pick<Allowed, 'statement' | 'grantId'>): string | undefined {
   if (statement) return `${statementName(statement)} in ${policyName(statement)}`;
   return grantId && `grant ${grantId.slice(0, 12)}…`;
+}
+
+function textOf(row: Allowed): string {
+  return [row.principal.arn, source(row), row.grantId].join(' ');
 }
 
 function Reason({ row }: { row: Allowed }) {
@@ -102,7 +105,7 @@ export function WhoCanUse({ resource, noun, actions, policy }: Props) {
   const options = actions.map((option) => ({ ...option, labelTag: option.value }));
   const action = chosen ?? actions[0].value;
   const who = useLoad((signal) => whoMay(client, action, resource, signal), [client, action, resource]);
-  const { items, paginationProps } = useCollection(who.data ?? [], { pagination: { pageSize: 25 } });
+  const list = useLongList(who.data ?? [], { noun: 'principals', pageSize: 25, textOf });
   const title = `Who can use this ${noun}, and why?`;
 
   const ask = (principal: string) => {
@@ -146,11 +149,10 @@ export function WhoCanUse({ resource, noun, actions, policy }: Props) {
         wrapLines
         ariaLabels={{ tableLabel: title }}
         columnDefinitions={columns(identity.account, (row) => setAsked({ principal: row.principal.arn, allowed: row }))}
-        items={items}
         loading={who.loading}
         loadingText="Evaluating policies and grants"
         empty={who.error ? <ErrorAlert error={who.error} what="who has access" onRetry={who.reload} /> : nobody}
-        footer={paginationProps.pagesCount > 1 && <Pagination {...paginationProps} />}
+        {...list}
       />
       {asked && (
         <ExplainDialog

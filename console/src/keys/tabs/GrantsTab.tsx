@@ -15,6 +15,7 @@ import { Commands } from '../Commands';
 import { useDialog } from '../useDialog';
 import type { KeyProps } from '../useKey';
 import { usePage } from '../usePage';
+import { GrantFilter, grantFilter } from './GrantFilter';
 
 interface Grant {
   GrantId: string;
@@ -31,7 +32,8 @@ interface Grant {
 }
 
 const grantee = (grant: Grant) => grant.GranteePrincipal ?? grant.GranteeServicePrincipal ?? '';
-const grantName = ({ Name, GrantId }: Grant) => Name || `${GrantId.slice(0, 12)}…`;
+const shortId = ({ GrantId }: Grant) => `${GrantId.slice(0, 12)}…`;
+const grantName = (grant: Grant) => grant.Name || shortId(grant);
 
 function constraints({ Constraints = {} }: Grant): string[] {
   const { EncryptionContextSubset: subset, EncryptionContextEquals: equals, SourceArn } = Constraints;
@@ -54,6 +56,11 @@ const columns: TableProps.ColumnDefinition<Grant>[] = [
     cell: (grant) => (
       <span className="wrap" title={grant.GrantId}>
         {grantName(grant)}
+        {grant.Name && (
+          <Box variant="small" display="block">
+            {shortId(grant)}
+          </Box>
+        )}
       </span>
     ),
   },
@@ -83,13 +90,14 @@ export function GrantsTab({ subject }: KeyProps) {
   const { client } = useSession();
   const { KeyId, Arn } = subject.metadata;
   const [page, setPage] = useState(1);
+  const [wanted, setWanted] = useState<string>();
   const read = useCallback(
     async (Marker: string | undefined, signal: AbortSignal) => {
-      const input = { KeyId: Arn, Limit: 25, Marker };
+      const input = { KeyId: Arn, Limit: 25, Marker, ...grantFilter(wanted ?? '') };
       const output = await client.kms<{ Grants?: Grant[]; NextMarker?: string }>('ListGrants', input, { signal });
       return { grants: output.Grants ?? [], nextMarker: output.NextMarker };
     },
-    [client, Arn],
+    [client, Arn, wanted],
   );
   const { data, error, loading, reload } = usePage(read, page);
   const [dialog, open] = useDialog({ subject, reload });
@@ -111,7 +119,15 @@ export function GrantsTab({ subject }: KeyProps) {
       onChange={({ detail }) => setPage(detail.currentPageIndex)}
     />
   );
-  const none = <Empty title="No grants">Services and applications create grants with kms:CreateGrant.</Empty>;
+  const find = (text: string) => {
+    setWanted(text);
+    setPage(1);
+  };
+  const none = wanted ? (
+    <Empty title="No grants match">Choose a role or user, or enter a whole ARN or grant ID.</Empty>
+  ) : (
+    <Empty title="No grants">Services and applications create grants with kms:CreateGrant.</Empty>
+  );
   return (
     <Box>
       <Table
@@ -126,8 +142,9 @@ export function GrantsTab({ subject }: KeyProps) {
         loading={loading && !data}
         loadingText="Loading grants"
         empty={error ? <ErrorAlert error={error} what="the grants" onRetry={reload} /> : none}
+        filter={(wanted !== undefined || pagination) && <GrantFilter onChange={find} />}
         pagination={pagination}
-        footer={<Commands calls={[{ operation: 'ListGrants', input: { KeyId } }]} />}
+        footer={<Commands calls={[{ operation: 'ListGrants', input: { KeyId, ...grantFilter(wanted ?? '') } }]} />}
       />
       {dialog}
     </Box>
