@@ -3,6 +3,7 @@ package service
 import (
 	"bytes"
 	"encoding/json"
+	"regexp"
 	"slices"
 
 	"github.com/kmsd/kmsd/iam"
@@ -17,14 +18,30 @@ const (
 
 // A differingStatement is a statement that only one of the two policies has.
 type differingStatement struct {
-	ref   admin.StatementRef
-	deny  bool
-	text  string      // a policy of only this statement, without white space
-	alone *iam.Policy // text, compiled
+	ref  admin.StatementRef
+	deny bool
+	// delegates is set if the statement names an account.
+	delegates bool
+	text      string      // a policy of only this statement, without white space
+	alone     *iam.Policy // text, compiled
 }
 
-// differingStatements returns the statements that two stored policies do not share, those of the
-// proposed one first.
+var accountPrincipal = regexp.MustCompile(`"(\d{12}|[^"]*:root)"`)
+
+// rank orders statements by how surely one that applies to a call is the cause of a change. A Deny
+// always is. An Allow for an account applies to all its principals, even those that it gives nothing.
+func (s *differingStatement) rank() int {
+	switch {
+	case s.deny:
+		return 0
+	case !s.delegates:
+		return 1
+	}
+	return 2
+}
+
+// differingStatements returns the statements that two stored policies do not share, by rank, and
+// within a rank those of the proposed one first.
 func differingStatements(current, proposed string) ([]differingStatement, error) {
 	before, err := splitPolicy(current, currentPolicy)
 	if err != nil {
@@ -35,6 +52,7 @@ func differingStatements(current, proposed string) ([]differingStatement, error)
 		return nil, err
 	}
 	differing := slices.Concat(without(after, before), without(before, after))
+	slices.SortStableFunc(differing, func(a, b differingStatement) int { return a.rank() - b.rank() })
 	for i := range differing {
 		if differing[i].alone, err = iam.Parse(differing[i].text, iam.KeyPolicy); err != nil {
 			return nil, err
@@ -71,11 +89,17 @@ func splitPolicy(text, name string) ([]differingStatement, error) {
 	}
 	statements := make([]differingStatement, len(list))
 	for i, raw := range list {
-		var s struct{ Sid, Effect string }
+		var s struct {
+			Sid, Effect string
+			Principal   json.RawMessage
+		}
 		if err := json.Unmarshal(raw, &s); err != nil {
 			return nil, err
 		}
-		statements[i] = differingStatement{ref: admin.StatementRef{Policy: name, Index: i, Sid: s.Sid}, deny: s.Effect == "Deny", text: start + string(raw) + "}"}
+		statements[i] = differingStatement{
+			ref: admin.StatementRef{Policy: name, Index: i, Sid: s.Sid}, text: start + string(raw) + "}",
+			deny: s.Effect == "Deny", delegates: accountPrincipal.Match(s.Principal),
+		}
 	}
 	return statements, nil
 }

@@ -100,6 +100,20 @@ func TestReplayComparesOnlyThePolicies(t *testing.T) {
 	wantSame(t, changesOf(replay(t, s, testkit.Other, key, keyStatement("Allow", tenant, "kms:Enc*", ""))), []string(nil))
 }
 
+// A reworded statement for the account applies to every caller, but is not the cause.
+func TestReplayNamesTheStatementThatCausesAChange(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	app, _ := s.NewUser(t, tenant, "/app")
+	batch, _ := s.NewUser(t, tenant, "/batch", everything)
+	key := tenantKey(t, s, delegation,
+		keyStatement("Allow", tenantIAM+"user/app", "kms:Encrypt", ""), keyStatement("Deny", tenantIAM+"user/batch", "kms:Encrypt", ""))
+	s.MustAs(t, app, "Encrypt", encryptWith(key, nil))
+	s.Call(t, batch, "Encrypt", encryptWith(key, nil))
+	wantSame(t, changesOf(replay(t, s, testkit.Other, key, keyStatement("Allow", tenant, "kms:Enc*", ""))),
+		[]string{"allowed user/batch kms:Encrypt x1 current2", "refused user/app kms:Encrypt x1 current1"})
+}
+
 func TestReplaySaysWhatIsMissing(t *testing.T) {
 	t.Parallel()
 	s := start(t)
