@@ -223,7 +223,7 @@ func (x *explainer) onOwnSide() error {
 // withKeyParameters lets the recorded parameters of a KMS call count although its key is not resolved.
 func withKeyParameters(next overrideFunc) overrideFunc {
 	return func(c *conditions, name string) ([]string, bool) {
-		if c.fromParams(name) != nil || strings.HasPrefix(name, "kms:encryptioncontext") {
+		if c.fromParams(name) != nil || isContextKey(name) {
 			return c.values(name), true
 		}
 		return next(c, name)

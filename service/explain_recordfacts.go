@@ -96,5 +96,10 @@ func (f *recordedFacts) lacksOfRequest(c *conditions, name string) bool {
 	case name == "kms:granteeprincipal", name == "kms:retiringprincipal": // conditions would see the ARN behind a unique ID
 		return slices.ContainsFunc(c.fromParams(name), iam.IsUniqueID)
 	}
-	return c.rule != nil && c.rule.retires != nil && strings.HasPrefix(name, "kms:encryptioncontext")
+	return c.rule != nil && c.rule.retires != nil && isContextKey(name)
+}
+
+// isContextKey reports whether a condition key, in lower case, tests the encryption context.
+func isContextKey(name string) bool {
+	return name == "kms:encryptioncontextkeys" || strings.HasPrefix(name, "kms:encryptioncontext:")
 }

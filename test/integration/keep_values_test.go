@@ -7,7 +7,6 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/kept"
-	"github.com/kmsd/kmsd/service"
 )
 
 // storesValues reports whether the commit has Secrets Manager and Parameter Store.
@@ -36,10 +35,10 @@ func (k *keeper) values() {
 	here, there := k.regions[0], k.regions[1]
 	tags := []obj{{"Key": "team", "Value": "blue"}}
 	k.call("secretsmanager", here, "CreateSecret", obj{
-		"Name": "kept/db", "SecretString": "first", "ClientRequestToken": service.NewUUID(), "Tags": tags,
+		"Name": "kept/db", "SecretString": "first", "ClientRequestToken": requestToken(), "Tags": tags,
 		"KmsKeyId": "alias/kept/one", "AddReplicaRegions": []obj{{"Region": there}},
 	})
-	k.call("secretsmanager", here, "PutSecretValue", obj{"SecretId": "kept/db", "SecretBinary": encoded([]byte{0, 1}), "ClientRequestToken": service.NewUUID()})
+	k.call("secretsmanager", here, "PutSecretValue", obj{"SecretId": "kept/db", "SecretBinary": encoded([]byte{0, 1}), "ClientRequestToken": requestToken()})
 	k.call("secretsmanager", here, "PutResourcePolicy", obj{"SecretId": "kept/db", "ResourcePolicy": `{"Version":"2012-10-17","Statement":[` +
 		`{"Effect":"Allow","Principal":{"AWS":"` + arn("user", "kept/reader") + `"},"Action":"secretsmanager:DescribeSecret","Resource":"*"}]}`})
 	k.call("ssm", here, "PutParameter", obj{"Name": "/kept/list", "Type": "StringList", "Value": "a,b", "Tags": tags})
@@ -62,7 +61,7 @@ func (k *keeper) logValues() {
 		return
 	}
 	here := k.regions[0]
-	k.call("secretsmanager", here, "CreateSecret", obj{"Name": "kept/log", "SecretString": "of the log", "ClientRequestToken": service.NewUUID()})
+	k.call("secretsmanager", here, "CreateSecret", obj{"Name": "kept/log", "SecretString": "of the log", "ClientRequestToken": requestToken()})
 	k.call("ssm", here, "PutParameter", obj{"Name": "/kept/log", "Type": "String", "Value": "of the log"})
 	secret := request(k.root, here, "GetSecretValue", obj{"SecretId": "kept/log"})
 	parameter := request(k.root, here, "GetParameter", obj{"Name": "/kept/log"})

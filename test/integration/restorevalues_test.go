@@ -12,7 +12,6 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/service"
 )
 
 // TestRestoreOfValues takes secrets and parameters through every disaster command.
@@ -72,7 +71,7 @@ func (f *deployment) overdueBackups() (withKey, withoutKey, key string) {
 	t, s := f.t, testkit.Start(f.t)
 	key = s.NewKey(t)
 	for name, keyID := range map[string]string{"orphan": key, "deleted": "alias/aws/secretsmanager"} {
-		body := fmt.Sprintf(`{"Name":%q,"SecretString":"of %[1]s","KmsKeyId":%q,"ClientRequestToken":%q}`, name, keyID, service.NewUUID())
+		body := fmt.Sprintf(`{"Name":%q,"SecretString":"of %[1]s","KmsKeyId":%q,"ClientRequestToken":%q}`, name, keyID, requestToken())
 		if a := s.Raw(t, testkit.Root, "secretsmanager", "CreateSecret", body); a.Err != nil || a.Refusal != nil {
 			t.Fatalf("CreateSecret: %v, %v", a.Refusal, a.Err)
 		}

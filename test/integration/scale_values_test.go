@@ -11,8 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/kmsd/kmsd/service"
 )
 
 const (
@@ -58,7 +56,7 @@ func (c *largeCluster) fillValues(client valueClient, secrets int, value string)
 	})
 	c.inParallel("writing secrets", secrets, func(ctx context.Context, i int) (err error) {
 		for n := 1; n < fullSecretVersions && err == nil; n++ {
-			body := fields{"SecretId": fmt.Sprint("secret-", i), "SecretString": value, "ClientRequestToken": service.NewUUID()}
+			body := fields{"SecretId": fmt.Sprint("secret-", i), "SecretString": value, "ClientRequestToken": requestToken()}
 			err = client.write(ctx, "secretsmanager", "PutSecretValue", body)
 		}
 		return err

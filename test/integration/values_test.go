@@ -1,13 +1,13 @@
 package integration_test
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"net/http"
 	"strings"
 	"time"
 
 	"github.com/kmsd/kmsd/internal/test/kept"
-	"github.com/kmsd/kmsd/service"
 )
 
 // A valueClient calls Secrets Manager and Parameter Store on one node, as the root user.
@@ -55,7 +55,7 @@ func (c valueClient) must(api, operation string, body fields, texts ...string) {
 
 func (c valueClient) createSecret(name, value, key string) {
 	c.m.f.t.Helper()
-	body := fields{"Name": name, "SecretString": value, "ClientRequestToken": service.NewUUID()}
+	body := fields{"Name": name, "SecretString": value, "ClientRequestToken": requestToken()}
 	if key != "" {
 		body["KmsKeyId"] = key
 	}
@@ -64,7 +64,7 @@ func (c valueClient) createSecret(name, value, key string) {
 
 func (c valueClient) putSecret(name, value string) {
 	c.m.f.t.Helper()
-	c.must("secretsmanager", "PutSecretValue", fields{"SecretId": name, "SecretString": value, "ClientRequestToken": service.NewUUID()})
+	c.must("secretsmanager", "PutSecretValue", fields{"SecretId": name, "SecretString": value, "ClientRequestToken": requestToken()})
 }
 
 func (c valueClient) putParameter(name, value, tier string) {
@@ -81,3 +81,6 @@ func (c valueClient) wantParameter(name, value string) {
 	c.m.f.t.Helper()
 	c.must("ssm", "GetParameter", fields{"Name": name, "WithDecryption": true}, `"`+value+`"`)
 }
+
+// requestToken returns a new ClientRequestToken, which has 32 to 64 characters.
+func requestToken() string { return rand.Text() + rand.Text() }

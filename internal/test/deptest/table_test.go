@@ -141,7 +141,7 @@ var imports = map[string][]string{
 	// Black-box tests and benchmarks of real processes.
 	"bench/server":     {},    // measures other processes
 	"bench/scale":      {all}, // builds whole states for them
-	"test/integration": {"kms"},
+	"test/integration": {"fsm", "kms"},
 	// The client commands, with real programs.
 	"test/buckets":    {},
 	"test/rotation":   {},
