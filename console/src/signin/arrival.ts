@@ -33,8 +33,8 @@ function track(obtain: () => Promise<Secrets>): void {
     .then(clearArrival, (error: unknown) => report({ running: false, error: toError(error) }));
 }
 
-function takeLink(): boolean {
-  const fragment = new URLSearchParams(location.hash.slice(1));
+function takeLink(url: string): boolean {
+  const fragment = new URLSearchParams(new URL(url).hash.slice(1));
   const token = fragment.get('signin');
   if (token === null) return false;
   navigate(href('/', { region: fragment.get('region') ?? undefined }), { replace: true });
@@ -53,8 +53,9 @@ function takeOidcResponse(): boolean {
 
 /** Removes a link's token or an authorization code from the URL and the history, and signs in with it. */
 export function watchArrivals(): void {
-  if (!takeLink() && !takeOidcResponse()) askOtherTabs();
-  window.addEventListener('hashchange', takeLink);
+  if (!takeLink(location.href) && !takeOidcResponse()) askOtherTabs();
+  // The event comes later than the change, and a page may have navigated on in between.
+  window.addEventListener('hashchange', ({ newURL }) => newURL && takeLink(newURL));
 }
 
 function subscribe(listener: () => void): () => void {
