@@ -103,7 +103,7 @@ func (n adminNode) nodeStatus(ctx context.Context) *admin.GetStatusResponse {
 	if s.Remnant != nil {
 		out.DestroyedSecrets = &admin.DestroyedSecrets{Index: s.Remnant.Index, Since: s.Remnant.Since.UTC()}
 	}
-	if err := n.service.Ready(ctx); err != nil {
+	if err := n.ready(ctx); err != nil {
 		out.NotReady = append(out.NotReady, err.Error())
 	}
 	if n.draining.Load() {

@@ -79,7 +79,7 @@ func (n *Node) ready(ctx context.Context) error {
 	if err := n.service.Ready(ctx); err != nil {
 		return err
 	}
-	if n.apiCerts.NotAfter().IsZero() {
+	if n.apiCerts != nil && n.apiCerts.NotAfter().IsZero() {
 		return n.apiCerts.Reload()
 	}
 	return nil
