@@ -109,12 +109,13 @@ func TestRestoreOfOverdueValues(t *testing.T) {
 	wantText(t, verified.stdout, "uncheckedArns", ":secret:orphan-")
 	f.restored(source, withoutKey)
 	f.region = testkit.Region
+	f.joinTwo() // a sole voter runs no scheduled task in its first ten minutes
 	m, c := f.members[0], f.members[0].values()
 	declined := m.admin("resume")
 	wantText(t, declined.stderr, "DeleteSecret  arn:aws:secretsmanager:", "DeleteParameter  arn:aws:ssm:")
 
 	_, answer := c.ask("secretsmanager", "GetSecretValue", fields{"SecretId": "orphan"})
-	wantText(t, answer, "DecryptionFailure")
+	wantText(t, answer, "Access to KMS is not allowed") // KMS denies a ciphertext of an unknown key
 	f.ok(m.admin("restore", withKey, "--key", key, "--recovery-identity", f.identity(), "--yes"))
 	c.must("kms", "EnableKey", fields{"KeyId": key})
 	c.wantSecret("orphan", "of orphan")
