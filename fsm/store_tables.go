@@ -43,7 +43,8 @@ const (
 	tableSecretAccess   uint8 = 36
 
 	tableConsoleLinks uint8 = 37
-	tableCount              = 38
+
+	tableCount = 38
 )
 
 // A collection describes one table. Persist, Restore, Digest, the ordered indexes and the
