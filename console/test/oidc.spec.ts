@@ -44,7 +44,7 @@ async function signInAtProvider(page: Page, username: string): Promise<void> {
 test('the OpenID provider signs in, and the page that was asked for opens', async ({ page, balancer }) => {
   await signInAtProvider(page, 'on-call');
   await expect(accountMenu(page)).toHaveAccessibleName('Signed in as key-administrator/on-call');
-  await expect(page.getByRole('link', { name: 'key-administrator' })).toBeVisible();
+  await expect(page.getByRole('rowheader', { name: 'key-administrator' })).toBeVisible();
   expect(page.url()).toBe(`${balancer.url}/console/#/roles`);
 });
 
