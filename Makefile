@@ -44,7 +44,7 @@ clients: # real clients: needs the packages awscli, python3-boto3, haproxy, rsys
 console: console/node_modules # the web console's bundle, internal/console/dist: needs Node.js 20
 	npm --prefix console run build
 
-console-test: console # the console's types, ESLint and browser tests: needs the packages chromium and awscli
+console-test: console # the console's types, ESLint and browser tests: needs the packages chromium-headless-shell and awscli
 	npm --prefix console run types
 	npm --prefix console run lint
 	npm --prefix console test

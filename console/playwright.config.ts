@@ -4,7 +4,8 @@ import { defineConfig } from '@playwright/test';
 
 function chromium(): string {
   const directories = (process.env.PATH ?? '').split(path.delimiter);
-  const candidates = ['chromium', 'chromium-browser'].flatMap((name) => directories.map((dir) => path.join(dir, name)));
+  const names = ['chromium-headless-shell', 'chromium', 'chromium-browser']; // The first needs the least CPU time.
+  const candidates = names.flatMap((name) => directories.map((dir) => path.join(dir, name)));
   const found = process.env.KMSD_CONSOLE_BROWSER ?? candidates.find((file) => existsSync(file));
   if (!found) throw new Error('chromium is not on the PATH: install it, or set KMSD_CONSOLE_BROWSER');
   return found;
