@@ -52,7 +52,7 @@ test('a link signs in once, and leaves the URL and the history', async ({ page, 
 test('deleting the access key ends the session', async ({ page, account }) => {
   const user = await account.createUser('auditor', ['iam:ListUsers']);
   await signIn(page, user, '/users');
-  await expect(page.getByRole('link', { name: 'auditor' })).toBeVisible();
+  await expect(page.getByRole('rowheader', { name: 'auditor' })).toBeVisible();
   await account.admin.client.query('iam', 'DeleteAccessKey', { UserName: user.name, AccessKeyId: user.accessKeyId });
   await page.getByRole('button', { name: 'Refresh' }).click();
   await expect(page.getByText('Your credentials have expired or were revoked')).toBeVisible();
