@@ -28,7 +28,7 @@ var (
 // supports the version that added it, so no member receives a command that it does not know.
 const (
 	OldestVersion uint32 = 1
-	NewestVersion uint32 = 7
+	NewestVersion uint32 = 8
 )
 
 // CredentialOnce is the first cluster version in which idempotency keys depend on the caller's
@@ -270,5 +270,7 @@ var commands = func() *registry {
 	register(r, TypeSetParameterSetting, 1, setParameterSetting)
 	register(r, TypeCreateConsoleLink, 1, createConsoleLink)
 	register(r, TypeUseConsoleLink, 1, useConsoleLink)
+
+	r.since = 8
 	return r
 }()
