@@ -14,6 +14,8 @@ type UnbackedCounter struct {
 	index               uint64
 	keys, materials     shardCounts
 	secrets, parameters shardCounts // of their versions
+
+	kmipClients, kmipAuthority shardCounts
 }
 
 // Count returns how many keys and key materials of a state are not in a backup.
@@ -27,10 +29,11 @@ func (c *UnbackedCounter) Count(s *Snapshot, backup BackupMark) (keys, materials
 }
 
 // CountValues returns how many versions of secrets and parameters are not in a backup. A secret's
-// version counts in each Region, and counts again after it was encrypted under another key.
+// version counts in each Region, and counts again after it was encrypted under another key. KMIP
+// clients and their CA count after each change.
 func (c *UnbackedCounter) CountValues(s *Snapshot, backup BackupMark) int {
 	c.update(s.root, backup)
-	return c.secrets.total + c.parameters.total
+	return c.secrets.total + c.parameters.total + c.kmipClients.total + c.kmipAuthority.total
 }
 
 func (c *UnbackedCounter) update(r *root, backup BackupMark) {
@@ -51,6 +54,8 @@ func (c *UnbackedCounter) update(r *root, backup BackupMark) {
 	newer := func(rec record) bool { return rec.mod() > backup.Index }
 	c.secrets.update(r.tables[tableSecretVersions], since, newer)
 	c.parameters.update(r.tables[tableParameterVersions], since, newer)
+	c.kmipClients.update(r.tables[tableKMIPClients], since, newer)
+	c.kmipAuthority.update(r.tables[tableKMIPAuthority], since, newer)
 	c.index = r.index
 }
 

@@ -135,6 +135,11 @@ const (
 
 	TypeCreateConsoleLink Type = 160
 	TypeUseConsoleLink    Type = 161
+
+	TypeCreateKMIPClient    Type = 185
+	TypeSetKMIPCertificates Type = 186
+	TypeDeleteKMIPClient    Type = 187
+	TypeSetKMIPAuthority    Type = 188
 )
 
 const (

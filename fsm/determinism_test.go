@@ -196,6 +196,9 @@ func (g *generator) args(m *fsm.Machine) fsm.Args {
 	if g.rng.IntN(40) == 0 {
 		return g.linkArgs()
 	}
+	if g.rng.IntN(30) == 0 {
+		return g.kmipClientArgs()
+	}
 	switch g.rng.IntN(8) {
 	case 0, 1:
 		return g.memberArgs()

@@ -272,5 +272,9 @@ var commands = func() *registry {
 	register(r, TypeUseConsoleLink, 1, useConsoleLink)
 
 	r.since = 8
+	register(r, TypeCreateKMIPClient, 1, createKMIPClient)
+	register(r, TypeSetKMIPCertificates, 1, setKMIPCertificates)
+	register(r, TypeDeleteKMIPClient, 1, deleteKMIPClient)
+	register(r, TypeSetKMIPAuthority, 1, setKMIPAuthority)
 	return r
 }()

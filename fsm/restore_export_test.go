@@ -49,11 +49,14 @@ func (r *root) isIntact(s *Secret) bool {
 
 // UpgradeFor raises the cluster version if a backup needs that.
 func (m *Machine) UpgradeFor(backup *Snapshot) {
-	if config := backup.root.settings; backup.Secrets()+backup.Parameters() == 0 && (config == nil || !needsSecretStorage(config)) {
+	version := SecretStorage
+	if backup.root.tables[tableKMIPClients].size()+backup.root.tables[tableKMIPAuthority].size() > 0 {
+		version = KMIPVersion
+	} else if config := backup.root.settings; backup.Secrets()+backup.Parameters() == 0 && (config == nil || !needsSecretStorage(config)) {
 		return
 	}
 	meta, index := *m.View().Meta(), m.state.index
-	meta.ClusterVersion = SecretStorage
+	meta.ClusterVersion = max(meta.ClusterVersion, version)
 	m.state.put(tableMeta, index, &meta)
 	m.Skip(index + 1)
 }

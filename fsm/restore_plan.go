@@ -150,7 +150,7 @@ func (p *restorePlan) findOwners() {
 var listedTables = []uint8{
 	tableConfig, tableAccounts, tableAccessKeys, tableIdentities, tableManagedPolicies, tableInstanceProfiles,
 	tableOpenIDProviders, tableSAMLProviders, tableKeyStores, tableCustomStores, tableAliases, tableGrants,
-	tableParameterSettings,
+	tableParameterSettings, tableKMIPClients,
 }
 
 // list adds the removed, revived and reverted resources to the changes.
@@ -254,6 +254,8 @@ func (p *restorePlan) add(fate Fate, rec record) {
 		c = Change{Kind: "identity provider", Name: r.ARN(), Account: r.Account}
 	case *KeyStore:
 		c = Change{Kind: "key store", Name: r.Name, Account: r.Account}
+	case *KMIPClient:
+		c = Change{Kind: "KMIP client", Name: r.ARN(), Account: r.Account, Region: r.Region}
 	case *CustomStore:
 		c = Change{Kind: "custom key store", Name: r.ID, Account: r.Account, Region: r.Region}
 	case *Alias:

@@ -133,7 +133,8 @@ func (t *txn) stagePart(c *StageState, isFragment bool) *kms.Error {
 // members must refuse such a part alike.
 func (t *txn) tooNew(records []record) bool {
 	meta, ok := t.state.get(tableMeta, "cluster").(*Cluster)
-	return ok && meta.ClusterVersion < SecretStorage && slices.ContainsFunc(records, needsSecretStorage)
+	return ok && (meta.ClusterVersion < SecretStorage && slices.ContainsFunc(records, needsSecretStorage) ||
+		meta.ClusterVersion < KMIPVersion && slices.ContainsFunc(records, needsKMIP))
 }
 
 func needsSecretStorage(rec record) bool {
@@ -249,6 +250,7 @@ func restoreState(t *txn, c *RestoreState) (*kms.Error, error) {
 	next := *existing
 	next.Suspended, next.Restored = t.now, t.index
 	t.staged = staged
+	t.keepKMIPAuthority()
 	t.dropStaged()
 	t.put(tableMeta, &next)
 	return nil, nil

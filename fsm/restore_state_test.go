@@ -51,6 +51,7 @@ func populated(t testing.TB) *driver {
 	d.addParameters()
 	d.ok(createLink(1, account, d.time+linkLife))
 	d.addSecrets()
+	d.addKMIPClient()
 	d.PutNotice(fsm.RestoreNotice{Index: 1, Account: account, Changes: []fsm.Change{{Fate: fsm.FateRemoved, Kind: "key", Name: keyARN(9)}}})
 	for name, n := range d.TableSizes() {
 		if n == 0 {

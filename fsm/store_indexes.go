@@ -57,6 +57,10 @@ const (
 
 	linksByExpiry // "" → console links by expiry and hash
 	linksByOwner  // owner → console links by expiry and hash
+
+	kmipClientsByName   // account → KMIP clients by name
+	kmipClientsByKey    // fingerprint of a public key → its KMIP client by the certificate's position
+	kmipClientsByExpiry // "" → KMIP clients by FirstExpiry, account and name
 	indexCount
 )
 

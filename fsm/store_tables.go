@@ -44,7 +44,10 @@ const (
 
 	tableConsoleLinks uint8 = 37
 
-	tableCount = 38
+	tableKMIPClients   uint8 = 38
+	tableKMIPAuthority uint8 = 39
+
+	tableCount = 40
 )
 
 // A collection describes one table. Persist, Restore, Digest, the ordered indexes and the
@@ -104,6 +107,9 @@ func init() {
 		tableSecretVersions:    {"secretVersions", of[SecretVersion](), secretVersionIndexEntries, false},
 		tableSecretAccess:      {"secretAccess", of[SecretAccess](), secretAccessIndexEntries, false},
 		tableConsoleLinks:      {"consoleLinks", of[ConsoleLink](), linkIndexEntries, true},
+
+		tableKMIPClients:   {"kmipClients", of[KMIPClient](), kmipClientIndexEntries, false},
+		tableKMIPAuthority: {"kmipAuthority", of[KMIPAuthority](), nil, false},
 	}
 }
 

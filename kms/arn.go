@@ -62,6 +62,11 @@ func KeyStoreARN(account, name string) string {
 	return "arn:" + Partition + ":kmsd::" + account + ":key-store/" + name
 }
 
+// KMIPClientARN is the ARN of a client of the KMIP listener.
+func KMIPClientARN(account, name string) string {
+	return "arn:" + Partition + ":kmsd::" + account + ":kmip-client/" + name
+}
+
 // AliasPrefix starts every alias name.
 const AliasPrefix = "alias/"
 

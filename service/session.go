@@ -149,6 +149,10 @@ func (s *Service) identify(view *fsm.View, c *Call) (kms.Principal, bool) {
 		named.Account = view.Meta().OperatorAccount
 		return named, true
 	}
+	if fingerprint, ok := kmipFingerprint(c.Principal.AccessKeyID); ok {
+		found, _, active := s.kmipCaller(view, fingerprint)
+		return found, active
+	}
 	if c.SessionToken != "" {
 		t, err := s.openToken(c.Principal.AccessKeyID, c.SessionToken)
 		if err != nil {

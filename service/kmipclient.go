@@ -1,0 +1,57 @@
+package service
+
+import (
+	"encoding/hex"
+	"strings"
+
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/kms"
+)
+
+// kmipCredential precedes the fingerprint in the access key ID of a KMIP client. No access key has a
+// colon in its ID, so a signed request cannot claim it.
+const kmipCredential = "kmip:"
+
+// KMIPCaller authenticates the peer of a KMIP connection by the SHA-256 hash of its public key. The
+// principal is a session of the client's role that has the client's name. It reports false if the
+// key is unknown or has expired, the role was deleted, or the account is closed; call Settle before
+// responding then.
+func (x *Session) KMIPCaller(fingerprint [32]byte) (kms.Principal, *fsm.KMIPClient, bool) {
+	return x.service.kmipCaller(x.view, fingerprint)
+}
+
+func (s *Service) kmipCaller(view *fsm.View, fingerprint [32]byte) (kms.Principal, *fsm.KMIPClient, bool) {
+	client, cert, ok := view.KMIPClientByKey(fingerprint)
+	if !ok || s.now().UnixMilli() >= cert.Expires || !accountActive(view, client.Account) {
+		return kms.Principal{}, nil, false
+	}
+	role, ok := view.Identity(client.RoleID)
+	if !ok {
+		return kms.Principal{}, nil, false
+	}
+	return kms.Principal{
+		Type: kms.PrincipalAssumedRole, Account: client.Account, AccessKeyID: kmipCredential + hex.EncodeToString(fingerprint[:]),
+		UniqueID: role.ID + ":" + client.Name, ARN: kms.SessionARN(role.Account, role.Name, client.Name),
+		RoleID: role.ID, RoleARN: role.ARN(), Session: &kms.Session{Issued: cert.Issued},
+	}, client, true
+}
+
+// kmipFingerprint returns the fingerprint in the access key ID of a KMIP client.
+func kmipFingerprint(accessKeyID string) (fingerprint [32]byte, ok bool) {
+	digits, ok := strings.CutPrefix(accessKeyID, kmipCredential)
+	if !ok || len(digits) != hex.EncodedLen(len(fingerprint)) {
+		return fingerprint, false
+	}
+	_, err := hex.Decode(fingerprint[:], []byte(digits))
+	return fingerprint, err == nil
+}
+
+// KMIPClient returns the calling KMIP client, or nil for other callers.
+func (r *Request) KMIPClient() *fsm.KMIPClient {
+	fingerprint, ok := kmipFingerprint(r.Principal.AccessKeyID)
+	if !ok {
+		return nil
+	}
+	client, _, _ := r.View.KMIPClientByKey(fingerprint)
+	return client
+}
