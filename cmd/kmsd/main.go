@@ -23,6 +23,7 @@ import (
 // commandTree is the whole command line.
 type commandTree struct {
 	Dev              nodecmd.Dev               `cmd:"" help:"Run a development cluster in one process, on the loopback interface." example:"kmsd dev --data ./dev-cluster"`
+	Setup            nodecmd.Setup             `cmd:"" help:"Set up this machine as a node: write the configuration, create the seal, create or join a cluster, and start the service. Run it as root. It asks for what it cannot determine, and is safe to run again." example:"kmsd setup --init --api-name kms.example.com"`
 	Init             nodecmd.Init              `cmd:"" help:"Create a cluster and its first node. Run it once; it prints the root credential and the recovery identity." example:"kmsd init --config /etc/kmsd/kmsd.yaml --account 123456789012"`
 	Join             nodecmd.Join              `cmd:"" help:"Add this node to an existing cluster. Run it once, before kmsd server." example:"kmsd join --config /etc/kmsd/kmsd.yaml --token kmsd1.EXAMPLE kms1.example.com:9500"`
 	Server           nodecmd.Server            `cmd:"" help:"Run a node that was set up with kmsd init or kmsd join." example:"kmsd server --config /etc/kmsd/kmsd.yaml"`

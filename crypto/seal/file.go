@@ -65,7 +65,12 @@ func OpenCredential(path string) (*Credential, error) {
 		return nil, fmt.Errorf("opening the seal's credential: give the unit LoadCredentialEncrypted=%s:FILE: %w", filepath.Base(path), err)
 	}
 	defer f.Close()
-	key, err := io.ReadAll(io.LimitReader(f, keySize+1))
+	return ReadCredential(f, path)
+}
+
+// ReadCredential reads the key of a credential that is already decrypted. Errors refer to it as path.
+func ReadCredential(r io.Reader, path string) (*Credential, error) {
+	key, err := io.ReadAll(io.LimitReader(r, keySize+1))
 	if err != nil {
 		return nil, fmt.Errorf("reading the seal's credential: %w", err)
 	}

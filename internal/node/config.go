@@ -209,7 +209,7 @@ func NewConfig(ctx context.Context, cfg *config.Config, log *slog.Logger) (Confi
 	}
 	same, err := cfg.SealOnDataDisk()
 	if same {
-		out.warnings = append(out.warnings, warning{"the seal's key file is on the data directory's file system: anyone who gets that disk can decrypt every key", fixSeal})
+		out.warnings = append(out.warnings, warning{config.SealOnDataDiskWarning, fixSeal})
 	}
 	return out, errors.Join(err, cfg.TLS.Check(), cfg.OIDC.Check(), cfg.XKS.Check())
 }

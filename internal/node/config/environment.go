@@ -17,6 +17,9 @@ type Environment struct {
 	Getenv func(name string) string
 	// LoadAWSConfig returns the AWS SDK's configuration, like its LoadDefaultConfig.
 	LoadAWSConfig func(context.Context, ...func(*awsconfig.LoadOptions) error) (aws.Config, error)
+	// Credentials are systemd credentials that the process has decrypted itself, by name. They take
+	// precedence over those that systemd passed. It may be nil.
+	Credentials map[string][]byte
 }
 
 // SetEnvironment makes the seals and stores that c names use env instead of the real process.

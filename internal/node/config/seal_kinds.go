@@ -1,6 +1,7 @@
 package config
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -140,6 +141,9 @@ func (s *Seal) Open(ctx context.Context, create bool) (seal.Sealer, error) {
 		cfg.Ask = func(ctx context.Context, why string) (string, error) { return AskShare(ctx, env.Stdin, why) }
 		return shamir.New(cfg)
 	case SealCredential:
+		if key, ok := env.Credentials[s.value]; ok {
+			return seal.ReadCredential(bytes.NewReader(key), s.value)
+		}
 		dir := env.Getenv(credentialsDir)
 		if dir == "" {
 			return nil, s.error("systemd passed no credentials to this process: $%s is not set. The unit needs LoadCredentialEncrypted=%s:FILE; run other commands through systemd-run with the same property", credentialsDir, s.value)

@@ -61,6 +61,9 @@ func (list Seals) Validate(data string) error {
 	return nil
 }
 
+// SealOnDataDiskWarning is the node's warning if SealOnDataDisk reports true.
+const SealOnDataDiskWarning = "the seal's key file is on the data directory's file system: anyone who gets that disk can decrypt every key"
+
 // SealOnDataDisk reports whether a seal's key file is, or will be, on the data directory's file
 // system.
 func (c *Config) SealOnDataDisk() (bool, error) {

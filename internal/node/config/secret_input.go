@@ -38,6 +38,24 @@ func readPassphrase(ctx context.Context, path string, isNew bool) ([]byte, error
 	return r.wait(ctx)
 }
 
+// AskSecret reads a one-line secret from stdin. A terminal shows the question and does not echo the
+// answer. what names the secret in errors.
+func AskSecret(ctx context.Context, stdin io.Reader, what, question string) (string, error) {
+	r := &secretReader{stdin: stdin, what: what, question: question, extract: bytes.TrimSpace, echo: make(chan func(), 1)}
+	if f, ok := stdin.(*os.File); ok && IsTerminal(f) {
+		r.path = "/dev/tty"
+	}
+	text, err := r.wait(ctx)
+	return string(text), err
+}
+
+// ReadLine reads the next line that is not blank, and leaves the rest of the input unread. what names
+// the line in errors.
+func ReadLine(ctx context.Context, from io.Reader, what string) (string, error) {
+	text, err := (&secretReader{stdin: from, what: what, extract: bytes.TrimSpace}).wait(ctx)
+	return string(text), err
+}
+
 // wait waits for the line until ctx is done. Errors never include any part of the line.
 func (r *secretReader) wait(ctx context.Context) ([]byte, error) {
 	type outcome struct {

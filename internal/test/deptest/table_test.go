@@ -27,6 +27,7 @@ var imports = map[string][]string{
 	"cmd/kmsd/internal/nodecmd":    {all},
 	"cmd/kmsd/internal/backupfile": {"cmd/kmsd/internal/cli", "backup", "crypto", "fsm", "kms", "service", "service/kmsapi", "service/secretsapi", "service/ssmapi", "internal/textfile"},
 	"cmd/kmsd/internal/cli":        {"internal/adminclient", "internal/safetext"},
+	"cmd/kmsd/internal/machine":    {"internal/durable", "internal/harden"},
 	"cmd/kmsd/internal/settings":   {"cmd/kmsd/internal/cli", "internal/node/config"},
 
 	// The clients of any KMS endpoint. They import nothing of the server.
@@ -197,7 +198,7 @@ var libraries = map[string][]string{
 	"go.etcd.io/bbolt":                    {"cluster/raftstore", "usage"},
 	"go.opentelemetry.io/otel":            {"internal/node"},
 	"golang.org/x/crypto":                 {"crypto", "crypto/seal", "cluster/trust"},
-	"golang.org/x/sys":                    {"internal/durable", "internal/harden", "internal/volume", "cmd/kmsd-pkcs11", "cluster", "cluster/peernet", "audit", "delivery", "internal/node/config", "httpapi", "cmd/kmsd/internal/clientcmd"},
+	"golang.org/x/sys":                    {"internal/durable", "internal/harden", "internal/volume", "cmd/kmsd-pkcs11", "cluster", "cluster/peernet", "audit", "delivery", "internal/node/config", "httpapi", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/machine"},
 	"golang.org/x/time":                   {"service"}, // token buckets
 	"golang.org/x/term":                   {"cmd/kmsd/internal/clientcmd"},
 	"google.golang.org/grpc":              {"internal/client/k8splugin"},

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -65,9 +64,14 @@ func (c *ConfigCheck) Run(ctx context.Context, std *cli.Streams) error {
 // effectiveSettings returns the settings in the format of the configuration file, with sections in the
 // order of config.Config. Credentials are redacted.
 func effectiveSettings(c *config.Config) yaml.MapSlice {
+	return settingsTree(c, config.Settings(), displayValue)
+}
+
+// settingsTree arranges the given settings in sections, and converts their values with format.
+func settingsTree(c *config.Config, list []config.Setting, format func(any) any) yaml.MapSlice {
 	var tree yaml.MapSlice
-	for _, s := range config.Settings() {
-		value := displayValue(reflect.ValueOf(c).Elem().FieldByIndex(s.Index).Interface())
+	for _, s := range list {
+		value := format(settingValue(c, s).Interface())
 		section, name, nested := strings.Cut(s.Key, ".")
 		if !nested {
 			tree = append(tree, yaml.MapItem{Key: s.Key, Value: value})

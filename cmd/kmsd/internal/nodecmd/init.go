@@ -15,6 +15,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
+	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/apitls"
 	"github.com/kmsd/kmsd/internal/durable"
@@ -96,6 +97,15 @@ func (c *Init) create(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
+	err = c.createWith(ctx, sealer, func(out *InitResult) error { return c.announce(std, out) })
+	if err != nil {
+		return fmt.Errorf("%w. Remove %s and run kmsd init again; any credential that was printed is invalid", err, c.Config.Data)
+	}
+	return nil
+}
+
+// createWith creates the cluster under an open seal. No node can start unless announce succeeds.
+func (c *Init) createWith(ctx context.Context, sealer seal.Sealer, announce func(*InitResult) error) error {
 	recovery, err := age.GenerateX25519Identity()
 	if err != nil {
 		return fmt.Errorf("generating the recovery key pair: %w", err)
@@ -128,13 +138,10 @@ func (c *Init) create(ctx context.Context, std *cli.Streams) error {
 			if err := durable.WriteFile(out.CAFile, ca); err != nil {
 				return err
 			}
-			return c.announce(std, out)
+			return announce(out)
 		},
 	})
-	if err != nil {
-		return fmt.Errorf("%w. Remove %s and run kmsd init again; any credential that was printed is invalid", err, c.Config.Data)
-	}
-	return nil
+	return err
 }
 
 // announce prints the credentials. They are stored nowhere else, so a node may start in the
@@ -155,6 +162,19 @@ func (c *Init) announce(std *cli.Streams, f *InitResult) error {
 func (c *Init) show(std *cli.Streams, f *InitResult) error {
 	seals, _ := c.Config.Seals() // checked by Validate
 	var b strings.Builder
+	b.WriteString(c.describeSecrets(f))
+	fmt.Fprintln(&b, seals.Advice())
+	fmt.Fprintf(&b, "The API CA, for AWS_CA_BUNDLE, is %s.\n\n", f.CAFile)
+	fmt.Fprintf(&b, "Start the node with kmsd server. To add a node, create a token with kmsd token create,\n"+
+		"run kmsd join --token TOKEN %s on the new host, and start kmsd server there.\n", c.Config.Cluster.Advertise)
+	_, err := std.Out.Write([]byte(b.String()))
+	return err
+}
+
+// describeSecrets formats what the operator must save.
+func (c *Init) describeSecrets(f *InitResult) string {
+	seals, _ := c.Config.Seals() // checked by Validate
+	var b strings.Builder
 	fmt.Fprintf(&b, "Created cluster %s. %s is the data directory of its first node, %s.\n\n", f.ClusterID, c.Config.Data, f.NodeID)
 	fmt.Fprintf(&b, "Save these credentials now. They are shown only once.\n\n")
 	fmt.Fprintf(&b, "  operator account    %s\n", f.Account)
@@ -164,10 +184,5 @@ func (c *Init) show(std *cli.Streams, f *InitResult) error {
 	fmt.Fprintf(&b, "The access key belongs to the operator account's root user. The recovery identity restores the cluster\n"+
 		"if every seal is lost. Store it offline: anyone who has it and a backup can read every key.\n\n")
 	b.WriteString(seals.DescribeShares(f.SealShares, c.Config.Cluster.Advertise))
-	fmt.Fprintln(&b, seals.Advice())
-	fmt.Fprintf(&b, "The API CA, for AWS_CA_BUNDLE, is %s.\n\n", f.CAFile)
-	fmt.Fprintf(&b, "Start the node with kmsd server. To add a node, create a token with kmsd token create,\n"+
-		"run kmsd join --token TOKEN %s on the new host, and start kmsd server there.\n", c.Config.Cluster.Advertise)
-	_, err := std.Out.Write([]byte(b.String()))
-	return err
+	return b.String()
 }

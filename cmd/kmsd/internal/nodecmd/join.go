@@ -11,6 +11,7 @@ import (
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
+	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -57,9 +58,18 @@ func (c *Join) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
+	if err := c.joinWith(ctx, std, sealer); err != nil || c.JSON {
+		return err
+	}
+	_, err = fmt.Fprintf(std.Out, "The node in %s has joined the cluster. Start it with kmsd server.\n", c.Config.Data)
+	return err
+}
+
+// joinWith joins under an open seal.
+func (c *Join) joinWith(ctx context.Context, std *cli.Streams, sealer seal.Sealer) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Wait)
 	defer cancel()
-	err = cluster.JoinCluster(ctx, cluster.JoinConfig{
+	err := cluster.JoinCluster(ctx, cluster.JoinConfig{
 		DataDir: c.Config.Data, Seal: sealer, Token: c.Token, Addrs: c.Addrs,
 		Advertise: c.Config.Cluster.Advertise, APIAddress: c.Config.API.Advertise, Logger: c.Config.Log.Logger(std.Err),
 		Host: cluster.Host{Network: std.Network}, Clock: std.Clock,
@@ -78,10 +88,7 @@ func (c *Join) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return fmt.Errorf("joining the cluster: %w", err)
 	}
-	if !c.JSON {
-		_, err = fmt.Fprintf(std.Out, "The node in %s has joined the cluster. Start it with kmsd server.\n", c.Config.Data)
-	}
-	return err
+	return nil
 }
 
 // show prints the shares of the node's seal. The JSON output also includes the data directory.

@@ -14,6 +14,7 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
+	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/harden"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
@@ -23,6 +24,8 @@ import (
 type Server struct {
 	cli.ConfigFile
 	Config config.Config `embed:""`
+
+	sealer seal.Sealer // replaces the configured seals, unless it is nil
 }
 
 // Validate checks the configuration.
@@ -74,6 +77,9 @@ func (c *Server) open(ctx context.Context, log *slog.Logger, std *cli.Streams) (
 	cfg, err := node.NewConfig(ctx, &c.Config, log)
 	if err != nil {
 		return nil, err
+	}
+	if c.sealer != nil {
+		cfg.Seal = c.sealer
 	}
 	cfg.DroppedLogLines, cfg.Stdout, cfg.NotifySocket = std.Queue.Dropped, std.Raw, std.Getenv("NOTIFY_SOCKET")
 	cfg.Host, cfg.Clock = cluster.Host{Network: std.Network}, std.Clock

@@ -1,13 +1,20 @@
 package settings
 
 import (
+	"errors"
+	"io/fs"
+
 	"github.com/alecthomas/kong"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/node/config"
 )
 
 // configFlag is the flag that names the configuration file.
 const configFlag = "config"
+
+// createsTag marks the flag of a command that creates the file if it is missing.
+const createsTag = "creates"
 
 // readConfigFile returns the values of the file that --config names, by flag. It omits the settings
 // that have an environment variable set, which takes precedence.
@@ -19,6 +26,9 @@ func readConfigFile(ctx *kong.Context, lookupEnv func(string) (string, bool)) (v
 	for _, flag := range command.Flags {
 		if path, _ := ctx.FlagValue(flag).(string); flag.Name == configFlag && path != "" {
 			values, err = config.ReadFile(path)
+			if flag.Tag.Has(createsTag) && errors.Is(err, fs.ErrNotExist) {
+				err = nil
+			}
 		}
 	}
 	for _, s := range config.Settings() {
@@ -27,4 +37,21 @@ func readConfigFile(ctx *kong.Context, lookupEnv func(string) (string, bool)) (v
 		}
 	}
 	return values, err
+}
+
+// FromFile returns the settings of a configuration file, regardless of flags and variables. If path
+// is empty, it returns the defaults. The result is not finalized.
+func FromFile(path string) (*config.Config, error) {
+	var tree struct {
+		Read struct {
+			cli.ConfigFile
+			Config config.Config `embed:""`
+		} `cmd:""`
+	}
+	parser, err := kong.New(&tree, FlagSources(func(string) (string, bool) { return "", false })...)
+	if err != nil {
+		return nil, err
+	}
+	_, err = parser.Parse([]string{"read", "--" + configFlag, path})
+	return &tree.Read.Config, err
 }

@@ -1,0 +1,9 @@
+//go:build !linux
+
+package machine
+
+import "errors"
+
+func (u *User) become() (restore func() error, err error) {
+	return nil, errors.New("this works only on Linux: run the command as that user")
+}

@@ -1,0 +1,198 @@
+package nodecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/goccy/go-yaml"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
+	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/safetext"
+	"github.com/kmsd/kmsd/internal/volume"
+)
+
+// The paths that the systemd unit expects.
+const (
+	defaultConfigPath = "/etc/kmsd/kmsd.yaml"
+	defaultDataDir    = "/var/lib/kmsd"
+	defaultBackupDir  = "/var/backups/kmsd"
+)
+
+const configHeader = `# Created by "kmsd setup", which never changes this file. Restart the node after you edit it.
+# "kmsd config check" lists all settings with their effective values.
+
+`
+
+// chooseSettings completes the settings of a new configuration file, or checks that the flags agree
+// with an existing one.
+func (s *setupRun) chooseSettings(ctx context.Context) error {
+	defaults, err := settings.FromFile("")
+	if err != nil {
+		return err
+	}
+	exists := machine.Exists(s.ConfigPath)
+	if exists {
+		err = s.compareWithFile()
+	} else if err = s.chooseSeal(ctx); err == nil {
+		err = s.chooseAddress(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	s.inherited = inheritedFlags(&s.Config, defaults)
+	if !exists && s.Config.Backup.Dir == "" {
+		s.Config.Backup.Dir = defaultBackupDir
+	}
+	if !exists && len(s.Config.Audit.Keep) == 0 {
+		s.Config.Audit.Keep = []string{"400d", auditSize(volumeSize(s.Config.Data), s.Nodes)}
+	}
+	s.chosen = s.Config
+	if err := s.Config.Finalize(); err != nil {
+		return err
+	}
+	return errors.Join(s.Config.CheckOwnSealDisk(), s.checkTPM(ctx))
+}
+
+// compareWithFile rejects flags and variables that contradict the file, because the server would not get them.
+func (s *setupRun) compareWithFile() error {
+	file, err := settings.FromFile(s.ConfigPath)
+	if err == nil {
+		err = normalizeSettings(file)
+	}
+	if err != nil {
+		return err
+	}
+	for _, setting := range changedSettings(&s.Config, file) {
+		return fmt.Errorf("--%s differs from %s in %s, and kmsd setup never changes that file: edit it, or omit the flag",
+			setting.Flag, setting.Key, s.ConfigPath)
+	}
+	return nil
+}
+
+func settingValue(c *config.Config, s config.Setting) reflect.Value {
+	return reflect.ValueOf(c).Elem().FieldByIndex(s.Index)
+}
+
+// changedSettings returns the settings in which c differs from base.
+func changedSettings(c, base *config.Config) []config.Setting {
+	return slices.DeleteFunc(config.Settings(), func(s config.Setting) bool {
+		return fmt.Sprint(settingValue(c, s)) == fmt.Sprint(settingValue(base, s))
+	})
+}
+
+// normalizeSettings expands "--seal tpm", and makes paths absolute, because the server has another
+// working directory.
+func normalizeSettings(c *config.Config) (err error) {
+	if c.Seal == tpmChoice {
+		c.Seal = tpmSeal
+	}
+	for _, s := range config.Settings() {
+		value := settingValue(c, s)
+		if value.Kind() != reflect.String {
+			continue
+		}
+		placeholder := s.Tag.Get("placeholder")
+		path, isKeyFile := strings.CutPrefix(value.String(), config.SealFile+":")
+		isPath := s.Key == "data" || placeholder == "FILE" || strings.HasPrefix(placeholder, "DIR")
+		if !isPath && !isKeyFile || path == "" || strings.Contains(path, "://") {
+			continue
+		}
+		prefix := strings.TrimSuffix(value.String(), path)
+		if path, err = filepath.Abs(path); err != nil {
+			return err
+		}
+		value.SetString(prefix + path)
+	}
+	return nil
+}
+
+// volumeSize returns the size of the volume on which dir is or will be.
+func volumeSize(dir string) uint64 {
+	for !machine.Exists(dir) {
+		dir = filepath.Dir(dir)
+	}
+	return volume.Measure(dir).Size
+}
+
+// auditSize returns the limit at which a node's audit log, its copies of the other nodes' logs and their
+// indexes leave 20 GiB of a volume free, or most of a small volume. It is at most 20 GiB.
+func auditSize(volumeBytes uint64, nodes int) string {
+	const reserve, least, most = 20 << 10, 64, 20 << 10 // in MiB
+	size, logs := int64(volumeBytes>>20), int64(4)
+	if nodes == 5 {
+		logs = 7
+	}
+	limit := min(max((size-reserve)/logs, size/4/logs, least), most)
+	if limit >= 1<<10 {
+		return fmt.Sprintf("%dGiB", limit>>10)
+	}
+	return fmt.Sprintf("%dMiB", limit)
+}
+
+// writeConfig writes the settings that differ from the defaults, unless the file exists.
+func (s *setupRun) writeConfig(context.Context) error {
+	if machine.Exists(s.ConfigPath) {
+		return nil
+	}
+	defaults, err := settings.FromFile("")
+	if err != nil {
+		return err
+	}
+	defaults.Data = "" // always stated
+	text, err := yaml.MarshalWithOptions(settingsTree(&s.chosen, changedSettings(&s.chosen, defaults), plainValue), yaml.IndentSequence(true))
+	if err != nil {
+		return err
+	}
+	if err := s.user.CreateReadable(s.ConfigPath, append([]byte(configHeader), text...)); err != nil {
+		return fmt.Errorf("writing the configuration: %w", err)
+	}
+	s.say("Wrote %s. Other nodes reach this one at %s.", s.ConfigPath, s.Config.Cluster.Advertise)
+	return nil
+}
+
+func plainValue(value any) any {
+	if text, ok := value.(fmt.Stringer); ok {
+		return text.String()
+	}
+	return value
+}
+
+// inheritedFlags returns the flags that give another node the same settings. They omit this node's own
+// names and addresses, and values that contain credentials.
+func inheritedFlags(c, defaults *config.Config) (flags []string) {
+	for _, s := range changedSettings(c, defaults) {
+		value := settingValue(c, s).Interface()
+		text := fmt.Sprint(value)
+		if list, ok := value.([]string); ok {
+			text = strings.Join(list, ",")
+		}
+		ownAddress := strings.HasSuffix(s.Flag, "-listen") && !strings.HasPrefix(text, ":") && !strings.HasPrefix(text, "0.0.0.0:")
+		switch _, isBool := value.(bool); {
+		case s.Flag == "name", strings.HasSuffix(s.Flag, "-advertise"), ownAddress, safetext.Redact(text) != text:
+		case text == tpmSeal:
+			flags = append(flags, "--"+s.Flag, tpmChoice)
+		case isBool:
+			flags = append(flags, "--"+s.Flag+strings.TrimSuffix("="+text, "=true"))
+		default:
+			flags = append(flags, "--"+s.Flag, shellQuote(text))
+		}
+	}
+	return flags
+}
+
+var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
+
+func shellQuote(text string) string {
+	if plainWord.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}

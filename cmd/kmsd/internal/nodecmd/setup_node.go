@@ -1,0 +1,170 @@
+package nodecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
+	"github.com/kmsd/kmsd/crypto/seal"
+	"github.com/kmsd/kmsd/internal/durable"
+	"github.com/kmsd/kmsd/internal/node/config"
+)
+
+func usageError(err error) error { return &cli.ExitError{Code: cli.ExitUsage, Err: err} }
+
+// writableDirs returns the directories in which the server writes.
+func (s *setupRun) writableDirs() []string {
+	dirs := []string{s.Config.Data}
+	if !strings.HasPrefix(s.Config.Audit.Dir, s.Config.Data+"/") {
+		dirs = append(dirs, s.Config.Audit.Dir)
+	}
+	if dir := s.Config.Backup.Dir; dir != "" && !strings.Contains(dir, "://") {
+		dirs = append(dirs, dir)
+	}
+	return dirs
+}
+
+// makeDirectories creates the directories of a new node. For an existing node, a missing directory
+// probably is a volume that is not mounted.
+func (s *setupRun) makeDirectories(context.Context) error {
+	if s.clusterID != "" {
+		return nil
+	}
+	for _, dir := range s.writableDirs() {
+		if err := s.user.MakeDir(dir); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkSettings tries the settings of a new node or a new file, as the service's user.
+func (s *setupRun) checkSettings(ctx context.Context) error {
+	if s.clusterID != "" && machine.Exists(s.ConfigPath) {
+		return nil
+	}
+	return s.user.Do(func() error {
+		err := s.Config.TLS.Check()
+		if err == nil && s.clusterID != "" {
+			err = s.Config.CheckSeals(ctx, config.HSMs{}, io.Discard)
+		} else if err == nil {
+			_, err = s.Config.OpenSeal(ctx, true)
+		}
+		if backupErr := s.Config.Backup.Check(ctx); backupErr != nil {
+			err = errors.Join(err, fmt.Errorf("cannot write backups to %s: %w", s.Config.Backup.Dir, backupErr))
+		}
+		if err != nil {
+			return fmt.Errorf("checking the settings as the user %s: %w", s.user.Name, err)
+		}
+		return nil
+	})
+}
+
+// createNode creates or joins a cluster unless the data directory has a node, and records the cluster's ID.
+func (s *setupRun) createNode(ctx context.Context) (err error) {
+	if s.clusterID != "" {
+		s.say("This machine already is a node of cluster %s.", s.clusterID)
+		return s.recordCluster()
+	}
+	var founded *InitResult
+	var sealer seal.Sealer
+	err = s.user.Do(func() (err error) {
+		var passphrase string
+		if s.needsSparePassphrase() {
+			passphrase = newSparePassphrase()
+		}
+		if sealer, err = s.openSeals(ctx, passphrase); err != nil {
+			return err
+		}
+		if s.Init {
+			founded, err = s.initCluster(ctx, sealer, describeSpare(passphrase))
+			return err
+		}
+		return s.joinCluster(ctx, sealer, describeSpare(passphrase))
+	})
+	if err != nil {
+		return err
+	}
+	if s.clusterID, err = cluster.IDOf(s.Config.Data); err != nil {
+		return err
+	}
+	if err := s.recordCluster(); err != nil || founded == nil {
+		return err
+	}
+	return s.user.Do(func() error { return s.invite(ctx, sealer, founded) })
+}
+
+func (s *setupRun) recordCluster() error {
+	path := s.beside(clusterIDFile)
+	if text, err := os.ReadFile(path); err == nil && strings.TrimSpace(string(text)) == s.clusterID {
+		return nil
+	}
+	return durable.WriteFile(path, []byte(s.clusterID+"\n"))
+}
+
+func (s *setupRun) initCommand() *Init {
+	return &Init{Config: s.Config, Account: s.Account, Regions: s.Regions}
+}
+
+// initCluster creates the cluster. It becomes valid only after its secrets have been handed over, so
+// that a repeated run either finds a cluster whose secrets were shown, or replaces one that never ran.
+func (s *setupRun) initCluster(ctx context.Context, sealer seal.Sealer, spare string) (founded *InitResult, err error) {
+	if config.CheckEmptyDir(s.Config.Data) != nil {
+		if err := cluster.DiscardInterruptedInit(s.Config.Data, caFileName); err != nil {
+			return nil, fmt.Errorf("creating the cluster: %w", err)
+		}
+		s.say("An earlier attempt was interrupted. Discard any credentials that it printed.")
+	}
+	c := s.initCommand()
+	if err := c.Validate(); err != nil {
+		return nil, err
+	}
+	err = c.createWith(ctx, sealer, func(out *InitResult) error {
+		founded = out
+		defer credentialsPrinted.Hit("")
+		return s.handOver(ctx, c.describeSecrets(out)+spare)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("creating the cluster: %w. Run the command again; any credential that was printed is invalid", err)
+	}
+	return founded, nil
+}
+
+func (s *setupRun) joinCluster(ctx context.Context, sealer seal.Sealer, spare string) error {
+	if err := s.handOver(ctx, spare); err != nil {
+		return err
+	}
+	c := &Join{Config: s.Config, Token: s.Token, Wait: s.Wait, Addrs: s.Join}
+	if err := c.joinWith(ctx, s.std, sealer); err != nil {
+		return err
+	}
+	s.say("Joined the cluster.")
+	return nil
+}
+
+// handOver prints secrets that are stored nowhere else. An operator who is answering questions also
+// confirms that they are saved.
+func (s *setupRun) handOver(ctx context.Context, secrets string) error {
+	if secrets == "" {
+		return nil
+	}
+	if _, err := io.WriteString(s.std.Out, "\n"+secrets); err != nil {
+		return fmt.Errorf("printing the secrets: %w", err)
+	}
+	if f, ok := s.std.Raw.(*os.File); ok {
+		_ = f.Sync() // fails for terminals and pipes
+	}
+	for answer := ""; s.asked && answer != "yes"; {
+		var err error
+		if answer, err = s.ask(ctx, "Type yes when you have saved the above", ""); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,167 @@
+package nodecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
+	"github.com/kmsd/kmsd/internal/textfile"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// environmentFile, beside the configuration file, may hold variables for the seal and the buckets.
+const environmentFile = "seal.env"
+
+// loadEnvironmentFile gives this process the variables that the service will have.
+func (s *setupRun) loadEnvironmentFile(context.Context) error {
+	text, err := os.ReadFile(s.beside(environmentFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	for _, line := range textfile.Lines(text) {
+		if name, value, ok := strings.Cut(line, "="); ok && !textfile.IsComment(line) {
+			err = errors.Join(err, os.Setenv(strings.TrimSpace(name), strings.Trim(strings.TrimSpace(value), `"'`)))
+		}
+	}
+	return err
+}
+
+// writeDropIns adapts the unit to the configuration. It leaves existing drop-ins as they are.
+func (s *setupRun) writeDropIns(context.Context) error {
+	if s.unit != machine.UnitInstalled && s.unit != machine.NoUnit {
+		return nil
+	}
+	var errs []error
+	write := func(name string, lines ...string) {
+		text := "[Service]\n" + strings.ReplaceAll(strings.Join(lines, "\n"), "%", "%%") + "\n"
+		errs = append(errs, machine.CreatePublicFile(filepath.Join(s.UnitDir, machine.UnitName+".service.d", name), []byte(text)))
+	}
+	if s.Config.Seal == tpmSeal {
+		write("seal.conf", "LoadCredentialEncrypted="+credentialName+":"+s.beside(credentialFile))
+	}
+	if path := s.beside(environmentFile); machine.Exists(path) {
+		write("environment.conf", "EnvironmentFile="+path)
+	}
+	if s.User != "kmsd" {
+		write("user.conf", "User="+s.User, "Group=")
+	}
+	var paths []string
+	for _, dir := range s.writableDirs() {
+		if dir != defaultDataDir && dir != defaultBackupDir {
+			paths = append(paths, "ReadWritePaths="+strconv.Quote("-"+dir))
+		}
+	}
+	if len(paths) > 0 {
+		write("paths.conf", paths...)
+	}
+	return errors.Join(errs...)
+}
+
+// start starts the service if it can, and reports on the node.
+func (s *setupRun) start(ctx context.Context) error {
+	if s.unit != machine.UnitInstalled || s.NoStart {
+		state, err := s.observe(ctx)
+		if err != nil {
+			s.explainStart()
+		}
+		s.report(state)
+		return nil
+	}
+	if err := s.host.StartUnit(ctx); err != nil {
+		return fmt.Errorf("starting the service: %w", err)
+	}
+	if seals, _ := s.Config.Seals(); seals[0].Interactive() { // checked by plan
+		state, err := s.observe(ctx)
+		if err != nil {
+			s.say("Started the service. It is not ready until its seal has been entered; for shares, run sudo kmsd unseal.")
+		}
+		s.report(state)
+		return nil
+	}
+	state, err := s.awaitNode(ctx)
+	if err != nil {
+		return fmt.Errorf("the node is not ready: %w\nSee journalctl -u kmsd and sudo kmsd doctor, then run %s again", err, s.again())
+	}
+	s.report(state)
+	return nil
+}
+
+func (s *setupRun) explainStart() {
+	switch s.unit {
+	case machine.UnitInstalled:
+		s.say("Start the node with:\n\n  sudo systemctl daemon-reload && sudo systemctl enable --now kmsd")
+		return
+	case machine.NoUnit:
+		s.say("The node was not started, because systemd has no kmsd.service. Copy deploy/systemd/kmsd.service\n"+
+			"to %s and run %s again.", s.UnitDir, s.again())
+		return
+	case machine.OtherUnit:
+		s.say("The node was not started, because kmsd.service does not use %s.", s.ConfigPath)
+	case machine.NoSystemd:
+		s.say("The node was not started, because systemd is not running.")
+	}
+	s.say("Have your service manager run this command. It stays in the foreground and logs to standard error:\n\n"+
+		"  sudo -u %s kmsd server --config %s", shellQuote(s.User), shellQuote(s.ConfigPath))
+}
+
+// nodeState is what a ready node reports.
+type nodeState struct {
+	status  *admin.GetStatusResponse
+	members *admin.ListMembersResponse
+}
+
+// observe returns the node's state, or the reason why it is not ready.
+func (s *setupRun) observe(ctx context.Context) (*nodeState, error) {
+	client, err := s.socketClient(nil)
+	if err != nil {
+		return nil, err
+	}
+	status, err := client.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if !status.Ready {
+		return nil, errors.New(strings.Join(status.NotReady, "; "))
+	}
+	members, err := client.Members(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &nodeState{status, members}, nil
+}
+
+// promotionDue reports whether the cluster has enough healthy members for two more voters.
+func (n *nodeState) promotionDue() bool {
+	healthy := slices.DeleteFunc(slices.Clone(n.members.Members), func(m admin.Member) bool {
+		return !m.Healthy && m.MemberID != n.status.NodeID
+	})
+	return len(healthy) >= n.members.Quorum.Voters+2 && n.members.Quorum.Voters < 5
+}
+
+// awaitNode waits until the node is ready, and until it votes if the number of members allows that.
+func (s *setupRun) awaitNode(ctx context.Context) (state *nodeState, why error) {
+	ctx, cancel := context.WithTimeout(ctx, s.Wait)
+	defer cancel()
+	s.say("Started the service. Waiting for the node.")
+	for why = context.DeadlineExceeded; ; {
+		next, err := s.observe(ctx)
+		if ctx.Err() == nil {
+			state, why = next, err
+		}
+		switch {
+		case why == nil && !state.promotionDue():
+			return state, nil
+		case why != nil && s.host.UnitFailed(ctx):
+			return nil, errors.New("the service has failed")
+		case !pause(ctx):
+			return state, why
+		}
+	}
+}
