@@ -19,6 +19,8 @@ const (
 	connectTimeout = 4 * heartbeatTimeout
 	// heartbeatRetryDelay is the delay after a failed heartbeat.
 	heartbeatRetryDelay = 50 * time.Millisecond
+	// namedBeats is the first cluster version in which all members can decode lease.Beat.From.
+	namedBeats = 8
 )
 
 // handleHeartbeat handles a lease heartbeat from the node from. The lease is updated on arrival, in
@@ -53,6 +55,9 @@ func (n *Node) handleHeartbeat(ctx context.Context, from string, b lease.Beat) l
 	}
 	n.mu.Lock()
 	r.Acked = n.leaseNode.Acked(b.Term, r.Now)
+	if b.From != "" { // other leaders cannot decode these fields
+		r.Prior, r.AckedOthers = n.leaseNode.Prior(b.Term, r.Now)
+	}
 	n.mu.Unlock()
 	if counts && r.Applied >= b.Index {
 		n.markCaughtUp()
@@ -191,6 +196,9 @@ func (l *leadership) sendHeartbeat(ctx context.Context, peer string, fresh bool)
 		return heartbeatIgnored
 	}
 	b.Wall = l.median()
+	if n.clusterVersion() >= namedBeats {
+		b.From = n.id
+	}
 	ctx, cancel := context.WithTimeout(ctx, heartbeatTimeout)
 	defer cancel()
 	status, body, _, err := n.heartbeatPool.Call(ctx, peer, kindHeartbeat, encodeBeat(b), false)

@@ -28,19 +28,25 @@ func TestHeartbeatsRoundTrip(t *testing.T) {
 			Grant: lease.Grant{Asked: lease.Reading{Boot: 6, Wall: -7}, Inc: 8, Length: 9, Index: 10},
 		},
 		{Term: 1, Revoke: true},
+		{Term: 1, From: "leader"},
 	} {
-		if got, err := cluster.DecodeBeat(cluster.EncodeBeat(b)); err != nil || got != b {
+		if got, err := cluster.DecodeBeat(cluster.EncodeBeat(b), "leader"); err != nil || got != b {
 			t.Errorf("DecodeBeat = %+v, %v; want %+v", got, err, b)
 		}
 	}
 	r := lease.Reply{
 		Term: 1, Inc: 2, Now: lease.Reading{Boot: 3, Wall: -4}, Applied: 5, Acked: 6, Version: 7, DiskFree: 8, Authority: 9, Remembers: 10,
 	}
-	if got, err := cluster.DecodeReply(cluster.EncodeReply(r)); err != nil || got != r {
-		t.Errorf("DecodeReply = %+v, %v; want %+v", got, err, r)
+	withPrior := r
+	withPrior.Prior, withPrior.AckedOthers = 11, 12
+	for size, r := range map[int]lease.Reply{74: r, 90: withPrior} { // cluster version 7 accepts only 74 bytes
+		encoded := cluster.EncodeReply(r)
+		if got, err := cluster.DecodeReply(encoded); err != nil || got != r || len(encoded) != size {
+			t.Errorf("DecodeReply of %d bytes = %+v, %v; want %d bytes, %+v", len(encoded), got, err, size, r)
+		}
 	}
 	for _, n := range []int{0, 31, 33, 49, 51} {
-		if _, err := cluster.DecodeBeat(make([]byte, n)); err == nil {
+		if _, err := cluster.DecodeBeat(make([]byte, n), "leader"); err == nil {
 			t.Errorf("a Beat of %d bytes was read", n)
 		}
 		if _, err := cluster.DecodeReply(make([]byte, n)); err == nil {

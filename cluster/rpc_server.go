@@ -82,7 +82,7 @@ func (n *Node) answer(peer trust.Identity, kind peernet.Kind, left time.Duration
 	}
 	switch kind {
 	case kindHeartbeat:
-		b, err := decodeBeat(body)
+		b, err := decodeBeat(body, peer.NodeID)
 		if err != nil || n.fatal.failed.Load() {
 			return statusUnavailable, nil
 		}
@@ -166,12 +166,15 @@ func decodeOutcome(status peernet.Status, body []byte) (reply []byte, index uint
 const (
 	beatSize  = 10*8 + 1
 	replySize = 9*8 + 2
+	// priorSize is the size of the fields that follow in a reply to a Beat with beatFrom.
+	priorSize = 2 * 8
 )
 
 // These are the flag bits of an encoded lease.Beat.
 const (
 	beatWait   = 1
 	beatRevoke = 2
+	beatFrom   = 4 // the ID itself is taken from the connection
 )
 
 // appendWords appends each word as 8 big-endian bytes.
@@ -193,16 +196,22 @@ func encodeBeat(b lease.Beat) []byte {
 	if b.Revoke {
 		flags |= beatRevoke
 	}
+	if b.From != "" {
+		flags |= beatFrom
+	}
 	return append(out, flags)
 }
 
-func decodeBeat(p []byte) (lease.Beat, error) {
-	if len(p) != beatSize || p[beatSize-1] > beatWait|beatRevoke {
+func decodeBeat(p []byte, sender string) (lease.Beat, error) {
+	if len(p) != beatSize || p[beatSize-1] > beatWait|beatRevoke|beatFrom {
 		return lease.Beat{}, peernet.ErrFrame
+	}
+	if p[beatSize-1]&beatFrom == 0 {
+		sender = ""
 	}
 	u := func(i int) uint64 { return binary.BigEndian.Uint64(p[8*i:]) }
 	return lease.Beat{
-		Term: u(0), Round: u(1), Index: u(2), Stable: u(3), Wall: int64(u(4)),
+		Term: u(0), Round: u(1), From: sender, Index: u(2), Stable: u(3), Wall: int64(u(4)),
 		Wait: p[beatSize-1]&beatWait != 0, Revoke: p[beatSize-1]&beatRevoke != 0,
 		Grant: lease.Grant{
 			Asked: lease.Reading{Boot: time.Duration(u(5)), Wall: int64(u(6))},
@@ -220,19 +229,27 @@ func encodeReply(r lease.Reply) []byte {
 	if r.Ailing {
 		disk |= unhealthyBit
 	}
-	out := appendWords(make([]byte, 0, replySize), r.Term, r.Inc, uint64(r.Now.Boot), uint64(r.Now.Wall), r.Applied,
+	out := appendWords(make([]byte, 0, replySize+priorSize), r.Term, r.Inc, uint64(r.Now.Boot), uint64(r.Now.Wall), r.Applied,
 		uint64(r.Acked), disk, r.Authority, r.Remembers)
-	return binary.BigEndian.AppendUint16(out, r.Version)
+	out = binary.BigEndian.AppendUint16(out, r.Version)
+	if r.Prior != 0 {
+		out = appendWords(out, r.Prior, uint64(r.AckedOthers))
+	}
+	return out
 }
 
 func decodeReply(p []byte) (lease.Reply, error) {
-	if len(p) != replySize {
+	if len(p) != replySize && len(p) != replySize+priorSize {
 		return lease.Reply{}, peernet.ErrFrame
 	}
 	u := func(i int) uint64 { return binary.BigEndian.Uint64(p[8*i:]) }
-	return lease.Reply{
+	r := lease.Reply{
 		Term: u(0), Inc: u(1), Now: lease.Reading{Boot: time.Duration(u(2)), Wall: int64(u(3))}, Applied: u(4),
 		Acked: time.Duration(u(5)), DiskFree: u(6) &^ unhealthyBit, Ailing: u(6)&unhealthyBit != 0, Authority: u(7), Remembers: u(8),
 		Version: binary.BigEndian.Uint16(p[8*9:]),
-	}, nil
+	}
+	if prior := p[replySize:]; len(prior) > 0 {
+		r.Prior, r.AckedOthers = binary.BigEndian.Uint64(prior), time.Duration(binary.BigEndian.Uint64(prior[8:]))
+	}
+	return r, nil
 }

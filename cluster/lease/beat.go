@@ -10,6 +10,11 @@ const (
 	// Margin is how far two clocks may drift apart during one Length: 10%. The holder stops using a
 	// lease Margin before it expires, and writes wait until Margin after it expires.
 	Margin = Length / 10
+	// LeaderLength is the duration of the lease that a leader holds itself. It is short because the
+	// next leader must wait for it, and long enough to span two Beats.
+	LeaderLength = 600 * time.Millisecond
+	// LeaderMargin is the Margin of that lease.
+	LeaderMargin = LeaderLength / 10
 	// Every is the maximum interval between two Beats to a member.
 	Every = 250 * time.Millisecond
 	// Hold is how long a member may delay its reply while it applies the leader's index.
@@ -37,6 +42,9 @@ func (r Reading) wall() time.Duration { return time.Duration(r.Wall) * time.Mill
 type Beat struct {
 	Term  uint64
 	Round uint64 // counts the Beats of this term, from 1
+	// From is the sender's ID, and a promise that its own lease lasts only LeaderLength. The caller
+	// sets it. Without it, the next leader waits for the full Length.
+	From string
 	// Index is the index that the leader has applied.
 	Index uint64
 	// Wait asks the member to apply Index before it replies, for at most Hold.
@@ -66,7 +74,7 @@ type Grant struct {
 }
 
 // A Reply is a member's reply to a Beat. Term is set when the Beat is received. The other fields
-// are read when the reply is sent: first Now, then Applied, then Acked.
+// are read when the reply is sent: first Now, then Applied, then Acked, Prior and AckedOthers together.
 type Reply struct {
 	// Term is the Beat's term if the member accepted the Beat, and 0 otherwise. If set, it is the
 	// member's current Raft term, and the member holds no lease from an earlier term.
@@ -75,9 +83,13 @@ type Reply struct {
 	Now     Reading
 	Applied uint64 // the index that the member's state machine has published
 	// Acked is a lower bound on the time since the member last confirmed an earlier term.
-	Acked    time.Duration
-	Version  uint16 // the highest cluster version that the member supports
-	DiskFree uint64 // bytes free for the member's data directory
+	Acked time.Duration
+	// Prior is the last earlier term that the member confirmed, or 0 if that is unknown.
+	Prior uint64
+	// AckedOthers is like Acked, but leaves out the term Prior.
+	AckedOthers time.Duration
+	Version     uint16 // the highest cluster version that the member supports
+	DiskFree    uint64 // bytes free for the member's data directory
 	// Ailing is set if the member is unhealthy: it can neither serve nor lead, although Raft is
 	// working.
 	Ailing bool

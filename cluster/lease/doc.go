@@ -8,13 +8,14 @@
 // leader grants leases, and holds one itself, only while a majority of the voters has recently
 // confirmed its term. It acknowledges a write when every lease holder has either applied the write
 // or certainly lost its lease. A new leader first waits for the leases of earlier terms to expire.
+// A leader's own lease lasts only LeaderLength, so that wait is short after the leader has failed.
 //
 // The package is pure: its inputs are clock readings, messages and applied indexes, and its outputs
 // are decisions. It starts no goroutines, reads no clocks and does no I/O, so the same code runs in
 // a node, in the tests' simulator and in virtual time. The caller must guard a Node and the Leader
 // of its term with one mutex, because each method is an atomic step.
 //
-// The only assumption about clocks is that they drift apart by at most Margin during one Length.
+// The only assumption about clocks is that they drift apart by at most a tenth of a lease.
 // Readings from different machines are never compared. The boot clock keeps running while a machine
 // is suspended. If a whole machine is frozen together with its clocks, the node detects this as
 // soon as the wall clock is corrected. Until then it cannot be detected, and only reads without

@@ -81,6 +81,23 @@ var histories = []history{
 		},
 	},
 	{
+		// Nodes 3 and 4 confirmed last, and node 2's first Beat that reaches them waits in their
+		// queues. Node 1 has a slow clock and still serves.
+		"slow-answer", 5, func(s *sim) {
+			s.nodes[0].rate, s.nodes[1].rate = 0.905, 0.905
+			s.at(1000, func() { s.cutBetween(heartbeatChan, 1<<0, 1<<2) })
+			s.at(1830, func() {
+				s.cutBetween(heartbeatChan, 1<<0|1<<1, 1<<2|1<<3|1<<4)
+				s.cutBetween(raftChan, 1<<0|1<<1, 1<<2|1<<3|1<<4)
+				s.nodes[2].campaign()
+			})
+			for _, voter := range []int{3, 4} {
+				s.at(1830, func() { s.cut(heartbeatChan, 2, voter, 400) })
+				s.at(2300, func() { s.pause(s.nodes[voter], 480) })
+			}
+		},
+	},
+	{
 		// Node 0 is cut off just after the others elected node 1, which then removes it
 		// from the cluster: node 0 still has a lease of its own.
 		"early-removal", 3, func(s *sim) {

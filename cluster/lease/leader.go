@@ -9,19 +9,20 @@ import (
 // A Leader is the leader's side of the protocol for one term, and tracks the other members. Each
 // term has a new Leader, which is used once the term's first command is applied.
 type Leader struct {
-	term         uint64
-	since        time.Duration // upper bound on when this node became the leader
-	node         *Node
-	peers        map[string]*peer
-	open         uint64 // index of the term's first command
-	self         Reading
-	off          bool
-	rounds       uint64        // Beats sent in this term to all members, so that a re-added member never sees a round twice
-	clean        bool          // no lease of an earlier term can be valid anywhere
-	ownConfirmed time.Duration // upper bound on when this node last confirmed an earlier term
-	applied      uint64        // this node's applied index
-	stable       uint64
-	waiting      []write // writes that are not stable yet, ordered by index
+	term    uint64
+	since   time.Duration // upper bound on when this node became the leader
+	node    *Node
+	peers   map[string]*peer
+	open    uint64 // index of the term's first command
+	self    Reading
+	off     bool
+	rounds  uint64       // Beats sent in this term to all members, so that a re-added member never sees a round twice
+	clean   bool         // no lease of an earlier term can be valid anywhere
+	prior   confirmation // the last earlier term that this node confirmed
+	past    past         // of this node
+	applied uint64       // this node's applied index
+	stable  uint64
+	waiting []write // writes that are not stable yet, ordered by index
 }
 
 type peer struct {
@@ -42,10 +43,8 @@ type peer struct {
 	until time.Duration // when its latest lease expires, on this node's clock; 0 if it has none
 	drops uint64        // incremented whenever the peer is known to hold no lease
 
-	// before is an upper bound on when the peer last confirmed an earlier term, on this node's
-	// clock. It is known after the peer's first reply.
-	before time.Duration
-	known  bool
+	past  past
+	known bool // past is known, after the peer's first reply
 }
 
 // drop records that the peer holds no lease.
@@ -59,9 +58,10 @@ func (p *peer) drop() {
 // the other members, in the configuration committed with that command, to whether they are voters.
 // The caller must call Confirm afterward.
 func NewLeader(term uint64, node *Node, peers map[string]bool, open uint64, since Reading) *Leader {
+	prior, others := node.prior(term)
 	l := &Leader{
 		term: term, since: since.Boot, node: node, peers: make(map[string]*peer, len(peers)),
-		open: open, self: never, ownConfirmed: node.confirmedBefore(term), stable: node.stable,
+		open: open, self: never, prior: prior, past: past{max(prior.at, others), others}, stable: node.stable,
 	}
 	for id, voter := range peers {
 		l.peers[id] = &peer{voter: voter, heard: since.Boot}
@@ -78,9 +78,9 @@ var never = Reading{Boot: -Length}
 // that the term is current.
 func (l *Leader) Confirm(now Reading) {
 	l.self = now
-	l.node.confirm(l.term, now)
+	l.node.confirm(l.term, "", now)
 	since := l.Quorum()
-	if until := since.Boot + Length - Margin; !l.off && now.Boot < until {
+	if until := since.Boot + LeaderLength - LeaderMargin; !l.off && now.Boot < until {
 		l.node.enter(l.term)
 		l.node.add(Lease{l.term, l.open, until, since}, l.applied, now)
 	}
@@ -174,7 +174,7 @@ func (l *Leader) Answer(from string, round uint64, r Reply, now Reading) (counts
 		p.stoppedInc = 0
 	}
 	if r.Applied >= l.open {
-		p.note(now.Boot - r.Acked)
+		p.note(l.pastOf(r, now.Boot))
 	}
 	if p.index >= l.stable {
 		p.late = false

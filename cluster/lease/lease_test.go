@@ -51,6 +51,7 @@ func (m *member) beat(now time.Duration) lease.Beat {
 		m.t.Fatalf("the Beat %+v for %s does not count", b, m.id)
 	}
 	r := lease.Reply{Term: 7, Inc: m.inc, Now: at(now), Applied: m.applied, Acked: m.Acked(7, at(now))}
+	r.Prior, r.AckedOthers = m.Prior(7, at(now))
 	if counts, _ := m.l.Answer(m.id, b.Round, r, at(now)); !counts {
 		m.t.Fatalf("the answer of %s does not count", m.id)
 	}
@@ -294,6 +295,35 @@ func TestNewLeaderWaits(t *testing.T) {
 	wantStable(t, l, 10*second, 0)
 	c.beat(10 * second)
 	wantStable(t, l, 10*second, 1000)
+}
+
+// Only the last leader's own lease is short. This node and b confirmed that leader's term at 9.5 s.
+func TestNewLeaderWaitsLessForTheLastLeader(t *testing.T) {
+	t.Parallel()
+	const milli = time.Millisecond
+	for name, tt := range map[string]struct {
+		from  string // of the last term's Beats; c is silent
+		other func(b *lease.Node)
+		want  time.Duration
+	}{
+		"the last leader is silent": {"c", func(*lease.Node) {}, 10160 * milli},
+		"another member is silent":  {"b", func(*lease.Node) {}, 11700 * milli},
+		"an older release led":      {"", func(*lease.Node) {}, 11700 * milli},
+		"the members have changed":  {"c", func(b *lease.Node) { b.Configured(at(9 * second)) }, 11200 * milli},
+		"b confirmed a later term":  {"c", func(b *lease.Node) { b.Take(lease.Beat{Term: 6}, 6, true, 0, at(9600*milli)) }, 11800 * milli},
+	} {
+		t.Run(name, func(t *testing.T) {
+			self, other := lease.NewNode(1, at(0)), lease.NewNode(1, at(0))
+			for _, n := range []*lease.Node{self, other} {
+				n.Take(lease.Beat{Term: 5, From: tt.from}, 5, true, 0, at(9500*milli))
+			}
+			tt.other(other)
+			l := lease.NewLeader(7, self, map[string]bool{"b": true, "c": true}, 1000, at(10*second))
+			(&member{t, l, "b", 1, 1000, other}).beat(10 * second)
+			wantStable(t, l, tt.want, 0)
+			wantStable(t, l, tt.want+1, 1000)
+		})
+	}
 }
 
 func TestAnswersThatDoNotCount(t *testing.T) {

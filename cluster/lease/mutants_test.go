@@ -82,29 +82,39 @@ var mutants = []mutant{
 	{"the first voter that is done with the past decides", random + "three$", []change{
 		{"terms.go", "before[majority-1]", "before[0]"}}},
 	{"a new leader leaves the margin out", random + "three$", []change{
-		{"terms.go", "last+Length+Margin", "last+Length"}}},
-	{"a confirmation's age counts from the question", random + "five-fixed-churn$", []change{
-		{"leader.go", "p.note(now.Boot - r.Acked)", "p.note(p.sent.Boot - r.Acked)"}}},
+		{"terms.go", "last + Length + Margin", "last + Length"}}},
+	{"a confirmation's age counts from the question", scripted + "slow-answer$", []change{
+		{"leader.go", "l.pastOf(r, now.Boot)", "l.pastOf(r, p.sent.Boot)"}}},
 	{"a leader's own part in its quorum is forgotten", random + "three$", []change{
-		{"leader.go", "\tl.node.confirm(l.term, now)\n", ""}}},
+		{"leader.go", "\tl.node.confirm(l.term, \"\", now)\n", ""}}},
 	{"a new term clears what was confirmed before", random + "three$", []change{
-		{"node.go", "\t\tn.older = max(n.older, n.acked)\n", "\t\tn.older = 0\n"}}},
+		{"confirmations.go", "\t\tn.previous = n.last\n", "\t\tn.older, n.previous = 0, confirmation{}\n"}}},
 	{"non-voters are asked, too", random + "three$", []change{
 		{"terms.go", "\t\t\tif p.known {", "\t\t}\n\t\t{\n\t\t\tif p.known {"}}},
 	{"a Beat of a term that Raft does not know counts", random + "five-fixed-churn$", []change{
 		{"node.go", "if b.Term != term || !leads {", "if b.Term < term || !leads {"}}},
 	{"answers of another term count", scripted + "old-term$", []change{
-		{"leader.go", "	if p == nil || r.Term != l.term ||", "	if p != nil && r.Term != l.term {\n\t\tp.note(now.Boot - r.Acked)\n\t}\n\tif p == nil || r.Term != l.term ||"}}},
+		{"leader.go", "	if p == nil || r.Term != l.term ||", "	if p != nil && r.Term != l.term {\n\t\tp.note(l.pastOf(r, now.Boot))\n\t}\n\tif p == nil || r.Term != l.term ||"}}},
 	{"confirmations are noted when the reply leaves", random + "five-fixed-churn$", []change{
-		{"node.go", "\tn.confirm(term, now)\n\tn.stable", "\tn.stable"},
-		{"node.go", "func (n *Node) Learn(", "func (n *Node) Late(term uint64, now Reading) { n.confirm(term, now) }\n\nfunc (n *Node) Learn("},
+		{"node.go", "\tn.confirm(term, b.From, now)\n\tn.stable", "\tn.stable"},
+		{"node.go", "func (n *Node) Learn(", "func (n *Node) Late(term uint64, now Reading) { n.confirm(term, \"\", now) }\n\nfunc (n *Node) Learn("},
 		{"simlead_test.go", "n.s.send(heartbeatChan, n.id, from.id, func() {\n", "if uint64(n.term) == b.Term {\n\t\t\tn.lease.Late(b.Term, now)\n\t\t}\n\t\tn.s.send(heartbeatChan, n.id, from.id, func() {\n"}}},
 	{"a new configuration is no confirmation", scripted + "new-configuration$", []change{
-		{"node.go", "{ n.older = now.Boot }", "{}"}}},
+		{"confirmations.go", "{ n.older = now.Boot }", "{}"}}},
 	{"a leader serves ReadIndex without a quorum", random + "three-off$", []change{
 		{"leader.go", "l.Quorum().Boot >= asked.Boot", "true"}}},
 	{"a stopped member is done with earlier terms", scripted + "late-goodbye$", []change{
 		{"leader.go", "p.done = p.done || term >= l.term", "p.done = true"}}},
+	{"the leader's own lease is long, but the wait for it is short", random + "three$", []change{
+		{"leader.go", "since.Boot + LeaderLength - LeaderMargin", "since.Boot + Length - Margin"}}},
+	{"the leader's own lease has no margin", random + "three$", []change{
+		{"beat.go", "LeaderMargin = LeaderLength / 10", "LeaderMargin = 0 * Length"}}},
+	{"the wait is short whoever is silent", random + "three$", []change{
+		{"terms.go", "!p.done && id != l.prior.leader", "!p.done && id == \"\""}}},
+	{"the last leader holds no lease of another term", random + "three-churn$", []change{
+		{"terms.go", "others+Length+Margin", "others"}}},
+	{"all voters confirmed the same term last", random + "three-churn$", []change{
+		{"terms.go", "r.Prior != l.prior.term", "false"}}},
 	{"a member that is removed keeps its leases", random + "three$", []change{
 		{"members.go", "if p := l.peers[id]; p != nil && p.until != 0 {", "if p := l.peers[id]; p != nil && false {"}}},
 }

@@ -53,9 +53,9 @@ type Node struct {
 	revoked, revokedRound uint64
 
 	// These fields record the terms that the node has confirmed as a voter, by replying or by
-	// leading. It last confirmed ackedTerm at acked, and any earlier term no later than older.
-	ackedTerm    uint64
-	acked, older time.Duration
+	// leading: the last two, and an upper bound on when it confirmed any other.
+	last, previous confirmation
+	older          time.Duration
 }
 
 // NewNode returns the Node for a process with start count inc. Which terms the previous process
@@ -74,7 +74,7 @@ func (n *Node) Take(b Beat, term uint64, leads bool, applied uint64, now Reading
 		return false
 	}
 	n.enter(term)
-	n.confirm(term, now)
+	n.confirm(term, b.From, now)
 	n.stable = max(n.stable, b.Stable)
 	switch {
 	case b.Revoke:
@@ -111,30 +111,3 @@ func (n *Node) Stable() uint64 { return n.stable }
 
 // Learn records that index is stable, for reports from a leader that do not arrive in a Beat.
 func (n *Node) Learn(index uint64) { n.stable = max(n.stable, index) }
-
-// confirm records that the node confirmed term as current at now.
-func (n *Node) confirm(term uint64, now Reading) {
-	if term > n.ackedTerm {
-		n.older = max(n.older, n.acked)
-		n.ackedTerm = term
-	}
-	n.acked = now.Boot
-}
-
-// confirmedBefore returns an upper bound on when the node last confirmed a term earlier than term.
-func (n *Node) confirmedBefore(term uint64) time.Duration {
-	if n.ackedTerm < term {
-		return max(n.older, n.acked)
-	}
-	return n.older
-}
-
-// Acked returns how long before now, at least, the node last confirmed a term earlier than term.
-func (n *Node) Acked(term uint64, now Reading) time.Duration {
-	return max(0, now.Boot-n.confirmedBefore(term))
-}
-
-// Configured records that a cluster configuration was written to this node's disk. That counts as a
-// confirmation, because a majority of the new configuration need not overlap with a majority of the
-// configuration two changes earlier, and leases from a leader of that time may still be valid.
-func (n *Node) Configured(now Reading) { n.older = now.Boot }

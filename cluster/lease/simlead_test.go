@@ -105,6 +105,7 @@ func (n *node) beat(f int) {
 	if !ok {
 		return
 	}
+	b.From = name(n.id)
 	*link = link.sent(b.Round, n.local()+every)
 	led, m := n.led, n.s.nodes[f]
 	n.s.send(heartbeatChan, n.id, f, func() { m.onHeartbeat(n, led, b) })
@@ -129,6 +130,7 @@ func (n *node) onHeartbeat(from *node, led *lease.Leader, b lease.Beat) {
 		now := n.reading()
 		r.Now, r.Applied = now, uint64(n.applied)
 		r.Acked = n.lease.Acked(b.Term, now)
+		r.Prior, r.AckedOthers = n.lease.Prior(b.Term, now)
 		n.s.send(heartbeatChan, n.id, from.id, func() {
 			if from.led == led {
 				from.onReply(n.id, b, r)

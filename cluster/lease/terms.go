@@ -13,14 +13,33 @@ import (
 // term, and any other majority includes one of those voters. The new leader therefore asks the
 // voters when they last confirmed an earlier term. It picks the majority whose last confirmation is
 // earliest, and waits until Length plus Margin after that.
+//
+// If the only member that has not replied led the last term, the wait is shorter. Its lease of that
+// term is its own, and lasts only LeaderLength. The full Length counts from the confirmations of all
+// other terms, which are usually long ago.
 
-// note records when the voter last confirmed an earlier term. The voter measured the age of that
-// confirmation before sending its reply, and the leader counts back from the time of receipt, so
-// the result can only be too late, which is safe.
-func (p *peer) note(before time.Duration) {
-	if !p.known || before < p.before {
-		p.known, p.before = true, before
+// A past holds upper bounds on when a voter last confirmed earlier terms, on the leader's clock.
+type past struct {
+	all    time.Duration
+	others time.Duration // without the term Leader.prior
+}
+
+// pastOf returns the past that a reply, received at now, reports. The voter measured the ages before
+// sending its reply, and the leader counts back from the time of receipt, so the result can only be
+// too late, which is safe.
+func (l *Leader) pastOf(r Reply, now time.Duration) past {
+	if r.Prior != l.prior.term {
+		return past{now - r.Acked, now - r.Acked}
 	}
+	return past{now - r.Acked, now - r.AckedOthers}
+}
+
+// note keeps the best bounds that the voter has reported.
+func (p *peer) note(reported past) {
+	if !p.known {
+		p.known, p.past = true, reported
+	}
+	p.past = past{min(p.past.all, reported.all), min(p.past.others, reported.others)}
 }
 
 // Clean reports whether the leases of all earlier terms have expired or been dropped. Until then,
@@ -40,21 +59,42 @@ func (l *Leader) answered() bool {
 	return true
 }
 
+// onlyPriorLeaderIsSilent reports whether all members have replied except the leader of l.prior.
+func (l *Leader) onlyPriorLeaderIsSilent() bool {
+	for id, p := range l.peers {
+		if !p.done && id != l.prior.leader {
+			return false
+		}
+	}
+	return l.prior.leader != ""
+}
+
 // end returns the latest time at which a lease from an earlier term can expire.
 func (l *Leader) end() time.Duration {
-	voters, before := 1, []time.Duration{l.ownConfirmed}
+	last := l.majorityBound(func(p past) time.Duration { return p.all })
+	end := last + Length + Margin
+	if l.onlyPriorLeaderIsSilent() {
+		others := l.majorityBound(func(p past) time.Duration { return p.others })
+		end = max(last+LeaderLength+LeaderMargin, others+Length+Margin)
+	}
+	return waitFor(end, l.since)
+}
+
+// majorityBound returns the earliest time that bounds the confirmations of a majority of the voters.
+func (l *Leader) majorityBound(confirmed func(past) time.Duration) time.Duration {
+	voters, before := 1, []time.Duration{confirmed(l.past)}
 	for _, p := range l.peers {
 		if p.voter {
 			voters++
 			if p.known {
-				before = append(before, p.before)
+				before = append(before, confirmed(p.past))
 			}
 		}
 	}
-	last := l.since
-	if majority := voters/2 + 1; len(before) >= majority {
-		slices.Sort(before)
-		last = min(last, before[majority-1])
+	majority := voters/2 + 1
+	if len(before) < majority {
+		return l.since
 	}
-	return waitFor(last+Length+Margin, l.since)
+	slices.Sort(before)
+	return min(l.since, before[majority-1])
 }
