@@ -298,7 +298,7 @@ func (n *Node) openRaft() error {
 	}
 	first.HeartbeatTimeout, first.ElectionTimeout = n.timer.timeouts(config, startup)
 	err = raftstore.Start(n.logs, stable, func(logs raft.LogStore, vars raft.StableStore) (err error) {
-		n.raft, err = raft.NewRaft(&first, n.applier(), logs, vars, n.snaps, n.guardTransport(transport))
+		n.raft, err = raft.NewRaft(&first, n.applier(), logs, vars, n.snaps, n.guardTransport(transport, config))
 		return err
 	})
 	if err != nil {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -47,6 +48,13 @@ func (e *electionTimer) wrote(start time.Time) {
 	nudge(e.changed)
 }
 
+// writeTime returns how long a write of Raft takes. A single slow write does not count.
+func (e *electionTimer) writeTime() time.Duration {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return min(e.writes[0], e.writes[1])
+}
+
 // entered records Raft's term. The first call reports the term that was on the disk.
 func (e *electionTimer) entered(term uint64) {
 	e.mu.Lock()
@@ -75,13 +83,13 @@ func (e *electionTimer) metLeader(term uint64) {
 // Another node's disk may be slower, so the timeouts also double with each failed election.
 // Pre-votes keep a partitioned node's term, and therefore its timeouts, from growing.
 func (e *electionTimer) timeouts(config *raft.Config, startup time.Duration) (heartbeat, election time.Duration) {
+	write := e.writeTime()
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	heartbeat, election = config.HeartbeatTimeout, config.ElectionTimeout
 	if e.led == 0 {
 		heartbeat, election = startup*heartbeat, startup*election
 	}
-	write := min(e.writes[0], e.writes[1]) // a single slow write does not count
 	doublings := min(max(e.elections-1, 0), maxDoublings)
 	extend := func(timeout, writes time.Duration) time.Duration {
 		return max(timeout, min(max(timeout, writes*write)<<doublings, maxElectionTimeout))
@@ -92,8 +100,8 @@ func (e *electionTimer) timeouts(config *raft.Config, startup time.Duration) (he
 	return heartbeat, extend(election, electionWrites)
 }
 
-// adaptTimeouts keeps Raft's timeouts up to date until the node stops. startup is the factor
-// with which Raft was started. A node that is the only voter drops it: Raft checks a shortened
+// adaptTimeouts keeps Raft's timeouts up to date and punctual until the node stops. startup is the
+// factor with which Raft was started. A node that is the only voter drops it: Raft checks a shortened
 // heartbeat timeout immediately, so that the node elects itself without waiting.
 func (n *Node) adaptTimeouts(config *raft.Config, startup time.Duration) {
 	if n.isSoleVoter() {
@@ -104,30 +112,52 @@ func (n *Node) adaptTimeouts(config *raft.Config, startup time.Duration) {
 		next := old
 		next.HeartbeatTimeout, next.ElectionTimeout = n.timer.timeouts(config, startup)
 		if next != old {
-			if err := n.raft.ReloadConfig(next); err != nil {
-				n.log.Error("cannot set Raft's timeouts", "err", err)
-			}
+			n.setTimeouts(next)
 		}
 		select {
 		case <-n.timer.changed:
+		case <-time.After(n.checkLeader(next)):
 		case <-n.ctx.Done():
 			return
 		}
 	}
 }
 
+// checkLeader makes Raft notice a silent leader as soon as the heartbeat timeout has passed, and
+// returns when to check again. By itself, Raft looks only once in one to two timeouts. It looks
+// immediately when the timeout is lowered.
+func (n *Node) checkLeader(current raft.ReloadableConfig) time.Duration {
+	if _, leader := n.raft.LeaderWithID(); leader == "" || n.raft.State() != raft.Follower {
+		return current.HeartbeatTimeout
+	}
+	if left := current.HeartbeatTimeout - time.Since(n.raft.LastContact()); left > 0 {
+		return left
+	}
+	longer := current
+	longer.HeartbeatTimeout++
+	longer.ElectionTimeout++
+	n.setTimeouts(longer)
+	n.setTimeouts(current)
+	return current.HeartbeatTimeout
+}
+
+func (n *Node) setTimeouts(c raft.ReloadableConfig) {
+	if err := n.raft.ReloadConfig(c); err != nil {
+		n.log.Error("cannot set Raft's timeouts", "err", err)
+	}
+}
+
 // isSoleVoter reports whether this node is the only voter.
-func (n *Node) isSoleVoter() bool {
-	alone := false
+func (n *Node) isSoleVoter() bool { return slices.Equal(n.voters(), []string{n.id}) }
+
+// voters returns the IDs of the voters in Raft's latest configuration.
+func (n *Node) voters() (ids []string) {
 	for _, s := range n.raft.GetConfiguration().Configuration().Servers {
 		if s.Suffrage == raft.Voter {
-			if string(s.ID) != n.id {
-				return false
-			}
-			alone = true
+			ids = append(ids, string(s.ID))
 		}
 	}
-	return alone
+	return ids
 }
 
 // timedLog reports the duration of appends to an electionTimer.

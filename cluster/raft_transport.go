@@ -17,6 +17,7 @@ type guardedTransport struct {
 	peernet.RaftTransport
 	rpcs     chan raft.RPC
 	verified func() bool
+	rivals   *rivals
 	free     func(member string) uint64 // free bytes on a member's disk; 0 if unknown
 }
 
@@ -39,15 +40,15 @@ func (t guardedTransport) RequestPreVote(
 	if !t.verified() {
 		return errUnverified
 	}
-	return t.RaftTransport.RequestPreVote(id, target, args, resp)
+	return t.rivals.ask(id, args, resp, func() error { return t.RaftTransport.RequestPreVote(id, target, args, resp) })
 }
 
 // Consumer implements raft.Transport.
 func (t guardedTransport) Consumer() <-chan raft.RPC { return t.rpcs }
 
-func (n *Node) guardTransport(t peernet.RaftTransport) peernet.RaftTransport {
-	h := guardedTransport{t, make(chan raft.RPC), n.isStateVerified, n.diskFreeOf}
-	n.raftWork.Go(func() { n.relayRPCs(t.Consumer(), h.rpcs) })
+func (n *Node) guardTransport(t peernet.RaftTransport, config *raft.Config) peernet.RaftTransport {
+	h := guardedTransport{t, make(chan raft.RPC), n.isStateVerified, newRivals(n, config), n.diskFreeOf}
+	n.raftWork.Go(func() { n.relayRPCs(t.Consumer(), h.rpcs, h.rivals) })
 	return h
 }
 
@@ -78,7 +79,7 @@ func (n *Node) diskFreeOf(member string) uint64 {
 // relayRPCs delivers incoming messages to Raft until Raft has stopped. It starts only after this
 // node has verified that it has lost nothing that it acknowledged (stateloss_marker.go), because a
 // member with state loss must neither vote nor acknowledge entries.
-func (n *Node) relayRPCs(from <-chan raft.RPC, to chan<- raft.RPC) {
+func (n *Node) relayRPCs(from <-chan raft.RPC, to chan<- raft.RPC, rivals *rivals) {
 	select {
 	case <-n.stateVerified:
 	case <-n.raftStopped:
@@ -92,6 +93,8 @@ func (n *Node) relayRPCs(from <-chan raft.RPC, to chan<- raft.RPC) {
 				n.fixPrevEntry(r)
 			case *raft.InstallSnapshotRequest:
 				n.snapshots.Expect(r)
+			case *raft.RequestPreVoteRequest:
+				rivals.saw(r)
 			}
 			select {
 			case to <- m:

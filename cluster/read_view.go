@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/kmsd/kmsd/cluster/lease"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/kms"
@@ -104,21 +102,13 @@ func isTransient(why error) bool {
 // hearsMajority reports whether this node has recently heard from a majority of the voters,
 // counting itself if it is a voter. If so, there is a leader or there will be one soon.
 func (n *Node) hearsMajority() bool {
-	config := n.raft.GetConfiguration()
-	if config.Error() != nil {
-		return false
-	}
-	voters, heard := 0, 0
-	for _, s := range config.Configuration().Servers {
-		if s.Suffrage != raft.Voter {
-			continue
-		}
-		voters++
-		if string(s.ID) == n.id || n.port.HeardWithin(string(s.ID), n.clock.Boot(), peerContactTimeout) {
+	voters, heard := n.voters(), 0
+	for _, id := range voters {
+		if id == n.id || n.port.HeardWithin(id, n.clock.Boot(), peerContactTimeout) {
 			heard++
 		}
 	}
-	return 2*heard > voters
+	return 2*heard > len(voters)
 }
 
 // peerContactTimeout is how recent a member's last message must be to count as contact. Without a
