@@ -29,6 +29,7 @@ type deployment struct {
 	root    initOutput
 	region  string
 	program string         // the binary for new members
+	wrapper []string       // a program and its arguments, which starts each server
 	trusted *x509.CertPool // the API CA
 	members []*member      // including former ones, in order of creation
 }

@@ -15,9 +15,6 @@ import (
 const (
 	readersPerNode = 2
 	writersPerNode = 2 // of each follower
-	// writeTimeout is the timeout for a write. Writes run concurrently, so a write that hangs does
-	// not hide that the next would succeed.
-	writeTimeout = 500 * time.Millisecond
 )
 
 // observers are clients that read through every member and write through the followers, in closed
@@ -34,7 +31,8 @@ type observers struct {
 	since   time.Time // start of the window
 
 	mu           sync.Mutex
-	after, first time.Time // of awaitWrite; guarded by mu
+	after, first time.Time     // of awaitWrite; guarded by mu
+	slowest      time.Duration // of the writes in the window; guarded by mu
 }
 
 // startObservers returns once all clients are connected and served.
@@ -94,11 +92,12 @@ func (b *observers) look(d time.Duration) { <-time.After(d) }
 
 // A window is what the followers' clients observed during a period.
 type window struct {
-	length time.Duration
-	reads  int
-	gap    time.Duration // the longest time that a client went without a successful read
-	failed []error       // of reads
-	outage time.Duration // from the kill to the response to a write that was sent after it
+	length  time.Duration
+	reads   int
+	gap     time.Duration // the longest time that a client went without a successful read
+	failed  []error       // of reads
+	outage  time.Duration // from the kill to the response to a write that was sent after it
+	slowest time.Duration // of all writes, including those under way at the kill
 }
 
 func (w window) String() string {
@@ -108,6 +107,9 @@ func (w window) String() string {
 // begin begins a window.
 func (b *observers) begin() {
 	b.since = time.Now()
+	b.mu.Lock()
+	b.slowest = 0
+	b.mu.Unlock()
 	for _, r := range b.readers {
 		r.mu.Lock()
 		r.reads, r.gap, r.failed = 0, 0, nil
@@ -118,7 +120,9 @@ func (b *observers) begin() {
 // seen closes the window. A read in flight counts as having lasted until now.
 func (b *observers) seen() window {
 	now := time.Now()
-	w := window{length: now.Sub(b.since)}
+	b.mu.Lock()
+	w := window{length: now.Sub(b.since), slowest: b.slowest}
+	b.mu.Unlock()
 	for _, r := range b.readers {
 		if r.at == b.leader {
 			continue
@@ -198,20 +202,20 @@ func (b *observers) allRead() bool {
 
 func (b *observers) write(client *kms.Client, key string) {
 	for n := 0; b.ctx.Err() == nil; n++ {
-		call, cancel := context.WithTimeout(b.ctx, writeTimeout)
+		call, cancel := context.WithTimeout(b.ctx, callTimeout)
 		sent := time.Now()
 		_, err := client.UpdateKeyDescription(call, &kms.UpdateKeyDescriptionInput{KeyId: &key, Description: aws.String(fmt.Sprint(n))})
 		cancel()
-		if err != nil {
-			pause(b.ctx)
-			continue
-		}
 		now := time.Now()
 		b.mu.Lock()
-		if b.first.IsZero() && sent.After(b.after) {
+		b.slowest = max(b.slowest, now.Sub(sent))
+		if err == nil && b.first.IsZero() && sent.After(b.after) {
 			b.first = now
 		}
 		b.mu.Unlock()
+		if err != nil {
+			pause(b.ctx)
+		}
 	}
 }
 

@@ -13,14 +13,17 @@ import (
 // printTable prints the table in docs/design/consistency.md.
 func printTable(killed, quiet []window, costs []row) {
 	var failed []int
+	var slowest []time.Duration
 	for _, w := range killed {
 		failed = append(failed, len(w.failed))
+		slowest = append(slowest, w.slowest)
 	}
 	rows := []row{
 		{"longest gap between two reads of a client, no kill", spread(gaps(quiet), duration)},
 		{"longest gap between two reads of a client of a survivor", spread(gaps(killed), duration)},
 		{"failed reads on the survivors", spread(failed, strconv.Itoa)},
 		{"from the kill to the next write", spread(outages(killed), duration)},
+		{"slowest write, including those under way", spread(slowest, duration)},
 	}
 	fmt.Printf("\n| %d kills of the leader | p50 | p90 | max |\n|---|---|---|---|\n", len(killed))
 	for _, r := range slices.Concat(rows, costs) {

@@ -4,6 +4,7 @@ package integration_test
 
 import (
 	"os"
+	"os/exec"
 	"slices"
 	"strconv"
 	"testing"
@@ -24,9 +25,9 @@ const (
 // fewer kills is a check and not a benchmark, so it measures the costs only briefly.
 const usualKills = 10
 
-// TestFailover repeatedly kills the leader while clients read and write without retries. Each kill
-// is paired with a control window of the same length, so that both see the same machine load. It
-// prints the results as a Markdown table.
+// TestFailover repeatedly kills or freezes the leader while clients read and write without retries.
+// Each kill is paired with a control window of the same length, so that both see the same machine
+// load. It prints the results as a Markdown table. KMSD_TEST_SYNC=10ms slows down every sync.
 func TestFailover(t *testing.T) {
 	kills := usualKills
 	if s := os.Getenv("KMSD_TEST_KILLS"); s != "" {
@@ -44,9 +45,12 @@ func TestFailover(t *testing.T) {
 	f.joinTwo()
 	f.awaitHealthy()
 	costs := append(f.idleCosts(alone, effort.idle), f.leaseCosts(effort.blocks)...)
+	if delay := os.Getenv("KMSD_TEST_SYNC"); delay != "" {
+		f.slowSyncs(delay)
+	}
 	var killed, quiet []window
-	for range kills {
-		killed = append(killed, f.watch(killLeader))
+	for i := range kills {
+		killed = append(killed, f.watch(killLeader(i%2 == 1)))
 		f.restart()
 		quiet = append(quiet, f.watch(killNobody(killed[len(killed)-1].length)))
 	}
@@ -76,19 +80,42 @@ const (
 	afterOutage = time.Second
 )
 
-// killLeader kills the leader and observes until writes resume. It returns false if the leader had
-// already changed.
-func killLeader(b *observers) (outage time.Duration, ok bool) {
-	b.look(beforeKill)
-	if !b.undisturbed() {
-		return 0, false
+// killLeader returns a function that kills the leader, or lets it hang, and observes until writes
+// resume. That function returns false if the leader had already changed.
+func killLeader(hangs bool) func(*observers) (time.Duration, bool) {
+	return func(b *observers) (time.Duration, bool) {
+		b.look(beforeKill)
+		if !b.undisturbed() {
+			return 0, false
+		}
+		b.leave(b.leader)
+		killed := time.Now()
+		if hangs {
+			b.leader.freeze()
+			defer b.leader.crash()
+		} else {
+			b.leader.crash()
+		}
+		back := b.awaitWrite(time.Now())
+		b.look(afterOutage)
+		return back.Sub(killed), true
 	}
-	b.leave(b.leader)
-	killed := time.Now()
-	b.leader.crash()
-	back := b.awaitWrite(time.Now())
-	b.look(afterOutage)
-	return back.Sub(killed), true
+}
+
+// slowSyncs restarts the members under strace, which delays each sync.
+func (f *deployment) slowSyncs(delay string) {
+	f.t.Helper()
+	path, err := exec.LookPath("strace")
+	must(f.t, "finding strace", path, err)
+	f.wrapper = []string{
+		path, "-D", "-f", "--seccomp-bpf", "-o", os.DevNull, "-e", "signal=none",
+		"-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:delay_exit=" + delay, "--",
+	}
+	for _, m := range f.members {
+		m.crash()
+	}
+	f.restart()
+	f.watch(killNobody(leaseTime + drift)) // a failover soon after a restart takes longer
 }
 
 // killNobody returns a function that only observes for d, and returns false if the leader changed

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -85,6 +86,9 @@ func (m *member) launch() {
 	t.Helper()
 	m.process = commandOf(m.program, "server", "--config", m.config)
 	setenv(m.env...)(m.process)
+	if w := m.f.wrapper; w != nil {
+		m.cmd.Path, m.cmd.Args = w[0], slices.Concat(w, []string{m.program}, m.cmd.Args[1:])
+	}
 	if err := m.start(); err != nil {
 		t.Fatal(err)
 	}
