@@ -15,7 +15,7 @@ type UnbackedCounter struct {
 	keys, materials     shardCounts
 	secrets, parameters shardCounts // of their versions
 
-	kmipClients, kmipAuthority shardCounts
+	kmipClients, kmipAuthority, kmipObjects shardCounts
 }
 
 // Count returns how many keys and key materials of a state are not in a backup.
@@ -30,10 +30,10 @@ func (c *UnbackedCounter) Count(s *Snapshot, backup BackupMark) (keys, materials
 
 // CountValues returns how many versions of secrets and parameters are not in a backup. A secret's
 // version counts in each Region, and counts again after it was encrypted under another key. KMIP
-// clients and their CA count after each change.
+// objects, clients and their CA count after each change.
 func (c *UnbackedCounter) CountValues(s *Snapshot, backup BackupMark) int {
 	c.update(s.root, backup)
-	return c.secrets.total + c.parameters.total + c.kmipClients.total + c.kmipAuthority.total
+	return c.secrets.total + c.parameters.total + c.kmipClients.total + c.kmipAuthority.total + c.kmipObjects.total
 }
 
 func (c *UnbackedCounter) update(r *root, backup BackupMark) {
@@ -56,6 +56,7 @@ func (c *UnbackedCounter) update(r *root, backup BackupMark) {
 	c.parameters.update(r.tables[tableParameterVersions], since, newer)
 	c.kmipClients.update(r.tables[tableKMIPClients], since, newer)
 	c.kmipAuthority.update(r.tables[tableKMIPAuthority], since, newer)
+	c.kmipObjects.update(r.tables[tableKMIPObjects], since, newer)
 	c.index = r.index
 }
 

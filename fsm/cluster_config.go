@@ -244,6 +244,9 @@ func setConfig(t *txn, c *SetConfig) (*kms.Error, error) {
 		if region := t.excludedRegionWithSecrets(*c.Regions); region != "" {
 			return conflictError("There are secrets in the Region " + region + ", which is not among those named. Nothing was changed."), nil
 		}
+		if region := t.excludedRegionWithKMIPObjects(*c.Regions); region != "" {
+			return conflictError("There are KMIP objects in the Region " + region + ", which is not among those named. Nothing was changed."), nil
+		}
 		changed.Regions = *c.Regions
 	}
 	if c.Routes != nil {

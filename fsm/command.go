@@ -136,6 +136,10 @@ const (
 	TypeCreateConsoleLink Type = 160
 	TypeUseConsoleLink    Type = 161
 
+	TypeCreateKMIPObjects Type = 170
+	TypeSetKMIPMetadata   Type = 171
+	TypeDestroyKMIPObject Type = 172
+
 	TypeCreateKMIPClient    Type = 185
 	TypeSetKMIPCertificates Type = 186
 	TypeDeleteKMIPClient    Type = 187

@@ -24,7 +24,7 @@ var writeGolden = flag.Bool("write-golden", false, "write golden files that do n
 
 // goldens holds one fixed value per command and version. A changed encoding is a
 // new version, never a new golden file.
-var goldens = append(slices.Concat(kmipClientGoldens, linkGoldens, iamGoldens, grantGoldens, openIDGoldens, federationGoldens, profileGoldens, restoreGoldens, secretGoldens, coverageGoldens, parameterGoldens), []fsm.Args{
+var goldens = append(slices.Concat(kmipObjectGoldens, kmipClientGoldens, linkGoldens, iamGoldens, grantGoldens, openIDGoldens, federationGoldens, profileGoldens, restoreGoldens, secretGoldens, coverageGoldens, parameterGoldens), []fsm.Args{
 	genesisWithConfig(),
 	fsm.LeaderOpen{Term: 7, NodeID: "node-a"},
 	fsm.HashCheck{PrevIndex: 1000, PrevDigest: [32]byte{1, 2, 3}},

@@ -199,6 +199,9 @@ func (g *generator) args(m *fsm.Machine) fsm.Args {
 	if g.rng.IntN(30) == 0 {
 		return g.kmipClientArgs()
 	}
+	if g.rng.IntN(30) == 0 {
+		return g.kmipObjectArgs()
+	}
 	switch g.rng.IntN(8) {
 	case 0, 1:
 		return g.memberArgs()

@@ -96,7 +96,7 @@ func kmipClientIndexEntries(rec record) []indexEntry {
 // needsKMIP reports whether only members of KMIPVersion can decode a record.
 func needsKMIP(rec record) bool {
 	switch rec.(type) {
-	case *KMIPClient, *KMIPAuthority:
+	case *KMIPClient, *KMIPAuthority, *KMIPObject, *destroyedKMIPObject:
 		return true
 	}
 	return false

@@ -272,6 +272,9 @@ var commands = func() *registry {
 	register(r, TypeUseConsoleLink, 1, useConsoleLink)
 
 	r.since = 8
+	register(r, TypeCreateKMIPObjects, 1, createKMIPObjects)
+	register(r, TypeSetKMIPMetadata, 1, setKMIPMetadata)
+	register(r, TypeDestroyKMIPObject, 1, destroyKMIPObject)
 	register(r, TypeCreateKMIPClient, 1, createKMIPClient)
 	register(r, TypeSetKMIPCertificates, 1, setKMIPCertificates)
 	register(r, TypeDeleteKMIPClient, 1, deleteKMIPClient)

@@ -277,12 +277,13 @@ func (p *restorePlan) keepPolicy(hash [32]byte) {
 	p.write(tablePolicies, next)
 }
 
-// keepValues carries over the secrets, parameters and versions that the backup lacks. The byte quotas
-// do not apply, because nothing may be lost.
+// keepValues carries over the secrets, parameters, versions and KMIP objects that the backup lacks. The
+// byte quotas do not apply, because nothing may be lost.
 func (p *restorePlan) keepValues() {
 	p.superseded = map[record]bool{}
 	p.keepSecrets()
 	p.keepParameters()
+	p.keepKMIPObjects()
 	for _, hash := range p.released { // last, because keepPolicy cannot follow a removal
 		p.releasePolicy(hash)
 	}

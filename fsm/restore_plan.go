@@ -89,6 +89,7 @@ type restorePlan struct {
 	// states have that key.
 	owners              map[string]*Key
 	secrets, parameters valueDiff
+	kmipObjects         []pair
 	// superseded marks the backup's secrets and parameters that yield to kept ones.
 	superseded map[record]bool
 	// released has a policy's hash for each use of it that the plan removes from the backup.
@@ -106,6 +107,7 @@ func planRestore(live, backup *root, keepNewer bool) (*restorePlan, *kms.Error) 
 	p.findOwners()
 	p.secrets = p.diffValues(tableSecrets, tableSecretVersions)
 	p.parameters = p.diffValues(tableParameters, tableParameterVersions)
+	p.kmipObjects = p.diffKMIPObjects()
 	if keepNewer {
 		if refusal := p.keepNewer(); refusal != nil {
 			return nil, refusal
@@ -115,6 +117,7 @@ func planRestore(live, backup *root, keepNewer bool) (*restorePlan, *kms.Error) 
 	p.list()
 	p.listValues(&p.secrets, tableSecrets, tableSecretVersions)
 	p.listValues(&p.parameters, tableParameters, tableParameterVersions)
+	p.listKMIPObjects()
 	return p, nil
 }
 

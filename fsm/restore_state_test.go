@@ -52,6 +52,7 @@ func populated(t testing.TB) *driver {
 	d.ok(createLink(1, account, d.time+linkLife))
 	d.addSecrets()
 	d.addKMIPClient()
+	d.addKMIPObjects()
 	d.PutNotice(fsm.RestoreNotice{Index: 1, Account: account, Changes: []fsm.Change{{Fate: fsm.FateRemoved, Kind: "key", Name: keyARN(9)}}})
 	for name, n := range d.TableSizes() {
 		if n == 0 {

@@ -17,13 +17,14 @@ const (
 	changeOfParameterVersion = "parameter version"
 )
 
-// LosesValue reports whether the change removes a value of a secret or parameter.
+// LosesValue reports whether the change removes a value of a secret or parameter, or a KMIP object.
 func (c *Change) LosesValue() bool {
-	kinds := []string{changeOfSecret, changeOfSecretVersion, changeOfParameter, changeOfParameterVersion}
+	kinds := []string{changeOfSecret, changeOfSecretVersion, changeOfParameter, changeOfParameterVersion, changeOfKMIPObject}
 	return c.Fate == FateRemoved && slices.Contains(kinds, c.Kind)
 }
 
-// hasValueSince reports whether a version of a secret or parameter was written after a log index.
+// hasValueSince reports whether a version of a secret or parameter, or a KMIP object, was written after
+// a log index.
 func (r *root) hasValueSince(index uint64) bool {
 	for _, table := range [...]uint8{tableSecretVersions, tableParameterVersions} {
 		for v := range r.tables[table].eachStored {
@@ -32,7 +33,7 @@ func (r *root) hasValueSince(index uint64) bool {
 			}
 		}
 	}
-	return false
+	return r.hasKMIPObjectSince(index)
 }
 
 // sameValue compares two versions of a secret or parameter with the same ID. Either may be nil.

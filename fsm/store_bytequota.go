@@ -9,7 +9,7 @@ import (
 )
 
 // Every node keeps the whole state in memory, and writes it to every snapshot and backup. The byte
-// quotas therefore bound what accounts can store as values: secrets and parameters.
+// quotas therefore bound what accounts can store as values: secrets, parameters and KMIP objects.
 const (
 	DefaultBytesPerAccount = 128 << 20
 	DefaultBytesPerCluster = 512 << 20

@@ -61,6 +61,9 @@ const (
 	kmipClientsByName   // account → KMIP clients by name
 	kmipClientsByKey    // fingerprint of a public key → its KMIP client by the certificate's position
 	kmipClientsByExpiry // "" → KMIP clients by FirstExpiry, account and name
+	kmipObjectsInOrder  // account → KMIP objects by group, Region and creation
+	kmipObjectsByName   // account → KMIP objects by group, name, Region and creation
+	kmipDestroyedByDate // account → destroyed KMIP objects by their last change
 	indexCount
 )
 

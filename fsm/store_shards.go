@@ -132,6 +132,8 @@ func compareID(rec record, id []byte) int {
 		own = rec.appendID(buf[:0])
 	case *ParameterVersion:
 		own = rec.appendID(buf[:0])
+	case *KMIPObject:
+		own = rec.appendID(buf[:0])
 	case *ordered:
 		own = rec.appendID(buf[:0])
 	default:

@@ -47,7 +47,10 @@ const (
 	tableKMIPClients   uint8 = 38
 	tableKMIPAuthority uint8 = 39
 
-	tableCount = 40
+	tableKMIPObjects   uint8 = 40
+	tableKMIPDestroyed uint8 = 41
+
+	tableCount = 42
 )
 
 // A collection describes one table. Persist, Restore, Digest, the ordered indexes and the
@@ -110,6 +113,8 @@ func init() {
 
 		tableKMIPClients:   {"kmipClients", of[KMIPClient](), kmipClientIndexEntries, false},
 		tableKMIPAuthority: {"kmipAuthority", of[KMIPAuthority](), nil, false},
+		tableKMIPObjects:   {"kmipObjects", of[KMIPObject](), kmipObjectIndexEntries, false},
+		tableKMIPDestroyed: {"kmipDestroyed", of[destroyedKMIPObject](), destroyedKMIPIndexEntries, false},
 	}
 }
 
