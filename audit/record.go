@@ -333,6 +333,8 @@ func (r *Resource) kind() string {
 	switch service {
 	case "iam":
 		return "AWS::IAM::Role"
+	case "kmip":
+		return "Kmsd::KMIP::Object"
 	case "secretsmanager":
 		return "AWS::SecretsManager::Secret"
 	case "ssm":

@@ -23,7 +23,7 @@ func (k *Key) hasBuiltInBlob() bool { return k.Blob.BuiltIn() && !k.Spec.Asymmet
 func (r *Request) barredAsService() bool {
 	name := r.serviceRoleName()
 	_, builtInName := builtInKeys[name]
-	return builtInName || name != "" && r.parent == nil
+	return builtInName || name == "kmip" || name != "" && r.parent == nil
 }
 
 // serviceRoleName returns the service of whose role the caller is a session, even if it acts for no

@@ -63,6 +63,10 @@ var awsRates = func() map[Quota]uint32 {
 		{50_000, "secretsmanager.CreateSecret secretsmanager.DeleteSecret secretsmanager.GetRandomPassword " +
 			"secretsmanager.ListSecretVersionIds secretsmanager.PutResourcePolicy secretsmanager.PutSecretValue " +
 			"secretsmanager.RestoreSecret secretsmanager.RotateSecret secretsmanager.TagResource"},
+		// KMIP has no counterpart on AWS. Its reads and creations have the rates of secrets.
+		{10_000_000, "kmip.Get kmip.Locate"},
+		{500_000, "kmip.ModifyAttribute"},
+		{50_000, "kmip.Create"},
 	} {
 		for name := range strings.FieldsSeq(entry.quotas) {
 			rates[Quota(name)] = entry.milli

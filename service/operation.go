@@ -72,6 +72,8 @@ type Traits struct {
 	// or empty. The task runs before the response is sent. The command must report this key as the
 	// only ID that it created.
 	Finishes string
+	// Via is the service in kms:ViaService of the handler's subcalls. It defaults to Service.
+	Via string
 	// Since is the cluster version that added the operation. A cluster of a lower version refuses it,
 	// even if it only reads.
 	Since uint32

@@ -144,7 +144,7 @@ func (r *Request) ViaService() string {
 	if r.parent == nil {
 		return ""
 	}
-	via := kms.Service{Name: r.parent.Service, Region: r.Region}
+	via := kms.Service{Name: cmp.Or(r.parent.op.Via, r.parent.Service), Region: r.Region}
 	return via.Via()
 }
 
