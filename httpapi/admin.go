@@ -71,6 +71,8 @@ var adminRoutes = []adminRoute{
 	{method: http.MethodPut, path: "/v1/key-stores", operation: "SetKeyStore"},
 	{method: http.MethodDelete, path: "/v1/key-stores/{id}", operation: "DeleteKeyStore", variable: "name"},
 	{method: http.MethodPost, path: "/v1/key-stores/{id}/credential", operation: "RotateKeyStore", variable: "name"},
+	{method: http.MethodPost, path: "/v1/kmip/objects", operation: "CreateKMIPObject"},
+	{method: http.MethodGet, path: "/v1/kmip/objects", operation: "ListKMIPObjects"},
 	{method: http.MethodPost, path: "/v1/key-inventory", operation: "ListKeyInventory"},
 	{method: http.MethodPost, path: "/v1/key-activity", operation: "GetKeyActivity"},
 	{method: http.MethodGet, path: "/v1/usage", operation: "GetUsage"},

@@ -13,6 +13,7 @@ import (
 	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/inventory"
+	"github.com/kmsd/kmsd/internal/kmipapi"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/service/adminapi"
 	"github.com/kmsd/kmsd/service/iamapi"
@@ -61,6 +62,7 @@ func Config(b Backends) service.Config {
 			iamapi.Rows(iamapi.Config{Keyring: keyring, WebIdentity: b.WebIdentity}),
 			ssmapi.Rows(),
 			secretsapi.Rows(),
+			kmipapi.Rows(b.KMS.GenerateKey),
 			trailapi.Rows(trailapi.Config{Search: b.LookupEvents}),
 			inventory.Rows(b.Records),
 			adminapi.Rows(adminapi.Config{

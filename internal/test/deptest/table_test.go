@@ -25,7 +25,7 @@ var imports = map[string][]string{
 	// The commands and their shared code.
 	"cmd/kmsd/internal/admincmd":   {all},
 	"cmd/kmsd/internal/nodecmd":    {all},
-	"cmd/kmsd/internal/backupfile": {"cmd/kmsd/internal/cli", "backup", "crypto", "fsm", "kms", "service", "service/kmsapi", "service/secretsapi", "service/ssmapi", "internal/textfile"},
+	"cmd/kmsd/internal/backupfile": {"cmd/kmsd/internal/cli", "backup", "crypto", "fsm", "kms", "service", "service/kmsapi", "service/secretsapi", "service/ssmapi", "internal/kmipapi", "internal/textfile"},
 	"cmd/kmsd/internal/cli":        {"internal/adminclient", "internal/safetext"},
 	"cmd/kmsd/internal/machine":    {"internal/durable", "internal/harden"},
 	"cmd/kmsd/internal/settings":   {"cmd/kmsd/internal/cli", "internal/node/config"},
@@ -44,7 +44,7 @@ var imports = map[string][]string{
 		"audit/nodelogs", "backup", "backup/awss3", "crypto/attestation", "crypto/seal", "crypto/seal/shamir", "delivery", "trail", "usage",
 		"webidentity", "xksclient", "internal/apitls", "internal/console", "internal/durable", "internal/failpoint", "internal/safetext", "internal/version", "internal/volume",
 	}, serving),
-	"internal/node/operations": {"internal/inventory", "service", "service/adminapi", "service/iamapi", "service/kmsapi", "service/secretsapi", "service/ssmapi", "service/trailapi", "backup", "fsm", "trail", "webidentity", "wire/admin"},
+	"internal/node/operations": {"internal/inventory", "internal/kmipapi", "service", "service/adminapi", "service/iamapi", "service/kmsapi", "service/secretsapi", "service/ssmapi", "service/trailapi", "backup", "fsm", "trail", "webidentity", "wire/admin"},
 	"internal/node/config": {
 		"service/kmsapi", "cluster", "audit", "backup/awss3", "crypto/attestation", "crypto/seal", "crypto/seal/awskms", "crypto/seal/pkcs11",
 		"crypto/seal/shamir", "delivery", "fsm", "kms", "webidentity", "wire", "wire/admin",
@@ -60,6 +60,7 @@ var imports = map[string][]string{
 	"service/kmsapi":      append([]string{"service", "crypto/attestation", "crypto/seal/pkcs11", "xksclient"}, serving...),
 	"service/iamapi":      append([]string{"service", "saml", "webidentity", "internal/safetext"}, serving...),
 	"service/adminapi":    append([]string{"service", "trail"}, serving...),
+	"internal/kmipapi":    {"audit", "crypto", "fsm", "internal/pagetoken", "kms", "service", "wire/admin"},
 	"internal/inventory":  {"audit", "fsm", "kms", "service", "trail", "wire/admin"},
 	"service/ssmapi":      append([]string{"service", "internal/esdk", "internal/pagetoken"}, serving...),
 	"service/secretsapi":  append([]string{"service", "internal/pagetoken", "internal/rotation/endpoint", "internal/rotation/schedule"}, serving...),
@@ -194,6 +195,7 @@ var libraries = map[string][]string{
 	"github.com/pires/go-proxyproto":      {"httpapi"},
 	"github.com/prometheus/client_golang": {"internal/node", "httpapi", "service", "cluster", "cluster/gossip", "audit", "audit/nodelogs", "delivery", "internal/apitls", "xksclient"},
 	"github.com/klauspost/compress":       {"audit/nodelogs"},
+	"github.com/ovh/kmip-go":              {"internal/kmipapi"},
 	"github.com/tidwall/btree":            {"fsm"},
 	"go.etcd.io/bbolt":                    {"cluster/raftstore", "usage"},
 	"go.opentelemetry.io/otel":            {"internal/node"},

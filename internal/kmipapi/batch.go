@@ -1,0 +1,134 @@
+package kmipapi
+
+import (
+	"context"
+	"slices"
+
+	"github.com/ovh/kmip-go"
+	"github.com/ovh/kmip-go/ttlv"
+
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/service"
+)
+
+// A batch runs the items of one request, in order.
+type batch struct {
+	service *service.Service
+	peer    Peer
+	version version
+	// placeholder is the ID Placeholder (§4) as an item Unique Identifier, or nil.
+	placeholder item
+	// ended is set if the connection must be closed.
+	ended bool
+}
+
+var errTooLarge = failure(kmip.ResultReasonResponseTooLarge, "The response exceeds the maximum size.")
+
+// run returns the result of a batch item, and reports whether it succeeded. A result of more than room
+// bytes becomes a failure.
+func (b *batch) run(ctx context.Context, request item, room int) (result item, ok bool) {
+	code, id := request.field(kmip.TagOperation), request.field(kmip.TagUniqueBatchItemID)
+	payload, err := b.perform(ctx, code, request)
+	if err != nil {
+		e, _ := kms.AsError(err)
+		b.ended = e.Code == kms.CodeUnrecognizedClient || e.Code == kms.CodeServiceUnavailable
+		return failedItem(code, id, e), false
+	}
+	defer clear(payload)
+	if result = structure(kmip.TagBatchItem, code, id, statusSuccess, payload); len(result) > room {
+		clear(result)
+		return failedItem(code, id, errTooLarge), false
+	}
+	return result, true
+}
+
+// perform returns the response payload of a batch item.
+func (b *batch) perform(ctx context.Context, code, request item) (item, error) {
+	op, payload, err := operationOf(code, request)
+	if err != nil {
+		return nil, err
+	}
+	if op.takesID() && payload.field(kmip.TagUniqueIdentifier) == nil {
+		payload = structure(kmip.TagRequestPayload, b.placeholder, payload.value())
+	}
+	if op.yields != 0 {
+		b.placeholder = nil // after a failure, later items must not act on an earlier object
+	}
+	body, err := b.call(ctx, op.name, payload)
+	if err != nil {
+		return nil, err
+	}
+	out, followUp := cut(body)
+	if len(followUp) > 0 {
+		if _, err := b.call(ctx, op.followUp, followUp); err != nil && !op.followUpMayFail {
+			clear(out)
+			return nil, err
+		}
+	}
+	if op.yields != 0 {
+		b.placeholder = onlyID(out, op.yields)
+	}
+	return out, nil
+}
+
+func operationOf(code, request item) (*operation, item, error) {
+	payload := request.field(kmip.TagRequestPayload)
+	if code == nil || code.kind() != ttlv.TypeEnumeration || payload == nil || payload.kind() != ttlv.TypeStructure {
+		return nil, nil, invalidMessage("A batch item needs an Operation and a Request Payload.")
+	}
+	if hasCriticalExtension(request) {
+		return nil, nil, unsupported("The critical Message Extension")
+	}
+	op := operations[kmip.Operation(code.number())]
+	if op == nil {
+		name := ttlv.EnumStr(kmip.Operation(code.number()))
+		return nil, nil, failure(kmip.ResultReasonOperationNotSupported, "The operation "+name+" is not supported.")
+	}
+	return op, payload, nil
+}
+
+func hasCriticalExtension(request item) bool {
+	for field := range request.fields() {
+		critical := field.field(kmip.TagCriticalityIndicator)
+		if field.tag() == kmip.TagMessageExtension && critical != nil && critical.number() != 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// onlyID returns the payload's field with a tag as a Unique Identifier, or nil unless there is exactly one.
+func onlyID(payload item, tag int) (id item) {
+	for field := range payload.fields() {
+		switch {
+		case field.tag() != tag:
+		case id != nil:
+			return nil
+		default:
+			id = encode(kmip.TagUniqueIdentifier, string(field.value()))
+		}
+	}
+	return id
+}
+
+// call runs an operation of the pipeline. Each call authenticates the peer from a new View, so that a
+// revocation takes effect within a batch, and an item sees what the previous one wrote.
+func (b *batch) call(ctx context.Context, name string, payload item) ([]byte, error) {
+	session, err := b.service.Open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	principal, client, ok := session.KMIPCaller(b.peer.Fingerprint)
+	if !ok {
+		if err := session.Settle(ctx); err != nil {
+			return nil, err
+		}
+		return nil, errNoClient
+	}
+	body := slices.Concat([]byte{byte(b.version)}, payload)
+	defer clear(body)
+	return session.Do(ctx, &service.Call{
+		Service: serviceName, Operation: name, Body: body, Region: client.Region,
+		Principal: principal, Source: b.peer.Source, RequestID: service.NewUUID(),
+	})
+}
