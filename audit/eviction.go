@@ -48,7 +48,7 @@ func (l *Log) forecastEviction() {
 	}
 	now := l.cfg.Now()
 	e := &Eviction{Begun: now.Sub(l.evicted) < day, At: now, Oldest: files[0].created}
-	in, expected := l.measure(files, now).exceeds(l.cfg.Keep, l.cfg.MaxFileBytes)
+	in, expected := measure(l.cfg.Dir, l.cfg.MaxFileBytes, files, now).exceeds(l.cfg.Keep, l.cfg.MaxFileBytes)
 	if !expected && !e.Begun {
 		l.eviction.Store(nil)
 		return
@@ -59,8 +59,9 @@ func (l *Log) forecastEviction() {
 
 // A growth is the history of a log's size.
 type growth struct {
-	spans []span  // one per file, oldest first
-	ratio float64 // compressed size divided by uncompressed size
+	spans  []span  // one per file, oldest first
+	ratio  float64 // compressed size divided by uncompressed size
+	stored int64   // bytes on disk
 }
 
 // A span describes one file of a log: how long ago it was created and closed, and its uncompressed
@@ -71,20 +72,21 @@ type span struct {
 }
 
 // measure reads the sizes of the files. A compressed file is assumed to have been full.
-func (l *Log) measure(files []logFile, now time.Time) growth {
+func measure(dir string, fileBytes int64, files []logFile, now time.Time) growth {
 	g := growth{ratio: usualRatio}
 	var compressed, uncompressed float64
 	for i, f := range files {
-		info, err := os.Stat(filepath.Join(l.cfg.Dir, f.name))
+		info, err := os.Stat(filepath.Join(dir, f.name))
 		if err != nil { // an operator may remove files
 			continue
 		}
 		s := span{begun: now.Sub(f.created), bytes: float64(info.Size())}
+		g.stored += info.Size()
 		if i+1 < len(files) {
 			s.ended = now.Sub(files[i+1].created)
 		}
 		if f.compressed {
-			s.bytes = float64(l.cfg.MaxFileBytes)
+			s.bytes = float64(fileBytes)
 			compressed, uncompressed = compressed+float64(info.Size()), uncompressed+s.bytes
 		}
 		g.spans = append(g.spans, s)

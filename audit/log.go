@@ -56,7 +56,7 @@ type Config struct {
 
 func (c Config) withDefaults() Config {
 	if c.MaxFileBytes <= 0 {
-		c.MaxFileBytes = 64 << 20
+		c.MaxFileBytes = defaultMaxFileBytes
 	}
 	if c.MaxQueue <= 0 {
 		c.MaxQueue = 4096
