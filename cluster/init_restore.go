@@ -41,23 +41,11 @@ const firstTerm = 1
 //
 // The state is written as a snapshot, from which Raft starts as it does after a restart.
 func InitRestored(ctx context.Context, cfg RestoredConfig) (*Founded, error) {
-	f := &clusterBuilder{
-		cfg:       InitConfig{Nodes: []InitNode{cfg.Node}, Now: cfg.Now},
-		clusterID: cfg.Keyring.ClusterID(), root: cfg.Keyring.Root(),
-	}
-	var err error
-	if f.ca, err = trust.NewAuthority(f.clusterID, cfg.Now); err != nil {
-		return nil, err
-	}
-	m, err := f.newMember(0)
+	f, err := restoreState(&cfg)
 	if err != nil {
 		return nil, err
 	}
-	m.file.Bootstrap = false
-	f.members = []member{m}
-	if err := f.takeOver(cfg.State, cfg.Keyring); err != nil {
-		return nil, err
-	}
+	m := f.members[0]
 	if err := f.writeNode(ctx, 0); err != nil {
 		return nil, fmt.Errorf("creating %s: %w", cfg.Node.DataDir, err)
 	}
@@ -72,6 +60,25 @@ func InitRestored(ctx context.Context, cfg RestoredConfig) (*Founded, error) {
 		}
 	}
 	return out, dir.writeJSON(fileNode, m.file)
+}
+
+// restoreState turns cfg.State into the state of a new one-node cluster, in memory.
+func restoreState(cfg *RestoredConfig) (*clusterBuilder, error) {
+	f := &clusterBuilder{
+		cfg:       InitConfig{Nodes: []InitNode{cfg.Node}, Now: cfg.Now},
+		clusterID: cfg.Keyring.ClusterID(), root: cfg.Keyring.Root(),
+	}
+	var err error
+	if f.ca, err = trust.NewAuthority(f.clusterID, cfg.Now); err != nil {
+		return nil, err
+	}
+	m, err := f.newMember(0)
+	if err != nil {
+		return nil, err
+	}
+	m.file.Bootstrap = false
+	f.members = []member{m}
+	return f, f.takeOver(cfg.State, cfg.Keyring)
 }
 
 // takeOver makes the new node the only member in the restored state.
