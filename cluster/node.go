@@ -54,6 +54,8 @@ type Handlers struct {
 	Erased func(ids []string)
 	// Report returns this node's status for Node.Reports, on this or another member. May be nil.
 	Report func(ctx context.Context) Report
+	// Probe returns less than 1 MiB of test results for Node.Probes, on this or another member. May be nil.
+	Probe func(ctx context.Context) []byte
 	// Records answers another member's AskRecords request with less than 1 MiB of data. May be nil.
 	Records func(ctx context.Context, request []byte) (answer []byte, err error)
 }
@@ -97,6 +99,7 @@ type Node struct {
 	port             *peernet.Port
 	heartbeatPool    *peernet.Pool
 	callPool         *peernet.Pool
+	probePools       probePools
 	recordPool       *peernet.Pool
 	leaderNotice     leaderNotice
 	timer            *electionTimer
@@ -210,6 +213,7 @@ func (n *Node) open(ctx context.Context) error {
 	n.heartbeatPool = peernet.NewPool(n.port, 1)
 	n.callPool = peernet.NewPool(n.port, forwardConns)
 	n.recordPool = peernet.NewPool(n.port, recordConns)
+	n.probePools = newProbePools(n.port)
 	if n.metrics, err = newMetrics(n, n.cfg.Registerer); err != nil {
 		return err
 	}

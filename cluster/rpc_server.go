@@ -43,6 +43,9 @@ const (
 	kindReport peernet.Kind = 15
 	// kindRecords asks any member for records of its audit log.
 	kindRecords peernet.Kind = 16
+	// kindProbe asks any member to run Handlers.Probe, and kindTime for its wall clock time.
+	kindProbe peernet.Kind = 17
+	kindTime  peernet.Kind = 18
 )
 
 const (
@@ -100,6 +103,8 @@ func (n *Node) answer(peer trust.Identity, kind peernet.Kind, left time.Duration
 			return statusUnavailable, nil
 		}
 		return n.answerReport(ctx)
+	case kindProbe, kindTime:
+		return n.answerProbe(ctx, peer.NodeID, kind)
 	case kindRecords:
 		if !n.isKnown(peer.NodeID) {
 			return statusUnavailable, nil

@@ -1,0 +1,55 @@
+package cluster
+
+import (
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Stored is what a data directory reveals about its node without the seal.
+type Stored struct {
+	// Peers are the last known addresses of the other members, sorted.
+	Peers []string
+	// CertificateEnds is when the node's certificate for the cluster port expires.
+	CertificateEnds time.Time
+}
+
+// ReadStored reads the directory of a node, which may be running. It writes nothing.
+func ReadStored(dir string) (*Stored, error) {
+	d := dataDir(dir)
+	f, err := d.readNode()
+	if err != nil {
+		return nil, err
+	}
+	peers, err := d.peers()
+	if err != nil {
+		return nil, err
+	}
+	out := new(Stored)
+	for id, p := range peers {
+		if id != f.NodeID && p.address != "" {
+			out.Peers = append(out.Peers, p.address)
+		}
+	}
+	slices.Sort(out.Peers)
+	out.CertificateEnds, err = d.certificateEnd()
+	return out, err
+}
+
+func (d dataDir) certificateEnd() (time.Time, error) {
+	text, err := d.read(fileCert)
+	if err != nil {
+		return time.Time{}, err
+	}
+	block, _ := pem.Decode(text)
+	if block == nil {
+		return time.Time{}, fmt.Errorf("%s contains no certificate", fileCert)
+	}
+	cert, err := x509.ParseCertificate(block.Bytes)
+	if err != nil {
+		return time.Time{}, fmt.Errorf("reading %s: %w", fileCert, err)
+	}
+	return cert.NotAfter, nil
+}
