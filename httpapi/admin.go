@@ -78,6 +78,7 @@ var adminRoutes = []adminRoute{
 	{method: http.MethodGet, path: "/v1/usage", operation: "GetUsage"},
 	{method: http.MethodGet, path: "/v1/account/usage", operation: "GetAccountUsage"},
 	{method: http.MethodGet, path: "/v1/traffic", operation: "GetTraffic"},
+	{method: http.MethodPost, path: "/v1/probe", operation: "ProbeCluster"},
 	{method: http.MethodPost, path: "/v1/audit/search", operation: "SearchAudit"},
 	{method: http.MethodGet, path: "/v1/config", operation: "GetConfig"},
 	{method: http.MethodPut, path: "/v1/config", operation: "SetConfig"},

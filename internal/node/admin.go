@@ -163,15 +163,11 @@ func (n adminNode) nodeWarnings(s *cluster.Status) []warning {
 	if s.ClockAhead.Abs() > maxClockSkew {
 		add(fixClock, fmt.Sprintf("clock skew: the wall clock differs from the members' median by %v", s.ClockAhead))
 	}
-	if !s.CertificateEnds.IsZero() && s.CertificateEnds.Sub(now) < nodeCertWarningPeriod {
-		add(showLog, "the node's certificate expires at "+s.CertificateEnds.UTC().Format(time.RFC3339)+" and has not been renewed")
-	}
+	out = append(out, n.nodeCertificateWarnings(s.CertificateEnds)...)
 	if s.SpareLost {
 		add(fixSpareSeal, "a spare seal that is not in this node's settings can no longer unseal it, because the root key was rotated: add it again with kmsd seal change")
 	}
-	if expiry := n.apiCertificateExpiry(); !expiry.IsZero() && expiry.Sub(now) < apiCertWarningPeriod {
-		add(n.apiCertificateFix(), "the API certificate expires at "+expiry.Format(time.RFC3339)+": renew tls.cert and tls.key or, if kmsd issues the certificate, check the log for the cause")
-	}
+	out = append(out, n.apiCertificateWarnings()...)
 	if failing := n.sealWarnings.Load(); failing != nil {
 		out = append(out, warningsWith(fixSeal, *failing)...)
 	}
@@ -183,6 +179,23 @@ func (n adminNode) nodeWarnings(s *cluster.Status) []warning {
 		add(showLog, "secrets that were destroyed at "+s.Remnant.Since.UTC().Format(time.RFC3339)+" may still be on the disk: check the log for the cause")
 	}
 	return out
+}
+
+func (n adminNode) nodeCertificateWarnings(expiry time.Time) []warning {
+	if expiry.IsZero() || expiry.Sub(n.cfg.now()) >= nodeCertWarningPeriod {
+		return nil
+	}
+	return []warning{{"the node's certificate expires at " + expiry.UTC().Format(time.RFC3339) + " and has not been renewed", showLog}}
+}
+
+func (n adminNode) apiCertificateWarnings() []warning {
+	expiry := n.apiCertificateExpiry()
+	if expiry.IsZero() || expiry.Sub(n.cfg.now()) >= apiCertWarningPeriod {
+		return nil
+	}
+	text := "the API certificate expires at " + expiry.Format(time.RFC3339) +
+		": renew tls.cert and tls.key or, if kmsd issues the certificate, check the log for the cause"
+	return []warning{{text, n.apiCertificateFix()}}
 }
 
 func (n adminNode) apiCertificateFix() command {

@@ -69,6 +69,7 @@ type Node struct {
 	volumes       []monitoredVolume
 	trust         outdatedTrust // counts outdated trust policies for a status warning
 	traffic       traffic
+	probes        probes
 	sealWarnings  atomic.Pointer[[]string] // about seals that can no longer unseal the node; nil at first
 
 	draining       atomic.Bool        // /readyz returns 503, so that load balancers use other nodes

@@ -20,6 +20,7 @@ func (n *Node) Serve(ctx context.Context) {
 		Lead:    n.service.Lead,
 		Erased:  n.evictSecrets,
 		Report:  adminNode{n}.report,
+		Probe:   adminNode{n}.probe,
 		Records: n.logCopies.Answer,
 	})
 	ctx, n.stopBackground = context.WithCancel(context.WithoutCancel(ctx))

@@ -12,7 +12,7 @@ import (
 // local are the operations that need no credentials on the admin socket, public
 // those that need none anywhere.
 var (
-	local  = []string{"GetStatus", "ListMembers", "LeaveCluster", "ResetRootCredential", "GetBackup", "GetUsage", "ListAccessFindings", "StageBackup", "RestoreBackup", "ResumeDue", "RotateAuthority", "RotateRootKey", "ChangeSeal"}
+	local  = []string{"GetStatus", "ProbeCluster", "ListMembers", "LeaveCluster", "ResetRootCredential", "GetBackup", "GetUsage", "ListAccessFindings", "StageBackup", "RestoreBackup", "ResumeDue", "RotateAuthority", "RotateRootKey", "ChangeSeal"}
 	public = []string{"GetAuthority"}
 	// aboutAccess are the operations under /v1/access, which any account may call, with the actions
 	// that their descriptors name.
@@ -52,7 +52,7 @@ func TestRows(t *testing.T) {
 	for _, name := range got {
 		bodyOf(t, name) // no row without the tests that go through bodies
 	}
-	wantSame(t, got, []string{"AgreeToRestoreKey", "ChangeSeal", "CloseAccount", "CreateAccount", "CreateJoinToken", "CreateKeyStore", "DeleteKeyStore", "Explain", "ExplainAllowed", "GetAccountUsage", "GetAuthority", "GetBackup", "GetConfig", "GetStatus", "GetTraffic", "GetUsage", "LeaveCluster", "ListAccessFindings", "ListAccounts", "ListJoinTokens", "ListKeyStores", "ListMembers", "RemoveMember", "ResetRootCredential", "RestoreBackup", "RestoreKey", "ResumeDue", "RevokeJoinToken", "RotateAuthority", "RotateKeyStore", "RotateRootKey", "SearchAudit", "SetBackupRecipients", "SetConfig", "SetKeyStore", "SetRecoveryRecipient", "StageBackup"})
+	wantSame(t, got, []string{"AgreeToRestoreKey", "ChangeSeal", "CloseAccount", "CreateAccount", "CreateJoinToken", "CreateKeyStore", "DeleteKeyStore", "Explain", "ExplainAllowed", "GetAccountUsage", "GetAuthority", "GetBackup", "GetConfig", "GetStatus", "GetTraffic", "GetUsage", "LeaveCluster", "ListAccessFindings", "ListAccounts", "ListJoinTokens", "ListKeyStores", "ListMembers", "ProbeCluster", "RemoveMember", "ResetRootCredential", "RestoreBackup", "RestoreKey", "ResumeDue", "RevokeJoinToken", "RotateAuthority", "RotateKeyStore", "RotateRootKey", "SearchAudit", "SetBackupRecipients", "SetConfig", "SetKeyStore", "SetRecoveryRecipient", "StageBackup"})
 }
 
 // start returns a Solo whose cluster has a CA.
@@ -131,7 +131,7 @@ func wantAllowed(t *testing.T, a testkit.Answer, op string) {
 		wantRefusal(t, a, "NotFoundException", "The key store archive does not exist.")
 	case "SearchAudit":
 		wantRefusal(t, a, "UnsupportedOperationException", "Audit log search is not available on this node.")
-	case "GetAccountUsage", "GetTraffic":
+	case "GetAccountUsage", "GetTraffic", "ProbeCluster":
 		wantRefusal(t, a, "UnsupportedOperationException", "The operation is not available on this node.")
 	case "RevokeJoinToken":
 		wantRefusal(t, a, "NotFoundException", "The join token abcdefgh234567ij does not exist.")

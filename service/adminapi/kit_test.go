@@ -31,6 +31,7 @@ var bodies = []struct{ op, body string }{
 	{"GetUsage", `{"month":"2026-12"}`},
 	{"GetAccountUsage", `{"month":"2026-12"}`},
 	{"GetTraffic", ``},
+	{"ProbeCluster", ``},
 	{"SearchAudit", `{"operation":"Decrypt"}`},
 	{"CloseAccount", `{"accountId":"` + testkit.OtherAccount + `"}`},
 	{"ResetRootCredential", `{"accountId":"` + testkit.OtherAccount + `"}`},

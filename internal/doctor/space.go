@@ -1,0 +1,131 @@
+package doctor
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/nodelogs"
+	"github.com/kmsd/kmsd/internal/volume"
+)
+
+const (
+	// A node is not ready with less than minFreePercent of free space, and warns below lowFreePercent.
+	minFreePercent = 5
+	lowFreePercent = 10
+	// A volume that the audit log fills within urgentDays fails the check, and within noticeDays it
+	// causes a warning.
+	urgentDays = 7
+	noticeDays = 365
+	// usualMembers is the size of the cluster that a machine without a node is checked for.
+	usualMembers = 3
+)
+
+func showDiskUse(dir string) string { return "du -xh --max-depth=2 " + Quote(dir) }
+
+// FreeSpace judges the volume of dir. name describes the directory.
+func FreeSpace(name, dir string, room volume.Room) Result {
+	text := fmt.Sprintf("the volume of %s has %s of %s free", name, formatBytes(float64(room.Free)), formatBytes(float64(room.Size)))
+	switch {
+	case room.Size == 0:
+		return DiskSpace.Skip("the volume of "+name+" reports no size", nil, "df -h "+Quote(dir))
+	case room.Below(minFreePercent):
+		return DiskSpace.Fail(fmt.Sprintf("%s, and a node needs %d%%", text, minFreePercent), nil, showDiskUse(dir))
+	case room.Below(lowFreePercent):
+		return DiskSpace.Warn(text, nil, showDiskUse(dir))
+	}
+	return DiskSpace.OK(text)
+}
+
+// AuditSpace compares the free space with the growth and the size limit of the audit log in dir, and
+// of its copies of the other nodes' logs.
+func AuditSpace(dir string, keep audit.Keep, room volume.Room, now time.Time) []Result {
+	logs, err := forecasts(dir, keep, now)
+	switch {
+	case room.Size == 0:
+		return nil // FreeSpace reports it
+	case errors.Is(err, fs.ErrNotExist):
+		rate := DiskSpace.Skip("the audit rate is not known before the node has run", nil, FixStart)
+		return append(judgeLimit(keep, usualMembers, usable(room)), rate)
+	case err != nil:
+		return []Result{DiskSpace.Skip("the audit log cannot be read", err, "sudo kmsd doctor")}
+	}
+	available := usable(room)
+	for _, log := range logs {
+		available += log.Size
+	}
+	return append(judgeLimit(keep, len(logs), available), judgeGrowth(logs, usable(room)))
+}
+
+// usable returns the bytes that can be written before the node stops serving.
+func usable(room volume.Room) float64 {
+	return max(0, float64(room.Free)-float64(room.Size)*minFreePercent/100)
+}
+
+// forecasts returns the forecasts of a node's own log and of its copies.
+func forecasts(dir string, keep audit.Keep, now time.Time) ([]audit.Forecast, error) {
+	own, err := audit.ForecastSize(dir, keep, now)
+	if err != nil {
+		return nil, err
+	}
+	if keep.Age == 0 || keep.Age > nodelogs.Lookback {
+		keep.Age = nodelogs.Lookback
+	}
+	logs := []audit.Forecast{own}
+	copies, _ := os.ReadDir(filepath.Join(dir, "nodes")) // a single node has none
+	for _, entry := range copies {
+		if f, err := audit.ForecastSize(filepath.Join(dir, "nodes", entry.Name()), keep, now); err == nil {
+			logs = append(logs, f)
+		}
+	}
+	return logs, nil
+}
+
+// judgeLimit warns if a burst of calls can fill the volume. The search index counts as one more log.
+func judgeLimit(keep audit.Keep, logs int, available float64) []Result {
+	needed := float64(keep.Bytes) * float64(logs+1)
+	fits := fmt.Sprintf("%s  # audit.keep: [400d, %dMiB]", FixSettings, min(99_999, max(1, int(available)/(max(logs, usualMembers)+1)>>20)))
+	switch {
+	case keep.Bytes == 0:
+		return []Result{DiskSpace.Warn("audit.keep has no size limit, so a burst of calls can fill the volume", nil, fits)}
+	case needed > available:
+		text := fmt.Sprintf("audit.keep lets the audit logs grow to %s, but only %s are available", formatBytes(needed), formatBytes(available))
+		return []Result{DiskSpace.Warn(text, nil, fits)}
+	}
+	return nil
+}
+
+func judgeGrowth(logs []audit.Forecast, usable float64) Result {
+	var perDay float64
+	for _, log := range logs {
+		perDay += log.PerDay
+	}
+	text := "the audit logs grow by " + formatBytes(perDay) + " a day"
+	days := daysUntilFull(logs, usable)
+	filled := fmt.Sprintf("%s, which fills the volume within %d days", text, days)
+	switch {
+	case perDay == 0 || days > noticeDays:
+		return DiskSpace.OK(text + ", which fits for more than a year")
+	case days <= urgentDays:
+		return DiskSpace.Fail(filled, nil, FixSettings+"  # lower audit.keep, or enlarge the volume")
+	}
+	return DiskSpace.Warn(filled, nil, FixSettings+"  # lower audit.keep, or enlarge the volume")
+}
+
+// daysUntilFull returns more than noticeDays if the logs still fit then.
+func daysUntilFull(logs []audit.Forecast, usable float64) int {
+	for days := 1; days <= noticeDays; days++ {
+		var growth float64
+		for _, log := range logs {
+			growth += min(log.PerDay*float64(days), max(0, log.Final-log.Size))
+		}
+		if growth > usable {
+			return days
+		}
+	}
+	return noticeDays + 1
+}

@@ -1,0 +1,10 @@
+//go:build !linux
+
+package doctor
+
+func inMemory(string) bool { return false }
+
+// TimeSync works only on Linux.
+func TimeSync() Result {
+	return Clock.Skip("this system does not tell whether the clock is synchronized", nil, "sntp TIME-SERVER")
+}

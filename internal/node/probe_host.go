@@ -1,0 +1,110 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/kmsd/kmsd/internal/doctor"
+	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+func (n adminNode) testDisks(context.Context) (results []doctor.Result) {
+	for _, v := range n.volumes {
+		name, room := "the data directory", n.cfg.diskSpace(v.dir)
+		if !slices.Contains(v.holds, admin.HoldsData) {
+			name = "the audit directory"
+		}
+		results = append(results, doctor.SyncLatency(name, v.dir), doctor.FreeSpace(name, v.dir, room))
+	}
+	dir := n.cfg.AuditDir
+	return append(results, doctor.AuditSpace(dir, n.cfg.AuditRetention, n.cfg.diskSpace(dir), n.cfg.now())...)
+}
+
+// testSeals runs the periodic test of the seals now. It cannot lock a token, because the process sends
+// a rejected PIN only once.
+func (n adminNode) testSeals(ctx context.Context) (results []doctor.Result) {
+	if len(n.cfg.Seals) == 0 {
+		return []doctor.Result{doctor.Seal.Skip("the node has no seal setting", nil, "kmsd setup")}
+	}
+	for _, s := range n.cfg.Seals {
+		results = append(results, n.testSeal(ctx, s))
+	}
+	if !slices.ContainsFunc(results, func(r doctor.Result) bool { return r.Level != doctor.Warning }) {
+		results = append(results, doctor.Seal.Fail("no seal opens the node, so do not restart it", nil, fixSeal.line))
+	}
+	return results
+}
+
+func (n adminNode) testSeal(ctx context.Context, s *config.Seal) doctor.Result {
+	name := "the " + s.Kind + " seal"
+	if !sealCheckDue(s, 0) {
+		return doctor.Seal.Skip(name+" is tried only when the node starts", nil, "sudo systemctl restart kmsd")
+	}
+	err := n.checkSeal(ctx, s)
+	if err != nil { // the root key may have been in the middle of a rotation
+		sleep(ctx, sealRetryDelay)
+		err = n.checkSeal(ctx, s)
+	}
+	if err != nil {
+		return doctor.Seal.Warn(name+" does not open the node", err, fixSeal.line)
+	}
+	return doctor.Seal.OK(name + " opens the node")
+}
+
+// testBackupStore also runs on followers, which would otherwise first use the store after a failover.
+func (n adminNode) testBackupStore(ctx context.Context) []doctor.Result {
+	return []doctor.Result{CheckBackupStore(ctx, &n.cfg.Backups)}
+}
+
+// CheckBackupStore tests whether backup.dir would accept a backup.
+func CheckBackupStore(ctx context.Context, c *config.Backup) doctor.Result {
+	if c.Dir == "" {
+		return doctor.Backups.Warn("automatic backups are disabled", nil, doctor.FixSettings+"  # set backup.dir")
+	}
+	if err := c.Check(ctx); err != nil {
+		return doctor.Backups.Fail("backup.dir does not accept backups", err, doctor.FixSettings+"  # or repair backup.dir")
+	}
+	return doctor.Backups.OK("backup.dir accepts backups")
+}
+
+func (n adminNode) lastBackupResults(status *admin.GetStatusResponse) []doctor.Result {
+	switch {
+	case n.cfg.InProcess:
+		return nil
+	case status.ClusterVersion == 0:
+		return []doctor.Result{doctor.Backups.Skip("the last backup is not known until the cluster has a leader", nil, doctor.ShowLog)}
+	case status.LastBackup.IsZero():
+		return []doctor.Result{doctor.Backups.Warn("the cluster has no backup", nil, fixBackup.line)}
+	case n.cfg.now().Sub(status.LastBackup) > staleBackupAge:
+		return nil // the status warns
+	}
+	return []doctor.Result{doctor.Backups.OK("the last backup was made " + status.LastBackup.Format(time.RFC3339))}
+}
+
+func (n adminNode) certificateResults(status *admin.GetStatusResponse) []doctor.Result {
+	ends := status.CertificateExpires
+	results := []doctor.Result{n.certificateResult("the node certificate", ends, n.nodeCertificateWarnings(ends))}
+	if n.apiCerts != nil {
+		results = append(results, n.certificateResult("the API certificate", status.APICertificateExpires, n.apiCertificateWarnings()))
+	}
+	if n.xksCerts != nil {
+		results = append(results, doctor.Expiry("the XKS certificate", n.xksCerts.NotAfter(), n.cfg.now()))
+	}
+	return results
+}
+
+// certificateResult uses the status's thresholds, which allow for automatic renewal.
+func (n adminNode) certificateResult(name string, ends time.Time, warnings []warning) doctor.Result {
+	at := ends.UTC().Format(time.RFC3339)
+	switch {
+	case ends.IsZero():
+		return doctor.Certificates.Fail(name+" has not been issued", nil, doctor.ShowLog)
+	case len(warnings) == 0:
+		return doctor.Certificates.OK(name + " is valid until " + at)
+	case ends.Before(n.cfg.now()):
+		return doctor.Certificates.Fail(name+" expired at "+at, nil, warnings[0].fix.line)
+	}
+	return doctor.Certificates.Warn(name+" expires at "+at, nil, warnings[0].fix.line)
+}

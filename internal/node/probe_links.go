@@ -1,0 +1,74 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/internal/doctor"
+)
+
+func (n adminNode) testLinks(ctx context.Context) []doctor.Result {
+	links := n.cluster.Links(ctx)
+	if len(links) == 0 {
+		return []doctor.Result{
+			doctor.Ports.Skip("there is no other member to connect to", nil, fixAddNode.line),
+			doctor.Clock.Skip("there is no other member to compare the clock with", nil, fixAddNode.line),
+		}
+	}
+	return append(portResults(links), clockResult(links))
+}
+
+// portResults has a result for each connection that fails, and one for all others.
+func portResults(links []cluster.Link) (results []doctor.Result) {
+	var reached []string
+	for _, l := range links {
+		name := cmp.Or(l.Name, l.NodeID)
+		to := fmt.Sprintf("%s (%s)", name, l.Address)
+		switch {
+		case l.TCP != nil && l.UDP != nil:
+			results = append(results, doctor.Ports.Fail("neither TCP nor UDP works to "+to, l.TCP, doctor.FixUnreachable(l.Address, "")))
+		case l.TCP != nil:
+			results = append(results, doctor.Ports.Fail("no TCP connection to "+to, l.TCP, doctor.FixUnreachable(l.Address, "tcp")))
+		case l.UDP != nil:
+			text := "UDP to " + to + " or back fails, so a change of its address can go unnoticed"
+			results = append(results, doctor.Ports.Warn(text, l.UDP, doctor.FixFirewall(l.Address, "udp")))
+		case !l.UDPTested:
+			text := "TCP to " + to + " works, but UDP was not tested because gossip is not running"
+			results = append(results, doctor.Ports.Skip(text, nil, doctor.ShowLog))
+		default:
+			reached = append(reached, name)
+		}
+	}
+	if len(reached) > 0 {
+		results = append(results, doctor.Ports.OK("TCP and UDP work to "+strings.Join(reached, ", ")))
+	}
+	return results
+}
+
+// clockResult blames this node's clock only if it disagrees with more than half of the others. Unlike
+// the status, it needs no leader.
+func clockResult(links []cluster.Link) doctor.Result {
+	var offsets []time.Duration
+	for _, l := range links {
+		if l.ClockKnown {
+			offsets = append(offsets, l.ClockAhead)
+		}
+	}
+	if len(offsets) == 0 {
+		return doctor.Clock.Skip("no other member told its time", nil, "timedatectl")
+	}
+	slices.SortFunc(offsets, func(a, b time.Duration) int { return cmp.Compare(a.Abs(), b.Abs()) })
+	offset := offsets[(len(offsets)-1)/2]
+	switch {
+	case offset > maxClockSkew:
+		return doctor.Clock.Warn(fmt.Sprintf("the clock is %v ahead of the other members", offset.Round(time.Second)), nil, doctor.FixClock)
+	case offset < -maxClockSkew:
+		return doctor.Clock.Warn(fmt.Sprintf("the clock is %v behind the other members", -offset.Round(time.Second)), nil, doctor.FixClock)
+	}
+	return doctor.Clock.OK(fmt.Sprintf("the clock is within %v of the other members", maxClockSkew))
+}
