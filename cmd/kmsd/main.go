@@ -15,6 +15,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/doctorcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
 	"github.com/kmsd/kmsd/internal/failpoint"
 	"github.com/kmsd/kmsd/internal/harden"
@@ -29,6 +30,7 @@ type commandTree struct {
 	Server           nodecmd.Server            `cmd:"" help:"Run a node that was set up with kmsd init or kmsd join." example:"kmsd server --config /etc/kmsd/kmsd.yaml"`
 	Console          admincmd.Console          `cmd:"" help:"Print a link that signs you in to the web console with your own rights. It works once, for five minutes." example:"kmsd console --endpoint https://kms.example.com"`
 	Status           admincmd.Status           `cmd:"" help:"Show the status of a node. The exit code is 0 only if the node is ready to serve requests." example:"kmsd status --endpoint https://kms1.example.com:9400"`
+	Doctor           doctorcmd.Doctor          `cmd:"" help:"Check this machine or a cluster, and show the fix for each finding. With the recovery identity, also prove that a backup restores. The exit code is 1 if a check fails." example:"kmsd doctor --endpoint https://kms.example.com"`
 	Members          admincmd.Members          `cmd:"" help:"List the members of the cluster." example:"kmsd members --endpoint https://kms.example.com"`
 	Token            admincmd.Token            `cmd:"" help:"Create, list and revoke join tokens."`
 	Leave            admincmd.Leave            `cmd:"" help:"Permanently remove a running node from the cluster and erase its keys. A node that is only stopped remains a member." example:"kmsd leave --yes"`

@@ -18,6 +18,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/doctorcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
 	"github.com/kmsd/kmsd/internal/inventory"
 	"github.com/kmsd/kmsd/internal/node/config"
@@ -58,6 +59,7 @@ var adminCalls = map[string][2]any{
 	"ListJoinTokens":       {admin.ListJoinTokensRequest{}, admin.ListJoinTokensResponse{}},
 	"RevokeJoinToken":      {admin.RevokeJoinTokenRequest{}, admin.RevokeJoinTokenResponse{}},
 	"ListMembers":          {admin.ListMembersRequest{}, admin.ListMembersResponse{}},
+	"ProbeCluster":         {admin.ProbeClusterRequest{}, admin.ProbeClusterResponse{}},
 	"RemoveMember":         {admin.RemoveMemberRequest{}, admin.RemoveMemberResponse{}},
 	"ResetRootCredential":  {admin.ResetRootCredentialRequest{}, admin.RootCredential{}},
 	"RestoreBackup":        {admin.RestoreBackupRequest{}, admin.RestoreBackupResponse{}},
@@ -136,6 +138,7 @@ var printers = []struct {
 	{"kmsd config get", "GetConfig", []string{}},
 	{"kmsd config set", "SetConfig", []string{"throttle=off"}},
 	{"kmsd explain", "Explain", []string{"999988887777", "kms:ListKeys"}},
+	{"kmsd doctor", doctorcmd.Report{}, nil},
 	{"kmsd members", "ListMembers", []string{}},
 	{"kmsd key list", "ListKeyInventory", []string{}},
 	{"kmsd policy review", "ListAccessFindings", []string{}},

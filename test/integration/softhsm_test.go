@@ -4,9 +4,11 @@ package integration_test
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -87,8 +89,10 @@ func TestWrongPINSurvivesRestarts(t *testing.T) {
 		if r := m.run("config", "check"); r.code != 1 || !strings.Contains(r.stderr, want) || !strings.Contains(r.stderr, "cluster-payments234") {
 			t.Errorf("config check: got %+v, want %q", r, want)
 		}
+		wantDoctorToFind(t, m, "failed +seal .*not be tried again")
 		m.launch()
 		m.waitsForSeal(1, "not be tried again")
+		wantDoctorToFind(t, m, "failed +node +the node is running, but does not serve.*not be tried again")
 		must(t, "stopping the node", 0, m.terminate())
 	}
 	if got, _ := os.ReadFile(rejected); len(got) != 1 {
@@ -101,6 +105,13 @@ func TestWrongPINSurvivesRestarts(t *testing.T) {
 	f.ok(m.run("config", "check"))
 	if notes, _ := filepath.Glob(filepath.Join(m.data, "seal", "pin-rejected.*")); len(notes) != 0 {
 		t.Errorf("after a login there is still %q", notes)
+	}
+}
+
+func wantDoctorToFind(t *testing.T, m *member, pattern string) {
+	t.Helper()
+	if r := m.run("doctor"); !regexp.MustCompile(pattern).MatchString(fmt.Sprintf("%+v", r)) {
+		t.Errorf("doctor: got %+v, want %q", r, pattern)
 	}
 }
 

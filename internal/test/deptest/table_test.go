@@ -19,13 +19,14 @@ var (
 // imports lists, for each package, the packages of the module that it may import. Dependencies
 // point downward. Every package has a row.
 var imports = map[string][]string{
-	"cmd/kmsd":        {"cmd/kmsd/internal/admincmd", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/nodecmd", "cmd/kmsd/internal/settings", "internal/failpoint", "internal/harden", "internal/version"},
+	"cmd/kmsd":        {"cmd/kmsd/internal/admincmd", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/doctorcmd", "cmd/kmsd/internal/nodecmd", "cmd/kmsd/internal/settings", "internal/failpoint", "internal/harden", "internal/version"},
 	"cmd/kmsd-pkcs11": {"crypto/seal/pkcs11", "internal/harden"},
 
 	// The commands and their shared code.
 	"cmd/kmsd/internal/admincmd":   {all},
 	"cmd/kmsd/internal/nodecmd":    {all},
 	"cmd/kmsd/internal/backupfile": {"cmd/kmsd/internal/cli", "backup", "crypto", "fsm", "kms", "service", "service/kmsapi", "service/secretsapi", "service/ssmapi", "internal/kmipapi", "internal/textfile"},
+	"cmd/kmsd/internal/doctorcmd":  {all},
 	"cmd/kmsd/internal/cli":        {"internal/adminclient", "internal/safetext"},
 	"cmd/kmsd/internal/machine":    {"internal/durable", "internal/harden"},
 	"cmd/kmsd/internal/settings":   {"cmd/kmsd/internal/cli", "internal/node/config"},
@@ -42,7 +43,7 @@ var imports = map[string][]string{
 	"internal/node": slices.Concat([]string{
 		"internal/node/config", "internal/node/operations", "internal/inventory", "internal/apis", "httpapi", "service", "service/adminapi", "service/kmsapi", "cluster",
 		"audit/nodelogs", "backup", "backup/awss3", "crypto/attestation", "crypto/seal", "crypto/seal/shamir", "delivery", "trail", "usage",
-		"webidentity", "xksclient", "internal/apitls", "internal/console", "internal/durable", "internal/failpoint", "internal/safetext", "internal/version", "internal/volume",
+		"webidentity", "xksclient", "internal/apitls", "internal/console", "internal/doctor", "internal/durable", "internal/failpoint", "internal/safetext", "internal/version", "internal/volume",
 	}, serving),
 	"internal/node/operations": {"internal/inventory", "internal/kmipapi", "service", "service/adminapi", "service/iamapi", "service/kmsapi", "service/secretsapi", "service/ssmapi", "service/trailapi", "backup", "fsm", "trail", "webidentity", "wire/admin"},
 	"internal/node/config": {
@@ -122,6 +123,7 @@ var imports = map[string][]string{
 
 	"internal/textfile": {},
 	"internal/version":  {},
+	"internal/doctor":   {"audit", "audit/nodelogs", "internal/safetext", "internal/volume", "wire/admin"},
 	"internal/volume":   {"internal/durable"},
 	// The generator of the packages under wire.
 	"internal/wiregen": {},
@@ -200,7 +202,7 @@ var libraries = map[string][]string{
 	"go.etcd.io/bbolt":                    {"cluster/raftstore", "usage"},
 	"go.opentelemetry.io/otel":            {"internal/node"},
 	"golang.org/x/crypto":                 {"crypto", "crypto/seal", "cluster/trust"},
-	"golang.org/x/sys":                    {"internal/durable", "internal/harden", "internal/volume", "cmd/kmsd-pkcs11", "cluster", "cluster/peernet", "audit", "delivery", "internal/node/config", "httpapi", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/machine"},
+	"golang.org/x/sys":                    {"internal/durable", "internal/doctor", "internal/harden", "internal/volume", "cmd/kmsd-pkcs11", "cluster", "cluster/peernet", "audit", "delivery", "internal/node/config", "httpapi", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/machine"},
 	"golang.org/x/time":                   {"service"}, // token buckets
 	"golang.org/x/term":                   {"cmd/kmsd/internal/clientcmd"},
 	"google.golang.org/grpc":              {"internal/client/k8splugin"},

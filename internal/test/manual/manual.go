@@ -20,6 +20,7 @@ const (
 	Accounts      = "docs/operate/accounts.md"
 	Audit         = "docs/operate/audit.md"
 	Backup        = "docs/operate/backup.md"
+	Doctor        = "docs/operate/doctor.md"
 	Commands      = "docs/reference/commands.md"
 	Compatibility = "docs/reference/compatibility.md"
 	Configuration = "docs/reference/configuration.md"

@@ -39,6 +39,12 @@ func (o *operator) client(std *cli.Streams) (*adminclient.Client, error) {
 	return o.clientWithTimeout(std, 0)
 }
 
+// NewClient returns a client of the node at endpoint or, if that is empty, of the node in data.
+func NewClient(std *cli.Streams, data, endpoint, caBundle string, timeout time.Duration) (*adminclient.Client, error) {
+	o := operator{Data: data, Endpoint: endpoint, CABundle: caBundle}
+	return o.clientWithTimeout(std, timeout)
+}
+
 // clientWithTimeout returns a client that waits up to timeout for a response. 0 selects the default
 // timeout.
 func (o *operator) clientWithTimeout(std *cli.Streams, timeout time.Duration) (*adminclient.Client, error) {

@@ -43,6 +43,19 @@ func (r *RecoveryFlags) Keys() (*Keys, error) {
 	return k, nil
 }
 
+// Recipients returns the public keys of the identities.
+func (k *Keys) Recipients() (out []string) {
+	for _, identity := range k.Identities {
+		switch id := identity.(type) {
+		case *age.X25519Identity:
+			out = append(out, id.Recipient().String())
+		case *age.HybridIdentity:
+			out = append(out, id.Recipient().String())
+		}
+	}
+	return out
+}
+
 // Backup is a decrypted backup in memory.
 type Backup struct {
 	Header  backup.Header

@@ -3,6 +3,7 @@ package settings
 import (
 	"errors"
 	"io/fs"
+	"os"
 
 	"github.com/alecthomas/kong"
 
@@ -16,6 +17,9 @@ const configFlag = "config"
 // createsTag marks the flag of a command that creates the file if it is missing.
 const createsTag = "creates"
 
+// fallbackTag names the file that a command reads without --config, if it can.
+const fallbackTag = "fallback"
+
 // readConfigFile returns the values of the file that --config names, by flag. It omits the settings
 // that have an environment variable set, which takes precedence.
 func readConfigFile(ctx *kong.Context, lookupEnv func(string) (string, bool)) (values map[string]any, err error) {
@@ -24,7 +28,7 @@ func readConfigFile(ctx *kong.Context, lookupEnv func(string) (string, bool)) (v
 		return nil, nil
 	}
 	for _, flag := range command.Flags {
-		if path, _ := ctx.FlagValue(flag).(string); flag.Name == configFlag && path != "" {
+		if path := configPath(ctx, flag); path != "" {
 			values, err = config.ReadFile(path)
 			if flag.Tag.Has(createsTag) && errors.Is(err, fs.ErrNotExist) {
 				err = nil
@@ -37,6 +41,23 @@ func readConfigFile(ctx *kong.Context, lookupEnv func(string) (string, bool)) (v
 		}
 	}
 	return values, err
+}
+
+// configPath returns the file that a flag names, or "" unless it is --config.
+func configPath(ctx *kong.Context, flag *kong.Flag) string {
+	if flag.Name != configFlag {
+		return ""
+	}
+	path, _ := ctx.FlagValue(flag).(string)
+	if path != "" {
+		return path
+	}
+	f, err := os.Open(flag.Tag.Get(fallbackTag))
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+	return f.Name()
 }
 
 // FromFile returns the settings of a configuration file, regardless of flags and variables. If path

@@ -1,0 +1,164 @@
+package doctorcmd
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/adminclient"
+	"github.com/kmsd/kmsd/internal/doctor"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// callTimeout exceeds the time that a node waits for the other members' checks.
+const callTimeout = 30 * time.Second
+
+// clusterState is what a node has answered. The status is nil until it has.
+type clusterState struct {
+	client  *adminclient.Client
+	status  *admin.GetStatusResponse
+	members []admin.Member
+}
+
+// connect fetches the status of the node at --endpoint, or else of the local one.
+func (e *examination) connect(ctx context.Context) error {
+	client, err := admincmd.NewClient(e.std, e.Config.Data, e.Endpoint, e.CABundle, callTimeout)
+	if err != nil {
+		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
+	}
+	status, err := client.Status(ctx)
+	if err == nil {
+		e.cluster = clusterState{client: client, status: status}
+	}
+	return err
+}
+
+func (e *examination) checkEndpoint(ctx context.Context) error {
+	err := e.connect(ctx)
+	_, unusable := errors.AsType[*cli.ExitError](err)
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	switch {
+	case err == nil:
+		e.checkCluster(ctx)
+	case unusable:
+		e.add(doctor.Cluster.Skip("the cluster was not called", err, "kmsd doctor --help"))
+		return err
+	case errors.Is(err, adminclient.ErrNoCredentials):
+		e.add(doctor.Cluster.Skip("the cluster was not called", err, fixCredentials))
+		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
+	case isRefusal(err):
+		e.add(doctor.Cluster.Skip("the cluster refused the call", err, fixCredentials))
+		return &cli.ExitError{Code: cli.ExitRefused, Err: err}
+	case untrusted:
+		e.add(doctor.Certificates.Fail("this machine does not accept the endpoint's certificate, so nothing else was checked", err, fixCA))
+	default: // without a quorum, a node cannot authenticate a remote caller
+		e.add(doctor.Cluster.Fail("the endpoint is unreachable or has no quorum, so the checks must run on a node", err, doctor.RunOnNode))
+	}
+	return nil
+}
+
+func isRefusal(err error) bool {
+	answer, ok := errors.AsType[*adminclient.Error](err)
+	return ok && answer.Outcome == adminclient.Refused
+}
+
+// checkCluster makes every member check itself.
+func (e *examination) checkCluster(ctx context.Context) {
+	c := &e.cluster
+	list, err := c.client.Members(ctx)
+	if err == nil {
+		c.members = list.Members
+	} else {
+		e.add(doctor.Cluster.Skip("the members could not be listed", err, showMembers))
+	}
+	e.add(quorumResult(c.status))
+	if len(c.status.OtherReleases) > 0 {
+		e.add(doctor.Cluster.Warn("the members run different releases", nil, fixUpgrade))
+	}
+	probe, err := c.client.Probe(ctx)
+	if err != nil {
+		e.add(doctor.Cluster.Skip("the members ran no checks, so only their status is shown", err, probeFix(err)))
+		e.addStatusOnly()
+		return
+	}
+	for _, n := range probe.Nodes {
+		e.addProbe(&n)
+	}
+}
+
+func probeFix(err error) string {
+	switch {
+	case errors.Is(err, adminclient.ErrUnknownOperation), isUnknownOperation(err):
+		return fixUpgrade
+	case isRefusal(err):
+		return fixCredentials
+	}
+	return doctor.ShowLog
+}
+
+func isUnknownOperation(err error) bool {
+	answer, ok := errors.AsType[*adminclient.Error](err)
+	return ok && answer.Code == kms.CodeUnknownOperation
+}
+
+func quorumResult(s *admin.GetStatusResponse) doctor.Result {
+	switch q := s.Quorum; {
+	case q == nil:
+		return doctor.Cluster.Fail("no leader answers, so the cluster may have lost its quorum", nil, "ssh NODE "+doctor.FixStart)
+	case q.Healthy < q.Voters:
+		return doctor.Cluster.Warn(q.String(), nil, "ssh NODE "+doctor.FixStart)
+	case q.FailureTolerance == 0:
+		return doctor.Cluster.Warn(q.String(), nil, fixAddNode)
+	}
+	return doctor.Cluster.OK(s.Quorum.String())
+}
+
+func (e *examination) addProbe(n *admin.NodeProbe) {
+	name := cmp.Or(n.Name, n.MemberID)
+	if n.Problem == "" {
+		e.report.add(name, n.Results...)
+		return
+	}
+	i := slices.IndexFunc(e.cluster.members, func(m admin.Member) bool { return m.MemberID == n.MemberID })
+	fix := doctor.RunOnNode
+	if i >= 0 && e.cluster.members[i].Healthy && e.cluster.members[i].Release != e.cluster.status.Release {
+		fix = fixUpgrade
+	}
+	e.report.add(name, doctor.Node.Skip("the node ran no checks", errors.New(n.Problem), fix))
+	if i >= 0 {
+		e.addReported(&e.cluster.members[i])
+	}
+}
+
+// addStatusOnly adds what the members report without being probed.
+func (e *examination) addStatusOnly() {
+	s := e.cluster.status
+	e.addReported(&admin.Member{MemberID: s.NodeID, Name: s.Name, Healthy: s.Ready, NotReady: s.NotReady, Warnings: s.Warnings, Fixes: s.Fixes})
+	for _, m := range e.cluster.members {
+		if m.MemberID != s.NodeID {
+			e.addReported(&m)
+		}
+	}
+}
+
+func (e *examination) addReported(m *admin.Member) {
+	name := cmp.Or(m.Name, m.MemberID)
+	if !m.Healthy {
+		cause := errors.New(strings.Join(m.NotReady, "; "))
+		e.report.add(name, doctor.Node.Fail("the node is not healthy", cause, doctor.RunOnNode))
+	}
+	for i, text := range m.Warnings {
+		warning := admin.Fix{Warning: text, Command: doctor.ShowLog} // earlier releases name no fix
+		if i < len(m.Fixes) {
+			warning = m.Fixes[i]
+		}
+		e.report.add(name, doctor.Node.FromStatus(warning))
+	}
+}

@@ -1,0 +1,122 @@
+// Package doctorcmd is kmsd doctor, which checks a machine, a cluster or a backup.
+//
+// Trust: it prints what nodes report only as text. With a recovery identity and a backup, the process
+// holds every key of the cluster, in memory only.
+package doctorcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
+	"github.com/kmsd/kmsd/internal/doctor"
+	"github.com/kmsd/kmsd/internal/node/config"
+)
+
+// Doctor is "kmsd doctor".
+type Doctor struct {
+	ConfigFile string `name:"config" env:"KMSD_CONFIG" fallback:"/etc/kmsd/kmsd.yaml" placeholder:"FILE" help:"Read the node's settings from this YAML file. Default: /etc/kmsd/kmsd.yaml, if it is readable."`
+	Endpoint   string `env:"KMSD_ENDPOINT" placeholder:"URL" help:"Check the cluster at this URL instead of this machine. Requests are signed with the operator account's credentials, as for kmsd status."`
+	CABundle   string `name:"ca-bundle" env:"AWS_CA_BUNDLE" placeholder:"FILE" help:"PEM file with the CA certificates to trust for --endpoint. Default: the system's CAs."`
+	Backup     string `placeholder:"FILE" help:"Prove that this backup restores, in memory. Requires --recovery-identity. Without --endpoint, nothing else is checked. Default with --recovery-identity: a new backup from --endpoint."`
+	backupfile.RecoveryFlags
+	Bundle string `placeholder:"FILE" help:"Also write a support bundle, a JSON file without secrets. The file must not exist."`
+	Strict bool   `help:"Also exit with code 1 after a warning, or a check that could not be made."`
+	JSON   bool   `help:"Print JSON."`
+
+	Config config.Config `embed:""`
+}
+
+// Validate leaves the node's settings to the checks, because a machine may not have any yet.
+func (c *Doctor) Validate() error {
+	proves := len(c.RecoveryIdentity) > 0
+	switch {
+	case c.Backup != "" && !proves:
+		return errors.New("--backup requires --recovery-identity")
+	case proves && c.Backup == "" && c.Endpoint == "":
+		return errors.New("--recovery-identity requires --backup or --endpoint: use it on a workstation, not on a node")
+	}
+	return nil
+}
+
+// Run runs the checks and prints their findings.
+func (c *Doctor) Run(ctx context.Context, std *cli.Streams) error {
+	c.Config.SetEnvironment(settings.Environment(std))
+	keys, err := c.Keys()
+	if err != nil {
+		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
+	}
+	bundleFile, err := c.createBundle() // before root's privileges are dropped
+	if err != nil {
+		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
+	}
+	e := &examination{Doctor: c, std: std, keys: keys}
+	err = e.run(ctx)
+	e.report.finish()
+	if bundleFile != nil {
+		err = errors.Join(err, e.writeBundle(bundleFile))
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if printErr := e.report.print(std, c.JSON); printErr != nil {
+		return printErr
+	}
+	if err != nil {
+		return err
+	}
+	return e.report.verdict(c.Strict)
+}
+
+func (c *Doctor) createBundle() (*os.File, error) {
+	if c.Bundle == "" {
+		return nil, nil
+	}
+	f, err := os.OpenFile(c.Bundle, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return nil, fmt.Errorf("--bundle: %w", err)
+	}
+	return f, nil
+}
+
+// An examination is one run of the command.
+type examination struct {
+	*Doctor
+	std    *cli.Streams
+	keys   *backupfile.Keys
+	report Report
+	// validSettings is set once the node's settings have passed validation.
+	validSettings bool
+	cluster       clusterState
+}
+
+// run returns an error only if it decides the exit code. All problems are in the report.
+func (e *examination) run(ctx context.Context) (err error) {
+	switch {
+	case e.Endpoint != "":
+		err = e.checkEndpoint(ctx)
+	case e.Backup == "":
+		err = e.checkMachine(ctx)
+	}
+	if len(e.RecoveryIdentity) > 0 {
+		e.proveRestore(ctx)
+	} else if e.Endpoint != "" {
+		e.add(doctor.Restore.Skip("no backup was restored, because that needs the recovery identity", nil, fixProve))
+	}
+	return err
+}
+
+// add adds results that concern no particular member.
+func (e *examination) add(results ...doctor.Result) { e.report.add("", results...) }
+
+func (e *examination) now() time.Time {
+	if e.std.Clock != nil {
+		return e.std.Clock.Wall()
+	}
+	return time.Now()
+}

@@ -1,0 +1,20 @@
+package doctorcmd
+
+// A test in cmd/kmsd parses the fixes that run kmsd.
+const (
+	fixAsRoot        = "sudo kmsd doctor"
+	fixSetUp         = "sudo kmsd setup"
+	fixProve         = "kmsd doctor --endpoint URL --recovery-identity FILE"
+	fixOtherBackup   = "kmsd doctor --backup OTHER-FILE --recovery-identity FILE"
+	fixOtherIdentity = "kmsd doctor --backup FILE --recovery-identity OTHER-FILE"
+	fixRecovery      = "kmsd rotate-recovery --endpoint URL"
+	fixPeers         = "kmsd doctor --cluster-peers MEMBER:9500"
+	fixAddNode       = "kmsd token create --ttl 10m"
+	fixSeal          = "kmsd seal change --config /etc/kmsd/kmsd.yaml --to file:NEW-KEY-FILE"
+	fixCA            = "ssh NODE sudo -u kmsd kmsd ca >kmsd-ca.pem && export AWS_CA_BUNDLE=kmsd-ca.pem"
+	fixCredentials   = "export AWS_PROFILE=OPERATOR-PROFILE"
+	fixUpgrade       = "ssh NODE sudo apt-get install ./NEW-PACKAGE"
+	showMembers      = "kmsd members"
+	showSettings     = "kmsd config check --config /etc/kmsd/kmsd.yaml"
+	showStores       = "aws kms describe-custom-key-stores"
+)

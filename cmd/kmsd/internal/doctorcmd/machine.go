@@ -1,0 +1,133 @@
+package doctorcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/internal/doctor"
+	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/volume"
+)
+
+// checkMachine checks this machine. A running node does most of that itself, with its own settings and
+// privileges, and so do the other members.
+func (e *examination) checkMachine(ctx context.Context) error {
+	if err := becomeOwner(e.Config.Data); err != nil {
+		return err
+	}
+	e.add(doctor.TimeSync())
+	err := e.connect(ctx)
+	stopped := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED)
+	switch {
+	case err == nil:
+		e.checkSettings()
+		e.checkCluster(ctx)
+	case errors.Is(err, fs.ErrPermission):
+		e.add(doctor.Node.Fail("this user may not read the data directory, so the node was not checked", err, fixAsRoot))
+	case stopped:
+		e.checkIdleMachine(ctx)
+	default: // it waits for its seal, or hangs
+		e.add(doctor.Node.Fail("the node is running, but does not serve", err, doctor.ShowLog))
+		e.checkSettings()
+		e.checkHost(ctx, e.readStored())
+	}
+	return nil
+}
+
+// checkIdleMachine checks a machine before setup, or with a stopped node.
+func (e *examination) checkIdleMachine(ctx context.Context) {
+	stored := e.readStored()
+	if stored != nil {
+		e.add(doctor.Node.Warn("the node is stopped", nil, doctor.FixStart))
+	}
+	e.checkSettings()
+	e.checkListeners()
+	e.checkHost(ctx, stored)
+}
+
+// readStored returns nil if the data directory contains no usable node, and reports why.
+func (e *examination) readStored() *cluster.Stored {
+	if config.CheckEmptyDir(e.Config.Data) == nil {
+		e.add(doctor.Node.Skip("this machine has no node yet", nil, fixSetUp))
+		return nil
+	}
+	if usable, err := cluster.HasSealedRoot(e.Config.Data); !usable {
+		e.add(doctor.Node.Warn("the data directory contains no member: a join, removal or recovery is not finished", err, doctor.ShowLog))
+		return nil
+	}
+	stored, err := cluster.ReadStored(e.Config.Data)
+	if err != nil {
+		e.add(doctor.Node.Fail("the node's files cannot be read", err, "ls -lR "+doctor.Quote(e.Config.Data)))
+		return nil
+	}
+	return stored
+}
+
+// checkSettings validates the settings, if there are any. They must name a seal.
+func (e *examination) checkSettings() {
+	c := &e.Config
+	if c.Seal == "" {
+		return
+	}
+	err := c.Finalize()
+	if err == nil {
+		_, attestationErr := c.Attestation.Read()
+		err = errors.Join(c.CheckOwnSealDisk(), c.OIDC.Check(), attestationErr)
+	}
+	if err != nil {
+		e.add(doctor.Node.Fail("the node would not start with these settings", err, showSettings))
+	}
+	e.validSettings = err == nil
+}
+
+func (e *examination) checkHost(ctx context.Context, stored *cluster.Stored) {
+	e.checkPeers(ctx, stored)
+	e.checkDisks()
+	e.add(doctor.SwapUse(os.DirFS("/")))
+	if !e.validSettings {
+		for _, check := range []doctor.Check{doctor.Seal, doctor.Certificates, doctor.Backups} {
+			e.add(check.Skip("this check needs the node's settings", nil, "kmsd doctor --config FILE"))
+		}
+		return
+	}
+	e.checkSeals(ctx, stored != nil)
+	e.checkCertificates(stored)
+	e.checkBackups(ctx)
+}
+
+func (e *examination) checkDisks() {
+	data := existingAncestor(e.Config.Data)
+	auditDir := cmp.Or(e.Config.Audit.Dir, filepath.Join(e.Config.Data, "audit"))
+	audit := existingAncestor(auditDir)
+	e.checkDisk("the data directory", data, data == filepath.Clean(e.Config.Data))
+	if !volume.Same(data, audit) {
+		e.checkDisk("the audit directory", audit, audit == filepath.Clean(auditDir))
+	}
+	keep, _ := e.Config.Audit.Retention() // checkSettings reports an error
+	e.add(doctor.AuditSpace(auditDir, keep, volume.Measure(audit), e.now())...)
+}
+
+// checkDisk checks a directory or, if it does not exist yet, the ancestor in which it will be created.
+func (e *examination) checkDisk(name, dir string, exists bool) {
+	const writable = 2 // W_OK
+	e.add(doctor.FreeSpace(name, dir, volume.Measure(dir)))
+	if err := syscall.Access(dir, writable); !exists && errors.Is(err, fs.ErrPermission) {
+		e.add(doctor.DiskSync.Skip("this user may not write where "+name+" will be", nil, fixAsRoot))
+		return
+	}
+	e.add(doctor.SyncLatency(name, dir))
+}
+
+func existingAncestor(path string) string {
+	path = filepath.Clean(path)
+	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) || path == filepath.Dir(path) {
+		return path
+	}
+	return existingAncestor(filepath.Dir(path))
+}
