@@ -130,6 +130,7 @@ var otherLists = map[string]string{
 	"iam GetOrganizationsAccessReport": "there are no organizations, so it always fails",
 	"kmsd ListMembers":                 "it has one entry for each node",
 	"kmsd ListKeyStores":               "TestOldClientsMissNothing",
+	"kmsd ListKMIPClients":             "100 items without free text, which TestKMIPClientPages in service/adminapi tests",
 	"kmsd ListJoinTokens":              "TestOldClientsMissNothing",
 	"kmsd ReplayKeyPolicy":             "a Budget, which TestReplayPages in service/adminapi tests",
 	"kmsd SearchAudit":                 "a Budget in internal/node, where it is tested",

@@ -2,10 +2,12 @@ package adminclient
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
@@ -36,6 +38,26 @@ type call struct {
 	public        bool // never needs credentials
 	changes       bool // may have taken effect even if no response arrives
 	text          bool // the response is plain text
+
+	// These are set for calls to AWS's APIs.
+	service string     // the name in the signature
+	target  string     // X-Amz-Target, for the JSON protocol
+	form    url.Values // the body, for the query protocol
+}
+
+// encode returns the request's body and its media type.
+func (k call) encode() (body []byte, mediaType string, err error) {
+	switch {
+	case k.form != nil:
+		return []byte(k.form.Encode()), "application/x-www-form-urlencoded", nil
+	case k.body == nil:
+		return nil, "", nil
+	}
+	body, err = json.Marshal(k.body)
+	if k.target != "" {
+		return body, "application/x-amz-json-1.1", err
+	}
+	return body, "application/json", err
 }
 
 // Outcome classifies an unsuccessful call.
@@ -145,11 +167,9 @@ func (c *Client) request(ctx context.Context, k call) (*http.Request, error) {
 	if err != nil {
 		return nil, err
 	}
-	var body []byte
-	if k.body != nil {
-		if body, err = json.Marshal(k.body); err != nil {
-			return nil, fmt.Errorf("encoding a request: %w", err)
-		}
+	body, mediaType, err := k.encode()
+	if err != nil {
+		return nil, fmt.Errorf("encoding a request: %w", err)
 	}
 	u := c.base
 	u.Path = k.path + k.segment + k.rest
@@ -161,13 +181,16 @@ func (c *Client) request(ctx context.Context, k call) (*http.Request, error) {
 	}
 	r.Header.Set("User-Agent", c.cfg.UserAgent)
 	if len(body) > 0 {
-		r.Header.Set("Content-Type", "application/json")
+		r.Header.Set("Content-Type", mediaType)
+	}
+	if k.target != "" {
+		r.Header.Set("X-Amz-Target", k.target)
 	}
 	if credentials == nil {
 		return r, nil
 	}
 	sum := sha256.Sum256(body)
-	if err := c.signer.SignHTTP(ctx, *credentials, r, hex.EncodeToString(sum[:]), admin.ServiceName, c.cfg.Region, time.Now()); err != nil {
+	if err := c.signer.SignHTTP(ctx, *credentials, r, hex.EncodeToString(sum[:]), cmp.Or(k.service, admin.ServiceName), c.cfg.Region, time.Now()); err != nil {
 		return nil, fmt.Errorf("signing a request: %w", err)
 	}
 	return r, nil
@@ -186,14 +209,14 @@ func (k call) transportError(connected bool, err error) *Error {
 func (k call) failure(r *http.Response, body []byte) *Error {
 	e := &Error{RequestID: r.Header.Get("x-amzn-RequestId")}
 	var answer struct {
-		Type    string `json:"__type"`
-		Message string `json:"message"` // also as Message
+		Type    string `json:"__type" xml:"Error>Code"`
+		Message string `json:"message" xml:"Error>Message"` // also as Message
 	}
 	switch {
 	case k.text:
 		e.Message = strings.TrimSpace(string(body))
 		return e
-	case json.Unmarshal(body, &answer) == nil:
+	case json.Unmarshal(body, &answer) == nil, k.form != nil && xml.Unmarshal(body, &answer) == nil:
 		e.Code, e.Message = answer.Type, answer.Message
 	}
 	switch {

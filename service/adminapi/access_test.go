@@ -12,8 +12,8 @@ import (
 // local are the operations that need no credentials on the admin socket, public
 // those that need none anywhere.
 var (
-	local  = []string{"GetStatus", "ProbeCluster", "ListMembers", "LeaveCluster", "ResetRootCredential", "GetBackup", "GetUsage", "ListAccessFindings", "StageBackup", "RestoreBackup", "ResumeDue", "RotateAuthority", "RotateRootKey", "ChangeSeal"}
-	public = []string{"GetAuthority"}
+	local  = []string{"GetStatus", "ProbeCluster", "ListMembers", "LeaveCluster", "ResetRootCredential", "GetBackup", "GetUsage", "ListAccessFindings", "StageBackup", "RestoreBackup", "ResumeDue", "RotateAuthority", "RotateKMIPAuthority", "RotateRootKey", "ChangeSeal"}
+	public = []string{"GetAuthority", "GetKMIPAuthority"}
 	// aboutAccess are the operations under /v1/access, which any account may call, with the actions
 	// that their descriptors name.
 	aboutAccess = map[string][]string{
@@ -23,7 +23,8 @@ var (
 	}
 	// ofAccounts are the operations that each account authorizes with its own policies, on its own
 	// resources.
-	ofAccounts = []string{"AgreeToRestoreKey", "CreateKeyStore", "DeleteKeyStore", "GetAccountUsage", "ListKeyStores", "RotateKeyStore", "SetKeyStore"}
+	ofAccounts = []string{"AgreeToRestoreKey", "CreateKeyStore", "DeleteKeyStore", "GetAccountUsage", "ListKeyStores", "RotateKeyStore", "SetKeyStore",
+		"CreateKMIPClient", "ListKMIPClients", "RenewKMIPClient", "RevokeKMIPClient"}
 )
 
 func TestRows(t *testing.T) {
@@ -42,8 +43,9 @@ func TestRows(t *testing.T) {
 		if slices.Contains(public, r.Name) {
 			actions = nil
 		}
-		write := slices.Contains([]string{"AgreeToRestoreKey", "CreateAccount", "CloseAccount", "CreateJoinToken", "CreateKeyStore", "DeleteKeyStore", "ResetRootCredential", "RestoreBackup", "RestoreKey", "ResumeDue", "RevokeJoinToken", "RotateAuthority", "RotateKeyStore", "RotateRootKey", "SetBackupRecipients", "SetConfig", "SetKeyStore", "SetRecoveryRecipient", "StageBackup"}, r.Name)
-		if r.Service != "kmsd" || r.Open || r.Once != slices.Contains([]string{"CreateAccount", "CreateKeyStore", "RotateKeyStore"}, r.Name) || r.CrossAccount || r.Write != write || r.Public != (actions == nil) ||
+		write := slices.Contains([]string{"AgreeToRestoreKey", "CreateAccount", "CloseAccount", "CreateJoinToken", "CreateKeyStore", "DeleteKeyStore", "ResetRootCredential", "RestoreBackup", "RestoreKey", "ResumeDue", "RevokeJoinToken", "RotateAuthority", "RotateKeyStore", "RotateRootKey", "SetBackupRecipients", "SetConfig", "SetKeyStore", "SetRecoveryRecipient", "StageBackup",
+			"CreateKMIPClient", "RenewKMIPClient", "RevokeKMIPClient", "RotateKMIPAuthority"}, r.Name)
+		if r.Service != "kmsd" || r.Open || r.Once != slices.Contains([]string{"CreateAccount", "CreateKeyStore", "RotateKeyStore", "CreateKMIPClient", "RenewKMIPClient", "RevokeKMIPClient"}, r.Name) || r.CrossAccount || r.Write != write || r.Public != (actions == nil) ||
 			r.Local != slices.Contains(local, r.Name) || !slices.Equal(r.Actions(), actions) {
 			t.Errorf("got the row %+v", r)
 		}
@@ -52,7 +54,7 @@ func TestRows(t *testing.T) {
 	for _, name := range got {
 		bodyOf(t, name) // no row without the tests that go through bodies
 	}
-	wantSame(t, got, []string{"AgreeToRestoreKey", "ChangeSeal", "CloseAccount", "CreateAccount", "CreateJoinToken", "CreateKeyStore", "DeleteKeyStore", "Explain", "ExplainAllowed", "GetAccountUsage", "GetAuthority", "GetBackup", "GetConfig", "GetStatus", "GetTraffic", "GetUsage", "LeaveCluster", "ListAccessFindings", "ListAccounts", "ListJoinTokens", "ListKeyStores", "ListMembers", "ProbeCluster", "RemoveMember", "ResetRootCredential", "RestoreBackup", "RestoreKey", "ResumeDue", "RevokeJoinToken", "RotateAuthority", "RotateKeyStore", "RotateRootKey", "SearchAudit", "SetBackupRecipients", "SetConfig", "SetKeyStore", "SetRecoveryRecipient", "StageBackup"})
+	wantSame(t, got, []string{"AgreeToRestoreKey", "ChangeSeal", "CloseAccount", "CreateAccount", "CreateJoinToken", "CreateKMIPClient", "CreateKeyStore", "DeleteKeyStore", "Explain", "ExplainAllowed", "GetAccountUsage", "GetAuthority", "GetBackup", "GetConfig", "GetKMIPAuthority", "GetStatus", "GetTraffic", "GetUsage", "LeaveCluster", "ListAccessFindings", "ListAccounts", "ListJoinTokens", "ListKMIPClients", "ListKeyStores", "ListMembers", "ProbeCluster", "RemoveMember", "RenewKMIPClient", "ResetRootCredential", "RestoreBackup", "RestoreKey", "ResumeDue", "RevokeJoinToken", "RevokeKMIPClient", "RotateAuthority", "RotateKMIPAuthority", "RotateKeyStore", "RotateRootKey", "SearchAudit", "SetBackupRecipients", "SetConfig", "SetKeyStore", "SetRecoveryRecipient", "StageBackup"})
 }
 
 // start returns a Solo whose cluster has a CA.
@@ -63,6 +65,10 @@ func start(t *testing.T) *testkit.Solo {
 		Current: fsm.AuthorityKey{Cert: []byte("cluster"), SealedKey: []byte("sealed")},
 		Trusted: [][]byte{[]byte("cluster")},
 		API:     fsm.AuthorityKey{Cert: []byte("api"), SealedKey: []byte("sealed")},
+	}})
+	s.Apply(t, fsm.SetKMIPAuthority{Authority: fsm.KMIPAuthority{
+		Current: fsm.AuthorityKey{Cert: []byte("kmip"), SealedKey: []byte("sealed")},
+		Next:    &fsm.AuthorityKey{Cert: []byte("next"), SealedKey: []byte("sealed")},
 	}})
 	return s
 }
@@ -129,6 +135,10 @@ func wantAllowed(t *testing.T, a testkit.Answer, op string) {
 		wantRefusal(t, a, "NotFoundException", "The account 111122223333 has no key '"+noKey+"'.")
 	case "SetKeyStore", "RotateKeyStore", "DeleteKeyStore":
 		wantRefusal(t, a, "NotFoundException", "The key store archive does not exist.")
+	case "CreateKMIPClient":
+		wantRefusal(t, a, "NotFoundException", "The account 111122223333 has no role 'app'.")
+	case "RenewKMIPClient", "RevokeKMIPClient":
+		wantRefusal(t, a, "NotFoundException", "The KMIP client db does not exist.")
 	case "SearchAudit":
 		wantRefusal(t, a, "UnsupportedOperationException", "Audit log search is not available on this node.")
 	case "GetAccountUsage", "GetTraffic", "ProbeCluster":

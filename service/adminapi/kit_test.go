@@ -57,6 +57,12 @@ var bodies = []struct{ op, body string }{
 	{"SetKeyStore", `{"name":"archive","rate":5}`},
 	{"RotateKeyStore", `{"name":"archive"}`},
 	{"DeleteKeyStore", `{"name":"archive"}`},
+	{"CreateKMIPClient", `{"name":"db","role":"app","key":"` + noKey + `","csr":"x"}`},
+	{"ListKMIPClients", ``},
+	{"RenewKMIPClient", `{"name":"db"}`},
+	{"RevokeKMIPClient", `{"name":"db"}`},
+	{"GetKMIPAuthority", ``},
+	{"RotateKMIPAuthority", `{"finish":true}`},
 }
 
 // noKey is the ARN of a key that does not exist.

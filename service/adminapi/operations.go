@@ -1,9 +1,9 @@
 // Package adminapi implements the operations of kmsd's own admin API, service "kmsd": their
 // descriptors and handlers. Only principals of the operator account can be allowed the actions
 // kmsd:*, on the resource arn:aws:kmsd::<operator account>:cluster/<cluster id>. There are
-// exceptions: GetAuthority needs no credentials, and each account authorizes the calls on its own
-// keys (AgreeToRestoreKey), usage and key stores. Every principal may create a sign-in link for the
-// console, and ConsoleLogin needs only that link.
+// exceptions: GetAuthority and GetKMIPAuthority need no credentials, and each account authorizes the
+// calls on its own keys (AgreeToRestoreKey), usage, key stores and KMIP clients. Every principal may
+// create a sign-in link for the console, and ConsoleLogin needs only that link.
 //
 // Over a node's admin socket, no credentials are needed to read status, members, usage and
 // findings, to run the checks of kmsd doctor, to make that node leave, to reset a root credential, to
@@ -120,7 +120,7 @@ func Rows(cfg Config) []*service.Row {
 	a := &api{cfg.Node, cfg.Keyring, cfg.CheckMaterial, cfg.CheckRecipients}
 	return slices.Concat(
 		a.memberOps(), a.secretOps(), tokenOps(), a.accountOps(), a.backupOps(), a.sealOps(), configOps(cfg.Keyring), a.storeOps(), explainOps(),
-		a.consoleOps(), accessOps(cfg),
+		a.consoleOps(), accessOps(cfg), a.kmipClientOps(), a.kmipAuthorityOps(),
 		[]*service.Row{agreementOp(), a.usageOp(), accountUsageOp(cfg), trafficOp(cfg), searchAuditOp(cfg), findingsOp(), a.probeOp()},
 	)
 }

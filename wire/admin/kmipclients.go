@@ -1,0 +1,191 @@
+package admin
+
+import (
+	"time"
+
+	"github.com/kmsd/kmsd/wire"
+)
+
+// CreateKMIPClientRequest is POST /v1/kmip/clients. The role and the key must belong to the caller's
+// account.
+type CreateKMIPClientRequest struct {
+	// Name has 1 to 64 letters, digits, periods, hyphens and underscores, and starts with a letter or
+	// a digit.
+	Name string `json:"name"`
+	// Role is the name or ARN of the role whose permissions the client has.
+	Role string `json:"role"`
+	// Key is the ARN of the KMS key that encrypts the client's objects. It determines their Region.
+	Key string `json:"key"`
+	// Group selects the objects that the client sees. The default is a new group with the client's
+	// name.
+	Group *string `json:"group,omitempty"`
+	// Product is a label.
+	Product *string `json:"product,omitempty"`
+	// CSR is a signing request in PEM, with the account as its organization (O) and Name as its common
+	// name (CN).
+	CSR string `json:"csr"`
+	// Days is the certificate's validity period: 1 to 3,650, by default 730.
+	Days *int `json:"days,omitempty"`
+}
+
+// RenewKMIPClientRequest is POST /v1/kmip/clients/renewal. Earlier certificates remain valid.
+type RenewKMIPClientRequest struct {
+	Name string `json:"name"`
+	// CSR adds a second key pair, and Fingerprint selects an existing one. The default is the newest.
+	CSR         *string `json:"csr,omitempty"`
+	Fingerprint *string `json:"fingerprint,omitempty"`
+	Days        *int    `json:"days,omitempty"`
+}
+
+// RevokeKMIPClientRequest is POST /v1/kmip/clients/revocation. It deletes the client, but not its
+// role or objects.
+type RevokeKMIPClientRequest struct {
+	Name string `json:"name"`
+	// Fingerprint revokes only one of the client's two key pairs.
+	Fingerprint *string `json:"fingerprint,omitempty"`
+}
+
+// ListKMIPClientsRequest is GET /v1/kmip/clients?marker=…: the clients of the caller's account.
+type ListKMIPClientsRequest struct {
+	// Marker is the NextMarker of the previous page; nil for the first one.
+	Marker *string `json:"marker,omitempty"`
+}
+
+// GetKMIPAuthorityRequest is GET /v1/kmip/ca. It needs no credentials.
+type GetKMIPAuthorityRequest struct{}
+
+// RotateKMIPAuthorityRequest is POST /v1/kmip/ca/rotation. It creates the next CA or, with Finish,
+// activates it.
+type RotateKMIPAuthorityRequest RotateAuthorityRequest
+
+// KMIPClient is a client of the KMIP listener.
+type KMIPClient struct {
+	Name   string `json:"name"`
+	ARN    string `json:"arn"`
+	Region string `json:"region"`
+	Group  string `json:"group"`
+	Key    string `json:"key"`
+	// Role is the role's ARN. It is empty if the role was deleted; the client is then refused.
+	Role    string    `json:"role,omitempty"`
+	Product string    `json:"product,omitempty"`
+	Created time.Time `json:"created"`
+	// Certificates has an entry for each key pair, the oldest first.
+	Certificates []KMIPCertificate `json:"certificates"`
+}
+
+// KMIPCertificate describes the latest certificate for a key pair.
+type KMIPCertificate struct {
+	// Fingerprint is the SHA-256 hash of the SubjectPublicKeyInfo, in hexadecimal.
+	Fingerprint string    `json:"fingerprint"`
+	Issued      time.Time `json:"issued"`
+	Expires     time.Time `json:"expires"`
+}
+
+// KMIPCredential is the response to a creation or a renewal. It contains no secret.
+type KMIPCredential struct {
+	Client KMIPClient `json:"client"`
+	// Certificate is the new certificate, and CA holds the certificates to trust. Both are PEM.
+	Certificate string `json:"certificate"`
+	CA          string `json:"ca"`
+}
+
+// ListKMIPClientsResponse holds a page of clients in the order of their names.
+type ListKMIPClientsResponse struct {
+	Clients []KMIPClient `json:"clients"`
+	// NextMarker gets the next page; empty on the last one.
+	NextMarker string `json:"nextMarker,omitempty"`
+}
+
+// RevokeKMIPClientResponse confirms that no node accepts the revoked keys.
+type RevokeKMIPClientResponse struct{}
+
+// GetKMIPAuthorityResponse holds the certificates that KMIP clients must trust, in PEM.
+type GetKMIPAuthorityResponse struct {
+	CA string `json:"ca"`
+}
+
+var (
+	ruleKMIPClient      = wire.TextRule{Min: 1, Max: 64, Pattern: wire.MustPattern("[a-zA-Z0-9][a-zA-Z0-9_.-]*", "[a-zA-Z0-9][a-zA-Z0-9_.-]*")}
+	ruleKMIPRole        = wire.TextRule{Min: 1, Max: 2048}
+	ruleKMIPRequest     = wire.TextRule{Min: 1, Max: 8 << 10, Hidden: true} // it could be a private key by mistake
+	ruleKMIPFingerprint = wire.TextRule{Min: 64, Max: 64, Pattern: wire.MustPattern("[0-9a-f]+", "[0-9a-f]+")}
+	ruleKMIPDays        = wire.IntRule{Min: 1, Max: 3650}
+)
+
+// Decode implements wire.Request.
+func (v *CreateKMIPClientRequest) Decode(body []byte) error {
+	v.Name, v.Role, v.Key, v.CSR = wire.Absent, wire.Absent, wire.Absent, wire.Absent
+	return zeroOnError(v, decode(body,
+		func(c *wire.Checker) {
+			c.RequiredText("name", &v.Name, &ruleKMIPClient)
+			c.RequiredText("role", &v.Role, &ruleKMIPRole)
+			c.RequiredText("key", &v.Key, &ruleKeyARN)
+			c.OptionalText("group", v.Group, &ruleKMIPClient)
+			c.OptionalText("product", v.Product, &ruleKMIPClient)
+			c.RequiredText("csr", &v.CSR, &ruleKMIPRequest)
+			c.Int("days", v.Days, &ruleKMIPDays)
+		},
+		member{"name", func(r *wire.Reader) { v.Name = r.Text() }},
+		member{"role", func(r *wire.Reader) { v.Role = r.Text() }},
+		member{"key", func(r *wire.Reader) { v.Key = r.Text() }},
+		member{"group", func(r *wire.Reader) { v.Group = r.OptionalText() }},
+		member{"product", func(r *wire.Reader) { v.Product = r.OptionalText() }},
+		member{"csr", func(r *wire.Reader) { v.CSR = r.Text() }},
+		member{"days", func(r *wire.Reader) { v.Days = r.Int() }},
+	))
+}
+
+// Decode implements wire.Request.
+func (v *RenewKMIPClientRequest) Decode(body []byte) error {
+	v.Name = wire.Absent
+	return zeroOnError(v, decode(body,
+		func(c *wire.Checker) {
+			c.RequiredText("name", &v.Name, &ruleKMIPClient)
+			c.OptionalText("csr", v.CSR, &ruleKMIPRequest)
+			c.OptionalText("fingerprint", v.Fingerprint, &ruleKMIPFingerprint)
+			c.Int("days", v.Days, &ruleKMIPDays)
+		},
+		member{"name", func(r *wire.Reader) { v.Name = r.Text() }},
+		member{"csr", func(r *wire.Reader) { v.CSR = r.OptionalText() }},
+		member{"fingerprint", func(r *wire.Reader) { v.Fingerprint = r.OptionalText() }},
+		member{"days", func(r *wire.Reader) { v.Days = r.Int() }},
+	))
+}
+
+// Decode implements wire.Request.
+func (v *RevokeKMIPClientRequest) Decode(body []byte) error {
+	v.Name = wire.Absent
+	return zeroOnError(v, decode(body,
+		func(c *wire.Checker) {
+			c.RequiredText("name", &v.Name, &ruleKMIPClient)
+			c.OptionalText("fingerprint", v.Fingerprint, &ruleKMIPFingerprint)
+		},
+		member{"name", func(r *wire.Reader) { v.Name = r.Text() }},
+		member{"fingerprint", func(r *wire.Reader) { v.Fingerprint = r.OptionalText() }},
+	))
+}
+
+// Decode implements wire.Request.
+func (v *ListKMIPClientsRequest) Decode(body []byte) error {
+	return zeroOnError(v, decodeMarker(body, &v.Marker))
+}
+
+// Decode implements wire.Request.
+func (v *GetKMIPAuthorityRequest) Decode(body []byte) error { return decode(body, noCheck) }
+
+// Decode implements wire.Request.
+func (v *RotateKMIPAuthorityRequest) Decode(body []byte) error {
+	return (*RotateAuthorityRequest)(v).Decode(body)
+}
+
+// AppendJSON implements wire.Response.
+func (v *KMIPCredential) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }
+
+// AppendJSON implements wire.Response.
+func (v *ListKMIPClientsResponse) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }
+
+// AppendJSON implements wire.Response.
+func (v *RevokeKMIPClientResponse) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }
+
+// AppendJSON implements wire.Response.
+func (v *GetKMIPAuthorityResponse) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }
