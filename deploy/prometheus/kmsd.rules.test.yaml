@@ -195,6 +195,14 @@ tests:
     promql_expr_test:
       - { eval_time: 61m, expr: *firing }
       - { eval_time: 62m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdNodeCertificateEnds", instance="kms2"}', value: 1 }] }
+  - name: KmsdKMIPClientCertificateEnds
+    interval: 1m
+    input_series:
+      - { series: 'kmsd_kmip_client_certificate_expiry_timestamp_seconds{instance="kms1"}', values: 0x70 }
+      - { series: 'kmsd_kmip_client_certificate_expiry_timestamp_seconds{instance="kms2"}', values: 2592060x70 }
+    promql_expr_test:
+      - { eval_time: 61m, expr: *firing }
+      - { eval_time: 62m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdKMIPClientCertificateEnds", instance="kms2"}', value: 1 }] }
   - name: KmsdCertificateEnds
     interval: 1m
     input_series:

@@ -161,6 +161,13 @@ groups:
         annotations:
           summary: "The cluster port certificate of {{ $labels.instance }} expires within five days"
           description: "Automatic renewal, which is due at least six days before expiry, has failed. Check the node's log."
+      - alert: KmsdKMIPClientCertificateEnds
+        expr: 0 < kmsd_kmip_client_certificate_expiry_timestamp_seconds < time() + 30 * 86400
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: the certificate of a KMIP client expires within 30 days"
+          description: "The client then gets no keys, and a database does not start. kmsd status names it. Its account runs kmsd kmip client renew."
       - alert: KmsdCertificateEnds
         expr: 0 < kmsd_api_certificate_expiry_timestamp_seconds < time() + 14 * 86400
         for: 1h

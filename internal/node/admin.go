@@ -53,6 +53,7 @@ func (n adminNode) localStatus(ctx context.Context) *admin.GetStatusResponse {
 	n.addRootKeyStatus(out)
 	warn(out, warningsWith(showPolicies, n.trustWarnings())...)
 	warn(out, warningsWith(fixByteQuota, byteQuotaWarnings(n.cluster.State().View()))...)
+	warn(out, n.kmipWarnings()...)
 	out.Suspended = n.suspended()
 	if out.Suspended != nil {
 		warn(out, warning{"the cluster was restored from a backup, and key deletion, expiration and rotation have been suspended since " +

@@ -53,9 +53,12 @@ type Config struct {
 	// XKSListener serves only the XKS proxy API for AWS KMS, as configured by XKS. It may be nil.
 	XKSListener net.Listener
 	XKS         config.XKS
+	// KMIPListener serves KMIP, as configured by KMIP. It may be nil.
+	KMIPListener net.Listener
+	KMIP         config.KMIP
 	// Listen, if set, creates the listeners above once the node is unsealed, so that connections to
 	// a sealed node are refused immediately.
-	Listen func() (api []net.Listener, metrics, stores net.Listener, err error)
+	Listen func(*Config) error
 	// AdminSocket is the path of the admin socket, or empty for none.
 	AdminSocket string
 	// ServeTLS selects TLS instead of plain HTTP for the API. Unless TLS names a certificate, the
@@ -159,6 +162,7 @@ func NewConfig(ctx context.Context, cfg *config.Config, log *slog.Logger) (Confi
 		DrainTime:       cfg.Drain,
 		NewSeals:        cfg.NewSeals,
 		XKS:             cfg.XKS,
+		KMIP:            cfg.KMIP,
 		AdminSocket:     filepath.Join(cfg.Data, SocketName),
 		ServeTLS:        true,
 		TLS:             cfg.TLS,
@@ -211,5 +215,5 @@ func NewConfig(ctx context.Context, cfg *config.Config, log *slog.Logger) (Confi
 	if same {
 		out.warnings = append(out.warnings, warning{config.SealOnDataDiskWarning, fixSeal})
 	}
-	return out, errors.Join(err, cfg.TLS.Check(), cfg.OIDC.Check(), cfg.XKS.Check())
+	return out, errors.Join(err, cfg.TLS.Check(), cfg.OIDC.Check(), cfg.XKS.Check(), cfg.KMIP.Check())
 }

@@ -38,6 +38,9 @@ type DevConfig struct {
 	Nodes int
 	// Listen is the first node's API address. Each further node uses the next port, unless it is 0.
 	Listen string
+	// KMIPListen is the same for KMIP, or empty. KMIPNames are further names for its certificates.
+	KMIPListen string
+	KMIPNames  []string
 	// Data is the directory of the cluster's data. If it is empty, a temporary one is used.
 	Data string
 	// Account is the ID of the operator account.
@@ -178,7 +181,7 @@ func (d *DevConfig) initialize(ctx context.Context, dir string, sealer seal.Seal
 
 // StartNode starts node i, which has the given ID and data directory, on the loopback interface.
 func (c *DevCluster) StartNode(ctx context.Context, d *DevConfig, i int, id, dir string, sealer seal.Sealer) error {
-	api, err := d.listen(d.apiAddr(i))
+	api, err := d.listen(nthAddr(d.Listen, i))
 	if err != nil {
 		return err
 	}
@@ -205,7 +208,7 @@ func (c *DevCluster) StartNode(ctx context.Context, d *DevConfig, i int, id, dir
 		Log:             c.log,
 		DroppedLogLines: d.DroppedLogLines,
 	}
-	n, err := Open(ctx, cfg)
+	n, err := d.openWithKMIP(ctx, cfg, i)
 	if err != nil {
 		return errors.Join(err, api.Close(), metrics.Close())
 	}
@@ -228,9 +231,9 @@ func (d *DevConfig) listen(addr string) (net.Listener, error) {
 // loopback lists the networks in which a development cluster's identity providers may run.
 var loopback = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
 
-// apiAddr is the address of node i's API.
-func (d *DevConfig) apiAddr(i int) string {
-	host, port, _ := net.SplitHostPort(d.Listen) // validated by the caller
+// nthAddr returns node i's address, given the first node's.
+func nthAddr(first string, i int) string {
+	host, port, _ := net.SplitHostPort(first) // validated by the caller
 	n, _ := strconv.Atoi(port)
 	if n != 0 {
 		n += i

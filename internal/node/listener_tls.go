@@ -28,9 +28,9 @@ func (n *Node) apiKey() ([]byte, error) {
 	return authority.MarshalKey()
 }
 
-// ReloadCertificates reloads the TLS certificates of the API and XKS listeners, and logs failures.
+// ReloadCertificates reloads the TLS certificates of the API, XKS and KMIP listeners, and logs failures.
 func (n *Node) ReloadCertificates() {
-	for _, source := range []*apitls.Source{n.apiCerts, n.xksCerts} {
+	for _, source := range []*apitls.Source{n.apiCerts, n.xksCerts, n.kmipCerts} {
 		if source == nil {
 			continue
 		}

@@ -25,6 +25,7 @@ func (n *Node) registerNodeMetrics(registry prometheus.Registerer) {
 		Name: "kmsd_build_info", Help: "Always 1. The labels give the release, the source revision, the Go version, and the node's ID and name.",
 	}, []string{"version", "revision", "go", "node", "name"})
 	n.registerByteQuotaMetrics(registry)
+	n.registerKMIPExpiryMetric(registry)
 	v := version.Current()
 	build.WithLabelValues(v.Version, v.Revision, v.Go, n.cluster.ID(), n.cfg.Name).Set(1)
 	registry.MustRegister(build,

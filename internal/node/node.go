@@ -19,6 +19,7 @@ import (
 	"github.com/kmsd/kmsd/httpapi"
 	"github.com/kmsd/kmsd/iam/sigv4"
 	"github.com/kmsd/kmsd/internal/apitls"
+	"github.com/kmsd/kmsd/internal/kmipserver"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/usage"
@@ -61,6 +62,9 @@ type Node struct {
 	apiCerts *apitls.Source // provides the API certificate; nil for plain HTTP
 	xksCerts *apitls.Source // provides the XKS listener's certificate, if it has its own
 	tracer   *tracer        // nil without traces
+
+	kmip      *kmipserver.Server
+	kmipCerts *apitls.Source // provides its certificate, unless the KMIP CA does
 
 	// Backups and monitoring.
 	backupMu      sync.Mutex                    // held while a backup is written for a caller
@@ -169,7 +173,7 @@ func (n *Node) openAuditLog(registry Registry) (err error) {
 // listen creates the listeners, unless the caller has provided them.
 func (n *Node) listen() (err error) {
 	if n.cfg.Listen != nil {
-		n.cfg.APIListeners, n.cfg.MetricsListener, n.cfg.XKSListener, err = n.cfg.Listen()
+		err = n.cfg.Listen(&n.cfg)
 	}
 	return err
 }

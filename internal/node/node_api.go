@@ -117,6 +117,9 @@ func (n *Node) openServers(registry Registry) (err error) {
 	if n.api, err = httpapi.New(api); err != nil {
 		return err
 	}
+	if err = n.openKMIP(registry); err != nil {
+		return err
+	}
 	n.metrics = httpapi.NewMetricsServer(registry, cfg.Log)
 	if cfg.AdminSocket != "" {
 		n.admin, err = n.listenAdmin()

@@ -26,6 +26,7 @@ func (n *Node) Serve(ctx context.Context) {
 	ctx, n.stopBackground = context.WithCancel(context.WithoutCancel(ctx))
 	n.startBackgroundTasks(ctx)
 	n.serveListeners()
+	n.serveKMIP(ctx)
 }
 
 func (n *Node) startBackgroundTasks(ctx context.Context) {
@@ -161,12 +162,16 @@ func (n *Node) Drain(ctx context.Context) {
 // quiesce drains the node and returns when no call is in flight. Call resume to serve again.
 func (n *Node) quiesce(ctx context.Context) error {
 	n.Drain(ctx)
+	if err := n.kmip.Quiesce(ctx); err != nil {
+		return err
+	}
 	return n.api.Quiesce(ctx)
 }
 
 // resume undoes quiesce.
 func (n *Node) resume() {
 	n.api.Resume()
+	n.kmip.Resume()
 	n.draining.Store(false)
 	n.cfg.Log.Info("node resumed serving")
 }
@@ -176,6 +181,9 @@ func (n *Node) resume() {
 // member, and the audit log last, because everything else writes to it.
 func (n *Node) Stop(ctx context.Context) error {
 	var errs []error
+	if n.kmip != nil {
+		errs = append(errs, n.kmip.Shutdown(ctx))
+	}
 	if n.api != nil {
 		errs = append(errs, n.api.Shutdown(ctx))
 		n.tracer.stop(ctx)

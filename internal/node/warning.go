@@ -18,6 +18,9 @@ var (
 	fixByteQuota   = command{"kmsd config set quota.cluster-bytes=SIZE --endpoint URL"}
 	fixCertificate = command{"cp NEW-CERTIFICATE TLS-CERT-FILE && cp NEW-KEY TLS-KEY-FILE"}
 	fixClock       = command{"timedatectl set-ntp true"}
+	fixKMIPClient  = command{"kmsd kmip client renew NAME --endpoint URL"}
+	fixKMIPOldKey  = command{"kmsd kmip client revoke NAME --fingerprint FINGERPRINT --endpoint URL"}
+	fixKMIPServer  = command{"cp NEW-CERTIFICATE KMIP-CERT-FILE && cp NEW-KEY KMIP-KEY-FILE"}
 	fixMember      = command{"ssh UNHEALTHY-MEMBER sudo systemctl restart kmsd"}
 	fixOldBackups  = command{"rm OLD-BACKUP-FILES"}
 	fixOldObjects  = command{"aws s3 rm OLD-BACKUP-URL"}

@@ -32,6 +32,7 @@ type Config struct {
 	API     API     `embed:"" prefix:"api-" envprefix:"KMSD_API_"`
 	TLS     TLS     `embed:"" prefix:"tls-" envprefix:"KMSD_TLS_"`
 	XKS     XKS     `embed:"" prefix:"xks-" envprefix:"KMSD_XKS_"`
+	KMIP    KMIP    `embed:"" prefix:"kmip-" envprefix:"KMSD_KMIP_"`
 	Console Console `embed:"" prefix:"console-" envprefix:"KMSD_CONSOLE_"`
 	Metrics Metrics `embed:"" prefix:"metrics-" envprefix:"KMSD_METRICS_"`
 	Audit   Audit   `embed:"" prefix:"audit-" envprefix:"KMSD_AUDIT_"`
@@ -164,7 +165,7 @@ func (c *Config) Finalize() error {
 		return errors.New("--api-name cannot be used with --tls-cert: it applies only to the certificate that the API CA issues")
 	}
 	checks := []func() error{
-		c.validateSeal, c.validateCluster, c.validateAPI, c.validateProxies, c.validateXKS,
+		c.validateSeal, c.validateCluster, c.validateAPI, c.validateProxies, c.validateXKS, c.validateKMIP,
 		c.validateAudit, c.validateUsage, c.validateTraces, c.validateBackup, c.validateOIDC, c.Console.Check,
 	}
 	for _, check := range checks {

@@ -44,6 +44,7 @@ var imports = map[string][]string{
 		"internal/node/config", "internal/node/operations", "internal/inventory", "internal/apis", "httpapi", "service", "service/adminapi", "service/kmsapi", "cluster",
 		"audit/nodelogs", "backup", "backup/awss3", "crypto/attestation", "crypto/seal", "crypto/seal/shamir", "delivery", "trail", "usage",
 		"webidentity", "xksclient", "internal/apitls", "internal/console", "internal/doctor", "internal/durable", "internal/failpoint", "internal/safetext", "internal/version", "internal/volume",
+		"internal/kmipapi", "internal/kmipcert", "internal/kmipserver",
 	}, serving),
 	"internal/node/operations": {"internal/inventory", "internal/kmipapi", "service", "service/adminapi", "service/iamapi", "service/kmsapi", "service/secretsapi", "service/ssmapi", "service/trailapi", "backup", "fsm", "trail", "webidentity", "wire/admin"},
 	"internal/node/config": {
@@ -52,7 +53,7 @@ var imports = map[string][]string{
 		"internal/apitls", "internal/console", "internal/durable", "internal/safetext", "internal/textfile",
 	},
 
-	"httpapi":                   slices.Concat([]string{"httpapi/internal/fastpath", "service", "iam/sigv4", "kms", "internal/apis"}, wires),
+	"httpapi":                   slices.Concat([]string{"httpapi/internal/fastpath", "service", "iam/sigv4", "kms", "internal/apis", "internal/apitls"}, wires),
 	"httpapi/internal/fastpath": {},
 	// The descriptions of the services.
 	"internal/apis": append([]string{"kms"}, wires...),
@@ -60,8 +61,8 @@ var imports = map[string][]string{
 	"service":             append([]string{"crypto/attestation", "internal/apis", "internal/policynames"}, serving...),
 	"service/kmsapi":      append([]string{"service", "crypto/attestation", "crypto/seal/pkcs11", "xksclient"}, serving...),
 	"service/iamapi":      append([]string{"service", "saml", "webidentity", "internal/safetext"}, serving...),
-	"service/adminapi":    append([]string{"service", "trail"}, serving...),
 	"internal/kmipapi":    {"audit", "crypto", "fsm", "internal/pagetoken", "kms", "service", "wire/admin"},
+	"service/adminapi":    append([]string{"service", "trail", "internal/kmipcert"}, serving...),
 	"internal/inventory":  {"audit", "fsm", "kms", "service", "trail", "wire/admin"},
 	"service/ssmapi":      append([]string{"service", "internal/esdk", "internal/pagetoken"}, serving...),
 	"service/secretsapi":  append([]string{"service", "internal/pagetoken", "internal/rotation/endpoint", "internal/rotation/schedule"}, serving...),
@@ -105,6 +106,9 @@ var imports = map[string][]string{
 	// The API's CA, which is created along with the cluster's CA, and the certificates that it
 	// issues.
 	"internal/apitls": {"internal/textfile"},
+	// The KMIP listener and its certificates.
+	"internal/kmipcert":   {"fsm", "internal/apitls"},
+	"internal/kmipserver": {"kms", "internal/apitls"},
 	// The client that operator commands use to call a running node.
 	"internal/adminclient": {"kms", "wire", "wire/admin"},
 	"internal/console":     {},

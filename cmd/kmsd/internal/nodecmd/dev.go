@@ -32,6 +32,9 @@ type Dev struct {
 	// Console has its own variables, because those of a server on this host must not affect dev.
 	Console config.Console `embed:"" prefix:"console-" envprefix:"KMSD_DEV_CONSOLE_"`
 
+	KMIPListen string   `name:"kmip-listen" placeholder:"HOST:PORT" help:"Listen address of the first node's KMIP listener, usually 127.0.0.1:5696. Each further node uses the next port. Default: none."`
+	KMIPName   []string `name:"kmip-name" placeholder:"NAME" help:"Host names by which KMIP clients connect, besides localhost and the host of --kmip-listen."`
+
 	// The root credential. It is random if these are empty.
 	AccessKeyID     string `env:"KMSD_ROOT_ACCESS_KEY_ID" hidden:""`
 	SecretAccessKey string `env:"KMSD_ROOT_SECRET_ACCESS_KEY" hidden:""`
@@ -61,7 +64,18 @@ func (d *Dev) Validate() error {
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || int(n)+d.Nodes > 65536 {
 		return errors.New("--listen: the port must be a number, and the last node's port must not exceed 65535")
 	}
-	return d.Console.Check()
+	return errors.Join(d.Console.Check(), d.checkKMIP())
+}
+
+func (d *Dev) checkKMIP() error {
+	if d.KMIPListen == "" {
+		return nil
+	}
+	_, port, _ := net.SplitHostPort(d.KMIPListen)
+	if n, err := strconv.ParseUint(port, 10, 16); err != nil || int(n)+d.Nodes > 65536 {
+		return errors.New("--kmip-listen must be HOST:PORT, and the last node's port must not exceed 65535")
+	}
+	return nil
 }
 
 func isLoopback(host string) bool {
@@ -76,7 +90,7 @@ func (d *Dev) Run(ctx context.Context, std *cli.Streams) error {
 	harden.AbortOnPanic()
 	tuneGC(std.Getenv)
 	cfg := &node.DevConfig{
-		Nodes: d.Nodes, Listen: d.Listen, Data: d.Data, Account: d.Account,
+		Nodes: d.Nodes, Listen: d.Listen, Data: d.Data, Account: d.Account, KMIPListen: d.KMIPListen, KMIPNames: d.KMIPName,
 		AccessKeyID: d.AccessKeyID, SecretAccessKey: d.SecretAccessKey, DroppedLogLines: std.Queue.Dropped,
 		Host: cluster.Host{Network: std.Network}, Clock: std.Clock, Console: d.Console,
 	}

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"slices"
 	"sync"
 	"time"
 
@@ -84,23 +83,22 @@ func (c *Server) open(ctx context.Context, log *slog.Logger, std *cli.Streams) (
 	cfg.DroppedLogLines, cfg.Stdout, cfg.NotifySocket = std.Queue.Dropped, std.Raw, std.Getenv("NOTIFY_SOCKET")
 	cfg.Host, cfg.Clock = cluster.Host{Network: std.Network}, std.Clock
 	var listeners []net.Listener
-	cfg.Listen = func() (api []net.Listener, metrics, stores net.Listener, err error) {
-		addrs := append(slices.Clone(c.Config.API.Listen), c.Config.Metrics.Listen)
-		if c.Config.XKS.Listen != "" {
-			addrs = append(addrs, c.Config.XKS.Listen)
-		}
-		for _, addr := range addrs {
-			l, err := std.Listen(addr)
-			if err != nil {
-				return nil, nil, nil, err
+	cfg.Listen = func(cfg *node.Config) (err error) {
+		listen := func(addr string) (l net.Listener) {
+			if addr == "" || err != nil {
+				return nil
 			}
-			listeners = append(listeners, l)
+			if l, err = std.Listen(addr); err == nil {
+				listeners = append(listeners, l)
+			}
+			return l
 		}
-		n := len(c.Config.API.Listen)
-		if c.Config.XKS.Listen != "" {
-			stores = listeners[n+1]
+		for _, addr := range c.Config.API.Listen {
+			cfg.APIListeners = append(cfg.APIListeners, listen(addr))
 		}
-		return listeners[:n], listeners[n], stores, nil
+		cfg.MetricsListener = listen(c.Config.Metrics.Listen)
+		cfg.XKSListener, cfg.KMIPListener = listen(c.Config.XKS.Listen), listen(c.Config.KMIP.Listen)
+		return err
 	}
 	m, err := node.Open(ctx, cfg)
 	if err == nil {

@@ -1,0 +1,38 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+)
+
+// KMIP configures the listener for KMIP clients.
+type KMIP struct {
+	Listen      string `env:"LISTEN" placeholder:"HOST:PORT" help:"Address of the KMIP listener, usually :5696. It accepts only the clients of kmsd kmip client create, by mutual TLS. Default: none; KMIP is off."`
+	Connections int    `env:"CONNECTIONS" default:"1000" placeholder:"N" help:"Maximum number of connections of KMIP clients. A further one replaces the least recently used connection of the account and client that have the most."`
+	Cert        string `env:"CERT" placeholder:"FILE" help:"PEM certificate chain for --kmip-listen, leaf first. It is reloaded when it changes and on SIGHUP. Default: a certificate from the cluster's KMIP CA, for the API's names and addresses and for the host of --kmip-listen."`
+	Key         string `env:"KEY" placeholder:"FILE" help:"PEM private key for --kmip-cert."`
+}
+
+func (c *Config) validateKMIP() error {
+	k := &c.KMIP
+	switch {
+	case (k.Cert == "") != (k.Key == ""):
+		return errors.New("--kmip-cert and --kmip-key must be set together")
+	case k.Listen == "" && k.Cert != "":
+		return errors.New("--kmip-cert requires --kmip-listen")
+	case k.Listen == "":
+		return nil
+	case k.Connections < 1:
+		return errors.New("--kmip-connections must be at least 1")
+	}
+	_, _, err := hostPort("--kmip-listen", k.Listen)
+	return err
+}
+
+// Check loads the certificate files, so that errors appear before the node starts.
+func (k *KMIP) Check() error {
+	if err := (&TLS{k.Cert, k.Key}).Check(); err != nil {
+		return fmt.Errorf("--kmip-cert and --kmip-key: %w", err)
+	}
+	return nil
+}

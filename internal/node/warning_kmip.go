@@ -1,0 +1,83 @@
+package node
+
+import (
+	"fmt"
+	"iter"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/kmsd/kmsd/fsm"
+)
+
+const (
+	// kmipExpiryNotice is how long before a certificate expires the warnings begin.
+	kmipExpiryNotice = 30 * 24 * time.Hour
+	// maxKMIPWarnings limits the clients that kmsd status names.
+	maxKMIPWarnings = 5
+)
+
+// activeKMIPClients yields the clients that have a role and an open account, in the order in which
+// they expire. The others cannot be renewed.
+func activeKMIPClients(state *fsm.Snapshot) iter.Seq[*fsm.KMIPClient] {
+	return func(yield func(*fsm.KMIPClient) bool) {
+		for c := range state.KMIPClientsByExpiry() {
+			view := state.View() // a shared one would collect every read
+			_, hasRole := view.Identity(c.RoleID)
+			account, ok := view.Account(c.Account)
+			if hasRole && ok && account.Status == fsm.StatusActive && !yield(c) {
+				return
+			}
+		}
+	}
+}
+
+// kmipWarnings reports the certificates of clients, and the listener's from files, that expire soon.
+func (n *Node) kmipWarnings() (out []warning) {
+	now := n.cfg.now()
+	soon := now.Add(kmipExpiryNotice)
+	for c := range activeKMIPClients(n.cluster.State()) {
+		if c.FirstExpiry() > soon.UnixMilli() {
+			break
+		}
+		if len(out) == maxKMIPWarnings {
+			out = append(out, warning{"the certificates of more KMIP clients expire within 30 days: kmsd kmip client list shows an account's", fixKMIPClient})
+			break
+		}
+		out = append(out, kmipClientWarning(c, now))
+	}
+	if n.kmipCerts != nil && n.kmipCerts.NotAfter().Before(soon) {
+		out = append(out, warning{"the certificate in kmip.cert " + describeExpiry(n.kmipCerts.NotAfter(), now), fixKMIPServer})
+	}
+	return out
+}
+
+// kmipClientWarning also covers an old key pair that has a successor, because the client may still use
+// the old one.
+func kmipClientWarning(c *fsm.KMIPClient, now time.Time) warning {
+	expiry := describeExpiry(time.UnixMilli(c.FirstExpiry()), now)
+	if old := c.Certificates[0]; len(c.Certificates) > 1 && old.Expires == c.FirstExpiry() {
+		return warning{fmt.Sprintf("the old certificate of the KMIP client %s %s: install the new one, then revoke the fingerprint %x",
+			c.ARN(), expiry, old.Fingerprint()), fixKMIPOldKey}
+	}
+	return warning{"the certificate of the KMIP client " + c.ARN() + " " + expiry + ": the client gets no keys without a valid one", fixKMIPClient}
+}
+
+func describeExpiry(at, now time.Time) string {
+	if at.After(now) {
+		return "expires at " + at.UTC().Format(time.RFC3339)
+	}
+	return "expired at " + at.UTC().Format(time.RFC3339)
+}
+
+func (n *Node) registerKMIPExpiryMetric(registry prometheus.Registerer) {
+	registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "kmsd_kmip_client_certificate_expiry_timestamp_seconds",
+		Help: "Unix time at which the first certificate of any KMIP client expires, or 0 if there are no clients.",
+	}, func() float64 {
+		for c := range activeKMIPClients(n.cluster.State()) {
+			return float64(c.FirstExpiry()) / 1000
+		}
+		return 0
+	}))
+}
