@@ -39,6 +39,7 @@ type commandTree struct {
 	Account          admincmd.Account          `cmd:"" help:"Create, list and close accounts, and replace their root credentials."`
 	Key              admincmd.Key              `cmd:"" help:"List an account's keys."`
 	XKS              admincmd.XKS              `cmd:"" name:"xks" help:"Manage the external key stores (XKS) through which AWS KMS uses keys of this cluster."`
+	KMIP             admincmd.KMIP             `cmd:"" name:"kmip" help:"Manage the clients and objects of the KMIP listener, from which databases, storage systems and hypervisors get their keys."`
 	Usage            admincmd.Usage            `cmd:"" help:"Show each account's usage and cost for a month, in key-months and requests as on the AWS KMS price list." example:"kmsd usage --month 2026-12"`
 	Backup           admincmd.Backup           `cmd:"" help:"Create and verify backups of the whole cluster."`
 	Restore          admincmd.Restore          `cmd:"" help:"Roll the running cluster back to a backup, after listing the changes and saving an undo file. With --key, restore only a key's lost material or one deleted key, which comes back disabled, with a key policy that names only its account." example:"kmsd restore kmsd.backup --key arn:aws:kms:us-east-1:123456789012:key/1234abcd-12ab-34cd-56ef-1234567890ab --recovery-identity recovery.txt"`

@@ -1,0 +1,129 @@
+package admincmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/adminclient"
+	"github.com/kmsd/kmsd/internal/apitls"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// kmipPort is the port that IANA assigned to KMIP.
+const kmipPort = "5696"
+
+// kmipCreateCmd is "kmsd kmip client create".
+type kmipCreateCmd struct {
+	tenant
+	kmipClientName
+	Key     string `required:"" placeholder:"KEY" help:"The KMS key that encrypts the client's objects, as an alias, ID or ARN. Disabling it locks them."`
+	Product string `default:"other" enum:"ceph-rgw,ceph-csi,pg_tde,percona-mysql,percona-mongodb,mongodb-driver,vsphere,truenas,synology,veeam,pykmip,other" help:"The product whose settings are printed: ${enum}."`
+	Group   string `placeholder:"GROUP" help:"The group whose objects the client sees. Clients of one group, such as a database and its replicas, share all its objects. Default: a new group with the client's name."`
+	Role    string `placeholder:"ROLE" help:"Name or ARN of an existing role whose permissions the client gets. Default: create the role kmip-NAME, which can use only the group's objects and the key."`
+	Region  string `help:"The Region of the key, unless --key is an ARN. Default: AWS_REGION or the profile's region."`
+	Server  string `placeholder:"HOST[:PORT]" help:"The KMIP address in the printed settings. Default: the host of the endpoint, and port 5696."`
+	kmipFiles
+}
+
+// Validate checks the names and the address.
+func (c *kmipCreateCmd) Validate() error {
+	_, err := apitls.ParseHosts(c.Server)
+	switch {
+	case err != nil:
+		return fmt.Errorf("--server: %w", err)
+	case c.Group != "" && !fsm.ValidKMIPName(c.Group):
+		return errors.New("--group must be " + kmipNameRule)
+	case c.Region != "" && !kms.ValidRegion(c.Region):
+		return errors.New("--region is not a valid Region name")
+	case c.Role == "" && len(kmipRolePrefix+c.Name) > maxRoleName:
+		return errors.New("the name is too long for the role " + kmipRolePrefix + "NAME: use at most " +
+			strconv.Itoa(maxRoleName-len(kmipRolePrefix)) + " characters, or --role")
+	}
+	return cmp.Or(c.check(), c.checkDays())
+}
+
+// Run creates the key pair, the role and the client. If the cluster refuses the client, it removes the
+// other two again.
+func (c *kmipCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
+	named, _ := kms.ParseARN(c.Key)
+	o, client, err := c.connect(ctx, std, cmp.Or(named.Region, c.Region))
+	if err != nil {
+		return err
+	}
+	keyARN, err := client.KeyARN(ctx, c.Key)
+	if err != nil {
+		return o.outcome(err)
+	}
+	key, _ := kms.ParseARN(keyARN)
+	in := &admin.CreateKMIPClientRequest{Name: c.Name, Key: keyARN, Role: c.Role, Product: &c.Product, Days: &c.Days}
+	if c.Group != "" {
+		in.Group = &c.Group
+	}
+	if in.CSR, err = c.newRequest(key.Account, c.Name); err != nil {
+		return err
+	}
+	out, err := c.create(ctx, client, in, key)
+	if err != nil {
+		return o.outcome(c.abandon(c.Name, err))
+	}
+	if err := c.save(c.Name, out); err != nil {
+		return err
+	}
+	if c.JSON {
+		return o.answer(std, out)
+	}
+	return c.printSettings(std, o.Endpoint, &out.Client)
+}
+
+func (c *kmipCreateCmd) create(ctx context.Context, client *adminclient.Client, in *admin.CreateKMIPClientRequest, key kms.ARN) (*admin.KMIPCredential, error) {
+	if c.Role != "" {
+		return client.CreateKMIPClient(ctx, in)
+	}
+	role := kmipRole{client: client, name: kmipRolePrefix + c.Name}
+	if err := role.create(ctx, kmipPolicy(c.Product, cmp.Or(c.Group, c.Name), in.Key, key)); err != nil {
+		return nil, err
+	}
+	in.Role = role.name
+	out, err := client.CreateKMIPClient(ctx, in)
+	if err != nil && !outcomeUnknown(err) {
+		err = errors.Join(err, role.delete(ctx))
+	}
+	return out, err
+}
+
+func outcomeUnknown(err error) bool {
+	e, ok := errors.AsType[*adminclient.Error](err)
+	return ok && e.Outcome == adminclient.Unknown
+}
+
+// printSettings prints only the settings on standard output, so that they can be redirected to a file.
+func (c *kmipCreateCmd) printSettings(std *cli.Streams, endpoint string, client *admin.KMIPClient) error {
+	settings := kmipSettings{Name: c.Name, Group: cmp.Or(c.Group, c.Name), Dir: c.dir(c.Name)}
+	settings.Host, settings.Port = kmipAddress(c.Server, endpoint)
+	remarkf(std, "Created the KMIP client %s with the role %s. Its certificate is valid until %s.",
+		c.Name, client.Role, client.Certificates[0].Expires.Format(time.DateOnly))
+	remarkf(std, "Copy the files in %s to the client's host, and keep the private key secret. Its settings are:", settings.Dir)
+	return settings.print(std, c.Product)
+}
+
+// kmipAddress returns the host and port of server, or the defaults for the parts that it lacks.
+func kmipAddress(server, endpoint string) (host, port string) {
+	if host, port, err := net.SplitHostPort(server); err == nil && host != "" {
+		return host, port
+	}
+	u, _ := url.Parse(endpoint) // the client has accepted it
+	given := url.URL{Host: server}
+	if net.ParseIP(server) != nil {
+		return server, kmipPort
+	}
+	return cmp.Or(given.Hostname(), u.Hostname()), cmp.Or(given.Port(), kmipPort)
+}
