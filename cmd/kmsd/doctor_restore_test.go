@@ -79,7 +79,7 @@ func TestDoctorUsesRestoredContents(t *testing.T) {
 	m := newMachine(t)
 	m.host.Network = forbiddenNetwork{t}
 	wantUnchanged(t, dir, func() {
-		d := m.doctor(flags...).wantCode(cli.ExitOK).want("ok restore .* 9 keys, 2 secret or parameter values and 2 access keys work",
+		d := m.doctor(flags...).wantCode(cli.ExitOK).want("ok restore .* 9 keys, 2 stored values and 2 access keys work",
 			"skipped restore : 1 key without imported material", "skipped restore : 1 key in custom key stores")
 		want := doctorcmd.Restored{
 			ClusterID: testkit.ClusterID, Created: s.Now(), Keys: 9, Values: 2, AccessKeys: 2, KeysInCustomStores: 1, KeysWithoutMaterial: 1,

@@ -121,11 +121,13 @@ func (n adminNode) probe(ctx context.Context) []byte {
 func (n adminNode) statusResults(ctx context.Context) []doctor.Result {
 	status := n.localStatus(ctx)
 	results := slices.Concat(readinessResults(status), n.certificateResults(status), n.lastBackupResults(status))
-	checks := n.checksOfWarnings(status)
+	checks := n.checksOfWarnings()
+	judged := slices.Concat(n.nodeCertificateWarnings(status.CertificateExpires), n.apiCertificateWarnings())
 	for _, w := range status.Fixes {
-		if check := cmp.Or(checks[w.Warning], checksOfFixes[w.Command], doctor.Node); check != doctor.Certificates {
-			results = append(results, check.FromStatus(w))
+		if slices.Contains(judged, warning{w.Warning, command{w.Command}}) { // by certificateResults
+			continue
 		}
+		results = append(results, cmp.Or(checks[w.Warning], checksOfFixes[w.Command], doctor.Node).FromStatus(w))
 	}
 	return results
 }
@@ -133,7 +135,7 @@ func (n adminNode) statusResults(ctx context.Context) []doctor.Result {
 var checksOfFixes = map[string]doctor.Check{fixClock.line: doctor.Clock, fixSeal.line: doctor.Seal, fixSpareSeal.line: doctor.Seal}
 
 // checksOfWarnings maps the texts of the current warnings to their checks.
-func (n adminNode) checksOfWarnings(status *admin.GetStatusResponse) map[string]doctor.Check {
+func (n adminNode) checksOfWarnings() map[string]doctor.Check {
 	checks := map[string]doctor.Check{}
 	var backups admin.GetStatusResponse
 	n.addBackupStatus(&backups)
@@ -144,7 +146,7 @@ func (n adminNode) checksOfWarnings(status *admin.GetStatusResponse) map[string]
 	for _, w := range volumes {
 		checks[w.text] = doctor.DiskSpace
 	}
-	for _, w := range slices.Concat(n.nodeCertificateWarnings(status.CertificateExpires), n.apiCertificateWarnings()) {
+	for _, w := range n.kmipWarnings() {
 		checks[w.text] = doctor.Certificates
 	}
 	return checks

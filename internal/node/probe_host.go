@@ -92,6 +92,9 @@ func (n adminNode) certificateResults(status *admin.GetStatusResponse) []doctor.
 	if n.xksCerts != nil {
 		results = append(results, doctor.Expiry("the XKS certificate", n.xksCerts.NotAfter(), n.cfg.now()))
 	}
+	if n.kmipCerts != nil {
+		results = append(results, doctor.Expiry("the KMIP certificate", n.kmipCerts.NotAfter(), n.cfg.now()))
+	}
 	return results
 }
 

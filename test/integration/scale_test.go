@@ -37,6 +37,7 @@ func TestScale(t *testing.T) {
 		{"policy-review", c.reviewPolicies},
 		{"backup-create", func() { c.backedUp() }},
 		{"backup-verify", c.verifyBackup},
+		{"backup-doctor", c.proveRestore},
 		{"init-from-backup", func() { c.cloned() }},
 		{"restore-key", c.restoreKey},
 		{"restore-all", c.restoreAndUndo},
@@ -200,6 +201,15 @@ func (c *largeCluster) verifyBackup() {
 	c.json(c.members[0].measured("backup verify", "backup", "verify", "--json", b.path, "--recovery-identity", c.identity()), &v)
 	if v.Keys != b.keys || v.Materials != b.keys {
 		c.t.Errorf("got %+v, want %d keys and materials", v, b.keys)
+	}
+}
+
+func (c *largeCluster) proveRestore() {
+	b := c.backedUp()
+	var report struct{ Restore struct{ Keys int } }
+	c.json(c.members[0].measured("doctor", "doctor", "--json", "--backup", b.path, "--recovery-identity", c.identity()), &report)
+	if report.Restore.Keys != b.keys {
+		c.t.Errorf("got %+v, want %d keys", report, b.keys)
 	}
 }
 

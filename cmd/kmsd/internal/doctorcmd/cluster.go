@@ -128,13 +128,18 @@ func (e *examination) addProbe(n *admin.NodeProbe) {
 	}
 	i := slices.IndexFunc(e.cluster.members, func(m admin.Member) bool { return m.MemberID == n.MemberID })
 	fix := doctor.RunOnNode
-	if i >= 0 && e.cluster.members[i].Healthy && e.cluster.members[i].Release != e.cluster.status.Release {
+	if i >= 0 && e.runsOtherRelease(&e.cluster.members[i]) {
 		fix = fixUpgrade
 	}
 	e.report.add(name, doctor.Node.Skip("the node ran no checks", errors.New(n.Problem), fix))
 	if i >= 0 {
 		e.addReported(&e.cluster.members[i])
 	}
+}
+
+func (e *examination) runsOtherRelease(m *admin.Member) bool {
+	s := e.cluster.status
+	return m.Healthy && (m.Release != s.Release || m.Version != s.SupportedVersion)
 }
 
 // addStatusOnly adds what the members report without being probed.

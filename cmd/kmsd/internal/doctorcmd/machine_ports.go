@@ -20,7 +20,7 @@ const dialTimeout = 3 * time.Second
 func (e *examination) checkListeners() {
 	c := &e.Config
 	errs := []error{e.bindUDP(c.Cluster.Listen)}
-	for _, addr := range slices.Concat(c.API.Listen, []string{c.Cluster.Listen, c.Metrics.Listen, c.XKS.Listen}) {
+	for _, addr := range slices.Concat(c.API.Listen, []string{c.Cluster.Listen, c.Metrics.Listen, c.XKS.Listen, c.KMIP.Listen}) {
 		if addr != "" {
 			errs = append(errs, e.bindTCP(addr))
 		}

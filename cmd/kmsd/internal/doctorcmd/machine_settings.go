@@ -57,6 +57,7 @@ func (e *examination) checkCertificates(stored *cluster.Stored) {
 	}
 	e.checkCertificate("the API certificate", c.TLS.Cert, c.TLS.Key)
 	e.checkCertificate("the XKS certificate", c.XKS.Cert, c.XKS.Key)
+	e.checkCertificate("the KMIP certificate", c.KMIP.Cert, c.KMIP.Key)
 	if stored != nil {
 		e.add(storedCertificateResult(stored.CertificateEnds, e.now()))
 	}

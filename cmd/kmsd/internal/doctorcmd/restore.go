@@ -23,7 +23,7 @@ type Restored struct {
 	Created   time.Time `json:"created"`
 	// Keys counts the keys that performed their operation and its inverse.
 	Keys int `json:"keys"`
-	// Values counts the versions of secrets and parameters that were read.
+	// Values counts the versions of secrets and parameters, and the KMIP objects, that were read.
 	Values     int `json:"values"`
 	AccessKeys int `json:"accessKeys"`
 	// These could not be tried.
@@ -139,7 +139,7 @@ func (r *Restored) tryKeys(ctx context.Context, b *backupfile.Backup) error {
 func (r *Restored) results() []doctor.Result {
 	results := []doctor.Result{doctor.Restore.OK(fmt.Sprintf("the backup of %s restores, and %s, %s and %s work",
 		r.Created.UTC().Format(time.RFC3339), node.Counted(r.Keys, "key"),
-		node.Counted(r.Values, "secret or parameter value"), node.Counted(r.AccessKeys, "access key")))}
+		node.Counted(r.Values, "stored value"), node.Counted(r.AccessKeys, "access key")))}
 	skip := func(n int, noun, why, fix string) {
 		if n > 0 {
 			results = append(results, doctor.Restore.Skip(node.Counted(n, noun)+" "+why+" could not be tried", nil, fix))
