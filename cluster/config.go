@@ -55,6 +55,11 @@ type Config struct {
 	// contact with a leader. A node that answers must still prove that it is a member. Peers are
 	// needed when the addresses of all members have changed.
 	Peers []string
+	// Vouch decides whether a node that presents a bearer token may join, and returns the ID of a
+	// valid join token under which it is admitted. It is called concurrently, and only on the
+	// leader. A *kms.Error is passed to the node, and any other error tells it to retry. If Vouch
+	// is nil, bearer tokens are refused.
+	Vouch func(ctx context.Context, a Applicant) (tokenID string, err error)
 	// Logger receives the node's log. Required.
 	Logger *slog.Logger
 	// Registerer registers the node's metrics. May be nil. Nodes that share a registry each need a

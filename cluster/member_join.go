@@ -28,8 +28,11 @@ type JoinConfig struct {
 	DataDir string
 	// Seal protects the root key on the node's disk. Required.
 	Seal seal.Sealer
-	// Token is the join token that kmsd token create printed. Required.
+	// Token is the join token that kmsd token create printed. Required unless Bearer is set.
 	Token string
+	// Bearer is presented instead of Token, to members that have a Config.Vouch. JoinCluster then
+	// asks each address only once, so that the caller can retry with a newer token and pin.
+	Bearer *Bearer
 	// Addrs are cluster addresses of members, host:port. They are tried in this order.
 	// Required.
 	Addrs []string
@@ -103,7 +106,7 @@ func JoinCluster(ctx context.Context, cfg JoinConfig) error {
 	if err := cfg.validate(); err != nil {
 		return err
 	}
-	token, err := trust.ParseToken(cfg.Token)
+	token, err := cfg.token()
 	if err != nil {
 		return err
 	}
@@ -301,7 +304,7 @@ func (j *joiner) askAll(ctx context.Context) (*joinReply, error) {
 			errs = append(errs, fmt.Errorf("asking %s: %w", addr, err))
 		}
 		err := errors.Join(errs...)
-		if !retryable {
+		if !retryable || j.cfg.Bearer != nil {
 			return nil, err
 		}
 		if attempt%joinLogEvery == 0 {
@@ -325,6 +328,9 @@ func (j *joiner) askOne(ctx context.Context, addr string) (*joinReply, error) {
 		NodeID: j.nodeID, TokenID: j.token.ID, CSR: j.csr,
 		Address: j.cfg.Advertise, APIAddress: j.cfg.APIAddress,
 		Version: j.cfg.versions.newest, Oldest: j.cfg.versions.oldest,
+	}
+	if j.cfg.Bearer != nil {
+		r.Bearer = j.cfg.Bearer.Token // the handshake has checked the pin
 	}
 	if r.Proof, err = j.token.Prove(c.ConnectionState(), j.csr, j.nodeID); err != nil {
 		return nil, err

@@ -50,6 +50,8 @@ type joinRequest struct {
 	// Refresh asks for the members' current keys. A member sends it when it has no contact with a
 	// leader.
 	Refresh bool `cbor:"9,keyasint,omitempty"`
+	// Bearer is a secret that replaces the join token; see Config.Vouch.
+	Bearer string `cbor:"11,keyasint,omitempty"`
 }
 
 // joinReply is the answer. Code is empty for success.
@@ -243,7 +245,7 @@ func (n *Node) admit(ctx context.Context, c *tls.Conn, r *joinRequest) (*joinRep
 		return nil, refused("The node has not proved that it holds its key.")
 	}
 	if rec, ok := view.Node(r.NodeID); !ok || rec.SPKI != spki {
-		if err := n.checkToken(view, c, r); err != nil {
+		if err := n.authorizeJoin(ctx, view, c, r); err != nil {
 			return nil, err
 		}
 	}

@@ -82,6 +82,8 @@ type Config struct {
 	Peers []string
 	// Resolve, if set, finds members' cluster ports in place of the addresses that they announce.
 	Resolve func(nodeID string) (addr string, ok bool)
+	// Vouch, if set, admits nodes that present a bearer token; see cluster.Config.
+	Vouch func(context.Context, cluster.Applicant) (tokenID string, err error)
 
 	// AttestationRoots are the certificates that attestation documents must chain to. It may be nil.
 	AttestationRoots *attestation.Roots

@@ -143,6 +143,7 @@ func (n *Node) openCluster(ctx context.Context, registry Registry) (err error) {
 		Gossip:     cfg.Advertise != "" && cfg.Host.Network == nil,
 		Peers:      cfg.Peers,
 		Resolve:    cfg.Resolve,
+		Vouch:      cfg.Vouch,
 		Logger:     cfg.Log,
 		Registerer: registry,
 		Clock:      cfg.Clock,
