@@ -28,6 +28,7 @@ type commandTree struct {
 	Init             nodecmd.Init              `cmd:"" help:"Create a cluster and its first node. Run it once; it prints the root credential and the recovery identity." example:"kmsd init --config /etc/kmsd/kmsd.yaml --account 123456789012"`
 	Join             nodecmd.Join              `cmd:"" help:"Add this node to an existing cluster. Run it once, before kmsd server." example:"kmsd join --config /etc/kmsd/kmsd.yaml --token kmsd1.EXAMPLE kms1.example.com:9500"`
 	Server           nodecmd.Server            `cmd:"" help:"Run a node that was set up with kmsd init or kmsd join." example:"kmsd server --config /etc/kmsd/kmsd.yaml"`
+	Kubernetes       nodecmd.Kubernetes        `cmd:"" help:"Install and run a cluster with the Helm chart."`
 	Console          admincmd.Console          `cmd:"" help:"Print a link that signs you in to the web console with your own rights. It works once, for five minutes." example:"kmsd console --endpoint https://kms.example.com"`
 	Status           admincmd.Status           `cmd:"" help:"Show the status of a node. The exit code is 0 only if the node is ready to serve requests." example:"kmsd status --endpoint https://kms1.example.com:9400"`
 	Doctor           doctorcmd.Doctor          `cmd:"" help:"Check this machine or a cluster, and show the fix for each finding. With the recovery identity, also prove that a backup restores. The exit code is 1 if a check fails." example:"kmsd doctor --endpoint https://kms.example.com"`

@@ -53,6 +53,13 @@ var imports = map[string][]string{
 		"internal/apitls", "internal/console", "internal/durable", "internal/safetext", "internal/textfile",
 	},
 
+	// A node in a pod of the Helm chart, and its client of the Kubernetes API.
+	"internal/pod": {
+		"internal/kube", "internal/node", "internal/node/config", "internal/apitls", "internal/durable",
+		"audit", "cluster", "cluster/trust", "crypto", "crypto/seal", "fsm", "kms", "service",
+	},
+	"internal/kube": {},
+
 	"httpapi":                   slices.Concat([]string{"httpapi/internal/fastpath", "service", "iam/sigv4", "kms", "internal/apis", "internal/apitls"}, wires),
 	"httpapi/internal/fastpath": {},
 	// The descriptions of the services.
@@ -155,6 +162,7 @@ var imports = map[string][]string{
 	"test/rotation":   {},
 	"test/disks":      {},
 	"test/kubernetes": {},
+	"test/helm":       {"cluster"},
 	// Tests of the release artifacts.
 	"test/release": {},
 	// Three whole nodes, compared with a model of the key lifecycle.
@@ -170,7 +178,7 @@ func testOnly(pkg string) bool { return strings.HasPrefix(pkg, "internal/test/")
 // test-only packages may use all of them. An empty list means tests only.
 var libraries = map[string][]string{
 	// The recovery key pair, whose identity leaves the process once.
-	"filippo.io/age": {"backup", "cmd/kmsd/internal/admincmd", "cmd/kmsd/internal/backupfile", "cmd/kmsd/internal/nodecmd", "internal/client/ageplugin"},
+	"filippo.io/age": {"backup", "cmd/kmsd/internal/admincmd", "cmd/kmsd/internal/backupfile", "cmd/kmsd/internal/nodecmd", "internal/client/ageplugin", "internal/pod"},
 	// ML-DSA, until Go 1.27 has it.
 	"filippo.io/mldsa":           {"crypto"},
 	"github.com/alecthomas/kong": {"cmd/kmsd", "cmd/kmsd/internal/admincmd", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/settings"},
@@ -187,7 +195,7 @@ var libraries = map[string][]string{
 	"github.com/russellhaering/goxmldsig": {"saml"},
 	"github.com/beevik/etree":             {"saml"},
 	// The tokens of OpenID Connect providers, and their keys.
-	"github.com/go-jose/go-jose/v4": {"webidentity"},
+	"github.com/go-jose/go-jose/v4": {"webidentity", "internal/kube"},
 	"github.com/gorilla/mux":        {"httpapi"},
 	"github.com/hashicorp/go-hclog": {"cluster", "cluster/peernet", "cluster/snapstore"},
 	// memberlist's own encoding, used to validate its input.
@@ -207,7 +215,7 @@ var libraries = map[string][]string{
 	"go.opentelemetry.io/otel":            {"internal/node"},
 	"golang.org/x/crypto":                 {"crypto", "crypto/seal", "cluster/trust"},
 	"golang.org/x/sys":                    {"internal/durable", "internal/doctor", "internal/harden", "internal/volume", "cmd/kmsd-pkcs11", "cluster", "cluster/peernet", "audit", "delivery", "internal/node/config", "httpapi", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/machine"},
-	"golang.org/x/time":                   {"service"}, // token buckets
+	"golang.org/x/time":                   {"service", "internal/pod"}, // token buckets
 	"golang.org/x/term":                   {"cmd/kmsd/internal/clientcmd"},
 	"google.golang.org/grpc":              {"internal/client/k8splugin"},
 	"k8s.io/kms":                          {"internal/client/k8splugin"},

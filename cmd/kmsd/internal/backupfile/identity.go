@@ -28,7 +28,11 @@ func readIdentities(path string) ([]age.Identity, error) {
 	if len(data) > maxIdentities {
 		return nil, fmt.Errorf("%s is too large to be an identity file", path)
 	}
-	content := textfile.Decode(data)
+	return parseIdentities(path, textfile.Decode(data))
+}
+
+// parseIdentities finds the identities in a text. path names it in errors.
+func parseIdentities(path, content string) ([]age.Identity, error) {
 	if strings.HasPrefix(content, "age-encryption.org/") || strings.Contains(content, "BEGIN AGE ENCRYPTED FILE") {
 		return nil, fmt.Errorf("%s is encrypted: decrypt it with age -d first", path)
 	}

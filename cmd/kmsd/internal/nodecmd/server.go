@@ -17,6 +17,7 @@ import (
 	"github.com/kmsd/kmsd/internal/harden"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/pod"
 )
 
 // Server is "kmsd server". It is the only long-running command in production.
@@ -25,6 +26,8 @@ type Server struct {
 	Config config.Config `embed:""`
 
 	sealer seal.Sealer // replaces the configured seals, unless it is nil
+	// member is set if the node runs under kmsd kubernetes run.
+	member *pod.Member
 }
 
 // Validate checks the configuration.
@@ -55,6 +58,9 @@ func (c *Server) Run(ctx context.Context, std *cli.Streams) error {
 	var background sync.WaitGroup
 	background.Go(func() { m.ReportReadiness(running) })
 	background.Go(func() { reloadOnHangup(running, std, m) })
+	if c.member != nil {
+		background.Go(func() { c.member.Run(running, m, log) })
+	}
 	err = withExitCode(m.Wait(ctx))
 	stopBackground()
 	background.Wait()
@@ -82,6 +88,9 @@ func (c *Server) open(ctx context.Context, log *slog.Logger, std *cli.Streams) (
 	}
 	cfg.DroppedLogLines, cfg.Stdout, cfg.NotifySocket = std.Queue.Dropped, std.Raw, std.Getenv("NOTIFY_SOCKET")
 	cfg.Host, cfg.Clock = cluster.Host{Network: std.Network}, std.Clock
+	if c.member != nil {
+		cfg.Vouch = c.member.Vouch
+	}
 	var listeners []net.Listener
 	cfg.Listen = func(cfg *node.Config) (err error) {
 		listen := func(addr string) (l net.Listener) {

@@ -1,0 +1,29 @@
+package backupfile
+
+import (
+	"bytes"
+	"errors"
+	"io"
+)
+
+// magic starts every backup file (see package backup).
+const magic = "KMSDBACK"
+
+// ReadStream decrypts a backup that follows its identity files in one stream, so that the
+// identities need not be stored on the machine.
+func ReadStream(r io.Reader) (*Backup, error) {
+	data, err := io.ReadAll(r)
+	if err != nil {
+		return nil, err
+	}
+	start := bytes.Index(data[:min(len(data), maxIdentities)], []byte(magic))
+	if start < 0 {
+		return nil, errors.New("the input must be the recovery identity, followed by the backup")
+	}
+	defer clear(data[:start])
+	identities, err := parseIdentities("the input before the backup", string(data[:start]))
+	if err != nil {
+		return nil, err
+	}
+	return (&Keys{Identities: identities}).Read(bytes.NewReader(data[start:]))
+}

@@ -1,0 +1,128 @@
+package nodecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
+	"github.com/kmsd/kmsd/internal/kube"
+	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/pod"
+)
+
+// Kubernetes is "kmsd kubernetes".
+type Kubernetes struct {
+	Identity   kubernetesIdentity   `cmd:"" help:"Create a recovery identity in a new file, and print its public key for the chart. Run it on a workstation." example:"kmsd kubernetes identity recovery.txt"`
+	Credential kubernetesCredential `cmd:"" help:"Decrypt a new cluster's root credential from standard input, and print it as an AWS credentials file. Run it on a workstation." example:"cat root-credential.age | kmsd kubernetes credential --recovery-identity recovery.txt"`
+	Run        kubernetesRun        `cmd:"" help:"Run the node of a pod, after creating or joining the cluster if its volume is empty. The chart's pods run this." example:"kmsd kubernetes run"`
+	Restore    kubernetesRestore    `cmd:"" help:"Restore the cluster after all volumes are lost. Run it in a pod, with the recovery identity followed by the backup on standard input." example:"cat recovery.txt kmsd.backup | kubectl exec -i kmsd-0 -- kmsd kubernetes restore"`
+	Recover    kubernetesRecover    `cmd:"" help:"Rebuild the cluster from this pod's volume after quorum is permanently lost. Run it in a paused pod." example:"kubectl exec -i kmsd-0 -- kmsd kubernetes recover"`
+}
+
+// podFlags is embedded by the commands that run in a pod.
+type podFlags struct {
+	cli.ConfigFile
+	Config config.Config `embed:""`
+	Pod    pod.Settings  `embed:""`
+}
+
+// open checks the settings only once it is clear that the command runs in a pod.
+func (c *podFlags) open(std *cli.Streams) (*pod.Pod, error) {
+	api, err := kube.NewClient(std.Getenv, kube.AccountDir)
+	if err != nil {
+		return nil, err
+	}
+	c.Config.SetEnvironment(settings.Environment(std))
+	if err := c.Config.Finalize(); err != nil {
+		return nil, &cli.ExitError{Code: cli.ExitUsage, Err: err}
+	}
+	p, err := pod.New(c.Pod, &c.Config, api, c.Config.Log.Logger(std.Err))
+	if err != nil {
+		return nil, &cli.ExitError{Code: cli.ExitUsage, Err: err}
+	}
+	return p, nil
+}
+
+type kubernetesRun struct{ podFlags }
+
+// Run serves the probes, prepares the volume and runs the node.
+func (c *kubernetesRun) Run(ctx context.Context, std *cli.Streams) error {
+	p, err := c.open(std)
+	if err != nil {
+		return err
+	}
+	listener, err := std.Listen(":" + strconv.Itoa(int(c.Pod.HealthPort)))
+	if err != nil {
+		return err
+	}
+	member := p.Member()
+	health := member.HealthServer()
+	go health.Serve(listener) //nolint:errcheck // the liveness probe reports a failure
+	defer health.Close()
+	lock, err := p.Prepare(ctx)
+	if errors.Is(err, context.Canceled) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	server := Server{Config: c.Config, member: member}
+	return errors.Join(server.Run(ctx, std), lock.Release())
+}
+
+type kubernetesRestore struct{ podFlags }
+
+// Run prepares the first node from the backup on standard input.
+func (c *kubernetesRestore) Run(ctx context.Context, std *cli.Streams) error {
+	p, err := c.open(std)
+	if err != nil {
+		return err
+	}
+	b, err := backupfile.ReadStream(std.In)
+	if err != nil {
+		return err
+	}
+	if _, err := b.Check(); err != nil {
+		return err
+	}
+	if err := node.NoteOrigin(b.Machine, b.Header.Created, time.Now()); err != nil {
+		return err
+	}
+	if err := p.Restore(ctx, b.Machine, b.Keyring); err != nil {
+		return fmt.Errorf("restoring the cluster: %w", err)
+	}
+	return std.Printf("The cluster is restored as of %s: %d keys in %d accounts.\n"+afterRepair+"\nWARNING: %s.\n",
+		b.Header.Created.Format(time.RFC3339), b.Header.Keys, b.Header.Accounts, node.OldRecipientsWarning(b.Machine.View().Meta()))
+}
+
+const afterRepair = `This pod now starts its node, and pods with empty volumes join it. The API CA is new.
+Deletion, expiry and rotation of keys, secrets and parameters are paused until you run kmsd resume.
+`
+
+type kubernetesRecover struct {
+	podFlags
+	cli.Confirmation
+}
+
+// Run creates a single-node cluster from this pod's volume.
+func (c *kubernetesRecover) Run(ctx context.Context, std *cli.Streams) error {
+	p, err := c.open(std)
+	if err != nil {
+		return err
+	}
+	err = p.Recover(ctx, func(s *cluster.Survivor) error { return c.Ask(std, describeSurvivor(s)) })
+	if errors.Is(err, cluster.ErrMajorityLives) {
+		return &cli.ExitError{Code: cli.ExitRefused, Err: err}
+	}
+	if err != nil {
+		return fmt.Errorf("recovering the cluster: %w", err)
+	}
+	return std.Printf("The cluster is recovered.\n" + afterRepair)
+}

@@ -1,0 +1,53 @@
+package nodecmd
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"filippo.io/age"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/durable"
+	"github.com/kmsd/kmsd/internal/pod"
+)
+
+type kubernetesIdentity struct {
+	File string `arg:"" help:"The file to create. Store it offline: anyone who has it and a backup can read every key."`
+}
+
+// Run writes a new identity in the format of age-keygen.
+func (c *kubernetesIdentity) Run(std *cli.Streams) error {
+	identity, err := age.GenerateX25519Identity()
+	if err != nil {
+		return fmt.Errorf("generating the recovery key pair: %w", err)
+	}
+	err = durable.CreateFile(c.File, fmt.Appendf(nil, "# public key: %s\n%s\n", identity.Recipient(), identity))
+	if errors.Is(err, fs.ErrExist) {
+		return fmt.Errorf("%s exists and is not overwritten: use the public key in it, or name another file", c.File)
+	}
+	if err != nil {
+		return err
+	}
+	return std.Printf("%s\n", identity.Recipient().String())
+}
+
+type kubernetesCredential struct {
+	RecoveryIdentity string `required:"" placeholder:"FILE" help:"The file that kmsd kubernetes identity created."`
+}
+
+// Run prints the credential.
+func (c *kubernetesCredential) Run(std *cli.Streams) error {
+	flags := backupfile.RecoveryFlags{RecoveryIdentity: []string{c.RecoveryIdentity}}
+	keys, err := flags.Keys()
+	if err != nil {
+		return err
+	}
+	text, err := pod.DecryptCredential(std.In, keys.Identities)
+	if err != nil {
+		return fmt.Errorf("decrypting the key root-credential of the cluster's ConfigMap, from standard input: %w", err)
+	}
+	_, err = std.Out.Write(text)
+	return err
+}

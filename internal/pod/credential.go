@@ -1,0 +1,45 @@
+package pod
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"filippo.io/age"
+	"filippo.io/age/armor"
+
+	"github.com/kmsd/kmsd/internal/node"
+)
+
+// maxCredential limits the encrypted credential, in bytes.
+const maxCredential = 64 << 10
+
+// encryptCredential returns an armored age file that holds the root credential as a profile of the
+// AWS credentials file.
+func encryptCredential(recipient, account string, root node.Credential) (string, error) {
+	recipients, err := age.ParseRecipients(strings.NewReader(recipient))
+	if err != nil { // its text may quote an identity that was given by mistake
+		return "", errors.New("--recipient is not an age public key")
+	}
+	var out strings.Builder
+	armored := armor.NewWriter(&out)
+	w, err := age.Encrypt(armored, recipients...)
+	if err != nil {
+		return "", err
+	}
+	_, err = fmt.Fprintf(w, "# The root user of the operator account %s.\n[default]\naws_access_key_id = %s\naws_secret_access_key = %s\n",
+		account, root.ID, root.Secret)
+	err = errors.Join(err, w.Close(), armored.Close())
+	return out.String(), err
+}
+
+// DecryptCredential returns the text of the root credential that the first pod has left in the
+// marker.
+func DecryptCredential(encrypted io.Reader, identities []age.Identity) ([]byte, error) {
+	r, err := age.Decrypt(armor.NewReader(io.LimitReader(encrypted, maxCredential)), identities...)
+	if err != nil {
+		return nil, err
+	}
+	return io.ReadAll(r)
+}
