@@ -1,0 +1,49 @@
+{{/*
+The node's settings. They are variables, so that "kubectl exec … kmsd status" finds them too. None
+depends on the number of replicas: scaling must not restart the pods that hold the quorum.
+*/}}
+{{- define "kmsd.env" -}}
+{{- $name := include "kmsd.name" . -}}
+{{- $namespace := .Release.Namespace -}}
+{{- $env := dict
+  "KMSD_DATA" "/var/lib/kmsd/node"
+  "KMSD_CLUSTER_ADVERTISE" (printf "$(KMSD_NAME).%s-peers.%s.svc.%s:9500" $name $namespace .Values.clusterDomain)
+  "KMSD_CLUSTER_HOLD_VERSION" .Values.holdVersion
+  "KMSD_METRICS_LISTEN" ":9600"
+  "KMSD_AUDIT_KEEP" (join "," .Values.audit.keep)
+  "KMSD_POD_SERVICE_ACCOUNT" $name
+  "KMSD_POD_TOKEN_FILE" "/var/run/secrets/kmsd/token"
+  "KMSD_POD_ACCOUNT" .Values.account
+  "KMSD_POD_SEAL_SECRET" (include "kmsd.sealSecret" .)
+  "KMSD_POD_CREATE_SEAL" (include "kmsd.createsSeal" .)
+  "KMSD_SEAL" (ternary "file:/media/kmsd-seal/seal.key" (printf "awskms:%s" .Values.seal.kmsKey) (empty .Values.seal.kmsKey))
+  "KMSD_BACKUP_DIR" (ternary .Values.backup.url "/var/backups/kmsd" (empty .Values.backup.existingClaim))
+-}}
+{{- if .Values.bootstrap -}}
+{{- $hint := "set recoveryRecipient to the public key that \"kmsd kubernetes identity recovery.txt\" prints" -}}
+{{- $_ := set $env "KMSD_POD_RECIPIENT" (required $hint .Values.recoveryRecipient) -}}
+{{- end -}}
+{{- if .Values.tls.existingSecret -}}
+{{- if .Values.tls.names }}{{ fail "tls.names cannot be used with tls.existingSecret" }}{{ end -}}
+{{- $_ := set $env "KMSD_TLS_CERT" "/etc/kmsd/tls/tls.crt" -}}
+{{- $_ := set $env "KMSD_TLS_KEY" "/etc/kmsd/tls/tls.key" -}}
+{{- else -}}
+{{- $service := printf "%s.%s" $name $namespace -}}
+{{- $names := list $name $service (printf "%s.svc" $service) (printf "%s.svc.%s" $service .Values.clusterDomain) "localhost" -}}
+{{- $_ := set $env "KMSD_API_NAME" (concat $names .Values.tls.names | join ",") -}}
+{{- end -}}
+{{- range .Values.extraEnv }}{{ $_ := unset $env .name }}{{ end -}}
+- name: KMSD_NAME
+  valueFrom:
+    fieldRef:
+      fieldPath: metadata.name
+{{- range $key, $value := $env }}
+{{- if $value }}
+- name: {{ $key }}
+  value: {{ $value | quote }}
+{{- end }}
+{{- end }}
+{{- with .Values.extraEnv }}
+{{ toYaml . }}
+{{- end }}
+{{- end -}}
