@@ -1,0 +1,78 @@
+//go:build helm
+
+package helm_test
+
+import (
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/kmsd/kmsd/internal/test/realcluster"
+)
+
+// prerequisites are the objects that an operator may bring. The ServiceMonitor's definition has no
+// schema, so the API server checks only its metadata.
+const prerequisites = `head -c 32 /dev/urandom >seal.key
+kubectl create secret generic own-seal --from-file=seal.key
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=kmsd -addext "subjectAltName=DNS:kmsd.$NAMESPACE.svc" -keyout tls.key -out tls.crt
+kubectl create secret tls own-tls --cert tls.crt --key tls.key
+kubectl apply -f - <<END
+{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: backups}, spec: {accessModes: [ReadWriteMany], resources: {requests: {storage: 1Gi}}}}
+END
+kubectl apply -f - <<END
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: servicemonitors.monitoring.coreos.com}
+spec:
+  group: monitoring.coreos.com
+  scope: Namespaced
+  names: {plural: servicemonitors, kind: ServiceMonitor}
+  versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]
+END
+kubectl wait --for=condition=Established crd --all --timeout=5m`
+
+func testOptions(s *site) {
+	s.install(prerequisites, "--set seal.existingSecret=own-seal,tls.existingSecret=own-tls,backup.existingClaim=backups"+
+		",serviceMonitor.enabled=true,antiAffinity=preferred,podLabels.team=security,nodeSelector.disk=ssd,tolerations[0].operator=Exists"+
+		",networkPolicy.apiFrom[0].podSelector.matchLabels.app=payments-app --set-string account=123456789012")
+	s.sh("cp tls.crt kmsd-ca.pem; grep 123456789012 root.ini")
+	s.wantDecrypts(s.encrypt())
+	s.wantFailure("kubectl get secret kmsd-seal", "not found")
+	s.wantFailure("kubectl auth can-i create secrets --as system:serviceaccount:$NAMESPACE:kmsd", "no")
+	s.checkMetrics()
+	realcluster.Until(s.t, "an automatic backup", func() bool {
+		_, err := s.try("kmsd backup verify --recovery-identity recovery.txt $(ls " + s.pod("kmsd-2").root() + "/var/backups/kmsd/*.backup | head -1)")
+		return err == nil
+	})
+	s.checkBadValues()
+}
+
+func (s *site) checkMetrics() {
+	selector := s.sh(`kubectl get servicemonitor kmsd -o go-template='{{range $k, $v := .spec.selector.matchLabels}}{{$k}}={{$v}},{{end}}'`)
+	port := s.sh("kubectl get servicemonitor kmsd -o jsonpath='{.spec.endpoints[0].port}'")
+	target := s.sh("kubectl get services -l " + strings.TrimSuffix(selector, ",") +
+		` -o jsonpath='{.items[*].spec.ports[?(@.name=="` + port + `")].targetPort}'`)
+	client := &http.Client{Transport: new(http.Transport)} // without a proxy
+	response, err := client.Get("http://" + s.pod("kmsd-0").address(target) + "/metrics")
+	check(s.t, err)
+	defer response.Body.Close()
+	if text, _ := io.ReadAll(response.Body); !strings.Contains(string(text), "\nkmsd_") {
+		s.t.Errorf("the ServiceMonitor's target answers %.200s", text)
+	}
+}
+
+func (s *site) checkBadValues() {
+	const template = "helm template kmsd deploy/helm/kmsd "
+	s.wantFailure(template, "kmsd kubernetes identity")
+	for values, message := range map[string]string{
+		"replicas=2":                          "replicas",
+		"replica=3":                           "replica",
+		"recoveryRecipient=AGE-SECRET-KEY-1":  "recoveryRecipient",
+		"seal.existingSecret=a,seal.kmsKey=b": "seal",
+		"backup.url=/var/backups":             "url",
+		"tls.existingSecret=a,tls.names[0]=b": "tls.names",
+		"fullnameOverride=kms.example.com":    "fullnameOverride",
+	} {
+		s.wantFailure(template+"--set bootstrap=false --set "+values, message)
+	}
+}
