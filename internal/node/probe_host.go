@@ -93,7 +93,10 @@ func (n adminNode) certificateResults(status *admin.GetStatusResponse) []doctor.
 		results = append(results, doctor.Expiry("the XKS certificate", n.xksCerts.NotAfter(), n.cfg.now()))
 	}
 	if n.kmipCerts != nil {
-		results = append(results, doctor.Expiry("the KMIP certificate", n.kmipCerts.NotAfter(), n.cfg.now()))
+		ends, now := n.kmipCerts.NotAfter(), n.cfg.now()
+		if ends.Before(now) || ends.Sub(now) >= kmipExpiryNotice { // in between, the status warns
+			results = append(results, doctor.Expiry("the KMIP certificate", ends, now))
+		}
 	}
 	return results
 }
