@@ -178,20 +178,10 @@ func (j *joiner) isMember() (bool, error) {
 	if err != nil || !node {
 		return false, err
 	}
-	bundle, err := j.dir.read(fileCA)
-	if err != nil {
+	if err := CheckToken(string(j.dir), j.token); err != nil {
 		return false, err
 	}
-	cas, err := trust.ParseBundle(bundle)
-	if err != nil {
-		return false, err
-	}
-	for _, a := range cas {
-		if trust.SPKI(a) == j.token.Pin {
-			return true, durable.Remove(j.dir.path(filePending))
-		}
-	}
-	return false, ErrOtherCluster
+	return true, durable.Remove(j.dir.path(filePending))
 }
 
 // prepare resumes an earlier attempt or starts a new one.

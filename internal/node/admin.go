@@ -166,7 +166,7 @@ func (n adminNode) nodeWarnings(s *cluster.Status) []warning {
 	}
 	out = append(out, n.nodeCertificateWarnings(s.CertificateEnds)...)
 	if s.SpareLost {
-		add(fixSpareSeal, "a spare seal that is not in this node's settings can no longer unseal it, because the root key was rotated: add it again with kmsd seal change")
+		add(addSpareSeal(n.cfg.Seals), "a spare seal that is not in this node's settings can no longer unseal it, because the root key was rotated: add it again with kmsd seal change")
 	}
 	out = append(out, n.apiCertificateWarnings()...)
 	if failing := n.sealWarnings.Load(); failing != nil {

@@ -25,6 +25,7 @@ var (
 	fixOldBackups  = command{"rm OLD-BACKUP-FILES"}
 	fixOldObjects  = command{"aws s3 rm OLD-BACKUP-URL"}
 	fixRecovery    = command{"kmsd rotate-recovery --endpoint URL"}
+	fixReseal      = command{"kmsd setup --reseal"}
 	fixResume      = command{"kmsd resume"}
 	fixSeal        = command{"kmsd seal change --config /etc/kmsd/kmsd.yaml --to file:NEW-KEY-FILE"}
 	fixSettings    = command{"sudoedit /etc/kmsd/kmsd.yaml && sudo systemctl restart kmsd"}
@@ -36,6 +37,14 @@ var (
 // showDiskUse lists what takes the space in a directory.
 func showDiskUse(dir string) command {
 	return command{"du -xh --max-depth=2 '" + strings.ReplaceAll(dir, "'", `'\''`) + "'"}
+}
+
+// addSpareSeal returns the command that adds an offline spare. kmsd seal change cannot decrypt a credential.
+func addSpareSeal(seals config.Seals) command {
+	if len(seals) == 1 && seals[0].String() == config.TPMSeal {
+		return fixReseal
+	}
+	return fixSpareSeal
 }
 
 func deleteBackups(c *config.Backup) command {

@@ -27,6 +27,12 @@ const (
 	sealShamir     = shamir.Kind
 )
 
+// TPMCredential names the credential that kmsd setup encrypts to the TPM, and TPMSeal is its seal.
+const (
+	TPMCredential = "kmsd-seal"
+	TPMSeal       = SealCredential + ":" + TPMCredential
+)
+
 var sealKinds = []string{SealFile, SealCredential, SealAWSKMS, SealPKCS11, sealPassphrase, sealShamir}
 
 // credentialsDir is the environment variable that names the directory of a service's credentials

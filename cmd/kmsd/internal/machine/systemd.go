@@ -42,12 +42,17 @@ func (h Host) StartUnit(ctx context.Context) error {
 	if _, err := h.run(ctx, nil, "systemctl", "daemon-reload"); err != nil {
 		return err
 	}
+	if h.UnitFailed(ctx) { // forget the failure, so that UnitFailed reports only a new one
+		_, _ = h.run(ctx, nil, "systemctl", "stop", UnitName)
+		_, _ = h.run(ctx, nil, "systemctl", "reset-failed", UnitName)
+	}
 	_, err := h.run(ctx, nil, "systemctl", "enable", "--now", "--no-block", UnitName)
 	return err
 }
 
-// UnitFailed reports whether the unit has failed and is not being restarted.
+// UnitFailed reports whether the unit has failed, even if systemd is going to restart it.
 func (h Host) UnitFailed(ctx context.Context) bool {
-	_, err := h.run(ctx, nil, "systemctl", "is-failed", UnitName)
-	return err == nil
+	out, _ := h.run(ctx, nil, "systemctl", "show", "--property=SubState", UnitName)
+	words := strings.Fields(string(out))
+	return slices.Contains(words, "SubState=failed") || slices.Contains(words, "SubState=auto-restart")
 }

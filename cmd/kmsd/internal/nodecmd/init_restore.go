@@ -12,6 +12,7 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/apitls"
 	"github.com/kmsd/kmsd/internal/durable"
 	"github.com/kmsd/kmsd/internal/node"
@@ -51,33 +52,15 @@ func (c *Init) restore(ctx context.Context, std *cli.Streams) error {
 	if err := config.CheckEmptyDir(c.Config.Data); err != nil { // before the seal creates a key file
 		return err
 	}
-	keys, err := c.Keys()
+	b, err := c.openBackup()
 	if err != nil {
-		return err
-	}
-	b, err := keys.Open(c.FromBackup)
-	if err != nil {
-		return err
-	}
-	if _, err := b.Check(); err != nil {
-		return fmt.Errorf("%s: %w", c.FromBackup, err)
-	}
-	if err := node.NoteOrigin(b.Machine, b.Header.Created, time.Now()); err != nil {
 		return err
 	}
 	sealer, err := c.Config.OpenSeal(ctx, true)
 	if err != nil {
 		return err
 	}
-	out := &restoreResult{CAFile: filepath.Join(c.Config.Data, caFileName), Backup: b.Header}
-	_, err = cluster.InitRestored(ctx, cluster.RestoredConfig{
-		Node:  cluster.InitNode{DataDir: c.Config.Data, Seal: sealer, Advertise: c.Config.Cluster.Advertise, APIAddress: c.Config.API.Advertise},
-		State: b.Machine, Keyring: b.Keyring, Now: time.Now(),
-		Announce: func(f *cluster.Founded) error {
-			out.ClusterID, out.NodeID = f.ClusterID, f.NodeIDs[0]
-			return durable.WriteFile(out.CAFile, apitls.EncodePEM(b.Machine.View().Authority().API.Cert))
-		},
-	})
+	out, err := c.restoreWith(ctx, b, sealer, func() error { return nil })
 	if err != nil {
 		return fmt.Errorf("%w. Remove %s and run kmsd init again", err, c.Config.Data)
 	}
@@ -91,6 +74,39 @@ func (c *Init) restore(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	return c.showRestored(std, out)
+}
+
+// openBackup decrypts and checks the backup.
+func (r *restoreFlags) openBackup() (*backupfile.Backup, error) {
+	keys, err := r.Keys()
+	if err != nil {
+		return nil, err
+	}
+	b, err := keys.Open(r.FromBackup)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := b.Check(); err != nil {
+		return nil, fmt.Errorf("%s: %w", r.FromBackup, err)
+	}
+	return b, node.NoteOrigin(b.Machine, b.Header.Created, time.Now())
+}
+
+// restoreWith creates the cluster under an open seal. No node can start unless announce succeeds.
+func (c *Init) restoreWith(ctx context.Context, b *backupfile.Backup, sealer seal.Sealer, announce func() error) (*restoreResult, error) {
+	out := &restoreResult{CAFile: filepath.Join(c.Config.Data, caFileName), Backup: b.Header}
+	_, err := cluster.InitRestored(ctx, cluster.RestoredConfig{
+		Node:  cluster.InitNode{DataDir: c.Config.Data, Seal: sealer, Advertise: c.Config.Cluster.Advertise, APIAddress: c.Config.API.Advertise},
+		State: b.Machine, Keyring: b.Keyring, Now: time.Now(),
+		Announce: func(f *cluster.Founded) error {
+			out.ClusterID, out.NodeID = f.ClusterID, f.NodeIDs[0]
+			if err := durable.WriteFile(out.CAFile, apitls.EncodePEM(b.Machine.View().Authority().API.Cert)); err != nil {
+				return err
+			}
+			return announce()
+		},
+	})
+	return out, err
 }
 
 func (c *Init) showRestored(std *cli.Streams, r *restoreResult) error {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
@@ -30,7 +31,8 @@ type Setup struct {
 	UnitDir         string        `default:"/etc/systemd/system" placeholder:"DIR" help:"Where to create the systemd unit's drop-in directory."`
 	NoStart         bool          `help:"Do not enable or start the systemd unit."`
 	Wait            time.Duration `default:"2m" help:"How long to wait for the cluster to respond, and for the node to become ready."`
-	Config          config.Config `embed:""`
+	restoreFlags
+	Config config.Config `embed:""`
 }
 
 // Validate checks the rules that do not depend on the machine.
@@ -42,6 +44,8 @@ func (c *Setup) Validate() error {
 		return errors.New("--config must name a file")
 	case len(c.Join) > 0 && (c.Account != "" || len(c.Regions) > 0):
 		return errors.New("--account and --regions cannot be used with --join")
+	case c.FromBackup != "" && !c.Init:
+		return errors.New("--from-backup requires --init")
 	case c.SparePassphrase != "" && !c.Reseal:
 		return errors.New("--spare-passphrase requires --reseal")
 	}
@@ -50,7 +54,7 @@ func (c *Setup) Validate() error {
 			return err
 		}
 	}
-	return nil
+	return c.restoreFlags.validate(c.Account != "" || len(c.Regions) > 0)
 }
 
 // A setupRun is one run of "kmsd setup".
@@ -62,11 +66,12 @@ type setupRun struct {
 	user *machine.User
 	env  *config.Environment
 
-	clusterID string        // empty until the data directory contains a node
-	chosen    config.Config // Config before it was finalized: the contents of the file
-	inherited []string      // the flags that other nodes should get too
-	asked     bool          // whether the operator has answered a question
-	invited   bool          // whether command lines with tokens have been printed
+	clusterID string             // empty until the data directory contains a node
+	chosen    config.Config      // Config before it was finalized: the contents of the file
+	inherited []string           // the flags that other nodes should get too
+	backup    *backupfile.Backup // nil unless the cluster is created from a backup
+	asked     bool               // whether the operator has answered a question
+	invited   bool               // whether command lines with tokens have been printed
 }
 
 // Run sets up the node.

@@ -92,7 +92,7 @@ func changedSettings(c, base *config.Config) []config.Setting {
 // working directory.
 func normalizeSettings(c *config.Config) (err error) {
 	if c.Seal == tpmChoice {
-		c.Seal = tpmSeal
+		c.Seal = config.TPMSeal
 	}
 	for _, s := range config.Settings() {
 		value := settingValue(c, s)
@@ -177,7 +177,7 @@ func inheritedFlags(c, defaults *config.Config) (flags []string) {
 		ownAddress := strings.HasSuffix(s.Flag, "-listen") && !strings.HasPrefix(text, ":") && !strings.HasPrefix(text, "0.0.0.0:")
 		switch _, isBool := value.(bool); {
 		case s.Flag == "name", strings.HasSuffix(s.Flag, "-advertise"), ownAddress, safetext.Redact(text) != text:
-		case text == tpmSeal:
+		case text == config.TPMSeal:
 			flags = append(flags, "--"+s.Flag, tpmChoice)
 		case isBool:
 			flags = append(flags, "--"+s.Flag+strings.TrimSuffix("="+text, "=true"))

@@ -7,12 +7,14 @@ import (
 	"io"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/durable"
+	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
 )
 
@@ -70,6 +72,9 @@ func (s *setupRun) checkSettings(ctx context.Context) error {
 func (s *setupRun) createNode(ctx context.Context) (err error) {
 	if s.clusterID != "" {
 		s.say("This machine already is a node of cluster %s.", s.clusterID)
+		if s.Init {
+			s.say("If you lost the secrets of the first run, replace them with kmsd root-credential reset and kmsd rotate-recovery.")
+		}
 		return s.recordCluster()
 	}
 	var founded *InitResult
@@ -125,6 +130,9 @@ func (s *setupRun) initCluster(ctx context.Context, sealer seal.Sealer, spare st
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
+	if s.backup != nil {
+		return nil, s.restoreCluster(ctx, c, sealer, spare)
+	}
 	err = c.createWith(ctx, sealer, func(out *InitResult) error {
 		founded = out
 		defer credentialsPrinted.Hit("")
@@ -134,6 +142,23 @@ func (s *setupRun) initCluster(ctx context.Context, sealer seal.Sealer, spare st
 		return nil, fmt.Errorf("creating the cluster: %w. Run the command again; any credential that was printed is invalid", err)
 	}
 	return founded, nil
+}
+
+func (s *setupRun) restoreCluster(ctx context.Context, c *Init, sealer seal.Sealer, spare string) error {
+	out, err := c.restoreWith(ctx, s.backup, sealer, func() error { return s.handOver(ctx, s.describeShares(sealer)+spare) })
+	if err != nil {
+		return fmt.Errorf("restoring the cluster: %w", err)
+	}
+	s.say("Cluster %s is restored as of %s: %d keys in %d accounts.", out.ClusterID, out.Backup.Created.Format(time.RFC3339), out.Backup.Keys, out.Backup.Accounts)
+	s.say("All credentials come from the backup. The API CA is new; set AWS_CA_BUNDLE to %s.", out.CAFile)
+	s.say("Deletion, expiration and rotation are suspended until you run kmsd resume.")
+	s.say("WARNING: %s.", node.OldRecipientsWarning(s.backup.Machine.View().Meta()))
+	return nil
+}
+
+func (s *setupRun) describeShares(sealer seal.Sealer) string {
+	seals, _ := s.Config.Seals() // checked by plan
+	return seals.DescribeShares(config.TakeShares(sealer), s.Config.Cluster.Advertise)
 }
 
 func (s *setupRun) joinCluster(ctx context.Context, sealer seal.Sealer, spare string) error {
@@ -154,6 +179,9 @@ func (s *setupRun) handOver(ctx context.Context, secrets string) error {
 	if secrets == "" {
 		return nil
 	}
+	if isDiscarded(s.std.Raw) {
+		return usageError(errors.New("standard output is discarded, but this command prints secrets that are shown only once"))
+	}
 	if _, err := io.WriteString(s.std.Out, "\n"+secrets); err != nil {
 		return fmt.Errorf("printing the secrets: %w", err)
 	}
@@ -167,4 +195,14 @@ func (s *setupRun) handOver(ctx context.Context, secrets string) error {
 		}
 	}
 	return nil
+}
+
+func isDiscarded(w any) bool {
+	f, ok := w.(*os.File)
+	if !ok {
+		return false
+	}
+	out, outErr := f.Stat()
+	null, nullErr := os.Stat(os.DevNull)
+	return outErr == nil && nullErr == nil && os.SameFile(out, null)
 }

@@ -101,6 +101,5 @@ func (s *setupRun) changeSeal(ctx context.Context, from seal.Sealer, passphrase 
 		return fmt.Errorf("changing the seal: %w", err)
 	}
 	s.say("Resealed the root key under the TPM and the spare seal.")
-	seals, _ := s.Config.Seals() // checked by plan
-	return s.handOver(ctx, seals.DescribeShares(config.TakeShares(to), s.Config.Cluster.Advertise))
+	return s.handOver(ctx, s.describeShares(to))
 }

@@ -17,9 +17,7 @@ import (
 )
 
 const (
-	tpmChoice      = "tpm" // the value of --seal that stands for tpmSeal
-	credentialName = "kmsd-seal"
-	tpmSeal        = config.SealCredential + ":" + credentialName
+	tpmChoice      = "tpm"       // the value of --seal that stands for config.TPMSeal
 	credentialFile = "seal.cred" // beside the configuration file
 	sealKeySize    = 32
 )
@@ -32,7 +30,7 @@ func newSealKey() []byte {
 
 // checkTPM rejects a new TPM seal on a machine that cannot use one.
 func (s *setupRun) checkTPM(ctx context.Context) error {
-	if s.Config.Seal != tpmSeal || machine.Exists(s.beside(credentialFile)) || s.unit != machine.NoSystemd && s.host.HasTPM(ctx) {
+	if s.Config.Seal != config.TPMSeal || machine.Exists(s.beside(credentialFile)) || s.unit != machine.NoSystemd && s.host.HasTPM(ctx) {
 		return nil
 	}
 	return errors.New("--seal tpm needs a running systemd 251 or newer and a TPM 2.0, which systemd-creds has-tpm2 reports: pass another --seal")
@@ -49,7 +47,7 @@ func (s *setupRun) prepareSeal(ctx context.Context) error {
 		}
 	}
 	switch {
-	case s.Config.Seal != tpmSeal:
+	case s.Config.Seal != config.TPMSeal:
 		return nil
 	case s.Reseal:
 		return s.reseal(ctx)
@@ -66,7 +64,7 @@ func (s *setupRun) prepareSeal(ctx context.Context) error {
 
 // createCredential encrypts a new key to the TPM. It keeps a former credential under another name.
 func (s *setupRun) createCredential(ctx context.Context) error {
-	credential, err := s.host.Encrypt(ctx, credentialName, newSealKey())
+	credential, err := s.host.Encrypt(ctx, config.TPMCredential, newSealKey())
 	if err != nil {
 		return fmt.Errorf("creating the seal with the TPM: %w\n"+
 			"Install the libtss2 libraries, for example with the package tpm2-tools, or pass another --seal", err)
@@ -91,11 +89,11 @@ func (s *setupRun) loadCredential(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	key, err := s.host.Decrypt(ctx, credentialName, credential)
+	key, err := s.host.Decrypt(ctx, config.TPMCredential, credential)
 	if err != nil {
 		return fmt.Errorf("decrypting %s: %w", path, err)
 	}
-	s.env.Credentials = map[string][]byte{credentialName: key}
+	s.env.Credentials = map[string][]byte{config.TPMCredential: key}
 	return nil
 }
 
@@ -114,7 +112,7 @@ func (s *setupRun) unsealWithTPM(ctx context.Context) error {
 
 // needsSparePassphrase reports whether the TPM would be the node's only seal.
 func (s *setupRun) needsSparePassphrase() bool {
-	return s.Config.Seal == tpmSeal && s.Config.SealSpare == ""
+	return s.Config.Seal == config.TPMSeal && s.Config.SealSpare == ""
 }
 
 // newSparePassphrase returns 120 random bits, in groups that are easy to type.

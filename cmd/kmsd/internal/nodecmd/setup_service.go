@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
+	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/textfile"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -43,8 +44,8 @@ func (s *setupRun) writeDropIns(context.Context) error {
 		text := "[Service]\n" + strings.ReplaceAll(strings.Join(lines, "\n"), "%", "%%") + "\n"
 		errs = append(errs, machine.CreatePublicFile(filepath.Join(s.UnitDir, machine.UnitName+".service.d", name), []byte(text)))
 	}
-	if s.Config.Seal == tpmSeal {
-		write("seal.conf", "LoadCredentialEncrypted="+credentialName+":"+s.beside(credentialFile))
+	if s.Config.Seal == config.TPMSeal {
+		write("seal.conf", "LoadCredentialEncrypted="+config.TPMCredential+":"+s.beside(credentialFile))
 	}
 	if path := s.beside(environmentFile); machine.Exists(path) {
 		write("environment.conf", "EnvironmentFile="+path)
@@ -137,12 +138,13 @@ func (s *setupRun) observe(ctx context.Context) (*nodeState, error) {
 	return &nodeState{status, members}, nil
 }
 
-// promotionDue reports whether the cluster has enough healthy members for two more voters.
+// promotionDue reports whether the cluster has enough healthy members for the next odd number of voters, up to five.
 func (n *nodeState) promotionDue() bool {
 	healthy := slices.DeleteFunc(slices.Clone(n.members.Members), func(m admin.Member) bool {
 		return !m.Healthy && m.MemberID != n.status.NodeID
 	})
-	return len(healthy) >= n.members.Quorum.Voters+2 && n.members.Quorum.Voters < 5
+	next := (n.members.Quorum.Voters + 1) | 1
+	return len(healthy) >= next && next <= 5
 }
 
 // awaitNode waits until the node is ready, and until it votes if the number of members allows that.
