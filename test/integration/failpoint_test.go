@@ -66,7 +66,7 @@ func TestCrashPoints(t *testing.T) {
 	c := &crashes{reached: map[string]bool{}, seen: map[string]int{}}
 	t.Run("of", func(t *testing.T) {
 		for name, run := range map[string]func(*testing.T){
-			"init": c.ofInit, "join": c.ofJoin, "admission": c.ofAdmission, "rotation": c.ofRotation, "leave": c.ofLeave,
+			"init": c.ofInit, "setup": c.ofSetup, "join": c.ofJoin, "admission": c.ofAdmission, "rotation": c.ofRotation, "leave": c.ofLeave,
 			"snapshots": c.ofSnapshots, "start": c.ofStart, "install": c.ofInstall, "leader during leave": c.ofLeaderDuringLeave,
 			"seal change": c.ofSealChange, "new seal": c.ofNewSeal, "new root key": c.ofNewRoot, "new recovery identity": c.ofNewRecovery, "restore": c.ofRestore, "rollback": c.ofRollback, "recover": c.ofRecover,
 		} {
