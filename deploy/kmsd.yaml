@@ -1,11 +1,12 @@
-# Example configuration for a kmsd node. Only cluster.advertise differs between nodes.
+# Example configuration for a kmsd node. "kmsd setup" writes one like it, or uses yours.
+# Only cluster.advertise differs between nodes.
 # docs/reference/configuration.md describes every setting, and "kmsd config check" prints the
 # effective values.
 
 data: /var/lib/kmsd
 
-# "kmsd init" and "kmsd join" create this file. Keep it on a different medium than the data
-# directory: anyone who has both can read every key.
+# "kmsd setup", "kmsd init" and "kmsd join" create this file. Keep it on a different medium than
+# the data directory: anyone who has both can read every key.
 seal: file:/media/kmsd-seal/seal.key
 
 cluster:

@@ -56,7 +56,7 @@ func TestUnitRestartPolicy(t *testing.T) {
 }
 
 // TestShippedBackups checks that the shipped configuration writes backups where the unit lets the
-// node write, in a directory that the package and the install page create.
+// node write, in a directory that the package creates.
 func TestShippedBackups(t *testing.T) {
 	t.Parallel()
 	read := func(path string) string {
@@ -74,10 +74,8 @@ func TestShippedBackups(t *testing.T) {
 		t.Errorf("ReadWritePaths=%s, want -%s", got, found[1])
 	}
 	creates := regexp.MustCompile(`install -d -o kmsd .*` + regexp.QuoteMeta(found[1]))
-	for name, text := range map[string]string{"package": read("package/postinstall.sh"), "install page": manual.Read(t, manual.Install)} {
-		if !creates.MatchString(text) {
-			t.Errorf("the %s does not create %s", name, found[1])
-		}
+	if !creates.MatchString(read("package/postinstall.sh")) {
+		t.Errorf("the package does not create %s", found[1])
 	}
 }
 

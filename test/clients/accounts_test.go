@@ -14,7 +14,7 @@ func TestAccounts(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	install := openDocument(t, manual.Install)
-	for _, section := range []string{prepareHost, initFirstNode, joinOtherNodes, setUpBalancer} {
+	for _, section := range []string{prepareHost, initFirstNode, joinOtherNodes, setUpAdmin, setUpBalancer} {
 		install.run(t, s, section)
 	}
 	d := openDocument(t, manual.Accounts)

@@ -13,7 +13,7 @@ func TestBackup(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	install := openDocument(t, manual.Install)
-	for _, section := range []string{prepareHost, initFirstNode, joinOtherNodes} {
+	for _, section := range []string{prepareHost, initFirstNode, joinOtherNodes, setUpAdmin} {
 		install.run(t, s, section)
 	}
 	d := openDocument(t, manual.Backup)

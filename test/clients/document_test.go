@@ -14,6 +14,7 @@ const (
 	prepareHost    = "Prepare each host"
 	initFirstNode  = "Initialize the first node"
 	joinOtherNodes = "Join the other nodes"
+	setUpAdmin     = "Set up the workstation"
 	setUpBalancer  = "Set up the load balancer"
 )
 

@@ -34,10 +34,10 @@ func TestOperations(t *testing.T) {
 	s, install, d := newSite(t), openDocument(t, manual.Install), openDocument(t, manual.Operations)
 	install.run(t, s, prepareHost)
 	install.run(t, s, initFirstNode)
-	install.run(t, s, joinOtherNodes)
+	wantShown(t, install.run(t, s, joinOtherNodes), `3 member\(s\) and 3 voter\(s\)`)
+	install.run(t, s, setUpAdmin)
 	install.run(t, s, setUpBalancer)
-	install.run(t, s, "Create the first key")
-	wantShown(t, install.run(t, s, "Check the backups"), `(?s)contains 1 key .*In no backup +0 keys and 0 key materials\n`)
+	wantShown(t, install.run(t, s, "Create the first key"), `(?s)contains 1 key .*In no backup +0 keys and 0 key materials\n`)
 	await(t, "an automatic backup", func() bool {
 		found, err := filepath.Glob(filepath.Join(s.dir, "kms*", "var", "backups", "kmsd", "*.backup"))
 		return err == nil && len(found) > 0

@@ -14,7 +14,7 @@ func TestSeals(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	install := openDocument(t, manual.Install)
-	install.run(t, s, prepareHost, "kms1")
+	install.run(t, s, prepareHost, "kms1", "admin")
 	install.run(t, s, initFirstNode)
 	other, err := os.MkdirTemp("/dev/shm", "kmsd-seal-")
 	if err != nil {

@@ -21,8 +21,7 @@ import (
 // site simulates the installation of docs/operate/install.md, docs/operate/operations.md and
 // docs/operate/accounts.md on this machine. Each host is a directory and a set of loopback ports.
 // Commands run as written, except for their paths and addresses. testdata/operations/bin has fakes
-// of the commands that would change the machine: sudo, useradd, install, systemctl, scp and
-// hostname.
+// of the commands that would change the machine: sudo, install, systemctl and scp.
 type site struct {
 	dir   string
 	cli   string // the directory of the AWS CLI
@@ -55,6 +54,7 @@ var examples = map[string]*regexp.Regexp{
 	"wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY": regexp.MustCompile(`(?i)secret ?access ?key(?:": ")?\s*([A-Za-z0-9+/]{40})`),
 	"AGE-SECRET-KEY-1EXAMPLE":                  regexp.MustCompile(`\b(AGE-SECRET-KEY-1[0-9A-Z]+)\b`),
 	"kmsd1.EXAMPLE":                            regexp.MustCompile(`\b(kmsd1\.[a-z2-7]+\.[a-zA-Z0-9-]+\.[a-z2-7]+)\b`),
+	"kmsd1.ANOTHER":                            regexp.MustCompile(`(?s)echo kmsd1\..*echo (kmsd1\.\S+)`),
 	"arn:aws:kms:us-east-1:222233334444:key/1234abcd-12ab-34cd-56ef-1234567890ab": regexp.MustCompile(`(arn:aws:kms:[a-z0-9-]+:\d{12}:key/[0-9a-f-]{36})\n`),
 }
 
@@ -104,6 +104,12 @@ func (s *site) newHost(t *testing.T, name string) *host {
 
 func (h *host) path(p string) string { return h.root + p }
 
+// setupFlags replace the defaults of kmsd setup that would change the machine or need a TPM.
+func (h *host) setupFlags() string {
+	return fmt.Sprintf(`--user "$(id -un)" --config %s --unit-dir %s --backup-dir %s --seal file:%s/seal.key `,
+		h.path("/etc/kmsd/kmsd.yaml"), h.path("/etc/systemd/system"), h.path("/var/backups/kmsd"), h.seal)
+}
+
 // install puts the files that a reader starts with into the host's home: the binary, and deploy/
 // with the host's paths and the site's addresses.
 func (s *site) install(t *testing.T, h *host) {
@@ -139,6 +145,7 @@ func (s *site) install(t *testing.T, h *host) {
 // localize replaces the page's paths, addresses and examples with the host's.
 func (s *site) localize(h *host, text string) string {
 	pairs := []string{
+		"sudo kmsd setup ", "sudo kmsd setup " + h.setupFlags(), " --seal tpm", "",
 		"/usr/local/bin/", h.path("/usr/local/bin/"),
 		"/etc/kmsd", h.path("/etc/kmsd"),
 		"/etc/haproxy", h.path("/etc/haproxy"),

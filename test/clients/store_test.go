@@ -103,8 +103,9 @@ func TestStore(t *testing.T) {
 
 	s := newSite(t)
 	install := openDocument(t, manual.Install)
-	install.run(t, s, prepareHost, "kms1")
+	install.run(t, s, prepareHost, "kms1", "admin")
 	install.run(t, s, initFirstNode)
+	install.run(t, s, setUpAdmin)
 	node := s.hosts["kms1"].units["kmsd"]
 	server := startRsyslog(t)
 	node.env = append(append(node.env, env...), "KMSD_AUDIT_BUCKET=s3://backups/audit", "KMSD_AUDIT_SYSLOG="+server.address, "KMSD_AUDIT_SYSLOG_ROOTS="+server.ca)

@@ -78,8 +78,11 @@ func (v *supervisor) do(h *host, args []string) (string, error) {
 		return "", nil
 	}
 	verb := args[0]
-	if verb == "enable" && len(args) == 3 && args[1] == "--now" {
-		verb, args = "start", args[1:]
+	switch {
+	case verb == "enable" && slices.Contains(args, "--now"):
+		verb, args = "start", []string{"start", args[len(args)-1]}
+	case verb == "show": // with all properties that the supervisor knows
+		args = []string{verb, args[len(args)-1]}
 	}
 	if len(args) != 2 {
 		return "", fmt.Errorf("systemctl: the test does not know %q", args)
@@ -97,6 +100,8 @@ func (v *supervisor) do(h *host, args []string) (string, error) {
 		return "", errors.Join(u.stop(), u.start())
 	case "reload":
 		return "", u.signal(u.reload)
+	case "show":
+		return "LoadState=loaded\nExecStart={ argv[]=" + strings.Join(u.command, " ") + " ; }\n", nil
 	case "is-active":
 		if !u.active() {
 			return "", errors.New("inactive")
