@@ -151,7 +151,7 @@ func coverageWarnings(c *config.Backup, target *config.BackupTarget, anywhere, o
 func DescribeKeyCount(c admin.KeyCount) string {
 	if c.Values > 0 {
 		return Counted(c.Keys, "key") + ", " + Counted(c.KeyMaterials, "key material") + " and " +
-			Counted(c.Values, "secret or parameter value")
+			Counted(c.Values, "secret, parameter or KMIP value")
 	}
 	return Counted(c.Keys, "key") + " and " + Counted(c.KeyMaterials, "key material")
 }

@@ -37,7 +37,7 @@ func TestExtraBackupOfValues(t *testing.T) {
 		id := fsm.ParameterID{Account: n.cluster.Status().OperatorAccount, Region: testkit.Region, Path: "db"}
 		n.propose(fsm.PutParameter{Name: "db", Version: fsm.ParameterVersion{ParameterID: id, Number: 1, Value: []byte("v")}})
 		s := n.backupStatus()
-		if *s.Unbacked != (admin.KeyCount{Values: 1}) || !strings.Contains(strings.Join(s.Warnings, ""), "1 secret or parameter value "+onOwnDisks) {
+		if *s.Unbacked != (admin.KeyCount{Values: 1}) || !strings.Contains(strings.Join(s.Warnings, ""), "1 secret, parameter or KMIP value "+onOwnDisks) {
 			t.Errorf("with a new value: %+v, %q", s.Unbacked, s.Warnings)
 		}
 		n.pass(3 * time.Minute)

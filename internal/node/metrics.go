@@ -51,7 +51,7 @@ func (n *Node) registerNodeMetrics(registry prometheus.Registerer) {
 			return float64(lacking.KeyMaterials)
 		}),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "kmsd_cluster_unbacked_values", Help: "Number of versions of secrets and parameters that are not in any backup.",
+			Name: "kmsd_cluster_unbacked_values", Help: "Number of versions of secrets and parameters, and of KMIP objects and clients, that are not in any backup.",
 		}, func() float64 {
 			lacking, _ := n.unbacked()
 			return float64(lacking.Values)

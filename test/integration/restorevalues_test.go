@@ -38,7 +38,7 @@ func TestRestoreOfValues(t *testing.T) {
 		c.wantParameter("/standard", "value-3")
 		c.wantParameter("/advanced", "value-4")
 	}
-	wantText(t, m.local("status").stdout, "3 secret or parameter values")
+	wantText(t, m.local("status").stdout, "3 secret, parameter or KMIP values")
 	newer, _ := f.backup(m, "newer.backup")
 	listed := runCommand(t, nil, "backup", "verify", "--list", newer, "--recovery-identity", f.identity())
 	wantText(t, listed.stdout, " 4 values\n", ":secret:db-", ":parameter/advanced")

@@ -5,6 +5,6 @@ package admin
 type KeyCount struct {
 	Keys         int `json:"keys"`
 	KeyMaterials int `json:"keyMaterials"`
-	// Values counts versions of secrets and parameters.
+	// Values counts versions of secrets and parameters, and KMIP objects and clients.
 	Values int `json:"values,omitempty"`
 }
