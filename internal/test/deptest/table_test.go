@@ -25,7 +25,7 @@ var imports = map[string][]string{
 	// The commands and their shared code.
 	"cmd/kmsd/internal/admincmd":   {all},
 	"cmd/kmsd/internal/nodecmd":    {all},
-	"cmd/kmsd/internal/backupfile": {"cmd/kmsd/internal/cli", "backup", "crypto", "fsm", "kms", "service", "service/kmsapi", "service/secretsapi", "service/ssmapi", "internal/kmipapi", "internal/textfile"},
+	"cmd/kmsd/internal/backupfile": {"cmd/kmsd/internal/cli", "backup", "crypto", "fsm", "kms", "service", "service/kmsapi", "service/secretsapi", "service/ssmapi", "internal/kmipapi", "internal/kmipcert", "internal/textfile"},
 	"cmd/kmsd/internal/doctorcmd":  {all},
 	"cmd/kmsd/internal/cli":        {"internal/adminclient", "internal/safetext"},
 	"cmd/kmsd/internal/machine":    {"internal/durable", "internal/harden"},
@@ -207,7 +207,7 @@ var libraries = map[string][]string{
 	// library is small and fuzzed, bounds lengths before it allocates, and refuses address families
 	// that are not in the specification. v0.16.0 requires Go 1.26.9.
 	"github.com/pires/go-proxyproto":      {"httpapi"},
-	"github.com/prometheus/client_golang": {"internal/node", "httpapi", "service", "cluster", "cluster/gossip", "audit", "audit/nodelogs", "delivery", "internal/apitls", "xksclient"},
+	"github.com/prometheus/client_golang": {"internal/node", "httpapi", "service", "cluster", "cluster/gossip", "audit", "audit/nodelogs", "delivery", "internal/apitls", "internal/kmipserver", "xksclient"},
 	"github.com/klauspost/compress":       {"audit/nodelogs"},
 	"github.com/ovh/kmip-go":              {"internal/kmipapi"},
 	"github.com/tidwall/btree":            {"fsm"},

@@ -7,6 +7,7 @@ import (
 	"github.com/kmsd/kmsd/backup"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/kmipcert"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/service/kmsapi"
@@ -58,6 +59,11 @@ func (b *Backup) Check() (*Contents, error) {
 			return nil, fmt.Errorf("the signing key of %s: %w", f.ARN, err)
 		}
 		kmscrypto.Wipe(key)
+	}
+	if ca := state.View().KMIPAuthority(); ca != nil {
+		if _, err := kmipcert.Open(b.Keyring, &ca.Current); err != nil {
+			return nil, err
+		}
 	}
 	return found, nil
 }
