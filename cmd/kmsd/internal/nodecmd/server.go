@@ -115,7 +115,9 @@ func (c *Server) open(ctx context.Context, log *slog.Logger, std *cli.Streams) (
 	}
 	err = withExitCode(err)
 	for _, l := range listeners {
-		err = errors.Join(err, l.Close())
+		if closeErr := l.Close(); !errors.Is(closeErr, net.ErrClosed) { // the node closes its KMIP listener
+			err = errors.Join(err, closeErr)
+		}
 	}
 	switch {
 	case errors.Is(err, cluster.ErrNoNode):
