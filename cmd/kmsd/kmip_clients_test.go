@@ -4,10 +4,14 @@ import (
 	"bytes"
 	"crypto/elliptic"
 	"encoding/json"
+	"io"
+	"math"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -40,7 +44,10 @@ func TestKMIPClientOutlivesTheCluster(t *testing.T) {
 		time.Sleep(5 * time.Second) // until the API has its new certificate
 		n.wantStart(db, "after the API CA's rotation")
 		n.wantKMIPOnAFollower(db)
+		n.must("rotate-root", "--data", n.data)
+		until(t, "the root key's rotation", func() bool { return !strings.Contains(n.ask("status").out, "being replaced") })
 
+		n.must("backup", "verify", backup, "--recovery-identity", identity)
 		n.must("kmip", "client", "revoke", "late", "--yes")
 		n.must("restore", backup, "--recovery-identity", identity, "--yes", "--data", n.data)
 		n.wantStart(late, "after a restore")
@@ -91,11 +98,38 @@ func (n *kmipNode) wantKMIPOnAFollower(db database) {
 func TestKMIPClientCommands(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		n := startKMIPNode(t)
+		n := startKMIPNode(t, "--metrics-listen", kmipMetrics)
 		n.wantRenewalAndRevocation()
 		n.wantFailedCreationLeavesNothing()
 		n.wantProductSettings()
+		n.wantOperatorsCertificate()
 	})
+}
+
+const kmipMetrics = "127.0.0.1:9600" // on the simulated network
+
+// daysToKMIPExpiry reads the metric that the alert uses.
+func (n *kmipNode) daysToKMIPExpiry() float64 {
+	response, err := (&http.Client{Transport: n.transport()}).Get("http://" + kmipMetrics + "/metrics")
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	defer response.Body.Close()
+	text, _ := io.ReadAll(response.Body)
+	at, _ := strconv.ParseFloat(string(regexp.MustCompile(`\nkmsd_kmip_client_certificate_expiry_timestamp_seconds (\S+)`).FindSubmatch(text)[1]), 64)
+	return math.Round(time.Until(time.Unix(int64(at), 0)).Hours() / 24)
+}
+
+func (n *kmipNode) wantOperatorsCertificate() {
+	db := n.newDatabase("backup-server")
+	caFile, certFile, keyFile := writeServerCertificate(n.t, n.t.TempDir())
+	n.stop()
+	n.serveKMIP("--kmip-cert", certFile, "--kmip-key", keyFile)
+	n.writeFile(n.readFile(caFile), db.dir, "ca.pem")
+	n.wantStart(db, "with kmip.cert")
+	if status := n.ask("status").out; !strings.Contains(status, "the certificate in kmip.cert expires at ") {
+		n.t.Errorf("no warning of a certificate that is valid for 30 days:\n%s", status)
+	}
 }
 
 // kmipFixes returns the commands that kmsd status offers for its warnings about KMIP.
@@ -123,6 +157,9 @@ func (n *kmipNode) wantRenewalAndRevocation() {
 	db := n.newDatabase("db", "--days=29")
 	open := n.connect(db.dir)
 	wantFix("kmsd kmip client renew .*")
+	if days := n.daysToKMIPExpiry(); days != 29 {
+		t.Errorf("by the metric, the certificate expires in %v days", days)
+	}
 
 	next := database{filepath.Join(n.dir, "next"), db.id, db.material}
 	renewal := n.must("kmip", "client", "renew", "db", "--new-key", "--key-type=ecdsa", "--out", next.dir)

@@ -27,14 +27,19 @@ func startKMIPNode(t *testing.T, args ...string) *kmipNode {
 	n := &kmipNode{testNode: newSimulatedNode(t)}
 	n.init()
 	n.serveKMIP(args...)
-	key, err := n.kms().CreateKey(t.Context(), &awskms.CreateKeyInput{})
+	n.createAlias(n.kms(), "alias/db")
+	return n
+}
+
+// createAlias creates a key with an alias.
+func (n *kmipNode) createAlias(client *awskms.Client, name string) {
+	key, err := client.CreateKey(n.t.Context(), &awskms.CreateKeyInput{})
 	if err == nil {
-		_, err = n.kms().CreateAlias(t.Context(), &awskms.CreateAliasInput{AliasName: new("alias/db"), TargetKeyId: key.KeyMetadata.KeyId})
+		_, err = client.CreateAlias(n.t.Context(), &awskms.CreateAliasInput{AliasName: &name, TargetKeyId: key.KeyMetadata.KeyId})
 	}
 	if err != nil {
-		t.Fatal(err)
+		n.t.Fatal(err)
 	}
-	return n
 }
 
 // serveKMIP starts the node, and points the commands of tenants at it.
