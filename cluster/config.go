@@ -216,6 +216,9 @@ func (n *Node) raftConfig(notify chan<- bool) *raft.Config {
 	if failpoint.Setting("hasty") {
 		c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = 100*time.Millisecond, 100*time.Millisecond, 50*time.Millisecond
 	}
+	if n.cfg.Host.AdjustRaft != nil {
+		n.cfg.Host.AdjustRaft(c)
+	}
 	if n.cfg.hooks.tune != nil {
 		n.cfg.hooks.tune(c)
 	}

@@ -3,6 +3,7 @@ package cluster
 import (
 	"github.com/hashicorp/raft"
 
+	"github.com/kmsd/kmsd/cluster/gossip"
 	"github.com/kmsd/kmsd/cluster/peernet"
 	"github.com/kmsd/kmsd/internal/volume"
 )
@@ -10,8 +11,10 @@ import (
 // A Host replaces parts of the machine that a node runs on, for tests and simulators. The zero Host
 // is the real machine. The clocks are replaced by Config.Clock.
 type Host struct {
-	// Network replaces TCP on the cluster port. It does not carry gossip's UDP packets.
+	// Network replaces TCP on the cluster port.
 	Network peernet.Network
+	// ListenPackets replaces UDP for gossip.
+	ListenPackets gossip.ListenFunc
 	// RaftTransport returns the transport for Raft's messages, which then bypass the cluster port.
 	RaftTransport func(nodeID string) peernet.RaftTransport
 	// WrapLogStore wraps the store of Raft's log.
@@ -20,6 +23,8 @@ type Host struct {
 	WrapStableStore func(raft.StableStore) raft.StableStore
 	// DiskSpace returns the free and the total bytes of the data directory's volume.
 	DiskSpace func() (free, total uint64)
+	// AdjustRaft changes Raft's settings, such as how often it takes snapshots.
+	AdjustRaft func(*raft.Config)
 }
 
 // network returns the network of the cluster port.

@@ -107,7 +107,7 @@ func (n *Node) setGossipKeys(keys [][]byte) error {
 		NodeID: n.id, ClusterID: n.clusterID, Bind: n.Addr().String(), Advertise: n.cfg.Advertise, Keys: keys,
 		Dial: n.port.DialAnybody, Accept: n.port.Gossip(), Known: n.mayBeMember, Peers: n.gossipSeeds,
 		Meta:   func() gossip.Meta { return gossip.Meta{APIAddress: n.cfg.APIAddress, Version: n.versions().newest} },
-		Logger: n.log, Registerer: n.cfg.Registerer,
+		Logger: n.log, Registerer: n.cfg.Registerer, Listen: n.cfg.Host.ListenPackets,
 	})
 	if err == nil {
 		n.gossip.Store(g)

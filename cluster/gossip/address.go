@@ -83,7 +83,18 @@ func localAddr(bound netip.AddrPort) netip.AddrPort {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), bound.Port())
 }
 
-func listen(bind string) (*net.UDPConn, netip.AddrPort, error) {
+// A PacketConn is the part of a *net.UDPConn that gossip uses.
+type PacketConn interface {
+	ReadFromUDPAddrPort(b []byte) (int, netip.AddrPort, error)
+	WriteToUDPAddrPort(b []byte, to netip.AddrPort) (int, error)
+	LocalAddr() net.Addr
+	Close() error
+}
+
+// A ListenFunc opens a socket for packets, and returns the address that it is bound to.
+type ListenFunc func(bind string) (PacketConn, netip.AddrPort, error)
+
+func listenUDP(bind string) (PacketConn, netip.AddrPort, error) {
 	addr, err := net.ResolveUDPAddr("udp", bind)
 	if err != nil {
 		return nil, netip.AddrPort{}, fmt.Errorf("gossip: resolving the address to bind: %w", err)

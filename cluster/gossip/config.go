@@ -68,6 +68,8 @@ type Config struct {
 	Logger *slog.Logger
 	// Registerer registers the metrics. It may be nil.
 	Registerer prometheus.Registerer
+	// Listen opens the socket for packets. Default: UDP.
+	Listen ListenFunc
 
 	timing timing // zero: defaultTiming
 }
@@ -105,6 +107,9 @@ func (c *Config) validate() error {
 	}
 	if c.Advertise != "" && !validAddr(c.Advertise) {
 		return errors.New("gossip: the address to advertise is not host:port")
+	}
+	if c.Listen == nil {
+		c.Listen = listenUDP
 	}
 	if c.timing == (timing{}) {
 		c.timing = defaultTiming

@@ -65,7 +65,7 @@ func Start(cfg Config) (*Gossip, error) {
 }
 
 func (g *Gossip) open(keys *ring) error {
-	udp, bound, err := listen(g.cfg.Bind)
+	udp, bound, err := g.cfg.Listen(g.cfg.Bind)
 	if err != nil {
 		return err
 	}

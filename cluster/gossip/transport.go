@@ -18,7 +18,7 @@ const packetBacklog = 128
 // A transport carries memberlist's packets over UDP, sealed, and its streams over
 // the cluster port.
 type transport struct {
-	udp       *net.UDPConn
+	udp       PacketConn
 	advertise netip.AddrPort
 	keys      atomic.Pointer[ring]
 	dialFunc  func(ctx context.Context, addr string) (net.Conn, error)
@@ -37,7 +37,7 @@ type transport struct {
 
 var _ memberlist.NodeAwareTransport = (*transport)(nil)
 
-func newTransport(ctx context.Context, cfg *Config, udp *net.UDPConn, advertise netip.AddrPort, keys *ring, m *metrics) *transport {
+func newTransport(ctx context.Context, cfg *Config, udp PacketConn, advertise netip.AddrPort, keys *ring, m *metrics) *transport {
 	t := &transport{
 		udp: udp, advertise: advertise, dialFunc: cfg.Dial, incoming: cfg.Accept, metrics: m,
 		reads: newBucket(readRate, readRate), passes: newBucket(passRate, passRate),

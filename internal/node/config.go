@@ -105,8 +105,8 @@ type Config struct {
 	// Clock is the node's clock, or nil for the system's.
 	Clock cluster.Clock
 	// Host replaces the network and the disk in tests and simulators. Its Network carries the
-	// cluster port, the admin socket and the routes to XKS proxies, and turns gossip off. Its
-	// DiskSpace applies to the audit log's volume too.
+	// cluster port, the admin socket and the routes to XKS proxies, and turns gossip off unless
+	// ListenPackets is set too. Its DiskSpace applies to the audit log's volume too.
 	//
 	// In a testing/synctest bubble, a node needs a Clock, and must not use real sockets, because
 	// waiting on one stops virtual time.

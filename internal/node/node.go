@@ -140,7 +140,7 @@ func (n *Node) openCluster(ctx context.Context, registry Registry) (err error) {
 		ListenAddr: cfg.ClusterAddr,
 		Advertise:  cfg.Advertise,
 		APIAddress: cfg.APIAddress,
-		Gossip:     cfg.Advertise != "" && cfg.Host.Network == nil,
+		Gossip:     cfg.Advertise != "" && (cfg.Host.Network == nil || cfg.Host.ListenPackets != nil),
 		Peers:      cfg.Peers,
 		Resolve:    cfg.Resolve,
 		Vouch:      cfg.Vouch,
