@@ -167,12 +167,22 @@ var imports = map[string][]string{
 	"test/release": {},
 	// Three whole nodes, compared with a model of the key lifecycle.
 	"test/model": {all},
+	// The simulator.
+	"test/sim":          {"test/sim/overlay", "test/sim/result"},
+	"test/sim/overlay":  {},
+	"test/sim/result":   {},
+	"test/sim/scenario": {all},
+	"test/sim/simdisk":  {"test/sim/simrt"},
+	"test/sim/simnet":   {"test/sim/simrt"},
+	"test/sim/simrt":    {},
 	// Two clusters, one the external key store of the other.
 	"test/xks": {all},
 }
 
 // testOnly reports whether only tests may import a package.
-func testOnly(pkg string) bool { return strings.HasPrefix(pkg, "internal/test/") }
+func testOnly(pkg string) bool {
+	return strings.HasPrefix(pkg, "internal/test/") || strings.HasPrefix(pkg, "test/sim")
+}
 
 // libraries lists the direct dependencies and the packages that may import each one. Tests and
 // test-only packages may use all of them. An empty list means tests only.

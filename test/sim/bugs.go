@@ -1,0 +1,125 @@
+package main
+
+import "slices"
+
+// bugs are the planted bugs. Those marked "past" are faults that kmsd once had.
+var bugs = slices.Concat(consensusBugs, storageBugs, leaseBugs, authorizationBugs, auditBugs)
+
+// skip returns an edit that leaves a function with a result at its beginning.
+func skip(file, signature, result string) edit {
+	return edit{file, signature + " {", signature + " { if BUG { return " + result + " };"}
+}
+
+// unless returns an edit that makes a condition false.
+func unless(file, condition string) edit {
+	return edit{file, "if " + condition + " {", "if !BUG && (" + condition + ") {"}
+}
+
+// omit returns an edit that leaves out a call which returns an error.
+func omit(file, before, call string) edit {
+	return edit{file, before + call, before + "func() error { if BUG { return nil }; return " + call + " }()"}
+}
+
+var consensusBugs = []bug{
+	{"election-timeout-fixed", // past
+		edit{"cluster/raft_timeouts.go", "extend := func(timeout, writes time.Duration) time.Duration {",
+			"extend := func(timeout, writes time.Duration) time.Duration { if BUG { return timeout };"}},
+	{"forward-waits-for-old-leader", // past
+		skip("cluster/write_leaderwatch.go",
+			"func (w *leaderWatch) bound(ctx context.Context, member string) (context.Context, context.CancelFunc)",
+			"context.WithCancel(ctx)")},
+	{"running-node-misses-new-keys", // past
+		edit{"cluster/rpc_hello.go", "if err == nil {\n\t\t\tif err := n.refresh(",
+			"if err == nil && !(BUG && n.isCaughtUp()) {\n\t\t\tif err := n.refresh("}},
+	{"peers-file-not-written", // past
+		omit("cluster/member_peers.go", "if err := ", "n.dir.writePeers(peers)")},
+	{"uncommitted-entries-claimed", // past
+		unless("cluster/stateloss_progress.go", "!claim.Forgotten")},
+	{"previous-entry-not-in-snapshot", // past
+		skip("cluster/raft_transport.go", "func (n *Node) fixPrevEntry(r *raft.AppendEntriesRequest)", "")},
+	{"unknown-outcome-reported-as-503",
+		unless("cluster/write_forward.go", "ambiguous")},
+	{"retry-creates-second-key",
+		edit{"service/idempotency.go", `case c.InvocationID == "":`, `case c.InvocationID == "" || BUG:`}},
+	{"received-snapshot-ignored",
+		edit{"cluster/raft_fsm.go", "\ta.installs++\n", "\tif BUG && a.machine.Index() > 0 { return nil }; a.installs++\n"}},
+	{"term-not-stored",
+		edit{"cluster/raftstore/db.go", "if string(name) == varVoteTerm {",
+			`if BUG && string(name) == "CurrentTerm" && value > 2 { return nil }; if string(name) == varVoteTerm {`}},
+}
+
+var storageBugs = []bug{
+	{"raft-file-name-not-synced", // past
+		omit("cluster/raftstore/db.go", "if err := ", "durable.SyncDir(dir)")},
+	{"raft-log-not-synced",
+		edit{"cluster/raftstore/db.go", "NoSync:                  false,", "NoSync: BUG,"}},
+	{"file-renamed-before-sync",
+		omit("internal/durable/file.go", "if err := ", "f.tmp.Sync()")},
+	{"rename-not-synced",
+		omit("internal/durable/file.go", "HitFile(f.path)\n\treturn ", "SyncDir(filepath.Dir(f.path))")},
+	{"snapshot-not-synced",
+		omit("cluster/snapstore/sink.go", "k.buffer.Flush(), ", "k.file.Sync()")},
+	{"failed-sync-forgotten",
+		unless("cluster/stateloss_marker.go", "raftstore.IsFailedSync(err) && !n.fatal.failed.Load()")},
+	{"failed-log-write-ignored",
+		edit{"cluster/raftstore/db.go", "return b.StoreLogs(logs)", "err := b.StoreLogs(logs); if BUG { return nil }; return err"}},
+}
+
+var leaseBugs = []bug{
+	{"new-leader-does-not-wait",
+		skip("cluster/lease/terms.go", "func (l *Leader) Clean(now Reading) bool", "true")},
+	{"writes-do-not-wait",
+		skip("cluster/lease/writes.go", "func (h hold) over(index uint64, now time.Duration) bool", "true")},
+	{"leader-lease-outlasts-wait",
+		edit{"cluster/lease/leader.go", "since := l.Quorum()\n\tif until := since.Boot + LeaderLength - LeaderMargin;",
+			"since, length := l.Quorum(), LeaderLength; if BUG { length = Length }\n\tif until := since.Boot + length - LeaderMargin;"}},
+	{"short-wait-for-followers",
+		skip("cluster/lease/terms.go", "func (l *Leader) onlyPriorLeaderIsSilent() bool", "true")},
+	{"lease-needs-no-index",
+		edit{"cluster/read_view.go", "return leases.Fault(n.reading(), n.applied.Load())",
+			"if BUG { return leases.Fault(n.reading(), 1<<62) }; return leases.Fault(n.reading(), n.applied.Load())"}},
+	{"no-read-barrier",
+		skip("cluster/read_view.go", "func (n *Node) Settle(ctx context.Context, index uint64) error", "nil")},
+	{"read-index-not-applied",
+		omit("cluster/read_index.go", "return ", "n.applied.Wait(ctx, index)")},
+	{"read-index-without-quorum",
+		unless("cluster/read_index.go", "!leads")},
+}
+
+var authorizationBugs = []bug{
+	{"inactive-access-key-works",
+		edit{"service/session.go", "active = key.Status == fsm.StatusActive && ", "active = (BUG || key.Status == fsm.StatusActive) && "}},
+	{"old-policy-stays-cached",
+		edit{"service/authz_policycache.go", "v, ok := c.compiled.Load(key)",
+			"for _, old := range c.list { if BUG && old.key.kind == key.kind { key = old.key; break } }; v, ok := c.compiled.Load(key)"}},
+	{"denial-skips-read-barrier",
+		edit{"service/audit_record.go", "if !isTransient(err) {", "if !BUG && !isTransient(err) {"}},
+	{"unknown-key-skips-read-barrier",
+		skip("service/session.go", "func (x *Session) Settle(ctx context.Context) error", "nil")},
+	{"revocation-not-awaited",
+		edit{"cluster/write_propose.go", "if err := n.awaitStable(ctx, l, index); err != nil {",
+			"if BUG && cmd.Type == fsm.TypeDeleteGrant { return out.result, index, nil }; if err := n.awaitStable(ctx, l, index); err != nil {"}},
+}
+
+var auditBugs = []bug{
+	{"record-not-synced",
+		unless("audit/writer.go", "l.cfg.Sync")},
+	{"no-periodic-sync",
+		omit("audit/writer.go", "_ = ", "l.syncSegment(l.current.Load())")},
+	{"audit-file-name-not-synced",
+		omit("audit/writer.go", "return ", "syncDir(l.cfg.Dir)")},
+	{"no-rewrite-after-failed-sync",
+		omit("audit/writer.go", "return ", "persist(l.cfg.Dir, p.name, p.size)")},
+	{"torn-line-stays",
+		omit("audit/recover.go", "err = ", "cut(dir, newest, p.size, log)")},
+	{"next-leader-writes-no-records",
+		skip("service/leader_loop.go", "func (s *Service) recoverRecord(ctx context.Context, p fsm.PendingAudit) error", "nil")},
+	{"read-served-without-record",
+		edit{"service/audit_record.go", "err != nil {\n\t\t\treturn s.auditFailure(ctx, r, nil, err)",
+			"err != nil && !BUG {\n\t\t\treturn s.auditFailure(ctx, r, nil, err)"}},
+	{"denial-not-recorded",
+		edit{"service/audit_record.go", "if r.skipsAudit() || s.suppress(r) {", "if BUG || r.skipsAudit() || s.suppress(r) {"}},
+	{"request-body-in-record",
+		edit{"service/session.go", "c.Principal = c.caller(c.Principal)",
+			"if BUG { c.Source.UserAgent = string(c.Body) }; c.Principal = c.caller(c.Principal)"}},
+}

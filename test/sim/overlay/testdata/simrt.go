@@ -1,0 +1,22 @@
+package simrt
+
+import (
+	"runtime"
+	"syscall"
+)
+
+// This file replaces the stubs in simrt/runtime.go.
+
+type group = runtime.SimProcess
+
+var (
+	run          = runtime.SimRun
+	waitIdle     = runtime.SimWait
+	currentGroup = runtime.SimCurrent
+	wallOffset   = &runtime.SimWallOffset
+)
+
+func hookFiles(before func(FileCall) error, modTime func() int64) {
+	syscall.SimBefore = func(c syscall.SimCall) error { return before(FileCall(c)) }
+	syscall.SimModTime = modTime
+}

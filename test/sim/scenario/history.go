@@ -1,0 +1,161 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sort"
+	"strings"
+	"time"
+
+	"github.com/anishathalye/porcupine"
+)
+
+type operationKind string
+
+const (
+	read  operationKind = "read"
+	write operationKind = "write"
+	// mayWrite is a write whose outcome is unknown. From its beginning on, it may take effect once, at
+	// any time.
+	mayWrite    operationKind = "write with unknown outcome"
+	backUp      operationKind = "backup"
+	rollBack    operationKind = "rollback to the backup"
+	mayRollBack operationKind = "rollback with unknown outcome"
+)
+
+// An operation is an entry in a register's history.
+type operation struct {
+	kind         operationKind
+	value        string
+	on           *machine
+	began, ended time.Duration
+}
+
+func (op operation) String() string {
+	text := fmt.Sprintf("%9.4f to %9.4f  %s %s", op.began.Seconds(), op.ended.Seconds(), op.kind, op.value)
+	if op.on != nil {
+		text += " on " + op.on.String()
+	}
+	return text
+}
+
+// A registerState is the model of a register. A write whose outcome is unknown stays pending until a
+// read needs it, which is as permissive as a call that never returns, and far cheaper to check.
+type registerState struct {
+	value   string
+	pending string // sorted values, separated by spaces
+	// saved and savedPending are the same at the time of the backup.
+	saved, savedPending string
+}
+
+func (s registerState) apply(op operation) (ok bool, next registerState) {
+	switch op.kind {
+	case read:
+		return s.read(op.value)
+	case write:
+		s.value = op.value
+	case mayWrite:
+		s.pending = sortedWords(s.pending, op.value)
+	case backUp:
+		s.saved, s.savedPending = s.value, s.pending
+	case rollBack:
+		s.value, s.pending = s.saved, sortedWords(s.pending, s.savedPending)
+	case mayRollBack:
+		s.pending = sortedWords(s.pending, s.saved, s.savedPending)
+	}
+	return true, s
+}
+
+func (s registerState) read(value string) (ok bool, next registerState) {
+	if value == s.value {
+		return true, s
+	}
+	pending := strings.Fields(s.pending)
+	i := slices.Index(pending, value)
+	if i < 0 {
+		return false, s
+	}
+	s.value, s.pending = value, strings.Join(slices.Delete(pending, i, i+1), " ")
+	return true, s
+}
+
+func sortedWords(texts ...string) string {
+	words := strings.Fields(strings.Join(texts, " "))
+	slices.Sort(words)
+	return strings.Join(words, " ")
+}
+
+func linearizable(initial string, history []operation) bool {
+	model := porcupine.Model{
+		Init: func() any { return registerState{value: initial} },
+		Step: func(state, input, _ any) (bool, any) { return state.(registerState).apply(input.(operation)) },
+	}
+	var ops []porcupine.Operation
+	for _, op := range history {
+		ops = append(ops, porcupine.Operation{Input: op, Call: int64(op.began), Return: int64(op.ended)})
+	}
+	return porcupine.CheckOperations(model, ops)
+}
+
+// firstBadRead returns the read that ends first among those that the earlier ones make impossible. It
+// returns false if the history is linearizable.
+func firstBadRead(initial string, history []operation) (operation, bool) {
+	if linearizable(initial, history) {
+		return operation{}, false
+	}
+	isRead := func(op operation) bool { return op.kind == read }
+	others := slices.DeleteFunc(slices.Clone(history), isRead)
+	reads := slices.DeleteFunc(slices.Clone(history), func(op operation) bool { return !isRead(op) })
+	slices.SortStableFunc(reads, func(a, b operation) int { return cmp.Compare(a.ended, b.ended) })
+	i := sort.Search(len(reads), func(i int) bool { return !linearizable(initial, slices.Concat(others, reads[:i+1])) })
+	return reads[i], true
+}
+
+// checkHistories fails the run unless all registers are linearizable.
+func (c *clients) checkHistories() {
+	for _, r := range c.registers {
+		if bad, found := firstBadRead(r.initial, r.history); found {
+			c.result.FailedAt = bad.ended
+			c.fail("linearizability: %v returned %q for %s at %.4f, which the calls before it rule out:\n%s",
+				bad.on, bad.value, r.name, bad.ended.Seconds(), leadingUpTo(bad, r.history))
+		}
+	}
+}
+
+// leadingUpTo lists the last operations that began before bad ended.
+func leadingUpTo(bad operation, history []operation) string {
+	before := slices.DeleteFunc(slices.Clone(history), func(op operation) bool { return op.began > bad.ended })
+	slices.SortStableFunc(before, func(a, b operation) int { return cmp.Compare(a.began, b.began) })
+	var lines []string
+	for _, op := range before[max(0, len(before)-20):] {
+		line := op.String()
+		if op == bad {
+			line += "  <--"
+		}
+		lines = append(lines, line)
+	}
+	return strings.Join(lines, "\n")
+}
+
+// recordAll adds an operation to the histories of all registers.
+func (c *clients) recordAll(op operation) {
+	for _, r := range c.registers {
+		r.add(op)
+	}
+}
+
+// mayLoseAfter records that a new cluster continues from a state that has every write which was
+// acknowledged before a time, and perhaps later ones.
+func (c *clients) mayLoseAfter(kept time.Duration, on *machine) {
+	now := c.now()
+	for _, r := range c.registers {
+		for _, op := range r.history {
+			if (op.kind == write || op.kind == mayWrite) && op.ended >= kept {
+				r.add(operation{kind: mayWrite, value: op.value, on: op.on, began: now, ended: now})
+			}
+		}
+	}
+	c.recordAll(operation{kind: backUp, on: on, began: kept, ended: kept})
+	c.recordAll(operation{kind: rollBack, on: on, began: now, ended: now})
+}

@@ -1,0 +1,42 @@
+package main
+
+import (
+	"testing"
+	"time"
+)
+
+func TestHistories(t *testing.T) {
+	op := func(kind operationKind, value string, began, ended time.Duration) operation {
+		return operation{kind: kind, value: value, began: began, ended: ended}
+	}
+	const none = -1
+	for _, tc := range []struct {
+		name    string
+		history []operation
+		bad     int // the index of the first impossible read
+	}{
+		{"a read during a write sees either value",
+			[]operation{op(write, "1", 1, 9), op(read, "0", 2, 3), op(read, "1", 4, 5)}, none},
+		{"a read after a write is stale",
+			[]operation{op(write, "1", 1, 2), op(read, "0", 3, 4), op(read, "0", 5, 6)}, 1},
+		{"a value disappears during its write",
+			[]operation{op(write, "1", 1, 9), op(read, "1", 2, 3), op(read, "0", 4, 5)}, 2},
+		{"an unanswered write takes effect late",
+			[]operation{op(mayWrite, "1", 1, 1), op(write, "2", 2, 3), op(read, "1", 4, 5)}, none},
+		{"an unanswered write takes effect twice",
+			[]operation{op(mayWrite, "1", 1, 1), op(read, "1", 2, 3), op(write, "2", 4, 5), op(read, "1", 6, 7)}, 3},
+		{"an unanswered write takes effect before it is sent",
+			[]operation{op(read, "1", 1, 2), op(mayWrite, "1", 3, 3)}, 0},
+		{"a rollback restores the backup's value",
+			[]operation{op(backUp, "", 1, 2), op(write, "1", 3, 4), op(rollBack, "", 5, 6), op(read, "0", 7, 8)}, none},
+		{"a value outlasts a rollback",
+			[]operation{op(backUp, "", 1, 2), op(write, "1", 3, 4), op(rollBack, "", 5, 6), op(read, "1", 7, 8)}, 3},
+		{"an unanswered rollback takes effect late",
+			[]operation{op(backUp, "", 1, 2), op(mayRollBack, "", 3, 3), op(write, "1", 4, 5), op(read, "0", 6, 7)}, none},
+	} {
+		got, found := firstBadRead("0", tc.history)
+		if found != (tc.bad != none) || found && got != tc.history[tc.bad] {
+			t.Errorf("%s: got %v (found: %v), want operation %d", tc.name, got, found, tc.bad)
+		}
+	}
+}

@@ -1,0 +1,156 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/fsm"
+)
+
+const (
+	// healLimit is how soon after the end of the faults every member must serve. It allows for a
+	// connection that hangs until TCP gives up after 20 s, and for a resync after that.
+	healLimit = 45 * time.Second
+	// failoverLimit is how long a write may take if the leader is lost. It allows for a repeated election.
+	failoverLimit = 3500 * time.Millisecond
+	// settleLimit is the same for slow background work, such as promotions and key rotations. After a
+	// disk error, a node waits ten minutes before it erases an old root key.
+	settleLimit = 13 * time.Minute
+)
+
+// await fails the run unless condition returns nil within the limit.
+func (w *world) await(limit time.Duration, what string, condition func() error) {
+	for began := time.Now(); ; time.Sleep(max(50*time.Millisecond, time.Since(began)/20)) {
+		err := condition()
+		if err == nil {
+			return
+		}
+		if time.Since(began) > limit {
+			w.fail("liveness: %s after %v without faults: %v", what, limit, err)
+		}
+	}
+}
+
+// awaitService waits until every member is ready and one of them has taken a write.
+func (w *world) awaitService() {
+	w.await(healLimit, "the cluster does not serve", func() error {
+		if err := w.checkReady(); err != nil {
+			return err
+		}
+		return w.clients.tryWrite(pick(w.members...))
+	})
+	w.event("all members serve")
+	w.compareDigests()
+	if w.fragile && !w.operator.working && w.checkVoters() == nil {
+		w.fragile = false
+	}
+}
+
+// awaitServiceWithout checks that the other members do not need m to heal.
+func (w *world) awaitServiceWithout(m *machine) {
+	w.injected("lasting outage", "%v stays down until the others serve", m)
+	m.retire()
+	m.kill()
+	w.awaitService()
+	m.serve()
+}
+
+// checkFailover takes the leader away from a cluster that has had no fault yet, and checks how long a
+// write that is sent to another member at that moment takes.
+func (w *world) checkFailover() {
+	if w.syncTime > 10*time.Millisecond {
+		return
+	}
+	time.Sleep(between(time.Second, 2*time.Second))
+	old := w.leader
+	pick(kill, powerFailure, suspend, isolate)(w, old)
+	old.downUntil = time.Now().Add(failoverLimit)
+	began := time.Now()
+	if err := w.clients.tryWrite(w.others(old)[0]); err != nil || time.Since(began) > failoverLimit {
+		w.fail("liveness: after the loss of the leader, a write took %v (error: %v)", time.Since(began), err)
+	}
+	w.event("the failover took %v", time.Since(began).Round(time.Millisecond))
+	old.downUntil = time.Time{}
+	w.repair()
+	w.awaitService()
+}
+
+func (w *world) checkReady() error {
+	if len(w.members) == 0 {
+		return errors.New("it has no members")
+	}
+	for _, m := range w.members {
+		n := m.node()
+		if n == nil {
+			return fmt.Errorf("%v is not running", m)
+		}
+		if err := errors.Join(n.Cluster().Ready(), n.Service().Records()); err != nil && !m.leaving {
+			return fmt.Errorf("%v is not ready: %w", m, err)
+		}
+	}
+	return nil
+}
+
+// checkVoters returns an error unless the cluster has its full size, and all members serve and vote.
+func (w *world) checkVoters() error {
+	if err := w.checkReady(); err != nil {
+		return err
+	}
+	list, err := w.members[0].node().Cluster().Members(background)
+	if err != nil {
+		return err
+	}
+	for _, member := range list {
+		if member.Role != cluster.RoleLeader && member.Role != cluster.RoleVoter {
+			return fmt.Errorf("%s has the role %s", member.ID, member.Role)
+		}
+	}
+	if len(list) != w.size {
+		return fmt.Errorf("it has %d members instead of %d", len(list), w.size)
+	}
+	return w.checkReady()
+}
+
+// checkSettled returns an error while the cluster has background work left.
+func (w *world) checkSettled() error {
+	if err := w.checkVoters(); err != nil {
+		return err
+	}
+	states := w.states()
+	view := states[0].View()
+	if rotation, missing := view.RootRotation(); rotation != nil {
+		return fmt.Errorf("the rotation of the root key waits for %v", missing)
+	}
+	if view.Authority().Next != nil || len(view.Authority().Trusted) > 1 {
+		return errors.New("the rotation of the cluster CA is not finished")
+	}
+	if slices.ContainsFunc(states, func(s *fsm.Snapshot) bool { return s.Index() != states[0].Index() }) {
+		return errors.New("the members have not applied the same entries")
+	}
+	return nil
+}
+
+// states returns the states of the members, which must all be running.
+func (w *world) states() (states []*fsm.Snapshot) {
+	for _, m := range w.members {
+		states = append(states, m.node().Cluster().State())
+	}
+	return states
+}
+
+// compareDigests checks that members which have applied the same entries have the same state.
+func (w *world) compareDigests() {
+	digests := map[uint64][32]byte{}
+	for _, m := range w.members {
+		if n := m.node(); n != nil {
+			state := n.Cluster().State()
+			if other, ok := digests[state.Index()]; ok && other != state.Digest() {
+				w.fail("the state of %v at index %d differs from that of another member", m, state.Index())
+			}
+			digests[state.Index()] = state.Digest()
+		}
+	}
+}

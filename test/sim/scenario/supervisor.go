@@ -1,0 +1,106 @@
+package main
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/test/sim/simrt"
+)
+
+// troubleLasts is how long after a disk fault or a suspension a node may still exit because of it.
+const troubleLasts = 15 * time.Second
+
+// serve makes the machine a member, and keeps its node running as systemd would.
+func (m *machine) serve() {
+	m.retired = false
+	m.world.members = append(m.world.members, m)
+	m.generation++
+	generation := m.generation
+	go func() {
+		for !m.retired && m.generation == generation {
+			m.world.event("%v starts", m)
+			m.judgeExit(m.execute((*process).server))
+			time.Sleep(between(100*time.Millisecond, time.Second))
+			for time.Now().Before(m.downUntil) {
+				time.Sleep(100 * time.Millisecond)
+			}
+		}
+	}()
+}
+
+// judgeExit fails the run if the node had no reason to exit.
+func (m *machine) judgeExit(err error) {
+	if errors.Is(err, errKilled) {
+		return
+	}
+	m.world.event("%v exits: %v", m, err)
+	exit, hasCode := errors.AsType[*cluster.ExitError](err)
+	switch {
+	case err == nil:
+	case m.leaving && (errors.Is(err, cluster.ErrLeft) || errors.Is(err, cluster.ErrRemoved)):
+		m.retire()
+	case hasCode && exit.Code != cluster.ExitRestart:
+		m.world.fail("%v exits with code %d, after which it is not restarted: %v", m, exit.Code, err)
+	case !m.isTroubled():
+		m.world.fail("%v exits although its disk is healthy: %v", m, err)
+	}
+}
+
+func (m *machine) isTroubled() bool {
+	return m.disk.Faults != healthyDisk || !m.troubled.IsZero() && time.Since(m.troubled) < troubleLasts
+}
+
+// retire takes the machine out of service. A running process is not affected.
+func (m *machine) retire() {
+	m.retired = true
+	m.world.members = slices.DeleteFunc(m.world.members, func(other *machine) bool { return other == m })
+}
+
+// destroy loses the machine for good. The checks still read its audit log.
+func (m *machine) destroy() {
+	m.retire()
+	m.cutPower()
+}
+
+type stepKind string
+
+const (
+	fileCall stepKind = "file operation"
+	message  stepKind = "message"
+)
+
+// A trap crashes a machine in the middle of its work: before a file operation, or after a message.
+type trap struct {
+	kind  stepKind
+	steps int  // until it springs
+	power bool // cut the power instead of killing the process
+}
+
+// step is called by the machine's process at each point where a trap can spring.
+func (m *machine) step(kind stepKind, detail string) {
+	t, p := m.trap, m.process
+	if t == nil || t.kind != kind {
+		return
+	}
+	t.steps--
+	if t.steps > 0 {
+		return
+	}
+	m.trap = nil
+	simrt.Outside(func() { m.spring(t, p, detail) })
+	p.Stop()
+}
+
+func (m *machine) spring(t *trap, p *process, detail string) {
+	switch {
+	case m.process != p:
+	case t.power:
+		m.world.injected("power failure at a "+string(t.kind), "%v %s", m, detail)
+		m.cutPower()
+	default:
+		m.world.injected("kill at a "+string(t.kind), "%v %s", m, detail)
+		m.kill()
+	}
+}

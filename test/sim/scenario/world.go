@@ -1,0 +1,162 @@
+package main
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"filippo.io/age"
+
+	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/crypto"
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/test/canary"
+	"github.com/kmsd/kmsd/test/sim/result"
+	"github.com/kmsd/kmsd/test/sim/simnet"
+	"github.com/kmsd/kmsd/test/sim/simrt"
+)
+
+const (
+	account = "123456789012"
+	region  = "eu-central-1"
+	// faultTime is how long a run injects faults.
+	faultTime = 2 * time.Minute
+	// clientHost is the host of the clients and the operator. The faults spare its links, so that
+	// clients also reach the wrong side of a partition.
+	clientHost = 0
+)
+
+// settings are the choices that hold for a whole run.
+type settings struct {
+	size          int           // of the cluster
+	syncTime      time.Duration // of a healthy disk
+	auditSync     bool          // audit.durability is sync
+	earlySnapshot bool          // Raft takes snapshots and shortens its log every few seconds
+	writeEvery    time.Duration // on average
+}
+
+// syncTimes are the speeds of healthy disks. With the last one, an election outlasts Raft's usual timeout.
+var syncTimes = []time.Duration{
+	200 * time.Microsecond, 500 * time.Microsecond, time.Millisecond, time.Millisecond, 2 * time.Millisecond,
+	5 * time.Millisecond, 10 * time.Millisecond, 10 * time.Millisecond, 90 * time.Millisecond,
+}
+
+func chooseSettings() settings {
+	return settings{
+		size:          pick(3, 3, 3, 5),
+		syncTime:      pick(syncTimes...),
+		auditSync:     chance(0.5),
+		earlySnapshot: chance(0.7),
+		writeEvery:    pick(300*time.Millisecond, time.Second, time.Second),
+	}
+}
+
+// A world is one run: a cluster, its clients, its operator and what happens to them.
+type world struct {
+	settings
+	timeline
+	result   result.Result
+	finished chan<- *world
+
+	net      *simnet.Network
+	machines []*machine // all that ever existed
+	members  []*machine // those that should be running
+	leader   *machine   // the last one that said so
+
+	root     node.Credential
+	recovery *age.X25519Identity
+	canaries []canary.Canary // secrets that no file may contain
+
+	clients  *clients
+	operator *operator
+	// fragile is set from the moment a member may lose its vote until all members vote again. A second
+	// loss meanwhile could destroy the quorum, which only an operator can repair.
+	fragile bool
+}
+
+func newWorld(finished chan<- *world) *world {
+	w := &world{
+		settings: chooseSettings(), finished: finished, net: simnet.New(),
+		root: node.NewCredential(), recovery: must(age.GenerateX25519Identity()),
+		result: result.Result{Faults: map[string]int{}, Actions: map[string]int{}, Calls: map[string]int{}},
+	}
+	w.timeline.start = time.Now()
+	w.clients, w.operator = newClients(w), &operator{world: w}
+	w.keepSecret("the root user's secret access key", w.root.Secret)
+	return w
+}
+
+func (w *world) run() {
+	go w.collectGarbage()
+	w.event("%d nodes, syncs take %v, audit.durability=sync is %v, early snapshots are %v",
+		w.size, w.syncTime, w.auditSync, w.earlySnapshot)
+	w.createCluster()
+	w.awaitService()
+	w.clients.start()
+	w.checkFailover()
+	w.injectFaults()
+	w.clients.pause()
+	w.finalChecks()
+	w.finish("")
+}
+
+func (w *world) createCluster() {
+	now := time.Now()
+	cfg := cluster.InitConfig{Now: now, Genesis: func(g *fsm.Genesis, keyring *crypto.Keyring) error {
+		g.RecoveryRecipient = w.recovery.Recipient().String()
+		return node.AddOperator(g, keyring, account, w.root, now)
+	}}
+	for range w.size {
+		cfg.Nodes = append(cfg.Nodes, w.newMachine().initNode())
+	}
+	must(cluster.Init(background, cfg))
+	for _, m := range w.machines {
+		m.mountDisk()
+		m.serve()
+	}
+}
+
+// collectGarbage collects at moments that the seed decides, about in proportion to the work done.
+func (w *world) collectGarbage() {
+	const packetsPerCollection = 8000
+	for last := 0; ; time.Sleep(time.Second) {
+		if w.net.Packets()-last > packetsPerCollection {
+			last = w.net.Packets()
+			simrt.CollectGarbage()
+		}
+	}
+}
+
+func (w *world) keepSecret(name, secret string) {
+	if !slices.ContainsFunc(w.canaries, func(c canary.Canary) bool { return string(c.Secret) == secret }) {
+		w.canaries = append(w.canaries, canary.Canary{Name: name, Secret: []byte(secret)})
+	}
+}
+
+// fail ends the run with a failure. It does not return.
+func (w *world) fail(format string, args ...any) {
+	w.finish(w.withNames(fmt.Sprintf(format, args...)))
+}
+
+func (w *world) finish(failure string) {
+	if !w.ended {
+		w.event("the run ends")
+		w.ended = true
+		w.result.Failure, w.result.Virtual = failure, w.now()
+		w.result.Checksum = fmt.Sprintf("%08x%08x", w.net.Checksum(), w.timeline.checksum)
+		w.finished <- w
+	}
+	<-forever
+}
+
+// forever was made outside the bubble, so virtual time stands still while a goroutine waits for it.
+var forever = make(chan struct{})
+
+func chance(p float64) bool { return rand.Float64() < p }
+
+func pick[T any](choices ...T) T { return choices[rand.N(len(choices))] }
+
+// between returns a random duration.
+func between(least, most time.Duration) time.Duration { return least + rand.N(most-least) }
