@@ -6,8 +6,11 @@ BENCH ?= .
 BENCHTIME ?= 1s
 # Which steps "make scale" runs: a regular expression.
 STEPS ?= .*
+# For how long "make simulate" runs, and its first seed.
+TIME ?= 4m
+FIRST ?= 1
 
-.PHONY: build man release test check lint generate clients console console-test console-screenshots bench bench-server bench-scale bench-failover scale vulncheck release-check ci
+.PHONY: build man release test check lint generate clients console console-test console-screenshots bench bench-server bench-scale bench-failover scale simulate vulncheck release-check ci
 
 build: # a static binary, bin/kmsd, and bin/kmsd-pkcs11 for HSMs
 	mkdir -p bin
@@ -74,10 +77,13 @@ bench-failover: # ten kills of the leader: gaps of reads, outage of writes, and 
 scale: # every operator command against 100,000 keys, or KMSD_TEST_KEYS
 	cd test/integration && $(GO) test -count=1 -timeout 0 -tags scale -v -run '^TestScale$$/^($(STEPS))$$'
 
+simulate: # whole nodes under faults, in virtual time; SIMFLAGS=-help tells more
+	$(GO) run ./test/sim -time $(TIME) -first $(FIRST) $(SIMFLAGS)
+
 vulncheck: # known vulnerabilities: needs the database at vuln.go.dev
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.9.0 ./...
 
-release-check: # CI with every long sweep in full
+release-check: # CI with every long sweep in full, and the simulator's search for planted bugs
 	KMSD_TEST_FULL=1 bash .ci/run
 
 ci:
