@@ -7,6 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fxamacker/cbor/v2"
+	"go.etcd.io/bbolt"
+
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
@@ -208,5 +211,28 @@ func TestManyKeys(t *testing.T) {
 	list, _ := all(t, open(t, path, s.Machine.View, s.Now), view, "2026-11")
 	if len(list) != 2500 || len(view.Reads()) > 10 || usage.Damaged(path) {
 		t.Errorf("got %d keys with %d reads; damaged: %v", len(list), len(view.Reads()), usage.Damaged(path))
+	}
+}
+
+// After a rollback, an earlier release reads a backfill from the position under the backfill's name.
+func TestBackfillPositionForEarlierReleases(t *testing.T) {
+	t.Parallel()
+	s := testkit.Start(t)
+	path := filepath.Join(t.TempDir(), "usage.db")
+	c := open(t, path, s.Machine.View, s.Now)
+	addLines(c, "b", 31, 40)
+	addLines(c, "b.past-31", 1, 20)
+	wantCounted(t, c, s, 30, "b")
+	must(t, c.Close())
+
+	db, err := bbolt.Open(path, 0o600, nil)
+	must(t, err)
+	defer db.Close()
+	var position struct{ Seq uint64 }
+	must(t, db.View(func(tx *bbolt.Tx) error {
+		return cbor.Unmarshal(tx.Bucket([]byte("logs")).Get([]byte("b.past-31")), &position)
+	}))
+	if position.Seq != 20 {
+		t.Errorf("the backfill is counted up to line %d, want 20", position.Seq)
 	}
 }

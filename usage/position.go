@@ -86,7 +86,7 @@ func (c *Counter) source(name string) *source {
 	number, _, _ := strings.Cut(s.part, "-")
 	first, err := strconv.ParseUint(number, 10, 64)
 	switch {
-	case s.part != "" && c.logs[name] != nil: // earlier releases gave each copy its own position
+	case s.part != "" && c.logs[name] != nil && c.logs[name].Same == "": // earlier releases gave each copy its own position
 		s.key = name
 	case err == nil && first > 0:
 		c.logs[name] = &position{Seq: first - 1}
@@ -131,6 +131,7 @@ func (c *Counter) follow(log string, e *trail.Event) bool {
 		s.begun = true
 		c.identify(s, e)
 	}
+	c.noteBackfill(s, e)
 	p := c.logs[s.key]
 	if e.Seq <= p.Seq {
 		if p.fill(e) {
@@ -149,6 +150,16 @@ func (c *Counter) follow(log string, e *trail.Event) bool {
 		p.Node = string(e.Node)
 	}
 	return true
+}
+
+// noteBackfill saves a backfill's progress under its own name too. Earlier releases look for it
+// there, and would count its lines again after a rollback.
+func (c *Counter) noteBackfill(s *source, e *trail.Event) {
+	if s.key == s.Name || !strings.HasPrefix(s.part, "past-") {
+		return
+	}
+	p := c.logs.of(s.Name)
+	p.Same, p.Seq, p.Time = s.key, max(p.Seq, e.Seq), max(p.Time, e.Time)
 }
 
 // fill takes an event's line out of the holes, and reports whether it was in one.
