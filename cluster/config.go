@@ -60,6 +60,9 @@ type Config struct {
 	// leader. A *kms.Error is passed to the node, and any other error tells it to retry. If Vouch
 	// is nil, bearer tokens are refused.
 	Vouch func(ctx context.Context, a Applicant) (tokenID string, err error)
+	// HoldVersion keeps the cluster at its current version for as long as this node runs, whichever
+	// node leads.
+	HoldVersion bool
 	// Logger receives the node's log. Required.
 	Logger *slog.Logger
 	// Registerer registers the node's metrics. May be nil. Nodes that share a registry each need a

@@ -19,7 +19,7 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 )
 
-// RestoredConfig configures InitRestored. All fields except Announce are required.
+// RestoredConfig configures InitRestored. All fields except Announce and HoldVersion are required.
 type RestoredConfig struct {
 	Node InitNode
 	// State is the state to restore, and Keyring is the keyring that decrypts it. InitRestored
@@ -29,6 +29,8 @@ type RestoredConfig struct {
 	// Now and Announce are as in InitConfig.
 	Now      time.Time
 	Announce func(*Founded) error
+	// HoldVersion keeps the state's cluster version. Otherwise the cluster gets the newest.
+	HoldVersion bool
 }
 
 // firstTerm is the Raft term of the restored state. The first leader opens a later one.
@@ -78,17 +80,21 @@ func restoreState(cfg *RestoredConfig) (*clusterBuilder, error) {
 	}
 	m.file.Bootstrap = false
 	f.members = []member{m}
-	return f, f.takeOver(cfg.State, cfg.Keyring)
+	version := fsm.NewestVersion
+	if cfg.HoldVersion {
+		version = min(version, cfg.State.View().ClusterVersion())
+	}
+	return f, f.takeOver(cfg.State, cfg.Keyring, version)
 }
 
 // takeOver makes the new node the only member in the restored state.
-func (f *clusterBuilder) takeOver(state *fsm.Machine, keyring *kmscrypto.Keyring) error {
+func (f *clusterBuilder) takeOver(state *fsm.Machine, keyring *kmscrypto.Keyring, version uint32) error {
 	var g fsm.Genesis
 	if err := f.addCAs(&g, keyring); err != nil {
 		return err
 	}
 	cmd, err := fsm.NewCommand(fsm.ReqKey{}, fsm.Meta{Time: f.cfg.Now.UnixMilli()}, fsm.RestoreCluster{
-		Node: f.record(0), Authority: *g.Authority, GossipKeys: *g.GossipKeys, ClusterVersion: fsm.NewestVersion,
+		Node: f.record(0), Authority: *g.Authority, GossipKeys: *g.GossipKeys, ClusterVersion: version,
 	})
 	if err != nil {
 		return err

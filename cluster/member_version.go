@@ -30,6 +30,15 @@ func (n *Node) clusterVersion() uint32 {
 	return 0
 }
 
+// acceptedVersion returns the highest cluster version that this node agrees to. A node that holds
+// the version reports the current one, like an old release, so leaders of every release respect it.
+func (n *Node) acceptedVersion() uint32 {
+	if n.cfg.HoldVersion {
+		return max(n.clusterVersion(), n.versions().oldest)
+	}
+	return n.versions().newest
+}
+
 // errUpgrading is returned for a command that some member does not support. Nothing was proposed.
 // The command cannot succeed until all members run the new release, so the forwarding node does not
 // retry.
@@ -47,11 +56,11 @@ func (n *Node) mayPropose(cmd fsm.Command) error {
 	return nil
 }
 
-// raiseVersion raises the cluster version to the highest one that every member supports. config is
+// raiseVersion raises the cluster version to the highest one that every member accepts. config is
 // Raft's configuration, which has the same members as the state. Only recent reports count. A
-// member that is down delays the new version, because it may return with an old release.
+// member that is down delays the new version, because it may return with an old release or a hold.
 func (l *leadership) raiseVersion(ctx context.Context, config map[string]bool) (more bool, err error) {
-	common := l.n.versions().newest
+	common := l.n.acceptedVersion()
 	now, heard := l.n.clock.Boot(), 0
 	for _, m := range l.memberStates() {
 		if _, ok := config[m.ID]; !ok {

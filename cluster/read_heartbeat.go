@@ -47,7 +47,7 @@ func (n *Node) handleHeartbeat(ctx context.Context, from string, b lease.Beat) l
 	}
 	r := lease.Reply{
 		Inc: n.startCount, Now: n.reading(), Applied: n.applied.Load(),
-		Version: uint16(n.versions().newest), DiskFree: n.disk().Free, Ailing: n.healthError() != nil,
+		Version: uint16(n.acceptedVersion()), DiskFree: n.disk().Free, Ailing: n.healthError() != nil,
 		Authority: n.trustedCAIndex.Load(), Remembers: n.storedPeersIndex.Load(),
 	}
 	if counts {

@@ -105,7 +105,7 @@ type MemberStatus struct {
 	SilentFor time.Duration `cbor:"6,keyasint,omitempty"`
 	// Lag is how many log entries it has not applied.
 	Lag uint64 `cbor:"7,keyasint,omitempty"`
-	// Version is the highest cluster version that it supports.
+	// Version is the highest cluster version that it supports, or the current one if it holds that.
 	Version uint32 `cbor:"8,keyasint,omitempty"`
 	// DiskFree is in bytes; 0 when it is not known.
 	DiskFree uint64 `cbor:"9,keyasint,omitempty"`
@@ -189,7 +189,7 @@ func (l *leadership) memberStatus() ([]MemberStatus, error) {
 		switch {
 		case r.ID == l.n.id:
 			s.Role, s.Healthy, s.DiskFree = RoleLeader, l.n.Ready() == nil, l.n.disk().Free
-			s.Version, s.Lease = l.n.versions().newest, l.n.leaseLeft()
+			s.Version, s.Lease = l.n.acceptedVersion(), l.n.leaseLeft()
 		case !configured || !known:
 			s.Role = RoleAdmitted
 		case votes:

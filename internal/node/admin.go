@@ -73,6 +73,8 @@ func (n adminNode) nodeStatus(ctx context.Context) *admin.GetStatusResponse {
 		Release:               version.Current().Version,
 		ClusterVersion:        s.ClusterVersion,
 		SupportedVersion:      s.Supports,
+		HoldsVersion:          n.holdsVersion(&s),
+		WaitingFeatures:       waitingFeatures(&s),
 		Role:                  admin.RoleUnknown,
 		LeaderID:              s.LeaderID,
 		Term:                  s.Term,
@@ -126,8 +128,13 @@ func (n adminNode) addClusterStatus(ctx context.Context, out *admin.GetStatusRes
 	if err != nil {
 		return
 	}
+	view := n.cluster.State().View()
 	for _, member := range list.Members {
-		isDown := member.Release == "" && !member.Healthy && member.Version == out.SupportedVersion
+		supports := member.Version
+		if record, ok := view.Node(member.MemberID); ok { // it is higher for a member that holds the version
+			supports = max(supports, record.Version)
+		}
+		isDown := member.Release == "" && !member.Healthy && supports == out.SupportedVersion
 		switch {
 		case member.MemberID == out.NodeID:
 			out.Role = member.Role
@@ -140,6 +147,7 @@ func (n adminNode) addClusterStatus(ctx context.Context, out *admin.GetStatusRes
 			})
 		}
 	}
+	addHolders(out, list.Members)
 	addSplitWarnings(out, list.Members)
 	out.Quorum = &list.Quorum
 	if out.Quorum.FailureTolerance == 0 {
@@ -165,6 +173,9 @@ func (n adminNode) nodeWarnings(s *cluster.Status) []warning {
 		add(fixClock, fmt.Sprintf("clock skew: the wall clock differs from the members' median by %v", s.ClockAhead))
 	}
 	out = append(out, n.nodeCertificateWarnings(s.CertificateEnds)...)
+	if n.holdsVersion(s) {
+		out = append(out, holdWarning(s.ClusterVersion, "this node"))
+	}
 	if s.SpareLost {
 		add(addSpareSeal(n.cfg.Seals), "a spare seal that is not in this node's settings can no longer unseal it, because the root key was rotated: add it again with kmsd seal change")
 	}

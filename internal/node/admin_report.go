@@ -20,6 +20,7 @@ type reportDetails struct {
 	CertificateExpires    time.Time             `json:"certificateExpires"`
 	APICertificateExpires time.Time             `json:"apiCertificateExpires"`
 	Traffic               []admin.TrafficMinute `json:"traffic"`
+	HoldsVersion          bool                  `json:"holdsVersion,omitempty"`
 }
 
 // report returns the status that this node reports to the other members.
@@ -27,7 +28,7 @@ func (n adminNode) report(ctx context.Context) cluster.Report {
 	s := n.nodeStatus(ctx)
 	details := reportDetails{
 		Volumes: s.Volumes, CertificateExpires: s.CertificateExpires, APICertificateExpires: s.APICertificateExpires,
-		Traffic: n.traffic.lastHour(n.cfg.now()),
+		Traffic: n.traffic.lastHour(n.cfg.now()), HoldsVersion: s.HoldsVersion,
 	}
 	for _, fix := range s.Fixes {
 		details.Commands = append(details.Commands, fix.Command)
@@ -50,7 +51,7 @@ func addDetails(member *admin.Member, report *cluster.Report) {
 	if !ok {
 		return
 	}
-	member.Volumes = details.Volumes
+	member.Volumes, member.HoldsVersion = details.Volumes, details.HoldsVersion
 	member.CertificateExpires, member.APICertificateExpires = details.CertificateExpires, details.APICertificateExpires
 	for i, text := range report.Warnings {
 		member.Fixes = append(member.Fixes, admin.Fix{Warning: text, Command: safetext.Line(details.Commands[i])})

@@ -80,6 +80,8 @@ type Config struct {
 	ClusterAddr, Advertise, APIAddress string
 	// Peers are member addresses to try while the node has no contact with a leader.
 	Peers []string
+	// HoldVersion keeps the cluster version from advancing.
+	HoldVersion bool
 	// Resolve, if set, finds members' cluster ports in place of the addresses that they announce.
 	Resolve func(nodeID string) (addr string, ok bool)
 	// Vouch, if set, admits nodes that present a bearer token; see cluster.Config.
@@ -175,6 +177,7 @@ func NewConfig(ctx context.Context, cfg *config.Config, log *slog.Logger) (Confi
 		Advertise:       cfg.Cluster.Advertise,
 		APIAddress:      cfg.API.Advertise,
 		Peers:           cfg.Cluster.Peers,
+		HoldVersion:     cfg.Cluster.HoldVersion,
 		AuditDir:        cfg.Audit.Dir,
 		AuditSync:       cfg.Audit.Durability == config.DurabilitySync,
 		AuditTargets:    cfg.Audit,

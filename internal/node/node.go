@@ -148,6 +148,8 @@ func (n *Node) openCluster(ctx context.Context, registry Registry) (err error) {
 		Registerer: registry,
 		Clock:      cfg.Clock,
 		Host:       cfg.Host,
+
+		HoldVersion: cfg.HoldVersion,
 	})
 	return errors.Join(err, n.unseal.close())
 }

@@ -55,7 +55,7 @@ func TestOperations(t *testing.T) {
 	through = s.balanceRequests(t)
 	s.mainJobs(t, through, "eu-west-3", "eu-central-1")
 	load = startTraffic(t, through, "eu-north-1", noRetries)
-	runPage(t, s, manual.Upgrade, "Rolling upgrade")
+	runPage(t, s, manual.Upgrade, "Hold the cluster version", "Rolling upgrade", "Release the hold")
 	install.run(t, s, prepareHost, "kms4")
 	d.run(t, s, "Add or replace a node")
 	load.stop(t)
@@ -93,10 +93,12 @@ func TestOperations(t *testing.T) {
 const rotateAPICA = "Rotate the API CA"
 
 // runPage runs a page whose commands are all in one section.
-func runPage(t *testing.T, s *site, page, section string) {
+func runPage(t *testing.T, s *site, page string, sections ...string) {
 	t.Helper()
 	d := openDocument(t, page)
-	d.run(t, s, section)
+	for _, section := range sections {
+		d.run(t, s, section)
+	}
 	d.finish(t)
 }
 

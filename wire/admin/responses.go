@@ -30,6 +30,12 @@ type GetStatusResponse struct {
 	// SupportedVersion is the highest cluster version that the node supports. The cluster version
 	// is raised once every member supports a higher one.
 	SupportedVersion uint32 `json:"supportedClusterVersion"`
+	// HoldsVersion is set while this node keeps the cluster below SupportedVersion, and
+	// VersionHeldBy names the other reachable members that do.
+	HoldsVersion  bool     `json:"holdsClusterVersion,omitempty"`
+	VersionHeldBy []string `json:"clusterVersionHeldBy,omitempty"`
+	// WaitingFeatures describes what is unavailable until the cluster has SupportedVersion.
+	WaitingFeatures []string `json:"waitingFeatures,omitempty"`
 	// OtherReleases lists the members that run a different release from this node. During an
 	// upgrade, these remain to be upgraded.
 	OtherReleases []OtherRelease `json:"otherReleases,omitempty"`
@@ -210,7 +216,9 @@ type Member struct {
 	// Lease is how long the member may still serve reads without asking the leader, in
 	// milliseconds; absent where that is not known.
 	Lease   *int64 `json:"leaseMilliseconds,omitempty"`
-	Version uint32 `json:"version"` // the highest cluster version that it supports
+	Version uint32 `json:"version"` // the highest cluster version that it accepts
+	// HoldsVersion is as in GetStatusResponse. Version is then the cluster's.
+	HoldsVersion bool `json:"holdsClusterVersion,omitempty"`
 	// Release, NotReady and Warnings are reported by the member, as in GetStatusResponse. They are
 	// absent if it does not respond or its release does not support the request.
 	Release  string   `json:"release,omitempty"`

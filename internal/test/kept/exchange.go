@@ -60,4 +60,4 @@ func (x *Exchange) Ask(ctx context.Context, client *http.Client, endpoint string
 func (x *Exchange) String() string { return fmt.Sprintf("%s %s %s", x.Region, x.Operation, x.Body) }
 
 // targetPrefixes are the services that speak JSON.
-var targetPrefixes = map[string]string{"kms": "TrentService", "secretsmanager": "secretsmanager", "ssm": "AmazonSSM"}
+var targetPrefixes = map[string]string{"kms": "TrentService", "secretsmanager": "secretsmanager", "ssm": "AmazonSSM", "cloudtrail": "CloudTrail_20131101"}

@@ -73,12 +73,28 @@ func nodeRows(s *admin.GetStatusResponse) [][]string {
 		{"Release", s.Release},
 		{"Cluster version", fmt.Sprintf("%d (this node supports %d)", s.ClusterVersion, s.SupportedVersion)},
 	}
+	rows = append(rows, holdRows(s)...)
 	for _, m := range s.OtherReleases {
 		release := "runs " + m.Release
 		if m.Release == "" {
 			release = "does not report its release"
 		}
 		rows = append(rows, []string{"Other release", memberLabel(m.Name, m.Address) + " " + release})
+	}
+	return rows
+}
+
+// holdRows describes who holds the cluster version, and what waits for the next one.
+func holdRows(s *admin.GetStatusResponse) (rows [][]string) {
+	holders := s.VersionHeldBy
+	if s.HoldsVersion {
+		holders = append([]string{"this node"}, holders...)
+	}
+	if len(holders) > 0 {
+		rows = append(rows, []string{"Version held by", strings.Join(holders, ", ")})
+	}
+	if len(s.WaitingFeatures) > 0 {
+		rows = append(rows, []string{"Waiting features", strings.Join(s.WaitingFeatures, ", ")})
 	}
 	return rows
 }

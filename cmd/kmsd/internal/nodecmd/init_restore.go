@@ -1,6 +1,7 @@
 package nodecmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/crypto/seal"
+	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/apitls"
 	"github.com/kmsd/kmsd/internal/durable"
 	"github.com/kmsd/kmsd/internal/node"
@@ -52,7 +54,7 @@ func (c *Init) restore(ctx context.Context, std *cli.Streams) error {
 	if err := config.CheckEmptyDir(c.Config.Data); err != nil { // before the seal creates a key file
 		return err
 	}
-	b, err := c.openBackup()
+	b, err := c.openBackup(c.Config.Cluster.HoldVersion)
 	if err != nil {
 		return err
 	}
@@ -64,7 +66,9 @@ func (c *Init) restore(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return fmt.Errorf("%w. Remove %s and run kmsd init again", err, c.Config.Data)
 	}
-	defer fmt.Fprintln(std.Err, "\nWARNING: "+node.OldRecipientsWarning(b.Machine.View().Meta())+".") // the last thing on the screen
+	meta := *b.Machine.View().Meta()
+	meta.RecipientsFrom = cmp.Or(meta.RecipientsFrom, b.Header.Created.UnixMilli())
+	defer fmt.Fprintln(std.Err, "\nWARNING: "+node.OldRecipientsWarning(&meta)+".") // the last thing on the screen
 	out.SealShares = config.TakeShares(sealer)
 	if c.JSON {
 		return std.JSON(out)
@@ -76,8 +80,9 @@ func (c *Init) restore(ctx context.Context, std *cli.Streams) error {
 	return c.showRestored(std, out)
 }
 
-// openBackup decrypts and checks the backup.
-func (r *restoreFlags) openBackup() (*backupfile.Backup, error) {
+// openBackup decrypts and checks the backup. It notes the backup's time in the state, unless a held
+// cluster version cannot store that.
+func (r *restoreFlags) openBackup(holdVersion bool) (*backupfile.Backup, error) {
 	keys, err := r.Keys()
 	if err != nil {
 		return nil, err
@@ -89,6 +94,9 @@ func (r *restoreFlags) openBackup() (*backupfile.Backup, error) {
 	if _, err := b.Check(); err != nil {
 		return nil, fmt.Errorf("%s: %w", r.FromBackup, err)
 	}
+	if holdVersion && b.Header.ClusterVersion < fsm.CheckedRestores {
+		return b, nil
+	}
 	return b, node.NoteOrigin(b.Machine, b.Header.Created, time.Now())
 }
 
@@ -97,7 +105,7 @@ func (c *Init) restoreWith(ctx context.Context, b *backupfile.Backup, sealer sea
 	out := &restoreResult{CAFile: filepath.Join(c.Config.Data, caFileName), Backup: b.Header}
 	_, err := cluster.InitRestored(ctx, cluster.RestoredConfig{
 		Node:  cluster.InitNode{DataDir: c.Config.Data, Seal: sealer, Advertise: c.Config.Cluster.Advertise, APIAddress: c.Config.API.Advertise},
-		State: b.Machine, Keyring: b.Keyring, Now: time.Now(),
+		State: b.Machine, Keyring: b.Keyring, Now: time.Now(), HoldVersion: c.Config.Cluster.HoldVersion,
 		Announce: func(f *cluster.Founded) error {
 			out.ClusterID, out.NodeID = f.ClusterID, f.NodeIDs[0]
 			if err := durable.WriteFile(out.CAFile, apitls.EncodePEM(b.Machine.View().Authority().API.Cert)); err != nil {

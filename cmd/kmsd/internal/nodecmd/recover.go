@@ -51,7 +51,7 @@ func (c *Recover) Run(ctx context.Context, std *cli.Streams) error {
 	recovered, err := cluster.Recover(ctx, cluster.RecoverConfig{
 		Node:   cluster.InitNode{DataDir: c.Config.Data, Seal: sealer, Advertise: c.Config.Cluster.Advertise, APIAddress: c.Config.API.Advertise},
 		Logger: log,
-		Host:   cluster.Host{Network: std.Network},
+		Host:   cluster.Host{Network: std.Network}, HoldVersion: c.Config.Cluster.HoldVersion,
 		Agree: func(s *cluster.Survivor) error {
 			for id := range s.Others {
 				out.Lost = append(out.Lost, id)

@@ -70,7 +70,7 @@ func (s *setupRun) checkAction(ctx context.Context) (err error) {
 	case s.clusterID != "":
 		return nil
 	case s.FromBackup != "":
-		s.backup, err = s.openBackup()
+		s.backup, err = s.openBackup(s.Config.Cluster.HoldVersion)
 		return err
 	}
 	return s.initCommand().Validate()

@@ -1,0 +1,56 @@
+package cluster_test
+
+import (
+	"sync/atomic"
+	"testing"
+
+	"github.com/kmsd/kmsd/cluster"
+)
+
+// One member holds the version as a follower, while it is down, and as the leader.
+func TestOneMemberHoldsTheVersion(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		const holder = 2
+		var released atomic.Bool
+		c := newCluster(t, 3, all(shortIntervals, stableLeader, func(i int, cfg *cluster.Config) {
+			cfg.SetVersions(1, 2)
+			cfg.HoldVersion = i == holder && !released.Load()
+		}))
+		c.ready()
+		id := c.forward(0)
+		wantHeld := func(when string) {
+			t.Helper()
+			if got := c.reconcile(); got != 1 {
+				t.Fatalf("cluster version %d %s", got, when)
+			}
+			c.wantGated(id)
+		}
+		for c.leader() != holder {
+			c.supports(2, 2, 1)
+			wantHeld("while the holder follows")
+			leader := c.leader()
+			c.stop(leader)
+			c.leader()
+			c.start(leader)
+			c.ready()
+		}
+		c.supports(2, 2, 1)
+		wantHeld("while the holder leads")
+
+		c.stop(holder)
+		until(t, "the member is missed", func() bool { return c.silent(holder) })
+		wantHeld("while the holder is down")
+		c.start(holder)
+		c.supports(2, 2, 1)
+		wantHeld("after the holder has returned")
+
+		c.stop(holder)
+		released.Store(true)
+		c.start(holder)
+		for _, n := range c.nodes {
+			until(t, "the new version", func() bool { return n.Status().ClusterVersion == 2 })
+		}
+		c.ready()
+		c.wantNotGated(id)
+	})
+}

@@ -1,0 +1,28 @@
+package node
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/fsm"
+)
+
+func TestEveryClusterVersionNamesItsFeatures(t *testing.T) {
+	t.Parallel()
+	for v := fsm.OldestVersion; v < fsm.NewestVersion; v++ {
+		if got := waitingFeatures(&cluster.Status{ClusterVersion: v, Supports: v + 1}); len(got) == 0 {
+			t.Errorf("featuresSince lacks cluster version %d", v+1)
+		}
+	}
+}
+
+func TestWaitingFeatures(t *testing.T) {
+	t.Parallel()
+	for version, want := range map[uint32]bool{0: false, 5: true, 6: true, 7: false} {
+		got := waitingFeatures(&cluster.Status{ClusterVersion: version, Supports: 7})
+		if slices.Contains(got, "Secrets Manager") != want || !want && len(got) > 0 {
+			t.Errorf("at cluster version %d, these wait: %q", version, got)
+		}
+	}
+}
