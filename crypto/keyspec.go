@@ -113,3 +113,18 @@ func MarshalPKCS8(spec kms.KeySpec, secret []byte) ([]byte, error) {
 	}
 	return s.pkcs8(secret)
 }
+
+// PublicKeyOf returns the public key for a secret in the form that GenerateKey returns. It fails with
+// ErrKeySpec for a spec without key pairs.
+func PublicKeyOf(spec kms.KeySpec, secret []byte) ([]byte, error) {
+	s, ok := schemes[spec]
+	if !ok {
+		return nil, ErrKeySpec
+	}
+	key, err := s.openPrivate(secret)
+	if err != nil {
+		return nil, ErrPrivateKey
+	}
+	defer key.wipe()
+	return key.public().spki(), nil
+}

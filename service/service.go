@@ -70,8 +70,10 @@ type Config struct {
 	Job *Job
 	// Managed creates AWS managed keys.
 	Managed MakeManaged
-	Logger  *slog.Logger
-	Now     func() time.Time
+	// Preset, if set, may choose the ID and material of what a call creates. A server never sets it.
+	Preset func(*Call) *Preset
+	Logger *slog.Logger
+	Now    func() time.Time
 	// DuePoll is how often the leader scans for scheduled tasks when no command was applied and no
 	// known due time has arrived. The default is a minute.
 	DuePoll time.Duration
@@ -116,6 +118,7 @@ type Service struct {
 	job            *Job
 	jobsChanged    chan struct{} // holds a token when a command was applied or a run has ended
 	makeManaged    MakeManaged
+	preset         func(*Call) *Preset
 	queryHandler   func(ctx context.Context, question []byte) ([]byte, error)
 	taskPoll       time.Duration
 	drain          time.Duration
@@ -134,7 +137,7 @@ func New(cfg Config) *Service {
 	s := &Service{
 		cluster: cfg.Cluster, keys: cfg.Keys, auditLog: cfg.Trail, log: cfg.Logger, now: cfg.Now, roots: cfg.Roots,
 		ops:   make(map[opKey]*Row, len(cfg.Rows)),
-		tasks: cfg.Due, resourceTasks: cfg.Tasks, makeManaged: cfg.Managed, queryHandler: cfg.Answer,
+		tasks: cfg.Due, resourceTasks: cfg.Tasks, makeManaged: cfg.Managed, preset: cfg.Preset, queryHandler: cfg.Answer,
 		taskPoll: cmp.Or(cfg.DuePoll, defaultTaskPoll), drain: cfg.Drain, commandApplied: make(chan struct{}, 1),
 		job: cfg.Job, jobsChanged: make(chan struct{}, 1),
 		lastUse: newLastUseLog(), lastUseInterval: cmp.Or(cfg.UsageEvery, defaultLastUseInterval),

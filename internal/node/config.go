@@ -34,6 +34,9 @@ type Config struct {
 	ReserveDisk bool
 	// InProcess is set if the whole cluster runs in this process. No node may leave it then.
 	InProcess bool
+	// Starting, if set, keeps the node from reporting that it is ready while it returns an error. Calls
+	// are served meanwhile.
+	Starting func() error
 	// DrainTime is how long /readyz returns 503 before the node stops or leaves its cluster.
 	DrainTime time.Duration
 	// warnings are shown by kmsd status for as long as the node runs.
@@ -185,6 +188,9 @@ func NewConfig(ctx context.Context, cfg *config.Config, log *slog.Logger) (Confi
 		Log:             log,
 	}
 	var err error
+	if out.warnings, err = checkDevOrigin(cfg.Data); err != nil {
+		return out, err
+	}
 	if out.Seal, err = cfg.OpenSeal(ctx, false); err != nil {
 		return out, err
 	}

@@ -47,6 +47,10 @@ type DevConfig struct {
 	Account string
 	// AccessKeyID and SecretAccessKey are the root credential. It is random if they are empty.
 	AccessKeyID, SecretAccessKey string
+	// Socket is the path of the first node's admin socket, or "" for none.
+	Socket string
+	// Preset is service.Config.Preset. Once it has been set, the data is only for tests.
+	Preset func(*service.Call) *service.Preset
 
 	// These are passed on in each node's Config.
 	Console         config.Console
@@ -54,14 +58,17 @@ type DevConfig struct {
 	Clock           cluster.Clock
 	Host            cluster.Host // its Network also carries the API and metrics listeners
 	DroppedLogLines func() uint64
+	Starting        func() error
 }
 
-// DevCluster is a whole cluster in this process. It serves plain HTTP on the loopback interface.
+// DevCluster is a whole cluster in this process. It serves plain HTTP.
 type DevCluster struct {
-	Nodes  []*Node
-	Root   Credential
-	log    *slog.Logger
-	remove func() error // removes temporary data
+	Nodes []*Node
+	Root  Credential
+	// Started is the state when StartDev returned.
+	Started *fsm.Snapshot
+	log     *slog.Logger
+	remove  func() error // removes temporary data
 
 	mu    sync.Mutex
 	addrs map[string]string // guarded by mu: node id → cluster address
@@ -102,12 +109,28 @@ func StartDev(ctx context.Context, d *DevConfig, log *slog.Logger) (_ *DevCluste
 	if err != nil {
 		return nil, err
 	}
+	if err := d.markPublic(dir, file); err != nil {
+		return nil, err
+	}
 	for i, id := range file.NodeIDs {
 		if err := c.StartNode(ctx, d, i, id, DevNodeDir(dir, i), sealer); err != nil {
 			return nil, fmt.Errorf("starting node %d: %w", i, err)
 		}
 	}
 	return c, c.readRoot(ctx, d, file)
+}
+
+// markPublic marks the nodes' directories if the cluster has public credentials or will get public keys.
+func (d *DevConfig) markPublic(dir string, file devFile) error {
+	if d.Preset == nil && file.AccessKeyID != TestAccessKeyID {
+		return nil
+	}
+	for i := range file.NodeIDs {
+		if err := markTestOnly(DevNodeDir(dir, i)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // DevNodeDir returns the data directory of node i of the development cluster in dir.
@@ -179,7 +202,7 @@ func (d *DevConfig) initialize(ctx context.Context, dir string, sealer seal.Seal
 	return file, durable.WriteFile(filepath.Join(dir, devFileName), text)
 }
 
-// StartNode starts node i, which has the given ID and data directory, on the loopback interface.
+// StartNode starts node i, which has the given ID and data directory.
 func (c *DevCluster) StartNode(ctx context.Context, d *DevConfig, i int, id, dir string, sealer seal.Sealer) error {
 	api, err := d.listen(nthAddr(d.Listen, i))
 	if err != nil {
@@ -207,6 +230,11 @@ func (c *DevCluster) StartNode(ctx context.Context, d *DevConfig, i int, id, dir
 		Host:            d.Host,
 		Log:             c.log,
 		DroppedLogLines: d.DroppedLogLines,
+		Starting:        d.Starting,
+		AdjustPipeline:  func(pipeline *service.Config) { pipeline.Preset = d.Preset },
+	}
+	if i == 0 {
+		cfg.AdminSocket = d.Socket
 	}
 	n, err := d.openWithKMIP(ctx, cfg, i)
 	if err != nil {
@@ -241,9 +269,14 @@ func nthAddr(first string, i int) string {
 	return net.JoinHostPort(host, strconv.Itoa(n))
 }
 
-// Endpoint returns the URL of node i's API.
+// Endpoint returns the URL of node i's API. For a node that listens on all addresses, it names the
+// loopback address.
 func (c *DevCluster) Endpoint(i int) string {
-	return "http://" + c.Nodes[i].cfg.APIListeners[0].Addr().String()
+	address := c.Nodes[i].cfg.APIListeners[0].Addr().String()
+	if at, err := netip.ParseAddrPort(address); err == nil && at.Addr().IsUnspecified() {
+		address = net.JoinHostPort("127.0.0.1", strconv.Itoa(int(at.Port())))
+	}
+	return "http://" + address
 }
 
 // resolve finds a member's cluster port, which the kernel chose.
@@ -301,8 +334,11 @@ func (c *DevCluster) readRoot(ctx context.Context, d *DevConfig, file devFile) e
 	if err != nil {
 		return fmt.Errorf("decrypting the root credential: %w", err)
 	}
-	c.Root = Credential{key.ID, string(secret)}
+	c.Root, c.Started = Credential{key.ID, string(secret)}, view.Snapshot()
 	if d.AccessKeyID != "" && c.Root != (Credential{d.AccessKeyID, d.SecretAccessKey}) {
+		if d.AccessKeyID == TestAccessKeyID {
+			return errors.New("this cluster was created without --test-credentials")
+		}
 		return errors.New("KMSD_ROOT_ACCESS_KEY_ID and KMSD_ROOT_SECRET_ACCESS_KEY do not match the credential that this cluster was created with")
 	}
 	return nil

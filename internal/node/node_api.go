@@ -72,6 +72,9 @@ func (n *Node) injectedDial() func(context.Context, string) (net.Conn, error) {
 }
 
 func (n *Node) adminBackend() adminapi.Node {
+	if isTestOnly(n.cfg.DataDir) {
+		return testOnlyNode{devNode{adminNode{n}}}
+	}
 	if n.cfg.InProcess {
 		return devNode{adminNode{n}}
 	}
@@ -95,6 +98,9 @@ func (n *Node) openServers(registry Registry) (err error) {
 		Now:             cfg.now,
 		Logger:          cfg.Log,
 		Registerer:      n.traffic.observe(registry),
+	}
+	if cfg.Starting != nil {
+		api.Backend = startingBackend{api.Backend, cfg.Starting}
 	}
 	if api.Console, err = n.newConsole(); err != nil {
 		return err

@@ -1,9 +1,12 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"time"
+
+	"github.com/kmsd/kmsd/httpapi"
 )
 
 const (
@@ -82,7 +85,20 @@ func (n *Node) ready(ctx context.Context) error {
 	if n.apiCerts != nil && n.apiCerts.NotAfter().IsZero() {
 		return n.apiCerts.Reload()
 	}
+	if n.cfg.Starting != nil {
+		return n.cfg.Starting()
+	}
 	return nil
+}
+
+// startingBackend applies Config.Starting to /readyz.
+type startingBackend struct {
+	httpapi.Backend
+	starting func() error
+}
+
+func (b startingBackend) Ready(ctx context.Context) error {
+	return cmp.Or(b.Backend.Ready(ctx), b.starting())
 }
 
 // Notify sends a state to the service manager (sd_notify(3)), if there is one. Errors are only logged,

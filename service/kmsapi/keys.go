@@ -17,7 +17,7 @@ import (
 
 func (a *api) createKey(ctx context.Context, r *service.Request, in *wire.CreateKeyRequest) (fsm.Args, *wire.CreateKeyResponse, error) {
 	key := fsm.Key{
-		Account: r.Principal.Account, Region: r.Region, ID: newKeyID(in), Created: r.Now, Description: text(in.Description),
+		Account: r.Principal.Account, Region: r.Region, ID: newKeyID(r, in), Created: r.Now, Description: text(in.Description),
 		Spec: kms.KeySpec(keySpec(in)), Usage: keyUsage(in), Origin: kms.OriginKMS, Manager: kms.ManagerCustomer,
 		State: kms.Enabled, MultiRegion: isTrue(in.MultiRegion),
 	}
@@ -42,7 +42,10 @@ func (a *api) createKey(ctx context.Context, r *service.Request, in *wire.Create
 	return fsm.CreateKey{Key: key, Material: material, Policy: policy, Tags: tags(in.Tags)}, &wire.CreateKeyResponse{KeyMetadata: metadata}, nil
 }
 
-func newKeyID(in *wire.CreateKeyRequest) string {
+func newKeyID(r *service.Request, in *wire.CreateKeyRequest) string {
+	if preset := r.Preset(); preset != nil {
+		return preset.ID
+	}
 	if isTrue(in.MultiRegion) {
 		return newMultiRegionID()
 	}
@@ -56,7 +59,13 @@ func (a *api) firstMaterial(ctx context.Context, r *service.Request, key *fsm.Ke
 		return nil, nil
 	}
 	id, spec, now := key.ID, key.Spec, r.Now
-	material, err := runKeyGeneration(ctx, r, spec, func() (*fsm.Material, error) { return a.newMaterial(id, spec, now) })
+	var material *fsm.Material
+	var err error
+	if preset := r.Preset(); preset != nil {
+		material, err = a.sealMaterial(id, preset.Secret, preset.Public, now)
+	} else {
+		material, err = runKeyGeneration(ctx, r, spec, func() (*fsm.Material, error) { return a.newMaterial(id, spec, now) })
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -23,6 +23,10 @@ func (a *api) newMaterial(keyID string, spec kms.KeySpec, now int64) (*fsm.Mater
 		return nil, err
 	}
 	defer crypto.Wipe(secret)
+	return a.sealMaterial(keyID, secret, public, now)
+}
+
+func (a *api) sealMaterial(keyID string, secret, public []byte, now int64) (*fsm.Material, error) {
 	id := crypto.MaterialID(keyID, secret)
 	sealed, err := a.Keyring.Seal(MaterialPurpose, materialName(keyID, id), secret)
 	if err != nil {

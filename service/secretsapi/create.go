@@ -38,9 +38,16 @@ var createSecretOp = operation("CreateSecret", ownQuota, service.Op[wire.CreateS
 func plannedSecret(r *service.Request, in *wire.CreateSecretRequest) service.Resource {
 	res := find(r, in.Name)
 	if res.Missing {
-		res.ARN = res.ARN[:len(res.ARN)-len(unknownSuffix)] + newSuffix()
+		res.ARN = res.ARN[:len(res.ARN)-len(unknownSuffix)] + plannedSuffix(r)
 	}
 	return withKeyARNs(r, res, in.KmsKeyId, in.AddReplicaRegions)
+}
+
+func plannedSuffix(r *service.Request) string {
+	if preset := r.Preset(); preset != nil {
+		return preset.ID
+	}
+	return newSuffix()
 }
 
 func createActions(in *wire.CreateSecretRequest) (also []string) {

@@ -196,11 +196,16 @@ func (a application) cosign(t *testing.T, dir string) {
 	wantShown(t, a.run(t, dir, a.get(t, manual.Tools, "cosign", "sh")), `Verified OK`)
 }
 
-// testSuite runs the script with a "make test" that creates a key in a Region of its own.
+// testSuite runs the script with a "make test" that creates a key in a Region of its own, and then
+// with one that uses the seed file.
 func (a application) testSuite(t *testing.T, dir string) {
-	w := *a.workstation
+	w, script := *a.workstation, a.get(t, manual.Testing, "", "sh")
 	w.profile = `make() { aws --endpoint-url "$AWS_ENDPOINT_URL" --region us-test-1 kms create-key; }` + "\n"
-	wantShown(t, w.run(t, dir, a.get(t, manual.Testing, "", "sh")), `arn:aws:kms:us-test-1:`+account+`:key/`)
+	wantShown(t, w.run(t, dir, script), `arn:aws:kms:us-test-1:`+account+`:key/`)
+
+	w.profile = "cat >seed.yaml <<'END'\n" + a.get(t, manual.Testing, "Seed files", "yaml") + "END\n" +
+		`make() { aws --endpoint-url "$AWS_ENDPOINT_URL" kms describe-key --key-id alias/invoices; }` + "\n"
+	wantShown(t, w.run(t, dir, strings.Replace(script, "kmsd dev", "kmsd dev --seed seed.yaml", 1)), `key/1234abcd-`)
 }
 
 // migration moves a data key to the workstation's node. The shared dev cluster plays AWS.

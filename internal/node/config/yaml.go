@@ -44,7 +44,7 @@ func ReadYAML(path string) (map[string]any, error) {
 }
 
 func parseYAML(data []byte) (map[string]any, error) {
-	text := plainSpaces(textfile.Decode(data))
+	text := PlainSpaces(textfile.Decode(data))
 	var tree map[string]any
 	err := yaml.Unmarshal([]byte(text), &tree)
 	if err == nil && (utf8.ValidString(text) || !hasInvalidText(tree)) {
@@ -54,12 +54,17 @@ func parseYAML(data []byte) (map[string]any, error) {
 		line, column := textfile.Position(text, at)
 		return nil, fmt.Errorf("line %d, column %d: this is not valid UTF-8: save the file as UTF-8", line, column)
 	}
+	return nil, YAMLError(err)
+}
+
+// YAMLError converts an error of the YAML parser to one that has the position and does not quote the file.
+func YAMLError(err error) error {
 	var positioned yaml.Error
 	if errors.As(err, &positioned) && positioned.GetToken() != nil && positioned.GetToken().Position != nil {
 		at := positioned.GetToken().Position
-		return nil, fmt.Errorf("line %d, column %d: %s", at.Line, at.Column, describeYAMLError(positioned.GetMessage()))
+		return fmt.Errorf("line %d, column %d: %s", at.Line, at.Column, describeYAMLError(positioned.GetMessage()))
 	}
-	return nil, errors.New(describeYAMLError(""))
+	return errors.New(describeYAMLError(""))
 }
 
 // yamlErrorTexts replace the parser's messages, which quote the file and so may quote a password.
@@ -86,9 +91,9 @@ func describeYAMLError(message string) string {
 	return "this is not valid YAML: put values that begin with a special character, such as * | > or @, in quotes"
 }
 
-// plainSpaces replaces the no-break spaces in text pasted from web pages and word processors with
+// PlainSpaces replaces the no-break spaces in text pasted from web pages and word processors with
 // ordinary spaces. It keeps those between two visible characters, where they may be part of a name.
-func plainSpaces(text string) string {
+func PlainSpaces(text string) string {
 	isSpace := func(r rune) bool { return r == '\u00a0' || r == '\u202f' }
 	if !strings.ContainsFunc(text, isSpace) || !utf8.ValidString(text) {
 		return text

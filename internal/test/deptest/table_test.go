@@ -119,6 +119,7 @@ var imports = map[string][]string{
 	// The client that operator commands use to call a running node.
 	"internal/adminclient": {"kms", "wire", "wire/admin"},
 	"internal/console":     {},
+	"internal/seed":        append([]string{"crypto", "fsm", "kms", "service", "internal/apis", "internal/node/config", "internal/textfile"}, wires...),
 	"internal/demo":        {"internal/apis"},
 	"internal/durable":     {"kms", "internal/failpoint"},
 	"internal/esdk":        {},
@@ -159,6 +160,7 @@ var imports = map[string][]string{
 	"test/integration": {"fsm", "kms"},
 	// The client commands, with real programs.
 	"test/buckets":    {},
+	"test/containers": {},
 	"test/rotation":   {},
 	"test/disks":      {},
 	"test/kubernetes": {},
@@ -200,7 +202,7 @@ var libraries = map[string][]string{
 	"github.com/ebitengine/purego": {"cmd/kmsd-pkcs11"},
 	"github.com/fxamacker/cbor/v2": {"fsm", "service", "cluster", "audit", "crypto", "crypto/attestation", "usage"},
 	// The configuration file: strict, without dependencies of its own, maintained.
-	"github.com/goccy/go-yaml": {"cmd/kmsd/internal/nodecmd", "internal/node/config"},
+	"github.com/goccy/go-yaml": {"internal/seed", "cmd/kmsd/internal/nodecmd", "internal/node/config"},
 	// SAML signatures, and the XML trees that the signature library works on.
 	"github.com/russellhaering/goxmldsig": {"saml"},
 	"github.com/beevik/etree":             {"saml"},
@@ -231,7 +233,7 @@ var libraries = map[string][]string{
 	"k8s.io/kms":                          {"internal/client/k8splugin"},
 	// The linearizability checker.
 	"github.com/anishathalye/porcupine":  {},
-	"github.com/aws/aws-sdk-go-v2":       {"internal/adminclient", "internal/demo", "crypto/seal/awskms", "backup/awss3", "bench/scale", "xksclient", "cmd/kmsd/internal/cli", "internal/node/config", "internal/client/kmsclient", "internal/client/envelope"},
+	"github.com/aws/aws-sdk-go-v2":       {"internal/adminclient", "internal/demo", "internal/seed", "crypto/seal/awskms", "backup/awss3", "bench/scale", "xksclient", "cmd/kmsd/internal/cli", "internal/node/config", "internal/client/kmsclient", "internal/client/envelope"},
 	"github.com/aws/smithy-go":           {"internal/client/kmsclient"},
 	"github.com/c2sp/wycheproof":         {},
 	"github.com/google/go-cmp":           {},

@@ -25,6 +25,7 @@ const (
 	Compatibility = "docs/reference/compatibility.md"
 	Configuration = "docs/reference/configuration.md"
 	Console       = "docs/use/console.md"
+	Containers    = "docs/operate/containers.md"
 	Explain       = "docs/use/access-denied.md"
 	ExternalKeys  = "docs/use/xks-proxy.md"
 	Federation    = "docs/use/federation.md"

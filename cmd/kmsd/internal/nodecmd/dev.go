@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"path/filepath"
 	"strconv"
 
@@ -26,8 +27,13 @@ type Dev struct {
 	Account  string `default:"123456789012" help:"The 12-digit account ID."`
 	Region   string `default:"us-east-1" help:"The Region in the printed environment variables. All Regions are served."`
 	Demo     bool   `help:"Add sample users, roles, keys and calls, so that the console has something to show. Samples that exist are left unchanged."`
+	Seed     string `placeholder:"FILE" help:"Create the keys, aliases, secrets and parameters of this YAML file, with the same IDs and key material in every run. Those that exist are left unchanged."`
 	EnvFile  string `placeholder:"FILE" help:"Write the printed environment variables to this file when the cluster is ready."`
 	LogLevel string `default:"error" enum:"debug,info,warn,error" help:"Minimum log level: debug, info, warn or error. info also shows the nodes' metrics addresses."`
+
+	Expose          bool   `help:"Allow --listen to name an address other than loopback, as is needed in a container. The API is plain HTTP."`
+	TestCredentials bool   `help:"Use the public root credential kmsdtestaccesskey with the secret kmsdtestsecretkey, instead of a random one."`
+	Socket          string `env:"KMSD_DEV_SOCKET" placeholder:"PATH" help:"Create the first node's admin socket at this path. The container image sets it, so that kmsd status works there."`
 
 	// Console has its own variables, because those of a server on this host must not affect dev.
 	Console config.Console `embed:"" prefix:"console-" envprefix:"KMSD_DEV_CONSOLE_"`
@@ -48,8 +54,12 @@ func (d *Dev) Validate() error {
 		return errors.New("--nodes must be 1, 3 or 5")
 	case err != nil:
 		return fmt.Errorf("--listen: %w", err)
-	case !isLoopback(host):
-		return errors.New("--listen must be a loopback address: dev serves plain HTTP")
+	case !isLoopback(host) && !d.Expose:
+		return errors.New("--listen must be a loopback address unless you add --expose: dev serves plain HTTP")
+	case d.TestCredentials && d.AccessKeyID+d.SecretAccessKey != "":
+		return errors.New("--test-credentials cannot be used with KMSD_ROOT_ACCESS_KEY_ID or KMSD_ROOT_SECRET_ACCESS_KEY")
+	case d.Socket != "" && isNodeDir(filepath.Dir(d.Socket)):
+		return fmt.Errorf("--socket: %s is a server's data directory, which kmsd dev must not use", filepath.Dir(d.Socket))
 	case !kms.ValidAccount(d.Account):
 		return errors.New("--account must be 12 digits")
 	case !kms.ValidRegion(d.Region):
@@ -83,6 +93,23 @@ func isLoopback(host string) bool {
 	return host == "localhost" || (ip != nil && ip.IsLoopback())
 }
 
+func isNodeDir(dir string) bool {
+	_, err := os.Lstat(filepath.Join(dir, "node.json"))
+	return err == nil
+}
+
+// warnIfExposed prints a warning if other machines may reach the API.
+func (d *Dev) warnIfExposed(std *cli.Streams) {
+	if host, _, _ := net.SplitHostPort(d.Listen); isLoopback(host) { // checked by Validate
+		return
+	}
+	risk := "Anyone on the network path can read the traffic"
+	if d.TestCredentials {
+		risk = "Anyone who can connect has full access with the public test credentials"
+	}
+	fmt.Fprintf(std.Err, "WARNING: kmsd dev listens on %s over plain HTTP. %s. Never use it for real keys or secrets.\n", d.Listen, risk)
+}
+
 // Run runs the cluster until ctx is canceled.
 func (d *Dev) Run(ctx context.Context, std *cli.Streams) error {
 	log := config.Log{Level: d.LogLevel}
@@ -92,8 +119,16 @@ func (d *Dev) Run(ctx context.Context, std *cli.Streams) error {
 	cfg := &node.DevConfig{
 		Nodes: d.Nodes, Listen: d.Listen, Data: d.Data, Account: d.Account, KMIPListen: d.KMIPListen, KMIPNames: d.KMIPName,
 		AccessKeyID: d.AccessKeyID, SecretAccessKey: d.SecretAccessKey, DroppedLogLines: std.Queue.Dropped,
-		Host: cluster.Host{Network: std.Network}, Clock: std.Clock, Console: d.Console,
+		Host: cluster.Host{Network: std.Network}, Clock: std.Clock, Console: d.Console, Socket: d.Socket,
 	}
+	if d.TestCredentials {
+		cfg.AccessKeyID, cfg.SecretAccessKey = node.TestAccessKeyID, node.TestSecretAccessKey
+	}
+	seeding, err := d.readSeed(cfg)
+	if err != nil {
+		return err
+	}
+	d.warnIfExposed(std)
 	c, err := node.StartDev(ctx, cfg, log.Logger(std.Err))
 	if err != nil && ctx.Err() != nil {
 		return nil // interrupted before it was ready; StartDev has stopped the nodes
@@ -101,7 +136,7 @@ func (d *Dev) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return withExitCode(err)
 	}
-	err = d.prepare(ctx, c, std)
+	err = d.prepare(ctx, c, seeding, std)
 	if err == nil {
 		err = c.Wait(ctx)
 	}
@@ -110,12 +145,16 @@ func (d *Dev) Run(ctx context.Context, std *cli.Streams) error {
 	return errors.Join(withExitCode(err), c.Stop(stopping))
 }
 
-// prepare adds the sample data and announces the cluster. The console's link goes to standard error,
+// prepare fills the cluster and announces it. The console's link goes to standard error,
 // because a shell may evaluate standard output.
-func (d *Dev) prepare(ctx context.Context, c *node.DevCluster, std *cli.Streams) error {
+func (d *Dev) prepare(ctx context.Context, c *node.DevCluster, s *seeding, std *cli.Streams) error {
+	if err := s.apply(ctx, c, std); err != nil && ctx.Err() == nil {
+		return err
+	}
 	if err := d.fill(ctx, c, std); err != nil && ctx.Err() == nil {
 		return err
 	}
+	s.done.Store(ctx.Err() == nil)
 	hint := d.consoleHint(ctx, c, std)
 	if ctx.Err() != nil {
 		return nil // stopped before it was ready

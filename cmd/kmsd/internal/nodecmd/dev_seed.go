@@ -1,0 +1,53 @@
+package nodecmd
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/seed"
+)
+
+// seeding is the state of "kmsd dev" while it adds the seed file and the sample data.
+type seeding struct {
+	file    *seed.File // nil without --seed
+	presets seed.Presets
+	done    atomic.Bool
+}
+
+var errSeeding = errors.New("the development cluster is being filled")
+
+// readSeed reads the seed file, if there is one, and prepares the cluster's configuration for it.
+func (d *Dev) readSeed(cfg *node.DevConfig) (s *seeding, err error) {
+	s = new(seeding)
+	if d.Seed != "" || d.Demo {
+		cfg.Starting = s.pending
+	}
+	if d.Seed == "" {
+		return s, nil
+	}
+	if s.file, err = seed.Read(d.Seed, d.Region); err != nil {
+		return nil, &cli.ExitError{Code: cli.ExitUsage, Err: err}
+	}
+	cfg.Preset = s.presets.Find
+	return s, nil
+}
+
+func (s *seeding) pending() error {
+	if s.done.Load() {
+		return nil
+	}
+	return errSeeding
+}
+
+func (s *seeding) apply(ctx context.Context, c *node.DevCluster, std *cli.Streams) error {
+	if s.file == nil {
+		return nil
+	}
+	return s.file.Apply(ctx, seed.Config{
+		Endpoint: c.Endpoint(0), AccessKeyID: c.Root.ID, SecretAccessKey: c.Root.Secret,
+		Dial: std.Dial, Presets: &s.presets, State: c.Started,
+	})
+}

@@ -1,0 +1,94 @@
+package seed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"runtime"
+	"sync"
+	"sync/atomic"
+
+	"github.com/kmsd/kmsd/crypto"
+	"github.com/kmsd/kmsd/fsm"
+)
+
+// concurrentCalls is high enough for the cluster to commit many writes with each sync.
+const concurrentCalls = 32
+
+// Config says which cluster to fill. All fields are required.
+type Config struct {
+	Endpoint string
+	// AccessKeyID and SecretAccessKey are the account's root credential.
+	AccessKeyID, SecretAccessKey string
+	Dial                         func(ctx context.Context, network, address string) (net.Conn, error)
+	// Presets must be known to all nodes.
+	Presets *Presets
+	// State is the cluster's state before Apply.
+	State *fsm.Snapshot
+}
+
+// Apply creates the entries that the cluster lacks, and leaves the others unchanged. It fails if a key
+// exists with other material. After an error, some of the other entries exist.
+func (f *File) Apply(ctx context.Context, cfg Config) error {
+	transport := &http.Transport{DialContext: cfg.Dial, MaxIdleConnsPerHost: concurrentCalls}
+	defer transport.CloseIdleConnections()
+	client := &client{cfg, &http.Client{Transport: transport}}
+	err := each(ctx, f.stages[keyStage], runtime.GOMAXPROCS(0), func(c *call) error { return c.prepareKey(cfg.State.View()) })
+	for _, stage := range f.stages {
+		if err == nil {
+			err = each(ctx, stage, concurrentCalls, func(c *call) error { return client.create(ctx, c) })
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", f.path, err)
+	}
+	return nil
+}
+
+// prepareKey derives a key's material if the file has none, and compares it with an existing key's.
+func (c *call) prepareKey(view *fsm.View) (err error) {
+	p := &c.preset
+	if p.Secret == nil {
+		if p.Secret, p.Public, err = derive(c.spec, p.ID); err != nil {
+			return err
+		}
+	}
+	key, exists := view.Key(c.region, p.ID)
+	if !exists {
+		return nil
+	}
+	if _, same := view.Material(key.MaterialOwner(), crypto.MaterialID(p.ID, p.Secret)); !same || key.Spec != c.spec {
+		return errors.New("the data directory has this key with another spec or other material: use a new directory")
+	}
+	return nil
+}
+
+// each runs do for the calls until one fails, and returns the error of the earliest call.
+func each(ctx context.Context, calls []*call, workers int, do func(*call) error) error {
+	var next atomic.Int64
+	var failed atomic.Bool
+	var all sync.WaitGroup
+	errs := make([]error, len(calls))
+	for range workers {
+		all.Go(func() {
+			for !failed.Load() && ctx.Err() == nil {
+				i := int(next.Add(1)) - 1
+				if i >= len(calls) {
+					return
+				}
+				if errs[i] = do(calls[i]); errs[i] != nil {
+					failed.Store(true)
+				}
+			}
+		})
+	}
+	all.Wait()
+	for i, err := range errs {
+		if err != nil {
+			return fmt.Errorf("line %d: %w", calls[i].line, err)
+		}
+	}
+	return ctx.Err()
+}

@@ -1,0 +1,137 @@
+package seed
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+
+	"github.com/kmsd/kmsd/internal/apis"
+	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/wire"
+)
+
+// maxFileSize is the size limit of a seed file, in bytes.
+const maxFileSize = 8 << 20
+
+// A File is a seed file that has been checked.
+type File struct {
+	path string
+	// stages are run in order. The calls within one are independent.
+	stages [3][]*call
+}
+
+// The stages.
+const (
+	keyStage = iota
+	aliasStage
+	valueStage
+)
+
+// A call creates one resource.
+type call struct {
+	line              int
+	api               *apis.Service
+	region, operation string
+	body              []byte
+	// preset is the new resource's ID and material. A key's material is nil until it is derived.
+	preset service.Preset
+	spec   kms.KeySpec // set for a key
+	secret string      // set for a secret: its name
+}
+
+type object = map[string]any
+
+// Read reads a seed file. region applies to entries without one. Errors give the line and the cause,
+// and never quote a value.
+func Read(path, region string) (*File, error) {
+	in, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer in.Close()
+	data, err := io.ReadAll(io.LimitReader(in, maxFileSize+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(data) > maxFileSize {
+		return nil, fmt.Errorf("%s: it is larger than %d MiB", path, maxFileSize>>20)
+	}
+	file, err := parse(data, region)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	file.path = path
+	return file, nil
+}
+
+// parse takes no-break spaces for spaces only if the file is invalid with them, so that values keep them.
+func parse(data []byte, region string) (*File, error) {
+	text := decodeText(data)
+	file, err := parseText(text, region)
+	if err != nil && config.PlainSpaces(text) != text {
+		return parseText(config.PlainSpaces(text), region)
+	}
+	return file, err
+}
+
+// A reader turns entries into calls.
+type reader struct {
+	File
+	region  string
+	defined map[name]int    // the line of each definition
+	keys    map[name]string // the key ID for each ID and alias
+}
+
+// A name identifies something that may be defined only once.
+type name struct{ kind, region, name string }
+
+func parseText(text, region string) (*File, error) {
+	root, err := parseYAML(text)
+	if err != nil {
+		return nil, err
+	}
+	r := &reader{region: region, defined: map[name]int{}, keys: map[name]string{}}
+	if root.kind == null {
+		return &r.File, nil
+	}
+	top := fieldsOf(root, "a seed file", "keys", "aliases", "secrets", "parameters")
+	for _, section := range []struct {
+		name string
+		read func(*node) error
+	}{{"keys", r.key}, {"aliases", r.alias}, {"secrets", r.secret}, {"parameters", r.parameter}} {
+		for _, entry := range top.list(section.name) {
+			if top.err == nil {
+				top.err = section.read(entry)
+			}
+		}
+	}
+	return &r.File, top.err
+}
+
+// define refuses the second definition of a name.
+func (r *reader) define(f *fields, n name) {
+	if line, ok := r.defined[n]; ok {
+		f.fail(f.node, "this %s is already defined in line %d", n.kind, line)
+	}
+	r.defined[n] = f.line
+}
+
+// add checks a request against the API's constraints, and adds the call. It omits empty members.
+func (r *reader) add(f *fields, stage int, c *call, request wire.Request, in object) {
+	maps.DeleteFunc(in, func(_ string, value any) bool {
+		tags, isList := value.([]object)
+		return value == "" || isList && len(tags) == 0
+	})
+	var err error
+	c.line = f.line
+	c.body, err = json.Marshal(in)
+	if err := cmp.Or(err, request.Decode(c.body)); err != nil {
+		f.fail(f.node, "%s: %v", c.operation, err)
+	}
+	r.stages[stage] = append(r.stages[stage], c)
+}
