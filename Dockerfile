@@ -2,7 +2,7 @@
 #
 #     docker build --tag kmsd .
 #
-# deploy/compose runs three of them.
+# See docs/operate/containers.md.
 
 FROM golang:1.26.8-bookworm AS build
 WORKDIR /src
@@ -11,7 +11,16 @@ RUN go mod download
 COPY . .
 RUN CGO_ENABLED=0 go build -mod=readonly -trimpath -ldflags="-s -w" -o /out/kmsd ./cmd/kmsd
 # Volumes take owner and mode from the image's directories.
-RUN install -d -m 0700 /out/root/var/lib/kmsd /out/root/media/kmsd-seal /out/root/var/backups/kmsd && install -d -m 0755 /out/root/etc/kmsd
+RUN install -d -m 0700 /out/root/var/lib/kmsd /out/root/media/kmsd-seal /out/root/var/backups/kmsd && \
+    install -d -m 0755 /out/root/etc/kmsd && install -d -m 1777 /out/root/tmp
+
+# The job that creates the cluster of deploy/compose. Unlike the nodes, it needs a shell.
+FROM build AS compose-bootstrap
+RUN install /out/kmsd /kmsd && install deploy/compose/bootstrap /bootstrap && \
+    install -d -m 0700 -o 65532 -g 65532 /handover /kms1/data /kms1/seal /kms2/data /kms2/seal /kms3/data /kms3/seal && \
+    install -d -m 0755 -o 65532 -g 65532 /ca
+USER 65532:65532
+ENTRYPOINT ["/bootstrap"]
 
 FROM scratch
 COPY --from=build --chown=65532:65532 /out/root/ /
@@ -21,14 +30,15 @@ COPY --from=build /out/kmsd /kmsd
 USER 65532:65532
 ENV PATH=/ \
     KMSD_DATA=/var/lib/kmsd \
-    KMSD_SEAL=file:/media/kmsd-seal/seal.key
-# All that is ever written. Run it with a read-only root file system.
+    KMSD_SEAL=file:/media/kmsd-seal/seal.key \
+    KMSD_DEV_SOCKET=/var/lib/kmsd/admin.sock
+# All that a server ever writes; "kmsd dev" also uses /tmp. Run it with a read-only root file system.
 VOLUME ["/var/lib/kmsd", "/media/kmsd-seal"]
 # API; cluster port.
 EXPOSE 9400/tcp 9500/tcp 9500/udp
 STOPSIGNAL SIGTERM
-# Over the admin socket in the data directory. A node that waits for a majority is not
-# healthy, and must not be restarted for that.
+# Over the admin socket in the data directory, for "kmsd dev" too. A node that waits for a
+# majority is not healthy, and must not be restarted for that.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s CMD ["/kmsd", "status"]
 ENTRYPOINT ["/kmsd"]
 CMD ["server"]

@@ -1,10 +1,9 @@
 # Three nodes and HAProxy on one host, for evaluation. This cluster survives the loss of a node
 # but not of the host. In production, run each node on its own host.
 #
-#     docker compose build
-#     docker compose run --rm kms1 init --account 123456789012
+#     docker compose up --detach --wait
 #
-# For the remaining steps, see "Docker and Docker Compose" in docs/operate/install.md.
+# See "Three nodes with Docker Compose" in docs/operate/containers.md.
 
 x-environment: &environment
   KMSD_API_NAME: kms.example.com
@@ -17,8 +16,9 @@ x-environment: &environment
   KMSD_BACKUP_DIR: /var/backups/kmsd
 
 x-node: &node
-  image: kmsd
   build: ../..
+  depends_on: &after-bootstrap
+    bootstrap: {condition: service_completed_successfully}
   restart: on-failure
   stop_grace_period: 60s
   read_only: true
@@ -29,10 +29,31 @@ x-node: &node
     nofile: 65536
 
 services:
+  # Creates the cluster at the first start, and does nothing later.
+  bootstrap:
+    build: {context: ../.., target: compose-bootstrap}
+    network_mode: none
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    environment:
+      <<: *environment
+      ACCOUNT: ${KMSD_ACCOUNT:-123456789012}
+    volumes:
+      - handover:/handover
+      - ca:/ca
+      - kms1-data:/kms1/data
+      - kms1-seal:/kms1/seal
+      - kms2-data:/kms2/data
+      - kms2-seal:/kms2/seal
+      - kms3-data:/kms3/data
+      - kms3-seal:/kms3/seal
+
   kms1:
     <<: *node
     environment:
       <<: *environment
+      KMSD_NAME: kms1
       KMSD_CLUSTER_ADVERTISE: kms1.example.com:9500
     volumes: ["kms1-data:/var/lib/kmsd", "kms1-seal:/media/kmsd-seal", "backups:/var/backups/kmsd"]
     networks:
@@ -44,6 +65,7 @@ services:
     <<: *node
     environment:
       <<: *environment
+      KMSD_NAME: kms2
       KMSD_CLUSTER_ADVERTISE: kms2.example.com:9500
     volumes: ["kms2-data:/var/lib/kmsd", "kms2-seal:/media/kmsd-seal", "backups:/var/backups/kmsd"]
     networks:
@@ -55,6 +77,7 @@ services:
     <<: *node
     environment:
       <<: *environment
+      KMSD_NAME: kms3
       KMSD_CLUSTER_ADVERTISE: kms3.example.com:9500
     volumes: ["kms3-data:/var/lib/kmsd", "kms3-seal:/media/kmsd-seal", "backups:/var/backups/kmsd"]
     networks:
@@ -64,14 +87,15 @@ services:
 
   haproxy:
     image: haproxy:2.6
+    depends_on: *after-bootstrap
     restart: unless-stopped
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
-    command: ["haproxy", "-f", "/etc/haproxy/haproxy.cfg"]
+    command: ["haproxy", "-f", "/usr/local/etc/haproxy/haproxy.cfg"]
     volumes:
-      - ../haproxy/haproxy.cfg:/etc/haproxy/haproxy.cfg:ro
-      - ./kmsd-ca.pem:/etc/haproxy/kmsd-ca.pem:ro
+      - ../haproxy/haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro
+      - ca:/etc/haproxy:ro,nocopy
     # These entries also resolve the names of nodes that are not running.
     extra_hosts:
       - "kms1.example.com:172.30.80.11"
@@ -89,6 +113,8 @@ networks:
 
 volumes:
   backups:
+  ca:
+  handover:
   kms1-data:
   kms1-seal:
   kms2-data:

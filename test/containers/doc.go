@@ -1,0 +1,5 @@
+// Package containers holds the tests of the Dockerfile and the Compose file. They have the build tag
+// containers, and need root, Buildah, runc, iproute2, HAProxy, curl and Docker Compose.
+//
+// Trust: the tests run only programs that they have built or that are installed.
+package containers
