@@ -53,7 +53,11 @@ func NoteOrigin(machine *fsm.Machine, backupTime, now time.Time) error {
 // OldRecipientsWarning returns the warning for a cluster that was created from a backup, whose
 // recovery identity may have been retired after the backup was made.
 func OldRecipientsWarning(meta *fsm.Cluster) string {
-	return "backups are encrypted to " + strings.Join(meta.BackupRecipients(), " and ") + ", as in the backup of " +
-		time.UnixMilli(meta.RecipientsFrom).UTC().Format(time.RFC3339) + ". If kmsd rotate-recovery was run since then, this cluster is " +
+	origin := "the backup"
+	if meta.RecipientsFrom != 0 { // a held cluster version may not store it
+		origin += " of " + time.UnixMilli(meta.RecipientsFrom).UTC().Format(time.RFC3339)
+	}
+	return "backups are encrypted to " + strings.Join(meta.BackupRecipients(), " and ") + ", as in " + origin +
+		". If kmsd rotate-recovery was run since then, this cluster is " +
 		"back on a RETIRED recovery identity: run kmsd rotate-recovery, or confirm the recipients with kmsd backup recipients"
 }

@@ -25,7 +25,7 @@ func (p *Pod) Restore(ctx context.Context, state *fsm.Machine, keyring *kmscrypt
 		}
 		return p.buildFirstNode(ctx, func(first cluster.InitNode) error {
 			_, err := cluster.InitRestored(ctx, cluster.RestoredConfig{
-				Node: first, State: state, Keyring: keyring, Now: time.Now(),
+				Node: first, State: state, Keyring: keyring, Now: time.Now(), HoldVersion: p.node.Cluster.HoldVersion,
 				Announce: func(f *cluster.Founded) error {
 					return writeClaim(first.DataDir, replaces, f, state.View())
 				},
@@ -45,6 +45,7 @@ func (p *Pod) Recover(ctx context.Context, agree func(*cluster.Survivor) error) 
 		}
 		_, err = cluster.Recover(ctx, cluster.RecoverConfig{
 			Node: p.initNode(p.volume.data, sealer), Logger: p.log, Host: p.host, Agree: agree,
+			HoldVersion: p.node.Cluster.HoldVersion,
 			Announce: func(dir string, f *cluster.Founded, state *fsm.Snapshot) error {
 				return writeClaim(dir, replaces, f, state.View())
 			},

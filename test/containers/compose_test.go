@@ -146,7 +146,9 @@ func testCompose(t *testing.T, b builder, kmsd *image) {
 	for _, name := range nodes {
 		await(t, "three voters", func() bool {
 			status, _ := p.services[name].command(t, "/kmsd", "status", "--json").Output() // it fails during elections
-			var s struct{ Quorum struct{ Voters, HealthyVoters int } }
+			var s struct {
+				Quorum struct{ Voters, HealthyVoters int }
+			}
 			return json.Unmarshal(status, &s) == nil && s.Quorum.Voters == 3 && s.Quorum.HealthyVoters == 3
 		})
 	}

@@ -1,7 +1,6 @@
 package nodecmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,9 +65,7 @@ func (c *Init) restore(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return fmt.Errorf("%w. Remove %s and run kmsd init again", err, c.Config.Data)
 	}
-	meta := *b.Machine.View().Meta()
-	meta.RecipientsFrom = cmp.Or(meta.RecipientsFrom, b.Header.Created.UnixMilli())
-	defer fmt.Fprintln(std.Err, "\nWARNING: "+node.OldRecipientsWarning(&meta)+".") // the last thing on the screen
+	defer fmt.Fprintln(std.Err, "\nWARNING: "+node.OldRecipientsWarning(b.Machine.View().Meta())+".") // the last thing on the screen
 	out.SealShares = config.TakeShares(sealer)
 	if c.JSON {
 		return std.JSON(out)
@@ -80,8 +77,7 @@ func (c *Init) restore(ctx context.Context, std *cli.Streams) error {
 	return c.showRestored(std, out)
 }
 
-// openBackup decrypts and checks the backup. It notes the backup's time in the state, unless a held
-// cluster version cannot store that.
+// openBackup decrypts and checks the backup.
 func (r *restoreFlags) openBackup(holdVersion bool) (*backupfile.Backup, error) {
 	keys, err := r.Keys()
 	if err != nil {
@@ -94,10 +90,15 @@ func (r *restoreFlags) openBackup(holdVersion bool) (*backupfile.Backup, error) 
 	if _, err := b.Check(); err != nil {
 		return nil, fmt.Errorf("%s: %w", r.FromBackup, err)
 	}
+	return b, noteOrigin(b, holdVersion)
+}
+
+// noteOrigin records the backup's time in its state, unless a held cluster version cannot store that.
+func noteOrigin(b *backupfile.Backup, holdVersion bool) error {
 	if holdVersion && b.Header.ClusterVersion < fsm.CheckedRestores {
-		return b, nil
+		return nil
 	}
-	return b, node.NoteOrigin(b.Machine, b.Header.Created, time.Now())
+	return node.NoteOrigin(b.Machine, b.Header.Created, time.Now())
 }
 
 // restoreWith creates the cluster under an open seal. No node can start unless announce succeeds.

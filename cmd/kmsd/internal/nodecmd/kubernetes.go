@@ -92,7 +92,7 @@ func (c *kubernetesRestore) Run(ctx context.Context, std *cli.Streams) error {
 	if _, err := b.Check(); err != nil {
 		return err
 	}
-	if err := node.NoteOrigin(b.Machine, b.Header.Created, time.Now()); err != nil {
+	if err := noteOrigin(b, c.Config.Cluster.HoldVersion); err != nil {
 		return err
 	}
 	if err := p.Restore(ctx, b.Machine, b.Keyring); err != nil {
