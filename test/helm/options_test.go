@@ -34,12 +34,18 @@ kubectl wait --for=condition=Established crd --all --timeout=5m`
 func testOptions(s *site) {
 	s.install(prerequisites, "--set seal.existingSecret=own-seal,tls.existingSecret=own-tls,backup.existingClaim=backups"+
 		",serviceMonitor.enabled=true,antiAffinity=preferred,podLabels.team=security,nodeSelector.disk=ssd,tolerations[0].operator=Exists"+
+		",service.extraPorts[0].name=kmip,service.extraPorts[0].port=5696"+
 		",networkPolicy.apiFrom[0].podSelector.matchLabels.app=payments-app --set-string account=123456789012")
 	s.sh("cp tls.crt kmsd-ca.pem; grep 123456789012 root.ini")
 	s.wantDecrypts(s.encrypt())
 	s.wantFailure("kubectl get secret kmsd-seal", "not found")
 	s.wantFailure("kubectl auth can-i create secrets --as system:serviceaccount:$NAMESPACE:kmsd", "no")
 	s.checkMetrics()
+	s.checkNetworkPolicy()
+	s.sh("AWS_SHARED_CREDENTIALS_FILE=root.ini kmsd rotate-ca --data " + s.pod("kmsd-1").root() + "/var/lib/kmsd/node")
+	realcluster.Until(s.t, "the next API CA in the ConfigMap", func() bool {
+		return strings.Count(s.marker().Data["ca.crt"], "BEGIN CERTIFICATE") == 2
+	})
 	realcluster.Until(s.t, "an automatic backup", func() bool {
 		_, err := s.try("kmsd backup verify --recovery-identity recovery.txt $(ls " + s.pod("kmsd-2").root() + "/var/backups/kmsd/*.backup | head -1)")
 		return err == nil
@@ -58,6 +64,14 @@ func (s *site) checkMetrics() {
 	defer response.Body.Close()
 	if text, _ := io.ReadAll(response.Body); !strings.Contains(string(text), "\nkmsd_") {
 		s.t.Errorf("the ServiceMonitor's target answers %.200s", text)
+	}
+}
+
+func (s *site) checkNetworkPolicy() {
+	const want = `9500 9500 9700: {"app.kubernetes.io/instance":"kmsd","app.kubernetes.io/name":"kmsd"};9400 5696: {"app":"payments-app"};9600: ;`
+	got := s.sh(`kubectl get networkpolicy kmsd -o jsonpath='{range .spec.ingress[*]}{.ports[*].port}: {.from[*].podSelector.matchLabels};{end}'`)
+	if got != want {
+		s.t.Errorf("the network policy allows %s, want %s", got, want)
 	}
 }
 

@@ -55,6 +55,9 @@ tls:
 service:
   type: ClusterIP
   port: 443
+  # Other listeners that extraEnv turns on, such as {name: kmip, port: 5696}. The network policy
+  # treats them like the API.
+  extraPorts: []
   annotations: {}
 
 serviceAccount:

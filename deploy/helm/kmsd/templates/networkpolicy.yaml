@@ -19,6 +19,9 @@ spec:
               {{- include "kmsd.selector" . | nindent 14 }}
     - ports:
         - {port: 9400, protocol: TCP}
+        {{- range .Values.service.extraPorts }}
+        - {port: {{ .port }}, protocol: TCP}
+        {{- end }}
       {{- with .Values.networkPolicy.apiFrom }}
       from:
         {{- toYaml . | nindent 8 }}

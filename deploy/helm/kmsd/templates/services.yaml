@@ -12,6 +12,9 @@ spec:
     {{- include "kmsd.selector" . | nindent 4 }}
   ports:
     - {name: https, port: {{ .Values.service.port }}, targetPort: api}
+    {{- range .Values.service.extraPorts }}
+    - {name: {{ quote .name }}, port: {{ .port }}}
+    {{- end }}
 ---
 # Gives each pod a DNS name that outlives its IP address. Pods need the names to become ready.
 apiVersion: v1
