@@ -124,7 +124,7 @@ func (n adminNode) statusResults(ctx context.Context) []doctor.Result {
 	checks := n.checksOfWarnings()
 	judged := slices.Concat(n.nodeCertificateWarnings(status.CertificateExpires), n.apiCertificateWarnings())
 	for _, w := range status.Fixes {
-		if slices.Contains(judged, warning{w.Warning, command{w.Command}}) { // by certificateResults
+		if slices.ContainsFunc(judged, func(j warning) bool { return j.text == w.Warning }) { // by certificateResults
 			continue
 		}
 		results = append(results, cmp.Or(checks[w.Warning], checksOfFixes[w.Command], doctor.Node).FromStatus(w))
