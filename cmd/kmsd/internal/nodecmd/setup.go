@@ -60,11 +60,12 @@ func (c *Setup) Validate() error {
 // A setupRun is one run of "kmsd setup".
 type setupRun struct {
 	*Setup
-	std  *cli.Streams
-	host machine.Host
-	unit machine.Unit
-	user *machine.User
-	env  *config.Environment
+	std    *cli.Streams
+	host   machine.Host
+	unit   machine.Unit
+	hasTPM bool
+	user   *machine.User
+	env    *config.Environment
 
 	clusterID string             // empty until the data directory contains a node
 	chosen    config.Config      // Config before it was finalized: the contents of the file

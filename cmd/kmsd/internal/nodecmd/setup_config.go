@@ -58,7 +58,7 @@ func (s *setupRun) chooseSettings(ctx context.Context) error {
 	if err := s.Config.Finalize(); err != nil {
 		return err
 	}
-	return errors.Join(s.Config.CheckOwnSealDisk(), s.checkTPM(ctx))
+	return errors.Join(s.Config.CheckOwnSealDisk(), s.checkTPM())
 }
 
 // compareWithFile rejects flags and variables that contradict the file, because the server would not get them.

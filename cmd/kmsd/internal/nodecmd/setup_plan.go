@@ -22,6 +22,7 @@ func (s *setupRun) plan(ctx context.Context) error {
 		return err
 	}
 	s.unit = s.host.FindUnit(ctx, s.ConfigPath)
+	s.hasTPM = s.unit != machine.NoSystemd && s.host.HasTPM(ctx)
 	steps := []func(context.Context) error{s.chooseAction, s.chooseSettings, s.checkAction}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {

@@ -10,7 +10,6 @@ import (
 	"os"
 	"strings"
 
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
 	"github.com/kmsd/kmsd/internal/node/config"
 )
 
@@ -59,7 +58,7 @@ func (s *setupRun) chooseSeal(ctx context.Context) (err error) {
 	if s.Config.Seal != "" {
 		return nil
 	}
-	if s.unit != machine.NoSystemd && s.host.HasTPM(ctx) {
+	if s.hasTPM {
 		s.Config.Seal = config.TPMSeal
 		return nil
 	}

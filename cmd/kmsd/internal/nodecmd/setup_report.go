@@ -54,6 +54,8 @@ func (s *setupRun) sealRisks() []string {
 	switch {
 	case same:
 		return []string{"The seal's key file is on the data disk, so anyone who gets that disk can decrypt every key. Move it with kmsd seal change."}
+	case s.Config.Seal == config.TPMSeal && !s.hasTPM:
+		return []string{"Without a TPM, anyone who gets the data disk and the system disk can decrypt every key."}
 	case s.Config.Seal == config.TPMSeal:
 		return []string{"The TPM protects a stolen disk, but not a stolen machine."}
 	}

@@ -29,8 +29,8 @@ func newSealKey() []byte {
 }
 
 // checkTPM rejects a new TPM seal on a machine that cannot use one.
-func (s *setupRun) checkTPM(ctx context.Context) error {
-	if s.Config.Seal != config.TPMSeal || machine.Exists(s.beside(credentialFile)) || s.unit != machine.NoSystemd && s.host.HasTPM(ctx) {
+func (s *setupRun) checkTPM() error {
+	if s.Config.Seal != config.TPMSeal || machine.Exists(s.beside(credentialFile)) || s.hasTPM {
 		return nil
 	}
 	return errors.New("--seal tpm needs a running systemd 251 or newer and a TPM 2.0, which systemd-creds has-tpm2 reports: pass another --seal")
