@@ -17,6 +17,8 @@ type Listing struct {
 	Accounts []listedAccount `json:"accounts"`
 	Keys     []listedKey     `json:"keys"`
 	Values   []listedValue   `json:"secretsAndParameters,omitempty"`
+	// KMIPObjects are the ARNs of the KMIP objects.
+	KMIPObjects []string `json:"kmipObjects,omitempty"`
 }
 
 type listedValue struct {
@@ -64,6 +66,10 @@ func List(state *fsm.Snapshot) *Listing {
 	slices.SortFunc(out.Accounts, func(a, b listedAccount) int { return strings.Compare(a.ID, b.ID) })
 	slices.SortFunc(out.Keys, func(a, b listedKey) int { return strings.Compare(a.ARN, b.ARN) })
 	out.Values = listValues(state)
+	for o := range state.EachKMIPObject() {
+		out.KMIPObjects = append(out.KMIPObjects, o.ARN())
+	}
+	slices.Sort(out.KMIPObjects)
 	return out
 }
 
@@ -98,6 +104,12 @@ func (l *Listing) Print(std *cli.Streams) error {
 	}
 	for _, v := range l.Values {
 		rows = append(rows, []string{strconv.Itoa(v.Versions), v.ARN})
+	}
+	if len(l.KMIPObjects) > 0 {
+		rows = append(rows, []string{}, []string{"KMIP OBJECT"})
+	}
+	for _, arn := range l.KMIPObjects {
+		rows = append(rows, []string{arn})
 	}
 	return std.Table(rows...)
 }

@@ -6,12 +6,13 @@ import (
 	"slices"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/kmipapi"
 	"github.com/kmsd/kmsd/service/kmsapi"
 	"github.com/kmsd/kmsd/service/secretsapi"
 	"github.com/kmsd/kmsd/service/ssmapi"
 )
 
-// Values summarizes the versions of the secrets and parameters in a backup.
+// Values summarizes the versions of the secrets and parameters in a backup, and its KMIP objects.
 type Values struct {
 	// Readable counts the values that were decrypted or need no key.
 	Readable int `json:"readable"`
@@ -21,7 +22,7 @@ type Values struct {
 	UncheckedARNs []string `json:"uncheckedArns,omitempty"`
 }
 
-// CheckValues decrypts every version of the backup's secrets and parameters.
+// CheckValues decrypts every version of the backup's secrets and parameters, and every KMIP object.
 func (b *Backup) CheckValues() (*Values, error) {
 	found, state := new(Values), b.Machine.Snapshot()
 	for s := range state.EachSecret() {
@@ -34,6 +35,11 @@ func (b *Backup) CheckValues() (*Values, error) {
 	for v := range state.EachParameterVersion() {
 		if err := found.count(v.ARN(), ssmapi.CheckVersion(v, b.decrypt)); err != nil {
 			return nil, fmt.Errorf("the version %d of %s: %w", v.Number, v.ARN(), err)
+		}
+	}
+	for o := range state.EachKMIPObject() {
+		if err := found.count(o.ARN(), kmipapi.CheckObject(o, b.decrypt)); err != nil {
+			return nil, fmt.Errorf("%s: %w", o.ARN(), err)
 		}
 	}
 	slices.Sort(found.UncheckedARNs)

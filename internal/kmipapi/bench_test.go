@@ -1,0 +1,70 @@
+package kmipapi_test
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+
+	"github.com/ovh/kmip-go"
+	"github.com/ovh/kmip-go/payloads"
+	"github.com/ovh/kmip-go/ttlv"
+
+	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/service"
+)
+
+// repeat sends a request for the duration of a benchmark. Each response must contain the ID.
+func (c *client) repeat(b *testing.B, payload kmip.OperationPayload, id string) {
+	request, want := ttlv.MarshalTTLV(c.message(payload)), []byte(id)
+	b.ReportAllocs()
+	for b.Loop() {
+		if response, _ := c.handler.Handle(b.Context(), c.peer, request); !bytes.Contains(response, want) {
+			b.Fatalf("got %s", compact(tree(response)))
+		}
+	}
+}
+
+// BenchmarkGet has no transport, and its Decrypt no signature. Get includes a Decrypt.
+func BenchmarkGet(b *testing.B) {
+	k := start(b)
+	c := k.client("db")
+	id := c.create(active)
+	c.get(get(id))
+	user, _ := k.NewUser(b, testkit.Account, "payments-app", allowAll)
+	body := fmt.Appendf(nil, `{"CiphertextBlob":%q}`, k.NewBlob(b, k.key))
+	b.Run("KMS_Decrypt", func(b *testing.B) {
+		b.ReportAllocs()
+		for b.Loop() {
+			session, _ := k.Service.Open(b.Context())
+			_, principal, _ := session.Secret(user.AccessKey, "")
+			call := &service.Call{Service: "kms", Operation: "Decrypt", Body: body, Region: testkit.Region, Principal: principal, RequestID: service.NewUUID()}
+			if _, err := session.Do(b.Context(), call); err != nil {
+				b.Fatal(err)
+			}
+		}
+	})
+	b.Run("Get", func(b *testing.B) { c.repeat(b, get(id), id) })
+	b.Run("KMIP_Decrypt", func(b *testing.B) { c.repeat(b, decryptBlock(id), id) })
+}
+
+func BenchmarkLocateByName(b *testing.B) {
+	for _, n := range []int{100, 100_000} {
+		b.Run(fmt.Sprint(n, "_objects"), func(b *testing.B) {
+			c := start(b).client("db")
+			c.fill("db", n)
+			c.repeat(b, &payloads.LocateRequestPayload{Attribute: []kmip.Attribute{name(fmt.Sprint("key-", n-1))}}, copyID(n-1))
+		})
+	}
+}
+
+// BenchmarkLocateLastPage is the most expensive request of Percona's MySQL.
+func BenchmarkLocateLastPage(b *testing.B) {
+	for _, n := range []int{1000, 100_000} {
+		b.Run(fmt.Sprint(n, "_objects"), func(b *testing.B) {
+			c := start(b).client("db")
+			c.fill("db", n)
+			keys := attribute(kmip.AttributeNameObjectType, kmip.ObjectTypeSymmetricKey)
+			c.repeat(b, &payloads.LocateRequestPayload{MaximumItems: 16, OffsetItems: int32(n - 15), Attribute: []kmip.Attribute{keys}}, copyID(n-1))
+		})
+	}
+}
