@@ -43,6 +43,7 @@ type Header struct {
 	Keys           int    `json:"keys"`
 	Secrets        int    `json:"secrets,omitempty"`
 	Parameters     int    `json:"parameters,omitempty"`
+	KMIPObjects    int    `json:"kmipObjects,omitempty"`
 	// Recipients are the age public keys whose identities can decrypt the backup.
 	Recipients []string `json:"recipients"`
 }
@@ -65,7 +66,7 @@ func Write(w io.Writer, state *fsm.Snapshot, keyring *crypto.Keyring, h Header) 
 	}
 	h.ClusterID, h.RootID, h.ClusterVersion = keyring.ClusterID(), keyring.RootID(), meta.ClusterVersion
 	h.Index, h.Accounts, h.Keys = state.Index(), state.Accounts(), state.Keys()
-	h.Secrets, h.Parameters = state.Secrets(), state.Parameters()
+	h.Secrets, h.Parameters, h.KMIPObjects = state.Secrets(), state.Parameters(), state.KMIPObjects()
 	head, err := h.encode(keyring.Root())
 	if err != nil {
 		return err

@@ -36,7 +36,7 @@ func (x *exchange) foreignService() string {
 func foreignMessage(served *apis.Catalog, service string) string {
 	var names, variables []string
 	for _, s := range served.Services() {
-		if s.Protocol != apis.Admin {
+		if s.IsAWS() {
 			names = append(names, s.Name)
 			variables = append(variables, s.EndpointVariable())
 		}

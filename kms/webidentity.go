@@ -48,7 +48,7 @@ func (w *WebIdentity) Key(name string) (claim string, ok bool) {
 // IsServicePrefix reports whether an OpenID Connect provider's URL, without its scheme, is the prefix of a
 // service's condition keys. Each of these is a valid host, but no provider may supply such keys.
 func IsServicePrefix(url string) bool {
-	return slices.Contains([]string{"aws", "iam", "kmip", "kms", "kmsd", "saml", "secretsmanager", "ssm", "sts"}, strings.ToLower(url))
+	return slices.Contains([]string{"aws", "iam", "kms", "kmsd", "saml", "secretsmanager", "ssm", "sts"}, strings.ToLower(url))
 }
 
 // Ambiguous reports whether a name that Key accepts could also be the condition key of a service, or of one of the

@@ -131,6 +131,7 @@ var otherLists = map[string]string{
 	"kmsd ListMembers":                 "it has one entry for each node",
 	"kmsd ListKeyStores":               "TestOldClientsMissNothing",
 	"kmsd ListKMIPClients":             "100 items without free text, which TestKMIPClientPages in service/adminapi tests",
+	"kmsd ListKMIPObjects":             "a Budget in internal/kmipapi, where it is tested",
 	"kmsd ListJoinTokens":              "TestOldClientsMissNothing",
 	"kmsd ReplayKeyPolicy":             "a Budget, which TestReplayPages in service/adminapi tests",
 	"kmsd SearchAudit":                 "a Budget in internal/node, where it is tested",

@@ -28,6 +28,13 @@ var borrowedActions = map[string][]string{
 	"kmsd ReplayKeyPolicy":      {"cloudtrail:LookupEvents", "kms:GetKeyPolicy"},
 }
 
+// borrowingWrites are the writes that are part of another operation, or another way to call it.
+var borrowingWrites = map[string][]string{
+	"kmip ClearFresh":        {"kmip:Get"},
+	"kmip ConsumeUsageLimit": {"kmip:Encrypt"},
+	"kmsd CreateKMIPObject":  {"kmip:Create"},
+}
+
 // Each action belongs to one operation, so that its name determines how it is authorized.
 func TestActionsBelongToOneOperation(t *testing.T) {
 	t.Parallel()
@@ -38,6 +45,9 @@ func TestActionsBelongToOneOperation(t *testing.T) {
 			if !slices.Equal(required, borrowed) || row.Write {
 				t.Errorf("%s requires %v, want a read that requires %v", name, required, borrowed)
 			}
+			required = nil
+		}
+		if slices.Equal(required, borrowingWrites[name]) {
 			required = nil
 		}
 		for _, action := range append(required, row.Service+":"+row.Name) {

@@ -72,7 +72,7 @@ func kmsOperations(t *testing.T) string {
 func otherOperations() string {
 	var b strings.Builder
 	for _, s := range apis.Served.Services() {
-		if s != apis.KMS && s.Protocol != apis.Admin {
+		if s != apis.KMS && s.IsAWS() {
 			names := operationNames(func(row *service.Row) bool { return row.Service == s.Name })
 			b.WriteString("### " + s.ID + "\n\n" + names + ".\n\n")
 		}

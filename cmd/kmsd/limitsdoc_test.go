@@ -20,6 +20,7 @@ var limits = []struct{ what, file, constant, whenExceeded string }{
 	{"tags per key", "fsm/kms_tags.go", "maxTags", "TagException"},
 	{"bytes per key policy", "iam/policy.go", "MaxKeyPolicy", "LimitExceededException"},
 	{"UTF-8 bytes per encryption context, keys and values combined", "crypto/context.go", "MaxContext", "ValidationException"},
+	{"[KMIP objects](kmip.md#limits) per account", "fsm/kmip_objects.go", "MaxKMIPObjects", "General Failure"},
 	{"KMIP clients per account", "fsm/kmip_clients.go", "MaxKMIPClients", "LimitExceededException"},
 	{"key pairs per KMIP client", "fsm/kmip_clients.go", "MaxKMIPCertificates", "LimitExceededException"},
 	{"access keys per user", "fsm/iam_identities.go", "maxAccessKeys", "LimitExceeded"},

@@ -7,7 +7,7 @@ import (
 
 // Served is the catalog of the services that kmsd serves. Messages, documentation and the policy
 // ReadOnlyAccess list them in this order.
-var Served = NewCatalog(KMS, IAM, STS, CloudTrail, SecretsManager, SSM, Kmsd)
+var Served = NewCatalog(KMS, IAM, STS, CloudTrail, SecretsManager, SSM, KMIP, Kmsd)
 
 // A Catalog is a list of services, indexed for routing. It is immutable, and its lookups do not
 // allocate.

@@ -14,7 +14,7 @@ import (
 func TestDescriptionsAreComplete(t *testing.T) {
 	t.Parallel()
 	for _, s := range apis.Served.Services() {
-		isAWS, isJSON, isQuery := s.Protocol != apis.Admin, s.Protocol == apis.JSON, s.Protocol == apis.Query
+		isAWS, isJSON, isQuery := s.IsAWS(), s.Protocol == apis.JSON, s.Protocol == apis.Query
 		for rule, holds := range map[string]bool{
 			"needs a name and a title":                       s.Name != "" && s.Title != "",
 			"needs an ID and operations, if it is AWS's":     isAWS == (s.ID != "") && isAWS == (len(s.Operations) > 0),

@@ -24,6 +24,8 @@ const (
 	Query
 	// Admin is the protocol of kmsd's own API, in which the method and path name the operation.
 	Admin
+	// TTLV is the protocol of KMIP, which has its own listener and is not served over HTTP.
+	TTLV
 )
 
 // A Scope says which Regions the signature of a call may name.
@@ -46,7 +48,7 @@ const (
 type Service struct {
 	// Name is the name in credential scopes and the prefix of actions: "kms".
 	Name string
-	// ID is the service ID of AWS's SDKs: "KMS", "Secrets Manager". It is empty for kmsd's own API.
+	// ID is the service ID of AWS's SDKs: "KMS", "Secrets Manager". It is empty for other services.
 	ID string
 	// Title is the full name: "AWS Key Management Service".
 	Title string
@@ -98,6 +100,9 @@ type ManagedPolicy struct {
 	ID, Name, Description, Text string
 	Created                     time.Time
 }
+
+// IsAWS reports whether the service is one of AWS's.
+func (s *Service) IsAWS() bool { return s.Protocol == JSON || s.Protocol == Query }
 
 // EndpointVariable returns the environment variable that sets the SDKs' endpoint for only this
 // service (AWS SDKs and Tools: "Service-specific endpoints").

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -89,14 +90,16 @@ func TestEachOperationHasItsAction(t *testing.T) {
 	nobody.want(success, new(payloads.QueryRequestPayload))
 }
 
-// lastRecord returns the latest audit record of a KMIP operation.
-func (k *kit) lastRecord(operation string) (last testkit.JSON) {
-	for _, record := range k.Events(k.t, operation) {
-		if record["eventSource"] == "kmip.amazonaws.com" {
-			last = record
-		}
-	}
-	return last
+// records returns the audit records of a service's operation.
+func (k *kit) records(service, operation string) []testkit.JSON {
+	return slices.DeleteFunc(k.Records(k.t), func(r testkit.JSON) bool {
+		return r["eventSource"] != service+".amazonaws.com" || r["eventName"] != operation
+	})
+}
+
+func (k *kit) lastRecord(operation string) testkit.JSON {
+	all := k.records("kmip", operation)
+	return all[len(all)-1]
 }
 
 func TestTheKMSKeyGuardsEveryValue(t *testing.T) {
@@ -185,7 +188,7 @@ func TestAuditRecords(t *testing.T) {
 		k.same(operation, []any{record["requestParameters"], record["resources"], record["sourceIPAddress"]}, []any{params, resources, "192.0.2.7"})
 		k.same("the caller", record["userIdentity"].(map[string]any)["arn"], "arn:aws:sts::111122223333:assumed-role/databases/db")
 	}
-	k.same("KMS calls", []int{len(k.Events(t, "GenerateDataKey")), len(k.Events(t, "Decrypt"))}, []int{1, 2})
+	k.same("KMS calls", []int{len(k.records("kms", "GenerateDataKey")), len(k.records("kms", "Decrypt"))}, []int{1, 2})
 	for _, form := range []string{string(secret), hex.EncodeToString(secret), base64.StdEncoding.EncodeToString(secret)} {
 		k.same("occurrences of the key in the audit log", k.CountInAuditLog(t, form[:16]), 0)
 	}
@@ -235,8 +238,22 @@ func TestExplain(t *testing.T) {
 	explain := func(role *fsm.Identity) string {
 		body, _ := json.Marshal(testkit.JSON{"principal": role.ARN(), "action": "kmip:Get", "resource": objectARNs + "db/" + id})
 		a := k.Admin(t, testkit.Root, "Explain", string(body))
-		return fmt.Sprint(a.Body["allowed"], a.Refusal)
+		return fmt.Sprint(a.Body["allowed"], a.Body["key"].(map[string]any)["allowed"])
 	}
-	k.same("with both permissions", explain(k.role), "true <nil>")
-	k.same("without kms:Decrypt", explain(k.NewIdentity(t, fsm.KindRole, testkit.Account, "no-kms", allowAll, deny("kms:*", "*"))), "false <nil>")
+	k.same("with both permissions", explain(k.role), "true true")
+	k.same("without kms:Decrypt", explain(k.NewIdentity(t, fsm.KindRole, testkit.Account, "no-kms", allowAll, deny("kms:*", "*"))), "true false")
+}
+
+func TestDenialsAreFoundAndExplained(t *testing.T) {
+	t.Parallel()
+	k := start(t)
+	id := k.client("db").create()
+	k.clientWith("limited", "db", allowAll, deny("kmip:Get", "*")).want(refused, get(id))
+	found := k.Raw(t, testkit.Root, "cloudtrail", "LookupEvents",
+		`{"LookupAttributes":[{"AttributeKey":"ResourceName","AttributeValue":"`+objectARNs+"db/"+id+`"}]}`)
+	k.same("records of the object", strings.Count(string(found.Raw), `"EventId"`), 2)
+	a := k.Admin(t, testkit.Root, "ExplainDenial", fmt.Sprintf(`{"eventId":%q}`, k.lastRecord("Get")["eventID"]))
+	if text := string(a.Raw); !strings.Contains(text, `"explicit":true`) || !strings.Contains(text, objectARNs+"db/"+id) {
+		t.Errorf("got %s, %v", text, a.Refusal)
+	}
 }

@@ -2,6 +2,8 @@ package kmipapi_test
 
 import (
 	"encoding/json"
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,6 +12,7 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -80,4 +83,20 @@ func TestAdminListsPages(t *testing.T) {
 	rest := k.list(testkit.Root, `{"marker":"`+page.NextMarker+`"}`)
 	k.same("the pages", []any{len(page.Objects), page.Objects[0].ID, len(rest.Objects), rest.Objects[1].ID, rest.NextMarker},
 		[]any{500, first, 2, copyID(499), ""})
+}
+
+func TestAdminPagesEndBySize(t *testing.T) {
+	t.Parallel()
+	k := start(t)
+	c := k.client("db")
+	for i := range 14 {
+		var names []kmip.Attribute
+		for j := range 15 {
+			names = append(names, name(fmt.Sprint(i, " ", j, strings.Repeat("\x01", 1000)))) // the longest escape
+		}
+		c.create(names...)
+	}
+	if a := k.Admin(t, testkit.Root, "ListKMIPObjects", `{}`); len(a.Raw) > service.PageBytes || a.Body["nextMarker"] == nil {
+		t.Errorf("got a page of %d bytes with the marker %v", len(a.Raw), a.Body["nextMarker"])
+	}
 }

@@ -105,7 +105,7 @@ func onlyID(payload item, tag int) (id item) {
 		case id != nil:
 			return nil
 		default:
-			id = encode(kmip.TagUniqueIdentifier, string(field.value()))
+			id = textItem(kmip.TagUniqueIdentifier, string(field.value()))
 		}
 	}
 	return id

@@ -8,9 +8,6 @@ import (
 	"github.com/ovh/kmip-go"
 	"github.com/ovh/kmip-go/payloads"
 	"github.com/ovh/kmip-go/ttlv"
-
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/service"
 )
 
 // repeat sends a request for the duration of a benchmark. Each response must contain the ID.
@@ -24,27 +21,13 @@ func (c *client) repeat(b *testing.B, payload kmip.OperationPayload, id string) 
 	}
 }
 
-// BenchmarkGet has no transport, and its Decrypt no signature. Get includes a Decrypt.
-func BenchmarkGet(b *testing.B) {
+// BenchmarkUseKey compares two operations of KMIP. BenchmarkKMIPGet in internal/node compares Get with KMS.
+func BenchmarkUseKey(b *testing.B) {
 	k := start(b)
 	c := k.client("db")
 	id := c.create(active)
-	c.get(get(id))
-	user, _ := k.NewUser(b, testkit.Account, "payments-app", allowAll)
-	body := fmt.Appendf(nil, `{"CiphertextBlob":%q}`, k.NewBlob(b, k.key))
-	b.Run("KMS_Decrypt", func(b *testing.B) {
-		b.ReportAllocs()
-		for b.Loop() {
-			session, _ := k.Service.Open(b.Context())
-			_, principal, _ := session.Secret(user.AccessKey, "")
-			call := &service.Call{Service: "kms", Operation: "Decrypt", Body: body, Region: testkit.Region, Principal: principal, RequestID: service.NewUUID()}
-			if _, err := session.Do(b.Context(), call); err != nil {
-				b.Fatal(err)
-			}
-		}
-	})
+	b.Run("Decrypt", func(b *testing.B) { c.repeat(b, decryptBlock(id), id) })
 	b.Run("Get", func(b *testing.B) { c.repeat(b, get(id), id) })
-	b.Run("KMIP_Decrypt", func(b *testing.B) { c.repeat(b, decryptBlock(id), id) })
 }
 
 func BenchmarkLocateByName(b *testing.B) {

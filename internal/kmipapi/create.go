@@ -109,6 +109,10 @@ func (o *object) addInitial(name kmip.AttributeName, value any) error {
 		return agree(name, &o.Algorithm, uint32(value.(kmip.CryptographicAlgorithm)))
 	case kmip.AttributeNameCryptographicLength:
 		return agree(name, &o.Length, value.(int32))
+	case kmip.AttributeNameName:
+		if value.(kmip.Name).NameValue == "" { // how some clients leave an object unnamed
+			return nil
+		}
 	case kmip.AttributeNameFresh:
 		o.Metadata.Served = !value.(bool)
 		return nil

@@ -59,7 +59,7 @@ func decrypt(ctx context.Context, r *service.Request, in *request[payloads.Decry
 		return nil, err
 	}
 	defer clear(res.data)
-	return &response{payload: structure(kmip.TagResponsePayload, encode(kmip.TagUniqueIdentifier, o.ID), encode(kmip.TagData, res.data))}, nil
+	return &response{payload: structure(kmip.TagResponsePayload, textItem(kmip.TagUniqueIdentifier, o.ID), encode(kmip.TagData, res.data))}, nil
 }
 
 // isStreamed reports whether a request is one part of several.

@@ -31,7 +31,7 @@ func get(ctx context.Context, r *service.Request, in *request[payloads.GetReques
 		}
 		defer clear(value)
 	}
-	id := encode(kmip.TagUniqueIdentifier, o.ID)
+	id := textItem(kmip.TagUniqueIdentifier, o.ID)
 	out := &response{payload: structure(kmip.TagResponsePayload, encode(kmip.TagObjectType, kmip.ObjectType(o.Type)), id, value)}
 	if !o.Metadata.Served {
 		out.followUp = structure(kmip.TagRequestPayload, id)

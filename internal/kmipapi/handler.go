@@ -3,19 +3,12 @@ package kmipapi
 import (
 	"context"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/ovh/kmip-go"
 
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
-)
-
-const (
-	maxBatchItems = 32
-	// maxResponseSize applies unless the request has a lower Maximum Response Size.
-	maxResponseSize = 1 << 20
 )
 
 // Peer is the other end of a connection.
@@ -38,23 +31,22 @@ func NewHandler(s *service.Service, now func() time.Time) *Handler { return &Han
 // the caller must close the connection after sending the response: the message was malformed, the peer is
 // not a client, or this node cannot serve it. Both slices may contain keys, and belong to the caller.
 func (h *Handler) Handle(ctx context.Context, peer Peer, request []byte) (response []byte, keep bool) {
-	var header kmip.RequestHeader
-	items, ok := splitMessage(request, &header)
+	m, ok := splitMessage(request)
 	if !ok {
 		return h.refuse(0, invalidMessage("The message is malformed.")), false
 	}
-	v, err := checkHeader(&header, len(items))
+	v, err := m.check()
 	if err != nil {
 		return h.refuse(v, err), true
 	}
 	b := batch{service: h.service, peer: peer, version: v}
-	room := responseLimit(&header) - headerSize - responseHeaderSize
-	results := make([][]byte, 1, 1+len(items))
-	for _, i := range items {
+	room := m.responseLimit() - headerSize - responseHeaderSize
+	results := make([][]byte, 1, 1+len(m.items))
+	for _, i := range m.items {
 		result, ok := b.run(ctx, i, room)
 		results = append(results, result)
 		room -= len(result)
-		if b.ended || !ok && header.BatchErrorContinuationOption != kmip.BatchErrorContinuationOptionContinue {
+		if b.ended || !ok && m.onError != kmip.BatchErrorContinuationOptionContinue {
 			break
 		}
 	}
@@ -68,50 +60,6 @@ func (h *Handler) Handle(ctx context.Context, peer Peer, request []byte) (respon
 
 // TooLarge returns the response to a message that exceeds the listener's limit.
 func (h *Handler) TooLarge() []byte { return h.refuse(0, invalidMessage("The message is too large.")) }
-
-// splitMessage decodes a request's header, and returns its batch items. It stops after the first
-// item too many.
-func splitMessage(request []byte, header *kmip.RequestHeader) (items []item, ok bool) {
-	message, rest := cut(request)
-	if message == nil || len(rest) > 0 || message.tag() != kmip.TagRequestMessage || !wellFormed(message, maxDepth) {
-		return nil, false
-	}
-	for field := range message.fields() {
-		switch {
-		case !ok && field.tag() == kmip.TagRequestHeader && decode(field, header):
-			ok = true
-		case !ok || field.tag() != kmip.TagBatchItem:
-			return nil, false
-		case len(items) <= maxBatchItems:
-			items = append(items, field)
-		}
-	}
-	return items, ok
-}
-
-func checkHeader(header *kmip.RequestHeader, items int) (version, *kms.Error) {
-	v, served := versionOf(header.ProtocolVersion)
-	switch option := header.BatchErrorContinuationOption; {
-	case !served:
-		return v, invalidMessage("KMIP " + header.ProtocolVersion.String() + " is not supported. Use 1.0 to 1.4.")
-	case items > maxBatchItems:
-		return v, invalidMessage("A batch can have at most " + strconv.Itoa(maxBatchItems) + " items.")
-	case items == 0 || items != int(header.BatchCount):
-		return v, invalidMessage("The Batch Count must be the number of batch items, and at least 1.")
-	case option > kmip.BatchErrorContinuationOptionUndo:
-		return v, invalidMessage("The Batch Error Continuation Option is unknown.")
-	case option == kmip.BatchErrorContinuationOptionUndo && items > 1:
-		return v, unsupported("Undoing a batch")
-	}
-	return v, nil
-}
-
-func responseLimit(header *kmip.RequestHeader) int {
-	if header.MaximumResponseSize <= 0 {
-		return maxResponseSize
-	}
-	return min(int(header.MaximumResponseSize), maxResponseSize)
-}
 
 // refuse returns the response to a request of which nothing was run (§11.1).
 func (h *Handler) refuse(v version, err *kms.Error) []byte {

@@ -16,7 +16,7 @@ import (
 // hasLifecycle reports whether the object is a cryptographic one, which has a State (§3.22).
 func (o *object) hasLifecycle() bool { return kmip.ObjectType(o.Type) != kmip.ObjectTypeOpaqueObject }
 
-// state returns the state now. Dates take effect without a write, at the same moment on every node.
+// state returns the state now. Dates take effect without a write.
 func (o *object) state() kmip.State {
 	state := kmip.State(o.Metadata.State)
 	if state == kmip.StatePreActive && o.hasLifecycle() && o.reached(kmip.AttributeNameActivationDate) {

@@ -75,11 +75,11 @@ func newSearch(r *service.Request, in *payloads.LocateRequestPayload) (*search, 
 
 // candidates yields the objects that the criteria's ID or name leave.
 func (s *search) candidates() iter.Seq2[string, *fsm.KMIPObject] {
-	if s.criteria.id == "" && !s.criteria.archived && s.group.Name != "" {
+	if s.criteria.id == "" && !s.criteria.hopeless && s.group.Name != "" {
 		return s.r.View.KMIPObjects(s.group.Account, fsm.KMIPSelection{Group: s.group.Name, Region: s.group.Region, Name: s.criteria.name}, "")
 	}
 	return func(yield func(string, *fsm.KMIPObject) bool) {
-		if o, ok := s.r.View.KMIPObject(s.group, s.criteria.id); ok && !o.Destroyed() && !s.criteria.archived {
+		if o, ok := s.r.View.KMIPObject(s.group, s.criteria.id); ok && !o.Destroyed() && !s.criteria.hopeless {
 			yield("", o)
 		}
 	}

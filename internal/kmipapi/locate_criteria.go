@@ -17,7 +17,8 @@ const maxCriteria = 32
 // criteria are what a Locate request asks for (§4.9).
 type criteria struct {
 	id, name string // the first of each, for the indexes
-	archived bool   // only archived objects, of which there are none
+	// hopeless is set for a search for archived objects or the empty name.
+	hopeless bool
 	filters  []filter
 }
 
@@ -36,7 +37,10 @@ func newCriteria(in *payloads.LocateRequestPayload) (criteria, error) {
 	c := criteria{
 		id:       firstValue[string](in.Attribute, kmip.AttributeNameUniqueIdentifier),
 		name:     firstValue[kmip.Name](in.Attribute, kmip.AttributeNameName).NameValue,
-		archived: in.StorageStatusMask != 0 && in.StorageStatusMask&kmip.StorageStatusOnlineStorage == 0,
+		hopeless: in.StorageStatusMask != 0 && in.StorageStatusMask&kmip.StorageStatusOnlineStorage == 0,
+	}
+	if c.name == "" && slices.ContainsFunc(in.Attribute, named(kmip.AttributeNameName)) {
+		c.hopeless = true
 	}
 	if len(in.Attribute) > maxCriteria {
 		return c, invalidField("Locate takes at most " + strconv.Itoa(maxCriteria) + " attributes.")

@@ -28,13 +28,14 @@ func TestLocateMatches(t *testing.T) {
 	c.Advance(time.Hour)
 	b := c.create(name("ab"), mask(kmip.CryptographicUsageEncrypt), attribute("x-n", "1"))
 	c.Advance(time.Hour)
-	secret := c.register(registerSecret([]byte("x")))
+	secret := c.register(registerSecret([]byte("x"), name("")))
 	for i, test := range []struct {
 		filters attributes
 		want    []string
 	}{
 		{nil, []string{a, b, secret}},
 		{attributes{name("a")}, []string{a}},
+		{attributes{name("")}, nil},
 		{attributes{name("a"), name("alias")}, []string{a}},
 		{attributes{name("a"), name("ab")}, nil},
 		{attributes{attribute(kmip.AttributeNameName, kmip.Name{NameValue: "ab"})}, []string{b}},
@@ -99,4 +100,15 @@ func TestLocateInALargeGroup(t *testing.T) {
 	rest := c.want(success, &payloads.LocateRequestPayload{OffsetItems: 10_000}).(*payloads.LocateResponsePayload)
 	c.same("the rest", rest.UniqueIdentifier, []string{copyID(9_999), copyID(10_000)})
 	c.same("by name", c.locate(name("key-9999")), []string{copyID(9_999)})
+}
+
+func TestTheDefaultQuotaHolds100000Keys(t *testing.T) {
+	t.Parallel()
+	c := start(t).client("object-gateway")
+	c.Admin(t, testkit.Root, "CreateKMIPObject", `{"client":"object-gateway","name":"bucket-0123456789"}`)
+	if size := c.Machine.View().StoredBytes(); size == 0 || size*100_000 > fsm.DefaultBytesPerAccount {
+		t.Errorf("a key counts with %d bytes", size)
+	} else {
+		t.Logf("a key counts with %d bytes", size)
+	}
 }

@@ -73,5 +73,5 @@ func respond(v version, payload kmip.OperationPayload) *response {
 
 // respondWithID returns a response that has only a Unique Identifier.
 func respondWithID(id string) *response {
-	return &response{payload: structure(kmip.TagResponsePayload, encode(kmip.TagUniqueIdentifier, id))}
+	return &response{payload: structure(kmip.TagResponsePayload, textItem(kmip.TagUniqueIdentifier, id))}
 }

@@ -112,6 +112,14 @@ func structure(tag int, fields ...[]byte) item {
 	return out
 }
 
+// textItem is like encode, without the cost of an encoder.
+func textItem(tag int, text string) item {
+	out := make(item, headerSize+(len(text)+7)&^7)
+	binary.BigEndian.PutUint64(out, uint64(tag)<<40|uint64(ttlv.TypeTextString)<<32|uint64(len(text)))
+	copy(out[headerSize:], text)
+	return out
+}
+
 // encode encodes a value with all its fields.
 func encode(tag int, value any) item {
 	e := ttlv.NewTTLVEncoder()

@@ -124,7 +124,7 @@ func TestServiceLastAccessedJobs(t *testing.T) {
 		t.Errorf("about the user itself: got %s", got)
 	}
 	aws := accessJob(t, s, "Arn", adminARN)
-	if got := accesses(t, ask(t, s, testkit.Root, "GetServiceLastAccessedDetails", "JobId", aws)); len(got) != 7 {
+	if got := accesses(t, ask(t, s, testkit.Root, "GetServiceLastAccessedDetails", "JobId", aws)); len(got) != 8 {
 		t.Errorf("an administrator's services are %q", got)
 	}
 }

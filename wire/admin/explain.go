@@ -83,7 +83,7 @@ type ExplainResponse struct {
 	// Unbounded lists the ARNs of the identity providers for which a role's trust policy admits
 	// every subject, because it checks at most the audience.
 	Unbounded []string `json:"unboundedProviders,omitempty"`
-	// Key is the decision on the KMS key behind a secret or a parameter, which must allow the call too.
+	// Key is the decision on the KMS key behind a secret, a parameter or a KMIP object, which must allow the call too.
 	Key *ExplainResponse `json:"key,omitempty"`
 }
 

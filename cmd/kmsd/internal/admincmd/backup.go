@@ -65,6 +65,9 @@ func (c *backupCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 
 func describeContents(h *backup.Header) string {
 	keys := node.Counted(h.Keys, "key")
+	if h.KMIPObjects > 0 {
+		keys += ", " + node.Counted(h.KMIPObjects, "KMIP object")
+	}
 	if h.Secrets+h.Parameters == 0 {
 		return keys
 	}
@@ -118,7 +121,7 @@ func (c *backupRecipientsCmd) Run(ctx context.Context, std *cli.Streams) error {
 type backupVerifyCmd struct {
 	backupfile.RecoveryFlags
 	File string `arg:"" help:"The backup file."`
-	List bool   `help:"Also list the backup's accounts, keys, secrets and parameters."`
+	List bool   `help:"Also list the backup's accounts, keys, secrets, parameters and KMIP objects."`
 	JSON bool   `help:"Print JSON."`
 }
 
@@ -171,15 +174,16 @@ func (c *backupVerifyCmd) Run(_ context.Context, std *cli.Streams) error {
 	return found.List.Print(std)
 }
 
-// valueRows describes a backup's secrets and parameters, if it has any.
+// valueRows describes a backup's secrets, parameters and KMIP objects, if it has any.
 func valueRows(found *backupfile.Contents) [][]string {
-	if found.Secrets+found.Parameters == 0 {
+	if found.Secrets+found.Parameters+found.KMIPObjects == 0 {
 		return nil
 	}
-	rows := [][]string{
-		{"Secrets", fmt.Sprint(found.Secrets)}, {"Parameters", fmt.Sprint(found.Parameters)},
-		{"Readable", node.Counted(found.Values.Readable, "value")},
+	rows := [][]string{{"Secrets", fmt.Sprint(found.Secrets)}, {"Parameters", fmt.Sprint(found.Parameters)}}
+	if found.KMIPObjects > 0 {
+		rows = append(rows, []string{"KMIP objects", fmt.Sprint(found.KMIPObjects)})
 	}
+	rows = append(rows, []string{"Readable", node.Counted(found.Values.Readable, "value")})
 	if n := found.Values.Unchecked; n > 0 {
 		why := " whose key material was deleted or is in a custom key store (--json names them)"
 		rows = append(rows, []string{"Not checked", node.Counted(n, "value") + why})

@@ -20,7 +20,7 @@ type Restore struct {
 	cli.Confirmation
 	nodeSeal
 	File         string `arg:"" help:"The backup file."`
-	KeepNewer    bool   `help:"Keep the keys, key material, secrets, parameters and their versions that are newer than the backup, so that no ciphertext or value is lost. Such keys are disabled. Recommended."`
+	KeepNewer    bool   `help:"Keep the keys, key material, secrets, parameters, their versions and the KMIP objects that are newer than the backup, so that no ciphertext or value is lost. Such keys are disabled. Recommended."`
 	Key          string `placeholder:"KEY" help:"Restore only this key or its lost material, given by its ARN, ID or alias in the backup. Without this flag, the whole cluster is rolled back."`
 	WithoutOwner bool   `help:"Restore a deleted key of an account other than the operator account, even if that account has not run kmsd restore-agreement. The audit log records the override."`
 }
