@@ -99,7 +99,19 @@ func (c *Catalog) Suggest(name string) []string {
 		return near
 	}
 	elsewhere := c.inOtherServices(strings.ToLower(name))
+	if meant := ofSimilarServices(name, elsewhere); len(meant) > 0 {
+		elsewhere = meant
+	}
 	return elsewhere[:min(len(elsewhere), maxSuggestions)]
+}
+
+// ofSimilarServices returns the names whose service looks like that of a wrong name.
+func ofSimilarServices(wrong string, names []string) []string {
+	service, _ := split(strings.ToLower(wrong))
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		meant, _ := split(strings.ToLower(name))
+		return !looksLike(service, meant)
+	})
 }
 
 // candidates returns the catalog's names in the shape of a wrong one: with its tag or context key,
