@@ -72,7 +72,7 @@ func TestClusterConfig(t *testing.T) {
 		n.want(cli.ExitOK, table("7", "60", "aws"), "", "config", "set", "throttle=aws", "quota.aliases-per-key=60")
 		n.throttledAt(5)
 		rates := n.configJSON("config", "get").Rates
-		if len(rates) != 66 || rates["GetParametersForImport"] != 250 || rates["symmetric"] != 10_000_000 {
+		if len(rates) != 70 || rates["GetParametersForImport"] != 250 || rates["symmetric"] != 10_000_000 {
 			t.Errorf("AWS's rates are %v", rates)
 		}
 

@@ -13,7 +13,8 @@ import (
 
 // awsFigures are AWS's request quotas, in requests per second (AWS: "Request quotas
 // for each AWS KMS API operation").
-const awsFigures = `"secretsmanager.BatchGetSecretValue":100,"secretsmanager.CreateSecret":50,"secretsmanager.DeleteSecret":50,
+const awsFigures = `"kmip.Create":50,"kmip.Get":10000,"kmip.Locate":10000,"kmip.ModifyAttribute":500,
+	"secretsmanager.BatchGetSecretValue":100,"secretsmanager.CreateSecret":50,"secretsmanager.DeleteSecret":50,
 	"secretsmanager.DescribeSecret":40000,"secretsmanager.GetRandomPassword":50,"secretsmanager.GetSecretValue":10000,
 	"secretsmanager.ListSecretVersionIds":50,"secretsmanager.ListSecrets":100,"secretsmanager.PutResourcePolicy":50,
 	"secretsmanager.PutSecretValue":50,"secretsmanager.RestoreSecret":50,"secretsmanager.RotateSecret":50,"secretsmanager.TagResource":50,
