@@ -47,7 +47,7 @@ type call struct {
 type object = map[string]any
 
 // Read reads a seed file. region applies to entries without one. Errors give the line and the cause,
-// and never quote a value.
+// and never quote a secret.
 func Read(path, region string) (*File, error) {
 	in, err := os.Open(path)
 	if err != nil {
@@ -97,7 +97,7 @@ func parseText(text, region string) (*File, error) {
 	}
 	r := &reader{region: region, defined: map[name]int{}, keys: map[name]string{}}
 	if root.kind == null {
-		return &r.File, nil
+		return nil, root.errorf("the file is empty")
 	}
 	top := fieldsOf(root, "a seed file", "keys", "aliases", "secrets", "parameters")
 	for _, section := range []struct {
