@@ -68,6 +68,7 @@ cluster:
   listen: 192.0.2.1:9500
   advertise: 192.0.2.1:9500
   peers: []
+  hold-version: false
 api:
   listen:
   - :9400
@@ -153,7 +154,7 @@ func TestConfigCheckPrintsWhatIsInEffect(t *testing.T) {
 	}
 	got := effectiveConfig(t, "--json", "--config", file)
 	const want = `{"data": "/nonexistent/kmsd", "name": "", "seal": "file:/nonexistent.key", "seal-spare": "", "seal-on-same-disk": true, ` +
-		`"cluster": {"listen": "192.0.2.1:9500", "advertise": "192.0.2.1:9500", "peers": []}, ` +
+		`"cluster": {"listen": "192.0.2.1:9500", "advertise": "192.0.2.1:9500", "peers": [], "hold-version": false}, ` +
 		`"api": {"listen": [":9400"], "advertise": "192.0.2.1:9400", "name": [], "proxy-protocol": [], "connections": 0, "memory": 0, "address-share": 50, "fast-path": true}, ` +
 		`"tls": {"cert": "", "key": ""}, "xks": {"listen": "", "cert": "", "key": "", "client-roots": "", "client-name": []}, ` +
 		`"kmip": {"listen": "", "connections": 1000, "cert": "", "key": ""}, ` +
@@ -201,7 +202,7 @@ func TestEverySettingIsInAllThreePlaces(t *testing.T) {
 		"data": "/nonexistent/other", "name": "other", "seal": "file:/other.key", "seal-spare": "credential:kmsd-seal", "seal-on-same-disk": "true",
 		"cluster.listen": "192.0.2.2:1", "cluster.advertise": "other:2", "cluster.peers": "other:6", "api.listen": "192.0.2.2:3", "api.advertise": "other:4",
 		"api.name": "other.example", "api.proxy-protocol": "192.0.2.0/24", "api.connections": "123", "api.memory": "456", "api.address-share": "78",
-		"api.fast-path": "false", "tls.cert": certFile, "tls.key": keyFile,
+		"api.fast-path": "false", "cluster.hold-version": "true", "tls.cert": certFile, "tls.key": keyFile,
 		"xks.listen": "192.0.2.2:6", "xks.cert": certFile, "xks.key": keyFile, "xks.client-roots": caFile, "xks.client-name": "cks.kms.eu-west-1.amazonaws.com",
 		"kmip.listen": "192.0.2.2:7", "kmip.connections": "12", "kmip.cert": certFile, "kmip.key": keyFile,
 		"metrics.listen": "192.0.2.2:5", "audit.dir": "/nonexistent/audit", "audit.durability": "sync", "audit.keep": "400d",
