@@ -23,7 +23,7 @@ func getAttributes(_ context.Context, r *service.Request, in *request[payloads.G
 	all := o.attributes(in.version)
 	out := &payloads.GetAttributesResponsePayload{UniqueIdentifier: o.ID}
 	if len(names) == 0 {
-		out.Attribute = all
+		out.Attribute = o.unasked(all, in.version)
 	}
 	for i, name := range names {
 		if slices.Contains(names[:i], name) {
@@ -36,6 +36,15 @@ func getAttributes(_ context.Context, r *service.Request, in *request[payloads.G
 		}
 	}
 	return respond(in.version, out), nil
+}
+
+// unasked returns the attributes for a request that names none. In KMIP 1.2, PyKMIP's default, it omits an
+// Original Creation Date that only repeats the Initial Date, because PyKMIP cannot decode that attribute.
+func (o *object) unasked(all []kmip.Attribute, v version) []kmip.Attribute {
+	if v != 2 || o.stored(kmip.AttributeNameOriginalCreationDate) != nil {
+		return all
+	}
+	return slices.DeleteFunc(all, named(kmip.AttributeNameOriginalCreationDate))
 }
 
 func getAttributeList(_ context.Context, r *service.Request, in *request[payloads.GetAttributeListRequestPayload]) (*response, error) {

@@ -2,6 +2,7 @@ package kmipapi_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -192,4 +193,13 @@ func TestSecretData(t *testing.T) {
 		c.same("a digest to test guesses against", c.value(id, kmip.AttributeNameDigest), nil)
 		c.want(refused, encryptBlock(id))
 	}
+}
+
+func TestPyKMIPGetsNoAttributeThatItCannotDecode(t *testing.T) {
+	t.Parallel()
+	c := start(t).client("db").in(kmip.V1_2)
+	id := c.create()
+	unreadable := func(a kmip.Attribute) bool { return a.AttributeName == kmip.AttributeNameOriginalCreationDate }
+	c.same("unasked", slices.ContainsFunc(c.attributes(id), unreadable), false)
+	c.same("by name", c.value(id, kmip.AttributeNameOriginalCreationDate), c.value(id, kmip.AttributeNameInitialDate))
 }
