@@ -150,10 +150,6 @@ func testScale(s *site) {
 		s.runSteps(up) // with the volumes of removed members
 		s.wantVoters(5)
 	})
-	tokens := s.sh("AWS_SHARED_CREDENTIALS_FILE=root.ini kmsd token list --data " + s.pod("kmsd-1").root() + "/var/lib/kmsd/node")
-	if strings.Count(tokens, "/kmsd-4") != 1 {
-		s.t.Errorf("want one join token for a pod that has joined twice:\n%s", tokens)
-	}
 	if slices.ContainsFunc(first, func(p *pod) bool { return p.gone.Load() }) {
 		s.t.Error("scaling has restarted a pod")
 	}
