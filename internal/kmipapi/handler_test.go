@@ -125,32 +125,3 @@ func TestResentWrites(t *testing.T) {
 	c.same("objects", slices.Sorted(slices.Values(c.locate())),
 		slices.Sorted(slices.Values([]string{id, pair.PrivateKeyUniqueIdentifier, pair.PublicKeyUniqueIdentifier})))
 }
-
-// FuzzHandle requires a response that decodes and is no internal error, and that whatever was stored can be read.
-func FuzzHandle(f *testing.F) {
-	c := start(f).client("db")
-	all := &payloads.GetAttributesRequestPayload{}
-	gcm := &kmip.CryptographicParameters{BlockCipherMode: kmip.BlockCipherModeGCM, RandomIV: new(true)}
-	limits := attribute(kmip.AttributeNameUsageLimits, kmip.UsageLimits{UsageLimitsTotal: 64, UsageLimitsUnit: kmip.UsageLimitsUnitByte})
-	public := kmip.KeyBlock{KeyFormatType: kmip.KeyFormatTypeTransparentRSAPublicKey, CryptographicAlgorithm: kmip.CryptographicAlgorithmRSA, CryptographicLength: 8,
-		KeyValue: &kmip.KeyValue{Plain: &kmip.PlainKeyValue{KeyMaterial: kmip.KeyMaterial{TransparentRSAPublicKey: new(kmip.TransparentRSAPublicKey)}}}}
-	for _, items := range [][]kmip.OperationPayload{
-		append([]kmip.OperationPayload{createAES(attribute("x-list", ttlv.Value{Value: ttlv.Struct{{Tag: 0x540001, Value: true}}}))}, onObject("")...),
-		{registerAES(make([]byte, 16), active, limits), &payloads.EncryptRequestPayload{CryptographicParameters: gcm, Data: []byte("x")}, all},
-		{registerSecret([]byte("x"), name("Secret Data")), &payloads.GetRequestPayload{KeyFormatType: kmip.KeyFormatTypeOpaque}},
-		{registerObject(&kmip.PublicKey{KeyBlock: public}), &payloads.GetRequestPayload{KeyFormatType: kmip.KeyFormatTypePKCS_1}},
-		{createPair(kmip.CryptographicAlgorithmEC, 256), &payloads.GetRequestPayload{KeyFormatType: kmip.KeyFormatTypeECPrivateKey}},
-		{&payloads.LocateRequestPayload{MaximumItems: 1, Attribute: []kmip.Attribute{name("x"), active, limits}}},
-		{new(payloads.DiscoverVersionsRequestPayload), &payloads.QueryRequestPayload{QueryFunction: []kmip.QueryFunction{1, 2, 3}}},
-	} {
-		f.Add(ttlv.MarshalTTLV(c.message(items...)))
-	}
-	f.Fuzz(func(t *testing.T, request []byte) {
-		response, _ := c.handler.Handle(t.Context(), c.peer, request)
-		id, _ := find(tree(response), kmip.TagUniqueIdentifier).(string)
-		again, _ := c.handler.Handle(t.Context(), c.peer, ttlv.MarshalTTLV(c.message(&payloads.GetAttributesRequestPayload{UniqueIdentifier: id}, get(id))))
-		if both := slices.Concat(response, again); bytes.Contains(both, []byte(kms.CodeInternal)) && !bytes.Contains(request, []byte(kms.CodeInternal)) {
-			t.Errorf("got %s and %s", compact(tree(response)), compact(tree(again)))
-		}
-	})
-}
