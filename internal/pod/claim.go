@@ -78,6 +78,8 @@ func (p *Pod) applyClaim(ctx context.Context, c claim) error {
 	switch {
 	case err != nil:
 		return err
+	case marker == nil && p.volume.fenced(fenceSuperseded, c.Data[keyGeneration]):
+		return p.foreignVolume()
 	case marker == nil:
 		return p.api.CreateConfigMap(ctx, p.markerName(), c.Data)
 	case generationOf(marker) == c.Data[keyGeneration]:
@@ -85,5 +87,5 @@ func (p *Pod) applyClaim(ctx context.Context, c claim) error {
 	case generationOf(marker) == c.Replaces:
 		return p.api.UpdateConfigMap(ctx, marker, c.Data, keyPaused)
 	}
-	return p.foreignVolume()
+	return p.supersede(c.Data[keyGeneration])
 }

@@ -44,6 +44,8 @@ type Pod struct {
 	host     cluster.Host // replaces the network in tests
 	log      *slog.Logger
 	volume   volume
+	// confirmed is false if Prepare has let the node start without having seen the marker.
+	confirmed bool
 
 	set     string // the StatefulSet's name
 	ordinal int

@@ -3,6 +3,7 @@ package pod
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"time"
@@ -39,6 +40,9 @@ func (p *Pod) Restore(ctx context.Context, state *fsm.Machine, keyring *kmscrypt
 // runs beside the pod's main process, which must be paused and then starts the node.
 func (p *Pod) Recover(ctx context.Context, agree func(*cluster.Survivor) error) error {
 	return p.repair(ctx, func(replaces string) error {
+		if err := p.checkNoLaterGeneration(ctx, replaces); err != nil {
+			return err
+		}
 		sealer, err := p.openSeal(ctx)
 		if err != nil {
 			return err
@@ -52,6 +56,19 @@ func (p *Pod) Recover(ctx context.Context, agree func(*cluster.Survivor) error) 
 		})
 		return err
 	})
+}
+
+// checkNoLaterGeneration lets a superseded node be recovered only if no other pod has a node.
+// cluster.Recover cannot see the members of another generation, because they have another CA.
+func (p *Pod) checkNoLaterGeneration(ctx context.Context, current string) error {
+	own, err := p.volume.generation()
+	if err != nil || own == current || current == "" && !p.volume.fenced(fenceSuperseded, own) {
+		return err
+	}
+	if err := p.checkOthersEmpty(ctx); err != nil {
+		return fmt.Errorf("this volume is from before the last restore or recovery, and %w", err)
+	}
+	return nil
 }
 
 // repair calls do with the marker's generation, while it holds the volume's lock.

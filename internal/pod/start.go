@@ -81,26 +81,6 @@ func (p *Pod) createOrJoin(ctx context.Context) error {
 	return p.create(ctx)
 }
 
-// mayStart checks that the volume's node is of the marker's generation. A node does not depend on
-// the API server, so it also starts if the marker cannot be read.
-func (p *Pod) mayStart(ctx context.Context) error {
-	generation, err := p.volume.generation()
-	if err != nil {
-		return err
-	}
-	marker, err := p.readMarker(ctx)
-	switch {
-	case err != nil:
-		p.log.Warn("cannot check that this node belongs to the current cluster", "err", err)
-	case marker == nil: // the leader will create it again
-	case marker.Data[keyPaused] == "true":
-		return fmt.Errorf("the ConfigMap %s says %s", p.markerName(), keyPaused)
-	case generationOf(marker) != generation:
-		return p.foreignVolume()
-	}
-	return nil
-}
-
 // join asks each other pod once to admit this one to the marker's cluster.
 func (p *Pod) join(ctx context.Context, marker *kube.ConfigMap) error {
 	cfg, err := p.joinConfig(ctx, marker)

@@ -112,12 +112,6 @@ func TestStartOfAnExistingNode(t *testing.T) {
 	n.wantStarts(0)
 	n.wantOneCluster()
 
-	marker := n.objects["kmsd-cluster"].Data
-	n.change(func() { marker[keyPaused] = "true" })
-	n.wantWaits(0, "paused")
-	n.change(func() { marker[keyPaused], marker[keyGeneration] = "false", "another" })
-	n.wantWaits(0, "does not belong")
-
 	n.change(func() { clear(n.objects) })
 	n.wantStarts(0) // with the pod's copy of the seal's key
 	check(t, os.Remove(p.keyFile()))

@@ -73,8 +73,23 @@ func (c *kubernetesRun) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
+	return errors.Join(c.serve(ctx, std, p, member), lock.Release())
+}
+
+// serve runs the node until ctx is done, or until it turns out that it should not have started.
+func (c *kubernetesRun) serve(ctx context.Context, std *cli.Streams, p *pod.Pod, member *pod.Member) error {
+	ctx, stop := context.WithCancel(ctx)
+	refusal := make(chan error, 1)
+	go func() {
+		err := p.Confirm(ctx)
+		if refusal <- err; err != nil {
+			stop()
+		}
+	}()
 	server := Server{Config: c.Config, member: member}
-	return errors.Join(server.Run(ctx, std), lock.Release())
+	err := server.Run(ctx, std)
+	stop()
+	return errors.Join(err, <-refusal)
 }
 
 type kubernetesRestore struct{ podFlags }
