@@ -156,11 +156,25 @@ func testCompose(t *testing.T, b builder, kmsd *image) {
 		t.Error("a secret is in the logs")
 	}
 
+	p.chmodData(0)
+	if p.services["bootstrap"].main(t).Run() == nil || exists(p.volumes["handover"], "unfinished") {
+		t.Error("bootstrap takes unreadable volumes for empty ones")
+	}
+	p.chmodData(0o700)
+	check(t, os.Remove(filepath.Join(p.volumes["ca"], "kmsd-ca.pem")))
+	p.bootstrap() // the calls below need the file
+
 	output(t, exec.Command("find", p.volumes["kms1-data"], "-mindepth", "1", "-delete"))
 	p.up("kms2", "kms3")
 	call("ListKeys", created.KeyMetadata.Arn)
 	if exists(p.volumes["kms1-data"], "node.json") {
 		t.Error("bootstrap has created a second cluster")
+	}
+}
+
+func (p *project) chmodData(mode os.FileMode) {
+	for _, name := range nodes {
+		check(p.t, os.Chmod(p.volumes[name+"-data"], mode))
 	}
 }
 
