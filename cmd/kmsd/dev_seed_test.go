@@ -187,6 +187,7 @@ func TestDevBeyondLoopback(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newSimulatedMachine(t)
 		m.wantRefusal("unless you add --expose", "dev", "--listen", ":9400")
+		m.wantRefusal("unless you add --expose", "dev", "--kmip-listen", ":5696")
 		for address, warns := range map[string]bool{"0.0.0.0:9400": true, "127.0.0.1:9410": false} {
 			d := m.runDev("--nodes", "1", "--expose", "--listen", address)
 			if log := string(d.log.bytes()); strings.Contains(log, "WARNING") != warns {

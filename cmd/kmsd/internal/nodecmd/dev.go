@@ -31,7 +31,7 @@ type Dev struct {
 	EnvFile  string `placeholder:"FILE" help:"Write the printed environment variables to this file when the cluster is ready."`
 	LogLevel string `default:"error" enum:"debug,info,warn,error" help:"Minimum log level: debug, info, warn or error. info also shows the nodes' metrics addresses."`
 
-	Expose          bool   `help:"Allow --listen to name an address other than loopback, as is needed in a container. The API is plain HTTP."`
+	Expose          bool   `help:"Allow --listen and --kmip-listen to name an address other than loopback, as is needed in a container. The API is plain HTTP."`
 	TestCredentials bool   `help:"Use the public root credential kmsdtestaccesskey with the secret kmsdtestsecretkey, instead of a random one."`
 	Socket          string `env:"KMSD_DEV_SOCKET" placeholder:"PATH" help:"Create the first node's admin socket at this path. The container image sets it, so that kmsd status works there."`
 
@@ -81,9 +81,12 @@ func (d *Dev) checkKMIP() error {
 	if d.KMIPListen == "" {
 		return nil
 	}
-	_, port, _ := net.SplitHostPort(d.KMIPListen)
+	host, port, _ := net.SplitHostPort(d.KMIPListen)
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || int(n)+d.Nodes > 65536 {
 		return errors.New("--kmip-listen must be HOST:PORT, and the last node's port must not exceed 65535")
+	}
+	if !isLoopback(host) && !d.Expose {
+		return errors.New("--kmip-listen must be a loopback address unless you add --expose")
 	}
 	return nil
 }
@@ -98,8 +101,11 @@ func isNodeDir(dir string) bool {
 	return err == nil
 }
 
-// warnIfExposed prints a warning if other machines may reach the API.
+// warnIfExposed prints a warning if other machines may reach a listener.
 func (d *Dev) warnIfExposed(std *cli.Streams) {
+	if host, _, err := net.SplitHostPort(d.KMIPListen); err == nil && !isLoopback(host) {
+		fmt.Fprintf(std.Err, "WARNING: kmsd dev serves KMIP on %s. Never use it for real keys or secrets.\n", d.KMIPListen)
+	}
 	if host, _, _ := net.SplitHostPort(d.Listen); isLoopback(host) { // checked by Validate
 		return
 	}
