@@ -17,7 +17,7 @@ var featuresSince = map[uint32][]string{
 	5: {"federation", "custom and external key stores"},
 	6: {"kmsd restore of a whole cluster", "tracking which keys are in no backup", "extra backups of new keys"},
 	7: {"Secrets Manager", "Parameter Store", "console sign-in links", "storage quotas"},
-	8: {"KMIP", "joining by service account token"},
+	8: {"KMIP"},
 }
 
 // waitingFeatures lists the features that this release has but the cluster's version lacks.
