@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/internal/durable"
 	"github.com/kmsd/kmsd/internal/volume"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -153,5 +154,11 @@ func TestErrorsStayOutOfText(t *testing.T) {
 	}
 	if got := Node.Fail("text", errors.New("dialing https://user:planted@host"), ShowLog); strings.Contains(got.Detail, "planted") {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestAbandonedSyncFileIsRemoved(t *testing.T) {
+	if _, temporary := durable.Unfinished(syncFile); !temporary {
+		t.Errorf("a file %s would keep kmsd setup from using the data directory", syncFile)
 	}
 }

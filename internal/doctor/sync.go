@@ -18,6 +18,9 @@ const (
 	slowSync = 25 * time.Millisecond
 	// electionSync is the latency from which a write can cause an election (docs/design/consistency.md).
 	electionSync = 250 * time.Millisecond
+	// syncFile is named like package durable's temporary files. If a killed process leaves it behind,
+	// kmsd setup, kmsd join and a starting node remove it.
+	syncFile = ".kmsd-doctor.tmp-*"
 )
 
 // SyncLatency measures how long a small write takes to become durable in dir. It removes its file
@@ -26,7 +29,7 @@ func SyncLatency(name, dir string) Result {
 	if inMemory(dir) {
 		return DiskSync.Warn(name+" is in RAM, so a restart of the machine loses it", nil, mountDisk(dir))
 	}
-	f, err := os.CreateTemp(dir, ".kmsd-doctor-*")
+	f, err := os.CreateTemp(dir, syncFile)
 	if err != nil {
 		return DiskSync.Fail(name+" is not writable", err, "findmnt --target "+Quote(dir)+" && ls -ld "+Quote(dir))
 	}
