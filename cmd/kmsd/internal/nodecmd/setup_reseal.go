@@ -38,7 +38,11 @@ func (s *setupRun) reseal(ctx context.Context) error {
 			return err
 		}
 	}
-	return s.changeSeal(ctx, from, passphrase)
+	if err := s.changeSeal(ctx, from, passphrase); err != nil {
+		return err
+	}
+	s.say("If the node is running, restart it now. Until then, it uses the previous credential.")
+	return nil
 }
 
 // replaceSpare adds a new spare passphrase, which is necessary after the root key has been rotated.
