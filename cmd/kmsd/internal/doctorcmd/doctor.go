@@ -92,7 +92,9 @@ type examination struct {
 	report Report
 	// validSettings is set once the node's settings have passed validation.
 	validSettings bool
-	cluster       clusterState
+	// environmentErr is set if the service's environment file exists but could not be loaded.
+	environmentErr error
+	cluster        clusterState
 }
 
 // run returns an error only if it decides the exit code. All problems are in the report.

@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
 	"github.com/kmsd/kmsd/internal/doctor"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/volume"
@@ -18,6 +19,7 @@ import (
 // checkMachine checks this machine. A running node does most of that itself, with its own settings and
 // privileges, and so do the other members.
 func (e *examination) checkMachine(ctx context.Context) error {
+	e.loadEnvironment() // only root can read the file
 	if err := becomeOwner(e.Config.Data); err != nil {
 		return err
 	}
@@ -38,6 +40,13 @@ func (e *examination) checkMachine(ctx context.Context) error {
 		e.checkHost(ctx, e.readStored())
 	}
 	return nil
+}
+
+// loadEnvironment gives the checks the variables with which the service reaches its seal and its buckets.
+func (e *examination) loadEnvironment() {
+	if e.Config.Seal != "" {
+		e.environmentErr = machine.LoadEnvironment(cmp.Or(e.ConfigFile, "/etc/kmsd/kmsd.yaml"))
+	}
 }
 
 // checkIdleMachine checks a machine before setup, or with a stopped node.
@@ -95,6 +104,9 @@ func (e *examination) checkHost(ctx context.Context, stored *cluster.Stored) {
 			e.add(check.Skip("this check needs the node's settings", nil, "kmsd doctor --config FILE"))
 		}
 		return
+	}
+	if e.environmentErr != nil {
+		e.add(doctor.Node.Skip("the service's environment variables could not be read", e.environmentErr, fixAsRoot))
 	}
 	e.checkSeals(ctx, stored != nil)
 	e.checkCertificates(stored)

@@ -7,6 +7,8 @@ import (
 	"os/user"
 	"strconv"
 	"syscall"
+
+	"github.com/kmsd/kmsd/internal/harden"
 )
 
 // becomeOwner makes a process that runs as root continue as the owner of the data directory. The checks
@@ -21,6 +23,7 @@ func becomeOwner(dir string) error {
 	if owner.Uid == 0 {
 		return nil
 	}
+	defer harden.Memory() // a change of IDs resets the dumpable flag
 	gid, groups := groupsOf(int(owner.Uid), int(owner.Gid))
 	if err := errors.Join(syscall.Setgroups(groups), syscall.Setgid(gid), syscall.Setuid(int(owner.Uid))); err != nil {
 		return fmt.Errorf("switching to the owner of %s: %w", dir, err)

@@ -10,6 +10,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -19,7 +20,12 @@ import (
 type Host struct {
 	// Path lists the directories to search for them, like $PATH.
 	Path string
+	env  []string
 }
+
+// NewHost returns a Host whose programs get the current environment. They run as root, so they must
+// not get what LoadEnvironment adds later.
+func NewHost(path string) Host { return Host{Path: path, env: os.Environ()} }
 
 // run runs a program and returns its standard output, also if it fails. The error includes its
 // standard error.
@@ -30,7 +36,7 @@ func (h Host) run(ctx context.Context, stdin []byte, name string, args ...string
 	}
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, path, args...)
-	cmd.Stdin, cmd.Stderr = bytes.NewReader(stdin), &stderr
+	cmd.Env, cmd.Stdin, cmd.Stderr = h.env, bytes.NewReader(stdin), &stderr
 	out, err := cmd.Output()
 	if err != nil {
 		return out, fmt.Errorf("%s %s: %w: %s", name, args[0], err, strings.TrimSpace(stderr.String()))

@@ -77,7 +77,7 @@ type setupRun struct {
 
 // Run sets up the node.
 func (c *Setup) Run(ctx context.Context, std *cli.Streams) (err error) {
-	s := &setupRun{Setup: c, std: std, host: machine.Host{Path: std.Getenv("PATH")}, env: settings.Environment(std)}
+	s := &setupRun{Setup: c, std: std, host: machine.NewHost(std.Getenv("PATH")), env: settings.Environment(std)}
 	if c.ConfigPath, err = filepath.Abs(c.ConfigPath); err != nil {
 		return err
 	}

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -13,25 +11,12 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
 	"github.com/kmsd/kmsd/internal/node/config"
-	"github.com/kmsd/kmsd/internal/textfile"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// environmentFile, beside the configuration file, may hold variables for the seal and the buckets.
-const environmentFile = "seal.env"
-
 // loadEnvironmentFile gives this process the variables that the service will have.
 func (s *setupRun) loadEnvironmentFile(context.Context) error {
-	text, err := os.ReadFile(s.beside(environmentFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	for _, line := range textfile.Lines(text) {
-		if name, value, ok := strings.Cut(line, "="); ok && !textfile.IsComment(line) {
-			err = errors.Join(err, os.Setenv(strings.TrimSpace(name), strings.Trim(strings.TrimSpace(value), `"'`)))
-		}
-	}
-	return err
+	return machine.LoadEnvironment(s.ConfigPath)
 }
 
 // writeDropIns adapts the unit to the configuration. It leaves existing drop-ins as they are.
@@ -47,7 +32,7 @@ func (s *setupRun) writeDropIns(context.Context) error {
 	if s.Config.Seal == config.TPMSeal {
 		write("seal.conf", "LoadCredentialEncrypted="+config.TPMCredential+":"+s.beside(credentialFile))
 	}
-	if path := s.beside(environmentFile); machine.Exists(path) {
+	if path := machine.EnvironmentFile(s.ConfigPath); machine.Exists(path) {
 		write("environment.conf", "EnvironmentFile="+path)
 	}
 	if s.User != "kmsd" {

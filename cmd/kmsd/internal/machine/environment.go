@@ -1,0 +1,31 @@
+package machine
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/kmsd/kmsd/internal/textfile"
+)
+
+// EnvironmentFile returns the path of the file that may hold the service's variables for the seal and
+// the buckets.
+func EnvironmentFile(configFile string) string {
+	return filepath.Join(filepath.Dir(configFile), "seal.env")
+}
+
+// LoadEnvironment gives this process the variables of the EnvironmentFile, if there is one.
+func LoadEnvironment(configFile string) error {
+	text, err := os.ReadFile(EnvironmentFile(configFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	for _, line := range textfile.Lines(text) {
+		if name, value, ok := strings.Cut(line, "="); ok && !textfile.IsComment(line) {
+			err = errors.Join(err, os.Setenv(strings.TrimSpace(name), strings.Trim(strings.TrimSpace(value), `"'`)))
+		}
+	}
+	return err
+}
