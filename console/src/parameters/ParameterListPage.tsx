@@ -7,7 +7,8 @@ import { Choice } from '../ui/Choice';
 import { Time } from '../ui/Time';
 import { NameCell } from '../values/cells';
 import { shortKeyName } from '../values/KeyName';
-import { ListPage, useFilterChange } from '../values/ListPage';
+import { ListPage } from '../values/ListPage';
+import { useFilterChange } from '../values/PagedTable';
 import { defaultKey, describeCall, parameterHref, type ParameterMetadata } from './api';
 
 function keyOf({ KeyId }: ParameterMetadata) {

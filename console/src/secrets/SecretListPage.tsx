@@ -8,7 +8,8 @@ import { Choice } from '../ui/Choice';
 import { Time } from '../ui/Time';
 import { NameCell } from '../values/cells';
 import { shortKeyName } from '../values/KeyName';
-import { ListPage, useFilterChange } from '../values/ListPage';
+import { ListPage } from '../values/ListPage';
+import { useFilterChange } from '../values/PagedTable';
 import { formatLastRead, isReplica, secretCall, secretHref, type SecretMetadata } from './api';
 import { RotationState } from './Rotation';
 

@@ -29,7 +29,7 @@ export function readAll<Item>(client: Client, call: ListCall, signal?: AbortSign
   return allPages((NextToken) => readPage<Item>(client, call, { NextToken }, signal));
 }
 
-interface TablePage<Item> {
+export interface TablePage<Item> {
   items: Item[];
   nextMarker?: string;
 }
