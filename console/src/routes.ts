@@ -37,6 +37,19 @@ export const routes: Route[] = [
   { path: '/parameters/-/create', page: () => import('./parameters/CreateParameterPage') },
   { path: '/parameters/:name', page: () => import('./parameters/ParameterPage') },
 
+  // KMIP
+  {
+    path: '/kmip/clients',
+    page: () => import('./kmip/ClientListPage'),
+    nav: { section: 'KMIP', text: 'Clients', needs: ['kmsd:ListKMIPClients'] },
+  },
+  { path: '/kmip/clients/:name', page: () => import('./kmip/ClientPage') },
+  {
+    path: '/kmip/objects',
+    page: () => import('./kmip/ObjectListPage'),
+    nav: { section: 'KMIP', text: 'Objects', needs: ['kmsd:ListKMIPObjects'] },
+  },
+
   // Audit and access
   {
     path: '/audit',

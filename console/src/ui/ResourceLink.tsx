@@ -10,6 +10,12 @@ function routeOf(service: string, region: string, resource: string): string | un
     return href(`/parameters/${encodeURIComponent(path.join('/'))}`, { region });
   if (service === 'secretsmanager' && resource.startsWith('secret:'))
     return href(`/secrets/${encodeURIComponent(resource.replace(/^secret:|-\?{6}$/g, ''))}`, { region });
+  if (service === 'kmip' && type === 'object') {
+    const [group, id] = path;
+    return href('/kmip/objects', { group, id: id === '*' ? undefined : id });
+  }
+  if (service === 'kmsd' && type === 'kmip-client')
+    return href(name === '*' ? '/kmip/clients' : `/kmip/clients/${name}`);
   if (service === 'iam' && (type === 'user' || type === 'role')) return href(`/${type}s/${name}`);
   return undefined;
 }

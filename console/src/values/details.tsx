@@ -50,8 +50,8 @@ export function Summary({ items, arn }: { items: KeyValuePairsProps.Item[]; arn:
   );
 }
 
-export function EventsButton({ arn }: { arn: string }) {
-  return <Button href={href('/audit', { resource: arn })}>Audit events</Button>;
+export function EventsButton({ arn, region }: { arn: string; region?: string }) {
+  return <Button href={href('/audit', { resource: arn, region })}>Audit events</Button>;
 }
 
 /** Keeps the selected tab in the URL. Only that tab is mounted, so leaving a tab drops the values that it shows. */

@@ -1,0 +1,123 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import type { Client } from '../src/api/client';
+import { clientStatus } from '../src/kmip/clients';
+import { readObjects, type Filters } from '../src/kmip/objects';
+import { expect, markup, review, signIn, test, visit, type User } from './harness';
+import type { Cluster } from './harness/cluster';
+import { button, choose, createKey, rows } from './keys';
+
+async function createClient(cluster: Cluster, user: User, name: string, ...flags: string[]): Promise<void> {
+  const out = mkdtempSync(path.join(tmpdir(), 'kmsd-kmip-'));
+  await cluster
+    .kmsd(user, 'kmip', 'client', 'create', name, '--key=alias/databases', `--out=${out}`, ...flags)
+    .finally(() => rmSync(out, { recursive: true }));
+}
+
+test('clients at risk are marked, and the command shown revokes one', async ({ page, account, cluster }) => {
+  const { admin } = account;
+  await signIn(page, admin, '/kmip/clients');
+  await expect(page.getByText('This account has no KMIP clients')).toBeVisible();
+  const key = await createKey(admin, 'databases');
+  await createClient(cluster, admin, 'gateway', '--product=ceph-rgw');
+  await createClient(cluster, admin, 'orders-db', '--product=pg_tde', '--days=10');
+  await button(page, 'Refresh').click();
+  await expect(rows(page, 'clients')).toHaveText([
+    /^orders-db.*Expires soon.*in 10 days/,
+    /^gateway.*Valid.*kmip-gateway/,
+  ]);
+  await expect(page.getByText('1 client needs attention')).toBeVisible();
+  await review(page, 'kmip-clients');
+
+  await rows(page, 'clients').getByRole('link', { name: 'orders-db' }).first().click();
+  await expect(page.getByText('A certificate expires within 30 days')).toBeVisible();
+  await expect(page.getByRole('link', { name: key.KeyId })).toBeVisible();
+  await expect(page.getByRole('group', { name: 'Renew the certificate' })).toContainText('client renew orders-db');
+  await review(page, 'kmip-client');
+  const revoke = await page.getByRole('group', { name: 'Revoke the client' }).locator('pre').innerText();
+  await cluster.kmsd(admin, ...revoke.split(' ').slice(1), '--yes');
+  await button(page, 'Refresh').click();
+  await expect(page.getByText('No such client')).toBeVisible();
+
+  await signIn(page, await account.createUser('auditor', ['kmsd:ListKMIPClients']));
+  await expect(rows(page, 'clients')).toHaveCount(1);
+  await visit(page, '/kmip/objects');
+  await expect(page.getByRole('alert')).toContainText('You do not have permission to see the KMIP objects');
+});
+
+test('objects are paged, filtered and linked with their events', async ({ page, account, cluster }) => {
+  const { admin } = account;
+  const create = (client: string, name: string) => admin.client.admin('POST', '/v1/kmip/objects', { client, name });
+  await createKey(admin, 'databases');
+  await createClient(cluster, admin, 'gateway');
+  await createClient(cluster, admin, 'nas');
+  await Promise.all(Array.from({ length: 25 }, (_, index) => create('gateway', `bucket-${index}`)));
+  await create('nas', markup);
+  await signIn(page, admin, '/kmip/objects');
+  const objects = rows(page, 'KMIP objects');
+  await expect(objects).toHaveCount(25);
+  await button(page, 'Next page').click();
+  await expect(objects).toHaveText([/onerror.*Symmetric keyAES, 256 bits.*Active.*nas/]);
+  await review(page, 'kmip-objects');
+
+  await page.getByLabel('Name', { exact: true }).fill('bucket-7');
+  await expect(objects).toHaveText([/^bucket-7/]);
+  await page.getByLabel('Group', { exact: true }).fill('nas');
+  await expect(page.getByText('No matches')).toBeVisible();
+  await page.getByLabel('Name', { exact: true }).fill(markup);
+  await button(page, markup).click();
+  const dialog = page.getByRole('dialog');
+  await expect(dialog).toContainText(markup);
+  await review(page, 'kmip-object');
+
+  await dialog.getByRole('link', { name: 'Audit events' }).click();
+  const link = page.getByRole('link', { name: /^object\/nas\// }).first();
+  await expect(async () => {
+    await button(page, 'Search').click(); // Nodes copy the records asynchronously.
+    await expect(link).toBeVisible({ timeout: 15_000 });
+  }).toPass();
+  await link.click();
+  await expect(objects).toHaveText([/onerror/]);
+  await choose(page, /^State/, 'Compromised');
+  await expect(page.getByText('No matches')).toBeVisible();
+});
+
+test('paging through 100,000 objects loses none, and bounds the calls for a page', async () => {
+  const total = 100_000;
+  let calls = 0;
+  const admin = (_method: string, _path: string, { marker = '0' }: { marker?: string }) => {
+    calls++;
+    const ids = Array.from({ length: 500 }, (_, index) => Number(marker) + index);
+    const objects = ids.map((id) => ({ id: String(id), names: [], state: id % 7 === 0 ? 'Active' : 'PreActive' }));
+    const next = Number(marker) + 500;
+    return Promise.resolve({ objects, nextMarker: next < total ? String(next) : undefined });
+  };
+  const readAll = async (filters: Filters) => {
+    const ids: number[] = [];
+    let marker: string | undefined;
+    do {
+      calls = 0;
+      const { items, nextMarker } = await readObjects({ admin } as unknown as Client, filters, marker);
+      if (calls > 20 || items.length > 25) throw new Error(`${calls} calls for ${items.length} objects`);
+      ids.push(...items.map(({ id }) => Number(id)));
+      marker = nextMarker;
+    } while (marker);
+    return ids;
+  };
+  expect(await readAll({ state: 'Active' })).toEqual(Array.from({ length: Math.ceil(total / 7) }, (_, n) => n * 7));
+  expect(await readAll({ id: '99999' })).toEqual([99_999]);
+});
+
+test("a client's status covers its role and both key pairs", () => {
+  const status = (role: string | undefined, ...days: number[]) => {
+    const expiries = days.map((each) => new Date(each * 86_400_000).toISOString());
+    return clientStatus(
+      { role, certificates: expiries.map((expires) => ({ fingerprint: '', issued: '', expires })) },
+      0,
+    );
+  };
+  const found = [[31], [30], [0], [5, 700], [-1, 700], [-2, -1]].map((days) => status('role', ...days));
+  expect(found).toEqual(['valid', 'expiring', 'expired', 'expiring', 'oneExpired', 'expired']);
+  expect(status(undefined, 700)).toBe('noRole');
+});
