@@ -159,6 +159,10 @@ func TestDemoOnKeptData(t *testing.T) {
 			if err == nil {
 				_, err = page.DisableKey(t.Context(), &awskms.DisableKeyInput{KeyId: key.KeyMetadata.KeyId})
 			}
+			objects := m.run("kmip", "object", "list", "--endpoint", d.endpoint, "--group=storage-gateway")
+			if n := strings.Count(objects.out, "SymmetricKey"); n != 3 {
+				t.Errorf("got %d sample KMIP objects, want 3: %s", n, objects.err)
+			}
 			denied := m.run("audit", "search", "--endpoint", d.endpoint, "--limit=0", "--json")
 			if n := strings.Count(denied.out, `"AccessDenied"`); err != nil || n != 8 {
 				t.Errorf("got %v and %d denied calls, want 8: %s", err, n, denied.err)

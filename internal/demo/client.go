@@ -53,7 +53,7 @@ func (c client) callJSON(ctx context.Context, api *apis.Service, operation strin
 		return err
 	}
 	header := http.Header{"Content-Type": {"application/x-amz-json-1.1"}, "X-Amz-Target": {api.TargetPrefixes[0] + "." + operation}}
-	if body, err = c.send(ctx, api.Name, header, body); err != nil {
+	if body, err = c.send(ctx, api.Name, "/", header, body); err != nil {
 		return fmt.Errorf("%s: %w", operation, err)
 	}
 	if out == nil {
@@ -69,7 +69,7 @@ func (c client) callQuery(ctx context.Context, api *apis.Service, action string,
 		values.Set(name, value)
 	}
 	header := http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}
-	body, err := c.send(ctx, api.Name, header, []byte(values.Encode()))
+	body, err := c.send(ctx, api.Name, "/", header, []byte(values.Encode()))
 	if err != nil {
 		return fmt.Errorf("%s: %w", action, err)
 	}
@@ -79,9 +79,21 @@ func (c client) callQuery(ctx context.Context, api *apis.Service, action string,
 	return xml.Unmarshal(body, out)
 }
 
+// callAdmin posts to one of kmsd's own routes.
+func (c client) callAdmin(ctx context.Context, path string, in object) error {
+	body, err := json.Marshal(in)
+	if err != nil {
+		return err
+	}
+	if _, err = c.send(ctx, "kmsd", path, http.Header{"Content-Type": {"application/json"}}, body); err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	return nil
+}
+
 // send signs and sends a request, and returns the body of a successful response.
-func (c client) send(ctx context.Context, service string, header http.Header, body []byte) ([]byte, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.endpoint+"/", bytes.NewReader(body))
+func (c client) send(ctx context.Context, service, path string, header http.Header, body []byte) ([]byte, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.endpoint+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}

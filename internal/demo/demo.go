@@ -1,5 +1,5 @@
-// Package demo fills a development cluster with sample users, roles, keys, secrets, parameters and
-// calls, through its API. Samples that already exist are left as they are.
+// Package demo fills a development cluster with sample users, roles, keys, secrets, parameters,
+// KMIP objects and calls, through its API. Samples that already exist are left as they are.
 //
 // Trust: it calls only the cluster that its own process runs, and trusts the responses.
 package demo
@@ -34,6 +34,7 @@ var steps = []func(*filler, context.Context) error{
 	(*filler).addIdentities,
 	(*filler).addKeys,
 	(*filler).addValues,
+	(*filler).addKMIP,
 	(*filler).makeCalls,
 }
 

@@ -37,6 +37,7 @@ var identities = []identity{
 	{kind: "Role", name: "reports-app", team: "finance", inline: policy(
 		allow("ReadSecrets", "secretsmanager:GetSecretValue"),
 	)},
+	{kind: "Role", name: kmipClient, team: "platform", inline: policy(allow("ReadObjects", "kmip:Locate", "kmip:Get"))},
 	{kind: "Role", name: "backup-job", team: "platform"},
 	{kind: "Role", name: "release-pipeline", team: "platform", inline: policy(
 		allow("SignReleases", "kms:Sign", "kms:GetPublicKey").when("aws:ResourceTag/team", "platform"),

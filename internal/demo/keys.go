@@ -33,6 +33,10 @@ func (f *filler) symmetricKeys() []key {
 		then: []keyCall{{"EnableKeyRotation", nil}, {"RotateKeyOnDemand", nil}},
 	}, {
 		alias: "orders-database", description: "Tables and backups of the orders database", team: "platform", environment: "production",
+		statements: []statement{
+			allow("GatewayReadsItsKMIPObjects", "kms:Decrypt").
+				to(f.arn("role/"+kmipClient)).when("kms:ViaService", "kmip."+f.root.region+".amazonaws.com"),
+		},
 		then: []keyCall{
 			{"EnableKeyRotation", object{"RotationPeriodInDays": 90}},
 			f.grant("nightly-backup", "backup-job", "GenerateDataKey", "Decrypt"),

@@ -120,7 +120,7 @@ var imports = map[string][]string{
 	"internal/adminclient": {"kms", "wire", "wire/admin"},
 	"internal/console":     {},
 	"internal/seed":        append([]string{"crypto", "fsm", "kms", "service", "internal/apis", "internal/node/config", "internal/textfile"}, wires...),
-	"internal/demo":        {"internal/apis"},
+	"internal/demo":        {"internal/apis", "internal/kmipcert"},
 	"internal/durable":     {"kms", "internal/failpoint"},
 	"internal/esdk":        {},
 	"internal/failpoint":   {},
