@@ -243,15 +243,20 @@ func urlMembers(r *http.Request, a adminRoute) ([]byte, bool) {
 	return append(b, '}'), true
 }
 
-// appendMember appends a field to a JSON object that has no closing brace yet. The values true and
-// false become booleans, because no string field of the API has these values.
+// booleanMembers are the admin API's boolean request fields. In all others, "true" is a string.
+var booleanMembers = []string{
+	"bypassPolicyLockoutSafetyCheck", "descending", "finish", "force", "keepNewer", "multiRegion", "refused", "reset",
+	"rotationEnabled", "temporary", "withoutOwner",
+}
+
+// appendMember appends a field to a JSON object that has no closing brace yet.
 func appendMember(b []byte, name, value string) []byte {
 	separator := byte(',')
 	if b == nil {
 		separator = '{'
 	}
 	b = append(wire.AppendString(append(b, separator), name), ':')
-	if value == "true" || value == "false" {
+	if (value == "true" || value == "false") && slices.Contains(booleanMembers, name) {
 		return append(b, value...)
 	}
 	return wire.AppendString(b, value)
