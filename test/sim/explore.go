@@ -13,13 +13,13 @@ import (
 
 // totals add up the outcomes of an exploration.
 type totals struct {
-	mu                     sync.Mutex
-	next                   uint64 // seed
-	seeds, repeated        int
-	failed                 []uint64
-	virtual, cpu           time.Duration
-	leaderChanges          int
-	faults, actions, calls map[string]int
+	mu                       sync.Mutex
+	next                     uint64 // seed
+	seeds, repeated          int
+	failed                   []uint64
+	virtual, cpu             time.Duration
+	leaderChanges, unchecked int
+	faults, actions, calls   map[string]int
 }
 
 // explore runs consecutive seeds until the time is over or one fails, and prints a report.
@@ -110,6 +110,7 @@ func (t *totals) add(o *outcome) {
 	t.virtual += o.Virtual
 	t.cpu += o.cpu
 	t.leaderChanges += o.LeaderChanges
+	t.unchecked += o.Unchecked
 	addCounts(t.faults, o.Faults)
 	addCounts(t.actions, o.Actions)
 	addCounts(t.calls, o.Calls)
@@ -129,6 +130,9 @@ func (t *totals) print() {
 		t.seeds, t.repeated, t.virtual.Round(time.Second), t.leaderChanges)
 	if cpu := t.cpu.Seconds(); cpu > 0 {
 		fmt.Printf("per CPU second: %.0f virtual seconds, %.1f leader changes\n", t.virtual.Seconds()/cpu, float64(t.leaderChanges)/cpu)
+	}
+	if t.unchecked > 0 {
+		fmt.Printf("%d histories had too many concurrent calls to be checked\n", t.unchecked)
 	}
 	fmt.Printf("the next seed is %d\n", t.next)
 }

@@ -82,8 +82,10 @@ func (s *simulator) command(ctx context.Context, j job, dir string) *exec.Cmd {
 		path, _ := filepath.Abs(*profile)
 		cmd.Args = append(cmd.Args, "-cpuprofile", path)
 	}
-	// The environment is fixed, because a variable such as GODEBUG would change the run.
-	cmd.Dir, cmd.Env = dir, []string{"GOMAXPROCS=1", "GOGC=off", "TZ=UTC", bugVariable + "=" + j.bug}
+	// The environment is fixed, because a variable such as GODEBUG would change the run. TLS does without
+	// ML-KEM, which is slow and no concern of the checks.
+	cmd.Dir = dir
+	cmd.Env = []string{"GOMAXPROCS=1", "GOGC=off", "GODEBUG=tlsmlkem=0", "TZ=UTC", bugVariable + "=" + j.bug}
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGQUIT) } // prints the goroutines
 	return cmd
 }

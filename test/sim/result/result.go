@@ -13,6 +13,8 @@ type Result struct {
 	Checksum      string
 	Virtual       time.Duration
 	LeaderChanges int
+	// Unchecked counts the histories that had too many concurrent calls for the linearizability check.
+	Unchecked int
 	// Faults, Actions and Calls count the injected faults, the operator's actions and the outcomes of
 	// the clients' calls, by kind.
 	Faults, Actions, Calls map[string]int

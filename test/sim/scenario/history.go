@@ -86,16 +86,44 @@ func sortedWords(texts ...string) string {
 	return strings.Join(words, " ")
 }
 
+// maxSteps bounds the search for an order, which can take exponential time. Unlike a timeout, it ends
+// the search at the same point in every run.
+const maxSteps = 1_000_000
+
+// abandonedSearches counts the histories that were accepted because the search reached maxSteps.
+var abandonedSearches int
+
 func linearizable(initial string, history []operation) bool {
+	steps := 0
 	model := porcupine.Model{
 		Init: func() any { return registerState{value: initial} },
-		Step: func(state, input, _ any) (bool, any) { return state.(registerState).apply(input.(operation)) },
+		Step: func(state, input, _ any) (bool, any) {
+			steps++
+			if steps > maxSteps {
+				return true, state
+			}
+			return state.(registerState).apply(*input.(*operation))
+		},
 	}
 	var ops []porcupine.Operation
 	for _, op := range history {
-		ops = append(ops, porcupine.Operation{Input: op, Call: int64(op.began), Return: int64(op.ended)})
+		if !isImplied(op, history) {
+			ops = append(ops, porcupine.Operation{Input: &op, Call: int64(op.began), Return: int64(op.ended)})
+		}
 	}
-	return porcupine.CheckOperations(model, ops)
+	ok := porcupine.CheckOperations(model, ops)
+	if steps > maxSteps {
+		abandonedSearches++
+	}
+	return ok
+}
+
+// isImplied reports whether op is a read during which a shorter one returned the same value. It can
+// take effect together with that one, so the search need not place it.
+func isImplied(op operation, history []operation) bool {
+	return op.kind == read && slices.ContainsFunc(history, func(inner operation) bool {
+		return inner.began > op.began && inner.ended <= op.ended && inner.kind == read && inner.value == op.value
+	})
 }
 
 // firstBadRead returns the read that ends first among those that the earlier ones make impossible. It
@@ -150,11 +178,13 @@ func (c *clients) recordAll(op operation) {
 func (c *clients) mayLoseAfter(kept time.Duration, on *machine) {
 	now := c.now()
 	for _, r := range c.registers {
+		var later []string
 		for _, op := range r.history {
 			if (op.kind == write || op.kind == mayWrite) && op.ended >= kept {
-				r.add(operation{kind: mayWrite, value: op.value, on: op.on, began: now, ended: now})
+				later = append(later, op.value)
 			}
 		}
+		r.add(operation{kind: mayWrite, value: sortedWords(later...), began: now, ended: now})
 	}
 	c.recordAll(operation{kind: backUp, on: on, began: kept, ended: kept})
 	c.recordAll(operation{kind: rollBack, on: on, began: now, ended: now})

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 const (
@@ -99,17 +99,18 @@ func (w *world) checkVoters() error {
 	if err := w.checkReady(); err != nil {
 		return err
 	}
-	list, err := w.members[0].node().Cluster().Members(background)
+	list, err := w.operator.client(pick(w.members...)).Members(background)
 	if err != nil {
 		return err
 	}
-	for _, member := range list {
-		if member.Role != cluster.RoleLeader && member.Role != cluster.RoleVoter {
-			return fmt.Errorf("%s has the role %s", member.ID, member.Role)
+	for _, member := range list.Members {
+		fromLeader := member.Lag != nil
+		if !fromLeader || member.Role != admin.RoleLeader && member.Role != admin.RoleVoter {
+			return fmt.Errorf("%s is not known to vote: its role is %s", member.MemberID, member.Role)
 		}
 	}
-	if len(list) != w.size {
-		return fmt.Errorf("it has %d members instead of %d", len(list), w.size)
+	if len(list.Members) != w.size {
+		return fmt.Errorf("it has %d members instead of %d", len(list.Members), w.size)
 	}
 	return w.checkReady()
 }

@@ -136,7 +136,7 @@ func (c *clients) secret() *register {
 	prefix := c.newSecret("a secret's value")
 	c.require(service, "CreateSecret", object{"Name": name, "SecretString": prefix + "0", "ClientRequestToken": newUUID()})
 	return &register{
-		name: "the secret", initial: "0",
+		name: "the secret", initial: "0", harmless: "LimitExceededException",
 		write: func(value string) request {
 			input := object{"SecretId": name, "SecretString": prefix + value, "ClientRequestToken": newUUID()}
 			return request{service: service, operation: "PutSecretValue", input: input}

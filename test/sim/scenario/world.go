@@ -90,6 +90,7 @@ func newWorld(finished chan<- *world) *world {
 
 func (w *world) run() {
 	go w.collectGarbage()
+	time.AfterFunc(time.Hour, func() { w.fail("the run does not end") })
 	w.event("%d nodes, syncs take %v, audit.durability=sync is %v, early snapshots are %v",
 		w.size, w.syncTime, w.auditSync, w.earlySnapshot)
 	w.createCluster()
@@ -146,6 +147,7 @@ func (w *world) finish(failure string) {
 		w.ended = true
 		w.result.Failure, w.result.Virtual = failure, w.now()
 		w.result.Checksum = fmt.Sprintf("%08x%08x", w.net.Checksum(), w.timeline.checksum)
+		w.result.Unchecked = abandonedSearches
 		w.finished <- w
 	}
 	<-forever
