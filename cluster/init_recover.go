@@ -196,7 +196,7 @@ func (n *Node) replay() (term uint64, err error) {
 func (n *Node) survivor(term uint64) *Survivor {
 	state := n.machine.Snapshot()
 	s := &Survivor{
-		ClusterID: n.clusterID, NodeID: n.id, Term: term, Index: state.Index(), LastWrite: time.UnixMilli(state.Time()).UTC(),
+		ClusterID: n.clusterID, NodeID: n.id, Term: term, Index: state.Index(), LastWrite: n.lastWrite(state),
 		Accounts: state.Accounts(), Keys: state.Keys(), Others: map[string]string{},
 	}
 	for id, p := range *n.storedPeers.Load() {
@@ -207,6 +207,18 @@ func (n *Node) survivor(term uint64) *Survivor {
 	}
 	delete(s.Others, n.id)
 	return s
+}
+
+// lastWrite returns the time of the last log entry. The state's time alone can be too late: it never
+// decreases, so one command from a leader whose clock was ahead leaves it in the future.
+func (n *Node) lastWrite(state *fsm.Snapshot) time.Time {
+	millis := state.Time()
+	var entry raft.Log
+	last, err := n.logs.LastIndex()
+	if err == nil && n.logs.GetLog(last, &entry) == nil && !entry.AppendedAt.IsZero() {
+		millis = min(millis, entry.AppendedAt.UnixMilli())
+	}
+	return time.UnixMilli(millis).UTC()
 }
 
 // checkNoPeerAlive fails if another member answers, because the cluster may then not be lost.
