@@ -69,12 +69,28 @@ func (o *object) describe(value kmip.Object, encoded item) {
 	if value.ObjectType() == kmip.ObjectTypeSecretData {
 		return
 	}
+	if value.ObjectType() == kmip.ObjectTypeSymmetricKey && digestReveals(symmetricKeyOf(encoded)) {
+		return
+	}
 	material := materialOf(encoded)
 	if material.kind() == ttlv.TypeByteString { // otherwise the digest covers the whole structure (§3.17)
 		material = material.value()
 	}
 	digest := sha256.Sum256(material)
 	o.Digest = digest[:]
+}
+
+// digestReveals reports whether a symmetric key's hash gives away the key. A short key can be searched for,
+// and HMAC replaces a key of more than one block with its hash (RFC 2104, section 2).
+func digestReveals(key []byte) bool { return len(key) < 16 || len(key) > sha256.BlockSize }
+
+// symmetricKeyOf returns the bytes of an encoded symmetric key.
+func symmetricKeyOf(value item) []byte {
+	material := materialOf(value)
+	if transparent := material.field(kmip.TagKey); transparent != nil {
+		return transparent.value()
+	}
+	return material.value()
 }
 
 // materialOf returns the item Key Material of an encoded value that has a key block.

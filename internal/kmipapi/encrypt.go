@@ -111,11 +111,7 @@ func (o *object) run(ctx context.Context, r *service.Request, params *kmip.Crypt
 	if o.isAsymmetric() {
 		return service.Heavy(ctx, r, func() (result, error) { return j.runRSA(o, encoded) })
 	}
-	key := materialOf(encoded)
-	if transparent := key.field(kmip.TagKey); transparent != nil {
-		key = transparent
-	}
-	return j.runSymmetric(algorithm, key.value())
+	return j.runSymmetric(algorithm, symmetricKeyOf(encoded))
 }
 
 // usageLimits reports false if the object has none.
