@@ -3,6 +3,7 @@ package kmipapi
 import (
 	"encoding/binary"
 	"iter"
+	"slices"
 
 	"github.com/ovh/kmip-go"
 	"github.com/ovh/kmip-go/ttlv"
@@ -143,9 +144,11 @@ func encodeFor(v version, tag int, value any) item {
 
 // decode decodes an item, and reports whether it has the value's type. It accepts the fields of all
 // versions, because Percona's library sends Offset Items in KMIP 1.0. The library's errors are
-// dropped, because they may quote key material.
+// dropped, because they may quote key material. It gets a copy, because it overwrites negative big integers.
 func decode(i item, value any) (ok bool) {
 	defer func() { ok = recover() == nil && ok }()
+	i = slices.Clone(i)
+	defer clear(i)
 	d, err := ttlv.NewTTLVDecoder(i)
 	return err == nil && d.TagAny(i.tag(), value) == nil
 }
