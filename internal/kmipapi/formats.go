@@ -79,6 +79,9 @@ func parseKey(value kmip.Object) any {
 	if private, ok := key.(*rsa.PrivateKey); ok && err == nil {
 		err = private.Validate()
 	}
+	if private, ok := key.(*ecdsa.PrivateKey); ok && err == nil {
+		_, err = private.Bytes() // it checks the scalar's range
+	}
 	return when(err == nil, key)
 }
 
