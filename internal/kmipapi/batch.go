@@ -20,6 +20,8 @@ type batch struct {
 	placeholder item
 	// ended is set if the connection must be closed.
 	ended bool
+	// authenticated is set once an item has found the peer's client.
+	authenticated bool
 }
 
 var errTooLarge = failure(kmip.ResultReasonResponseTooLarge, "The response exceeds the maximum size.")
@@ -114,6 +116,9 @@ func onlyID(payload item, tag int) (id item) {
 // call runs an operation of the pipeline. Each call authenticates the peer from a new View, so that a
 // revocation takes effect within a batch, and an item sees what the previous one wrote.
 func (b *batch) call(ctx context.Context, name string, payload item) ([]byte, error) {
+	if ctx.Err() != nil { // the pipeline would still run a write
+		return nil, kms.ErrUnavailable
+	}
 	session, err := b.service.Open(ctx)
 	if err != nil {
 		return nil, err
@@ -125,6 +130,7 @@ func (b *batch) call(ctx context.Context, name string, payload item) ([]byte, er
 		}
 		return nil, errNoClient
 	}
+	b.authenticated = true
 	body := slices.Concat([]byte{byte(b.version)}, payload)
 	defer clear(body)
 	return session.Do(ctx, &service.Call{

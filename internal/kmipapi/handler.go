@@ -37,7 +37,7 @@ func (h *Handler) Handle(ctx context.Context, peer Peer, request []byte) (respon
 	}
 	v, err := m.check()
 	if err != nil {
-		return h.refuse(v, err), true
+		return h.refuse(v, err), h.isClient(ctx, peer)
 	}
 	b := batch{service: h.service, peer: peer, version: v}
 	room := m.responseLimit() - headerSize - responseHeaderSize
@@ -55,7 +55,17 @@ func (h *Handler) Handle(ctx context.Context, peer Peer, request []byte) (respon
 	for _, result := range results {
 		clear(result)
 	}
-	return response, !b.ended
+	return response, !b.ended && (b.authenticated || h.isClient(ctx, peer))
+}
+
+// isClient authenticates the peer for a message that never reached the pipeline.
+func (h *Handler) isClient(ctx context.Context, peer Peer) bool {
+	session, err := h.service.Open(ctx)
+	if err != nil {
+		return false
+	}
+	_, _, ok := session.KMIPCaller(peer.Fingerprint)
+	return ok
 }
 
 // TooLarge returns the response to a message that exceeds the listener's limit.
