@@ -21,7 +21,7 @@ type Request struct {
 	// Turn is consulted once by an expensive evaluation. If it is nil, the evaluation continues
 	// without waiting.
 	Turn Turn
-	// Effort, if set, is filled in by AuthorizeKey.
+	// Effort, if set, is filled in by AuthorizeKey. AuthorizeResource sets only its Steps.
 	Effort *Effort
 }
 

@@ -9,6 +9,7 @@ package iam
 // from another account needs both, and an operation that supports cross-account use.
 func AuthorizeResource(s *Subject, r *Request, policy *Policy, crossAccount bool) Decision {
 	e := s.evaluate(r)
+	budget := e.left
 	o := s.decideOwn(&e)
 	var by allowedBy
 	var deny statementRef
@@ -19,7 +20,11 @@ func AuthorizeResource(s *Subject, r *Request, policy *Policy, crossAccount bool
 	if !d.Allowed && !d.Explicit && s.Principal.Account == r.Account {
 		d = s.authorizeIdentity(r, &o)
 	}
-	return s.scoped(&e, d)
+	d = s.scoped(&e, d)
+	if r.Effort != nil {
+		r.Effort.Steps = budget - e.left
+	}
+	return d
 }
 
 // checkResourcePrincipals rejects a malformed ARN as a principal of a resource policy.

@@ -18,6 +18,8 @@ type Permission struct {
 	Conditions func(key string) []string
 	// Policy, if set, is evaluated instead of the resource's stored policy.
 	Policy *iam.Policy
+	// Effort, if set, receives the decision's steps, for a handler that must limit its work.
+	Effort *iam.Effort
 }
 
 // Authorize returns the denial if the caller lacks the permission. Otherwise it returns the resource,
@@ -28,13 +30,7 @@ func (r *Request) Authorize(p Permission) (Resource, error) {
 	if p.Conditions == nil {
 		p.Conditions = noConditions
 	}
-	err := r.deciding(func() error {
-		if p.Policy == nil {
-			return r.service.authorizeOn(r, p.Action, res, p.Conditions)
-		}
-		return r.authorizeWith(p, &res)
-	})
-	if err != nil {
+	if err := r.deciding(func() error { return r.authorizeWith(p, &res) }); err != nil {
 		return Resource{}, err
 	}
 	return res, nil
@@ -45,7 +41,14 @@ func (r *Request) authorizeWith(p Permission, res *Resource) error {
 	if err != nil {
 		return err
 	}
-	if decision := res.evaluate(subject, r.prepare(p.Action, res, p.Conditions), p.Policy); !decision.Allowed {
+	if p.Policy == nil {
+		if p.Policy, err = r.service.resourcePolicy(r, res); err != nil {
+			return err
+		}
+	}
+	request := r.prepare(p.Action, res, p.Conditions)
+	request.Effort = p.Effort
+	if decision := res.evaluate(subject, request, p.Policy); !decision.Allowed {
 		return r.denial(decision, p.Action, res)
 	}
 	return nil

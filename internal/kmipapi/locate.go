@@ -9,6 +9,7 @@ import (
 	"github.com/ovh/kmip-go/payloads"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/iam"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 )
@@ -20,8 +21,10 @@ const (
 	// over as heavy work, so that it cannot delay other reads. After maxSteps it fails.
 	lightSteps = 50_000
 	maxSteps   = 30_000_000
-	// authorizationSteps is the cost of deciding whether the caller may get an object.
+	// authorizationSteps is the least cost of deciding whether the caller may get an object.
 	authorizationSteps = 30
+	// policyStepsPerStep converts the steps of iam.Effort.
+	policyStepsPerStep = 8
 )
 
 var errTooMuchWork = failure(kmip.ResultReasonGeneralFailure, "The search is too expensive. Locate the object by its Name.")
@@ -34,6 +37,8 @@ type search struct {
 	offset, limit int
 	// counts is set if the search continues after the limit, to report the number of all matches.
 	counts bool
+	// effort is that of the last authorization.
+	effort iam.Effort
 }
 
 // matches are the result of a search.
@@ -96,8 +101,7 @@ func (s *search) run(steps int) (found matches, err error) {
 		if !s.criteria.match(o, &steps) {
 			continue
 		}
-		steps -= authorizationSteps
-		if allowed, err := s.mayGet(record); err != nil {
+		if allowed, err := s.mayGet(record, &steps); err != nil {
 			return matches{}, err
 		} else if !allowed {
 			continue
@@ -113,9 +117,12 @@ func (s *search) run(steps int) (found matches, err error) {
 }
 
 // mayGet reports whether the caller has kmip:Get on an object. Percona's MySQL gets every object that
-// Locate shows, and does not start if one fails.
-func (s *search) mayGet(o *fsm.KMIPObject) (bool, error) {
-	_, err := s.r.Authorize(service.Permission{Action: "kmip:Get", ResourceTraits: objectTraits, Resource: service.Resource{ARN: o.ARN()}})
+// Locate shows, and does not start if one fails. It subtracts the work from steps.
+func (s *search) mayGet(o *fsm.KMIPObject, steps *int) (bool, error) {
+	_, err := s.r.Authorize(service.Permission{
+		Action: "kmip:Get", ResourceTraits: objectTraits, Resource: service.Resource{ARN: o.ARN()}, Effort: &s.effort,
+	})
+	*steps -= max(authorizationSteps, s.effort.Steps/policyStepsPerStep)
 	if refusal, ok := errors.AsType[*kms.Error](err); ok && refusal.Code == kms.CodeAccessDenied {
 		return false, nil
 	}
