@@ -1,4 +1,4 @@
-# The Debian and RPM packages. deploy/package/release builds them.
+# The Debian and RPM packages. deploy/package/pack builds them.
 name: kmsd
 arch: ${ARCH}
 version: ${VERSION}
@@ -35,7 +35,12 @@ scripts:
   preremove: deploy/package/preremove.sh
   postremove: deploy/package/postremove.sh
 overrides:
-  deb: { depends: [passwd], suggests: [cryptsetup-bin] }
-  rpm: { depends: [shadow-utils], suggests: [cryptsetup] }
+  # systemd loads the TSS libraries for the TPM seal, but does not depend on them. Debian 13 and
+  # Ubuntu 24.04 have them under the names with t64.
+  deb:
+    depends: [passwd]
+    recommends: ["libtss2-esys-3.0.2-0t64 | libtss2-esys-3.0.2-0", "libtss2-rc0t64 | libtss2-rc0"]
+    suggests: [cryptsetup-bin]
+  rpm: { depends: [shadow-utils], recommends: [tpm2-tss], suggests: [cryptsetup] }
 rpm:
   buildhost: kmsd # fixed, for reproducible builds

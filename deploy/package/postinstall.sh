@@ -1,6 +1,6 @@
 #!/bin/sh
 # Runs after the package is installed or upgraded. It does not start kmsd: a new node needs
-# "kmsd init" or "kmsd join" first, and an upgrade must restart one node at a time.
+# "kmsd setup" first, and an upgrade must restart one node at a time.
 set -e
 
 getent passwd kmsd >/dev/null ||
