@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	_ "embed" // for the build script
@@ -18,14 +19,19 @@ var buildScript string
 
 // basePackages are in every guest, with their dependencies.
 var basePackages = []string{
-	"base-files", "base-passwd", "bash", "busybox-static", "coreutils", "dash", "dpkg", "findutils", "grep",
-	"hostname", "libc-bin", "passwd", "sed", "systemd", "systemd-sysv", "udev", "util-linux",
+	"base-files", "base-passwd", "bash", "busybox-static", "coreutils", "dash", "diffutils", "dpkg", "findutils",
+	"grep", "hostname", "libc-bin", "passwd", "sed", "systemd", "systemd-sysv", "udev", "util-linux",
 }
+
+// building keeps the tests of one process from building the same image at the same time.
+var building sync.Mutex
 
 // base returns the cache directory that holds the kernel, the initramfs and the root image for a
 // set of packages. It builds them on first use.
 func base(t testing.TB, packages []string) string {
 	t.Helper()
+	building.Lock()
+	defer building.Unlock()
 	cache, err := os.UserCacheDir()
 	check(t, err)
 	cache = filepath.Join(cache, "kmsd-guest")

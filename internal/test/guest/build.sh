@@ -3,7 +3,7 @@
 set -euo pipefail
 umask 022
 PATH=$PATH:/usr/sbin:/sbin
-mkdir -p debs kernel initrd/{bin,dev,modules,root} root/usr/{bin,sbin,lib,lib64} out
+mkdir -p debs kernel initrd/{bin,dev,modules,root} root/usr/{bin,sbin,lib,lib64} root/var/lib/dpkg/info out
 
 # With an empty status file, apt lists all dependencies. LLVM and Z3 are large, and only PostgreSQL's
 # optional JIT compiler loads them.
@@ -20,6 +20,11 @@ done
 for deb in debs/*.deb; do
 	dpkg-deb --fsys-tarfile "$deb" |
 		tar -x -C root --keep-directory-symlink --exclude=./usr/share/{doc,locale,man,i18n} --exclude=bitcode
+	# dpkg in the guest sees the package as installed, so that others can depend on it.
+	dpkg-deb --show --showformat='Package: ${Package}\nStatus: install ok installed\nVersion: ${Version}
+Architecture: ${Architecture}\nMaintainer: ${Maintainer}\nDescription: ${Package}\n\n' "$deb" >>root/var/lib/dpkg/status
+	name=${deb#debs/}
+	touch "root/var/lib/dpkg/info/${name%%_*}.list"
 done
 dpkg-deb -x linux-image-*.deb kernel
 cp kernel/boot/vmlinuz-* out/vmlinuz
@@ -55,7 +60,7 @@ echo 0123456789abcdef0123456789abcdef >etc/machine-id
 echo 127.0.0.1 localhost >etc/hosts
 rm -rf var/run
 ln -s /run var/run
-touch etc/fstab var/lib/dpkg/status
+touch etc/fstab
 mkdir -p usr/local/bin etc/systemd/system.conf.d etc/systemd/system/{sysinit,multi-user}.target.wants
 
 # Emulation on a busy host can be slower than any of systemd's timeouts.

@@ -13,18 +13,31 @@ import (
 	"testing"
 )
 
-// HostAddress is the address at which the guest reaches the forwarded ports.
-const HostAddress = "10.0.2.100"
+const (
+	// Address is the guest's own address.
+	Address = "10.0.2.15"
+	// HostAddress is the address at which the guest reaches the forwarded ports.
+	HostAddress = "10.0.2.100"
+)
 
-const kernelArguments = "console=ttyS0 quiet panic=-1 net.ifnames=0 mitigations=off cryptomgr.notests " +
-	"no_timer_check systemd.show_status=1 systemd.unit=multi-user.target"
+const kernelArguments = "console=ttyS0 quiet panic=-1 net.ifnames=0 no_timer_check systemd.show_status=1 " +
+	"systemd.unit=multi-user.target " + emulationArguments
+
+// emulationArguments turn off work that is expensive to emulate. With randomized addresses, QEMU would
+// translate the same programs and libraries again for every process.
+const emulationArguments = "norandmaps mitigations=off cryptomgr.notests init_on_alloc=0 randomize_kstack_offset=off " +
+	"audit=0 lsm=capability nowatchdog"
 
 // Options configure one boot.
 type Options struct {
 	// Ports maps ports of HostAddress to ports of the host's 127.0.0.1.
 	Ports map[int]int
+	// Published maps ports of the guest to addresses of the host's loopback, where QEMU listens.
+	Published map[int]string
 	// Offline leaves the network down until the guest runs the command network-up.
 	Offline bool
+	// TPM is the machine's TPM, if it has one.
+	TPM *TPM
 }
 
 // A Machine is a running guest.
@@ -42,9 +55,12 @@ func (im *Image) Boot(t testing.TB, o Options) *Machine {
 	t.Helper()
 	m := &Machine{qemu: exec.Command("qemu-system-x86_64", im.arguments(o)...)}
 	var stderr bytes.Buffer
-	m.qemu.Stderr, m.qemu.SysProcAttr = &stderr, qemuAttributes()
+	m.qemu.Stderr, m.qemu.SysProcAttr = &stderr, childAttributes()
 	m.Console = m.addSerialPort(t)
 	m.shell = m.addSerialPort(t)
+	if o.TPM != nil {
+		m.addTPM(t, o.TPM)
+	}
 	check(t, m.qemu.Start())
 	for _, f := range m.qemu.ExtraFiles {
 		f.Close()
@@ -66,6 +82,9 @@ func (im *Image) arguments(o Options) []string {
 		// Only the form with a command supports more than one connection.
 		network += fmt.Sprintf(",guestfwd=tcp:%s:%d-cmd:%s nc 127.0.0.1 %d", HostAddress, guestPort, filepath.Join(im.base, "busybox"), hostPort)
 	}
+	for guestPort, hostAddr := range o.Published {
+		network += fmt.Sprintf(",hostfwd=tcp:%s-%s:%d", hostAddr, Address, guestPort)
+	}
 	kernel := kernelArguments
 	if o.Offline {
 		kernel += " guest.offline"
@@ -81,8 +100,8 @@ func (im *Image) arguments(o Options) []string {
 	return args
 }
 
-// addSerialPort connects the guest's next serial port to a socket that QEMU inherits.
-func (m *Machine) addSerialPort(t testing.TB) *Terminal {
+// addSocket adds a character device to QEMU, and returns its id and the other end of its socket.
+func (m *Machine) addSocket(t testing.TB) (id string, other *os.File) {
 	t.Helper()
 	syscall.ForkLock.RLock()
 	fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
@@ -92,15 +111,22 @@ func (m *Machine) addSerialPort(t testing.TB) *Terminal {
 	}
 	syscall.ForkLock.RUnlock()
 	check(t, err)
-	ours := os.NewFile(uintptr(fds[0]), "serial port")
+	fd := 3 + len(m.qemu.ExtraFiles)
+	id = fmt.Sprint("fd", fd)
+	m.qemu.ExtraFiles = append(m.qemu.ExtraFiles, os.NewFile(uintptr(fds[1]), id))
+	m.qemu.Args = append(m.qemu.Args, "-chardev", fmt.Sprintf("socket,id=%s,fd=%d", id, fd))
+	return id, os.NewFile(uintptr(fds[0]), id)
+}
+
+// addSerialPort connects the guest's next serial port.
+func (m *Machine) addSerialPort(t testing.TB) *Terminal {
+	t.Helper()
+	id, ours := m.addSocket(t)
 	defer ours.Close()
 	conn, err := net.FileConn(ours)
 	check(t, err)
 	t.Cleanup(func() { conn.Close() })
-
-	fd := 3 + len(m.qemu.ExtraFiles)
-	m.qemu.ExtraFiles = append(m.qemu.ExtraFiles, os.NewFile(uintptr(fds[1]), "serial port"))
-	m.qemu.Args = append(m.qemu.Args, "-chardev", fmt.Sprintf("socket,id=fd%d,fd=%[1]d", fd), "-serial", fmt.Sprintf("chardev:fd%d", fd))
+	m.qemu.Args = append(m.qemu.Args, "-serial", "chardev:"+id)
 	return newTerminal(conn)
 }
 

@@ -2,5 +2,5 @@ package guest
 
 import "syscall"
 
-// qemuAttributes ends QEMU when the test process dies without cleaning up, as it does on a timeout.
-func qemuAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} }
+// childAttributes ends a program when the test process dies without cleaning up, as it does on a timeout.
+func childAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} }

@@ -4,4 +4,4 @@ package guest
 
 import "syscall"
 
-func qemuAttributes() *syscall.SysProcAttr { return nil }
+func childAttributes() *syscall.SysProcAttr { return nil }

@@ -74,10 +74,16 @@ func Start(t testing.TB, size int, apiNames ...string) *Cluster {
 	return c
 }
 
+// Attach returns a Cluster for calls to a node that the test runs by other means. It has no Binary.
+func Attach(t testing.TB, endpoint, caFile, accessKeyID, secretAccessKey string) *Cluster {
+	nodes := []*Node{{Endpoint: endpoint}}
+	return &Cluster{t: t, home: t.TempDir(), Nodes: nodes, CAFile: caFile, AccessKeyID: accessKeyID, SecretAccessKey: secretAccessKey}
+}
+
 func build(t testing.TB) string {
 	t.Helper()
 	binary := filepath.Join(t.TempDir(), "kmsd")
-	cmd := exec.CommandContext(t.Context(), "go", "build", "-o", binary, "./cmd/kmsd")
+	cmd := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-s -w", "-o", binary, "./cmd/kmsd")
 	cmd.Dir = manual.Path(t, ".")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("building kmsd: %v\n%s", err, out)
