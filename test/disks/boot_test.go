@@ -73,7 +73,7 @@ func testBoot(t *testing.T, c *realcluster.Cluster) {
 }
 
 func newSite(t *testing.T, c *realcluster.Cluster) *site {
-	s := &site{T: t, cluster: c, admin: c.Shell(), image: guest.NewImage(t, "cryptsetup-bin", "e2fsprogs", "postgresql")}
+	s := &site{T: t, cluster: c, admin: c.Shell(), image: newImage(t)}
 	s.asAdmin("Create a key and a user")
 	described, err := c.KMS().DescribeKey(t.Context(), &kms.DescribeKeyInput{KeyId: aws.String("alias/disks")})
 	check(t, err)

@@ -6,6 +6,7 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/kmsd/kmsd/internal/test/guest"
@@ -25,8 +26,10 @@ const (
 // TestDisks shares one cluster between the tests, each of which has its own keys.
 func TestDisks(t *testing.T) {
 	c := realcluster.Start(t, 1, guest.HostAddress)
+	var running sync.WaitGroup
 	for name, test := range map[string]func(*testing.T, *realcluster.Cluster){
 		"Boot":          testBoot,
+		"Node":          testNode,
 		"Lifecycle":     testLifecycle,
 		"Refusals":      testRefusals,
 		"CopiedToken":   testCopiedToken,
@@ -34,11 +37,17 @@ func TestDisks(t *testing.T) {
 		"UnlockService": testUnlockService,
 		"MongoDB":       testMongoDB,
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			test(t, c)
-		})
+		// With t.Parallel, a guest could wait for its turn until the short tests are over.
+		running.Go(func() { t.Run(name, func(t *testing.T) { test(t, c) }) })
 	}
+	running.Wait()
+}
+
+// newImage has the packages of all guests, so that one image is built. The TSS libraries are those
+// that kmsd's package recommends.
+func newImage(t *testing.T) *guest.Image {
+	t.Helper()
+	return guest.NewImage(t, "cryptsetup-bin", "e2fsprogs", "libtss2-esys-3.0.2-0", "libtss2-rc0", "postgresql")
 }
 
 // codeBlocks returns the contents of a text's code blocks in one language.
