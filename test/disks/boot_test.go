@@ -123,7 +123,9 @@ func (s *site) setUp() {
 	s.addVolume("/dev/vdc", exampleARN, s.postgresKey, "alias/disks", "alias/postgres", "/srv/data", "/var/lib/postgresql", "data", "postgres")
 	s.onMachine(manual.Databases, "PostgreSQL on an encrypted volume", "apt-get install -y postgresql", installPostgreSQL)
 	s.run("echo hello >/srv/data/file")
-	s.run("grep -rqF " + cardNumber + " /var/lib/postgresql/*/main/pg_wal") // the search of the disk would find it
+	// Without encryption, the search of the disk would find the row. In the write-ahead log, a page
+	// header can split it.
+	s.run("cd / && runuser -u postgres -- psql -c CHECKPOINT && grep -rqF " + cardNumber + " /var/lib/postgresql/*/main/base")
 	contains(s.T, s.run("stat -c '%a %U' /run/kmsd-disk.sock"), "600 root")
 }
 
