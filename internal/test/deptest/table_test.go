@@ -150,6 +150,7 @@ var imports = map[string][]string{
 	"internal/test/fakekms":     {"internal/client/kmsclient"},
 	"internal/test/guest":       {},
 	"internal/test/memnet":      {},
+	"internal/test/mongocrypt":  {},
 	"internal/test/realcluster": {"internal/test/canary", "internal/test/manual", "internal/test/testport"},
 	"internal/test/testcluster": {all},
 	"internal/test/testkit":     {all},
@@ -163,6 +164,7 @@ var imports = map[string][]string{
 	"test/containers": {},
 	"test/rotation":   {},
 	"test/disks":      {},
+	"test/kmip":       {},
 	"test/kubernetes": {},
 	"test/helm":       {"cluster"},
 	// Tests of the release artifacts.
@@ -199,7 +201,7 @@ var libraries = map[string][]string{
 	// ECDSA on a curve that crypto/ecdsa lacks.
 	"github.com/decred/dcrd/dcrec/secp256k1/v4": {"crypto"},
 	// C libraries without cgo.
-	"github.com/ebitengine/purego": {"cmd/kmsd-pkcs11"},
+	"github.com/ebitengine/purego": {"cmd/kmsd-pkcs11", "internal/test/mongocrypt"},
 	"github.com/fxamacker/cbor/v2": {"fsm", "service", "cluster", "audit", "crypto", "crypto/attestation", "usage"},
 	// The configuration file: strict, without dependencies of its own, maintained.
 	"github.com/goccy/go-yaml": {"internal/seed", "cmd/kmsd/internal/nodecmd", "internal/node/config"},

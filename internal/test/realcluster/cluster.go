@@ -44,6 +44,8 @@ type Node struct {
 	Endpoint string
 	// DataDir is its data directory, which includes the audit log.
 	DataDir string
+	// KMIP is the address of its KMIP listener, if the cluster was started with that option.
+	KMIP string
 
 	clusterAddr string
 	settings    []string
@@ -54,8 +56,22 @@ type Node struct {
 // there are several. apiNames are further host names or addresses for the nodes' certificates.
 func Start(t testing.TB, size int, apiNames ...string) *Cluster {
 	t.Helper()
+	return StartWith(t, size, Options{APINames: apiNames})
+}
+
+// Options apply to every node.
+type Options struct {
+	APINames []string
+	KMIP     bool
+	// Settings are further environment variables, such as KMSD_API_PROXY_PROTOCOL=127.0.0.2/32.
+	Settings []string
+}
+
+// StartWith is Start with more options.
+func StartWith(t testing.TB, size int, options Options) *Cluster {
+	t.Helper()
 	c := &Cluster{t: t, home: t.TempDir(), Binary: build(t)}
-	first := c.addNode(apiNames)
+	first := c.addNode(options)
 	var created struct{ AccessKeyID, SecretAccessKey, APICAFile string }
 	c.decode(c.onNode(first, "init", "--json", "--account", Account), &created)
 	c.AccessKeyID, c.SecretAccessKey, c.CAFile = created.AccessKeyID, created.SecretAccessKey, created.APICAFile
@@ -63,7 +79,7 @@ func Start(t testing.TB, size int, apiNames ...string) *Cluster {
 	for range size - 1 {
 		var made struct{ Token string }
 		c.decode(c.Run("kmsd", "token", "create", "--json", "--endpoint", first.Endpoint), &made)
-		n := c.addNode(apiNames)
+		n := c.addNode(options)
 		c.onNode(n, "join", "--token", made.Token, first.clusterAddr)
 		c.Restart(n)
 	}
@@ -94,7 +110,7 @@ func build(t testing.TB) string {
 	return binary
 }
 
-func (c *Cluster) addNode(apiNames []string) *Node {
+func (c *Cluster) addNode(options Options) *Node {
 	dir, api := c.t.TempDir(), testport.Addr(c.t)
 	n := &Node{Endpoint: "https://" + api, DataDir: filepath.Join(dir, "data"), clusterAddr: testport.Addr(c.t)}
 	n.settings = []string{
@@ -103,11 +119,16 @@ func (c *Cluster) addNode(apiNames []string) *Node {
 		"KMSD_SEAL=file:" + filepath.Join(dir, "seal.key"),
 		"KMSD_SEAL_ON_SAME_DISK=true",
 		"KMSD_API_LISTEN=" + api,
-		"KMSD_API_NAME=" + strings.Join(append([]string{"localhost"}, apiNames...), ","),
+		"KMSD_API_NAME=" + strings.Join(append([]string{"localhost"}, options.APINames...), ","),
 		"KMSD_CLUSTER_LISTEN=" + n.clusterAddr,
 		"KMSD_CLUSTER_ADVERTISE=" + n.clusterAddr,
 		"KMSD_METRICS_LISTEN=127.0.0.1:0",
 	}
+	if options.KMIP {
+		n.KMIP = testport.Addr(c.t)
+		n.settings = append(n.settings, "KMSD_KMIP_LISTEN="+n.KMIP)
+	}
+	n.settings = append(n.settings, options.Settings...)
 	c.Nodes = append(c.Nodes, n)
 	return n
 }

@@ -1,20 +1,16 @@
-//go:build disks
+//go:build disks || kmip
 
-package disks
+package mongocrypt
 
 import (
 	"bytes"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"runtime"
-	"strings"
 	"testing"
 	"unsafe"
 
 	"github.com/ebitengine/purego"
-
-	"github.com/kmsd/kmsd/internal/test/realcluster"
 )
 
 // The states of mongocrypt_ctx_t that explicit encryption passes through.
@@ -24,20 +20,22 @@ const (
 	stateReady    = 5
 )
 
-// mongocrypt does a MongoDB driver's part: libmongocrypt builds and parses the KMS messages, and the
+// Client does a MongoDB driver's part: libmongocrypt builds and parses the KMS messages, and the
 // driver carries them over TLS and fetches the data keys. The library's objects are never freed.
-type mongocrypt struct {
+type Client struct {
 	t       *testing.T
-	cluster *realcluster.Cluster
+	address string
+	tls     *tls.Config
 	library uintptr
 	handle  uintptr
 	pinned  runtime.Pinner
 }
 
-func newMongocrypt(t *testing.T, c *realcluster.Cluster, providers []byte) *mongocrypt {
+// New returns a client with an empty key cache. It connects only to address, which the library must choose.
+func New(t *testing.T, providers []byte, address string, config *tls.Config) *Client {
 	library, err := purego.Dlopen("libmongocrypt.so.0", purego.RTLD_NOW)
 	check(t, err)
-	m := &mongocrypt{t: t, cluster: c, library: library}
+	m := &Client{t: t, address: address, tls: config, library: library}
 	t.Cleanup(m.pinned.Unpin)
 	m.handle = m.call("new")
 	m.must("setopt_kms_providers", m.handle, m.binary(providers))
@@ -45,15 +43,16 @@ func newMongocrypt(t *testing.T, c *realcluster.Cluster, providers []byte) *mong
 	return m
 }
 
-// createDataKey returns the document that a driver stores in the key vault collection.
-func (m *mongocrypt) createDataKey(masterKey []byte) ([]byte, error) {
+// CreateDataKey returns the document that a driver stores in the key vault collection.
+func (m *Client) CreateDataKey(masterKey []byte) ([]byte, error) {
 	ctx := m.call("ctx_new", m.handle)
 	m.must("ctx_setopt_key_encryption_key", ctx, m.binary(masterKey))
 	m.must("ctx_datakey_init", ctx)
 	return m.finish(ctx, nil)
 }
 
-func (m *mongocrypt) encrypt(dataKey, field []byte) ([]byte, error) {
+// Encrypt encrypts a document with the one field "v".
+func (m *Client) Encrypt(dataKey, field []byte) ([]byte, error) {
 	const algorithm = "AEAD_AES_256_CBC_HMAC_SHA_512-Random"
 	_, id, _ := bytes.Cut(dataKey, []byte("_id\x00\x10\x00\x00\x00\x04")) // a UUID of 16 bytes
 	ctx := m.call("ctx_new", m.handle)
@@ -63,14 +62,15 @@ func (m *mongocrypt) encrypt(dataKey, field []byte) ([]byte, error) {
 	return m.finish(ctx, dataKey)
 }
 
-func (m *mongocrypt) decrypt(dataKey, field []byte) ([]byte, error) {
+// Decrypt reverses Encrypt.
+func (m *Client) Decrypt(dataKey, field []byte) ([]byte, error) {
 	ctx := m.call("ctx_new", m.handle)
 	m.must("ctx_explicit_decrypt_init", ctx, m.binary(field))
 	return m.finish(ctx, dataKey)
 }
 
 // finish runs an operation's state machine.
-func (m *mongocrypt) finish(ctx uintptr, dataKey []byte) ([]byte, error) {
+func (m *Client) finish(ctx uintptr, dataKey []byte) ([]byte, error) {
 	for {
 		switch int32(m.call("ctx_state", ctx)) {
 		case stateNeedKeys:
@@ -90,17 +90,14 @@ func (m *mongocrypt) finish(ctx uintptr, dataKey []byte) ([]byte, error) {
 }
 
 // exchange sends one request to the endpoint that the library names, which must be the cluster.
-func (m *mongocrypt) exchange(request uintptr) error {
+func (m *Client) exchange(request uintptr) error {
 	var endpoint func(uintptr, **byte) bool
 	purego.RegisterLibFunc(&endpoint, m.library, "mongocrypt_kms_ctx_endpoint")
 	var name *byte
-	address := strings.TrimPrefix(m.cluster.Nodes[0].Endpoint, "https://")
-	if !endpoint(request, &name) || unsafe.String(name, len(address)) != address {
+	if !endpoint(request, &name) || unsafe.String(name, len(m.address)) != m.address {
 		m.t.Fatal("the library did not choose the cluster's endpoint")
 	}
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(readFile(m.t, m.cluster.CAFile))
-	conn, err := tls.Dial("tcp", address, &tls.Config{RootCAs: roots})
+	conn, err := tls.Dial("tcp", m.address, m.tls)
 	check(m.t, err)
 	defer conn.Close()
 	_, err = conn.Write(m.output("kms_ctx_message", request))
@@ -120,35 +117,35 @@ func (m *mongocrypt) exchange(request uintptr) error {
 	}
 }
 
-func (m *mongocrypt) call(name string, args ...uintptr) uintptr {
+func (m *Client) call(name string, args ...uintptr) uintptr {
 	function, err := purego.Dlsym(m.library, "mongocrypt_"+name)
 	check(m.t, err)
 	result, _, _ := purego.SyscallN(function, args...)
 	return result
 }
 
-func (m *mongocrypt) succeeds(name string, args ...uintptr) bool {
+func (m *Client) succeeds(name string, args ...uintptr) bool {
 	return byte(m.call(name, args...)) != 0
 }
 
-func (m *mongocrypt) must(name string, args ...uintptr) {
+func (m *Client) must(name string, args ...uintptr) {
 	m.t.Helper()
 	if !m.succeeds(name, args...) {
 		m.t.Fatalf("mongocrypt_%s failed", name)
 	}
 }
 
-func (m *mongocrypt) pin(data []byte) uintptr {
+func (m *Client) pin(data []byte) uintptr {
 	m.pinned.Pin(&data[0])
 	return uintptr(unsafe.Pointer(&data[0]))
 }
 
-func (m *mongocrypt) binary(data []byte) uintptr {
+func (m *Client) binary(data []byte) uintptr {
 	return m.call("binary_new_from_data", m.pin(data), uintptr(len(data)))
 }
 
 // output calls a function that returns a mongocrypt_binary_t in its second argument.
-func (m *mongocrypt) output(name string, object uintptr) []byte {
+func (m *Client) output(name string, object uintptr) []byte {
 	out := m.call("binary_new")
 	m.must(name, object, out)
 	var data func(uintptr) *byte
@@ -156,10 +153,17 @@ func (m *mongocrypt) output(name string, object uintptr) []byte {
 	return bytes.Clone(unsafe.Slice(data(out), uint32(m.call("binary_len", out))))
 }
 
-func (m *mongocrypt) failure(name string, object uintptr) error {
+func (m *Client) failure(name string, object uintptr) error {
 	status := m.call("status_new")
 	m.call(name, object, status)
 	var message func(status, length uintptr) string
 	purego.RegisterLibFunc(&message, m.library, "mongocrypt_status_message")
 	return errors.New(message(status, 0))
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }

@@ -1,0 +1,139 @@
+//go:build kmip
+
+package kmip_test
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/internal/test/realcluster"
+	"github.com/kmsd/kmsd/internal/test/testport"
+)
+
+// balancerSource is the address from which HAProxy connects. The nodes expect a PROXY header from it on
+// the API port, as they do after the installation guide.
+const balancerSource = "127.0.0.2"
+
+// A site is a cluster of three nodes behind HAProxy.
+type site struct {
+	*realcluster.Cluster
+	address string // of the KMIP frontend
+}
+
+// TestProducts shares one site between the products, each of which has its own KMS key and group.
+func TestProducts(t *testing.T) {
+	s := startSite(t)
+	for _, product := range []struct {
+		name string
+		test func(*testing.T, *site)
+	}{
+		{"PyKMIP", testPyKMIP},
+		{"libmongocrypt", testMongocrypt},
+		{"DelegatedMongocrypt", testDelegatedMongocrypt},
+		{"pg_tde", testPgTDE},
+		{"PerconaMySQL", testPerconaMySQL},
+		{"PerconaMongoDB", testPerconaMongoDB},
+		{"ceph-csi", testCephCSI},
+		{"vSphere", testVSphere},
+		{"Synology", testSynology},
+		{"Veeam", testVeeam},
+		{"CephRGW", testCephRGW}, // last, because it kills a node
+	} {
+		t.Run(product.name, func(t *testing.T) { product.test(t, s) })
+	}
+}
+
+func startSite(t *testing.T) *site {
+	s := &site{address: testport.Addr(t), Cluster: realcluster.StartWith(t, 3, realcluster.Options{
+		APINames: []string{"kms.example.com"},
+		KMIP:     true,
+		Settings: []string{"KMSD_API_PROXY_PROTOCOL=" + balancerSource + "/32"},
+	})}
+	config := writeFile(t, t.TempDir(), "haproxy.cfg", s.balancerConfig(t))
+	realcluster.StartDaemon(t, exec.Command("/usr/sbin/haproxy", "-db", "-f", config))
+	realcluster.Until(t, "HAProxy", func() bool { return listens(s.address) })
+	return s
+}
+
+// balancerConfig returns the shipped configuration with the page's section, for loopback and without DNS.
+func (s *site) balancerConfig(t *testing.T) string {
+	local := []string{
+		"bind :443", "bind " + testport.Addr(t),
+		"bind :5696", "bind " + s.address,
+		"/etc/haproxy/kmsd-ca.pem", s.CAFile,
+		"user haproxy", "",
+		"group haproxy", "",
+		"maxconn 4000", "maxconn 100",
+		"parse-resolv-conf", "",
+		" resolvers system", "",
+		"mode tcp", "mode tcp\n    source " + balancerSource,
+		"timeout connect 2s", "timeout connect 1m\n    timeout check 1m", // a busy machine must not fail the checks
+	}
+	for i, host := range []string{"kms1.example.com", "kms2.example.com", "kms3.example.com"} {
+		local = append(local, host+":9400", strings.TrimPrefix(s.Nodes[i].Endpoint, "https://"), host+":5696", s.Nodes[i].KMIP)
+	}
+	config := manual.Read(t, "deploy/haproxy/haproxy.cfg") + manual.Block(t, manual.Read(t, manual.KMIP), "haproxy")
+	return strings.NewReplacer(local...).Replace(config)
+}
+
+// A client is the result of kmsd kmip client create.
+type client struct {
+	name     string
+	key      string // the ARN of its KMS key
+	dir      string
+	settings string
+}
+
+func (s *site) newClient(t *testing.T, name, product string) client {
+	c := client{name: name, key: s.NewKey("alias/" + name), dir: filepath.Join(t.TempDir(), name)}
+	c.settings = output(t, s.Command("kmsd", "kmip", "client", "create", name,
+		"--key", "alias/"+name, "--product", product, "--server", s.address, "--out", c.dir))
+	return c
+}
+
+func tlsConfig(t *testing.T, caFile, certFile, keyFile string) *tls.Config {
+	certificate, err := tls.LoadX509KeyPair(certFile, keyFile)
+	check(t, err)
+	ca, err := os.ReadFile(caFile)
+	check(t, err)
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(ca)
+	return &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{certificate}}
+}
+
+func listens(address string) bool {
+	conn, err := net.Dial("tcp", address)
+	return err == nil && conn.Close() == nil
+}
+
+// output runs a command that must succeed, and returns its standard output.
+func output(t *testing.T, cmd *exec.Cmd) string {
+	t.Helper()
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s%s", cmd, err, out, &stderr)
+	}
+	return string(out)
+}
+
+func writeFile(t *testing.T, dir, name, text string) string {
+	path := filepath.Join(dir, name)
+	check(t, os.WriteFile(path, []byte(text), 0o600))
+	return path
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
