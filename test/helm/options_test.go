@@ -35,7 +35,7 @@ func testOptions(s *site) {
 	s.install(prerequisites, "--set seal.existingSecret=own-seal,tls.existingSecret=own-tls,backup.existingClaim=backups"+
 		",serviceMonitor.enabled=true,antiAffinity=preferred,podLabels.team=security,nodeSelector.disk=ssd,tolerations[0].operator=Exists"+
 		",service.extraPorts[0].name=kmip,service.extraPorts[0].port=5696"+
-		",networkPolicy.apiFrom[0].podSelector.matchLabels.app=payments-app --set-string account=123456789012")
+		",networkPolicy.apiFrom[0].podSelector.matchLabels.app=payments-app,account=123456789012")
 	s.sh("cp tls.crt kmsd-ca.pem; grep 123456789012 root.ini")
 	s.wantDecrypts(s.encrypt())
 	s.wantFailure("kubectl get secret kmsd-seal", "not found")
@@ -79,13 +79,17 @@ func (s *site) checkBadValues() {
 	const template = "helm template kmsd deploy/helm/kmsd "
 	s.wantFailure(template, "kmsd kubernetes identity")
 	for values, message := range map[string]string{
-		"replicas=2":                          "replicas",
-		"replica=3":                           "replica",
-		"recoveryRecipient=AGE-SECRET-KEY-1":  "recoveryRecipient",
-		"seal.existingSecret=a,seal.kmsKey=b": "seal",
-		"backup.url=/var/backups":             "url",
-		"tls.existingSecret=a,tls.names[0]=b": "tls.names",
-		"fullnameOverride=kms.example.com":    "fullnameOverride",
+		"replicas=2":                               "replicas",
+		"replica=3":                                "replica",
+		"recoveryRecipient=AGE-SECRET-KEY-1":       "recoveryRecipient",
+		"seal.existingSecret=a,seal.kmsKey=b":      "only one of seal",
+		"backup.url=s3://a,backup.existingClaim=b": "only one of backup",
+		"image.repository=kmsd:1":                  "image.tag",
+		"tls.names[0]=https://a":                   "names",
+		"account=1234":                             "account",
+		"backup.url=/var/backups":                  "url",
+		"tls.existingSecret=a,tls.names[0]=b":      "tls.names",
+		"fullnameOverride=kms.example.com":         "fullnameOverride",
 	} {
 		s.wantFailure(template+"--set bootstrap=false --set "+values, message)
 	}

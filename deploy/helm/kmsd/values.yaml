@@ -4,7 +4,7 @@
 # The public key of the recovery identity, which "kmsd kubernetes identity" prints. A new cluster
 # encrypts its backups and its root credential to it. Changing it later has no effect.
 recoveryRecipient: ""
-# The 12-digit ID of a new cluster's operator account, as a string. Default: random.
+# The 12-digit ID of a new cluster's operator account, in quotes if it begins with 0. Default: random.
 account: ""
 # Create a cluster if none has ever existed under this name in the namespace. With false, the pods
 # only join a cluster or wait for a restore.
