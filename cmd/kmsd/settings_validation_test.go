@@ -11,8 +11,9 @@ import (
 var validationCases = []struct{ args, want string }{
 	{"", ""},
 	{"--data=", "--data must name a directory"},
-	{"--seal=", "--seal is required, for example --seal file:/etc/kmsd/seal.key"},
-	{"--seal=/etc/kmsd/seal.key", "--seal: it must start with a seal type, for example file:/etc/kmsd/seal.key"},
+	{"--seal=", "--seal is required, for example --seal file:/media/kmsd-seal/seal.key"},
+	{"--seal=/etc/kmsd/seal.key", "--seal: it must start with a seal type, for example file:/media/kmsd-seal/seal.key"},
+	{"--api-name=https://kms.example.com", "--api-name takes a name such as kms.example.com, not a URL"},
 	{"--seal=file:", "--seal: file: needs a path"},
 	{"--seal=passphrase:hunter2", "--seal: passphrase: needs an absolute path to read the passphrase from"},
 	{"--seal=password:hunter2", `--seal: unknown seal type "password": this version supports file:PATH, credential:NAME, awskms:KEY, pkcs11:URI, shamir:NUMBERofNUMBER and passphrase:PATH`},

@@ -248,6 +248,9 @@ func (c *Config) validateAPI() error {
 	if c.API.AddressShare < 1 || c.API.AddressShare > 100 {
 		return errors.New("--api-address-share must be between 1 and 100")
 	}
+	if slices.ContainsFunc(c.API.Name, func(name string) bool { return strings.Contains(name, "://") }) {
+		return errors.New("--api-name takes a name such as kms.example.com, not a URL")
+	}
 	if _, err := apitls.ParseHosts(c.API.Name...); err != nil {
 		return fmt.Errorf("--api-name: %w", err)
 	}

@@ -51,13 +51,13 @@ type Seal struct {
 // include it.
 func parseSeal(flag, text string) (*Seal, error) {
 	if text == "" {
-		return nil, fmt.Errorf("%s is required, for example %s file:/etc/kmsd/seal.key", flag, flag)
+		return nil, fmt.Errorf("%s is required, for example %s file:/media/kmsd-seal/seal.key", flag, flag)
 	}
 	kind, rest, named := strings.Cut(text, ":")
 	s := &Seal{flag: flag, Kind: kind, value: rest}
 	switch {
 	case !named:
-		return nil, s.error("it must start with a seal type, for example file:/etc/kmsd/seal.key")
+		return nil, s.error("it must start with a seal type, for example file:/media/kmsd-seal/seal.key")
 	case kind == SealFile && rest == "":
 		return nil, s.error("file: needs a path")
 	case kind == SealCredential && (rest != filepath.Base(rest) || strings.Trim(rest, ".") == ""):

@@ -1,7 +1,9 @@
 package config
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"reflect"
 	"regexp"
 	"slices"
@@ -65,6 +67,9 @@ func kebab(name string) string {
 // keys without a value and repeated keys.
 func ReadFile(path string) (map[string]any, error) {
 	tree, err := ReadYAML(path)
+	if errors.Is(err, fs.ErrPermission) {
+		return nil, fmt.Errorf("reading the configuration: %w: use sudo, or give this user access", err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("reading the configuration: %w", err)
 	}
