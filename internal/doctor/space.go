@@ -25,7 +25,7 @@ const (
 	usualMembers = 3
 )
 
-func showDiskUse(dir string) string { return "du -xh --max-depth=2 " + Quote(dir) }
+func showDiskUse(dir string) string { return "sudo du -xh --max-depth=2 " + Quote(dir) }
 
 // FreeSpace judges the volume of dir. name describes the directory.
 func FreeSpace(name, dir string, room volume.Room) Result {
@@ -50,19 +50,19 @@ func AuditSpace(dir string, keep audit.Keep, room volume.Room, now time.Time) []
 		return nil // FreeSpace reports it
 	case errors.Is(err, fs.ErrNotExist):
 		rate := DiskSpace.Skip("the audit rate is not known before the node has run", nil, FixStart)
-		return append(judgeLimit(keep, usualMembers, usable(room)), rate)
+		return append(judgeLimit(keep, usualMembers, Usable(room)), rate)
 	case err != nil:
 		return []Result{DiskSpace.Skip("the audit log cannot be read", err, "sudo kmsd doctor")}
 	}
-	available := usable(room)
+	available := Usable(room)
 	for _, log := range logs {
 		available += log.Size
 	}
-	return append(judgeLimit(keep, len(logs), available), judgeGrowth(logs, usable(room)))
+	return append(judgeLimit(keep, len(logs), available), judgeGrowth(logs, Usable(room)))
 }
 
-// usable returns the bytes that can be written before the node stops serving.
-func usable(room volume.Room) float64 {
+// Usable returns the bytes that can be written before the node stops serving.
+func Usable(room volume.Room) float64 {
 	return max(0, float64(room.Free)-float64(room.Size)*minFreePercent/100)
 }
 
@@ -88,7 +88,8 @@ func forecasts(dir string, keep audit.Keep, now time.Time) ([]audit.Forecast, er
 // judgeLimit warns if a burst of calls can fill the volume. The search index counts as one more log.
 func judgeLimit(keep audit.Keep, logs int, available float64) []Result {
 	needed := float64(keep.Bytes) * float64(logs+1)
-	fits := fmt.Sprintf("%s  # audit.keep: [400d, %dMiB]", FixSettings, min(99_999, max(1, int(available)/(max(logs, usualMembers)+1)>>20)))
+	share := int(available*3/4) / (max(logs, usualMembers) + 1) // with a margin, so that the warning does not return
+	fits := fmt.Sprintf("%s  # audit.keep: [400d, %dMiB]", FixSettings, min(99_999, max(1, share>>20)))
 	switch {
 	case keep.Bytes == 0:
 		return []Result{DiskSpace.Warn("audit.keep has no size limit, so a burst of calls can fill the volume", nil, fits)}
@@ -107,6 +108,9 @@ func judgeGrowth(logs []audit.Forecast, usable float64) Result {
 	text := "the audit logs grow by " + formatBytes(perDay) + " a day"
 	days := daysUntilFull(logs, usable)
 	filled := fmt.Sprintf("%s, which fills the volume within %d days", text, days)
+	if days == 1 {
+		filled = text + ", which fills the volume within a day"
+	}
 	switch {
 	case perDay == 0 || days > noticeDays:
 		return DiskSpace.OK(text + ", which fits for more than a year")

@@ -26,7 +26,7 @@ const (
 // SyncLatency measures how long a small write takes to become durable in dir. It removes its file
 // again. name describes the directory.
 func SyncLatency(name, dir string) Result {
-	if inMemory(dir) {
+	if InMemory(dir) {
 		return DiskSync.Warn(name+" is in RAM, so a restart of the machine loses it", nil, mountDisk(dir))
 	}
 	f, err := os.CreateTemp(dir, syncFile)

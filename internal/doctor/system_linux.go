@@ -2,7 +2,8 @@ package doctor
 
 import "golang.org/x/sys/unix"
 
-func inMemory(dir string) bool {
+// InMemory reports whether dir is on a file system that a reboot empties.
+func InMemory(dir string) bool {
 	var fs unix.Statfs_t
 	return unix.Statfs(dir, &fs) == nil && (fs.Type == unix.TMPFS_MAGIC || fs.Type == unix.RAMFS_MAGIC)
 }

@@ -2,7 +2,8 @@
 
 package doctor
 
-func inMemory(string) bool { return false }
+// InMemory works only on Linux.
+func InMemory(string) bool { return false }
 
 // TimeSync works only on Linux.
 func TimeSync() Result {

@@ -38,7 +38,7 @@ var (
 
 // showDiskUse lists what takes the space in a directory.
 func showDiskUse(dir string) command {
-	return command{"du -xh --max-depth=2 '" + strings.ReplaceAll(dir, "'", `'\''`) + "'"}
+	return command{"sudo du -xh --max-depth=2 '" + strings.ReplaceAll(dir, "'", `'\''`) + "'"}
 }
 
 // addSpareSeal returns the command that adds an offline spare. kmsd seal change cannot decrypt a credential.

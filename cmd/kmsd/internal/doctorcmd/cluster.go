@@ -78,7 +78,7 @@ func (e *examination) checkCluster(ctx context.Context) {
 	} else {
 		e.add(doctor.Cluster.Skip("the members could not be listed", err, showMembers))
 	}
-	e.add(quorumResult(c.status))
+	e.add(quorumResult(c.status.Quorum, c.members))
 	if len(c.status.OtherReleases) > 0 {
 		e.add(doctor.Cluster.Warn("the members run different releases", nil, fixUpgrade))
 	}
@@ -108,16 +108,22 @@ func isUnknownOperation(err error) bool {
 	return ok && answer.Code == kms.CodeUnknownOperation
 }
 
-func quorumResult(s *admin.GetStatusResponse) doctor.Result {
-	switch q := s.Quorum; {
+// quorumResult judges the quorum in a node's status, which is nil if no leader reaches the node. The members
+// come from the leader, which a node can still call if only its incoming connections fail.
+func quorumResult(q *admin.Quorum, members []admin.Member) doctor.Result {
+	hasLeader := slices.ContainsFunc(members, func(m admin.Member) bool { return m.Role == admin.RoleLeader && m.Healthy })
+	hasUnhealthy := slices.ContainsFunc(members, func(m admin.Member) bool { return !m.Healthy })
+	switch {
+	case q == nil && hasLeader:
+		return doctor.Cluster.Fail("the leader answers, but does not reach this node", nil, fixIncoming)
 	case q == nil:
 		return doctor.Cluster.Fail("no leader answers, so the cluster may have lost its quorum", nil, "ssh NODE "+doctor.FixStart)
-	case q.Healthy < q.Voters:
-		return doctor.Cluster.Warn(q.String(), nil, "ssh NODE "+doctor.FixStart)
+	case q.Healthy < q.Voters, q.FailureTolerance == 0 && hasUnhealthy:
+		return doctor.Cluster.Warn(q.String(), nil, doctor.RunOnNode)
 	case q.FailureTolerance == 0:
 		return doctor.Cluster.Warn(q.String(), nil, fixAddNode)
 	}
-	return doctor.Cluster.OK(s.Quorum.String())
+	return doctor.Cluster.OK(q.String())
 }
 
 func (e *examination) addProbe(n *admin.NodeProbe) {

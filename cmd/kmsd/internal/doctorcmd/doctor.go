@@ -51,7 +51,7 @@ func (c *Doctor) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
 	}
-	bundleFile, err := c.createBundle() // before root's privileges are dropped
+	bundleFile, err := c.createBundle(std) // before root's privileges are dropped
 	if err != nil {
 		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
 	}
@@ -73,7 +73,7 @@ func (c *Doctor) Run(ctx context.Context, std *cli.Streams) error {
 	return e.report.verdict(c.Strict)
 }
 
-func (c *Doctor) createBundle() (*os.File, error) {
+func (c *Doctor) createBundle(std *cli.Streams) (*os.File, error) {
 	if c.Bundle == "" {
 		return nil, nil
 	}
@@ -81,6 +81,7 @@ func (c *Doctor) createBundle() (*os.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--bundle: %w", err)
 	}
+	giveToCaller(f, std.Getenv)
 	return f, nil
 }
 

@@ -10,6 +10,7 @@ const (
 	fixRecovery      = "kmsd rotate-recovery --endpoint URL"
 	fixPeers         = "kmsd doctor --cluster-peers MEMBER:9500"
 	fixAddNode       = "kmsd token create --ttl 10m"
+	fixIncoming      = "sudo ufw allow from OTHER-NODES to any port CLUSTER-PORT  # or correct cluster.advertise and restart"
 	fixSeal          = "kmsd seal change --config /etc/kmsd/kmsd.yaml --to file:NEW-KEY-FILE"
 	fixCA            = "ssh NODE sudo -u kmsd kmsd ca >kmsd-ca.pem && export AWS_CA_BUNDLE=kmsd-ca.pem"
 	fixCredentials   = "export AWS_PROFILE=OPERATOR-PROFILE"

@@ -98,10 +98,14 @@ func (e *examination) checkSettings() {
 func (e *examination) checkHost(ctx context.Context, stored *cluster.Stored) {
 	e.checkPeers(ctx, stored)
 	e.checkDisks()
+	fixSettings := fixSetUp
+	if stored != nil || e.Config.Seal != "" {
+		fixSettings = "kmsd doctor --config FILE"
+	}
 	e.add(doctor.SwapUse(os.DirFS("/")))
 	if !e.validSettings {
 		for _, check := range []doctor.Check{doctor.Seal, doctor.Certificates, doctor.Backups} {
-			e.add(check.Skip("this check needs the node's settings", nil, "kmsd doctor --config FILE"))
+			e.add(check.Skip("this check needs the node's settings", nil, fixSettings))
 		}
 		return
 	}
@@ -114,12 +118,16 @@ func (e *examination) checkHost(ctx context.Context, stored *cluster.Stored) {
 }
 
 func (e *examination) checkDisks() {
-	data := existingAncestor(e.Config.Data)
+	data := machine.ExistingAncestor(e.Config.Data)
 	auditDir := cmp.Or(e.Config.Audit.Dir, filepath.Join(e.Config.Data, "audit"))
-	audit := existingAncestor(auditDir)
+	audit := machine.ExistingAncestor(auditDir)
 	e.checkDisk("the data directory", data, data == filepath.Clean(e.Config.Data))
 	if !volume.Same(data, audit) {
 		e.checkDisk("the audit directory", audit, audit == filepath.Clean(auditDir))
+	}
+	if e.Config.Seal == "" && len(e.Config.Audit.Keep) == 0 { // there are no settings, and kmsd setup will choose a size
+		e.add(doctor.DiskSpace.Skip("the audit log's size cannot be judged without the node's settings", nil, fixSetUp))
+		return
 	}
 	keep, _ := e.Config.Audit.Retention() // checkSettings reports an error
 	e.add(doctor.AuditSpace(auditDir, keep, volume.Measure(audit), e.now())...)
@@ -134,12 +142,4 @@ func (e *examination) checkDisk(name, dir string, exists bool) {
 		return
 	}
 	e.add(doctor.SyncLatency(name, dir))
-}
-
-func existingAncestor(path string) string {
-	path = filepath.Clean(path)
-	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) || path == filepath.Dir(path) {
-		return path
-	}
-	return existingAncestor(filepath.Dir(path))
 }

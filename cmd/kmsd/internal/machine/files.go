@@ -21,6 +21,15 @@ func Exists(path string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
+// ExistingAncestor returns path or, if it does not exist yet, the directory below which it will be created.
+func ExistingAncestor(path string) string {
+	path = filepath.Clean(path)
+	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) || path == filepath.Dir(path) {
+		return path
+	}
+	return ExistingAncestor(filepath.Dir(path))
+}
+
 // CreatePublicFile creates a file that everyone can read. Like the other functions that create files, it
 // creates missing directories, leaves an existing file alone, and never leaves a partial file.
 func CreatePublicFile(path string, data []byte) error {
