@@ -102,11 +102,15 @@ func (h *setupHost) files() map[string]string {
 // addSystemd gives the host the stand-ins in testdata/setup, with a TPM.
 func (h *setupHost) addSystemd() {
 	h.write("bin/tpm", "first\n")
-	for _, name := range []string{"systemctl", "systemd-creds"} {
-		script, err := filepath.Abs(filepath.Join("testdata", "setup", name))
-		h.must(err)
-		h.must(os.Symlink(script, h.path("bin/"+name)))
-	}
+	h.addProgram("systemctl")
+	h.addProgram("systemd-creds")
+}
+
+func (h *setupHost) addProgram(name string) {
+	script, err := filepath.Abs(filepath.Join("testdata", "setup", name))
+	h.must(err)
+	h.must(os.MkdirAll(h.path("bin"), 0o700))
+	h.must(os.Symlink(script, h.path("bin/"+name)))
 }
 
 // printed returns the value after a label in the command's output.

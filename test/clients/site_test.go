@@ -3,6 +3,7 @@ package clients_test
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -93,6 +94,10 @@ func (s *site) newHost(t *testing.T, name string) *host {
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(seal) })
 	h.seal = seal
+	// kmsd setup creates no key in RAM, but it uses one that is there.
+	if err := os.WriteFile(filepath.Join(seal, "seal.key"), []byte((rand.Text() + rand.Text())[:32]), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	for _, d := range []string{h.home, h.path("/usr/local/bin"), h.path("/etc/systemd/system"), h.path("/etc/haproxy"), h.path("/var/lib")} {
 		if err := os.MkdirAll(d, 0o700); err != nil {
 			t.Fatal(err)

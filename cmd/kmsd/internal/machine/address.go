@@ -15,7 +15,7 @@ func (h Host) Addresses(ctx context.Context, peer string) []string {
 	if from, ok := routeTo(ctx, peer); ok {
 		own = []netip.Addr{from}
 	}
-	if name := h.qualifiedName(ctx); name != "" {
+	if name := h.QualifiedName(ctx); name != "" {
 		resolved, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", name) // an unknown name is no candidate
 		if slices.ContainsFunc(resolved, func(a netip.Addr) bool { return slices.Contains(own, a.Unmap()) }) {
 			return []string{name}
@@ -31,8 +31,8 @@ func (h Host) Addresses(ctx context.Context, peer string) []string {
 	return out
 }
 
-// qualifiedName returns the host's name if it includes a domain, and "" otherwise.
-func (h Host) qualifiedName(ctx context.Context) string {
+// QualifiedName returns the host's name if it includes a domain, and "" otherwise.
+func (h Host) QualifiedName(ctx context.Context) string {
 	out, err := h.run(ctx, nil, "hostname", "-f")
 	if name := strings.TrimSpace(string(out)); err == nil && strings.Contains(name, ".") {
 		return name

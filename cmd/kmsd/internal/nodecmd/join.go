@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"time"
 
 	"github.com/kmsd/kmsd/cluster"
@@ -84,6 +85,9 @@ func (c *Join) joinWith(ctx context.Context, std *cli.Streams, sealer seal.Seale
 	}
 	if errors.Is(err, cluster.ErrNotClusterPort) {
 		return fmt.Errorf("joining the cluster: %w. Use the member's cluster port, which is 9500 unless cluster.listen sets another: kmsd members lists the addresses", err)
+	}
+	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "dial" {
+		return fmt.Errorf("joining the cluster: %w. Check the address, that kmsd server runs there, and that no firewall blocks the port", err)
 	}
 	if err != nil {
 		return fmt.Errorf("joining the cluster: %w", err)

@@ -1,9 +1,11 @@
 package nodecmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"path/filepath"
 	"reflect"
 	"regexp"
@@ -14,6 +16,8 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
+	"github.com/kmsd/kmsd/internal/apitls"
+	"github.com/kmsd/kmsd/internal/doctor"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/safetext"
 	"github.com/kmsd/kmsd/internal/volume"
@@ -38,37 +42,60 @@ func (s *setupRun) chooseSettings(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	exists := machine.Exists(s.ConfigPath)
+	exists, hostName := machine.Exists(s.ConfigPath), s.host.QualifiedName(ctx)
 	if exists {
-		err = s.compareWithFile()
+		err = s.compareWithFile(hostName)
 	} else if err = s.chooseSeal(ctx); err == nil {
 		err = s.chooseAddress(ctx)
 	}
 	if err != nil {
 		return err
 	}
-	s.inherited = inheritedFlags(&s.Config, defaults)
+	shared := s.Config
+	if exists {
+		shared.API.Name = without(shared.API.Name, hostName)
+	} else {
+		s.addHostName(hostName)
+	}
+	s.inherited = inheritedFlags(&shared, defaults)
 	if !exists && s.Config.Backup.Dir == "" {
 		s.Config.Backup.Dir = defaultBackupDir
 	}
 	if !exists && len(s.Config.Audit.Keep) == 0 {
-		s.Config.Audit.Keep = []string{"400d", auditSize(volumeSize(s.Config.Data), s.Nodes)}
+		s.Config.Audit.Keep = []string{"400d", auditSize(s.dataRoom(), s.Nodes)}
 	}
 	s.chosen = s.Config
 	if err := s.Config.Finalize(); err != nil {
 		return err
 	}
-	return errors.Join(s.Config.CheckOwnSealDisk(), s.checkTPM())
+	return errors.Join(s.Config.CheckOwnSealDisk(), s.checkTPM(), s.checkNewKeyFiles())
+}
+
+// addHostName puts the host's full name into the API certificate of a node that advertises an IP address.
+// That is the default on Debian, where the name resolves to a loopback address on the host itself.
+func (s *setupRun) addHostName(name string) {
+	_, notIP := netip.ParseAddrPort(cmp.Or(s.Config.Cluster.Advertise, s.Config.Cluster.Listen))
+	_, invalid := apitls.ParseHosts(name)
+	if name != "" && notIP == nil && invalid == nil && s.Config.TLS.Cert == "" {
+		s.Config.API.Name = append(without(s.Config.API.Name, name), name)
+	}
+}
+
+func without(names []string, name string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(n string) bool { return n == name })
 }
 
 // compareWithFile rejects flags and variables that contradict the file, because the server would not get them.
-func (s *setupRun) compareWithFile() error {
+func (s *setupRun) compareWithFile(hostName string) error {
 	file, err := settings.FromFile(s.ConfigPath)
 	if err == nil {
 		err = normalizeSettings(file)
 	}
 	if err != nil {
 		return err
+	}
+	if slices.Contains(file.API.Name, hostName) && slices.Equal(without(s.Config.API.Name, hostName), without(file.API.Name, hostName)) {
+		s.Config.API.Name = file.API.Name // as addHostName has completed it
 	}
 	for _, setting := range changedSettings(&s.Config, file) {
 		return fmt.Errorf("--%s differs from %s in %s, and kmsd setup never changes that file: edit it, or omit the flag",
@@ -114,12 +141,14 @@ func normalizeSettings(c *config.Config) (err error) {
 	return nil
 }
 
-// volumeSize returns the size of the volume on which dir is or will be.
-func volumeSize(dir string) uint64 {
-	for !machine.Exists(dir) {
-		dir = filepath.Dir(dir)
+// dataRoom returns the bytes that the node can use. For a new node, that is the free space as kmsd doctor
+// counts it. An existing node's logs may already fill its volume, and must not be cut short.
+func (s *setupRun) dataRoom() uint64 {
+	room := volume.Measure(machine.ExistingAncestor(s.Config.Data))
+	if s.clusterID != "" {
+		return room.Size
 	}
-	return volume.Measure(dir).Size
+	return uint64(doctor.Usable(room))
 }
 
 // auditSize returns the limit at which a node's audit log, its copies of the other nodes' logs and their

@@ -165,6 +165,8 @@ func (s *setupRun) joinCluster(ctx context.Context, sealer seal.Sealer, spare st
 	if err := s.handOver(ctx, spare); err != nil {
 		return err
 	}
+	// This undoes an --init that was cancelled. The join continues or reports any other contents.
+	_ = cluster.DiscardInterruptedInit(s.Config.Data, caFileName)
 	c := &Join{Config: s.Config, Token: s.Token, Wait: s.Wait, Addrs: s.Join}
 	if err := c.joinWith(ctx, s.std, sealer); err != nil {
 		return err

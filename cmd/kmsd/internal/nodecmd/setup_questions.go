@@ -11,11 +11,19 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/safetext"
 )
 
 func (s *setupRun) askAction(ctx context.Context) error {
-	answer, err := s.ask(ctx, "To join a cluster, enter the cluster address of a member, such as kms1.example.com:9500.\n"+
-		"To create a new cluster, enter the word new", "pass --init to create a new cluster, or --join HOST:PORT to join one")
+	const question = "To join a cluster, enter the cluster address of a member, such as kms1.example.com:9500.\n" +
+		"To create a new cluster, enter the word new"
+	const missing = "pass --init to create a new cluster, or --join HOST:PORT to join one"
+	answer, err := s.askUntilValid(ctx, question, missing, func(answer string) error {
+		if answer == "new" {
+			return nil
+		}
+		return config.CheckAdvertised("--join", answer)
+	})
 	if s.Init = answer == "new"; err != nil || s.Init {
 		return err
 	}
@@ -62,17 +70,26 @@ func (s *setupRun) chooseSeal(ctx context.Context) (err error) {
 		s.Config.Seal = config.TPMSeal
 		return nil
 	}
-	s.Config.Seal, err = s.ask(ctx, sealQuestion, "this machine has no TPM that systemd can use, so choose a seal: "+
-		"pass --seal file:PATH for a key file on another medium, or --seal with awskms:KEY, pkcs11:URI or shamir:3of5")
-	if err == nil {
-		err = normalizeSettings(&s.Config)
-	}
+	const missing = "this machine has no TPM that systemd can use, so choose a seal: " +
+		"pass --seal file:PATH for a key file on another medium, or --seal with awskms:KEY, pkcs11:URI or shamir:3of5"
+	_, err = s.askUntilValid(ctx, sealQuestion, missing, s.useSeal)
 	if same, _ := s.Config.SealOnDataDisk(); err != nil || !same || s.Config.SealOnSameDisk { // Finalize reports an invalid seal
 		return err
 	}
 	answer, err := s.ask(ctx, "That file is on the data directory's disk, so anyone who gets the disk can decrypt every key.\nUse it anyway? Type yes or no", "")
 	s.Config.SealOnSameDisk = answer == "yes"
 	return err
+}
+
+func (s *setupRun) useSeal(answer string) error {
+	s.Config.Seal = answer
+	if err := normalizeSettings(&s.Config); err != nil {
+		return err
+	}
+	if _, err := s.Config.Seals(); err != nil {
+		return err
+	}
+	return errors.Join(s.checkTPM(), s.checkNewKeyFiles())
 }
 
 func (s *setupRun) atTerminal() bool {
@@ -88,4 +105,18 @@ func (s *setupRun) ask(ctx context.Context, question, missing string) (string, e
 	s.asked = true
 	fmt.Fprintf(s.std.Err, "%s: ", question)
 	return config.ReadLine(ctx, s.std.In, "answer")
+}
+
+// askUntilValid repeats a question until check accepts the answer.
+func (s *setupRun) askUntilValid(ctx context.Context, question, missing string, check func(string) error) (string, error) {
+	for {
+		answer, err := s.ask(ctx, question, missing)
+		if err != nil {
+			return "", err
+		}
+		if err = check(answer); err == nil {
+			return answer, nil
+		}
+		fmt.Fprintf(s.std.Err, "%s\n\n", safetext.Line(err.Error()))
+	}
 }

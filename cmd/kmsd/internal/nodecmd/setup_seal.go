@@ -12,6 +12,7 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
 	"github.com/kmsd/kmsd/crypto/seal"
+	"github.com/kmsd/kmsd/internal/doctor"
 	"github.com/kmsd/kmsd/internal/durable"
 	"github.com/kmsd/kmsd/internal/node/config"
 )
@@ -35,6 +36,20 @@ func (s *setupRun) checkTPM() error {
 	}
 	return errors.New("--seal tpm needs a running systemd 251 or newer and a TPM 2.0, which systemd-creds has-tpm2 reports: pass another --seal")
 }
+
+// checkNewKeyFiles rejects a key file that this command would create in RAM, for data that outlives it. An
+// existing file is accepted, because whatever has put it there can do so after a reboot.
+func (s *setupRun) checkNewKeyFiles() error {
+	for _, name := range []string{s.Config.Seal, s.Config.SealSpare} {
+		path, isFile := strings.CutPrefix(name, config.SealFile+":")
+		if isFile && !machine.Exists(path) && inMemory(path) && !inMemory(s.Config.Data) {
+			return fmt.Errorf("the key file %s would be in RAM, so the node could not start after a reboot: use a path on a disk", path)
+		}
+	}
+	return nil
+}
+
+func inMemory(path string) bool { return doctor.InMemory(machine.ExistingAncestor(path)) }
 
 // prepareSeal creates the seal's key if there is neither a key nor a node, and makes it available to this process.
 func (s *setupRun) prepareSeal(ctx context.Context) error {
