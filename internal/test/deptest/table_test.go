@@ -68,7 +68,7 @@ var imports = map[string][]string{
 	"service":             append([]string{"crypto/attestation", "internal/apis", "internal/policynames"}, serving...),
 	"service/kmsapi":      append([]string{"service", "crypto/attestation", "crypto/seal/pkcs11", "xksclient"}, serving...),
 	"service/iamapi":      append([]string{"service", "saml", "webidentity", "internal/safetext"}, serving...),
-	"internal/kmipapi":    {"audit", "crypto", "fsm", "internal/pagetoken", "kms", "service", "wire/admin"},
+	"internal/kmipapi":    {"audit", "crypto", "fsm", "iam", "internal/pagetoken", "kms", "service", "wire/admin"},
 	"service/adminapi":    append([]string{"service", "trail", "internal/kmipcert"}, serving...),
 	"internal/inventory":  {"audit", "fsm", "kms", "service", "trail", "wire/admin"},
 	"service/ssmapi":      append([]string{"service", "internal/esdk", "internal/pagetoken"}, serving...),
