@@ -221,14 +221,7 @@ func TestQuotas(t *testing.T) {
 	c.get(get(id))
 	c.want(success, revoke(id, kmip.RevocationReasonCodeKeyCompromise))
 	c.want(success, destroy(id))
-	id = c.create()
-
-	k.Apply(t, fsm.SetConfig{Throttle: fsm.NewThrottle([]fsm.Rate{{Quota: "kmip.Get", Milli: 1000}})})
-	c.get(get(id))
-	c.want(kmip.ResultReasonGeneralFailure, get(id))
-	k.same("the error", k.lastRecord("Get")["errorCode"], "ThrottlingException")
-	k.Advance(time.Second)
-	c.get(get(id))
+	c.create()
 }
 
 func TestExplain(t *testing.T) {

@@ -3,6 +3,7 @@ package kmipapi
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/ovh/kmip-go"
 	"github.com/ovh/kmip-go/ttlv"
@@ -22,6 +23,9 @@ type batch struct {
 	ended bool
 	// authenticated is set once an item has found the peer's client.
 	authenticated bool
+	// paused is how long the items have waited after they were throttled.
+	paused time.Duration
+	sleep  func(context.Context, time.Duration)
 }
 
 var errTooLarge = failure(kmip.ResultReasonResponseTooLarge, "The response exceeds the maximum size.")
@@ -56,21 +60,31 @@ func (b *batch) perform(ctx context.Context, code, request item) (item, error) {
 	if op.yields != 0 {
 		b.placeholder = nil // after a failure, later items must not act on an earlier object
 	}
-	body, err := b.call(ctx, op.name, payload)
+	body, err := b.callPatiently(ctx, op.name, payload)
 	if err != nil {
 		return nil, err
 	}
 	out, followUp := cut(body)
-	if len(followUp) > 0 {
-		if _, err := b.call(ctx, op.followUp, followUp); err != nil && !op.followUpMayFail {
-			clear(out)
-			return nil, err
-		}
+	if err := b.followUp(ctx, op, followUp); err != nil {
+		clear(out)
+		return nil, err
 	}
 	if op.yields != 0 {
 		b.placeholder = onlyID(out, op.yields)
 	}
 	return out, nil
+}
+
+// followUp runs the write that a read has asked for, if any.
+func (b *batch) followUp(ctx context.Context, op *operation, payload item) (err error) {
+	switch {
+	case len(payload) == 0:
+	case op.followUpMayFail:
+		_, _ = b.call(ctx, op.followUp, payload)
+	default:
+		_, err = b.callPatiently(ctx, op.followUp, payload)
+	}
+	return err
 }
 
 func operationOf(code, request item) (*operation, item, error) {

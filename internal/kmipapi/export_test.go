@@ -2,11 +2,17 @@ package kmipapi
 
 import (
 	"context"
+	"time"
 
 	"github.com/ovh/kmip-go/payloads"
 
 	"github.com/kmsd/kmsd/service"
 )
+
+// SleepWith replaces the handler's pauses, for tests with a clock of their own.
+func (h *Handler) SleepWith(advance func(time.Duration)) {
+	h.sleep = func(_ context.Context, d time.Duration) { advance(d) }
+}
 
 // LightLocate returns a Locate that fails where the real one continues as heavy work.
 func LightLocate() *service.Row {

@@ -22,10 +22,11 @@ type Peer struct {
 type Handler struct {
 	service *service.Service
 	now     func() time.Time
+	sleep   func(context.Context, time.Duration)
 }
 
 // NewHandler returns a handler for a service that has the operations of Rows.
-func NewHandler(s *service.Service, now func() time.Time) *Handler { return &Handler{s, now} }
+func NewHandler(s *service.Service, now func() time.Time) *Handler { return &Handler{s, now, sleep} }
 
 // Handle returns the response to one TTLV message, whose size the caller has limited. If keep is false,
 // the caller must close the connection after sending the response: the message was malformed, the peer is
@@ -39,7 +40,7 @@ func (h *Handler) Handle(ctx context.Context, peer Peer, request []byte) (respon
 	if err != nil {
 		return h.refuse(v, err), h.isClient(ctx, peer)
 	}
-	b := batch{service: h.service, peer: peer, version: v}
+	b := batch{service: h.service, peer: peer, version: v, sleep: h.sleep}
 	room := m.responseLimit() - headerSize - responseHeaderSize
 	results := make([][]byte, 1, 1+len(m.items))
 	for _, i := range m.items {
