@@ -103,7 +103,19 @@ func TestKMIPClientCommands(t *testing.T) {
 		n.wantFailedCreationLeavesNothing()
 		n.wantProductSettings()
 		n.wantOperatorsCertificate()
+		n.wantOwnCredentialsRequested()
 	})
+}
+
+// wantOwnCredentialsRequested checks that tenants are not sent to the operator account.
+func (n *kmipNode) wantOwnCredentialsRequested() {
+	delete(n.env, "AWS_ACCESS_KEY_ID")
+	for _, command := range []string{"client list", "object list", "client create nas --key=alias/db"} {
+		got := n.run(strings.Fields("kmip " + command)...)
+		if got.code != cli.ExitUsage || !strings.Contains(got.err, "needs your credentials") {
+			n.t.Errorf("%s without credentials: %+v", command, got)
+		}
+	}
 }
 
 const kmipMetrics = "127.0.0.1:9600" // on the simulated network
@@ -190,6 +202,7 @@ func (n *kmipNode) wantFailedCreationLeavesNothing() {
 	for _, c := range [][]string{
 		{"NotFoundException", "nas", "--key=alias/missing"},
 		{"EntityAlreadyExists", "db", "--key=alias/db"},
+		{"add --role kmip-db, and --group", "db", "--key=alias/db"},
 		{"name the group explicitly", "db", "--key=alias/db", "--role=kmip-db"},
 		{"must have the subject", "nas", "--key=alias/db", "--csr", n.foreignRequest()},
 	} {

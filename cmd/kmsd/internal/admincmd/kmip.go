@@ -44,7 +44,7 @@ func (t *tenant) connect(ctx context.Context, std *cli.Streams, region string) (
 	}
 	o := &operator{
 		Endpoint: cmp.Or(t.Endpoint, std.Getenv("AWS_ENDPOINT_URL_KMS"), endpoint),
-		CABundle: t.CABundle, JSON: t.JSON, region: cmp.Or(region, configured),
+		CABundle: t.CABundle, JSON: t.JSON, region: cmp.Or(region, configured), anyAccount: true,
 	}
 	if o.Endpoint == "" {
 		return nil, nil, usageError("name the cluster's URL with --endpoint or AWS_ENDPOINT_URL")

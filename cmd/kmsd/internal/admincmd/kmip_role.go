@@ -50,6 +50,10 @@ func (r kmipRole) create(ctx context.Context, policy string) error {
 	err := r.client.ChangeIAM(ctx, "CreateRole", map[string]string{
 		"RoleName": r.name, "AssumeRolePolicyDocument": kmipTrust, "Description": "Created by kmsd kmip client create.",
 	})
+	if e, ok := errors.AsType[*adminclient.Error](err); ok && e.Code == "EntityAlreadyExists" {
+		return fmt.Errorf("%w If the client exists too, kmsd kmip client renew issues a new certificate. "+
+			"Otherwise add --role %s, and --group with the group that the role's policy names", err, r.name)
+	}
 	if err != nil {
 		return fmt.Errorf("creating the role %s (--role names an existing one instead): %w", r.name, err)
 	}

@@ -32,6 +32,8 @@ type operator struct {
 	JSON     bool   `help:"Print JSON."`
 	// region is the Region that requests are signed for, where it matters.
 	region string
+	// anyAccount is set for the commands that act on the caller's own account.
+	anyAccount bool
 }
 
 // client returns a client of the node.
@@ -89,6 +91,8 @@ func (o *operator) outcome(err error) error {
 	switch {
 	case err == nil:
 		return nil
+	case errors.Is(err, adminclient.ErrNoCredentials) && o.anyAccount:
+		return usageError("this command needs your credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE")
 	case errors.Is(err, adminclient.ErrNoCredentials):
 		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
 	case !errors.As(err, &e):
