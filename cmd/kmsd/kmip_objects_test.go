@@ -40,6 +40,7 @@ func TestKMIPObjectsAreListedBackedUpAndRestored(t *testing.T) {
 		newer := strings.TrimSpace(n.must("kmip", "object", "create", "newer", "--client=gateway", "--bits=128").out)
 		wantOutput(n.must("kmip", "object", "list", "--group=gateway", "--name", name),
 			`^ID .*\n`+id+` +gateway +\S+ +SymmetricKey +AES-256 +Active +\S+ +in voices&[^\x1b\n]*\n$`)
+		wantOutput(n.must("audit", "search", filepath.Join(n.data, "audit"), "--key", newer), `^[^\n]*object/gateway/`+newer+`[^\n]*\n$`)
 
 		n.must("restore", backup, "--recovery-identity", identity, "--keep-newer", "--yes", "--data", n.data)
 		for object, digits := range map[string]int{id: 64, newer: 32} {

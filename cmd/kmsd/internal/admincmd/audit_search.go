@@ -28,7 +28,7 @@ import (
 // auditFilter is embedded by the commands that look for records.
 type auditFilter struct {
 	Dir       string `arg:"" optional:"" default:"/var/lib/kmsd/audit" help:"A node's audit log directory, which also contains copies of the other nodes' logs. The node does not have to be running."`
-	Key       string `placeholder:"KEY" help:"Only records for this key, given as an ID, ARN or alias. An alias matches every key that it has pointed to."`
+	Key       string `placeholder:"KEY" help:"Only records for this key, given as an ID, ARN or alias. An alias matches every key that it has pointed to. A KMIP object's ID or ARN also works."`
 	Secret    string `placeholder:"NAME" help:"Only Secrets Manager records for this secret, given as a name or an ARN." xor:"value"`
 	Parameter string `placeholder:"NAME" help:"Only Parameter Store records for this parameter, given as a name or an ARN." xor:"value"`
 	Principal string `placeholder:"WHO" help:"Only calls by this principal: a user, role or session name, an ARN, an access key ID, an account or a service."`

@@ -44,7 +44,7 @@ var ClusterSettings = []ClusterSetting{
 	},
 	{
 		Name: "quota.account-bytes", Value: "a size up to 1TiB", Default: "128MiB",
-		Help: "Maximum size of one account's secrets and parameters, in all Regions and with all versions. Give bytes, or a number followed by KiB, MiB, GiB or TiB. Beyond it, writes that would store more fail with LimitExceededException or ParameterLimitExceeded. Lowering it deletes nothing.",
+		Help: "Maximum size of one account's secrets, parameters and KMIP objects, in all Regions and with all versions. Give bytes, or a number followed by KiB, MiB, GiB or TiB. Beyond it, writes that would store more fail with LimitExceededException or ParameterLimitExceeded. Lowering it deletes nothing.",
 		Set: func(in *admin.SetConfigRequest, value string) (err error) {
 			in.AccountBytes, err = settingSize(value)
 			return err
@@ -74,7 +74,7 @@ var ClusterSettings = []ClusterSetting{
 	},
 	{
 		Name: "regions", Value: "comma-separated names, or all", Default: "all",
-		Help: "The Regions in which KMS, Secrets Manager and Parameter Store are served. Calls for other Regions are rejected as AWS rejects a credential scoped to the wrong Region; IAM and STS accept signatures for any Region. A Region that has keys cannot be removed, unless they are all unused AWS managed keys, nor can one that has secrets or parameters.",
+		Help: "The Regions in which KMS, Secrets Manager, Parameter Store and KMIP are served. Calls for other Regions are rejected as AWS rejects a credential scoped to the wrong Region; IAM and STS accept signatures for any Region. A Region that has keys cannot be removed, unless they are all unused AWS managed keys, nor can one that has secrets, parameters or KMIP objects.",
 		Set: func(in *admin.SetConfigRequest, value string) error {
 			in.Regions = []string{}
 			if value != cli.AllRegions {
