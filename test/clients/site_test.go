@@ -3,7 +3,6 @@ package clients_test
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -94,10 +93,6 @@ func (s *site) newHost(t *testing.T, name string) *host {
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(seal) })
 	h.seal = seal
-	// kmsd setup creates no key in RAM, but it uses one that is there.
-	if err := os.WriteFile(filepath.Join(seal, "seal.key"), []byte((rand.Text() + rand.Text())[:32]), 0o600); err != nil {
-		t.Fatal(err)
-	}
 	for _, d := range []string{h.home, h.path("/usr/local/bin"), h.path("/etc/systemd/system"), h.path("/etc/haproxy"), h.path("/var/lib")} {
 		if err := os.MkdirAll(d, 0o700); err != nil {
 			t.Fatal(err)
@@ -111,8 +106,10 @@ func (h *host) path(p string) string { return h.root + p }
 
 // setupFlags replace the defaults of kmsd setup that would change the machine or need a TPM.
 func (h *host) setupFlags() string {
-	return fmt.Sprintf(`--user "$(id -un)" --config %s --unit-dir %s --backup-dir %s --seal file:%s/seal.key `,
-		h.path("/etc/kmsd/kmsd.yaml"), h.path("/etc/systemd/system"), h.path("/var/backups/kmsd"), h.seal)
+	// The seal's directory is in RAM, where kmsd setup uses a key but creates none.
+	key := fmt.Sprintf(`"$(umask 077; k=%s/seal.key; [ -e "$k" ] || head -c 32 /dev/urandom >"$k"; echo "$k")"`, h.seal)
+	return fmt.Sprintf(`--user "$(id -un)" --config %s --unit-dir %s --backup-dir %s --seal file:%s `,
+		h.path("/etc/kmsd/kmsd.yaml"), h.path("/etc/systemd/system"), h.path("/var/backups/kmsd"), key)
 }
 
 // install puts the files that a reader starts with into the host's home: the binary, and deploy/
