@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"go/ast"
+	"go/types"
 	"maps"
 	"reflect"
 	"slices"
@@ -21,8 +22,10 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/doctorcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
 	"github.com/kmsd/kmsd/internal/inventory"
+	"github.com/kmsd/kmsd/internal/kmipapi"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/version"
+	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/service/adminapi"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -96,11 +99,11 @@ func TestAdminCalls(t *testing.T) {
 	}
 	inspect(t, func(dir string, n ast.Node) {
 		row, ok := n.(*ast.CompositeLit)
-		if !ok || dir != "service/adminapi" && dir != "internal/inventory" {
+		if !ok || dir != "service/adminapi" && dir != "internal/inventory" && dir != "internal/kmipapi" {
 			return
 		}
 		op, ok := row.Type.(*ast.IndexListExpr)
-		if !ok {
+		if !ok || !strings.HasPrefix(types.ExprString(op.Indices[0]), "admin.") {
 			return
 		}
 		for _, field := range traitsOf(row) {
@@ -110,7 +113,9 @@ func TestAdminCalls(t *testing.T) {
 			}
 		}
 	})
-	if !maps.Equal(got, want) || len(want) != len(adminapi.Rows(adminapi.Config{}))+len(inventory.Rows(inventory.Records{})) {
+	served := slices.Concat(adminapi.Rows(adminapi.Config{}), inventory.Rows(inventory.Records{}), kmipapi.Rows(nil))
+	served = slices.DeleteFunc(served, func(r *service.Row) bool { return r.Service != admin.ServiceName })
+	if !maps.Equal(got, want) || len(want) != len(served) {
 		t.Errorf("got %v\nwant %v", got, want)
 	}
 }

@@ -160,6 +160,7 @@ func merge(common, specific *kmip.TemplateAttribute) (attributes []kmip.Attribut
 		switch {
 		case list == nil:
 			continue
+		//lint:ignore SA1019 Clients of KMIP 1.0 to 1.2 may name templates.
 		case len(list.Name) > 0:
 			return nil, failure(kmip.ResultReasonItemNotFound, "The template does not exist. Templates are not supported.")
 		case len(list.Attribute) > maxAttributes:

@@ -3,7 +3,7 @@
 package integration_test
 
 import (
-	"os/user"
+	osuser "os/user"
 	"path/filepath"
 	"regexp"
 	"testing"
@@ -13,7 +13,7 @@ var printedKey = regexp.MustCompile(`access key id +(\S+)\s+secret access key +(
 
 // setup runs "kmsd setup --init" with a configuration file that it has to write.
 func (m *member) setup(env ...string) result {
-	me, err := user.Current()
+	me, err := osuser.Current()
 	must(m.f.t, "finding the user", 0, err)
 	m.config, m.env = filepath.Join(m.dir, "etc", "kmsd.yaml"), append(env, fastElections)
 	return m.run("setup", "--init", "--nodes", "1", "--no-start", "--user", me.Username, "--unit-dir", m.dir, "--data", m.data,

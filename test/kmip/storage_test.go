@@ -51,7 +51,7 @@ func testSynology(t *testing.T, s *site) {
 	x.query(kmip.OperationRegister, kmip.ObjectTypeSecretData)
 	volume, secret := named("volume-1"), random(64)
 	equal(t, len(x.locate(volume)), 0)
-	policy := attribute(kmip.AttributeNameOperationPolicyName, "default")
+	policy := attribute("Operation Policy Name", "default")
 	id := x.register(password(secret), template(usage(kmip.CryptographicUsageVerify), policy, named("temporary")))
 	modified := x.call(&payloads.ModifyAttributeRequestPayload{UniqueIdentifier: id, Attribute: volume}).(*payloads.ModifyAttributeResponsePayload)
 	equal(t, modified.Attribute.AttributeValue, volume.AttributeValue)

@@ -30,6 +30,7 @@ func (e *examination) checkSeals(ctx context.Context, hasNode bool) {
 		return
 	}
 	stores, err := e.Config.HSM.Read(ctx, discard)
+	//lint:ignore SA5001 Read also returns what it has opened before an error.
 	defer stores.Close()
 	var notes strings.Builder
 	if err == nil {
