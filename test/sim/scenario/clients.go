@@ -150,6 +150,9 @@ func (c *clients) writeAndRead(reg *register) {
 }
 
 func (c *clients) readEverywhere(reg *register) {
+	if c.busy > 4*maxCalls { // a member with stale state would cause reads without end
+		return
+	}
 	for _, m := range c.members {
 		c.spawn(func() { c.read(reg, m) })
 	}
