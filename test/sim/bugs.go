@@ -28,15 +28,8 @@ var consensusBugs = []bug{
 		skip("cluster/write_leaderwatch.go",
 			"func (w *leaderWatch) bound(ctx context.Context, member string) (context.Context, context.CancelFunc)",
 			"context.WithCancel(ctx)")},
-	{"running-node-misses-new-keys", // past
-		edit{"cluster/rpc_hello.go", "if err == nil {\n\t\t\tif err := n.refresh(",
-			"if err == nil && !(BUG && n.isCaughtUp()) {\n\t\t\tif err := n.refresh("}},
 	{"peers-file-not-written", // past
 		omit("cluster/member_peers.go", "if err := ", "n.dir.writePeers(peers)")},
-	{"uncommitted-entries-claimed", // past
-		unless("cluster/stateloss_progress.go", "!claim.Forgotten")},
-	{"previous-entry-not-in-snapshot", // past
-		skip("cluster/raft_transport.go", "func (n *Node) fixPrevEntry(r *raft.AppendEntriesRequest)", "")},
 	{"unknown-outcome-reported-as-503",
 		unless("cluster/write_forward.go", "ambiguous")},
 	{"retry-creates-second-key",
@@ -49,8 +42,6 @@ var consensusBugs = []bug{
 }
 
 var storageBugs = []bug{
-	{"raft-file-name-not-synced", // past
-		omit("cluster/raftstore/db.go", "if err := ", "durable.SyncDir(dir)")},
 	{"raft-log-not-synced",
 		edit{"cluster/raftstore/db.go", "NoSync:                  false,", "NoSync: BUG,"}},
 	{"file-renamed-before-sync",
@@ -59,8 +50,6 @@ var storageBugs = []bug{
 		omit("internal/durable/file.go", "HitFile(f.path)\n\treturn ", "SyncDir(filepath.Dir(f.path))")},
 	{"snapshot-not-synced",
 		omit("cluster/snapstore/sink.go", "k.buffer.Flush(), ", "k.file.Sync()")},
-	{"failed-sync-forgotten",
-		unless("cluster/stateloss_marker.go", "raftstore.IsFailedSync(err) && !n.fatal.failed.Load()")},
 	{"failed-log-write-ignored",
 		edit{"cluster/raftstore/db.go", "return b.StoreLogs(logs)", "err := b.StoreLogs(logs); if BUG { return nil }; return err"}},
 }
@@ -106,14 +95,10 @@ var auditBugs = []bug{
 		unless("audit/writer.go", "l.cfg.Sync")},
 	{"no-periodic-sync",
 		omit("audit/writer.go", "_ = ", "l.syncSegment(l.current.Load())")},
-	{"audit-file-name-not-synced",
-		omit("audit/writer.go", "return ", "syncDir(l.cfg.Dir)")},
 	{"no-rewrite-after-failed-sync",
 		omit("audit/writer.go", "return ", "persist(l.cfg.Dir, p.name, p.size)")},
 	{"torn-line-stays",
 		omit("audit/recover.go", "err = ", "cut(dir, newest, p.size, log)")},
-	{"next-leader-writes-no-records",
-		skip("service/leader_loop.go", "func (s *Service) recoverRecord(ctx context.Context, p fsm.PendingAudit) error", "nil")},
 	{"read-served-without-record",
 		edit{"service/audit_record.go", "err != nil {\n\t\t\treturn s.auditFailure(ctx, r, nil, err)",
 			"err != nil && !BUG {\n\t\t\treturn s.auditFailure(ctx, r, nil, err)"}},

@@ -13,6 +13,9 @@ const (
 	readEvery = time.Second // on average, apart from the reads that follow a write
 	// maxCalls limits the calls that the clients begin while others are under way.
 	maxCalls = 24
+	// maxSweeps limits how often a second all members are read. A member with stale state would otherwise
+	// cause reads without end.
+	maxSweeps = 60
 )
 
 var newUUID = service.NewUUID
@@ -26,6 +29,8 @@ type clients struct {
 	receipts  []receipt
 	// excusedUntil is the time up to which calls may have lost their audit records.
 	excusedUntil time.Duration
+	second       time.Duration // the current one
+	sweeps       int           // in that second
 	activity
 }
 
@@ -150,7 +155,11 @@ func (c *clients) writeAndRead(reg *register) {
 }
 
 func (c *clients) readEverywhere(reg *register) {
-	if c.busy > 4*maxCalls { // a member with stale state would cause reads without end
+	if second := c.now().Truncate(time.Second); second != c.second {
+		c.second, c.sweeps = second, 0
+	}
+	c.sweeps++
+	if c.sweeps > maxSweeps {
 		return
 	}
 	for _, m := range c.members {
