@@ -103,7 +103,7 @@ func TestAdminCalls(t *testing.T) {
 			return
 		}
 		op, ok := row.Type.(*ast.IndexListExpr)
-		if !ok || !strings.HasPrefix(types.ExprString(op.Indices[0]), "admin.") {
+		if !ok || dir == "internal/kmipapi" && !strings.HasPrefix(types.ExprString(op.Indices[0]), "admin.") {
 			return
 		}
 		for _, field := range traitsOf(row) {
