@@ -4,6 +4,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/kmsd/kmsd/cluster"
 )
 
@@ -25,15 +27,21 @@ func TestOneMemberHoldsTheVersion(t *testing.T) {
 			}
 			c.wantGated(id)
 		}
-		for c.leader() != holder {
-			c.supports(2, 2, 1)
-			wantHeld("while the holder follows")
-			leader := c.leader()
-			c.stop(leader)
-			c.leader()
-			c.start(leader)
+		leadBy := func(i int) {
+			id := c.nodes[i].Status().NodeID
+			until(t, "the leadership transfer", func() bool {
+				leader := c.leader()
+				if leader != i {
+					_ = c.nodes[leader].Raft().LeadershipTransferToServer(raft.ServerID(id), raft.ServerAddress(id)).Error() // repeated
+				}
+				return leader == i
+			})
 			c.ready()
 		}
+		leadBy(0)
+		c.supports(2, 2, 1)
+		wantHeld("while the holder follows")
+		leadBy(holder)
 		c.supports(2, 2, 1)
 		wantHeld("while the holder leads")
 
