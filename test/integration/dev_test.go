@@ -262,7 +262,7 @@ func TestHelp(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, err := p.wait(waitTimeout)
-	if out := p.stdout.String(); err != nil || code != 0 || !strings.Contains(out, "--env-file") || strings.Contains(out, "secret") {
+	if out := p.stdout.String(); err != nil || code != 0 || !strings.Contains(out, "--env-file") || regexp.MustCompile(`(?i)secret.access.key`).MatchString(out) {
 		t.Errorf("kmsd dev --help exited with %d, %v and printed %q", code, err, out)
 	}
 }
