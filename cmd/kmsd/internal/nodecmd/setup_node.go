@@ -135,8 +135,9 @@ func (s *setupRun) initCluster(ctx context.Context, sealer seal.Sealer, spare st
 	}
 	err = c.createWith(ctx, sealer, func(out *InitResult) error {
 		founded = out
-		defer credentialsPrinted.Hit("")
-		return s.handOver(ctx, c.describeSecrets(out)+spare)
+		err := s.handOver(ctx, c.describeSecrets(out)+spare)
+		credentialsPrinted.Hit("")
+		return err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("creating the cluster: %w. Run the command again; any credential that was printed is invalid", err)
