@@ -50,6 +50,7 @@ func (b *bubble) awaitSplit(names func() []cluster.SplitNode, want ...cluster.Sp
 func TestBothSidesOfARecoveryNoticeEachOther(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		b, old := splitOff(t)
+		refusedByKills, failedByKills := b.logged("cluster port refused"), b.logged("level=ERROR")
 		b.renew(0)
 		b.start(1)
 		b.start(2)
@@ -59,7 +60,8 @@ func TestBothSidesOfARecoveryNoticeEachOther(t *testing.T) {
 		b.leader(1, 2)
 		b.mustWrite(1)
 		time.Sleep(10 * time.Second)
-		if refused, failed := b.logged("cluster port refused"), b.logged("level=ERROR"); refused == 0 || refused > 4 || failed > 12 {
+		refused, failed := b.logged("cluster port refused")-refusedByKills, b.logged("level=ERROR")-failedByKills
+		if refused == 0 || refused > 4 || failed > 9 {
 			t.Errorf("the log has %d refusals and %d errors\n%s", refused, failed, b.trace.last(100))
 		}
 
