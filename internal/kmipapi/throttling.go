@@ -11,8 +11,8 @@ import (
 const (
 	firstPause = 50 * time.Millisecond
 	lastPause  = time.Second
-	// patience limits the pauses of one request, whose client has a timeout of its own.
-	patience = 4 * time.Second
+	// maxRetryWait limits the pauses of one request, whose client has a timeout of its own.
+	maxRetryWait = 4 * time.Second
 )
 
 // callPatiently repeats a call that was throttled, which had no effect. AWS's SDKs do that themselves, but
@@ -20,13 +20,13 @@ const (
 func (b *batch) callPatiently(ctx context.Context, name string, payload item) ([]byte, error) {
 	for limit := firstPause; ; limit = min(2*limit, lastPause) {
 		body, err := b.call(ctx, name, payload)
-		if err == nil || b.paused >= patience {
+		if err == nil || b.paused >= maxRetryWait {
 			return body, err
 		}
 		if e, _ := kms.AsError(err); e.Code != kms.CodeThrottling {
 			return nil, err
 		}
-		pause := min(limit/2+rand.N(limit/2), patience-b.paused)
+		pause := min(limit/2+rand.N(limit/2), maxRetryWait-b.paused)
 		b.paused += pause
 		b.sleep(ctx, pause)
 	}

@@ -19,7 +19,7 @@ import (
 // indexedCalls is more than the 65,536 records that fill one file of the audit index.
 const indexedCalls = 66_000
 
-// workWhileHeld makes the nodes write every kind of local file anew.
+// workWhileHeld makes the nodes write every kind of local file again.
 func (f *deployment) workWhileHeld(backups string) {
 	t := f.t
 	t.Helper()
