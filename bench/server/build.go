@@ -19,6 +19,9 @@ var auditCuts = []cut{
 	{"no-index", "trail/follower.go", "line, next, err := in.Next()", "line, next, err := []byte(nil), seq, io.EOF"},
 }
 
+// noCopies is a cluster whose nodes fetch nothing of each other's audit logs.
+var noCopies = cut{"no-copies", "internal/node/node_lifecycle.go", "n.logCopies.Run(ctx)", "_ = n.logCopies"}
+
 // apply returns the file's source without the line. root is the checkout.
 func (c cut) apply(root string) (string, error) {
 	source, err := os.ReadFile(filepath.Join(root, c.file))
@@ -30,7 +33,7 @@ func (c cut) apply(root string) (string, error) {
 
 // build builds kmsd with the cut into dir.
 func (c cut) build(ctx context.Context, dir string) (program, error) {
-	p := program{c.name, filepath.Join(dir, c.name)}
+	p := program{name: c.name, path: filepath.Join(dir, c.name)}
 	source, err := c.apply(".")
 	overlay, other := json.Marshal(object{"Replace": object{c.file: p.path + ".txt"}})
 	if err := errors.Join(err, other, os.WriteFile(p.path+".txt", []byte(source), 0o600), os.WriteFile(p.path+".json", overlay, 0o600)); err != nil {
@@ -40,20 +43,23 @@ func (c cut) build(ctx context.Context, dir string) (program, error) {
 	return p, err
 }
 
-// buildKMSD builds this checkout into dir. With audit, the builds with auditCuts come first.
-func buildKMSD(ctx context.Context, dir string, audit bool) (built []program, err error) {
-	if audit {
-		for _, c := range auditCuts {
-			p, err := c.build(ctx, dir)
-			if err != nil {
-				return nil, err
-			}
-			built = append(built, p)
+// buildCuts builds this checkout into dir, once with each cut.
+func buildCuts(ctx context.Context, dir string, cuts ...cut) (built []program, err error) {
+	for _, c := range cuts {
+		p, err := c.build(ctx, dir)
+		if err != nil {
+			return nil, err
 		}
+		built = append(built, p)
 	}
-	whole := program{"kmsd", filepath.Join(dir, "kmsd")}
-	_, err = output(ctx, nil, "go", "build", "-o", whole.path, "./cmd/kmsd")
-	return append(built, whole), err
+	return built, nil
+}
+
+// buildKMSD builds this checkout into dir.
+func buildKMSD(ctx context.Context, dir string) (program, error) {
+	p := program{name: "kmsd", path: filepath.Join(dir, "kmsd")}
+	_, err := output(ctx, nil, "go", "build", "-o", p.path, "./cmd/kmsd")
+	return p, err
 }
 
 const etcdModule, etcdVersion = "go.etcd.io/etcd/server/v3", "v3.7.4"

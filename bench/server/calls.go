@@ -83,6 +83,7 @@ type client struct {
 	signer
 	address string
 	tls     *tls.Config
+	kind    string // how a workload calls: one of clientKinds
 }
 
 // text returns a signed request. As in the SDKs, each request has its own invocation ID, because a
@@ -162,6 +163,12 @@ func prepare(clients []*client, w work) (newCaller, error) {
 		if bodies[i], err = json.Marshal(in); err != nil {
 			return nil, err
 		}
+	}
+	switch clients[0].kind {
+	case sdkClient:
+		return sdkCallers(clients, op.name, bodies)
+	case reconnectingClient:
+		return reconnectingCallers(clients, op.name, bodies), nil
 	}
 	return func(number int) (caller, error) {
 		c := clients[number%len(clients)]

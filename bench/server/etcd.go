@@ -31,7 +31,7 @@ func startEtcd(ctx context.Context, path, dir string) (*subject, error) {
 		if err := s.run(ctx, nil, path, "--name", fmt.Sprint("m", i), "--data-dir", filepath.Join(dir, fmt.Sprint("etcd", i)), "--log-level", "error",
 			"--listen-client-urls", clients[i], "--advertise-client-urls", clients[i], "--listen-peer-urls", peers[i], "--initial-advertise-peer-urls", peers[i],
 			"--initial-cluster", strings.Join(members, ",")); err != nil {
-			return nil, err
+			return s, err
 		}
 	}
 	s.prepare = func(work) (newCaller, error) {

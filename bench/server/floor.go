@@ -47,7 +47,7 @@ func startFloor(ctx context.Context, secure bool) (*subject, error) {
 	}
 	s := &subject{name: "floor", prepare: func(w work) (newCaller, error) { return prepare([]*client{c}, w) }}
 	if err := s.run(ctx, []string{"KMSD_BENCH_FLOOR=" + address}, self, "floor", mode); err != nil {
-		return nil, err
+		return s, err
 	}
 	return s, await(ctx, func() error { return c.ask("DescribeKey", object{}, &struct{}{}) })
 }

@@ -19,25 +19,26 @@ import (
 // startKMSD runs a realistic cluster. The audit log is on, and the caller is an IAM user whose
 // calls are allowed by its own policy and the default key policy. With plain HTTP the cluster is
 // kmsd dev. With TLS each node is a kmsd server process.
-func startKMSD(ctx context.Context, p program, dir string, nodes int, secure bool) (*subject, error) {
+func startKMSD(ctx context.Context, p program, dir string, secure bool) (*subject, error) {
 	s := &subject{name: p.name}
 	start := s.startDev
 	if secure {
 		start = s.startServers
 	}
-	clients, err := start(ctx, p.path, dir, nodes)
+	clients, err := start(ctx, p.path, dir, p.nodes)
 	if err != nil {
-		return nil, errors.Join(err, ctx.Err())
+		return s, errors.Join(err, ctx.Err())
 	}
 	user, err := newUser(clients[0])
 	if err != nil {
-		return nil, err
+		return s, err
 	}
 	for _, c := range clients {
-		c.signer = user
+		c.signer, c.kind = user, p.client
 	}
 	s.prepare = func(w work) (newCaller, error) { return prepare(clients, w) }
-	return s, nil
+	s.auditDirs, err = findAuditDirs(dir, p.nodes)
+	return s, err
 }
 
 func (s *subject) startDev(ctx context.Context, path, dir string, nodes int) ([]*client, error) {
@@ -125,10 +126,13 @@ func (s *subject) startServers(ctx context.Context, path, dir string, nodes int)
 			}
 		}
 	}
-	return clients, awaitVoters(ctx, path, access, nodes)
+	return clients, awaitVoters(ctx, path, access, min(nodes, maxVoters))
 }
 
-// awaitVoters waits until all members are voters. A new member is a non-voter for a few seconds.
+// maxVoters is how many members of a cluster vote. Further members stay non-voters.
+const maxVoters = 5
+
+// awaitVoters waits until that many members are voters. A new member is a non-voter for a few seconds.
 func awaitVoters(ctx context.Context, path string, access []string, nodes int) error {
 	return await(ctx, func() error {
 		out, err := output(ctx, access, path, "members", "--json")

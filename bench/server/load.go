@@ -24,18 +24,34 @@ type load struct {
 // A round is the result of one measurement.
 type round struct {
 	rate      float64 // calls per second
-	processor float64 // the subject's CPU time per call, in microseconds
 	p50, p99  time.Duration
-	resident  int64 // bytes
+	resident  int64         // bytes
+	calls     int64         // including those of the warm-up
+	processor time.Duration // the subject's CPU time for these calls; see meter
+	copied    float64       // bytes that these calls added on each other node
 }
 
 // warm is the warm-up time before a measurement.
 const warm = 250 * time.Millisecond
 
+// turn measures one round. Its costs are complete after the subject's next closeTurn.
+func (l *load) turn(ctx context.Context, d time.Duration) (*round, error) {
+	s := l.subject
+	s.closeTurn()
+	r, err := l.run(ctx, d)
+	if err != nil {
+		return nil, err
+	}
+	s.meter.endTurn(&r, s.read())
+	r.resident = s.resident()
+	return &r, s.settle(ctx)
+}
+
 // run runs all callers in a closed loop for d. It stops at the first error.
 func (l *load) run(ctx context.Context, d time.Duration) (round, error) {
 	var (
 		measuring atomic.Bool
+		calls     atomic.Int64
 		calling   sync.WaitGroup
 		times     = make([]hist, l.conns)
 		failed    = make(chan error, l.conns)
@@ -57,6 +73,7 @@ func (l *load) run(ctx context.Context, d time.Duration) (round, error) {
 					failed <- err
 					return
 				}
+				calls.Add(1)
 				if measuring.Load() {
 					times[i].add(time.Since(began))
 				}
@@ -64,13 +81,13 @@ func (l *load) run(ctx context.Context, d time.Duration) (round, error) {
 		})
 	}
 	err := pause(ctx, warm, failed)
-	used, began := l.subject.processorTime(), time.Now()
+	began := time.Now()
 	measuring.Store(true)
 	if err == nil {
 		err = pause(ctx, d, failed)
 	}
 	measuring.Store(false)
-	used, took := l.subject.processorTime()-used, time.Since(began)
+	took := time.Since(began)
 	cancel()
 	calling.Wait()
 	if err != nil {
@@ -84,8 +101,8 @@ func (l *load) run(ctx context.Context, d time.Duration) (round, error) {
 		return round{}, fmt.Errorf("no call ended within %v", d)
 	}
 	return round{
-		rate: float64(all.n) / took.Seconds(), processor: float64(used.Microseconds()) / float64(all.n),
-		p50: all.quantile(.5), p99: all.quantile(.99), resident: l.subject.resident(),
+		rate: float64(all.n) / took.Seconds(), calls: calls.Load(),
+		p50: all.quantile(.5), p99: all.quantile(.99),
 	}, nil
 }
 

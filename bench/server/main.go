@@ -7,9 +7,11 @@
 //	go run ./bench/server -writes                # CreateKey beside etcd's put, three nodes each
 //	go run ./bench/server -audit -op Encrypt     # what the audit log costs
 //	go run ./bench/server -secrets               # GetSecretValue and GetParameter beside Decrypt
+//	go run ./bench/server -copies -tls -nodes 5  # what the copies of audit logs cost
 //	go run ./bench/server -kmsd old=./old -kmsd new=./new -op Encrypt
+//	go run ./bench/server -kmsd old=./old -kmsd new=./new -op Encrypt -client sdk
 //
-// The last form compares two builds.
+// The last two forms compare two builds.
 package main
 
 import (
@@ -19,8 +21,6 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -38,14 +38,14 @@ type plan struct {
 	writes   bool
 	audit    bool
 	secrets  bool
+	copies   bool
+	floor    bool
+	client   string
 	rounds   int
 	time     time.Duration
 	dir      string
 	etcd     string // path of the binary
 }
-
-// A program is a build of kmsd.
-type program struct{ name, path string }
 
 func main() {
 	if len(os.Args) == 3 && os.Args[1] == "floor" {
@@ -60,22 +60,23 @@ func main() {
 	flag.BoolVar(&p.writes, "writes", false, "measure CreateKey beside etcd's put, three nodes each")
 	flag.BoolVar(&p.audit, "audit", false, "compare with builds that drop their audit records, and that do not index them")
 	flag.BoolVar(&p.secrets, "secrets", false, "measure GetSecretValue and GetParameter beside Decrypt")
+	flag.BoolVar(&p.copies, "copies", false, "compare with a build whose nodes do not copy each other's audit logs")
+	flag.BoolVar(&p.floor, "floor", true, "compare with the floor, unless another flag names a baseline")
+	flag.StringVar(&p.client, "client", leanClient, "how to call kmsd: "+strings.Join(clientKinds, ", "))
+	flag.StringVar(&p.etcd, "etcd", "", "etcd's binary. Default: build "+etcdVersion)
 	flag.IntVar(&p.rounds, "rounds", 5, "rounds, whose median counts")
 	flag.DurationVar(&p.time, "time", time.Second, "time of each measurement")
-	flag.Func("kmsd", "a build, as NAME=FILE; may be repeated. Default: this checkout's", func(s string) error {
-		name, path, ok := strings.Cut(s, "=")
-		if !ok {
-			return errors.New("it has the form NAME=FILE")
-		}
-		p.programs = append(p.programs, program{name, path})
-		return nil
+	flag.Func("kmsd", "a build, as "+programForm+"; may be repeated. Default: this checkout's", func(s string) error {
+		program, err := parseProgram(s)
+		p.programs = append(p.programs, program)
+		return err
 	})
 	flag.Parse()
 	p.ops = strings.Split(*ops, ",")
 	var err, badSize error
 	p.conns, err = numbers(*conns)
 	p.sizes, badSize = numbers(*sizes)
-	exit(errors.Join(err, badSize))
+	exit(errors.Join(err, badSize, p.check()))
 	exit(p.run())
 }
 
@@ -101,7 +102,15 @@ func numbers(list string) ([]int, error) {
 	return out, nil
 }
 
-// run starts everything, measures, and prints the table.
+// check refuses flags that make no sense.
+func (p *plan) check() error {
+	if p.rounds < 1 || p.nodes < 1 || p.time <= 0 {
+		return errors.New("-rounds, -nodes and -time must be positive")
+	}
+	return checkClient(p.client)
+}
+
+// run starts everything, measures, and prints the results.
 func (p *plan) run() (err error) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -109,118 +118,5 @@ func (p *plan) run() (err error) {
 		return err
 	}
 	defer os.RemoveAll(p.dir)
-	if len(p.programs) == 0 {
-		if p.programs, err = buildKMSD(ctx, p.dir, p.audit); err != nil {
-			return err
-		}
-	}
-	if p.writes {
-		p.ops, p.sizes, p.nodes, p.tls = []string{"CreateKey"}, []int{32}, 3, true
-		if p.etcd, err = buildEtcd(ctx, p.dir); err != nil {
-			return err
-		}
-	}
-	head, compare := tableHead, p.compare
-	if p.audit {
-		head, compare = auditHead, p.compareAudit
-	}
-	if p.secrets {
-		p.ops, compare = []string{"Decrypt"}, p.compareSecrets
-	}
-	fmt.Println(head)
-	for _, op := range p.ops {
-		for _, size := range p.sizes {
-			for _, conns := range p.conns {
-				if err := compare(ctx, work{op: op, size: size, conns: conns}); err != nil {
-					return err
-				}
-			}
-		}
-	}
-	return nil
-}
-
-// compare measures a workload and prints its rows.
-func (p *plan) compare(ctx context.Context, w work) error {
-	return p.onNewServers(ctx, func(subjects []*subject) error {
-		rows, err := p.measure(ctx, subjects, w)
-		printRows(rows)
-		return err
-	})
-}
-
-// onNewServers starts fresh subjects for a single use. Reused servers would still be writing
-// snapshots and compressing audit files from the previous workload.
-func (p *plan) onNewServers(ctx context.Context, use func([]*subject) error) error {
-	dir, err := os.MkdirTemp(p.dir, "servers-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	subjects, err := p.subjects(ctx, dir)
-	for _, s := range subjects {
-		defer s.stop()
-	}
-	if err != nil {
-		return err
-	}
-	return use(subjects)
-}
-
-// subjects starts the servers to compare. The first one is the baseline.
-func (p *plan) subjects(ctx context.Context, dir string) (all []*subject, err error) {
-	if p.writes {
-		etcd, err := startEtcd(ctx, p.etcd, dir)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, etcd)
-	} else if !p.audit {
-		floor, err := startFloor(ctx, p.tls)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, floor)
-	}
-	for _, program := range p.programs {
-		s, err := startKMSD(ctx, program, filepath.Join(dir, program.name+"-data"), p.nodes, p.tls)
-		if err != nil {
-			return all, fmt.Errorf("%s: %w", program.name, err)
-		}
-		all = append(all, s)
-	}
-	return all, nil
-}
-
-// measure loads each subject in each round, and returns the median of the rounds.
-func (p *plan) measure(ctx context.Context, subjects []*subject, w work) ([]row, error) {
-	return p.measureEach(ctx, subjects, slices.Repeat([]work{w}, len(subjects)))
-}
-
-// measureEach is like measure, with a workload for each subject.
-func (p *plan) measureEach(ctx context.Context, subjects []*subject, works []work) ([]row, error) {
-	rows := make([]row, len(subjects))
-	loads := make([]*load, len(subjects))
-	for i, s := range subjects {
-		w := works[i]
-		calls, err := s.prepare(w)
-		if err != nil {
-			return nil, fmt.Errorf("%s: preparing %s: %w", s.name, w.op, err)
-		}
-		loads[i] = &load{work: w, subject: s, calls: calls}
-		rows[i] = row{work: w, name: s.name}
-	}
-	for range p.rounds {
-		for i, l := range loads {
-			r, err := l.run(ctx, p.time)
-			if err != nil {
-				return nil, fmt.Errorf("%s: %s: %w", l.subject.name, l.work.op, err)
-			}
-			rows[i].rounds = append(rows[i].rounds, r)
-		}
-	}
-	for i := range rows {
-		rows[i].base = &rows[0]
-	}
-	return rows, nil
+	return p.printTable(ctx)
 }

@@ -3,8 +3,6 @@ package main
 import (
 	"context"
 	"crypto/rand"
-	"fmt"
-	"path/filepath"
 	"strings"
 )
 
@@ -37,15 +35,9 @@ func storedParameter(c *client, key string, size int) (object, error) {
 
 // compareSecrets measures the reads of a secret and of a SecureString beside Decrypt, on one cluster.
 func (p *plan) compareSecrets(ctx context.Context, w work) error {
-	program := p.programs[0]
-	s, err := startKMSD(ctx, program, filepath.Join(p.dir, fmt.Sprintf("secrets-%d-%d", w.size, w.conns)), p.nodes, p.tls)
-	if err != nil {
-		return err
-	}
-	defer s.stop()
 	works := []work{w, w, w}
 	works[1].op, works[2].op = "GetSecretValue", "GetParameter"
-	rows, err := p.measureEach(ctx, []*subject{s, s, s}, works)
+	rows, err := p.measureEach(ctx, []starter{p.programs[0].starter(p.tls)}, works)
 	printRows(rows)
 	return err
 }

@@ -17,6 +17,8 @@ import (
 type subject struct {
 	name      string
 	processes []*exec.Cmd
+	auditDirs []string // of kmsd's nodes
+	meter     meter
 	// prepare creates the resources that a workload needs, and returns a function that opens a
 	// caller for each connection.
 	prepare func(w work) (newCaller, error)
@@ -39,6 +41,19 @@ func (s *subject) stop() {
 	for _, p := range s.processes {
 		_ = p.Wait() // the exit status does not matter
 	}
+}
+
+// restart stops the processes and starts them again with more environment variables.
+func (s *subject) restart(ctx context.Context, env ...string) error {
+	s.stop()
+	stopped := s.processes
+	s.processes = nil
+	for _, p := range stopped {
+		if err := s.run(ctx, env, p.Path, p.Args[1:]...); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // run starts a process of the subject.
@@ -89,22 +104,6 @@ func await(ctx context.Context, ask func() error) error {
 			return errors.Join(ctx.Err(), err)
 		}
 	}
-}
-
-// processorTime returns the CPU time of the subject's processes, with a resolution of 10 ms
-// (proc(5)).
-func (s *subject) processorTime() (sum time.Duration) {
-	for _, p := range s.processes {
-		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.Process.Pid))
-		fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
-		if len(fields) < 13 {
-			continue
-		}
-		user, _ := strconv.ParseInt(fields[11], 10, 64)
-		system, _ := strconv.ParseInt(fields[12], 10, 64)
-		sum += time.Duration(user+system) * 10 * time.Millisecond
-	}
-	return sum
 }
 
 // resident returns the resident memory of the subject's processes, in bytes.

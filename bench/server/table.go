@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -11,41 +10,72 @@ import (
 type row struct {
 	work
 	name   string
-	rounds []round
+	rounds []*round
 	base   *row // the subject that this one is compared with
 }
 
-const tableHead = `| call | bytes | connections | server | calls a second | against the first | CPU time per call | against the first | p50 | p99 | resident |
-|---|---|---|---|---|---|---|---|---|---|---|`
+// A quantity is one result of a round.
+type quantity func(*round) float64
 
-func median[T cmp.Ordered](r row, of func(round) T) T {
-	values := make([]T, len(r.rounds))
-	for i := range r.rounds {
-		values[i] = of(r.rounds[i])
+func rate(r *round) float64 { return r.rate }
+
+// cpuPerCall is in microseconds.
+func cpuPerCall(r *round) float64 { return float64(r.processor.Microseconds()) / float64(r.calls) }
+
+func copiedPerCall(r *round) float64 { return r.copied / float64(r.calls) }
+func p50Millis(r *round) float64     { return float64(r.p50) / float64(time.Millisecond) }
+func p99Millis(r *round) float64     { return float64(r.p99) / float64(time.Millisecond) }
+func residentMiB(r *round) float64   { return float64(r.resident) / (1 << 20) }
+
+// A sample is a sorted list of values, one for each round.
+type sample []float64
+
+func (s sample) median() float64 { return s[len(s)/2] }
+
+// middleHalf returns the first and the third quartile.
+func (s sample) middleHalf() (low, high float64) { return s[len(s)/4], s[len(s)-1-len(s)/4] }
+
+func (r row) median(of quantity) float64 {
+	var values sample
+	for _, each := range r.rounds {
+		values = append(values, of(each))
 	}
 	slices.Sort(values)
-	return values[len(values)/2]
+	return values.median()
 }
 
-// ratio returns the median of the per-round ratios. A disturbance in one round slows both subjects,
-// so it cancels out.
-func ratio(r row, of func(round) float64) float64 {
-	each := make([]float64, len(r.rounds))
+// against returns the per-round ratios to another row. A disturbance in one round slows both
+// subjects, so it cancels out.
+func (r row) against(base row, of quantity) (ratios sample) {
 	for i := range r.rounds {
-		each[i] = of(r.rounds[i]) / of(r.base.rounds[i])
+		ratios = append(ratios, of(r.rounds[i])/of(base.rounds[i]))
 	}
-	slices.Sort(each)
-	return each[len(each)/2]
+	slices.Sort(ratios)
+	return ratios
 }
+
+// total merges all rounds into one. Unlike a median, it includes work that only a few rounds do.
+func (r row) total() *round {
+	sum := &round{}
+	for _, each := range r.rounds {
+		sum.rate += each.rate / float64(len(r.rounds))
+		sum.calls += each.calls
+		sum.processor += each.processor
+		sum.copied += each.copied
+	}
+	return sum
+}
+
+const tableHead = "| call | bytes | connections | server | calls a second | against the first | CPU time per call " +
+	"| against the first | p50 | p99 | resident | audit bytes per call on each other node |\n" +
+	"|---|---|---|---|---|---|---|---|---|---|---|---|"
 
 func printRows(rows []row) {
-	rate := func(r round) float64 { return r.rate }
-	processor := func(r round) float64 { return r.processor }
 	for _, r := range rows {
-		fmt.Printf("| %s | %d | %d | %s | %.0f | %.2f | %.0f µs | %.2f | %v | %v | %d MiB |\n",
-			r.op, r.size, r.conns, r.name, median(r, rate), ratio(r, rate), median(r, processor), ratio(r, processor),
-			median(r, func(r round) time.Duration { return r.p50 }).Round(10*time.Microsecond),
-			median(r, func(r round) time.Duration { return r.p99 }).Round(10*time.Microsecond),
-			median(r, func(r round) int64 { return r.resident })>>20)
+		fmt.Printf("| %s | %d | %d | %s | %.0f | %.2f | %.0f µs | %.2f | %.2f ms | %.2f ms | %.0f MiB | %.0f |\n",
+			r.op, r.size, r.conns, r.name,
+			r.median(rate), r.against(*r.base, rate).median(),
+			r.median(cpuPerCall), r.against(*r.base, cpuPerCall).median(),
+			r.median(p50Millis), r.median(p99Millis), r.median(residentMiB), copiedPerCall(r.total()))
 	}
 }

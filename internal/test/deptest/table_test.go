@@ -228,14 +228,14 @@ var libraries = map[string][]string{
 	"go.etcd.io/bbolt":                    {"cluster/raftstore", "usage"},
 	"go.opentelemetry.io/otel":            {"internal/node"},
 	"golang.org/x/crypto":                 {"crypto", "crypto/seal", "cluster/trust"},
-	"golang.org/x/sys":                    {"internal/durable", "internal/doctor", "internal/harden", "internal/volume", "cmd/kmsd-pkcs11", "cluster", "cluster/peernet", "audit", "delivery", "internal/node/config", "httpapi", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/machine"},
+	"golang.org/x/sys":                    {"bench/server", "internal/durable", "internal/doctor", "internal/harden", "internal/volume", "cmd/kmsd-pkcs11", "cluster", "cluster/peernet", "audit", "delivery", "internal/node/config", "httpapi", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/machine"},
 	"golang.org/x/time":                   {"service", "internal/pod"}, // token buckets
 	"golang.org/x/term":                   {"cmd/kmsd/internal/clientcmd"},
 	"google.golang.org/grpc":              {"internal/client/k8splugin"},
 	"k8s.io/kms":                          {"internal/client/k8splugin"},
 	// The linearizability checker.
 	"github.com/anishathalye/porcupine":  {},
-	"github.com/aws/aws-sdk-go-v2":       {"internal/adminclient", "internal/demo", "internal/seed", "crypto/seal/awskms", "backup/awss3", "bench/scale", "xksclient", "cmd/kmsd/internal/cli", "internal/node/config", "internal/client/kmsclient", "internal/client/envelope"},
+	"github.com/aws/aws-sdk-go-v2":       {"internal/adminclient", "internal/demo", "internal/seed", "crypto/seal/awskms", "backup/awss3", "bench/scale", "bench/server", "xksclient", "cmd/kmsd/internal/cli", "internal/node/config", "internal/client/kmsclient", "internal/client/envelope"},
 	"github.com/aws/smithy-go":           {"internal/client/kmsclient"},
 	"github.com/c2sp/wycheproof":         {},
 	"github.com/google/go-cmp":           {},
