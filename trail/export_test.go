@@ -19,3 +19,27 @@ func (x *Index) Tend() {
 
 // Clean deletes the files about logs that are gone, as Run does.
 func (x *Index) Clean() { x.clean() }
+
+// Request returns the request for the filters of some blocks.
+func Request(first, count uint64) []byte { return blockRange{first, count}.encode() }
+
+// Reencode parses a request and its answer, merges the filters into a segment, and encodes the
+// answer again from that segment.
+func Reencode(request, answer []byte) (_ []byte, ok bool) {
+	r, ok := parseRange(request)
+	if !ok {
+		return nil, false
+	}
+	list, err := r.parseAnswer(answer)
+	if err != nil {
+		return nil, false
+	}
+	s, first := newSegment(0), int(r.first%segmentBlocks)
+	for i := range list {
+		s.merge(first+i, &list[i])
+	}
+	return r.answer(s.filters(first, len(list))), true
+}
+
+// Last returns the last line of a log that is indexed.
+func (x *Index) Last(log string) uint64 { return x.last(log) }

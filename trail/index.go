@@ -1,20 +1,12 @@
 package trail
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"io/fs"
 	"log/slog"
-	"math"
-	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"sync"
-	"time"
 
 	"github.com/kmsd/kmsd/audit"
 )
@@ -51,10 +43,15 @@ type logIndex struct {
 	readOnly   bool
 
 	buildMu sync.Mutex // held while a segment is built from the log, so that only one is built at a time
+	// searching tells FollowCopy that a search is waiting for lines.
+	searching chan struct{}
 
 	mu   sync.Mutex
 	live *segment // guarded by mu: the segment that events are added to
 	last uint64   // guarded by mu: the last line that was added, or 0
+	// passed is a line up to which there is nothing more to add, although it may not be an event. It
+	// is guarded by mu.
+	passed uint64
 	// reached is closed when the line wanted has been added, and is nil if there is no waiter. Both
 	// are guarded by mu.
 	reached  chan struct{}
@@ -74,18 +71,33 @@ func (k segmentInfo) compare(number uint64) int { return cmp.Compare(k.number, n
 // After implements Consumer. Calling it before the log is followed makes Search wait for that log's
 // events.
 func (x *Index) After(log Log) uint64 {
+	l := x.register(log)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.start(l.live.number)
+}
+
+// register returns the index of a log that is about to be followed.
+func (x *Index) register(log Log) *logIndex {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	l := x.logs[log.Name]
 	if l == nil || l.begun() {
-		l = &logIndex{Log: log, logger: x.logger, blockLines: x.blockLines, readOnly: x.readOnly}
+		l = &logIndex{Log: log, logger: x.logger, blockLines: x.blockLines, readOnly: x.readOnly, searching: make(chan struct{}, 1)}
 		if x.dir != "" {
 			l.files = filepath.Join(x.dir, log.Name)
 		}
 		l.open()
 		x.logs[log.Name] = l
 	}
-	return l.start(l.live.number)
+	return l
+}
+
+// log returns the index of a log, or nil.
+func (x *Index) log(name string) *logIndex {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.logs[name]
 }
 
 // Forget excludes a log from all results until After is called for it again.
@@ -126,9 +138,7 @@ func (l *logIndex) open() {
 
 // last returns the last line of a log that was added.
 func (x *Index) last(log string) uint64 {
-	x.mu.Lock()
-	l := x.logs[log]
-	x.mu.Unlock()
+	l := x.log(log)
 	if l == nil {
 		return 0
 	}
@@ -138,14 +148,11 @@ func (x *Index) last(log string) uint64 {
 }
 
 // done returns the last line that the Index has. l.mu must be held.
-func (l *logIndex) done() uint64 { return max(l.last, l.start(l.live.number)) }
+func (l *logIndex) done() uint64 { return max(l.last, l.passed, l.start(l.live.number)) }
 
 // Add implements Consumer.
 func (x *Index) Add(log string, e *Event) {
-	x.mu.Lock()
-	l := x.logs[log]
-	x.mu.Unlock()
-	if l != nil {
+	if l := x.log(log); l != nil {
 		l.add(e)
 	}
 }
@@ -154,29 +161,77 @@ func (l *logIndex) add(e *Event) {
 	number, block := l.segmentOf(e.Seq)
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.moveTo(number)
+	l.live.add(block, e)
+	l.last = e.Seq
+	l.wake()
+}
+
+// merge adds the events of a block by their filter. Block 0 begins with the log's first line.
+func (l *logIndex) merge(block uint64, f *filter) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.moveTo(block / segmentBlocks)
+	l.live.merge(int(block%segmentBlocks), f)
+	l.last = (block + 1) * l.blockLines
+	l.wake()
+}
+
+// pass notes that no event up to a line remains to be added.
+func (l *logIndex) pass(seq uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.passed = seq
+	l.wake()
+}
+
+// moveTo makes a segment the live one. l.mu must be held.
+func (l *logIndex) moveTo(number uint64) {
 	switch {
 	case number > l.live.number:
 		l.store(l.live)
 		l.live = newSegment(number)
 	case number < l.live.number: // the log was truncated
-		l.finished = slices.DeleteFunc(slices.Clone(l.finished), func(k segmentInfo) bool { return k.number >= number })
+		l.dropFrom(number)
 		l.live = l.read(number)
 	}
-	l.live.add(block, e)
-	l.last = e.Seq
-	if l.reached != nil && l.last >= l.wanted {
+}
+
+// rewind discards the index from the start of a segment on.
+func (l *logIndex) rewind(number uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.dropFrom(number)
+	l.live, l.last, l.passed = newSegment(number), 0, 0
+}
+
+// wake ends the wait of the searches whose lines have been added. l.mu must be held.
+func (l *logIndex) wake() {
+	if l.reached != nil && l.done() >= l.wanted {
 		close(l.reached)
 		l.reached = nil
 	}
 }
 
-// catchUp waits until the Index has every line that the log has now, or returns the context's
-// error.
-func (l *logIndex) catchUp(ctx context.Context) error {
+// request returns the log's last line, and has FollowCopy index the lines up to it.
+func (l *logIndex) request() (head uint64) {
 	if l.Head == nil {
-		return nil
+		return 0
 	}
-	head := l.Head()
+	head = l.Head()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.done() < head {
+		select {
+		case l.searching <- struct{}{}:
+		default:
+		}
+	}
+	return head
+}
+
+// catchUp waits until the Index has every line up to head, or returns the context's error.
+func (l *logIndex) catchUp(ctx context.Context, head uint64) error {
 	for {
 		l.mu.Lock()
 		if l.done() >= head {
@@ -186,6 +241,7 @@ func (l *logIndex) catchUp(ctx context.Context) error {
 		if l.reached == nil {
 			l.reached, l.wanted = make(chan struct{}), head
 		}
+		l.wanted = min(l.wanted, head)
 		reached := l.reached
 		l.mu.Unlock()
 		select {
@@ -224,198 +280,4 @@ func (l *logIndex) lines(after, count uint64, see func(*Event)) {
 			see(&e)
 		}
 	}
-}
-
-// A segment file's name consists of the segment's number and the times of its first and last
-// events, in Unix seconds.
-const segmentName = "%d_%d_%d.idx"
-
-// newPrefix begins the name of a file that is being written.
-const newPrefix = ".new-"
-
-func (k segmentInfo) name() string {
-	return fmt.Sprintf(segmentName, k.number, k.times.first, k.times.last)
-}
-
-// list returns the segments that have a file.
-func (l *logIndex) list() (list []segmentInfo) {
-	if l.files == "" {
-		return nil
-	}
-	entries, err := os.ReadDir(l.files)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		l.logger.Warn("audit: the index of records cannot be read", "err", err)
-	}
-	for _, entry := range entries {
-		if strings.HasPrefix(entry.Name(), newPrefix) || !entry.Type().IsRegular() { // left by a killed process, or blocking a file's name
-			if !l.readOnly {
-				_ = os.RemoveAll(filepath.Join(l.files, entry.Name()))
-			}
-			continue
-		}
-		var k segmentInfo
-		if n, _ := fmt.Sscanf(entry.Name(), segmentName, &k.number, &k.times.first, &k.times.last); n == 3 && k.name() == entry.Name() {
-			k.stored = true
-			list = append(list, k)
-		}
-	}
-	slices.SortFunc(list, func(a, b segmentInfo) int { return a.compare(b.number) })
-	return slices.CompactFunc(list, func(a, b segmentInfo) bool { return a.number == b.number })
-}
-
-// store records a finished segment and writes its file. Nothing is synced, because a page lost in a
-// crash is detected when it is read. l.mu must be held.
-func (l *logIndex) store(s *segment) {
-	k := segmentInfo{number: s.number, times: noTime}
-	for _, t := range s.times {
-		k.times.add(t)
-	}
-	if l.files != "" && !l.readOnly {
-		err := l.write(s, k.name())
-		if err != nil {
-			l.logger.Warn("audit: the index of records cannot be written", "err", err)
-		}
-		k.stored = err == nil
-	}
-	list := slices.Clone(l.finished)
-	at, exists := slices.BinarySearchFunc(list, k.number, segmentInfo.compare)
-	if exists {
-		list = slices.Delete(list, at, at+1)
-	}
-	l.finished = slices.Insert(list, at, k)
-}
-
-func (l *logIndex) write(s *segment, name string) error {
-	for _, dir := range []string{filepath.Dir(l.files), l.files} {
-		if info, err := os.Stat(dir); err == nil && !info.IsDir() {
-			_ = os.Remove(dir) // MkdirAll reports a failure
-		}
-	}
-	if err := os.MkdirAll(l.files, 0o700); err != nil {
-		return err
-	}
-	f, err := os.CreateTemp(l.files, newPrefix+"*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name()) // fails harmlessly after the rename
-	out := bufio.NewWriterSize(f, 1<<16)
-	if err := errors.Join(s.write(out), out.Flush(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), filepath.Join(l.files, name))
-}
-
-// missing returns the newest finished segment, not older than oldest, that has no file.
-func (l *logIndex) missing(oldest uint64) (number uint64, ok bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	next := l.live.number
-	for _, k := range slices.Backward(l.finished) {
-		if !k.stored || k.number+1 != next {
-			break
-		}
-		next = k.number
-	}
-	return next - 1, next > oldest
-}
-
-// drop forgets the segments numbered below before, and deletes their files.
-func (l *logIndex) drop(before uint64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	n := 0
-	for n < len(l.finished) && l.finished[n].number < before {
-		if err := os.Remove(filepath.Join(l.files, l.finished[n].name())); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return
-		}
-		n++
-	}
-	l.finished = l.finished[n:]
-}
-
-// make builds a segment that has no file, stores it and returns it.
-func (l *logIndex) make(number uint64) *segment {
-	l.buildMu.Lock()
-	defer l.buildMu.Unlock()
-	s := l.read(number)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if number < l.live.number {
-		l.store(s)
-	}
-	return s
-}
-
-const (
-	// maintainEvery is how often Run looks for missing segments.
-	maintainEvery = time.Minute
-	// pauseRatio is the ratio of pause to work, which limits Run to a quarter of one CPU.
-	pauseRatio = 3
-)
-
-// Run indexes the records that are older than the index, and deletes the segments of lines that the
-// logs no longer have. It returns when ctx is done.
-func (x *Index) Run(ctx context.Context) {
-	for ctx.Err() == nil {
-		x.mu.Lock()
-		logs := make([]*logIndex, 0, len(x.logs))
-		for _, l := range x.logs {
-			logs = append(logs, l)
-		}
-		x.mu.Unlock()
-		for _, l := range logs {
-			l.maintain(ctx)
-		}
-		sleep(ctx, maintainEvery)
-		if ctx.Err() == nil { // at shutdown, all logs are forgotten
-			x.clean()
-		}
-	}
-}
-
-// clean deletes the index files of logs that no longer exist.
-func (x *Index) clean() {
-	folders, err := subfolders(x.dir)
-	if err != nil {
-		return // the next round retries
-	}
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	for name := range folders {
-		if x.logs[name] == nil {
-			_ = os.RemoveAll(filepath.Join(x.dir, name))
-		}
-	}
-}
-
-func (l *logIndex) maintain(ctx context.Context) {
-	oldest := l.oldest()
-	if l.files == "" || oldest == math.MaxUint64 {
-		return
-	}
-	l.drop(oldest)
-	for ctx.Err() == nil {
-		number, ok := l.missing(oldest)
-		if !ok {
-			return
-		}
-		began := time.Now()
-		l.make(number)
-		if again, _ := l.missing(oldest); again == number {
-			return // it could not be written
-		}
-		sleep(ctx, pauseRatio*time.Since(began))
-	}
-}
-
-// oldest returns the number of the first segment for which the log has lines, or math.MaxUint64 if
-// it has none.
-func (l *logIndex) oldest() uint64 {
-	first, _, err := audit.Extent(l.Dir)
-	if err != nil || first == 0 {
-		return math.MaxUint64
-	}
-	number, _ := l.segmentOf(first)
-	return number
 }

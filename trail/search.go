@@ -7,7 +7,6 @@ import (
 	"maps"
 	"math"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 )
@@ -92,8 +91,12 @@ func (x *Index) search(ctx context.Context, q *Query, visit func(*Event)) (Page,
 	if q.Before != nil {
 		s.top = min(s.top, q.Before.Time)
 	}
-	for _, l := range logs {
-		if err := l.catchUp(ctx); err != nil {
+	heads := make([]uint64, len(logs))
+	for i, l := range logs { // the logs catch up concurrently
+		heads[i] = l.request()
+	}
+	for i, l := range logs {
+		if err := l.catchUp(ctx, heads[i]); err != nil {
 			return Page{}, err
 		}
 		s.begin(l)
@@ -264,13 +267,12 @@ func (s *search) look(p *part) (times [segmentBlocks]span, blocks uint64, ok boo
 		defer p.log.mu.Unlock()
 		return live.times, s.lookInto(live), true
 	}
-	list := p.log.finished
 	p.log.mu.Unlock()
-	at, exists := slices.BinarySearchFunc(list, p.number, segmentInfo.compare)
-	if !exists || !list[at].stored {
+	path, stored := p.log.path(p.number)
+	if !stored {
 		return times, 0, false
 	}
-	f, err := os.Open(filepath.Join(p.log.files, list[at].name()))
+	f, err := os.Open(path)
 	if err != nil {
 		return times, 0, false
 	}
