@@ -144,21 +144,6 @@ func listFiles(dir string) ([]logFile, error) {
 	return slices.CompactFunc(files, func(a, b logFile) bool { return a.plain() == b.plain() }), nil
 }
 
-// makeDir makes dir with mode 0700, durably, unless it exists.
-func makeDir(dir string) error {
-	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	parent := filepath.Dir(dir)
-	if err := makeDir(parent); err != nil {
-		return err
-	}
-	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
-		return err
-	}
-	return syncDir(parent)
-}
-
 // syncDir makes the names inside dir durable.
 func syncDir(dir string) error {
 	d, err := os.Open(dir)

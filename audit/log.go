@@ -175,7 +175,7 @@ func Open(cfg Config) (*Log, error) {
 // acquire takes the lock, opens the file and registers the metrics. On failure it releases them
 // all.
 func (l *Log) acquire() (err error) {
-	if err := makeDir(l.cfg.Dir); err != nil {
+	if err := durable.MkdirAll(l.cfg.Dir); err != nil {
 		return err
 	}
 	if l.dir, err = lockDir(l.cfg.Dir); err != nil {

@@ -63,7 +63,7 @@ func OpenMirror(cfg Config) (*Mirror, error) {
 
 // prepareMirror makes the directory and marks it as that of a copy.
 func prepareMirror(dir string) error {
-	if err := makeDir(dir); err != nil {
+	if err := durable.MkdirAll(dir); err != nil {
 		return err
 	}
 	// The file is empty, and is recreated if a crash loses it.

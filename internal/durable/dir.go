@@ -50,10 +50,10 @@ func MkdirAll(dir string) error {
 
 // syncExisting makes the entry of an existing directory durable, because the process that created
 // it may have died before syncing. The directories above were synced before this one was created.
-// If this user cannot read the parent, this user did not write to it either.
+// A parent that this user cannot read, or whose file system is read-only, has no new entry.
 func syncExisting(dir string) error {
 	err := SyncDir(filepath.Dir(dir))
-	if errors.Is(err, fs.ErrPermission) {
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) || errors.Is(err, syscall.EINVAL) {
 		return nil
 	}
 	return err
