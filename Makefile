@@ -4,13 +4,15 @@ GO ?= go
 # Which benchmarks "make bench" runs, and for how long each.
 BENCH ?= .
 BENCHTIME ?= 1s
+# Which parts "make bench-report" measures: all, or some of floor,vault,clients,nodes,disk,writes.
+PARTS ?= all
 # Which steps "make scale" runs: a regular expression.
 STEPS ?= .*
 # For how long "make simulate" runs, and its first seed.
 TIME ?= 4m
 FIRST ?= 1
 
-.PHONY: build man release test check lint generate clients console console-test console-screenshots bench bench-server bench-scale bench-failover scale simulate vulncheck release-check ci
+.PHONY: build man release test check lint generate clients console console-test console-screenshots bench bench-server bench-report bench-scale bench-failover scale simulate vulncheck release-check ci
 
 build: # a static binary, bin/kmsd, and bin/kmsd-pkcs11 for HSMs
 	mkdir -p bin
@@ -67,6 +69,9 @@ bench: # every benchmark, side by side: two-level state against a flat one, and 
 
 bench-server: # what a call costs beside a bare HTTP server; BENCHFLAGS=-help tells more
 	$(GO) run ./bench/server $(BENCHFLAGS)
+
+bench-report: # the main figures of docs/design/performance.md, and its chart: needs Vault
+	$(GO) run ./bench/server -report $(PARTS) -rounds 9 -chart docs/design/vault.svg $(BENCHFLAGS)
 
 bench-scale: build # how memory, start, rates and joins grow with the number of keys
 	$(GO) run ./bench/scale $(BENCHFLAGS)

@@ -4,6 +4,7 @@
 // all equally, and the table shows ratios.
 //
 //	go run ./bench/server                        # the most frequent operations
+//	go run ./bench/server -report all            # beside the floor, Vault and etcd, on up to nine nodes
 //	go run ./bench/server -writes                # CreateKey beside etcd's put, three nodes each
 //	go run ./bench/server -audit -op Encrypt     # what the audit log costs
 //	go run ./bench/server -secrets               # GetSecretValue and GetParameter beside Decrypt
@@ -45,6 +46,11 @@ type plan struct {
 	time     time.Duration
 	dir      string
 	etcd     string // path of the binary
+
+	parts  []string // of the report; none for a table
+	vault  string   // path of the binary
+	before string   // path of an earlier kmsd
+	chart  string   // path of the SVG file
 }
 
 func main() {
@@ -71,6 +77,7 @@ func main() {
 		p.programs = append(p.programs, program)
 		return err
 	})
+	p.addReportFlags()
 	flag.Parse()
 	p.ops = strings.Split(*ops, ",")
 	var err, badSize error
@@ -78,6 +85,17 @@ func main() {
 	p.sizes, badSize = numbers(*sizes)
 	exit(errors.Join(err, badSize, p.check()))
 	exit(p.run())
+}
+
+func (p *plan) addReportFlags() {
+	usage := "measure the figures of the performance page: all, or some of " + strings.Join(partNames(), ",")
+	flag.Func("report", usage, func(list string) (err error) {
+		p.parts, err = parseParts(list)
+		return err
+	})
+	flag.StringVar(&p.vault, "vault", "vault", "Vault's binary, for -report")
+	flag.StringVar(&p.before, "before", "", "an earlier build of kmsd, with which -report compares the SDK's calls")
+	flag.StringVar(&p.chart, "chart", "", "an SVG file into which -report draws kmsd beside Vault")
 }
 
 func exit(err error) {
@@ -107,6 +125,9 @@ func (p *plan) check() error {
 	if p.rounds < 1 || p.nodes < 1 || p.time <= 0 {
 		return errors.New("-rounds, -nodes and -time must be positive")
 	}
+	if p.parts != nil && p.programs != nil {
+		return errors.New("-report measures this checkout, and takes no -kmsd")
+	}
 	return checkClient(p.client)
 }
 
@@ -118,5 +139,8 @@ func (p *plan) run() (err error) {
 		return err
 	}
 	defer os.RemoveAll(p.dir)
+	if p.parts != nil {
+		return p.printReport(ctx)
+	}
 	return p.printTable(ctx)
 }

@@ -1,0 +1,134 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A report measures the main figures of docs/design/performance.md. It prints a row for each server
+// as it goes, and the ratios at the end.
+type report struct {
+	*plan
+	kmsd      program
+	noCopies  program
+	vaultName string
+	summary   []string // table rows
+}
+
+// A part is a group of figures that -report can select.
+type part struct {
+	name    string
+	measure func(*report, context.Context) error
+}
+
+var parts = []part{
+	{"floor", (*report).besideFloor},
+	{"vault", (*report).besideVault},
+	{"clients", (*report).compareClients},
+	{"nodes", (*report).compareClusters},
+	{"disk", (*report).measureDisk},
+	{"writes", (*report).besideEtcd},
+}
+
+func partNames() (names []string) {
+	for _, p := range parts {
+		names = append(names, p.name)
+	}
+	return names
+}
+
+// parseParts reads "all", or names separated by commas.
+func parseParts(list string) ([]string, error) {
+	if list == "all" {
+		return partNames(), nil
+	}
+	names := strings.Split(list, ",")
+	for _, name := range names {
+		if !slices.Contains(partNames(), name) {
+			return nil, fmt.Errorf("%q is none of all, %s", name, strings.Join(partNames(), ", "))
+		}
+	}
+	return names, nil
+}
+
+func (p *plan) printReport(ctx context.Context) error {
+	r, began := &report{plan: p}, time.Now()
+	if err := r.findPrograms(ctx); err != nil {
+		return err
+	}
+	for _, name := range []string{"GOGC", "GOMEMLIMIT"} { // every server runs with its defaults
+		_ = os.Unsetenv(name)
+	}
+	fmt.Printf("%d CPUs, %s, %d rounds of %v\n\n%s\n", runtime.NumCPU(), runtime.Version(), p.rounds, p.time, tableHead)
+	err := r.measureParts(ctx)
+	fmt.Printf("\n%s\n%s\n\nThe report took %v.\n", summaryHead, strings.Join(r.summary, "\n"), time.Since(began).Round(time.Second))
+	return err
+}
+
+func (r *report) wants(part string) bool { return slices.Contains(r.parts, part) }
+
+// findPrograms builds or checks every program that the parts need, so that none fails late for lack
+// of one.
+func (r *report) findPrograms(ctx context.Context) (err error) {
+	if r.wants("vault") {
+		if r.vaultName, err = vaultName(ctx, r.vault); err != nil {
+			return err
+		}
+	}
+	if r.before != "" {
+		if _, err := os.Stat(r.before); err != nil {
+			return err
+		}
+	}
+	if r.kmsd, err = buildKMSD(ctx, r.dir); err != nil {
+		return err
+	}
+	if r.wants("nodes") {
+		if r.noCopies, err = noCopies.build(ctx, r.dir); err != nil {
+			return err
+		}
+	}
+	if r.wants("writes") && r.etcd == "" {
+		r.etcd, err = buildEtcd(ctx, r.dir)
+	}
+	return err
+}
+
+func (r *report) measureParts(ctx context.Context) error {
+	for _, p := range parts {
+		if !r.wants(p.name) {
+			continue
+		}
+		if err := p.measure(r, ctx); err != nil {
+			return fmt.Errorf("%s: %w", p.name, err)
+		}
+	}
+	return nil
+}
+
+// measureRows measures a workload and prints its rows.
+func (r *report) measureRows(ctx context.Context, w work, starters ...starter) ([]row, error) {
+	rows, err := r.measure(ctx, w, starters...)
+	printRows(rows)
+	return rows, err
+}
+
+const summaryHead = "| figure | median | middle half of the rounds | all rounds together |\n|---|---|---|---|"
+
+// addRatio adds a quantity of one row, divided by that of another, to the summary.
+func (r *report) addRatio(name string, of quantity, measured, base row) {
+	ratios := measured.against(base, of)
+	low, high := ratios.middleHalf()
+	r.summary = append(r.summary, fmt.Sprintf("| %s | %.2f | %.2f to %.2f | %.2f |",
+		name, ratios.median(), low, high, of(measured.total())/of(base.total())))
+}
+
+// addTotal adds a figure that has no rounds to the summary.
+func (r *report) addTotal(name, format string, value float64) {
+	r.summary = append(r.summary, fmt.Sprintf("| %s | | | "+format+" |", name, value))
+}
