@@ -24,6 +24,9 @@ func (f logFile) open(dir string) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, err
 	}
+	if f.blocks {
+		return &blockFile{file: in}, nil
+	}
 	if !f.compressed {
 		return in, nil
 	}

@@ -71,7 +71,8 @@ type span struct {
 	bytes        float64
 }
 
-// measure reads the sizes of the files. A compressed file is assumed to have been full.
+// measure reads the sizes of the files. A gzip file is assumed to have been full, and a file of
+// blocks to have the usual ratio.
 func measure(dir string, fileBytes int64, files []logFile, now time.Time) growth {
 	g := growth{ratio: usualRatio}
 	var compressed, uncompressed float64
@@ -85,7 +86,10 @@ func measure(dir string, fileBytes int64, files []logFile, now time.Time) growth
 		if i+1 < len(files) {
 			s.ended = now.Sub(files[i+1].created)
 		}
-		if f.compressed {
+		if f.blocks {
+			s.bytes /= usualRatio
+			compressed, uncompressed = compressed+float64(info.Size()), uncompressed+s.bytes
+		} else if f.compressed {
 			s.bytes = float64(fileBytes)
 			compressed, uncompressed = compressed+float64(info.Size()), uncompressed+s.bytes
 		}

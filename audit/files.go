@@ -73,20 +73,23 @@ func persist(dir, name string, size int64) error {
 }
 
 // A logFile names one file of a log: audit-<first sequence number, 20 digits>-<UTC time of
-// creation>.jsonl, followed by .gz once the file is compressed. Names sort in chain order.
+// creation>.jsonl, followed by .gz once the file is compressed, or by .zst for a Mirror's file of
+// blocks. Names sort in chain order.
 type logFile struct {
 	name       string
 	first      uint64 // sequence number of the file's first line
 	created    time.Time
-	compressed bool // with gzip
+	compressed bool // with gzip, or in blocks
+	blocks     bool
 }
 
 const (
-	namePrefix = "audit-"
-	nameSuffix = ".jsonl"
-	gzipSuffix = ".gz"
-	nameTime   = "20060102T150405Z"
-	seqDigits  = 20
+	namePrefix   = "audit-"
+	nameSuffix   = ".jsonl"
+	gzipSuffix   = ".gz"
+	blocksSuffix = ".zst"
+	nameTime     = "20060102T150405Z"
+	seqDigits    = 20
 )
 
 func newLogFile(first uint64, created time.Time) logFile {
@@ -98,11 +101,17 @@ func newLogFile(first uint64, created time.Time) logFile {
 }
 
 // plain returns the name that the file had before it was compressed.
-func (f logFile) plain() string { return strings.TrimSuffix(f.name, gzipSuffix) }
+func (f logFile) plain() string {
+	return strings.TrimSuffix(strings.TrimSuffix(f.name, gzipSuffix), blocksSuffix)
+}
 
 // parseLogFile reads a name that newLogFile made, or that of the compressed file.
 func parseLogFile(name string) (logFile, bool) {
-	plain, compressed := strings.CutSuffix(name, gzipSuffix)
+	plain, blocks := strings.CutSuffix(name, blocksSuffix)
+	compressed := blocks
+	if !blocks {
+		plain, compressed = strings.CutSuffix(name, gzipSuffix)
+	}
 	middle, ok := strings.CutPrefix(plain, namePrefix)
 	if !ok {
 		return logFile{}, false
@@ -123,7 +132,7 @@ func parseLogFile(name string) (logFile, bool) {
 	if err != nil {
 		return logFile{}, false
 	}
-	return logFile{name, first, created, compressed}, true
+	return logFile{name, first, created, compressed, blocks}, true
 }
 
 // listFiles returns the log's files in chain order, and ignores other names. If both a file and its

@@ -2,6 +2,7 @@ package audit
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"os"
 	"slices"
@@ -36,7 +37,7 @@ func (l *lines) next() ([]byte, error) {
 			return nil, l.rewind()
 		}
 		switch err := l.fill(); {
-		case err == nil:
+		case err == nil, errors.Is(err, errBlock): // the lines of that block are missing
 		case isDamage(err): // io.EOF, too
 			return nil, l.rewind()
 		default:
@@ -65,7 +66,7 @@ func (l *lines) fill() error {
 }
 
 // rewind discards the data after the last complete line, and returns io.EOF. Compressed files do
-// not change, so they are not rewound.
+// not change, or grow by whole lines, so they are not rewound.
 func (l *lines) rewind() error {
 	f, ok := l.in.(*os.File)
 	if !ok {
@@ -80,10 +81,16 @@ func (l *lines) rewind() error {
 
 // truncated reports whether lines that were returned are no longer in the file.
 func (l *lines) truncated() bool {
-	f, ok := l.in.(*os.File)
-	if !ok {
-		return false
+	switch in := l.in.(type) {
+	case *os.File:
+		return shorterThan(in, l.offset)
+	case *blockFile:
+		return shorterThan(in.file, in.offset)
 	}
+	return false
+}
+
+func shorterThan(f *os.File, size int64) bool {
 	info, err := f.Stat()
-	return err == nil && info.Size() < l.offset
+	return err == nil && info.Size() < size
 }

@@ -3,6 +3,7 @@ package audit
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,8 +15,8 @@ import (
 	"github.com/kmsd/kmsd/internal/durable"
 )
 
-// A Mirror is a copy of another node's log: the same lines in files of the same format, starting at
-// any line. Readers and Verify treat it like the original. It may be deleted at any time, since no
+// A Mirror is a copy of another node's log: the same lines, starting at any line, in files of
+// the same format or in files of blocks. Readers and Verify treat it like the original. It may be deleted at any time, since no
 // call waits for its records. While less than 11 % of its volume is free, it accepts nothing and
 // deletes its oldest files. It is safe for concurrent use.
 type Mirror struct {
@@ -70,18 +71,19 @@ func prepareMirror(dir string) error {
 	return os.WriteFile(filepath.Join(dir, mirrorFile), nil, 0o600)
 }
 
-// findResumePoint returns where the log continues. A copy whose only file is empty, perhaps because
-// its torn first line was just removed, starts over: its next line may be any record.
+// findResumePoint returns where the log continues. A copy's newest file is removed if it is empty,
+// perhaps because its torn start was just removed: the next file may have another format, and if
+// there is no other file, the copy may start at any record.
 func (l *Log) findResumePoint() (resumePoint, error) {
-	p, err := findResumePoint(l.cfg.Dir, l.cfg.Logger)
-	if !l.cfg.mirror || p.name == "" || p.size > 0 {
-		return p, err
+	for {
+		p, err := findResumePoint(l.cfg.Dir, l.cfg.Logger)
+		if !l.cfg.mirror || p.name == "" || p.size > 0 {
+			return p, err
+		}
+		if err := durable.Remove(filepath.Join(l.cfg.Dir, p.name)); err != nil {
+			return resumePoint{}, err
+		}
 	}
-	files, listErr := listFiles(l.cfg.Dir)
-	if listErr != nil || len(files) > 1 {
-		return p, errors.Join(err, listErr)
-	}
-	return resumePoint{}, durable.Remove(filepath.Join(l.cfg.Dir, p.name))
 }
 
 // isMirror reports whether a directory is that of a Mirror.
@@ -95,6 +97,34 @@ func isMirror(dir string) bool {
 // are ErrOtherLog, ErrNoRoom and those of Log.Append. After an error, none of the lines counts as
 // written.
 func (m *Mirror) Append(ctx context.Context, lines []byte) error {
+	return m.write(ctx, lines, func() (*linked, error) { return m.log.link(lines) })
+}
+
+// AppendBlock checks the lines of a block as Append does, and writes the block as it is.
+func (m *Mirror) AppendBlock(ctx context.Context, b *Block) error {
+	return m.write(ctx, b.data, func() (*linked, error) {
+		lines, err := b.Lines(nil)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrOtherLog, err)
+		}
+		return m.log.link(lines)
+	})
+}
+
+// AppendUnchecked writes a block without decompressing it, if according to its header it follows a
+// line of the copy. If the header is false, Readers skip the block and Verify reports it. The errors
+// are those of Append.
+func (m *Mirror) AppendUnchecked(ctx context.Context, b *Block) error {
+	return m.write(ctx, b.data, func() (*linked, error) {
+		if head := m.Head(); head.Seq == 0 || !b.header.follows(chain{seq: head.Seq, hash: head.Hash}) {
+			return nil, ErrOtherLog
+		}
+		return &linked{b.header.First, b.header.end()}, nil
+	})
+}
+
+// write writes lines or a block, if link accepts them.
+func (m *Mirror) write(ctx context.Context, data []byte, link func() (*linked, error)) error {
 	m.appending.Lock()
 	defer m.appending.Unlock()
 	if err := m.log.Healthy(); err != nil {
@@ -103,15 +133,15 @@ func (m *Mirror) Append(ctx context.Context, lines []byte) error {
 	if m.log.cfg.Room(m.log.cfg.Dir).Below(mirrorMinFree) {
 		return ErrNoRoom
 	}
-	next, err := m.log.link(lines)
+	next, err := link()
 	if err != nil {
 		return err
 	}
-	e := &entry{line: lines, linked: next, done: make(chan error, 1)}
+	e := &entry{line: data, linked: next, done: make(chan error, 1)}
 	if err := m.log.enqueue(ctx, e); err != nil {
 		return err
 	}
-	return m.log.await(context.WithoutCancel(ctx), e) // the writer uses lines until it is done
+	return m.log.await(context.WithoutCancel(ctx), e) // the writer uses data until it is done
 }
 
 // link checks that lines follow the log's last one.
@@ -180,13 +210,20 @@ func (l *Log) freeSpace() error {
 // fileTime returns the time for a new file's name. For a copy it is the time of the first record,
 // so that retention treats the file as being as old as its contents.
 func (l *Log) fileTime() time.Time {
-	if l.cfg.mirror {
-		const member = `"eventTime":"`
-		if _, text, ok := bytes.Cut(l.w.buf, []byte(member)); ok && len(text) >= len(time.DateTime)+1 {
-			if at, err := time.Parse(time.RFC3339, string(text[:len(time.DateTime)+1])); err == nil {
-				return at
-			}
-		}
+	if !l.cfg.mirror {
+		return l.cfg.Now()
 	}
-	return l.cfg.Now()
+	h, err := parseBlockHeader(l.w.buf)
+	if err != nil {
+		h.Time = eventTime(l.w.buf)
+	}
+	if h.Time == 0 {
+		return l.cfg.Now()
+	}
+	return time.Unix(h.Time, 0)
+}
+
+// writesBlock reports whether the writer's batch is a block. A Mirror's batch has only one entry.
+func (l *Log) writesBlock() bool {
+	return l.cfg.mirror && len(l.w.buf) >= blockHeaderSize && binary.LittleEndian.Uint32(l.w.buf) == blockMagic
 }

@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 
 	"github.com/kmsd/kmsd/internal/durable"
-	"github.com/kmsd/kmsd/internal/volume"
 )
 
 // SplitMirror moves the lines from first onward out of the copy in dir and into a separate copy in
@@ -30,95 +30,141 @@ func SplitMirror(ctx context.Context, dir string, first uint64, aside string) er
 		if files[0].first >= first {
 			return durable.Rename(dir, aside)
 		}
-		if err := copyAfter(ctx, dir, first-1, aside); err != nil {
+		if err := copyFrom(ctx, dir, files, first, aside); err != nil {
 			return fmt.Errorf("saving the records that an audit log has lost: %w", err)
 		}
 	} else if err != nil {
 		return err
 	}
 	for i := len(files) - 1; i >= 0; i-- { // newest first, so that an interruption leaves no gap
-		if files[i].first < first {
-			return cutBefore(dir, files[i], first)
+		f := files[i]
+		if f.first < first {
+			if err := extract(dir, f, lineRange{f.first, first}, dir); err != nil {
+				return err
+			}
+			return durable.Remove(filepath.Join(dir, f.plain()+gzipSuffix))
 		}
-		if err := removeLogFile(dir, files[i]); err != nil {
+		if err := removeLogFile(dir, f); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// copyAfter copies the lines later than after to a new copy, which is renamed into place once it is
-// complete.
-func copyAfter(ctx context.Context, dir string, after uint64, to string) error {
+// copyFrom copies the lines from first onward to a new copy, which is renamed into place once it is
+// complete. It ignores low disk space: these lines are few, and no other node may have them.
+func copyFrom(ctx context.Context, dir string, files []logFile, first uint64, to string) error {
 	making := filepath.Join(filepath.Dir(to), "."+filepath.Base(to))
 	if err := os.RemoveAll(making); err != nil {
 		return err
 	}
-	unlimitedSpace := func(string) volume.Room { return volume.Room{} } // ignore low disk space: these lines are few, and no other node has them
-	m, err := OpenMirror(Config{Dir: making, Room: unlimitedSpace})
-	if err != nil {
+	if err := prepareMirror(making); err != nil {
 		return err
 	}
-	r := NewReader(dir, after)
-	defer r.Close()
-	var batch []byte
-	for err == nil {
-		var line []byte
-		line, _, err = r.Next()
-		if err == nil {
-			batch = append(append(batch, line...), '\n')
+	for i, f := range files {
+		if i+1 < len(files) && files[i+1].first <= first {
+			continue
 		}
-		if len(batch) >= maxBatch || err == io.EOF && len(batch) > 0 {
-			if appended := m.Append(ctx, batch); appended != nil {
-				err = appended
-			}
-			batch = batch[:0]
+		if err := errors.Join(extract(dir, f, lineRange{max(first, f.first), math.MaxUint64}, making), ctx.Err()); err != nil {
+			return err
 		}
-	}
-	if err == io.EOF {
-		err = nil
-	}
-	if err = errors.Join(err, m.Close()); err != nil {
-		return err
 	}
 	return durable.Rename(making, to)
 }
 
-// cutBefore removes the lines from first onward from a file.
-func cutBefore(dir string, f logFile, first uint64) error {
+// A lineRange selects the lines whose sequence numbers are at least from and less than until.
+type lineRange struct{ from, until uint64 }
+
+// extract writes some lines of a file to a file in toDir that is named after the first of them.
+// Blocks stay blocks; other lines are written uncompressed.
+func extract(dir string, f logFile, r lineRange, toDir string) error {
 	in, err := f.open(dir)
 	if err != nil {
 		return err
 	}
 	defer in.Close()
-	out, err := durable.Create(filepath.Join(dir, f.plain()))
+	name := newLogFile(r.from, f.created).name
+	if f.blocks {
+		name += blocksSuffix
+	}
+	out, err := durable.Create(filepath.Join(toDir, name))
 	if err != nil {
 		return err
 	}
 	defer out.Abort()
-	text := &lines{in: in}
+	if blocks, ok := in.(*blockFile); ok {
+		err = r.copyBlocks(out, blocks)
+	} else {
+		err = r.copyLines(out, in)
+	}
+	if err != nil {
+		return err
+	}
+	return out.Commit()
+}
+
+func (r lineRange) copyLines(out io.Writer, in io.Reader) error {
+	text := &lines{in: io.NopCloser(in)}
 	for {
 		line, err := text.next()
 		if err != nil && err != io.EOF {
 			return err
 		}
-		if seq, ok := lineSeq(line); err == io.EOF || ok && seq >= first {
-			break
+		seq, ok := lineSeq(line)
+		if err == io.EOF || ok && seq >= r.until {
+			return nil
 		}
-		if _, err := out.Write(append(bytes.Clone(line), '\n')); err != nil {
-			return err
+		if !ok || seq >= r.from {
+			if _, err := out.Write(append(bytes.Clone(line), '\n')); err != nil {
+				return err
+			}
 		}
 		text.take(line)
 	}
-	if err := out.Commit(); err != nil {
-		return err
+}
+
+// copyBlocks decompresses only the block in which the range starts or ends, so that blocks with
+// false headers are preserved for Verify to report.
+func (r lineRange) copyBlocks(out io.Writer, in *blockFile) error {
+	for {
+		b, err := in.next()
+		switch {
+		case errors.Is(err, errBlock): // its checksum is wrong
+			continue
+		case isDamage(err), err == nil && b.header.First >= r.until: // io.EOF, too
+			return nil
+		case err != nil:
+			return err
+		case b.header.Last < r.from:
+			continue
+		}
+		if _, err := out.Write(r.partOf(b)); err != nil {
+			return err
+		}
 	}
-	return durable.Remove(filepath.Join(dir, f.plain()+gzipSuffix))
+}
+
+// partOf returns a block of those lines of b that are in the range. A block that cannot be split
+// belongs to the range that contains its last line.
+func (r lineRange) partOf(b *Block) []byte {
+	if b.header.First >= r.from && b.header.Last < r.until {
+		return b.data
+	}
+	lines, err := b.Lines(nil)
+	switch {
+	case err == nil:
+		var part bytes.Buffer
+		_ = r.copyLines(&part, bytes.NewReader(lines)) // both are in memory
+		return MakeBlock(part.Bytes()).data
+	case b.header.Last < r.until:
+		return b.data
+	}
+	return nil
 }
 
 func removeLogFile(dir string, f logFile) error {
-	for _, name := range []string{f.plain() + tornSuffix, f.plain() + gzipSuffix, f.plain()} {
-		if err := durable.Remove(filepath.Join(dir, name)); err != nil {
+	for _, suffix := range []string{tornSuffix, blocksSuffix + tornSuffix, blocksSuffix, gzipSuffix, ""} {
+		if err := durable.Remove(filepath.Join(dir, f.plain()+suffix)); err != nil {
 			return err
 		}
 	}

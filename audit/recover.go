@@ -30,6 +30,9 @@ func findResumePoint(dir string, log *slog.Logger) (resumePoint, error) {
 		return resumePoint{}, err
 	}
 	newest := files[len(files)-1]
+	if newest.blocks {
+		return resumeBlocks(dir, newest, log)
+	}
 	if newest.compressed { // the files after it were removed
 		last, err := endOf(dir, files)
 		return resumePoint{chain: last}, err

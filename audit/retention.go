@@ -67,6 +67,7 @@ func (l *Log) maintain() error {
 	if err := l.compressFiles(); err != nil {
 		return err
 	}
+	merging := l.mergeFiles() // a failure must not keep files from being deleted
 	announcedStart := l.announcedStart
 	err := l.deleteOldest(l.excess)
 	if l.announcedStart != announcedStart {
@@ -75,7 +76,7 @@ func (l *Log) maintain() error {
 	if err != nil || !l.cfg.mirror {
 		return err
 	}
-	return l.freeSpace()
+	return errors.Join(merging, l.freeSpace())
 }
 
 // outdated returns how many of the oldest files contain only records older than Keep.Age.
@@ -145,10 +146,8 @@ func (l *Log) deleteOldest(count func(files []logFile) int) error {
 		}
 	}
 	for _, f := range files[:n] { // oldest first, so that an interruption leaves no gap
-		for _, name := range []string{f.plain() + tornSuffix, f.plain() + gzipSuffix, f.plain()} {
-			if err := durable.Remove(filepath.Join(l.cfg.Dir, name)); err != nil {
-				return err
-			}
+		if err := removeLogFile(l.cfg.Dir, f); err != nil {
+			return err
 		}
 	}
 	l.cfg.Logger.Info("audit: the oldest records were deleted", "dir", l.cfg.Dir, "files", n, "from", files[0].first, "to", files[n].first-1)

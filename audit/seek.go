@@ -17,6 +17,8 @@ func (l *lines) seek(seq uint64) error {
 		return l.seekPlain(in, seq)
 	case *gzipFile:
 		return in.seek(seq)
+	case *blockFile:
+		in.seek(seq)
 	}
 	return nil
 }

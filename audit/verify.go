@@ -19,7 +19,7 @@ type Summary struct {
 	First   uint64
 	Records uint64 // the last record's sequence number: how many there ever were
 	Head    string // SHA-256 of the last line, hex; 64 zeros for an empty log
-	// Torn is the length of an unfinished last line, in bytes: a crash leaves one,
+	// Torn is the length of an unfinished last line or block, in bytes: a crash leaves one,
 	// and so does reading while the log is being written. Open removes it.
 	Torn int64
 }
@@ -85,6 +85,9 @@ func verify(dir string, marks []Mark) (Summary, error) {
 		}
 		if i == len(files)-1 && !f.compressed && errors.Is(err, errTorn) {
 			sum.Torn, err = bytesAfter(dir, f, good)
+		}
+		if torn := tornBlockError(0); i == len(files)-1 && errors.As(err, &torn) {
+			sum.Torn, err = int64(torn), nil
 		}
 		if err != nil {
 			return sum.at(&c), err

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -103,7 +104,7 @@ func (l *Log) writeBatch() error {
 			return l.fail("writing audit records", err)
 		}
 	}
-	if l.current.Load() == nil || l.w.size > 0 && l.w.size+size > l.cfg.MaxFileBytes {
+	if !l.fits(size) {
 		if err := l.rotate(first); err != nil {
 			return l.fail("starting the next audit file", err)
 		}
@@ -121,6 +122,18 @@ func (l *Log) writeBatch() error {
 	l.metrics.bytes.Add(float64(size))
 	l.setHead(l.w.chain)
 	return nil
+}
+
+// fits reports whether the batch, which has the given size, can be added to the current file.
+func (l *Log) fits(size int64) bool {
+	seg, limit := l.current.Load(), l.cfg.MaxFileBytes
+	if seg == nil || seg.blocks != l.writesBlock() {
+		return false
+	}
+	if seg.blocks {
+		limit = min(limit, maxBlockFile)
+	}
+	return l.w.size == 0 || l.w.size+size <= limit
 }
 
 // writeOut hands b to the kernel in one write.
@@ -153,11 +166,14 @@ func (l *Log) rotate(first uint64) error {
 // begin makes a new file whose first line will have the given sequence number.
 func (l *Log) begin(first uint64) error {
 	name := newLogFile(first, l.fileTime()).name
+	if l.writesBlock() {
+		name += blocksSuffix
+	}
 	f, err := l.cfg.open(filepath.Join(l.cfg.Dir, name), true)
 	if err != nil {
 		return err
 	}
-	l.current.Store(&segment{file: f})
+	l.current.Store(&segment{file: f, blocks: l.writesBlock()})
 	l.w.size = 0
 	return syncDir(l.cfg.Dir)
 }
@@ -180,7 +196,7 @@ func (l *Log) continueChain() error {
 	if err != nil {
 		return err
 	}
-	l.current.Store(&segment{file: f})
+	l.current.Store(&segment{file: f, blocks: strings.HasSuffix(p.name, blocksSuffix)})
 	if l.cfg.mirror { // missing lines can be fetched again
 		return nil
 	}
@@ -348,6 +364,7 @@ func (l *Log) syncSegment(seg *segment) error {
 // and closes; the lock keeps fsync and close apart.
 type segment struct {
 	file   file
+	blocks bool        // it holds blocks instead of lines
 	dirty  atomic.Bool // written since the last fsync began
 	mu     sync.Mutex
 	closed bool // guarded by mu

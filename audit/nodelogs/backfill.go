@@ -21,8 +21,8 @@ const (
 	backfillMark = ".past-"
 	// recent is how far back a new copy of a member's log begins.
 	recent = time.Hour
-	// backfillPause is the pause between two backfill batches. It limits the rate to 8 MB a second,
-	// which is about what a node can compress with a quarter of one CPU.
+	// backfillPause is the pause after each maxBatch bytes of backfill. It limits the rate to 8 MB
+	// a second.
 	backfillPause = 16 * time.Millisecond
 )
 
@@ -70,16 +70,17 @@ func (l *Logs) catchUpOne(ctx context.Context, member, name string) (done bool, 
 	if err != nil {
 		return true, err
 	}
-	for sleep(ctx, backfillPause) {
+	for pause := backfillPause; sleep(ctx, pause); {
 		at := l.head(name)
 		if at.Seq+1 >= end {
 			return true, nil
 		}
-		lines, err := l.ask(ctx, member, &request{After: at.Seq, Hash: at.Hash[:], Since: l.ago(l.cfg.Keep.Age)}, nil)
+		r, err := l.askLines(ctx, member, &request{After: at.Seq, Hash: at.Hash[:], Since: l.ago(l.cfg.Keep.Age)})
 		if err != nil {
 			return false, err
 		}
-		lines = before(lines, end)
+		lines := before(r.lines, end)
+		pause = backfillPause * time.Duration(max(1, len(lines)/maxBatch))
 		if len(lines) == 0 && at.Seq == 0 { // the member has no records, or none that are recent enough
 			return true, errors.Join(l.closeCopy(name), os.RemoveAll(l.path(name)))
 		}
@@ -88,7 +89,7 @@ func (l *Logs) catchUpOne(ctx context.Context, member, name string) (done bool, 
 		}
 		m, err := l.open(name)
 		if err == nil {
-			err = m.Append(ctx, lines)
+			err = r.appendTo(ctx, m, lines)
 		}
 		if errors.Is(err, audit.ErrOtherLog) { // the member has lost them
 			return true, err

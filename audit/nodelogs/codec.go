@@ -6,11 +6,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// maxLines bounds the decompressed size of a response, in bytes.
-const maxLines = maxBatch + 1<<20
-
-// A codec compresses lines for transfer between members (RFC 8878). It is safe for concurrent use,
-// but runs one call at a time in each direction, which bounds its memory.
+// A codec compresses lines for transfer between members before cluster version 9 (RFC 8878). It
+// is safe for concurrent use, but runs one call at a time in each direction, which bounds its memory.
 type codec struct {
 	encoder *zstd.Encoder
 	decoder *zstd.Decoder
@@ -18,7 +15,7 @@ type codec struct {
 
 func newCodec() (*codec, error) {
 	// TLS and the hash chain make a checksum unnecessary. Even text without repetitions must
-	// shrink; see maxBatch.
+	// shrink; see maxLines.
 	encoder, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1),
 		zstd.WithWindowSize(maxBatch), zstd.WithEncoderCRC(false), zstd.WithAllLitEntropyCompression(true))
 	if err != nil {

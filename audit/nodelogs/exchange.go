@@ -111,15 +111,15 @@ func (l *Logs) fetch(ctx context.Context, member, name string) {
 func (l *Logs) fetchAll(ctx context.Context, member, name string) error {
 	for {
 		at := l.head(name)
-		lines, err := l.ask(ctx, member, &request{Log: name, After: at.Seq, Hash: at.Hash[:], Since: l.ago(l.cfg.Keep.Age)}, nil)
-		if err != nil || len(lines) == 0 {
+		r, err := l.askLines(ctx, member, &request{Log: name, After: at.Seq, Hash: at.Hash[:], Since: l.ago(l.cfg.Keep.Age)})
+		if err != nil || r.empty() {
 			return err
 		}
 		m, err := l.open(name)
 		if err != nil {
 			return err
 		}
-		if err := m.Append(ctx, lines); err != nil {
+		if err := r.appendTo(ctx, m, r.lines); err != nil {
 			return err
 		}
 	}

@@ -9,10 +9,10 @@ func (l *Logs) ReadAll() (sent int, err error) {
 	}
 	defer f.reader.Close()
 	for {
-		lines, err := f.lines()
+		lines, err := f.lines(maxBlockBatch, 0)
 		if err != nil || len(lines) == 0 {
 			return sent, err
 		}
-		sent += len(l.codec.compress(lines))
+		sent += len(l.compress(&request{Blocks: true}, lines))
 	}
 }

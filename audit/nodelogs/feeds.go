@@ -13,7 +13,7 @@ const (
 	maxFeeds = 16
 	// maxBatches is how many recent responses are cached. The members request the same lines at
 	// about the same time, so those are read and compressed only once.
-	maxBatches = 8
+	maxBatches = 32
 )
 
 // feeds caches open feeds and recent batches for later requests, newest last.
@@ -26,6 +26,7 @@ type feeds struct {
 // A batch is the response to a request, which may still be pending.
 type batch struct {
 	log    string
+	blocks bool
 	after  audit.Mark
 	since  int64         // set only if after is the zero mark
 	done   chan struct{} // closed when the response is ready
@@ -35,14 +36,14 @@ type batch struct {
 
 // batch returns the batch for a request, and whether the caller must fill it and call finish.
 func (f *feeds) batch(q *request) (b *batch, isNew bool) {
-	b = &batch{log: q.Log, after: q.mark(), done: make(chan struct{})}
+	b = &batch{log: q.Log, blocks: q.Blocks, after: q.mark(), done: make(chan struct{})}
 	if q.After == 0 {
 		b.since = q.Since
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, x := range f.batches {
-		if x.log == b.log && x.after == b.after && x.since == b.since {
+		if x.log == b.log && x.blocks == b.blocks && x.after == b.after && x.since == b.since {
 			return x, false
 		}
 	}
@@ -51,6 +52,19 @@ func (f *feeds) batch(q *request) (b *batch, isNew bool) {
 		f.batches = slices.Delete(f.batches, 0, 1)
 	}
 	return b, true
+}
+
+// nextStart returns the nearest line beyond a request's after which a cached batch starts, or 0. A
+// response that ends there lets its requester share all later batches with the other members.
+func (f *feeds) nextStart(q *request) (seq uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, x := range f.batches {
+		if x.log == q.Log && x.blocks == q.Blocks && x.after.Seq > q.After && (seq == 0 || x.after.Seq < seq) {
+			seq = x.after.Seq
+		}
+	}
+	return seq
 }
 
 // finish publishes a batch to its waiters. An empty response is not cached for later requests.

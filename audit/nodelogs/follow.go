@@ -40,9 +40,11 @@ type follower struct {
 	// asked is set once the follower has restarted after the copy's first line, because the member
 	// sent earlier lines.
 	asked bool
-	lines []byte // the last response, whose buffer the next one reuses
 	// reached is set while the member is responding.
 	reached bool
+	rate    rateMeter
+	// distrusted is set once the member has sent records that failed a check.
+	distrusted bool
 }
 
 // follow replicates a member's log until ctx is done.
@@ -75,18 +77,18 @@ func (l *Logs) follow(ctx context.Context, member string) {
 
 // next fetches and writes the next lines, and returns how long to pause before the next call.
 func (f *follower) next(ctx context.Context) (time.Duration, error) {
-	lines, err := f.ask(ctx)
+	r, err := f.ask(ctx)
 	switch {
 	case errors.Is(err, ErrUnknown):
 		f.l.noteContact(f.member, true)
 		return oldReleaseDelay, nil
 	case err != nil:
 		return retryDelay, err
-	case len(lines) == 0:
+	case r.empty():
 		f.answered(true)
 		return 0, nil
 	}
-	err = f.write(ctx, lines)
+	err = f.store(ctx, r)
 	if errors.Is(err, errMoved) {
 		return 0, nil
 	}
@@ -103,13 +105,13 @@ func (f *follower) next(ctx context.Context) (time.Duration, error) {
 		}
 		return writeRetryDelay, err
 	}
-	f.answered(len(lines) < maxBatch)
+	f.answered(!r.full)
 	return 0, nil
 }
 
 // ask requests the member's next lines. An idle member holds that response back, so if the member
 // was not reachable before, it first gets a request that it answers immediately.
-func (f *follower) ask(ctx context.Context) (_ []byte, err error) {
+func (f *follower) ask(ctx context.Context) (*response, error) {
 	if !f.reached {
 		if _, err := f.l.send(ctx, f.member, &request{List: true}); err != nil {
 			return nil, err
@@ -119,9 +121,9 @@ func (f *follower) ask(ctx context.Context) (_ []byte, err error) {
 	if f.l.head(f.member).Seq == 0 { // the copy may have been deleted to free disk space
 		f.at = audit.Mark{}
 	}
-	f.lines, err = f.l.ask(ctx, f.member, &request{After: f.at.Seq, Hash: f.at.Hash[:], Since: f.l.ago(recent)}, f.lines)
+	r, err := f.l.ask(ctx, f.member, &request{After: f.at.Seq, Hash: f.at.Hash[:], Since: f.l.ago(recent)})
 	f.reached = err == nil
-	return f.lines, err
+	return r, err
 }
 
 // answered notes that a response has been written to the copy, and whether the copy has caught up.
@@ -133,22 +135,6 @@ func (f *follower) answered(complete bool) {
 		}
 		c.current = c.complete.Add(currentFor)
 	})
-}
-
-// ask requests lines from a member. It reuses buf if they fit.
-func (l *Logs) ask(ctx context.Context, member string, q *request, buf []byte) ([]byte, error) {
-	if q.After == 0 {
-		q.Hash = nil
-	}
-	answer, err := l.send(ctx, member, q)
-	if err != nil {
-		return nil, err
-	}
-	lines, err := l.codec.decompress(answer, buf)
-	if err == nil && len(lines) > 0 && lines[len(lines)-1] != '\n' {
-		err = errors.New("the member sent an incomplete record")
-	}
-	return lines, err
 }
 
 // ago returns the time d ago, for request.Since.
@@ -164,8 +150,38 @@ func (l *Logs) send(ctx context.Context, member string, q *request) ([]byte, err
 	return l.cfg.Ask(ctx, member, text)
 }
 
-// write writes lines of the member to its copy.
-func (f *follower) write(ctx context.Context, lines []byte) error {
+// store writes a response to the member's copy. A block that need not be checked and follows the
+// copy's last line is not decompressed.
+func (f *follower) store(ctx context.Context, r *response) error {
+	if r.block != nil && !f.mustCheck(r.block) && f.same == nil && f.appendUnchecked(ctx, r.block) {
+		return nil
+	}
+	err := r.open()
+	if err == nil {
+		err = f.write(ctx, r)
+	}
+	if errors.Is(err, audit.ErrOtherLog) {
+		f.distrust(err)
+	}
+	return err
+}
+
+// appendUnchecked reports whether it has written the block. If not, write deals with the cause.
+func (f *follower) appendUnchecked(ctx context.Context, b *audit.Block) bool {
+	if f.l.head(f.member).Seq == 0 { // opening would recreate a copy that was deleted
+		return false
+	}
+	m, err := f.l.open(f.member)
+	if err != nil || m.AppendUnchecked(ctx, b) != nil {
+		return false
+	}
+	f.at = m.Head()
+	return true
+}
+
+// write checks the lines of a response and writes them to the member's copy.
+func (f *follower) write(ctx context.Context, r *response) error {
+	lines := r.lines
 	if f.l.diskNearlyFull() { // a new copy would only be removed again
 		return audit.ErrNoRoom
 	}
@@ -197,7 +213,7 @@ func (f *follower) write(ctx context.Context, lines []byte) error {
 			return err
 		}
 	}
-	if err := m.Append(ctx, lines); err != nil {
+	if err := r.appendTo(ctx, m, lines); err != nil {
 		return err
 	}
 	f.at = last

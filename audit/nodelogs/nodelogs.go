@@ -22,8 +22,8 @@ import (
 // LookupEvents finds events.
 const Lookback = 90 * 24 * time.Hour
 
-// Config holds what this package needs from the node. All fields except Keep, Registerer and Room
-// are required.
+// Config holds what this package needs from the node. All fields except Blocks, Topics, Keep,
+// Registerer and Room are required.
 type Config struct {
 	Own *audit.Log // the node's own log
 	Dir string     // the directory of that log
@@ -33,6 +33,12 @@ type Config struct {
 	// Ask sends a request to another member and returns the result of that member's Answer. It
 	// returns ErrUnknown if the member does not support such requests.
 	Ask func(ctx context.Context, member string, request []byte) ([]byte, error)
+	// Blocks reports whether all members support blocks and topics (cluster version 9). By default
+	// they do not.
+	Blocks func() bool
+	// Topics holds the handlers for the requests that other members send with Call. A response must
+	// be smaller than 1 MiB.
+	Topics map[string]func(ctx context.Context, body []byte) ([]byte, error)
 	// Keep sets each copy's retention limits, as for the node's own log. Lookback caps the age.
 	Keep audit.Keep
 	// OwnEvent returns a new service event of this node; see audit.Config.
@@ -71,6 +77,8 @@ type contact struct {
 	complete time.Time
 	// current is until when the copy counts as up to date without another answer.
 	current time.Time
+	// busyUntil is until when only a sample of the member's blocks is checked.
+	busyUntil time.Time
 }
 
 // nodesDir is the directory of the copies below that of the log.
@@ -83,6 +91,9 @@ func Open(cfg Config) (*Logs, error) {
 	}
 	if cfg.Room == nil {
 		cfg.Room = volume.Measure
+	}
+	if cfg.Blocks == nil {
+		cfg.Blocks = func() bool { return false }
 	}
 	l := &Logs{cfg: cfg, copies: map[string]*audit.Mirror{}, contacts: map[string]contact{}}
 	var err error
@@ -298,6 +309,8 @@ type Copy struct {
 	Wait func(ctx context.Context, after uint64) error
 	// Head returns the copy's last line.
 	Head func() audit.Mark
+	// Busy is Logs.Busy for this copy.
+	Busy func() bool
 }
 
 // Heads returns the last record of each copy, by the name of its directory.
@@ -318,7 +331,7 @@ func (l *Logs) Copies() []Copy {
 	defer l.mu.Unlock()
 	var out []Copy
 	for name, m := range l.copies {
-		out = append(out, Copy{name, l.path(name), m.Wait, m.Head})
+		out = append(out, Copy{name, l.path(name), m.Wait, m.Head, func() bool { return l.Busy(name) }})
 	}
 	slices.SortFunc(out, func(a, b Copy) int { return strings.Compare(a.Name, b.Name) })
 	return out

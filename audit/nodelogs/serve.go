@@ -22,6 +22,19 @@ type request struct {
 	Hash  []byte `json:"hash,omitempty"`
 	// Since is a time in Unix seconds. If After is 0, older lines may be skipped.
 	Since int64 `json:"since,omitempty"`
+	// Blocks asks for the lines as an audit.Block.
+	Blocks bool `json:"blocks,omitempty"`
+	// Topic and Body are the arguments of Call.
+	Topic string `json:"topic,omitempty"`
+	Body  []byte `json:"body,omitempty"`
+}
+
+// limit returns the uncompressed size, in bytes, at which the response ends.
+func (q *request) limit() int {
+	if q.Blocks {
+		return maxBlockBatch
+	}
+	return maxBatch
 }
 
 // mark returns the line after which the response starts.
@@ -45,9 +58,12 @@ const (
 	pollTimeout = 10 * time.Second
 	// batchInterval is the minimum time between two responses to a follower that has caught up.
 	batchInterval = 200 * time.Millisecond
-	// maxBatch is the uncompressed size, in bytes, at which a response ends. Even with a final line
-	// of 1 MiB it fits into a message between members, because the text compresses.
-	maxBatch = 128 << 10
+	// maxBatch and maxBlockBatch are the uncompressed sizes, in bytes, at which a response ends.
+	maxBatch      = 128 << 10
+	maxBlockBatch = 512 << 10
+	// maxLines bounds a response with its final line, which may have 1 MiB. That much fits into a
+	// message between members, because text compresses.
+	maxLines = maxBatch + 1<<20
 	// slowRest is the ratio of pause to work after a full response, so that a member that is far
 	// behind uses only a quarter of one CPU.
 	slowRest = 3
@@ -63,6 +79,9 @@ func (l *Logs) Answer(ctx context.Context, text []byte) ([]byte, error) {
 	}
 	if q.List {
 		return json.Marshal(l.listCopies())
+	}
+	if q.Topic != "" {
+		return l.answerTopic(ctx, &q)
 	}
 	if q.Log != "" && l.head(q.Log).Seq == 0 { // also rejects names that are not copies
 		return nil, nil
@@ -87,7 +106,7 @@ func (l *Logs) next(ctx context.Context, q *request) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	answer, err := l.read(ctx, f)
+	answer, err := l.read(ctx, f, q)
 	if err != nil {
 		return nil, errors.Join(err, f.reader.Close())
 	}
@@ -117,7 +136,7 @@ func (l *Logs) feed(q *request) (*feed, error) {
 }
 
 // read returns the next lines of a feed, compressed.
-func (l *Logs) read(ctx context.Context, f *feed) ([]byte, error) {
+func (l *Logs) read(ctx context.Context, f *feed, q *request) ([]byte, error) {
 	if !sleep(ctx, time.Until(f.next)) {
 		return nil, context.Cause(ctx)
 	}
@@ -131,17 +150,25 @@ func (l *Logs) read(ctx context.Context, f *feed) ([]byte, error) {
 		}
 	}
 	began := time.Now()
-	lines, err := f.lines()
+	lines, err := f.lines(q.limit(), l.feeds.nextStart(q))
 	if err != nil || len(lines) == 0 {
 		f.next = began.Add(batchInterval)
 		return nil, err
 	}
-	out := l.codec.compress(lines)
+	out := l.compress(q, lines)
 	f.next = began.Add(batchInterval)
-	if len(lines) >= maxBatch {
+	if len(lines) >= q.limit() {
 		f.next = time.Now().Add(slowRest * time.Since(began))
 	}
 	return out, nil
+}
+
+// compress returns lines in the format that a request asks for.
+func (l *Logs) compress(q *request, lines []byte) []byte {
+	if q.Blocks {
+		return audit.MakeBlock(lines).Bytes()
+	}
+	return l.codec.compress(lines)
 }
 
 // A feed is an open reader of a log, used to serve other members.
@@ -151,14 +178,15 @@ type feed struct {
 	reader *audit.Reader
 	next   time.Time // when it may be read again
 	buf    []byte
+	held   []byte // a line that did not fit into the last response
 }
 
-// lines reads up to maxBatch bytes of lines, which are valid until the next call. A gap in the log
-// is also a gap in the response, which the requester detects.
-func (f *feed) lines() ([]byte, error) {
-	f.buf = f.buf[:0]
-	for len(f.buf) < maxBatch {
-		line, _, err := f.reader.Next()
+// lines reads lines until they reach limit bytes or include the line stop. They are valid until the
+// next call. A gap in the log is also a gap in the response, which the requester detects.
+func (f *feed) lines(limit int, stop uint64) ([]byte, error) {
+	f.buf, f.held = append(f.buf[:0], f.held...), nil
+	for len(f.buf) < limit {
+		line, seq, err := f.reader.Next()
 		var gap *audit.GapError
 		if errors.As(err, &gap) && len(f.buf) == 0 {
 			continue
@@ -169,7 +197,14 @@ func (f *feed) lines() ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
+		if len(f.buf)+len(line) >= maxLines {
+			f.held = append(bytes.Clone(line), '\n')
+			break
+		}
 		f.buf = append(append(f.buf, line...), '\n')
+		if seq == stop {
+			break
+		}
 	}
 	if len(f.buf) > 0 {
 		f.at = lastOf(f.buf)

@@ -21,6 +21,7 @@ func (n *Node) openCopies(registry prometheus.Registerer) (err error) {
 		Self:       n.cluster.ID(),
 		Others:     n.cluster.OtherMembers,
 		Ask:        n.fetchRecords,
+		Blocks:     n.copiesUseBlocks,
 		Keep:       n.cfg.AuditRetention,
 		OwnEvent:   n.auditEvent,
 		Room:       n.cfg.diskSpace,
@@ -29,6 +30,13 @@ func (n *Node) openCopies(registry prometheus.Registerer) (err error) {
 		Registerer: registry,
 	})
 	return err
+}
+
+// blocksSince is the first cluster version in which audit logs are copied as compressed blocks.
+const blocksSince = 9
+
+func (n *Node) copiesUseBlocks() bool {
+	return n.cluster.State().View().ClusterVersion() >= blocksSince
 }
 
 // auditCopies reports how far the other members' logs have been copied. It omits the copies of

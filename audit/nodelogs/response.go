@@ -1,0 +1,75 @@
+package nodelogs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/kmsd/kmsd/audit"
+)
+
+// A response holds the records that a member has sent, if any.
+type response struct {
+	block *audit.Block // nil before cluster version 9
+	lines []byte       // for a block, set by open
+	full  bool         // it ended at the size limit, so the member probably has more
+}
+
+// ask requests records from a member. It does not decompress a block.
+func (l *Logs) ask(ctx context.Context, member string, q *request) (*response, error) {
+	if q.After == 0 {
+		q.Hash = nil
+	}
+	q.Blocks = l.cfg.Blocks()
+	answer, err := l.send(ctx, member, q)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(answer) == 0:
+		return &response{}, nil
+	case q.Blocks:
+		b, err := audit.ParseBlock(answer)
+		if err != nil {
+			return nil, fmt.Errorf("reading the audit records of another member: %w", err)
+		}
+		return &response{block: b, full: b.LinesSize() >= q.limit()}, nil
+	}
+	lines, err := l.codec.decompress(answer, nil)
+	if err == nil && len(lines) > 0 && lines[len(lines)-1] != '\n' {
+		err = errors.New("the member sent an incomplete record")
+	}
+	return &response{lines: lines, full: len(lines) >= q.limit()}, err
+}
+
+// askLines is like ask, but also decompresses a block.
+func (l *Logs) askLines(ctx context.Context, member string, q *request) (*response, error) {
+	r, err := l.ask(ctx, member, q)
+	if err != nil {
+		return nil, err
+	}
+	return r, r.open()
+}
+
+func (r *response) empty() bool { return r.block == nil && len(r.lines) == 0 }
+
+// open decompresses the block, if there is one.
+func (r *response) open() (err error) {
+	if r.block == nil {
+		return nil
+	}
+	if r.lines, err = r.block.Lines(nil); err != nil {
+		return fmt.Errorf("%w: %w", audit.ErrOtherLog, err)
+	}
+	return nil
+}
+
+// appendTo checks lines, which are some or all of the response's, and writes them to a copy.
+func (r *response) appendTo(ctx context.Context, m *audit.Mirror, lines []byte) error {
+	switch {
+	case r.block == nil:
+		return m.Append(ctx, lines)
+	case len(lines) < len(r.lines):
+		return m.AppendBlock(ctx, audit.MakeBlock(lines))
+	}
+	return m.AppendBlock(ctx, r.block)
+}
