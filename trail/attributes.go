@@ -169,8 +169,9 @@ func (e *Event) terms(yield func(Attribute, []byte)) {
 	yield(Refused, boolText(e.ErrorCode != nil))
 	c := &e.Caller
 	yield(AccessKeyID, c.AccessKeyID)
-	yield(Username, c.Username())
-	for _, name := range [...][]byte{c.Username(), c.ARN, c.AccessKeyID, c.Account, c.InvokedBy, c.UID, c.RoleARN, shortName(c.RoleARN)} {
+	user := c.Username()
+	yield(Username, user)
+	for _, name := range [...][]byte{user, c.ARN, c.AccessKeyID, c.Account, c.InvokedBy, c.UID, c.RoleARN, shortName(c.RoleARN)} {
 		yield(Principal, name)
 	}
 	byName := func(name []byte) { yield(ResourceName, name) }

@@ -64,7 +64,7 @@ type copyFollower struct {
 
 	at         uint64        // the last line that was indexed
 	in         *audit.Reader // continues after that line; nil if none is open
-	event      Event
+	events     parser
 	checked    bool // a filter has been compared with the records
 	distrusted bool // a filter was wrong
 	lastLogged string
@@ -153,9 +153,8 @@ func (c *copyFollower) read(ctx context.Context, head uint64) error {
 
 func (c *copyFollower) add(line []byte, seq uint64) {
 	c.at = seq
-	if c.event.Parse(line) == nil { // audit.Verify reports other lines
-		c.event.Seq = seq
-		c.l.add(&c.event)
+	if e := c.events.parse(line, seq); e != nil { // audit.Verify reports other lines
+		c.l.add(e)
 	}
 }
 

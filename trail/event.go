@@ -37,7 +37,8 @@ type Event struct {
 	Response   []byte
 	Node       []byte // kmsdNode: the name of the node that answered
 
-	text []byte // buffer for strings that had to be unescaped
+	text     []byte // buffer for strings that had to be unescaped
+	timeText []byte // eventTime
 }
 
 // A Caller is the userIdentity of an event (CloudTrail userIdentity element).
@@ -98,7 +99,8 @@ func (e *Event) member(s *scanner) {
 		e.Caller = Caller{}
 		e.Caller.parse(s)
 	case "eventTime":
-		e.Time = seconds(s.string())
+		e.timeText = s.string()
+		e.Time = seconds(e.timeText)
 	case "eventSource":
 		e.Source = s.string()
 	case "eventName":

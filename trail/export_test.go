@@ -43,3 +43,6 @@ func Reencode(request, answer []byte) (_ []byte, ok bool) {
 
 // Last returns the last line of a log that is indexed.
 func (x *Index) Last(log string) uint64 { return x.last(log) }
+
+// NewParser returns the function with which a Follower parses lines.
+func NewParser() func(line []byte, seq uint64) *Event { return new(parser).parse }

@@ -9,21 +9,19 @@ import (
 	"github.com/kmsd/kmsd/trail"
 )
 
-// oneBlock returns the index of a log whose only complete block has one record.
-func oneBlock(t testing.TB) *trail.Index {
+// indexOf returns an index of the lines as log "a".
+func indexOf(t testing.TB, blockLines uint64, lines ...[]byte) *trail.Index {
 	dir := t.TempDir()
 	if err := os.WriteFile(dir+"/audit-00000000000000000001-20261201T000000Z.jsonl", nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	x := trail.NewIndex("", slog.New(slog.DiscardHandler))
-	x.SetBlockLines(1)
+	x.SetBlockLines(blockLines)
 	x.After(trail.Log{Name: "a", Dir: dir})
-	var e trail.Event
-	if err := e.Parse([]byte(decrypt)); err != nil {
-		t.Fatal(err)
+	parse := trail.NewParser()
+	for i, line := range lines {
+		x.Add("a", parse(line, uint64(i+1)))
 	}
-	e.Seq = 1
-	x.Add("a", &e)
 	return x
 }
 
@@ -31,7 +29,7 @@ func oneBlock(t testing.TB) *trail.Index {
 func TestGoldenAnswer(t *testing.T) {
 	t.Parallel()
 	request := []byte("kmsdtrl2\x00\x00\x00\x00\x00\x00\x00\x00\x02\x00\x00\x00\x00\x00\x00\x00")
-	got := oneBlock(t).Answer("a", request)
+	got := indexOf(t, 1, []byte(decrypt)).Answer("a", request)
 	want, err := os.ReadFile("testdata/answer.golden")
 	if err != nil {
 		t.Fatal(err)
@@ -42,7 +40,7 @@ func TestGoldenAnswer(t *testing.T) {
 }
 
 func FuzzFilters(f *testing.F) {
-	x := oneBlock(f)
+	x := indexOf(f, 1, []byte(decrypt))
 	for _, request := range [][]byte{trail.Request(0, 1), trail.Request(0, 64), trail.Request(63, 2), trail.Request(1<<64-1, 1), nil} {
 		f.Add(request, x.Answer("a", request))
 	}

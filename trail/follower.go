@@ -71,19 +71,21 @@ func (f *Follower) Follow(ctx context.Context, log Log) {
 	in := audit.NewReader(log.Dir, first)
 	defer in.Close()
 	var (
-		e          Event
+		events     parser
 		seq        = first
 		lastLogged string
 		ended      bool
 	)
 	for ctx.Err() == nil {
 		line, next, err := in.Next()
-		gap := (*audit.GapError)(nil)
+		gap, isGap := errors.AsType[*audit.GapError](err)
 		switch {
 		case err == nil:
 			seq = next
-			f.add(log.Name, &e, line, seq, after)
-		case errors.As(err, &gap):
+			if e := events.parse(line, seq); e != nil { // audit.Verify reports other lines
+				f.add(log.Name, e, after)
+			}
+		case isGap:
 			for i := range after {
 				after[i] = min(after[i], gap.First-1)
 			}
@@ -101,16 +103,12 @@ func (f *Follower) Follow(ctx context.Context, log Log) {
 	}
 }
 
-// add gives a line to the consumers that have not had it.
-func (f *Follower) add(log string, e *Event, line []byte, seq uint64, after []uint64) {
-	if e.Parse(line) != nil {
-		return // audit.Verify reports such lines
-	}
-	e.Seq = seq
+// add gives an event to the consumers that have not had it.
+func (f *Follower) add(log string, e *Event, after []uint64) {
 	for i, c := range f.consumers {
-		if seq > after[i] {
+		if e.Seq > after[i] {
 			c.Add(log, e)
-			after[i] = seq
+			after[i] = e.Seq
 		}
 	}
 }

@@ -266,18 +266,17 @@ func (l *logIndex) read(number uint64) *segment {
 func (l *logIndex) lines(after, count uint64, see func(*Event)) {
 	in := audit.NewReader(l.Dir, after)
 	defer in.Close()
-	var e Event
+	var events parser
 	for {
 		line, seq, err := in.Next()
-		if gap := (*audit.GapError)(nil); errors.As(err, &gap) && gap.First > after {
+		if gap, ok := errors.AsType[*audit.GapError](err); ok && gap.First > after {
 			continue
 		}
 		if err != nil || seq > after+count {
 			return
 		}
-		if e.Parse(line) == nil {
-			e.Seq = seq
-			see(&e)
+		if e := events.parse(line, seq); e != nil {
+			see(e)
 		}
 	}
 }

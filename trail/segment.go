@@ -28,14 +28,15 @@ type segment struct {
 	number uint64
 	times  [segmentBlocks]span
 	pages  [segmentPages]page
-	added  [Refused + 1]lastValue
+	added  [32]lastValue // by their position among an event's terms
 }
 
-// A lastValue is the most recently added value of an attribute. It saves hashing, since most events
-// have the same values as the previous one, except for their IDs.
+// A lastValue is a term of the previous event. It saves hashing, since most events have the same
+// values as the previous one, except for their IDs.
 type lastValue struct {
-	block int
-	value []byte
+	block     int
+	attribute Attribute
+	value     []byte
 }
 
 const (
@@ -83,13 +84,14 @@ func slotOf(a Attribute, value []byte) slot {
 // add adds an event of a block.
 func (s *segment) add(block int, e *Event) {
 	s.times[block].add(span{e.Time, e.Time})
-	bit := uint64(1) << block
+	bit, position := uint64(1)<<block, uint(0)
 	e.terms(func(a Attribute, value []byte) {
-		last := &s.added[a]
-		if len(value) == 0 || last.block == block && bytes.Equal(last.value, value) {
+		last := &s.added[position%uint(len(s.added))]
+		position++
+		if len(value) == 0 || last.block == block && last.attribute == a && bytes.Equal(last.value, value) {
 			return
 		}
-		last.block, last.value = block, append(last.value[:0], value...)
+		last.block, last.attribute, last.value = block, a, append(last.value[:0], value...)
 		at := slotOf(a, value)
 		for _, cell := range at.cells {
 			s.pages[at.page][cell] |= bit
