@@ -225,6 +225,9 @@ func (c *copyFollower) differs(block uint64, f *filter) bool {
 	if count != c.l.blockLines {
 		return false
 	}
+	if !c.checked {
+		c.l.logger.Debug("audit: receiving the index of another node's busy log", "log", c.l.Name)
+	}
 	c.checked = true
 	return s.filters(0, 1)[0] != *f
 }

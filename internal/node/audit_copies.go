@@ -16,12 +16,15 @@ import (
 // openCopies opens the copies of the other members' audit logs.
 func (n *Node) openCopies(registry prometheus.Registerer) (err error) {
 	n.logCopies, err = nodelogs.Open(nodelogs.Config{
-		Own:        n.auditLog,
-		Dir:        n.cfg.AuditDir,
-		Self:       n.cluster.ID(),
-		Others:     n.cluster.OtherMembers,
-		Ask:        n.fetchRecords,
-		Blocks:     n.copiesUseBlocks,
+		Own:    n.auditLog,
+		Dir:    n.cfg.AuditDir,
+		Self:   n.cluster.ID(),
+		Others: n.cluster.OtherMembers,
+		Ask:    n.fetchRecords,
+		Blocks: n.copiesUseBlocks,
+		Topics: map[string]func(context.Context, []byte) ([]byte, error){
+			indexTopic: n.answerIndex,
+		},
 		Keep:       n.cfg.AuditRetention,
 		OwnEvent:   n.auditEvent,
 		Room:       n.cfg.diskSpace,

@@ -29,7 +29,11 @@ func (n *Node) followRecords(ctx context.Context) {
 			}
 			n.index.After(log) // register the log before the first search
 			n.background.Go(func() {
-				f.Follow(ctx, log)
+				if log.Name == n.cluster.ID() {
+					f.Follow(ctx, log)
+				} else {
+					n.followCopy(ctx, log)
+				}
 				n.index.Forget(log.Name)
 				followed.Delete(log.Name) // a new log may reuse the name
 			})
@@ -42,6 +46,34 @@ func (n *Node) followRecords(ctx context.Context) {
 			follow()
 		}
 	})
+}
+
+// followCopy follows a copy of another node's log until it ends.
+func (n *Node) followCopy(ctx context.Context, log trail.Log) {
+	var counting sync.WaitGroup
+	defer counting.Wait()
+	if n.usage != nil {
+		counting.Go(func() { trail.NewFollower(n.cfg.Log, n.usage).Follow(ctx, log) })
+	}
+	n.index.FollowCopy(ctx, log, n.ownerOf(log.Name))
+}
+
+// indexTopic names the requests with which members get each other's search index.
+const indexTopic = "index"
+
+// ownerOf gives the index access to the member that writes a log.
+func (n *Node) ownerOf(log string) trail.Owner {
+	return trail.Owner{
+		Busy: func() bool { return n.logCopies.Busy(log) },
+		Ask: func(ctx context.Context, request []byte) ([]byte, error) {
+			return n.logCopies.Call(ctx, log, indexTopic, request)
+		},
+	}
+}
+
+// answerIndex answers another member's request for the index of this node's log.
+func (n *Node) answerIndex(_ context.Context, request []byte) ([]byte, error) {
+	return n.index.Answer(n.cluster.ID(), request), nil
 }
 
 // searchableLogs returns the node's own audit log and the copies of the others'.
