@@ -2,6 +2,7 @@ package audit
 
 import (
 	"bytes"
+	"encoding/binary"
 	"path/filepath"
 
 	"github.com/kmsd/kmsd/internal/volume"
@@ -50,4 +51,19 @@ func Pack(dir string) (string, error) {
 	}
 	l := &Log{cfg: Config{Dir: dir}, closing: make(chan struct{})}
 	return filepath.Join(dir, files[0].name+gzipSuffix), l.compress(files[0])
+}
+
+// ForgeBlock returns a block with valid checksums, whose header describes claimed but which
+// contains actual.
+func ForgeBlock(claimed, actual []byte) *Block {
+	return sealBlock(describeLines(claimed), blockEncoder.EncodeAll(actual, make([]byte, blockHeaderSize)))
+}
+
+// FixChecksums makes the sizes and checksums in the header of a block match its other bytes.
+func FixChecksums(data []byte) []byte {
+	var h blockHeader
+	if _, err := binary.Decode(data, binary.LittleEndian, &h); err != nil {
+		return data
+	}
+	return sealBlock(h, bytes.Clone(data)).data
 }

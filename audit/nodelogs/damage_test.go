@@ -21,7 +21,7 @@ func TestDamagedCopies(t *testing.T) {
 	replaceDir := func(dir string) error { return errors.Join(os.RemoveAll(dir), os.WriteFile(dir, []byte("x"), 0o600)) }
 	for name, damage := range map[string]func(file string) error{
 		"flipped bit":          rewrite(func(b []byte) []byte { b[20] ^= 1; return b }),
-		"flipped last line":    rewrite(func(b []byte) []byte { b[bytes.Index(b, []byte("A3"))] ^= 2; return b }),
+		"flipped last line":    rewrite(flipLastLine),
 		"truncated":            rewrite(func(b []byte) []byte { return b[:len(b)/2] }),
 		"empty":                rewrite(func([]byte) []byte { return nil }),
 		"garbage":              rewrite(func([]byte) []byte { return bytes.Repeat([]byte("garbage\n"), 100) }),
@@ -30,13 +30,12 @@ func TestDamagedCopies(t *testing.T) {
 		"file for all copies":  func(file string) error { return replaceDir(filepath.Dir(filepath.Dir(file))) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			dirs := []string{t.TempDir(), t.TempDir()}
-			run(t, func(t *testing.T, c *cluster) {
+			run(t, func(t *testing.T, c *cluster, dirs []string) {
 				a, b := c.start("a", dirs[0], "b"), c.start("b", dirs[1], "a")
 				a.write(t, "A1", "A2", "A3")
 				<-time.After(time.Second)
 				c.stop(b)
-				files, _ := filepath.Glob(filepath.Join(b.dir, "nodes", a.id, "*.jsonl"))
+				files, _ := filepath.Glob(filepath.Join(b.dir, "nodes", a.id, "audit-*"))
 				if len(files) != 1 {
 					t.Fatalf("the copy has the files %q", files)
 				}
@@ -52,10 +51,19 @@ func TestDamagedCopies(t *testing.T) {
 	}
 }
 
+// flipLastLine changes the record A3, or the end of a block.
+func flipLastLine(b []byte) []byte {
+	at := len(b) - 1
+	if b[0] == '{' {
+		at = bytes.Index(b, []byte("A3"))
+	}
+	b[at] ^= 2
+	return b
+}
+
 // A member that is down lags at once, and one that is only idle never does.
 func TestLags(t *testing.T) {
-	dirs := []string{t.TempDir(), t.TempDir()}
-	run(t, func(t *testing.T, c *cluster) {
+	run(t, func(t *testing.T, c *cluster, dirs []string) {
 		a, b := c.start("a", dirs[0], "b"), c.start("b", dirs[1], "a", "d")
 		for second := range 40 {
 			<-time.After(time.Second + time.Millisecond)

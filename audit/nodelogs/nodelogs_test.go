@@ -34,9 +34,14 @@ type cluster struct {
 	used  atomic.Uint64    // percent of the volumes
 	// fileBytes is where the nodes' logs begin the next file; 0 for the default.
 	fileBytes int64
+	version8  atomic.Bool // the cluster does not use blocks yet
+	frozen    atomic.Bool // all records get the same time
+	// intercept, if set, sees every response and may replace it.
+	intercept func(question, answer []byte) []byte
 }
 
 type node struct {
+	c       *cluster
 	id, dir string
 	log     *audit.Log
 	copies  *nodelogs.Logs
@@ -67,13 +72,17 @@ func (c *cluster) ask(ctx context.Context, member string, question []byte) ([]by
 	case isOld:
 		return nil, nodelogs.ErrUnknown
 	}
-	return n.copies.Answer(ctx, question)
+	answer, err := n.copies.Answer(ctx, question)
+	if err == nil && c.intercept != nil {
+		answer = c.intercept(question, answer)
+	}
+	return answer, err
 }
 
 // start starts a node in a directory. members are the names of the others.
 func (c *cluster) start(name, dir string, members ...string) *node {
 	c.t.Helper()
-	n := &node{id: id(name), dir: dir, ended: make(chan struct{})}
+	n := &node{c: c, id: id(name), dir: dir, ended: make(chan struct{})}
 	var err error
 	event := func() *audit.Record {
 		return &audit.Record{EventID: "event-of-the-node", Region: "us-east-1", Time: time.Now().UnixMilli(), RecipientAccount: "111111111111"}
@@ -89,7 +98,8 @@ func (c *cluster) start(name, dir string, members ...string) *node {
 	room := func(string) volume.Room { return volume.Room{Free: (100 - c.used.Load()) << 30, Size: 100 << 30} }
 	n.copies, err = nodelogs.Open(nodelogs.Config{
 		Own: n.log, Dir: dir, Self: n.id, Others: func() []string { return others }, Ask: c.ask, OwnEvent: event,
-		Now: c.now, Logger: slog.New(slog.DiscardHandler), Room: room,
+		Now: c.now, Logger: slog.New(slog.DiscardHandler), Room: room, Blocks: func() bool { return !c.version8.Load() },
+		Topics: map[string]func(context.Context, []byte) ([]byte, error){"echo": echo},
 	})
 	if err != nil {
 		c.t.Fatal(err)
@@ -119,8 +129,22 @@ func (c *cluster) stop(n *node) {
 	}
 }
 
-// run runs a test in fake time, and stops the nodes that are left.
-func run(t *testing.T, test func(t *testing.T, c *cluster)) {
+// run runs a test with lines and with blocks. dirs are the empty directories of three nodes.
+func run(t *testing.T, test func(t *testing.T, c *cluster, dirs []string)) {
+	t.Parallel()
+	for _, format := range []string{"lines", "blocks"} {
+		t.Run(format, func(t *testing.T) {
+			dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
+			runOnce(t, func(t *testing.T, c *cluster) {
+				c.version8.Store(format == "lines")
+				test(t, c, dirs)
+			})
+		})
+	}
+}
+
+// runOnce runs a test in fake time, and stops the nodes that are left.
+func runOnce(t *testing.T, test func(t *testing.T, c *cluster)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{t: t, nodes: map[string]*node{}}
@@ -136,8 +160,12 @@ func run(t *testing.T, test func(t *testing.T, c *cluster)) {
 // write appends events with these names.
 func (n *node) write(t *testing.T, names ...string) {
 	t.Helper()
+	at := time.Now()
+	if n.c.frozen.Load() {
+		at = at.Truncate(time.Hour)
+	}
 	for _, name := range names {
-		if err := n.log.Append(t.Context(), &audit.Record{EventName: name, Time: time.Now().UnixMilli()}); err != nil {
+		if err := n.log.Append(t.Context(), &audit.Record{EventName: name, Time: at.UnixMilli()}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -185,8 +213,7 @@ func (n *node) wantCopy(t *testing.T, of, want string) {
 // Every node has every other node's records within a second, even while one is down, and a node
 // catches up on what it missed.
 func TestEveryNodeHasAll(t *testing.T) {
-	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
-	run(t, func(t *testing.T, c *cluster) {
+	run(t, func(t *testing.T, c *cluster, dirs []string) {
 		a, b, d := c.start("a", dirs[0], "b", "c"), c.start("b", dirs[1], "a", "c"), c.start("c", dirs[2], "a", "b")
 		a.write(t, "A1", "A2")
 		b.write(t, "B1")
@@ -210,8 +237,7 @@ func TestEveryNodeHasAll(t *testing.T) {
 
 // A node that joins gets the records of those that are gone from the others.
 func TestRecordsOfNodesThatAreGone(t *testing.T) {
-	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
-	run(t, func(t *testing.T, c *cluster) {
+	run(t, func(t *testing.T, c *cluster, dirs []string) {
 		a, b := c.start("a", dirs[0], "b"), c.start("b", dirs[1], "a")
 		a.write(t, "A1", "A2")
 		<-time.After(time.Second)
@@ -242,8 +268,7 @@ func TestRecordsOfNodesThatAreGone(t *testing.T) {
 // A new copy gets the latest records immediately, and older ones later. Both parts continue when
 // the log is truncated.
 func TestThePastComesLater(t *testing.T) {
-	dirs := []string{t.TempDir(), t.TempDir()}
-	run(t, func(t *testing.T, c *cluster) {
+	run(t, func(t *testing.T, c *cluster, dirs []string) {
 		c.fileBytes = 1
 		a := c.start("a", dirs[0])
 		a.write(t, "old")
@@ -274,8 +299,7 @@ func TestThePastComesLater(t *testing.T) {
 
 // Copies are removed before a full disk hurts the node, and come back when there is space.
 func TestCopiesGiveWay(t *testing.T) {
-	dirs := []string{t.TempDir(), t.TempDir()}
-	run(t, func(t *testing.T, c *cluster) {
+	run(t, func(t *testing.T, c *cluster, dirs []string) {
 		a, b := c.start("a", dirs[0], "b"), c.start("b", dirs[1], "a")
 		a.write(t, "A1", "A2")
 		<-time.After(time.Second)
@@ -315,8 +339,7 @@ func TestLostRecords(t *testing.T) {
 		}, "A1 A2 A3", "A4", "A1 A2 A3", "1-", `"firstSeq":1,"lastSeq":3,`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			dirs := []string{t.TempDir(), t.TempDir()}
-			run(t, func(t *testing.T, c *cluster) {
+			run(t, func(t *testing.T, c *cluster, dirs []string) {
 				a, b := c.start("a", dirs[0], "b"), c.start("b", dirs[1], "a")
 				a.write(t, "A1", "A2", "A3")
 				<-time.After(time.Second)
@@ -365,8 +388,7 @@ func keepLines(t *testing.T, path string, n int) {
 
 // A member with an earlier release, or one that hangs, costs the others nothing.
 func TestMembersWithoutAnswers(t *testing.T) {
-	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
-	run(t, func(t *testing.T, c *cluster) {
+	run(t, func(t *testing.T, c *cluster, dirs []string) {
 		a, b, old := c.start("a", dirs[0], "b", "c", "d"), c.start("b", dirs[1], "a", "c", "d"), c.start("c", dirs[2])
 		c.mu.Lock()
 		old.old = true
@@ -388,7 +410,7 @@ func TestMembersWithoutAnswers(t *testing.T) {
 // Requests come from another process and must be validated.
 func TestMalformedQuestions(t *testing.T) {
 	dir := t.TempDir()
-	run(t, func(t *testing.T, c *cluster) {
+	runOnce(t, func(t *testing.T, c *cluster) {
 		a := c.start("a", dir)
 		for _, q := range []string{"", "{", `{"after":-1}`, strings.Repeat(" ", 5000) + "{}"} {
 			if answer, err := a.copies.Answer(t.Context(), []byte(q)); err == nil {
