@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
@@ -67,16 +68,18 @@ func TestCanaries(t *testing.T) {
 		secrets = append(secrets, c.materials()...)
 		all := append(secrets, recorded...)
 		c.wantCleanMetrics(all)
+		<-time.After(time.Second) // until the records have been copied
 		c.stop()
 
 		inAudit := func(path string) bool { // includes the copies on other nodes, but not files derived from the records
-			return strings.Contains(path, "/audit/") && strings.HasSuffix(path, ".jsonl")
+			return strings.Contains(path, "/audit/") && strings.Contains(path, ".jsonl")
 		}
 		elsewhere := func(path string) bool { return !inAudit(path) }
 		c.wantNone("outside the audit logs", elsewhere, 20, all)
 		c.wantNone("in the audit logs", inAudit, 3, secrets)
 		c.wantCleanLog(all)
 		c.wantRecorded(inAudit)
+		c.wantRecorded(func(path string) bool { return strings.HasSuffix(path, ".jsonl.zst") })
 		c.wantSnapshots()
 	})
 }

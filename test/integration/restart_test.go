@@ -20,6 +20,8 @@ import (
 	awsmiddleware "github.com/aws/aws-sdk-go-v2/aws/middleware"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
+
+	"github.com/kmsd/kmsd/audit"
 )
 
 // writtenData is the data written to a cluster, which must be readable later.
@@ -190,19 +192,26 @@ func (s *writtenData) awaitCopies(t *testing.T, data string, nodes int) {
 	for i := range nodes {
 		logs := filepath.Join(data, fmt.Sprint("node", i), "audit")
 		poll(t, pollInterval, "all records on "+logs, func() bool {
-			own, err := filepath.Glob(filepath.Join(logs, "*.jsonl"))
-			must(t, "listing the log", own, err)
-			copies, err := filepath.Glob(filepath.Join(logs, "nodes", "*", "*.jsonl"))
+			copies, err := filepath.Glob(filepath.Join(logs, "nodes", "*"))
 			must(t, "listing the copies", copies, err)
 			var all []byte
-			for _, file := range append(own, copies...) {
-				text, err := os.ReadFile(file)
-				must(t, "reading a log", text, err)
-				all = append(all, text...)
+			for _, dir := range append(copies, logs) {
+				all = appendLog(all, dir)
 			}
 			return !slices.ContainsFunc(s.requests, func(id string) bool { return !bytes.Contains(all, []byte(`"requestID":"`+id+`"`)) })
 		})
 	}
+}
+
+// appendLog appends the lines of a log or a copy, up to its end or first gap.
+func appendLog(all []byte, dir string) []byte {
+	oldest, _, _ := audit.Extent(dir) // an error leaves the lines missing
+	r := audit.NewReader(dir, max(oldest, 1)-1)
+	defer r.Close()
+	for line, _, err := r.Next(); err == nil; line, _, err = r.Next() {
+		all = append(all, line...)
+	}
+	return all
 }
 
 // link is the member that ends a line of an audit log.

@@ -149,8 +149,8 @@ func usedLength(text []byte) int {
 }
 
 // SearchFiles searches the name and the content of every file below dir for which
-// choose reports true; choose gets the path. It returns the findings and how many
-// files it has read.
+// choose reports true; choose gets the path. It also looks inside .gz and .zst files. It
+// returns the findings and how many files it has read.
 func SearchFiles(dir string, choose func(path string) bool, canaries ...Canary) (found []Finding, files int, err error) {
 	patterns := patternsOf(canaries)
 	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
@@ -162,6 +162,7 @@ func SearchFiles(dir string, choose func(path string) bool, canaries ...Canary) 
 			return err
 		}
 		files++
+		found = append(found, search("the decompressed "+path, decompress(path, text), patterns)...)
 		found = slices.Concat(found, search("the name of "+path, []byte(path), patterns), search(path, text, patterns))
 		return nil
 	})

@@ -158,7 +158,7 @@ var imports = map[string][]string{
 	// Black-box tests and benchmarks of real processes.
 	"bench/server":     {},    // measures other processes
 	"bench/scale":      {all}, // builds whole states for them
-	"test/integration": {"fsm", "kms"},
+	"test/integration": {"audit", "fsm", "kms"},
 	// The client commands, with real programs.
 	"test/buckets":    {},
 	"test/containers": {},
@@ -222,7 +222,7 @@ var libraries = map[string][]string{
 	// that are not in the specification. v0.16.0 requires Go 1.26.9.
 	"github.com/pires/go-proxyproto":      {"httpapi"},
 	"github.com/prometheus/client_golang": {"internal/node", "httpapi", "service", "cluster", "cluster/gossip", "audit", "audit/nodelogs", "delivery", "internal/apitls", "internal/kmipserver", "xksclient"},
-	"github.com/klauspost/compress":       {"audit", "audit/nodelogs"},
+	"github.com/klauspost/compress":       {"audit", "audit/nodelogs", "internal/test/canary"},
 	"github.com/ovh/kmip-go":              {"internal/kmipapi"},
 	"github.com/tidwall/btree":            {"fsm"},
 	"go.etcd.io/bbolt":                    {"cluster/raftstore", "usage"},
