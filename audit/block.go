@@ -58,7 +58,7 @@ func newBlockEncoder() *zstd.Encoder {
 	// The options are valid. Text without repetitions must shrink too, or the longest line would not
 	// fit into a message between members.
 	e, _ := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1),
-		zstd.WithWindowSize(128<<10), zstd.WithEncoderCRC(false), zstd.WithAllLitEntropyCompression(true))
+		zstd.WithWindowSize(512<<10), zstd.WithEncoderCRC(false), zstd.WithAllLitEntropyCompression(true))
 	e.EncodeAll([]byte{0}, nil) // creates the encoder's channel, which must not belong to a synctest bubble
 	return e
 }
@@ -164,10 +164,11 @@ func (b *Block) LinesSize() int { return int(b.header.LinesSize) }
 // Lines decompresses the block, reusing buf if it is large enough. It checks that the lines are
 // numbered consecutively and match the header, but does not verify the hash chain between them.
 func (b *Block) Lines(buf []byte) ([]byte, error) {
-	if cap(buf) < b.LinesSize() {
-		buf = make([]byte, 0, b.LinesSize()+b.LinesSize()/8)
+	room := b.LinesSize() + 64 // bounds the decoder's work; it is faster with a few spare bytes
+	if cap(buf) < room {
+		buf = make([]byte, 0, room+room/8)
 	}
-	lines, err := blockDecoder.DecodeAll(b.data[blockHeaderSize:], buf[:0])
+	lines, err := blockDecoder.DecodeAll(b.data[blockHeaderSize:], buf[:0:room])
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errBlock, err)
 	}
@@ -176,7 +177,7 @@ func (b *Block) Lines(buf []byte) ([]byte, error) {
 	if describeLines(lines) != want || !consecutive(lines, want.First) {
 		return nil, errBlock
 	}
-	return lines, nil
+	return append(buf[:0], lines...), nil // the same bytes, with all of buf's capacity
 }
 
 // consecutive reports whether lines consists of complete lines that are numbered from seq onward.
