@@ -191,7 +191,7 @@ func TestBlocksAreCompressedOnce(t *testing.T) {
 		for _, n := range requests {
 			unshared += 2 - n
 		}
-		if unshared > 4 || len(requests) < 15 {
+		if unshared > 4 || len(requests) < 10 {
 			t.Errorf("%d of %d blocks went to only one member", unshared, len(requests))
 		}
 		c.mu.Unlock()

@@ -58,6 +58,10 @@ const (
 	pollTimeout = 10 * time.Second
 	// batchInterval is the minimum time between two responses to a follower that has caught up.
 	batchInterval = 200 * time.Millisecond
+	// busyInterval replaces batchInterval after a block with at least busyBatch bytes of lines.
+	// Larger blocks compress better and cost fewer messages.
+	busyInterval = 400 * time.Millisecond
+	busyBatch    = 64 << 10
 	// maxBatch and maxBlockBatch are the uncompressed sizes, in bytes, at which a response ends.
 	maxBatch      = 128 << 10
 	maxBlockBatch = 512 << 10
@@ -156,11 +160,20 @@ func (l *Logs) read(ctx context.Context, f *feed, q *request) ([]byte, error) {
 		return nil, err
 	}
 	out := l.compress(q, lines)
-	f.next = began.Add(batchInterval)
-	if len(lines) >= q.limit() {
-		f.next = time.Now().Add(slowRest * time.Since(began))
-	}
+	f.next = began.Add(q.interval(len(lines), time.Since(began)))
 	return out, nil
+}
+
+// interval returns the time from the start of a response to the start of the next one, given the
+// size of its lines and how long it took.
+func (q *request) interval(size int, took time.Duration) time.Duration {
+	switch {
+	case size >= q.limit():
+		return (1 + slowRest) * took
+	case q.Blocks && size >= busyBatch:
+		return busyInterval
+	}
+	return batchInterval
 }
 
 // compress returns lines in the format that a request asks for.
