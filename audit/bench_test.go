@@ -1,6 +1,8 @@
 package audit_test
 
 import (
+	"context"
+	"slices"
 	"testing"
 
 	"github.com/kmsd/kmsd/audit"
@@ -72,5 +74,36 @@ func BenchmarkEncodeDecode(b *testing.B) {
 		if _, err := audit.DecodeRecord(encoded); err != nil {
 			b.Fatal(err)
 		}
+	}
+}
+
+// BenchmarkAppendBlock measures what a record costs a node that copies it, with and without checks.
+func BenchmarkAppendBlock(b *testing.B) {
+	const perBlock, blocks = 400, 20
+	all := lines(b, newLog(b, 1+perBlock*blocks, 0))
+	var made []*audit.Block
+	for part := range slices.Chunk(all[1:], perBlock) {
+		made = append(made, block(part...))
+	}
+	for name, add := range map[string]func(*audit.Mirror, context.Context, *audit.Block) error{
+		"checked": (*audit.Mirror).AppendBlock, "unchecked": (*audit.Mirror).AppendUnchecked,
+	} {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				b.StopTimer()
+				m := openMirror(b, audit.Config{Dir: b.TempDir()})
+				mirrorBlocks(b, m, 1, all[0])
+				b.StartTimer()
+				for _, next := range made {
+					if err := add(m, b.Context(), next); err != nil {
+						b.Fatal(err)
+					}
+				}
+				b.StopTimer()
+				closeMirror(b, m)
+				b.StartTimer()
+			}
+			b.ReportMetric(float64(b.Elapsed())/float64(b.N*perBlock*blocks), "ns/record")
+		})
 	}
 }
