@@ -11,6 +11,9 @@
 // returns the lines in order and can follow a log that is being written: Log.Wait waits for more
 // lines, and a Hold keeps unread lines from being deleted.
 //
+// A Mirror is a copy of another node's log. Its files can also consist of Blocks, which are stored
+// as that node has compressed them. Readers and Verify accept all formats, in any order.
+//
 // A record is never dropped silently: after the first failed write or fsync, every Append fails
 // until Reopen. Reopen and Open rewrite the newest file, because retrying a failed fsync proves
 // nothing. The removal of a file that is in use counts as a failure. The package does not decide

@@ -6,6 +6,11 @@
 // copies of the logs of unreachable nodes (exchange.go). A new copy starts with the last hour, and
 // older records are backfilled slowly into a separate copy (backfill.go).
 //
+// From cluster version 9 the lines travel as an audit.Block, which the owner compresses once for all
+// members (feeds.go), and which they store as it is. They check every record of a quiet log, but
+// only a random sample of a busy log's blocks (sampling.go). Call carries the requests of other
+// packages (topics.go).
+//
 // A copy is stored in nodes/<node ID> under the directory of the node's own log. Readers and
 // audit.Verify treat it like any other log. If a node's log diverges from its copy, because a power
 // failure lost the newest lines or they were tampered with, the old lines are moved to nodes/<node
@@ -17,6 +22,8 @@
 // with lines that follow the existing ones, or invent logs of nodes that never existed. By sending
 // a lot, it can fill the volumes to the point where copies are deleted, and evict the oldest
 // records of all copies. The nodes' own logs are not affected. A member that sends requests as this
-// package does costs a quarter of one CPU and 128 KiB per batch. A request for lines that do not
-// exist makes the node read up to two files of its log.
+// package does costs a quarter of one CPU and 512 KiB per batch. A request for lines that do not
+// exist makes the node read up to two files of its log. A member whose log is busy, or claims to be,
+// can have a few invalid blocks stored. Readers skip those with false headers, and audit.Verify
+// reports all of them.
 package nodelogs
