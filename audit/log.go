@@ -124,6 +124,7 @@ type Log struct {
 
 	w       writer // owned by the writer's goroutine
 	current atomic.Pointer[segment]
+	synced  atomic.Uint64 // the last line that syncEvery has synced
 
 	headMu sync.Mutex
 	head   chain         // guarded by headMu

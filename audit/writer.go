@@ -327,7 +327,7 @@ func (l *Log) syncEvery() {
 	for {
 		select {
 		case <-tick.C:
-			_ = l.syncSegment(l.current.Load()) // reported by fail
+			l.syncWritten()
 		case <-l.stopped:
 			return
 		}

@@ -5,19 +5,43 @@ import (
 	"sync"
 )
 
-// durableIndexes is the set of log entries whose audit records are durable on this node but still
-// pending in the replicated state. Commands carry these indexes, so that Apply removes the pending
-// copies. Each index is carried by one command at a time. Otherwise every node's work per command
-// would grow with the number of commands in flight.
+// durableIndexes is the set of log entries whose audit records are written on this node but still
+// pending in the replicated state. Once a record is synced, a command carries its index, so that Apply
+// removes the pending copy. Each index is carried by one command at a time. Otherwise every node's
+// work per command would grow with the number of commands in flight.
 type durableIndexes struct {
-	mu      sync.Mutex
-	indexes map[uint64]bool // guarded by mu
-	free    []uint64        // guarded by mu: the indexes that no command carries
+	trail Trail
+
+	mu       sync.Mutex
+	indexes  map[uint64]bool // guarded by mu
+	unsynced []writtenRecord // guarded by mu: in the order of their lines
+	free     []uint64        // guarded by mu: the indexes that are synced, and that no command carries
+}
+
+// A writtenRecord is durable once the audit log is synced up to line.
+type writtenRecord struct{ index, line uint64 }
+
+// lines returns how far the audit log is synced and written.
+func (s *durableIndexes) lines() (synced, written uint64) {
+	if log, ok := s.trail.(interface{ Synced() (uint64, uint64) }); ok {
+		return log.Synced()
+	}
+	return 0, 0
+}
+
+// release frees the indexes whose records are synced. The caller must hold s.mu.
+func (s *durableIndexes) release() {
+	synced, _ := s.lines()
+	for len(s.unsynced) > 0 && s.unsynced[0].line <= synced {
+		s.free = append(s.free, s.unsynced[0].index)
+		s.unsynced = s.unsynced[1:]
+	}
 }
 
 // maxRecorded bounds how many entries one command carries.
 const maxRecorded = 512
 
+// add records that the audit record of a log entry has been appended.
 func (s *durableIndexes) add(index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -26,7 +50,8 @@ func (s *durableIndexes) add(index uint64) {
 	}
 	if !s.indexes[index] {
 		s.indexes[index] = true
-		s.free = append(s.free, index)
+		_, written := s.lines()
+		s.unsynced = append(s.unsynced, writtenRecord{index, written})
 	}
 }
 
@@ -40,6 +65,7 @@ func (s *durableIndexes) has(index uint64) bool {
 func (s *durableIndexes) waiting() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.release()
 	return len(s.free) > 0
 }
 
@@ -47,6 +73,7 @@ func (s *durableIndexes) waiting() bool {
 func (s *durableIndexes) take() []uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.release()
 	taken := slices.Sorted(slices.Values(s.free[:min(len(s.free), maxRecorded)]))
 	s.free = s.free[len(taken):]
 	return taken

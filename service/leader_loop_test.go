@@ -12,6 +12,9 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
+// afterSync is a time within which the audit log is synced.
+const afterSync = 1100 * time.Millisecond
+
 // lead starts a new leader, as if in another process, and runs it for a while.
 func lead(t *testing.T, s *testkit.Solo, d time.Duration) {
 	t.Helper()
@@ -104,6 +107,7 @@ func TestNewLeaderRepeatsEventIDs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := testkit.Start(t)
 		a := s.Call(t, testkit.Root, "CreateKey", obj{})
+		time.Sleep(afterSync)
 		opened := s.Apply(t, fsm.LeaderOpen{Term: 2, NodeID: "next"})
 		later := s.Call(t, testkit.Root, "CreateKey", obj{})
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
@@ -141,17 +145,26 @@ func TestReelectedLeader(t *testing.T) {
 	})
 }
 
-// Writes carry the indexes of durable records, so that pending records do not accumulate.
+// Writes carry the indexes of durable records, so that pending records do not accumulate. A record
+// that a power failure could still lose stays pending.
 func TestWritesPrune(t *testing.T) {
 	t.Parallel()
-	s := testkit.Start(t)
-	key := s.NewKey(t)
-	for i := range 20 {
-		wantCode(t, s.Call(t, testkit.Root, []string{"DisableKey", "EnableKey"}[i%2], obj{"KeyId": key}), "")
-	}
-	if got := pending(t, s); len(got) != 1 {
-		t.Errorf("%d records are pending, want the last write's", len(got))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := testkit.Start(t)
+		key := s.NewKey(t)
+		s.Prune(t)
+		for i := range 20 {
+			wantCode(t, s.Call(t, testkit.Root, []string{"DisableKey", "EnableKey"}[i%2], obj{"KeyId": key}), "")
+		}
+		if got := pending(t, s); len(got) != 20 {
+			t.Errorf("%d records are pending before the log is synced, want all 20", len(got))
+		}
+		time.Sleep(afterSync)
+		wantCode(t, s.Call(t, testkit.Root, "DisableKey", obj{"KeyId": key}), "")
+		if got := pending(t, s); len(got) != 1 {
+			t.Errorf("%d records are pending, want the last write's", len(got))
+		}
+	})
 }
 
 // A leader that cannot get a View retries until its term ends.

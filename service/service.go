@@ -48,7 +48,8 @@ type Keys interface {
 	Open(purpose, id string, sealed []byte) ([]byte, error)
 }
 
-// Trail is the durable audit log.
+// Trail is the durable audit log. If it syncs records after Append returns, it must also have the
+// method Synced of audit.Log.
 type Trail interface {
 	// Append returns when the record has been written.
 	Append(ctx context.Context, r *audit.Record) error
@@ -141,7 +142,7 @@ func New(cfg Config) *Service {
 		taskPoll: cmp.Or(cfg.DuePoll, defaultTaskPoll), drain: cfg.Drain, commandApplied: make(chan struct{}, 1),
 		job: cfg.Job, jobsChanged: make(chan struct{}, 1),
 		lastUse: newLastUseLog(), lastUseInterval: cmp.Or(cfg.UsageEvery, defaultLastUseInterval),
-		policies: policyCache{maxBytes: maxCompiled},
+		policies: policyCache{maxBytes: maxCompiled}, recorded: durableIndexes{trail: cfg.Trail},
 		throttle: newThrottle(cfg.Now), pools: newPools(int64(runtime.GOMAXPROCS(0))),
 	}
 	s.knownActions = sync.OnceValue(s.actions)

@@ -94,7 +94,7 @@ var auditBugs = []bug{
 	{"record-not-synced",
 		unless("audit/writer.go", "l.cfg.Sync")},
 	{"no-periodic-sync",
-		omit("audit/writer.go", "_ = ", "l.syncSegment(l.current.Load())")},
+		omit("audit/synced.go", "_ = ", "l.syncSegment(l.current.Load())")},
 	{"no-rewrite-after-failed-sync",
 		omit("audit/writer.go", "return ", "persist(l.cfg.Dir, p.name, p.size)")},
 	{"torn-line-stays",

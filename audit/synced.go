@@ -1,0 +1,20 @@
+package audit
+
+// Synced returns the sequence numbers of the last line that a power failure cannot lose, and of the
+// last line that was written. With Config.Sync they are equal.
+func (l *Log) Synced() (synced, written uint64) {
+	written, _ = l.Head()
+	if l.cfg.Sync {
+		return written, written
+	}
+	return min(l.synced.Load(), written), written
+}
+
+// syncWritten syncs the lines that have been written. An error is reported by Healthy.
+func (l *Log) syncWritten() {
+	written, _ := l.Head()
+	_ = l.syncSegment(l.current.Load())
+	if l.failure.Load() == nil { // an earlier sync may have failed too
+		l.synced.Store(written)
+	}
+}
