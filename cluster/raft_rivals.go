@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -19,7 +20,9 @@ import (
 
 // rivals holds the recent pre-vote requests of the other candidates. Safe for concurrent use.
 type rivals struct {
-	n *Node
+	ctx    context.Context
+	voters func() []string
+	timer  *electionTimer
 	// spread is how much later than this node another follower may notice the failure: twice the
 	// longest interval between Raft's heartbeats.
 	spread time.Duration
@@ -35,23 +38,30 @@ type rival struct {
 }
 
 func newRivals(n *Node, config *raft.Config) *rivals {
-	return &rivals{n: n, spread: 2 * config.HeartbeatTimeout / 5, last: map[raft.ServerID]rival{}}
+	return &rivals{
+		ctx: n.ctx, voters: n.voters, timer: n.timer,
+		spread: 2 * config.HeartbeatTimeout / 5, last: map[raft.ServerID]rival{},
+	}
 }
 
-// saw records an incoming request.
+// saw records an incoming request, and forgets those that no election can still need.
 func (r *rivals) saw(request *raft.RequestPreVoteRequest) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	maps.DeleteFunc(r.last, func(_ raft.ServerID, o rival) bool { return time.Since(o.at) > maxElectionTimeout })
 	r.last[raft.ServerID(request.ID)] = rival{request, time.Now()}
 	r.count.Raise(r.count.Load() + 1)
 }
 
-// recent returns the requests for term that arrived after since.
-func (r *rivals) recent(term uint64, since time.Time) map[raft.ServerID]rival {
+// recent returns the voters' requests for term that arrived after since. A member that has lost its
+// vote may not know that yet, and cannot win.
+func (r *rivals) recent(voters []string, term uint64, since time.Time) map[raft.ServerID]rival {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	found := maps.Clone(r.last)
-	maps.DeleteFunc(found, func(_ raft.ServerID, o rival) bool { return o.Term != term || o.at.Before(since) })
+	maps.DeleteFunc(found, func(id raft.ServerID, o rival) bool {
+		return o.Term != term || o.at.Before(since) || !slices.Contains(voters, string(id))
+	})
 	return found
 }
 
@@ -71,7 +81,7 @@ func (r *rivals) ask(voter raft.ServerID, own *raft.RequestPreVoteRequest, respo
 	if response.Granted && anyBetter(others, own) {
 		// That candidate must store its term and vote first. The wait is bounded, because it may be
 		// unable to win.
-		sleep(r.n.ctx, min(r.spread/2+voterWrites*r.n.timer.writeTime(), maxElectionTimeout/2))
+		sleep(r.ctx, min(r.spread/2+voterWrites*r.timer.writeTime(), maxElectionTimeout/2))
 	}
 	return nil
 }
@@ -79,13 +89,13 @@ func (r *rivals) ask(voter raft.ServerID, own *raft.RequestPreVoteRequest, respo
 // await returns the requests for term that arrive within spread of began. It returns as soon as it has
 // those of all voters except this node and the failed leader.
 func (r *rivals) await(term uint64, began time.Time) map[raft.ServerID]rival {
-	ctx, cancel := context.WithDeadline(r.n.ctx, began.Add(r.spread))
+	ctx, cancel := context.WithDeadline(r.ctx, began.Add(r.spread))
 	defer cancel()
-	expected := len(r.n.voters()) - 2
+	voters := r.voters()
 	for {
 		seen := r.count.Load()
-		others := r.recent(term, began.Add(-r.spread))
-		if len(others) >= expected || r.count.Wait(ctx, seen+1) != nil {
+		others := r.recent(voters, term, began.Add(-r.spread))
+		if len(others) >= len(voters)-2 || r.count.Wait(ctx, seen+1) != nil {
 			return others
 		}
 	}
