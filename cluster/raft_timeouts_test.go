@@ -12,9 +12,17 @@ import (
 )
 
 // A slowDisk delays Raft's writes. Each transaction of bbolt takes two syncs.
-type slowDisk struct{ sync atomic.Int64 }
+type slowDisk struct {
+	sync       atomic.Int64
+	hangsUntil atomic.Int64 // in Unix nanoseconds
+}
 
-func (d *slowDisk) commit() { time.Sleep(2 * time.Duration(d.sync.Load())) }
+func (d *slowDisk) commit() {
+	time.Sleep(max(2*time.Duration(d.sync.Load()), time.Until(time.Unix(0, d.hangsUntil.Load()))))
+}
+
+// hang lets no write finish for the given time.
+func (d *slowDisk) hang(length time.Duration) { d.hangsUntil.Store(time.Now().Add(length).UnixNano()) }
 
 type slowDiskLog struct {
 	raft.LogStore

@@ -96,22 +96,32 @@ func (n *Network) cut(at time.Time, routes []Route) {
 func (n *Network) Restore(routes ...Route) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.restore(routes)
+	n.restore(routes, maxRetransmit)
+}
+
+// Hold keeps the packets on the routes back for d, as the buffers of a stalled process do, and then
+// delivers them at once.
+func (n *Network) Hold(d time.Duration, routes ...Route) {
+	n.Cut(routes...)
+	time.Sleep(d)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.restore(routes, latency)
 }
 
 // Heal restores all routes and cancels all power losses.
 func (n *Network) Heal() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.restore(slices.Collect(maps.Keys(n.cuts)))
+	n.restore(slices.Collect(maps.Keys(n.cuts)), maxRetransmit)
 	clear(n.outages)
 }
 
-// restore implements Restore. The caller must hold n.mu.
-func (n *Network) restore(routes []Route) {
+// restore implements Restore. Lost packets arrive within the given time. The caller must hold n.mu.
+func (n *Network) restore(routes []Route, within time.Duration) {
 	for c := range n.conns {
 		if since, cut := n.cutSince(c.inbound()); cut {
-			c.retransmit(since, time.Now().Add(n.upTo(maxRetransmit)))
+			c.retransmit(since, time.Now().Add(n.upTo(within)))
 		}
 	}
 	for _, r := range routes {
