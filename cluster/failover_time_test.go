@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -74,4 +75,25 @@ func (b *bubble) readWithoutWaiting(ctx context.Context, i int) {
 			b.t.Errorf("a read took %v: %v", time.Since(began), err)
 		}
 	}
+}
+
+// The other candidates let the one with the highest ID go first. If its disk hangs, they elect
+// another one without splitting the vote.
+func TestPreferredCandidateCannotWin(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		const hang = 5 * time.Second
+		b, disks := newSlowBubble(t, slices.Repeat([]time.Duration{time.Millisecond}, 5)...)
+		lead := b.leader()
+		time.Sleep(time.Second) // until all logs are equal
+		others := slices.DeleteFunc([]int{0, 1, 2, 3, 4}, func(i int) bool { return i == lead })
+		slices.SortFunc(others, func(i, j int) int { return strings.Compare(b.node(j).ID(), b.node(i).ID()) })
+		disks[others[0]].hang(hang)
+		began := time.Now()
+		b.kill(lead, true)
+		b.until("another leader", time.Minute, func() bool { return b.leads.Load() != int64(lead)+1 })
+		t.Logf("a leader after %v", time.Since(began))
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("the election took %v\n%s", took, b.trace.last(60))
+		}
+	})
 }

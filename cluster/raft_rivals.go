@@ -78,10 +78,11 @@ func (r *rivals) ask(voter raft.ServerID, own *raft.RequestPreVoteRequest, respo
 			return err
 		}
 	}
-	if response.Granted && anyBetter(others, own) {
-		// That candidate must store its term and vote first. The wait is bounded, because it may be
+	if better := countBetter(others, own); response.Granted && better > 0 {
+		// Each better candidate gets a turn to store its term and vote, because the best one may be
 		// unable to win.
-		sleep(r.ctx, min(r.spread/2+voterWrites*r.timer.writeTime(), maxElectionTimeout/2))
+		turn := r.spread/2 + voterWrites*r.timer.writeTime()
+		sleep(r.ctx, min(time.Duration(better)*turn, maxElectionTimeout/2))
 	}
 	return nil
 }
@@ -101,12 +102,12 @@ func (r *rivals) await(term uint64, began time.Time) map[raft.ServerID]rival {
 	}
 }
 
-// anyBetter reports whether another candidate has a later log, or the same log and a higher ID.
-func anyBetter(others map[raft.ServerID]rival, own *raft.RequestPreVoteRequest) bool {
+// countBetter counts the candidates that have a later log, or the same log and a higher ID.
+func countBetter(others map[raft.ServerID]rival, own *raft.RequestPreVoteRequest) (count int) {
 	for _, o := range others {
 		if cmp.Or(cmp.Compare(o.LastLogTerm, own.LastLogTerm), cmp.Compare(o.LastLogIndex, own.LastLogIndex), bytes.Compare(o.ID, own.ID)) > 0 {
-			return true
+			count++
 		}
 	}
-	return false
+	return count
 }
