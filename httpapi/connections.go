@@ -119,7 +119,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &connection{Conn: accepted, all: l.all}
+	c := &connection{Conn: directTCP(accepted), all: l.all}
 	c.lastActive.Store(time.Now().UnixNano())
 	for {
 		victim, ok := l.all.add(c)
