@@ -214,8 +214,8 @@ func (c *copyFollower) merge(first uint64, list []filter) bool {
 	return true
 }
 
-// differs reports whether the records of a block have another filter than f. It cannot tell if the
-// copy lacks some of them.
+// differs reports whether the records of a block have another filter than f. If the copy lacks some
+// of them, f may have more.
 func (c *copyFollower) differs(block uint64, f *filter) bool {
 	s, count := newSegment(0), uint64(0)
 	c.l.lines(block*c.l.blockLines, c.l.blockLines, func(e *Event) {
@@ -223,7 +223,8 @@ func (c *copyFollower) differs(block uint64, f *filter) bool {
 		count++
 	})
 	if count != c.l.blockLines {
-		return false
+		s.merge(0, f)
+		return s.filters(0, 1)[0] != *f
 	}
 	if !c.checked {
 		c.l.logger.Debug("audit: receiving the index of another node's busy log", "log", c.l.Name)

@@ -110,6 +110,11 @@ func (p *pair) ask(ctx context.Context, request []byte) ([]byte, error) {
 // add writes events, and waits.
 func (p *pair) add(events int, wait time.Duration) {
 	p.grow(events)
+	p.publish(wait)
+}
+
+// publish announces the lines that were written, and waits.
+func (p *pair) publish(wait time.Duration) {
 	p.change(func() {
 		p.head = p.last["a"]
 		close(p.grown)
@@ -295,6 +300,42 @@ func TestLaterLieIsFound(t *testing.T) {
 		}
 		p.check(&trail.Query{Limit: 1000, From: began - 10, Conditions: []trail.Condition{{Attribute: trail.EventName, Values: []string{"n1"}}}})
 	})
+}
+
+// Damaged lines are no reason to distrust an owner, and do not keep its index from being checked.
+func TestIncompleteBlocksAreChecked(t *testing.T) {
+	t.Parallel()
+	for _, lies := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newPair(t, 1)
+			p.add(1, 2*time.Second)
+			p.change(func() {
+				p.fault = func(_ context.Context, answer []byte) ([]byte, error) {
+					for at := 24; lies && at < len(answer); at += 8208 {
+						clear(answer[at : at+16])
+					}
+					return answer, nil
+				}
+			})
+			p.grow(30)
+			p.publish(time.Second / 4) // the owner has indexed them
+			files, _ := filepath.Glob(filepath.Join(p.log().Dir, "*.jsonl"))
+			text, err := os.ReadFile(files[1])
+			if err != nil {
+				t.Fatal(err)
+			}
+			for i, line := range slices.Collect(bytes.Lines(text)) {
+				if i%testBlock == 0 {
+					line[len(`{"userIdentity"`)] = '!'
+				}
+			}
+			replace(t, files[1], text)
+			p.publish(2 * time.Second)
+			if p.stop(); p.requests == 0 || lies != strings.Contains(p.logged.String(), "does not match") {
+				t.Errorf("lies: %v; %d requests; logged: %s", lies, p.requests, &p.logged)
+			}
+		})
+	}
 }
 
 // A copy that was cut back and has grown again is not searched with its earlier index.
