@@ -233,6 +233,9 @@ type routes struct {
 // ServeHTTP implements http.Handler. Nearly all requests are POSTs to /, which bypass the router.
 func (r *routes) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	if req.Method == http.MethodPost && req.URL.Path == "/" {
+		if req.ProtoMajor == 2 {
+			growStack(0)
+		}
 		r.call.ServeHTTP(w, req)
 		r.server.offerFastPath(w, req)
 		return
