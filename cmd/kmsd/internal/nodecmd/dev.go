@@ -122,6 +122,7 @@ func (d *Dev) Run(ctx context.Context, std *cli.Streams) error {
 	std.QueueLog(log.Handler)
 	harden.AbortOnPanic()
 	tuneGC(std.Getenv)
+	defer startWithLargerStacks()()
 	cfg := &node.DevConfig{
 		Nodes: d.Nodes, Listen: d.Listen, Data: d.Data, Account: d.Account, KMIPListen: d.KMIPListen, KMIPNames: d.KMIPName,
 		AccessKeyID: d.AccessKeyID, SecretAccessKey: d.SecretAccessKey, DroppedLogLines: std.Queue.Dropped,

@@ -42,6 +42,7 @@ func (c *Server) Run(ctx context.Context, std *cli.Streams) error {
 	std.QueueLog(c.Config.Log.Handler)
 	harden.AbortOnPanic()
 	tuneGC(std.Getenv)
+	defer startWithLargerStacks()()
 	log := c.Config.Log.Logger(std.Err)
 	m, err := c.open(ctx, log, std)
 	switch {
