@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -87,6 +88,30 @@ func testBrokenBodyKeepsTheConnectionOpen(t *testing.T) {
 	if connections != 1 {
 		t.Errorf("%d connections were made, want one", connections)
 	}
+}
+
+// An HTTP/2 body that stalls gets the same time and the same response as in TestSlowClients.
+func TestStalledStream(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cert := certificate(t)
+		l := startInMemory(t, newFakeService(t), func(c *httpapi.Config) {
+			c.TLS = &tls.Config{Certificates: []tls.Certificate{cert}}
+		})
+		shared := http2Client(t, l)
+		stalled := signedRequest(t, "kms", "POST", "https://kms/", kmsHeader("Encrypt"), "{}", now)
+		body, end := io.Pipe()
+		defer end.Close()
+		stalled.Body = body
+		go func() { _, _ = io.WriteString(end, "{") }()
+		began := time.Now()
+		if got := statusOf(t, shared, stalled); got != http.StatusServiceUnavailable || time.Since(began) != 10*time.Second {
+			t.Errorf("got %d after %v, want 503 after 10 s", got, time.Since(began))
+		}
+		if got := statusOf(t, shared, signedRequest(t, "kms", "POST", "https://kms/", kmsHeader("Encrypt"), "{}", now)); got != http.StatusOK {
+			t.Errorf("the next call: got %d", got)
+		}
+	})
 }
 
 // answered reports whether a request was answered with an error code.
