@@ -17,17 +17,18 @@ import (
 
 // A DB is the file raft.db, which holds Raft's log and its durable variables, including the term
 // and the vote. bbolt does not overwrite deleted data, so Rewrite copies the live data to a new
-// file while Raft keeps running.
+// file while Raft keeps running. After StartJournal, the newest entries are in a second file.
 //
 // Every operation holds mu for reading throughout. While mu is held for writing, no operation runs,
-// and everything that was acknowledged is in the file.
+// and everything that was acknowledged is in the files.
 type DB struct {
 	path string
 	mu   sync.RWMutex
 	bolt *raftboltdb.BoltStore // guarded by mu
 	// lost is set permanently when it is unknown which file the next start will find. Guarded by
 	// mu.
-	lost error
+	lost    error
+	journal journal
 
 	trackMu sync.Mutex
 	vars    map[string]bool // names of the variables that the file holds; guarded by trackMu
@@ -49,10 +50,12 @@ var (
 )
 
 // Open opens or creates raft.db in dir. Every write is followed by fdatasync before it returns.
-// Open returns ErrDamaged if the file is corrupt.
+// Open moves the entries of a journal that a crash has left to raft.db. It returns ErrDamaged if
+// either file is corrupt, or one is missing that the other requires.
 func Open(dir string) (*DB, error) {
 	s := &DB{path: filepath.Join(dir, fileName), vars: map[string]bool{}}
-	if err := s.readVars(); err != nil {
+	s.journal.path = filepath.Join(dir, journalName)
+	if err := errors.Join(s.checkOrphan(), s.readVars()); err != nil {
 		return nil, fmt.Errorf("reading %s: %w", fileName, err)
 	}
 	var err error
@@ -63,6 +66,9 @@ func Open(dir string) (*DB, error) {
 	// before this step.
 	if err := durable.SyncDir(dir); err != nil {
 		return nil, errors.Join(err, s.bolt.Close())
+	}
+	if err := s.log().recover(); err != nil {
+		return nil, errors.Join(fmt.Errorf("recovering %s: %w", journalName, err), s.bolt.Close())
 	}
 	return s, nil
 }
@@ -93,10 +99,18 @@ func (s *DB) use(op func(*raftboltdb.BoltStore) error) error {
 	return op(s.bolt)
 }
 
+// log returns the whole log. The caller must hold mu.
+func (s *DB) log() journaledLog { return journaledLog{&s.journal, s.bolt} }
+
+// useLog runs an operation on the log.
+func (s *DB) useLog(op func(journaledLog) error) error {
+	return s.use(func(*raftboltdb.BoltStore) error { return op(s.log()) })
+}
+
 // FirstIndex implements raft.LogStore.
 func (s *DB) FirstIndex() (i uint64, err error) {
-	err = s.use(func(b *raftboltdb.BoltStore) error {
-		i, err = b.FirstIndex()
+	err = s.useLog(func(l journaledLog) error {
+		i, err = l.FirstIndex()
 		return err
 	})
 	return i, err
@@ -104,8 +118,8 @@ func (s *DB) FirstIndex() (i uint64, err error) {
 
 // LastIndex implements raft.LogStore.
 func (s *DB) LastIndex() (i uint64, err error) {
-	err = s.use(func(b *raftboltdb.BoltStore) error {
-		i, err = b.LastIndex()
+	err = s.useLog(func(l journaledLog) error {
+		i, err = l.LastIndex()
 		return err
 	})
 	return i, err
@@ -113,7 +127,7 @@ func (s *DB) LastIndex() (i uint64, err error) {
 
 // GetLog implements raft.LogStore.
 func (s *DB) GetLog(index uint64, log *raft.Log) error {
-	return s.use(func(b *raftboltdb.BoltStore) error { return b.GetLog(index, log) })
+	return s.useLog(func(l journaledLog) error { return l.GetLog(index, log) })
 }
 
 // StoreLog implements raft.LogStore.
@@ -121,26 +135,26 @@ func (s *DB) StoreLog(log *raft.Log) error { return s.StoreLogs([]*raft.Log{log}
 
 // StoreLogs implements raft.LogStore.
 func (s *DB) StoreLogs(logs []*raft.Log) error {
-	return s.use(func(b *raftboltdb.BoltStore) error {
+	return s.useLog(func(l journaledLog) error {
 		if len(logs) > 0 {
 			defer s.markChanged(logs[0].Index)
 		}
-		return b.StoreLogs(logs)
+		return l.StoreLogs(logs)
 	})
 }
 
 // DeleteRange implements raft.LogStore. Deletions at the beginning of the log do not count
 // as changed.
 func (s *DB) DeleteRange(first, last uint64) error {
-	return s.use(func(b *raftboltdb.BoltStore) error {
-		begin, err := b.FirstIndex()
+	return s.useLog(func(l journaledLog) error {
+		begin, err := l.FirstIndex()
 		if err != nil {
 			return err
 		}
 		if first > begin {
 			defer s.markChanged(first)
 		}
-		return b.DeleteRange(first, last)
+		return l.DeleteRange(first, last)
 	})
 }
 
@@ -242,9 +256,9 @@ func (s *DB) HasVars() bool {
 	return len(s.vars) > 0
 }
 
-// Close closes the file.
+// Close moves the journal's entries to raft.db, unless a write has failed, and closes the files.
 func (s *DB) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.bolt.Close()
+	return errors.Join(s.log().close(s.lost == nil), s.bolt.Close())
 }

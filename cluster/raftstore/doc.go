@@ -1,5 +1,6 @@
 // Package raftstore stores a node's Raft log and Raft's variables, including the term and the vote,
-// in the file raft.db. It builds on raft-boltdb and bbolt.
+// in the file raft.db. It builds on raft-boltdb and bbolt. A journal in front of that file makes an
+// append durable with one sync instead of two (DB.StartJournal).
 //
 // It guarantees the following:
 //
@@ -14,7 +15,7 @@
 // The package does not inspect entries, which are ciphertext, or decide what may be deleted, and it
 // never ignores an error. Snapshots are stored by package snapstore.
 //
-// An attacker who can write to the file can make this node vote twice or lose acknowledged entries,
-// and so make the cluster lose writes. An attacker who can read it sees the membership, and the
+// An attacker who can write to the files can make this node vote twice or lose acknowledged entries,
+// and so make the cluster lose writes. An attacker who can read them sees the membership, and the
 // time and type of each command.
 package raftstore

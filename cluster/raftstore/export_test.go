@@ -2,3 +2,21 @@ package raftstore
 
 // BoltOptions are how raft.db is opened.
 var BoltOptions = boltOptions
+
+// These give tests the journal's format.
+var (
+	EncodeHeader = encodeHeader
+	EncodeFrame  = encodeFrame
+	ParseJournal = parseJournal
+	Checksum     = checksum
+)
+
+const (
+	JournalSize = journalSize
+	PageSize    = pageSize
+)
+
+type JournalFile = journalFile
+
+// WrapJournal replaces the file of a journal that has been started.
+func (s *DB) WrapJournal(wrap func(JournalFile) JournalFile) { s.journal.setFile(wrap(s.journal.file)) }

@@ -180,7 +180,7 @@ var ErrUncertain = errors.New("it is unknown which " + fileName + " the next sta
 // complete copies the rest, so that both files have the same content. No operation runs
 // meanwhile.
 func (w *rewriter) complete(ctx context.Context) error {
-	old := w.db.bolt
+	old := w.db.log()
 	if _, err := w.copy(ctx, old); err != nil {
 		return err
 	}
@@ -188,7 +188,7 @@ func (w *rewriter) complete(ctx context.Context) error {
 		return err
 	}
 	for name := range w.db.vars {
-		if err := copyVar(w.to, old, []byte(name)); err != nil {
+		if err := copyVar(w.to, old.bolt, []byte(name)); err != nil {
 			return err
 		}
 	}
@@ -197,7 +197,7 @@ func (w *rewriter) complete(ctx context.Context) error {
 
 // trim deletes entries at the beginning of the new log that the old file no longer has.
 // Then it checks that both logs have the same range.
-func (w *rewriter) trim(old *raftboltdb.BoltStore) error {
+func (w *rewriter) trim(old raft.LogStore) error {
 	first, last, err := Bounds(old)
 	if err != nil {
 		return err

@@ -165,7 +165,7 @@ func TestRewriteWhileRaftWrites(t *testing.T) {
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	dir := t.TempDir()
-	db, m := open(t, dir), newLogModel()
+	db, m := openJournaled(t, dir), newLogModel()
 	ctx, stop := context.WithCancel(t.Context())
 	rewrites := make(chan int)
 	go func() {
@@ -205,10 +205,10 @@ func TestRewriteWhileRaftWrites(t *testing.T) {
 	m.append(t, db, m.last+1, 99, 3, 100)
 	m.set(t, db, "CurrentTerm", 99)
 	m.check(t, db)
-	wantNoOtherFiles(t, dir)
 	if err := db.Close(); err != nil {
 		t.Fatal(err)
 	}
+	wantNoOtherFiles(t, dir)
 	db = open(t, dir) // the file in place is the one that received the writes
 	m.check(t, db)
 	if err := errors.Join(rewrite(t.Context(), db, nil), db.Close()); err != nil { // knows the variables' names from the file
@@ -383,7 +383,7 @@ func TestRewriteCatchesUp(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
-			db, m := open(t, dir), newLogModel()
+			db, m := openJournaled(t, dir), newLogModel()
 			m.append(t, db, 1, 1, 100, 100)
 			m.cut(t, db, 40)
 			m.set(t, db, "CurrentTerm", 7)
@@ -397,10 +397,11 @@ func TestRewriteCatchesUp(t *testing.T) {
 				t.Fatal(err)
 			}
 			m.check(t, db)
+			image := crashed(t, dir)
 			if err := db.Close(); err != nil {
 				t.Fatal(err)
 			}
-			db = open(t, dir)
+			db = open(t, image)
 			defer db.Close()
 			m.check(t, db)
 		})

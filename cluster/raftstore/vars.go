@@ -11,7 +11,7 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 )
 
-// ErrDamaged is returned by Open for a file whose pages are corrupt.
+// ErrDamaged is returned by Open if raft.db or its journal is corrupt, or one lacks the other.
 var ErrDamaged = errors.New("the file is damaged")
 
 // boltVars is where raft-boltdb keeps the variables.

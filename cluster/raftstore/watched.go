@@ -129,10 +129,13 @@ func (s *WatchedVars) check(err error) error {
 	return err
 }
 
-// IsFailedSync reports whether err may come from syncing the file. bbolt returns sync errors as
+// IsFailedSync reports whether err may come from syncing a file. bbolt returns sync errors as
 // bare system errors. Errors from writing or growing the file include its path, and occur before
 // any sync.
 func IsFailedSync(err error) bool {
+	if errors.Is(err, errJournalSync) {
+		return true
+	}
 	var path *fs.PathError
 	var system syscall.Errno
 	return errors.As(err, &system) && !errors.As(err, &path) || strings.Contains(fmt.Sprint(err), "file sync error")

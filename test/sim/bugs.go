@@ -44,6 +44,15 @@ var consensusBugs = []bug{
 var storageBugs = []bug{
 	{"raft-log-not-synced",
 		edit{"cluster/raftstore/db.go", "NoSync:                  false,", "NoSync: BUG,"}},
+	{"journal-not-synced",
+		omit("cluster/raftstore/journal.go", "if err := ", "j.file.Datasync()")},
+	{"journal-not-wiped",
+		omit("cluster/raftstore/journal.go", "if err := ", "l.wipe()")},
+	{"journal-not-replayed",
+		edit{"cluster/raftstore/journal_format.go", "case l.Index <= last:", "case BUG || l.Index <= last:"}},
+	{"full-journal-not-moved",
+		edit{"cluster/raftstore/journal.go", "if l.accepts(logs) {",
+			"if BUG && l.end == journalSize { l.end = pageSize }; if l.accepts(logs) {"}},
 	{"file-renamed-before-sync",
 		omit("internal/durable/file.go", "if err := ", "f.tmp.Sync()")},
 	{"rename-not-synced",
@@ -51,7 +60,7 @@ var storageBugs = []bug{
 	{"snapshot-not-synced",
 		omit("cluster/snapstore/sink.go", "k.buffer.Flush(), ", "k.file.Sync()")},
 	{"failed-log-write-ignored",
-		edit{"cluster/raftstore/db.go", "return b.StoreLogs(logs)", "err := b.StoreLogs(logs); if BUG { return nil }; return err"}},
+		edit{"cluster/raftstore/db.go", "return l.StoreLogs(logs)", "err := l.StoreLogs(logs); if BUG { return nil }; return err"}},
 }
 
 var leaseBugs = []bug{

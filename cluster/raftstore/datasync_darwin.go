@@ -1,0 +1,3 @@
+package raftstore
+
+func (f osFile) Datasync() error { return f.Sync() }
