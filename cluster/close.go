@@ -128,7 +128,7 @@ func (n *Node) stop() error {
 	close(n.raftStopped)
 	n.raftWork.Wait()
 	n.metrics.unregister()
-	errs = append(errs, n.store.Close())
+	errs = append(errs, n.closeStore())
 	if n.left.Load() {
 		errs = append(errs, n.dir.erase())
 	}

@@ -43,6 +43,7 @@ const (
 	purposeStoredGossip = "kmsd/gossip-kept/v1"
 	purposeRoot         = "kmsd/root/v1"
 	nodeFormat          = 1
+	nodeFormatJournal   = 2 // the same fields; the Raft log may have a journal
 )
 
 // dataDir is a node's directory.
@@ -154,8 +155,8 @@ func (d dataDir) requireMember() error {
 // readNode reads node.json.
 func (d dataDir) readNode() (f nodeFile, err error) {
 	err = d.readJSON(fileNode, &f)
-	if err == nil && f.Format != nodeFormat {
-		err = fmt.Errorf("%s has format %d, this build reads %d", fileNode, f.Format, nodeFormat)
+	if err == nil && f.Format != nodeFormat && f.Format != nodeFormatJournal {
+		err = fmt.Errorf("%s has format %d, this build reads up to %d: install a newer release", fileNode, f.Format, nodeFormatJournal)
 	}
 	return f, err
 }

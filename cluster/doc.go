@@ -20,9 +20,9 @@
 //
 // # Disk failures
 //
-//   - If raft.db cannot be written, read or synced, or is removed while in use, the node stops with
-//     ExitRestart. After a failed fsync the disk may lack data that the node acknowledged, so the
-//     node resyncs the whole state (stateloss_marker.go).
+//   - If raft.db or its journal cannot be written, read or synced, or is removed while in use, the
+//     node stops with ExitRestart. After a failed fsync the disk may lack data that the node
+//     acknowledged, so the node resyncs the whole state (stateloss_marker.go).
 //   - If a snapshot cannot be written or does not fit on the disk, the partial snapshot is removed
 //     and the log keeps growing. The node reports this (Status.Snapshots) and retries.
 //   - If the newest snapshot is damaged, the node uses the previous snapshot and the log, and

@@ -180,7 +180,7 @@ func copyDir(t *testing.T, from, to string) {
 	}
 }
 
-// wantNoExtraFiles checks that Raft's directory contains nothing except raft.db and the snapshots.
+// wantNoExtraFiles checks that Raft's directory contains nothing except the log and the snapshots.
 func wantNoExtraFiles(t *testing.T, dir string) {
 	t.Helper()
 	entries, err := os.ReadDir(dir)
@@ -188,7 +188,7 @@ func wantNoExtraFiles(t *testing.T, dir string) {
 		t.Fatal(err)
 	}
 	for _, e := range entries {
-		if e.Name() != "raft.db" && e.Name() != "snapshots" {
+		if e.Name() != "raft.db" && e.Name() != "raft.journal" && e.Name() != "snapshots" {
 			t.Errorf("%s was left behind", e.Name())
 		}
 	}

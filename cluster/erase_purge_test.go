@@ -96,6 +96,7 @@ func raftVars(t *testing.T, dir string) map[string]string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	delete(out, "JournalID") // not Raft's; it differs for each process
 	return out
 }
 

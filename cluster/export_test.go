@@ -241,6 +241,9 @@ func (n *Node) PurgeHour(t time.Time) int64 { return (&purger{n: n}).hour(t) }
 // BreakStore makes every later use of Raft's file fail, as if the disk were gone.
 func (n *Node) BreakStore() error { return n.store.Close() }
 
+// HasJournal reports whether the log is written through its journal.
+func (n *Node) HasJournal() bool { return n.store.HasJournal() }
+
 // SetSnapshotFile replaces the file of every snapshot that is written.
 func (c *Config) SetSnapshotFile(f func(*os.File) snapstore.File) { c.hooks.snapshot = f }
 

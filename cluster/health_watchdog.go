@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"slices"
 	"time"
 
@@ -66,7 +65,7 @@ func (n *Node) watchDisk() {
 // isLogRemoved reports whether the Raft log was deleted, or its volume unmounted, while in use.
 // Writes still succeed in that case, but their data is lost.
 func (n *Node) isLogRemoved() (bool, error) {
-	_, err := os.Stat(n.store.Path())
+	err := n.store.CheckFiles()
 	return errors.Is(err, fs.ErrNotExist), fmt.Errorf("the Raft log was removed while it was in use: %w", err)
 }
 

@@ -231,6 +231,7 @@ func (n *Node) open(ctx context.Context) error {
 	n.work.Go(n.watchFormer)
 	n.work.Go(n.watchDisk)
 	n.work.Go(n.watchRaft)
+	n.work.Go(n.startJournal)
 	n.work.Go(n.purgeLoop)
 	n.work.Go(n.rootRotationLoop)
 	n.work.Go(n.replaceDamaged)
@@ -330,8 +331,8 @@ func (n *Node) openStores(config *raft.Config) (err error) {
 		base = failpointLog{base}
 	}
 	watched := &raftstore.WatchedLog{
-		LogStore: timedLog{base, n.timer}, Leads: func() bool { return n.lead.Load() != nil }, Fail: n.storeFailed, Limit: n.cfg.hooks.writeTimeout,
-		Configured: n.configured,
+		LogStore: timedLog{base, n.timer, n.store.HasJournal}, Leads: func() bool { return n.lead.Load() != nil }, Fail: n.storeFailed,
+		Limit: n.cfg.hooks.writeTimeout, Configured: n.configured,
 	}
 	if n.logs, err = raft.NewLogCache(raftCache, retainingLog{watched, n}); err != nil {
 		return err

@@ -160,10 +160,12 @@ func (n *Node) voters() (ids []string) {
 	return ids
 }
 
-// timedLog reports the duration of appends to an electionTimer.
+// timedLog reports the duration of appends to an electionTimer. An append to the journal counts
+// double, because it takes one sync, and each write of an election takes two.
 type timedLog struct {
 	raft.LogStore
-	timer *electionTimer
+	timer      *electionTimer
+	hasJournal func() bool
 }
 
 // StoreLog implements raft.LogStore.
@@ -171,8 +173,13 @@ func (s timedLog) StoreLog(log *raft.Log) error { return s.StoreLogs([]*raft.Log
 
 // StoreLogs implements raft.LogStore.
 func (s timedLog) StoreLogs(logs []*raft.Log) error {
-	defer s.timer.wrote(time.Now())
-	return s.LogStore.StoreLogs(logs)
+	start := time.Now()
+	err := s.LogStore.StoreLogs(logs)
+	if s.hasJournal() {
+		start = start.Add(-time.Since(start))
+	}
+	s.timer.wrote(start)
+	return err
 }
 
 // timedVars does the same for term and vote, and reports the term.

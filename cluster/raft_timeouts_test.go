@@ -9,16 +9,20 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/cluster/raftstore"
 )
 
-// A slowDisk delays Raft's writes. Each transaction of bbolt takes two syncs.
+// A slowDisk delays Raft's writes. Each transaction of bbolt takes two syncs, and an append to the
+// journal takes one.
 type slowDisk struct {
 	sync       atomic.Int64
 	hangsUntil atomic.Int64 // in Unix nanoseconds
 }
 
-func (d *slowDisk) commit() {
-	time.Sleep(max(2*time.Duration(d.sync.Load()), time.Until(time.Unix(0, d.hangsUntil.Load()))))
+func (d *slowDisk) commit() { d.wait(2) }
+
+func (d *slowDisk) wait(syncs time.Duration) {
+	time.Sleep(max(syncs*time.Duration(d.sync.Load()), time.Until(time.Unix(0, d.hangsUntil.Load()))))
 }
 
 // hang lets no write finish for the given time.
@@ -30,7 +34,11 @@ type slowDiskLog struct {
 }
 
 func (s slowDiskLog) StoreLogs(logs []*raft.Log) error {
-	s.commit()
+	if s.LogStore.(*raftstore.DB).HasJournal() {
+		s.wait(1)
+	} else {
+		s.commit()
+	}
 	return s.LogStore.StoreLogs(logs)
 }
 

@@ -18,7 +18,7 @@ import (
 // A member has lost state if its disk may lack something that it has promised to other members: log
 // entries that it acknowledged, or a vote. There are three causes.
 //
-//   - An fsync of raft.db failed. The kernel marks the pages as clean anyway and keeps serving them
+//   - An fsync of the log failed. The kernel marks the pages as clean anyway and keeps serving them
 //     from the page cache until they are evicted or the machine loses power. The next process would
 //     build on them. Copying the file proves nothing, because the copy is read from the same cache.
 //   - The disk was rolled back to an older image. The other members detect this, because they track
@@ -84,7 +84,7 @@ func (n *Node) markStateLoss(why string) {
 	}
 }
 
-// storeFailed stops the node after an error from raft.db.
+// storeFailed stops the node after an error from raft.db or its journal.
 func (n *Node) storeFailed(err error) {
 	if raftstore.IsFailedSync(err) && !n.fatal.failed.Load() {
 		n.fatal.refuse()

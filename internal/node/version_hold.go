@@ -18,7 +18,7 @@ var featuresSince = map[uint32][]string{
 	6: {"kmsd restore of a whole cluster", "tracking which keys are in no backup", "extra backups of new keys"},
 	7: {"Secrets Manager", "Parameter Store", "console sign-in links", "storage quotas"},
 	8: {"KMIP"},
-	9: {"compressed copies of audit logs"},
+	9: {"compressed copies of audit logs", "faster writes"},
 }
 
 // waitingFeatures lists the features that this release has but the cluster's version lacks.

@@ -37,7 +37,11 @@ func countWrites(t *testing.T) bool {
 	trace := filepath.Join(dir, "trace")
 	data := filepath.Join(dir, "data")
 	c := startCluster(t, func(p *process) { underStrace(t, p, trace) }, "--data", data)
-	logs := openLogs(t, trace, data)
+	var logs map[string]int
+	until(t, "the journals", func() bool {
+		logs = openLogs(t, trace, data)
+		return len(logs) == 6
+	})
 	client := c.kms(0, c.region)
 	lead, ok := c.leads(t)
 	if !ok {
@@ -64,6 +68,9 @@ func countWrites(t *testing.T) bool {
 	}
 	for _, w := range wrong {
 		t.Error(w)
+	}
+	if n := before[lead] - first[lead]; n > serial*3/2 {
+		t.Errorf("the leader synced its log %d times for %d writes, want about one sync each", n, serial)
 	}
 	keysPerSnapshot := 0
 	for i := range c.nodes {
@@ -125,20 +132,18 @@ func lines(t *testing.T, trace string) []string {
 // opened is a call of openat that gave a file.
 var opened = regexp.MustCompile(`^openat\(.*, "([^"]*)", .*\) = (\d+)$`)
 
-// openLogs returns the number of each node's log file.
+// openLogs maps the descriptors of raft.db and its journal to their nodes.
 func openLogs(t *testing.T, trace, data string) map[string]int {
 	t.Helper()
 	logs := map[string]int{}
 	for _, line := range lines(t, trace) {
 		m := opened.FindStringSubmatch(line)
 		for i := range 3 {
-			if m != nil && m[1] == filepath.Join(data, fmt.Sprint("node", i), "raft", "raft.db") {
+			dir := filepath.Join(data, fmt.Sprint("node", i), "raft")
+			if m != nil && (m[1] == filepath.Join(dir, "raft.db") || m[1] == filepath.Join(dir, "raft.journal")) {
 				logs[m[2]] = i
 			}
 		}
-	}
-	if len(logs) != 3 {
-		t.Fatalf("found the logs %v of 3 nodes", logs)
 	}
 	return logs
 }

@@ -4,6 +4,8 @@ package integration_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -129,6 +131,25 @@ func (m *member) refusesDowngrade() {
 	m.program = m.f.program
 	m.launch()
 	m.exitsWith(codeUndecodable)
+	m.program = binary
+	m.launch()
+	m.awaitReady()
+	m.refusesJournal()
+}
+
+// refusesJournal checks that the previous program does not start with the journal that a crash has left.
+func (m *member) refusesJournal() {
+	t := m.f.t
+	t.Helper()
+	until(t, "the journal", func() bool {
+		_, err := os.Stat(filepath.Join(m.data, "raft", "raft.journal"))
+		return err == nil
+	})
+	m.crash()
+	m.program = m.f.program
+	m.launch()
+	m.exitsWith(1)
+	wantText(t, m.stderr.String(), "node.json has format 2")
 	m.program = binary
 	m.launch()
 	m.awaitReady()

@@ -1,0 +1,80 @@
+package cluster
+
+import (
+	"time"
+
+	"github.com/kmsd/kmsd/cluster/raftstore"
+)
+
+const (
+	// journalSince is the cluster version from which nodes write their logs through a journal.
+	journalSince = 9
+	// fileJournal exists while the journal is in use, and after a crash.
+	fileJournal = dirRaft + "/raft.journal"
+	// journalRetry is the delay after the journal could not be created. Writes are only slower without it.
+	journalRetry = time.Minute
+)
+
+// startJournal switches the log to its journal once the cluster version allows it. It first changes
+// the format in node.json, so that releases without a journal refuse the directory. The cluster
+// version is not enough for that: such a release would vote with an incomplete log before it learns
+// that the version's entry is committed.
+func (n *Node) startJournal() {
+	for n.awaitJournalVersion() {
+		err := n.setFormat(nodeFormatJournal)
+		if err == nil {
+			err = n.store.StartJournal()
+		}
+		switch {
+		case err == nil:
+			return
+		case raftstore.IsFailedSync(err):
+			n.storeFailed(err)
+			return
+		}
+		n.log.Warn("cannot create the journal of the Raft log: writes are slower until a retry succeeds", "err", err)
+		sleep(n.ctx, journalRetry)
+	}
+}
+
+// awaitJournalVersion returns false if the node stops first. It also waits for a leader, so that no
+// election is delayed, and for verifyState, which may write node.json too.
+func (n *Node) awaitJournalVersion() bool {
+	for _, ready := range []chan struct{}{n.stateVerified, n.caughtUp} {
+		select {
+		case <-ready:
+		case <-n.ctx.Done():
+		}
+	}
+	for n.ctx.Err() == nil {
+		seen := n.applied.Load()
+		if n.clusterVersion() >= journalSince {
+			return true
+		}
+		_ = n.applied.Wait(n.ctx, seen+1) // fails when the node stops
+	}
+	return false
+}
+
+func (n *Node) setFormat(format int) error {
+	file := n.file
+	file.Format = format
+	return n.dir.writeJSON(fileNode, file)
+}
+
+// closeStore closes the log, which moves the journal's entries to raft.db. It then restores the format
+// in node.json, so that an older release reports the cluster version, with ExitUndecodable.
+func (n *Node) closeStore() error {
+	hadJournal := n.store.HasJournal()
+	err := n.store.Close()
+	if raftstore.IsFailedSync(err) && !n.left.Load() {
+		n.storeFailed(err)
+	}
+	if err != nil || !hadJournal || n.fatal.failed.Load() {
+		return err
+	}
+	if remains, err := n.dir.has(fileJournal); err == nil && !remains {
+		_ = n.setFormat(nodeFormat) // the other format is safe too
+	}
+	return nil
+}
