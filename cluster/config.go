@@ -184,7 +184,7 @@ func (h *hooks) setDefaults() {
 const (
 	raftHeartbeat     = 500 * time.Millisecond // also the election timeout
 	raftLeaderLease   = 500 * time.Millisecond
-	raftCommit        = 50 * time.Millisecond // Raft tells followers of a commit up to twice this late; see announceCommits
+	raftCommit        = 50 * time.Millisecond // Raft tells followers of a commit up to twice this late; see raft_commits.go
 	raftBatch         = 256                   // entries
 	raftSnapInterval  = 60 * time.Second
 	raftSnapThreshold = 8192  // entries

@@ -212,6 +212,11 @@ func (n *Node) Kick() {
 	}
 }
 
+// AnnounceCommit does what an accepted lease heartbeat with a commit does.
+func (n *Node) AnnounceCommit(leader string, term, index uint64) {
+	n.commits.announce(logPosition{leader, term, index})
+}
+
 // ProposeRaw proposes bytes as a log entry.
 func (n *Node) ProposeRaw(ctx context.Context, entry []byte) error {
 	_, _, err := n.commit(ctx, entry)

@@ -104,6 +104,7 @@ type Node struct {
 	leaderNotice     leaderNotice
 	timer            *electionTimer
 	leaderWatch      leaderWatch
+	commits          commitRelay
 
 	ctx         context.Context // canceled when the node stops or fails
 	cancel      context.CancelFunc
@@ -182,6 +183,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		joinLimiter: newLimiter(), stateVerified: make(chan struct{}), processID: rand.Uint64() | 1,
 	}
 	n.readIndexes.kick = make(chan struct{}, 1)
+	n.commits.changed = make(chan struct{}, 1)
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.fatal = newFatalState(n.log, n.cancel)
 	n.started = n.clock.Boot()

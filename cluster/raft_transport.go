@@ -91,19 +91,26 @@ func (n *Node) relayRPCs(from <-chan raft.RPC, to chan<- raft.RPC, rivals *rival
 			switch r := m.Command.(type) {
 			case *raft.AppendEntriesRequest:
 				n.fixPrevEntry(r)
+				n.commits.saw(r)
 			case *raft.InstallSnapshotRequest:
 				n.snapshots.Expect(r)
 			case *raft.RequestPreVoteRequest:
 				rivals.saw(r)
 			}
-			select {
-			case to <- m:
-			case <-n.raftStopped:
-				return
-			}
+			n.deliver(to, m)
+		case <-n.commits.changed:
 		case <-n.raftStopped:
 			return
 		}
+		n.relayCommit(to)
+	}
+}
+
+// deliver waits until Raft has taken a message or has stopped.
+func (n *Node) deliver(to chan<- raft.RPC, m raft.RPC) {
+	select {
+	case to <- m:
+	case <-n.raftStopped:
 	}
 }
 

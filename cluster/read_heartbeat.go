@@ -21,6 +21,8 @@ const (
 	heartbeatRetryDelay = 50 * time.Millisecond
 	// namedBeats is the first cluster version in which all members can decode lease.Beat.From.
 	namedBeats = 8
+	// commitBeats is the first cluster version in which all members can decode lease.Beat.Commit.
+	commitBeats = 9
 )
 
 // handleHeartbeat handles a lease heartbeat from the node from. The lease is updated on arrival, in
@@ -41,6 +43,9 @@ func (n *Node) handleHeartbeat(ctx context.Context, from string, b lease.Beat) l
 	n.mu.Unlock()
 	if counts {
 		n.timer.metLeader(b.Term)
+		if b.Commit && n.applied.Load() < b.Index {
+			n.commits.announce(logPosition{from, b.Term, b.Index})
+		}
 		if b.Wait {
 			n.waitApplied(ctx, b.Index)
 		}
@@ -199,6 +204,9 @@ func (l *leadership) sendHeartbeat(ctx context.Context, peer string, fresh bool)
 	if n.clusterVersion() >= namedBeats {
 		b.From = n.id
 	}
+	// A deposed leader may have applied its successor's entries. Raft enters the later term before
+	// that, so the term must be checked after b.Index was read.
+	b.Commit = n.clusterVersion() >= commitBeats && n.raft.CurrentTerm() == l.term
 	ctx, cancel := context.WithTimeout(ctx, heartbeatTimeout)
 	defer cancel()
 	status, body, _, err := n.heartbeatPool.Call(ctx, peer, kindHeartbeat, encodeBeat(b), false)

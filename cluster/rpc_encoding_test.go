@@ -2,6 +2,7 @@ package cluster_test
 
 import (
 	"context"
+	"encoding/hex"
 	"testing"
 	"time"
 
@@ -29,6 +30,7 @@ func TestHeartbeatsRoundTrip(t *testing.T) {
 		},
 		{Term: 1, Revoke: true},
 		{Term: 1, From: "leader"},
+		{Term: 1, Commit: true},
 	} {
 		if got, err := cluster.DecodeBeat(cluster.EncodeBeat(b), "leader"); err != nil || got != b {
 			t.Errorf("DecodeBeat = %+v, %v; want %+v", got, err, b)
@@ -51,6 +53,23 @@ func TestHeartbeatsRoundTrip(t *testing.T) {
 		}
 		if _, err := cluster.DecodeReply(make([]byte, n)); err == nil {
 			t.Errorf("a reply of %d bytes was read", n)
+		}
+	}
+}
+
+// The encoding must never change, because members of different releases exchange it.
+func TestHeartbeatGolden(t *testing.T) {
+	t.Parallel()
+	b := lease.Beat{
+		Term: 1, Round: 2, Index: 3, Stable: 4, Wall: 5, Wait: true, From: "leader",
+		Grant: lease.Grant{Asked: lease.Reading{Boot: 6, Wall: 7}, Inc: 8, Length: 9, Index: 10},
+	}
+	const words = "0000000000000001" + "0000000000000002" + "0000000000000003" + "0000000000000004" + "0000000000000005" +
+		"0000000000000006" + "0000000000000007" + "0000000000000008" + "0000000000000009" + "000000000000000a"
+	for commit, want := range map[bool]string{false: words + "05", true: words + "0d"} {
+		b.Commit = commit
+		if got := hex.EncodeToString(cluster.EncodeBeat(b)); got != want {
+			t.Errorf("with Commit %v: %s, want %s", commit, got, want)
 		}
 	}
 }

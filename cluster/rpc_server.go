@@ -180,6 +180,7 @@ const (
 	beatWait   = 1
 	beatRevoke = 2
 	beatFrom   = 4 // the ID itself is taken from the connection
+	beatCommit = 8
 )
 
 // appendWords appends each word as 8 big-endian bytes.
@@ -204,11 +205,14 @@ func encodeBeat(b lease.Beat) []byte {
 	if b.From != "" {
 		flags |= beatFrom
 	}
+	if b.Commit {
+		flags |= beatCommit
+	}
 	return append(out, flags)
 }
 
 func decodeBeat(p []byte, sender string) (lease.Beat, error) {
-	if len(p) != beatSize || p[beatSize-1] > beatWait|beatRevoke|beatFrom {
+	if len(p) != beatSize || p[beatSize-1] > beatWait|beatRevoke|beatFrom|beatCommit {
 		return lease.Beat{}, peernet.ErrFrame
 	}
 	if p[beatSize-1]&beatFrom == 0 {
@@ -217,7 +221,7 @@ func decodeBeat(p []byte, sender string) (lease.Beat, error) {
 	u := func(i int) uint64 { return binary.BigEndian.Uint64(p[8*i:]) }
 	return lease.Beat{
 		Term: u(0), Round: u(1), From: sender, Index: u(2), Stable: u(3), Wall: int64(u(4)),
-		Wait: p[beatSize-1]&beatWait != 0, Revoke: p[beatSize-1]&beatRevoke != 0,
+		Wait: p[beatSize-1]&beatWait != 0, Revoke: p[beatSize-1]&beatRevoke != 0, Commit: p[beatSize-1]&beatCommit != 0,
 		Grant: lease.Grant{
 			Asked: lease.Reading{Boot: time.Duration(u(5)), Wall: int64(u(6))},
 			Inc:   u(7), Length: time.Duration(u(8)), Index: u(9),

@@ -47,6 +47,8 @@ type Beat struct {
 	From string
 	// Index is the index that the leader has applied.
 	Index uint64
+	// Commit promises that the committed entry at Index belongs to Term. The caller sets it.
+	Commit bool
 	// Wait asks the member to apply Index before it replies, for at most Hold.
 	Wait bool
 	// Stable is the index up to which the leader acknowledges writes.

@@ -36,6 +36,11 @@ var consensusBugs = []bug{
 		edit{"service/idempotency.go", `case c.InvocationID == "":`, `case c.InvocationID == "" || BUG:`}},
 	{"received-snapshot-ignored",
 		edit{"cluster/raft_fsm.go", "\ta.installs++\n", "\tif BUG && a.machine.Index() > 0 { return nil }; a.installs++\n"}},
+	{"commit-ignores-divergent-log",
+		edit{"cluster/raft_commitrelay.go", "if c, ok := n.commits.next(); ok {",
+			"if c := n.commits.announced.Load(); BUG && c != nil && *c != n.commits.relayed { n.commits.relayed = *c; " +
+				"r := n.commitRequest(c.leader, c.term, c.index, c.term); r.PrevLogEntry = 0; " +
+				"n.deliver(to, raft.RPC{Command: r, RespChan: make(chan raft.RPCResponse, 1)}) }; if c, ok := n.commits.next(); ok {"}},
 	{"term-not-stored",
 		edit{"cluster/raftstore/db.go", "if string(name) == varVoteTerm {",
 			`if BUG && string(name) == "CurrentTerm" && value > 2 { return nil }; if string(name) == varVoteTerm {`}},

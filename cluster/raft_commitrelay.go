@@ -1,0 +1,59 @@
+package cluster
+
+import (
+	"sync/atomic"
+
+	"github.com/hashicorp/raft"
+)
+
+// A logPosition is an index in the log of the leader of a term.
+type logPosition struct {
+	leader      string
+	term, index uint64
+}
+
+// A commitRelay turns the commit in a lease heartbeat into a commitRequest for this node's Raft, which
+// saves the leader a round trip for each write. Raft checks the request like any other, so a late or
+// reordered heartbeat has the same effect as a late or reordered AppendEntries. The relay only
+// chooses the moment, and safety does not depend on it.
+type commitRelay struct {
+	announced atomic.Pointer[logPosition] // by the last heartbeat
+	changed   chan struct{}               // wakes relayRPCs
+
+	// Only relayRPCs uses these fields.
+	received logPosition // the last entry that was passed to Raft, without the leader's ID
+	relayed  logPosition // the last commit that was passed to Raft
+}
+
+// announce records that the leader has committed an entry of its own term. It does not block.
+func (c *commitRelay) announce(commit logPosition) {
+	c.announced.Store(&commit)
+	nudge(c.changed)
+}
+
+// saw records an incoming request.
+func (c *commitRelay) saw(r *raft.AppendEntriesRequest) {
+	if len(r.Entries) > 0 {
+		c.received = logPosition{term: r.Term, index: r.Entries[len(r.Entries)-1].Index}
+	}
+}
+
+// next returns the commit to pass to Raft now, if there is one. A commit can overtake its entry, and
+// then waits for it. Each commit is passed only once, because Raft counts the request as contact with
+// the leader. If Raft rejects it, the leader's next AppendEntries has the commit.
+func (c *commitRelay) next() (logPosition, bool) {
+	commit := c.announced.Load()
+	if commit == nil || *commit == c.relayed || commit.term != c.received.term || commit.index > c.received.index {
+		return logPosition{}, false
+	}
+	c.relayed = *commit
+	return *commit, true
+}
+
+// relayCommit passes the announced commit to Raft if it is due, and ignores Raft's response.
+func (n *Node) relayCommit(to chan<- raft.RPC) {
+	if c, ok := n.commits.next(); ok {
+		request := n.commitRequest(c.leader, c.term, c.index, c.term)
+		n.deliver(to, raft.RPC{Command: request, RespChan: make(chan raft.RPCResponse, 1)})
+	}
+}
