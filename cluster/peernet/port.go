@@ -63,7 +63,8 @@ type Port struct {
 	handshakes chan struct{} // a token for each handshake
 	raft       chan *conn
 	gossip     chan net.Conn
-	done       chan struct{}
+	ctx        context.Context // canceled by Close
+	cancel     context.CancelFunc
 
 	mu     sync.Mutex
 	conns  map[*conn]struct{}       // guarded by mu; nil once closed
@@ -113,10 +114,11 @@ func Listen(cfg Config) (*Port, error) {
 	if cfg.Gossip {
 		protocols = append(protocols, trust.ProtocolGossip)
 	}
+	ctx, cancel := context.WithCancel(context.Background())
 	return &Port{
 		cfg: cfg, listener: l, protocols: protocols,
 		handshakes: make(chan struct{}, maxHandshakes), raft: make(chan *conn), gossip: make(chan net.Conn),
-		done: make(chan struct{}), conns: map[*conn]struct{}{}, heard: map[string]*atomic.Int64{},
+		ctx: ctx, cancel: cancel, conns: map[*conn]struct{}{}, heard: map[string]*atomic.Int64{},
 	}, nil
 }
 
@@ -134,7 +136,7 @@ func (p *Port) serve() {
 		c, err := p.listener.Accept()
 		if err != nil {
 			select {
-			case <-p.done:
+			case <-p.ctx.Done():
 				return
 			case <-time.After(10 * time.Millisecond): // out of file descriptors: wait for some
 				p.cfg.Logger.Warn("cannot accept a connection on the cluster port", "err", err)
@@ -152,16 +154,9 @@ func (p *Port) serve() {
 
 // handleConn performs the handshake on a new connection and passes it to its protocol's handler.
 func (p *Port) handleConn(raw net.Conn) {
-	ctx, cancel := context.WithTimeout(context.Background(), HandshakeTimeout)
+	ctx, cancel := context.WithTimeout(p.ctx, HandshakeTimeout)
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
-	go func() { // so that a handshake does not delay Close
-		select {
-		case <-p.done:
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
 	tc := tls.Server(raw, p.cfg.Credentials().Listen(p.cfg.Accept, p.cfg.Wall, p.protocols...))
 	err := tc.HandshakeContext(ctx)
 	<-p.handshakes
@@ -198,7 +193,7 @@ func (p *Port) route(c *conn) {
 func pass[C net.Conn](p *Port, to chan<- C, c C) {
 	select {
 	case to <- c:
-	case <-p.done:
+	case <-p.ctx.Done():
 		_ = c.Close()
 	}
 }
@@ -321,13 +316,14 @@ func (p *Port) dialAt(ctx context.Context, addr, nodeID, protocol string, share 
 	return p.track(tc)
 }
 
-// Close stops listening, closes every connection and waits for the Port's own goroutines.
+// Close stops listening, cancels Raft's dials, closes every connection and waits for the Port's
+// own goroutines.
 func (p *Port) Close() error {
 	p.mu.Lock()
 	conns := p.conns
 	p.conns = nil
 	if conns != nil {
-		close(p.done)
+		p.cancel()
 	}
 	p.mu.Unlock()
 	if conns == nil {

@@ -124,7 +124,7 @@ func (s streamLayer) Accept() (net.Conn, error) {
 	select {
 	case c := <-s.p.raft:
 		return &raftConn{conn: c}, nil
-	case <-s.p.done:
+	case <-s.p.ctx.Done():
 		return nil, net.ErrClosed
 	}
 }
@@ -135,7 +135,7 @@ func (s streamLayer) Close() error { return s.p.Close() }
 func (s streamLayer) Addr() net.Addr { return nodeAddr(s.p.cfg.NodeID) }
 
 func (s streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := context.WithTimeout(s.p.ctx, timeout)
 	defer cancel()
 	c, err := s.p.dial(ctx, string(address), trust.ProtocolRaft)
 	if err != nil {
