@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"time"
 
 	"github.com/kmsd/kmsd/cluster/peernet"
@@ -97,7 +98,8 @@ func (n *Node) callLeader(ctx context.Context, member string, kind peernet.Kind,
 }
 
 // execute runs a call on this node.
-func (n *Node) execute(ctx context.Context, call []byte) ([]byte, uint64, error) {
+func (n *Node) execute(ctx context.Context, call []byte) (reply []byte, index uint64, err error) {
+	defer n.recoverCall(&err)
 	if n.closing.Load() || n.fatal.failed.Load() {
 		return nil, 0, kms.ErrUnavailable
 	}
@@ -106,6 +108,19 @@ func (n *Node) execute(ctx context.Context, call []byte) ([]byte, uint64, error)
 		return n.handlers.Execute(ctx, call)
 	default:
 		return nil, 0, kms.ErrUnavailable
+	}
+}
+
+// errPanicked is returned for a call whose handler panicked. The call may have taken effect. It is not
+// retried, because it would probably panic again.
+var errPanicked = errors.New("the call panicked")
+
+// recoverCall turns a panic into errPanicked, so that one request cannot stop the leader and then
+// each of its successors. The logged stack contains addresses but no data.
+func (n *Node) recoverCall(err *error) {
+	if v := recover(); v != nil {
+		n.log.Error("a forwarded call panicked", "panic", v, "stack", string(debug.Stack()))
+		*err = errPanicked
 	}
 }
 

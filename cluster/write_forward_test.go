@@ -68,6 +68,27 @@ func TestErrorsTravelBack(t *testing.T) {
 	})
 }
 
+// The leader survives a panic, and the call fails without a retry, whichever node forwarded it.
+func TestPanicInAForwardedCall(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, stableLeader)
+		c.ready()
+		for i, n := range c.nodes {
+			var calls atomic.Int64
+			c.afterExecute(func(*cluster.Node, error) {
+				calls.Add(1)
+				panic("a bug")
+			})
+			_, err := n.Forward(t.Context(), []byte(newKeyID()))
+			if err == nil || errors.Is(err, kms.ErrUnavailable) || strings.Contains(err.Error(), "a bug") || calls.Load() != 1 {
+				t.Errorf("through node %d: %v after %d calls, want an internal error after one", i, err, calls.Load())
+			}
+			c.afterExecute(nil)
+			c.wantWriteVisible(i)
+		}
+	})
+}
+
 func TestForwardWithoutAMajority(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := newCluster(t, 3, nil)
