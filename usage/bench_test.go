@@ -1,11 +1,13 @@
 package usage_test
 
 import (
+	"bytes"
 	"fmt"
 	"log/slog"
 	"path/filepath"
 	"testing"
 
+	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/usage"
@@ -47,4 +49,60 @@ func BenchmarkReport(b *testing.B) {
 			}
 		})
 	}
+}
+
+// BenchmarkCopy counts 100,000 requests of another node per operation, from their lines and from
+// their totals.
+func BenchmarkCopy(b *testing.B) {
+	const requests = 100_000
+	for _, keys := range []int{10, requests} {
+		s := testkit.Start(b)
+		s.NewBlob(b, s.NewKey(b))
+		lines := requestLines(b, s.AuditDir, requests, keys)
+		count := func(c *usage.Counter) {
+			var e trail.Event
+			for i, text := range lines {
+				_ = e.Parse(text) // the log has written it
+				e.Seq = uint64(i + 2)
+				c.Add("a", &e)
+			}
+		}
+		owner, _ := openPair(b, s)
+		count(owner)
+		answers := owner.Spans()
+		run := func(name string, do func(*usage.Counter)) {
+			b.Run(fmt.Sprint(keys, " keys/", name), func(b *testing.B) {
+				for b.Loop() {
+					b.StopTimer()
+					_, c := openPair(b, s)
+					b.StartTimer()
+					do(c)
+				}
+			})
+		}
+		run("lines", count)
+		run("totals", func(c *usage.Counter) {
+			for _, answer := range answers {
+				if err := c.AddSpans("a", answer); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}
+
+// requestLines returns variants of a log's last line that use so many keys in turn.
+func requestLines(b *testing.B, dir string, requests, keys int) (lines [][]byte) {
+	r := audit.NewReader(dir, 0)
+	defer r.Close()
+	var last trail.Event
+	for text, _, err := r.Next(); err == nil; text, _, err = r.Next() {
+		if err := last.Parse(bytes.Clone(text)); err != nil {
+			b.Fatal(err)
+		}
+	}
+	for i := range requests {
+		lines = append(lines, bytes.ReplaceAll(last.Line, last.Resources[0].ARN, []byte(testkit.ARN(fmt.Sprintf("%08x%s", i%keys, someKey[8:])))))
+	}
+	return lines
 }

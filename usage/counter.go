@@ -32,6 +32,11 @@ type Config struct {
 	// Lags reports whether another member may have records that this node has no copy of. If it is
 	// nil, a member counts as lagging after half a minute without contact.
 	Lags func(member string) bool
+	// Ask sends a request to another member and returns the result of that member's Answer. Busy
+	// reports whether a copy grows so fast that its totals should be requested. Without them, every
+	// line of a copy is read.
+	Ask  func(ctx context.Context, member string, request []byte) ([]byte, error)
+	Busy func(log string) bool
 	// Saved, if set, is called with the line up to which a log has been counted and saved.
 	Saved  func(log string, seq uint64)
 	Logger *slog.Logger
@@ -48,6 +53,7 @@ type Counter struct {
 	logs    positions
 	sources map[string]*source // by the name of the log
 	history history
+	outbox  *outbox // nil while no other member can ask for spans
 
 	saves     sync.Mutex // held while a batch is saved; taken before mu
 	observing sync.Mutex // held while observe runs; taken before saves
@@ -68,6 +74,7 @@ type batch struct {
 	// logs and history are those of the Counter when the batch was closed.
 	logs    positions
 	history history
+	dirs    []string // of the logs whose lines it counts
 }
 
 func newBatch() *batch {
@@ -78,8 +85,17 @@ func (b *batch) full() bool { return len(b.rows) >= maxBatch || b.events >= maxB
 
 // A tally counts the requests of one account with one key in one month.
 type tally struct {
-	n     counts
-	ofKey Class
+	row    string // its key in batch.rows
+	n      counts
+	ofKey  Class
+	inSpan uint16 // see openSpan.row
+}
+
+// A charge is what one event adds to a tally. n is 0 if the event is free.
+type charge struct {
+	tally *tally
+	class Class
+	n     uint64
 }
 
 const (
@@ -150,12 +166,11 @@ func (c *Counter) Add(log string, e *trail.Event) {
 		return
 	}
 	c.mu.Lock()
-	if c.follow(log, e) {
-		c.now.changed = true
-		c.history.see(e)
-		c.updateLifetimes(e)
-		if account, ok := c.payer(e); ok {
-			c.count(account, e)
+	if s, sum := c.source(log), sumOf(e.Line); c.follow(s, e, sum) {
+		s.unsynced, c.now.changed = true, true
+		charged := c.countEvent(e)
+		if c.outbox != nil && log == c.cfg.Self {
+			c.outbox.add(e, sum, charged)
 		}
 	}
 	full := c.now.full()
@@ -165,6 +180,42 @@ func (c *Counter) Add(log string, e *trail.Event) {
 	}
 }
 
+func (c *Counter) saveIfFull() {
+	c.mu.Lock()
+	full := c.now.full()
+	c.mu.Unlock()
+	if full {
+		c.saveOrWarn()
+	}
+}
+
+// countEvent adds an event to the totals, the lifetimes and the history.
+func (c *Counter) countEvent(e *trail.Event) (charged charge) {
+	c.history.see(e)
+	c.updateLifetimes(e)
+	if account, ok := c.payer(e); ok {
+		charged = c.chargeFor(account, e)
+	}
+	if charged.n > 0 {
+		charged.tally.n[charged.class] += charged.n
+	}
+	return charged
+}
+
+// dependsOnOthers reports whether countEvent needs more than the event to count it, or derives more
+// than a charge from it. Such an event cannot be part of another node's totals.
+func dependsOnOthers(e *trail.Event) bool {
+	return mayRepeat(e) || e.SharedID != nil && e.Caller.Account == nil || isRestore(e)
+}
+
+// mayRepeat reports whether an event belongs to a write, whose records can be in two logs.
+func mayRepeat(e *trail.Event) bool { return !e.ReadOnly || isSubcall(e) && isPartOfWrite(e) }
+
+// isSubcall reports whether Secrets Manager or Parameter Store made a call for its caller.
+func isSubcall(e *trail.Event) bool {
+	return isValueService(e.Caller.InvokedBy) && bytes.Equal(e.IP, e.Caller.InvokedBy) && e.Caller.Account != nil
+}
+
 // payer returns the account that is charged for an event: the caller's, or the one on whose behalf
 // a service called. It reports false for all other records of the call, which are copies for other
 // accounts.
@@ -172,14 +223,13 @@ func (c *Counter) payer(e *trail.Event) (account []byte, ok bool) {
 	if string(e.Source) != audit.SourceKMS && !isValueService(e.Source) || string(e.Type) != "AwsApiCall" || len(e.Account) != accountSize {
 		return nil, false
 	}
-	subcall := isValueService(e.Caller.InvokedBy) && bytes.Equal(e.IP, e.Caller.InvokedBy) && e.Caller.Account != nil
-	if e.Caller.InvokedBy != nil && !subcall && string(e.Caller.Type) != string(kms.PrincipalService) {
+	if e.Caller.InvokedBy != nil && !isSubcall(e) && string(e.Caller.Type) != string(kms.PrincipalService) {
 		return nil, false // the operator account's view of a service's call, or KMS's own call in another Region
 	}
 	if e.Caller.Account != nil && string(e.Caller.Account) != string(e.Account) {
 		return nil, false
 	}
-	if !e.ReadOnly || subcall && isPartOfWrite(e) {
+	if mayRepeat(e) {
 		isNew := c.remember(e.Time, e.ID)
 		if !isNew {
 			return nil, false
@@ -230,14 +280,13 @@ func hashID(id []byte) uint64 {
 	return h
 }
 
-// count adds a request to the totals.
-func (c *Counter) count(account []byte, e *trail.Event) {
+// chargeFor returns what an account is charged for a request.
+func (c *Counter) chargeFor(account []byte, e *trail.Event) charge {
 	if isValueService(e.Source) {
-		c.countValueCall(account, e)
-		return
+		return c.chargeForValueCall(account, e)
 	}
 	t := c.tally(monthOf(e.Time), account, usedKey(e))
-	t.n[classOf(e, t.ofKey)]++
+	return charge{t, classOf(e, t.ofKey), 1}
 }
 
 // tally returns the current batch's counts for an account and the ARN of a key, which may be nil.
@@ -246,8 +295,8 @@ func (c *Counter) tally(month Month, account, key []byte) *tally {
 	row := append(append(month.appendTo(buf[:0]), account...), key...)
 	t := c.now.rows[string(row)]
 	if t == nil {
-		t = &tally{ofKey: classOfKey(c.spec(key))}
-		c.now.rows[string(row)] = t
+		t = &tally{row: string(row), ofKey: classOfKey(c.spec(key))}
+		c.now.rows[t.row] = t
 	}
 	return t
 }

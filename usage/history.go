@@ -38,12 +38,23 @@ type history struct {
 // see updates the history from an event. Only reads show how far back the logs reach, because a
 // backup includes the records of its last writes.
 func (h *history) see(e *trail.Event) {
-	if e.ReadOnly && (h.Earliest == 0 || e.Time < h.Earliest) {
-		h.Earliest = e.Time
+	if e.ReadOnly {
+		h.seeRead(e.Time)
 	}
-	if string(e.Name) == "RestoreBackup" && string(e.Source) == audit.SourceAdmin && e.ErrorCode == nil {
+	if isRestore(e) {
 		h.addRestore(e.Time*1000 + 999)
 	}
+}
+
+// seeRead notes the time of a read. 0 is no time.
+func (h *history) seeRead(at int64) {
+	if at != 0 && (h.Earliest == 0 || at < h.Earliest) {
+		h.Earliest = at
+	}
+}
+
+func isRestore(e *trail.Event) bool {
+	return string(e.Name) == "RestoreBackup" && string(e.Source) == audit.SourceAdmin && e.ErrorCode == nil
 }
 
 func (h *history) addRestore(at int64) {
@@ -65,6 +76,7 @@ func (c *Counter) observe() error {
 	founded := cmp.Or(oldestMember(view), meta.Suspended, now) / 1000
 	c.mu.Lock()
 	c.observeNodes(view, founded)
+	c.tendOutbox(view)
 	h := c.history
 	c.mu.Unlock()
 	if h.Noted && meta.RestoreEpoch <= h.Epoch && meta.Restored <= h.Restored {

@@ -39,6 +39,10 @@ func (c *Counter) catchUp(ctx context.Context) {
 	for _, s := range c.sources {
 		if s.Head != nil {
 			s.asked = s.Head()
+			select {
+			case s.wake <- struct{}{}:
+			default:
+			}
 		}
 	}
 	c.mu.Unlock()

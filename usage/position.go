@@ -17,6 +17,8 @@ type position struct {
 	Time  int64  // of the newest event up to there, in seconds since 1970
 	Node  string // the node's name, where its records have one
 	Holes []hole `cbor:",omitempty"`
+	// Sum is the checksum of the line Seq, or 0 if that is unknown.
+	Sum uint32 `cbor:",omitempty"`
 	// Same names the position that is used instead of this one, because the node has kept a log
 	// that was first seen under another ID.
 	Same string `cbor:",omitempty"`
@@ -70,9 +72,11 @@ func (ps positions) of(name string) *position {
 type source struct {
 	trail.Log
 	node, part string
-	key        string // the name of its position
-	begun      bool   // an event has come
-	asked      uint64 // its last line when a report was requested
+	key        string        // the name of its position
+	begun      bool          // an event has come
+	asked      uint64        // its last line when a report was requested
+	wake       chan struct{} // tells a copyFollower of that request
+	unsynced   bool          // the current batch counts some of its lines
 }
 
 // source returns the source of that name.
@@ -80,15 +84,14 @@ func (c *Counter) source(name string) *source {
 	if s := c.sources[name]; s != nil {
 		return s
 	}
-	s := &source{Log: trail.Log{Name: name}}
+	s := &source{Log: trail.Log{Name: name}, wake: make(chan struct{}, 1)}
 	s.node, s.part, _ = strings.Cut(name, ".")
 	s.key = c.logs.resolve(s.node)
-	number, _, _ := strings.Cut(s.part, "-")
-	first, err := strconv.ParseUint(number, 10, 64)
+	_, first := lostLines(name)
 	switch {
 	case s.part != "" && c.logs[name] != nil && c.logs[name].Same == "": // earlier releases gave each copy its own position
 		s.key = name
-	case err == nil && first > 0:
+	case first > 0:
 		c.logs[name] = &position{Seq: first - 1}
 		if p := c.logs[branch(s.key, first)]; p != nil {
 			c.logs[name] = &position{Seq: p.Seq, Time: p.Time, Node: p.Node}
@@ -111,22 +114,21 @@ func (c *Counter) After(log trail.Log) uint64 {
 	defer c.mu.Unlock()
 	s := c.source(log.Name)
 	s.Log = log
-	p := c.logs[s.key]
-	for _, h := range p.Holes {
+	after := c.resume(s)
+	for _, h := range c.logs[s.key].Holes {
 		// A hole within the log itself consists of unreadable lines, and is not retried at each
 		// start.
 		if h.Last >= oldest && (s.part != "" || h.First <= max(oldest, 1)) {
-			return h.First - 1
+			return min(after, h.First-1)
 		}
 	}
-	return p.Seq
+	return after
 }
 
 // follow advances the log's position past an event, and reports whether the event is new. A log
 // that lost its newest lines and grew again repeats some sequence numbers; the new lines are
 // recognized by being newer than all others.
-func (c *Counter) follow(log string, e *trail.Event) bool {
-	s := c.source(log)
+func (c *Counter) follow(s *source, e *trail.Event, sum uint32) bool {
 	if !s.begun {
 		s.begun = true
 		c.identify(s, e)
@@ -145,7 +147,7 @@ func (c *Counter) follow(log string, e *trail.Event) bool {
 	if e.Seq > p.Seq+1 {
 		p.Holes = append(p.Holes, hole{First: p.Seq + 1, Last: e.Seq - 1, From: p.Time, To: e.Time})
 	}
-	p.Seq, p.Time = e.Seq, max(p.Time, e.Time)
+	p.Seq, p.Sum, p.Time = e.Seq, sum, max(p.Time, e.Time)
 	if string(e.Node) != p.Node {
 		p.Node = string(e.Node)
 	}

@@ -32,16 +32,17 @@ func isPartOfWrite(e *trail.Event) bool {
 	return string(e.Name) == "Encrypt" || string(e.Name) == "GenerateDataKey"
 }
 
-// countValueCall adds a call of Secrets Manager or Parameter Store to the totals.
-func (c *Counter) countValueCall(account []byte, e *trail.Event) {
+// chargeForValueCall is chargeFor for a call of Secrets Manager or Parameter Store.
+func (c *Counter) chargeForValueCall(account []byte, e *trail.Event) charge {
 	class, n := secretCalls, uint64(1)
 	if string(e.Source) == trail.SourceParameters {
 		class, n = parameterCalls, chargedInteractions(c.cfg.View(), e)
 	}
-	if n > 0 {
-		c.tally(monthOf(e.Time), account, nil).n[class] += n
-		c.history.Secrets = true
+	if n == 0 {
+		return charge{}
 	}
+	c.history.Secrets = true
+	return charge{c.tally(monthOf(e.Time), account, nil), class, n}
 }
 
 // chargedInteractions counts the parameters of a call that AWS charges for: advanced ones, and with

@@ -24,6 +24,7 @@ func (n *Node) openCopies(registry prometheus.Registerer) (err error) {
 		Blocks: n.copiesUseBlocks,
 		Topics: map[string]func(context.Context, []byte) ([]byte, error){
 			indexTopic: n.answerIndex,
+			usageTopic: n.answerUsage,
 		},
 		Keep:       n.cfg.AuditRetention,
 		OwnEvent:   n.auditEvent,

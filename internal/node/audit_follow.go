@@ -53,7 +53,7 @@ func (n *Node) followCopy(ctx context.Context, log trail.Log) {
 	var counting sync.WaitGroup
 	defer counting.Wait()
 	if n.usage != nil {
-		counting.Go(func() { trail.NewFollower(n.cfg.Log, n.usage).Follow(ctx, log) })
+		counting.Go(func() { n.usage.FollowCopy(ctx, log) })
 	}
 	n.index.FollowCopy(ctx, log, n.ownerOf(log.Name))
 }

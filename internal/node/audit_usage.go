@@ -26,6 +26,10 @@ func (n *Node) openUsageCounter() {
 		Self:   n.cluster.ID(),
 		Heard:  n.logCopies.Heard,
 		Lags:   n.logCopies.Lags,
+		Busy:   n.logCopies.Busy,
+		Ask: func(ctx context.Context, member string, request []byte) ([]byte, error) {
+			return n.logCopies.Call(ctx, member, usageTopic, request)
+		},
 		Saved: func(log string, seq uint64) {
 			if log == n.cluster.ID() {
 				hold.Done(seq)
@@ -39,6 +43,17 @@ func (n *Node) openUsageCounter() {
 		return
 	}
 	n.usage = counter
+}
+
+// usageTopic names the requests with which members get each other's usage totals.
+const usageTopic = "usage"
+
+// answerUsage answers another member's request for the totals of this node's log.
+func (n *Node) answerUsage(ctx context.Context, request []byte) ([]byte, error) {
+	if n.usage == nil {
+		return nil, nil
+	}
+	return n.usage.Answer(ctx, request)
 }
 
 // Usage implements adminapi.Node.
