@@ -18,6 +18,8 @@ const (
 	// startupWork is how long a restarted cluster gets to become idle. Nodes first look for files to
 	// compress after ten seconds.
 	startupWork = 5 * time.Second
+	// compressionTime bounds the wait for compression, which yields to other work.
+	compressionTime = 5 * time.Minute
 )
 
 // measureCompression loads the first node until its log has a file that can be compressed. It then
@@ -96,7 +98,7 @@ func awaitCompression(ctx context.Context, s *subject) error {
 			logs = append(logs, filepath.Join(dir, name))
 		}
 	}
-	return await(ctx, func() error {
+	return awaitFor(ctx, compressionTime, func() error {
 		for _, log := range logs {
 			if len(glob(log, plainFiles)) > uncompressedFiles {
 				return fmt.Errorf("%s is not compressed", log)

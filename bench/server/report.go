@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"runtime"
@@ -99,16 +100,17 @@ func (r *report) findPrograms(ctx context.Context) (err error) {
 	return err
 }
 
-func (r *report) measureParts(ctx context.Context) error {
+// measureParts continues after a part has failed, so that the others' figures are not lost.
+func (r *report) measureParts(ctx context.Context) (failed error) {
 	for _, p := range parts {
-		if !r.wants(p.name) {
+		if !r.wants(p.name) || ctx.Err() != nil {
 			continue
 		}
 		if err := p.measure(r, ctx); err != nil {
-			return fmt.Errorf("%s: %w", p.name, err)
+			failed = errors.Join(failed, fmt.Errorf("%s: %w", p.name, err))
 		}
 	}
-	return nil
+	return failed
 }
 
 // measureRows measures a workload and prints its rows.

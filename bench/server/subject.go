@@ -88,8 +88,10 @@ func output(ctx context.Context, env []string, name string, args ...string) ([]b
 const startTime = time.Minute
 
 // await retries ask until it succeeds.
-func await(ctx context.Context, ask func() error) error {
-	ctx, cancel := context.WithTimeout(ctx, startTime)
+func await(ctx context.Context, ask func() error) error { return awaitFor(ctx, startTime, ask) }
+
+func awaitFor(ctx context.Context, timeout time.Duration, ask func() error) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
