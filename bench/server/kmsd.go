@@ -21,6 +21,11 @@ import (
 // kmsd dev. With TLS each node is a kmsd server process.
 func startKMSD(ctx context.Context, p program, dir string, secure bool) (*subject, error) {
 	s := &subject{name: p.name}
+	if p.nodes > 1 {
+		if err := checkRoom(filepath.Dir(dir)); err != nil {
+			return s, err
+		}
+	}
 	start := s.startDev
 	if secure {
 		start = s.startServers

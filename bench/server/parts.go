@@ -87,6 +87,9 @@ func (r *report) compareCluster(ctx context.Context, nodes int, more ...starter)
 	if copiedPerCall(rows[0].total()) >= 1 {
 		return nil, errors.New("the build without copies stores copies")
 	}
+	if rows[1].median(copiedPerCall) < 1 {
+		return nil, errors.New("kmsd stored no copies")
+	}
 	r.addRatio(fmt.Sprintf("CPU per Encrypt on %d nodes: against no copies", nodes), cpuPerCall, rows[1], rows[0])
 	return rows, nil
 }

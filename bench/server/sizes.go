@@ -6,11 +6,31 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"golang.org/x/sys/unix"
 )
 
 // neverCompressed is the size in bytes up to which an audit log is never compressed: its two newest
 // files. Older files are compressed at once on a volume that is more than half full.
 const neverCompressed = 2 * 64 << 20
+
+// A node stops copying audit logs when less than copyingPercent of its volume is free, which makes a
+// cluster look faster than it is. A measurement writes up to measurementBytes.
+const copyingPercent, measurementBytes = 11, 2 << 30
+
+// checkRoom returns an error if the nodes of a cluster in dir could stop copying.
+func checkRoom(dir string) error {
+	var volume unix.Statfs_t
+	if err := unix.Statfs(dir, &volume); err != nil {
+		return err
+	}
+	free, size := volume.Bavail*uint64(volume.Bsize), volume.Blocks*uint64(volume.Bsize)
+	if needed := size/100*copyingPercent + measurementBytes; free < needed {
+		return fmt.Errorf("nodes would not copy their audit logs: free %d MiB on the volume of %s, or set TMPDIR",
+			(needed-free)>>20+1, dir)
+	}
+	return nil
+}
 
 // findAuditDirs returns the audit directory of each node below dir.
 func findAuditDirs(dir string, nodes int) (found []string, err error) {
