@@ -159,6 +159,11 @@ func (l *Log) rotate(first uint64) error {
 		if err := seg.close(); err != nil {
 			return err
 		}
+		if seg.inherited != "" {
+			if err := persist(l.cfg.Dir, seg.inherited, l.w.size); err != nil {
+				return err
+			}
+		}
 	}
 	return l.begin(first)
 }
@@ -196,10 +201,11 @@ func (l *Log) continueChain() error {
 	if err != nil {
 		return err
 	}
-	l.current.Store(&segment{file: f, blocks: strings.HasSuffix(p.name, blocksSuffix)})
-	if l.cfg.mirror { // missing lines can be fetched again
+	if l.cfg.mirror { // lines that the newest file loses can be fetched again
+		l.current.Store(&segment{file: f, blocks: strings.HasSuffix(p.name, blocksSuffix), inherited: p.name})
 		return nil
 	}
+	l.current.Store(&segment{file: f})
 	if err := f.Sync(); err != nil {
 		return err
 	}
@@ -368,6 +374,9 @@ type segment struct {
 	dirty  atomic.Bool // written since the last fsync began
 	mu     sync.Mutex
 	closed bool // guarded by mu
+	// inherited is the name of a Mirror's file that existed before it was opened. Its earlier content
+	// may not be on disk, and is rewritten before the next file is started.
+	inherited string
 }
 
 // close syncs what was written and closes the file. Closing again does nothing.
