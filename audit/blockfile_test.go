@@ -134,6 +134,17 @@ func TestTornBlock(t *testing.T) {
 	}
 }
 
+// A node that has just restarted does not know the cluster version yet, and asks for lines.
+func TestCopyStaysInBlocks(t *testing.T) {
+	t.Parallel()
+	all := lines(t, newLog(t, 4, 0))
+	dir := blockCopy(t, 0, all[:2]...)
+	mirrorLines(t, openMirror(t, audit.Config{Dir: dir}), all[2:]...)
+	if sum := verify(t, dir, 4); sum.Files != 1 {
+		t.Errorf("the copy has %d files", sum.Files)
+	}
+}
+
 // An empty file of lines must not hide a file of blocks that starts with the same record.
 func TestBlocksAfterEmptyFile(t *testing.T) {
 	t.Parallel()

@@ -95,8 +95,11 @@ func isMirror(dir string) bool {
 // Append writes lines exactly as they appear in the original log, each with its newline, at most 2
 // MiB in total. They must follow the copy's last line; an empty copy may start anywhere. The errors
 // are ErrOtherLog, ErrNoRoom and those of Log.Append. After an error, none of the lines counts as
-// written.
+// written. A copy that has changed to blocks writes the lines as a block.
 func (m *Mirror) Append(ctx context.Context, lines []byte) error {
+	if seg := m.log.current.Load(); seg != nil && seg.blocks && len(lines) > 0 {
+		return m.AppendBlock(ctx, MakeBlock(lines))
+	}
 	return m.write(ctx, lines, func() (*linked, error) { return m.log.link(lines) })
 }
 

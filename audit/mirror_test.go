@@ -16,6 +16,9 @@ import (
 
 func openMirror(t testing.TB, cfg audit.Config) *audit.Mirror {
 	t.Helper()
+	if cfg.Room == nil { // a copy accepts nothing on a machine whose disk is nearly full
+		cfg.Room = quiet(cfg.Dir, false).Room
+	}
 	m, err := audit.OpenMirror(cfg)
 	if err != nil {
 		t.Fatal(err)
