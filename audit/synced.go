@@ -18,3 +18,10 @@ func (l *Log) syncWritten() {
 		l.synced.Store(written)
 	}
 }
+
+// Sync makes the lines that have been written survive a power failure. A reader calls it before it
+// durably stores something that it has derived from them. An error also fails the log.
+func (l *Log) Sync() error { return l.syncSegment(l.current.Load()) }
+
+// Sync is like Log.Sync.
+func (m *Mirror) Sync() error { return m.log.Sync() }

@@ -49,3 +49,16 @@ func TestSyncedAtOnce(t *testing.T) {
 	appendRecords(t, l, 0, 2)
 	wantSynced(t, l, 2, 2)
 }
+
+// Sync reaches the disk at once, and the log learns of its failure.
+func TestSyncOnRequest(t *testing.T) {
+	t.Parallel()
+	cfg, disk := audit.Config{Dir: t.TempDir(), SyncInterval: time.Hour}, newDisk()
+	cfg.SetOpen(disk.open)
+	l := open(t, cfg)
+	appendRecords(t, l, 0, 1)
+	disk.fail(fault{call: "sync", err: syscall.EIO})
+	if err := l.Sync(); err == nil || l.Healthy() == nil {
+		t.Errorf("Sync returned %v, and Healthy %v", err, l.Healthy())
+	}
+}

@@ -3,7 +3,6 @@ package usage_test
 import (
 	"bytes"
 	"fmt"
-	"log/slog"
 	"path/filepath"
 	"testing"
 
@@ -13,20 +12,17 @@ import (
 	"github.com/kmsd/kmsd/usage"
 )
 
-// BenchmarkAdd counts requests that use many keys in turn, the saves included.
+// BenchmarkAdd counts a node's own requests, which use many keys in turn, and makes their spans.
 func BenchmarkAdd(b *testing.B) {
 	s := testkit.Start(b)
-	c, err := usage.Open(usage.Config{Path: filepath.Join(b.TempDir(), "usage.db"), View: s.Machine.View, Now: s.Now, Logger: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		b.Fatal(err)
-	}
-	defer c.Close()
+	c := openAs(b, s, "a")
 	const keys = 10_000
 	arns := make([][]trail.Resource, keys)
 	for i := range arns {
 		arns[i] = []trail.Resource{{Account: []byte(testkit.Account), ARN: []byte(testkit.ARN(fmt.Sprintf("%08x-12ab-34cd-56ef-1234567890ab", i)))}}
 	}
 	e, seq := call(1, 0), uint64(0)
+	e.Line = make([]byte, 1368)
 	b.ReportAllocs()
 	for b.Loop() {
 		seq++

@@ -41,7 +41,7 @@ type node struct {
 	run     atomic.Pointer[process] // nil while it is down
 
 	mu     sync.Mutex
-	synced map[string]int64 // the sizes of the files at the last save or start
+	synced map[string]int64 // the sizes of the files at the last sync or start
 }
 
 type process struct {
@@ -143,8 +143,8 @@ func (c *cluster) start(n *node) {
 	must(c.t, err)
 	p.counter, err = usage.Open(usage.Config{
 		Path: filepath.Join(n.dir, "usage.db"), View: c.view, Self: n.id, Logger: logger, Ask: c.askTotals,
-		Busy:  func(log string) bool { return !c.quiet.Load() && !strings.Contains(log, ".") },
-		Saved: func(string, uint64) { n.noteSynced() },
+		Busy: func(log string) bool { return !c.quiet.Load() && !strings.Contains(log, ".") },
+		Sync: func() error { n.noteSynced(); return p.copies.Sync() },
 	})
 	must(c.t, err)
 	must(c.t, p.counter.Observe())

@@ -210,7 +210,7 @@ func (c *Counter) addSpan(from *source, s *span) bool {
 		return false
 	}
 	p.Seq, p.Sum, p.Time = s.Last, s.Sum, max(p.Time, s.Time)
-	from.unsynced, c.now.changed = true, true
+	c.now.changed = true
 	c.history.seeRead(s.Earliest)
 	for _, r := range s.Rows {
 		t, n := c.tally(splitRow(r.Row)), parseCounts(r.Counts)

@@ -37,6 +37,8 @@ type Config struct {
 	// line of a copy is read.
 	Ask  func(ctx context.Context, member string, request []byte) ([]byte, error)
 	Busy func(log string) bool
+	// Sync, if set, makes the lines of all logs durable. It is called before totals are saved.
+	Sync func() error
 	// Saved, if set, is called with the line up to which a log has been counted and saved.
 	Saved  func(log string, seq uint64)
 	Logger *slog.Logger
@@ -74,7 +76,6 @@ type batch struct {
 	// logs and history are those of the Counter when the batch was closed.
 	logs    positions
 	history history
-	dirs    []string // of the logs whose lines it counts
 }
 
 func newBatch() *batch {
@@ -166,8 +167,8 @@ func (c *Counter) Add(log string, e *trail.Event) {
 		return
 	}
 	c.mu.Lock()
-	if s, sum := c.source(log), sumOf(e.Line); c.follow(s, e, sum) {
-		s.unsynced, c.now.changed = true, true
+	if sum := sumOf(e.Line); c.follow(c.source(log), e, sum) {
+		c.now.changed = true
 		charged := c.countEvent(e)
 		if c.outbox != nil && log == c.cfg.Self {
 			c.outbox.add(e, sum, charged)

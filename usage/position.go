@@ -76,7 +76,6 @@ type source struct {
 	begun      bool          // an event has come
 	asked      uint64        // its last line when a report was requested
 	wake       chan struct{} // tells a copyFollower of that request
-	unsynced   bool          // the current batch counts some of its lines
 }
 
 // source returns the source of that name.

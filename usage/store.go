@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"go.etcd.io/bbolt"
-
-	"github.com/kmsd/kmsd/audit"
 )
 
 // A store holds the totals. One transaction saves a batch together with the log positions that it
@@ -100,7 +98,7 @@ func (c *Counter) save() error {
 		if b == nil {
 			return nil
 		}
-		c.syncLogs(b.dirs)
+		c.syncLogs()
 		if err := c.update(func(w *writer) error { return b.write(w, c.cfg.Now()) }); err != nil {
 			return err
 		}
@@ -120,7 +118,6 @@ func (c *Counter) nextBatch() *batch {
 	if c.saving == nil && c.now.changed {
 		c.saving, c.now = c.now, newBatch()
 		c.saving.logs, c.saving.history = c.logs.clone(), c.history
-		c.saving.dirs = c.takeUnsynced()
 		if !hasSpans(c.cfg.View()) {
 			for _, p := range c.saving.logs {
 				p.Sum = 0
@@ -130,23 +127,11 @@ func (c *Counter) nextBatch() *batch {
 	return c.saving
 }
 
-func (c *Counter) takeUnsynced() (dirs []string) {
-	for _, s := range c.sources {
-		if s.unsynced && s.Dir != "" {
-			dirs = append(dirs, s.Dir)
-		}
-		s.unsynced = false
-	}
-	return dirs
-}
-
 // syncLogs keeps a power failure from losing lines that the saved totals include. A log that
-// cannot be synced reports that itself, and a copy may have been deleted.
-func (c *Counter) syncLogs(dirs []string) {
-	for _, dir := range dirs {
-		if err := audit.Sync(dir); err != nil {
-			c.cfg.Logger.Debug("usage: syncing a log", "dir", dir, "err", err)
-		}
+// cannot be synced reports that itself, and must not keep the others from being counted.
+func (c *Counter) syncLogs() {
+	if c.cfg.Sync != nil {
+		_ = c.cfg.Sync()
 	}
 }
 

@@ -274,3 +274,26 @@ func replaceAccounts(answer []byte, with string) []byte {
 	}
 	return answer
 }
+
+// Saved totals include no record that a power failure of the whole cluster can lose.
+func TestAllNodesLosePower(t *testing.T) {
+	runWorkload(t, 1, 9, func(w *workload) {
+		w.write(w.members[0], 20)
+		time.Sleep(time.Second)
+		w.reported(w.members[1])
+		w.write(w.members[0], 20)
+		time.Sleep(3 * time.Second)
+		for _, n := range w.members {
+			w.crash(n)
+			n.loseUnsynced(w.t, func(int64) int64 { return 0 })
+		}
+		for _, n := range w.members {
+			w.start(n)
+		}
+		w.write(w.members[0], 30)
+		w.check()
+		if len(w.uses) != 50 {
+			w.t.Errorf("%d records exist, want the 20 that were reported and the 30 new ones", len(w.uses))
+		}
+	})
+}

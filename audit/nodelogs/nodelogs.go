@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -182,6 +183,18 @@ func (l *Logs) names() (out []string) {
 	}
 	slices.Sort(out)
 	return out
+}
+
+// Sync makes the present lines of the node's own log and of all copies survive a power failure.
+func (l *Logs) Sync() error {
+	l.mu.Lock()
+	copies := slices.Collect(maps.Values(l.copies))
+	l.mu.Unlock()
+	errs := []error{l.cfg.Own.Sync()}
+	for _, m := range copies {
+		errs = append(errs, m.Sync())
+	}
+	return errors.Join(errs...)
 }
 
 // Close closes the copies. Run must have returned.

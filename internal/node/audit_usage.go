@@ -26,6 +26,7 @@ func (n *Node) openUsageCounter() {
 		Self:   n.cluster.ID(),
 		Heard:  n.logCopies.Heard,
 		Lags:   n.logCopies.Lags,
+		Sync:   n.logCopies.Sync,
 		Busy:   n.logCopies.Busy,
 		Ask: func(ctx context.Context, member string, request []byte) ([]byte, error) {
 			return n.logCopies.Call(ctx, member, usageTopic, request)
