@@ -86,10 +86,11 @@ func (b *batch) full() bool { return len(b.rows) >= maxBatch || b.events >= maxB
 
 // A tally counts the requests of one account with one key in one month.
 type tally struct {
-	row    string // its key in batch.rows
-	n      counts
-	ofKey  Class
-	inSpan uint16 // see openSpan.row
+	row        string // its key in batch.rows
+	n          counts
+	ofKey      Class
+	classified bool   // ofKey is set; totals from other nodes do not need it
+	inSpan     uint16 // see openSpan.row
 }
 
 // A charge is what one event adds to a tally. n is 0 if the event is free.
@@ -286,7 +287,11 @@ func (c *Counter) chargeFor(account []byte, e *trail.Event) charge {
 	if isValueService(e.Source) {
 		return c.chargeForValueCall(account, e)
 	}
-	t := c.tally(monthOf(e.Time), account, usedKey(e))
+	key := usedKey(e)
+	t := c.tally(monthOf(e.Time), account, key)
+	if !t.classified {
+		t.ofKey, t.classified = classOfKey(c.spec(key)), true
+	}
 	return charge{t, classOf(e, t.ofKey), 1}
 }
 
@@ -296,7 +301,7 @@ func (c *Counter) tally(month Month, account, key []byte) *tally {
 	row := append(append(month.appendTo(buf[:0]), account...), key...)
 	t := c.now.rows[string(row)]
 	if t == nil {
-		t = &tally{row: string(row), ofKey: classOfKey(c.spec(key))}
+		t = &tally{row: string(row)}
 		c.now.rows[t.row] = t
 	}
 	return t
