@@ -31,7 +31,7 @@ type systemClock struct{}
 // clock may stop during a suspend.
 func (systemClock) Boot() time.Duration {
 	var ts unix.Timespec
-	if err := unix.ClockGettime(bootClock, &ts); err != nil {
+	if err := readBootClock(&ts); err != nil {
 		panic("kmsd: reading the boot clock: " + err.Error()) // fails only for an unknown clock
 	}
 	return failpoint.Boot(time.Duration(ts.Nano()))

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/directtcp"
 )
 
 // connections tracks the open connections of one or more listeners, up to limit. When all slots are
@@ -119,7 +121,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &connection{Conn: directTCP(accepted), all: l.all}
+	c := &connection{Conn: directtcp.Wrap(accepted), all: l.all}
 	c.lastActive.Store(time.Now().UnixNano())
 	for {
 		victim, ok := l.all.add(c)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster/trust"
+	"github.com/kmsd/kmsd/internal/directtcp"
 )
 
 const (
@@ -157,7 +158,7 @@ func (p *Port) handleConn(raw net.Conn) {
 	ctx, cancel := context.WithTimeout(p.ctx, HandshakeTimeout)
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
-	tc := tls.Server(raw, p.cfg.Credentials().Listen(p.cfg.Accept, p.cfg.Wall, p.protocols...))
+	tc := tls.Server(directtcp.Wrap(raw), p.cfg.Credentials().Listen(p.cfg.Accept, p.cfg.Wall, p.protocols...))
 	err := tc.HandshakeContext(ctx)
 	<-p.handshakes
 	stopped := stop()
@@ -308,7 +309,7 @@ func (p *Port) dialAt(ctx context.Context, addr, nodeID, protocol string, share 
 	if err != nil {
 		return nil, fmt.Errorf("dialing %s: %w", nodeID, err)
 	}
-	tc := tls.Client(raw, p.cfg.Credentials().Client(protocol, nodeID, p.cfg.Accept, p.cfg.Wall))
+	tc := tls.Client(directtcp.Wrap(raw), p.cfg.Credentials().Client(protocol, nodeID, p.cfg.Accept, p.cfg.Wall))
 	if err := tc.HandshakeContext(ctx); err != nil {
 		_ = raw.Close()
 		return nil, fmt.Errorf("handshake with %s: %w", nodeID, err)

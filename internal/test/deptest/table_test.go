@@ -60,8 +60,9 @@ var imports = map[string][]string{
 	},
 	"internal/kube": {},
 
-	"httpapi":                   slices.Concat([]string{"httpapi/internal/fastpath", "service", "iam/sigv4", "kms", "internal/apis", "internal/apitls"}, wires),
+	"httpapi":                   slices.Concat([]string{"httpapi/internal/fastpath", "service", "iam/sigv4", "kms", "internal/apis", "internal/apitls", "internal/directtcp"}, wires),
 	"httpapi/internal/fastpath": {},
+	"internal/directtcp":        {},
 	// The descriptions of the services.
 	"internal/apis": append([]string{"kms"}, wires...),
 
@@ -77,7 +78,7 @@ var imports = map[string][]string{
 	"cluster":             {"cluster/gossip", "cluster/lease", "cluster/peernet", "cluster/raftstore", "cluster/snapstore", "cluster/trust", "fsm", "crypto", "crypto/seal", "kms", "internal/durable", "internal/failpoint", "internal/apitls", "internal/safetext", "internal/volume"},
 	"cluster/gossip":      {"cluster/trust"}, // its tests run over real handshakes
 	"cluster/lease":       {},
-	"cluster/peernet":     {"cluster/trust"},
+	"cluster/peernet":     {"cluster/trust", "internal/directtcp"},
 	"cluster/raftstore":   {"internal/durable"},
 	"cluster/snapstore":   {"internal/durable"},
 	"cluster/trust":       {"crypto", "kms", "internal/durable"},

@@ -1,4 +1,4 @@
-package httpapi
+package directtcp
 
 import (
 	"bytes"
@@ -33,11 +33,11 @@ func tcpPair(t *testing.T) (server net.Conn, client *net.TCPConn) {
 	if err := accepted.SetWriteBuffer(64 << 10); err != nil {
 		t.Fatal(err)
 	}
-	return directTCP(accepted), client
+	return Wrap(accepted), client
 }
 
-// TestDirectTCPTransfersEverything has more data echoed than the sockets' buffers hold.
-func TestDirectTCPTransfersEverything(t *testing.T) {
+// TestTransfersEverything has more data echoed than the sockets' buffers hold.
+func TestTransfersEverything(t *testing.T) {
 	t.Parallel()
 	server, client := tcpPair(t)
 	sent := make([]byte, 2<<20)
@@ -49,7 +49,7 @@ func TestDirectTCPTransfersEverything(t *testing.T) {
 	written := make(chan error, 1)
 	go func() {
 		_, err := server.Write(sent)
-		written <- errors.Join(err, closeWrite(server))
+		written <- errors.Join(err, server.(interface{ CloseWrite() error }).CloseWrite())
 	}()
 	got, err := io.ReadAll(server)
 	if err := errors.Join(err, <-written); err != nil || !bytes.Equal(got, sent) {
@@ -57,9 +57,9 @@ func TestDirectTCPTransfersEverything(t *testing.T) {
 	}
 }
 
-// TestDirectTCPFailsLikePackageNet checks the errors by which net/http tells timeouts and closed
+// TestFailsLikePackageNet checks the errors by which net/http tells timeouts and closed
 // connections from bad requests.
-func TestDirectTCPFailsLikePackageNet(t *testing.T) {
+func TestFailsLikePackageNet(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		cause       func(server net.Conn, client *net.TCPConn)

@@ -1,6 +1,6 @@
 //go:build linux && !race
 
-package httpapi
+package directtcp
 
 import (
 	"io"
@@ -11,12 +11,12 @@ import (
 	"unsafe"
 )
 
-// directTCP returns a connection that behaves like c and uses less CPU time, if c is a TCP socket.
+// Wrap returns a connection that behaves like c and uses less CPU time, if c is a TCP socket.
 //
 // Package net tells the scheduler that each read and write may block, although the socket is
 // non-blocking. On a busy node, the runtime then keeps handing the goroutines of a thread that is
-// sending a response to another thread, and polls for such threads every 20 µs.
-func directTCP(c net.Conn) net.Conn {
+// sending a message to another thread, and polls for such threads every 20 µs.
+func Wrap(c net.Conn) net.Conn {
 	tcp, ok := c.(*net.TCPConn)
 	if !ok {
 		return c
@@ -56,8 +56,8 @@ func (c *directConn) Write(b []byte) (int, error) {
 	return n, c.describe("write", err)
 }
 
-// CloseWrite is called by net/http; see connection.CloseWrite.
-func (c *directConn) CloseWrite() error { return closeWrite(c.Conn) }
+// CloseWrite shuts down the sending side.
+func (c *directConn) CloseWrite() error { return c.Conn.(*net.TCPConn).CloseWrite() }
 
 // describe gives an error the form that package net gives it, which net/http inspects.
 func (c *directConn) describe(op string, err error) error {
