@@ -15,6 +15,7 @@
 //     is this package's own code.
 //   - ML-KEM-512 uses circl. ML-KEM-768 and 1024 are inside the module.
 //   - OAEP with SHA-1 uses the module's code, but with a hash that is not approved.
+//   - Unless FIPS mode is on, symmetric ciphertexts use this package's HKDF with the module's SHA-256.
 //
 // Trust: ParseBlob, Material.Decrypt and DummyDecrypt take input from tenants. An attacker learns
 // one bit, whether a ciphertext is authentic under exactly the given context, and cannot tell why

@@ -142,14 +142,14 @@ func (m *Material) Decrypt(dst, context []byte, b Blob) ([]byte, error) {
 	return nil, ErrCiphertext
 }
 
-// derive returns the message's key and its commitment. It runs the standard
-// library's HKDF, which allocates about twenty times, rather than a leaner one of
-// our own: this one is inside the FIPS module.
+// derive returns the message's key and its commitment.
 func (m *Material) derive(salt []byte) []byte {
 	if m.wiped.Load() {
 		panic("kmsd: key material is used after it was wiped")
 	}
-	return deriveKey(m.secret.Bytes(), salt, m.info, keySize+commitmentSize)
+	keys := new(messageKeys)
+	keys.derive(m.secret.Bytes(), salt, m.info)
+	return keys[:]
 }
 
 // blobAAD returns the associated data. It copies the header, which is in the buffer that GCM writes
