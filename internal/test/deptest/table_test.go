@@ -172,6 +172,7 @@ var imports = map[string][]string{
 	"test/release": {},
 	// Three whole nodes, compared with a model of the key lifecycle.
 	"test/model": {all},
+	"test/usage": {all},
 	// The simulator.
 	"test/sim":          {"test/sim/overlay", "test/sim/result"},
 	"test/sim/overlay":  {},

@@ -18,8 +18,10 @@ import (
 	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
-	"github.com/kmsd/kmsd/usage"
 )
+
+// spanLines is how many lines a node sums up at a time.
+const spanLines = 1024
 
 // A use identifies a row of the reports.
 type use struct{ month, account, key string }
@@ -104,7 +106,7 @@ func (w *workload) recountLog(dir string) {
 func (w *workload) reported(n *node) map[use]uint64 {
 	out := map[use]uint64{}
 	for _, month := range []string{"2000-01", "2000-02"} {
-		list, _ := all(w.t, n.run.Load().counter, w.view(), month)
+		list := w.report(n.run.Load(), month)
 		for _, u := range list {
 			out[use{month, u.AccountID, u.KeyARN}] = u.Requests.Plain
 		}
@@ -141,20 +143,20 @@ func (w *workload) step() {
 	case 4:
 		w.powerFailure(n)
 	default:
-		w.write(n, 1+w.rng.IntN(3*usage.SpanLines))
+		w.write(n, 1+w.rng.IntN(3*spanLines))
 	}
 	time.Sleep(time.Duration(w.rng.IntN(3000)) * time.Millisecond)
 }
 
 // powerFailure makes a node lose unsynced lines, and soon write as many new ones.
 func (w *workload) powerFailure(n *node) {
-	w.write(n, 1+w.rng.IntN(2*usage.SpanLines))
+	w.write(n, 1+w.rng.IntN(2*spanLines))
 	time.Sleep(time.Duration(w.rng.IntN(4000)) * time.Millisecond)
 	w.crash(n)
 	n.loseUnsynced(w.t, w.rng.Int64N)
 	time.Sleep(2 * time.Second)
 	w.start(n)
-	w.write(n, 1+w.rng.IntN(2*usage.SpanLines))
+	w.write(n, 1+w.rng.IntN(2*spanLines))
 	time.Sleep(5 * time.Second)
 }
 
@@ -202,7 +204,7 @@ func TestTotalsEqualRecords(t *testing.T) {
 					w.expire(n)
 				}
 				dead := w.running()[0]
-				w.write(dead, 2*usage.SpanLines+100)
+				w.write(dead, 2*spanLines+100)
 				time.Sleep(time.Duration(w.rng.IntN(3000)) * time.Millisecond)
 				w.crash(dead)
 				w.repeatWrites(w.running()[0])
@@ -219,17 +221,17 @@ func TestTotalsEqualRecords(t *testing.T) {
 func TestOwnerLosesCountedLines(t *testing.T) {
 	runWorkload(t, 1, 9, func(w *workload) {
 		owner, restarted := w.members[0], w.members[1]
-		w.write(owner, usage.SpanLines+100)
+		w.write(owner, spanLines+100)
 		time.Sleep(5 * time.Second)
 		w.reported(restarted)
 		w.crash(restarted)
 		w.crash(owner)
 		owner.loseUnsynced(w.t, func(unsynced int64) int64 { return unsynced / 2 })
 		w.start(owner)
-		w.write(owner, usage.SpanLines+100)
+		w.write(owner, spanLines+100)
 		w.start(restarted)
 		w.check()
-		if want := 2*usage.SpanLines + 200; len(w.uses) != want || w.sent.Load() == 0 {
+		if want := 2*spanLines + 200; len(w.uses) != want || w.sent.Load() == 0 {
 			w.t.Errorf("%d of %d records exist, and %d bytes of totals were sent", len(w.uses), want, w.sent.Load())
 		}
 	})
@@ -242,13 +244,13 @@ func TestTotalsAreUsedOnlyForBusyLogs(t *testing.T) {
 		version uint32
 		quiet   bool
 		moved   uint64
-	}{{"busy", 9, false, usage.SpanLines}, {"quiet", 9, true, 0}, {"version 8", 8, false, 0}} {
+	}{{"busy", 9, false, spanLines}, {"quiet", 9, true, 0}, {"version 8", 8, false, 0}} {
 		t.Run(tt.name, func(t *testing.T) {
 			runWorkload(t, 1, tt.version, func(w *workload) {
 				const other = "999999999999"
 				w.quiet.Store(tt.quiet)
 				w.deliver.Store(new(func(answer []byte) ([]byte, error) { return replaceAccounts(answer, other), nil }))
-				w.write(w.members[0], usage.SpanLines+10)
+				w.write(w.members[0], spanLines+10)
 				time.Sleep(5 * time.Second)
 				var total, moved uint64
 				for u, n := range w.reported(w.members[1]) {
@@ -257,7 +259,7 @@ func TestTotalsAreUsedOnlyForBusyLogs(t *testing.T) {
 						moved += n
 					}
 				}
-				if total != usage.SpanLines+10 || moved != tt.moved || tt.moved == 0 && w.sent.Load() > 0 {
+				if total != spanLines+10 || moved != tt.moved || tt.moved == 0 && w.sent.Load() > 0 {
 					w.t.Errorf("got %d requests, %d of them from %d bytes of totals", total, moved, w.sent.Load())
 				}
 			})
@@ -279,7 +281,7 @@ func replaceAccounts(answer []byte, with string) []byte {
 func TestAllNodesLosePower(t *testing.T) {
 	runWorkload(t, 1, 9, func(w *workload) {
 		w.write(w.members[0], 20)
-		time.Sleep(time.Second)
+		time.Sleep(5 * time.Second)
 		w.reported(w.members[1])
 		w.write(w.members[0], 20)
 		time.Sleep(3 * time.Second)

@@ -20,6 +20,7 @@ import (
 	"github.com/kmsd/kmsd/internal/volume"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/usage"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // A cluster is a set of nodes with real logs, copies and Counters, which call each other without a
@@ -54,6 +55,13 @@ type process struct {
 }
 
 var errDown = errors.New("the node is down")
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
 
 func newCluster(t *testing.T, version uint32, size int) *cluster {
 	c := &cluster{t: t, view: testkit.StartInVersion(t, version).Machine.View}
@@ -147,7 +155,7 @@ func (c *cluster) start(n *node) {
 		Sync: func() error { n.noteSynced(); return p.copies.Sync() },
 	})
 	must(c.t, err)
-	must(c.t, p.counter.Observe())
+	c.report(p, "2000-01") // observes the state, as Run would
 	n.noteSynced()
 	n.run.Store(p)
 	own := trail.Log{Name: n.id, Dir: n.dir, Wait: p.log.Wait, Head: func() uint64 { seq, _ := p.log.Head(); return seq }}
@@ -172,6 +180,15 @@ func (p *process) followCopies() {
 		case <-p.ctx.Done():
 		}
 	}
+}
+
+// report returns a month's usage, which fits on one page, and saves the totals.
+func (c *cluster) report(p *process, text string) []admin.Usage {
+	month, err := usage.ParseMonth(text)
+	must(c.t, err)
+	page, err := p.counter.Page(c.t.Context(), c.view(), month, "", admin.Prices{})
+	must(c.t, err)
+	return page.Usage
 }
 
 // crash stops a node without saving its totals.
