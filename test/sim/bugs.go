@@ -113,6 +113,8 @@ var auditBugs = []bug{
 		omit("audit/writer.go", "return ", "persist(l.cfg.Dir, p.name, p.size)")},
 	{"torn-line-stays",
 		omit("audit/recover.go", "err = ", "cut(dir, newest, p.size, log)")},
+	{"torn-block-stays",
+		omit("audit/blockfile.go", "err = ", "cut(dir, f, p.size, log)")},
 	{"read-served-without-record",
 		edit{"service/audit_record.go", "err != nil {\n\t\t\treturn s.auditFailure(ctx, r, nil, err)",
 			"err != nil && !BUG {\n\t\t\treturn s.auditFailure(ctx, r, nil, err)"}},
