@@ -128,7 +128,11 @@ func patternsOf(canaries []Canary) (patterns []pattern) {
 
 func search(where string, text []byte, patterns []pattern) (found []Finding) {
 	used := usedLength(text)
+	words := sampleWords(text[:min(len(text), used+minSecret)])
 	for _, p := range patterns {
+		if !words.mayContain(p.text) {
+			continue
+		}
 		// A pattern that ends in zeros can reach into the unused part.
 		end := min(len(text), used+len(p.text))
 		if at := bytes.Index(text[:end], p.text); at >= 0 {

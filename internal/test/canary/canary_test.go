@@ -130,3 +130,14 @@ func TestSecretsAmongZeros(t *testing.T) {
 		}
 	}
 }
+
+func TestShortestSecretIsFoundAtEveryOffset(t *testing.T) {
+	t.Parallel()
+	c := canary.Canary{Name: "it", Secret: []byte("twelve bytes")}
+	for offset := range 20 {
+		found := canary.Search("text", append(bytes.Repeat([]byte{1}, offset), c.Secret...), c)
+		if !has(found, canary.Finding{Where: "text", Offset: offset, Canary: "it", Form: "raw"}) {
+			t.Errorf("not found at offset %d: %v", offset, found)
+		}
+	}
+}
