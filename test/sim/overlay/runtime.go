@@ -27,6 +27,7 @@ func (o *Overlay) Runtime(goroot, module string) error {
 	o.editMaps(src)
 	o.editTime(src)
 	o.editFiles(src)
+	o.editSpeed(src)
 	if err := o.Err(); err != nil {
 		return fmt.Errorf("the simulator's changes do not fit this release of Go; update test/sim/overlay:\n%w", err)
 	}
@@ -109,4 +110,16 @@ func (o *Overlay) editFiles(src string) {
 	o.After(src+"syscall/syscall_linux.go", "func Syscall(trap, a1, a2, a3 uintptr) (r1, r2 uintptr, err Errno) {",
 		"if trap == SYS_FLOCK { return }")
 	o.Replace(src+"os/stat_linux.go", "time.Unix(fs.sys.Mtim.Unix())", "time.Unix(0, syscall.SimModTime())")
+}
+
+// editSpeed removes work that no check depends on: page faults, and most of the arithmetic in a TLS
+// handshake. Both sides of a key exchange still agree, and a wrong signature is still rejected.
+func (o *Overlay) editSpeed(src string) {
+	o.Before(src+"runtime/mem_linux.go", "if debug.disablethp != 0 {", "sysHugePageOS(v, n)")
+	o.After(src+"crypto/ecdh/x25519.go", "func x25519ScalarMult(dst, scalar, point []byte) {",
+		"for i := range dst { dst[i] = scalar[i] ^ point[i] }; return")
+	o.addFile(src+"crypto/ecdsa/sim.go", "ecdsa.go")
+	o.Replace(src+"crypto/ecdsa/ecdsa.go", "func SignASN1(", "func simSign(")
+	o.After(src+"crypto/ecdsa/ecdsa.go", "func VerifyASN1(pub *PublicKey, hash, sig []byte) bool {",
+		"if simSigned[simSignature(pub, hash, sig)] { return true }")
 }
