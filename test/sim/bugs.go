@@ -30,6 +30,13 @@ var consensusBugs = []bug{
 			"context.WithCancel(ctx)")},
 	{"peers-file-not-written", // past
 		omit("cluster/member_peers.go", "if err := ", "n.dir.writePeers(peers)")},
+	{"running-node-misses-new-keys", // past
+		edit{"cluster/rpc_hello.go", "if err == nil {\n\t\t\tif err := n.refresh(",
+			"if err == nil && !(BUG && n.isCaughtUp()) {\n\t\t\tif err := n.refresh("}},
+	{"uncommitted-entries-claimed", // past
+		unless("cluster/stateloss_progress.go", "!claim.Forgotten")},
+	{"previous-entry-not-in-snapshot", // past
+		skip("cluster/raft_transport.go", "func (n *Node) fixPrevEntry(r *raft.AppendEntriesRequest)", "")},
 	{"unknown-outcome-reported-as-503",
 		unless("cluster/write_forward.go", "ambiguous")},
 	{"retry-creates-second-key",
@@ -58,6 +65,9 @@ var storageBugs = []bug{
 	{"full-journal-not-moved",
 		edit{"cluster/raftstore/journal.go", "if l.accepts(logs) {",
 			"if BUG && l.end == journalSize { l.end = pageSize }; if l.accepts(logs) {"}},
+	{"raft-directory-not-synced", // past
+		edit{"internal/durable/dir.go", "func SyncDir(dir string) error {",
+			`func SyncDir(dir string) error { if BUG && filepath.Base(dir) == "raft" { return nil };`}},
 	{"file-renamed-before-sync",
 		omit("internal/durable/file.go", "if err := ", "f.tmp.Sync()")},
 	{"rename-not-synced",
@@ -111,6 +121,12 @@ var auditBugs = []bug{
 		omit("audit/synced.go", "_ = ", "l.syncSegment(l.current.Load())")},
 	{"no-rewrite-after-failed-sync",
 		omit("audit/writer.go", "return ", "persist(l.cfg.Dir, p.name, p.size)")},
+	{"audit-file-name-not-synced",
+		omit("audit/writer.go", "return ", "syncDir(l.cfg.Dir)")},
+	{"next-leader-writes-no-records",
+		skip("service/leader_loop.go", "func (s *Service) recoverRecord(ctx context.Context, p fsm.PendingAudit) error", "nil")},
+	{"reopened-copy-not-synced", // past
+		edit{"audit/writer.go", "if err := f.Sync(); err != nil {", "if BUG && l.cfg.mirror { return nil }; if err := f.Sync(); err != nil {"}},
 	{"torn-line-stays",
 		omit("audit/recover.go", "err = ", "cut(dir, newest, p.size, log)")},
 	{"torn-block-stays",

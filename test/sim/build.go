@@ -48,6 +48,7 @@ func (s *simulator) compile(ctx context.Context, planted bool) error {
 	if err := o.Runtime(goroot, module); err != nil {
 		return err
 	}
+	lowerLimits(o, module)
 	if planted {
 		plantBugs(o, module)
 	}

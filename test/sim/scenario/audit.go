@@ -3,10 +3,12 @@ package main
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/kmsd/kmsd/audit"
 )
@@ -23,11 +25,38 @@ func (c *clients) expectRecord(req request, r *response) {
 	}
 }
 
-// excuseRecords is called for a power failure, which may lose records unless audit.durability is sync.
-func (c *clients) excuseRecords() {
-	if !c.auditSync {
-		c.excusedUntil = c.now()
+type period struct{ from, to time.Duration }
+
+// auditSyncLimit is how soon a healthy node must have synced a record with audit.durability=second.
+const auditSyncLimit = 2 * time.Second
+
+// trackAuditSyncs notes for each machine up to which time its records must be on the disk.
+func (w *world) trackAuditSyncs() {
+	for range time.Tick(500 * time.Millisecond) {
+		for _, m := range w.machines {
+			if m.isHealthyFor(auditSyncLimit) {
+				m.auditSynced = w.now() - auditSyncLimit
+			}
+		}
 	}
+}
+
+func (m *machine) isHealthyFor(d time.Duration) bool {
+	return m.node() != nil && !m.process.suspended && m.disk.Faults == healthyDisk &&
+		time.Since(m.process.opened) > d && time.Since(m.troubled) > d
+}
+
+// excuseRecords is called for a power failure, which may lose the machine's newest records unless
+// audit.durability is sync.
+func (c *clients) excuseRecords(m *machine) {
+	if !c.auditSync {
+		c.excused = append(c.excused, period{m.auditSynced, c.now()})
+	}
+	m.auditSynced = c.now()
+}
+
+func (c *clients) isExcused(r receipt) bool {
+	return slices.ContainsFunc(c.excused, func(p period) bool { return r.came >= p.from && r.sent <= p.to })
 }
 
 // records sums up the audit logs of all machines.
@@ -41,7 +70,7 @@ type records struct {
 func (w *world) checkAuditLogs(keys []string) {
 	all := records{requestIDs: map[string]bool{}}
 	for _, m := range w.machines {
-		if _, err := os.Stat(m.auditDir()); err != nil {
+		if _, err := os.Stat(m.auditDir()); err != nil && !slices.Contains(w.members, m) {
 			continue // its node never started
 		}
 		w.verifyChains(m)
@@ -50,13 +79,13 @@ func (w *world) checkAuditLogs(keys []string) {
 		}
 	}
 	for _, r := range w.clients.receipts {
-		if !all.requestIDs[r.requestID] && r.sent > w.clients.excusedUntil {
+		if !all.requestIDs[r.requestID] && !w.clients.isExcused(r) {
 			w.result.FailedAt = r.came
 			w.fail("audit: no log has a record of %s, which %v answered at %.4f", r.what, r.from, r.came.Seconds())
 		}
 	}
 	for _, key := range keys {
-		if w.auditSync && !bytes.Contains(all.createKey, []byte(key)) {
+		if (w.auditSync || !w.lostState) && !bytes.Contains(all.createKey, []byte(key)) {
 			w.fail("audit: no log has a record of the creation of %s", key)
 		}
 	}
@@ -70,11 +99,28 @@ func (w *world) verifyChains(m *machine) {
 	}
 	dirs := []string{m.auditDir()}
 	for _, other := range w.others(m) {
-		dirs = append(dirs, must(filepath.Glob(filepath.Join(m.auditDir(), "nodes", other.id)))...)
+		dirs = append(dirs, m.copyDir(other))
 	}
 	for _, dir := range dirs {
 		if _, err := audit.Verify(dir); err != nil {
 			w.fail("audit: the chain in %s is broken: %v", dir, err)
+		}
+	}
+}
+
+func (m *machine) copyDir(of *machine) string { return filepath.Join(m.auditDir(), "nodes", of.id) }
+
+// awaitCopies waits until each member has copied what the other members' logs hold now.
+func (w *world) awaitCopies() {
+	for _, m := range w.members {
+		log, _ := audit.Verify(m.auditDir()) // verifyChains reports errors
+		for _, other := range w.others(m) {
+			w.await(healLimit, "a copy of an audit log is behind", func() error {
+				if copied, err := audit.Verify(other.copyDir(m)); copied.Records < log.Records {
+					return fmt.Errorf("%v has %d of the %d records of %v (error: %w)", other, copied.Records, log.Records, m, err)
+				}
+				return nil
+			})
 		}
 	}
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/kmsd/kmsd/internal/test/canary"
@@ -13,12 +14,15 @@ func (w *world) finalChecks() {
 	w.operator.wait()
 	w.await(settleLimit, "the cluster has not settled", w.checkSettled)
 	w.compareDigests()
-	w.clients.checkHistories()
-	time.Sleep(2 * time.Second) // all audit records must be synced by then
-	excused := w.clients.excusedUntil
+	time.Sleep(auditSyncLimit)
+	excused := w.clients.excused
 	powerFailureEverywhere(w, nil)
-	w.clients.excusedUntil = excused
+	w.clients.excused = excused
 	w.awaitService()
+	w.await(healLimit, "a certificate is not renewed", w.checkCertificates)
+	w.await(settleLimit, "the cluster has not settled", w.checkSettled)
+	w.compareDigests()
+	w.awaitCopies()
 	w.clients.readAll()
 	w.clients.checkHistories()
 	keys := w.clients.ledger.checkAll()
@@ -29,6 +33,19 @@ func (w *world) finalChecks() {
 	}
 	w.checkAuditLogs(keys)
 	w.checkSecrets()
+}
+
+// checkCertificates returns an error if a member's certificate is in the last fifth of its life.
+func (w *world) checkCertificates() error {
+	if err := w.checkReady(); err != nil {
+		return err
+	}
+	for _, m := range w.members {
+		if left := time.Until(m.node().Cluster().Status().CertificateEnds); left < certificateLife/5-time.Hour {
+			return fmt.Errorf("that of %v expires in %v", m, left)
+		}
+	}
+	return nil
 }
 
 func (c *clients) readAll() {
@@ -45,10 +62,20 @@ func (c *clients) readAll() {
 
 // checkSecrets searches all disks, the nodes' logs and the last backup for secrets.
 func (w *world) checkSecrets() {
-	found, _, err := canary.SearchFiles(".", func(string) bool { return true }, w.canaries...)
+	for _, m := range w.machines {
+		m.searchDisk()
+	}
+	w.refuseSecrets(canary.Search("the nodes' logs", w.logs, w.canaries...))
+	w.refuseSecrets(canary.Search("a backup", w.operator.backup.data, w.canaries...))
+}
+
+func (m *machine) searchDisk() {
+	found, _, err := canary.SearchFiles(m.String(), func(string) bool { return true }, m.world.canaries...)
 	check(err)
-	found = append(found, canary.Search("the nodes' logs", w.logs, w.canaries...)...)
-	found = append(found, canary.Search("a backup", w.operator.backup.data, w.canaries...)...)
+	m.world.refuseSecrets(found)
+}
+
+func (w *world) refuseSecrets(found []canary.Finding) {
 	if len(found) > 0 {
 		w.fail("a secret is in a file: %v", found[0])
 	}

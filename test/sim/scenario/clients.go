@@ -27,10 +27,10 @@ type clients struct {
 	registers []*register
 	ledger    *ledger
 	receipts  []receipt
-	// excusedUntil is the time up to which calls may have lost their audit records.
-	excusedUntil time.Duration
-	second       time.Duration // the current one
-	sweeps       int           // in that second
+	excused   []period        // in which calls may have lost their audit records
+	heals     []time.Duration // the times at which all members served, since the last expiry of unknown writes
+	second    time.Duration   // the current one
+	sweeps    int             // in that second
 	activity
 }
 
@@ -132,9 +132,11 @@ func (c *clients) unexpected(req request, r *response) {
 }
 
 // tryWrite makes one attempt of a write that no check looks at.
-func (c *clients) tryWrite(m *machine) error {
+func (c *clients) tryWrite(m *machine) error { return c.putParameter(m, "heartbeat") }
+
+func (c *clients) putParameter(m *machine, name string) error {
 	req := request{service: "ssm", operation: "PutParameter", about: "to test the cluster", input: object{
-		"Name": "heartbeat", "Type": "String", "Value": "1", "Overwrite": true,
+		"Name": name, "Type": "String", "Value": "1", "Overwrite": true,
 	}}
 	if r := c.attempt(m, req, newUUID()); r.outcome != succeeded {
 		return fmt.Errorf("a write through %v: %v", m, r)

@@ -23,6 +23,7 @@ func (o *operator) loseMachines(survivor *machine) {
 	for _, m := range lost {
 		m.destroy()
 	}
+	o.lostState = true
 	o.clients.pause()
 }
 

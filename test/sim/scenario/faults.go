@@ -215,14 +215,14 @@ func fillDisk(w *world, m *machine) {
 }
 
 func failWrite(w *world, m *machine) {
-	w.injected("failed write", "%v, soon", m)
+	w.event("a write of %v will fail soon", m)
 	m.disk.Faults.FailWrite = 1 + rand.N(20)
 }
 
 // failSync can cost the node its Raft state, and with it its vote.
 func failSync(w *world, m *machine) {
 	if !w.fragile {
-		w.injected("failed sync", "%v, soon", m)
+		w.event("a sync of %v will fail soon", m)
 		m.disk.Faults.FailSync, w.fragile = 1+rand.N(10), true
 	}
 }

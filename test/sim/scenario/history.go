@@ -17,8 +17,10 @@ const (
 	read  operationKind = "read"
 	write operationKind = "write"
 	// mayWrite is a write whose outcome is unknown. From its beginning on, it may take effect once, at
-	// any time.
-	mayWrite    operationKind = "write with unknown outcome"
+	// any time until it expires.
+	mayWrite operationKind = "write with unknown outcome"
+	// expire ends the writes with unknown outcome that began before the time in its value.
+	expire      operationKind = "expiry of unknown writes before"
 	backUp      operationKind = "backup"
 	rollBack    operationKind = "rollback to the backup"
 	mayRollBack operationKind = "rollback with unknown outcome"
@@ -44,7 +46,7 @@ func (op operation) String() string {
 // read needs it, which is as permissive as a call that never returns, and far cheaper to check.
 type registerState struct {
 	value   string
-	pending string // sorted values, separated by spaces
+	pending string // sorted words of the form TIME:VALUE
 	// saved and savedPending are the same at the time of the backup.
 	saved, savedPending string
 }
@@ -56,28 +58,43 @@ func (s registerState) apply(op operation) (ok bool, next registerState) {
 	case write:
 		s.value = op.value
 	case mayWrite:
-		s.pending = sortedWords(s.pending, op.value)
+		s.pending = sortedWords(s.pending, stamped(op.value, op.began))
+	case expire:
+		s.pending = sortedWords(slices.DeleteFunc(strings.Fields(s.pending), func(word string) bool { return word < op.value })...)
 	case backUp:
 		s.saved, s.savedPending = s.value, s.pending
 	case rollBack:
-		s.value, s.pending = s.saved, sortedWords(s.pending, s.savedPending)
+		s.value, s.pending = s.saved, sortedWords(s.pending, stamped(s.savedPending, op.began))
 	case mayRollBack:
-		s.pending = sortedWords(s.pending, s.saved, s.savedPending)
+		s.pending = sortedWords(s.pending, stamped(s.saved+" "+s.savedPending, op.began))
 	}
 	return true, s
 }
 
+// read uses up the oldest pending write with the value, unless that is the current one.
 func (s registerState) read(value string) (ok bool, next registerState) {
 	if value == s.value {
 		return true, s
 	}
 	pending := strings.Fields(s.pending)
-	i := slices.Index(pending, value)
+	i := slices.IndexFunc(pending, func(word string) bool { return strings.HasSuffix(word, ":"+value) })
 	if i < 0 {
 		return false, s
 	}
 	s.value, s.pending = value, strings.Join(slices.Delete(pending, i, i+1), " ")
 	return true, s
+}
+
+// stamp formats a time so that earlier ones sort first.
+func stamp(t time.Duration) string { return fmt.Sprintf("%09.4f", t.Seconds()) }
+
+// stamped gives each of the words a new time.
+func stamped(words string, t time.Duration) string {
+	list := strings.Fields(words)
+	for i, word := range list {
+		list[i] = stamp(t) + ":" + word[strings.Index(word, ":")+1:]
+	}
+	return strings.Join(list, " ")
 }
 
 func sortedWords(texts ...string) string {
@@ -188,4 +205,33 @@ func (c *clients) mayLoseAfter(kept time.Duration, on *machine) {
 	}
 	c.recordAll(operation{kind: backUp, on: on, began: kept, ended: kept})
 	c.recordAll(operation{kind: rollBack, on: on, began: now, ended: now})
+}
+
+// unknownWriteLimit is how long a write can stay under way once all members have served: in TCP's
+// retransmissions, and then in a node's retries.
+const unknownWriteLimit = 35 * time.Second
+
+// expireUnknownWrites is called when all members serve. Without it, each write with an unknown outcome
+// would excuse a stale read for the rest of the run.
+func (c *clients) expireUnknownWrites() {
+	c.heals = append(c.heals, c.now())
+	old := slices.IndexFunc(c.heals, func(at time.Duration) bool { return c.now()-at < unknownWriteLimit })
+	if old == 0 || c.paused {
+		return
+	}
+	before := c.heals[old-1]
+	c.heals = c.heals[old:]
+	for _, r := range c.registers {
+		if r.hasUnknownWrite(before) && c.read(r, c.anyMember()) { // the read shows what has taken effect
+			now := c.now() + 1 // after the read
+			r.add(operation{kind: expire, value: stamp(before), began: now, ended: now})
+			r.expired = before
+		}
+	}
+}
+
+func (r *register) hasUnknownWrite(before time.Duration) bool {
+	return slices.ContainsFunc(r.history, func(op operation) bool {
+		return (op.kind == mayWrite || op.kind == mayRollBack) && op.began >= r.expired && op.began < before
+	})
 }

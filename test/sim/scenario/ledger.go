@@ -57,10 +57,20 @@ func (l *ledger) succeed(req request, codes ...string) *response {
 	return last
 }
 
-func (l *ledger) createKey() {
+func (l *ledger) keyRequest() request {
 	l.count++
-	req := kmsRequest("CreateKey", object{"Description": fmt.Sprint("ledger key ", l.count)})
-	if r := l.succeed(req); r != nil {
+	return kmsRequest("CreateKey", object{"Description": fmt.Sprint("ledger key ", l.count)})
+}
+
+// createKeyOnce makes a single attempt. If that creates a key, the key must have an audit record.
+func (l *ledger) createKeyOnce(m *machine) {
+	l.busy++
+	l.attempt(m, l.keyRequest(), newUUID())
+	l.busy--
+}
+
+func (l *ledger) createKey() {
+	if r := l.succeed(l.keyRequest()); r != nil {
 		key := r.text("KeyMetadata", "Arn")
 		l.keys = append(l.keys, ledgerKey{key, r.came})
 		l.encryptWith(key)

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -14,8 +15,9 @@ const (
 	// healLimit is how soon after the end of the faults every member must serve. It allows for a
 	// connection that hangs until TCP gives up after 20 s, and for a resync after that.
 	healLimit = 45 * time.Second
-	// failoverLimit is how long a write may take if the leader is lost. It allows for a repeated election.
-	failoverLimit = 3500 * time.Millisecond
+	// failoverLimit is how long a write may take if the leader is lost. It allows for a repeated
+	// election, but not for the wait of a follower's lease.
+	failoverLimit = 2 * time.Second
 	// settleLimit is the same for slow background work, such as promotions and key rotations. After a
 	// disk error, a node waits ten minutes before it erases an old root key.
 	settleLimit = 13 * time.Minute
@@ -64,7 +66,7 @@ func (w *world) checkFailover() {
 	if w.syncTime > 10*time.Millisecond {
 		return
 	}
-	time.Sleep(between(time.Second, 2*time.Second))
+	time.Sleep(between(3*time.Second, 4*time.Second)) // until no lease of an earlier term can be left
 	old := w.leader
 	pick(kill, powerFailure, suspend, isolate)(w, old)
 	old.downUntil = time.Now().Add(failoverLimit)
@@ -127,6 +129,11 @@ func (w *world) checkSettled() error {
 	}
 	if view.Authority().Next != nil || len(view.Authority().Trusted) > 1 {
 		return errors.New("the rotation of the cluster CA is not finished")
+	}
+	for _, m := range w.members {
+		if files := must(filepath.Glob(filepath.Join(m.dataDir(), "seal", "root.*"))); len(files) != 1 {
+			return fmt.Errorf("%v has these root keys: %v", m, files)
+		}
 	}
 	if slices.ContainsFunc(states, func(s *fsm.Snapshot) bool { return s.Index() != states[0].Index() }) {
 		return errors.New("the members have not applied the same entries")

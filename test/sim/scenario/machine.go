@@ -47,10 +47,12 @@ type machine struct {
 	downUntil        time.Time // the earliest time for a restart
 	// troubled is when the disk or a suspension last gave the node a reason to exit.
 	troubled time.Time
+	// auditSynced is the time up to which a power failure can take no more audit records.
+	auditSynced time.Duration
 }
 
 func (w *world) newMachine() *machine {
-	m := &machine{world: w, host: len(w.machines) + 1, seal: watchedSeal{seal.NewMemory(), w}}
+	m := &machine{world: w, host: len(w.machines) + 1, auditSynced: w.now(), seal: watchedSeal{seal.NewMemory(), w}}
 	check(os.Mkdir(m.String(), 0o700))
 	m.boot()
 	w.machines = append(w.machines, m)
@@ -73,7 +75,7 @@ func (m *machine) mountDisk() {
 	m.disk.Called = func(c simrt.FileCall) { m.step(fileCall, c.Op) }
 	m.disk.Failed = func(op, file string) {
 		m.troubled = time.Now()
-		m.world.event("%v: a %s of %s fails", m, op, file)
+		m.world.injected("failed "+op, "%s on %v", file, m)
 	}
 }
 
@@ -119,7 +121,7 @@ func (m *machine) cutPower() {
 	m.world.net.SetPower(m.host, false)
 	m.kill()
 	m.disk.PowerFailure()
-	m.world.clients.excuseRecords()
+	m.world.clients.excuseRecords(m)
 	m.boot()
 }
 

@@ -89,6 +89,7 @@ func (o *operator) join() {
 		if err != nil {
 			return err
 		}
+		o.keepSecret("a join token", string(token.Token))
 		err = m.execute(func(p *process) error { return p.join(string(token.Token)) })
 		if errors.Is(err, cluster.ErrOtherCluster) { // it has joined, and the CA was rotated since
 			return nil

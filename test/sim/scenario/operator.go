@@ -114,24 +114,31 @@ func switchLeases(o *operator) func() {
 	}
 }
 
+const (
+	day             = 24 * time.Hour
+	certificateLife = 30 * day
+)
+
 // ageCertificates moves all clocks ahead by days, until the oldest certificate is due for renewal. Nodes
 // notice that when they start. No call is under way, because the cluster forgets request keys too.
 func ageCertificates(o *operator) func() {
-	const day = 24 * time.Hour
 	o.clients.pause()
 	defer o.clients.resume()
 	o.awaitService()
-	jump := 30 * day
+	jump := certificateLife
 	for _, m := range o.members {
 		if m.node() == nil {
 			return nil
 		}
 		jump = min(jump, time.Until(m.node().Cluster().Status().CertificateEnds))
 	}
-	jump -= between(2*day, 10*day)
+	jump -= between(2*day, 8*day)
 	if jump > 0 {
 		o.did("certificates grow old", "all clocks advance by %.1f days", jump.Hours()/24)
 		simrt.JumpClocks(jump)
+		if chance(0.5) {
+			o.missRenewals()
+		}
 	}
 	return nil
 }

@@ -27,8 +27,9 @@ type process struct {
 	err       error // why it has ended
 	suspended bool
 
-	node *node.Node // set while a server is open
-	idle []*apiConn // the clients' connections to it
+	node   *node.Node // set while a server is open
+	opened time.Time
+	idle   []*apiConn // the clients' connections to it
 }
 
 // execute switches the machine on, runs a program on it, and waits until that has ended.
@@ -66,9 +67,14 @@ func (p *process) listenPackets(bind string) (gossip.PacketConn, netip.AddrPort,
 	return p.endpoint.ListenPackets(at), at, nil
 }
 
+const trailingLogs = 4
+
 func (p *process) adjustRaft(c *raft.Config) {
+	if p.machine.world.shortLog {
+		c.TrailingLogs = trailingLogs
+	}
 	if p.machine.world.earlySnapshot {
-		c.SnapshotInterval, c.SnapshotThreshold, c.TrailingLogs = 3*time.Second, 12, 4
+		c.SnapshotInterval, c.SnapshotThreshold = 3*time.Second, 12
 	}
 }
 
@@ -80,7 +86,7 @@ func (p *process) server() error {
 	}
 	p.machine.identify(n.Cluster().ID())
 	n.Serve(background)
-	p.node = n
+	p.node, p.opened = n, time.Now()
 	err = n.Wait(p.ctx)
 	p.node = nil
 	ctx, cancel := context.WithTimeout(background, 30*time.Second)

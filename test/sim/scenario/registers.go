@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/kmsd/kmsd/internal/node"
 )
@@ -32,6 +33,7 @@ type register struct {
 	writes  int
 	seen    string // the value that was last read or acknowledged
 	history []operation
+	expired time.Duration // the time before which unknown writes have expired
 }
 
 // next returns the value for the next write.

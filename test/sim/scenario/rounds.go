@@ -9,7 +9,7 @@ import (
 // injectFaults plays rounds. In each, the operator may begin something, up to three faults overlap,
 // and then the cluster must heal.
 func (w *world) injectFaults() {
-	faults := slices.Concat(subset(crashes, 0.6), subset(otherFaults, pick(0.15, 0.4, 1)))
+	faults := slices.Concat(subset(crashes, 0.6), subset(otherFaults, pick(0.15, 0.4, 1)), subset(sequences, 0.3))
 	actions, busy := subset(operatorActions, 0.6), pick(0.05, 0.2, 0.4)
 	for w.now() < faultTime {
 		if !w.operator.working && chance(busy) {
@@ -30,6 +30,7 @@ func (w *world) injectFaults() {
 			w.awaitServiceWithout(w.victim())
 		}
 		w.awaitService()
+		w.clients.expireUnknownWrites()
 	}
 }
 

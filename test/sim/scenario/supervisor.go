@@ -74,14 +74,15 @@ const (
 // A trap crashes a machine in the middle of its work: before a file operation, or after a message.
 type trap struct {
 	kind  stepKind
-	steps int  // until it springs
-	power bool // cut the power instead of killing the process
+	steps int    // until it springs
+	power bool   // cut the power instead of killing the process
+	after string // if set, steps count only after the node has logged this message
 }
 
 // step is called by the machine's process at each point where a trap can spring.
 func (m *machine) step(kind stepKind, detail string) {
 	t, p := m.trap, m.process
-	if t == nil || t.kind != kind {
+	if t == nil || t.kind != kind || t.after != "" {
 		return
 	}
 	t.steps--
@@ -102,5 +103,8 @@ func (m *machine) spring(t *trap, p *process, detail string) {
 	default:
 		m.world.injected("kill at a "+string(t.kind), "%v %s", m, detail)
 		m.kill()
+		if chance(0.3) { // temporary files are gone by the end of the run
+			m.searchDisk()
+		}
 	}
 }

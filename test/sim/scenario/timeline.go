@@ -68,6 +68,9 @@ func (l nodeLog) Handle(_ context.Context, r slog.Record) error {
 	})
 	w.logs = fmt.Append(append(w.logs, text...), l.attrs)
 	w.print(kindOf(r.Level), string(text))
+	if t := l.machine.trap; t != nil && t.after == r.Message {
+		t.after = ""
+	}
 	if r.Message == "this node is now the leader" {
 		w.noteLeader(l.machine)
 	}

@@ -33,7 +33,8 @@ type settings struct {
 	size          int           // of the cluster
 	syncTime      time.Duration // of a healthy disk
 	auditSync     bool          // audit.durability is sync
-	earlySnapshot bool          // Raft takes snapshots and shortens its log every few seconds
+	shortLog      bool          // a snapshot drops all but trailingLogs entries
+	earlySnapshot bool          // Raft takes a snapshot every few seconds
 	writeEvery    time.Duration // on average
 }
 
@@ -44,11 +45,13 @@ var syncTimes = []time.Duration{
 }
 
 func chooseSettings() settings {
+	shortLog := chance(0.85)
 	return settings{
 		size:          pick(3, 3, 3, 5),
 		syncTime:      pick(syncTimes...),
 		auditSync:     chance(0.5),
-		earlySnapshot: chance(0.7),
+		shortLog:      shortLog,
+		earlySnapshot: shortLog && chance(0.6),
 		writeEvery:    pick(300*time.Millisecond, time.Second, time.Second),
 	}
 }
@@ -74,6 +77,8 @@ type world struct {
 	// fragile is set from the moment a member may lose its vote until all members vote again. A second
 	// loss meanwhile could destroy the quorum, which only an operator can repair.
 	fragile bool
+	// lostState is set by a restore or a recovery, which may drop records that only the state still had.
+	lostState bool
 }
 
 func newWorld(finished chan<- *world) *world {
@@ -85,14 +90,16 @@ func newWorld(finished chan<- *world) *world {
 	w.timeline.start = time.Now()
 	w.clients, w.operator = newClients(w), &operator{world: w}
 	w.keepSecret("the root user's secret access key", w.root.Secret)
+	w.keepSecret("the recovery identity", w.recovery.String())
 	return w
 }
 
 func (w *world) run() {
 	go w.collectGarbage()
+	go w.trackAuditSyncs()
 	time.AfterFunc(time.Hour, func() { w.fail("the run does not end") })
-	w.event("%d nodes, syncs take %v, audit.durability=sync is %v, early snapshots are %v",
-		w.size, w.syncTime, w.auditSync, w.earlySnapshot)
+	w.event("%d nodes, syncs take %v, audit.durability=sync is %v, a short log is %v, early snapshots are %v",
+		w.size, w.syncTime, w.auditSync, w.shortLog, w.earlySnapshot)
 	w.createCluster()
 	w.awaitService()
 	w.clients.start()
