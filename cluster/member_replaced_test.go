@@ -186,3 +186,15 @@ func (b *bubble) voters() (count int) {
 	}
 	return count
 }
+
+// rotateRoot requests a root key rotation if there is a leader. It has no effect while a rotation
+// is in progress.
+func (b *bubble) rotateRoot() {
+	if n := b.nodes[b.leads.Load()-1].Load(); n != nil {
+		_, err := n.ProposeInternal(b.t.Context(), fsm.RotateRoot{})
+		b.trace.logf("another root key: %v", err)
+	}
+}
+
+// rootKeys counts the root keys that were ever in use. Each one added a keyring term.
+func (b *bubble) rootKeys() int { return len(b.nodes[0].Load().Machine().View().Keyring()) }
