@@ -126,7 +126,7 @@ var auditBugs = []bug{
 	{"next-leader-writes-no-records",
 		skip("service/leader_loop.go", "func (s *Service) recoverRecord(ctx context.Context, p fsm.PendingAudit) error", "nil")},
 	{"reopened-copy-not-synced", // past
-		edit{"audit/writer.go", "if err := f.Sync(); err != nil {", "if BUG && l.cfg.mirror { return nil }; if err := f.Sync(); err != nil {"}},
+		unless("audit/writer.go", `seg.inherited != ""`)},
 	{"torn-line-stays",
 		omit("audit/recover.go", "err = ", "cut(dir, newest, p.size, log)")},
 	{"torn-block-stays",

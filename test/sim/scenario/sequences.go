@@ -67,7 +67,7 @@ func (w *world) writeAround(down *machine) {
 
 func (w *world) takeSnapshots() {
 	for _, m := range w.members {
-		if n := m.node(); n != nil {
+		if n := m.node(); n != nil && !m.process.suspended {
 			m.process.Go(func() { _ = n.Cluster().Snapshot(background) })
 		}
 	}
