@@ -51,6 +51,8 @@ type connection struct {
 	closed             atomic.Bool
 	// headerless is set when a load balancer's connection has no PROXY header.
 	headerless atomic.Bool
+	// multiplexed is set by the first HTTP/2 request.
+	multiplexed atomic.Bool
 
 	mu     sync.Mutex
 	held   int64  // guarded by mu; bytes reserved by requests
@@ -95,7 +97,10 @@ func (c *connection) clearInput() {
 }
 
 // begin and end mark the start and the end of a request.
-func (c *connection) begin() {
+func (c *connection) begin(r *http.Request) {
+	if r.ProtoMajor == 2 {
+		c.multiplexed.Store(true)
+	}
 	c.lastActive.Store(time.Now().UnixNano())
 	c.requests.Add(1)
 	c.clearInput()
@@ -195,13 +200,15 @@ func (c *connection) Close() error {
 	return err
 }
 
-// connectionOf finds the connection under the wrappers of the fast path, TLS and the PROXY
-// protocol.
+// connectionOf finds the connection under the wrappers of the fast path, TLS, the PROXY
+// protocol and batching.
 func connectionOf(c net.Conn) *connection {
 	for {
 		switch outer := c.(type) {
 		case *connection:
 			return outer
+		case *batchConn:
+			return outer.connection
 		case *tls.Conn:
 			c = outer.NetConn()
 		case *proxiedConn:

@@ -45,7 +45,7 @@ func (s *Server) exchange(serve func(*exchange)) http.Handler {
 func (s *Server) exchangeIn(p protocol, serve func(*exchange)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		x := &exchange{server: s, conn: s.connectionOf(r), w: w, r: r, id: newRequestID(), start: time.Now(), route: route{protocol: p, label: labelUnknown}}
-		x.conn.begin()
+		x.conn.begin(r)
 		defer x.conn.end()
 		defer x.release(0)
 		h := w.Header()
