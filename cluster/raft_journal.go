@@ -23,13 +23,12 @@ func (n *Node) startJournal() {
 	for n.awaitJournalVersion() {
 		err := n.setFormat(nodeFormatJournal)
 		if err == nil {
-			err = n.store.StartJournal()
+			if err = n.store.StartJournal(); raftstore.IsFailedSync(err) {
+				n.storeFailed(err)
+				return
+			}
 		}
-		switch {
-		case err == nil:
-			return
-		case raftstore.IsFailedSync(err):
-			n.storeFailed(err)
+		if err == nil {
 			return
 		}
 		n.log.Warn("cannot create the journal of the Raft log: writes are slower until a retry succeeds", "err", err)

@@ -62,6 +62,27 @@ func TestJournalWaitsForTheClusterVersion(t *testing.T) {
 	})
 }
 
+// A failed rename reports a system error without a path, like a failed sync of raft.db, but loses nothing.
+func TestUnwritableFormatIsNoStateLoss(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		newest := []uint32{9, 8, 9}
+		c := newCluster(t, 3, func(i int, cfg *cluster.Config) { cfg.SetVersions(1, newest[i]) })
+		c.ready()
+		remove(t, c.dirs[0], "node.json")
+		if err := os.Mkdir(filepath.Join(c.dirs[0], "node.json"), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		c.stop(1)
+		newest[1] = 9
+		c.start(1)
+		until(t, "version 9", func() bool { return c.nodes[0].Status().ClusterVersion == 9 })
+		time.Sleep(time.Second)
+		if _, err := c.nodes[0].FatalError(); err != nil || c.nodes[0].HasJournal() {
+			t.Fatalf("want a running node without a journal, got the error %v", err)
+		}
+	})
+}
+
 func TestSoleVoterRecoversItsJournal(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := newCluster(t, 1, shortIntervals)
