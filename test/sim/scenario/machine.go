@@ -49,6 +49,7 @@ type machine struct {
 	troubled time.Time
 	// auditSynced is the time up to which a power failure can take no more audit records.
 	auditSynced time.Duration
+	syncFailed  bool // at any time
 }
 
 func (w *world) newMachine() *machine {
@@ -75,6 +76,7 @@ func (m *machine) mountDisk() {
 	m.disk.Called = func(c simrt.FileCall) { m.step(fileCall, c.Op) }
 	m.disk.Failed = func(op, file string) {
 		m.troubled = time.Now()
+		m.syncFailed = m.syncFailed || op == "sync"
 		m.world.injected("failed "+op, "%s on %v", file, m)
 	}
 }

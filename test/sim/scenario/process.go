@@ -85,6 +85,7 @@ func (p *process) server() error {
 		return err
 	}
 	p.machine.identify(n.Cluster().ID())
+	p.machine.judgeStateLoss()
 	n.Serve(background)
 	p.node, p.opened = n, time.Now()
 	err = n.Wait(p.ctx)

@@ -1,7 +1,10 @@
 package main
 
 import (
+	"bytes"
 	"errors"
+	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -45,6 +48,14 @@ func (m *machine) judgeExit(err error) {
 		m.world.fail("%v exits with code %d, after which it is not restarted: %v", m, exit.Code, err)
 	case !m.isTroubled():
 		m.world.fail("%v exits although its disk is healthy: %v", m, err)
+	}
+}
+
+// judgeStateLoss fails the run if the node has set its Raft files aside without a failed sync. The resync
+// would otherwise hide that a crash has damaged them.
+func (m *machine) judgeStateLoss() {
+	if marker, err := os.ReadFile(filepath.Join(m.dataDir(), "forgotten.json")); err == nil && !m.syncFailed {
+		m.world.fail("%v has lost Raft state although no sync has failed: %s", m, bytes.Join(bytes.Fields(marker), []byte(" ")))
 	}
 }
 
