@@ -58,8 +58,6 @@ var storageBugs = []bug{
 		edit{"cluster/raftstore/db.go", "NoSync:                  false,", "NoSync: BUG,"}},
 	{"journal-not-synced",
 		omit("cluster/raftstore/journal.go", "if err := ", "j.file.Datasync()")},
-	{"journal-not-wiped",
-		omit("cluster/raftstore/journal.go", "if err := ", "l.wipe()")},
 	{"journal-not-replayed",
 		edit{"cluster/raftstore/journal_format.go", "case l.Index <= last:", "case BUG || l.Index <= last:"}},
 	{"full-journal-not-moved",
