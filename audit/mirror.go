@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"sync"
@@ -16,9 +17,9 @@ import (
 )
 
 // A Mirror is a copy of another node's log: the same lines, starting at any line, in files of
-// the same format or in files of blocks. Readers and Verify treat it like the original. It may be deleted at any time, since no
-// call waits for its records. While less than 11 % of its volume is free, it accepts nothing and
-// deletes its oldest files. It is safe for concurrent use.
+// the same format or in files of blocks. Readers and Verify treat it like the original. It may be
+// deleted at any time, since no call waits for its records. While less than 11 % of its volume is
+// free, it accepts nothing and deletes its oldest files. It is safe for concurrent use.
 type Mirror struct {
 	log       *Log
 	appending sync.Mutex
@@ -71,16 +72,24 @@ func prepareMirror(dir string) error {
 	return os.WriteFile(filepath.Join(dir, mirrorFile), nil, 0o600)
 }
 
-// findResumePoint returns where the log continues. A copy's newest file is removed if it is empty,
-// perhaps because its torn start was just removed: the next file may have another format, and if
-// there is no other file, the copy may start at any record.
+// findResumePoint returns where the log continues.
 func (l *Log) findResumePoint() (resumePoint, error) {
+	if l.cfg.mirror {
+		return resumeMirror(l.cfg.Dir, l.cfg.Logger)
+	}
+	return findResumePoint(l.cfg.Dir, l.cfg.Logger)
+}
+
+// resumeMirror is findResumePoint for a copy. Its newest file is removed if it is empty, perhaps
+// because its torn start was just removed: the next file may have another format, and if there is no
+// other file, the copy may start at any record.
+func resumeMirror(dir string, log *slog.Logger) (resumePoint, error) {
 	for {
-		p, err := findResumePoint(l.cfg.Dir, l.cfg.Logger)
-		if !l.cfg.mirror || p.name == "" || p.size > 0 {
+		p, err := findResumePoint(dir, log)
+		if p.name == "" || p.size > 0 {
 			return p, err
 		}
-		if err := durable.Remove(filepath.Join(l.cfg.Dir, p.name)); err != nil {
+		if err := durable.Remove(filepath.Join(dir, p.name)); err != nil {
 			return resumePoint{}, err
 		}
 	}

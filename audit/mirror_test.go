@@ -194,3 +194,27 @@ func TestSplitMirror(t *testing.T) {
 		verify(t, dir, 12)
 	}
 }
+
+// The lost lines may have been fetched from another node, which had fewer or more of them.
+func TestSplitCompletesExistingCopy(t *testing.T) {
+	t.Parallel()
+	all := lines(t, newLog(t, 9, 0))
+	for _, saved := range []struct{ first, last int }{{4, 3}, {4, 5}, {6, 7}, {7, 9}} {
+		dir := blockCopy(t, int64(len(block(all[:2]...).Bytes())*5/2), all[:8]...)
+		aside := dir + ".lost"
+		m := openMirror(t, audit.Config{Dir: aside})
+		for _, line := range all[saved.first-1 : saved.last] {
+			mirrorLines(t, m, line)
+		}
+		closeMirror(t, m)
+		for range 2 {
+			if err := audit.SplitMirror(t.Context(), dir, 4, aside); err != nil {
+				t.Fatalf("%v: %v", saved, err)
+			}
+			verify(t, dir, 3)
+			if sum := verify(t, aside, max(8, saved.last)); sum.First != 4 {
+				t.Errorf("%v: the lost lines start at %d", saved, sum.First)
+			}
+		}
+	}
+}

@@ -7,17 +7,20 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/kmsd/kmsd/internal/durable"
 )
 
 // SplitMirror moves the lines from first onward out of the copy in dir and into a separate copy in
 // aside, which must be on the same volume. It is used when the original log has replaced those
-// lines, so this copy may be the only one left. No Mirror may be open in either directory. After a
-// crash it can be called again with the same arguments.
+// lines, so this copy may be the only one left. If aside exists, it gets the lines that it lacks. No
+// Mirror may be open in either directory. After a crash it can be called again with the same
+// arguments.
 func SplitMirror(ctx context.Context, dir string, first uint64, aside string) error {
 	files, err := listFiles(dir)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && len(files) == 0 {
@@ -26,15 +29,16 @@ func SplitMirror(ctx context.Context, dir string, first uint64, aside string) er
 	if err != nil {
 		return err
 	}
-	if _, err := os.Stat(aside); errors.Is(err, fs.ErrNotExist) {
-		if files[0].first >= first {
-			return durable.Rename(dir, aside)
-		}
-		if err := copyFrom(ctx, dir, files, first, aside); err != nil {
-			return fmt.Errorf("saving the records that an audit log has lost: %w", err)
-		}
-	} else if err != nil {
-		return err
+	switch _, err = os.Stat(aside); {
+	case err == nil:
+		err = addMissing(ctx, dir, files, first, aside)
+	case errors.Is(err, fs.ErrNotExist) && files[0].first >= first:
+		return durable.Rename(dir, aside)
+	case errors.Is(err, fs.ErrNotExist):
+		err = copyFrom(ctx, dir, files, first, aside)
+	}
+	if err != nil {
+		return fmt.Errorf("saving the records that an audit log has lost: %w", err)
 	}
 	for i := len(files) - 1; i >= 0; i-- { // newest first, so that an interruption leaves no gap
 		f := files[i]
@@ -61,19 +65,70 @@ func copyFrom(ctx context.Context, dir string, files []logFile, first uint64, to
 	if err := prepareMirror(making); err != nil {
 		return err
 	}
-	for i, f := range files {
-		if i+1 < len(files) && files[i+1].first <= first {
-			continue
-		}
-		if err := errors.Join(extract(dir, f, lineRange{max(first, f.first), math.MaxUint64}, making), ctx.Err()); err != nil {
-			return err
-		}
+	if err := extractAll(ctx, dir, lineRange{first, math.MaxUint64}.byFile(files), making); err != nil {
+		return err
 	}
 	return durable.Rename(making, to)
 }
 
+// addMissing is like copyFrom for a copy that exists, and may have only some of the lines. It adds
+// the files that are adjacent to that copy first, so that an interruption leaves no gap.
+func addMissing(ctx context.Context, dir string, files []logFile, first uint64, to string) error {
+	all, err := rangeOf(dir)
+	if err != nil {
+		return err
+	}
+	saved, err := rangeOf(to)
+	if err != nil {
+		return err
+	}
+	earlier := lineRange{first, min(saved.from, all.until)}.byFile(files)
+	later := lineRange{max(first, saved.until), all.until}.byFile(files)
+	slices.Reverse(earlier)
+	return extractAll(ctx, dir, append(earlier, later...), to)
+}
+
 // A lineRange selects the lines whose sequence numbers are at least from and less than until.
 type lineRange struct{ from, until uint64 }
+
+// rangeOf returns the lines of a copy that is not open.
+func rangeOf(dir string) (lineRange, error) {
+	p, err := resumeMirror(dir, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return lineRange{}, err
+	}
+	oldest, _, err := Extent(dir)
+	return lineRange{oldest, p.chain.seq + 1}, err
+}
+
+// A fileRange selects lines of one file.
+type fileRange struct {
+	file  logFile
+	lines lineRange
+}
+
+// byFile divides the range among the files that have lines in it.
+func (r lineRange) byFile(files []logFile) (list []fileRange) {
+	for i, f := range files {
+		part := lineRange{max(r.from, f.first), r.until}
+		if i+1 < len(files) {
+			part.until = min(r.until, files[i+1].first)
+		}
+		if part.from < part.until {
+			list = append(list, fileRange{f, part})
+		}
+	}
+	return list
+}
+
+func extractAll(ctx context.Context, dir string, list []fileRange, toDir string) error {
+	for _, r := range list {
+		if err := errors.Join(extract(dir, r.file, r.lines, toDir), ctx.Err()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // extract writes some lines of a file to a file in toDir that is named after the first of them.
 // Blocks stay blocks; other lines are written uncompressed.

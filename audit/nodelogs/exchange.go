@@ -115,14 +115,20 @@ func (l *Logs) fetchAll(ctx context.Context, member, name string) error {
 		if err != nil || r.empty() {
 			return err
 		}
-		m, err := l.open(name)
-		if err != nil {
-			return err
-		}
-		if err := r.appendTo(ctx, m, r.lines); err != nil {
+		if err := l.appendFetched(ctx, name, r); err != nil {
 			return err
 		}
 	}
+}
+
+func (l *Logs) appendFetched(ctx context.Context, name string, r *response) error {
+	l.splitting.Lock()
+	defer l.splitting.Unlock()
+	m, err := l.open(name)
+	if err != nil {
+		return err
+	}
+	return r.appendTo(ctx, m, r.lines)
 }
 
 // clean removes the copies of former members once their last records have expired. If the disk is

@@ -291,10 +291,18 @@ func (f *follower) setAside(ctx context.Context, theirs audit.Mark) error {
 	if err := l.reportLost(ctx, f.member, aside, theirs.Seq, head.Seq); err != nil {
 		return err
 	}
-	if err := l.closeCopy(f.member); err != nil {
+	return l.split(ctx, f.member, theirs.Seq, aside)
+}
+
+// split moves the lines of a copy from first onward to the copy aside, which may already have been
+// fetched from another member.
+func (l *Logs) split(ctx context.Context, name string, first uint64, aside string) error {
+	l.splitting.Lock()
+	defer l.splitting.Unlock()
+	if err := errors.Join(l.closeCopy(name), l.closeCopy(aside)); err != nil {
 		return err
 	}
-	if err := audit.SplitMirror(ctx, l.path(f.member), theirs.Seq, l.path(aside)); err != nil {
+	if err := audit.SplitMirror(ctx, l.path(name), first, l.path(aside)); err != nil {
 		return err
 	}
 	_, err := l.open(aside)
@@ -336,14 +344,8 @@ func (f *follower) fillGap(ctx context.Context, first, head audit.Mark) (*audit.
 		}
 	}
 	if reached := f.l.head(f.member); reached.Seq+1 < first.Seq {
-		if err := f.l.closeCopy(f.member); err != nil {
-			return nil, err
-		}
 		old := fmt.Sprintf("%s%s%d", f.member, untilMark, reached.Seq)
-		if err := audit.SplitMirror(ctx, f.l.path(f.member), 1, f.l.path(old)); err != nil {
-			return nil, err
-		}
-		if _, err := f.l.open(old); err != nil {
+		if err := f.l.split(ctx, f.member, 1, old); err != nil {
 			return nil, err
 		}
 	} else if reached.Seq >= first.Seq { // request again from there

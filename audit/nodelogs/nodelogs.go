@@ -59,6 +59,8 @@ type Logs struct {
 	cfg     Config
 	metrics *metrics
 
+	splitting sync.Mutex // keeps fetch from opening a copy that is being split; taken before mu
+
 	mu     sync.Mutex               // held while a copy is opened or closed, which waits for the disk
 	copies map[string]*audit.Mirror // guarded by mu; by the name of their directory
 

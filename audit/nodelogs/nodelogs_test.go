@@ -364,6 +364,33 @@ func TestLostRecords(t *testing.T) {
 	}
 }
 
+// A node keeps all of its lost records, although it has first fetched fewer from another node.
+func TestLostRecordsFetchedFirst(t *testing.T) {
+	run(t, func(t *testing.T, c *cluster, dirs []string) {
+		a, b, d := c.start("a", dirs[0]), c.start("b", dirs[1], "a"), c.start("c", dirs[2], "a")
+		a.write(t, "A1", "A2")
+		<-time.After(time.Second)
+		c.stop(b)
+		a.write(t, "A3")
+		<-time.After(5 * time.Second)
+		c.stop(d)
+		c.stop(a)
+		keepLines(t, oneFile(t, a.dir), 1)
+		a = c.start("a", dirs[0])
+		a.write(t, "A4")
+		c.start("b", dirs[1], "a")
+		<-time.After(time.Second)
+		d = c.start("c", dirs[2], "b")
+		<-time.After(time.Minute)
+		d.wantCopy(t, a.id+".2-*", "A2")
+		c.stop(d)
+		d = c.start("c", dirs[2], "a")
+		<-time.After(time.Second)
+		d.wantCopy(t, a.id, "A1 A4")
+		d.wantCopy(t, a.id+".2-*", "A2 A3")
+	})
+}
+
 func oneFile(t *testing.T, dir string) string {
 	t.Helper()
 	paths, err := filepath.Glob(filepath.Join(dir, "audit-*"))
