@@ -6,7 +6,9 @@ import (
 	"io"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
@@ -28,8 +30,9 @@ const (
 	askTimeout = 400 * time.Millisecond
 	// maxTail is how many blocks of a busy log are left unindexed while the owner's index lacks them.
 	maxTail = 16
-	// checkEvery is one in how many received filters is compared with the records, at random.
-	checkEvery = 64
+	// sampleOneIn is the inverse of the probability that a received filter is compared with the
+	// records.
+	sampleOneIn = 64
 )
 
 // FollowCopy indexes a copy of another node's log, until ctx is done or the copy ends. It takes the
@@ -38,9 +41,10 @@ const (
 // While the owner is busy, the Index receives the owner's index of each complete block of 1,024
 // lines instead of reading them. It reads the remaining lines when somebody searches, and all lines
 // that the owner does not answer for. It compares a sample of what it receives with the records.
-// After a difference, it rebuilds the copy's index from the records and stops asking.
+// After a difference, it rebuilds the copy's index from the records and stops asking, even if the
+// copy is followed again.
 func (x *Index) FollowCopy(ctx context.Context, log Log, owner Owner) {
-	c := &copyFollower{l: x.register(log), owner: owner}
+	c := &copyFollower{l: x.register(log), owner: owner, distrusted: x.distrustFlag(log.Name)}
 	c.at = c.l.start(c.l.live.number)
 	growing, end := context.WithCancel(ctx)
 	var watch sync.WaitGroup
@@ -51,10 +55,14 @@ func (x *Index) FollowCopy(ctx context.Context, log Log, owner Owner) {
 	c.run(growing)
 	end()
 	watch.Wait()
-	if ctx.Err() == nil { // the copy's newest lines may be replaced, so their segment must be built again
-		c.l.rewind(max(c.l.live.number, 1) - 1)
-	}
 	c.l.pass(math.MaxUint64)
+}
+
+// distrustFlag returns the flag that is set once the owner of a log has sent a wrong filter. It
+// outlives the logIndex, because an owner can make its copy end.
+func (x *Index) distrustFlag(log string) *atomic.Bool {
+	flag, _ := x.distrusted.LoadOrStore(log, new(atomic.Bool))
+	return flag.(*atomic.Bool)
 }
 
 // A copyFollower indexes one copy. Its goroutine is the only one that changes l.live.
@@ -65,13 +73,17 @@ type copyFollower struct {
 	at         uint64        // the last line that was indexed
 	in         *audit.Reader // continues after that line; nil if none is open
 	events     parser
-	checked    bool // a filter has been compared with the records
-	distrusted bool // a filter was wrong
+	checked    bool         // a filter has been compared with the records
+	distrusted *atomic.Bool // a filter was wrong
 	lastLogged string
 }
 
 func (c *copyFollower) run(ctx context.Context) {
 	defer c.closeReader()
+	if c.l.Wait(ctx, 0) != nil { // an empty copy does not show whether the stored index is its own
+		return
+	}
+	c.dropStale(ctx)
 	for searching := false; ctx.Err() == nil; searching = c.pause(ctx) {
 		if err := c.advance(ctx, searching); err != nil && ctx.Err() == nil {
 			c.warn(err)
@@ -81,6 +93,38 @@ func (c *copyFollower) run(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// dropStale discards the stored segments of lines that the copy has lost or replaced since it was
+// last followed. Lines are only ever replaced up to the end, so it stops at the first segment whose
+// last block matches. Index.Run and searches rebuild the others.
+func (c *copyFollower) dropStale(ctx context.Context) {
+	if head := c.l.Head(); head < c.at {
+		number, _ := c.l.segmentOf(head)
+		c.rewind(number)
+	}
+	c.l.mu.Lock()
+	finished := c.l.finished
+	c.l.mu.Unlock()
+	for _, k := range slices.Backward(finished) {
+		if ctx.Err() != nil || c.l.endMatches(k.number) {
+			return
+		}
+		c.l.mu.Lock()
+		c.l.dropFrom(k.number)
+		c.l.mu.Unlock()
+	}
+}
+
+// endMatches reports whether a finished segment can be read, and describes the records of its last
+// block.
+func (l *logIndex) endMatches(number uint64) bool {
+	s := l.load(number)
+	if s == nil {
+		return false
+	}
+	same, _ := l.compare((number+1)*segmentBlocks-1, &s.filters(segmentBlocks-1, 1)[0])
+	return same
 }
 
 func (c *copyFollower) warn(err error) {
@@ -107,11 +151,7 @@ func (c *copyFollower) pause(ctx context.Context) (searching bool) {
 // blocks of a busy log for later.
 func (c *copyFollower) advance(ctx context.Context, searching bool) error {
 	head := c.l.Head()
-	if head > 0 && head < c.at { // the index is of an earlier, longer copy
-		number, _ := c.l.segmentOf(head)
-		c.rewind(number)
-	}
-	if c.distrusted || !c.owner.Busy() {
+	if c.distrusted.Load() || !c.owner.Busy() {
 		return c.read(ctx, head)
 	}
 	if !c.l.begun() { // a copy can begin anywhere in the log, and its first line shows where
@@ -204,7 +244,7 @@ func (c *copyFollower) ask(ctx context.Context, r blockRange) ([]byte, error) {
 func (c *copyFollower) merge(first uint64, list []filter) bool {
 	for i := range list {
 		block := first + uint64(i)
-		if (!c.checked || rand.IntN(checkEvery) == 0) && c.differs(block, &list[i]) {
+		if (!c.checked || rand.IntN(sampleOneIn) == 0) && !c.check(block, &list[i]) {
 			return false
 		}
 		c.l.merge(block, &list[i])
@@ -214,30 +254,35 @@ func (c *copyFollower) merge(first uint64, list []filter) bool {
 	return true
 }
 
-// differs reports whether the records of a block have another filter than f. If the copy lacks some
-// of them, f may have more.
-func (c *copyFollower) differs(block uint64, f *filter) bool {
+// check reports whether a received filter matches the records of its block.
+func (c *copyFollower) check(block uint64, f *filter) bool {
+	same, complete := c.l.compare(block, f)
+	if complete && !c.checked {
+		c.l.logger.Debug("audit: receiving the index of another node's busy log", "log", c.l.Name)
+		c.checked = true
+	}
+	return same
+}
+
+// compare reports whether f is the filter of a block's records, and whether the log has all of them.
+// If it lacks some, f may describe more.
+func (l *logIndex) compare(block uint64, f *filter) (same, complete bool) {
 	s, count := newSegment(0), uint64(0)
-	c.l.lines(block*c.l.blockLines, c.l.blockLines, func(e *Event) {
+	l.lines(block*l.blockLines, l.blockLines, func(e *Event) {
 		s.add(0, e)
 		count++
 	})
-	if count != c.l.blockLines {
+	if complete = count == l.blockLines; !complete {
 		s.merge(0, f)
-		return s.filters(0, 1)[0] != *f
 	}
-	if !c.checked {
-		c.l.logger.Debug("audit: receiving the index of another node's busy log", "log", c.l.Name)
-	}
-	c.checked = true
-	return s.filters(0, 1)[0] != *f
+	return s.filters(0, 1)[0] == *f, complete
 }
 
 // distrust discards the copy's index, because it may contain more wrong filters. Index.Run and
 // searches rebuild the finished segments.
 func (c *copyFollower) distrust() {
 	c.l.logger.Error("audit: another node's index does not match its records: this node indexes them itself from now on", "log", c.l.Name)
-	c.distrusted = true
+	c.distrusted.Store(true)
 	c.l.drop(c.l.live.number)
 	c.rewind(c.l.live.number)
 }

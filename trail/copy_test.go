@@ -53,6 +53,11 @@ func newPair(t *testing.T, seed uint64) *pair {
 func (p *pair) start() {
 	p.other = trail.NewIndex(p.files, slog.New(slog.NewTextHandler(&p.logged, nil)))
 	p.other.SetBlockLines(testBlock)
+	p.follow()
+}
+
+// follow follows the copy with the existing index, as after the copy was reopened.
+func (p *pair) follow() {
 	ctx, cancel := context.WithCancel(p.t.Context())
 	p.stop = func() {
 		cancel()
@@ -233,7 +238,8 @@ func TestUnindexedTailIsBounded(t *testing.T) {
 	}
 }
 
-// After a wrong answer, the index is rebuilt from the copy and the owner is no longer asked.
+// After a wrong answer, the index is rebuilt from the copy and the owner is no longer asked, even
+// after the copy was reopened.
 func TestWrongIndexIsRebuilt(t *testing.T) {
 	t.Parallel()
 	const head, filter = 24, 8208 // bytes of an answer
@@ -272,6 +278,10 @@ func TestWrongIndexIsRebuilt(t *testing.T) {
 				p.change(func() { p.requests = 0 })
 				p.add(50, 2*time.Second)
 				p.checkAccount()
+				p.stop()
+				p.other.Forget("a")
+				p.follow()
+				p.add(10, 2*time.Second)
 				if p.stop(); p.requests > 0 || strings.Count(p.logged.String(), "does not match") != 1 {
 					t.Errorf("the owner got %d more requests; logged: %s", p.requests, &p.logged)
 				}
@@ -358,4 +368,27 @@ func TestShortenedCopy(t *testing.T) {
 		p.add(400, 2*time.Second)
 		p.checkAccount()
 	})
+}
+
+// A copy whose lines were all replaced is indexed again, whatever its length when it is reopened.
+func TestReplacedCopy(t *testing.T) {
+	t.Parallel()
+	for _, length := range []int{0, 250, 450} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newPair(t, 1)
+			p.change(func() { p.busy = false })
+			p.add(400, 2*time.Second)
+			p.stop()
+			if err := os.RemoveAll(p.log().Dir); err != nil {
+				t.Fatal(err)
+			}
+			p.entries, p.last["a"] = nil, 0
+			p.add(length, 0)
+			p.start()
+			p.add(10, 2*time.Second)
+			for _, e := range p.entries[:10] {
+				p.check(&trail.Query{Limit: 1000, Conditions: []trail.Condition{{Attribute: trail.ResourceName, Values: []string{e.keyName}}}})
+			}
+		})
+	}
 }

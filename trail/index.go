@@ -25,6 +25,8 @@ type Index struct {
 
 	mu   sync.Mutex
 	logs map[string]*logIndex // guarded by mu
+
+	distrusted sync.Map // see distrustFlag
 }
 
 // NewIndex returns an Index that stores its files in dir, which it creates if necessary. If dir is
