@@ -53,7 +53,7 @@ type copyFollower struct {
 	c      *Counter
 	log    trail.Log
 	source *source
-	after  uint64        // the last line that it has passed
+	after  uint64        // the last line that was counted or skipped
 	reader *audit.Reader // continues after that line; nil if none is open
 	event  trail.Event
 	logged string // the last error
@@ -116,7 +116,7 @@ func (f *copyFollower) count(ctx context.Context) error {
 	return f.read(ctx, min(asked, head))
 }
 
-// mayAsk reports whether the copy's writer is a reachable member that knows spans.
+// mayAsk reports whether the copy's writer is a reachable member that supports spans.
 func (f *copyFollower) mayAsk() bool {
 	cfg := &f.c.cfg
 	return cfg.Ask != nil && f.source.part == "" && hasSpans(cfg.View()) && (cfg.Lags == nil || !cfg.Lags(f.log.Name))

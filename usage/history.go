@@ -76,7 +76,7 @@ func (c *Counter) observe() error {
 	founded := cmp.Or(oldestMember(view), meta.Suspended, now) / 1000
 	c.mu.Lock()
 	c.observeNodes(view, founded)
-	c.tendOutbox(view)
+	c.updateOutbox(view)
 	h := c.history
 	c.mu.Unlock()
 	if h.Noted && meta.RestoreEpoch <= h.Epoch && meta.Restored <= h.Restored {

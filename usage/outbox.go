@@ -153,8 +153,8 @@ func (c *Counter) Answer(_ context.Context, request []byte) ([]byte, error) {
 	return slices.Concat(texts...), nil
 }
 
-// tendOutbox keeps an outbox while there are members that can ask for spans.
-func (c *Counter) tendOutbox(view *fsm.View) {
+// updateOutbox expires old spans, and keeps an outbox only while other members can request them.
+func (c *Counter) updateOutbox(view *fsm.View) {
 	switch {
 	case !hasSpans(view) || len(view.Nodes()) == 1:
 		c.outbox = nil
