@@ -89,6 +89,25 @@ func TestCall(t *testing.T) {
 	})
 }
 
+// A response that arrives after its sender was removed does not make the sender a member again.
+func TestLateResponseOfRemovedMember(t *testing.T) {
+	dirs := []string{t.TempDir(), t.TempDir()}
+	runOnce(t, func(t *testing.T, c *cluster) {
+		c.intercept = func(_, answer []byte) []byte {
+			if len(answer) == 0 { // the long poll has ended
+				c.alone.Store(true)
+				<-time.After(5 * time.Second)
+			}
+			return answer
+		}
+		a, b := c.start("a", dirs[0]), c.start("b", dirs[1], "a")
+		<-time.After(time.Minute)
+		if _, err := b.copies.Call(t.Context(), a.id, "echo", []byte("x")); err == nil {
+			t.Error("a removed node was called")
+		}
+	})
+}
+
 func echo(_ context.Context, body []byte) ([]byte, error) { return body, nil }
 
 // tamper changes the first record of a block, which breaks the chain inside the block. It returns

@@ -230,7 +230,7 @@ func (l *Logs) Run(ctx context.Context) {
 			if followed[member] == nil {
 				following, end := context.WithCancel(ctx)
 				followed[member] = end
-				l.noteContact(member, true) // until it has answered
+				l.addMember(member)
 				all.Go(func() { l.follow(following, member) })
 			}
 		}
@@ -246,13 +246,16 @@ func (l *Logs) Run(ctx context.Context) {
 // memberPoll is how often the member list is checked.
 const memberPoll = 2 * time.Second
 
-// noteContact records that a member has responded, and whether its release is too old.
-func (l *Logs) noteContact(member string, old bool) {
+// addMember notes that a node is a member. Its release counts as too old until it has responded.
+func (l *Logs) addMember(member string) {
 	l.contactsMu.Lock()
 	defer l.contactsMu.Unlock()
-	c := l.contacts[member]
-	c.at, c.old = l.cfg.Now(), old
-	l.contacts[member] = c
+	l.contacts[member] = contact{at: l.cfg.Now(), old: true}
+}
+
+// noteContact records that a member has responded, and whether its release is too old.
+func (l *Logs) noteContact(member string, old bool) {
+	l.changeContact(member, func(c *contact) { c.at, c.old = l.cfg.Now(), old })
 }
 
 // changeContact changes what is known of a node, if it is a member.

@@ -36,6 +36,7 @@ type cluster struct {
 	fileBytes int64
 	version8  atomic.Bool // the cluster does not use blocks yet
 	frozen    atomic.Bool // all records get the same time
+	alone     atomic.Bool // every node has removed the others
 	// intercept, if set, sees every response and may replace it.
 	intercept func(question, answer []byte) []byte
 }
@@ -95,9 +96,15 @@ func (c *cluster) start(name, dir string, members ...string) *node {
 	for _, m := range members {
 		others = append(others, id(m))
 	}
+	current := func() []string {
+		if c.alone.Load() {
+			return nil
+		}
+		return others
+	}
 	room := func(string) volume.Room { return volume.Room{Free: (100 - c.used.Load()) << 30, Size: 100 << 30} }
 	n.copies, err = nodelogs.Open(nodelogs.Config{
-		Own: n.log, Dir: dir, Self: n.id, Others: func() []string { return others }, Ask: c.ask, OwnEvent: event,
+		Own: n.log, Dir: dir, Self: n.id, Others: current, Ask: c.ask, OwnEvent: event,
 		Now: c.now, Logger: slog.New(slog.DiscardHandler), Room: room, Blocks: func() bool { return !c.version8.Load() },
 		Topics: map[string]func(context.Context, []byte) ([]byte, error){"echo": echo},
 	})
