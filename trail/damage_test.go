@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -75,5 +76,27 @@ func TestHoles(t *testing.T) {
 	want := []trail.Hole{{Node: "b", Records: 2, To: began + 3}, {Node: "b", Records: 3, From: began + 5, To: began + 9}}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
+	}
+}
+
+// A search warns once about lines that are missing within a log, but not about expired ones.
+func TestSearchWarnsOfMissingLines(t *testing.T) {
+	t.Parallel()
+	for file, want := range []int{0, 1} {
+		w := &world{t: t, rand: rand.New(rand.NewPCG(1, 0)), dir: t.TempDir(), logs: []string{"a"}, last: map[string]uint64{}}
+		for range 3 {
+			w.grow(20)
+		}
+		var logged strings.Builder
+		x := trail.NewIndex("", slog.New(slog.NewTextHandler(&logged, nil)))
+		follow(t, x, w)
+		files, _ := filepath.Glob(filepath.Join(w.dir, "a", "audit-*"))
+		if err := os.Remove(files[file]); err != nil {
+			t.Fatal(err)
+		}
+		found := ask(t, x, trail.Query{Limit: 10}, func() {})
+		if got := strings.Count(logged.String(), "missing or damaged"); got != want || len(found) != 40 {
+			t.Errorf("without file %d: %d events and %d warnings, want 40 and %d:\n%s", file, len(found), got, want, &logged)
+		}
 	}
 }

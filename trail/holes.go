@@ -71,3 +71,14 @@ func eventAfter(dir string, after uint64) (e Event, ok bool) {
 	}
 	return e, err == nil
 }
+
+// warnOfGap logs the first gap that is found within a log. Lines before its oldest file have expired.
+func (l *logIndex) warnOfGap(gap *audit.GapError) {
+	if gap.First <= gap.After || gap.After < l.firstLine() {
+		return
+	}
+	l.gapLogged.Do(func() {
+		l.logger.Warn("audit: searches skip records that are missing or damaged: run kmsd audit verify on the directory",
+			"dir", l.Dir, "before", gap.First)
+	})
+}

@@ -47,6 +47,7 @@ type logIndex struct {
 	buildMu sync.Mutex // held while a segment is built from the log, so that only one is built at a time
 	// searching tells FollowCopy that a search is waiting for lines.
 	searching chan struct{}
+	gapLogged sync.Once
 
 	mu   sync.Mutex
 	live *segment // guarded by mu: the segment that events are added to
@@ -272,6 +273,7 @@ func (l *logIndex) lines(after, count uint64, see func(*Event)) {
 	for {
 		line, seq, err := in.Next()
 		if gap, ok := errors.AsType[*audit.GapError](err); ok && gap.First > after {
+			l.warnOfGap(gap)
 			continue
 		}
 		if err != nil || seq > after+count {
