@@ -71,7 +71,10 @@ func (n *Node) reportOf(ctx context.Context, id string) (r Report, ok bool) {
 	if id == n.id {
 		return n.report(ctx)
 	}
-	status, body, _, err := n.callPool.Call(ctx, id, kindReport, nil, false)
+	status, body, sent, err := n.callPool.Call(ctx, id, kindReport, nil, false)
+	if err != nil && sent && ctx.Err() == nil { // the member may have restarted since the connection was last used
+		status, body, _, err = n.callPool.Call(ctx, id, kindReport, nil, true)
+	}
 	if err != nil || status != statusOK || reportMode.Unmarshal(body, &r) != nil {
 		return Report{}, false
 	}

@@ -32,3 +32,20 @@ func TestReports(t *testing.T) {
 		}
 	})
 }
+
+// The connection of the previous request is dead after a member's restart.
+func TestReportOfRestartedMember(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, stableLeader)
+		c.ready()
+		_, others := c.split()
+		asked := c.nodes[others[1]]
+		asked.Reports(t.Context())
+		c.stop(others[0])
+		c.start(others[0])
+		c.ready()
+		if got := asked.Reports(t.Context()); len(got) != 3 {
+			t.Errorf("got the reports of %d members, want 3", len(got))
+		}
+	})
+}
