@@ -109,6 +109,7 @@ func (s *simulator) showSeed(ctx context.Context, j job) error {
 	if out.Failure != "" {
 		return errors.New(out.Failure)
 	}
+	fmt.Println("All checks passed.")
 	return nil
 }
 
