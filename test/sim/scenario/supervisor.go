@@ -47,7 +47,7 @@ func (m *machine) judgeExit(err error) {
 		m.retire()
 	case hasCode && exit.Code != cluster.ExitRestart:
 		m.world.fail("%v exits with code %d, after which it is not restarted: %v", m, exit.Code, err)
-	case strings.Contains(err.Error(), "snapshots were installed without an entry"): // see maxInstalls in cluster
+	case m.mayDiverge && strings.Contains(err.Error(), "snapshots were installed without an entry"): // see maxInstalls in cluster
 	case !m.isTroubled():
 		m.world.fail("%v exits although its disk is healthy: %v", m, err)
 	}
