@@ -46,6 +46,9 @@ func TestFullDisk(t *testing.T) {
 		return outcomeOf(err) == retryable
 	})
 
+	// A start frees the Raft journal as well as the reserve. Together they would be just enough for the
+	// audit log, and on this small disk more than 5 %.
+	must(t, "shrinking the reserve", 0, os.Truncate(filepath.Join(m.data, "reserve"), 15<<20))
 	ballast := filepath.Join(m.data, "ballast")
 	file, err := os.Create(ballast)
 	must(t, "filling the disk", file, err)
