@@ -64,7 +64,9 @@ func (o *Overlay) editRandomness(src string) {
 	o.After(rand, "func rand() uint64 {", "if gp := getg(); gp.bubble != nil || gp != gp.m.g0 { return simRand() }")
 	o.After(rand, "func maps_rand() uint64 {", "if getg().bubble == nil { return 1 }")
 	o.Replace(src+"runtime/select.go", "j := cheaprandn(uint32(norder + 1))", "j := randn(uint32(norder + 1))")
-	o.Replace(src+"runtime/time.go", "t.rand = cheaprand()", "t.rand = rand32()")
+	// A timer gets its rank among ties when it is created, because select starts timers in the order of addresses.
+	o.Replace(src+"runtime/time.go", "t.rand = cheaprand()", "")
+	o.After(src+"runtime/time.go", "func (t *timer) init(f func(arg any, seq uintptr, delay int64), arg any) {", "t.rand = rand32()")
 	o.After(src+"crypto/internal/sysrand/rand.go", "func Read(b []byte) {", "if simRead(b) { return }")
 }
 
