@@ -23,12 +23,12 @@ type load struct {
 
 // A round is the result of one measurement.
 type round struct {
-	rate      float64 // calls per second
-	p50, p99  time.Duration
-	resident  int64         // bytes
-	calls     int64         // including those of the warm-up
-	processor time.Duration // the subject's CPU time for these calls; see meter
-	copied    float64       // bytes that these calls added on each other node
+	rate     float64 // calls per second
+	p50, p99 time.Duration
+	resident int64         // bytes
+	calls    int64         // including those of the warm-up
+	cpuTime  time.Duration // the subject's CPU time for these calls; see meter
+	copied   float64       // bytes that these calls added on each other node
 }
 
 // warm is the warm-up time before a measurement.

@@ -36,14 +36,14 @@ func (r reading) share(earlier reading) float64 {
 
 // endTurn charges r for the CPU time since the last chargeLateWork.
 func (m *meter) endTurn(r *round, now reading) {
-	r.processor = now.used - m.mark.used
+	r.cpuTime = now.used - m.mark.used
 	m.last, m.mark = r, now
 }
 
 // chargeLateWork charges the last turn for the work since its end, and for the growth of the copies.
 func (m *meter) chargeLateWork(now reading, copied float64) {
 	if m.last != nil {
-		m.last.processor += now.above(m.idle, m.mark)
+		m.last.cpuTime += now.above(m.idle, m.mark)
 		m.last.copied = copied - m.copied
 	}
 	m.last, m.mark, m.copied = nil, now, copied

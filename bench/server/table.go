@@ -20,7 +20,7 @@ type quantity func(*round) float64
 func rate(r *round) float64 { return r.rate }
 
 // cpuPerCall is in microseconds.
-func cpuPerCall(r *round) float64 { return float64(r.processor.Microseconds()) / float64(r.calls) }
+func cpuPerCall(r *round) float64 { return float64(r.cpuTime.Microseconds()) / float64(r.calls) }
 
 func copiedPerCall(r *round) float64 { return r.copied / float64(r.calls) }
 func p50Millis(r *round) float64     { return float64(r.p50) / float64(time.Millisecond) }
@@ -60,7 +60,7 @@ func (r row) total() *round {
 	for _, each := range r.rounds {
 		sum.rate += each.rate / float64(len(r.rounds))
 		sum.calls += each.calls
-		sum.processor += each.processor
+		sum.cpuTime += each.cpuTime
 		sum.copied += each.copied
 	}
 	return sum
