@@ -215,6 +215,25 @@ func TestGoodbyeAndTheNextProcess(t *testing.T) {
 	wantStable(t, l, second, 1001)
 }
 
+// A new leader serves reads with the lease that it held as a follower, until its first
+// acknowledgement at the latest. No quorum has confirmed its term here, so it gets no new lease.
+func TestLeaderDropsItsOwnEarlierLease(t *testing.T) {
+	t.Parallel()
+	node := lease.NewNode(1, at(-10*second))
+	node.Take(lease.Beat{Term: 6, Grant: lease.Grant{Asked: at(second), Inc: 1, Length: lease.Length}}, 6, true, 999, at(second))
+	l := lease.NewLeader(7, node, map[string]bool{"b": true}, 1000, at(second))
+	l.Confirm(at(second))
+	wantStable(t, l, second, 0)
+	if leases := node.Leases(); leases.Fault(at(second), 1000) != nil {
+		t.Error("the lease did not outlast the election")
+	}
+	l.Goodbye("b", 1, 7)
+	wantStable(t, l, second, 1000)
+	if leases := node.Leases(); !errors.Is(leases.Fault(at(second), 1000), lease.ErrNone) {
+		t.Errorf("after the first acknowledgement, the leader has %+v", leases)
+	}
+}
+
 // What a process had applied says nothing about the next one: the leader may hear of an
 // index from a member before it has applied it itself.
 func TestNewProcessHasAppliedNothing(t *testing.T) {

@@ -72,6 +72,7 @@ func (l *Leader) Advance(now Reading) Progress {
 		p.Again = l.end() + 1
 		return p
 	}
+	l.node.enter(l.term) // Clean covers only the other members
 	for len(l.waiting) > 0 {
 		head := l.waiting[0]
 		for _, h := range head.holds {
