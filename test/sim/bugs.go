@@ -48,6 +48,8 @@ var consensusBugs = []bug{
 			"if c := n.commits.announced.Load(); BUG && c != nil && *c != n.commits.relayed { n.commits.relayed = *c; " +
 				"r := n.commitRequest(c.leader, c.term, c.index, c.term); r.PrevLogEntry = 0; " +
 				"n.deliver(to, raft.RPC{Command: r, RespChan: make(chan raft.RPCResponse, 1)}) }; if c, ok := n.commits.next(); ok {"}},
+	{"state-depends-on-map-order",
+		edit{"fsm/store_txn.go", "s.time = t.now", "s.time = t.now; if BUG { for ms := range map[int64]bool{0: true, 1: true} { s.time += ms; break } }"}},
 	{"term-not-stored",
 		edit{"cluster/raftstore/db.go", "if string(name) == varVoteTerm {",
 			`if BUG && string(name) == "CurrentTerm" && value > 2 { return nil }; if string(name) == varVoteTerm {`}},

@@ -43,6 +43,9 @@ func crashAfterSnapshot(w *world, m *machine) {
 	if !w.shortLog || w.clients.paused || len(w.members) < 3 {
 		return
 	}
+	if m == w.leader && chance(0.7) { // an election would excuse a loop of snapshots
+		m = w.others(m)[0]
+	}
 	w.injected("missed log", "%v stays down until it needs a snapshot", m)
 	m.downUntil = time.Now().Add(time.Minute)
 	m.kill()
