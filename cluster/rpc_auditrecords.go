@@ -22,7 +22,10 @@ const recordsTimeout = time.Minute
 func (n *Node) AskRecords(ctx context.Context, member string, request []byte) ([]byte, error) {
 	ctx, cancel := n.withTimeout(ctx, recordsTimeout)
 	defer cancel()
-	status, answer, _, err := n.recordPool.Call(ctx, member, kindRecords, request, false)
+	status, answer, sent, err := n.recordPool.Call(ctx, member, kindRecords, request, false)
+	if err != nil && sent && ctx.Err() == nil { // the member may have restarted, which breaks all idle connections
+		status, answer, _, err = n.recordPool.Call(ctx, member, kindRecords, request, true)
+	}
 	switch {
 	case err != nil:
 		return nil, err

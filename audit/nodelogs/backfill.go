@@ -24,6 +24,8 @@ const (
 	// backfillPause is the pause after each maxBatch bytes of backfill. It limits the rate to 8 MB
 	// a second.
 	backfillPause = 16 * time.Millisecond
+	// backfillPoll is how often the node looks for backfill copies that are incomplete.
+	backfillPoll = 2 * time.Second
 )
 
 // startBackfill creates the backfill copy for the lines before first, where a new copy starts.
@@ -48,7 +50,7 @@ func (l *Logs) backfills(node string) (out []string) {
 // catchUp backfills a member's log until ctx is done.
 func (l *Logs) catchUp(ctx context.Context, member string) {
 	whole := map[string]bool{}
-	for sleep(ctx, memberPoll) {
+	for sleep(ctx, backfillPoll) {
 		for _, name := range l.backfills(member) {
 			if whole[name] && l.head(name).Seq > 0 { // an empty one was deleted to free disk space
 				continue

@@ -22,6 +22,9 @@ const (
 	retryDelay      = time.Second
 	oldReleaseDelay = time.Minute
 	writeRetryDelay = 10 * time.Second
+	// probeDelay replaces retryDelay while the member is unreachable, so that its first records after
+	// a restart arrive within a second too.
+	probeDelay = 250 * time.Millisecond
 	// warnAfter is how long a copy may lag before the reason is logged.
 	warnAfter = 30 * time.Second
 	// currentFor is how long a complete copy counts as up to date. Even an idle member responds
@@ -82,6 +85,8 @@ func (f *follower) next(ctx context.Context) (time.Duration, error) {
 	case errors.Is(err, ErrUnknown):
 		f.l.noteContact(f.member, true)
 		return oldReleaseDelay, nil
+	case errors.Is(err, errUnreachable):
+		return probeDelay, err
 	case err != nil:
 		return retryDelay, err
 	case r.empty():
@@ -109,12 +114,14 @@ func (f *follower) next(ctx context.Context) (time.Duration, error) {
 	return 0, nil
 }
 
+var errUnreachable = errors.New("the node is unreachable")
+
 // ask requests the member's next lines. An idle member holds that response back, so if the member
 // was not reachable before, it first gets a request that it answers immediately.
 func (f *follower) ask(ctx context.Context) (*response, error) {
 	if !f.reached {
 		if _, err := f.l.send(ctx, f.member, &request{List: true}); err != nil {
-			return nil, err
+			return nil, fmt.Errorf("%w: %w", errUnreachable, err)
 		}
 		f.l.changeContact(f.member, func(c *contact) { c.current = f.l.cfg.Now().Add(currentFor) })
 	}

@@ -244,7 +244,7 @@ func (l *Logs) Run(ctx context.Context) {
 }
 
 // memberPoll is how often the member list is checked.
-const memberPoll = 2 * time.Second
+const memberPoll = 250 * time.Millisecond
 
 // addMember notes that a node is a member. Its release counts as too old until it has responded.
 func (l *Logs) addMember(member string) {

@@ -242,6 +242,26 @@ func TestEveryNodeHasAll(t *testing.T) {
 	})
 }
 
+// A member's first records after a restart or after it has joined are copied promptly, whenever that
+// happens. The rest of the promised second is for the index.
+func TestFirstRecordsArrivePromptly(t *testing.T) {
+	run(t, func(t *testing.T, c *cluster, dirs []string) {
+		a, b := c.start("a", dirs[0], "b"), c.start("b", dirs[1], "a")
+		for i := range 20 {
+			away := 2*time.Second + time.Duration(i)*110*time.Millisecond
+			<-time.After(time.Second)
+			c.stop(a)
+			c.alone.Store(i%2 == 1)
+			<-time.After(away)
+			c.alone.Store(false)
+			a = c.start("a", dirs[0], "b")
+			a.write(t, "A")
+			<-time.After(500 * time.Millisecond)
+			b.wantCopy(t, a.id, events(t, a.dir))
+		}
+	})
+}
+
 // A node that joins gets the records of those that are gone from the others.
 func TestRecordsOfNodesThatAreGone(t *testing.T) {
 	run(t, func(t *testing.T, c *cluster, dirs []string) {

@@ -9,7 +9,7 @@ import (
 )
 
 // copyScanInterval is how often the node checks for new copies of other nodes' logs.
-const copyScanInterval = time.Second
+const copyScanInterval = 250 * time.Millisecond
 
 // followRecords feeds the records of this node's log and of its copies of other logs to the search
 // index and the usage counter, until ctx is canceled.
