@@ -143,6 +143,7 @@ type entry struct {
 	ends   []int      // where each line of a record ends in line
 	linked *linked    // nil for a record, which gets its link when it is written
 	done   chan error // capacity 1: the writer never waits for an appender
+	timer  *time.Timer
 }
 
 // maxPooledLine bounds the line buffers that are kept for reuse, in bytes.
@@ -162,7 +163,7 @@ func Open(cfg Config) (*Log, error) {
 	}
 	l.queue = make(chan *entry, l.cfg.MaxQueue)
 	l.start = l.cfg.Now()
-	l.entries.New = func() any { return &entry{done: make(chan error, 1)} }
+	l.entries.New = func() any { return &entry{done: make(chan error, 1), timer: time.NewTimer(usualWait)} }
 	if err := l.acquire(); err != nil {
 		return nil, fmt.Errorf("opening audit log: %w", err)
 	}
@@ -287,6 +288,10 @@ func (l *Log) enqueue(ctx context.Context, e *entry) error {
 	}
 }
 
+// usualWait is how long await ignores its context. A call's context creates a timer when it is first
+// watched, which costs more than reusing one.
+const usualWait = 20 * time.Millisecond
+
 func (l *Log) await(ctx context.Context, e *entry) error {
 	// Yield, so that the writer runs on this CPU and has usually finished by the time this
 	// goroutine resumes. Blocking and being woken costs more.
@@ -295,6 +300,13 @@ func (l *Log) await(ctx context.Context, e *entry) error {
 	case err := <-e.done:
 		return l.finish(e, err)
 	default:
+	}
+	e.timer.Reset(usualWait)
+	select {
+	case err := <-e.done:
+		e.timer.Stop()
+		return l.finish(e, err)
+	case <-e.timer.C:
 	}
 	select {
 	case err := <-e.done:

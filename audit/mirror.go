@@ -149,7 +149,7 @@ func (m *Mirror) write(ctx context.Context, data []byte, link func() (*linked, e
 	if err != nil {
 		return err
 	}
-	e := &entry{line: data, linked: next, done: make(chan error, 1)}
+	e := &entry{line: data, linked: next, done: make(chan error, 1), timer: time.NewTimer(usualWait)}
 	if err := m.log.enqueue(ctx, e); err != nil {
 		return err
 	}

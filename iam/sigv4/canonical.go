@@ -137,7 +137,7 @@ func appendTrimmed(dst []byte, value string) []byte {
 // request (AWS: "Create a string to sign").
 func (s *Signature) appendStringToSign(dst []byte, request *[sha256.Size]byte) []byte {
 	dst = append(dst, algorithm+"\n"...)
-	dst = s.Time.AppendFormat(dst, basicFormat)
+	dst = append(dst, s.basicTime...)
 	dst = append(dst, '\n')
 	for _, part := range [...]string{s.Date, s.Region, s.Service} {
 		dst = append(dst, part...)

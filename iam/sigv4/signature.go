@@ -37,6 +37,7 @@ type Signature struct {
 	Expires time.Duration
 
 	dialect    Dialect
+	basicTime  string // Time in basicFormat
 	terminator string
 	signature  string // hexadecimal, as sent
 	query      string // canonical query string
@@ -160,13 +161,13 @@ func (s *Signature) setTime(date string) error {
 	if !ok {
 		return s.dialect.incomplete("Date must be in ISO-8601 'basic format'. Got '%s'. See http://en.wikipedia.org/wiki/ISO_8601", echo(date))
 	}
-	s.Time = t
-	if len(date) == len(basicFormat) && s.Date == date[:8] {
-		return nil
+	if len(date) != len(basicFormat) {
+		date = t.Format(basicFormat)
 	}
-	if basic := t.Format(basicFormat); s.Date != basic[:8] {
+	s.Time, s.basicTime = t, date
+	if s.Date != date[:8] {
 		return s.dialect.invalid("Date in Credential scope does not match YYYYMMDD from ISO-8601 version of date from HTTP: '%s' != '%s', from '%s'.",
-			echo(s.Date), basic[:8], basic)
+			echo(s.Date), date[:8], date)
 	}
 	return nil
 }
