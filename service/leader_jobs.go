@@ -107,7 +107,6 @@ func (s *Service) runJobs(ctx context.Context) {
 		Service: s, running: map[fsm.Due]bool{}, ofAccount: map[string]int{}, lastTurn: map[string]int{},
 		finished: make(chan fsm.Due, maxJobs),
 	}
-	defer j.runs.Wait()
 	for s.job != nil && wait(ctx, jobPause) {
 		j.releaseFinished()
 		timer := time.NewTimer(j.scan(ctx))
@@ -118,6 +117,7 @@ func (s *Service) runJobs(ctx context.Context) {
 		}
 		timer.Stop()
 	}
+	j.runs.Wait()
 }
 
 func (j *jobRunner) releaseFinished() {

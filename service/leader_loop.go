@@ -26,7 +26,12 @@ func (s *Service) Lead(ctx context.Context, opened uint64) {
 	var background sync.WaitGroup
 	background.Go(func() { s.runScheduler(ctx) })
 	background.Go(func() { s.runJobs(ctx) })
-	defer background.Wait()
+	s.maintainRecords(ctx, opened)
+	background.Wait() // not deferred, because that would block a panic
+}
+
+// maintainRecords writes the audit records that only the state has, and prunes them, until ctx is done.
+func (s *Service) maintainRecords(ctx context.Context, opened uint64) {
 	for !s.recoverRecords(ctx, opened) {
 		if !wait(ctx, time.Second) {
 			return

@@ -58,7 +58,6 @@ func (l *Logs) follow(ctx context.Context, member string) {
 		f.at = m.Head()
 	}
 	var backfill sync.WaitGroup
-	defer backfill.Wait()
 	backfill.Go(func() { l.catchUp(ctx, member) })
 	var lastLogged string
 	for ctx.Err() == nil {
@@ -76,6 +75,7 @@ func (l *Logs) follow(ctx context.Context, member string) {
 		}
 		sleep(ctx, pause)
 	}
+	backfill.Wait()
 }
 
 // next fetches and writes the next lines, and returns how long to pause before the next call.

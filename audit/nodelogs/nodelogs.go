@@ -214,7 +214,6 @@ func (l *Logs) Close() error {
 func (l *Logs) Run(ctx context.Context) {
 	l.openAll()
 	var all sync.WaitGroup
-	defer all.Wait()
 	all.Go(func() { l.exchange(ctx) })
 	followed := map[string]context.CancelFunc{}
 	for {
@@ -238,6 +237,7 @@ func (l *Logs) Run(ctx context.Context) {
 			for _, end := range followed {
 				end()
 			}
+			all.Wait() // not deferred, because that would block a panic
 			return
 		}
 	}

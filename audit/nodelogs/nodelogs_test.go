@@ -262,6 +262,34 @@ func TestFirstRecordsArrivePromptly(t *testing.T) {
 	})
 }
 
+// A panic must reach the caller and end the process. A node that hangs instead copies nothing and
+// logs nothing.
+func TestPanicEndsRun(t *testing.T) {
+	runOnce(t, func(t *testing.T, c *cluster) {
+		a, began := c.start("a", t.TempDir()), time.Now()
+		copies, err := nodelogs.Open(nodelogs.Config{
+			Own: a.log, Dir: t.TempDir(), Self: a.id, Ask: c.ask, Now: c.now, Logger: slog.New(slog.DiscardHandler),
+			Others: func() []string {
+				if time.Since(began) > time.Second {
+					panic("bug")
+				}
+				return nil
+			},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		defer func() {
+			if v := recover(); v != "bug" || ctx.Err() != nil {
+				t.Errorf("after %v, Run ended with %v", time.Since(began), v)
+			}
+		}()
+		copies.Run(ctx)
+	})
+}
+
 // A node that joins gets the records of those that are gone from the others.
 func TestRecordsOfNodesThatAreGone(t *testing.T) {
 	run(t, func(t *testing.T, c *cluster, dirs []string) {

@@ -51,11 +51,11 @@ func (n *Node) followRecords(ctx context.Context) {
 // followCopy follows a copy of another node's log until it ends.
 func (n *Node) followCopy(ctx context.Context, log trail.Log) {
 	var counting sync.WaitGroup
-	defer counting.Wait()
 	if n.usage != nil {
 		counting.Go(func() { n.usage.FollowCopy(ctx, log) })
 	}
 	n.index.FollowCopy(ctx, log, n.ownerOf(log.Name))
+	counting.Wait()
 }
 
 // indexTopic names the requests with which members get each other's search index.
