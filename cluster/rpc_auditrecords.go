@@ -22,12 +22,12 @@ const recordsTimeout = time.Minute
 func (n *Node) AskRecords(ctx context.Context, member string, request []byte) ([]byte, error) {
 	ctx, cancel := n.withTimeout(ctx, recordsTimeout)
 	defer cancel()
-	status, answer, sent, err := n.recordPool.Call(ctx, member, kindRecords, request, false)
-	if err != nil && sent && ctx.Err() == nil { // the member may have restarted, which breaks all idle connections
-		status, answer, _, err = n.recordPool.Call(ctx, member, kindRecords, request, true)
-	}
+	status, answer, _, err := n.recordPool.Call(ctx, member, kindRecords, request, false)
 	switch {
 	case err != nil:
+		if ctx.Err() == nil { // the member may have stopped, and each dead connection would cost a retry
+			n.recordPool.CloseIdle(member)
+		}
 		return nil, err
 	case status == statusOK:
 		return answer, nil

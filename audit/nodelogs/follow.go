@@ -22,10 +22,11 @@ const (
 	retryDelay      = time.Second
 	oldReleaseDelay = time.Minute
 	writeRetryDelay = 10 * time.Second
-	// probeDelay replaces retryDelay while the member is unreachable, so that its first records after
-	// a restart arrive within a second too.
+	// probeDelay replaces retryDelay after the first failure and while the member is unreachable, so
+	// that its first records after a restart arrive within a second too.
 	probeDelay = 250 * time.Millisecond
-	// warnAfter is how long a copy may lag before the reason is logged.
+	// warnAfter is how long a copy may lag before the reason is logged, and the minimum time between
+	// two such warnings.
 	warnAfter = 30 * time.Second
 	// currentFor is how long a complete copy counts as up to date. Even an idle member responds
 	// within that time.
@@ -45,7 +46,9 @@ type follower struct {
 	asked bool
 	// reached is set while the member is responding.
 	reached bool
-	rate    rateMeter
+	// failedReads counts the consecutive requests for lines that failed although the member was reachable.
+	failedReads int
+	rate        rateMeter
 	// distrusted is set once the member has sent records that failed a check.
 	distrusted bool
 }
@@ -60,14 +63,16 @@ func (l *Logs) follow(ctx context.Context, member string) {
 	var backfill sync.WaitGroup
 	backfill.Go(func() { l.catchUp(ctx, member) })
 	var lastLogged string
+	var loggedAt time.Time
 	for ctx.Err() == nil {
 		pause, err := f.next(ctx)
 		if pause > 0 {
 			l.changeContact(member, func(c *contact) { c.current = time.Time{} })
 		}
 		c, _ := l.contact(member)
-		if err != nil && ctx.Err() == nil && err.Error() != lastLogged && l.cfg.Now().Sub(c.at) > warnAfter {
-			lastLogged = err.Error()
+		now := l.cfg.Now()
+		if err != nil && ctx.Err() == nil && err.Error() != lastLogged && min(now.Sub(c.at), now.Sub(loggedAt)) > warnAfter {
+			lastLogged, loggedAt = err.Error(), now
 			l.cfg.Logger.Warn("audit: copying another node's log", "node", member, "err", err)
 		}
 		if err == nil {
@@ -85,10 +90,10 @@ func (f *follower) next(ctx context.Context) (time.Duration, error) {
 	case errors.Is(err, ErrUnknown):
 		f.l.noteContact(f.member, true)
 		return oldReleaseDelay, nil
-	case errors.Is(err, errUnreachable):
-		return probeDelay, err
-	case err != nil:
+	case err != nil && f.failedReads > 1:
 		return retryDelay, err
+	case err != nil:
+		return probeDelay, err
 	case r.empty():
 		f.answered(true)
 		return 0, nil
@@ -114,14 +119,13 @@ func (f *follower) next(ctx context.Context) (time.Duration, error) {
 	return 0, nil
 }
 
-var errUnreachable = errors.New("the node is unreachable")
-
 // ask requests the member's next lines. An idle member holds that response back, so if the member
 // was not reachable before, it first gets a request that it answers immediately.
 func (f *follower) ask(ctx context.Context) (*response, error) {
 	if !f.reached {
 		if _, err := f.l.send(ctx, f.member, &request{List: true}); err != nil {
-			return nil, fmt.Errorf("%w: %w", errUnreachable, err)
+			f.failedReads = 0
+			return nil, err
 		}
 		f.l.changeContact(f.member, func(c *contact) { c.current = f.l.cfg.Now().Add(currentFor) })
 	}
@@ -129,7 +133,11 @@ func (f *follower) ask(ctx context.Context) (*response, error) {
 		f.at = audit.Mark{}
 	}
 	r, err := f.l.ask(ctx, f.member, &request{After: f.at.Seq, Hash: f.at.Hash[:], Since: f.l.ago(recent)})
-	f.reached = err == nil
+	if f.reached = err == nil; f.reached {
+		f.failedReads = 0
+	} else {
+		f.failedReads++
+	}
 	return r, err
 }
 

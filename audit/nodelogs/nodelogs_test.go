@@ -248,7 +248,7 @@ func TestFirstRecordsArrivePromptly(t *testing.T) {
 	run(t, func(t *testing.T, c *cluster, dirs []string) {
 		a, b := c.start("a", dirs[0], "b"), c.start("b", dirs[1], "a")
 		for i := range 20 {
-			away := 2*time.Second + time.Duration(i)*110*time.Millisecond
+			away := time.Duration(i) * 110 * time.Millisecond
 			<-time.After(time.Second)
 			c.stop(a)
 			c.alone.Store(i%2 == 1)

@@ -17,7 +17,7 @@ type Leader struct {
 	self    Reading
 	off     bool
 	rounds  uint64       // Beats sent in this term to all members, so that a re-added member never sees a round twice
-	clean   bool         // no lease of an earlier term can be valid anywhere
+	clean   bool         // no other member can hold a valid lease of an earlier term
 	prior   confirmation // the last earlier term that this node confirmed
 	past    past         // of this node
 	applied uint64       // this node's applied index

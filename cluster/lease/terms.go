@@ -42,8 +42,8 @@ func (p *peer) note(reported past) {
 	p.past = past{min(p.past.all, reported.all), min(p.past.others, reported.others)}
 }
 
-// Clean reports whether the leases of all earlier terms have expired or been dropped. Until then,
-// nothing may be acknowledged and the configuration must not change. Once true, it stays true.
+// Clean reports whether the other members' leases of all earlier terms have expired or been dropped.
+// Until then, nothing may be acknowledged and the configuration must not change. Once true, it stays true.
 func (l *Leader) Clean(now Reading) bool {
 	l.clean = l.clean || l.answered() || now.Boot > l.end()
 	return l.clean

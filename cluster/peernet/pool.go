@@ -91,14 +91,24 @@ func (p *Pool) peer(nodeID string) *poolPeer {
 	return peer
 }
 
-func (p *Pool) get(ctx context.Context, nodeID string, peer *poolPeer, fresh bool) (net.Conn, error) {
+// CloseIdle closes the idle connections to a member.
+func (p *Pool) CloseIdle(nodeID string) {
+	peer := p.peer(nodeID)
 	p.mu.Lock()
-	if fresh {
-		for _, c := range peer.idle {
-			defer c.Close()
-		}
-		peer.idle = nil
+	idle := peer.idle
+	peer.idle = nil
+	p.mu.Unlock()
+	for _, c := range idle {
+		_ = c.Close()
 	}
+}
+
+func (p *Pool) get(ctx context.Context, nodeID string, peer *poolPeer, fresh bool) (net.Conn, error) {
+	if fresh {
+		p.CloseIdle(nodeID)
+		return p.dial(ctx, nodeID, trust.ProtocolRPC)
+	}
+	p.mu.Lock()
 	if n := len(peer.idle); n > 0 {
 		c := peer.idle[n-1]
 		peer.idle = peer.idle[:n-1]
