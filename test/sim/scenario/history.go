@@ -143,9 +143,34 @@ func isImplied(op operation, history []operation) bool {
 	})
 }
 
+// withRepeats adds an optional second effect for each write that was under way during a rollback. The
+// rollback drops the idempotency record together with the first effect, so a retry is applied again.
+func withRepeats(history []operation) []operation {
+	out := slices.Clone(history)
+	for _, rollback := range history {
+		if rollback.kind != rollBack && rollback.kind != mayRollBack || rollback.on != nil { // on is a new cluster
+			continue
+		}
+		for _, op := range history {
+			if (op.kind == write || op.kind == mayWrite) && op.began <= rollback.latestEffect() && rollback.began <= op.latestEffect() {
+				out = append(out, operation{kind: mayWrite, value: op.value, on: op.on, began: op.began, ended: op.began})
+			}
+		}
+	}
+	return out
+}
+
+func (op operation) latestEffect() time.Duration {
+	if op.kind == mayWrite || op.kind == mayRollBack {
+		return op.began + unknownWriteLimit
+	}
+	return op.ended
+}
+
 // firstBadRead returns the read that ends first among those that the earlier ones make impossible. It
 // returns false if the history is linearizable.
 func firstBadRead(initial string, history []operation) (operation, bool) {
+	history = withRepeats(history)
 	if linearizable(initial, history) {
 		return operation{}, false
 	}

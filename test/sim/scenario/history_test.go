@@ -36,6 +36,12 @@ func TestHistories(t *testing.T) {
 			[]operation{op(backUp, "", 1, 2), op(write, "1", 3, 4), op(rollBack, "", 5, 6), op(read, "0", 7, 8)}, none},
 		{"a value outlasts a rollback",
 			[]operation{op(backUp, "", 1, 2), op(write, "1", 3, 4), op(rollBack, "", 5, 6), op(read, "1", 7, 8)}, 3},
+		{"a write is retried across a rollback",
+			[]operation{op(backUp, "", 1, 2), op(write, "1", 3, 12), op(read, "1", 4, 5), op(rollBack, "", 6, 7),
+				op(read, "0", 8, 9), op(read, "1", 13, 14)}, none},
+		{"a write takes effect twice after a rollback",
+			[]operation{op(rollBack, "", 1, 2), op(write, "1", 3, 12), op(read, "1", 4, 5), op(write, "2", 6, 7),
+				op(read, "1", 13, 14)}, 4},
 		{"an unanswered rollback takes effect late",
 			[]operation{op(backUp, "", 1, 2), op(mayRollBack, "", 3, 3), op(write, "1", 4, 5), op(read, "0", 6, 7)}, none},
 	} {
