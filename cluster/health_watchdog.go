@@ -171,9 +171,9 @@ func (l *leadership) awaitFreshReplies(ctx context.Context) error {
 	}
 }
 
-// agreedTime returns the time with which to date a certificate or a CA. No member would accept a
-// certificate dated by a clock that is ahead, and its node could not even request a new one. The
-// members' clocks must therefore agree twice, the second time in replies to new heartbeats.
+// agreedTime returns the time with which to date a certificate or a CA. A certificate dated by a
+// clock that is ahead is renewed late, and members of earlier releases refuse it. The members' clocks
+// must therefore agree twice, the second time in replies to new heartbeats.
 func (l *leadership) agreedTime(ctx context.Context) (time.Time, error) {
 	first, err := l.clusterTime()
 	if err != nil {

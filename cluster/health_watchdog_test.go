@@ -153,6 +153,31 @@ func TestCAOfALeaderWithAWrongClock(t *testing.T) {
 	})
 }
 
+// A sole voter has no other clock to compare with. Its CA and the certificates that it issues while its
+// clock is ahead must work after the correction, also for nodes that join later.
+func TestCertificatesOfASoleVoterWithAWrongClock(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		var clocks [3]steppedClock
+		c := newCluster(t, 1, all(shortIntervals, func(i int, cfg *cluster.Config) { cfg.Clock = &clocks[i] }))
+		c.ready()
+		old := c.nodes[0].Credentials().Issuer()
+		gone := c.join(0)
+		c.role(gone, cluster.RoleNonvoter)
+		c.stop(gone)
+		clocks[0].ahead.Store(int64(9 * time.Hour))
+		c.remove(0, gone)
+		c.rotated(old)
+		if from := c.nodes[0].Credentials().NotBefore(); !from.After(time.Now()) {
+			t.Fatalf("the certificate is valid from %v, so it was not dated by the wrong clock", from)
+		}
+		clocks[0].ahead.Store(0)
+		joined := c.join(0)
+		c.ready()
+		c.forward(joined)
+		c.wantEqual()
+	})
+}
+
 // With only two clocks, neither is considered wrong.
 func TestTwoClocksDiffer(t *testing.T) {
 	simulate(t, func(t *testing.T) {

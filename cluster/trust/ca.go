@@ -21,7 +21,7 @@ const (
 	// caLife is how long the CA certificate is valid. The rotation that follows each removal of a
 	// member replaces it earlier.
 	caLife = 20 * 365 * 24 * time.Hour
-	// backdate lets a node whose clock is behind accept a fresh certificate.
+	// backdate lets a node of an earlier release accept a fresh certificate although its clock is behind.
 	backdate = time.Hour
 	// serialBits is the size of a serial number. RFC 5280 allows 20 octets.
 	serialBits = 127
@@ -86,6 +86,9 @@ func (a *Authority) MarshalKey() ([]byte, error) { return x509.MarshalPKCS8Priva
 // Issue signs the certificate of a node, valid from now for NodeLife. Everything
 // but the public key is decided here.
 func (a *Authority) Issue(nodeID string, public crypto.PublicKey, now time.Time) (certPEM []byte, err error) {
+	if created := a.cert.NotBefore.Add(backdate); now.Before(created) { // the CA was dated by a clock that was ahead
+		now = created
+	}
 	template := &x509.Certificate{
 		Subject:               pkix.Name{CommonName: "kmsd node " + nodeID},
 		URIs:                  []*url.URL{nodeURI(a.clusterID, nodeID)},

@@ -152,7 +152,6 @@ func TestCertificatesThatAreNoNodes(t *testing.T) {
 		{"with a user", node(names("kmsd://u@" + clusterA + "/node/" + node2)), both},
 		{"with a cluster in capitals", node(names("kmsd://AAAAAAAA-1111-4111-8111-111111111111/node/" + node2)), both},
 		{"expired when it was issued", node(func(c *x509.Certificate) { c.NotAfter = c.NotBefore.Add(-time.Second) }), both},
-		{"not valid yet", node(func(c *x509.Certificate) { c.NotBefore = epoch.Add(time.Minute) }), both},
 		{"issued by a node", []*x509.Certificate{leaf.issue(t, template(clusterA, node2), key), leaf.cert}, both},
 		{"issued below the CA", []*x509.Certificate{intermediate.issue(t, template(clusterA, node2), key), intermediate.cert}, both},
 		{"self-signed", []*x509.Certificate{issuer{template(clusterA, node2), key}.issue(t, template(clusterA, node2), key)}, both},
@@ -234,13 +233,15 @@ func TestAPICAIsNotTheNodesCA(t *testing.T) {
 	}
 }
 
-// A joining node knows no member's key, so it enforces certificate expiry.
+// A joining node knows no member's key, so it enforces certificate expiry. It accepts a certificate
+// that is dated up to one lifetime ahead.
 func TestJoiningNodesCheckValidity(t *testing.T) {
 	t.Parallel()
 	a := newCA(t, clusterA)
 	member := credentials(t, a, a, node1)
 	for at, want := range map[time.Duration]bool{
-		-2 * time.Hour: false, 0: true, trust.NodeLife: true, trust.NodeLife + time.Second: false,
+		-trust.NodeLife - time.Hour - time.Second: false, -trust.NodeLife - time.Hour: true,
+		0: true, trust.NodeLife: true, trust.NodeLife + time.Second: false,
 	} {
 		clock := func() time.Time { return epoch.Add(at) }
 		if _, err := handshake(t, member.JoinServer(clock), trust.JoinClient(a.SPKI(), nil, clock)); (err == nil) != want {

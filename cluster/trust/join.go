@@ -61,13 +61,16 @@ func checkPinned(cs tls.ConnectionState, pin [32]byte, now func() time.Time) (Id
 	if subtle.ConstantTimeCompare(hash[:], pin[:]) != 1 {
 		return Identity{}, fmt.Errorf("%w: its CA does not match the join token. The token belongs to another cluster, or the cluster has rotated its CA, as it does when a member leaves or is removed. Create another token with: kmsd token create", ErrRefused)
 	}
-	at := time.Now
+	at := time.Now()
 	if now != nil {
-		at = now
+		at = now()
+	}
+	if early := leaf.NotBefore.Sub(at); early > 0 && early <= NodeLife { // it was dated by a clock that was ahead
+		at = leaf.NotBefore
 	}
 	roots := x509.NewCertPool()
 	roots.AddCert(authority)
-	if err := verifyChain(leaf, roots, x509.ExtKeyUsageServerAuth, at()); err != nil {
+	if err := verifyChain(leaf, roots, x509.ExtKeyUsageServerAuth, at); err != nil {
 		return Identity{}, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 	peer, err := identify(leaf)

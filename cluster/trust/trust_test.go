@@ -138,7 +138,8 @@ func TestHandshake(t *testing.T) {
 		{"no certificate", good(), anonymous, "server"},
 		{"expired, a member's key", c1.Server(only(c2.Identity()), late, trust.ProtocolRPC), c2.Client(trust.ProtocolRPC, node1, only(c1.Identity()), late), ""},
 		{"expired, no member's key any more", c1.Server(only(c1.Identity()), late, trust.ProtocolRPC), c2.Client(trust.ProtocolRPC, node1, always, late), "server"},
-		{"not yet valid", good(), c2.Client(trust.ProtocolRPC, node1, always, early), "client"},
+		{"not yet valid, a member's key", good(), c2.Client(trust.ProtocolRPC, node1, only(c1.Identity()), early), ""},
+		{"not yet valid, no member's key", good(), c2.Client(trust.ProtocolRPC, node1, only(c2.Identity()), early), "client"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
