@@ -291,6 +291,9 @@ func (n *Node) openRaft() error {
 	if err := n.openRaftState(config); err != nil {
 		return err
 	}
+	if err := n.dropSupersededLog(); err != nil {
+		return err
+	}
 	stable := n.variables()
 	transport := n.transport(config)
 	n.raftNet = transport
@@ -304,7 +307,7 @@ func (n *Node) openRaft() error {
 		startup = startupFactor
 	}
 	first.HeartbeatTimeout, first.ElectionTimeout = n.timer.timeouts(config, startup)
-	err = raftstore.Start(n.logs, stable, func(logs raft.LogStore, vars raft.StableStore) (err error) {
+	err = raftstore.Start(emptiedLog{n.logs, n}, stable, func(logs raft.LogStore, vars raft.StableStore) (err error) {
 		n.raft, err = raft.NewRaft(&first, n.applier(), logs, vars, n.snaps, n.guardTransport(transport, config))
 		return err
 	})

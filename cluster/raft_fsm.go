@@ -15,10 +15,6 @@ import (
 	"github.com/kmsd/kmsd/internal/failpoint"
 )
 
-// maxInstalls is how many snapshots may be restored in a row without an entry
-// applied in between (hashicorp/raft#697).
-const maxInstalls = 3
-
 // An outcome is the result of applying one entry, for the goroutine that proposed it.
 type outcome struct {
 	result fsm.Result
@@ -38,8 +34,7 @@ type applier struct {
 	restored func()
 	erased   func(ids []string) // called with the keys whose secrets were destroyed; nil if they are not known
 
-	terms    []*fsm.KeyringTerm // the terms that the keyring has loaded
-	installs int                // snapshots restored since the last entry
+	terms []*fsm.KeyringTerm // the terms that the keyring has loaded
 }
 
 var _ raft.BatchingFSM = (*applier)(nil)
@@ -109,7 +104,6 @@ func (a *applier) flush(b *batch, answers []any) {
 	if len(b.cmds) == 0 {
 		return
 	}
-	a.installs = 0
 	var erased []string
 	replaced := false
 	for i, result := range a.machine.ApplyBatch(b.indexes, b.cmds) {
@@ -197,12 +191,6 @@ func (a *applier) Snapshot() (raft.FSMSnapshot, error) {
 func (a *applier) Restore(r io.ReadCloser) error {
 	if a.fatal.failed.Load() {
 		return errStopped
-	}
-	a.installs++
-	if a.installs > maxInstalls {
-		err := fmt.Errorf("%d snapshots were installed without an entry applied between them", a.installs)
-		a.fatal.fail(ExitRestart, err)
-		return err
 	}
 	plain, err := a.keyring.OpenStream(r)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 )
 
 // A guardedTransport wraps Raft's transport. It keeps the node out of Raft until its state is
-// verified, passes incoming AppendEntries requests through fixPrevEntry, and does not send
+// verified, corrects incoming entries and snapshots (raft_logmatch.go), and does not send
 // snapshots that the receiver has no disk space for.
 type guardedTransport struct {
 	peernet.RaftTransport
@@ -90,9 +90,12 @@ func (n *Node) relayRPCs(from <-chan raft.RPC, to chan<- raft.RPC, rivals *rival
 		case m := <-from:
 			switch r := m.Command.(type) {
 			case *raft.AppendEntriesRequest:
-				n.fixPrevEntry(r)
+				n.matchEntries(r)
 				n.commits.saw(r)
 			case *raft.InstallSnapshotRequest:
+				if n.skipSnapshot(to, m, r) {
+					continue
+				}
 				n.snapshots.Expect(r)
 			case *raft.RequestPreVoteRequest:
 				rivals.saw(r)
@@ -111,26 +114,5 @@ func (n *Node) deliver(to chan<- raft.RPC, m raft.RPC) {
 	select {
 	case to <- m:
 	case <-n.raftStopped:
-	}
-}
-
-// fixPrevEntry rewrites an AppendEntries request whose previous entry is the last one in this
-// node's newest snapshot, when the log starts right after that entry. Once the log is not empty,
-// Raft looks for the previous entry only in the log, does not find it and rejects the request. The
-// leader would then send its snapshot, which may be older than this node's state, and Raft would
-// reject the next request again, indefinitely. This happens to a follower that crashes after
-// writing the first entries after a snapshot but before replying.
-//
-// Index 0 tells Raft that no previous entry is required.
-func (n *Node) fixPrevEntry(r *raft.AppendEntriesRequest) {
-	if r.PrevLogEntry == 0 {
-		return
-	}
-	if first, err := n.logs.FirstIndex(); err != nil || first != r.PrevLogEntry+1 {
-		return
-	}
-	snapshots, err := n.snaps.List()
-	if err == nil && len(snapshots) > 0 && snapshots[0].Index == r.PrevLogEntry && snapshots[0].Term == r.PrevLogTerm {
-		r.PrevLogEntry, r.PrevLogTerm = 0, 0
 	}
 }

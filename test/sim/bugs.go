@@ -36,13 +36,16 @@ var consensusBugs = []bug{
 	{"uncommitted-entries-claimed", // past
 		unless("cluster/stateloss_progress.go", "!claim.Forgotten")},
 	{"previous-entry-not-in-snapshot", // past
-		skip("cluster/raft_transport.go", "func (n *Node) fixPrevEntry(r *raft.AppendEntriesRequest)", "")},
+		skip("cluster/raft_logmatch.go", "func (n *Node) matchEntries(r *raft.AppendEntriesRequest)", "")},
+	{"emptied-log-rejects-entries", // past
+		edit{"cluster/raft_logmatch.go", "if last > 0 || index !=", "if BUG || last > 0 || index !="}},
 	{"unknown-outcome-reported-as-503",
 		unless("cluster/write_forward.go", "ambiguous")},
 	{"retry-creates-second-key",
 		edit{"service/idempotency.go", `case c.InvocationID == "":`, `case c.InvocationID == "" || BUG:`}},
 	{"received-snapshot-ignored",
-		edit{"cluster/raft_fsm.go", "\ta.installs++\n", "\tif BUG && a.machine.Index() > 0 { return nil }; a.installs++\n"}},
+		edit{"cluster/raft_fsm.go", "plain, err := a.keyring.OpenStream(r)",
+			"if BUG && a.machine.Index() > 0 { return nil }; plain, err := a.keyring.OpenStream(r)"}},
 	{"commit-ignores-divergent-log",
 		edit{"cluster/raft_commitrelay.go", "if c, ok := n.commits.next(); ok {",
 			"if c := n.commits.announced.Load(); BUG && c != nil && *c != n.commits.relayed { n.commits.relayed = *c; " +

@@ -45,9 +45,6 @@ func (w *world) awaitService() {
 		return w.clients.tryWrite(pick(w.members...))
 	})
 	w.event("all members serve")
-	for _, m := range w.members {
-		m.mayDiverge = false
-	}
 	w.compareDigests()
 	if w.fragile && !w.operator.working && w.checkVoters() == nil {
 		w.fragile = false

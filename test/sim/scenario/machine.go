@@ -47,8 +47,6 @@ type machine struct {
 	downUntil        time.Time // the earliest time for a restart
 	// troubled is when the disk or a suspension last gave the node a reason to exit.
 	troubled time.Time
-	// mayDiverge is set from an election until the node serves, because its log may differ from the leader's.
-	mayDiverge bool
 	// auditSynced is the time up to which a power failure can take no more audit records.
 	auditSynced time.Duration
 	syncFailed  bool // at any time

@@ -25,16 +25,21 @@ func divergeLog(w *world, m *machine) {
 	if m != w.leader || w.clients.paused {
 		return
 	}
+	w.writeUnreplicated(m, 12)
+	time.Sleep(time.Until(m.downUntil) + between(time.Second, 3*time.Second))
+	kill(w, m)
+}
+
+// writeUnreplicated cuts the leader off, has it append entries, and kills it.
+func (w *world) writeUnreplicated(m *machine, writes int) {
 	w.injected("diverged log", "%v takes writes while it is cut off", m)
 	w.setLinksBetween([]*machine{m}, w.others(m), simnet.Link{Cut: true})
-	for i := range 12 {
+	for i := range writes {
 		w.clients.spawn(func() { _ = w.clients.putParameter(m, fmt.Sprint("burst-", i)) })
 	}
 	time.Sleep(between(100*time.Millisecond, 400*time.Millisecond))
 	kill(w, m)
 	w.setLinksBetween([]*machine{m}, w.others(m), simnet.Link{})
-	time.Sleep(time.Until(m.downUntil) + between(time.Second, 3*time.Second))
-	kill(w, m)
 }
 
 // crashAfterSnapshot keeps a member down until the others have dropped the entries that it needs, and
@@ -43,8 +48,8 @@ func crashAfterSnapshot(w *world, m *machine) {
 	if !w.shortLog || w.clients.paused || len(w.members) < 3 {
 		return
 	}
-	if m == w.leader && chance(0.7) { // an election would excuse a loop of snapshots
-		m = w.others(m)[0]
+	if m == w.leader && chance(0.5) {
+		w.writeUnreplicated(m, 6*trailingLogs) // its log may then reach beyond the snapshot
 	}
 	w.injected("missed log", "%v stays down until it needs a snapshot", m)
 	m.downUntil = time.Now().Add(time.Minute)

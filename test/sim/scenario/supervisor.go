@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/kmsd/kmsd/cluster"
@@ -47,7 +46,6 @@ func (m *machine) judgeExit(err error) {
 		m.retire()
 	case hasCode && exit.Code != cluster.ExitRestart:
 		m.world.fail("%v exits with code %d, after which it is not restarted: %v", m, exit.Code, err)
-	case m.mayDiverge && strings.Contains(err.Error(), "snapshots were installed without an entry"): // see maxInstalls in cluster
 	case !m.isTroubled():
 		m.world.fail("%v exits although its disk is healthy: %v", m, err)
 	}

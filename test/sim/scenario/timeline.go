@@ -93,8 +93,5 @@ func (w *world) noteLeader(m *machine) {
 		w.result.LeaderChanges++
 	}
 	w.leader = m
-	for _, other := range w.machines {
-		other.mayDiverge = true
-	}
 	w.event("%v leads", m)
 }
