@@ -158,6 +158,10 @@ func (n *Node) replay() (term uint64, err error) {
 	if err != nil {
 		return 0, err
 	}
+	_, last, err := raftstore.Bounds(n.logs)
+	if err != nil {
+		return 0, err
+	}
 	for _, meta := range list {
 		if meta.Index != base {
 			continue
@@ -169,12 +173,15 @@ func (n *Node) replay() (term uint64, err error) {
 		if err := errors.Join(a.Restore(r), r.Close()); err != nil {
 			return 0, err
 		}
+		_, superseded, err := n.supersededBy(meta)
+		if err != nil {
+			return 0, err
+		}
+		if superseded == last {
+			last = base
+		}
 		term = meta.Term
 		break
-	}
-	_, last, err := raftstore.Bounds(n.logs)
-	if err != nil {
-		return 0, err
 	}
 	for i := base + 1; i <= last; i++ {
 		entry := new(raft.Log)

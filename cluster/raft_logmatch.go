@@ -21,8 +21,8 @@ import (
 // replaced that entry. Applied entries are committed, so every leader has the same ones. They are
 // therefore removed from such a request, and index 0 tells Raft that no previous entry is required.
 //
-// Raft also commits up to the end of its own log, although only the part that ends with the request
-// is known to match the leader's.
+// Raft also commits up to the end of its own log, although only the entries up to the request's last
+// one are known to match the leader's.
 func (n *Node) matchEntries(r *raft.AppendEntriesRequest) {
 	r.LeaderCommitIndex = min(r.LeaderCommitIndex, r.PrevLogEntry+uint64(len(r.Entries)))
 	applied := n.raft.AppliedIndex()
@@ -35,27 +35,36 @@ func (n *Node) matchEntries(r *raft.AppendEntriesRequest) {
 	}
 }
 
-// skipSnapshot accepts a snapshot without installing it if this node already has its last entry, and
-// reports whether it did. Installing it would delete the later entries, which the node may have
-// acknowledged. Raft itself compares the entry, after it has finished all earlier requests.
-func (n *Node) skipSnapshot(to chan<- raft.RPC, m raft.RPC, r *raft.InstallSnapshotRequest) bool {
+// relaySnapshot passes a snapshot to Raft and waits for the result, so that the next request is matched
+// with the new log. If this node already has the snapshot's last entry, it accepts the snapshot without
+// installing it. That would delete the later entries, which the node may have acknowledged.
+func (n *Node) relaySnapshot(to chan<- raft.RPC, m raft.RPC, r *raft.InstallSnapshotRequest) {
+	// Raft answers the probe after all earlier requests. If they have applied the entry, it may be compacted.
 	probe := &raft.AppendEntriesRequest{RPCHeader: r.RPCHeader, Term: r.Term, PrevLogEntry: r.LastLogIndex, PrevLogTerm: r.LastLogTerm}
-	n.matchEntries(probe)
+	matched, _ := n.call(to, raft.RPC{Command: probe}).Response.(*raft.AppendEntriesResponse)
+	if matched == nil || matched.Term != r.Term || !matched.Success && r.LastLogIndex > n.raft.AppliedIndex() {
+		n.snapshots.Expect(r)
+		result := n.call(to, m)
+		m.Respond(result.Response, result.Error)
+		return
+	}
+	n.log.Info("skipping a snapshot, because this node already has its entries", "leader", string(r.ID), "index", r.LastLogIndex, "bytes", r.Size)
+	n.raftWork.Go(func() {
+		_, err := io.Copy(io.Discard, m.Reader) // the leader sends all of it before it reads the response
+		m.Respond(&raft.InstallSnapshotResponse{RPCHeader: matched.RPCHeader, Term: matched.Term, Success: true}, err)
+	})
+}
+
+// call passes a request to Raft and returns the response.
+func (n *Node) call(to chan<- raft.RPC, m raft.RPC) raft.RPCResponse {
 	responses := make(chan raft.RPCResponse, 1)
-	n.deliver(to, raft.RPC{Command: probe, RespChan: responses})
+	m.RespChan = responses
+	n.deliver(to, m)
 	select {
 	case response := <-responses:
-		matched, ok := response.Response.(*raft.AppendEntriesResponse)
-		if !ok || !matched.Success {
-			return false
-		}
-		n.raftWork.Go(func() {
-			_, err := io.Copy(io.Discard, m.Reader) // the leader sends all of it before it reads the response
-			m.Respond(&raft.InstallSnapshotResponse{RPCHeader: matched.RPCHeader, Term: matched.Term, Success: true}, err)
-		})
-		return true
+		return response
 	case <-n.raftStopped:
-		return false
+		return raft.RPCResponse{Error: raft.ErrRaftShutdown}
 	}
 }
 
@@ -64,8 +73,8 @@ func (n *Node) skipSnapshot(to chan<- raft.RPC, m raft.RPC, r *raft.InstallSnaps
 // that no longer exists, and rejects the request. An emptiedLog returns an entry of term 0 instead,
 // which Raft treats as a conflict and replaces.
 //
-// That entry is never applied or sent. The old log lacked a committed entry, so its last entry matches
-// no later leader's, and wins no election.
+// That entry is never committed. The old log lacked a committed entry, so its last entry matches no
+// later leader's, and wins no election.
 type emptiedLog struct {
 	raft.LogStore
 	n *Node
@@ -88,29 +97,38 @@ func (l emptiedLog) GetLog(index uint64, log *raft.Log) error {
 	return nil
 }
 
-// dropSupersededLog empties the log if it ends before the newest snapshot or conflicts with it. That
-// is the case after a crash between storing the leader's snapshot and emptying the log. Raft would keep
-// the entries, and could later send uncommitted ones as a leader. It is called before Raft starts.
+// dropSupersededLog deletes the entries that the newest snapshot has superseded. Raft would keep them,
+// and could later send uncommitted ones as a leader. It is called before Raft starts.
 func (n *Node) dropSupersededLog() error {
-	first, last, err := raftstore.Bounds(n.logs)
-	if err != nil || last == 0 {
-		return err
-	}
 	list, err := n.snapshots.List()
 	if err != nil || len(list) == 0 {
 		return err
 	}
-	var entry raft.Log
-	switch err := n.logs.GetLog(list[0].Index, &entry); {
-	case err == nil && entry.Term == list[0].Term:
-		return nil
-	case errors.Is(err, raft.ErrLogNotFound) && last > list[0].Index:
-		return nil
-	case err != nil && !errors.Is(err, raft.ErrLogNotFound):
+	first, last, err := n.supersededBy(list[0])
+	if err != nil || last == 0 {
 		return err
 	}
-	if err := n.logs.DeleteRange(first, last); err != nil {
-		return fmt.Errorf("deleting the log that a snapshot has replaced: %w", err)
+	n.log.Warn("deleting log entries that a snapshot from the leader has replaced", "first", first, "last", last, "snapshot", list[0].Index)
+	if err := n.store.DeleteRange(first, last); err != nil {
+		return fmt.Errorf("deleting the log entries that a snapshot has replaced: %w", err)
 	}
 	return nil
+}
+
+// supersededBy returns the range of the log that does not lead up to a snapshot, or zeros. A crash between
+// storing the leader's snapshot and emptying the log leaves such entries. They are the whole log, unless
+// an earlier release has appended to it afterward.
+func (n *Node) supersededBy(snapshot *raft.SnapshotMeta) (first, last uint64, err error) {
+	first, last, err = raftstore.Bounds(n.logs)
+	if err != nil || last == 0 || first > snapshot.Index {
+		return 0, 0, err
+	}
+	var entry raft.Log
+	switch err := n.logs.GetLog(snapshot.Index, &entry); {
+	case errors.Is(err, raft.ErrLogNotFound):
+		return first, min(last, snapshot.Index), nil
+	case err != nil || entry.Term == snapshot.Term:
+		return 0, 0, err
+	}
+	return first, last, nil
 }

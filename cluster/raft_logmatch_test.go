@@ -1,6 +1,8 @@
 package cluster_test
 
 import (
+	"errors"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -22,14 +24,22 @@ type playedLeader struct {
 	snap           *raft.SnapshotMeta
 	last           uint64      // the real leader's last index, which is beyond its snapshot
 	keepLog        atomic.Bool // the follower's store ignores deletions
+	slowLog        atomic.Bool // its appends take 10 ms
 }
 
-type keptLog struct {
+type faultyLog struct {
 	raft.LogStore
-	keep *atomic.Bool
+	keep, slow *atomic.Bool
 }
 
-func (l keptLog) DeleteRange(first, last uint64) error {
+func (l faultyLog) StoreLogs(logs []*raft.Log) error {
+	if l.slow.Load() {
+		time.Sleep(10 * time.Millisecond)
+	}
+	return l.LogStore.StoreLogs(logs)
+}
+
+func (l faultyLog) DeleteRange(first, last uint64) error {
 	if l.keep.Load() {
 		return nil
 	}
@@ -42,7 +52,7 @@ func playLeader(t *testing.T) *playedLeader {
 	p.testCluster = newCluster(t, 3, all(stableLeader, func(i int, cfg *cluster.Config) {
 		cfg.Host.RaftTransport = p.net.transport
 		if i == p.follower {
-			cfg.Host.WrapLogStore = func(s raft.LogStore) raft.LogStore { return keptLog{s, &p.keepLog} }
+			cfg.Host.WrapLogStore = func(s raft.LogStore) raft.LogStore { return faultyLog{s, &p.keepLog, &p.slowLog} }
 			cfg.SetTune(func(r *raft.Config) { r.TrailingLogs = 1 })
 		}
 	}))
@@ -236,15 +246,69 @@ func TestRestartDropsSupersededLog(t *testing.T) {
 				p.diverge(p.base, uint64(int(p.snap.Index)+end))
 				p.keepLog.Store(true)
 				p.wantSnapshotAccepted()
-				p.stop(p.follower)
+				p.stopAll()
 				p.keepLog.Store(false)
-				p.stop(1 - p.lead) // so that nothing is replicated to the new process
-				p.stop(p.lead)
 				p.start(p.follower)
 				p.wantLastStored(0)
 			})
 		})
 	}
+}
+
+// An earlier release went on after such a crash, and appended to the superseded log.
+func TestRestartDropsEntriesBeforeGap(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		p := playLeader(t)
+		p.diverge(p.base, p.snap.Index-1)
+		p.keepLog.Store(true)
+		p.wantSnapshotAccepted()
+		p.sendEntries(p.snap.Index, p.last, p.snap.Index)
+		p.stopAll()
+		p.keepLog.Store(false)
+		if first, err := p.start(p.follower).Log().FirstIndex(); err != nil || first != p.snap.Index+1 {
+			t.Errorf("the log starts at %d, want %d (error: %v)", first, p.snap.Index+1, err)
+		}
+		p.wantLastStored(p.last)
+	})
+}
+
+func TestRecoveryIgnoresSupersededLog(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		p := playLeader(t)
+		p.diverge(p.base, p.last)
+		p.keepLog.Store(true)
+		p.wantSnapshotAccepted()
+		p.stopAll()
+		declined := errors.New("declined")
+		_, err := cluster.Recover(t.Context(), cluster.RecoverConfig{
+			Node:   cluster.InitNode{DataDir: p.dirs[p.follower], Seal: p.seals[p.follower]},
+			Logger: testLog(t, p.follower), Host: p.config(p.follower).Host,
+			Agree: func(s *cluster.Survivor) error {
+				if s.Index != p.snap.Index || s.Term != p.snap.Term {
+					t.Errorf("the state is at index %d of term %d, want %d of term %d", s.Index, s.Term, p.snap.Index, p.snap.Term)
+				}
+				return declined
+			},
+		})
+		if !errors.Is(err, declined) {
+			t.Fatal(err)
+		}
+	})
+}
+
+// The snapshot arrives while Raft is still storing the entries that make it needless.
+func TestSnapshotDuringAppend(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		p := playLeader(t)
+		p.slowLog.Store(true)
+		var appending sync.WaitGroup
+		appending.Go(func() { p.sendEntries(p.base, p.last, p.last) })
+		time.Sleep(time.Millisecond)
+		p.wantSnapshotAccepted()
+		appending.Wait()
+		p.wantLastStored(p.last)
+		p.wantLeadersState()
+	})
 }
 
 func TestCommitEndsWithTheRequest(t *testing.T) {

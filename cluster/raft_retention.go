@@ -110,8 +110,8 @@ func (n *Node) newestReadable(list []*raft.SnapshotMeta) (index uint64, d snapst
 	return 0, d, nil // a log that starts at index 1 needs no snapshot
 }
 
-// checkGap returns an error if the log has a gap. A gap arises when a leader's snapshot supersedes
-// entries that were not deleted. Raft reads none of them as long as that snapshot is intact.
+// checkGap returns an error if the log has a gap. Earlier releases left one when a leader's snapshot
+// superseded entries that were not deleted.
 func (n *Node) checkGap(first, last uint64) error {
 	for i := first; i <= last; i++ {
 		err := n.logs.GetLog(i, new(raft.Log))

@@ -93,10 +93,8 @@ func (n *Node) relayRPCs(from <-chan raft.RPC, to chan<- raft.RPC, rivals *rival
 				n.matchEntries(r)
 				n.commits.saw(r)
 			case *raft.InstallSnapshotRequest:
-				if n.skipSnapshot(to, m, r) {
-					continue
-				}
-				n.snapshots.Expect(r)
+				n.relaySnapshot(to, m, r)
+				continue
 			case *raft.RequestPreVoteRequest:
 				rivals.saw(r)
 			}

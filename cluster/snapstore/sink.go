@@ -133,6 +133,10 @@ func (k *sink) Close() error {
 	if k.ended {
 		return k.err
 	}
+	if k.isOvertaken() {
+		k.remove(errOvertaken)
+		return k.err
+	}
 	if err := k.complete(); err != nil {
 		k.drop(fmt.Errorf("completing a snapshot: %w", err))
 		return k.err
@@ -142,6 +146,15 @@ func (k *sink) Close() error {
 	k.s.recordResult(nil)
 	k.s.reap()
 	return nil
+}
+
+var errOvertaken = errors.New("a newer snapshot has arrived from the leader")
+
+// isOvertaken reports whether a newer snapshot was stored while the node wrote its own. Raft would take
+// the one that completes last for the newest.
+func (k *sink) isOvertaken() bool {
+	list, _ := k.s.List() // Raft's store logs errors
+	return !k.received && len(list) > 0 && list[0].Index > k.meta.Index
 }
 
 // Cancel implements raft.SnapshotSink. If only a part of a leader's snapshot has arrived,

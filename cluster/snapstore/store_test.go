@@ -144,3 +144,18 @@ func TestDeletable(t *testing.T) {
 	s.Condemn(list[0].ID, errors.New("gone already"))
 	want("a damaged one that is gone", 100, 29)
 }
+
+func TestOvertakenSnapshotIsDiscarded(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s := open(t, dir)
+	own := create(t, s, 5)
+	s.Expect(&raft.InstallSnapshotRequest{LastLogIndex: 9, LastLogTerm: 1})
+	write(t, s, 9)
+	if own.Close() == nil {
+		t.Error("the older snapshot was completed after the newer one")
+	}
+	if entries := onDisk(t, dir); len(entries) != 1 {
+		t.Errorf("the directory holds %v, want only the newer snapshot", entries)
+	}
+}
