@@ -148,12 +148,13 @@ func isImplied(op operation, history []operation) bool {
 func withRepeats(history []operation) []operation {
 	out := slices.Clone(history)
 	for _, rollback := range history {
-		if rollback.kind != rollBack && rollback.kind != mayRollBack || rollback.on != nil { // on is a new cluster
+		if rollback.kind != rollBack && rollback.kind != mayRollBack || rollback.on != nil { // with a machine, it stands for a new cluster
 			continue
 		}
 		for _, op := range history {
 			if (op.kind == write || op.kind == mayWrite) && op.began <= rollback.latestEffect() && rollback.began <= op.latestEffect() {
-				out = append(out, operation{kind: mayWrite, value: op.value, on: op.on, began: op.began, ended: op.began})
+				at := max(op.began, rollback.began)
+				out = append(out, operation{kind: mayWrite, value: op.value, on: op.on, began: at, ended: at})
 			}
 		}
 	}
@@ -256,7 +257,7 @@ func (c *clients) expireUnknownWrites() {
 }
 
 func (r *register) hasUnknownWrite(before time.Duration) bool {
-	return slices.ContainsFunc(r.history, func(op operation) bool {
+	return slices.ContainsFunc(withRepeats(r.history), func(op operation) bool {
 		return (op.kind == mayWrite || op.kind == mayRollBack) && op.began >= r.expired && op.began < before
 	})
 }

@@ -42,6 +42,9 @@ func TestHistories(t *testing.T) {
 		{"a write takes effect twice after a rollback",
 			[]operation{op(rollBack, "", 1, 2), op(write, "1", 3, 12), op(read, "1", 4, 5), op(write, "2", 6, 7),
 				op(read, "1", 13, 14)}, 4},
+		{"a write takes effect twice before a rollback",
+			[]operation{op(write, "1", 3, 12), op(read, "1", 4, 5), op(write, "2", 6, 7), op(read, "1", 8, 9),
+				op(rollBack, "", 10, 11)}, 3},
 		{"an unanswered rollback takes effect late",
 			[]operation{op(backUp, "", 1, 2), op(mayRollBack, "", 3, 3), op(write, "1", 4, 5), op(read, "0", 6, 7)}, none},
 	} {
@@ -49,5 +52,12 @@ func TestHistories(t *testing.T) {
 		if found != (tc.bad != none) || found && got != tc.history[tc.bad] {
 			t.Errorf("%s: got %v (found: %v), want operation %d", tc.name, got, found, tc.bad)
 		}
+	}
+}
+
+func TestRepeatedWriteExpires(t *testing.T) {
+	r := register{history: []operation{{kind: write, value: "1", began: 1, ended: 4}, {kind: rollBack, began: 2, ended: 3}}}
+	if !r.hasUnknownWrite(5) {
+		t.Error("the second effect of a write across a rollback would stay pending forever")
 	}
 }
