@@ -98,6 +98,7 @@ type window struct {
 	failed  []error       // of reads
 	outage  time.Duration // from the kill to the response to a write that was sent after it
 	slowest time.Duration // of all writes, including those under way at the kill
+	repeats int           // earlier attempts that a needless election spoiled
 }
 
 func (w window) String() string {

@@ -15,10 +15,13 @@ import (
 const (
 	leaseTime = 2 * time.Second
 	drift     = leaseTime / 10 // by how much clocks may disagree about it
-	// Writes resume within maxOutage. On the other nodes, the longest gap between a client's reads
-	// is at most maxGap times the gap without a kill.
-	maxOutage = 2 * (leaseTime + drift)
+	// Writes resume within maxOutage, and those under way return within it. On the other nodes, the
+	// longest gap between a client's reads is at most maxGap times the gap without a kill.
+	maxOutage = time.Second
 	maxGap    = 5
+	// busyOutage replaces maxOutage in a brief run, whose machine may be short of CPU time. The
+	// tests of package cluster check the real limit in virtual time.
+	busyOutage = 2 * (leaseTime + drift)
 )
 
 // usualKills is how often the leader is killed. KMSD_TEST_KILLS sets another number. A run with
@@ -37,9 +40,9 @@ func TestFailover(t *testing.T) {
 		}
 	}
 	f := startOne(t)
-	effort := benchmarkEffort
+	effort, limit := benchmarkEffort, maxOutage
 	if kills < usualKills {
-		effort = briefEffort
+		effort, limit = briefEffort, busyOutage
 	}
 	alone := f.idle(effort.idle)
 	f.joinTwo()
@@ -55,10 +58,15 @@ func TestFailover(t *testing.T) {
 		quiet = append(quiet, f.watch(killNobody(killed[len(killed)-1].length)))
 	}
 	printTable(killed, quiet, costs)
-	checkGuarantees(t, killed, quiet)
+	checkGuarantees(t, killed, quiet, limit)
+	for _, w := range slices.Concat(killed, quiet) {
+		if w.repeats > 0 && kills >= usualKills {
+			t.Errorf("%d leader changes without a kill", w.repeats)
+		}
+	}
 }
 
-func checkGuarantees(t *testing.T, killed, quiet []window) {
+func checkGuarantees(t *testing.T, killed, quiet []window, limit time.Duration) {
 	t.Helper()
 	for _, w := range slices.Concat(killed, quiet) {
 		if n := len(w.failed); n > 0 {
@@ -68,8 +76,10 @@ func checkGuarantees(t *testing.T, killed, quiet []window) {
 	if usual, longest := slices.Max(gaps(quiet)), slices.Max(gaps(killed)); longest > maxGap*usual {
 		t.Errorf("after a kill a client of another node waited %v for its next read, want %d times %v at most, the longest without a kill", longest, maxGap, usual)
 	}
-	if longest := slices.Max(outages(killed)); longest > maxOutage {
-		t.Errorf("writes were back %v after a kill, want %v at most", longest, maxOutage)
+	for _, w := range killed {
+		if max(w.outage, w.slowest) > limit {
+			t.Errorf("writes were back %v after a kill, and the slowest took %v; want %v at most", w.outage, w.slowest, limit)
+		}
 	}
 }
 
@@ -131,12 +141,12 @@ func killNobody(d time.Duration) func(*observers) (time.Duration, bool) {
 // busy machine caused a leader change.
 func (f *deployment) watch(happen func(*observers) (outage time.Duration, ok bool)) window {
 	f.t.Helper()
-	for {
+	for repeats := 0; ; repeats++ {
 		b := f.startObservers(f.awaitHealthy())
 		b.begin()
 		outage, ok := happen(b)
 		w := b.seen()
-		w.outage = outage
+		w.outage, w.repeats = outage, repeats
 		b.end()
 		if ok {
 			f.t.Log(w)
