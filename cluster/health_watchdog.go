@@ -213,8 +213,8 @@ func (l *leadership) clusterTime() (time.Time, error) {
 
 // watchHeartbeats transfers leadership if Raft's messages reach the members but lease heartbeats do
 // not. No node could serve in that situation, and Raft would not elect a new leader. It arises when
-// existing connections still work but new ones fail, for example because this node's clock is
-// wrong. The caller must hold the membership lock.
+// existing connections still work but new ones fail, for example because this node's certificate is
+// refused. The caller must hold the membership lock.
 func (l *leadership) watchHeartbeats() {
 	now := l.n.clock.Boot()
 	voters, heard := 1, 1 // this node

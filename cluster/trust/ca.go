@@ -83,8 +83,8 @@ func (a *Authority) SPKI() [32]byte { return SPKI(a.cert) }
 // it before it touches a disk.
 func (a *Authority) MarshalKey() ([]byte, error) { return x509.MarshalPKCS8PrivateKey(a.key) }
 
-// Issue signs the certificate of a node, valid from now for NodeLife. Everything
-// but the public key is decided here.
+// Issue signs the certificate of a node, valid for NodeLife from now, or from the CA's
+// creation if that is later. Everything but the public key is decided here.
 func (a *Authority) Issue(nodeID string, public crypto.PublicKey, now time.Time) (certPEM []byte, err error) {
 	if created := a.cert.NotBefore.Add(backdate); now.Before(created) { // the CA was dated by a clock that was ahead
 		now = created

@@ -187,10 +187,10 @@ func (c *Credentials) verify(cs tls.ConnectionState, usage x509.ExtKeyUsage, acc
 	return peer, nil
 }
 
-// verifyTime returns the time at which a member's certificate is verified: the moment of its validity
-// that is nearest to now. A member, or a whole cluster, that was down until its certificate expired
+// verifyTime returns the time at which a member's certificate is verified: now, clamped to the
+// validity period. A member, or a whole cluster, that was down until its certificate expired
 // must be able to come back and renew it, and a certificate that was dated by a wrong clock must
-// outlast the correction. That is safe, because a key is accepted only while it is in the state, and
+// work after the clock is corrected. That is safe, because a key is accepted only while it is in the state, and
 // each renewal replaces the key.
 func verifyTime(leaf *x509.Certificate, now func() time.Time) time.Time {
 	at := time.Now()

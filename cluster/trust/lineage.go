@@ -118,8 +118,8 @@ func PeerLineage(cs tls.ConnectionState) Lineage {
 	return l
 }
 
-// IsPinned reports whether the server of a connection for ProtocolJoin has a valid certificate
-// of one of the CAs with these public key hashes. now is the wall clock.
+// IsPinned reports whether the server of a connection for ProtocolJoin has a certificate that a joining
+// node would accept, from one of the CAs with these public key hashes. now is the wall clock.
 func IsPinned(cs tls.ConnectionState, now func() time.Time, pins ...[32]byte) bool {
 	return slices.ContainsFunc(pins, func(pin [32]byte) bool {
 		_, err := checkPinned(cs, pin, now)

@@ -98,7 +98,8 @@ func (a *Authority) Issue(hosts Hosts, now time.Time) (*tls.Certificate, error) 
 		return nil, errors.New("a certificate needs a name or an address")
 	}
 	if now.Before(a.cert.NotBefore) || now.After(a.cert.NotAfter) {
-		return nil, fmt.Errorf("the API CA is only valid from %s to %s", a.cert.NotBefore.Format(time.RFC3339), a.cert.NotAfter.Format(time.RFC3339))
+		return nil, fmt.Errorf("the API CA is only valid from %s to %s: if this node's clock is right, replace the CA with kmsd rotate-ca",
+			a.cert.NotBefore.Format(time.RFC3339), a.cert.NotAfter.Format(time.RFC3339))
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
