@@ -23,6 +23,13 @@ const (
 	// maxSkew is how far a node's wall clock may differ from the median of all members. A node with
 	// more skew is not ready and transfers leadership.
 	maxSkew = 60 * time.Second
+	// maxWriteSkew is the skew above which a leader rejects proposals. The state's time never
+	// decreases, so one command from the future would expire the idempotency records of all writes
+	// that are being retried.
+	maxWriteSkew = 5 * time.Minute
+	// medianRetention is how long the last median is used when too few clocks are known. A node with
+	// a wrong clock may just have replaced a dead leader, whose writes are still being retried.
+	medianRetention = forwardTimeout + attemptTimeout
 	// skewTimeout is how long a leader's skew may exceed maxSkew before it transfers leadership.
 	skewTimeout = 2 * time.Second
 	// unansweredTimeout is how long a leader may get heartbeat replies from less than a majority
@@ -80,13 +87,14 @@ type clockReading struct {
 	at   time.Duration
 }
 
-// noteMedian stores the median of the clocks that the leader has sent.
+// noteMedian stores the median of the clocks that the leader has sent. 0 means that it is unknown.
 func (n *Node) noteMedian(wall int64) {
-	if wall == 0 {
-		n.medianClock.Store(nil)
-		return
+	now := n.clock.Boot()
+	if wall != 0 {
+		n.medianClock.Store(&clockReading{wall, now})
+	} else if last := n.medianClock.Load(); last != nil && now-last.at > medianRetention {
+		n.medianClock.CompareAndSwap(last, nil)
 	}
-	n.medianClock.Store(&clockReading{wall, n.clock.Boot()})
 }
 
 // skew returns how far this node's wall clock is ahead of the median, or 0 if that is unknown. Its

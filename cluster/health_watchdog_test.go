@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/fsm"
@@ -93,6 +95,53 @@ func TestWrongWallClock(t *testing.T) {
 		c.serving()
 		c.wantKeys([]string{id})
 	})
+}
+
+// A write is retried after the leader's clock has jumped beyond the retention of idempotency records.
+func TestRetryAcrossAClockJump(t *testing.T) {
+	t.Parallel()
+	for name, jump := range map[string]func(c *testCluster, clocks *[3]steppedClock){
+		"of the leader": func(c *testCluster, clocks *[3]steppedClock) { clocks[0].ahead.Store(int64(time.Hour)) },
+		"of the next leader": func(c *testCluster, clocks *[3]steppedClock) {
+			clocks[1].ahead.Store(int64(time.Hour))
+			c.nodes[0].Kill()
+			c.stop(0)
+			until(c.t, "the node with the wrong clock leads", func() bool {
+				id := c.nodes[1].ID()
+				_ = c.nodes[2].Raft().LeadershipTransferToServer(raft.ServerID(id), raft.ServerAddress(id)).Error() // if node 2 has won
+				return c.nodes[1].Status().Leads
+			})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				var clocks [3]steppedClock
+				c := newCluster(t, 3, all(stableLeader, func(i int, cfg *cluster.Config) {
+					cfg.Clock = &clocks[i]
+					cfg.SetHashEvery(100 * time.Millisecond)
+				}))
+				c.ready()
+				id := c.forward(2)
+				time.Sleep(time.Second) // all nodes learn the median
+				jump(c, &clocks)
+				for range 50 {
+					for i, n := range c.nodes {
+						if n != nil { // as the service dates a write
+							cmd, err := fsm.NewCommand(fsm.ReqKey{}, fsm.Meta{Time: clocks[i].Wall().UnixMilli()}, &fsm.PruneAudit{})
+							if err != nil {
+								t.Fatal(err)
+							}
+							_, _, _ = n.Propose(t.Context(), cmd)
+						}
+					}
+					time.Sleep(100 * time.Millisecond)
+				}
+				if reply, err := c.nodes[2].Forward(t.Context(), []byte(id)); err != nil || string(reply) != "repeated "+id {
+					t.Errorf("the retry got %q, %v", reply, err)
+				}
+			})
+		})
+	}
 }
 
 // The leader's clock jumps, so its certificate appears to be old. The new certificate is dated by

@@ -32,6 +32,6 @@ func (l *leadership) checkHash() error {
 	if err != nil {
 		return err
 	}
-	_, _, err = l.n.Propose(l.ctx, cmd)
+	_, _, err = l.n.proposeOwn(l.ctx, cmd)
 	return err
 }

@@ -183,7 +183,7 @@ func (n *Node) proposeInternal(ctx context.Context, args fsm.Args, reads []fsm.R
 	if err != nil {
 		return 0, err
 	}
-	result, index, err := n.Propose(ctx, cmd)
+	result, index, err := n.proposeOwn(ctx, cmd)
 	switch {
 	case err != nil:
 		return 0, err

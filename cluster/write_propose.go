@@ -34,6 +34,14 @@ const (
 // not proposed, and fails with the *kms.Error ServiceUnavailableException. Any other error means
 // that the command could not be sealed.
 func (n *Node) Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, uint64, error) {
+	if n.lead.Load() != nil && n.skew().Abs() > maxWriteSkew {
+		return fsm.Result{}, 0, fmt.Errorf("%w: %w", kms.ErrUnavailable, errSkew)
+	}
+	return n.proposeOwn(ctx, cmd)
+}
+
+// proposeOwn is Propose for this package's commands. They are dated by meta, so they need no correct clock.
+func (n *Node) proposeOwn(ctx context.Context, cmd fsm.Command) (fsm.Result, uint64, error) {
 	leave, ok := n.proposals.enter()
 	if !ok {
 		return fsm.Result{}, 0, kms.ErrUnavailable
@@ -107,7 +115,14 @@ func (n *Node) awaitStable(ctx context.Context, l *leadership, index uint64) err
 	return nil
 }
 
-func (n *Node) meta() fsm.Meta { return fsm.Meta{Time: n.clock.Wall().UnixMilli()} }
+// meta dates a command by this node's clock, or by the median if the clock is wrong.
+func (n *Node) meta() fsm.Meta {
+	now := n.clock.Wall()
+	if skew := n.skew(); skew.Abs() > maxSkew {
+		now = now.Add(-skew)
+	}
+	return fsm.Meta{Time: now.UnixMilli()}
+}
 
 // sealCommand returns the encrypted log entry for a command.
 func (n *Node) sealCommand(cmd fsm.Command) ([]byte, error) {
