@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"os"
 	"syscall"
 	"time"
 
@@ -17,6 +18,9 @@ import (
 const (
 	// raftTimeout is the timeout for one Raft RPC, during which the peer may write to its disk.
 	raftTimeout = 10 * time.Second
+	// timeoutNowTimeout replaces raftTimeout for the last step of a leadership transfer, because Raft
+	// rejects all writes until it returns.
+	timeoutNowTimeout = 2 * time.Second
 	// raftPool is how many idle connections to a member Raft keeps.
 	raftPool = 3
 )
@@ -69,7 +73,18 @@ func (t serialTransport) RequestPreVote(id raft.ServerID, target raft.ServerAddr
 
 // TimeoutNow implements raft.Transport.
 func (t serialTransport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
-	return retryStale(func() error { return t.RaftTransport.TimeoutNow(id, target, args, resp) })
+	var response raft.TimeoutNowResponse // the call may outlast resp
+	done := make(chan error, 1)
+	go func() {
+		done <- retryStale(func() error { return t.RaftTransport.TimeoutNow(id, target, args, &response) })
+	}()
+	select {
+	case err := <-done:
+		*resp = response
+		return err
+	case <-time.After(timeoutNowTimeout):
+		return os.ErrDeadlineExceeded
+	}
 }
 
 // retryStale retries an RPC until the pool's stale connections are used up. The peer may receive

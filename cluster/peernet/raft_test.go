@@ -6,6 +6,7 @@ import (
 	"net"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -178,4 +179,27 @@ func TestConnectionsOfAProcessThatHasEnded(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A hungPeer answers TimeoutNow only when it is released.
+type hungPeer struct {
+	peernet.RaftTransport
+	release chan struct{}
+}
+
+func (p hungPeer) TimeoutNow(raft.ServerID, raft.ServerAddress, *raft.TimeoutNowRequest, *raft.TimeoutNowResponse) error {
+	<-p.release
+	return nil
+}
+
+func TestLeadershipTransferGivesUpOnHungPeer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		peer := hungPeer{release: make(chan struct{})}
+		defer close(peer.release)
+		began := time.Now()
+		err := peernet.Serial(peer).TimeoutNow("peer", "peer", new(raft.TimeoutNowRequest), new(raft.TimeoutNowResponse))
+		if took := time.Since(began); err == nil || took != 2*time.Second {
+			t.Errorf("got %v after %v, want an error after 2 s", err, took)
+		}
+	})
 }
