@@ -43,7 +43,10 @@ func TestMembersLearnOfCommitsAtOnce(t *testing.T) {
 				until(t, "the cluster version", func() bool { return c.reconcile() == version })
 				c.wantWritesApplied(1)
 				count.Store(0)
-				c.wantWritesApplied(20)
+				for range 20 {
+					c.wantWritesApplied(1)
+					time.Sleep(10 * time.Millisecond) // a pending retry would announce two commits at once
+				}
 				if got := count.Load(); (got >= 2*20) != separate {
 					t.Errorf("%d separate announcements for 20 writes", got)
 				}
