@@ -37,7 +37,7 @@ type RecoverConfig struct {
 // A Survivor describes the cluster state on a surviving member's disk.
 type Survivor struct {
 	ClusterID, NodeID string
-	// Term and Index identify the last entry in Raft's log. If there are several survivors, recover
+	// Term and Index identify the member's last Raft entry. If there are several survivors, recover
 	// from the one with the highest term and then the highest index, because its log is the most up
 	// to date.
 	Term, Index uint64
@@ -203,7 +203,7 @@ func (n *Node) replay() (term uint64, err error) {
 func (n *Node) survivor(term uint64) *Survivor {
 	state := n.machine.Snapshot()
 	s := &Survivor{
-		ClusterID: n.clusterID, NodeID: n.id, Term: term, Index: state.Index(), LastWrite: n.lastWrite(state),
+		ClusterID: n.clusterID, NodeID: n.id, Term: term, Index: state.Index(), LastWrite: n.lastWrite(state, term),
 		Accounts: state.Accounts(), Keys: state.Keys(), Others: map[string]string{},
 	}
 	for id, p := range *n.storedPeers.Load() {
@@ -218,11 +218,11 @@ func (n *Node) survivor(term uint64) *Survivor {
 
 // lastWrite returns the time of the last log entry. The state's time alone can be too late: it never
 // decreases, so one command from a leader whose clock was ahead leaves it in the future.
-func (n *Node) lastWrite(state *fsm.Snapshot) time.Time {
+func (n *Node) lastWrite(state *fsm.Snapshot, term uint64) time.Time {
 	millis := state.Time()
 	var entry raft.Log
 	last, err := n.logs.LastIndex()
-	if err == nil && n.logs.GetLog(last, &entry) == nil && !entry.AppendedAt.IsZero() {
+	if err == nil && last >= state.Index() && n.logs.GetLog(last, &entry) == nil && entry.Term == term && !entry.AppendedAt.IsZero() {
 		millis = min(millis, entry.AppendedAt.UnixMilli())
 	}
 	return time.UnixMilli(millis).UTC()

@@ -37,7 +37,7 @@ func (n *Node) matchEntries(r *raft.AppendEntriesRequest) {
 
 // relaySnapshot passes a snapshot to Raft and waits for the result, so that the next request is matched
 // with the new log. If this node already has the snapshot's last entry, it accepts the snapshot without
-// installing it. That would delete the later entries, which the node may have acknowledged.
+// installing it. An installation would delete the later entries, which the node may have acknowledged.
 func (n *Node) relaySnapshot(to chan<- raft.RPC, m raft.RPC, r *raft.InstallSnapshotRequest) {
 	// Raft answers the probe after all earlier requests. If they have applied the entry, it may be compacted.
 	probe := &raft.AppendEntriesRequest{RPCHeader: r.RPCHeader, Term: r.Term, PrevLogEntry: r.LastLogIndex, PrevLogTerm: r.LastLogTerm}

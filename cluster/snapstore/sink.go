@@ -133,11 +133,10 @@ func (k *sink) Close() error {
 	if k.ended {
 		return k.err
 	}
-	if k.isOvertaken() {
-		k.remove(errOvertaken)
+	if err := k.complete(); errors.Is(err, errOvertaken) {
+		k.remove(err)
 		return k.err
-	}
-	if err := k.complete(); err != nil {
+	} else if err != nil {
 		k.drop(fmt.Errorf("completing a snapshot: %w", err))
 		return k.err
 	}
@@ -205,6 +204,9 @@ func (k *sink) complete() error {
 	}
 	if err := durable.WriteFile(filepath.Join(k.dir, metaName), text); err != nil { // syncs the directory, too
 		return err
+	}
+	if k.isOvertaken() {
+		return errOvertaken
 	}
 	path := strings.TrimSuffix(k.dir, unfinished)
 	if err := durable.Rename(k.dir, path); err != nil {
