@@ -107,6 +107,16 @@ func (n *Node) skew() time.Duration {
 	return time.Duration(n.clock.Wall().UnixMilli()-m.wall)*time.Millisecond - (n.clock.Boot() - m.at)
 }
 
+// clockError returns a leader's skew if it exceeds maxWriteSkew, and otherwise 0. It also returns 0
+// unless another voter may be fit to lead, so that the cluster always has a node that takes writes.
+func (n *Node) clockError() time.Duration {
+	l, skew := n.lead.Load(), n.skew()
+	if l == nil || skew.Abs() <= maxWriteSkew || !slices.ContainsFunc(l.memberStates(), func(m lease.Member) bool { return m.Voter && !m.Last.Ailing }) {
+		return 0
+	}
+	return skew
+}
+
 // median returns the current median of the members' wall clocks, or 0 if too few are known. With
 // only two clocks, there is no telling which one is wrong.
 //
@@ -125,11 +135,7 @@ func (l *leadership) median() int64 {
 		return 0
 	}
 	slices.Sort(clocks)
-	middle := len(clocks) / 2
-	if len(clocks)%2 == 1 {
-		return clocks[middle]
-	}
-	return clocks[middle-1] + (clocks[middle]-clocks[middle-1])/2
+	return clocks[(len(clocks)-1)/2] // not the mean of two, which could make every clock wrong
 }
 
 // Passed returns the latest time that the wall clocks of a majority of the voters are known to have
@@ -243,7 +249,7 @@ func (l *leadership) watchHeartbeats() {
 }
 
 // watchSkew transfers leadership if this node's wall clock differs from the others', because the
-// leader's clock timestamps all commands. The caller must hold the membership lock.
+// leader's clock timestamps the clients' writes. The caller must hold the membership lock.
 func (l *leadership) watchSkew() {
 	l.n.noteMedian(l.median())
 	now := l.n.clock.Boot()
@@ -258,7 +264,8 @@ func (l *leadership) watchSkew() {
 		return
 	default:
 		l.members.skewedSince = 0
-		l.n.log.Error("transferring leadership: the wall clock differs from the other nodes'", "ahead", skew)
+		l.n.log.Error("transferring leadership: the wall clock differs from the other nodes'", "ahead", skew,
+			"rejects_writes", l.n.clockError() != 0)
 	}
 	l.transfer()
 }

@@ -144,6 +144,41 @@ func TestRetryAcrossAClockJump(t *testing.T) {
 	}
 }
 
+// No node is known to be right: half of the clocks differ from the rest, or the only voter's differs
+// from the non-voters'.
+func TestWritesContinueWhenClocksDisagree(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		voters int
+		ahead  []time.Duration
+	}{
+		"two against two": {3, []time.Duration{time.Hour, time.Hour, 0, 0}},
+		"a sole voter":    {1, []time.Duration{0, 10 * time.Minute, time.Hour}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				clocks := make([]steppedClock, len(tc.ahead))
+				c := newCluster(t, tc.voters, func(i int, cfg *cluster.Config) {
+					cfg.Clock = &clocks[i]
+					cfg.SetPromoteAfter(time.Hour)
+				})
+				c.ready()
+				for len(c.nodes) < len(clocks) {
+					c.role(c.join(0), cluster.RoleNonvoter)
+				}
+				for i, ahead := range tc.ahead {
+					clocks[i].ahead.Store(int64(ahead))
+				}
+				time.Sleep(time.Minute)
+				c.forward(0)
+				if ahead := time.Until(time.UnixMilli(c.nodes[0].State().Time())); ahead > 0 {
+					t.Errorf("the state's time is %v ahead", ahead)
+				}
+			})
+		})
+	}
+}
+
 // The leader's clock jumps, so its certificate appears to be old. The new certificate is dated by
 // the other members' clocks, so that they accept it.
 func TestCertificateOfALeaderWithAWrongClock(t *testing.T) {

@@ -32,10 +32,12 @@ const (
 // kms.ErrNotLeader and kms.ErrUnavailable mean that nothing was proposed, and kms.ErrOutcomeUnknown
 // means that the command may have been committed. A command that some member does not support is
 // not proposed, and fails with the *kms.Error ServiceUnavailableException. Any other error means
-// that the command could not be sealed.
+// that the command could not be sealed. A leader with a wrong clock returns kms.ErrUnavailable.
 func (n *Node) Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, uint64, error) {
-	if n.lead.Load() != nil && n.skew().Abs() > maxWriteSkew {
-		return fsm.Result{}, 0, fmt.Errorf("%w: %w", kms.ErrUnavailable, errSkew)
+	if _, err := n.leading(ctx); err == nil && n.clockError() != 0 {
+		err = fmt.Errorf("%w: %w", kms.ErrUnavailable, errSkew)
+		n.metrics.proposed(err, fsm.Result{}, 0)
+		return fsm.Result{}, 0, err
 	}
 	return n.proposeOwn(ctx, cmd)
 }
@@ -117,11 +119,7 @@ func (n *Node) awaitStable(ctx context.Context, l *leadership, index uint64) err
 
 // meta dates a command by this node's clock, or by the median if the clock is wrong.
 func (n *Node) meta() fsm.Meta {
-	now := n.clock.Wall()
-	if skew := n.skew(); skew.Abs() > maxSkew {
-		now = now.Add(-skew)
-	}
-	return fsm.Meta{Time: now.UnixMilli()}
+	return fsm.Meta{Time: n.clock.Wall().Add(-n.clockError()).UnixMilli()}
 }
 
 // sealCommand returns the encrypted log entry for a command.
