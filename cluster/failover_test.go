@@ -355,6 +355,35 @@ func (n *inmemNetwork) cut(id string) {
 	n.transports[id].DisconnectAll()
 }
 
+// The leader and the promoted member commit the promotion alone, and then the leader fails. Only the
+// promoted member can win, and it needs the vote of a node that takes it for a non-voter.
+func TestElectionAfterAMissedPromotion(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		var net inmemNetwork
+		c := newCluster(t, 3, func(_ int, cfg *cluster.Config) {
+			cfg.Host.RaftTransport = net.transport
+			cfg.SetPromoteAfter(time.Hour)
+		})
+		c.ready()
+		lead, others := c.split()
+		leader, stale, promoted := c.nodes[lead], c.nodes[others[0]].ID(), c.nodes[others[1]].ID()
+		if err := leader.Raft().DemoteVoter(raft.ServerID(promoted), 0, 0).Error(); err != nil {
+			t.Fatal(err)
+		}
+		c.wantWriteVisible(lead)
+		net.transports[leader.ID()].Disconnect(raft.ServerAddress(stale))
+		if err := leader.Raft().AddVoter(raft.ServerID(promoted), raft.ServerAddress(promoted), 0, 0).Error(); err != nil {
+			t.Fatal(err)
+		}
+		leader.Kill()
+		c.stop(lead)
+		if got := c.leader(); got != others[1] {
+			t.Errorf("node %d leads, want node %d", got, others[1])
+		}
+		c.wantWriteVisible(others[0])
+	})
+}
+
 // A node that Raft cannot reach does not learn of a new term. The new leader's lease heartbeats do
 // reach it, and must not make it serve its stale state.
 func TestHeartbeatsOfATermThatRaftDoesNotKnow(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 
 	"github.com/hashicorp/raft"
 
@@ -15,7 +14,7 @@ import (
 // library installs every snapshot, even one that is older than the log, and then rejects the entries
 // that follow it (hashicorp/raft#697). The rules here are those of figures 2 and 13 of the Raft paper.
 
-// matchEntries rewrites an AppendEntries request before Raft gets it.
+// matchEntries returns the AppendEntries request that Raft should get instead of r.
 //
 // Raft looks for the previous entry only in the log, and rejects the request if a snapshot has
 // replaced that entry. Applied entries are committed, so every leader has the same ones. They are
@@ -23,16 +22,17 @@ import (
 //
 // Raft also commits up to the end of its own log, although only the entries up to the request's last
 // one are known to match the leader's.
-func (n *Node) matchEntries(r *raft.AppendEntriesRequest) {
+func (n *Node) matchEntries(r raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 	r.LeaderCommitIndex = min(r.LeaderCommitIndex, r.PrevLogEntry+uint64(len(r.Entries)))
 	applied := n.raft.AppliedIndex()
 	if r.PrevLogEntry > applied || r.PrevLogEntry == 0 && len(r.Entries) == 0 {
-		return
+		return &r
 	}
 	if errors.Is(n.logs.GetLog(r.PrevLogEntry, new(raft.Log)), raft.ErrLogNotFound) {
+		r.Entries = r.Entries[min(applied-r.PrevLogEntry, uint64(len(r.Entries))):]
 		r.PrevLogEntry, r.PrevLogTerm = 0, 0
-		r.Entries = slices.DeleteFunc(r.Entries, func(e *raft.Log) bool { return e.Index <= applied })
 	}
+	return &r
 }
 
 // relaySnapshot passes a snapshot to Raft and waits for the result, so that the next request is matched

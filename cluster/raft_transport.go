@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/hashicorp/raft"
 
@@ -90,13 +91,19 @@ func (n *Node) relayRPCs(from <-chan raft.RPC, to chan<- raft.RPC, rivals *rival
 		case m := <-from:
 			switch r := m.Command.(type) {
 			case *raft.AppendEntriesRequest:
-				n.matchEntries(r)
+				r = n.matchEntries(*r)
 				n.commits.saw(r)
+				m.Command = r
 			case *raft.InstallSnapshotRequest:
 				n.relaySnapshot(to, m, r)
 				continue
 			case *raft.RequestPreVoteRequest:
 				rivals.saw(r)
+				vote := *r
+				vote.ID, m.Command = n.asVoter(r.ID), &vote
+			case *raft.RequestVoteRequest:
+				vote := *r
+				vote.ID, m.Command = n.asVoter(r.ID), &vote
 			}
 			n.deliver(to, m)
 		case <-n.commits.changed:
@@ -113,4 +120,16 @@ func (n *Node) deliver(to chan<- raft.RPC, m raft.RPC) {
 	case to <- m:
 	case <-n.raftStopped:
 	}
+}
+
+// asVoter returns the ID under which Raft should see a candidate. Raft refuses a candidate that is not a
+// voter in this node's configuration. If this node has missed the promotion and the leader has failed,
+// the cluster might then never elect another. Comparing the logs is enough (section 4.1 of Ongaro's
+// dissertation), so such a candidate gets the ID of a voter. Raft uses the ID only for that check, and
+// records the vote by address.
+func (n *Node) asVoter(candidate []byte) []byte {
+	if voters := n.voters(); len(voters) > 0 && !slices.Contains(voters, string(candidate)) {
+		return []byte(voters[0])
+	}
+	return candidate
 }

@@ -36,7 +36,7 @@ var consensusBugs = []bug{
 	{"uncommitted-entries-claimed", // past
 		unless("cluster/stateloss_progress.go", "!claim.Forgotten")},
 	{"previous-entry-not-in-snapshot", // past
-		skip("cluster/raft_logmatch.go", "func (n *Node) matchEntries(r *raft.AppendEntriesRequest)", "")},
+		skip("cluster/raft_logmatch.go", "func (n *Node) matchEntries(r raft.AppendEntriesRequest) *raft.AppendEntriesRequest", "&r")},
 	{"emptied-log-rejects-entries", // past
 		edit{"cluster/raft_logmatch.go", "if last > 0 || index !=", "if BUG || last > 0 || index !="}},
 	{"unknown-outcome-reported-as-503",
