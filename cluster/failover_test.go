@@ -356,7 +356,7 @@ func (n *inmemNetwork) cut(id string) {
 }
 
 // The leader and the promoted member commit the promotion alone, and then the leader fails. Only the
-// promoted member can win, and it needs the vote of a node that takes it for a non-voter.
+// promoted member can win, and it needs the vote of a node that still lists it as a non-voter.
 func TestElectionAfterAMissedPromotion(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		var net inmemNetwork

@@ -307,8 +307,11 @@ func (n *Node) openRaft() error {
 		startup = startupFactor
 	}
 	first.HeartbeatTimeout, first.ElectionTimeout = n.timer.timeouts(config, startup)
+	if n.isResyncing() { // until adaptTimeouts knows the configuration
+		first.HeartbeatTimeout, first.ElectionTimeout = resyncTimeout, resyncTimeout
+	}
 	err = raftstore.Start(emptiedLog{n.logs, n}, stable, func(logs raft.LogStore, vars raft.StableStore) (err error) {
-		n.raft, err = raft.NewRaft(&first, n.applier(), logs, vars, n.snaps, n.guardTransport(transport, config))
+		n.raft, err = raft.NewRaft(&first, n.applier(), logs, resyncVars{vars, n}, n.snaps, n.guardTransport(transport, config))
 		return err
 	})
 	if err != nil {

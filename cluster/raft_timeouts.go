@@ -111,12 +111,15 @@ func (n *Node) adaptTimeouts(config *raft.Config, startup time.Duration) {
 		old := n.raft.ReloadableConfig()
 		next := old
 		next.HeartbeatTimeout, next.ElectionTimeout = n.timer.timeouts(config, startup)
+		if n.isSoleVoter() && n.isResyncing() {
+			next.HeartbeatTimeout, next.ElectionTimeout = resyncTimeout, resyncTimeout
+		}
 		if next != old {
 			n.setTimeouts(next)
 		}
 		select {
 		case <-n.timer.changed:
-		case <-time.After(n.checkLeader(next)):
+		case <-time.After(min(n.checkLeader(next), maxElectionTimeout)):
 		case <-n.ctx.Done():
 			return
 		}

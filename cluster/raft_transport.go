@@ -89,6 +89,10 @@ func (n *Node) relayRPCs(from <-chan raft.RPC, to chan<- raft.RPC, rivals *rival
 	for {
 		select {
 		case m := <-from:
+			if n.isBeforeResync(m.Command) {
+				m.Respond(nil, errBeforeResync)
+				continue
+			}
 			switch r := m.Command.(type) {
 			case *raft.AppendEntriesRequest:
 				r = n.matchEntries(*r)

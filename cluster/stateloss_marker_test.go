@@ -9,10 +9,12 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/cluster/peernet"
 )
 
 // An unsyncedStore reports an fsync failure but keeps serving the written data, as the page cache
@@ -78,6 +80,85 @@ func (c *testCluster) wantNoMarker(i int) {
 			c.t.Errorf("%s is still there: %v", name, err)
 		}
 	}
+}
+
+// A stingyTransport delivers no entries after an index.
+type stingyTransport struct {
+	peernet.RaftTransport
+	last *atomic.Uint64 // 0 for no limit
+	to   *atomic.Value  // the ID of the member that the limit applies to
+}
+
+func (s stingyTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, r *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if last := s.last.Load(); last > 0 && s.to.Load() == string(id) && len(r.Entries) > 0 && r.Entries[0].Index == last+1 {
+		return errors.New("lost")
+	}
+	return s.RaftTransport.AppendEntries(id, to, r, resp)
+}
+
+// The founder resyncs, and loses the others when its log has only the time in which it was the sole voter.
+func TestResyncingFounderElectsNobody(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		var net inmemNetwork
+		var limit atomic.Uint64
+		var founder atomic.Value
+		fails := make([]atomic.Bool, 3)
+		c := newCluster(t, 1, all(shortIntervals, unsynced(fails), func(_ int, cfg *cluster.Config) {
+			cfg.SetTune(func(r *raft.Config) { r.MaxAppendEntries = 1 })
+			cfg.Host.RaftTransport = func(id string) peernet.RaftTransport { return stingyTransport{net.transport(id), &limit, &founder} }
+		}))
+		c.ready()
+		c.forward(0)
+		id, alone := c.nodes[0].ID(), c.nodes[0].Applied()
+		c.join(0)
+		c.join(0)
+		until(t, "three voters", func() bool { return c.votes(0, 1) && c.votes(0, 2) })
+		term, index := c.nodes[0].Raft().CurrentTerm(), c.nodes[0].Applied()
+		c.failSync(0, fails)
+		later := c.forward(1)
+
+		founder.Store(id)
+		limit.Store(alone)
+		c.start(0)
+		until(t, "the first entries have arrived", func() bool { return c.nodes[0].Raft().LastIndex() == alone })
+		c.isolate(0, true)
+		net.cut(id)
+		for range 2 {
+			time.Sleep(time.Minute)
+			if got := c.nodes[0].Raft().CurrentTerm(); got > term+3 {
+				t.Fatalf("the founder has raised the term from %d to %d", term, got)
+			}
+			if c.nodes[0].Raft().State() == raft.Leader {
+				t.Fatal("the founder has elected itself")
+			}
+			c.stop(0)
+			c.start(0)
+			net.cut(id)
+		}
+
+		time.Sleep(5 * time.Second)
+		_, stale := raft.NewInmemTransport("stale")
+		stale.Connect(raft.ServerAddress(id), net.transports[id])
+		if err := stale.TimeoutNow(raft.ServerID(id), raft.ServerAddress(id), &raft.TimeoutNowRequest{RPCHeader: playedHeader}, new(raft.TimeoutNowResponse)); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		if c.nodes[0].Raft().State() == raft.Leader {
+			t.Fatal("the founder has won a forced election")
+		}
+		request := &raft.RequestVoteRequest{RPCHeader: playedHeader, Term: term + 9, LastLogTerm: term, LastLogIndex: index}
+		var response raft.RequestVoteResponse
+		if err := stale.RequestVote(raft.ServerID(id), raft.ServerAddress(id), request, &response); err == nil && response.Granted {
+			t.Error("the founder has voted for a candidate that lacks its demotion")
+		}
+
+		limit.Store(0)
+		c.isolate(0, false)
+		net.connect()
+		c.ready()
+		c.wantKeys([]string{later})
+		c.wantEqual()
+	})
 }
 
 func TestNodeResyncsAfterFailedFsync(t *testing.T) {

@@ -70,7 +70,10 @@ func (n *Node) resync() {
 	n.log.Error("this node has lost Raft state (log entries or votes that it acknowledged) and will resync from the leader",
 		"why", l.Why, "term", l.Term, "index", l.Index)
 	for {
-		_, err := n.askLeader(n.ctx, kindStateLoss, nil)
+		entry, err := n.askLeader(n.ctx, kindStateLoss, nil)
+		if err == nil && len(entry) > 0 { // earlier releases send none
+			err = n.variables().Set([]byte(varResyncEntry), entry)
+		}
 		if err == nil {
 			break
 		}
@@ -131,7 +134,7 @@ func (n *Node) checkStateLoss() error {
 
 // handleStateLoss demotes a member that has lost state. Committing the demotion requires a majority
 // of the other voters. After that, the member cannot undo any decision that it took part in, and
-// may start with empty files.
+// may start with empty files. The reply is a committed entry at or after the demotion (stateloss_votes.go).
 func (l *leadership) handleStateLoss(ctx context.Context, from string) ([]byte, uint64, error) {
 	l.members.Lock()
 	defer l.members.Unlock()
@@ -153,5 +156,5 @@ func (l *leadership) handleStateLoss(ctx context.Context, from string) ([]byte, 
 		l.n.log.Warn("the node has lost Raft state: it is demoted to non-voter until it has caught up", "node", from, "name", l.n.nameOf(from))
 	}
 	delete(l.members.caughtUpSince, from)
-	return nil, 0, nil
+	return encodeResyncEntry(l.term, l.n.applied.Load()), 0, nil
 }

@@ -199,9 +199,6 @@ func (n *node) campaign() {
 }
 
 func (n *node) grantsVote(to, term, length, lastTerm int) bool {
-	if !n.latestCfg().voter(to) {
-		return false // as hashicorp/raft: the candidate is no voter here
-	}
 	if term > n.term {
 		n.becomeFollower(term)
 	}

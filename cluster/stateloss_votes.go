@@ -1,0 +1,76 @@
+package cluster
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// A member that resyncs receives the cluster's history from its beginning, or from an old snapshot. Until
+// it reaches its demotion, its log lacks entries that it once acknowledged, and may list it as a voter, even
+// as the only one. It therefore votes as if its log already ended with an entry after that demotion.
+
+const (
+	// varResyncEntry is the Raft variable with that entry's term and index, 8 big-endian bytes each.
+	varResyncEntry = "ResyncEntry"
+	// varVoteCandidate is where Raft stores the address of the candidate that it votes for.
+	varVoteCandidate = "LastVoteCand"
+	// resyncTimeout replaces Raft's timeouts while the incomplete log lists this node as the only voter.
+	resyncTimeout = 365 * 24 * time.Hour
+)
+
+var errBeforeResync = errors.New("the candidate lacks entries that were committed before this node's resync")
+
+func encodeResyncEntry(term, index uint64) []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, term), index)
+}
+
+// resyncEntry returns zeros if this node has never resynced, or did so from an earlier release.
+func (n *Node) resyncEntry() (term, index uint64) {
+	value, _ := n.store.Get([]byte(varResyncEntry)) // if the store is broken, Raft cannot vote either
+	if len(value) != 16 {
+		return 0, 0
+	}
+	return binary.BigEndian.Uint64(value), binary.BigEndian.Uint64(value[8:])
+}
+
+// isBeforeResync reports whether a vote or pre-vote request comes from a candidate without that entry.
+func (n *Node) isBeforeResync(request any) bool {
+	var lastTerm, lastIndex uint64
+	switch r := request.(type) {
+	case *raft.RequestPreVoteRequest:
+		lastTerm, lastIndex = r.LastLogTerm, r.LastLogIndex
+	case *raft.RequestVoteRequest:
+		lastTerm, lastIndex = r.LastLogTerm, r.LastLogIndex
+	default:
+		return false
+	}
+	term, index := n.resyncEntry()
+	return cmp.Or(cmp.Compare(lastTerm, term), cmp.Compare(lastIndex, index)) < 0
+}
+
+// isResyncing reports whether this node does not have that entry yet.
+func (n *Node) isResyncing() bool {
+	_, index := n.resyncEntry()
+	last, _ := n.logs.LastIndex()
+	return max(last, n.applied.Load()) < index
+}
+
+// resyncVars refuses this node's vote for itself while it resyncs. A sole voter sends no request, so this is
+// the only place to stop its election. Raft logs the error and remains a candidate. Each attempt still raises
+// the term, which would later depose the leader, so such a node also gets resyncTimeout.
+type resyncVars struct {
+	raft.StableStore
+	n *Node
+}
+
+// Set implements raft.StableStore.
+func (s resyncVars) Set(name, value []byte) error {
+	if string(name) == varVoteCandidate && string(value) == s.n.id && s.n.isResyncing() {
+		return errBeforeResync
+	}
+	return s.StableStore.Set(name, value)
+}
