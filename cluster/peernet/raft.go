@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"net"
-	"os"
 	"syscall"
 	"time"
 
@@ -75,15 +74,22 @@ func (t serialTransport) RequestPreVote(id raft.ServerID, target raft.ServerAddr
 func (t serialTransport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
 	var response raft.TimeoutNowResponse // the call may outlast resp
 	done := make(chan error, 1)
+	ctx, cancel := context.WithTimeout(context.Background(), timeoutNowTimeout)
+	defer cancel()
 	go func() {
-		done <- retryStale(func() error { return t.RaftTransport.TimeoutNow(id, target, args, &response) })
+		done <- retryStale(func() error {
+			if err := ctx.Err(); err != nil { // a late retry would depose whoever leads by then
+				return err
+			}
+			return t.RaftTransport.TimeoutNow(id, target, args, &response)
+		})
 	}()
 	select {
 	case err := <-done:
 		*resp = response
 		return err
-	case <-time.After(timeoutNowTimeout):
-		return os.ErrDeadlineExceeded
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }
 
