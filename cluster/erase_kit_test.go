@@ -57,9 +57,6 @@ func (c *testCluster) apply(ms int64, args fsm.Args) uint64 {
 	return result.Index // of the first application
 }
 
-// now returns the leader's time in milliseconds.
-func (c *testCluster) now() int64 { return c.nodes[c.leader()].Wall().UnixMilli() }
-
 // createTracedKey creates a key whose sealed material is unique.
 func (c *testCluster) createTracedKey() *tracedSecret {
 	c.t.Helper()
@@ -115,7 +112,7 @@ func (c *testCluster) destroy(d *tracedSecret) uint64 {
 	c.t.Helper()
 	date := 1 + 7*day
 	c.apply(1, &fsm.ScheduleKeyDeletion{Account: account, Region: region, KeyID: d.keyID, Window: 7, DeletionDate: date})
-	return c.apply(c.now(), &fsm.DeleteKey{Account: account, Region: region, KeyID: d.keyID, DeletionDate: date})
+	return c.apply(date+day, &fsm.DeleteKey{Account: account, Region: region, KeyID: d.keyID, DeletionDate: date})
 }
 
 // resetRoot gives the root user another credential.
@@ -126,7 +123,7 @@ func (c *testCluster) resetRoot() uint64 {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	return c.apply(c.now(), &fsm.ResetRootCredential{Account: account, AccessKey: fsm.AccessKey{
+	return c.apply(1, &fsm.ResetRootCredential{Account: account, AccessKey: fsm.AccessKey{
 		ID: id, Account: account, Type: kms.PrincipalRoot, UniqueID: account, Status: fsm.StatusActive, SecretTerm: 1, Secret: secret,
 	}})
 }

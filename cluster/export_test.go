@@ -144,7 +144,6 @@ func (n *Node) FSM() raft.FSM            { return n.applier() }
 func (n *Node) Applied() uint64          { return n.applied.Load() }
 func (n *Node) Stable() uint64           { return n.stable.Load() }
 func (n *Node) Now() time.Duration       { return n.clock.Boot() }
-func (n *Node) Wall() time.Time          { return n.clock.Wall() }
 func (n *Node) Classify(err error) error { return n.classify(err) }
 
 // Lease returns the term of the node's valid lease and its remaining time on the node's clock. ok

@@ -107,14 +107,17 @@ func (n *Node) skew() time.Duration {
 	return time.Duration(n.clock.Wall().UnixMilli()-m.wall)*time.Millisecond - (n.clock.Boot() - m.at)
 }
 
-// clockError returns a leader's skew if it exceeds maxWriteSkew, and otherwise 0. It also returns 0
-// unless another voter may be fit to lead, so that the cluster always has a node that takes writes.
-func (n *Node) clockError() time.Duration {
-	l, skew := n.lead.Load(), n.skew()
-	if l == nil || skew.Abs() <= maxWriteSkew || !slices.ContainsFunc(l.memberStates(), func(m lease.Member) bool { return m.Voter && !m.Last.Ailing }) {
-		return 0
+// rejectsWrites reports whether this node leads with a skew above maxWriteSkew. It returns false if no
+// other voter is reachable and healthy, so that the cluster always has a node that takes writes.
+func (n *Node) rejectsWrites() bool {
+	l := n.lead.Load()
+	if l == nil || n.skew().Abs() <= maxWriteSkew {
+		return false
 	}
-	return skew
+	now := n.clock.Boot()
+	return slices.ContainsFunc(l.memberStates(), func(m lease.Member) bool {
+		return m.Voter && !m.Gone && now-m.Heard < lease.Silence && !m.Last.Ailing
+	})
 }
 
 // median returns the current median of the members' wall clocks, or 0 if too few are known. With
@@ -265,7 +268,7 @@ func (l *leadership) watchSkew() {
 	default:
 		l.members.skewedSince = 0
 		l.n.log.Error("transferring leadership: the wall clock differs from the other nodes'", "ahead", skew,
-			"rejects_writes", l.n.clockError() != 0)
+			"rejects_writes", l.n.rejectsWrites())
 	}
 	l.transfer()
 }

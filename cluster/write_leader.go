@@ -238,8 +238,7 @@ func (l *leadership) tryOpen() (index uint64, err error) {
 	if err := l.ensureGenesis(); err != nil {
 		return 0, fmt.Errorf("committing the cluster's first command: %w", err)
 	}
-	// The command has no time, because no other clock has confirmed this node's yet.
-	cmd, err := fsm.NewCommand(fsm.ReqKey{}, fsm.Meta{}, &fsm.LeaderOpen{Term: l.term, NodeID: n.id})
+	cmd, err := fsm.NewCommand(fsm.ReqKey{}, n.meta(), &fsm.LeaderOpen{Term: l.term, NodeID: n.id})
 	if err != nil {
 		return 0, err
 	}

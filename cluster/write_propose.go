@@ -34,7 +34,7 @@ const (
 // not proposed, and fails with the *kms.Error ServiceUnavailableException. Any other error means
 // that the command could not be sealed. A leader with a wrong clock returns kms.ErrUnavailable.
 func (n *Node) Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, uint64, error) {
-	if _, err := n.leading(ctx); err == nil && n.clockError() != 0 {
+	if _, err := n.leading(ctx); err == nil && n.rejectsWrites() {
 		err = fmt.Errorf("%w: %w", kms.ErrUnavailable, errSkew)
 		n.metrics.proposed(err, fsm.Result{}, 0)
 		return fsm.Result{}, 0, err
@@ -42,7 +42,7 @@ func (n *Node) Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, uint64
 	return n.proposeOwn(ctx, cmd)
 }
 
-// proposeOwn is Propose for this package's commands. They are dated by meta, so they need no correct clock.
+// proposeOwn is Propose for this package's commands. They are dated by meta, so a wrong clock does not stop them.
 func (n *Node) proposeOwn(ctx context.Context, cmd fsm.Command) (fsm.Result, uint64, error) {
 	leave, ok := n.proposals.enter()
 	if !ok {
@@ -117,9 +117,13 @@ func (n *Node) awaitStable(ctx context.Context, l *leadership, index uint64) err
 	return nil
 }
 
-// meta dates a command by this node's clock, or by the median if the clock is wrong.
+// meta dates a command by this node's clock, or by the median if the clock is too far ahead of it.
 func (n *Node) meta() fsm.Meta {
-	return fsm.Meta{Time: n.clock.Wall().Add(-n.clockError()).UnixMilli()}
+	now := n.clock.Wall()
+	if skew := n.skew(); skew > maxSkew {
+		now = now.Add(-skew)
+	}
+	return fsm.Meta{Time: now.UnixMilli()}
 }
 
 // sealCommand returns the encrypted log entry for a command.
