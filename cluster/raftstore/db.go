@@ -3,6 +3,7 @@ package raftstore
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"sync"
@@ -58,12 +59,14 @@ func Open(dir string) (*DB, error) {
 	if err := errors.Join(s.checkOrphan(), s.readVars()); err != nil {
 		return nil, fmt.Errorf("reading %s: %w", fileName, err)
 	}
+	if err := s.create(); err != nil {
+		return nil, fmt.Errorf("creating %s: %w", fileName, err)
+	}
 	var err error
 	if s.bolt, err = raftboltdb.New(boltOptions(s.path)); err != nil {
 		return nil, fmt.Errorf("opening %s: %w", fileName, err)
 	}
-	// bbolt does not sync the directory entry of a new file. An earlier process may have died
-	// before this step.
+	// An earlier process may have died before it synced the file's directory entry.
 	if err := durable.SyncDir(dir); err != nil {
 		return nil, errors.Join(err, s.bolt.Close())
 	}
@@ -71,6 +74,33 @@ func Open(dir string) (*DB, error) {
 		return nil, errors.Join(fmt.Errorf("recovering %s: %w", journalName, err), s.bolt.Close())
 	}
 	return s, nil
+}
+
+// create creates the file if there is none. bbolt would write its first pages in place, and after a
+// power failure a partial write would be indistinguishable from corruption.
+func (s *DB) create() error {
+	if !s.isAbsent() {
+		return nil
+	}
+	name, err := durable.Reserve(s.path)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.Remove(name) }() // already gone after the rename
+	db, err := bbolt.Open(name, 0o600, boltOptions(name).BoltOptions)
+	if err != nil {
+		return err
+	}
+	if err := db.Close(); err != nil {
+		return err
+	}
+	return durable.Rename(name, s.path)
+}
+
+// isAbsent reports whether the file is missing or empty.
+func (s *DB) isAbsent() bool {
+	info, err := os.Stat(s.path)
+	return errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0
 }
 
 func boltOptions(path string) raftboltdb.Options {

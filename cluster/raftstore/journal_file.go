@@ -150,7 +150,7 @@ func (s *DB) checkOrphan() error {
 	if _, err := os.Stat(s.journal.path); err != nil {
 		return nil
 	}
-	if info, err := os.Stat(s.path); errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
+	if s.isAbsent() {
 		return fmt.Errorf("%w: it is missing or empty, but %s exists", ErrDamaged, journalName)
 	}
 	return nil

@@ -3,8 +3,6 @@ package raftstore
 import (
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"runtime/debug"
 
 	"go.etcd.io/bbolt"
@@ -21,12 +19,8 @@ const boltVars = "conf"
 // page of the file, because a corrupt page would later crash the process, either by a panic in one
 // of bbolt's goroutines or by an access beyond the end of the file.
 func (s *DB) readVars() (err error) {
-	info, err := os.Stat(s.path)
-	if errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
+	if s.isAbsent() {
 		return nil
-	}
-	if err != nil {
-		return err
 	}
 	db, err := bbolt.Open(s.path, 0, &bbolt.Options{Timeout: lockWait, ReadOnly: true})
 	if errors.Is(err, bolterrors.ErrInvalid) || errors.Is(err, bolterrors.ErrChecksum) {

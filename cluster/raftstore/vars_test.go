@@ -50,3 +50,23 @@ func TestDamagedFile(t *testing.T) {
 		}
 	}
 }
+
+// A power failure can tear bbolt's first write, so a new file is not written under its final name. A
+// second link to an empty raft.db shows whether it was.
+func TestNewFileIsNotWrittenInPlace(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	path, link := filepath.Join(dir, "raft.db"), filepath.Join(t.TempDir(), "link")
+	if err := errors.Join(os.WriteFile(path, nil, 0o600), os.Link(path, link)); err != nil {
+		t.Fatal(err)
+	}
+	if err := open(t, dir).Close(); err != nil {
+		t.Fatal(err)
+	}
+	if text, err := os.ReadFile(link); err != nil || len(text) > 0 {
+		t.Errorf("%d bytes were written in place, error %v", len(text), err)
+	}
+	if files, err := os.ReadDir(dir); err != nil || len(files) != 1 {
+		t.Errorf("the directory has %v, error %v; want only raft.db", files, err)
+	}
+}
