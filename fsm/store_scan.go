@@ -16,12 +16,7 @@ type Scannable interface {
 // from other views of the same state. It adds nothing to the read set.
 func Scan[R Scannable](v *View, from string) iter.Seq2[string, R] {
 	r := v.root
-	v.raiseMaxIndex(max(r.floor, r.restored))
-	for _, t := range r.tables {
-		if t != nil {
-			v.raiseMaxIndex(t.mod)
-		}
-	}
+	v.dependOnAll()
 	var start slot
 	if from != "" {
 		start = slotOf(r.seeded(nil, from))

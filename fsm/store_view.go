@@ -32,8 +32,12 @@ func newView(r *root) *View {
 	return v
 }
 
-// Snapshot returns the view's underlying state.
-func (v *View) Snapshot() *Snapshot { return &Snapshot{v.root} }
+// Snapshot returns the view's underlying state. Reads from it are not tracked, so MaxIndex is raised
+// to the last change of any record. The read set does not change.
+func (v *View) Snapshot() *Snapshot {
+	v.dependOnAll()
+	return &Snapshot{v.root}
+}
 
 // Index returns the log index of the state.
 func (v *View) Index() uint64 { return v.root.index }
@@ -207,6 +211,16 @@ func (v *View) get(table uint8, parts ...string) record {
 }
 
 func (v *View) raiseMaxIndex(index uint64) { v.max = max(v.max, index) }
+
+// dependOnAll raises MaxIndex to the last change of any record.
+func (v *View) dependOnAll() {
+	v.raiseMaxIndex(max(v.root.floor, v.root.restored))
+	for _, t := range v.root.tables {
+		if t != nil {
+			v.raiseMaxIndex(t.mod)
+		}
+	}
+}
 
 func (v *View) addRead(s readEntry) {
 	if !slices.Contains(v.reads, s) {

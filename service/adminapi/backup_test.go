@@ -261,6 +261,21 @@ func TestRestoreKeyRefusals(t *testing.T) {
 }
 
 // The operator sets the backup recipients, which must be valid age recipients.
+// A backup shows every record, so it is sent only once every node serves the last change.
+func TestBackupPassesReadBarrier(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	s.NewKey(t)
+	changed := s.Machine.Index()
+	var awaited uint64
+	s.ReadBarrier = func(index uint64) error {
+		awaited = index
+		return nil
+	}
+	wantOK(t, s.Local(t, uid, "GetBackup", ``))
+	wantSame(t, awaited, changed)
+}
+
 func TestSetBackupRecipients(t *testing.T) {
 	t.Parallel()
 	s := start(t)

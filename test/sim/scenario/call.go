@@ -35,6 +35,8 @@ type request struct {
 	input              object
 	as                 node.Credential // the root user if empty
 	about              string          // for the timeline
+	// value, if set, returns what a response says about a register, for the timeline.
+	value func(*response) (string, bool)
 }
 
 // targets are the prefixes of X-Amz-Target. IAM uses the query protocol instead.
@@ -104,7 +106,12 @@ func (c *clients) attempt(m *machine, req request, invocation string) *response 
 	}
 	r.came = c.now()
 	c.result.Calls[string(r.outcome)]++
-	c.print(result.Call, fmt.Sprintf("%v: %s %s, sent at %.4f: %v", m, req.operation, req.about, r.sent.Seconds(), r))
+	text := fmt.Sprintf("%v: %s %s, sent at %.4f: %v", m, req.operation, req.about, r.sent.Seconds(), r)
+	if req.value != nil && r.outcome == succeeded {
+		value, _ := req.value(r)
+		text += "with " + value
+	}
+	c.print(result.Call, text)
 	return r
 }
 

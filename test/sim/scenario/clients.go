@@ -196,7 +196,7 @@ func (c *clients) write(reg *register) bool {
 // have it from then on.
 func (c *clients) read(reg *register, m *machine) bool {
 	req := reg.read
-	req.about = "reads " + reg.name
+	req.about, req.value = "reads "+reg.name, reg.parse
 	r := c.attempt(m, req, newUUID())
 	if r.outcome != succeeded && r.outcome != refused {
 		return false
