@@ -26,6 +26,14 @@ func (m *member) root() (s rootStatus) {
 	return s
 }
 
+func (f *deployment) rotateRoot() {
+	f.t.Helper()
+	m := f.members[0]
+	old := m.root().RootKeyID
+	f.ok(m.local("rotate-root"))
+	f.awaitRoot(old)
+}
+
 // awaitRoot waits until the running members have discarded the old root key.
 func (f *deployment) awaitRoot(old string) {
 	f.t.Helper()

@@ -8,10 +8,10 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 )
 
-// bundle returns the certificates that "kmsd ca" prints.
-func (m *member) bundle() (certs []*x509.Certificate) {
+// bundle returns the certificates that "kmsd ca" prints, or the same command in a group.
+func (m *member) bundle(group ...string) (certs []*x509.Certificate) {
 	m.f.t.Helper()
-	r := m.local("ca")
+	r := m.local(append(group, "ca")...)
 	m.f.ok(r)
 	for block, rest := pem.Decode([]byte(r.stdout)); block != nil; block, rest = pem.Decode(rest) {
 		cert, err := x509.ParseCertificate(block.Bytes)

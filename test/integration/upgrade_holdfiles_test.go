@@ -68,14 +68,6 @@ func (f *deployment) workWhileHeld(backups string) {
 	})
 }
 
-func (f *deployment) rotateRoot() {
-	f.t.Helper()
-	m := f.members[0]
-	old := m.root().RootKeyID
-	f.ok(m.local("rotate-root"))
-	f.awaitRoot(old)
-}
-
 // finishAuditFile makes calls with large records until the member begins another audit file.
 func (m *member) finishAuditFile() {
 	m.f.t.Helper()
