@@ -335,3 +335,9 @@ func (n *Node) AskAsEarlierRelease(ctx context.Context, addr string) (code strin
 	err = errors.Join(writeJoin(c, &r), readJoin(c, &reply))
 	return reply.Code, len(reply.Peers), err
 }
+
+// ReportStateLoss asks the leader to let this node resync.
+func (n *Node) ReportStateLoss(ctx context.Context) error {
+	_, err := n.askLeader(ctx, kindStateLoss, nil)
+	return err
+}

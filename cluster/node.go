@@ -307,7 +307,7 @@ func (n *Node) openRaft() error {
 		startup = startupFactor
 	}
 	first.HeartbeatTimeout, first.ElectionTimeout = n.timer.timeouts(config, startup)
-	if n.isResyncing() { // until adaptTimeouts knows the configuration
+	if n.isResyncing() { // adaptTimeouts shortens them once it knows the configuration
 		first.HeartbeatTimeout, first.ElectionTimeout = resyncTimeout, resyncTimeout
 	}
 	err = raftstore.Start(emptiedLog{n.logs, n}, stable, func(logs raft.LogStore, vars raft.StableStore) (err error) {

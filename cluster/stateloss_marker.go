@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -54,6 +55,11 @@ func (l *stateLoss) Error() string {
 }
 
 func (l *stateLoss) Unwrap() error { return errStateLoss }
+
+// whyRollback is part of Why if another member has noticed the loss. It is stored, so it must not change.
+const whyRollback = "has seen newer state of this node than its disk holds"
+
+func (l *stateLoss) isRollback() bool { return strings.Contains(l.Why, whyRollback) }
 
 // readStateLoss reads the marker. It returns nil if the node has not lost state.
 func (d dataDir) readStateLoss() (*stateLoss, error) {
@@ -137,7 +143,8 @@ func (n *Node) checkRaftState() error {
 //
 // The sole voter of a cluster cannot resync and does not need to, because everything that it
 // acknowledged was synced before the failure. It copies its log to a new file, provided that the
-// old one has no gap.
+// old one has no gap. That does not apply after a rollback, when the files may list the node as the
+// sole voter only because they are old.
 func (n *Node) prepareResync() error {
 	l, err := n.dir.readStateLoss()
 	if err != nil {
@@ -156,7 +163,7 @@ func (n *Node) prepareResync() error {
 		return fmt.Errorf("%w, and its files cannot be read: %w", l, err)
 	case err != nil:
 		n.log.Error("cannot read the files from before this node lost Raft state", "err", err)
-	case old.voters == 1 && old.isVoter(n.id):
+	case old.voters == 1 && old.isVoter(n.id) && !l.isRollback():
 		return n.continueAsSoleVoter(l)
 	}
 	l.Term, l.Index = old.term, old.index

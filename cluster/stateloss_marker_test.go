@@ -96,6 +96,22 @@ func (s stingyTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, 
 	return s.RaftTransport.AppendEntries(id, to, r, resp)
 }
 
+// stingy gives each node such a transport, and makes it send one entry at a time.
+func stingy(net *inmemNetwork, last *atomic.Uint64, to *atomic.Value) func(int, *cluster.Config) {
+	return func(_ int, cfg *cluster.Config) {
+		cfg.SetTune(func(r *raft.Config) { r.MaxAppendEntries = 1 })
+		cfg.Host.RaftTransport = func(id string) peernet.RaftTransport { return stingyTransport{net.transport(id), last, to} }
+	}
+}
+
+// addTwoVoters grows a cluster of one node.
+func (c *testCluster) addTwoVoters() {
+	c.t.Helper()
+	c.join(0)
+	c.join(0)
+	until(c.t, "three voters", func() bool { return c.votes(0, 1) && c.votes(0, 2) })
+}
+
 // The founder resyncs, and loses the others when its log has only the time in which it was the sole voter.
 func TestResyncingFounderElectsNobody(t *testing.T) {
 	simulate(t, func(t *testing.T) {
@@ -103,16 +119,11 @@ func TestResyncingFounderElectsNobody(t *testing.T) {
 		var limit atomic.Uint64
 		var founder atomic.Value
 		fails := make([]atomic.Bool, 3)
-		c := newCluster(t, 1, all(shortIntervals, unsynced(fails), func(_ int, cfg *cluster.Config) {
-			cfg.SetTune(func(r *raft.Config) { r.MaxAppendEntries = 1 })
-			cfg.Host.RaftTransport = func(id string) peernet.RaftTransport { return stingyTransport{net.transport(id), &limit, &founder} }
-		}))
+		c := newCluster(t, 1, all(shortIntervals, unsynced(fails), stingy(&net, &limit, &founder)))
 		c.ready()
 		c.forward(0)
 		id, alone := c.nodes[0].ID(), c.nodes[0].Applied()
-		c.join(0)
-		c.join(0)
-		until(t, "three voters", func() bool { return c.votes(0, 1) && c.votes(0, 2) })
+		c.addTwoVoters()
 		term, index := c.nodes[0].Raft().CurrentTerm(), c.nodes[0].Applied()
 		c.failSync(0, fails)
 		later := c.forward(1)
@@ -158,6 +169,98 @@ func TestResyncingFounderElectsNobody(t *testing.T) {
 		c.ready()
 		c.wantKeys([]string{later})
 		c.wantEqual()
+	})
+}
+
+// The founder restarts when its resync has reached only the time in which it was the sole voter.
+func TestResyncingFounderRestarts(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		var net inmemNetwork
+		var limit atomic.Uint64
+		var founder atomic.Value
+		fails := make([]atomic.Bool, 3)
+		c := newCluster(t, 1, all(shortIntervals, unsynced(fails), stingy(&net, &limit, &founder)))
+		c.ready()
+		c.forward(0)
+		id, alone := c.nodes[0].ID(), c.nodes[0].Applied()
+		c.addTwoVoters()
+		c.stop(0) // at its next start, the others record its progress
+		c.start(0)
+		c.ready()
+		c.failSync(0, fails)
+		later := c.forward(1)
+
+		founder.Store(id)
+		limit.Store(alone)
+		c.start(0)
+		until(t, "the first entries are applied", func() bool { return c.nodes[0].Applied() == alone })
+		time.Sleep(time.Second)
+		c.stop(0)
+		limit.Store(0)
+		c.start(0)
+		until(t, "it is a voter again", func() bool { return c.votes(c.leader(), 0) })
+		c.serving()
+		c.wantKeys([]string{later})
+		c.wantEqual()
+	})
+}
+
+// The founder's disk is reverted to the time in which the others did not vote yet.
+func TestFounderIsRolledBackToSoleVoter(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		promoteAfter := time.Hour
+		c := newCluster(t, 1, all(shortIntervals, func(_ int, cfg *cluster.Config) { cfg.SetPromoteAfter(promoteAfter) }))
+		c.ready()
+		c.role(c.join(0), cluster.RoleNonvoter)
+		c.role(c.join(0), cluster.RoleNonvoter)
+		c.stop(0)
+		image := t.TempDir()
+		copyDir(t, c.dirs[0], image)
+		promoteAfter = time.Second
+		c.start(0)
+		until(t, "three voters", func() bool { return c.votes(0, 1) && c.votes(0, 2) })
+		later := c.forward(0)
+		c.stop(0)
+		if err := os.RemoveAll(c.dirs[0]); err != nil {
+			t.Fatal(err)
+		}
+		copyDir(t, image, c.dirs[0])
+
+		wantFatal(t, c.start(0), cluster.ExitRestart)
+		c.stop(0)
+		c.start(0)
+		until(t, "it is a voter again", func() bool { return c.votes(c.leader(), 0) })
+		c.serving()
+		c.wantKeys([]string{later})
+		c.wantEqual()
+	})
+}
+
+// A leader that has lost its quorum cannot know whether its successor has promoted a non-voter.
+func TestResyncOfANonvoterNeedsAQuorum(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, func(_ int, cfg *cluster.Config) {
+			cfg.SetPromoteAfter(time.Hour)
+			cfg.SetTune(func(r *raft.Config) {
+				r.HeartbeatTimeout, r.ElectionTimeout, r.LeaderLeaseTimeout = 4*time.Second, 4*time.Second, 4*time.Second
+			})
+		})
+		c.ready()
+		lead, others := c.split()
+		joined := c.join(lead)
+		c.role(joined, cluster.RoleNonvoter)
+		if err := c.nodes[joined].ReportStateLoss(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		c.isolate(others[0], true)
+		c.isolate(others[1], true)
+		time.Sleep(2500 * time.Millisecond) // longer than any lease
+		if c.nodes[lead].Raft().State() != raft.Leader {
+			t.Fatal("the leader has already stepped down")
+		}
+		if err := c.nodes[joined].ReportStateLoss(t.Context()); err == nil {
+			t.Error("the leader has allowed the resync without a quorum")
+		}
 	})
 }
 

@@ -38,7 +38,7 @@ func (n *Node) verifyState() {
 	disk := n.ownProgress()
 	for id, r := range n.exchangeProgress() {
 		if missing := disk.missingFrom(r.You); missing != "" {
-			n.exitForResync(r.You, fmt.Sprintf("member %s has seen newer state of this node than its disk holds: %s", id, missing))
+			n.exitForResync(r.You, fmt.Sprintf("member %s %s: %s", id, whyRollback, missing))
 			return
 		}
 	}
@@ -69,6 +69,7 @@ func (n *Node) resync() {
 	l, logged := n.stateLoss.Load(), ""
 	n.log.Error("this node has lost Raft state (log entries or votes that it acknowledged) and will resync from the leader",
 		"why", l.Why, "term", l.Term, "index", l.Index)
+	n.exchangeProgress() // so that the other members do not take a restart during the resync for a rollback
 	for {
 		entry, err := n.askLeader(n.ctx, kindStateLoss, nil)
 		if err == nil && len(entry) > 0 { // earlier releases send none
@@ -154,6 +155,8 @@ func (l *leadership) handleStateLoss(ctx context.Context, from string) ([]byte, 
 		}
 		l.track(from, false)
 		l.n.log.Warn("the node has lost Raft state: it is demoted to non-voter until it has caught up", "node", from, "name", l.n.nameOf(from))
+	} else if _, _, err := l.handleReadIndex(ctx); err != nil { // a newer leader may have promoted the member
+		return nil, 0, err
 	}
 	delete(l.members.caughtUpSince, from)
 	return encodeResyncEntry(l.term, l.n.applied.Load()), 0, nil

@@ -14,7 +14,8 @@ import (
 // as the only one. It therefore votes as if its log already ended with an entry after that demotion.
 
 const (
-	// varResyncEntry is the Raft variable with that entry's term and index, 8 big-endian bytes each.
+	// varResyncEntry is the Raft variable with the resync entry, which the leader names after the demotion:
+	// its term and index, 8 big-endian bytes each.
 	varResyncEntry = "ResyncEntry"
 	// varVoteCandidate is where Raft stores the address of the candidate that it votes for.
 	varVoteCandidate = "LastVoteCand"
@@ -37,7 +38,7 @@ func (n *Node) resyncEntry() (term, index uint64) {
 	return binary.BigEndian.Uint64(value), binary.BigEndian.Uint64(value[8:])
 }
 
-// isBeforeResync reports whether a vote or pre-vote request comes from a candidate without that entry.
+// isBeforeResync reports whether a vote or pre-vote request comes from a candidate without the resync entry.
 func (n *Node) isBeforeResync(request any) bool {
 	var lastTerm, lastIndex uint64
 	switch r := request.(type) {
@@ -52,7 +53,7 @@ func (n *Node) isBeforeResync(request any) bool {
 	return cmp.Or(cmp.Compare(lastTerm, term), cmp.Compare(lastIndex, index)) < 0
 }
 
-// isResyncing reports whether this node does not have that entry yet.
+// isResyncing reports whether this node does not have the resync entry yet.
 func (n *Node) isResyncing() bool {
 	_, index := n.resyncEntry()
 	last, _ := n.logs.LastIndex()
