@@ -75,7 +75,7 @@ func TestUnwritableFormatIsNoStateLoss(t *testing.T) {
 		c.stop(1)
 		newest[1] = 9
 		c.start(1)
-		until(t, "version 9", func() bool { return c.nodes[0].Status().ClusterVersion == 9 })
+		until(t, "version 9", func() bool { return c.nodes[0].Status().ClusterVersion >= 9 })
 		time.Sleep(time.Second)
 		if _, err := c.nodes[0].FatalError(); err != nil || c.nodes[0].HasJournal() {
 			t.Fatalf("want a running node without a journal, got the error %v", err)

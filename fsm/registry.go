@@ -28,7 +28,7 @@ var (
 // supports the version that added it, so no member receives a command that it does not know.
 const (
 	OldestVersion uint32 = 1
-	NewestVersion uint32 = 9
+	NewestVersion uint32 = 10
 )
 
 // CredentialOnce is the first cluster version in which idempotency keys depend on the caller's
@@ -279,5 +279,7 @@ var commands = func() *registry {
 	register(r, TypeSetKMIPCertificates, 1, setKMIPCertificates)
 	register(r, TypeDeleteKMIPClient, 1, deleteKMIPClient)
 	register(r, TypeSetKMIPAuthority, 1, setKMIPAuthority)
+
+	r.since = 10
 	return r
 }()
