@@ -14,7 +14,8 @@ import (
 // totals add up the outcomes of an exploration.
 type totals struct {
 	mu                       sync.Mutex
-	next                     uint64 // seed
+	next                     uint64   // seed
+	left                     []uint64 // of the fixed seeds
 	seeds, repeated          int
 	failed                   []uint64
 	virtual, cpu             time.Duration
@@ -22,9 +23,9 @@ type totals struct {
 	faults, actions, calls   map[string]int
 }
 
-// explore runs consecutive seeds until the time is over or one fails, and prints a report.
+// explore runs the fixed seeds, or else consecutive ones until the time is over or one fails. It prints a report.
 func (s *simulator) explore(ctx context.Context) error {
-	t := &totals{next: *firstSeed, faults: map[string]int{}, actions: map[string]int{}, calls: map[string]int{}}
+	t := &totals{next: *firstSeed, left: fixedSeeds(), faults: map[string]int{}, actions: map[string]int{}, calls: map[string]int{}}
 	deadline := time.Now().Add(*duration)
 	err := inParallel(func() (more bool, err error) {
 		seed, ok := t.take()
@@ -35,7 +36,7 @@ func (s *simulator) explore(ctx context.Context) error {
 		if err == nil {
 			t.add(out)
 		}
-		return time.Now().Before(deadline), err
+		return *fixed || time.Now().Before(deadline), err
 	})
 	t.print()
 	if len(t.failed) > 0 {
@@ -90,11 +91,22 @@ func firstDifference(a, b []string) string {
 func (t *totals) take() (uint64, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if *fixed {
+		return t.takeFixed()
+	}
 	if len(t.failed) > 0 && !*keepGoing || *maxSeeds > 0 && t.next-*firstSeed >= uint64(*maxSeeds) {
 		return 0, false
 	}
 	t.next++
 	return t.next - 1, true
+}
+
+func (t *totals) takeFixed() (seed uint64, ok bool) {
+	if len(t.left) == 0 {
+		return 0, false
+	}
+	seed, t.left = t.left[0], t.left[1:]
+	return seed, true
 }
 
 func (t *totals) add(o *outcome) {
@@ -126,15 +138,17 @@ func (t *totals) print() {
 	printCounts("Faults", t.faults)
 	printCounts("Operator's actions", t.actions)
 	printCounts("Clients' calls", t.calls)
-	fmt.Printf("\n%d seeds (%d ran twice): %v of virtual time, %d leader changes\n",
-		t.seeds, t.repeated, t.virtual.Round(time.Second), t.leaderChanges)
+	fmt.Printf("\n%d seeds (%d ran twice): %v of virtual time, %v of CPU time, %d leader changes\n",
+		t.seeds, t.repeated, t.virtual.Round(time.Second), t.cpu.Round(time.Second), t.leaderChanges)
 	if cpu := t.cpu.Seconds(); cpu > 0 {
 		fmt.Printf("per CPU second: %.0f virtual seconds, %.1f leader changes\n", t.virtual.Seconds()/cpu, float64(t.leaderChanges)/cpu)
 	}
 	if t.unchecked > 0 {
 		fmt.Printf("%d histories had too many concurrent calls to be checked\n", t.unchecked)
 	}
-	fmt.Printf("the next seed is %d\n", t.next)
+	if !*fixed {
+		fmt.Printf("the next seed is %d\n", t.next)
+	}
 }
 
 func printCounts(title string, counts map[string]int) {

@@ -3,6 +3,7 @@
 // each seed.
 //
 //	go run ./test/sim -time 10m     # seeds from 1 on, for ten minutes
+//	go run ./test/sim -fixed        # the same seeds on every machine
 //	go run ./test/sim -seed 17      # one seed, with its timeline
 //	go run ./test/sim -bugs all     # check that every planted bug is found
 package main
@@ -20,6 +21,7 @@ import (
 )
 
 var (
+	fixed     = flag.Bool("fixed", false, "run the fixed seeds, which include all that have ever failed, without a time limit")
 	duration  = flag.Duration("time", time.Minute, "start no seed after this `duration`, not counting the build")
 	firstSeed = flag.Uint64("first", 1, "the first `seed`")
 	maxSeeds  = flag.Int("seeds", 0, "run at most this `number` of seeds")

@@ -1,0 +1,19 @@
+package main
+
+import "slices"
+
+// failedSeeds are all seeds that have ever found a fault. Add each new one.
+var failedSeeds = []uint64{12597, 12908, 15530, 17149, 18176, 24304, 24757}
+
+// ordinarySeeds is the number of seeds, from 1 on, that fill a run of -fixed up to about three minutes of CPU time.
+const ordinarySeeds = 30
+
+// fixedSeeds returns the seeds of -fixed.
+func fixedSeeds() []uint64 {
+	seeds := slices.Clone(failedSeeds)
+	for seed := range uint64(ordinarySeeds) {
+		seeds = append(seeds, seed+1)
+	}
+	slices.Sort(seeds)
+	return slices.Compact(seeds)
+}
