@@ -28,6 +28,8 @@ type Account struct {
 	Passwords *PasswordPolicy `cbor:"6,keyasint,omitempty"`
 	// Issuer is the account's token issuer. It is nil if the account has never had one.
 	Issuer *Issuer `cbor:"7,keyasint,omitempty"`
+	// PolicyResets record the consent of the root user to resetting the policies of keys.
+	PolicyResets []Agreement `cbor:"8,keyasint,omitempty"`
 }
 
 func (a *Account) appendID(dst []byte) []byte { return append(dst, a.ID...) }
