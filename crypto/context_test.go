@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/crypto"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -73,8 +74,7 @@ func decodeContext(t *testing.T, b []byte) map[string]string {
 
 func TestCanonicalContextIsInjective(t *testing.T) {
 	t.Parallel()
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := sweep.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	// A small alphabet with a zero byte makes near collisions likely.
 	word := func() string {

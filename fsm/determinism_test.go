@@ -3,7 +3,6 @@ package fsm_test
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strconv"
 	"testing"
@@ -17,14 +16,11 @@ import (
 
 // TestDeterminism feeds random commands to one machine singly, to a second in
 // batches, and to a third that is a restored snapshot from somewhere in the
-// middle on. KMSD_TEST_SEED replaces the random seed.
+// middle on. KMSD_TEST_SEED selects other commands.
 func TestDeterminism(t *testing.T) {
 	t.Parallel()
-	first := rand.Uint64()
-	if s, err := strconv.ParseUint(os.Getenv("KMSD_TEST_SEED"), 10, 64); err == nil {
-		first = s
-	}
-	seeds := []uint64{first, 1, 2, 3, 4, first + 1}[:sweep.Size(2, 6)]
+	first := sweep.Seed(t)
+	seeds := []uint64{first + 4, 1, 2, 3, 4, first + 5}[:sweep.Size(2, 6)]
 	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()

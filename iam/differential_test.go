@@ -17,15 +17,12 @@ import (
 // pairs returns how many random cases a test runs, normally usual, and their seed.
 // KMSD_TEST_PAIRS sets another number, KMSD_TEST_SEED repeats one run.
 func pairs(t *testing.T, usual int) (n int, seed uint64) {
-	n, seed = usual, rand.Uint64()
+	n, seed = usual, sweep.Seed(t)
 	if s := os.Getenv("KMSD_TEST_PAIRS"); s != "" {
 		var err error
 		if n, err = strconv.Atoi(s); err != nil {
 			t.Fatal(err)
 		}
-	}
-	if s, err := strconv.ParseUint(os.Getenv("KMSD_TEST_SEED"), 10, 64); err == nil {
-		seed = s
 	}
 	return n, seed
 }

@@ -261,15 +261,11 @@ type tally struct {
 // difference may remain.
 func TestSimulatorAgrees(t *testing.T) {
 	t.Parallel()
-	n, seed := sweep.Size(5_000, questionsAtLeast), rand.Uint64()
-	for name, set := range map[string]func(string) error{
-		"KMSD_TEST_CASES": func(s string) (err error) { n, err = strconv.Atoi(s); return err },
-		"KMSD_TEST_SEED":  func(s string) (err error) { seed, err = strconv.ParseUint(s, 10, 64); return err },
-	} {
-		if s := os.Getenv(name); s != "" {
-			if err := set(s); err != nil {
-				t.Fatal(err)
-			}
+	n, seed := sweep.Size(5_000, questionsAtLeast), sweep.Seed(t)
+	if s := os.Getenv("KMSD_TEST_CASES"); s != "" {
+		var err error
+		if n, err = strconv.Atoi(s); err != nil {
+			t.Fatal(err)
 		}
 	}
 	t.Logf("KMSD_TEST_SEED=%d KMSD_TEST_CASES=%d", seed, n)

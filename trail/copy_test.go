@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/trail"
 )
 
@@ -162,8 +163,7 @@ func hanging(ctx context.Context, _ []byte) ([]byte, error) {
 func TestCopyIsSearched(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		seed := rand.Uint64()
-		t.Logf("seed %d", seed)
+		seed := sweep.Seed(t)
 		p := newPair(t, seed)
 		faults := []func(context.Context, []byte) ([]byte, error){nil, nil, nil, dead, lagging, hanging}
 		for range 20 {

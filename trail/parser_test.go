@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/trail"
 )
 
@@ -31,8 +32,7 @@ func agree(t *testing.T, parse func([]byte, uint64) *trail.Event, line []byte) {
 // Each byte of a record in turn is replaced, between lines that have the record's layout.
 func TestParserAgreesWithParse(t *testing.T) {
 	t.Parallel()
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := sweep.Seed(t)
 	r, parse := rand.New(rand.NewPCG(seed, 0)), trail.NewParser()
 	const others = "\"\\,:}] 1\xc3"
 	record := strings.Replace(decrypt, `"Alice"`, `"Al\u00e9 é"`, 1)

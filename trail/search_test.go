@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/trail"
 )
 
@@ -146,8 +147,7 @@ func ask(t *testing.T, x *trail.Index, q trail.Query, between func()) (ids []str
 // has followed the logs, of one that has seen nothing yet, and of one whose files are damaged.
 func TestSearch(t *testing.T) {
 	t.Parallel()
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := sweep.Seed(t)
 	w := &world{t: t, rand: rand.New(rand.NewPCG(seed, 0)), dir: t.TempDir(), logs: []string{"a", "b", "c"}, last: map[string]uint64{}}
 	files := t.TempDir()
 	open := func(dir string) *trail.Index {

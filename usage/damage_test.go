@@ -16,6 +16,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/usage"
@@ -119,8 +120,7 @@ func TestDamagedFile(t *testing.T) {
 func TestFlippedBits(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := sweep.Seed(t)
 	random, path := rand.New(rand.NewPCG(seed, 0)), filepath.Join(t.TempDir(), "usage.db")
 	for i, file := range [][]byte{earlierFile(t), soundFile(t, s)} {
 		found := 0

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kmsd/kmsd/cluster/raftstore"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // A logModel is what a raft.db must hold.
@@ -161,8 +162,7 @@ func rewrite(ctx context.Context, db *raftstore.DB, at func(step string) error) 
 // Raft's operations on the log.
 func TestRewriteWhileRaftWrites(t *testing.T) {
 	t.Parallel()
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := sweep.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	dir := t.TempDir()
 	db, m := openJournaled(t, dir), newLogModel()

@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -25,7 +24,7 @@ import (
 // clients' histories are linearizable.
 func TestLinearizable(t *testing.T) {
 	t.Parallel()
-	seed, length := chaosSeed(t), chaosLength(t)
+	seed, length := sweep.Seed(t), chaosLength(t)
 	t.Logf("KMSD_TEST_SEED=%d KMSD_TEST_CHAOS=%v", seed, length)
 	for i, nodes := range []int{3, 5} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
@@ -46,7 +45,7 @@ func TestSeededBugIsCaught(t *testing.T) {
 	t.Parallel()
 	program := filepath.Join(t.TempDir(), "kmsd")
 	must(t, "building the program with the bug", 0, build(program, raceDetector, buildTags+",bug_nowait"))
-	seed := chaosSeed(t)
+	seed := sweep.Seed(t)
 	// The bug can also end a run in another way, for example when a deposed leader refuses a write
 	// because of its stale state. Only a history that is not linearizable counts.
 	for attempt := range uint64(3) {
@@ -78,17 +77,6 @@ const (
 	// bugLength bounds the search for the bug, which takes seconds.
 	bugLength = 2 * time.Minute
 )
-
-func chaosSeed(t *testing.T) uint64 {
-	t.Helper()
-	text := os.Getenv("KMSD_TEST_SEED")
-	if text == "" {
-		return rand.Uint64()
-	}
-	seed, err := strconv.ParseUint(text, 10, 64)
-	must(t, "reading KMSD_TEST_SEED", seed, err)
-	return seed
-}
 
 func chaosLength(t *testing.T) time.Duration {
 	t.Helper()

@@ -4,14 +4,13 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
@@ -67,11 +66,7 @@ func testGrantsOfNodes(t *testing.T) {
 }
 
 func runGrants(t *testing.T, steps int, pl *target) {
-	seed := rand.Uint64()
-	if s, err := strconv.ParseUint(os.Getenv("KMSD_TEST_SEED"), 10, 64); err == nil {
-		seed = s
-	}
-	t.Logf("KMSD_TEST_SEED=%d", seed)
+	seed := sweep.Seed(t)
 	g := &grantRun{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, target: pl, principals: pl.principals(t), count: map[string]int{}}
 	for range 2 {
 		made, _ := pl.do(0, testkit.Root, "CreateKey", obj{})

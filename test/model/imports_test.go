@@ -9,12 +9,12 @@ import (
 	"encoding/base64"
 	"fmt"
 	mathrand "math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 const (
@@ -143,11 +143,7 @@ func TestImportsOfNodes(t *testing.T) {
 }
 
 func testImportsOfNodes(t *testing.T) {
-	seed := mathrand.Uint64()
-	if s, err := strconv.ParseUint(os.Getenv("KMSD_TEST_SEED"), 10, 64); err == nil {
-		seed = s
-	}
-	t.Logf("KMSD_TEST_SEED=%d", seed)
+	seed := sweep.Seed(t)
 	g := &importRun{Rand: mathrand.New(mathrand.NewPCG(seed, 0)), t: t, c: startNodes(t), count: map[string]int{}}
 	for range 2 {
 		made := g.c.Must(g.IntN(3), "CreateKey", obj{"Origin": "EXTERNAL"})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
@@ -26,10 +27,7 @@ func TestLife(t *testing.T) {
 }
 
 func testLife(t *testing.T) {
-	seed, steps := rand.Uint64(), defaultSteps
-	if s, err := strconv.ParseUint(os.Getenv("KMSD_TEST_SEED"), 10, 64); err == nil {
-		seed = s
-	}
+	seed, steps := sweep.Seed(t), defaultSteps
 	if n, err := strconv.Atoi(os.Getenv("KMSD_TEST_STEPS")); err == nil {
 		steps = n
 	}

@@ -4,9 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -14,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
@@ -38,11 +37,7 @@ func TestReplicas(t *testing.T) {
 }
 
 func testReplicas(t *testing.T) {
-	seed := rand.Uint64()
-	if s, err := strconv.ParseUint(os.Getenv("KMSD_TEST_SEED"), 10, 64); err == nil {
-		seed = s
-	}
-	t.Logf("KMSD_TEST_SEED=%d", seed)
+	seed := sweep.Seed(t)
 	c := startNodes(t)
 	g := &replicaRun{Rand: rand.New(rand.NewPCG(seed, 3)), t: t, c: c, now: c.clock.Load(), count: map[string]int{}}
 	for n := range 3 * defaultSteps {

@@ -5,7 +5,6 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"io"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -21,6 +20,7 @@ import (
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testcluster"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
@@ -89,7 +89,7 @@ func (p *pair) startProvider() {
 }
 
 func newPair(t *testing.T) *pair {
-	p := &pair{T: t, network: memnet.New(rand.Uint64())}
+	p := &pair{T: t, network: memnet.New(sweep.Seed(t))}
 	p.proxy = testkit.StartProxyOn(t, p.listen())
 	p.user = testcluster.Start(t, testcluster.Options{Network: p.network})
 	p.startProvider()

@@ -8,7 +8,6 @@ package testcluster
 import (
 	"cmp"
 	"context"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"path/filepath"
@@ -25,6 +24,7 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service"
 )
@@ -70,7 +70,7 @@ func Run(t *testing.T, o Options, test func(*testing.T, *Cluster)) {
 func Start(t *testing.T, o Options) *Cluster {
 	t.Helper()
 	if o.Network == nil {
-		o.Network = memnet.New(rand.Uint64())
+		o.Network = memnet.New(sweep.Seed(t))
 	}
 	c := &Cluster{t: t, options: o}
 	c.initialize(cmp.Or(o.Size, 3))
