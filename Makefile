@@ -88,7 +88,7 @@ simulate: # whole nodes under faults, in virtual time; SIMFLAGS=-help tells more
 vulncheck: # known vulnerabilities: needs the database at vuln.go.dev
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.9.0 ./...
 
-release-check: # CI with every long sweep in full, and the simulator's search for planted bugs
+release-check: # CI with new seeds, every long sweep in full, the planted bugs, and the builds for macOS and FIPS
 	KMSD_TEST_FULL=1 bash .ci/run
 
 ci:

@@ -1,21 +1,26 @@
-# Runs each check of .ci/run as a job of its own.
+# Runs each check of .ci/run as a job of its own. The nightly run is a full one, with new seeds.
 name: CI
 
 on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
   workflow_dispatch:
     inputs:
       full:
-        description: Run the long sweeps in full, as "make release-check" does
+        description: Run the long sweeps in full and with new seeds, as "make release-check" does
         type: boolean
 
 permissions:
   contents: read
 
+env:
+  KMSD_TEST_FULL: ${{ (inputs.full || github.event_name == 'schedule') && '1' || '' }}
+
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
@@ -34,7 +39,7 @@ jobs:
     name: ${{ matrix.check }}
     needs: list
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ inputs.full && 180 || 45 }}
+    timeout-minutes: ${{ (inputs.full || github.event_name == 'schedule') && 180 || 45 }}
     strategy:
       fail-fast: false
       matrix:
@@ -43,8 +48,6 @@ jobs:
     container:
       image: buildpack-deps:bookworm
       options: --privileged --init --shm-size 1g
-    env:
-      KMSD_TEST_FULL: ${{ inputs.full && '1' || '' }}
     steps:
       - uses: actions/checkout@v5
         with:

@@ -53,7 +53,7 @@ func prepareHost() error {
 	if err := unix.Mount("tmpfs", "/run", "tmpfs", 0, "size=100g,mode=755"); err != nil {
 		return err
 	}
-	build := exec.Command("go", "build", "-o", binary, "../../cmd/kmsd")
+	build := exec.Command("go", "build", "-ldflags=-w", "-o", binary, "../../cmd/kmsd")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	return errors.Join(
 		runCommand(build),

@@ -17,7 +17,7 @@ import (
 func release(t *testing.T, commit string, flags ...string) (program string) {
 	t.Helper()
 	program = filepath.Join(t.TempDir(), "kmsd")
-	args := slices.Concat([]string{"build", "-buildvcs=false"}, flags, []string{"-o", program, "./cmd/kmsd"})
+	args := slices.Concat([]string{"build", "-buildvcs=false", "-ldflags=-w"}, flags, []string{"-o", program, "./cmd/kmsd"})
 	printed(t, sources(t, commit), "go", args...)
 	return program
 }

@@ -24,7 +24,7 @@ print -r -- $output
 func TestShellsComplete(t *testing.T) {
 	t.Parallel()
 	bin := t.TempDir()
-	command(t, root, nil, "go", "build", "-o", bin, "./cmd/kmsd")
+	command(t, root, nil, "go", "build", "-ldflags=-w", "-o", bin, "./cmd/kmsd")
 	env := []string{"PATH=" + bin + string(filepath.ListSeparator) + os.Getenv("PATH"), "HOME=" + t.TempDir()}
 	for _, tt := range []struct{ shell, script, want string }{
 		{"bash", `source <(kmsd completion bash); COMP_WORDS=(kmsd config c); COMP_CWORD=2; _kmsd kmsd; echo "${COMPREPLY[@]}"`, "check\n"},
