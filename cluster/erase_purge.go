@@ -222,7 +222,7 @@ func (p *purger) blockedBy(index uint64) error {
 	if err != nil {
 		return fmt.Errorf("measuring the files: %w", err)
 	}
-	if d := n.disk(); d.Size > 0 && (volume.Room{Free: d.Free - min(d.Free, need), Size: d.Size}).Below(unreadyBelow) {
+	if d := n.disk(); d.Size > 0 && (volume.Room{Free: d.Free - min(d.Free, need), Size: d.Size}).Under(volume.Low) {
 		return fmt.Errorf("%w: rewriting the files needs %d bytes", errDisk, need)
 	}
 	return nil

@@ -34,8 +34,8 @@ func TestFullDisk(t *testing.T) {
 			n.MeasureDisk()
 		}
 		set(4)
-		if n.Ready() == nil {
-			t.Error("ready with 4 % of the disk free")
+		if err := n.Ready(); err != nil {
+			t.Errorf("the only node is not ready with 4 %% of the disk free: %v", err)
 		}
 		c.view(lead) // still serves
 		c.forward(lead)
@@ -48,7 +48,7 @@ func TestFullDisk(t *testing.T) {
 		if after := n.Applied(); after != before {
 			t.Errorf("something was proposed: applied %d, then %d", before, after)
 		}
-		if s := n.Status(); s.DiskFree != 1000 || s.DiskTotal != 100_000 || s.NotReady == nil {
+		if s := n.Status(); s.DiskFree != 1000 || s.DiskTotal != 100_000 || s.NotReady != nil {
 			t.Errorf("status %+v", s)
 		}
 		set(50)

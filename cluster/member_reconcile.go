@@ -51,6 +51,7 @@ type membership struct {
 // reconcileLoop brings Raft's configuration in line with the members in the state, one change at a
 // time, while this node leads.
 func (l *leadership) reconcileLoop() {
+	l.work.Go(l.watchFitness)
 	tick := time.NewTicker(reconcileEvery)
 	defer tick.Stop()
 	for {
@@ -70,7 +71,6 @@ func (l *leadership) reconcile() {
 	defer l.members.Unlock()
 	l.watchSkew()
 	l.watchHeartbeats()
-	l.watchHealth()
 	more, err := l.change(l.ctx)
 	if l.ctx.Err() != nil || l.n.closing.Load() {
 		return

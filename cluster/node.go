@@ -131,7 +131,9 @@ type Node struct {
 	gossip           atomic.Pointer[gossip.Gossip] // nil while gossip is not running
 	medianClock      atomic.Pointer[clockReading]  // median of the members' wall clocks; nil if unknown
 	diskSpace        atomic.Pointer[volume.Room]
-	unhealthy        atomic.Pointer[healthProblem]
+	relieved         atomic.Bool // set while disk space is low and another member is healthy
+	lostCall         atomic.Pointer[lostCall]
+	unhealthy        atomic.Pointer[error]
 	remnant          atomic.Pointer[Remnant] // nil if no destroyed secrets are known to be on the disk
 	leaveMu          sync.Mutex              // held by Leave
 	leaving          atomic.Bool             // set once Leave has stopped serving

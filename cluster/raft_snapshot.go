@@ -122,7 +122,7 @@ func (n *Node) checkSnapshotSpace(size int64, received bool) error {
 		return nil
 	case received && fits(size, d.Free):
 		return nil
-	case !received && d.Free >= uint64(size) && !(volume.Room{Free: d.Free - uint64(size), Size: d.Size}).Below(refuseWrites):
+	case !received && d.Free >= uint64(size) && !(volume.Room{Free: d.Free - uint64(size), Size: d.Size}).Under(volume.Critical):
 		return nil
 	}
 	return fmt.Errorf("%w: %d bytes are needed, and %d are free", ErrNoRoom, size, d.Free)

@@ -124,7 +124,7 @@ func (n *Node) Ready() error {
 	default:
 		return errNoServe
 	}
-	if err := n.healthError(); err != nil {
+	if err := n.healthError(); err != nil && !n.servesDespite(err) {
 		return err
 	}
 	why := n.mayServe()

@@ -22,10 +22,12 @@ const (
 
 // probePools are separate from the other pools, because probes always dial a new connection: an
 // established one can outlive the firewall rule that allowed it.
-type probePools struct{ links, probes *peernet.Pool }
+type probePools struct{ links, probes, conditions *peernet.Pool }
 
 func newProbePools(port *peernet.Port) probePools {
-	return probePools{links: peernet.NewPool(port, 1), probes: peernet.NewPool(port, probeConns)}
+	return probePools{
+		links: peernet.NewPool(port, 1), probes: peernet.NewPool(port, probeConns), conditions: peernet.NewPool(port, 2*maxVoters),
+	}
 }
 
 // A Link describes how this node reaches another member's cluster port.

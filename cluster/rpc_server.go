@@ -46,6 +46,8 @@ const (
 	// kindProbe asks any member to run Handlers.Probe, and kindTime for its wall clock time.
 	kindProbe peernet.Kind = 17
 	kindTime  peernet.Kind = 18
+	// kindCondition asks any member for its health, and which members it can connect to.
+	kindCondition peernet.Kind = 19
 )
 
 const (
@@ -105,6 +107,8 @@ func (n *Node) answer(peer trust.Identity, kind peernet.Kind, left time.Duration
 		return n.answerReport(ctx)
 	case kindProbe, kindTime:
 		return n.answerProbe(ctx, peer.NodeID, kind)
+	case kindCondition:
+		return n.answerCondition(ctx, peer.NodeID, body)
 	case kindRecords:
 		if !n.isKnown(peer.NodeID) {
 			return statusUnavailable, nil
@@ -233,10 +237,16 @@ func decodeBeat(p []byte, sender string) (lease.Beat, error) {
 // disk space, so releases that do not know it only see a large disk.
 const unhealthyBit = 1 << 63
 
+// lostCallBit is the next bit, for lease.Reply.LostCall.
+const lostCallBit = 1 << 62
+
 func encodeReply(r lease.Reply) []byte {
-	disk := r.DiskFree &^ unhealthyBit
+	disk := r.DiskFree &^ (unhealthyBit | lostCallBit)
 	if r.Ailing {
 		disk |= unhealthyBit
+	}
+	if r.LostCall {
+		disk |= lostCallBit
 	}
 	out := appendWords(make([]byte, 0, replySize+priorSize), r.Term, r.Inc, uint64(r.Now.Boot), uint64(r.Now.Wall), r.Applied,
 		uint64(r.Acked), disk, r.Authority, r.Remembers)
@@ -254,8 +264,8 @@ func decodeReply(p []byte) (lease.Reply, error) {
 	u := func(i int) uint64 { return binary.BigEndian.Uint64(p[8*i:]) }
 	r := lease.Reply{
 		Term: u(0), Inc: u(1), Now: lease.Reading{Boot: time.Duration(u(2)), Wall: int64(u(3))}, Applied: u(4),
-		Acked: time.Duration(u(5)), DiskFree: u(6) &^ unhealthyBit, Ailing: u(6)&unhealthyBit != 0, Authority: u(7), Remembers: u(8),
-		Version: binary.BigEndian.Uint16(p[8*9:]),
+		Acked: time.Duration(u(5)), DiskFree: u(6) &^ (unhealthyBit | lostCallBit), Authority: u(7), Remembers: u(8),
+		Version: binary.BigEndian.Uint16(p[8*9:]), Ailing: u(6)&unhealthyBit != 0, LostCall: u(6)&lostCallBit != 0,
 	}
 	if prior := p[replySize:]; len(prior) > 0 {
 		r.Prior, r.AckedOthers = binary.BigEndian.Uint64(prior), time.Duration(binary.BigEndian.Uint64(prior[8:]))

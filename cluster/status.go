@@ -188,7 +188,7 @@ func (l *leadership) memberStatus() ([]MemberStatus, error) {
 		m, known := heard[r.ID]
 		switch {
 		case r.ID == l.n.id:
-			s.Role, s.Healthy, s.DiskFree = RoleLeader, l.n.Ready() == nil, l.n.disk().Free
+			s.Role, s.Healthy, s.DiskFree = RoleLeader, l.n.Ready() == nil && l.n.healthError() == nil, l.n.disk().Free
 			s.Version, s.Lease = l.n.acceptedVersion(), l.n.leaseLeft()
 		case !configured || !known:
 			s.Role = RoleAdmitted

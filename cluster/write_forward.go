@@ -92,6 +92,7 @@ func (n *Node) callLeader(ctx context.Context, member string, kind peernet.Kind,
 	defer cancel()
 	status, reply, sent, err := n.callPool.Call(ctx, member, kind, body, fresh)
 	if err != nil {
+		n.lostCall.Store(&lostCall{member, n.clock.Boot()})
 		return 0, nil, fmt.Errorf("%w: %w: %w", outcomeError(sent), errNoReply, err)
 	}
 	return status, reply, nil

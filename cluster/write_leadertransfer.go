@@ -17,7 +17,7 @@ import (
 // election timeout, during which writes wait.
 const handOverTimeout = 4 * time.Second
 
-// errNoSuccessor is returned when all other voters are down or shutting down.
+// errNoSuccessor is returned when all other voters are down, shutting down or cut off from a quorum.
 var errNoSuccessor = errors.New("no other voter is reachable")
 
 // handOver transfers leadership to another member at shutdown, if this node is the leader. If no
@@ -49,8 +49,12 @@ func (n *Node) handOver(ctx context.Context) error {
 // running. After an interrupted transfer, Raft may reject all proposals whenever this node leads
 // again (hashicorp/raft#696). watchTransfer detects that and stops the node with ExitRestart.
 func (l *leadership) offerLeadership(ctx context.Context) error {
+	return l.transferTo(ctx, l.successors(l.survey(ctx)))
+}
+
+func (l *leadership) transferTo(ctx context.Context, successors []string) error {
 	err := errNoSuccessor
-	for _, id := range l.successors() {
+	for _, id := range successors {
 		bad := l.n.await(ctx, l.n.raft.LeadershipTransferToServer(raft.ServerID(id), raft.ServerAddress(id)))
 		if bad == nil {
 			return nil
@@ -60,24 +64,21 @@ func (l *leadership) offerLeadership(ctx context.Context) error {
 	return err
 }
 
-// unhealthyLast is a sort key that puts unhealthy members last.
-func unhealthyLast(m lease.Member) int {
-	if m.Last.Ailing {
-		return 1
-	}
-	return 0
-}
-
-// successors returns the voters that are reachable and not shutting down. Healthy ones come first,
-// and within each group those with the highest applied index.
-func (l *leadership) successors() []string {
-	members, now := l.memberStates(), l.n.clock.Boot()
+// successors returns the voters that are caught up and can connect to a quorum, the best first. A leader
+// that is stopping does not count toward that quorum. Its successor would begin a term that it cannot
+// replicate, and then refuse to vote for the others, whose logs are older.
+func (l *leadership) successors(s survey) []string {
+	members := slices.DeleteFunc(l.memberStates(), func(m lease.Member) bool { return !m.Near || s[m.ID] == nil })
 	slices.SortStableFunc(members, func(a, b lease.Member) int {
-		return cmp.Or(cmp.Compare(unhealthyLast(a), unhealthyLast(b)), cmp.Compare(b.Last.Applied, a.Last.Applied))
+		return cmp.Or(s.compare(a.ID, b.ID), cmp.Compare(b.Last.Applied, a.Last.Applied))
 	})
 	var out []string
 	for _, m := range members {
-		if m.Voter && m.Near && now-m.Heard < lease.Silence {
+		reached := s[m.ID].Reaches
+		if l.n.closing.Load() {
+			reached = without(reached, l.n.id)
+		}
+		if 2*(1+len(reached)) > len(l.n.voters()) {
 			out = append(out, m.ID)
 		}
 	}

@@ -50,7 +50,7 @@ const stopsAsLeader = "this node is stopping while it is still the leader"
 func TestLeadershipGoesToAReachableVoter(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		said := newMessages(t)
-		c := newCluster(t, 3, func(_ int, cfg *cluster.Config) { cfg.Logger = slog.New(said) })
+		c := newCluster(t, 5, func(_ int, cfg *cluster.Config) { cfg.Logger = slog.New(said) })
 		c.ready()
 		c.forward(0)
 		lead := c.leader()
@@ -61,7 +61,9 @@ func TestLeadershipGoesToAReachableVoter(t *testing.T) {
 		if said.has(stopsAsLeader) {
 			t.Error("the leadership was not transferred")
 		}
-		until(t, "the other voter leads", func() bool { return c.nodes[successors[1]].Status().Leads })
+		until(t, "another voter leads", func() bool {
+			return slices.ContainsFunc(successors[1:], func(i int) bool { return c.nodes[i].Status().Leads })
+		})
 		c.isolate(successors[0], false)
 		c.start(lead)
 		c.ready()

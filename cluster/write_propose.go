@@ -60,7 +60,7 @@ func (n *Node) propose(ctx context.Context, cmd fsm.Command) (fsm.Result, uint64
 	if err != nil {
 		return fsm.Result{}, 0, err
 	}
-	if n.disk().Below(refuseWrites) {
+	if n.isDiskFull() {
 		return fsm.Result{}, 0, fmt.Errorf("%w: the disk is full", kms.ErrUnavailable)
 	}
 	if err := n.mayPropose(cmd); err != nil {

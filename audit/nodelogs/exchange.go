@@ -151,8 +151,8 @@ func (l *Logs) clean() {
 	}
 }
 
-// fullDisk is the percentage of free disk space below which whole copies are removed. Below 5 % a
-// node is not ready.
+// fullDisk is the percentage of free disk space below which whole copies are removed. It is above
+// volume.Low.
 const fullDisk = 7
 
 func (l *Logs) diskNearlyFull() bool { return l.cfg.Room(l.cfg.Dir).Below(fullDisk) }

@@ -95,6 +95,8 @@ type Reply struct {
 	// Ailing is set if the member is unhealthy: it can neither serve nor lead, although Raft is
 	// working.
 	Ailing bool
+	// LostCall is set if a recent request of the member to this leader got no reply.
+	LostCall bool
 	// Authority is the log index of the newest CA record that the member trusts and has stored.
 	Authority uint64
 	// Remembers is the index of the state whose member list the member has stored on disk for its

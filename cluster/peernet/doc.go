@@ -12,7 +12,7 @@
 //     leadership transfer requests are retried (Serial).
 //
 // The package does not decide membership or addresses: it asks the node at every handshake and
-// dial. It does not interpret requests.
+// dial, and adds only the host at which it last saw the member. It does not interpret requests.
 //
 // Trust: anyone who can reach the port can make the node perform up to 256 concurrent TLS
 // handshakes, and can send anything to Config.Join. An attacker who controls the network can delay

@@ -70,6 +70,7 @@ type Port struct {
 	mu     sync.Mutex
 	conns  map[*conn]struct{}       // guarded by mu; nil once closed
 	heard  map[string]*atomic.Int64 // guarded by mu; when each member last sent data, in ns on the boot clock
+	routes map[string]route         // guarded by mu; by member
 	served sync.WaitGroup
 }
 
@@ -119,7 +120,7 @@ func Listen(cfg Config) (*Port, error) {
 	return &Port{
 		cfg: cfg, listener: l, protocols: protocols,
 		handshakes: make(chan struct{}, maxHandshakes), raft: make(chan *conn), gossip: make(chan net.Conn),
-		ctx: ctx, cancel: cancel, conns: map[*conn]struct{}{}, heard: map[string]*atomic.Int64{},
+		ctx: ctx, cancel: cancel, conns: map[*conn]struct{}{}, heard: map[string]*atomic.Int64{}, routes: map[string]route{},
 	}, nil
 }
 
@@ -241,6 +242,7 @@ func (p *Port) track(tc *tls.Conn) (*conn, error) {
 		_ = tc.NetConn().Close()
 		return nil, trust.ErrRefused
 	}
+	p.noteHost(c)
 	return c, nil
 }
 
@@ -270,7 +272,7 @@ func (p *Port) HeardWithin(nodeID string, now, ago time.Duration) bool {
 // dial connects to a node for one protocol. The connection is verified to be with
 // that node.
 func (p *Port) dial(ctx context.Context, nodeID, protocol string) (*conn, error) {
-	addrs := p.cfg.Resolve(nodeID)
+	addrs := p.addresses(nodeID)
 	if len(addrs) == 0 {
 		return nil, fmt.Errorf("dialing %s: %w", nodeID, ErrNoAddress)
 	}
@@ -280,6 +282,7 @@ func (p *Port) dial(ctx context.Context, nodeID, protocol string) (*conn, error)
 	for i, addr := range addrs {
 		c, err := p.dialAt(ctx, addr, nodeID, protocol, len(addrs)-i)
 		if err == nil {
+			p.noteDialed(nodeID, addr)
 			return c, nil
 		}
 		errs = append(errs, err)

@@ -92,8 +92,8 @@ func TestDoctorFindsFullDisks(t *testing.T) {
 	runExamined(t, func(t *testing.T, e *examinedCluster) {
 		e.freeGiB.Store(8)
 		e.on(0).want("warning disk-space kms2: the volume of the data directory has 8.0 GiB of 100.0 GiB free.*du -xh")
-		e.freeGiB.Store(4)
-		e.on(0).want("failed disk-space kms2: .*a node needs 5%")
+		e.freeGiB.Store(1)
+		e.on(0).want("failed disk-space kms2: .*a node needs 2.0 GiB")
 	})
 }
 

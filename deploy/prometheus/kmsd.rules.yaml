@@ -78,7 +78,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }}: only {{ $value | humanizePercentage }} of the {{ $labels.volume }} volume is free"
-          description: "Free disk space. Below 5%, the node is not ready."
+          description: "Free disk space. Below 5% or 2 GiB, whichever is less, the node leaves its work to healthy nodes."
       - alert: KmsdDiskFullSoon
         expr: kmsd_volume_full_in_seconds < 30 * 86400
         for: 1h

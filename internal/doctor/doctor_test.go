@@ -123,7 +123,7 @@ func TestAuditSpace(t *testing.T) {
 	writeDay(t, filepath.Join(dir, "nodes", "other"), now)
 	for _, c := range []struct {
 		keep   audit.Keep
-		usable uint64 // GiB above the 5% that a node needs
+		usable uint64 // GiB above the 2 GiB that a node needs
 		want   [][2]string
 	}{
 		{audit.Keep{}, 9, [][2]string{{Warning, "no size limit"}, {Failed, "grow by 2.0 GiB a day, which fills the volume within 5 days"}}},
@@ -133,7 +133,7 @@ func TestAuditSpace(t *testing.T) {
 		{audit.Keep{Bytes: 20 * gib}, 59, [][2]string{{OK, "more than a year"}}},
 		{audit.Keep{Bytes: 20 * gib}, 20, [][2]string{{Warning, "grow to 60.0 GiB, but only 44.0 GiB"}, {OK, "more than a year"}}},
 	} {
-		got := AuditSpace(dir, c.keep, volume.Room{Free: (c.usable + 50) * gib, Size: 1000 * gib}, now)
+		got := AuditSpace(dir, c.keep, volume.Room{Free: (c.usable + 2) * gib, Size: 1000 * gib}, now)
 		if len(got) != len(c.want) {
 			t.Fatalf("%+v: got %+v", c, got)
 		}

@@ -14,8 +14,7 @@ import (
 )
 
 const (
-	// A node is not ready with less than minFreePercent of free space, and warns below lowFreePercent.
-	minFreePercent = 5
+	// A node warns with less than lowFreePercent of free space.
 	lowFreePercent = 10
 	// A volume that the audit log fills within urgentDays fails the check, and within noticeDays it
 	// causes a warning.
@@ -33,8 +32,8 @@ func FreeSpace(name, dir string, room volume.Room) Result {
 	switch {
 	case room.Size == 0:
 		return DiskSpace.Skip("the volume of "+name+" reports no size", nil, "df -h "+Quote(dir))
-	case room.Below(minFreePercent):
-		return DiskSpace.Fail(fmt.Sprintf("%s, and a node needs %d%%", text, minFreePercent), nil, showDiskUse(dir))
+	case room.Under(volume.Low):
+		return DiskSpace.Fail(fmt.Sprintf("%s, and a node needs %s", text, formatBytes(float64(room.Needs(volume.Low)))), nil, showDiskUse(dir))
 	case room.Below(lowFreePercent):
 		return DiskSpace.Warn(text, nil, showDiskUse(dir))
 	}
@@ -63,7 +62,7 @@ func AuditSpace(dir string, keep audit.Keep, room volume.Room, now time.Time) []
 
 // Usable returns the bytes that can be written before the node stops serving.
 func Usable(room volume.Room) float64 {
-	return max(0, float64(room.Free)-float64(room.Size)*minFreePercent/100)
+	return max(0, float64(room.Free)-float64(room.Needs(volume.Low)))
 }
 
 // forecasts returns the forecasts of a node's own log and of its copies.

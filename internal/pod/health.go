@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kmsd/kmsd/cluster"
@@ -36,17 +38,45 @@ func (m *Member) serveLive(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// serveReady also requires the node to vote. Otherwise a rolling update or an eviction could stop
-// a voter that the quorum still needs.
+// serveReady also requires the node to vote, and the other voters to have reached it. Otherwise a
+// rolling update or an eviction could stop a voter that the quorum still needs.
 func (m *Member) serveReady(w http.ResponseWriter, r *http.Request) {
 	switch n := m.node.Load(); {
 	case n == nil:
 		http.Error(w, "the node has not started: see the pod's log", http.StatusServiceUnavailable)
 	case !votes(n.Cluster()):
 		http.Error(w, "the node is not a voter yet", http.StatusServiceUnavailable)
+	case n.Cluster().Ready() != nil: // the check would pass on a node that is cut off from all others
+		n.APIHandler().ServeHTTP(w, r)
 	default:
+		if err := m.reach.pass(r.Context(), n.Cluster().CheckReachable); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
 		n.APIHandler().ServeHTTP(w, r)
 	}
+}
+
+// A reachGate holds a new pod back until a check has succeeded once. Later faults of other pods must
+// not take this one out of service.
+type reachGate struct {
+	running sync.Mutex // anyone can call the health port, so only one check runs at a time
+	passed  atomic.Bool
+}
+
+func (g *reachGate) pass(ctx context.Context, check func(context.Context) error) error {
+	if g.passed.Load() {
+		return nil
+	}
+	if !g.running.TryLock() {
+		return errors.New("the node is checking its connections to the other voters")
+	}
+	defer g.running.Unlock()
+	err := check(context.WithoutCancel(ctx)) // a canceled check would take all others for down
+	if err == nil {
+		g.passed.Store(true)
+	}
+	return err
 }
 
 func votes(c *cluster.Node) bool {

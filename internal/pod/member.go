@@ -32,6 +32,7 @@ type Member struct {
 	verifier *kube.Verifier
 	refusals *rate.Limiter // limits the audit records of refused joins
 	changes  sync.Mutex    // held while a pod is admitted or a member removed
+	reach    reachGate
 }
 
 // Member returns the companion of the pod's node.

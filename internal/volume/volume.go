@@ -28,6 +28,22 @@ type Room struct{ Free, Size uint64 }
 // Below reports whether less than a percentage is free.
 func (r Room) Below(percent uint64) bool { return r.Size > 0 && r.Free/percent < r.Size/100 }
 
+// A Limit is a minimum of free space: a percentage of the volume, but at most MaxBytes.
+type Limit struct{ Percent, MaxBytes uint64 }
+
+var (
+	// Low is the limit below which a node leaves requests and leadership to healthy members.
+	Low = Limit{Percent: 5, MaxBytes: 2 << 30}
+	// Critical is the limit below which a leader refuses writes.
+	Critical = Limit{Percent: 2, MaxBytes: 512 << 20}
+)
+
+// Needs returns the bytes that the limit requires to be free.
+func (r Room) Needs(l Limit) uint64 { return min(r.Size/100*l.Percent, l.MaxBytes) }
+
+// Under reports whether less is free than the limit requires.
+func (r Room) Under(l Limit) bool { return r.Free < r.Needs(l) }
+
 // Measure returns the free space and size of the volume that contains dir.
 func Measure(dir string) Room {
 	var fs unix.Statfs_t

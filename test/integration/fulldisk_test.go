@@ -38,7 +38,8 @@ func TestFullDisk(t *testing.T) {
 	client := f.kms(m, once)
 	create(t, client)
 	m.leaveFree(4)
-	m.awaitUnready("less than 5 % of the disk is free")
+	poll(t, pollInterval, "the node to notice", func() bool { return strings.Contains(m.stderr.String(), "is nearly full") })
+	m.awaitReady() // no other node could take its requests
 	create(t, client)
 	m.leaveFree(1)
 	poll(t, pollInterval, "writes to be refused", func() bool {

@@ -21,7 +21,7 @@ var shown = map[string][]string{
 	"Quorum is lost":                                      {"TestCrashesUnderLoad", "TestRecover"},
 	"A host or process is suspended":                      {"freezeLeader"},
 	"All nodes restart at once":                           {"TestCrashesUnderLoad"},
-	"Less than 5% is free":                                {"TestFullDisk"},
+	"Less than 5% and less than 2 GiB are free":           {"TestFullDisk"},
 	"The disk is full":                                    {"TestFullDisk"},
 	"Snapshots fail":                                      {"TestNoRoomForSnapshots"},
 	"Destroyed secrets remain after a day":                {"TestNoRoomForSnapshots"},
