@@ -63,6 +63,16 @@ func TestLogIsBounded(t *testing.T) {
 	}
 }
 
+func TestRestartIsNoWarning(t *testing.T) {
+	t.Parallel()
+	var out bytes.Buffer
+	gossip.LogLines(slog.New(slog.NewTextHandler(&out, nil)),
+		"[WARN] memberlist: Refuting an alive message for 'a' (10.0.0.1:9500) meta:([1 2] VS [1 3]), vsn:([1 5] VS [1 5])")
+	if want := `level=INFO msg=gossip text="Refuting an alive message for 'a' (10.0.0.1:9500)"`; !strings.Contains(out.String(), want) {
+		t.Errorf("got %s, want %s", &out, want)
+	}
+}
+
 func TestStreamsAreBounded(t *testing.T) {
 	t.Parallel()
 	add, shut := gossip.NewStreams()

@@ -45,6 +45,10 @@ func (w *logWriter) Write(line []byte) (int, error) {
 	if strings.HasPrefix(text, "Binding to public address without encryption") {
 		return len(line), nil // the transport encrypts
 	}
+	if strings.HasPrefix(text, "Refuting an alive message") { // normal after a crash
+		level = slog.LevelInfo
+		text, _, _ = strings.Cut(text, " meta:") // lists of bytes follow
+	}
 	w.emit(level, text)
 	return len(line), nil
 }
