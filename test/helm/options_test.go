@@ -51,6 +51,7 @@ func testOptions(s *site) {
 		return err == nil
 	})
 	s.checkBadValues()
+	s.checkBackupWarning()
 }
 
 func (s *site) checkMetrics() {
@@ -72,6 +73,15 @@ func (s *site) checkNetworkPolicy() {
 	got := s.sh(`kubectl get networkpolicy kmsd -o jsonpath='{range .spec.ingress[*]}{.ports[*].port}: {.from[*].podSelector.matchLabels};{end}'`)
 	if got != want {
 		s.t.Errorf("the network policy allows %s, want %s", got, want)
+	}
+}
+
+func (s *site) checkBackupWarning() {
+	for values, warns := range map[string]bool{"": true, ",backup.url=s3://a": false, ",backup.existingClaim=b": false} {
+		notes := s.sh("helm install other deploy/helm/kmsd --dry-run=client --set bootstrap=false" + values)
+		if strings.Contains(notes, "WARNING: there are no automatic backups") != warns {
+			s.t.Errorf("with %q, want a warning: %t\n%s", values, warns, notes)
+		}
 	}
 }
 
