@@ -101,7 +101,7 @@ func (d dataDir) readJSON(name string, into any) error {
 	dec := json.NewDecoder(strings.NewReader(string(data)))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(into); err != nil {
-		return fmt.Errorf("reading %s: %w", name, err)
+		return fmt.Errorf("reading %s: %w: %w", name, errMalformed, err)
 	}
 	return nil
 }
@@ -166,7 +166,7 @@ func (d dataDir) readNode() (f nodeFile, err error) {
 func (d dataDir) start() (nodeFile, error) {
 	f, err := d.readNode()
 	if err != nil {
-		return f, err
+		return f, withRemedy(err, fileNode)
 	}
 	f.Starts++
 	return f, d.writeJSON(fileNode, f)

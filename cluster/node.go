@@ -262,10 +262,10 @@ func (n *Node) openIdentity(ctx context.Context) error {
 	n.fatal.log = n.log
 	peers, err := n.dir.peers()
 	if err != nil {
-		return err
+		return withRemedy(err, filePeers)
 	}
 	n.storedPeers.Store(&peers)
-	if n.progress, err = openProgressTracker(n.dir); err != nil {
+	if n.progress, err = openProgressTracker(n.dir, n.log); err != nil {
 		return err
 	}
 	if err := n.openRoot(ctx); err != nil {
@@ -280,7 +280,7 @@ func (n *Node) openIdentity(ctx context.Context) error {
 	n.keyring = kmscrypto.NewKeyring(n.clusterID, keys.current, keys.older...)
 	creds, err := n.dir.credentials(n.file, keys)
 	if err != nil {
-		return err
+		return withRemedy(err, fileCert, fileKey, fileCA)
 	}
 	n.creds.Store(creds)
 	return nil

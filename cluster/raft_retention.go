@@ -85,10 +85,8 @@ func (n *Node) checkLog() error {
 		return n.stateLost("the Raft log does not hold what a damaged snapshot did", d.Err)
 	case last > 0 && first > base+1:
 		return n.stateLost(fmt.Sprintf("the Raft log begins at index %d, and no snapshot can be read that holds what came before", first), d.Err)
-	case d.Err != nil:
-		return n.checkGap(base+1, last)
 	}
-	return nil
+	return n.checkEntries(first, last, base)
 }
 
 // newestReadable returns the log index of the newest fully readable snapshot, or 0 if there is
@@ -110,15 +108,22 @@ func (n *Node) newestReadable(list []*raft.SnapshotMeta) (index uint64, d snapst
 	return 0, d, nil // a log that starts at index 1 needs no snapshot
 }
 
-// checkGap returns an error if the log has a gap. Earlier releases left one when a leader's snapshot
-// superseded entries that were not deleted.
-func (n *Node) checkGap(first, last uint64) error {
-	for i := first; i <= last; i++ {
-		err := n.logs.GetLog(i, new(raft.Log))
-		if errors.Is(err, raft.ErrLogNotFound) {
-			return n.stateLost(fmt.Sprintf("the newest snapshot is damaged, and the Raft log lacks index %d", i))
-		}
-		if err != nil {
+// checkEntries reads the log backward. It returns an error if an entry is missing or damaged, unless
+// the snapshot at index base has replaced it. Earlier releases left gaps among those.
+func (n *Node) checkEntries(first, last, base uint64) error {
+	for i := last; i >= first; i-- {
+		err := n.store.GetLog(i, new(raft.Log))
+		missing, damaged := errors.Is(err, raft.ErrLogNotFound), errors.Is(err, raftstore.ErrDamaged)
+		switch {
+		case missing && i <= base:
+		case missing:
+			return n.stateLost(fmt.Sprintf("the Raft log lacks index %d, and no snapshot can be read that holds it", i))
+		case damaged && i < base:
+			n.log.Error("a damaged entry is removed from the Raft log, because a snapshot has replaced it: check the disk", "err", err)
+			return n.store.DeleteRange(first, i)
+		case damaged:
+			return n.stateLost("the Raft log cannot be read", err)
+		case err != nil:
 			return err
 		}
 	}

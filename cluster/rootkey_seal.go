@@ -28,10 +28,13 @@ func (n *Node) openRoot(ctx context.Context) error {
 		if err == nil {
 			keys, err := n.dir.withOlder(n.id, root)
 			n.roots.Store(keys)
-			return errors.Join(err, n.removeFormerSeal(root.ID(), opened))
+			return errors.Join(withRemedy(err, olderFile(root.ID())), n.removeFormerSeal(root.ID(), opened))
 		}
-		if !errors.Is(err, seal.ErrUnavailable) || ctx.Err() != nil {
+		if ctx.Err() != nil {
 			return err
+		}
+		if !errors.Is(err, seal.ErrUnavailable) {
+			return withRemedy(err, "the seal is the right one and "+fileNode, "a file in "+dirSeal+"/")
 		}
 		n.log.Warn("the node waits for its seal", "err", err, "pause", pause)
 		if n.cfg.Waiting != nil {

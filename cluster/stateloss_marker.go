@@ -147,6 +147,12 @@ func (n *Node) checkRaftState() error {
 // sole voter only because they are old.
 func (n *Node) prepareResync() error {
 	l, err := n.dir.readStateLoss()
+	if errors.Is(err, errMalformed) { // assume the worst reason
+		l, err = &stateLoss{Why: fileStateLoss + " is damaged", Since: n.clock.Wall().UnixMilli()}, nil
+		if len(n.otherMemberIDs()) > 0 {
+			l.Why += ", and perhaps a member " + whyRollback
+		}
+	}
 	if err != nil {
 		return err
 	}
@@ -155,6 +161,9 @@ func (n *Node) prepareResync() error {
 	}
 	if moved, err := n.dir.has(dirLostRaft); err != nil || moved {
 		n.stateLoss.Store(l)
+		if err == nil { // the new files hold nothing that was acknowledged, and may be damaged too
+			err = os.RemoveAll(n.dir.path(dirRaft))
+		}
 		return errors.Join(err, durable.MkdirAll(n.dir.path(dirRaft)))
 	}
 	old, err := n.dir.readRaftState()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"maps"
 	"sync"
 	"time"
@@ -69,9 +70,13 @@ type progressTracker struct {
 	peers   map[string]peerProgress // guarded by mu
 }
 
-func openProgressTracker(dir dataDir) (*progressTracker, error) {
+func openProgressTracker(dir dataDir, log *slog.Logger) (*progressTracker, error) {
 	w := &progressTracker{dir: dir, peers: map[string]peerProgress{}}
-	if err := dir.readJSON(fileProgress, &w.peers); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := dir.readJSON(fileProgress, &w.peers); errors.Is(err, errMalformed) {
+		log.Warn("the record of the other members' progress is damaged and was reset: check the disk", "err", err)
+		clear(w.peers)
+		return w, w.save()
+	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
 	return w, nil

@@ -2,10 +2,13 @@ package usage
 
 import (
 	"encoding/binary"
+	"fmt"
 	"hash/crc32"
 	"os"
 
 	"github.com/fxamacker/cbor/v2"
+
+	"github.com/kmsd/kmsd/internal/boltcheck"
 )
 
 // bbolt has no checksums over keys and values, so a flipped bit would change a bill. Each
@@ -24,6 +27,13 @@ func checksum(path []string, key, value []byte) uint64 {
 	return uint64(crc32.Update(crc32.Update(sum, castagnoli, key), castagnoli, value))
 }
 
+// errDamaged is wrapped by errors about the content of the file, as opposed to those of the system.
+var errDamaged = boltcheck.ErrDamaged
+
+func damaged(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", errDamaged, fmt.Sprintf(format, args...))
+}
+
 // checkFile reads the whole file and returns the sum of its entries. Errors about the content wrap
 // errDamaged.
 func checkFile(path string) (sum uint64, err error) {
@@ -40,7 +50,7 @@ func checkFile(path string) (sum uint64, err error) {
 	}
 	defer f.Close()
 	c := contents{buckets: map[string]bool{}}
-	txid, err := walkPages(f, info.Size(), c.visit)
+	txid, err := boltcheck.Walk(f, info.Size(), c.visit)
 	if err != nil {
 		return 0, err
 	}

@@ -1,49 +1,69 @@
 package raftstore
 
 import (
-	"errors"
+	"bytes"
 	"fmt"
-	"runtime/debug"
+	"os"
 
-	"go.etcd.io/bbolt"
-	bolterrors "go.etcd.io/bbolt/errors"
+	"github.com/kmsd/kmsd/internal/boltcheck"
 )
 
-// ErrDamaged is returned by Open if raft.db or its journal is corrupt, or one lacks the other.
-var ErrDamaged = errors.New("the file is damaged")
+// ErrDamaged is returned by Open if raft.db or its journal is corrupt, or one lacks the other, and by
+// GetLog for a corrupt entry.
+var ErrDamaged = boltcheck.ErrDamaged
 
-// boltVars is where raft-boltdb keeps the variables.
-const boltVars = "conf"
+// contents is what checkFile finds in raft.db.
+type contents struct {
+	vars      map[string][]byte
+	digest    uint32
+	hasDigest bool   // the file has that bucket
+	stored    []byte // the value in it
+}
 
-// readVars collects the variables' names, which raft-boltdb does not list. It also visits every
-// page of the file, because a corrupt page would later crash the process, either by a panic in one
-// of bbolt's goroutines or by an access beyond the end of the file.
-func (s *DB) readVars() (err error) {
-	if s.isAbsent() {
-		return nil
-	}
-	db, err := bbolt.Open(s.path, 0, &bbolt.Options{Timeout: lockWait, ReadOnly: true})
-	if errors.Is(err, bolterrors.ErrInvalid) || errors.Is(err, bolterrors.ErrChecksum) {
-		return fmt.Errorf("%w: %w", ErrDamaged, err)
-	}
+// checkFile verifies the file's structure and its digest.
+func checkFile(path string) (*contents, error) {
+	f, err := os.Open(path)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer func() { err = errors.Join(err, db.Close()) }()
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("%w: %v", ErrDamaged, p) // p contains only page numbers and addresses
-		}
-	}()
-	return db.View(func(tx *bbolt.Tx) error {
-		return tx.ForEach(func(bucket []byte, b *bbolt.Bucket) error {
-			return b.ForEach(func(name, _ []byte) error {
-				if string(bucket) == boltVars {
-					s.vars[string(name)] = true
-				}
-				return nil
-			})
-		})
-	})
+	defer f.Close()
+	c := &contents{vars: map[string][]byte{}}
+	info, err := f.Stat()
+	if err != nil || info.Size() == 0 {
+		return c, err
+	}
+	txid, err := boltcheck.Walk(f, info.Size(), c.visit)
+	if err != nil {
+		return nil, err
+	}
+	if c.hasDigest && !c.matches(txid) {
+		return nil, fmt.Errorf("%w: its checksum does not match", ErrDamaged)
+	}
+	return c, boltcheck.CheckLastCommit(f)
+}
+
+func (c *contents) matches(txid uint64) bool {
+	if len(c.stored) != digestSize || !hasChecksum(c.stored) {
+		return false
+	}
+	return bigEndian.Uint64(c.stored) < txid || bytes.Equal(c.stored, encodeDigest(txid, c.digest))
+}
+
+func (c *contents) visit(path []string, key, value []byte) error {
+	isBucket := func(name string) bool { return len(path) == 0 && value == nil && string(key) == name }
+	isIn := func(bucket string) bool { return len(path) == 1 && value != nil && path[0] == bucket }
+	switch {
+	case isIn(bucketLogs) && len(key) == 8:
+		c.digest += recordSum(key, value)
+	case isIn(bucketVars):
+		c.digest += recordSum(key, value)
+		c.vars[string(key)] = bytes.Clone(value)
+	case isIn(bucketDigest) && string(key) == keyDigest:
+		c.stored = value
+	case isBucket(bucketDigest):
+		c.hasDigest = true
+	case !isBucket(bucketLogs) && !isBucket(bucketVars):
+		return fmt.Errorf("%w: it has an unknown record", ErrDamaged)
+	}
+	return nil
 }

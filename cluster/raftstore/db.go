@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
 	"github.com/kmsd/kmsd/internal/durable"
@@ -25,14 +24,13 @@ import (
 type DB struct {
 	path string
 	mu   sync.RWMutex
-	bolt *raftboltdb.BoltStore // guarded by mu
+	bolt *boltStore // guarded by mu
 	// lost is set permanently when it is unknown which file the next start will find. Guarded by
 	// mu.
 	lost    error
 	journal journal
 
 	trackMu sync.Mutex
-	vars    map[string]bool // names of the variables that the file holds; guarded by trackMu
 	// changed is the lowest index at the tail of the log that was written or deleted since the last
 	// call of takeChanged, or 0. Guarded by trackMu.
 	changed uint64
@@ -54,16 +52,16 @@ var (
 // Open moves the entries of a journal that a crash has left to raft.db. It returns ErrDamaged if
 // either file is corrupt, or one is missing that the other requires.
 func Open(dir string) (*DB, error) {
-	s := &DB{path: filepath.Join(dir, fileName), vars: map[string]bool{}}
+	s := &DB{path: filepath.Join(dir, fileName)}
 	s.journal.path = filepath.Join(dir, journalName)
-	if err := errors.Join(s.checkOrphan(), s.readVars()); err != nil {
+	if err := s.checkOrphan(); err != nil {
 		return nil, fmt.Errorf("reading %s: %w", fileName, err)
 	}
 	if err := s.create(); err != nil {
 		return nil, fmt.Errorf("creating %s: %w", fileName, err)
 	}
 	var err error
-	if s.bolt, err = raftboltdb.New(boltOptions(s.path)); err != nil {
+	if s.bolt, err = openBolt(s.path); err != nil {
 		return nil, fmt.Errorf("opening %s: %w", fileName, err)
 	}
 	// An earlier process may have died before it synced the file's directory entry.
@@ -87,7 +85,7 @@ func (s *DB) create() error {
 		return err
 	}
 	defer func() { _ = os.Remove(name) }() // already gone after the rename
-	db, err := bbolt.Open(name, 0o600, boltOptions(name).BoltOptions)
+	db, err := bbolt.Open(name, 0o600, boltOptions())
 	if err != nil {
 		return err
 	}
@@ -103,24 +101,11 @@ func (s *DB) isAbsent() bool {
 	return errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0
 }
 
-func boltOptions(path string) raftboltdb.Options {
-	return raftboltdb.Options{
-		Path: path,
-		BoltOptions: &bbolt.Options{
-			Timeout:        lockWait,
-			FreelistType:   bbolt.FreelistMapType,
-			NoFreelistSync: true, // the freelist is rebuilt at startup; syncing it would slow every write
-		},
-		NoSync:                  false,
-		MsgpackUseNewTimeFormat: true,
-	}
-}
-
 // Path returns the file's path.
 func (s *DB) Path() string { return s.path }
 
 // use runs an operation on the file.
-func (s *DB) use(op func(*raftboltdb.BoltStore) error) error {
+func (s *DB) use(op func(*boltStore) error) error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.lost != nil {
@@ -134,7 +119,7 @@ func (s *DB) log() journaledLog { return journaledLog{&s.journal, s.bolt} }
 
 // useLog runs an operation on the log.
 func (s *DB) useLog(op func(journaledLog) error) error {
-	return s.use(func(*raftboltdb.BoltStore) error { return op(s.log()) })
+	return s.use(func(*boltStore) error { return op(s.log()) })
 }
 
 // FirstIndex implements raft.LogStore.
@@ -210,10 +195,7 @@ func (s *DB) takeChanged() uint64 {
 
 // Set implements raft.StableStore.
 func (s *DB) Set(name, value []byte) error {
-	return s.use(func(b *raftboltdb.BoltStore) error {
-		s.trackVar(name)
-		return b.Set(name, value)
-	})
+	return s.use(func(b *boltStore) error { return b.Set(name, value) })
 }
 
 // Raft stores a vote in two calls: first the term, then the candidate.
@@ -236,34 +218,32 @@ func (s *DB) SetUint64(name []byte, value uint64) error {
 			return err
 		}
 	}
-	return s.use(func(b *raftboltdb.BoltStore) error {
-		s.trackVar(name)
-		return b.SetUint64(name, value)
-	})
-}
-
-func (s *DB) trackVar(name []byte) {
-	s.trackMu.Lock()
-	defer s.trackMu.Unlock()
-	s.vars[string(name)] = true
+	return s.Set(name, bigEndian.AppendUint64(nil, value))
 }
 
 // Get implements raft.StableStore.
 func (s *DB) Get(name []byte) (value []byte, err error) {
-	err = s.use(func(b *raftboltdb.BoltStore) error {
-		value, err = b.Get(name)
-		return err
+	err = s.use(func(b *boltStore) error {
+		stored, ok := b.variables()[string(name)]
+		if !ok {
+			return errNotFound
+		}
+		value = append(value, stored...)
+		return nil
 	})
 	return value, err
 }
 
 // GetUint64 implements raft.StableStore.
 func (s *DB) GetUint64(name []byte) (value uint64, err error) {
-	err = s.use(func(b *raftboltdb.BoltStore) error {
-		value, err = b.GetUint64(name)
-		return err
-	})
-	return value, err
+	stored, err := s.Get(name)
+	if err != nil {
+		return 0, err
+	}
+	if len(stored) != 8 {
+		return 0, fmt.Errorf("%s in %s: %w", name, fileName, ErrDamaged)
+	}
+	return bigEndian.Uint64(stored), nil
 }
 
 // Used returns how many bytes of the file are in use.
@@ -272,8 +252,8 @@ func (s *DB) Used() (bytes uint64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	err = s.use(func(b *raftboltdb.BoltStore) error {
-		bytes = uint64(max(0, info.Size()-int64(b.Stats().FreeAlloc)))
+	err = s.use(func(b *boltStore) error {
+		bytes = uint64(max(0, info.Size()-int64(b.db.Stats().FreeAlloc)))
 		return nil
 	})
 	return bytes, err
@@ -281,9 +261,9 @@ func (s *DB) Used() (bytes uint64, err error) {
 
 // HasVars reports whether Raft has ever used the file.
 func (s *DB) HasVars() bool {
-	s.trackMu.Lock()
-	defer s.trackMu.Unlock()
-	return len(s.vars) > 0
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return len(s.bolt.variables()) > 0
 }
 
 // Close moves the journal's entries to raft.db, unless a write has failed, and closes the files.

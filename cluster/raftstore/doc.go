@@ -1,5 +1,5 @@
 // Package raftstore stores a node's Raft log and Raft's variables, including the term and the vote,
-// in the file raft.db. It builds on raft-boltdb and bbolt. A journal in front of that file makes an
+// in the file raft.db. It builds on bbolt. A journal in front of that file makes an
 // append durable with one sync instead of two (DB.StartJournal).
 //
 // It guarantees the following:
@@ -8,6 +8,7 @@
 //   - While Raft is running, the file can be replaced by a copy that never contained the deleted
 //     data (DB.Rewrite). A crash leaves one of the two files intact, and the term and vote never
 //     roll back.
+//   - Damage to either file is reported as ErrDamaged, and never returned as data.
 //   - A process that crashes between the two writes of a vote has voted for nobody.
 //   - The node is notified of every error, and of a stalled disk on the leader (WatchedLog,
 //     WatchedVars). Raft never sees an error (Start).

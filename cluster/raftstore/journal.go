@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
 // A journal makes appended entries durable with one sync, where bbolt needs two. An append that does
@@ -37,7 +36,7 @@ type journal struct {
 // first entry is always in raft.db.
 type journaledLog struct {
 	*journal
-	bolt *raftboltdb.BoltStore
+	bolt *boltStore
 }
 
 // unmoved returns the pending entries. Readers call it before they read raft.db, so that they cannot

@@ -9,8 +9,6 @@ import (
 	"os"
 	"path/filepath"
 
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-
 	"github.com/kmsd/kmsd/internal/durable"
 )
 
@@ -46,7 +44,6 @@ func (s *DB) StartJournal() error {
 		if err != nil {
 			return err
 		}
-		s.trackVar([]byte(varJournal))
 		if err := l.write(func() error { return l.attach(file, id) }); err != nil {
 			return errors.Join(err, file.Close())
 		}
@@ -123,10 +120,7 @@ func (j *journal) remove() error {
 // recover retires the journal that an earlier process has left. That file is never written again,
 // because some of what can be read from it may not be on the disk.
 func (l journaledLog) recover() error {
-	id, err := l.bolt.Get([]byte(varJournal))
-	if err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {
-		return err
-	}
+	id := l.bolt.variables()[varJournal]
 	if len(id) == 0 {
 		return l.remove()
 	}

@@ -15,11 +15,12 @@ import (
 // big-endian.
 //
 //	header: journalMagic ‖ ID 16
-//	frame:  checksum 4 ‖ length of the entries 4 ‖ entries
+//	frame:  checksum 4 ‖ length of the entries 4 ‖ entries ‖ second checksum 4
 //	entry:  index 8 ‖ term 8 ‖ seconds 8 ‖ nanoseconds 4 ‖ type 1 ‖ length 4 ‖ data ‖ length 4 ‖ extensions
 //
 // The checksum is the CRC-32C of the ID, the length and the entries. The ID is random, so an entry's
-// data cannot pass for a frame.
+// data cannot pass for a frame. The second checksum is the IEEE CRC-32 of the entries. It only confirms
+// a repair, and earlier releases neither write nor read it.
 const (
 	journalMagic = "kmsd raft journal 1\n"
 	idSize       = 16
@@ -27,6 +28,7 @@ const (
 	// journalSize is small because an append that finds the journal full waits for its entries to move.
 	journalSize = (1 + 64) * pageSize
 	frameHead   = 4 + 4
+	frameTail   = 4
 	entryHead   = 8 + 8 + 8 + 4 + 1
 )
 
@@ -49,7 +51,7 @@ func encodeHeader(id []byte) []byte { return pad(append([]byte(journalMagic), id
 
 // frameSize returns the size of the frame for logs, with its padding.
 func frameSize(logs []*raft.Log) int {
-	size := frameHead
+	size := frameHead + frameTail
 	for _, l := range logs {
 		size += entryHead + 4 + len(l.Data) + 4 + len(l.Extensions)
 	}
@@ -64,7 +66,7 @@ func encodeFrame(buf, id []byte, logs []*raft.Log) []byte {
 	}
 	bigEndian.PutUint32(b[4:], uint32(len(b)-frameHead))
 	bigEndian.PutUint32(b, checksum(id, b[4:]))
-	return pad(b)
+	return pad(bigEndian.AppendUint32(b, crc32.ChecksumIEEE(b[frameHead:])))
 }
 
 func appendEntry(b []byte, l *raft.Log) []byte {
@@ -81,7 +83,7 @@ func appendField(b, field []byte) []byte {
 }
 
 // parseJournal returns the entries that follow last, the last index in raft.db. Entries up to last
-// have been moved already. A frame with a wrong checksum is skipped, because it may be partly
+// have been moved already. A frame that is beyond repair is skipped, because it may be partly
 // overwritten or the torn last append. If it was neither, the next frame leaves a gap, which is
 // reported as ErrDamaged.
 func parseJournal(file, id []byte, last uint64) (logs []*raft.Log, err error) {
@@ -90,6 +92,9 @@ func parseJournal(file, id []byte, last uint64) (logs []*raft.Log, err error) {
 	}
 	for at := pageSize; at < len(file); {
 		entries := frameEntries(file[at:], id)
+		if entries == nil {
+			entries = repairFrame(file[at:], id)
+		}
 		at += padded(frameHead + len(entries))
 		for len(entries) > 0 {
 			var l *raft.Log

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
+	"hash/crc32"
 	"os"
 	"slices"
 	"strings"
@@ -48,7 +49,10 @@ func TestJournalGolden(t *testing.T) {
 	golden := journalOf(pages...)
 	written := slices.Concat(raftstore.EncodeHeader(goldenID),
 		raftstore.EncodeFrame(nil, goldenID, goldenLogs[:1]), raftstore.EncodeFrame(nil, goldenID, goldenLogs[1:]))
-	if len(golden) != 266240 || !bytes.Equal(journalOf(written), golden) {
+	for i := 1; i < len(pages); i++ { // the golden file is from before the second checksum
+		pages[i] = binary.BigEndian.AppendUint32(pages[i], crc32.ChecksumIEEE(pages[i][8:]))
+	}
+	if len(golden) != 266240 || !bytes.Equal(journalOf(written), journalOf(pages...)) {
 		t.Error("the format has changed")
 	}
 	for moved := range len(goldenLogs) + 1 {

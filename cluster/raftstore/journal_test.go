@@ -184,7 +184,7 @@ func TestDamagedJournal(t *testing.T) {
 	flip := func(at int) func(string) error {
 		return func(image string) error {
 			file := readJournal(t, image)
-			file[at] ^= 1
+			file[at] ^= 3 // a single bit would be repaired
 			return os.WriteFile(journalPath(image), file, 0o600)
 		}
 	}

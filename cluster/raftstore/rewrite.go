@@ -1,7 +1,6 @@
 package raftstore
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +8,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"github.com/kmsd/kmsd/internal/durable"
 )
@@ -29,7 +27,7 @@ const (
 type rewriter struct {
 	db   *DB
 	path string // of the new file, until it is moved
-	to   *raftboltdb.BoltStore
+	to   *boltStore
 	next uint64 // entries below this index have been copied
 }
 
@@ -63,7 +61,7 @@ func (s *DB) startRewrite() (*rewriter, error) {
 	if err != nil {
 		return nil, err
 	}
-	to, err := raftboltdb.New(boltOptions(path))
+	to, err := openBolt(path)
 	if err != nil {
 		return nil, errors.Join(err, os.Remove(path))
 	}
@@ -187,8 +185,8 @@ func (w *rewriter) complete(ctx context.Context) error {
 	if err := w.trim(old); err != nil {
 		return err
 	}
-	for name := range w.db.vars {
-		if err := copyVar(w.to, old.bolt, []byte(name)); err != nil {
+	for name, value := range old.bolt.variables() {
+		if err := w.to.Set([]byte(name), value); err != nil {
 			return err
 		}
 	}
@@ -220,19 +218,4 @@ func (w *rewriter) trim(old raft.LogStore) error {
 		err = fmt.Errorf("the log is %d to %d, the copy is %d to %d", first, last, from, to)
 	}
 	return err
-}
-
-// copyVar copies a variable unless it is there already.
-func copyVar(to, from *raftboltdb.BoltStore, name []byte) error {
-	value, err := from.Get(name)
-	if errors.Is(err, raftboltdb.ErrKeyNotFound) {
-		return nil // the variable's first write failed
-	}
-	if err != nil {
-		return err
-	}
-	if had, err := to.Get(name); err == nil && bytes.Equal(had, value) {
-		return nil
-	}
-	return to.Set(name, value)
 }

@@ -10,12 +10,12 @@ import (
 
 func TestEveryWriteOfTheLogIsSynced(t *testing.T) {
 	t.Parallel()
-	o := raftstore.BoltOptions(t.TempDir())
-	if o.NoSync || o.BoltOptions.NoSync || o.BoltOptions.NoGrowSync {
+	o := raftstore.BoltOptions()
+	if o.NoSync || o.NoGrowSync {
 		t.Error("the log is written without sync")
 	}
-	if !o.BoltOptions.NoFreelistSync || o.BoltOptions.FreelistType != "hashmap" {
-		t.Errorf("free list: %+v", o.BoltOptions)
+	if !o.NoFreelistSync || o.FreelistType != "hashmap" {
+		t.Errorf("free list: %+v", o)
 	}
 }
 

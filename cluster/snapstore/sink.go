@@ -26,12 +26,6 @@ const (
 	spaceCheckBytes = 4 << 20
 )
 
-// metaFile is meta.json, as Raft's store reads it.
-type metaFile struct {
-	raft.SnapshotMeta
-	CRC []byte
-}
-
 // A File is the file that a snapshot is written to.
 type File interface {
 	io.WriteCloser
@@ -198,6 +192,7 @@ func (k *sink) complete() error {
 		}
 	}
 	k.meta.CRC = k.sum.Sum(nil)
+	k.meta.MetaCRC = k.meta.checksum()
 	text, err := json.Marshal(k.meta)
 	if err != nil {
 		return err

@@ -1,7 +1,6 @@
 package snapstore
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -9,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -105,6 +105,16 @@ func (s *Store) List() ([]*raft.SnapshotMeta, error) {
 	if err != nil {
 		return nil, err
 	}
+	all = slices.DeleteFunc(all, func(meta *raft.SnapshotMeta) bool {
+		err := s.checkMeta(meta.ID)
+		if err == nil || !IsDamage(err) {
+			return false
+		}
+		if !errors.Is(err, fs.ErrNotExist) { // it may just have been removed
+			s.Condemn(meta.ID, err)
+		}
+		return true
+	})
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var good []*raft.SnapshotMeta
@@ -128,7 +138,7 @@ func (d *Damage) Add(id string, err error) {
 	d.Err, d.UpTo = errors.Join(d.Err, err), max(d.UpTo, index)
 }
 
-// Unlisted adds to d the snapshots that Raft's store skips because their meta.json is unreadable. A
+// Unlisted adds to d the snapshots that List skips because their meta.json is damaged. A
 // permission error is returned instead, because such a snapshot may be intact.
 func (s *Store) Unlisted(d *Damage) error {
 	entries, err := os.ReadDir(s.dir)
@@ -139,10 +149,7 @@ func (s *Store) Unlisted(d *Damage) error {
 		if _, ok := indexOf(e.Name()); !ok || strings.HasSuffix(e.Name(), unfinished) {
 			continue
 		}
-		text, err := os.ReadFile(filepath.Join(s.dir, e.Name(), metaName))
-		if err == nil {
-			err = json.Unmarshal(text, new(metaFile))
-		}
+		err := s.checkMeta(e.Name())
 		if err == nil {
 			continue
 		}

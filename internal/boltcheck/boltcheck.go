@@ -1,4 +1,7 @@
-package usage
+// Package boltcheck checks the structure of a bbolt file before bbolt opens it.
+//
+// Trust: the file may contain anything. The check detects accidents, not an attacker who can write it.
+package boltcheck
 
 import (
 	"bytes"
@@ -33,16 +36,16 @@ const (
 
 var native = binary.NativeEndian
 
-// errDamaged is wrapped by errors about the content of the file, as opposed to those of the system.
-var errDamaged = errors.New("the file is damaged")
+// ErrDamaged is wrapped by errors about the content of the file, as opposed to those of the system.
+var ErrDamaged = errors.New("the file is damaged")
 
 func damaged(format string, args ...any) error {
-	return fmt.Errorf("%w: %s", errDamaged, fmt.Sprintf(format, args...))
+	return fmt.Errorf("%w: %s", ErrDamaged, fmt.Sprintf(format, args...))
 }
 
-// A visitor is called for each entry of a file, with the names of the enclosing buckets. The value
+// A Visitor is called for each entry of a file, with the names of the enclosing buckets. The value
 // of a bucket is nil.
-type visitor func(path []string, key, value []byte) error
+type Visitor func(path []string, key, value []byte) error
 
 // boltMeta holds the fields of a meta page.
 type boltMeta struct{ pageSize, root, freelist, pages, txid uint64 }
@@ -52,11 +55,11 @@ type pageWalk struct {
 	boltMeta
 	file  io.ReaderAt
 	used  []bool // by page id
-	visit visitor
+	visit Visitor
 }
 
-// walkPages checks the structure of a bbolt file and returns the id of its last transaction.
-func walkPages(file io.ReaderAt, size int64, visit visitor) (txid uint64, err error) {
+// Walk checks the structure of a bbolt file and returns the id of its last transaction.
+func Walk(file io.ReaderAt, size int64, visit Visitor) (txid uint64, err error) {
 	meta, err := newestMeta(file)
 	if err != nil {
 		return 0, err
@@ -97,6 +100,10 @@ func readMeta(file io.ReaderAt, at uint64) (boltMeta, error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return boltMeta{}, err
 	}
+	return parseMeta(b), nil
+}
+
+func parseMeta(b []byte) boltMeta {
 	sum := fnv.New64a()
 	sum.Write(b[:56])
 	m := boltMeta{
@@ -105,9 +112,31 @@ func readMeta(file io.ReaderAt, at uint64) (boltMeta, error) {
 	}
 	valid := native.Uint32(b) == boltMagic && native.Uint32(b[4:]) == boltVersion && native.Uint64(b[56:]) == sum.Sum64()
 	if !valid || m.pageSize < minPageSize || m.pageSize > maxPageSize {
-		return boltMeta{}, nil
+		return boltMeta{}
 	}
-	return m, nil
+	return m
+}
+
+// CheckLastCommit returns ErrDamaged if the meta page of the last transaction may be damaged. bbolt would
+// silently continue from the transaction before it.
+func CheckLastCommit(file io.ReaderAt) error {
+	meta, err := newestMeta(file)
+	if err != nil {
+		return err
+	}
+	other := make([]byte, metaSize)
+	if _, err := file.ReadAt(other, int64((meta.txid+1)%2*meta.pageSize)+headerSize); err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
+	claimed := native.Uint64(other[48:])
+	isValidAs := func(txid uint64) bool {
+		native.PutUint64(other[48:], txid)
+		return parseMeta(other).pageSize != 0
+	}
+	if isValidAs(meta.txid-1) || claimed == meta.txid-1 && !isValidAs(meta.txid+1) {
+		return nil
+	}
+	return damaged("the meta page of its last transaction is invalid")
 }
 
 // claim marks a page as used, which no other part of the file may do as well.

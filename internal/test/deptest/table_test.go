@@ -79,7 +79,7 @@ var imports = map[string][]string{
 	"cluster/gossip":      {"cluster/trust"}, // its tests run over real handshakes
 	"cluster/lease":       {},
 	"cluster/peernet":     {"cluster/trust", "internal/directtcp"},
-	"cluster/raftstore":   {"internal/durable"},
+	"cluster/raftstore":   {"internal/boltcheck", "internal/durable"},
 	"cluster/snapstore":   {"internal/durable"},
 	"cluster/trust":       {"crypto", "kms", "internal/durable"},
 	"backup":              {"crypto", "fsm"},
@@ -91,7 +91,7 @@ var imports = map[string][]string{
 	"audit":               {"kms", "internal/durable", "internal/volume"},
 	"audit/nodelogs":      {"audit", "internal/volume"},
 	"trail":               {"audit"},
-	"usage":               {"trail", "audit", "fsm", "kms", "wire/admin"},
+	"usage":               {"internal/boltcheck", "trail", "audit", "fsm", "kms", "wire/admin"},
 	"crypto":              {"kms"},
 	"crypto/attestation":  {"crypto", "kms"},
 	"crypto/seal":         {"kms", "internal/durable"},
@@ -134,10 +134,11 @@ var imports = map[string][]string{
 	"internal/rotation/endpoint": {},
 	"internal/rotation/schedule": {},
 
-	"internal/textfile": {},
-	"internal/version":  {},
-	"internal/doctor":   {"audit", "audit/nodelogs", "internal/safetext", "internal/volume", "wire/admin"},
-	"internal/volume":   {"internal/durable"},
+	"internal/textfile":  {},
+	"internal/version":   {},
+	"internal/doctor":    {"audit", "audit/nodelogs", "internal/safetext", "internal/volume", "wire/admin"},
+	"internal/boltcheck": {},
+	"internal/volume":    {"internal/durable"},
 	// The generator of the packages under wire.
 	"internal/wiregen": {},
 	// Packages that only tests import.
@@ -214,8 +215,8 @@ var libraries = map[string][]string{
 	"github.com/go-jose/go-jose/v4": {"webidentity", "internal/kube"},
 	"github.com/gorilla/mux":        {"httpapi"},
 	"github.com/hashicorp/go-hclog": {"cluster", "cluster/peernet", "cluster/snapstore"},
-	// memberlist's own encoding, used to validate its input.
-	"github.com/hashicorp/go-msgpack/v2":  {"cluster/gossip"},
+	// memberlist's own encoding, used to validate its input, and the encoding of entries in raft.db.
+	"github.com/hashicorp/go-msgpack/v2":  {"cluster/gossip", "cluster/raftstore"},
 	"github.com/hashicorp/memberlist":     {"cluster/gossip"},
 	"github.com/hashicorp/raft":           {"cluster", "cluster/peernet", "cluster/raftstore", "cluster/snapstore"},
 	"github.com/hashicorp/raft-boltdb/v2": {"cluster/raftstore"},

@@ -1,0 +1,137 @@
+package raftstore_test
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+
+	"github.com/kmsd/kmsd/cluster/raftstore"
+	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/internal/test/sweep"
+)
+
+type store interface {
+	raft.LogStore
+	raft.StableStore
+}
+
+func vote(t *testing.T, db store, term uint64) {
+	t.Helper()
+	must(t, db.SetUint64([]byte("CurrentTerm"), term))
+	must(t, db.Set([]byte("LastVoteCand"), []byte("candidate")))
+}
+
+var errDiffers = errors.New("the content has changed unnoticed")
+
+// compare returns an error unless the store has exactly these entries and the vote.
+func compare(db store, logs []*raft.Log, term uint64) error {
+	first, last, err := raftstore.Bounds(db)
+	stored, _ := db.GetUint64([]byte("CurrentTerm"))
+	candidate, _ := db.Get([]byte("LastVoteCand"))
+	if first != logs[0].Index || last != logs[len(logs)-1].Index || stored != term || string(candidate) != "candidate" {
+		return errDiffers
+	}
+	for _, want := range logs {
+		var got raft.Log
+		if err := db.GetLog(want.Index, &got); err != nil {
+			return err
+		}
+		if !sameEntry(&got, want) {
+			return errDiffers
+		}
+	}
+	return err
+}
+
+// usedBits lists the bits of a file, except those within long runs of zeros.
+func usedBits(file []byte) (bits []int) {
+	for bit := range 8 * len(file) {
+		if near := file[max(0, bit/8-8):min(len(file), bit/8+8)]; bytes.Count(near, []byte{0}) < len(near) {
+			bits = append(bits, bit)
+		}
+	}
+	return bits
+}
+
+// After a crash, any flipped bit is either harmless or reported. The last transaction is a vote.
+func TestFlippedBits(t *testing.T) {
+	t.Parallel()
+	dir := memnet.TempDir(t)
+	db := openJournaled(t, dir)
+	var logs []*raft.Log
+	for i := range uint64(42) {
+		logs = append(logs, entry(i+1, 1, 20))
+	}
+	must(t, errors.Join(db.StoreLogs(logs[:40]), db.DeleteRange(1, 2), db.StoreLog(logs[40]), db.StoreLog(logs[41])))
+	vote(t, db, 7)
+	bolt, err := os.ReadFile(db.Path())
+	journal := readJournal(t, dir)
+	must(t, errors.Join(err, db.Close()))
+	for name, part := range map[string][]byte{"meta pages": bolt[:2*os.Getpagesize()], "other pages": bolt[2*os.Getpagesize():], "journal": journal} {
+		for _, bit := range sweep.Sample(t, usedBits(part), 200) {
+			part[bit/8] ^= 1 << (bit % 8)
+			must(t, errors.Join(os.WriteFile(db.Path(), bolt, 0o600), os.WriteFile(journalPath(dir), journal, 0o600)))
+			part[bit/8] ^= 1 << (bit % 8)
+			flipped, err := raftstore.Open(dir)
+			if err == nil {
+				err = compare(flipped, logs[2:], 7)
+				must(t, flipped.Close())
+			}
+			if err != nil && !errors.Is(err, raftstore.ErrDamaged) {
+				t.Fatalf("%s, bit %d of byte %d: %v", name, bit%8, bit/8, err)
+			}
+		}
+	}
+}
+
+// A leader must not send a damaged entry to the others, and a rewrite must not give it a new checksum.
+func TestEntryIsDamagedWhileOpen(t *testing.T) {
+	t.Parallel()
+	db := open(t, memnet.TempDir(t))
+	must(t, db.StoreLog(&raft.Log{Index: 1, Term: 1, Data: []byte("sealed")}))
+	text, err := os.ReadFile(db.Path())
+	file, other := os.OpenFile(db.Path(), os.O_WRONLY, 0)
+	must(t, errors.Join(err, other))
+	_, err = file.WriteAt([]byte("S"), int64(bytes.Index(text, []byte("sealed"))))
+	must(t, errors.Join(err, file.Close()))
+	_, err = db.Rewrite(t.Context(), func(string) error { return nil })
+	if read := db.GetLog(1, new(raft.Log)); !errors.Is(read, raftstore.ErrDamaged) || !errors.Is(err, raftstore.ErrDamaged) {
+		t.Errorf("GetLog: %v; Rewrite: %v", read, err)
+	}
+	must(t, db.Close())
+}
+
+// Earlier releases use raft-boltdb. They and this one can take turns with a file.
+func TestEarlierReleasesShareTheFile(t *testing.T) {
+	t.Parallel()
+	dir := memnet.TempDir(t)
+	var logs []*raft.Log
+	turn := func(db store) {
+		term := uint64(len(logs))
+		if term > 0 {
+			must(t, compare(db, logs, term))
+		}
+		next := *goldenLogs[term%3]
+		next.Index = term + 1
+		logs = append(logs, &next)
+		must(t, db.StoreLogs(logs[max(term, 1)-1:]))
+		vote(t, db, term+1)
+	}
+	for range 4 {
+		earlier, err := raftboltdb.New(raftboltdb.Options{
+			Path: filepath.Join(dir, "raft.db"), BoltOptions: raftstore.BoltOptions(), MsgpackUseNewTimeFormat: true,
+		})
+		must(t, err)
+		turn(earlier)
+		must(t, earlier.Close())
+		db := open(t, dir)
+		turn(db)
+		must(t, db.Close())
+		wantStored(t, dir, logs)
+	}
+}
