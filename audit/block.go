@@ -77,7 +77,8 @@ func describeLines(lines []byte) blockHeader {
 	first, _, _ := bytes.Cut(text, []byte("\n"))
 	last, _ := MarkOf(text[bytes.LastIndexByte(text, '\n')+1:])
 	h := blockHeader{Last: last.Seq, Hash: last.Hash, Time: eventTime(first), LinesSize: uint32(len(lines))}
-	h.First, h.Prev, _ = parseLink(first) // without a link, First is 0 and ParseBlock refuses the block
+	h.First, _ = lineSeq(first)     // without a link, First is 0 and ParseBlock refuses the block
+	_, h.Prev, _ = parseLink(first) // the receiver detects a damaged hash
 	return h
 }
 

@@ -2,6 +2,7 @@ package audit
 
 import (
 	"bufio"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -48,6 +49,9 @@ func (f *blockFile) next() (*Block, error) {
 		return nil, err
 	}
 	h, err := parseBlockHeader(f.data)
+	if err != nil && f.skipToHeader() {
+		return nil, errBlock
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -56,6 +60,24 @@ func (f *blockFile) next() (*Block, error) {
 	}
 	f.offset += h.size()
 	return ParseBlock(f.data)
+}
+
+// skipToHeader moves from a damaged header to that of the next block, if there is one.
+func (f *blockFile) skipToHeader() bool {
+	in := bufio.NewReader(io.NewSectionReader(f.file, f.offset, maxBlockFile))
+	for at := f.offset; ; at++ {
+		data, err := in.Peek(blockHeaderSize)
+		if err != nil {
+			return false
+		}
+		if binary.LittleEndian.Uint32(data) == blockMagic {
+			if _, err := parseBlockHeader(data); err == nil {
+				f.offset = at
+				return true
+			}
+		}
+		_, _ = in.Discard(1) // cannot fail
+	}
 }
 
 // load reads the first size bytes of the next block into data.

@@ -16,14 +16,25 @@ import (
 // open opens a file for reading and decompresses it if necessary, even if it was compressed after
 // it was listed.
 func (f logFile) open(dir string) (io.ReadCloser, error) {
+	in, err := f.openStored(dir)
+	if err != nil {
+		return nil, err
+	}
+	return f.decompress(in)
+}
+
+// openStored opens the file as it is on disk, and notes if it has been compressed meanwhile.
+func (f *logFile) openStored(dir string) (*os.File, error) {
 	in, err := os.Open(filepath.Join(dir, f.name))
 	if errors.Is(err, fs.ErrNotExist) && !f.compressed {
 		f.compressed = true
 		in, err = os.Open(filepath.Join(dir, f.name+gzipSuffix))
 	}
-	if err != nil {
-		return nil, err
-	}
+	return in, err
+}
+
+// decompress returns the lines of in, and takes ownership of it.
+func (f logFile) decompress(in *os.File) (io.ReadCloser, error) {
 	if f.blocks {
 		return &blockFile{file: in}, nil
 	}

@@ -7,7 +7,7 @@
 // kernel has the line, and every line contains its sequence number and the SHA-256 of the previous
 // line. Closed files are compressed with gzip in the background, and the oldest are deleted
 // according to the retention limits. A retention record is written first, so that the chain can be
-// verified from its new start. Verify walks such a directory and reports the first break. A Reader
+// verified from its new start. Verify walks such a directory and reports its breaks. A Reader
 // returns the lines in order and can follow a log that is being written: Log.Wait waits for more
 // lines, and a Hold keeps unread lines from being deleted.
 //

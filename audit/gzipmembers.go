@@ -14,8 +14,9 @@ import (
 // field in a member's header gives the member's length, so that a reader can skip it.
 const (
 	memberSize   = 1 << 20
-	memberField  = "KM\x08\x00" // the field's name and the length of its value
-	memberLength = 16           // offset of the value: 8 bytes, little-endian
+	maxMember    = 4 * memberSize // bounds a member and its lines
+	memberField  = "KM\x08\x00"   // the field's name and the length of its value
+	memberLength = 16             // offset of the value: 8 bytes, little-endian
 	memberHead   = memberLength + 8
 )
 
@@ -73,36 +74,101 @@ func (w *memberWriter) flush(lines []byte) error {
 	return err
 }
 
+// memberSizeAt returns the length that the header of a member gives, or 0.
+func memberSizeAt(f *os.File, at int64) int64 {
+	head := make([]byte, memberHead)
+	if _, err := f.ReadAt(head, at); err != nil || string(head[12:memberLength]) != memberField {
+		return 0
+	}
+	size := binary.LittleEndian.Uint64(head[memberLength:])
+	if size < memberHead || size > maxMember {
+		return 0
+	}
+	return int64(size)
+}
+
 // members returns the offsets of the gzip members in a compressed file. It stops at the first one
 // without a length field.
 func members(f *os.File) (starts []int64) {
-	head := make([]byte, memberHead)
 	for at := int64(0); ; {
-		if _, err := f.ReadAt(head, at); err != nil || string(head[12:memberLength]) != memberField {
-			return starts
-		}
-		size := binary.LittleEndian.Uint64(head[memberLength:])
-		if size < memberHead || size > 4*memberSize {
+		size := memberSizeAt(f, at)
+		if size == 0 {
 			return starts
 		}
 		starts = append(starts, at)
-		at += int64(size)
+		at += size
 	}
 }
 
-// seek moves to the last member whose first line is at or before seq.
-func (u *gzipFile) seek(seq uint64) error {
-	starts := members(u.file)
+// openIntact is like open, but damage in a compressed file costs only the member that it is in.
+func (f logFile) openIntact(dir string) (io.ReadCloser, error) {
+	in, err := f.openStored(dir)
+	if err != nil {
+		return nil, err
+	}
+	if f.compressed && !f.blocks && memberSizeAt(in, 0) > 0 {
+		return &memberFile{file: in}, nil
+	}
+	return f.decompress(in)
+}
+
+// A memberFile returns the lines of a member only after verifying its checksum, because damaged
+// data decompresses to plausible lines. After errBlock, reading continues with the next member.
+type memberFile struct {
+	file   *os.File
+	offset int64 // of the next member
+	text   gzip.Reader
+	unread bytes.Buffer
+}
+
+// Read implements io.Reader.
+func (f *memberFile) Read(p []byte) (int, error) {
+	if f.unread.Len() == 0 {
+		if err := f.load(); err != nil {
+			return 0, err
+		}
+	}
+	return f.unread.Read(p)
+}
+
+// Close implements io.Closer.
+func (f *memberFile) Close() error { return f.file.Close() }
+
+// load decompresses the next member.
+func (f *memberFile) load() error {
+	section := io.NewSectionReader(f.file, f.offset, maxMember)
+	in := bufio.NewReader(section)
+	err := f.text.Reset(in)
+	if err == nil {
+		f.text.Multistream(false)
+		_, err = f.unread.ReadFrom(io.LimitReader(&f.text, maxMember))
+	}
+	if err == nil && f.unread.Len() < maxMember {
+		read, _ := section.Seek(0, io.SeekCurrent) // cannot fail
+		f.offset += read - int64(in.Buffered())    // no checksum covers the length field
+		return nil
+	}
+	f.unread.Reset()
+	if size := memberSizeAt(f.file, f.offset); size > 0 && (err == nil || isDamage(err)) {
+		f.offset += size
+		return errBlock
+	}
+	return err
+}
+
+// seek moves to the last member whose first line is at or before seq, and reports whether it has
+// moved. If it meets damage, it stays at the start.
+func (f *memberFile) seek(seq uint64) bool {
+	starts := members(f.file)
 	low, high := 0, len(starts) // invariant: member low starts at or before seq
 	for high-low > 1 {
 		middle := low + (high-low)/2
-		text, err := gzip.NewReader(io.NewSectionReader(u.file, starts[middle], 4*memberSize))
-		if err != nil {
-			return nil // the damage is reported when that part is read
+		if f.text.Reset(io.NewSectionReader(f.file, starts[middle], maxMember)) != nil {
+			return false
 		}
-		line, err := bufio.NewReaderSize(text, maxLine).ReadSlice('\n')
+		line, err := bufio.NewReaderSize(&f.text, maxLine).ReadSlice('\n')
 		if err != nil {
-			return nil
+			return false
 		}
 		if at, ok := lineSeq(line[:len(line)-1]); ok && at <= seq {
 			low = middle
@@ -111,10 +177,10 @@ func (u *gzipFile) seek(seq uint64) error {
 		}
 	}
 	if low == 0 {
-		return nil
+		return false
 	}
-	if _, err := u.file.Seek(starts[low], io.SeekStart); err != nil {
-		return err
+	if f.offset = starts[low]; f.load() != nil {
+		f.offset = 0
 	}
-	return u.Reset(u.file)
+	return f.offset > 0
 }

@@ -17,6 +17,8 @@ type lines struct {
 	offset int64  // of the next line, in bytes
 	buf    []byte // data read ahead; the next line begins at start
 	start  int
+	expect uint64 // the sequence number that the next line should have; 0 if it is unknown
+	closed bool   // another file follows, so no crash has left anything in this one
 }
 
 // next returns the next line without its newline, valid until the next call. It returns io.EOF if
@@ -27,7 +29,7 @@ func (l *lines) next() ([]byte, error) {
 		rest := l.buf[l.start:]
 		if n := bytes.IndexByte(rest[seen:], '\n'); n >= 0 {
 			line := rest[:seen+n]
-			if bytes.IndexByte(line, 0) >= 0 { // blocks that did not reach the disk
+			if !l.closed && hasHole(rest[:seen+n+1], l.offset) {
 				return nil, l.rewind()
 			}
 			return line, nil
@@ -37,7 +39,9 @@ func (l *lines) next() ([]byte, error) {
 			return nil, l.rewind()
 		}
 		switch err := l.fill(); {
-		case err == nil, errors.Is(err, errBlock): // the lines of that block are missing
+		case err == nil:
+		case errors.Is(err, errBlock): // the lines of that block are missing
+			l.expect = 0
 		case isDamage(err): // io.EOF, too
 			return nil, l.rewind()
 		default:
@@ -50,6 +54,39 @@ func (l *lines) next() ([]byte, error) {
 func (l *lines) take(line []byte) {
 	l.start += len(line) + 1
 	l.offset += int64(len(line) + 1)
+	if l.expect > 0 {
+		l.expect++
+	}
+}
+
+// number returns the sequence number of the line that next returned, or false if the line has
+// none that can be trusted. An unexpected number counts only if the following line confirms it.
+// Reading that line may move this one, so it is returned again.
+func (l *lines) number(line []byte) (_ []byte, seq uint64, ok bool) {
+	seq, ok = lineSeq(line)
+	ok = ok && bytes.IndexByte(line, 0) < 0
+	if ok && l.expect > 0 && seq != l.expect {
+		following, _ := lineSeq(l.peek(len(line) + 1))
+		line, ok = l.buf[l.start:][:len(line)], following == seq+1
+	}
+	if !ok {
+		seq = 0
+	}
+	l.expect = seq
+	return line, seq, ok
+}
+
+// peek returns the line that starts skip bytes ahead, or nil.
+func (l *lines) peek(skip int) []byte {
+	for {
+		line, _, complete := bytes.Cut(l.buf[l.start+skip:], []byte("\n"))
+		if complete {
+			return line
+		}
+		if len(line) >= maxLine || l.fill() != nil {
+			return nil
+		}
+	}
 }
 
 // fill reads more data into the buffer.

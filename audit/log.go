@@ -119,6 +119,7 @@ type Log struct {
 	merged         uint64                   // owned by maintainFiles: the first line of the last file that mergeFiles has handled
 	evicted        time.Time                // owned by maintainFiles: when Keep.Bytes last deleted files
 	eviction       atomic.Pointer[Eviction] // nil: none is expected
+	breaks         atomic.Pointer[[]string] // see Breaks
 	write          stall
 	fsync          stall
 
@@ -151,7 +152,8 @@ const maxPooledLine = 16 << 10
 
 // Open opens the log in cfg.Dir, or creates it. It checks the newest file and continues the chain
 // after its last complete record. Anything that a crash left after that record is moved to a
-// separate file. Open fails with a *BreakError if the newest file was modified, and also fails if
+// separate file. If the newest file is damaged or was modified, it stays as it is for Verify to
+// report, and the log continues in a new file; see Log.Breaks. Open fails if
 // another Log is using the directory. If the volume is not writable, for example because less than
 // 16 MiB is free, the Log opens but refuses records until Reopen succeeds.
 func Open(cfg Config) (*Log, error) {
@@ -167,6 +169,7 @@ func Open(cfg Config) (*Log, error) {
 	if err := l.acquire(); err != nil {
 		return nil, fmt.Errorf("opening audit log: %w", err)
 	}
+	l.loadBreaks()
 	go l.run()
 	if !l.cfg.Sync {
 		l.background.Go(l.syncEvery)

@@ -49,7 +49,8 @@ type linked struct {
 }
 
 // OpenMirror opens the copy in cfg.Dir, or creates it. cfg.Dir is required; Keep, Now,
-// MaxFileBytes, Logger and Room are also used. The errors are those of Open.
+// MaxFileBytes, Logger and Room are also used. The errors are those of Open, and a *BreakError if
+// the newest file is damaged.
 func OpenMirror(cfg Config) (*Mirror, error) {
 	cfg = Config{Dir: cfg.Dir, Keep: cfg.Keep, Now: cfg.Now, MaxFileBytes: cfg.MaxFileBytes, Logger: cfg.Logger, Room: cfg.Room,
 		SyncInterval: mirrorSync, mirror: true}
@@ -77,7 +78,11 @@ func (l *Log) findResumePoint() (resumePoint, error) {
 	if l.cfg.mirror {
 		return resumeMirror(l.cfg.Dir, l.cfg.Logger)
 	}
-	return findResumePoint(l.cfg.Dir, l.cfg.Logger)
+	p, err := findResumePoint(l.cfg.Dir, l.cfg.Logger)
+	if broken, ok := errors.AsType[*BreakError](err); ok {
+		return l.resumeAfterBreak(broken)
+	}
+	return p, err
 }
 
 // resumeMirror is findResumePoint for a copy. Its newest file is removed if it is empty, perhaps

@@ -133,7 +133,7 @@ func extractAll(ctx context.Context, dir string, list []fileRange, toDir string)
 // extract writes some lines of a file to a file in toDir that is named after the first of them.
 // Blocks stay blocks; other lines are written uncompressed.
 func extract(dir string, f logFile, r lineRange, toDir string) error {
-	in, err := f.open(dir)
+	in, err := f.openIntact(dir)
 	if err != nil {
 		return err
 	}
@@ -159,13 +159,13 @@ func extract(dir string, f logFile, r lineRange, toDir string) error {
 }
 
 func (r lineRange) copyLines(out io.Writer, in io.Reader) error {
-	text := &lines{in: io.NopCloser(in)}
+	text := &lines{in: io.NopCloser(in), closed: true}
 	for {
 		line, err := text.next()
 		if err != nil && err != io.EOF {
 			return err
 		}
-		seq, ok := lineSeq(line)
+		line, seq, ok := text.number(line)
 		if err == io.EOF || ok && seq >= r.until {
 			return nil
 		}

@@ -15,7 +15,8 @@ import (
 // A Reader returns the lines of a log in order, whether or not any process is still writing it. It
 // is not safe for concurrent use.
 //
-// It does not verify the chain; see Verify. Lines that are not records are skipped.
+// It does not verify the chain; see Verify. It skips lines that are not records or whose sequence
+// number is damaged, and compressed data with a wrong checksum.
 type Reader struct {
 	dir   string
 	after Mark   // the last line returned; its hash is set only until the reader has found that line
@@ -24,7 +25,6 @@ type Reader struct {
 	file    logFile // the current file, or the last one read
 	lines   *lines  // reads that file; nil if none is open
 	seeking bool    // lines up to and including after are being skipped
-	ended   bool    // another file follows, so this one will not grow
 	listed  time.Time
 }
 
@@ -74,7 +74,7 @@ func (r *Reader) Next() (line []byte, seq uint64, err error) {
 		if err != nil {
 			return nil, 0, err
 		}
-		seq, ok := lineSeq(line)
+		line, seq, ok := r.lines.number(line)
 		switch {
 		case !ok, r.seeking && seq < r.after.Seq:
 			r.lines.take(line)
@@ -173,7 +173,7 @@ func (r *Reader) following(files []logFile) int {
 
 // enter starts reading a file.
 func (r *Reader) enter(f logFile) error {
-	in, err := f.open(r.dir)
+	in, err := f.openIntact(r.dir)
 	if isDamage(err) { // the lines of this file are missing
 		in, err = io.NopCloser(strings.NewReader("")), nil
 	}
@@ -183,7 +183,7 @@ func (r *Reader) enter(f logFile) error {
 	if r.lines != nil {
 		_ = r.lines.in.Close() // nothing was written
 	}
-	r.file, r.lines, r.ended, r.listed = f, &lines{in: in}, false, time.Time{}
+	r.file, r.lines, r.listed = f, &lines{in: in, expect: f.first}, time.Time{}
 	if r.seeking && r.after.Seq > f.first {
 		if err := r.lines.seek(r.after.Seq); !isDamage(err) { // damage is found again when reading
 			return err
@@ -195,7 +195,7 @@ func (r *Reader) enter(f logFile) error {
 // atEOF handles the end of a file. It returns io.EOF if there is nothing more yet, or nil if the
 // caller should read again.
 func (r *Reader) atEOF() error {
-	if r.ended {
+	if r.lines.closed {
 		err := r.lines.in.Close()
 		r.lines = nil
 		return err
@@ -213,7 +213,7 @@ func (r *Reader) atEOF() error {
 	next := r.following(files)
 	switch {
 	case next < len(files):
-		r.ended = true // read once more: lines may have been added before the next file was created
+		r.lines.closed = true // read once more: lines may have been added before the next file was created
 		return nil
 	case next > 0 && files[next-1].plain() != r.file.plain(): // the file is gone
 		for _, f := range files {

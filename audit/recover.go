@@ -22,8 +22,8 @@ type resumePoint struct {
 
 // findResumePoint checks the log's newest file and returns where to continue. Anything that a crash
 // can leave after the last good line (an unfinished line, or blocks that never reached the disk and
-// read as zeros) is moved to a separate file. Any other break is a *BreakError: the file was
-// modified, and continuing would bury the evidence.
+// read as zeros) is moved to a separate file. Any other break is a *BreakError: the file is
+// damaged or was modified.
 func findResumePoint(dir string, log *slog.Logger) (resumePoint, error) {
 	files, err := listFiles(dir)
 	if err != nil || len(files) == 0 {

@@ -68,7 +68,7 @@ func TestHoleInTail(t *testing.T) {
 	b := read(t, path)
 	lines := bytes.SplitAfter(b, []byte("\n"))
 	at := len(lines[0]) + len(lines[1]) + 7
-	clear(b[at : at+300])
+	clear(b[at : at+512])
 	write(t, path, b)
 	wantBreak(t, dir, path, 3)
 	l := open(t, audit.Config{Dir: dir})
@@ -95,8 +95,8 @@ func TestTornTwice(t *testing.T) {
 	}
 }
 
-// Open continues nothing that was changed: it would bury the evidence.
-func TestOpenRefusesChangedFile(t *testing.T) {
+// Open continues after a file that was changed, and keeps the evidence.
+func TestOpenKeepsChangedFile(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(t *testing.T, dir string, paths []string){
 		"changed line": func(t *testing.T, _ string, paths []string) {
@@ -127,9 +127,14 @@ func TestOpenRefusesChangedFile(t *testing.T) {
 				t.Fatalf("%d files", len(paths))
 			}
 			change(t, dir, paths[len(paths)-2:])
-			var broken *audit.BreakError
-			if _, err := audit.Open(audit.Config{Dir: dir}); !errors.As(err, &broken) {
-				t.Errorf("Open: %v, want a BreakError", err)
+			before := content(t, dir)
+			l := open(t, audit.Config{Dir: dir})
+			appendRecords(t, l, 6, 7)
+			if _, err := audit.Verify(dir); !errors.As(err, new(*audit.BreakError)) || len(l.Breaks()) != 1 {
+				t.Errorf("Verify: %v, with the breaks %q", err, l.Breaks())
+			}
+			if !bytes.HasPrefix(content(t, dir), before) {
+				t.Error("the files were changed")
 			}
 		})
 	}

@@ -1,7 +1,6 @@
 package audit
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -39,7 +38,7 @@ const (
 func (l *Log) maintainFiles() {
 	var lastLogged string
 	for pause := maintainEvery; l.sleep(pause); {
-		err := l.maintain()
+		err := errors.Join(l.recordBreaks(), l.maintain())
 		l.forecastEviction()
 		pause = maintainEvery
 		if err != nil {
@@ -141,7 +140,7 @@ func (l *Log) deleteOldest(count func(files []logFile) int) error {
 		return nil
 	}
 	if !l.cfg.mirror {
-		if announcedStart, err := l.recordStart(files[0].first, files[n]); !announcedStart {
+		if announcedStart, err := l.recordStart(files[0].first, files[n-1], files[n]); !announcedStart {
 			return err
 		}
 	}
@@ -157,22 +156,13 @@ func (l *Log) deleteOldest(count func(files []logFile) int) error {
 // recordStart durably writes the retention record, which says that the log now starts with the file
 // first instead of the line before. It reports whether it did. False without an error means that
 // the record cannot be written yet.
-func (l *Log) recordStart(before uint64, first logFile) (bool, error) {
+func (l *Log) recordStart(before uint64, previous, first logFile) (bool, error) {
 	if l.announcedStart == first.first { // already recorded, but not all files could be deleted
 		return true, nil
 	}
-	b := logStart{seq: first.first}
-	in, err := first.open(l.cfg.Dir)
+	b, err := startOf(l.cfg.Dir, previous, first)
 	if err != nil {
 		return false, err
-	}
-	defer in.Close()
-	line, err := bufio.NewReaderSize(in, maxLine).ReadSlice('\n')
-	if err != nil {
-		return false, fmt.Errorf("reading audit file %s: %w", first.name, err)
-	}
-	if _, b.prev, err = parseLink(line[:len(line)-1]); err != nil {
-		return false, &BreakError{File: first.name, Line: 1, Reason: err}
 	}
 	r := l.cfg.OwnEvent()
 	if r == nil {

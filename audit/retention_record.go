@@ -25,6 +25,27 @@ type logStart struct {
 	prev [32]byte // the previous line's hash, as the first line gives it
 }
 
+// startOf returns the start of a log that begins with the file first. If its first line is damaged,
+// the hash comes from the previous file.
+func startOf(dir string, previous, first logFile) (logStart, error) {
+	b := logStart{seq: first.first}
+	var line []byte
+	in, err := first.open(dir)
+	if err == nil {
+		defer in.Close()
+		line, err = (&lines{in: in}).next()
+	}
+	if err == nil {
+		_, b.prev, err = parseLink(line)
+	}
+	if !isDamage(err) {
+		return b, err
+	}
+	end, err := endOfDamaged(dir, previous)
+	b.prev = end.hash
+	return b, err
+}
+
 // record turns r, which is a service event, into the retention record for b.
 func (b logStart) record(r *Record) *Record {
 	r.EventName, r.EventSource, r.ServiceEvent = eventDelete, SourceAdmin, true

@@ -47,7 +47,7 @@ func scan(r io.Reader, c *chain, see func(line []byte) error) (good int64, err e
 		if err == io.EOF && len(line) == 0 {
 			return good, nil
 		}
-		reason := follow(c, line, err)
+		reason := follow(c, line, good, err)
 		if reason == nil && err == nil && see != nil {
 			reason = see(line[:len(line)-1])
 		}
@@ -63,7 +63,7 @@ func scan(r io.Reader, c *chain, see func(line []byte) error) (good int64, err e
 
 // follow checks one line as ReadSlice returned it. It leaves errors of reading to
 // its caller.
-func follow(c *chain, line []byte, err error) error {
+func follow(c *chain, line []byte, offset int64, err error) error {
 	switch {
 	case err == nil:
 	case err == bufio.ErrBufferFull:
@@ -73,13 +73,28 @@ func follow(c *chain, line []byte, err error) error {
 	default:
 		return nil
 	}
-	if bytes.IndexByte(line, 0) >= 0 {
+	if hasHole(line, offset) {
 		return errHole
 	}
 	if err != nil {
 		return err
 	}
 	return c.follow(line[:len(line)-1])
+}
+
+// sectorSize is the smallest unit that a disk writes.
+const sectorSize = 512
+
+// hasHole reports whether a line, which starts at offset and includes its newline if it has one,
+// contains data that never reached the disk. Such zeros begin where a write began, or extend to the
+// end of a sector or of the file. Other zeros are damage.
+func hasHole(line []byte, offset int64) bool {
+	start := bytes.IndexByte(line, 0)
+	if start < 0 {
+		return false
+	}
+	end := len(line) - len(bytes.TrimLeft(line[start:], "\x00"))
+	return start == 0 || end == len(line) || end-start >= sectorSize || end-start > 1 && (offset+int64(end))%sectorSize == 0
 }
 
 // scanFile scans a file of dir, compressed or not. The name of the file comes with every

@@ -15,10 +15,13 @@ func (l *lines) seek(seq uint64) error {
 	switch in := l.in.(type) {
 	case *os.File:
 		return l.seekPlain(in, seq)
-	case *gzipFile:
-		return in.seek(seq)
+	case *memberFile:
+		if in.seek(seq) {
+			l.expect = 0
+		}
 	case *blockFile:
 		in.seek(seq)
+		l.expect = 0
 	}
 	return nil
 }
@@ -30,6 +33,7 @@ func (l *lines) seekPlain(f *os.File, seq uint64) error {
 	}
 	buf := make([]byte, readAhead)
 	low, high := int64(0), info.Size() // invariant: the line at low is at or before seq
+	expect := l.expect
 	for high-low > nearby {
 		middle := low + (high-low)/2
 		n, err := f.ReadAt(buf, middle)
@@ -42,11 +46,13 @@ func (l *lines) seekPlain(f *os.File, seq uint64) error {
 			break
 		}
 		at, ok := lineSeq(buf[start : start+size])
+		second, _, complete := bytes.Cut(buf[start+size+1:n], []byte("\n"))
+		following, _ := lineSeq(second)
 		switch {
-		case !ok:
+		case !ok, complete && following != at+1: // one of them is damaged
 			return nil
 		case at <= seq:
-			low = middle + int64(start)
+			low, expect = middle+int64(start), at
 		default:
 			high = middle
 		}
@@ -54,6 +60,6 @@ func (l *lines) seekPlain(f *os.File, seq uint64) error {
 	if _, err := f.Seek(low, io.SeekStart); err != nil {
 		return err
 	}
-	l.offset = low
+	l.offset, l.expect = low, expect
 	return nil
 }

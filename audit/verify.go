@@ -27,7 +27,8 @@ type Summary struct {
 // Verify reads every file of the log in dir and checks the chain from its first line. If that is
 // not line 1, a retention record must state that the earlier lines were deleted (Config.Keep). The
 // error is a *BreakError for the first break, and the summary then covers the lines before it.
-// Verify may run while a Log is open.
+// Verify continues with the next file, and joins further breaks to the error, so that old damage
+// hides no later change. It may run while a Log is open.
 //
 // It cannot detect that the newest records are missing or that the last one was changed; see
 // VerifyAfter.
@@ -72,36 +73,57 @@ func verify(dir string, marks []Mark) (Summary, error) {
 	seen.announced = isMirror(dir)
 	seen.mirror = seen.announced
 	var sum Summary
+	var breaks []error
 	for i, f := range files {
 		if f.first != c.seq+1 {
-			return sum.at(&c), &BreakError{File: f.name, Reason: errFirst}
+			breaks, c = append(breaks, &BreakError{File: f.name, Reason: errFirst}), chainBefore(f)
 		}
-		sum.Files++
-		seen.files[f.first] = [32]byte{}
-		good, err := scanFile(dir, f, &c, seen.see)
-		sum.First = seen.first
+		torn, err := seen.verifyFile(dir, f, &c, i == len(files)-1)
+		if len(breaks) == 0 {
+			sum = Summary{Files: i + 1, First: seen.first, Torn: torn}.at(&c)
+		}
 		if err == nil {
 			continue
 		}
-		if i == len(files)-1 && !f.compressed && errors.Is(err, errTorn) {
-			sum.Torn, err = bytesAfter(dir, f, good)
+		breaks = append(breaks, err)
+		if i == len(files)-1 || !errors.As(err, new(*BreakError)) {
+			return sum, joinBreaks(breaks)
 		}
-		if torn := tornBlockError(0); i == len(files)-1 && errors.As(err, &torn) {
-			sum.Torn, err = int64(torn), nil
-		}
-		if err != nil {
-			return sum.at(&c), err
-		}
+		c = chainBefore(files[i+1])
 	}
 	if files[0].first != 1 && !seen.announced {
-		return Summary{}, &BreakError{File: files[0].name, Reason: errFirst}
+		if len(breaks) == 0 {
+			sum = Summary{}
+		}
+		breaks = append(breaks, &BreakError{File: files[0].name, Reason: errFirst})
 	}
 	for _, m := range marks {
 		if err := m.check(seen.first, &c); err != nil {
-			return sum.at(&c), &BreakError{File: files[len(files)-1].name, Reason: err}
+			return sum, joinBreaks(append(breaks, &BreakError{File: files[len(files)-1].name, Reason: err}))
 		}
 	}
-	return sum.at(&c), nil
+	return sum, joinBreaks(breaks)
+}
+
+// joinBreaks is errors.Join, but does not wrap a single error.
+func joinBreaks(breaks []error) error {
+	if len(breaks) == 1 {
+		return breaks[0]
+	}
+	return errors.Join(breaks...)
+}
+
+// verifyFile checks the next file. Only the newest may have a torn end, whose length it returns.
+func (b *startChecker) verifyFile(dir string, f logFile, c *chain, newest bool) (int64, error) {
+	b.files[f.first] = [32]byte{}
+	good, err := scanFile(dir, f, c, b.see)
+	if newest && !f.compressed && errors.Is(err, errTorn) {
+		return bytesAfter(dir, f, good)
+	}
+	if torn, ok := errors.AsType[tornBlockError](err); ok && newest {
+		return int64(torn), nil
+	}
+	return 0, err
 }
 
 // These are the ways in which a log can contradict a Mark.

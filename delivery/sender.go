@@ -177,6 +177,7 @@ func (s *Sender) follow() error {
 	at := s.position.mark()
 	for {
 		stopping := s.live.Err() != nil // checked before reading, so that lines written before Stop are sent
+		head, _ := s.cfg.Log.Head()
 		last, err := s.read(r, at)
 		if err != nil {
 			return err
@@ -200,7 +201,7 @@ func (s *Sender) follow() error {
 		}
 		if atEnd {
 			s.caughtUp(at.Seq)
-			s.await(at.Seq)
+			s.await(max(at.Seq, head)) // the last lines may be damaged
 		}
 	}
 }
@@ -267,7 +268,7 @@ func (s *Sender) skip(gap *audit.GapError) {
 	}
 	n := gap.First - gap.After - 1
 	s.skipped.Add(n)
-	s.cfg.Logger.Error("audit: records were deleted before a target received them", "target", s.cfg.Name, "records", n, "from", gap.After+1, "to", gap.First-1)
+	s.cfg.Logger.Error("audit: records were deleted or damaged before a target received them", "target", s.cfg.Name, "records", n, "from", gap.After+1, "to", gap.First-1)
 }
 
 // await returns when the log has more, something may be due, or the Sender is stopped.

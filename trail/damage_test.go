@@ -2,6 +2,7 @@ package trail_test
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"os"
@@ -67,7 +68,7 @@ func TestHoles(t *testing.T) {
 		for seq := first; seq <= last; seq++ {
 			text += (&entry{seq: seq, time: began + int64(seq)}).line() + "\n"
 		}
-		if err := os.WriteFile(filepath.Join(dir, "audit-00000000000000000001-20261201T000000Z.jsonl"), []byte(text), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, fmt.Sprintf("audit-%020d-20261201T000000Z.jsonl", first)), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		return trail.Log{Name: name, Dir: dir, Head: func() uint64 { return last }}

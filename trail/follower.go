@@ -75,6 +75,7 @@ func (f *Follower) Follow(ctx context.Context, log Log) {
 		seq        = first
 		lastLogged string
 		ended      bool
+		head       = log.head() // these lines were written before they are read
 	)
 	for ctx.Err() == nil {
 		line, next, err := in.Next()
@@ -92,7 +93,9 @@ func (f *Follower) Follow(ctx context.Context, log Log) {
 		case err == io.EOF && ended:
 			return
 		case err == io.EOF:
+			f.pass(log.Name, head)
 			ended = !log.wait(ctx, seq) // read once more: lines written before the end may be unread
+			head = log.head()
 		default:
 			if err.Error() != lastLogged {
 				lastLogged = err.Error()
@@ -111,6 +114,24 @@ func (f *Follower) add(log string, e *Event, after []uint64) {
 			after[i] = e.Seq
 		}
 	}
+}
+
+// pass keeps searches from waiting for damaged lines at the end of a log.
+func (f *Follower) pass(log string, head uint64) {
+	for _, c := range f.consumers {
+		if x, ok := c.(*Index); ok {
+			if l := x.log(log); l != nil {
+				l.pass(head)
+			}
+		}
+	}
+}
+
+func (l *Log) head() uint64 {
+	if l.Head == nil {
+		return 0
+	}
+	return l.Head()
 }
 
 // wait returns when there may be a line after seq. It reports false if the log has ended.

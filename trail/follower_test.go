@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/kmsd/kmsd/trail"
 )
@@ -66,6 +67,24 @@ func TestFollower(t *testing.T) {
 		}
 		if want := []string{"a 3 e3", "a 7 e7"}; !slices.Equal(some.got, want) {
 			t.Errorf("got %q, want %q", some.got, want)
+		}
+	})
+}
+
+func TestSearchDoesNotWaitForDamagedLastLine(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		log := trail.Log{Name: "a", Dir: t.TempDir(), Head: func() uint64 { return 3 }}
+		write(t, log.Dir, 1, 2, 0)
+		logger := slog.New(slog.DiscardHandler)
+		x := trail.NewIndex("", logger)
+		x.After(log)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		go trail.NewFollower(logger, x).Follow(ctx, log)
+		began := time.Now()
+		if _, err := x.Search(ctx, &trail.Query{Limit: 1}); err != nil || time.Since(began) > 0 {
+			t.Errorf("after %v: %v", time.Since(began), err)
 		}
 	})
 }

@@ -2,6 +2,7 @@ package nodelogs
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -72,32 +73,37 @@ func (l *Logs) catchUpOne(ctx context.Context, member, name string) (done bool, 
 	if err != nil {
 		return true, err
 	}
+	done, err = l.copyUntil(ctx, member, "", name, end)
+	if done && err == nil && l.head(name).Seq == 0 { // the member has no records, or none that are recent enough
+		err = errors.Join(l.closeCopy(name), os.RemoveAll(l.path(name)))
+	}
+	return done, err
+}
+
+// copyUntil slowly fetches the lines before end into the copy name, without the damaged ones, and
+// reports whether there are no more. log is as in a request.
+func (l *Logs) copyUntil(ctx context.Context, member, log, name string, end uint64) (done bool, err error) {
+	var skipped audit.Mark
 	for pause := backfillPause; sleep(ctx, pause); {
-		at := l.head(name)
+		at := cmp.Or(skipped, l.head(name))
 		if at.Seq+1 >= end {
 			return true, nil
 		}
-		r, err := l.askLines(ctx, member, &request{After: at.Seq, Hash: at.Hash[:], Since: l.ago(l.cfg.Keep.Age)})
-		if err != nil {
-			return false, err
+		r, err := l.askLines(ctx, member, &request{Log: log, After: at.Seq, Hash: at.Hash[:], Since: l.ago(l.cfg.Keep.Age)})
+		if err != nil || r.empty() {
+			return err == nil, err
 		}
-		lines := before(r.lines, end)
-		pause = backfillPause * time.Duration(max(1, len(lines)/maxBatch))
-		if len(lines) == 0 && at.Seq == 0 { // the member has no records, or none that are recent enough
-			return true, errors.Join(l.closeCopy(name), os.RemoveAll(l.path(name)))
+		lines, last, err := r.intact()
+		if len(lines) == 0 && last.Seq > at.Seq {
+			skipped = last
+			continue
 		}
-		if len(lines) == 0 { // the member has deleted the lines that follow
-			return true, nil
-		}
-		m, err := l.open(name)
-		if err == nil {
-			err = r.appendTo(ctx, m, lines)
-		}
-		if errors.Is(err, audit.ErrOtherLog) { // the member has lost them
+		if lines, skipped = before(lines, end), (audit.Mark{}); len(lines) == 0 { // the member has deleted the lines that follow
 			return true, err
 		}
-		if err != nil {
-			return false, err
+		pause = backfillPause * time.Duration(max(1, len(lines)/maxBatch))
+		if err := l.appendAfterGap(ctx, name, r, lines); err != nil {
+			return errors.Is(err, audit.ErrOtherLog), err // the member has lost them
 		}
 	}
 	return false, nil

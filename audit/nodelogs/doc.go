@@ -15,11 +15,13 @@
 // audit.Verify treat it like any other log. If a node's log diverges from its copy, because a power
 // failure lost the newest lines or they were tampered with, the old lines are moved to nodes/<node
 // ID>.<first line>-<hash>, and an audit record reports it. A log that was truncated or rewritten is
-// therefore detected as soon as it grows again.
+// therefore detected as soon as it grows again. Damaged lines are fetched from another member, or
+// left out (gaps.go).
 //
 // Trust: a compromised member can send anything as its own log, and can make the others set aside
 // what it sent before, up to a hundred times. It can only extend the copies of other nodes' logs
-// with lines that follow the existing ones, or invent logs of nodes that never existed. By sending
+// with later lines, which for a member must follow the existing ones, or
+// invent logs of nodes that never existed. By sending
 // a lot, it can fill the volumes to the point where copies are deleted, and evict the oldest
 // records of all copies. The nodes' own logs are not affected. A member that sends requests as this
 // package does costs a quarter of one CPU and 512 KiB per batch. A request for lines that do not

@@ -71,11 +71,14 @@ func (l *Logs) syncFrom(ctx context.Context, member string) error {
 		return err
 	}
 	for _, h := range list {
-		if isCopy(h.Log) && l.needs(h) && len(l.names()) < maxCopies {
-			l.fetch(ctx, member, h.Log)
+		if !isCopy(h.Log) || !l.needs(h) || len(l.names()) >= maxCopies {
+			continue
+		}
+		if broken := l.fetch(ctx, member, h.Log); broken {
+			err = errors.Join(err, l.fetchAcrossDamage(ctx, member, h))
 		}
 	}
-	return nil
+	return err
 }
 
 // needs reports whether this node should fetch a copy from another member: its own copy is shorter,
@@ -100,12 +103,14 @@ func isCopy(name string) bool {
 // idLength is the length of a node's ID, a UUID.
 const idLength = 36
 
-// fetch gets the lines of a copy that a member has and this node lacks.
-func (l *Logs) fetch(ctx context.Context, member, name string) {
+// fetch gets the lines of a copy that a member has and this node lacks. It reports whether it
+// stopped at lines that break the chain.
+func (l *Logs) fetch(ctx context.Context, member, name string) (broken bool) {
 	err := l.fetchAll(ctx, member, name)
 	if err != nil && ctx.Err() == nil && !errors.Is(err, audit.ErrNoRoom) {
 		l.cfg.Logger.Warn("audit: getting a copy of another node's log", "log", name, "from", member, "err", err)
 	}
+	return errors.Is(err, audit.ErrOtherLog)
 }
 
 func (l *Logs) fetchAll(ctx context.Context, member, name string) error {
@@ -115,20 +120,20 @@ func (l *Logs) fetchAll(ctx context.Context, member, name string) error {
 		if err != nil || r.empty() {
 			return err
 		}
-		if err := l.appendFetched(ctx, name, r); err != nil {
+		if err := l.appendFetched(ctx, name, r, r.lines); err != nil {
 			return err
 		}
 	}
 }
 
-func (l *Logs) appendFetched(ctx context.Context, name string, r *response) error {
+func (l *Logs) appendFetched(ctx context.Context, name string, r *response, lines []byte) error {
 	l.splitting.Lock()
 	defer l.splitting.Unlock()
 	m, err := l.open(name)
 	if err != nil {
 		return err
 	}
-	return r.appendTo(ctx, m, r.lines)
+	return r.appendTo(ctx, m, lines)
 }
 
 // clean removes the copies of former members once their last records have expired. If the disk is

@@ -51,6 +51,8 @@ type follower struct {
 	rate        rateMeter
 	// distrusted is set once the member has sent records that failed a check.
 	distrusted bool
+	// skipped is set while at is a damaged line, which the copy does not get.
+	skipped bool
 }
 
 // follow replicates a member's log until ctx is done.
@@ -115,6 +117,9 @@ func (f *follower) next(ctx context.Context) (time.Duration, error) {
 		}
 		return writeRetryDelay, err
 	}
+	if f.skipped { // a member that sends only damage must not keep this node busy
+		return probeDelay, nil
+	}
 	f.answered(!r.full)
 	return 0, nil
 }
@@ -129,7 +134,7 @@ func (f *follower) ask(ctx context.Context) (*response, error) {
 		}
 		f.l.changeContact(f.member, func(c *contact) { c.current = f.l.cfg.Now().Add(currentFor) })
 	}
-	if f.l.head(f.member).Seq == 0 { // the copy may have been deleted to free disk space
+	if f.l.head(f.member).Seq == 0 && !f.skipped { // the copy may have been deleted to free disk space
 		f.at = audit.Mark{}
 	}
 	r, err := f.l.ask(ctx, f.member, &request{After: f.at.Seq, Hash: f.at.Hash[:], Since: f.l.ago(recent)})
@@ -196,7 +201,17 @@ func (f *follower) appendUnchecked(ctx context.Context, b *audit.Block) bool {
 
 // write checks the lines of a response and writes them to the member's copy.
 func (f *follower) write(ctx context.Context, r *response) error {
-	lines := r.lines
+	lines, last, err := r.intact()
+	if err != nil {
+		return err
+	}
+	if len(lines) < len(r.lines) && !f.distrusted { // the first time, ask again: the fault may be transient
+		return audit.ErrOtherLog
+	}
+	if f.skipped = len(lines) == 0; f.skipped { // the next response starts after a gap
+		f.at = last
+		return nil
+	}
 	if f.l.diskNearlyFull() { // a new copy would only be removed again
 		return audit.ErrNoRoom
 	}
@@ -204,8 +219,8 @@ func (f *follower) write(ctx context.Context, r *response) error {
 	if err != nil {
 		return err
 	}
-	last, head := lastOf(lines), m.Head()
-	first, _ := audit.MarkOf(lines[:bytes.IndexByte(lines, '\n')])
+	head := m.Head()
+	first := firstOf(lines)
 	switch {
 	case head.Seq == 0:
 		if err := f.l.startBackfill(f.member, first.Seq); err != nil {
@@ -213,6 +228,7 @@ func (f *follower) write(ctx context.Context, r *response) error {
 		}
 	case first.Seq == head.Seq+1 && f.same == nil:
 	case first.Seq > head.Seq+1:
+		f.endComparison()
 		if m, err = f.fillGap(ctx, first, head); err != nil {
 			return err
 		}
@@ -228,11 +244,29 @@ func (f *follower) write(ctx context.Context, r *response) error {
 			return err
 		}
 	}
-	if err := r.appendTo(ctx, m, lines); err != nil {
+	if err = r.appendTo(ctx, m, lines); errors.Is(err, audit.ErrOtherLog) {
+		err = f.crossBreak(ctx, r, lines)
+	}
+	if err == nil {
+		f.at = last
+	}
+	return err
+}
+
+// crossBreak starts a new copy with intact lines that have another hash for the copy's last line.
+func (f *follower) crossBreak(ctx context.Context, r *response, lines []byte) error {
+	f.distrust(audit.ErrOtherLog)
+	head := f.l.head(f.member)
+	if head.Seq == 0 || firstOf(lines).Seq != head.Seq+1 {
+		return audit.ErrOtherLog
+	}
+	if len(f.l.names()) >= maxCopies {
+		return errTooMany
+	}
+	if err := f.l.reportLost(ctx, f.member, untilName(f.member, head), head.Seq, head.Seq); err != nil {
 		return err
 	}
-	f.at = last
-	return nil
+	return f.l.appendAfterGap(ctx, f.member, r, lines)
 }
 
 // compare returns the lines that the copy does not have. It is used when the member has restarted
@@ -345,12 +379,12 @@ func (l *Logs) reportLost(ctx context.Context, member, kept string, first, last 
 		return err
 	}
 	l.metrics.lost.Add(float64(last - first + 1))
-	l.cfg.Logger.Error("audit: another node's log has lost or replaced records: the cause is a power failure or tampering",
+	l.cfg.Logger.Error("audit: another node's log has lost or replaced records: the cause is a power failure, a damaged file or tampering",
 		"node", member, "from", first, "to", last, "kept", l.path(kept))
 	return nil
 }
 
-// fillGap fetches from other members the lines that the member deleted before they were copied. If
+// fillGap fetches from other members the lines that were deleted or damaged before they were copied. If
 // none has them, a new copy is started and the old one is kept beside it.
 func (f *follower) fillGap(ctx context.Context, first, head audit.Mark) (*audit.Mirror, error) {
 	for _, other := range f.l.cfg.Others() {
@@ -359,8 +393,7 @@ func (f *follower) fillGap(ctx context.Context, first, head audit.Mark) (*audit.
 		}
 	}
 	if reached := f.l.head(f.member); reached.Seq+1 < first.Seq {
-		old := fmt.Sprintf("%s%s%d", f.member, untilMark, reached.Seq)
-		if err := f.l.split(ctx, f.member, 1, old); err != nil {
+		if err := f.l.split(ctx, f.member, 1, untilName(f.member, reached)); err != nil {
 			return nil, err
 		}
 	} else if reached.Seq >= first.Seq { // request again from there
