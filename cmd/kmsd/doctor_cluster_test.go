@@ -102,7 +102,8 @@ func TestDoctorWithoutQuorum(t *testing.T) {
 		e.Stop(2)
 		e.on(0).want("warning cluster : 2 of 3 voters", "failed ports kms1: no TCP connection", `skipped node \S+: the node ran no checks: it did not answer`)
 		e.Stop(1)
-		alone := []string{"failed cluster : no leader answers", "failed node kms0: the node is not ready", "skipped clock kms0: no other member told",
+		alone := []string{"failed cluster : no leader answers.*cluster.peers.*kmsd recover",
+			"failed node kms0: the node is not ready", "skipped clock kms0: no other member told",
 			"failed ports kms0: no TCP connection to " + e.peer(1), "failed ports kms0: no TCP connection to " + e.peer(2), "ok disk-space kms0"}
 		e.on(0).want(alone...)
 		e.on(0, "--endpoint", e.Endpoint(0)).want("failed cluster : the endpoint is unreachable or has no quorum.*ssh NODE sudo kmsd doctor")

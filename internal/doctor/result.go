@@ -1,5 +1,5 @@
 // Package doctor holds the checks of kmsd doctor that a running node and the command have in common:
-// those of disks, swap and certificates.
+// those of disks, audit files, swap and certificates.
 //
 // Trust: its inputs are the node's settings and what the kernel reports. A result's Text and Fix come
 // from kmsd itself. Its Detail may quote settings and other servers.
@@ -36,6 +36,7 @@ const (
 	Clock        Check = "clock"
 	DiskSync     Check = "disk-sync"
 	DiskSpace    Check = "disk-space"
+	Audit        Check = "audit"
 	Swap         Check = "swap"
 	Seal         Check = "seal"
 	Certificates Check = "certificates"
@@ -44,7 +45,7 @@ const (
 )
 
 // Checks lists the checks in the order in which they are printed.
-var Checks = []Check{Cluster, Node, Ports, Clock, DiskSync, DiskSpace, Swap, Seal, Certificates, Backups, Restore}
+var Checks = []Check{Cluster, Node, Ports, Clock, DiskSync, DiskSpace, Audit, Swap, Seal, Certificates, Backups, Restore}
 
 // The fixes that several checks suggest. Words in uppercase are placeholders.
 const (
@@ -138,6 +139,9 @@ func Quote(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\'
 func formatBytes(n float64) string {
 	if n >= 1<<30 {
 		return fmt.Sprintf("%.1f GiB", n/(1<<30))
+	}
+	if n > 0 && n < 0.1*(1<<20) {
+		return "less than 0.1 MiB"
 	}
 	return fmt.Sprintf("%.1f MiB", n/(1<<20))
 }

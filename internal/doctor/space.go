@@ -111,6 +111,8 @@ func judgeGrowth(logs []audit.Forecast, usable float64) Result {
 		filled = text + ", which fills the volume within a day"
 	}
 	switch {
+	case usable == 0: // FreeSpace reports it, and the logs need not be the cause
+		return DiskSpace.Skip("the growth of the audit logs cannot be judged while the volume is full", nil, "df -h")
 	case perDay == 0 || days > noticeDays:
 		return DiskSpace.OK(text + ", which fits for more than a year")
 	case days <= urgentDays:

@@ -25,7 +25,7 @@ const (
 )
 
 // probes holds the tests that use the network or a disk.
-type probes struct{ links, disks, seals, store sharedTest }
+type probes struct{ links, disks, files, seals, store sharedTest }
 
 // A sharedTest runs once for all concurrent callers, so that a disk that hangs blocks one goroutine.
 type sharedTest struct {
@@ -103,6 +103,7 @@ func (n adminNode) Probe(ctx context.Context) *admin.ProbeClusterResponse {
 func (n adminNode) probe(ctx context.Context) []byte {
 	links, disks := n.probes.links.start(ctx, n.testLinks), n.probes.disks.start(ctx, n.testDisks)
 	seals, store := n.probes.seals.start(ctx, n.testSeals), n.probes.store.start(ctx, n.testBackupStore)
+	files := n.probes.files.start(ctx, n.testFiles)
 	ctx, cancel := context.WithTimeout(ctx, probeWait)
 	defer cancel()
 	results := slices.Concat(
@@ -110,6 +111,7 @@ func (n adminNode) probe(ctx context.Context) []byte {
 		[]doctor.Result{doctor.SwapUse(os.DirFS("/"))},
 		links.wait(ctx, doctor.Ports),
 		disks.wait(ctx, doctor.DiskSync),
+		files.wait(ctx, doctor.Audit),
 		seals.wait(ctx, doctor.Seal),
 		store.wait(ctx, doctor.Backups),
 	)
@@ -145,6 +147,9 @@ func (n adminNode) checksOfWarnings() map[string]doctor.Check {
 	_, volumes := n.volumeStatus()
 	for _, w := range volumes {
 		checks[w.text] = doctor.DiskSpace
+	}
+	for _, w := range n.auditBreakWarnings() {
+		checks[w.text] = doctor.Audit
 	}
 	for _, w := range n.kmipWarnings() {
 		checks[w.text] = doctor.Certificates

@@ -25,6 +25,7 @@ var shown = map[string][]string{
 	"The disk is full":                                    {"TestFullDisk"},
 	"Snapshots fail":                                      {"TestNoRoomForSnapshots"},
 	"Destroyed secrets remain after a day":                {"TestNoRoomForSnapshots"},
+	"An audit file is damaged":                            {"TestDamagedAuditFile"},
 	"The audit log cannot be written":                     {"TestNoRoomForRecords"},
 	"The log collector (such as journald) hangs or exits": {"TestLogReaderGoesAway", "TestLogReaderHangs"},
 	"kmsd crashes":                                        {"TestCrashIsNoExitCode", "TestCrashesUnderLoad"},

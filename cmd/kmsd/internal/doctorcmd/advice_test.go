@@ -21,7 +21,7 @@ func TestQuorumFixes(t *testing.T) {
 		members []admin.Member
 		want    string
 	}{
-		"no leader":                   {nil, nil, "ssh NODE " + doctor.FixStart},
+		"no leader":                   {nil, nil, fixQuorum},
 		"this node is blocked":        {nil, []admin.Member{leader, blocked}, fixIncoming},
 		"a joined node is blocked":    {one, []admin.Member{leader, blocked}, doctor.RunOnNode},
 		"there is no other node":      {one, []admin.Member{leader}, fixAddNode},

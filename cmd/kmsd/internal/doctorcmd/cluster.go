@@ -117,7 +117,7 @@ func quorumResult(q *admin.Quorum, members []admin.Member) doctor.Result {
 	case q == nil && hasLeader:
 		return doctor.Cluster.Fail("the leader answers, but does not reach this node", nil, fixIncoming)
 	case q == nil:
-		return doctor.Cluster.Fail("no leader answers, so the cluster may have lost its quorum", nil, "ssh NODE "+doctor.FixStart)
+		return doctor.Cluster.Fail("no leader answers, so the cluster may have lost its quorum", nil, fixQuorum)
 	case q.Healthy < q.Voters, q.FailureTolerance == 0 && hasUnhealthy:
 		return doctor.Cluster.Warn(q.String(), nil, doctor.RunOnNode)
 	case q.FailureTolerance == 0:

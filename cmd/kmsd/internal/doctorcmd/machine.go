@@ -98,6 +98,10 @@ func (e *examination) checkSettings() {
 func (e *examination) checkHost(ctx context.Context, stored *cluster.Stored) {
 	e.checkPeers(ctx, stored)
 	e.checkDisks()
+	if stored != nil {
+		e.add(doctor.AuditFiles(ctx, e.auditDir())...)
+		e.add(doctor.Leftovers(e.Config.Data)...)
+	}
 	fixSettings := fixSetUp
 	if stored != nil || e.Config.Seal != "" {
 		fixSettings = "kmsd doctor --config FILE"
@@ -117,9 +121,13 @@ func (e *examination) checkHost(ctx context.Context, stored *cluster.Stored) {
 	e.checkBackups(ctx)
 }
 
+func (e *examination) auditDir() string {
+	return cmp.Or(e.Config.Audit.Dir, filepath.Join(e.Config.Data, "audit"))
+}
+
 func (e *examination) checkDisks() {
 	data := machine.ExistingAncestor(e.Config.Data)
-	auditDir := cmp.Or(e.Config.Audit.Dir, filepath.Join(e.Config.Data, "audit"))
+	auditDir := e.auditDir()
 	audit := machine.ExistingAncestor(auditDir)
 	e.checkDisk("the data directory", data, data == filepath.Clean(e.Config.Data))
 	if !volume.Same(data, audit) {

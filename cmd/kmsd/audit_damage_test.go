@@ -1,0 +1,70 @@
+package main
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+)
+
+// overwriteMiddle damages the first file that matches a pattern.
+func overwriteMiddle(t *testing.T, pattern string) {
+	t.Helper()
+	paths, _ := filepath.Glob(pattern)
+	if len(paths) == 0 {
+		t.Fatalf("no file matches %s", pattern)
+	}
+	data, err := os.ReadFile(paths[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	copy(data[len(data)/2:], bytes.Repeat([]byte{1}, 64))
+	if err := os.WriteFile(paths[0], data, 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestNodeStartsWithDamagedAuditLog(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.init()
+		n.serve()
+		n.asRoot()
+		for range 3 {
+			if _, err := n.kms().CreateKey(t.Context(), &awskms.CreateKeyInput{}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		n.stop()
+		dir := filepath.Join(n.data, "audit")
+		overwriteMiddle(t, filepath.Join(dir, "audit-*"))
+		n.examine().want("warning audit : the node's audit log is damaged.*kmsd audit verify")
+		n.serve()
+		time.Sleep(11 * time.Second)
+		n.want(cli.ExitOK, `(?s).*Warning +the audit log continues after a file that is damaged.*`, "", "status")
+		n.examine().want("warning audit .*the audit log continues after")
+		if got := n.ask("audit", "search"); !strings.Contains(got.out, "FindDamagedAuditFile") || !strings.Contains(got.out, "CreateKey") {
+			t.Errorf("audit search: %+v", got)
+		}
+		if got := n.run("audit", "verify", dir); got.code != cli.ExitFailed || !strings.Contains(got.err, "audit log broken") {
+			t.Errorf("audit verify: %+v", got)
+		}
+	})
+}
+
+func TestDoctorFindsDamagedCopy(t *testing.T) {
+	runExamined(t, func(t *testing.T, e *examinedCluster) {
+		e.on(0, "--endpoint", e.Endpoint(0)).want("ok audit kms1")
+		time.Sleep(time.Second)
+		overwriteMiddle(t, filepath.Join(e.Nodes[1].Server.Config().AuditDir, "nodes", "*", "audit-*"))
+		e.on(0).want("warning audit kms1: a copy of another node's audit log is damaged.*sudo mv", "ok audit kms2")
+	})
+}
