@@ -44,15 +44,8 @@ func Read(f io.ReadSeeker) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading a backup: %w", err)
 	}
-	start := make([]byte, len(magic)+1)
-	switch _, err := io.ReadFull(f, start); {
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), err == nil && string(start[:len(magic)]) != magic:
-		return nil, ErrNoBackup
-	case err != nil:
-		return nil, fmt.Errorf("reading a backup: %w", err)
-	case start[len(magic)] != format:
-		return nil, fmt.Errorf("the backup has format %d, but this release reads format %d. Use the release that made it, or a newer one",
-			start[len(magic)], format)
+	if err := checkFormat(f); err != nil {
+		return nil, err
 	}
 	if err := checkSum(f, size-sha256.Size); err != nil {
 		return nil, err
@@ -62,6 +55,33 @@ func Read(f io.ReadSeeker) (*File, error) {
 		return nil, err
 	}
 	return b, nil
+}
+
+// PeekHeader reads only the header of a backup, and does not verify it. The errors are those of Read.
+func PeekHeader(r io.Reader) (h Header, err error) {
+	if err := checkFormat(r); err != nil {
+		return h, err
+	}
+	text, err := readPart(r)
+	if err == nil && json.Unmarshal(text, &h) != nil {
+		err = ErrDamaged
+	}
+	return h, err
+}
+
+// checkFormat reads the first bytes of a backup.
+func checkFormat(f io.Reader) error {
+	start := make([]byte, len(magic)+1)
+	switch _, err := io.ReadFull(f, start); {
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), err == nil && string(start[:len(magic)]) != magic:
+		return ErrNoBackup
+	case err != nil:
+		return fmt.Errorf("reading a backup: %w", err)
+	case start[len(magic)] != format:
+		return fmt.Errorf("the backup has format %d, but this release reads format %d. Use the release that made it, or a newer one",
+			start[len(magic)], format)
+	}
+	return nil
 }
 
 // checkSum compares the checksum that follows the first size bytes.

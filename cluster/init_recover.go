@@ -18,7 +18,7 @@ import (
 	"github.com/kmsd/kmsd/internal/durable"
 )
 
-// RecoverConfig configures Recover. All fields except Announce, Host and HoldVersion are required.
+// RecoverConfig configures Recover. All fields except Announce, Host and the options are required.
 type RecoverConfig struct {
 	// Node is the surviving member. Its DataDir contains the node, which must not be running.
 	Node   InitNode
@@ -30,8 +30,8 @@ type RecoverConfig struct {
 	Announce func(dir string, f *Founded, state *fsm.Snapshot) error
 	// Host replaces the network in tests and simulators.
 	Host Host
-	// HoldVersion is as in RestoredConfig.
-	HoldVersion bool
+	// HoldVersion and KeepAPICA are as in RestoredConfig.
+	HoldVersion, KeepAPICA bool
 }
 
 // A Survivor describes the cluster state on a surviving member's disk.
@@ -99,7 +99,7 @@ func Recover(ctx context.Context, cfg RecoverConfig) (*Founded, error) {
 	node := cfg.Node
 	node.DataDir = dir.path(dirRecovering)
 	out, err := InitRestored(ctx, RestoredConfig{
-		Node: node, State: n.machine, Keyring: n.keyring, Now: n.clock.Wall(), HoldVersion: cfg.HoldVersion,
+		Node: node, State: n.machine, Keyring: n.keyring, Now: n.clock.Wall(), HoldVersion: cfg.HoldVersion, KeepAPICA: cfg.KeepAPICA,
 		Announce: func(f *Founded) error {
 			if err := n.writeFormerCluster(dataDir(node.DataDir), former); err != nil || cfg.Announce == nil {
 				return err

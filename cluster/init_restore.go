@@ -19,7 +19,7 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 )
 
-// RestoredConfig configures InitRestored. All fields except Announce and HoldVersion are required.
+// RestoredConfig configures InitRestored. All fields except Announce and the options are required.
 type RestoredConfig struct {
 	Node InitNode
 	// State is the state to restore, and Keyring is the keyring that decrypts it. InitRestored
@@ -31,15 +31,18 @@ type RestoredConfig struct {
 	Announce func(*Founded) error
 	// HoldVersion keeps the state's cluster version. Otherwise the cluster gets the newest.
 	HoldVersion bool
+	// KeepAPICA keeps the state's API CA, and the next one during a rotation, so that clients need no
+	// change. They then also trust the former members. The cluster port never accepts that CA.
+	KeepAPICA bool
 }
 
 // firstTerm is the Raft term of the restored state. The first leader opens a later one.
 const firstTerm = 1
 
 // InitRestored creates a one-node cluster from an existing state. The cluster keeps the ID, root
-// key and credentials of that state. Its CA, gossip keys and API CA are new, so that members and
-// clients of the old cluster cannot confuse the two. Like Init, it leaves a directory that Open
-// rejects if it fails.
+// key and credentials of that state. Its CA, gossip keys and by default its API CA are new, so that
+// members and clients of the old cluster cannot confuse the two. Like Init, it leaves a directory
+// that Open rejects if it fails.
 //
 // The state is written as a snapshot, from which Raft starts as it does after a restart.
 func InitRestored(ctx context.Context, cfg RestoredConfig) (*Founded, error) {
@@ -84,14 +87,21 @@ func restoreState(cfg *RestoredConfig) (*clusterBuilder, error) {
 	if cfg.HoldVersion {
 		version = min(version, cfg.State.View().ClusterVersion())
 	}
-	return f, f.takeOver(cfg.State, cfg.Keyring, version)
+	return f, f.takeOver(cfg.State, cfg.Keyring, version, cfg.KeepAPICA)
 }
 
 // takeOver makes the new node the only member in the restored state.
-func (f *clusterBuilder) takeOver(state *fsm.Machine, keyring *kmscrypto.Keyring, version uint32) error {
+func (f *clusterBuilder) takeOver(state *fsm.Machine, keyring *kmscrypto.Keyring, version uint32, keepAPICA bool) error {
 	var g fsm.Genesis
 	if err := f.addCAs(&g, keyring); err != nil {
 		return err
+	}
+	if keepAPICA {
+		old := state.View().Authority()
+		if old == nil {
+			return errors.New("the state has no API CA to keep")
+		}
+		g.Authority.API, g.Authority.NextAPI = old.API, old.NextAPI
 	}
 	cmd, err := fsm.NewCommand(fsm.ReqKey{}, fsm.Meta{Time: f.cfg.Now.UnixMilli()}, fsm.RestoreCluster{
 		Node: f.record(0), Authority: *g.Authority, GossipKeys: *g.GossipKeys, ClusterVersion: version,

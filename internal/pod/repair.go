@@ -19,14 +19,14 @@ const lockTimeout = 30 * time.Second
 
 // Restore builds the first node of a new generation from a backup's state. It runs beside the
 // pod's main process, which then starts the node. It fails if any pod has a node.
-func (p *Pod) Restore(ctx context.Context, state *fsm.Machine, keyring *kmscrypto.Keyring) error {
+func (p *Pod) Restore(ctx context.Context, state *fsm.Machine, keyring *kmscrypto.Keyring, keepAPICA bool) error {
 	return p.repair(ctx, func(replaces string) error {
 		if p.volume.hasNode() {
 			return errors.New("this pod's volume has a node: a restore needs empty volumes in all pods")
 		}
 		return p.buildFirstNode(ctx, func(first cluster.InitNode) error {
 			_, err := cluster.InitRestored(ctx, cluster.RestoredConfig{
-				Node: first, State: state, Keyring: keyring, Now: time.Now(), HoldVersion: p.node.Cluster.HoldVersion,
+				Node: first, State: state, Keyring: keyring, Now: time.Now(), HoldVersion: p.node.Cluster.HoldVersion, KeepAPICA: keepAPICA,
 				Announce: func(f *cluster.Founded) error {
 					return writeClaim(first.DataDir, replaces, f, state.View())
 				},
@@ -38,7 +38,7 @@ func (p *Pod) Restore(ctx context.Context, state *fsm.Machine, keyring *kmscrypt
 
 // Recover makes this pod's node the first node of a new generation, as cluster.Recover does. It
 // runs beside the pod's main process, which must be paused and then starts the node.
-func (p *Pod) Recover(ctx context.Context, agree func(*cluster.Survivor) error) error {
+func (p *Pod) Recover(ctx context.Context, keepAPICA bool, agree func(*cluster.Survivor) error) error {
 	return p.repair(ctx, func(replaces string) error {
 		if err := p.checkNoLaterGeneration(ctx, replaces); err != nil {
 			return err
@@ -49,7 +49,7 @@ func (p *Pod) Recover(ctx context.Context, agree func(*cluster.Survivor) error) 
 		}
 		_, err = cluster.Recover(ctx, cluster.RecoverConfig{
 			Node: p.initNode(p.volume.data, sealer), Logger: p.log, Host: p.host, Agree: agree,
-			HoldVersion: p.node.Cluster.HoldVersion,
+			HoldVersion: p.node.Cluster.HoldVersion, KeepAPICA: keepAPICA,
 			Announce: func(dir string, f *cluster.Founded, state *fsm.Snapshot) error {
 				return writeClaim(dir, replaces, f, state.View())
 			},

@@ -10,7 +10,7 @@ import (
 
 // TestRecover loses two of three nodes. The third is recovered as a single node with all
 // acknowledged writes, and new nodes join it. The lost nodes then return as the old majority. They
-// are not accepted as members, and status warns on both sides.
+// are not accepted as members, although the API CA is kept, and status warns on both sides.
 func TestRecover(t *testing.T) {
 	t.Parallel()
 	f := startThree(t, true)
@@ -34,10 +34,10 @@ func TestRecover(t *testing.T) {
 		t.Errorf("without an answer to its question: code %d, %s", r.code, r.stderr)
 	}
 	var made struct {
-		ClusterID, NodeID, APICAFile string
-		LostNodeIDs                  []string
+		ClusterID, NodeID string
+		LostNodeIDs       []string
 	}
-	f.json(survivor.run("recover", "--yes", "--json"), &made)
+	f.json(survivor.run("recover", "--yes", "--json", "--keep-api-ca"), &made)
 	if made.ClusterID != f.root.ClusterID || made.NodeID == survivor.id || len(made.LostNodeIDs) != 2 {
 		t.Errorf("recovered as %+v", made)
 	}
@@ -47,7 +47,7 @@ func TestRecover(t *testing.T) {
 	first := *survivor
 	first.f, first.id = rebuilt, made.NodeID
 	rebuilt.members = []*member{&first}
-	ca, err := os.ReadFile(made.APICAFile)
+	ca, err := os.ReadFile(f.root.APICAFile)
 	must(t, "reading the API CA", ca, err)
 	rebuilt.trusted.AppendCertsFromPEM(ca)
 	first.launch()

@@ -76,7 +76,7 @@ type InitResult struct {
 func (c *Init) Run(ctx context.Context, std *cli.Streams) error {
 	c.Config.SetEnvironment(settings.Environment(std))
 	create := c.create
-	if c.FromBackup != "" {
+	if c.restores() {
 		create = c.restore
 	}
 	if err := create(ctx, std); err != nil {

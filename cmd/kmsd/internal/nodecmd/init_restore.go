@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/kmsd/kmsd/backup"
@@ -22,17 +23,23 @@ import (
 
 // restoreFlags holds the flags with which "kmsd init" creates the cluster from a backup.
 type restoreFlags struct {
-	FromBackup string `placeholder:"FILE" help:"Restore the cluster's accounts, keys and credentials from this backup. Requires --recovery-identity."`
+	FromBackup []string `sep:"none" placeholder:"FILE|DIR|URL" help:"Restore the cluster's accounts, keys and credentials from this backup, or from the newest intact *.backup file in a directory or in s3://BUCKET/PREFIX. Repeat the flag to search several places. Requires --recovery-identity."`
 	backupfile.RecoveryFlags
+	apiCAFlag
 }
+
+// restores reports whether a backup is named. An empty value names none.
+func (r *restoreFlags) restores() bool { return strings.Join(r.FromBackup, "") != "" }
 
 func (r *restoreFlags) validate(fresh bool) error {
 	switch {
-	case r.FromBackup == "" && len(r.RecoveryIdentity) > 0:
+	case !r.restores() && r.KeepAPICA:
+		return errors.New("--keep-api-ca requires --from-backup")
+	case !r.restores() && len(r.RecoveryIdentity) > 0:
 		return errors.New("--recovery-identity requires --from-backup")
-	case r.FromBackup != "" && len(r.RecoveryIdentity) == 0:
+	case r.restores() && len(r.RecoveryIdentity) == 0:
 		return errors.New("--from-backup requires --recovery-identity")
-	case r.FromBackup != "" && fresh:
+	case r.restores() && fresh:
 		return errors.New("--account and --regions cannot be used with --from-backup: both come from the backup")
 	}
 	return nil
@@ -53,7 +60,7 @@ func (c *Init) restore(ctx context.Context, std *cli.Streams) error {
 	if err := config.CheckEmptyDir(c.Config.Data); err != nil { // before the seal creates a key file
 		return err
 	}
-	b, err := c.openBackup(c.Config.Cluster.HoldVersion)
+	b, err := c.openBackup(ctx, std, c.Config.Cluster.HoldVersion)
 	if err != nil {
 		return err
 	}
@@ -77,18 +84,15 @@ func (c *Init) restore(ctx context.Context, std *cli.Streams) error {
 	return c.showRestored(std, out)
 }
 
-// openBackup decrypts and checks the backup.
-func (r *restoreFlags) openBackup(holdVersion bool) (*backupfile.Backup, error) {
+// openBackup finds, decrypts and checks the backup.
+func (r *restoreFlags) openBackup(ctx context.Context, std *cli.Streams, holdVersion bool) (*backupfile.Backup, error) {
 	keys, err := r.Keys()
 	if err != nil {
 		return nil, err
 	}
-	b, err := keys.Open(r.FromBackup)
+	b, err := chooseBackup(ctx, std, keys, r.FromBackup)
 	if err != nil {
 		return nil, err
-	}
-	if _, err := b.Check(); err != nil {
-		return nil, fmt.Errorf("%s: %w", r.FromBackup, err)
 	}
 	return b, noteOrigin(b, holdVersion)
 }
@@ -106,7 +110,7 @@ func (c *Init) restoreWith(ctx context.Context, b *backupfile.Backup, sealer sea
 	out := &restoreResult{CAFile: filepath.Join(c.Config.Data, caFileName), Backup: b.Header}
 	_, err := cluster.InitRestored(ctx, cluster.RestoredConfig{
 		Node:  cluster.InitNode{DataDir: c.Config.Data, Seal: sealer, Advertise: c.Config.Cluster.Advertise, APIAddress: c.Config.API.Advertise},
-		State: b.Machine, Keyring: b.Keyring, Now: time.Now(), HoldVersion: c.Config.Cluster.HoldVersion,
+		State: b.Machine, Keyring: b.Keyring, Now: time.Now(), HoldVersion: c.Config.Cluster.HoldVersion, KeepAPICA: c.KeepAPICA,
 		Announce: func(f *cluster.Founded) error {
 			out.ClusterID, out.NodeID = f.ClusterID, f.NodeIDs[0]
 			if err := durable.WriteFile(out.CAFile, apitls.EncodePEM(b.Machine.View().Authority().API.Cert)); err != nil {
@@ -121,7 +125,7 @@ func (c *Init) restoreWith(ctx context.Context, b *backupfile.Backup, sealer sea
 func (c *Init) showRestored(std *cli.Streams, r *restoreResult) error {
 	_, err := fmt.Fprintf(std.Out, `Cluster %s is restored as of %s: %d keys in %d accounts. %s is the data directory of its first node, %s.
 
-All credentials come from the backup. The API CA is new; set AWS_CA_BUNDLE to %s.
+All credentials come from the backup. %s
 
 Key deletion, expiration and rotation are suspended, as are those of secrets and parameters.
 Start the node with kmsd server, check kmsd status, then run kmsd resume.
@@ -129,6 +133,7 @@ To add a node, create a token with kmsd token create,
 run kmsd join --token TOKEN %s on the new host, and start kmsd server there.
 
 If the original cluster is still running, the two clusters are independent and will diverge.
-`, r.ClusterID, r.Backup.Created.Format(time.RFC3339), r.Backup.Keys, r.Backup.Accounts, c.Config.Data, r.NodeID, r.CAFile, c.Config.Cluster.Advertise)
+`, r.ClusterID, r.Backup.Created.Format(time.RFC3339), r.Backup.Keys, r.Backup.Accounts, c.Config.Data, r.NodeID,
+		c.describeAPICA(r.CAFile), c.Config.Cluster.Advertise)
 	return err
 }

@@ -92,7 +92,10 @@ func (c *kubernetesRun) serve(ctx context.Context, std *cli.Streams, p *pod.Pod,
 	return errors.Join(err, <-refusal)
 }
 
-type kubernetesRestore struct{ podFlags }
+type kubernetesRestore struct {
+	podFlags
+	apiCAFlag
+}
 
 // Run prepares the first node from the backup on standard input.
 func (c *kubernetesRestore) Run(ctx context.Context, std *cli.Streams) error {
@@ -110,19 +113,24 @@ func (c *kubernetesRestore) Run(ctx context.Context, std *cli.Streams) error {
 	if err := noteOrigin(b, c.Config.Cluster.HoldVersion); err != nil {
 		return err
 	}
-	if err := p.Restore(ctx, b.Machine, b.Keyring); err != nil {
+	if err := p.Restore(ctx, b.Machine, b.Keyring, c.KeepAPICA); err != nil {
 		return fmt.Errorf("restoring the cluster: %w", err)
 	}
 	return std.Printf("The cluster is restored as of %s: %d keys in %d accounts.\n"+afterRepair+"\nWARNING: %s.\n",
-		b.Header.Created.Format(time.RFC3339), b.Header.Keys, b.Header.Accounts, node.OldRecipientsWarning(b.Machine.View().Meta()))
+		b.Header.Created.Format(time.RFC3339), b.Header.Keys, b.Header.Accounts, c.describeAPICA(publishedCA),
+		node.OldRecipientsWarning(b.Machine.View().Meta()))
 }
 
-const afterRepair = `This pod now starts its node, and pods with empty volumes join it. The API CA is new.
+const publishedCA = "a copy of ca.crt from the cluster's ConfigMap"
+
+const afterRepair = `This pod now starts its node, and pods with empty volumes join it.
+%s
 Deletion, expiry and rotation of keys, secrets and parameters are paused until you run kmsd resume.
 `
 
 type kubernetesRecover struct {
 	podFlags
+	apiCAFlag
 	cli.Confirmation
 }
 
@@ -132,12 +140,12 @@ func (c *kubernetesRecover) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	err = p.Recover(ctx, func(s *cluster.Survivor) error { return c.Ask(std, describeSurvivor(s)) })
+	err = p.Recover(ctx, c.KeepAPICA, func(s *cluster.Survivor) error { return c.Ask(std, describeSurvivor(s)) })
 	if errors.Is(err, cluster.ErrMajorityLives) {
 		return &cli.ExitError{Code: cli.ExitRefused, Err: err}
 	}
 	if err != nil {
 		return fmt.Errorf("recovering the cluster: %w", err)
 	}
-	return std.Printf("The cluster is recovered.\n" + afterRepair)
+	return std.Printf("The cluster is recovered.\n"+afterRepair, c.describeAPICA(publishedCA))
 }

@@ -24,6 +24,7 @@ import (
 type Recover struct {
 	cli.ConfigFile
 	Config config.Config `embed:""`
+	apiCAFlag
 	cli.Confirmation
 	JSON bool `help:"Print JSON."`
 }
@@ -51,7 +52,7 @@ func (c *Recover) Run(ctx context.Context, std *cli.Streams) error {
 	recovered, err := cluster.Recover(ctx, cluster.RecoverConfig{
 		Node:   cluster.InitNode{DataDir: c.Config.Data, Seal: sealer, Advertise: c.Config.Cluster.Advertise, APIAddress: c.Config.API.Advertise},
 		Logger: log,
-		Host:   cluster.Host{Network: std.Network}, HoldVersion: c.Config.Cluster.HoldVersion,
+		Host:   cluster.Host{Network: std.Network}, HoldVersion: c.Config.Cluster.HoldVersion, KeepAPICA: c.KeepAPICA,
 		Agree: func(s *cluster.Survivor) error {
 			for id := range s.Others {
 				out.Lost = append(out.Lost, id)
@@ -73,12 +74,13 @@ func (c *Recover) Run(ctx context.Context, std *cli.Streams) error {
 	if c.JSON {
 		return std.JSON(out)
 	}
-	_, err = fmt.Fprintf(std.Out, `Cluster %s was recovered on this node, %s. It has a new API CA: %s.
+	_, err = fmt.Fprintf(std.Out, `Cluster %s was recovered on this node, %s.
+%s
 
 Deletion, expiry and rotation of keys, secrets and parameters are paused until you run kmsd resume.
 Start the node with kmsd server, then join new nodes. The lost nodes are no longer members: wipe their disks.
 This node's previous data is in %s: remove it once the cluster is running.
-`, out.ClusterID, out.NodeID, out.CAFile, filepath.Join(c.Config.Data, "before-recovery"))
+`, out.ClusterID, out.NodeID, c.describeAPICA(out.CAFile), filepath.Join(c.Config.Data, "before-recovery"))
 	return err
 }
 

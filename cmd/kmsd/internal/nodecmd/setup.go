@@ -44,7 +44,7 @@ func (c *Setup) Validate() error {
 		return errors.New("--config must name a file")
 	case len(c.Join) > 0 && (c.Account != "" || len(c.Regions) > 0):
 		return errors.New("--account and --regions cannot be used with --join")
-	case c.FromBackup != "" && !c.Init:
+	case c.restores() && !c.Init:
 		return errors.New("--from-backup requires --init")
 	case c.SparePassphrase != "" && !c.Reseal:
 		return errors.New("--spare-passphrase requires --reseal")

@@ -114,7 +114,7 @@ func (s *setupRun) recordCluster() error {
 }
 
 func (s *setupRun) initCommand() *Init {
-	return &Init{Config: s.Config, Account: s.Account, Regions: s.Regions}
+	return &Init{Config: s.Config, Account: s.Account, Regions: s.Regions, restoreFlags: s.restoreFlags}
 }
 
 // initCluster creates the cluster. It becomes valid only after its secrets have been handed over, so
@@ -151,7 +151,7 @@ func (s *setupRun) restoreCluster(ctx context.Context, c *Init, sealer seal.Seal
 		return fmt.Errorf("restoring the cluster: %w", err)
 	}
 	s.say("Cluster %s is restored as of %s: %d keys in %d accounts.", out.ClusterID, out.Backup.Created.Format(time.RFC3339), out.Backup.Keys, out.Backup.Accounts)
-	s.say("All credentials come from the backup. The API CA is new; set AWS_CA_BUNDLE to %s.", out.CAFile)
+	s.say("All credentials come from the backup. %s", s.describeAPICA(out.CAFile))
 	s.say("Deletion, expiration and rotation are suspended until you run kmsd resume.")
 	s.say("WARNING: %s.", node.OldRecipientsWarning(s.backup.Machine.View().Meta()))
 	return nil

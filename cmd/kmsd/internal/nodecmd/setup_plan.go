@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cluster/trust"
@@ -70,8 +71,13 @@ func (s *setupRun) checkAction(ctx context.Context) (err error) {
 		return s.checkToken(ctx)
 	case s.clusterID != "":
 		return nil
-	case s.FromBackup != "":
-		s.backup, err = s.openBackup(s.Config.Cluster.HoldVersion)
+	case s.restores():
+		if slices.ContainsFunc(s.FromBackup, isBucket) { // the file may have its credentials
+			if err := s.loadEnvironmentFile(ctx); err != nil {
+				return err
+			}
+		}
+		s.backup, err = s.openBackup(ctx, s.std, s.Config.Cluster.HoldVersion)
 		return err
 	}
 	return s.initCommand().Validate()

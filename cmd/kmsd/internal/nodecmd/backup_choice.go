@@ -1,0 +1,191 @@
+package nodecmd
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kmsd/kmsd/backup"
+	"github.com/kmsd/kmsd/backup/awss3"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/safetext"
+)
+
+// maxBackupHeader is how much of a file is read for its header, in bytes.
+const maxBackupHeader = 1<<20 + 16
+
+// automaticName matches the cluster and the series in the name of an automatic backup.
+var automaticName = regexp.MustCompile(`(kmsd-[0-9a-f]{8}-[0-9a-f]{8})-\d{8}T[^/]*$`)
+
+// A candidate is a stored backup with its header, which is unverified until the backup is opened.
+type candidate struct {
+	storedBackup
+	header backup.Header
+}
+
+func (c candidate) String() string {
+	h := &c.header
+	return safetext.Line(fmt.Sprintf("%s (cluster %s, %s, log entry %d, %d keys)", c.name, h.ClusterID, h.Created.Format(time.RFC3339), h.Index, h.Keys))
+}
+
+// series returns what the names of one history's automatic backups have in common, and the whole
+// name of any other file.
+func (c candidate) series() string {
+	if m := automaticName.FindStringSubmatch(c.name); m != nil {
+		return m[1]
+	}
+	return c.name
+}
+
+// A backupChoice finds the newest intact backup. Backups are ordered by their log index, because
+// clocks can be wrong. That works only within one history, and each recovery or restore into a new
+// cluster begins another. Nothing tells a real one from a drill, so the operator must choose.
+type backupChoice struct {
+	std    *cli.Streams
+	keys   *backupfile.Keys
+	best   *backupfile.Backup
+	newest map[string]candidate // by history
+	locked []candidate          // those that the identities do not decrypt
+}
+
+// chooseBackup opens the newest intact backup of the sources, and prints what it chose and skipped.
+func chooseBackup(ctx context.Context, std *cli.Streams, keys *backupfile.Keys, sources []string) (*backupfile.Backup, error) {
+	c := &backupChoice{std: std, keys: keys, newest: map[string]candidate{}}
+	var stored []storedBackup
+	for _, source := range sources {
+		list, err := listBackups(ctx, std, source)
+		if err != nil {
+			return nil, fmt.Errorf("--from-backup: %w", err)
+		}
+		if len(list) == 0 {
+			c.say("Skipped %s: it has no *%s file.", awss3.TrimProfile(source), backupSuffix)
+		}
+		stored = append(stored, list...)
+	}
+	if len(sources) == 1 && len(stored) == 1 && stored[0].name == sources[0] {
+		return c.open(ctx, stored[0])
+	}
+	candidates, err := c.readHeaders(ctx, stored)
+	if err == nil {
+		err = c.openNewest(ctx, candidates)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w. To leave that backup out, name another one in --from-backup", err)
+	}
+	return c.decide(len(stored))
+}
+
+func (c *backupChoice) say(format string, args ...any) {
+	fmt.Fprintln(c.std.Err, safetext.Line(fmt.Sprintf(format, args...)))
+}
+
+// open decrypts and checks a backup.
+func (c *backupChoice) open(ctx context.Context, s storedBackup) (b *backupfile.Backup, err error) {
+	err = s.read(ctx, func(in io.Reader) error {
+		file, ok := in.(io.ReadSeeker)
+		if !ok {
+			data, err := io.ReadAll(in)
+			if err != nil {
+				return err
+			}
+			file = bytes.NewReader(data)
+		}
+		if b, err = c.keys.Read(file); err == nil {
+			_, err = b.Check()
+		}
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", s.name, err)
+	}
+	return b, nil
+}
+
+// readHeaders returns the backups with the highest log index first. A file that cannot be read is
+// an error, because it may be intact and the newest.
+func (c *backupChoice) readHeaders(ctx context.Context, stored []storedBackup) (list []candidate, err error) {
+	for _, s := range stored {
+		var start []byte
+		err := s.read(ctx, func(in io.Reader) (err error) {
+			start, err = io.ReadAll(io.LimitReader(in, maxBackupHeader))
+			return err
+		})
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", s.name, err)
+		}
+		if h, err := backup.PeekHeader(bytes.NewReader(start)); err != nil {
+			c.say("Skipped %s: %v.", s.name, err)
+		} else {
+			list = append(list, candidate{s, h})
+		}
+	}
+	slices.SortStableFunc(list, func(a, b candidate) int { return cmp.Compare(b.header.Index, a.header.Index) })
+	return list, nil
+}
+
+// openNewest finds the newest intact backup of each history.
+func (c *backupChoice) openNewest(ctx context.Context, candidates []candidate) error {
+	done := map[string]bool{}
+	for _, next := range candidates {
+		if done[next.series()] {
+			continue
+		}
+		b, err := c.open(ctx, next.storedBackup)
+		switch {
+		case errors.Is(err, backup.ErrDamaged):
+			c.say("Skipped %v.", err)
+			continue
+		case errors.Is(err, backup.ErrOtherIdentity):
+			c.say("Skipped %v.", err)
+			c.locked = append(c.locked, next)
+		case err != nil:
+			return err
+		default:
+			if _, seen := c.newest[historyOf(b)]; !seen {
+				c.newest[historyOf(b)], c.best = next, b
+			}
+		}
+		done[next.series()] = true
+	}
+	return nil
+}
+
+func historyOf(b *backupfile.Backup) string {
+	meta := b.Machine.View().Meta()
+	return fmt.Sprintln(meta.ClusterID, meta.RestoreEpoch, meta.BackupSeries)
+}
+
+// decide returns the newest backup, unless another one may be newer.
+func (c *backupChoice) decide(found int) (*backupfile.Backup, error) {
+	if c.best == nil {
+		return nil, errors.New("--from-backup: no usable backup was found")
+	}
+	if len(c.newest) > 1 {
+		var lines []string
+		for _, history := range slices.Sorted(maps.Keys(c.newest)) {
+			lines = append(lines, c.newest[history].String())
+		}
+		return nil, fmt.Errorf("the backups are from several clusters, or from before and after a recovery. "+
+			"These are the newest of each; name one in --from-backup:\n%s", strings.Join(lines, "\n"))
+	}
+	h := &c.best.Header
+	for _, other := range c.locked {
+		if o := &other.header; o.ClusterID == h.ClusterID && (o.Index > h.Index || o.Created.After(h.Created)) {
+			return nil, fmt.Errorf("%v may be the newest backup: add its --recovery-identity, or name another one in --from-backup", other)
+		}
+	}
+	c.say("Chose %v, the newest usable backup of %d.", c.newest[historyOf(c.best)], found)
+	if time.Until(h.Created) > time.Hour {
+		c.say("WARNING: that backup is dated in the future. If the cluster's clocks were ahead, an earlier one may have keys that were destroyed too soon.")
+	}
+	return c.best, nil
+}
