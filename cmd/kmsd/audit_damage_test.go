@@ -54,6 +54,13 @@ func TestNodeStartsWithDamagedAuditLog(t *testing.T) {
 		if got := n.ask("audit", "search"); !strings.Contains(got.out, "FindDamagedAuditFile") || !strings.Contains(got.out, "CreateKey") {
 			t.Errorf("audit search: %+v", got)
 		}
+		before := n.ask("usage")
+		if _, err := n.kms().ListKeys(t.Context(), &awskms.ListKeysInput{}); err != nil {
+			t.Fatal(err)
+		}
+		if got := n.ask("usage"); got.code != cli.ExitOK || got.out == before.out {
+			t.Errorf("a call after the break is not counted: %+v", got)
+		}
 		if got := n.run("audit", "verify", dir); got.code != cli.ExitFailed || !strings.Contains(got.err, "audit log broken") {
 			t.Errorf("audit verify: %+v", got)
 		}
