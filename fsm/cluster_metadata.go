@@ -33,6 +33,8 @@ type Cluster struct {
 	// Restored is the log index at which RestoreState last replaced the tables of all
 	// accounts; 0: never.
 	Restored uint64 `cbor:"9,keyasint,omitempty"`
+	// SessionOffset is that of the last RevokeSessions. It is secret.
+	SessionOffset uint64 `cbor:"30,keyasint,omitempty"`
 	// RootRotation is nil unless the root key is being replaced.
 	RootRotation *RootRotation `cbor:"10,keyasint,omitempty"`
 	// KeptBackup is the latest automatic backup; nil before the first.

@@ -144,6 +144,12 @@ const (
 	TypeSetKMIPCertificates Type = 186
 	TypeDeleteKMIPClient    Type = 187
 	TypeSetKMIPAuthority    Type = 188
+
+	TypeAgreeToResetKeyPolicy Type = 210
+	TypeResetKeyPolicy        Type = 211
+	TypeRotateManagedKeys     Type = 212
+	TypeMoveValues            Type = 213
+	TypeRevokeSessions        Type = 214
 )
 
 const (

@@ -66,6 +66,18 @@ var goldens = append(slices.Concat(kmipObjectGoldens, kmipClientGoldens, linkGol
 	replicate(region, "eu-west-1"),
 	promote(region, "eu-west-1"),
 	managedKey(1, "s3"),
+	fsm.RevokeSessions{Offset: 1<<63 + 5},
+	fsm.AgreeToResetKeyPolicy{Account: account, Region: region, KeyID: keyID(1), Until: start + day},
+	fsm.ResetKeyPolicy{Account: account, Region: region, KeyID: keyID(1), Policy: "{}"},
+	fsm.RotateManagedKeys{Account: account, Next: "next", Keys: []fsm.RotatedKey{{Region: region, Material: rotate(1, 1, kms.RotationOnDemand, start).Material}}},
+	fsm.MoveValues{
+		Account: account, Region: region,
+		SecretVersions: []fsm.MovedDataKey{{Name: "db", ID: "version", Keys: []fsm.WrappedKey{{KeyARN: "key", Default: true, Blob: []byte{1}}}}},
+		KMIPObjects:    []fsm.MovedDataKey{{Name: "group", ID: keyID(2), Keys: []fsm.WrappedKey{{KeyARN: "key", Blob: []byte{2}}}}},
+		Parameters:     []fsm.MovedParameter{{Path: "app/db", Number: 3, Value: []byte{3}, KeyID: "alias/new", KeyARN: "key"}},
+		Secrets:        []fsm.KeySetting{{Name: "db", Key: "alias/new"}},
+		KMIPClients:    []fsm.KeySetting{{Name: "client", Key: "key"}},
+	},
 	fsm.SetConfig{Regions: ptr(fsm.NewRegions([]string{region, "eu-west-1"}))},
 	restored("node-z"),
 	fsm.ResumeDue{},
@@ -229,6 +241,9 @@ func TestSince(t *testing.T) {
 		}
 		if c.Type >= 170 {
 			later[name] = 8
+		}
+		if c.Type >= 190 {
+			later[name] = 10
 		}
 		if got, want := c.Since(), max(1, later[name]); got != want {
 			t.Errorf("command type %s came with cluster version %d, want %d", name, got, want)

@@ -30,6 +30,8 @@ type Account struct {
 	Issuer *Issuer `cbor:"7,keyasint,omitempty"`
 	// PolicyResets record the consent of the root user to resetting the policies of keys.
 	PolicyResets []Agreement `cbor:"8,keyasint,omitempty"`
+	// PolicyResetEpoch is the Cluster.Epoch in which PolicyResets were given. They count in no other.
+	PolicyResetEpoch uint64 `cbor:"20,keyasint,omitempty"`
 }
 
 func (a *Account) appendID(dst []byte) []byte { return append(dst, a.ID...) }

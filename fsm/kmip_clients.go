@@ -25,7 +25,7 @@ const (
 )
 
 // KMIPClient is a program that authenticates to the KMIP listener with a public key, and acts as a
-// session of a role. Only its certificates can change.
+// session of a role. Only its certificates and key can change.
 type KMIPClient struct {
 	Versioned
 	Account string `cbor:"1,keyasint"`

@@ -84,7 +84,7 @@ func (p *Parameter) LabelsOf(version int64) []string {
 	return names
 }
 
-// ParameterVersion is one version of a parameter. It never changes.
+// ParameterVersion is one version of a parameter. Only its encryption can change.
 type ParameterVersion struct {
 	Versioned
 	ParameterID
@@ -105,6 +105,9 @@ type ParameterVersion struct {
 	// Created is in milliseconds since 1970, and CreatedBy is the caller's ARN.
 	Created   int64  `cbor:"14,keyasint"`
 	CreatedBy string `cbor:"15,keyasint"`
+	// FirstHash is the SHA-256 hash of the first ciphertext, if MoveValues has replaced it. A restore
+	// recognizes the version by it.
+	FirstHash [32]byte `cbor:"16,keyasint,omitzero"`
 }
 
 func (v *ParameterVersion) appendID(dst []byte) []byte {

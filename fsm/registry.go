@@ -281,5 +281,10 @@ var commands = func() *registry {
 	register(r, TypeSetKMIPAuthority, 1, setKMIPAuthority)
 
 	r.since = 10
+	register(r, TypeAgreeToResetKeyPolicy, 1, agreeToResetKeyPolicy)
+	register(r, TypeResetKeyPolicy, 1, resetKeyPolicy)
+	register(r, TypeRotateManagedKeys, 1, rotateManagedKeys)
+	register(r, TypeMoveValues, 1, moveValues)
+	register(r, TypeRevokeSessions, 1, revokeSessions)
 	return r
 }()

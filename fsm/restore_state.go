@@ -134,6 +134,7 @@ func (t *txn) stagePart(c *StageState, isFragment bool) *kms.Error {
 func (t *txn) tooNew(records []record) bool {
 	meta, ok := t.state.get(tableMeta, "cluster").(*Cluster)
 	return ok && (meta.ClusterVersion < SecretStorage && slices.ContainsFunc(records, needsSecretStorage) ||
+		meta.ClusterVersion < KeyRecovery && slices.ContainsFunc(records, needsKeyRecovery) ||
 		meta.ClusterVersion < KMIPVersion && slices.ContainsFunc(records, needsKMIP))
 }
 

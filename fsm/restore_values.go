@@ -44,7 +44,7 @@ func sameValue(a, b record) bool {
 		return ok && bytes.Equal(a.Ciphertext, b.Ciphertext)
 	case *ParameterVersion:
 		b, ok := b.(*ParameterVersion)
-		return ok && a.Created == b.Created && a.Type == b.Type && bytes.Equal(a.Value, b.Value)
+		return ok && a.Created == b.Created && a.Type == b.Type && (bytes.Equal(a.Value, b.Value) || a.firstHash() == b.firstHash())
 	}
 	return b == nil
 }

@@ -21,10 +21,11 @@ import (
 
 // withoutNotice are the operator changes that produce no such notice.
 var withoutNotice = map[string]bool{
-	"RestoreKey":   true, // the key's owner gets a copy of the record
-	"StageBackup":  true, // no effect before RestoreBackup
-	"LeaveCluster": true, // no account's data or rights change
-	"RemoveMember": true,
+	"RestoreKey":     true, // the key's owner gets a copy of the record
+	"ResetKeyPolicy": true, // likewise
+	"StageBackup":    true, // no effect before RestoreBackup
+	"LeaveCluster":   true, // no account's data or rights change
+	"RemoveMember":   true,
 }
 
 // maxNotice bounds the parameters in a notice, in bytes of JSON.

@@ -42,7 +42,7 @@ type Token struct {
 	PolicyARNs     []string         `cbor:"11,keyasint,omitempty"`
 	Tags           []kms.SessionTag `cbor:"12,keyasint,omitempty"`
 	SourceIdentity string           `cbor:"13,keyasint,omitempty"`
-	// Epoch is the number of backups restored so far. A restore invalidates all sessions.
+	// Epoch is fsm.Cluster.SessionEpoch. A restore or a revocation of all sessions changes it.
 	Epoch uint64 `cbor:"14,keyasint,omitempty"`
 	// From lists the other accounts whose principals assumed roles in the chain that led to this
 	// session. The session becomes invalid when any of them is closed.
@@ -130,9 +130,9 @@ func (r *Request) Token() (*Token, error) {
 
 // principal returns the principal that the token authenticates, and reports whether the
 // token is valid. That requires that the accounts, the role or user, and the access key that
-// requested it still exist, and that no backup was restored since.
+// requested it still exist, and that the epoch has not changed since.
 func (t *Token) principal(view *fsm.View) (kms.Principal, bool) {
-	if meta := view.Meta(); meta == nil || meta.Epoch() != t.Epoch {
+	if meta := view.Meta(); meta == nil || meta.SessionEpoch() != t.Epoch {
 		return kms.Principal{}, false
 	}
 	p := kms.Principal{Type: t.Type, Account: t.Account, AccessKeyID: t.AccessKeyID, UniqueID: t.Subject}

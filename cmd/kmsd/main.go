@@ -38,7 +38,7 @@ type commandTree struct {
 	RemovePeer       admincmd.RemovePeer       `cmd:"" help:"Permanently remove a dead member from the cluster." example:"kmsd remove-peer MEMBER-ID --endpoint https://kms.example.com"`
 	RootCredential   admincmd.RootCredential   `cmd:"" help:"Replace the operator account's root credential."`
 	Account          admincmd.Account          `cmd:"" help:"Create, list and close accounts, and replace their root credentials."`
-	Key              admincmd.Key              `cmd:"" help:"List an account's keys."`
+	Key              admincmd.Key              `cmd:"" help:"List keys, move stored values between them, rotate AWS managed keys, and reset key policies."`
 	XKS              admincmd.XKS              `cmd:"" name:"xks" help:"Manage the external key stores (XKS) through which AWS KMS uses keys of this cluster."`
 	KMIP             admincmd.KMIP             `cmd:"" name:"kmip" help:"Manage the clients and objects of the KMIP listener, from which databases, storage systems and hypervisors get their keys."`
 	Usage            admincmd.Usage            `cmd:"" help:"Show each account's usage and cost for a month, in key-months and requests as on the AWS KMS price list." example:"kmsd usage --month 2026-12"`

@@ -21,12 +21,9 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/doctorcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
-	"github.com/kmsd/kmsd/internal/inventory"
-	"github.com/kmsd/kmsd/internal/kmipapi"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/version"
 	"github.com/kmsd/kmsd/service"
-	"github.com/kmsd/kmsd/service/adminapi"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -88,6 +85,14 @@ var adminCalls = map[string][2]any{
 	"RotateAuthority":      {admin.RotateAuthorityRequest{}, admin.RotateAuthorityResponse{}},
 	"RotateRootKey":        {admin.RotateRootKeyRequest{}, admin.RotateRootKeyResponse{}},
 	"ChangeSeal":           {admin.ChangeSealRequest{}, admin.ChangeSealResponse{}},
+
+	"AgreeToResetKeyPolicy": {admin.ResetKeyPolicyRequest{}, admin.AgreeToResetKeyPolicyResponse{}},
+	"ResetKeyPolicy":        {admin.ResetKeyPolicyRequest{}, admin.ResetKeyPolicyResponse{}},
+	"RotateManagedKeys":     {admin.RotateManagedKeysRequest{}, admin.RotateManagedKeysResponse{}},
+	"MoveSecrets":           {admin.MoveValuesRequest{}, admin.MoveValuesResponse{}},
+	"MoveParameters":        {admin.MoveValuesRequest{}, admin.MoveValuesResponse{}},
+	"MoveKMIPObjects":       {admin.MoveValuesRequest{}, admin.MoveValuesResponse{}},
+	"RevokeSessions":        {admin.RevokeSessionsRequest{}, admin.RevokeSessionsResponse{}},
 }
 
 // TestAdminCalls compares adminCalls with the operation descriptors and their types in the source.
@@ -99,11 +104,12 @@ func TestAdminCalls(t *testing.T) {
 	}
 	inspect(t, func(dir string, n ast.Node) {
 		row, ok := n.(*ast.CompositeLit)
-		if !ok || dir != "service/adminapi" && dir != "internal/inventory" && dir != "internal/kmipapi" {
+		mixed := slices.Contains([]string{"internal/kmipapi", "service/secretsapi", "service/ssmapi"}, dir)
+		if !ok || dir != "service/adminapi" && dir != "internal/inventory" && !mixed {
 			return
 		}
 		op, ok := row.Type.(*ast.IndexListExpr)
-		if !ok || dir == "internal/kmipapi" && !strings.HasPrefix(types.ExprString(op.Indices[0]), "admin.") {
+		if !ok || mixed && !strings.HasPrefix(types.ExprString(op.Indices[0]), "admin.") {
 			return
 		}
 		for _, field := range traitsOf(row) {
@@ -113,8 +119,9 @@ func TestAdminCalls(t *testing.T) {
 			}
 		}
 	})
-	served := slices.Concat(adminapi.Rows(adminapi.Config{}), inventory.Rows(inventory.Records{}), kmipapi.Rows(nil))
-	served = slices.DeleteFunc(served, func(r *service.Row) bool { return r.Service != admin.ServiceName })
+	served := slices.DeleteFunc(servedOperations(), func(r *service.Row) bool {
+		return r.Service != admin.ServiceName || strings.HasPrefix(r.Name, "GetIssuer") // OIDC defines those
+	})
 	if !maps.Equal(got, want) || len(want) != len(served) {
 		t.Errorf("got %v\nwant %v", got, want)
 	}
@@ -139,6 +146,7 @@ var printers = []struct {
 }{
 	{"kmsd account create", "CreateAccount", []string{"--account-id=444455556666"}},
 	{"kmsd account list", "ListAccounts", []string{}},
+	{"kmsd account revoke-sessions", "RevokeSessions", []string{"--yes"}},
 	{"kmsd account reset-root", "ResetRootCredential", []string{"444455556666", "--yes"}},
 	{"kmsd account close", "CloseAccount", []string{"444455556666", "--yes"}},
 	{"kmsd resume", "ResumeDue", []string{"--yes"}},
@@ -154,6 +162,10 @@ var printers = []struct {
 	{"kmsd doctor", doctorcmd.Report{}, nil},
 	{"kmsd members", "ListMembers", []string{}},
 	{"kmsd key list", "ListKeyInventory", []string{}},
+	{"kmsd key move-values", "MoveSecrets", nil},
+	{"kmsd key rotate-managed", "RotateManagedKeys", []string{}},
+	{"kmsd key reset-agreement", "AgreeToResetKeyPolicy", nil},
+	{"kmsd key reset-policy", "ResetKeyPolicy", nil},
 	{"kmsd policy review", "ListAccessFindings", []string{}},
 	{"kmsd usage", "GetUsage", []string{}},
 	{"kmsd kmip client create", "CreateKMIPClient", nil},

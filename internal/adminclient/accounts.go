@@ -40,3 +40,8 @@ func (c *Client) Accounts(ctx context.Context) (*admin.ListAccountsResponse, err
 func (c *Client) CloseAccount(ctx context.Context, accountID string) error {
 	return c.do(ctx, call{method: http.MethodDelete, path: "/v1/accounts/", segment: accountID, changes: true}, nil)
 }
+
+// RevokeSessions invalidates the temporary credentials of all accounts.
+func (c *Client) RevokeSessions(ctx context.Context) error {
+	return c.do(ctx, call{method: http.MethodPost, path: "/v1/session-revocations", changes: true}, nil)
+}

@@ -43,6 +43,7 @@ func adminRows() []*service.Row {
 			},
 			Read: adminList,
 		}.Row(),
+		moveRow(),
 	}
 }
 

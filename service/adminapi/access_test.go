@@ -23,7 +23,7 @@ var (
 	}
 	// ofAccounts are the operations that each account authorizes with its own policies, on its own
 	// resources.
-	ofAccounts = []string{"AgreeToRestoreKey", "CreateKeyStore", "DeleteKeyStore", "GetAccountUsage", "ListKeyStores", "RotateKeyStore", "SetKeyStore",
+	ofAccounts = []string{"AgreeToResetKeyPolicy", "AgreeToRestoreKey", "CreateKeyStore", "DeleteKeyStore", "GetAccountUsage", "ListKeyStores", "RotateKeyStore", "SetKeyStore",
 		"CreateKMIPClient", "ListKMIPClients", "RenewKMIPClient", "RevokeKMIPClient"}
 )
 
@@ -43,9 +43,9 @@ func TestRows(t *testing.T) {
 		if slices.Contains(public, r.Name) {
 			actions = nil
 		}
-		write := slices.Contains([]string{"AgreeToRestoreKey", "CreateAccount", "CloseAccount", "CreateJoinToken", "CreateKeyStore", "DeleteKeyStore", "ResetRootCredential", "RestoreBackup", "RestoreKey", "ResumeDue", "RevokeJoinToken", "RotateAuthority", "RotateKeyStore", "RotateRootKey", "SetBackupRecipients", "SetConfig", "SetKeyStore", "SetRecoveryRecipient", "StageBackup",
+		write := slices.Contains([]string{"AgreeToResetKeyPolicy", "ResetKeyPolicy", "RevokeSessions", "RotateManagedKeys", "AgreeToRestoreKey", "CreateAccount", "CloseAccount", "CreateJoinToken", "CreateKeyStore", "DeleteKeyStore", "ResetRootCredential", "RestoreBackup", "RestoreKey", "ResumeDue", "RevokeJoinToken", "RotateAuthority", "RotateKeyStore", "RotateRootKey", "SetBackupRecipients", "SetConfig", "SetKeyStore", "SetRecoveryRecipient", "StageBackup",
 			"CreateKMIPClient", "RenewKMIPClient", "RevokeKMIPClient", "RotateKMIPAuthority"}, r.Name)
-		if r.Service != "kmsd" || r.Open || r.Once != slices.Contains([]string{"CreateAccount", "CreateKeyStore", "RotateKeyStore", "CreateKMIPClient", "RenewKMIPClient", "RevokeKMIPClient"}, r.Name) || r.CrossAccount || r.Write != write || r.Public != (actions == nil) ||
+		if r.Service != "kmsd" || r.Open || r.Once != slices.Contains([]string{"AgreeToResetKeyPolicy", "ResetKeyPolicy", "RevokeSessions", "RotateManagedKeys", "CreateAccount", "CreateKeyStore", "RotateKeyStore", "CreateKMIPClient", "RenewKMIPClient", "RevokeKMIPClient"}, r.Name) || r.CrossAccount || r.Write != write || r.Public != (actions == nil) ||
 			r.Local != slices.Contains(local, r.Name) || !slices.Equal(r.Actions(), actions) {
 			t.Errorf("got the row %+v", r)
 		}
@@ -54,7 +54,7 @@ func TestRows(t *testing.T) {
 	for _, name := range got {
 		bodyOf(t, name) // no row without the tests that go through bodies
 	}
-	wantSame(t, got, []string{"AgreeToRestoreKey", "ChangeSeal", "CloseAccount", "CreateAccount", "CreateJoinToken", "CreateKMIPClient", "CreateKeyStore", "DeleteKeyStore", "Explain", "ExplainAllowed", "GetAccountUsage", "GetAuthority", "GetBackup", "GetConfig", "GetKMIPAuthority", "GetStatus", "GetTraffic", "GetUsage", "LeaveCluster", "ListAccessFindings", "ListAccounts", "ListJoinTokens", "ListKMIPClients", "ListKeyStores", "ListMembers", "ProbeCluster", "RemoveMember", "RenewKMIPClient", "ResetRootCredential", "RestoreBackup", "RestoreKey", "ResumeDue", "RevokeJoinToken", "RevokeKMIPClient", "RotateAuthority", "RotateKMIPAuthority", "RotateKeyStore", "RotateRootKey", "SearchAudit", "SetBackupRecipients", "SetConfig", "SetKeyStore", "SetRecoveryRecipient", "StageBackup"})
+	wantSame(t, got, []string{"AgreeToResetKeyPolicy", "AgreeToRestoreKey", "ChangeSeal", "CloseAccount", "CreateAccount", "CreateJoinToken", "CreateKMIPClient", "CreateKeyStore", "DeleteKeyStore", "Explain", "ExplainAllowed", "GetAccountUsage", "GetAuthority", "GetBackup", "GetConfig", "GetKMIPAuthority", "GetStatus", "GetTraffic", "GetUsage", "LeaveCluster", "ListAccessFindings", "ListAccounts", "ListJoinTokens", "ListKMIPClients", "ListKeyStores", "ListMembers", "ProbeCluster", "RemoveMember", "RenewKMIPClient", "ResetKeyPolicy", "ResetRootCredential", "RestoreBackup", "RestoreKey", "ResumeDue", "RevokeJoinToken", "RevokeKMIPClient", "RevokeSessions", "RotateAuthority", "RotateKMIPAuthority", "RotateKeyStore", "RotateManagedKeys", "RotateRootKey", "SearchAudit", "SetBackupRecipients", "SetConfig", "SetKeyStore", "SetRecoveryRecipient", "StageBackup"})
 }
 
 // start returns a Solo whose cluster has a CA.
@@ -131,7 +131,7 @@ func wantAllowed(t *testing.T, a testkit.Answer, op string) {
 		wantRefusal(t, a, "ValidationException", unsealed)
 	case "RestoreBackup":
 		wantRefusal(t, a, "ConflictException", "The backup has not arrived as a whole. Begin the restore anew.")
-	case "CreateKeyStore":
+	case "CreateKeyStore", "AgreeToResetKeyPolicy", "ResetKeyPolicy":
 		wantRefusal(t, a, "NotFoundException", "The account 111122223333 has no key '"+noKey+"'.")
 	case "SetKeyStore", "RotateKeyStore", "DeleteKeyStore":
 		wantRefusal(t, a, "NotFoundException", "The key store archive does not exist.")

@@ -2,7 +2,7 @@
 // descriptors and handlers. Only principals of the operator account can be allowed the actions
 // kmsd:*, on the resource arn:aws:kmsd::<operator account>:cluster/<cluster id>. There are
 // exceptions: GetAuthority and GetKMIPAuthority need no credentials, and each account authorizes the
-// calls on its own keys (AgreeToRestoreKey), usage, key stores and KMIP clients. Every principal may
+// calls on its own keys (the agreements), usage, key stores and KMIP clients. Every principal may
 // create a sign-in link for the console, and ConsoleLogin needs only that link.
 //
 // Over a node's admin socket, no credentials are needed to read status, members, usage and
@@ -90,6 +90,8 @@ type Config struct {
 	Keyring Keyring
 	// CheckMaterial opens a key's material and compares it with its id.
 	CheckMaterial func(*fsm.Material) error
+	// NewMaterial generates and seals material for an AWS managed key.
+	NewMaterial func(keyID string, now int64) (*fsm.Material, error)
 	// CheckRecipients validates the public keys to which backups will be encrypted.
 	CheckRecipients func([]string) error
 	// SearchAudit returns a page of audit records from this node's log and its copies of the other
@@ -120,8 +122,8 @@ func Rows(cfg Config) []*service.Row {
 	a := &api{cfg.Node, cfg.Keyring, cfg.CheckMaterial, cfg.CheckRecipients}
 	return slices.Concat(
 		a.memberOps(), a.secretOps(), tokenOps(), a.accountOps(), a.backupOps(), a.sealOps(), configOps(cfg.Keyring), a.storeOps(), explainOps(),
-		a.consoleOps(), accessOps(cfg), a.kmipClientOps(), a.kmipAuthorityOps(),
-		[]*service.Row{agreementOp(), a.usageOp(), accountUsageOp(cfg), trafficOp(cfg), searchAuditOp(cfg), findingsOp(), a.probeOp()},
+		a.consoleOps(), accessOps(cfg), a.kmipClientOps(), a.kmipAuthorityOps(), policyResetOps(),
+		[]*service.Row{agreementOp(), a.usageOp(), accountUsageOp(cfg), trafficOp(cfg), searchAuditOp(cfg), findingsOp(), a.probeOp(), rotateManagedOp(cfg), revokeSessionsOp()},
 	)
 }
 

@@ -107,6 +107,9 @@ func TestAccountsSeeWhatTheManualSays(t *testing.T) {
 		switch row.Name {
 		case "CreateAccount":
 			body, named = `{"accountId":"000000000042"}`, "000000000042"
+		case "ResetKeyPolicy":
+			body = keyBody(lockedKey(t, s, testkit.Other))
+			wantOK(t, s.Admin(t, testkit.Other, "AgreeToResetKeyPolicy", body))
 		case "RevokeJoinToken":
 			body = `{"tokenId":"` + s.Admin(t, testkit.Root, "CreateJoinToken", `{}`).Body["tokenId"].(string) + `"}`
 		}

@@ -2,6 +2,7 @@ package kmsapi
 
 import (
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 )
 
@@ -16,5 +17,13 @@ func Managed(cfg Config) service.MakeManaged {
 		}
 		key.CurrentMaterial = material.ID
 		return fsm.CreateManagedKey{Key: key, Material: *material, Policy: policy, Service: name}, nil
+	}
+}
+
+// ManagedMaterial returns the function that generates and seals new material for an AWS managed key.
+func ManagedMaterial(cfg Config) func(keyID string, now int64) (*fsm.Material, error) {
+	a := newAPI(cfg)
+	return func(keyID string, now int64) (*fsm.Material, error) {
+		return a.newMaterial(keyID, kms.SymmetricDefault, now)
 	}
 }

@@ -25,7 +25,7 @@ func Rows() []*service.Row {
 		tagResourceOp.Row(), untagResourceOp.Row(),
 		putResourcePolicyOp.Row(), getResourcePolicyOp.Row(), deleteResourcePolicyOp.Row(), validateResourcePolicyOp.Row(),
 		replicateSecretOp.Row(), removeRegionsOp.Row(), stopReplicationOp.Row(),
-		getRandomPasswordOp.Row(), rotateSecretOp.Row(), cancelRotateSecretOp.Row(),
+		getRandomPasswordOp.Row(), rotateSecretOp.Row(), cancelRotateSecretOp.Row(), moveRow(),
 	}
 }
 

@@ -23,7 +23,7 @@ var (
 
 // Rows returns the descriptors of Parameter Store's operations.
 func Rows() []*service.Row {
-	return slices.Concat(readRows(), writeRows(), tagRows(), sharingRows(), settingRows())
+	return slices.Concat(readRows(), writeRows(), tagRows(), sharingRows(), settingRows(), []*service.Row{moveRow()})
 }
 
 func traits(name string) service.Traits {

@@ -24,6 +24,11 @@ func storeValue(ctx context.Context, r *service.Request, v *fsm.ParameterVersion
 		v.Value = plaintext
 		return nil
 	}
+	return encryptValue(ctx, r, v, plaintext)
+}
+
+// encryptValue sets the value of a SecureString, and wipes the plaintext.
+func encryptValue(ctx context.Context, r *service.Request, v *fsm.ParameterVersion, plaintext []byte) error {
 	defer crypto.Wipe(plaintext)
 	v.KeyID = cmp.Or(v.KeyID, defaultKey)
 	encrypt := encryptStandard

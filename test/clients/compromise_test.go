@@ -6,8 +6,30 @@ import (
 	"github.com/kmsd/kmsd/internal/test/manual"
 )
 
-// TestCompromise follows docs/operate/compromise.md for a compromised node, up to the reset of
-// the root access key.
+const storeValues = `export AWS_ENDPOINT_URL=https://kms1.example.com:9400
+for name in databases payments; do
+  aws kms create-alias --alias-name alias/$name --target-key-id "$(aws kms create-key --query KeyMetadata.Arn --output text)"
+done
+aws secretsmanager create-secret --name default --secret-string one
+aws ssm put-parameter --name /default --type SecureString --value two
+aws secretsmanager create-secret --name payments/database --kms-key-id alias/payments --secret-string three
+aws ssm put-parameter --name /payments/token --type SecureString --key-id alias/payments --value four
+kmsd kmip client create gateway --key alias/databases --server kms.example.com:5696 --endpoint "$AWS_ENDPOINT_URL"
+kmsd kmip object create invoices --client gateway --endpoint "$AWS_ENDPOINT_URL"
+printf 'new password' >new-password
+printf 'new token' >new-token
+`
+
+const readValues = `aws secretsmanager get-secret-value --secret-id default --query SecretString --output text
+aws ssm get-parameter --name /default --with-decryption --query Parameter.Value --output text
+for stage in AWSPREVIOUS AWSCURRENT; do
+  aws secretsmanager get-secret-value --secret-id payments/database --version-stage $stage --query SecretString --output text
+done
+aws ssm get-parameter-history --name /payments/token --with-decryption --query 'Parameters[].Value' --output text
+`
+
+// TestCompromise follows docs/operate/compromise.md for a compromised node. Every stored value must
+// stay readable.
 func TestCompromise(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
@@ -16,10 +38,13 @@ func TestCompromise(t *testing.T) {
 		install.run(t, s, section)
 	}
 	d := openDocument(t, manual.WrongHands)
-	d.run(t, s, "Compromised node")
+	s.run(t, "admin", "stored values", storeValues)
+	wantShown(t, d.run(t, s, "Secure the cluster"), `All sessions are revoked.\nAWS managed keys rotated: 2\.`)
+	wantShown(t, d.run(t, s, "Secure each account"), `(?s)^(Moved: 1\. Left: 0.*){3}Moved: 2\. Left: 0.*Moved: 0\. Left: 0.*PendingDeletion`)
+	wantShown(t, s.run(t, "admin", "reading the values", readValues), `^one\ntwo\nthree\nnew password\nfour\tnew token\n$`)
 	wantShown(t, openDocument(t, manual.Operations).run(t, s, rotateAPICA), `The next API CA is in use`)
-	const list = "aws --endpoint-url https://kms1.example.com:9400 kms list-keys --query 'Keys' --output json 2>&1 || true\n"
-	wantShown(t, s.run(t, "admin", "a client with the next API CA", list), `^\[\]`)
+	const list = "aws --endpoint-url https://kms1.example.com:9400 kms list-keys --query 'length(Keys)' --output json 2>&1 || true\n"
+	wantShown(t, s.run(t, "admin", "a client with the next API CA", list), `^5\n`)
 	s.run(t, "kms1", "a new root access key", "sudo -u kmsd kmsd root-credential reset --yes\n")
 	wantShown(t, s.run(t, "admin", "the old credential", list), `UnrecognizedClientException`)
 	d.finish(t)

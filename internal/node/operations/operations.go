@@ -69,6 +69,7 @@ func Config(b Backends) service.Config {
 				Node:            b.Admin,
 				Keyring:         keyring,
 				CheckMaterial:   func(m *fsm.Material) error { return kmsapi.CheckMaterial(keyring, m) },
+				NewMaterial:     kmsapi.ManagedMaterial(b.KMS),
 				CheckRecipients: backup.CheckRecipients,
 				SearchAudit:     b.SearchAudit,
 				AccountUsage:    b.AccountUsage,

@@ -17,6 +17,8 @@ type Account struct {
 	List      accountListCmd      `cmd:"" help:"List the cluster's accounts, including closed ones." example:"kmsd account list --json"`
 	Close     accountCloseCmd     `cmd:"" help:"Close an account permanently. Its users and roles can no longer make calls, and its keys can no longer be used." example:"kmsd account close 210987654321"`
 	ResetRoot accountResetRootCmd `cmd:"" help:"Create a new access key for an account's root user and revoke the old ones." example:"kmsd account reset-root 210987654321"`
+
+	RevokeSessions revokeSessionsCmd `cmd:"" help:"Revoke the temporary credentials and console sessions of all accounts. After a node was compromised, run it once kmsd rotate-root has finished." example:"kmsd account revoke-sessions --endpoint https://kms.example.com"`
 }
 
 // accountCreateCmd is "kmsd account create".

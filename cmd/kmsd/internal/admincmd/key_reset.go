@@ -1,0 +1,51 @@
+package admincmd
+
+import (
+	"context"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// keyResetAgreementCmd is "kmsd key reset-agreement".
+type keyResetAgreementCmd struct {
+	operator
+	Key string `arg:"" placeholder:"ARN" help:"The ARN of the key."`
+}
+
+// Run records the agreement of the root user whose credentials sign the request.
+func (c *keyResetAgreementCmd) Run(ctx context.Context, std *cli.Streams) error {
+	c.anyAccount = true
+	client, err := c.client(std)
+	if err != nil {
+		return err
+	}
+	out, err := client.AgreeToResetKeyPolicy(ctx, c.Key)
+	if err != nil {
+		return c.outcome(err)
+	}
+	return c.done(std, out, "The operators may reset the policy of "+c.Key+" once, until "+out.Until.Format(time.RFC3339)+".")
+}
+
+// keyResetPolicyCmd is "kmsd key reset-policy".
+type keyResetPolicyCmd struct {
+	operator
+	cli.Confirmation
+	Key string `arg:"" placeholder:"ARN" help:"The ARN of the key."`
+}
+
+// Run gives the key the default policy.
+func (c *keyResetPolicyCmd) Run(ctx context.Context, std *cli.Streams) error {
+	client, err := c.client(std)
+	if err != nil {
+		return err
+	}
+	if err := c.Ask(std, "The key's policy will be replaced. Anyone whom only that policy allows loses access."); err != nil {
+		return err
+	}
+	if err := client.ResetKeyPolicy(ctx, c.Key); err != nil {
+		return c.outcome(err)
+	}
+	return c.done(std, &admin.ResetKeyPolicyResponse{}, c.Key+" has the default policy. Its account's IAM policies now decide who can use it.")
+}

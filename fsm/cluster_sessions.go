@@ -1,0 +1,36 @@
+package fsm
+
+import (
+	"errors"
+
+	"github.com/kmsd/kmsd/kms"
+)
+
+// SessionEpoch returns the number that a valid session token must contain. Never show it.
+func (c *Cluster) SessionEpoch() uint64 { return c.Epoch() + c.SessionOffset }
+
+// RevokeSessions invalidates all session tokens. Offset is random and not a counter, because the keyring
+// keeps its old terms: anyone who has stolen one can seal tokens, and must not be able to guess their epoch.
+type RevokeSessions struct {
+	Offset uint64 `cbor:"1,keyasint"`
+}
+
+func (RevokeSessions) command() (Type, uint8) { return TypeRevokeSessions, 1 }
+
+func (c RevokeSessions) check() error {
+	if c.Offset == 0 {
+		return errors.New("a revocation without an offset")
+	}
+	return nil
+}
+
+func revokeSessions(t *txn, c *RevokeSessions) (*kms.Error, error) {
+	existing, ok := t.state.get(tableMeta, "cluster").(*Cluster)
+	if !ok {
+		return notFound("There is no cluster yet."), nil
+	}
+	next := *existing
+	next.SessionOffset = c.Offset
+	t.put(tableMeta, &next)
+	return nil, nil
+}

@@ -1,0 +1,21 @@
+package adminapi
+
+import (
+	"context"
+	"encoding/binary"
+
+	"github.com/kmsd/kmsd/crypto"
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/service"
+	wire "github.com/kmsd/kmsd/wire/admin"
+)
+
+func revokeSessionsOp() *service.Row {
+	return service.Op[wire.RevokeSessionsRequest, wire.RevokeSessionsResponse]{
+		Traits: service.Traits{Service: wire.ServiceName, Name: "RevokeSessions", Operator: "kmsd:RevokeSessions", Once: true, Since: fsm.KeyRecovery},
+		Write: func(context.Context, *service.Request, *wire.RevokeSessionsRequest) (fsm.Args, *wire.RevokeSessionsResponse, error) {
+			return fsm.RevokeSessions{Offset: binary.BigEndian.Uint64(crypto.Random(8))}, &wire.RevokeSessionsResponse{}, nil
+		},
+		Repeat: emptyResponse[wire.RevokeSessionsResponse],
+	}.Row()
+}

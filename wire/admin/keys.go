@@ -1,0 +1,117 @@
+package admin
+
+import (
+	"time"
+
+	"github.com/kmsd/kmsd/wire"
+)
+
+// ResetKeyPolicyRequest is POST /v1/key-policy-resets, by which an operator gives a key the default
+// policy, and POST /v1/key-policy-resets/agreements, by which the root user of its account consents.
+type ResetKeyPolicyRequest struct {
+	KeyARN string `json:"keyArn"`
+}
+
+// ResetKeyPolicyResponse is empty.
+type ResetKeyPolicyResponse struct{}
+
+// AgreeToResetKeyPolicyResponse says until when the operators may reset the policy.
+type AgreeToResetKeyPolicyResponse struct {
+	Until time.Time `json:"until"`
+}
+
+// RotateManagedKeysRequest is POST /v1/managed-key-rotations. It rotates a page of an account's AWS
+// managed keys, in all Regions.
+type RotateManagedKeysRequest struct {
+	AccountID string `json:"accountId"`
+	// Marker is the NextMarker of the previous page; nil for the first one.
+	Marker *string `json:"marker,omitempty"`
+}
+
+// RotateManagedKeysResponse counts the keys that have new material.
+type RotateManagedKeysResponse struct {
+	Rotated int `json:"rotated"`
+	// NextMarker continues with the next page; empty on the last one.
+	NextMarker string `json:"nextMarker,omitempty"`
+}
+
+// MoveValuesRequest is POST /v1/value-moves/secrets, /parameters and /kmip-objects. It moves a page of
+// the values of the caller's account, in the request's Region, from one key to another. Keys are named
+// as in KMS.
+type MoveValuesRequest struct {
+	From string `json:"from"`
+	// To defaults to From. The values then move to that key's current material.
+	To *string `json:"to,omitempty"`
+	// Marker is the NextMarker of the previous page; nil for the first one.
+	Marker *string `json:"marker,omitempty"`
+}
+
+// MoveValuesResponse is the result of a page.
+type MoveValuesResponse struct {
+	// Moved counts the versions and objects, and the secrets and KMIP clients whose key has changed.
+	Moved int `json:"moved"`
+	// Left lists the resources that still depend on the old key material.
+	Left []LeftValue `json:"left,omitempty"`
+	// NextMarker continues with the next page; empty on the last one.
+	NextMarker string `json:"nextMarker,omitempty"`
+}
+
+// A LeftValue is a resource that could not be moved.
+type LeftValue struct {
+	ARN    string `json:"arn"`
+	Reason string `json:"reason"`
+}
+
+var (
+	ruleMoveKey    = wire.TextRule{Min: 1, Max: 512}
+	ruleMoveMarker = wire.TextRule{Min: 1, Max: 2048}
+)
+
+// Decode implements wire.Request.
+func (v *ResetKeyPolicyRequest) Decode(body []byte) error {
+	v.KeyARN = wire.Absent
+	return zeroOnError(v, decode(body,
+		func(c *wire.Checker) { c.RequiredText("keyArn", &v.KeyARN, &ruleKeyARN) },
+		member{"keyArn", func(r *wire.Reader) { v.KeyARN = r.Text() }},
+	))
+}
+
+// Decode implements wire.Request.
+func (v *RotateManagedKeysRequest) Decode(body []byte) error {
+	v.AccountID = wire.Absent
+	return zeroOnError(v, decode(body,
+		func(c *wire.Checker) {
+			c.RequiredText("accountId", &v.AccountID, &ruleAccountID)
+			c.OptionalText("marker", v.Marker, &ruleMarker)
+		},
+		member{"accountId", func(r *wire.Reader) { v.AccountID = r.Text() }},
+		member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }},
+	))
+}
+
+// Decode implements wire.Request.
+func (v *MoveValuesRequest) Decode(body []byte) error {
+	v.From = wire.Absent
+	return zeroOnError(v, decode(body,
+		func(c *wire.Checker) {
+			c.RequiredText("from", &v.From, &ruleMoveKey)
+			c.OptionalText("to", v.To, &ruleMoveKey)
+			c.OptionalText("marker", v.Marker, &ruleMoveMarker)
+		},
+		member{"from", func(r *wire.Reader) { v.From = r.Text() }},
+		member{"to", func(r *wire.Reader) { v.To = r.OptionalText() }},
+		member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }},
+	))
+}
+
+// AppendJSON implements wire.Response.
+func (v *ResetKeyPolicyResponse) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }
+
+// AppendJSON implements wire.Response.
+func (v *AgreeToResetKeyPolicyResponse) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }
+
+// AppendJSON implements wire.Response.
+func (v *RotateManagedKeysResponse) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }
+
+// AppendJSON implements wire.Response.
+func (v *MoveValuesResponse) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }
