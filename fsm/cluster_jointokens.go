@@ -75,6 +75,10 @@ func (s *state) firstToken() *JoinToken {
 	return j
 }
 
+// predatesRollback reports whether a rollback without RestoreState.DropTokens has left the token behind.
+// Views hide such a token, so it admits no node while an older cluster version is held either.
+func (v *View) predatesRollback(j *JoinToken) bool { return j.ModIndex < v.root.restored }
+
 // usableToken returns the token if another node can join with it, or the refusal.
 func (t *txn) usableToken(id string) (*JoinToken, *kms.Error) {
 	j, ok := t.state.get(tableJoinTokens, id).(*JoinToken)

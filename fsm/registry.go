@@ -286,5 +286,7 @@ var commands = func() *registry {
 	register(r, TypeRotateManagedKeys, 1, rotateManagedKeys)
 	register(r, TypeMoveValues, 1, moveValues)
 	register(r, TypeRevokeSessions, 1, revokeSessions)
+	register(r, TypeStageState, 3, stageAndRenew)
+	register(r, TypeRestoreState, 3, restoreState)
 	return r
 }()

@@ -60,12 +60,7 @@ func (c *RestoreCluster) apply(t *txn, adjust func(next *Cluster)) (*kms.Error, 
 	case t.state.get(tableNodes, c.Node.ID) != nil || t.state.get(tableRemoved, c.Node.ID) != nil:
 		return conflictError("The node " + c.Node.ID + " is, or was, a member already."), nil
 	}
-	for _, table := range []uint8{tableNodes, tableJoinTokens, tableConsoleLinks} {
-		t.state.tables[table].each(func(rec record) bool {
-			t.drop(table, rec)
-			return true
-		})
-	}
+	t.dropAll(tableNodes, tableJoinTokens, tableConsoleLinks)
 	next := *existing
 	next.ClusterVersion, next.RestoreEpoch, next.Suspended = c.ClusterVersion, existing.RestoreEpoch+1, t.now
 	next.RootRotation = nil // the new member's disk has only the active root key

@@ -14,10 +14,12 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
-// restoreGoldens are the commands of restores that came with cluster version 6.
+// restoreGoldens are the commands of restores since cluster version 6.
 var restoreGoldens = []fsm.Args{
 	fsm.StageState{Restore: restoreID, Part: 7, Records: []fsm.StagedRecord{{Table: 254, Record: []byte{0xa1, 0x01}}}},
 	fsm.RestoreState{Restore: restoreID, Parts: 8, Options: &fsm.RestoreOptions{Seen: 12, Changes: [32]byte{3}, KeepNewer: true, BackupTime: start}},
+	fsm.StageState{Restore: restoreID, Part: 7, Records: []fsm.StagedRecord{{Table: 2, Record: []byte{0xa0}}}, Renew: true},
+	fsm.RestoreState{Restore: restoreID, Parts: 8, Options: &fsm.RestoreOptions{Seen: 12}, DropTokens: true},
 	fsm.PruneNotices{Index: 12, Seq: 3},
 	lostRotation(1, 1),
 	fsm.NoteOrigin{BackupTime: start},

@@ -14,6 +14,10 @@ import (
 // as needed, which are invisible to readers. RestoreState then compares it with the live state and
 // installs all of it atomically.
 
+// ValueRestores is the first cluster version that restores single secrets, parameters and KMIP objects,
+// and in which a rollback takes large parts and drops tokens.
+const ValueRestores uint32 = 10
+
 // stageTimeout is how long staged parts are kept, in milliseconds of the machine's time. After
 // that, the client is assumed to have given up.
 const stageTimeout = hour
@@ -26,6 +30,8 @@ type StageState struct {
 	// Part counts from 0.
 	Part    uint32         `cbor:"2,keyasint"`
 	Records []StagedRecord `cbor:"3,keyasint"`
+	// Renew restarts stageTimeout, so that an upload may take any time while it makes progress.
+	Renew bool `cbor:"5,keyasint,omitempty"`
 }
 
 // A StagedRecord is one record of a state, as Snapshot.Parts yields it.
@@ -42,6 +48,9 @@ const fragment uint8 = 254
 func (c StageState) isFragment() bool { return len(c.Records) == 1 && c.Records[0].Table == fragment }
 
 func (c StageState) command() (Type, uint8) {
+	if c.Renew {
+		return TypeStageState, 3
+	}
 	if c.isFragment() {
 		return TypeStageState, 2
 	}
@@ -85,7 +94,7 @@ func (r *StagedRecord) open() (record, error) {
 type stagedPart struct {
 	Versioned
 	StageState
-	Time int64 `cbor:"4,keyasint"` // the machine's time at part 0, in milliseconds since 1970
+	Time int64 `cbor:"4,keyasint"` // when stageTimeout began, in milliseconds since 1970
 
 	opened []record // the decoded records, until they are added to the staged tables
 }
@@ -102,6 +111,10 @@ func stageState(t *txn, c *StageState) (*kms.Error, error) { return t.stagePart(
 
 func stageFragment(t *txn, c *StageState) (*kms.Error, error) { return t.stagePart(c, true), nil }
 
+func stageAndRenew(t *txn, c *StageState) (*kms.Error, error) {
+	return t.stagePart(c, c.isFragment()), nil
+}
+
 // stagePart stores a part. If the previous part is a fragment, the two are joined here, so that
 // each stored part can be decoded independently: a snapshot lists them in any order.
 func (t *txn) stagePart(c *StageState, isFragment bool) *kms.Error {
@@ -116,7 +129,9 @@ func (t *txn) stagePart(c *StageState, isFragment bool) *kms.Error {
 	case !ours || int(c.Part) != parts:
 		return errUnstaged
 	default:
-		begun = first.Time
+		if !c.Renew {
+			begun = first.Time
+		}
 		if before := t.state.stagedPart(c.Part - 1); before.isFragment() {
 			c.Records[0].Record = slices.Concat(before.Records[0].Record, c.Records[0].Record)
 		}
@@ -175,7 +190,7 @@ func (s *state) stage(p *stagedPart) {
 
 // expireStaged drops the parts of an abandoned restore.
 func (s *state) expireStaged(index uint64) {
-	if s.staged != nil && s.time-s.stagedPart(0).Time > stageTimeout {
+	if s.staged != nil && s.time-s.stagedPart(uint32(s.tables[tableStaged].size()-1)).Time > stageTimeout {
 		s.tables[tableStaged], s.staged = nil, nil
 		s.put(tableErasures, index, &Erasure{Time: s.time})
 	}
@@ -190,6 +205,8 @@ type RestoreState struct {
 	Parts uint32 `cbor:"2,keyasint"`
 	// Options is nil in version 1, which checks nothing and leaves no notices.
 	Options *RestoreOptions `cbor:"3,keyasint,omitempty"`
+	// DropTokens removes all join tokens and console links, because the restore may remove their creators.
+	DropTokens bool `cbor:"4,keyasint,omitempty"`
 }
 
 // RestoreOptions describe what the operator has confirmed. They are checked when the command is
@@ -218,6 +235,9 @@ var (
 )
 
 func (c RestoreState) command() (Type, uint8) {
+	if c.DropTokens {
+		return TypeRestoreState, 3
+	}
 	if c.Options != nil {
 		return TypeRestoreState, 2
 	}
@@ -247,6 +267,9 @@ func restoreState(t *txn, c *RestoreState) (*kms.Error, error) {
 		if refusal := t.applyOptions(c.Options, staged); refusal != nil {
 			return refusal, nil
 		}
+	}
+	if c.DropTokens {
+		t.dropAll(tableJoinTokens, tableConsoleLinks)
 	}
 	next := *existing
 	next.Suspended, next.Restored = t.now, t.index
@@ -310,22 +333,28 @@ const (
 	// partSize limits the result of EncodeRecords for a part, in bytes. It is the most that a
 	// keyring seals in one call.
 	partSize = 64 << 10
+	// largePartSize holds three values of the maximum size, and leaves room for a command's Meta.
+	largePartSize = 208 << 10
 	// framing bounds the overhead that the encoding adds to a part, and to each of its records, in
 	// bytes.
 	framing = 8
-	// maxPiece is the longest record that fits into a part.
-	maxPiece = partSize - 2*framing
 )
 
 // Parts yields all records that RestoreState replaces, split into the parts of consecutive
 // StageState commands. Each part encodes to at most 64 KiB, and a larger record spans several
 // parts.
-func (s *Snapshot) Parts() iter.Seq[[]StagedRecord] {
+func (s *Snapshot) Parts() iter.Seq[[]StagedRecord] { return s.parts(partSize) }
+
+// LargeParts is like Parts, but each part nearly fills a command.
+func (s *Snapshot) LargeParts() iter.Seq[[]StagedRecord] { return s.parts(largePartSize) }
+
+func (s *Snapshot) parts(limit int) iter.Seq[[]StagedRecord] {
+	pieces := func(yield func(StagedRecord) bool) { s.pieces(limit-2*framing, yield) }
 	return func(yield func([]StagedRecord) bool) {
 		var part []StagedRecord
 		size := framing
-		for piece := range s.pieces {
-			if len(part) > 0 && size+framing+len(piece.Record) > partSize {
+		for piece := range pieces {
+			if len(part) > 0 && size+framing+len(piece.Record) > limit {
 				if !yield(part) {
 					return
 				}
@@ -342,7 +371,7 @@ func (s *Snapshot) Parts() iter.Seq[[]StagedRecord] {
 
 // pieces yields the records that a restore replaces, and the fragments of large ones. A fragment
 // fills a part.
-func (s *Snapshot) pieces(yield func(StagedRecord) bool) {
+func (s *Snapshot) pieces(maxPiece int, yield func(StagedRecord) bool) {
 	for table, t := range s.root.tables {
 		if collections[table].clusterOwned || table == int(tableOnce) {
 			continue

@@ -217,3 +217,33 @@ func TestStageStateRefusals(t *testing.T) {
 		d.refused(c, kms.CodeConflict, "A part of the backup cannot be read.")
 	}
 }
+
+func TestRestoreStateEndsJoinTokens(t *testing.T) {
+	t.Parallel()
+	for drop, stored := range map[bool]int{true: 0, false: 1} {
+		d := started(t, nil)
+		backup := d.Snapshot()
+		d.ok(tokenCreate("before", 1))
+		d.ok(fsm.RestoreState{Restore: restoreID, Parts: d.stage(backup, restoreID), DropTokens: drop})
+		_, found := d.View().JoinToken("before")
+		if found || len(d.View().JoinTokens()) != 0 || d.TableSizes()["joinTokens"] != stored {
+			t.Errorf("DropTokens %t: the token has outlived the rollback", drop)
+		}
+		d.ok(tokenCreate("after", 1))
+		if _, found := d.View().JoinToken("after"); !found {
+			t.Error("a new token is hidden")
+		}
+	}
+}
+
+func TestStagingExpiresAfterItsLastPart(t *testing.T) {
+	t.Parallel()
+	d, part := started(t, nil), staged(t)
+	for part.Renew = true; part.Part < 5; part.Part++ {
+		d.ok(part)
+		d.time += hour * 3 / 4
+	}
+	d.time += hour / 2
+	d.ok(fsm.PruneAudit{})
+	d.refused(part, kms.CodeConflict, incomplete)
+}

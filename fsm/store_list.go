@@ -222,7 +222,8 @@ func (v *View) Nodes() []*NodeRecord {
 // or expired are included until they are removed.
 func (v *View) JoinTokens() []*JoinToken {
 	found, _ := v.page(tokensByExpiry, "", maxListed, "")
-	return cast[*JoinToken](found)
+	v.raiseMaxIndex(v.root.restored)
+	return slices.DeleteFunc(cast[*JoinToken](found), v.predatesRollback)
 }
 
 // Keyring returns the terms of the keyring in ascending order.

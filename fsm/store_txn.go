@@ -40,6 +40,15 @@ type change struct {
 func (t *txn) put(table uint8, rec record)  { t.changes = append(t.changes, change{table, rec, false}) }
 func (t *txn) drop(table uint8, rec record) { t.changes = append(t.changes, change{table, rec, true}) }
 
+// dropAll empties tables.
+func (t *txn) dropAll(tables ...uint8) {
+	for _, table := range tables {
+		for rec := range t.state.tables[table].each {
+			t.drop(table, rec)
+		}
+	}
+}
+
 // preconditionsHold reports whether no record of reads has changed since it was read.
 func (s *state) preconditionsHold(reads []Read) bool {
 	return !slices.ContainsFunc(reads, func(r Read) bool {

@@ -107,7 +107,10 @@ func (v *View) Removed(id string) (*RemovedNode, bool) {
 // node can join with it.
 func (v *View) JoinToken(id string) (*JoinToken, bool) {
 	j, ok := v.get(tableJoinTokens, id).(*JoinToken)
-	return j, ok
+	if !ok || v.predatesRollback(j) {
+		return nil, false
+	}
+	return j, true
 }
 
 // Authority returns the cluster's CAs, or nil if it has none.

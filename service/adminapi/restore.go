@@ -9,6 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/chunkseal"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/admin"
@@ -55,8 +56,8 @@ func PartID(restore string, part int) string { return restore + "/" + strconv.It
 
 // stageBackup accepts a part that was sealed with the backup's keyring. Unsealing it proves that
 // the caller could decrypt the backup, and that this cluster can decrypt the secrets in it.
-func (a *api) stageBackup(_ context.Context, _ *service.Request, in *wire.StageBackupRequest) (fsm.Args, *wire.StageBackupResponse, error) {
-	text, err := a.keyring.Open(PartPurpose, PartID(in.Restore, *in.Part), in.Records)
+func (a *api) stageBackup(_ context.Context, r *service.Request, in *wire.StageBackupRequest) (fsm.Args, *wire.StageBackupResponse, error) {
+	text, err := a.openPart(in)
 	if err != nil {
 		return nil, nil, &kms.Error{Code: kms.CodeConflict, Message: "This cluster cannot decrypt the backup's secrets: restore the backup as a new cluster."}
 	}
@@ -64,7 +65,17 @@ func (a *api) stageBackup(_ context.Context, _ *service.Request, in *wire.StageB
 	if err != nil || len(records) == 0 {
 		return nil, nil, invalid("The value at 'records' is not a part of a backup.")
 	}
-	return fsm.StageState{Restore: restoreID(in.Restore), Part: uint32(*in.Part), Records: records}, &wire.StageBackupResponse{}, nil
+	return fsm.StageState{
+		Restore: restoreID(in.Restore), Part: uint32(*in.Part), Records: records, Renew: r.View.ClusterVersion() >= fsm.ValueRestores,
+	}, &wire.StageBackupResponse{}, nil
+}
+
+func (a *api) openPart(in *wire.StageBackupRequest) ([]byte, error) {
+	id := PartID(in.Restore, *in.Part)
+	if given(in.Chunked) {
+		return chunkseal.Open(a.keyring, PartPurpose, id, in.Records)
+	}
+	return a.keyring.Open(PartPurpose, id, in.Records)
 }
 
 func restoreBackup(_ context.Context, r *service.Request, in *wire.RestoreBackupRequest) (fsm.Args, *wire.RestoreBackupResponse, error) {
@@ -76,6 +87,7 @@ func restoreBackup(_ context.Context, r *service.Request, in *wire.RestoreBackup
 		options.BackupTime = int64(*in.BackupTime)
 	}
 	restore := fsm.RestoreState{Restore: restoreID(in.Restore), Parts: uint32(*in.Parts), Options: &options}
+	restore.DropTokens = r.View.ClusterVersion() >= fsm.ValueRestores
 	// During an upgrade, a request of the previous release is served as that release served it.
 	if r.View.ClusterVersion() < fsm.CheckedRestores && options == (fsm.RestoreOptions{Seen: options.Seen}) {
 		if r.View.Snapshot().MadeSince(options.Seen) {

@@ -84,6 +84,8 @@ type StageBackupRequest struct {
 	Part    *int   `json:"part"`    // from 0
 	// Records are fsm.EncodeRecords' bytes, sealed by the keyring of the backup, in base64.
 	Records []byte `json:"records"`
+	// Chunked is set if Records is a sequence of sealed chunks, which allows parts above 64 KiB.
+	Chunked *bool `json:"chunked,omitempty"`
 }
 
 // RestoreBackupRequest is POST /v1/restore. It rolls back all account data to the staged backup.
@@ -258,6 +260,7 @@ func (v *StageBackupRequest) Decode(body []byte) error {
 		},
 		member{"restore", func(r *wire.Reader) { v.Restore = r.Text() }},
 		member{"part", func(r *wire.Reader) { v.Part = r.Int() }},
+		member{"chunked", func(r *wire.Reader) { v.Chunked = r.Bool() }},
 		member{"records", func(r *wire.Reader) { v.Records = r.Blob() }},
 	))
 }
