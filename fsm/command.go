@@ -88,6 +88,7 @@ const (
 	TypeSetRecovery  Type = 73
 
 	TypeAgreeToRestoreKey Type = 74
+	TypeRestoreValue      Type = 200
 
 	TypeCreateOpenIDProvider Type = 75
 	TypeSetOpenIDProvider    Type = 76

@@ -224,7 +224,7 @@ func TestSince(t *testing.T) {
 		t.Errorf("the build supports the cluster versions %d to %d, want 1 to 10", fsm.OldestVersion, fsm.NewestVersion)
 	}
 	later := map[string]uint32{"15 version 2": 4, "31 version 2": 2, "61 version 1": 3, "62 version 1": 3,
-		"66 version 3": 10, "67 version 3": 10,
+		"66 version 3": 10, "67 version 3": 10, "74 version 2": 10,
 		"63 version 1": 3, "64 version 1": 3, "65 version 1": 3,
 		"66 version 2": 6, "67 version 2": 6, "98 version 1": 6, "99 version 1": 6, "100 version 1": 6,
 		"50 version 2": 6, "61 version 2": 6, "110 version 1": 6, "111 version 1": 6,

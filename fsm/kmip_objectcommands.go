@@ -40,8 +40,8 @@ func createKMIPObjects(t *txn, c *CreateKMIPObjects) (*kms.Error, error) {
 	if regions := t.state.config().Regions; !regions.Has(g.Region) {
 		return conflictError("The Region " + g.Region + " is not served."), nil
 	}
-	if o, _ := t.state.owned(kmipObjectsInOrder, g.Account); o != nil && o.tree.Len()+len(c.Objects) > MaxKMIPObjects {
-		return limitExceeded("An account can have at most " + strconv.Itoa(MaxKMIPObjects) + " KMIP objects."), nil
+	if refusal := t.checkKMIPCount(g.Account, len(c.Objects)); refusal != nil {
+		return refusal, nil
 	}
 	for _, o := range c.Objects {
 		if t.state.kmipObject(g, o.ID) != nil {
@@ -56,6 +56,13 @@ func createKMIPObjects(t *txn, c *CreateKMIPObjects) (*kms.Error, error) {
 		t.createdIDs = append(t.createdIDs, o.ID)
 	}
 	return t.checkStoredBytes(), nil
+}
+
+func (t *txn) checkKMIPCount(account string, added int) *kms.Error {
+	if o, _ := t.state.owned(kmipObjectsInOrder, account); o != nil && o.tree.Len()+added > MaxKMIPObjects {
+		return limitExceeded("An account can have at most " + strconv.Itoa(MaxKMIPObjects) + " KMIP objects.")
+	}
+	return nil
 }
 
 // checkKMIPNames refuses new names that other objects have. old is nil for a new object.

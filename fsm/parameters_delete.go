@@ -50,7 +50,7 @@ func deleteParameters(t *txn, c *DeleteParameters) (*kms.Error, error) {
 func (t *txn) dropParameters(parameters ...*Parameter) {
 	var policies [][32]byte
 	for _, p := range parameters {
-		for number := p.Oldest; number <= p.Latest; number++ {
+		for _, number := range p.Versions() {
 			t.dropParameterVersion(p, number)
 		}
 		t.drop(tableParameters, p)

@@ -30,7 +30,7 @@ func (c LabelParameter) check() error {
 
 func labelParameter(t *txn, c *LabelParameter) (*kms.Error, error) {
 	p, ok := t.editParameter(c.ParameterID)
-	if !ok || c.Version < p.Oldest || c.Version > p.Latest {
+	if !ok || !p.HasVersion(c.Version) {
 		t.conflict = true
 		return nil, nil
 	}

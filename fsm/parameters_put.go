@@ -60,6 +60,7 @@ func putParameter(t *txn, c *PutParameter) (*kms.Error, error) {
 		return refusal, nil
 	}
 	p.Latest, p.Advanced, p.Policies = v.Number, v.Advanced, v.Policies
+	t.evictEarlierVersions(&p)
 	t.put(tableParameters, &p)
 	t.put(tableParameterVersions, v)
 	t.createdIDs = []string{strconv.FormatInt(v.Number, 10), strconv.FormatBool(v.Advanced)}

@@ -45,6 +45,12 @@ type Parameter struct {
 	// Policies are the latest version's policies, with their current status.
 	Policies []ParameterPolicy `cbor:"10,keyasint,omitempty"`
 	Share    ParameterShare    `cbor:"11,keyasint,omitzero"`
+	// Earlier are the versions below Oldest, in ascending order, which only a restore leaves. They stay
+	// until Latest reaches EarlierUntil.
+	Earlier      []int64 `cbor:"12,keyasint,omitempty"`
+	EarlierUntil int64   `cbor:"13,keyasint,omitempty"`
+	// Restoring is as in Secret.
+	Restoring []byte `cbor:"14,keyasint,omitempty"`
 }
 
 // ParameterLabel attaches a label to a version.
@@ -63,6 +69,20 @@ type ParameterShare struct {
 
 func (p *Parameter) appendID(dst []byte) []byte {
 	return appendJoined(dst, p.Account, p.Region, p.Path)
+}
+
+// Versions returns the numbers of all versions in ascending order.
+func (p *Parameter) Versions() []int64 {
+	numbers := slices.Clone(p.Earlier)
+	for number := p.Oldest; number <= p.Latest; number++ {
+		numbers = append(numbers, number)
+	}
+	return numbers
+}
+
+// HasVersion reports whether a version exists.
+func (p *Parameter) HasVersion(number int64) bool {
+	return p.Oldest <= number && number <= p.Latest || slices.Contains(p.Earlier, number)
 }
 
 // Labeled returns the number of the version that has a label.

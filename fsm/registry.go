@@ -288,5 +288,7 @@ var commands = func() *registry {
 	register(r, TypeRevokeSessions, 1, revokeSessions)
 	register(r, TypeStageState, 3, stageAndRenew)
 	register(r, TypeRestoreState, 3, restoreState)
+	register(r, TypeAgreeToRestoreKey, 2, agreeToRestoreKey)
+	register(r, TypeRestoreValue, 1, restoreValue)
 	return r
 }()

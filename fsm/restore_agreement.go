@@ -8,7 +8,7 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
-// Agreement is an account's consent to restoring one of its deleted keys from a backup.
+// Agreement is an account's consent to restoring a key, secret, parameter or KMIP object from a backup.
 type Agreement struct {
 	Key string `cbor:"1,keyasint"` // ARN
 	// Until is when the agreement expires, in milliseconds since 1970.
@@ -36,10 +36,42 @@ type AgreeToRestoreKey struct {
 	Agreement Agreement `cbor:"2,keyasint"`
 }
 
-func (AgreeToRestoreKey) command() (Type, uint8) { return TypeAgreeToRestoreKey, 1 }
+func (c AgreeToRestoreKey) command() (Type, uint8) {
+	if IsValueARN(c.Agreement.Key) {
+		return TypeAgreeToRestoreKey, 2
+	}
+	return TypeAgreeToRestoreKey, 1
+}
+
+// maxValueARN is above the length of every ARN of a secret, parameter or KMIP object.
+const maxValueARN = 1100
+
+// IsValueARN reports whether text has the form of the full ARN of a secret, parameter or KMIP object.
+func IsValueARN(text string) bool {
+	arn, ok := kms.ParseARN(text)
+	if !ok || len(text) > maxValueARN {
+		return false
+	}
+	name := arn.Resource[strings.IndexAny(arn.Resource, ":/")+1:]
+	switch arn.Service {
+	case "secretsmanager":
+		dash := strings.LastIndexByte(name, '-')
+		s := Secret{Account: arn.Account, Region: arn.Region, Name: name[:max(dash, 0)], Suffix: name[dash+1:]}
+		return s.Ref().check() == nil && s.ARN() == text
+	case "ssm":
+		id := ParameterID{Account: arn.Account, Region: arn.Region, Path: name}
+		return id.check() == nil && id.ARN() == text
+	}
+	group, id, _ := strings.Cut(name, "/")
+	g := KMIPGroup{Account: arn.Account, Region: arn.Region, Name: group}
+	return checkKMIPObjectID(g, id) == nil && g.ObjectARN(id) == text
+}
 
 func (c AgreeToRestoreKey) check() error {
 	key, ok := kms.ParseARN(c.Agreement.Key)
+	if IsValueARN(c.Agreement.Key) && key.Account == c.Account && c.Agreement.Until > 0 {
+		return nil
+	}
 	id, isKey := strings.CutPrefix(key.Resource, "key/")
 	if !ok || !isKey || key.Account != c.Account || c.Agreement.Key != kms.KeyARN(key.Region, c.Account, id) || c.Agreement.Until <= 0 {
 		return errors.New("an agreement without an end, or about no key of the account")

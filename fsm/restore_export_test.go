@@ -18,7 +18,7 @@ func (m *Machine) CheckValues() error {
 		uses[secret.PolicyHash]++
 	}
 	for p := range s.EachParameter() {
-		if len(s.root.allVersions(p)) != int(p.Latest-p.Oldest+1) {
+		if len(s.root.allVersions(p)) != len(p.Versions()) {
 			return fmt.Errorf("a parameter that lacks versions: %+v", p)
 		}
 		versions += len(s.root.allVersions(p))

@@ -20,6 +20,8 @@ var restoreGoldens = []fsm.Args{
 	fsm.RestoreState{Restore: restoreID, Parts: 8, Options: &fsm.RestoreOptions{Seen: 12, Changes: [32]byte{3}, KeepNewer: true, BackupTime: start}},
 	fsm.StageState{Restore: restoreID, Part: 7, Records: []fsm.StagedRecord{{Table: 2, Record: []byte{0xa0}}}, Renew: true},
 	fsm.RestoreState{Restore: restoreID, Parts: 8, Options: &fsm.RestoreOptions{Seen: 12}, DropTokens: true},
+	fsm.AgreeToRestoreKey{Account: account, Agreement: fsm.Agreement{Key: parameterID("db").ARN(), Until: start}},
+	fsm.RestoreValue{Kept: fsm.KeptValue{KMIPObject: ptr(kmipObject(1, "name"))}},
 	fsm.PruneNotices{Index: 12, Seq: 3},
 	lostRotation(1, 1),
 	fsm.NoteOrigin{BackupTime: start},

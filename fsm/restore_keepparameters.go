@@ -15,11 +15,16 @@ func (p *restorePlan) keepParameters() {
 			p.removeParameter(old)
 			p.superseded[old] = true
 			p.keepParameter(live)
-		case live.Latest > old.Latest:
+		case live.Latest > old.Latest, live.Latest == old.Latest && live.hasEarlierThan(old):
 			p.removeParameter(old)
 			p.keepParameter(live.rolledBackTo(old))
 		}
 	}
+}
+
+// hasEarlierThan reports whether a restore has added an earlier version that old lacks.
+func (p *Parameter) hasEarlierThan(old *Parameter) bool {
+	return slices.ContainsFunc(p.Earlier, func(number int64) bool { return !old.HasVersion(number) })
 }
 
 // reusesNumbers reports whether the live parameter has numbered its versions again, as happens after
@@ -35,7 +40,7 @@ func (p *Parameter) rolledBackTo(old *Parameter) *Parameter {
 	next := *p
 	next.Tags, next.Share, next.Labels = old.Tags, old.Share, nil
 	for _, l := range old.Labels {
-		if now, _ := p.Labeled(l.Name); now <= old.Latest && l.Version >= p.Oldest {
+		if now, _ := p.Labeled(l.Name); now <= old.Latest && p.HasVersion(l.Version) {
 			next.Labels = append(next.Labels, l)
 		}
 	}
@@ -69,7 +74,7 @@ func (p *restorePlan) removeParameter(old *Parameter) {
 }
 
 func (r *root) allVersions(p *Parameter) (versions []*ParameterVersion) {
-	for number := p.Oldest; number <= p.Latest; number++ {
+	for _, number := range p.Versions() {
 		if v, ok := r.parameterVersion(p.ParameterID, number); ok {
 			versions = append(versions, v)
 		}

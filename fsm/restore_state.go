@@ -150,6 +150,7 @@ func (t *txn) tooNew(records []record) bool {
 	meta, ok := t.state.get(tableMeta, "cluster").(*Cluster)
 	return ok && (meta.ClusterVersion < SecretStorage && slices.ContainsFunc(records, needsSecretStorage) ||
 		meta.ClusterVersion < KeyRecovery && slices.ContainsFunc(records, needsKeyRecovery) ||
+		meta.ClusterVersion < ValueRestores && slices.ContainsFunc(records, needsValueRestores) ||
 		meta.ClusterVersion < KMIPVersion && slices.ContainsFunc(records, needsKMIP))
 }
 

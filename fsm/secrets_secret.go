@@ -64,6 +64,8 @@ type Secret struct {
 	Replicas []SecretReplica `cbor:"18,keyasint,omitempty"`
 	// Rotation is nil until rotation is configured or canceled for the first time.
 	Rotation *SecretRotation `cbor:"19,keyasint,omitempty"`
+	// Restoring is the fingerprint of the restore that created the secret, until it has added all versions.
+	Restoring []byte `cbor:"21,keyasint,omitempty"`
 }
 
 // SecretStage is a staging label and the version that has it.

@@ -81,7 +81,7 @@ func setSecret(t *txn, c *SetSecret) (*kms.Error, error) {
 	if c.Version != nil {
 		versions = st.addVersion(&next, versions, *c.Version)
 	}
-	if refusal := t.checkSecretLimits(&next, old, len(versions)); refusal != nil {
+	if refusal := t.checkSecretLimits(&next, old, writtenVersions(versions)); refusal != nil {
 		return refusal, nil
 	}
 	versions = st.applyKeys(&next, versions, versions, c.Keys)

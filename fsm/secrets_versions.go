@@ -13,6 +13,8 @@ const (
 	keptSecretVersions = 100
 	// MaxSecretVersions limits the versions of a secret. It allows a new version every ten minutes.
 	MaxSecretVersions = 150
+	// restoredVersionGrace is how long a version from a backup is kept at least.
+	restoredVersionGrace = 7 * day
 	// MaxWrappedKeys limits the KMS keys under which one version can be read.
 	MaxWrappedKeys = 4
 )
@@ -34,6 +36,8 @@ type SecretVersion struct {
 	Ciphertext []byte `cbor:"8,keyasint"`
 	// Keys hold the data key, encrypted under one or more KMS keys. The newest comes first.
 	Keys []WrappedKey `cbor:"9,keyasint"`
+	// Restored is when RestoreValue added the version, or 0.
+	Restored int64 `cbor:"10,keyasint,omitempty"`
 }
 
 // WrappedKey is a data key that is encrypted under a KMS key.
@@ -99,14 +103,39 @@ func versionIndex(versions []*SecretVersion, id string) int {
 	return slices.IndexFunc(versions, func(v *SecretVersion) bool { return v.ID == id })
 }
 
-// surplusVersions returns the versions that the secret does not keep, oldest first.
+// writtenVersions counts the versions that were not restored. Only they count toward MaxSecretVersions, so
+// that a restore blocks no write.
+func writtenVersions(all []*SecretVersion) (n int) {
+	for _, v := range all {
+		if v.Restored == 0 {
+			n++
+		}
+	}
+	return n
+}
+
+// collectableAt returns when the version is deleted if it is surplus.
+func (v *SecretVersion) collectableAt() int64 {
+	if v.Restored != 0 {
+		return v.Restored + restoredVersionGrace
+	}
+	return v.Created + day
+}
+
+// surplusVersions returns the versions that the secret does not keep, oldest first. Restored versions
+// displace no others.
 func surplusVersions(s *Secret, all []*SecretVersion) (surplus []*SecretVersion) {
 	if s.Primary != "" {
 		return nil // a replica's versions are deleted with the primary's
 	}
+	written := writtenVersions(all)
 	for _, v := range all {
-		if len(all)-len(surplus) > keptSecretVersions && s.StagesOf(v.ID) == nil {
+		switch {
+		case len(all)-len(surplus) <= keptSecretVersions || s.StagesOf(v.ID) != nil:
+		case v.Restored != 0:
 			surplus = append(surplus, v)
+		case written > keptSecretVersions:
+			surplus, written = append(surplus, v), written-1
 		}
 	}
 	return surplus
@@ -115,8 +144,8 @@ func surplusVersions(s *Secret, all []*SecretVersion) (surplus []*SecretVersion)
 // nextCollection returns the value of Secret.Collect.
 func nextCollection(s *Secret, versions []*SecretVersion) (at int64) {
 	for _, v := range surplusVersions(s, versions) {
-		if at == 0 || v.Created+day < at {
-			at = v.Created + day
+		if at == 0 || v.collectableAt() < at {
+			at = v.collectableAt()
 		}
 	}
 	return at
@@ -159,7 +188,7 @@ func (v *View) CollectableVersions(s *Secret, at int64) []*SecretVersion {
 }
 
 func (r *root) collectable(s *Secret, at int64) []*SecretVersion {
-	young := func(v *SecretVersion) bool { return v.Created+day > at }
+	young := func(v *SecretVersion) bool { return v.collectableAt() > at }
 	return slices.DeleteFunc(surplusVersions(s, r.secretVersions(s)), young)
 }
 

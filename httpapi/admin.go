@@ -112,6 +112,7 @@ var adminRoutes = []adminRoute{
 	{method: http.MethodPost, path: "/v1/keys", operation: "RestoreKey"},
 	{method: http.MethodPost, path: "/v1/restore-agreements", operation: "AgreeToRestoreKey"},
 	{method: http.MethodPost, path: "/v1/restore/parts", operation: "StageBackup"},
+	{method: http.MethodPost, path: "/v1/restore/values", operation: "RestoreValue"},
 	{method: http.MethodPost, path: "/v1/restore", operation: "RestoreBackup"},
 	{method: http.MethodPost, path: "/v1/resume", operation: "ResumeDue"},
 	{method: http.MethodPost, path: "/v1/console/links", operation: "CreateConsoleLink", console: true},

@@ -23,6 +23,7 @@ import (
 var withoutNotice = map[string]bool{
 	"RestoreKey":     true, // the key's owner gets a copy of the record
 	"ResetKeyPolicy": true, // likewise
+	"RestoreValue":   true, // likewise
 	"StageBackup":    true, // no effect before RestoreBackup
 	"LeaveCluster":   true, // no account's data or rights change
 	"RemoveMember":   true,

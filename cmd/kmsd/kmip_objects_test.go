@@ -43,6 +43,11 @@ func TestKMIPObjectsAreListedBackedUpAndRestored(t *testing.T) {
 		wantOutput(n.must("audit", "search", filepath.Join(n.data, "audit"), "--key", newer), `^[^\n]*object/gateway/`+newer+`[^\n]*\n$`)
 
 		n.must("restore", backup, "--recovery-identity", identity, "--keep-newer", "--yes", "--data", n.data)
+		time.Sleep(time.Second) // undo files are named by the time
+		n.must("restore", backup, "--recovery-identity", identity, "--yes", "--data", n.data)
+		undo, _ := filepath.Glob(filepath.Join(n.dir, "before-restore-*"))
+		wantOutput(n.must("restore", slices.Max(undo), "--recovery-identity", identity, "--resource=newer", "--compromised=no", "--data", n.data),
+			newer+` was restored.\nIts state is Active`)
 		for object, digits := range map[string]int{id: 64, newer: 32} {
 			if key, err := n.connect(dir).get(object); err != nil || len(key) != digits {
 				t.Errorf("after a restore, the key has %d digits, want %d: %v", len(key), digits, err)

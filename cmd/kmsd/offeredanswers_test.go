@@ -64,6 +64,7 @@ var adminCalls = map[string][2]any{
 	"ResetRootCredential":  {admin.ResetRootCredentialRequest{}, admin.RootCredential{}},
 	"RestoreBackup":        {admin.RestoreBackupRequest{}, admin.RestoreBackupResponse{}},
 	"StageBackup":          {admin.StageBackupRequest{}, admin.StageBackupResponse{}},
+	"RestoreValue":         {admin.RestoreValueRequest{}, admin.RestoreValueResponse{}},
 	"RestoreKey":           {admin.RestoreKeyRequest{}, admin.RestoreKeyResponse{}},
 	"SetBackupRecipients":  {admin.SetBackupRecipientsRequest{}, admin.SetBackupRecipientsResponse{}},
 	"ResumeDue":            {admin.ResumeDueRequest{}, admin.ResumeDueResponse{}},
@@ -193,6 +194,7 @@ var printers = []struct {
 	{"kmsd backup create", backup.Header{}, nil},
 	{"kmsd backup verify", backupfile.Contents{}, nil},
 	{"kmsd recover", nodecmd.RecoverResult{}, nil},
+	{"kmsd restore", admincmd.RestoreResourceResult{}, nil},
 	{"kmsd restore", "RestoreKey", nil},
 	{"kmsd restore", admincmd.RestoreResult{}, nil}, // without --key
 	{"kmsd seal change", nodecmd.SealChangeResult{}, nil},

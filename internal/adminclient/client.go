@@ -276,7 +276,13 @@ func (c *Client) RestoreKey(ctx context.Context, in *admin.RestoreKeyRequest) (*
 	return out, c.do(ctx, call{method: http.MethodPost, path: "/v1/keys", body: in, changes: true}, out)
 }
 
-// AgreeToRestoreKey permits the operators to restore a key of the caller's account.
+// RestoreValue restores a KMIP object, or one version of a secret or parameter.
+func (c *Client) RestoreValue(ctx context.Context, in *admin.RestoreValueRequest) (*admin.RestoreValueResponse, error) {
+	out := new(admin.RestoreValueResponse)
+	return out, c.do(ctx, call{method: http.MethodPost, path: "/v1/restore/values", body: in, changes: true}, out)
+}
+
+// AgreeToRestoreKey permits the operators to restore a resource of the caller's account.
 func (c *Client) AgreeToRestoreKey(ctx context.Context, keyARN string) (*admin.AgreeToRestoreKeyResponse, error) {
 	out := new(admin.AgreeToRestoreKeyResponse)
 	in := &admin.AgreeToRestoreKeyRequest{KeyARN: keyARN}

@@ -64,9 +64,13 @@ func (o *object) attributes(v version) (all []kmip.Attribute) {
 	return slices.DeleteFunc(all, func(a kmip.Attribute) bool { return rules[a.AttributeName].since > v })
 }
 
+func storedAttribute(a fsm.KMIPAttribute) item {
+	return structure(kmip.TagAttribute, encode(kmip.TagAttributeName, a.Name), a.Value)
+}
+
 // decodeAttribute omits the index 0, as §2.1.1 allows.
 func decodeAttribute(stored fsm.KMIPAttribute) (a kmip.Attribute) {
-	if !decode(structure(kmip.TagAttribute, encode(kmip.TagAttributeName, stored.Name), stored.Value), &a) {
+	if !decode(storedAttribute(stored), &a) {
 		panic("kmsd: a stored KMIP attribute cannot be decoded")
 	}
 	if stored.Index != 0 {

@@ -2,6 +2,7 @@ package adminapi
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
@@ -11,12 +12,12 @@ import (
 	wire "github.com/kmsd/kmsd/wire/admin"
 )
 
-// agreementTime is how long operators may restore a key after its account has agreed.
+// agreementTime is how long operators may restore a resource after its account has agreed.
 const agreementTime = 3 * 24 * time.Hour
 
 // agreementOp describes AgreeToRestoreKey, which callers of any account can use, subject to their
 // own account's policies. Because of it, the operators need not be trusted with the account's
-// deleted keys.
+// deleted keys and values.
 func agreementOp() *service.Row {
 	return service.Op[wire.AgreeToRestoreKeyRequest, wire.AgreeToRestoreKeyResponse]{
 		Traits: service.Traits{Service: wire.ServiceName, Name: "AgreeToRestoreKey", Identity: "kmsd:AgreeToRestoreKey"},
@@ -31,7 +32,11 @@ func agreementOp() *service.Row {
 func agreeToRestoreKey(_ context.Context, r *service.Request, in *wire.AgreeToRestoreKeyRequest) (fsm.Args, *wire.AgreeToRestoreKeyResponse, error) {
 	account := r.Principal.Account
 	key, _ := kms.ParseARN(in.KeyARN)
-	if key.Account != account || !kms.ValidRegion(key.Region) || !kms.ValidKeyID(key.Resource[len("key/"):]) {
+	id, isKey := strings.CutPrefix(key.Resource, "key/")
+	switch {
+	case key.Service != "kms" && (key.Account != account || !fsm.IsValueARN(in.KeyARN)):
+		return nil, nil, invalid("The value at 'keyArn' is not the full ARN of a secret, parameter or KMIP object of the account " + account + ".")
+	case key.Service == "kms" && (key.Account != account || !kms.ValidRegion(key.Region) || !isKey || !kms.ValidKeyID(id)):
 		return nil, nil, invalid("The value at 'keyArn' is not the ARN of a key of the account " + account + ".")
 	}
 	r.Record.Resources = []audit.Resource{{Account: account, ARN: in.KeyARN}}

@@ -2,6 +2,7 @@ package ssmapi
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"time"
 
@@ -22,10 +23,11 @@ func getParameterHistory(ctx context.Context, r *service.Request, in *wire.GetPa
 	}
 	first, _ := strconv.ParseInt(position, 10, 64)
 	out := &wire.GetParameterHistoryResult{Parameters: []wire.ParameterHistory{}}
-	number, name := max(first, p.Oldest), shownName(r, splitName(in.Name), p)
+	numbers := slices.DeleteFunc(p.Versions(), func(number int64) bool { return number < first })
+	name := shownName(r, splitName(in.Name), p)
 	var budget service.Budget
-	for ; number <= p.Latest && len(out.Parameters) < valueOr(in.MaxResults, maxHistoryPage); number++ {
-		v, _ := r.View.ParameterVersion(p, number)
+	for ; len(numbers) > 0 && len(out.Parameters) < valueOr(in.MaxResults, maxHistoryPage); numbers = numbers[1:] {
+		v, _ := r.View.ParameterVersion(p, numbers[0])
 		value, err := loadValue(ctx, r, v, r.Resource.ARN, isSet(in.WithDecryption))
 		if err != nil {
 			return nil, err
@@ -37,8 +39,8 @@ func getParameterHistory(ctx context.Context, r *service.Request, in *wire.GetPa
 		}
 		out.Parameters = append(out.Parameters, entry)
 	}
-	if number <= p.Latest {
-		out.NextToken = query.Token(strconv.FormatInt(number, 10))
+	if len(numbers) > 0 {
+		out.NextToken = query.Token(strconv.FormatInt(numbers[0], 10))
 	}
 	return out, nil
 }

@@ -18,7 +18,7 @@ func validLabel(label string) bool {
 func labelTarget(r *service.Request, version *int) (fsm.LabelParameter, error) {
 	p := parameterOf(r)
 	c := fsm.LabelParameter{ParameterID: p.ParameterID, Version: int64(valueOr(version, int(p.Latest)))}
-	if c.Version < p.Oldest || c.Version > p.Latest {
+	if !p.HasVersion(c.Version) {
 		return c, versionNotFound(strconv.FormatInt(c.Version, 10), p.Name)
 	}
 	return c, nil

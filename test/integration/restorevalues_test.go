@@ -64,6 +64,42 @@ func TestRestoreOfValues(t *testing.T) {
 	wantNewer(survivor.values())
 }
 
+func TestRestoreOfSingleValues(t *testing.T) {
+	t.Parallel()
+	f := startOne(t)
+	m, c := f.members[0], f.members[0].values()
+	largest := strings.Repeat("v", 64<<10)
+	c.createSecret("db", "first", "")
+	for range 5 { // more than a command holds
+		c.putSecret("db", largest)
+	}
+	c.putParameter("/db", "value", "Advanced")
+	file, _ := f.backup(m, "old.backup")
+	restore := func(flags ...string) result {
+		return m.admin(append([]string{"restore", file, "--recovery-identity", f.identity(), "--yes"}, flags...)...)
+	}
+	c.must("secretsmanager", "DeleteSecret", fields{"SecretId": "db", "ForceDeleteWithoutRecovery": true})
+	c.must("ssm", "DeleteParameter", fields{"Name": "/db"})
+	for _, flag := range []string{"--resource", "--key"} { // an unset shell variable must not roll back the cluster
+		wantText(t, restore(flag, "").stderr, flag)
+	}
+	ambiguous := restore("--resource", "db").stderr
+	wantText(t, ambiguous, "matches 2 resources")
+	for word := range strings.FieldsSeq(ambiguous) {
+		if strings.HasPrefix(word, "arn:") {
+			wantText(t, restore("--resource", word).stdout, word+" was restored", " 0 already present")
+			wantText(t, restore("--resource", word).stderr, "has every value")
+		}
+	}
+	c.wantSecret("db", largest)
+	c.wantParameter("/db", "value")
+
+	token := f.token()
+	f.ok(restore())
+	c.wantSecret("db", largest)
+	wantText(t, f.newMember().run("join", "--token", token, m.cluster).stderr, "is unknown to this cluster")
+}
+
 // overdueBackups writes two backups in which the deletions of a secret and a parameter have been due
 // since 1970. The second lacks the key of the secret "orphan".
 func (f *deployment) overdueBackups() (withKey, withoutKey, key string) {

@@ -72,7 +72,7 @@ type RestoreKeyRequest struct {
 }
 
 // AgreeToRestoreKeyRequest is POST /v1/restore-agreements. The caller's account consents to the
-// restore of one of its deleted keys.
+// restore of one of its keys, secrets, parameters or KMIP objects.
 type AgreeToRestoreKeyRequest struct {
 	KeyARN string `json:"keyArn"`
 }
@@ -242,7 +242,7 @@ func (v *RestoreKeyRequest) Decode(body []byte) error {
 func (v *AgreeToRestoreKeyRequest) Decode(body []byte) error {
 	v.KeyARN = wire.Absent
 	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) { c.RequiredText("keyArn", &v.KeyARN, &ruleKeyARN) },
+		func(c *wire.Checker) { c.RequiredText("keyArn", &v.KeyARN, &ruleRestorableARN) },
 		member{"keyArn", func(r *wire.Reader) { v.KeyARN = r.Text() }},
 	))
 }

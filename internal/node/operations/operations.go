@@ -14,6 +14,7 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/inventory"
 	"github.com/kmsd/kmsd/internal/kmipapi"
+	"github.com/kmsd/kmsd/internal/valuerestore"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/service/adminapi"
 	"github.com/kmsd/kmsd/service/iamapi"
@@ -64,6 +65,7 @@ func Config(b Backends) service.Config {
 			secretsapi.Rows(),
 			kmipapi.Rows(b.KMS.GenerateKey),
 			trailapi.Rows(trailapi.Config{Search: b.LookupEvents}),
+			valuerestore.Rows(keyring),
 			inventory.Rows(b.Records),
 			adminapi.Rows(adminapi.Config{
 				Node:            b.Admin,

@@ -46,7 +46,8 @@ var imports = map[string][]string{
 		"webidentity", "xksclient", "internal/apitls", "internal/console", "internal/doctor", "internal/durable", "internal/failpoint", "internal/safetext", "internal/version", "internal/volume",
 		"internal/kmipapi", "internal/kmipcert", "internal/kmipserver",
 	}, serving),
-	"internal/node/operations": {"internal/inventory", "internal/kmipapi", "service", "service/adminapi", "service/iamapi", "service/kmsapi", "service/secretsapi", "service/ssmapi", "service/trailapi", "backup", "fsm", "trail", "webidentity", "wire/admin"},
+	"internal/node/operations": {"internal/inventory", "internal/kmipapi", "internal/valuerestore", "service", "service/adminapi", "service/iamapi", "service/kmsapi", "service/secretsapi", "service/ssmapi", "service/trailapi", "backup", "fsm", "trail", "webidentity", "wire/admin"},
+	"internal/valuerestore":    {"audit", "crypto", "fsm", "internal/chunkseal", "internal/kmipapi", "kms", "service", "service/kmsapi", "service/secretsapi", "service/ssmapi", "wire/admin"},
 	"internal/node/config": {
 		"service/kmsapi", "cluster", "audit", "backup/awss3", "crypto/attestation", "crypto/seal", "crypto/seal/awskms", "crypto/seal/pkcs11",
 		"crypto/seal/shamir", "delivery", "fsm", "kms", "webidentity", "wire", "wire/admin",

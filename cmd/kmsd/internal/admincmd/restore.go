@@ -19,10 +19,23 @@ type Restore struct {
 	backupfile.RecoveryFlags
 	cli.Confirmation
 	nodeSeal
-	File         string `arg:"" help:"The backup file."`
-	KeepNewer    bool   `help:"Keep the keys, key material, secrets, parameters, their versions and the KMIP objects that are newer than the backup, so that no ciphertext or value is lost. Such keys are disabled. Recommended."`
-	Key          string `placeholder:"KEY" help:"Restore only this key or its lost material, given by its ARN, ID or alias in the backup. Without this flag, the whole cluster is rolled back."`
-	WithoutOwner bool   `help:"Restore a deleted key of an account other than the operator account, even if that account has not run kmsd restore-agreement. The audit log records the override."`
+	File         string   `arg:"" help:"The backup file."`
+	KeepNewer    bool     `help:"Keep the keys, key material, secrets, parameters, their versions and the KMIP objects that are newer than the backup, so that no ciphertext or value is lost. Such keys are disabled. Recommended."`
+	Key          selector `placeholder:"KEY" help:"Restore only this key or its lost material, given by its ARN, ID or alias in the backup. Without this flag or --resource, the whole cluster is rolled back."`
+	Resource     selector `placeholder:"ARN" help:"Restore only this secret, parameter or KMIP object, or its lost versions, given by its ARN, name or KMIP identifier in the backup."`
+	Compromised  string   `placeholder:"yes|no" help:"Whether the KMIP object was compromised after the backup. Required if the cluster has no record of the object. A compromise that is on record always stays."`
+	WithoutOwner bool     `help:"Restore a deleted key or resource of an account other than the operator account, even if that account has not run kmsd restore-agreement. The audit log records the override."`
+}
+
+// A selector names the one resource to restore.
+type selector string
+
+// UnmarshalText refuses an empty value, with which an unset shell variable would roll back the cluster.
+func (s *selector) UnmarshalText(text []byte) error {
+	if *s = selector(text); *s == "" {
+		return errors.New("the value is empty")
+	}
+	return nil
 }
 
 // Validate checks that the backup can be decrypted with the given flags, and that they are
@@ -31,15 +44,19 @@ func (c *Restore) Validate() error {
 	switch {
 	case len(c.RecoveryIdentity) == 0 && c.Seal == "":
 		return errors.New("--recovery-identity is required to decrypt the backup. On a node, --config is enough if the backup was created under the current root key")
-	case c.Key == "" && c.WithoutOwner:
-		return errors.New("--without-owner applies to a single key and requires --key")
+	case c.Resource != "" && (c.Key != "" || c.KeepNewer):
+		return errors.New("--resource cannot be combined with --key or --keep-newer")
+	case c.Compromised != "" && (c.Resource == "" || c.Compromised != "yes" && c.Compromised != "no"):
+		return errors.New("--compromised must be yes or no, and requires --resource")
+	case c.Key == "" && c.Resource == "" && c.WithoutOwner:
+		return errors.New("--without-owner applies to a single resource and requires --key or --resource")
 	case c.Key != "" && c.KeepNewer:
 		return errors.New("--keep-newer applies only to a restore of the whole cluster: --key removes nothing")
 	}
 	return nil
 }
 
-// Run reads the backup and restores either one key or the whole cluster from it.
+// Run reads the backup and restores one key, one other resource or the whole cluster from it.
 func (c *Restore) Run(ctx context.Context, std *cli.Streams) error {
 	client, err := c.client(std)
 	if err != nil {
@@ -58,6 +75,9 @@ func (c *Restore) Run(ctx context.Context, std *cli.Streams) error {
 	b, err := keys.Open(c.File)
 	if err != nil {
 		return err
+	}
+	if c.Resource != "" {
+		return c.restoreResource(ctx, std, client, b)
 	}
 	if c.Key == "" {
 		return c.restoreAll(ctx, std, client, b, keys)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/adminclient"
 )
 
@@ -13,7 +14,7 @@ import (
 // than the operator account.
 type RestoreAgreement struct {
 	operator
-	Key string `arg:"" placeholder:"ARN" help:"The ARN of the key that was deleted, or that has lost material."`
+	Key string `arg:"" placeholder:"ARN" help:"The ARN of the key, secret, parameter or KMIP object that was deleted, or that has lost material or versions."`
 }
 
 // Run records the agreement of the account whose credentials sign the request.
@@ -29,6 +30,9 @@ func (c *RestoreAgreement) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return c.outcome(err)
 	}
-	return c.done(std, out, "The operators may restore "+c.Key+" until "+out.Until.Format(time.RFC3339)+".",
-		"A deleted key is restored disabled, with a key policy that names only this account. An existing key regains its lost material and keeps its state.")
+	effect := "A deleted key is restored disabled, with a key policy that names only this account. An existing key regains its lost material and keeps its state."
+	if fsm.IsValueARN(c.Key) {
+		effect = "It is usable at once, and returns without its resource policy. A restored version of a parameter becomes the latest if it has the highest number."
+	}
+	return c.done(std, out, "The operators may restore "+c.Key+" until "+out.Until.Format(time.RFC3339)+".", effect)
 }

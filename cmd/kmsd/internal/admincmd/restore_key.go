@@ -44,17 +44,18 @@ func (c *Restore) restoreKey(ctx context.Context, std *cli.Streams, client *admi
 
 // findKey returns the one key of the backup that --key names.
 func (c *Restore) findKey(state *fsm.Snapshot) (*fsm.Key, error) {
-	if _, isARN := kms.ParseARN(c.Key); !isARN && !kms.ValidKeyID(c.Key) && !strings.HasPrefix(c.Key, "alias/") {
+	wanted := string(c.Key)
+	if _, isARN := kms.ParseARN(wanted); !isARN && !kms.ValidKeyID(wanted) && !strings.HasPrefix(wanted, "alias/") {
 		return nil, &cli.ExitError{Code: cli.ExitUsage, Err: errors.New("--key must be the ARN or id of a key, or an alias such as alias/orders")}
 	}
 	var found []*fsm.Key
 	for k := range state.EachKey() {
-		if strings.HasSuffix(c.Key, k.ID) && (c.Key == k.ID || c.Key == k.ARN()) {
+		if strings.HasSuffix(wanted, k.ID) && (wanted == k.ID || wanted == k.ARN()) {
 			found = append(found, k)
 		}
 	}
 	for a := range state.EachAlias() {
-		if !strings.HasSuffix(c.Key, a.Name) || c.Key != a.Name && c.Key != a.ARN() {
+		if !strings.HasSuffix(wanted, a.Name) || wanted != a.Name && wanted != a.ARN() {
 			continue
 		}
 		if k, ok := state.View().Key(a.Region, a.KeyID); ok {
@@ -63,7 +64,7 @@ func (c *Restore) findKey(state *fsm.Snapshot) (*fsm.Key, error) {
 	}
 	switch len(found) {
 	case 0:
-		return nil, fmt.Errorf("%s has no key %s: kmsd backup verify --list shows its keys", c.File, c.Key)
+		return nil, fmt.Errorf("%s has no key %s: kmsd backup verify --list shows its keys", c.File, wanted)
 	case 1:
 		return found[0], nil
 	}
@@ -72,5 +73,5 @@ func (c *Restore) findKey(state *fsm.Snapshot) (*fsm.Key, error) {
 		arns[i] = k.ARN()
 	}
 	slices.Sort(arns)
-	return nil, &cli.ExitError{Code: cli.ExitUsage, Err: fmt.Errorf("%s matches %d keys in the backup. Specify one by its ARN:\n  %s", c.Key, len(arns), strings.Join(arns, "\n  "))}
+	return nil, &cli.ExitError{Code: cli.ExitUsage, Err: fmt.Errorf("%s matches %d keys in the backup. Specify one by its ARN:\n  %s", wanted, len(arns), strings.Join(arns, "\n  "))}
 }

@@ -78,7 +78,7 @@ func listValues(state *fsm.Snapshot) (out []listedValue) {
 		out = append(out, listedValue{s.ARN(), len(state.View().SecretVersions(s))})
 	}
 	for p := range state.EachParameter() {
-		out = append(out, listedValue{p.ARN(), int(p.Latest - p.Oldest + 1)})
+		out = append(out, listedValue{p.ARN(), len(p.Versions())})
 	}
 	slices.SortFunc(out, func(a, b listedValue) int { return strings.Compare(a.ARN, b.ARN) })
 	return out

@@ -1,0 +1,136 @@
+package admincmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/adminclient"
+	"github.com/kmsd/kmsd/internal/valuerestore"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// RestoreResourceResult is the output of "kmsd restore --resource --json".
+type RestoreResourceResult struct {
+	ARN string `json:"arn"`
+	// Restored counts the values that were added, and Present those that the cluster had.
+	Restored int `json:"restored"`
+	Present  int `json:"present"`
+	// State and TakenNames are those of admin.RestoreValueResponse.
+	State      string   `json:"state,omitempty"`
+	TakenNames []string `json:"takenNames,omitempty"`
+}
+
+// restoreResource restores a secret, parameter or KMIP object, or the versions that it has lost.
+func (c *Restore) restoreResource(ctx context.Context, std *cli.Streams, client *adminclient.Client, b *backupfile.Backup) error {
+	steps, err := c.findResource(b.Machine.Snapshot())
+	if err != nil {
+		return err
+	}
+	if c.Compromised != "" && steps[0].KMIPObject == nil {
+		return usageError("--compromised applies only to KMIP objects")
+	}
+	r, err := c.restoreSteps(ctx, client, b, steps)
+	switch {
+	case err != nil && r.Restored+r.Present > 0:
+		return c.outcome(fmt.Errorf("%w\nThe cluster has %d of the backup's %d versions. Repeat the command to add the others",
+			err, r.Restored+r.Present, len(steps)))
+	case err != nil:
+		return c.outcome(err)
+	case r.Restored == 0:
+		return &cli.ExitError{Code: cli.ExitRefused, Err: fmt.Errorf("%s exists, and has every value that the backup has", r.ARN)}
+	case c.JSON:
+		return std.JSON(r)
+	}
+	return c.done(std, nil, r.summary(&steps[0])...)
+}
+
+// restoreSteps continues after a version whose key material is missing, because others may have theirs.
+func (c *Restore) restoreSteps(ctx context.Context, client *adminclient.Client, b *backupfile.Backup, steps []fsm.KeptValue) (*RestoreResourceResult, error) {
+	r := &RestoreResourceResult{ARN: steps[0].ARN()}
+	var unreadable error
+	for i := range steps {
+		out, err := c.restoreStep(ctx, client, b, &steps[i])
+		switch refusal, ok := errors.AsType[*adminclient.Error](err); {
+		case err == nil:
+			r.Restored, r.State, r.TakenNames = r.Restored+1, out.State, out.TakenNames
+		case ok && refusal.Code == kms.CodeAlreadyExists:
+			r.Present++
+		case ok && refusal.Code == kms.CodeInvalidState:
+			unreadable = cmp.Or(unreadable, err)
+		default:
+			return r, errors.Join(err, unreadable)
+		}
+	}
+	return r, unreadable
+}
+
+func (c *Restore) restoreStep(ctx context.Context, client *adminclient.Client, b *backupfile.Backup, step *fsm.KeptValue) (*admin.RestoreValueResponse, error) {
+	request, err := valuerestore.Seal(b.Keyring, step)
+	if err != nil {
+		return nil, fmt.Errorf("sealing the value: %w", err)
+	}
+	if c.WithoutOwner {
+		request.WithoutOwner = &c.WithoutOwner
+	}
+	if c.Compromised != "" {
+		request.Compromised = new(c.Compromised == "yes")
+	}
+	return client.RestoreValue(ctx, request)
+}
+
+func (r *RestoreResourceResult) summary(first *fsm.KeptValue) []string {
+	lines := []string{r.ARN + " was restored."}
+	if first.KMIPObject == nil {
+		lines = append(lines, fmt.Sprintf("Versions: %d added, %d already present. Policies, rotation and replicas are not restored.",
+			len(first.History)-r.Present, r.Present))
+	}
+	if r.State != "" {
+		lines = append(lines, "Its state is "+r.State+".")
+	}
+	for _, name := range r.TakenNames {
+		lines = append(lines, fmt.Sprintf("It lacks the name %q, which another object has now.", name))
+	}
+	return lines
+}
+
+// findResource returns the steps for the one resource of the backup that --resource names.
+func (c *Restore) findResource(state *fsm.Snapshot) ([]fsm.KeptValue, error) {
+	wanted, found := string(c.Resource), map[string][]fsm.KeptValue{}
+	for s := range state.EachSecret() {
+		if wanted == s.Name || wanted == s.ARN() {
+			found[s.ARN()] = state.View().KeptSecret(s)
+		}
+	}
+	for p := range state.EachParameter() {
+		if strings.TrimPrefix(wanted, "/") == p.Path || wanted == p.ARN() {
+			found[p.ARN()] = state.View().KeptParameter(p)
+		}
+	}
+	named := func(a fsm.KMIPAttribute) bool { return a.Lookup == wanted }
+	for o := range state.EachKMIPObject() {
+		if wanted == o.ID || wanted == o.ARN() || slices.ContainsFunc(o.Metadata.Attributes, named) {
+			found[o.ARN()] = []fsm.KeptValue{{KMIPObject: o}}
+		}
+	}
+	if steps, ok := found[wanted]; ok { // a KMIP name can look like another resource's ARN
+		return steps, nil
+	}
+	arns := slices.Sorted(maps.Keys(found))
+	switch _, isARN := kms.ParseARN(wanted); {
+	case len(arns) == 0 || isARN:
+		return nil, fmt.Errorf("%s has no secret, parameter or KMIP object %s: kmsd backup verify --list shows them", c.File, wanted)
+	case len(arns) == 1:
+		return found[arns[0]], nil
+	}
+	return nil, &cli.ExitError{Code: cli.ExitUsage, Err: fmt.Errorf("%s matches %d resources in the backup. Specify one by its ARN:\n  %s",
+		wanted, len(arns), strings.Join(arns, "\n  "))}
+}

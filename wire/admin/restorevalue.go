@@ -1,0 +1,46 @@
+package admin
+
+import "github.com/kmsd/kmsd/wire"
+
+// RestoreValueRequest is POST /v1/restore/values. It restores a KMIP object, or one version of a secret
+// or parameter, from a backup.
+type RestoreValueRequest struct {
+	ARN string `json:"arn"`
+	// Value is a fsm.KeptValue, sealed by the keyring of the backup, in base64.
+	Value []byte `json:"value"`
+	// WithoutOwner is as in RestoreKeyRequest.
+	WithoutOwner *bool `json:"withoutOwner,omitempty"`
+	// Compromised says whether a KMIP object was compromised after the backup. It is required if the
+	// cluster has no record of the object, and never undoes a compromise that is on record.
+	Compromised *bool `json:"compromised,omitempty"`
+}
+
+// RestoreValueResponse describes a restored KMIP object. It is empty for other values.
+type RestoreValueResponse struct {
+	State string `json:"state,omitempty"`
+	// TakenNames were left out, because other objects have them now.
+	TakenNames []string `json:"takenNames,omitempty"`
+}
+
+const restorableARN = "arn:aws:(kms|secretsmanager|ssm|kmip):[a-z0-9-]+:[0-9]{12}:[!-~]+"
+
+var ruleRestorableARN = wire.TextRule{Min: 20, Max: 2048, Pattern: wire.MustPattern(restorableARN, restorableARN)}
+
+// Decode implements wire.Request.
+func (v *RestoreValueRequest) Decode(body []byte) error {
+	v.ARN = wire.Absent
+	return zeroOnError(v, decode(body,
+		func(c *wire.Checker) {
+			c.RequiredText("arn", &v.ARN, &ruleRestorableARN)
+			c.RequiredBlob("value", v.Value != nil)
+			c.Blob("value", v.Value, &ruleKeptKey)
+		},
+		member{"arn", func(r *wire.Reader) { v.ARN = r.Text() }},
+		member{"value", func(r *wire.Reader) { v.Value = r.Blob() }},
+		member{"withoutOwner", func(r *wire.Reader) { v.WithoutOwner = r.Bool() }},
+		member{"compromised", func(r *wire.Reader) { v.Compromised = r.Bool() }},
+	))
+}
+
+// AppendJSON implements wire.Response.
+func (v *RestoreValueResponse) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }
