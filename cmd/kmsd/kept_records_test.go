@@ -75,6 +75,7 @@ func TestKeptBackups(t *testing.T) {
 		c.Nodes = []kept.Node{{ID: made.NodeID, Data: n.data, Seal: filepath.Join(n.dir, "seal.key")}}
 		k := startKept(t, c)
 		k.wantAnswers(c.Uses, false)
+		k.wantObjects()
 	})
 }
 
@@ -94,6 +95,7 @@ func TestKeptBackupsRestore(t *testing.T) {
 			t.Fatalf("restore: %+v", got)
 		}
 		k.wantAnswers(k.kept.Uses, false)
+		k.wantObjects()
 	})
 }
 

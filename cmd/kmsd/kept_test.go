@@ -1,7 +1,9 @@
 package main
 
 import (
+	"bytes"
 	"context"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"regexp"
@@ -40,6 +42,9 @@ func startKept(t *testing.T, c *kept.Cluster) *keptCluster {
 	out := &lockedBuffer{}
 	log := slog.New(slog.NewTextHandler(out, nil))
 	k.testCluster = &testCluster{machine: m, out: out, cmd: &node.DevConfig{Listen: "127.0.0.1:0", Host: m.host, Clock: m.clock}}
+	if c.KMIP != nil {
+		k.cmd.KMIPListen = keptKMIPAddr(0)
+	}
 	k.DevCluster = node.NewDevCluster(log)
 	t.Cleanup(k.stop)
 	for i, n := range k.kept.Nodes {
@@ -131,6 +136,27 @@ func (k *keptCluster) wantAnswers(all []kept.Exchange, passing bool) {
 	}
 }
 
+func keptKMIPAddr(i int) string { return fmt.Sprint("127.0.0.1:", 5696+i) }
+
+// wantObjects reads the KMIP objects from every member, with the client's files of the earlier version.
+func (k *keptCluster) wantObjects() {
+	k.t.Helper()
+	if k.kept.KMIP == nil {
+		return
+	}
+	for i := range k.Nodes {
+		for id, want := range k.kept.KMIP.Objects {
+			conn, err := k.host.Network.Dial(k.t.Context(), keptKMIPAddr(i))
+			if err != nil {
+				k.t.Fatal(err)
+			}
+			if got := k.kept.KMIP.Read(k.t, conn, id); !bytes.Equal(got, want) {
+				k.t.Errorf("node %d: KMIP object %s\n got %x\nwant %x", i, id, got, want)
+			}
+		}
+	}
+}
+
 // forArchives runs a parallel subtest for each archive, in virtual time.
 func forArchives(t *testing.T, names []string, test func(t *testing.T, name string)) {
 	for _, name := range names {
@@ -153,6 +179,7 @@ func TestKeptDirectories(t *testing.T) {
 		}
 		k.wantAnswers(k.kept.Reads, true)
 		k.wantAnswers(k.kept.Uses, true)
+		k.wantObjects()
 	})
 }
 
@@ -175,6 +202,7 @@ func TestKeptDirectoriesYearsLater(t *testing.T) {
 			k.awaitKeyDeletion()
 		}
 		k.wantAnswers(k.kept.Uses, false)
+		k.wantObjects()
 	})
 }
 

@@ -30,7 +30,9 @@ func (k *keeper) fill() {
 	k.people()
 	k.accounts()
 	k.values()
-	k.kmip()
+	k.schedules()
+	k.objects()
+	k.consoleLink()
 	k.f.ok(k.f.members[0].admin("config", "set", "quota.aliases-per-key=60", "quota.keys-per-region=5000"))
 	k.f.token("--uses", "3") // one that nobody has used up
 	identity, err := age.ParseX25519Identity(k.f.root.RecoveryIdentity)
@@ -304,6 +306,7 @@ func (k *keeper) fillLog() {
 	k.logProviders()
 	k.logStores()
 	k.logValues()
+	k.logObjects()
 }
 
 // logProviders creates, changes and deletes identity providers and instance profiles.
@@ -319,15 +322,4 @@ func (k *keeper) logProviders() {
 	k.iam(k.root, nil, "TagInstanceProfile", "InstanceProfileName", "opener", "Tags.member.1.Key", "in", "Tags.member.1.Value", "log")
 	k.iam(k.root, nil, "UpdateAccountPasswordPolicy", "MinimumPasswordLength", "16", "HardExpiry", "false")
 	k.iam(k.others[0], nil, "EnableOutboundWebIdentityFederation")
-}
-
-// kmip creates a KMIP client, with the CA and a role, and an object.
-func (k *keeper) kmip() {
-	m := k.f.members[0]
-	for _, args := range [][]string{
-		{"client", "create", "gateway", "--key", k.newKey(obj{}), "--region", k.regions[0], "--server", "kms.example", "--out", k.t.TempDir()},
-		{"object", "create", "invoices", "--client", "gateway"},
-	} {
-		k.f.ok(m.admin(slices.Concat([]string{"kmip"}, args, []string{"--endpoint", "https://" + m.api, "--ca-bundle", k.f.root.APICAFile})...))
-	}
 }

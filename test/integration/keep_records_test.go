@@ -65,22 +65,6 @@ func logSize(dir string) (size int64) {
 	return size
 }
 
-// stopWithIndex stops a node and keeps its audit index, which 6085827 may delete while it shuts
-// down.
-func (k *keeper) stopWithIndex(m *member) {
-	saved := map[string][]byte{}
-	for _, path := range m.files("audit/index/*/*.idx") {
-		content, err := os.ReadFile(path)
-		must(k.t, "reading the index", content, err)
-		saved[path] = content
-	}
-	must(k.t, "stopping "+m.name, 0, m.terminate())
-	for path, content := range saved {
-		must(k.t, "keeping the index", 0, os.MkdirAll(filepath.Dir(path), 0o700))
-		must(k.t, "keeping the index", 0, os.WriteFile(path, content, 0o600))
-	}
-}
-
 // noteAudit records what the program says about the audit logs of the stopped nodes.
 func (k *keeper) noteAudit() {
 	relative := func(path string) string {

@@ -48,14 +48,20 @@ func TestKeepDirectories(t *testing.T) {
 			k.fill()
 			k.restart()
 			k.fillLog()
+			k.restart() // saves the times of last use, which a killed node would lose
 			k.backUp()
 			k.readAll()
+			k.readValues()
 			k.useLate()
 			k.noteUsage()
+			k.consoleLink() // an entry that is only in the journal
 			k.stop(commit)
 			k.noteAudit()
 			if size.nodes == 1 && len(k.f.members[0].files("audit/index/*/*.idx")) == 0 {
 				t.Fatal("the audit index has no file")
+			}
+			if size.nodes > 1 && len(k.f.members[1].files("audit/nodes/*/*.zst")) == 0 {
+				t.Fatal("no copy of an audit log is compressed")
 			}
 			kept.Pack(t, filepath.Join(in, commit+"-"+size.name+".tar.gz"), k.c)
 		})
@@ -74,18 +80,19 @@ type keeper struct {
 	early   map[string]bool // IDs of the keys whose last use is in the state
 	late    []kept.Exchange // uses of the other keys
 	asked   int
-	env     []string // of every node
+	kmip    *kmipClient
 }
 
 type obj = map[string]any
+
+const frequentSnapshots = "KMSD_FAILPOINT_SETTINGS=snapshots"
 
 // newKeeper starts a cluster that makes snapshots every few entries.
 func newKeeper(t *testing.T, program string, nodes int) *keeper {
 	f := newDeployment(t)
 	f.program, f.region = program, "eu-central-1"
 	first := f.newMember()
-	env := append(keptModule(t), "KMSD_AUDIT_KEEP=1MiB")
-	first.env = append(slices.Clone(env), "KMSD_FAILPOINT_SETTINGS=snapshots")
+	first.env = append(keptModule(t), "KMSD_AUDIT_KEEP=1MiB", frequentSnapshots)
 	f.readInit(first.run("init", "--json", "--account", "111122223333"))
 	first.launch()
 	first.awaitReady()
@@ -100,11 +107,12 @@ func newKeeper(t *testing.T, program string, nodes int) *keeper {
 		m.id = s.NodeID
 	}
 	poll(t, pollInterval, "voters", func() bool { return f.voters() == nodes })
-	k := &keeper{t: t, f: f, c: &kept.Cluster{Dir: f.dir}, regions: []string{f.region, "us-east-1"}, early: map[string]bool{}, env: env}
+	k := &keeper{t: t, f: f, c: &kept.Cluster{Dir: f.dir}, regions: []string{f.region, "us-east-1"}, early: map[string]bool{}}
 	k.client = &http.Client{Transport: &http.Transport{TLSClientConfig: f.tls()}}
 	t.Cleanup(k.client.CloseIdleConnections)
 	k.root = kept.Credential{AccessKeyID: f.root.AccessKeyID, SecretAccessKey: f.root.SecretAccessKey}
-	k.c.Root = k.root
+	k.kmip = first.newKMIPClient()
+	k.c.Root, k.c.KMIP = k.root, &k.kmip.KMIPClient
 	return k
 }
 
@@ -188,7 +196,7 @@ func (k *keeper) use(passing bool, by kept.Credential, region, operation string,
 func (k *keeper) restart() {
 	k.f.end()
 	for _, m := range k.f.members {
-		m.env = k.env
+		m.env = slices.DeleteFunc(slices.Clone(m.env), func(v string) bool { return v == frequentSnapshots })
 		m.launch()
 	}
 	for _, m := range k.f.members {
@@ -245,7 +253,8 @@ func (k *keeper) useLate() {
 	}
 }
 
-// stop notes the state and stops all nodes, the leader last.
+// stop notes the state and stops all nodes. It kills the first, which leaves its journal, and stops
+// the leader last.
 func (k *keeper) stop(commit string) {
 	k.f.checkDigests()
 	leader := k.f.leader()
@@ -254,8 +263,12 @@ func (k *keeper) stop(commit string) {
 		k.t.Fatal("the leader does not tell its status")
 	}
 	k.c.Version, k.c.Index, k.c.Digest, k.c.Made = commit, s.DigestIndex, s.StateDigest, time.Now().UTC().Truncate(time.Second)
-	for _, m := range append(k.f.followers(leader), leader) {
-		k.stopWithIndex(m)
+	for i, m := range append(k.f.followers(leader), leader) {
+		if i > 0 {
+			must(k.t, "stopping "+m.name, 0, m.terminate())
+		} else if m.crash(); len(m.files("raft/raft.journal")) == 0 {
+			k.t.Fatal("the node has left no journal")
+		}
 		k.c.Nodes = append(k.c.Nodes, kept.Node{ID: m.id, Data: m.data, Seal: m.seal})
 	}
 	slices.SortFunc(k.c.Nodes, func(a, b kept.Node) int { return strings.Compare(a.Data, b.Data) })

@@ -13,17 +13,12 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 )
 
-const (
-	holdVariable = "KMSD_CLUSTER_HOLD_VERSION=true"
-	// heldVersion is the cluster version of commit 6085827.
-	heldVersion = 5
-)
+const holdVariable = "KMSD_CLUSTER_HOLD_VERSION=true"
 
-// TestHeldUpgrade runs a cluster of 6085827 on this tree with a held version, rolls it back with the
+// heldUpgradeFrom runs a predecessor's cluster on this tree with a held version, rolls it back with the
 // files that this tree wrote, upgrades it again and releases the hold.
-func TestHeldUpgrade(t *testing.T) {
+func heldUpgradeFrom(t *testing.T, p predecessor, previous string) {
 	t.Parallel()
-	previous := release(t, "6085827", patched(t, "6085827", "cmd/kmsd/VERSION", "-dev", "-previous"))
 	f := startOneWith(t, previous)
 	f.joinTwo()
 	f.awaitVoters(3)
@@ -32,6 +27,7 @@ func TestHeldUpgrade(t *testing.T) {
 		return f.everyKMS(f.members, func(o *kms.Options) { o.Region = elsewhere })
 	}
 	keys := useKeys(t, clients()...)
+	values := f.newValueLedger(p)
 	backups := filepath.Join(f.dir, "backups")
 	must(t, "making a directory", 0, os.Mkdir(backups, 0o700))
 	for _, m := range f.members {
@@ -39,27 +35,34 @@ func TestHeldUpgrade(t *testing.T) {
 	}
 
 	f.replaceAll(fastBinary)
-	f.wantHeld()
-	f.members[0].refusesValues()
+	f.wantHeld(p)
+	values.extend(f.members[0])
 	keys = append(keys, useKeys(t, clients()...)...)
 	f.workWhileHeld(backups)
 	before := f.records()
 	backup, _ := f.backup(f.members[1], "held.backup")
-	f.wantHeld()
+	f.wantHeld(p)
 
+	f.members[1].crash() // the previous program gets the files of a running node too
+	f.members[1].program = previous
+	f.members[1].launch()
+	f.members[1].awaitReady()
+	f.wantNoDamage()
 	f.replaceAll(previous)
+	values.check()
 	checkKeys(t, "after the rollback", keys, clients()...)
 	f.wantRecords(before)
 	f.wantNoDamage()
-	f.previousUsesBackups(backups, backup)
+	f.previousUsesBackups(p, backups, backup)
 	f.rotateRoot()
 	before = f.records()
 
 	f.replaceAll(fastBinary)
-	f.wantHeld()
+	f.wantHeld(p)
 	f.wantRecords(before)
 	f.wantNoDamage()
-	f.releaseHold()
+	f.releaseHold(p)
+	values.check()
 	f.storesValues()
 	checkKeys(t, "after the release", keys, clients()[0])
 }
@@ -88,39 +91,40 @@ type holdStatus struct {
 }
 
 // wantHeld waits until every member knows all holders, and checks what status prints.
-func (f *deployment) wantHeld() {
+func (f *deployment) wantHeld(p predecessor) {
 	f.t.Helper()
 	holders := slices.DeleteFunc(f.alive(), func(m *member) bool { return !slices.Contains(m.env, holdVariable) })
 	for _, m := range f.alive() {
 		poll(f.t, pollInterval, m.name+" to name the holders", func() bool {
 			var s holdStatus
 			m.mustAsk("/v1/status", &s)
-			must(f.t, "holding the version", 0, s.check())
+			must(f.t, "holding the version", 0, s.check(p.version))
 			if s.HoldsClusterVersion {
 				s.ClusterVersionHeldBy = append(s.ClusterVersionHeldBy, m.name)
 			}
 			return len(s.ClusterVersionHeldBy) == len(holders)
 		})
 		shown := m.readyStatus().stdout
-		for _, want := range []string{"Waiting features", "Secrets Manager"} {
-			wantText(f.t, shown, want)
+		wantText(f.t, shown, "Waiting features", "key policy resets")
+		if strings.Contains(shown, "Secrets Manager") == p.storesValues() {
+			f.t.Errorf("%s lists the wrong features at version %d:\n%s", m.name, p.version, shown)
 		}
 	}
 	wantText(f.t, holders[0].readyStatus().stdout, "KMSD_CLUSTER_HOLD_VERSION")
 }
 
-func (s *holdStatus) check() error {
-	if s.ClusterVersion != heldVersion {
-		return fmt.Errorf("the cluster has version %d, want %d", s.ClusterVersion, heldVersion)
+func (s *holdStatus) check(want uint32) error {
+	if s.ClusterVersion != want {
+		return fmt.Errorf("the cluster has version %d, want %d", s.ClusterVersion, want)
 	}
 	return nil
 }
 
 // releaseHold restarts one member at a time without the hold. Only the last one releases it.
-func (f *deployment) releaseHold() {
+func (f *deployment) releaseHold(p predecessor) {
 	f.t.Helper()
 	for _, m := range f.members {
-		f.wantHeld()
+		f.wantHeld(p)
 		m.env = slices.DeleteFunc(m.env, func(v string) bool { return v == holdVariable })
 		m.replace(m.program)
 	}
@@ -134,7 +138,7 @@ func (f *deployment) releaseHold() {
 
 // previousUsesBackups checks that the previous release can verify the backups that this tree made, and
 // can run a cluster that this tree has restored from one, extended and recovered under the hold.
-func (f *deployment) previousUsesBackups(dir, backup string) {
+func (f *deployment) previousUsesBackups(p predecessor, dir, backup string) {
 	t := f.t
 	t.Helper()
 	automatic, err := filepath.Glob(filepath.Join(dir, "*.backup"))
@@ -154,7 +158,7 @@ func (f *deployment) previousUsesBackups(dir, backup string) {
 		rebuilt.ok(second.run("join", "--token", rebuilt.token(), first.cluster))
 		second.launch()
 		second.awaitReady()
-		rebuilt.wantHeld()
+		rebuilt.wantHeld(p)
 		for _, m := range rebuilt.members {
 			m.replace(f.program)
 		}

@@ -12,30 +12,58 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 )
 
-// TestUpgrade upgrades serving clusters from each commit that is promised to allow it.
+// A predecessor is a commit from which a serving cluster can be upgraded.
+type predecessor struct {
+	commit      string
+	version     uint32 // its cluster version
+	versionFile string // where its release is written
+}
+
+var predecessors = []predecessor{
+	{"730e63f", 1, ""},
+	{"6085827", 5, "cmd/kmsd/VERSION"},
+	{"6c52dfa", 9, "internal/version/VERSION"},
+}
+
+func (p predecessor) rotatesRoot() bool  { return p.version >= 4 }
+func (p predecessor) storesValues() bool { return p.version >= 8 }
+func (p predecessor) hasJournal() bool   { return p.version >= 9 }
+
+func (p predecessor) build(t *testing.T) (program string) {
+	if p.versionFile == "" {
+		return release(t, p.commit)
+	}
+	// Builds without a revision would otherwise report the same release.
+	return release(t, p.commit, patched(t, p.commit, p.versionFile, "-dev", "-previous"))
+}
+
+// TestUpgrade upgrades serving clusters from each commit that is promised to allow it, and rolls
+// back to those that are promised to allow that.
 func TestUpgrade(t *testing.T) {
-	t.Run("730e63f", func(t *testing.T) {
-		t.Parallel()
-		upgradeFrom(t, release(t, "730e63f"), false)
-	})
-	t.Run("6085827", func(t *testing.T) {
-		t.Parallel()
-		// Builds without a revision would otherwise report the same release.
-		version := patched(t, "6085827", "cmd/kmsd/VERSION", "-dev", "-previous")
-		upgradeFrom(t, release(t, "6085827", version), true)
-	})
+	for _, p := range predecessors {
+		t.Run(p.commit, func(t *testing.T) {
+			t.Parallel()
+			program := p.build(t)
+			t.Run("rolling", func(t *testing.T) { upgradeFrom(t, p, program) })
+			if p.version >= 5 {
+				t.Run("held", func(t *testing.T) { heldUpgradeFrom(t, p, program) })
+			}
+		})
+	}
 }
 
 // upgradeFrom performs a rolling upgrade while callers write and read through all nodes. With one
 // node upgraded, both versions take a turn as leader. No acknowledged write is lost, and the states
-// match. rotatesRoot says whether the previous program can rotate the root key.
-func upgradeFrom(t *testing.T, previous string, rotatesRoot bool) {
+// match.
+func upgradeFrom(t *testing.T, p predecessor, previous string) {
+	t.Parallel()
 	f := startOneWith(t, previous)
 	f.joinTwo()
 	f.awaitVoters(3)
 	elsewhere := newRegion() // the traffic needs its own Region
 	clients := f.everyKMS(f.members, func(o *kms.Options) { o.Region = elsewhere })
 	keys := useKeys(t, clients...)
+	values := f.newValueLedger(p)
 
 	tr := f.startTraffic()
 	upgraded := f.followers(f.leader())[0]
@@ -49,6 +77,7 @@ func upgradeFrom(t *testing.T, previous string, rotatesRoot bool) {
 		m.awaitReady()
 	}
 	tr.awaitMore(20)
+	values.extend(upgraded)
 	upgraded.replace(binary)
 	if f.leader() == upgraded {
 		t.Error("no node of the earlier version took over")
@@ -56,8 +85,8 @@ func upgradeFrom(t *testing.T, previous string, rotatesRoot bool) {
 	tr.awaitMore(20)
 	tr.check()
 	checkKeys(t, "with one node upgraded", keys, clients...)
-	upgraded.refusesValues()
-	upgraded.rotateAmongPrevious(rotatesRoot)
+	values.extend(upgraded)
+	upgraded.rotateAmongPrevious(p.rotatesRoot())
 
 	f.region = newRegion()
 	tr = f.startTraffic()
@@ -74,34 +103,16 @@ func upgradeFrom(t *testing.T, previous string, rotatesRoot bool) {
 	checkKeys(t, "with all nodes upgraded", keys, clients[0])
 
 	upgraded.refusesDowngrade()
+	if !p.hasJournal() {
+		upgraded.refusesJournal()
+	}
+	values.check()
 	f.storesValues()
 
 	old := upgraded.root().RootKeyID
 	f.ok(upgraded.local("rotate-root"))
 	f.awaitRoot(old)
 	checkKeys(t, "with another root key", keys, clients[0])
-}
-
-// refusesValues checks that an upgraded node refuses secrets and parameters while others are not.
-func (m *member) refusesValues() {
-	c := m.values()
-	_, secret := c.ask("secretsmanager", "CreateSecret", fields{"Name": "db"})
-	_, parameter := c.ask("ssm", "PutParameter", fields{"Name": "db", "Value": "early", "Type": "String"})
-	_, read := c.ask("ssm", "GetParameter", fields{"Name": "db"})
-	for _, answer := range []string{secret, parameter, read} {
-		wantText(m.f.t, answer, "The cluster is being upgraded")
-	}
-}
-
-// storesValues writes a secret and a parameter through one node, and reads them through all.
-func (f *deployment) storesValues() {
-	c := f.members[0].values()
-	c.createSecret("db", "secret", "")
-	c.putParameter("db", "parameter", "Standard")
-	for _, m := range f.members {
-		m.values().wantSecret("db", "secret")
-		m.values().wantParameter("db", "parameter")
-	}
 }
 
 // rotateAmongPrevious replaces the root key while the other members run the previous program.
@@ -134,7 +145,6 @@ func (m *member) refusesDowngrade() {
 	m.program = binary
 	m.launch()
 	m.awaitReady()
-	m.refusesJournal()
 }
 
 // refusesJournal checks that the previous program does not start with the journal that a crash has left.
@@ -167,14 +177,4 @@ func (m *member) awaitOthers(want int) {
 func (m *member) versions() bool {
 	var s struct{ ClusterVersion, SupportedClusterVersion uint32 }
 	return m.askSocket("/v1/status", &s) && s.ClusterVersion == s.SupportedClusterVersion
-}
-
-// replace stops the node as an operator does and starts it again, with a build that may be
-// another one.
-func (m *member) replace(program string) {
-	m.f.t.Helper()
-	must(m.f.t, "stopping "+m.name, 0, m.terminate())
-	m.program = program
-	m.launch()
-	m.awaitReady()
 }

@@ -1,6 +1,7 @@
 package integration_test
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/json"
 	"net/http"
@@ -12,8 +13,9 @@ import (
 
 // A valueClient calls Secrets Manager and Parameter Store on one node, as the root user.
 type valueClient struct {
-	m   *member
-	web *http.Client
+	m      *member
+	web    *http.Client
+	region string // if empty, the deployment's
 }
 
 type fields = map[string]any
@@ -21,13 +23,13 @@ type fields = map[string]any
 func (m *member) values() valueClient {
 	web := &http.Client{Transport: &http.Transport{TLSClientConfig: m.f.tls(), MaxIdleConnsPerHost: 128}}
 	m.f.t.Cleanup(web.CloseIdleConnections)
-	return valueClient{m, web}
+	return valueClient{m: m, web: web}
 }
 
 func (c valueClient) exchange(api, operation string, body fields) kept.Exchange {
 	text, _ := json.Marshal(body) // maps of texts and numbers
 	by := kept.Credential{AccessKeyID: c.m.f.root.AccessKeyID, SecretAccessKey: c.m.f.root.SecretAccessKey}
-	return kept.Exchange{By: by, Service: api, Region: c.m.f.region, Operation: operation, Body: string(text)}
+	return kept.Exchange{By: by, Service: api, Region: cmp.Or(c.region, c.m.f.region), Operation: operation, Body: string(text)}
 }
 
 // ask sends a request, again while the node cannot serve for another reason than an upgrade.

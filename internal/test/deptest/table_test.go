@@ -229,7 +229,7 @@ var libraries = map[string][]string{
 	"github.com/pires/go-proxyproto":      {"httpapi"},
 	"github.com/prometheus/client_golang": {"internal/node", "httpapi", "service", "cluster", "cluster/gossip", "audit", "audit/nodelogs", "delivery", "internal/apitls", "internal/kmipserver", "xksclient"},
 	"github.com/klauspost/compress":       {"audit", "audit/nodelogs", "internal/test/canary"},
-	"github.com/ovh/kmip-go":              {"internal/kmipapi"},
+	"github.com/ovh/kmip-go":              {"internal/kmipapi", "internal/test/kept"},
 	"github.com/tidwall/btree":            {"fsm"},
 	"go.etcd.io/bbolt":                    {"cluster/raftstore", "usage"},
 	"go.opentelemetry.io/otel":            {"internal/node"},

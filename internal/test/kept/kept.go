@@ -37,6 +37,8 @@ type Cluster struct {
 	Usage    *Usage
 	Logs     []Log
 	Searches []Search
+	// KMIP is absent from the archives of commits before 6c52dfa.
+	KMIP *KMIPClient
 }
 
 // A Node is a member: its data directory and its seal's key file, below Cluster.Dir.
