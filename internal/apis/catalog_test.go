@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/internal/apis"
+	"github.com/kmsd/kmsd/internal/test/manual"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire"
 )
@@ -113,5 +114,17 @@ func TestConflictingDescriptionsPanic(t *testing.T) {
 			}()
 			apis.NewCatalog(apis.KMS, second)
 		})
+	}
+}
+
+// A program that lacks one of these variables sends that service's calls to AWS.
+func TestManualListsEveryEndpointVariable(t *testing.T) {
+	t.Parallel()
+	page := manual.Read(t, manual.SDKs)
+	for _, s := range apis.Served.Services() {
+		variable := "`AWS_ENDPOINT_URL_" + strings.ToUpper(strings.ReplaceAll(s.ID, " ", "_")) + "`"
+		if (s.Protocol == apis.JSON || s.Protocol == apis.Query) && !strings.Contains(page, variable) {
+			t.Errorf("%s does not list %s for %s", manual.SDKs, variable, s.Title)
+		}
 	}
 }

@@ -27,7 +27,7 @@ import (
 type operator struct {
 	cli.ConfigFile
 	Data     string `env:"KMSD_DATA" default:"/var/lib/kmsd" help:"Data directory of the local node. The command connects to the admin socket in it."`
-	Endpoint string `env:"KMSD_ENDPOINT" placeholder:"URL" help:"Connect to a node at this URL instead of the admin socket, for example https://kms.example.com:9400. Requests are signed with the operator account's credentials, taken from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY or else from the profile AWS_PROFILE in ~/.aws."`
+	Endpoint string `env:"KMSD_ENDPOINT" placeholder:"URL" help:"Connect to a node at this URL instead of the admin socket, for example https://kms.example.com:9400. Requests are signed with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY or else with the profile AWS_PROFILE in ~/.aws. Commands that manage the cluster need the operator account."`
 	CABundle string `name:"ca-bundle" env:"AWS_CA_BUNDLE" placeholder:"FILE" help:"PEM file with the CA certificates to trust for --endpoint. Default: the system's CAs."`
 	JSON     bool   `help:"Print JSON."`
 	// region is the Region that requests are signed for, where it matters.
