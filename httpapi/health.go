@@ -16,7 +16,7 @@ func (x *exchange) serveLive() { x.write(http.StatusOK, typeText, []byte("ok")) 
 
 // serveReady returns 200 if this node can serve requests, and otherwise 503 with the reason.
 func (x *exchange) serveReady() {
-	if x.server.draining.Load() {
+	if x.server.draining.Load() { // the files in deploy/haproxy look for this text
 		x.write(http.StatusServiceUnavailable, typeText, []byte("shutting down"))
 		return
 	}

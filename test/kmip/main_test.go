@@ -12,9 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/manual"
 	"github.com/kmsd/kmsd/internal/test/realcluster"
-	"github.com/kmsd/kmsd/internal/test/testport"
 )
 
 // balancerSource is the address from which HAProxy connects. The nodes expect a PROXY header from it on
@@ -44,6 +42,8 @@ func TestProducts(t *testing.T) {
 		{"vSphere", testVSphere},
 		{"Synology", testSynology},
 		{"Veeam", testVeeam},
+		{"HungNode", testHungNode},
+		{"StoppingNode", testStoppingNode},
 		{"CephRGW", testCephRGW}, // last, because it kills a node
 	} {
 		t.Run(product.name, func(t *testing.T) { product.test(t, s) })
@@ -51,36 +51,13 @@ func TestProducts(t *testing.T) {
 }
 
 func startSite(t *testing.T) *site {
-	s := &site{address: testport.Addr(t), Cluster: realcluster.StartWith(t, 3, realcluster.Options{
+	s := &site{Cluster: realcluster.StartWith(t, 3, realcluster.Options{
 		APINames: []string{"kms.example.com"},
 		KMIP:     true,
-		Settings: []string{"KMSD_API_PROXY_PROTOCOL=" + balancerSource + "/32"},
+		Settings: []string{"KMSD_API_PROXY_PROTOCOL=" + balancerSource + "/32", "KMSD_DRAIN=5m"},
 	})}
-	config := writeFile(t, t.TempDir(), "haproxy.cfg", s.balancerConfig(t))
-	realcluster.StartDaemon(t, exec.Command("/usr/sbin/haproxy", "-db", "-f", config))
-	realcluster.Until(t, "HAProxy", func() bool { return listens(s.address) })
+	s.address = s.startBalancer(t, "haproxy.cfg", patientChecks...).kmip
 	return s
-}
-
-// balancerConfig returns the shipped configuration with the page's section, for loopback and without DNS.
-func (s *site) balancerConfig(t *testing.T) string {
-	local := []string{
-		"bind :443", "bind " + testport.Addr(t),
-		"bind :5696", "bind " + s.address,
-		"/etc/haproxy/kmsd-ca.pem", s.CAFile,
-		"user haproxy", "",
-		"group haproxy", "",
-		"maxconn 4000", "maxconn 100",
-		"parse-resolv-conf", "",
-		" resolvers system", "",
-		"mode tcp", "mode tcp\n    source " + balancerSource,
-		"timeout connect 2s", "timeout connect 1m\n    timeout check 1m", // a busy machine must not fail the checks
-	}
-	for i, host := range []string{"kms1.example.com", "kms2.example.com", "kms3.example.com"} {
-		local = append(local, host+":9400", strings.TrimPrefix(s.Nodes[i].Endpoint, "https://"), host+":5696", s.Nodes[i].KMIP)
-	}
-	config := manual.Read(t, "deploy/haproxy/haproxy.cfg") + manual.Block(t, manual.Read(t, manual.KMIP), "haproxy")
-	return strings.NewReplacer(local...).Replace(config)
 }
 
 // A client is the result of kmsd kmip client create.

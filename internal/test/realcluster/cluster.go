@@ -152,6 +152,14 @@ func (c *Cluster) Restart(n *Node) {
 // Kill kills a node's process, if it is running.
 func (c *Cluster) Kill(n *Node) { n.process.Kill() }
 
+// Signal sends a signal to a node's process.
+func (c *Cluster) Signal(n *Node, signal os.Signal) {
+	c.t.Helper()
+	if err := n.process.cmd.Process.Signal(signal); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
 // Endpoints returns the nodes' URLs.
 func (c *Cluster) Endpoints() []string {
 	var urls []string
