@@ -12,11 +12,14 @@ STEPS ?= .*
 TIME ?= 4m
 FIRST ?= 1
 
-.PHONY: build man release test check lint generate clients console console-test console-screenshots bench bench-server bench-report bench-scale bench-failover scale simulate vulncheck release-check ci
+.PHONY: build build-fips man release test check lint generate clients console console-test console-screenshots bench bench-server bench-report bench-scale bench-failover scale simulate vulncheck release-check ci
 
 build: # a static binary, bin/kmsd, and bin/kmsd-pkcs11 for HSMs
 	mkdir -p bin
 	CGO_ENABLED=0 $(GO) build -trimpath -o bin ./cmd/kmsd ./cmd/kmsd-pkcs11
+
+build-fips: # the same with Go's certified FIPS 140-3 module, in FIPS mode
+	GOFIPS140=certified $(MAKE) build
 
 man: # the manual page, bin/kmsd.1
 	mkdir -p bin

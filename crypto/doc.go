@@ -7,15 +7,8 @@
 //
 // The package does not use files or clocks, and knows nothing of policies or Raft.
 //
-// The build uses Go's FIPS 140-3 module (GODEBUG=fips140=on), whose algorithms protect all of
-// kmsd's own data. These KMS key operations are outside the module:
-//
-//   - ECDSA on secp256k1 uses decred's library.
-//   - ML-DSA uses filippo.io/mldsa until Go 1.27 adds it to the module. Verification of EXTERNAL_MU
-//     is this package's own code.
-//   - ML-KEM-512 uses circl. ML-KEM-768 and 1024 are inside the module.
-//   - OAEP with SHA-1 uses the module's code, but with a hash that is not approved.
-//   - Unless FIPS mode is on, symmetric ciphertexts use this package's HKDF with the module's SHA-256.
+// FIPS 140-3 mode is off by default. docs/design/cryptography.md lists what runs outside Go's FIPS
+// module when it is on.
 //
 // Trust: ParseBlob, Material.Decrypt and DummyDecrypt take input from tenants. An attacker learns
 // one bit, whether a ciphertext is authentic under exactly the given context, and cannot tell why

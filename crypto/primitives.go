@@ -3,6 +3,7 @@ package crypto
 import (
 	"crypto/aes"
 	"crypto/cipher"
+	"crypto/fips140"
 	"crypto/hkdf"
 	"crypto/sha256"
 	"encoding/binary"
@@ -71,9 +72,11 @@ func openGCM(key, dst, box, aad []byte) ([]byte, error) {
 }
 
 // newGCM returns AES-256-GCM for counter nonces. The caller must use the key for only one sequence
-// of nonces.
-func newGCM(key []byte) cipher.AEAD {
-	aead, err := cipher.NewGCM(newBlock(key))
+// of nonces. GODEBUG=fips140=only forbids nonces from outside the module, but a node cannot run
+// without its snapshots, so they are exempt.
+func newGCM(key []byte) (aead cipher.AEAD) {
+	var err error
+	fips140.WithoutEnforcement(func() { aead, err = cipher.NewGCM(newBlock(key)) })
 	if err != nil {
 		panic("kmsd: AES-GCM: " + err.Error())
 	}

@@ -1,6 +1,7 @@
 package webidentity
 
 import (
+	"crypto/fips140"
 	"crypto/sha1"
 	"crypto/x509"
 	"encoding/hex"
@@ -40,6 +41,9 @@ func verifyServer(sent []*x509.Certificate, host string, thumbprints []string, n
 var errThumbprint = invalid("OpenIDConnect provider's HTTPS certificate doesn't match configured thumbprint")
 
 func hasThumbprint(c *x509.Certificate, thumbprints []string) bool {
+	if fips140.Enforced() { // SHA-1 would panic
+		return false
+	}
 	sum := sha1.Sum(c.Raw)
 	text := hex.EncodeToString(sum[:])
 	return slices.ContainsFunc(thumbprints, func(t string) bool { return strings.EqualFold(t, text) })

@@ -3,6 +3,7 @@ package awss3
 import (
 	"bytes"
 	"context"
+	"crypto/fips140"
 	"crypto/md5"
 	"crypto/sha256"
 	"encoding/base64"
@@ -185,6 +186,9 @@ func acknowledged(sha256sum, etag *string, sent []byte) error {
 			return errUnconfirmed
 		}
 		return nil
+	}
+	if fips140.Enforced() { // MD5 would panic
+		return errUnconfirmed
 	}
 	sum := md5.Sum(sent) // not a security check: the store knows what it was sent
 	if etag == nil || strings.Trim(*etag, `"`) != hex.EncodeToString(sum[:]) {

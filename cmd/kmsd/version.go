@@ -22,6 +22,9 @@ func (c *versionCmd) Run(std *cli.Streams) error {
 	if v.Revision != "" {
 		line += " commit " + v.Revision
 	}
+	if v.FIPSMode != "off" {
+		line += fmt.Sprintf(" fips140=%s (module %s)", v.FIPSMode, v.FIPSModule)
+	}
 	_, err := fmt.Fprintln(std.Out, line)
 	return err
 }

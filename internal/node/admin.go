@@ -88,6 +88,7 @@ func (n adminNode) nodeStatus(ctx context.Context) *admin.GetStatusResponse {
 		CertificateExpires:    s.CertificateEnds,
 		APICertificateExpires: n.apiCertificateExpiry(),
 	}
+	addFIPSStatus(out)
 	warn(out, n.nodeWarnings(&s)...)
 	warn(out, warningsWith(fixBackupOld, splitWarnings(n.cluster.FormerMembers(), n.cluster.RecoveredMembers()))...)
 	volumes, volumeWarnings := n.volumeStatus()

@@ -87,6 +87,7 @@ func (n adminNode) addBackupStatus(out *admin.GetStatusResponse) {
 	out.BackupRecipients = meta.BackupRecipients()
 	out.DestroyedInBackups = heldByBackups(state.View().Erasure(), meta.KeptBackup, n.cfg.now())
 	n.reportUnbacked(meta, out)
+	warn(out, recipientWarnings(out.BackupRecipients)...)
 	if meta.RecipientsFrom != 0 {
 		warn(out, warning{OldRecipientsWarning(meta), fixRecovery})
 	}

@@ -22,12 +22,12 @@ func (n *Node) registerProcessMetrics(registry prometheus.Registerer) {
 // registerNodeMetrics registers the metrics that describe the node as a whole.
 func (n *Node) registerNodeMetrics(registry prometheus.Registerer) {
 	build := prometheus.NewGaugeVec(prometheus.GaugeOpts{
-		Name: "kmsd_build_info", Help: "Always 1. The labels give the release, the source revision, the Go version, and the node's ID and name.",
-	}, []string{"version", "revision", "go", "node", "name"})
+		Name: "kmsd_build_info", Help: "Always 1. The labels give the release, the source revision, the Go version, the FIPS mode and module, and the node's ID and name.",
+	}, []string{"version", "revision", "go", "fips_mode", "fips_module", "node", "name"})
 	n.registerByteQuotaMetrics(registry)
 	n.registerKMIPExpiryMetric(registry)
 	v := version.Current()
-	build.WithLabelValues(v.Version, v.Revision, v.Go, n.cluster.ID(), n.cfg.Name).Set(1)
+	build.WithLabelValues(v.Version, v.Revision, v.Go, v.FIPSMode, v.FIPSModule, n.cluster.ID(), n.cfg.Name).Set(1)
 	registry.MustRegister(build,
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "kmsd_warnings", Help: "Number of warnings in kmsd status, excluding the failure tolerance warning.",

@@ -22,6 +22,7 @@ var (
 	fixKMIPOldKey  = command{"kmsd kmip client revoke NAME --fingerprint FINGERPRINT --endpoint URL"}
 	fixKMIPServer  = command{"cp NEW-CERTIFICATE KMIP-CERT-FILE && cp NEW-KEY KMIP-KEY-FILE"}
 	fixDevOrigin   = command{"kmsd init --data NEW-DIRECTORY --cluster-advertise HOST:9500 --seal file:NEW-KEY-FILE"}
+	fixFIPS        = command{"sudo systemctl edit kmsd && sudo systemctl restart kmsd"}
 	fixHold        = command{"ssh HOLDING-MEMBER 'sudo rm /etc/systemd/system/kmsd.service.d/hold.conf && sudo systemctl daemon-reload && sudo systemctl restart kmsd'"}
 	fixMember      = command{"ssh UNHEALTHY-MEMBER sudo systemctl restart kmsd"}
 	fixOldBackups  = command{"rm OLD-BACKUP-FILES"}

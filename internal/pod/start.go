@@ -11,6 +11,7 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/internal/durable"
 	"github.com/kmsd/kmsd/internal/kube"
+	"github.com/kmsd/kmsd/internal/node"
 )
 
 const (
@@ -66,6 +67,9 @@ func (p *Pod) prepare(ctx context.Context) error {
 }
 
 func (p *Pod) createOrJoin(ctx context.Context) error {
+	if err := node.CheckFIPSMode(); err != nil {
+		return err
+	}
 	marker, err := p.readMarker(ctx)
 	switch {
 	case err != nil:

@@ -1,9 +1,10 @@
 // Package version reports the version of the running program.
 //
-// Trust: its only inputs are the VERSION file and Go's build information, both fixed at build time.
+// Trust: its only inputs are the VERSION file, Go's build information and the FIPS mode.
 package version
 
 import (
+	"crypto/fips140"
 	_ "embed"
 	"regexp"
 	"runtime"
@@ -23,6 +24,9 @@ type Info struct {
 	Revision string `json:"revision,omitempty"` // source commit, with "+changes" if the checkout was modified
 	Go       string `json:"go"`
 	Platform string `json:"platform"`
+	// FIPSMode is "off", "on" or "only". FIPSModule is the version of Go's cryptographic module.
+	FIPSMode   string `json:"fipsMode"`
+	FIPSModule string `json:"fipsModule"`
 }
 
 // Current returns the version of the running program.
@@ -31,7 +35,19 @@ func Current() Info {
 	if !ok {
 		info = &debug.BuildInfo{}
 	}
-	return versionOf(strings.TrimSpace(versionFile), info)
+	v := versionOf(strings.TrimSpace(versionFile), info)
+	v.FIPSMode, v.FIPSModule = fipsMode(), fips140.Version()
+	return v
+}
+
+func fipsMode() string {
+	switch {
+	case fips140.Enforced():
+		return "only"
+	case fips140.Enabled():
+		return "on"
+	}
+	return "off"
 }
 
 // versionOf returns the build information of a program whose VERSION file contains source. Between

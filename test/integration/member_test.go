@@ -94,6 +94,16 @@ func (m *member) launch() {
 	}
 }
 
+// replace stops the node as an operator does and starts it again, with a build that may be
+// another one.
+func (m *member) replace(program string) {
+	m.f.t.Helper()
+	must(m.f.t, "stopping "+m.name, 0, m.terminate())
+	m.program = program
+	m.launch()
+	m.awaitReady()
+}
+
 // runs reports whether the process was started and has not exited.
 func (m *member) runs() bool {
 	if m.process == nil {

@@ -60,13 +60,3 @@ func printed(t *testing.T, dir, program string, args ...string) string {
 	}
 	return string(out)
 }
-
-// replace stops the node as an operator does and starts it again, with a build that may be
-// another one.
-func (m *member) replace(program string) {
-	m.f.t.Helper()
-	must(m.f.t, "stopping "+m.name, 0, m.terminate())
-	m.program = program
-	m.launch()
-	m.awaitReady()
-}

@@ -45,6 +45,9 @@ func TestUpgrade(t *testing.T) {
 			t.Parallel()
 			program := p.build(t)
 			t.Run("rolling", func(t *testing.T) { upgradeFrom(t, p, program) })
+			if p.commit == "6c52dfa" {
+				t.Run("fips140=only", func(t *testing.T) { repairRecipientOf(t, program) })
+			}
 			if p.version >= 5 {
 				t.Run("held", func(t *testing.T) { heldUpgradeFrom(t, p, program) })
 			}
@@ -113,6 +116,24 @@ func upgradeFrom(t *testing.T, p predecessor, previous string) {
 	f.ok(upgraded.local("rotate-root"))
 	f.awaitRoot(old)
 	checkKeys(t, "with another root key", keys, clients[0])
+}
+
+// repairRecipientOf follows the advice of status for a cluster that the previous program has created
+// with an invalid recovery recipient.
+func repairRecipientOf(t *testing.T, previous string) {
+	t.Parallel()
+	f := newDeployment(t)
+	m := f.newMember()
+	m.program, m.env = previous, []string{fipsOnly}
+	f.readInit(m.run("init", "--json"))
+	m.program = fastBinary
+	m.launch()
+	m.awaitReady()
+	wantText(t, m.readyStatus().stdout, "Use fips140=on", "the recovery recipient is invalid: run kmsd rotate-recovery")
+	m.env = nil
+	m.replace(fastBinary)
+	f.json(m.admin("rotate-recovery", "--json"), &f.root)
+	f.backup(m, "repaired.backup")
 }
 
 // rotateAmongPrevious replaces the root key while the other members run the previous program.

@@ -39,6 +39,9 @@ type GetStatusResponse struct {
 	// OtherReleases lists the members that run a different release from this node. During an
 	// upgrade, these remain to be upgraded.
 	OtherReleases []OtherRelease `json:"otherReleases,omitempty"`
+	// FIPSMode is "off", "on" or "only". FIPSModule is the version of Go's cryptographic module.
+	FIPSMode   string `json:"fipsMode,omitempty"`
+	FIPSModule string `json:"fipsModule,omitempty"`
 	// Ready reports whether the node is serving. NotReady lists the reasons if it is not.
 	Ready    bool     `json:"ready"`
 	NotReady []string `json:"notReady,omitempty"`

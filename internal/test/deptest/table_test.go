@@ -198,7 +198,7 @@ func testOnly(pkg string) bool {
 // test-only packages may use all of them. An empty list means tests only.
 var libraries = map[string][]string{
 	// The recovery key pair, whose identity leaves the process once.
-	"filippo.io/age": {"backup", "cmd/kmsd/internal/admincmd", "cmd/kmsd/internal/backupfile", "cmd/kmsd/internal/nodecmd", "internal/client/ageplugin", "internal/pod"},
+	"filippo.io/age": {"backup", "cmd/kmsd/internal/backupfile", "internal/client/ageplugin", "internal/pod"},
 	// ML-DSA, until Go 1.27 has it.
 	"filippo.io/mldsa":           {"crypto"},
 	"github.com/alecthomas/kong": {"cmd/kmsd", "cmd/kmsd/internal/admincmd", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/settings"},

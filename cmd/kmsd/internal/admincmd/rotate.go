@@ -8,8 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"filippo.io/age"
-
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/adminclient"
 	"github.com/kmsd/kmsd/internal/failpoint"
@@ -63,7 +62,7 @@ func (c *RotateRecovery) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.checkPermission(ctx, client); err != nil {
 		return err
 	}
-	identity, err := age.GenerateX25519Identity()
+	identity, err := backupfile.NewIdentity()
 	if err != nil {
 		return fmt.Errorf("generating the recovery key pair: %w", err)
 	}

@@ -73,6 +73,9 @@ func nodeRows(s *admin.GetStatusResponse) [][]string {
 		{"Release", s.Release},
 		{"Cluster version", fmt.Sprintf("%d (this node supports %d)", s.ClusterVersion, s.SupportedVersion)},
 	}
+	if s.FIPSMode != "" && s.FIPSMode != "off" {
+		rows = append(rows, []string{"FIPS mode", s.FIPSMode + " (module " + s.FIPSModule + ")"})
+	}
 	rows = append(rows, holdRows(s)...)
 	for _, m := range s.OtherReleases {
 		release := "runs " + m.Release

@@ -130,3 +130,16 @@ func (k *Keys) wrongIdentityError(h *backup.Header) error {
 	}
 	return fmt.Errorf("%w: add --recovery-identity with the identity of %s (the flag may be repeated)", backup.ErrOtherIdentity, recipients)
 }
+
+// NewIdentity generates a recovery identity to which backups can be encrypted. Where X25519 is
+// forbidden, age returns one with an empty public key and no error.
+func NewIdentity() (*age.X25519Identity, error) {
+	identity, err := age.GenerateX25519Identity()
+	if err != nil {
+		return nil, err
+	}
+	if err := backup.CheckRecipients([]string{identity.Recipient().String()}); err != nil {
+		return nil, errors.New("the new recovery identity is unusable: run this command without GODEBUG=fips140=only")
+	}
+	return identity, nil
+}

@@ -34,7 +34,7 @@ var (
 	statusFields = []string{
 		"ClusterID", "NodeID", "Name", "Release", "ClusterVersion", "SupportedVersion", "Ready", "Role", "LeaderID", "Quorum",
 		"Term", "Applied", "Stable", "Starts", "Seal", "Volumes", "WallOffset", "CertificateExpires", "APICertificateExpires",
-		"LastBackup", "Unbacked", "OnlyOnNodes", "RootKeyRotation",
+		"LastBackup", "Unbacked", "OnlyOnNodes", "RootKeyRotation", "FIPSMode", "FIPSModule",
 	}
 	memberFields = []string{
 		"MemberID", "Name", "Address", "APIAddress", "Role", "Healthy", "LastContact", "Lag", "Lease", "Version", "Release", "Volumes",

@@ -9,9 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"filippo.io/age"
-
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
@@ -74,6 +73,9 @@ type InitResult struct {
 
 // Run creates a single-node cluster.
 func (c *Init) Run(ctx context.Context, std *cli.Streams) error {
+	if err := node.CheckFIPSMode(); err != nil {
+		return err
+	}
 	c.Config.SetEnvironment(settings.Environment(std))
 	create := c.create
 	if c.restores() {
@@ -106,7 +108,7 @@ func (c *Init) create(ctx context.Context, std *cli.Streams) error {
 
 // createWith creates the cluster under an open seal. No node can start unless announce succeeds.
 func (c *Init) createWith(ctx context.Context, sealer seal.Sealer, announce func(*InitResult) error) error {
-	recovery, err := age.GenerateX25519Identity()
+	recovery, err := backupfile.NewIdentity()
 	if err != nil {
 		return fmt.Errorf("generating the recovery key pair: %w", err)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
 	"github.com/kmsd/kmsd/crypto/seal"
+	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -54,6 +55,9 @@ type JoinResult struct {
 
 // Run makes this node a member.
 func (c *Join) Run(ctx context.Context, std *cli.Streams) error {
+	if err := node.CheckFIPSMode(); err != nil {
+		return err
+	}
 	c.Config.SetEnvironment(settings.Environment(std))
 	sealer, err := c.Config.OpenSeal(ctx, true)
 	if err != nil {

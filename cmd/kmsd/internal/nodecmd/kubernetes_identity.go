@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 
-	"filippo.io/age"
-
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/durable"
@@ -19,7 +17,7 @@ type kubernetesIdentity struct {
 
 // Run writes a new identity in the format of age-keygen.
 func (c *kubernetesIdentity) Run(std *cli.Streams) error {
-	identity, err := age.GenerateX25519Identity()
+	identity, err := backupfile.NewIdentity()
 	if err != nil {
 		return fmt.Errorf("generating the recovery key pair: %w", err)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/pod"
+	"github.com/kmsd/kmsd/internal/version"
 )
 
 // Server is "kmsd server". It is the only long-running command in production.
@@ -44,6 +45,9 @@ func (c *Server) Run(ctx context.Context, std *cli.Streams) error {
 	tuneGC(std.Getenv)
 	defer startWithLargerStacks()()
 	log := c.Config.Log.Logger(std.Err)
+	if err := node.CheckFIPSMode(); err != nil {
+		log.Warn("some operations will fail", "why", err)
+	}
 	m, err := c.open(ctx, log, std)
 	switch {
 	case ctx.Err() != nil && errors.Is(err, context.Canceled): // interrupted while still sealed
@@ -53,8 +57,10 @@ func (c *Server) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	m.Serve(ctx)
+	v := version.Current()
 	log.Info("node started", "node", m.Cluster().ID(), "cluster", m.Cluster().ClusterID(), "api", addresses(m.Config().APIListeners),
-		"cluster_port", m.Cluster().Addr().String(), "metrics", m.Config().MetricsListener.Addr().String(), "name", m.Config().Name)
+		"cluster_port", m.Cluster().Addr().String(), "metrics", m.Config().MetricsListener.Addr().String(), "name", m.Config().Name,
+		"fips_mode", v.FIPSMode, "fips_module", v.FIPSModule)
 	running, stopBackground := context.WithCancel(ctx)
 	var background sync.WaitGroup
 	background.Go(func() { m.ReportReadiness(running) })

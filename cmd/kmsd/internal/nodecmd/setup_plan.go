@@ -10,6 +10,7 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
+	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
 )
 
@@ -46,6 +47,9 @@ func (s *setupRun) chooseAction(ctx context.Context) (err error) {
 		return fmt.Errorf("%s: %w", s.Config.Data, err)
 	case s.Reseal:
 		return fmt.Errorf("--reseal: %s contains no node", s.Config.Data)
+	}
+	if err := node.CheckFIPSMode(); err != nil {
+		return err
 	}
 	if !s.Init && len(s.Join) == 0 {
 		if err := s.askAction(ctx); err != nil {
