@@ -43,6 +43,8 @@ type Config struct {
 	Registerer prometheus.Registerer
 	// Keep sets the retention limits. By default everything is kept.
 	Keep Keep
+	// RetentionTime returns the time by which files exceed Keep.Age. Default Now.
+	RetentionTime func() time.Time
 	// OwnEvent returns a new service event for a retention record, with EventID, Region, Time and
 	// RecipientAccount set. While it returns nil, nothing is deleted. Required with Keep.
 	OwnEvent func() *Record
@@ -66,6 +68,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Now == nil {
 		c.Now = time.Now
+	}
+	if c.RetentionTime == nil {
+		c.RetentionTime = c.Now
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)

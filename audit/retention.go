@@ -78,10 +78,21 @@ func (l *Log) maintain() error {
 	return errors.Join(merging, l.freeSpace())
 }
 
-// outdated returns how many of the oldest files contain only records older than Keep.Age.
+// outdated returns how many of the oldest files contain only records older than Keep.Age. A file ends
+// when a later one begins. Dates in the future or out of order come from a wrong clock, and are skipped.
 func (l *Log) outdated(files []logFile) (n int) {
-	for l.cfg.Keep.Age > 0 && n+untouched < len(files) && l.cfg.Now().Sub(files[n+1].created) > l.cfg.Keep.Age {
-		n++
+	if l.cfg.Keep.Age <= 0 {
+		return 0
+	}
+	now, latest := l.cfg.RetentionTime(), time.Time{}
+	for i, f := range files[:max(0, len(files)-untouched+1)] {
+		switch {
+		case f.created.After(l.cfg.Now()) || f.created.Before(latest):
+		case now.Sub(f.created) <= l.cfg.Keep.Age:
+			return n
+		default:
+			n, latest = i, f.created
+		}
 	}
 	return n
 }

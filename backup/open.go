@@ -47,7 +47,7 @@ func Read(f io.ReadSeeker) (*File, error) {
 	if err := checkFormat(f); err != nil {
 		return nil, err
 	}
-	if err := checkSum(f, size-sha256.Size); err != nil {
+	if err := CheckSum(io.MultiReader(bytes.NewReader(append([]byte(magic), format)), f)); err != nil {
 		return nil, err
 	}
 	b := &File{}
@@ -80,28 +80,6 @@ func checkFormat(f io.Reader) error {
 	case start[len(magic)] != format:
 		return fmt.Errorf("the backup has format %d, but this release reads format %d. Use the release that made it, or a newer one",
 			start[len(magic)], format)
-	}
-	return nil
-}
-
-// checkSum compares the checksum that follows the first size bytes.
-func checkSum(f io.ReadSeeker, size int64) error {
-	if size < 0 {
-		return ErrDamaged
-	}
-	if _, err := f.Seek(0, io.SeekStart); err != nil {
-		return fmt.Errorf("reading a backup: %w", err)
-	}
-	sum := sha256.New()
-	if _, err := io.CopyN(sum, f, size); err != nil {
-		return fmt.Errorf("reading a backup: %w", err)
-	}
-	want, err := io.ReadAll(io.LimitReader(f, sha256.Size+1))
-	if err != nil {
-		return fmt.Errorf("reading a backup: %w", err)
-	}
-	if !bytes.Equal(sum.Sum(nil), want) {
-		return ErrDamaged
 	}
 	return nil
 }

@@ -15,9 +15,8 @@ const (
 	// maxSkew is how far a node's wall clock may differ from the median of all members. A node with
 	// more skew is not ready and transfers leadership.
 	maxSkew = 60 * time.Second
-	// maxWriteSkew is the skew above which a leader rejects proposals. The state's time never
-	// decreases, so one command from the future would expire the idempotency records of all writes
-	// that are being retried.
+	// maxWriteSkew is the skew above which a leader rejects proposals, because its clock dates
+	// their records.
 	maxWriteSkew = 5 * time.Minute
 	// medianRetention is how long the last median is used when too few clocks are known. A node with
 	// a wrong clock may just have replaced a dead leader, whose writes are still being retried.
@@ -59,14 +58,22 @@ func (n *Node) skew() time.Duration {
 	return time.Duration(n.clock.Wall().UnixMilli()-m.wall)*time.Millisecond - (n.clock.Boot() - m.at)
 }
 
+// refusesDate is rejectsWrites for a client's command. A new leader first learns the other clocks.
+func (l *leadership) refusesDate(ctx context.Context, wall int64) bool {
+	if l.confirmedTime.Load() == 0 {
+		l.confirmTime(ctx, wall)
+	}
+	return l.rejectsWrites()
+}
+
 // rejectsWrites reports whether this node leads with a skew above maxWriteSkew. It returns false if no
 // other voter is reachable and healthy, so that the cluster always has a node that takes writes.
-func (n *Node) rejectsWrites() bool {
-	l := n.lead.Load()
-	if l == nil || n.skew().Abs() <= maxWriteSkew {
-		return false
-	}
-	now := n.clock.Boot()
+func (l *leadership) rejectsWrites() bool {
+	return l.skew().Abs() > maxWriteSkew && l.hasHealthyVoter()
+}
+
+func (l *leadership) hasHealthyVoter() bool {
+	now := l.n.clock.Boot()
 	return slices.ContainsFunc(l.memberStates(), func(m lease.Member) bool {
 		return m.Voter && !m.Gone && now-m.Heard < lease.Silence && !m.Last.Ailing
 	})
@@ -99,8 +106,8 @@ func (l *leadership) median() int64 {
 // unreachable.
 //
 // Only a leader can determine the time. ok is false on any other node, until a new leader has heard
-// from its members, while the leader's own clock is skewed, and for the first minutes after a sole
-// voter starts (see lease.Leader).
+// from its members, while the leader's own clock is skewed, while the clocks are a day away from the
+// state's time, and for the first minutes after a sole voter starts (see lease.Leader).
 func (n *Node) Passed(ctx context.Context) (t time.Time, ok bool) {
 	l := n.lead.Load()
 	if l == nil || !l.isOpen() {
@@ -113,9 +120,9 @@ func (n *Node) Passed(ctx context.Context) (t time.Time, ok bool) {
 		return time.Time{}, false
 	}
 	n.mu.Lock()
-	defer n.mu.Unlock()
 	ms, ok := l.lease.Passed(before, n.started, n.reading())
-	if !ok {
+	n.mu.Unlock()
+	if !ok || l.hasJumped(ms) || n.isBehind(ms) {
 		return time.Time{}, false
 	}
 	return time.UnixMilli(ms), true
@@ -208,7 +215,7 @@ func (l *leadership) watchHeartbeats() {
 func (l *leadership) watchSkew() {
 	l.n.noteMedian(l.median())
 	now := l.n.clock.Boot()
-	switch skew := l.n.skew(); {
+	switch skew := l.skew(); {
 	case skew.Abs() <= maxSkew:
 		l.members.skewedSince = 0
 		return
@@ -220,7 +227,7 @@ func (l *leadership) watchSkew() {
 	default:
 		l.members.skewedSince = 0
 		l.n.log.Error("transferring leadership: the wall clock differs from the other nodes'", "ahead", skew,
-			"rejects_writes", l.n.rejectsWrites())
+			"rejects_writes", l.rejectsWrites())
 	}
 	l.transfer()
 }

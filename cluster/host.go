@@ -11,6 +11,9 @@ import (
 // A Host replaces parts of the machine that a node runs on, for tests and simulators. The zero Host
 // is the real machine. The clocks are replaced by Config.Clock.
 type Host struct {
+	// TrustDates lets commands advance the state's time without regard to the members' clocks. It is for
+	// tests that date commands by a clock of their own.
+	TrustDates bool
 	// Network replaces TCP on the cluster port.
 	Network peernet.Network
 	// ListenPackets replaces UDP for gossip.

@@ -366,6 +366,9 @@ func (l *leadership) handleAdmit(ctx context.Context, body []byte) ([]byte, uint
 	if err != nil {
 		return nil, 0, err
 	}
+	if err := l.checkTokenDates(r.TokenID, r.NodeID, now.UnixMilli()); err != nil {
+		return nil, 0, err
+	}
 	cert, err := ca.Issue(r.NodeID, public, now)
 	if err != nil {
 		return nil, 0, &kms.Error{Code: kms.CodeTokenInvalid, Message: "The node's ID is malformed."}
@@ -378,4 +381,16 @@ func (l *leadership) handleAdmit(ctx context.Context, body []byte) ([]byte, uint
 	}
 	nudge(l.reconcileNow)
 	return cert, index, nil
+}
+
+// checkTokenDates refuses what the command's date would let pass: a token from clocks that were ahead,
+// and one that has expired during a jump. A node that was admitted may still repeat its request.
+func (l *leadership) checkTokenDates(tokenID, nodeID string, now int64) error {
+	view := l.n.machine.View()
+	_, admitted := view.Node(nodeID)
+	token, ok := view.JoinToken(tokenID)
+	if !ok || admitted || now < token.Expires && token.Created < now+maxJump {
+		return nil
+	}
+	return &kms.Error{Code: kms.CodeTokenInvalid, Message: "The join token " + token.ID + " has expired. Create another one with: kmsd token create"}
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"crypto/ecdsa"
+	"crypto/x509"
 	"encoding/binary"
 	"fmt"
 	"time"
@@ -57,10 +58,19 @@ func (n *Node) renewIfDue(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if creds.Issuer() == current && n.clock.Wall().Before(renewalTime(creds)) || !creds.Trusts(current) {
+	due := creds.Issuer() != current || !n.clock.Wall().Before(renewalTime(creds)) || n.isDatedAhead(creds, ca.Current.Cert)
+	if !due || !creds.Trusts(current) {
 		return nil
 	}
 	return n.renewNow(ctx, !n.clock.Wall().Before(lifetimeFraction(creds, lastRenewal)))
+}
+
+// isDatedAhead reports whether the certificate was issued while the clocks were ahead, so that joining
+// nodes would refuse it. A renewal does not help if the same is true of the CA.
+func (n *Node) isDatedAhead(creds *trust.Credentials, caCert []byte) bool {
+	now := n.Clocks().Wall
+	ca, err := x509.ParseCertificate(caCert)
+	return err == nil && creds.NotBefore().After(now) && ca.NotBefore.Before(now)
 }
 
 // Certificates are renewed between these fractions of their lifetimes. After the second

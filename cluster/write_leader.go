@@ -94,6 +94,9 @@ type leadership struct {
 	senders      atomic.Pointer[map[string]*heartbeatSender]
 	reconcileNow chan struct{} // wakes reconcileLoop
 	members      membership
+	running      runningClock
+	// confirmedTime is the last result of confirmTime.
+	confirmedTime atomic.Int64
 	// opened is the index of LeaderOpen, written before open is closed.
 	opened uint64
 
@@ -150,6 +153,7 @@ func (n *Node) leadTerm(moved <-chan struct{}) {
 		n.timer.metLeader(l.term)
 		n.log.Info("this node is now the leader", "term", l.term)
 		l.work.Go(l.checkHashes)
+		l.work.Go(l.keepTime)
 		l.work.Go(l.callLead)
 		l.work.Go(l.reconcileLoop)
 	}
@@ -238,7 +242,8 @@ func (l *leadership) tryOpen() (index uint64, err error) {
 	if err := l.ensureGenesis(); err != nil {
 		return 0, fmt.Errorf("committing the cluster's first command: %w", err)
 	}
-	cmd, err := fsm.NewCommand(fsm.ReqKey{}, n.meta(), &fsm.LeaderOpen{Term: l.term, NodeID: n.id})
+	// The command has no date, because no other clock is known yet.
+	cmd, err := fsm.NewCommand(fsm.ReqKey{}, fsm.Meta{}, &fsm.LeaderOpen{Term: l.term, NodeID: n.id})
 	if err != nil {
 		return 0, err
 	}

@@ -34,7 +34,7 @@ const (
 // not proposed, and fails with the *kms.Error ServiceUnavailableException. Any other error means
 // that the command could not be sealed. A leader with a wrong clock returns kms.ErrUnavailable.
 func (n *Node) Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, uint64, error) {
-	if _, err := n.leading(ctx); err == nil && n.rejectsWrites() {
+	if l, err := n.leading(ctx); err == nil && l.refusesDate(ctx, cmd.Time()) {
 		err = fmt.Errorf("%w: %w", kms.ErrUnavailable, errSkew)
 		n.metrics.proposed(err, fsm.Result{}, 0)
 		return fsm.Result{}, 0, err
@@ -64,6 +64,9 @@ func (n *Node) propose(ctx context.Context, cmd fsm.Command) (fsm.Result, uint64
 		return fsm.Result{}, 0, fmt.Errorf("%w: the disk is full", kms.ErrUnavailable)
 	}
 	if err := n.mayPropose(cmd); err != nil {
+		return fsm.Result{}, 0, err
+	}
+	if cmd, err = l.date(ctx, cmd); err != nil {
 		return fsm.Result{}, 0, err
 	}
 	entry, err := n.sealCommand(cmd)

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"slices"
 
 	"github.com/kmsd/kmsd/kms"
 )
@@ -16,6 +17,29 @@ const BackupCoverage uint32 = 6
 type BackupMark struct {
 	Made  int64  `cbor:"1,keyasint"` // milliseconds since 1970
 	Index uint64 `cbor:"2,keyasint"` // the log index of the state in the backup
+}
+
+// MinRegularBackups is the number of regular backups that are kept whatever their age.
+const MinRegularBackups = 3
+
+// A RegularBackup is an automatic backup that was made on schedule.
+type RegularBackup struct {
+	Backup BackupMark `cbor:"1,keyasint"`
+	Node   string     `cbor:"2,keyasint"` // the ID of the node that wrote it
+}
+
+// LastBackupBy is like LastBackup, but ignores dates after now, which come from a wrong clock.
+func (c *Cluster) LastBackupBy(now int64) (last int64) {
+	if c.LastBackup <= now {
+		return c.LastBackup
+	}
+	all := c.Coverage()
+	for _, mark := range []BackupMark{all.Any, all.Automatic, all.OffNodes} {
+		if mark.Made <= now {
+			last = max(last, mark.Made)
+		}
+	}
+	return last
 }
 
 // Coverage holds the latest recovery points, by kind of backup.
@@ -58,9 +82,16 @@ type RecordCoverage struct {
 	Keep int64 `cbor:"2,keyasint,omitempty"`
 	// OffNodes is set if the backup is not stored on a node's own disk.
 	OffNodes bool `cbor:"3,keyasint,omitempty"`
+	// RegularBy is the ID of the node that made a regular backup. It needs cluster version ClockJumps.
+	RegularBy string `cbor:"4,keyasint,omitempty"`
 }
 
-func (RecordCoverage) command() (Type, uint8) { return TypeRecordCoverage, 1 }
+func (c RecordCoverage) command() (Type, uint8) {
+	if c.RegularBy != "" {
+		return TypeRecordCoverage, 2
+	}
+	return TypeRecordCoverage, 1
+}
 
 func (c RecordCoverage) check() error {
 	if c.Backup.Made <= 0 || c.Backup.Index == 0 || c.Keep < 0 {
@@ -77,6 +108,10 @@ func recordCoverage(t *txn, c *RecordCoverage) (*kms.Error, error) {
 	mark := BackupMark{Made: min(c.Backup.Made, t.now), Index: c.Backup.Index}
 	next := existing.withBackup(mark, c.Keep)
 	next.BackedUp = furthest(existing.BackedUp, mark)
+	if made := (RegularBackup{c.Backup, c.RegularBy}); made.Node != "" && !slices.Contains(next.RegularBackups, made) {
+		all := append(slices.Clone(next.RegularBackups), made)
+		next.RegularBackups = all[max(0, len(all)-MinRegularBackups):]
+	}
 	if c.OffNodes {
 		next.BackedUpOffNodes = furthest(existing.BackedUpOffNodes, mark)
 	}

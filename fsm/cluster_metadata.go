@@ -49,6 +49,13 @@ type Cluster struct {
 	// backup recipients, in milliseconds since 1970. Those recipients may have been retired since.
 	// Setting the recipients again resets it to 0.
 	RecipientsFrom int64 `cbor:"15,keyasint,omitempty"`
+	// JumpsUntil is the time at which View.RecentJumps reaches 0.
+	JumpsUntil int64 `cbor:"16,keyasint,omitempty"`
+	// DatedAhead is, to within an hour, the latest date that records got from clocks which the
+	// machine's time did not follow.
+	DatedAhead int64 `cbor:"17,keyasint,omitempty"`
+	// RegularBackups are the last MinRegularBackups regular backups, oldest first.
+	RegularBackups []RegularBackup `cbor:"18,keyasint,omitempty"`
 }
 
 // KeptBackup is an automatic backup. The cluster deletes it once its retention has passed and a
@@ -224,7 +231,8 @@ func genesis(t *txn, g *Genesis) (*kms.Error, error) {
 }
 
 // LeaderOpen is the first command of a leader's term. Once it is applied, the leader's
-// state has everything that earlier leaders acknowledged. It changes nothing but the time.
+// state has everything that earlier leaders acknowledged. It changes nothing but the time, and the
+// leader repeats it for that purpose.
 type LeaderOpen struct {
 	Term   uint64 `cbor:"1,keyasint"`
 	NodeID string `cbor:"2,keyasint"`

@@ -146,6 +146,9 @@ const (
 	TypeDeleteKMIPClient    Type = 187
 	TypeSetKMIPAuthority    Type = 188
 
+	TypeFollowJump Type = 190
+	TypeRepairTime Type = 191
+
 	TypeAgreeToResetKeyPolicy Type = 210
 	TypeResetKeyPolicy        Type = 211
 	TypeRotateManagedKeys     Type = 212
@@ -180,7 +183,7 @@ type Command struct {
 // Meta is the first part of every command's body.
 type Meta struct {
 	// Time is the leader's wall clock, in milliseconds since 1970. The machine's time is
-	// the latest Time of all applied commands.
+	// the latest Time of all applied commands, except as StateTime and RepairTime say.
 	Time int64 `cbor:"1,keyasint"`
 	// RequestID identifies the client's request and has at most 64 bytes. It is empty for internal
 	// commands.
@@ -194,6 +197,9 @@ type Meta struct {
 	// Recorded are log indexes whose audit records are known to be durable: Apply removes them from
 	// the table of pending audit records, even if the command itself is refused.
 	Recorded []uint64 `cbor:"5,keyasint,omitempty"`
+	// StateTime, unless it is 0, advances the machine's time instead of Time, which still dates the
+	// records. The leader sets it after a large jump of the clocks, from cluster version ClockJumps on.
+	StateTime int64 `cbor:"6,keyasint,omitempty"`
 }
 
 // Read is one precondition: the ModIndex that the record had when it was read, 0 if there
@@ -238,7 +244,7 @@ func NewCommand(key ReqKey, meta Meta, args Args) (Command, error) {
 
 func (m *Meta) check() error {
 	switch {
-	case m.Time < 0:
+	case m.Time < 0 || m.StateTime < 0:
 		return errors.New("negative time")
 	case len(m.RequestID) > maxRequestID:
 		return errors.New("request id too long")

@@ -24,7 +24,7 @@ var writeGolden = flag.Bool("write-golden", false, "write golden files that do n
 
 // goldens holds one fixed value per command and version. A changed encoding is a
 // new version, never a new golden file.
-var goldens = append(slices.Concat(kmipObjectGoldens, kmipClientGoldens, linkGoldens, iamGoldens, grantGoldens, openIDGoldens, federationGoldens, profileGoldens, restoreGoldens, secretGoldens, coverageGoldens, parameterGoldens), []fsm.Args{
+var goldens = append(slices.Concat(timeGoldens, kmipObjectGoldens, kmipClientGoldens, linkGoldens, iamGoldens, grantGoldens, openIDGoldens, federationGoldens, profileGoldens, restoreGoldens, secretGoldens, coverageGoldens, parameterGoldens), []fsm.Args{
 	genesisWithConfig(),
 	fsm.LeaderOpen{Term: 7, NodeID: "node-a"},
 	fsm.HashCheck{PrevIndex: 1000, PrevDigest: [32]byte{1, 2, 3}},
@@ -229,6 +229,7 @@ func TestSince(t *testing.T) {
 		"66 version 2": 6, "67 version 2": 6, "98 version 1": 6, "99 version 1": 6, "100 version 1": 6,
 		"50 version 2": 6, "61 version 2": 6, "110 version 1": 6, "111 version 1": 6,
 		"120 version 1": 7, "121 version 1": 7, "122 version 1": 7, "123 version 1": 7, "124 version 1": 7,
+		"62 version 2": 10, "110 version 2": 10,
 		"94 version 1": 5, "95 version 1": 5, "96 version 1": 5, "97 version 1": 5,
 		"17 version 2": 4, "66 version 1": 4, "67 version 1": 4, "68 version 1": 4, "69 version 1": 4,
 		"70 version 1": 4, "71 version 1": 4, "72 version 1": 4, "73 version 1": 4, "63 version 2": 4, "74 version 1": 4, "64 version 2": 4,

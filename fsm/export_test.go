@@ -78,7 +78,7 @@ func (m *Machine) BulkGrants(n int, made func(int) Grant) {
 func (m *Machine) BulkOnce(n int, keyOf func(int) ReqKey) {
 	for i := range n {
 		index := m.state.index + 1
-		m.state.recordOnce(keyOf(i), &txn{index: index, now: m.state.time, meta: &Meta{}})
+		m.state.recordOnce(keyOf(i), &txn{index: index, time: m.state.time, meta: &Meta{}})
 		m.state.index = index
 	}
 	m.Skip(m.state.index + 1)

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 	"sync/atomic"
 
@@ -130,8 +131,8 @@ func (m *Machine) decide(index uint64, cmd Command) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	t := &txn{state: s, index: index, meta: meta, now: max(s.time, meta.Time)}
-	if once, ok := s.once(cmd.ReqKey, t.now); ok {
+	t := &txn{state: s, index: index, meta: meta, now: max(s.time, meta.Time), time: max(s.time, cmp.Or(meta.StateTime, meta.Time))}
+	if once, ok := s.once(cmd.ReqKey, t.time); ok {
 		s.prunePendingAudit(meta.Recorded, index)
 		return Result{Index: once.Index, Repeat: once}, nil
 	}

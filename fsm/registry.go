@@ -281,6 +281,10 @@ var commands = func() *registry {
 	register(r, TypeSetKMIPAuthority, 1, setKMIPAuthority)
 
 	r.since = 10
+	register(r, TypeFollowJump, 1, followJump)
+	register(r, TypeResumeDue, 2, acceptTime)
+	register(r, TypeRepairTime, 1, repairTime)
+	register(r, TypeRecordCoverage, 2, recordCoverage)
 	register(r, TypeAgreeToResetKeyPolicy, 1, agreeToResetKeyPolicy)
 	register(r, TypeResetKeyPolicy, 1, resetKeyPolicy)
 	register(r, TypeRotateManagedKeys, 1, rotateManagedKeys)

@@ -45,7 +45,7 @@ func restoreCluster(t *txn, c *RestoreCluster) (*kms.Error, error) {
 func restoreClusterWithSeries(t *txn, c *RestoreCluster) (*kms.Error, error) {
 	return c.apply(t, func(next *Cluster) {
 		next.BackupSeries = &BackupSeries{ID: seriesID(c.Node.ID)}
-		next.KeptBackup, next.BackedUp = nil, next.BackedUpOffNodes
+		next.KeptBackup, next.RegularBackups, next.BackedUp = nil, nil, next.BackedUpOffNodes
 	})
 }
 

@@ -118,7 +118,7 @@ func stageAndRenew(t *txn, c *StageState) (*kms.Error, error) {
 // stagePart stores a part. If the previous part is a fragment, the two are joined here, so that
 // each stored part can be decoded independently: a snapshot lists them in any order.
 func (t *txn) stagePart(c *StageState, isFragment bool) *kms.Error {
-	begun := t.now
+	begun := t.time
 	first, parts := t.state.stagedPart(0), t.state.tables[tableStaged].size()
 	ours := first != nil && first.Restore == c.Restore
 	switch {

@@ -54,7 +54,7 @@ func (r *root) once(key ReqKey, now int64) (*Once, bool) {
 // recordOnce adds the idempotency record of an applied command. It replaces an expired record of
 // the same request.
 func (s *state) recordOnce(key ReqKey, t *txn) {
-	s.put(tableOnce, t.index, &Once{Key: key, Index: t.index, Time: t.now, RequestID: t.meta.RequestID, IDs: t.createdIDs})
+	s.put(tableOnce, t.index, &Once{Key: key, Index: t.index, Time: t.time, RequestID: t.meta.RequestID, IDs: t.createdIDs})
 }
 
 // expireOnce removes the oldest idempotency records: those in excess of onceMax, and expired ones.

@@ -10,8 +10,9 @@ type txn struct {
 	state *state
 	index uint64
 	meta  *Meta
-	// now is the machine's time with this command applied, in milliseconds.
-	now int64
+	// time is the machine's time with this command applied, in milliseconds. now dates records. It is
+	// later only while the machine's time does not follow a jump of the clocks.
+	time, now int64
 
 	changes []change
 	// createdIDs are the identifiers that the command created. Its idempotency record stores them.
@@ -63,7 +64,7 @@ func (s *state) preconditionsHold(reads []Read) bool {
 // commit writes an accepted command's changes.
 func (t *txn) commit(key ReqKey) {
 	s := t.state
-	s.time = t.now
+	s.time = t.time
 	if t.unstage {
 		s.tables[tableStaged], s.staged = nil, nil
 	}
@@ -79,6 +80,9 @@ func (t *txn) commit(key ReqKey) {
 		} else {
 			s.put(c.table, t.index, c.rec)
 		}
+	}
+	if t.now > t.time && len(t.changes) > 0 {
+		s.noteDatedAhead(t.now, t.index)
 	}
 	if key != (ReqKey{}) {
 		s.recordOnce(key, t)

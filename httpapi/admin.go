@@ -115,6 +115,8 @@ var adminRoutes = []adminRoute{
 	{method: http.MethodPost, path: "/v1/restore/values", operation: "RestoreValue"},
 	{method: http.MethodPost, path: "/v1/restore", operation: "RestoreBackup"},
 	{method: http.MethodPost, path: "/v1/resume", operation: "ResumeDue"},
+	{method: http.MethodGet, path: "/v1/time/repair", operation: "PreviewTimeRepair"},
+	{method: http.MethodPost, path: "/v1/time/repair", operation: "RepairTime"},
 	{method: http.MethodPost, path: "/v1/console/links", operation: "CreateConsoleLink", console: true},
 	{method: http.MethodPost, path: "/v1/console/login", operation: "ConsoleLogin", public: true, console: true},
 	{method: http.MethodGet, path: "/v1/ca", operation: "GetAuthority", public: true},

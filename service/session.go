@@ -104,8 +104,12 @@ func (x *Session) temporary(accessKeyID string, token kms.SessionToken) (sigv4.S
 		return sigv4.Secret{}, kms.Principal{}, false
 	}
 	principal, active := t.principal(x.view)
+	expires := t.Expires
+	if t.Issued > x.service.now().Add(time.Hour).UnixMilli() {
+		expires = 0 // issued by a clock that was ahead, so it would last for years and escape aws:TokenIssueTime
+	}
 	return sigv4.Secret{
-		AccessKeyID: t.AccessKeyID, Temporary: true, Expires: time.UnixMilli(t.Expires),
+		AccessKeyID: t.AccessKeyID, Temporary: true, Expires: time.UnixMilli(expires),
 		Open: func() ([]byte, error) { return []byte(t.Secret), nil },
 	}, principal, active
 }

@@ -21,6 +21,8 @@ type Config struct {
 	Path string
 	// View returns the node's local copy of the replicated state, which may be stale.
 	View func() *fsm.View
+	// RetentionTime returns the time by which totals expire, or the zero time if none may. Default Now.
+	RetentionTime func() time.Time
 	// Now is the clock. Default time.Now.
 	Now func() time.Time
 	// Self is the name of the node's own log. A node that gets a new ID, as after kmsd recover,
@@ -115,6 +117,9 @@ const (
 func Open(cfg Config) (*Counter, error) {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
+	}
+	if cfg.RetentionTime == nil {
+		cfg.RetentionTime = cfg.Now
 	}
 	c := &Counter{cfg: cfg, now: newBatch(), logs: positions{}, sources: map[string]*source{}}
 	c.writes = map[int64]map[uint64]struct{}{}

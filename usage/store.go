@@ -99,7 +99,7 @@ func (c *Counter) save() error {
 			return nil
 		}
 		c.syncLogs()
-		if err := c.update(func(w *writer) error { return b.write(w, c.cfg.Now()) }); err != nil {
+		if err := c.update(func(w *writer) error { return b.write(w, c.cfg.RetentionTime()) }); err != nil {
 			return err
 		}
 		c.mu.Lock()
@@ -212,6 +212,9 @@ func (b *batch) writeRows(w *writer) error {
 
 // prune removes totals and ids that are too old.
 func prune(w *writer, now time.Time) error {
+	if now.Add(-keepWrites).Unix() < 0 {
+		return nil
+	}
 	var old [][]byte
 	writes := bucket(w.tx, bucketWrites).Cursor()
 	last := binary.BigEndian.AppendUint64(nil, uint64(now.Add(-keepWrites).Unix()/3600))

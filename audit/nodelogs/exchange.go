@@ -143,7 +143,7 @@ func (l *Logs) clean() {
 	for _, name := range l.names() {
 		_, isMember := l.contact(name)
 		switch {
-		case isMember && l.diskNearlyFull(), !isMember && l.cfg.Now().Sub(l.written(name)) >= l.cfg.Keep.Age:
+		case isMember && l.diskNearlyFull(), !isMember && l.cfg.RetentionTime().Sub(l.written(name)) >= l.cfg.Keep.Age:
 			l.remove(name)
 		case !isMember:
 			others = append(others, name)

@@ -24,7 +24,7 @@ import (
 const Lookback = 90 * 24 * time.Hour
 
 // Config holds what this package needs from the node. All fields except Blocks, Topics, Keep,
-// Registerer and Room are required.
+// RetentionTime, Registerer and Room are required.
 type Config struct {
 	Own *audit.Log // the node's own log
 	Dir string     // the directory of that log
@@ -42,6 +42,8 @@ type Config struct {
 	Topics map[string]func(ctx context.Context, body []byte) ([]byte, error)
 	// Keep sets each copy's retention limits, as for the node's own log. Lookback caps the age.
 	Keep audit.Keep
+	// RetentionTime returns the time by which copies expire. Default Now.
+	RetentionTime func() time.Time
 	// OwnEvent returns a new service event of this node; see audit.Config.
 	OwnEvent   func() *audit.Record
 	Now        func() time.Time
@@ -92,6 +94,9 @@ func Open(cfg Config) (*Logs, error) {
 	if cfg.Keep.Age == 0 || cfg.Keep.Age > Lookback {
 		cfg.Keep.Age = Lookback
 	}
+	if cfg.RetentionTime == nil {
+		cfg.RetentionTime = cfg.Now
+	}
 	if cfg.Room == nil {
 		cfg.Room = volume.Measure
 	}
@@ -137,7 +142,9 @@ func (l *Logs) open(name string) (*audit.Mirror, error) {
 		return m, nil
 	}
 	for {
-		m, err := audit.OpenMirror(audit.Config{Dir: l.path(name), Keep: l.cfg.Keep, Now: l.cfg.Now, Logger: l.cfg.Logger, Room: l.cfg.Room})
+		m, err := audit.OpenMirror(audit.Config{
+			Dir: l.path(name), Keep: l.cfg.Keep, RetentionTime: l.cfg.RetentionTime, Now: l.cfg.Now, Logger: l.cfg.Logger, Room: l.cfg.Room,
+		})
 		if err == nil {
 			l.copies[name] = m
 			return m, nil

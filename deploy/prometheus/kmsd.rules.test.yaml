@@ -170,6 +170,20 @@ tests:
     promql_expr_test:
       - { eval_time: 5m, expr: *firing }
       - { eval_time: 6m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdClockWrong", instance="kms2"}', value: 1 }] }
+  - name: KmsdClockJump
+    interval: 1m
+    input_series:
+      - { series: 'kmsd_cluster_clock_jump_seconds{instance="kms1"}', values: 0 90000x10 }
+    promql_expr_test:
+      - { eval_time: 5m, expr: *firing }
+      - { eval_time: 6m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdClockJump", instance="kms1"}', value: 1 }] }
+  - name: KmsdTimeAhead
+    interval: 1m
+    input_series:
+      - { series: 'kmsd_cluster_time_ahead_seconds{instance="kms1"}', values: 300 90000x10 }
+    promql_expr_test:
+      - { eval_time: 5m, expr: *firing }
+      - { eval_time: 6m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdTimeAhead", instance="kms1"}', value: 1 }] }
   - name: KmsdWarning
     interval: 1m
     input_series:

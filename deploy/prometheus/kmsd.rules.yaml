@@ -105,11 +105,11 @@ groups:
           summary: "Root key rotation has been running for more than a day"
           description: "Run kmsd status to see which nodes it is waiting for, then check their logs."
       - alert: KmsdBackupOld
-        expr: time() - kmsd_cluster_last_backup_timestamp_seconds > 2 * 86400
+        expr: abs(time() - kmsd_cluster_last_backup_timestamp_seconds) > 2 * 86400
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: "The last backup is more than two days old"
+          summary: "The last backup is more than two days old, or is dated in the future"
           description: "Run kmsd status on the leader, and check any job that runs kmsd backup."
       - alert: KmsdKeysNotBackedUp
         expr: kmsd_cluster_unbacked_key_materials > 0
@@ -140,6 +140,20 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} differs from the other nodes by {{ $value | humanizeDuration }}"
           description: "Check the host's time synchronization (NTP). At an offset of 60 seconds, the node stops being ready."
+      - alert: KmsdClockJump
+        expr: kmsd_cluster_clock_jump_seconds > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The clocks have jumped by {{ $value | humanizeDuration }}, so deletion, expiration and rotation are paused"
+          description: "Correct the clocks. If they are right, for example after the cluster was switched off, run kmsd resume."
+      - alert: KmsdTimeAhead
+        expr: kmsd_cluster_time_ahead_seconds > 300
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The cluster has dates that are {{ $value | humanizeDuration }} ahead of the clocks"
+          description: "Correct the clocks. If they are right, run kmsd repair-time."
       - alert: KmsdWarning
         expr: kmsd_warnings > 0
         for: 1h

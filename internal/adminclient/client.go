@@ -299,11 +299,6 @@ func (c *Client) RestoreBackup(ctx context.Context, in *admin.RestoreBackupReque
 	return c.do(ctx, call{method: http.MethodPost, path: "/v1/restore", body: in, local: true, changes: true}, nil)
 }
 
-// ResumeDue resumes the scheduled tasks that were suspended by a restore.
-func (c *Client) ResumeDue(ctx context.Context) error {
-	return c.do(ctx, call{method: http.MethodPost, path: "/v1/resume", local: true, changes: true}, nil)
-}
-
 // Authority returns the certificate of the API CA in PEM.
 func (c *Client) Authority(ctx context.Context) (string, error) {
 	var out admin.GetAuthorityResponse

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/kms"
@@ -72,10 +73,13 @@ func newID(r *service.Request, n int) string {
 type object struct {
 	fsm.KMIPObject
 	now int64 // milliseconds since 1970
+	// trusted is now, without a jump of the clocks that the cluster has not followed.
+	trusted int64
 }
 
 func objectAt(r *service.Request, record *fsm.KMIPObject) *object {
-	return &object{*record, max(r.Now, r.View.Time())}
+	now := max(r.Now, r.View.Time())
+	return &object{*record, now, min(now, r.View.Time()+time.Hour.Milliseconds())}
 }
 
 // objectOf returns the object that the call names, which may be destroyed.
@@ -90,9 +94,11 @@ func liveObjectOf(r *service.Request) (*object, error) {
 	return o, nil
 }
 
-// saved returns the command that stores the changes to the object's metadata.
+// saved returns the command that stores the changes to the object's metadata. A state never
+// goes back, so it is stored as of the trusted time.
 func (o *object) saved() fsm.SetKMIPMetadata {
-	o.Metadata.State, o.Metadata.Changed = uint32(o.state()), o.now
+	then := object{KMIPObject: o.KMIPObject, now: o.trusted}
+	o.Metadata.State, o.Metadata.Changed = uint32(then.state()), o.now
 	return fsm.SetKMIPMetadata{Group: o.Group, ID: o.ID, Metadata: o.Metadata}
 }
 

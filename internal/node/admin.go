@@ -54,11 +54,8 @@ func (n adminNode) localStatus(ctx context.Context) *admin.GetStatusResponse {
 	warn(out, warningsWith(showPolicies, n.trustWarnings())...)
 	warn(out, warningsWith(fixByteQuota, byteQuotaWarnings(n.cluster.State().View()))...)
 	warn(out, n.kmipWarnings()...)
-	out.Suspended = n.suspended()
-	if out.Suspended != nil {
-		warn(out, warning{"the cluster was restored from a backup, and key deletion, expiration and rotation have been suspended since " +
-			out.Suspended.Since.Format(time.RFC3339) + ": run kmsd resume to resume them", fixResume})
-	}
+	warn(out, n.clockWarnings()...)
+	n.addSuspended(out)
 	return out
 }
 

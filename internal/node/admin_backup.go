@@ -85,15 +85,15 @@ func (n adminNode) addBackupStatus(out *admin.GetStatusResponse) {
 		return
 	}
 	out.BackupRecipients = meta.BackupRecipients()
-	out.DestroyedInBackups = heldByBackups(state.View().Erasure(), meta.KeptBackup, n.cfg.now())
+	out.DestroyedInBackups = heldByBackups(state.View().Erasure(), meta, n.cfg.Backups.Every, n.cluster.Clocks().Trusted)
 	n.reportUnbacked(meta, out)
 	warn(out, recipientWarnings(out.BackupRecipients)...)
 	if meta.RecipientsFrom != 0 {
 		warn(out, warning{OldRecipientsWarning(meta), fixRecovery})
 	}
 	since, what := n.clusterCreated(state), "no backup has been made yet"
-	if meta.LastBackup > 0 {
-		out.LastBackup = time.UnixMilli(meta.LastBackup).UTC()
+	if last := n.lastBackupTime(meta); last > 0 {
+		out.LastBackup = time.UnixMilli(last).UTC()
 		since, what = out.LastBackup, "the last backup was made "+out.LastBackup.Format(time.RFC3339)
 	}
 	if n.cfg.now().Sub(since) > staleBackupAge {
@@ -102,28 +102,6 @@ func (n adminNode) addBackupStatus(out *admin.GetStatusResponse) {
 	if failing := n.backupFailure.Load(); failing != nil {
 		warn(out, warning{"creating or deleting backups has been failing since " + failing.since.UTC().Format(time.RFC3339) + ": " + failing.err.Error(), showLog})
 	}
-}
-
-// heldByBackups reports until when the automatic backups contain the most recently destroyed
-// secret. It returns nil if they do not contain it.
-func heldByBackups(destroyed *fsm.Erasure, newest *fsm.KeptBackup, now time.Time) *admin.DestroyedInBackups {
-	if destroyed == nil || newest == nil {
-		return nil
-	}
-	// The last backup that contains the secret is either the newest one, or one made before the
-	// secret was destroyed.
-	holds, made := newest.Index < destroyed.ModIndex, destroyed.Time
-	if holds {
-		made = newest.Made
-	}
-	until := time.UnixMilli(made + newest.Keep).Add(backupListInterval).UTC()
-	switch {
-	case now.Before(until):
-		return &admin.DestroyedInBackups{Until: until}
-	case holds:
-		return &admin.DestroyedInBackups{}
-	}
-	return nil
 }
 
 // clusterCreated returns when the oldest member was added. It serves as the reference time for a cluster
@@ -136,24 +114,4 @@ func (n adminNode) clusterCreated(state *fsm.Snapshot) time.Time {
 		}
 	}
 	return first
-}
-
-// suspended returns the scheduled tasks that are overdue because a restore suspended them. It
-// returns nil if they are not suspended.
-func (n adminNode) suspended() *admin.Suspended {
-	view := n.cluster.State().View()
-	if !view.Suspended() {
-		return nil
-	}
-	out := &admin.Suspended{Since: time.UnixMilli(view.Meta().Suspended).UTC(), Overdue: []admin.Overdue{}}
-	now := n.cfg.now().UnixMilli()
-	out.OverdueValues = overdueValues(view, now)
-	for _, work := range n.scheduledTasks {
-		for _, key := range work.Find(view, now, admin.MaxOverdue) {
-			if at, ok := work.Due(key); ok && at > 0 {
-				out.Overdue = append(out.Overdue, admin.Overdue{Event: work.Event, Key: key.ARN(), Due: time.UnixMilli(at).UTC()})
-			}
-		}
-	}
-	return out
 }

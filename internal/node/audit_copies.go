@@ -26,12 +26,13 @@ func (n *Node) openCopies(registry prometheus.Registerer) (err error) {
 			indexTopic: n.answerIndex,
 			usageTopic: n.answerUsage,
 		},
-		Keep:       n.cfg.AuditRetention,
-		OwnEvent:   n.auditEvent,
-		Room:       n.cfg.diskSpace,
-		Now:        n.cfg.now,
-		Logger:     n.cfg.Log,
-		Registerer: registry,
+		Keep:          n.cfg.AuditRetention,
+		RetentionTime: n.retentionTime,
+		OwnEvent:      n.auditEvent,
+		Room:          n.cfg.diskSpace,
+		Now:           n.cfg.now,
+		Logger:        n.cfg.Log,
+		Registerer:    registry,
 	})
 	return err
 }

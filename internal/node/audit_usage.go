@@ -27,7 +27,10 @@ func (n *Node) openUsageCounter() {
 		Heard:  n.logCopies.Heard,
 		Lags:   n.logCopies.Lags,
 		Sync:   n.logCopies.Sync,
-		Busy:   n.logCopies.Busy,
+
+		RetentionTime: n.retentionTime,
+
+		Busy: n.logCopies.Busy,
 		Ask: func(ctx context.Context, member string, request []byte) ([]byte, error) {
 			return n.logCopies.Call(ctx, member, usageTopic, request)
 		},

@@ -51,9 +51,9 @@ func (s *unbackedTracker) update(state *fsm.Snapshot, backup fsm.BackupMark, now
 	switch made := time.UnixMilli(backup.Made); {
 	case !s.nonEmpty():
 		s.since = time.Time{}
-	case s.since.IsZero():
+	case s.since.IsZero() || s.since.After(now):
 		s.since = now
-	case made.After(s.since): // anything missing from a backup is newer than that backup
+	case made.After(s.since) && !made.After(now): // anything missing from a backup is newer than that backup
 		s.since = made
 	}
 	return s.unbacked

@@ -48,6 +48,8 @@ type backupEntry struct {
 	extra uint64
 }
 
+func (b backupEntry) isRegular() bool { return b.extra == 0 }
+
 // name returns the name of a backup's file.
 func (n backupNames) name(b backupEntry) string {
 	name := b.at.Format(backupTime)
@@ -98,6 +100,14 @@ func (n backupNames) split(files []string, now time.Time) (own, foreign []backup
 	slices.SortFunc(own, newestFirst)
 	slices.SortFunc(foreign, newestFirst)
 	return own, foreign
+}
+
+// future returns the names of this cluster's backups that split ignores because of their dates.
+func (n backupNames) future(files []string, now time.Time) []string {
+	return slices.DeleteFunc(slices.Clone(files), func(file string) bool {
+		b, ok := n.parse(file)
+		return !ok || !n.owns(b) || b.at.Sub(now) < maxBackupClockSkew
+	})
 }
 
 func newestFirst(a, b backupEntry) int { return b.at.Compare(a.at) }

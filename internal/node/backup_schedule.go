@@ -48,8 +48,11 @@ type backupSchedule struct {
 	// next is when a regular backup or a removal is due, and nextExtra the earliest time for an
 	// extra backup.
 	next, nextExtra time.Time
-	// kept is the cluster's latest automatic backup at the previous pass over the store.
-	kept fsm.KeptBackup
+	// last is the cluster's latest regular backup at the previous pass over the store. A newer one may
+	// let a follower remove a backup of its own.
+	last fsm.BackupMark
+	// jumped is whether the clocks had jumped at that pass. Backups fall due when the jump is accepted.
+	jumped bool
 }
 
 // check makes or removes the backups that are due. Extra backups start at least half of
@@ -61,11 +64,11 @@ func (s *backupSchedule) check(ctx context.Context) {
 		s.next, s.nextExtra = now, now // the clock jumped backward
 	}
 	extra := leads && !now.Before(s.nextExtra) && n.targetLacksKeys()
-	kept := n.keptBackup()
-	if now.Before(s.next) && leads == s.wasLeader && !extra && !s.gainedBackup(kept, now) {
+	last, jumped := n.lastRegularBackup(), n.cluster.Clocks().Jumped
+	if now.Before(s.next) && leads == s.wasLeader && !extra && (leads || last == s.last) && jumped == s.jumped {
 		return
 	}
-	s.wasLeader, s.kept = leads, kept
+	s.wasLeader, s.last, s.jumped = leads, last, jumped
 	made, wait, err := n.backUp(ctx, leads, extra)
 	s.next = now.Add(wait)
 	if made != "" {
@@ -82,21 +85,17 @@ func (s *backupSchedule) check(ctx context.Context) {
 	}
 }
 
-// gainedBackup reports whether a follower has learned of a current backup, and knew of none at its
-// previous pass, as happens while it catches up. That pass retained the store's newest backup
-// whatever its age.
-func (s *backupSchedule) gainedBackup(kept fsm.KeptBackup, now time.Time) bool {
-	oldest := now.Add(-s.n.cfg.Backups.Keep).UnixMilli()
-	return !s.wasLeader && s.kept.Made <= oldest && kept.Made > oldest
-}
-
-// keptBackup returns the cluster's latest automatic backup, or the zero value.
-func (n *Node) keptBackup() fsm.KeptBackup {
-	meta := n.cluster.State().View().Meta()
-	if meta == nil || meta.KeptBackup == nil {
-		return fsm.KeptBackup{}
+// lastRegularBackup returns the cluster's latest regular backup or, before the state records those, its
+// latest automatic one.
+func (n *Node) lastRegularBackup() fsm.BackupMark {
+	switch meta := n.cluster.State().View().Meta(); {
+	case meta == nil:
+		return fsm.BackupMark{}
+	case len(meta.RegularBackups) > 0:
+		return meta.RegularBackups[len(meta.RegularBackups)-1].Backup
+	default:
+		return meta.Coverage().Automatic
 	}
-	return *meta.KeptBackup
 }
 
 // A backupFailure records since when, and why, this node has been failing to make or remove
@@ -126,19 +125,28 @@ func (n *Node) lastBackup() float64 {
 	if meta == nil {
 		return 0
 	}
-	return float64(meta.LastBackup) / 1000
+	return float64(n.lastBackupTime(meta)) / 1000
+}
+
+// lastBackupTime ignores backups that are dated in the future, which would hide the lack of newer ones.
+func (n *Node) lastBackupTime(meta *fsm.Cluster) int64 {
+	return meta.LastBackupBy(n.cluster.Clocks().Wall.Add(maxBackupClockSkew).UnixMilli())
 }
 
 // A backupRound is one pass over the store: listing it, and then writing and removing backups.
 type backupRound struct {
-	cfg   *config.Backup
-	store config.BackupStore
-	state *fsm.Snapshot
-	names backupNames
-	now   time.Time
+	cfg    *config.Backup
+	store  config.BackupStore
+	state  *fsm.Snapshot
+	names  backupNames
+	node   string // this node's ID
+	now    time.Time
+	paused bool // nothing expires by age
 	// own are this cluster's backups in the store, and foreign are those of other clusters with the
 	// same ID. Both are sorted newest first.
 	own, foreign []backupEntry
+	// future and damaged name files of this cluster that do not count as backups.
+	future, damaged []string
 }
 
 // backUp makes a regular backup if this node is the leader and one is due, or else an extra one if
@@ -167,19 +175,17 @@ func (n adminNode) backUp(ctx context.Context, leads, extra bool) (name string, 
 		}
 		name = r.names.name(made)
 		err = r.removePartial(ctx)
-		if failed := n.writeBackup(ctx, r, name, target.OffNodes); failed != nil {
+		if failed := n.writeBackup(ctx, r, made, target.OffNodes); failed != nil {
 			return "", 0, errors.Join(failed, err)
 		}
 		r.own = slices.Insert(r.own, 0, made)
 	}
-	old, wait := r.expired(r.state.View().Meta().KeptBackup)
-	for _, b := range old {
-		err = errors.Join(err, r.store.Remove(ctx, r.names.name(b)))
-	}
+	wait, removing := r.removeExpired(ctx)
+	target.Abandoned = append(target.Abandoned, r.unusable()...)
 	if leads {
 		wait = min(wait, r.untilRegular())
 	}
-	return name, wait, err
+	return name, wait, errors.Join(err, removing)
 }
 
 // beginRound takes a snapshot of the current state and lists the store.
@@ -188,75 +194,25 @@ func (n adminNode) beginRound(ctx context.Context) (*backupRound, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &backupRound{cfg: &n.cfg.Backups, store: store, state: n.cluster.State(), now: n.cfg.now().UTC()}
-	if latest := time.UnixMilli(r.state.Time()).Add(maxBackupClockSkew).UTC(); r.now.After(latest) {
-		r.now = latest // this node's clock is wrong, or it is cut off from the cluster
+	clocks := n.cluster.Clocks()
+	r := &backupRound{
+		cfg: &n.cfg.Backups, store: store, state: n.cluster.State(), node: n.cluster.ID(), now: clocks.Trusted, paused: clocks.Behind,
 	}
 	r.names = backupNamesOf(r.state.View().Meta())
 	files, err := store.List(ctx, r.names.prefix)
 	r.own, r.foreign = r.names.split(files, r.now)
+	r.future = r.names.future(files, clocks.Wall)
 	return r, err
 }
 
 // untilRegular returns the time until the next regular backup is due. Extra backups do not postpone
 // it.
 func (r *backupRound) untilRegular() time.Duration {
-	i := slices.IndexFunc(r.own, func(b backupEntry) bool { return b.extra == 0 })
+	i := slices.IndexFunc(r.own, backupEntry.isRegular)
 	if i < 0 {
 		return 0
 	}
 	return r.cfg.Every - r.now.Sub(r.own[i].at)
-}
-
-// expired returns the backups to remove, and the time until the next one expires. It selects the
-// extra backups that have a successor in the store, and all backups older than backup.keep. The
-// newest backup is retained unless the cluster has a newer one elsewhere, described by newest,
-// which may be nil.
-func (r *backupRound) expired(newest *fsm.KeptBackup) (old []backupEntry, wait time.Duration) {
-	var lastExtra uint64
-	for _, b := range r.own {
-		if r.inHistory(b) {
-			lastExtra = max(lastExtra, b.extra)
-		}
-	}
-	wait, first := backupListInterval, true
-	for _, b := range r.own {
-		if r.inHistory(b) && b.extra < lastExtra {
-			old = append(old, b)
-			continue
-		}
-		replaced := newest != nil && newest.Made/1000 > b.at.Unix() && r.now.UnixMilli()-newest.Made < r.cfg.Keep.Milliseconds()
-		switch left := r.cfg.Keep - r.now.Sub(b.at); {
-		case first && !replaced:
-		case left > 0:
-			wait = min(wait, left)
-		default:
-			old = append(old, b)
-		}
-		first = false
-	}
-	return old, wait
-}
-
-// inHistory reports whether b is an extra backup of an ancestor of the current state. Only such
-// backups supersede each other: one from before a restore may be the only backup of the keys that
-// the restore removed, and one ahead of the state predates a rollback of this node's disk.
-func (r *backupRound) inHistory(b backupEntry) bool {
-	restored := r.state.View().Meta().Restored
-	return b.extra != 0 && restored <= b.extra && b.extra <= r.state.Index()
-}
-
-// abandoned warns about old backups of other clusters with the same ID. They are never removed
-// automatically: such a cluster may still be running, and its backups may contain keys that this
-// one lacks.
-func (r *backupRound) abandoned() []string {
-	i := slices.IndexFunc(r.foreign, func(b backupEntry) bool { return r.now.Sub(b.at)-2*backupListInterval > r.cfg.Keep })
-	if i < 0 {
-		return nil
-	}
-	return []string{fmt.Sprintf("%s has %s older than backup.keep, up to %s, from before a recovery or from another cluster "+
-		"with the same ID. They are not deleted automatically: delete them when they are no longer needed",
-		r.cfg.Dir, Counted(len(r.foreign)-i, "backup"), r.names.name(r.foreign[i]))}
 }
 
 // removePartial removes the partial files of backups that a crash interrupted.
@@ -269,10 +225,10 @@ func (r *backupRound) removePartial(ctx context.Context) error {
 
 // writeBackup writes the round's state to the store. It reports the backup to the cluster only
 // after the file is committed.
-func (n adminNode) writeBackup(ctx context.Context, r *backupRound, name string, offNodes bool) error {
+func (n adminNode) writeBackup(ctx context.Context, r *backupRound, b backupEntry, offNodes bool) error {
 	ctx, cancel := context.WithTimeout(ctx, backupWriteTimeout)
 	defer cancel()
-	f, err := r.store.Create(ctx, name)
+	f, err := r.store.Create(ctx, r.names.name(b))
 	if err != nil {
 		return err
 	}
@@ -284,6 +240,10 @@ func (n adminNode) writeBackup(ctx context.Context, r *backupRound, name string,
 		return err
 	}
 	mark := fsm.BackupMark{Made: r.now.UnixMilli(), Index: r.state.Index()}
-	n.reportBackup(fsm.RecordCoverage{Backup: mark, Keep: r.cfg.Keep.Milliseconds(), OffNodes: offNodes})
+	made := fsm.RecordCoverage{Backup: mark, Keep: r.cfg.Keep.Milliseconds(), OffNodes: offNodes}
+	if b.isRegular() && r.state.View().ClusterVersion() >= fsm.ClockJumps {
+		made.RegularBy = r.node
+	}
+	n.reportBackup(made)
 	return nil
 }

@@ -49,9 +49,9 @@ func TestExtraBackups(t *testing.T) {
 			t.Errorf("%s was made without a new key", extra[0])
 		}
 		n.pass(10 * time.Minute)
-		n.wantFiles("after backup.keep", 1, 1)
+		n.wantFiles("after backup.keep", 2, 1)
 		n.pass(8 * time.Minute)
-		n.wantFiles("when the extra backup is older than backup.keep", 1, 0)
+		n.wantFiles("when the extra backup is older than backup.keep", 2, 0)
 	})
 }
 
@@ -182,15 +182,15 @@ func TestClustersShareBackupDir(t *testing.T) {
 			restored.want("in a restored cluster", 0, "has 1 backup older than backup.keep, up to "+filepath.Base(unnamed), "RETIRED recovery identity")
 			restored.pass(31 * time.Minute)
 		}
-		if entries, err := os.ReadDir(dir); err != nil || len(entries) != 4 {
-			t.Fatalf("the directory has %v, want a backup of each cluster and the unnamed one: %v", entries, err)
+		if entries, err := os.ReadDir(dir); err != nil || len(entries) != 6 {
+			t.Fatalf("the directory has %v, want two backups of each new cluster, the original's and the unnamed one: %v", entries, err)
 		}
-		original.pass(31 * time.Minute)
+		original.pass(41 * time.Minute)
 		if _, err := os.Stat(unnamed); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("the original cluster has not removed its old backup: %v", err)
 		}
-		if entries, err := os.ReadDir(dir); err != nil || len(entries) != 3 {
-			t.Errorf("the directory has %v, want a backup of each cluster: %v", entries, err)
+		if entries, err := os.ReadDir(dir); err != nil || len(entries) != 7 {
+			t.Errorf("the directory has %v, want two backups of each new cluster and three of the original: %v", entries, err)
 		}
 	})
 }

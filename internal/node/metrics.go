@@ -25,6 +25,7 @@ func (n *Node) registerNodeMetrics(registry prometheus.Registerer) {
 		Name: "kmsd_build_info", Help: "Always 1. The labels give the release, the source revision, the Go version, the FIPS mode and module, and the node's ID and name.",
 	}, []string{"version", "revision", "go", "fips_mode", "fips_module", "node", "name"})
 	n.registerByteQuotaMetrics(registry)
+	n.registerClockMetrics(registry)
 	n.registerKMIPExpiryMetric(registry)
 	v := version.Current()
 	build.WithLabelValues(v.Version, v.Revision, v.Go, v.FIPSMode, v.FIPSModule, n.cluster.ID(), n.cfg.Name).Set(1)

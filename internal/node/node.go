@@ -157,15 +157,16 @@ func (n *Node) openCluster(ctx context.Context, registry Registry) (err error) {
 func (n *Node) openAuditLog(registry Registry) (err error) {
 	cfg := &n.cfg
 	n.auditLog, err = audit.Open(audit.Config{
-		Dir:        cfg.AuditDir,
-		Node:       cfg.Name,
-		Sync:       cfg.AuditSync,
-		Keep:       cfg.AuditRetention,
-		OwnEvent:   n.auditEvent,
-		Room:       cfg.diskSpace,
-		Now:        cfg.now,
-		Logger:     cfg.Log,
-		Registerer: registry,
+		Dir:           cfg.AuditDir,
+		Node:          cfg.Name,
+		Sync:          cfg.AuditSync,
+		Keep:          cfg.AuditRetention,
+		RetentionTime: n.retentionTime,
+		OwnEvent:      n.auditEvent,
+		Room:          cfg.diskSpace,
+		Now:           cfg.now,
+		Logger:        cfg.Log,
+		Registerer:    registry,
 	})
 	if err != nil {
 		return fmt.Errorf("opening the audit log: %w", err)

@@ -129,7 +129,11 @@ func (n adminNode) statusResults(ctx context.Context) []doctor.Result {
 		if slices.ContainsFunc(judged, func(j warning) bool { return j.text == w.Warning }) { // by certificateResults
 			continue
 		}
-		results = append(results, cmp.Or(checks[w.Warning], checksOfFixes[w.Command], doctor.Node).FromStatus(w))
+		result := cmp.Or(checks[w.Warning], checksOfFixes[w.Command], doctor.Node).FromStatus(w)
+		if result.Text == jumpWarning || result.Text == aheadWarning {
+			result = doctor.Clock.Fail(result.Text, errors.New(result.Detail), result.Fix)
+		}
+		results = append(results, result)
 	}
 	return results
 }

@@ -90,9 +90,9 @@ func TestClocksAndDeletion(t *testing.T) {
 		c.Nodes[lead].Clock.SetSkew(0)
 		c.Ready()
 
-		c.Advance(7*day + 30*time.Minute)
+		elapse(t, c, 7*day+30*time.Minute)
 		pending("half an hour after its date")
-		c.Advance(31 * time.Minute)
+		elapse(t, c, 31*time.Minute)
 		for i := range c.Nodes {
 			c.Until("the key is gone", func() bool { return stateOf(c, i, id) == "" })
 		}
@@ -110,9 +110,9 @@ func TestCancelledAtTheDate(t *testing.T) {
 	testcluster.Run(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster) {
 		id := c.NewKey(0)
 		c.Must(1, "ScheduleKeyDeletion", obj{"KeyId": id, "PendingWindowInDays": 7})
-		c.Advance(7*day + 59*time.Minute)
+		elapse(t, c, 7*day+59*time.Minute)
 		c.Must(2, "CancelKeyDeletion", obj{"KeyId": id})
-		c.Advance(365 * day)
+		elapse(t, c, 365*day)
 		awaitScheduler(c)
 		for i := range c.Nodes {
 			if got := stateOf(c, i, id); got != kms.Disabled {
@@ -133,7 +133,7 @@ func TestRotationsOfACluster(t *testing.T) {
 		c.Must(1, "EnableKeyRotation", obj{"KeyId": id, "RotationPeriodInDays": 90})
 		first, _ := c.View(c.Leader()).Key(testkit.Region, id)
 		for n := 1; n <= 8; n++ {
-			c.Advance(90 * day)
+			elapse(t, c, 90*day)
 			if n == 4 {
 				lead := c.Leader()
 				c.StopAbruptly(lead)
@@ -204,7 +204,7 @@ func TestLeadersChangeDuringRotations(t *testing.T) {
 		for _, n := range c.Nodes {
 			n.BeforeAudit(slowDisk)
 		}
-		c.Advance(90*day + time.Hour)
+		elapse(t, c, 90*day+time.Hour)
 		for done := 10; done <= 30; done += 10 {
 			c.Until("some keys are rotated", func() bool { return rotated(c.View(c.Leader()), ids) >= done })
 			lead := c.Leader()
@@ -250,7 +250,7 @@ func TestSingleNodeDelaysScheduledTasks(t *testing.T) {
 	testcluster.Run(t, testcluster.Options{Size: 1}, func(t *testing.T, c *testcluster.Cluster) {
 		id := c.NewKey(0)
 		c.Must(0, "EnableKeyRotation", obj{"KeyId": id, "RotationPeriodInDays": 90})
-		c.Advance(91 * day)
+		elapse(t, c, 91*day)
 		for range 3 {
 			awaitScheduler(c)
 		}

@@ -28,6 +28,7 @@ var (
 	fixOldBackups  = command{"rm OLD-BACKUP-FILES"}
 	fixOldObjects  = command{"aws s3 rm OLD-BACKUP-URL"}
 	fixRecovery    = command{"kmsd rotate-recovery --endpoint URL"}
+	fixRepairTime  = command{"kmsd repair-time"}
 	fixReseal      = command{"kmsd setup --reseal"}
 	fixResume      = command{"kmsd resume"}
 	fixSeal        = command{"kmsd seal change --config /etc/kmsd/kmsd.yaml --to file:NEW-KEY-FILE"}

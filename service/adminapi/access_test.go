@@ -12,7 +12,7 @@ import (
 // local are the operations that need no credentials on the admin socket, public
 // those that need none anywhere.
 var (
-	local  = []string{"GetStatus", "ProbeCluster", "ListMembers", "LeaveCluster", "ResetRootCredential", "GetBackup", "GetUsage", "ListAccessFindings", "StageBackup", "RestoreBackup", "ResumeDue", "RotateAuthority", "RotateKMIPAuthority", "RotateRootKey", "ChangeSeal"}
+	local  = []string{"GetStatus", "ProbeCluster", "ListMembers", "LeaveCluster", "ResetRootCredential", "GetBackup", "GetUsage", "ListAccessFindings", "StageBackup", "RestoreBackup", "ResumeDue", "PreviewTimeRepair", "RepairTime", "RotateAuthority", "RotateKMIPAuthority", "RotateRootKey", "ChangeSeal"}
 	public = []string{"GetAuthority", "GetKMIPAuthority"}
 	// aboutAccess are the operations under /v1/access, which any account may call, with the actions
 	// that their descriptors name.
@@ -44,7 +44,7 @@ func TestRows(t *testing.T) {
 			actions = nil
 		}
 		write := slices.Contains([]string{"AgreeToResetKeyPolicy", "ResetKeyPolicy", "RevokeSessions", "RotateManagedKeys", "AgreeToRestoreKey", "CreateAccount", "CloseAccount", "CreateJoinToken", "CreateKeyStore", "DeleteKeyStore", "ResetRootCredential", "RestoreBackup", "RestoreKey", "ResumeDue", "RevokeJoinToken", "RotateAuthority", "RotateKeyStore", "RotateRootKey", "SetBackupRecipients", "SetConfig", "SetKeyStore", "SetRecoveryRecipient", "StageBackup",
-			"CreateKMIPClient", "RenewKMIPClient", "RevokeKMIPClient", "RotateKMIPAuthority"}, r.Name)
+			"CreateKMIPClient", "RenewKMIPClient", "RevokeKMIPClient", "RotateKMIPAuthority", "RepairTime"}, r.Name)
 		if r.Service != "kmsd" || r.Open || r.Once != slices.Contains([]string{"AgreeToResetKeyPolicy", "ResetKeyPolicy", "RevokeSessions", "RotateManagedKeys", "CreateAccount", "CreateKeyStore", "RotateKeyStore", "CreateKMIPClient", "RenewKMIPClient", "RevokeKMIPClient"}, r.Name) || r.CrossAccount || r.Write != write || r.Public != (actions == nil) ||
 			r.Local != slices.Contains(local, r.Name) || !slices.Equal(r.Actions(), actions) {
 			t.Errorf("got the row %+v", r)
@@ -54,7 +54,7 @@ func TestRows(t *testing.T) {
 	for _, name := range got {
 		bodyOf(t, name) // no row without the tests that go through bodies
 	}
-	wantSame(t, got, []string{"AgreeToResetKeyPolicy", "AgreeToRestoreKey", "ChangeSeal", "CloseAccount", "CreateAccount", "CreateJoinToken", "CreateKMIPClient", "CreateKeyStore", "DeleteKeyStore", "Explain", "ExplainAllowed", "GetAccountUsage", "GetAuthority", "GetBackup", "GetConfig", "GetKMIPAuthority", "GetStatus", "GetTraffic", "GetUsage", "LeaveCluster", "ListAccessFindings", "ListAccounts", "ListJoinTokens", "ListKMIPClients", "ListKeyStores", "ListMembers", "ProbeCluster", "RemoveMember", "RenewKMIPClient", "ResetKeyPolicy", "ResetRootCredential", "RestoreBackup", "RestoreKey", "ResumeDue", "RevokeJoinToken", "RevokeKMIPClient", "RevokeSessions", "RotateAuthority", "RotateKMIPAuthority", "RotateKeyStore", "RotateManagedKeys", "RotateRootKey", "SearchAudit", "SetBackupRecipients", "SetConfig", "SetKeyStore", "SetRecoveryRecipient", "StageBackup"})
+	wantSame(t, got, []string{"AgreeToResetKeyPolicy", "AgreeToRestoreKey", "ChangeSeal", "CloseAccount", "CreateAccount", "CreateJoinToken", "CreateKMIPClient", "CreateKeyStore", "DeleteKeyStore", "Explain", "ExplainAllowed", "GetAccountUsage", "GetAuthority", "GetBackup", "GetConfig", "GetKMIPAuthority", "GetStatus", "GetTraffic", "GetUsage", "LeaveCluster", "ListAccessFindings", "ListAccounts", "ListJoinTokens", "ListKMIPClients", "ListKeyStores", "ListMembers", "PreviewTimeRepair", "ProbeCluster", "RemoveMember", "RenewKMIPClient", "RepairTime", "ResetKeyPolicy", "ResetRootCredential", "RestoreBackup", "RestoreKey", "ResumeDue", "RevokeJoinToken", "RevokeKMIPClient", "RevokeSessions", "RotateAuthority", "RotateKMIPAuthority", "RotateKeyStore", "RotateManagedKeys", "RotateRootKey", "SearchAudit", "SetBackupRecipients", "SetConfig", "SetKeyStore", "SetRecoveryRecipient", "StageBackup"})
 }
 
 // start returns a Solo whose cluster has a CA.

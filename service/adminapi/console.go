@@ -113,7 +113,7 @@ func repeatConsoleLink(*service.Request, *fsm.Once) (*wire.CreateConsoleLinkResp
 // and one lookup.
 func identifyByLink(_ context.Context, r *service.Request, in *wire.ConsoleLoginRequest) (kms.Principal, any, error) {
 	link, ok := r.View.ConsoleLink(sha256.Sum256([]byte(in.Token)))
-	if !ok || r.Now >= link.Expires {
+	if !ok || r.Now >= link.Expires || link.Expires > r.Now+sessionLifetime.Milliseconds() { // or its clock was ahead
 		return kms.Principal{}, nil, errLink
 	}
 	_, principal, ok := r.OpenLink(string(in.Token))

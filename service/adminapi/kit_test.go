@@ -46,6 +46,8 @@ var bodies = []struct{ op, body string }{
 	{"RotateRootKey", ``},
 	{"ChangeSeal", `{"seals":["file:/media/kmsd/seal.key"]}`},
 	{"ResumeDue", `{}`},
+	{"PreviewTimeRepair", `{}`},
+	{"RepairTime", `{}`},
 	{"GetConfig", ``},
 	{"SetConfig", `{"throttle":"aws"}`},
 	{"Explain", `{"principal":"111122223333","action":"kms:ListKeys","resource":"*"}`},

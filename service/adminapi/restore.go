@@ -39,11 +39,6 @@ func (a *api) restoreOps() []*service.Row {
 			Write:  restoreBackup,
 			Repeat: emptyResponse[wire.RestoreBackupResponse],
 		}.Row(),
-		service.Op[wire.ResumeDueRequest, wire.ResumeDueResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "ResumeDue", Operator: "kmsd:ResumeDue", Local: true},
-			Write:  resumeDue,
-			Repeat: emptyResponse[wire.ResumeDueResponse],
-		}.Row(),
 	}
 }
 
@@ -103,8 +98,4 @@ func restoreBackup(_ context.Context, r *service.Request, in *wire.RestoreBackup
 func restoreID(uuid string) (id [16]byte) {
 	_, _ = hex.Decode(id[:], []byte(strings.ReplaceAll(uuid, "-", "")))
 	return id
-}
-
-func resumeDue(context.Context, *service.Request, *wire.ResumeDueRequest) (fsm.Args, *wire.ResumeDueResponse, error) {
-	return fsm.ResumeDue{}, &wire.ResumeDueResponse{}, nil
 }

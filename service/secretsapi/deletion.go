@@ -78,8 +78,9 @@ func deleteSecret(_ context.Context, r *service.Request, in *wire.DeleteSecretRe
 	switch {
 	case !force:
 		c := newChange(r, s)
-		at += int64(cmp.Or(value(in.RecoveryWindowInDays), maxRecoveryWindow)) * dayMillis
-		c.Secret.Deleted, c.Secret.DeletionDate = r.Now, at
+		from := max(r.Now, r.View.Time()) // a clock that is behind must not shorten the window
+		at = from + int64(cmp.Or(value(in.RecoveryWindowInDays), maxRecoveryWindow))*dayMillis
+		c.Secret.Deleted, c.Secret.DeletionDate = from, at
 		args = c.SetSecret
 		addServiceEvent(r, "StartSecretVersionDelete", s)
 	case !r.Resource.Missing:

@@ -224,8 +224,8 @@ func (f *deployment) endedCertificate() {
 }
 
 // mostClocks schedules two keys for deletion and moves one clock after another eight days ahead. No
-// key is deleted until a majority of the clocks is ahead. Then the key whose deletion was not
-// canceled is deleted.
+// key is deleted until a majority of the clocks is ahead and the operator has accepted the jump. Then the
+// key whose deletion was not canceled is deleted. The clocks are corrected, and the time is repaired.
 func (f *deployment) mostClocks() {
 	t := f.t
 	t.Helper()
@@ -252,6 +252,12 @@ func (f *deployment) mostClocks() {
 	f.members[1].setFault("clock", later)
 	f.members[2].awaitUnready("the wall clock differs")
 	client = f.kms(f.members[1], func(o *kms.Options) { o.HTTPSignerV4 = lateSigner{v4.NewSigner(), ahead} })
+	f.members[1].awaitReady()
+	create(t, client)
+	if r := f.members[1].admin("resume"); r.code == 0 || !strings.Contains(r.stderr, "DeleteKey") || !strings.Contains(r.stderr, gone) {
+		t.Fatalf("the preview of kmsd resume: got %+v", r)
+	}
+	f.ok(f.members[1].admin("resume", "--yes"))
 	poll(t, pollInterval, "a key to be deleted early", func() bool {
 		create(t, client) // a write makes the leader check for scheduled work
 		_, err := client.DescribeKey(t.Context(), &kms.DescribeKeyInput{KeyId: &gone})
@@ -263,6 +269,13 @@ func (f *deployment) mostClocks() {
 	}
 	_, err = client.DescribeKey(t.Context(), &kms.DescribeKeyInput{KeyId: &kept})
 	must(t, "looking for the key that was kept", 0, err)
+
+	for _, m := range f.members {
+		m.setFault("clock", "1 0s")
+	}
+	asksForRepair := func() bool { return strings.Contains(f.members[1].admin("status").stdout, "kmsd repair-time") }
+	poll(t, pollInterval, "a warning", asksForRepair)
+	poll(t, pollInterval, "the repair", func() bool { return f.members[1].admin("repair-time", "--yes").code == 0 && !asksForRepair() })
 }
 
 // A lateSigner signs requests as a client does whose clock is ahead.

@@ -105,10 +105,6 @@ type RestoreBackupRequest struct {
 	BackupTime *int `json:"backupTime,omitempty"`
 }
 
-// ResumeDueRequest is POST /v1/resume. It resumes the scheduled tasks that were suspended by a
-// restore.
-type ResumeDueRequest struct{}
-
 // GetAuthorityRequest is GET /v1/ca, which needs no credentials.
 type GetAuthorityRequest struct{}
 
@@ -286,9 +282,6 @@ func (v *RestoreBackupRequest) Decode(body []byte) error {
 		member{"seen", func(r *wire.Reader) { v.Seen = r.Long() }},
 	))
 }
-
-// Decode implements wire.Request.
-func (v *ResumeDueRequest) Decode(body []byte) error { return decode(body, noCheck) }
 
 // Decode implements wire.Request.
 func (v *RotateAuthorityRequest) Decode(body []byte) error {

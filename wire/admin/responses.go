@@ -88,7 +88,7 @@ type GetStatusResponse struct {
 	OnlyOnNodes *KeyCount `json:"onlyOnNodes,omitempty"`
 	// BackupRecipients are the age public keys that backups are encrypted to.
 	BackupRecipients []string `json:"backupRecipients,omitempty"`
-	// Suspended is absent unless scheduled tasks are suspended after a restore.
+	// Suspended is absent unless scheduled tasks are suspended after a restore or a jump of the clocks.
 	Suspended *Suspended `json:"suspended,omitempty"`
 	// RootKeyID names the root key in use; absent while the node has no state yet.
 	RootKeyID string `json:"rootKeyId,omitempty"`
@@ -129,10 +129,17 @@ type OtherRelease struct {
 	Release  string `json:"release,omitempty"` // absent if the member does not report it
 }
 
-// Suspended describes the scheduled tasks that are on hold after a restore, until an operator
-// resumes them.
+// Suspended describes the scheduled tasks that are on hold after a restore or a jump of the clocks,
+// until an operator resumes them.
 type Suspended struct {
+	// Since is the time of the restore, or else the cluster's time.
 	Since time.Time `json:"since"`
+	// ClockJump is set if the clocks have jumped. Resuming accepts ClockTime as the correct time.
+	ClockJump bool      `json:"clockJump,omitempty"`
+	ClockTime time.Time `json:"clockTime,omitzero"`
+	// BackupsBefore and AuditBefore are the dates up to which this node's retention will delete files.
+	BackupsBefore time.Time `json:"deletesBackupsBefore,omitzero"`
+	AuditBefore   time.Time `json:"deletesAuditFilesBefore,omitzero"`
 	// Overdue lists the tasks that will run immediately on resume. Key deletions come first. Each
 	// kind is sorted with the longest overdue first, and limited to MaxOverdue.
 	Overdue []Overdue `json:"overdue"`
@@ -197,8 +204,8 @@ type DestroyedSecrets struct {
 // DestroyedInBackups reports that the cluster's own backups may still hold destroyed key material
 // and access key secrets, which anyone who can decrypt backups could recover.
 type DestroyedInBackups struct {
-	// Until is when the last of these backups is removed. It is absent while that waits for a
-	// newer backup, because the newest one always stays.
+	// Until is when the last of these backups is removed. It is absent while that waits for
+	// newer backups, because the three newest always stay.
 	Until time.Time `json:"until,omitzero"`
 }
 

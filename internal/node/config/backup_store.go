@@ -18,6 +18,8 @@ type BackupStore interface {
 	List(ctx context.Context, prefix string) ([]string, error)
 	// Create starts writing a new file.
 	Create(ctx context.Context, name string) (BackupFile, error)
+	// Open starts reading a file. The error matches fs.ErrPermission if the store is write-only.
+	Open(ctx context.Context, name string) (io.ReadCloser, error)
 	// Remove removes a file.
 	Remove(ctx context.Context, name string) error
 	// Clear removes partial files that crashes have left behind. It considers the names that begin
@@ -72,6 +74,12 @@ func (b bucket) Create(ctx context.Context, name string) (BackupFile, error) {
 	return b.Store.Create(ctx, name), nil
 }
 
+// Open implements BackupStore.
+func (b bucket) Open(ctx context.Context, name string) (io.ReadCloser, error) {
+	content, _, err := b.Get(ctx, name)
+	return content, err
+}
+
 // backupDir is a store in a directory. A node never creates the directory, because a missing one
 // may be a volume that is not mounted.
 type backupDir string
@@ -103,6 +111,11 @@ func (d backupDir) List(_ context.Context, prefix string) (names []string, err e
 func (d backupDir) Create(_ context.Context, name string) (BackupFile, error) {
 	f, err := durable.Create(filepath.Join(string(d), name))
 	return newFile{f}, err
+}
+
+// Open implements BackupStore.
+func (d backupDir) Open(_ context.Context, name string) (io.ReadCloser, error) {
+	return os.Open(filepath.Join(string(d), name))
 }
 
 // Remove implements BackupStore.

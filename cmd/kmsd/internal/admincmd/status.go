@@ -133,7 +133,7 @@ func secretRows(s *admin.GetStatusResponse) (rows [][]string) {
 		rows = append(rows, []string{"Destroyed secrets", "on the disk, sealed, since " + d.Since.UTC().Format(time.RFC3339)})
 	}
 	if d := s.DestroyedInBackups; d != nil {
-		until := "until the next backup is created"
+		until := "until three newer backups exist"
 		if !d.Until.IsZero() {
 			until = "until " + d.Until.UTC().Format(time.DateOnly)
 		}

@@ -1,0 +1,33 @@
+package audit
+
+import (
+	"testing"
+	"time"
+)
+
+func TestRetentionWithWrongClocks(t *testing.T) {
+	t.Parallel()
+	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	for name, c := range map[string]struct {
+		jump int   // of the clock, in days
+		ages []int // of the files' names, in days
+		want int
+	}{
+		"correct":                          {0, []int{50, 40, 20, 10, 0}, 1},
+		"the clock has jumped":             {1000, []int{50, 40, 20, 10, 0}, 1},
+		"named while the clock was behind": {0, []int{50, 9000, 9000, 10, 0}, 0},
+		"named while the clock was ahead":  {0, []int{60, -1000, 40, 10, 0}, 2},
+	} {
+		l := &Log{cfg: Config{
+			Keep: Keep{Age: 30 * day}, RetentionTime: func() time.Time { return now },
+			Now: func() time.Time { return now.AddDate(0, 0, c.jump) },
+		}}
+		var files []logFile
+		for _, age := range c.ages {
+			files = append(files, logFile{created: now.AddDate(0, 0, -age)})
+		}
+		if got := l.outdated(files); got != c.want {
+			t.Errorf("%s: %d files are deleted, want %d", name, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,122 @@
+package admincmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// Resume is "kmsd resume".
+type Resume struct {
+	operator
+	cli.Confirmation
+}
+
+// Run lists the overdue actions and, after confirmation, resumes key deletion, expiration and
+// rotation.
+func (c *Resume) Run(ctx context.Context, std *cli.Streams) error {
+	client, err := c.client(std)
+	if err != nil {
+		return err
+	}
+	s, err := client.Status(ctx)
+	if err != nil {
+		return c.outcome(err)
+	}
+	if s.Suspended == nil {
+		return c.done(std, &admin.ResumeDueResponse{}, "Nothing is suspended.")
+	}
+	if err := c.Ask(std, describeSuspended(s.Suspended)); err != nil {
+		return err
+	}
+	var in admin.ResumeDueRequest
+	if s.ClusterVersion >= fsm.ClockJumps { // an older leader does not know the member
+		in.Previewed = new(int(s.Suspended.ClockTime.UnixMilli()))
+	}
+	if err := client.ResumePreviewed(ctx, &in); err != nil {
+		return c.outcome(err)
+	}
+	return c.done(std, &admin.ResumeDueResponse{}, "Key deletion, expiration and rotation have resumed.")
+}
+
+func describeSuspended(s *admin.Suspended) string {
+	var lines []string
+	if s.ClockJump {
+		lines = append(lines, "The clocks have jumped to "+s.ClockTime.Format(time.RFC3339)+". If that is not the time, correct them instead.")
+	}
+	if len(s.Overdue)+len(s.OverdueValues) == 0 {
+		lines = append(lines, "Nothing is overdue.")
+	} else {
+		lines = append(lines, "These overdue actions will run immediately:")
+	}
+	listed := map[string]int{}
+	add := func(due time.Time, action, arn string) {
+		lines = append(lines, fmt.Sprintf("  %s  %s  %s", due.Format(time.RFC3339), action, arn))
+		listed[action]++
+		if listed[action] == admin.MaxOverdue {
+			lines = append(lines, fmt.Sprintf("  There may be more: only the first %d of %s are listed.", admin.MaxOverdue, action))
+		}
+	}
+	for _, o := range s.Overdue {
+		add(o.Due, o.Event, o.Key)
+	}
+	for _, o := range s.OverdueValues {
+		add(o.Due, o.Action, o.ARN)
+	}
+	if !s.BackupsBefore.IsZero() {
+		lines = append(lines, "Automatic backups from before "+s.BackupsBefore.Format(time.RFC3339)+" will be deleted, except for the three newest.")
+	}
+	if !s.AuditBefore.IsZero() {
+		lines = append(lines, "Audit files from before "+s.AuditBefore.Format(time.RFC3339)+" will be deleted.")
+	}
+	return strings.Join(lines, "\n")
+}
+
+// RepairTime is "kmsd repair-time".
+type RepairTime struct {
+	operator
+	cli.Confirmation
+}
+
+// Run lists the changes and, after confirmation, sets the cluster's time to that of the clocks.
+func (c *RepairTime) Run(ctx context.Context, std *cli.Streams) error {
+	client, err := c.client(std)
+	if err != nil {
+		return err
+	}
+	preview, err := client.PreviewTimeRepair(ctx)
+	if err != nil {
+		return c.outcome(err)
+	}
+	if err := c.Ask(std, describeRepair(preview)); err != nil {
+		return err
+	}
+	out, err := client.RepairTime(ctx, &admin.RepairTimeRequest{Previewed: new(int(preview.ClockTime.UnixMilli()))})
+	if err != nil {
+		return c.outcome(err)
+	}
+	return c.done(std, out, "The cluster's time is now "+out.ClockTime.Format(time.RFC3339)+".")
+}
+
+func describeRepair(r *admin.TimeRepair) string {
+	text := fmt.Sprintf("The cluster's time will change from %s to %s. If that is not the time, correct the clocks first.\n"+
+		"%s will change. Join tokens, console sign-in links and accounts' agreements will be dropped.",
+		r.ClusterTime.Format(time.RFC3339), r.ClockTime.Format(time.RFC3339), node.Counted(r.Records, "record"))
+	for _, c := range r.Changes {
+		dates := "expires " + c.Date.Format(time.RFC3339)
+		if !c.NewDate.IsZero() {
+			dates = c.Date.Format(time.RFC3339) + " -> " + c.NewDate.Format(time.RFC3339)
+		}
+		text += fmt.Sprintf("\n  %s  %s  %s", c.Action, c.Resource, dates)
+	}
+	if r.Omitted > 0 {
+		text += fmt.Sprintf("\n  and %d more", r.Omitted)
+	}
+	return text
+}

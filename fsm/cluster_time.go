@@ -1,0 +1,130 @@
+package fsm
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"github.com/kmsd/kmsd/kms"
+)
+
+// ClockJumps is the first cluster version in which the state records jumps of the clocks, and in
+// which its time can be repaired.
+const ClockJumps uint32 = 10
+
+// jumpDecay is how many times longer than a jump the cluster must run until the jump no longer counts.
+// Boot clocks may be 10% slow, and that must not add up.
+const jumpDecay = 8
+
+// RecentJumps returns the sum of the jumps that the state's time has followed without an operator's
+// consent, in milliseconds. The sum decreases while the cluster runs.
+func (v *View) RecentJumps() int64 {
+	c, ok := v.root.get(tableMeta, "cluster").(*Cluster)
+	if !ok {
+		return 0
+	}
+	return c.recentJumps(v.root.time)
+}
+
+func (c *Cluster) recentJumps(now int64) int64 { return max(0, c.JumpsUntil-now) / jumpDecay }
+
+// FollowJump advances the state's time to the command's, which is further ahead than the cluster has run.
+type FollowJump struct {
+	// From is the time that it would be without the jump, in milliseconds since 1970.
+	From int64 `cbor:"1,keyasint"`
+}
+
+func (FollowJump) command() (Type, uint8) { return TypeFollowJump, 1 }
+
+func (c FollowJump) check() error {
+	if c.From < 0 {
+		return errors.New("negative time")
+	}
+	return nil
+}
+
+func followJump(t *txn, c *FollowJump) (*kms.Error, error) {
+	from := max(c.From, t.state.time) // concurrent commands may report the same jump
+	jump := max(0, t.time-from)
+	t.postponeOnce(jump)
+	return t.changeCluster(func(next *Cluster) {
+		next.JumpsUntil = t.time + (next.recentJumps(from)+jump)*jumpDecay
+	})
+}
+
+// AcceptTime replaces ResumeDue from cluster version ClockJumps on. It also confirms that the
+// command's time is correct, so earlier jumps no longer count.
+type AcceptTime struct{}
+
+func (AcceptTime) command() (Type, uint8) { return TypeResumeDue, 2 }
+
+func (AcceptTime) check() error { return nil }
+
+func acceptTime(t *txn, _ *AcceptTime) (*kms.Error, error) {
+	t.postponeOnce(t.time - t.state.time)
+	return t.changeCluster(func(next *Cluster) { next.Suspended, next.JumpsUntil = 0, 0 })
+}
+
+// changeCluster writes a changed copy of the cluster's record.
+func (t *txn) changeCluster(change func(next *Cluster)) (*kms.Error, error) {
+	existing, ok := t.state.get(tableMeta, "cluster").(*Cluster)
+	if !ok {
+		return notFound("There is no cluster yet."), nil
+	}
+	next := *existing
+	change(&next)
+	t.put(tableMeta, &next)
+	return nil, nil
+}
+
+// postponeOnce keeps a jump from expiring the idempotency records of writes that are being retried.
+func (t *txn) postponeOnce(jump int64) {
+	if jump < onceRetention/15 {
+		return
+	}
+	rewrite(t, tableOnce, func(o *Once) bool {
+		o.Time += jump
+		return true
+	})
+}
+
+// noteDatedAhead maintains Cluster.DatedAhead. It does so once an hour, because a change of the
+// cluster's record makes concurrent writes conflict.
+func (s *state) noteDatedAhead(date int64, index uint64) {
+	if c, ok := s.get(tableMeta, "cluster").(*Cluster); ok && date > c.DatedAhead+hour {
+		next := *c
+		next.DatedAhead = date
+		s.put(tableMeta, index, &next)
+	}
+}
+
+// Time returns Meta.Time, or 0 if the command was not made by NewCommand.
+func (c Command) Time() (millis int64) {
+	const offset = 3 // the heads of the body's array and of Meta's map, and the first key
+	if len(c.Body) > offset {
+		_, _ = decoding.UnmarshalFirst(c.Body[offset:], &millis)
+	}
+	return millis
+}
+
+// WithTime returns the command with other values for Meta.Time and Meta.StateTime.
+func (c Command) WithTime(millis, stateTime int64) (Command, error) {
+	var body struct {
+		_    struct{} `cbor:",toarray"`
+		Meta Meta
+		Args cbor.RawMessage
+	}
+	if err := decoding.Unmarshal(c.Body, &body); err != nil {
+		return Command{}, fmt.Errorf("%w: %T", ErrUndecodable, err)
+	}
+	body.Meta.Time, body.Meta.StateTime = millis, stateTime
+	var buf bytes.Buffer
+	encode(&buf, &body)
+	if buf.Len() > MaxBody {
+		return Command{}, ErrTooLarge
+	}
+	c.Body = buf.Bytes()
+	return c, body.Meta.check()
+}
