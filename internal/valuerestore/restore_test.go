@@ -149,6 +149,10 @@ func TestHistoryWithAGap(t *testing.T) {
 		if got := k.call("GetSecretValue", "GetParameterHistory", ""); !strings.Contains(got, "value-3") || strings.Contains(got, "value-1") != (k.api == "ssm") {
 			k.t.Errorf("got %s", got)
 		}
+		move := fmt.Sprintf(`{"from":%q,"to":%q}`, testkit.OtherARN(k.key), testkit.OtherARN(k.NewKeyOf(k.t, testkit.Other)))
+		if a := k.Admin(k.t, testkit.Other, "MoveParameters", move); k.api == "ssm" && fmt.Sprint(a.Body["moved"]) != "2" {
+			k.t.Errorf("want both versions moved to another key, got %s, %v", a.Raw, a.Refusal)
+		}
 		k.restore(steps[1], true, "")
 	})
 }

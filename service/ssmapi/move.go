@@ -34,7 +34,7 @@ func moveParameters(ctx context.Context, p *valuemove.Page) {
 }
 
 func moveParameter(ctx context.Context, p *valuemove.Page, parameter *fsm.Parameter) {
-	for number := parameter.Oldest; number <= parameter.Latest; number++ {
+	for _, number := range parameter.Versions() {
 		v, ok := p.View.ParameterVersion(parameter, number)
 		if ok && p.Visit(v.Path, uint64(number)) && v.KeyARN == p.From && p.Stale(kmsCiphertext(v)) {
 			p.Try(v.ARN(), func() (int, error) { return moveVersion(ctx, p, *v) })
