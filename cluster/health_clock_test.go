@@ -181,3 +181,19 @@ func TestSingleNodeWaitsForItsClock(t *testing.T) {
 		}
 	})
 }
+
+func TestCertificateFromTheFutureIsRenewed(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		var clock steppedClock
+		c := newCluster(t, 1, func(_ int, cfg *cluster.Config) {
+			cfg.Clock = &clock
+			cfg.SetRenewEvery(time.Second)
+		})
+		c.serving()
+		isAhead := func() bool { return time.Until(c.nodes[0].Status().CertificateEnds) > year }
+		clock.ahead.Store(int64(3 * year))
+		until(t, "a certificate from the future", isAhead)
+		clock.ahead.Store(0)
+		until(t, "a current certificate", func() bool { return !isAhead() })
+	})
+}

@@ -287,6 +287,8 @@ func TestRefusedJoins(t *testing.T) {
 		another := strings.Split(c.token(nil), ".")
 		yesterday := time.Now().Add(-2 * time.Hour).UnixMilli()
 		expired := c.token(func(j *fsm.JoinToken) { j.Created, j.Expires = yesterday, yesterday+1000 })
+		nextYear := time.Now().Add(year).UnixMilli()
+		ahead := c.token(func(j *fsm.JoinToken) { j.Created, j.Expires = nextYear, nextYear+1000 })
 		elsewhere := c.token(func(j *fsm.JoinToken) { j.CIDRs = []string{"192.0.2.0/24", "2001:db8::/32"} })
 		for _, tt := range []struct {
 			name, token string
@@ -299,6 +301,7 @@ func TestRefusedJoins(t *testing.T) {
 			{"unknown", trust.NewToken(pinOf(t, good)).Text(), nil, kms.CodeTokenInvalid},
 			{"forged secret", strings.Join([]string{parts[0], parts[1], parts[2], another[3]}, "."), nil, kms.CodeTokenInvalid},
 			{"expired", expired, nil, kms.CodeTokenInvalid},
+			{"from a clock that was ahead", ahead, nil, kms.CodeTokenInvalid},
 			{"used up", used, nil, kms.CodeTokenInvalid},
 			{"from another network", elsewhere, nil, kms.CodeTokenInvalid},
 		} {

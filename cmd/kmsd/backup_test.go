@@ -70,7 +70,7 @@ func TestConfigCheckOfBackupDir(t *testing.T) {
 }
 
 // A follower retains its newest backup while it knows of no other, and removes it soon after it
-// learns of one.
+// learns of three.
 func TestFollowerRemovesSupersededBackup(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -93,7 +93,8 @@ func TestFollowerRemovesSupersededBackup(t *testing.T) {
 			t.Fatalf("the cluster's only backup: %v", err)
 		}
 		leader.stop()
-		leader.serve("--backup-dir", t.TempDir())
+		leader.serve("--backup-dir", t.TempDir(), "--backup-every", "1m")
+		time.Sleep(2 * time.Minute)
 		until(t, "the old backup to be removed", func() bool {
 			_, err := os.Stat(old)
 			return os.IsNotExist(err)

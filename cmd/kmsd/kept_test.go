@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/crypto/seal"
+	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/test/kept"
 )
@@ -185,7 +186,7 @@ func TestKeptDirectories(t *testing.T) {
 
 // TestKeptDirectoriesYearsLater opens the same directories after the nodes were off for three
 // years. Their certificates expired long ago, but they must find each other and renew them.
-// Everything that had an expiration date is gone, and everything else still works.
+// After kmsd resume, everything that had an expiration date is gone, and everything else still works.
 func TestKeptDirectoriesYearsLater(t *testing.T) {
 	t.Parallel()
 	forArchives(t, kept.Archives(t), func(t *testing.T, name string) {
@@ -198,12 +199,41 @@ func TestKeptDirectoriesYearsLater(t *testing.T) {
 			}
 			return true
 		})
+		k.operate("resume", "DeleteKey")
 		if len(k.Nodes) > 1 { // a single node waits ten minutes before it trusts its clock
 			k.awaitKeyDeletion()
 		}
 		k.wantAnswers(k.kept.Uses, false)
 		k.wantObjects()
 	})
+}
+
+// TestKeptTimeIsRepaired opens a directory that 6c52dfa wrote at what is now a future time.
+func TestKeptTimeIsRepaired(t *testing.T) {
+	t.Parallel()
+	forArchives(t, []string{"6c52dfa-cluster"}, func(t *testing.T, name string) {
+		k := openKept(t, name, func(made time.Time) time.Time { return made.Add(-30 * time.Minute) })
+		member := k.Nodes[0].Cluster()
+		until(t, "the newest cluster version", func() bool { return member.Status().ClusterVersion == fsm.NewestVersion })
+		k.operate("repair-time", "DeleteKey")
+		if c := member.Clocks(); c.State.After(c.Wall) {
+			t.Errorf("after the repair: %+v", c)
+		}
+		k.wantAnswers(k.kept.Uses, false)
+		k.wantObjects()
+	})
+}
+
+// operate runs a command on the first node's admin socket. Its preview must contain a text.
+func (k *keptCluster) operate(command, preview string) {
+	k.t.Helper()
+	n := &testNode{machine: k.machine, data: k.kept.Nodes[0].Data}
+	if got := n.ask(command); got.code == 0 || !strings.Contains(got.err, preview) {
+		k.t.Fatalf("the preview of %s: %+v", command, got)
+	}
+	if got := n.ask(command, "--yes"); got.code != 0 {
+		k.t.Fatalf("%s: %+v", command, got)
+	}
 }
 
 // awaitKeyDeletion waits until the key that was pending deletion has been deleted.

@@ -81,6 +81,18 @@ func TestDatesChangeTheState(t *testing.T) {
 	c.want(refused, encryptBlock(id))
 }
 
+func TestJumpOfTheClockIsNotStoredAsAState(t *testing.T) {
+	t.Parallel()
+	c := start(t).client("db")
+	id := c.create(attribute(kmip.AttributeNameActivationDate, c.Now()), attribute(kmip.AttributeNameDeactivationDate, c.Now().AddDate(0, 0, 2)))
+	c.Advance(72 * time.Hour)
+	c.want(success, get(id))
+	c.want(refused, encryptBlock(id))
+	c.Advance(-72 * time.Hour)
+	c.Apply(t, fsm.RepairTime{To: c.Now().UnixMilli()})
+	c.want(success, encryptBlock(id))
+}
+
 func TestDestroyErasesAndFreesTheName(t *testing.T) {
 	t.Parallel()
 	c := start(t).client("db")

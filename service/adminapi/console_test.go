@@ -37,6 +37,23 @@ func TestConsoleLinkLastsFiveMinutes(t *testing.T) {
 	wantBadLink(t, s, second)
 }
 
+func TestLinksAndSessionsFromTheFuture(t *testing.T) {
+	t.Parallel()
+	s := testkit.Start(t)
+	s.Advance(48 * time.Hour)
+	link := newLink(t, s, testkit.Root)
+	who, _ := signIn(t, s, testkit.Root)
+	s.Advance(-48 * time.Hour)
+	wantBadLink(t, s, link)
+	session, err := s.Service.Open(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if secret, _, _ := session.Secret(who.AccessKey, who.Token); secret.Expires.After(s.Now()) {
+		t.Errorf("the session lasts until %v", secret.Expires)
+	}
+}
+
 func TestConsoleLinksCannotExtendASession(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
