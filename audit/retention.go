@@ -87,7 +87,7 @@ func (l *Log) outdated(files []logFile) (n int) {
 	now, latest := l.cfg.RetentionTime(), time.Time{}
 	for i, f := range files[:max(0, len(files)-untouched+1)] {
 		switch {
-		case f.created.After(l.cfg.Now()) || f.created.Before(latest):
+		case f.created.After(now) && f.created.After(l.cfg.Now()) || f.created.Before(latest):
 		case now.Sub(f.created) <= l.cfg.Keep.Age:
 			return n
 		default:

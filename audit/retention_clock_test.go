@@ -16,6 +16,7 @@ func TestRetentionWithWrongClocks(t *testing.T) {
 		"correct":                          {0, []int{50, 40, 20, 10, 0}, 1},
 		"the clock has jumped":             {1000, []int{50, 40, 20, 10, 0}, 1},
 		"named while the clock was behind": {0, []int{50, 9000, 9000, 10, 0}, 0},
+		"the clock is still behind":        {-8000, []int{50, 9000, 9000, 8000}, 0},
 		"named while the clock was ahead":  {0, []int{60, -1000, 40, 10, 0}, 2},
 	} {
 		l := &Log{cfg: Config{

@@ -122,7 +122,7 @@ func (n *Node) Passed(ctx context.Context) (t time.Time, ok bool) {
 	n.mu.Lock()
 	ms, ok := l.lease.Passed(before, n.started, n.reading())
 	n.mu.Unlock()
-	if !ok || l.hasJumped(ms) || n.isBehind(ms) {
+	if !ok || l.hasJumped(ms) || n.isBehind(ms) || n.wasBehind() {
 		return time.Time{}, false
 	}
 	return time.UnixMilli(ms), true

@@ -90,17 +90,22 @@ func (l *leadership) confirmTime(ctx context.Context, wall int64) int64 {
 	return wall
 }
 
-// skew is Node.skew for deciding who should lead. Two clocks have no median, but the later one
-// is then taken for the wrong one, because dates in the future do lasting harm. That does not apply if
-// the earlier one is behind the state's time, or its node could not lead.
+// skew is Node.skew for deciding who should lead. Two clocks have no median. The earliest one that is not
+// behind the state's time then counts as correct, because dates in the future do lasting harm.
 func (l *leadership) skew() time.Duration {
 	if l.n.medianClock.Load() != nil {
 		return l.n.skew()
 	}
-	passed := l.sampleClocks(0).passed()
-	ahead := l.n.clock.Wall().Sub(time.UnixMilli(passed))
-	if ahead <= maxWriteSkew || passed+maxSkew.Milliseconds() < l.n.machine.View().Time() || !l.hasHealthyVoter() {
+	walls := l.sampleClocks(0).walls
+	i, _ := slices.BinarySearch(walls, l.n.machine.View().Time()-maxSkew.Milliseconds())
+	if len(walls) >= minClocks {
+		i = (len(walls) - 1) / 2 // the median, which watchSkew has yet to note
+	}
+	if i == len(walls) || !l.hasHealthyVoter() {
 		return 0
 	}
-	return ahead
+	if skew := l.n.clock.Wall().Sub(time.UnixMilli(walls[i])); skew.Abs() > maxWriteSkew {
+		return skew
+	}
+	return 0
 }

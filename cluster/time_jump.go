@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kmsd/kmsd/cluster/lease"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -63,6 +64,25 @@ func (n *Node) isBehind(wall int64) bool {
 	return n.machine.View().Time()-wall > maxJump && !n.cfg.Host.TrustDates
 }
 
+// wasBehind reports whether fsm.NoteBehind is in effect.
+func (n *Node) wasBehind() bool {
+	meta := n.machine.View().Meta()
+	return meta != nil && meta.BehindSince != 0
+}
+
+// watchBehind records that the clocks are behind, once that has lasted longer than machines need to
+// synchronize them after booting. It returns the last boot time at which they were not.
+func (l *leadership) watchBehind(since time.Duration) time.Duration {
+	now := l.n.reading()
+	if !l.n.isBehind(now.Wall) || !l.sampleClocks(0).agrees(now.Wall) {
+		return now.Boot
+	}
+	if now.Boot-since >= lease.Uptime && !l.n.wasBehind() && l.n.clusterVersion() >= fsm.ClockJumps {
+		_, _ = l.n.proposeInternal(l.ctx, fsm.NoteBehind{}, nil) // the next call tries again
+	}
+	return since
+}
+
 // date limits how far a command advances the state's time: to what a majority of the clocks have
 // passed and, after a large jump, to the running time. Only an operator's ResumeDue crosses such a jump.
 func (l *leadership) date(ctx context.Context, cmd fsm.Command) (fsm.Command, error) {
@@ -79,6 +99,8 @@ func (l *leadership) date(ctx context.Context, cmd fsm.Command) (fsm.Command, er
 	wall = min(asked, max(wall, view.Time()))
 	running, recorded := l.runningTime(wall), view.ClusterVersion() >= fsm.ClockJumps
 	switch jump := wall - running; {
+	case cmd.Type == fsm.TypeResumeDue && needsResume(view, asked-wall):
+		return cmd, errClocksDiffer
 	case jump <= maxIdle || cmd.Type == fsm.TypeResumeDue:
 	case needsResume(view, jump) && recorded:
 		return cmd.WithTime(wall, running)
@@ -117,8 +139,9 @@ func (l *leadership) followJump(ctx context.Context, from, to int64) error {
 // keepTime advances the state's time when nothing else does: at the start of a term, whose first
 // command has no date, and after a jump.
 func (l *leadership) keepTime() {
-	lag, logged := maxSkew.Milliseconds(), false
+	lag, logged, behind := maxSkew.Milliseconds(), false, l.n.clock.Boot()
 	for ok := true; ok; ok = sleep(l.ctx, keepTimeEvery) {
+		behind = l.watchBehind(behind)
 		wall, state := l.n.meta().Time, l.n.machine.View().Time()
 		if wall-state > lag {
 			wall = l.confirmTime(l.ctx, wall)
@@ -149,7 +172,7 @@ type Clocks struct {
 	// Jumped is set while such a jump pauses scheduled tasks. It is also set on a node that has not
 	// received commands for a day.
 	Jumped bool
-	// Behind is set while scheduled tasks are paused because Wall is more than a day behind State.
+	// Behind is set while scheduled tasks are paused because Wall is, or was, more than a day behind State.
 	Behind bool
 }
 
@@ -159,10 +182,11 @@ func (n *Node) Clocks() Clocks {
 	if skew := n.skew(); skew.Abs() > maxSkew {
 		wall = wall.Add(-skew)
 	}
+	is, was := n.isBehind(wall.UnixMilli()), n.wasBehind()
 	return Clocks{
 		Wall: wall.UTC(), State: time.UnixMilli(view.Time()).UTC(),
 		Trusted: time.UnixMilli(min(wall.UnixMilli(), view.Time()+time.Hour.Milliseconds())).UTC(),
-		Behind:  n.isBehind(wall.UnixMilli()),
-		Jumped:  view.Time() > 0 && needsResume(view, wall.UnixMilli()-view.Time()),
+		Behind:  is || was,
+		Jumped:  was && !is || view.Time() > 0 && needsResume(view, wall.UnixMilli()-view.Time()),
 	}
 }

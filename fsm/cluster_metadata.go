@@ -56,6 +56,10 @@ type Cluster struct {
 	DatedAhead int64 `cbor:"17,keyasint,omitempty"`
 	// RegularBackups are the last MinRegularBackups regular backups, oldest first.
 	RegularBackups []RegularBackup `cbor:"18,keyasint,omitempty"`
+	// BehindSince is the log index of NoteBehind, until AcceptTime or RepairTime resets it to 0.
+	BehindSince uint64 `cbor:"19,keyasint,omitempty"`
+	// TimeRepaired is the time that the last RepairTime set.
+	TimeRepaired int64 `cbor:"20,keyasint,omitempty"`
 }
 
 // KeptBackup is an automatic backup. The cluster deletes it once its retention has passed and a

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -54,6 +55,18 @@ func followJump(t *txn, c *FollowJump) (*kms.Error, error) {
 	})
 }
 
+// NoteBehind records that the clocks have been far behind the state's time for a while. Either may be
+// wrong, so it is a jump when the clocks catch up, although the state's time does not show it.
+type NoteBehind struct{}
+
+func (NoteBehind) command() (Type, uint8) { return TypeNoteBehind, 1 }
+
+func (NoteBehind) check() error { return nil }
+
+func noteBehind(t *txn, _ *NoteBehind) (*kms.Error, error) {
+	return t.changeCluster(func(next *Cluster) { next.BehindSince = cmp.Or(next.BehindSince, t.index) })
+}
+
 // AcceptTime replaces ResumeDue from cluster version ClockJumps on. It also confirms that the
 // command's time is correct, so earlier jumps no longer count.
 type AcceptTime struct{}
@@ -64,7 +77,30 @@ func (AcceptTime) check() error { return nil }
 
 func acceptTime(t *txn, _ *AcceptTime) (*kms.Error, error) {
 	t.postponeOnce(t.time - t.state.time)
-	return t.changeCluster(func(next *Cluster) { next.Suspended, next.JumpsUntil = 0, 0 })
+	return t.changeCluster(func(next *Cluster) {
+		if t.meta.Time+day < t.time { // the clocks are still behind
+			next.Suspended = 0
+			return
+		}
+		if next.BehindSince != 0 {
+			t.restartDeletions(next.BehindSince)
+		}
+		next.Suspended, next.JumpsUntil, next.BehindSince = 0, 0, 0
+	})
+}
+
+// restartDeletions gives their whole waiting period to the deletions that were scheduled after a log
+// index. The state's time stood still then, so their dates are too early.
+func (t *txn) restartDeletions(after uint64) {
+	rewrite(t, tableKeys, func(k *Key) bool {
+		k.DeletionDate = max(k.DeletionDate, t.now+int64(k.PendingWindow)*day)
+		return k.State == kms.PendingDeletion && k.ModIndex > after
+	})
+	rewrite(t, tableSecrets, func(s *Secret) bool {
+		restart := s.Deleted != 0 && s.ModIndex > after
+		s.Deleted, s.DeletionDate = t.now, t.now+s.DeletionDate-s.Deleted
+		return restart
+	})
 }
 
 // changeCluster writes a changed copy of the cluster's record.

@@ -9,7 +9,7 @@ import (
 )
 
 var timeGoldens = []fsm.Args{
-	fsm.FollowJump{From: start}, fsm.AcceptTime{}, fsm.RepairTime{To: start},
+	fsm.FollowJump{From: start}, fsm.AcceptTime{}, fsm.NoteBehind{}, fsm.RepairTime{To: start},
 	fsm.RecordCoverage{Backup: fsm.BackupMark{Made: start, Index: 7}, Keep: day, RegularBy: "node-a"},
 }
 

@@ -148,6 +148,7 @@ const (
 
 	TypeFollowJump Type = 190
 	TypeRepairTime Type = 191
+	TypeNoteBehind Type = 192
 
 	TypeAgreeToResetKeyPolicy Type = 210
 	TypeResetKeyPolicy        Type = 211

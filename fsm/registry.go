@@ -284,6 +284,7 @@ var commands = func() *registry {
 	register(r, TypeFollowJump, 1, followJump)
 	register(r, TypeResumeDue, 2, acceptTime)
 	register(r, TypeRepairTime, 1, repairTime)
+	register(r, TypeNoteBehind, 1, noteBehind)
 	register(r, TypeRecordCoverage, 2, recordCoverage)
 	register(r, TypeAgreeToResetKeyPolicy, 1, agreeToResetKeyPolicy)
 	register(r, TypeResetKeyPolicy, 1, resetKeyPolicy)

@@ -38,7 +38,7 @@ func (r *Request) Delegate() ([]byte, error) {
 // principal returns the caller, and reports whether it still exists in an active account.
 func (d *delegation) principal(view *fsm.View) (kms.Principal, bool) {
 	t := d.Caller
-	t.Epoch = view.Meta().SessionEpoch()
+	t.Epoch, t.TimeRepaired = view.Meta().SessionEpoch(), view.Meta().TimeRepaired
 	p, active := t.principal(view)
 	if t.Issued == 0 {
 		p.Session = nil

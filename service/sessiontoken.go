@@ -44,6 +44,8 @@ type Token struct {
 	SourceIdentity string           `cbor:"13,keyasint,omitempty"`
 	// Epoch is fsm.Cluster.SessionEpoch. A restore or a revocation of all sessions changes it.
 	Epoch uint64 `cbor:"14,keyasint,omitempty"`
+	// TimeRepaired is fsm.Cluster.TimeRepaired when the token was issued.
+	TimeRepaired int64 `cbor:"21,keyasint,omitempty"`
 	// From lists the other accounts whose principals assumed roles in the chain that led to this
 	// session. The session becomes invalid when any of them is closed.
 	From []string `cbor:"15,keyasint,omitempty"`
@@ -128,11 +130,17 @@ func (r *Request) Token() (*Token, error) {
 	return r.service.openToken(r.Principal.AccessKeyID, r.SessionToken)
 }
 
+// isFromRepairedTime reports whether the token was issued at a time that a repair has since undone. It
+// would otherwise become valid when that time arrives, and escape a revocation by aws:TokenIssueTime.
+func (t *Token) isFromRepairedTime(meta *fsm.Cluster) bool {
+	return t.TimeRepaired != meta.TimeRepaired && t.Issued > meta.TimeRepaired
+}
+
 // principal returns the principal that the token authenticates, and reports whether the
 // token is valid. That requires that the accounts, the role or user, and the access key that
 // requested it still exist, and that the epoch has not changed since.
 func (t *Token) principal(view *fsm.View) (kms.Principal, bool) {
-	if meta := view.Meta(); meta == nil || meta.SessionEpoch() != t.Epoch {
+	if meta := view.Meta(); meta == nil || meta.SessionEpoch() != t.Epoch || t.isFromRepairedTime(meta) {
 		return kms.Principal{}, false
 	}
 	p := kms.Principal{Type: t.Type, Account: t.Account, AccessKeyID: t.AccessKeyID, UniqueID: t.Subject}

@@ -220,18 +220,16 @@ func TestKeptTimeIsRepaired(t *testing.T) {
 			t.Errorf("after the repair: %+v", c)
 		}
 		k.wantAnswers(k.kept.Uses, false)
-		k.wantObjects()
 	})
 }
 
-// operate runs a command on the first node's admin socket. Its preview must contain a text.
+// operate runs a command that asks for confirmation. Its preview must contain a text.
 func (k *keptCluster) operate(command, preview string) {
 	k.t.Helper()
-	n := &testNode{machine: k.machine, data: k.kept.Nodes[0].Data}
-	if got := n.ask(command); got.code == 0 || !strings.Contains(got.err, preview) {
+	if got := k.command(0, command); got.code == 0 || !strings.Contains(got.err, preview) {
 		k.t.Fatalf("the preview of %s: %+v", command, got)
 	}
-	if got := n.ask(command, "--yes"); got.code != 0 {
+	if got := k.command(0, command, "--yes"); got.code != 0 {
 		k.t.Fatalf("%s: %+v", command, got)
 	}
 }

@@ -153,6 +153,9 @@ func heldByBackups(destroyed *fsm.Erasure, meta *fsm.Cluster, every time.Duratio
 	if destroyed == nil || newest == nil {
 		return nil
 	}
+	if meta.ClusterVersion < fsm.ClockJumps { // nodes do not know of each other's regular backups
+		return &admin.DestroyedInBackups{}
+	}
 	// The last backup that contains the secret is either the newest one, or one made before the
 	// secret was destroyed.
 	made := destroyed.Time

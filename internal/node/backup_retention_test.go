@@ -24,6 +24,7 @@ func TestHeldByBackups(t *testing.T) {
 	// newest describes daily backups, whose log indexes are 10 apart.
 	newest := func(made time.Time, index uint64) *fsm.Cluster {
 		c := &fsm.Cluster{KeptBackup: &fsm.KeptBackup{Made: made.UnixMilli(), Keep: (30 * 24 * time.Hour).Milliseconds(), Index: index}}
+		c.ClusterVersion = fsm.NewestVersion
 		for ago := 2; ago >= 0; ago-- {
 			mark := fsm.BackupMark{Made: made.AddDate(0, 0, -ago).UnixMilli(), Index: index - uint64(10*ago)}
 			c.RegularBackups = append(c.RegularBackups, fsm.RegularBackup{Backup: mark})

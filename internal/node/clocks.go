@@ -46,7 +46,7 @@ func (n *Node) registerClockMetrics(registry prometheus.Registerer) {
 				return 0
 			}
 			c := n.cluster.Clocks()
-			return c.Wall.Sub(c.State).Seconds()
+			return max(c.Wall.Sub(c.State), time.Second).Seconds() // the clocks may have jumped to the state's time
 		}),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "kmsd_cluster_time_ahead_seconds", Help: "How far the cluster's time, or the dates of its records, are ahead of the members' clocks.",

@@ -161,9 +161,8 @@ func TestOneWrongClockAtAColdStart(t *testing.T) {
 			c.Start(right)
 			c.NewKey(right)
 			c.wantTrueTime()
-			if skew > 0 {
-				c.scheduleDeletion()()
-			}
+			c.Until("the correct clock leads", func() bool { return c.Leader() == right })
+			c.scheduleDeletion()()
 			c.Nodes[wrong].Clock.SetSkew(0)
 			c.Start(late)
 			c.want(4, true, "")
@@ -241,6 +240,20 @@ func TestClocksBehindShortenNoWindow(t *testing.T) {
 		c.must("secretsmanager", "RestoreSecret", obj{"SecretId": "deleted"})
 		c.must("secretsmanager", "DeleteSecret", obj{"SecretId": "deleted"})
 		c.restart(threeYears)
+		c.want(4, true, "")
+	})
+}
+
+func TestClocksBehindForDays(t *testing.T) {
+	runDated(t, testcluster.Options{Size: 1}, func(t *testing.T, c *datedCluster) {
+		c.restart(-threeYears)
+		c.want(4, true, "kmsd repair-time")
+		time.Sleep(time.Minute)
+		c.must("kms", "CancelKeyDeletion", obj{"KeyId": c.deleted})
+		c.must("kms", "ScheduleKeyDeletion", obj{"KeyId": c.deleted, "PendingWindowInDays": 7})
+		c.restart(threeYears)
+		c.want(4, true, "kmsd resume")
+		elapse(t, c.Cluster, 8*day) // for which the clocks had been behind when the deletion was scheduled
 		c.want(4, true, "")
 	})
 }

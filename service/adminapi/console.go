@@ -88,6 +88,7 @@ func callerToken(r *service.Request) (*service.Token, error) {
 	return &service.Token{
 		Type: p.Type, Account: p.Account, Subject: p.UniqueID, By: p.AccessKeyID, StandsIn: true,
 		Issued: r.Now, Expires: r.Now + sessionLifetime.Milliseconds(), Epoch: r.View.Meta().SessionEpoch(),
+		TimeRepaired: r.View.Meta().TimeRepaired,
 	}, nil
 }
 

@@ -40,6 +40,7 @@ func TestConsoleLinkLastsFiveMinutes(t *testing.T) {
 func TestLinksAndSessionsFromTheFuture(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
+	before, _ := signIn(t, s, testkit.Root)
 	s.Advance(48 * time.Hour)
 	link := newLink(t, s, testkit.Root)
 	who, _ := signIn(t, s, testkit.Root)
@@ -52,6 +53,11 @@ func TestLinksAndSessionsFromTheFuture(t *testing.T) {
 	if secret, _, _ := session.Secret(who.AccessKey, who.Token); secret.Expires.After(s.Now()) {
 		t.Errorf("the session lasts until %v", secret.Expires)
 	}
+	wantOK(t, s.Admin(t, testkit.Root, "RepairTime", `{}`))
+	s.Advance(time.Minute)
+	after, _ := signIn(t, s, testkit.Root)
+	derived, _ := signIn(t, s, before)
+	wantSame(t, []bool{s.Known(t, before), s.Known(t, after), s.Known(t, derived), s.Known(t, who)}, []bool{true, true, true, false})
 }
 
 func TestConsoleLinksCannotExtendASession(t *testing.T) {

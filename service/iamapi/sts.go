@@ -398,7 +398,10 @@ func userSeconds(p *kms.Principal, sent *int) int {
 // newToken returns a token with a new access key, for the caller to complete.
 func (a *api) newToken(r *service.Request, seconds int) *service.Token {
 	id, secret := service.NewAccessKey("ASIA")
-	return &service.Token{AccessKeyID: id, Secret: secret, Issued: r.Now, Expires: r.Now + int64(seconds)*1000, Epoch: r.View.Meta().SessionEpoch()}
+	return &service.Token{
+		AccessKeyID: id, Secret: secret, Issued: r.Now, Expires: r.Now + int64(seconds)*1000,
+		Epoch: r.View.Meta().SessionEpoch(), TimeRepaired: r.View.Meta().TimeRepaired,
+	}
 }
 
 // issued holds new temporary credentials.

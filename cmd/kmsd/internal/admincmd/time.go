@@ -47,8 +47,8 @@ func (c *Resume) Run(ctx context.Context, std *cli.Streams) error {
 
 func describeSuspended(s *admin.Suspended) string {
 	var lines []string
-	if s.ClockJump {
-		lines = append(lines, "The clocks have jumped to "+s.ClockTime.Format(time.RFC3339)+". If that is not the time, correct them instead.")
+	if !s.ClockTime.IsZero() {
+		lines = append(lines, "The clocks show "+s.ClockTime.Format(time.RFC3339)+". If that is not the time, correct them instead.")
 	}
 	if len(s.Overdue)+len(s.OverdueValues) == 0 {
 		lines = append(lines, "Nothing is overdue.")

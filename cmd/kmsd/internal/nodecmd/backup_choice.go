@@ -136,7 +136,8 @@ func (c *backupChoice) readHeaders(ctx context.Context, stored []storedBackup) (
 func (c *backupChoice) openNewest(ctx context.Context, candidates []candidate) error {
 	done := map[string]bool{}
 	for _, next := range candidates {
-		if done[next.series()] {
+		series := next.header.ClusterID + next.series()
+		if done[series] {
 			continue
 		}
 		b, err := c.open(ctx, next.storedBackup)
@@ -154,7 +155,7 @@ func (c *backupChoice) openNewest(ctx context.Context, candidates []candidate) e
 				c.newest[historyOf(b)], c.best = next, b
 			}
 		}
-		done[next.series()] = true
+		done[series] = true
 	}
 	return nil
 }
