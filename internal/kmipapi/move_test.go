@@ -14,7 +14,11 @@ import (
 // move returns the numbers of changes and of resources left.
 func (k *kit) move(who testkit.Caller, to string) (counts [2]int) {
 	k.t.Helper()
-	for in := (admin.MoveValuesRequest{From: k.key, To: &to}); in.Marker == nil || *in.Marker != ""; {
+	in := admin.MoveValuesRequest{From: k.key}
+	if to != k.key {
+		in.To = &to
+	}
+	for in.Marker == nil || *in.Marker != "" {
 		var out admin.MoveValuesResponse
 		body, _ := json.Marshal(in)
 		if a := k.Admin(k.t, who, "MoveKMIPObjects", string(body)); json.Unmarshal(a.Raw, &out) != nil {

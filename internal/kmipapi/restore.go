@@ -21,9 +21,12 @@ func PrepareRestore(r *service.Request, kept *fsm.KMIPObject, compromised *bool)
 	if !o.restorable() {
 		return nil, validationError("The value at 'value' is not a KMIP object of a backup.")
 	}
-	if last, ok := r.View.KMIPObject(o.Group, o.ID); ok {
+	last, ok := r.View.KMIPObject(o.Group, o.ID)
+	if ok {
 		o.keepRestrictions(objectAt(r, last))
-	} else if compromised == nil && o.hasLifecycle() && o.state() != kmip.StateCompromised {
+	}
+	known := ok && last.ModIndex > r.View.Meta().Restored // a rollback may have erased a compromise
+	if !known && compromised == nil && o.hasLifecycle() && o.state() != kmip.StateCompromised {
 		return nil, errForgotten
 	}
 	if compromised != nil && *compromised && o.hasLifecycle() {

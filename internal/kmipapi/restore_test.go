@@ -26,6 +26,15 @@ func (c *client) backUp(id string) func(compromised *bool) string {
 	}
 }
 
+func (c *client) rollBackTo(backup *fsm.Snapshot) {
+	rollback := fsm.RestoreState{Restore: [16]byte{1}}
+	for records := range backup.Parts() {
+		c.Apply(c.t, fsm.StageState{Restore: rollback.Restore, Part: rollback.Parts, Records: records})
+		rollback.Parts++
+	}
+	c.Apply(c.t, rollback)
+}
+
 func TestRestoreOfAnObject(t *testing.T) {
 	t.Parallel()
 	c := start(t).client("db")
@@ -52,14 +61,23 @@ func TestRestoreOfAForgottenObject(t *testing.T) {
 	t.Parallel()
 	c := start(t).client("db")
 	for compromised, want := range map[bool]kmip.State{true: kmip.StateCompromised, false: kmip.StatePreActive} {
-		backup, rollback := c.Machine.Snapshot(), fsm.RestoreState{Restore: [16]byte{1}}
+		backup := c.Machine.Snapshot()
 		id := c.create()
 		restore := c.backUp(id)
-		for records := range backup.Parts() {
-			c.Apply(t, fsm.StageState{Restore: rollback.Restore, Part: rollback.Parts, Records: records})
-			rollback.Parts++
-		}
-		c.Apply(t, rollback)
+		c.rollBackTo(backup)
 		c.same("the state", []any{restore(nil), restore(&compromised), c.value(id, kmip.AttributeNameState)}, []any{kms.CodeConflict, "", want})
 	}
+}
+
+func TestRestoreAfterARollbackErasedACompromise(t *testing.T) {
+	t.Parallel()
+	c := start(t).client("db")
+	id := c.create()
+	restore := c.backUp(id)
+	c.want(success, destroy(id))
+	backup := c.Machine.Snapshot()
+	c.want(success, compromise(id))
+	c.rollBackTo(backup)
+	c.same("the state", []any{restore(nil), restore(new(true)), c.value(id, kmip.AttributeNameState)},
+		[]any{kms.CodeConflict, "", kmip.StateCompromised})
 }

@@ -93,8 +93,12 @@ func (k *kit) wantReadable(without string) {
 func (k *kit) wantMove(from, to string, wantMoved, wantLeft int) {
 	k.t.Helper()
 	moved, left := 0, map[string]string{}
+	first := admin.MoveValuesRequest{From: from}
+	if to != from {
+		first.To = &to
+	}
 	for _, op := range []string{"MoveSecrets", "MoveParameters"} {
-		for in := (admin.MoveValuesRequest{From: from, To: &to}); in.Marker == nil || *in.Marker != ""; {
+		for in := first; in.Marker == nil || *in.Marker != ""; {
 			k.Advance(time.Second)
 			time.Sleep(time.Second)
 			var out admin.MoveValuesResponse
@@ -254,6 +258,7 @@ func TestBadMoves(t *testing.T) {
 			{testkit.Root, obj{"from": k.old, "to": "alias/missing"}, kms.CodeNotFound},
 			{testkit.Root.In("eu-west-1"), obj{"from": k.old}, kms.CodeNotFound},
 			{testkit.Root, obj{"from": k.old, "to": ""}, kms.CodeValidation},
+			{testkit.Root, obj{"from": k.old, "to": k.NewAlias(k.t, "alias/same", k.old)}, kms.CodeValidation},
 			{testkit.Root, obj{"from": k.old, "marker": "x"}, kms.CodeInvalidMarker},
 		} {
 			k.who = tt.who

@@ -73,6 +73,10 @@ func newPage(r *service.Request, in *admin.MoveValuesRequest) (*Page, error) {
 		}
 	}
 	p.From, p.To = p.Resolve(in.From), p.Resolve(p.ToID)
+	if in.To != nil && p.From == p.To { // success would tell the caller that the key can be deleted
+		return nil, &kms.Error{Code: kms.CodeValidation,
+			Message: "The source and the target are both " + p.To + ". To move the values to its current material, name no target."}
+	}
 	if key, ok := r.View.Key(r.Region, p.To[strings.LastIndexByte(p.To, '/')+1:]); ok {
 		p.Target = key
 	}

@@ -40,7 +40,7 @@ type RotateManagedKeysResponse struct {
 // as in KMS.
 type MoveValuesRequest struct {
 	From string `json:"from"`
-	// To defaults to From. The values then move to that key's current material.
+	// To must be another key. Without it, the values move to the current material of From.
 	To *string `json:"to,omitempty"`
 	// Marker is the NextMarker of the previous page; nil for the first one.
 	Marker *string `json:"marker,omitempty"`
