@@ -2,6 +2,7 @@ package integration_test
 
 import (
 	"os"
+	osuser "os/user"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -14,8 +15,11 @@ func TestFIPSOnlyCreatesNothing(t *testing.T) {
 	f := startOneWith(t, fastBinary)
 	m, identity := f.newMember(), filepath.Join(f.dir, "identity")
 	m.env = []string{fipsOnly, "AWS_ACCESS_KEY_ID=" + f.root.AccessKeyID, "AWS_SECRET_ACCESS_KEY=" + f.root.SecretAccessKey}
+	me, err := osuser.Current()
+	must(t, "finding the user", me, err)
 	for _, args := range [][]string{
 		{"init"},
+		{"setup", "--init", "--nodes", "1", "--no-start", "--user", me.Username, "--unit-dir", m.dir},
 		{"join", "--token", f.token(), f.members[0].cluster},
 		{"kubernetes", "identity", identity},
 		{"rotate-recovery", "--data", f.members[0].data},
