@@ -26,6 +26,7 @@ const (
 //	kmsd-CLUSTER-TIME.backup                      regular, before the cluster had a series
 //
 // Nodes that support only cluster version 5 recognize only the last form, and ignore the others.
+// From cluster version 10, TIME is followed by -or-TIME if the clocks and the state disagreed about it.
 type backupNames struct {
 	prefix string           // common to all clusters with this id
 	series fsm.BackupSeries // zero while the cluster has none
@@ -43,6 +44,8 @@ func backupNamesOf(meta *fsm.Cluster) backupNames {
 type backupEntry struct {
 	series string
 	at     time.Time
+	// orAt is the later time at which the backup may have been made instead, or zero.
+	orAt time.Time
 	// extra is the log index of the state in an extra backup, and 0 for a regular one. It orders
 	// extra backups even if the clocks of successive leaders differ.
 	extra uint64
@@ -53,6 +56,9 @@ func (b backupEntry) isRegular() bool { return b.extra == 0 }
 // name returns the name of a backup's file.
 func (n backupNames) name(b backupEntry) string {
 	name := b.at.Format(backupTime)
+	if !b.orAt.IsZero() {
+		name += "-or-" + b.orAt.Format(backupTime)
+	}
 	if b.series != "" {
 		name = b.series + "-" + name
 	}
@@ -62,7 +68,7 @@ func (n backupNames) name(b backupEntry) string {
 	return n.prefix + name + backupSuffix
 }
 
-var backupNamePattern = regexp.MustCompile(`^kmsd-[^-]+-(?:([0-9a-f]{8})-)?(\d{8}T\d{6}Z)(?:-extra-(\d+))?\.backup$`)
+var backupNamePattern = regexp.MustCompile(`^kmsd-[^-]+-(?:([0-9a-f]{8})-)?(\d{8}T\d{6}Z)(?:-or-(\d{8}T\d{6}Z))?(?:-extra-(\d+))?\.backup$`)
 
 // parse is the inverse of name. ok is false for all other files.
 func (n backupNames) parse(name string) (b backupEntry, ok bool) {
@@ -74,7 +80,8 @@ func (n backupNames) parse(name string) (b backupEntry, ok bool) {
 	b.series = parts[1]
 	b.at, _ = time.Parse(backupTime, parts[2])
 	if b.series != "" {
-		b.extra, _ = strconv.ParseUint(parts[3], 10, 64)
+		b.orAt, _ = time.Parse(backupTime, parts[3])
+		b.extra, _ = strconv.ParseUint(parts[4], 10, 64)
 	}
 	return b, n.name(b) == name
 }

@@ -41,7 +41,7 @@ func (r *backupRound) expired(newest *fsm.KeptBackup) (old []backupEntry, wait t
 			continue
 		}
 		replaced := newest != nil && newest.Made/1000 > b.at.Unix() && r.now.UnixMilli()-newest.Made < r.cfg.Keep.Milliseconds()
-		switch left := r.cfg.Keep - r.now.Sub(b.at); {
+		switch left := r.cfg.Keep - r.age(b); {
 		case r.paused, first && !replaced:
 		case newest != nil && newest.Made/1000 == b.at.Unix(): // the newest, named by a clock that was behind
 		case left > 0:
@@ -52,6 +52,23 @@ func (r *backupRound) expired(newest *fsm.KeptBackup) (old []backupEntry, wait t
 		first = false
 	}
 	return old, wait
+}
+
+// otherTime returns a new backup's orAt. During a jump, or with clocks that are behind, nobody knows yet
+// which time is right, and the earlier one alone could make the backup expire as soon as that is settled.
+func (r *backupRound) otherTime() time.Time {
+	if r.latest.Sub(r.now) < maxBackupClockSkew || r.state.View().ClusterVersion() < fsm.ClockJumps {
+		return time.Time{}
+	}
+	return r.latest
+}
+
+// age returns how old a backup is at least. An orAt in the future has turned out to be wrong.
+func (r *backupRound) age(b backupEntry) time.Duration {
+	if b.orAt.IsZero() || b.orAt.Sub(r.latest) >= maxBackupClockSkew {
+		return r.now.Sub(b.at)
+	}
+	return min(r.now.Sub(b.at), r.latest.Sub(b.orAt))
 }
 
 // inHistory reports whether b is an extra backup of an ancestor of the current state. Only such

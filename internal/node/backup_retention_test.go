@@ -101,6 +101,44 @@ func TestRetentionAcrossAJump(t *testing.T) {
 	})
 }
 
+func TestBackupsOfUncertainDateAreRetained(t *testing.T) {
+	t.Parallel()
+	const jump = int64(1000 * 24 * time.Hour)
+	for name, test := range map[string]struct{ during, after int64 }{
+		"the clocks were behind": {-jump, 0},
+		"the clocks were ahead":  {jump, 0},
+		"the jump was right":     {jump, jump},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := backupSettings(t, t.TempDir())
+			c.Backup.Every, c.Backup.Keep = time.Minute, 30*24*time.Hour
+			initCluster(t, c)
+			n := openBackupNode(t, c)
+			n.pass(time.Minute)
+			list := func() []string {
+				files, _ := filepath.Glob(filepath.Join(c.Backup.Dir, "*Z.backup"))
+				return files
+			}
+			accept := func(ahead int64) []string {
+				n.clock.ahead.Store(ahead)
+				n.propose(fsm.AcceptTime{})
+				n.pass(4 * time.Minute)
+				return list()
+			}
+			before := list()
+			n.clock.ahead.Store(test.during)
+			n.pass(2 * time.Minute)
+			made := slices.DeleteFunc(list(), func(file string) bool { return slices.Contains(before, file) })[0]
+			if !slices.Contains(accept(test.after), made) {
+				t.Errorf("%s: %s is deleted at once", name, made)
+			}
+			if slices.Contains(accept(test.after+int64(c.Backup.Keep+time.Hour)), made) {
+				t.Errorf("%s: %s does not expire", name, made)
+			}
+		})
+	}
+}
+
 // A former leader with a directory of its own deletes its backups as the new leader makes others.
 func TestRetentionCountsBackupsOfOtherNodes(t *testing.T) {
 	t.Parallel()

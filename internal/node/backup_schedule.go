@@ -141,7 +141,8 @@ type backupRound struct {
 	names  backupNames
 	node   string // this node's ID
 	now    time.Time
-	paused bool // nothing expires by age
+	latest time.Time // the later of the clocks' time and the state's
+	paused bool      // nothing expires by age
 	// own are this cluster's backups in the store, and foreign are those of other clusters with the
 	// same ID. Both are sorted newest first.
 	own, foreign []backupEntry
@@ -169,7 +170,7 @@ func (n adminNode) backUp(ctx context.Context, leads, extra bool) (name string, 
 	}
 	target.Abandoned = r.abandoned()
 	if regular := r.untilRegular() <= 0; leads && (regular || extra) {
-		made := backupEntry{series: r.names.series.ID, at: r.now}
+		made := backupEntry{series: r.names.series.ID, at: r.now, orAt: r.otherTime()}
 		if !regular {
 			made.extra = r.state.Index()
 		}
@@ -197,6 +198,7 @@ func (n adminNode) beginRound(ctx context.Context) (*backupRound, error) {
 	clocks := n.cluster.Clocks()
 	r := &backupRound{
 		cfg: &n.cfg.Backups, store: store, state: n.cluster.State(), node: n.cluster.ID(), now: clocks.Trusted, paused: clocks.Behind,
+		latest: slices.MaxFunc([]time.Time{clocks.Wall, clocks.State}, time.Time.Compare),
 	}
 	r.names = backupNamesOf(r.state.View().Meta())
 	files, err := store.List(ctx, r.names.prefix)
