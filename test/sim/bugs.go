@@ -3,7 +3,7 @@ package main
 import "slices"
 
 // bugs are the planted bugs. Those marked "past" are faults that kmsd once had.
-var bugs = slices.Concat(consensusBugs, storageBugs, leaseBugs, authorizationBugs, auditBugs)
+var bugs = slices.Concat(consensusBugs, storageBugs, leaseBugs, authorizationBugs, auditBugs, accidentBugs)
 
 // skip returns an edit that leaves a function with a result at its beginning.
 func skip(file, signature, result string) edit {
@@ -52,7 +52,7 @@ var consensusBugs = []bug{
 				"r := n.commitRequest(c.leader, c.term, c.index, c.term); r.PrevLogEntry = 0; " +
 				"n.deliver(to, raft.RPC{Command: r, RespChan: make(chan raft.RPCResponse, 1)}) }; if c, ok := n.commits.next(); ok {"}},
 	{"state-depends-on-map-order",
-		edit{"fsm/store_txn.go", "s.time = t.now", "s.time = t.now; if BUG { for ms := range map[int64]bool{0: true, 1: true} { s.time += ms; break } }"}},
+		edit{"fsm/store_txn.go", "s.time = t.time", "s.time = t.time; if BUG { for ms := range map[int64]bool{0: true, 1: true} { s.time += ms; break } }"}},
 	{"term-not-stored",
 		edit{"cluster/raftstore/db.go", "if string(name) == varVoteTerm {",
 			`if BUG && string(name) == "CurrentTerm" && value > 2 { return nil }; if string(name) == varVoteTerm {`}},
@@ -142,4 +142,33 @@ var auditBugs = []bug{
 	{"request-body-in-record",
 		edit{"service/session.go", "c.Principal = c.caller(c.Principal)",
 			"if BUG { c.Source.UserAgent = string(c.Body) }; c.Principal = c.caller(c.Principal)"}},
+}
+
+// accidentBugs are all faults that kmsd once had.
+var accidentBugs = []bug{
+	{"one-clock-moves-the-time",
+		skip("cluster/time_confirm.go", "func (l *leadership) confirmTime(ctx context.Context, wall int64) int64", "wall")},
+	{"clock-jump-destroys",
+		skip("cluster/time_jump.go", "func needsResume(view *fsm.View, jump int64) bool", "false")},
+	{"time-not-repaired",
+		edit{"service/adminapi/time.go", "return fsm.RepairTime{", "if BUG { return fsm.AcceptTime{}, out, err }; return fsm.RepairTime{"}},
+	{"backups-expire-by-wall-clock",
+		edit{"internal/node/backup_schedule.go", "clocks := n.cluster.Clocks()", "clocks := n.cluster.Clocks(); if BUG { clocks.Trusted = clocks.Wall }"}},
+	{"audit-files-expire-by-wall-clock",
+		skip("internal/node/clocks.go", "func (n *Node) retentionTime() time.Time", "time.Now()")},
+	{"backup-named-by-wrong-clock",
+		skip("internal/node/backup_retention.go", "func (r *backupRound) otherTime() time.Time", "time.Time{}")},
+	{"last-backups-expire",
+		skip("internal/node/backup_retention.go",
+			"func (r *backupRound) withoutNewest(ctx context.Context, old []backupEntry) ([]backupEntry, error)", "old, nil")},
+	{"nearly-full-leader-stays",
+		edit{"cluster/health_fitness.go", "if len(better) == 0 ||", "if BUG && l.n.unhealthy.Load() == nil && l.n.healthError() != nil || len(better) == 0 ||"}},
+	{"members-dialed-by-name-only",
+		skip("cluster/peernet/route.go", "func (p *Port) addresses(nodeID string) []string", "p.cfg.Resolve(nodeID)")},
+	{"members-dialed-by-name-only",
+		edit{"cluster/write_leadertransfer.go", "if 2*(1+len(reached)) >", "if BUG || 2*(1+len(reached)) >"}},
+	{"damaged-raft-log-opened",
+		edit{"cluster/raftstore/bolt_check.go", "boltcheck.Walk(f, info.Size(), c.visit)", "boltcheck.Walk(f, info.Size(), c.visit); if BUG { return c, nil }"}},
+	{"damaged-audit-line-stops-node",
+		edit{"audit/mirror.go", "return l.resumeAfterBreak(broken)", "if BUG { return p, err }; return l.resumeAfterBreak(broken)"}},
 }

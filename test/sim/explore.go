@@ -21,11 +21,15 @@ type totals struct {
 	virtual, cpu             time.Duration
 	leaderChanges, unchecked int
 	faults, actions, calls   map[string]int
+	destroyed                map[string]int
 }
 
 // explore runs the fixed seeds, or else consecutive ones until the time is over or one fails. It prints a report.
 func (s *simulator) explore(ctx context.Context) error {
-	t := &totals{next: *firstSeed, left: fixedSeeds(), faults: map[string]int{}, actions: map[string]int{}, calls: map[string]int{}}
+	t := &totals{
+		next: *firstSeed, left: fixedSeeds(),
+		faults: map[string]int{}, actions: map[string]int{}, calls: map[string]int{}, destroyed: map[string]int{},
+	}
 	deadline := time.Now().Add(*duration)
 	err := inParallel(func() (more bool, err error) {
 		seed, ok := t.take()
@@ -126,6 +130,7 @@ func (t *totals) add(o *outcome) {
 	addCounts(t.faults, o.Faults)
 	addCounts(t.actions, o.Actions)
 	addCounts(t.calls, o.Calls)
+	addCounts(t.destroyed, o.Destroyed)
 }
 
 func addCounts(sum, counts map[string]int) {
@@ -138,6 +143,7 @@ func (t *totals) print() {
 	printCounts("Faults", t.faults)
 	printCounts("Operator's actions", t.actions)
 	printCounts("Clients' calls", t.calls)
+	printCounts("Destroyed on schedule", t.destroyed)
 	fmt.Printf("\n%d seeds (%d ran twice): %v of virtual time, %v of CPU time, %d leader changes\n",
 		t.seeds, t.repeated, t.virtual.Round(time.Second), t.cpu.Round(time.Second), t.leaderChanges)
 	if cpu := t.cpu.Seconds(); cpu > 0 {

@@ -5,6 +5,7 @@
 //	go run ./test/sim -time 10m     # seeds from 1 on, for ten minutes
 //	go run ./test/sim -fixed        # the same seeds on every machine
 //	go run ./test/sim -seed 17      # one seed, with its timeline
+//	go run ./test/sim -churn        # check that memory and disk level off
 //	go run ./test/sim -bugs all     # check that every planted bug is found
 package main
 
@@ -33,6 +34,8 @@ var (
 	profile = flag.String("cpuprofile", "", "with -seed: write a CPU profile to this `file`")
 	keep    = flag.Bool("keep", false, "with -seed: keep the nodes' files")
 
+	churn = flag.Bool("churn", false, "check that memory and disk level off over two months of steady churn")
+
 	bugNames = flag.String("bugs", "", "search for these planted bugs, separated by commas, or for `all`")
 )
 
@@ -60,7 +63,7 @@ func run(ctx context.Context) error {
 	}
 	defer sim.close()
 	switch {
-	case *oneSeed != 0:
+	case *oneSeed != 0 || *churn:
 		return sim.showSeed(ctx, job{seed: *oneSeed, bug: *bugNames})
 	case len(bugs) > 0:
 		return sim.findBugs(ctx, bugs)

@@ -20,6 +20,7 @@ const bugVariable = "KMSD_SIM_BUG"
 const bugBudget = 300
 
 // A bug is a deliberate mistake in the product's source. It exists only in the simulator's overlay.
+// Consecutive bugs with the same name are one bug with several edits.
 type bug struct {
 	name string
 	edit
@@ -46,6 +47,7 @@ func selectBugs(list string) ([]string, error) {
 	for _, b := range bugs {
 		all = append(all, b.name)
 	}
+	all = slices.Compact(all)
 	if list == "all" {
 		return all, nil
 	}

@@ -77,7 +77,7 @@ func (s *simulator) run(ctx context.Context, j job) (*outcome, error) {
 }
 
 func (s *simulator) command(ctx context.Context, j job, dir string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, s.program, "-seed", strconv.FormatUint(j.seed, 10))
+	cmd := exec.CommandContext(ctx, s.program, "-seed", strconv.FormatUint(j.seed, 10), "-churn="+strconv.FormatBool(*churn))
 	if *profile != "" {
 		path, _ := filepath.Abs(*profile)
 		cmd.Args = append(cmd.Args, "-cpuprofile", path)

@@ -27,6 +27,7 @@ func (o *Overlay) Runtime(goroot, module string) error {
 	o.editMaps(src)
 	o.editTime(src)
 	o.editFiles(src)
+	o.editNames(src)
 	o.editSpeed(src)
 	if err := o.Err(); err != nil {
 		return fmt.Errorf("the simulator's changes do not fit this release of Go; update test/sim/overlay:\n%w", err)
@@ -112,6 +113,13 @@ func (o *Overlay) editFiles(src string) {
 	o.After(src+"syscall/syscall_linux.go", "func Syscall(trap, a1, a2, a3 uintptr) (r1, r2 uintptr, err Errno) {",
 		"if trap == SYS_FLOCK { return }")
 	o.Replace(src+"os/stat_linux.go", "time.Unix(fs.sys.Mtim.Unix())", "time.Unix(0, syscall.SimModTime())")
+}
+
+// editNames passes the lookups of IP addresses to a hook.
+func (o *Overlay) editNames(src string) {
+	o.addFile(src+"net/sim.go", "net.go")
+	o.After(src+"net/lookup.go", "func (r *Resolver) lookupIPAddr(ctx context.Context, network, host string) ([]IPAddr, error) {",
+		"return simLookup(ctx, host)")
 }
 
 // editSpeed removes work that no check depends on: page faults, and most of the arithmetic in a TLS

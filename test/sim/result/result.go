@@ -18,6 +18,8 @@ type Result struct {
 	// Faults, Actions and Calls count the injected faults, the operator's actions and the outcomes of
 	// the clients' calls, by kind.
 	Faults, Actions, Calls map[string]int
+	// Destroyed counts what the cluster has destroyed on schedule, by kind.
+	Destroyed map[string]int
 }
 
 // Each line of the timeline has the virtual time in seconds, one of these words, and a text.

@@ -68,7 +68,7 @@ type records struct {
 // checkAuditLogs verifies the chains, and looks for the records of all answered calls. Each of the keys
 // must have the record of its creation, even if that call was never answered.
 func (w *world) checkAuditLogs(keys []string) {
-	all := records{requestIDs: map[string]bool{}}
+	all := w.records
 	for _, m := range w.machines {
 		if _, err := os.Stat(m.auditDir()); err != nil && !slices.Contains(w.members, m) {
 			continue // its node never started
@@ -92,14 +92,19 @@ func (w *world) checkAuditLogs(keys []string) {
 }
 
 // verifyChains verifies a member's log, and its copies of the other members' logs. A former member may
-// have had no chance to repair its log after a power failure.
+// have had no chance to repair its log after a power failure, and a flipped bit stays as evidence.
 func (w *world) verifyChains(m *machine) {
 	if !slices.Contains(w.members, m) {
 		return
 	}
-	dirs := []string{m.auditDir()}
+	var dirs []string
+	if !m.isDamaged(ownAuditFiles) {
+		dirs = append(dirs, m.auditDir())
+	}
 	for _, other := range w.others(m) {
-		dirs = append(dirs, m.copyDir(other))
+		if !other.isDamaged(ownAuditFiles) && !m.isDamaged("audit/nodes/"+other.id) {
+			dirs = append(dirs, m.copyDir(other))
+		}
 	}
 	for _, dir := range dirs {
 		if _, err := audit.Verify(dir); err != nil {
@@ -113,11 +118,11 @@ func (m *machine) copyDir(of *machine) string { return filepath.Join(m.auditDir(
 // awaitCopies waits until each member has copied what the other members' logs hold now.
 func (w *world) awaitCopies() {
 	for _, m := range w.members {
-		log, _ := audit.Verify(m.auditDir()) // verifyChains reports errors
+		last, _ := readLog(m.auditDir(), func([]byte) {}) // checkAuditLogs reports errors
 		for _, other := range w.others(m) {
 			w.await(healLimit, "a copy of an audit log is behind", func() error {
-				if copied, err := audit.Verify(other.copyDir(m)); copied.Records < log.Records {
-					return fmt.Errorf("%v has %d of the %d records of %v (error: %w)", other, copied.Records, log.Records, m, err)
+				if copied, err := readLog(other.copyDir(m), func([]byte) {}); copied < last {
+					return fmt.Errorf("%v has %d of the %d records of %v (error: %w)", other, copied, last, m, err)
 				}
 				return nil
 			})
@@ -125,22 +130,38 @@ func (w *world) awaitCopies() {
 	}
 }
 
+// saveRecords reads the machine's log before retention or a flipped bit takes records from it.
+func (m *machine) saveRecords() {
+	if all := m.world.records; all != nil {
+		_ = all.add(m.auditDir()) // checkAuditLogs reports errors and missing records
+	}
+}
+
 func (all *records) add(dir string) error {
-	r := audit.NewReader(dir, 0)
-	defer r.Close()
-	for {
-		line, _, err := r.Next()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
+	_, err := readLog(dir, func(line []byte) {
 		_, rest, _ := bytes.Cut(line, []byte(`"requestID":"`))
 		id, _, _ := bytes.Cut(rest, []byte(`"`))
 		all.requestIDs[string(id)] = true
 		if bytes.Contains(line, []byte(`"eventName":"CreateKey"`)) {
 			all.createKey = append(all.createKey, line...)
+		}
+	})
+	return err
+}
+
+// readLog visits all readable records, and returns the number of the last one. It leaves gaps to verifyChains.
+func readLog(dir string, visit func(line []byte)) (last uint64, err error) {
+	r := audit.NewReader(dir, 0)
+	defer r.Close()
+	for {
+		switch line, seq, err := r.Next(); {
+		case err == nil:
+			last = seq
+			visit(line)
+		case errors.Is(err, io.EOF):
+			return last, nil
+		case !errors.As(err, new(*audit.GapError)):
+			return last, err
 		}
 	}
 }

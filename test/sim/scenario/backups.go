@@ -65,7 +65,7 @@ func rollBackCluster(o *operator) func() {
 	return func() {
 		o.clients.ledger.pause()
 		o.retry("rolling back", o.tryRollback)
-		o.retry("resuming", func(c *adminclient.Client) error { return c.ResumeDue(background) })
+		o.resumeWork()
 		o.clients.ledger.resume()
 	}
 }

@@ -34,12 +34,13 @@ type request struct {
 	service, operation string
 	input              object
 	as                 node.Credential // the root user if empty
+	token              string          // of a session
 	about              string          // for the timeline
 	// value, if set, returns what a response says about a register, for the timeline.
 	value func(*response) (string, bool)
 }
 
-// targets are the prefixes of X-Amz-Target. IAM uses the query protocol instead.
+// targets are the prefixes of X-Amz-Target. IAM and STS use the query protocol instead.
 var targets = map[string]string{"kms": "TrentService.", "secretsmanager": "secretsmanager.", "ssm": "AmazonSSM."}
 
 // An outcome classifies an attempt.
@@ -143,8 +144,9 @@ func (c *clients) sign(m *machine, req request, invocation string) *http.Request
 	out.Header = header
 	as := cmp.Or(req.as, c.root)
 	hash := sha256.Sum256(body)
-	credentials := aws.Credentials{AccessKeyID: as.ID, SecretAccessKey: as.Secret}
-	check(signer.SignHTTP(background, credentials, out, hex.EncodeToString(hash[:]), req.service, region, time.Now()))
+	credentials := aws.Credentials{AccessKeyID: as.ID, SecretAccessKey: as.Secret, SessionToken: req.token}
+	now := time.Now().Add(pick(0, m.skew)) // some SDKs adopt the server's time
+	check(signer.SignHTTP(background, credentials, out, hex.EncodeToString(hash[:]), req.service, region, now))
 	return out
 }
 

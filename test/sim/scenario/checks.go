@@ -14,6 +14,7 @@ func (w *world) finalChecks() {
 	w.operator.wait()
 	w.await(settleLimit, "the cluster has not settled", w.checkSettled)
 	w.compareDigests()
+	w.clients.awaitDestruction()
 	time.Sleep(auditSyncLimit)
 	excused := w.clients.excused
 	powerFailureEverywhere(w, nil)
@@ -32,6 +33,7 @@ func (w *world) finalChecks() {
 		m.kill()
 	}
 	w.checkAuditLogs(keys)
+	w.checkAutomaticBackups()
 	w.checkSecrets()
 }
 
@@ -60,19 +62,24 @@ func (c *clients) readAll() {
 	c.pause()
 }
 
-// checkSecrets searches all disks, the nodes' logs and the last backup for secrets.
+// checkSecrets searches all disks, the nodes' logs and the backups for secrets.
 func (w *world) checkSecrets() {
 	for _, m := range w.machines {
 		m.searchDisk()
+	}
+	if w.sharedBackups {
+		w.searchFiles(sharedBackupDir)
 	}
 	w.refuseSecrets(canary.Search("the nodes' logs", w.logs, w.canaries...))
 	w.refuseSecrets(canary.Search("a backup", w.operator.backup.data, w.canaries...))
 }
 
-func (m *machine) searchDisk() {
-	found, _, err := canary.SearchFiles(m.String(), func(string) bool { return true }, m.world.canaries...)
+func (m *machine) searchDisk() { m.world.searchFiles(m.String()) }
+
+func (w *world) searchFiles(dir string) {
+	found, _, err := canary.SearchFiles(dir, func(string) bool { return true }, w.canaries...)
 	check(err)
-	m.world.refuseSecrets(found)
+	w.refuseSecrets(found)
 }
 
 func (w *world) refuseSecrets(found []canary.Finding) {

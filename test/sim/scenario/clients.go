@@ -26,6 +26,7 @@ type clients struct {
 	endpoint  *simnet.Endpoint
 	registers []*register
 	ledger    *ledger
+	expiring  []*expiring
 	receipts  []receipt
 	excused   []period        // in which calls may have lost their audit records
 	heals     []time.Duration // the times at which all members served, since the last expiry of unknown writes
@@ -49,6 +50,7 @@ func newClients(w *world) *clients {
 func (c *clients) start() {
 	c.createRegisters()
 	c.ledger.start()
+	c.addExpiring()
 	go c.repeat(c.writeEvery, func() { c.writeAndRead(pick(c.registers...)) })
 	go c.repeat(readEvery, func() { c.read(pick(c.registers...), c.anyMember()) })
 	go c.repeat(2*c.writeEvery, c.ledger.step)

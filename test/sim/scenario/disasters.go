@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster"
-	"github.com/kmsd/kmsd/internal/adminclient"
 	"github.com/kmsd/kmsd/internal/durable"
 	"github.com/kmsd/kmsd/internal/node"
 )
@@ -23,7 +22,7 @@ func (o *operator) loseMachines(survivor *machine) {
 	for _, m := range lost {
 		m.destroy()
 	}
-	o.lostState = true
+	o.lostState, o.regrowing = true, true
 	o.clients.pause()
 }
 
@@ -34,7 +33,7 @@ func (o *operator) continueWith(m *machine) func() {
 	o.awaitService()
 	o.clients.resume()
 	return func() {
-		o.retry("resuming", func(c *adminclient.Client) error { return c.ResumeDue(background) })
+		o.resumeWork()
 		o.grow()
 	}
 }

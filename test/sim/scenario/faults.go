@@ -23,8 +23,8 @@ var crashes = []fault{kill, powerFailure, crashAtStep, restart, suspend}
 var otherFaults = []fault{
 	crashInElection, crashAtStart, powerFailureEverywhere,
 	isolate, cutOneWay, splitCluster, cutOneLink, loseMessages, delayMessages, hangConnections, resetConnections, reject,
-	slowDisk, slowDisks, hangDisk, fillDisk, failWrite, failSync,
-	jumpClock,
+	slowDisk, slowDisks, hangDisk, fillDisk, nearlyFillDisk, failWrite, failSync,
+	jumpClock, hideName, breakResolver, moveMachine,
 }
 
 // injected counts a fault and adds it to the timeline.
@@ -48,7 +48,7 @@ func (w *world) repair() {
 		if m.disk.Faults != healthyDisk {
 			m.disk.Faults, m.troubled = healthyDisk, time.Now()
 		}
-		m.trap = nil
+		m.trap, m.held = nil, false
 		m.setSkew(0)
 		m.resume()
 	}
@@ -214,6 +214,11 @@ func fillDisk(w *world, m *machine) {
 	m.disk.Faults.Full = true
 }
 
+func nearlyFillDisk(w *world, m *machine) {
+	m.disk.Faults.Free = pick[uint64](8, 31, 200, 900, 1900, 4000) << 20
+	w.injected("nearly full disk", "%v has %d MiB left", m, m.disk.Faults.Free>>20)
+}
+
 func failWrite(w *world, m *machine) {
 	w.event("a write of %v will fail soon", m)
 	m.disk.Faults.FailWrite = 1 + rand.N(20)
@@ -227,8 +232,11 @@ func failSync(w *world, m *machine) {
 	}
 }
 
+// maxClockJump limits the errors of clocks outside of accidents.
+const maxClockJump = 2 * time.Hour
+
 func jumpClock(w *world, m *machine) {
-	limit := pick(3*time.Second, 2*time.Minute, 2*time.Hour)
+	limit := pick(3*time.Second, 2*time.Minute, maxClockJump)
 	m.setSkew(between(-limit, limit))
 	w.injected("clock jump", "the wall clock of %v is off by %v", m, m.skew.Round(time.Millisecond))
 }

@@ -122,6 +122,7 @@ func (l *ledger) verify(c ciphertext, r *response) {
 
 // forgetAfter drops what was acknowledged from a time on, because its loss has been announced.
 func (l *ledger) forgetAfter(kept time.Duration, lost func(key string) bool) {
+	l.expiring = slices.DeleteFunc(l.expiring, func(e *expiring) bool { return e.made >= kept })
 	l.keys = slices.DeleteFunc(l.keys, func(k ledgerKey) bool { return k.made >= kept && lost(k.arn) })
 	l.ciphertexts = slices.DeleteFunc(l.ciphertexts, func(c ciphertext) bool { return c.made >= kept && lost(c.key) })
 }

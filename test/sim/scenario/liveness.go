@@ -47,7 +47,7 @@ func (w *world) awaitService() {
 	w.event("all members serve")
 	w.compareDigests()
 	if w.fragile && !w.operator.working && w.checkVoters() == nil {
-		w.fragile = false
+		w.fragile, w.regrowing = false, false
 	}
 }
 
@@ -85,12 +85,8 @@ func (w *world) checkReady() error {
 		return errors.New("it has no members")
 	}
 	for _, m := range w.members {
-		n := m.node()
-		if n == nil {
-			return fmt.Errorf("%v is not running", m)
-		}
-		if err := errors.Join(n.Cluster().Ready(), n.Service().Records()); err != nil && !m.leaving {
-			return fmt.Errorf("%v is not ready: %w", m, err)
+		if err := m.checkReady(); err != nil {
+			return err
 		}
 	}
 	return nil

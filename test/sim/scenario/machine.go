@@ -14,7 +14,6 @@ import (
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/test/sim/simdisk"
-	"github.com/kmsd/kmsd/test/sim/simnet"
 	"github.com/kmsd/kmsd/test/sim/simrt"
 )
 
@@ -45,35 +44,41 @@ type machine struct {
 	leaving, retired bool
 	generation       int       // counts the calls of serve, each of which starts a supervisor
 	downUntil        time.Time // the earliest time for a restart
+	held             bool      // no restart for now
 	// troubled is when the disk or a suspension last gave the node a reason to exit.
 	troubled time.Time
 	// auditSynced is the time up to which a power failure can take no more audit records.
 	auditSynced time.Duration
-	syncFailed  bool // at any time
+	syncFailed  bool     // at any time
+	damaged     []string // the files in which bits were flipped
 }
 
 func (w *world) newMachine() *machine {
 	m := &machine{world: w, host: len(w.machines) + 1, auditSynced: w.now(), seal: watchedSeal{seal.NewMemory(), w}}
 	check(os.Mkdir(m.String(), 0o700))
+	check(os.MkdirAll(m.backupDir(), 0o700))
 	m.boot()
 	w.machines = append(w.machines, m)
 	return m
 }
 
 func (m *machine) String() string          { return fmt.Sprint("node", m.host) }
-func (m *machine) addr(port uint16) string { return simnet.Addr(m.host, port).String() }
+func (m *machine) addr(port uint16) string { return m.world.net.Addr(m.host, port).String() }
 func (m *machine) dataDir() string         { return filepath.Join(m.String(), "data") }
 func (m *machine) auditDir() string        { return filepath.Join(m.String(), "audit") }
 func (m *machine) log() *slog.Logger       { return slog.New(nodeLog{machine: m}) }
 
 func (m *machine) initNode() cluster.InitNode {
-	return cluster.InitNode{DataDir: m.dataDir(), Seal: m.seal, Advertise: m.addr(clusterPort), APIAddress: m.addr(apiPort)}
+	return cluster.InitNode{DataDir: m.dataDir(), Seal: m.seal, Advertise: m.advertised(clusterPort), APIAddress: m.advertised(apiPort)}
 }
 
 // mountDisk starts to simulate the disk. What is in the machine's directory counts as synced.
 func (m *machine) mountDisk() {
 	m.disk = simdisk.New(m.String(), m.world.syncTime)
-	m.disk.Called = func(c simrt.FileCall) { m.step(fileCall, c.Op) }
+	m.disk.Called = func(c simrt.FileCall) {
+		m.step(fileCall, c.Op)
+		m.watchRetention(c)
+	}
 	m.disk.Failed = func(op, file string) {
 		m.troubled = time.Now()
 		m.syncFailed = m.syncFailed || op == "sync"
@@ -94,6 +99,7 @@ func (m *machine) Boot() time.Duration { return time.Duration(float64(time.Since
 func (m *machine) Wall() time.Time { return time.Now().Round(0) }
 
 func (m *machine) setSkew(ahead time.Duration) {
+	m.world.noteClocks()
 	m.skew = ahead
 	if m.process != nil {
 		m.process.SetSkew(ahead)

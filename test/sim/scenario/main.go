@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"runtime"
 	"runtime/pprof"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 
 var (
 	seed    = flag.Uint64("seed", 1, "the seed")
+	churn   = flag.Bool("churn", false, "run steady churn instead of faults")
 	profile = flag.String("cpuprofile", "", "write a CPU profile to this file")
 )
 
@@ -24,12 +26,22 @@ func main() {
 	if *profile != "" {
 		check(pprof.StartCPUProfile(must(os.Create(*profile))))
 	}
+	if *churn {
+		runtime.MemProfileRate = 32 << 10
+	}
 	finished := make(chan *world, 1)
 	go simrt.Run(*seed, time.Date(2030, time.January, 15, 12, 0, 0, 0, time.UTC), func() {
-		newWorld(finished).run()
+		if w := newWorld(finished); *churn {
+			w.runChurn()
+		} else {
+			w.run()
+		}
 	})
 	w := <-finished
 	pprof.StopCPUProfile()
+	if *churn {
+		check(pprof.WriteHeapProfile(must(os.Create("heap.pprof"))))
+	}
 	fmt.Printf("%s\n", must(json.Marshal(w.result)))
 }
 

@@ -41,7 +41,10 @@ func loseAndJoin(o *operator) func() {
 	if !o.mayLoseMember() {
 		return nil
 	}
-	m := o.victim()
+	return o.replace(o.victim())
+}
+
+func (o *operator) replace(m *machine) func() {
 	o.injected("lost machine", "%v", m)
 	m.destroy()
 	return func() {
@@ -110,11 +113,11 @@ func (m *machine) mayCrash(steps int) {
 func (p *process) join(token string) error {
 	m := p.machine
 	cfg := cluster.JoinConfig{
-		DataDir: m.dataDir(), Seal: m.seal, Token: token, Advertise: m.addr(clusterPort), APIAddress: m.addr(apiPort),
+		DataDir: m.dataDir(), Seal: m.seal, Token: token, Advertise: m.advertised(clusterPort), APIAddress: m.advertised(apiPort),
 		Logger: m.log(), Clock: m, Host: p.host(),
 	}
 	for _, member := range m.world.others(m) {
-		cfg.Addrs = append(cfg.Addrs, member.addr(clusterPort))
+		cfg.Addrs = append(cfg.Addrs, member.advertised(clusterPort))
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, 20*time.Second)
 	defer cancel()

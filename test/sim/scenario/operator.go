@@ -26,7 +26,7 @@ type operator struct {
 type action func(o *operator) (rest func())
 
 var operatorActions = []action{
-	rotateRootKey, ageCertificates, switchLeases, leaveAndJoin, loseAndJoin,
+	rotateRootKey, ageCertificates, resumeAfterJump, switchLeases, leaveAndJoin, loseAndJoin,
 	takeBackup, rollBackCluster, restoreNewCluster, recoverCluster,
 }
 
@@ -125,6 +125,7 @@ func ageCertificates(o *operator) func() {
 	o.clients.pause()
 	defer o.clients.resume()
 	o.awaitService()
+	o.clients.checkExpiring()
 	jump := certificateLife
 	for _, m := range o.members {
 		if m.node() == nil {
@@ -138,6 +139,9 @@ func ageCertificates(o *operator) func() {
 		simrt.JumpClocks(jump)
 		if chance(0.5) {
 			o.missRenewals()
+		}
+		if chance(0.6) {
+			return resumeAfterJump(o)
 		}
 	}
 	return nil

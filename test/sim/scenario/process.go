@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cluster/gossip"
 	"github.com/kmsd/kmsd/internal/node"
@@ -34,9 +35,8 @@ type process struct {
 
 // execute switches the machine on, runs a program on it, and waits until that has ended.
 func (m *machine) execute(program func(*process) error) error {
-	p := &process{
-		Process: simrt.NewProcess(m.disk), machine: m, endpoint: m.world.net.Endpoint(m.host), done: make(chan struct{}),
-	}
+	endpoint := m.world.net.Endpoint(m.host)
+	p := &process{Process: simrt.NewProcess(m.disk, endpoint.Lookup), machine: m, endpoint: endpoint, done: make(chan struct{})}
 	p.ctx, p.terminate = context.WithCancel(background)
 	p.endpoint.Sent = func() { m.step(message, "") }
 	p.SetSkew(m.skew)
@@ -109,14 +109,17 @@ func (p *process) nodeConfig() node.Config {
 		Seal:        m.seal,
 		AdminSocket: m.addr(adminPort),
 		ClusterAddr: m.addr(clusterPort),
-		Advertise:   m.addr(clusterPort),
-		APIAddress:  m.addr(apiPort),
+		Advertise:   m.advertised(clusterPort),
+		APIAddress:  m.advertised(apiPort),
 		AuditDir:    m.auditDir(),
 		AuditSync:   m.world.auditSync,
 		Limits:      node.APILimits{Connections: 1000, Memory: 256},
 		Clock:       m,
 		Host:        p.host(),
 		Log:         m.log(),
+
+		AuditRetention: audit.Keep{Age: m.world.retention},
+		Backups:        m.backupConfig(),
 
 		APIListeners:    []net.Listener{must(p.endpoint.Listen(m.addr(apiPort)))},
 		MetricsListener: must(p.endpoint.Listen(m.addr(metricsPort))),

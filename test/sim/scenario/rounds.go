@@ -11,7 +11,11 @@ import (
 func (w *world) injectFaults() {
 	faults := slices.Concat(subset(crashes, 0.6), subset(otherFaults, pick(0.15, 0.4, 1)), subset(sequences, 0.3))
 	actions, busy := subset(operatorActions, 0.6), pick(0.05, 0.2, 0.4)
-	for w.now() < faultTime {
+	unlucky := pick(0, 0.15, 0.5)
+	for spent := time.Duration(0); w.now() < faultTime+spent; {
+		if spent < accidentTime && chance(unlucky) {
+			spent += w.playAccident()
+		}
 		if !w.operator.working && chance(busy) {
 			w.operator.begin(pick(actions...))
 		}
@@ -30,8 +34,26 @@ func (w *world) injectFaults() {
 			w.awaitServiceWithout(w.victim())
 		}
 		w.awaitService()
+		w.operator.checkTime()
 		w.clients.expireUnknownWrites()
 	}
+}
+
+// playAccident plays an accident if the cluster is healthy, and returns how long it took.
+func (w *world) playAccident() time.Duration {
+	if w.fragile || w.operator.working || w.checkVoters() != nil {
+		return 0
+	}
+	began := w.now()
+	if len(w.clients.expiring) < 2 {
+		w.clients.addExpiring()
+	}
+	pick(accidents...)(w)
+	w.repair()
+	w.awaitService()
+	w.operator.checkTime()
+	w.clients.checkExpiring()
+	return w.now() - began
 }
 
 // subset keeps each element with the probability p, and at least one.

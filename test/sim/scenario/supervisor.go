@@ -26,7 +26,7 @@ func (m *machine) serve() {
 			m.world.event("%v starts", m)
 			m.judgeExit(m.execute((*process).server))
 			time.Sleep(between(100*time.Millisecond, time.Second))
-			for time.Now().Before(m.downUntil) {
+			for m.held || time.Now().Before(m.downUntil) {
 				time.Sleep(100 * time.Millisecond)
 			}
 		}
@@ -44,17 +44,18 @@ func (m *machine) judgeExit(err error) {
 	case err == nil:
 	case m.leaving && (errors.Is(err, cluster.ErrLeft) || errors.Is(err, cluster.ErrRemoved)):
 		m.retire()
+	case m.isDamaged(identityFiles...):
 	case hasCode && exit.Code != cluster.ExitRestart:
 		m.world.fail("%v exits with code %d, after which it is not restarted: %v", m, exit.Code, err)
-	case !m.isTroubled():
+	case !m.isTroubled() && !(hasCode && m.isDamaged(raftFiles)):
 		m.world.fail("%v exits although its disk is healthy: %v", m, err)
 	}
 }
 
-// judgeStateLoss fails the run if the node has set its Raft files aside without a failed sync. The resync
-// would otherwise hide that a crash has damaged them.
+// judgeStateLoss fails the run if the node has set its Raft files aside without a failed sync or a flipped bit.
+// The resync would otherwise hide that a crash has damaged them.
 func (m *machine) judgeStateLoss() {
-	if marker, err := os.ReadFile(filepath.Join(m.dataDir(), "forgotten.json")); err == nil && !m.syncFailed {
+	if marker, err := os.ReadFile(filepath.Join(m.dataDir(), "forgotten.json")); err == nil && !m.syncFailed && !m.isDamaged(raftFiles) {
 		m.world.fail("%v has lost Raft state although no sync has failed: %s", m, bytes.Join(bytes.Fields(marker), []byte(" ")))
 	}
 }

@@ -20,6 +20,7 @@ type timeline struct {
 	names    []string // pairs of a node's ID and its name
 	logs     []byte   // of all nodes, to be searched for secrets
 	ended    bool
+	quiet    bool // print only events and errors
 }
 
 // now returns the virtual time since the run began.
@@ -30,7 +31,7 @@ func (t *timeline) event(format string, args ...any) {
 }
 
 func (t *timeline) print(kind, text string) {
-	if t.ended {
+	if t.ended || t.quiet && kind != result.Event && kind != result.Error {
 		return
 	}
 	line := fmt.Appendf(nil, "%9.4f %-5s %s\n", t.now().Seconds(), kind, strings.ReplaceAll(t.withNames(text), "\n", "; "))

@@ -23,6 +23,8 @@ const (
 	region  = "eu-central-1"
 	// faultTime is how long a run injects faults.
 	faultTime = 2 * time.Minute
+	// accidentTime is how long a run may spend on accidents in addition.
+	accidentTime = time.Minute
 	// clientHost is the host of the clients and the operator. The faults spare its links, so that
 	// clients also reach the wrong side of a partition.
 	clientHost = 0
@@ -36,6 +38,10 @@ type settings struct {
 	shortLog      bool          // a snapshot drops all but trailingLogs entries
 	earlySnapshot bool          // Raft takes a snapshot every few seconds
 	writeEvery    time.Duration // on average
+	dns           bool          // members announce names instead of IP addresses
+	backupEvery   time.Duration // 0 without automatic backups
+	sharedBackups bool          // all nodes have the same backup.dir
+	retention     time.Duration // backup.keep and audit.keep
 }
 
 // syncTimes are the speeds of healthy disks. With the last one, an election outlasts Raft's usual timeout.
@@ -53,6 +59,10 @@ func chooseSettings() settings {
 		shortLog:      shortLog,
 		earlySnapshot: shortLog && chance(0.6),
 		writeEvery:    pick(300*time.Millisecond, time.Second, time.Second),
+		dns:           chance(0.7),
+		backupEvery:   pick(0, 10*time.Second, 10*time.Second, day),
+		sharedBackups: chance(0.6),
+		retention:     pick(2*day, 30*day),
 	}
 }
 
@@ -79,13 +89,20 @@ type world struct {
 	fragile bool
 	// lostState is set by a restore or a recovery, which may drop records that only the state still had.
 	lostState bool
+	// regrowing is set from a restore or a recovery until all members vote again.
+	regrowing bool
+
+	confirmed time.Time            // the latest time that the clocks of a majority have shown
+	created   map[string]time.Time // backups and audit files, by the true clock
+	records   *records             // nil if they are not checked
 }
 
 func newWorld(finished chan<- *world) *world {
 	w := &world{
 		settings: chooseSettings(), finished: finished, net: simnet.New(),
 		root: node.NewCredential(), recovery: must(age.GenerateX25519Identity()),
-		result: result.Result{Faults: map[string]int{}, Actions: map[string]int{}, Calls: map[string]int{}},
+		result:  result.Result{Faults: map[string]int{}, Actions: map[string]int{}, Calls: map[string]int{}, Destroyed: map[string]int{}},
+		created: map[string]time.Time{}, records: &records{requestIDs: map[string]bool{}},
 	}
 	w.timeline.start = time.Now()
 	w.clients, w.operator = newClients(w), &operator{world: w}
@@ -100,6 +117,7 @@ func (w *world) run() {
 	time.AfterFunc(time.Hour, func() { w.fail("the run does not end") })
 	w.event("%d nodes, syncs take %v, audit.durability=sync is %v, a short log is %v, early snapshots are %v",
 		w.size, w.syncTime, w.auditSync, w.shortLog, w.earlySnapshot)
+	w.event("DNS names are %v, backup.every is %v, a shared backup.dir is %v, retention is %v", w.dns, w.backupEvery, w.sharedBackups, w.retention)
 	w.createCluster()
 	w.awaitService()
 	w.clients.start()

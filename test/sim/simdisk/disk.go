@@ -10,6 +10,7 @@
 package simdisk
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"path/filepath"
 	"syscall"
@@ -26,6 +27,8 @@ type Faults struct {
 	Hung bool
 	// Full makes the disk refuse new files and new data.
 	Full bool
+	// Free, if positive, is the free space that the disk reports. Writes still succeed.
+	Free uint64
 	// FailWrite and FailSync, if positive, count down to a call that fails with EIO.
 	FailWrite, FailSync int
 }
@@ -76,7 +79,7 @@ func (d *Disk) Space() (free, total uint64) {
 	if d.Faults.Full {
 		return 0, size
 	}
-	return size, size
+	return cmp.Or(d.Faults.Free, size), size
 }
 
 // Before implements simrt.Disk.

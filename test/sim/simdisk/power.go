@@ -17,6 +17,11 @@ const sectorSize = 512
 func (d *Disk) PowerFailure() {
 	d.finishMove()
 	d.rebuild(d.root, d.survivors(d.lookup(d.root)))
+	d.Flush()
+}
+
+// Flush makes everything durable, and frees what the disk remembers of removed files.
+func (d *Disk) Flush() {
 	for _, f := range d.inodes {
 		check(syscall.Close(f.fd))
 	}

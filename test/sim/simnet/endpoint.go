@@ -50,7 +50,7 @@ func (e *Endpoint) Listen(addr string) (net.Listener, error) {
 
 // Dial connects to an address. While the host is unreachable, it tries again every second.
 func (e *Endpoint) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	at, err := netip.ParseAddrPort(addr)
+	at, err := e.resolve(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +61,7 @@ func (e *Endpoint) Dial(ctx context.Context, addr string) (net.Conn, error) {
 			return nil, &net.OpError{Op: "dial", Net: "tcp", Err: ctx.Err()}
 		case <-time.After(wait):
 		}
-		if n.passes(e.host, to) && n.passes(to, e.host) {
+		if at.Addr() == n.IP(to) && n.passes(e.host, to) && n.passes(to, e.host) {
 			return e.connect(at)
 		}
 	}
@@ -72,7 +72,7 @@ func (e *Endpoint) connect(at netip.AddrPort) (net.Conn, error) {
 	if l == nil || e.net.rejects(e.host, hostOf(at)) || len(l.backlog) == cap(l.backlog) {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
 	}
-	client, server := newConn(e, Addr(e.host, uint16(32768+e.net.packets%28000))), newConn(l.endpoint, at)
+	client, server := newConn(e, e.net.Addr(e.host, uint16(32768+e.net.packets%28000))), newConn(l.endpoint, at)
 	client.peer, server.peer = server, client
 	l.backlog <- server
 	return client, nil

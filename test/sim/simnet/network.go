@@ -1,4 +1,4 @@
-// Package simnet simulates TCP and UDP between numbered hosts, with the faults of real networks.
+// Package simnet simulates TCP, UDP and DNS between numbered hosts, with the faults of real networks.
 //
 // It has no locks, so it works only inside simrt.Run, where one goroutine runs at a time.
 package simnet
@@ -41,6 +41,8 @@ type Network struct {
 	start     time.Time
 	links     map[[2]int]Link
 	off       map[int]bool // hosts without power
+	moves     map[int]byte // how often each host has changed its address
+	answers   map[[2]int]Answer
 	listeners map[netip.AddrPort]*listener
 	sockets   map[netip.AddrPort]*PacketConn
 	conns     []*conn // open ends, oldest first
@@ -51,14 +53,14 @@ type Network struct {
 // New returns a healthy network.
 func New() *Network {
 	return &Network{
-		start: time.Now(), links: map[[2]int]Link{}, off: map[int]bool{},
+		start: time.Now(), links: map[[2]int]Link{}, off: map[int]bool{}, moves: map[int]byte{}, answers: map[[2]int]Answer{},
 		listeners: map[netip.AddrPort]*listener{}, sockets: map[netip.AddrPort]*PacketConn{},
 	}
 }
 
 // Addr returns the address of a port on a host.
-func Addr(host int, port uint16) netip.AddrPort {
-	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(host + 1)}), port)
+func (n *Network) Addr(host int, port uint16) netip.AddrPort {
+	return netip.AddrPortFrom(n.IP(host), port)
 }
 
 func hostOf(a netip.AddrPort) int { return int(a.Addr().As4()[3]) - 1 }
@@ -75,9 +77,10 @@ func (n *Network) SetLink(from, to int, l Link) {
 	n.reroute()
 }
 
-// Repair makes all links healthy. Connections that hang stay that way.
+// Repair makes all links and DNS healthy. Connections that hang stay that way.
 func (n *Network) Repair() {
 	clear(n.links)
+	clear(n.answers)
 	n.reroute()
 }
 

@@ -20,3 +20,4 @@ var (
 )
 
 func hookFiles(func(FileCall) error, func() int64) {}
+func hookNames(Resolver)                           {}

@@ -6,6 +6,8 @@
 package simrt
 
 import (
+	"context"
+	"net/netip"
 	"runtime"
 	"runtime/debug"
 	"time"
@@ -16,6 +18,7 @@ func Run(seed uint64, date time.Time, f func()) {
 	runtime.GOMAXPROCS(1)
 	debug.SetGCPercent(-1)
 	hookFiles(beforeFileCall, modTime)
+	hookNames(lookup)
 	run(seed, func() {
 		JumpClocks(date.Sub(time.Now().Round(0)))
 		f()
@@ -49,15 +52,19 @@ type Disk interface {
 	ModTime() time.Time
 }
 
+// A Resolver answers the DNS lookups of a process.
+type Resolver func(ctx context.Context, name string) (netip.Addr, error)
+
 // A Process is a simulated process: a goroutine and all those that it starts.
 type Process struct {
-	group group
-	disk  Disk
+	group    group
+	disk     Disk
+	resolver Resolver
 }
 
 // NewProcess returns a process without goroutines.
-func NewProcess(disk Disk) *Process {
-	p := &Process{disk: disk}
+func NewProcess(disk Disk, resolver Resolver) *Process {
+	p := &Process{disk: disk, resolver: resolver}
 	p.group.Owner = p
 	return p
 }
@@ -98,4 +105,8 @@ func modTime() int64 {
 		return g.Owner.(*Process).disk.ModTime().UnixNano()
 	}
 	return 0
+}
+
+func lookup(ctx context.Context, name string) (netip.Addr, error) {
+	return currentGroup().Owner.(*Process).resolver(ctx, name)
 }

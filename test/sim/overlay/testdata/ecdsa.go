@@ -2,7 +2,7 @@ package ecdsa
 
 import "io"
 
-// simSigned holds the signatures that this process has made. They need no verification.
+// simSigned holds the latest signatures that this process has made. They need no verification.
 var simSigned = map[[3]string]bool{}
 
 func simSignature(pub *PublicKey, hash, sig []byte) [3]string {
@@ -12,6 +12,9 @@ func simSignature(pub *PublicKey, hash, sig []byte) [3]string {
 
 func SignASN1(r io.Reader, priv *PrivateKey, hash []byte) ([]byte, error) {
 	sig, err := simSign(r, priv, hash)
+	if len(simSigned) >= 256 {
+		clear(simSigned)
+	}
 	if err == nil {
 		simSigned[simSignature(&priv.PublicKey, hash, sig)] = true
 	}

@@ -1,6 +1,7 @@
 package simrt
 
 import (
+	"net"
 	"runtime"
 	"syscall"
 )
@@ -20,3 +21,5 @@ func hookFiles(before func(FileCall) error, modTime func() int64) {
 	syscall.SimBefore = func(c syscall.SimCall) error { return before(FileCall(c)) }
 	syscall.SimModTime = modTime
 }
+
+func hookNames(r Resolver) { net.SimLookup = r }
