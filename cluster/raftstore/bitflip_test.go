@@ -106,7 +106,46 @@ func TestEntryIsDamagedWhileOpen(t *testing.T) {
 	must(t, db.Close())
 }
 
-// Earlier releases use raft-boltdb. They and this one can take turns with a file.
+// An earlierStore is the store of an earlier release, which has no use for what is added to Extensions.
+type earlierStore struct{ *raftboltdb.BoltStore }
+
+func openEarlier(t *testing.T, dir string) earlierStore {
+	t.Helper()
+	db, err := raftboltdb.New(raftstore.BoltOptions(filepath.Join(dir, "raft.db")))
+	must(t, err)
+	return earlierStore{db}
+}
+
+func (s earlierStore) GetLog(index uint64, log *raft.Log) error {
+	err := s.BoltStore.GetLog(index, log)
+	if rest, ok := bytes.CutSuffix(log.Extensions, []byte("\xc1kmsdcrc")); ok {
+		log.Extensions = rest[:len(rest)-4]
+	}
+	return err
+}
+
+// An earlier release copies trailers and the digest to a new file, which may reach the same transaction ID.
+func TestEarlierReleaseRewritesTheFile(t *testing.T) {
+	t.Parallel()
+	dir, logs := memnet.TempDir(t), []*raft.Log{entry(1, 1, 20)}
+	db := open(t, dir)
+	must(t, errors.Join(db.StoreLogs(logs), db.Close()))
+	from, copied := openEarlier(t, dir), new(raft.Log)
+	digest, err := from.Get([]byte("Digest"))
+	must(t, errors.Join(err, from.BoltStore.GetLog(1, copied), from.Close()))
+	for writes := range uint64(8) {
+		dir := memnet.TempDir(t)
+		to := openEarlier(t, dir)
+		must(t, errors.Join(to.StoreLog(copied), to.Set([]byte("Digest"), digest)))
+		for term := range writes {
+			must(t, to.SetUint64([]byte("CurrentTerm"), term))
+		}
+		must(t, to.Close())
+		wantStored(t, dir, logs)
+	}
+}
+
+// Earlier releases and this one can take turns with a file.
 func TestEarlierReleasesShareTheFile(t *testing.T) {
 	t.Parallel()
 	dir := memnet.TempDir(t)
@@ -123,10 +162,7 @@ func TestEarlierReleasesShareTheFile(t *testing.T) {
 		vote(t, db, term+1)
 	}
 	for range 4 {
-		earlier, err := raftboltdb.New(raftboltdb.Options{
-			Path: filepath.Join(dir, "raft.db"), BoltOptions: raftstore.BoltOptions(), MsgpackUseNewTimeFormat: true,
-		})
-		must(t, err)
+		earlier := openEarlier(t, dir)
 		turn(earlier)
 		must(t, earlier.Close())
 		db := open(t, dir)

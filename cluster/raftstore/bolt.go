@@ -3,33 +3,35 @@ package raftstore
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"maps"
 	"sync"
 
 	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
+	bolterrors "go.etcd.io/bbolt/errors"
 )
 
-// errNotFound is returned for a variable that was never set. Raft compares the text.
-var errNotFound = errors.New("not found")
-
-// A boltStore is one open bbolt file with log entries and variables. It is safe for concurrent use,
-// except for concurrent writes of the same variable.
+// A boltStore adds checksums to a raft-boltdb store. It is safe for concurrent use.
 type boltStore struct {
-	db *bbolt.DB
+	store *raftboltdb.BoltStore
 
-	mu sync.Mutex
-	// vars is a verified copy of the variables, so that damage to the open file cannot change a vote.
-	// Guarded by mu.
-	vars map[string][]byte
+	mu       sync.Mutex // held during writes
+	contents *contents  // guarded by mu
+	failed   error      // the first write error, after which the contents are unknown; guarded by mu
 }
 
-func boltOptions() *bbolt.Options {
-	return &bbolt.Options{
-		Timeout:        lockWait,
-		FreelistType:   bbolt.FreelistMapType,
-		NoFreelistSync: true, // the freelist is rebuilt at startup; syncing it would slow every write
-		NoSync:         false,
+func boltOptions(path string) raftboltdb.Options {
+	return raftboltdb.Options{
+		Path: path,
+		BoltOptions: &bbolt.Options{
+			Timeout:        lockWait,
+			FreelistType:   bbolt.FreelistMapType,
+			NoFreelistSync: true, // the freelist is rebuilt at startup; syncing it would slow every write
+		},
+		NoSync:                  false,
+		MsgpackUseNewTimeFormat: true,
 	}
 }
 
@@ -39,126 +41,112 @@ func openBolt(path string) (*boltStore, error) {
 	if err != nil {
 		return nil, err
 	}
-	db, err := bbolt.Open(path, 0o600, boltOptions())
-	if err != nil {
+	b := &boltStore{contents: c}
+	if !c.marked {
+		if err := b.count(markFile(path)); err != nil {
+			return nil, err
+		}
+	}
+	if b.store, err = raftboltdb.New(boltOptions(path)); b.count(err) != nil {
 		return nil, err
 	}
-	err = db.Update(func(tx *bbolt.Tx) error {
-		for _, name := range []string{bucketLogs, bucketVars, bucketDigest} {
-			if _, err := tx.CreateBucketIfNotExists([]byte(name)); err != nil {
-				return err
-			}
-		}
-		return putDigest(tx, c.digest)
-	})
+	if err := b.storeDigest(); err != nil {
+		return nil, errors.Join(err, b.Close())
+	}
+	return b, nil
+}
+
+// markFile creates bucketMark, and discards a digest that was copied from another file.
+func markFile(path string) error {
+	db, err := bbolt.Open(path, 0o600, boltOptions(path).BoltOptions)
 	if err != nil {
-		return nil, errors.Join(err, db.Close())
+		return err
 	}
-	return &boltStore{db: db, vars: c.vars}, nil
+	err = db.Update(func(tx *bbolt.Tx) error {
+		_, err := tx.CreateBucketIfNotExists([]byte(bucketMark))
+		if vars := tx.Bucket([]byte(bucketVars)); err == nil && vars != nil {
+			err = vars.Delete([]byte(varDigest))
+		}
+		return err
+	})
+	return errors.Join(err, db.Close())
 }
 
-func putDigest(tx *bbolt.Tx, digest uint32) error {
-	return tx.Bucket([]byte(bucketDigest)).Put([]byte(keyDigest), encodeDigest(uint64(tx.ID()), digest))
+// count records the result of one write transaction, whose ID raft-boltdb does not reveal.
+func (b *boltStore) count(err error) error {
+	b.contents.txid++
+	b.failed = err
+	return err
 }
 
-// A change is a bucket in a write transaction, with the file's digest.
-type change struct {
-	bucket *bbolt.Bucket
-	digest uint32
+func (b *boltStore) storeDigest() error {
+	return b.count(b.store.Set([]byte(varDigest), b.contents.digest(b.contents.txid+1)))
 }
 
-func (c *change) put(key, value []byte) error {
-	if found, old := c.bucket.Cursor().Seek(key); bytes.Equal(found, key) {
-		c.digest -= recordSum(key, old)
+// write runs one transaction, and then stores the digest if withDigest is set.
+func (b *boltStore) write(withDigest bool, transaction func() error) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.failed != nil || b.count(transaction()) != nil || !withDigest {
+		return b.failed
 	}
-	c.digest += recordSum(key, value)
-	return c.bucket.Put(key, value)
+	return b.storeDigest()
 }
 
-// update changes a bucket and the digest in one transaction.
-func (b *boltStore) update(bucket string, do func(*change) error) error {
-	return b.db.Update(func(tx *bbolt.Tx) error {
-		stored := tx.Bucket([]byte(bucketDigest)).Get([]byte(keyDigest))
-		if len(stored) != digestSize {
-			return ErrDamaged
-		}
-		c := change{tx.Bucket([]byte(bucket)), bigEndian.Uint32(stored[8:])}
-		if err := do(&c); err != nil {
-			return err
-		}
-		return putDigest(tx, c.digest)
-	})
-}
+func (b *boltStore) Close() error { return b.store.Close() }
 
-func (b *boltStore) Close() error { return b.db.Close() }
+func (b *boltStore) FirstIndex() (uint64, error) { return b.store.FirstIndex() }
 
-func (b *boltStore) FirstIndex() (uint64, error) { return b.indexAt((*bbolt.Cursor).First) }
-
-func (b *boltStore) LastIndex() (uint64, error) { return b.indexAt((*bbolt.Cursor).Last) }
-
-func (b *boltStore) indexAt(move func(*bbolt.Cursor) (key, value []byte)) (index uint64, err error) {
-	err = b.db.View(func(tx *bbolt.Tx) error {
-		if key, _ := move(tx.Bucket([]byte(bucketLogs)).Cursor()); key != nil {
-			index = bigEndian.Uint64(key)
-		}
-		return nil
-	})
-	return index, err
-}
+func (b *boltStore) LastIndex() (uint64, error) { return b.store.LastIndex() }
 
 func (b *boltStore) GetLog(index uint64, log *raft.Log) error {
-	return b.db.View(func(tx *bbolt.Tx) error {
-		value := tx.Bucket([]byte(bucketLogs)).Get(indexKey(index))
-		if value == nil {
-			return raft.ErrLogNotFound
-		}
-		return decodeLog(index, value, log)
-	})
+	*log = raft.Log{}
+	switch err := b.store.GetLog(index, log); {
+	case errors.Is(err, raft.ErrLogNotFound), errors.Is(err, bolterrors.ErrDatabaseNotOpen), errors.Is(err, bolterrors.ErrInvalidMapping):
+		return err
+	case err != nil || log.Index != index || !stripTrailer(log):
+		return fmt.Errorf("entry %d in %s: %w", index, fileName, ErrDamaged)
+	}
+	return nil
 }
 
 func (b *boltStore) StoreLog(log *raft.Log) error { return b.StoreLogs([]*raft.Log{log}) }
 
 func (b *boltStore) StoreLogs(logs []*raft.Log) error {
-	return b.update(bucketLogs, func(c *change) error {
-		for _, log := range logs {
-			value, err := encodeLog(log)
-			if err != nil {
-				return err
-			}
-			if err := c.put(indexKey(log.Index), value); err != nil {
-				return err
-			}
+	return b.write(true, func() error {
+		stored := make([]*raft.Log, len(logs))
+		for i, log := range logs {
+			stored[i] = withTrailer(*log)
+			b.contents.addEntry(log.Index, stored[i].Extensions)
 		}
-		return nil
+		return b.store.StoreLogs(stored)
 	})
 }
 
 func (b *boltStore) DeleteRange(first, last uint64) error {
-	return b.update(bucketLogs, func(c *change) error {
-		cursor := c.bucket.Cursor()
-		for key, value := cursor.Seek(indexKey(first)); key != nil && bigEndian.Uint64(key) <= last; key, value = cursor.Seek(key) {
-			c.digest -= recordSum(key, value)
-			if err := cursor.Delete(); err != nil {
-				return err
-			}
-		}
-		return nil
+	return b.write(true, func() error {
+		b.contents.removeEntries(first, last)
+		return b.store.DeleteRange(first, last)
 	})
 }
 
-func (b *boltStore) Set(name, value []byte) error {
-	if err := b.update(bucketVars, func(c *change) error { return c.put(name, value) }); err != nil {
+func (b *boltStore) Set(name, value []byte) error { return b.set(name, value, true) }
+
+// set can save the digest's transaction if another write follows at once.
+func (b *boltStore) set(name, value []byte, withDigest bool) error {
+	return b.write(withDigest, func() error {
+		err := b.store.Set(name, value)
+		if err == nil {
+			b.contents.vars[string(name)] = bytes.Clone(value)
+		}
 		return err
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.vars[string(name)] = bytes.Clone(value)
-	return nil
+	})
 }
 
-// variables returns all variables. The caller must not change their values.
+// variables returns a verified copy of the variables, so that damage to the open file cannot change a
+// vote. The caller must not change their values.
 func (b *boltStore) variables() map[string][]byte {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return maps.Clone(b.vars)
+	return maps.Clone(b.contents.vars)
 }

@@ -12,14 +12,6 @@ import (
 // GetLog for a corrupt entry.
 var ErrDamaged = boltcheck.ErrDamaged
 
-// contents is what checkFile finds in raft.db.
-type contents struct {
-	vars      map[string][]byte
-	digest    uint32
-	hasDigest bool   // the file has that bucket
-	stored    []byte // the value in it
-}
-
 // checkFile verifies the file's structure and its digest.
 func checkFile(path string) (*contents, error) {
 	f, err := os.Open(path)
@@ -27,26 +19,19 @@ func checkFile(path string) (*contents, error) {
 		return nil, err
 	}
 	defer f.Close()
-	c := &contents{vars: map[string][]byte{}}
+	c := &contents{txid: 1, vars: map[string][]byte{}, entries: map[uint64]uint32{}} // as bbolt initializes a file
 	info, err := f.Stat()
 	if err != nil || info.Size() == 0 {
 		return c, err
 	}
-	txid, err := boltcheck.Walk(f, info.Size(), c.visit)
+	c.txid, err = boltcheck.Walk(f, info.Size(), c.visit)
 	if err != nil {
 		return nil, err
 	}
-	if c.hasDigest && !c.matches(txid) {
+	if !c.matches() {
 		return nil, fmt.Errorf("%w: its checksum does not match", ErrDamaged)
 	}
 	return c, boltcheck.CheckLastCommit(f)
-}
-
-func (c *contents) matches(txid uint64) bool {
-	if len(c.stored) != digestSize || !hasChecksum(c.stored) {
-		return false
-	}
-	return bigEndian.Uint64(c.stored) < txid || bytes.Equal(c.stored, encodeDigest(txid, c.digest))
 }
 
 func (c *contents) visit(path []string, key, value []byte) error {
@@ -54,14 +39,13 @@ func (c *contents) visit(path []string, key, value []byte) error {
 	isIn := func(bucket string) bool { return len(path) == 1 && value != nil && path[0] == bucket }
 	switch {
 	case isIn(bucketLogs) && len(key) == 8:
-		c.digest += recordSum(key, value)
-	case isIn(bucketVars):
-		c.digest += recordSum(key, value)
-		c.vars[string(key)] = bytes.Clone(value)
-	case isIn(bucketDigest) && string(key) == keyDigest:
+		c.addEntry(bigEndian.Uint64(key), value)
+	case isIn(bucketVars) && string(key) == varDigest:
 		c.stored = value
-	case isBucket(bucketDigest):
-		c.hasDigest = true
+	case isIn(bucketVars):
+		c.vars[string(key)] = bytes.Clone(value)
+	case isBucket(bucketMark):
+		c.marked = true
 	case !isBucket(bucketLogs) && !isBucket(bucketVars):
 		return fmt.Errorf("%w: it has an unknown record", ErrDamaged)
 	}

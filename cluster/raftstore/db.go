@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
 	"github.com/kmsd/kmsd/internal/durable"
@@ -85,7 +86,7 @@ func (s *DB) create() error {
 		return err
 	}
 	defer func() { _ = os.Remove(name) }() // already gone after the rename
-	db, err := bbolt.Open(name, 0o600, boltOptions())
+	db, err := bbolt.Open(name, 0o600, boltOptions(name).BoltOptions)
 	if err != nil {
 		return err
 	}
@@ -213,12 +214,14 @@ const (
 // candidate's log (hashicorp/raft#661), and a candidate that lacks an acknowledged write could
 // become leader. With the name nobody, the node grants no vote in that term.
 func (s *DB) SetUint64(name []byte, value uint64) error {
-	if string(name) == varVoteTerm {
-		if err := s.Set([]byte(varVoteCandidate), []byte(nobody)); err != nil {
-			return err
+	return s.use(func(b *boltStore) error {
+		if string(name) == varVoteTerm {
+			if err := b.set([]byte(varVoteCandidate), []byte(nobody), false); err != nil {
+				return err
+			}
 		}
-	}
-	return s.Set(name, bigEndian.AppendUint64(nil, value))
+		return b.set(name, bigEndian.AppendUint64(nil, value), string(name) != varVoteTerm)
+	})
 }
 
 // Get implements raft.StableStore.
@@ -226,7 +229,7 @@ func (s *DB) Get(name []byte) (value []byte, err error) {
 	err = s.use(func(b *boltStore) error {
 		stored, ok := b.variables()[string(name)]
 		if !ok {
-			return errNotFound
+			return raftboltdb.ErrKeyNotFound
 		}
 		value = append(value, stored...)
 		return nil
@@ -253,7 +256,7 @@ func (s *DB) Used() (bytes uint64, err error) {
 		return 0, err
 	}
 	err = s.use(func(b *boltStore) error {
-		bytes = uint64(max(0, info.Size()-int64(b.db.Stats().FreeAlloc)))
+		bytes = uint64(max(0, info.Size()-int64(b.store.Stats().FreeAlloc)))
 		return nil
 	})
 	return bytes, err

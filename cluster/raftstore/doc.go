@@ -1,5 +1,5 @@
 // Package raftstore stores a node's Raft log and Raft's variables, including the term and the vote,
-// in the file raft.db. It builds on bbolt. A journal in front of that file makes an
+// in the file raft.db. It builds on raft-boltdb and bbolt. A journal in front of that file makes an
 // append durable with one sync instead of two (DB.StartJournal).
 //
 // It guarantees the following:

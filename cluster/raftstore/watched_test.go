@@ -10,12 +10,12 @@ import (
 
 func TestEveryWriteOfTheLogIsSynced(t *testing.T) {
 	t.Parallel()
-	o := raftstore.BoltOptions()
-	if o.NoSync || o.NoGrowSync {
+	o := raftstore.BoltOptions(t.TempDir())
+	if o.NoSync || o.BoltOptions.NoSync || o.BoltOptions.NoGrowSync {
 		t.Error("the log is written without sync")
 	}
-	if !o.NoFreelistSync || o.FreelistType != "hashmap" {
-		t.Errorf("free list: %+v", o)
+	if !o.BoltOptions.NoFreelistSync || o.BoltOptions.FreelistType != "hashmap" {
+		t.Errorf("free list: %+v", o.BoltOptions)
 	}
 }
 

@@ -216,10 +216,10 @@ func (w *pageWalk) bucket(path []string, name, header []byte) error {
 		return err
 	}
 	path = append(path[:len(path):len(path)], string(name))
-	if len(header) >= headerSize && native.Uint64(header) != 0 {
+	if len(header) == headerSize && native.Uint64(header) != 0 {
 		return w.subtree(native.Uint64(header), path, nil, nil)
 	}
-	if len(header) < 2*headerSize {
+	if len(header) < 2*headerSize || native.Uint64(header) != 0 {
 		return damaged("a bucket has no root")
 	}
 	inline := header[headerSize:]
@@ -242,6 +242,9 @@ func elements(page []byte) ([]element, error) {
 	next := headerSize * (1 + count)
 	if kind != leafPage && (kind != branchPage || count == 0) || next > uint64(len(page)) {
 		return nil, damaged("a page is neither branch nor leaf")
+	}
+	if count == 0 && len(bytes.TrimLeft(page[headerSize:], "\x00")) > 0 {
+		return nil, damaged("an empty page has content")
 	}
 	list := make([]element, count)
 	for i := range list {

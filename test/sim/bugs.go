@@ -60,7 +60,7 @@ var consensusBugs = []bug{
 
 var storageBugs = []bug{
 	{"raft-log-not-synced",
-		edit{"cluster/raftstore/bolt.go", "NoSync:         false,", "NoSync: BUG,"}},
+		edit{"cluster/raftstore/bolt.go", "NoSync:                  false,", "NoSync: BUG,"}},
 	{"journal-not-synced",
 		omit("cluster/raftstore/journal.go", "if err := ", "j.file.Datasync()")},
 	{"journal-not-replayed",

@@ -218,8 +218,8 @@ var libraries = map[string][]string{
 	"github.com/go-jose/go-jose/v4": {"webidentity", "internal/kube"},
 	"github.com/gorilla/mux":        {"httpapi"},
 	"github.com/hashicorp/go-hclog": {"cluster", "cluster/peernet", "cluster/snapstore"},
-	// memberlist's own encoding, used to validate its input, and the encoding of entries in raft.db.
-	"github.com/hashicorp/go-msgpack/v2":  {"cluster/gossip", "cluster/raftstore"},
+	// memberlist's own encoding, used to validate its input.
+	"github.com/hashicorp/go-msgpack/v2":  {"cluster/gossip"},
 	"github.com/hashicorp/memberlist":     {"cluster/gossip"},
 	"github.com/hashicorp/raft":           {"cluster", "cluster/peernet", "cluster/raftstore", "cluster/snapstore"},
 	"github.com/hashicorp/raft-boltdb/v2": {"cluster/raftstore"},
