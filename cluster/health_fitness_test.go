@@ -175,3 +175,17 @@ func TestFirewalledLeader(t *testing.T) {
 		})
 	}
 }
+
+// The leader's heartbeats keep such a node ready, but it could neither write nor lead.
+func TestNodeThatCanDialNobodyIsNotReachable(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := newFaultyCluster(t)
+		i := c.followers()[0]
+		for to := range 3 {
+			c.firewalled[i][to].Store(true)
+		}
+		if c.nodes[i].CheckReachable(t.Context()) == nil {
+			t.Error("the check passes")
+		}
+	})
+}

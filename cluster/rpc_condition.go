@@ -92,7 +92,11 @@ func (n *Node) callEach(ctx context.Context, ids []string, kind peernet.Kind, re
 // directions. It ignores a voter that has the same problem with all others, such as one that is down.
 // It takes up to two seconds.
 func (n *Node) CheckReachable(ctx context.Context) error {
-	conditions := n.askConditions(ctx, n.voters())
+	voters := n.voters()
+	conditions := n.askConditions(ctx, voters)
+	if len(conditions) == 0 && len(voters) > 1 {
+		return errors.New("this node cannot connect to any other voter")
+	}
 	for id, c := range conditions {
 		if c == nil || len(c.Reaches) == 0 {
 			continue

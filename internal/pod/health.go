@@ -46,7 +46,7 @@ func (m *Member) serveReady(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the node has not started: see the pod's log", http.StatusServiceUnavailable)
 	case !votes(n.Cluster()):
 		http.Error(w, "the node is not a voter yet", http.StatusServiceUnavailable)
-	case n.Cluster().Ready() != nil: // the check would pass on a node that is cut off from all others
+	case n.Cluster().Ready() != nil: // the node has a more basic reason
 		n.APIHandler().ServeHTTP(w, r)
 	default:
 		if err := m.reach.pass(r.Context(), n.Cluster().CheckReachable); err != nil {
