@@ -100,7 +100,10 @@ func (d dataDir) readJSON(name string, into any) error {
 	}
 	dec := json.NewDecoder(strings.NewReader(string(data)))
 	dec.DisallowUnknownFields()
-	if err := dec.Decode(into); err != nil {
+	if err = dec.Decode(into); err == nil {
+		err = checkJSON(data, dec.InputOffset())
+	}
+	if err != nil {
 		return fmt.Errorf("reading %s: %w: %w", name, errMalformed, err)
 	}
 	return nil
@@ -210,8 +213,6 @@ func (d dataDir) writePeers(peers map[string]peer) error {
 	}
 	return d.writeJSON(filePeers, list)
 }
-
-func (d dataDir) readGenesis() ([]byte, error) { return d.read(fileGenesis) }
 
 // has reports whether a file exists.
 func (d dataDir) has(name string) (bool, error) {

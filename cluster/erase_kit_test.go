@@ -266,7 +266,7 @@ func purgedIndex(t testing.TB, dir string) uint64 {
 		Cleared uint64 `json:"cleared"`
 		Since   int64  `json:"since"`
 	}
-	if err := json.Unmarshal(data, &f); err != nil {
+	if err := json.NewDecoder(bytes.NewReader(data)).Decode(&f); err != nil {
 		t.Fatal(err)
 	}
 	return f.Cleared

@@ -186,7 +186,7 @@ func (p *purger) write(f purgeFile) error {
 	if p.fileExists && f == p.file {
 		return nil
 	}
-	if err := p.n.dir.writeJSON(fileErased, f); err != nil {
+	if err := p.n.dir.writeChecked(fileErased, f); err != nil {
 		return err
 	}
 	p.file, p.fileExists = f, true

@@ -125,7 +125,7 @@ func (n *Node) writeFormerCluster(dir dataDir, members []formerMember) error {
 	for _, pin := range n.creds.Load().Pins() {
 		former.CAs = append(former.CAs, pin)
 	}
-	return errors.Join(n.endorse(dir, cert), dir.writeJSON(fileFormer, former))
+	return errors.Join(n.endorse(dir, cert), dir.writeChecked(fileFormer, former))
 }
 
 // otherMembers lists the other members in the state and in peers.json.

@@ -197,11 +197,11 @@ func (j *joiner) prepare(ctx context.Context) error {
 		return j.startOver(ctx)
 	}
 	var p pendingJoin
-	if err := j.dir.readJSON(filePending, &p); err != nil {
-		return err
+	if err = j.dir.readJSON(filePending, &p); err == nil {
+		j.key, err = j.openKey(ctx, &p)
 	}
-	if j.key, err = j.openKey(ctx, &p); err != nil {
-		return err
+	if err != nil {
+		return fmt.Errorf("%w (if %s is damaged, wipe the data directory and join with a new token)", err, filePending)
 	}
 	if p.Pin != hex.EncodeToString(j.token.Pin[:]) {
 		return j.begin(ctx, p.NodeID)

@@ -168,7 +168,13 @@ func (n *Node) storedLineage() trust.Lineage {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		n.log.Warn("cannot read the lineage of this node's key", "err", err)
 	}
-	return trust.ParseLineage(text)
+	lineage := trust.ParseLineage(text)
+	for i, der := range lineage {
+		if _, err := trust.CertificateSPKI(der); err != nil { // TLS would reject the whole chain
+			return lineage[:i]
+		}
+	}
+	return lineage
 }
 
 // endorse signs the key in cert with this node's current key, and writes the extended lineage to

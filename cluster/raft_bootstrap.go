@@ -27,7 +27,11 @@ func (n *Node) bootstrap(
 		return false, nil // a leader will add this node and send the configuration
 	case !fresh:
 		return false, n.stateLost("the Raft log is missing")
-	case !n.file.Bootstrap:
+	}
+	if _, err := n.readGenesis(); err != nil {
+		return false, err
+	}
+	if !n.file.Bootstrap {
 		return true, nil // the first node will send the configuration
 	}
 	var members raft.Configuration

@@ -118,7 +118,7 @@ func (n *Node) checkEntries(first, last, base uint64) error {
 		case missing && i <= base:
 		case missing:
 			return n.stateLost(fmt.Sprintf("the Raft log lacks index %d, and no snapshot can be read that holds it", i))
-		case damaged && i < base:
+		case damaged && i <= base:
 			n.log.Error("a damaged entry is removed from the Raft log, because a snapshot has replaced it: check the disk", "err", err)
 			return n.store.DeleteRange(first, i)
 		case damaged:

@@ -106,7 +106,7 @@ func (w *progressTracker) save() error {
 	w.mu.Lock()
 	all := maps.Clone(w.peers)
 	w.mu.Unlock()
-	return w.dir.writeJSON(fileProgress, all)
+	return w.dir.writeChecked(fileProgress, all)
 }
 
 // learn updates a member's record in memory and returns the previous one. changed reports whether

@@ -278,7 +278,7 @@ func (l *leadership) ensureGenesis() error {
 	if n.hasGenesis() {
 		return nil
 	}
-	entry, err := n.dir.readGenesis()
+	entry, err := n.readGenesis()
 	if err != nil {
 		return err
 	}
