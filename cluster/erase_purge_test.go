@@ -97,6 +97,7 @@ func raftVars(t *testing.T, dir string) map[string]string {
 		t.Fatal(err)
 	}
 	delete(out, "JournalID") // not Raft's; it differs for each process
+	delete(out, "Digest")    // nor is this
 	return out
 }
 
