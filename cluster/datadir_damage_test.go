@@ -64,19 +64,14 @@ func (c *testCluster) wantRepaired(i int, ids []string) {
 func TestFlippedBitInAnyFile(t *testing.T) {
 	for pattern, named := range map[string]string{ // the name in the error, if the node may refuse to start
 		"raft/raft.db": "", "raft/snapshots/*/meta.json": "", "raft/snapshots/*/state.bin": "", "seen.json": "",
-		"gossip.keys": "", "erased.json": "",
-		"node.json": "node.json", "peers.json": "peers.json", "seal/current": "seal/", "seal/*.sealed": "seal/",
+		"erased.json": "",
+		"node.json":   "node.json", "peers.json": "peers.json", "seal/current": "seal/", "seal/*.sealed": "seal/",
 		"tls/node.crt": "tls/node.crt", "tls/node.key": "tls/node.key", "tls/ca.pem": "tls/ca.pem",
 	} {
 		t.Run(pattern, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
 				r := rand.New(rand.NewPCG(sweep.Seed(t), 0))
-				c := newCluster(t, 3, func(i int, cfg *cluster.Config) {
-					shortIntervals(i, cfg)
-					if pattern == "gossip.keys" {
-						cfg.Gossip, cfg.ListenAddr, cfg.Advertise = true, clusterAddr(i), clusterAddr(i)
-					}
-				})
+				c := newCluster(t, 3, shortIntervals)
 				c.ready()
 				i := c.leader()
 				for range sweep.Size(3, 60) {

@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -89,6 +90,9 @@ func raftVars(t *testing.T, dir string) map[string]string {
 	out := map[string]string{}
 	err = db.View(func(tx *bbolt.Tx) error {
 		return tx.Bucket([]byte("conf")).ForEach(func(k, v []byte) error {
+			if bytes.HasSuffix(v, []byte("kmsdcrc")) {
+				v = v[:len(v)-24] // without the file's digest
+			}
 			out[string(k)] = string(v)
 			return nil
 		})
@@ -97,7 +101,6 @@ func raftVars(t *testing.T, dir string) map[string]string {
 		t.Fatal(err)
 	}
 	delete(out, "JournalID") // not Raft's; it differs for each process
-	delete(out, "Digest")    // nor is this
 	return out
 }
 

@@ -2,6 +2,7 @@ package cluster_test
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"sync"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cluster/trust"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testport"
 )
 
@@ -222,9 +224,7 @@ func TestStoredGossipKeys(t *testing.T) {
 	kept()
 	m.stopAll()
 	other := 3 - lead - gone
-	if err := os.WriteFile(filepath.Join(m.dirs[lead], "gossip.keys"), []byte("damaged"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	m.damage(lead, "gossip.keys", flipping(rand.New(rand.NewPCG(sweep.Seed(t), 0))))
 	if err := os.Remove(filepath.Join(m.dirs[other], "gossip.keys")); err != nil {
 		t.Fatal(err)
 	}

@@ -6,11 +6,13 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"github.com/kmsd/kmsd/cluster/raftstore"
+	"github.com/kmsd/kmsd/internal/boltcheck"
 	"github.com/kmsd/kmsd/internal/test/memnet"
 	"github.com/kmsd/kmsd/internal/test/sweep"
 )
@@ -89,6 +91,35 @@ func TestFlippedBits(t *testing.T) {
 	}
 }
 
+// The digest that covers the vote is renewed after a change of the log.
+func TestDigestFollowsTheLog(t *testing.T) {
+	t.Parallel()
+	for _, journal := range []bool{true, false} {
+		dir := memnet.TempDir(t)
+		synctest.Test(t, func(t *testing.T) {
+			db := open(t, dir)
+			if journal {
+				must(t, db.StartJournal())
+			}
+			vote(t, db, 1)
+			must(t, db.StoreLog(entry(1, 1, 20)))
+			synctest.Wait()
+			image := memnet.TempDir(t)
+			if journal {
+				must(t, os.WriteFile(journalPath(image), readJournal(t, dir), 0o600))
+			} else {
+				must(t, db.Close())
+			}
+			file, err := os.ReadFile(db.Path())
+			file = bytes.ReplaceAll(file, []byte("candidate"), []byte("Candidate"))
+			must(t, errors.Join(err, db.Close(), os.WriteFile(filepath.Join(image, "raft.db"), file, 0o600)))
+			if _, err := raftstore.Open(image); !errors.Is(err, raftstore.ErrDamaged) {
+				t.Errorf("journal %t: %v", journal, err)
+			}
+		})
+	}
+}
+
 // A leader must not send a damaged entry to the others, and a rewrite must not give it a new checksum.
 func TestEntryIsDamagedWhileOpen(t *testing.T) {
 	t.Parallel()
@@ -124,6 +155,31 @@ func (s earlierStore) GetLog(index uint64, log *raft.Log) error {
 	return err
 }
 
+// Get omits the digest, with which the candidate matches no member.
+func (s earlierStore) Get(name []byte) ([]byte, error) {
+	value, err := s.BoltStore.Get(name)
+	return value[:min(len(value), len("candidate"))], err
+}
+
+// The election timeouts allow for four transactions on each node.
+func TestElectionTakesFourTransactions(t *testing.T) {
+	t.Parallel()
+	db := open(t, memnet.TempDir(t))
+	last := func() uint64 {
+		file, err := os.ReadFile(db.Path())
+		txid, other := boltcheck.Walk(bytes.NewReader(file), int64(len(file)), func([]string, []byte, []byte) error { return nil })
+		must(t, errors.Join(err, other))
+		return txid
+	}
+	before := last()
+	must(t, db.SetUint64([]byte("LastVoteTerm"), 1))
+	vote(t, db, 1)
+	if got := last() - before; got != 4 {
+		t.Errorf("%d transactions", got)
+	}
+	must(t, db.Close())
+}
+
 // An earlier release copies trailers and the digest to a new file, which may reach the same transaction ID.
 func TestEarlierReleaseRewritesTheFile(t *testing.T) {
 	t.Parallel()
@@ -131,7 +187,7 @@ func TestEarlierReleaseRewritesTheFile(t *testing.T) {
 	db := open(t, dir)
 	must(t, errors.Join(db.StoreLogs(logs), db.Close()))
 	from, copied := openEarlier(t, dir), new(raft.Log)
-	digest, err := from.Get([]byte("Digest"))
+	digest, err := from.BoltStore.Get([]byte("Digest"))
 	must(t, errors.Join(err, from.BoltStore.GetLog(1, copied), from.Close()))
 	for writes := range uint64(8) {
 		dir := memnet.TempDir(t)

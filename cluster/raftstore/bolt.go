@@ -2,10 +2,13 @@ package raftstore
 
 import (
 	"bytes"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
@@ -15,10 +18,13 @@ import (
 
 // A boltStore adds checksums to a raft-boltdb store. It is safe for concurrent use.
 type boltStore struct {
-	store *raftboltdb.BoltStore
+	store  *raftboltdb.BoltStore
+	behind sync.WaitGroup                    // digests that are stored in the background
+	vars   atomic.Pointer[map[string][]byte] // contents.vars, for readers that must not wait for the disk
 
 	mu       sync.Mutex // held during writes
 	contents *contents  // guarded by mu
+	digested uint64     // the last transaction that has stored a digest; guarded by mu
 	failed   error      // the first write error, after which the contents are unknown; guarded by mu
 }
 
@@ -42,32 +48,35 @@ func openBolt(path string) (*boltStore, error) {
 		return nil, err
 	}
 	b := &boltStore{contents: c}
-	if !c.marked {
-		if err := b.count(markFile(path)); err != nil {
+	vars := c.vars
+	b.vars.Store(&vars)
+	if c.fileID == nil {
+		c.fileID = make([]byte, 8)
+		_, _ = rand.Read(c.fileID) // never fails
+		if err := b.count(storeFileID(path, c.fileID)); err != nil {
 			return nil, err
 		}
 	}
 	if b.store, err = raftboltdb.New(boltOptions(path)); b.count(err) != nil {
 		return nil, err
 	}
-	if err := b.storeDigest(); err != nil {
+	if err := b.count(b.setDigest()); err != nil {
 		return nil, errors.Join(err, b.Close())
 	}
 	return b, nil
 }
 
-// markFile creates bucketMark, and discards a digest that was copied from another file.
-func markFile(path string) error {
+func storeFileID(path string, id []byte) error {
 	db, err := bbolt.Open(path, 0o600, boltOptions(path).BoltOptions)
 	if err != nil {
 		return err
 	}
 	err = db.Update(func(tx *bbolt.Tx) error {
-		_, err := tx.CreateBucketIfNotExists([]byte(bucketMark))
-		if vars := tx.Bucket([]byte(bucketVars)); err == nil && vars != nil {
-			err = vars.Delete([]byte(varDigest))
+		bucket, err := tx.CreateBucketIfNotExists([]byte(bucketFile))
+		if err != nil {
+			return err
 		}
-		return err
+		return bucket.Put([]byte(keyFileID), id)
 	})
 	return errors.Join(err, db.Close())
 }
@@ -79,8 +88,9 @@ func (b *boltStore) count(err error) error {
 	return err
 }
 
-func (b *boltStore) storeDigest() error {
-	return b.count(b.store.Set([]byte(varDigest), b.contents.digest(b.contents.txid+1)))
+func (b *boltStore) setDigest() error {
+	b.digested = b.contents.txid + 1
+	return b.store.Set([]byte(varDigest), b.contents.digest(b.digested))
 }
 
 // write runs one transaction, and then stores the digest if withDigest is set.
@@ -90,10 +100,22 @@ func (b *boltStore) write(withDigest bool, transaction func() error) error {
 	if b.failed != nil || b.count(transaction()) != nil || !withDigest {
 		return b.failed
 	}
-	return b.storeDigest()
+	return b.count(b.setDigest())
 }
 
-func (b *boltStore) Close() error { return b.store.Close() }
+// updateDigest makes the digest apply again after a change of the log. The next write returns its error.
+func (b *boltStore) updateDigest() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.failed == nil && b.digested != b.contents.txid {
+		_ = b.count(b.setDigest())
+	}
+}
+
+func (b *boltStore) Close() error {
+	b.behind.Wait()
+	return b.store.Close()
+}
 
 func (b *boltStore) FirstIndex() (uint64, error) { return b.store.FirstIndex() }
 
@@ -113,7 +135,7 @@ func (b *boltStore) GetLog(index uint64, log *raft.Log) error {
 func (b *boltStore) StoreLog(log *raft.Log) error { return b.StoreLogs([]*raft.Log{log}) }
 
 func (b *boltStore) StoreLogs(logs []*raft.Log) error {
-	return b.write(true, func() error {
+	return b.write(false, func() error {
 		stored := make([]*raft.Log, len(logs))
 		for i, log := range logs {
 			stored[i] = withTrailer(*log)
@@ -124,29 +146,32 @@ func (b *boltStore) StoreLogs(logs []*raft.Log) error {
 }
 
 func (b *boltStore) DeleteRange(first, last uint64) error {
-	return b.write(true, func() error {
+	return b.write(false, func() error {
 		b.contents.removeEntries(first, last)
 		return b.store.DeleteRange(first, last)
 	})
 }
 
-func (b *boltStore) Set(name, value []byte) error { return b.set(name, value, true) }
-
-// set can save the digest's transaction if another write follows at once.
-func (b *boltStore) set(name, value []byte, withDigest bool) error {
-	return b.write(withDigest, func() error {
-		err := b.store.Set(name, value)
+// Set appends the digest to the variables of an election, which has no time for more transactions.
+func (b *boltStore) Set(name, value []byte) error {
+	inElection := slices.Contains([]string{varTerm, varVoteTerm, varVoteCandidate}, string(name))
+	return b.write(!inElection, func() error {
+		next, stored := *b.contents, value
+		next.vars = maps.Clone(next.vars)
+		next.vars[string(name)] = bytes.Clone(value)
+		if inElection {
+			b.digested = next.txid + 1
+			stored = slices.Concat(value, next.digest(b.digested))
+		}
+		err := b.store.Set(name, stored)
 		if err == nil {
-			b.contents.vars[string(name)] = bytes.Clone(value)
+			b.contents.vars = next.vars
+			b.vars.Store(&next.vars)
 		}
 		return err
 	})
 }
 
 // variables returns a verified copy of the variables, so that damage to the open file cannot change a
-// vote. The caller must not change their values.
-func (b *boltStore) variables() map[string][]byte {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return maps.Clone(b.contents.vars)
-}
+// vote. The caller must not change it.
+func (b *boltStore) variables() map[string][]byte { return *b.vars.Load() }

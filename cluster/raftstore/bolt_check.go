@@ -1,7 +1,6 @@
 package raftstore
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 
@@ -40,13 +39,11 @@ func (c *contents) visit(path []string, key, value []byte) error {
 	switch {
 	case isIn(bucketLogs) && len(key) == 8:
 		c.addEntry(bigEndian.Uint64(key), value)
-	case isIn(bucketVars) && string(key) == varDigest:
-		c.stored = value
 	case isIn(bucketVars):
-		c.vars[string(key)] = bytes.Clone(value)
-	case isBucket(bucketMark):
-		c.marked = true
-	case !isBucket(bucketLogs) && !isBucket(bucketVars):
+		c.addVariable(string(key), value)
+	case isIn(bucketFile) && len(value) == 8:
+		c.fileID = value
+	case !isBucket(bucketFile) && !isBucket(bucketLogs) && !isBucket(bucketVars):
 		return fmt.Errorf("%w: it has an unknown record", ErrDamaged)
 	}
 	return nil

@@ -11,25 +11,29 @@ import (
 // raft-boltdb has no checksums, so they are stored in places that Raft and earlier releases ignore.
 // Numbers are big-endian, and checksums are CRC-32C.
 //
-//	trailer of an entry's Extensions: checksum of the entry 4 ‖ entryMark
-//	variable varDigest:               transaction ID 8 ‖ sum over entries and variables 4 ‖ their checksum 4
+//	end of an entry's Extensions: checksum of the entry 4 ‖ sumMark
+//	digest: transaction ID XOR file ID 8 ‖ sum over entries and variables 4 ‖ their checksum 4 ‖ sumMark
 //
-// The digest reveals a changed variable, and missing or outdated entries. It follows a write in a
-// transaction of its own, and applies only if that is the file's last. Otherwise the process has crashed
-// between the two, or an earlier release has written the file since.
+// The digest reveals a changed variable, and missing or outdated entries. It is appended to the term and
+// the vote. An earlier release reads only a number's first bytes, and takes the vote for one that it must
+// not repeat. After other writes, a later transaction stores the digest as varDigest.
+//
+// Only the digest of the file's last transaction applies. There is none if the process has crashed between
+// the two transactions, or if an earlier release has written the file since.
 const (
 	bucketLogs = "logs"
 	bucketVars = "conf"
-	// bucketMark is empty. An earlier release's Rewrite drops it, but copies the digest to a file in which
-	// its transaction ID has no meaning.
-	bucketMark = "checked"
+	// bucketFile holds the file's random ID. It is no variable, because an earlier release's Rewrite copies
+	// those, with their digests, to a file whose transaction IDs start over.
+	bucketFile = "file"
+	keyFileID  = "id"
 	varDigest  = "Digest"
-	digestSize = 8 + 4 + 4
-	entryMark  = "\xc1kmsdcrc"
+	digestSize = 8 + 4 + 4 + len(sumMark)
+	sumMark    = "\xc1kmsdcrc"
 )
 
 func trailer(log *raft.Log) []byte {
-	return append(bigEndian.AppendUint32(nil, crc32.Checksum(appendEntry(nil, log), castagnoli)), entryMark...)
+	return append(bigEndian.AppendUint32(nil, crc32.Checksum(appendEntry(nil, log), castagnoli)), sumMark...)
 }
 
 func withTrailer(log raft.Log) *raft.Log {
@@ -40,8 +44,8 @@ func withTrailer(log raft.Log) *raft.Log {
 // stripTrailer undoes withTrailer, and reports whether the entry is intact or has no trailer.
 func stripTrailer(log *raft.Log) bool {
 	stored := log.Extensions
-	at := len(stored) - len(entryMark) - 4
-	if at < 0 || !bytes.HasSuffix(stored, []byte(entryMark)) {
+	at := len(stored) - len(sumMark) - 4
+	if at < 0 || !bytes.HasSuffix(stored, []byte(sumMark)) {
 		return true
 	}
 	log.Extensions = append([]byte(nil), stored[:at]...)
@@ -54,14 +58,14 @@ type contents struct {
 	vars     map[string][]byte
 	entries  map[uint64]uint32 // checksums, by index
 	entrySum uint32
-	marked   bool   // the file had bucketMark when it was checked
-	stored   []byte // its varDigest at that time
+	fileID   []byte
+	stored   [][]byte // the digests that the file had when it was checked
 }
 
 // addEntry takes the encoded entry, or a part with its trailer. Only the trailer counts if there is one,
 // so that damage to an entry that is no longer needed does not condemn the whole file.
 func (c *contents) addEntry(index uint64, encoded []byte) {
-	if at := bytes.LastIndex(encoded, []byte(entryMark)); at >= 4 {
+	if at := bytes.LastIndex(encoded, []byte(sumMark)); at >= 4 {
 		encoded = encoded[at-4 : at]
 	}
 	sum := checksum(bigEndian.AppendUint64(nil, index), encoded)
@@ -78,23 +82,36 @@ func (c *contents) removeEntries(first, last uint64) {
 	}
 }
 
-// digest returns the value of varDigest for a transaction.
+// digest returns the digest for a transaction.
 func (c *contents) digest(txid uint64) []byte {
 	sum := c.entrySum
 	for name, value := range c.vars {
 		sum += checksum(append([]byte(name), '='), value)
 	}
-	b := bigEndian.AppendUint32(bigEndian.AppendUint64(nil, txid), sum)
-	return bigEndian.AppendUint32(b, checksum(nil, b))
+	b := bigEndian.AppendUint32(bigEndian.AppendUint64(nil, txid^bigEndian.Uint64(c.fileID)), sum)
+	return append(bigEndian.AppendUint32(b, checksum(nil, b)), sumMark...)
 }
 
-// matches reports whether the stored digest is correct or does not apply.
+// addVariable separates a stored variable from its digest, which it recognizes by either mark or checksum.
+func (c *contents) addVariable(name string, value []byte) {
+	if at := len(value) - digestSize; at >= 0 && (bytes.HasSuffix(value, []byte(sumMark)) || isIntact(value[at:])) {
+		c.stored = append(c.stored, value[at:])
+		value = value[:at]
+	}
+	if name != varDigest {
+		c.vars[name] = bytes.Clone(value)
+	}
+}
+
+func isIntact(digest []byte) bool { return bigEndian.Uint32(digest[12:]) == checksum(nil, digest[:12]) }
+
+// matches reports whether each stored digest is correct or does not apply.
 func (c *contents) matches() bool {
-	if !c.marked || c.stored == nil {
+	if c.fileID == nil {
 		return true
 	}
-	if len(c.stored) != digestSize || bigEndian.Uint32(c.stored[digestSize-4:]) != checksum(nil, c.stored[:digestSize-4]) {
-		return false
-	}
-	return bigEndian.Uint64(c.stored) != c.txid || bytes.Equal(c.stored, c.digest(c.txid))
+	want := c.digest(c.txid)
+	return !slices.ContainsFunc(c.stored, func(digest []byte) bool {
+		return !isIntact(digest) || bytes.HasPrefix(digest, want[:8]) && !bytes.Equal(digest, want)
+	})
 }

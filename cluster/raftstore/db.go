@@ -201,6 +201,7 @@ func (s *DB) Set(name, value []byte) error {
 
 // Raft stores a vote in two calls: first the term, then the candidate.
 const (
+	varTerm          = "CurrentTerm"
 	varVoteTerm      = "LastVoteTerm"
 	varVoteCandidate = "LastVoteCand"
 	// nobody is a candidate name that matches no member. It must not be empty, because Raft treats
@@ -214,14 +215,12 @@ const (
 // candidate's log (hashicorp/raft#661), and a candidate that lacks an acknowledged write could
 // become leader. With the name nobody, the node grants no vote in that term.
 func (s *DB) SetUint64(name []byte, value uint64) error {
-	return s.use(func(b *boltStore) error {
-		if string(name) == varVoteTerm {
-			if err := b.set([]byte(varVoteCandidate), []byte(nobody), false); err != nil {
-				return err
-			}
+	if string(name) == varVoteTerm {
+		if err := s.Set([]byte(varVoteCandidate), []byte(nobody)); err != nil {
+			return err
 		}
-		return b.set(name, bigEndian.AppendUint64(nil, value), string(name) != varVoteTerm)
-	})
+	}
+	return s.Set(name, bigEndian.AppendUint64(nil, value))
 }
 
 // Get implements raft.StableStore.
@@ -273,5 +272,8 @@ func (s *DB) HasVars() bool {
 func (s *DB) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.lost == nil && !s.HasJournal() { // closing a journal stores a variable, and so the digest
+		s.bolt.updateDigest()
+	}
 	return errors.Join(s.log().close(s.lost == nil), s.bolt.Close())
 }

@@ -83,6 +83,7 @@ func (l journaledLog) StoreLogs(logs []*raft.Log) error {
 		if l.accepts(logs) {
 			return l.append(logs)
 		}
+		defer l.updateDigest()
 		return l.move(logs)
 	})
 }
@@ -97,8 +98,17 @@ func (l journaledLog) DeleteRange(first, last uint64) error {
 		if err := l.wipe(); err != nil {
 			return err
 		}
+		defer l.updateDigest()
 		return l.bolt.DeleteRange(first, last)
 	})
+}
+
+// updateDigest works in the background, and only if the next append can go to the journal meanwhile. On a
+// slow disk, an append that waits for another transaction would unseat the leader.
+func (l journaledLog) updateDigest() {
+	if l.file != nil {
+		l.bolt.behind.Go(l.bolt.updateDigest)
+	}
 }
 
 // write runs a change of the log, unless an earlier one has failed.

@@ -186,11 +186,11 @@ func (w *rewriter) complete(ctx context.Context) error {
 		return err
 	}
 	for name, value := range old.bolt.variables() {
-		if err := w.to.set([]byte(name), value, false); err != nil {
+		if err := w.to.Set([]byte(name), value); err != nil {
 			return err
 		}
 	}
-	return w.to.storeDigest()
+	return nil
 }
 
 // trim deletes entries at the beginning of the new log that the old file no longer has.

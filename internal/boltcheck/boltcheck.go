@@ -265,6 +265,9 @@ func elements(page []byte) ([]element, error) {
 			list[i].child = native.Uint64(page[at+8:])
 		}
 	}
+	if inline := native.Uint64(page) == 0; inline && next != uint64(len(page)) {
+		return nil, damaged("an inline bucket has the wrong size")
+	}
 	return list, nil
 }
 
