@@ -123,6 +123,7 @@ type generator struct {
 	rng  *rand.Rand
 	time int64
 	old  *fsm.View
+	kept []fsm.KeptValue
 }
 
 func (g *generator) command(m *fsm.Machine, step int) fsm.Command {
@@ -146,10 +147,17 @@ func (g *generator) command(m *fsm.Machine, step int) fsm.Command {
 	if g.old == nil || g.rng.IntN(3) == 0 {
 		g.old = m.View()
 	}
-	args := g.args(m)
+	generate := g.args
+	if g.rng.IntN(12) == 0 {
+		generate = g.recoveryArgs
+	}
+	args := generate(m)
 	meta := fsm.Meta{Time: g.time, RequestID: strconv.Itoa(step), Reads: g.old.Reads()}
 	if g.rng.IntN(2) == 0 {
 		meta.Audit = []byte("record " + meta.RequestID)
+	}
+	if g.rng.IntN(30) == 0 {
+		meta.StateTime = g.time - hour
 	}
 	for range g.rng.IntN(4) {
 		meta.Recorded = append(meta.Recorded, g.rng.Uint64N(m.Index()+1))
@@ -166,13 +174,13 @@ func (g *generator) restoreArgs(m *fsm.Machine) fsm.Args {
 	staged := uint32(m.TableSizes()["staged"])
 	if staged > 0 && g.rng.IntN(2) == 0 {
 		options := []*fsm.RestoreOptions{nil, {Seen: m.Index()}, {KeepNewer: true}}
-		return fsm.RestoreState{Restore: restoreID, Parts: staged, Options: options[g.rng.IntN(len(options))]}
+		return fsm.RestoreState{Restore: restoreID, Parts: staged, Options: options[g.rng.IntN(len(options))], DropTokens: g.rng.IntN(2) == 0}
 	}
 	if g.rng.IntN(8) == 0 {
 		return []fsm.Args{fsm.PruneNotices{Index: m.Index()}, lostRotation(1+g.rng.IntN(12), g.rng.IntN(1000))}[g.rng.IntN(2)]
 	}
 	for records := range g.old.Snapshot().Parts() {
-		return fsm.StageState{Restore: restoreID, Records: records}
+		return fsm.StageState{Restore: restoreID, Records: records, Renew: g.rng.IntN(2) == 0}
 	}
 	return fsm.PruneAudit{}
 }

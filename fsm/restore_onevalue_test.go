@@ -130,3 +130,25 @@ func TestLargePartsHoldThreeFullValues(t *testing.T) {
 		t.Errorf("30 values take %d commands", n)
 	}
 }
+
+func TestRestoredVersionsOfAReplicatedSecret(t *testing.T) {
+	t.Parallel()
+	d := started(t, nil)
+	d.ok(fullSecret("db"))
+	backup := d.Snapshot()
+	lost := putVersion(d.secret(region, "db"), "v2", d.time)
+	lost.Secret.MoveStage("free", "v2")
+	d.ok(lost)
+	step := func(region string) fsm.RestoreValue {
+		return fsm.RestoreValue{Kept: d.View().KeptSecret(ptr(d.secret(region, "db")))[0]}
+	}
+	primary, replica := step(region), step(replicaRegion)
+	d.rollBack(backup, false)
+	d.ok(putVersion(d.secret(region, "db"), "v3", d.time)) // takes the place of v2 in the order
+
+	d.refused(replica, kms.CodeConflict, "The secret is a replica. Restore the versions of its primary in "+region+".")
+	d.ok(primary)
+	d.wantPrinted("labels", "[{AWSCURRENT v3} {AWSPREVIOUS v1}]", d.secret(region, "db").Stages)
+	d.ok(putVersion(d.secret(region, "db"), "v4", d.time))
+	d.wantPrinted("versions", "[v1 v3 v2 v4] [v1 v3 v4] <nil>", d.versionIDs(region, "db"), d.versionIDs(replicaRegion, "db"), d.CheckValues())
+}

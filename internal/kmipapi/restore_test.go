@@ -14,10 +14,14 @@ import (
 
 // backUp returns a function that restores the object as it is now, and returns the code of the refusal.
 func (c *client) backUp(id string) func(compromised *bool) string {
-	o, _ := c.Machine.View().KMIPObject(fsm.KMIPGroup{Account: testkit.Account, Region: testkit.Region, Name: "db"}, id)
+	return c.backUpOf(testkit.Account, id)
+}
+
+func (c *client) backUpOf(account, id string) func(compromised *bool) string {
+	o, _ := c.Machine.View().KMIPObject(fsm.KMIPGroup{Account: account, Region: testkit.Region, Name: "db"}, id)
 	return func(compromised *bool) string {
 		request, _ := valuerestore.Seal(c.Keyring, &fsm.KeptValue{KMIPObject: o})
-		request.Compromised = compromised
+		request.Compromised, request.WithoutOwner = compromised, new(account != testkit.Account)
 		body, _ := json.Marshal(request)
 		if a := c.Admin(c.t, testkit.Root, "RestoreValue", string(body)); a.Refusal != nil {
 			return a.Refusal.Code
@@ -80,4 +84,21 @@ func TestRestoreAfterARollbackErasedACompromise(t *testing.T) {
 	c.rollBackTo(backup)
 	c.same("the state", []any{restore(nil), restore(new(true)), c.value(id, kmip.AttributeNameState)},
 		[]any{kms.CodeConflict, "", kmip.StateCompromised})
+}
+
+func TestRestoreAsUncompromisedNeedsTheOwner(t *testing.T) {
+	t.Parallel()
+	k := start(t)
+	k.key = testkit.OtherARN(k.NewKeyOf(t, testkit.Other))
+	k.role = k.NewIdentity(t, fsm.KindRole, testkit.OtherAccount, "tenants", allowAll)
+	c := k.client("db", func(c *fsm.KMIPClient) { c.Account = testkit.OtherAccount })
+	group := fsm.KMIPGroup{Account: testkit.OtherAccount, Region: testkit.Region, Name: "db"}
+	backup := c.Machine.Snapshot()
+	alone, agreed := c.create(), c.create()
+	restoreAlone, restoreAgreed := c.backUpOf(group.Account, alone), c.backUpOf(group.Account, agreed)
+	c.rollBackTo(backup)
+	c.Admin(t, testkit.Other, "AgreeToRestoreKey", `{"keyArn":"`+group.ObjectARN(agreed)+`"}`)
+	c.same("without the owner", []any{restoreAlone(new(false)), restoreAlone(new(true)), c.value(alone, kmip.AttributeNameState)},
+		[]any{kms.CodeConflict, "", kmip.StateCompromised})
+	c.same("with the owner", []any{restoreAgreed(new(false)), c.value(agreed, kmip.AttributeNameState)}, []any{"", kmip.StatePreActive})
 }
