@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"errors"
-	"math"
 	"slices"
 
 	"github.com/kmsd/kmsd/kms"
@@ -10,7 +9,7 @@ import (
 
 func (k *KeptValue) checkParameter() error {
 	p, v := k.Parameter, k.ParameterVersion
-	if v.ParameterID != p.ParameterID || v.Number > min(k.History[0].Number, math.MaxInt64/2) || len(p.LabelsOf(v.Number)) > maxVersionLabels {
+	if v.ParameterID != p.ParameterID || v.Number > min(k.History[0].Number, 1<<62-1) || len(p.LabelsOf(v.Number)) > maxVersionLabels {
 		return errors.New("not a version of the parameter")
 	}
 	return PutParameter{Version: *v, Name: p.Name, Tags: p.Tags}.check()

@@ -3,7 +3,6 @@ package fsm
 import (
 	"cmp"
 	"errors"
-	"math"
 	"slices"
 
 	"github.com/kmsd/kmsd/kms"
@@ -19,7 +18,7 @@ func (s *Secret) withoutSettings() *Secret {
 
 func (k *KeptValue) checkSecret() error {
 	s, v := k.Secret, k.SecretVersion
-	if v != nil && (v.Account != s.Account || v.Region != s.Region || v.Name != s.Name || v.Seq == 0 || v.Seq > math.MaxInt64) {
+	if v != nil && (v.Account != s.Account || v.Region != s.Region || v.Name != s.Name || v.Seq == 0 || v.Seq >= 1<<63) {
 		return errors.New("not a version of the secret")
 	}
 	return SetSecret{Secret: *s, Version: v}.check()
