@@ -43,7 +43,8 @@ func (d *driver) preview(backup *fsm.Snapshot, keepNewer bool) (fsm.RestoreState
 		d.t.Fatal(err)
 	}
 	options := &fsm.RestoreOptions{Seen: d.Index(), Changes: fsm.DigestChanges(changes), KeepNewer: keepNewer, BackupTime: start}
-	return fsm.RestoreState{Restore: restoreID, Parts: d.stage(backup, restoreID), Options: options}, changes
+	newest := d.View().ClusterVersion() >= fsm.ValueRestores
+	return fsm.RestoreState{Restore: restoreID, Parts: d.stage(backup, restoreID), Options: options, DropTokens: newest}, changes
 }
 
 func (d *driver) rotateNow(key, n int) {

@@ -67,7 +67,8 @@ func DigestChanges(changes []Change) [32]byte {
 
 // PlanRestore returns the changes that RestoreState would make if it replaced s with backup. It
 // ignores the last use of keys and credentials. With keepNewer, the error is the *kms.Error with
-// which that command would be refused. Without it, there is never an error.
+// which that command would be refused. Without it, there is never an error. The plan is that of
+// the command's newest version that the cluster version of s allows.
 func (s *Snapshot) PlanRestore(backup *Snapshot, keepNewer bool) ([]Change, error) {
 	other := state{root: *backup.root}
 	if other.seed != s.root.seed { // the backup is from another cluster
@@ -76,6 +77,9 @@ func (s *Snapshot) PlanRestore(backup *Snapshot, keepNewer bool) ([]Change, erro
 	plan, refusal := planRestore(s.root, &other.root, keepNewer)
 	if refusal != nil {
 		return nil, refusal
+	}
+	if s.View().ClusterVersion() >= ValueRestores {
+		plan.planMovedValues(keepNewer)
 	}
 	return plan.changes, nil
 }

@@ -207,6 +207,7 @@ type RestoreState struct {
 	// Options is nil in version 1, which checks nothing and leaves no notices.
 	Options *RestoreOptions `cbor:"3,keyasint,omitempty"`
 	// DropTokens removes all join tokens and console links, because the restore may remove their creators.
+	// It selects version 3, which also compares the encryption of values.
 	DropTokens bool `cbor:"4,keyasint,omitempty"`
 }
 
@@ -265,7 +266,7 @@ func restoreState(t *txn, c *RestoreState) (*kms.Error, error) {
 		return conflictError("The backup lacks the cluster's settings or its operator account."), nil
 	}
 	if c.Options != nil {
-		if refusal := t.applyOptions(c.Options, staged); refusal != nil {
+		if refusal := t.applyOptions(c, staged); refusal != nil {
 			return refusal, nil
 		}
 	}
@@ -283,7 +284,8 @@ func restoreState(t *txn, c *RestoreState) (*kms.Error, error) {
 
 // applyOptions checks the options, and adds the kept records and the notices to the transaction.
 // These are written after the staged tables have been installed.
-func (t *txn) applyOptions(o *RestoreOptions, staged *root) *kms.Error {
+func (t *txn) applyOptions(c *RestoreState, staged *root) *kms.Error {
+	o := c.Options
 	if !o.KeepNewer && t.state.madeSince(o.Seen) {
 		return ErrMaterialMade
 	}
@@ -293,6 +295,9 @@ func (t *txn) applyOptions(o *RestoreOptions, staged *root) *kms.Error {
 	plan, refusal := planRestore(&t.state.root, staged, o.KeepNewer)
 	if refusal != nil {
 		return refusal
+	}
+	if _, version := c.command(); version >= 3 {
+		plan.planMovedValues(o.KeepNewer)
 	}
 	if o.Changes != [32]byte{} && o.Changes != DigestChanges(plan.changes) {
 		return ErrStaleChanges

@@ -17,9 +17,10 @@ const (
 	changeOfParameterVersion = "parameter version"
 )
 
-// LosesValue reports whether the change removes a value of a secret or parameter, or a KMIP object.
+// LosesValue reports whether the change removes a value of a secret or parameter, or a KMIP object,
+// or may leave one unreadable.
 func (c *Change) LosesValue() bool {
-	kinds := []string{changeOfSecret, changeOfSecretVersion, changeOfParameter, changeOfParameterVersion, changeOfKMIPObject}
+	kinds := []string{changeOfSecret, changeOfSecretVersion, changeOfParameter, changeOfParameterVersion, changeOfKMIPObject, changeOfEncryption}
 	return c.Fate == FateRemoved && slices.Contains(kinds, c.Kind)
 }
 
