@@ -45,6 +45,9 @@ type Config struct {
 	Keep Keep
 	// RetentionTime returns the time by which files exceed Keep.Age. Default Now.
 	RetentionTime func() time.Time
+	// LatestTime, if set, returns the time by other sources than Now. If that is much later, new files are
+	// named by it, because a name that is too old would make the previous file expire early.
+	LatestTime func() time.Time
 	// OwnEvent returns a new service event for a retention record, with EventID, Region, Time and
 	// RecipientAccount set. While it returns nil, nothing is deleted. Required with Keep.
 	OwnEvent func() *Record

@@ -229,6 +229,9 @@ func (l *Log) freeSpace() error {
 // so that retention treats the file as being as old as its contents.
 func (l *Log) fileTime() time.Time {
 	if !l.cfg.mirror {
+		if l.cfg.LatestTime != nil && l.cfg.LatestTime().Sub(l.cfg.Now()) > time.Hour {
+			return l.cfg.LatestTime()
+		}
 		return l.cfg.Now()
 	}
 	h, err := parseBlockHeader(l.w.buf)

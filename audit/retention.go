@@ -80,6 +80,7 @@ func (l *Log) maintain() error {
 
 // outdated returns how many of the oldest files contain only records older than Keep.Age. A file ends
 // when a later one begins. Dates in the future or out of order come from a wrong clock, and are skipped.
+// A date in the near future is not: the clocks may be a day behind before anybody notices.
 func (l *Log) outdated(files []logFile) (n int) {
 	if l.cfg.Keep.Age <= 0 {
 		return 0
@@ -87,7 +88,7 @@ func (l *Log) outdated(files []logFile) (n int) {
 	now, latest := l.cfg.RetentionTime(), time.Time{}
 	for i, f := range files[:max(0, len(files)-untouched+1)] {
 		switch {
-		case f.created.After(now) && f.created.After(l.cfg.Now()) || f.created.Before(latest):
+		case f.created.Sub(now) > 2*day && f.created.After(l.cfg.Now()) || f.created.Before(latest):
 		case now.Sub(f.created) <= l.cfg.Keep.Age:
 			return n
 		default:

@@ -16,6 +16,7 @@ func TestRetentionWithWrongClocks(t *testing.T) {
 		"correct":                          {0, []int{50, 40, 20, 10, 0}, 1},
 		"the clock has jumped":             {1000, []int{50, 40, 20, 10, 0}, 1},
 		"named while the clock was behind": {0, []int{50, 9000, 9000, 10, 0}, 0},
+		"all clocks are a little behind":   {0, []int{-1, 9000, 0, 0}, 0},
 		"the clock is still behind":        {-8000, []int{50, 9000, 9000, 8000}, 0},
 		"named while the clock was ahead":  {0, []int{60, -1000, 40, 10, 0}, 2},
 	} {
@@ -29,6 +30,17 @@ func TestRetentionWithWrongClocks(t *testing.T) {
 		}
 		if got := l.outdated(files); got != c.want {
 			t.Errorf("%s: %d files are deleted, want %d", name, got, c.want)
+		}
+	}
+}
+
+func TestFileIsNotNamedByAClockThatIsBehind(t *testing.T) {
+	t.Parallel()
+	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	for _, times := range [][2]time.Time{{now.Add(-5 * day), now}, {now, now.Add(time.Minute)}, {now, {}}} {
+		l := &Log{cfg: Config{Now: func() time.Time { return times[0] }, LatestTime: func() time.Time { return times[1] }}}
+		if got := l.fileTime(); !got.Equal(now) {
+			t.Errorf("with the times %v, a file is named by %v", times, got)
 		}
 	}
 }

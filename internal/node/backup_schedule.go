@@ -141,7 +141,7 @@ type backupRound struct {
 	names  backupNames
 	node   string // this node's ID
 	now    time.Time
-	latest time.Time // the later of the clocks' time and the state's
+	latest time.Time // see latestTime
 	paused bool      // nothing expires by age
 	// own are this cluster's backups in the store, and foreign are those of other clusters with the
 	// same ID. Both are sorted newest first.
@@ -198,7 +198,7 @@ func (n adminNode) beginRound(ctx context.Context) (*backupRound, error) {
 	clocks := n.cluster.Clocks()
 	r := &backupRound{
 		cfg: &n.cfg.Backups, store: store, state: n.cluster.State(), node: n.cluster.ID(), now: clocks.Trusted, paused: clocks.Behind,
-		latest: slices.MaxFunc([]time.Time{clocks.Wall, clocks.State}, time.Time.Compare),
+		latest: latestTime(clocks),
 	}
 	r.names = backupNamesOf(r.state.View().Meta())
 	files, err := store.List(ctx, r.names.prefix)

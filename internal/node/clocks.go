@@ -5,6 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -19,6 +20,14 @@ func (n *Node) retentionTime() time.Time {
 		return time.Time{}
 	}
 	return clocks.Trusted
+}
+
+// latestTime returns the later of the clocks' time and the state's. Either may be the right one.
+func latestTime(c cluster.Clocks) time.Time {
+	if c.State.After(c.Wall) {
+		return c.State
+	}
+	return c.Wall
 }
 
 // clocksJumped reports whether a jump of the clocks has paused scheduled tasks. A node that is cut off

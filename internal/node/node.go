@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -162,6 +163,7 @@ func (n *Node) openAuditLog(registry Registry) (err error) {
 		Sync:          cfg.AuditSync,
 		Keep:          cfg.AuditRetention,
 		RetentionTime: n.retentionTime,
+		LatestTime:    func() time.Time { return latestTime(n.cluster.Clocks()) },
 		OwnEvent:      n.auditEvent,
 		Room:          cfg.diskSpace,
 		Now:           cfg.now,
