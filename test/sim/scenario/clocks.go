@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/adminclient"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -98,7 +97,7 @@ const timeTolerance = 5 * time.Minute
 // and repairs what a majority has done.
 func (o *operator) checkTime() {
 	o.noteClocks()
-	at := o.stateTime()
+	at, _ := o.stateTimes()
 	if at.Sub(o.confirmed) > timeTolerance {
 		o.fail("clocks: the state's time is %v, but no majority of the clocks has passed %v", at, o.confirmed)
 	}
@@ -107,28 +106,28 @@ func (o *operator) checkTime() {
 	}
 }
 
-func (w *world) stateTime() time.Time {
-	var newest *fsm.Snapshot
+// stateTimes returns the time of the newest state, and the latest date that it has given to a record.
+func (w *world) stateTimes() (own, latest time.Time) {
+	var index uint64
 	for _, m := range w.members {
-		if n := m.node(); n != nil && (newest == nil || n.Cluster().State().Index() > newest.Index()) {
-			newest = n.Cluster().State()
+		if n := m.node(); n != nil {
+			if v := n.Cluster().State().View(); v.Index() > index && v.Meta() != nil {
+				index, own, latest = v.Index(), time.UnixMilli(v.Time()), time.UnixMilli(max(v.Time(), v.Meta().DatedAhead))
+			}
 		}
 	}
-	if newest == nil {
-		return time.Time{}
-	}
-	return time.UnixMilli(newest.Time())
+	return own, latest
 }
 
 func (o *operator) repairTime() {
 	o.confirmed = time.Time{}
-	o.did("time repair", "the state is %.2f days ahead", time.Until(o.stateTime()).Hours()/24)
+	o.did("time repair", "begins")
 	o.retry("repairing the time", func(c *adminclient.Client) error {
 		_, err := c.RepairTime(background, &admin.RepairTimeRequest{})
 		return err
 	})
-	if ahead := time.Until(o.stateTime()); ahead > timeTolerance {
-		o.fail("clocks: after the repair, the state's time is still %v ahead", ahead)
+	if _, latest := o.stateTimes(); time.Until(latest) > timeTolerance {
+		o.fail("clocks: after the repair, the state still has the date %v", latest)
 	}
 }
 

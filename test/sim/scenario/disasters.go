@@ -90,6 +90,7 @@ func recoverCluster(o *operator) func() {
 
 // awaitWrite gives a member's log a last entry whose time no clock fault has changed.
 func (o *operator) awaitWrite(m *machine) {
+	o.resumeWork() // during a jump, the command promises only the state's time
 	o.await(healLimit, "the cluster does not serve", func() error { return o.clients.tryWrite(m) })
 }
 
