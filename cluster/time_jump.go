@@ -183,10 +183,12 @@ func (n *Node) Clocks() Clocks {
 		wall = wall.Add(-skew)
 	}
 	is, was := n.isBehind(wall.UnixMilli()), n.wasBehind()
-	return Clocks{
-		Wall: wall.UTC(), State: time.UnixMilli(view.Time()).UTC(),
-		Trusted: time.UnixMilli(min(wall.UnixMilli(), view.Time()+time.Hour.Milliseconds())).UTC(),
-		Behind:  is || was,
-		Jumped:  was && !is || view.Time() > 0 && needsResume(view, wall.UnixMilli()-view.Time()),
+	c := Clocks{Wall: wall.UTC(), State: time.UnixMilli(view.Time()).UTC(), Behind: is || was}
+	c.Jumped = was && !is || view.Time() > 0 && needsResume(view, wall.UnixMilli()-view.Time())
+	latest := view.Time()
+	if !c.Jumped {
+		latest += time.Hour.Milliseconds() // the state's time lags between commands
 	}
+	c.Trusted = time.UnixMilli(min(wall.UnixMilli(), latest)).UTC()
+	return c
 }

@@ -96,7 +96,7 @@ func (n adminNode) addBackupStatus(out *admin.GetStatusResponse) {
 		out.LastBackup = time.UnixMilli(last).UTC()
 		since, what = out.LastBackup, "the last backup was made "+out.LastBackup.Format(time.RFC3339)
 	}
-	if n.cfg.now().Sub(since) > staleBackupAge {
+	if n.cluster.Clocks().Trusted.Sub(since) > staleBackupAge {
 		warn(out, warning{what + ": set backup.dir, or run kmsd backup on a schedule", fixBackup})
 	}
 	if failing := n.backupFailure.Load(); failing != nil {

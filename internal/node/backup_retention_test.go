@@ -74,7 +74,8 @@ func TestRetentionAcrossAJump(t *testing.T) {
 		before := n.clock.Wall()
 		n.clock.ahead.Add(int64(jump))
 		n.pass(time.Minute)
-		files, _ := n.wantFiles("after the jump", 6, 0)
+		files, _ := n.wantFiles("after the jump", 5, 0)
+		n.want("after the jump", 0)
 		if got := n.retentionTime(); got.Sub(before) > time.Hour {
 			t.Errorf("audit files expire by %v", got)
 		}
@@ -127,6 +128,8 @@ func TestBackupsOfUncertainDateAreRetained(t *testing.T) {
 			}
 			before := list()
 			n.clock.ahead.Store(test.during)
+			time.Sleep(2 * time.Minute) // after a jump, backups fall due by the running time
+			n.propose(fsm.PruneAudit{})
 			n.pass(2 * time.Minute)
 			made := slices.DeleteFunc(list(), func(file string) bool { return slices.Contains(before, file) })[0]
 			if !slices.Contains(accept(test.after), made) {

@@ -127,6 +127,18 @@ func (c *datedCluster) want(left int, usable bool, fix string) {
 	}
 }
 
+func (c *datedCluster) wantParameter(served bool) {
+	c.t.Helper()
+	for op, body := range map[string]obj{
+		"GetParameter": {"Name": "expiring"}, "GetParameterHistory": {"Name": "expiring"},
+		"GetParameters": {"Names": []string{"expiring"}}, "GetParametersByPath": {"Path": "/"},
+	} {
+		if out, refusal := c.DoIn(0, testkit.Root, "ssm", op, body); strings.Contains(fmt.Sprint(out), "Value:v") != served {
+			c.t.Errorf("%s: got %v, %v", op, out, refusal)
+		}
+	}
+}
+
 func (c *datedCluster) wantTrueTime() {
 	c.t.Helper()
 	if ahead := time.Until(time.UnixMilli(c.View(c.Leader()).Time())); ahead.Abs() > time.Hour {
@@ -180,6 +192,7 @@ func TestAllClocksJump(t *testing.T) {
 				runDated(t, testcluster.Options{Size: size}, func(t *testing.T, c *datedCluster) {
 					jump(c, threeYears)
 					c.want(4, false, "kmsd resume")
+					c.wantParameter(false)
 					inAWeek := c.scheduleDeletion()
 					c.restart(0)
 					c.want(4, false, "kmsd resume")
@@ -192,6 +205,7 @@ func TestAllClocksJump(t *testing.T) {
 					c.want(4, true, "kmsd repair-time")
 					c.must("kmsd", "RepairTime", obj{})
 					c.want(4, true, "")
+					c.wantParameter(true)
 					inAWeek()
 
 					jump(c, threeYears)

@@ -72,6 +72,9 @@ func previewTimeRepair(_ context.Context, r *service.Request, _ *wire.PreviewTim
 	if r.View == nil {
 		return nil, kms.ErrUnavailable
 	}
+	if r.View.ClusterVersion() < fsm.ClockJumps {
+		return nil, &kms.Error{Code: kms.CodeConflict, Message: "Repairing the time needs cluster version 10. Upgrade every member, and release any hold."}
+	}
 	out, listed := newTimeRepair(r), map[string]int{}
 	out.Records = r.View.Snapshot().PreviewTimeRepair(r.Now, func(c fsm.TimeChange) {
 		if listed[c.Action] == wire.MaxOverdue {

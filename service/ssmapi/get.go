@@ -72,7 +72,7 @@ func readItem(ctx context.Context, r *service.Request, n name, res *service.Reso
 
 func readStored(ctx context.Context, r *service.Request, n name, res *service.Resource, decrypt bool) (*item, error) {
 	p, ok := res.Record.(*fsm.Parameter)
-	if !ok {
+	if !ok || hasExpired(r, p) {
 		return nil, errNotFound
 	}
 	v, ok := selectVersion(r.View, p, n.selector)

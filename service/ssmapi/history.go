@@ -17,6 +17,9 @@ const maxHistoryPage = 50
 
 func getParameterHistory(ctx context.Context, r *service.Request, in *wire.GetParameterHistoryRequest) (*wire.GetParameterHistoryResult, error) {
 	p, query := parameterOf(r), pagetoken.For(r.Operation, r.Resource.ARN)
+	if hasExpired(r, p) {
+		return nil, errNotFound
+	}
 	position, ok := query.Position(in.NextToken)
 	if !ok {
 		return nil, errNextToken

@@ -60,7 +60,7 @@ func getParametersByPath(ctx context.Context, r *service.Request, in *wire.GetPa
 	page := newScan(r, filters, valueOr(in.MaxResults, maxPathPage), maxPathVisits)
 	out.NextToken, err = page.run(in.NextToken, func(p *fsm.Parameter) (verdict, error) {
 		v, ok := filteredVersion(r.View, p, filters)
-		if !ok {
+		if !ok || hasExpired(r, p) {
 			return skipped, nil
 		}
 		i, err := newItem(ctx, r, v, p.Name, p.ARN(), isSet(in.WithDecryption))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/ssm"
 )
 
@@ -173,4 +174,17 @@ func showPolicies(policies []fsm.ParameterPolicy) []wire.ParameterInlinePolicy {
 		shown[i] = wire.ParameterInlinePolicy{PolicyText: &p.Text, PolicyType: &p.Type, PolicyStatus: &status}
 	}
 	return shown
+}
+
+// hasExpired reports whether a parameter would have been deleted, had wrong clocks or a jump not paused
+// that. Its values are then refused. After a restore they are not, so that their owner can rescue them.
+func hasExpired(r *service.Request, p *fsm.Parameter) bool {
+	due := slices.ContainsFunc(p.Policies, func(policy fsm.ParameterPolicy) bool {
+		return policy.Type == fsm.ParameterExpiration && policy.Due != 0 && policy.Due <= r.Now
+	})
+	if !due || r.View.Suspended() {
+		return false
+	}
+	ahead := r.Now - r.View.Time()
+	return max(ahead+r.View.RecentJumps(), -ahead) > (24*time.Hour).Milliseconds() || r.View.Meta().BehindSince != 0
 }
