@@ -58,6 +58,9 @@ type Cluster struct {
 	RegularBackups []RegularBackup `cbor:"18,keyasint,omitempty"`
 	// BehindSince is the log index of NoteBehind, until AcceptTime or RepairTime resets it to 0.
 	BehindSince uint64 `cbor:"19,keyasint,omitempty"`
+	// ResumedFrom and ResumedTo are the times before and after the last jump that AcceptTime accepted.
+	ResumedFrom int64 `cbor:"21,keyasint,omitempty"`
+	ResumedTo   int64 `cbor:"22,keyasint,omitempty"`
 	// TimeRepaired is the time that the last RepairTime set.
 	TimeRepaired int64 `cbor:"20,keyasint,omitempty"`
 }

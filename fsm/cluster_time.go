@@ -82,6 +82,9 @@ func acceptTime(t *txn, _ *AcceptTime) (*kms.Error, error) {
 			next.Suspended = 0
 			return
 		}
+		if t.time-t.state.time > hour {
+			next.ResumedFrom, next.ResumedTo = t.state.time, t.time
+		}
 		if next.BehindSince != 0 {
 			t.restartDeletions(next.BehindSince)
 		}

@@ -193,7 +193,7 @@ func (r timeRepair) secretAccess(a *SecretAccess) bool {
 func (r timeRepair) cluster(c *Cluster) {
 	c.JumpsUntil, c.DatedAhead, c.LastBackup = 0, 0, c.LastBackupBy(r.now)
 	c.BehindSince, c.TimeRepaired = 0, r.now
-	r.past(&c.Suspended, &c.BackedUp.Made, &c.BackedUpOffNodes.Made)
+	r.past(&c.Suspended, &c.ResumedFrom, &c.ResumedTo, &c.BackedUp.Made, &c.BackedUpOffNodes.Made)
 	if c.KeptBackup != nil && c.KeptBackup.Made > r.now {
 		c.KeptBackup = nil
 	}

@@ -42,6 +42,9 @@ func (n adminNode) Status(ctx context.Context) (*admin.GetStatusResponse, error)
 	out := n.localStatus(ctx)
 	index, digest := n.cluster.Digest() // not in localStatus: it may hash the whole state
 	out.StateDigest, out.DigestIndex = hex.EncodeToString(digest[:]), index
+	if out.Suspended != nil {
+		n.addOverdue(out.Suspended)
+	}
 	n.addClusterStatus(ctx, out)
 	return out, nil
 }

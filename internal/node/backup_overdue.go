@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -9,12 +10,37 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
+// allDue is the limit that selects every due task.
+const allDue = math.MaxInt32
+
+// addOverdue lists the first overdue tasks of each kind, and counts the others.
+func (n adminNode) addOverdue(s *admin.Suspended) {
+	view, now := n.cluster.State().View(), s.ClockTime.UnixMilli()
+	s.Omitted = map[string]int{}
+	counts := map[string]int{}
+	omits := func(action string) bool {
+		counts[action]++
+		if counts[action] > admin.MaxOverdue {
+			s.Omitted[action]++
+		}
+		return counts[action] > admin.MaxOverdue
+	}
+	s.OverdueValues = slices.DeleteFunc(overdueValues(view, now), func(o admin.OverdueValue) bool { return omits(o.Action) })
+	for _, work := range n.scheduledTasks {
+		for _, key := range work.Find(view, now, allDue) {
+			if at, ok := work.Due(key); ok && at > 0 && !omits(work.Event) {
+				s.Overdue = append(s.Overdue, admin.Overdue{Event: work.Event, Key: key.ARN(), Due: time.UnixMilli(at).UTC()})
+			}
+		}
+	}
+}
+
 // overdueValues returns the tasks on secrets and parameters that are due at a time, deletions first.
 func overdueValues(view *fsm.View, now int64) []admin.OverdueValue {
 	return slices.Concat(
-		overdueSecrets(view, "DeleteSecret", view.DueSecretDeletions(now, admin.MaxOverdue)),
-		overdueParameters(view, now),
-		overdueSecrets(view, "DeleteSecretVersions", view.DueSecretCollections(now, admin.MaxOverdue)),
+		overdueSecrets(view, "DeleteSecret", view.DueSecretDeletions(now, allDue)),
+		expirations(view, view.DueParameters(now, allDue), now),
+		overdueSecrets(view, "DeleteSecretVersions", view.DueSecretCollections(now, allDue)),
 		overdueSecrets(view, "RotateSecret", dueRotations(view, now)),
 	)
 }
@@ -33,21 +59,10 @@ func overdueSecrets(view *fsm.View, action string, due []fsm.Due) (out []admin.O
 }
 
 func dueRotations(view *fsm.View, now int64) []fsm.Due {
-	due := slices.Concat(view.NextSecretRotations(admin.MaxOverdue)...)
+	due := slices.Concat(view.NextSecretRotations(allDue)...)
 	due = slices.DeleteFunc(due, func(d fsm.Due) bool { return d.At > now })
 	slices.SortStableFunc(due, func(a, b fsm.Due) int { return cmp.Compare(a.At, b.At) })
-	return due[:min(len(due), admin.MaxOverdue)]
-}
-
-// overdueParameters lists expirations. Overdue notifications share their index and may come first, so
-// it reads more of the index until it has enough or nothing else is due.
-func overdueParameters(view *fsm.View, now int64) []admin.OverdueValue {
-	for limit := admin.MaxOverdue; ; limit *= 10 {
-		due := view.DueParameters(now, limit)
-		if out := expirations(view, due, now); len(due) < limit || len(out) >= admin.MaxOverdue {
-			return out[:min(len(out), admin.MaxOverdue)]
-		}
-	}
+	return due
 }
 
 func expirations(view *fsm.View, due []fsm.Due, now int64) (out []admin.OverdueValue) {

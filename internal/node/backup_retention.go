@@ -16,7 +16,7 @@ import (
 // removeExpired applies the retention rules, and returns the time until the next backup expires.
 func (r *backupRound) removeExpired(ctx context.Context) (time.Duration, error) {
 	old, wait := r.expired(r.state.View().Meta().KeptBackup)
-	old, err := r.withoutNewest(ctx, old)
+	old, err := r.withoutNewest(ctx, r.withoutLastBeforeJump(old))
 	for _, b := range old {
 		err = errors.Join(err, r.store.Remove(ctx, r.names.name(b)))
 	}
@@ -90,6 +90,17 @@ func (r *backupRound) abandoned() []string {
 	return []string{fmt.Sprintf("%s has %s older than backup.keep, up to %s, from before a recovery or from another cluster "+
 		"with the same ID. They are not deleted automatically: delete them when they are no longer needed",
 		r.cfg.Dir, Counted(len(r.foreign)-i, "backup"), r.names.name(r.foreign[i]))}
+}
+
+// withoutLastBeforeJump removes the last backup before an accepted jump from a list of expired ones, for
+// backup.keep. If accepting was a mistake, only that backup has all that was destroyed.
+func (r *backupRound) withoutLastBeforeJump(old []backupEntry) []backupEntry {
+	meta := r.state.View().Meta()
+	i := slices.IndexFunc(r.own, func(b backupEntry) bool { return b.at.UnixMilli() <= meta.ResumedFrom })
+	if i < 0 || r.now.Sub(time.UnixMilli(meta.ResumedTo)) >= r.cfg.Keep {
+		return old
+	}
+	return slices.DeleteFunc(old, func(b backupEntry) bool { return b.at.Equal(r.own[i].at) })
 }
 
 // withoutNewest removes the cluster's newest good regular backups from a list of expired ones. It reads
@@ -188,6 +199,9 @@ func heldByBackups(destroyed *fsm.Erasure, meta *fsm.Cluster, every time.Duratio
 		}
 	}
 	end := made + newest.Keep
+	if lacking > 0 || end > meta.ResumedFrom { // the last backup before the jump may contain it
+		end = max(end, meta.ResumedTo+newest.Keep)
+	}
 	if lacking > 0 {
 		end = max(end, last+lacking*every.Milliseconds())
 	}

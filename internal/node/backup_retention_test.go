@@ -89,13 +89,17 @@ func TestRetentionAcrossAJump(t *testing.T) {
 			t.Errorf("of %q, %q are left", files, left)
 		}
 		n.want("after kmsd resume", 0, "is damaged")
+		n.pass(90 * time.Minute)
+		if left, _ := n.wantFiles("after four more backups", 6, 0); left[5] != files[0] {
+			t.Errorf("the last backup before the jump, %s, is not among %q", files[0], left)
+		}
 
 		n.clock.ahead.Add(-int64(jump))
 		if got := n.lastBackup(); got > float64(n.clock.Wall().Unix()) {
 			t.Errorf("the last backup is dated %v", time.Unix(int64(got), 0))
 		}
 		n.pass(2 * time.Hour)
-		n.want("after the correction", 0, "1 backup dated in the future")
+		n.want("after the correction", 0, "5 backups dated in the future")
 		if age := n.clock.Wall().Sub(time.Unix(int64(n.lastBackup()), 0)); age < 0 || age > c.Backup.Every {
 			t.Errorf("the last backup is %v old", age)
 		}

@@ -82,7 +82,7 @@ const (
 	aheadWarning = "the cluster has dates that are ahead of the clocks"
 )
 
-// addSuspended reports whether scheduled tasks are suspended, why, and what is overdue.
+// addSuspended reports whether scheduled tasks are suspended, and why.
 func (n adminNode) addSuspended(out *admin.GetStatusResponse) {
 	view, clocks := n.cluster.State().View(), n.cluster.Clocks()
 	s := &admin.Suspended{Since: clocks.State, ClockJump: n.clocksJumped(), ClockTime: clocks.Wall, Overdue: []admin.Overdue{}}
@@ -93,15 +93,6 @@ func (n adminNode) addSuspended(out *admin.GetStatusResponse) {
 			s.Since.Format(time.RFC3339) + ": run kmsd resume to resume them", fixResume})
 	case !s.ClockJump:
 		return
-	}
-	now := clocks.Wall.UnixMilli()
-	s.OverdueValues = overdueValues(view, now)
-	for _, work := range n.scheduledTasks {
-		for _, key := range work.Find(view, now, admin.MaxOverdue) {
-			if at, ok := work.Due(key); ok && at > 0 {
-				s.Overdue = append(s.Overdue, admin.Overdue{Event: work.Event, Key: key.ARN(), Due: time.UnixMilli(at).UTC()})
-			}
-		}
 	}
 	if n.cfg.Backups.Dir != "" {
 		s.BackupsBefore = clocks.Wall.Add(-n.cfg.Backups.Keep)

@@ -226,6 +226,19 @@ func TestAllClocksJump(t *testing.T) {
 	}
 }
 
+func TestPreviewCountsWhatItOmits(t *testing.T) {
+	runDated(t, testcluster.Options{Size: 1}, func(t *testing.T, c *datedCluster) {
+		for range 102 {
+			c.scheduleDeletion()
+		}
+		c.Advance(10 * day)
+		due := c.must("kmsd", "GetStatus", obj{})["suspended"].(obj)
+		if len(due["overdue"].([]any)) != 100 || fmt.Sprint(due["omitted"]) != "map[DeleteKey:2]" {
+			t.Errorf("the preview is %v", due)
+		}
+	})
+}
+
 func TestSmallJumpsAddUp(t *testing.T) {
 	runDated(t, testcluster.Options{Size: 1}, func(t *testing.T, c *datedCluster) {
 		c.restart(20 * time.Hour)

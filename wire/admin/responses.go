@@ -145,6 +145,8 @@ type Suspended struct {
 	Overdue []Overdue `json:"overdue"`
 	// OverdueValues is like Overdue, for secrets and parameters.
 	OverdueValues []OverdueValue `json:"overdueValues,omitempty"`
+	// Omitted counts the overdue tasks beyond those limits, by event or action.
+	Omitted map[string]int `json:"omitted,omitempty"`
 }
 
 // OverdueValue is a scheduled task on a secret or parameter that is past its due date.

@@ -3,6 +3,8 @@ package admincmd
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -55,19 +57,17 @@ func describeSuspended(s *admin.Suspended) string {
 	} else {
 		lines = append(lines, "These overdue actions will run immediately:")
 	}
-	listed := map[string]int{}
 	add := func(due time.Time, action, arn string) {
 		lines = append(lines, fmt.Sprintf("  %s  %s  %s", due.Format(time.RFC3339), action, arn))
-		listed[action]++
-		if listed[action] == admin.MaxOverdue {
-			lines = append(lines, fmt.Sprintf("  There may be more: only the first %d of %s are listed.", admin.MaxOverdue, action))
-		}
 	}
 	for _, o := range s.Overdue {
 		add(o.Due, o.Event, o.Key)
 	}
 	for _, o := range s.OverdueValues {
 		add(o.Due, o.Action, o.ARN)
+	}
+	for _, action := range slices.Sorted(maps.Keys(s.Omitted)) {
+		lines = append(lines, fmt.Sprintf("  and %d more of %s", s.Omitted[action], action))
 	}
 	if !s.BackupsBefore.IsZero() {
 		lines = append(lines, "Automatic backups from before "+s.BackupsBefore.Format(time.RFC3339)+" will be deleted, except for the three newest.")
