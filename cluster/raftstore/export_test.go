@@ -20,3 +20,6 @@ type JournalFile = journalFile
 
 // WrapJournal replaces the file of a journal that has been started.
 func (s *DB) WrapJournal(wrap func(JournalFile) JournalFile) { s.journal.setFile(wrap(s.journal.file)) }
+
+// AwaitDigest waits for the write to raft.db that follows a change of its log.
+func (s *DB) AwaitDigest() { s.bolt.behind.Wait() }

@@ -126,6 +126,7 @@ func TestAppendTakesOneSync(t *testing.T) {
 	db, dir, _ := journaled(t, 1)
 	file := watchJournal(db)
 	for lap := range uint64(2) {
+		db.AwaitDigest()
 		before, err := os.ReadFile(db.Path())
 		must(t, err)
 		for i := range uint64(64) {
@@ -273,6 +274,7 @@ func TestDeletedEntriesLeaveTheJournal(t *testing.T) {
 	must(t, db.DeleteRange(1, 68))
 	_, err := db.Rewrite(t.Context(), func(string) error { return nil })
 	must(t, err)
+	db.AwaitDigest()
 	bolt, err := os.ReadFile(db.Path())
 	must(t, err)
 	files := append(bolt, readJournal(t, dir)...)
