@@ -107,7 +107,7 @@ func TestAdminCalls(t *testing.T) {
 	}
 	inspect(t, func(dir string, n ast.Node) {
 		row, ok := n.(*ast.CompositeLit)
-		mixed := slices.Contains([]string{"internal/kmipapi", "service/secretsapi", "service/ssmapi"}, dir)
+		mixed := slices.Contains([]string{"internal/kmipapi", "internal/valuerestore", "service/secretsapi", "service/ssmapi"}, dir)
 		if !ok || dir != "service/adminapi" && dir != "internal/inventory" && !mixed {
 			return
 		}

@@ -3,6 +3,7 @@ package node
 import (
 	"strings"
 
+	"github.com/kmsd/kmsd/internal/doctor"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -42,6 +43,8 @@ var (
 func showDiskUse(dir string) command {
 	return command{"sudo du -xh --max-depth=2 '" + strings.ReplaceAll(dir, "'", `'\''`) + "'"}
 }
+
+func verifyAudit(dir string) command { return command{doctor.VerifyAudit(dir)} }
 
 // addSpareSeal returns the command that adds an offline spare. kmsd seal change cannot decrypt a credential.
 func addSpareSeal(seals config.Seals) command {
