@@ -341,3 +341,6 @@ func (n *Node) ReportStateLoss(ctx context.Context) error {
 	_, err := n.askLeader(ctx, kindStateLoss, nil)
 	return err
 }
+
+// Fail causes a fatal condition.
+func (n *Node) Fail() { n.fatal.fail(ExitRestart, errDisk) }

@@ -18,12 +18,24 @@ type guardedTransport struct {
 	peernet.RaftTransport
 	rpcs     chan raft.RPC
 	verified func() bool
+	failed   func() bool
 	rivals   *rivals
 	free     func(member string) uint64 // free bytes on a member's disk; 0 if unknown
 }
 
 // errUnverified is returned to Raft while this node may not be a candidate.
 var errUnverified = errors.New("this node has not yet verified that its Raft state is complete")
+
+// AppendEntries implements raft.Transport. A leader that has failed sends no more heartbeats, so that the
+// others elect a new one even if a hung disk keeps this process from stopping.
+func (t guardedTransport) AppendEntries(
+	id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
+	if t.failed() {
+		return raft.ErrTransportShutdown
+	}
+	return t.RaftTransport.AppendEntries(id, target, args, resp)
+}
 
 // RequestVote implements raft.Transport.
 func (t guardedTransport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
@@ -48,7 +60,7 @@ func (t guardedTransport) RequestPreVote(
 func (t guardedTransport) Consumer() <-chan raft.RPC { return t.rpcs }
 
 func (n *Node) guardTransport(t peernet.RaftTransport, config *raft.Config) peernet.RaftTransport {
-	h := guardedTransport{t, make(chan raft.RPC), n.isStateVerified, newRivals(n, config), n.diskFreeOf}
+	h := guardedTransport{t, make(chan raft.RPC), n.isStateVerified, n.fatal.failed.Load, newRivals(n, config), n.diskFreeOf}
 	n.raftWork.Go(func() { n.relayRPCs(t.Consumer(), h.rpcs, h.rivals) })
 	return h
 }

@@ -56,6 +56,18 @@ func TestNodeExitsWhenRaftStalls(t *testing.T) {
 	})
 }
 
+// A hung disk can keep a failed leader's process from stopping. Its heartbeats must end all the same.
+func TestFailedLeaderIsReplacedBeforeItStops(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		b := newBubble(t, 3, 1)
+		lead := b.leader()
+		n := b.nodes[lead].Load()
+		n.Fail()
+		b.mustWrite((lead + 1) % 3)
+		b.stop(lead)
+	})
+}
+
 // How long Raft may hang depends on whether another node could lead. Time in which Raft makes
 // progress does not count.
 func TestRaftStallTimeout(t *testing.T) {
