@@ -167,6 +167,8 @@ var accidentBugs = []bug{
 		skip("cluster/peernet/route.go", "func (p *Port) addresses(nodeID string) []string", "p.cfg.Resolve(nodeID)")},
 	{"members-dialed-by-name-only",
 		edit{"cluster/write_leadertransfer.go", "if 2*(1+len(reached)) >", "if BUG || 2*(1+len(reached)) >"}},
+	{"failed-leader-sends-heartbeats",
+		unless("cluster/raft_transport.go", "t.failed()")},
 	{"damaged-raft-log-opened",
 		edit{"cluster/raftstore/bolt_check.go", "boltcheck.Walk(f, info.Size(), c.visit)", "boltcheck.Walk(f, info.Size(), c.visit); if BUG { return c, nil }"}},
 	{"damaged-audit-line-stops-node",

@@ -10,7 +10,7 @@ import (
 
 // accidents are rounds that begin in a healthy cluster with an idle operator, so that they can demand more
 // than that it heals afterward.
-var accidents = []func(*world){oneBadNode, oneBadNode, damagedNode, damagedNode, coldStart, coldStart, rollingUpdate}
+var accidents = []func(*world){oneBadNode, oneBadNode, badDisk, damagedNode, damagedNode, coldStart, coldStart, rollingUpdate}
 
 // nodeFaults are the faults that affect only one node and its links.
 var nodeFaults = slices.Concat(crashes, []fault{
@@ -26,6 +26,12 @@ const outageLimit = 30 * time.Second
 func oneBadNode(w *world) {
 	m := w.victim()
 	w.requireServiceDespite(m, func() { w.afflict(m, pick(1, 1, 2, 3)) })
+}
+
+// badDisk is oneBadNode for the faults with which a leader still sends heartbeats.
+func badDisk(w *world) {
+	m := w.victim()
+	w.requireServiceDespite(m, func() { pick(nearlyFillDisk, nearlyFillDisk, nearlyFillDisk, hangDisk, fillDisk)(w, m) })
 }
 
 func (w *world) afflict(m *machine, faults int) {

@@ -11,7 +11,7 @@ import (
 
 // identityFiles are the prefixes of the files that no other member can supply. With one of them damaged, a
 // node may refuse to start, and the operator replaces it.
-var identityFiles = []string{"data/node.json", "data/peers.json", "data/tls/", "data/seal/"}
+var identityFiles = []string{"data/node.json", "data/peers.json", "data/genesis", "data/join.json", "data/tls/", "data/seal/"}
 
 const (
 	raftFiles     = "data/raft/"

@@ -215,7 +215,7 @@ func fillDisk(w *world, m *machine) {
 }
 
 func nearlyFillDisk(w *world, m *machine) {
-	m.disk.Faults.Free = pick[uint64](8, 31, 200, 900, 1900, 4000) << 20
+	m.disk.Faults.Free = pick[uint64](8, 31, 200, 500, 1900) << 20
 	w.injected("nearly full disk", "%v has %d MiB left", m, m.disk.Faults.Free>>20)
 }
 
