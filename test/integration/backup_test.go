@@ -1,6 +1,7 @@
 package integration_test
 
 import (
+	"crypto/sha256"
 	"encoding/json"
 	"os"
 	"path/filepath"
@@ -133,6 +134,14 @@ func TestRestoreRefusals(t *testing.T) {
 	}
 }
 
+// oldBackups returns three expired backups by name. They are empty, but have the right checksum.
+func oldBackups(prefix string) map[string][]byte {
+	sum := sha256.Sum256(nil)
+	return map[string][]byte{
+		prefix + "20200101T000000Z.backup": sum[:], prefix + "20200102T000000Z.backup": sum[:], prefix + "20200102T120000Z.backup": sum[:],
+	}
+}
+
 // TestAutomaticBackups has the leader write scheduled backups to a directory. It removes only
 // its own old backups.
 func TestAutomaticBackups(t *testing.T) {
@@ -143,7 +152,13 @@ func TestAutomaticBackups(t *testing.T) {
 	must(t, "making the directory", 0, os.Mkdir(dir, 0o700))
 	f.readInit(m.run("init", "--json"))
 	own := "kmsd-" + f.root.ClusterID[:8] + "-"
-	for _, name := range []string{own + "20200101T000000Z.backup", "kmsd-00000000-20200101T000000Z.backup", own + "20200101.backup", "notes.txt"} {
+	writeOld := func(dir string) {
+		for name, content := range oldBackups(own) {
+			must(t, "writing a file", 0, os.WriteFile(filepath.Join(dir, name), content, 0o600))
+		}
+	}
+	writeOld(dir)
+	for _, name := range []string{"kmsd-00000000-20200101T000000Z.backup", own + "20200101.backup", "notes.txt"} {
 		must(t, "writing a file", 0, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
 	}
 	m.env = []string{"KMSD_BACKUP_DIR=" + dir}
@@ -154,10 +169,14 @@ func TestAutomaticBackups(t *testing.T) {
 		must(t, "listing the directory", found, err)
 		return found
 	}
-	poll(t, pollInterval, "a backup that takes the old one's place", func() bool { found := list(); return len(found) == 1 && !strings.Contains(found[0], "20200101T") })
+	poll(t, pollInterval, "a backup that takes the oldest one's place", func() bool {
+		found := list()
+		return len(found) == 3 && !strings.Contains(strings.Join(found, " "), "20200101T")
+	})
+	made := slices.DeleteFunc(list(), func(file string) bool { return strings.Contains(file, "20200102T") })
 	var v verified
-	f.json(runCommand(t, nil, "backup", "verify", "--json", list()[0], "--recovery-identity", f.identity()), &v)
-	if entries, _ := os.ReadDir(dir); len(entries) != 4 {
+	f.json(runCommand(t, nil, "backup", "verify", "--json", made[0], "--recovery-identity", f.identity()), &v)
+	if entries, _ := os.ReadDir(dir); len(entries) != 6 {
 		t.Errorf("the directory holds %v", entries)
 	}
 	poll(t, pollInterval, "the cluster to know of it", func() bool {
@@ -165,16 +184,16 @@ func TestAutomaticBackups(t *testing.T) {
 		return m.askSocket("/v1/status", &s) && s.LastBackup != ""
 	})
 
-	// A follower removes the backups that it wrote earlier, since the cluster has a newer one.
+	// A follower removes the oldest backup that it wrote earlier, since the cluster has a newer one.
 	other := f.newMember()
 	theirs := filepath.Join(other.dir, "backups")
 	must(t, "making the directory", 0, os.Mkdir(theirs, 0o700))
-	must(t, "writing a file", 0, os.WriteFile(filepath.Join(theirs, own+"20200101T000000Z.backup"), nil, 0o600))
+	writeOld(theirs)
 	other.env = []string{"KMSD_BACKUP_DIR=" + theirs}
 	f.ok(other.run("join", "--token", f.token("--uses", "1"), m.cluster))
 	other.launch()
 	other.awaitReady()
-	poll(t, pollInterval, "the old one to go", func() bool { entries, err := os.ReadDir(theirs); return err == nil && len(entries) == 0 })
+	poll(t, pollInterval, "the old one to go", func() bool { entries, err := os.ReadDir(theirs); return err == nil && len(entries) == 2 })
 
 	// The leader learns of a backup that the other node has written.
 	var before, after struct{ LastBackup time.Time }
@@ -207,8 +226,11 @@ func TestBackupsInStore(t *testing.T) {
 	f.readInit(m.run("init", "--json"))
 	own := "kmsd/kmsd-" + f.root.ClusterID[:8] + "-"
 	unrelated := []string{"kmsd-00000000-20200101T000000Z.backup", own + "20200101.backup", own + "20200101T000000.5Z.backup", "kmsd/notes.txt"}
-	for _, key := range append(unrelated, own+"20200101T000000Z.backup", own+"20200102T000000Z.backup") {
+	for _, key := range unrelated {
 		store.Put(key, nil)
+	}
+	for key, content := range oldBackups(own) {
+		store.Put(key, content)
 	}
 	begun := own + time.Now().UTC().Format("20060102T150405Z") + ".backup" // by another node, maybe
 	for _, key := range []string{own + "20200103T000000Z.backup", "kmsd/notes.txt", begun} {
@@ -236,10 +258,7 @@ func TestBackupsInStore(t *testing.T) {
 	poll(t, pollInterval, "a warning", func() bool {
 		return m.askSocket("/v1/status", &s) && strings.Contains(strings.Join(s.Warnings, "\n"), "AccessDenied")
 	})
-	// The newest backup stays. The previous one is gone if the node checked before it became
-	// leader.
-	stay := slices.DeleteFunc(store.Keys(), func(key string) bool { return key == own+"20200101T000000Z.backup" })
-	if s.LastBackup != "" || len(stay) != len(unrelated)+1 || !slices.Contains(stay, own+"20200102T000000Z.backup") {
+	if s.LastBackup != "" || len(store.Keys()) != len(unrelated)+3 {
 		t.Errorf("the last backup was made %s, and the store has %q", s.LastBackup, store.Keys())
 	}
 	must(t, "stopping the node", 0, m.terminate())
@@ -247,12 +266,15 @@ func TestBackupsInStore(t *testing.T) {
 	for _, operation := range []string{"CreateMultipartUpload", "PutObject"} {
 		store.Break(operation, bucket.None)
 	}
+	store.Break("GetObject", bucket.Refused) // nodes need no read access
 	m.launch()
 	m.awaitReady()
 	poll(t, pollInterval, "the cluster to know of a backup", func() bool { return m.askSocket("/v1/status", &s) && s.LastBackup != "" })
-	poll(t, pollInterval, "the old ones to go", func() bool { return len(store.Keys()) == len(unrelated)+1 })
+	poll(t, pollInterval, "the oldest one to go", func() bool {
+		return len(store.Keys()) == len(unrelated)+3 && !slices.Contains(store.Keys(), own+"20200101T000000Z.backup")
+	})
 	for _, key := range store.Keys() {
-		if slices.Contains(unrelated, key) {
+		if slices.Contains(unrelated, key) || strings.Contains(key, "20200102T") {
 			continue
 		}
 		path := filepath.Join(f.dir, "stored")
