@@ -16,7 +16,7 @@ import (
 // bugVariable is the environment variable that switches a planted bug on.
 const bugVariable = "KMSD_SIM_BUG"
 
-// bugBudget is the number of seeds within which a planted bug must be found.
+// bugBudget is the number of seeds within which a planted bug must be found, apart from failedSeeds.
 const bugBudget = 300
 
 // A bug is a deliberate mistake in the product's source. It exists only in the simulator's overlay.
@@ -91,9 +91,12 @@ func (s *simulator) findBugs(ctx context.Context, names []string) error {
 
 // findBug runs seeds until one fails with the bug and passes without it.
 func (s *simulator) findBug(ctx context.Context, name string) (bool, error) {
-	budget := cmp.Or(*maxSeeds, bugBudget)
-	for i := range budget {
-		seed := *firstSeed + uint64(i)
+	var seeds []uint64
+	for i := range cmp.Or(*maxSeeds, bugBudget) {
+		seeds = append(seeds, *firstSeed+uint64(i))
+	}
+	seeds = append(seeds, failedSeeds...)
+	for _, seed := range seeds {
 		with, err := s.run(ctx, job{seed, name})
 		if err != nil {
 			return false, err
@@ -112,6 +115,6 @@ func (s *simulator) findBug(ctx context.Context, name string) (bool, error) {
 		fmt.Printf("%-32s found by seed %3d: %.150s\n", name, seed, summary)
 		return true, nil
 	}
-	fmt.Printf("%-32s NOT FOUND in %d seeds\n", name, budget)
+	fmt.Printf("%-32s NOT FOUND in %d seeds\n", name, len(seeds))
 	return false, nil
 }

@@ -31,7 +31,7 @@ func oneBadNode(w *world) {
 // badDisk is oneBadNode for the faults with which a leader still sends heartbeats.
 func badDisk(w *world) {
 	m := w.victim()
-	w.requireServiceDespite(m, func() { pick(nearlyFillDisk, nearlyFillDisk, nearlyFillDisk, hangDisk, fillDisk)(w, m) })
+	w.requireServiceDespite(m, func() { pick(nearlyFillDisk, nearlyFillDisk, nearlyFillDisk, hangDisk, hangDisk)(w, m) })
 }
 
 func (w *world) afflict(m *machine, faults int) {

@@ -18,14 +18,14 @@ const (
 	ownAuditFiles = "audit/audit-"
 )
 
-// damagedNode flips a bit in any file of a stopped member. The others must serve, and it must repair itself.
+// damagedNode flips bits in any files of a stopped member. The others must serve, and it must repair itself.
 func damagedNode(w *world) {
 	m := w.victim()
 	w.fragile = true
 	w.requireServiceDespite(m, func() {
 		m.stopAnyhow()
 		for range pick(1, 1, 2, 4) {
-			m.flipBit()
+			m.damageFile()
 		}
 		m.startAfter(0)
 		w.afflict(m, pick(0, 0, 1))
@@ -36,7 +36,7 @@ func damagedNode(w *world) {
 	}
 }
 
-func (m *machine) flipBit() {
+func (m *machine) damageFile() {
 	files := filesIn(pick(m.String(), m.String(), m.auditDir(), filepath.Join(m.dataDir(), "raft")))
 	if len(files) == 0 {
 		return
@@ -45,6 +45,16 @@ func (m *machine) flipBit() {
 	if filepath.Dir(path) == m.auditDir() {
 		m.saveRecords()
 	}
+	flips := 1
+	if filepath.Base(path) == "raft.db" { // many of its pages are free, and few bytes of the others are structure
+		flips = pick(1, 16, 64)
+	}
+	for range flips {
+		m.flipBit(path)
+	}
+}
+
+func (m *machine) flipBit(path string) {
 	data := must(os.ReadFile(path))
 	at, bit := usedOffset(data), rand.N(8)
 	data[at] ^= 1 << bit

@@ -64,7 +64,14 @@ func moveMachine(w *world, m *machine) {
 // rollingUpdate moves one member, and stops the next one five seconds after the first is ready.
 func rollingUpdate(w *world) {
 	first := pick(w.members...)
+	old := simnet.Answer{IP: w.net.IP(first.host)}
 	moveMachine(w, first)
+	if w.dns && chance(0.7) { // only the leader finds it, so that it becomes ready
+		for _, m := range w.members {
+			w.net.SetAnswer(m.host, first.host, old)
+		}
+		w.net.SetAnswer(w.leader.host, first.host, simnet.Answer{IP: w.net.IP(first.host)})
+	}
 	if !first.becomesReady(outageLimit) {
 		return
 	}
