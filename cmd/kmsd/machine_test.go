@@ -119,11 +119,7 @@ type result struct {
 }
 
 // run runs a command to completion.
-func (m *machine) run(args ...string) result {
-	var out, err lockedBuffer
-	code := run(m.t.Context(), args, m.process(&out, &err))
-	return result{code, string(out.bytes()), string(err.bytes())}
-}
+func (m *machine) run(args ...string) result { return m.runWithInput("", args...) }
 
 // runCLI runs a command without environment variables.
 func runCLI(t *testing.T, args ...string) result { return newMachine(t).run(args...) }
@@ -138,18 +134,25 @@ func (v variables) lookup(name string) (string, bool) {
 	return value, set
 }
 
-// loadAWSConfig is LoadDefaultConfig for the variables that the tests set. Clients can reach only
-// the test's S3 store.
+// loadAWSConfig is LoadDefaultConfig for the variables that the tests set. The SDK's own
+// clients can reach only the test's S3 store.
 func (v variables) loadAWSConfig(ctx context.Context, options ...func(*awsconfig.LoadOptions) error) (aws.Config, error) {
 	env := awsconfig.EnvConfig{
-		Credentials:           aws.Credentials{AccessKeyID: v["AWS_ACCESS_KEY_ID"], SecretAccessKey: v["AWS_SECRET_ACCESS_KEY"]},
+		Credentials:           aws.Credentials{AccessKeyID: v["AWS_ACCESS_KEY_ID"], SecretAccessKey: v["AWS_SECRET_ACCESS_KEY"], SessionToken: v["AWS_SESSION_TOKEN"]},
+		SharedConfigFile:      cmp.Or(v["AWS_CONFIG_FILE"], os.DevNull),
 		SharedConfigProfile:   v["AWS_PROFILE"],
 		SharedCredentialsFile: cmp.Or(v["AWS_SHARED_CREDENTIALS_FILE"], os.DevNull),
 	}
+	var given awsconfig.LoadOptions
+	for _, option := range options {
+		if err := option(&given); err != nil {
+			return aws.Config{}, err
+		}
+	}
 	fromEnv := func(o *awsconfig.LoadOptions) error {
-		o.SharedConfigFiles, o.SharedCredentialsFiles = []string{os.DevNull}, []string{env.SharedCredentialsFile}
+		o.SharedConfigFiles, o.SharedCredentialsFiles = []string{env.SharedConfigFile}, []string{env.SharedCredentialsFile}
 		o.SharedConfigProfile, o.Region, o.RetryMaxAttempts = env.SharedConfigProfile, v["AWS_REGION"], 1
-		if env.Credentials.HasKeys() {
+		if env.Credentials.HasKeys() && given.SharedConfigProfile == "" {
 			o.Credentials = credentials.StaticCredentialsProvider{Value: env.Credentials}
 		}
 		o.BaseEndpoint = v["AWS_ENDPOINT_URL_S3"]

@@ -6,7 +6,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"os"
 	"os/signal"
 	"slices"
@@ -102,16 +101,9 @@ func run(ctx context.Context, args []string, p cli.Process) (code int) {
 	}
 	command.BindTo(ctx, (*context.Context)(nil))
 	defer std.Flush()
-	err = command.Run(std)
-	var exit *cli.ExitError
-	switch {
-	case err == nil:
-		return cli.ExitOK
-	case errors.As(err, &exit):
-		code = exit.Code
-	default:
-		code = cli.ExitFailed
+	if err := command.Run(std); err != nil {
+		std.PrintError(err)
+		return cli.ExitCode(err)
 	}
-	std.PrintError(err)
-	return code
+	return cli.ExitOK
 }

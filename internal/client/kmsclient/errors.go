@@ -67,6 +67,8 @@ func AffectsAllKeys(err error) bool {
 
 // request describes a call for its error messages.
 type request struct {
+	// service is set by Call and Query, whose key may be any resource.
+	service             string
 	action, key, region string
 	context             map[string]string
 	// endpoint is the URL that answered, or "" for AWS's own. caBundle is as in Options.
@@ -105,7 +107,11 @@ func (r request) explain(err error) *Error {
 	if from, ok := errors.AsType[*endpointError](err); ok {
 		r.endpoint = from.url
 	}
-	cause, message := r.explainRefusal(api.ErrorCode(), quoted(api.ErrorMessage()))
+	explain := r.explainRefusal
+	if r.service != "" {
+		explain = r.explainCall
+	}
+	cause, message := explain(api.ErrorCode(), quoted(api.ErrorMessage()))
 	return &Error{cause, message, err}
 }
 
@@ -141,7 +147,7 @@ func (r request) explainRefusal(code, message string) (Cause, string) {
 		return InvalidCiphertext, subject + " cannot decrypt the data key: the encryption context is wrong, or the data was changed or belongs to another key"
 	case "InvalidKeyUsageException":
 		return Other, subject + " is not a symmetric encryption key\nCreate one: aws kms create-key"
-	case "UnrecognizedClientException", "InvalidSignatureException", "InvalidClientTokenId", "ExpiredTokenException", "ExpiredToken":
+	case "UnrecognizedClientException", "InvalidSignatureException", "SignatureDoesNotMatch", "InvalidClientTokenId", "ExpiredTokenException", "ExpiredToken":
 		return Misconfigured, "KMS rejected the credentials: " + message + "\nCheck the access key or profile, the endpoint, and this machine's clock."
 	}
 	return Other, fmt.Sprintf("KMS refused %s: %s: %s", r.action, quoted(code), message)

@@ -78,11 +78,16 @@ func (e *unavailableError) mayNeedTLS() bool {
 
 // failover returns the first definitive answer of any endpoint. attempt must be safe to repeat. No
 // attempt is running when it returns, so the caller may then wipe the request.
-func failover[T any](parent context.Context, e *endpoints, attempt func(ctx context.Context, url string) (T, error)) (T, error) {
+func failover[T any](ctx context.Context, e *endpoints, attempt func(ctx context.Context, url string) (T, error)) (T, error) {
+	return failoverAfter(ctx, e, hedgeDelay, attempt)
+}
+
+// failoverAfter is failover with another hedge delay.
+func failoverAfter[T any](parent context.Context, e *endpoints, hedge time.Duration, attempt func(context.Context, string) (T, error)) (T, error) {
 	ctx, cancel := context.WithTimeout(parent, callTimeout)
 	defer cancel()
 	for round := 0; ; round++ {
-		out, err := tryAll(ctx, e, attempt)
+		out, err := tryAll(ctx, e, hedge, attempt)
 		if _, unavailable := errors.AsType[*unavailableError](err); !unavailable || round == len(backoff) {
 			return out, err
 		}
@@ -98,8 +103,8 @@ func failover[T any](parent context.Context, e *endpoints, attempt func(ctx cont
 }
 
 // tryAll tries each endpoint once, beginning with the preferred one. It starts the next attempt when
-// one fails or takes longer than hedgeDelay.
-func tryAll[T any](ctx context.Context, e *endpoints, attempt func(context.Context, string) (T, error)) (T, error) {
+// one fails or takes longer than hedge.
+func tryAll[T any](ctx context.Context, e *endpoints, hedge time.Duration, attempt func(context.Context, string) (T, error)) (T, error) {
 	type answer struct {
 		index int
 		out   T
@@ -129,7 +134,7 @@ func tryAll[T any](ctx context.Context, e *endpoints, attempt func(context.Conte
 	for failed := 0; failed < len(e.urls); {
 		startNext()
 		select {
-		case <-time.After(hedgeDelay):
+		case <-time.After(hedge):
 		case a := <-answers:
 			if a.err == nil || definitive(a.err) {
 				e.preferred.Store(int32(a.index))

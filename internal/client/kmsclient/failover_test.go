@@ -144,7 +144,7 @@ func TestHungCredentialSourcesTimeOut(t *testing.T) {
 			return aws.Credentials{}, err
 		}))
 		for want, provider := range map[time.Duration]aws.CredentialsProvider{credentialsTimeout: hung, callTimeout: hungSTS} {
-			c, start := &Client{credentials: provider, endpoints: &endpoints{urls: []string{"unused"}}}, time.Now()
+			c, start := &Client{sources: &sources{cfg: aws.Config{Credentials: provider}}, endpoints: &endpoints{urls: []string{"unused"}}}, time.Now()
 			if _, err := c.KeyARN(t.Context(), testKey); CauseOf(err) != Unavailable || time.Since(start) != want {
 				t.Errorf("got %v after %v, want a timeout after %v", err, time.Since(start), want)
 			}

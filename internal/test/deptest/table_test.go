@@ -27,7 +27,7 @@ var imports = map[string][]string{
 	"cmd/kmsd/internal/nodecmd":    {all},
 	"cmd/kmsd/internal/backupfile": {"cmd/kmsd/internal/cli", "backup", "crypto", "fsm", "kms", "service", "service/kmsapi", "service/secretsapi", "service/ssmapi", "internal/kmipapi", "internal/kmipcert", "internal/textfile"},
 	"cmd/kmsd/internal/doctorcmd":  {all},
-	"cmd/kmsd/internal/cli":        {"internal/adminclient", "internal/safetext"},
+	"cmd/kmsd/internal/cli":        {"internal/adminclient", "internal/client/kmsclient", "internal/safetext"},
 	"cmd/kmsd/internal/machine":    {"internal/durable", "internal/harden", "internal/textfile"},
 	"cmd/kmsd/internal/settings":   {"cmd/kmsd/internal/cli", "internal/node/config"},
 

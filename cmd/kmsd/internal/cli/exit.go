@@ -1,5 +1,12 @@
 package cli
 
+import (
+	"errors"
+	"fmt"
+
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+)
+
 // The exit codes.
 const (
 	ExitOK     = 0
@@ -21,3 +28,24 @@ type ExitError struct {
 
 func (e *ExitError) Error() string { return e.Err.Error() }
 func (e *ExitError) Unwrap() error { return e.Err }
+
+// Usagef returns an error with the exit code ExitUsage.
+func Usagef(format string, args ...any) error {
+	return &ExitError{ExitUsage, fmt.Errorf(format, args...)}
+}
+
+// ExitCode returns the exit code of a command that has failed.
+func ExitCode(err error) int {
+	if exit, ok := errors.AsType[*ExitError](err); ok {
+		return exit.Code
+	}
+	switch kmsclient.OutcomeOf(err) {
+	case kmsclient.NotSent:
+		return ExitUsage
+	case kmsclient.Refused:
+		return ExitRefused
+	case kmsclient.Unknown:
+		return ExitUnknown
+	}
+	return ExitFailed
+}

@@ -17,11 +17,5 @@ type Connection struct {
 
 // connect returns the KMS client. It sends no request.
 func (c *Connection) connect(ctx context.Context, std *cli.Streams) (*kmsclient.Client, error) {
-	client, err := kmsclient.New(ctx, kmsclient.Options{
-		Endpoints: c.Endpoint, Profile: c.Profile, Region: c.Region, CABundle: c.CABundle, LoadConfig: std.LoadAWSConfig,
-	})
-	if err != nil {
-		return nil, &cli.ExitError{Code: cli.ExitUsage, Err: err}
-	}
-	return client, nil
+	return std.Resolve(ctx, kmsclient.Options{Endpoints: c.Endpoint, Profile: c.Profile, Region: c.Region, CABundle: c.CABundle})
 }

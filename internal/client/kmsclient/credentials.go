@@ -1,0 +1,73 @@
+package kmsclient
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials/processcreds"
+)
+
+// credentialsTimeout is the time that the SDK gives a credential_process, which may prompt the user.
+const credentialsTimeout = time.Minute
+
+// ErrNoCredentials means that the AWS configuration has no credentials.
+var ErrNoCredentials = errors.New("none were found")
+
+// Credentials returns what the client signs with.
+func (c *Client) Credentials(ctx context.Context) (aws.Credentials, error) {
+	s := c.sources
+	if s.cfg.Credentials == nil || s.NoAWS && s.cfg.ConfigSources != nil && c.target.CredentialsFrom == "" {
+		return aws.Credentials{}, fmt.Errorf("%w in the environment or in profile %s (%s, %s)", ErrNoCredentials, c.target.Profile,
+			cmp.Or(s.variables.SharedConfigFile, config.DefaultSharedConfigFilename()),
+			cmp.Or(s.variables.SharedCredentialsFile, config.DefaultSharedCredentialsFilename()))
+	}
+	ctx, cancel := context.WithTimeout(ctx, credentialsTimeout)
+	defer cancel()
+	found, err := s.cfg.Credentials.Retrieve(ctx)
+	if _, ok := errors.AsType[*processcreds.ProviderError](err); ok { // its text may quote what the program has printed
+		err = errors.New("the profile's credential_process returned none")
+	}
+	return found, err
+}
+
+// credentialsFrom follows the SDK's order. It returns "" where the SDK would ask a metadata service.
+func (s *sources) credentialsFrom() string {
+	switch {
+	case s.Profile == "" && s.variables.Credentials.HasKeys():
+		return "AWS_ACCESS_KEY_ID"
+	case s.Profile == "" && s.variables.WebIdentityTokenFilePath != "":
+		return "AWS_WEB_IDENTITY_TOKEN_FILE"
+	case hasCredentials(&s.profile):
+		return "profile " + s.profileName()
+	}
+	return ""
+}
+
+// hasCredentials reports whether a profile, or the one from which it takes a role, names credentials.
+func hasCredentials(profile *config.SharedConfig) bool {
+	for profile.Source != nil {
+		profile = profile.Source
+	}
+	switch {
+	case profile.Credentials.HasKeys():
+		return true
+	case profile.CredentialSource != "":
+		return profile.CredentialSource == "Environment" // the others are metadata services
+	}
+	return profile.WebIdentityTokenFile != "" || profile.SSOSessionName != "" || profile.SSOStartURL != "" ||
+		profile.LoginSession != "" || profile.CredentialProcess != ""
+}
+
+// Caller is the principal that signs a client's calls.
+type Caller struct{ Account, Arn, UserId string }
+
+// Caller asks who the client is. That needs no permission.
+func (c *Client) Caller(ctx context.Context) (caller Caller, err error) {
+	err = c.Call(ctx, "sts:GetCallerIdentity", nil, &caller)
+	return caller, err
+}

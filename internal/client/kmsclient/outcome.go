@@ -1,0 +1,86 @@
+package kmsclient
+
+import (
+	"errors"
+	"regexp"
+	"strings"
+
+	"github.com/aws/smithy-go"
+)
+
+// Outcome says what a failed call has done.
+type Outcome int
+
+// The outcomes.
+const (
+	Failed  Outcome = iota
+	NotSent         // the Region or the credentials are missing
+	Refused         // nothing has changed
+	Unknown         // a write may have taken effect
+)
+
+type outcomeError struct {
+	err     error
+	outcome Outcome
+}
+
+func (e *outcomeError) Unwrap() error { return e.err }
+
+func (e *outcomeError) Error() string {
+	if e.outcome == Unknown {
+		return "it is not known whether the command took effect: " + e.err.Error()
+	}
+	return e.err.Error()
+}
+
+// OutcomeOf classifies the error of a client with Options.NoAWS. All other errors are Failed, because
+// the commands that also work with AWS have one exit code for them.
+func OutcomeOf(err error) Outcome {
+	if e, ok := errors.AsType[*outcomeError](err); ok {
+		return e.outcome
+	}
+	return Failed
+}
+
+func (c *Client) withOutcome(err error, uncertain bool) error {
+	switch {
+	case !c.sources.NoAWS:
+	case uncertain:
+		return &outcomeError{err, Unknown}
+	case Code(err) != "":
+		return &outcomeError{err, Refused}
+	case CauseOf(err) == Misconfigured:
+		return &outcomeError{err, NotSent}
+	}
+	return err
+}
+
+// Code returns the error code with which the service has refused a call, or "".
+func Code(err error) string {
+	if api, ok := errors.AsType[smithy.APIError](err); ok && CauseOf(err) != Unavailable {
+		return api.ErrorCode()
+	}
+	return ""
+}
+
+// denial finds the principal, the action and the resource in the text of a denial.
+var denial = regexp.MustCompile(`^User: (\S+) is not authorized to perform: (\S+) on resource: (arn:\S+)`)
+
+// explainCall explains the refusal of a Call or a Query.
+func (r request) explainCall(code, message string) (Cause, string) {
+	switch code {
+	case "AccessDeniedException", "AccessDenied":
+		if match := denial.FindStringSubmatch(message); match != nil {
+			message += "\nTo see why: kmsd explain " + shellWord(match[1]) + " " + shellWord(match[2]) + " " + shellWord(match[3])
+		}
+		return AccessDenied, "no permission: " + message
+	case "DisabledException", "KMSInvalidStateException", "NotFoundException":
+		if r.service == "kms" && r.key != "" {
+			return r.explainRefusal(code, message)
+		}
+	}
+	if cause, text := r.explainRefusal(code, message); cause == Misconfigured {
+		return cause, text
+	}
+	return Other, strings.TrimSuffix(quoted(code)+": "+message, ": ")
+}
