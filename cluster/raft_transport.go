@@ -37,6 +37,13 @@ func (t guardedTransport) AppendEntries(
 	return t.RaftTransport.AppendEntries(id, target, args, resp)
 }
 
+// stopsHeartbeats reports whether this node has failed. After an entry that cannot be applied, the
+// followers must still learn that it is committed, so that each reports the cause.
+func (n *Node) stopsHeartbeats() bool {
+	code, _ := n.FatalError()
+	return code != 0 && code != ExitUndecodable
+}
+
 // RequestVote implements raft.Transport.
 func (t guardedTransport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	if !t.verified() {
@@ -60,7 +67,7 @@ func (t guardedTransport) RequestPreVote(
 func (t guardedTransport) Consumer() <-chan raft.RPC { return t.rpcs }
 
 func (n *Node) guardTransport(t peernet.RaftTransport, config *raft.Config) peernet.RaftTransport {
-	h := guardedTransport{t, make(chan raft.RPC), n.isStateVerified, n.fatal.failed.Load, newRivals(n, config), n.diskFreeOf}
+	h := guardedTransport{t, make(chan raft.RPC), n.isStateVerified, n.stopsHeartbeats, newRivals(n, config), n.diskFreeOf}
 	n.raftWork.Go(func() { n.relayRPCs(t.Consumer(), h.rpcs, h.rivals) })
 	return h
 }
