@@ -36,7 +36,8 @@ type process struct {
 // execute switches the machine on, runs a program on it, and waits until that has ended.
 func (m *machine) execute(program func(*process) error) error {
 	endpoint := m.world.net.Endpoint(m.host)
-	p := &process{Process: simrt.NewProcess(m.disk, endpoint.Lookup), machine: m, endpoint: endpoint, done: make(chan struct{})}
+	p := &process{Process: simrt.NewProcess(m.disk), machine: m, endpoint: endpoint, done: make(chan struct{})}
+	p.SetResolver(endpoint.Lookup)
 	p.ctx, p.terminate = context.WithCancel(background)
 	p.endpoint.Sent = func() { m.step(message, "") }
 	p.SetSkew(m.skew)

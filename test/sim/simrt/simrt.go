@@ -59,12 +59,12 @@ type Resolver func(ctx context.Context, name string) (netip.Addr, error)
 type Process struct {
 	group    group
 	disk     Disk
-	resolver Resolver
+	resolver *Resolver // a pointer keeps Process comparable
 }
 
 // NewProcess returns a process without goroutines.
-func NewProcess(disk Disk, resolver Resolver) *Process {
-	p := &Process{disk: disk, resolver: resolver}
+func NewProcess(disk Disk) *Process {
+	p := &Process{disk: disk}
 	p.group.Owner = p
 	return p
 }
@@ -107,6 +107,9 @@ func modTime() int64 {
 	return 0
 }
 
+// SetResolver must be called before the process looks up a name.
+func (p *Process) SetResolver(r Resolver) { p.resolver = &r }
+
 func lookup(ctx context.Context, name string) (netip.Addr, error) {
-	return currentGroup().Owner.(*Process).resolver(ctx, name)
+	return (*currentGroup().Owner.(*Process).resolver)(ctx, name)
 }
