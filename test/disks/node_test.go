@@ -136,7 +136,7 @@ func (h *host) bootWithFullDiskAndNoDNS() {
 	if after := h.run("systemctl show --value --property After multi-user.target"); strings.Contains(after, "kmsd.service") {
 		h.Fatal("the boot waits for the node to be ready")
 	}
-	h.awaitUnit("(" + serving + "|" + diskFull + ")") // the reserve is barely enough for the audit log
+	h.awaitUnit("StatusText=(serving|.*of the disk is free|.*no space left on device)") // the reserve is barely enough for the audit log
 	contains(h.T, h.log(), "released its reserved disk space", "instead="+guest.Address+":9500")
 	if strings.Contains(h.machine.Console.Output(), "rdering cycle") {
 		h.Fatal("systemd found an ordering cycle")
