@@ -17,7 +17,7 @@ func TestCommandsDocument(t *testing.T) {
 	var b strings.Builder
 	commands := commandModel().Leaves(true)
 	common := map[string]bool{"help": true}
-	for _, group := range []struct{ name, example string }{{"admin", "status"}, {"client", "k8s-plugin"}} {
+	for _, group := range []struct{ name, example string }{{"account", "whoami"}, {"admin", "status"}, {"client", "k8s-plugin"}} {
 		example := commands[slices.IndexFunc(commands, func(n *kong.Node) bool { return n.Name == group.example })]
 		flags := slices.DeleteFunc(slices.Clone(example.Flags), func(f *kong.Flag) bool { return f.Name == "key" || f.Name == "socket" })
 		b.WriteString("### Common flags of " + group.name + " commands\n\n")
@@ -41,12 +41,15 @@ func writeCommand(b *strings.Builder, n *kong.Node, common map[string]bool) {
 	for _, arg := range n.Positional {
 		usage += " " + arg.Summary()
 	}
-	has := map[string]bool{}
+	has, endpoint := map[string]bool{}, ""
 	for _, f := range n.Flags {
 		if f.Required {
 			usage += " --" + f.Name + "=" + f.FormatPlaceHolder()
 		}
 		has[f.Name] = true
+		if f.Name == "endpoint" {
+			endpoint = f.Help
+		}
 	}
 	b.WriteString("### " + n.FullPath() + "\n\n")
 	if usage != n.FullPath() {
@@ -58,9 +61,12 @@ func writeCommand(b *strings.Builder, n *kong.Node, common map[string]bool) {
 		b.WriteString(" It accepts the [node settings](configuration.md#node-settings) as flags.")
 	case has["members"]:
 		b.WriteString(" With `--members` it is an [admin command](#common-flags-of-admin-commands).")
-	case has["profile"]:
+	case endpoint == "":
+	case strings.HasPrefix(endpoint, "URL of a node"):
+		b.WriteString(" This is an [account command](#common-flags-of-account-commands).")
+	case strings.HasPrefix(endpoint, "URL of a KMS node"):
 		b.WriteString(" This is a [client command](#common-flags-of-client-commands).")
-	case has["endpoint"]:
+	default:
 		b.WriteString(" This is an [admin command](#common-flags-of-admin-commands).")
 	}
 	b.WriteString("\n\nExample: `" + n.Tag.Get("example") + "`\n\n")

@@ -39,11 +39,12 @@ func TestMain(m *testing.M) {
 
 // A machine runs the program in this process, with its own environment variables.
 type machine struct {
-	t       *testing.T
-	env     map[string]string
-	host    cluster.Host
-	clock   cluster.Clock
-	hangups chan chan<- os.Signal // receives the channel on which a server waits for SIGHUP
+	t         *testing.T
+	env       map[string]string
+	host      cluster.Host
+	clock     cluster.Clock
+	installed string                // stands in for the default data directory
+	hangups   chan chan<- os.Signal // receives the channel on which a server waits for SIGHUP
 }
 
 // newMachine returns a machine with real sockets and no environment variables.
@@ -98,8 +99,16 @@ func (m *machine) process(stdout, stderr io.Writer) cli.Process {
 	return cli.Process{
 		Stdin: strings.NewReader(""), Stdout: stdout, Stderr: stderr,
 		Getenv: env.get, LookupEnv: env.lookup, LoadAWSConfig: env.loadAWSConfig,
-		NotifyHangup: m.notifyHangup, Network: m.host.Network, Clock: m.clock,
+		NotifyHangup: m.notifyHangup, Network: m.host.Network, Clock: m.clock, Stat: m.stat,
 	}
+}
+
+// stat hides a node that is installed on the developer's machine.
+func (m *machine) stat(path string) (os.FileInfo, error) {
+	if path == "/var/lib/kmsd" {
+		path = m.installed
+	}
+	return os.Lstat(path)
 }
 
 func (m *machine) notifyHangup(c chan<- os.Signal) (stop func()) {

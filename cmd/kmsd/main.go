@@ -15,6 +15,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/doctorcmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/logincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
 	"github.com/kmsd/kmsd/internal/failpoint"
 	"github.com/kmsd/kmsd/internal/harden"
@@ -28,6 +29,8 @@ type commandTree struct {
 	Join             nodecmd.Join              `cmd:"" help:"Add this node to an existing cluster. Run it once, before kmsd server." example:"kmsd join --config /etc/kmsd/kmsd.yaml --token kmsd1.EXAMPLE kms1.example.com:9500"`
 	Server           nodecmd.Server            `cmd:"" help:"Run a node that was set up with kmsd init or kmsd join." example:"kmsd server --config /etc/kmsd/kmsd.yaml"`
 	Kubernetes       nodecmd.Kubernetes        `cmd:"" help:"Install and run a cluster with the Helm chart."`
+	Login            logincmd.Login            `cmd:"" help:"Save a cluster's URL, its CA and your access key as an AWS profile. The access key comes from the terminal, standard input or the environment." example:"kmsd login https://kms.example.com"`
+	Whoami           logincmd.Whoami           `cmd:"" help:"Show the endpoint, principal and Region in use, and where each came from." example:"kmsd whoami"`
 	Console          admincmd.Console          `cmd:"" help:"Print a link that signs you in to the web console with your own rights. It works once, for five minutes." example:"kmsd console --endpoint https://kms.example.com"`
 	Status           admincmd.Status           `cmd:"" help:"Show the status of a node. The exit code is 0 only if the node is ready to serve requests." example:"kmsd status --endpoint https://kms1.example.com:9400"`
 	Doctor           doctorcmd.Doctor          `cmd:"" help:"Check this machine or a cluster, and show the fix for each finding. With the recovery identity, also prove that a backup restores. The exit code is 1 if a check fails." example:"kmsd doctor --endpoint https://kms.example.com"`
@@ -101,7 +104,10 @@ func run(ctx context.Context, args []string, p cli.Process) (code int) {
 	}
 	command.BindTo(ctx, (*context.Context)(nil))
 	defer std.Flush()
-	if err := command.Run(std); err != nil {
+	if err = admincmd.Locate(std, command); err == nil {
+		err = command.Run(std)
+	}
+	if err != nil {
 		std.PrintError(err)
 		return cli.ExitCode(err)
 	}

@@ -14,8 +14,10 @@ package adminclient
 
 import (
 	"context"
+	"crypto/sha256"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -305,6 +307,9 @@ func (c *Client) Authority(ctx context.Context) (string, error) {
 	err := c.do(ctx, call{method: http.MethodGet, path: "/v1/ca", public: true}, &out)
 	return out.Certificate, err
 }
+
+// Fingerprint identifies a CA certificate, given as DER.
+func Fingerprint(certificate []byte) string { return fmt.Sprintf("%x", sha256.Sum256(certificate)) }
 
 // RotateAuthority creates a new API CA or, if finish is set, starts using it.
 func (c *Client) RotateAuthority(ctx context.Context, finish bool) error {

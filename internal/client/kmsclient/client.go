@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/aws/arn"
@@ -57,6 +58,11 @@ func New(ctx context.Context, o Options) (*Client, error) {
 
 // Target returns the client's settings and where they came from.
 func (c *Client) Target() Target { return c.target }
+
+// UsesProfileEndpoint reports whether the client calls the endpoint_url of its profile.
+func (c *Client) UsesProfileEndpoint() bool {
+	return slices.Contains(c.target.Endpoints, c.sources.profile.BaseEndpoint)
+}
 
 // Region returns the configured Region, or "" if there is none.
 func (c *Client) Region() string { return c.target.Region }

@@ -55,6 +55,9 @@ type Target struct {
 	EndpointsFrom, RegionFrom, CABundleFrom, CredentialsFrom string
 }
 
+// FromDefault is the source of a setting that is not configured.
+const FromDefault = "default"
+
 // A ServiceEndpoint is where one service is called.
 type ServiceEndpoint struct{ Service, URL, From string }
 
@@ -149,7 +152,7 @@ func (s *sources) origin(option, inProfile, flag string, variables ...string) st
 	case inProfile != "":
 		return "profile " + s.profileName()
 	}
-	return "default"
+	return FromDefault
 }
 
 // endpoint returns a service's configured endpoint, in the order of precedence of AWS's SDKs.

@@ -19,7 +19,7 @@ var (
 // imports lists, for each package, the packages of the module that it may import. Dependencies
 // point downward. Every package has a row.
 var imports = map[string][]string{
-	"cmd/kmsd":        {"cmd/kmsd/internal/admincmd", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/doctorcmd", "cmd/kmsd/internal/nodecmd", "cmd/kmsd/internal/settings", "internal/failpoint", "internal/harden", "internal/version"},
+	"cmd/kmsd":        {"cmd/kmsd/internal/admincmd", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/doctorcmd", "cmd/kmsd/internal/logincmd", "cmd/kmsd/internal/nodecmd", "cmd/kmsd/internal/settings", "internal/failpoint", "internal/harden", "internal/version"},
 	"cmd/kmsd-pkcs11": {"crypto/seal/pkcs11", "internal/harden"},
 
 	// The commands and their shared code.
@@ -28,6 +28,7 @@ var imports = map[string][]string{
 	"cmd/kmsd/internal/backupfile": {"cmd/kmsd/internal/cli", "backup", "crypto", "fsm", "kms", "service", "service/kmsapi", "service/secretsapi", "service/ssmapi", "internal/kmipapi", "internal/kmipcert", "internal/textfile"},
 	"cmd/kmsd/internal/doctorcmd":  {all},
 	"cmd/kmsd/internal/cli":        {"internal/adminclient", "internal/client/kmsclient", "internal/safetext"},
+	"cmd/kmsd/internal/logincmd":   {"cmd/kmsd/internal/cli", "internal/adminclient", "internal/client/kmsclient", "internal/durable", "internal/safetext", "internal/textfile"},
 	"cmd/kmsd/internal/machine":    {"internal/durable", "internal/harden", "internal/textfile"},
 	"cmd/kmsd/internal/settings":   {"cmd/kmsd/internal/cli", "internal/node/config"},
 
@@ -236,12 +237,12 @@ var libraries = map[string][]string{
 	"golang.org/x/crypto":                 {"crypto", "crypto/seal", "cluster/trust"},
 	"golang.org/x/sys":                    {"bench/server", "internal/durable", "internal/doctor", "internal/harden", "internal/volume", "cmd/kmsd-pkcs11", "cluster", "cluster/peernet", "audit", "delivery", "internal/node/config", "httpapi", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/machine"},
 	"golang.org/x/time":                   {"service", "internal/pod"}, // token buckets
-	"golang.org/x/term":                   {"cmd/kmsd/internal/clientcmd"},
+	"golang.org/x/term":                   {"cmd/kmsd/internal/cli", "cmd/kmsd/internal/clientcmd"},
 	"google.golang.org/grpc":              {"internal/client/k8splugin"},
 	"k8s.io/kms":                          {"internal/client/k8splugin"},
 	// The linearizability checker.
 	"github.com/anishathalye/porcupine":  {},
-	"github.com/aws/aws-sdk-go-v2":       {"internal/adminclient", "internal/demo", "internal/seed", "crypto/seal/awskms", "backup/awss3", "bench/scale", "bench/server", "xksclient", "cmd/kmsd/internal/cli", "internal/node/config", "internal/client/kmsclient", "internal/client/envelope"},
+	"github.com/aws/aws-sdk-go-v2":       {"internal/adminclient", "internal/demo", "internal/seed", "crypto/seal/awskms", "backup/awss3", "bench/scale", "bench/server", "xksclient", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/logincmd", "internal/node/config", "internal/client/kmsclient", "internal/client/envelope"},
 	"github.com/aws/smithy-go":           {"internal/client/kmsclient"},
 	"github.com/c2sp/wycheproof":         {},
 	"github.com/google/go-cmp":           {},

@@ -7,14 +7,16 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/adminclient"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/kms"
 )
 
 // Console is "kmsd console". It never uses the admin socket, whose caller is no principal that a
 // browser could sign calls as.
 type Console struct {
-	Endpoint string `env:"KMSD_ENDPOINT" placeholder:"URL" help:"URL of a node or load balancer, as the browser reaches it. Default: AWS_ENDPOINT_URL_KMS, AWS_ENDPOINT_URL or the profile's endpoint_url. Credentials of any account work; they are taken from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY or else from the profile AWS_PROFILE in ~/.aws."`
-	CABundle string `name:"ca-bundle" env:"AWS_CA_BUNDLE" placeholder:"FILE" help:"PEM file with the CA certificates to trust for --endpoint. Default: the system's CAs."`
+	Endpoint string `env:"KMSD_ENDPOINT" placeholder:"URL" help:"URL of a node or load balancer, as the browser reaches it. Default: AWS_ENDPOINT_URL_KMS, AWS_ENDPOINT_URL or the profile's endpoint_url. Credentials of any account work."`
+	Profile  string `placeholder:"NAME" help:"Profile in the shared AWS configuration. Default: AWS_PROFILE."`
+	CABundle string `name:"ca-bundle" env:"AWS_CA_BUNDLE" placeholder:"FILE" help:"PEM file with the CA certificates to trust for --endpoint. Default: the profile's ca_bundle, otherwise the system's CAs."`
 	Region   string `help:"The Region that the console starts in. Default: AWS_REGION or the profile's region."`
 }
 
@@ -28,19 +30,19 @@ func (c *Console) Validate() error {
 
 // Run prints a sign-in link.
 func (c *Console) Run(ctx context.Context, std *cli.Streams) error {
-	endpoint, region, err := adminclient.FindEndpoint(ctx, std.LoadAWSConfig)
+	o := operator{Endpoint: c.Endpoint, Profile: c.Profile, CABundle: c.CABundle}
+	target, err := o.requireEndpoint(std)
 	if err != nil {
-		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
+		return err
 	}
-	o := operator{Endpoint: cmp.Or(c.Endpoint, std.Getenv("AWS_ENDPOINT_URL_KMS"), endpoint), CABundle: c.CABundle}
-	if o.Endpoint == "" {
-		return usageError("name the cluster's URL with --endpoint or AWS_ENDPOINT_URL")
+	if target.RegionFrom != kmsclient.FromDefault {
+		c.Region = cmp.Or(c.Region, target.Region)
 	}
 	client, err := o.client(std)
 	if err != nil {
 		return err
 	}
-	link, err := client.ConsoleLink(ctx, cmp.Or(c.Region, region))
+	link, err := client.ConsoleLink(ctx, c.Region)
 	if err != nil {
 		return linkFailure(&o, err)
 	}

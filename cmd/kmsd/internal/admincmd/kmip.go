@@ -30,24 +30,18 @@ type kmipClientCmds struct {
 
 // tenant is embedded by the commands that any account can run. They find the cluster as AWS's tools do.
 type tenant struct {
-	Endpoint string `env:"KMSD_ENDPOINT" placeholder:"URL" help:"URL of a node or load balancer. Default: AWS_ENDPOINT_URL_KMS, AWS_ENDPOINT_URL or the profile's endpoint_url. Credentials are taken from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY or else from the profile AWS_PROFILE in ~/.aws."`
-	CABundle string `name:"ca-bundle" env:"AWS_CA_BUNDLE" placeholder:"FILE" help:"PEM file with the CA certificates to trust for --endpoint. Default: the system's CAs."`
+	Endpoint string `env:"KMSD_ENDPOINT" placeholder:"URL" help:"URL of a node or load balancer. Default: AWS_ENDPOINT_URL_KMS, AWS_ENDPOINT_URL or the profile's endpoint_url."`
+	Profile  string `placeholder:"NAME" help:"Profile in the shared AWS configuration. Default: AWS_PROFILE."`
+	CABundle string `name:"ca-bundle" env:"AWS_CA_BUNDLE" placeholder:"FILE" help:"PEM file with the CA certificates to trust for --endpoint. Default: the profile's ca_bundle, otherwise the system's CAs."`
 	JSON     bool   `help:"Print JSON."`
 }
 
 // connect returns a client that signs for region, or for the configured one if that is empty. The
 // operator formats its responses and errors.
-func (t *tenant) connect(ctx context.Context, std *cli.Streams, region string) (*operator, *adminclient.Client, error) {
-	endpoint, configured, err := adminclient.FindEndpoint(ctx, std.LoadAWSConfig)
-	if err != nil {
-		return nil, nil, &cli.ExitError{Code: cli.ExitUsage, Err: err}
-	}
-	o := &operator{
-		Endpoint: cmp.Or(t.Endpoint, std.Getenv("AWS_ENDPOINT_URL_KMS"), endpoint),
-		CABundle: t.CABundle, JSON: t.JSON, region: cmp.Or(region, configured), anyAccount: true,
-	}
-	if o.Endpoint == "" {
-		return nil, nil, usageError("name the cluster's URL with --endpoint or AWS_ENDPOINT_URL")
+func (t *tenant) connect(_ context.Context, std *cli.Streams, region string) (*operator, *adminclient.Client, error) {
+	o := &operator{Endpoint: t.Endpoint, Profile: t.Profile, CABundle: t.CABundle, JSON: t.JSON, region: region, anyAccount: true}
+	if _, err := o.requireEndpoint(std); err != nil {
+		return nil, nil, err
 	}
 	client, err := o.client(std)
 	return o, client, err

@@ -3,13 +3,10 @@ package admincmd
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -17,8 +14,8 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/adminclient"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/node"
-	"github.com/kmsd/kmsd/internal/textfile"
 	"github.com/kmsd/kmsd/internal/version"
 	"github.com/kmsd/kmsd/wire"
 )
@@ -27,13 +24,17 @@ import (
 type operator struct {
 	cli.ConfigFile
 	Data     string `env:"KMSD_DATA" default:"/var/lib/kmsd" help:"Data directory of the local node. The command connects to the admin socket in it."`
-	Endpoint string `env:"KMSD_ENDPOINT" placeholder:"URL" help:"Connect to a node at this URL instead of the admin socket, for example https://kms.example.com:9400. Requests are signed with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY or else with the profile AWS_PROFILE in ~/.aws. Commands that manage the cluster need the operator account."`
-	CABundle string `name:"ca-bundle" env:"AWS_CA_BUNDLE" placeholder:"FILE" help:"PEM file with the CA certificates to trust for --endpoint. Default: the system's CAs."`
+	Endpoint string `env:"KMSD_ENDPOINT" placeholder:"URL" help:"Connect to a node at this URL instead of the admin socket, for example https://kms.example.com:9400. Commands that manage the cluster need the operator account."`
+	Profile  string `placeholder:"NAME" help:"Profile in the shared AWS configuration. Default: AWS_PROFILE."`
+	CABundle string `name:"ca-bundle" env:"AWS_CA_BUNDLE" placeholder:"FILE" help:"PEM file with the CA certificates to trust for --endpoint. Default: the profile's ca_bundle, otherwise the system's CAs."`
 	JSON     bool   `help:"Print JSON."`
 	// region is the Region that requests are signed for, where it matters.
 	region string
 	// anyAccount is set for the commands that act on the caller's own account.
 	anyAccount bool
+	resolved   *kmsclient.Client
+	// ignored names the source of an AWS endpoint that the command does not use.
+	ignored string
 }
 
 // client returns a client of the node.
@@ -42,8 +43,8 @@ func (o *operator) client(std *cli.Streams) (*adminclient.Client, error) {
 }
 
 // NewClient returns a client of the node at endpoint or, if that is empty, of the node in data.
-func NewClient(std *cli.Streams, data, endpoint, caBundle string, timeout time.Duration) (*adminclient.Client, error) {
-	o := operator{Data: data, Endpoint: endpoint, CABundle: caBundle}
+func NewClient(std *cli.Streams, data, endpoint, profile, caBundle string, timeout time.Duration) (*adminclient.Client, error) {
+	o := operator{Data: data, Endpoint: endpoint, Profile: profile, CABundle: caBundle}
 	return o.clientWithTimeout(std, timeout)
 }
 
@@ -51,14 +52,7 @@ func NewClient(std *cli.Streams, data, endpoint, caBundle string, timeout time.D
 // timeout.
 func (o *operator) clientWithTimeout(std *cli.Streams, timeout time.Duration) (*adminclient.Client, error) {
 	cfg := adminclient.Config{UserAgent: "kmsd/" + version.Current().Version, Timeout: timeout, Dial: std.Dial, Region: o.region}
-	cfg.Find = func(ctx context.Context) (*adminclient.Credentials, error) {
-		return adminclient.FindCredentials(ctx, std.LoadAWSConfig)
-	}
-	if id := std.Getenv("AWS_ACCESS_KEY_ID"); id != "" {
-		cfg.Credentials = &adminclient.Credentials{
-			AccessKeyID: id, SecretAccessKey: std.Getenv("AWS_SECRET_ACCESS_KEY"), SessionToken: std.Getenv("AWS_SESSION_TOKEN"),
-		}
-	}
+	cfg.Find = func(ctx context.Context) (*adminclient.Credentials, error) { return o.credentials(ctx, std) }
 	if o.Endpoint == "" {
 		cfg.Socket = filepath.Join(o.Data, node.SocketName)
 		return adminclient.New(cfg)
@@ -66,22 +60,11 @@ func (o *operator) clientWithTimeout(std *cli.Streams, timeout time.Duration) (*
 	if strings.Contains(o.Endpoint, ",") { // KMSD_ENDPOINT may list several for the client commands
 		return nil, errors.New("an admin command calls one node: name it with --endpoint")
 	}
-	cfg.Endpoint = o.Endpoint
-	if o.CABundle != "" {
-		text, err := os.ReadFile(o.CABundle)
-		if err != nil {
-			return nil, fmt.Errorf("reading --ca-bundle: %w", err)
-		}
-		pool := x509.NewCertPool()
-		if !pool.AppendCertsFromPEM(textfile.PEM(text)) {
-			err := fmt.Errorf("--ca-bundle: %s contains no certificate", o.CABundle)
-			if why := textfile.WhyNoPEM(text); why != nil {
-				err = fmt.Errorf("%w: %w", err, why)
-			}
-			return nil, err
-		}
-		cfg.TLS = &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}
+	trusted, err := o.tlsConfig(std)
+	if err != nil {
+		return nil, err
 	}
+	cfg.Endpoint, cfg.TLS = o.Endpoint, trusted
 	return adminclient.New(cfg)
 }
 
@@ -103,6 +86,9 @@ func (o *operator) outcome(err error) error {
 		return &cli.ExitError{Code: cli.ExitUnknown, Err: err}
 	}
 	if o.Endpoint == "" && (errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED)) {
+		if o.ignored != "" {
+			err = fmt.Errorf("%w\nCommands that change the cluster or name a local node ignore the endpoint from %s", err, o.ignored)
+		}
 		return fmt.Errorf("no server is running in %s: specify its data directory with --data, or a remote node with --endpoint: %w", o.Data, err)
 	}
 	return err

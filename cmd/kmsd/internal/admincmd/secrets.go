@@ -2,8 +2,10 @@ package admincmd
 
 import (
 	"context"
+	"encoding/pem"
 	"errors"
 	"io"
+	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/adminclient"
@@ -61,7 +63,10 @@ func operatorAccount(ctx context.Context, client *adminclient.Client) (string, e
 }
 
 // CA is "kmsd ca".
-type CA struct{ operator }
+type CA struct {
+	operator
+	Fingerprint bool `help:"Print the SHA-256 fingerprint of each certificate instead, for kmsd login."`
+}
 
 // Run prints the certificate that clients trust.
 func (c *CA) Run(ctx context.Context, std *cli.Streams) error {
@@ -73,9 +78,24 @@ func (c *CA) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return c.outcome(err)
 	}
+	if c.Fingerprint {
+		return c.printFingerprints(std, text)
+	}
 	if c.JSON {
 		return c.answer(std, &admin.GetAuthorityResponse{Certificate: text})
 	}
 	_, err = io.WriteString(std.Out, text)
+	return err
+}
+
+func (c *CA) printFingerprints(std *cli.Streams, certificates string) error {
+	var all []string
+	for block, rest := pem.Decode([]byte(certificates)); block != nil; block, rest = pem.Decode(rest) {
+		all = append(all, adminclient.Fingerprint(block.Bytes))
+	}
+	if c.JSON {
+		return std.JSON(map[string][]string{"fingerprints": all})
+	}
+	_, err := io.WriteString(std.Out, strings.Join(all, "\n")+"\n")
 	return err
 }

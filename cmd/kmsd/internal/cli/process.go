@@ -29,9 +29,10 @@ type Process struct {
 	// NotifyHangup relays SIGHUP to c until stop is called.
 	NotifyHangup func(c chan<- os.Signal) (stop func())
 
-	// Network and Clock replace the machine's in tests, unless they are nil.
+	// Network, Clock and Stat replace the machine's in tests, unless they are nil.
 	Network Network
 	Clock   Clock
+	Stat    func(path string) (os.FileInfo, error)
 }
 
 // Network carries TCP connections, and those to the admin socket, whose address is its path.

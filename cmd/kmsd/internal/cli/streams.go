@@ -37,6 +37,7 @@ type Streams struct {
 	NotifyHangup func(c chan<- os.Signal) (stop func())
 	Network      Network
 	Clock        Clock
+	stat         func(path string) (os.FileInfo, error)
 }
 
 // NewStreams returns the streams of a command that runs in p.
@@ -44,7 +45,18 @@ func NewStreams(p Process) *Streams {
 	return &Streams{
 		In: p.Stdin, Out: safetext.NewWriter(p.Stdout), Err: safetext.NewWriter(p.Stderr), Raw: p.Stdout,
 		Getenv: p.Getenv, LoadAWSConfig: p.LoadAWSConfig, NotifyHangup: p.NotifyHangup, Network: p.Network, Clock: p.Clock,
+		stat: p.Stat,
 	}
+}
+
+// Exists reports whether a file exists. One that the user may not see counts.
+func (s *Streams) Exists(path string) bool {
+	stat := s.stat
+	if stat == nil {
+		stat = os.Lstat
+	}
+	_, err := stat(path)
+	return !errors.Is(err, os.ErrNotExist)
 }
 
 // Dial connects to an address on the process's network.

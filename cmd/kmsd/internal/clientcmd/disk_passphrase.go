@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"os"
 
-	"golang.org/x/term"
-
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/luks"
 )
@@ -20,12 +18,12 @@ type DiskPassphrase struct {
 // read returns the passphrase's possible spellings.
 func (p *DiskPassphrase) read(ctx context.Context, std *cli.Streams) ([][]byte, error) {
 	if p.PassphraseFile != "" && p.PassphraseFile != standardStream {
-		return interruptible(ctx, p.readFile)
+		return cli.Interruptible(ctx, p.readFile)
 	}
 	if isTerminalStream(std.In) {
-		return askDiskPassphrase(ctx, std, int(std.In.(*os.File).Fd()))
+		return askDiskPassphrase(ctx, std)
 	}
-	spellings, err := interruptible(ctx, func() ([][]byte, error) { return luks.ReadPassphrase(std.In) })
+	spellings, err := cli.Interruptible(ctx, func() ([][]byte, error) { return luks.ReadPassphrase(std.In) })
 	if err != nil {
 		return nil, fmt.Errorf("reading the recovery passphrase from standard input: %w\nRun the command on a terminal, or pass --passphrase-file", err)
 	}
@@ -45,15 +43,8 @@ func (p *DiskPassphrase) readFile() ([][]byte, error) {
 	return spellings, nil
 }
 
-func askDiskPassphrase(ctx context.Context, std *cli.Streams, terminal int) ([][]byte, error) {
-	state, err := term.GetState(terminal)
-	if err != nil {
-		return nil, err
-	}
-	defer term.Restore(terminal, state) // an interrupted read leaves echo off
-	fmt.Fprint(std.Err, "Recovery passphrase: ")
-	defer fmt.Fprintln(std.Err)
-	typed, err := interruptible(ctx, func() ([]byte, error) { return term.ReadPassword(terminal) })
+func askDiskPassphrase(ctx context.Context, std *cli.Streams) ([][]byte, error) {
+	typed, err := std.PromptHidden(ctx, "Recovery passphrase: ")
 	if err != nil {
 		return nil, err
 	}

@@ -28,7 +28,7 @@ type fileInput struct {
 func openFileInput(ctx context.Context, std *cli.Streams, path string) (*fileInput, error) {
 	in := &fileInput{name: "standard input", src: std.In}
 	if path != standardStream {
-		file, err := interruptible(ctx, func() (*os.File, error) { return os.Open(path) })
+		file, err := cli.Interruptible(ctx, func() (*os.File, error) { return os.Open(path) })
 		if err != nil {
 			return nil, err
 		}
@@ -61,7 +61,7 @@ func (in *fileInput) openMessage(ctx context.Context) (*envelope.Message, error)
 	if isTerminalStream(in.src) {
 		return nil, &cli.ExitError{Code: cli.ExitUsage, Err: errors.New("the input is a terminal: name an encrypted file, or pipe one in")}
 	}
-	message, err := interruptible(ctx, func() (*envelope.Message, error) { return envelope.Open(in) })
+	message, err := cli.Interruptible(ctx, func() (*envelope.Message, error) { return envelope.Open(in) })
 	return message, in.blame(err)
 }
 

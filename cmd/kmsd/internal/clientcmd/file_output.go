@@ -72,7 +72,7 @@ func openIndirectOutput(ctx context.Context, std *cli.Streams, path string, in *
 		}
 		return newReplacement(target)
 	}
-	file, err := interruptible(ctx, func() (*os.File, error) { return os.OpenFile(path, os.O_WRONLY, 0) })
+	file, err := cli.Interruptible(ctx, func() (*os.File, error) { return os.OpenFile(path, os.O_WRONLY, 0) })
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +108,7 @@ func sameDisk(a, b fs.FileInfo) bool {
 
 func (o streamOutput) commit(ctx context.Context) error {
 	if ctx.Err() != nil {
-		return errInterrupted
+		return cli.ErrInterrupted
 	}
 	if o.opened == nil {
 		return nil
@@ -155,7 +155,7 @@ func (o *terminalOutput) commit(ctx context.Context) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if ctx.Err() != nil {
-		return errInterrupted
+		return cli.ErrInterrupted
 	}
 	if !isPlainText(o.text) {
 		return errNotForTerminal

@@ -34,7 +34,7 @@ func (p *Progress) transfer(ctx context.Context, std *cli.Streams, in *fileInput
 			<-stopped
 		}()
 	}
-	_, err := interruptible(ctx, func() (struct{}, error) { return struct{}{}, process() })
+	_, err := cli.Interruptible(ctx, func() (struct{}, error) { return struct{}{}, process() })
 	return err
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/durable"
 	"github.com/kmsd/kmsd/internal/safetext"
 )
@@ -100,7 +101,7 @@ func (r *replacement) commit(ctx context.Context) error {
 	}
 	// Ctrl-C also kills the program that feeds the input, which then looks complete.
 	if ctx.Err() != nil {
-		return errInterrupted
+		return cli.ErrInterrupted
 	}
 	if r.precondition != nil {
 		if err := r.precondition(); err != nil {

@@ -22,7 +22,8 @@ import (
 type Doctor struct {
 	ConfigFile string `name:"config" env:"KMSD_CONFIG" fallback:"/etc/kmsd/kmsd.yaml" placeholder:"FILE" help:"Read the node's settings from this YAML file. Default: /etc/kmsd/kmsd.yaml, if it is readable."`
 	Endpoint   string `env:"KMSD_ENDPOINT" placeholder:"URL" help:"Check the cluster at this URL instead of this machine. Requests are signed with the operator account's credentials, as for kmsd status."`
-	CABundle   string `name:"ca-bundle" env:"AWS_CA_BUNDLE" placeholder:"FILE" help:"PEM file with the CA certificates to trust for --endpoint. Default: the system's CAs."`
+	Profile    string `placeholder:"NAME" help:"Profile in the shared AWS configuration. Default: AWS_PROFILE."`
+	CABundle   string `name:"ca-bundle" env:"AWS_CA_BUNDLE" placeholder:"FILE" help:"PEM file with the CA certificates to trust for --endpoint. Default: the profile's ca_bundle, otherwise the system's CAs."`
 	Backup     string `placeholder:"FILE" help:"Prove that this backup restores, in memory. Requires --recovery-identity. Without --endpoint, nothing else is checked. Default with --recovery-identity: a new backup from --endpoint."`
 	backupfile.RecoveryFlags
 	Bundle string `placeholder:"FILE" help:"Also write a support bundle, a JSON file without secrets. The file must not exist."`

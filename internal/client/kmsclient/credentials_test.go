@@ -1,4 +1,4 @@
-package adminclient_test
+package kmsclient_test
 
 import (
 	"errors"
@@ -9,9 +9,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
 
-	"github.com/kmsd/kmsd/internal/adminclient"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
 // TestFindCredentials uses temporary files. The metadata endpoints point to a test server, which
@@ -43,29 +44,38 @@ func TestFindCredentials(t *testing.T) {
 	} {
 		t.Setenv(name, value)
 	}
-	for profile, want := range map[string]adminclient.Credentials{
+	find := func() (aws.Credentials, error) {
+		c, err := kmsclient.New(t.Context(), kmsclient.Options{NoAWS: true, LoadConfig: config.LoadDefaultConfig})
+		if err != nil {
+			return aws.Credentials{}, err
+		}
+		found, err := c.Credentials(t.Context())
+		found.Source = ""
+		return found, err
+	}
+	for profile, want := range map[string]aws.Credentials{
 		"ana":     {AccessKeyID: "AKIAANA", SecretAccessKey: "one"},
 		"bo":      {AccessKeyID: "AKIABO", SecretAccessKey: "two", SessionToken: "three"},
 		"program": {AccessKeyID: "AKIAPROGRAM", SecretAccessKey: "four"},
 	} {
 		t.Setenv("AWS_PROFILE", profile)
-		if got, err := adminclient.FindCredentials(t.Context(), config.LoadDefaultConfig); err != nil || *got != want {
+		if got, err := find(); err != nil || got != want {
 			t.Errorf("%s: got %+v, %v", profile, got, err)
 		}
 	}
 	for _, profile := range []string{"", "empty", "machine", "behind"} {
 		t.Setenv("AWS_PROFILE", profile)
-		_, err := adminclient.FindCredentials(t.Context(), config.LoadDefaultConfig)
-		if !errors.Is(err, adminclient.ErrNoCredentials) || !strings.Contains(err.Error(), settings) || !strings.Contains(err.Error(), secrets) {
+		_, err := find()
+		if !errors.Is(err, kmsclient.ErrNoCredentials) || !strings.Contains(err.Error(), settings) || !strings.Contains(err.Error(), secrets) {
 			t.Errorf("%q: got %v, want where was looked", profile, err)
 		}
 	}
 	t.Setenv("AWS_PROFILE", "broken")
-	if _, err := adminclient.FindCredentials(t.Context(), config.LoadDefaultConfig); err == nil || !strings.Contains(err.Error(), "credential_process") || strings.Contains(err.Error(), "hunter2") {
+	if _, err := find(); err == nil || !strings.Contains(err.Error(), "credential_process") || strings.Contains(err.Error(), "hunter2") {
 		t.Errorf("got %v", err)
 	}
 	t.Setenv("AWS_PROFILE", "absent")
-	if _, err := adminclient.FindCredentials(t.Context(), config.LoadDefaultConfig); err == nil || !strings.Contains(err.Error(), "absent") {
+	if _, err := find(); err == nil || !strings.Contains(err.Error(), "absent") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -1,0 +1,142 @@
+package admincmd
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/adminclient"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/safetext"
+)
+
+// followAWS lists the admin commands that use the AWS configuration's endpoint on a machine without a
+// node. They only read, or act on the caller's own account. A leftover variable must never decide which
+// cluster an operator changes.
+var followAWS = []string{
+	"status", "members", "ca", "token list", "account list", "xks list", "kmip ca", "usage", "config get", "audit search",
+	"explain", "policy review", "key list", "key move-values", "key reset-agreement", "restore-agreement",
+}
+
+// Locate decides which node an admin command calls. It does nothing for other commands.
+func Locate(std *cli.Streams, parsed *kong.Context) error {
+	if command, ok := parsed.Selected().Target.Addr().Interface().(locator); ok {
+		return command.locate(std, parsed)
+	}
+	return nil
+}
+
+type locator interface {
+	locate(*cli.Streams, *kong.Context) error
+}
+
+func (o *operator) locate(std *cli.Streams, parsed *kong.Context) error {
+	given := map[string]bool{}
+	for _, p := range parsed.Path {
+		if p.Flag != nil {
+			given[p.Flag.Name] = true
+		} else if p.Positional != nil {
+			given[p.Positional.Name] = true
+		}
+	}
+	mayFollow := o.Endpoint == "" && slices.Contains(followAWS, parsed.Selected().Path()) && !std.Exists(o.Data) &&
+		!given["data"] && !given["endpoint"] && !given["dir"] && !given["audit-dir"] &&
+		o.Config+std.Getenv("KMSD_DATA")+std.Getenv("KMSD_AUDIT_DIR") == ""
+	client, err := o.resolve(std)
+	if err != nil && (mayFollow || o.Profile != "") {
+		return err
+	} else if err != nil {
+		return nil // the command may need nothing from the AWS configuration
+	}
+	target := client.Target()
+	for _, flag := range parsed.Flags() {
+		if flag.Name == "region" && flag.HasDefault && !given["region"] && std.Getenv("AWS_DEFAULT_REGION") == "" {
+			flag.Target.SetString(target.Region)
+		}
+	}
+	switch {
+	case o.Endpoint != "" || len(target.Endpoints) == 0 || given["dir"]:
+	case mayFollow:
+		o.Endpoint = target.Endpoints[0]
+	case std.Exists(o.Data):
+		return safetext.Fprintf(std.Err, "kmsd: using the local node in %s, not the endpoint from %s; --endpoint selects another node\n", o.Data, target.EndpointsFrom)
+	default:
+		o.ignored = target.EndpointsFrom
+	}
+	return nil
+}
+
+// resolve loads the AWS configuration, which involves no waiting.
+func (o *operator) resolve(std *cli.Streams) (_ *kmsclient.Client, err error) {
+	if o.resolved == nil {
+		options := kmsclient.Options{Profile: o.Profile, Region: o.region, CABundle: o.CABundle, NoAWS: true}
+		if o.Endpoint != "" {
+			options.Endpoints = []string{o.Endpoint}
+		}
+		o.resolved, err = std.Resolve(context.Background(), options)
+	}
+	return o.resolved, err
+}
+
+// requireEndpoint sets the endpoint and the Region of a command that never uses the admin socket.
+func (o *operator) requireEndpoint(std *cli.Streams) (kmsclient.Target, error) {
+	client, err := o.resolve(std)
+	if err != nil {
+		return kmsclient.Target{}, err
+	}
+	target := client.Target()
+	if len(target.Endpoints) == 0 {
+		return target, usageError("name the cluster's URL with --endpoint or AWS_ENDPOINT_URL")
+	}
+	o.Endpoint, o.region = target.Endpoints[0], target.Region
+	return target, nil
+}
+
+func (o *operator) credentials(ctx context.Context, std *cli.Streams) (*adminclient.Credentials, error) {
+	if id := std.Getenv("AWS_ACCESS_KEY_ID"); id != "" && o.Profile == "" { // also if the shared files are broken
+		return &adminclient.Credentials{
+			AccessKeyID: id, SecretAccessKey: std.Getenv("AWS_SECRET_ACCESS_KEY"), SessionToken: std.Getenv("AWS_SESSION_TOKEN"),
+		}, nil
+	}
+	client, err := o.resolve(std)
+	if err != nil {
+		return nil, fmt.Errorf("looking for credentials: %v", err)
+	}
+	found, err := client.Credentials(ctx)
+	if errors.Is(err, kmsclient.ErrNoCredentials) {
+		return nil, fmt.Errorf("%w; %w", adminclient.ErrNoCredentials, err)
+	} else if err != nil {
+		return nil, fmt.Errorf("looking for credentials: %w", err)
+	}
+	return &adminclient.Credentials{AccessKeyID: found.AccessKeyID, SecretAccessKey: found.SecretAccessKey, SessionToken: found.SessionToken}, nil
+}
+
+// tlsConfig returns nil for the system's CAs.
+func (o *operator) tlsConfig(std *cli.Streams) (*tls.Config, error) {
+	path, pool := o.CABundle, x509.NewCertPool()
+	if client, err := o.resolve(std); path == "" && err == nil && client.Target().CABundle != "" {
+		path = client.Target().CABundle
+		// A profile that neither was named nor has the endpoint may be meant for another server.
+		if system, err := x509.SystemCertPool(); err == nil && o.Profile == "" && !client.UsesProfileEndpoint() {
+			pool = system
+		}
+	}
+	if path == "" {
+		return nil, nil
+	}
+	bundle, err := kmsclient.ReadCABundle(path)
+	if unreadable, ok := errors.AsType[*fs.PathError](err); ok {
+		return nil, fmt.Errorf("reading --ca-bundle: %w", unreadable)
+	} else if err != nil {
+		return nil, fmt.Errorf("--ca-bundle: %w", err)
+	}
+	pool.AppendCertsFromPEM(bundle)
+	return &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}, nil
+}

@@ -1,0 +1,85 @@
+package logincmd
+
+import (
+	"context"
+	"io"
+	"regexp"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/textfile"
+)
+
+// maxInput limits standard input, in bytes.
+const maxInput = 64 << 10
+
+var (
+	// assignment matches a part of an access key in an export line, a profile or JSON.
+	assignment = regexp.MustCompile(`(?i)(access[_ ]?key[_ ]?id|secret[_ ]?access[_ ]?key|session[_ ]?token)["'=: \t]+([^\s"',;]+)`)
+	keyText    = regexp.MustCompile(`^[\w+/=.-]+$`)
+)
+
+// readAccessKey asks on the terminal or reads standard input. If that gives nothing, it takes the
+// environment's access key.
+func readAccessKey(ctx context.Context, std *cli.Streams) (aws.Credentials, error) {
+	key := aws.Credentials{
+		AccessKeyID: std.Getenv("AWS_ACCESS_KEY_ID"), SecretAccessKey: std.Getenv("AWS_SECRET_ACCESS_KEY"), SessionToken: std.Getenv("AWS_SESSION_TOKEN"),
+	}
+	text, err := readInput(ctx, std, key.HasKeys())
+	if err != nil {
+		return key, err
+	}
+	if strings.TrimSpace(text) != "" {
+		key = parseAccessKey(text)
+	}
+	if !key.HasKeys() || !keyText.MatchString(key.AccessKeyID+key.SecretAccessKey+key.SessionToken) {
+		return key, cli.Usagef("this command needs one access key: its ID and secret on two lines of standard input, or as export lines, " +
+			"or in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	}
+	return key, nil
+}
+
+func readInput(ctx context.Context, std *cli.Streams, hasDefault bool) (string, error) {
+	if !std.Interactive() {
+		text, err := cli.Interruptible(ctx, func() ([]byte, error) { return io.ReadAll(io.LimitReader(std.In, maxInput+1)) })
+		if len(text) > maxInput {
+			return "", cli.Usagef("standard input is too long for an access key")
+		}
+		return textfile.Decode(text), err
+	}
+	question := "Access key ID: "
+	if hasDefault {
+		question = "Access key ID (empty for AWS_ACCESS_KEY_ID): "
+	}
+	id, err := std.Prompt(ctx, question)
+	if err != nil || id == "" {
+		return "", err
+	}
+	secret, err := std.PromptHidden(ctx, "Secret access key: ")
+	return id + "\n" + string(secret), err
+}
+
+// parseAccessKey returns no key unless the text has exactly one.
+func parseAccessKey(text string) (key aws.Credentials) {
+	var words []string
+	parts := map[string]*string{"acc": &key.AccessKeyID, "sec": &key.SecretAccessKey, "ses": &key.SessionToken}
+	for line := range strings.Lines(text) {
+		if textfile.IsComment(line) || strings.HasPrefix(line, "unset ") {
+			continue
+		}
+		words = append(words, strings.Fields(line)...)
+		for _, match := range assignment.FindAllStringSubmatch(line, -1) {
+			part := parts[strings.ToLower(match[1][:3])]
+			if part == nil || *part != "" {
+				return aws.Credentials{}
+			}
+			*part = match[2]
+		}
+	}
+	if key.AccessKeyID == "" && len(words) == 2 {
+		key.AccessKeyID, key.SecretAccessKey = words[0], words[1]
+	}
+	return key
+}

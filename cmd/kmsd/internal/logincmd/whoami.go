@@ -1,0 +1,48 @@
+package logincmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+)
+
+// Whoami is "kmsd whoami".
+type Whoami struct {
+	cli.Format
+	cli.Remote
+}
+
+// A setting is a value and its source.
+type setting struct {
+	Value string `json:"value"`
+	From  string `json:"from"`
+}
+
+// Run prints the settings even if the cluster cannot be asked, because they usually show why.
+func (c *Whoami) Run(ctx context.Context, std *cli.Streams) error {
+	client, err := c.Connect(ctx, std)
+	if err != nil {
+		return err
+	}
+	caller, err := client.Caller(ctx)
+	var rows [][]string
+	t, settings := client.Target(), map[string]setting{}
+	add := func(label, name, value, ifEmpty, from string) {
+		rows = append(rows, []string{label, cmp.Or(value, ifEmpty), "(" + cmp.Or(from, "no credentials") + ")"})
+		settings[name] = setting{value, from}
+	}
+	add("Endpoint", "endpoint", strings.Join(t.Endpoints, ","), "", t.EndpointsFrom)
+	for _, e := range t.Services {
+		add("Endpoint of "+e.Service, e.Service+"Endpoint", e.URL, "", e.From)
+	}
+	add("Principal", "principal", caller.Arn, "unknown", t.CredentialsFrom)
+	add("Region", "region", t.Region, "", t.RegionFrom)
+	add("CA", "caBundle", t.CABundle, "the system's", t.CABundleFrom)
+	if c.JSON {
+		return errors.Join(err, std.JSON(settings))
+	}
+	return errors.Join(err, std.Table(rows...))
+}

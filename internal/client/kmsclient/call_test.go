@@ -1,0 +1,82 @@
+package kmsclient
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httptrace"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+)
+
+// answerByHost answers as the request's host name says.
+func answerByHost(r *http.Request) (*http.Response, error) {
+	if r.URL.Host == "down" {
+		return nil, io.EOF
+	}
+	httptrace.ContextClientTrace(r.Context()).GotConn(httptrace.GotConnInfo{})
+	w := httptest.NewRecorder()
+	switch r.URL.Host {
+	case "cut":
+		return nil, io.EOF
+	case "busy":
+		failWith(503, "ServiceUnavailableException", "")(w, r)
+	case "refusing":
+		failWith(400, "AlreadyExistsException", "")(w, r)
+	case "slow":
+		time.Sleep(5 * time.Second)
+		w.Header().Set("x-amzn-RequestId", "1")
+	}
+	return w.Result(), nil
+}
+
+func TestOutcomeOfWrites(t *testing.T) {
+	const done Outcome = -1
+	for hosts, want := range map[string]struct {
+		Outcome
+		attempts int
+	}{
+		"slow slow": {done, 1}, "cut slow": {done, 2}, "down refusing": {Refused, 2}, "cut refusing": {Unknown, 2},
+		"down busy": {Failed, 8}, "cut": {Unknown, 4}, "website": {Failed, 4},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var ids []string
+			cfg := aws.Config{Region: "r", Credentials: credentials.NewStaticCredentialsProvider("a", "b", "")}
+			cfg.HTTPClient = smithyhttp.ClientDoFunc(func(r *http.Request) (*http.Response, error) {
+				ids = append(ids, r.Header.Get("Amz-Sdk-Invocation-Id"))
+				return answerByHost(r)
+			})
+			c, err := New(t.Context(), Options{
+				Endpoints: strings.Fields(strings.ReplaceAll(" "+hosts, " ", " http://")), NoAWS: true,
+				LoadConfig: func(context.Context, ...func(*config.LoadOptions) error) (aws.Config, error) { return cfg, nil },
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			got := done
+			if err = c.Call(t.Context(), "kms:CreateKey", nil, nil); err != nil {
+				got = OutcomeOf(err)
+			}
+			if got != want.Outcome || len(ids) != want.attempts || len(slices.Compact(ids)) != 1 {
+				t.Errorf("%s: got %v (%v) after the invocations %q, want %v", hosts, got, err, ids, want)
+			}
+		})
+	}
+}
+
+// With only a variable for KMS, the SDK would send the token to AWS's STS.
+func TestRoleSessionsStayAtTheEndpoint(t *testing.T) {
+	useEnvironment(t, "[profile pod]\nrole_arn = arn:aws:iam::111122223333:role/r\nweb_identity_token_file = "+writeFile(t, []byte("token"))+
+		"\nendpoint_url = "+serve(t, failWith(400, "AccessDenied", "")))
+	t.Setenv("AWS_ENDPOINT_URL_KMS", serve(t, echoSigner))
+	wantSigner(t, newClient(t, Options{Profile: "pod", NoAWS: true}), testKey, "ASIASESSION in eu-west-3")
+}
