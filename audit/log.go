@@ -124,6 +124,8 @@ type Log struct {
 	// files.
 	useReserve     atomic.Bool
 	announcedStart uint64                   // owned by maintainFiles: the first line according to the last retention record
+	dated          uint64                   // owned by maintainFiles: the first line of the last file that expired has read
+	datedUntil     time.Time                // owned by maintainFiles: the time of its newest record
 	merged         uint64                   // owned by maintainFiles: the first line of the last file that mergeFiles has handled
 	evicted        time.Time                // owned by maintainFiles: when Keep.Bytes last deleted files
 	eviction       atomic.Pointer[Eviction] // nil: none is expected

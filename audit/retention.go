@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,8 @@ const (
 	// untouched is how many of the newest files are never compressed or deleted: the current file,
 	// and the previous one, which continues the chain while the current file is empty.
 	untouched = 2
+	// expireAtOnce limits how many files one round reads and deletes because of their age.
+	expireAtOnce = 16
 )
 
 // maintainFiles compresses and deletes closed files in the background, so that no append waits for
@@ -60,7 +63,7 @@ func (l *Log) maintain() error {
 	if err := durable.RemoveTemporary(l.cfg.Dir); err != nil { // left by a process that was killed
 		return err
 	}
-	if err := l.deleteOldest(l.outdated); err != nil {
+	if err := l.deleteOldest(l.expired); err != nil {
 		return err
 	}
 	if err := l.compressFiles(); err != nil {
@@ -78,9 +81,44 @@ func (l *Log) maintain() error {
 	return errors.Join(merging, l.freeSpace())
 }
 
-// outdated returns how many of the oldest files contain only records older than Keep.Age. A file ends
+// expired returns how many of the oldest files contain only records older than Keep.Age. It reads them,
+// because a clock that was behind may have given the next file too early a name.
+func (l *Log) expired(files []logFile) int {
+	n := min(l.outdated(files), expireAtOnce)
+	for i, f := range files[:n] {
+		if f.first > l.dated {
+			l.dated, l.datedUntil = f.first, l.newestRecord(f)
+		}
+		if f.first == l.dated && l.cfg.RetentionTime().Sub(l.datedUntil) <= l.cfg.Keep.Age {
+			return i
+		}
+	}
+	return n
+}
+
+// newestRecord returns the latest plausible time in the part of a file that can be read.
+func (l *Log) newestRecord(f logFile) (newest time.Time) {
+	in, err := f.open(l.cfg.Dir)
+	if err != nil {
+		return newest
+	}
+	defer in.Close()
+	lines := bufio.NewScanner(in)
+	for lines.Buffer(nil, maxLine); lines.Scan(); {
+		if t := time.Unix(eventTime(lines.Bytes()), 0); t.After(newest) && !l.inFuture(t) {
+			newest = t
+		}
+	}
+	return newest
+}
+
+// inFuture allows for clocks that are a day behind before anybody notices.
+func (l *Log) inFuture(t time.Time) bool {
+	return t.Sub(l.cfg.RetentionTime()) > 2*day && t.After(l.cfg.Now())
+}
+
+// outdated returns how many of the oldest files are older than Keep.Age by their names. A file ends
 // when a later one begins. Dates in the future or out of order come from a wrong clock, and are skipped.
-// A date in the near future is not: the clocks may be a day behind before anybody notices.
 func (l *Log) outdated(files []logFile) (n int) {
 	if l.cfg.Keep.Age <= 0 {
 		return 0
@@ -88,7 +126,7 @@ func (l *Log) outdated(files []logFile) (n int) {
 	now, latest := l.cfg.RetentionTime(), time.Time{}
 	for i, f := range files[:max(0, len(files)-untouched+1)] {
 		switch {
-		case f.created.Sub(now) > 2*day && f.created.After(l.cfg.Now()) || f.created.Before(latest):
+		case l.inFuture(f.created) || f.created.Before(latest):
 		case now.Sub(f.created) <= l.cfg.Keep.Age:
 			return n
 		default:

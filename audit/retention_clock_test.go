@@ -1,6 +1,8 @@
 package audit
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 )
@@ -42,5 +44,29 @@ func TestFileIsNotNamedByAClockThatIsBehind(t *testing.T) {
 		if got := l.fileTime(); !got.Equal(now) {
 			t.Errorf("with the times %v, a file is named by %v", times, got)
 		}
+	}
+}
+
+func TestRecordsOutliveAnEarlyNameOfTheNextFile(t *testing.T) {
+	t.Parallel()
+	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	clock := func() time.Time { return now }
+	l := &Log{cfg: Config{Dir: t.TempDir(), Keep: Keep{Age: 30 * day}, RetentionTime: clock, Now: clock}}
+	var files []logFile
+	for i, ages := range [][]int{{70, -1000}, {60, 10, 45}, {45}, {0}} {
+		text := ""
+		for _, age := range ages {
+			text += `{"eventTime":"` + now.AddDate(0, 0, -age).Format(time.RFC3339) + "\"}\n"
+		}
+		files = append(files, newLogFile(uint64(1+10*i), now.AddDate(0, 0, -ages[0])))
+		if err := os.WriteFile(filepath.Join(l.cfg.Dir, files[i].name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, want := range []int{1, 1, 2} {
+		if got := l.expired(files); got != want {
+			t.Errorf("on %v, %d files are deleted, want %d", now, got, want)
+		}
+		now = now.Add(15 * day)
 	}
 }
