@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/appcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/doctorcmd"
@@ -41,6 +42,7 @@ type commandTree struct {
 	RootCredential   admincmd.RootCredential   `cmd:"" help:"Replace the operator account's root credential."`
 	Account          admincmd.Account          `cmd:"" help:"Create, list and close accounts, and replace their root credentials."`
 	Key              admincmd.Key              `cmd:"" help:"List keys, move stored values between them, rotate AWS managed keys, and reset key policies."`
+	App              appcmd.App                `cmd:"" help:"Give applications access to keys, secrets and parameters."`
 	XKS              admincmd.XKS              `cmd:"" name:"xks" help:"Manage the external key stores (XKS) through which AWS KMS uses keys of this cluster."`
 	KMIP             admincmd.KMIP             `cmd:"" name:"kmip" help:"Manage the clients and objects of the KMIP listener, from which databases, storage systems and hypervisors get their keys."`
 	Usage            admincmd.Usage            `cmd:"" help:"Show each account's usage and cost for a month, in key-months and requests as on the AWS KMS price list." example:"kmsd usage --month 2026-12"`

@@ -19,11 +19,12 @@ var (
 // imports lists, for each package, the packages of the module that it may import. Dependencies
 // point downward. Every package has a row.
 var imports = map[string][]string{
-	"cmd/kmsd":        {"cmd/kmsd/internal/admincmd", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/doctorcmd", "cmd/kmsd/internal/logincmd", "cmd/kmsd/internal/nodecmd", "cmd/kmsd/internal/settings", "internal/failpoint", "internal/harden", "internal/version"},
+	"cmd/kmsd":        {"cmd/kmsd/internal/admincmd", "cmd/kmsd/internal/appcmd", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/doctorcmd", "cmd/kmsd/internal/logincmd", "cmd/kmsd/internal/nodecmd", "cmd/kmsd/internal/settings", "internal/failpoint", "internal/harden", "internal/version"},
 	"cmd/kmsd-pkcs11": {"crypto/seal/pkcs11", "internal/harden"},
 
 	// The commands and their shared code.
 	"cmd/kmsd/internal/admincmd":   {all},
+	"cmd/kmsd/internal/appcmd":     {"cmd/kmsd/internal/cli", "internal/client/kmsclient", "internal/safetext", "kms", "wire/admin"},
 	"cmd/kmsd/internal/nodecmd":    {all},
 	"cmd/kmsd/internal/backupfile": {"cmd/kmsd/internal/cli", "backup", "crypto", "fsm", "kms", "service", "service/kmsapi", "service/secretsapi", "service/ssmapi", "internal/kmipapi", "internal/kmipcert", "internal/textfile"},
 	"cmd/kmsd/internal/doctorcmd":  {all},

@@ -1,0 +1,127 @@
+package appcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Printing a key and recording that fact cannot be one step. So issue creates the key, deactivates it,
+// records it, prints it, and only then activates it. After an interruption, an unrecorded key was never
+// printed and an inactive one does not work: both can be deleted. A recorded, active key was printed.
+const (
+	// issuingTag is not empty while an unrecorded key may exist. It names the key that existed before, or is "none".
+	issuingTag = "kmsd:app-issuing"
+	// newKeyTag names the latest key, and oldKeyTag the one that it replaces.
+	newKeyTag = "kmsd:app-key"
+	oldKeyTag = "kmsd:app-old-key"
+)
+
+const cleanupTimeout = 5 * time.Second
+
+type accessKey struct {
+	ID       string    `json:"id" xml:"AccessKeyId"`
+	Status   string    `json:"status"`
+	Created  time.Time `json:"created" xml:"CreateDate"`
+	LastUsed time.Time `json:"lastUsed,omitzero" xml:"AccessKeyLastUsed>LastUsedDate"`
+	// Old is set on the key that rotate --finish deletes.
+	Old bool `json:"old"`
+	// Abandoned is set on a key that an interrupted command left.
+	Abandoned bool `json:"abandoned"`
+}
+
+func (k accessKey) active() bool { return k.Status == "Active" }
+
+func (k accessKey) String() string {
+	use := "no use recorded"
+	if !k.LastUsed.IsZero() {
+		use = "last used " + k.LastUsed.Format(time.RFC3339)
+	}
+	return fmt.Sprintf("%s (%s, %s)", k.ID, strings.ToLower(k.Status), use)
+}
+
+func (a *app) accessKeys(ctx context.Context) ([]accessKey, error) {
+	if a.kind != user {
+		return nil, nil
+	}
+	var out struct {
+		Keys []accessKey `xml:"AccessKeyMetadata>member"`
+	}
+	if err := a.call(ctx, "iam:ListAccessKeys", input{}, &out); err != nil {
+		return nil, err
+	}
+	// The tags must not be older than the list, or a key that another command has just printed would seem unrecorded.
+	now, err := a.principal(ctx, "Get", user, a.name(), input{})
+	if err != nil {
+		return nil, err
+	}
+	a.Tags = now.Tags
+	for i := range out.Keys {
+		k := &out.Keys[i]
+		if err := a.Call(ctx, "iam:GetAccessKeyLastUsed", input{"AccessKeyId": k.ID}, k); err != nil {
+			return nil, err
+		}
+		switch before := a.tag(issuingTag); k.ID {
+		case a.tag(newKeyTag):
+			k.Abandoned = !k.active() && (k.LastUsed.IsZero() || len(out.Keys) > 1)
+		case a.tag(oldKeyTag):
+			k.Old = len(out.Keys) > 1
+		default:
+			k.Abandoned = before != "" && k.ID != before && k.LastUsed.IsZero()
+		}
+	}
+	return out.Keys, nil
+}
+
+// deleteAbandonedKeys returns the keys that remain.
+func (a *app) deleteAbandonedKeys(ctx context.Context) (kept []accessKey, err error) {
+	keys, err := a.accessKeys(ctx)
+	for _, k := range keys {
+		if !k.Abandoned {
+			kept = append(kept, k)
+			continue
+		}
+		a.note("Deleting the access key %s, which nobody can be using.", k.ID)
+		if err := a.deleteKey(ctx, k.ID); err != nil {
+			return nil, err
+		}
+	}
+	return kept, err
+}
+
+func (a *app) deleteKey(ctx context.Context, id string) error {
+	return a.call(ctx, "iam:DeleteAccessKey", input{"AccessKeyId": id}, nil)
+}
+
+// issue creates and prints an access key. old is the user's only other key, if any.
+func (a *app) issue(ctx context.Context, old string, o output) error {
+	if err := a.call(ctx, "iam:TagUser", input{"Tags": []input{tag(issuingTag, cmp.Or(old, "none"))}}, nil); err != nil {
+		return err
+	}
+	var key struct {
+		ID     string `xml:"AccessKey>AccessKeyId"`
+		Secret string `xml:"AccessKey>SecretAccessKey"`
+	}
+	if err := a.call(ctx, "iam:CreateAccessKey", input{}, &key); err != nil {
+		return err
+	}
+	err := a.call(ctx, "iam:UpdateAccessKey", input{"AccessKeyId": key.ID, "Status": "Inactive"}, nil)
+	if err == nil {
+		err = a.call(ctx, "iam:TagUser", input{"Tags": []input{tag(issuingTag, ""), tag(newKeyTag, key.ID), tag(oldKeyTag, old)}}, nil)
+	}
+	if err == nil {
+		err = o.print(a, map[string]string{"AWS_ACCESS_KEY_ID": key.ID, "AWS_SECRET_ACCESS_KEY": key.Secret})
+	}
+	if err != nil {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+		defer cancel()
+		_ = a.deleteKey(ctx, key.ID) // otherwise the next run deletes it
+		return err
+	}
+	if err := a.call(ctx, "iam:UpdateAccessKey", input{"AccessKeyId": key.ID, "Status": "Active"}, nil); err != nil {
+		return fmt.Errorf("the printed access key may not be active: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,61 @@
+package appcmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+)
+
+type deleteCmd struct {
+	Name string `arg:"" help:"The application."`
+	cli.Confirmation
+	cli.Remote
+}
+
+// Run deletes the principal last, so that a repeated command finds what is left.
+func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
+	a, err := open(ctx, std, &c.Remote, c.Name)
+	if err != nil {
+		return err
+	}
+	additions, err := a.additions(ctx)
+	if err != nil {
+		return err
+	}
+	if len(additions) > 0 {
+		return fmt.Errorf("nothing was deleted: first remove from %s what kmsd app did not add: %s", a.Arn, strings.Join(additions, ", "))
+	}
+	p, err := a.loadOwnPolicy(ctx, a.name(), a)
+	if err != nil {
+		return err
+	}
+	keys, err := a.accessKeys(ctx)
+	if err != nil {
+		return err
+	}
+	question := "This deletes " + a.Arn + ". The application loses its access at once."
+	for _, k := range keys {
+		question += "\nAccess key " + k.String()
+	}
+	if err := c.Ask(std, question); err != nil {
+		return err
+	}
+	for _, k := range keys {
+		if err := a.deleteKey(ctx, k.ID); err != nil {
+			return err
+		}
+	}
+	if err := a.deletePolicy(ctx, p); err != nil {
+		return err
+	}
+	if err := a.call(ctx, "iam:Delete%s", input{}, nil); err != nil {
+		return err
+	}
+	a.note("Deleted %s.", a.Arn)
+	if t := a.trust(); t != nil {
+		a.note("The OIDC provider %s stays registered, because other roles may use it.", t.Issuer)
+	}
+	return nil
+}

@@ -1,0 +1,16 @@
+// Package appcmd implements kmsd app, which gives an application access to keys, secrets and parameters.
+//
+// An application is an IAM user or role with one managed policy. Both have the path /kmsd-app/ and the
+// tag kmsd:app, and IAM holds all their state. The commands act with the caller's own permissions. Whoever
+// controls their arguments chooses the resources, but cannot put a wildcard or a variable into a policy.
+package appcmd
+
+// App is the group of commands.
+type App struct {
+	Create createCmd `cmd:"" help:"Give an application access to keys, secrets and parameters. It prints the application's variables, with a new access key. A pod or CI job gets a role instead." example:"kmsd app create shop --key shop --secret shop/env"`
+	List   listCmd   `cmd:"" help:"List the applications." example:"kmsd app list"`
+	Show   showCmd   `cmd:"" help:"Show an application's rights and credentials. It also checks whether another policy refuses the application." example:"kmsd app show shop"`
+	Update updateCmd `cmd:"" help:"Add or remove rights of an application. It can also change which pod or CI job may assume its role." example:"kmsd app update shop --parameter-path /shop --remove-secret shop/env"`
+	Rotate rotateCmd `cmd:"" help:"Print a new access key for an application. The old one works until you run this again with --finish." example:"kmsd app rotate shop"`
+	Delete deleteCmd `cmd:"" help:"Delete an application and its credentials. Its keys, secrets and parameters stay." example:"kmsd app delete shop"`
+}

@@ -1,0 +1,209 @@
+package appcmd
+
+import (
+	"encoding/json"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/kms"
+)
+
+// rights are what an application may use.
+type rights struct {
+	// Keys maps key ARNs to entries of keyActions.
+	Keys map[string]string `json:"keys"`
+	// Secrets has ARNs, which end in anySuffix if the secret was given by name.
+	Secrets []string `json:"secrets"`
+	// Paths has the ARNs of parameter paths, without a slash at the end.
+	Paths []string `json:"parameterPaths"`
+}
+
+func noRights() rights {
+	return rights{Keys: map[string]string{}, Secrets: []string{}, Paths: []string{}}
+}
+
+// anySuffix matches the random end of a secret's ARN. Its length is fixed, so it matches no other name.
+const anySuffix = "-??????"
+
+// The statement IDs. rightsOf depends on them.
+const (
+	symmetricKeys  = "SymmetricKeys"
+	asymmetricKeys = "AsymmetricEncryptionKeys"
+	signingKeys    = "SigningKeys"
+	hmacKeys       = "HMACKeys"
+	agreementKeys  = "KeyAgreementKeys"
+	kemKeys        = "EncapsulationKeys"
+	unknownKeys    = "KeysOfUnknownType"
+	readSecrets    = "Secrets"
+	readParameters = "Parameters"
+)
+
+// keyActions has the actions that use each type of key.
+var keyActions = func() map[string][]string {
+	actions := map[string][]string{
+		symmetricKeys: {
+			"kms:Decrypt", "kms:DescribeKey", "kms:Encrypt", "kms:GenerateDataKey", "kms:GenerateDataKeyPair",
+			"kms:GenerateDataKeyPairWithoutPlaintext", "kms:GenerateDataKeyWithoutPlaintext", "kms:ReEncryptFrom", "kms:ReEncryptTo",
+		},
+		asymmetricKeys: {"kms:Decrypt", "kms:DescribeKey", "kms:Encrypt", "kms:GetPublicKey", "kms:ReEncryptFrom", "kms:ReEncryptTo"},
+		signingKeys:    {"kms:DescribeKey", "kms:GetPublicKey", "kms:Sign", "kms:Verify"},
+		hmacKeys:       {"kms:DescribeKey", "kms:GenerateMac", "kms:VerifyMac"},
+		kemKeys:        {"kms:Decapsulate", "kms:DescribeKey", "kms:Encapsulate", "kms:GetPublicKey"},
+		agreementKeys:  {"kms:DeriveSharedSecret", "kms:DescribeKey", "kms:GetPublicKey"},
+	}
+	// A key's type never changes, and KMS refuses the actions of other types.
+	actions[unknownKeys] = sortedSet(slices.Concat(slices.Collect(maps.Values(actions))...))
+	return actions
+}()
+
+type document struct {
+	Version   string
+	Statement []statement
+}
+
+const policyVersion = "2012-10-17"
+
+type statement struct {
+	Sid       string `json:",omitempty"`
+	Effect    string
+	Principal map[string]string `json:",omitempty"`
+	Action    []string
+	Resource  []string   `json:",omitempty"`
+	Condition conditions `json:",omitempty"`
+}
+
+// conditions maps operators to condition keys to values.
+type conditions map[string]map[string][]string
+
+func (d document) String() string {
+	text, _ := json.Marshal(d) // strings can always be encoded
+	return string(text)
+}
+
+// policy returns the identity policy. It does not depend on the order of the rights.
+func (r rights) policy() document {
+	d := document{Version: policyVersion}
+	keys := map[string][]string{}
+	for arn, kind := range r.Keys {
+		keys[kind] = append(keys[kind], arn)
+	}
+	for _, kind := range slices.Sorted(maps.Keys(keys)) {
+		d.Statement = append(d.Statement, allow(kind, keys[kind], keyActions[kind]...))
+	}
+	if len(r.Secrets) > 0 {
+		read := allow(readSecrets, r.Secrets, "secretsmanager:DescribeSecret", "secretsmanager:GetSecretValue")
+		d.Statement = append(d.Statement, read, decryptFor(read, "SecretARN"))
+	}
+	if len(r.Paths) > 0 {
+		var trees []string
+		for _, path := range r.Paths {
+			trees = append(trees, path, path+"/*")
+		}
+		read := allow(readParameters, trees, "ssm:GetParameter", "ssm:GetParameters", "ssm:GetParametersByPath")
+		d.Statement = append(d.Statement, read, decryptFor(read, "PARAMETER_ARN"))
+	}
+	return d
+}
+
+func allow(sid string, resources []string, actions ...string) statement {
+	return statement{Sid: sid, Effect: "Allow", Action: actions, Resource: sortedSet(resources)}
+}
+
+// decryptFor lets a service decrypt the values that a statement allows to be read. The encryption context
+// selects the keys, because a list would miss those of later versions and of values that move to another key.
+func decryptFor(read statement, contextKey string) statement {
+	var services []string
+	for _, arn := range read.Resource {
+		services = append(services, viaService(arn))
+	}
+	s := allow("KeysOf"+read.Sid, []string{"*"}, "kms:Decrypt")
+	s.Condition = conditions{
+		"StringEquals": {"kms:ViaService": sortedSet(services)},
+		"StringLike":   {"kms:EncryptionContext:" + contextKey: read.Resource},
+	}
+	return s
+}
+
+// viaService returns kms:ViaService for the service that stores a value.
+func viaService(value string) string {
+	arn, _ := kms.ParseARN(value)
+	return arn.Service + "." + arn.Region + ".amazonaws.com"
+}
+
+// rightsOf is the inverse of policy. It returns false for a text that policy does not produce.
+func rightsOf(text string) (rights, bool) {
+	var d document
+	r, err := noRights(), json.Unmarshal([]byte(text), &d)
+	for _, s := range d.Statement {
+		for _, arn := range s.Resource {
+			switch {
+			case keyActions[s.Sid] != nil:
+				r.Keys[arn] = s.Sid
+			case s.Sid == readSecrets:
+				r.Secrets = append(r.Secrets, arn)
+			case s.Sid == readParameters && !strings.HasSuffix(arn, "/*"):
+				r.Paths = append(r.Paths, arn)
+			}
+		}
+	}
+	if err != nil || !r.policy().equals(text) {
+		return noRights(), false
+	}
+	return r, true
+}
+
+// equals ignores whitespace and the order of members.
+func (d document) equals(text string) bool {
+	var ours, theirs any
+	return json.Unmarshal([]byte(d.String()), &ours) == nil && json.Unmarshal([]byte(text), &theirs) == nil &&
+		reflect.DeepEqual(ours, theirs)
+}
+
+// trust identifies the tokens that may assume an application's role.
+type trust struct {
+	Issuer   string `json:"issuer"`
+	Audience string `json:"audience"`
+	Subject  string `json:"subject"`
+}
+
+// provider returns the issuer as IAM spells it, without the scheme and its default port.
+func (t trust) provider() string {
+	address := strings.TrimPrefix(t.Issuer, "https://")
+	host, _, _ := strings.Cut(address, "/")
+	return strings.TrimSuffix(host, ":443") + address[len(host):]
+}
+
+func (t trust) providerARN(account string) string {
+	return "arn:aws:iam::" + account + ":oidc-provider/" + t.provider()
+}
+
+// policy returns the trust policy.
+func (t trust) policy(account string) document {
+	return document{Version: policyVersion, Statement: []statement{{
+		Effect:    "Allow",
+		Principal: map[string]string{"Federated": t.providerARN(account)},
+		Action:    []string{"sts:AssumeRoleWithWebIdentity"},
+		Condition: conditions{"StringEquals": {t.provider() + ":aud": {t.Audience}, t.provider() + ":sub": {t.Subject}}},
+	}}}
+}
+
+// trustOf is the inverse of policy. It returns nil for a text that policy does not produce.
+func trustOf(text, account string) *trust {
+	var d document
+	if json.Unmarshal([]byte(text), &d) != nil || len(d.Statement) == 0 {
+		return nil
+	}
+	_, provider, _ := strings.Cut(d.Statement[0].Principal["Federated"], "/")
+	claim := func(name string) string {
+		return strings.Join(d.Statement[0].Condition["StringEquals"][provider+name], "")
+	}
+	t := &trust{Issuer: "https://" + provider, Audience: claim(":aud"), Subject: claim(":sub")}
+	if !t.policy(account).equals(text) {
+		return nil
+	}
+	return t
+}
+
+func sortedSet(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }

@@ -1,0 +1,52 @@
+package appcmd
+
+import (
+	"encoding/json"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// The file has inputs and outputs, so that other generators of these policies can be tested against it.
+func TestGoldenPolicies(t *testing.T) {
+	t.Parallel()
+	var golden struct {
+		Account             string
+		Rights              rights
+		Trust               trust
+		Policy, TrustPolicy json.RawMessage
+	}
+	text, err := os.ReadFile("testdata/policies.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := json.Unmarshal(text, &golden); err != nil {
+		t.Fatal(err)
+	}
+	r := golden.Rights
+	slices.Reverse(r.Secrets)
+	r.Paths = append(r.Paths, r.Paths...)
+	if !r.policy().equals(string(golden.Policy)) || !golden.Trust.policy(golden.Account).equals(string(golden.TrustPolicy)) {
+		t.Errorf("got\n%s\n%s", r.policy(), golden.Trust.policy(golden.Account))
+	}
+	// Stored policies must stay readable, or kmsd app update refuses them.
+	if _, ok := rightsOf(string(golden.Policy)); !ok || trustOf(string(golden.TrustPolicy), golden.Account) == nil {
+		t.Error("a generated policy counts as edited")
+	}
+	const edit = `"Id": "edited", "Version"`
+	if _, ok := rightsOf(strings.Replace(string(golden.Policy), `"Version"`, edit, 1)); ok {
+		t.Error("an edited policy counts as generated")
+	}
+}
+
+func TestExportsSurviveTheShell(t *testing.T) {
+	t.Parallel()
+	for _, value := range []string{"", "a+b/c", "it's", "$(echo x) `echo y` $HOME", "a\nb", "~", `a\ "b";*`} {
+		out, err := exec.Command("sh", "-c", exports(map[string]string{"V": value})+`printf %s "$V"`).Output()
+		if err != nil || string(out) != value {
+			t.Errorf("%q became %q, %v", value, out, err)
+		}
+	}
+}

@@ -1,0 +1,139 @@
+package appcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+)
+
+// RightsFlags name the resources that an application gets.
+type RightsFlags struct {
+	Key           []string `sep:"none" placeholder:"KEY" help:"A key that the application may use, but not manage. Repeat the flag for several."`
+	Secret        []string `sep:"none" placeholder:"NAME" help:"A secret that the application may read. Repeat the flag for several."`
+	ParameterPath []string `sep:"none" placeholder:"PATH" help:"A parameter, or a path whose parameters the application may read. Repeat the flag for several."`
+}
+
+// Everything in a policy matches one of these, none of which admits a wildcard or a policy variable.
+var (
+	keyARN    = regexp.MustCompile(`^arn:aws:kms:[a-z0-9-]+:\d{12}:key/[\w-]+$`)
+	secretARN = regexp.MustCompile(`^arn:aws:secretsmanager:[a-z0-9-]+:\d{12}:secret:[\w/+=.@!-]+$`)
+	pathARN   = regexp.MustCompile(`^arn:aws:ssm:[a-z0-9-]+:\d{12}:parameter(/[\w.-]+)+$`)
+)
+
+// maxPolicy is IAM's limit on the characters of a managed policy.
+const maxPolicy = 6144
+
+func (f *RightsFlags) empty() bool { return len(f.Key)+len(f.Secret)+len(f.ParameterPath) == 0 }
+
+// addTo looks the resources up and adds them to r.
+func (f *RightsFlags) addTo(ctx context.Context, s *session, r *rights) error {
+	for _, name := range f.Key {
+		arn, kind, err := s.findKey(ctx, name)
+		if err != nil {
+			return fmt.Errorf("--key %s: %w", name, err)
+		}
+		r.Keys[arn] = cmp.Or(kind, r.Keys[arn], unknownKeys)
+	}
+	for _, name := range f.Secret {
+		arn, err := s.findSecret(ctx, name)
+		if err != nil {
+			return fmt.Errorf("--secret %s: %w", name, err)
+		}
+		r.Secrets = append(r.Secrets, arn)
+	}
+	for _, path := range f.ParameterPath {
+		arn := s.pathARN(path)
+		if !pathARN.MatchString(arn) {
+			return cli.Usagef("--parameter-path %q: write a path such as /shop, without wildcards; it includes everything below it", path)
+		}
+		r.Paths = append(r.Paths, arn)
+	}
+	if size := len(r.policy().String()); size > maxPolicy {
+		return cli.Usagef("the policy would have %d characters, and IAM allows %d: keep several values in one secret, "+
+			"or under one --parameter-path", size, maxPolicy)
+	}
+	return nil
+}
+
+// arn qualifies a name with the caller's account and Region, unless it is an ARN already.
+func (s *session) arn(service, prefix, name string) string {
+	if strings.HasPrefix(name, "arn:") {
+		return name
+	}
+	return "arn:aws:" + service + ":" + s.Region() + ":" + s.account + ":" + prefix + name
+}
+
+func (s *session) pathARN(path string) string {
+	return s.arn("ssm", "parameter/", strings.TrimSuffix(strings.TrimPrefix(path, "/"), "/"))
+}
+
+// findKey returns a key's ARN and its entry in keyActions, which is empty if the caller may not describe the key.
+func (s *session) findKey(ctx context.Context, name string) (arn, kind string, err error) {
+	var out struct {
+		KeyMetadata struct{ Arn, KeySpec, KeyUsage string }
+	}
+	id := kmsclient.KeyID(name)
+	err = s.Call(ctx, "kms:DescribeKey", input{"KeyId": id}, &out)
+	switch key := out.KeyMetadata; {
+	case denied(err):
+		if arn = s.arn("kms", "key/", s.aliasTarget(ctx, id)); keyARN.MatchString(arn) {
+			return arn, "", nil
+		}
+		return "", "", fmt.Errorf("%w\nName the key by its ID or key ARN, which needs no permission", err)
+	case kmsclient.Code(err) == "NotFoundException":
+		return "", "", fmt.Errorf("%w\nCreate it with kmsd key create", err)
+	case err != nil:
+		return "", "", err
+	case key.KeySpec == "SYMMETRIC_DEFAULT":
+		return key.Arn, symmetricKeys, nil
+	default:
+		return key.Arn, map[string]string{
+			"ENCRYPT_DECRYPT": asymmetricKeys, "SIGN_VERIFY": signingKeys, "GENERATE_VERIFY_MAC": hmacKeys,
+			"KEY_AGREEMENT": agreementKeys, "ENCAPSULATE_DECAPSULATE": kemKeys,
+		}[key.KeyUsage], nil
+	}
+}
+
+// aliasTarget resolves an alias without the key policy's consent. It returns id if it cannot.
+func (s *session) aliasTarget(ctx context.Context, id string) string {
+	if !strings.Contains(id, "alias/") {
+		return id
+	}
+	type aliases struct {
+		Aliases []struct{ AliasName, AliasArn, TargetKeyId string }
+	}
+	for page, err := range kmsclient.Pages[aliases](ctx, s.Client, "kms:ListAliases", input{}) {
+		if err != nil {
+			break
+		}
+		for _, alias := range page.Aliases {
+			if alias.AliasName == id || alias.AliasArn == id {
+				return alias.TargetKeyId
+			}
+		}
+	}
+	return id
+}
+
+// findSecret returns a secret's entry in rights. It refuses a secret that the caller can see to be missing.
+func (s *session) findSecret(ctx context.Context, name string) (string, error) {
+	arn := s.arn("secretsmanager", "secret:", name)
+	if !secretARN.MatchString(arn) {
+		return "", cli.Usagef("write the name or ARN of one secret, without wildcards")
+	}
+	var out struct{ ARN string }
+	switch err := s.Call(ctx, "secretsmanager:DescribeSecret", input{"SecretId": name}, &out); {
+	case kmsclient.Code(err) == "ResourceNotFoundException":
+		return "", fmt.Errorf("%w\nCreate it with kmsd secret put", err)
+	case err != nil && !denied(err):
+		return "", err
+	case arn == name:
+		return cmp.Or(out.ARN, arn), nil
+	}
+	return arn + anySuffix, nil
+}

@@ -1,0 +1,86 @@
+package appcmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+)
+
+type rotateCmd struct {
+	Name   string `arg:"" help:"The application."`
+	Finish bool   `xor:"step" help:"Delete the old access key, once the application uses the new one."`
+	Cancel bool   `xor:"step" help:"Delete the new access key and keep the old one, for example if you lost the new one."`
+	cli.Confirmation
+	cli.Format
+	cli.Remote
+}
+
+func (c *rotateCmd) Run(ctx context.Context, std *cli.Streams) error {
+	a, err := open(ctx, std, &c.Remote, c.Name)
+	switch {
+	case err != nil:
+		return err
+	case a.kind == role:
+		return fmt.Errorf("%s is a role, which has no access key to rotate", c.Name)
+	case c.Finish || c.Cancel:
+		return c.end(ctx, a)
+	}
+	keys, err := a.deleteAbandonedKeys(ctx)
+	if err != nil {
+		return err
+	}
+	if len(keys) > 1 {
+		return fmt.Errorf("%[1]s already has two access keys: kmsd app rotate %[1]s --finish deletes the old one, and --cancel the new one", c.Name)
+	}
+	var old string
+	if len(keys) == 1 {
+		old = keys[0].ID
+	}
+	if err := a.issue(ctx, old, output{json: c.JSON}); err != nil {
+		return fmt.Errorf("%w\nThe old access key is unchanged. Repeat the command", err)
+	}
+	if old != "" {
+		a.note("The old access key %s stays until you run: kmsd app rotate %s --finish", old, c.Name)
+	}
+	return nil
+}
+
+// end deletes one of the two keys of a rotation, and only if the other works.
+func (c *rotateCmd) end(ctx context.Context, a *app) error {
+	keys, err := a.accessKeys(ctx)
+	if err != nil {
+		return err
+	}
+	if len(keys) < 2 {
+		if c.Finish && (a.tag(issuingTag) != "" || len(keys) == 0 || keys[0].ID != a.tag(newKeyTag)) {
+			return fmt.Errorf("%[1]s has no new access key: run kmsd app rotate %[1]s first", c.Name)
+		}
+		a.note("No rotation of %s is in progress, so no access key was deleted.", c.Name)
+		return nil
+	}
+	if keys[0].Abandoned || keys[1].Old {
+		slices.Reverse(keys)
+	}
+	drop, keep := keys[0], keys[1]
+	switch {
+	case keep.Abandoned && c.Finish:
+		return fmt.Errorf("the new access key is not usable: repeat kmsd app rotate %s first", c.Name)
+	case !keep.Abandoned && (!drop.Old || keep.ID != a.tag(newKeyTag)):
+		return fmt.Errorf("the access keys %s and %s are not from one rotation: delete one with aws iam delete-access-key", drop, keep)
+	case c.Cancel:
+		drop, keep = keep, drop
+	}
+	if !keep.active() {
+		return fmt.Errorf("only the access key %s would remain, so nothing was deleted: see kmsd app show %s", keep, c.Name)
+	}
+	if err := c.Ask(a.std, fmt.Sprintf("This deletes the access key %s, and keeps %s.", drop, keep)); err != nil {
+		return err
+	}
+	if err := a.deleteKey(ctx, drop.ID); err != nil {
+		return err
+	}
+	a.note("Deleted the access key %s.", drop.ID)
+	return nil
+}

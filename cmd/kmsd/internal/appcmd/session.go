@@ -1,0 +1,36 @@
+package appcmd
+
+import (
+	"context"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/safetext"
+)
+
+type input = kmsclient.Input
+
+// A session is one command's connection to the caller's account.
+type session struct {
+	*kmsclient.Client
+	std     *cli.Streams
+	account string
+}
+
+func connect(ctx context.Context, std *cli.Streams, remote *cli.Remote) (*session, error) {
+	client, err := remote.Connect(ctx, std)
+	if err != nil {
+		return nil, err
+	}
+	caller, err := client.Caller(ctx)
+	return &session{Client: client, std: std, account: caller.Account}, err
+}
+
+// note prints a line on standard error.
+func (s *session) note(format string, args ...any) {
+	_ = safetext.Fprintf(s.std.Err, format+"\n", args...) // a lost note must not interrupt a change
+}
+
+func denied(err error) bool  { return strings.HasPrefix(kmsclient.Code(err), "AccessDenied") }
+func missing(err error) bool { return kmsclient.Code(err) == "NoSuchEntity" }

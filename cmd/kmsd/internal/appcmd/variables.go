@@ -1,0 +1,78 @@
+package appcmd
+
+import (
+	"io"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// output prints an application's variables.
+type output struct {
+	json     bool
+	warnings []string
+}
+
+// print adds the connection's variables to those of a credential, and prints them in one write.
+func (o output) print(a *app, variables map[string]string) (err error) {
+	target := a.Target()
+	variables["AWS_ENDPOINT_URL"] = target.Endpoints[0]
+	variables["AWS_REGION"], variables["AWS_DEFAULT_REGION"] = a.Region(), a.Region()
+	if len(target.Endpoints) > 1 {
+		variables["KMSD_ENDPOINT"] = strings.Join(target.Endpoints, ",")
+	}
+	if target.CABundle != "" {
+		if variables["AWS_CA_BUNDLE"], err = filepath.Abs(target.CABundle); err != nil {
+			return err
+		}
+	}
+	if a.kind == user && a.std.Getenv("AWS_SESSION_TOKEN") != "" {
+		variables["AWS_SESSION_TOKEN"] = "" // in the caller's shell, its token would be sent with the new key
+	}
+	if o.json {
+		return a.std.JSON(struct {
+			summary
+			Variables map[string]string `json:"variables"`
+			Warnings  []string          `json:"warnings,omitempty"`
+		}{a.summary(), variables, o.warnings})
+	}
+	_, err = io.WriteString(a.std.Out, exports(variables))
+	return err
+}
+
+var shellWord = regexp.MustCompile(`^[\w+,./:@-]+$`)
+
+func exports(variables map[string]string) string {
+	var lines strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(variables)) {
+		value := variables[name]
+		if !shellWord.MatchString(value) {
+			value = "'" + strings.ReplaceAll(value, "'", `'\''`) + "'"
+		}
+		lines.WriteString("export " + name + "=" + value + "\n")
+	}
+	return lines.String()
+}
+
+// roleVariables uses the token files of the manual's examples.
+func roleVariables(arn string, t *trust) map[string]string {
+	file := "/tmp/kms-token"
+	if strings.HasPrefix(t.Subject, serviceAccountPrefix) {
+		file = "/var/run/secrets/kms/token"
+	}
+	return map[string]string{"AWS_ROLE_ARN": arn, "AWS_WEB_IDENTITY_TOKEN_FILE": file}
+}
+
+// printPolicies is the output of --dry-run. t may be nil.
+func (s *session) printPolicies(r rights, t *trust, asJSON bool) error {
+	documents := map[string]document{"policy": r.policy()}
+	if t != nil {
+		documents["trustPolicy"] = t.policy(s.account)
+	}
+	if t != nil || asJSON {
+		return s.std.JSON(documents)
+	}
+	return s.std.JSON(documents["policy"])
+}
