@@ -18,7 +18,7 @@ var (
 	// pathPlaceholder matches the placeholders of values that can contain a path. KIND: is a seal.
 	pathPlaceholder = regexp.MustCompile(`FILE|DIR|KIND:`)
 	// pathNames are the flags and arguments that can contain a path and have no such placeholder.
-	pathNames = []string{"data", "device", "dir", "file", "socket", "words"}
+	pathNames = []string{"command", "data", "device", "dir", "file", "socket", "words"}
 )
 
 // peekNonUTF8 returns the next token if it is a string that is not UTF-8.

@@ -2,8 +2,6 @@ package demo
 
 import (
 	"context"
-
-	"github.com/kmsd/kmsd/internal/apis"
 )
 
 // sampleCall is a call that a sample user or role makes.
@@ -16,7 +14,7 @@ type sampleCall struct {
 
 var (
 	message       = []byte("sample")
-	cardDataKey   = keyCall{"GenerateDataKey", object{"KeySpec": "AES_256", "EncryptionContext": form{"app": "payments"}}}
+	cardDataKey   = keyCall{"GenerateDataKey", object{"KeySpec": "AES_256", "EncryptionContext": object{"app": "payments"}}}
 	plainDataKey  = keyCall{"GenerateDataKey", object{"KeySpec": "AES_256"}}
 	developerWork = []sampleCall{
 		{alias: "payments", keyCall: keyCall{"DescribeKey", nil}, times: 2},
@@ -94,5 +92,5 @@ func (c client) makeCall(ctx context.Context, call sampleCall) error {
 		return err
 	}
 	in := object{"CiphertextBlob": out.CiphertextBlob, "EncryptionContext": call.in["EncryptionContext"]}
-	return c.callJSON(ctx, apis.KMS, "Decrypt", in, nil)
+	return c.Call(ctx, "kms:Decrypt", in, nil)
 }

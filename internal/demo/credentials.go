@@ -5,8 +5,6 @@ import (
 	"errors"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-
-	"github.com/kmsd/kmsd/internal/apis"
 )
 
 // issued holds credentials in a response of IAM or STS.
@@ -23,21 +21,21 @@ func (i issued) credentials() aws.Credentials {
 // asUser runs work with a new access key of a user, and deletes the key afterward.
 func (f *filler) asUser(ctx context.Context, name string, work func(client) error) error {
 	var out struct {
-		Key issued `xml:"CreateAccessKeyResult>AccessKey"`
+		Key issued `xml:"AccessKey"`
 	}
-	if err := f.root.callQuery(ctx, apis.IAM, "CreateAccessKey", form{"UserName": name}, &out); err != nil {
+	if err := f.root.Call(ctx, "iam:CreateAccessKey", object{"UserName": name}, &out); err != nil {
 		return err
 	}
 	err := work(f.root.as(out.Key.credentials()))
-	created := form{"UserName": name, "AccessKeyId": out.Key.ID}
-	return errors.Join(err, f.root.callQuery(ctx, apis.IAM, "DeleteAccessKey", created, nil))
+	created := object{"UserName": name, "AccessKeyId": out.Key.ID}
+	return errors.Join(err, f.root.Call(ctx, "iam:DeleteAccessKey", created, nil))
 }
 
 // assume returns a client with a session of a role.
 func (c client) assume(ctx context.Context, roleARN string) (client, error) {
 	var out struct {
-		Session issued `xml:"AssumeRoleResult>Credentials"`
+		Session issued `xml:"Credentials"`
 	}
-	err := c.callQuery(ctx, apis.STS, "AssumeRole", form{"RoleArn": roleARN, "RoleSessionName": "demo"}, &out)
+	err := c.Call(ctx, "sts:AssumeRole", object{"RoleArn": roleARN, "RoleSessionName": "demo"}, &out)
 	return c.as(out.Session.credentials()), err
 }

@@ -10,6 +10,8 @@ import (
 	"net/http"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
 // Config says which cluster to fill. All fields are required.
@@ -42,10 +44,10 @@ var steps = []func(*filler, context.Context) error{
 func Fill(ctx context.Context, cfg Config) error {
 	transport := &http.Transport{DialContext: cfg.Dial}
 	defer transport.CloseIdleConnections()
-	f := &filler{account: cfg.Account, root: client{
-		http: &http.Client{Transport: transport}, endpoint: cfg.Endpoint, region: cfg.Region,
-		credentials: aws.Credentials{AccessKeyID: cfg.AccessKeyID, SecretAccessKey: cfg.SecretAccessKey},
-	}}
+	f := &filler{account: cfg.Account, root: client{kmsclient.Static{
+		Transport: transport, Endpoint: cfg.Endpoint, Region: cfg.Region, UserAgent: "kmsd-demo",
+		Credentials: aws.Credentials{AccessKeyID: cfg.AccessKeyID, SecretAccessKey: cfg.SecretAccessKey},
+	}}}
 	for _, step := range steps {
 		if err := step(f, ctx); err != nil {
 			return err

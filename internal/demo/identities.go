@@ -3,8 +3,6 @@ package demo
 import (
 	"context"
 	_ "embed"
-
-	"github.com/kmsd/kmsd/internal/apis"
 )
 
 // These are the policies that the console's manual recommends.
@@ -57,21 +55,21 @@ func (f *filler) addIdentities(ctx context.Context) error {
 }
 
 func (f *filler) addIdentity(ctx context.Context, i identity) error {
-	call := func(action string, in form) error {
+	call := func(action string, in object) error {
 		in[i.kind+"Name"] = i.name
-		return f.root.callQuery(ctx, apis.IAM, action, in, nil)
+		return f.root.Call(ctx, "iam:"+action, in, nil)
 	}
-	create := form{"Tags.member.1.Key": "team", "Tags.member.1.Value": i.team}
+	create := object{"Tags.member.1.Key": "team", "Tags.member.1.Value": i.team}
 	if i.kind == "Role" {
 		trust := statement{Effect: "Allow", Action: []string{"sts:AssumeRole"}}
 		create["AssumeRolePolicyDocument"] = policy(trust.to(f.arn("root")))
 	}
 	err := call("Create"+i.kind, create)
 	if err == nil && i.inline != "" {
-		err = call("Put"+i.kind+"Policy", form{"PolicyName": i.name, "PolicyDocument": i.inline})
+		err = call("Put"+i.kind+"Policy", object{"PolicyName": i.name, "PolicyDocument": i.inline})
 	}
 	if err == nil && i.managed != "" {
-		err = call("Attach"+i.kind+"Policy", form{"PolicyArn": "arn:aws:iam::aws:policy/" + i.managed})
+		err = call("Attach"+i.kind+"Policy", object{"PolicyArn": "arn:aws:iam::aws:policy/" + i.managed})
 	}
 	return err
 }

@@ -3,8 +3,6 @@ package demo
 import (
 	"context"
 	"maps"
-
-	"github.com/kmsd/kmsd/internal/apis"
 )
 
 // key is a sample key.
@@ -35,7 +33,7 @@ func (f *filler) symmetricKeys() []key {
 		alias: "orders-database", description: "Tables and backups of the orders database", team: "platform", environment: "production",
 		statements: []statement{
 			allow("GatewayReadsItsKMIPObjects", "kms:Decrypt").
-				to(f.arn("role/"+kmipClient)).when("kms:ViaService", "kmip."+f.root.region+".amazonaws.com"),
+				to(f.arn("role/"+kmipClient)).when("kms:ViaService", "kmip."+f.root.Region+".amazonaws.com"),
 		},
 		then: []keyCall{
 			{"EnableKeyRotation", object{"RotationPeriodInDays": 90}},
@@ -85,7 +83,7 @@ func (f *filler) grant(name, role string, operations ...string) keyCall {
 
 // otherRegion returns the Region of the sample replica.
 func (f *filler) otherRegion() string {
-	if f.root.region == "eu-west-1" {
+	if f.root.Region == "eu-west-1" {
 		return "us-east-1"
 	}
 	return "eu-west-1"
@@ -116,11 +114,11 @@ func (f *filler) addKey(ctx context.Context, k key) error {
 	}
 	maps.Copy(in, k.create)
 	var out struct{ KeyMetadata struct{ KeyID string } }
-	if err := f.root.callJSON(ctx, apis.KMS, "CreateKey", in, &out); err != nil {
+	if err := f.root.Call(ctx, "kms:CreateKey", in, &out); err != nil {
 		return err
 	}
 	id := out.KeyMetadata.KeyID
-	err := f.root.callJSON(ctx, apis.KMS, "CreateAlias", object{"AliasName": "alias/" + k.alias, "TargetKeyId": id}, nil)
+	err := f.root.Call(ctx, "kms:CreateAlias", object{"AliasName": "alias/" + k.alias, "TargetKeyId": id}, nil)
 	for _, call := range k.then {
 		if err == nil {
 			err = f.root.callKey(ctx, id, call, nil)
@@ -133,5 +131,5 @@ func (f *filler) addKey(ctx context.Context, k key) error {
 func (c client) callKey(ctx context.Context, keyID string, call keyCall, out any) error {
 	in := object{"KeyId": keyID}
 	maps.Copy(in, call.in)
-	return c.callJSON(ctx, apis.KMS, call.operation, in, out)
+	return c.Call(ctx, "kms:"+call.operation, in, out)
 }

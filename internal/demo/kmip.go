@@ -23,7 +23,7 @@ func (f *filler) addKMIP(ctx context.Context) error {
 	}
 	for _, name := range []string{"database-dumps", "invoices", "order-exports"} {
 		if err == nil {
-			err = f.root.callAdmin(ctx, "/v1/kmip/objects", object{"client": kmipClient, "name": name})
+			err = f.root.Post(ctx, "/v1/kmip/objects", object{"client": kmipClient, "name": name})
 		}
 	}
 	return err
@@ -44,5 +44,5 @@ func (f *filler) addKMIPClient(ctx context.Context) error {
 		return err
 	}
 	in := object{"name": kmipClient, "role": kmipClient, "key": key.KeyMetadata.ARN, "product": "ceph-rgw", "csr": csr}
-	return f.root.callAdmin(ctx, "/v1/kmip/clients", in)
+	return f.root.Post(ctx, "/v1/kmip/clients", in)
 }

@@ -3,8 +3,6 @@ package demo
 import (
 	"context"
 	"maps"
-
-	"github.com/kmsd/kmsd/internal/apis"
 )
 
 const paymentsKey = "alias/payments-secrets"
@@ -18,7 +16,7 @@ type value struct {
 
 func (f *filler) secrets() []value {
 	rotate := object{
-		"RotationLambdaARN": "arn:aws:lambda:" + f.root.region + ":" + f.account + ":function:kmsd-random-password",
+		"RotationLambdaARN": "arn:aws:lambda:" + f.root.Region + ":" + f.account + ":function:kmsd-random-password",
 		"RotationRules":     object{"AutomaticallyAfterDays": 30},
 	}
 	return []value{{
@@ -60,12 +58,12 @@ func (f *filler) addValues(ctx context.Context) error {
 		return nil
 	}
 	for _, v := range f.secrets() {
-		if err := f.addValue(ctx, apis.SecretsManager, "CreateSecret", "SecretId", v); err != nil {
+		if err := f.addValue(ctx, "secretsmanager", "CreateSecret", "SecretId", v); err != nil {
 			return err
 		}
 	}
 	for _, v := range parameters {
-		if err := f.addValue(ctx, apis.SSM, "PutParameter", "Name", v); err != nil {
+		if err := f.addValue(ctx, "ssm", "PutParameter", "Name", v); err != nil {
 			return err
 		}
 	}
@@ -73,10 +71,10 @@ func (f *filler) addValues(ctx context.Context) error {
 }
 
 // addValue leaves an existing one alone. nameMember is the parameter that names it in later calls.
-func (f *filler) addValue(ctx context.Context, api *apis.Service, create, nameMember string, v value) error {
-	in := object{"Name": v.name, "Description": v.description, "Tags": []form{{"Key": "team", "Value": v.team}}}
+func (f *filler) addValue(ctx context.Context, service, create, nameMember string, v value) error {
+	in := object{"Name": v.name, "Description": v.description, "Tags": []object{{"Key": "team", "Value": v.team}}}
 	maps.Copy(in, v.create)
-	err := f.root.callJSON(ctx, api, create, in, nil)
+	err := f.root.Call(ctx, service+":"+create, in, nil)
 	if refusedWith(err, "ResourceExists") || refusedWith(err, "ParameterAlreadyExists") {
 		return nil
 	}
@@ -84,7 +82,7 @@ func (f *filler) addValue(ctx context.Context, api *apis.Service, create, nameMe
 		in := object{nameMember: v.name}
 		maps.Copy(in, call.in)
 		if err == nil {
-			err = f.root.callJSON(ctx, api, call.operation, in, nil)
+			err = f.root.Call(ctx, service+":"+call.operation, in, nil)
 		}
 	}
 	return err
@@ -95,7 +93,7 @@ func (f *filler) readSecret(ctx context.Context, administrator client) error {
 	for _, role := range []string{"payments-app", "reports-app"} {
 		c, err := administrator.assume(ctx, f.arn("role/"+role))
 		if err == nil {
-			err = c.callJSON(ctx, apis.SecretsManager, "GetSecretValue", object{"SecretId": "payments/database"}, nil)
+			err = c.Call(ctx, "secretsmanager:GetSecretValue", object{"SecretId": "payments/database"}, nil)
 		}
 		if err != nil && !refusedWith(err, "AccessDenied") {
 			return err

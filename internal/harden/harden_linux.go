@@ -2,15 +2,25 @@ package harden
 
 import (
 	"runtime/debug"
+	"sync"
 
 	"golang.org/x/sys/unix"
 )
+
+// originalUmask restricts the umask, and returns the one with which the process started.
+var originalUmask = sync.OnceValue(func() int { return unix.Umask(0o077) })
+
+// WithOriginalUmask runs start, which starts a user's program, with the user's umask.
+func WithOriginalUmask(start func() error) error {
+	defer unix.Umask(unix.Umask(originalUmask()))
+	return start()
+}
 
 // Memory keeps the process's memory out of core dumps and unreadable to other processes of the same
 // user. It also sets the umask so that other users cannot read new files, including those that
 // libraries create. The process starts even if the kernel refuses any of this.
 func Memory() {
-	unix.Umask(0o077)
+	originalUmask()
 	_ = unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0)
 	_ = unix.Setrlimit(unix.RLIMIT_CORE, &unix.Rlimit{})
 }

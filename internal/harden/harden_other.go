@@ -7,3 +7,6 @@ func Memory() {}
 
 // AbortOnPanic does nothing here.
 func AbortOnPanic() {}
+
+// WithOriginalUmask runs start.
+func WithOriginalUmask(start func() error) error { return start() }

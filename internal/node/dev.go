@@ -63,12 +63,10 @@ type DevConfig struct {
 
 // DevCluster is a whole cluster in this process. It serves plain HTTP.
 type DevCluster struct {
-	Nodes []*Node
-	Root  Credential
-	// Started is the state when StartDev returned.
-	Started *fsm.Snapshot
-	log     *slog.Logger
-	remove  func() error // removes temporary data
+	Nodes  []*Node
+	Root   Credential
+	log    *slog.Logger
+	remove func() error // removes temporary data
 
 	mu    sync.Mutex
 	addrs map[string]string // guarded by mu: node id → cluster address
@@ -334,7 +332,7 @@ func (c *DevCluster) readRoot(ctx context.Context, d *DevConfig, file devFile) e
 	if err != nil {
 		return fmt.Errorf("decrypting the root credential: %w", err)
 	}
-	c.Root, c.Started = Credential{key.ID, string(secret)}, view.Snapshot()
+	c.Root = Credential{key.ID, string(secret)}
 	if d.AccessKeyID != "" && c.Root != (Credential{d.AccessKeyID, d.SecretAccessKey}) {
 		if d.AccessKeyID == TestAccessKeyID {
 			return errors.New("this cluster was created without --test-credentials")
@@ -358,6 +356,21 @@ func (c *DevCluster) Wait(ctx context.Context) error {
 		<-results
 	}
 	return err
+}
+
+// Watch runs Wait in the background until stop is called, and calls failed if a node fails.
+func (c *DevCluster) Watch(ctx context.Context, failed func(error)) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		if err := c.Wait(ctx); err != nil {
+			failed(err)
+		}
+	})
+	return func() {
+		cancel()
+		watcher.Wait()
+	}
 }
 
 // Stop stops all nodes and removes temporary data. The leader stops last, so that it spends no time

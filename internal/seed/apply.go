@@ -7,11 +7,15 @@ import (
 	"net"
 	"net/http"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
+
 	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
 // concurrentCalls is high enough for the cluster to commit many writes with each sync.
@@ -25,8 +29,8 @@ type Config struct {
 	Dial                         func(ctx context.Context, network, address string) (net.Conn, error)
 	// Presets must be known to all nodes.
 	Presets *Presets
-	// State is the cluster's state before Apply.
-	State *fsm.Snapshot
+	// State returns the cluster's state on the node at Endpoint.
+	State func() *fsm.Snapshot
 }
 
 // Apply creates the entries that the cluster lacks, and leaves the others unchanged. It fails if a key
@@ -34,11 +38,19 @@ type Config struct {
 func (f *File) Apply(ctx context.Context, cfg Config) error {
 	transport := &http.Transport{DialContext: cfg.Dial, MaxIdleConnsPerHost: concurrentCalls}
 	defer transport.CloseIdleConnections()
-	client := &client{cfg, &http.Client{Transport: transport}}
-	err := each(ctx, f.stages[keyStage], runtime.GOMAXPROCS(0), func(c *call) error { return c.prepareKey(cfg.State.View()) })
-	for _, stage := range f.stages {
+	client := kmsclient.Static{
+		Endpoint: cfg.Endpoint, Transport: transport,
+		Credentials: aws.Credentials{AccessKeyID: cfg.AccessKeyID, SecretAccessKey: cfg.SecretAccessKey},
+	}
+	unprepared := slices.DeleteFunc(slices.Concat(f.stages[:]...), func(c *call) bool { return c.prepare == nil })
+	err := each(ctx, unprepared, runtime.GOMAXPROCS(0), func(c *call) error { return c.prepare(cfg.State().View()) })
+	for stage, calls := range f.stages {
+		workers := concurrentCalls
+		if stage == roleStage {
+			workers = 1
+		}
 		if err == nil {
-			err = each(ctx, stage, concurrentCalls, func(c *call) error { return client.create(ctx, c) })
+			err = each(ctx, calls, workers, func(c *call) error { return c.create(ctx, &cfg, client) })
 		}
 	}
 	if err != nil {

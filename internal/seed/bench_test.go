@@ -39,11 +39,11 @@ func seedCluster(b *testing.B, text []byte) {
 		b.Fatal(err)
 	}
 	b.StartTimer()
-	file, err := parse(text, "us-east-1")
+	file, err := parse(text, cfg.Account, "us-east-1")
 	if err == nil {
 		err = file.Apply(b.Context(), Config{
 			Endpoint: c.Endpoint(0), AccessKeyID: c.Root.ID, SecretAccessKey: c.Root.Secret,
-			Dial: new(net.Dialer).DialContext, Presets: presets, State: c.Started,
+			Dial: new(net.Dialer).DialContext, Presets: presets, State: c.Nodes[0].Cluster().State,
 		})
 	}
 	b.StopTimer()

@@ -1,4 +1,4 @@
-// Package seed fills a development cluster with the keys, aliases, secrets and parameters of a seed
+// Package seed fills a development cluster with the users, roles, keys and values of a seed
 // file, through its API. IDs and key material follow from each entry alone, so they are the same in
 // every run and every release: the derivations in derive.go must never change.
 //

@@ -138,11 +138,27 @@ func (f *fields) tags(key, value string) (tags []object) {
 }
 
 // policy returns a policy that is written as text or as a mapping.
-func (f *fields) policy() string {
-	n := f.values["policy"]
+func (f *fields) policy(name string) string {
+	n := f.values[name]
 	if n == nil || n.kind != mapping {
-		return f.text("policy")
+		return f.text(name)
 	}
+	f.checkColons(n, "")
 	text, _ := json.Marshal(n.json()) // of strings, slices and maps
 	return string(text)
+}
+
+// checkColons explains why {Action: [kms:Encrypt]} fails: within braces, the YAML parser reads such an
+// item as a mapping. In a policy, only Statement is a list of mappings.
+func (f *fields) checkColons(n *node, element string) {
+	for i, item := range n.items {
+		switch {
+		case n.kind == mapping:
+			f.checkColons(item, n.names[i].text)
+		case item.kind == mapping && element != "Statement":
+			f.fail(item, "this list must contain text: put values with a colon in quotes")
+		default:
+			f.checkColons(item, "")
+		}
+	}
 }

@@ -6,8 +6,11 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net/url"
 	"os"
+	"slices"
 
+	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/apis"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/kms"
@@ -21,13 +24,17 @@ const maxFileSize = 8 << 20
 // A File is a seed file that has been checked.
 type File struct {
 	path string
-	// stages are run in order. The calls within one are independent.
-	stages [3][]*call
+	// stages are run in order.
+	stages [valueStage + 1][]*call
 }
 
-// The stages.
+// The stages. A policy can name only principals that exist, so they come first.
 const (
-	keyStage = iota
+	userStage = iota
+	// roleStage has the roles, which may trust earlier ones, and all identity policies. Only its calls
+	// depend on each other.
+	roleStage
+	keyStage
 	aliasStage
 	valueStage
 )
@@ -37,18 +44,23 @@ type call struct {
 	line              int
 	api               *apis.Service
 	region, operation string
-	body              []byte
+	in                object
 	// preset is the new resource's ID and material. A key's material is nil until it is derived.
 	preset service.Preset
 	spec   kms.KeySpec // set for a key
-	secret string      // set for a secret: its name
+	// prepare, if set, runs before any call is made.
+	prepare func(*fsm.View) error
+	// exists is set if the API would replace the resource, or refuse with an error that has other causes too.
+	exists func(*fsm.View) bool
 }
+
+func found[T any](_ T, ok bool) bool { return ok }
 
 type object = map[string]any
 
 // Read reads a seed file. region applies to entries without one. Errors give the line and the cause,
 // and never quote a secret.
-func Read(path, region string) (*File, error) {
+func Read(path, account, region string) (*File, error) {
 	in, err := os.Open(path)
 	if err != nil {
 		return nil, err
@@ -61,7 +73,7 @@ func Read(path, region string) (*File, error) {
 	if len(data) > maxFileSize {
 		return nil, fmt.Errorf("%s: it is larger than %d MiB", path, maxFileSize>>20)
 	}
-	file, err := parse(data, region)
+	file, err := parse(data, account, region)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
@@ -70,11 +82,11 @@ func Read(path, region string) (*File, error) {
 }
 
 // parse takes no-break spaces for spaces only if the file is invalid with them, so that values keep them.
-func parse(data []byte, region string) (*File, error) {
+func parse(data []byte, account, region string) (*File, error) {
 	text := decodeText(data)
-	file, err := parseText(text, region)
+	file, err := parseText(text, account, region)
 	if err != nil && config.PlainSpaces(text) != text {
-		return parseText(config.PlainSpaces(text), region)
+		return parseText(config.PlainSpaces(text), account, region)
 	}
 	return file, err
 }
@@ -82,28 +94,28 @@ func parse(data []byte, region string) (*File, error) {
 // A reader turns entries into calls.
 type reader struct {
 	File
-	region  string
-	defined map[name]int    // the line of each definition
-	keys    map[name]string // the key ID for each ID and alias
+	account, region string
+	defined         map[name]int    // the line of each definition
+	keys            map[name]string // the key ID for each ID and alias
 }
 
 // A name identifies something that may be defined only once.
 type name struct{ kind, region, name string }
 
-func parseText(text, region string) (*File, error) {
+func parseText(text, account, region string) (*File, error) {
 	root, err := parseYAML(text)
 	if err != nil {
 		return nil, err
 	}
-	r := &reader{region: region, defined: map[name]int{}, keys: map[name]string{}}
+	r := &reader{account: account, region: region, defined: map[name]int{}, keys: map[name]string{}}
 	if root.kind == null {
 		return nil, root.errorf("the file is empty")
 	}
-	top := fieldsOf(root, "a seed file", "keys", "aliases", "secrets", "parameters")
+	top := fieldsOf(root, "a seed file", "keys", "aliases", "secrets", "parameters", "users", "roles")
 	for _, section := range []struct {
 		name string
 		read func(*node) error
-	}{{"keys", r.key}, {"aliases", r.alias}, {"secrets", r.secret}, {"parameters", r.parameter}} {
+	}{{"keys", r.key}, {"aliases", r.alias}, {"secrets", r.secret}, {"parameters", r.parameter}, {"users", r.user}, {"roles", r.role}} {
 		for _, entry := range top.list(section.name) {
 			if top.err == nil {
 				top.err = section.read(entry)
@@ -122,16 +134,29 @@ func (r *reader) define(f *fields, n name) {
 }
 
 // add checks a request against the API's constraints, and adds the call. It omits empty members.
-func (r *reader) add(f *fields, stage int, c *call, request wire.Request, in object) {
+func (r *reader) add(f *fields, stage int, c *call, in object) {
 	maps.DeleteFunc(in, func(_ string, value any) bool {
 		tags, isList := value.([]object)
 		return value == "" || isList && len(tags) == 0
 	})
-	var err error
-	c.line = f.line
-	c.body, err = json.Marshal(in)
-	if err := cmp.Or(err, request.Decode(c.body)); err != nil {
+	c.line, c.in = f.line, in
+	if err := c.check(); err != nil {
 		f.fail(f.node, "%s: %v", c.operation, err)
 	}
 	r.stages[stage] = append(r.stages[stage], c)
+}
+
+// check decodes the request as the server will.
+func (c *call) check() error {
+	i := slices.IndexFunc(c.api.Operations, func(op wire.Operation) bool { return op.Name == c.operation })
+	request := c.api.Operations[i].New()
+	if c.api.Protocol == apis.JSON {
+		body, err := json.Marshal(c.in)
+		return cmp.Or(err, request.Decode(body))
+	}
+	form := url.Values{}
+	for member, value := range c.in {
+		form.Set(member, fmt.Sprint(value))
+	}
+	return request.Decode([]byte(form.Encode()))
 }

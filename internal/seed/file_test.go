@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"crypto/x509"
 	"encoding/binary"
+	"encoding/json"
 	"encoding/pem"
 	"fmt"
 	"maps"
@@ -36,12 +37,13 @@ parameters:
 // bodies returns the requests of a file.
 func bodies(t *testing.T, text string) (out []string) {
 	t.Helper()
-	file, err := parse([]byte(text), "us-east-1")
+	file, err := parse([]byte(text), "123456789012", "us-east-1")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range slices.Concat(file.stages[:]...) {
-		out = append(out, c.preset.ID+string(c.body))
+		body, _ := json.Marshal(c.in) // parse has done the same
+		out = append(out, c.preset.ID+string(body))
 	}
 	return out
 }
@@ -111,12 +113,20 @@ var badFiles = map[string]string{
 	"secrets:\n- name: a\n  value: hunter2" + strings.Repeat("x", 65536): "line 2: CreateSecret: ",
 	"parameters:\n- {name: a, value: x}\n- {name: /a, value: y}":         "line 3: this parameter is already defined in line 2",
 	"keys:\n" + strings.Repeat("[", 1000):                                "line 2: this is nested too deeply",
+
+	"users:\n- name: a\n- name: A":                                                     "line 3: this user is already defined in line 2",
+	"roles:\n- name: a\n  policy: {Statement: [{Action: [kms:Sign]}]}":                 "line 3: this list must contain text",
+	"roles:\n- name: a b":                                                              "line 2: CreateRole: ",
+	"roles:\n- name: a\n  managed-policies: b":                                         "line 3: managed-policies must be a list",
+	"users:\n- {name: a, secret-access-key: hunter2}":                                  "line 2: access-key-id is required",
+	"users:\n- {name: a, access-key-id: hunter2, secret-access-key: x}":                "line 2: access-key-id must be 16",
+	"users:\n- {name: a, access-key-id: abcdefghijklmnop, secret-access-key: hunter2}": "line 2: secret-access-key must have",
 }
 
 func TestBadFiles(t *testing.T) {
 	t.Parallel()
 	for text, want := range badFiles {
-		_, err := parse([]byte(text), "us-east-1")
+		_, err := parse([]byte(text), "123456789012", "us-east-1")
 		if err == nil || !strings.HasPrefix(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%.60q: got %.200v, want %s", text, err, want)
 		}
@@ -129,7 +139,7 @@ func FuzzParse(f *testing.F) {
 		f.Add(text[:min(len(text), 200)])
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		if _, err := parse([]byte(text), "us-east-1"); err != nil && !strings.HasPrefix(err.Error(), "line ") &&
+		if _, err := parse([]byte(text), "123456789012", "us-east-1"); err != nil && !strings.HasPrefix(err.Error(), "line ") &&
 			!strings.Contains(err.Error(), "not valid YAML") {
 			t.Errorf("the error names no line: %v", err)
 		}
@@ -146,7 +156,7 @@ func TestOwnPrivateKey(t *testing.T) {
 	sec1, _ := x509.MarshalECPrivateKey(key.(*ecdsa.PrivateKey))
 	for _, block := range []*pem.Block{{Type: "PRIVATE KEY", Bytes: secret}, {Type: "EC PRIVATE KEY", Bytes: sec1}} {
 		indented := strings.ReplaceAll(string(pem.EncodeToMemory(block)), "\n", "\n    ")
-		file, err := parse([]byte("keys:\n- alias: a\n  spec: ECC_NIST_P256\n  material: |\n    "+indented), "us-east-1")
+		file, err := parse([]byte("keys:\n- alias: a\n  spec: ECC_NIST_P256\n  material: |\n    "+indented), "123456789012", "us-east-1")
 		if err != nil || !bytes.Equal(file.stages[keyStage][0].preset.Public, public) {
 			t.Errorf("%s: another key, or %v", block.Type, err)
 		}

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/apis"
 	"github.com/kmsd/kmsd/internal/textfile"
 	"github.com/kmsd/kmsd/kms"
-	wire "github.com/kmsd/kmsd/wire/kms"
 )
 
 const aliasPrefix = "alias/"
@@ -28,12 +28,14 @@ func (r *reader) key(n *node) error {
 	}
 	r.define(f, name{"key ID", "", id})
 	r.keys[name{"", c.region, id}], c.preset.ID = id, id
+	c.prepare = c.prepareKey
+	c.exists = func(view *fsm.View) bool { return found(view.Key(c.region, id)) }
 	if f.has("material") && f.err == nil {
 		c.preset.Secret, c.preset.Public = materialOf(f, c.spec)
 	}
-	r.add(f, keyStage, c, new(wire.CreateKeyRequest), object{
+	r.add(f, keyStage, c, object{
 		"KeySpec": string(c.spec), "KeyUsage": cmp.Or(f.text("usage"), defaultUsage(c.spec)),
-		"Description": f.text("description"), "Policy": f.policy(), "Tags": f.tags("TagKey", "TagValue"),
+		"Description": f.text("description"), "Policy": f.policy("policy"), "Tags": f.tags("TagKey", "TagValue"),
 		"MultiRegion": strings.HasPrefix(id, "mrk-"),
 	})
 	return f.err
@@ -141,7 +143,7 @@ func (r *reader) addAlias(f *fields, region, alias, id string) {
 	r.define(f, name{"alias", region, alias})
 	r.keys[name{"", region, alias}] = id
 	c := &call{api: apis.KMS, region: region, operation: "CreateAlias"}
-	r.add(f, aliasStage, c, new(wire.CreateAliasRequest), object{"AliasName": alias, "TargetKeyId": id})
+	r.add(f, aliasStage, c, object{"AliasName": alias, "TargetKeyId": id})
 }
 
 // keyOf returns the ID of the key that an entry names, or "" if it names none.

@@ -6,8 +6,6 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/apis"
-	"github.com/kmsd/kmsd/wire/secretsmanager"
-	"github.com/kmsd/kmsd/wire/ssm"
 )
 
 func (r *reader) secret(n *node) error {
@@ -19,7 +17,8 @@ func (r *reader) secret(n *node) error {
 	}
 	r.define(f, name{"secret", c.region, secret})
 	ids := newStream("secret", c.region, secret)
-	c.secret, c.preset.ID = secret, ids.suffix()
+	c.preset.ID = ids.suffix()
+	c.exists = func(view *fsm.View) bool { return found(view.Secret(r.account, c.region, secret)) }
 	in := object{
 		"Name": secret, "ClientRequestToken": ids.uuid(), "KmsKeyId": r.keyOf(f, c.region),
 		"Description": f.text("description"), "Tags": f.tags("Key", "Value"),
@@ -32,7 +31,7 @@ func (r *reader) secret(n *node) error {
 	default:
 		in["SecretString"] = f.required("value")
 	}
-	r.add(f, valueStage, c, new(secretsmanager.CreateSecretRequest), in)
+	r.add(f, valueStage, c, in)
 	return f.err
 }
 
@@ -45,7 +44,7 @@ func (r *reader) parameter(n *node) error {
 	if f.has("key") {
 		kind = "SecureString"
 	}
-	r.add(f, valueStage, c, new(ssm.PutParameterRequest), object{
+	r.add(f, valueStage, c, object{
 		"Name": parameter, "Value": f.required("value"), "Type": cmp.Or(f.text("type"), kind), "KeyId": r.keyOf(f, c.region),
 		"Tier": f.text("tier"), "Description": f.text("description"), "Tags": f.tags("Key", "Value"),
 	})

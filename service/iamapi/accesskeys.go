@@ -89,6 +89,9 @@ func (a *api) createAccessKey(_ context.Context, r *service.Request, in *wire.Cr
 		return nil, nil, err
 	}
 	id, secret := service.NewAccessKey("AKIA")
+	if preset := r.Preset(); preset != nil {
+		id, secret = preset.ID, string(preset.Secret)
+	}
 	sealed, term, err := a.seal(id, secret)
 	if err != nil {
 		return nil, nil, fmt.Errorf("sealing a new access key: %w", err)

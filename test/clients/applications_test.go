@@ -39,7 +39,7 @@ func TestApplications(t *testing.T) {
 	a.profile += a.run(t, a.home, a.get(t, manual.SDKs, "AWS CLI", "sh")+"declare -f aws\ndeclare -p KEY\n")
 	a.run(t, a.home, a.get(t, manual.SecretsTools, "", "sh"))
 	for name, test := range map[string]func(*testing.T, string){
-		"Go": a.goSDK, "Python": a.python, "JavaScript": a.javaScript,
+		"Go": a.goSDK, "kmsdtest": a.goTest, "Python": a.python, "JavaScript": a.javaScript,
 		"SOPS": a.sops, "OpenTofu": a.openTofu, "Vault": a.vault, "cosign": a.cosign,
 		"test suite": a.testSuite, "migration": a.migration, "helmfile": a.helmfile, "Ansible": a.ansible,
 	} {
@@ -200,12 +200,35 @@ func (a application) cosign(t *testing.T, dir string) {
 // with one that uses the seed file.
 func (a application) testSuite(t *testing.T, dir string) {
 	w, script := *a.workstation, a.get(t, manual.Testing, "", "sh")
-	w.profile = `make() { aws --endpoint-url "$AWS_ENDPOINT_URL" --region us-test-1 kms create-key; }` + "\n"
+	w.profile = fakeMake(`aws --endpoint-url "$AWS_ENDPOINT_URL" --region us-test-1 kms create-key`)
 	wantShown(t, w.run(t, dir, script), `arn:aws:kms:us-test-1:`+account+`:key/`)
 
 	w.profile = "cat >seed.yaml <<'END'\n" + a.get(t, manual.Testing, "Seed files", "yaml") + "END\n" +
-		`make() { aws --endpoint-url "$AWS_ENDPOINT_URL" kms describe-key --key-id alias/invoices; }` + "\n"
+		fakeMake(`aws --endpoint-url "$AWS_ENDPOINT_URL" kms describe-key --key-id alias/invoices`)
 	wantShown(t, w.run(t, dir, strings.Replace(script, "kmsd dev", "kmsd dev --seed seed.yaml", 1)), `key/1234abcd-`)
+}
+
+// fakeMake returns shell code that puts a make on the PATH which runs one command.
+func fakeMake(command string) string {
+	return "cat >make <<'END'\n#!/bin/sh\n" + command + "\nEND\nchmod +x make\nPATH=$PWD:$PATH\n"
+}
+
+// goTest runs the page's test in a module of its own. The workspace lets it reuse kmsd's compiled packages.
+func (a application) goTest(t *testing.T, dir string) {
+	root, err := filepath.Abs("../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	a.write(t, dir, "go.mod", "module example.com/orders\n\ngo 1.26\n")
+	a.write(t, dir, "orders_test.go", a.get(t, manual.Testing, "Go tests", "go"))
+	cmd := exec.CommandContext(t.Context(), "sh", "-ec", `go work init . "$0"; go test -vet=off -v`, root)
+	cmd.Dir = dir
+	cmd.Env = append(slices.Clone(goEnvironment), "CGO_ENABLED=0")
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	wantShown(t, string(out), `PASS: TestCreateKey`)
 }
 
 // migration moves a data key to the workstation's node. The shared dev cluster plays AWS.

@@ -125,8 +125,9 @@ var imports = map[string][]string{
 	// The client that operator commands use to call a running node.
 	"internal/adminclient": {"kms", "wire", "wire/admin"},
 	"internal/console":     {},
-	"internal/seed":        append([]string{"crypto", "fsm", "kms", "service", "internal/apis", "internal/node/config", "internal/textfile"}, wires...),
-	"internal/demo":        {"internal/apis", "internal/kmipcert"},
+	"internal/seed":        {"crypto", "fsm", "kms", "service", "wire", "internal/apis", "internal/client/kmsclient", "internal/node/config", "internal/textfile"},
+	"internal/demo":        {"internal/client/kmsclient", "internal/kmipcert"},
+	"kmsdtest":             {"internal/node"},
 	"internal/durable":     {"kms", "internal/failpoint"},
 	"internal/esdk":        {},
 	"internal/failpoint":   {},
@@ -203,7 +204,7 @@ var libraries = map[string][]string{
 	"filippo.io/age": {"backup", "cmd/kmsd/internal/backupfile", "internal/client/ageplugin", "internal/pod"},
 	// ML-DSA, until Go 1.27 has it.
 	"filippo.io/mldsa":           {"crypto"},
-	"github.com/alecthomas/kong": {"cmd/kmsd", "cmd/kmsd/internal/admincmd", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/settings"},
+	"github.com/alecthomas/kong": {"cmd/kmsd", "cmd/kmsd/internal/nodecmd", "cmd/kmsd/internal/admincmd", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/settings"},
 	// ML-KEM-512, which crypto/mlkem lacks, and secret sharing.
 	"github.com/cloudflare/circl": {"crypto", "crypto/seal/shamir"},
 	// ECDSA on a curve that crypto/ecdsa lacks.
@@ -236,14 +237,14 @@ var libraries = map[string][]string{
 	"go.etcd.io/bbolt":                    {"cluster/raftstore", "usage"},
 	"go.opentelemetry.io/otel":            {"internal/node"},
 	"golang.org/x/crypto":                 {"crypto", "crypto/seal", "cluster/trust"},
-	"golang.org/x/sys":                    {"bench/server", "internal/durable", "internal/doctor", "internal/harden", "internal/volume", "cmd/kmsd-pkcs11", "cluster", "cluster/peernet", "audit", "delivery", "internal/node/config", "httpapi", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/machine"},
+	"golang.org/x/sys":                    {"cmd/kmsd/internal/nodecmd", "bench/server", "internal/durable", "internal/doctor", "internal/harden", "internal/volume", "cmd/kmsd-pkcs11", "cluster", "cluster/peernet", "audit", "delivery", "internal/node/config", "httpapi", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/machine"},
 	"golang.org/x/time":                   {"service", "internal/pod"}, // token buckets
 	"golang.org/x/term":                   {"cmd/kmsd/internal/cli", "cmd/kmsd/internal/clientcmd"},
 	"google.golang.org/grpc":              {"internal/client/k8splugin"},
 	"k8s.io/kms":                          {"internal/client/k8splugin"},
 	// The linearizability checker.
 	"github.com/anishathalye/porcupine":  {},
-	"github.com/aws/aws-sdk-go-v2":       {"internal/adminclient", "internal/demo", "internal/seed", "crypto/seal/awskms", "backup/awss3", "bench/scale", "bench/server", "xksclient", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/logincmd", "internal/node/config", "internal/client/kmsclient", "internal/client/envelope"},
+	"github.com/aws/aws-sdk-go-v2":       {"internal/adminclient", "internal/demo", "internal/seed", "kmsdtest", "crypto/seal/awskms", "backup/awss3", "bench/scale", "bench/server", "xksclient", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/logincmd", "internal/node/config", "internal/client/kmsclient", "internal/client/envelope"},
 	"github.com/aws/smithy-go":           {"internal/client/kmsclient"},
 	"github.com/c2sp/wycheproof":         {},
 	"github.com/google/go-cmp":           {},

@@ -29,6 +29,11 @@ type ExitError struct {
 func (e *ExitError) Error() string { return e.Err.Error() }
 func (e *ExitError) Unwrap() error { return e.Err }
 
+var errSilent = errors.New("the program has failed")
+
+// Exit returns an error that passes on another program's exit code, and is not printed.
+func Exit(code int) error { return &ExitError{code, errSilent} }
+
 // Usagef returns an error with the exit code ExitUsage.
 func Usagef(format string, args ...any) error {
 	return &ExitError{ExitUsage, fmt.Errorf(format, args...)}

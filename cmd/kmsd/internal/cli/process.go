@@ -24,6 +24,8 @@ type Process struct {
 	// LookupEnv is like os.LookupEnv. It is used for the variables that set flags, where an empty
 	// value overrides the default and the configuration file.
 	LookupEnv func(name string) (value string, set bool)
+	// Environ is like os.Environ.
+	Environ func() []string
 	// LoadAWSConfig returns the AWS SDK's configuration, like config.LoadDefaultConfig.
 	LoadAWSConfig func(context.Context, ...func(*config.LoadOptions) error) (aws.Config, error)
 	// NotifyHangup relays SIGHUP to c until stop is called.
@@ -51,7 +53,7 @@ type Clock interface {
 func CurrentProcess() Process {
 	return Process{
 		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
-		Getenv: os.Getenv, LookupEnv: os.LookupEnv, LoadAWSConfig: config.LoadDefaultConfig,
+		Getenv: os.Getenv, LookupEnv: os.LookupEnv, Environ: os.Environ, LoadAWSConfig: config.LoadDefaultConfig,
 		NotifyHangup: notifyHangup,
 	}
 }

@@ -29,11 +29,14 @@ type Streams struct {
 	// Raw is unfiltered standard output, for audit records whose bytes are hashed.
 	Raw   io.Writer
 	Queue *LogQueue // the queue behind Err in a long-running command, otherwise nil
+	// RawErr is unfiltered standard error, for another program.
+	RawErr io.Writer
 	// Getenv returns an environment variable.
 	Getenv func(name string) string
 	// LoadAWSConfig returns the AWS SDK's configuration, like its LoadDefaultConfig.
 	LoadAWSConfig func(context.Context, ...func(*config.LoadOptions) error) (aws.Config, error)
 	// These are as in Process.
+	Environ      func() []string
 	NotifyHangup func(c chan<- os.Signal) (stop func())
 	Network      Network
 	Clock        Clock
@@ -43,7 +46,7 @@ type Streams struct {
 // NewStreams returns the streams of a command that runs in p.
 func NewStreams(p Process) *Streams {
 	return &Streams{
-		In: p.Stdin, Out: safetext.NewWriter(p.Stdout), Err: safetext.NewWriter(p.Stderr), Raw: p.Stdout,
+		In: p.Stdin, Out: safetext.NewWriter(p.Stdout), Err: safetext.NewWriter(p.Stderr), Raw: p.Stdout, RawErr: p.Stderr, Environ: p.Environ,
 		Getenv: p.Getenv, LoadAWSConfig: p.LoadAWSConfig, NotifyHangup: p.NotifyHangup, Network: p.Network, Clock: p.Clock,
 		stat: p.Stat,
 	}
@@ -109,6 +112,9 @@ func (s *Streams) Printf(format string, args ...any) error {
 // PrintError prints an error without credentials. A node's message stays on one line, and further
 // lines are indented, so that none can pass for other output.
 func (s *Streams) PrintError(err error) {
+	if errors.Is(err, errSilent) {
+		return
+	}
 	text := err.Error()
 	if answer, ok := errors.AsType[*adminclient.Error](err); ok {
 		text = strings.Replace(text, answer.Error(), safetext.Line(answer.Error()), 1)

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -21,13 +22,15 @@ import (
 
 // Dev is "kmsd dev".
 type Dev struct {
-	Nodes    int    `default:"3" help:"Number of nodes: 1, 3 or 5."`
-	Listen   string `default:"127.0.0.1:9400" help:"Listen address of the first node's API. Each further node uses the next port. With port 0, the kernel chooses all ports."`
+	Command []string `arg:"" optional:"" passthrough:"partial" help:"A command to run against the cluster, after --. kmsd then stops, and returns the command's exit code."`
+
+	Nodes    int    `default:"3" help:"Number of nodes: 1, 3 or 5. With a command and without --data, the default is 1."`
+	Listen   string `default:"127.0.0.1:9400" help:"Listen address of the first node's API. Each further node uses the next port. With port 0, the kernel chooses all ports, which is the default with a command."`
 	Data     string `placeholder:"DIR" help:"Store the cluster's data in this directory. Without it, all data is discarded when the process exits."`
 	Account  string `default:"123456789012" help:"The 12-digit account ID."`
 	Region   string `default:"us-east-1" help:"The Region in the printed environment variables. All Regions are served."`
 	Demo     bool   `help:"Add sample users, roles, keys and calls, so that the console has something to show. Samples that exist are left unchanged."`
-	Seed     string `placeholder:"FILE" help:"Create the keys, aliases, secrets and parameters of this YAML file, with the same IDs and key material in every run. Those that exist are left unchanged."`
+	Seed     string `placeholder:"FILE" help:"Create the users, roles, keys, aliases, secrets and parameters of this YAML file, with the same IDs and key material in every run. Those that exist are left unchanged."`
 	EnvFile  string `placeholder:"FILE" help:"Write the printed environment variables to this file when the cluster is ready."`
 	LogLevel string `default:"error" enum:"debug,info,warn,error" help:"Minimum log level: debug, info, warn or error. info also shows the nodes' metrics addresses."`
 
@@ -74,7 +77,7 @@ func (d *Dev) Validate() error {
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || int(n)+d.Nodes > 65536 {
 		return errors.New("--listen: the port must be a number, and the last node's port must not exceed 65535")
 	}
-	return errors.Join(d.Console.Check(), d.checkKMIP())
+	return errors.Join(d.Console.Check(), d.checkKMIP(), d.checkCommand())
 }
 
 func (d *Dev) checkKMIP() error {
@@ -116,13 +119,22 @@ func (d *Dev) warnIfExposed(std *cli.Streams) {
 	fmt.Fprintf(std.Err, "WARNING: kmsd dev listens on %s over plain HTTP. %s. Never use it for real keys or secrets.\n", d.Listen, risk)
 }
 
-// Run runs the cluster until ctx is canceled.
+// Run runs the cluster until ctx is canceled, or until the command exits if there is one.
 func (d *Dev) Run(ctx context.Context, std *cli.Streams) error {
 	log := config.Log{Level: d.LogLevel}
 	std.QueueLog(log.Handler)
 	harden.AbortOnPanic()
 	tuneGC(std.Getenv)
 	defer startWithLargerStacks()()
+	if len(d.Command) > 0 {
+		return d.runCommand(ctx, std)
+	}
+	return d.withCluster(ctx, std, func(c *node.DevCluster) error { return d.serve(ctx, c, std) })
+}
+
+// withCluster starts and fills the cluster, calls use unless ctx is canceled by then, and stops the cluster.
+func (d *Dev) withCluster(ctx context.Context, std *cli.Streams, use func(*node.DevCluster) error) error {
+	log := config.Log{Level: d.LogLevel}
 	cfg := &node.DevConfig{
 		Nodes: d.Nodes, Listen: d.Listen, Data: d.Data, Account: d.Account, KMIPListen: d.KMIPListen, KMIPNames: d.KMIPName,
 		AccessKeyID: d.AccessKeyID, SecretAccessKey: d.SecretAccessKey, DroppedLogLines: std.Queue.Dropped,
@@ -144,16 +156,15 @@ func (d *Dev) Run(ctx context.Context, std *cli.Streams) error {
 		return withExitCode(err)
 	}
 	err = d.prepare(ctx, c, seeding, std)
-	if err == nil {
-		err = c.Wait(ctx)
+	if err == nil && ctx.Err() == nil {
+		err = use(c)
 	}
 	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), node.DevStopTimeout)
 	defer cancel()
 	return errors.Join(withExitCode(err), c.Stop(stopping))
 }
 
-// prepare fills the cluster and announces it. The console's link goes to standard error,
-// because a shell may evaluate standard output.
+// prepare fills the cluster.
 func (d *Dev) prepare(ctx context.Context, c *node.DevCluster, s *seeding, std *cli.Streams) error {
 	if err := s.apply(ctx, c, std); err != nil && ctx.Err() == nil {
 		return err
@@ -162,6 +173,12 @@ func (d *Dev) prepare(ctx context.Context, c *node.DevCluster, s *seeding, std *
 		return err
 	}
 	s.done.Store(ctx.Err() == nil)
+	return nil
+}
+
+// serve announces the cluster and waits. The console's link goes to standard error, because a shell
+// may evaluate standard output.
+func (d *Dev) serve(ctx context.Context, c *node.DevCluster, std *cli.Streams) error {
 	hint := d.consoleHint(ctx, c, std)
 	if ctx.Err() != nil {
 		return nil // stopped before it was ready
@@ -170,7 +187,7 @@ func (d *Dev) prepare(ctx context.Context, c *node.DevCluster, s *seeding, std *
 		return err
 	}
 	_, _ = io.WriteString(std.Err, hint) // like a log line, it may be lost
-	return nil
+	return c.Wait(ctx)
 }
 
 // Announce waits until every node is ready and prints how to reach the cluster. The
@@ -185,9 +202,7 @@ func (d *Dev) Announce(ctx context.Context, c *node.DevCluster, std *cli.Streams
 		}
 		return err
 	}
-	env := "export AWS_ENDPOINT_URL=" + c.Endpoint(0) +
-		" AWS_ACCESS_KEY_ID=" + c.Root.ID + " AWS_SECRET_ACCESS_KEY=" + c.Root.Secret +
-		" AWS_REGION=" + d.Region + " AWS_DEFAULT_REGION=" + d.Region + "\n"
+	env := "export " + strings.Join(d.variables(c), " ") + "\n"
 	if d.EnvFile != "" {
 		if err := writeEnvFile(d.EnvFile, env); err != nil {
 			return fmt.Errorf("writing the environment file: %w", err)

@@ -28,7 +28,7 @@ func (d *Dev) readSeed(cfg *node.DevConfig) (s *seeding, err error) {
 	if d.Seed == "" {
 		return s, nil
 	}
-	if s.file, err = seed.Read(d.Seed, d.Region); err != nil {
+	if s.file, err = seed.Read(d.Seed, d.Account, d.Region); err != nil {
 		return nil, &cli.ExitError{Code: cli.ExitUsage, Err: err}
 	}
 	cfg.Preset = s.presets.Find
@@ -48,6 +48,6 @@ func (s *seeding) apply(ctx context.Context, c *node.DevCluster, std *cli.Stream
 	}
 	return s.file.Apply(ctx, seed.Config{
 		Endpoint: c.Endpoint(0), AccessKeyID: c.Root.ID, SecretAccessKey: c.Root.Secret,
-		Dial: std.Dial, Presets: &s.presets, State: c.Started,
+		Dial: std.Dial, Presets: &s.presets, State: c.Nodes[0].Cluster().State,
 	})
 }
