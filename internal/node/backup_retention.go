@@ -68,6 +68,9 @@ func (r *backupRound) age(b backupEntry) time.Duration {
 	if b.orAt.IsZero() || b.orAt.Sub(r.latest) >= maxBackupClockSkew {
 		return r.now.Sub(b.at)
 	}
+	if b.orAt.Sub(r.now) < maxBackupClockSkew { // a later jump does not count
+		return r.now.Sub(b.orAt)
+	}
 	return min(r.now.Sub(b.at), r.latest.Sub(b.orAt))
 }
 

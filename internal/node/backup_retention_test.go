@@ -174,3 +174,12 @@ func TestRetentionCountsBackupsOfOtherNodes(t *testing.T) {
 		t.Error("backups that are missing from a shared directory were counted")
 	}
 }
+
+func TestJumpDoesNotAgeABackupOfSlowClocks(t *testing.T) {
+	t.Parallel()
+	made := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	r := &backupRound{now: made.Add(time.Minute), latest: made.AddDate(3, 0, 0)}
+	if age := r.age(backupEntry{at: made.AddDate(0, -2, 0), orAt: made}); age != time.Minute {
+		t.Errorf("the backup is %v old", age)
+	}
+}
