@@ -35,6 +35,9 @@ func (n *Node) watchDisk() {
 		if gone, err := n.isLogRemoved(); gone {
 			n.fatal.fail(ExitRestart, err)
 		}
+		if err := n.store.BackgroundError(); err != nil {
+			n.storeFailed(fmt.Errorf("writing the digest of the Raft log: %w", err))
+		}
 		var crossed uint64
 		switch d := n.disk(); {
 		case d.Under(volume.Critical):

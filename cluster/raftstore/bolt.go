@@ -18,9 +18,10 @@ import (
 
 // A boltStore adds checksums to a raft-boltdb store. It is safe for concurrent use.
 type boltStore struct {
-	store  *raftboltdb.BoltStore
-	behind sync.WaitGroup                    // digests that are stored in the background
-	vars   atomic.Pointer[map[string][]byte] // contents.vars, for readers that must not wait for the disk
+	store      *raftboltdb.BoltStore
+	behind     sync.WaitGroup                    // digests that are stored in the background
+	vars       atomic.Pointer[map[string][]byte] // contents.vars, for readers that must not wait for the disk
+	unreported atomic.Pointer[error]             // the error of a digest that was stored in the background
 
 	mu       sync.Mutex // held during writes
 	contents *contents  // guarded by mu
@@ -108,7 +109,9 @@ func (b *boltStore) updateDigest() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.failed == nil && b.digested != b.contents.txid {
-		_ = b.count(b.setDigest())
+		if err := b.count(b.setDigest()); err != nil {
+			b.unreported.Store(&err)
+		}
 	}
 }
 

@@ -268,6 +268,19 @@ func (s *DB) HasVars() bool {
 	return len(s.bolt.variables()) > 0
 }
 
+// BackgroundError returns the error of a write that no caller has waited for. While appends go to the
+// journal, the next write to return it might be a vote, just when the cluster needs this node.
+func (s *DB) BackgroundError() error {
+	if !s.mu.TryRLock() { // the file is being replaced
+		return nil
+	}
+	defer s.mu.RUnlock()
+	if err := s.bolt.unreported.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
 // Close moves the journal's entries to raft.db, unless a write has failed, and closes the files.
 func (s *DB) Close() error {
 	s.mu.Lock()
