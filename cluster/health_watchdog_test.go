@@ -263,28 +263,29 @@ func TestCertificatesOfASoleVoterWithAWrongClock(t *testing.T) {
 	})
 }
 
-// Joining nodes refuse a CA that is dated a year ahead. The manual's remedy is a root key rotation.
-func TestRootKeyRotationReplacesAMisdatedCA(t *testing.T) {
-	simulate(t, func(t *testing.T) {
-		var clocks [2]steppedClock
-		c := newCluster(t, 1, all(shortIntervals, func(i int, cfg *cluster.Config) { cfg.Clock = &clocks[i] }))
-		c.ready()
-		rotate := func() {
-			root, ca := currentRoot(t, c.dirs[0]), c.nodes[0].Credentials().Issuer()
-			c.apply(0, &fsm.RotateRoot{})
-			c.awaitRoot(root)
-			c.rotated(ca)
-		}
-		clocks[0].ahead.Store(int64(365 * 24 * time.Hour))
-		rotate()
-		clocks[0].ahead.Store(0)
-		c.ready()
-		if err := cluster.JoinCluster(t.Context(), c.joinConfig(c.token(nil), 0)); !errors.Is(err, trust.ErrRefused) {
-			t.Fatalf("got %v, want a refused certificate", err)
-		}
-		rotate()
-		c.join(0)
-	})
+// Joining nodes refuse a CA that is dated a year ahead, or that has expired.
+func TestCAThatIsCreatedByAWrongClock(t *testing.T) {
+	for _, skew := range []time.Duration{year, -25 * year} {
+		t.Run(skew.String(), func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				var clocks [2]steppedClock
+				c := newCluster(t, 1, all(shortIntervals, func(i int, cfg *cluster.Config) { cfg.Clock = &clocks[i] }))
+				c.ready()
+				clocks[0].ahead.Store(int64(skew))
+				root, ca := currentRoot(t, c.dirs[0]), c.nodes[0].Credentials().Issuer()
+				c.apply(0, &fsm.RotateRoot{})
+				c.awaitRoot(root)
+				c.rotated(ca)
+				ca = c.nodes[0].Credentials().Issuer()
+				clocks[0].ahead.Store(0)
+				if skew > 0 {
+					c.rotated(ca)
+				}
+				c.ready()
+				c.join(0)
+			})
+		})
+	}
 }
 
 // With only two clocks, neither is considered wrong.

@@ -3,6 +3,7 @@ package cluster
 import (
 	"bytes"
 	"context"
+	"crypto/x509"
 	"time"
 
 	"github.com/kmsd/kmsd/cluster/trust"
@@ -74,12 +75,31 @@ func (l *leadership) rotate(ctx context.Context) (more bool, err error) {
 		return l.useNext(ctx, view, a, g)
 	case len(a.Trusted) > 1:
 		return l.dropOld(ctx, view, a, g)
+	case isMisdated(view, a, l.n.Clocks().Wall):
+		now, err := l.agreedTime(ctx)
+		if err != nil || !isMisdated(view, a, now) {
+			return false, err
+		}
+		return true, l.makeNext(ctx, view, a, now)
 	}
 	return false, nil
 }
 
+// isMisdated reports whether the CA was created while the clocks were so far ahead that joining nodes refuse it.
+func isMisdated(view *fsm.View, a *fsm.Authority, now time.Time) bool {
+	ca, err := x509.ParseCertificate(a.Current.Cert)
+	return err == nil && ca.NotBefore.Sub(now) > trust.NodeLife && ca.NotBefore.UnixMilli() > view.Time()
+}
+
+// maxCAAge is how long before the state's time a new CA may be dated. With clocks that are further behind, it
+// could have expired once they are corrected.
+const maxCAAge = 10 * 365 * 24 * time.Hour
+
 // makeNext creates the next CA, replacing any next CA that never came into use.
 func (l *leadership) makeNext(ctx context.Context, view *fsm.View, a *fsm.Authority, now time.Time) error {
+	if state := time.UnixMilli(view.Time()); state.Sub(now) > maxCAAge {
+		now = state
+	}
 	made, err := trust.NewAuthority(l.n.clusterID, now)
 	if err != nil {
 		return err
