@@ -182,7 +182,7 @@ func TestAppRoles(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		const pod = " --key shop --kubernetes shop/api --issuer https://k8s.invalid:443 --audience "
 		s.app(0, "create api"+pod+"kms", "Registering", "export AWS_ROLE_ARN=arn:aws:iam::"+s.account+":role/kmsd-app/api\n")
-		s.app(0, "create api"+pod+"kms", "AWS_WEB_IDENTITY_TOKEN_FILE")
+		s.app(0, "create api"+pod+"kms", "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_ENDPOINT_URL_STS="+s.env["AWS_ENDPOINT_URL"])
 		s.app(1, "create api"+pod+"other --add-audience", "other settings")
 		s.app(1, "create web"+pod+"other", "--add-audience")
 		s.app(1, "show web", "no application")

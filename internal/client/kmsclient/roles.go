@@ -17,6 +17,9 @@ import (
 // endpoints, so these calls fail over too, and a token meant for kmsd does not go to AWS.
 type roleSessions struct {
 	endpoints *endpoints // nil to leave the calls to the AWS configuration
+	// general is AWS_ENDPOINT_URL or the profile's endpoint_url, if it applies to STS. The SDK creates the
+	// STS client for credentials before it reads that setting.
+	general *string
 }
 
 // options returns the settings with which the AWS configuration must be loaded.
@@ -40,6 +43,9 @@ func (r *roleSessions) use(cfg aws.Config, listed []string, e *endpoints) {
 	if len(listed) > 0 && !ownEndpoint && !slices.ContainsFunc(listed, belongsToAWS) {
 		r.endpoints = e
 	}
+	if !ownEndpoint && !belongsToAWS(aws.ToString(cfg.BaseEndpoint)) {
+		r.general = cfg.BaseEndpoint
+	}
 }
 
 func belongsToAWS(endpoint string) bool {
@@ -57,7 +63,9 @@ func callSTS[In, Out any](ctx context.Context, r *roleSessions, in *In, options 
 		// wait for this call.
 		ctx, cancel := context.WithTimeout(ctx, callTimeout)
 		defer cancel()
-		return operation(ctx, in, options...)
+		return operation(ctx, in, append(slices.Clip(options), func(o *sts.Options) {
+			o.BaseEndpoint = cmp.Or(o.BaseEndpoint, r.general)
+		})...)
 	}
 	return failover(ctx, r.endpoints, func(ctx context.Context, endpoint string) (*Out, error) {
 		return operation(ctx, in, append(slices.Clip(options), func(o *sts.Options) {

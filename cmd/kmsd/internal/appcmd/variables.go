@@ -20,6 +20,10 @@ func (o output) print(a *app, variables map[string]string) (err error) {
 	target := a.Target()
 	variables["AWS_ENDPOINT_URL"] = target.Endpoints[0]
 	variables["AWS_REGION"], variables["AWS_DEFAULT_REGION"] = a.Region(), a.Region()
+	if a.kind == role {
+		// The AWS SDK for Go ignores AWS_ENDPOINT_URL when it exchanges a token, and would send the token to AWS.
+		variables["AWS_ENDPOINT_URL_STS"] = target.Endpoints[0]
+	}
 	if len(target.Endpoints) > 1 {
 		variables["KMSD_ENDPOINT"] = strings.Join(target.Endpoints, ",")
 	}
