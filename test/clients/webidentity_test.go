@@ -120,6 +120,7 @@ func TestWebIdentity(t *testing.T) {
 	t.Run("manual", func(t *testing.T) {
 		t.Parallel()
 		testTrustPolicies(t, p)
+		testAppRoles(t, p)
 	})
 	t.Run("refusals", func(t *testing.T) {
 		t.Parallel()
@@ -141,8 +142,8 @@ var trustPolicies = regexp.MustCompile(`(?s)--url https://(\S+) .*?--role-name (
 // the subject that it names, and reject a longer subject with that prefix.
 func testTrustPolicies(t *testing.T, p *provider) {
 	found := trustPolicies.FindAllStringSubmatch(manual.Read(t, manual.Federation), -1)
-	if len(found) != 3 {
-		t.Fatalf("the page has %d roles, want those of Kubernetes, GitHub and GitLab", len(found))
+	if len(found) != 1 {
+		t.Fatalf("the page has %d roles with a written trust policy, want one", len(found))
 	}
 	for _, role := range found {
 		host, name, policy := role[1], role[2]+"-of-test", role[3] // TestTour creates the page's own roles

@@ -1,0 +1,43 @@
+package clients_test
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/aws/smithy-go"
+
+	"github.com/kmsd/kmsd/internal/test/manual"
+)
+
+// testAppRoles runs the manual's kmsd app create for the test's provider. With only the printed variables
+// and a token, the subject must be able to use its key. A longer subject must be refused.
+func testAppRoles(t *testing.T, p *provider) {
+	page := manual.Steps(manual.Read(t, manual.Federation))
+	subjects := map[string]string{
+		"payments-api":   "system:serviceaccount:payments:api",
+		"orders-release": "repo:octo-org@123456/orders@456789:ref:refs/heads/main",
+		"orders-deploy":  "project_path:payments/orders:ref_type:branch:ref:main",
+	}
+	steps := []manual.Step{{Command: "aws kms create-alias --alias-name alias/orders --target-key-id $(aws kms create-key --query KeyMetadata.Arn --output text)\n"}}
+	for name, subject := range subjects {
+		i := slices.IndexFunc(page, func(s manual.Step) bool { return strings.HasPrefix(s.Command, "kmsd app create "+name) })
+		if i < 0 {
+			t.Fatalf("the page does not create %s", name)
+		}
+		create := regexp.MustCompile(`--issuer \S+`).ReplaceAllString(strings.TrimSpace(page[i].Command), "")
+		create = strings.Replace(create, name, name+"-of-test", 1) // TestTour creates the page's own roles
+		steps = append(steps,
+			manual.Step{Command: create + " --issuer " + p.Issuer + " > app.env\n"},
+			manual.Step{Command: "printf %s " + p.token(t, subject) + " > token\n"},
+			// The proxy setting keeps a misdirected call on this machine.
+			manual.Step{Command: `env -i HTTPS_PROXY="$AWS_ENDPOINT_URL" PATH="$PATH" HOME="$PWD" AWS_EC2_METADATA_DISABLED=true bash -eo pipefail -c ` +
+				`'. ./app.env; AWS_WEB_IDENTITY_TOKEN_FILE=token; kmsd encrypt --key alias/orders < app.env | kmsd decrypt | cmp - app.env'` + "\n"})
+	}
+	runTour(t, steps, identityRegion)
+	for name, subject := range subjects {
+		_, err := assume(t, "arn:aws:iam::"+account+":role/kmsd-app/"+name+"-of-test", p.token(t, subject+"2"))
+		sdkError[smithy.APIError](t, err, "AccessDenied", "Not authorized to perform sts:AssumeRoleWithWebIdentity")
+	}
+}
