@@ -32,6 +32,10 @@ func answerByHost(r *http.Request) (*http.Response, error) {
 		failWith(503, "ServiceUnavailableException", "")(w, r)
 	case "refusing":
 		failWith(400, "AlreadyExistsException", "")(w, r)
+	case "ahead":
+		failWith(400, "InvalidSignatureException", "Signature expired: …")(w, r)
+	case "behind":
+		failWith(403, "SignatureDoesNotMatch", "Signature not yet current: …")(w, r)
 	case "slow":
 		time.Sleep(5 * time.Second)
 		w.Header().Set("x-amzn-RequestId", "1")
@@ -46,7 +50,7 @@ func TestOutcomeOfWrites(t *testing.T) {
 		attempts int
 	}{
 		"slow slow": {done, 1}, "cut slow": {done, 2}, "down refusing": {Refused, 2}, "cut refusing": {Unknown, 2},
-		"down busy": {Failed, 8}, "cut": {Unknown, 4}, "website": {Failed, 4},
+		"down busy": {Failed, 8}, "cut": {Unknown, 4}, "website": {Failed, 4}, "ahead behind slow": {done, 3}, "ahead": {Failed, 4},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var ids []string

@@ -207,6 +207,8 @@ func explainUnavailable(service string, err *unavailableError) *Error {
 		next = "Check the key's custom key store: aws kms describe-custom-key-stores"
 	} else if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
 		next = "Pass the CA certificate with --ca-bundle or AWS_CA_BUNDLE (kmsd ca prints it), and use a host name that the certificate lists."
+	} else if slices.ContainsFunc(err.errs, clocksDiffer) {
+		next = "Check this machine's clock, and that of the node."
 	} else if err.mayNeedTLS() {
 		next = "The port may expect TLS: write the endpoint with https:// instead of http://."
 	} else if slices.Equal(err.urls, []string{""}) {

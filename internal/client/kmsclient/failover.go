@@ -155,7 +155,7 @@ func definitive(err error) bool {
 	}
 	api, isAPI := errors.AsType[smithy.APIError](err)
 	response, answered := errors.AsType[*smithyhttp.ResponseError](err)
-	if !isAPI || !answered {
+	if !isAPI || !answered || clocksDiffer(err) {
 		return false
 	}
 	if _, throttled := retry.DefaultThrottleErrorCodes[api.ErrorCode()]; throttled {
@@ -164,4 +164,11 @@ func definitive(err error) bool {
 	// A response without an error code comes from something else, such as a proxy.
 	status := response.HTTPStatusCode()
 	return status < http.StatusInternalServerError && status != http.StatusTooManyRequests && api.ErrorCode() != "UnknownError"
+}
+
+// clocksDiffer reports whether a signature was refused for its date. That may be one node's fault, or pass
+// once NTP has set this machine's clock.
+func clocksDiffer(err error) bool {
+	api, ok := errors.AsType[smithy.APIError](err)
+	return ok && (strings.HasPrefix(api.ErrorMessage(), "Signature expired") || strings.HasPrefix(api.ErrorMessage(), "Signature not yet current"))
 }
