@@ -158,7 +158,7 @@ func testUnlockService(t *testing.T, c *realcluster.Cluster) {
 	contains(t, <-log, "cannot unlock data", "rejected the credentials")
 
 	log = v.serveOnce(listener)
-	contains(t, v.kmsd(recovery, "enroll", "--key", key), `will open at boot as "data"`)
+	contains(t, v.kmsd(recovery, "enroll", "--key", key), "returns its key, but", "systemctl enable remote-cryptsetup.target")
 	if got := <-log; got != "Sent the key of data.\n" {
 		t.Errorf("the service logged %q", got)
 	}

@@ -19,6 +19,7 @@ type Entry struct {
 	// Header is the path of the LUKS header: the device, or the value of the option header.
 	Header  string
 	KeyFile string
+	Options string
 }
 
 // ReadCrypttab reads a crypttab file.
@@ -48,7 +49,7 @@ func parseCrypttab(text string) []Entry {
 			continue
 		}
 		fields = append(fields, "", "")
-		e := Entry{Name: unescape(fields[0]), Header: DevicePath(fields[1]), KeyFile: unescape(fields[2])}
+		e := Entry{Name: unescape(fields[0]), Header: DevicePath(fields[1]), KeyFile: unescape(fields[2]), Options: fields[3]}
 		if e.Header == fields[1] {
 			e.Header = unescape(e.Header)
 		}

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-var crypttabLines = map[string][]Entry{
+var crypttabLines = map[string][][3]string{
 	"":                                    nil,
 	"  # data /dev/vdb":                   nil,
 	"data":                                nil,
@@ -31,7 +31,7 @@ var crypttabLines = map[string][]Entry{
 func TestCrypttab(t *testing.T) {
 	t.Parallel()
 	for text, want := range crypttabLines {
-		if got := parseCrypttab(text); !slices.Equal(got, want) {
+		if got := parseCrypttab(text); !slices.EqualFunc(got, want, func(e Entry, w [3]string) bool { return w == [3]string{e.Name, e.Header, e.KeyFile} }) {
 			t.Errorf("%q: got %q, want %q", text, got, want)
 		}
 	}
@@ -43,7 +43,7 @@ func FuzzCrypttab(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		entries := parseCrypttab(text + "\nlast /dev/last")
-		if entries[len(entries)-1] != (Entry{"last", "/dev/last", ""}) {
+		if entries[len(entries)-1] != (Entry{Name: "last", Header: "/dev/last"}) {
 			t.Errorf("the text affects the next line: %q", entries)
 		}
 		for _, e := range entries {

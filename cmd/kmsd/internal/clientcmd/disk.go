@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/luks"
@@ -94,6 +95,9 @@ func (c *DiskChange) change(ctx context.Context, std *cli.Streams, operation fun
 	if atBoot {
 		volume.Check = entry.CheckBoot
 		tested = fmt.Sprintf("The unlock service returns its key, so it will open at boot as %q.", entry.Name)
+		if fixes := entry.BootFixes(c.Crypttab); len(fixes) > 0 {
+			tested = "The unlock service returns its key, but it is not ready for a boot. " + strings.Join(fixes, " ")
+		}
 	}
 	result, err := operation(volume)
 	if err != nil {
