@@ -146,3 +146,9 @@ func TestValidate(t *testing.T) {
 		}
 	}
 }
+
+func TestEmptySectionsAreAccepted(t *testing.T) {
+	t.Parallel()
+	n := newTestNode(t, "backup:\n  # dir: /backups\naudit:\n")
+	n.init()
+}

@@ -41,7 +41,10 @@ func (n *node) errorf(format string, args ...any) error {
 
 // parseYAML returns the only document of a text. Errors never quote the text.
 func parseYAML(text string) (*node, error) {
-	tokens := lexer.Tokenize(text)
+	if i := strings.IndexAny(text, tabStandIn+spaceStandIn); i >= 0 {
+		return nil, fmt.Errorf("line %d: Unicode's noncharacters are not allowed", 1+strings.Count(text[:i], "\n"))
+	}
+	tokens := lexer.Tokenize(protectBlanks(text))
 	if err := checkDepth(tokens); err != nil {
 		return nil, err
 	}
@@ -122,6 +125,7 @@ func (c converter) convert(in ast.Node) (*node, error) {
 	default:
 		return nil, n.errorf("this form of YAML is not supported")
 	}
+	n.text = restoreBlanks.Replace(n.text)
 	n.weight = 1 + len(n.text)
 	if strings.ContainsRune(n.text, utf8.RuneError) { // the parser's substitute for invalid bytes
 		return nil, n.errorf("this is not valid UTF-8: save the file as UTF-8")

@@ -64,7 +64,7 @@ func kebab(name string) string {
 }
 
 // ReadFile reads a YAML file and returns its values by flag. It refuses unknown keys,
-// keys without a value and repeated keys.
+// settings without a value and repeated keys. A section may be empty.
 func ReadFile(path string) (map[string]any, error) {
 	tree, err := ReadYAML(path)
 	if errors.Is(err, fs.ErrPermission) {
@@ -93,7 +93,7 @@ func flatten(values map[string]any, known map[string]Setting, prefix string, tre
 	}
 	for name, value := range tree {
 		key := prefix + name
-		if below, ok := value.(map[string]any); ok && isSection(known, key) {
+		if below, ok := value.(map[string]any); (ok || value == nil) && isSection(known, key) {
 			if err := flatten(values, known, key+".", below); err != nil {
 				return err
 			}
