@@ -16,13 +16,15 @@ type bodyReader struct {
 	content     io.Reader // src, through the signature's hash if there is one
 	verifier    *verifier
 	frameLength uint32
+	format1     bool
 	// next is the frame whose ciphertext comes next in content.
 	next    frame
+	nonce   [nonceSize]byte
 	scratch [maxFramePrefix]byte
 }
 
 func newBodyReader(m *Message) *bodyReader {
-	b := &bodyReader{src: m.src, content: m.src, verifier: m.verifier, frameLength: m.FrameLength}
+	b := &bodyReader{src: m.src, content: m.src, verifier: m.verifier, frameLength: m.FrameLength, format1: m.Suite.IsFormat1()}
 	if b.verifier != nil {
 		b.content = io.TeeReader(b.src, b.verifier.digest)
 	}
@@ -65,7 +67,7 @@ func (b *bodyReader) advanceUnframed() error {
 
 func (b *bodyReader) accept(label string, nonce []byte, length uint64) error {
 	sequence := b.next.sequence + 1
-	if [nonceSize]byte(nonce) != nonceOf(sequence) {
+	if b.nonce = [nonceSize]byte(nonce); !b.format1 && b.nonce != nonceOf(sequence) {
 		return corrupt("frame %d has the wrong nonce", sequence)
 	}
 	if length > MaxFrameLength {

@@ -47,12 +47,16 @@ func deriveKeys(h *Header, dataKey []byte) (cipher.AEAD, []byte, error) {
 		return nil, nil, err
 	}
 	defer clear(key)
+	aead, err := newGCM(key)
+	return aead, commitment, err
+}
+
+func newGCM(key []byte) (cipher.AEAD, error) {
 	block, err := aes.NewCipher(key)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	aead, err := cipher.NewGCM(block)
-	return aead, commitment, err
+	return cipher.NewGCM(block)
 }
 
 // nonceOf returns the nonce of a frame. Frames count from 1, and the header's tag uses 0.
@@ -76,10 +80,15 @@ type frameCipher struct {
 	messageID []byte
 	nonce     [nonceSize]byte
 	aad       []byte
+	// stored has the nonces of the next frames in format 1, where early SDKs chose them at random.
+	stored [][nonceSize]byte
 }
 
 func (c *frameCipher) prepare(f frame) {
 	c.nonce = nonceOf(f.sequence)
+	if len(c.stored) > 0 {
+		c.nonce, c.stored = c.stored[0], c.stored[1:]
+	}
 	c.aad = append(c.aad[:0], c.messageID...)
 	c.aad = append(c.aad, f.label...)
 	c.aad = binary.BigEndian.AppendUint32(c.aad, f.sequence)

@@ -4,8 +4,10 @@ import (
 	"bufio"
 	"crypto/cipher"
 	"crypto/subtle"
+	"encoding/base64"
 	"errors"
 	"io"
+	"slices"
 )
 
 // batchSize is how much of a body a worker takes at a time, unless one frame is larger.
@@ -17,6 +19,8 @@ const readBufferSize = 16 << 10
 // A Message is an encrypted stream whose header has been read.
 type Message struct {
 	Header
+	// Base64 is set if the stream is in that encoding, as from aws-encryption-cli --encode.
+	Base64   bool
 	src      *bufio.Reader
 	raw      []byte    // the header with its tag
 	verifier *verifier // nil if the message is unsigned
@@ -27,6 +31,10 @@ type Message struct {
 func Open(src io.Reader) (*Message, error) {
 	m := &Message{src: bufio.NewReaderSize(src, readBufferSize)}
 	magic, err := m.src.Peek(magicSize)
+	if m.Base64 = slices.Contains(base64Magic, string(magic)); m.Base64 {
+		m.src = bufio.NewReaderSize(base64.NewDecoder(base64.StdEncoding, m.src), readBufferSize)
+		magic, err = m.src.Peek(magicSize)
+	}
 	if err != nil && err != io.EOF {
 		return nil, err
 	}
@@ -34,7 +42,11 @@ func Open(src io.Reader) (*Message, error) {
 		return nil, err
 	}
 	r := fieldReader{src: m.src}
-	m.Header = r.header()
+	if magic[0] == formatVersion {
+		m.Header = r.header()
+	} else {
+		m.Header = r.format1Header()
+	}
 	r.bytes(tagSize)
 	if r.err != nil {
 		return nil, r.err
@@ -48,6 +60,9 @@ func Open(src io.Reader) (*Message, error) {
 
 // Authenticate checks the header against the data key, and prepares the message for Decrypt.
 func (m *Message) Authenticate(dataKey []byte) error {
+	if m.Suite.IsFormat1() {
+		return m.authenticateFormat1(dataKey)
+	}
 	aead, commitment, err := deriveKeys(&m.Header, dataKey)
 	if err != nil {
 		return err
@@ -104,6 +119,9 @@ func (w *decryptWorker) read() (last bool, err error) {
 	w.first = w.body.next
 	for free := w.buf; ; {
 		w.end = w.body.next
+		if w.body.format1 {
+			w.cipher.stored = append(w.cipher.stored, w.body.nonce)
+		}
 		size := w.end.length + tagSize
 		if err := readFull(w.body.content, free[:size]); err != nil {
 			return false, err

@@ -1,5 +1,5 @@
 // Package esdk implements the AWS Encryption SDK's message format 2, given the data key. It writes
-// the unsigned suite with key commitment, and also reads the signed one.
+// the unsigned suite with key commitment, and also reads the signed one and format 1.
 //
 // A message is a header, a body and, if it is signed, a footer. The header holds the encryption
 // context and the wrapped copies of the data key. The body is a sequence of AES-256-GCM frames,

@@ -2,6 +2,7 @@ package esdk
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
@@ -41,7 +42,7 @@ func (s Suite) String() string {
 	case Signed:
 		return "AES_256_GCM_HKDF_SHA512_COMMIT_KEY_ECDSA_P384"
 	}
-	return fmt.Sprintf("%#04x", uint16(s))
+	return cmp.Or(format1Suites[s].name, fmt.Sprintf("%#04x", uint16(s)))
 }
 
 // ProviderKMS is the provider of data keys that a symmetric KMS key wraps.
@@ -143,19 +144,27 @@ func (r *fieldReader) header() Header {
 	r.bytes(1) // the version
 	h.Suite = Suite(r.uint16())
 	h.MessageID = r.bytes(messageIDSize)
-	context, err := parseContext(r.field())
-	r.fail(err)
-	h.Context = context
-	h.Keys = r.wrappedKeys()
-	contentType := r.bytes(1)[0]
-	h.FrameLength = r.uint32()
-	framed := contentType == contentFramed && h.FrameLength > 0
-	unframed := contentType == contentUnframed && h.FrameLength == 0
-	if !framed && !unframed {
-		r.fail(corrupt("content type %d with frame length %d", contentType, h.FrameLength))
-	}
+	h.FrameLength = r.frameLength(r.contextAndKeys(&h))
 	h.commitment = r.bytes(KeySize)
 	return h
+}
+
+// contextAndKeys reads the part of a header that both formats share.
+func (r *fieldReader) contextAndKeys(h *Header) (contentType byte) {
+	context, err := parseContext(r.field())
+	r.fail(err)
+	h.Context, h.Keys = context, r.wrappedKeys()
+	return r.bytes(1)[0]
+}
+
+func (r *fieldReader) frameLength(contentType byte) uint32 {
+	length := r.uint32()
+	framed := contentType == contentFramed && length > 0
+	unframed := contentType == contentUnframed && length == 0
+	if !framed && !unframed {
+		r.fail(corrupt("content type %d with frame length %d", contentType, length))
+	}
+	return length
 }
 
 func (r *fieldReader) wrappedKeys() []WrappedKey {
@@ -176,20 +185,21 @@ func (r *fieldReader) wrappedKeys() []WrappedKey {
 // magicSize is the number of bytes that checkFormat needs.
 const magicSize = 4
 
+// base64Magic lists the first bytes of supported messages in base64.
+var base64Magic = []string{"AgR4", "AgV4", "AYAA", "AYAB", "AYAC", "AYAD"}
+
 // checkFormat accepts the first bytes of a supported message, and otherwise says what they are.
 func checkFormat(magic []byte) error {
 	startsWith := func(prefixes ...string) bool {
 		return slices.ContainsFunc(prefixes, func(prefix string) bool { return bytes.HasPrefix(magic, []byte(prefix)) })
 	}
 	switch {
-	case startsWith("\x02\x04\x78", "\x02\x05\x78"):
+	case startsWith("\x02\x04\x78", "\x02\x05\x78", "\x01\x80"):
 		return nil
 	case len(magic) == 0:
 		return fmt.Errorf("%w: the input is empty", ErrNotEncrypted)
-	case startsWith("\x01\x80"):
-		return Unsupported("it has message format 1, without key commitment")
-	case startsWith("AgR4", "AgV4"):
-		return fmt.Errorf("%w: it looks like one in base64, so decode it first with base64 -d", ErrNotEncrypted)
+	case startsWith("\x01\x01", "\x01\x02", "AQE", "AQI"):
+		return fmt.Errorf("%w: it looks like a ciphertext of KMS itself, so use aws kms decrypt", ErrNotEncrypted)
 	case startsWith("age-"):
 		return fmt.Errorf("%w in the AWS Encryption SDK's format: it looks like an age file, so use age -d", ErrNotEncrypted)
 	}

@@ -18,7 +18,7 @@ type verifier struct {
 // newVerifier returns nil for an unsigned message. raw is the whole header.
 func newVerifier(h *Header, raw []byte) (*verifier, error) {
 	encoded, hasKey := h.Context[publicKeyEntry]
-	if h.Suite == Unsigned {
+	if !h.Suite.IsSigned() {
 		if hasKey {
 			// Someone who can only decrypt could otherwise reuse a signed message's wrapped key
 			// for a forgery.
@@ -26,23 +26,27 @@ func newVerifier(h *Header, raw []byte) (*verifier, error) {
 		}
 		return nil, nil
 	}
-	key := parsePublicKey(encoded)
+	curve, digest := elliptic.P384(), sha512.New384
+	if suite, ok := format1Suites[h.Suite]; ok {
+		curve, digest = suite.curve, suite.kdf
+	}
+	key := parsePublicKey(curve, encoded)
 	if key == nil {
 		return nil, corrupt("its verification key is missing or invalid")
 	}
-	v := &verifier{key: key, digest: sha512.New384()}
+	v := &verifier{key: key, digest: digest()}
 	v.digest.Write(raw)
 	return v, nil
 }
 
-// parsePublicKey decodes a compressed P-384 point in base64, or returns nil.
-func parsePublicKey(encoded string) *ecdsa.PublicKey {
-	const coordinateSize = 48
+// parsePublicKey decodes a compressed point in base64, or returns nil.
+func parsePublicKey(curve elliptic.Curve, encoded string) *ecdsa.PublicKey {
+	coordinateSize := curve.Params().BitSize / 8
 	compressed, err := base64.StdEncoding.DecodeString(encoded)
 	if err != nil {
 		return nil
 	}
-	x, y := elliptic.UnmarshalCompressed(elliptic.P384(), compressed)
+	x, y := elliptic.UnmarshalCompressed(curve, compressed)
 	if x == nil {
 		return nil
 	}
@@ -50,7 +54,7 @@ func parsePublicKey(encoded string) *ecdsa.PublicKey {
 	point[0] = 4 // uncompressed
 	x.FillBytes(point[1 : 1+coordinateSize])
 	y.FillBytes(point[1+coordinateSize:])
-	key, err := ecdsa.ParseUncompressedPublicKey(elliptic.P384(), point)
+	key, err := ecdsa.ParseUncompressedPublicKey(curve, point)
 	if err != nil {
 		return nil
 	}

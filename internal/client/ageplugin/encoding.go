@@ -40,6 +40,7 @@ type identityData struct {
 	Keys     []string          `json:"keys,omitempty"`
 	Accounts []string          `json:"accounts,omitempty"`
 	Context  map[string]string `json:"context,omitempty"`
+	Format1  bool              `json:"-"` // age has its own format
 }
 
 func (i identityData) check() error {

@@ -74,6 +74,9 @@ func NewEncrypter(ctx context.Context, kms KMS, keys []string, encryptionContext
 
 // Unlock unwraps the message's data key and authenticates the header.
 func (m *Message) Unlock(ctx context.Context, kms KMS, policy Policy) error {
+	if m.Suite.IsFormat1() && !policy.Format1 {
+		return fmt.Errorf("%w: it has message format 1, without key commitment: kmsd decrypt and kmsd rewrap read it with --allow-format-1", ErrUnsupported)
+	}
 	dataKey, err := NewUnwrapper(kms, policy).Unwrap(ctx, m.Keys, m.Context)
 	if err != nil {
 		return err
@@ -125,6 +128,9 @@ func (u *Unwrapper) try(ctx context.Context, a attempt, encryptionContext map[st
 	decrypted, err := u.kms.Decrypt(ctx, a.key.String(), a.ciphertext, encryptionContext)
 	if kmsclient.AffectsAllKeys(err) {
 		u.outages[a.key.Region] = err
+	}
+	if kmsclient.CauseOf(err) == kmsclient.KeyNotFound && a.writtenIn != a.key.Region {
+		return nil, fmt.Errorf("the multi-Region key has no replica %s: pass --region %s, where the file was encrypted", a.key, a.writtenIn)
 	}
 	if err != nil {
 		return nil, err

@@ -12,13 +12,15 @@ import (
 	"github.com/kmsd/kmsd/internal/esdk"
 )
 
-// Policy says which messages may be decrypted. The zero value allows all.
+// Policy says which messages may be decrypted. The zero value allows all of format 2.
 type Policy struct {
 	// Keys are key ARNs or key IDs, and Accounts are account IDs. If either is set, a key must
 	// match an entry of one of them. A multi-Region key matches its replicas.
 	Keys, Accounts []string
 	// Context has the entries that the encryption context must include.
 	Context map[string]string
+	// Format1 allows messages without key commitment.
+	Format1 bool
 }
 
 const keyIDPattern = `(mrk-[0-9a-f]{32}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})`
@@ -73,6 +75,7 @@ func (p Policy) checkContext(context map[string]string) error {
 type attempt struct {
 	key        arn.ARN
 	ciphertext []byte
+	writtenIn  string // the Region that the message names
 }
 
 // plan returns the calls that may unwrap one of the keys, and an error for each allowed key that is
@@ -95,7 +98,7 @@ func (p Policy) plan(keys []WrappedKey, region string) (attempts []attempt, unre
 			targets = append(targets, local)
 		}
 		for _, target := range targets {
-			attempts = append(attempts, attempt{target, wrapped.Ciphertext})
+			attempts = append(attempts, attempt{target, wrapped.Ciphertext, key.Region})
 		}
 	}
 	return attempts, unreachable
@@ -106,6 +109,21 @@ func wrongRegion(key arn.ARN, configured string) error {
 		return fmt.Errorf("no Region is set: for the key %s, pass --region %s or set AWS_REGION", key, key.Region)
 	}
 	return fmt.Errorf("the key %s is outside the configured Region: set the Region to %s, or name the key by its ARN", key, key.Region)
+}
+
+// Excluded returns the ARNs of the KMS keys that the policy does not allow.
+func (p Policy) Excluded(keys []WrappedKey) (arns []string) {
+	for _, wrapped := range keys {
+		if key, ok := parseKeyARN(wrapped.Info); ok && wrapped.Provider == ProviderKMS && len(p.named(key)) == 0 && !p.allowsAnyRegion(key) {
+			arns = append(arns, wrapped.Info)
+		}
+	}
+	return arns
+}
+
+// IsForeign reports whether a key belongs to a provider that this package cannot encrypt for.
+func IsForeign(key WrappedKey) bool {
+	return key.Provider != ProviderKMS || !validKeyARN.MatchString(key.Info)
 }
 
 // named returns the policy's key ARNs that can decrypt the ciphertexts of key.
@@ -137,7 +155,7 @@ func sameKey(a, b arn.ARN) bool {
 func notAllowed(keys []WrappedKey) error {
 	var arns, providers []string
 	for _, key := range keys {
-		if key.Provider == ProviderKMS && validKeyARN.MatchString(key.Info) {
+		if !IsForeign(key) {
 			arns = append(arns, key.Info)
 		}
 		providers = append(providers, quote(key.Provider))

@@ -10,6 +10,7 @@ import (
 // Decrypt is "kmsd decrypt".
 type Decrypt struct {
 	Restrictions
+	Format1
 	FileStreams
 	Connection
 }
@@ -26,7 +27,7 @@ func (c *Decrypt) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	defer in.close()
-	out, err := openFileOutput(ctx, std, c.Output, in)
+	out, err := c.openOutput(ctx, std, in)
 	if err != nil {
 		return err
 	}
@@ -39,7 +40,9 @@ func (c *Decrypt) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	if err := message.Unlock(ctx, client, c.policy()); err != nil {
+	policy := c.policy()
+	policy.Format1 = c.AllowFormat1
+	if err := message.Unlock(ctx, client, policy); err != nil {
 		return in.blame(err)
 	}
 	if err := c.transfer(ctx, std, in, func() error { return message.Decrypt(out) }); err != nil {

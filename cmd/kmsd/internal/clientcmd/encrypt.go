@@ -34,7 +34,7 @@ func (c *Encrypt) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	defer in.close()
-	out, err := openFileOutput(ctx, std, c.Output, in)
+	out, err := c.openOutput(ctx, std, in)
 	if err != nil {
 		return err
 	}

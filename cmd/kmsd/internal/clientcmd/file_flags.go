@@ -49,10 +49,16 @@ func (r *Restrictions) policy() envelope.Policy {
 	return envelope.Policy{Keys: r.Key, Accounts: r.Account, Context: r.Context}
 }
 
+// Format1 is embedded by the commands that decrypt files.
+type Format1 struct {
+	AllowFormat1 bool `name:"allow-format-1" help:"Also read the Encryption SDK's format 1. It has no key commitment, so a file could give other readers another plaintext."`
+}
+
 // FileStreams is embedded by the commands that turn one file into another.
 type FileStreams struct {
-	Input  string `arg:"" optional:"" name:"file" default:"-" help:"The file to read. Default: standard input."`
-	Output string `short:"o" default:"-" placeholder:"FILE" help:"Write to this file instead of standard output. It is created or replaced only on success, and only its owner can read it."`
+	Input    string `arg:"" optional:"" name:"file" default:"-" help:"The file to read. Default: standard input."`
+	Output   string `short:"o" default:"-" placeholder:"FILE" help:"Write to this file instead of standard output. It is created or replaced only on success, and only its owner can read it."`
+	KeepMode bool   `help:"Keep the mode and extended attributes of the file that -o replaces."`
 	Progress
 }
 

@@ -65,6 +65,13 @@ func (in *fileInput) openMessage(ctx context.Context) (*envelope.Message, error)
 	return message, in.blame(err)
 }
 
+// isEmptyStream reports whether standard input or a pipe has given nothing, as when the input was
+// forgotten or the program that feeds it has failed.
+func (in *fileInput) isEmptyStream() bool {
+	info := statStream(in.src)
+	return in.src != nil && in.consumed.Load() == 0 && (in.opened == nil || info != nil && info.Mode()&fs.ModeNamedPipe != 0)
+}
+
 // blame adds the input's name to an error.
 func (in *fileInput) blame(err error) error {
 	if err == nil {

@@ -9,10 +9,14 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strconv"
 	"sync"
 	"syscall"
 	"unicode"
 	"unicode/utf8"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/safetext"
@@ -25,6 +29,14 @@ type fileOutput interface {
 	commit(ctx context.Context) error
 	// close discards what it can of an uncommitted output. An interrupted Write may still be running.
 	close()
+}
+
+func (f *FileStreams) openOutput(ctx context.Context, std *cli.Streams, in *fileInput) (fileOutput, error) {
+	out, err := openFileOutput(ctx, std, f.Output, in)
+	if r, ok := out.(*replacement); ok && err == nil {
+		r.keepMode = f.KeepMode
+	}
+	return out, err
 }
 
 // openFileOutput replaces regular files atomically, and writes directly to devices and pipes.
@@ -41,7 +53,7 @@ func openFileOutput(ctx context.Context, std *cli.Streams, path string, in *file
 	case os.SameFile(entry, statStream(std.Raw)):
 		return newStreamOutput(std.Raw, nil, in)
 	case entry.Mode().IsRegular():
-		return newReplacement(path) // this follows no link, even if one has taken the file's place
+		return replaceExisting(std, path, in) // this follows no link, even if one has taken the file's place
 	case mayRedirect(entry, os.Geteuid()):
 		return nil, fmt.Errorf("%s belongs to another user and is not a regular file: choose another name, or redirect standard output", safetext.Line(path))
 	}
@@ -66,16 +78,50 @@ func openIndirectOutput(ctx context.Context, std *cli.Streams, path string, in *
 	case os.SameFile(info, statStream(std.Raw)): // such as /dev/stdout
 		return newStreamOutput(std.Raw, nil, in)
 	case info.Mode().IsRegular():
+		if fd, ok := descriptorOf(path); ok { // opening it again would lose its position
+			return newDescriptorOutput(fd, path, in)
+		}
 		target, err := filepath.EvalSymlinks(path)
 		if err != nil {
 			return nil, err
 		}
-		return newReplacement(target)
+		return replaceExisting(std, target, in)
 	}
 	file, err := cli.Interruptible(ctx, func() (*os.File, error) { return os.OpenFile(path, os.O_WRONLY, 0) })
 	if err != nil {
 		return nil, err
 	}
+	return newStreamOutput(file, file, in)
+}
+
+var descriptorPath = regexp.MustCompile(`^/(?:dev|proc/self)/fd/(\d{1,9})$`)
+
+// descriptorOf follows symbolic links to a path such as /dev/fd/3.
+func descriptorOf(path string) (fd int, ok bool) {
+	const maxLinks = 40
+	for range maxLinks {
+		if match := descriptorPath.FindStringSubmatch(filepath.Clean(path)); match != nil {
+			fd, err := strconv.Atoi(match[1])
+			return fd, err == nil
+		}
+		target, err := os.Readlink(path)
+		if err != nil {
+			break
+		}
+		if !filepath.IsAbs(target) {
+			target = filepath.Join(filepath.Dir(path), target)
+		}
+		path = target
+	}
+	return 0, false
+}
+
+func newDescriptorOutput(fd int, path string, in *fileInput) (fileOutput, error) {
+	fd, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
+	if err != nil {
+		return nil, err
+	}
+	file := os.NewFile(uintptr(fd), path)
 	return newStreamOutput(file, file, in)
 }
 

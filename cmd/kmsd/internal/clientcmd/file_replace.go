@@ -33,6 +33,9 @@ type replacement struct {
 	written, flushed int64
 	// precondition, if not nil, is checked just before the file takes its path.
 	precondition func() error
+	// finish, if not nil, runs before the file is synced.
+	finish   func() error
+	keepMode bool
 }
 
 func newReplacement(path string) (*replacement, error) {
@@ -96,6 +99,11 @@ func (r *replacement) Write(p []byte) (int, error) {
 }
 
 func (r *replacement) commit(ctx context.Context) error {
+	if r.finish != nil {
+		if err := r.finish(); err != nil {
+			return err
+		}
+	}
 	if err := r.file.Sync(); err != nil {
 		return r.failure(err)
 	}
@@ -114,7 +122,9 @@ func (r *replacement) commit(ctx context.Context) error {
 		}
 		r.named = true
 	}
-	if err := unix.Renameat(r.dirFD, r.tempName, r.dirFD, r.name); err != nil {
+	if err := unix.Renameat(r.dirFD, r.tempName, r.dirFD, r.name); err == unix.EBUSY {
+		return fmt.Errorf("%w: a mounted file cannot be replaced, so redirect standard output to it, or mount its directory", r.failure(err))
+	} else if err != nil {
 		return r.failure(err)
 	}
 	r.named = false

@@ -68,7 +68,7 @@ func describeHeader(path string, h *envelope.Header) InspectResult {
 		path = safetext.Line(path)
 	}
 	file := InspectResult{
-		File: path, Suite: h.Suite.String(), Signed: h.Suite == envelope.Signed,
+		File: path, Suite: h.Suite.String(), Signed: h.Suite.IsSigned(),
 		MessageID: hex.EncodeToString(h.MessageID), FrameLength: h.FrameLength, Context: h.Context,
 	}
 	for _, key := range h.Keys {

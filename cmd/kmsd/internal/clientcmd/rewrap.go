@@ -1,7 +1,10 @@
 package clientcmd
 
 import (
+	"bufio"
+	"cmp"
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -25,17 +28,21 @@ var errFileChanged = errors.New("another program has changed the file: run the c
 
 // Rewrap is "kmsd rewrap".
 type Rewrap struct {
-	Files       []string       `arg:"" name:"file" help:"The encrypted files to replace."`
-	Key         []string       `required:"" sep:"none" placeholder:"KEY" help:"The new KMS key: an alias, a key ID or an ARN. Repeatable. These keys replace all of a file's keys."`
-	FromKey     []string       `sep:"none" placeholder:"ARN" help:"Decrypt only with this key, named by ARN or ID. Repeatable. Default: any key that a file names."`
-	FromAccount []string       `sep:"none" placeholder:"ID" help:"Decrypt only with keys of this account, or those of --from-key. Repeatable."`
-	Context     ContextEntries `placeholder:"KEY=VALUE" help:"Require this entry in each file's encryption context. Repeatable."`
+	Files           []string       `arg:"" name:"file" help:"The encrypted files to replace."`
+	Key             []string       `required:"" sep:"none" placeholder:"KEY" help:"The new KMS key: an alias, a key ID or an ARN. Repeatable. These keys replace all of a file's keys, unless --keep-other-keys is given."`
+	FromKey         []string       `sep:"none" placeholder:"ARN" help:"Decrypt only with this key, named by ARN or ID. Repeatable. Default: any key that a file names."`
+	FromAccount     []string       `sep:"none" placeholder:"ID" help:"Decrypt only with keys of this account, or those of --from-key. Repeatable."`
+	Context         ContextEntries `placeholder:"KEY=VALUE" help:"Require this entry in each file's encryption context. Repeatable."`
+	KeepOtherKeys   bool           `help:"Replace only the keys that --from-key or --from-account select. The file's other KMS keys need kms:Encrypt."`
+	DropForeignKeys bool           `help:"Also rewrap files with a key of another provider, such as an offline key. That key is lost."`
+	DryRun          bool           `help:"Show each file's keys before and after, and change nothing. KMS is called."`
+	Format1
 	Progress
 	Connection
 }
 
 func (c *Rewrap) policy() envelope.Policy {
-	return envelope.Policy{Keys: c.FromKey, Accounts: c.FromAccount, Context: c.Context}
+	return envelope.Policy{Keys: c.FromKey, Accounts: c.FromAccount, Context: c.Context, Format1: c.AllowFormat1}
 }
 
 // Validate checks the command line.
@@ -45,6 +52,9 @@ func (c *Rewrap) Validate() error {
 	}
 	if slices.Contains(c.Files, standardStream) {
 		return errors.New("only named files can be replaced: for a stream, pipe kmsd decrypt into kmsd encrypt")
+	}
+	if c.KeepOtherKeys && len(c.FromKey)+len(c.FromAccount) == 0 {
+		return errors.New("--keep-other-keys needs --from-key or --from-account")
 	}
 	return errors.Join(envelope.CheckKeys(c.Key), c.policy().Check())
 }
@@ -94,37 +104,55 @@ func (c *Rewrap) rewrap(ctx context.Context, std *cli.Streams, target *rewrapTar
 	if err != nil {
 		return in.blame(err)
 	}
-	encrypter, err := target.newEncrypter(ctx, message)
-	if err != nil {
-		return in.blame(err)
+	return in.blame(c.replace(ctx, std, target, in, message))
+}
+
+// replace writes an unlocked message again.
+func (c *Rewrap) replace(ctx context.Context, std *cli.Streams, target *rewrapTarget, in *fileInput, message *envelope.Message) error {
+	if i := slices.IndexFunc(message.Keys, envelope.IsForeign); i >= 0 && !c.DropForeignKeys {
+		return fmt.Errorf("it has a key of the provider %.200q, which kmsd cannot put back: to lose that key, pass --drop-foreign-keys", message.Keys[i].Provider)
 	}
-	err = replaceInput(ctx, in, func(out io.Writer) error {
-		return c.transfer(ctx, std, in, func() error { return reencrypt(out, message, encrypter) })
-	})
+	var kept []string
+	if c.KeepOtherKeys {
+		if err := target.resolve(ctx, message); err != nil {
+			return err
+		}
+		kept = slices.DeleteFunc(c.policy().Excluded(message.Keys), func(key string) bool { return slices.Contains(target.arns, key) })
+	}
+	encrypter, err := target.newEncrypter(ctx, message, kept...)
+	if err == nil && !c.DryRun {
+		err = replaceInput(ctx, in, func(out io.Writer) error {
+			return c.transfer(ctx, std, in, func() error { return reencrypt(out, message, encrypter) })
+		})
+	}
 	if err != nil {
-		return in.blame(err)
+		return err
 	}
 	note := ""
-	if message.Suite == envelope.Signed {
+	if message.Suite.IsSigned() {
 		note = " (no longer signed)"
 	}
+	if c.DryRun {
+		note += " (dry run)"
+	}
 	from, to := strings.Join(keyNames(message.Keys), ", "), strings.Join(keyNames(encrypter.Keys), ", ")
-	return std.Printf("%s: %s -> %s%s\n", path, from, to, note)
+	return std.Printf("%s: %s -> %s%s\n", in.opened.Name(), from, to, note)
 }
 
 // confirmRewrapped accepts a file that has exactly the new keys, and returns refusal for any other.
 // Anyone can write a header, so the whole file must decrypt with a new key.
 func (c *Rewrap) confirmRewrapped(ctx context.Context, std *cli.Streams, target *rewrapTarget, in *fileInput, message *envelope.Message, refusal error) error {
-	if target.arns == nil {
-		// This resolves aliases without the permission for DescribeKey.
-		if _, err := target.newEncrypter(ctx, message); err != nil {
-			return errors.Join(refusal, fmt.Errorf("cannot tell whether it is already rewrapped: %w", err))
-		}
+	if err := target.resolve(ctx, message); err != nil {
+		return errors.Join(refusal, fmt.Errorf("cannot tell whether it is already rewrapped: %w", err))
 	}
-	if !slices.Equal(sortedKeyNames(message.Keys), target.arns) {
+	names := sortedKeyNames(message.Keys)
+	if c.KeepOtherKeys {
+		names = slices.DeleteFunc(names, func(key string) bool { return !slices.Contains(target.arns, key) })
+	}
+	if !slices.Equal(names, target.arns) {
 		return refusal
 	}
-	err := message.Unlock(ctx, target.kms, envelope.Policy{Keys: target.arns, Context: c.Context})
+	err := message.Unlock(ctx, target.kms, envelope.Policy{Keys: target.arns, Context: c.Context, Format1: c.AllowFormat1})
 	if err == nil {
 		err = c.transfer(ctx, std, in, func() error { return message.Decrypt(io.Discard) })
 	}
@@ -180,7 +208,12 @@ func reencrypt(dst io.Writer, from *envelope.Message, to *envelope.Encrypter) er
 	plaintext, decrypted := io.Pipe()
 	defer plaintext.Close()
 	go func() { decrypted.CloseWithError(from.Decrypt(decrypted)) }()
-	return to.Encrypt(dst, plaintext)
+	if !from.Base64 {
+		return to.Encrypt(dst, plaintext)
+	}
+	buffered := bufio.NewWriterSize(dst, 64<<10)
+	encoded := base64.NewEncoder(base64.StdEncoding, buffered)
+	return cmp.Or(to.Encrypt(encoded, plaintext), encoded.Close(), buffered.Flush())
 }
 
 func keyNames(keys []envelope.WrappedKey) []string {

@@ -20,12 +20,23 @@ type rewrapTarget struct {
 	refusals int
 }
 
+// resolve sets arns, without the permission for DescribeKey.
+func (t *rewrapTarget) resolve(ctx context.Context, old *envelope.Message) (err error) {
+	if t.arns == nil {
+		_, err = t.newEncrypter(ctx, old)
+	}
+	return err
+}
+
 // newEncrypter prepares the replacement of a message. It returns a fatalError if the keys are unusable.
-func (t *rewrapTarget) newEncrypter(ctx context.Context, old *envelope.Message) (*envelope.Encrypter, error) {
-	encrypter, err := envelope.NewEncrypter(ctx, t.kms, t.keys, old.UserContext())
+func (t *rewrapTarget) newEncrypter(ctx context.Context, old *envelope.Message, kept ...string) (*envelope.Encrypter, error) {
+	encrypter, err := envelope.NewEncrypter(ctx, t.kms, slices.Concat(t.keys, kept), old.UserContext())
 	if err == nil {
-		t.arns, t.refusals = sortedKeyNames(encrypter.Keys), 0
+		t.arns, t.refusals = sortedKeyNames(encrypter.Keys[:len(t.keys)]), 0
 		return encrypter, nil
+	}
+	if len(kept) > 0 { // the next file may have other keys
+		return nil, err
 	}
 	t.refusals++
 	switch cause := kmsclient.CauseOf(err); {

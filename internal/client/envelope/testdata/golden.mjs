@@ -13,7 +13,7 @@ const { encrypt, decrypt } = buildClient();
 
 const pattern = (length) => Buffer.from(Array.from({ length }, (_, i) => i % 251));
 const KeyId = "arn:aws:kms:us-east-1:123456789012:key/golden";
-const answer = async () => ({ KeyId, Plaintext: new Uint8Array(pattern(32)), CiphertextBlob: Buffer.from("wrapped") });
+const answer = async ({ NumberOfBytes = 32 }) => ({ KeyId, Plaintext: new Uint8Array(pattern(NumberOfBytes)), CiphertextBlob: Buffer.from("wrapped") });
 const clientProvider = () => ({ generateDataKey: answer, decrypt: answer });
 const keyring = new KmsKeyringNode({ generatorKeyId: KeyId, clientProvider });
 
@@ -50,4 +50,10 @@ for (const [name, bytes] of Object.entries({
 })) {
   await decrypt(keyring, bytes);
   writeFileSync(new URL(`${name}.enc`, import.meta.url), bytes);
+}
+
+const format1 = buildClient("FORBID_ENCRYPT_ALLOW_DECRYPT");
+for (const suiteId of [0x14, 0x46, 0x78, 0x114, 0x146, 0x178, 0x214, 0x346, 0x378]) {
+  const { result } = await format1.encrypt(keyring, pattern(100), { suiteId, frameLength: 32, encryptionContext });
+  writeFileSync(new URL(`format1-${suiteId.toString(16)}.enc`, import.meta.url), result);
 }
