@@ -31,13 +31,13 @@ USER 65532:65532
 ENV PATH=/ \
     KMSD_DATA=/var/lib/kmsd \
     KMSD_SEAL=file:/media/kmsd-seal/seal.key \
-    KMSD_DEV_SOCKET=/var/lib/kmsd/admin.sock
+    KMSD_DEV_SOCKET=/tmp/kmsd-dev.sock
 # All that a server ever writes; "kmsd dev" also uses /tmp. Run it with a read-only root file system.
 VOLUME ["/var/lib/kmsd", "/media/kmsd-seal"]
 # API; cluster port.
 EXPOSE 9400/tcp 9500/tcp 9500/udp
 STOPSIGNAL SIGTERM
-# Over the admin socket in the data directory, for "kmsd dev" too. A node that waits for a
+# Over the admin socket of the server or of "kmsd dev". A node that waits for a
 # majority is not healthy, and must not be restarted for that.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s CMD ["/kmsd", "status"]
 ENTRYPOINT ["/kmsd"]

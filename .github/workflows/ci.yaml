@@ -56,7 +56,7 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: 1.26.8 # as in the Dockerfile
           cache-dependency-path: "**/go.sum"
       - uses: actions/setup-node@v5
         with:

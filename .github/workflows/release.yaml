@@ -36,11 +36,14 @@ jobs:
           echo "VERSION=$version" >>"$GITHUB_ENV"
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: 1.26.8 # as in the Dockerfile
           cache: false
       - uses: azure/setup-helm@v4
       - uses: docker/setup-qemu-action@v3
       - uses: docker/setup-buildx-action@v3
+
+      - name: Look for known vulnerabilities
+        run: make vulncheck
 
       - name: Build the programs, the packages and the chart
         run: |

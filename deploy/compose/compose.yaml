@@ -19,7 +19,7 @@ x-node: &node
   build: ../..
   depends_on: &after-bootstrap
     bootstrap: {condition: service_completed_successfully}
-  restart: on-failure
+  restart: unless-stopped
   stop_grace_period: 60s
   read_only: true
   cap_drop: [ALL]

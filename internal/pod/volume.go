@@ -3,10 +3,12 @@ package pod
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/kmsd/kmsd/internal/durable"
@@ -83,7 +85,11 @@ func (v volume) makePrivate() error {
 		if err != nil || info.Mode().Perm()&0o077 == 0 {
 			return err
 		}
-		return os.Chmod(path, info.Mode().Perm()&0o700)
+		err = os.Chmod(path, info.Mode().Perm()&0o700)
+		if owner := int(info.Sys().(*syscall.Stat_t).Uid); err != nil && owner != os.Geteuid() {
+			return fmt.Errorf("%w: it belongs to user %d, but the pod runs as user %d: set the pod's runAsUser to %[2]d, or run chown -R %[3]d on the volume", err, owner, os.Geteuid())
+		}
+		return err
 	})
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

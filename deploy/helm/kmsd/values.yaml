@@ -54,6 +54,8 @@ tls:
 
 service:
   type: ClusterIP
+  # For NodePort and LoadBalancer. Local keeps the client's address for aws:SourceIp and the audit log.
+  externalTrafficPolicy: Cluster
   port: 443
   # Other listeners that extraEnv turns on, such as {name: kmip, port: 5696}. The network policy
   # treats them like the API.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -55,6 +56,12 @@ func (o *operator) clientWithTimeout(std *cli.Streams, timeout time.Duration) (*
 	cfg.Find = func(ctx context.Context) (*adminclient.Credentials, error) { return o.credentials(ctx, std) }
 	if o.Endpoint == "" {
 		cfg.Socket = filepath.Join(o.Data, node.SocketName)
+		// In the container image, "kmsd dev" has its socket where any user can create it.
+		if dev := std.Getenv("KMSD_DEV_SOCKET"); dev != "" && o.Data == std.Getenv("KMSD_DATA") && std.Exists(dev) {
+			if _, err := os.Stat(filepath.Join(o.Data, "node.json")); err != nil {
+				cfg.Socket = dev
+			}
+		}
 		return adminclient.New(cfg)
 	}
 	if strings.Contains(o.Endpoint, ",") { // KMSD_ENDPOINT may list several for the client commands
