@@ -36,7 +36,9 @@ func testDev(t *testing.T, kmsd *image) {
 	s := &service{image: kmsd, namespace: n.attach(t, "192.0.2.2"), mounts: []mount{
 		{kmsd.newVolume(t, "/var/lib/kmsd"), "/var/lib/kmsd"}, {seed, "/seed.yaml"},
 	}}
-	for _, more := range [][]string{nil, {"--data", "/var/lib/kmsd"}} {
+	for user, more := range map[string][]string{"1234:1234": nil, kmsd.config.User: {"--data", "/var/lib/kmsd"}} {
+		s.image = &image{root: kmsd.root, config: kmsd.config}
+		s.config.User = user
 		if s.healthy(t) {
 			t.Error("the health check passes without a process")
 		}

@@ -34,12 +34,13 @@ kubectl wait --for=condition=Established crd --all --timeout=5m`
 func testOptions(s *site) {
 	s.install(prerequisites, "--set seal.existingSecret=own-seal,tls.existingSecret=own-tls,backup.existingClaim=backups"+
 		",serviceMonitor.enabled=true,antiAffinity=preferred,podLabels.team=security,nodeSelector.disk=ssd,tolerations[0].operator=Exists"+
-		",service.extraPorts[0].name=kmip,service.extraPorts[0].port=5696"+
+		",service.extraPorts[0].name=kmip,service.extraPorts[0].port=5696,service.type=NodePort,service.externalTrafficPolicy=Local"+
 		",networkPolicy.apiFrom[0].podSelector.matchLabels.app=payments-app,account=123456789012")
 	s.sh("cp tls.crt kmsd-ca.pem; grep 123456789012 root.ini")
 	s.wantDecrypts(s.encrypt())
 	s.wantFailure("kubectl get secret kmsd-seal", "not found")
 	s.wantFailure("kubectl auth can-i create secrets --as system:serviceaccount:$NAMESPACE:kmsd", "no")
+	s.sh("kubectl get service kmsd -o jsonpath='{.spec.externalTrafficPolicy}' | grep -x Local")
 	s.checkMetrics()
 	s.checkNetworkPolicy()
 	s.sh("AWS_SHARED_CREDENTIALS_FILE=root.ini kmsd rotate-ca --data " + s.pod("kmsd-1").root() + "/var/lib/kmsd/node")

@@ -138,7 +138,7 @@ type member struct{ MemberID, Name, Role string }
 
 func (s *site) members() []member {
 	var out struct{ Members []member }
-	text, _ := s.try("kubectl exec kmsd-1 -- kmsd members --json")
+	text, _ := s.try("kubectl exec kmsd-1 -- kmsd members --json 2>/dev/null")
 	_ = json.Unmarshal([]byte(text), &out) // there are none while the node does not answer
 	return out.Members
 }
