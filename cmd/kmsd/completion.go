@@ -69,6 +69,7 @@ func complete(node *kong.Node, words []string) []word {
 			if !strings.Contains(w, "=") {
 				value = valueOf(node, w)
 			}
+		case w == helpWord && len(node.Children) > 0:
 		case child != nil:
 			node = child
 		default:
@@ -105,7 +106,7 @@ func childOf(node *kong.Node, name string) *kong.Node {
 // valueOf returns the value that a flag takes, nil if it takes none.
 func valueOf(node *kong.Node, name string) *kong.Value {
 	for _, flag := range slices.Concat(node.AllFlags(true)...) {
-		if "--"+flag.Name == name && !flag.IsBool() {
+		if ("--"+flag.Name == name || slices.Contains(flag.Aliases, strings.TrimPrefix(name, "--"))) && !flag.IsBool() {
 			return flag.Value
 		}
 	}

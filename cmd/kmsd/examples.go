@@ -6,15 +6,14 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// appExamples are shown by "kmsd --help".
+// appExamples are shown in the man page.
 const appExamples = `Run a local three-node cluster for development:
 
     kmsd dev
 
-Initialize the first node of a production cluster (once), then run it:
+Set up this machine as a node of a production cluster:
 
-    kmsd init --config /etc/kmsd/kmsd.yaml
-    kmsd server --config /etc/kmsd/kmsd.yaml`
+    kmsd setup`
 
 // showExamples adds each command's example, from its struct tag, to the command's help.
 func showExamples(k *kong.Kong) error {

@@ -60,7 +60,7 @@ type commandTree struct {
 	CA               admincmd.CA               `cmd:"" name:"ca" help:"Print the API CA certificate, for use as AWS_CA_BUNDLE." example:"kmsd ca >kmsd-ca.pem"`
 	Config           configCmd                 `cmd:"" help:"Check a node's configuration, or read and change the cluster settings."`
 	Audit            admincmd.Audit            `cmd:"" help:"Search and verify the audit log."`
-	Explain          admincmd.Explain          `cmd:"" help:"Explain why a request is allowed or denied, and show the deciding statement. The exit code is 0 in both cases." example:"kmsd explain ann kms:Decrypt alias/orders"`
+	Explain          admincmd.Explain          `cmd:"" help:"Explain why a request is allowed or denied, and show the deciding or the nearest statement. The exit code is 0 in both cases." example:"kmsd explain ann Decrypt orders"`
 	Policy           admincmd.Policy           `cmd:"" help:"Check policies."`
 	Encrypt          clientcmd.Encrypt         `cmd:"" help:"Encrypt a file of any size under a KMS key, in the AWS Encryption SDK's format." example:"kmsd encrypt --key alias/app --context app=billing -o report.enc report.pdf"`
 	Decrypt          clientcmd.Decrypt         `cmd:"" help:"Decrypt a file from kmsd encrypt or an AWS Encryption SDK. Standard output is unverified until the exit code is 0." example:"kmsd decrypt --context app=billing -o report.pdf report.enc"`
@@ -99,7 +99,7 @@ func run(ctx context.Context, args []string, p cli.Process) (code int) {
 			code = cli.ExitOK
 		}
 	}()
-	command, err := parserFor(args, p).Parse(args)
+	command, err := parseArguments(parserFor(args, p), args)
 	if err != nil {
 		std.PrintError(err)
 		return cli.ExitUsage

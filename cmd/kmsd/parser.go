@@ -23,7 +23,9 @@ func newParser(tree any, p cli.Process) *kong.Kong {
 		kong.Writers(p.Stdout, p.Stderr),
 		kong.Vars{"settingsHelp": admincmd.SettingsHelp()},
 		kong.Exit(func(int) { panic(errHelp) }),
+		kong.Help(printHelp),
 		kong.PostBuild(showExamples),
+		kong.PostBuild(addSpellings),
 		kong.KindMapper(reflect.String, kong.MapperFunc(decodeString)),
 		kong.TypeMapper(reflect.TypeFor[[]string](), stringsMapper()),
 	}
@@ -47,6 +49,24 @@ func parserFor(args []string, p cli.Process) *kong.Kong {
 		}
 	}
 	return newParser(new(commandTree), p)
+}
+
+// parseArguments parses a command line, or prints the help that it asks for.
+func parseArguments(parser *kong.Kong, args []string) (*kong.Context, error) {
+	parsed, err := parser.Parse(expandHelp(parser.Model.Node, args))
+	return parsed, describeParseError(err)
+}
+
+// otherSpelling has the flags that every command accepts under two names.
+var otherSpelling = map[string]string{"out": "output", "output": "out", "account": "account-id", "account-id": "account"}
+
+func addSpellings(k *kong.Kong) error {
+	return kong.Visit(k.Model, func(v kong.Visitable, next kong.Next) error {
+		if flag, ok := v.(*kong.Flag); ok && otherSpelling[flag.Name] != "" {
+			flag.Aliases = append(flag.Aliases, otherSpelling[flag.Name])
+		}
+		return next(nil)
+	})
 }
 
 // commandModel describes all commands.

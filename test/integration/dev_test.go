@@ -231,7 +231,6 @@ func TestUsage(t *testing.T) {
 		env  []string
 		want string
 	}{
-		{args: nil, want: "expected"},
 		{args: []string{"nothing"}, want: "unexpected argument nothing"},
 		{args: []string{"dev", "--nothing"}, want: "unknown flag --nothing"},
 		{args: []string{"dev", "--nodes", "2"}, want: "--nodes must be 1, 3 or 5"},
