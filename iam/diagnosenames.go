@@ -2,11 +2,12 @@ package iam
 
 import (
 	"encoding/json"
+	"iter"
 	"regexp"
 	"strings"
 )
 
-// A Mention is an action, a condition key or a principal as a policy spells it.
+// A Mention is an action, a condition key, a resource or a principal as a policy spells it.
 type Mention struct {
 	Name string
 	// IsAction is set for an action or a pattern of actions, and not for a condition key.
@@ -19,16 +20,49 @@ type Mention struct {
 // its text. The keys of policy variables are among them.
 func Mentions(text string) []Mention {
 	var found mentions
-	elements, _ := value{text, 0}.parts()
-	for _, element := range elements {
-		if element.name != "Statement" {
-			continue
-		}
-		for _, statement := range element.oneOrList() {
-			found.addStatement(statement)
-		}
+	for _, statement := range statementValues(text) {
+		found.addStatement(statement)
 	}
 	return found
+}
+
+func statementValues(text string) (statements []value) {
+	elements, _ := value{text, 0}.parts()
+	for _, element := range elements {
+		if element.name == "Statement" {
+			statements = append(statements, element.oneOrList()...)
+		}
+	}
+	return statements
+}
+
+// ResourceMentions yields the actions of each statement of a policy that Parse accepts, with the values
+// of its Resource or NotResource. NotAction counts as "*".
+func ResourceMentions(text string) iter.Seq2[[]string, []Mention] {
+	return func(yield func([]string, []Mention) bool) {
+		for _, statement := range statementValues(text) {
+			if !yield(statement.actionsAndResources()) {
+				return
+			}
+		}
+	}
+}
+
+func (v value) actionsAndResources() (actions []string, resources []Mention) {
+	elements, _ := v.parts()
+	for _, element := range elements {
+		for _, item := range element.oneOrList() {
+			switch element.name {
+			case "Action":
+				actions = append(actions, item.unquoted())
+			case "NotAction":
+				actions = []string{"*"}
+			case "Resource", "NotResource":
+				resources = append(resources, Mention{Name: item.unquoted(), Offset: item.at})
+			}
+		}
+	}
+	return actions, resources
 }
 
 type mentions []Mention

@@ -221,6 +221,7 @@ type Consulted struct {
 	// action, whatever other policies say.
 	Allows, Denies bool
 
+	policy       *iam.Policy
 	ground       iam.Ground
 	decisionName string   // the name that iam.Decision uses
 	hash         [32]byte // of the text; zero for an AWS managed policy
@@ -264,6 +265,7 @@ func (x *explainer) consult() error {
 }
 
 func (x *explainer) add(c Consulted, policy *iam.Policy) {
+	c.policy = policy
 	c.Allows, c.Denies = policy.Says(&x.call.authzRequest, &x.call.subject)
 	x.out.Consulted = append(x.out.Consulted, c)
 }

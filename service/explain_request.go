@@ -8,6 +8,7 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
 	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // Question is a simulated request. It asks how one permission would be decided.
@@ -56,6 +57,8 @@ type Explanation struct {
 	// that statement, as JSON.
 	Decisive  *Consulted
 	Statement string
+	// Nearest is the statement that comes closest to allowing an implicitly denied call, or nil.
+	Nearest *admin.NearestStatement
 	// Consulted are the policies that were checked, in this order: identity, groups,
 	// boundary, key or role.
 	Consulted []Consulted
@@ -110,6 +113,7 @@ func (x *explainer) finish() (err error) {
 		err = x.consult()
 	}
 	x.out.Absent = keyNames(x.call.simulated.absent)
+	x.out.Nearest = x.nearest()
 	return err
 }
 

@@ -122,7 +122,7 @@ func (n *testNode) checkExplainOptions(key string) {
 	n.want(cli.ExitOK, `(?s)Decision +allowed, implicitly, as an account's root user\n.*Resource +\*\n`, "", "explain", n.created.Account, "kms:ListKeys")
 	n.want(cli.ExitOK, `(?s)Decision +allowed, without any permission\n.*`, "", "explain", user, "sts:GetCallerIdentity")
 	n.want(cli.ExitRefused, "", "kmsd: NotFoundException: The principal "+user+"2 does not exist\\.\n", "explain", user+"2", "kms:Decrypt", key)
-	n.want(cli.ExitRefused, "", "kmsd: ValidationException: .*\n", "explain", user, "Decrypt", key)
+	n.want(cli.ExitRefused, "", "kmsd: ValidationException: .*Did you mean kms:Decrypt.*\n", "explain", user, "Decrpt", key)
 	n.want(cli.ExitUsage, "", "kmsd: --context must look like aws:SourceIp=10\\.0\\.0\\.1\n", "explain", user, "kms:Decrypt", key, "--context", "aws:SourceIp")
 	n.want(cli.ExitUsage, "", `kmsd: expected "<action>"\n`, "explain", user)
 	n.want(cli.ExitUsage, "", `kmsd: expected "<principal> <action>"\n`, "explain")

@@ -53,7 +53,7 @@ func TestPolicyReview(t *testing.T) {
 		if !slices.Equal(got, want) {
 			t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 		}
-		line := regexp.MustCompile(`(?m)^111122223333 +arn:aws:iam::111122223333:role/open +trust-policy +0 \(All\) +any-principal +\S`)
+		line := regexp.MustCompile(`(?m)^111122223333 +arn:aws:iam::111122223333:role/open +trust-policy +1 \(All\) +any-principal +\S`)
 		if text := runCLI(t, offline...); text.code != cli.ExitOK || !line.MatchString(text.out) {
 			t.Errorf("got %+v", text)
 		}

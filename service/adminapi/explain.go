@@ -52,7 +52,7 @@ func explainResponse(e *service.Explanation, err error) (*wire.ExplainResponse, 
 func showExplanation(e *service.Explanation) *wire.ExplainResponse {
 	p, d := &e.Principal, &e.Decision
 	out := &wire.ExplainResponse{
-		Allowed: d.Allowed, Explicit: d.Decided(), Ground: d.Ground.String(), Message: e.Message,
+		Allowed: d.Allowed, Explicit: d.Decided(), Ground: d.Ground.String(), Message: e.Message, Nearest: e.Nearest,
 		Principal: wire.PrincipalSeen{Type: string(p.Type), ARN: p.ARN, UniqueID: p.UniqueID},
 		Action:    e.Action, Resource: e.Resource, Policies: []wire.PolicySay{}, AbsentKeys: e.Absent, Unbounded: e.Unbounded,
 	}

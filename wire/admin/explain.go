@@ -65,6 +65,8 @@ type ExplainResponse struct {
 	Ground string `json:"ground,omitempty"`
 	// Statement is the one that decided; absent without one.
 	Statement *Statement `json:"statement,omitempty"`
+	// Nearest is the statement that comes closest to allowing an implicitly denied request, if any does.
+	Nearest *NearestStatement `json:"nearest,omitempty"`
 	// Grant is the one that allows; absent where none does.
 	Grant *GrantSeen `json:"grant,omitempty"`
 	// Message is the AccessDeniedException's message. It is absent if the request is allowed.
@@ -96,6 +98,25 @@ type Statement struct {
 	// Text is the statement itself.
 	Text json.RawMessage `json:"text"`
 }
+
+// NearestStatement points at an Allow statement that does not apply because of one element. It omits the
+// statement's text, which can name other resources or hold a confidential value such as an external ID.
+type NearestStatement struct {
+	Policy string `json:"policy"`     // as in PolicySay
+	Holder string `json:"attachedTo"` // as in PolicySay
+	Index  int    `json:"index"`      // from 0
+	// Element is "Principal", "Action", "Resource" or "Condition", also for their Not forms.
+	Element string `json:"element"`
+	// ConditionKey is the lowercase key of the first condition that does not hold.
+	ConditionKey string `json:"conditionKey,omitempty"`
+	Mistake      string `json:"mistake,omitempty"`
+}
+
+// The values of NearestStatement.Mistake.
+const (
+	MistakeAlias        = "AliasAsKey"          // the statement names an alias of the key
+	MistakeSecretSuffix = "SecretWithoutSuffix" // it names the secret without the random end of its ARN
+)
 
 // GrantSeen is a grant that allows the request.
 type GrantSeen struct {

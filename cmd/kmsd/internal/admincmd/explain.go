@@ -19,8 +19,8 @@ type Explain struct {
 	operator
 	Who       bool     `help:"List all principals that are allowed the action, with the statement or grant that allows it: kmsd explain --who kms:Decrypt alias/orders."`
 	Principal string   `arg:"" optional:"" help:"The caller: a user or role by name (ann, user/ann) or ARN, the ARN of a session, key store or root user, a unique ID, or a service (s3.amazonaws.com). A role means any of its sessions. A service calls on behalf of the key's account unless kms:CallerAccount is given."`
-	Action    string   `arg:"" optional:"" help:"The action, such as kms:Decrypt, iam:GetUser, sts:AssumeRole or kmsd:GetStatus."`
-	Resource  string   `arg:"" optional:"" default:"*" help:"The resource, by name or ARN: an alias (alias/orders), a key, a secret, a parameter, a role (role/deploy) or another IAM resource, or *."`
+	Action    string   `arg:"" optional:"" help:"The action, such as kms:Decrypt, iam:GetUser, sts:AssumeRole or kmsd:GetStatus. The service can be left out."`
+	Resource  string   `arg:"" optional:"" default:"*" help:"The resource, by name or ARN: a key (orders, alias/orders or its ID), a secret, a parameter, a role (role/deploy) or another IAM resource, or *."`
 	Account   string   `placeholder:"ID" help:"The account in which to look up names that are not ARNs. Default: the caller's account."`
 	Region    string   `env:"AWS_REGION,AWS_DEFAULT_REGION" default:"us-east-1" help:"The Region of aliases and keys that are not given as ARNs."`
 	Context   []string `sep:"none" placeholder:"KEY=VALUE" help:"A condition key that the cluster cannot know, such as kms:EncryptionContext:app=orders or aws:SourceIp=10.0.0.1. Repeat the flag to give a key several values. A value given here overrides the cluster's own."`
@@ -41,6 +41,9 @@ func (*Explain) Help() string {
 func (c *Explain) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.assignArguments(); err != nil {
 		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
+	}
+	if err := c.expandNames(); err != nil {
+		return err
 	}
 	in := &admin.ExplainRequest{Principal: c.Principal, Action: c.Action, Resource: c.Resource}
 	if c.Account != "" {
@@ -166,13 +169,16 @@ func explanationRows(e *admin.ExplainResponse) [][]string {
 		if s.Sid != "" {
 			sid = " (" + s.Sid + ")"
 		}
-		rows = append(rows, []string{"Policy", s.Policy + " of " + s.Holder}, []string{"Statement", fmt.Sprint(s.Index) + sid})
+		rows = append(rows, []string{"Policy", s.Policy + " of " + s.Holder}, []string{"Statement", fmt.Sprint(s.Index+1) + sid})
 	}
 	if g := e.Grant; g != nil {
 		rows = append(rows, []string{"Grant", g.ID + " to " + g.Grantee}, []string{"Operations", strings.Join(g.Operations, ", ")})
 	}
 	if e.Message != "" {
 		rows = append(rows, []string{"Message", e.Message})
+	}
+	if e.Nearest != nil {
+		rows = append(rows, nearestRows(e.Nearest)...)
 	}
 	if len(e.AbsentKeys) > 0 {
 		rows = append(rows, []string{"Absent", strings.Join(e.AbsentKeys, ", ")})
@@ -182,6 +188,18 @@ func explanationRows(e *admin.ExplainResponse) [][]string {
 	}
 	if text := omittedInputs(e); text != "" {
 		rows = append(rows, []string{"Left out", text})
+	}
+	return rows
+}
+
+func nearestRows(n *admin.NearestStatement) [][]string {
+	reason := "its " + n.Element + " does not match"
+	if n.ConditionKey != "" {
+		reason = "its Condition on " + n.ConditionKey + " does not hold"
+	}
+	rows := [][]string{{"Nearest", fmt.Sprintf("statement %d of policy %s of %s: %s", n.Index+1, n.Policy, n.Holder, reason)}}
+	if advice := resourceAdvice[n.Mistake]; advice != "" {
+		rows = append(rows, []string{"Hint", advice})
 	}
 	return rows
 }

@@ -57,8 +57,8 @@ func by(a *admin.AllowedPrincipal) string {
 	case s == nil:
 		return "being an account's root user"
 	case s.Sid != "":
-		return fmt.Sprintf("statement %d (%s) of policy %s of %s", s.Index, s.Sid, s.Policy, s.Holder)
+		return fmt.Sprintf("statement %d (%s) of policy %s of %s", s.Index+1, s.Sid, s.Policy, s.Holder)
 	default:
-		return fmt.Sprintf("statement %d of policy %s of %s", s.Index, s.Policy, s.Holder)
+		return fmt.Sprintf("statement %d of policy %s of %s", s.Index+1, s.Policy, s.Holder)
 	}
 }

@@ -1,6 +1,7 @@
 package admincmd
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,7 +18,7 @@ import (
 
 // Policy is "kmsd policy".
 type Policy struct {
-	Check policyCheckCmd `cmd:"" help:"Validate a policy file: report the line, element and reason of an error, and warn about unknown actions and condition keys. The exit code is 0 if the policy is valid." example:"kmsd policy check key-policy.json"`
+	Check policyCheckCmd `cmd:"" help:"Validate a policy file: report the line, element and reason of an error, and warn about unknown actions and condition keys, and about resources that cannot match. The exit code is 0 if the policy is valid." example:"kmsd policy check key-policy.json"`
 
 	Review policyReviewCmd `cmd:"" help:"List the stored policies, grants and key stores that this release refuses or evaluates more strictly than earlier ones, in a running cluster or in a backup. The exit code is 0 with or without findings." example:"kmsd policy review --backup kmsd-2026-12-24.backup --recovery-identity recovery.txt"`
 }
@@ -25,6 +26,15 @@ type Policy struct {
 type policyCheckCmd struct {
 	Kind string `enum:"auto,key,identity,trust" default:"auto" help:"Policy type: key, identity (for a user, group or role) or trust (who may assume a role). With auto, the type is inferred from the policy's elements."`
 	File string `arg:"" help:"The policy file, or - for standard input."`
+	cli.Format
+}
+
+// policyCheckResult is what --json prints.
+type policyCheckResult struct {
+	Valid    bool     `json:"valid"`
+	Kind     string   `json:"kind"`
+	Error    string   `json:"error,omitempty"`
+	Warnings []string `json:"warnings"`
 }
 
 // maxPolicyFile limits the size of the input, in bytes. It is far above the limit of any policy.
@@ -47,37 +57,44 @@ func (c *policyCheckCmd) Run(std *cli.Streams) error {
 			return &cli.ExitError{Code: cli.ExitUsage, Err: errors.New("some statements have a Resource and others have none: specify the policy type with --kind")}
 		}
 	}
-	if fault := iam.Diagnose(text, policyKinds[kind]); fault != nil {
-		return errors.New(c.at(text, fault.Offset) + safetext.Line(describeSyntaxError(text, fault)))
+	warnings, err := c.check(text, policyKinds[kind])
+	if c.JSON {
+		out := policyCheckResult{Valid: err == nil, Kind: kind, Warnings: append([]string{}, warnings...)}
+		if err != nil {
+			out.Error = err.Error()
+		}
+		return errors.Join(err, std.JSON(out))
+	}
+	if err != nil {
+		return err
+	}
+	err = std.Printf("%s is a valid %s policy\n", c.File, kind)
+	for _, warning := range warnings {
+		err = cmp.Or(err, std.Printf("Warning: %s\n", warning))
+	}
+	return err
+}
+
+// check returns the policy's error, or warnings about elements that are valid but probably unintended.
+func (c *policyCheckCmd) check(text string, kind iam.Kind) (warnings []string, err error) {
+	if fault := iam.Diagnose(text, kind); fault != nil {
+		return nil, errors.New(c.at(text, fault.Offset) + safetext.Line(describeSyntaxError(text, fault)))
 	}
 	if i := strings.IndexFunc(text, isInvisible); i >= 0 {
 		char, _ := utf8.DecodeRuneInString(text[i:])
-		return errors.New(c.at(text, i) + textfile.Name(char) + " appears in a string, which therefore matches nothing")
+		return nil, errors.New(c.at(text, i) + textfile.Name(char) + " appears in a string, which therefore matches nothing")
 	}
-	if err := std.Printf("%s is a valid %s policy\n", c.File, kind); err != nil {
-		return err
-	}
-	return c.warn(std, text, policyKinds[kind])
-}
-
-// warn prints warnings about elements that are valid but probably unintended.
-func (c *policyCheckCmd) warn(std *cli.Streams, text string, kind iam.Kind) error {
-	warnings := c.nameWarnings(text)
+	warnings = append(c.nameWarnings(text), c.resourceWarnings(text)...)
 	if kind == iam.TrustPolicy {
 		policy, err := iam.Parse(text, kind)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		for _, provider := range policy.Unbounded() {
 			warnings = append(warnings, openTrustWarning(provider))
 		}
 	}
-	for _, warning := range warnings {
-		if err := std.Printf("Warning: %s\n", warning); err != nil {
-			return err
-		}
-	}
-	return nil
+	return warnings, nil
 }
 
 func (c *policyCheckCmd) read(in io.Reader) ([]byte, error) {

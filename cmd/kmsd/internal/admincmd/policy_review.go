@@ -128,7 +128,7 @@ func findingRows(findings []admin.AccessFinding) [][]string {
 	for _, f := range findings {
 		statement := "-"
 		if f.Statement != nil {
-			statement = strconv.Itoa(*f.Statement)
+			statement = strconv.Itoa(*f.Statement + 1)
 		}
 		if f.Sid != "" {
 			statement += " (" + f.Sid + ")"

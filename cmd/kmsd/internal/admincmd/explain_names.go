@@ -1,0 +1,56 @@
+package admincmd
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/node/operations"
+)
+
+var (
+	actionName = regexp.MustCompile(`^([a-zA-Z0-9-]+:)?[a-zA-Z0-9]+$`)
+	// qualifiedResource matches the resources, besides key identifiers, that the node understands as they are.
+	qualifiedResource = regexp.MustCompile(`^(\*$|(key|user|group|role)/)`)
+)
+
+// expandNames adds the service to a bare action, and turns a bare key name into its alias.
+func (c *Explain) expandNames() (err error) {
+	if c.Action, err = qualifyAction(c.Action); err != nil {
+		return &cli.ExitError{Code: cli.ExitRefused, Err: err} // as for the actions that the node refuses
+	}
+	if strings.HasPrefix(strings.ToLower(c.Action), "kms:") && !qualifiedResource.MatchString(c.Resource) {
+		c.Resource = kmsclient.KeyID(c.Resource)
+	}
+	return nil
+}
+
+// qualifyAction returns an action with its service. KMS takes precedence, and also gets unknown names,
+// for which the node suggests a correction.
+func qualifyAction(name string) (string, error) {
+	if !actionName.MatchString(name) {
+		return "", fmt.Errorf("%q is not an action: name one without wildcards, such as Decrypt or iam:GetUser", name)
+	}
+	if strings.Contains(name, ":") {
+		return name, nil
+	}
+	var found []string
+	for _, row := range operations.Config(operations.Backends{}).Rows {
+		found = append(found, row.Actions()...)
+		if row.Service == "sts" { // most of its operations declare no action
+			found = append(found, "sts:"+row.Name)
+		}
+	}
+	found = slices.DeleteFunc(found, func(action string) bool { return !strings.EqualFold(action[strings.IndexByte(action, ':')+1:], name) })
+	slices.Sort(found)
+	switch found = slices.Compact(found); {
+	case len(found) == 0, slices.ContainsFunc(found, func(action string) bool { return strings.HasPrefix(action, "kms:") }):
+		return "kms:" + name, nil
+	case len(found) > 1:
+		return "", fmt.Errorf("several services have this action: specify %s", strings.Join(found, " or "))
+	}
+	return found[0], nil
+}
