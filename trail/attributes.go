@@ -183,8 +183,8 @@ func (e *Event) terms(yield func(Attribute, []byte)) {
 	e.eachRequestedValue(byName)
 }
 
-// matches reports whether the event matches all conditions.
-func (e *Event) matches(all []Condition) bool {
+// Matches reports whether the event matches all conditions, of which there can be at most 64.
+func (e *Event) Matches(all []Condition) bool {
 	var matched uint64 // a bit for each condition
 	e.terms(func(a Attribute, value []byte) {
 		if len(value) == 0 {

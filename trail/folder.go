@@ -131,7 +131,7 @@ const maxSeen = 10_000
 
 // Add implements Consumer.
 func (t *tail) Add(_ string, e *Event) {
-	if !e.matches(t.conditions) {
+	if !e.Matches(t.conditions) {
 		return
 	}
 	t.mu.Lock()

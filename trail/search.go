@@ -315,7 +315,7 @@ func (s *search) blocks(page func(number int) *page) uint64 {
 func (s *search) read(p *part) {
 	s.work += workBlock
 	p.log.lines(p.log.start(p.number)+uint64(p.block)*p.log.blockLines, p.log.blockLines, func(e *Event) {
-		if e.Time < s.From || e.Time > s.top || !e.matches(s.Conditions) {
+		if e.Time < s.From || e.Time > s.top || !e.Matches(s.Conditions) {
 			return
 		}
 		if s.visit != nil {

@@ -30,7 +30,7 @@ func TestSecretsAndParametersAreFoundByName(t *testing.T) {
 		if err := e.Parse([]byte("{" + tt.members + "}")); err != nil {
 			t.Fatal(err)
 		}
-		if got := e.matches([]Condition{{Attribute: ResourceName, Values: []string{tt.name}}}); got != tt.found {
+		if got := e.Matches([]Condition{{Attribute: ResourceName, Values: []string{tt.name}}}); got != tt.found {
 			t.Errorf("%s in %s: got %v", tt.name, tt.members, got)
 		}
 	}

@@ -10,10 +10,19 @@ import (
 
 // Usage calls each with every page of a month's usage, in order. There may be many pages.
 func (c *Client) Usage(ctx context.Context, month string, each func(*admin.GetUsageResponse) error) error {
-	query := url.Values{"month": {month}}
+	return c.usage(ctx, call{path: "/v1/usage", local: true}, month, each)
+}
+
+// AccountUsage is like Usage, for the caller's account.
+func (c *Client) AccountUsage(ctx context.Context, month string, each func(*admin.GetUsageResponse) error) error {
+	return c.usage(ctx, call{path: "/v1/account/usage"}, month, each)
+}
+
+func (c *Client) usage(ctx context.Context, request call, month string, each func(*admin.GetUsageResponse) error) error {
+	request.method, request.query = http.MethodGet, url.Values{"month": {month}}
 	for {
 		page := new(admin.GetUsageResponse)
-		if err := c.do(ctx, call{method: http.MethodGet, path: "/v1/usage", query: query, local: true}, page); err != nil {
+		if err := c.do(ctx, request, page); err != nil {
 			return err
 		}
 		next := page.NextMarker
@@ -21,6 +30,6 @@ func (c *Client) Usage(ctx context.Context, month string, each func(*admin.GetUs
 		if err := each(page); err != nil || next == "" {
 			return err
 		}
-		query.Set("marker", next)
+		request.query.Set("marker", next)
 	}
 }

@@ -17,6 +17,8 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/adminclient"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/safetext"
@@ -28,7 +30,7 @@ import (
 // auditFilter is embedded by the commands that look for records.
 type auditFilter struct {
 	Dir       string `arg:"" optional:"" default:"/var/lib/kmsd/audit" help:"A node's audit log directory, which also contains copies of the other nodes' logs. The node does not have to be running."`
-	Key       string `placeholder:"KEY" help:"Only records for this key, given as an ID, ARN or alias. An alias matches every key that it has pointed to. A KMIP object's ID or ARN also works."`
+	Key       string `placeholder:"KEY" help:"Only records for this key, given as a name, ID, ARN or alias. An alias matches every key that it has pointed to. A KMIP object's ID or ARN also works."`
 	Secret    string `placeholder:"NAME" help:"Only Secrets Manager records for this secret, given as a name or an ARN." xor:"value"`
 	Parameter string `placeholder:"NAME" help:"Only Parameter Store records for this parameter, given as a name or an ARN." xor:"value"`
 	Principal string `placeholder:"WHO" help:"Only calls by this principal: a user, role or session name, an ARN, an access key ID, an account or a service."`
@@ -45,18 +47,35 @@ type auditSearchCmd struct {
 	Limit int     `default:"100" placeholder:"N" help:"Maximum number of records to show; 0 shows all."`
 	operator
 	AuditDir string `env:"KMSD_AUDIT_DIR" placeholder:"DIR" help:"The directory to read if neither <dir> nor --endpoint is given. Default: the audit subdirectory of --data."`
+
+	own *eventLookup // set if the caller can search only its own account
 }
 
 // auditTailCmd is "kmsd audit tail".
 type auditTailCmd struct {
 	auditFilter
 	JSON bool `help:"Print the raw JSON records, even on a terminal."`
+	cli.ConfigFile
+	Data     string `env:"KMSD_DATA" default:"/var/lib/kmsd" help:"Data directory of the local node."`
+	AuditDir string `env:"KMSD_AUDIT_DIR" placeholder:"DIR" help:"The directory to read if <dir> is not given. Default: the audit subdirectory of --data."`
+}
+
+// AfterApply finds the directory as "kmsd audit search" does.
+func (c *auditTailCmd) AfterApply(parsed *kong.Context) error {
+	if !hasArgument(parsed) {
+		c.Dir = cmp.Or(c.AuditDir, filepath.Join(c.Data, "audit"))
+	}
+	return nil
+}
+
+func hasArgument(parsed *kong.Context) bool {
+	return slices.ContainsFunc(parsed.Path, func(p *kong.Path) bool { return p.Positional != nil })
 }
 
 // AfterApply decides where to search. A directory on the command line takes precedence over the
 // environment and the configuration file.
 func (c *auditSearchCmd) AfterApply(parsed *kong.Context) error {
-	hasDir := slices.ContainsFunc(parsed.Path, func(p *kong.Path) bool { return p.Positional != nil })
+	hasDir := hasArgument(parsed)
 	hasEndpoint := slices.ContainsFunc(parsed.Path, func(p *kong.Path) bool { return p.Flag != nil && p.Flag.Name == "endpoint" })
 	switch {
 	case hasDir && hasEndpoint && c.Endpoint != "":
@@ -83,15 +102,34 @@ func (c *auditSearchCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if in.Until, err = c.Until.bound(now, true); err != nil {
 		return &cli.ExitError{Code: cli.ExitUsage, Err: fmt.Errorf("--until: %w", err)}
 	}
-	next, err := c.pages(ctx, std, in)
-	if err != nil {
+	if err := c.chooseScope(ctx, std); err != nil {
 		return err
 	}
-	printed, err := c.print(std, next)
-	if err == nil && printed == 0 {
+	printed := 0
+	next, err := c.pages(ctx, std, in)
+	if err == nil {
+		printed, err = c.print(std, next)
+	}
+	switch {
+	case isUnknownAlias(err) && kmsclient.KeyID(c.Key) != c.Key: // a bare name may also be a mistyped ID
+		_, err = fmt.Fprintf(std.Err, "No audit record mentions the key %q.\n", c.Key)
+	case err == nil && printed == 0 && c.own == nil: // LookupEvents could take hours to read all records
 		c.reportUnknown(ctx, std)
 	}
 	return err
+}
+
+// unknownName is the error for an unknown alias or operation, printed without its code.
+type unknownName struct{ cause *kms.Error }
+
+func (e unknownName) Error() string { return e.cause.Message }
+func (e unknownName) Unwrap() error { return e.cause }
+
+func isUnknownAlias(err error) bool {
+	if answer, ok := errors.AsType[*adminclient.Error](err); ok {
+		return answer.Code == kms.CodeNotFound
+	}
+	return errors.Is(err, &kms.Error{Code: kms.CodeNotFound})
 }
 
 // reportUnknown reports a resource, principal or account that appears in no record at all, so that a typo
@@ -131,6 +169,9 @@ func (next pager) isEmpty() bool {
 }
 
 func (c *auditSearchCmd) pages(ctx context.Context, std *cli.Streams, in *admin.SearchAuditRequest) (pager, error) {
+	if c.own != nil {
+		return c.pagesOfAccount(ctx, in)
+	}
 	if c.Endpoint != "" {
 		return c.pagesOfNode(ctx, std, in)
 	}
@@ -235,7 +276,7 @@ func (f *auditFilter) request() *admin.SearchAuditRequest {
 		}
 		return &text
 	}
-	in := &admin.SearchAuditRequest{Key: given(f.Key), Principal: given(f.Principal), Operation: given(f.Operation), Account: given(f.Account)}
+	in := &admin.SearchAuditRequest{Key: given(kmsclient.KeyID(f.Key)), Principal: given(f.Principal), Operation: given(f.Operation), Account: given(f.Account)}
 	in.Secret, in.Parameter = given(f.Secret), given(f.Parameter)
 	if f.Refused {
 		in.Refused = new(true)
@@ -255,7 +296,7 @@ func (f *auditFilter) open(ctx context.Context, std *cli.Streams, in *admin.Sear
 	}
 	q, err := node.AuditQuery(ctx, folder.Search, nil, in)
 	if unknown := (*kms.Error)(nil); errors.As(err, &unknown) {
-		err = &cli.ExitError{Code: cli.ExitUsage, Err: errors.New(unknown.Message)}
+		err = &cli.ExitError{Code: cli.ExitUsage, Err: unknownName{unknown}}
 	}
 	return folder, q, err
 }
@@ -263,7 +304,7 @@ func (f *auditFilter) open(ctx context.Context, std *cli.Streams, in *admin.Sear
 // checkAuditDir refuses a directory that holds no audit log.
 func checkAuditDir(dir string) error {
 	if _, err := os.ReadDir(dir); err != nil {
-		return fmt.Errorf("reading the audit log: %w; specify its directory, or a node with --endpoint", err)
+		return fmt.Errorf("reading the audit log: %w; specify its directory, or search a node with kmsd audit search --endpoint", err)
 	}
 	_, err := os.Stat(filepath.Join(dir, node.UsageFile)) // exists even if the node has no records yet
 	switch below := filepath.Join(dir, "audit"); {

@@ -2,6 +2,7 @@ package admincmd
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"strconv"
 	"time"
@@ -36,8 +37,14 @@ func (c *Usage) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
+	c.anyAccount = true
+	report := client.Usage
+	if c.Endpoint != "" && client.Denied(ctx, "kmsd:GetUsage") {
+		report = client.AccountUsage
+		fmt.Fprintln(std.Err, "Reporting only your own account.")
+	}
 	all := admin.GetUsageResponse{Usage: []admin.Usage{}}
-	err = client.Usage(ctx, c.Month, func(page *admin.GetUsageResponse) error {
+	err = report(ctx, c.Month, func(page *admin.GetUsageResponse) error {
 		var lines [][]string // of CSV
 		if all.Month == "" {
 			all.Secrets = page.Secrets
