@@ -12,6 +12,9 @@ import (
 	"github.com/kmsd/kmsd/internal/node"
 )
 
+// CredentialFormat is the AWS credentials file of a root user, with the account, the access key ID and the secret.
+const CredentialFormat = "# The root user of the operator account %12s.\n[default]\naws_access_key_id = %s\naws_secret_access_key = %s\n"
+
 // maxCredential limits the encrypted credential, in bytes.
 const maxCredential = 64 << 10
 
@@ -28,8 +31,7 @@ func encryptCredential(recipient, account string, root node.Credential) (string,
 	if err != nil {
 		return "", err
 	}
-	_, err = fmt.Fprintf(w, "# The root user of the operator account %s.\n[default]\naws_access_key_id = %s\naws_secret_access_key = %s\n",
-		account, root.ID, root.Secret)
+	_, err = fmt.Fprintf(w, CredentialFormat, account, root.ID, root.Secret)
 	err = errors.Join(err, w.Close(), armored.Close())
 	return out.String(), err
 }

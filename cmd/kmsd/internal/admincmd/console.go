@@ -18,6 +18,7 @@ type Console struct {
 	Profile  string `placeholder:"NAME" help:"Profile in the shared AWS configuration. Default: AWS_PROFILE."`
 	CABundle string `name:"ca-bundle" env:"AWS_CA_BUNDLE" placeholder:"FILE" help:"PEM file with the CA certificates to trust for --endpoint. Default: the profile's ca_bundle, otherwise the system's CAs."`
 	Region   string `help:"The Region that the console starts in. Default: AWS_REGION or the profile's region."`
+	cli.Format
 }
 
 // Validate checks the Region.
@@ -46,7 +47,7 @@ func (c *Console) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return linkFailure(&o, err)
 	}
-	return std.Printf("%s\n", link)
+	return c.PrintValue(std, "url", link)
 }
 
 // linkFailure returns the command's error for a link that was not created.

@@ -41,7 +41,10 @@ func rootText(r *admin.RootKeyRotation) string {
 }
 
 // RotateRecovery is "kmsd rotate-recovery".
-type RotateRecovery struct{ operator }
+type RotateRecovery struct {
+	operator
+	cli.Confirmation
+}
 
 // RotateRecoveryResult is the output of "kmsd rotate-recovery".
 type RotateRecoveryResult struct {
@@ -57,6 +60,9 @@ var recoveryPrinted = failpoint.New("recovery identity printed")
 func (c *RotateRecovery) Run(ctx context.Context, std *cli.Streams) error {
 	client, err := c.client(std)
 	if err != nil {
+		return err
+	}
+	if err := c.AskOnTerminal(std, "The current recovery identity will not open future backups."); err != nil {
 		return err
 	}
 	if err := c.checkPermission(ctx, client); err != nil {

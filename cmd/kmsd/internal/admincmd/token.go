@@ -91,6 +91,7 @@ func (c *tokenListCmd) Run(ctx context.Context, std *cli.Streams) error {
 // tokenRevokeCmd is "kmsd token revoke".
 type tokenRevokeCmd struct {
 	operator
+	cli.Confirmation
 	ID string `arg:"" help:"The token's ID, as shown by kmsd token list."`
 }
 
@@ -106,6 +107,9 @@ func (c *tokenRevokeCmd) Validate() error {
 func (c *tokenRevokeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	client, err := c.client(std)
 	if err != nil {
+		return err
+	}
+	if err := c.AskOnTerminal(std, "No more nodes will be able to join with the token "+c.ID+"."); err != nil {
 		return err
 	}
 	if err := client.RevokeJoinToken(ctx, c.ID); err != nil {

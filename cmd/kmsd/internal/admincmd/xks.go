@@ -161,6 +161,7 @@ func (c *xksSetCmd) Run(ctx context.Context, std *cli.Streams) error {
 // xksRotateCmd is "kmsd xks rotate".
 type xksRotateCmd struct {
 	operator
+	cli.Confirmation
 	keyStoreName
 	Finish bool `help:"Revoke the old credential. This is refused until AWS KMS has used the new one."`
 }
@@ -173,6 +174,11 @@ func (c *xksRotateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	client, err := c.client(std)
 	if err != nil {
 		return err
+	}
+	if c.Finish {
+		if err := c.AskOnTerminal(std, "The old credential of the key store "+c.Name+" will be revoked."); err != nil {
+			return err
+		}
 	}
 	out, err := client.RotateKeyStore(ctx, c.Name, c.Finish)
 	switch {

@@ -26,3 +26,11 @@ func (c *Confirmation) Ask(std *Streams, what string) error {
 	}
 	return nil
 }
+
+// AskOnTerminal is like Ask, for commands that scripts may run without --yes.
+func (c *Confirmation) AskOnTerminal(std *Streams, what string) error {
+	if !std.Interactive() {
+		return nil
+	}
+	return c.Ask(std, what)
+}

@@ -44,6 +44,7 @@ func Arguments(argv []string) []string {
 type AgeRecipient struct {
 	Key     string         `required:"" help:"The KMS key: an alias, a key ID or an ARN."`
 	Context ContextEntries `placeholder:"KEY=VALUE" help:"Add an entry to the encryption context, which is authenticated but not secret. Repeatable."`
+	cli.Format
 }
 
 // Run prints the recipient. It makes no KMS call.
@@ -52,11 +53,14 @@ func (c *AgeRecipient) Run(std *cli.Streams) error {
 	if err != nil {
 		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
 	}
-	return std.Printf("%s\n", recipient)
+	return c.PrintValue(std, "recipient", recipient)
 }
 
 // AgeIdentity is "kmsd age identity".
-type AgeIdentity struct{ Restrictions }
+type AgeIdentity struct {
+	Restrictions
+	cli.Format
+}
 
 // Run prints the identity. It makes no KMS call.
 func (c *AgeIdentity) Run(std *cli.Streams) error {
@@ -64,7 +68,7 @@ func (c *AgeIdentity) Run(std *cli.Streams) error {
 	if err != nil {
 		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
 	}
-	return std.Printf("%s\n", identity)
+	return c.PrintValue(std, "identity", identity)
 }
 
 // AgePlugin is "kmsd age plugin".

@@ -37,6 +37,7 @@ type DiskChange struct {
 	DiskPassphrase
 	DiskCrypttab
 	Connection
+	cli.Format
 }
 
 // DiskEnroll is "kmsd disk enroll".
@@ -61,6 +62,9 @@ func (c *DiskEnroll) Run(ctx context.Context, std *cli.Streams) error {
 	arn, err := luks.KeyFile{Path: c.Device, Name: c.Name, KMS: client}.Create(ctx, c.Key)
 	if err != nil {
 		return err
+	}
+	if c.JSON {
+		return std.JSON(map[string]string{"file": jsonPath(c.Device), "keyArn": arn})
 	}
 	return std.Printf("Created %s under %s.\nIt is the only copy of the key: back it up.\n", c.Device, arn)
 }
@@ -103,6 +107,9 @@ func (c *DiskChange) change(ctx context.Context, std *cli.Streams, operation fun
 	if err != nil {
 		return err
 	}
+	if c.JSON {
+		return std.JSON(map[string]any{"uuid": result.UUID, "slot": result.Slot, "keyArn": result.KeyARN, "existing": result.Existing, "boot": tested})
+	}
 	state := "is enrolled"
 	if result.Existing {
 		state = "was already enrolled"
@@ -114,10 +121,14 @@ func (c *DiskChange) change(ctx context.Context, std *cli.Streams, operation fun
 type DiskRemove struct {
 	DiskDevice
 	DiskPassphrase
+	cli.Confirmation
 }
 
 // Run removes the enrollment.
 func (c *DiskRemove) Run(ctx context.Context, std *cli.Streams) error {
+	if err := c.AskOnTerminal(std, "KMS will no longer unlock "+c.Device+". It will need its passphrase, also at boot."); err != nil {
+		return err
+	}
 	volume, err := c.openVolume(std, c.path(), nil)
 	if err != nil {
 		return err

@@ -63,12 +63,17 @@ func (c *Inspect) Run(ctx context.Context, std *cli.Streams) error {
 	})
 }
 
-func describeHeader(path string, h *envelope.Header) InspectResult {
-	if !utf8.ValidString(path) { // JSON cannot hold these bytes
-		path = safetext.Line(path)
+// jsonPath escapes a path with bytes that JSON cannot hold.
+func jsonPath(path string) string {
+	if !utf8.ValidString(path) {
+		return safetext.Line(path)
 	}
+	return path
+}
+
+func describeHeader(path string, h *envelope.Header) InspectResult {
 	file := InspectResult{
-		File: path, Suite: h.Suite.String(), Signed: h.Suite.IsSigned(),
+		File: jsonPath(path), Suite: h.Suite.String(), Signed: h.Suite.IsSigned(),
 		MessageID: hex.EncodeToString(h.MessageID), FrameLength: h.FrameLength, Context: h.Context,
 	}
 	for _, key := range h.Keys {

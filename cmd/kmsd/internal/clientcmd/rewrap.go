@@ -36,9 +36,19 @@ type Rewrap struct {
 	KeepOtherKeys   bool           `help:"Replace only the keys that --from-key or --from-account select. The file's other KMS keys need kms:Encrypt."`
 	DropForeignKeys bool           `help:"Also rewrap files with a key of another provider, such as an offline key. That key is lost."`
 	DryRun          bool           `help:"Show each file's keys before and after, and change nothing. KMS is called."`
+	JSON            bool           `help:"Print a JSON object for each file."`
 	Format1
 	Progress
 	Connection
+}
+
+// rewrapResult is what --json prints for a file.
+type rewrapResult struct {
+	File           string   `json:"file"`
+	From           []string `json:"from"`
+	To             []string `json:"to"`
+	Replaced       bool     `json:"replaced"`
+	LosesSignature bool     `json:"losesSignature"`
 }
 
 func (c *Rewrap) policy() envelope.Policy {
@@ -128,6 +138,12 @@ func (c *Rewrap) replace(ctx context.Context, std *cli.Streams, target *rewrapTa
 	if err != nil {
 		return err
 	}
+	if c.JSON {
+		return std.JSON(rewrapResult{
+			File: jsonPath(in.opened.Name()), From: keyNames(message.Keys), To: keyNames(encrypter.Keys),
+			Replaced: !c.DryRun, LosesSignature: message.Suite.IsSigned(),
+		})
+	}
 	note := ""
 	if message.Suite.IsSigned() {
 		note = " (no longer signed)"
@@ -158,6 +174,10 @@ func (c *Rewrap) confirmRewrapped(ctx context.Context, std *cli.Streams, target 
 	}
 	if err != nil {
 		return fmt.Errorf("it names the new keys, but could not be verified: %w", err)
+	}
+	if c.JSON {
+		keys := keyNames(message.Keys)
+		return std.JSON(rewrapResult{File: jsonPath(in.opened.Name()), From: keys, To: keys})
 	}
 	return std.Printf("%s: already rewrapped\n", in.name)
 }

@@ -148,3 +148,13 @@ func TestKeyListsAreRefused(t *testing.T) {
 	f.fail("repeat the flag", "", "rewrap", "--key", "alias/a", "--from-key", fakekms.ARN("a")+","+fakekms.ARN("b"), "file")
 	f.fail("one recipient for each", "", "age", "recipient", "--key", "alias/a,alias/b")
 }
+
+func TestRewrapPrintsJSON(t *testing.T) {
+	f := newFileFixture(t)
+	path := f.write("file", f.encrypt("hello"))
+	const format = "{\n  \"file\": %q,\n  \"from\": [\n    %q\n  ],\n  \"to\": [\n    %q\n  ],\n  \"replaced\": %t,\n  \"losesSignature\": false\n}\n"
+	for _, from := range []string{"app", "new"} {
+		got := f.run("", "rewrap", "--json", "--from-key", fakekms.ARN("app"), "--key", "alias/new", path)
+		f.want(got, fmt.Sprintf(format, path, fakekms.ARN(from), fakekms.ARN("new"), from == "app"))
+	}
+}

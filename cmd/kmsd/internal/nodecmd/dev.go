@@ -32,6 +32,7 @@ type Dev struct {
 	Demo     bool   `help:"Add sample users, roles, keys and calls, so that the console has something to show. Samples that exist are left unchanged."`
 	Seed     string `placeholder:"FILE" help:"Create the users, roles, keys, aliases, secrets and parameters of this YAML file, with the same IDs and key material in every run. Those that exist are left unchanged."`
 	EnvFile  string `placeholder:"FILE" help:"Write the printed environment variables to this file when the cluster is ready."`
+	JSON     bool   `help:"Print the environment variables as a JSON object."`
 	LogLevel string `default:"error" enum:"debug,info,warn,error" help:"Minimum log level: debug, info, warn or error. info also shows the nodes' metrics addresses."`
 
 	Expose          bool   `help:"Allow --listen and --kmip-listen to name an address other than loopback, as is needed in a container. The API is plain HTTP."`
@@ -207,6 +208,14 @@ func (d *Dev) Announce(ctx context.Context, c *node.DevCluster, std *cli.Streams
 		if err := writeEnvFile(d.EnvFile, env); err != nil {
 			return fmt.Errorf("writing the environment file: %w", err)
 		}
+	}
+	if d.JSON {
+		values := map[string]string{}
+		for _, variable := range d.variables(c) {
+			name, value, _ := strings.Cut(variable, "=")
+			values[name] = value
+		}
+		return std.JSON(values)
 	}
 	_, err := fmt.Fprint(std.Out, env)
 	return err

@@ -13,6 +13,7 @@ import (
 
 type kubernetesIdentity struct {
 	File string `arg:"" help:"The file to create. Store it offline: anyone who has it and a backup can read every key."`
+	cli.Format
 }
 
 // Run writes a new identity in the format of age-keygen.
@@ -28,11 +29,12 @@ func (c *kubernetesIdentity) Run(std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	return std.Printf("%s\n", identity.Recipient().String())
+	return c.PrintValue(std, "recoveryRecipient", identity.Recipient().String())
 }
 
 type kubernetesCredential struct {
 	RecoveryIdentity string `required:"" placeholder:"FILE" help:"The file that kmsd kubernetes identity created."`
+	cli.Format
 }
 
 // Run prints the credential.
@@ -46,6 +48,17 @@ func (c *kubernetesCredential) Run(std *cli.Streams) error {
 	if err != nil {
 		return fmt.Errorf("decrypting the key root-credential of the cluster's ConfigMap, from standard input: %w", err)
 	}
+	if c.JSON {
+		return printCredentialJSON(std, string(text))
+	}
 	_, err = std.Out.Write(text)
 	return err
+}
+
+func printCredentialJSON(std *cli.Streams, text string) error {
+	var account, id, secret string
+	if _, err := fmt.Sscanf(text, pod.CredentialFormat, &account, &id, &secret); err != nil {
+		return errors.New("the input is not a root credential")
+	}
+	return std.JSON(map[string]string{"accountId": account, "accessKeyId": id, "secretAccessKey": secret})
 }
