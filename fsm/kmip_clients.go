@@ -37,7 +37,7 @@ type KMIPClient struct {
 	Key string `cbor:"5,keyasint"`
 	// RoleID is the role's unique ID, so that a later role of the same name inherits nothing.
 	RoleID  string `cbor:"6,keyasint"`
-	Product string `cbor:"7,keyasint,omitempty"` // only a label
+	Product string `cbor:"7,keyasint,omitempty"` // a label, which also selects the order of Locate
 	Created int64  `cbor:"8,keyasint"`           // milliseconds since 1970
 	// Certificates are in the order in which their keys were added.
 	Certificates []KMIPCertificate `cbor:"9,keyasint"`

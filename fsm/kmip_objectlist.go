@@ -72,6 +72,23 @@ func (v *View) KMIPObjects(account string, s KMIPSelection, after string) iter.S
 	return v.root.kmipObjects(account, s, after)
 }
 
+// KMIPObjectsBackward is like KMIPObjects, but starts at the last object.
+func (v *View) KMIPObjectsBackward(account string, s KMIPSelection) iter.Seq2[string, *KMIPObject] {
+	_, mod := v.root.owned(kmipObjectsInOrder, account)
+	v.raiseMaxIndex(max(mod, v.root.restored))
+	index, prefix := s.index()
+	o, _ := v.root.owned(index, account)
+	return func(yield func(string, *KMIPObject) bool) {
+		if o == nil {
+			return
+		}
+		o.tree.Descend(prefix+"\xff", func(key string, rec record) bool { // no group, Region or time starts with that byte
+			position, selected := strings.CutPrefix(key, prefix)
+			return selected && yield(position, rec.(*KMIPObject))
+		})
+	}
+}
+
 // HasKMIPObjects reports whether a group has objects that are not destroyed.
 func (v *View) HasKMIPObjects(account, region, group string) bool {
 	for range v.KMIPObjects(account, KMIPSelection{Group: group, Region: region}, "") {

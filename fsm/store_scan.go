@@ -4,7 +4,7 @@ import "iter"
 
 // Scannable lists the records that Scan can read.
 type Scannable interface {
-	*Key | *Grant | *Identity | *ManagedPolicy | *KeyStore | *OpenIDProvider
+	*Key | *Grant | *Identity | *ManagedPolicy | *KeyStore | *OpenIDProvider | *KMIPClient
 }
 
 // Scan yields the records of one type, of all accounts and Regions, with their IDs. It starts at
@@ -41,6 +41,8 @@ func tableOf[R Scannable]() uint8 {
 	switch any(R(nil)).(type) {
 	case *Key:
 		return tableKeys
+	case *KMIPClient:
+		return tableKMIPClients
 	case *Grant:
 		return tableGrants
 	case *Identity:

@@ -15,20 +15,26 @@ type memory struct {
 	refused           atomic.Uint64
 
 	mu      sync.Mutex
-	senders map[netip.Prefix]*share // guarded by mu
+	senders map[sender]*share // guarded by mu
 }
 
-// share accounts for the memory used by the requests from one address.
+// A sender is a network or, for Server.Reserve, an account.
+type sender struct {
+	network netip.Prefix
+	account string
+}
+
+// share accounts for the memory used by the requests from one sender.
 type share struct {
 	all   *memory
-	addr  netip.Prefix
+	from  sender
 	users int // guarded by all.mu; the number of connections
 	held  atomic.Int64
 }
 
 // newMemory bounds the sum to limit bytes and one address to percent of it.
 func newMemory(limit int64, percent int) *memory {
-	return &memory{limit: limit, shareLimit: limit / 100 * int64(percent), senders: map[netip.Prefix]*share{}}
+	return &memory{limit: limit, shareLimit: limit / 100 * int64(percent), senders: map[sender]*share{}}
 }
 
 func (m *memory) take(n int64) bool {
@@ -50,12 +56,16 @@ func (m *memory) shareOf(addr string) *share {
 	ip := peer.Addr().Unmap().WithZone("")
 	bits := min(ip.BitLen(), 64)
 	network, _ := ip.Prefix(bits) // cannot fail: bits is within the address's length
+	return m.join(sender{network: network})
+}
+
+func (m *memory) join(from sender) *share {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	s := m.senders[network]
+	s := m.senders[from]
 	if s == nil {
-		s = &share{all: m, addr: network}
-		m.senders[network] = s
+		s = &share{all: m, from: from}
+		m.senders[from] = s
 	}
 	s.users++
 	return s
@@ -66,7 +76,7 @@ func (m *memory) leave(s *share) {
 	defer m.mu.Unlock()
 	s.users--
 	if s.users == 0 {
-		delete(m.senders, s.addr)
+		delete(m.senders, s.from)
 	}
 }
 
@@ -88,4 +98,27 @@ func (s *share) take(n int64) bool {
 func (s *share) add(n int64) {
 	s.held.Add(n)
 	s.all.held.Add(n)
+}
+
+// Reserve charges a message of another listener to Config.MaxMemory, by the rule for responses. An account
+// has the same share as an address. If ok is true, the caller must call release once.
+func (s *Server) Reserve(account string, size int64) (release func(), ok bool) {
+	if size <= connectionAllowance {
+		return func() {}, true
+	}
+	m := s.connections.memory
+	own := m.join(sender{account: account})
+	switch {
+	case size <= ordinaryResponse:
+		own.add(size)
+	case own.take(ordinaryResponse):
+		own.add(size - ordinaryResponse)
+	default:
+		m.leave(own)
+		return nil, false
+	}
+	return func() {
+		own.add(-size)
+		m.leave(own)
+	}, true
 }

@@ -14,11 +14,13 @@ func (r *Request) AuthorizePass(role *fsm.Identity, service string) error {
 		}
 		return nil
 	}
-	return r.service.authorizeOn(r, "iam:PassRole", r.IdentityResource(role), own)
+	res := r.IdentityResource(role)
+	res.region = r.Resource.region
+	return r.service.authorizeOn(r, "iam:PassRole", res, own)
 }
 
 // AuthorizeAlso checks an additional action on a resource of the caller's account that the call's
 // parameters refer to. It returns AccessDeniedException if the action is not allowed.
 func (r *Request) AuthorizeAlso(action, arn string, tags []fsm.Tag) error {
-	return r.service.authorizeOn(r, action, Resource{ARN: arn, Tags: tags}, noConditions)
+	return r.service.authorizeOn(r, action, Resource{ARN: arn, Tags: tags, region: r.Resource.region}, noConditions)
 }

@@ -234,9 +234,10 @@ func (n *kmipNode) wantProductSettings() {
 		"ceph-rgw": "rgw crypt kmip addr = kms.example.com:5696\n", "ceph-csi": `"KMIP_ENDPOINT": "kms.example.com:5696"`,
 		"pg_tde": "kmip_host      => 'kms.example.com',\n", "percona-mysql": `"server_port": "5696"`, "percona-mongodb": "    port: 5696\n",
 		"mongodb-driver": `{"kmip": {"endpoint": "kms.example.com:5696"}}`, "pykmip": "\nhost=kms.example.com\nport=5696\n",
-		"vsphere": "vCenter", "truenas": "TrueNAS", "synology": "DSM", "veeam": "Veeam", "other": "kms.example.com:5696\n",
+		"scylladb": `hosts: "kms.example.com:5696"`,
+		"vsphere":  "vCenter", "truenas": "TrueNAS", "synology": "DSM", "veeam": "Veeam", "other": "kms.example.com:5696\n",
 	} {
-		dir, got := n.createClient(product, "--product", product, "--server=kms.example.com")
+		dir, got := n.createClient(product, "--product", product, "--server=kms.example.com:5696")
 		files := regexp.MustCompile(regexp.QuoteMeta(dir)+`/[\w.-]+`).FindAllString(got.out, -1)
 		isJSON := product == "percona-mysql" || product == "mongodb-driver"
 		if !strings.Contains(got.out, want) || len(files) < 2 || regexp.MustCompile(`\{[A-Z]`).MatchString(got.out) || isJSON && !json.Valid([]byte(got.out)) {

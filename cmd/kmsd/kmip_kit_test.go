@@ -72,7 +72,9 @@ func (n *kmipNode) createClient(name string, args ...string) (dir string, printe
 type kmipConn struct{ stream ttlv.Stream }
 
 // connect uses nothing but the files in a client's directory.
-func (n *kmipNode) connect(dir string) *kmipConn {
+func (n *kmipNode) connect(dir string) *kmipConn { return n.connectTo("localhost", dir) }
+
+func (n *kmipNode) connectTo(host, dir string) *kmipConn {
 	n.t.Helper()
 	both, roots := filepath.Join(dir, "client.pem"), x509.NewCertPool()
 	pair, err := tls.LoadX509KeyPair(both, both)
@@ -85,7 +87,7 @@ func (n *kmipNode) connect(dir string) *kmipConn {
 		n.t.Fatal(err)
 	}
 	n.t.Cleanup(func() { raw.Close() })
-	return &kmipConn{ttlv.NewStream(tls.Client(raw, &tls.Config{ServerName: "localhost", RootCAs: roots, Certificates: []tls.Certificate{pair}}), -1)}
+	return &kmipConn{ttlv.NewStream(tls.Client(raw, &tls.Config{ServerName: host, RootCAs: roots, Certificates: []tls.Certificate{pair}}), -1)}
 }
 
 func (n *kmipNode) readFile(path ...string) []byte {

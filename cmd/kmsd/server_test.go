@@ -162,13 +162,13 @@ func TestServerDrains(t *testing.T) {
 
 // writeServerCertificate writes a server certificate issued by a new CA, and returns the files of the CA, the
 // certificate and its key.
-func writeServerCertificate(t *testing.T, dir string) (caFile, certFile, keyFile string) {
+func writeServerCertificate(t *testing.T, dir string, moreNames ...string) (caFile, certFile, keyFile string) {
 	t.Helper()
 	ca, err := apitls.NewAuthority("00000000-0000-4000-8000-000000000000", time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
-	pair, err := ca.Issue(apitls.Hosts{Names: []string{"localhost"}, IPs: []netip.Addr{netip.MustParseAddr("127.0.0.1")}}, time.Now())
+	pair, err := ca.Issue(apitls.Hosts{Names: append([]string{"localhost"}, moreNames...), IPs: []netip.Addr{netip.MustParseAddr("127.0.0.1")}}, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}

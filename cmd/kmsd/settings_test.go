@@ -91,6 +91,7 @@ xks:
 kmip:
   listen: ""
   connections: 1000
+  name: []
   cert: ""
   key: ""
 console:
@@ -157,7 +158,7 @@ func TestConfigCheckPrintsWhatIsInEffect(t *testing.T) {
 		`"cluster": {"listen": "192.0.2.1:9500", "advertise": "192.0.2.1:9500", "peers": [], "hold-version": false}, ` +
 		`"api": {"listen": [":9400"], "advertise": "192.0.2.1:9400", "name": [], "proxy-protocol": [], "connections": 0, "memory": 0, "address-share": 50, "fast-path": true}, ` +
 		`"tls": {"cert": "", "key": ""}, "xks": {"listen": "", "cert": "", "key": "", "client-roots": "", "client-name": []}, ` +
-		`"kmip": {"listen": "", "connections": 1000, "cert": "", "key": ""}, ` +
+		`"kmip": {"listen": "", "connections": 1000, "name": [], "cert": "", "key": ""}, ` +
 		`"console": {"enabled": true, "issuer": "", "client": "", "roles": [], "scopes": ["openid", "email", "profile"], "origins": []}, ` +
 		`"metrics": {"listen": "127.0.0.1:9600"}, ` +
 		`"audit": {"dir": "/nonexistent/kmsd/audit", "durability": "second", "keep": [], "syslog": "", "syslog-roots": "", "syslog-cert": "", "syslog-key": "", ` +
@@ -204,7 +205,7 @@ func TestEverySettingIsInAllThreePlaces(t *testing.T) {
 		"api.name": "other.example", "api.proxy-protocol": "192.0.2.0/24", "api.connections": "123", "api.memory": "456", "api.address-share": "78",
 		"api.fast-path": "false", "cluster.hold-version": "true", "tls.cert": certFile, "tls.key": keyFile,
 		"xks.listen": "192.0.2.2:6", "xks.cert": certFile, "xks.key": keyFile, "xks.client-roots": caFile, "xks.client-name": "cks.kms.eu-west-1.amazonaws.com",
-		"kmip.listen": "192.0.2.2:7", "kmip.connections": "12", "kmip.cert": certFile, "kmip.key": keyFile,
+		"kmip.listen": "192.0.2.2:7", "kmip.connections": "12", "kmip.name": "kmip.example", "kmip.cert": certFile, "kmip.key": keyFile,
 		"metrics.listen": "192.0.2.2:5", "audit.dir": "/nonexistent/audit", "audit.durability": "sync", "audit.keep": "400d",
 		"audit.syslog": syslog, "audit.syslog-roots": caFile, "audit.syslog-cert": certFile, "audit.syslog-key": keyFile, "audit.bucket": "s3://" + store.Name + "/trail",
 		"audit.digest-key": "arn:aws:kms:us-east-1:123456789012:alias/digests", "audit.stdout": "true", "audit.await": "stdout", "audit.await-limit": "1s", "audit.unsent": "refuse",

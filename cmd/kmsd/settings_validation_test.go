@@ -79,6 +79,7 @@ var validationCases = []struct{ args, want string }{
 	{"--kmip-listen=5696", `--kmip-listen: "5696" is not HOST:PORT`},
 	{"--kmip-listen=:5696 --kmip-connections=0", "--kmip-connections must be at least 1"},
 	{"--kmip-listen=:5696 --kmip-key=k", "--kmip-cert and --kmip-key must be set together"},
+	{"--kmip-name=a/b", `--kmip-name: "a/b" is neither a DNS name nor an IP address`},
 	{"--kmip-cert=c --kmip-key=k", "--kmip-cert requires --kmip-listen"},
 	{"--xks-listen=443", `--xks-listen: "443" is not HOST:PORT`},
 	{"--xks-listen=:443 --xks-cert=c", "--xks-cert and --xks-key must be set together"},

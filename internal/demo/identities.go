@@ -64,6 +64,9 @@ func (f *filler) addIdentity(ctx context.Context, i identity) error {
 		trust := statement{Effect: "Allow", Action: []string{"sts:AssumeRole"}}
 		create["AssumeRolePolicyDocument"] = policy(trust.to(f.arn("root")))
 	}
+	if i.name == kmipClient {
+		create["AssumeRolePolicyDocument"] = kmipTrust
+	}
 	err := call("Create"+i.kind, create)
 	if err == nil && i.inline != "" {
 		err = call("Put"+i.kind+"Policy", object{"PolicyName": i.name, "PolicyDocument": i.inline})

@@ -12,6 +12,8 @@ import (
 // kmipClient names the sample KMIP client, its role and its group.
 const kmipClient = "storage-gateway"
 
+const kmipTrust = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"Service":"kmip.amazonaws.com"},"Action":"sts:AssumeRole"}]}`
+
 // addKMIP adds a client and its objects, but only along with their key and role.
 func (f *filler) addKMIP(ctx context.Context) error {
 	if f.found {

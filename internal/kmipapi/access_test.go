@@ -106,8 +106,9 @@ func TestTheKMSKeyGuardsEveryValue(t *testing.T) {
 	t.Parallel()
 	k := start(t)
 	c := k.client("db")
-	id := c.create(active)
-	uses := []kmip.OperationPayload{get(id), encryptBlock(id), decryptBlock(id), createAES(), registerSecret([]byte("x"))}
+	id := c.create(active, name("key"))
+	byName := &payloads.LocateRequestPayload{Attribute: []kmip.Attribute{name("key")}}
+	uses := []kmip.OperationPayload{byName, get(id), encryptBlock(id), decryptBlock(id), createAES(), registerSecret([]byte("x"))}
 	all := func(c *client, reason kmip.ResultReason) {
 		t.Helper()
 		for _, request := range uses {
@@ -119,6 +120,8 @@ func TestTheKMSKeyGuardsEveryValue(t *testing.T) {
 	k.Must(t, "DisableKey", testkit.JSON{"KeyId": k.key})
 	all(c, kmip.ResultReasonPermissionDenied)
 	k.same("the state", c.value(id, kmip.AttributeNameState), kmip.StateActive)
+	k.same("the first listed object", c.locate()[0], id)
+	k.same("a missing name", c.locate(name("none")), []string(nil))
 	k.Must(t, "EnableKey", testkit.JSON{"KeyId": k.key})
 	all(c, success)
 	k.Must(t, "ScheduleKeyDeletion", testkit.JSON{"KeyId": k.key})
@@ -206,8 +209,23 @@ func TestNoKeyWithoutARecordOrAStableState(t *testing.T) {
 	k.Trail.Fault, k.ReadBarrier = nil, func(uint64) error { return kms.ErrUnavailable }
 	c.want(kmip.ResultReasonGeneralFailure, get(id))
 	k.ReadBarrier, k.Down = nil, kms.ErrUnavailable
-	_, keep := c.exchange(ttlv.MarshalTTLV(c.message(get(id))))
-	k.same("a node without fresh state keeps the connection", keep, false)
+	c.want(kmip.ResultReasonGeneralFailure, get(id))
+}
+
+func TestOnlyALastingOutageEndsConnections(t *testing.T) {
+	t.Parallel()
+	c := start(t).client("db")
+	id := c.create()
+	for _, request := range []kmip.OperationPayload{get(id), createAES(), handmade(kmip.OperationPoll)} {
+		c.Down = kms.ErrUnavailable
+		for _, want := range []bool{true, true, false} {
+			_, keep := c.exchange(ttlv.MarshalTTLV(c.message(request)))
+			c.same("the connection stays open", keep, want)
+			c.Advance(30 * time.Second)
+		}
+		c.Down = nil
+		c.get(get(id))
+	}
 }
 
 func TestQuotas(t *testing.T) {

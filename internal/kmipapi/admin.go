@@ -68,7 +68,7 @@ func onClientsNewObject(r *service.Request, in *admin.CreateKMIPObjectRequest) s
 	if ok {
 		group = groupOf(client)
 	}
-	return service.Resource{ARN: group.ObjectARN(newID(r, 0)), Missing: true}
+	return r.LocatedIn(group.Region, service.Resource{ARN: group.ObjectARN(newID(r, 0)), Missing: true})
 }
 
 func adminCreate(ctx context.Context, r *service.Request, in *admin.CreateKMIPObjectRequest) (fsm.Args, *admin.CreateKMIPObjectResponse, error) {
@@ -108,7 +108,13 @@ func adminList(_ context.Context, r *service.Request, in *admin.ListKMIPObjectsR
 	}
 	out := &admin.ListKMIPObjectsResponse{Objects: []admin.KMIPObject{}}
 	var budget service.Budget
+	allowedIn := r.RegionFilter()
 	for position, record := range r.View.KMIPObjects(r.Principal.Account, selection, after) {
+		if allowed, err := allowedIn(record.Group.Region); err != nil {
+			return nil, err
+		} else if !allowed {
+			continue
+		}
 		listed := objectAt(r, record).listed()
 		if len(out.Objects) == pageSize || !budget.Take(listed) {
 			out.NextMarker = *listing.Token(after)

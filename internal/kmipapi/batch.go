@@ -19,8 +19,8 @@ type batch struct {
 	version version
 	// placeholder is the ID Placeholder (§4) as an item Unique Identifier, or nil.
 	placeholder item
-	// ended is set if the connection must be closed.
-	ended bool
+	// unknown is set if the peer is not a client, and unavailable if this node cannot serve it. Both end the batch.
+	unknown, unavailable bool
 	// authenticated is set once an item has found the peer's client.
 	authenticated bool
 	// paused is how long the items have waited after they were throttled.
@@ -37,7 +37,7 @@ func (b *batch) run(ctx context.Context, request item, room int) (result item, o
 	payload, err := b.perform(ctx, code, request)
 	if err != nil {
 		e, _ := kms.AsError(err)
-		b.ended = e.Code == kms.CodeUnrecognizedClient || e.Code == kms.CodeServiceUnavailable
+		b.unknown, b.unavailable = e.Code == kms.CodeUnrecognizedClient, e.Code == kms.CodeServiceUnavailable
 		return failedItem(code, id, e), false
 	}
 	defer clear(payload)

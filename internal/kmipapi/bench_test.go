@@ -34,8 +34,8 @@ func BenchmarkLocateByName(b *testing.B) {
 	for _, n := range []int{100, 100_000} {
 		b.Run(fmt.Sprint(n, "_objects"), func(b *testing.B) {
 			c := start(b).client("db")
-			c.fill("db", n)
-			c.repeat(b, &payloads.LocateRequestPayload{Attribute: []kmip.Attribute{name(fmt.Sprint("key-", n-1))}}, copyID(n-1))
+			id := c.fill("db", n)
+			c.repeat(b, &payloads.LocateRequestPayload{Attribute: []kmip.Attribute{name("key-model")}}, id)
 		})
 	}
 }

@@ -3,6 +3,7 @@ package kmipapi
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/ovh/kmip-go"
@@ -23,14 +24,23 @@ type Handler struct {
 	service *service.Service
 	now     func() time.Time
 	sleep   func(context.Context, time.Duration)
+	// outage is when the first of the consecutive unavailable answers was given, or nil.
+	outage atomic.Pointer[time.Time]
 }
 
+// outageGrace is how long an unavailable node keeps its connections. Some clients never reconnect, but
+// the others must eventually reach another node.
+const outageGrace = time.Minute
+
 // NewHandler returns a handler for a service that has the operations of Rows.
-func NewHandler(s *service.Service, now func() time.Time) *Handler { return &Handler{s, now, sleep} }
+func NewHandler(s *service.Service, now func() time.Time) *Handler {
+	return &Handler{service: s, now: now, sleep: sleep}
+}
 
 // Handle returns the response to one TTLV message, whose size the caller has limited. If keep is false,
 // the caller must close the connection after sending the response: the message was malformed, the peer is
-// not a client, or this node cannot serve it. Both slices may contain keys, and belong to the caller.
+// not a client, or this node has been unavailable for outageGrace. Both slices may contain keys,
+// and belong to the caller.
 func (h *Handler) Handle(ctx context.Context, peer Peer, request []byte) (response []byte, keep bool) {
 	m, ok := splitMessage(request)
 	if !ok {
@@ -38,7 +48,7 @@ func (h *Handler) Handle(ctx context.Context, peer Peer, request []byte) (respon
 	}
 	v, err := m.check()
 	if err != nil {
-		return h.refuse(v, err), h.isClient(ctx, peer)
+		return h.refuse(v, err), h.keepsUnchecked(ctx, peer)
 	}
 	b := batch{service: h.service, peer: peer, version: v, sleep: h.sleep}
 	room := m.responseLimit() - headerSize - responseHeaderSize
@@ -47,7 +57,7 @@ func (h *Handler) Handle(ctx context.Context, peer Peer, request []byte) (respon
 		result, ok := b.run(ctx, i, room)
 		results = append(results, result)
 		room -= len(result)
-		if b.ended || !ok && m.onError != kmip.BatchErrorContinuationOptionContinue {
+		if b.unknown || b.unavailable || !ok && m.onError != kmip.BatchErrorContinuationOptionContinue {
 			break
 		}
 	}
@@ -56,14 +66,38 @@ func (h *Handler) Handle(ctx context.Context, peer Peer, request []byte) (respon
 	for _, result := range results {
 		clear(result)
 	}
-	return response, !b.ended && (b.authenticated || h.isClient(ctx, peer))
+	return response, h.keeps(ctx, &b)
 }
 
-// isClient authenticates the peer for a message that never reached the pipeline.
-func (h *Handler) isClient(ctx context.Context, peer Peer) bool {
+// keeps reports whether the connection stays open after a batch.
+func (h *Handler) keeps(ctx context.Context, b *batch) bool {
+	switch {
+	case b.unknown:
+		return false
+	case b.unavailable:
+		return h.noteOutage()
+	case !b.authenticated:
+		return h.keepsUnchecked(ctx, b.peer)
+	}
+	if h.outage.Load() != nil {
+		h.outage.Store(nil)
+	}
+	return true
+}
+
+// noteOutage reports whether the outage is still within outageGrace.
+func (h *Handler) noteOutage() bool {
+	now := h.now()
+	h.outage.CompareAndSwap(nil, &now)
+	began := h.outage.Load()
+	return began == nil || now.Sub(*began) < outageGrace
+}
+
+// keepsUnchecked authenticates the peer for a message that never reached the pipeline.
+func (h *Handler) keepsUnchecked(ctx context.Context, peer Peer) bool {
 	session, err := h.service.Open(ctx)
 	if err != nil {
-		return false
+		return h.noteOutage()
 	}
 	_, _, ok := session.KMIPCaller(peer.Fingerprint)
 	return ok
@@ -72,7 +106,16 @@ func (h *Handler) isClient(ctx context.Context, peer Peer) bool {
 // TooLarge returns the response to a message that exceeds the listener's limit.
 func (h *Handler) TooLarge() []byte { return h.refuse(0, invalidMessage("The message is too large.")) }
 
-// refuse returns the response to a request of which nothing was run (§11.1).
+// NoMemory replaces a response for which the node has no memory. request is nil if it was not read.
+func (h *Handler) NoMemory(request []byte) []byte {
+	var v version
+	if m, ok := splitMessage(request); ok {
+		v, _ = versionOf(m.protocol)
+	}
+	return h.refuse(v, failure(kmip.ResultReasonGeneralFailure, "The node has no memory for a message of this size now. Changes may have been made."))
+}
+
+// refuse returns the response to a request that fails as a whole (§11.1).
 func (h *Handler) refuse(v version, err *kms.Error) []byte {
 	return structure(kmip.TagResponseMessage, h.header(v, 1), failedItem(nil, nil, err))
 }

@@ -125,3 +125,13 @@ func TestResentWrites(t *testing.T) {
 	c.same("objects", slices.Sorted(slices.Values(c.locate())),
 		slices.Sorted(slices.Values([]string{id, pair.PrivateKeyUniqueIdentifier, pair.PublicKeyUniqueIdentifier})))
 }
+
+func TestNoMemory(t *testing.T) {
+	t.Parallel()
+	c := start(t).client("db")
+	for version, request := range map[kmip.ProtocolVersion][]byte{kmip.V1_0: nil, kmip.V1_4: ttlv.MarshalTTLV(c.message(get("")))} {
+		var response kmip.ResponseMessage
+		c.same("the error", ttlv.UnmarshalTTLV(c.handler.NoMemory(request), &response), nil)
+		c.same("the response", []any{response.Header.ProtocolVersion, response.BatchItem[0].ResultReason}, []any{version, kmip.ResultReasonGeneralFailure})
+	}
+}

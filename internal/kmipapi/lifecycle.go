@@ -62,8 +62,6 @@ func revoke(_ context.Context, r *service.Request, in *request[payloads.RevokeRe
 	o, reason := objectOf(r), in.payload.RevocationReason
 	var err error
 	switch code := reason.RevocationReasonCode; {
-	case !o.hasLifecycle():
-		err = errNoLifecycle
 	case code == 0 || code > kmip.RevocationReasonCodePrivilegeWithdrawn || len(reason.RevocationMessage) > maxTextSize:
 		err = invalidField("The Revocation Reason needs a known code, and at most " + strconv.Itoa(maxTextSize) + " bytes of message.")
 	case code == kmip.RevocationReasonCodeKeyCompromise || code == kmip.RevocationReasonCodeCACompromise:
@@ -95,9 +93,13 @@ func (o *object) compromise(reason kmip.RevocationReason, occurred *time.Time) {
 }
 
 // deactivate leaves an object unchanged that is already revoked, so that a client can start over
-// after a failure between Revoke and Destroy.
+// after a failure between Revoke and Destroy. An Opaque Object needs no activation first (§4.20).
 func (o *object) deactivate(reason kmip.RevocationReason) error {
-	switch o.state() {
+	state := o.state()
+	if state == kmip.StatePreActive && !o.hasLifecycle() {
+		state = kmip.StateActive
+	}
+	switch state {
 	case kmip.StateActive:
 		o.enter(kmip.StateDeactivated, kmip.AttributeNameDeactivationDate)
 		o.put(kmip.AttributeNameRevocationReason, 0, reason)

@@ -215,3 +215,22 @@ func TestPyKMIPGetsNoAttributeThatItCannotDecode(t *testing.T) {
 	c.same("unasked", slices.ContainsFunc(c.attributes(id), unreadable), false)
 	c.same("by name", c.value(id, kmip.AttributeNameOriginalCreationDate), c.value(id, kmip.AttributeNameInitialDate))
 }
+
+// KMIP 1.4, section 4.20.
+func TestOpaqueObjectsCanBeRevoked(t *testing.T) {
+	t.Parallel()
+	c := start(t).client("db")
+	for code, date := range map[kmip.RevocationReasonCode]kmip.AttributeName{
+		kmip.RevocationReasonCodeSuperseded:    kmip.AttributeNameDeactivationDate,
+		kmip.RevocationReasonCodeKeyCompromise: kmip.AttributeNameCompromiseDate,
+	} {
+		id := c.register(registerObject(&kmip.OpaqueObject{OpaqueDataType: 1, OpaqueDataValue: []byte("x")}))
+		c.want(kmip.ResultReasonIllegalOperation, activate(id))
+		c.want(success, revoke(id, code))
+		c.want(success, revoke(id, code))
+		c.same("the date and the reason", len(c.attributes(id, date, kmip.AttributeNameRevocationReason)), 2)
+		c.same("the state", c.value(id, kmip.AttributeNameState), nil)
+		c.get(get(id))
+		c.want(success, destroy(id))
+	}
+}

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"slices"
 
 	"github.com/ovh/kmip-go"
 	"github.com/ovh/kmip-go/payloads"
 
+	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
 	"github.com/kmsd/kmsd/kms"
@@ -25,18 +27,22 @@ const (
 	authorizationSteps = 30
 	// policyStepsPerStep converts the steps of iam.Effort.
 	policyStepsPerStep = 8
+	// newestFirstProduct encrypts with the first key that it locates. Other clients get the oldest object
+	// first, so that a new one does not shift their pages.
+	newestFirstProduct = "scylladb"
 )
 
 var errTooMuchWork = failure(kmip.ResultReasonGeneralFailure, "The search is too expensive. Locate the object by its Name.")
 
-// A search finds the objects of the caller's group that match a request, oldest first.
+// A search finds the objects of the caller's group that match a request.
 type search struct {
 	r             *service.Request
 	group         fsm.KMIPGroup
 	criteria      criteria
 	offset, limit int
 	// counts is set if the search continues after the limit, to report the number of all matches.
-	counts bool
+	counts      bool
+	newestFirst bool
 	// effort is that of the last authorization.
 	effort iam.Effort
 }
@@ -45,6 +51,27 @@ type search struct {
 type matches struct {
 	ids   []string
 	total int // including those before the offset
+	// samples has one of the objects for each of their KMS keys, in a search by name.
+	samples []*fsm.KMIPObject
+}
+
+func (m *matches) sample(o *fsm.KMIPObject) {
+	if !slices.ContainsFunc(m.samples, func(s *fsm.KMIPObject) bool { return s.Key.KeyARN == o.Key.KeyARN }) {
+		m.samples = append(m.samples, o)
+	}
+}
+
+// checkKeys returns the error that a Get would have from KMS. pg_tde's library crashes when the Get after
+// its Locate fails, and takes an empty result for a missing key.
+func (m *matches) checkKeys(ctx context.Context, r *service.Request) error {
+	for _, o := range m.samples {
+		dataKey, err := r.KMS(o.Group.Account, o.Group.Region).Decrypt(ctx, keyContext(o.ARN()), o.Key.Blob)
+		if err != nil {
+			return err
+		}
+		crypto.Wipe(dataKey)
+	}
+	return nil
 }
 
 func locate(ctx context.Context, r *service.Request, in *request[payloads.LocateRequestPayload]) (*response, error) {
@@ -57,6 +84,9 @@ func locate(ctx context.Context, r *service.Request, in *request[payloads.Locate
 		found, err = service.Heavy(ctx, r, func() (matches, error) { return s.run(maxSteps) })
 	}
 	if err != nil {
+		return nil, err
+	}
+	if err := found.checkKeys(ctx, r); err != nil {
 		return nil, err
 	}
 	out := &payloads.LocateResponsePayload{UniqueIdentifier: found.ids}
@@ -75,13 +105,20 @@ func newSearch(r *service.Request, in *payloads.LocateRequestPayload) (*search, 
 	if s.limit == 0 || s.limit > maxLocated {
 		s.limit, s.counts = maxLocated, true
 	}
+	if client := r.KMIPClient(); client != nil {
+		s.newestFirst = client.Product == newestFirstProduct
+	}
 	return s, err
 }
 
 // candidates yields the objects that the criteria's ID or name leave.
 func (s *search) candidates() iter.Seq2[string, *fsm.KMIPObject] {
 	if s.criteria.id == "" && !s.criteria.hopeless && s.group.Name != "" {
-		return s.r.View.KMIPObjects(s.group.Account, fsm.KMIPSelection{Group: s.group.Name, Region: s.group.Region, Name: s.criteria.name}, "")
+		selection := fsm.KMIPSelection{Group: s.group.Name, Region: s.group.Region, Name: s.criteria.name}
+		if s.newestFirst {
+			return s.r.View.KMIPObjectsBackward(s.group.Account, selection)
+		}
+		return s.r.View.KMIPObjects(s.group.Account, selection, "")
 	}
 	return func(yield func(string, *fsm.KMIPObject) bool) {
 		if o, ok := s.r.View.KMIPObject(s.group, s.criteria.id); ok && !o.Destroyed() && !s.criteria.hopeless {
@@ -108,6 +145,9 @@ func (s *search) run(steps int) (found matches, err error) {
 		}
 		if found.total++; found.total > s.offset && len(found.ids) < s.limit {
 			found.ids = append(found.ids, record.ID)
+			if s.criteria.name != "" {
+				found.sample(record)
+			}
 		}
 		if len(found.ids) == s.limit && !s.counts {
 			break
@@ -117,7 +157,7 @@ func (s *search) run(steps int) (found matches, err error) {
 }
 
 // mayGet reports whether the caller has kmip:Get on an object. Percona's MySQL gets every object that
-// Locate shows, and does not start if one fails. It subtracts the work from steps.
+// Locate shows, and its older keyring does not start if one fails. It subtracts the work from steps.
 func (s *search) mayGet(o *fsm.KMIPObject, steps *int) (bool, error) {
 	_, err := s.r.Authorize(service.Permission{
 		Action: "kmip:Get", ResourceTraits: objectTraits, Resource: service.Resource{ARN: o.ARN()}, Effort: &s.effort,

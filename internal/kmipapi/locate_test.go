@@ -75,8 +75,29 @@ func TestLocatePagesInVersion10(t *testing.T) {
 	c.same("objects", got, want)
 }
 
+func TestScyllaDBLocatesTheNewestFirst(t *testing.T) {
+	t.Parallel()
+	k := start(t)
+	c := k.client("db", func(c *fsm.KMIPClient) { c.Product = "scylladb" })
+	k.same("no objects", c.locate(), []string(nil))
+	shared := name("Symmetric Key")
+	k.client("da").create(shared)
+	k.client("db2").create(shared)
+	first, second := c.create(shared), c.create()
+	k.Advance(time.Hour)
+	third := c.create(shared)
+	k.same("all", c.locate(), []string{third, second, first})
+	k.same("by name", c.locate(shared), []string{third, first})
+	for offset, want := range []string{third, second, first} {
+		page := c.want(success, &payloads.LocateRequestPayload{OffsetItems: int32(offset), MaximumItems: 1})
+		k.same("a page", page.(*payloads.LocateResponsePayload).UniqueIdentifier, []string{want})
+	}
+	k.same("another product", k.clientWith("other", "db", allowAll).locate(), []string{first, second, third})
+}
+
 // fill adds n copies of an object to the client's group, named key-0 and so on. They cannot be decrypted.
-func (c *client) fill(group string, n int) {
+// It returns the ID of the original, key-model.
+func (c *client) fill(group string, n int) string {
 	id := c.create(name("key-model"), active)
 	model, _ := c.Machine.View().KMIPObject(fsm.KMIPGroup{Account: testkit.Account, Region: testkit.Region, Name: group}, id)
 	c.ApplyAll(c.t, n, func(i int) fsm.Args {
@@ -87,6 +108,7 @@ func (c *client) fill(group string, n int) {
 		o.Metadata.Attributes[0] = fsm.KMIPAttribute{Name: "Name", Value: value.Bytes(), Lookup: text}
 		return fsm.CreateKMIPObjects{Objects: []fsm.KMIPObject{o}}
 	})
+	return id
 }
 
 func copyID(i int) string { return fmt.Sprintf("00000000-0000-4000-8000-%012d", i) }
@@ -94,12 +116,12 @@ func copyID(i int) string { return fmt.Sprintf("00000000-0000-4000-8000-%012d", 
 func TestLocateInALargeGroup(t *testing.T) {
 	t.Parallel()
 	c := start(t).client("db")
-	c.fill("db", 10_001)
+	model := c.fill("db", 10_001)
 	all := c.want(success, new(payloads.LocateRequestPayload)).(*payloads.LocateResponsePayload)
 	c.same("the IDs and the count", []int{len(all.UniqueIdentifier), int(*all.LocatedItems)}, []int{10_000, 10_002})
 	rest := c.want(success, &payloads.LocateRequestPayload{OffsetItems: 10_000}).(*payloads.LocateResponsePayload)
 	c.same("the rest", rest.UniqueIdentifier, []string{copyID(9_999), copyID(10_000)})
-	c.same("by name", c.locate(name("key-9999")), []string{copyID(9_999)})
+	c.same("by name", c.locate(name("key-model")), []string{model})
 }
 
 func TestTheDefaultQuotaHolds100000Keys(t *testing.T) {

@@ -26,10 +26,10 @@ func PrepareRestore(r *service.Request, kept *fsm.KMIPObject, compromised *bool)
 		o.keepRestrictions(objectAt(r, last))
 	}
 	known := ok && last.ModIndex > r.View.Meta().Restored // a rollback may have erased a compromise
-	if !known && compromised == nil && o.hasLifecycle() && o.state() != kmip.StateCompromised {
+	if !known && compromised == nil && o.state() != kmip.StateCompromised {
 		return nil, errForgotten
 	}
-	if compromised != nil && *compromised && o.hasLifecycle() {
+	if compromised != nil && *compromised {
 		o.compromise(kmip.RevocationReason{RevocationReasonCode: kmip.RevocationReasonCodeKeyCompromise}, nil)
 	}
 	taken := r.View.TakenKMIPNames(kept)

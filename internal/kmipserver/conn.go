@@ -83,7 +83,7 @@ func (c *conn) survivePanic() {
 // serveRequest serves the next request, and reports whether the connection stays open.
 func (c *conn) serveRequest(ctx context.Context) bool {
 	var header [headerSize]byte
-	_ = c.raw.SetReadDeadline(time.Now().Add(idleTimeout)) // it fails only if the next read does
+	_ = c.raw.SetReadDeadline(time.Time{}) // it fails only if the next read does
 	if _, err := io.ReadFull(c.tls, header[:1]); err != nil || !c.state.CompareAndSwap(stateIdle, stateBusy) {
 		return false
 	}
@@ -107,10 +107,19 @@ func (c *conn) serveRequest(ctx context.Context) bool {
 
 // answer reads the rest of a request of size bytes, and responds.
 func (c *conn) answer(ctx context.Context, header []byte, size int64) bool {
-	if !c.awaitTurn(ctx) {
+	if !c.awaitTurn(ctx, c.share.turns) {
 		return false
 	}
 	defer func() { <-c.share.turns }()
+	if !c.awaitTurn(ctx, c.share.ownerTurns) {
+		return false
+	}
+	defer func() { <-c.share.ownerTurns }()
+	release, ok := c.server.cfg.Backend.Reserve(c.share.owner, size)
+	if !ok {
+		return c.discard(size-headerSize) && c.write(c.server.cfg.Backend.NoMemory(nil))
+	}
+	defer release()
 	request := make([]byte, size)
 	defer clear(request)
 	copy(request, header)
@@ -121,21 +130,32 @@ func (c *conn) answer(ctx context.Context, header []byte, size int64) bool {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	response, keep := c.server.cfg.Backend.Handle(ctx, c.fingerprint, c.source, request)
-	defer clear(response)
 	c.server.metrics.duration.Observe(time.Since(started).Seconds())
-	return c.write(response) && keep
+	return c.respond(request, response) && keep
 }
 
-func (c *conn) awaitTurn(ctx context.Context) bool {
+// respond sends and wipes a response. It stays in memory for as long as the client does not read.
+func (c *conn) respond(request, response []byte) bool {
+	release, ok := c.server.cfg.Backend.Reserve(c.share.owner, int64(len(response)))
+	if !ok {
+		clear(response)
+		return c.write(c.server.cfg.Backend.NoMemory(request))
+	}
+	defer release()
+	defer clear(response)
+	return c.write(response)
+}
+
+func (c *conn) awaitTurn(ctx context.Context, turns chan<- struct{}) bool {
 	select {
-	case c.share.turns <- struct{}{}:
+	case turns <- struct{}{}:
 		return true
 	default:
 	}
 	timer := time.NewTimer(requestTimeout)
 	defer timer.Stop()
 	select {
-	case c.share.turns <- struct{}{}:
+	case turns <- struct{}{}:
 		return true
 	case <-timer.C:
 		c.server.metrics.closed(closedTimeout)
@@ -147,6 +167,12 @@ func (c *conn) awaitTurn(ctx context.Context) bool {
 func (c *conn) read(p []byte) bool {
 	_ = c.raw.SetReadDeadline(time.Now().Add(transferTimeout))
 	_, err := io.ReadFull(c.tls, p)
+	return c.transferred(err)
+}
+
+func (c *conn) discard(n int64) bool {
+	_ = c.raw.SetReadDeadline(time.Now().Add(transferTimeout))
+	_, err := io.CopyN(io.Discard, c.tls, n)
 	return c.transferred(err)
 }
 

@@ -36,6 +36,8 @@ type rig struct {
 
 	mu      sync.Mutex
 	clients map[[32]byte][2]string // guarded by mu
+	memory  int64                  // guarded by mu: reserved bytes
+	limit   int64                  // guarded by mu: of memory, or 0
 	blocked int                    // guarded by mu
 	source  kms.Source             // guarded by mu: of the last request
 	log     bytes.Buffer           // guarded by mu
@@ -97,6 +99,22 @@ func (r *rig) Handle(_ context.Context, fingerprint [32]byte, source kms.Source,
 }
 
 func (r *rig) TooLarge() []byte { return message("too large") }
+
+func (r *rig) NoMemory([]byte) []byte { return message("no memory") }
+
+func (r *rig) Reserve(_ string, size int64) (func(), bool) {
+	return func() { r.charge(-size) }, r.charge(size)
+}
+
+func (r *rig) charge(size int64) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.limit > 0 && r.memory+size > r.limit {
+		return false
+	}
+	r.memory += size
+	return true
+}
 
 // selfSigned returns a certificate that has no issuer in common with any other, and has expired.
 func selfSigned(t *testing.T) tls.Certificate {

@@ -14,9 +14,10 @@ type pool struct {
 	limit int
 
 	mu     sync.Mutex
-	conns  map[*conn]*share   // guarded by mu
-	owners map[string]int     // guarded by mu: number of connections
-	shares map[shareID]*share // guarded by mu
+	conns  map[*conn]*share         // guarded by mu
+	owners map[string]int           // guarded by mu: number of connections
+	turns  map[string]chan struct{} // guarded by mu: by owner
+	shares map[shareID]*share       // guarded by mu
 }
 
 type shareID struct{ owner, client string }
@@ -25,12 +26,12 @@ type shareID struct{ owner, client string }
 type share struct {
 	shareID
 	count int // guarded by the pool's mu
-	// turns has an element for each request in progress.
-	turns chan struct{}
+	// turns has an element for each request in progress, and ownerTurns for each of the owner's.
+	turns, ownerTurns chan struct{}
 }
 
 func newPool(limit int) *pool {
-	return &pool{limit: limit, conns: map[*conn]*share{}, owners: map[string]int{}, shares: map[shareID]*share{}}
+	return &pool{limit: limit, conns: map[*conn]*share{}, owners: map[string]int{}, turns: map[string]chan struct{}{}, shares: map[shareID]*share{}}
 }
 
 // add adds a connection and sets its share. It reports whether it closed another one to make room.
@@ -38,8 +39,11 @@ func (p *pool) add(c *conn, owner, client string) (displaced bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	id := shareID{owner, client}
+	if p.turns[owner] == nil {
+		p.turns[owner] = make(chan struct{}, maxAccountRequests)
+	}
 	if p.shares[id] == nil {
-		p.shares[id] = &share{shareID: id, turns: make(chan struct{}, maxClientRequests)}
+		p.shares[id] = &share{shareID: id, turns: make(chan struct{}, maxClientRequests), ownerTurns: p.turns[owner]}
 	}
 	c.share = p.shares[id]
 	c.share.count++
@@ -85,6 +89,7 @@ func (p *pool) forget(c *conn) {
 	}
 	if p.owners[s.owner] == 0 {
 		delete(p.owners, s.owner)
+		delete(p.turns, s.owner)
 	}
 }
 

@@ -31,16 +31,16 @@ const (
 	DefaultConnections = 1000
 	// maxHandshakes limits the connections that are not authenticated yet.
 	maxHandshakes = 256
-	// maxClientRequests limits the requests of one client that are read or served at the same time.
-	// Its further requests wait, so that it cannot fill the pipeline's admission pools.
-	maxClientRequests = 32
+	// maxAccountRequests limits the requests of one account that are read, served or answered at the same
+	// time. Its further requests wait, so that it cannot fill the memory or the pipeline's admission pools.
+	maxAccountRequests = 32
+	// maxClientRequests leaves some of those to the account's other clients.
+	maxClientRequests = 24
 
 	handshakeTimeout = 10 * time.Second
-	// idleTimeout limits the wait for a request's first byte.
-	idleTimeout = 15 * time.Minute
 	// transferTimeout limits reading the rest of a request, and writing a response.
 	transferTimeout = 10 * time.Second
-	// requestTimeout limits serving a request, and separately its wait for its turn.
+	// requestTimeout limits serving a request, and separately each wait for a turn.
 	requestTimeout = 30 * time.Second
 	// acceptPause follows a failure to accept, such as a lack of file descriptors.
 	acceptPause = 100 * time.Millisecond
@@ -62,6 +62,10 @@ type Backend interface {
 	Handle(ctx context.Context, fingerprint [32]byte, source kms.Source, request []byte) (response []byte, keep bool)
 	// TooLarge returns the response to a request of more than MaxMessage bytes.
 	TooLarge() []byte
+	// Reserve charges size bytes to the node's memory limit, until release is called.
+	Reserve(account string, size int64) (release func(), ok bool)
+	// NoMemory returns the response after Reserve has failed. request is nil if it was discarded.
+	NoMemory(request []byte) []byte
 }
 
 // Config configures a Server. Only MaxConnections is optional.
@@ -89,7 +93,8 @@ type Server struct {
 }
 
 // New returns a server that owns l. Call Serve, and finally Shutdown. If l is nil, the server only has
-// metrics, and Serve must not be called.
+// metrics, and Serve must not be called. Idle clients stay connected, so l must enable TCP keepalive,
+// as net.Listen does.
 func New(cfg Config, l net.Listener) *Server {
 	if cfg.MaxConnections == 0 {
 		cfg.MaxConnections = DefaultConnections

@@ -103,8 +103,10 @@ func TestTimeouts(t *testing.T) {
 			t.Errorf("a silent peer is closed after %v", d)
 		}
 		r.wantCount(handshakes, "timeout", 1)
-		if d := untilClosed(r.connect(cfg)); d != 15*time.Minute {
-			t.Errorf("an idle client is closed after %v", d)
+		idle := r.connect(cfg)
+		time.Sleep(365 * 24 * time.Hour)
+		if !echoes(idle) {
+			t.Error("an idle client was disconnected")
 		}
 		for _, sent := range []int{1, 12} {
 			c := r.connect(cfg)
@@ -190,14 +192,51 @@ func TestBusyClientDelaysNoOther(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		r.connect(r.client("a", "other"))
-		if r.blocked != 32 {
-			t.Errorf("%d requests of one client are served at once, want 32", r.blocked)
+		if r.blocked != 24 {
+			t.Errorf("%d requests of one client are served at once, want 24", r.blocked)
 		}
 		close(r.release)
 		for _, c := range busy {
 			if !receives(c, "blocking") {
 				t.Error("a waiting request was lost")
 			}
+		}
+	})
+}
+
+func TestAnAccountsClientsShareItsTurns(t *testing.T) {
+	t.Parallel()
+	simulate(t, 100, func(t *testing.T, r *rig) {
+		var busy []net.Conn
+		for i := range 35 {
+			busy = append(busy, r.connect(r.client("a", fmt.Sprint("client", i))))
+		}
+		for _, c := range busy {
+			c.Write(message("blocking"))
+		}
+		time.Sleep(time.Second)
+		r.connect(r.client("b", "other"))
+		if r.blocked != 32 {
+			t.Errorf("%d requests of one account are served at once, want 32", r.blocked)
+		}
+		close(r.release)
+	})
+}
+
+func TestMessagesNeedMemory(t *testing.T) {
+	t.Parallel()
+	simulate(t, 10, func(t *testing.T, r *rig) {
+		r.limit = 1000
+		c := r.connect(r.client("a", "db"))
+		for what, size := range map[string]int{"request": 1100, "response": 600} {
+			c.Write(message(strings.Repeat("x", size)))
+			if !receives(c, "no memory") || !echoes(c) {
+				t.Errorf("a %s beyond the limit must fail, and leave the connection usable", what)
+			}
+		}
+		time.Sleep(time.Second)
+		if !r.charge(1000) {
+			t.Error("memory is still reserved")
 		}
 	})
 }

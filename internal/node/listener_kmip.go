@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
@@ -42,10 +41,11 @@ func (n *Node) kmipCertificate() (func(*tls.ClientHelloInfo) (*tls.Certificate, 
 		}
 		return n.kmipCerts.TLS().GetCertificate, nil
 	}
-	own, err := apitls.ParseHosts(cfg.KMIP.Listen)
+	var err error
+	n.kmipHosts, err = n.hostsForKMIP()
 	issuer := &kmipcert.Issuer{
 		Authority: func() *fsm.KMIPAuthority { return n.cluster.State().View().KMIPAuthority() },
-		Hosts:     apitls.Hosts{Names: slices.Concat(cfg.CertificateHosts.Names, own.Names), IPs: slices.Concat(cfg.CertificateHosts.IPs, own.IPs)},
+		Hosts:     n.kmipHosts,
 		Keyring:   n.cluster.Keyring(), Now: cfg.now,
 	}
 	return issuer.Certificate, err
@@ -86,6 +86,12 @@ func (b kmipBackend) Handle(ctx context.Context, fingerprint [32]byte, source km
 }
 
 func (b kmipBackend) TooLarge() []byte { return b.handler.TooLarge() }
+
+func (b kmipBackend) Reserve(account string, size int64) (release func(), ok bool) {
+	return b.node.api.Reserve(account, size)
+}
+
+func (b kmipBackend) NoMemory(request []byte) []byte { return b.handler.NoMemory(request) }
 
 // explainKMIPRefusal says, for the operator's log, why a public key is not accepted.
 func (n *Node) explainKMIPRefusal(fingerprint [32]byte) string {

@@ -65,6 +65,7 @@ type Node struct {
 	tracer   *tracer        // nil without traces
 
 	kmip      *kmipserver.Server
+	kmipHosts apitls.Hosts   // in its certificate from the KMIP CA
 	kmipCerts *apitls.Source // provides its certificate, unless the KMIP CA does
 
 	// Backups and monitoring.

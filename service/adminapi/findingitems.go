@@ -21,6 +21,7 @@ var reviewSections = []func(*findingsPage) bool{
 	reviewSection(func(g *fsm.Grant) string { return g.Account }, grantItems),
 	reviewSection(func(s *fsm.KeyStore) string { return s.Account }, keyStoreItems),
 	reviewSection(func(o *fsm.OpenIDProvider) string { return o.Account }, providerItems),
+	reviewSection(func(c *fsm.KMIPClient) string { return c.Account }, kmipClientItems),
 }
 
 // A reviewItem is the unit of work of a review: one policy, grant, key store or provider.

@@ -112,6 +112,9 @@ func (a *api) renewKMIPClient(_ context.Context, r *service.Request, in *wire.Re
 		return nil, nil, err
 	}
 	public, i, err := selectKeyPair(c, in)
+	if err == nil && i < 0 {
+		err = checkKMIPTrust(r.View, c, role)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -142,7 +145,7 @@ func (a *api) kmipAuthorityOps() []*service.Row {
 	return []*service.Row{
 		service.Op[wire.GetKMIPAuthorityRequest, wire.GetKMIPAuthorityResponse]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "GetKMIPAuthority", Public: true},
-			Read:   getKMIPAuthority,
+			Read:   a.getKMIPAuthority,
 		}.Row(),
 		service.Op[wire.RotateKMIPAuthorityRequest, wire.RotateAuthorityResponse]{
 			Traits: service.Traits{
@@ -156,7 +159,10 @@ func (a *api) kmipAuthorityOps() []*service.Row {
 
 var errNoKMIPAuthority = &kms.Error{Code: kms.CodeNotFound, Message: "This cluster has no KMIP CA yet. It is created with the first KMIP client."}
 
-func getKMIPAuthority(_ context.Context, r *service.Request, _ *wire.GetKMIPAuthorityRequest) (*wire.GetKMIPAuthorityResponse, error) {
+// kmipNode is a Node that can have a KMIP listener.
+type kmipNode interface{ KMIPListener() *wire.KMIPListener }
+
+func (a *api) getKMIPAuthority(_ context.Context, r *service.Request, _ *wire.GetKMIPAuthorityRequest) (*wire.GetKMIPAuthorityResponse, error) {
 	if r.View == nil {
 		return nil, kms.ErrUnavailable
 	}
@@ -164,7 +170,11 @@ func getKMIPAuthority(_ context.Context, r *service.Request, _ *wire.GetKMIPAuth
 	if authority == nil {
 		return nil, errNoKMIPAuthority
 	}
-	return &wire.GetKMIPAuthorityResponse{CA: kmipcert.Bundle(authority)}, nil
+	out := &wire.GetKMIPAuthorityResponse{CA: kmipcert.Bundle(authority)}
+	if node, ok := a.node.(kmipNode); ok {
+		out.Listener = node.KMIPListener()
+	}
+	return out, nil
 }
 
 func (a *api) newKMIPAuthority(ctx context.Context, r *service.Request) (*fsm.AuthorityKey, error) {

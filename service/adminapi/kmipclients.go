@@ -27,7 +27,7 @@ func (a *api) kmipClientOps() []*service.Row {
 	return []*service.Row{
 		service.Op[wire.CreateKMIPClientRequest, wire.KMIPCredential]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "CreateKMIPClient", Identity: "kmsd:CreateKMIPClient", Once: true, Since: fsm.KMIPVersion},
-			On:     onKMIPClient(func(in *wire.CreateKMIPClientRequest) string { return in.Name }),
+			On:     onNewKMIPClient,
 			Params: func(in *wire.CreateKMIPClientRequest, p *audit.Params) {
 				p.String("name", in.Name)
 				p.String("role", in.Role)
@@ -69,8 +69,19 @@ func (a *api) kmipClientOps() []*service.Row {
 
 func onKMIPClient[In any](name func(*In) string) func(*service.Request, *In) service.Resource {
 	return func(r *service.Request, in *In) service.Resource {
-		return service.Resource{ARN: kms.KMIPClientARN(r.Principal.Account, name(in))}
+		if c, ok := r.View.KMIPClient(r.Principal.Account, name(in)); ok {
+			return r.LocatedIn(c.Region, service.Resource{ARN: c.ARN()})
+		}
+		return service.Resource{ARN: kms.KMIPClientARN(r.Principal.Account, name(in)), Missing: true}
 	}
+}
+
+func onNewKMIPClient(r *service.Request, in *wire.CreateKMIPClientRequest) service.Resource {
+	res := service.Resource{ARN: kms.KMIPClientARN(r.Principal.Account, in.Name)}
+	if key, _ := kms.ParseARN(in.Key); kms.ValidRegion(key.Region) {
+		return r.LocatedIn(key.Region, res)
+	}
+	return res
 }
 
 func (a *api) createKMIPClient(ctx context.Context, r *service.Request, in *wire.CreateKMIPClientRequest) (fsm.Args, *wire.KMIPCredential, error) {
@@ -110,6 +121,9 @@ func newKMIPClient(r *service.Request, in *wire.CreateKMIPClientRequest) (*fsm.K
 	}
 	c.RoleID = role.ID
 	if err := authorizeKMIPCertificate(r, c, role); err != nil {
+		return nil, err
+	}
+	if err := checkKMIPTrust(r.View, c, role); err != nil {
 		return nil, err
 	}
 	if _, taken := r.View.KMIPClient(c.Account, c.Name); taken {
@@ -204,13 +218,19 @@ func listKMIPClients(_ context.Context, r *service.Request, in *wire.ListKMIPCli
 			return nil, invalid("The value at 'marker' is not from this list.")
 		}
 	}
-	clients, more := r.View.KMIPClients(account, after, kmipClientsPerPage)
+	clients, _ := r.View.KMIPClients(account, after, fsm.MaxKMIPClients)
 	out := &wire.ListKMIPClientsResponse{Clients: []wire.KMIPClient{}} // [] and not null
+	allowedIn := r.RegionFilter()
 	for _, c := range clients {
-		out.Clients = append(out.Clients, shownKMIPClient(r.View, c))
-	}
-	if more {
-		out.NextMarker = clients[len(clients)-1].ARN()
+		switch allowed, err := allowedIn(c.Region); {
+		case err != nil:
+			return nil, err
+		case allowed && len(out.Clients) == kmipClientsPerPage:
+			out.NextMarker = out.Clients[kmipClientsPerPage-1].ARN
+			return out, nil
+		case allowed:
+			out.Clients = append(out.Clients, shownKMIPClient(r.View, c))
+		}
 	}
 	return out, nil
 }

@@ -48,9 +48,12 @@ type kmipAccount struct {
 func newKMIPAccounts(t *testing.T) (own, other *kmipAccount) {
 	s := testkit.Start(t)
 	addKMIPAuthority(t, s)
-	return &kmipAccount{s, t, testkit.Account, testkit.ARN(s.NewKey(t)), testkit.Root, s.NewIdentity(t, fsm.KindRole, testkit.Account, "app")},
-		&kmipAccount{s, t, testkit.OtherAccount, testkit.OtherARN(s.NewKeyOf(t, testkit.Other)), testkit.Other,
-			s.NewIdentity(t, fsm.KindRole, testkit.OtherAccount, "app")}
+	own = &kmipAccount{s, t, testkit.Account, testkit.ARN(s.NewKey(t)), testkit.Root, s.NewIdentity(t, fsm.KindRole, testkit.Account, "app")}
+	other = &kmipAccount{s, t, testkit.OtherAccount, testkit.OtherARN(s.NewKeyOf(t, testkit.Other)), testkit.Other,
+		s.NewIdentity(t, fsm.KindRole, testkit.OtherAccount, "app")}
+	own.trust(kmipStatement("Allow", ""))
+	other.trust(kmipStatement("Allow", ""))
+	return own, other
 }
 
 // keyPair is a client's signing request and the fingerprint of its key.

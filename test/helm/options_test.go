@@ -52,6 +52,8 @@ func testOptions(s *site) {
 		return err == nil
 	})
 	s.checkBadValues()
+	s.sh("helm template kmsd deploy/helm/kmsd --set bootstrap=false,tls.existingSecret=a,tls.names[0]=kmip.example.com" +
+		",extraEnv[0].name=KMSD_KMIP_LISTEN,extraEnv[0].value=:5696 | grep -A1 KMSD_KMIP_NAME | grep localhost,kmip.example.com")
 	s.checkBackupWarning()
 }
 

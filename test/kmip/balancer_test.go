@@ -34,7 +34,7 @@ type balancer struct {
 }
 
 // patientChecks keeps a busy machine from failing the health checks.
-var patientChecks = []string{"timeout connect 2s", "timeout connect 1m\n    timeout check 1m"}
+var patientChecks = []string{"timeout connect 2s", "timeout connect 1m\n    timeout check 1m", "timeout check 1500ms", ""}
 
 // startBalancer runs a shipped configuration on loopback and without DNS, after replacing more pairs of
 // texts. haproxy.cfg gets the KMIP page's section.
@@ -107,6 +107,24 @@ func send(t *testing.T, conn *tls.Conn, text string, want int) {
 	if response.StatusCode != want {
 		t.Fatalf("got %s, want %d", response.Status, want)
 	}
+}
+
+// testLostQuorum checks that a node that responds, but is not ready, keeps its KMIP connections.
+func testLostQuorum(t *testing.T, s *site) {
+	c := s.callFirstNode(t, "quorum", patientChecks...)
+	for _, n := range s.Nodes[1:] {
+		s.Signal(n, syscall.SIGSTOP)
+	}
+	realcluster.Until(t, "HAProxy to notice", func() bool { return strings.Contains(c.balancers[0].Output(), "'kmip' has no server available") })
+	for _, n := range s.Nodes[1:] {
+		s.Signal(n, syscall.SIGCONT)
+	}
+	for _, n := range s.Nodes {
+		realcluster.Until(t, "a write", func() bool {
+			return s.Command("kmsd", "kmip", "client", "renew", c.session.name, "--out", c.session.dir, "--endpoint", n.Endpoint).Run() == nil
+		})
+	}
+	c.session.createAES()
 }
 
 // testHungNode checks that the health checks end a hung node's connections. TestHealthChecksTake5sAtMost

@@ -42,6 +42,7 @@ func TestProducts(t *testing.T) {
 		{"vSphere", testVSphere},
 		{"Synology", testSynology},
 		{"Veeam", testVeeam},
+		{"LostQuorum", testLostQuorum},
 		{"HungNode", testHungNode},
 		{"StoppingNode", testStoppingNode},
 		{"CephRGW", testCephRGW}, // last, because it kills a node

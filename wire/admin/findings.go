@@ -48,6 +48,7 @@ const (
 	FindingInlinePolicy  = "inline-policy"
 	FindingTrustPolicy   = "trust-policy"
 	FindingPolicyVersion = "policy-version"
+	FindingKMIPClient    = "kmip-client"
 	FindingGrant         = "grant"
 	FindingKeyStore      = "key-store"
 	FindingOIDCProvider  = "oidc-provider"

@@ -19,7 +19,7 @@ type CreateKMIPClientRequest struct {
 	// Group selects the objects that the client sees. The default is a new group with the client's
 	// name.
 	Group *string `json:"group,omitempty"`
-	// Product is a label.
+	// Product is a label. With "scylladb", the client's Locate returns the newest object first.
 	Product *string `json:"product,omitempty"`
 	// CSR is a signing request in PEM, with the account as its organization (O) and Name as its common
 	// name (CN).
@@ -102,6 +102,19 @@ type RevokeKMIPClientResponse struct{}
 // GetKMIPAuthorityResponse holds the certificates that KMIP clients must trust, in PEM.
 type GetKMIPAuthorityResponse struct {
 	CA string `json:"ca"`
+	// Listener is that of the node that responds. Older releases omit it.
+	Listener *KMIPListener `json:"listener,omitempty"`
+}
+
+// KMIPListener describes what clients see of a node's KMIP listener.
+type KMIPListener struct {
+	// Port is 0 if the listener is off.
+	Port int `json:"port"`
+	// Names are the host names and IP addresses in its certificate.
+	Names []string `json:"names,omitempty"`
+	// OwnCertificate is set if it serves kmip.cert. RootCA is then that chain's root in PEM, if the file has it.
+	OwnCertificate bool   `json:"ownCertificate,omitempty"`
+	RootCA         string `json:"rootCa,omitempty"`
 }
 
 var (

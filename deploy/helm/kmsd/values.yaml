@@ -49,7 +49,7 @@ audit:
 tls:
   # A Secret of type kubernetes.io/tls for the API. Default: certificates from kmsd's API CA.
   existingSecret: ""
-  # More names for the certificates from the API CA. The Service's names are always included.
+  # More names for the certificates from the API and KMIP CAs. The Service's names are always included.
   names: []
 
 service:

@@ -18,19 +18,16 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// kmipPort is the port that IANA assigned to KMIP.
-const kmipPort = "5696"
-
 // kmipCreateCmd is "kmsd kmip client create".
 type kmipCreateCmd struct {
 	tenant
 	kmipClientName
 	Key     string `required:"" placeholder:"KEY" help:"The KMS key that encrypts the client's objects, as an alias, ID or ARN. Disabling it locks them."`
-	Product string `default:"other" enum:"ceph-rgw,ceph-csi,pg_tde,percona-mysql,percona-mongodb,mongodb-driver,vsphere,truenas,synology,veeam,pykmip,other" help:"The product whose settings are printed: ${enum}."`
+	Product string `default:"other" enum:"ceph-rgw,ceph-csi,pg_tde,percona-mysql,percona-mongodb,mongodb-driver,scylladb,vsphere,truenas,synology,veeam,pykmip,other" help:"The product whose settings are printed: ${enum}. With scylladb, Locate returns the newest object first."`
 	Group   string `placeholder:"GROUP" help:"The group whose objects the client sees. Clients of one group, such as a database and its replicas, share all its objects. Default: a new group with the client's name."`
-	Role    string `placeholder:"ROLE" help:"Name or ARN of an existing role whose permissions the client gets. Default: create the role kmip-NAME, which can use only the group's objects and the key."`
+	Role    string `placeholder:"ROLE" help:"Name or ARN of an existing role whose permissions the client gets. It must trust the service kmip.amazonaws.com. Default: create the role kmip-NAME, which can use only the group's objects and the key."`
 	Region  string `help:"The Region of the key, unless --key is an ARN. Default: AWS_REGION or the profile's region."`
-	Server  string `placeholder:"HOST[:PORT]" help:"The KMIP address in the printed settings. Default: the host of the endpoint, and port 5696."`
+	Server  string `placeholder:"HOST[:PORT]" help:"The KMIP address in the printed settings. Default: the host of the endpoint, and the port of that node's listener."`
 	kmipFiles
 }
 
@@ -78,10 +75,11 @@ func (c *kmipCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.save(c.Name, out); err != nil {
 		return err
 	}
+	settings := c.settings(ctx, std, client, o.Endpoint)
 	if c.JSON {
 		return o.answer(std, out)
 	}
-	return c.printSettings(std, o.Endpoint, &out.Client)
+	return c.printSettings(std, settings, &out.Client)
 }
 
 func (c *kmipCreateCmd) create(ctx context.Context, client *adminclient.Client, in *admin.CreateKMIPClientRequest, key kms.ARN) (*admin.KMIPCredential, error) {
@@ -106,9 +104,7 @@ func outcomeUnknown(err error) bool {
 }
 
 // printSettings prints only the settings on standard output, so that they can be redirected to a file.
-func (c *kmipCreateCmd) printSettings(std *cli.Streams, endpoint string, client *admin.KMIPClient) error {
-	settings := kmipSettings{Name: c.Name, Group: cmp.Or(c.Group, c.Name), Dir: c.dir(c.Name)}
-	settings.Host, settings.Port = kmipAddress(c.Server, endpoint)
+func (c *kmipCreateCmd) printSettings(std *cli.Streams, settings kmipSettings, client *admin.KMIPClient) error {
 	remarkf(std, "Created the KMIP client %s with the role %s. Its certificate is valid until %s.",
 		c.Name, client.Role, client.Certificates[0].Expires.Format(time.DateOnly))
 	remarkf(std, "Copy the files in %s to the client's host, and keep the private key secret. Its settings are:", settings.Dir)
@@ -116,14 +112,14 @@ func (c *kmipCreateCmd) printSettings(std *cli.Streams, endpoint string, client 
 }
 
 // kmipAddress returns the host and port of server, or the defaults for the parts that it lacks.
-func kmipAddress(server, endpoint string) (host, port string) {
+func kmipAddress(server, endpoint, defaultPort string) (host, port string) {
 	if host, port, err := net.SplitHostPort(server); err == nil && host != "" {
 		return host, port
 	}
 	u, _ := url.Parse(endpoint) // the client has accepted it
 	given := url.URL{Host: server}
 	if net.ParseIP(server) != nil {
-		return server, kmipPort
+		return server, defaultPort
 	}
-	return cmp.Or(given.Hostname(), u.Hostname()), cmp.Or(given.Port(), kmipPort)
+	return cmp.Or(given.Hostname(), u.Hostname()), cmp.Or(given.Port(), defaultPort)
 }

@@ -31,6 +31,8 @@ const (
 	kmipCertFile = "client-cert.pem"
 	kmipKeyFile  = "client-key.pem"
 	kmipBothFile = "client.pem" // the certificate and the key
+	// kmipServerCAFile verifies a listener that has kmip.cert. A renewal leaves it unchanged.
+	kmipServerCAFile = "server-ca.pem"
 )
 
 // kmipFiles is embedded by the commands that issue a certificate.

@@ -18,6 +18,8 @@ var kmipProducts string
 // kmipSettings are the values in a product's settings.
 type kmipSettings struct {
 	Name, Group, Host, Port, Dir string
+	// CAFile is the file in Dir that verifies the server.
+	CAFile string
 }
 
 // replacer fills in placeholders such as {Host} and {Host:json}. Executing a text/template instead would
@@ -26,7 +28,7 @@ func (s kmipSettings) replacer() *strings.Replacer {
 	var pairs []string
 	for name, value := range map[string]string{
 		"Name": s.Name, "Group": s.Group, "Host": s.Host, "Port": s.Port, "Address": net.JoinHostPort(s.Host, s.Port),
-		"CA": filepath.Join(s.Dir, kmipCAFile), "Cert": filepath.Join(s.Dir, kmipCertFile),
+		"CA": filepath.Join(s.Dir, s.CAFile), "Cert": filepath.Join(s.Dir, kmipCertFile),
 		"Key": filepath.Join(s.Dir, kmipKeyFile), "Both": filepath.Join(s.Dir, kmipBothFile),
 	} {
 		quoted, _ := json.Marshal(value) // a string can always be encoded

@@ -27,14 +27,18 @@ depends on the number of replicas: scaling must not restart the pods that hold t
 {{- $hint := "set recoveryRecipient to the public key that \"kmsd kubernetes identity recovery.txt\" prints" -}}
 {{- $_ := set $env "KMSD_POD_RECIPIENT" (required $hint .Values.recoveryRecipient) -}}
 {{- end -}}
+{{- $service := printf "%s.%s" $name $namespace -}}
+{{- $own := list $name $service (printf "%s.svc" $service) (printf "%s.svc.%s" $service .Values.clusterDomain) "localhost" -}}
+{{- $names := concat $own .Values.tls.names | join "," -}}
 {{- if .Values.tls.existingSecret -}}
-{{- if .Values.tls.names }}{{ fail "tls.names cannot be used with tls.existingSecret" }}{{ end -}}
+{{- range .Values.extraEnv }}{{ if eq .name "KMSD_KMIP_LISTEN" }}{{ $_ := set $env "KMSD_KMIP_NAME" $names }}{{ end }}{{ end -}}
+{{- if and .Values.tls.names (not (hasKey $env "KMSD_KMIP_NAME")) -}}
+{{- fail "with tls.existingSecret, tls.names applies only to KMIP, and needs KMSD_KMIP_LISTEN in extraEnv" -}}
+{{- end -}}
 {{- $_ := set $env "KMSD_TLS_CERT" "/etc/kmsd/tls/tls.crt" -}}
 {{- $_ := set $env "KMSD_TLS_KEY" "/etc/kmsd/tls/tls.key" -}}
 {{- else -}}
-{{- $service := printf "%s.%s" $name $namespace -}}
-{{- $names := list $name $service (printf "%s.svc" $service) (printf "%s.svc.%s" $service .Values.clusterDomain) "localhost" -}}
-{{- $_ := set $env "KMSD_API_NAME" (concat $names .Values.tls.names | join ",") -}}
+{{- $_ := set $env "KMSD_API_NAME" $names -}}
 {{- end -}}
 {{- range .Values.extraEnv }}{{ $_ := unset $env .name }}{{ end -}}
 - name: KMSD_NAME
