@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// An appCutter is a proxy that ends a command at one of its writes to IAM, as if the process were killed.
+// An appCutter is a proxy that ends a command at one of its writes, as if the process were killed.
 type appCutter struct {
 	*appSite
 	mu     sync.Mutex
@@ -31,7 +31,8 @@ func newAppCutter(s *appSite) *appCutter {
 		text := string(body)
 		r.Body = io.NopCloser(strings.NewReader(text))
 		steps, cancel := 2, func() {}
-		if _, action, ok := strings.Cut(text, "Action="); ok && !strings.HasPrefix(action, "Get") && !strings.HasPrefix(action, "List") {
+		text += strings.Replace(r.Header.Get("X-Amz-Target"), "TrentService.", "Action=", 1)
+		if _, action, ok := strings.Cut(text, "Action="); ok && !strings.HasPrefix(action, "Describe") && !strings.HasPrefix(action, "Get") && !strings.HasPrefix(action, "List") {
 			steps, cancel = c.take()
 		}
 		if steps >= 2 {
@@ -66,13 +67,15 @@ func (c *appCutter) arm(steps int, cancel func()) {
 	c.steps, c.cancel = steps, cancel
 }
 
-func (c *appCutter) cut(steps int, line string) result {
+func (c *appCutter) cut(steps int, line string) result { return c.cutCommand(steps, "app "+line) }
+
+func (c *appCutter) cutCommand(steps int, line string) result {
 	ctx, cancel := context.WithCancel(c.t.Context())
 	defer cancel()
 	c.arm(steps, cancel)
 	defer c.arm(0, nil)
 	var out, err lockedBuffer
-	code := run(ctx, strings.Fields("app "+line), c.process(&out, &err))
+	code := run(ctx, strings.Fields(line), c.process(&out, &err))
 	return result{code, string(out.bytes()), string(err.bytes())}
 }
 

@@ -1,7 +1,7 @@
 // Command kmsd is a key management service with the API of AWS KMS.
 //
 // This package parses the command line, runs the command and exits. No other package exits the
-// process. The commands are in internal/nodecmd, admincmd and clientcmd below this directory.
+// process. The commands are in the packages below this directory.
 package main
 
 import (
@@ -16,8 +16,10 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/doctorcmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/keycmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/logincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/valuecmd"
 	"github.com/kmsd/kmsd/internal/failpoint"
 	"github.com/kmsd/kmsd/internal/harden"
 )
@@ -41,7 +43,12 @@ type commandTree struct {
 	RemovePeer       admincmd.RemovePeer       `cmd:"" help:"Permanently remove a dead member from the cluster." example:"kmsd remove-peer MEMBER-ID --endpoint https://kms.example.com"`
 	RootCredential   admincmd.RootCredential   `cmd:"" help:"Replace the operator account's root credential."`
 	Account          admincmd.Account          `cmd:"" help:"Create, list and close accounts, and replace their root credentials."`
-	Key              admincmd.Key              `cmd:"" help:"List keys, move stored values between them, rotate AWS managed keys, and reset key policies."`
+	Key              keyCmd                    `cmd:"" help:"Create, list, rotate, disable and delete keys."`
+	Secret           valuecmd.Secret           `cmd:"" help:"Store, read and roll back secrets."`
+	Parameter        valuecmd.Parameter        `cmd:"" help:"Store and read parameters."`
+	Run              valuecmd.Run              `cmd:"" help:"Start a program with secrets as variables or as files in memory. Nothing starts if a value is missing or empty." example:"kmsd run --secret shop/env -- ./server"`
+	Sign             keycmd.Sign               `cmd:"" help:"Sign a file of any size, in a form that OpenSSL verifies." example:"kmsd sign --key release -o app.sig app.tar"`
+	Verify           keycmd.Verify             `cmd:"" help:"Verify a file's signature, also offline. The exit code is 0 only if it is valid." example:"kmsd verify --key release --signature app.sig app.tar"`
 	App              appcmd.App                `cmd:"" help:"Give applications access to keys, secrets and parameters."`
 	XKS              admincmd.XKS              `cmd:"" name:"xks" help:"Manage the external key stores (XKS) through which AWS KMS uses keys of this cluster."`
 	KMIP             admincmd.KMIP             `cmd:"" name:"kmip" help:"Manage the clients and objects of the KMIP listener, from which databases, storage systems and hypervisors get their keys."`

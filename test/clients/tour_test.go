@@ -3,16 +3,11 @@ package clients_test
 import (
 	"os"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/kmsd/kmsd/internal/test/manual"
 )
-
-// needsRecentCLI matches the commands that Debian's AWS CLI does not have.
-var needsRecentCLI = regexp.MustCompile(`--rotation-period-in-days|rotate-key-on-demand|list-key-rotations`)
 
 // TestTour runs each page's commands in one shell with the AWS CLI. Every command must print the
 // output shown below it, and succeed unless that output is an error.
@@ -20,6 +15,7 @@ func TestTour(t *testing.T) {
 	t.Parallel()
 	for _, page := range []struct{ name, section, region string }{
 		{manual.Readme, "Quick start", "eu-west-3"},
+		{manual.Run, "", "ap-east-2"},
 		{manual.Keys, "", "af-south-1"},
 		{manual.Parameters, "", "ap-southeast-5"},
 		{manual.Secrets, "", "ap-southeast-7"},
@@ -35,9 +31,6 @@ func TestTour(t *testing.T) {
 			steps := manual.Steps(text)
 			if len(steps) < 3 {
 				t.Errorf("the page has %d commands", len(steps))
-			}
-			if _, recent := onPath("aws", debianCLI); !recent {
-				steps = slices.DeleteFunc(steps, func(s manual.Step) bool { return needsRecentCLI.MatchString(s.Command) })
 			}
 			runTour(t, steps, page.region)
 		})

@@ -1,6 +1,7 @@
 package envelope
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -125,7 +126,7 @@ func (u *Unwrapper) try(ctx context.Context, a attempt, encryptionContext map[st
 	if err := u.outages[a.key.Region]; err != nil {
 		return nil, err
 	}
-	decrypted, err := u.kms.Decrypt(ctx, a.key.String(), a.ciphertext, encryptionContext)
+	decrypted, err := u.kms.Decrypt(ctx, cmp.Or(a.alias, a.key.String()), a.ciphertext, encryptionContext)
 	if kmsclient.AffectsAllKeys(err) {
 		u.outages[a.key.Region] = err
 	}

@@ -9,12 +9,13 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws/arn"
 
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/esdk"
 )
 
 // Policy says which messages may be decrypted. The zero value allows all of format 2.
 type Policy struct {
-	// Keys are key ARNs or key IDs, and Accounts are account IDs. If either is set, a key must
+	// Keys are key ARNs, key IDs, aliases or names, and Accounts are account IDs. If either is set, a key must
 	// match an entry of one of them. A multi-Region key matches its replicas.
 	Keys, Accounts []string
 	// Context has the entries that the encryption context must include.
@@ -27,10 +28,14 @@ const keyIDPattern = `(mrk-[0-9a-f]{32}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12
 
 var (
 	validKeyID   = regexp.MustCompile(`^` + keyIDPattern + `$`)
+	validAlias   = regexp.MustCompile(`^(arn:[a-z0-9-]{1,32}:kms:[a-z0-9-]{1,63}:\d{12}:)?alias/[\w/-]{1,250}$`)
 	validAccount = regexp.MustCompile(`^\d{12}$`)
 	// validKeyARN accepts any key ID, because compatible services choose their own.
 	validKeyARN = regexp.MustCompile(`^arn:[a-z0-9-]{1,32}:kms:[a-z0-9-]{1,63}:\d{12}:key/[\w-]{1,128}$`)
 )
+
+// IsAlias reports whether only KMS can tell which key a name means.
+func IsAlias(name string) bool { return validAlias.MatchString(kmsclient.KeyID(name)) }
 
 func parseKeyARN(text string) (arn.ARN, bool) {
 	key, err := arn.Parse(text)
@@ -43,11 +48,8 @@ func (p Policy) Check() error {
 		if strings.Contains(key, ",") {
 			return fmt.Errorf("%s is a list: repeat the flag for each key", quote(key))
 		}
-		if strings.Contains(key, "alias/") {
-			return fmt.Errorf("%s is an alias, but files name keys by ARN: pass the ARN that aws kms describe-key shows", quote(key))
-		}
-		if !validKeyARN.MatchString(key) && !validKeyID.MatchString(key) {
-			return fmt.Errorf("%s is neither a key ARN nor a key ID", quote(key))
+		if !validKeyARN.MatchString(key) && !validKeyID.MatchString(key) && !IsAlias(key) {
+			return fmt.Errorf("%s is not a key's name, alias, ID or ARN", quote(key))
 		}
 	}
 	for _, account := range p.Accounts {
@@ -76,6 +78,7 @@ type attempt struct {
 	key        arn.ARN
 	ciphertext []byte
 	writtenIn  string // the Region that the message names
+	alias      string // if set, the call names it instead of key, so that KMS refuses another key
 }
 
 // plan returns the calls that may unwrap one of the keys, and an error for each allowed key that is
@@ -98,10 +101,29 @@ func (p Policy) plan(keys []WrappedKey, region string) (attempts []attempt, unre
 			targets = append(targets, local)
 		}
 		for _, target := range targets {
-			attempts = append(attempts, attempt{target, wrapped.Ciphertext, key.Region})
+			attempts = append(attempts, attempt{target, wrapped.Ciphertext, key.Region, ""})
+		}
+		if len(targets) == 0 {
+			attempts = append(attempts, p.throughAliases(key, wrapped.Ciphertext, region)...)
 		}
 	}
 	return attempts, unreachable
+}
+
+// throughAliases returns a call for each of the policy's aliases that could name the key.
+func (p Policy) throughAliases(key arn.ARN, ciphertext []byte, region string) (attempts []attempt) {
+	for _, name := range p.Keys {
+		local := key
+		if alias, err := arn.Parse(name); err == nil {
+			local.Region, local.AccountID = alias.Region, alias.AccountID
+		} else {
+			local.Region = region
+		}
+		if IsAlias(name) && sameKey(key, local) {
+			attempts = append(attempts, attempt{local, ciphertext, local.Region, kmsclient.KeyID(name)})
+		}
+	}
+	return attempts
 }
 
 func wrongRegion(key arn.ARN, configured string) error {
@@ -111,7 +133,7 @@ func wrongRegion(key arn.ARN, configured string) error {
 	return fmt.Errorf("the key %s is outside the configured Region: set the Region to %s, or name the key by its ARN", key, key.Region)
 }
 
-// Excluded returns the ARNs of the KMS keys that the policy does not allow.
+// Excluded returns the ARNs of the KMS keys that the policy does not allow. It must have no aliases.
 func (p Policy) Excluded(keys []WrappedKey) (arns []string) {
 	for _, wrapped := range keys {
 		if key, ok := parseKeyARN(wrapped.Info); ok && wrapped.Provider == ProviderKMS && len(p.named(key)) == 0 && !p.allowsAnyRegion(key) {

@@ -73,13 +73,16 @@ func Pages[Page any](ctx context.Context, c *Client, action string, in Input) it
 	}
 }
 
-// Query posts to one of kmsd's own routes that change nothing.
+// Query posts to one of kmsd's own routes that change nothing. If in is nil, it sends a GET.
 func (c *Client) Query(ctx context.Context, path string, in, out any) error {
 	body, err := json.Marshal(in)
 	if err != nil {
 		return err
 	}
 	m := message{service: service{name: "kmsd"}, path: path, header: http.Header{"Content-Type": {"application/json"}}, body: body}
+	if in == nil {
+		m.method, m.body = http.MethodGet, nil
+	}
 	return c.exchange(ctx, request{service: m.name, action: path}, m, out)
 }
 
@@ -93,7 +96,7 @@ func (c *Client) exchange(ctx context.Context, r request, m message, outs ...any
 		return c.withOutcome(err, false)
 	}
 	m.header.Set("User-Agent", "kmsd")
-	m.header.Set("Amz-Sdk-Invocation-Id", invocationID())
+	m.header.Set("Amz-Sdk-Invocation-Id", NewToken())
 	hedge := hedgeDelay
 	if m.write {
 		hedge = callTimeout
@@ -125,7 +128,7 @@ func (c *Client) exchange(ctx context.Context, r request, m message, outs ...any
 
 // send makes one attempt.
 func (c *Client) send(ctx context.Context, endpoint, region string, credentials aws.Credentials, m message) ([]byte, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, strings.TrimSuffix(endpoint, "/")+m.path, bytes.NewReader(m.body))
+	request, err := http.NewRequestWithContext(ctx, cmp.Or(m.method, http.MethodPost), strings.TrimSuffix(endpoint, "/")+m.path, bytes.NewReader(m.body))
 	if err != nil {
 		return nil, err
 	}
@@ -153,7 +156,8 @@ func changedNothing(err error) bool {
 	return answered && (response.HTTPStatusCode() < http.StatusInternalServerError || response.HTTPStatusCode() == http.StatusServiceUnavailable)
 }
 
-func invocationID() string {
+// NewToken returns a random idempotency token.
+func NewToken() string {
 	var id [16]byte
 	rand.Read(id[:])
 	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])

@@ -151,11 +151,11 @@ func TestErrorsNameTheNextStep(t *testing.T) {
 		cause              Cause
 		want               string
 	}{
-		{testKey, "DisabledException", "", KeyDisabled, "aws kms enable-key --region eu-west-3 --key-id " + testKey},
+		{testKey, "DisabledException", "", KeyDisabled, "kmsd key enable " + testKey},
 		{"alias/a", "DisabledException", testKey + " is disabled.", KeyDisabled, "--key-id " + testKey},
-		{testKey, "KMSInvalidStateException", "pending deletion", KeyDisabled, "aws kms cancel-key-deletion --region eu-west-3 --key-id " + testKey},
+		{testKey, "KMSInvalidStateException", "pending deletion", KeyDisabled, "kmsd key undelete " + testKey},
 		{testKey, "KMSInvalidStateException", "pending import", KeyDisabled, "pending import\nTo see its state"},
-		{"app", "NotFoundException", "", KeyNotFound, "write alias/app."},
+		{"alias/app", "NotFoundException", "", KeyNotFound, "alias/app does not exist"},
 		{"alias/a", "NotFoundException", "", KeyNotFound, "alias/a does not exist in us-east-1"},
 		{testKey, "AccessDeniedException", denied, AccessDenied, "kmsd explain " + testUser + " kms:Decrypt " + testKey + " --context kms:EncryptionContext:k=v"},
 		{"alias/a", "AccessDeniedException", denied, AccessDenied, "alias/a --account 111122223333 --region us-east-1"},

@@ -121,22 +121,21 @@ func (r request) explainRefusal(code, message string) (Cause, string) {
 	if r.key == "" {
 		subject = "the ciphertext's key"
 	}
-	onKey := " --region " + r.region + " --key-id " + shellWord(key)
-	if strings.Contains(r.key, "alias/") {
-		onKey = " --region " + r.region + " --key-id " + shellWord(cmp.Or(keyARN.FindString(message), "KEY")) // these calls take no alias
+	command := func(own, ofAWS string) string {
+		if r.endpoint != "" && !belongsToAWS(r.endpoint) {
+			return "kmsd key " + own + " " + shellWord(cmp.Or(keyARN.FindString(message), key))
+		}
+		return "aws kms " + ofAWS + " --region " + r.region + " --key-id " + cmp.Or(keyARN.FindString(key+" "+message), "KEY")
 	}
 	switch code {
 	case "DisabledException":
-		return KeyDisabled, subject + " is disabled\nIts administrator can enable it: aws kms enable-key" + onKey
+		return KeyDisabled, subject + " is disabled\nIts administrator can enable it: " + command("enable", "enable-key")
 	case "KMSInvalidStateException":
 		if pendingDeletion.MatchString(message) {
-			return KeyDisabled, subject + " is pending deletion\nIts administrator can keep it, and then enable it: aws kms cancel-key-deletion" + onKey
+			return KeyDisabled, subject + " is pending deletion\nIts administrator can keep it, and then enable it: " + command("undelete", "cancel-key-deletion")
 		}
-		return KeyDisabled, subject + " cannot be used: " + message + "\nTo see its state: aws kms describe-key" + onKey
+		return KeyDisabled, subject + " cannot be used: " + message + "\nTo see its state: " + command("show", "describe-key")
 	case "NotFoundException":
-		if r.key != "" && !wellFormedKey.MatchString(r.key) {
-			return KeyNotFound, subject + " does not exist in " + r.region + "\nIf it is an alias, write " + shellWord("alias/"+key) + "."
-		}
 		return KeyNotFound, subject + " does not exist in " + r.region + "\nCheck the Region, the account and the endpoint. A deleted key cannot decrypt anything."
 	case "AccessDeniedException":
 		if r.endpoint == "" || belongsToAWS(r.endpoint) {
@@ -146,7 +145,7 @@ func (r request) explainRefusal(code, message string) (Cause, string) {
 	case "InvalidCiphertextException", "IncorrectKeyException":
 		return InvalidCiphertext, subject + " cannot decrypt the data key: the encryption context is wrong, or the data was changed or belongs to another key"
 	case "InvalidKeyUsageException":
-		return Other, subject + " is not a symmetric encryption key\nCreate one: aws kms create-key"
+		return Other, subject + " is not a symmetric encryption key\nCreate one: kmsd key create NAME"
 	case "UnrecognizedClientException", "InvalidSignatureException", "SignatureDoesNotMatch", "InvalidClientTokenId", "ExpiredTokenException", "ExpiredToken":
 		return Misconfigured, "KMS rejected the credentials: " + message + "\nCheck the access key or profile, the endpoint, and this machine's clock."
 	}
@@ -154,9 +153,7 @@ func (r request) explainRefusal(code, message string) (Cause, string) {
 }
 
 var (
-	keyARN = regexp.MustCompile(`arn:[\w-]+:kms:[\w-]+:\d+:key/[\w-]+`)
-	// wellFormedKey matches an ARN, an alias or a key ID.
-	wellFormedKey   = regexp.MustCompile(`^(arn:|alias/|mrk-[0-9a-f]{32}$|[0-9a-f-]{36}$)`)
+	keyARN          = regexp.MustCompile(`arn:[\w-]+:kms:[\w-]+:\d+:key/[\w-]+`)
 	pendingDeletion = regexp.MustCompile(`(?i)pending ?(replica ?)?deletion`)
 	// caller finds the principal in the text of AccessDeniedException.
 	caller = regexp.MustCompile(`^User: (\S+) is not authorized`)

@@ -12,3 +12,15 @@ func KeyID(name string) string {
 	}
 	return "alias/" + name
 }
+
+// byName calls with the alias for a bare name. If there is none, it tries the name itself, because
+// compatible services choose their own key IDs.
+func byName[T any](name string, call func(key string) (T, error)) (T, error) {
+	out, err := call(KeyID(name))
+	if KeyID(name) != name && CauseOf(err) == KeyNotFound {
+		if out, err := call(name); err == nil {
+			return out, nil
+		}
+	}
+	return out, err
+}

@@ -19,11 +19,13 @@ type DataKey struct {
 }
 
 // GenerateDataKey returns a random secret of size bytes, and its ciphertext. key is a key ID, an
-// alias, or the ARN of either.
+// alias, the ARN of either, or a bare name.
 func (c *Client) GenerateDataKey(ctx context.Context, key string, size int, encryptionContext map[string]string) (DataKey, error) {
-	r := request{action: "GenerateDataKey", key: key, context: encryptionContext}
-	in := &kms.GenerateDataKeyInput{KeyId: &key, NumberOfBytes: aws.Int32(int32(size)), EncryptionContext: encryptionContext}
-	out, err := invoke(ctx, c, r, in, c.api.GenerateDataKey)
+	out, err := byName(key, func(key string) (*kms.GenerateDataKeyOutput, error) {
+		r := request{action: "GenerateDataKey", key: key, context: encryptionContext}
+		in := &kms.GenerateDataKeyInput{KeyId: &key, NumberOfBytes: aws.Int32(int32(size)), EncryptionContext: encryptionContext}
+		return invoke(ctx, c, r, in, c.api.GenerateDataKey)
+	})
 	if err != nil {
 		return DataKey{}, err
 	}
@@ -36,9 +38,11 @@ func (c *Client) GenerateDataKey(ctx context.Context, key string, size int, encr
 
 // Encrypt encrypts a secret of up to 4,096 bytes. The result's Plaintext is the argument.
 func (c *Client) Encrypt(ctx context.Context, key string, plaintext []byte, encryptionContext map[string]string) (DataKey, error) {
-	r := request{action: "Encrypt", key: key, context: encryptionContext}
-	in := &kms.EncryptInput{KeyId: &key, Plaintext: plaintext, EncryptionContext: encryptionContext}
-	out, err := invoke(ctx, c, r, in, c.api.Encrypt)
+	out, err := byName(key, func(key string) (*kms.EncryptOutput, error) {
+		r := request{action: "Encrypt", key: key, context: encryptionContext}
+		in := &kms.EncryptInput{KeyId: &key, Plaintext: plaintext, EncryptionContext: encryptionContext}
+		return invoke(ctx, c, r, in, c.api.Encrypt)
+	})
 	if err != nil {
 		return DataKey{}, err
 	}
@@ -62,7 +66,9 @@ func (c *Client) Decrypt(ctx context.Context, key string, ciphertext []byte, enc
 
 // KeyARN returns the ARN of the key that an alias or ID names. It needs kms:DescribeKey.
 func (c *Client) KeyARN(ctx context.Context, key string) (string, error) {
-	out, err := invoke(ctx, c, request{action: "DescribeKey", key: key}, &kms.DescribeKeyInput{KeyId: &key}, c.api.DescribeKey)
+	out, err := byName(key, func(key string) (*kms.DescribeKeyOutput, error) {
+		return invoke(ctx, c, request{action: "DescribeKey", key: key}, &kms.DescribeKeyInput{KeyId: &key}, c.api.DescribeKey)
+	})
 	if err != nil {
 		return "", err
 	}

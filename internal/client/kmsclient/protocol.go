@@ -39,6 +39,7 @@ type Input = map[string]any
 // A message is an encoded request.
 type message struct {
 	service
+	method string // POST if empty
 	path   string
 	header http.Header
 	body   []byte
@@ -126,4 +127,10 @@ func (t *Time) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-func (t Time) String() string { return t.Format(time.RFC3339) }
+// String returns a table's cell.
+func (t Time) String() string {
+	if t.IsZero() {
+		return "-"
+	}
+	return t.Format(time.RFC3339)
+}

@@ -41,7 +41,7 @@ func TestRetry(t *testing.T) {
 				if test.cancel > 0 {
 					time.AfterFunc(test.cancel, cancel)
 				}
-				key, err := Retry(ctx, test.wait, f.volume("").Key, func(error) { reports++ })
+				key, err := kmsclient.Retry(ctx, test.wait, f.volume("").Key, func(error) { reports++ })
 				if took := time.Since(start); !errors.Is(err, test.want) || (key == nil) != (err != nil) || took != test.took || reports != test.reports {
 					t.Errorf("got %v after %s and %d reports", err, took, reports)
 				}

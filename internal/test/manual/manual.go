@@ -36,6 +36,7 @@ const (
 	Operations    = "docs/operate/operations.md"
 	Parameters    = "docs/use/parameters.md"
 	Seals         = "docs/operate/seals.md"
+	Run           = "docs/use/run.md"
 	Secrets       = "docs/use/secrets.md"
 	SecretsTools  = "docs/use/secrets-tools.md"
 	Services      = "docs/use/services.md"

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/adminclient"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -24,7 +25,7 @@ const (
 // keyMoveValuesCmd is "kmsd key move-values".
 type keyMoveValuesCmd struct {
 	operator
-	Key    string  `arg:"" placeholder:"KEY" help:"The key that the values are under: its ID, ARN or alias/NAME."`
+	Key    string  `arg:"" placeholder:"KEY" help:"The key that the values are under: its name, alias, ID or ARN."`
 	To     *string `placeholder:"KEY" help:"The key to move them to. Their readers need permission to use it. Default: the current material of the same key."`
 	Region string  `env:"AWS_REGION,AWS_DEFAULT_REGION" default:"us-east-1" help:"The Region of the values, unless the key is an ARN."`
 }
@@ -32,6 +33,9 @@ type keyMoveValuesCmd struct {
 // Run moves the values, and fails if any remain.
 func (c *keyMoveValuesCmd) Run(ctx context.Context, std *cli.Streams) error {
 	c.region, c.anyAccount = c.Region, true
+	if c.Key = kmsclient.KeyID(c.Key); c.To != nil {
+		*c.To = kmsclient.KeyID(*c.To)
+	}
 	if arn, ok := kms.ParseARN(c.Key); ok {
 		c.region = arn.Region
 	}

@@ -11,7 +11,7 @@ import (
 // keyResetAgreementCmd is "kmsd key reset-agreement".
 type keyResetAgreementCmd struct {
 	operator
-	Key string `arg:"" placeholder:"ARN" help:"The ARN of the key."`
+	Key string `arg:"" placeholder:"ARN" help:"The key's ARN, or its name in your account."`
 }
 
 // Run records the agreement of the root user whose credentials sign the request.
@@ -19,6 +19,9 @@ func (c *keyResetAgreementCmd) Run(ctx context.Context, std *cli.Streams) error 
 	c.anyAccount = true
 	client, err := c.client(std)
 	if err != nil {
+		return err
+	}
+	if err := c.resolveKeys(ctx, std, &c.Key); err != nil {
 		return err
 	}
 	out, err := client.AgreeToResetKeyPolicy(ctx, c.Key)
@@ -32,13 +35,16 @@ func (c *keyResetAgreementCmd) Run(ctx context.Context, std *cli.Streams) error 
 type keyResetPolicyCmd struct {
 	operator
 	cli.Confirmation
-	Key string `arg:"" placeholder:"ARN" help:"The ARN of the key."`
+	Key string `arg:"" placeholder:"ARN" help:"The key's ARN, or its name in your account."`
 }
 
 // Run gives the key the default policy.
 func (c *keyResetPolicyCmd) Run(ctx context.Context, std *cli.Streams) error {
 	client, err := c.client(std)
 	if err != nil {
+		return err
+	}
+	if err := c.resolveKeys(ctx, std, &c.Key); err != nil {
 		return err
 	}
 	if err := c.Ask(std, "The key's policy will be replaced. Anyone whom only that policy allows loses access."); err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/adminclient"
 	"github.com/kmsd/kmsd/internal/apitls"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -56,7 +57,7 @@ func (c *kmipCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	keyARN, err := client.KeyARN(ctx, c.Key)
+	keyARN, err := client.KeyARN(ctx, kmsclient.KeyID(c.Key))
 	if err != nil {
 		return o.outcome(err)
 	}

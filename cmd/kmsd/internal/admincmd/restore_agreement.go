@@ -23,6 +23,9 @@ func (c *RestoreAgreement) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
+	if err := c.resolveKeys(ctx, std, &c.Key); err != nil {
+		return err
+	}
 	out, err := client.AgreeToRestoreKey(ctx, c.Key)
 	if errors.Is(err, adminclient.ErrNoCredentials) {
 		return &cli.ExitError{Code: cli.ExitUsage, Err: errors.New("this command needs credentials of the key's account: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")}

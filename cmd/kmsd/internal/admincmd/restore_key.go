@@ -11,13 +11,22 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/adminclient"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service/adminapi"
 )
 
 // restoreKey restores one deleted key, or the material that an existing one has lost.
 func (c *Restore) restoreKey(ctx context.Context, std *cli.Streams, client *adminclient.Client, b *backupfile.Backup) error {
-	key, err := c.findKey(b.Machine.Snapshot())
+	wanted := string(c.Key)
+	if alias := kmsclient.KeyID(wanted); alias != wanted && bareName.MatchString(alias) {
+		account, err := operatorAccount(ctx, client)
+		if err != nil {
+			return c.outcome(err)
+		}
+		wanted = "arn:aws:kms:" + c.ownRegion(std) + ":" + account + ":" + alias
+	}
+	key, err := c.findKey(b.Machine.Snapshot(), wanted)
 	if err != nil {
 		return err
 	}
@@ -43,8 +52,7 @@ func (c *Restore) restoreKey(ctx context.Context, std *cli.Streams, client *admi
 }
 
 // findKey returns the one key of the backup that --key names.
-func (c *Restore) findKey(state *fsm.Snapshot) (*fsm.Key, error) {
-	wanted := string(c.Key)
+func (c *Restore) findKey(state *fsm.Snapshot, wanted string) (*fsm.Key, error) {
 	if _, isARN := kms.ParseARN(wanted); !isARN && !kms.ValidKeyID(wanted) && !strings.HasPrefix(wanted, "alias/") {
 		return nil, &cli.ExitError{Code: cli.ExitUsage, Err: errors.New("--key must be the ARN or id of a key, or an alias such as alias/orders")}
 	}

@@ -36,11 +36,18 @@ func (n *keyStoreName) check() error {
 
 // keyStoreRules is embedded by the commands that set a key store's rules.
 type keyStoreRules struct {
-	Key       []string `placeholder:"ARN" help:"Symmetric encryption keys that AWS KMS may use. The last part of each ARN is the external key ID in AWS KMS."`
+	Key       []string `placeholder:"ARN" help:"Symmetric encryption keys that AWS KMS may use, by ARN or by name. The last part of each ARN is the external key ID in AWS KMS."`
 	Principal []string `placeholder:"ARN" help:"AWS principals that may encrypt and decrypt with the keys, as ARNs or service names such as ec2.amazonaws.com; a trailing * matches any suffix. Default for a new key store: *, which means every principal that AWS KMS allows."`
 	Via       []string `placeholder:"SERVICE" help:"AWS services through which the keys may be used, such as s3.*. Default for a new key store: *, which also allows requests that do not come through a service."`
 	Region    []string `placeholder:"REGION" help:"AWS Regions in which the keys may be used. Default for a new key store: *."`
 	Rate      *int     `placeholder:"N" help:"Rate limit per node, in requests per second. Default for a new key store: 0, which means no limit."`
+}
+
+func (c *keyStoreRules) keys() (names []*string) {
+	for i := range c.Key {
+		names = append(names, &c.Key[i])
+	}
+	return names
 }
 
 func (c *keyStoreRules) request(name string) *admin.KeyStoreRules {
@@ -66,6 +73,9 @@ func (c *xksCreateCmd) Validate() error {
 func (c *xksCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	client, err := c.client(std)
 	if err != nil {
+		return err
+	}
+	if err := c.resolveKeys(ctx, std, c.keys()...); err != nil {
 		return err
 	}
 	out, err := client.CreateKeyStore(ctx, (*admin.CreateKeyStoreRequest)(c.request(c.Name)))
@@ -150,6 +160,9 @@ func (c *xksSetCmd) Validate() error { return c.check() }
 func (c *xksSetCmd) Run(ctx context.Context, std *cli.Streams) error {
 	client, err := c.client(std)
 	if err != nil {
+		return err
+	}
+	if err := c.resolveKeys(ctx, std, c.keys()...); err != nil {
 		return err
 	}
 	if err := client.SetKeyStore(ctx, (*admin.SetKeyStoreRequest)(c.request(c.Name))); err != nil {

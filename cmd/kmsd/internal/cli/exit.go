@@ -3,6 +3,8 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"io/fs"
+	"os/exec"
 
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
@@ -53,4 +55,17 @@ func ExitCode(err error) int {
 		return ExitUnknown
 	}
 	return ExitFailed
+}
+
+// StartError gives the failure to start a user's program the exit code that a shell would.
+func StartError(err error) error {
+	const exitNotExecutable, exitNotFound = 126, 127
+	if err == nil {
+		return nil
+	}
+	code := exitNotExecutable
+	if errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist) {
+		code = exitNotFound
+	}
+	return &ExitError{Code: code, Err: fmt.Errorf("starting the command: %w", err)}
 }

@@ -37,16 +37,3 @@ func (s *Streams) Resolve(ctx context.Context, o kmsclient.Options) (*kmsclient.
 	}
 	return client, nil
 }
-
-// Format is embedded by the commands that print data.
-type Format struct {
-	JSON bool `help:"Print JSON."`
-}
-
-// PrintValue prints a command's only result: as a line, or as a JSON object with one member.
-func (f *Format) PrintValue(std *Streams, member, value string) error {
-	if f.JSON {
-		return std.JSON(map[string]string{member: value})
-	}
-	return std.Printf("%s\n", value)
-}

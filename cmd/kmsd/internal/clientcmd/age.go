@@ -42,7 +42,7 @@ func Arguments(argv []string) []string {
 
 // AgeRecipient is "kmsd age recipient".
 type AgeRecipient struct {
-	Key     string         `required:"" help:"The KMS key: an alias, a key ID or an ARN."`
+	Key     string         `required:"" help:"The KMS key: its name, alias, ID or ARN."`
 	Context ContextEntries `placeholder:"KEY=VALUE" help:"Add an entry to the encryption context, which is authenticated but not secret. Repeatable."`
 	cli.Format
 }

@@ -42,7 +42,7 @@ type DiskChange struct {
 
 // DiskEnroll is "kmsd disk enroll".
 type DiskEnroll struct {
-	Key  string `required:"" help:"The KMS key: an alias, a key ID or an ARN."`
+	Key  string `required:"" help:"The KMS key: its name, alias, ID or ARN."`
 	Name string `help:"Create a key file at the path DEVICE, for something without a LUKS header. The name replaces the UUID in the encryption context."`
 	DiskChange
 }
@@ -71,7 +71,7 @@ func (c *DiskEnroll) Run(ctx context.Context, std *cli.Streams) error {
 
 // DiskRekey is "kmsd disk rekey".
 type DiskRekey struct {
-	Key string `help:"The new KMS key: an alias, a key ID or an ARN. Default: the current key."`
+	Key string `help:"The new KMS key: its name, alias, ID or ARN. Default: the current key."`
 	DiskChange
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/client/luks"
 )
 
@@ -37,7 +38,7 @@ func (c *DiskKey) Run(ctx context.Context, std *cli.Streams) error {
 		}
 		source = volume.Key
 	}
-	key, err := luks.Retry(ctx, c.Wait, source, reportWaiting(std, c.Device, c.Wait))
+	key, err := kmsclient.Retry(ctx, c.Wait, source, reportWaiting(std, c.Device, c.Wait))
 	if err != nil {
 		return err
 	}
@@ -84,7 +85,7 @@ func (c *DiskServe) answer(ctx context.Context, std *cli.Streams, conn net.Conn,
 	if err != nil {
 		return err
 	}
-	key, err := luks.Retry(ctx, c.Wait, volume.Key, reportWaiting(std, entry.Name, c.Wait))
+	key, err := kmsclient.Retry(ctx, c.Wait, volume.Key, reportWaiting(std, entry.Name, c.Wait))
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 
 // Encrypt is "kmsd encrypt".
 type Encrypt struct {
-	Key     []string       `required:"" sep:"none" placeholder:"KEY" help:"The KMS key: an alias, a key ID or an ARN. Repeat the flag to let any one of several keys decrypt the file."`
+	Key     []string       `required:"" sep:"none" placeholder:"KEY" help:"The KMS key: its name, alias, ID or ARN. Repeat the flag to let any one of several keys decrypt the file."`
 	Context ContextEntries `placeholder:"KEY=VALUE" help:"Add an entry to the encryption context, which is authenticated but not secret. Repeatable."`
 	FileStreams
 	Connection

@@ -40,7 +40,7 @@ func (c *ContextEntries) Decode(ctx *kong.DecodeContext) error {
 
 // Restrictions is embedded by the commands that limit which files are decrypted.
 type Restrictions struct {
-	Key     []string       `sep:"none" placeholder:"ARN" help:"Decrypt only with this key, named by ARN or ID. Repeatable. Default: any key that the file names."`
+	Key     []string       `sep:"none" placeholder:"KEY" help:"Decrypt only with this key. Repeatable. Default: any key that the file names."`
 	Account []string       `sep:"none" placeholder:"ID" help:"Decrypt only with keys of this account, or those of --key. Repeatable."`
 	Context ContextEntries `placeholder:"KEY=VALUE" help:"Require this entry in the file's encryption context. Repeatable."`
 }

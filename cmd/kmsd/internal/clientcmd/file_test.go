@@ -126,7 +126,7 @@ func TestFileFlags(t *testing.T) {
 	for text, args := range map[string][]string{
 		"not encrypted under an allowed key": {"decrypt", "--account", "999999999999"},
 		"wrong encryption context":           {"decrypt", "--context", "a=b"},
-		"is an alias":                        {"decrypt", "--key", "alias/app"},
+		"is not a key's name":                {"decrypt", "--key", "a b"},
 		`"" is neither`:                      {"decrypt", "--key", ""},
 		`"" is not an account`:               {"decrypt", "--account", ""},
 		"a file name is empty":               {"decrypt", "-o", ""},

@@ -29,8 +29,8 @@ var errFileChanged = errors.New("another program has changed the file: run the c
 // Rewrap is "kmsd rewrap".
 type Rewrap struct {
 	Files           []string       `arg:"" name:"file" help:"The encrypted files to replace."`
-	Key             []string       `required:"" sep:"none" placeholder:"KEY" help:"The new KMS key: an alias, a key ID or an ARN. Repeatable. These keys replace all of a file's keys, unless --keep-other-keys is given."`
-	FromKey         []string       `sep:"none" placeholder:"ARN" help:"Decrypt only with this key, named by ARN or ID. Repeatable. Default: any key that a file names."`
+	Key             []string       `required:"" sep:"none" placeholder:"KEY" help:"The new KMS key: its name, alias, ID or ARN. Repeatable. These keys replace all of a file's keys, unless --keep-other-keys is given."`
+	FromKey         []string       `sep:"none" placeholder:"KEY" help:"Decrypt only with this key. Repeatable. Default: any key that a file names."`
 	FromAccount     []string       `sep:"none" placeholder:"ID" help:"Decrypt only with keys of this account, or those of --from-key. Repeatable."`
 	Context         ContextEntries `placeholder:"KEY=VALUE" help:"Require this entry in each file's encryption context. Repeatable."`
 	KeepOtherKeys   bool           `help:"Replace only the keys that --from-key or --from-account select. The file's other KMS keys need kms:Encrypt."`
@@ -77,6 +77,13 @@ func (c *Rewrap) Run(ctx context.Context, std *cli.Streams) error {
 	client, err := c.connect(ctx, std)
 	if err != nil {
 		return err
+	}
+	for i, name := range c.FromKey {
+		if envelope.IsAlias(name) {
+			if c.FromKey[i], err = client.KeyARN(ctx, name); err != nil {
+				return err
+			}
+		}
 	}
 	target := &rewrapTarget{kms: client, keys: c.Key}
 	return forEachFile(ctx, std, c.Files, "rewrapped", func(path string) error {

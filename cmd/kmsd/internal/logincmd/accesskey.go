@@ -2,7 +2,6 @@ package logincmd
 
 import (
 	"context"
-	"io"
 	"regexp"
 	"strings"
 
@@ -43,10 +42,7 @@ func readAccessKey(ctx context.Context, std *cli.Streams) (aws.Credentials, erro
 
 func readInput(ctx context.Context, std *cli.Streams, hasDefault bool) (string, error) {
 	if !std.Interactive() {
-		text, err := cli.Interruptible(ctx, func() ([]byte, error) { return io.ReadAll(io.LimitReader(std.In, maxInput+1)) })
-		if len(text) > maxInput {
-			return "", cli.Usagef("standard input is too long for an access key")
-		}
+		text, err := std.ReadFile(ctx, "-", maxInput)
 		return textfile.Decode(text), err
 	}
 	question := "Access key ID: "

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"slices"
@@ -18,12 +16,8 @@ import (
 	"github.com/kmsd/kmsd/internal/node"
 )
 
-// The exit codes that a shell uses.
-const (
-	exitNotExecutable = 126
-	exitNotFound      = 127
-	exitSignalBase    = 128
-)
+// exitSignalBase is added to the number of a fatal signal, as by a shell.
+const exitSignalBase = 128
 
 func (d *Dev) checkCommand() error {
 	switch {
@@ -101,12 +95,5 @@ func (d *Dev) execute(c *node.DevCluster, std *cli.Streams, signals *signalRelay
 
 func startCommand(cmd *exec.Cmd) error {
 	err := harden.WithOriginalUmask(cmd.Start)
-	if err == nil {
-		return nil
-	}
-	code := exitNotExecutable
-	if errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist) {
-		code = exitNotFound
-	}
-	return &cli.ExitError{Code: code, Err: fmt.Errorf("starting the command: %w", err)}
+	return cli.StartError(err)
 }

@@ -1,0 +1,133 @@
+package keycmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/kms"
+)
+
+var (
+	namedTypes = map[string]kms.KeySpec{"encryption": kms.SymmetricDefault, "signing": kms.ECCNistP256, "hmac": kms.HMAC256}
+	aliasName  = regexp.MustCompile(`^alias/[\w/-]{1,250}$`)
+)
+
+// newKey is embedded by the commands that create a key.
+type newKey struct {
+	Name        string `arg:"" help:"The key's name: letters, digits and the characters /_-."`
+	Type        string `placeholder:"TYPE" help:"encryption (AES-256), signing (P-256), hmac, or a key spec such as RSA_3072. Default: encryption, or the type of an imported private key."`
+	Usage       string `placeholder:"USAGE" help:"For RSA and ECC keys that do not sign: ENCRYPT_DECRYPT or KEY_AGREEMENT."`
+	Description string `placeholder:"TEXT" help:"What the key is for."`
+	cli.Format
+	cli.Remote
+}
+
+func (c *newKey) alias() string { return kmsclient.KeyID(c.Name) }
+
+// Validate refuses what would fail only after the key is created.
+func (c *newKey) Validate() error {
+	const maxDescription = 8192
+	switch spec := c.spec(); {
+	case c.Name == "": // kong reports it
+	case !aliasName.MatchString(c.alias()) || strings.HasPrefix(c.alias(), "alias/aws/"):
+		return errors.New("a key's name has up to 250 letters, digits and the characters /_-, is no key ID, and does not begin with aws/")
+	case !spec.Asymmetric() && !spec.Imports():
+		return errors.New("--type must be encryption, signing, hmac, or a key spec such as RSA_3072, ECC_NIST_P384, ECC_NIST_EDWARDS25519 or ML_DSA_65")
+	case len(c.Description) > maxDescription:
+		return fmt.Errorf("--description is longer than %d bytes", maxDescription)
+	}
+	return nil
+}
+
+func (c *newKey) spec() kms.KeySpec {
+	return cmp.Or(namedTypes[c.Type], kms.KeySpec(strings.ToUpper(strings.ReplaceAll(c.Type, "-", "_"))), kms.SymmetricDefault)
+}
+
+func (c *newKey) usage() kms.KeyUsage {
+	switch spec := c.spec(); {
+	case c.Usage != "":
+		return kms.KeyUsage(strings.ToUpper(c.Usage))
+	case spec.SigningAlgorithms() != nil:
+		return kms.SignVerify
+	case spec.MacAlgorithms() != nil:
+		return kms.GenerateVerifyMac
+	case spec.EncapsulationAlgorithms() != nil:
+		return kms.EncapsulateDecapsulate
+	}
+	return kms.EncryptDecrypt
+}
+
+type createCmd struct{ newKey }
+
+// Run succeeds if such a key already exists.
+func (c *createCmd) Run(ctx context.Context, std *cli.Streams) error {
+	client, err := c.Connect(ctx, std)
+	if err != nil {
+		return err
+	}
+	k, isNew, err := c.ensure(ctx, client, "AWS_KMS")
+	if err != nil {
+		return err
+	}
+	if !isNew {
+		return c.Report(std, k.metadata, "%s already exists: %s", c.alias(), k.ARN)
+	}
+	return c.Report(std, k.metadata, "Created %s: %s", c.alias(), k.ARN)
+}
+
+// ensure returns the key with the alias, after creating whatever is missing.
+func (c *newKey) ensure(ctx context.Context, client *kmsclient.Client, origin string) (k *key, isNew bool, err error) {
+	k, err = describe(ctx, client, c.alias())
+	if kmsclient.CauseOf(err) == kmsclient.KeyNotFound {
+		k, isNew, err = c.create(ctx, client, origin)
+	}
+	switch {
+	case err != nil:
+		return nil, false, err
+	case k.Spec != c.spec() || k.Usage != c.usage() || k.Origin != origin || k.State != "Enabled" && k.State != "PendingImport":
+		err = fmt.Errorf("%s already names another key (%s, %s, %s, %s): see kmsd key show, or choose another name", c.alias(), k.Spec, k.Usage, k.Origin, k.State)
+		return nil, false, &cli.ExitError{Code: cli.ExitRefused, Err: err}
+	case k.Description != c.marker():
+		return k, isNew, nil
+	}
+	if err = k.call(ctx, "UpdateKeyDescription", input{"Description": c.Description}, nil); err == nil {
+		k.Description = c.Description
+	} else if c.Description != "" || kmsclient.CauseOf(err) != kmsclient.AccessDenied {
+		return nil, false, fmt.Errorf("%s exists, but its description is not set: %w", c.alias(), err)
+	}
+	return k, isNew, nil
+}
+
+func (c *newKey) create(ctx context.Context, client *kmsclient.Client, origin string) (k *key, isNew bool, err error) {
+	k, err = c.findUnfinished(ctx, client, origin)
+	if err == nil && k == nil {
+		k, err = fetchKey(ctx, client, "CreateKey", input{"KeySpec": c.spec(), "KeyUsage": c.usage(), "Origin": origin, "Description": c.marker()})
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	err = client.Call(ctx, "kms:CreateAlias", input{"AliasName": c.alias(), "TargetKeyId": k.ARN}, nil)
+	if kmsclient.Code(err) == kms.CodeAlreadyExists {
+		return c.yield(ctx, k)
+	} else if err != nil {
+		return nil, false, fmt.Errorf("the key %s has no name yet; run the same command again to finish it: %w", k.ID, err)
+	}
+	return k, true, nil
+}
+
+// yield returns the key of a concurrent command that has taken the alias, which may be the same key.
+func (c *newKey) yield(ctx context.Context, own *key) (k *key, isNew bool, err error) {
+	if k, err = describe(ctx, own.client, c.alias()); err != nil || k.ARN == own.ARN {
+		return k, true, err
+	}
+	if err := own.call(ctx, "ScheduleKeyDeletion", nil, nil); err != nil && kmsclient.CauseOf(err) != kmsclient.KeyDisabled {
+		return nil, false, fmt.Errorf("%s was created meanwhile, and the unused key %s could not be deleted: %w", c.alias(), own.ID, err)
+	}
+	return k, false, nil
+}

@@ -1,0 +1,85 @@
+// Package keycmd has the commands with which an account manages its keys, signs and verifies.
+//
+// Trust: other principals of the account can create keys and aliases. An interrupted creation therefore
+// continues only with a key that gives nobody more than a new one would.
+package keycmd
+
+import (
+	"context"
+	"maps"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/kms"
+)
+
+// Commands are a part of "kmsd key".
+type Commands struct {
+	Create   createCmd   `cmd:"" help:"Create a key with the alias alias/NAME." example:"kmsd key create shop"`
+	Show     showCmd     `cmd:"" help:"Show a key, its recent callers, and what is stored under it." example:"kmsd key show shop"`
+	Rotate   rotateCmd   `cmd:"" help:"Give a key new material, now or regularly. Old ciphertexts still decrypt." example:"kmsd key rotate shop --every 90d"`
+	Disable  disableCmd  `cmd:"" help:"Stop all use of a key until it is enabled." example:"kmsd key disable shop"`
+	Enable   enableCmd   `cmd:"" help:"Allow the use of a disabled key." example:"kmsd key enable shop"`
+	Delete   deleteCmd   `cmd:"" help:"Disable a key, and destroy it after a waiting period." example:"kmsd key delete shop"`
+	Undelete undeleteCmd `cmd:"" help:"Cancel a key's deletion. It stays disabled." example:"kmsd key undelete shop"`
+	Import   importCmd   `cmd:"" help:"Create a key from your own material." example:"kmsd key import legacy private.pem"`
+	Public   publicCmd   `cmd:"" help:"Print a public key as PEM." example:"kmsd key public release >release.pem"`
+}
+
+type input = kmsclient.Input
+
+// metadata is the part of KeyMetadata that the commands use and print.
+type metadata struct {
+	ARN         string         `json:"arn"`
+	ID          string         `json:"keyId"`
+	State       string         `json:"keyState"`
+	Spec        kms.KeySpec    `json:"keySpec"`
+	Usage       kms.KeyUsage   `json:"keyUsage"`
+	Origin      string         `json:"origin"`
+	Description string         `json:"description"`
+	Created     kmsclient.Time `json:"creationDate"`
+	Deletion    kmsclient.Time `json:"deletionDate,omitzero"`
+	ValidTo     kmsclient.Time `json:"validTo,omitzero"`
+}
+
+// A key has a client in its Region.
+type key struct {
+	metadata
+	client *kmsclient.Client
+}
+
+// fetchKey makes a call that returns KeyMetadata.
+func fetchKey(ctx context.Context, client *kmsclient.Client, operation string, in input) (*key, error) {
+	var out struct{ KeyMetadata metadata }
+	if err := client.Call(ctx, "kms:"+operation, in, &out); err != nil {
+		return nil, err
+	}
+	arn, _ := kms.ParseARN(out.KeyMetadata.ARN)
+	return &key{out.KeyMetadata, client.InRegion(arn.Region)}, nil
+}
+
+func describe(ctx context.Context, client *kmsclient.Client, name string) (*key, error) {
+	return fetchKey(ctx, client, "DescribeKey", input{"KeyId": kmsclient.KeyID(name)})
+}
+
+// call names the key by its ARN, because an alias may have moved.
+func (k *key) call(ctx context.Context, operation string, in input, out any) error {
+	members := input{"KeyId": k.ARN}
+	maps.Copy(members, in)
+	return k.client.Call(ctx, "kms:"+operation, members, out)
+}
+
+// oneKey is embedded by the commands on an existing key.
+type oneKey struct {
+	Key string `arg:"" help:"The key's name, alias, ID or ARN."`
+	cli.Format
+	cli.Remote
+}
+
+func (c *oneKey) open(ctx context.Context, std *cli.Streams) (*key, error) {
+	client, err := c.Connect(ctx, std)
+	if err != nil {
+		return nil, err
+	}
+	return describe(ctx, client, c.Key)
+}

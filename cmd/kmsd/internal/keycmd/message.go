@@ -1,0 +1,66 @@
+package keycmd
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"crypto/sha3"
+	"crypto/sha512"
+	"encoding/asn1"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+
+	"github.com/kmsd/kmsd/kms"
+)
+
+// maxRawMessage is KMS's limit for Sign.
+const maxRawMessage = 4096
+
+// A message is what KMS signs for a file.
+type message struct {
+	algorithm kms.SigningAlgorithm
+	kind      kms.MessageType
+	data      []byte
+}
+
+var digests = map[kms.SigningAlgorithm]func() hash.Hash{
+	kms.RSASSAPKCS1SHA256: sha256.New, kms.ECDSASHA256: sha256.New, kms.ECDSASHA384: sha512.New384, kms.ECDSASHA512: sha512.New,
+}
+
+// messageOf uses the key's first algorithm. The signature is the same as if KMS had received the whole file.
+func (k publicKey) messageOf(file io.Reader) (message, error) {
+	algorithm := cmp.Or(k.KeySpec.SigningAlgorithms()...)
+	switch {
+	case k.KeyUsage != kms.SignVerify || algorithm == "":
+		return message{}, fmt.Errorf("the key is for %s, not for signatures\nCreate one: kmsd key create NAME --type signing", k.KeyUsage)
+	case digests[algorithm] != nil:
+		digest := digests[algorithm]()
+		_, err := io.Copy(digest, file)
+		return message{algorithm, "DIGEST", digest.Sum(nil)}, err
+	case algorithm == kms.MLDSAShake256:
+		mu, err := k.muOf(file)
+		return message{algorithm, "EXTERNAL_MU", mu}, err
+	}
+	data, err := io.ReadAll(io.LimitReader(file, maxRawMessage+1))
+	if err == nil && (len(data) == 0 || len(data) > maxRawMessage) {
+		err = errors.New("an Ed25519 key signs only files of 1 to 4,096 bytes\nFor any size, create a P-256 key: kmsd key create NAME --type signing")
+	}
+	return message{algorithm, "RAW", data}, err
+}
+
+// muOf returns ML-DSA's message representative with an empty context (FIPS 204, algorithms 2 and 7).
+func (k publicKey) muOf(file io.Reader) ([]byte, error) {
+	var info struct {
+		Algorithm asn1.RawValue
+		Key       asn1.BitString
+	}
+	if _, err := asn1.Unmarshal(k.PublicKey, &info); err != nil {
+		return nil, err
+	}
+	mu, shake := make([]byte, 64), sha3.NewSHAKE256()
+	shake.Write(append(sha3.SumSHAKE256(info.Key.Bytes, len(mu)), 0, 0))
+	_, err := io.Copy(shake, file)
+	shake.Read(mu)
+	return mu, err
+}

@@ -1,0 +1,143 @@
+package keycmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+const (
+	// callerDays is how far back callers count as recent.
+	callerDays = 30
+	// maxShown limits each list in a table.
+	maxShown = 20
+)
+
+type showCmd struct{ oneKey }
+
+// Run prints what the caller may see.
+func (c *showCmd) Run(ctx context.Context, std *cli.Streams) error {
+	k, err := c.open(ctx, std)
+	if err != nil {
+		return err
+	}
+	d := k.details(ctx)
+	return cmp.Or(ctx.Err(), c.List(std, d, d.rows()))
+}
+
+// details describe a key and what depends on it.
+type details struct {
+	*key
+	Aliases    partialList[string] `json:"aliases"`
+	Rotation   *rotation           `json:"rotation"` // nil if unknown
+	Callers    partialList[caller] `json:"callers"`
+	Secrets    partialList[string] `json:"secrets"`
+	Parameters partialList[string] `json:"parameters"`
+	Objects    partialList[string] `json:"kmipObjects"`
+}
+
+type rotation struct {
+	Days int            `json:"rotationPeriodInDays,omitempty"`
+	Next kmsclient.Time `json:"nextRotationDate,omitzero"`
+}
+
+type caller admin.KeyCaller
+
+func (c caller) String() string {
+	use := "no successful use"
+	if !c.LastUse.IsZero() {
+		use = "last use " + c.LastUse.Format(time.RFC3339)
+	}
+	return fmt.Sprintf("%s (calls: %d, %s)", c.Principal, c.Calls, use)
+}
+
+// A partialList says why it may be incomplete.
+type partialList[T any] struct {
+	Items      []T    `json:"items"`
+	Incomplete string `json:"incomplete,omitempty"`
+}
+
+// failed records the first line of the first error.
+func (l *partialList[T]) failed(err error) bool {
+	if err != nil && l.Incomplete == "" {
+		l.Incomplete, _, _ = strings.Cut(err.Error(), "\n")
+	}
+	return err != nil
+}
+
+func (l *partialList[T]) rows(label string) (rows [][]string) {
+	for _, item := range l.Items[:min(len(l.Items), maxShown)] {
+		rows = append(rows, []string{"", fmt.Sprint(item)})
+	}
+	if len(l.Items) > maxShown {
+		rows = append(rows, []string{"", fmt.Sprintf("and %d more, which --json lists", len(l.Items)-maxShown)})
+	}
+	if l.Incomplete != "" {
+		rows = append(rows, []string{"", "may be incomplete: " + l.Incomplete})
+	} else if len(rows) == 0 {
+		rows = append(rows, []string{"", "none"})
+	}
+	rows[0][0] = label
+	return rows
+}
+
+func (k *key) details(ctx context.Context) *details {
+	none := partialList[string]{Items: []string{}}
+	d := &details{key: k, Aliases: none, Secrets: none, Parameters: none, Objects: none}
+	d.findCallers(ctx)
+	_ = k.call(ctx, "GetKeyRotationStatus", nil, &d.Rotation) // it stays unknown
+	for page, err := range kmsclient.Pages[struct{ Aliases []struct{ AliasName string } }](ctx, k.client, "kms:ListAliases", input{"KeyId": k.ARN}) {
+		d.Aliases.failed(err)
+		for _, a := range page.Aliases {
+			d.Aliases.Items = append(d.Aliases.Items, a.AliasName)
+		}
+	}
+	if k.Spec == kms.SymmetricDefault {
+		d.findValues(ctx)
+	}
+	return d
+}
+
+func (d *details) findCallers(ctx context.Context) {
+	in := admin.GetKeyActivityRequest{KeyID: d.ARN, Since: new(time.Now().AddDate(0, 0, -callerDays).Unix()), Interval: new("day")}
+	var out admin.GetKeyActivityResponse
+	switch err := d.client.Query(ctx, "/v1/key-activity", &in, &out); {
+	case d.Callers.failed(err):
+	case out.Truncated:
+		d.Callers.Incomplete = "only the calls since " + out.Since.Format(time.RFC3339) + " were read"
+	case out.Incomplete:
+		d.Callers.Incomplete = "this node lacks a part of the audit log"
+	case out.MoreCallers:
+		d.Callers.Incomplete = "there are more callers"
+	}
+	d.Callers.Items = []caller{}
+	for _, c := range out.Callers {
+		d.Callers.Items = append(d.Callers.Items, caller(c))
+	}
+}
+
+func (d *details) rows() [][]string {
+	rotation := "unknown"
+	if d.Rotation != nil && d.Rotation.Days > 0 {
+		rotation = fmt.Sprintf("every %d days, next at %s", d.Rotation.Days, d.Rotation.Next)
+	} else if d.Rotation != nil {
+		rotation = "off"
+	}
+	facts := slices.DeleteFunc([][]string{
+		{"Description", cmp.Or(d.Description, "-")}, {"State", d.State}, {"Deletion", d.Deletion.String()}, {"Expires", d.ValidTo.String()},
+		{"Type", fmt.Sprintf("%s, %s, %s", d.Spec, d.Usage, d.Origin)}, {"Created", d.Created.String()}, {"Rotation", rotation},
+	}, func(row []string) bool { return row[1] == "-" })
+	return slices.Concat(
+		[][]string{{"Key", d.ARN}}, d.Aliases.rows("Aliases"), facts, d.Callers.rows(fmt.Sprintf("Callers, %d days", callerDays)),
+		d.Secrets.rows("Secrets"), d.Parameters.rows("Parameters"), d.Objects.rows("KMIP objects"),
+		[][]string{{"Not listed", "other accounts' values, and files, disks or databases under this key"}},
+	)
+}

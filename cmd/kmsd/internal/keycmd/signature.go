@@ -1,0 +1,94 @@
+package keycmd
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
+	kmscrypto "github.com/kmsd/kmsd/crypto"
+)
+
+// Sign is "kmsd sign".
+type Sign struct {
+	Key string `required:"" placeholder:"KEY" help:"The signing key's name, alias, ID or ARN."`
+	clientcmd.FileStreams
+	cli.Remote
+}
+
+// Run writes the signature.
+func (c *Sign) Run(ctx context.Context, std *cli.Streams) error {
+	client, err := c.Connect(ctx, std)
+	if err != nil {
+		return err
+	}
+	return c.Derive(ctx, std, func(file io.Reader) ([]byte, error) {
+		key, err := fetchPublicKey(ctx, client, c.Key)
+		if err != nil {
+			return nil, err
+		}
+		m, err := key.messageOf(file)
+		if err != nil {
+			return nil, err
+		}
+		var out struct{ Signature []byte }
+		err = client.Call(ctx, "kms:Sign", input{"KeyId": key.KeyId, "SigningAlgorithm": m.algorithm, "MessageType": m.kind, "Message": m.data}, &out)
+		return out.Signature, err
+	})
+}
+
+// Verify is "kmsd verify".
+type Verify struct {
+	File      string `arg:"" optional:"" default:"-" help:"The signed file. Default: standard input."`
+	Key       string `xor:"key" required:"" placeholder:"KEY" help:"The signing key's name, alias, ID or ARN."`
+	PublicKey string `xor:"key" required:"" placeholder:"FILE" help:"Instead of --key, verify offline with this file from kmsd key public."`
+	Signature string `required:"" placeholder:"FILE" help:"The file from kmsd sign."`
+	cli.Format
+	cli.Remote
+}
+
+// Run fails unless the signature is valid.
+func (c *Verify) Run(ctx context.Context, std *cli.Streams) error {
+	if c.File == "-" && (c.Signature == "-" || c.PublicKey == "-" || std.Interactive()) {
+		return cli.Usagef("name the signed file")
+	}
+	key, err := c.key(ctx, std)
+	if err != nil {
+		return err
+	}
+	signature, err := std.ReadFile(ctx, c.Signature, maxKeyFile)
+	if err != nil {
+		return err
+	}
+	m, err := cli.Interruptible(ctx, func() (message, error) {
+		file, err := std.Open(c.File)
+		if err != nil {
+			return message{}, err
+		}
+		defer file.Close()
+		return key.messageOf(file)
+	})
+	if err != nil {
+		return err
+	}
+	verifier, err := kmscrypto.ParsePublicKey(key.KeySpec, key.PublicKey)
+	if err != nil {
+		return err
+	}
+	if verifier.Verify(m.algorithm, m.kind, m.data, signature) != nil {
+		return errors.New("the signature is not valid: the file or the signature was changed, or another key has signed it")
+	}
+	return c.Report(std, input{"valid": true, "key": key.KeyId, "algorithm": m.algorithm}, "The signature is valid.")
+}
+
+func (c *Verify) key(ctx context.Context, std *cli.Streams) (publicKey, error) {
+	if c.PublicKey != "" {
+		return readPublicKey(ctx, std, c.PublicKey)
+	}
+	client, err := c.Connect(ctx, std)
+	if err != nil {
+		return publicKey{}, err
+	}
+	return fetchPublicKey(ctx, client, c.Key)
+}

@@ -1,0 +1,124 @@
+package keycmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/safetext"
+)
+
+// stopCmd is embedded by the commands that stop a key's use.
+type stopCmd struct {
+	cli.Confirmation
+	oneKey
+}
+
+// stop shows what depends on the key: before asking, or with --yes after the change, so as not to delay it.
+func (c *stopCmd) stop(ctx context.Context, std *cli.Streams, k *key, effect string, change func() error) (*details, error) {
+	if c.Yes {
+		if err := change(); err != nil {
+			return nil, err
+		}
+	}
+	d := k.details(ctx)
+	if !c.Yes || !c.JSON {
+		if err := safetext.Table(std.Err, d.rows()...); err != nil {
+			return nil, err
+		}
+	}
+	if c.Yes {
+		return d, nil
+	}
+	if err := c.Ask(std, effect); err != nil {
+		return nil, err
+	}
+	return d, change()
+}
+
+type disableCmd struct{ stopCmd }
+
+// Run disables the key.
+func (c *disableCmd) Run(ctx context.Context, std *cli.Streams) error {
+	k, err := c.open(ctx, std)
+	if err != nil {
+		return err
+	}
+	d, err := c.stop(ctx, std, k, "Nothing can use this key, or read what is under it, until it is enabled.", func() error {
+		k.State = "Disabled"
+		return k.call(ctx, "DisableKey", nil, nil)
+	})
+	if err != nil {
+		return err
+	}
+	return c.Report(std, d, "%s is disabled. kmsd key enable undoes that.", c.Key)
+}
+
+type deleteCmd struct {
+	Days int `default:"30" help:"The waiting period, from 7 to 30 days."`
+	stopCmd
+}
+
+func (k *key) isDeleted() bool { return strings.HasSuffix(k.State, "Deletion") }
+
+// Run keeps the date of a deletion that is already scheduled.
+func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
+	k, err := c.open(ctx, std)
+	if err != nil {
+		return err
+	}
+	c.Yes = c.Yes || k.isDeleted()
+	effect := fmt.Sprintf("This key stops working now. In %d days it is destroyed, and all that it has encrypted is lost.", c.Days)
+	d, err := c.stop(ctx, std, k, effect, func() error {
+		if k.isDeleted() {
+			return nil
+		}
+		var out metadata
+		err := k.call(ctx, "ScheduleKeyDeletion", input{"PendingWindowInDays": c.Days}, &out)
+		k.State, k.Deletion = out.State, out.Deletion
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	when := "at " + k.Deletion.String()
+	if k.Deletion.IsZero() {
+		when = "after its replicas"
+	}
+	return c.Report(std, d, "%s will be destroyed %s. Until then, kmsd key undelete brings it back.", c.Key, when)
+}
+
+type enableCmd struct{ oneKey }
+
+// Run enables the key.
+func (c *enableCmd) Run(ctx context.Context, std *cli.Streams) error {
+	k, err := c.open(ctx, std)
+	if err != nil {
+		return err
+	}
+	if err := k.call(ctx, "EnableKey", nil, nil); err != nil {
+		return err
+	}
+	k.State = "Enabled"
+	return c.Report(std, k.metadata, "%s is enabled.", c.Key)
+}
+
+type undeleteCmd struct{ oneKey }
+
+// Run does not enable the key, which may have been disabled for a reason.
+func (c *undeleteCmd) Run(ctx context.Context, std *cli.Streams) error {
+	k, err := c.open(ctx, std)
+	if err == nil && k.isDeleted() {
+		if err = k.call(ctx, "CancelKeyDeletion", nil, nil); err == nil {
+			k, err = describe(ctx, k.client, k.ARN)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	if k.State == "Disabled" {
+		return c.Report(std, k.metadata, "%s will not be deleted. To use it, run kmsd key enable %[1]s", c.Key)
+	}
+	return c.Report(std, k.metadata, "%s will not be deleted. Its state is %s.", c.Key, k.State)
+}

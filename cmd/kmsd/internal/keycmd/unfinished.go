@@ -1,0 +1,75 @@
+package keycmd
+
+import (
+	"context"
+	"encoding/json"
+	"reflect"
+
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// marker is a key's description until it has its alias. A repeated command finds the key by it.
+func (c *newKey) marker() string { return "kmsd key for " + c.alias() }
+
+// findUnfinished returns the key that an interrupted command has left, or nil.
+func (c *newKey) findUnfinished(ctx context.Context, client *kmsclient.Client, origin string) (*key, error) {
+	in := admin.ListKeyInventoryRequest{
+		Search: new(c.alias()), KeySpecs: []string{string(c.spec())}, KeyUsages: []string{string(c.usage())}, Origins: []string{origin},
+		States: []string{"Enabled"}, MultiRegion: new(false),
+	}
+	if origin == "EXTERNAL" {
+		in.States = []string{"PendingImport"}
+	}
+	for in.Marker == nil || *in.Marker != "" {
+		var page admin.ListKeyInventoryResponse
+		if err := client.Query(ctx, "/v1/key-inventory", &in, &page); err != nil {
+			return nil, unlessRefused(err)
+		}
+		for _, found := range page.Keys {
+			if found.Description != c.marker() || len(found.Aliases)+len(found.Denied) > 0 || !found.LastUsed.IsZero() {
+				continue
+			}
+			switch plain, err := (&key{metadata{ARN: found.KeyARN}, client}).hasDefaultAccess(ctx); {
+			case err != nil:
+				return nil, err
+			case plain:
+				return describe(ctx, client, found.KeyARN)
+			}
+		}
+		in.Marker = &page.NextMarker
+	}
+	return nil, nil
+}
+
+// hasDefaultAccess reports whether the key is known to have the default policy, no grants and no tags.
+// A grant or a tag can allow changing the policy, and the reverse, so the policy is read twice.
+func (k *key) hasDefaultAccess(ctx context.Context) (bool, error) {
+	var out struct {
+		Policy       string
+		Grants, Tags []struct{}
+	}
+	for _, operation := range []string{"GetKeyPolicy", "ListGrants", "ListResourceTags", "GetKeyPolicy"} {
+		if err := k.call(ctx, operation, nil, &out); err != nil || !k.isDefault(out.Policy) {
+			return false, unlessRefused(err)
+		}
+	}
+	return len(out.Grants)+len(out.Tags) == 0, nil
+}
+
+func (k *key) isDefault(policy string) bool {
+	arn, _ := kms.ParseARN(k.ARN)
+	want := []any{input{
+		"Sid": "Enable IAM User Permissions", "Effect": "Allow", "Principal": input{"AWS": kms.RootARN(arn.Account)}, "Action": "kms:*", "Resource": "*",
+	}}
+	var got input
+	return json.Unmarshal([]byte(policy), &got) == nil && reflect.DeepEqual(got["Statement"], want)
+}
+
+func unlessRefused(err error) error {
+	if kmsclient.Code(err) != "" {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,77 @@
+package valuecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"regexp"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/envelope"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/harden"
+)
+
+// Run is "kmsd run".
+type Run struct {
+	Command         []string      `arg:"" passthrough:"partial" help:"The program and its arguments, after --."`
+	Secret          []string      `sep:"none" placeholder:"NAME" help:"Set a variable for each field of this secret. Repeatable."`
+	ParameterPath   []string      `sep:"none" placeholder:"PATH" help:"Set a variable for each parameter below this path: PATH/db/host becomes DB_HOST. Repeatable."`
+	Env             []string      `sep:"none" placeholder:"VAR=REF" help:"Set one variable. REF is secret:NAME, secret:NAME#FIELD, parameter:NAME, or file:PATH for a file from kmsd encrypt. Repeatable."`
+	File            []string      `sep:"none" placeholder:"VAR=REF" help:"Put a value into a private file in memory, and its path into the variable. Repeatable. Linux only."`
+	Key             []string      `sep:"none" placeholder:"KEY" help:"Decrypt files only with this key. Repeatable. Default: any key that a file names."`
+	KeepCredentials bool          `help:"Pass kmsd's own access key or web identity on to the program."`
+	Wait            time.Duration `default:"30s" help:"How long to keep trying while the cluster is unavailable."`
+	cli.Remote
+}
+
+// binding matches VAR=REF.
+var binding = regexp.MustCompile(`^(` + namePattern + `)=(secret|parameter|file):(.+)$`)
+
+// Validate never quotes a binding, where a value may have been written by mistake.
+func (c *Run) Validate() error {
+	switch bindings := slices.Concat(c.Env, c.File); {
+	case len(c.Command) < 2 || c.Command[0] != "--":
+		return errors.New("a program must follow --, as in: kmsd run --secret shop/env -- ./server")
+	case len(c.Secret)+len(c.ParameterPath)+len(bindings) == 0:
+		return errors.New("name what the program gets, with --secret, --parameter-path, --env or --file")
+	case slices.ContainsFunc(bindings, func(b string) bool { return !binding.MatchString(b) }):
+		return errors.New("--env and --file take VAR=secret:NAME, VAR=secret:NAME#FIELD, VAR=parameter:NAME or VAR=file:PATH")
+	}
+	return envelope.Policy{Keys: c.Key}.Check()
+}
+
+// Run replaces this process with the program, which thus gets its signals and decides its exit code.
+func (c *Run) Run(ctx context.Context, std *cli.Streams) error {
+	client, err := c.Connect(ctx, std)
+	if err != nil {
+		return err
+	}
+	program, err := exec.LookPath(c.Command[1])
+	if err != nil {
+		return cli.StartError(err)
+	}
+	variables, err := kmsclient.Retry(ctx, c.Wait, func(ctx context.Context) ([]variable, error) { return c.resolve(ctx, client) },
+		func(err error) { std.PrintError(fmt.Errorf("waiting up to %s: %w", c.Wait, err)) })
+	if err != nil {
+		return err
+	}
+	inherited := std.Environ()
+	if !c.KeepCredentials && c.Profile == "" { // with --profile, the environment's credentials are not kmsd's
+		inherited = withoutCredentials(inherited)
+	}
+	env, err := environment(std, inherited, variables)
+	if err != nil {
+		return err
+	}
+	if signal.Reset(os.Interrupt, syscall.SIGTERM); ctx.Err() != nil {
+		return cli.ErrInterrupted
+	}
+	return cli.StartError(harden.WithOriginalUmask(func() error { return syscall.Exec(program, c.Command[1:], env) }))
+}

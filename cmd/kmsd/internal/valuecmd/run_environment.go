@@ -1,0 +1,85 @@
+package valuecmd
+
+import (
+	"fmt"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+)
+
+// reservedNames load code into a program or redirect its traffic, so stored data may not set them, in any case.
+var reservedNames = strings.Fields(`
+PATH HOME SHELL ENV BASH* SHELLOPTS IFS CDPATH PS4 PROMPT_COMMAND ZDOTDIR TMPDIR XDG_* EDITOR VISUAL PAGER BROWSER LESSOPEN
+LD_* DYLD_* GCONV_PATH GLIBC_TUNABLES LOCPATH NLSPATH HOSTALIASES LOCALDOMAIN RES_OPTIONS GODEBUG GOFLAGS
+PYTHONPATH PYTHONHOME PYTHONSTARTUP PYTHONUSERBASE PYTHONWARNINGS PYTHONINSPECT PERL* RUBYOPT RUBYLIB GEM_* BUNDLE_GEMFILE LUA_* PHPRC PHP_INI_*
+NODE_OPTIONS NODE_PATH NPM_CONFIG_* *JAVA_OPTIONS JAVA_TOOL_OPTIONS JAVA_OPTS JAVA_HOME CLASSPATH DOTNET_STARTUP_HOOKS CORECLR_*
+GIT_SSH* GIT_CONFIG* GIT_EXEC_PATH *_ASKPASS HTTP_PROXY HTTPS_PROXY ALL_PROXY OPENSSL_* SSL_CERT_FILE SSL_CERT_DIR SSLKEYLOGFILE *_CA_BUNDLE
+NODE_EXTRA_CA_CERTS NODE_TLS_* AWS_*_FILE AWS_*ENDPOINT* AWS_*PROFILE AWS_CONTAINER_* KMSD_*`)
+
+// maxVariable is Linux's limit for one name and value.
+const maxVariable = 128<<10 - 2
+
+var (
+	variableName = regexp.MustCompile(`^` + namePattern + `$`)
+	credential   = regexp.MustCompile(`^AWS_(ACCESS_KEY(_ID)?|SECRET(_ACCESS)?_KEY|(SESSION|SECURITY)_TOKEN|WEB_IDENTITY_TOKEN_FILE|ROLE_ARN)=`)
+)
+
+type variable struct {
+	name, value, source string
+	explicit            bool // the name comes from the command line
+	inFile              bool
+}
+
+func (v variable) check() error {
+	reserved := slices.ContainsFunc(reservedNames, func(pattern string) bool {
+		matches, _ := filepath.Match(pattern, strings.ToUpper(v.name))
+		return matches
+	})
+	switch {
+	case !variableName.MatchString(v.name):
+		return fmt.Errorf("%s has a name that no variable can have: select values with --env", v.source)
+	case reserved && !v.explicit:
+		return fmt.Errorf("%s would set %.64s, which can take over the program: remove it there, or select values with --env", v.source, v.name)
+	case !v.inFile && (strings.Contains(v.value, "\x00") || len(v.name)+len(v.value) > maxVariable):
+		return fmt.Errorf("%s is binary or too long for the variable %.64s: pass it with --file", v.source, v.name)
+	}
+	return nil
+}
+
+func withoutCredentials(env []string) []string { return slices.DeleteFunc(env, credential.MatchString) }
+
+// environment adds variables to the inherited ones. Only a name from the command line replaces one of those.
+func environment(std *cli.Streams, inherited []string, variables []variable) (env []string, err error) {
+	values, sources := map[string]string{}, map[string]string{}
+	for _, entry := range slices.Backward(inherited) {
+		name, value, _ := strings.Cut(entry, "=")
+		values[name] = value
+	}
+	for _, v := range variables {
+		if err := v.check(); err != nil {
+			return nil, err
+		}
+		if other, twice := sources[v.name]; twice {
+			return nil, fmt.Errorf("%.64s is set twice, by %s and by %s", v.name, other, v.source)
+		}
+		sources[v.name] = v.source
+		switch _, exists := values[v.name]; {
+		case exists && !v.explicit:
+			std.PrintError(fmt.Errorf("warning: %s is already set, so its value in %s is ignored", v.name, v.source))
+		case !v.inFile:
+			values[v.name] = v.value
+		default:
+			if values[v.name], err = memoryFile(v.value); err != nil {
+				return nil, fmt.Errorf("creating the file for %s: %w", v.name, err)
+			}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		env = append(env, name+"="+values[name])
+	}
+	return env, nil
+}

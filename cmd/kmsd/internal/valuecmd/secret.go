@@ -1,0 +1,154 @@
+package valuecmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+)
+
+// Secret is "kmsd secret".
+type Secret struct {
+	Put      secretPut      `cmd:"" help:"Store a secret, or a new version of it. The value comes from standard input, a file or a hidden prompt." example:"kmsd secret put shop/env --env-file .env --key shop"`
+	Get      secretGet      `cmd:"" help:"Print a secret's value, or one of its fields." example:"kmsd secret get shop/env --field DB_PASSWORD"`
+	List     secretList     `cmd:"" help:"List secrets, without their values." example:"kmsd secret list shop/"`
+	History  secretHistory  `cmd:"" help:"List a secret's versions, newest first." example:"kmsd secret history shop/env"`
+	Rollback secretRollback `cmd:"" help:"Make the previous version of a secret current." example:"kmsd secret rollback shop/env"`
+	Delete   secretDelete   `cmd:"" help:"Delete a secret after a recovery window." example:"kmsd secret delete shop/env"`
+	Undelete secretUndelete `cmd:"" help:"Cancel a secret's deletion." example:"kmsd secret undelete shop/env"`
+}
+
+const secretNotFound = "ResourceNotFoundException"
+
+// oneSecret is embedded by the commands on one secret.
+type oneSecret struct {
+	Name string `arg:"" help:"The secret's name or ARN."`
+	common
+}
+
+type secretResponse struct {
+	Name, ARN, VersionId, SecretString string
+	SecretBinary                       []byte
+}
+
+func (r secretResponse) stored() stored {
+	return stored{Name: r.Name, ARN: r.ARN, Version: r.VersionId, data: append(r.SecretBinary, r.SecretString...)}
+}
+
+// getSecret returns the current version if version is nil.
+func getSecret(ctx context.Context, client *kmsclient.Client, name string, version *string) (stored, error) {
+	in, out := input{"SecretId": name}, secretResponse{}
+	if version != nil && strings.HasPrefix(*version, "AWS") {
+		in["VersionStage"] = version
+	} else if version != nil {
+		in["VersionId"] = version
+	}
+	if err := client.Call(ctx, "secretsmanager:GetSecretValue", in, &out); err != nil {
+		return stored{}, fmt.Errorf("reading the secret %q: %w", name, err)
+	}
+	return out.stored(), nil
+}
+
+type secretGet struct {
+	Field   *string `placeholder:"NAME" help:"Print only this field of a JSON object."`
+	Version *string `placeholder:"ID" help:"A version from kmsd secret history, or AWSPREVIOUS. Default: the current one."`
+	oneSecret
+}
+
+// Run prints the value.
+func (c *secretGet) Run(ctx context.Context, std *cli.Streams) error {
+	client, err := c.Connect(ctx, std)
+	if err != nil {
+		return err
+	}
+	v, err := getSecret(ctx, client, c.Name, c.Version)
+	if err == nil && c.Field != nil {
+		v.data, err = v.field(*c.Field)
+	}
+	if err != nil {
+		return err
+	}
+	return c.printValue(std, v)
+}
+
+type secretList struct {
+	Prefix string `arg:"" optional:"" help:"Only secrets whose names begin with this."`
+	common
+}
+
+type listedSecret struct {
+	Name    string         `json:"name"`
+	ARN     string         `json:"arn"`
+	Key     string         `json:"kmsKeyId"`
+	Changed kmsclient.Time `json:"lastChangedDate"`
+	Deleted kmsclient.Time `json:"deletedDate,omitzero"`
+}
+
+// Run includes the secrets that can still be undeleted.
+func (c *secretList) Run(ctx context.Context, std *cli.Streams) error {
+	client, err := c.Connect(ctx, std)
+	if err != nil {
+		return err
+	}
+	in, all := input{"IncludePlannedDeletion": true, "MaxResults": 100}, []listedSecret{}
+	if c.Prefix != "" {
+		in["Filters"] = []input{{"Key": "name", "Values": []string{c.Prefix}}}
+	}
+	for page, err := range kmsclient.Pages[struct{ SecretList []listedSecret }](ctx, client, "secretsmanager:ListSecrets", in) {
+		if err != nil {
+			return err
+		}
+		all = append(all, page.SecretList...)
+	}
+	slices.SortFunc(all, func(a, b listedSecret) int { return strings.Compare(a.Name, b.Name) })
+	rows := [][]string{{"NAME", "KEY", "CHANGED", "DELETED"}}
+	for i, s := range all {
+		all[i].Key = cmp.Or(s.Key, "alias/aws/secretsmanager")
+		rows = append(rows, []string{s.Name, all[i].Key, s.Changed.String(), s.Deleted.String()})
+	}
+	return c.List(std, input{"secrets": all}, rows)
+}
+
+type secretDelete struct {
+	Days int `default:"30" help:"The recovery window, from 7 to 30 days."`
+	cli.Confirmation
+	oneSecret
+}
+
+// Run schedules the deletion.
+func (c *secretDelete) Run(ctx context.Context, std *cli.Streams) error {
+	client, err := c.Connect(ctx, std)
+	if err != nil {
+		return err
+	}
+	if err := c.Ask(std, fmt.Sprintf("The secret %q becomes unreadable now, and is destroyed in %d days.", c.Name, c.Days)); err != nil {
+		return err
+	}
+	var out struct {
+		stored
+		Date kmsclient.Time `json:"deletionDate"`
+	}
+	if err := client.Call(ctx, "secretsmanager:DeleteSecret", input{"SecretId": c.Name, "RecoveryWindowInDays": c.Days}, &out); err != nil {
+		return err
+	}
+	return c.Report(std, out, "%s will be destroyed at %s. Until then, kmsd secret undelete brings it back.", out.Name, out.Date.String())
+}
+
+type secretUndelete struct{ oneSecret }
+
+// Run cancels the deletion.
+func (c *secretUndelete) Run(ctx context.Context, std *cli.Streams) error {
+	client, err := c.Connect(ctx, std)
+	if err != nil {
+		return err
+	}
+	var out stored
+	if err := client.Call(ctx, "secretsmanager:RestoreSecret", input{"SecretId": c.Name}, &out); err != nil {
+		return err
+	}
+	return c.Report(std, out, "%s can be read again.", out.Name)
+}

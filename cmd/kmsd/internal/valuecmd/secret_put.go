@@ -1,0 +1,114 @@
+package valuecmd
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+)
+
+const (
+	maxSecret  = 64 << 10
+	maxEnvFile = 1 << 20
+)
+
+type secretPut struct {
+	EnvFile *string `xor:"source" placeholder:"FILE" help:"Store the variables of a .env file as a JSON object, for kmsd run. They replace all earlier fields."`
+	valueSource
+	oneSecret
+}
+
+// Run adds no version for an unchanged value, so that a repeated command keeps the version to roll back to.
+func (c *secretPut) Run(ctx context.Context, std *cli.Streams) error {
+	client, err := c.Connect(ctx, std)
+	if err != nil {
+		return err
+	}
+	value, err := c.value(ctx, std)
+	if err != nil {
+		return err
+	}
+	current, err := getSecret(ctx, client, c.Name, nil)
+	if err != nil && kmsclient.Code(err) == "" { // a writer need not be allowed to read
+		return err
+	}
+	if bytes.Equal(current.data, value) && c.hasKey(ctx, client, current) {
+		return c.Report(std, current, "%s already has this value, as version %s.", current.Name, current.Version)
+	}
+	written, err := c.write(ctx, client, value, kmsclient.Code(err) == secretNotFound)
+	if err != nil {
+		return err
+	}
+	return c.Report(std, written.stored(), "Stored %s as version %s.", written.Name, written.VersionId)
+}
+
+func (c *secretPut) value(ctx context.Context, std *cli.Streams) ([]byte, error) {
+	if c.EnvFile == nil {
+		return c.read(ctx, std, maxSecret)
+	}
+	text, err := std.ReadFile(ctx, *c.EnvFile, maxEnvFile)
+	if err != nil {
+		return nil, err
+	}
+	fields, err := parseEnvFile(text)
+	if err != nil {
+		return nil, cli.Usagef("%s: %w", *c.EnvFile, err)
+	}
+	return encodeFields(fields), nil
+}
+
+func encodeFields(fields map[string]string) []byte {
+	var text bytes.Buffer
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(fields) // strings can always be encoded
+	return bytes.TrimSpace(text.Bytes())
+}
+
+// hasKey reports whether --key would change nothing: it is the secret's key, and alone opens the current version.
+func (c *secretPut) hasKey(ctx context.Context, client *kmsclient.Client, current stored) bool {
+	if c.Key == nil {
+		return true
+	}
+	var secret struct{ KmsKeyId string }
+	described := client.Call(ctx, "secretsmanager:DescribeSecret", input{"SecretId": current.ARN}, &secret)
+	key, resolved := client.KeyARN(ctx, *c.Key)
+	versions, listed := versionsOf(ctx, client, current.ARN)
+	return errors.Join(described, resolved, listed) == nil && secret.KmsKeyId == kmsclient.KeyID(*c.Key) &&
+		slices.Equal(findVersion(versions, current.Version).Keys, []string{key})
+}
+
+// write changes the value and the key in one call.
+func (c *secretPut) write(ctx context.Context, client *kmsclient.Client, value []byte, seemsNew bool) (out secretResponse, err error) {
+	update := "PutSecretValue"
+	if c.Key != nil {
+		update = "UpdateSecret"
+	}
+	call := func(operation, nameMember string) error {
+		in := input{nameMember: c.Name, "ClientRequestToken": kmsclient.NewToken()}
+		if utf8.Valid(value) {
+			in["SecretString"] = string(value)
+		} else {
+			in["SecretBinary"] = value
+		}
+		if c.Key != nil {
+			in["KmsKeyId"] = kmsclient.KeyID(*c.Key)
+		}
+		return client.Call(ctx, "secretsmanager:"+operation, in, &out)
+	}
+	if isARN := strings.HasPrefix(c.Name, "arn:"); isARN || !seemsNew {
+		if err = call(update, "SecretId"); isARN || kmsclient.Code(err) != secretNotFound {
+			return out, err
+		}
+	}
+	if err = call("CreateSecret", "Name"); kmsclient.Code(err) == "ResourceExistsException" {
+		err = call(update, "SecretId")
+	}
+	return out, err
+}

@@ -1,0 +1,91 @@
+package valuecmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+)
+
+type secretVersion struct {
+	ID      string         `json:"versionId"`
+	Created kmsclient.Time `json:"createdDate"`
+	Labels  []string       `json:"versionStages,omitempty"`
+	Keys    []string       `json:"kmsKeyIds"`
+}
+
+// versionsOf returns a secret's versions, newest first.
+func versionsOf(ctx context.Context, client *kmsclient.Client, name string) ([]secretVersion, error) {
+	in, all := input{"SecretId": name, "IncludeDeprecated": true, "MaxResults": 100}, []secretVersion{}
+	for page, err := range kmsclient.Pages[struct{ Versions []secretVersion }](ctx, client, "secretsmanager:ListSecretVersionIds", in) {
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, page.Versions...)
+	}
+	slices.SortStableFunc(all, func(a, b secretVersion) int { return b.Created.Compare(a.Created.Time) })
+	return all, nil
+}
+
+// findVersion returns the version with an ID or a label, or the zero value.
+func findVersion(versions []secretVersion, name string) secretVersion {
+	for _, v := range versions {
+		if v.ID == name || slices.Contains(v.Labels, name) {
+			return v
+		}
+	}
+	return secretVersion{}
+}
+
+type secretHistory struct{ oneSecret }
+
+// Run lists the versions.
+func (c *secretHistory) Run(ctx context.Context, std *cli.Streams) error {
+	client, err := c.Connect(ctx, std)
+	if err != nil {
+		return err
+	}
+	versions, err := versionsOf(ctx, client, c.Name)
+	if err != nil {
+		return err
+	}
+	rows := [][]string{{"VERSION", "CREATED", "LABELS"}}
+	for _, v := range versions {
+		rows = append(rows, []string{v.ID, v.Created.String(), cmp.Or(strings.Join(v.Labels, ","), "-")})
+	}
+	return c.List(std, input{"versions": versions}, rows)
+}
+
+type secretRollback struct {
+	To *string `placeholder:"ID" help:"The version or label to make current. Default: AWSPREVIOUS, if that is older than the current version."`
+	oneSecret
+}
+
+// Run moves AWSCURRENT. That makes the rejected version AWSPREVIOUS, which a repeated command must not bring back.
+func (c *secretRollback) Run(ctx context.Context, std *cli.Streams) error {
+	client, err := c.Connect(ctx, std)
+	if err != nil {
+		return err
+	}
+	versions, err := versionsOf(ctx, client, c.Name)
+	if err != nil {
+		return err
+	}
+	wanted := *cmp.Or(c.To, new("AWSPREVIOUS"))
+	current, target := findVersion(versions, "AWSCURRENT"), findVersion(versions, wanted)
+	switch {
+	case target.ID == "":
+		return fmt.Errorf("the secret %q has no version %q: see kmsd secret history", c.Name, wanted)
+	case target.ID == current.ID || c.To == nil && target.Created.After(current.Created.Time):
+		return c.Report(std, stored{Name: c.Name, Version: current.ID}, "%s is already rolled back to version %s. --to selects another.", c.Name, current.ID)
+	}
+	in := input{"SecretId": c.Name, "VersionStage": "AWSCURRENT", "MoveToVersionId": target.ID, "RemoveFromVersionId": current.ID}
+	if err := client.Call(ctx, "secretsmanager:UpdateSecretVersionStage", in, nil); err != nil {
+		return err
+	}
+	return c.Report(std, stored{Name: c.Name, Version: target.ID}, "%s is at version %s of %s.", c.Name, target.ID, target.Created.String())
+}

@@ -1,0 +1,136 @@
+// Package valuecmd has the commands for stored values: secret, parameter and run.
+//
+// Trust: whoever can write a value chooses its bytes and the names of its fields. Errors never quote a
+// value, a terminal gets it escaped, and run limits which variables its names can set.
+package valuecmd
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"unicode/utf8"
+
+	"golang.org/x/term"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+)
+
+type input = kmsclient.Input
+
+// common is embedded by the commands of the groups secret and parameter.
+type common struct {
+	cli.Format
+	cli.Remote
+}
+
+// valueSource is embedded by the commands that store a value.
+type valueSource struct {
+	File *string `xor:"source" placeholder:"FILE" help:"Read the value from this file. Default: standard input, or a hidden prompt on a terminal."`
+	Key  *string `placeholder:"KEY" help:"The KMS key to encrypt it under. Default: its current key, or at first the account's default key."`
+}
+
+// Validate refuses an empty --key, which usually comes from a shell variable that is not set.
+func (s *valueSource) Validate() error {
+	if s.Key != nil && *s.Key == "" {
+		return errors.New("--key is empty")
+	}
+	return nil
+}
+
+func (s *valueSource) read(ctx context.Context, std *cli.Streams, limit int) (value []byte, err error) {
+	switch {
+	case s.File != nil:
+		value, err = std.ReadFile(ctx, *s.File, limit)
+	case std.Interactive():
+		value, err = promptTwice(ctx, std)
+	default:
+		value, err = std.ReadFile(ctx, "-", limit)
+	}
+	if err == nil && len(value) == 0 {
+		err = cli.Usagef("the value is empty: pipe it in, pass --file, or run the command on a terminal")
+	}
+	return value, err
+}
+
+// maxTyped is below the length at which a terminal silently cuts a line: 1,024 bytes on macOS.
+const maxTyped = 1000
+
+// promptTwice catches typing errors, and a pasted value of several lines.
+func promptTwice(ctx context.Context, std *cli.Streams) ([]byte, error) {
+	value, err := std.PromptHidden(ctx, "Value (one line): ")
+	if err != nil {
+		return nil, err
+	}
+	if len(value) > maxTyped {
+		return nil, cli.Usagef("a terminal may cut a value of this length: pass --file")
+	}
+	again, err := std.PromptHidden(ctx, "Again: ")
+	if err == nil && !bytes.Equal(value, again) {
+		err = cli.Usagef("the two entries differ, so nothing was stored: for several lines, pass --file")
+	}
+	return value, err
+}
+
+// A stored value is one version of a secret or a parameter.
+type stored struct {
+	Name    string `json:"name"`
+	ARN     string `json:"arn,omitempty"`
+	Version string `json:"version,omitempty"`
+	data    []byte
+}
+
+// printValue adds nothing, except on a terminal.
+func (c *common) printValue(std *cli.Streams, v stored) (err error) {
+	switch f, isFile := std.Raw.(*os.File); {
+	case c.JSON:
+		out := struct {
+			stored
+			Text   *string `json:"value,omitempty"`
+			Binary []byte  `json:"valueBase64,omitempty"`
+		}{stored: v, Binary: v.data}
+		if utf8.Valid(v.data) {
+			out.Text, out.Binary = new(string(v.data)), nil
+		}
+		return std.JSON(out)
+	case isFile && term.IsTerminal(int(f.Fd())):
+		_, err = fmt.Fprintf(std.Out, "%s\n", bytes.TrimSuffix(v.data, []byte("\n")))
+	default:
+		_, err = std.Raw.Write(v.data)
+	}
+	return err
+}
+
+// fields returns the members of a JSON object. Values other than strings and null keep their JSON text.
+func (v stored) fields() (map[string]string, error) {
+	text := bytes.TrimSpace(bytes.TrimPrefix(v.data, []byte("\ufeff")))
+	if !utf8.Valid(text) || !json.Valid(text) || text[0] != '{' {
+		return nil, fmt.Errorf("the secret %q is not a JSON object, so it has no fields: kmsd secret put --env-file stores one", v.Name)
+	}
+	fields, members := map[string]string{}, json.NewDecoder(bytes.NewReader(text))
+	for members.Token(); members.More(); { // the text is valid, so nothing fails
+		name, _ := members.Token()
+		var raw json.RawMessage
+		var value string
+		if _ = members.Decode(&raw); json.Unmarshal(raw, &value) != nil {
+			value = string(raw)
+		}
+		if _, twice := fields[name.(string)]; twice {
+			return nil, fmt.Errorf("the secret %q has the field %.64q twice", v.Name, name)
+		}
+		fields[name.(string)] = value
+	}
+	return fields, nil
+}
+
+func (v stored) field(name string) ([]byte, error) {
+	fields, err := v.fields()
+	value, found := fields[name]
+	if err == nil && !found {
+		err = fmt.Errorf("the secret %q has no field %q", v.Name, name)
+	}
+	return []byte(value), err
+}
