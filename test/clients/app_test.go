@@ -20,7 +20,7 @@ func testAppRoles(t *testing.T, p *provider) {
 		"orders-release": "repo:octo-org@123456/orders@456789:ref:refs/heads/main",
 		"orders-deploy":  "project_path:payments/orders:ref_type:branch:ref:main",
 	}
-	steps := []manual.Step{{Command: "aws kms create-alias --alias-name alias/orders --target-key-id $(aws kms create-key --query KeyMetadata.Arn --output text)\n"}}
+	steps := []manual.Step{{Command: "kmsd key create orders\n"}}
 	for name, subject := range subjects {
 		i := slices.IndexFunc(page, func(s manual.Step) bool { return strings.HasPrefix(s.Command, "kmsd app create "+name) })
 		if i < 0 {

@@ -20,6 +20,7 @@ func TestTour(t *testing.T) {
 		{manual.Parameters, "", "ap-southeast-5"},
 		{manual.Secrets, "", "ap-southeast-7"},
 		{manual.Services, "", "mx-central-1"},
+		{manual.Apps, "", "ap-southeast-6"},
 		{manual.Federation, "", "eu-south-2"},
 	} {
 		t.Run(page.name, func(t *testing.T) {

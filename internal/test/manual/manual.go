@@ -18,6 +18,7 @@ const (
 	Index  = "docs/README.md"
 
 	Accounts      = "docs/operate/accounts.md"
+	Apps          = "docs/use/apps.md"
 	Audit         = "docs/operate/audit.md"
 	Backup        = "docs/operate/backup.md"
 	Doctor        = "docs/operate/doctor.md"
