@@ -10,9 +10,11 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"os/signal"
 	"runtime/debug"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -34,6 +36,8 @@ func TestMain(m *testing.M) {
 	}
 	os.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	debug.SetGCPercent(400) // as a server does
+	// The runtime's signal goroutines must not start in a synctest bubble.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGWINCH)
 	m.Run()
 }
 

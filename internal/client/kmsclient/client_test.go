@@ -152,7 +152,7 @@ func TestErrorsNameTheNextStep(t *testing.T) {
 		want               string
 	}{
 		{testKey, "DisabledException", "", KeyDisabled, "kmsd key enable " + testKey},
-		{"alias/a", "DisabledException", testKey + " is disabled.", KeyDisabled, "--key-id " + testKey},
+		{"alias/a", "DisabledException", testKey + " is disabled.", KeyDisabled, "key enable " + testKey},
 		{testKey, "KMSInvalidStateException", "pending deletion", KeyDisabled, "kmsd key undelete " + testKey},
 		{testKey, "KMSInvalidStateException", "pending import", KeyDisabled, "pending import\nTo see its state"},
 		{"alias/app", "NotFoundException", "", KeyNotFound, "alias/app does not exist"},

@@ -127,7 +127,7 @@ func TestFileFlags(t *testing.T) {
 		"not encrypted under an allowed key": {"decrypt", "--account", "999999999999"},
 		"wrong encryption context":           {"decrypt", "--context", "a=b"},
 		"is not a key's name":                {"decrypt", "--key", "a b"},
-		`"" is neither`:                      {"decrypt", "--key", ""},
+		`"" is not a key`:                    {"decrypt", "--key", ""},
 		`"" is not an account`:               {"decrypt", "--account", ""},
 		"a file name is empty":               {"decrypt", "-o", ""},
 		"given twice":                        {"decrypt", "--context", "a=1", "--context", "a=2"},
@@ -136,7 +136,7 @@ func TestFileFlags(t *testing.T) {
 		"name is empty":                      {"encrypt", "--key", "alias/app", ""},
 		"reserved":                           {"encrypt", "--key", "alias/app", "--context", "aws-crypto-x=1"},
 		"only named files":                   {"rewrap", "--key", "alias/app", "-"},
-		`"x" is neither`:                     {"age", "identity", "--key", "x"},
+		`"x?" is not a key`:                  {"age", "identity", "--key", "x?"},
 	} {
 		f.fail(text, message, args...)
 	}
