@@ -229,7 +229,7 @@ func TestSince(t *testing.T) {
 		"66 version 2": 6, "67 version 2": 6, "98 version 1": 6, "99 version 1": 6, "100 version 1": 6,
 		"50 version 2": 6, "61 version 2": 6, "110 version 1": 6, "111 version 1": 6,
 		"120 version 1": 7, "121 version 1": 7, "122 version 1": 7, "123 version 1": 7, "124 version 1": 7,
-		"62 version 2": 10, "110 version 2": 10,
+		"62 version 2": 10, "110 version 2": 10, "123 version 2": 10,
 		"94 version 1": 5, "95 version 1": 5, "96 version 1": 5, "97 version 1": 5,
 		"17 version 2": 4, "66 version 1": 4, "67 version 1": 4, "68 version 1": 4, "69 version 1": 4,
 		"70 version 1": 4, "71 version 1": 4, "72 version 1": 4, "73 version 1": 4, "63 version 2": 4, "74 version 1": 4, "64 version 2": 4,
@@ -238,7 +238,7 @@ func TestSince(t *testing.T) {
 		"80 version 1": 5, "81 version 1": 5, "82 version 1": 5, "83 version 1": 5, "84 version 1": 5, "44 version 2": 5}
 	for _, c := range fsm.Registered() {
 		name := fmt.Sprintf("%d version %d", c.Type, c.Version)
-		if c.Type >= 120 {
+		if c.Type >= 120 && later[name] == 0 {
 			later[name] = 7
 		}
 		if c.Type >= 170 {

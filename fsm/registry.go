@@ -289,6 +289,7 @@ var commands = func() *registry {
 	register(r, TypeAgreeToResetKeyPolicy, 1, agreeToResetKeyPolicy)
 	register(r, TypeResetKeyPolicy, 1, resetKeyPolicy)
 	register(r, TypeRotateManagedKeys, 1, rotateManagedKeys)
+	register(r, TypePromoteSecret, 2, promoteSecretWithOrigin)
 	register(r, TypeMoveValues, 1, moveValues)
 	register(r, TypeRevokeSessions, 1, revokeSessions)
 	register(r, TypeStageState, 3, stageAndRenew)

@@ -120,7 +120,26 @@ func (PromoteSecret) command() (Type, uint8) { return TypePromoteSecret, 1 }
 func (c PromoteSecret) check() error { return c.Secret.check() }
 
 func promoteSecret(t *txn, c *PromoteSecret) (*kms.Error, error) {
+	return t.promoteReplica(t.state.secret(c.Secret))
+}
+
+// PromoteSecretWithOrigin is like PromoteSecret, and adds the primary's Region to FormerPrimaries.
+type PromoteSecretWithOrigin PromoteSecret
+
+func (PromoteSecretWithOrigin) command() (Type, uint8) { return TypePromoteSecret, 2 }
+
+func (c PromoteSecretWithOrigin) check() error { return c.Secret.check() }
+
+func promoteSecretWithOrigin(t *txn, c *PromoteSecretWithOrigin) (*kms.Error, error) {
 	replica := t.state.secret(c.Secret)
+	if replica != nil {
+		replica = new(*replica)
+		replica.FormerPrimaries = NewRegions(append(replica.FormerPrimaries.Names(), replica.Primary))
+	}
+	return t.promoteReplica(replica)
+}
+
+func (t *txn) promoteReplica(replica *Secret) (*kms.Error, error) {
 	if replica == nil || replica.Primary == "" {
 		t.conflict = true
 		return nil, nil

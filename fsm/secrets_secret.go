@@ -66,6 +66,8 @@ type Secret struct {
 	Rotation *SecretRotation `cbor:"19,keyasint,omitempty"`
 	// Restoring is the fingerprint of the restore that created the secret, until it has added all versions.
 	Restoring []byte `cbor:"21,keyasint,omitempty"`
+	// FormerPrimaries are the Regions that PromoteSecretWithOrigin has recorded. Empty means none.
+	FormerPrimaries Regions `cbor:"22,keyasint,omitempty"`
 }
 
 // SecretStage is a staging label and the version that has it.

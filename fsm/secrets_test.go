@@ -64,6 +64,7 @@ var secretGoldens = []fsm.Args{
 	fsm.DestroySecret{Secret: secretRef(region, "app/db"), DeletionDate: start + 7*day},
 	fsm.CollectSecretVersions{Secret: secretRef(region, "app/db")},
 	fsm.PromoteSecret{Secret: secretRef(replicaRegion, "app/db")},
+	fsm.PromoteSecretWithOrigin{Secret: secretRef(replicaRegion, "app/db")},
 	secretRead("app/db", "v1", start),
 }
 
@@ -109,6 +110,9 @@ func (g *generator) secretArgs(m *fsm.Machine) fsm.Args {
 	case 0:
 		return fsm.DestroySecret{Secret: secretRef([]string{region, replicaRegion}[g.rng.IntN(2)], name)}
 	case 1:
+		if name == "secret1" && m.View().ClusterVersion() >= fsm.ValueRestores {
+			return fsm.PromoteSecretWithOrigin{Secret: secretRef(replicaRegion, name)}
+		}
 		return fsm.PromoteSecret{Secret: secretRef(replicaRegion, name)}
 	case 2:
 		return secretRead(name, s.Holder(fsm.StageCurrent), g.time)

@@ -4,7 +4,7 @@ import "iter"
 
 // Scannable lists the records that Scan can read.
 type Scannable interface {
-	*Key | *Grant | *Identity | *ManagedPolicy | *KeyStore | *OpenIDProvider | *KMIPClient
+	*Key | *Grant | *Identity | *ManagedPolicy | *KeyStore | *OpenIDProvider | *KMIPClient | *Secret
 }
 
 // Scan yields the records of one type, of all accounts and Regions, with their IDs. It starts at
@@ -49,6 +49,8 @@ func tableOf[R Scannable]() uint8 {
 		return tableIdentities
 	case *ManagedPolicy:
 		return tableManagedPolicies
+	case *Secret:
+		return tableSecrets
 	case *KeyStore:
 		return tableKeyStores
 	}

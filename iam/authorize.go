@@ -7,6 +7,9 @@ type Request struct {
 	Action string // "kms:Decrypt"
 	// Resource is the ARN of the action's target, or "*" if the action has no resource.
 	Resource string
+	// Origins are the Regions from which the resource and its policy were copied, separated by spaces.
+	// A Deny in that policy also applies if it names the resource in one of them.
+	Origins string
 	// Account owns the resource.
 	Account string
 	Context Context

@@ -35,6 +35,8 @@ type evaluation struct {
 	metOutdated bool
 	// allLegacy makes the legacy rules decide any action as they decide kms:PutKeyPolicy.
 	allLegacy bool
+	// origin, if set, replaces the value of secretIDKey.
+	origin []string
 	// action is the request's action in lower case, for matching patterns. It is computed lazily.
 	action  string
 	indexes map[string]*index
@@ -84,6 +86,9 @@ func (e *evaluation) values(key string) []string {
 		return Unknowable
 	}
 	e.specific = true
+	if e.origin != nil && key == secretIDKey {
+		return e.origin
+	}
 	values, ok := e.Context.Values(key)
 	if !ok {
 		return nil

@@ -420,6 +420,7 @@ func (s *statement) applies(e *evaluation, kind Kind) bool {
 		e.metOutdated = e.metOutdated || s.outdated
 		m := matcher{evaluation: e, legacy: !s.inSession && (e.allLegacy || KeepsLegacyRules(e.Action))}
 		applies = (kind == TrustPolicy || s.appliesToResource(&m)) && s.conditionsHold(&m, kind)
+		applies = applies || kind == ResourcePolicy && s.deniesOrigin(&m)
 	}
 	if e.exceeded() {
 		return s.deny

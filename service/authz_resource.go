@@ -91,7 +91,7 @@ func (s *Service) resourcePolicy(r *Request, res *Resource) (*iam.Policy, error)
 func (r *Request) prepare(action string, res *Resource, fromParams func(string) []string) *iam.Request {
 	r.conditions = conditions{Resource: *res, r: r, fromParams: fromParams}
 	r.authzRequest = iam.Request{
-		Action: action, Resource: res.ARN, Account: cmp.Or(res.owner, r.Principal.Account),
+		Action: action, Resource: res.ARN, Origins: res.Origins, Account: cmp.Or(res.owner, r.Principal.Account),
 		Context: &r.conditions, Own: r.serviceSelf && res.typ == nil, Hopeful: r.simulated.isHopeful(),
 	}
 	if r.permission != nil {

@@ -34,8 +34,11 @@ func worstSecrets(t *testing.T, s *testkit.Solo) []pagedList {
 			"VersionStages": []string{fmt.Sprint(escaped(254), i%19)},
 		})
 	}
+	must("PutResourcePolicy", obj{"SecretId": "versions", "ResourcePolicy": `{"Version":"2012-10-17","Statement":[
+		{"Effect":"Deny","Principal":"*","Action":"secretsmanager:DeleteSecret","Resource":"*"}]}`})
 	const named = `{"Filters":[{"Key":"name","Values":["s"]}]}`
 	return []pagedList{
+		{"secretsmanager", "ListResourcePolicies", `{"SecretId":"versions"}`, `"PolicyName":"`, 1, false},
 		{"secretsmanager", "ListSecrets", named, `"Name":"`, n, true},
 		{"secretsmanager", "BatchGetSecretValue", named, `"Name":"`, n, true},
 		{"secretsmanager", "ListSecretVersionIds", `{"SecretId":"versions","IncludeDeprecated":true}`, `"VersionId":"`, 101, false},

@@ -4,8 +4,11 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"maps"
+	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
 	"github.com/kmsd/kmsd/kms"
@@ -13,7 +16,7 @@ import (
 
 // MaxManagedKeys limits an account's AWS managed keys across all Regions. A limit is needed because
 // any caller with kms:DescribeKey can cause one to be created, and they cannot be deleted. Beyond
-// the limit, further aliases are not found.
+// the limit, further aliases are not found, except as mayAddManagedKey says.
 const MaxManagedKeys = 500
 
 // Managed says which calls create an AWS managed key that does not exist yet.
@@ -47,7 +50,7 @@ func (r *Request) planManagedKey(key *Key, rule *keyRule) bool {
 		return false
 	}
 	policy, ok := r.managedKeyPolicy(name)
-	if !ok || r.View.ManagedKeys(account) >= MaxManagedKeys {
+	if !ok || !r.mayAddManagedKey(name, r.View.ManagedKeys(account)) {
 		return false
 	}
 	key.planned = &plannedKey{service: name, policy: policy}
@@ -59,6 +62,14 @@ func (r *Request) planManagedKey(key *Key, rule *keyRule) bool {
 	}
 	key.ARN, key.aliasARN = key.Key.ARN(), kms.AliasARN(r.Region, account, key.Alias)
 	return true
+}
+
+// mayAddManagedKey reports whether an account with count AWS managed keys can get one for a service.
+// The built-in services always get theirs in the Regions that callers cannot invent.
+func (r *Request) mayAddManagedKey(service string, count int) bool {
+	_, builtIn := builtInKeys[service]
+	return count < MaxManagedKeys ||
+		builtIn && (audit.IsAWSRegion(r.Region) || slices.Contains(r.View.Config().Regions.Names(), r.Region))
 }
 
 // managedKeyPolicy returns the policy of a new AWS managed key, and reports whether the service
@@ -77,12 +88,14 @@ func (r *Request) managedKeyPolicy(service string) (string, bool) {
 // given name, in order.
 func (r *Request) PredefinedAliases(after string, limit int) (names []string) {
 	account := r.Principal.Account
-	if r.View.ManagedKeys(account) >= MaxManagedKeys {
-		return nil
+	count, services := r.View.ManagedKeys(account), slices.Clone(r.View.ServiceNames(r.View.Meta().OperatorAccount))
+	if r.View.ClusterVersion() >= fsm.SecretStorage {
+		services = slices.AppendSeq(services, maps.Keys(builtInKeys))
 	}
-	for _, service := range r.View.ServiceNames(r.View.Meta().OperatorAccount) {
+	slices.Sort(services)
+	for _, service := range slices.Compact(services) {
 		name := kms.ManagedAliasPrefix + service
-		if _, ok := r.View.Alias(account, r.Region, name); name > after && !ok && len(names) < limit {
+		if _, ok := r.View.Alias(account, r.Region, name); name > after && !ok && len(names) < limit && r.mayAddManagedKey(service, count) {
 			names = append(names, name)
 		}
 	}

@@ -20,6 +20,10 @@ type Resource struct {
 	Missing bool
 	// Tags are the values of aws:ResourceTag, and of ResourceTag with the service's own prefix.
 	Tags []fsm.Tag
+	// NewTags replace Tags in a call that creates the resource.
+	NewTags []fsm.Tag
+	// Origins is iam.Request.Origins.
+	Origins string
 	// Policy is the SHA-256 hash of the resource policy, whose text is in the View. It is zero if
 	// there is none. Only resources with a ResourceType can have one.
 	Policy [32]byte
@@ -100,10 +104,11 @@ func (t *ResourceType) LookUp(r *Request, name string) Resource {
 // complete is like apply, for the resource that the call names. An existing resource has no influence
 // on a call that would create one with the same name.
 func (t *ResourceTraits) complete(r *Request, res Resource) Resource {
+	res = t.apply(r, res)
 	if t.Type != nil && r.op.Makes {
-		res.Tags, res.Policy, res.Conditions = nil, [32]byte{}, nil
+		res.Tags, res.Policy, res.Conditions = res.NewTags, [32]byte{}, nil
 	}
-	return t.apply(r, res)
+	return res
 }
 
 // apply adds what the traits say about a resource that was just resolved. The resources of a closed

@@ -36,6 +36,20 @@ func (sub *subcall) recycle() {
 // errKeyCreated restarts a write after its subcall has created an AWS managed key.
 var errKeyCreated = fmt.Errorf("%w: by the call's own AWS managed key", errConflict)
 
+// InOnePass runs n steps of a write's handler until one fails. If their subcalls create AWS managed
+// keys, the handler restarts once for all of them, and must return the error.
+func (r *Request) InOnePass(ctx context.Context, n int, step func(i int) error) (err error) {
+	var restart error
+	for i := 0; i < n && err == nil; i++ {
+		if err = step(i); errors.Is(r.aborted, errKeyCreated) {
+			restart, r.aborted = r.aborted, nil
+			err = r.service.refreshView(ctx, r) // the new key conflicts with the old View's reads
+		}
+	}
+	r.aborted = cmp.Or(r.aborted, restart)
+	return cmp.Or(r.aborted, err)
+}
+
 // Invoke runs a Read operation for the handler of r, and returns its response. in must be the
 // operation's request type, and is not checked against the API model. The subcall is charged to quotas
 // and authorized like a client's call, but on r's View, so that everything it depends on is in r's

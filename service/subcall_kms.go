@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"github.com/kmsd/kmsd/kms"
@@ -54,6 +55,17 @@ func (k KMS) Decrypt(ctx context.Context, context map[string]string, blob []byte
 		return nil, err
 	}
 	return out.(*wire.DecryptResponse).Plaintext, nil
+}
+
+// CheckDecrypt returns the error that Decrypt would return for a valid ciphertext of the key.
+func (k KMS) CheckDecrypt(ctx context.Context, keyID string, context map[string]string) error {
+	_, _, err := k.invoke(ctx, "Decrypt", &wire.DecryptRequest{
+		KeyId: new(k.qualify(keyID)), EncryptionContext: context, DryRun: new(true), DryRunModifiers: []string{"IGNORE_CIPHERTEXT"},
+	})
+	if errors.Is(err, errDryRun) {
+		return nil
+	}
+	return err
 }
 
 // KeyARN returns the ARN of the key that keyID names, or "" if there is none. It needs no permission,

@@ -61,7 +61,11 @@ func (s *Service) propose(ctx context.Context, r *Request, args fsm.Args) (fsm.R
 	meta := fsm.Meta{Time: r.Now, RequestID: r.RequestID, Reads: r.View.Reads()}
 	result, index, err := s.commit(ctx, r.reqKey, meta, &r.Record, args)
 	if errors.Is(err, fsm.ErrTooLarge) || errors.Is(err, audit.ErrTooLarge) {
-		err = &kms.Error{Code: kms.CodeLimitExceeded, Message: "The request is too large: policy, description and tags together exceed what can be stored."}
+		parts := "policy, description and tags"
+		if len(r.subcalls) > 0 {
+			parts = "its data and the records of its KMS calls"
+		}
+		err = &kms.Error{Code: kms.CodeLimitExceeded, Message: "The request is too large: " + parts + " together exceed what can be stored."}
 	}
 	return result, index, err
 }

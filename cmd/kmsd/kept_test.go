@@ -110,8 +110,15 @@ func inOldFormat(x *kept.Exchange, answer string) string {
 			}
 			return entry
 		})
+	case x.Operation == "GetResourcePolicy":
+		return strings.Replace(answer, `,"PolicyName":"default"`, "", 1)
 	case x.Operation == "ListAliases":
-		return strings.ReplaceAll(emptyAlias.ReplaceAllString(answer, ""), "},]", "}]")
+		return strings.ReplaceAll(emptyAlias.ReplaceAllStringFunc(answer, func(alias string) string {
+			if !strings.Contains(x.Answer, strings.TrimSuffix(alias, ",")) {
+				return ""
+			}
+			return alias
+		}), "},]", "}]")
 	case x.Operation == "ListKeyRotations" && strings.Contains(answer, "IncludeKeyMaterial is valid only for"):
 		return `{"__type":"UnsupportedOperationException"}`
 	case x.Operation == "ListKeyRotations" || x.Operation == "GetKeyRotationStatus":

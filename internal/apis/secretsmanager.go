@@ -43,6 +43,10 @@ var SecretsManager = &Service{
     "Effect": "Allow",
     "Action": ["secretsmanager:*", "kms:DescribeKey", "kms:ListAliases", "kms:ListKeys"],
     "Resource": "*"
+  }, {
+    "Effect": "Allow",
+    "Action": "lambda:InvokeFunction",
+    "Resource": "arn:aws:lambda:*:*:function:SecretsManager*"
   }]
 }`,
 	}},

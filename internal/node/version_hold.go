@@ -11,15 +11,16 @@ import (
 
 // featuresSince lists what operators gain with each cluster version.
 var featuresSince = map[uint32][]string{
-	2:  {"retry deduplication per credential"},
-	3:  {"backups"},
-	4:  {"node names", "root key and CA rotation"},
-	5:  {"federation", "custom and external key stores"},
-	6:  {"kmsd restore of a whole cluster", "tracking which keys are in no backup", "extra backups of new keys"},
-	7:  {"Secrets Manager", "Parameter Store", "console sign-in links", "storage quotas"},
-	8:  {"KMIP"},
-	9:  {"compressed copies of audit logs", "faster writes"},
-	10: {"protection from clock jumps", "restoring single secrets, parameters and KMIP objects", "key policy resets", "rotating managed keys"},
+	2: {"retry deduplication per credential"},
+	3: {"backups"},
+	4: {"node names", "root key and CA rotation"},
+	5: {"federation", "custom and external key stores"},
+	6: {"kmsd restore of a whole cluster", "tracking which keys are in no backup", "extra backups of new keys"},
+	7: {"Secrets Manager", "Parameter Store", "console sign-in links", "storage quotas"},
+	8: {"KMIP"},
+	9: {"compressed copies of audit logs", "faster writes"},
+	10: {"protection from clock jumps", "restoring single secrets, parameters and KMIP objects", "key policy resets",
+		"promoting replica secrets whose policy denies by Region", "rotating managed keys"},
 }
 
 // waitingFeatures lists the features that this release has but the cluster's version lacks.

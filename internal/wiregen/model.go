@@ -101,6 +101,9 @@ func loadModel(path string) (*model, error) {
 	for name, s := range m.Shapes {
 		s.name, s.service = name, m.Metadata.EndpointPrefix
 		s.Sensitive = s.Sensitive || sensitive[s.qualified()]
+		if emptyUntilAuthorized[s.qualified()] {
+			s.Min = nil
+		}
 		if checkedByService[s.qualified()] {
 			s.unbind()
 		}

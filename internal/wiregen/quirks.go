@@ -67,3 +67,7 @@ var checkedByService = map[string]bool{
 	"cloudtrail.LookupAttributeKey": true, "cloudtrail.LookupAttributeValue": true,
 	"cloudtrail.EventCategory": true, "cloudtrail.MaxResults": true,
 }
+
+// emptyUntilAuthorized names the lists whose minimum length the handler checks, because AWS was
+// observed to authorize the call first.
+var emptyUntilAuthorized = map[string]bool{"secretsmanager.SecretVersionStagesType": true}

@@ -22,6 +22,7 @@ var reviewSections = []func(*findingsPage) bool{
 	reviewSection(func(s *fsm.KeyStore) string { return s.Account }, keyStoreItems),
 	reviewSection(func(o *fsm.OpenIDProvider) string { return o.Account }, providerItems),
 	reviewSection(func(c *fsm.KMIPClient) string { return c.Account }, kmipClientItems),
+	reviewSection(func(s *fsm.Secret) string { return s.Account }, secretItems),
 }
 
 // A reviewItem is the unit of work of a review: one policy, grant, key store or provider.
@@ -66,6 +67,28 @@ func grantItems(p *findingsPage, g *fsm.Grant) []reviewItem {
 func keyStoreItems(p *findingsPage, s *fsm.KeyStore) []reviewItem {
 	find := func() []iam.Finding { return optionalFinding(service.KeyStoreFinding(p.lookup(), s)) }
 	return []reviewItem{{kms.KeyStoreARN(s.Account, s.Name), wire.FindingKeyStore, "", find}}
+}
+
+func secretItems(p *findingsPage, s *fsm.Secret) []reviewItem {
+	if s.PolicyHash == [32]byte{} {
+		return nil
+	}
+	find := func() []iam.Finding {
+		text, _ := p.lookup().PolicyText(s.PolicyHash)
+		return inOrder(secretFindings(text, iam.ResourcePolicy, s.Primary != ""))
+	}
+	return []reviewItem{{s.ARN(), wire.FindingSecretPolicy, "", find}}
+}
+
+func secretFindings(text string, kind iam.Kind, ofReplica bool) []iam.Finding {
+	policy, err := iam.Parse(text, kind)
+	switch {
+	case err != nil:
+		return nil
+	case ofReplica:
+		return append(policy.SecretFindings(), policy.ReplicaFindings()...)
+	}
+	return policy.SecretFindings()
 }
 
 func optionalFinding(f service.Finding, found bool) []iam.Finding {

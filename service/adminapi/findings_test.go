@@ -85,7 +85,7 @@ func TestFindingsRefusals(t *testing.T) {
 	s := start(t)
 	wantRefusal(t, s.Admin(t, testkit.Root, "ListAccessFindings", `{"account":"000000000042"}`),
 		"NotFoundException", "The account 000000000042 does not exist.")
-	for _, marker := range []string{"x", "0.0.0.", "7.0.0.eA", "-1.0.0.eA", "0.-1.0.eA", "0.0.-1.eA", "0.0.0.!", "0.0.0.eA x"} {
+	for _, marker := range []string{"x", "0.0.0.", "99.0.0.eA", "-1.0.0.eA", "0.-1.0.eA", "0.0.-1.eA", "0.0.0.!", "0.0.0.eA x"} {
 		wantRefusal(t, s.Admin(t, testkit.Root, "ListAccessFindings", `{"marker":"`+marker+`"}`),
 			"ValidationException", "The marker is not from a page of this list.")
 	}

@@ -64,6 +64,14 @@ func policyFindings(text string, kind iam.Kind) []iam.Finding {
 	} else {
 		found = append(found, iam.DefaultFindings(text, kind)...)
 	}
+	if kind == iam.IdentityPolicy {
+		found = append(found, secretFindings(text, kind, false)...)
+	}
+	return inOrder(found)
+}
+
+// inOrder sorts findings by statement, and truncates them.
+func inOrder(found []iam.Finding) []iam.Finding {
 	slices.SortStableFunc(found, func(a, b iam.Finding) int { return cmp.Compare(a.Statement, b.Statement) })
 	for i := range found {
 		found[i].Sid, found[i].Detail = truncated(found[i].Sid, maxFindingSid), truncated(found[i].Detail, maxFindingDetail)

@@ -158,7 +158,7 @@ func TestAliasesAreApart(t *testing.T) {
 	}
 	s.MustAs(t, testkit.Other, "DeleteAlias", obj{"AliasName": "alias/app"})
 	for _, who := range []testkit.Caller{testkit.Root, testkit.Root.In("eu-west-1")} {
-		if got := s.MustAs(t, who, "ListAliases", obj{})["Aliases"].([]any); len(got) != 1 {
+		if got := s.MustAs(t, who, "ListAliases", obj{})["Aliases"].([]any); len(got) != 3 { // with the two built-in ones
 			t.Errorf("%s lists %v", who.Region, got)
 		}
 	}

@@ -91,7 +91,7 @@ func TestDeletedKey(t *testing.T) {
 	if ids := column(s.Must(t, "ListKeys", ``)["Keys"], "KeyId"); !slices.Equal(ids, []string{other}) {
 		t.Errorf("ListKeys: %v", ids)
 	}
-	if names := column(s.Must(t, "ListAliases", ``)["Aliases"], "AliasName"); !slices.Equal(names, []string{"alias/other"}) {
+	if names := column(s.Must(t, "ListAliases", ``)["Aliases"], "AliasName"); !slices.Equal(names, []string{"alias/aws/secretsmanager", "alias/aws/ssm", "alias/other"}) {
 		t.Errorf("ListAliases: %v", names)
 	}
 	s.NewAlias(t, "alias/app", other) // the name is free again

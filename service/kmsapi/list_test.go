@@ -105,8 +105,11 @@ func TestListAliases(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	first, second := s.NewKey(t), s.NewKey(t)
-	wantJSON(t, s.Must(t, "ListAliases", ``), `{"Aliases":[],"Truncated":false}`)
-	var names, ofSecond []string
+	wantJSON(t, s.Must(t, "ListAliases", ``), `{"Aliases":[
+		{"AliasName":"alias/aws/secretsmanager","AliasArn":"arn:aws:kms:us-east-1:111122223333:alias/aws/secretsmanager"},
+		{"AliasName":"alias/aws/ssm","AliasArn":"arn:aws:kms:us-east-1:111122223333:alias/aws/ssm"}],"Truncated":false}`)
+	names := []string{"alias/aws/secretsmanager", "alias/aws/ssm"}
+	var ofSecond []string
 	for i := range 101 {
 		name := fmt.Sprintf("alias/n-%03d", i)
 		key := []string{first, second, s.NewKey(t)}[i%3]
@@ -116,7 +119,7 @@ func TestListAliases(t *testing.T) {
 		}
 	}
 	s.MustAs(t, testkit.Other, "CreateAlias", obj{"AliasName": "alias/n-000", "TargetKeyId": s.NewKeyOf(t, testkit.Other)})
-	for limit, want := range map[any]string{nil: "50 50 1", 50: "50 50 1", 100: "100 1", 1000: "100 1", 7: "7 7 7 7 7 7 7 7 7 7 7 7 7 7 3"} {
+	for limit, want := range map[any]string{nil: "50 50 3", 50: "50 50 3", 100: "100 3", 1000: "100 3", 7: "7 7 7 7 7 7 7 7 7 7 7 7 7 7 5"} {
 		got := pages(t, s, "ListAliases", obj{"Limit": limit}, "Aliases", "AliasName")
 		if sizes(got) != want || !slices.Equal(slices.Concat(got...), names) {
 			t.Errorf("Limit %v: pages of %s, want %s", limit, sizes(got), want)
@@ -137,7 +140,7 @@ func TestAliasListEntry(t *testing.T) {
 	s.NewAlias(t, "alias/a", first)
 	s.Advance(1500 * time.Millisecond)
 	wantOutcome(t, s.Call(t, testkit.Root, "UpdateAlias", obj{"AliasName": "alias/a", "TargetKeyId": second}), success)
-	wantJSON(t, s.Must(t, "ListAliases", obj{}), `{"Aliases":[{"AliasName":"alias/a","AliasArn":"arn:aws:kms:us-east-1:111122223333:alias/a","TargetKeyId":"`+second+`",
+	wantJSON(t, s.Must(t, "ListAliases", obj{"KeyId": second}), `{"Aliases":[{"AliasName":"alias/a","AliasArn":"arn:aws:kms:us-east-1:111122223333:alias/a","TargetKeyId":"`+second+`",
 		"CreationDate":1795521600.345,"LastUpdatedDate":1795521601.845}],"Truncated":false}`)
 	s.Advance(time.Second)
 	wantOutcome(t, s.Call(t, testkit.Root, "UpdateAlias", obj{"AliasName": "alias/a", "TargetKeyId": testkit.ARN(second)}), success)

@@ -47,6 +47,11 @@ func TestManagedKeysAreBounded(t *testing.T) {
 		notFound("Alias arn:aws:kms:xx-nowhere-9999:444455556666:alias/aws/s3 is not found."))
 	wantOutcome(t, s.Call(t, testkit.Other.In("xx-nowhere-7"), "DescribeKey", describe), success)
 	wantOutcome(t, s.Call(t, testkit.Root, "DescribeKey", describe), success) // another account has its own
+	for _, alias := range []string{"alias/aws/secretsmanager", "alias/aws/ssm"} {
+		wantOutcome(t, s.Call(t, testkit.Other, "DescribeKey", obj{"KeyId": alias}), success)
+		wantOutcome(t, s.Call(t, testkit.Other.In("xx-nowhere-7"), "DescribeKey", obj{"KeyId": alias}),
+			notFound("Alias arn:aws:kms:xx-nowhere-7:444455556666:"+alias+" is not found."))
+	}
 }
 
 // DescribeKey by an authorized caller creates an AWS managed key, only in that Region and account.

@@ -140,7 +140,8 @@ func TestPredefinedAliases(t *testing.T) {
 	id := s.Must(t, "DescribeKey", obj{"KeyId": "alias/aws/s3"})["KeyMetadata"].(obj)["KeyId"].(string)
 	want := []obj{
 		{"AliasName": "alias/a", "TargetKeyId": key}, {"AliasName": "alias/aws/ebs"}, {"AliasName": "alias/aws/s3", "TargetKeyId": id},
-		{"AliasName": "alias/aws/s3-outposts"}, {"AliasName": "alias/b", "TargetKeyId": key},
+		{"AliasName": "alias/aws/s3-outposts"}, {"AliasName": "alias/aws/secretsmanager"}, {"AliasName": "alias/aws/ssm"},
+		{"AliasName": "alias/b", "TargetKeyId": key},
 	}
 	for size := 1; size <= 6; size++ {
 		body, got := obj{"Limit": size}, []any{}

@@ -41,14 +41,16 @@ func TestEveryOperationNeedsItsActions(t *testing.T) {
 	k := start(t)
 	k.create("s")
 	body := id("s", tags("a", "b"), replicas(west), filter("name", "s"), obj{
-		"Name": "new", "SecretString": "x", "TagKeys": []string{"a"}, "RemoveReplicaRegions": []string{west},
+		"CrossAccountReplicaARN": arnPrefix + "copy",
+		"Name":                   "new", "SecretString": "x", "TagKeys": []string{"a"}, "RemoveReplicaRegions": []string{west},
 		"VersionStage": "blue", "MoveToVersionId": v(1), "ResourcePolicy": policy(allow("secretsmanager:*", to("*"))),
 	})
 	needs := strings.Fields(`BatchGetSecretValue BatchGetSecretValue:ListSecrets CreateSecret CreateSecret:TagResource
 		CreateSecret:ReplicateSecretToRegions DeleteResourcePolicy DeleteSecret DescribeSecret GetRandomPassword GetResourcePolicy
 		GetSecretValue ListSecretVersionIds ListSecrets PutResourcePolicy PutSecretValue RemoveRegionsFromReplication
 		ReplicateSecretToRegions RestoreSecret StopReplicationToReplica TagResource UntagResource UpdateSecret
-		UpdateSecretVersionStage ValidateResourcePolicy ValidateResourcePolicy:PutResourcePolicy`)
+		UpdateSecretVersionStage ValidateResourcePolicy ValidateResourcePolicy:PutResourcePolicy
+		ListResourcePolicies AssociateCrossAccountReplica DisassociateCrossAccountReplica`)
 	for _, need := range needs {
 		op, _, _ := strings.Cut(need, ":")
 		action := "secretsmanager:" + need[strings.Index(need, ":")+1:]
@@ -130,10 +132,10 @@ func TestResourcePolicy(t *testing.T) {
 	k := start(t)
 	arn := k.create("s")
 	reader := k.user("reader", allow("kms:ListKeys"))
-	k.same(k.must("GetResourcePolicy", id("s")), obj{"ARN": arn, "Name": "s"})
+	k.same(k.must("GetResourcePolicy", id("s")), obj{"ARN": arn, "Name": "s", "PolicyName": "default"})
 	text := `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"AWS":"arn:aws:iam::111122223333:user/reader"},
 		"Action":["secretsmanager:Get*","secretsmanager:List*"],"Resource":"*"}]}`
-	k.same(k.must("PutResourcePolicy", id("s", obj{"ResourcePolicy": text})), obj{"ARN": arn, "Name": "s"})
+	k.same(k.must("PutResourcePolicy", id("s", obj{"ResourcePolicy": text})), obj{"ARN": arn, "Name": "s", "PolicyName": "default"})
 	k.same(k.must("GetResourcePolicy", id("s"))["ResourcePolicy"], `{
   "Version" : "2012-10-17",
   "Statement" : [ {
@@ -260,4 +262,36 @@ func TestAuditRecords(t *testing.T) {
 	check(k.call(root, "UpdateSecretVersionStage", id("s", obj{"VersionStage": "blue", "RemoveFromVersionId": v(2)})), false,
 		obj{"secretId": "s", "versionStage": "blue", "removeFromVersionId": v(2)}, obj{"arn": arn})
 	check(k.call(root, "RestoreSecret", id("s")), false, byName, obj{"arn": arn})
+}
+
+func TestNewSecretHasTheRequestsTags(t *testing.T) {
+	t.Parallel()
+	k := start(t)
+	k.create("theirs", tags("team", "b"))
+	for i, key := range []string{"aws:ResourceTag/team", "secretsmanager:ResourceTag/team"} {
+		team := when("StringEquals", key, "a")
+		member, barred := k.user(v(i), allow("secretsmanager:*", team)), k.user("not"+v(i), allow("*"), deny("*", team))
+		body := merged(obj{"Name": v(i), "SecretString": "value 1", "ClientRequestToken": v(1)}, []obj{tags("team", "a"), replicas(west)})
+		k.want(denied, barred, "CreateSecret", body)
+		k.want(success, member, "CreateSecret", body)
+		body["Name"] = "theirs"
+		k.want(outcome{code: "ResourceExistsException"}, member, "CreateSecret", body)
+		k.want(denied, member, "PutSecretValue", id("theirs", obj{"SecretString": "a", "VersionStages": []string{}}))
+	}
+}
+
+func TestPolicyNames(t *testing.T) {
+	t.Parallel()
+	k := start(t)
+	k.create("s")
+	text := obj{"ResourcePolicy": policy(deny("secretsmanager:*", to("*")))}
+	k.same(column(k.must("ValidateResourcePolicy", id("s", text))["ValidationErrors"], "CheckName"), []string{"LockOutCheck"})
+	another := id("s", text, obj{"PolicyName": "other"})
+	k.want(badParameter, root, "PutResourcePolicy", another)
+	k.same(k.must("ListResourcePolicies", id("s")), obj{"ResourcePolicies": []obj{}})
+	k.must("PutResourcePolicy", id("s", text, obj{"PolicyName": "default"}))
+	k.want(badParameter, root, "DeleteResourcePolicy", another)
+	k.want(outcome{code: noSecret.code}, root, "GetResourcePolicy", another)
+	k.same(k.must("ListResourcePolicies", id("s")), obj{"ResourcePolicies": []obj{{"PolicyName": "default"}}})
+	k.want(badToken, root, "ListResourcePolicies", id("s", obj{"NextToken": "x"}))
 }

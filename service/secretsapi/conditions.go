@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/iam"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/secretsmanager"
 )
@@ -42,26 +43,34 @@ func secretConditions(s *fsm.Secret, key string) []string {
 	return nil
 }
 
-// withKeyARNs adds secretsmanager:KmsKeyArn to a resource: the ARNs of the keys that the call names
-// for the secret and its replicas. keyID is nil if the call names no key for the secret itself.
-func withKeyARNs(r *service.Request, res service.Resource, keyID *string, replicas []wire.ReplicaRegionType) service.Resource {
-	res.Requested = func(key string) (arns []string) {
-		if key != keyKMSKeyARN {
+// withKeyARN adds secretsmanager:KmsKeyArn to a resource: the ARN of the key that the call names for a
+// Region. It is absent if keyID is nil, and unknown if the key cannot be looked up.
+func withKeyARN(r *service.Request, res service.Resource, region string, keyID *string) service.Resource {
+	res.Requested = func(key string) []string {
+		if key != keyKMSKeyARN || keyID == nil {
 			return nil
 		}
 		owner, _, _ := parseID(res.ARN)
-		add := func(region string, id *string) {
-			if arn := optional(r.KMS(cmp.Or(owner.Account, r.Principal.Account), region).KeyARN(value(id))); id != nil && arn != nil {
-				arns = append(arns, *arn)
-			}
+		if arn := r.KMS(cmp.Or(owner.Account, r.Principal.Account), region).KeyARN(*keyID); arn != "" {
+			return []string{arn}
 		}
-		add(r.Region, keyID)
-		for _, replica := range replicas[:min(len(replicas), fsm.MaxRegions)] {
-			add(value(replica.Region), replica.KmsKeyId)
-		}
-		return arns
+		return iam.Unknowable
 	}
 	return res
+}
+
+// authorizeReplicaKeys decides operations on the call's secret again for the key of each replica.
+func authorizeReplicaKeys(r *service.Request, list []wire.ReplicaRegionType, conditions func(string) []string, operations ...string) error {
+	for _, replica := range list {
+		res := withKeyARN(r, r.Resource, *replica.Region, replica.KmsKeyId)
+		res.Missing = false // so that a new secret keeps its tags
+		for _, operation := range operations {
+			if _, err := authorizeIn(r, r.Region, res, operation, conditions); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // metadataConditions returns the condition keys for the parameters of CreateSecret and UpdateSecret.

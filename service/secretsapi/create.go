@@ -40,7 +40,10 @@ func plannedSecret(r *service.Request, in *wire.CreateSecretRequest) service.Res
 	if res.Missing {
 		res.ARN = res.ARN[:len(res.ARN)-len(unknownSuffix)] + plannedSuffix(r)
 	}
-	return withKeyARNs(r, res, in.KmsKeyId, in.AddReplicaRegions)
+	var planned fsm.Secret
+	addTags(&planned, in.Tags[:min(len(in.Tags), fsm.MaxSecretTags)])
+	res.NewTags = planned.Tags
+	return withKeyARN(r, res, r.Region, in.KmsKeyId)
 }
 
 func plannedSuffix(r *service.Request) string {
@@ -76,6 +79,9 @@ func checkCreate(in *wire.CreateSecretRequest) error {
 	if !fsm.ValidSecretName(in.Name) {
 		return errInvalidName
 	}
+	if in.CrossAccountPrimaryARN != nil {
+		return errCrossAccountReplica
+	}
 	return cmp.Or(checkValue(in.SecretString, in.SecretBinary), checkType(in.Type), checkTags(in.Tags),
 		checkReplicas(in.AddReplicaRegions))
 }
@@ -89,8 +95,12 @@ func checkType(typ *string) error {
 }
 
 func createSecret(ctx context.Context, r *service.Request, in *wire.CreateSecretRequest) (fsm.Args, *wire.CreateSecretResponse, error) {
+	conditions := func(key string) []string { return createConditions(in, key) }
+	err := authorizeReplicaKeys(r, in.AddReplicaRegions, conditions, "CreateSecret", "ReplicateSecretToRegions")
+	if err != nil {
+		return nil, nil, err
+	}
 	var c *change
-	var err error
 	if existing := secretOf(r); existing != nil {
 		c, err = replayCreate(ctx, r, existing, in)
 	} else {
@@ -132,7 +142,8 @@ func replayCreate(ctx context.Context, r *service.Request, s *fsm.Secret, in *wi
 	c, token, p := newChange(r, s), value(in.ClientRequestToken), plaintextOf(in.SecretString, in.SecretBinary)
 	c.Secret.Changed = s.Changed
 	v, versioned := c.version(token)
-	_, err := authorizeOn(r, s, "CreateSecret", func(key string) []string { return createConditions(in, key) })
+	res := withKeyARN(r, resourceOf(s, s.Name), s.Region, in.KmsKeyId)
+	_, err := authorizeIn(r, s.Region, res, "CreateSecret", func(key string) []string { return createConditions(in, key) })
 	switch {
 	case err != nil && !isDenial(err):
 		return nil, err

@@ -33,6 +33,9 @@ func listEntry(r *service.Request, s *fsm.Secret) wire.SecretListEntry {
 		CreatedDate: date(s.Created), LastChangedDate: date(s.Changed), LastAccessedDate: date(lastRead(r, s)),
 		DeletedDate: date(s.Deleted), Tags: wireTags(s), PrimaryRegion: optional(primaryRegion(s)),
 	}
+	if s.Primary != "" && s.KeyID == "" {
+		e.KmsKeyId = new(defaultKey)
+	}
 	if len(s.Stages) > 0 {
 		e.SecretVersionsToStages = map[string][]string{}
 	}

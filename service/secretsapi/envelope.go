@@ -53,6 +53,9 @@ func validateKey(ctx context.Context, r *service.Request, s *fsm.Secret) error {
 		return nil
 	}
 	dataKey, key, err := generateDataKey(ctx, r, s, validationVersion)
+	if refused := refusal(err); refused != nil && refused.Code == codeEncryptionFailure {
+		return invalidParameter("The operation failed because of an invalid KMS key. " + refused.Message)
+	}
 	if err != nil {
 		return err
 	}
@@ -60,6 +63,19 @@ func validateKey(ctx context.Context, r *service.Request, s *fsm.Secret) error {
 	dataKey, err = r.KMS(s.Account, s.Region).Decrypt(ctx, keyContext(s.ARN(), validationVersion), key.Blob)
 	crypto.Wipe(dataKey)
 	return decryptionError(err)
+}
+
+// checkDecrypt checks that the caller can decrypt with the secret's key, unless that is a default key
+// which does not exist yet.
+func checkDecrypt(ctx context.Context, r *service.Request, s *fsm.Secret) error {
+	keys := r.KMS(s.Account, s.Region)
+	switch {
+	case isDefaultKey(s.KeyID) && s.Account != r.Principal.Account:
+		return errDefaultKey
+	case isDefaultKey(s.KeyID) && keys.KeyARN(s.KeyID) == "":
+		return nil
+	}
+	return decryptionError(keys.CheckDecrypt(ctx, s.KeyID, keyContext(s.ARN(), validationVersion)))
 }
 
 // wrapDataKey encrypts a version's data key under the secret's KMS key.

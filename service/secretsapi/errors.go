@@ -53,7 +53,9 @@ func refusal(err error) *kms.Error {
 	return refused
 }
 
-func encryptionError(err error) error { return kmsError(err, "EncryptionFailure", "encrypt") }
+const codeEncryptionFailure = "EncryptionFailure"
+
+func encryptionError(err error) error { return kmsError(err, codeEncryptionFailure, "encrypt") }
 
 func decryptionError(err error) error { return kmsError(err, "DecryptionFailure", "decrypt") }
 

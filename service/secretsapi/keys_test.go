@@ -69,7 +69,7 @@ func TestReadsFollowTheKey(t *testing.T) {
 	k.want(kmsDenied, reader, "GetSecretValue", id("s"))
 
 	signing := k.Must(t, "CreateKey", obj{"KeySpec": "ECC_NIST_P256", "KeyUsage": "SIGN_VERIFY"})["KeyMetadata"].(obj)["KeyId"]
-	k.want(cannotEncrypt, root, "CreateSecret", obj{"Name": "new", "KmsKeyId": signing})
+	k.want(badKey, root, "CreateSecret", obj{"Name": "new", "KmsKeyId": signing})
 }
 
 func TestChangeOfKey(t *testing.T) {

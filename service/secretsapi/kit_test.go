@@ -36,6 +36,7 @@ var (
 	limitExceeded  = outcome{"LimitExceededException", ""}
 	cannotDecrypt  = outcome{"DecryptionFailure", "Secrets Manager can't decrypt the secret value: "}
 	cannotEncrypt  = outcome{"EncryptionFailure", "Secrets Manager can't encrypt the secret value: "}
+	badKey         = outcome{"InvalidParameterException", "The operation failed because of an invalid KMS key."}
 	badToken       = outcome{"InvalidNextTokenException", ""}
 	notOnAReplica  = outcome{"InvalidParameterException", "Operation not permitted on a replica secret."}
 	noStagedValue  = outcome{"ResourceNotFoundException", "Secrets Manager can't find the specified secret value for staging label: "}

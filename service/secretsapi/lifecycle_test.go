@@ -184,9 +184,10 @@ func TestLostResponses(t *testing.T) {
 	k.same(lose(root, "UpdateSecretVersionStage", id("s", move)), named)
 	k.same(lose(root, "UpdateSecret", id("s", obj{"Description": "new"})), named)
 
+	ofPolicy := merged(named, []obj{{"PolicyName": "default"}})
 	locked := policy(deny("secretsmanager:PutResourcePolicy", to("*")))
-	k.same(lose(root, "PutResourcePolicy", id("s", obj{"ResourcePolicy": locked})), named)
-	k.same(lose(root, "DeleteResourcePolicy", id("s")), named)
+	k.same(lose(root, "PutResourcePolicy", id("s", obj{"ResourcePolicy": locked})), ofPolicy)
+	k.same(lose(root, "DeleteResourcePolicy", id("s")), ofPolicy)
 	k.same(column(lose(root, "ReplicateSecretToRegions", id("s", replicas(west)))["ReplicationStatus"], "Status"), []string{"InSync"})
 	k.same(lose(root, "RemoveRegionsFromReplication", id("s", obj{"RemoveReplicaRegions": []string{west}}))["ARN"], named["ARN"])
 	lose(root.In(west), "StopReplicationToReplica", id("warm"))

@@ -40,7 +40,7 @@ func moveSecrets(ctx context.Context, p *valuemove.Page) {
 func allowMove(p *valuemove.Page, s *fsm.Secret) error {
 	return p.Allow(service.Permission{
 		Action: action("UpdateSecret"), ResourceTraits: service.ResourceTraits{Type: secrets},
-		Resource:   withKeyARNs(p.Request, find(p.Request, s.Name), &p.ToID, nil),
+		Resource:   withKeyARN(p.Request, find(p.Request, s.Name), s.Region, &p.ToID),
 		Conditions: func(key string) []string { return metadataConditions(key, nil, &p.ToID, nil) },
 	})
 }

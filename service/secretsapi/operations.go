@@ -25,6 +25,7 @@ func Rows() []*service.Row {
 		tagResourceOp.Row(), untagResourceOp.Row(),
 		putResourcePolicyOp.Row(), getResourcePolicyOp.Row(), deleteResourcePolicyOp.Row(), validateResourcePolicyOp.Row(),
 		replicateSecretOp.Row(), removeRegionsOp.Row(), stopReplicationOp.Row(),
+		listResourcePoliciesOp.Row(), associateReplicaOp.Row(), disassociateReplicaOp.Row(),
 		getRandomPasswordOp.Row(), rotateSecretOp.Row(), cancelRotateSecretOp.Row(), moveRow(),
 	}
 }

@@ -15,6 +15,16 @@ import (
 
 const publicMessage = "You can not attach a resource policy that grants Public access to your secret."
 
+// policyName is the name of a secret's only resource policy.
+const policyName = "default"
+
+func checkPolicyName(name *string) error {
+	if name != nil && *name != policyName {
+		return invalidParameter("You can only change the resource policy named " + policyName + ".")
+	}
+	return nil
+}
+
 var unlocks = service.ResourceTraits{Unlocks: true}
 
 // A newPolicy is a valid resource policy that a call sends.
@@ -57,12 +67,14 @@ var putResourcePolicyOp = onSecret("PutResourcePolicy", policyQuota,
 		},
 		Params: func(in *wire.PutResourcePolicyRequest, p *audit.Params) {
 			p.String("resourcePolicy", in.ResourcePolicy)
+			p.OptString("policyName", in.PolicyName)
 			p.OptBool("blockPublicPolicy", in.BlockPublicPolicy)
 		},
+		Check: func(in *wire.PutResourcePolicyRequest) error { return checkPolicyName(in.PolicyName) },
 		Write: putResourcePolicy,
 		Repeat: func(r *service.Request, once *fsm.Once) (*wire.PutResourcePolicyResponse, error) {
 			arn, name, _ := applied(r, once)
-			return &wire.PutResourcePolicyResponse{ARN: arn, Name: name}, nil
+			return &wire.PutResourcePolicyResponse{ARN: arn, Name: name, PolicyName: new(policyName)}, nil
 		},
 	})
 
@@ -87,17 +99,19 @@ func putResourcePolicy(_ context.Context, r *service.Request, in *wire.PutResour
 	}
 	c.Policy = policy.stored
 	c.Secret.PolicyHash, c.Secret.PolicySize = sha256.Sum256([]byte(c.Policy)), len(c.Policy)
-	return c.command(), &wire.PutResourcePolicyResponse{ARN: &r.Resource.ARN, Name: &c.Secret.Name}, nil
+	return c.command(), &wire.PutResourcePolicyResponse{ARN: &r.Resource.ARN, Name: &c.Secret.Name, PolicyName: new(policyName)}, nil
 }
 
 var deleteResourcePolicyOp = onSecret("DeleteResourcePolicy", policyQuota,
 	func(in *wire.DeleteResourcePolicyRequest) string { return in.SecretId },
 	service.Op[wire.DeleteResourcePolicyRequest, wire.DeleteResourcePolicyResponse]{
 		ResourceTraits: unlocks,
+		Check:          func(in *wire.DeleteResourcePolicyRequest) error { return checkPolicyName(in.PolicyName) },
+		Params:         func(in *wire.DeleteResourcePolicyRequest, p *audit.Params) { p.OptString("policyName", in.PolicyName) },
 		Write:          deleteResourcePolicy,
 		Repeat: func(r *service.Request, once *fsm.Once) (*wire.DeleteResourcePolicyResponse, error) {
 			arn, name, _ := applied(r, once)
-			return &wire.DeleteResourcePolicyResponse{ARN: arn, Name: name}, nil
+			return &wire.DeleteResourcePolicyResponse{ARN: arn, Name: name, PolicyName: new(policyName)}, nil
 		},
 	})
 
@@ -107,19 +121,26 @@ func deleteResourcePolicy(_ context.Context, r *service.Request, _ *wire.DeleteR
 		return nil, nil, err
 	}
 	c.Secret.PolicyHash, c.Secret.PolicySize = [32]byte{}, 0
-	return c.command(), &wire.DeleteResourcePolicyResponse{ARN: &r.Resource.ARN, Name: &c.Secret.Name}, nil
+	return c.command(), &wire.DeleteResourcePolicyResponse{ARN: &r.Resource.ARN, Name: &c.Secret.Name, PolicyName: new(policyName)}, nil
 }
 
 var getResourcePolicyOp = onSecret("GetResourcePolicy", policyQuota,
 	func(in *wire.GetResourcePolicyRequest) string { return in.SecretId },
-	service.Op[wire.GetResourcePolicyRequest, wire.GetResourcePolicyResponse]{ResourceTraits: unlocks, Read: getResourcePolicy})
+	service.Op[wire.GetResourcePolicyRequest, wire.GetResourcePolicyResponse]{
+		ResourceTraits: unlocks,
+		Params:         func(in *wire.GetResourcePolicyRequest, p *audit.Params) { p.OptString("policyName", in.PolicyName) },
+		Read:           getResourcePolicy,
+	})
 
-func getResourcePolicy(_ context.Context, r *service.Request, _ *wire.GetResourcePolicyRequest) (*wire.GetResourcePolicyResponse, error) {
+func getResourcePolicy(_ context.Context, r *service.Request, in *wire.GetResourcePolicyRequest) (*wire.GetResourcePolicyResponse, error) {
 	s := secretOf(r)
 	if s.Deleted != 0 {
 		return nil, errDeleted
 	}
-	out := &wire.GetResourcePolicyResponse{ARN: new(r.Resource.ARN), Name: &s.Name}
+	if checkPolicyName(in.PolicyName) != nil {
+		return nil, notFound("Secrets Manager can't find the specified resource policy.")
+	}
+	out := &wire.GetResourcePolicyResponse{ARN: new(r.Resource.ARN), Name: &s.Name, PolicyName: new(policyName)}
 	stored, ok := r.View.PolicyText(s.PolicyHash)
 	if !ok {
 		return out, nil
@@ -127,4 +148,27 @@ func getResourcePolicy(_ context.Context, r *service.Request, _ *wire.GetResourc
 	text, err := service.ShowPolicy(r.View, stored)
 	out.ResourcePolicy = new(reformat(text))
 	return out, err
+}
+
+var listResourcePoliciesOp = onSecret("ListResourcePolicies", policyQuota,
+	func(in *wire.ListResourcePoliciesRequest) string { return in.SecretId },
+	service.Op[wire.ListResourcePoliciesRequest, wire.ListResourcePoliciesResponse]{
+		ResourceTraits: unlocks,
+		Params: func(in *wire.ListResourcePoliciesRequest, p *audit.Params) {
+			pageParams(in.MaxResults, in.NextToken, p)
+		},
+		Read: listResourcePolicies,
+	})
+
+func listResourcePolicies(_ context.Context, r *service.Request, in *wire.ListResourcePoliciesRequest) (*wire.ListResourcePoliciesResponse, error) {
+	list := []wire.ResourcePolicySummary{}
+	switch s := secretOf(r); {
+	case s.Deleted != 0:
+		return nil, errDeleted
+	case in.NextToken != nil:
+		return nil, errInvalidToken
+	case s.PolicyHash != [32]byte{}:
+		list = append(list, wire.ResourcePolicySummary{PolicyName: new(policyName)})
+	}
+	return &wire.ListResourcePoliciesResponse{ResourcePolicies: list}, nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/iam"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/secretsmanager"
@@ -18,7 +19,11 @@ var replicateSecretOp = onSecret("ReplicateSecretToRegions", writeQuota,
 	func(in *wire.ReplicateSecretToRegionsRequest) string { return in.SecretId },
 	service.Op[wire.ReplicateSecretToRegionsRequest, wire.ReplicateSecretToRegionsResponse]{
 		On: func(r *service.Request, in *wire.ReplicateSecretToRegionsRequest) service.Resource {
-			return withKeyARNs(r, find(r, in.SecretId), nil, in.AddReplicaRegions)
+			var first wire.ReplicaRegionType // the handler decides the others
+			if len(in.AddReplicaRegions) > 0 {
+				first = in.AddReplicaRegions[0]
+			}
+			return withKeyARN(r, find(r, in.SecretId), value(first.Region), first.KmsKeyId)
 		},
 		Conditions: func(in *wire.ReplicateSecretToRegionsRequest, key string) []string {
 			return replicaConditions(key, in.AddReplicaRegions, in.ForceOverwriteReplicaSecret)
@@ -60,6 +65,12 @@ func replicaParams(list []wire.ReplicaRegionType, force *bool, p *audit.Params) 
 func replicateSecret(
 	ctx context.Context, r *service.Request, in *wire.ReplicateSecretToRegionsRequest,
 ) (fsm.Args, *wire.ReplicateSecretToRegionsResponse, error) {
+	conditions := func(key string) []string {
+		return replicaConditions(key, in.AddReplicaRegions, in.ForceOverwriteReplicaSecret)
+	}
+	if err := authorizeReplicaKeys(r, in.AddReplicaRegions[1:], conditions, "ReplicateSecretToRegions"); err != nil {
+		return nil, nil, err
+	}
 	c, err := changeOf(r)
 	if err != nil {
 		return nil, nil, err
@@ -92,10 +103,8 @@ func removeRegions(
 	if err != nil {
 		return nil, nil, err
 	}
-	for _, region := range in.RemoveReplicaRegions {
-		if c.old.Replica(region) == nil {
-			return nil, nil, invalidParameter("The secret is not replicated to " + region + ".")
-		}
+	if len(c.old.Replicas) == 0 {
+		return nil, nil, invalidParameter("The secret is not replicated.")
 	}
 	removed := func(replica fsm.SecretReplica) bool { return slices.Contains(in.RemoveReplicaRegions, replica.Region) }
 	c.Secret.Replicas = slices.DeleteFunc(c.Secret.Replicas, removed)
@@ -123,10 +132,33 @@ func stopReplication(
 ) (fsm.Args, *wire.StopReplicationToReplicaResponse, error) {
 	s := secretOf(r)
 	if s.Primary == "" {
-		return nil, nil, invalidRequest("The secret is not a replica. Call this operation in the replica's region.")
+		return nil, nil, invalidParameter("The secret is not a replica. Call this operation in the replica's region.")
+	}
+	args, err := promotion(r.View, s)
+	if err != nil {
+		return nil, nil, err
 	}
 	r.Record.ResponseElements.String("arn", r.Resource.ARN)
-	return fsm.PromoteSecret{Secret: s.Ref()}, &wire.StopReplicationToReplicaResponse{ARN: &r.Resource.ARN}, nil
+	return args, &wire.StopReplicationToReplicaResponse{ARN: &r.Resource.ARN}, nil
+}
+
+// promotion returns the command that promotes a replica. It records the primary's Region only if a
+// Deny may depend on it, because that needs cluster version 10.
+func promotion(view *fsm.View, s *fsm.Secret) (fsm.Args, error) {
+	text, ok := view.PolicyText(s.PolicyHash)
+	if !ok {
+		return fsm.PromoteSecret{Secret: s.Ref()}, nil
+	}
+	policy, err := iam.Parse(text, iam.ResourcePolicy)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(policy.ReplicaFindings()) == 0:
+		return fsm.PromoteSecret{Secret: s.Ref()}, nil
+	case len(s.FormerPrimaries.Names()) >= fsm.MaxRegions:
+		return nil, invalidRequest("A secret can't have had its primary in more than 100 regions.")
+	}
+	return fsm.PromoteSecretWithOrigin{Secret: s.Ref()}, nil
 }
 
 // replicationStatus describes the replicas of a secret, which may be nil.

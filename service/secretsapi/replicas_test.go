@@ -134,3 +134,17 @@ func TestRestoreFromBackup(t *testing.T) {
 	k.reads(inWest, id("s", obj{"VersionStage": "AWSPREVIOUS"}), "value 1")
 	k.lists("s", obj{"SortBy": "last-accessed-date"})
 }
+
+func TestReplicaResponses(t *testing.T) {
+	t.Parallel()
+	k := start(t)
+	arn := k.create("s", replicas(west))
+	k.same(k.want(success, inWest, "DescribeSecret", id("s")).Body["KmsKeyId"], "alias/aws/secretsmanager")
+	k.must("RemoveRegionsFromReplication", id("s", obj{"RemoveReplicaRegions": []string{"us-west-2"}}))
+	k.replicaIs("s", "InSync")
+	k.want(outcome{badParameter.code, "Invalid replica region."}, root, "ReplicateSecretToRegions", id("s", replicas(testkit.Region)))
+	for _, op := range []string{"CreateSecret", "AssociateCrossAccountReplica", "DisassociateCrossAccountReplica"} {
+		k.want(outcome{badRequest.code, "Cross-account replicas are not supported."}, root, op,
+			id("s", obj{"Name": "new", "CrossAccountPrimaryARN": arn, "CrossAccountReplicaARN": arn}))
+	}
+}

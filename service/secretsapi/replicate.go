@@ -1,12 +1,15 @@
 package secretsapi
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/secretsmanager"
 )
@@ -18,7 +21,7 @@ func (c *change) addReplicas(ctx context.Context, list []wire.ReplicaRegionType,
 		region := *given.Region
 		switch {
 		case region == c.Secret.Region:
-			return invalidParameter("You can't replicate a secret to its own region.")
+			return invalidParameter("Invalid replica region. You can't replicate a secret to its own region.")
 		case !c.r.View.Serves(region):
 			return invalidParameter("Invalid replica region " + region + ".")
 		case c.Secret.Replica(region) == nil:
@@ -28,16 +31,55 @@ func (c *change) addReplicas(ctx context.Context, list []wire.ReplicaRegionType,
 	if len(c.Secret.Replicas) > fsm.MaxRegions {
 		return errTooManyReplicas
 	}
-	for _, given := range list {
-		if err := c.addReplica(ctx, c.Secret.Replica(*given.Region), value(given.KmsKeyId), value(force)); err != nil {
-			return err
-		}
+	if n := c.copiesFor(list); n > maxCopies || len(c.Secret.Name) > longName && n > maxCopies/2 {
+		return errTooManyCopies
 	}
-	return nil
+	checkSource := sync.OnceValue(func() error { return c.checkSource(ctx) })
+	return c.r.InOnePass(ctx, len(list), func(i int) error {
+		return c.addReplica(ctx, c.Secret.Replica(*list[i].Region), value(list[i].KmsKeyId), value(force), checkSource)
+	})
 }
 
-func (c *change) addReplica(ctx context.Context, replica *fsm.SecretReplica, keyID string, force bool) error {
-	if replica.Linked && keyID != replica.KeyID {
+// maxCopies limits the versions that one call copies to new replicas. Each copy is a KMS call whose
+// audit record must fit into the command. The records repeat the name, so one above longName halves it.
+const (
+	maxCopies = 200
+	longName  = 64
+)
+
+var errTooManyCopies = &kms.Error{
+	Code: kms.CodeLimitExceeded,
+	Message: "The labeled versions times the new replica regions can't exceed 200 in one call, " +
+		"or 100 if the name has more than 64 characters. Add fewer regions at a time.",
+}
+
+// copiesFor returns the number of labeled versions times the number of new replicas in the list.
+func (c *change) copiesFor(list []wire.ReplicaRegionType) (n int) {
+	versions := map[string]bool{}
+	for _, stage := range c.Secret.Stages {
+		versions[stage.VersionID] = true
+	}
+	for _, given := range list {
+		if !c.Secret.Replica(*given.Region).Linked {
+			n += len(versions)
+		}
+	}
+	return n
+}
+
+// checkSource checks that the caller can decrypt with the primary's key, because a replica receives
+// all future values. Copying the current version proves that only if it is under no other key.
+func (c *change) checkSource(ctx context.Context) error {
+	s := &c.Secret
+	v, ok := c.version(s.Holder(fsm.StageCurrent))
+	if ok && len(v.Keys) == 1 && v.Keys[0].KeyARN == c.r.KMS(s.Account, s.Region).KeyARN(s.KeyID) {
+		return nil
+	}
+	return checkDecrypt(ctx, c.r, s)
+}
+
+func (c *change) addReplica(ctx context.Context, replica *fsm.SecretReplica, keyID string, force bool, checkSource func() error) error {
+	if replica.Linked && cmp.Or(keyID, defaultKey) != cmp.Or(replica.KeyID, defaultKey) {
 		return invalidParameter("The secret is already replicated to " + replica.Region +
 			" with another key. To change the key, call UpdateSecret in that region.")
 	}
@@ -45,7 +87,10 @@ func (c *change) addReplica(ctx context.Context, replica *fsm.SecretReplica, key
 		return c.sync(ctx, replica)
 	}
 	replica.KeyID = keyID
-	err := c.checkDestination(ctx, replica, force)
+	err := checkSource()
+	if err == nil {
+		err = c.checkDestination(ctx, replica, force)
+	}
 	if err == nil {
 		err = c.copyVersions(ctx, replica)
 	}
@@ -88,12 +133,12 @@ func (c *change) inRegion(replica *fsm.SecretReplica) *fsm.Secret {
 func (c *change) checkDestination(ctx context.Context, replica *fsm.SecretReplica, force bool) error {
 	s := c.inRegion(replica)
 	if existing, ok := c.r.View.Secret(s.Account, s.Region, s.Name); ok {
-		if err := c.checkOverwrite(existing, force); err != nil {
+		if err := c.checkOverwrite(existing, replica.KeyID, force); err != nil {
 			return err
 		}
 	}
-	if isDefaultKey(s.KeyID) && s.Account == c.r.Principal.Account {
-		return nil
+	if isDefaultKey(s.KeyID) && s.Account == c.r.Principal.Account && s.Holder(fsm.StageCurrent) != "" {
+		return nil // copying the value checks the key
 	}
 	dataKey, _, err := generateDataKey(ctx, c.r, s, validationVersion)
 	crypto.Wipe(dataKey)
@@ -102,7 +147,7 @@ func (c *change) checkDestination(ctx context.Context, replica *fsm.SecretReplic
 
 // checkOverwrite checks that a replica can replace a secret. That destroys the secret, so the caller
 // must also be allowed the call and a forced deletion on it, in its Region.
-func (c *change) checkOverwrite(existing *fsm.Secret, force bool) error {
+func (c *change) checkOverwrite(existing *fsm.Secret, keyID string, force bool) error {
 	switch {
 	case !force:
 		return exists("Secret with this name already exists in this region")
@@ -115,7 +160,8 @@ func (c *change) checkOverwrite(existing *fsm.Secret, force bool) error {
 	deleting := func(key string) []string {
 		return deleteConditions(&wire.DeleteSecretRequest{ForceDeleteWithoutRecovery: &force}, key)
 	}
-	if _, err := authorizeOn(c.r, existing, "ReplicateSecretToRegions", replicating); err != nil {
+	target := withKeyARN(c.r, resourceOf(existing, existing.Name), existing.Region, optional(keyID))
+	if _, err := authorizeIn(c.r, existing.Region, target, "ReplicateSecretToRegions", replicating); err != nil {
 		return err
 	}
 	res, err := authorizeOn(c.r, existing, "DeleteSecret", deleting)
@@ -158,6 +204,13 @@ func changeReplicaKey(ctx context.Context, r *service.Request, replica *fsm.Secr
 	primary, ok := r.View.Secret(replica.Account, replica.Primary, replica.Name)
 	if !ok {
 		return nil, errReplica
+	}
+	err := checkDecrypt(ctx, r, replica)
+	if refusal(err) != nil { // either key lets the caller read future values already
+		err = checkDecrypt(ctx, r, primary)
+	}
+	if err != nil {
+		return nil, err
 	}
 	c, next := newChange(r, primary), *replica
 	c.Secret.Replica(replica.Region).KeyID, next.KeyID = keyID, keyID

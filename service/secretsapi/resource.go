@@ -87,16 +87,28 @@ func findByARN(v *fsm.View, arn kms.ARN, name string) *fsm.Secret {
 
 func resourceOf(s *fsm.Secret, shown string) service.Resource {
 	return service.Resource{
-		ARN: s.ARN(), Shown: shown, Tags: s.Tags, Policy: s.PolicyHash, Record: s, ModIndex: s.ModIndex,
+		ARN: s.ARN(), Shown: shown, Tags: s.Tags, Policy: s.PolicyHash, Record: s, ModIndex: s.ModIndex, Origins: origins(s),
 		Conditions: func(key string) []string { return secretConditions(s, key) },
 	}
 }
 
+// origins returns the Regions of the secret's present and former primaries.
+func origins(s *fsm.Secret) string {
+	if s.Primary == "" || s.FormerPrimaries == "" {
+		return s.Primary + string(s.FormerPrimaries) // allocates nothing
+	}
+	return s.Primary + " " + string(s.FormerPrimaries)
+}
+
 // authorizeOn checks that the caller may call an operation on a secret, in the secret's Region.
 func authorizeOn(r *service.Request, s *fsm.Secret, operation string, conditions func(string) []string) (service.Resource, error) {
+	return authorizeIn(r, s.Region, resourceOf(s, s.Name), operation, conditions)
+}
+
+func authorizeIn(r *service.Request, region string, res service.Resource, operation string, conditions func(string) []string) (service.Resource, error) {
 	return r.Authorize(service.Permission{
 		Action: action(operation), ResourceTraits: service.ResourceTraits{Type: secrets, CrossAccount: true},
-		Resource: resourceOf(s, s.Name), Region: s.Region, Conditions: conditions,
+		Resource: res, Region: region, Conditions: conditions,
 	})
 }
 

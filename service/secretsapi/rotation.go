@@ -148,7 +148,7 @@ func (c *change) requestRotation(ctx context.Context, test bool) error {
 	switch {
 	case id == rotation.VersionID && exists && id != unfinished:
 		if !rotation.Active {
-			scheduleNext(rotation, cmp.Or(rotation.Last, c.r.Now))
+			keepSchedule(rotation, value(c.old.Rotation), c.r.Now)
 		}
 		return nil
 	case unfinished == id && rotation.Test == test:
@@ -163,7 +163,11 @@ func (c *change) requestRotation(ctx context.Context, test bool) error {
 		}
 	}
 	s.MoveStage(fsm.StagePending, id)
-	scheduleNext(rotation, c.r.Now)
+	if test {
+		keepSchedule(rotation, value(c.old.Rotation), c.r.Now)
+	} else {
+		scheduleNext(rotation, c.r.Now)
+	}
 	rotation.VersionID, rotation.Active, rotation.Test = id, true, test
 	rotation.Start, rotation.Failures, rotation.Failure = service.Immediately, 0, ""
 	return nil

@@ -118,12 +118,17 @@ func conclude(s *fsm.Secret, failure error, now int64) string {
 	r, prefix := s.Rotation, testPrefix(s.Rotation)
 	switch {
 	case r.Test && failure != nil && !errors.Is(failure, errStopped):
-		endRotation(s, now)
+		endTest(s, now)
 		r.Failures, r.Failure, r.Next = 1, failure.Error(), now
 		return prefix + eventFailed
 	case r.Test && failure == nil:
+		endTest(s, now)
+		return prefix + eventSucceeded
 	case s.Holder(fsm.StageCurrent) == r.VersionID:
 		r.Last, s.Changed = now, now
+	case r.Test && s.Holder(fsm.StagePending) != r.VersionID:
+		endTest(s, now)
+		return eventAbandoned
 	case s.Holder(fsm.StagePending) != r.VersionID:
 		endRotation(s, now)
 		return eventAbandoned

@@ -39,10 +39,14 @@ func unfinishedVersion(s *fsm.Secret) string {
 	return ""
 }
 
+func scheduleOf(r *fsm.SecretRotation) (*schedule.Schedule, error) {
+	return schedule.Parse(schedule.Rules{AfterDays: int(r.AfterDays), Expression: r.Schedule, Duration: r.Duration})
+}
+
 // nextWindow returns the first and the last second of the window that follows a rotation at the given
 // time, or zeros if there is no schedule.
 func nextWindow(r *fsm.SecretRotation, last int64) (start, end int64) {
-	s, err := schedule.Parse(schedule.Rules{AfterDays: int(r.AfterDays), Expression: r.Schedule, Duration: r.Duration})
+	s, err := scheduleOf(r)
 	if err != nil {
 		return 0, 0
 	}
@@ -51,6 +55,33 @@ func nextWindow(r *fsm.SecretRotation, last int64) (start, end int64) {
 }
 
 func scheduleNext(r *fsm.SecretRotation, last int64) { r.Start, r.Next = nextWindow(r, last) }
+
+// keepSchedule sets the next window after something that is not a rotation, and so must not postpone
+// one. The window of old stays if the interval is the same. A new interval counts from the last
+// rotation, or from now if that window has already opened.
+func keepSchedule(r *fsm.SecretRotation, old fsm.SecretRotation, now int64) {
+	scheduleNext(r, now)
+	s, err := scheduleOf(r)
+	if err != nil {
+		return
+	}
+	if before, _ := nextWindow(&old, now); old.Enabled && before == r.Start {
+		start := time.UnixMilli(old.Start)
+		if old.Active { // Start is that of the attempt
+			start = s.Start(time.UnixMilli(old.Next))
+		}
+		r.Start, r.Next = start.UnixMilli(), s.End(start).Add(-time.Second).UnixMilli()
+	} else if start, end := nextWindow(r, r.Last); r.Last != 0 && start > now {
+		r.Start, r.Next = start, end
+	}
+}
+
+// endTest is like endRotation, for a test.
+func endTest(s *fsm.Secret, now int64) {
+	during := *s.Rotation
+	endRotation(s, now)
+	keepSchedule(s.Rotation, during, now)
+}
 
 // endRotation ends the rotation in progress, if any, and schedules the next one.
 func endRotation(s *fsm.Secret, now int64) {
@@ -65,7 +96,7 @@ func endRotation(s *fsm.Secret, now int64) {
 // noteFailure schedules the retry of a failed attempt, and returns the name of its event.
 func noteFailure(r *fsm.SecretRotation, reason string, now int64) string {
 	r.Failures, r.Failure = r.Failures+1, reason
-	if r.Next == 0 || r.Next > now {
+	if !r.Test && (r.Next == 0 || r.Next > now) {
 		r.Next = now // a date in the past shows the failure, as on AWS
 	}
 	if n := r.Failures % attemptsPerRound; n != 0 {

@@ -63,6 +63,8 @@ func TestRotateSecretRefusals(t *testing.T) {
 	k.want(notOnAReplica, inWest, "RotateSecret", rotation("db", builtIn, 2))
 	k.want(badParameter, root, "RotateSecret", rotation("db", "https://127.0.0.1:8443/db", 2))
 	k.want(badParameter, root, "RotateSecret", rotation("db", builtIn, 2, obj{"RotationRules": obj{"ScheduleExpression": "rate(1 hour)"}}))
+	k.want(outcome{badParameter.code, "Invalid rotation rules: you cannot specify both rotation frequency and schedule expression"}, root,
+		"RotateSecret", rotation("db", builtIn, 2, obj{"RotationRules": obj{"AutomaticallyAfterDays": 1, "ScheduleExpression": "rate(1 day)"}}))
 	k.want(badRequest, root, "RotateSecret", rotation("db", builtIn, 1))
 	k.want(cannotInvoke, root, "RotateSecret", rotation("db", dbFunction, 2))
 	k.same(k.Admin(t, root, "SetConfig", toJSON(functionSetting("", testkit.OtherAccount))).Refusal, nil)
@@ -234,4 +236,33 @@ func TestRotationFunctionsSetting(t *testing.T) {
 		}
 	}
 	k.same(k.Admin(t, root, "SetConfig", `{"rotationFunctions":[]}`).Body["rotationFunctions"], nil)
+}
+
+func TestRepeatedTestsKeepTheSchedule(t *testing.T) {
+	withLeader(t, func(t *testing.T, k *kit) {
+		expressions := []string{"rate(3 days)", "rate(70 hours)", "cron(0 5 27 * ? *)", "rate(3 days)"}
+		for i := range expressions {
+			k.create(v(i))
+		}
+		for day := range 3 {
+			for i, expression := range expressions {
+				token := []int{2 + day, 2}[i/3] // the last secret gets replays
+				k.must("RotateSecret", rotation(v(i), builtIn, token, later, obj{"RotationRules": obj{"ScheduleExpression": expression}}))
+			}
+			k.pass(0)
+			k.lastReason("RotationStarted", 0, "")
+			k.pass(24 * time.Hour)
+		}
+		k.lastReason("RotationSucceeded", len(expressions), "")
+	})
+}
+
+func TestManagedPolicyInvokesRotationFunctions(t *testing.T) {
+	t.Parallel()
+	k := start(t)
+	k.create("db")
+	who, userID := k.NewUser(t, testkit.Account, "u", policy(allow("kms:ListKeys")))
+	k.Change(t, userID, func(user *fsm.Identity) { user.Attached = []string{"arn:aws:iam::aws:policy/SecretsManagerReadWrite"} })
+	k.want(denied, who, "RotateSecret", rotation("db", dbFunction, 2))
+	k.want(cannotInvoke, who, "RotateSecret", rotation("db", functionPrefix+"SecretsManagerRotate", 2)) // allowed, but not configured
 }

@@ -15,7 +15,7 @@ var updateSecretOp = onSecret("UpdateSecret", writeQuota,
 	service.Op[wire.UpdateSecretRequest, wire.UpdateSecretResponse]{
 		Traits: service.Traits{Confidential: true},
 		On: func(r *service.Request, in *wire.UpdateSecretRequest) service.Resource {
-			return withKeyARNs(r, find(r, in.SecretId), in.KmsKeyId, nil)
+			return withKeyARN(r, find(r, in.SecretId), r.Region, in.KmsKeyId)
 		},
 		Conditions: func(in *wire.UpdateSecretRequest, key string) []string {
 			return metadataConditions(key, in.Description, in.KmsKeyId, in.Type)

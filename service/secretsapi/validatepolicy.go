@@ -50,7 +50,7 @@ func validateResourcePolicy(_ context.Context, r *service.Request, in *wire.Vali
 	switch {
 	case isDenial(err):
 		failed = append(failed, wire.ValidationErrorsEntry{
-			CheckName:    new("LockoutCheck"),
+			CheckName:    new("LockOutCheck"),
 			ErrorMessage: new("Your requested changes will not allow you to manage this secret in the future."),
 		})
 	case err != nil:

@@ -144,6 +144,10 @@ var putSecretValueOp = onSecret("PutSecretValue", writeQuota,
 	})
 
 func putSecretValue(ctx context.Context, r *service.Request, in *wire.PutSecretValueRequest) (fsm.Args, *wire.PutSecretValueResponse, error) {
+	if in.VersionStages != nil && len(in.VersionStages) == 0 {
+		return nil, nil, &kms.Error{Code: kms.CodeValidation, Message: "1 validation error detected: Value '[]' at 'versionStages' " +
+			"failed to satisfy constraint: Member must have length greater than or equal to 1"}
+	}
 	c, err := changeOf(r)
 	if err != nil {
 		return nil, nil, err

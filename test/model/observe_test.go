@@ -25,7 +25,9 @@ func (c *nodes) facts(i int, w *world) facts {
 		ids = append(ids, page["KeyId"].(string))
 	}
 	for _, page := range c.pages(i, "ListAliases", obj{"Limit": 2}, "Aliases") {
-		names = append(names, fmt.Sprint(page["AliasName"], " of ", page["TargetKeyId"]))
+		if page["TargetKeyId"] != nil { // the built-in services' aliases have no key yet
+			names = append(names, fmt.Sprint(page["AliasName"], " of ", page["TargetKeyId"]))
+		}
 	}
 	slices.Sort(ids)
 	slices.Sort(names)

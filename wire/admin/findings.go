@@ -51,6 +51,7 @@ const (
 	FindingKMIPClient    = "kmip-client"
 	FindingGrant         = "grant"
 	FindingKeyStore      = "key-store"
+	FindingSecretPolicy  = "secret-policy"
 	FindingOIDCProvider  = "oidc-provider"
 )
 

@@ -6,6 +6,13 @@ import (
 	"github.com/kmsd/kmsd/wire"
 )
 
+func (v *AssociateCrossAccountReplicaRequest) check(c *wire.Checker) {
+	c.RequiredText("secretId", &v.SecretId, &ruleSecretIdType)
+	c.RequiredText("crossAccountReplicaARN", &v.CrossAccountReplicaARN, &ruleSecretARNType)
+	c.OptionalText("replicaRestriction", v.ReplicaRestriction, &ruleNameType)
+	c.OptionalText("replicationRoleARN", v.ReplicationRoleARN, &ruleRoleARNType)
+}
+
 func (v *BatchGetSecretValueRequest) check(c *wire.Checker) {
 	c.Texts("secretIdList", v.SecretIdList, &ruleSecretIdListType)
 	c.List("filters", v.Filters != nil, len(v.Filters), &ruleFiltersListType)
@@ -41,10 +48,12 @@ func (v *CreateSecretRequest) check(c *wire.Checker) {
 		c.Leave()
 	}
 	c.OptionalText("type", v.Type, &ruleMedeaTypeType)
+	c.OptionalText("crossAccountPrimaryARN", v.CrossAccountPrimaryARN, &ruleSecretARNType)
 }
 
 func (v *DeleteResourcePolicyRequest) check(c *wire.Checker) {
 	c.RequiredText("secretId", &v.SecretId, &ruleSecretIdType)
+	c.OptionalText("policyName", v.PolicyName, &ruleNameType)
 }
 
 func (v *DeleteSecretRequest) check(c *wire.Checker) {
@@ -53,6 +62,11 @@ func (v *DeleteSecretRequest) check(c *wire.Checker) {
 
 func (v *DescribeSecretRequest) check(c *wire.Checker) {
 	c.RequiredText("secretId", &v.SecretId, &ruleSecretIdType)
+}
+
+func (v *DisassociateCrossAccountReplicaRequest) check(c *wire.Checker) {
+	c.RequiredText("secretId", &v.SecretId, &ruleSecretIdType)
+	c.RequiredText("crossAccountReplicaARN", &v.CrossAccountReplicaARN, &ruleSecretARNType)
 }
 
 func (v *ExternalSecretRotationMetadataItem) check(c *wire.Checker) {
@@ -72,12 +86,19 @@ func (v *GetRandomPasswordRequest) check(c *wire.Checker) {
 
 func (v *GetResourcePolicyRequest) check(c *wire.Checker) {
 	c.RequiredText("secretId", &v.SecretId, &ruleSecretIdType)
+	c.OptionalText("policyName", v.PolicyName, &ruleNameType)
 }
 
 func (v *GetSecretValueRequest) check(c *wire.Checker) {
 	c.RequiredText("secretId", &v.SecretId, &ruleSecretIdType)
 	c.OptionalText("versionId", v.VersionId, &ruleSecretVersionIdType)
 	c.OptionalText("versionStage", v.VersionStage, &ruleSecretVersionStageType)
+}
+
+func (v *ListResourcePoliciesRequest) check(c *wire.Checker) {
+	c.RequiredText("secretId", &v.SecretId, &ruleSecretIdType)
+	c.Int("maxResults", v.MaxResults, &ruleMaxResultsType)
+	c.OptionalText("nextToken", v.NextToken, &ruleNextTokenType)
 }
 
 func (v *ListSecretVersionIdsRequest) check(c *wire.Checker) {
@@ -102,6 +123,7 @@ func (v *ListSecretsRequest) check(c *wire.Checker) {
 func (v *PutResourcePolicyRequest) check(c *wire.Checker) {
 	c.RequiredText("secretId", &v.SecretId, &ruleSecretIdType)
 	c.RequiredText("resourcePolicy", &v.ResourcePolicy, &ruleNonEmptyResourcePolicyType)
+	c.OptionalText("policyName", v.PolicyName, &ruleNameType)
 }
 
 func (v *PutSecretValueRequest) check(c *wire.Checker) {

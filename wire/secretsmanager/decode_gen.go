@@ -7,6 +7,19 @@ import (
 )
 
 // Decode implements wire.Request.
+func (v *AssociateCrossAccountReplicaRequest) Decode(body []byte) error {
+	r := wire.NewReader(body)
+	v.read(&r)
+	var c wire.Checker
+	v.check(&c)
+	err := wire.Verdict(&r, &c)
+	if err != nil {
+		*v = AssociateCrossAccountReplicaRequest{}
+	}
+	return err
+}
+
+// Decode implements wire.Request.
 func (v *BatchGetSecretValueRequest) Decode(body []byte) error {
 	r := wire.NewReader(body)
 	v.read(&r)
@@ -85,6 +98,19 @@ func (v *DescribeSecretRequest) Decode(body []byte) error {
 }
 
 // Decode implements wire.Request.
+func (v *DisassociateCrossAccountReplicaRequest) Decode(body []byte) error {
+	r := wire.NewReader(body)
+	v.read(&r)
+	var c wire.Checker
+	v.check(&c)
+	err := wire.Verdict(&r, &c)
+	if err != nil {
+		*v = DisassociateCrossAccountReplicaRequest{}
+	}
+	return err
+}
+
+// Decode implements wire.Request.
 func (v *GetRandomPasswordRequest) Decode(body []byte) error {
 	r := wire.NewReader(body)
 	v.read(&r)
@@ -119,6 +145,19 @@ func (v *GetSecretValueRequest) Decode(body []byte) error {
 	err := wire.Verdict(&r, &c)
 	if err != nil {
 		*v = GetSecretValueRequest{}
+	}
+	return err
+}
+
+// Decode implements wire.Request.
+func (v *ListResourcePoliciesRequest) Decode(body []byte) error {
+	r := wire.NewReader(body)
+	v.read(&r)
+	var c wire.Checker
+	v.check(&c)
+	err := wire.Verdict(&r, &c)
+	if err != nil {
+		*v = ListResourcePoliciesRequest{}
 	}
 	return err
 }

@@ -48,6 +48,7 @@ func (v *DeleteResourcePolicyResponse) AppendJSON(dst []byte) []byte {
 	dst = append(dst, '{')
 	dst = wire.AppendOptionalText(dst, "ARN", v.ARN)
 	dst = wire.AppendOptionalText(dst, "Name", v.Name)
+	dst = wire.AppendOptionalText(dst, "PolicyName", v.PolicyName)
 	return append(dst, '}')
 }
 
@@ -110,6 +111,7 @@ func (v *GetResourcePolicyResponse) AppendJSON(dst []byte) []byte {
 	dst = wire.AppendOptionalText(dst, "ARN", v.ARN)
 	dst = wire.AppendOptionalText(dst, "Name", v.Name)
 	dst = wire.AppendOptionalText(dst, "ResourcePolicy", v.ResourcePolicy)
+	dst = wire.AppendOptionalText(dst, "PolicyName", v.PolicyName)
 	return append(dst, '}')
 }
 
@@ -123,6 +125,14 @@ func (v *GetSecretValueResponse) AppendJSON(dst []byte) []byte {
 	dst = wire.AppendOptionalText(dst, "SecretString", (*string)(v.SecretString))
 	dst = wire.AppendTexts(dst, "VersionStages", v.VersionStages)
 	dst = wire.AppendTime(dst, "CreatedDate", v.CreatedDate)
+	return append(dst, '}')
+}
+
+// AppendJSON implements wire.Response.
+func (v *ListResourcePoliciesResponse) AppendJSON(dst []byte) []byte {
+	dst = append(dst, '{')
+	dst = wire.AppendList(dst, "ResourcePolicies", v.ResourcePolicies, (*ResourcePolicySummary).AppendJSON)
+	dst = wire.AppendOptionalText(dst, "NextToken", v.NextToken)
 	return append(dst, '}')
 }
 
@@ -149,6 +159,7 @@ func (v *PutResourcePolicyResponse) AppendJSON(dst []byte) []byte {
 	dst = append(dst, '{')
 	dst = wire.AppendOptionalText(dst, "ARN", v.ARN)
 	dst = wire.AppendOptionalText(dst, "Name", v.Name)
+	dst = wire.AppendOptionalText(dst, "PolicyName", v.PolicyName)
 	return append(dst, '}')
 }
 
@@ -186,6 +197,13 @@ func (v *ReplicationStatusType) AppendJSON(dst []byte) []byte {
 	dst = wire.AppendEnum(dst, "Status", v.Status)
 	dst = wire.AppendOptionalText(dst, "StatusMessage", v.StatusMessage)
 	dst = wire.AppendTime(dst, "LastAccessedDate", v.LastAccessedDate)
+	return append(dst, '}')
+}
+
+// AppendJSON implements wire.Response.
+func (v *ResourcePolicySummary) AppendJSON(dst []byte) []byte {
+	dst = append(dst, '{')
+	dst = wire.AppendOptionalText(dst, "PolicyName", v.PolicyName)
 	return append(dst, '}')
 }
 

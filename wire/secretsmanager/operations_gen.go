@@ -16,6 +16,11 @@ const APIVersion = "2017-10-17"
 const TargetPrefix = "secretsmanager"
 
 var operations = []wire.Operation{
+	{Name: "AssociateCrossAccountReplica", New: func() wire.Request { return new(AssociateCrossAccountReplicaRequest) }, Output: wire.NoOutput, MaxBody: 84114, Errors: []string{
+		"ResourceNotFoundException",
+		"InvalidRequestException",
+		"InternalServiceError",
+	}},
 	{Name: "BatchGetSecretValue", New: func() wire.Request { return new(BatchGetSecretValueRequest) }, Output: wire.MembersOutput, MaxBody: 1162648, Errors: []string{
 		"ResourceNotFoundException",
 		"InvalidParameterException",
@@ -30,7 +35,7 @@ var operations = []wire.Operation{
 		"InternalServiceError",
 		"InvalidRequestException",
 	}},
-	{Name: "CreateSecret", New: func() wire.Request { return new(CreateSecretRequest) }, Output: wire.MembersOutput, MaxBody: 1388221, Errors: []string{
+	{Name: "CreateSecret", New: func() wire.Request { return new(CreateSecretRequest) }, Output: wire.MembersOutput, MaxBody: 1412835, Errors: []string{
 		"InvalidParameterException",
 		"InvalidRequestException",
 		"LimitExceededException",
@@ -42,7 +47,7 @@ var operations = []wire.Operation{
 		"PreconditionNotMetException",
 		"DecryptionFailure",
 	}},
-	{Name: "DeleteResourcePolicy", New: func() wire.Request { return new(DeleteResourcePolicyRequest) }, Output: wire.MembersOutput, MaxBody: 28712, Errors: []string{
+	{Name: "DeleteResourcePolicy", New: func() wire.Request { return new(DeleteResourcePolicyRequest) }, Output: wire.MembersOutput, MaxBody: 34882, Errors: []string{
 		"ResourceNotFoundException",
 		"InternalServiceError",
 		"InvalidRequestException",
@@ -59,12 +64,17 @@ var operations = []wire.Operation{
 		"InternalServiceError",
 		"InvalidParameterException",
 	}},
+	{Name: "DisassociateCrossAccountReplica", New: func() wire.Request { return new(DisassociateCrossAccountReplicaRequest) }, Output: wire.NoOutput, MaxBody: 53326, Errors: []string{
+		"ResourceNotFoundException",
+		"InvalidRequestException",
+		"InternalServiceError",
+	}},
 	{Name: "GetRandomPassword", New: func() wire.Request { return new(GetRandomPasswordRequest) }, Output: wire.MembersOutput, MaxBody: 53746, Errors: []string{
 		"InvalidParameterException",
 		"InvalidRequestException",
 		"InternalServiceError",
 	}},
-	{Name: "GetResourcePolicy", New: func() wire.Request { return new(GetResourcePolicyRequest) }, Output: wire.MembersOutput, MaxBody: 28712, Errors: []string{
+	{Name: "GetResourcePolicy", New: func() wire.Request { return new(GetResourcePolicyRequest) }, Output: wire.MembersOutput, MaxBody: 34882, Errors: []string{
 		"ResourceNotFoundException",
 		"InternalServiceError",
 		"InvalidRequestException",
@@ -76,6 +86,12 @@ var operations = []wire.Operation{
 		"InvalidRequestException",
 		"DecryptionFailure",
 		"InternalServiceError",
+	}},
+	{Name: "ListResourcePolicies", New: func() wire.Request { return new(ListResourcePoliciesRequest) }, Output: wire.MembersOutput, MaxBody: 77947, Errors: []string{
+		"ResourceNotFoundException",
+		"InvalidRequestException",
+		"InternalServiceError",
+		"InvalidNextTokenException",
 	}},
 	{Name: "ListSecretVersionIds", New: func() wire.Request { return new(ListSecretVersionIdsRequest) }, Output: wire.MembersOutput, MaxBody: 78012, Errors: []string{
 		"InvalidNextTokenException",
@@ -89,7 +105,7 @@ var operations = []wire.Operation{
 		"InvalidNextTokenException",
 		"InternalServiceError",
 	}},
-	{Name: "PutResourcePolicy", New: func() wire.Request { return new(PutResourcePolicyRequest) }, Output: wire.MembersOutput, MaxBody: 274567, Errors: []string{
+	{Name: "PutResourcePolicy", New: func() wire.Request { return new(PutResourcePolicyRequest) }, Output: wire.MembersOutput, MaxBody: 280737, Errors: []string{
 		"MalformedPolicyDocumentException",
 		"ResourceNotFoundException",
 		"InvalidParameterException",

@@ -6,6 +6,27 @@ import (
 	"github.com/kmsd/kmsd/wire"
 )
 
+func (v *AssociateCrossAccountReplicaRequest) read(r *wire.Reader) {
+	*v = AssociateCrossAccountReplicaRequest{SecretId: wire.Absent, CrossAccountReplicaARN: wire.Absent}
+	if !r.Object() {
+		return
+	}
+	for r.Next() {
+		switch string(r.Name()) {
+		case "SecretId":
+			v.SecretId = r.Text()
+		case "CrossAccountReplicaARN":
+			v.CrossAccountReplicaARN = r.Text()
+		case "ReplicaRestriction":
+			v.ReplicaRestriction = r.OptionalText()
+		case "ReplicationRoleARN":
+			v.ReplicationRoleARN = r.OptionalText()
+		default:
+			r.Skip()
+		}
+	}
+}
+
 func (v *BatchGetSecretValueRequest) read(r *wire.Reader) {
 	*v = BatchGetSecretValueRequest{}
 	if !r.Object() {
@@ -69,6 +90,8 @@ func (v *CreateSecretRequest) read(r *wire.Reader) {
 			v.ForceOverwriteReplicaSecret = r.Bool()
 		case "Type":
 			v.Type = r.OptionalText()
+		case "CrossAccountPrimaryARN":
+			v.CrossAccountPrimaryARN = r.OptionalText()
 		default:
 			r.Skip()
 		}
@@ -84,6 +107,8 @@ func (v *DeleteResourcePolicyRequest) read(r *wire.Reader) {
 		switch string(r.Name()) {
 		case "SecretId":
 			v.SecretId = r.Text()
+		case "PolicyName":
+			v.PolicyName = r.OptionalText()
 		default:
 			r.Skip()
 		}
@@ -118,6 +143,23 @@ func (v *DescribeSecretRequest) read(r *wire.Reader) {
 		switch string(r.Name()) {
 		case "SecretId":
 			v.SecretId = r.Text()
+		default:
+			r.Skip()
+		}
+	}
+}
+
+func (v *DisassociateCrossAccountReplicaRequest) read(r *wire.Reader) {
+	*v = DisassociateCrossAccountReplicaRequest{SecretId: wire.Absent, CrossAccountReplicaARN: wire.Absent}
+	if !r.Object() {
+		return
+	}
+	for r.Next() {
+		switch string(r.Name()) {
+		case "SecretId":
+			v.SecretId = r.Text()
+		case "CrossAccountReplicaARN":
+			v.CrossAccountReplicaARN = r.Text()
 		default:
 			r.Skip()
 		}
@@ -196,6 +238,8 @@ func (v *GetResourcePolicyRequest) read(r *wire.Reader) {
 		switch string(r.Name()) {
 		case "SecretId":
 			v.SecretId = r.Text()
+		case "PolicyName":
+			v.PolicyName = r.OptionalText()
 		default:
 			r.Skip()
 		}
@@ -215,6 +259,25 @@ func (v *GetSecretValueRequest) read(r *wire.Reader) {
 			v.VersionId = r.OptionalText()
 		case "VersionStage":
 			v.VersionStage = r.OptionalText()
+		default:
+			r.Skip()
+		}
+	}
+}
+
+func (v *ListResourcePoliciesRequest) read(r *wire.Reader) {
+	*v = ListResourcePoliciesRequest{SecretId: wire.Absent}
+	if !r.Object() {
+		return
+	}
+	for r.Next() {
+		switch string(r.Name()) {
+		case "SecretId":
+			v.SecretId = r.Text()
+		case "MaxResults":
+			v.MaxResults = r.Int()
+		case "NextToken":
+			v.NextToken = r.OptionalText()
 		default:
 			r.Skip()
 		}
@@ -280,6 +343,8 @@ func (v *PutResourcePolicyRequest) read(r *wire.Reader) {
 			v.ResourcePolicy = r.Text()
 		case "BlockPublicPolicy":
 			v.BlockPublicPolicy = r.Bool()
+		case "PolicyName":
+			v.PolicyName = r.OptionalText()
 		default:
 			r.Skip()
 		}

@@ -6,6 +6,14 @@ import (
 	"github.com/kmsd/kmsd/wire"
 )
 
+// AssociateCrossAccountReplicaRequest is the API shape of that name.
+type AssociateCrossAccountReplicaRequest struct {
+	SecretId               string
+	CrossAccountReplicaARN string
+	ReplicaRestriction     *string
+	ReplicationRoleARN     *string
+}
+
 // BatchGetSecretValueRequest is the API shape of that name.
 type BatchGetSecretValueRequest struct {
 	SecretIdList []string
@@ -31,11 +39,13 @@ type CreateSecretRequest struct {
 	AddReplicaRegions           []ReplicaRegionType
 	ForceOverwriteReplicaSecret *bool
 	Type                        *string
+	CrossAccountPrimaryARN      *string
 }
 
 // DeleteResourcePolicyRequest is the API shape of that name.
 type DeleteResourcePolicyRequest struct {
-	SecretId string
+	SecretId   string
+	PolicyName *string
 }
 
 // DeleteSecretRequest is the API shape of that name.
@@ -48,6 +58,12 @@ type DeleteSecretRequest struct {
 // DescribeSecretRequest is the API shape of that name.
 type DescribeSecretRequest struct {
 	SecretId string
+}
+
+// DisassociateCrossAccountReplicaRequest is the API shape of that name.
+type DisassociateCrossAccountReplicaRequest struct {
+	SecretId               string
+	CrossAccountReplicaARN string
 }
 
 // ExternalSecretRotationMetadataItem is the API shape of that name.
@@ -76,7 +92,8 @@ type GetRandomPasswordRequest struct {
 
 // GetResourcePolicyRequest is the API shape of that name.
 type GetResourcePolicyRequest struct {
-	SecretId string
+	SecretId   string
+	PolicyName *string
 }
 
 // GetSecretValueRequest is the API shape of that name.
@@ -84,6 +101,13 @@ type GetSecretValueRequest struct {
 	SecretId     string
 	VersionId    *string
 	VersionStage *string
+}
+
+// ListResourcePoliciesRequest is the API shape of that name.
+type ListResourcePoliciesRequest struct {
+	SecretId   string
+	MaxResults *int
+	NextToken  *string
 }
 
 // ListSecretVersionIdsRequest is the API shape of that name.
@@ -109,6 +133,7 @@ type PutResourcePolicyRequest struct {
 	SecretId          string
 	ResourcePolicy    string
 	BlockPublicPolicy *bool
+	PolicyName        *string
 }
 
 // PutSecretValueRequest is the API shape of that name.

@@ -39,8 +39,9 @@ type CreateSecretResponse struct {
 
 // DeleteResourcePolicyResponse is the API shape of that name.
 type DeleteResourcePolicyResponse struct {
-	ARN  *string
-	Name *string
+	ARN        *string
+	Name       *string
+	PolicyName *string
 }
 
 // DeleteSecretResponse is the API shape of that name.
@@ -85,6 +86,7 @@ type GetResourcePolicyResponse struct {
 	ARN            *string
 	Name           *string
 	ResourcePolicy *string
+	PolicyName     *string
 }
 
 // GetSecretValueResponse is the API shape of that name.
@@ -96,6 +98,12 @@ type GetSecretValueResponse struct {
 	SecretString  *wire.SensitiveString
 	VersionStages []string
 	CreatedDate   *time.Time
+}
+
+// ListResourcePoliciesResponse is the API shape of that name.
+type ListResourcePoliciesResponse struct {
+	ResourcePolicies []ResourcePolicySummary
+	NextToken        *string
 }
 
 // ListSecretVersionIdsResponse is the API shape of that name.
@@ -114,8 +122,9 @@ type ListSecretsResponse struct {
 
 // PutResourcePolicyResponse is the API shape of that name.
 type PutResourcePolicyResponse struct {
-	ARN  *string
-	Name *string
+	ARN        *string
+	Name       *string
+	PolicyName *string
 }
 
 // PutSecretValueResponse is the API shape of that name.
@@ -145,6 +154,11 @@ type ReplicationStatusType struct {
 	Status           string
 	StatusMessage    *string
 	LastAccessedDate *time.Time
+}
+
+// ResourcePolicySummary is the API shape of that name.
+type ResourcePolicySummary struct {
+	PolicyName *string
 }
 
 // RestoreSecretResponse is the API shape of that name.

@@ -58,6 +58,8 @@ var ruleRotationTokenType = wire.TextRule{Min: 36, Max: 256, Pattern: wire.MustP
 
 var ruleScheduleExpressionType = wire.TextRule{Min: 1, Max: 256, Pattern: wire.MustPattern(`[0-9A-Za-z\(\)#\?\*\-\/, ]+`, `[0-9A-Za-z\(\)#\?\*\-\/, ]+`)}
 
+var ruleSecretARNType = wire.TextRule{Min: 20, Max: 2048}
+
 var ruleSecretBinaryType = wire.BlobRule{Min: 1, Max: 65536, Hidden: true}
 
 var ruleSecretIdListType = wire.ListRule{Min: 1, Max: 20, Element: &ruleSecretIdType}
@@ -70,7 +72,7 @@ var ruleSecretVersionIdType = wire.TextRule{Min: 32, Max: 64}
 
 var ruleSecretVersionStageType = wire.TextRule{Min: 1, Max: 256}
 
-var ruleSecretVersionStagesType = wire.ListRule{Min: 1, Max: 20, Element: &ruleSecretVersionStageType}
+var ruleSecretVersionStagesType = wire.ListRule{Max: 20, Element: &ruleSecretVersionStageType}
 
 var ruleSortByType = wire.TextRule{Values: []string{"created-date", "last-accessed-date", "last-changed-date", "name"}}
 

@@ -63,8 +63,11 @@ var (
 )
 
 func parseInterval(r Rules) (*Schedule, error) {
-	if (r.AfterDays != 0) == (r.Expression != "") {
-		return nil, errors.New("specify either AutomaticallyAfterDays or ScheduleExpression, but not both")
+	if r.AfterDays != 0 && r.Expression != "" {
+		return nil, errors.New("you cannot specify both rotation frequency and schedule expression together")
+	}
+	if r.AfterDays == 0 && r.Expression == "" {
+		return nil, errors.New("specify either AutomaticallyAfterDays or ScheduleExpression")
 	}
 	if r.AfterDays != 0 {
 		return parseRate(strconv.Itoa(r.AfterDays), "day")
@@ -120,6 +123,26 @@ func (s *Schedule) Next(last time.Time) (start, end time.Time) {
 	default:
 		start = last.Truncate(time.Hour).Add(time.Duration(s.hours) * time.Hour)
 	}
+	return start, s.End(start)
+}
+
+// Start returns the start of the window that contains the given time.
+func (s *Schedule) Start(within time.Time) time.Time {
+	within = within.UTC()
+	start := within.Truncate(day)
+	switch {
+	case s.cron != nil || s.hours > 0 && 24%s.hours == 0:
+		for next, _ := s.Next(start.Add(-time.Second)); !next.After(within) && !next.IsZero(); next, _ = s.Next(next) {
+			start = next
+		}
+	case s.hours > 0: // these windows have no fixed hour; one that midnight cuts short starts earlier
+		start = start.Add(max(0, within.Truncate(time.Hour).Sub(start)+time.Hour-s.length))
+	}
+	return start
+}
+
+// End returns the end of the window with the given start.
+func (s *Schedule) End(start time.Time) time.Time {
 	untilMidnight := day - start.Sub(start.Truncate(day))
-	return start, start.Add(min(s.length, untilMidnight))
+	return start.Add(min(s.length, untilMidnight))
 }

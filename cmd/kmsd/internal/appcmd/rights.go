@@ -112,7 +112,7 @@ func (s *session) aliasTarget(ctx context.Context, id string) string {
 			break
 		}
 		for _, alias := range page.Aliases {
-			if alias.AliasName == id || alias.AliasArn == id {
+			if alias.TargetKeyId != "" && (alias.AliasName == id || alias.AliasArn == id) {
 				return alias.TargetKeyId
 			}
 		}
