@@ -40,7 +40,8 @@ func TestSecretCommands(t *testing.T) {
 		}
 		s.line(0, "", "secret rollback shop/env --to AWSPREVIOUS")
 		s.line(2, "", "secret delete shop/env")
-		s.line(0, "", "secret delete shop/env --yes", s.line(0, "yes", "secret delete shop/env").out)
+		s.line(0, "yes", "secret delete shop/env", "destroyed at 2000-01-31")
+		s.line(0, "", "secret delete shop/env --yes", "already deleted")
 		s.line(3, "", "secret get shop/env")
 		s.line(3, "x", "secret put shop/env")
 		s.line(0, "", "secret undelete shop/env")

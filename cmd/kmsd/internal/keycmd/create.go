@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"sync"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
@@ -15,7 +16,7 @@ import (
 
 var (
 	namedTypes = map[string]kms.KeySpec{"encryption": kms.SymmetricDefault, "signing": kms.ECCNistP256, "hmac": kms.HMAC256}
-	aliasName  = regexp.MustCompile(`^alias/[\w/-]{1,250}$`)
+	aliasName  = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^alias/[\w/-]{1,250}$`) })
 )
 
 // newKey is embedded by the commands that create a key.
@@ -35,9 +36,9 @@ func (c *newKey) Validate() error {
 	const maxDescription = 8192
 	switch spec := c.spec(); {
 	case c.Name == "": // kong reports it
-	case !aliasName.MatchString(c.alias()) || strings.HasPrefix(c.alias(), "alias/aws/"):
+	case !aliasName().MatchString(c.alias()) || strings.HasPrefix(c.alias(), "alias/aws/"):
 		return errors.New("a key's name has up to 250 letters, digits and the characters /_-, is no key ID, and does not begin with aws/")
-	case !spec.Asymmetric() && !spec.Imports():
+	case !spec.Asymmetric() && spec.MacAlgorithms() == nil && spec != kms.SymmetricDefault:
 		return errors.New("--type must be encryption, signing, hmac, or a key spec such as RSA_3072, ECC_NIST_P384, ECC_NIST_EDWARDS25519 or ML_DSA_65")
 	case len(c.Description) > maxDescription:
 		return fmt.Errorf("--description is longer than %d bytes", maxDescription)

@@ -3,6 +3,7 @@ package keycmd
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"reflect"
 
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
@@ -16,7 +17,7 @@ func (c *newKey) marker() string { return "kmsd key for " + c.alias() }
 // findUnfinished returns the key that an interrupted command has left, or nil.
 func (c *newKey) findUnfinished(ctx context.Context, client *kmsclient.Client, origin string) (*key, error) {
 	in := admin.ListKeyInventoryRequest{
-		Search: new(c.alias()), KeySpecs: []string{string(c.spec())}, KeyUsages: []string{string(c.usage())}, Origins: []string{origin},
+		Search: new(fmt.Sprintf("%.256s", c.marker())), KeySpecs: []string{string(c.spec())}, KeyUsages: []string{string(c.usage())}, Origins: []string{origin},
 		States: []string{"Enabled"}, MultiRegion: new(false),
 	}
 	if origin == "EXTERNAL" {

@@ -132,7 +132,14 @@ func (c *secretDelete) Run(ctx context.Context, std *cli.Streams) error {
 		stored
 		Date kmsclient.Time `json:"deletionDate"`
 	}
-	if err := client.Call(ctx, "secretsmanager:DeleteSecret", input{"SecretId": c.Name, "RecoveryWindowInDays": c.Days}, &out); err != nil {
+	err = client.Call(ctx, "secretsmanager:DeleteSecret", input{"SecretId": c.Name, "RecoveryWindowInDays": c.Days}, &out)
+	if kmsclient.Code(err) == "InvalidRequestException" {
+		var s listedSecret
+		if client.Call(ctx, "secretsmanager:DescribeSecret", input{"SecretId": c.Name}, &s) == nil && !s.Deleted.IsZero() {
+			return c.Report(std, s, "%s is already deleted, and keeps its recovery window.", s.Name)
+		}
+	}
+	if err != nil {
 		return err
 	}
 	return c.Report(std, out, "%s will be destroyed at %s. Until then, kmsd secret undelete brings it back.", out.Name, out.Date.String())
