@@ -17,6 +17,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // Objects gives read access to an object store. The Store of package backup/awss3 implements it.
@@ -50,7 +51,9 @@ const (
 )
 
 // digestForm extracts the account, Region and trail from a digest's name.
-var digestForm = regexp.MustCompile(`^AWSLogs/(\d{12})/CloudTrail-Digest/([a-z0-9-]+)/\d{4}/\d\d/\d\d/\d{12}_CloudTrail-Digest_[a-z0-9-]+_(.+)_[a-z0-9-]+_\d{8}T\d{6}Z\.json\.gz$`)
+var digestForm = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^AWSLogs/(\d{12})/CloudTrail-Digest/([a-z0-9-]+)/\d{4}/\d\d/\d\d/\d{12}_CloudTrail-Digest_[a-z0-9-]+_(.+)_[a-z0-9-]+_\d{8}T\d{6}Z\.json\.gz$`)
+})
 
 // Verify checks every digest that Buckets have written, and every file that the digests list. keys
 // holds the public keys by fingerprint. The error names the first object that was changed or
@@ -63,7 +66,7 @@ func Verify(ctx context.Context, store Objects, keys map[string]*rsa.PublicKey) 
 	}
 	chains, files := map[string][]string{}, map[string]bool{}
 	for _, name := range names {
-		if m := digestForm.FindStringSubmatch(name); m != nil {
+		if m := digestForm().FindStringSubmatch(name); m != nil {
 			chain := m[1] + " " + m[2] + " " + m[3]
 			chains[chain] = append(chains[chain], name)
 		} else if strings.Contains(name, "/CloudTrail/") {

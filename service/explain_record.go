@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"regexp"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
@@ -120,13 +121,13 @@ func recordedStandIn(account, id string) kms.Principal {
 }
 
 // shortenedValue matches what replaces a value that was too long for its record.
-var shortenedValue = regexp.MustCompile(`"sha256:[0-9a-f]{64} length:[0-9]+"`)
+var shortenedValue = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`"sha256:[0-9a-f]{64} length:[0-9]+"`) })
 
 // parameters returns the call's parameters in the operation's request type. It returns nil if the
 // record does not have all of them.
 func (rec *recorded) parameters(op *Row) any {
 	in := op.newInput()
-	if op.Store || shortenedValue.Match(rec.RequestParameters) || json.Unmarshal(rec.RequestParameters, in) != nil {
+	if op.Store || shortenedValue().Match(rec.RequestParameters) || json.Unmarshal(rec.RequestParameters, in) != nil {
 		return nil
 	}
 	return in

@@ -4,31 +4,33 @@ import (
 	"fmt"
 	"regexp"
 	"regexp/syntax"
+	"sync"
 	"unicode/utf8"
 )
 
 // A Pattern is a regular expression of the model. It must match a whole value.
 type Pattern struct {
 	source string
-	re     *regexp.Regexp
-	class  *class // used instead of re if not nil
+	re     *func() *regexp.Regexp // a pointer keeps Pattern comparable
+	class  *class                 // used instead of re if not nil
 }
 
 // MustPattern returns the pattern that messages show as source. re2 is the same
 // expression in Go's syntax. It panics when re2 does not compile.
 func MustPattern(source, re2 string) *Pattern {
-	re, err := regexp.Compile(`\A(?:` + re2 + `)\z`)
-	if err != nil {
+	if _, err := syntax.Parse(re2, syntax.Perl); err != nil {
 		panic(fmt.Sprintf("kmsd: compiling the model's pattern %q: %v", source, err))
 	}
-	return &Pattern{source: source, re: re, class: classOf(re2)}
+	// Compiling hundreds of patterns would slow down the start of every command.
+	re := sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\A(?:` + re2 + `)\z`) })
+	return &Pattern{source: source, re: &re, class: classOf(re2)}
 }
 
 func (p *Pattern) matches(v string) bool {
 	if p.class != nil {
 		return p.class.matches(v)
 	}
-	return p.re.MatchString(v)
+	return (*p.re)().MatchString(v)
 }
 
 func (p *Pattern) text() string { return "Member must satisfy regular expression pattern: " + p.source }

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"regexp"
 	"strconv"
+	"sync"
 	"sync/atomic"
 
 	"github.com/hashicorp/memberlist"
@@ -66,7 +67,7 @@ func (c wireMeta) check() error {
 	return nil
 }
 
-var dnsName = regexp.MustCompile(`^[A-Za-z0-9_]([A-Za-z0-9_.-]{0,252})$`)
+var dnsName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[A-Za-z0-9_]([A-Za-z0-9_.-]{0,252})$`) })
 
 // validAddr reports whether s is host:port with a DNS name or a dialable IP address, and a port
 // from 1 to 65535.
@@ -81,7 +82,7 @@ func validAddr(s string) bool {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return validIP(ip)
 	}
-	return dnsName.MatchString(host)
+	return dnsName().MatchString(host)
 }
 
 func validIP(ip netip.Addr) bool {

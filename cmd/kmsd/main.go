@@ -16,6 +16,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/doctorcmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/earlygc"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/keycmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/logincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
@@ -85,6 +86,9 @@ type commandTree struct {
 func main() {
 	harden.Memory()
 	failpoint.Start()
+	if len(os.Args) < 2 || os.Args[1] != "secret" && os.Args[1] != "parameter" { // these end before they need a collection
+		earlygc.Restore()
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	code := run(ctx, clientcmd.Arguments(os.Args), cli.CurrentProcess())
 	stop()

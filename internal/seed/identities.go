@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/apis"
@@ -22,7 +23,7 @@ const (
 	minSecret = 16
 )
 
-var accessKeyID = regexp.MustCompile(`^[A-Za-z0-9]{16,128}$`)
+var accessKeyID = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[A-Za-z0-9]{16,128}$`) })
 
 // An identity is the entry of a user or role.
 type identity struct {
@@ -76,7 +77,7 @@ func (i *identity) hasPolicy(view *fsm.View) bool {
 
 func (r *reader) addAccessKey(user *identity) {
 	id, secret := user.required("access-key-id"), user.required("secret-access-key")
-	if !accessKeyID.MatchString(id) {
+	if !accessKeyID().MatchString(id) {
 		user.failAt("access-key-id", "access-key-id must be 16 to 128 letters and digits")
 	}
 	if len(secret) < minSecret {

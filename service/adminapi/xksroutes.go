@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
@@ -19,9 +20,9 @@ import (
 
 // Route names and services have the formats that CreateCustomKeyStore accepts.
 var (
-	routeName    = regexp.MustCompile(`^[a-z0-9.-]{1,119}[a-z0-9]$`)
+	routeName    = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[a-z0-9.-]{1,119}[a-z0-9]$`) })
 	routeService = regexp.MustCompile(`^(com|eu)\.amazonaws\.vpce\.([a-z]+-){2,3}\d+\.vpce-svc-[0-9a-z]+$`)
-	routeHost    = regexp.MustCompile(`^[\w.:%-]{1,253}$`)
+	routeHost    = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\w.:%-]{1,253}$`) })
 )
 
 // maxRoots limits the total size of the CA certificates of all routes, in bytes, so that the
@@ -33,7 +34,7 @@ func checkRoutes(routes []wire.Route) error {
 	for i, r := range routes {
 		size += len(r.Roots)
 		switch {
-		case !routeName.MatchString(r.Name):
+		case !routeName().MatchString(r.Name):
 			return invalid("The name of a route must be a lowercase host name, such as xks.example.com.")
 		case len(r.Addresses) == 0 || len(r.Addresses) > wire.MaxRouteAddresses || slices.ContainsFunc(r.Addresses, noAddress):
 			return invalid("The route " + r.Name + " needs 1 to " + strconv.Itoa(wire.MaxRouteAddresses) + " addresses, each as HOST:PORT.")
@@ -53,7 +54,7 @@ func checkRoutes(routes []wire.Route) error {
 func noAddress(address string) bool {
 	host, port, _ := net.SplitHostPort(address)
 	n, err := strconv.ParseUint(port, 10, 16)
-	return err != nil || n == 0 || !routeHost.MatchString(host)
+	return err != nil || n == 0 || !routeHost().MatchString(host)
 }
 
 // onlyCertificates reports whether the text contains only PEM certificates. This keeps a private

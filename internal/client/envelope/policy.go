@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/aws/aws-sdk-go-v2/aws/arn"
 
@@ -27,19 +28,23 @@ type Policy struct {
 const keyIDPattern = `(mrk-[0-9a-f]{32}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})`
 
 var (
-	validKeyID   = regexp.MustCompile(`^` + keyIDPattern + `$`)
-	validAlias   = regexp.MustCompile(`^(arn:[a-z0-9-]{1,32}:kms:[a-z0-9-]{1,63}:\d{12}:)?alias/[\w/-]{1,250}$`)
+	validKeyID = regexp.MustCompile(`^` + keyIDPattern + `$`)
+	validAlias = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^(arn:[a-z0-9-]{1,32}:kms:[a-z0-9-]{1,63}:\d{12}:)?alias/[\w/-]{1,250}$`)
+	})
 	validAccount = regexp.MustCompile(`^\d{12}$`)
 	// validKeyARN accepts any key ID, because compatible services choose their own.
-	validKeyARN = regexp.MustCompile(`^arn:[a-z0-9-]{1,32}:kms:[a-z0-9-]{1,63}:\d{12}:key/[\w-]{1,128}$`)
+	validKeyARN = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^arn:[a-z0-9-]{1,32}:kms:[a-z0-9-]{1,63}:\d{12}:key/[\w-]{1,128}$`)
+	})
 )
 
 // IsAlias reports whether only KMS can tell which key a name means.
-func IsAlias(name string) bool { return validAlias.MatchString(kmsclient.KeyID(name)) }
+func IsAlias(name string) bool { return validAlias().MatchString(kmsclient.KeyID(name)) }
 
 func parseKeyARN(text string) (arn.ARN, bool) {
 	key, err := arn.Parse(text)
-	return key, err == nil && validKeyARN.MatchString(text)
+	return key, err == nil && validKeyARN().MatchString(text)
 }
 
 // Check reports an entry that could never match.
@@ -48,7 +53,7 @@ func (p Policy) Check() error {
 		if strings.Contains(key, ",") {
 			return fmt.Errorf("%s is a list: repeat the flag for each key", quote(key))
 		}
-		if !validKeyARN.MatchString(key) && !validKeyID.MatchString(key) && !IsAlias(key) {
+		if !validKeyARN().MatchString(key) && !validKeyID.MatchString(key) && !IsAlias(key) {
 			return fmt.Errorf("%s is not a key's name, alias, ID or ARN", quote(key))
 		}
 	}
@@ -145,7 +150,7 @@ func (p Policy) Excluded(keys []WrappedKey) (arns []string) {
 
 // IsForeign reports whether a key belongs to a provider that this package cannot encrypt for.
 func IsForeign(key WrappedKey) bool {
-	return key.Provider != ProviderKMS || !validKeyARN.MatchString(key.Info)
+	return key.Provider != ProviderKMS || !validKeyARN().MatchString(key.Info)
 }
 
 // named returns the policy's key ARNs that can decrypt the ciphertexts of key.

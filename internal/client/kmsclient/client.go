@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"sync"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/aws/arn"
@@ -84,7 +85,7 @@ func (c *Client) endpointsOf(service string) *endpoints {
 }
 
 var (
-	regionName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,62}$`)
+	regionName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,62}$`) })
 	// awsRegionName is stricter, because it becomes part of a host name: kms.s3.amazonaws.com is
 	// somebody's bucket.
 	awsRegionName = regexp.MustCompile(`^[a-z]{2,4}(-[a-z]+){1,2}-\d{1,2}$`)
@@ -99,7 +100,7 @@ func (c *Client) regionOf(key string) (string, error) {
 	switch {
 	case region == "":
 		return "", errors.New("no Region is set: name the key by its ARN, pass --region, or set AWS_REGION")
-	case !regionName.MatchString(region) || c.endpoints.urls[0] == "" && !awsRegionName.MatchString(region):
+	case !regionName().MatchString(region) || c.endpoints.urls[0] == "" && !awsRegionName.MatchString(region):
 		return "", fmt.Errorf("%.64q is not a Region's name", region)
 	}
 	return region, nil

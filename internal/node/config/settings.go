@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // Setting describes one field of Config, with its names as a key, a flag and an environment variable.
@@ -87,7 +88,7 @@ func ReadFile(path string) (map[string]any, error) {
 // flatten puts the leaves of the file's tree into values, by flag.
 func flatten(values map[string]any, known map[string]Setting, prefix string, tree map[string]any) error {
 	for name := range tree {
-		if !settingName.MatchString(name) { // do not quote it: it may be part of a value, such as a password
+		if !settingName().MatchString(name) { // do not quote it: it may be part of a value, such as a password
 			return fmt.Errorf("a key %s is not a valid setting name: put a space after each colon, and put values in quotes", sectionOf(prefix))
 		}
 	}
@@ -113,7 +114,7 @@ func flatten(values map[string]any, known map[string]Setting, prefix string, tre
 }
 
 // settingName matches the keys that an error may quote.
-var settingName = regexp.MustCompile(`^[\pL\d_.-]{1,64}$`)
+var settingName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\pL\d_.-]{1,64}$`) })
 
 func sectionOf(prefix string) string {
 	if prefix == "" {

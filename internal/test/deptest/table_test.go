@@ -19,7 +19,7 @@ var (
 // imports lists, for each package, the packages of the module that it may import. Dependencies
 // point downward. Every package has a row.
 var imports = map[string][]string{
-	"cmd/kmsd":        {"cmd/kmsd/internal/admincmd", "cmd/kmsd/internal/appcmd", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/doctorcmd", "cmd/kmsd/internal/keycmd", "cmd/kmsd/internal/logincmd", "cmd/kmsd/internal/valuecmd", "cmd/kmsd/internal/nodecmd", "cmd/kmsd/internal/settings", "internal/failpoint", "internal/harden", "internal/version"},
+	"cmd/kmsd":        {"cmd/kmsd/internal/admincmd", "cmd/kmsd/internal/appcmd", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/doctorcmd", "cmd/kmsd/internal/earlygc", "cmd/kmsd/internal/keycmd", "cmd/kmsd/internal/logincmd", "cmd/kmsd/internal/valuecmd", "cmd/kmsd/internal/nodecmd", "cmd/kmsd/internal/settings", "internal/failpoint", "internal/harden", "internal/version"},
 	"cmd/kmsd-pkcs11": {"crypto/seal/pkcs11", "internal/harden"},
 
 	// The commands and their shared code.
@@ -32,6 +32,7 @@ var imports = map[string][]string{
 	"cmd/kmsd/internal/logincmd":   {"cmd/kmsd/internal/cli", "internal/adminclient", "internal/client/kmsclient", "internal/durable", "internal/safetext", "internal/textfile"},
 	"cmd/kmsd/internal/keycmd":     {"cmd/kmsd/internal/cli", "cmd/kmsd/internal/clientcmd", "crypto", "internal/client/kmsclient", "internal/safetext", "internal/textfile", "kms", "wire/admin"},
 	"cmd/kmsd/internal/valuecmd":   {"cmd/kmsd/internal/cli", "internal/client/envelope", "internal/client/kmsclient", "internal/harden", "internal/textfile"},
+	"cmd/kmsd/internal/earlygc":    {},
 	"cmd/kmsd/internal/machine":    {"internal/durable", "internal/harden", "internal/textfile"},
 	"cmd/kmsd/internal/settings":   {"cmd/kmsd/internal/cli", "internal/node/config"},
 

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/adminclient"
@@ -15,14 +16,14 @@ import (
 )
 
 // bareName matches a key's name or alias.
-var bareName = regexp.MustCompile(`^[\w/-]{1,256}$`)
+var bareName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\w/-]{1,256}$`) })
 
 // resolveKeys replaces names and aliases in the caller's account and Region with key ARNs. Unlike
 // DescribeKey, the inventory is also on the admin socket, and has keys whose policy locks everyone out.
 func (o *operator) resolveKeys(ctx context.Context, std *cli.Streams, names ...*string) error {
 	for _, name := range names {
 		alias := kmsclient.KeyID(*name)
-		if !bareName.MatchString(alias) || !strings.HasPrefix(alias, "alias/") {
+		if !bareName().MatchString(alias) || !strings.HasPrefix(alias, "alias/") {
 			continue
 		}
 		regional := *o

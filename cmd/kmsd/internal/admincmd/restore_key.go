@@ -19,7 +19,7 @@ import (
 // restoreKey restores one deleted key, or the material that an existing one has lost.
 func (c *Restore) restoreKey(ctx context.Context, std *cli.Streams, client *adminclient.Client, b *backupfile.Backup) error {
 	wanted := string(c.Key)
-	if alias := kmsclient.KeyID(wanted); alias != wanted && bareName.MatchString(alias) {
+	if alias := kmsclient.KeyID(wanted); alias != wanted && bareName().MatchString(alias) {
 		account, err := operatorAccount(ctx, client)
 		if err != nil {
 			return c.outcome(err)

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -26,7 +27,7 @@ const (
 	role = "Role"
 )
 
-var appName = regexp.MustCompile(`^[\w+=,.@-]{1,64}$`)
+var appName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\w+=,.@-]{1,64}$`) })
 
 // An entity is a user, role or managed policy, as IAM returns it.
 type entity struct {
@@ -80,7 +81,7 @@ func (s *session) principal(ctx context.Context, verb, kind, name string, in inp
 
 // find returns nil if the name is free, and an error if only a principal that is no application has it.
 func (s *session) find(ctx context.Context, name string) (*app, error) {
-	if !appName.MatchString(name) {
+	if !appName().MatchString(name) {
 		return nil, cli.Usagef("an application's name has up to 64 letters, digits and characters of _+=,.@-")
 	}
 	var taken error

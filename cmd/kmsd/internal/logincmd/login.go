@@ -16,6 +16,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
@@ -38,7 +39,7 @@ type Login struct {
 }
 
 var (
-	profileName = regexp.MustCompile(`^\w[\w.@+-]{0,63}$`)
+	profileName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^\w[\w.@+-]{0,63}$`) })
 	plainURL    = regexp.MustCompile(`^https?://[\w.:\[\]-]+$`)
 )
 
@@ -49,7 +50,7 @@ func (c *Login) Validate() error {
 	case c.URL == "": // kong reports it
 	case !plainURL.MatchString(c.URL):
 		return errors.New("the URL must look like https://kms.example.com:9400")
-	case !profileName.MatchString(c.Profile):
+	case !profileName().MatchString(c.Profile):
 		return errors.New("--profile takes up to 64 letters, digits and the characters _.@+-")
 	case c.Fingerprint != "" && !c.usesTLS():
 		return errors.New("--fingerprint needs a URL that starts with https://")
