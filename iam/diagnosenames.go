@@ -16,6 +16,11 @@ type Mention struct {
 	Offset int
 }
 
+// AbsentFrom reports whether the name is a condition key that never has a value in a kind of policy.
+func (m Mention) AbsentFrom(kind Kind) bool {
+	return kind == KeyPolicy && !m.IsAction && isIdentityOnly(strings.ToLower(m.Name))
+}
+
 // Mentions returns the actions and condition keys of a policy that Parse accepts, in the order of
 // its text. The keys of policy variables are among them.
 func Mentions(text string) []Mention {

@@ -130,7 +130,11 @@ func (c *policyCheck) warn() {
 	}
 	names, warnings := policynames.NewChecker(c.r.service.knownActions()), 0
 	for _, m := range iam.Mentions(c.text) {
-		if text := names.Warning(m.Name, m.IsAction); text != "" {
+		text := names.Warning(m.Name, m.IsAction)
+		if m.AbsentFrom(iam.KeyPolicy) {
+			text = policynames.NotInKeyPolicies(m.Name)
+		}
+		if text != "" {
 			problem := admin.PolicyProblem{Severity: admin.SeverityWarning, Code: "UnknownName", Message: strings.Replace(text, "there", "There", 1)}
 			c.add(problem, m.Offset, c.tokenEnd(m.Offset))
 			warnings++

@@ -27,3 +27,8 @@ func (c Checker) Warning(name string, isAction bool) string {
 	}
 	return warning
 }
+
+// NotInKeyPolicies returns the warning about a condition key that only identity policies have for keys.
+func NotInKeyPolicies(key string) string {
+	return "there is no condition key " + key + " in key policies, so it never has a value. Use it in an identity policy."
+}

@@ -96,3 +96,12 @@ func FuzzCheckKeyPolicy(f *testing.F) {
 		}
 	})
 }
+
+func TestCheckKeyPolicyWarnsOfResourceTags(t *testing.T) {
+	t.Parallel()
+	const policy = `{"Statement":{"Effect":"Deny","Principal":"*","Action":"kms:Encrypt","Resource":"*","Condition":{"StringEquals":{"aws:ResourceTag/level":"top"}}}}`
+	a := start(t).Admin(t, testkit.Root, "CheckKeyPolicy", `{"policy":"`+strings.ReplaceAll(policy, `"`, `\"`)+`"}`)
+	if !strings.Contains(string(a.Raw), "There is no condition key aws:ResourceTag/level in key policies") {
+		t.Errorf("got %s, %v", a.Raw, a.Refusal)
+	}
+}

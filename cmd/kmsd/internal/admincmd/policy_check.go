@@ -84,7 +84,7 @@ func (c *policyCheckCmd) check(text string, kind iam.Kind) (warnings []string, e
 		char, _ := utf8.DecodeRuneInString(text[i:])
 		return nil, errors.New(c.at(text, i) + textfile.Name(char) + " appears in a string, which therefore matches nothing")
 	}
-	warnings = append(c.nameWarnings(text), c.resourceWarnings(text)...)
+	warnings = append(c.nameWarnings(text, kind), c.resourceWarnings(text)...)
 	if kind == iam.TrustPolicy {
 		policy, err := iam.Parse(text, kind)
 		if err != nil {

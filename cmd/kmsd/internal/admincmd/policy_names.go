@@ -1,6 +1,9 @@
 package admincmd
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/kmsd/kmsd/iam"
 	"github.com/kmsd/kmsd/internal/node/operations"
 	"github.com/kmsd/kmsd/internal/policynames"
@@ -10,10 +13,18 @@ import (
 const maxNameWarnings = 100
 
 // nameWarnings returns a warning for each action and condition key of a policy that does not exist.
-func (c *policyCheckCmd) nameWarnings(text string) (warnings []string) {
+func (c *policyCheckCmd) nameWarnings(text string, kind iam.Kind) (warnings []string) {
 	names := policynames.NewChecker(operationActions())
-	for _, m := range iam.Mentions(text) {
-		switch warning := names.Warning(m.Name, m.IsAction); {
+	mentions := iam.Mentions(text)
+	if c.Kind == "auto" && slices.ContainsFunc(mentions, isActionOnValues) {
+		kind = iam.ResourcePolicy // it has the same elements as a key policy
+	}
+	for _, m := range mentions {
+		warning := names.Warning(m.Name, m.IsAction)
+		if m.AbsentFrom(kind) {
+			warning = policynames.NotInKeyPolicies(m.Name)
+		}
+		switch {
 		case warning == "":
 		case len(warnings) == maxNameWarnings:
 			return append(warnings, "more names are unknown")
@@ -22,6 +33,11 @@ func (c *policyCheckCmd) nameWarnings(text string) (warnings []string) {
 		}
 	}
 	return warnings
+}
+
+func isActionOnValues(m iam.Mention) bool {
+	service, _, _ := strings.Cut(strings.ToLower(m.Name), ":")
+	return m.IsAction && (service == "secretsmanager" || service == "ssm")
 }
 
 // operationActions returns the actions that kmsd's operations require.

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/iam"
 	"github.com/kmsd/kmsd/internal/policynames"
 )
 
@@ -28,6 +29,20 @@ func warningsOf(t *testing.T, elements string) string {
 }
 
 var warningPlace = regexp.MustCompile(`Warning: .*, column \d+: `)
+
+func TestPolicyCheckWarnsOfKeysThatKeyPoliciesLack(t *testing.T) {
+	t.Parallel()
+	const text = `{"Statement":{"Condition":{"StringEquals":{"AWS:resourcetag/a":"b","kms:ResourceAliases":"c","aws:username":"${aws:ResourceTag/d}"}}}}`
+	ofSecret := strings.Replace(text, `"Condition"`, `"Action":"secretsmanager:*","Condition"`, 1)
+	if got := (&policyCheckCmd{Kind: "auto"}).nameWarnings(ofSecret, iam.KeyPolicy); got != nil {
+		t.Errorf("a secret's policy: got %q", got)
+	}
+	for kind, want := range map[iam.Kind]int{iam.KeyPolicy: 3, iam.IdentityPolicy: 0, iam.ResourcePolicy: 0} {
+		if got := new(policyCheckCmd).nameWarnings(text, kind); len(got) != want {
+			t.Errorf("kind %d: got %q", kind, got)
+		}
+	}
+}
 
 func TestPolicyCheckWarnsOfUnknownActions(t *testing.T) {
 	t.Parallel()
