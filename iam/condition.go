@@ -219,7 +219,7 @@ func (c *condition) holds(m *matcher, kind Kind, deny bool) bool {
 		values = nil
 	}
 	values = withoutMark(values)
-	if m.legacy && len(values) == 1 && c.comparesSessionValue(m.evaluation) {
+	if m.legacy && len(values) > 0 && c.needsBothRules(m.evaluation, deny) {
 		current := matcher{evaluation: m.evaluation}
 		if holds := c.holdsForAll(values, &current, deny); holds == deny {
 			return holds

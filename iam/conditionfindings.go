@@ -38,6 +38,9 @@ func ConditionFindings(text string, kind Kind) (found []Finding) {
 		for j, written := range doc.statements[i].conditions {
 			c := reviewed{&s.conditions[j], written, kind, s.deny}
 			if code, detail := c.finding(); code != "" {
+				if !c.malformedARN && s.isLenient(c.condition, kind) {
+					detail += " For kms:PutKeyPolicy it keeps its earlier meaning, so a new policy with this statement is refused."
+				}
 				add(code, fmt.Sprintf("%s on %.80q %s", written.operator, written.key, detail))
 			}
 		}

@@ -40,7 +40,7 @@ const (
 
 // corrections are conditions on which earlier releases differed from AWS. sent are the request's
 // values, separated by blanks. allow and deny are the results in such statements. before is the earlier
-// result in both, which kms:PutKeyPolicy keeps.
+// result in both, which kms:PutKeyPolicy keeps if it is stricter or a new policy cannot have the condition.
 var corrections = []struct {
 	operator, key, values, sent string
 	allow, deny, before         bool
@@ -131,7 +131,11 @@ func TestCorrectedConditions(t *testing.T) {
 				}
 			}
 			check(iam.IdentityPolicy, "kms:Decrypt", want)
-			check(iam.IdentityPolicy, "kms:PutKeyPolicy", tt.before)
+			put := tt.before
+			if _, err := iam.ParseNew(text, iam.IdentityPolicy); err == nil && want == (effect == "Deny") {
+				put = want
+			}
+			check(iam.IdentityPolicy, "kms:PutKeyPolicy", put)
 			check(iam.SessionPolicy, "kms:PutKeyPolicy", want)
 		}
 	}
@@ -213,7 +217,7 @@ func TestConditionsOfNewPolicies(t *testing.T) {
 		`{"IpAddress":{"aws:k":"192.000.002.0/24"}}`: never,
 	} {
 		for _, kind := range []iam.Kind{iam.KeyPolicy, iam.IdentityPolicy, iam.TrustPolicy, iam.SessionPolicy} {
-			text := ofKind(conditional("Deny", condition), kind)
+			text := strings.Replace(ofKind(conditional("Deny", condition), kind), `"Action":"*"`, `"Action":"kms:Decrypt"`, 1)
 			_, err := iam.ParseNew(text, kind)
 			refusal, _ := kms.AsError(err)
 			if want := class == good || class == inSession && kind == iam.SessionPolicy; want != (err == nil) ||

@@ -14,6 +14,10 @@ var valueForms = map[family]string{
 
 // explainConditionValue gives a more precise reason for a fault that was found in a value of a Condition.
 func explainConditionValue(condition value, f *Fault) {
+	if f.Refusal.Message == lenientCondition {
+		f.Reason = "" // the value is well-formed
+		return
+	}
 	operators, _ := condition.parts()
 	for _, p := range operators {
 		op, known := parseOperator(p.name)

@@ -2,7 +2,6 @@ package iam
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/kmsd/kmsd/kms"
 )
@@ -28,42 +27,47 @@ func (s *Subject) authorizeRepair(r *Request, policy *Policy, crossAccount bool)
 	return s.authorizeKey(&e, policy, crossAccount)
 }
 
-// comparesSessionValue reports whether the condition must satisfy both sets of rules even for
-// kms:PutKeyPolicy. That is the case if it is regular and compares a session tag or a provider's
-// claim. Otherwise a caller could take over a key by choosing "ſales" where "sales" is withheld.
-// This cannot lock anyone out of a key, because the decision for a session with a regular value is
-// unchanged.
-func (c *condition) comparesSessionValue(e *evaluation) bool {
-	if e.caller == nil || e.caller.Session == nil || !c.isRegular() {
-		return false
-	}
-	inVariable := func(p pattern) bool {
-		return slices.ContainsFunc(p.vars, func(v variable) bool { return e.isSessionKey(v.key) })
-	}
-	return e.isSessionKey(c.key) || slices.ContainsFunc(c.texts, inVariable)
+// needsBothRules reports whether the condition must satisfy both sets of rules even for
+// kms:PutKeyPolicy. Otherwise a caller could take over a key with the tag "ſales" where "sales" is
+// withheld. The decision for ordinary values is unchanged, and so is that for a root user, who has no tags.
+func (c *condition) needsBothRules(e *evaluation, deny bool) bool {
+	return (e.caller == nil || e.caller.Type != kms.PrincipalRoot) && c.isRegular(deny)
 }
 
-// isRegular reports whether the two sets of rules agree on the condition for ordinary request values.
-func (c *condition) isRegular() bool {
+// isRegular reports whether the two sets of rules agree on the condition for the ordinary values of a
+// PutKeyPolicy request. Of the multivalued keys, only kms:ResourceAliases has several values there.
+func (c *condition) isRegular(deny bool) bool {
 	irregularText := func(p pattern) bool {
 		return c.family == familyARN && !p.parts || p.hasMultivaluedVariable() || p.hasOverlongVariable()
 	}
 	if c.others != nil && slices.ContainsFunc(c.others.networks, func(n network) bool { return n.irregular }) {
 		return false
 	}
-	return !c.overlong && !c.malformedARN && !c.lacksSet && !slices.ContainsFunc(c.texts, irregularText)
+	anyAlias := c.lacksSet && !deny && c.key == "kms:resourcealiases"
+	return !c.overlong && !c.malformedARN && !anyAlias && !slices.ContainsFunc(c.texts, irregularText)
 }
 
-// isSessionKey reports whether the caller's session supplies the value of a condition key.
-func (e *evaluation) isSessionKey(key string) bool {
-	if name, ok := strings.CutPrefix(key, "aws:principaltag/"); ok {
-		tags := e.caller.Session.Tags
-		named := func(t kms.SessionTag) bool { return strings.EqualFold(t.Key, name) }
-		return e.spend(len(tags)) && slices.ContainsFunc(tags, named)
-	}
-	if e.caller.Web == nil {
+// isLenient reports whether only the legacy rules would decide kms:PutKeyPolicy under one of the
+// statement's conditions.
+func (s *statement) isLenient(c *condition, kind Kind) bool {
+	compared := kind == IdentityPolicy || kind == KeyPolicy && !c.identityOnly
+	if !compared || s.void || c.isRegular(s.deny) {
 		return false
 	}
-	_, ok := e.caller.Web.Key(key)
-	return ok
+	return s.appliesToAction(&evaluation{Request: &Request{Action: putKeyPolicy}, left: maxSteps})
+}
+
+const lenientCondition = `A statement that covers kms:PutKeyPolicy cannot have a condition with "*" or a variable in place of ` +
+	"several parts of an ARN, a multivalued key as a variable, an IPv6 network with a dotted quad or with bits beyond its " +
+	"prefix, or, in an Allow, kms:ResourceAliases without ForAnyValue or ForAllValues."
+
+func checkKeyControl(kind Kind) check {
+	return func(_ *clause, s *statement) error {
+		for i := range s.conditions {
+			if s.isLenient(&s.conditions[i], kind) {
+				return malformed(lenientCondition)
+			}
+		}
+		return nil
+	}
 }

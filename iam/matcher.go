@@ -15,7 +15,8 @@ import (
 //   - They decide kms:PutKeyPolicy, except in session policies. A key whose policy nobody can
 //     replace is lost, and anyone who can replace it owns the key, so an upgrade must neither
 //     revoke that permission nor grant it. A stored policy does not show when it was written, so
-//     this applies to all policies. The exceptions are in keycontrol.go.
+//     this applies to all policies. But a regular condition must also satisfy the current rules, and
+//     new policies can have no others (keycontrol.go).
 type matcher struct {
 	*evaluation
 	legacy bool
@@ -34,8 +35,8 @@ func (m *matcher) legacyRetry(revised bool) (retry matcher, ok bool) {
 	return matcher{evaluation: m.evaluation, legacy: true}, !m.legacy && (revised || m.split != nil)
 }
 
-// KeepsLegacyRules reports whether stored policies and stored tags decide the action as they did in
-// the releases up to cluster version 5. This is true only for kms:PutKeyPolicy.
+// KeepsLegacyRules reports whether the rules of the releases up to cluster version 5 take part in
+// allowing the action. This is true only for kms:PutKeyPolicy.
 func KeepsLegacyRules(action string) bool {
 	return len(action) == len(putKeyPolicy) && hasPrefixFold(action, putKeyPolicy)
 }

@@ -239,7 +239,9 @@ func (c naiveCall) applies(version string, s map[string]any) bool {
 		return false
 	}
 	deny := s["Effect"] == "Deny"
-	// Who may replace a key's policy never changes, and a Deny holds under either set of rules.
+	// The legacy rules count for kms:PutKeyPolicy, and a Deny holds under either set of rules.
+	current := c
+	both := c.action == "kms:PutKeyPolicy" && (c.who == nil || c.who.Type != kms.PrincipalRoot)
 	c.legacy = c.legacy || c.action == "kms:PutKeyPolicy"
 	old := c
 	old.legacy = true
@@ -251,7 +253,11 @@ func (c naiveCall) applies(version string, s map[string]any) bool {
 		for key, values := range keys.(map[string]any) {
 			n := naiveCondition{version: version, key: key, want: listOf(values), deny: deny}
 			n.read(operator)
-			if !(!c.legacy && c.holds(n) || (c.legacy || deny) && old.held(n)) {
+			holds := !c.legacy && c.holds(n) || (c.legacy || deny) && old.held(n)
+			if both && holds != deny && current.holds(n) == deny && storable(version, s["Effect"], operator, key, values) {
+				holds = deny
+			}
+			if !holds {
 				return false
 			}
 		}

@@ -73,11 +73,12 @@ func Parse(text string, kind Kind) (*Policy, error) { return parse(text, kind, c
 // ParseNew is Parse for a policy that is about to be stored. It also rejects constructs that
 // policies stored by earlier versions can contain: an empty principal in a key policy, a federated
 // principal in a trust policy that is not an identity provider, a condition key of more than 256
-// characters and, except in a session policy, a value of an ARN operator that is not an ARN.
+// characters and, except in a session policy, a value of an ARN operator that is not an ARN, and an
+// irregular condition on kms:PutKeyPolicy.
 func ParseNew(text string, kind Kind) (*Policy, error) {
 	all := slices.Concat(checks[kind], []check{checkKeyLengths})
 	if kind != SessionPolicy {
-		all = append(all, checkConditionARNs)
+		all = append(all, checkConditionARNs, checkKeyControl(kind))
 	}
 	switch kind {
 	case KeyPolicy, ResourcePolicy:

@@ -19,7 +19,7 @@ func oddGenerator(t *testing.T) (g *generator, n int) {
 }
 
 // Under any stored key policy, identity policies and boundary, the upgrade does not change who may
-// replace the key policy.
+// replace the key policy, except for those who pass a regular condition only under the legacy rules.
 func TestUpgradeKeepsWhoMayReplaceKeyPolicies(t *testing.T) {
 	t.Parallel()
 	g, n := oddGenerator(t)
@@ -46,7 +46,7 @@ func TestUpgradeKeepsWhoMayReplaceKeyPolicies(t *testing.T) {
 	}
 }
 
-// Single conditions are compared with both models. For kms:PutKeyPolicy nothing has changed, no Deny
+// Single conditions are compared with both models. For kms:PutKeyPolicy nothing is gained, no Deny
 // has become weaker, and ConditionFindings reports the statements whose result has changed.
 func TestUpgradeOfSingleConditions(t *testing.T) {
 	t.Parallel()
@@ -63,11 +63,15 @@ func TestUpgradeOfSingleConditions(t *testing.T) {
 		before, now := call.applies("2012-10-17", statement), speaks(t, policy, "kms:Decrypt", ctx)
 		lookAlike := strings.Contains(text, "IgnoreCase") && strings.ContainsAny(strings.Join(ctx["aws:principaltag/letter"], ""), "ſİ") ||
 			strings.Contains(text, "Bool") && strings.Contains(strings.Join(ctx["aws:principaltag/bool"], ""), "ſ")
+		put := before
+		if _, err := iam.ParseNew(text, iam.IdentityPolicy); err == nil && now == (effect == "Deny") {
+			put = now
+		}
 		switch {
 		case now != want:
 			t.Fatalf("got %t, want %t: %s\n%q", now, want, text, ctx)
-		case speaks(t, policy, "kms:PutKeyPolicy", ctx) != before:
-			t.Fatalf("for kms:PutKeyPolicy the result is no longer %t: %s\n%q", before, text, ctx)
+		case speaks(t, policy, "kms:PutKeyPolicy", ctx) != put:
+			t.Fatalf("for kms:PutKeyPolicy the result is not %t: %s\n%q", put, text, ctx)
 		case effect == "Deny" && before && !now:
 			t.Fatalf("the Deny no longer holds: %s\n%q", text, ctx)
 		case now != before && !lookAlike && iam.ConditionFindings(text, iam.IdentityPolicy) == nil:

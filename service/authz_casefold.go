@@ -15,18 +15,9 @@ import (
 // a condition treats several values. If a name is only a Unicode look-alike, as "ſales" is of
 // "sales", the result is iam.Unknowable: it satisfies no Allow and escapes no Deny.
 func Spelled[T any](list []T, name string, pair func(*T) (name, value string)) (values []string) {
-	return valuesNamed(list, name, pair, false)
-}
-
-// valuesNamed implements Spelled. If legacy is set, names are compared only by Unicode case
-// folding.
-func valuesNamed[T any](list []T, name string, pair func(*T) (name, value string), legacy bool) (values []string) {
 	for i := range list {
 		other, value := pair(&list[i])
 		similar, same := compareNames(other, name)
-		if legacy {
-			similar, same = false, strings.EqualFold(other, name)
-		}
 		if same {
 			values = append(values, value)
 		} else if similar {
@@ -74,12 +65,11 @@ func pairNamed(pairs []fsm.ContextPair, name string) []string {
 	return Spelled(pairs, name, func(p *fsm.ContextPair) (string, string) { return p.Name, p.Value })
 }
 
-func (r *Request) tagNamed(tags []fsm.Tag, name string) []string {
+func tagNamed(tags []fsm.Tag, name string) []string {
 	pair := func(t *fsm.Tag) (string, string) { return t.Key, t.Value }
-	return valuesNamed(tags, name, pair, iam.KeepsLegacyRules(r.authzRequest.Action))
+	return Spelled(tags, name, pair)
 }
 
-// sessionTagNamed never uses the legacy rules, because callers choose the names of session tags.
 func (r *Request) sessionTagNamed(name string) []string {
 	return Spelled(r.Principal.Session.Tags, name, func(t *kms.SessionTag) (string, string) { return t.Key, t.Value })
 }

@@ -32,7 +32,7 @@ func TestLookAlikeNamesInTheEncryptionContext(t *testing.T) {
 	}
 }
 
-// A look-alike tag no longer passes, except that a stored one keeps the permission to replace a key's policy.
+// A look-alike tag satisfies no Allow.
 func TestLookAlikeNamesOfTags(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
@@ -41,8 +41,8 @@ func TestLookAlikeNamesOfTags(t *testing.T) {
 	session := s.Session(t, s.NewIdentity(t, fsm.KindRole, testkit.Account, "app"), "ſales=yes")
 	policy := rootAndAnybody("Allow", `{"StringEquals":{"aws:PrincipalTag/sales":"yes"}}`)
 	key := keyWithStoredPolicy(t, s, policy)
-	for who, put := range map[testkit.Caller]string{user: "", session: accessDenied} {
+	for _, who := range []testkit.Caller{user, session} {
 		wantCode(t, s.Call(t, who, "DescribeKey", obj{"KeyId": key}), accessDenied)
-		wantCode(t, s.Call(t, who, "PutKeyPolicy", obj{"KeyId": key, "Policy": policy}), put)
+		wantCode(t, s.Call(t, who, "PutKeyPolicy", obj{"KeyId": key, "Policy": policy}), accessDenied)
 	}
 }

@@ -269,13 +269,13 @@ func (c *conditions) encryptionContext(key string) (values []string) {
 func (c *conditions) resourceTag(name string) []string {
 	switch {
 	case c.key == nil:
-		return c.r.tagNamed(c.Tags, name)
+		return tagNamed(c.Tags, name)
 	case c.key.NewTags != nil:
-		return c.r.tagNamed(c.key.NewTags, name)
+		return tagNamed(c.key.NewTags, name)
 	case c.r.permission != nil:
-		return c.r.tagNamed(c.r.permission.block.Tags(c.r.permission.at), name)
+		return tagNamed(c.r.permission.block.Tags(c.r.permission.at), name)
 	}
-	return c.r.tagNamed(c.r.View.Tags(c.key.Region, c.key.ID), name)
+	return tagNamed(c.r.View.Tags(c.key.Region, c.key.ID), name)
 }
 
 // global returns the values of a global condition key, named without "aws:".
@@ -355,7 +355,7 @@ func (r *Request) principalTag(name string) []string {
 			return own
 		}
 	}
-	return r.tagNamed(r.tags, name)
+	return tagNamed(r.tags, name)
 }
 
 var principalTypes = map[kms.PrincipalType][]string{

@@ -62,11 +62,16 @@ func TestUpgradeNeitherGivesNorTakesPutKeyPolicy(t *testing.T) {
 	}
 }
 
-// A session cannot get kms:PutKeyPolicy from a valid condition by the choice of a tag's value.
-func TestSessionTagsDoNotGainPutKeyPolicy(t *testing.T) {
+// A session or user cannot get kms:PutKeyPolicy from a valid condition by the choice of a tag's value.
+func TestTagsDoNotGainPutKeyPolicy(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	role := s.NewIdentity(t, fsm.KindRole, testkit.Account, "app", allowIf("{}"))
+	user, id := s.NewUser(t, testkit.Account, "carol", allowIf("{}"))
+	tagged := func(value string) testkit.Caller {
+		s.Change(t, id, func(i *fsm.Identity) { i.Tags = []fsm.Tag{{Key: "x", Value: value}} })
+		return user
+	}
 	const alice, bob = ofAccount + "user/alice", ofAccount + "user/bob"
 	for _, tt := range []struct{ effect, operator, value, accepted, refused string }{
 		{"Allow", "StringEqualsIgnoreCase", "sales", "SALES", "ſales"},
@@ -86,8 +91,10 @@ func TestSessionTagsDoNotGainPutKeyPolicy(t *testing.T) {
 				policy = strings.Replace(policy, ofAccount+"root", testkit.OtherAccount, 1)
 			}
 			wantPutKeyPolicy(t, s, policy, s.Session(t, role, "x="+tt.accepted), "")
+			wantPutKeyPolicy(t, s, policy, tagged(tt.accepted), "")
 			if tt.refused != "" {
 				wantPutKeyPolicy(t, s, policy, s.Session(t, role, "x="+tt.refused), accessDenied)
+				wantPutKeyPolicy(t, s, policy, tagged(tt.refused), accessDenied)
 			}
 		})
 	}

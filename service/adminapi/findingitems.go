@@ -37,7 +37,25 @@ func (p *findingsPage) policy(hash [32]byte, kind iam.Kind) func() []iam.Finding
 }
 
 func keyItems(p *findingsPage, k *fsm.Key) []reviewItem {
-	return []reviewItem{{k.ARN(), wire.FindingKeyPolicy, "", p.policy(k.PolicyHash, iam.KeyPolicy)}}
+	policy := reviewItem{k.ARN(), wire.FindingKeyPolicy, "", p.policy(k.PolicyHash, iam.KeyPolicy)}
+	return append([]reviewItem{policy}, tagItems(policy.resource, p.lookup().Tags(k.Region, k.ID))...)
+}
+
+// lookAlikes are the letters that become ASCII when case is ignored: İ, ſ and the Kelvin sign.
+const lookAlikes = "\u0130\u017f\u212a"
+
+func tagItems(arn string, tags []fsm.Tag) []reviewItem {
+	var found []iam.Finding
+	for _, tag := range tags {
+		if strings.ContainsAny(tag.Key, lookAlikes) || strings.ContainsAny(tag.Value, lookAlikes) {
+			found = append(found, iam.Finding{Code: "look-alike-tag", Detail: fmt.Sprintf("The tag %+q has a look-alike of an ASCII letter. "+
+				"In place of that letter, it now satisfies no Allow and every Deny, even for kms:PutKeyPolicy.", tag.Key)})
+		}
+	}
+	if found == nil {
+		return nil
+	}
+	return []reviewItem{{arn, wire.FindingTags, "", func() []iam.Finding { return found }}}
 }
 
 func identityItems(p *findingsPage, i *fsm.Identity) (items []reviewItem) {
@@ -48,7 +66,7 @@ func identityItems(p *findingsPage, i *fsm.Identity) (items []reviewItem) {
 	for _, inline := range i.Inline {
 		items = append(items, reviewItem{arn, wire.FindingInlinePolicy, inline.Name, p.policy(inline.Hash, iam.IdentityPolicy)})
 	}
-	return items
+	return append(items, tagItems(arn, i.Tags)...)
 }
 
 // managedPolicyItems includes the versions that are not in force: any of them can become the default.

@@ -80,6 +80,22 @@ func TestFindings(t *testing.T) {
 	}
 }
 
+func TestFindingsOfLookAlikeTags(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	_, id := s.NewUser(t, testkit.Account, "alice")
+	s.Change(t, id, func(i *fsm.Identity) {
+		i.Tags = []fsm.Tag{{Key: "city", Value: "Köln"}, {Key: "team", Value: "ſales"}}
+	})
+	key := s.NewKey(t)
+	s.Must(t, "TagResource", `{"KeyId":"`+key+`","Tags":[{"TagKey":"ſales","TagValue":""}]}`)
+	var got []string
+	for _, f := range listFindings(t, s, admin.ListAccessFindingsRequest{}, nil) {
+		got = append(got, f.Code+" "+f.Resource)
+	}
+	wantSame(t, got, []string{"look-alike-tag " + testkit.ARN(key), "look-alike-tag arn:aws:iam::111122223333:user/alice"})
+}
+
 func TestFindingsRefusals(t *testing.T) {
 	t.Parallel()
 	s := start(t)

@@ -53,6 +53,7 @@ const (
 	FindingKeyStore      = "key-store"
 	FindingSecretPolicy  = "secret-policy"
 	FindingOIDCProvider  = "oidc-provider"
+	FindingTags          = "tags"
 )
 
 // ruleFindingsMarker fits the base64 ARN of a managed policy with the longest path.
