@@ -16,7 +16,7 @@ const (
 	FateRevived  Fate = "revived"  // only the backup has it
 	FateReverted Fate = "reverted" // both have it, and the backup's version wins
 	FateKept     Fate = "kept"     // only the live state has it, and it stays; a key is disabled
-	// FateSuperseded is for a secret or parameter of the backup that yields to a kept one.
+	// FateSuperseded is for a secret, parameter or version of the backup that yields to kept ones.
 	FateSuperseded Fate = "superseded"
 )
 
@@ -53,7 +53,7 @@ func DigestChanges(changes []Change) [32]byte {
 	var line []byte
 	for i := range changes {
 		c := &changes[i]
-		if c.Fate == FateKept {
+		if c.Fate == FateKept || c.isOmittedVersion() {
 			continue
 		}
 		line = line[:0]

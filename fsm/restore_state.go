@@ -303,7 +303,7 @@ func (t *txn) applyOptions(c *RestoreState, staged *root) *kms.Error {
 		return ErrStaleChanges
 	}
 	t.changes = append(t.changes, plan.writes...)
-	t.notify(plan.changes, staged, o)
+	t.notify(slices.DeleteFunc(plan.changes, func(c Change) bool { return c.isOmittedVersion() }), staged, o)
 	return nil
 }
 

@@ -24,6 +24,10 @@ func (c *Change) LosesValue() bool {
 	return c.Fate == FateRemoved && slices.Contains(kinds, c.Kind)
 }
 
+// isOmittedVersion reports whether the change is a version of the backup that yields to kept ones. Only
+// the preview shows it: digests and notices must be the same as in releases that do not list it.
+func (c *Change) isOmittedVersion() bool { return c.Fate == FateSuperseded && c.Of != "" }
+
 // hasValueSince reports whether a version of a secret or parameter, or a KMIP object, was written after
 // a log index.
 func (r *root) hasValueSince(index uint64) bool {
@@ -156,6 +160,9 @@ func (p *restorePlan) listVersions(owner record, table uint8, differing []pair) 
 	}
 	for _, d := range differing {
 		after := p.outcome(table, d)
+		if d.backup != nil && !sameValue(d.backup, after) {
+			add(FateSuperseded, d.backup)
+		}
 		if d.live != nil && sameValue(d.live, after) {
 			add(FateKept, after)
 			continue

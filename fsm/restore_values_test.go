@@ -299,3 +299,23 @@ func TestValuesAreNotStagedBelowVersion7(t *testing.T) {
 		d.refused(fsm.StageState{Restore: restoreID, Records: records}, kms.CodeConflict, "A part of the backup cannot be read.")
 	}
 }
+
+func TestKeepNewerListsOmittedVersions(t *testing.T) {
+	t.Parallel()
+	d := started(t, nil)
+	empty := d.Snapshot()
+	d.ok(putParameter("a", 1))
+	d.ok(putVersion(newSecret("a"), "good", start))
+	backup := d.Snapshot()
+	d.rollBack(empty, false)
+	d.ok(putParameter("a", 1))
+	d.ok(putVersion(newSecret("a"), "other", start))
+	for i := range int64(100) {
+		d.ok(putParameter("a", i+2))
+		d.ok(putVersion(d.secret(region, "a"), fmt.Sprint("v", i), start+i))
+	}
+	omitted := slices.DeleteFunc(d.rollBack(backup, true), func(c string) bool { return !strings.HasPrefix(c, "superseded") })
+	wantEqual(t, "omitted", omitted, []string{"superseded parameter version 1 a", "superseded secret version good a-AbCd12"})
+	version := fsm.Change{Fate: fsm.FateSuperseded, Kind: "parameter version", Name: "1", Of: "a"}
+	wantEqual(t, "digest", fsm.DigestChanges([]fsm.Change{version}), fsm.DigestChanges(nil))
+}

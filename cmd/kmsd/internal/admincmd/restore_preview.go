@@ -107,6 +107,9 @@ func (r *RestoreResult) print(to io.Writer, recipients []string) error {
 	if len(r.Changes) == 0 {
 		fmt.Fprintln(w, "Nothing differs.")
 	}
+	if slices.ContainsFunc(r.Changes, func(c fsm.Change) bool { return c.Fate == fsm.FateSuperseded }) {
+		fmt.Fprintln(w, "To get a value that is not restored, run kmsd restore FILE --resource ARN afterward.")
+	}
 	if r.KeepNewer {
 		fmt.Fprintln(w, "Keys that clients create until the restore takes effect are kept and disabled, too. New values are also kept.")
 	}
