@@ -155,6 +155,10 @@ const (
 	TypeRotateManagedKeys     Type = 212
 	TypeMoveValues            Type = 213
 	TypeRevokeSessions        Type = 214
+
+	TypePurgeAccount       Type = 260
+	TypeSetSecretPolicy    Type = 261
+	TypeSetParameterPolicy Type = 262
 )
 
 const (

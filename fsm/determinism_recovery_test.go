@@ -10,7 +10,9 @@ import (
 // recoveryArgs generates the commands of cluster version 10, except those of restoreArgs.
 func (g *generator) recoveryArgs(m *fsm.Machine) fsm.Args {
 	key := 1 + g.rng.IntN(12)
-	switch g.rng.IntN(8) {
+	switch g.rng.IntN(9) {
+	case 8:
+		return g.reliefArgs()
 	case 0, 1:
 		return g.clockArgs()
 	case 2:

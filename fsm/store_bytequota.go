@@ -85,13 +85,13 @@ func (t *txn) checkStoredBytes() *kms.Error {
 	config := t.state.config()
 	var total int64
 	for _, growth := range t.byteGrowth() {
-		if growth.n > 0 && t.state.bytesOf(growth.account)+growth.n > int64(config.BytesPerAccount) {
+		if growth.n > 0 && t.state.bytesOf(growth.account)+growth.n > t.byteLimit(config.BytesPerAccount) {
 			return &kms.Error{Code: kms.CodeLimitExceeded, Message: "The account's secrets and parameters would exceed its quota of " +
 				strconv.FormatUint(config.BytesPerAccount, 10) + " bytes."}
 		}
 		total += growth.n
 	}
-	if total > 0 && t.state.stored.total+total > int64(config.BytesPerCluster) {
+	if total > 0 && t.state.stored.total+total > t.byteLimit(config.BytesPerCluster) {
 		return &kms.Error{Code: kms.CodeLimitExceeded, Message: "The cluster has no room for more secrets and parameters."}
 	}
 	return nil

@@ -30,6 +30,8 @@ type txn struct {
 	staged *root
 	// checkpoint asks for the state after this command to be kept for comparison.
 	checkpoint bool
+	// setsPolicy is set if the command may use the reserve of the byte quotas.
+	setsPolicy bool
 }
 
 type change struct {

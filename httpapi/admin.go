@@ -65,6 +65,8 @@ var adminRoutes = []adminRoute{
 	{method: http.MethodPost, path: "/v1/accounts", operation: "CreateAccount"},
 	{method: http.MethodGet, path: "/v1/accounts", operation: "ListAccounts"},
 	{method: http.MethodDelete, path: "/v1/accounts/{id}", operation: "CloseAccount", variable: "accountId"},
+	{method: http.MethodGet, path: "/v1/accounts/{id}/values", operation: "PreviewAccountPurge", variable: "accountId"},
+	{method: http.MethodDelete, path: "/v1/accounts/{id}/values", operation: "PurgeAccount", variable: "accountId"},
 	{method: http.MethodPost, path: "/v1/accounts/{id}/root-credential", operation: "ResetRootCredential", variable: "accountId"},
 	{method: http.MethodPost, path: "/v1/key-stores", operation: "CreateKeyStore"},
 	{method: http.MethodGet, path: "/v1/key-stores", operation: "ListKeyStores"},

@@ -31,6 +31,8 @@ import (
 var adminCalls = map[string][2]any{
 	"AgreeToRestoreKey":    {admin.AgreeToRestoreKeyRequest{}, admin.AgreeToRestoreKeyResponse{}},
 	"CloseAccount":         {admin.CloseAccountRequest{}, admin.CloseAccountResponse{}},
+	"PreviewAccountPurge":  {admin.PurgeAccountRequest{}, admin.PreviewAccountPurgeResponse{}},
+	"PurgeAccount":         {admin.PurgeAccountRequest{}, admin.PurgeAccountResponse{}},
 	"ConsoleLogin":         {admin.ConsoleLoginRequest{}, admin.ConsoleLoginResponse{}},
 	"CreateConsoleLink":    {admin.CreateConsoleLinkRequest{}, admin.CreateConsoleLinkResponse{}},
 	"CreateAccount":        {admin.CreateAccountRequest{}, admin.RootCredential{}},
@@ -152,6 +154,7 @@ var printers = []struct {
 	{"kmsd account revoke-sessions", "RevokeSessions", []string{"--yes"}},
 	{"kmsd account reset-root", "ResetRootCredential", []string{"444455556666", "--yes"}},
 	{"kmsd account close", "CloseAccount", []string{"444455556666", "--yes"}},
+	{"kmsd account purge", "PreviewAccountPurge", []string{"444455556666", "--yes"}},
 	{"kmsd repair-time", "RepairTime", []string{"--yes"}},
 	{"kmsd resume", "ResumeDue", []string{"--yes"}},
 	{"kmsd backup recipients", "SetBackupRecipients", []string{"--yes", "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"}},

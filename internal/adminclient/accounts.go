@@ -41,6 +41,23 @@ func (c *Client) CloseAccount(ctx context.Context, accountID string) error {
 	return c.do(ctx, call{method: http.MethodDelete, path: "/v1/accounts/", segment: accountID, changes: true}, nil)
 }
 
+// PreviewAccountPurge counts the values of a closed account.
+func (c *Client) PreviewAccountPurge(ctx context.Context, accountID string) (*admin.PreviewAccountPurgeResponse, error) {
+	out := new(admin.PreviewAccountPurgeResponse)
+	return out, c.do(ctx, call{method: http.MethodGet, path: "/v1/accounts/", segment: accountID, rest: "/values"}, out)
+}
+
+// PurgeAccount deletes all values of a closed account, in as many calls as that takes.
+func (c *Client) PurgeAccount(ctx context.Context, accountID string) error {
+	step := call{method: http.MethodDelete, path: "/v1/accounts/", segment: accountID, rest: "/values", changes: true}
+	for {
+		var out admin.PurgeAccountResponse
+		if err := c.do(ctx, step, &out); err != nil || out.Done {
+			return err
+		}
+	}
+}
+
 // RevokeSessions invalidates the temporary credentials of all accounts.
 func (c *Client) RevokeSessions(ctx context.Context) error {
 	return c.do(ctx, call{method: http.MethodPost, path: "/v1/session-revocations", changes: true}, nil)

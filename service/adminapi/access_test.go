@@ -44,7 +44,7 @@ func TestRows(t *testing.T) {
 			actions = nil
 		}
 		write := slices.Contains([]string{"AgreeToResetKeyPolicy", "ResetKeyPolicy", "RevokeSessions", "RotateManagedKeys", "AgreeToRestoreKey", "CreateAccount", "CloseAccount", "CreateJoinToken", "CreateKeyStore", "DeleteKeyStore", "ResetRootCredential", "RestoreBackup", "RestoreKey", "ResumeDue", "RevokeJoinToken", "RotateAuthority", "RotateKeyStore", "RotateRootKey", "SetBackupRecipients", "SetConfig", "SetKeyStore", "SetRecoveryRecipient", "StageBackup",
-			"CreateKMIPClient", "RenewKMIPClient", "RevokeKMIPClient", "RotateKMIPAuthority", "RepairTime"}, r.Name)
+			"CreateKMIPClient", "RenewKMIPClient", "RevokeKMIPClient", "RotateKMIPAuthority", "RepairTime", "PurgeAccount"}, r.Name)
 		if r.Service != "kmsd" || r.Open || r.Once != slices.Contains([]string{"AgreeToResetKeyPolicy", "ResetKeyPolicy", "RevokeSessions", "RotateManagedKeys", "CreateAccount", "CreateKeyStore", "RotateKeyStore", "CreateKMIPClient", "RenewKMIPClient", "RevokeKMIPClient"}, r.Name) || r.CrossAccount || r.Write != write || r.Public != (actions == nil) ||
 			r.Local != slices.Contains(local, r.Name) || !slices.Equal(r.Actions(), actions) {
 			t.Errorf("got the row %+v", r)
@@ -54,7 +54,7 @@ func TestRows(t *testing.T) {
 	for _, name := range got {
 		bodyOf(t, name) // no row without the tests that go through bodies
 	}
-	wantSame(t, got, []string{"AgreeToResetKeyPolicy", "AgreeToRestoreKey", "ChangeSeal", "CloseAccount", "CreateAccount", "CreateJoinToken", "CreateKMIPClient", "CreateKeyStore", "DeleteKeyStore", "Explain", "ExplainAllowed", "GetAccountUsage", "GetAuthority", "GetBackup", "GetConfig", "GetKMIPAuthority", "GetStatus", "GetTraffic", "GetUsage", "LeaveCluster", "ListAccessFindings", "ListAccounts", "ListJoinTokens", "ListKMIPClients", "ListKeyStores", "ListMembers", "PreviewTimeRepair", "ProbeCluster", "RemoveMember", "RenewKMIPClient", "RepairTime", "ResetKeyPolicy", "ResetRootCredential", "RestoreBackup", "RestoreKey", "ResumeDue", "RevokeJoinToken", "RevokeKMIPClient", "RevokeSessions", "RotateAuthority", "RotateKMIPAuthority", "RotateKeyStore", "RotateManagedKeys", "RotateRootKey", "SearchAudit", "SetBackupRecipients", "SetConfig", "SetKeyStore", "SetRecoveryRecipient", "StageBackup"})
+	wantSame(t, got, []string{"AgreeToResetKeyPolicy", "AgreeToRestoreKey", "ChangeSeal", "CloseAccount", "CreateAccount", "CreateJoinToken", "CreateKMIPClient", "CreateKeyStore", "DeleteKeyStore", "Explain", "ExplainAllowed", "GetAccountUsage", "GetAuthority", "GetBackup", "GetConfig", "GetKMIPAuthority", "GetStatus", "GetTraffic", "GetUsage", "LeaveCluster", "ListAccessFindings", "ListAccounts", "ListJoinTokens", "ListKMIPClients", "ListKeyStores", "ListMembers", "PreviewAccountPurge", "PreviewTimeRepair", "ProbeCluster", "PurgeAccount", "RemoveMember", "RenewKMIPClient", "RepairTime", "ResetKeyPolicy", "ResetRootCredential", "RestoreBackup", "RestoreKey", "ResumeDue", "RevokeJoinToken", "RevokeKMIPClient", "RevokeSessions", "RotateAuthority", "RotateKMIPAuthority", "RotateKeyStore", "RotateManagedKeys", "RotateRootKey", "SearchAudit", "SetBackupRecipients", "SetConfig", "SetKeyStore", "SetRecoveryRecipient", "StageBackup"})
 }
 
 // start returns a Solo whose cluster has a CA.
@@ -125,6 +125,8 @@ func TestAccounts(t *testing.T) {
 func wantAllowed(t *testing.T, a testkit.Answer, op string) {
 	t.Helper()
 	switch op {
+	case "PreviewAccountPurge", "PurgeAccount":
+		wantRefusal(t, a, "ConflictException", "The account 444455556666 is not closed.")
 	case "StageBackup":
 		wantRefusal(t, a, "ConflictException", foreignBackup)
 	case "RestoreKey":

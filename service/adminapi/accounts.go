@@ -34,6 +34,8 @@ func (a *api) accountOps() []*service.Row {
 			Write:  closeAccount,
 			Repeat: emptyResponse[wire.CloseAccountResponse],
 		}.Row(),
+		previewAccountPurgeOp(),
+		purgeAccountOp(),
 	}
 }
 

@@ -34,6 +34,8 @@ var bodies = []struct{ op, body string }{
 	{"ProbeCluster", ``},
 	{"SearchAudit", `{"operation":"Decrypt"}`},
 	{"CloseAccount", `{"accountId":"` + testkit.OtherAccount + `"}`},
+	{"PreviewAccountPurge", `{"accountId":"` + testkit.OtherAccount + `"}`},
+	{"PurgeAccount", `{"accountId":"` + testkit.OtherAccount + `"}`},
 	{"ResetRootCredential", `{"accountId":"` + testkit.OtherAccount + `"}`},
 	{"GetBackup", ``},
 	{"RestoreKey", `{"key":"` + emptyKey + `"}`},

@@ -107,6 +107,8 @@ func TestAccountsSeeWhatTheManualSays(t *testing.T) {
 		switch row.Name {
 		case "CreateAccount":
 			body, named = `{"accountId":"000000000042"}`, "000000000042"
+		case "PreviewAccountPurge", "PurgeAccount":
+			wantOK(t, s.Admin(t, testkit.Root, "CloseAccount", body))
 		case "ResetKeyPolicy":
 			body = keyBody(lockedKey(t, s, testkit.Other))
 			wantOK(t, s.Admin(t, testkit.Other, "AgreeToResetKeyPolicy", body))

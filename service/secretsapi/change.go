@@ -57,6 +57,15 @@ func (c *change) command() fsm.Args {
 	return c.SetSecret
 }
 
+// policyCommand is like command, for a new resource policy, which a full byte quota must not prevent.
+func (c *change) policyCommand() fsm.Args {
+	command := c.command()
+	if c.r.View.ClusterVersion() < fsm.QuotaRelief {
+		return command
+	}
+	return fsm.SetSecretPolicy(c.SetSecret)
+}
+
 // finish is like command, for a change that may have moved staging labels. It first copies the
 // labeled versions to the replicas that lack them.
 func (c *change) finish(ctx context.Context) (fsm.Args, error) {

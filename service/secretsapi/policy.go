@@ -99,7 +99,7 @@ func putResourcePolicy(_ context.Context, r *service.Request, in *wire.PutResour
 	}
 	c.Policy = policy.stored
 	c.Secret.PolicyHash, c.Secret.PolicySize = sha256.Sum256([]byte(c.Policy)), len(c.Policy)
-	return c.command(), &wire.PutResourcePolicyResponse{ARN: &r.Resource.ARN, Name: &c.Secret.Name, PolicyName: new(policyName)}, nil
+	return c.policyCommand(), &wire.PutResourcePolicyResponse{ARN: &r.Resource.ARN, Name: &c.Secret.Name, PolicyName: new(policyName)}, nil
 }
 
 var deleteResourcePolicyOp = onSecret("DeleteResourcePolicy", policyQuota,

@@ -52,7 +52,11 @@ func putResourcePolicy(_ context.Context, r *service.Request, in *wire.PutResour
 		return nil, nil, err
 	}
 	c := fsm.ShareParameter{ParameterID: p.ParameterID, PolicyID: id, Policy: text}
-	return c, policyResult(r, id, c.Share().Revision()), nil
+	out := policyResult(r, id, c.Share().Revision())
+	if r.View.ClusterVersion() < fsm.QuotaRelief {
+		return c, out, nil
+	}
+	return fsm.SetParameterPolicy(c), out, nil
 }
 
 func checkSharable(view *fsm.View, p *fsm.Parameter) error {

@@ -58,7 +58,7 @@ func TestByteQuota(t *testing.T) {
 	c.refused("PutParameter", newString("p", "v", "Overwrite", true), full)
 	c.refused("AddTagsToResource", tagged("p", "Tags", tags("c", "d")), full)
 	c.refused("LabelParameterVersion", obj{"Name": "p", "Labels": list{"b"}}, full)
-	c.refused("PutResourcePolicy", obj{"ResourceArn": arnPrefix + "/p", "Policy": shareWithOther("/p")}, full)
+	c.must("PutResourcePolicy", obj{"ResourceArn": arnPrefix + "/p", "Policy": shareWithOther("/p")}) // from the reserve
 	c.must("RemoveTagsFromResource", tagged("p", "TagKeys", list{"a"}))
 	c.must("UnlabelParameterVersion", obj{"Name": "p", "ParameterVersion": 1, "Labels": list{"a"}})
 	c.must("DeleteParameter", obj{"Name": "p"})
