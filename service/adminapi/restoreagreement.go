@@ -21,8 +21,9 @@ const agreementTime = 3 * 24 * time.Hour
 func agreementOp() *service.Row {
 	return service.Op[wire.AgreeToRestoreKeyRequest, wire.AgreeToRestoreKeyResponse]{
 		Traits: service.Traits{Service: wire.ServiceName, Name: "AgreeToRestoreKey", Identity: "kmsd:AgreeToRestoreKey"},
-		On: func(_ *service.Request, in *wire.AgreeToRestoreKeyRequest) service.Resource {
-			return service.Resource{ARN: in.KeyARN}
+		On: func(r *service.Request, in *wire.AgreeToRestoreKeyRequest) service.Resource {
+			arn, _ := kms.ParseARN(in.KeyARN)
+			return r.LocatedIn(arn.Region, service.Resource{ARN: in.KeyARN})
 		},
 		Params: func(in *wire.AgreeToRestoreKeyRequest, p *audit.Params) { p.String("keyArn", in.KeyARN) },
 		Write:  agreeToRestoreKey,

@@ -38,7 +38,7 @@ func groupOps() []*service.Row {
 				p.OptString("newGroupName", in.NewGroupName)
 			},
 			Write: func(_ context.Context, r *service.Request, in *wire.UpdateGroupRequest) (fsm.Args, *service.None, error) {
-				return update(r, fsm.KindGroup, in.GroupName, rename(in.NewPath, in.NewGroupName))
+				return rename(r, fsm.KindGroup, in.GroupName, in.NewPath, in.NewGroupName)
 			},
 		}),
 		iamOp("DeleteGroup", service.Op[wire.DeleteGroupRequest, service.None]{

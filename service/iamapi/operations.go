@@ -101,16 +101,24 @@ func invalidInput(message string) error {
 	return &kms.Error{Code: kms.CodeInvalidInput, Message: message}
 }
 
-// rename returns a function that sets an identity's new path and name, where they are given.
-func rename(path, name *string) func(*fsm.Identity) {
-	return func(i *fsm.Identity) {
-		if path != nil {
-			i.Path = *path
-		}
-		if name != nil {
-			i.Name = *name
-		}
+// rename sets an identity's new path and name, where they are given. The action must also be allowed
+// on the new ARN (AWS IAM: UpdateUser, UpdateGroup), because policies can grant access by name or path.
+func rename(r *service.Request, kind fsm.IdentityKind, name string, newPath, newName *string) (fsm.Args, *service.None, error) {
+	old, err := find(r, kind, name)
+	if err != nil {
+		return nil, nil, err
 	}
+	next := *old
+	if newPath != nil {
+		next.Path = *newPath
+	}
+	if newName != nil {
+		next.Name = *newName
+	}
+	if _, err := r.Authorize(service.Permission{Action: "iam:" + r.Operation, Resource: r.IdentityResource(&next)}); err != nil {
+		return nil, nil, err
+	}
+	return changed(old, func(i *fsm.Identity) { i.Path, i.Name = next.Path, next.Name }), nil, nil
 }
 
 // at converts a stored time in Unix milliseconds for a response.

@@ -34,7 +34,7 @@ func userOps() []*service.Row {
 				p.OptString("newUserName", in.NewUserName)
 			},
 			Write: func(_ context.Context, r *service.Request, in *wire.UpdateUserRequest) (fsm.Args, *service.None, error) {
-				return update(r, fsm.KindUser, in.UserName, rename(in.NewPath, in.NewUserName))
+				return rename(r, fsm.KindUser, in.UserName, in.NewPath, in.NewUserName)
 			},
 		}),
 		iamOp("DeleteUser", service.Op[wire.DeleteUserRequest, service.None]{
