@@ -182,6 +182,7 @@ var imports = map[string][]string{
 	"test/release": {},
 	// Three whole nodes, compared with a model of the key lifecycle.
 	"test/model": {all},
+	"test/deny":  {all},
 	"test/usage": {all},
 	// The simulator.
 	"test/sim":          {"test/sim/overlay", "test/sim/result"},
@@ -235,7 +236,7 @@ var libraries = map[string][]string{
 	"github.com/pires/go-proxyproto":      {"httpapi"},
 	"github.com/prometheus/client_golang": {"internal/node", "httpapi", "service", "cluster", "cluster/gossip", "audit", "audit/nodelogs", "delivery", "internal/apitls", "internal/kmipserver", "xksclient"},
 	"github.com/klauspost/compress":       {"audit", "audit/nodelogs", "internal/test/canary"},
-	"github.com/ovh/kmip-go":              {"internal/kmipapi", "internal/test/kept"},
+	"github.com/ovh/kmip-go":              {"internal/kmipapi", "internal/test/kept", "test/deny"},
 	"github.com/tidwall/btree":            {"fsm"},
 	"go.etcd.io/bbolt":                    {"cluster/raftstore", "usage"},
 	"go.opentelemetry.io/otel":            {"internal/node"},
