@@ -191,3 +191,16 @@ func TestAppRoles(t *testing.T) {
 		s.app(1, "rotate web", "is a role")
 	})
 }
+
+func TestAppLosesTheSecretThatAPartialARNNames(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.newSecret("db", s.key)
+		s.newSecret("db-master", s.key)
+		app := s.app(0, "create a --secret db --secret db-master")
+		s.app(0, "update a --remove-secret arn:aws:secretsmanager:"+testRegion+":"+s.account+":secret:db-master")
+		s.as(app, func() {
+			s.line(0, "", "secret get db")
+			s.line(3, "", "secret get db-master")
+		})
+	})
+}

@@ -83,9 +83,10 @@ func TestInterruptedKeyCommandsLeaveOneKey(t *testing.T) {
 		if keys < 1+7+9 {
 			t.Errorf("only %d points were tried", keys-1)
 		}
-		s.line(3, strings.Repeat("x", 32), "key import i0 -", "IncorrectKeyMaterial")
+		s.line(3, strings.Repeat("\xff", 32), "key import i0 -", "IncorrectKeyMaterial")
 		s.line(0, "", "key disable i0 --yes")
 		s.line(3, strings.Repeat("ab", 32), "key import i0 -", "Disabled")
+		s.line(2, strings.Repeat("ab", 16), "key import new -", "are text")
 		s.line(2, "short", "key import new -", "5 bytes")
 	})
 }
@@ -104,7 +105,7 @@ func TestPlantedKeysAreNotAdopted(t *testing.T) {
 			t.Errorf("a planted key was adopted: %s", got)
 		}
 		s.newKey("waiting", appInput{"Origin": "EXTERNAL", "Policy": public})
-		s.line(2, strings.Repeat("x", 32), "key import waiting -", "let others use your material")
+		s.line(2, strings.Repeat("\xff", 32), "key import waiting -", "let others use your material")
 	})
 }
 
@@ -131,6 +132,7 @@ func TestSignatures(t *testing.T) {
 				s.line(1, text+"x", verify+" --public-key "+public, "not valid")
 			})
 		}
+		s.line(2, "", "sign --key signing", "is empty")
 		s.line(3, "x", "sign --key shop", "--type signing")
 		file := writeFile(t, "precious")
 		s.line(2, "", "sign --key signing -o "+file+" "+file)

@@ -61,6 +61,8 @@ func TestLogin(t *testing.T) {
 		}
 		n.want(cli.ExitOK, `KEY ID.*\n.*Enabled.*\n`, "", "key", "list") // in the profile's Region
 		n.want(cli.ExitOK, `KEY ID.*\n`, "", "key", "list", "--region", "us-east-1")
+		n.asRoot()
+		login(cli.ExitUsage, "needs one access key", "") // an empty pipe
 		n.useKey("AKIAOTHER", "other")
 		n.want(cli.ExitRefused, `(?s).*unknown +\(AWS_ACCESS_KEY_ID\).*`, `(?s).*rejected the credentials.*`, "whoami")
 	})

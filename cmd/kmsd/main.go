@@ -102,6 +102,7 @@ func run(ctx context.Context, args []string, p cli.Process) (code int) {
 		args = []string{"version"}
 	}
 	std := cli.NewStreams(p)
+	std.Interrupt = ctx
 	defer func() {
 		if r := recover(); r != nil {
 			if r != errHelp {

@@ -206,6 +206,10 @@ var printers = []struct {
 	{"kmsd seal change", nodecmd.SealChangeResult{}, nil},
 	{"kmsd unseal", admin.UnsealResponse{}, nil},
 	{"kmsd inspect", clientcmd.InspectResult{}, nil},
+	{"kmsd dev", map[string]string{}, nil},
+	{"kmsd disk enroll", clientcmd.DiskResult{}, nil},
+	{"kmsd disk rekey", clientcmd.DiskResult{}, nil},
+	{"kmsd kubernetes credential", nodecmd.CredentialResult{}, nil},
 	{"kmsd version", version.Info{}, nil},
 	{"kmsd config check", config.Config{}, nil},
 	{"kmsd audit search", json.RawMessage{}, nil}, // records, as the log has them
@@ -308,6 +312,9 @@ func TestPrinters(t *testing.T) {
 			if p.args != nil {
 				n.wantAnswer(p.command, p.what.(string), p.args)
 			}
+		}
+		for _, sample := range samples {
+			delete(unknown, "kmsd "+sample[0])
 		}
 		if len(unknown) > 0 {
 			t.Errorf("printers lacks %v", slices.Sorted(maps.Keys(unknown)))

@@ -19,7 +19,8 @@ func TestSecretCommands(t *testing.T) {
 				t.Errorf("%.50q came back as %.50q and %.50q, %v", value, got, decoded, err)
 			}
 		}
-		s.line(2, "", "secret put a", "empty")
+		s.line(0, "LD_PRELOAD=x", "secret put loader --env-file -", "warning: LD_PRELOAD")
+		s.line(2, "\n", "secret put a", "empty")
 		s.line(2, strings.Repeat("x", 65537), "secret put a", "limit")
 		s.line(2, "x", "secret put a --key=", "empty")
 		for _, line := range []string{"secret put a hunter2", "secret put a --value=hunter2", "parameter put a hunter2", "run --env A=hunter2 -- true"} {
@@ -42,7 +43,7 @@ func TestSecretCommands(t *testing.T) {
 		s.line(2, "", "secret delete shop/env")
 		s.line(0, "yes", "secret delete shop/env", "destroyed at 2000-01-31")
 		s.line(0, "", "secret delete shop/env --yes", "already deleted")
-		s.line(3, "", "secret get shop/env")
+		s.line(3, "", "secret get shop/env", "undelete")
 		s.line(3, "x", "secret put shop/env")
 		s.line(0, "", "secret undelete shop/env")
 		s.line(0, "", "secret get shop/env --field A", "^2$")

@@ -43,6 +43,9 @@ func New(ctx context.Context, o Options) (*Client, error) {
 		return nil, err
 	}
 	c := &Client{sources: s, target: s.target(ctx)}
+	if c.target.Region == "" && len(c.target.Endpoints) > 0 && !slices.ContainsFunc(c.target.Endpoints, belongsToAWS) {
+		c.target.Region = DefaultRegion
+	}
 	c.api = kms.NewFromConfig(s.cfg, func(o *kms.Options) {
 		o.Retryer, o.RetryMaxAttempts = aws.NopRetryer{}, 0 // failover retries instead
 	})

@@ -147,7 +147,7 @@ func (r request) explainRefusal(code, message string) (Cause, string) {
 	case "InvalidKeyUsageException":
 		return Other, subject + " is not a symmetric encryption key\nCreate one: kmsd key create NAME"
 	case "UnrecognizedClientException", "InvalidSignatureException", "SignatureDoesNotMatch", "InvalidClientTokenId", "ExpiredTokenException", "ExpiredToken":
-		return Misconfigured, "KMS rejected the credentials: " + message + "\nCheck the access key or profile, the endpoint, and this machine's clock."
+		return Misconfigured, "KMS rejected the credentials: " + message + "\nCheck the access key or profile, the endpoint, and this machine's clock. kmsd whoami shows where each setting comes from."
 	}
 	return Other, fmt.Sprintf("KMS refused %s: %s: %s", r.action, quoted(code), message)
 }

@@ -79,6 +79,11 @@ func (r request) explainCall(code, message string) (Cause, string) {
 			return r.explainRefusal(code, message)
 		}
 	}
+	if strings.Contains(message, "marked for deletion") {
+		message += "\nkmsd secret undelete brings it back."
+	} else if strings.Contains(message, "fully qualified name") {
+		message += "\nA name with a / must also begin with one."
+	}
 	if cause, text := r.explainRefusal(code, message); cause == Misconfigured {
 		return cause, text
 	}

@@ -22,7 +22,7 @@ import (
 	"github.com/kmsd/kmsd/internal/textfile"
 )
 
-// DefaultRegion applies with Options.NoAWS if no Region is set.
+// DefaultRegion applies if no Region is set, except at AWS's endpoints.
 const DefaultRegion = "us-east-1"
 
 // Options configure a Client. Empty fields are taken from the AWS configuration: the environment,

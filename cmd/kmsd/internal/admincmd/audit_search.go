@@ -42,9 +42,10 @@ type auditFilter struct {
 // auditSearchCmd is "kmsd audit search".
 type auditSearchCmd struct {
 	auditFilter
-	Since timeArg `placeholder:"TIME" help:"Only records from this time on: today, yesterday, a relative time such as -2h or -3d, 2026-12-01, or \"2026-12-01 15:04\". Times are in the local time zone."`
-	Until timeArg `placeholder:"TIME" help:"Only records up to this time, in the same formats as --since. A date includes the whole day."`
-	Limit int     `default:"100" placeholder:"N" help:"Maximum number of records to show; 0 shows all."`
+	Since       timeArg `placeholder:"TIME" help:"Only records from this time on: today, yesterday, a relative time such as -2h or -3d, 2026-12-01, or \"2026-12-01 15:04\". Times are in the local time zone."`
+	Until       timeArg `placeholder:"TIME" help:"Only records up to this time, in the same formats as --since. A date includes the whole day."`
+	Limit       int     `default:"100" placeholder:"N" help:"Maximum number of records to show; 0 shows all."`
+	AllAccounts bool    `help:"Fail if you may not see all accounts. Default: show your own then."`
 	operator
 	AuditDir string `env:"KMSD_AUDIT_DIR" placeholder:"DIR" help:"The directory to read if neither <dir> nor --endpoint is given. Default: the audit subdirectory of --data."`
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"strings"
 
 	"github.com/alecthomas/kong"
 
@@ -46,7 +47,11 @@ func (o *operator) locate(std *cli.Streams, parsed *kong.Context) error {
 			given[p.Positional.Name] = true
 		}
 	}
-	mayFollow := o.Endpoint == "" && slices.Contains(followAWS, parsed.Selected().Path()) && !std.Exists(o.Data) &&
+	follows := slices.Contains(followAWS, parsed.Selected().Path())
+	if follows && !given["endpoint"] && parsed.Selected().Name != "status" { // any node of KMSD_ENDPOINT gives the same answer
+		o.Endpoint, _, _ = strings.Cut(o.Endpoint, ",")
+	}
+	mayFollow := o.Endpoint == "" && follows && !std.Exists(o.Data) &&
 		!given["data"] && !given["endpoint"] && !given["dir"] && !given["audit-dir"] &&
 		o.Config+std.Getenv("KMSD_DATA")+std.Getenv("KMSD_AUDIT_DIR") == ""
 	client, err := o.resolve(std)
@@ -56,8 +61,10 @@ func (o *operator) locate(std *cli.Streams, parsed *kong.Context) error {
 		return nil // the command may need nothing from the AWS configuration
 	}
 	target := client.Target()
+	// The default profile may be meant for AWS.
+	chosen := mayFollow || o.Profile+std.Getenv("AWS_PROFILE") != "" || o.Endpoint != "" && client.UsesProfileEndpoint()
 	for _, flag := range parsed.Flags() {
-		if flag.Name == "region" && flag.HasDefault && !given["region"] && std.Getenv("AWS_DEFAULT_REGION") == "" {
+		if chosen && flag.Name == "region" && flag.HasDefault && !given["region"] && std.Getenv("AWS_DEFAULT_REGION") == "" {
 			flag.Target.SetString(target.Region)
 		}
 	}
@@ -120,16 +127,20 @@ func (o *operator) credentials(ctx context.Context, std *cli.Streams) (*admincli
 
 // tlsConfig returns nil for the system's CAs.
 func (o *operator) tlsConfig(std *cli.Streams) (*tls.Config, error) {
+	if o.CABundle == "" && strings.HasPrefix(o.Endpoint, "http://") {
+		return nil, nil
+	}
 	path, pool := o.CABundle, x509.NewCertPool()
-	if client, err := o.resolve(std); path == "" && err == nil && client.Target().CABundle != "" {
+	if path == "" {
+		client, err := o.resolve(std)
+		if err != nil || client.Target().CABundle == "" {
+			return nil, nil // the command may need nothing from the AWS configuration
+		}
 		path = client.Target().CABundle
 		// A profile that neither was named nor has the endpoint may be meant for another server.
 		if system, err := x509.SystemCertPool(); err == nil && o.Profile == "" && !client.UsesProfileEndpoint() {
 			pool = system
 		}
-	}
-	if path == "" {
-		return nil, nil
 	}
 	bundle, err := kmsclient.ReadCABundle(path)
 	if unreadable, ok := errors.AsType[*fs.PathError](err); ok {

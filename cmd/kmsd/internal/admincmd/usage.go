@@ -17,9 +17,10 @@ import (
 // Usage is "kmsd usage".
 type Usage struct {
 	operator
-	Month string `placeholder:"YYYY-MM" help:"The month to report, in UTC. Default: the current month."`
-	Keys  bool   `help:"Show usage per key instead of per account."`
-	CSV   bool   `name:"csv" help:"Print CSV with one line per key."`
+	AllAccounts bool   `help:"Fail if you may not see all accounts. Default: show your own then."`
+	Month       string `placeholder:"YYYY-MM" help:"The month to report, in UTC. Default: the current month."`
+	Keys        bool   `help:"Show usage per key instead of per account."`
+	CSV         bool   `name:"csv" help:"Print CSV with one line per key."`
 }
 
 // Validate checks the month.
@@ -39,7 +40,7 @@ func (c *Usage) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	c.anyAccount = true
 	report := client.Usage
-	if c.Endpoint != "" && client.Denied(ctx, "kmsd:GetUsage") {
+	if c.Endpoint != "" && !c.AllAccounts && client.Denied(ctx, "kmsd:GetUsage") {
 		report = client.AccountUsage
 		fmt.Fprintln(std.Err, "Reporting only your own account.")
 	}

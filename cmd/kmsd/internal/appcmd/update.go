@@ -140,7 +140,7 @@ func (c *updateCmd) removeFrom(ctx context.Context, a *app, r *rights) (err erro
 	}
 	for _, name := range c.RemoveSecret {
 		arn := a.arn("secretsmanager", "secret:", name)
-		if arn != name {
+		if arn != name || slices.ContainsFunc(r.Secrets, func(entry string) bool { return withoutSuffix(entry) == arn }) { // a partial ARN
 			arn += anySuffix
 		}
 		remove(&r.Secrets, arn, func(entry string) bool { return withoutSuffix(entry) == withoutSuffix(arn) })

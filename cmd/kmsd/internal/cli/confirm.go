@@ -1,10 +1,9 @@
 package cli
 
 import (
-	"bufio"
+	"cmp"
+	"context"
 	"errors"
-	"fmt"
-	"strings"
 )
 
 // Confirmation is embedded by the commands that destroy something.
@@ -17,11 +16,11 @@ func (c *Confirmation) Ask(std *Streams, what string) error {
 	if c.Yes {
 		return nil
 	}
-	if _, err := fmt.Fprintf(std.Err, "%s\nContinue? Type yes: ", what); err != nil {
+	answer, err := std.Prompt(cmp.Or(std.Interrupt, context.Background()), what+"\nContinue? Type yes: ")
+	if err != nil {
 		return err
 	}
-	line, _ := bufio.NewReader(std.In).ReadString('\n') // no input counts as no
-	if strings.TrimSpace(line) != "yes" {
+	if answer != "yes" {
 		return &ExitError{ExitUsage, errors.New("not confirmed, nothing was done: answer yes, or pass --yes")}
 	}
 	return nil

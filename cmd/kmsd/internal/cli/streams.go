@@ -31,6 +31,8 @@ type Streams struct {
 	Queue *LogQueue // the queue behind Err in a long-running command, otherwise nil
 	// RawErr is unfiltered standard error, for another program.
 	RawErr io.Writer
+	// Interrupt ends the wait for a confirmation, unless it is nil.
+	Interrupt context.Context
 	// Getenv returns an environment variable.
 	Getenv func(name string) string
 	// LoadAWSConfig returns the AWS SDK's configuration, like its LoadDefaultConfig.

@@ -40,6 +40,16 @@ type DiskChange struct {
 	cli.Format
 }
 
+// DiskResult is what enroll and rekey print with --json, for a volume or a key file.
+type DiskResult struct {
+	File     string `json:"file,omitempty"`
+	UUID     string `json:"uuid,omitempty"`
+	Slot     *int   `json:"slot,omitempty"`
+	KeyARN   string `json:"keyArn"`
+	Existing bool   `json:"existing"`
+	Boot     string `json:"boot,omitempty"`
+}
+
 // DiskEnroll is "kmsd disk enroll".
 type DiskEnroll struct {
 	Key  string `required:"" help:"The KMS key: its name, alias, ID or ARN."`
@@ -64,7 +74,7 @@ func (c *DiskEnroll) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	if c.JSON {
-		return std.JSON(map[string]string{"file": jsonPath(c.Device), "keyArn": arn})
+		return std.JSON(DiskResult{File: jsonPath(c.Device), KeyARN: arn})
 	}
 	return std.Printf("Created %s under %s.\nIt is the only copy of the key: back it up.\n", c.Device, arn)
 }
@@ -108,7 +118,7 @@ func (c *DiskChange) change(ctx context.Context, std *cli.Streams, operation fun
 		return err
 	}
 	if c.JSON {
-		return std.JSON(map[string]any{"uuid": result.UUID, "slot": result.Slot, "keyArn": result.KeyARN, "existing": result.Existing, "boot": tested})
+		return std.JSON(DiskResult{UUID: result.UUID, Slot: &result.Slot, KeyARN: result.KeyARN, Existing: result.Existing, Boot: tested})
 	}
 	state := "is enrolled"
 	if result.Existing {

@@ -31,6 +31,9 @@ func (f *FileStreams) Derive(ctx context.Context, std *cli.Streams, compute func
 	}
 	err = f.transfer(ctx, std, in, func() error {
 		data, err := compute(in)
+		if err == nil && in.isEmptyStream() {
+			err = cli.Usagef("%s is empty: name the file to read", in.name)
+		}
 		if err == nil {
 			_, err = out.Write(data)
 		}

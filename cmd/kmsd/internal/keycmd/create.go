@@ -91,6 +91,9 @@ func (c *newKey) ensure(ctx context.Context, client *kmsclient.Client, origin st
 	switch {
 	case err != nil:
 		return nil, false, err
+	case k.isDeleted():
+		err = fmt.Errorf("%s names a key in the state %s: run kmsd key undelete, or choose another name", c.alias(), k.State)
+		return nil, false, &cli.ExitError{Code: cli.ExitRefused, Err: err}
 	case k.Spec != c.spec() || k.Usage != c.usage() || k.Origin != origin || k.State != "Enabled" && k.State != "PendingImport":
 		err = fmt.Errorf("%s already names another key (%s, %s, %s, %s): see kmsd key show, or choose another name", c.alias(), k.Spec, k.Usage, k.Origin, k.State)
 		return nil, false, &cli.ExitError{Code: cli.ExitRefused, Err: err}

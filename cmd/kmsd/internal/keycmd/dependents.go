@@ -16,11 +16,12 @@ import (
 // maxHistories limits the secrets, and the parameters, whose older versions are examined. Each takes a call.
 const maxHistories = 100
 
-var errManyHistories = fmt.Errorf("older versions were examined for only %d of the others", maxHistories)
+var errManyHistories = fmt.Errorf("all current keys were checked, but the older versions of only %d", maxHistories)
 
 // findValues lists what the caller's account stores under the key.
 func (d *details) findValues(ctx context.Context) {
 	d.findSecrets(ctx)
+	slices.Sort(d.Secrets.Items)
 	d.findParameters(ctx)
 	d.findObjects(ctx)
 	if d.Aliases.Incomplete != "" {

@@ -9,6 +9,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -19,6 +20,8 @@ import (
 
 // maxKeyFile limits the files with a key or a signature.
 const maxKeyFile = 64 << 10
+
+var asciiText = regexp.MustCompile(`^[[:print:]\s]*$`)
 
 type importCmd struct {
 	newKey
@@ -69,6 +72,9 @@ func (c *importCmd) material(data []byte) ([]byte, error) {
 		specs = append(specs, signingSpecs...)
 	}
 	text := strings.Join(strings.Fields(textfile.Decode(data)), "")
+	if len(data) == kmscrypto.MaterialSize && c.spec() == kms.SymmetricDefault && asciiText.Match(data) {
+		return nil, errors.New("these 32 bytes are text: an AES-256 key has 64 hexadecimal digits, or 44 characters in base64")
+	}
 	candidates := [][]byte{data, pkcs8Of(data)}
 	for _, decode := range []func(string) ([]byte, error){hex.DecodeString, base64.StdEncoding.DecodeString} {
 		if decoded, err := decode(text); err == nil && c.spec().MacAlgorithms() == nil { // HMAC keys are often text

@@ -2,6 +2,8 @@ package logincmd
 
 import (
 	"context"
+	"io"
+	"os"
 	"regexp"
 	"strings"
 
@@ -20,8 +22,8 @@ var (
 	keyText    = regexp.MustCompile(`^[\w+/=.-]+$`)
 )
 
-// readAccessKey asks on the terminal or reads standard input. If that gives nothing, it takes the
-// environment's access key.
+// readAccessKey asks on the terminal or reads standard input. If a terminal or /dev/null gives nothing, it
+// takes the environment's access key. An empty pipe may be a command that has failed.
 func readAccessKey(ctx context.Context, std *cli.Streams) (aws.Credentials, error) {
 	key := aws.Credentials{
 		AccessKeyID: std.Getenv("AWS_ACCESS_KEY_ID"), SecretAccessKey: std.Getenv("AWS_SECRET_ACCESS_KEY"), SessionToken: std.Getenv("AWS_SESSION_TOKEN"),
@@ -30,14 +32,20 @@ func readAccessKey(ctx context.Context, std *cli.Streams) (aws.Credentials, erro
 	if err != nil {
 		return key, err
 	}
-	if strings.TrimSpace(text) != "" {
+	if strings.TrimSpace(text) != "" || !isDevice(std.In) {
 		key = parseAccessKey(text)
 	}
 	if !key.HasKeys() || !keyText.MatchString(key.AccessKeyID+key.SecretAccessKey+key.SessionToken) {
 		return key, cli.Usagef("this command needs one access key: its ID and secret on two lines of standard input, or as export lines, " +
-			"or in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+			"or in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY with </dev/null")
 	}
 	return key, nil
+}
+
+func isDevice(in io.Reader) bool {
+	f, _ := in.(*os.File)
+	info, err := f.Stat()
+	return err == nil && info.Mode()&os.ModeDevice != 0
 }
 
 func readInput(ctx context.Context, std *cli.Streams, hasDefault bool) (string, error) {

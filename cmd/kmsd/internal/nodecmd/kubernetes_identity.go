@@ -60,5 +60,12 @@ func printCredentialJSON(std *cli.Streams, text string) error {
 	if _, err := fmt.Sscanf(text, pod.CredentialFormat, &account, &id, &secret); err != nil {
 		return errors.New("the input is not a root credential")
 	}
-	return std.JSON(map[string]string{"accountId": account, "accessKeyId": id, "secretAccessKey": secret})
+	return std.JSON(CredentialResult{account, id, secret})
+}
+
+// CredentialResult is what "kmsd kubernetes credential --json" prints.
+type CredentialResult struct {
+	AccountID       string `json:"accountId"`
+	AccessKeyID     string `json:"accessKeyId"`
+	SecretAccessKey string `json:"secretAccessKey"`
 }

@@ -15,6 +15,7 @@ const namePattern = `[A-Za-z_][\w.-]*`
 var (
 	envAssignment = regexp.MustCompile(`^[ \t]*(?:export[ \t]+)?(` + namePattern + `)[ \t]*=`)
 	envComment    = regexp.MustCompile(`[ \t]#.*`)
+	envExports    = regexp.MustCompile(`^[ \t]*export[ \t]+[^\s=]+=\S*[ \t]+\w+=`)
 	envEscapes    = map[byte]byte{'n': '\n', 'r': '\r', 't': '\t', '"': '"', '\\': '\\', '$': '$', '`': '`'}
 )
 
@@ -48,6 +49,8 @@ func parseEnvLine(values map[string]string, text string) (rest string, err error
 	var value string
 	if start := strings.TrimLeft(text[len(match[0]):], " \t"); strings.HasPrefix(start, `"`) || strings.HasPrefix(start, "'") {
 		value, rest, err = quotedValue(start)
+	} else if envExports.MatchString(line) {
+		err = errors.New("write one variable on each line, or put the value in quotes")
 	} else {
 		value, err = plainValue(line[len(match[0]):])
 	}

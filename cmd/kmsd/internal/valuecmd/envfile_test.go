@@ -32,7 +32,7 @@ func TestEnvFile(t *testing.T) {
 	}
 	for _, line := range []string{
 		"hunter2", "A=hunter2", `B="hunter2`, `B='hun'ter2`, `B="hun"#ter2`, `B="\hunter2"`, "B=#hunter2", `B=hunter2\`, "B=“hunter2”",
-		"B=hunter2\xf6", "B=hunter2\u00a0", "B: hunter2", "B=\"hunter2\nC=\"x\"",
+		"B=hunter2\xf6", "B=hunter2\u00a0", "B: hunter2", "export B=1 C=hunter2", "B=\"hunter2\nC=\"x\"",
 	} {
 		_, err := parseEnvFile([]byte("A='1\n2'\n" + line))
 		if err == nil || !strings.HasPrefix(err.Error(), "line 3: ") || strings.Contains(err.Error(), "ter2") {

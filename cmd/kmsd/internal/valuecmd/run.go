@@ -26,7 +26,7 @@ type Run struct {
 	Env             []string      `sep:"none" placeholder:"VAR=REF" help:"Set one variable. REF is secret:NAME, secret:NAME#FIELD, parameter:NAME, or file:PATH for a file from kmsd encrypt. Repeatable."`
 	File            []string      `sep:"none" placeholder:"VAR=REF" help:"Put a value into a private file in memory, and its path into the variable. Repeatable. Linux only."`
 	Key             []string      `sep:"none" placeholder:"KEY" help:"Decrypt files only with this key. Repeatable. Default: any key that a file names."`
-	KeepCredentials bool          `help:"Pass kmsd's own access key or web identity on to the program."`
+	KeepCredentials bool          `help:"Pass kmsd's own credentials on to the program, so that it can use keys itself."`
 	Wait            time.Duration `default:"30s" help:"How long to keep trying while the cluster is unavailable."`
 	cli.Remote
 }
@@ -62,11 +62,8 @@ func (c *Run) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	inherited := std.Environ()
-	if !c.KeepCredentials && c.Profile == "" { // with --profile, the environment's credentials are not kmsd's
-		inherited = withoutCredentials(inherited)
-	}
-	env, err := environment(std, inherited, variables)
+	withhold := !c.KeepCredentials && c.Profile == "" // with --profile, the environment's credentials are not kmsd's
+	env, err := environment(std, variables, withhold)
 	if err != nil {
 		return err
 	}

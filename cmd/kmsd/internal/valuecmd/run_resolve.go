@@ -45,7 +45,7 @@ func (c *Run) resolve(ctx context.Context, client *kmsclient.Client) ([]variable
 		if err != nil {
 			return nil, err
 		}
-		if len(bytes.Trim(value, "\r\n")) == 0 { // also the result of echo $UNSET
+		if isEmpty(value) {
 			return nil, fmt.Errorf("%s is empty", source)
 		}
 		r.variables = append(r.variables, variable{name: parts[1], value: string(value), source: source, explicit: true, inFile: i >= len(c.Env)})
@@ -87,6 +87,9 @@ func (r *resolver) addPath(ctx context.Context, path string) error {
 			return fmt.Errorf("reading the parameters below %q: %w", path, err)
 		}
 		for _, p := range page.Parameters {
+			if isEmpty([]byte(p.Value)) {
+				return fmt.Errorf("parameter:%s is empty", p.Name)
+			}
 			name := toUnderscores.Replace(strings.TrimPrefix(p.Name, strings.TrimSuffix(path, "/")+"/"))
 			r.variables = append(r.variables, variable{name: strings.ToUpper(name), value: p.Value, source: "parameter:" + p.Name})
 		}

@@ -5,6 +5,8 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -60,7 +62,16 @@ func (c *secretPut) value(ctx context.Context, std *cli.Streams) ([]byte, error)
 	if err != nil {
 		return nil, cli.Usagef("%s: %w", *c.EnvFile, err)
 	}
-	return encodeFields(fields), nil
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		if isReserved(name) {
+			std.PrintError(fmt.Errorf("warning: %.64s can take over a program, so kmsd run --secret will refuse this secret", name))
+		}
+	}
+	value := encodeFields(fields)
+	if len(value) > maxSecret {
+		return nil, cli.Usagef("%s has %d bytes as JSON, and a secret holds %d: split it", *c.EnvFile, len(value), maxSecret)
+	}
+	return value, nil
 }
 
 func encodeFields(fields map[string]string) []byte {

@@ -13,6 +13,7 @@ import (
 	"os"
 	"unicode/utf8"
 
+	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -48,7 +49,9 @@ func (s *valueSource) read(ctx context.Context, std *cli.Streams, limit int) (va
 	case std.Interactive():
 		value, err = promptTwice(ctx, std)
 	default:
-		value, err = std.ReadFile(ctx, "-", limit)
+		if value, err = std.ReadFile(ctx, "-", limit); isEmpty(value) {
+			value = nil
+		}
 	}
 	if err == nil && len(value) == 0 {
 		err = cli.Usagef("the value is empty: pipe it in, pass --file, or run the command on a terminal")
@@ -56,11 +59,15 @@ func (s *valueSource) read(ctx context.Context, std *cli.Streams, limit int) (va
 	return value, err
 }
 
+// isEmpty is also true for the output of echo $UNSET.
+func isEmpty(value []byte) bool { return len(bytes.Trim(value, "\r\n")) == 0 }
+
 // maxTyped is below the length at which a terminal silently cuts a line: 1,024 bytes on macOS.
 const maxTyped = 1000
 
 // promptTwice catches typing errors, and a pasted value of several lines.
 func promptTwice(ctx context.Context, std *cli.Streams) ([]byte, error) {
+	defer discardPasted(int(std.In.(*os.File).Fd()))
 	value, err := std.PromptHidden(ctx, "Value (one line): ")
 	if err != nil {
 		return nil, err
@@ -73,6 +80,26 @@ func promptTwice(ctx context.Context, std *cli.Streams) ([]byte, error) {
 		err = cli.Usagef("the two entries differ, so nothing was stored: for several lines, pass --file")
 	}
 	return value, err
+}
+
+// discardPasted reads the rest of a paste, which the shell would otherwise run and keep in its history.
+func discardPasted(terminal int) {
+	state, err := term.MakeRaw(terminal)
+	if err != nil {
+		return
+	}
+	defer term.Restore(terminal, state)
+	for rest := make([]byte, 4096); ; {
+		var ready unix.FdSet
+		ready.Set(terminal)
+		n, err := unix.Select(terminal+1, &ready, nil, nil, &unix.Timeval{Usec: 200_000})
+		if n > 0 {
+			n, err = unix.Read(terminal, rest)
+		}
+		if n <= 0 && err != unix.EINTR {
+			return
+		}
+	}
 }
 
 // A stored value is one version of a secret or a parameter.
