@@ -235,10 +235,24 @@ func testSessionTokens(t *testing.T, n *node) {
 	}
 	unsigned := signed("")
 	unsigned.Header.Set("X-Amz-Security-Token", string(sealed))
-	if got := send(t, n.addr, raw(t, unsigned)); got.header["x-amzn-ErrorType"] != "InvalidSignatureException" {
+	if got := send(t, n.addr, raw(t, unsigned)); got.status != "HTTP/1.1 200 OK" {
 		t.Errorf("a token that is not signed: got %s %s", got.status, got.body)
 	}
 	unknown := failure("UnrecognizedClientException", notValid)
+	other := token // even with the same secret
+	other.AccessKeyID, _ = service.NewAccessKey("ASIA")
+	foreign, err := other.Seal(n.Keyring)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, tokens := range [][]string{{string(foreign)}, {string(sealed), string(foreign)}, {""}} {
+		swapped := signed("")
+		swapped.Header["X-Amz-Security-Token"] = tokens
+		want400(t, send(t, n.addr, raw(t, swapped)), unknown)
+	}
+	longTerm := signedRequest(t, "kms", http.MethodPost, "http://"+n.addr+"/", kmsHeader("ListKeys"), "{}", n.Now())
+	longTerm.Header.Set("X-Amz-Security-Token", string(sealed))
+	want400(t, send(t, n.addr, raw(t, longTerm)), unknown)
 	want400(t, send(t, n.addr, raw(t, signed(""))), unknown)
 	want400(t, send(t, n.addr, raw(t, signed(string(sealed[:len(sealed)-1])))), unknown)
 	want400(t, send(t, n.addr, strings.Replace(raw(t, signed(string(sealed))), token.AccessKeyID, "ASIAOTHERKEYEXAMPLE2", 1)), unknown)

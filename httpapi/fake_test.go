@@ -3,6 +3,7 @@ package httpapi_test
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/kmsd/kmsd/httpapi"
@@ -39,6 +40,8 @@ type fakeService struct {
 	opened int             // guarded by mu
 	settle int             // guarded by mu
 	calls  []*service.Call // guarded by mu
+
+	temporary atomic.Bool // the access key needs a session token
 }
 
 func newFakeService(t testing.TB) *fakeService {
@@ -89,7 +92,9 @@ func (x *fakeSession) Secret(id string, _ kms.SessionToken) (sigv4.Secret, kms.P
 	if !x.known || x.f.ended {
 		return sigv4.Secret{}, kms.Principal{}, false
 	}
-	return x.secret()
+	secret, principal, ok := x.secret()
+	secret.Temporary, secret.Expires = x.f.temporary.Load(), now.AddDate(0, 0, 1)
+	return secret, principal, ok
 }
 
 func (x *fakeSession) Ended() (sigv4.Secret, kms.Principal, bool) {

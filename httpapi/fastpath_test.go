@@ -140,6 +140,21 @@ func TestFastPathRespondsLikeNetHTTP(t *testing.T) {
 	}
 }
 
+func TestFastPathTakesAnUnsignedToken(t *testing.T) {
+	t.Parallel()
+	withFastPathClient(t, false, func(c *fastPathClient) {
+		c.enterFastPath()
+		c.fake.temporary.Store(true)
+		for _, token := range []string{"first", "second"} {
+			got := c.ask(strings.Replace(c.encrypt("{}"), "\r\n", "\r\nX-Amz-Security-Token: "+token+"\r\n", 1))
+			if calls := c.fake.seen(); got.body != "{}" || string(calls[len(calls)-1].SessionToken) != token {
+				c.Errorf("the %s token did not reach the service: %+v", token, got)
+			}
+			c.wantFastPaths(1)
+		}
+	})
+}
+
 // TestDisableFastPath sends the same calls to a server with the fast path and to one without it.
 // The second never takes the connection from net/http, and its responses are the same.
 func TestDisableFastPath(t *testing.T) {

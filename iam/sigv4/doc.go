@@ -15,9 +15,9 @@
 // wrong signature never adds to the cache.
 //
 // A signature covers the method, the path, the query string, the body and the signed headers.
-// Anything unsigned may have been changed in transit, so host, X-Amz-Target and
-// X-Amz-Security-Token must be signed if they are present. As in AWS, a signed request can be
-// replayed within the time window.
+// Anything unsigned may have been changed in transit, so host and X-Amz-Target must be signed.
+// X-Amz-Security-Token need not be, so the caller must check that the token belongs to the access
+// key. As in AWS, a signed request can be replayed within the time window.
 //
 // No error contains a secret, a session token, a signature or a canonical request. The credential,
 // date, algorithm or terminator that a client sent may be echoed to it, truncated and in printable

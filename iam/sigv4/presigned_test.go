@@ -150,7 +150,7 @@ func TestPresignedSignedHeaders(t *testing.T) {
 	wantError(t, check(r, sigv4.Query), "SignatureDoesNotMatch", "'X-Amz-Target' must be a 'SignedHeader' in the AWS Authorization.")
 	r.Header.Del("X-Amz-Target")
 	r.Header.Set("X-Amz-Security-Token", "t")
-	wantError(t, check(r, sigv4.Query), "SignatureDoesNotMatch", "'X-Amz-Security-Token' must be a 'SignedHeader' in the AWS Authorization.")
+	wantError(t, check(r, sigv4.Query), "InvalidClientTokenId", "The security token included in the request is invalid.") // a long-term key
 }
 
 func TestPresignedToken(t *testing.T) {

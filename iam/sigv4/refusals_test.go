@@ -99,8 +99,6 @@ func TestRefusals(t *testing.T) {
 
 		{"host not signed", edit("content-type;host;", "content-type;"), invalid, "'Host' or ':authority' must be a 'SignedHeader' in the AWS Authorization."},
 		{"target not signed", edit(";x-amz-target", ""), invalid, "'X-Amz-Target' must be a 'SignedHeader' in the AWS Authorization."},
-		{"token not signed", set("X-Amz-Security-Token", "t"), invalid, "'X-Amz-Security-Token' must be a 'SignedHeader' in the AWS Authorization."},
-		{"empty token not signed", set("X-Amz-Security-Token", ""), invalid, "'X-Amz-Security-Token' must be a 'SignedHeader' in the AWS Authorization."},
 		{"names unsorted", edit("content-type;host", "host;content-type"), invalid, mismatchText},
 		{"name doubled", edit("host;", "host;host;"), invalid, mismatchText},
 		{"name in upper case", edit("content-type", "Content-Type"), invalid, mismatchText},

@@ -95,7 +95,7 @@ func (s *Signature) readForm(r *Request, q query) (fields, error) {
 // valid signature.
 func (s *Signature) setSignedHeaders(list string, r *Request) error {
 	var count int
-	var host, target, token bool
+	var host, target bool
 	for rest, prev, more := list, "", true; more; count++ {
 		var name string
 		name, rest, more = strings.Cut(rest, ";")
@@ -107,8 +107,6 @@ func (s *Signature) setSignedHeaders(list string, r *Request) error {
 			host = true
 		case "x-amz-target":
 			target = true
-		case "x-amz-security-token":
-			token = true
 		}
 		prev = name
 	}
@@ -117,8 +115,6 @@ func (s *Signature) setSignedHeaders(list string, r *Request) error {
 		return s.dialect.unsigned("'Host' or ':authority'")
 	case !target && r.Header["X-Amz-Target"] != nil:
 		return s.dialect.unsigned("'X-Amz-Target'")
-	case !token && r.Header["X-Amz-Security-Token"] != nil:
-		return s.dialect.unsigned("'X-Amz-Security-Token'")
 	}
 	s.SignedHeaders = list
 	return nil
