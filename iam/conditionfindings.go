@@ -16,14 +16,15 @@ import (
 // that Parse rejects cannot have been stored and has no findings.
 //
 // The codes are malformed-arn, long-condition-key, missing-set-operator, multivalued-variable,
-// arn-pattern, irregular-network, precision, case-folding, single-character-wildcard, untyped-value
-// and negated-claim.
+// arn-pattern, irregular-network, precision, case-folding, single-character-wildcard, untyped-value,
+// negated-claim and federated-caller-key.
 func ConditionFindings(text string, kind Kind) (found []Finding) {
 	p, err := Parse(text, kind)
 	if err != nil {
 		return nil
 	}
 	doc, _ := parseDocument(text) // Parse has read it
+	federated := slices.ContainsFunc(p.statements, func(s statement) bool { return len(s.principals.providers) > 0 })
 	for i := range p.statements {
 		s := &p.statements[i]
 		add := func(code, detail string) {
@@ -34,6 +35,9 @@ func ConditionFindings(text string, kind Kind) (found []Finding) {
 		}
 		if slices.ContainsFunc(s.resources, pattern.hasMultivaluedVariable) {
 			add("multivalued-variable", "A resource "+multivaluedVariable)
+		}
+		if (len(s.principals.providers) > 0 || s.deny && federated) && slices.ContainsFunc(s.conditions, testsCaller) {
+			add("federated-caller-key", "The users of an identity provider now have aws:PrincipalAccount, aws:PrincipalType and aws:userid.")
 		}
 		for j, written := range doc.statements[i].conditions {
 			c := reviewed{&s.conditions[j], written, kind, s.deny}
@@ -46,6 +50,10 @@ func ConditionFindings(text string, kind Kind) (found []Finding) {
 		}
 	}
 	return found
+}
+
+func testsCaller(c condition) bool {
+	return c.key == "aws:principalaccount" || c.key == "aws:principaltype" || c.key == "aws:userid"
 }
 
 const multivaluedVariable = "uses a multivalued key as a variable, which now never has a value."

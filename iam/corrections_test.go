@@ -269,3 +269,16 @@ func TestConditionFindings(t *testing.T) {
 		}
 	}
 }
+
+func TestFindingsOfFederatedCallerKeys(t *testing.T) {
+	t.Parallel()
+	const provider = `"Federated":"arn:aws:iam::111111111111:saml-provider/corp"`
+	for principal, want := range map[string]int{provider: 2, `"AWS":"111111111111"`: 0} {
+		found := iam.ConditionFindings(`{"Version":"2012-10-17","Statement":[
+			{"Effect":"Allow","Principal":{`+principal+`},"Action":"sts:*","Condition":{"Null":{"aws:userid":"true"}}},
+			{"Effect":"Deny","Principal":{"AWS":"*"},"Action":"sts:*","Condition":{"StringEquals":{"aws:PrincipalType":"User"}}}]}`, iam.TrustPolicy)
+		if len(found) != want || want > 0 && found[0].Code != "federated-caller-key" {
+			t.Errorf("%s: got %+v", principal, found)
+		}
+	}
+}

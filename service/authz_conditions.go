@@ -290,7 +290,7 @@ func (r *Request) global(name string) []string {
 		return []string{p.Web.Provider}
 	}
 	if p.IsVouchedFor() && !callerIndependentKeys[name] {
-		return nil
+		return providerUserKey(p, name)
 	}
 	if tag, ok := strings.CutPrefix(name, "principaltag/"); ok {
 		return r.principalTag(tag)

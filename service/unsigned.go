@@ -94,6 +94,20 @@ var callerIndependentKeys = map[string]bool{
 	"currenttime": true, "epochtime": true, "requestedregion": true, "resourceaccount": true,
 }
 
+// providerUserKey returns the values of a global condition key, named without "aws:", that describes
+// a caller who has only a provider's token or assertion.
+func providerUserKey(p *kms.Principal, name string) []string {
+	switch name {
+	case "principalaccount":
+		return []string{p.Account}
+	case "principaltype":
+		return principalTypes[kms.PrincipalUser]
+	case "userid":
+		return []string{p.Web.Provider}
+	}
+	return nil
+}
+
 // ofProvider returns the values of a condition key of the caller's identity provider (AWS IAM: "IAM
 // and AWS STS condition context keys"). The trust policy sees all the provider's claims, and the
 // session's calls see those that the session retained. A value under a name that another provider

@@ -147,9 +147,9 @@ func (t *Token) checkTimes(now time.Time) error {
 // "IAM and AWS STS condition context keys").
 func (t *Token) audience() (string, error) {
 	all, _ := stringList(t.claims["aud"])
-	azp, isText := t.claims["azp"].(string)
+	azp, _ := t.claims["azp"].(string)
 	switch {
-	case len(all) == 0, !isText && t.claims["azp"] != nil:
+	case len(all) == 0, azp == "" && t.claims["azp"] != nil:
 		return "", errAudience
 	case azp != "":
 		return azp, nil

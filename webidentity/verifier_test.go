@@ -136,6 +136,7 @@ func TestTokens(t *testing.T) {
 		{"azp is the client", sign(obj{"aud": "account", "azp": "client"}), ""},
 		{"azp is a stranger", sign(obj{"azp": "stranger"}), "InvalidIdentityToken: Incorrect token audience"},
 		{"azp is a stranger in a list", sign(obj{"azp": []string{"stranger"}}), "InvalidIdentityToken: Incorrect token audience"},
+		{"azp is empty", sign(obj{"azp": ""}), "InvalidIdentityToken: Incorrect token audience"},
 		{"azp without aud", sign(obj{"aud": nil, "azp": "client"}), "InvalidIdentityToken: Incorrect token audience"},
 		{"another audience", sign(obj{"aud": "nobody"}), "InvalidIdentityToken: Incorrect token audience"},
 		{"no audience", sign(obj{"aud": nil}), "InvalidIdentityToken: Incorrect token audience"},

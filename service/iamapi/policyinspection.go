@@ -77,12 +77,7 @@ func heldPolicies(r *service.Request, i *fsm.Identity) (out []heldPolicy) {
 		out = append(out, heldPolicy{holder: i, name: inline.Name, text: text(r, inline.Hash)})
 	}
 	for _, arn := range i.Attached {
-		p, err := managedPolicy(r, arn)
-		if err != nil {
-			continue // an AWS policy that this version does not have
-		}
-		version, _ := p.Version(p.Default)
-		out = append(out, heldPolicy{holder: i, arn: arn, name: p.Name, text: versionText(r, p, version)})
+		out = append(out, heldManaged(r, i, arn)...)
 	}
 	for _, id := range i.Groups {
 		if group, ok := r.View.Identity(id); ok {
@@ -90,6 +85,16 @@ func heldPolicies(r *service.Request, i *fsm.Identity) (out []heldPolicy) {
 		}
 	}
 	return out
+}
+
+// heldManaged returns a managed policy, or nothing for an AWS policy that this version does not have.
+func heldManaged(r *service.Request, holder *fsm.Identity, arn string) []heldPolicy {
+	p, err := managedPolicy(r, arn)
+	if err != nil {
+		return nil
+	}
+	version, _ := p.Version(p.Default)
+	return []heldPolicy{{holder: holder, arn: arn, name: p.Name, text: versionText(r, p, version)}}
 }
 
 // policyTexts returns the distinct texts of the policies. The state stores each text once, however
@@ -130,7 +135,11 @@ func getContextKeysForPrincipalPolicy(
 	if err != nil {
 		return nil, err
 	}
-	keys, err := contextKeys(ctx, r, append(policyTexts(heldPolicies(r, i)), in.PolicyInputList...))
+	policies := heldPolicies(r, i)
+	if i.Boundary != "" {
+		policies = append(policies, heldManaged(r, i, i.Boundary)...)
+	}
+	keys, err := contextKeys(ctx, r, append(policyTexts(policies), in.PolicyInputList...))
 	return &wire.GetContextKeysForPrincipalPolicyResponse{ContextKeyNames: keys}, err
 }
 

@@ -81,3 +81,16 @@ func TestListPoliciesGrantingServiceAccess(t *testing.T) {
 		t.Errorf("%d pages", len(pages))
 	}
 }
+
+func TestContextKeysOfBoundaries(t *testing.T) {
+	t.Parallel()
+	s := testkit.Start(t)
+	boundary := s.NewManagedPolicy(t, testkit.Account, "Limit", allow(`"*"`, "*", `,"Condition":{"Null":{"aws:SourceIp":"false"}}`))
+	for _, kind := range []fsm.IdentityKind{fsm.KindUser, fsm.KindRole} {
+		bounded := s.NewIdentity(t, kind, testkit.Account, "bounded")
+		s.Change(t, bounded.ID, func(i *fsm.Identity) { i.Boundary = boundary })
+		if got := ask(t, s, testkit.Root, "GetContextKeysForPrincipalPolicy", "PolicySourceArn", bounded.ARN()); !strings.Contains(got, "aws:SourceIp") {
+			t.Errorf("%s: got %s", bounded.ARN(), got)
+		}
+	}
+}

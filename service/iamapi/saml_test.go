@@ -60,7 +60,8 @@ func TestAssumeRoleWithSAML(t *testing.T) {
 	s := trustCorp(t)
 	const kept = `"saml:sub":"alice","saml:sub_type":"persistent","saml:namequalifier":"` + corpQualifier + `"`
 	app := role(t, s, testkit.Account, "/svc/App", samlTrust(bySAML+`,"sts:TagSession","sts:SetSourceIdentity"`,
-		`"StringEquals":{`+kept+`,"SAML:aud":"https://signin.aws.amazon.com/saml","saml:iss":"https://example.com/saml","saml:doc":"111122223333/corp","saml:cn":"Alice","aws:RequestTag/team":"blue"}`),
+		`"StringEquals":{"aws:PrincipalAccount":"111122223333","aws:PrincipalType":"User","aws:userid":"`+corpARN+`",`+
+			kept+`,"SAML:aud":"https://signin.aws.amazon.com/saml","saml:iss":"https://example.com/saml","saml:doc":"111122223333/corp","saml:cn":"Alice","aws:RequestTag/team":"blue"}`),
 		allow(`"kms:*"`, "*", `,"Condition":{"StringEquals":{`+kept+`,"aws:PrincipalTag/team":"blue"},"Null":{"saml:cn":"true","saml:aud":"true"}}`))
 	a := logIn(t, s, forApp(s, "PrincipalTag:team", "blue", "TransitiveTagKeys", "team", "SourceIdentity", "alice", "urn:oid:2.5.4.3", "Alice"))
 	got := sessionOf(t, a)

@@ -297,7 +297,7 @@ func checkSingleMaterial(key *service.Key, in *wire.ImportKeyMaterialRequest) er
 func checkImportType(r *service.Request, key *service.Key, in *wire.ImportKeyMaterialRequest, id string) (fresh bool, err error) {
 	fresh = in.ImportType == newKeyMaterial || in.ImportType != existingKeyMaterial && key.CurrentMaterial == ""
 	if in.ImportType == newKeyMaterial && key.Replica {
-		return false, refuseReplica(key.Key)
+		return false, invalid(key.ARN + " is a multi-region replica key. Import new key material into the primary key.")
 	}
 	known := hasMaterial(r, key, id)
 	switch {

@@ -64,7 +64,8 @@ func TestImportAcrossRegions(t *testing.T) {
 	}
 	wantMaterials(t, s, eu, key, "PendingImport", "CURRENT PENDING_IMPORT")
 	decrypts(waiting)
-	wantOutcome(t, importIn(t, s, eu, key, generation(1), obj{"ImportType": "NEW_KEY_MATERIAL"}), unsupported(there+" is a multi-region replica key."))
+	wantOutcome(t, importIn(t, s, eu, key, generation(1), obj{"ImportType": "NEW_KEY_MATERIAL"}),
+		outcome{"ValidationException", there + " is a multi-region replica key. Import new key material into the primary key."})
 	wantOutcome(t, importIn(t, s, eu, key, generation(9), nil), otherMaterial(there))
 	// A token is for one key: the primary's is not the replica's.
 	wantOutcome(t, s.Call(t, inOtherRegion, "ImportKeyMaterial", wrapped(t, s, key, "RSAES_OAEP_SHA_256", "RSA_2048", generation(1))), outcome{"InvalidImportTokenException", ""})
@@ -82,7 +83,8 @@ func TestImportAcrossRegions(t *testing.T) {
 	wantOutcome(t, s.Call(t, testkit.Root, "UpdatePrimaryRegion", obj{"KeyId": key, "PrimaryRegion": eu}), waiting)
 	wantOutcome(t, importIn(t, s, eu, key, generation(1), nil), success)
 	s.Must(t, "UpdatePrimaryRegion", obj{"KeyId": key, "PrimaryRegion": eu})
-	wantOutcome(t, importIn(t, s, us, key, generation(4), obj{"ImportType": "NEW_KEY_MATERIAL"}), unsupported(testkit.ARN(key)+" is a multi-region replica key."))
+	wantOutcome(t, importIn(t, s, us, key, generation(4), obj{"ImportType": "NEW_KEY_MATERIAL"}),
+		outcome{"ValidationException", testkit.ARN(key) + " is a multi-region replica key. Import new key material into the primary key."})
 	wantOutcome(t, importIn(t, s, eu, key, generation(4), obj{"ImportType": "NEW_KEY_MATERIAL"}), success)
 }
 
