@@ -26,7 +26,7 @@ func (a *api) storeOps() []*service.Row {
 			On: func(r *service.Request, in *wire.CreateKeyStoreRequest) service.Resource {
 				return storeResource(r, in.Name)
 			},
-			Check:  func(in *wire.CreateKeyStoreRequest) error { return checkStoreRegions(in.Regions) },
+			Check:  func(in *wire.CreateKeyStoreRequest) error { return checkStoreRules((*wire.KeyStoreRules)(in)) },
 			Params: func(in *wire.CreateKeyStoreRequest, p *audit.Params) { recordRules(p, (*wire.KeyStoreRules)(in)) },
 			Write:  a.createKeyStore, Repeat: a.repeatStoreCredential,
 		}.Row(),
@@ -41,7 +41,7 @@ func (a *api) storeOps() []*service.Row {
 			On: func(r *service.Request, in *wire.SetKeyStoreRequest) service.Resource {
 				return storeResource(r, in.Name)
 			},
-			Check:  func(in *wire.SetKeyStoreRequest) error { return checkStoreRegions(in.Regions) },
+			Check:  func(in *wire.SetKeyStoreRequest) error { return checkStoreRules((*wire.KeyStoreRules)(in)) },
 			Params: func(in *wire.SetKeyStoreRequest, p *audit.Params) { recordRules(p, (*wire.KeyStoreRules)(in)) },
 			Write:  setKeyStore,
 			Repeat: emptyResponse[wire.SetKeyStoreResponse],
@@ -82,8 +82,13 @@ func recordRules(p *audit.Params, in *wire.KeyStoreRules) {
 	audit.OptInt(p, "rate", in.Rate)
 }
 
-func checkStoreRegions(list []string) error {
-	for _, name := range list {
+func checkStoreRules(in *wire.KeyStoreRules) error {
+	for _, rule := range slices.Concat(in.Principals, in.Services, in.Regions) {
+		if len(rule) > fsm.MaxStoreRule {
+			return invalid(fmt.Sprintf("Each value at 'principals', 'services' and 'regions' can have at most %d bytes.", fsm.MaxStoreRule))
+		}
+	}
+	for _, name := range in.Regions {
 		if !strings.HasSuffix(name, "*") && !kms.ValidRegion(name) {
 			return invalid("The value '" + name + "' at 'regions' is not the name of a Region.")
 		}
