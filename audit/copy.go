@@ -2,6 +2,7 @@ package audit
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/kmsd/kmsd/kms"
 )
@@ -63,7 +64,29 @@ func (r *Record) denied() bool { return r.Err != nil && r.Err.Code == kms.CodeAc
 func (r *Record) appendCopy(dst []byte, c Copy) []byte {
 	owners := *r
 	owners.EventID, owners.RecipientAccount, owners.copied = c.EventID, c.Account, true
+	if r.EventName == "GetParameters" {
+		owners.keepParametersOf(c.Account)
+	}
 	return owners.AppendJSON(dst)
+}
+
+// keepParametersOf removes other accounts' parameters from a copy of a batch's record. If there are
+// any, it also removes the error's message, which can name their keys.
+func (r *Record) keepParametersOf(account string) {
+	var batch struct{ Names []string }
+	_ = r.RequestParameters.Unmarshal(&batch) // on failure, the copy names nothing
+	own := slices.DeleteFunc(batch.Names, func(name string) bool {
+		arn, _ := kms.ParseARN(strings.TrimSpace(name))
+		return arn.Account != account
+	})
+	var params Params
+	params.Strings("names", own)
+	params.Include(r.RequestParameters, "names")
+	r.RequestParameters = params
+	r.Resources = slices.DeleteFunc(slices.Clone(r.Resources), func(res Resource) bool { return res.Account != account })
+	if r.Err != nil && len(own) < len(batch.Names) {
+		r.Err = &kms.Error{Code: r.Err.Code}
+	}
 }
 
 // appendOtherAccount appends the userIdentity of a caller from another account (CloudTrail

@@ -4,7 +4,7 @@ import "iter"
 
 // Scannable lists the records that Scan can read.
 type Scannable interface {
-	*Key | *Grant | *Identity | *ManagedPolicy | *KeyStore | *OpenIDProvider | *KMIPClient | *Secret
+	*Key | *Grant | *Identity | *ManagedPolicy | *KeyStore | *OpenIDProvider | *KMIPClient | *Secret | *Parameter
 }
 
 // Scan yields the records of one type, of all accounts and Regions, with their IDs. It starts at
@@ -51,6 +51,8 @@ func tableOf[R Scannable]() uint8 {
 		return tableManagedPolicies
 	case *Secret:
 		return tableSecrets
+	case *Parameter:
+		return tableParameters
 	case *KeyStore:
 		return tableKeyStores
 	}

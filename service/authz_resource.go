@@ -112,7 +112,11 @@ func (res *Resource) evaluate(subject *iam.Subject, request *iam.Request, policy
 	case KindTrust:
 		return iam.AuthorizeTrust(subject, request, policy)
 	}
-	return iam.AuthorizeResource(subject, request, policy, res.crossAccount)
+	decision := iam.AuthorizeResource(subject, request, policy, res.crossAccount)
+	if policy != nil && decision.Allowed && !res.crossAccount && res.typ != nil && res.typ.SharingPolicy {
+		return iam.AuthorizeResource(subject, request, nil, false)
+	}
+	return decision
 }
 
 // denial returns the error for a decision that denies an action on a resource.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/ssm"
 )
 
 // Quota names a request quota: a set of calls that share a rate limit per account and Region (AWS:
@@ -84,8 +85,15 @@ func AWSRates() []fsm.Rate {
 	return fsm.NewThrottle(rates).Rates
 }
 
-// Known reports whether kmsd has the quota.
-func (q Quota) Known() bool { return awsRates[q] != 0 }
+// Known reports whether kmsd has the quota. Each operation of Parameter Store has one, but is not in
+// AWSRates, because AWS's rates for them depend on a setting of the account.
+func (q Quota) Known() bool {
+	if operation, ok := strings.CutPrefix(string(q), ssm.ServiceName+"."); ok {
+		_, served := ssm.Lookup(operation)
+		return served
+	}
+	return awsRates[q] != 0
+}
 
 // isSlowSpec reports whether cryptography with a key of the spec is much slower than with others.
 // It takes from a third of a millisecond to several milliseconds.

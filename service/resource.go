@@ -59,6 +59,9 @@ type ResourceType struct {
 	// KeyUse returns the KMS subcall that an action makes on the resource with the given
 	// Resource.Record, or nil if it makes none. Only explanations use it. It may be nil.
 	KeyUse func(r *Request, record any, action string) *KeyUse
+	// SharingPolicy is set if an Allow in the resource policy counts only for CrossAccount operations,
+	// even for the owner's principals. A Deny always counts.
+	SharingPolicy bool
 
 	policyKind PolicyKind // zero means KindResource
 }

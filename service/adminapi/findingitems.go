@@ -23,6 +23,7 @@ var reviewSections = []func(*findingsPage) bool{
 	reviewSection(func(o *fsm.OpenIDProvider) string { return o.Account }, providerItems),
 	reviewSection(func(c *fsm.KMIPClient) string { return c.Account }, kmipClientItems),
 	reviewSection(func(s *fsm.Secret) string { return s.Account }, secretItems),
+	reviewSection(func(p *fsm.Parameter) string { return p.Account }, parameterItems),
 }
 
 // A reviewItem is the unit of work of a review: one policy, grant, key store or provider.
@@ -107,6 +108,17 @@ func secretFindings(text string, kind iam.Kind, ofReplica bool) []iam.Finding {
 		return append(policy.SecretFindings(), policy.ReplicaFindings()...)
 	}
 	return policy.SecretFindings()
+}
+
+func parameterItems(p *findingsPage, parameter *fsm.Parameter) []reviewItem {
+	if parameter.Share.ID == "" {
+		return nil
+	}
+	find := func() []iam.Finding {
+		text, _ := p.lookup().PolicyText(parameter.Share.Hash)
+		return inOrder(iam.SharingFindings(text))
+	}
+	return []reviewItem{{parameter.ARN(), wire.FindingParameterPolicy, "", find}}
 }
 
 func optionalFinding(f service.Finding, found bool) []iam.Finding {

@@ -159,7 +159,7 @@ func TestSharing(t *testing.T) {
 	c.must("PutResourcePolicy", obj{"ResourceArn": arn, "Policy": shareWithOther("/*")})
 	other.refused("GetParameter", decrypted(arn), denied, "kms:Decrypt")
 	c.Must(t, "PutKeyPolicy", obj{"KeyId": key, "Policy": policy(with(allow("kms:*", "*"), "Principal", obj{"AWS": list{testkit.Account, testkit.OtherAccount}}))})
-	same(t, list{other.get(arn)["Name"], other.get(arn + ":1")["Value"]}, list{arn, "v"})
+	same(t, list{other.get(arn)["Name"], other.get(arn + ":1")["Value"]}, list{"p", "v"})
 	same(t, other.all("GetParameterHistory", decrypted(arn), "Value"), list{"v"})
 	same(t, other.all("GetParameters", obj{"Names": list{"p", arn}, "WithDecryption": true}, "Value"), list{"v"})
 	same(t, other.all("DescribeParameters", obj{"Shared": true}, "Name"), list{})

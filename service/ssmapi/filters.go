@@ -40,7 +40,7 @@ var (
 )
 
 // A filter selects the parameters that match one of its values. The values of Path, and of Name
-// unless the option is Contains, are in the form of fsm.ParameterID.Path.
+// unless the option is Contains, are in the form of fsm.ParameterID.Path. Contains ignores case.
 type filter struct {
 	key, option string
 	values      []string
@@ -72,7 +72,7 @@ func parseFilter(g wire.ParameterStringFilter, accepted map[string][]string) (f 
 		options = accepted[tagFilter]
 	}
 	if options == nil {
-		return f, refusal(codeFilterKey, "The following filter key is not valid for this operation: "+g.Key+".")
+		return f, refusal(codeFilterKey, "The following filter key is not valid: "+g.Key+". Valid filter keys include: ["+keysOf(accepted)+"].")
 	}
 	f = filter{key: g.Key, option: cmp.Or(valueOf(g.Option), options[0]), values: slices.Clone(g.Values)}
 	switch {
@@ -87,10 +87,18 @@ func parseFilter(g wire.ParameterStringFilter, accepted map[string][]string) (f 
 	return f, f.normalize()
 }
 
+// keysOf lists an operation's filter keys in the order of AWS's errors.
+func keysOf(accepted map[string][]string) string {
+	all := []string{"Name", "Type", "KeyId", "Path", "Label", "Tier", "DataType", tagFilter}
+	return strings.Join(slices.DeleteFunc(all, func(key string) bool { return accepted[key] == nil }), ", ")
+}
+
 func (f *filter) normalize() (err error) {
 	for i, value := range f.values {
 		switch known := enumerations[f.key]; {
-		case f.key == "Name" && f.option != optionContains:
+		case f.option == optionContains:
+			f.values[i] = strings.ToLower(value)
+		case f.key == "Name":
 			f.values[i] = strings.TrimPrefix(strings.Trim(value, " "), "/")
 		case f.key == "Path":
 			if f.values[i], err = parseHierarchy(value); err != nil {
@@ -121,7 +129,7 @@ func (f *filter) matches(p *fsm.Parameter, v *fsm.ParameterVersion) bool {
 	switch f.key {
 	case "Name", "Path":
 		if f.option == optionContains {
-			return f.accepts(p.Name)
+			return f.accepts(strings.ToLower(p.Name))
 		}
 		return f.accepts(p.Path)
 	case "Type":

@@ -51,7 +51,7 @@ func checkGet(in *wire.GetParameterRequest) error {
 func getParameter(ctx context.Context, r *service.Request, in *wire.GetParameterRequest) (*wire.GetParameterResult, error) {
 	i, err := readItem(ctx, r, splitName(in.Name), &r.Resource, isSet(in.WithDecryption))
 	if err != nil {
-		return nil, err
+		return nil, splitName(in.Name).explainMissing(r, err)
 	}
 	i.result.Parameter = &i.Parameter
 	return &i.result, nil
@@ -76,16 +76,18 @@ func readStored(ctx context.Context, r *service.Request, n name, res *service.Re
 		return nil, errNotFound
 	}
 	v, ok := selectVersion(r.View, p, n.selector)
-	if !ok {
+	switch {
+	case ok:
+		return newItem(ctx, r, v, shownName(n, p), res.ARN, decrypt)
+	case isDigit(n.selector[1]):
 		return nil, versionNotFound(n.selector[1:], n.text)
 	}
-	return newItem(ctx, r, v, shownName(r, n, p), res.ARN, decrypt)
+	return nil, refusal(codeVersionNotFound, "No version of "+n.text+" has the specified label, "+n.selector[1:]+".")
 }
 
-// shownName returns the name as the call spelled it. Only another account's parameter is shown by
-// its ARN.
-func shownName(r *service.Request, n name, p *fsm.Parameter) string {
-	if n.isARN() && p.Account == r.Principal.Account {
+// shownName returns the name as the call spelled it, or the stored name for an ARN.
+func shownName(n name, p *fsm.Parameter) string {
+	if n.isARN() {
 		return p.Name
 	}
 	return n.text
@@ -128,7 +130,7 @@ func getParameters(ctx context.Context, r *service.Request, in *wire.GetParamete
 		}
 	}
 	slices.Sort(out.InvalidParameters)
-	slices.SortFunc(out.Parameters, func(a, b wire.Parameter) int {
+	slices.SortStableFunc(out.Parameters, func(a, b wire.Parameter) int {
 		return cmp.Or(strings.Compare(*a.Name, *b.Name), strings.Compare(valueOf(a.Selector), valueOf(b.Selector)))
 	})
 	return out, nil

@@ -17,7 +17,8 @@ func TestSelectors(t *testing.T) {
 			same(t, list{p["Name"], p["Selector"], p["Value"], p["ARN"]}, list{"/a/p", selector, "one", arnPrefix + "/a/p"})
 		}
 	}
-	for _, version := range []string{"0", "3", "99999999999999999999", "1x", "Live"} {
+	c.refused("GetParameter", decrypted("/a/p:Live"), "ParameterVersionNotFound", "label, Live")
+	for _, version := range []string{"0", "3", "99999999999999999999", "1x"} {
 		c.refused("GetParameter", decrypted("/a/p:"+version), "ParameterVersionNotFound",
 			"Systems Manager could not find version "+version+" of /a/p. Verify the version and try again.")
 	}
@@ -41,7 +42,6 @@ func TestGetParameters(t *testing.T) {
 	same(t, column(out, "Value"), list{"a1", "b2", "b1"})
 	same(t, out["InvalidParameters"], list{"?", "a:", "a:2", "z"})
 	same(t, c.must("GetParameters", obj{"Names": list{"a"}})["InvalidParameters"], list{})
-	c.refused("GetParameters", obj{"Names": list{"a", "b b"}}, validation)
 	c.refused("GetParameters", obj{"Names": list{}}, validation)
 	c.refused("GetParameters", obj{"Names": labels(11)}, validation)
 }

@@ -17,8 +17,8 @@ const maxHistoryPage = 50
 
 func getParameterHistory(ctx context.Context, r *service.Request, in *wire.GetParameterHistoryRequest) (*wire.GetParameterHistoryResult, error) {
 	p, query := parameterOf(r), pagetoken.For(r.Operation, r.Resource.ARN)
-	if hasExpired(r, p) {
-		return nil, errNotFound
+	if p == nil || hasExpired(r, p) {
+		return nil, splitName(in.Name).explainMissing(r, errNotFound)
 	}
 	position, ok := query.Position(in.NextToken)
 	if !ok {
@@ -27,7 +27,7 @@ func getParameterHistory(ctx context.Context, r *service.Request, in *wire.GetPa
 	first, _ := strconv.ParseInt(position, 10, 64)
 	out := &wire.GetParameterHistoryResult{Parameters: []wire.ParameterHistory{}}
 	numbers := slices.DeleteFunc(p.Versions(), func(number int64) bool { return number < first })
-	name := shownName(r, splitName(in.Name), p)
+	name := shownName(splitName(in.Name), p)
 	var budget service.Budget
 	for ; len(numbers) > 0 && len(out.Parameters) < valueOr(in.MaxResults, maxHistoryPage); numbers = numbers[1:] {
 		v, _ := r.View.ParameterVersion(p, numbers[0])

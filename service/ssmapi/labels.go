@@ -15,8 +15,11 @@ func validLabel(label string) bool {
 }
 
 // labelTarget returns the command's parameter and version, by default the latest.
-func labelTarget(r *service.Request, version *int) (fsm.LabelParameter, error) {
+func labelTarget(r *service.Request, name string, version *int) (fsm.LabelParameter, error) {
 	p := parameterOf(r)
+	if p == nil {
+		return fsm.LabelParameter{}, refusal(codeNotFound, "Parameter "+splitName(name).text+" not found.")
+	}
 	c := fsm.LabelParameter{ParameterID: p.ParameterID, Version: int64(valueOr(version, int(p.Latest)))}
 	if !p.HasVersion(c.Version) {
 		return c, versionNotFound(strconv.FormatInt(c.Version, 10), p.Name)
@@ -25,7 +28,7 @@ func labelTarget(r *service.Request, version *int) (fsm.LabelParameter, error) {
 }
 
 func labelVersion(_ context.Context, r *service.Request, in *wire.LabelParameterVersionRequest) (fsm.Args, *wire.LabelParameterVersionResult, error) {
-	c, err := labelTarget(r, in.ParameterVersion)
+	c, err := labelTarget(r, in.Name, in.ParameterVersion)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -43,14 +46,19 @@ func repeatLabel(r *service.Request, once *fsm.Once) (*wire.LabelParameterVersio
 }
 
 func labelResult(r *service.Request, labels []string, version int) *wire.LabelParameterVersionResult {
-	rejected := slices.DeleteFunc(slices.Clone(labels), validLabel)
+	rejected := []string{}
+	for _, label := range labels {
+		if !validLabel(label) && !slices.Contains(rejected, label) {
+			rejected = append(rejected, label)
+		}
+	}
 	r.Record.ResponseElements.Strings("invalidLabels", rejected)
 	r.Record.ResponseElements.Int("parameterVersion", int64(version))
 	return &wire.LabelParameterVersionResult{InvalidLabels: rejected, ParameterVersion: &version}
 }
 
 func unlabelVersion(_ context.Context, r *service.Request, in *wire.UnlabelParameterVersionRequest) (fsm.Args, *wire.UnlabelParameterVersionResult, error) {
-	c, err := labelTarget(r, in.ParameterVersion)
+	c, err := labelTarget(r, in.Name, in.ParameterVersion)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -16,7 +16,7 @@ func startTree(t *testing.T) client {
 	c.put("/a/list", "v", "Type", "StringList", "Tags", tags("env", "test"))
 	c.put("/a/secret", "old", "Type", "SecureString", "KeyId", c.NewAlias(t, "alias/app", c.NewKey(t)))
 	c.label("/a/secret", 1, "live")
-	c.overwrite("/a/secret", "new")
+	c.overwrite("/a/secret", "new", "KeyId", "alias/aws/ssm")
 	c.put("/a/b/image", "ami-01234567", "DataType", "aws:ec2:image")
 	c.put("/ab/c", "v")
 	c.as(testkit.Other).put("/a/foreign", "v")

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// maxLevels limits the segments of a name, and maxARN the characters of a parameter's ARN (AWS
-	// SSM: PutParameter).
+	// maxLevels limits the segments before the last one of a name, and maxARN the characters of a
+	// parameter's ARN (AWS SSM: PutParameter).
 	maxLevels = 15
 	maxARN    = 1011
 	// maxSelector is the model's limit on a selector, with its colon.
@@ -23,6 +23,7 @@ var (
 		`consist of sub-paths divided by slash symbol; each sub-path can be formed as a mix of letters, numbers and ` +
 		`the following 3 symbols .-_`)
 	errUnqualified = invalid("Parameter name must be a fully qualified name.")
+	errFinalSlash  = invalid("Parameter name must not end with slash.")
 	errSelector    = invalid("Invalid parameter name. Please use correct syntax for referencing a version/label  <name>:<version/label>")
 	errARN         = invalid("This operation takes the name of a parameter, not its ARN.")
 	errLevels      = refusal("HierarchyLevelLimitExceededException",
@@ -91,6 +92,14 @@ func (n name) id(r *service.Request) fsm.ParameterID {
 	return fsm.ParameterID{Account: r.Principal.Account, Region: r.Region, Path: n.path}
 }
 
+// explainMissing returns the error of a read, unless the name is an ARN of another Region.
+func (n name) explainMissing(r *service.Request, err error) error {
+	if n.isARN() && n.region != r.Region {
+		return invalid("Incorrect region in: " + n.text)
+	}
+	return err
+}
+
 // checkRead accepts a name, an ARN or a reference to a secret, each with an optional selector.
 func (n name) checkRead() error {
 	switch {
@@ -128,7 +137,7 @@ func (n name) checkNew() error {
 		return refusal(kms.CodeAccessDenied, "No access to reserved parameter name: "+n.path+".")
 	case hasPrefixFold(n.path, "ssm"):
 		return errName
-	case strings.Count(n.path, "/") >= maxLevels:
+	case strings.Count(n.path, "/") > maxLevels:
 		return errLevels
 	}
 	return nil
@@ -136,6 +145,8 @@ func (n name) checkNew() error {
 
 func (n name) checkPath() error {
 	switch {
+	case strings.HasSuffix(n.text, "/"):
+		return errFinalSlash
 	case !validPath(n.path):
 		return errName
 	case n.text == n.path && strings.Contains(n.path, "/"):

@@ -27,7 +27,10 @@ func Rows() []*service.Row {
 }
 
 func traits(name string) service.Traits {
-	return service.Traits{Service: wire.ServiceName, Name: name, Identity: actionPrefix + name, Since: fsm.SecretStorage}
+	return service.Traits{
+		Service: wire.ServiceName, Name: name, Identity: actionPrefix + name, Since: fsm.SecretStorage,
+		Quota: service.Quota(wire.ServiceName + "." + name),
+	}
 }
 
 // once returns the traits of an operation whose retries must not be applied again.
@@ -57,11 +60,10 @@ func readRows() []*service.Row {
 		service.Op[wire.GetParametersRequest, wire.GetParametersResult]{
 			Traits: traits("GetParameters"), ResourceTraits: readable,
 			On:     service.ByName(func(in *wire.GetParametersRequest) string { return in.Names[0] }),
-			Check:  func(in *wire.GetParametersRequest) error { return checkBatch(in.Names) },
 			Params: batchParams, Read: getParameters,
 		}.Row(),
 		service.Op[wire.GetParameterHistoryRequest, wire.GetParameterHistoryResult]{
-			Traits: traits("GetParameterHistory"), ResourceTraits: service.ResourceTraits{Type: parameters, CrossAccount: true},
+			Traits: traits("GetParameterHistory"), ResourceTraits: readable,
 			On:     service.ByName(func(in *wire.GetParameterHistoryRequest) string { return in.Name }),
 			Check:  func(in *wire.GetParameterHistoryRequest) error { return splitName(in.Name).checkWhole() },
 			Params: historyParams, Read: getParameterHistory,
@@ -95,12 +97,11 @@ func writeRows() []*service.Row {
 		service.Op[wire.DeleteParametersRequest, wire.DeleteParametersResult]{
 			Traits: once("DeleteParameters"), ResourceTraits: optionalParameter,
 			On:     service.ByName(func(in *wire.DeleteParametersRequest) string { return in.Names[0] }),
-			Check:  func(in *wire.DeleteParametersRequest) error { return checkBatch(in.Names) },
 			Params: func(in *wire.DeleteParametersRequest, p *audit.Params) { p.Strings("names", in.Names) },
 			Write:  deleteParameters, Repeat: repeatDeletions,
 		}.Row(),
 		service.Op[wire.LabelParameterVersionRequest, wire.LabelParameterVersionResult]{
-			Traits: traits("LabelParameterVersion"), ResourceTraits: existingParameter,
+			Traits: traits("LabelParameterVersion"), ResourceTraits: optionalParameter,
 			On:    service.ByName(func(in *wire.LabelParameterVersionRequest) string { return in.Name }),
 			Check: func(in *wire.LabelParameterVersionRequest) error { return splitName(in.Name).checkPlain() },
 			Params: func(in *wire.LabelParameterVersionRequest, p *audit.Params) {
@@ -109,7 +110,7 @@ func writeRows() []*service.Row {
 			Write: labelVersion, Repeat: repeatLabel,
 		}.Row(),
 		service.Op[wire.UnlabelParameterVersionRequest, wire.UnlabelParameterVersionResult]{
-			Traits: once("UnlabelParameterVersion"), ResourceTraits: existingParameter,
+			Traits: once("UnlabelParameterVersion"), ResourceTraits: optionalParameter,
 			On:    service.ByName(func(in *wire.UnlabelParameterVersionRequest) string { return in.Name }),
 			Check: func(in *wire.UnlabelParameterVersionRequest) error { return splitName(in.Name).checkPlain() },
 			Params: func(in *wire.UnlabelParameterVersionRequest, p *audit.Params) {

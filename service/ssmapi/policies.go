@@ -85,6 +85,7 @@ func parsePolicy(text string) (p policy, err error) {
 		err = invalidAttribute(`A policy must have a Type, the Version "1.0", and the Attributes of its type.`)
 	case p.Type == policyExpiration:
 		p.millis, err = parseTimestamp(a.Timestamp)
+		p.text = strings.Replace(text, strconv.Quote(a.Timestamp), strconv.Quote(formatTimestamp(p.millis)), 1)
 	case p.Type == policyExpiresIn:
 		p.millis, err = parseInterval("Before", a.Before, a.Unit)
 	default:
@@ -99,6 +100,11 @@ func parseTimestamp(text string) (millis int64, err error) {
 		return 0, invalidAttribute("The attribute Timestamp must be a time in ISO 8601 format, such as 2030-12-02T21:34:33.000Z.")
 	}
 	return at.UnixMilli(), nil
+}
+
+// formatTimestamp returns a time in UTC, with milliseconds only if it has any.
+func formatTimestamp(millis int64) string {
+	return strings.TrimSuffix(time.UnixMilli(millis).UTC().Format("2006-01-02T15:04:05.000"), ".000") + "Z"
 }
 
 func parseInterval(attribute string, number json.Number, unit string) (millis int64, err error) {

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/service"
@@ -45,7 +46,7 @@ func checkValue(value string) error {
 	case value == "":
 		return invalid("1 validation error detected: Value at 'value' failed to satisfy constraint: " +
 			"Member must have length greater than or equal to 1")
-	case len(value) > maxAdvancedValue:
+	case utf8.RuneCountInString(value) > maxAdvancedValue:
 		return invalid("The specified parameter value is too large. Advanced-tier parameters support a maximum " +
 			"parameter value of 8192 characters.")
 	case strings.Contains(afterBraces, "}}"):
@@ -80,7 +81,7 @@ func putParameter(ctx context.Context, r *service.Request, in *wire.PutParameter
 }
 
 // planPut returns the command without the value. The new version inherits the type, description,
-// pattern and policies that the call omits, but not the key.
+// key, pattern and policies that the call omits.
 func planPut(r *service.Request, in *wire.PutParameterRequest) (c fsm.PutParameter, err error) {
 	n, last := splitName(in.Name), new(fsm.ParameterVersion)
 	var policies []fsm.ParameterPolicy
@@ -93,6 +94,9 @@ func planPut(r *service.Request, in *wire.PutParameterRequest) (c fsm.PutParamet
 		DataType: cmp.Or(valueOf(in.DataType), dataText), Created: r.Now, CreatedBy: r.Principal.ARN,
 	}}
 	v, value := &c.Version, string(in.Value)
+	if v.Type == typeSecure {
+		v.KeyID = cmp.Or(v.KeyID, last.KeyID)
+	}
 	if err := checkType(v, value); err != nil {
 		return c, err
 	}

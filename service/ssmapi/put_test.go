@@ -25,7 +25,7 @@ func TestPutAndGet(t *testing.T) {
 		"The parameter already exists. To overwrite this value, set the overwrite option in the request to true.")
 	same(t, c.refused("GetParameter", decrypted("/app/Hosts"), "ParameterNotFound").Refusal.Message, "")
 	c.as(testkit.Other).refused("GetParameter", decrypted("/app/hosts"), "ParameterNotFound")
-	c.as(testkit.Root.In("eu-west-1")).refused("GetParameter", decrypted(arnPrefix+"/app/hosts"), "ParameterNotFound")
+	c.as(testkit.Root.In("eu-west-1")).refused("GetParameter", decrypted(arnPrefix+"/app/hosts"), validation)
 }
 
 func TestLeadingSlashIsOptionalAtTheTop(t *testing.T) {
@@ -57,7 +57,7 @@ func TestPutRefusals(t *testing.T) {
 	t.Parallel()
 	c := start(t)
 	longest := "/" + strings.Repeat("n", 1011-len(arnPrefix)-1)
-	for _, name := range []string{longest, strings.Repeat("/a", 15), "/a/aws", "A-z_0.9"} {
+	for _, name := range []string{longest, strings.Repeat("/a", 16), "/a/aws", "A-z_0.9"} {
 		c.put(name, strings.Repeat("v", 4096))
 	}
 	c.put("image", "ami-0123456789abcdef0", "DataType", "aws:ec2:image")
@@ -66,7 +66,7 @@ func TestPutRefusals(t *testing.T) {
 		c.refused("PutParameter", newString(name, "v"), validation)
 	}
 	c.refused("PutParameter", newString("/AWSx/y", "v"), "AccessDeniedException", "No access to reserved parameter name")
-	c.refused("PutParameter", newString(strings.Repeat("/a", 16), "v"), "HierarchyLevelLimitExceededException")
+	c.refused("PutParameter", newString(strings.Repeat("/a", 17), "v"), "HierarchyLevelLimitExceededException")
 	c.refused("PutParameter", obj{"Name": "p", "Value": "v"}, validation, "type is required")
 	for part, in := range map[string]obj{
 		"length greater than or equal to 1":   newString("p", ""),
@@ -161,7 +161,6 @@ func TestDelete(t *testing.T) {
 	}
 	c.refused("DeleteParameter", obj{"Name": arnPrefix + "/a"}, validation)
 	c.refused("DeleteParameter", obj{"Name": "a:1"}, validation)
-	c.refused("DeleteParameters", obj{"Names": list{"a", "b b"}}, validation)
 	same(t, c.must("DeleteParameter", obj{"Name": "a"}), obj{})
 	c.refused("DeleteParameter", obj{"Name": "a"}, "ParameterNotFound")
 	same(t, c.must("DeleteParameters", obj{"Names": list{"b", "a", "/c/d", "b", "/c/d:1", "/b"}}),

@@ -29,8 +29,6 @@ func (n name) isReference() bool { return !n.isARN() && strings.HasPrefix(n.path
 
 func (n name) checkReference() error {
 	switch {
-	case n.text == n.path:
-		return errUnqualified
 	case !secretID.MatchString(n.path[len(secretPrefix):]):
 		return errName
 	case n.selector == ":" || len(n.selector) > 1+maxStage || strings.Count(n.selector, ":") > 1:

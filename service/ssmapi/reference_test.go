@@ -40,7 +40,7 @@ func TestReferences(t *testing.T) {
 	}
 
 	c.refused("GetParameter", obj{"Name": reference + "app/db+1"}, validation, "WithDecryption")
-	for _, name := range []string{reference, reference + "a b", reference + "a:", reference + "a:b:c", reference[1:] + "a"} {
+	for _, name := range []string{reference, reference + "a b", reference + "a:", reference + "a:b:c"} {
 		c.refused("GetParameter", decrypted(name), validation)
 	}
 	c.refused("GetParameter", decrypted(reference+"missing"), "ParameterNotFound")

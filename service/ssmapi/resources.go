@@ -2,7 +2,6 @@ package ssmapi
 
 import (
 	"strconv"
-	"strings"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/service"
@@ -11,9 +10,9 @@ import (
 
 // The resource types. The operations on a parameter differ in how they report a missing one.
 var (
-	parameters       = &service.ResourceType{Service: wire.ServiceName, Find: findParameter, NotFound: errNotFound, KeyUse: keyUse}
-	taggedParameters = &service.ResourceType{Service: wire.ServiceName, Find: findParameter, NotFound: errResourceID}
-	sharedParameters = &service.ResourceType{Service: wire.ServiceName, Find: findParameter, NotFound: errNoResource}
+	parameters       = &service.ResourceType{Service: wire.ServiceName, Find: findParameter, SharingPolicy: true, NotFound: errNotFound, KeyUse: keyUse}
+	taggedParameters = &service.ResourceType{Service: wire.ServiceName, Find: findParameter, SharingPolicy: true, NotFound: errResourceID}
+	sharedParameters = &service.ResourceType{Service: wire.ServiceName, Find: findParameter, SharingPolicy: true, NotFound: errNoResource}
 	hierarchies      = &service.ResourceType{Service: wire.ServiceName, Find: findHierarchy, NotFound: errNotFound}
 	serviceSettings  = &service.ResourceType{Service: wire.ServiceName, Find: findSetting, NotFound: errNoSetting}
 )
@@ -58,16 +57,6 @@ func authorizeAll(r *service.Request, traits service.ResourceTraits, names []str
 		r.RecordResource(res)
 	}
 	return found, nil
-}
-
-// checkBatch refuses inner spaces. Other malformed names of a batch are only listed as invalid.
-func checkBatch(names []string) error {
-	for _, text := range names {
-		if strings.Contains(splitName(text).text, " ") {
-			return errName
-		}
-	}
-	return nil
 }
 
 func putConditions(in *wire.PutParameterRequest, key string) []string {

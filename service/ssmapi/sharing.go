@@ -95,12 +95,23 @@ func checkRevision(current fsm.ParameterShare, id, hash string) error {
 func bindPolicy(view *fsm.View, text string) (string, error) {
 	_, err := iam.ParseNew(text, iam.ResourcePolicy)
 	if err == nil {
+		err = checkNotPublic(text)
+	}
+	if err == nil {
 		text, err = service.BindPolicy(view, text)
 	}
 	if refused, ok := finalRefusal(err); ok {
 		return "", refusal("MalformedResourcePolicyDocumentException", refused.Message)
 	}
 	return text, err
+}
+
+func checkNotPublic(text string) error {
+	outline, err := iam.ReadOutline(text)
+	if err == nil && outline.Public() {
+		return invalid("A parameter can't be shared with everyone. Name the accounts or principals that may read it.")
+	}
+	return err
 }
 
 func repeatPutPolicy(r *service.Request, once *fsm.Once) (*wire.PutResourcePolicyResponse, error) {

@@ -1,6 +1,8 @@
 package ssmapi
 
 import (
+	"unicode/utf8"
+
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/ssm"
@@ -11,7 +13,8 @@ const (
 	tierAdvanced    = "Advanced"
 	tierIntelligent = "Intelligent-Tiering"
 
-	// The limits on a value, in bytes.
+	// The limits on a value, in characters. KMS encrypts a standard SecureString directly, so its limit
+	// counts bytes.
 	maxStandardValue = 4096
 	maxAdvancedValue = 8192
 )
@@ -23,6 +26,7 @@ var (
 	errStandardValue = invalid("Standard tier parameters support a maximum parameter value of 4096 characters. To create " +
 		"a larger parameter value, upgrade the parameter to use the advanced-parameter tier. For more information, see " +
 		"https://docs.aws.amazon.com/systems-manager/latest/userguide/parameter-store-advanced-parameters.html")
+	errStandardSecure   = invalid("A SecureString in the standard tier can have a maximum of 4096 bytes. Use the advanced-parameter tier.")
 	errStandardPolicies = invalid("Parameter policies are supported only in the advanced-parameter tier.")
 )
 
@@ -39,7 +43,8 @@ func chooseTier(r *service.Request, c *fsm.PutParameter, in *wire.PutParameterRe
 	if tier == "" {
 		tier = currentSetting(r, defaultTierSetting).Value
 	}
-	large, hasPolicies := len(in.Value) > maxStandardValue, len(v.Policies) > 0
+	long, hasPolicies := utf8.RuneCountInString(string(in.Value)) > maxStandardValue, len(v.Policies) > 0
+	large := long || v.Type == typeSecure && len(in.Value) > maxStandardValue
 	switch {
 	case last.Advanced && in.Tier == tierStandard:
 		return errDowngrade
@@ -48,8 +53,10 @@ func chooseTier(r *service.Request, c *fsm.PutParameter, in *wire.PutParameterRe
 	case tier == tierIntelligent:
 		c.AnyTier = true
 		v.Advanced = large || hasPolicies || v.Number == 1 && r.View.StandardParametersFull(v.Account, v.Region)
-	case large:
+	case long:
 		return errStandardValue
+	case large:
+		return errStandardSecure
 	case hasPolicies:
 		return errStandardPolicies
 	}

@@ -147,3 +147,26 @@ func BenchmarkGetParameter(b *testing.B) {
 		})
 	}
 }
+
+func TestOverwriteKeepsTheKey(t *testing.T) {
+	t.Parallel()
+	c := start(t)
+	key, reader := c.NewKey(t), c.user("reader", allow("ssm:*", "*"))
+	for _, id := range []string{key, testkit.ARN(key), c.NewAlias(t, "alias/own", key)} {
+		c.put("p", "v", "Type", "SecureString", "KeyId", id)
+		for _, members := range []list{{}, {"Type", "SecureString"}, {"Tier", "Advanced"}, {}} {
+			c.overwrite("p", "w", members...)
+			same(t, c.describe("p")["KeyId"], id)
+			reader.refused("GetParameter", decrypted("p"), denied)
+			reader.refused("PutParameter", obj{"Name": "p", "Value": "x", "Overwrite": true}, denied)
+		}
+		c.overwrite("p", "x", "KeyId", "alias/aws/ssm")
+		same(t, reader.get("p")["Value"], "x")
+		c.overwrite("p", "x", "Type", "String")
+		same(t, c.describe("p")["KeyId"], nil)
+		c.must("DeleteParameter", obj{"Name": "p"})
+	}
+	c.put("p", "v", "Type", "SecureString", "KeyId", "alias/own")
+	c.Must(t, "DeleteAlias", obj{"AliasName": "alias/own"})
+	c.refused("PutParameter", obj{"Name": "p", "Value": "x", "Overwrite": true}, "InvalidKeyId")
+}

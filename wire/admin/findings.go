@@ -44,16 +44,17 @@ func (f *AccessFinding) StatementIndex() int {
 
 // The values of AccessFinding.Kind.
 const (
-	FindingKeyPolicy     = "key-policy"
-	FindingInlinePolicy  = "inline-policy"
-	FindingTrustPolicy   = "trust-policy"
-	FindingPolicyVersion = "policy-version"
-	FindingKMIPClient    = "kmip-client"
-	FindingGrant         = "grant"
-	FindingKeyStore      = "key-store"
-	FindingSecretPolicy  = "secret-policy"
-	FindingOIDCProvider  = "oidc-provider"
-	FindingTags          = "tags"
+	FindingKeyPolicy       = "key-policy"
+	FindingInlinePolicy    = "inline-policy"
+	FindingTrustPolicy     = "trust-policy"
+	FindingPolicyVersion   = "policy-version"
+	FindingKMIPClient      = "kmip-client"
+	FindingGrant           = "grant"
+	FindingKeyStore        = "key-store"
+	FindingSecretPolicy    = "secret-policy"
+	FindingParameterPolicy = "parameter-policy"
+	FindingOIDCProvider    = "oidc-provider"
+	FindingTags            = "tags"
 )
 
 // ruleFindingsMarker fits the base64 ARN of a managed policy with the longest path.

@@ -11,13 +11,13 @@ export function UpdateDialog({ metadata, onClose }: { metadata: ParameterMetadat
   const [description, setDescription] = useState(Description);
   const [key, setKey] = useState(KeyId === defaultKey ? undefined : KeyId);
   const maxBytes = maxValueBytes(Tier);
-  // A new version does not inherit the key, tier and data type.
+  // A new version inherits the key, so the call names even the default key.
   const call = parameterCall('PutParameter', {
     Name,
     Overwrite: true,
     Value: value,
     Type,
-    KeyId: key?.trim(),
+    KeyId: Type === 'SecureString' ? (key?.trim() ?? defaultKey) : undefined,
     Tier,
     DataType: DataType === 'text' ? undefined : DataType,
     Description: description === Description ? undefined : description,
