@@ -134,3 +134,14 @@ func TestLostKeyStore(t *testing.T) {
 		t.Errorf("there are %d credentials", len(got))
 	}
 }
+
+func TestKeyStoreRulesCountBytes(t *testing.T) {
+	t.Parallel()
+	s := testkit.Start(t)
+	for _, op := range []string{"CreateKeyStore", "SetKeyStore"} {
+		for _, member := range []string{"principals", "services", "regions"} {
+			a := s.Admin(t, testkit.Root, op, `{"name":"a","keys":["`+noKey+`"],"`+member+`":["`+strings.Repeat("é", 128)+`*"]}`)
+			wantRefusal(t, a, "ValidationException", "Each value at 'principals', 'services' and 'regions' can have at most 256 bytes.")
+		}
+	}
+}

@@ -150,7 +150,15 @@ func (w *world) check(r row) {
 			}
 		}
 	}
-	out, ok := w.call(r, obj{"Action": "sts:Unrelated"})
+	w.succeed(r)
+}
+
+// unrelated is a Deny that stops no call.
+var unrelated = obj{"Action": "sts:Unrelated"}
+
+// succeed makes an allowed call, and saves the members of its response.
+func (w *world) succeed(r row) {
+	out, ok := w.call(r, unrelated)
 	if failure := failures[r.needs[0].exempt["success"]]; failure != nil {
 		ok = failure.MatchString(out)
 	}

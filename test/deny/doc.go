@@ -1,5 +1,5 @@
-// Package deny checks for every operation that a Deny stops a call that otherwise succeeds. It
-// contains only tests.
+// Package deny checks for every operation that a Deny stops a call that otherwise succeeds, and
+// that no input at or past a limit turns that call into a server error. It contains only tests.
 //
 // Each file in testdata is named after a service, and has calls that run in order:
 //

@@ -48,7 +48,10 @@ func (w *world) callKMIP(op string) (out string, ok bool) {
 	if i < 0 {
 		w.t.Fatalf("kmipRequests lacks %s", op)
 	}
-	request := ttlv.MarshalTTLV(new(kmip.NewRequestMessage(kmip.V1_4, requests[i])))
+	return w.sendKMIP(ttlv.MarshalTTLV(new(kmip.NewRequestMessage(kmip.V1_4, requests[i]))))
+}
+
+func (w *world) sendKMIP(request []byte) (out string, ok bool) {
 	raw, _ := kmipapi.NewHandler(w.Service, w.Now).Handle(w.t.Context(), kmipapi.Peer{Fingerprint: w.fingerprint, Source: testkit.Source}, request)
 	var response kmip.ResponseMessage
 	if err := ttlv.UnmarshalTTLV(raw, &response); err != nil {

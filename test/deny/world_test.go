@@ -80,16 +80,23 @@ func (w *world) member(response, name string) string {
 	return found[1]
 }
 
-// call makes a call under a Deny, which it puts into the policy that governs the caller. It returns the
-// response or the error.
+// call makes a call under a Deny. It returns the response or the error.
 func (w *world) call(r row, deny obj) (out string, ok bool) {
+	who := w.prepare(r, deny)
+	if r.service == "kmip" {
+		return w.callKMIP(r.op)
+	}
+	return w.result(w.send(r, who))
+}
+
+// prepare returns a row's caller, and puts a Deny into the policy that governs it.
+func (w *world) prepare(r row, deny obj) testkit.Caller {
 	w.Advance(time.Second) // for the fixed rate limits
 	deny = with(obj{"Effect": "Deny", "Resource": "*"}, deny)
 	who := w.caller
 	switch {
 	case r.service == "kmip":
 		w.restrict(w.role, deny)
-		return w.callKMIP(r.op)
 	case r.service == "kms-xks-proxy":
 		who = testkit.Caller{AccessKey: w.vars["storeKey"], ExternalKey: path.Base(w.vars["key"])}
 		text := policy(with(allowAll, obj{"Principal": obj{"AWS": testkit.Account}}), with(deny, obj{"Principal": "*"}))
@@ -98,17 +105,28 @@ func (w *world) call(r row, deny obj) (out string, ok bool) {
 		delete(deny, "Resource")
 		deny["Principal"] = obj{"Federated": w.vars["provider"]}
 		w.SetTrust(w.t, w.role.ID, policy(obj{"Effect": "Allow", "Action": "sts:*", "Principal": deny["Principal"]}, deny))
-		return w.result(w.CallUnsigned(w.t, r.op, r.body))
 	case r.op == "GetScopedCredentials":
 		w.restrict(w.role, deny)
 		who = w.Session(w.t, w.role)
 	default:
 		w.restrict(w.user, deny)
 	}
+	return who
+}
+
+func (w *world) send(r row, who testkit.Caller) testkit.Answer {
 	if r.service != "iam" && r.service != "sts" {
 		r.body = "{" + r.body + "}"
 	}
-	return w.result(w.Raw(w.t, who.In(r.region), r.service, r.op, r.body))
+	switch reason := r.needs[0].exempt["all"]; {
+	case strings.HasPrefix(r.op, "AssumeRoleWith"):
+		return w.CallUnsigned(w.t, r.op, r.body)
+	case reason == "socket":
+		return w.Local(w.t, 0, r.op, r.body)
+	case reason == "root":
+		who = testkit.Root
+	}
+	return w.Raw(w.t, who.In(r.region), r.service, r.op, r.body)
 }
 
 func (w *world) restrict(identity *fsm.Identity, deny obj) {
