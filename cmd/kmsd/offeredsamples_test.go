@@ -54,6 +54,9 @@ func addSample(f facts, path string, value any) {
 	case map[string]any:
 		delete(value, "incomplete")
 		for name, member := range value {
+			if strings.HasPrefix(name, "arn:") {
+				name = "*"
+			}
 			addSample(f, path+"."+name, member)
 		}
 	case []any:

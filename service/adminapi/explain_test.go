@@ -308,6 +308,7 @@ func TestExplanations(t *testing.T) {
 			"principal":{"type":"Root","arn":"arn:aws:iam::444455556666:root","uniqueId":"444455556666"},"action":"sts:GetCallerIdentity","resource":"*","policies":[]}`},
 		{ask(id, "s3:GetObject", "arn:aws:s3:::bucket/x", nil), `{"allowed":false,"explicit":false,"ground":"identity-based policy",
 			` + deniedTo + `s3:GetObject on resource: arn:aws:s3:::bucket/x because no identity-based policy allows the s3:GetObject action",
+			"nearest":{"policy":"inline0","attachedTo":"arn:aws:iam::111122223333:user/alice","index":0,"element":"Action"},
 			` + alice + `,"action":"s3:GetObject","resource":"arn:aws:s3:::bucket/x","policies":[{` + own + `,"allows":false,"denies":false}]}`},
 	} {
 		a := s.Admin(t, testkit.Root, "Explain", tt.body)

@@ -98,11 +98,11 @@ func (c *parameterPut) request(value []byte, p listedParameter) input {
 	if c.Key != nil {
 		p.Type, p.Key = secureString, kmsclient.KeyID(*c.Key)
 	}
-	if len(value) > maxStandard {
+	if p.Type = *cmp.Or(c.Type, &p.Type); utf8.RuneCount(value) > maxStandard || p.Type == secureString && len(value) > maxStandard {
 		p.Tier = "Advanced"
 	}
-	in := input{"Name": c.Name, "Value": string(value), "Type": *cmp.Or(c.Type, &p.Type), "Overwrite": p.Version > 0, "Tier": p.Tier, "DataType": p.DataType}
-	if in["Type"] == secureString || c.Key != nil {
+	in := input{"Name": c.Name, "Value": string(value), "Type": p.Type, "Overwrite": p.Version > 0, "Tier": p.Tier, "DataType": p.DataType}
+	if p.Type == secureString || c.Key != nil {
 		in["KeyId"] = p.Key
 	}
 	maps.DeleteFunc(in, func(_ string, v any) bool { return v == "" })
