@@ -1,10 +1,12 @@
 package service
 
+import "github.com/kmsd/kmsd/kms"
+
 // LocatedIn is for Op.On of a call that reaches its resource whichever Region it is signed for. The call
 // is then authorized and recorded in the resource's Region.
 func (r *Request) LocatedIn(region string, res Resource) Resource {
 	res.region = region
-	if region != "" && r.View.Serves(region) {
+	if kms.ValidRegion(region) && r.View.Serves(region) {
 		r.Record.Region = region
 	}
 	return res

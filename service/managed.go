@@ -50,7 +50,7 @@ func (r *Request) planManagedKey(key *Key, rule *keyRule) bool {
 		return false
 	}
 	policy, ok := r.managedKeyPolicy(name)
-	if !ok || !r.mayAddManagedKey(name, r.View.ManagedKeys(account)) {
+	if !ok || !r.mayAddManagedKey(r.View.ManagedKeys(account)) {
 		return false
 	}
 	key.planned = &plannedKey{service: name, policy: policy}
@@ -64,12 +64,10 @@ func (r *Request) planManagedKey(key *Key, rule *keyRule) bool {
 	return true
 }
 
-// mayAddManagedKey reports whether an account with count AWS managed keys can get one for a service.
-// The built-in services always get theirs in the Regions that callers cannot invent.
-func (r *Request) mayAddManagedKey(service string, count int) bool {
-	_, builtIn := builtInKeys[service]
-	return count < MaxManagedKeys ||
-		builtIn && (audit.IsAWSRegion(r.Region) || slices.Contains(r.View.Config().Regions.Names(), r.Region))
+// mayAddManagedKey reports whether an account with count AWS managed keys can get another. It always can in
+// the Regions that callers cannot invent, because only the operator adds services.
+func (r *Request) mayAddManagedKey(count int) bool {
+	return count < MaxManagedKeys || audit.IsAWSRegion(r.Region) || slices.Contains(r.View.Config().Regions.Names(), r.Region)
 }
 
 // managedKeyPolicy returns the policy of a new AWS managed key, and reports whether the service
@@ -95,7 +93,7 @@ func (r *Request) PredefinedAliases(after string, limit int) (names []string) {
 	slices.Sort(services)
 	for _, service := range slices.Compact(services) {
 		name := kms.ManagedAliasPrefix + service
-		if _, ok := r.View.Alias(account, r.Region, name); name > after && !ok && len(names) < limit && r.mayAddManagedKey(service, count) {
+		if _, ok := r.View.Alias(account, r.Region, name); name > after && !ok && len(names) < limit && r.mayAddManagedKey(count) {
 			names = append(names, name)
 		}
 	}

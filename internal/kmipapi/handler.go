@@ -26,6 +26,8 @@ type Handler struct {
 	sleep   func(context.Context, time.Duration)
 	// outage is when the first of the consecutive unavailable answers was given, or nil.
 	outage atomic.Pointer[time.Time]
+	// lastFailure is when the latest was given.
+	lastFailure atomic.Pointer[time.Time]
 }
 
 // outageGrace is how long an unavailable node keeps its connections. Some clients never reconnect, but
@@ -88,6 +90,9 @@ func (h *Handler) keeps(ctx context.Context, b *batch) bool {
 // noteOutage reports whether the outage is still within outageGrace.
 func (h *Handler) noteOutage() bool {
 	now := h.now()
+	if last := h.lastFailure.Swap(&now); last != nil && now.Sub(*last) > 10*outageGrace { // a quiet node sees no recovery
+		h.outage.Store(nil)
+	}
 	h.outage.CompareAndSwap(nil, &now)
 	began := h.outage.Load()
 	return began == nil || now.Sub(*began) < outageGrace

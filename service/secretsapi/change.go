@@ -19,6 +19,8 @@ type change struct {
 	old *fsm.Secret
 	// dataKeys caches decrypted data keys by version ID, and the failures to decrypt them.
 	dataKeys map[string]dataKey
+	// caughtUp counts the copies beyond one for each linked replica.
+	caughtUp int
 }
 
 type dataKey struct {

@@ -64,8 +64,14 @@ func authorizeReplicaKeys(r *service.Request, list []wire.ReplicaRegionType, con
 	for _, replica := range list {
 		res := withKeyARN(r, r.Resource, *replica.Region, replica.KmsKeyId)
 		res.Missing = false // so that a new secret keeps its tags
+		ofReplica := func(key string) []string {
+			if key == keyKMSKeyID {
+				return values(replica.KmsKeyId)
+			}
+			return conditions(key)
+		}
 		for _, operation := range operations {
-			if _, err := authorizeIn(r, r.Region, res, operation, conditions); err != nil {
+			if _, err := authorizeIn(r, r.Region, res, operation, ofReplica); err != nil {
 				return err
 			}
 		}

@@ -142,9 +142,15 @@ func stopReplication(
 	return args, &wire.StopReplicationToReplicaResponse{ARN: &r.Resource.ARN}, nil
 }
 
-// promotion returns the command that promotes a replica. It records the primary's Region only if a
-// Deny may depend on it, because that needs cluster version 10.
+// originsVersion is the first cluster version with PromoteSecretWithOrigin.
+const originsVersion = 10
+
+// promotion returns the command that promotes a replica. It records the primary's Region, for a Deny that
+// names it now or after a restore. Where that is impossible, it refuses only if a Deny depends on it now.
 func promotion(view *fsm.View, s *fsm.Secret) (fsm.Args, error) {
+	if view.ClusterVersion() >= originsVersion && len(s.FormerPrimaries.Names()) < fsm.MaxRegions {
+		return fsm.PromoteSecretWithOrigin{Secret: s.Ref()}, nil
+	}
 	text, ok := view.PolicyText(s.PolicyHash)
 	if !ok {
 		return fsm.PromoteSecret{Secret: s.Ref()}, nil

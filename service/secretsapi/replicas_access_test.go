@@ -63,6 +63,8 @@ func TestEachKeyIsDecidedSeparately(t *testing.T) {
 	k.want(denied, who, "ReplicateSecretToRegions", id("s", obj{"AddReplicaRegions": []obj{good, bad}}))
 	k.want(denied, who, "ReplicateSecretToRegions", id("s", obj{"AddReplicaRegions": []obj{bad, good}}))
 	k.want(invalid, root, "ReplicateSecretToRegions", id("s", obj{"AddReplicaRegions": []obj{}}))
+	byID := k.user("id", allow("*"), deny("secretsmanager:CreateSecret", when("StringNotEquals", "secretsmanager:KmsKeyId", here)))
+	k.want(denied, byID, "CreateSecret", obj{"Name": "t", "KmsKeyId": here, "AddReplicaRegions": []obj{bad}})
 	barred := k.user("barred", allow("*"), deny("*", when("StringEquals", "secretsmanager:KmsKeyArn", here)))
 	k.want(denied, barred, "UpdateSecret", id("s", obj{"KmsKeyId": "arn:aws:kms:us-east-1:444455556666:alias/unknown"}))
 }
@@ -102,4 +104,27 @@ func TestPolicyReview(t *testing.T) {
 	team := when("StringEquals", "aws:ResourceTag/team", "a")
 	k.user("u", allow("*", team), deny("kms:*", team), deny("secretsmanager:*", team), deny("*", when("Null", "secretsmanager:KmsKeyArn", "true")))
 	k.same(column(k.Admin(t, root, "ListAccessFindings", "{}").Body["findings"], "code"), []string{"new-secret-tags", "secret-key-arn", "replica-deny"})
+}
+
+func TestReplicasThatAreFarBehindStopNoWrite(t *testing.T) {
+	t.Parallel()
+	k := start(t)
+	var regions []string
+	for i := range 30 {
+		regions = append(regions, fmt.Sprint("zz-aa-", i+1))
+	}
+	k.create("s", replicas(regions...))
+	local := k.user("local", allow("*"), deny("kms:*", when("StringLike", "aws:RequestedRegion", "zz-*")))
+	for i := range 17 {
+		k.want(success, local, "PutSecretValue", id("s", obj{"SecretString": "x", "VersionStages": []string{v(i)}}))
+	}
+	for i := range 10 {
+		k.put("s", 2+i)
+	}
+	k.reads(root.In(regions[29]), id("s"), "value 11")
+
+	keys := k.Machine.View().ManagedKeys(testkit.Account)
+	list := []obj{{"Region": west}, {"Region": regions[0], "KmsKeyId": "alias/other"}}
+	k.want(badParameter, root, "ReplicateSecretToRegions", id("s", obj{"AddReplicaRegions": list}))
+	k.same(k.Machine.View().ManagedKeys(testkit.Account), keys)
 }

@@ -19,13 +19,16 @@ import (
 func (c *change) addReplicas(ctx context.Context, list []wire.ReplicaRegionType, force *bool) error {
 	for _, given := range list {
 		region := *given.Region
-		switch {
+		switch replica := c.Secret.Replica(region); {
 		case region == c.Secret.Region:
 			return invalidParameter("Invalid replica region. You can't replicate a secret to its own region.")
 		case !c.r.View.Serves(region):
 			return invalidParameter("Invalid replica region " + region + ".")
-		case c.Secret.Replica(region) == nil:
+		case replica == nil:
 			c.Secret.Replicas = append(c.Secret.Replicas, fsm.SecretReplica{Region: region})
+		case replica.Linked && cmp.Or(value(given.KmsKeyId), defaultKey) != cmp.Or(replica.KeyID, defaultKey):
+			return invalidParameter("The secret is already replicated to " + region +
+				" with another key. To change the key, call UpdateSecret in that region.")
 		}
 	}
 	if len(c.Secret.Replicas) > fsm.MaxRegions {
@@ -79,10 +82,6 @@ func (c *change) checkSource(ctx context.Context) error {
 }
 
 func (c *change) addReplica(ctx context.Context, replica *fsm.SecretReplica, keyID string, force bool, checkSource func() error) error {
-	if replica.Linked && cmp.Or(keyID, defaultKey) != cmp.Or(replica.KeyID, defaultKey) {
-		return invalidParameter("The secret is already replicated to " + replica.Region +
-			" with another key. To change the key, call UpdateSecret in that region.")
-	}
 	if replica.Linked {
 		return c.sync(ctx, replica)
 	}
@@ -101,9 +100,17 @@ func (c *change) addReplica(ctx context.Context, replica *fsm.SecretReplica, key
 	return setStatus(replica, err)
 }
 
-// sync copies the labeled versions to a linked replica that lacks them.
+// sync copies the labeled versions to a linked replica that lacks them. Once the command has enough
+// copies for replicas that were behind, the others stay Failed until the next call.
 func (c *change) sync(ctx context.Context, replica *fsm.SecretReplica) error {
-	return setStatus(replica, c.copyVersions(ctx, replica))
+	if replica.Failure != "" && c.caughtUp >= maxCopies/4 {
+		replica.Failure = "Replication failed: too many versions are missing for one call. Replicate to this region again."
+		return nil
+	}
+	before := len(c.Keys)
+	err := c.copyVersions(ctx, replica)
+	c.caughtUp += max(0, len(c.Keys)-before-1)
+	return setStatus(replica, err)
 }
 
 // setStatus stores a refusal as the replica's status, and returns other errors.

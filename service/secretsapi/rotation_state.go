@@ -58,22 +58,27 @@ func scheduleNext(r *fsm.SecretRotation, last int64) { r.Start, r.Next = nextWin
 
 // keepSchedule sets the next window after something that is not a rotation, and so must not postpone
 // one. The window of old stays if the interval is the same. A new interval counts from the last
-// rotation, or from now if that window has already opened.
+// rotation, or from now if that window has already opened; but a shorter one never delays the old window.
 func keepSchedule(r *fsm.SecretRotation, old fsm.SecretRotation, now int64) {
 	scheduleNext(r, now)
 	s, err := scheduleOf(r)
 	if err != nil {
 		return
 	}
-	if before, _ := nextWindow(&old, now); old.Enabled && before == r.Start {
-		start := time.UnixMilli(old.Start)
-		if old.Active { // Start is that of the attempt
-			start = s.Start(time.UnixMilli(old.Next))
-		}
-		r.Start, r.Next = start.UnixMilli(), s.End(start).Add(-time.Second).UnixMilli()
-	} else if start, end := nextWindow(r, r.Last); r.Last != 0 && start > now {
-		r.Start, r.Next = start, end
+	due := time.UnixMilli(old.Start)
+	if old.Active { // Start is that of the attempt
+		due = s.Start(time.UnixMilli(old.Next))
 	}
+	before, _ := nextWindow(&old, now)
+	switch start, end := nextWindow(r, r.Last); {
+	case old.Enabled && before == r.Start:
+	case r.Last != 0 && start > now:
+		r.Start, r.Next = start, end
+		return
+	case !old.Enabled || before < r.Start || due.UnixMilli() >= r.Start:
+		return
+	}
+	r.Start, r.Next = due.UnixMilli(), s.End(due).Add(-time.Second).UnixMilli()
 }
 
 // endTest is like endRotation, for a test.

@@ -266,3 +266,15 @@ func TestManagedPolicyInvokesRotationFunctions(t *testing.T) {
 	k.want(denied, who, "RotateSecret", rotation("db", dbFunction, 2))
 	k.want(cannotInvoke, who, "RotateSecret", rotation("db", functionPrefix+"SecretsManagerRotate", 2)) // allowed, but not configured
 }
+
+func TestShorterIntervalPostponesNoRotation(t *testing.T) {
+	withLeader(t, func(t *testing.T, k *kit) {
+		k.create("db")
+		for i, days := range []int{4, 3} {
+			k.must("RotateSecret", rotation("db", builtIn, 2+i, later, obj{"RotationRules": obj{"AutomaticallyAfterDays": days}}))
+			k.pass(0)
+			k.pass(48 * time.Hour)
+		}
+		k.lastReason("RotationSucceeded", 1, "")
+	})
+}

@@ -173,7 +173,7 @@ func (s *sources) endpoint(ctx context.Context, id string) (url, from string) {
 func (t Target) Check() error {
 	if len(t.Endpoints) == 0 {
 		return errors.New("no endpoint is set\nRun kmsd login URL, pass --endpoint, or set AWS_ENDPOINT_URL.\n" +
-			"To try kmsd, run kmsd dev and paste the export line that it prints.")
+			"To try kmsd, paste the export line from: kmsd dev")
 	}
 	for _, e := range append([]ServiceEndpoint{{URL: t.Endpoints[0], From: t.EndpointsFrom}}, t.Services...) {
 		if err := CheckEndpoint(e.URL); err != nil {
