@@ -3,6 +3,7 @@ package envelope
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -33,5 +34,5 @@ func (f *keyFailures) Error() string {
 	for _, err := range f.errs {
 		reasons = append(reasons, err.Error())
 	}
-	return abridge(reasons, "\n")
+	return abridge(slices.Compact(reasons), "\n")
 }
