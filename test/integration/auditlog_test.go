@@ -2,9 +2,11 @@ package integration_test
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -24,9 +26,7 @@ func TestOldRecords(t *testing.T) {
 		_, err := f.kms(m).GenerateRandom(t.Context(), &kms.GenerateRandomInput{NumberOfBytes: aws.Int32(1)})
 		must(t, "making a record", 0, err)
 	}
-	if err := m.terminate(); err != nil {
-		t.Fatal(err)
-	}
+	m.stopWithOldRecords()
 	dir := filepath.Join(m.data, "audit")
 	ageTrail(t, dir, 100, 60, 40, 20, 10, 0)
 	verified := func() string {
@@ -58,6 +58,28 @@ func TestOldRecords(t *testing.T) {
 	if got, want := m.recipients("DeleteAuditRecords"), []string{f.root.AccountID}; !slices.Equal(got, want) {
 		t.Errorf("the deletion is recorded for %v, want %v", got, want)
 	}
+}
+
+// stopWithOldRecords stops a cluster's only member, and dates its first four audit records 60 days ago.
+func (m *member) stopWithOldRecords() {
+	t := m.f.t
+	t.Helper()
+	if err := m.terminate(); err != nil {
+		t.Fatal(err)
+	}
+	path := trailFiles(t, filepath.Join(m.data, "audit"), ".jsonl")[0]
+	text, err := os.ReadFile(path)
+	must(t, "reading the log", text, err)
+	old := `"eventTime":"` + time.Now().UTC().AddDate(0, 0, -60).Format(time.RFC3339)
+	hash := func(line string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(line))) }
+	lines, was, is := strings.Split(string(text), "\n"), "", ""
+	for i, line := range lines {
+		if lines[i] = strings.Replace(line, was, is, 1); i < 4 { // each has the hash of the one before
+			lines[i] = regexp.MustCompile(`"eventTime":"[^"]+`).ReplaceAllString(lines[i], old)
+		}
+		was, is = hash(line), hash(lines[i])
+	}
+	must(t, "writing the log", 0, os.WriteFile(path, []byte(strings.Join(lines, "\n")), 0o600))
 }
 
 // ageTrail splits an audit log's only file into files of two records, with the remainder in the

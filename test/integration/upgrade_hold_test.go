@@ -20,6 +20,12 @@ const holdVariable = "KMSD_CLUSTER_HOLD_VERSION=true"
 func heldUpgradeFrom(t *testing.T, p predecessor, previous string) {
 	t.Parallel()
 	f := startOneWith(t, previous)
+	for range 4 { // records that do not count as usage
+		f.token()
+	}
+	f.members[0].stopWithOldRecords() // before other nodes have copies
+	f.members[0].launch()
+	f.members[0].awaitReady()
 	f.joinTwo()
 	f.awaitVoters(3)
 	elsewhere := newRegion() // the traffic needs its own Region

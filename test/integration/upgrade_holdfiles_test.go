@@ -23,21 +23,21 @@ const indexedCalls = 66_000
 func (f *deployment) workWhileHeld(backups string) {
 	t := f.t
 	t.Helper()
-	first := f.members[0]
+	busy := f.members[2]
 	snapshots := map[*member][]string{}
 	for _, m := range f.members {
 		snapshots[m] = m.files("raft/snapshots/*")
 	}
 	f.rotateRoot() // the nodes then erase the old key, with new snapshots and a new raft.db
-	f.ok(first.local("rotate-ca"))
-	for _, cert := range first.bundle() {
+	f.ok(busy.local("rotate-ca"))
+	for _, cert := range busy.bundle() {
 		f.trusted.AddCert(cert)
 	}
-	f.ok(first.local("rotate-ca", "--finish", "--yes"))
-	first.callMany(indexedCalls, "GenerateRandom", fields{"NumberOfBytes": 1})
-	first.finishAuditFile()
+	f.ok(busy.local("rotate-ca", "--finish", "--yes"))
+	busy.callMany(indexedCalls, "GenerateRandom", fields{"NumberOfBytes": 1})
+	busy.finishAuditFile()
 
-	moved := f.members[2]
+	moved := f.members[0] // it has old records
 	moved.crash()
 	ageTrail(t, filepath.Join(moved.data, "audit"), 100, 60, 40, 20, 10, 0)
 	moved.env = append(moved.env, "KMSD_AUDIT_KEEP=30d")
@@ -45,13 +45,13 @@ func (f *deployment) workWhileHeld(backups string) {
 	moved.configure()
 	moved.launch()
 	moved.awaitReady()
-	must(t, "stopping "+first.name, 0, first.terminate())
+	must(t, "stopping "+busy.name, 0, busy.terminate())
 
-	first.seal += ".new"
-	f.ok(first.run("seal", "change", "--to", "file:"+first.seal))
-	first.configure()
-	first.launch()
-	first.awaitReady()
+	busy.seal += ".new"
+	f.ok(busy.run("seal", "change", "--to", "file:"+busy.seal))
+	busy.configure()
+	busy.launch()
+	busy.awaitReady()
 
 	for _, m := range f.members {
 		poll(t, pollInterval, "a new snapshot on "+m.name, func() bool {
