@@ -22,9 +22,9 @@ func (c cluster) disabledKey(t *testing.T) {
 	message := succeed(t, c.Command("kmsd", "encrypt", "--key", first, "--key", second), hello)
 	c.SetEnabled(first, false)
 	wantBytes(t, "with the second key", succeed(t, c.Command("kmsd", "decrypt"), message), hello)
-	fail(t, c.Command("kmsd", "encrypt", "--key", second, "--key", first), hello, first+" is disabled", "enable-key")
+	fail(t, c.Command("kmsd", "encrypt", "--key", second, "--key", first), hello, first+" is disabled", "kmsd key enable")
 	c.SetEnabled(second, false)
-	fail(t, c.Command("kmsd", "decrypt"), message, first+" is disabled", second+" is disabled", "enable-key")
+	fail(t, c.Command("kmsd", "decrypt"), message, first+" is disabled", second+" is disabled", "kmsd key enable")
 }
 
 func (c cluster) noPermission(t *testing.T) {
