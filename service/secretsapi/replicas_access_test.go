@@ -128,3 +128,17 @@ func TestReplicasThatAreFarBehindStopNoWrite(t *testing.T) {
 	k.want(badParameter, root, "ReplicateSecretToRegions", id("s", obj{"AddReplicaRegions": list}))
 	k.same(k.Machine.View().ManagedKeys(testkit.Account), keys)
 }
+
+func TestChangeOfKeyNeedsTheOldKey(t *testing.T) {
+	t.Parallel()
+	k := start(t)
+	key := k.NewKey(t)
+	k.must("CreateSecret", obj{"Name": "s", "KmsKeyId": key})
+	keyless, reader := k.user("keyless", allow("secretsmanager:*")), k.user("reader", allow("secretsmanager:*"), allow("kms:Decrypt"))
+	toDefault := id("s", obj{"KmsKeyId": ""})
+	k.want(kmsDenied, keyless, "UpdateSecret", toDefault)
+	k.want(success, keyless, "UpdateSecret", id("s", obj{"Description": "d"}))
+	k.Must(t, "DisableKey", obj{"KeyId": key})
+	k.want(kmsDenied, keyless, "UpdateSecret", toDefault)
+	k.want(success, reader, "UpdateSecret", toDefault)
+}

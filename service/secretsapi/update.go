@@ -6,6 +6,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/secretsmanager"
 )
@@ -67,6 +68,9 @@ func (c *change) update(ctx context.Context, in *wire.UpdateSecretRequest, p pla
 		s.Description = *in.Description
 	}
 	if in.KmsKeyId != nil {
+		if err := c.checkKeyChange(ctx, *in.KmsKeyId); err != nil {
+			return err
+		}
 		s.KeyID = *in.KmsKeyId
 		if err := validateKey(ctx, c.r, s); err != nil {
 			return err
@@ -81,4 +85,17 @@ func (c *change) update(ctx context.Context, in *wire.UpdateSecretRequest, p pla
 		return nil
 	}
 	return c.rewrap(ctx, s, c.old)
+}
+
+// checkKeyChange refuses a caller whom the current customer managed key denies, and who could otherwise
+// read later values. Anyone may leave a key that is gone, and the root user one that locks the account out.
+func (c *change) checkKeyChange(ctx context.Context, next string) error {
+	if isDefaultKey(c.old.KeyID) || next == c.old.KeyID || c.r.Principal.ARN == kms.RootARN(c.old.Account) {
+		return nil
+	}
+	err := checkDecrypt(ctx, c.r, c.old)
+	if refused := refusal(err); refused != nil && refused.Code != kms.CodeAccessDenied {
+		return nil
+	}
+	return err
 }
