@@ -49,7 +49,7 @@ clients: # real clients: needs the packages awscli, python3-boto3, haproxy, rsys
 	npm --prefix test/clients/testdata/js ci --omit=dev --ignore-scripts --no-audit --no-fund
 	cd test/clients && $(GO) test -count=1 ./...
 
-console: console/node_modules # the web console's bundle, internal/console/dist: needs Node.js 20
+console: console/node_modules # the web console's bundle, internal/node/console/dist: needs Node.js 20
 	npm --prefix console run build
 
 console-test: console # the console's types, ESLint and browser tests: needs the packages chromium-headless-shell and awscli

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kmsd/kmsd/internal/durable"
+	"github.com/kmsd/kmsd/internal/sys/durable"
 )
 
 // A log whose newest file is damaged continues in a new file, with the next sequence number, so

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/durable"
+	"github.com/kmsd/kmsd/internal/sys/durable"
 )
 
 // A Mirror is a copy of another node's log: the same lines, starting at any line, in files of

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/durable"
+	"github.com/kmsd/kmsd/internal/sys/durable"
 )
 
 // A Keep sets a log's retention limits. The oldest files are deleted while either limit is

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/durable"
+	"github.com/kmsd/kmsd/internal/sys/durable"
 )
 
 // maxBatch is where the writer stops collecting waiting records for one write,

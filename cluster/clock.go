@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kmsd/kmsd/cluster/lease"
-	"github.com/kmsd/kmsd/internal/failpoint"
+	"github.com/kmsd/kmsd/internal/sys/failpoint"
 )
 
 // A Clock provides a node's boot clock and wall clock. Implementations must be safe for concurrent

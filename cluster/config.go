@@ -15,7 +15,7 @@ import (
 	"github.com/kmsd/kmsd/cluster/snapstore"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/failpoint"
+	"github.com/kmsd/kmsd/internal/sys/failpoint"
 )
 
 // Config configures a node for Open.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/trust"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/internal/durable"
+	"github.com/kmsd/kmsd/internal/sys/durable"
 )
 
 // These are the files in a node's data directory. Any secrets in them are sealed.

@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/failpoint"
+	"github.com/kmsd/kmsd/internal/sys/failpoint"
 )
 
 // These failpoints, in addition to those of package durable, let a test kill the process.

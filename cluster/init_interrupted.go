@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/kmsd/kmsd/cluster/trust"
-	"github.com/kmsd/kmsd/internal/durable"
+	"github.com/kmsd/kmsd/internal/sys/durable"
 )
 
 // IDOf returns the ID of the cluster whose node is in dir. Otherwise it returns ErrNoNode, ErrJoining

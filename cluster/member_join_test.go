@@ -12,7 +12,7 @@ import (
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/durable"
+	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/internal/test/memnet"
 	"github.com/kmsd/kmsd/kms"
 )

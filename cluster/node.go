@@ -22,8 +22,8 @@ import (
 	"github.com/kmsd/kmsd/cluster/trust"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/durable"
-	"github.com/kmsd/kmsd/internal/failpoint"
+	"github.com/kmsd/kmsd/internal/sys/durable"
+	"github.com/kmsd/kmsd/internal/sys/failpoint"
 	"github.com/kmsd/kmsd/internal/volume"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/failpoint"
+	"github.com/kmsd/kmsd/internal/sys/failpoint"
 )
 
 // An outcome is the result of applying one entry, for the goroutine that proposed it.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/snapstore"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/durable"
+	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/internal/volume"
 )
 

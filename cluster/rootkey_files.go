@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	kmscrypto "github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/internal/durable"
+	"github.com/kmsd/kmsd/internal/sys/durable"
 )
 
 // rootKeys holds a node's root keys. There is only one, except during a rotation

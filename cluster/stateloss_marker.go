@@ -13,7 +13,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/raftstore"
 	"github.com/kmsd/kmsd/cluster/snapstore"
-	"github.com/kmsd/kmsd/internal/durable"
+	"github.com/kmsd/kmsd/internal/sys/durable"
 )
 
 // A member has lost state if its disk may lack something that it has promised to other members: log

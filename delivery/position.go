@@ -10,7 +10,7 @@ import (
 	"os"
 
 	"github.com/kmsd/kmsd/audit"
-	"github.com/kmsd/kmsd/internal/durable"
+	"github.com/kmsd/kmsd/internal/sys/durable"
 )
 
 // A position records how much of the log a target has confirmed. It is the only state that survives

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/directtcp"
+	"github.com/kmsd/kmsd/internal/sys/directtcp"
 )
 
 // connections tracks the open connections of one or more listeners, up to limit. When all slots are

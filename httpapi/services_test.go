@@ -13,7 +13,7 @@ import (
 
 	"github.com/kmsd/kmsd/httpapi"
 	"github.com/kmsd/kmsd/internal/apis"
-	"github.com/kmsd/kmsd/internal/policynames"
+	"github.com/kmsd/kmsd/internal/apis/policynames"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire"

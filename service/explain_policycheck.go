@@ -9,7 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/internal/policynames"
+	"github.com/kmsd/kmsd/internal/apis/policynames"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 	wirekms "github.com/kmsd/kmsd/wire/kms"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/apis"
-	"github.com/kmsd/kmsd/internal/policynames"
+	"github.com/kmsd/kmsd/internal/apis/policynames"
 	"github.com/kmsd/kmsd/kms"
 	wireiam "github.com/kmsd/kmsd/wire/iam"
 	wirekms "github.com/kmsd/kmsd/wire/kms"

@@ -131,13 +131,13 @@ var otherLists = map[string]string{
 	"kmsd ListMembers":                 "it has one entry for each node",
 	"kmsd ListKeyStores":               "TestOldClientsMissNothing",
 	"kmsd ListKMIPClients":             "100 items without free text, which TestKMIPClientPages in service/adminapi tests",
-	"kmsd ListKMIPObjects":             "a Budget in internal/kmipapi, where it is tested",
+	"kmsd ListKMIPObjects":             "a Budget in internal/handlers/kmipapi, where it is tested",
 	"kmsd ListJoinTokens":              "TestOldClientsMissNothing",
 	"kmsd RotateManagedKeys":           "only a count",
-	"kmsd MoveValues":                  "the page size of internal/valuemove, where it is tested",
+	"kmsd MoveValues":                  "the page size of internal/handlers/valuemove, where it is tested",
 	"kmsd ReplayKeyPolicy":             "a Budget, which TestReplayPages in service/adminapi tests",
 	"kmsd SearchAudit":                 "a Budget in internal/node, where it is tested",
-	"kmsd ListKeyInventory":            "a Budget in internal/inventory, where it is tested",
+	"kmsd ListKeyInventory":            "a Budget in internal/handlers/inventory, where it is tested",
 }
 
 // Every operation that has a marker, or is called List…, needs a worst case that shows its bound.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	"github.com/kmsd/kmsd/internal/boltcheck"
+	"github.com/kmsd/kmsd/internal/sys/boltcheck"
 )
 
 // bbolt has no checksums over keys and values, so a flipped bit would change a bill. Each

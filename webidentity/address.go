@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 
-	"github.com/kmsd/kmsd/internal/outbound"
+	"github.com/kmsd/kmsd/internal/sys/outbound"
 )
 
 // Judge checks whether kmsd may connect to a provider's address. It wraps outbound.Judge, and its

@@ -11,7 +11,7 @@ import (
 	neturl "net/url"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/outbound"
+	"github.com/kmsd/kmsd/internal/sys/outbound"
 	"github.com/kmsd/kmsd/kms"
 )
 

@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/outbound"
+	"github.com/kmsd/kmsd/internal/sys/outbound"
 )
 
 const (

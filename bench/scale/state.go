@@ -14,7 +14,7 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
 	"github.com/kmsd/kmsd/internal/apitls"
-	"github.com/kmsd/kmsd/internal/durable"
+	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/service/kmsapi"

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster/trust"
-	"github.com/kmsd/kmsd/internal/directtcp"
+	"github.com/kmsd/kmsd/internal/sys/directtcp"
 )
 
 const (

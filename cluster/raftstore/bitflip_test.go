@@ -12,7 +12,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"github.com/kmsd/kmsd/cluster/raftstore"
-	"github.com/kmsd/kmsd/internal/boltcheck"
+	"github.com/kmsd/kmsd/internal/sys/boltcheck"
 	"github.com/kmsd/kmsd/internal/test/memnet"
 	"github.com/kmsd/kmsd/internal/test/sweep"
 )

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/kmsd/kmsd/internal/boltcheck"
+	"github.com/kmsd/kmsd/internal/sys/boltcheck"
 )
 
 // ErrDamaged is returned by Open if raft.db or its journal is corrupt, or one lacks the other, and by

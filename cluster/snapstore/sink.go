@@ -15,7 +15,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/kmsd/kmsd/internal/durable"
+	"github.com/kmsd/kmsd/internal/sys/durable"
 )
 
 const (

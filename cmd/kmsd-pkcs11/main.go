@@ -19,7 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kmsd/kmsd/crypto/seal/pkcs11"
-	"github.com/kmsd/kmsd/internal/harden"
+	"github.com/kmsd/kmsd/internal/sys/harden"
 )
 
 func main() {

@@ -15,7 +15,7 @@ import (
 	"filippo.io/age/armor"
 	"github.com/alecthomas/kong"
 
-	"github.com/kmsd/kmsd/internal/pod"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/pod"
 )
 
 func hasFlag(command *kong.Node, name string) bool {

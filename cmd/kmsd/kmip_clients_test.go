@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/kmipcert"
+	"github.com/kmsd/kmsd/internal/kmip/kmipcert"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/wire/admin"
 )

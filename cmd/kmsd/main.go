@@ -21,8 +21,8 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/logincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/valuecmd"
-	"github.com/kmsd/kmsd/internal/failpoint"
-	"github.com/kmsd/kmsd/internal/harden"
+	"github.com/kmsd/kmsd/internal/sys/failpoint"
+	"github.com/kmsd/kmsd/internal/sys/harden"
 )
 
 // commandTree is the whole command line.

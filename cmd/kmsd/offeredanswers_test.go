@@ -109,8 +109,8 @@ func TestAdminCalls(t *testing.T) {
 	}
 	inspect(t, func(dir string, n ast.Node) {
 		row, ok := n.(*ast.CompositeLit)
-		mixed := slices.Contains([]string{"internal/kmipapi", "internal/valuerestore", "service/secretsapi", "service/ssmapi"}, dir)
-		if !ok || dir != "service/adminapi" && dir != "internal/inventory" && !mixed {
+		mixed := slices.Contains([]string{"internal/handlers/kmipapi", "internal/handlers/valuerestore", "service/secretsapi", "service/ssmapi"}, dir)
+		if !ok || dir != "service/adminapi" && dir != "internal/handlers/inventory" && !mixed {
 			return
 		}
 		op, ok := row.Type.(*ast.IndexListExpr)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/doctor"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 )
 
 // On Debian, the host's name resolves to a loopback address, so the node advertises an IP address.

@@ -2,7 +2,7 @@ package apis
 
 import "strings"
 
-// KMIP describes the actions of the KMIP listener, whose operations are in internal/kmipapi.
+// KMIP describes the actions of the KMIP listener, whose operations are in internal/handlers/kmipapi.
 var KMIP = &Service{
 	Name: "kmip", Title: "KMIP", Scope: ServedRegions, Protocol: TTLV,
 	OtherActions: strings.Fields(`Activate AddAttribute Create CreateKeyPair Decrypt DeleteAttribute Destroy DiscoverVersions Encrypt

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/textfile"
+	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
 // maxFile bounds a file, in bytes: a chain of many certificates fits.

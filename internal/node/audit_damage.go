@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"github.com/kmsd/kmsd/internal/doctor"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 )
 
 // auditBreakWarnings warns of the damaged files that the audit log has continued after.

@@ -12,7 +12,7 @@ import (
 	"github.com/ovh/kmip-go/ttlv"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/kmipapi"
+	"github.com/kmsd/kmsd/internal/handlers/kmipapi"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
 )

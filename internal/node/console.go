@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/kmsd/kmsd/internal/console"
+	"github.com/kmsd/kmsd/internal/node/console"
 )
 
 // newConsole returns the handler of the web console, or nil if it is turned off.

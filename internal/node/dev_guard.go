@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/durable"
+	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service/adminapi"
 )

@@ -8,9 +8,9 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/apitls"
-	"github.com/kmsd/kmsd/internal/kmipapi"
-	"github.com/kmsd/kmsd/internal/kmipcert"
-	"github.com/kmsd/kmsd/internal/kmipserver"
+	"github.com/kmsd/kmsd/internal/handlers/kmipapi"
+	"github.com/kmsd/kmsd/internal/kmip/kmipcert"
+	"github.com/kmsd/kmsd/internal/kmip/kmipserver"
 	"github.com/kmsd/kmsd/kms"
 )
 

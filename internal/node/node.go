@@ -20,7 +20,7 @@ import (
 	"github.com/kmsd/kmsd/httpapi"
 	"github.com/kmsd/kmsd/iam/sigv4"
 	"github.com/kmsd/kmsd/internal/apitls"
-	"github.com/kmsd/kmsd/internal/kmipserver"
+	"github.com/kmsd/kmsd/internal/kmip/kmipserver"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/usage"

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/kmsd/kmsd/httpapi"
-	"github.com/kmsd/kmsd/internal/inventory"
+	"github.com/kmsd/kmsd/internal/handlers/inventory"
 	"github.com/kmsd/kmsd/internal/node/operations"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/service/adminapi"

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/doctor"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/doctor"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster"
-	"github.com/kmsd/kmsd/internal/doctor"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 )
 
 func (n adminNode) testLinks(ctx context.Context) []doctor.Result {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster"
-	"github.com/kmsd/kmsd/internal/doctor"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 )
 
 // However often callers probe, a test runs once at a time, with a pause between runs.

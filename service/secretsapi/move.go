@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/valuemove"
+	"github.com/kmsd/kmsd/internal/handlers/valuemove"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire/admin"
 	wire "github.com/kmsd/kmsd/wire/secretsmanager"

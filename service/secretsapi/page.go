@@ -2,7 +2,7 @@ package secretsapi
 
 import (
 	"github.com/kmsd/kmsd/audit"
-	"github.com/kmsd/kmsd/internal/pagetoken"
+	"github.com/kmsd/kmsd/internal/handlers/pagetoken"
 	"github.com/kmsd/kmsd/kms"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/rotation/endpoint"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/service/secretsapi/internal/rotation/endpoint"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/rotation/schedule"
+	"github.com/kmsd/kmsd/service/secretsapi/internal/rotation/schedule"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 
 	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/rotation/endpoint"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/service/secretsapi/internal/rotation/endpoint"
 )
 
 // The steps of a rotation (AWS: "Lambda rotation functions").

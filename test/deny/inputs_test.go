@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/handlers/valuerestore"
 	"github.com/kmsd/kmsd/internal/test/samlidp"
 	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/internal/valuerestore"
 	"github.com/kmsd/kmsd/service/adminapi"
 )
 

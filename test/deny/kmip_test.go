@@ -7,7 +7,7 @@ import (
 	"github.com/ovh/kmip-go/payloads"
 	"github.com/ovh/kmip-go/ttlv"
 
-	"github.com/kmsd/kmsd/internal/kmipapi"
+	"github.com/kmsd/kmsd/internal/handlers/kmipapi"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 

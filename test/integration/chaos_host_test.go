@@ -181,7 +181,7 @@ func (h *host) said(text string) (n int) {
 	return n
 }
 
-// set changes the machine that the node sees; see package internal/failpoint.
+// set changes the machine that the node sees; see package internal/sys/failpoint.
 func (h *host) set(setting, value string) error {
 	next := filepath.Join(h.machine, "next "+setting)
 	if err := os.WriteFile(next, []byte(value), 0o600); err != nil {

@@ -5,7 +5,7 @@
 // By default the tests need neither root nor a network beyond loopback. Build tags add more:
 //
 //   - "strace" needs the strace program.
-//   - "failpoint" builds the program with failpoints (package internal/failpoint).
+//   - "failpoint" builds the program with failpoints (package internal/sys/failpoint).
 //   - "failover" takes measurements, so it needs an otherwise idle machine.
 //   - "netns" also uses failpoints, and needs root and iproute2's "ip". It creates network
 //     namespaces and mounts file systems, and removes them afterward.

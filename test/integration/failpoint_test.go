@@ -20,7 +20,7 @@ import (
 // codeKilled is the exit code of a process that a signal has killed.
 const codeKilled = -1
 
-// A hit identifies one pass of a failpoint: point;detail;number. See package internal/failpoint.
+// A hit identifies one pass of a failpoint: point;detail;number. See package internal/sys/failpoint.
 type hit string
 
 func (m hit) point() string {

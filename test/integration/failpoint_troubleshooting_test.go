@@ -81,7 +81,7 @@ func (m *member) again() {
 	m.awaitReady()
 }
 
-// setFault changes the member's machine. See package internal/failpoint.
+// setFault changes the member's machine. See package internal/sys/failpoint.
 func (m *member) setFault(what, value string) {
 	m.f.t.Helper()
 	next := m.machine("next")

@@ -5,4 +5,4 @@
 // they are read.
 package cloudtrail
 
-//go:generate go run ../../internal/wiregen -service cloudtrail
+//go:generate go run ../internal/wiregen -service cloudtrail

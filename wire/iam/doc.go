@@ -16,4 +16,4 @@
 // The client controls Decode's input. Package wire describes what a hostile request can do.
 package iam
 
-//go:generate go run ../../internal/wiregen -service iam
+//go:generate go run ../internal/wiregen -service iam

@@ -14,4 +14,4 @@
 // The client controls Decode's input. Package wire describes what a hostile body can do.
 package kms
 
-//go:generate go run ../../internal/wiregen -service kms
+//go:generate go run ../internal/wiregen -service kms

@@ -6,4 +6,4 @@
 // which never print.
 package secretsmanager
 
-//go:generate go run ../../internal/wiregen -service secretsmanager
+//go:generate go run ../internal/wiregen -service secretsmanager

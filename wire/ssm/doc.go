@@ -6,4 +6,4 @@
 // which never print.
 package ssm
 
-//go:generate go run ../../internal/wiregen -service ssm
+//go:generate go run ../internal/wiregen -service ssm

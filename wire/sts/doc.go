@@ -7,4 +7,4 @@
 // GetCallerIdentity has no parameters, so its Decode ignores anything that a client sends.
 package sts
 
-//go:generate go run ../../internal/wiregen -service sts
+//go:generate go run ../internal/wiregen -service sts

@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/kmsd/kmsd/internal/textfile"
+	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
 // maxKeyFile limits the size of a key file, in any text encoding.

@@ -6,7 +6,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/kmsd/kmsd/internal/textfile"
+	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
 // maxPassphrase is cryptsetup's default limit for a key file.

@@ -7,7 +7,7 @@ import (
 	"os"
 
 	"github.com/kmsd/kmsd/crypto/attestation"
-	"github.com/kmsd/kmsd/internal/textfile"
+	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
 // Attestation configures which attestation documents are trusted.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/backup/awss3"
-	"github.com/kmsd/kmsd/internal/durable"
+	"github.com/kmsd/kmsd/internal/sys/durable"
 )
 
 // BackupStore holds automatic backups, and possibly other files.

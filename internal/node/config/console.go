@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kmsd/kmsd/internal/console"
+	"github.com/kmsd/kmsd/internal/node/console"
 	"github.com/kmsd/kmsd/kms"
 )
 

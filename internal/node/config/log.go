@@ -5,7 +5,7 @@ import (
 	"io"
 	"log/slog"
 
-	"github.com/kmsd/kmsd/internal/safetext"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // RedactAttr removes credentials from a log attribute that is a string or an error.

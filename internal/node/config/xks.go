@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"github.com/kmsd/kmsd/internal/apitls"
-	"github.com/kmsd/kmsd/internal/textfile"
+	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
 // XKS configures the dedicated port on which AWS KMS reaches external key stores.

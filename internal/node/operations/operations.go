@@ -12,9 +12,9 @@ import (
 
 	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/inventory"
-	"github.com/kmsd/kmsd/internal/kmipapi"
-	"github.com/kmsd/kmsd/internal/valuerestore"
+	"github.com/kmsd/kmsd/internal/handlers/inventory"
+	"github.com/kmsd/kmsd/internal/handlers/kmipapi"
+	"github.com/kmsd/kmsd/internal/handlers/valuerestore"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/service/adminapi"
 	"github.com/kmsd/kmsd/service/iamapi"

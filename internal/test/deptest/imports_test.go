@@ -185,8 +185,8 @@ func TestRules(t *testing.T) {
 func TestClientsImportNothingOfTheServer(t *testing.T) {
 	t.Parallel()
 	shared := []string{
-		"cmd/kmsd/internal/cli", "cmd/kmsd/internal/clientcmd", "internal/adminclient", "internal/durable", "internal/esdk", "internal/failpoint",
-		"internal/safetext", "internal/textfile", "kms", "wire", "wire/admin",
+		"cmd/kmsd/internal/cli", "cmd/kmsd/internal/clientcmd", "internal/client/adminclient", "internal/sys/durable", "internal/esdk", "internal/sys/failpoint",
+		"internal/text/safetext", "internal/text/textfile", "kms", "wire", "wire/admin",
 	}
 	for pkg := range below("cmd/kmsd/internal/clientcmd") {
 		if !strings.HasPrefix(pkg, "internal/client/") && !slices.Contains(shared, pkg) {

@@ -16,7 +16,7 @@ import (
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/inventory"
+	"github.com/kmsd/kmsd/internal/handlers/inventory"
 	"github.com/kmsd/kmsd/internal/node/operations"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"

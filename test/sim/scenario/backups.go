@@ -10,7 +10,7 @@ import (
 	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/adminclient"
+	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/service/adminapi"
 	"github.com/kmsd/kmsd/wire/admin"
 )

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/internal/node"
-	"github.com/kmsd/kmsd/internal/safetext"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

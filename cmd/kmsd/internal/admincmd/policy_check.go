@@ -12,8 +12,8 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/internal/safetext"
-	"github.com/kmsd/kmsd/internal/textfile"
+	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
 // Policy is "kmsd policy".

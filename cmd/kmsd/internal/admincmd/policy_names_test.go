@@ -12,7 +12,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/internal/policynames"
+	"github.com/kmsd/kmsd/internal/apis/policynames"
 )
 
 // warningsOf checks an identity policy with the given elements, and returns its warnings without

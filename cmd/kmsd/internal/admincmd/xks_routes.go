@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/internal/node/config"
-	"github.com/kmsd/kmsd/internal/textfile"
+	"github.com/kmsd/kmsd/internal/text/textfile"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/kmsd/kmsd/backup"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/kmipcert"
+	"github.com/kmsd/kmsd/internal/kmip/kmipcert"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/service/kmsapi"

@@ -9,7 +9,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/kmsd/kmsd/internal/textfile"
+	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
 // identityText matches an age identity anywhere in a file: on its own, among the comments of

@@ -13,7 +13,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/envelope"
-	"github.com/kmsd/kmsd/internal/safetext"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // fileInput is a named file or standard input. It counts the bytes read.

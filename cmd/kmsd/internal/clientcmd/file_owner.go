@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/safetext"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // replaceExisting returns the output for an existing regular file, which keeps its owner and group.

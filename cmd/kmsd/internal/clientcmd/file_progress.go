@@ -10,7 +10,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/safetext"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // progressInterval is the time between updates, and before the first. Short runs show no bar.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"syscall"
 
-	"github.com/kmsd/kmsd/internal/harden"
+	"github.com/kmsd/kmsd/internal/sys/harden"
 )
 
 // becomeOwner makes a process that runs as root continue as the owner of the data directory. The checks

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/doctor"
 	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 )
 
 // Report is the output of "kmsd doctor".

@@ -14,7 +14,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/internal/textfile"
+	"github.com/kmsd/kmsd/internal/text/textfile"
 	"github.com/kmsd/kmsd/kms"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/textfile"
+	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
 // maxInput limits standard input, in bytes.

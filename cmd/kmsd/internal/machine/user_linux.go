@@ -5,7 +5,7 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/kmsd/kmsd/internal/harden"
+	"github.com/kmsd/kmsd/internal/sys/harden"
 )
 
 // become changes the real and effective IDs of all threads. Root remains only as the saved ID, which

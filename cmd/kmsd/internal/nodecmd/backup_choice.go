@@ -17,7 +17,7 @@ import (
 	"github.com/kmsd/kmsd/backup/awss3"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/safetext"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // maxBackupHeader is how much of a file is read for its header, in bytes.

@@ -13,10 +13,10 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/durable"
-	"github.com/kmsd/kmsd/internal/harden"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/sys/durable"
+	"github.com/kmsd/kmsd/internal/sys/harden"
 	"github.com/kmsd/kmsd/kms"
 )
 

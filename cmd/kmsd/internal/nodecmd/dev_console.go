@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/adminclient"
-	"github.com/kmsd/kmsd/internal/demo"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/demo"
+	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/version"
 )

@@ -7,8 +7,8 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/durable"
-	"github.com/kmsd/kmsd/internal/pod"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/pod"
+	"github.com/kmsd/kmsd/internal/sys/durable"
 )
 
 type kubernetesIdentity struct {

@@ -15,9 +15,9 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/apitls"
-	"github.com/kmsd/kmsd/internal/durable"
 	"github.com/kmsd/kmsd/internal/node/config"
-	"github.com/kmsd/kmsd/internal/safetext"
+	"github.com/kmsd/kmsd/internal/sys/durable"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // Recover is "kmsd recover". It runs on a node that is stopped.

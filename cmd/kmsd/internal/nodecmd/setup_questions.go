@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/internal/node/config"
-	"github.com/kmsd/kmsd/internal/safetext"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 func (s *setupRun) askAction(ctx context.Context) error {

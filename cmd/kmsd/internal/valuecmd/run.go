@@ -15,7 +15,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/envelope"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/internal/harden"
+	"github.com/kmsd/kmsd/internal/sys/harden"
 )
 
 // Run is "kmsd run".

@@ -1,0 +1,108 @@
+package pod
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/kmsd/kmsd/cluster"
+	kmscrypto "github.com/kmsd/kmsd/crypto"
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/sys/durable"
+)
+
+// lockTimeout is how long a repair waits for the pod's main process to finish an attempt to join.
+const lockTimeout = 30 * time.Second
+
+// Restore builds the first node of a new generation from a backup's state. It runs beside the
+// pod's main process, which then starts the node. It fails if any pod has a node.
+func (p *Pod) Restore(ctx context.Context, state *fsm.Machine, keyring *kmscrypto.Keyring, keepAPICA bool) error {
+	return p.repair(ctx, func(replaces string) error {
+		if p.volume.hasNode() {
+			return errors.New("this pod's volume has a node: a restore needs empty volumes in all pods")
+		}
+		return p.buildFirstNode(ctx, func(first cluster.InitNode) error {
+			_, err := cluster.InitRestored(ctx, cluster.RestoredConfig{
+				Node: first, State: state, Keyring: keyring, Now: time.Now(), HoldVersion: p.node.Cluster.HoldVersion, KeepAPICA: keepAPICA,
+				Announce: func(f *cluster.Founded) error {
+					return writeClaim(first.DataDir, replaces, f, state.View())
+				},
+			})
+			return err
+		})
+	})
+}
+
+// Recover makes this pod's node the first node of a new generation, as cluster.Recover does. It
+// runs beside the pod's main process, which must be paused and then starts the node.
+func (p *Pod) Recover(ctx context.Context, keepAPICA bool, agree func(*cluster.Survivor) error) error {
+	return p.repair(ctx, func(replaces string) error {
+		if err := p.checkNoLaterGeneration(ctx, replaces); err != nil {
+			return err
+		}
+		sealer, err := p.openSeal(ctx)
+		if err != nil {
+			return err
+		}
+		_, err = cluster.Recover(ctx, cluster.RecoverConfig{
+			Node: p.initNode(p.volume.data, sealer), Logger: p.log, Host: p.host, Agree: agree,
+			HoldVersion: p.node.Cluster.HoldVersion, KeepAPICA: keepAPICA,
+			Announce: func(dir string, f *cluster.Founded, state *fsm.Snapshot) error {
+				return writeClaim(dir, replaces, f, state.View())
+			},
+		})
+		return err
+	})
+}
+
+// checkNoLaterGeneration lets a superseded node be recovered only if no other pod has a node.
+// cluster.Recover cannot see the members of another generation, because they have another CA.
+func (p *Pod) checkNoLaterGeneration(ctx context.Context, current string) error {
+	own, err := p.volume.generation()
+	if err != nil || own == current || current == "" && !p.volume.fenced(fenceSuperseded, own) {
+		return err
+	}
+	if err := p.checkOthersEmpty(ctx); err != nil {
+		return fmt.Errorf("this volume is from before the last restore or recovery, and %w", err)
+	}
+	return nil
+}
+
+// repair calls do with the marker's generation, while it holds the volume's lock.
+func (p *Pod) repair(ctx context.Context, do func(replaces string) error) error {
+	waiting, cancel := context.WithTimeout(ctx, lockTimeout)
+	defer cancel()
+	lock, err := p.volume.lock(waiting)
+	if errors.Is(err, durable.ErrLocked) {
+		return errors.New("this pod's node is running: set paused in the ConfigMap " + p.markerName() + " and delete the pods first")
+	}
+	if err != nil {
+		return err
+	}
+	marker, err := p.readMarker(ctx)
+	if err == nil {
+		err = do(generationOf(marker))
+	}
+	return errors.Join(err, lock.Release())
+}
+
+// dropRecovered deletes the node from before a recovery, which would keep destroyed keys, once the
+// state is on enough volumes again. The image has no program with which an operator could do that.
+func (p *Pod) dropRecovered(c *cluster.Node) error {
+	const dir = "before-recovery"
+	if !p.volume.has(dir) || cluster.QuorumOf(c.KnownMembers()).Voters < minReplicas {
+		return nil
+	}
+	return os.RemoveAll(filepath.Join(p.volume.data, dir))
+}
+
+func writeClaim(dir, replaces string, f *cluster.Founded, state *fsm.View) error {
+	c, err := newClaim(replaces, f, state.Authority())
+	if err != nil {
+		return err
+	}
+	return c.write(dir)
+}
