@@ -81,24 +81,13 @@ func (c *client) do(call call) ([]byte, error) {
 	return text, err
 }
 
-// awaitAnswer waits for the first Encrypt that succeeds and returns how long that took.
-func (c *client) awaitAnswer(ctx context.Context, began time.Time) (time.Duration, error) {
-	for ctx, cancel := context.WithTimeout(ctx, startLimit); ; {
-		call, err := c.sign("Encrypt", encryption(0))
-		if err == nil {
-			_, err = c.do(call)
-		}
-		if err == nil {
-			cancel()
-			return time.Since(began), nil
-		}
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
-			cancel()
-			return 0, fmt.Errorf("the node does not answer: %w", err)
-		}
+// encryptOnce makes one Encrypt call.
+func (c *client) encryptOnce() error {
+	call, err := c.sign("Encrypt", encryption(0))
+	if err == nil {
+		_, err = c.do(call)
 	}
+	return err
 }
 
 // encryption returns an Encrypt request for the i-th key of the first account.

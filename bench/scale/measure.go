@@ -11,6 +11,8 @@ import (
 	"runtime/debug"
 	"slices"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
 )
 
 const (
@@ -78,7 +80,8 @@ func (n *node) answer(ctx context.Context) (time.Duration, error) {
 		return 0, err
 	}
 	n.client = c
-	return c.awaitAnswer(ctx, began)
+	err = launcher.Await(ctx, startLimit, 10*time.Millisecond, c.encryptOnce, n.process)
+	return time.Since(began), err
 }
 
 // compare returns the node's Encrypt throughput relative to another node's. In each round the nodes

@@ -5,29 +5,25 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
+	"github.com/kmsd/kmsd/internal/test/testport"
 )
 
-const (
-	// startLimit bounds the wait for a node's first response.
-	startLimit = 5 * time.Minute
-	// endLimit bounds the wait for a node to exit.
-	endLimit = time.Minute
-)
+// startLimit bounds the wait for a node's first response.
+const startLimit = 5 * time.Minute
 
 // A node is one "kmsd server" on loopback.
 type node struct {
 	program, dir, data, seal string // paths
 	cluster, api, metrics    string // addresses
-	cmd                      *exec.Cmd
-	log                      *os.File
+	process                  *launcher.Process
 	client                   *client // of the running process
 }
 
@@ -38,12 +34,10 @@ func newNode(program, dir string) (*node, error) {
 		return nil, err
 	}
 	for _, addr := range []*string{&n.cluster, &n.api, &n.metrics} {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
+		var err error
+		if *addr, err = testport.Reserve(); err != nil {
 			return nil, err
 		}
-		*addr = l.Addr().String()
-		defer l.Close() //nolint:errcheck // it has accepted nothing
 	}
 	text := fmt.Sprintf("data: %q\nseal: %q\nseal-on-same-disk: true\ndrain: 300ms\ncluster:\n  listen: %q\napi:\n  listen: [%q]\nmetrics:\n  listen: %q\n",
 		n.data, "file:"+n.seal, n.cluster, n.api, n.metrics)
@@ -80,28 +74,23 @@ func (n *node) environment() []string {
 }
 
 // start starts the process.
-func (n *node) start() (err error) {
-	if n.log, err = os.OpenFile(filepath.Join(n.dir, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600); err != nil {
+func (n *node) start() error {
+	p := launcher.New(exec.Command(n.program, "server"))
+	p.Cmd.Env = n.environment()
+	if err := p.Start(); err != nil {
 		return err
 	}
-	n.cmd = exec.Command(n.program, "server")
-	n.cmd.Env, n.cmd.Stdout, n.cmd.Stderr = n.environment(), n.log, n.log
-	return n.cmd.Start()
+	n.process = p
+	return nil
 }
 
 // stop shuts the process down gracefully, if it is running.
 func (n *node) stop() error {
-	if n.cmd == nil {
+	if n.process == nil {
 		return nil
 	}
-	defer n.log.Close() //nolint:errcheck // the process has written it
-	if err := n.cmd.Process.Signal(syscall.SIGTERM); err != nil {
-		return err
-	}
-	late := time.AfterFunc(endLimit, func() { _ = n.cmd.Process.Kill() })
-	defer late.Stop()
-	err := n.cmd.Wait()
-	n.cmd = nil
+	err := n.process.Stop()
+	n.process = nil
 	return err
 }
 
@@ -127,7 +116,7 @@ func (n *node) join(ctx context.Context, of *node) error {
 
 // mostResident returns the process's peak resident memory in bytes (proc(5): VmHWM).
 func (n *node) mostResident() (bytes int64) {
-	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.cmd.Process.Pid)) // empty on other systems
+	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.process.Cmd.Process.Pid)) // empty on other systems
 	_, rest, _ := strings.Cut(string(text), "VmHWM:")
 	_, _ = fmt.Sscan(rest, &bytes)
 	return bytes << 10
@@ -135,7 +124,7 @@ func (n *node) mostResident() (bytes int64) {
 
 // processor returns the CPU time that the process has used.
 func (n *node) processor() time.Duration {
-	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.cmd.Process.Pid)) // 0 if there is none
+	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.process.Cmd.Process.Pid)) // 0 if there is none
 	_, rest, _ := strings.Cut(string(text), ") ")
 	f := strings.Fields(rest)
 	if len(f) < 13 {

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
 )
 
 // A cut removes one line from kmsd's source, to measure what that line costs. It only exists in the
@@ -58,8 +60,7 @@ func buildCuts(ctx context.Context, dir string, cuts ...cut) (built []program, e
 // buildKMSD builds this checkout into dir.
 func buildKMSD(ctx context.Context, dir string) (program, error) {
 	p := program{name: "kmsd", path: filepath.Join(dir, "kmsd")}
-	_, err := output(ctx, nil, "go", "build", "-o", p.path, "./cmd/kmsd")
-	return p, err
+	return p, launcher.Build(ctx, p.path, launcher.Variant{})
 }
 
 const etcdModule, etcdVersion = "go.etcd.io/etcd/server/v3", "v3.7.4"

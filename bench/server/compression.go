@@ -98,7 +98,7 @@ func awaitCompression(ctx context.Context, s *subject) error {
 			logs = append(logs, filepath.Join(dir, name))
 		}
 	}
-	return awaitFor(ctx, compressionTime, func() error {
+	return s.awaitFor(ctx, compressionTime, func() error {
 		for _, log := range logs {
 			if len(glob(log, plainFiles)) > uncompressedFiles {
 				return fmt.Errorf("%s is not compressed", log)

@@ -79,7 +79,7 @@ func shareInEach(groups [][]caller, calls int64) (err error) {
 
 // awaitIndexes waits until every node has an index segment of every log.
 func awaitIndexes(ctx context.Context, s *subject) error {
-	return await(ctx, func() error {
+	return s.await(ctx, func() error {
 		for _, dir := range s.auditDirs {
 			if len(glob(dir, "index/*/*.idx")) < len(s.auditDirs) {
 				return errors.New("a node lacks the index of a log")

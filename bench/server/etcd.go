@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/test/testport"
 )
 
 // startEtcd runs three etcd members with default settings, so each write is on a majority of the
@@ -19,8 +21,8 @@ func startEtcd(ctx context.Context, path, dir string) (*subject, error) {
 	s := &subject{name: "etcd"}
 	var clients, peers, members []string
 	for i := range 3 {
-		client, err := freeAddress()
-		peer, other := freeAddress()
+		client, err := testport.Reserve()
+		peer, other := testport.Reserve()
 		if err := errors.Join(err, other); err != nil {
 			return nil, err
 		}
@@ -37,7 +39,7 @@ func startEtcd(ctx context.Context, path, dir string) (*subject, error) {
 	s.prepare = func(work) (newCaller, error) {
 		return func(number int) (caller, error) { return newPutter(clients[number%len(clients)]), nil }, nil
 	}
-	return s, await(ctx, newPutter(clients[0]).call)
+	return s, s.await(ctx, newPutter(clients[0]).call)
 }
 
 // A putter writes etcd keys over gRPC, which is an HTTP/2 POST (gRPC: "gRPC over HTTP2").

@@ -26,6 +26,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/test/testport"
 )
 
 // floorSigner is the one credential that the floor knows.
@@ -37,7 +39,7 @@ func startFloor(ctx context.Context, secure bool) (*subject, error) {
 	if err != nil {
 		return nil, err
 	}
-	address, err := freeAddress()
+	address, err := testport.Reserve()
 	if err != nil {
 		return nil, err
 	}
@@ -49,16 +51,7 @@ func startFloor(ctx context.Context, secure bool) (*subject, error) {
 	if err := s.run(ctx, []string{"KMSD_BENCH_FLOOR=" + address}, self, "floor", mode); err != nil {
 		return s, err
 	}
-	return s, await(ctx, func() error { return c.ask("DescribeKey", object{}, &struct{}{}) })
-}
-
-// freeAddress returns a loopback address that was unused a moment ago.
-func freeAddress() (string, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
-	}
-	return l.Addr().String(), l.Close()
+	return s, s.await(ctx, func() error { return c.ask("DescribeKey", object{}, &struct{}{}) })
 }
 
 // A floor is the baseline server. For each call it does only what any server of this protocol must

@@ -14,6 +14,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/test/testport"
 )
 
 // startKMSD runs a realistic cluster. The audit log is on, and the caller is an IAM user whose
@@ -52,7 +54,7 @@ func (s *subject) startDev(ctx context.Context, path, dir string, nodes int) ([]
 		return nil, err
 	}
 	var text []byte
-	if err := await(ctx, func() (err error) { text, err = os.ReadFile(environment); return err }); err != nil {
+	if err := s.await(ctx, func() (err error) { text, err = os.ReadFile(environment); return err }); err != nil {
 		return nil, err
 	}
 	set := map[string]string{}
@@ -87,8 +89,8 @@ func (s *subject) startServers(ctx context.Context, path, dir string, nodes int)
 		token   struct{ Token string }
 	)
 	for i := range nodes {
-		cluster, err := freeAddress()
-		api, other := freeAddress()
+		cluster, err := testport.Reserve()
+		api, other := testport.Reserve()
 		place := filepath.Join(dir, fmt.Sprint("n", i))
 		file := filepath.Join(place, "kmsd.yaml")
 		text := fmt.Sprintf(configuration, filepath.Join(place, "data"), "file:"+filepath.Join(place, "seal.key"), cluster, api)
@@ -117,7 +119,7 @@ func (s *subject) startServers(ctx context.Context, path, dir string, nodes int)
 			return nil, err
 		}
 		c := &client{signer: signer{root.AccessKeyID, root.SecretAccessKey, "us-east-1"}, address: api, tls: &tls.Config{RootCAs: trusted, ServerName: "127.0.0.1"}}
-		if err := await(ctx, func() error { return c.ask("ListKeys", object{}, &struct{}{}) }); err != nil {
+		if err := s.await(ctx, func() error { return c.ask("ListKeys", object{}, &struct{}{}) }); err != nil {
 			return nil, err
 		}
 		clients = append(clients, c)
@@ -131,15 +133,15 @@ func (s *subject) startServers(ctx context.Context, path, dir string, nodes int)
 			}
 		}
 	}
-	return clients, awaitVoters(ctx, path, access, min(nodes, maxVoters))
+	return clients, s.awaitVoters(ctx, path, access, min(nodes, maxVoters))
 }
 
 // maxVoters is how many members of a cluster vote. Further members stay non-voters.
 const maxVoters = 5
 
 // awaitVoters waits until that many members are voters. A new member is a non-voter for a few seconds.
-func awaitVoters(ctx context.Context, path string, access []string, nodes int) error {
-	return await(ctx, func() error {
+func (s *subject) awaitVoters(ctx context.Context, path string, access []string, nodes int) error {
+	return s.await(ctx, func() error {
 		out, err := output(ctx, access, path, "members", "--json")
 		if voters := bytes.Count(out, []byte(`"leader"`)) + bytes.Count(out, []byte(`"voter"`)); err == nil && voters < nodes {
 			err = fmt.Errorf("%d of %d nodes vote", voters, nodes)

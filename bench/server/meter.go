@@ -123,7 +123,7 @@ func (s *subject) read() reading { return reading{s.processorTime(), time.Now()}
 func (s *subject) processorTime() (sum time.Duration) {
 	for _, p := range s.processes {
 		var t unix.Timespec
-		if unix.ClockGettime(cpuClock(p.Process.Pid), &t) == nil {
+		if unix.ClockGettime(cpuClock(p.Cmd.Process.Pid), &t) == nil {
 			sum += time.Duration(t.Nano())
 		}
 	}

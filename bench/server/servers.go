@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+
+	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
 )
 
 // A starter starts a subject whose data goes into dir, which does not exist yet. The caller must stop
@@ -42,7 +44,11 @@ func (p *plan) onNewServers(ctx context.Context, starters []starter, use func([]
 	if err != nil {
 		return err
 	}
-	return use(subjects)
+	err = use(subjects)
+	for _, s := range subjects {
+		err = errors.Join(err, launcher.Dead(s.processes...))
+	}
+	return err
 }
 
 // startAll starts the subjects concurrently, because a new cluster mostly waits for its voters.

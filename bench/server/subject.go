@@ -3,20 +3,23 @@ package main
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
 )
 
 // A subject is a running server or cluster that is measured.
 type subject struct {
 	name      string
-	processes []*exec.Cmd
+	processes []*launcher.Process
 	auditDirs []string // of kmsd's nodes
 	meter     meter
 	// prepare creates the resources that a workload needs, and returns a function that opens a
@@ -35,12 +38,11 @@ type caller interface {
 
 // stop stops the processes and waits for them to exit.
 func (s *subject) stop() {
+	var all sync.WaitGroup
 	for _, p := range s.processes {
-		_ = p.Process.Signal(syscall.SIGTERM)
+		all.Go(func() { _ = p.Stop() }) // the exit status does not matter
 	}
-	for _, p := range s.processes {
-		_ = p.Wait() // the exit status does not matter
-	}
+	all.Wait()
 }
 
 // restart stops the processes and starts them again with more environment variables.
@@ -49,7 +51,7 @@ func (s *subject) restart(ctx context.Context, env ...string) error {
 	stopped := s.processes
 	s.processes = nil
 	for _, p := range stopped {
-		if err := s.run(ctx, env, p.Path, p.Args[1:]...); err != nil {
+		if err := s.run(ctx, env, p.Cmd.Path, p.Cmd.Args[1:]...); err != nil {
 			return err
 		}
 	}
@@ -61,13 +63,14 @@ func (s *subject) run(ctx context.Context, env []string, name string, args ...st
 	c := exec.CommandContext(ctx, name, args...)
 	c.Cancel = func() error { return c.Process.Signal(syscall.SIGTERM) }
 	c.Env = append(os.Environ(), env...)
+	p := launcher.New(c)
 	if os.Getenv("KMSD_BENCH_VERBOSE") != "" {
-		c.Stderr = os.Stderr // the servers log elections and the like
+		c.Stderr = io.MultiWriter(p.Stderr, os.Stderr) // the servers log elections and the like
 	}
-	if err := c.Start(); err != nil {
+	if err := p.Start(); err != nil {
 		return err
 	}
-	s.processes = append(s.processes, c)
+	s.processes = append(s.processes, p)
 	return nil
 }
 
@@ -87,31 +90,19 @@ func output(ctx context.Context, env []string, name string, args ...string) ([]b
 // startTime bounds the wait for a server's first response.
 const startTime = time.Minute
 
-// await retries ask until it succeeds.
-func await(ctx context.Context, ask func() error) error { return awaitFor(ctx, startTime, ask) }
+// await retries ask until it succeeds or a process of the subject exits.
+func (s *subject) await(ctx context.Context, ask func() error) error {
+	return s.awaitFor(ctx, startTime, ask)
+}
 
-func awaitFor(ctx context.Context, timeout time.Duration, ask func() error) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		err := ask()
-		if err == nil {
-			return nil
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return errors.Join(ctx.Err(), err)
-		}
-	}
+func (s *subject) awaitFor(ctx context.Context, timeout time.Duration, ask func() error) error {
+	return launcher.Await(ctx, timeout, 50*time.Millisecond, ask, s.processes...)
 }
 
 // resident returns the resident memory of the subject's processes, in bytes.
 func (s *subject) resident() (sum int64) {
 	for _, p := range s.processes {
-		statm, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.Process.Pid))
+		statm, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.Cmd.Process.Pid))
 		if fields := strings.Fields(string(statm)); len(fields) > 1 {
 			pages, _ := strconv.ParseInt(fields[1], 10, 64)
 			sum += pages * int64(os.Getpagesize())

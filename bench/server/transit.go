@@ -13,6 +13,7 @@ import (
 
 // A transit is a client of Vault's Transit secrets engine.
 type transit struct {
+	server      *subject
 	address     string
 	tls         *tls.Config
 	root, token string
@@ -63,7 +64,7 @@ func (t *transit) administer(ctx context.Context, path string, in object, out an
 		return err
 	}
 	var answer []byte
-	if err := await(ctx, func() (err error) { answer, err = t.post(ctx, path, body); return err }); err != nil || out == nil {
+	if err := t.server.await(ctx, func() (err error) { answer, err = t.post(ctx, path, body); return err }); err != nil || out == nil {
 		return err
 	}
 	return json.Unmarshal(answer, out)

@@ -14,6 +14,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+
+	"github.com/kmsd/kmsd/internal/test/testport"
 )
 
 // vaultConfiguration has no telemetry stanza, so Vault sends nothing anywhere.
@@ -60,7 +62,7 @@ func vaultStarter(name, path string) starter {
 		if err := s.run(ctx, env, path, "server", "-config", file, "-log-level", "error"); err != nil {
 			return s, err
 		}
-		t := &transit{address: address, tls: &tls.Config{InsecureSkipVerify: true}} // its certificate is generated at startup
+		t := &transit{server: s, address: address, tls: &tls.Config{InsecureSkipVerify: true}} // its certificate is generated at startup
 		s.prepare = func(w work) (newCaller, error) { return t.prepare(ctx, w) }
 		return s, t.setUp(ctx, filepath.Join(dir, "audit.log"))
 	}
@@ -68,8 +70,8 @@ func vaultStarter(name, path string) starter {
 
 // configureVault writes a configuration file, and returns it with the API's address.
 func configureVault(dir string) (address, file string, err error) {
-	address, err = freeAddress()
-	cluster, other := freeAddress()
+	address, err = testport.Reserve()
+	cluster, other := testport.Reserve()
 	identity, file := filepath.Join(dir, "tls.pem"), filepath.Join(dir, "server.hcl")
 	text := fmt.Appendf(nil, vaultConfiguration, address, cluster, dir, identity)
 	return address, file, errors.Join(err, other, os.MkdirAll(dir, 0o700), writeIdentity(identity), os.WriteFile(file, text, 0o600))

@@ -4,7 +4,7 @@
 // A test that can listen on port 0 does not need it. Other tests must know a port in advance: for a
 // configuration file, a child process, or a node that restarts on the same address. A released
 // ephemeral port is the worst choice for them, because the kernel can assign it to any new
-// connection.
+// listener or connection.
 //
 // These ports are therefore outside the kernel's ephemeral range. Concurrent test binaries divide
 // them into blocks: the process that listens on a block's first port owns the block until it exits.
@@ -12,6 +12,7 @@
 package testport
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -51,11 +52,30 @@ func Addr(t testing.TB) string {
 // Row returns the first of n consecutive ports, each as in Addr. n must be less than 64.
 func Row(t testing.TB, n int) int {
 	t.Helper()
+	b, port, err := reserve(n)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		mu.Lock()
+		defer mu.Unlock()
+		b.mark(port-b.base, n, false)
+	})
+	return port
+}
+
+// Reserve is Addr for programs that are not tests. The address is the caller's until the process exits.
+func Reserve() (string, error) {
+	_, port, err := reserve(1)
+	return addr(port), err
+}
+
+func reserve(n int) (*block, int, error) {
 	mu.Lock()
 	defer mu.Unlock()
 	for _, b := range owned {
-		if port, ok := b.take(t, n); ok {
-			return port
+		if port, ok := b.take(n); ok {
+			return b, port, nil
 		}
 	}
 	for _, base := range candidates(kernelRange()) {
@@ -65,18 +85,15 @@ func Row(t testing.TB, n int) int {
 		}
 		b := &block{lock: l, base: base, next: 1}
 		owned = append(owned, b)
-		if port, ok := b.take(t, n); ok {
-			return port
+		if port, ok := b.take(n); ok {
+			return b, port, nil
 		}
 	}
-	t.Fatal("testport: there are no free ports")
-	return 0
+	return nil, 0, errors.New("testport: there are no free ports")
 }
 
-// take finds n free ports of the block. They return to it when the test ends. The
-// caller holds mu.
-func (b *block) take(t testing.TB, n int) (port int, ok bool) {
-	t.Helper()
+// take finds n free ports of the block. The caller holds mu.
+func (b *block) take(n int) (port int, ok bool) {
 	for range size {
 		first := b.next
 		if first+n > size {
@@ -88,11 +105,6 @@ func (b *block) take(t testing.TB, n int) (port int, ok bool) {
 		}
 		b.mark(first, n, true)
 		b.next = first + n
-		t.Cleanup(func() {
-			mu.Lock()
-			defer mu.Unlock()
-			b.mark(first, n, false)
-		})
 		return b.base + first, true
 	}
 	return 0, false
