@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 // Close stops the node. It rejects new requests, waits for those in flight, transfers leadership
@@ -101,7 +103,7 @@ func (n *Node) sayGoodbye(ctx context.Context) {
 				return
 			}
 		}
-		if !sleep(ctx, forwardRetryDelay) {
+		if !sleep.For(ctx, forwardRetryDelay) {
 			return // one write will have to wait for this node's lease to expire
 		}
 	}
@@ -122,9 +124,7 @@ func (l *leadership) handleGoodbye(from string, body []byte) ([]byte, uint64, er
 // stop stops everything that the node started.
 func (n *Node) stop() error {
 	n.work.Wait()
-	shutdown := n.raft.Shutdown()
-	errs := []error{n.port.Close()} // Raft waits for its connections
-	errs = append(errs, shutdown.Error())
+	errs := []error{n.raft.Stop(n.port)}
 	close(n.raftStopped)
 	n.raftWork.Wait()
 	n.metrics.unregister()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/raftstore"
 	"github.com/kmsd/kmsd/cluster/snapstore"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 // compactBatch is how many log entries are deleted at a time.
@@ -34,7 +35,7 @@ func (n *Node) coverBySnapshots(ctx context.Context, index uint64) error {
 		}
 		// Raft names a snapshot by term, index and millisecond, so the next one must be taken in a
 		// later millisecond.
-		sleep(ctx, 2*time.Millisecond)
+		sleep.For(ctx, 2*time.Millisecond)
 		if err := n.takeSnapshot(ctx); err != nil {
 			return fmt.Errorf("taking a snapshot: %w", err)
 		}

@@ -138,7 +138,7 @@ func Handshake(ctx context.Context, over peernet.Network, addr string, c *trust.
 }
 
 func (n *Node) Log() raft.LogStore       { return n.logs }
-func (n *Node) Raft() *raft.Raft         { return n.raft }
+func (n *Node) Raft() *raft.Raft         { return n.raft.Raft }
 func (n *Node) Machine() *fsm.Machine    { return n.machine }
 func (n *Node) FSM() raft.FSM            { return n.applier() }
 func (n *Node) Applied() uint64          { return n.applied.Load() }
@@ -214,7 +214,7 @@ func (n *Node) Kick() {
 
 // AnnounceCommit does what an accepted lease heartbeat with a commit does.
 func (n *Node) AnnounceCommit(leader string, term, index uint64) {
-	n.commits.announce(logPosition{leader, term, index})
+	n.raft.AnnounceCommit(leader, term, index)
 }
 
 // ProposeRaw proposes bytes as a log entry.
@@ -254,19 +254,6 @@ func (c *Config) SetSnapshotFile(f func(*os.File) snapstore.File) { c.hooks.snap
 
 // Snapshots is the store that Raft writes its snapshots to.
 func (n *Node) Snapshots() raft.SnapshotStore { return n.snaps }
-
-// StallTimeout returns how long Raft may be unresponsive before the node stops, or 0 if the node
-// does not stop within most. progress returns Raft's progress in each second.
-func StallTimeout(leads bool, most time.Duration, progress func(second uint64) uint64) time.Duration {
-	var s stallTimer
-	for t := probeRaftEvery; t <= most; t += probeRaftEvery {
-		s.tick(progress(uint64(t / time.Second)))
-		if s.stalled >= stallTimeout(leads) {
-			return t
-		}
-	}
-	return 0
-}
 
 // RenewNow gets a certificate for a new key.
 func (n *Node) RenewNow(ctx context.Context) error { return n.renewNow(ctx, true) }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/internal/volume"
 )
 
@@ -30,7 +31,7 @@ func (n *Node) measureDisk() {
 // watchDisk measures the disk until the node stops, and logs when a limit is crossed.
 func (n *Node) watchDisk() {
 	var logged uint64 // the threshold that was logged
-	for sleep(n.ctx, measureEvery) {
+	for sleep.For(n.ctx, measureEvery) {
 		n.measureDisk()
 		if gone, err := n.isLogRemoved(); gone {
 			n.fatal.fail(ExitRestart, err)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster/lease"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 // Raft keeps any leader that reaches a quorum. But a member serves only if the leader can connect to it,
@@ -46,7 +47,7 @@ func (l *leadership) survey(ctx context.Context) survey {
 	for _, m := range members {
 		heard = append(heard, m.ID)
 	}
-	asked := n.voters()
+	asked := n.raft.Voters()
 	if n.closing.Load() { // writes are waiting, so a member that is down must cause no delay
 		asked = heard
 	}
@@ -102,14 +103,14 @@ func falseFirst(a, b bool) int {
 // watchFitness transfers leadership if two comparisons in a row find a better voter. One is not enough,
 // because a member may start or stop while it is made.
 func (l *leadership) watchFitness() {
-	for sleep(l.ctx, reconcileEvery) {
-		if !l.hasTrouble() || !sleep(l.ctx, troubleTimeout) || !l.hasTrouble() {
+	for sleep.For(l.ctx, reconcileEvery) {
+		if !l.hasTrouble() || !sleep.For(l.ctx, troubleTimeout) || !l.hasTrouble() {
 			continue
 		}
-		if len(l.betterVoters()) > 0 && sleep(l.ctx, troubleTimeout) {
+		if len(l.betterVoters()) > 0 && sleep.For(l.ctx, troubleTimeout) {
 			l.yieldTo(l.betterVoters())
 		}
-		sleep(l.ctx, compareEvery)
+		sleep.For(l.ctx, compareEvery)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster/lease"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -141,7 +142,7 @@ func (l *leadership) awaitFreshReplies(ctx context.Context) error {
 		if !open {
 			return nil
 		}
-		if l.ctx.Err() != nil || !sleep(ctx, pollInterval) {
+		if l.ctx.Err() != nil || !sleep.For(ctx, pollInterval) {
 			return kms.ErrUnavailable
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kmsd/kmsd/cluster/internal/consensus"
 	"github.com/kmsd/kmsd/cluster/peernet"
 	"github.com/kmsd/kmsd/cluster/raftstore"
 	"github.com/kmsd/kmsd/fsm"
@@ -123,7 +124,6 @@ func openOffline(ctx context.Context, cfg *RecoverConfig) (n *Node, term uint64,
 		raftDir: dirRaft,
 		cfg:     Config{DataDir: cfg.Node.DataDir, Seal: cfg.Node.Seal, Logger: cfg.Logger, Host: cfg.Host}, log: cfg.Logger,
 		clock: systemClock{}, dir: dataDir(cfg.Node.DataDir), machine: fsm.New(), erasures: make(chan struct{}, 1), handlersSet: make(chan struct{}),
-		timer: newElectionTimer(),
 	}
 	n.cfg.hooks.setDefaults()
 	n.ctx, n.cancel = context.WithCancel(ctx)
@@ -173,7 +173,7 @@ func (n *Node) replay() (term uint64, err error) {
 		if err := errors.Join(a.Restore(r), r.Close()); err != nil {
 			return 0, err
 		}
-		_, superseded, err := n.supersededBy(meta)
+		_, superseded, err := consensus.Superseded(n.logs, meta)
 		if err != nil {
 			return 0, err
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 // Members that return after Recover continue the old cluster alongside the new one, which is a
@@ -168,7 +169,7 @@ func (n *Node) watchFormer() {
 			}
 		}
 		round.Wait()
-		if !sleep(n.ctx, probeEvery) {
+		if !sleep.For(n.ctx, probeEvery) {
 			return
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/sys/durable"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -300,7 +301,7 @@ func (j *joiner) askAll(ctx context.Context) (*joinReply, error) {
 		if attempt%joinLogEvery == 0 {
 			j.cfg.Logger.Warn("no member is reachable yet", "err", err)
 		}
-		if !sleep(ctx, joinRetryDelay) {
+		if !sleep.For(ctx, joinRetryDelay) {
 			return nil, err
 		}
 	}

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/kmsd/kmsd/cluster/internal/consensus"
 	"github.com/kmsd/kmsd/cluster/lease"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -99,7 +101,7 @@ func (l *leadership) mayLeave(ctx context.Context) error {
 
 // resign transfers leadership if this node is the leader, and waits until it no longer is.
 func (n *Node) resign(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, transferLimit)
+	ctx, cancel := context.WithTimeout(ctx, consensus.TransferLimit)
 	defer cancel()
 	var handed *leadership // the term in which leadership was transferred
 	var err error
@@ -113,7 +115,7 @@ func (n *Node) resign(ctx context.Context) error {
 				handed = l
 			}
 		}
-		if !sleep(ctx, forwardRetryDelay) {
+		if !sleep.For(ctx, forwardRetryDelay) {
 			return fmt.Errorf("%w: transferring leadership: %v", kms.ErrUnavailable, err)
 		}
 	}
@@ -167,7 +169,7 @@ func (n *Node) requestOwnRemoval(ctx context.Context, force bool) ([]byte, error
 				return statement, nil
 			}
 		}
-		if sleep(ctx, forwardRetryDelay) {
+		if sleep.For(ctx, forwardRetryDelay) {
 			continue
 		}
 		if removed {

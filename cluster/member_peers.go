@@ -9,6 +9,7 @@ import (
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/sys/durable"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 const (
@@ -109,10 +110,10 @@ func (n *Node) followState() {
 		seen := n.applied.Load()
 		if err := n.adopt(&last); err != nil {
 			n.log.Error("cannot update the trusted members and CAs", "err", err)
-			sleep(n.ctx, retryDelay)
+			sleep.For(n.ctx, retryDelay)
 			continue
 		}
-		sleep(n.ctx, statePollDelay)
+		sleep.For(n.ctx, statePollDelay)
 		_ = n.applied.Wait(n.ctx, seen+1) // fails when the node stops
 	}
 }

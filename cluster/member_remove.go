@@ -9,6 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/lease"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -117,7 +118,7 @@ func (l *leadership) pollMembers(ctx context.Context, config map[string]bool, ex
 		if !open || l.n.clock.Boot()-asked >= healthyTimeout {
 			return asked, nil
 		}
-		if !sleep(ctx, forwardRetryDelay) {
+		if !sleep.For(ctx, forwardRetryDelay) {
 			return 0, kms.ErrUnavailable
 		}
 	}
@@ -168,7 +169,7 @@ func (l *leadership) awaitLeaseExpiry(ctx context.Context, id string) error {
 		if now.Boot > quiet {
 			return nil
 		}
-		if !sleep(ctx, pollInterval) {
+		if !sleep.For(ctx, pollInterval) {
 			return fmt.Errorf("%w: waiting for leases to expire", kms.ErrUnavailable)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kmsd/kmsd/cluster/gossip"
+	"github.com/kmsd/kmsd/cluster/internal/consensus"
 	"github.com/kmsd/kmsd/cluster/lease"
 	"github.com/kmsd/kmsd/cluster/peernet"
 	"github.com/kmsd/kmsd/cluster/raftstore"
@@ -23,7 +24,6 @@ import (
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/sys/durable"
-	"github.com/kmsd/kmsd/internal/sys/failpoint"
 	"github.com/kmsd/kmsd/internal/volume"
 )
 
@@ -89,22 +89,18 @@ type Node struct {
 	applied          watermark // published by the machine
 	stable           watermark // acknowledged
 	fatal            *fatalState
-	raft             *raft.Raft
-	raftNet          peernet.RaftTransport
+	raft             *consensus.Node
 	store            *raftstore.DB
 	logs             raft.LogStore // store, watched and cached, as Raft uses it
 	snaps            raft.SnapshotStore
-	snapshotBytes    atomic.Uint64 // snapshot bytes written and read
-	raftUnresponsive atomic.Int64  // how long Raft's main goroutine has not responded, in ns
+	raftUnresponsive atomic.Int64 // how long Raft's main goroutine has not responded, in ns
 	port             *peernet.Port
 	heartbeatPool    *peernet.Pool
 	callPool         *peernet.Pool
 	probePools       probePools
 	recordPool       *peernet.Pool
 	leaderNotice     leaderNotice
-	timer            *electionTimer
 	leaderWatch      leaderWatch
-	commits          commitRelay
 
 	ctx         context.Context // canceled when the node stops or fails
 	cancel      context.CancelFunc
@@ -140,7 +136,6 @@ type Node struct {
 	leaveUnknownAt   atomic.Int64            // boot time in ns of a Leave with unknown outcome, or 0
 	left             atomic.Bool             // if set, Close erases the keys and the log
 
-	transferSince atomic.Int64 // boot time in ns since which a leadership transfer is pending, or 0
 	lead          atomic.Pointer[leadership]
 	leases        atomic.Pointer[lease.Leases] // a copy of leaseNode's leases, for readers
 	leaseChanges  watermark                    // counts changes to leases
@@ -181,11 +176,10 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n := &Node{
 		cfg: cfg, log: cfg.Logger, clock: cfg.Clock, dir: dataDir(cfg.DataDir), raftDir: dirRaft, lock: lock,
 		machine: fsm.New(), raftStopped: make(chan struct{}), handlersSet: make(chan struct{}),
-		timer: newElectionTimer(), caughtUp: make(chan struct{}), erasures: make(chan struct{}, 1),
+		caughtUp: make(chan struct{}), erasures: make(chan struct{}, 1),
 		joinLimiter: newLimiter(), stateVerified: make(chan struct{}), processID: rand.Uint64() | 1,
 	}
 	n.readIndexes.kick = make(chan struct{}, 1)
-	n.commits.changed = make(chan struct{}, 1)
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.fatal = newFatalState(n.log, n.cancel)
 	n.started = n.clock.Boot()
@@ -234,7 +228,6 @@ func (n *Node) open(ctx context.Context) error {
 	n.work.Go(n.watchRemoval)
 	n.work.Go(n.watchFormer)
 	n.work.Go(n.watchDisk)
-	n.work.Go(n.watchRaft)
 	n.work.Go(n.startJournal)
 	n.work.Go(n.purgeLoop)
 	n.work.Go(n.rootRotationLoop)
@@ -286,89 +279,6 @@ func (n *Node) openIdentity(ctx context.Context) error {
 	return nil
 }
 
-// openRaft starts Raft with the files in the directory.
-func (n *Node) openRaft() error {
-	notify := make(chan bool)
-	config := n.raftConfig(notify)
-	if err := n.openRaftState(config); err != nil {
-		return err
-	}
-	if err := n.dropSupersededLog(); err != nil {
-		return err
-	}
-	stable := n.variables()
-	transport := n.transport(config)
-	n.raftNet = transport
-	founding, err := n.bootstrap(config, n.logs, stable, n.snaps, transport)
-	if err != nil {
-		return errors.Join(err, transport.Close())
-	}
-	n.raftWork.Go(func() { n.drainNotices(notify, n.raftStopped) })
-	first, startup := *config, time.Duration(1)
-	if !founding || len(*n.storedPeers.Load()) == 1 {
-		startup = startupFactor
-	}
-	first.HeartbeatTimeout, first.ElectionTimeout = n.timer.timeouts(config, startup)
-	if n.isResyncing() { // adaptTimeouts shortens them once it knows the configuration
-		first.HeartbeatTimeout, first.ElectionTimeout = resyncTimeout, resyncTimeout
-	}
-	err = raftstore.Start(emptiedLog{n.logs, n}, stable, func(logs raft.LogStore, vars raft.StableStore) (err error) {
-		n.raft, err = raft.NewRaft(&first, n.applier(), logs, resyncVars{vars, n}, n.snaps, n.guardTransport(transport, config))
-		return err
-	})
-	if err != nil {
-		return errors.Join(err, transport.Close())
-	}
-	n.raft.RegisterObserver(raft.NewObserver(nil, false, n.leaderWatch.observe))
-	n.work.Go(func() { n.adaptTimeouts(config, startup) })
-	return nil
-}
-
-// openStores opens the log and the snapshots.
-func (n *Node) openStores(config *raft.Config) (err error) {
-	n.store, err = raftstore.Open(n.dir.path(n.raftDir))
-	if errors.Is(err, raftstore.ErrDamaged) {
-		return n.stateLost("the Raft log cannot be read", err)
-	}
-	if err != nil {
-		return err
-	}
-	var base raft.LogStore = n.store
-	if n.cfg.Host.WrapLogStore != nil {
-		base = n.cfg.Host.WrapLogStore(base)
-	}
-	if failpoint.On {
-		base = failpointLog{base}
-	}
-	watched := &raftstore.WatchedLog{
-		LogStore: timedLog{base, n.timer, n.store.HasJournal}, Leads: func() bool { return n.lead.Load() != nil }, Fail: n.storeFailed,
-		Limit: n.cfg.hooks.writeTimeout, Configured: n.configured,
-	}
-	if n.logs, err = raft.NewLogCache(raftCache, retainingLog{watched, n}); err != nil {
-		return err
-	}
-	if n.snapshots, err = n.openSnapshots(config); err != nil {
-		return err
-	}
-	n.snaps = countedSnapshots{n.snapshots, &n.snapshotBytes}
-	if failpoint.On {
-		n.snaps = failpointSnapshots{n.snaps}
-	}
-	return n.checkLog()
-}
-
-// variables returns the store of Raft's term and vote.
-func (n *Node) variables() raft.StableStore {
-	var base raft.StableStore = n.store
-	if n.cfg.Host.WrapStableStore != nil {
-		base = n.cfg.Host.WrapStableStore(base)
-	}
-	if failpoint.On {
-		base = failpointVars{base}
-	}
-	return &raftstore.WatchedVars{StableStore: timedVars{base, n.timer}, Fail: n.storeFailed}
-}
-
 // markCaughtUp records that this node has the current leader's state or is the leader. Until then,
 // the cluster version in its state may be out of date.
 func (n *Node) markCaughtUp() {
@@ -388,13 +298,6 @@ func (n *Node) isCaughtUp() bool {
 	default:
 		return false
 	}
-}
-
-func (n *Node) transport(config *raft.Config) peernet.RaftTransport {
-	if n.cfg.Host.RaftTransport != nil {
-		return peernet.Serial(n.cfg.Host.RaftTransport(n.id))
-	}
-	return peernet.NewRaftTransport(n.port, config.Logger)
 }
 
 func (n *Node) applier() *applier {

@@ -11,6 +11,7 @@ import (
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/sys/durable"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -249,7 +250,7 @@ func (l *leadership) allVotersHealthy() bool {
 // requires only a majority of the voters; the others fetch the current keys when they return.
 func (l *leadership) awaitPeersStored(ctx context.Context, index uint64, urgent bool) error {
 	for !l.arePeersStored(index, urgent) {
-		if !sleep(ctx, statePollDelay) {
+		if !sleep.For(ctx, statePollDelay) {
 			return kms.ErrUnavailable
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster/raftstore"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 const (
@@ -32,7 +33,7 @@ func (n *Node) startJournal() {
 			return
 		}
 		n.log.Warn("cannot create the journal of the Raft log: writes are slower until a retry succeeds", "err", err)
-		sleep(n.ctx, journalRetry)
+		sleep.For(n.ctx, journalRetry)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/raftstore"
 	"github.com/kmsd/kmsd/cluster/snapstore"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 // damagedRetry is the delay between attempts to replace a damaged snapshot.
@@ -145,7 +146,7 @@ func (n *Node) replaceDamaged() {
 			return
 		}
 		for n.takeSnapshot(n.ctx) != nil { // Raft and the store log why
-			if !sleep(n.ctx, damagedRetry) {
+			if !sleep.For(n.ctx, damagedRetry) {
 				return
 			}
 		}

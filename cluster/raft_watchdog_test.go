@@ -67,24 +67,3 @@ func TestFailedLeaderIsReplacedBeforeItStops(t *testing.T) {
 		b.stop(lead)
 	})
 }
-
-// How long Raft may hang depends on whether another node could lead. Time in which Raft makes
-// progress does not count.
-func TestRaftStallTimeout(t *testing.T) {
-	t.Parallel()
-	for _, tt := range []struct {
-		name     string
-		leads    bool
-		progress func(second uint64) uint64
-		ends     time.Duration // 0 if it does not stop
-	}{
-		{"leader", true, func(uint64) uint64 { return 7 }, 31 * time.Second},
-		{"follower", false, func(uint64) uint64 { return 7 }, 601 * time.Second},
-		{"slow progress", true, func(s uint64) uint64 { return s / 25 }, 0},
-		{"a snapshot over a slow link", false, func(s uint64) uint64 { return s }, 0},
-	} {
-		if got := cluster.StallTimeout(tt.leads, time.Hour, tt.progress); got != tt.ends {
-			t.Errorf("%s: exits after %v, want %v", tt.name, got, tt.ends)
-		}
-	}
-}

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kmsd/kmsd/cluster/lease"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 const (
@@ -42,9 +43,9 @@ func (n *Node) handleHeartbeat(ctx context.Context, from string, b lease.Beat) l
 	}
 	n.mu.Unlock()
 	if counts {
-		n.timer.metLeader(b.Term)
+		n.raft.MetLeader(b.Term)
 		if b.Commit && n.applied.Load() < b.Index {
-			n.commits.announce(logPosition{from, b.Term, b.Index})
+			n.raft.AnnounceCommit(from, b.Term, b.Index)
 		}
 		if b.Wait {
 			n.waitApplied(ctx, b.Index)
@@ -167,7 +168,7 @@ func (l *leadership) heartbeatLoop(ctx context.Context, peer string, kick <-chan
 		result = l.sendHeartbeat(ctx, peer, result == heartbeatLost)
 		if result != heartbeatAnswered {
 			next = heartbeatRetryDelay
-			sleep(ctx, heartbeatRetryDelay) // so that commits do not cause constant dials to a member that is down
+			sleep.For(ctx, heartbeatRetryDelay) // so that commits do not cause constant dials to a member that is down
 		}
 		l.n.metrics.heartbeats.WithLabelValues(string(result)).Inc()
 		timer.Reset(next)

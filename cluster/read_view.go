@@ -102,7 +102,7 @@ func isTransient(why error) bool {
 // hearsMajority reports whether this node has recently heard from a majority of the voters,
 // counting itself if it is a voter. If so, there is a leader or there will be one soon.
 func (n *Node) hearsMajority() bool {
-	voters, heard := n.voters(), 0
+	voters, heard := n.raft.Voters(), 0
 	for _, id := range voters {
 		if id == n.id || n.port.HeardWithin(id, n.clock.Boot(), peerContactTimeout) {
 			heard++

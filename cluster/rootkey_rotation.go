@@ -12,6 +12,7 @@ import (
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -47,7 +48,7 @@ func (n *Node) rootRotationLoop() {
 		return
 	}
 	logged := ""
-	for sleep(n.ctx, rootPollInterval) {
+	for sleep.For(n.ctx, rootPollInterval) {
 		err := n.stepRootRotation(n.ctx)
 		if err == nil || n.ctx.Err() != nil || n.closing.Load() {
 			logged = ""

@@ -11,6 +11,7 @@ import (
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/sys/durable"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 // These are the initial and the maximum delay between attempts to reach a seal's service.
@@ -147,7 +148,7 @@ func (d dataDir) withSealLock(ctx context.Context, do func() error) error {
 		if err == nil {
 			return errors.Join(do(), lock.Release())
 		}
-		if !errors.Is(err, durable.ErrLocked) || !sleep(ctx, statePollDelay) {
+		if !errors.Is(err, durable.ErrLocked) || !sleep.For(ctx, statePollDelay) {
 			return err
 		}
 	}

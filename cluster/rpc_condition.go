@@ -92,7 +92,7 @@ func (n *Node) callEach(ctx context.Context, ids []string, kind peernet.Kind, re
 // directions. It ignores a voter that has the same problem with all others, such as one that is down.
 // It takes up to two seconds.
 func (n *Node) CheckReachable(ctx context.Context) error {
-	voters := n.voters()
+	voters := n.raft.Voters()
 	conditions := n.askConditions(ctx, voters)
 	if len(conditions) == 0 && len(voters) > 1 {
 		return errors.New("this node cannot connect to any other voter")

@@ -7,6 +7,7 @@ import (
 	"github.com/kmsd/kmsd/cluster/gossip"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 // gossipLeaveTimeout bounds the broadcast that this node is shutting down.
@@ -25,12 +26,12 @@ func (n *Node) runGossip() {
 		if rec := n.machine.View().GossipKeys(); rec != nil && rec.ModIndex > seen {
 			if err := n.useGossipKeys(rec); err != nil {
 				n.log.Error("cannot start or update gossip", "err", err)
-				sleep(n.ctx, retryDelay)
+				sleep.For(n.ctx, retryDelay)
 				continue
 			}
 			seen = rec.ModIndex
 		}
-		sleep(n.ctx, statePollDelay)
+		sleep.For(n.ctx, statePollDelay)
 		_ = n.applied.Wait(n.ctx, applied+1) // fails when the node stops
 	}
 	n.stopGossip()

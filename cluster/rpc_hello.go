@@ -9,6 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/peernet"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 const (
@@ -73,7 +74,7 @@ func (l *leadership) handleHello(ctx context.Context, from string, body []byte) 
 // node proves nothing, because it may be out of date. If the node was not removed, it fetches the
 // members' current keys.
 func (n *Node) watchRemoval() {
-	for attempt := 0; sleep(n.ctx, n.cfg.hooks.askRemovedAfter); attempt++ {
+	for attempt := 0; sleep.For(n.ctx, n.cfg.hooks.askRemovedAfter); attempt++ {
 		serves := n.clock.Boot() < time.Duration(n.servableUntil.Load())
 		if serves && n.isCaughtUp() {
 			n.dropLearned() // a refresh reply may have arrived after this node became the leader

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/peernet"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -67,7 +68,7 @@ func (n *Node) askLeader(ctx context.Context, kind peernet.Kind, body []byte) ([
 			return nil, err
 		}
 		fresh = errors.Is(err, errNoReply)
-		if !sleep(ctx, forwardRetryDelay) {
+		if !sleep.For(ctx, forwardRetryDelay) {
 			return nil, fmt.Errorf("%w: %v", outcomeError(ambiguous), err)
 		}
 	}

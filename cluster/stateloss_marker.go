@@ -14,6 +14,7 @@ import (
 	"github.com/kmsd/kmsd/cluster/raftstore"
 	"github.com/kmsd/kmsd/cluster/snapstore"
 	"github.com/kmsd/kmsd/internal/sys/durable"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 // A member has lost state if its disk may lack something that it has promised to other members: log
@@ -81,7 +82,7 @@ func (n *Node) markStateLoss(why string) {
 		if err == nil {
 			return
 		}
-		sleep(context.Background(), forwardRetryDelay)
+		sleep.For(context.Background(), forwardRetryDelay)
 		if n.clock.Boot()-began > markerWriteTimeout {
 			n.log.Error("this node may have lost Raft state and cannot record that on disk: wipe its data directory and join it again",
 				"why", why, "err", err)

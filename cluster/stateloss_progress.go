@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster/peernet"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 const (
@@ -210,7 +211,7 @@ func (n *Node) exchangeProgressWith(ctx context.Context, id string, claim []byte
 			}
 			return r
 		}
-		if !sleep(ctx, forwardRetryDelay) {
+		if !sleep.For(ctx, forwardRetryDelay) {
 			return nil
 		}
 	}

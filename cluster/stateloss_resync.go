@@ -10,19 +10,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kmsd/kmsd/cluster/internal/consensus"
 	"github.com/kmsd/kmsd/internal/sys/durable"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
-
-// isStateVerified reports whether this node may participate in Raft: vote, acknowledge entries and
-// stand for election.
-func (n *Node) isStateVerified() bool {
-	select {
-	case <-n.stateVerified:
-		return true
-	default:
-		return false
-	}
-}
 
 // verifyState checks whether this node has lost anything that it acknowledged, and if not, lets it
 // participate in Raft. If no other member answers, the node relies on its own disk.
@@ -73,7 +64,7 @@ func (n *Node) resync() {
 	for {
 		entry, err := n.askLeader(n.ctx, kindStateLoss, nil)
 		if err == nil && len(entry) > 0 { // earlier releases send none
-			err = n.variables().Set([]byte(varResyncEntry), entry)
+			err = n.raft.SetResyncEntry(entry)
 		}
 		if err == nil {
 			break
@@ -82,7 +73,7 @@ func (n *Node) resync() {
 			logged = text
 			n.log.Error("cannot resync: no leader is reachable", "known", text, "err", err)
 		}
-		if !sleep(n.ctx, retryDelay) {
+		if !sleep.For(n.ctx, retryDelay) {
 			return
 		}
 	}
@@ -159,5 +150,5 @@ func (l *leadership) handleStateLoss(ctx context.Context, from string) ([]byte, 
 		return nil, 0, err
 	}
 	delete(l.members.caughtUpSince, from)
-	return encodeResyncEntry(l.term, l.n.applied.Load()), 0, nil
+	return consensus.ResyncEntry(l.term, l.n.applied.Load()), 0, nil
 }

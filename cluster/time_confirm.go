@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster/lease"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 // clockPoll is how often a leader that waits for its members' clocks looks at their replies.
@@ -66,7 +67,7 @@ func (l *leadership) askClocks(ctx context.Context, sufficient func(clockSample)
 	l.kickAll()
 	for {
 		s := l.sampleClocks(asked)
-		if sufficient(s) || !s.awaited || l.ctx.Err() != nil || !sleep(ctx, clockPoll) {
+		if sufficient(s) || !s.awaited || l.ctx.Err() != nil || !sleep.For(ctx, clockPoll) {
 			return s
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/lease"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -140,7 +141,7 @@ func (l *leadership) followJump(ctx context.Context, from, to int64) error {
 // command has no date, and after a jump.
 func (l *leadership) keepTime() {
 	lag, logged, behind := maxSkew.Milliseconds(), false, l.n.clock.Boot()
-	for ok := true; ok; ok = sleep(l.ctx, keepTimeEvery) {
+	for ok := true; ok; ok = sleep.For(l.ctx, keepTimeEvery) {
 		behind = l.watchBehind(behind)
 		wall, state := l.n.meta().Time, l.n.machine.View().Time()
 		if wall-state > lag {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster/peernet"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -46,7 +47,7 @@ func (n *Node) Forward(ctx context.Context, call []byte) ([]byte, error) {
 		}
 		n.metrics.retries.Inc()
 		fresh = errors.Is(err, errNoReply)
-		if !sleep(ctx, forwardRetryDelay) {
+		if !sleep.For(ctx, forwardRetryDelay) {
 			// Do not wrap err: the last attempt may have proposed nothing although an earlier one
 			// did.
 			return nil, fmt.Errorf("%w: %v", outcomeError(ambiguous), err)
@@ -122,17 +123,5 @@ func (n *Node) recoverCall(err *error) {
 	if v := recover(); v != nil {
 		n.log.Error("a forwarded call panicked", "panic", v, "stack", string(debug.Stack()))
 		*err = errPanicked
-	}
-}
-
-// sleep waits for d. It returns false if ctx is done first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/lease"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 // openRetryDelay is the delay after a failed attempt to open a term.
@@ -150,7 +151,7 @@ func (n *Node) leadTerm(moved <-chan struct{}) {
 		for id := range l.peers {
 			l.startHeartbeats(id)
 		}
-		n.timer.metLeader(l.term)
+		n.raft.MetLeader(l.term)
 		n.log.Info("this node is now the leader", "term", l.term)
 		l.work.Go(l.checkHashes)
 		l.work.Go(l.keepTime)
@@ -216,7 +217,7 @@ func (l *leadership) openTerm() bool {
 			return true
 		}
 		l.n.log.Warn("cannot start the leadership term", "term", l.term, "err", err)
-		sleep(l.ctx, openRetryDelay)
+		sleep.For(l.ctx, openRetryDelay)
 	}
 	return false
 }

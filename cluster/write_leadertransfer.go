@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kmsd/kmsd/cluster/lease"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 // handOverTimeout bounds the leadership transfer at shutdown. Each attempt takes up to one Raft
@@ -37,7 +38,7 @@ func (n *Node) handOver(ctx context.Context) error {
 		if err == nil {
 			return nil
 		}
-		if errors.Is(err, errNoSuccessor) || !sleep(ctx, forwardRetryDelay) {
+		if errors.Is(err, errNoSuccessor) || !sleep.For(ctx, forwardRetryDelay) {
 			n.log.Info("this node is stopping while it is still the leader", "why", err)
 			return err
 		}
@@ -47,7 +48,7 @@ func (n *Node) handOver(ctx context.Context) error {
 // offerLeadership tries to transfer leadership to each reachable voter in turn until one takes
 // over. It is called at shutdown, before leaving, and on a leader that is unhealthy and keeps
 // running. After an interrupted transfer, Raft may reject all proposals whenever this node leads
-// again (hashicorp/raft#696). watchTransfer detects that and stops the node with ExitRestart.
+// again (hashicorp/raft#696). Package consensus detects that and stops the node with ExitRestart.
 func (l *leadership) offerLeadership(ctx context.Context) error {
 	return l.transferTo(ctx, l.successors(l.survey(ctx)))
 }
@@ -78,7 +79,7 @@ func (l *leadership) successors(s survey) []string {
 		if l.n.closing.Load() {
 			reached = without(reached, l.n.id)
 		}
-		if 2*(1+len(reached)) > len(l.n.voters()) {
+		if 2*(1+len(reached)) > len(l.n.raft.Voters()) {
 			out = append(out, m.ID)
 		}
 	}

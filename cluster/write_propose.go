@@ -20,9 +20,6 @@ const (
 	// commitTimeout bounds the wait for a queued command. Raft's own timeout covers only
 	// the wait for the queue (BatchApplyCh).
 	commitTimeout = 5 * time.Second
-	// transferLimit is how long a leadership transfer may last. After an interrupted transfer, Raft
-	// can stay in the transfer state forever (hashicorp/raft#696).
-	transferLimit = 10 * time.Second
 )
 
 // Propose commits a command. It works only on the leader. It returns the command's result and log
@@ -174,7 +171,7 @@ func (n *Node) commit(ctx context.Context, entry []byte) (*outcome, uint64, erro
 	if !ok || out.fatal != nil {
 		return nil, 0, fmt.Errorf("applying the entry at %d failed", f.Index())
 	}
-	n.transferSince.Store(0)
+	n.raft.TransferEnded()
 	return out, f.Index(), nil
 }
 
@@ -210,22 +207,11 @@ func (n *Node) classify(err error) error {
 	case errors.Is(err, raft.ErrNotLeader):
 		return kms.ErrNotLeader
 	case errors.Is(err, raft.ErrLeadershipTransferInProgress):
-		n.watchTransfer()
+		n.raft.TransferPending()
 		return kms.ErrUnavailable
 	case errors.Is(err, raft.ErrEnqueueTimeout), errors.Is(err, errDropped):
 		return kms.ErrUnavailable
 	default: // ErrLeadershipLost, ErrRaftShutdown, ErrAbortedByRestore, storage errors, timeouts
 		return fmt.Errorf("%w: %w", kms.ErrOutcomeUnknown, err)
-	}
-}
-
-// watchTransfer stops the node if a leadership transfer has lasted too long.
-func (n *Node) watchTransfer() {
-	now := int64(n.clock.Boot())
-	if n.transferSince.CompareAndSwap(0, now) {
-		return
-	}
-	if since := n.transferSince.Load(); since != 0 && time.Duration(now-since) > transferLimit {
-		n.fatal.fail(ExitRestart, fmt.Errorf("the leadership transfer has taken more than %v", transferLimit))
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/trail"
 )
 
@@ -139,7 +140,7 @@ func (s *Sender) run() {
 		if s.position.Seq != from {
 			pause = firstPause
 		}
-		wait(s.live, pause)
+		sleep.For(s.live, pause)
 	}
 }
 
@@ -279,16 +280,7 @@ func (s *Sender) await(after uint64) {
 		<-ctx.Done()
 	}
 	if !s.cfg.Urgent {
-		wait(s.live, batchDelay)
-	}
-}
-
-func wait(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
+		sleep.For(s.live, batchDelay)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -94,7 +95,7 @@ func (r *Request) LastSignedTo(id, service string) *fsm.CredentialUse {
 // a leader change loses none. A node that crashes loses the uses that it has not reported yet. Each
 // round also audits the count of suppressed refusals.
 func (s *Service) GatherUsage(ctx context.Context) {
-	for wait(ctx, s.lastUseInterval) {
+	for sleep.For(ctx, s.lastUseInterval) {
 		s.recordSuppressed(ctx)
 		if err := s.replicateLastUse(ctx); err != nil && ctx.Err() == nil {
 			s.log.Warn("last-used times were not replicated; retrying in the next round", "error", err)

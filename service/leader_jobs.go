@@ -12,6 +12,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -107,7 +108,7 @@ func (s *Service) runJobs(ctx context.Context) {
 		Service: s, running: map[fsm.Due]bool{}, ofAccount: map[string]int{}, lastTurn: map[string]int{},
 		finished: make(chan fsm.Due, maxJobs),
 	}
-	for s.job != nil && wait(ctx, jobPause) {
+	for s.job != nil && sleep.For(ctx, jobPause) {
 		j.releaseFinished()
 		timer := time.NewTimer(j.scan(ctx))
 		select {
@@ -186,10 +187,10 @@ func (j *jobRunner) start(ctx context.Context, due fsm.Due) {
 	j.runs.Go(func() {
 		switch err := j.job.Run(ctx, Leader{j.Service}, due); {
 		case isTransient(err):
-			wait(ctx, taskRetryDelay)
+			sleep.For(ctx, taskRetryDelay)
 		case err != nil && ctx.Err() == nil:
 			j.log.Error("scheduled work failed", "event", j.job.Name, "account", due.Account, "error", err)
-			wait(ctx, taskBackoff)
+			sleep.For(ctx, taskBackoff)
 		}
 		j.finished <- undated(due)
 		j.wakeJobs()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 // pruneInterval is how often an idle leader proposes a command to remove pending audit records from
@@ -33,28 +34,17 @@ func (s *Service) Lead(ctx context.Context, opened uint64) {
 // maintainRecords writes the audit records that only the state has, and prunes them, until ctx is done.
 func (s *Service) maintainRecords(ctx context.Context, opened uint64) {
 	for !s.recoverRecords(ctx, opened) {
-		if !wait(ctx, time.Second) {
+		if !sleep.For(ctx, time.Second) {
 			return
 		}
 	}
 	old := opened // no in-flight call has an entry at or below this index
-	for wait(ctx, pruneInterval) {
+	for sleep.For(ctx, pruneInterval) {
 		s.recoverRecords(ctx, old)
 		s.prune(ctx)
 		if view, err := s.cluster.View(ctx); err == nil {
 			old = view.Index()
 		}
-	}
-}
-
-func wait(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -67,10 +68,10 @@ type scheduler struct {
 // commands are applied meanwhile.
 func (s *Service) runScheduler(ctx context.Context) {
 	d := &scheduler{Service: s, skipped: map[fsm.Key]time.Time{}, failed: map[failedTask]time.Time{}}
-	for wait(ctx, taskPause) {
+	for sleep.For(ctx, taskPause) {
 		delay, ok := d.round(ctx)
 		if !ok {
-			wait(ctx, taskRetryDelay)
+			sleep.For(ctx, taskRetryDelay)
 			continue
 		}
 		timer := time.NewTimer(delay)

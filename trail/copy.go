@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 // An Owner is the node that writes a log of which this node has a copy.
@@ -87,7 +88,7 @@ func (c *copyFollower) run(ctx context.Context) {
 	for searching := false; ctx.Err() == nil; searching = c.pause(ctx) {
 		if err := c.advance(ctx, searching); err != nil && ctx.Err() == nil {
 			c.warn(err)
-			sleep(ctx, retryDelay)
+			sleep.For(ctx, retryDelay)
 		}
 		if c.l.Wait(ctx, c.at) != nil {
 			return

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 // A Log is an audit log in a directory: a node's own, or a copy of another node's.
@@ -101,7 +102,7 @@ func (f *Follower) Follow(ctx context.Context, log Log) {
 				lastLogged = err.Error()
 				f.logger.Warn("audit: records cannot be read", "log", log.Name, "err", err)
 			}
-			sleep(ctx, retryDelay)
+			sleep.For(ctx, retryDelay)
 		}
 	}
 }
@@ -138,19 +139,9 @@ func (l *Log) head() uint64 {
 func (l *Log) wait(ctx context.Context, seq uint64) bool {
 	if l.Wait != nil {
 		more := l.Wait(ctx, seq) == nil
-		sleep(ctx, batchDelay)
+		sleep.For(ctx, batchDelay)
 		return more
 	}
-	sleep(ctx, pollInterval)
+	sleep.For(ctx, pollInterval)
 	return true
-}
-
-// sleep waits for d, or until ctx is done.
-func sleep(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
 }

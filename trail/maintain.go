@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 // make builds a segment that has no file, stores it and returns it.
@@ -43,7 +44,7 @@ func (x *Index) Run(ctx context.Context) {
 		for _, l := range logs {
 			l.maintain(ctx)
 		}
-		sleep(ctx, maintainEvery)
+		sleep.For(ctx, maintainEvery)
 		if ctx.Err() == nil { // at shutdown, all logs are forgotten
 			x.clean()
 		}
@@ -81,7 +82,7 @@ func (l *logIndex) maintain(ctx context.Context) {
 		if again, _ := l.missing(oldest); again == number {
 			return // it could not be written
 		}
-		sleep(ctx, pauseRatio*time.Since(began))
+		sleep.For(ctx, pauseRatio*time.Since(began))
 	}
 }
 

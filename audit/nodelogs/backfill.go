@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 // A node that joins, or copies logs for the first time, needs the latest records immediately, and
@@ -51,7 +52,7 @@ func (l *Logs) backfills(node string) (out []string) {
 // catchUp backfills a member's log until ctx is done.
 func (l *Logs) catchUp(ctx context.Context, member string) {
 	whole := map[string]bool{}
-	for sleep(ctx, backfillPoll) {
+	for sleep.For(ctx, backfillPoll) {
 		for _, name := range l.backfills(member) {
 			if whole[name] && l.head(name).Seq > 0 { // an empty one was deleted to free disk space
 				continue
@@ -59,7 +60,7 @@ func (l *Logs) catchUp(ctx context.Context, member string) {
 			done, err := l.catchUpOne(ctx, member, name)
 			if err != nil && ctx.Err() == nil {
 				l.cfg.Logger.Debug("audit: copying older records of another node's log", "node", member, "err", err)
-				sleep(ctx, writeRetryDelay)
+				sleep.For(ctx, writeRetryDelay)
 			}
 			whole[name] = done
 		}
@@ -84,7 +85,7 @@ func (l *Logs) catchUpOne(ctx context.Context, member, name string) (done bool, 
 // reports whether there are no more. log is as in a request.
 func (l *Logs) copyUntil(ctx context.Context, member, log, name string, end uint64) (done bool, err error) {
 	var skipped audit.Mark
-	for pause := backfillPause; sleep(ctx, pause); {
+	for pause := backfillPause; sleep.For(ctx, pause); {
 		at := cmp.Or(skipped, l.head(name))
 		if at.Seq+1 >= end {
 			return true, nil

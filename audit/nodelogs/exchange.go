@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 const (
@@ -41,7 +42,7 @@ func (l *Logs) exchange(ctx context.Context) {
 			}
 		}
 		l.clean()
-		if !sleep(ctx, exchangeEvery) {
+		if !sleep.For(ctx, exchangeEvery) {
 			return
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 const (
@@ -80,7 +81,7 @@ func (l *Logs) follow(ctx context.Context, member string) {
 		if err == nil {
 			lastLogged = ""
 		}
-		sleep(ctx, pause)
+		sleep.For(ctx, pause)
 	}
 	backfill.Wait()
 }

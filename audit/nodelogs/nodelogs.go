@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/internal/volume"
 )
 
@@ -240,7 +241,7 @@ func (l *Logs) Run(ctx context.Context) {
 				all.Go(func() { l.follow(following, member) })
 			}
 		}
-		if !sleep(ctx, memberPoll) {
+		if !sleep.For(ctx, memberPoll) {
 			for _, end := range followed {
 				end()
 			}
@@ -312,18 +313,6 @@ func (l *Logs) late() (longest time.Duration) {
 		longest = max(longest, l.cfg.Now().Sub(c.at))
 	}
 	return longest
-}
-
-// sleep waits for d, and reports false if ctx is done.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // A Copy is a copy of another node's log, or of a part that the node has lost.

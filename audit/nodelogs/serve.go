@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 // A request is what one member sends to another. Later releases may add fields.
@@ -141,7 +142,7 @@ func (l *Logs) feed(q *request) (*feed, error) {
 
 // read returns the next lines of a feed, compressed.
 func (l *Logs) read(ctx context.Context, f *feed, q *request) ([]byte, error) {
-	if !sleep(ctx, time.Until(f.next)) {
+	if !sleep.For(ctx, time.Until(f.next)) {
 		return nil, context.Cause(ctx)
 	}
 	if seq, hash := l.cfg.Own.Head(); f.log == "" && f.at == (audit.Mark{Seq: seq, Hash: hash}) {

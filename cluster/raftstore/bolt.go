@@ -14,6 +14,8 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
+
+	"github.com/kmsd/kmsd/cluster/internal/consensus"
 )
 
 // A boltStore adds checksums to a raft-boltdb store. It is safe for concurrent use.
@@ -157,7 +159,7 @@ func (b *boltStore) DeleteRange(first, last uint64) error {
 
 // Set appends the digest to the variables of an election, which has no time for more transactions.
 func (b *boltStore) Set(name, value []byte) error {
-	inElection := slices.Contains([]string{varTerm, varVoteTerm, varVoteCandidate}, string(name))
+	inElection := slices.Contains([]string{consensus.VarTerm, consensus.VarVoteTerm, consensus.VarVoteCandidate}, string(name))
 	return b.write(!inElection, func() error {
 		next, stored := *b.contents, value
 		next.vars = maps.Clone(next.vars)

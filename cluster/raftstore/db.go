@@ -13,6 +13,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
+	"github.com/kmsd/kmsd/cluster/internal/consensus"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 )
 
@@ -199,26 +200,10 @@ func (s *DB) Set(name, value []byte) error {
 	return s.use(func(b *boltStore) error { return b.Set(name, value) })
 }
 
-// Raft stores a vote in two calls: first the term, then the candidate.
-const (
-	varTerm          = "CurrentTerm"
-	varVoteTerm      = "LastVoteTerm"
-	varVoteCandidate = "LastVoteCand"
-	// nobody is a candidate name that matches no member. It must not be empty, because Raft treats
-	// an empty name as not having voted.
-	nobody = "nobody"
-)
-
-// SetUint64 implements raft.StableStore. Before it stores the term of a vote, it replaces the
-// previous candidate's name. Otherwise, a crash between Raft's two calls would record a vote in the
-// new term for the old term's candidate. The node would repeat that vote without checking the
-// candidate's log (hashicorp/raft#661), and a candidate that lacks an acknowledged write could
-// become leader. With the name nobody, the node grants no vote in that term.
+// SetUint64 implements raft.StableStore.
 func (s *DB) SetUint64(name []byte, value uint64) error {
-	if string(name) == varVoteTerm {
-		if err := s.Set([]byte(varVoteCandidate), []byte(nobody)); err != nil {
-			return err
-		}
+	if err := consensus.ClearCandidate(s, name); err != nil {
+		return err
 	}
 	return s.Set(name, bigEndian.AppendUint64(nil, value))
 }

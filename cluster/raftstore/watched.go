@@ -10,22 +10,15 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/kmsd/kmsd/cluster/internal/consensus"
 )
 
-const (
-	// WriteLimit is how long one write may take on the leader before the node exits. A leader whose
-	// disk has stalled keeps sending heartbeats, so the others would never elect a new one
-	// (hashicorp/raft#503, #614).
-	WriteLimit = 5 * time.Second
-	// limitSteps is the number of timer ticks in which the limit is measured.
-	limitSteps = 10
-)
+// WriteLimit is how long one write may take on the leader before the node exits.
+const WriteLimit = 5 * time.Second
 
 // A WatchedLog wraps the log store below Raft's cache, and reports errors and stalled writes. Raft
 // only logs a storage error and continues, but the node must exit. All fields are required.
-//
-// It also declares itself monotonic. Otherwise a follower whose log conflicts with a snapshot would
-// keep the conflicting entries and request the snapshot forever (hashicorp/raft#697).
 type WatchedLog struct {
 	raft.LogStore
 	// Leads reports whether this node is the leader.
@@ -63,37 +56,12 @@ func (s *WatchedLog) StoreLog(log *raft.Log) error { return s.StoreLogs([]*raft.
 
 // StoreLogs implements raft.LogStore.
 func (s *WatchedLog) StoreLogs(logs []*raft.Log) error {
-	done := make(chan struct{})
-	defer close(done)
-	watch := time.AfterFunc(s.Limit/limitSteps, func() { s.watch(done) })
-	defer watch.Stop()
+	defer consensus.WatchWrite(s.Limit, s.Leads, s.Fail)()
 	err := s.LogStore.StoreLogs(logs)
 	if slices.ContainsFunc(logs, func(l *raft.Log) bool { return l.Type == raft.LogConfiguration }) {
 		s.Configured()
 	}
 	return s.check("writing to the log", err)
-}
-
-// watch calls Fail if this node is the leader and the current write takes longer than Limit. It
-// counts ticks rather than elapsed time, so a pause of the whole process or machine, which the disk
-// did not cause, counts as only one or two ticks.
-func (s *WatchedLog) watch(done <-chan struct{}) {
-	step := time.NewTicker(s.Limit / limitSteps)
-	defer step.Stop()
-	for range limitSteps - 1 {
-		select {
-		case <-step.C:
-		case <-done:
-			return
-		}
-	}
-	select {
-	case <-done:
-	default:
-		if s.Leads() {
-			s.Fail(fmt.Errorf("writing to the log took longer than %v on the leader", s.Limit))
-		}
-	}
 }
 
 // DeleteRange implements raft.LogStore.
@@ -127,6 +95,12 @@ func (s *WatchedVars) check(err error) error {
 		s.Fail(fmt.Errorf("writing the term or vote: %w", err))
 	}
 	return err
+}
+
+// Start calls start, which must start Raft with the stores that it is passed. These wrap log and vars,
+// and exit the calling goroutine instead of returning an error. Start itself always returns.
+func Start(log raft.LogStore, vars raft.StableStore, start func(raft.LogStore, raft.StableStore) error) error {
+	return consensus.ExitOnError(log, vars, start)
 }
 
 // IsFailedSync reports whether err may come from syncing a file. bbolt returns sync errors as

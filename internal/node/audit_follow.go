@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/trail"
 )
 
@@ -42,7 +43,7 @@ func (n *Node) followRecords(ctx context.Context) {
 	follow()
 	n.background.Go(func() {
 		for ctx.Err() == nil {
-			sleep(ctx, copyScanInterval)
+			sleep.For(ctx, copyScanInterval)
 			follow()
 		}
 	})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -78,7 +79,7 @@ func (n *Node) unbacked() (anywhere, offNodes unbacked) {
 func (n *Node) watchUnbacked(ctx context.Context) {
 	for ctx.Err() == nil {
 		n.unbacked()
-		sleep(ctx, unbackedCheckInterval)
+		sleep.For(ctx, unbackedCheckInterval)
 	}
 }
 

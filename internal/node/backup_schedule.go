@@ -11,6 +11,7 @@ import (
 	"github.com/kmsd/kmsd/backup/awss3"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 const (
@@ -37,7 +38,7 @@ func (n *Node) runBackupSchedule(ctx context.Context) {
 	schedule := backupSchedule{n: adminNode{n}}
 	for ctx.Err() == nil {
 		schedule.check(ctx)
-		sleep(ctx, backupCheckInterval)
+		sleep.For(ctx, backupCheckInterval)
 	}
 }
 

@@ -210,13 +210,3 @@ func (n *Node) Stop(ctx context.Context) error {
 	}
 	return errors.Join(errs...)
 }
-
-// sleep returns after d, or earlier if ctx is done.
-func sleep(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
-}

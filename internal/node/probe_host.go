@@ -7,6 +7,7 @@ import (
 
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -44,7 +45,7 @@ func (n adminNode) testSeal(ctx context.Context, s *config.Seal) doctor.Result {
 	}
 	err := n.checkSeal(ctx, s)
 	if err != nil { // the root key may have been in the middle of a rotation
-		sleep(ctx, sealRetryDelay)
+		sleep.For(ctx, sealRetryDelay)
 		err = n.checkSeal(ctx, s)
 	}
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 const (
@@ -39,7 +40,7 @@ func sealCheckDue(s *config.Seal, elapsed time.Duration) bool {
 func (n *Node) checkSeals(ctx context.Context) {
 	failing := make([]string, len(n.cfg.Seals))
 	for elapsed := sealCheckInterval; ; elapsed += sealCheckInterval {
-		sleep(ctx, sealCheckInterval)
+		sleep.For(ctx, sealCheckInterval)
 		if ctx.Err() != nil {
 			return
 		}
@@ -49,7 +50,7 @@ func (n *Node) checkSeals(ctx context.Context) {
 			}
 			err := n.checkSeal(ctx, s)
 			if err != nil { // the root key may have been in the middle of a rotation
-				sleep(ctx, sealRetryDelay)
+				sleep.For(ctx, sealRetryDelay)
 				err = n.checkSeal(ctx, s)
 			}
 			switch {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -41,7 +42,7 @@ func (t *traffic) run(ctx context.Context, now func() time.Time) {
 	var before requestTotals
 	end := now().Truncate(time.Minute)
 	for {
-		sleep(ctx, end.Add(time.Minute).Sub(now()))
+		sleep.For(ctx, end.Add(time.Minute).Sub(now()))
 		if ctx.Err() != nil {
 			return
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/service/adminapi"
 )
 
@@ -36,7 +37,7 @@ func (o *outdatedTrust) count(state func() *fsm.Snapshot) int64 {
 func (n *Node) watchTrust(ctx context.Context) {
 	for ctx.Err() == nil {
 		n.trust.count(n.cluster.State)
-		sleep(ctx, trustInterval)
+		sleep.For(ctx, trustInterval)
 	}
 }
 

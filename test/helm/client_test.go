@@ -15,6 +15,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/internal/test/realcluster"
 )
 
@@ -81,7 +82,7 @@ func (s *site) whileServing(ciphertext []byte, do func()) {
 	defer calls.Wait()
 	defer cancel()
 	calls.Go(func() {
-		for sleep(ctx, pollInterval) {
+		for sleep.For(ctx, pollInterval) {
 			if err := decrypt(s.t.Context(), client, ciphertext); err != nil {
 				s.t.Errorf("a call failed: %v", err)
 				return

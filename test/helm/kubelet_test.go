@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 const (
@@ -34,7 +36,7 @@ func startKubelet(t *testing.T, api *apiServer) *kubelet {
 	k := &kubelet{t: t, api: api}
 	check(t, os.MkdirAll(dnsDir, 0o755))
 	k.running.Go(func() {
-		for sleep(t.Context(), pollInterval) {
+		for sleep.For(t.Context(), pollInterval) {
 			if err := k.sync(); err != nil {
 				t.Log(err)
 			}
@@ -101,13 +103,4 @@ func (k *kubelet) podsIn(namespace string, keep func(*pod) bool) []*pod {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(k.pods), func(p *pod) bool { return p.Metadata.Namespace != namespace || !keep(p) })
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

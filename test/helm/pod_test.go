@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 // A pod is one process with its own network namespace and root directory.
@@ -46,7 +48,7 @@ func (p *pod) run(ctx context.Context) {
 		}
 		for ctx.Err() == nil {
 			p.runContainer(ctx)
-			sleep(ctx, time.Second)
+			sleep.For(ctx, time.Second)
 		}
 		p.removeSandbox()
 	}
@@ -64,7 +66,7 @@ func (p *pod) deleted() bool {
 func (p *pod) schedule(ctx context.Context) bool {
 	for _, v := range p.Spec.Volumes {
 		for v.PersistentVolumeClaim != nil && p.claimDir(v) == "" {
-			if !sleep(ctx, pollInterval) {
+			if !sleep.For(ctx, pollInterval) {
 				return false
 			}
 		}
@@ -99,7 +101,7 @@ func (p *pod) probe(ctx context.Context, probe probe, report func(ok bool)) {
 	defer p.ready.Store(false)
 	client := &http.Client{Timeout: time.Duration(probe.TimeoutSeconds) * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 	passing, failures := false, 0
-	for sleep(ctx, time.Duration(probe.PeriodSeconds)*time.Second) {
+	for sleep.For(ctx, time.Duration(probe.PeriodSeconds)*time.Second) {
 		response, err := client.Get("http://" + p.address(probe.HTTPGet.Port) + probe.HTTPGet.Path)
 		if err == nil {
 			response.Body.Close()

@@ -22,7 +22,7 @@ func omit(file, before, call string) edit {
 
 var consensusBugs = []bug{
 	{"election-timeout-fixed", // past
-		edit{"cluster/raft_timeouts.go", "extend := func(timeout, writes time.Duration) time.Duration {",
+		edit{"cluster/internal/consensus/timeouts.go", "extend := func(timeout, writes time.Duration) time.Duration {",
 			"extend := func(timeout, writes time.Duration) time.Duration { if BUG { return timeout };"}},
 	{"forward-waits-for-old-leader", // past
 		skip("cluster/write_leaderwatch.go",
@@ -36,9 +36,9 @@ var consensusBugs = []bug{
 	{"uncommitted-entries-claimed", // past
 		unless("cluster/stateloss_progress.go", "!claim.Forgotten")},
 	{"previous-entry-not-in-snapshot", // past
-		skip("cluster/raft_logmatch.go", "func (n *Node) matchEntries(r raft.AppendEntriesRequest) *raft.AppendEntriesRequest", "&r")},
+		skip("cluster/internal/consensus/logmatch.go", "func (n *Node) matchEntries(r raft.AppendEntriesRequest) *raft.AppendEntriesRequest", "&r")},
 	{"emptied-log-rejects-entries", // past
-		edit{"cluster/raft_logmatch.go", "if last > 0 || index !=", "if BUG || last > 0 || index !="}},
+		edit{"cluster/internal/consensus/logmatch.go", "if last > 0 || index !=", "if BUG || last > 0 || index !="}},
 	{"unknown-outcome-reported-as-503",
 		unless("cluster/write_forward.go", "ambiguous")},
 	{"retry-creates-second-key",
@@ -47,15 +47,15 @@ var consensusBugs = []bug{
 		edit{"cluster/raft_fsm.go", "plain, err := a.keyring.OpenStream(r)",
 			"if BUG && a.machine.Index() > 0 { return nil }; plain, err := a.keyring.OpenStream(r)"}},
 	{"commit-ignores-divergent-log",
-		edit{"cluster/raft_commitrelay.go", "if c, ok := n.commits.next(); ok {",
+		edit{"cluster/internal/consensus/commitrelay.go", "if c, ok := n.commits.next(); ok {",
 			"if c := n.commits.announced.Load(); BUG && c != nil && *c != n.commits.relayed { n.commits.relayed = *c; " +
 				"r := n.commitRequest(c.leader, c.term, c.index, c.term); r.PrevLogEntry = 0; " +
-				"n.deliver(to, raft.RPC{Command: r, RespChan: make(chan raft.RPCResponse, 1)}) }; if c, ok := n.commits.next(); ok {"}},
+				"n.deliver(raft.RPC{Command: r, RespChan: make(chan raft.RPCResponse, 1)}) }; if c, ok := n.commits.next(); ok {"}},
 	{"state-depends-on-map-order",
 		edit{"fsm/store_txn.go", "s.time = t.time", "s.time = t.time; if BUG { for ms := range map[int64]bool{0: true, 1: true} { s.time += ms; break } }"}},
 	{"term-not-stored",
-		edit{"cluster/raftstore/db.go", "if string(name) == varVoteTerm {",
-			`if BUG && string(name) == "CurrentTerm" && value > 2 { return nil }; if string(name) == varVoteTerm {`}},
+		edit{"cluster/raftstore/db.go", "if err := consensus.ClearCandidate(",
+			`if BUG && string(name) == "CurrentTerm" && value > 2 { return nil }; if err := consensus.ClearCandidate(`}},
 }
 
 var storageBugs = []bug{
@@ -168,7 +168,7 @@ var accidentBugs = []bug{
 	{"members-dialed-by-name-only",
 		edit{"cluster/write_leadertransfer.go", "if 2*(1+len(reached)) >", "if BUG || 2*(1+len(reached)) >"}},
 	{"failed-leader-sends-heartbeats",
-		unless("cluster/raft_transport.go", "t.failed()")},
+		unless("cluster/internal/consensus/transport.go", "t.n.cfg.Failed()")},
 	{"damaged-raft-log-opened",
 		edit{"cluster/raftstore/bolt_check.go", "boltcheck.Walk(f, info.Size(), c.visit)", "boltcheck.Walk(f, info.Size(), c.visit); if BUG { return c, nil }"}},
 	{"damaged-audit-line-stops-node",

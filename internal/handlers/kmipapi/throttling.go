@@ -31,11 +31,3 @@ func (b *batch) callPatiently(ctx context.Context, name string, payload item) ([
 		b.sleep(ctx, pause)
 	}
 }
-
-// sleep returns early if ctx ends.
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-}

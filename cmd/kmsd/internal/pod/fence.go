@@ -9,6 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/kube"
 	"github.com/kmsd/kmsd/internal/sys/durable"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 // A fence is a file in the volume's root that records why the marker kept a node from starting. It
@@ -87,7 +88,7 @@ func (p *Pod) Confirm(ctx context.Context) error {
 		if generation, err := p.volume.generation(); marker != nil && err == nil {
 			return p.checkMarker(marker, generation)
 		}
-		if !sleep(ctx, reconcileInterval) {
+		if !sleep.For(ctx, reconcileInterval) {
 			break
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/kube"
 	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 const (
@@ -48,7 +49,7 @@ func (p *Pod) Member() *Member {
 func (m *Member) Run(ctx context.Context, n *node.Node, log *slog.Logger) {
 	m.node.Store(n)
 	var failure string
-	for sleep(ctx, reconcileInterval) {
+	for sleep.For(ctx, reconcileInterval) {
 		switch err := m.reconcile(ctx, n.Cluster()); {
 		case err == nil || ctx.Err() != nil:
 			failure = ""

@@ -12,6 +12,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/kube"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/sys/durable"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 const (
@@ -41,7 +42,7 @@ func (p *Pod) Prepare(ctx context.Context) (*durable.Lock, error) {
 			reason, logged = err.Error(), time.Now()
 			p.log.Warn("the node cannot start yet", "why", reason)
 		}
-		if !sleep(ctx, delay) {
+		if !sleep.For(ctx, delay) {
 			return nil, ctx.Err()
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/internal/sys/durable"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 // A volume is the pod's persistent volume. The node's data directory is directly below its root.
@@ -41,7 +42,7 @@ func (v volume) path(name string) string { return filepath.Join(v.root, name) }
 func (v volume) lock(ctx context.Context) (*durable.Lock, error) {
 	for {
 		lock, err := durable.LockDir(v.root)
-		if !errors.Is(err, durable.ErrLocked) || !sleep(ctx, lockPollInterval) {
+		if !errors.Is(err, durable.ErrLocked) || !sleep.For(ctx, lockPollInterval) {
 			return lock, err
 		}
 	}
@@ -128,14 +129,4 @@ func (v volume) build(create func(dir string) error) error {
 		return err
 	}
 	return durable.Rename(dir, v.data)
-}
-
-// sleep returns false if ctx is done before d has passed.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -1,6 +1,7 @@
-package peernet
+package consensus
 
 import (
+	"io"
 	"net"
 	"time"
 )
@@ -19,9 +20,16 @@ const (
 // of a snapshot. A raftConn lets a transfer run as long as it makes progress. One goroutine uses it
 // at a time.
 type raftConn struct {
-	*conn
-	limit time.Time // Raft's deadline for the RPC, or zero
-	begun bool      // part of a message was read
+	net.Conn
+	raw          io.Closer
+	writeTimeout time.Duration
+	limit        time.Time // Raft's deadline for the RPC, or zero
+	begun        bool      // part of a message was read
+}
+
+// GuardConn wraps a connection of Raft's transport. Closing raw must end it without waiting for the peer.
+func GuardConn(c net.Conn, raw io.Closer, writeTimeout time.Duration) net.Conn {
+	return &raftConn{Conn: c, raw: raw, writeTimeout: writeTimeout}
 }
 
 // within returns the time d from now, or Raft's deadline if that is earlier.
@@ -36,7 +44,7 @@ func (c *raftConn) within(d time.Duration) time.Time {
 // SetDeadline implements net.Conn.
 func (c *raftConn) SetDeadline(t time.Time) error {
 	c.limit = t
-	return c.conn.SetDeadline(t)
+	return c.Conn.SetDeadline(t)
 }
 
 // Read implements net.Conn. It waits for the start of a message until Raft's deadline, and for each
@@ -49,9 +57,9 @@ func (c *raftConn) Read(b []byte) (int, error) {
 	if err := c.SetReadDeadline(limit); err != nil {
 		return 0, err
 	}
-	n, err := c.conn.Read(b)
+	n, err := c.Conn.Read(b)
 	if err != nil {
-		_ = c.NetConn().Close() // otherwise Raft would keep reading, to skip the rest of a snapshot
+		_ = c.raw.Close() // otherwise Raft would keep reading, to skip the rest of a snapshot
 	}
 	c.begun = c.begun || n > 0
 	return n, err
@@ -60,10 +68,8 @@ func (c *raftConn) Read(b []byte) (int, error) {
 // Write implements net.Conn. A write marks the end of the message that was being read.
 func (c *raftConn) Write(b []byte) (int, error) {
 	c.begun = false
-	if err := c.SetWriteDeadline(c.within(deadPeerTimeout)); err != nil {
+	if err := c.SetWriteDeadline(c.within(c.writeTimeout)); err != nil {
 		return 0, err
 	}
-	return c.conn.Write(b)
+	return c.Conn.Write(b)
 }
-
-var _ net.Conn = (*raftConn)(nil)

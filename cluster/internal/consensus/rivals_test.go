@@ -1,4 +1,4 @@
-package cluster
+package consensus
 
 import (
 	"fmt"
@@ -11,9 +11,7 @@ import (
 
 // newTestRivals returns the rivals of the voter "b", one of three.
 func newTestRivals(t *testing.T) *rivals {
-	r := newRivals(&Node{ctx: t.Context(), timer: newElectionTimer()}, &raft.Config{HeartbeatTimeout: raftHeartbeat})
-	r.voters = func() []string { return []string{"a", "b", "c"} }
-	return r
+	return newRivals(t.Context(), func() []string { return []string{"a", "b", "c"} }, newElectionTimer(), 500*time.Millisecond)
 }
 
 func preVoteOf(id string) *raft.RequestPreVoteRequest {

@@ -1,4 +1,4 @@
-package cluster
+package consensus
 
 import (
 	"fmt"
@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 // Raft votes, leads and writes its log in one goroutine. If that goroutine hangs, the node makes no
@@ -34,8 +36,8 @@ const (
 // sending anything. The returned channel is closed when Raft responds.
 func (n *Node) probeRaft() <-chan struct{} {
 	answered := make(chan struct{})
-	n.raftWork.Go(func() { // returns at the latest when Raft stops
-		_ = n.raft.BootstrapCluster(raft.Configuration{}).Error()
+	n.work.Go(func() { // returns at the latest when Raft stops
+		_ = n.BootstrapCluster(raft.Configuration{}).Error()
 		close(answered)
 	})
 	return answered
@@ -45,24 +47,24 @@ func (n *Node) probeRaft() <-chan struct{} {
 func (n *Node) watchRaft() {
 	var s stallTimer
 	answered := n.probeRaft()
-	for sleep(n.ctx, probeRaftEvery) {
+	for sleep.For(n.ctx, probeRaftEvery) {
 		select {
 		case <-answered:
 			if s.unresponsive >= raftBusyAfter {
-				n.log.Info("Raft's main goroutine is responding again", "after", s.unresponsive)
+				n.cfg.Logger.Info("Raft's main goroutine is responding again", "after", s.unresponsive)
 			}
 			s = stallTimer{}
 			answered = n.probeRaft()
 		default:
-			s.tick(n.applied.Load() + n.snapshotBytes.Load())
+			s.tick(n.cfg.Applied() + n.snapshotBytes.Load())
 			if s.unresponsive == raftBusyAfter {
-				n.log.Warn("Raft's main goroutine is not responding: it is waiting for the disk or installing a snapshot", "for", s.unresponsive)
+				n.cfg.Logger.Warn("Raft's main goroutine is not responding: it is waiting for the disk or installing a snapshot", "for", s.unresponsive)
 			}
-			if limit := stallTimeout(n.raft.State() == raft.Leader); s.stalled >= limit {
-				n.fatal.fail(ExitRestart, fmt.Errorf("the Raft main goroutine has not responded for %v", limit))
+			if limit := stallTimeout(n.State() == raft.Leader); s.stalled >= limit {
+				n.cfg.Fail(fmt.Errorf("the Raft main goroutine has not responded for %v", limit))
 			}
 		}
-		n.raftUnresponsive.Store(int64(s.unresponsive))
+		n.cfg.Unresponsive(s.unresponsive)
 	}
 }
 

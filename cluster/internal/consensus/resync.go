@@ -1,4 +1,4 @@
-package cluster
+package consensus
 
 import (
 	"cmp"
@@ -17,21 +17,25 @@ const (
 	// varResyncEntry is the Raft variable with the resync entry, which the leader names after the demotion:
 	// its term and index, 8 big-endian bytes each.
 	varResyncEntry = "ResyncEntry"
-	// varVoteCandidate is where Raft stores the address of the candidate that it votes for.
-	varVoteCandidate = "LastVoteCand"
 	// resyncTimeout replaces Raft's timeouts while the incomplete log lists this node as the only voter.
 	resyncTimeout = 365 * 24 * time.Hour
 )
 
 var errBeforeResync = errors.New("the candidate lacks entries that were committed before this node's resync")
 
-func encodeResyncEntry(term, index uint64) []byte {
+// ResyncEntry encodes the position of an entry for SetResyncEntry.
+func ResyncEntry(term, index uint64) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, term), index)
+}
+
+// SetResyncEntry makes this node vote only for candidates that have an entry, also after a restart.
+func (n *Node) SetResyncEntry(entry []byte) error {
+	return n.cfg.Vars.Set([]byte(varResyncEntry), entry)
 }
 
 // resyncEntry returns zeros if this node has never resynced, or did so from an earlier release.
 func (n *Node) resyncEntry() (term, index uint64) {
-	value, _ := n.store.Get([]byte(varResyncEntry)) // if the store is broken, Raft cannot vote either
+	value, _ := n.cfg.Vars.Get([]byte(varResyncEntry)) // if the store is broken, Raft cannot vote either
 	if len(value) != 16 {
 		return 0, 0
 	}
@@ -56,8 +60,8 @@ func (n *Node) isBeforeResync(request any) bool {
 // isResyncing reports whether this node does not have the resync entry yet.
 func (n *Node) isResyncing() bool {
 	_, index := n.resyncEntry()
-	last, _ := n.logs.LastIndex()
-	return max(last, n.applied.Load()) < index
+	last, _ := n.cfg.Log.LastIndex()
+	return max(last, n.cfg.Applied()) < index
 }
 
 // resyncVars refuses this node's vote for itself while it resyncs. A sole voter sends no request, so this is
@@ -70,7 +74,7 @@ type resyncVars struct {
 
 // Set implements raft.StableStore.
 func (s resyncVars) Set(name, value []byte) error {
-	if string(name) == varVoteCandidate && string(value) == s.n.id && s.n.isResyncing() {
+	if string(name) == VarVoteCandidate && string(value) == s.n.id && s.n.isResyncing() {
 		return errBeforeResync
 	}
 	return s.StableStore.Set(name, value)

@@ -1,4 +1,4 @@
-package cluster
+package consensus
 
 import (
 	"slices"
@@ -18,7 +18,7 @@ const (
 	// may have been asked three writes later.
 	voterWrites = 4
 	// maxElectionTimeout bounds both timeouts. A leadership transfer can take two election
-	// timeouts, and must end within transferLimit.
+	// timeouts, and must end within TransferLimit.
 	maxElectionTimeout = 4 * time.Second
 	// maxDoublings is more than any timeout needs to reach maxElectionTimeout.
 	maxDoublings = 10
@@ -65,8 +65,9 @@ func (e *electionTimer) entered(term uint64) {
 	e.term = term
 }
 
-// metLeader records that the leader of a term has reached this node, or is this node.
-func (e *electionTimer) metLeader(term uint64) {
+// MetLeader reports that the leader of a term has reached this node, or is this node.
+func (n *Node) MetLeader(term uint64) {
+	e := n.timer
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if term > e.led && term >= e.term {
@@ -103,14 +104,14 @@ func (e *electionTimer) timeouts(config *raft.Config, startup time.Duration) (he
 // adaptTimeouts keeps Raft's timeouts up to date and punctual until the node stops. startup is the
 // factor with which Raft was started. A node that is the only voter drops it: Raft checks a shortened
 // heartbeat timeout immediately, so that the node elects itself without waiting.
-func (n *Node) adaptTimeouts(config *raft.Config, startup time.Duration) {
+func (n *Node) adaptTimeouts(startup time.Duration) {
 	if n.isSoleVoter() {
 		startup = 1
 	}
 	for {
-		old := n.raft.ReloadableConfig()
+		old := n.ReloadableConfig()
 		next := old
-		next.HeartbeatTimeout, next.ElectionTimeout = n.timer.timeouts(config, startup)
+		next.HeartbeatTimeout, next.ElectionTimeout = n.timer.timeouts(n.cfg.Raft, startup)
 		if n.isSoleVoter() && n.isResyncing() {
 			next.HeartbeatTimeout, next.ElectionTimeout = resyncTimeout, resyncTimeout
 		}
@@ -130,10 +131,10 @@ func (n *Node) adaptTimeouts(config *raft.Config, startup time.Duration) {
 // returns when to check again. By itself, Raft looks only once in one to two timeouts. It looks
 // immediately when the timeout is lowered.
 func (n *Node) checkLeader(current raft.ReloadableConfig) time.Duration {
-	if _, leader := n.raft.LeaderWithID(); leader == "" || n.raft.State() != raft.Follower {
+	if _, leader := n.LeaderWithID(); leader == "" || n.State() != raft.Follower {
 		return current.HeartbeatTimeout
 	}
-	if left := current.HeartbeatTimeout - time.Since(n.raft.LastContact()); left > 0 {
+	if left := current.HeartbeatTimeout - time.Since(n.LastContact()); left > 0 {
 		return left
 	}
 	longer := current
@@ -145,17 +146,17 @@ func (n *Node) checkLeader(current raft.ReloadableConfig) time.Duration {
 }
 
 func (n *Node) setTimeouts(c raft.ReloadableConfig) {
-	if err := n.raft.ReloadConfig(c); err != nil {
-		n.log.Error("cannot set Raft's timeouts", "err", err)
+	if err := n.ReloadConfig(c); err != nil {
+		n.cfg.Logger.Error("cannot set Raft's timeouts", "err", err)
 	}
 }
 
 // isSoleVoter reports whether this node is the only voter.
-func (n *Node) isSoleVoter() bool { return slices.Equal(n.voters(), []string{n.id}) }
+func (n *Node) isSoleVoter() bool { return slices.Equal(n.Voters(), []string{n.id}) }
 
-// voters returns the IDs of the voters in Raft's latest configuration.
-func (n *Node) voters() (ids []string) {
-	for _, s := range n.raft.GetConfiguration().Configuration().Servers {
+// Voters returns the IDs of the voters in Raft's latest configuration.
+func (n *Node) Voters() (ids []string) {
+	for _, s := range n.GetConfiguration().Configuration().Servers {
 		if s.Suffrage == raft.Voter {
 			ids = append(ids, string(s.ID))
 		}
@@ -200,7 +201,7 @@ func (s timedVars) Set(key, val []byte) error {
 // SetUint64 implements raft.StableStore.
 func (s timedVars) SetUint64(key []byte, val uint64) error {
 	defer s.timer.wrote(time.Now())
-	if string(key) == "CurrentTerm" {
+	if string(key) == VarTerm {
 		s.timer.entered(val)
 	}
 	return s.StableStore.SetUint64(key, val)

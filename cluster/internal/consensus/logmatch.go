@@ -1,4 +1,4 @@
-package cluster
+package consensus
 
 import (
 	"errors"
@@ -6,8 +6,6 @@ import (
 	"io"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/kmsd/kmsd/cluster/raftstore"
 )
 
 // This file corrects how a follower's Raft matches its log with the leader's around a snapshot. The
@@ -24,11 +22,11 @@ import (
 // one are known to match the leader's.
 func (n *Node) matchEntries(r raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 	r.LeaderCommitIndex = min(r.LeaderCommitIndex, r.PrevLogEntry+uint64(len(r.Entries)))
-	applied := n.raft.AppliedIndex()
+	applied := n.AppliedIndex()
 	if r.PrevLogEntry > applied || r.PrevLogEntry == 0 && len(r.Entries) == 0 {
 		return &r
 	}
-	if errors.Is(n.logs.GetLog(r.PrevLogEntry, new(raft.Log)), raft.ErrLogNotFound) {
+	if errors.Is(n.cfg.Log.GetLog(r.PrevLogEntry, new(raft.Log)), raft.ErrLogNotFound) {
 		r.Entries = r.Entries[min(applied-r.PrevLogEntry, uint64(len(r.Entries))):]
 		r.PrevLogEntry, r.PrevLogTerm = 0, 0
 	}
@@ -38,32 +36,32 @@ func (n *Node) matchEntries(r raft.AppendEntriesRequest) *raft.AppendEntriesRequ
 // relaySnapshot passes a snapshot to Raft and waits for the result, so that the next request is matched
 // with the new log. If this node already has the snapshot's last entry, it accepts the snapshot without
 // installing it. An installation would delete the later entries, which the node may have acknowledged.
-func (n *Node) relaySnapshot(to chan<- raft.RPC, m raft.RPC, r *raft.InstallSnapshotRequest) {
+func (n *Node) relaySnapshot(m raft.RPC, r *raft.InstallSnapshotRequest) {
 	// Raft answers the probe after all earlier requests. If they have applied the entry, it may be compacted.
 	probe := &raft.AppendEntriesRequest{RPCHeader: r.RPCHeader, Term: r.Term, PrevLogEntry: r.LastLogIndex, PrevLogTerm: r.LastLogTerm}
-	matched, _ := n.call(to, raft.RPC{Command: probe}).Response.(*raft.AppendEntriesResponse)
-	if matched == nil || matched.Term != r.Term || !matched.Success && r.LastLogIndex > n.raft.AppliedIndex() {
-		n.snapshots.Expect(r)
-		result := n.call(to, m)
+	matched, _ := n.call(raft.RPC{Command: probe}).Response.(*raft.AppendEntriesResponse)
+	if matched == nil || matched.Term != r.Term || !matched.Success && r.LastLogIndex > n.AppliedIndex() {
+		n.cfg.Receiving(r)
+		result := n.call(m)
 		m.Respond(result.Response, result.Error)
 		return
 	}
-	n.log.Info("skipping a snapshot, because this node already has its entries", "leader", string(r.ID), "index", r.LastLogIndex, "bytes", r.Size)
-	n.raftWork.Go(func() {
+	n.cfg.Logger.Info("skipping a snapshot, because this node already has its entries", "leader", string(r.ID), "index", r.LastLogIndex, "bytes", r.Size)
+	n.work.Go(func() {
 		_, err := io.Copy(io.Discard, m.Reader) // the leader sends all of it before it reads the response
 		m.Respond(&raft.InstallSnapshotResponse{RPCHeader: matched.RPCHeader, Term: matched.Term, Success: true}, err)
 	})
 }
 
 // call passes a request to Raft and returns the response.
-func (n *Node) call(to chan<- raft.RPC, m raft.RPC) raft.RPCResponse {
+func (n *Node) call(m raft.RPC) raft.RPCResponse {
 	responses := make(chan raft.RPCResponse, 1)
 	m.RespChan = responses
-	n.deliver(to, m)
+	n.deliver(m)
 	select {
 	case response := <-responses:
 		return response
-	case <-n.raftStopped:
+	case <-n.stopped:
 		return raft.RPCResponse{Error: raft.ErrRaftShutdown}
 	}
 }
@@ -90,7 +88,7 @@ func (l emptiedLog) GetLog(index uint64, log *raft.Log) error {
 	if err != nil {
 		return err
 	}
-	if last > 0 || index != l.n.raft.AppliedIndex()+1 {
+	if last > 0 || index != l.n.AppliedIndex()+1 {
 		return raft.ErrLogNotFound
 	}
 	*log = raft.Log{Index: index}
@@ -100,31 +98,33 @@ func (l emptiedLog) GetLog(index uint64, log *raft.Log) error {
 // dropSupersededLog deletes the entries that the newest snapshot has superseded. Raft would keep them,
 // and could later send uncommitted ones as a leader. It is called before Raft starts.
 func (n *Node) dropSupersededLog() error {
-	list, err := n.snapshots.List()
+	list, err := n.cfg.Snapshots.List()
 	if err != nil || len(list) == 0 {
 		return err
 	}
-	first, last, err := n.supersededBy(list[0])
+	first, last, err := Superseded(n.cfg.Log, list[0])
 	if err != nil || last == 0 {
 		return err
 	}
-	n.log.Warn("deleting log entries that a snapshot from the leader has replaced", "first", first, "last", last, "snapshot", list[0].Index)
-	if err := n.store.DeleteRange(first, last); err != nil {
+	n.cfg.Logger.Warn("deleting log entries that a snapshot from the leader has replaced", "first", first, "last", last, "snapshot", list[0].Index)
+	if err := n.cfg.DeleteEntries(first, last); err != nil {
 		return fmt.Errorf("deleting the log entries that a snapshot has replaced: %w", err)
 	}
 	return nil
 }
 
-// supersededBy returns the range of the log that does not lead up to a snapshot, or zeros. A crash between
+// Superseded returns the range of the log that does not lead up to a snapshot, or zeros. A crash between
 // storing the leader's snapshot and emptying the log leaves such entries. They are the whole log, unless
 // an earlier release has appended to it afterward.
-func (n *Node) supersededBy(snapshot *raft.SnapshotMeta) (first, last uint64, err error) {
-	first, last, err = raftstore.Bounds(n.logs)
+func Superseded(log raft.LogStore, snapshot *raft.SnapshotMeta) (first, last uint64, err error) {
+	if first, err = log.FirstIndex(); err == nil {
+		last, err = log.LastIndex()
+	}
 	if err != nil || last == 0 || first > snapshot.Index {
 		return 0, 0, err
 	}
 	var entry raft.Log
-	switch err := n.logs.GetLog(snapshot.Index, &entry); {
+	switch err := log.GetLog(snapshot.Index, &entry); {
 	case errors.Is(err, raft.ErrLogNotFound):
 		return first, min(last, snapshot.Index), nil
 	case err != nil || entry.Term == snapshot.Term:

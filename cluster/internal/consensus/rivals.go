@@ -1,4 +1,4 @@
-package cluster
+package consensus
 
 import (
 	"bytes"
@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 // The followers notice a failed leader almost simultaneously, and Raft would often need a second
@@ -26,10 +28,10 @@ type rivals struct {
 	// spread is how much later than this node another follower may notice the failure: twice the
 	// longest interval between Raft's heartbeats.
 	spread time.Duration
-	count  watermark // of all requests
 
-	mu   sync.Mutex
-	last map[raft.ServerID]rival // guarded by mu
+	mu      sync.Mutex
+	last    map[raft.ServerID]rival // guarded by mu
+	changed chan struct{}           // guarded by mu; closed and replaced at each request
 }
 
 type rival struct {
@@ -37,10 +39,10 @@ type rival struct {
 	at time.Time
 }
 
-func newRivals(n *Node, config *raft.Config) *rivals {
+func newRivals(ctx context.Context, voters func() []string, timer *electionTimer, heartbeat time.Duration) *rivals {
 	return &rivals{
-		ctx: n.ctx, voters: n.voters, timer: n.timer,
-		spread: 2 * config.HeartbeatTimeout / 5, last: map[raft.ServerID]rival{},
+		ctx: ctx, voters: voters, timer: timer, changed: make(chan struct{}),
+		spread: 2 * heartbeat / 5, last: map[raft.ServerID]rival{},
 	}
 }
 
@@ -50,19 +52,20 @@ func (r *rivals) saw(request *raft.RequestPreVoteRequest) {
 	defer r.mu.Unlock()
 	maps.DeleteFunc(r.last, func(_ raft.ServerID, o rival) bool { return time.Since(o.at) > maxElectionTimeout })
 	r.last[raft.ServerID(request.ID)] = rival{request, time.Now()}
-	r.count.Raise(r.count.Load() + 1)
+	close(r.changed)
+	r.changed = make(chan struct{})
 }
 
 // recent returns the voters' requests for term that arrived after since. A member that has lost its
 // vote may not know that yet, and cannot win.
-func (r *rivals) recent(voters []string, term uint64, since time.Time) map[raft.ServerID]rival {
+func (r *rivals) recent(voters []string, term uint64, since time.Time) (_ map[raft.ServerID]rival, changed <-chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	found := maps.Clone(r.last)
 	maps.DeleteFunc(found, func(id raft.ServerID, o rival) bool {
 		return o.Term != term || o.at.Before(since) || !slices.Contains(voters, string(id))
 	})
-	return found
+	return found, r.changed
 }
 
 // ask calls send, which asks voter for a pre-vote and fills in response. A voter that refuses and then
@@ -82,7 +85,7 @@ func (r *rivals) ask(voter raft.ServerID, own *raft.RequestPreVoteRequest, respo
 		// Each better candidate gets a turn to store its term and vote, because the best one may be
 		// unable to win.
 		turn := r.spread/2 + voterWrites*r.timer.writeTime()
-		sleep(r.ctx, min(time.Duration(better)*turn, maxElectionTimeout/2))
+		sleep.For(r.ctx, min(time.Duration(better)*turn, maxElectionTimeout/2))
 	}
 	return nil
 }
@@ -94,9 +97,13 @@ func (r *rivals) await(term uint64, began time.Time) map[raft.ServerID]rival {
 	defer cancel()
 	voters := r.voters()
 	for {
-		seen := r.count.Load()
-		others := r.recent(voters, term, began.Add(-r.spread))
-		if len(others) >= len(voters)-2 || r.count.Wait(ctx, seen+1) != nil {
+		others, changed := r.recent(voters, term, began.Add(-r.spread))
+		if len(others) >= len(voters)-2 {
+			return others
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
 			return others
 		}
 	}

@@ -1,0 +1,126 @@
+// Package consensus runs hashicorp/raft with kmsd's corrections. No other package relies on the
+// library's undocumented behavior. DESIGN.md lists the corrections, and the TestLibrary tests show each
+// fault in the plain library, so that they fail when a new version makes a correction needless.
+//
+// Start applies most corrections. The transport and the stores apply Serial, GuardConn, ClearCandidate and
+// WatchWrite themselves.
+//
+// Messages come only from authenticated members. A member that an attacker controls can make this node
+// apply any entry.
+package consensus
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// Config configures a Node. All fields are required.
+type Config struct {
+	Raft      *raft.Config // LocalID must also be the node's address
+	FSM       raft.FSM
+	Log       raft.LogStore
+	Vars      raft.StableStore
+	Snapshots raft.SnapshotStore
+	Transport Transport
+	Logger    *slog.Logger
+
+	// Founding is true if a new cluster's members start together, so that no leader is worth waiting for.
+	Founding bool
+	// Verified is closed, after Start has returned, when the node may vote and acknowledge entries.
+	Verified <-chan struct{}
+	// Boot reads a monotonic clock.
+	Boot func() time.Duration
+	// Applied returns the index of the state machine.
+	Applied func() uint64
+	// HasJournal reports whether an append to Log takes one sync instead of two.
+	HasJournal func() bool
+	// DeleteEntries deletes entries that Log may want to retain.
+	DeleteEntries func(first, last uint64) error
+	// CheckSpace returns an error if a member has no disk space for a snapshot.
+	CheckSpace func(member string, size int64) error
+	// Receiving is called before a snapshot from the leader is stored.
+	Receiving func(*raft.InstallSnapshotRequest)
+	// Unresponsive is told every second for how long Raft has not responded.
+	Unresponsive func(time.Duration)
+	// Fail is called when only a restart of the process can help.
+	Fail func(error)
+	// Failed reports whether the node must stop sending entries and heartbeats.
+	Failed func() bool
+}
+
+// A Node is a running Raft. Its methods are safe for concurrent use.
+type Node struct {
+	*raft.Raft
+	cfg Config
+	id  string
+
+	rpcs          chan raft.RPC // the corrected requests, which Raft consumes
+	timer         *electionTimer
+	rivals        *rivals
+	commits       commitRelay
+	snapshotBytes atomic.Uint64 // written and read
+	transferSince atomic.Int64  // boot time in ns since which a leadership transfer is pending, or 0
+
+	ctx     context.Context
+	stopped chan struct{} // closed when Raft has stopped
+	work    sync.WaitGroup
+}
+
+// Start starts Raft. Its timeouts are adapted and its progress is watched until ctx is done.
+func Start(ctx context.Context, cfg Config) (*Node, error) {
+	n := &Node{
+		cfg: cfg, id: string(cfg.Raft.LocalID), ctx: ctx,
+		rpcs: make(chan raft.RPC), timer: newElectionTimer(), stopped: make(chan struct{}),
+	}
+	n.rivals = newRivals(ctx, n.Voters, n.timer, cfg.Raft.HeartbeatTimeout)
+	n.commits.changed = make(chan struct{}, 1)
+	if err := n.dropSupersededLog(); err != nil {
+		return nil, err
+	}
+	first, startup := *cfg.Raft, time.Duration(startupFactor)
+	if cfg.Founding {
+		startup = 1
+	}
+	first.HeartbeatTimeout, first.ElectionTimeout = n.timer.timeouts(cfg.Raft, startup)
+	if n.isResyncing() { // adaptTimeouts shortens them once it knows the configuration
+		first.HeartbeatTimeout, first.ElectionTimeout = resyncTimeout, resyncTimeout
+	}
+	log := emptiedLog{timedLog{cfg.Log, n.timer, cfg.HasJournal}, n}
+	err := ExitOnError(log, timedVars{cfg.Vars, n.timer}, func(log raft.LogStore, vars raft.StableStore) (err error) {
+		n.Raft, err = raft.NewRaft(&first, cfg.FSM, log, resyncVars{vars, n},
+			countedSnapshots{cfg.Snapshots, &n.snapshotBytes}, guardedTransport{cfg.Transport, n})
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	n.work.Go(n.relayRPCs)
+	n.work.Go(n.watchRaft)
+	n.work.Go(func() { n.adaptTimeouts(startup) })
+	return n, nil
+}
+
+// Stop stops Raft, after the context of Start is done. Raft waits for its connections, so Stop closes the
+// network meanwhile.
+func (n *Node) Stop(network io.Closer) error {
+	shutdown := n.Shutdown()
+	err := errors.Join(network.Close(), shutdown.Error())
+	close(n.stopped)
+	n.work.Wait()
+	return err
+}
+
+// nudge wakes the receiver of a channel of capacity one, without blocking.
+func nudge(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
