@@ -147,9 +147,7 @@ func (m *Material) derive(salt []byte) []byte {
 	if m.wiped.Load() {
 		panic("kmsd: key material is used after it was wiped")
 	}
-	keys := new(messageKeys)
-	keys.derive(m.secret.Bytes(), salt, m.info)
-	return keys[:]
+	return deriveKey(m.secret.Bytes(), salt, m.info, keySize+commitmentSize)
 }
 
 // blobAAD returns the associated data. It copies the header, which is in the buffer that GCM writes
