@@ -73,7 +73,7 @@ type copyFollower struct {
 
 	at         uint64        // the last line that was indexed
 	in         *audit.Reader // continues after that line; nil if none is open
-	events     parser
+	event      Event
 	checked    bool         // a filter has been compared with the records
 	distrusted *atomic.Bool // a filter was wrong
 	lastLogged string
@@ -194,7 +194,7 @@ func (c *copyFollower) read(ctx context.Context, head uint64) error {
 
 func (c *copyFollower) add(line []byte, seq uint64) {
 	c.at = seq
-	if e := c.events.parse(line, seq); e != nil { // audit.Verify reports other lines
+	if e := c.event.parseAt(line, seq); e != nil { // audit.Verify reports other lines
 		c.l.add(e)
 	}
 }

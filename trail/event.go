@@ -37,8 +37,7 @@ type Event struct {
 	Response   []byte
 	Node       []byte // kmsdNode: the name of the node that answered
 
-	text     []byte // buffer for strings that had to be unescaped
-	timeText []byte // eventTime
+	text []byte // buffer for strings that had to be unescaped
 }
 
 // A Caller is the userIdentity of an event (CloudTrail userIdentity element).
@@ -63,6 +62,15 @@ type Resource struct {
 
 // errNoEvent is returned for a line that is not a record.
 var errNoEvent = errors.New("the line is not a JSON object, or is truncated")
+
+// parseAt parses line number seq into e and returns e, or nil if the line is not a record.
+func (e *Event) parseAt(line []byte, seq uint64) *Event {
+	if e.Parse(line) != nil {
+		return nil
+	}
+	e.Seq = seq
+	return e
+}
 
 // Parse parses a line of an audit log into e. It assumes that the line is valid JSON, and then
 // reads it as encoding/json would. For any other line the result is unspecified.
@@ -99,8 +107,7 @@ func (e *Event) member(s *scanner) {
 		e.Caller = Caller{}
 		e.Caller.parse(s)
 	case "eventTime":
-		e.timeText = s.string()
-		e.Time = seconds(e.timeText)
+		e.Time = seconds(s.string())
 	case "eventSource":
 		e.Source = s.string()
 	case "eventName":

@@ -45,4 +45,4 @@ func Reencode(request, answer []byte) (_ []byte, ok bool) {
 func (x *Index) Last(log string) uint64 { return x.last(log) }
 
 // NewParser returns the function with which a Follower parses lines.
-func NewParser() func(line []byte, seq uint64) *Event { return new(parser).parse }
+func NewParser() func(line []byte, seq uint64) *Event { return new(Event).parseAt }

@@ -72,7 +72,7 @@ func (f *Follower) Follow(ctx context.Context, log Log) {
 	in := audit.NewReader(log.Dir, first)
 	defer in.Close()
 	var (
-		events     parser
+		event      Event
 		seq        = first
 		lastLogged string
 		ended      bool
@@ -84,7 +84,7 @@ func (f *Follower) Follow(ctx context.Context, log Log) {
 		switch {
 		case err == nil:
 			seq = next
-			if e := events.parse(line, seq); e != nil { // audit.Verify reports other lines
+			if e := event.parseAt(line, seq); e != nil { // audit.Verify reports other lines
 				f.add(log.Name, e, after)
 			}
 		case isGap:

@@ -269,7 +269,7 @@ func (l *logIndex) read(number uint64) *segment {
 func (l *logIndex) lines(after, count uint64, see func(*Event)) {
 	in := audit.NewReader(l.Dir, after)
 	defer in.Close()
-	var events parser
+	var event Event
 	for {
 		line, seq, err := in.Next()
 		if gap, ok := errors.AsType[*audit.GapError](err); ok && gap.First > after {
@@ -279,7 +279,7 @@ func (l *logIndex) lines(after, count uint64, see func(*Event)) {
 		if err != nil || seq > after+count {
 			return
 		}
-		if e := events.parse(line, seq); e != nil {
+		if e := event.parseAt(line, seq); e != nil {
 			see(e)
 		}
 	}

@@ -126,7 +126,6 @@ func (d *Dev) Run(ctx context.Context, std *cli.Streams) error {
 	std.QueueLog(log.Handler)
 	harden.AbortOnPanic()
 	tuneGC(std.Getenv)
-	defer startWithLargerStacks()()
 	if len(d.Command) > 0 {
 		return d.runCommand(ctx, std)
 	}

@@ -43,7 +43,6 @@ func (c *Server) Run(ctx context.Context, std *cli.Streams) error {
 	std.QueueLog(c.Config.Log.Handler)
 	harden.AbortOnPanic()
 	tuneGC(std.Getenv)
-	defer startWithLargerStacks()()
 	log := c.Config.Log.Logger(std.Err)
 	if err := node.CheckFIPSMode(); err != nil {
 		log.Warn("some operations will fail", "why", err)
