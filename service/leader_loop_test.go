@@ -9,7 +9,6 @@ import (
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // afterSync is a time within which the audit log is synced.
@@ -167,12 +166,18 @@ func TestWritesPrune(t *testing.T) {
 	})
 }
 
-// A leader that cannot get a View retries until its term ends.
+// A leader that cannot get a View retries, and then writes the missing records.
 func TestLeadWithoutState(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := testkit.Start(t)
-		s.Down = kms.ErrUnavailable
-		lead(t, s, 10*time.Second)
+		s.Trail.Fault = func(*audit.Record) error { return errBroken }
+		made := s.Call(t, testkit.Root, "CreateKey", obj{})
+		s.Trail.Fault = nil
+		s.DownUntil = time.Now().Add(15 * time.Second)
+		for _, want := range []int{0, 1} {
+			lead(t, s, 10*time.Second)
+			wantSame(t, len(s.RecordsOf(t, made.RequestID)), want)
+		}
 	})
 }

@@ -65,6 +65,8 @@ type Solo struct {
 	Fault, Lost func(fsm.Command) error
 	// Down, if set, is the error that View returns.
 	Down error
+	// DownUntil makes View fail before that time.
+	DownUntil time.Time
 	// ReadBarrier, if set, supplies the result of Settle, the read barrier.
 	ReadBarrier func(index uint64) error
 	// Clocks is what Passed returns, where it is set; otherwise the Solo's time.
@@ -319,6 +321,9 @@ func (s *Solo) Forward(ctx context.Context, call []byte) (reply []byte, err erro
 func (s *Solo) View(context.Context) (*fsm.View, error) {
 	if s.Down != nil {
 		return nil, s.Down
+	}
+	if !s.DownUntil.IsZero() && time.Now().Before(s.DownUntil) {
+		return nil, kms.ErrUnavailable
 	}
 	return s.Machine.View(), nil
 }
