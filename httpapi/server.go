@@ -18,6 +18,7 @@ import (
 	"github.com/kmsd/kmsd/httpapi/internal/fastpath"
 	"github.com/kmsd/kmsd/iam/sigv4"
 	"github.com/kmsd/kmsd/internal/apis"
+	"github.com/kmsd/kmsd/internal/sys/directtcp"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -184,6 +185,9 @@ func newServing(served *apis.Catalog, cfg Config) (*Server, error) {
 	s.http = s.newServer(s.routes(call), cfg.TLS)
 	s.stores = s.newServer(s.storeRoutes(), cfg.StoresTLS)
 	s.socket = s.newSocketServer()
+	if cfg.DisableFastPath {
+		directtcp.Disable()
+	}
 	s.fastPath = fastpath.New(fastpath.Config{
 		Handler: call, HandBack: s.http.Serve, IdleTimeout: idleTimeout, WriteTimeout: writeGrace,
 		Eligible: func(h http.Header) bool { return s.target(h).FastPath },

@@ -73,7 +73,7 @@ type Config struct {
 	TrustedProxies []netip.Prefix
 	// Limits apply to API clients. Zero values are derived from the available memory.
 	Limits APILimits
-	// DisableFastPath makes net/http serve every request.
+	// DisableFastPath makes net/http serve every request, and this process use no raw system calls on sockets.
 	DisableFastPath bool
 	// Console configures the web console.
 	Console config.Console

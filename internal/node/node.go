@@ -21,6 +21,7 @@ import (
 	"github.com/kmsd/kmsd/iam/sigv4"
 	"github.com/kmsd/kmsd/internal/apitls"
 	"github.com/kmsd/kmsd/internal/kmip/kmipserver"
+	"github.com/kmsd/kmsd/internal/sys/directtcp"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/usage"
@@ -132,6 +133,9 @@ func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 func (n *Node) openCluster(ctx context.Context, registry Registry) (err error) {
 	cfg := &n.cfg
 	n.prepareSeals()
+	if cfg.DisableFastPath {
+		directtcp.Disable()
+	}
 	n.cluster, err = cluster.Open(ctx, cluster.Config{
 		DataDir:    cfg.DataDir,
 		Name:       cfg.Name,

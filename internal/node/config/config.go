@@ -68,7 +68,7 @@ type API struct {
 	Connections   int      `env:"CONNECTIONS" default:"0" help:"Maximum number of open client connections. At the limit, the connection that has been idle longest is closed, so that new clients can always connect. 0 allows one connection per 200 KiB of a quarter of the available memory, up to 10000 and up to half of the open file limit. Available memory is the smallest of the host's memory, the cgroup limit and GOMEMLIMIT."`
 	Memory        int      `env:"MEMORY" default:"0" help:"Memory limit in MiB for all requests in flight, in addition to 64 KiB per connection, which is enough for typical calls. Requests that exceed it fail immediately with ServiceUnavailableException (HTTP 503). 0 uses an eighth of the available memory."`
 	AddressShare  int      `env:"ADDRESS_SHARE" default:"50" help:"Percentage of --api-memory that requests from one client address may use. Behind a load balancer that is not listed in --api-proxy-protocol, all clients share one address; the default then allows 2,000 concurrent calls per GiB of host memory."`
-	FastPath      bool     `env:"FAST_PATH" default:"true" help:"Serve typical HTTP/1.1 requests with kmsd's own parser, which uses less CPU time. With --api-fast-path=false, Go's standard HTTP server handles every request."`
+	FastPath      bool     `env:"FAST_PATH" default:"true" help:"Serve typical HTTP/1.1 requests with kmsd's own parser, and use raw system calls on the API and cluster ports, which saves CPU time. With --api-fast-path=false, Go's standard library handles every request and socket."`
 }
 
 // TLS configures the API's certificate.

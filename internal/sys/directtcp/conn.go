@@ -18,7 +18,7 @@ import (
 // sending a message to another thread, and polls for such threads every 20 µs.
 func Wrap(c net.Conn) net.Conn {
 	tcp, ok := c.(*net.TCPConn)
-	if !ok {
+	if !ok || disabled.Load() {
 		return c
 	}
 	raw, err := tcp.SyscallConn()

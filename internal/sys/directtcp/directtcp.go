@@ -3,3 +3,10 @@
 //
 // Trust: the package only copies bytes, and interprets none.
 package directtcp
+
+import "sync/atomic"
+
+var disabled atomic.Bool
+
+// Disable makes this process use package net for all later connections.
+func Disable() { disabled.Store(true) }
