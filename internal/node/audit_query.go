@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"encoding/base64"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/apis"
+	"github.com/kmsd/kmsd/internal/handlers/pagetoken"
 	"github.com/kmsd/kmsd/internal/node/operations"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
@@ -202,20 +202,17 @@ func NextRecords(ctx context.Context, search SearchFunc, q *trail.Query) (*admin
 	}
 	q.Before = page.Next
 	if p := page.Next; p != nil {
-		out.NextMarker = base64.RawURLEncoding.EncodeToString(fmt.Appendf(nil, "%d/%d/%s", p.Time, p.Seq, p.Log))
+		out.NextMarker = pagetoken.Encode(fmt.Sprintf("%d/%d/%s", p.Time, p.Seq, p.Log))
 	}
 	return out, nil
 }
 
 // ParseSearchMarker returns the log position that a NextMarker encodes.
 func ParseSearchMarker(marker string) (*trail.Place, error) {
-	text, err := base64.RawURLEncoding.DecodeString(marker)
-	parts := strings.SplitN(string(text), "/", 3)
+	text, ok := pagetoken.Decode(marker)
+	parts := strings.SplitN(text, "/", 3)
 	p := &trail.Place{Log: parts[len(parts)-1]}
-	if err == nil {
-		_, err = fmt.Sscanf(string(text), "%d/%d/", &p.Time, &p.Seq)
-	}
-	if err != nil {
+	if _, err := fmt.Sscanf(text, "%d/%d/", &p.Time, &p.Seq); !ok || err != nil {
 		return nil, &kms.Error{Code: kms.CodeValidation, Message: "The marker is invalid. Use the NextMarker of a previous search."}
 	}
 	return p, nil

@@ -3,12 +3,12 @@ package adminapi
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
 	"encoding/json"
 	"strconv"
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/internal/handlers/pagetoken"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/trail"
@@ -149,7 +149,7 @@ func replayMarker(p *trail.Place) string {
 		return ""
 	}
 	text, _ := json.Marshal(replayPosition{p.Time, []byte(p.Log), p.Seq}) // cannot fail for this type
-	return base64.RawURLEncoding.EncodeToString(text)
+	return pagetoken.Encode(string(text))
 }
 
 func parseReplayMarker(marker *string) (*trail.Place, error) {
@@ -157,8 +157,8 @@ func parseReplayMarker(marker *string) (*trail.Place, error) {
 		return nil, nil
 	}
 	var p replayPosition
-	text, err := base64.RawURLEncoding.DecodeString(*marker)
-	if err != nil || json.Unmarshal(text, &p) != nil || p.Time <= 0 {
+	text, ok := pagetoken.Decode(*marker)
+	if !ok || json.Unmarshal([]byte(text), &p) != nil || p.Time <= 0 {
 		return nil, &kms.Error{Code: kms.CodeInvalidMarker, Message: "The marker is not valid."}
 	}
 	return &trail.Place{Time: p.Time, Log: string(p.Log), Seq: p.Seq}, nil

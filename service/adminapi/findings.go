@@ -2,13 +2,13 @@ package adminapi
 
 import (
 	"context"
-	"encoding/base64"
 	"fmt"
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
+	"github.com/kmsd/kmsd/internal/handlers/pagetoken"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/admin"
@@ -87,7 +87,7 @@ type reviewPosition struct {
 const markerFormat = "%d.%d.%d.%s"
 
 func (p *reviewPosition) marker() string {
-	return fmt.Sprintf(markerFormat, p.section, p.item, p.finding, base64.RawURLEncoding.EncodeToString([]byte(p.record)))
+	return fmt.Sprintf(markerFormat, p.section, p.item, p.finding, pagetoken.Encode(p.record))
 }
 
 func parseReviewMarker(marker string) (p reviewPosition, ok bool) {
@@ -95,9 +95,8 @@ func parseReviewMarker(marker string) (p reviewPosition, ok bool) {
 	if _, err := fmt.Sscanf(marker, markerFormat, &p.section, &p.item, &p.finding, &encoded); err != nil {
 		return p, false
 	}
-	record, err := base64.RawURLEncoding.DecodeString(encoded)
-	p.record = string(record)
-	return p, err == nil && min(p.section, p.item, p.finding) >= 0 && p.section < len(reviewSections) && p.marker() == marker
+	p.record, ok = pagetoken.Decode(encoded)
+	return p, ok && min(p.section, p.item, p.finding) >= 0 && p.section < len(reviewSections) && p.marker() == marker
 }
 
 // findingsPage builds one page.

@@ -3,12 +3,12 @@ package iamapi
 import (
 	"cmp"
 	"crypto/sha256"
-	"encoding/base64"
 	"slices"
 	"strings"
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/handlers/pagetoken"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/iam"
 )
@@ -20,27 +20,16 @@ type pager struct {
 	maxItems *int
 }
 
-// bindingSize is the length of the hash in a marker, in bytes. It only prevents mistakes.
-// Forgery would be useless, because a marker can only name elements that the caller may
-// list.
-const bindingSize = 8
-
-func (p pager) binding() []byte {
-	sum := sha256.Sum256([]byte("kmsd/iam-marker/v1\x00" + p.list))
-	return sum[:bindingSize]
-}
+func (p pager) binding() pagetoken.Binding { return pagetoken.Bind("kmsd/iam-marker/v1\x00" + p.list) }
 
 // after returns the cursor that the page follows, or "" for the first page. Errors:
 // ValidationException.
 func (p pager) after() (string, error) {
-	if p.marker == nil {
-		return "", nil
-	}
-	b, err := base64.RawURLEncoding.Strict().DecodeString(*p.marker)
-	if err != nil || len(b) <= bindingSize || string(b[:bindingSize]) != string(p.binding()) {
+	last, ok := p.binding().Position(p.marker)
+	if !ok {
 		return "", invalid("Invalid Marker.")
 	}
-	return string(b[bindingSize:]), nil
+	return last, nil
 }
 
 // defaultItems is the page size if the request does not set MaxItems.
@@ -58,7 +47,7 @@ func (p pager) end(more bool, last string) (*bool, *string) {
 	if !more {
 		return &more, nil
 	}
-	return &more, new(base64.RawURLEncoding.EncodeToString(append(p.binding(), last...)))
+	return &more, p.binding().Token(last)
 }
 
 // record adds the pagination parameters to the audit record.

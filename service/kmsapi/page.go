@@ -1,9 +1,7 @@
 package kmsapi
 
 import (
-	"crypto/sha256"
-	"encoding/base64"
-
+	"github.com/kmsd/kmsd/internal/handlers/pagetoken"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -12,32 +10,21 @@ import (
 // elements are added or removed.
 type page struct{ operation, owner string }
 
-// bindingSize is the length of the hash in a marker, in bytes. It only prevents mistakes.
-// Forgery would be useless, because a marker can only name ids that the caller may list.
-const bindingSize = 8
-
-func (p page) binding() []byte {
-	sum := sha256.Sum256([]byte("kmsd/marker/v1\x00" + p.operation + "\x00" + p.owner))
-	return sum[:bindingSize]
+func (p page) binding() pagetoken.Binding {
+	return pagetoken.Bind("kmsd/marker/v1\x00" + p.operation + "\x00" + p.owner)
 }
 
 // marker returns the marker of the page that follows the id.
-func (p page) marker(last string) *string {
-	m := base64.RawURLEncoding.EncodeToString(append(p.binding(), last...))
-	return &m
-}
+func (p page) marker(last string) *string { return p.binding().Token(last) }
 
 // after returns the id that the page follows, "" for the first page. Errors:
 // InvalidMarkerException.
 func (p page) after(marker *string) (string, error) {
-	if marker == nil {
-		return "", nil
-	}
-	b, err := base64.RawURLEncoding.Strict().DecodeString(*marker)
-	if err != nil || len(b) <= bindingSize || string(b[:bindingSize]) != string(p.binding()) {
+	last, ok := p.binding().Position(marker)
+	if !ok {
 		return "", badMarker(*marker)
 	}
-	return string(b[bindingSize:]), nil
+	return last, nil
 }
 
 func badMarker(marker string) error {

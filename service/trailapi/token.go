@@ -1,11 +1,10 @@
 package trailapi
 
 import (
-	"crypto/sha256"
-	"encoding/base64"
 	"encoding/binary"
 	"time"
 
+	"github.com/kmsd/kmsd/internal/handlers/pagetoken"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/trail"
 	wire "github.com/kmsd/kmsd/wire/cloudtrail"
@@ -18,13 +17,8 @@ type token struct {
 	in              *wire.LookupEventsRequest
 }
 
-// bindingSize is the length of the hash in a token, in bytes. It only prevents mistakes. Forgery
-// would be useless, because a token only sets the position from which the caller's own events are
-// returned.
-const bindingSize = 8
-
 // binding depends on everything that must stay the same from page to page.
-func (t token) binding() []byte {
+func (t token) binding() pagetoken.Binding {
 	b := []byte("kmsd/lookup-token/v1")
 	add := func(s string) { b = append(binary.AppendUvarint(b, uint64(len(s))), s...) }
 	add(t.account)
@@ -40,8 +34,7 @@ func (t token) binding() []byte {
 		}
 		add(at.UTC().Format(time.RFC3339Nano))
 	}
-	sum := sha256.Sum256(b)
-	return sum[:bindingSize]
+	return pagetoken.Bind(string(b))
 }
 
 // make returns the token for a position, or nil if p is nil.
@@ -49,8 +42,8 @@ func (t token) make(p *trail.Place) *string {
 	if p == nil {
 		return nil
 	}
-	b := binary.AppendUvarint(binary.AppendVarint(t.binding(), p.Time), p.Seq)
-	return new(base64.RawURLEncoding.EncodeToString(append(b, p.Log...)))
+	b := binary.AppendUvarint(binary.AppendVarint(nil, p.Time), p.Seq)
+	return t.binding().Token(string(b) + p.Log)
 }
 
 // open returns the position in a token, or nil if no token was sent. Errors:
@@ -59,19 +52,16 @@ func (t token) open(sent *string) (*trail.Place, error) {
 	if sent == nil {
 		return nil, nil
 	}
-	b, err := base64.RawURLEncoding.Strict().DecodeString(*sent)
-	if err != nil || len(b) <= bindingSize || string(b[:bindingSize]) != string(t.binding()) {
+	position, ok := t.binding().Position(sent)
+	seconds, n := binary.Varint([]byte(position))
+	if !ok || n <= 0 {
 		return nil, errToken
 	}
-	seconds, n := binary.Varint(b[bindingSize:])
-	if n <= 0 {
-		return nil, errToken
-	}
-	seq, m := binary.Uvarint(b[bindingSize+n:])
+	seq, m := binary.Uvarint([]byte(position[n:]))
 	if m <= 0 {
 		return nil, errToken
 	}
-	return &trail.Place{Time: seconds, Seq: seq, Log: string(b[bindingSize+n+m:])}, nil
+	return &trail.Place{Time: seconds, Seq: seq, Log: position[n+m:]}, nil
 }
 
 var errToken = &kms.Error{Code: kms.CodeInvalidNextToken, Message: "The token is not valid, or belongs to a request with other parameters."}

@@ -1,13 +1,12 @@
 package inventory
 
 import (
-	"crypto/sha256"
-	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"strconv"
 	"strings"
 
+	"github.com/kmsd/kmsd/internal/handlers/pagetoken"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -29,13 +28,12 @@ func (c *cursor) beginsBatch() bool { return c.last.id == "" }
 func bindingOf(r *service.Request, in admin.ListKeyInventoryRequest) string {
 	in.Limit, in.Marker = nil, nil
 	query, _ := json.Marshal(in) // the type can always be encoded
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s/%s/%s", r.Principal.Account, r.Region, query))
-	return fmt.Sprintf("%x", sum[:8])
+	return fmt.Sprintf("%x", pagetoken.Bind(fmt.Sprintf("%s/%s/%s", r.Principal.Account, r.Region, query)))
 }
 
 func (c *cursor) marker(binding string) string {
 	fields := []string{binding, c.from, c.to, c.last.id, strconv.FormatInt(c.last.time, 10), c.last.text}
-	return base64.RawURLEncoding.EncodeToString([]byte(strings.Join(fields, "/")))
+	return pagetoken.Encode(strings.Join(fields, "/"))
 }
 
 var errMarker = &kms.Error{
@@ -46,9 +44,9 @@ func parseMarker(marker *string, binding string) (cursor, error) {
 	if marker == nil {
 		return cursor{}, nil
 	}
-	text, err := base64.RawURLEncoding.Strict().DecodeString(*marker)
-	fields := strings.SplitN(string(text), "/", 6)
-	if err != nil || len(fields) != 6 || fields[0] != binding {
+	text, ok := pagetoken.Decode(*marker)
+	fields := strings.SplitN(text, "/", 6)
+	if !ok || len(fields) != 6 || fields[0] != binding {
 		return cursor{}, errMarker
 	}
 	time, err := strconv.ParseInt(fields[4], 10, 64)
