@@ -2,12 +2,12 @@ package audit
 
 import "cmp"
 
-// Elsewhere is a cross-Region record: the record of a call that KMS made in another Region on
+// CrossRegionRecord is a cross-Region record: the record of a call that KMS made in another Region on
 // behalf of a caller or of a service event (AWS KMS: "Logging AWS KMS API calls with AWS
 // CloudTrail", ReplicateKey, UpdatePrimaryRegion and SynchronizeMultiRegionKey). It is written
 // together with its parent Record, unless the call was refused, and takes the caller and the time
 // from it.
-type Elsewhere struct {
+type CrossRegionRecord struct {
 	EventID   string // a fresh UUID
 	EventName string // the API's name of the operation
 	Region    string
@@ -28,7 +28,7 @@ type Elsewhere struct {
 const maxCrossRegionObject = 8 << 10
 
 // elsewhere returns the records that are written in other Regions.
-func (r *Record) elsewhere() []Elsewhere {
+func (r *Record) elsewhere() []CrossRegionRecord {
 	if r.Err != nil {
 		return nil
 	}
@@ -36,7 +36,7 @@ func (r *Record) elsewhere() []Elsewhere {
 }
 
 // appendElsewhere appends the record of another Region, as AppendJSON does.
-func (r *Record) appendElsewhere(dst []byte, e *Elsewhere) []byte {
+func (r *Record) appendElsewhere(dst []byte, e *CrossRegionRecord) []byte {
 	if !e.Details.Empty() && len(e.Resources) > 0 {
 		event := Record{
 			EventID: e.EventID, EventName: e.EventName, EventSource: r.EventSource, Region: e.Region, Time: r.Time,

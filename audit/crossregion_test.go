@@ -23,10 +23,10 @@ func moved() *audit.Record {
 	r.ResponseElements.String("keyId", keyARN)
 	r.Additional.String("only", "here")
 	r.Resources = []audit.Resource{key(keyARN)}
-	there := audit.Elsewhere{EventID: thereEvent, EventName: "UpdatePrimaryRegion", Region: "eu-west-1", Resources: []audit.Resource{key(thereARN)}}
+	there := audit.CrossRegionRecord{EventID: thereEvent, EventName: "UpdatePrimaryRegion", Region: "eu-west-1", Resources: []audit.Resource{key(thereARN)}}
 	there.RequestParameters.String("primaryRegion", "eu-west-1")
 	there.ResponseElements.String("keyId", thereARN)
-	r.Elsewhere = []audit.Elsewhere{there}
+	r.Elsewhere = []audit.CrossRegionRecord{there}
 	return r
 }
 
@@ -65,7 +65,7 @@ const synchronizedThere = `{"eventVersion":"1.11","userIdentity":{"accountId":"1
 func TestElsewhereOfServiceEvents(t *testing.T) {
 	t.Parallel()
 	r := rotation()
-	r.Elsewhere = []audit.Elsewhere{{EventID: thereEvent, EventName: "SynchronizeMultiRegionKey", Region: "eu-west-1", RequestID: "4e5d4b1c-0000-4000-8000-000000000007", Resources: []audit.Resource{key(keyARN)}}}
+	r.Elsewhere = []audit.CrossRegionRecord{{EventID: thereEvent, EventName: "SynchronizeMultiRegionKey", Region: "eu-west-1", RequestID: "4e5d4b1c-0000-4000-8000-000000000007", Resources: []audit.Resource{key(keyARN)}}}
 	want := []string{oneLine(rotationRecord), oneLine(synchronizedThere)}
 	for _, r := range []*audit.Record{r, trip(t, r)} {
 		if diff := cmp.Diff(want, written(t, r)); diff != "" {

@@ -264,7 +264,7 @@ func (v *recordV1) record() (*Record, bool) {
 		r.Details.parse(v.Details)
 	r.Resources = resources(v.Resources)
 	for _, e := range v.Elsewhere {
-		there := Elsewhere{EventID: e.EventID, EventName: e.EventName, Region: e.Region, RequestID: e.RequestID, Resources: resources(e.Resources)}
+		there := CrossRegionRecord{EventID: e.EventID, EventName: e.EventName, Region: e.Region, RequestID: e.RequestID, Resources: resources(e.Resources)}
 		ok = ok && there.RequestParameters.parse(e.Request) && there.ResponseElements.parse(e.Response) && there.Details.parse(e.Details)
 		r.Elsewhere = append(r.Elsewhere, there)
 	}

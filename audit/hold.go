@@ -11,7 +11,7 @@ import (
 const holdMinFree = 10
 
 // A Hold keeps retention (Config.Keep) from deleting lines that a consumer has not read yet. Unless
-// Insist was called, it is ignored while less than 10 % of the volume is free. It is safe for
+// Enforce was called, it is ignored while less than 10 % of the volume is free. It is safe for
 // concurrent use.
 type Hold struct {
 	log     *Log
@@ -39,9 +39,9 @@ func (l *Log) Hold(name string) *Hold {
 // Done marks the lines up to and including seq as no longer needed.
 func (h *Hold) Done(seq uint64) { h.done.Store(seq) }
 
-// Insist makes the hold apply however little disk space is left. The log will eventually refuse
+// Enforce makes the hold apply however little disk space is left. The log will eventually refuse
 // records.
-func (h *Hold) Insist() { h.insists.Store(true) }
+func (h *Hold) Enforce() { h.insists.Store(true) }
 
 // Release removes the hold.
 func (h *Hold) Release() {

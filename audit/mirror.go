@@ -36,8 +36,8 @@ const (
 	mirrorFile = "copy"
 )
 
-// ErrNoRoom is returned while there is too little free disk space for a Mirror.
-var ErrNoRoom = errors.New("kmsd: not enough disk space for a copy of an audit log")
+// ErrNoSpace is returned while there is too little free disk space for a Mirror.
+var ErrNoSpace = errors.New("kmsd: not enough disk space for a copy of an audit log")
 
 // ErrOtherLog is returned for lines that do not follow those of a Mirror.
 var ErrOtherLog = errors.New("kmsd: these records do not follow those of the copy")
@@ -109,7 +109,7 @@ func isMirror(dir string) bool {
 
 // Append writes lines exactly as they appear in the original log, each with its newline, at most 2
 // MiB in total. They must follow the copy's last line; an empty copy may start anywhere. The errors
-// are ErrOtherLog, ErrNoRoom and those of Log.Append. After an error, none of the lines counts as
+// are ErrOtherLog, ErrNoSpace and those of Log.Append. After an error, none of the lines counts as
 // written. A copy that has changed to blocks writes the lines as a block.
 func (m *Mirror) Append(ctx context.Context, lines []byte) error {
 	if seg := m.log.current.Load(); seg != nil && seg.blocks && len(lines) > 0 {
@@ -149,7 +149,7 @@ func (m *Mirror) write(ctx context.Context, data []byte, link func() (*linked, e
 		return err
 	}
 	if m.log.cfg.Room(m.log.cfg.Dir).Below(mirrorMinFree) {
-		return ErrNoRoom
+		return ErrNoSpace
 	}
 	next, err := link()
 	if err != nil {

@@ -137,7 +137,7 @@ func TestMirrorMakesRoom(t *testing.T) {
 		m := openMirror(t, cfg)
 		for _, line := range all {
 			if err := m.Append(t.Context(), line); err != nil {
-				if !errors.Is(err, audit.ErrNoRoom) || count() != 6 {
+				if !errors.Is(err, audit.ErrNoSpace) || count() != 6 {
 					t.Errorf("with %d files: %v", count(), err)
 				}
 				break

@@ -233,7 +233,7 @@ func TestHold(t *testing.T) {
 		free.Store(11 << 30)
 		appendRecords(t, l, 12, 16)
 		begins(11)
-		slow.Insist()
+		slow.Enforce()
 		free.Store(9 << 30)
 		begins(11)
 		slow.Release()

@@ -74,7 +74,7 @@ type Record struct {
 	// copied is set in the key owner's copy.
 	copied bool
 	// Elsewhere holds the records of what the call did in other Regions.
-	Elsewhere []Elsewhere
+	Elsewhere []CrossRegionRecord
 	// crossRegion is set in such a record.
 	crossRegion bool
 	// Subcalls are the records of the calls that the service made with the caller's permissions while
@@ -192,7 +192,7 @@ func (r *Record) appendIdentity(dst []byte) []byte {
 		return append(appendMember(dst, "uid", r.Principal.UniqueID), '}')
 	}
 	dst = appendBounded(appendName(dst, "principalId"), r.Principal.UniqueID, maxText)
-	if r.Principal.IsVouchedFor() { // the provider chooses the subject
+	if r.Principal.IsExternalIdentity() { // the provider chooses the subject
 		dst = appendBounded(appendName(dst, "userName"), r.Principal.Web.Subject, maxText)
 		if r.Principal.Type == kms.PrincipalSAML {
 			return append(appendMember(dst, "identityProvider", r.Principal.Web.Qualifier), '}')

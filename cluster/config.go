@@ -179,7 +179,7 @@ func (h *hooks) setDefaults() {
 }
 
 // These Raft settings (the "default" profile) tolerate a disk that takes about 10 ms per fsync.
-// They depend on each other and on the timing of lease heartbeats. raft_timeouts.go extends the
+// They depend on each other and on the timing of lease heartbeats. Package consensus extends the
 // election timeouts for slower disks.
 const (
 	raftHeartbeat     = 500 * time.Millisecond // also the election timeout

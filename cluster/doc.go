@@ -67,7 +67,7 @@
 //     first is known (member_reconcile.go).
 //   - If a leadership transfer is interrupted, the node tries the next member. If Raft stays in the
 //     transfer state, the node stops with ExitRestart.
-//   - If Raft's main goroutine hangs, the node stops with ExitRestart (raft_watchdog.go).
+//   - If Raft's main goroutine hangs, the node stops with ExitRestart (package consensus).
 //   - If the process exits between the two writes of a vote, the vote does not count (package
 //     raftstore).
 //   - If a machine disappears and leaves its connections open, a partly received message times out
@@ -84,4 +84,6 @@
 // controls the network can only delay and cut connections. An attacker who controls a member has
 // the root key and can act as any principal; nothing here protects against that. Secrets on disk
 // are sealed; ARCHITECTURE.md lists the files.
+//
+// This package is not meant for import by other programs, but its exported names stay compatible.
 package cluster

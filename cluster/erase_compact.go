@@ -44,7 +44,7 @@ func (n *Node) coverBySnapshots(ctx context.Context, index uint64) error {
 }
 
 // compactLog deletes the log entries before index. A snapshot covers them and index is applied, so
-// this node does not need them (raft_logmatch.go). A member that lacks the entries receives a snapshot.
+// this node does not need them (package consensus). A member that lacks the entries receives a snapshot.
 //
 // Raft's own compaction deletes from the start of the log in the same way, and also outside the
 // goroutine that appends.

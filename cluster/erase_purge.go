@@ -175,7 +175,7 @@ func (p *purger) recordPending(e *fsm.Erasure, remains bool) error {
 		return err
 	}
 	if remains {
-		p.n.remnant.Store(&Remnant{Index: e.ModIndex, Since: time.UnixMilli(f.Since)})
+		p.n.remnant.Store(&UnpurgedSecrets{Index: e.ModIndex, Since: time.UnixMilli(f.Since)})
 	} else {
 		p.n.remnant.Store(nil)
 	}
@@ -281,8 +281,8 @@ func (p *purger) purge(ctx context.Context, index uint64) error {
 	return nil
 }
 
-// A Remnant describes destroyed secrets that may still be on this node's disk.
-type Remnant struct {
+// UnpurgedSecrets describes destroyed secrets that may still be on this node's disk.
+type UnpurgedSecrets struct {
 	// Index is the log index of the last command that destroyed secrets.
 	Index uint64
 	// Since is when the first of them was destroyed, or when this node joined.

@@ -2,11 +2,11 @@ package cluster
 
 import "github.com/kmsd/kmsd/internal/volume"
 
-// Ail marks the node as unhealthy, that is, unable to serve or lead, for the given reason. A nil
+// SetUnhealthy marks the node as unhealthy, that is, unable to serve or lead, for the given reason. A nil
 // reason marks it as healthy again. The other members learn of the change. An unhealthy leader
 // transfers leadership to a healthy member if there is one. The node remains a member and keeps its
 // vote.
-func (n *Node) Ail(why error) {
+func (n *Node) SetUnhealthy(why error) {
 	if why == nil {
 		n.unhealthy.Store(nil)
 		return

@@ -56,7 +56,7 @@ func (l *leadership) survey(ctx context.Context) survey {
 	for _, m := range members {
 		c := answers[m.ID]
 		if c == nil {
-			c = &condition{Reaches: without(heard, m.ID), Unfit: m.Last.Ailing, Unhealthy: m.Last.Ailing}
+			c = &condition{Reaches: without(heard, m.ID), Unfit: m.Last.Unhealthy, Unhealthy: m.Last.Unhealthy}
 			if !m.Last.LostCall {
 				c.Reaches = append(c.Reaches, n.id)
 			}

@@ -25,7 +25,7 @@ func TestUnhealthyLeaderTransfersLeadership(t *testing.T) {
 		c.ready()
 		unhealthy, others := c.split()
 		errUnhealthy := errors.New("no disk space")
-		c.nodes[unhealthy].Ail(errUnhealthy)
+		c.nodes[unhealthy].SetUnhealthy(errUnhealthy)
 		if err := c.nodes[unhealthy].Ready(); !errors.Is(err, errUnhealthy) {
 			t.Errorf("Ready = %v, want %v", err, errUnhealthy)
 		}
@@ -40,7 +40,7 @@ func TestUnhealthyLeaderTransfersLeadership(t *testing.T) {
 		if leads(unhealthy) {
 			t.Error("the unhealthy node leads")
 		}
-		c.nodes[unhealthy].Ail(nil)
+		c.nodes[unhealthy].SetUnhealthy(nil)
 		until(t, "all are healthy", func() bool {
 			h := c.healthy(through)
 			return len(h) == 3 && h[c.nodes[unhealthy].ID()]

@@ -76,7 +76,7 @@ func (l *leadership) rejectsWrites() bool {
 func (l *leadership) hasHealthyVoter() bool {
 	now := l.n.clock.Boot()
 	return slices.ContainsFunc(l.memberStates(), func(m lease.Member) bool {
-		return m.Voter && !m.Gone && now-m.Heard < lease.Silence && !m.Last.Ailing
+		return m.Voter && !m.Gone && now-m.Heard < lease.Silence && !m.Last.Unhealthy
 	})
 }
 
@@ -115,7 +115,7 @@ func (n *Node) Passed(ctx context.Context) (t time.Time, ok bool) {
 		return time.Time{}, false
 	}
 	n.mu.Lock()
-	before := l.lease.Look(n.reading())
+	before := l.lease.SampleClocks(n.reading())
 	n.mu.Unlock()
 	if l.awaitFreshReplies(ctx) != nil || n.skew().Abs() > maxSkew {
 		return time.Time{}, false

@@ -30,7 +30,7 @@ type InitConfig struct {
 	// Announce is called once everything is written except the node.json files, without which no
 	// node can start. This lets the caller print the cluster's secrets before any node uses them.
 	// If Announce fails, so does Init. The secrets are valid only if Init succeeds. May be nil.
-	Announce func(*Founded) error
+	Announce func(*InitResult) error
 }
 
 // InitNode describes one initial member.
@@ -46,8 +46,8 @@ type InitNode struct {
 	APIAddress string
 }
 
-// Founded identifies a newly created cluster and its nodes.
-type Founded struct {
+// InitResult identifies a newly created cluster and its nodes.
+type InitResult struct {
 	ClusterID string
 	NodeIDs   []string // in the order of InitConfig.Nodes
 }
@@ -55,7 +55,7 @@ type Founded struct {
 // Init creates a cluster: node identities, CA, certificates, root key, keyring and the first
 // command. It writes them to one directory per member. No member may be running. If Init fails, the
 // caller must remove the directories; they have no node.json, and Open rejects them.
-func Init(ctx context.Context, cfg InitConfig) (*Founded, error) {
+func Init(ctx context.Context, cfg InitConfig) (*InitResult, error) {
 	if n := len(cfg.Nodes); n != 1 && n != 3 && n != 5 {
 		return nil, fmt.Errorf("a new cluster must have 1, 3 or 5 nodes, not %d", n)
 	}
@@ -68,7 +68,7 @@ func Init(ctx context.Context, cfg InitConfig) (*Founded, error) {
 			return nil, fmt.Errorf("creating %s: %w", cfg.Nodes[i].DataDir, err)
 		}
 	}
-	out := &Founded{ClusterID: f.clusterID}
+	out := &InitResult{ClusterID: f.clusterID}
 	for _, m := range f.members {
 		out.NodeIDs = append(out.NodeIDs, m.file.NodeID)
 	}

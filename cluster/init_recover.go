@@ -28,7 +28,7 @@ type RecoverConfig struct {
 	Agree func(*Survivor) error
 	// Announce is called with the new node's directory, before the new node replaces the
 	// old one.
-	Announce func(dir string, f *Founded, state *fsm.Snapshot) error
+	Announce func(dir string, f *InitResult, state *fsm.Snapshot) error
 	// Host replaces the network in tests and simulators.
 	Host Host
 	// HoldVersion and KeepAPICA are as in RestoredConfig.
@@ -50,8 +50,8 @@ type Survivor struct {
 	Others map[string]string // the last known address of each
 }
 
-// ErrMajorityLives is returned by Recover if another member answers.
-var ErrMajorityLives = errors.New("another member is reachable")
+// ErrMemberReachable is returned by Recover if another member answers.
+var ErrMemberReachable = errors.New("another member is reachable")
 
 const (
 	// peerProbeTimeout bounds the search for running members.
@@ -67,9 +67,9 @@ const (
 // contains every acknowledged write that this node had received. The old node's files are kept in
 // before-recovery.
 //
-// It returns ErrMajorityLives, an error from Agree, or one of Open's errors for a directory that
+// It returns ErrMemberReachable, an error from Agree, or one of Open's errors for a directory that
 // contains no node or cannot be read.
-func Recover(ctx context.Context, cfg RecoverConfig) (*Founded, error) {
+func Recover(ctx context.Context, cfg RecoverConfig) (*InitResult, error) {
 	dir := dataDir(cfg.Node.DataDir)
 	if err := dir.requireMember(); err != nil {
 		return nil, err
@@ -101,7 +101,7 @@ func Recover(ctx context.Context, cfg RecoverConfig) (*Founded, error) {
 	node.DataDir = dir.path(dirRecovering)
 	out, err := InitRestored(ctx, RestoredConfig{
 		Node: node, State: n.machine, Keyring: n.keyring, Now: n.clock.Wall(), HoldVersion: cfg.HoldVersion, KeepAPICA: cfg.KeepAPICA,
-		Announce: func(f *Founded) error {
+		Announce: func(f *InitResult) error {
 			if err := n.writeFormerCluster(dataDir(node.DataDir), former); err != nil || cfg.Announce == nil {
 				return err
 			}
@@ -259,7 +259,7 @@ func (n *Node) checkNoPeerAlive(ctx context.Context, others map[string]string) e
 	if len(alive) > 0 {
 		slices.Sort(alive)
 		return fmt.Errorf("%w: %v. Start the remaining members; if they can never form a quorum again, stop them all before you recover",
-			ErrMajorityLives, alive)
+			ErrMemberReachable, alive)
 	}
 	return nil
 }

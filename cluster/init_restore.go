@@ -28,7 +28,7 @@ type RestoredConfig struct {
 	Keyring *kmscrypto.Keyring
 	// Now and Announce are as in InitConfig.
 	Now      time.Time
-	Announce func(*Founded) error
+	Announce func(*InitResult) error
 	// HoldVersion keeps the state's cluster version. Otherwise the cluster gets the newest.
 	HoldVersion bool
 	// KeepAPICA keeps the state's API CA, and the next one during a rotation, so that clients need no
@@ -45,7 +45,7 @@ const firstTerm = 1
 // that Open rejects if it fails.
 //
 // The state is written as a snapshot, from which Raft starts as it does after a restart.
-func InitRestored(ctx context.Context, cfg RestoredConfig) (*Founded, error) {
+func InitRestored(ctx context.Context, cfg RestoredConfig) (*InitResult, error) {
 	f, err := restoreState(&cfg)
 	if err != nil {
 		return nil, err
@@ -58,7 +58,7 @@ func InitRestored(ctx context.Context, cfg RestoredConfig) (*Founded, error) {
 	if err := dir.writeRaftState(cfg.State.Snapshot(), cfg.Keyring, m.file.NodeID); err != nil {
 		return nil, fmt.Errorf("writing the state: %w", err)
 	}
-	out := &Founded{ClusterID: f.clusterID, NodeIDs: []string{m.file.NodeID}}
+	out := &InitResult{ClusterID: f.clusterID, NodeIDs: []string{m.file.NodeID}}
 	if cfg.Announce != nil {
 		if err := cfg.Announce(out); err != nil {
 			return nil, err
@@ -126,7 +126,7 @@ func (d dataDir) writeRaftState(state *fsm.Snapshot, keyring *kmscrypto.Keyring,
 	if err := errors.Join(db.SetUint64([]byte("CurrentTerm"), firstTerm), db.Close()); err != nil {
 		return err
 	}
-	var trouble atomic.Pointer[snapstore.Trouble]
+	var trouble atomic.Pointer[snapstore.WriteFailure]
 	snaps, err := snapstore.Open(snapstore.Config{
 		Dir: d.path(dirRaft), RaftLog: hclog.NewNullLogger(), Logger: slog.New(slog.DiscardHandler), Wall: time.Now,
 		Room:  func(int64, bool) error { return nil }, // a full disk makes the write itself fail

@@ -35,7 +35,7 @@ const (
 type testCluster struct {
 	t       testing.TB
 	net     *memnet.Network // nil on loopback
-	founded *cluster.Founded
+	founded *cluster.InitResult
 	dirs    []string
 	seals   []seal.Sealer
 	adapt   func(i int, cfg *cluster.Config)

@@ -269,5 +269,5 @@ func (l *leadership) promotable(config map[string]bool) []string {
 
 // keepsUp reports whether a member is reachable, not far behind, and healthy.
 func (l *leadership) keepsUp(m lease.Member, now time.Duration) bool {
-	return m.Near && now-m.Heard < lease.Silence && !m.Last.Ailing
+	return m.Near && now-m.Heard < lease.Silence && !m.Last.Unhealthy
 }

@@ -130,11 +130,11 @@ type Node struct {
 	relieved         atomic.Bool // set while disk space is low and another member is healthy
 	lostCall         atomic.Pointer[lostCall]
 	unhealthy        atomic.Pointer[error]
-	remnant          atomic.Pointer[Remnant] // nil if no destroyed secrets are known to be on the disk
-	leaveMu          sync.Mutex              // held by Leave
-	leaving          atomic.Bool             // set once Leave has stopped serving
-	leaveUnknownAt   atomic.Int64            // boot time in ns of a Leave with unknown outcome, or 0
-	left             atomic.Bool             // if set, Close erases the keys and the log
+	remnant          atomic.Pointer[UnpurgedSecrets] // nil if no destroyed secrets are known to be on the disk
+	leaveMu          sync.Mutex                      // held by Leave
+	leaving          atomic.Bool                     // set once Leave has stopped serving
+	leaveUnknownAt   atomic.Int64                    // boot time in ns of a Leave with unknown outcome, or 0
+	left             atomic.Bool                     // if set, Close erases the keys and the log
 
 	lead          atomic.Pointer[leadership]
 	leases        atomic.Pointer[lease.Leases] // a copy of leaseNode's leases, for readers
@@ -149,8 +149,8 @@ type Node struct {
 	former    sightings // members from before this node's recovery
 	recovered sightings // members that were recovered into a new cluster
 
-	snapshots       *snapstore.Store                  // the store behind snaps
-	snapshotTrouble atomic.Pointer[snapstore.Trouble] // nil if the last snapshot succeeded
+	snapshots       *snapstore.Store                       // the store behind snaps
+	snapshotTrouble atomic.Pointer[snapstore.WriteFailure] // nil if the last snapshot succeeded
 
 	mu        sync.Mutex  // guards all lease bookkeeping
 	leaseNode *lease.Node // guarded by mu

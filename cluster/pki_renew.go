@@ -263,7 +263,7 @@ func (l *leadership) arePeersStored(index uint64, urgent bool) bool {
 	}
 	voters, knowing, now := 1, 1, l.n.clock.Boot()
 	for _, m := range l.memberStates() {
-		knows := m.Last.Remembers >= index
+		knows := m.Last.StoredPeersIndex >= index
 		if m.Voter {
 			voters++
 			if knows {

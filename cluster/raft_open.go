@@ -109,7 +109,7 @@ func (n *Node) checkSpaceOf(member string, size int64) error {
 	}
 	for _, m := range l.memberStates() {
 		if free := m.Last.DiskFree; m.ID == member && free > 0 && !fits(size, free) {
-			return fmt.Errorf("%w on the member: %d bytes are needed, and %d are free", ErrNoRoom, size, free)
+			return fmt.Errorf("%w on the member: %d bytes are needed, and %d are free", ErrNoSpace, size, free)
 		}
 	}
 	return nil

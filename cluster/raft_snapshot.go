@@ -87,7 +87,7 @@ func (n *Node) verify(id string) error {
 	defer sealed.Close()
 	if err := n.readSnapshot(sealed); err != nil {
 		if snapstore.IsDamage(err) {
-			n.snapshots.Condemn(id, err)
+			n.snapshots.MarkDamaged(id, err)
 		}
 		return fmt.Errorf("reading snapshot %s: %w", id, err)
 	}
@@ -104,8 +104,8 @@ func (n *Node) readSnapshot(sealed io.Reader) error {
 	return err
 }
 
-// ErrNoRoom is returned for a snapshot that does not fit on the disk.
-var ErrNoRoom = errors.New("not enough disk space for a snapshot")
+// ErrNoSpace is returned for a snapshot that does not fit on the disk.
+var ErrNoSpace = errors.New("not enough disk space for a snapshot")
 
 // fits reports whether there is enough disk space for another member's snapshot. It requires 25%
 // more than the snapshot's size, because other data is written meanwhile.
@@ -125,7 +125,7 @@ func (n *Node) checkSnapshotSpace(size int64, received bool) error {
 	case !received && d.Free >= uint64(size) && !(volume.Room{Free: d.Free - uint64(size), Size: d.Size}).Under(volume.Critical):
 		return nil
 	}
-	return fmt.Errorf("%w: %d bytes are needed, and %d are free", ErrNoRoom, size, d.Free)
+	return fmt.Errorf("%w: %d bytes are needed, and %d are free", ErrNoSpace, size, d.Free)
 }
 
 // snapshotSeconds returns how long snapshots have been failing.

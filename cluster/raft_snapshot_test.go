@@ -72,8 +72,8 @@ func TestNoSpaceForSnapshot(t *testing.T) {
 			t.Error("a snapshot was written without disk space for it")
 		}
 		time.Sleep(time.Second) // the metric is the age of the failure
-		if s := n.Status().Snapshots; s == nil || !errors.Is(s.Err, cluster.ErrNoRoom) || gather(t, reg)[failing] <= 0 {
-			t.Errorf("the node says %+v and %v seconds, want ErrNoRoom", s, gather(t, reg)[failing])
+		if s := n.Status().Snapshots; s == nil || !errors.Is(s.Err, cluster.ErrNoSpace) || gather(t, reg)[failing] <= 0 {
+			t.Errorf("the node says %+v and %v seconds, want ErrNoSpace", s, gather(t, reg)[failing])
 		}
 		if after := snapshotDirs(t, c.dirs[0]); len(after) != len(before) {
 			t.Errorf("on the disk are %v, want %v", after, before)
@@ -161,7 +161,7 @@ type noSpaceHandler struct {
 
 func (h noSpaceHandler) Handle(ctx context.Context, r slog.Record) error {
 	r.Attrs(func(a slog.Attr) bool {
-		if err, ok := a.Value.Any().(error); ok && errors.Is(err, cluster.ErrNoRoom) && strings.Contains(r.Message, "install") {
+		if err, ok := a.Value.Any().(error); ok && errors.Is(err, cluster.ErrNoSpace) && strings.Contains(r.Message, "install") {
 			h.said.Add(1)
 		}
 		return true

@@ -53,8 +53,8 @@ func (n *Node) handleHeartbeat(ctx context.Context, from string, b lease.Beat) l
 	}
 	r := lease.Reply{
 		Inc: n.startCount, Now: n.reading(), Applied: n.applied.Load(),
-		Version: uint16(n.acceptedVersion()), DiskFree: n.disk().Free, Ailing: n.healthError() != nil,
-		Authority: n.trustedCAIndex.Load(), Remembers: n.storedPeersIndex.Load(), LostCall: n.lostCallTo(from),
+		Version: uint16(n.acceptedVersion()), DiskFree: n.disk().Free, Unhealthy: n.healthError() != nil,
+		Authority: n.trustedCAIndex.Load(), StoredPeersIndex: n.storedPeersIndex.Load(), LostCall: n.lostCallTo(from),
 	}
 	if counts {
 		r.Term = b.Term

@@ -37,7 +37,7 @@ func TestHeartbeatsRoundTrip(t *testing.T) {
 		}
 	}
 	r := lease.Reply{
-		Term: 1, Inc: 2, Now: lease.Reading{Boot: 3, Wall: -4}, Applied: 5, Acked: 6, Version: 7, DiskFree: 8, Authority: 9, Remembers: 10,
+		Term: 1, Inc: 2, Now: lease.Reading{Boot: 3, Wall: -4}, Applied: 5, Acked: 6, Version: 7, DiskFree: 8, Authority: 9, StoredPeersIndex: 10,
 	}
 	withPrior := r
 	withPrior.Prior, withPrior.AckedOthers = 11, 12

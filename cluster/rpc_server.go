@@ -242,14 +242,14 @@ const lostCallBit = 1 << 62
 
 func encodeReply(r lease.Reply) []byte {
 	disk := r.DiskFree &^ (unhealthyBit | lostCallBit)
-	if r.Ailing {
+	if r.Unhealthy {
 		disk |= unhealthyBit
 	}
 	if r.LostCall {
 		disk |= lostCallBit
 	}
 	out := appendWords(make([]byte, 0, replySize+priorSize), r.Term, r.Inc, uint64(r.Now.Boot), uint64(r.Now.Wall), r.Applied,
-		uint64(r.Acked), disk, r.Authority, r.Remembers)
+		uint64(r.Acked), disk, r.Authority, r.StoredPeersIndex)
 	out = binary.BigEndian.AppendUint16(out, r.Version)
 	if r.Prior != 0 {
 		out = appendWords(out, r.Prior, uint64(r.AckedOthers))
@@ -264,8 +264,8 @@ func decodeReply(p []byte) (lease.Reply, error) {
 	u := func(i int) uint64 { return binary.BigEndian.Uint64(p[8*i:]) }
 	r := lease.Reply{
 		Term: u(0), Inc: u(1), Now: lease.Reading{Boot: time.Duration(u(2)), Wall: int64(u(3))}, Applied: u(4),
-		Acked: time.Duration(u(5)), DiskFree: u(6) &^ (unhealthyBit | lostCallBit), Authority: u(7), Remembers: u(8),
-		Version: binary.BigEndian.Uint16(p[8*9:]), Ailing: u(6)&unhealthyBit != 0, LostCall: u(6)&lostCallBit != 0,
+		Acked: time.Duration(u(5)), DiskFree: u(6) &^ (unhealthyBit | lostCallBit), Authority: u(7), StoredPeersIndex: u(8),
+		Version: binary.BigEndian.Uint16(p[8*9:]), Unhealthy: u(6)&unhealthyBit != 0, LostCall: u(6)&lostCallBit != 0,
 	}
 	if prior := p[replySize:]; len(prior) > 0 {
 		r.Prior, r.AckedOthers = binary.BigEndian.Uint64(prior), time.Duration(binary.BigEndian.Uint64(prior[8:]))

@@ -126,7 +126,7 @@ func (n *Node) checkStateLoss() error {
 
 // handleStateLoss demotes a member that has lost state. Committing the demotion requires a majority
 // of the other voters. After that, the member cannot undo any decision that it took part in, and
-// may start with empty files. The reply is a committed entry at or after the demotion (stateloss_votes.go).
+// may start with empty files. The reply is a committed entry at or after the demotion (package consensus).
 func (l *leadership) handleStateLoss(ctx context.Context, from string) ([]byte, uint64, error) {
 	l.members.Lock()
 	defer l.members.Unlock()

@@ -45,9 +45,9 @@ type Status struct {
 	// CertificateEnds is when the node's certificate for the cluster port expires.
 	CertificateEnds time.Time
 	// Remnant describes destroyed secrets that are not purged from the disk yet, or is nil.
-	Remnant *Remnant
+	Remnant *UnpurgedSecrets
 	// Snapshots describes why snapshots are failing, or is nil.
-	Snapshots *snapstore.Trouble
+	Snapshots *snapstore.WriteFailure
 	// Members is what the leader knows about the others; nil on other nodes. Times are on
 	// the leader's boot clock.
 	Members []lease.Member

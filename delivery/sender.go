@@ -105,7 +105,7 @@ func Start(cfg Config) (*Sender, error) {
 	s.hold = cfg.Log.Hold(cfg.Name)
 	s.loadPosition()
 	if cfg.Keep {
-		s.hold.Insist()
+		s.hold.Enforce()
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.live, s.halt = context.WithCancel(s.ctx)

@@ -108,10 +108,10 @@ func (s *Snapshot) EachCustomStore() iter.Seq[*CustomStore] {
 	return each[*CustomStore](s, tableCustomStores)
 }
 
-// FitsAmong checks the store's uniqueness requirements and quota against the stores of its account
+// CheckConflicts checks the store's uniqueness requirements and quota against the stores of its account
 // and Region, and returns the refusal or nil. The list may include the store's previous version
 // (AWS: CreateCustomKeyStore, "Uniqueness requirements").
-func (s *CustomStore) FitsAmong(stores []*CustomStore) *kms.Error {
+func (s *CustomStore) CheckConflicts(stores []*CustomStore) *kms.Error {
 	others := 0
 	for _, o := range stores {
 		taken := func(code, what string) *kms.Error {
@@ -140,11 +140,11 @@ func (s *CustomStore) FitsAmong(stores []*CustomStore) *kms.Error {
 	return nil
 }
 
-// putCustomStore writes a store, unless FitsAmong refuses it.
+// putCustomStore writes a store, unless CheckConflicts refuses it.
 func (t *txn) putCustomStore(s *CustomStore) *kms.Error {
 	o, _ := t.state.owned(customStoresByOwner, s.Account, s.Region)
 	found, _ := o.page("", MaxCustomStores)
-	if refusal := s.FitsAmong(cast[*CustomStore](found)); refusal != nil {
+	if refusal := s.CheckConflicts(cast[*CustomStore](found)); refusal != nil {
 		return refusal
 	}
 	t.put(tableCustomStores, s)

@@ -291,9 +291,9 @@ func (t *txn) customerKeys(account, region string) int {
 	return 0
 }
 
-// RoomForKey returns the quota error that creating another customer managed key would cause, or nil
+// CheckKeyQuota returns the quota error that creating another customer managed key would cause, or nil
 // if the quota allows one.
-func (v *View) RoomForKey(account, region string) *kms.Error {
+func (v *View) CheckKeyQuota(account, region string) *kms.Error {
 	o, mod := v.root.owned(keysByOwner, account, region)
 	if o == nil || o.weight < int(v.Config().KeysPerRegion) {
 		return nil

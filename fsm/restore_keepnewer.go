@@ -324,7 +324,7 @@ func (p *restorePlan) keepStore(k *Key) *kms.Error {
 			others = append(others, s)
 		}
 	}
-	if refusal := store.FitsAmong(others); refusal != nil {
+	if refusal := store.CheckConflicts(others); refusal != nil {
 		return cannotKeep(k, "its custom key store conflicts with the backup. "+refusal.Message)
 	}
 	p.write(tableCustomStores, store)

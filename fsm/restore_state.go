@@ -231,9 +231,9 @@ type RestoreOptions struct {
 
 // The refusals of a restore whose preview is out of date.
 var (
-	ErrMaterialMade = conflictError("Key material was made since you have seen what would be lost. Look again.")
-	ErrValueWritten = conflictError("A secret or parameter got a new value since the list of changes was made.")
-	ErrStaleChanges = conflictError("The cluster has changed since the list of changes was made. Nothing was restored.")
+	ErrMaterialChanged = conflictError("Key material was made since you have seen what would be lost. Look again.")
+	ErrValueWritten    = conflictError("A secret or parameter got a new value since the list of changes was made.")
+	ErrStaleChanges    = conflictError("The cluster has changed since the list of changes was made. Nothing was restored.")
 )
 
 func (c RestoreState) command() (Type, uint8) {
@@ -287,7 +287,7 @@ func restoreState(t *txn, c *RestoreState) (*kms.Error, error) {
 func (t *txn) applyOptions(c *RestoreState, staged *root) *kms.Error {
 	o := c.Options
 	if !o.KeepNewer && t.state.madeSince(o.Seen) {
-		return ErrMaterialMade
+		return ErrMaterialChanged
 	}
 	if !o.KeepNewer && t.state.hasValueSince(o.Seen) {
 		return ErrValueWritten
@@ -413,8 +413,8 @@ func DecodeRecords(text []byte) ([]StagedRecord, error) {
 	return part, nil
 }
 
-// MadeSince reports whether key material was made or changed after a log index.
-func (s *Snapshot) MadeSince(index uint64) bool { return s.root.madeSince(index) }
+// MaterialChangedSince reports whether key material was made or changed after a log index.
+func (s *Snapshot) MaterialChangedSince(index uint64) bool { return s.root.madeSince(index) }
 
 func (r *root) madeSince(index uint64) bool {
 	for m := range r.tables[tableMaterials].eachStored {

@@ -83,8 +83,8 @@ func (c RecordSecretReads) check() error {
 	return nil
 }
 
-// IsNews reports whether recording the read would change the state.
-func (r *SecretRead) IsNews(v *View) bool { return v.root.isNews(r) }
+// ChangesState reports whether recording the read would change the state.
+func (r *SecretRead) ChangesState(v *View) bool { return v.root.isNews(r) }
 
 func (r *root) isNews(read *SecretRead) bool {
 	s := r.secret(read.Secret)

@@ -94,7 +94,7 @@ func (x *exchange) serveStore() {
 	case !x.readBody():
 		return
 	}
-	ctx := newLazyTimeout(x.r.Context(), x.server.cfg.StorePatience)
+	ctx := newLazyTimeout(x.r.Context(), x.server.cfg.StoreTimeout)
 	defer ctx.end()
 	out, err := x.runStore(ctx, key)
 	if err != nil {

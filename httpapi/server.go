@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -77,7 +78,9 @@ type Config struct {
 	TLS *tls.Config
 	// StoresTLS is the TLS configuration for ServeStores.
 	StoresTLS *tls.Config
-	// StorePatience is the timeout of a request to a key store (XKS). Default 200 ms.
+	// StoreTimeout is the timeout of a request to a key store (XKS). Default 200 ms.
+	StoreTimeout time.Duration
+	// Deprecated: Use StoreTimeout.
 	StorePatience time.Duration
 	// ProxyCIDRs are the addresses of load balancers whose version 2 PROXY headers are trusted. The
 	// client address in audit records and policy conditions then comes from the header, which
@@ -140,8 +143,8 @@ func (c *Config) fillDefaults() {
 	if c.MaxShare <= 0 {
 		c.MaxShare = 50
 	}
-	if c.StorePatience <= 0 {
-		c.StorePatience = storeTimeout
+	if c.StoreTimeout = cmp.Or(c.StoreTimeout, c.StorePatience); c.StoreTimeout <= 0 {
+		c.StoreTimeout = storeTimeout
 	}
 	if c.Timeout <= 0 {
 		c.Timeout = 30 * time.Second

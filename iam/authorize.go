@@ -18,12 +18,14 @@ type Request struct {
 	// Own is set if the action affects only the calling service's own resources, and none of an
 	// account.
 	Own bool
-	// Hopeful makes the evaluation optimistic: unknown values count in the caller's favor instead
+	// Optimistic makes the evaluation optimistic: unknown values count in the caller's favor instead
 	// of against it. The decision then says whether some such call could be allowed.
+	Optimistic bool
+	// Deprecated: Use Optimistic.
 	Hopeful bool
 	// Turn is consulted once by an expensive evaluation. If it is nil, the evaluation continues
 	// without waiting.
-	Turn Turn
+	Turn Limiter
 	// Effort, if set, is filled in by AuthorizeKey. AuthorizeResource sets only its Steps.
 	Effort *Effort
 }
@@ -39,8 +41,8 @@ type Effort struct {
 	AnyARN bool
 }
 
-// Turn limits how many expensive evaluations run concurrently, like a semaphore.
-type Turn interface {
+// Limiter limits how many expensive evaluations run concurrently, like a semaphore.
+type Limiter interface {
 	// Await blocks until the evaluation may continue. It returns false if the evaluation must be
 	// aborted.
 	Await() bool
@@ -70,12 +72,12 @@ type Subject struct {
 // isRoot reports whether the caller is an account's root user, who needs no identity policy.
 func (s *Subject) isRoot() bool { return s.Principal.Type == kms.PrincipalRoot }
 
-// Ground is the kind of policy that determined a decision.
-type Ground uint8
+// DecisionSource is the kind of policy that determined a decision.
+type DecisionSource uint8
 
 // The grounds, in the order of precedence in which AWS reports them when several policies deny.
 const (
-	ByBoundary Ground = iota + 1
+	ByBoundary DecisionSource = iota + 1
 	BySession
 	ByIdentity
 	ByKeyPolicy // or by a trust policy or another resource policy
@@ -92,7 +94,7 @@ type Decision struct {
 	Explicit bool
 	// Ground is the kind of policy that allowed the action, denied it, or would have had to allow
 	// it.
-	Ground Ground
+	Ground DecisionSource
 	// Policy, Sid and Statement (counted from 0) identify the statement that allowed or denied.
 	// Policy is empty for a key policy and if no statement decided. If Ground is ByGrant, Policy is
 	// the grant's ID.
@@ -112,7 +114,7 @@ type statementRef struct {
 
 func (f statementRef) ok() bool { return f.policy != nil }
 
-func (f statementRef) decision(allowed bool, ground Ground) Decision {
+func (f statementRef) decision(allowed bool, ground DecisionSource) Decision {
 	d := Decision{Allowed: allowed, Explicit: !allowed, Ground: ground}
 	if f.ok() {
 		d.Policy, d.Statement, d.Sid = f.name, f.index, f.policy.statements[f.index].sid
@@ -241,7 +243,7 @@ func (s *Subject) authorizeByPolicies(r *Request, o *callerResult, by *allowedBy
 	switch {
 	case s.Principal.IsService():
 		return s.authorizeService(r, o, by, deny, crossAccount)
-	case s.Principal.IsVouchedFor():
+	case s.Principal.IsExternalIdentity():
 		return authorizeWebIdentity(by, deny)
 	case s.Principal.Account != r.Account:
 		return s.authorizeForeign(o, by, deny, crossAccount)

@@ -17,7 +17,7 @@ type Context interface {
 
 // Unknowable is the value that a Context returns for a key whose values it cannot determine.
 // Conditions on such a key fail closed: an Allow statement does not apply, and a Deny statement
-// does. Request.Hopeful reverses this.
+// does. Request.Optimistic reverses this.
 var Unknowable = []string{""}
 
 func isUnknowable(values []string) bool { return len(values) == 1 && &values[0] == &Unknowable[0] }
@@ -240,7 +240,7 @@ func (c *condition) holdsForAll(values []string, m *matcher, deny bool) bool {
 	case len(values) == 0:
 		return c.holdsAbsent()
 	case isUnknowable(values):
-		return deny != (m.Hopeful && (m.legacy || c.canFavorCaller(deny)))
+		return deny != (m.isOptimistic() && (m.legacy || c.canFavorCaller(deny)))
 	case c.family == familyNull:
 		return c.others.has(false)
 	case !deny && !m.legacy && c.needsSet():
@@ -297,7 +297,7 @@ func (c *condition) holdsFor(v string, m *matcher, deny bool) bool {
 	case m.exceeded(), result == ambiguous:
 		return deny
 	case m.uncertain:
-		return deny != m.Hopeful
+		return deny != m.isOptimistic()
 	case result == wrongType && c.family == familyBool:
 		return deny && c.others.has(false) // AWS reads everything but "true" as false
 	case result == wrongType:

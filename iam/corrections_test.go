@@ -28,7 +28,7 @@ func ofKind(text string, kind iam.Kind) string {
 
 // speaks reports whether a statement of an identity policy applies to the request.
 func speaks(t *testing.T, p *iam.Policy, action string, ctx fixed) bool {
-	allows, denies := p.Says(ctx.request(action), user(t))
+	allows, denies := p.Effects(ctx.request(action), user(t))
 	return allows || denies
 }
 
@@ -158,7 +158,7 @@ func TestCorrectedResources(t *testing.T) {
 		policy := parse(t, `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*",`+tt.element+
 			`},{"Effect":"Deny","Action":"*",`+tt.element+`}]}`, iam.IdentityPolicy)
 		r := &iam.Request{Action: "s3:GetObject", Resource: resource, Context: fixed{"aws:tagkeys": {"\U00010400"}}}
-		if allow, deny := policy.Says(r, user(t)); allow != tt.allow || deny != tt.deny {
+		if allow, deny := policy.Effects(r, user(t)); allow != tt.allow || deny != tt.deny {
 			t.Errorf("%s: got Allow %t and Deny %t", tt.element, allow, deny)
 		}
 	}
@@ -168,7 +168,7 @@ func TestCorrectedResources(t *testing.T) {
 func TestHopeDoesNotRepairConditions(t *testing.T) {
 	t.Parallel()
 	r := fixed{"aws:k": iam.Unknowable, "aws:tagkeys": iam.Unknowable}.request("kms:Decrypt")
-	r.Hopeful = true
+	r.Optimistic = true
 	for _, tt := range []struct {
 		effect, condition string
 		applies           bool
@@ -180,7 +180,7 @@ func TestHopeDoesNotRepairConditions(t *testing.T) {
 		{"Allow", `{"StringEquals":{"aws:TagKeys":"a"}}`, false},
 		{"Allow", `{"StringEqualsIfExists":{"aws:TagKeys":"a"}}`, true},
 	} {
-		allows, denies := parse(t, conditional(tt.effect, tt.condition), iam.IdentityPolicy).Says(r, user(t))
+		allows, denies := parse(t, conditional(tt.effect, tt.condition), iam.IdentityPolicy).Effects(r, user(t))
 		if (allows || denies) != tt.applies {
 			t.Errorf("%s %s: want %t", tt.effect, tt.condition, tt.applies)
 		}

@@ -8,7 +8,7 @@ import (
 )
 
 // String names the kind of policy as AccessDeniedException does.
-func (g Ground) String() string { return groundTexts[g] }
+func (g DecisionSource) String() string { return groundTexts[g] }
 
 // Decided reports whether a statement determined the decision, in which case Policy, Statement and
 // Sid identify it. Otherwise a grant allowed the action, the caller is a root user and was allowed,
@@ -17,10 +17,10 @@ func (d Decision) Decided() bool {
 	return d.Explicit || d.Allowed && d.Ground != ByGrant && (d.Ground == ByKeyPolicy || d.Policy != "")
 }
 
-// Says reports whether any statement of the policy allows the request and whether any denies it,
+// Effects reports whether any statement of the policy allows the request and whether any denies it,
 // regardless of other policies. In a policy that names principals, only the statements that name
 // the caller or its account count.
-func (p *Policy) Says(r *Request, caller *Subject) (allows, denies bool) {
+func (p *Policy) Effects(r *Request, caller *Subject) (allows, denies bool) {
 	e := caller.evaluate(r)
 	for i := range p.statements {
 		s := &p.statements[i]

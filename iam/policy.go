@@ -126,9 +126,9 @@ func parse(text string, kind Kind, checks []check) (*Policy, error) {
 // Principals returns the AWS principals that the policy names, as written.
 func (p *Policy) Principals() []string { return p.principals }
 
-// NamesNobody reports whether a statement has an empty Principal element, like {"AWS": []}. Such a
+// HasEmptyPrincipal reports whether a statement has an empty Principal element, like {"AWS": []}. Such a
 // policy must not be stored, but one that is already stored remains readable.
-func (p *Policy) NamesNobody() bool { return p.emptyPrincipal }
+func (p *Policy) HasEmptyPrincipal() bool { return p.emptyPrincipal }
 
 func (c *clause) namesNobody() bool {
 	return c.hasPrincipal && !slices.ContainsFunc(c.principals, func(p principal) bool { return p.value != "" })
@@ -461,7 +461,7 @@ func (s *statement) coversResource(m *matcher) bool {
 		}
 	}
 	if m.uncertain {
-		return s.deny != m.Hopeful
+		return s.deny != m.isOptimistic()
 	}
 	return s.notResource
 }

@@ -145,7 +145,7 @@ func (p *principals) of(caller *kms.Principal) (m match) {
 	if p.anyone {
 		m |= byAnyone
 	}
-	if caller.IsVouchedFor() { // such a caller belongs to no account yet
+	if caller.IsExternalIdentity() { // such a caller belongs to no account yet
 		if slices.Contains(p.providers, caller.Web.Provider) {
 			m |= byName
 		}
@@ -191,7 +191,7 @@ func (p *principals) exempts(caller *kms.Principal) bool {
 	if caller.IsService() {
 		return m&(byAnyone|byService) != 0
 	}
-	if caller.IsVouchedFor() {
+	if caller.IsExternalIdentity() {
 		return m&(byAnyone|byName) != 0
 	}
 	need := byAccount

@@ -58,9 +58,9 @@ type Principal struct {
 	Service *Service
 }
 
-// IsVouchedFor reports whether the caller is authenticated only by an OIDC token or a SAML
+// IsExternalIdentity reports whether the caller is authenticated only by an OIDC token or a SAML
 // assertion, and has no AWS credentials.
-func (p *Principal) IsVouchedFor() bool {
+func (p *Principal) IsExternalIdentity() bool {
 	return p.Type == PrincipalWebIdentity || p.Type == PrincipalSAML
 }
 

@@ -28,9 +28,9 @@ func attributesOf(signed *etree.Element) map[string][]string {
 	return found
 }
 
-// Gives reports whether the Role attribute lists the role together with the provider. The two ARNs
+// ListsRole reports whether the Role attribute lists the role together with the provider. The two ARNs
 // are separated by a comma, in either order. A role's ARN may itself contain commas.
-func (a *Assertion) Gives(role, provider string) bool {
+func (a *Assertion) ListsRole(role, provider string) bool {
 	return slices.ContainsFunc(a.attributes[awsAttributePrefix+"Role"], func(pair string) bool {
 		first, last := strings.Index(pair, ","), strings.LastIndex(pair, ",")
 		splits := func(at int, left, right string) bool {

@@ -161,7 +161,7 @@ func (s *suppressed) record(now time.Time) *audit.Record {
 
 // suppress reports whether a refusal is only counted, and gets no record of its own.
 func (s *Service) suppress(r *Request) bool {
-	if !r.Principal.IsVouchedFor() || s.throttle.refusals.admit(&r.Principal, s.now()) {
+	if !r.Principal.IsExternalIdentity() || s.throttle.refusals.admit(&r.Principal, s.now()) {
 		return false
 	}
 	s.metrics.suppressed.Inc()

@@ -10,11 +10,11 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
-// Spelled returns the values of the tags or pairs whose name matches name, which is in lower case.
+// ValuesIgnoringCase returns the values of the tags or pairs whose name matches name, which is in lower case.
 // Condition key names are case-insensitive, so several tags can match, and package iam decides how
 // a condition treats several values. If a name is only a Unicode look-alike, as "ſales" is of
 // "sales", the result is iam.Unknowable: it satisfies no Allow and escapes no Deny.
-func Spelled[T any](list []T, name string, pair func(*T) (name, value string)) (values []string) {
+func ValuesIgnoringCase[T any](list []T, name string, pair func(*T) (name, value string)) (values []string) {
 	for i := range list {
 		other, value := pair(&list[i])
 		similar, same := compareNames(other, name)
@@ -62,14 +62,14 @@ func foldRune(r rune) rune {
 }
 
 func pairNamed(pairs []fsm.ContextPair, name string) []string {
-	return Spelled(pairs, name, func(p *fsm.ContextPair) (string, string) { return p.Name, p.Value })
+	return ValuesIgnoringCase(pairs, name, func(p *fsm.ContextPair) (string, string) { return p.Name, p.Value })
 }
 
 func tagNamed(tags []fsm.Tag, name string) []string {
 	pair := func(t *fsm.Tag) (string, string) { return t.Key, t.Value }
-	return Spelled(tags, name, pair)
+	return ValuesIgnoringCase(tags, name, pair)
 }
 
 func (r *Request) sessionTagNamed(name string) []string {
-	return Spelled(r.Principal.Session.Tags, name, func(t *kms.SessionTag) (string, string) { return t.Key, t.Value })
+	return ValuesIgnoringCase(r.Principal.Session.Tags, name, func(t *kms.SessionTag) (string, string) { return t.Key, t.Value })
 }

@@ -289,7 +289,7 @@ func (r *Request) global(name string) []string {
 	if p.Web != nil && name == "federatedprovider" && !p.Web.IsSAML() {
 		return []string{p.Web.Provider}
 	}
-	if p.IsVouchedFor() && !callerIndependentKeys[name] {
+	if p.IsExternalIdentity() && !callerIndependentKeys[name] {
 		return providerUserKey(p, name)
 	}
 	if tag, ok := strings.CutPrefix(name, "principaltag/"); ok {

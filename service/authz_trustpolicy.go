@@ -68,7 +68,7 @@ func (s *Service) decideRole(r *Request, action string, role *fsm.Identity, own 
 	if err != nil {
 		return iam.Decision{}, err
 	}
-	if r.Principal.IsVouchedFor() {
+	if r.Principal.IsExternalIdentity() {
 		own = withoutForeignKeys(own, r.Principal.Web, trust)
 	}
 	return res.evaluate(subject, r.prepare(action, &res, own), trust), nil
@@ -93,7 +93,7 @@ func withoutForeignKeys(own func(key string) []string, web *kms.WebIdentity, tru
 // RoleDenied returns the error for a denied STS action on a role. It does not reveal whether the
 // role exists.
 func (r *Request) RoleDenied(action, arn string) error {
-	if r.Principal.IsVouchedFor() {
+	if r.Principal.IsExternalIdentity() {
 		return &kms.Error{Code: kms.CodeAccessDenied, Message: "Not authorized to perform " + action}
 	}
 	return r.notAuthorized(action, " on resource: "+arn)

@@ -103,8 +103,8 @@ func (r *Request) state(key *Key) kms.KeyState {
 	return key.State
 }
 
-// Works reports whether the key's state allows cryptographic operations.
-func (r *Request) Works(key *Key) bool { return Usable&stateBits[r.state(key)] != 0 }
+// IsUsable reports whether the key's state allows cryptographic operations.
+func (r *Request) IsUsable(key *Key) bool { return Usable&stateBits[r.state(key)] != 0 }
 
 // recordKey adds the key to the audit record. The record of a denial shows the caller's own keys
 // but none of another account, because the caller's account can read the record. A key in another

@@ -8,7 +8,7 @@ import (
 )
 
 // Outside runs wait, a short request to a server outside the cluster, and releases the call's
-// admission slot meanwhile. Unlike Aside, it keeps the View: a read is linearized at its start, and
+// admission slot meanwhile. Unlike WithoutSlot, it keeps the View: a read is linearized at its start, and
 // a write's read set becomes its command's preconditions.
 //
 // It returns the error of wait, ThrottlingException if it cannot get a slot again, or

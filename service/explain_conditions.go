@@ -15,7 +15,7 @@ type simulatedContext struct {
 	context map[string]string // the encryption context
 	absent  map[string]bool
 	// anyCall is set if the question is about all possible calls. Values that only a real call has
-	// are then unknown instead of absent. hopeful is iam.Request.Hopeful.
+	// are then unknown instead of absent. hopeful is iam.Request.Optimistic.
 	anyCall, hopeful bool
 	unknown          map[string]bool
 	// observed is set if the caller's source and session are those of a real call.

@@ -191,7 +191,7 @@ func (d *denialQuery) conclude(b bounds) error {
 // does not look the resource up.
 func (x *explainer) onOwnSide() error {
 	r := x.call
-	if r.Principal.IsService() || r.Principal.IsVouchedFor() {
+	if r.Principal.IsService() || r.Principal.IsExternalIdentity() {
 		return invalid("The resource belongs to another account, and the caller has no policies in this one.")
 	}
 	subject, err := r.service.subject(r)

@@ -148,7 +148,7 @@ func outsideBoundary(boundary *iam.Policy, p *kms.Principal, g *fsm.Grant, actio
 	request := anyRequestOn(g)
 	return slices.DeleteFunc(actions, func(action string) bool {
 		request.Action = action
-		allows, _ := boundary.Says(&request, &iam.Subject{Principal: p})
+		allows, _ := boundary.Effects(&request, &iam.Subject{Principal: p})
 		return allows
 	})
 }

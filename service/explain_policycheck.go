@@ -25,7 +25,7 @@ func (r *Request) CheckKeyPolicy(ctx context.Context, text string, bypass bool) 
 	if err != nil {
 		return nil, err
 	}
-	if err := r.Slowly(ctx); err != nil {
+	if err := r.UseSlowPool(ctx); err != nil {
 		return nil, err
 	}
 	c := &policyCheck{r: r, text: text, problems: []admin.PolicyProblem{}}

@@ -222,7 +222,7 @@ type Consulted struct {
 	Allows, Denies bool
 
 	policy       *iam.Policy
-	ground       iam.Ground
+	ground       iam.DecisionSource
 	decisionName string   // the name that iam.Decision uses
 	hash         [32]byte // of the text; zero for an AWS managed policy
 	given        string   // the text of a policy that came with the question
@@ -266,7 +266,7 @@ func (x *explainer) consult() error {
 
 func (x *explainer) add(c Consulted, policy *iam.Policy) {
 	c.policy = policy
-	c.Allows, c.Denies = policy.Says(&x.call.authzRequest, &x.call.subject)
+	c.Allows, c.Denies = policy.Effects(&x.call.authzRequest, &x.call.subject)
 	x.out.Consulted = append(x.out.Consulted, c)
 }
 

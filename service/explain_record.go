@@ -146,7 +146,7 @@ func (rec *recorded) scenario(op *Row, a action, resource string) *scenario {
 	}
 	facts := &recordedFacts{rec: rec, op: op, in: s.in, external: external}
 	s.context = simulatedContext{observed: true, override: facts.value}
-	if p.IsVouchedFor() {
+	if p.IsExternalIdentity() {
 		s.context.given = map[string][]string{strings.ToLower(p.Web.URL()) + ":sub": {rec.UserIdentity.UserName}}
 	}
 	if external {

@@ -47,7 +47,7 @@ func (f *recordedFacts) lacksOfCaller(p *kms.Principal, name string) bool {
 	case f.external:
 		isRecorded := name == "aws:userid" || name == "aws:principaltype" || name == "aws:principalarn" && p.Type == kms.PrincipalRoot
 		return isPrincipalKey(name) && !isRecorded
-	case p.IsVouchedFor():
+	case p.IsExternalIdentity():
 		return isClaimKey(name)
 	}
 	return hasSessionPolicies(p) && (strings.HasPrefix(name, "aws:principaltag/") || isClaimKey(name))

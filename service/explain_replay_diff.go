@@ -108,7 +108,7 @@ func splitPolicy(text, name string) ([]differingStatement, error) {
 // set, unknown values count toward its applying.
 func (s *differingStatement) applies(x *explainer, certainly bool) bool {
 	request := x.call.authzRequest
-	request.Hopeful = s.deny == certainly
-	allows, denies := s.alone.Says(&request, &x.call.subject)
+	request.Optimistic = s.deny == certainly
+	allows, denies := s.alone.Effects(&request, &x.call.subject)
 	return allows || denies
 }

@@ -251,7 +251,7 @@ func (r *Request) canRequest(action string) bool {
 	if caller, ok := federationCallers[action]; ok {
 		return r.Principal.Type == caller
 	}
-	return !r.Principal.IsVouchedFor() || action != "sts:AssumeRole" && slices.Contains(roleActions, action)
+	return !r.Principal.IsExternalIdentity() || action != "sts:AssumeRole" && slices.Contains(roleActions, action)
 }
 
 // wrongResource returns the error for a question about a resource that the action is never checked

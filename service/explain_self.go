@@ -31,7 +31,7 @@ func (r *Request) CheckAccess(ctx context.Context, in *admin.CheckAccessRequest)
 			continue
 		}
 		if r.pool != r.service.pools.rsa && time.Since(began) > quickChecks {
-			if err := r.Slowly(ctx); err != nil {
+			if err := r.UseSlowPool(ctx); err != nil {
 				return nil, err
 			}
 		}

@@ -62,10 +62,10 @@ type Simulated struct {
 }
 
 // Simulator compiles the policies of a simulation, and moves the call to the pool for slow work
-// (Slowly). It returns InvalidInput for a malformed policy, or ThrottlingException if it gets no
+// (UseSlowPool). It returns InvalidInput for a malformed policy, or ThrottlingException if it gets no
 // slot.
 func (r *Request) Simulator(ctx context.Context, sim *Simulation) (*Simulator, error) {
-	if err := r.Slowly(ctx); err != nil {
+	if err := r.UseSlowPool(ctx); err != nil {
 		return nil, err
 	}
 	given := maps.Clone(sim.Context)
@@ -194,7 +194,7 @@ func (s *Simulator) Decide(action, resource string) Simulated {
 		out.Decisive = &source
 	}
 	if b := s.subject.Boundary.Policy; b != nil {
-		allows, denies := b.Says(request, &s.subject)
+		allows, denies := b.Effects(request, &s.subject)
 		out.Bounded, out.InBounds = true, allows && !denies
 	}
 	out.Missing = keyNames(c.simulated.absent)

@@ -63,7 +63,7 @@ const (
 // It returns the errors of Explain, ThrottlingException if it gets no slot, and ValidationException
 // for an action that needs no permission.
 func (r *Request) Who(ctx context.Context, q *Question, after string) (*AllowedPage, error) {
-	if err := r.Slowly(ctx); err != nil {
+	if err := r.UseSlowPool(ctx); err != nil {
 		return nil, err
 	}
 	if err := r.service.checkAction(q.Action); err != nil {
@@ -114,9 +114,9 @@ func (a *Allowed) keyReason() []any {
 	return []any{a.Key.Resource, a.Key.Decisive, a.Key.Decision}
 }
 
-// Slowly moves the call from its admission pool to the pool for slow, CPU-bound work for the rest
+// UseSlowPool moves the call from its admission pool to the pool for slow, CPU-bound work for the rest
 // of the call. It returns ThrottlingException if it gets no slot.
-func (r *Request) Slowly(ctx context.Context) error {
+func (r *Request) UseSlowPool(ctx context.Context) error {
 	r.release()
 	if err := r.service.pools.rsa.acquire(ctx); err != nil {
 		return err

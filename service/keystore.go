@@ -109,6 +109,8 @@ func (r *Request) CheckStoreShares(store *fsm.KeyStore) error {
 }
 
 // CheckShare is like CheckStoreShares for one key, without the condition key kms:GranteePrincipal.
+//
+// Deprecated: Use CheckStoreShares.
 func (r *Request) CheckShare(k *fsm.Key) error { return r.checkShare(k, shareConditions("")) }
 
 func (r *Request) checkShare(k *fsm.Key, own func(string) []string) error {

@@ -270,15 +270,15 @@ func TestHandOver(t *testing.T) {
 		u := watchUsages(t, s)
 		uses := []testkit.Answer{encryptOn(t, s, follower, keys[0]), encryptOn(t, s, s.Service, keys[1])}
 		u.fate = kms.ErrNotLeader
-		follower.HandOver(context.Background())
+		follower.Flush(context.Background())
 		u.fate = nil
-		s.Service.HandOver(context.Background())
+		s.Service.Flush(context.Background())
 		wantSame(t, u.pieces, []int{2})
 		next := s.NewService()
 		for i, key := range keys {
 			wantLast(t, s, next, key, uses[i])
 		}
-		s.Service.HandOver(context.Background())
+		s.Service.Flush(context.Background())
 		wantSame(t, u.pieces, []int{2})
 	})
 }
@@ -304,11 +304,11 @@ func TestHandOverIsBounded(t *testing.T) {
 		key := s.NewKey(t)
 		node := service.New(service.Config{Cluster: unanswered{s}, Keys: s.Keyring, Trail: s.Trail, Logger: slog.New(slog.DiscardHandler), Now: s.Now})
 		began := time.Now()
-		node.HandOver(context.Background())
+		node.Flush(context.Background())
 		wantSame(t, time.Since(began), time.Duration(0))
 		use := fsm.Usage{Region: testkit.Region, KeyID: key, Operation: "Sign", Time: 5, EventID: "event", RequestID: "request"}
 		must[[]byte](t)(executeUses(node, use))
-		node.HandOver(context.Background())
+		node.Flush(context.Background())
 		wantSame(t, time.Since(began), time.Second)
 	})
 }

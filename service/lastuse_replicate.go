@@ -103,10 +103,10 @@ func (s *Service) GatherUsage(ctx context.Context) {
 	}
 }
 
-// HandOver flushes the last uses and refusal counts that exist only in this process's memory. It
+// Flush flushes the last uses and refusal counts that exist only in this process's memory. It
 // takes at most a second. A stopping node calls it after its last request, while it is still a
 // member.
-func (s *Service) HandOver(ctx context.Context) {
+func (s *Service) Flush(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
 	defer cancel()
 	s.recordSuppressed(ctx)

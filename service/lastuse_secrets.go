@@ -35,7 +35,7 @@ func (l *secretReadLog) empty() bool {
 func (l *secretReadLog) unreplicated(view *fsm.View) (reads []fsm.SecretRead) {
 	for key, replicated := range l.pending.Range {
 		switch read := key.(fsm.SecretRead); {
-		case read.IsNews(view):
+		case read.ChangesState(view):
 			reads = append(reads, read)
 		case replicated.(bool):
 			l.pending.Delete(key)

@@ -29,7 +29,7 @@ type DueWork struct {
 	// Plan returns the command that performs the task now, and adds the audit event's details.
 	Plan func(v *fsm.View, k *fsm.Key, now int64, details *audit.Params) (fsm.Args, error)
 	// Elsewhere returns the audit events for other Regions. It may be nil.
-	Elsewhere func(v *fsm.View, k *fsm.Key) []audit.Elsewhere
+	Elsewhere func(v *fsm.View, k *fsm.Key) []audit.CrossRegionRecord
 	// Then, unless it is nil, runs after the command was applied. It gets the new state and the
 	// key's previous record. It must not block. Its error is logged, and no later leader retries
 	// it.

@@ -6,7 +6,7 @@ import "context"
 // such work at a time, so an account whose policies and requests have the maximum size leaves the
 // other half to other accounts.
 
-// Await implements iam.Turn. It moves the call from its pool to the pool for slow work, and reports
+// Await implements iam.Limiter. It moves the call from its pool to the pool for slow work, and reports
 // whether the evaluation may continue.
 func (r *Request) Await() bool {
 	if r.simulated != nil {

@@ -91,14 +91,18 @@ type Op[In, Out any] struct {
 	// QuotaFor, where set, gives the quota by the parameters, instead of Quota; "" is
 	// none.
 	QuotaFor func(*In) Quota
-	// There returns the other Region that the call affects, and the quotas that it is charged to
+	// OtherRegion returns the other Region that the call affects, and the quotas that it is charged to
 	// there. It is nil for operations that affect only one Region.
+	OtherRegion func(*In) (region string, quotas []Quota)
+	// Deprecated: Use OtherRegion.
 	There func(*In) (region string, quotas []Quota)
 	// On returns the resource on which Identity is checked, which need not exist. If it is nil, the
 	// resource is "*".
 	On func(*Request, *In) Resource
 	// Resource is the older form of On, without a Type. It returns the ARN and the name that a
 	// denial shows, and reports the rest through Request.Target and Request.NotThere.
+	//
+	// Deprecated: Use On.
 	Resource func(*Request, *In) (arn, shown string)
 	// Also returns further actions that must be allowed on the same resource,
 	// depending on the parameters. Nil if there are none.
@@ -191,7 +195,7 @@ type KeyRule[In any] struct {
 	Related func(*In) string
 	// Copies returns the permissions required in another Region to replicate the key there. It is
 	// nil for operations that do not replicate.
-	Copies func(*Key, *In) Elsewhere
+	Copies func(*Key, *In) CrossRegionPermissions
 	// Granted describes the grant that would allow Action. It is nil if no grant can. For
 	// CreateGrant it describes the new grant, and its Source is the new grant's SourceARN.
 	// Conditions on the encryption context see its Context.
@@ -207,9 +211,9 @@ type KeyRule[In any] struct {
 	Stored func(*fsm.KeyStore, *In) error
 }
 
-// Elsewhere lists the permissions that identity policies must allow in a Region other than the
+// CrossRegionPermissions lists the permissions that identity policies must allow in a Region other than the
 // call's.
-type Elsewhere struct {
+type CrossRegionPermissions struct {
 	Region string
 	// Identity and Also are like the fields of Op, and are checked on the resource "*".
 	Identity string
@@ -258,9 +262,9 @@ type keyRule struct {
 	KeyTraits       // Action is Traits.Identity if identityOnly is set
 	id              func(in any) string
 	blob            func(in any) []byte
-	related         func(in any) string            // nil if the call names the key
-	identityOnly    bool                           // only Traits.Identity is checked
-	copies          func(k *Key, in any) Elsewhere // nil unless the call replicates the key
+	related         func(in any) string                         // nil if the call names the key
+	identityOnly    bool                                        // only Traits.Identity is checked
+	copies          func(k *Key, in any) CrossRegionPermissions // nil unless the call replicates the key
 	granted         func(in any) fsm.GrantQuery
 	retires         func(in any) GrantRef
 	conditions      func(in any) func(key string) []string

@@ -19,10 +19,13 @@ import (
 func (o Op[In, Out]) Row() *Row {
 	p := pointerOp[*In, *Out]{
 		Traits: o.Traits, on: o.ResourceTraits, newInput: func() *In { return new(In) },
-		quotaFor: o.QuotaFor, there: o.There, resource: o.On, target: o.Resource, also: o.Also, own: o.Own,
+		quotaFor: o.QuotaFor, there: o.OtherRegion, resource: o.On, target: o.Resource, also: o.Also, own: o.Own,
 		alias: o.Alias, conditions: o.Conditions, check: o.Check, checkAt: o.CheckAt, dryRun: o.DryRun,
 		grantTokens: o.GrantTokens, recipient: o.Recipient, params: o.Params, identify: o.Identify,
 		read: o.Read, act: o.Act, write: o.Write, repeat: o.Repeat,
+	}
+	if p.there == nil {
+		p.there = o.There
 	}
 	for i := range o.Keys {
 		p.keys = append(p.keys, eraseRule((*pointerRule[*In])(&o.Keys[i]), o.Identity, p.newInput))
@@ -192,7 +195,7 @@ type pointerRule[In any] struct {
 	ID         func(In) string
 	Blob       func(In) []byte
 	Related    func(In) string
-	Copies     func(*Key, In) Elsewhere
+	Copies     func(*Key, In) CrossRegionPermissions
 	Granted    func(In) fsm.GrantQuery
 	Retires    func(In) GrantRef
 	Conditions func(in In, key string) []string
@@ -208,7 +211,7 @@ func eraseRule[In any](k *pointerRule[In], identity string, newInput func() In) 
 	}
 	rule.Action = cmp.Or(k.Action, identity)
 	if k.Copies != nil {
-		rule.copies = func(key *Key, in any) Elsewhere { return k.Copies(key, in.(In)) }
+		rule.copies = func(key *Key, in any) CrossRegionPermissions { return k.Copies(key, in.(In)) }
 	}
 	if k.Stored != nil {
 		rule.checkStoreRules = func(s *fsm.KeyStore, in any) error { return k.Stored(s, in.(In)) }

@@ -191,7 +191,7 @@ func boundaryConditions(boundary string) func(key string) []string {
 // and nil for other condition keys. pair returns a tag's key and value.
 func RequestTags[T any](tags []T, key string, pair func(*T) (name, value string)) []string {
 	if name, ok := strings.CutPrefix(key, "aws:requesttag/"); ok {
-		return Spelled(tags, name, pair)
+		return ValuesIgnoringCase(tags, name, pair)
 	}
 	if key != "aws:tagkeys" {
 		return nil

@@ -12,6 +12,8 @@ type Target struct {
 }
 
 // SetTarget sets the user, group or role that Op.Resource names, for policy conditions.
+//
+// Deprecated: Return a Resource from Op.On.
 func (r *Request) SetTarget(i *fsm.Identity) {
 	r.Target = Target{Tags: i.Tags}
 	if r.op.Bounded {
@@ -19,7 +21,9 @@ func (r *Request) SetTarget(i *fsm.Identity) {
 	}
 }
 
-// NotThere notes that the call's resource does not exist, like Resource.Missing.
+// NotThere notes that the call's resource does not exist.
+//
+// Deprecated: Use Resource.Missing.
 func (r *Request) NotThere() { r.resourceMissing = true }
 
 // resolveTarget converts an Op.Resource function, which reports attributes through the Request, to

@@ -37,13 +37,13 @@ func (s *Service) screenUnsigned(ctx context.Context, r *Request, in any) error 
 	return r.identify(ctx, in)
 }
 
-// Aside runs wait, which blocks on another server, and releases the call's admission slot
+// WithoutSlot runs wait, which blocks on another server, and releases the call's admission slot
 // meanwhile. The call continues with a new View, so anything read from the old one must be read
 // again.
 //
 // It returns the error of wait, ThrottlingException if it cannot get a slot again, or
 // kms.ErrUnavailable if ctx is done or the node cannot prove that its state is fresh.
-func (r *Request) Aside(ctx context.Context, wait func(context.Context) error) error {
+func (r *Request) WithoutSlot(ctx context.Context, wait func(context.Context) error) error {
 	r.release()
 	err := wait(ctx)
 	if ctx.Err() != nil {
@@ -118,7 +118,7 @@ func (c *conditions) ofProvider(name string) (values []string) {
 	switch {
 	case !ok:
 		return nil
-	case caller.IsVouchedFor():
+	case caller.IsExternalIdentity():
 		values = c.fromParams(name)
 	default:
 		values = caller.Web.Kept(claim)

@@ -42,8 +42,8 @@ type Condition struct {
 	Values    []string
 }
 
-// A Thing is a resource that an event refers to, as LookupEvents lists it.
-type Thing struct{ Type, Name []byte }
+// A ResourceRef is a resource that an event refers to, as LookupEvents lists it.
+type ResourceRef struct{ Type, Name []byte }
 
 // Username returns the name by which CloudTrail finds the caller; nil for services and for callers of other
 // accounts.
@@ -69,18 +69,18 @@ func shortName(arn []byte) []byte {
 	return lastPart(name, '/')
 }
 
-// Things returns the resources that the event refers to, including those that IAM and STS calls
+// ResourceRefs returns the resources that the event refers to, including those that IAM and STS calls
 // name in their parameters and responses.
-func (e *Event) Things() (list []Thing) {
-	e.eachResource(func(t Thing) { list = append(list, t) })
+func (e *Event) ResourceRefs() (list []ResourceRef) {
+	e.eachResource(func(t ResourceRef) { list = append(list, t) })
 	return list
 }
 
 // eachResource yields the resources that the record lists. Records of IAM and STS calls list none,
 // so for those it yields the resources that their parameters and responses name.
-func (e *Event) eachResource(yield func(Thing)) {
+func (e *Event) eachResource(yield func(ResourceRef)) {
 	for _, r := range e.Resources {
-		yield(Thing{r.Type, r.ARN})
+		yield(ResourceRef{r.Type, r.ARN})
 	}
 	switch string(e.Source) {
 	case "iam.amazonaws.com":
@@ -110,7 +110,7 @@ var iamResourceTypes = map[string]string{
 
 // eachIAMResource yields the unique ID and ARN of an entity that the call created, and then every
 // entity that it names. A call that failed because an entity does not exist yields nothing.
-func (e *Event) eachIAMResource(yield func(Thing)) {
+func (e *Event) eachIAMResource(yield func(ResourceRef)) {
 	if bytes.HasPrefix(e.ErrorCode, []byte("NoSuchEntity")) { // older records lack the suffix Exception
 		return
 	}
@@ -136,9 +136,9 @@ func (e *Event) eachIAMResource(yield func(Thing)) {
 	yieldNamed(yield, "AWS::IAM::AccessKey", s.within("accessKey", "accessKeyId"))
 }
 
-func yieldNamed(yield func(Thing), kind string, name []byte) {
+func yieldNamed(yield func(ResourceRef), kind string, name []byte) {
 	if kind != "" && len(name) > 0 {
-		yield(Thing{[]byte(kind), name})
+		yield(ResourceRef{[]byte(kind), name})
 	}
 }
 
@@ -175,7 +175,7 @@ func (e *Event) terms(yield func(Attribute, []byte)) {
 		yield(Principal, name)
 	}
 	byName := func(name []byte) { yield(ResourceName, name) }
-	e.eachResource(func(t Thing) {
+	e.eachResource(func(t ResourceRef) {
 		yield(ResourceType, t.Type)
 		yield(ResourceName, t.Name)
 		t.eachShortName(byName)

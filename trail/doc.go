@@ -12,4 +12,6 @@
 // The index only says which lines to read, and every line is matched against the query. So a node
 // that sends a wrong index can hide events of its own log and slow searches down, until a sample
 // exposes it, but cannot make a search return an event that does not match.
+//
+// This package is not meant for import by other programs, but its exported names stay compatible.
 package trail

@@ -9,8 +9,8 @@ import (
 	"github.com/kmsd/kmsd/audit"
 )
 
-// A Hole is a gap in a node's log: a run of lines that no copy has, although later lines exist.
-type Hole struct {
+// A Gap is a gap in a node's log: a run of lines that no copy has, although later lines exist.
+type Gap struct {
 	Node    string // its id
 	Name    string // the node's name in its records
 	Records uint64
@@ -27,9 +27,9 @@ type extent struct {
 	began      int64
 }
 
-// Holes lists the gaps before and between the parts of logs, whose names begin with the ID of their
+// Gaps lists the gaps before and between the parts of logs, whose names begin with the ID of their
 // node. It reads one or two lines of each part. Logs without a Head are skipped.
-func Holes(logs []Log) (out []Hole) {
+func Gaps(logs []Log) (out []Gap) {
 	var parts []extent
 	for _, log := range logs {
 		if e, ok := eventAfter(log.Dir, 0); ok && log.Head != nil {
@@ -45,7 +45,7 @@ func Holes(logs []Log) (out []Hole) {
 			reached, dir = 0, ""
 		}
 		if p.first > reached+1 {
-			h := Hole{Node: p.node, Name: p.name, Records: p.first - reached - 1, To: p.began}
+			h := Gap{Node: p.node, Name: p.name, Records: p.first - reached - 1, To: p.began}
 			if e, ok := eventAfter(dir, reached-1); ok {
 				h.From = e.Time
 			}

@@ -13,7 +13,7 @@ const secretSuffixSize = 7
 
 // ValueName returns the name of a secret or a parameter, as its users write it, or nil for a resource
 // of another type. The name of a parameter has a leading slash.
-func (t Thing) ValueName() []byte {
+func (t ResourceRef) ValueName() []byte {
 	switch string(t.Type) {
 	case "AWS::SecretsManager::Secret":
 		if _, name, _ := bytes.Cut(t.Name, []byte(":secret:")); len(name) > secretSuffixSize {
@@ -27,7 +27,7 @@ func (t Thing) ValueName() []byte {
 }
 
 // eachShortName yields the names other than its ARN by which a resource is found.
-func (t Thing) eachShortName(yield func([]byte)) {
+func (t ResourceRef) eachShortName(yield func([]byte)) {
 	name := t.ValueName()
 	if len(name) == 0 {
 		yield(shortName(t.Name))

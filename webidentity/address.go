@@ -7,10 +7,10 @@ import (
 	"github.com/kmsd/kmsd/internal/sys/outbound"
 )
 
-// Judge checks whether kmsd may connect to a provider's address. It wraps outbound.Judge, and its
+// CheckAddress checks whether kmsd may connect to a provider's address. It wraps outbound.CheckAddress, and its
 // error says how to allow the address.
-func Judge(address netip.Addr, allowed []netip.Prefix, members []netip.Addr) error {
-	if err := outbound.Judge(address, allowed, members); err != nil {
+func CheckAddress(address netip.Addr, allowed []netip.Prefix, members []netip.Addr) error {
+	if err := outbound.CheckAddress(address, allowed, members); err != nil {
 		return fmt.Errorf("%w. If that address is correct, allow its network with --oidc-networks", err)
 	}
 	return nil
@@ -25,5 +25,5 @@ func (f *fetcher) checkAddress(address string, plain bool) error {
 	if plain && !to.Addr().Unmap().IsLoopback() {
 		return fmt.Errorf("%s: plain HTTP is allowed only for loopback addresses", address)
 	}
-	return Judge(to.Addr(), f.source.cfg.Networks, f.members)
+	return CheckAddress(to.Addr(), f.source.cfg.Networks, f.members)
 }

@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	// fetchTimeout is the default of SourceConfig.Patience.
+	// fetchTimeout is the default of SourceConfig.Timeout.
 	fetchTimeout = 5 * time.Second
 	// maxDocument limits a provider's discovery document and its response headers, in bytes.
 	maxDocument = 64 << 10

@@ -25,7 +25,9 @@ type SourceConfig struct {
 	// Members returns the addresses of the cluster's members, which are never allowed as a
 	// provider's address. It may be nil.
 	Members func(context.Context) []netip.Addr
-	// Patience is the total timeout for both requests to a provider. The default is 5 s.
+	// Timeout is the total timeout for both requests to a provider. The default is 5 s.
+	Timeout time.Duration
+	// Deprecated: Use Timeout.
 	Patience time.Duration
 	Logger   *slog.Logger
 	Now      func() time.Time
@@ -107,7 +109,7 @@ func (s *Source) lookUp(ctx context.Context, q keysRequest) (entry[published], e
 
 // fetch gets the keys that a provider publishes.
 func (s *Source) fetch(ctx context.Context, of issuer) (published, error) {
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(s.cfg.Patience, fetchTimeout))
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(s.cfg.Timeout, s.cfg.Patience, fetchTimeout))
 	defer cancel()
 	found, err := s.newFetcher(ctx, of).keys(ctx)
 	if err != nil {

@@ -35,11 +35,11 @@ func TestJudge(t *testing.T) {
 		"::ffff:0:10.0.0.1": false, "::ffff:0:140.82.112.3": false, "::1:0:0:1": false, "64:ff9b:1::1": false, "100::1": false, "5f00::1": false, "fec0::1": false,
 		"64:ff9b::a00:1": false, "2002:a00:1::1": false, "224.0.0.1": false, "ff02::1": false, "255.255.255.255": false, "240.0.0.1": false,
 	} {
-		if err := webidentity.Judge(netip.MustParseAddr(address), allowed, members); (err == nil) != want {
+		if err := webidentity.CheckAddress(netip.MustParseAddr(address), allowed, members); (err == nil) != want {
 			t.Errorf("%s: got %v, want allowed: %v", address, err, want)
 		}
 	}
-	err := webidentity.Judge(netip.MustParseAddr("10.2.0.1"), allowed, members)
+	err := webidentity.CheckAddress(netip.MustParseAddr("10.2.0.1"), allowed, members)
 	if err == nil || !strings.Contains(err.Error(), "10.2.0.1") || !strings.Contains(err.Error(), "--oidc-networks") {
 		t.Errorf("the refusal %q does not say how to allow it", err)
 	}
@@ -49,7 +49,7 @@ func TestJudge(t *testing.T) {
 func ask(t *testing.T, cfg webidentity.SourceConfig, issuer, thumbprints string) (answer struct{ Pinned bool }, err error) {
 	t.Helper()
 	cfg.Logger, cfg.Now = slog.New(slog.DiscardHandler), func() time.Time { return began }
-	cfg.Patience = cmp.Or(cfg.Patience, testkit.Timeout)
+	cfg.Timeout = cmp.Or(cfg.Timeout, testkit.Timeout)
 	question, err := json.Marshal(map[string]string{"account": "111122223333", "url": issuer, "thumbprints": thumbprints})
 	if err != nil {
 		t.Fatal(err)
@@ -112,7 +112,7 @@ func TestProviderHangs(t *testing.T) {
 	hanging := httptest.NewTLSServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
 	t.Cleanup(hanging.Close)
 	sum := sha1.Sum(hanging.Certificate().Raw)
-	_, err := ask(t, webidentity.SourceConfig{Networks: loopback, Patience: 200 * time.Millisecond}, hanging.URL, hex.EncodeToString(sum[:]))
+	_, err := ask(t, webidentity.SourceConfig{Networks: loopback, Timeout: 200 * time.Millisecond}, hanging.URL, hex.EncodeToString(sum[:]))
 	wantError(t, "a provider that hangs", err, away)
 }
 

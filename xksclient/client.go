@@ -28,9 +28,9 @@ import (
 )
 
 const (
-	// Patience is the timeout for a proxy request, including connection setup ("KMS
+	// RequestTimeout is the timeout for a proxy request, including connection setup ("KMS
 	// Considerations").
-	Patience = 250 * time.Millisecond
+	RequestTimeout = 250 * time.Millisecond
 	// MaxCalls limits a node's concurrent calls for one store. It equals AWS's 1,800 calls per
 	// second if each call takes the full timeout. A faster proxy gets a higher throughput.
 	MaxCalls = 450
@@ -113,7 +113,7 @@ func (c *Client) call(ctx context.Context, p *Proxy, operation, path string, in 
 		c.latency.WithLabelValues(operation, cmp.Or(string(fault), "ok")).Observe(time.Since(began).Seconds())
 	}(time.Now())
 	if !c.enter(p) {
-		return Crowded
+		return Overloaded
 	}
 	defer c.leave(p)
 	status, body, err := c.exchange(ctx, p, path, in)
@@ -168,7 +168,7 @@ func (c *Client) leave(p *Proxy) {
 // exchange sends a request and returns the response, reading at most maxResponse+1 bytes of the
 // body.
 func (c *Client) exchange(ctx context.Context, p *Proxy, path string, in *request) (status int, body []byte, err error) {
-	ctx, cancel := c.cfg.Timeout(ctx, Patience)
+	ctx, cancel := c.cfg.Timeout(ctx, RequestTimeout)
 	defer cancel()
 	var connected atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})

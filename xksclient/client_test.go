@@ -122,7 +122,7 @@ func TestCallsAreBounded(t *testing.T) {
 	if n := fill(r.proxy); n != 1800/4 {
 		t.Errorf("a store has %d calls at once", n)
 	}
-	r.want(t, xksclient.Crowded)
+	r.want(t, xksclient.Overloaded)
 	r.Leave(&r.proxy)
 	r.want(t, nil)
 	r.want(t, nil)

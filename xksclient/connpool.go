@@ -22,10 +22,10 @@ import (
 const (
 	// dialTimeout limits connection setup. A connection that is too late for its own call is used
 	// by the next one.
-	dialTimeout = 4 * Patience
+	dialTimeout = 4 * RequestTimeout
 	// addressTimeout is how long one address of a route is tried when others remain. The round trip
 	// to a proxy should take at most 35 ms.
-	addressTimeout = Patience / 3
+	addressTimeout = RequestTimeout / 3
 	// A store keeps up to maxIdleConns idle connections, each for at most idleTimeout.
 	maxIdleConns = 64
 	idleTimeout  = 50 * time.Second
@@ -145,7 +145,7 @@ func (l *connPool) dialPublic(ctx context.Context) (net.Conn, error) {
 		if err != nil {
 			return err
 		}
-		if err := outbound.Judge(to.Addr(), nil, members); err != nil {
+		if err := outbound.CheckAddress(to.Addr(), nil, members); err != nil {
 			return fmt.Errorf("%w. If that address is correct, add the proxy to the setting xks.routes", err)
 		}
 		return nil

@@ -16,8 +16,8 @@ const (
 	Malformed   Fault = "malformed"
 	// Unhealthy means that none of the proxy's key managers is available.
 	Unhealthy Fault = "unhealthy"
-	// Crowded means that the concurrency limit was reached. Nothing was sent.
-	Crowded Fault = "crowded"
+	// Overloaded means that the concurrency limit was reached. Nothing was sent.
+	Overloaded Fault = "crowded"
 )
 
 // The faults that proxies return ("Error codes").

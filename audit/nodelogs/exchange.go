@@ -108,7 +108,7 @@ const idLength = 36
 // stopped at lines that break the chain.
 func (l *Logs) fetch(ctx context.Context, member, name string) (broken bool) {
 	err := l.fetchAll(ctx, member, name)
-	if err != nil && ctx.Err() == nil && !errors.Is(err, audit.ErrNoRoom) {
+	if err != nil && ctx.Err() == nil && !errors.Is(err, audit.ErrNoSpace) {
 		l.cfg.Logger.Warn("audit: getting a copy of another node's log", "log", name, "from", member, "err", err)
 	}
 	return errors.Is(err, audit.ErrOtherLog)

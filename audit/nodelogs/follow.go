@@ -105,7 +105,7 @@ func (f *follower) next(ctx context.Context) (time.Duration, error) {
 	if errors.Is(err, errMoved) {
 		return 0, nil
 	}
-	if errors.Is(err, audit.ErrNoRoom) {
+	if errors.Is(err, audit.ErrNoSpace) {
 		return writeRetryDelay, err
 	}
 	if err != nil {
@@ -214,7 +214,7 @@ func (f *follower) write(ctx context.Context, r *response) error {
 		return nil
 	}
 	if f.l.diskNearlyFull() { // a new copy would only be removed again
-		return audit.ErrNoRoom
+		return audit.ErrNoSpace
 	}
 	m, err := f.l.open(f.member)
 	if err != nil {

@@ -242,7 +242,7 @@ func write(ctx context.Context, n *node, state *fsm.Machine, keyring *crypto.Key
 	_, err = cluster.InitRestored(ctx, cluster.RestoredConfig{
 		Node:  cluster.InitNode{DataDir: n.data, Seal: sealer, Advertise: n.cluster, APIAddress: n.api},
 		State: state, Keyring: keyring, Now: time.Now(),
-		Announce: func(*cluster.Founded) error {
+		Announce: func(*cluster.InitResult) error {
 			return durable.WriteFile(n.authority(), apitls.EncodePEM(state.View().Authority().API.Cert))
 		},
 	})

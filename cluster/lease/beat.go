@@ -92,14 +92,18 @@ type Reply struct {
 	AckedOthers time.Duration
 	Version     uint16 // the highest cluster version that the member supports
 	DiskFree    uint64 // bytes free for the member's data directory
-	// Ailing is set if the member is unhealthy: it can neither serve nor lead, although Raft is
+	// Unhealthy is set if the member is unhealthy: it can neither serve nor lead, although Raft is
 	// working.
-	Ailing bool
+	Unhealthy bool
 	// LostCall is set if a recent request of the member to this leader got no reply.
 	LostCall bool
 	// Authority is the log index of the newest CA record that the member trusts and has stored.
 	Authority uint64
-	// Remembers is the index of the state whose member list the member has stored on disk for its
+	// StoredPeersIndex is the index of the state whose member list the member has stored on disk for its
 	// next start.
+	StoredPeersIndex uint64
+	// Deprecated: Use Unhealthy.
+	Ailing bool
+	// Deprecated: Use StoredPeersIndex.
 	Remembers uint64
 }

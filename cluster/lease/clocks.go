@@ -15,9 +15,9 @@ type Clocks struct {
 	wall map[string]int64 // of the other voters that answered, by ID
 }
 
-// Look returns a sample of the clocks: the other voters' last known wall clocks, and this node's at
+// SampleClocks returns a sample of the clocks: the other voters' last known wall clocks, and this node's at
 // now.
-func (l *Leader) Look(now Reading) Clocks {
+func (l *Leader) SampleClocks(now Reading) Clocks {
 	c := Clocks{self: now, wall: map[string]int64{}}
 	for id, p := range l.peers {
 		if p.voter && p.replied && now.Boot-p.heard < Silence {

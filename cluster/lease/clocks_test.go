@@ -42,7 +42,7 @@ func (v *voters) report(id string, wall int64, now time.Duration) {
 func (v *voters) passed(own int64, started, now time.Duration) (int64, bool) {
 	v.t.Helper()
 	r := lease.Reading{Boot: now, Wall: own}
-	before := v.l.Look(r)
+	before := v.l.SampleClocks(r)
 	for id, wall := range v.shows {
 		v.report(id, wall, now)
 	}
@@ -183,7 +183,7 @@ func TestClocksThatAreWrongInTurn(t *testing.T) {
 			v.report("a", row.heard.a, 2*second)
 			v.report("b", noon, 2*second)
 			look := lease.Reading{Boot: 2*second + 1, Wall: row.looked.own}
-			before := v.l.Look(look)
+			before := v.l.SampleClocks(look)
 			if got, ok := v.l.Passed(before, 0, look); ok {
 				t.Errorf("before anybody has answered since: passed %d", got-noon)
 			}

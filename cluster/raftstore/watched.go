@@ -99,6 +99,8 @@ func (s *WatchedVars) check(err error) error {
 
 // Start calls start, which must start Raft with the stores that it is passed. These wrap log and vars,
 // and exit the calling goroutine instead of returning an error. Start itself always returns.
+//
+// Deprecated: cluster.Open does this itself.
 func Start(log raft.LogStore, vars raft.StableStore, start func(raft.LogStore, raft.StableStore) error) error {
 	return consensus.ExitOnError(log, vars, start)
 }

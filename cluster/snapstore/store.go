@@ -52,7 +52,7 @@ type Config struct {
 	// them.
 	Leads func() bool
 	// Trouble holds the current write failure, or nil if the last snapshot succeeded.
-	Trouble *atomic.Pointer[Trouble]
+	Trouble *atomic.Pointer[WriteFailure]
 }
 
 // A Store is Raft's file snapshot store with a replacement writer. When the disk fills up, Raft's
@@ -75,9 +75,9 @@ type Store struct {
 	bad map[string]bool // IDs of unreadable snapshots; guarded by mu
 }
 
-// Trouble describes why a node cannot write snapshots. Meanwhile its log grows, and it
+// WriteFailure describes why a node cannot write snapshots. Meanwhile its log grows, and it
 // tries again.
-type Trouble struct {
+type WriteFailure struct {
 	Err   error // of the last attempt
 	Since time.Time
 }
@@ -111,7 +111,7 @@ func (s *Store) List() ([]*raft.SnapshotMeta, error) {
 			return false
 		}
 		if !errors.Is(err, fs.ErrNotExist) { // it may just have been removed
-			s.Condemn(meta.ID, err)
+			s.MarkDamaged(meta.ID, err)
 		}
 		return true
 	})
@@ -177,7 +177,7 @@ func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 func (s *Store) OpenLocal(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	meta, r, err := s.FileSnapshotStore.Open(id)
 	if err != nil && IsDamage(err) {
-		s.Condemn(id, err)
+		s.MarkDamaged(id, err)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -192,8 +192,8 @@ func IsDamage(err error) bool {
 	return !errors.As(err, &path) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.EIO)
 }
 
-// Condemn marks a snapshot as damaged, so that it is no longer listed.
-func (s *Store) Condemn(id string, why error) {
+// MarkDamaged marks a snapshot as damaged, so that it is no longer listed.
+func (s *Store) MarkDamaged(id string, why error) {
 	s.mu.Lock()
 	known := s.bad[id]
 	s.bad[id] = true
@@ -230,10 +230,10 @@ func (s *Store) recordResult(err error) {
 		s.cfg.Trouble.Store(nil)
 		s.cfg.Logger.Info("snapshots can be written again", "after", s.cfg.Wall().Sub(last.Since))
 	case err != nil && last == nil:
-		s.cfg.Trouble.Store(&Trouble{err, s.cfg.Wall()})
+		s.cfg.Trouble.Store(&WriteFailure{err, s.cfg.Wall()})
 		s.cfg.Logger.Error("cannot write a snapshot: the Raft log will grow until a snapshot succeeds", "err", err)
 	case err != nil:
-		s.cfg.Trouble.Store(&Trouble{err, last.Since})
+		s.cfg.Trouble.Store(&WriteFailure{err, last.Since})
 	}
 }
 

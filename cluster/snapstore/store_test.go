@@ -24,7 +24,7 @@ func open(t *testing.T, dir string) *snapstore.Store {
 		Leads: func() bool { return true },
 		Dir:   dir, RaftLog: hclog.NewNullLogger(), Logger: slog.New(slog.NewTextHandler(t.Output(), nil)), Wall: time.Now,
 		Room: func(int64, bool) error { return nil }, File: func(f *os.File) snapstore.File { return f },
-		Check: func(io.Reader) error { return nil }, Trouble: new(atomic.Pointer[snapstore.Trouble]),
+		Check: func(io.Reader) error { return nil }, Trouble: new(atomic.Pointer[snapstore.WriteFailure]),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -141,7 +141,7 @@ func TestDeletable(t *testing.T) {
 		t.Fatal(err)
 	}
 	want("after the member has given up", 100, 29)
-	s.Condemn(list[0].ID, errors.New("gone already"))
+	s.MarkDamaged(list[0].ID, errors.New("gone already"))
 	want("a damaged one that is gone", 100, 29)
 }
 

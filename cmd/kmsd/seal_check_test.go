@@ -68,7 +68,7 @@ func TestSpareOfSharesStaysOutOfTheConfiguration(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	config.SharesOf(sealer).Attended(nil)
+	config.SharesOf(sealer).SetPrompt(nil)
 	err = cluster.CheckSeal(t.Context(), n.data, sealer)
 	if !errors.Is(err, seal.ErrUnavailable) || !strings.Contains(err.Error(), "2 shares of set") || strings.Contains(err.Error(), "configure") {
 		t.Errorf("got %v", err)

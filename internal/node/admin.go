@@ -287,7 +287,7 @@ func (n adminNode) Leave(ctx context.Context, force bool) error {
 	err := n.cluster.Leave(ctx, force, func(ctx context.Context) error {
 		quiesced = true
 		err := n.quiesce(ctx)
-		n.service.HandOver(ctx)
+		n.service.Flush(ctx)
 		return err
 	})
 	if err != nil && quiesced {

@@ -65,7 +65,7 @@ func (n *Node) missingRecords(view *fsm.View) (out []admin.MissingRecords) {
 		}
 		out = append(out, r)
 	}
-	for _, h := range trail.Holes(n.searchableLogs()) {
+	for _, h := range trail.Gaps(n.searchableLogs()) {
 		r := admin.MissingRecords{NodeID: h.Node, Name: h.Name, Records: h.Records, To: new(time.Unix(h.To, 0).UTC())}
 		if h.From != 0 {
 			r.From = new(time.Unix(h.From, 0).UTC())

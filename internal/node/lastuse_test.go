@@ -62,7 +62,7 @@ func TestLastUsageIsHandedOver(t *testing.T) {
 				t.Error("the use is visible elsewhere before a report: this test proves nothing")
 			}
 		}
-		c.Nodes[follower].Service.HandOver(t.Context())
+		c.Nodes[follower].Service.Flush(t.Context())
 		c.Until("the use on the leader", func() bool { return c.shows(leader, keys[0], requests[0]) })
 		c.Stop(leader)
 		for n, key := range keys {

@@ -133,7 +133,7 @@ func (n *Node) watchAuditLog(ctx context.Context) {
 			_ = n.auditLog.Reopen(attempt)                                   // Healthy reports the outcome
 			cancel()
 		}
-		n.cluster.Ail(n.service.Records())
+		n.cluster.SetUnhealthy(n.service.Records())
 		select {
 		case <-ctx.Done():
 			return
@@ -187,7 +187,7 @@ func (n *Node) Stop(ctx context.Context) error {
 	if n.api != nil {
 		errs = append(errs, n.api.Shutdown(ctx))
 		n.tracer.stop(ctx)
-		n.service.HandOver(ctx)
+		n.service.Flush(ctx)
 	}
 	errs = append(errs, n.cluster.Close(ctx))
 	if n.metrics != nil {

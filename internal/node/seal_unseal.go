@@ -53,7 +53,7 @@ func (n *Node) prepareSeals() {
 	}
 	n.unseal.shares = config.SharesOf(seals)
 	if n.unseal.shares != nil {
-		n.unseal.shares.Attended(nil)
+		n.unseal.shares.SetPrompt(nil)
 		n.unseal.retry = make(chan struct{}, 1)
 	}
 	seals.Failed = func(kind string, cause error) {

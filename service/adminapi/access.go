@@ -29,7 +29,7 @@ func explainAccessOp() *service.Row {
 		},
 		Params: explainParams,
 		Read: func(ctx context.Context, r *service.Request, in *wire.ExplainRequest) (*wire.ExplainResponse, error) {
-			if err := r.Slowly(ctx); err != nil {
+			if err := r.UseSlowPool(ctx); err != nil {
 				return nil, err
 			}
 			q := explainQuestion(in)

@@ -54,11 +54,11 @@ func showExplanation(e *service.Explanation) *wire.ExplainResponse {
 	out := &wire.ExplainResponse{
 		Allowed: d.Allowed, Explicit: d.Decided(), Ground: d.Ground.String(), Message: e.Message, Nearest: e.Nearest,
 		Principal: wire.PrincipalSeen{Type: string(p.Type), ARN: p.ARN, UniqueID: p.UniqueID},
-		Action:    e.Action, Resource: e.Resource, Policies: []wire.PolicySay{}, AbsentKeys: e.Absent, Unbounded: e.Unbounded,
+		Action:    e.Action, Resource: e.Resource, Policies: []wire.PolicyResult{}, AbsentKeys: e.Absent, Unbounded: e.Unbounded,
 	}
 	for i := range e.Consulted {
 		c := &e.Consulted[i]
-		out.Policies = append(out.Policies, wire.PolicySay{Kind: policyKinds[c.Kind], Policy: c.Name, Holder: c.Holder, Allows: c.Allows, Denies: c.Denies})
+		out.Policies = append(out.Policies, wire.PolicyResult{Kind: policyKinds[c.Kind], Policy: c.Name, Holder: c.Holder, Allows: c.Allows, Denies: c.Denies})
 	}
 	if c := e.Decisive; c != nil {
 		out.Statement = &wire.Statement{Policy: c.Name, Holder: c.Holder, Index: d.Statement, Sid: d.Sid, Text: json.RawMessage(e.Statement)}

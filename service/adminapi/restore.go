@@ -85,8 +85,8 @@ func restoreBackup(_ context.Context, r *service.Request, in *wire.RestoreBackup
 	restore.DropTokens = r.View.ClusterVersion() >= fsm.ValueRestores
 	// During an upgrade, a request of the previous release is served as that release served it.
 	if r.View.ClusterVersion() < fsm.CheckedRestores && options == (fsm.RestoreOptions{Seen: options.Seen}) {
-		if r.View.Snapshot().MadeSince(options.Seen) {
-			return nil, nil, fsm.ErrMaterialMade
+		if r.View.Snapshot().MaterialChangedSince(options.Seen) {
+			return nil, nil, fsm.ErrMaterialChanged
 		}
 		restore.Options = nil
 	}

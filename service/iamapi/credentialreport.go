@@ -43,7 +43,7 @@ const reportColumns = "user,arn,user_creation_time,password_enabled,password_las
 	"cert_1_active,cert_1_last_rotated,cert_2_active,cert_2_last_rotated"
 
 func getCredentialReport(ctx context.Context, r *service.Request, _ *wire.GetCredentialReportRequest) (*wire.GetCredentialReportResponse, error) {
-	if err := r.Slowly(ctx); err != nil {
+	if err := r.UseSlowPool(ctx); err != nil {
 		return nil, err
 	}
 	users, more := r.View.Identities(r.Principal.Account, fsm.KindUser, "", maxReported)

@@ -67,12 +67,12 @@ func TestRefusedTokensAreBounded(t *testing.T) {
 	}
 
 	f.Trail.Fault = func(*audit.Record) error { return errors.New("disk full") }
-	f.Service.HandOver(context.Background())
+	f.Service.Flush(context.Background())
 	f.Trail.Fault = nil
 	f.Advance(time.Second)
 	f.exchange(t, stranger)
-	f.Service.HandOver(context.Background())
-	f.Service.HandOver(context.Background())
+	f.Service.Flush(context.Background())
+	f.Service.Flush(context.Background())
 	events := f.Events(t, "SuppressAuditRecords")
 	if len(events) != 1 || events[0]["recipientAccountId"] != testkit.Account {
 		t.Fatalf("got %v", events)

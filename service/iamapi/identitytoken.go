@@ -128,7 +128,7 @@ func (a *api) getWebIdentityToken(ctx context.Context, r *service.Request, in *w
 	if len(payload) > maxTokenPayload {
 		return nil, &kms.Error{Code: kms.CodePayloadTooLarge, Message: "The requested token payload size exceeds the maximum allowed size."}
 	}
-	if err := r.Slowly(ctx); err != nil {
+	if err := r.UseSlowPool(ctx); err != nil {
 		return nil, err
 	}
 	token, err := a.signToken(account, in.SigningAlgorithm, payload)

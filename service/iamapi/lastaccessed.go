@@ -163,7 +163,7 @@ func lastAccess(r *service.Request, i *fsm.Identity, namespace string) (last *fs
 // reported finds the subject of a job and the identities that may have used it. The job ID is not a
 // secret, so the caller must be allowed to start the same job.
 func (j accessJob) reported(ctx context.Context, r *service.Request) (d detail, who []*fsm.Identity, err error) {
-	if err := r.Slowly(ctx); err != nil {
+	if err := r.UseSlowPool(ctx); err != nil {
 		return d, nil, err
 	}
 	if d, err = j.find(r); err != nil {

@@ -188,7 +188,7 @@ func tagCursor(t fsm.Tag) string {
 		return t.Key
 	}
 	sum := sha256.Sum256([]byte(t.Key))
-	return t.Key[:maxCursor] + "\x00" + string(sum[:bindingSize])
+	return t.Key[:maxCursor] + "\x00" + string(sum[:8])
 }
 
 func tagPage(p pager, tags []fsm.Tag) (listed[wire.Tag], error) {

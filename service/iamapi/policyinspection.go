@@ -147,7 +147,7 @@ func getContextKeysForPrincipalPolicy(
 // Errors: InvalidInput for a malformed policy, and for more keys than fit on a page, since these
 // operations have no marker; Throttling.
 func contextKeys(ctx context.Context, r *service.Request, policies []string) ([]string, error) {
-	if err := r.Slowly(ctx); err != nil {
+	if err := r.UseSlowPool(ctx); err != nil {
 		return nil, err
 	}
 	keys, seen := []string{}, map[string]bool{}
@@ -182,7 +182,7 @@ func listPoliciesGrantingServiceAccess(
 ) (*wire.ListPoliciesGrantingServiceAccessResponse, error) {
 	i, err := principal(r, in.Arn)
 	if err == nil {
-		err = r.Slowly(ctx)
+		err = r.UseSlowPool(ctx)
 	}
 	if err != nil {
 		return nil, err

@@ -148,7 +148,7 @@ func trust(r *service.Request, document string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if p.NamesNobody() {
+	if p.HasEmptyPrincipal() {
 		return "", &kms.Error{Code: kms.CodeMalformedPolicy, Message: "Missing required field Principal cannot be empty!"}
 	}
 	size := 0

@@ -78,7 +78,7 @@ func (a *api) assumeRoleWithSAML(_ context.Context, r *service.Request, in *wire
 	}
 	r.Record.RequestParameters.String("roleSessionName", requested.RoleSessionName)
 	recordClaims(r, requested.AssumeRoleRequest)
-	if !who.Gives(in.RoleArn, in.PrincipalArn) {
+	if !who.ListsRole(in.RoleArn, in.PrincipalArn) {
 		return nil, &kms.Error{Code: kms.CodeInvalidIdentityToken, Message: "The SAML assertion is not for the role " + in.RoleArn}
 	}
 	if who.Subject == "" {

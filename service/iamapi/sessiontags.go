@@ -32,7 +32,7 @@ func tagConditions(tags []wire.Tag, key string) []string {
 		return keys
 	}
 	if name, ok := strings.CutPrefix(key, "aws:requesttag/"); ok {
-		return service.Spelled(tags, name, func(t *wire.Tag) (string, string) { return t.Key, t.Value })
+		return service.ValuesIgnoringCase(tags, name, func(t *wire.Tag) (string, string) { return t.Key, t.Value })
 	}
 	return nil
 }

@@ -1,6 +1,8 @@
 // Package iamapi implements the operations of IAM and STS: their descriptors and handlers.
 //
 // Secret access keys and session tokens appear only in responses, never in errors or audit records.
+//
+// This package is not meant for import by other programs, but its exported names stay compatible.
 package iamapi
 
 import (
@@ -202,7 +204,7 @@ func (a *api) openSession(r *service.Request, role *fsm.Identity, in *wire.Assum
 		return nil, err
 	}
 	token := a.newToken(r, seconds)
-	if r.Principal.IsVouchedFor() {
+	if r.Principal.IsExternalIdentity() {
 		token.Web = r.Principal.Web
 	}
 	token.Type, token.Account, token.Subject, token.Name = kms.PrincipalAssumedRole, role.Account, role.ID, in.RoleSessionName

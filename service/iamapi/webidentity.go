@@ -61,7 +61,7 @@ func (a *api) identify(ctx context.Context, r *service.Request, in *wire.AssumeR
 		provider := &webidentity.Provider{Account: account, URL: record.URL, ClientIDs: record.ClientIDs, Thumbprints: record.Thumbprints}
 		who, err := a.tokens.Check(token, provider)
 		if errors.Is(err, webidentity.ErrKeys) {
-			if err = r.Aside(ctx, func(ctx context.Context) error { return a.tokens.Refresh(ctx, token, provider) }); err == nil {
+			if err = r.WithoutSlot(ctx, func(ctx context.Context) error { return a.tokens.Refresh(ctx, token, provider) }); err == nil {
 				continue
 			}
 		}

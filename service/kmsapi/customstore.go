@@ -39,7 +39,7 @@ func (a *api) setUpProxy(ctx context.Context, r *service.Request, store *fsm.Cus
 	if err := a.configure(store, createSettings(in)); err != nil {
 		return err
 	}
-	if refusal := store.FitsAmong(r.View.CustomStores(store.Account, store.Region)); refusal != nil {
+	if refusal := store.CheckConflicts(r.View.CustomStores(store.Account, store.Region)); refusal != nil {
 		return refusal
 	}
 	_, err := routeOf(r.View, store)
@@ -134,7 +134,7 @@ func (a *api) updateStore(ctx context.Context, r *service.Request, in *wire.Upda
 	if moves && had.State == kms.Connected || ofProxy && had.State == kms.ConnectionFailed {
 		return nil, nil, had.WrongState()
 	}
-	if refusal := store.FitsAmong(r.View.CustomStores(store.Account, store.Region)); refusal != nil {
+	if refusal := store.CheckConflicts(r.View.CustomStores(store.Account, store.Region)); refusal != nil {
 		return nil, nil, refusal
 	}
 	if ofProxy {
@@ -175,7 +175,7 @@ func (a *api) connectStore(
 // connectProxy returns the ConnectionErrorCode, or "" if the store can be connected.
 func (a *api) connectProxy(ctx context.Context, r *service.Request, store *fsm.CustomStore) (string, error) {
 	err := a.checkProxy(ctx, r, store)
-	if f, ok := failureOf(err); ok && !errors.Is(err, xksclient.Crowded) {
+	if f, ok := failureOf(err); ok && !errors.Is(err, xksclient.Overloaded) {
 		return f.connection, nil
 	}
 	return "", storeFailure(err)

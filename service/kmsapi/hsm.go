@@ -57,7 +57,7 @@ func (a *api) callHSM(ctx context.Context, r *service.Request, s *fsm.CustomStor
 		switch {
 		case err == nil:
 			return nil
-		case errors.Is(err, pkcs11.ErrCrowded):
+		case errors.Is(err, pkcs11.ErrOverloaded):
 			return errHSMOverloaded
 		case errors.Is(err, pkcs11.WrongKey):
 			return invalidCiphertext(nil)
@@ -80,7 +80,7 @@ func (a *api) createHSMKey(ctx context.Context, r *service.Request, store *fsm.C
 	case store.State != kms.Connected:
 		return nil, store.WrongState()
 	}
-	if refusal := r.View.RoomForKey(key.Account, key.Region); refusal != nil {
+	if refusal := r.View.CheckKeyQuota(key.Account, key.Region); refusal != nil {
 		return nil, refusal
 	}
 	_, err := a.callHSM(ctx, r, store, kms.CodeCloudHSMInvalid, pkcs11.Task{Op: pkcs11.Make, Label: key.ID})

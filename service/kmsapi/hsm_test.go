@@ -209,7 +209,7 @@ func TestHSMFails(t *testing.T) {
 	h.token.fault = pkcs11.DeviceError
 	h.refuses(t, "Decrypt", blob, "KeyUnavailable")
 	h.refuses(t, "CreateKey", h.toMake, "CloudHsmClusterInvalidConfiguration")
-	h.token.fault = pkcs11.ErrCrowded
+	h.token.fault = pkcs11.ErrOverloaded
 	h.refuses(t, "Decrypt", blob, "Throttling")
 	h.Modules[firstCluster] = h.Modules[theirCluster]
 	wantOutcome(t, h.Call(t, testkit.Root, "Decrypt", blob), away)

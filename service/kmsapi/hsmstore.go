@@ -28,7 +28,7 @@ func (a *api) setUpHSMStore(ctx context.Context, r *service.Request, store *fsm.
 	if err := a.checkCluster(store.Account, store.Cluster); err != nil {
 		return err
 	}
-	if refusal := store.FitsAmong(r.View.CustomStores(store.Account, store.Region)); refusal != nil {
+	if refusal := store.CheckConflicts(r.View.CustomStores(store.Account, store.Region)); refusal != nil {
 		return refusal
 	}
 	if _, err := a.callHSM(ctx, r, store, kms.CodeCloudHSMNotActive, pkcs11.Task{Op: pkcs11.Check}); err != nil {
@@ -76,7 +76,7 @@ func (a *api) connectHSM(ctx context.Context, r *service.Request, store *fsm.Cus
 	}
 	err = r.Outside(ctx, func() error {
 		switch _, err := m.Token.Do(ctx, pkcs11.Task{Op: pkcs11.Check}); {
-		case errors.Is(err, pkcs11.ErrCrowded):
+		case errors.Is(err, pkcs11.ErrOverloaded):
 			return errHSMOverloaded
 		case errors.Is(err, pkcs11.ErrLate):
 			failure = "NETWORK_ERRORS"

@@ -168,7 +168,7 @@ func TestLastUsageIsTheLater(t *testing.T) {
 	s.Must(t, "Encrypt", obj{"KeyId": key, "Plaintext": "AA=="})
 	s.Advance(time.Second)
 	blob := s.NewBlob(t, key)
-	s.Service.HandOver(t.Context())
+	s.Service.Flush(t.Context())
 	earlier := s.Service
 	s.Service = later
 	if got := lastUsage(t, s, key).(obj)["Timestamp"]; got != 1795521601.345 {

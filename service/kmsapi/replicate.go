@@ -25,7 +25,7 @@ func multiRegionOps() []*service.Row {
 				Copies: replicaRights,
 			}},
 			// AWS counts a replica as two calls of CreateKey, of which one is a dry run.
-			There: func(in *wire.ReplicateKeyRequest) (string, []service.Quota) {
+			OtherRegion: func(in *wire.ReplicateKeyRequest) (string, []service.Quota) {
 				return in.ReplicaRegion, []service.Quota{"CreateKey", "CreateKey"}
 			},
 			Check:  func(in *wire.ReplicateKeyRequest) error { return checkTags(in.Tags) },
@@ -46,7 +46,7 @@ func multiRegionOps() []*service.Row {
 					Conditions: primaryRegion,
 				},
 			},
-			There: func(in *wire.UpdatePrimaryRegionRequest) (string, []service.Quota) {
+			OtherRegion: func(in *wire.UpdatePrimaryRegionRequest) (string, []service.Quota) {
 				return in.PrimaryRegion, []service.Quota{"UpdatePrimaryRegion"}
 			},
 			Params: updatePrimaryRegionParams,
@@ -65,9 +65,9 @@ func asCreateKey(primary *fsm.Key, in *wire.ReplicateKeyRequest) *wire.CreateKey
 }
 
 // replicaRights returns the permissions that identity policies must grant in the replica's Region.
-func replicaRights(primary *service.Key, in *wire.ReplicateKeyRequest) service.Elsewhere {
+func replicaRights(primary *service.Key, in *wire.ReplicateKeyRequest) service.CrossRegionPermissions {
 	create := asCreateKey(primary.Key, in)
-	return service.Elsewhere{
+	return service.CrossRegionPermissions{
 		Region: in.ReplicaRegion, Identity: "kms:CreateKey", Also: createKeyAlso(create),
 		Conditions: func(key string) []string {
 			if key == "kms:multiregionkeytype" {
@@ -113,7 +113,7 @@ func replicateKey(_ context.Context, r *service.Request, in *wire.ReplicateKeyRe
 	there := recordElsewhere("CreateKey", replica.Region, &replica)
 	createKeyParams(create, &there.RequestParameters)
 	there.ResponseElements.Object("keyMetadata", func(p *audit.Params) { recordMetadata(p, out.ReplicaKeyMetadata) })
-	r.Record.Elsewhere = []audit.Elsewhere{there}
+	r.Record.Elsewhere = []audit.CrossRegionRecord{there}
 	return fsm.ReplicateKey{
 		Account: primary.Account, Region: primary.Region, KeyID: primary.ID, ReplicaRegion: replica.Region,
 		Created: replica.Created, Description: replica.Description, Policy: policy, Tags: tags(in.Tags),
@@ -174,18 +174,18 @@ func updatePrimaryRegion(_ context.Context, r *service.Request, in *wire.UpdateP
 	there := recordElsewhere(r.Operation, next.Region, next.Key)
 	updatePrimaryRegionParams(in, &there.RequestParameters)
 	there.ResponseElements.String("keyId", next.ARN)
-	r.Record.Elsewhere = []audit.Elsewhere{there}
+	r.Record.Elsewhere = []audit.CrossRegionRecord{there}
 	return fsm.UpdatePrimaryRegion{Account: old.Account, Region: old.Region, KeyID: old.ID, PrimaryRegion: next.Region}, nil, nil
 }
 
 // recordElsewhere starts the audit record of an event on a key in another Region.
-func recordElsewhere(event, region string, k *fsm.Key) audit.Elsewhere {
-	return audit.Elsewhere{EventID: service.NewUUID(), EventName: event, Region: region, Resources: []audit.Resource{{Account: k.Account, ARN: k.ARN()}}}
+func recordElsewhere(event, region string, k *fsm.Key) audit.CrossRegionRecord {
+	return audit.CrossRegionRecord{EventID: service.NewUUID(), EventName: event, Region: region, Resources: []audit.Resource{{Account: k.Account, ARN: k.ARN()}}}
 }
 
 // synchronized returns the audit events which record that a key's replicas received its shared
 // properties (CloudTrail: SynchronizeMultiRegionKey).
-func synchronized(v *fsm.View, primary *fsm.Key) (out []audit.Elsewhere) {
+func synchronized(v *fsm.View, primary *fsm.Key) (out []audit.CrossRegionRecord) {
 	for _, other := range v.Related(primary) {
 		if other.Replica {
 			there := recordElsewhere("SynchronizeMultiRegionKey", other.Region, primary)

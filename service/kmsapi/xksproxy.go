@@ -95,7 +95,7 @@ func (a *api) checkProxy(ctx context.Context, r *service.Request, s *fsm.CustomS
 	return a.callProxy(ctx, r, s, func(p *xksclient.Proxy) error {
 		p.Store = "" // marks the call as a trial
 		err := a.Proxies.Health(ctx, p, r.Operation, r.RequestID)
-		if err != nil && !errors.Is(err, xksclient.Crowded) {
+		if err != nil && !errors.Is(err, xksclient.Overloaded) {
 			r.Warn("the proxy of a custom key store fails its health check", "proxy", p.Host, "error", err)
 		}
 		return err

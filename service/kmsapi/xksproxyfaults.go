@@ -72,7 +72,7 @@ var failures = map[xksclient.Fault]failure{
 		text: proxyRejected + "because the specified ciphertext or additional authenticated data is corrupted, missing, or otherwise invalid."},
 
 	// AWS publishes no texts for these.
-	xksclient.Crowded: {store: kms.CodeThrottling, newKey: kms.CodeThrottling, use: kms.CodeThrottling,
+	xksclient.Overloaded: {store: kms.CodeThrottling, newKey: kms.CodeThrottling, use: kms.CodeThrottling,
 		text: "Too many requests are waiting for the external key store proxy. Reduce the frequency of your calls using KMS keys in this external key store."},
 	noService: {store: kms.CodeXksServiceNotFound, connection: "XKS_VPC_ENDPOINT_SERVICE_NOT_FOUND",
 		text: "AWS KMS cannot find the VPC endpoint service. The operator of this cluster names such services in the setting xks.routes."},

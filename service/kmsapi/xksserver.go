@@ -152,7 +152,7 @@ func (a *api) health(fleet []xks.Manager) (*xks.GetHealthStatusResponse, error) 
 
 func storedKeyMetadata(_ context.Context, r *service.Request, _ *xks.GetKeyMetadataRequest) (*xks.GetKeyMetadataResponse, error) {
 	out := &xks.GetKeyMetadataResponse{Spec: xks.SpecAES256, Usage: []string{xks.UsageEncrypt, xks.UsageDecrypt}, Status: xks.StatusDisabled}
-	if r.Works(&r.Keys[0]) {
+	if r.IsUsable(&r.Keys[0]) {
 		out.Status = xks.StatusEnabled
 	}
 	return out, nil

@@ -220,9 +220,9 @@ func TestFollowerReportsItsReads(t *testing.T) {
 	follower := k.Service
 	k.Service = k.NewService()
 	k.Fault = func(fsm.Command) error { return kms.ErrNotLeader }
-	follower.HandOver(t.Context())
+	follower.Flush(t.Context())
 	k.Fault = nil
-	k.Service.HandOver(t.Context())
+	k.Service.Flush(t.Context())
 	k.Service = k.NewService()
 	k.same(k.describe("s")["LastAccessedDate"], k.Now().Truncate(day).Unix())
 }

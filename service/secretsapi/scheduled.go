@@ -56,7 +56,7 @@ func describeEvent(s *fsm.Secret, record *audit.Record) {
 func addServiceEvent(r *service.Request, name string, s *fsm.Secret) {
 	var event audit.Record
 	describeEvent(s, &event)
-	r.Record.Elsewhere = append(r.Record.Elsewhere, audit.Elsewhere{
+	r.Record.Elsewhere = append(r.Record.Elsewhere, audit.CrossRegionRecord{
 		EventID: service.NewUUID(), EventName: name, Region: s.Region, Resources: event.Resources, Details: event.Details,
 	})
 }

@@ -153,7 +153,7 @@ func show(e *trail.Event) wire.Event {
 		EventTime: new(time.Unix(e.Time, 0)), EventSource: text(e.Source), Username: text(e.Caller.Username()),
 		Resources: []wire.Resource{}, CloudTrailEvent: text(trail.Record(e.Line)),
 	}
-	for _, t := range e.Things() {
+	for _, t := range e.ResourceRefs() {
 		out.Resources = append(out.Resources, wire.Resource{ResourceType: text(t.Type), ResourceName: text(t.Name)})
 	}
 	return out

@@ -58,8 +58,8 @@ type AllowedKey struct {
 
 // StatementRef names a statement of a policy.
 type StatementRef struct {
-	Policy string `json:"policy"`     // as in PolicySay
-	Holder string `json:"attachedTo"` // as in PolicySay
+	Policy string `json:"policy"`     // as in PolicyResult
+	Holder string `json:"attachedTo"` // as in PolicyResult
 	Index  int    `json:"index"`      // from 0
 	Sid    string `json:"sid,omitempty"`
 }

@@ -43,7 +43,7 @@ type ExplainRequest struct {
 	GrantID *string `json:"grantId,omitempty"`
 }
 
-// The values of PolicySay.Kind.
+// The values of PolicyResult.Kind.
 const (
 	PolicyIdentity = "identity"
 	PolicyBoundary = "boundary"
@@ -78,7 +78,7 @@ type ExplainResponse struct {
 	Resource string `json:"resource"`
 	// Policies lists the evaluated policies: the principal's own, its groups', its boundary, then
 	// the key's or the role's.
-	Policies []PolicySay `json:"policies"`
+	Policies []PolicyResult `json:"policies"`
 	// AbsentKeys lists the lowercase condition keys that policies refer to but that neither the
 	// state nor the request supplies.
 	AbsentKeys []string `json:"absentContextKeys,omitempty"`
@@ -91,8 +91,8 @@ type ExplainResponse struct {
 
 // Statement is a statement of a policy.
 type Statement struct {
-	Policy string `json:"policy"`     // as in PolicySay
-	Holder string `json:"attachedTo"` // as in PolicySay
+	Policy string `json:"policy"`     // as in PolicyResult
+	Holder string `json:"attachedTo"` // as in PolicyResult
 	Index  int    `json:"index"`      // from 0
 	Sid    string `json:"sid,omitempty"`
 	// Text is the statement itself.
@@ -102,8 +102,8 @@ type Statement struct {
 // NearestStatement points at an Allow statement that does not apply because of one element. It omits the
 // statement's text, which can name other resources or hold a confidential value such as an external ID.
 type NearestStatement struct {
-	Policy string `json:"policy"`     // as in PolicySay
-	Holder string `json:"attachedTo"` // as in PolicySay
+	Policy string `json:"policy"`     // as in PolicyResult
+	Holder string `json:"attachedTo"` // as in PolicyResult
 	Index  int    `json:"index"`      // from 0
 	// Element is "Principal", "Action", "Resource" or "Condition", also for their Not forms.
 	Element string `json:"element"`
@@ -134,8 +134,8 @@ type PrincipalSeen struct {
 	UniqueID string `json:"uniqueId"`
 }
 
-// PolicySay is the evaluation result of one policy.
-type PolicySay struct {
+// PolicyResult is the evaluation result of one policy.
+type PolicyResult struct {
 	Kind   string `json:"kind"`
 	Policy string `json:"policy"` // an inline policy's name, or an ARN
 	// Holder is the ARN of the user, group, role or key that has it.

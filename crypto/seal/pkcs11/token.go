@@ -33,8 +33,8 @@ const (
 )
 
 var (
-	// ErrCrowded is returned when too many callers are already waiting for a token.
-	ErrCrowded = errors.New("too many calls are waiting for the HSM")
+	// ErrOverloaded is returned when too many callers are already waiting for a token.
+	ErrOverloaded = errors.New("too many calls are waiting for the HSM")
 	// ErrLate is returned when a token has timed out. It may still complete the task.
 	ErrLate = errors.New("the HSM timed out")
 )
@@ -104,7 +104,7 @@ func (t *Token) HasPIN(text []byte) bool {
 }
 
 // Do runs a task on the token. The task's bytes must not be modified afterward. Do returns
-// ErrCrowded, ErrLate, a Failure, or another error if the HSM is not working.
+// ErrOverloaded, ErrLate, a Failure, or another error if the HSM is not working.
 func (t *Token) Do(ctx context.Context, task Task) ([]byte, error) {
 	queue := t.uses
 	if task.Op == Check || task.Op == Make {
@@ -114,7 +114,7 @@ func (t *Token) Do(ctx context.Context, task Task) ([]byte, error) {
 	case queue <- struct{}{}:
 		defer queue.release()
 	default:
-		return nil, ErrCrowded
+		return nil, ErrOverloaded
 	}
 	limited, cancel := t.cfg.Timeout(ctx, callTimeout)
 	defer cancel()

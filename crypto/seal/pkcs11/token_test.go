@@ -164,7 +164,7 @@ func TestTokenFails(t *testing.T) {
 			break
 		}
 	}
-	u.do(pkcs11.Check, "", nil, pkcs11.ErrCrowded)
+	u.do(pkcs11.Check, "", nil, pkcs11.ErrOverloaded)
 	u.pass(16, ofCall)
 	calls.Wait()
 	if err := os.Rename(aside, k.program); err != nil {

@@ -67,9 +67,9 @@ type service struct {
 
 var _ seal.KeyService = (*service)(nil)
 
-// TakeMade returns the shares that were generated since the last call, or nil. They are not stored
+// TakeNewShares returns the shares that were generated since the last call, or nil. They are not stored
 // anywhere else.
-func (s *Seal) TakeMade() []string {
+func (s *Seal) TakeNewShares() []string {
 	s.service.mu.Lock()
 	defer s.service.mu.Unlock()
 	made := s.service.made
@@ -77,9 +77,9 @@ func (s *Seal) TakeMade() []string {
 	return made
 }
 
-// Attended sets the function that prompts for shares; see Config.Ask. It must not be called while
+// SetPrompt sets the function that prompts for shares; see Config.Ask. It must not be called while
 // the seal is in use.
-func (s *Seal) Attended(ask func(ctx context.Context, why string) (string, error)) {
+func (s *Seal) SetPrompt(ask func(ctx context.Context, why string) (string, error)) {
 	s.service.cfg.Ask = ask
 }
 

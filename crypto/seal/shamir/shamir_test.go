@@ -42,8 +42,8 @@ func sealed(t *testing.T, needed, total int) ([]byte, made) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	shares := s.TakeMade()
-	if len(shares) != total || s.TakeMade() != nil {
+	shares := s.TakeNewShares()
+	if len(shares) != total || s.TakeNewShares() != nil {
 		t.Fatalf("made %d shares", len(shares))
 	}
 	return out, made{strings.Split(shares[0], "-")[1], shares}
@@ -89,7 +89,7 @@ func TestAnyThreeOfFive(t *testing.T) {
 				}
 				wantOpen(t, s, file)
 				again, err := s.Seal(t.Context(), rootKey, node) // the same shares open it
-				if err != nil || s.TakeMade() != nil {
+				if err != nil || s.TakeNewShares() != nil {
 					t.Fatalf("sealing again: %v", err)
 				}
 				wantOpen(t, s, again)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ovh/kmip-go"
 
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 )
@@ -36,7 +37,7 @@ const outageGrace = time.Minute
 
 // NewHandler returns a handler for a service that has the operations of Rows.
 func NewHandler(s *service.Service, now func() time.Time) *Handler {
-	return &Handler{service: s, now: now, sleep: sleep}
+	return &Handler{service: s, now: now, sleep: func(ctx context.Context, d time.Duration) { sleep.For(ctx, d) }}
 }
 
 // Handle returns the response to one TTLV message, whose size the caller has limited. If keep is false,

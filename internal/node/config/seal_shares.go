@@ -40,7 +40,7 @@ func SharesOf(s seal.Sealer) *shamir.Seal {
 // else, so the caller must print them.
 func TakeShares(s seal.Sealer) []string {
 	if shares := SharesOf(s); shares != nil {
-		return shares.TakeMade()
+		return shares.TakeNewShares()
 	}
 	return nil
 }

@@ -31,14 +31,14 @@ func prefixes(texts ...string) []netip.Prefix {
 	return out
 }
 
-// Refusal is the error that Judge returns for a forbidden address.
+// Refusal is the error that CheckAddress returns for a forbidden address.
 type Refusal struct{ address, why string }
 
 func (e *Refusal) Error() string { return "its address " + e.address + " is " + e.why }
 
-// Judge returns nil if an address may be dialed: it is in an allowed network, or it is public and
+// CheckAddress returns nil if an address may be dialed: it is in an allowed network, or it is public and
 // does not belong to a cluster member.
-func Judge(address netip.Addr, allowed []netip.Prefix, members []netip.Addr) error {
+func CheckAddress(address netip.Addr, allowed []netip.Prefix, members []netip.Addr) error {
 	address = address.Unmap().WithZone("")
 	contains := func(p netip.Prefix) bool { return p.Contains(address) }
 	switch {

@@ -63,7 +63,7 @@ func NewIssuer(t testing.TB) *Issuer {
 // busy machine, the first handshake can take seconds because it loads all the system's CAs.
 func NewKeySource(logger *slog.Logger, now func() time.Time) *webidentity.Source {
 	return webidentity.NewSource(webidentity.SourceConfig{
-		Networks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Patience: Timeout, Logger: logger, Now: now,
+		Networks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Timeout: Timeout, Logger: logger, Now: now,
 	})
 }
 

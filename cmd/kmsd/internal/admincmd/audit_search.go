@@ -362,7 +362,7 @@ func (p *RecordPrinter) event(e *trail.Event) error {
 		answer = string(e.ErrorCode)
 	}
 	on := ""
-	if resources := e.Things(); len(resources) > 0 {
+	if resources := e.ResourceRefs(); len(resources) > 0 {
 		name := string(resources[0].Name)
 		on = cmp.Or(string(resources[0].ValueName()), name[strings.LastIndexByte(name, ':')+1:])
 	}

@@ -237,7 +237,7 @@ func withArticle(noun string) string {
 	return "a " + noun
 }
 
-func verdict(p *admin.PolicySay) string {
+func verdict(p *admin.PolicyResult) string {
 	switch {
 	case p.Allows && p.Denies:
 		return "allow, deny"

@@ -33,7 +33,7 @@ func (c *Explain) addSessionAndGrant(in *admin.ExplainRequest, stdin io.Reader) 
 // omittedInputs describes the inputs of a real call by the principal that the explanation cannot take
 // into account. It returns "" if there are none.
 func omittedInputs(e *admin.ExplainResponse) string {
-	given := slices.ContainsFunc(e.Policies, func(p admin.PolicySay) bool { return p.Kind == admin.PolicySession })
+	given := slices.ContainsFunc(e.Policies, func(p admin.PolicyResult) bool { return p.Kind == admin.PolicySession })
 	switch kms.PrincipalType(e.Principal.Type) {
 	case kms.PrincipalAssumedRole, kms.PrincipalService:
 		if given {

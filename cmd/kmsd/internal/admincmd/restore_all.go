@@ -71,7 +71,7 @@ func (c *Restore) restoreAll(ctx context.Context, std *cli.Streams, client *admi
 // withRestoreAdvice adds advice to the error for a list of changes that is out of date.
 func withRestoreAdvice(refusal *adminclient.Error) error {
 	switch refusal.Message {
-	case fsm.ErrMaterialMade.Message:
+	case fsm.ErrMaterialChanged.Message:
 		return fmt.Errorf("%w\nNothing was restored, and no undo file is kept. With --keep-newer, clients may create and rotate keys during the restore", refusal)
 	case fsm.ErrValueWritten.Message:
 		return fmt.Errorf("%w\nNothing was restored, and no undo file is kept. With --keep-newer, clients may write values during the restore", refusal)

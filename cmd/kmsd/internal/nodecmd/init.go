@@ -135,7 +135,7 @@ func (c *Init) createWith(ctx context.Context, sealer seal.Sealer, announce func
 			ca = apitls.EncodePEM(g.Authority.API.Cert)
 			return node.AddOperator(g, keyring, out.Account, root, now)
 		},
-		Announce: func(f *cluster.Founded) error {
+		Announce: func(f *cluster.InitResult) error {
 			out.ClusterID, out.NodeID, out.SealShares = f.ClusterID, f.NodeIDs[0], config.TakeShares(sealer)
 			if err := durable.WriteFile(out.CAFile, ca); err != nil {
 				return err

@@ -111,7 +111,7 @@ func (c *Init) restoreWith(ctx context.Context, b *backupfile.Backup, sealer sea
 	_, err := cluster.InitRestored(ctx, cluster.RestoredConfig{
 		Node:  cluster.InitNode{DataDir: c.Config.Data, Seal: sealer, Advertise: c.Config.Cluster.Advertise, APIAddress: c.Config.API.Advertise},
 		State: b.Machine, Keyring: b.Keyring, Now: time.Now(), HoldVersion: c.Config.Cluster.HoldVersion, KeepAPICA: c.KeepAPICA,
-		Announce: func(f *cluster.Founded) error {
+		Announce: func(f *cluster.InitResult) error {
 			out.ClusterID, out.NodeID = f.ClusterID, f.NodeIDs[0]
 			if err := durable.WriteFile(out.CAFile, apitls.EncodePEM(b.Machine.View().Authority().API.Cert)); err != nil {
 				return err

@@ -144,7 +144,7 @@ func (c *kubernetesRecover) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	err = p.Recover(ctx, c.KeepAPICA, func(s *cluster.Survivor) error { return c.Ask(std, describeSurvivor(s)) })
-	if errors.Is(err, cluster.ErrMajorityLives) {
+	if errors.Is(err, cluster.ErrMemberReachable) {
 		return &cli.ExitError{Code: cli.ExitRefused, Err: err}
 	}
 	if err != nil {

@@ -60,11 +60,11 @@ func (c *Recover) Run(ctx context.Context, std *cli.Streams) error {
 			slices.Sort(out.Lost)
 			return c.Ask(std, describeSurvivor(s))
 		},
-		Announce: func(dir string, _ *cluster.Founded, state *fsm.Snapshot) error {
+		Announce: func(dir string, _ *cluster.InitResult, state *fsm.Snapshot) error {
 			return durable.WriteFile(filepath.Join(dir, caFileName), apitls.EncodePEM(state.View().Authority().API.Cert))
 		},
 	})
-	if errors.Is(err, cluster.ErrMajorityLives) {
+	if errors.Is(err, cluster.ErrMemberReachable) {
 		return &cli.ExitError{Code: cli.ExitRefused, Err: err}
 	}
 	if err != nil {

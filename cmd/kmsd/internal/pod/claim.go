@@ -24,7 +24,7 @@ type claim struct {
 	Data     map[string]string `json:"data"`
 }
 
-func newClaim(replaces string, f *cluster.Founded, a *fsm.Authority) (claim, error) {
+func newClaim(replaces string, f *cluster.InitResult, a *fsm.Authority) (claim, error) {
 	data, err := markerData(f.ClusterID, f.NodeIDs[0], a)
 	return claim{Replaces: replaces, Data: data}, err
 }

@@ -30,7 +30,7 @@ func (p *Pod) create(ctx context.Context) error {
 				g.RecoveryRecipient, authority = p.settings.Recipient, g.Authority
 				return node.AddOperator(g, keyring, account, root, now)
 			},
-			Announce: func(f *cluster.Founded) error {
+			Announce: func(f *cluster.InitResult) error {
 				c, err := newClaim("", f, authority)
 				if err != nil {
 					return err

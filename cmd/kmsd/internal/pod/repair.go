@@ -27,7 +27,7 @@ func (p *Pod) Restore(ctx context.Context, state *fsm.Machine, keyring *kmscrypt
 		return p.buildFirstNode(ctx, func(first cluster.InitNode) error {
 			_, err := cluster.InitRestored(ctx, cluster.RestoredConfig{
 				Node: first, State: state, Keyring: keyring, Now: time.Now(), HoldVersion: p.node.Cluster.HoldVersion, KeepAPICA: keepAPICA,
-				Announce: func(f *cluster.Founded) error {
+				Announce: func(f *cluster.InitResult) error {
 					return writeClaim(first.DataDir, replaces, f, state.View())
 				},
 			})
@@ -50,7 +50,7 @@ func (p *Pod) Recover(ctx context.Context, keepAPICA bool, agree func(*cluster.S
 		_, err = cluster.Recover(ctx, cluster.RecoverConfig{
 			Node: p.initNode(p.volume.data, sealer), Logger: p.log, Host: p.host, Agree: agree,
 			HoldVersion: p.node.Cluster.HoldVersion, KeepAPICA: keepAPICA,
-			Announce: func(dir string, f *cluster.Founded, state *fsm.Snapshot) error {
+			Announce: func(dir string, f *cluster.InitResult, state *fsm.Snapshot) error {
 				return writeClaim(dir, replaces, f, state.View())
 			},
 		})
@@ -99,7 +99,7 @@ func (p *Pod) dropRecovered(c *cluster.Node) error {
 	return os.RemoveAll(filepath.Join(p.volume.data, dir))
 }
 
-func writeClaim(dir, replaces string, f *cluster.Founded, state *fsm.View) error {
+func writeClaim(dir, replaces string, f *cluster.InitResult, state *fsm.View) error {
 	c, err := newClaim(replaces, f, state.Authority())
 	if err != nil {
 		return err

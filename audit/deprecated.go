@@ -1,0 +1,10 @@
+package audit
+
+// Deprecated: Use CrossRegionRecord.
+type Elsewhere = CrossRegionRecord
+
+// Deprecated: Use Enforce.
+func (h *Hold) Insist() { h.Enforce() }
+
+// Deprecated: Use ErrNoSpace.
+var ErrNoRoom = ErrNoSpace

@@ -1,0 +1,4 @@
+package pkcs11
+
+// Deprecated: Use ErrOverloaded.
+var ErrCrowded = ErrOverloaded

@@ -1,0 +1,4 @@
+package admin
+
+// Deprecated: Use PolicyResult.
+type PolicySay = PolicyResult

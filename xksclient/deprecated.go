@@ -1,0 +1,7 @@
+package xksclient
+
+// Deprecated: Use RequestTimeout.
+const Patience = RequestTimeout
+
+// Deprecated: Use Overloaded.
+const Crowded = Overloaded
