@@ -2,9 +2,7 @@ package deptest_test
 
 import (
 	"flag"
-	"maps"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 
@@ -40,37 +38,20 @@ func TestArchitectureDocument(t *testing.T) {
 	}
 }
 
-// importTable renders imports as Markdown. Packages with the same rule share a row.
+// importTable renders the layers as Markdown.
 func importTable() string {
-	var rules []string
-	packages := map[string][]string{}
-	for _, pkg := range slices.Sorted(maps.Keys(imports)) {
-		rule := describeRule(imports[pkg])
-		if packages[rule] == nil {
-			rules = append(rules, rule)
+	list := func(words string) string {
+		names := strings.Fields(words)
+		for i, name := range names {
+			if layerOf(name) >= 0 {
+				names[i] = "`" + name + "`"
+			}
 		}
-		packages[rule] = append(packages[rule], "`"+pkg+"`")
+		return strings.Join(names, ", ")
 	}
-	var b strings.Builder
-	b.WriteString("| package | may import |\n|---|---|\n")
-	for _, rule := range rules {
-		b.WriteString("| " + strings.Join(packages[rule], ", ") + " | " + rule + " |\n")
+	table := "| layer | packages | may import |\n|---|---|---|\n"
+	for _, l := range layers {
+		table += "| " + l.name + " | " + list(l.packages) + " | " + list(l.imports) + " |\n"
 	}
-	return b.String()
-}
-
-// describeRule lists the allowed packages, and abbreviates the complete set of wire packages.
-func describeRule(allowed []string) string {
-	switch {
-	case len(allowed) == 0:
-		return "none"
-	case slices.Contains(allowed, all):
-		return "all"
-	}
-	names := slices.Sorted(slices.Values(allowed))
-	others := slices.DeleteFunc(slices.Clone(names), func(p string) bool { return slices.Contains(wires, p) })
-	if len(names)-len(others) == len(wires) {
-		names = append(others, "wire/…")
-	}
-	return strings.Join(names, ", ")
+	return table
 }

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -87,8 +86,8 @@ func TestImports(t *testing.T) {
 		if i := strings.LastIndexByte(file, '/'); i >= 0 {
 			pkg = file[:i]
 		}
-		if imports[pkg] == nil {
-			t.Errorf("%s: package %s has no row in the table", file, pkg)
+		if layerOf(pkg) < 0 {
+			t.Errorf("%s: package %s is in no layer", file, pkg)
 			continue
 		}
 		test := strings.HasSuffix(file, "_test.go")
@@ -107,21 +106,12 @@ func TestImports(t *testing.T) {
 	}
 }
 
-// TestTable checks that the table names only packages that have a row, and tests the rules with
-// allowed and forbidden imports.
-func TestTable(t *testing.T) {
+func TestLibrariesNamePackages(t *testing.T) {
 	t.Parallel()
-	for pkg, list := range imports {
-		for _, p := range list {
-			if p != all && imports[p] == nil {
-				t.Errorf("%s may import %s, which has no row", pkg, p)
-			}
-		}
-	}
 	for module, list := range libraries {
-		for _, p := range list {
-			if imports[p] == nil {
-				t.Errorf("%s is for %s, which has no row", module, p)
+		for _, pkg := range list {
+			if _, err := os.Stat(filepath.Join(root, pkg)); err != nil {
+				t.Errorf("%s: %v", module, err)
 			}
 		}
 	}
@@ -140,12 +130,12 @@ func TestRules(t *testing.T) {
 		{"fsm", "crypto", test, no},
 		{"kms", "wire", code, no},
 		{"wire/kms", "wire", code, yes},
-		{"wire/kms", "kms", code, no},
-		{"iam/sigv4", "iam", code, no},
+		{"wire/kms", "fsm", code, no},
+		{"iam", "crypto", code, no},
 		{"httpapi", "service", code, yes},
 		{"httpapi", "fsm", code, no},
 		{"httpapi", "fsm", test, yes},
-		{"httpapi", "cluster", test, no},
+		{"httpapi", "cluster", code, no},
 		{"service", "cluster", code, no},
 		{"service", "httpapi", code, no},
 		{"service", "service/kmsapi", code, no},
@@ -153,14 +143,14 @@ func TestRules(t *testing.T) {
 		{"service", "internal/test/testkit", code, no},
 		{"service", "internal/test/testkit", test, yes},
 		{"cluster", "service", code, no},
-		{"cmd/kmsd", "cluster", code, no},
+		{"cmd/kmsd/internal/clientcmd", "service", code, no},
 		{"cmd/kmsd", "cluster", test, yes},
 		{"cmd/kmsd/internal/nodecmd", "cluster", code, yes},
 		{"cmd/kmsd/internal/nodecmd", "internal/test/testkit", code, no},
 		{"internal/node", "cmd/kmsd", code, no},
-		{"internal/node/config", "internal/node", code, no},
+		{"internal/client/luks", "internal/node", code, no},
 		{"service", "internal/node", code, no},
-		{"test/integration", "service", test, no},
+		{"cluster/lease", "cluster/peernet", code, no},
 		{"newcomer", "kms", code, no},
 		{"fsm", "newcomer", code, no},
 		{"cluster", "github.com/hashicorp/raft", code, yes},
@@ -180,17 +170,30 @@ func TestRules(t *testing.T) {
 	}
 }
 
-// The commands that encrypt users' data must work with any KMS, so they may share only plain helpers
-// and formats with the server.
-func TestClientsImportNothingOfTheServer(t *testing.T) {
+func TestPackageCommentsSayWhetherToImport(t *testing.T) {
 	t.Parallel()
-	shared := []string{
-		"cmd/kmsd/internal/cli", "cmd/kmsd/internal/clientcmd", "internal/client/adminclient", "internal/sys/durable", "internal/esdk", "internal/sys/failpoint",
-		"internal/text/safetext", "internal/text/textfile", "kms", "wire", "wire/admin",
-	}
-	for pkg := range below("cmd/kmsd/internal/clientcmd") {
-		if !strings.HasPrefix(pkg, "internal/client/") && !slices.Contains(shared, pkg) {
-			t.Errorf("the client commands may import %s", pkg)
+	comments := map[string]string{}
+	for _, file := range goFiles(t) {
+		pkg := filepath.Dir(file)
+		if strings.Contains("/"+file, "/internal/") || matches(top, pkg) {
+			continue
 		}
+		f, err := parser.ParseFile(token.NewFileSet(), filepath.Join(root, file), nil, parser.PackageClauseOnly|parser.ParseComments)
+		if err != nil {
+			t.Fatal(err)
+		}
+		comments[pkg] += f.Doc.Text()
+	}
+	for pkg, comment := range comments {
+		if !strings.Contains(comment, "meant for import") {
+			t.Errorf("the package comment of %s does not say whether it is meant for import", pkg)
+		}
+	}
+}
+
+func TestInternalHasFewFolders(t *testing.T) {
+	t.Parallel()
+	if folders, err := os.ReadDir(filepath.Join(root, "internal")); err != nil || len(folders) > 12 {
+		t.Errorf("internal has %d folders (%v): put a new package below its owner", len(folders), err)
 	}
 }

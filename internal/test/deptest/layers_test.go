@@ -1,0 +1,68 @@
+package deptest_test
+
+import (
+	"slices"
+	"strings"
+)
+
+// A layer is a set of packages, with the layers and packages that they may import. A pattern that ends
+// in "/…" also matches everything below it. Packages in one top-level folder of a layer may import each other.
+type layer struct{ name, packages, imports string }
+
+// layers is ordered from the bottom up. A package belongs to the first layer that matches.
+var layers = []layer{
+	{"base", "kms internal/sys/… internal/text/… internal/apitls internal/esdk internal/version internal/volume", "base"},
+	{"types", "wire/… internal/apis/…", "kms types"},
+	{"pure", "fsm cluster/lease", "kms"},
+	{"core", "audit/… crypto/… iam/…", "base types"},
+	{"features", "backup/… delivery trail usage saml webidentity xksclient internal/kmip/…", "base types fsm core features"},
+	{"replication", "cluster/…", "base pure crypto/…"},
+	{"pipeline", "service", "base types fsm core"},
+	{"handlers", "service/… internal/handlers/…", "base types fsm core features pipeline handlers"},
+	{"http", "httpapi/…", "base types iam/sigv4 pipeline"},
+	{"clients", "internal/client/… cmd/kmsd/internal/cli cmd/kmsd/internal/clientcmd cmd/kmsd/internal/valuecmd", "base types clients"},
+	{"server", "internal/node/… kmsdtest", "base types fsm core features replication pipeline handlers http server"},
+}
+
+// top holds the commands, tests and benchmarks, which may import every layer.
+const top = "cmd/… bench/… test/… internal/test/…"
+
+func matches(patterns, pkg string) bool {
+	return slices.ContainsFunc(strings.Fields(patterns), func(pattern string) bool {
+		dir, tree := strings.CutSuffix(pattern, "/…")
+		return pkg == dir || tree && strings.HasPrefix(pkg, dir+"/")
+	})
+}
+
+// layerOf returns the index of a package's layer, len(layers) for the top, or -1.
+func layerOf(pkg string) int {
+	i := slices.IndexFunc(layers, func(l layer) bool { return matches(l.packages, pkg) })
+	if i < 0 && matches(top, pkg) {
+		return len(layers)
+	}
+	return i
+}
+
+// testOnly reports whether a package must not be linked into kmsd.
+func testOnly(pkg string) bool { return matches("bench/… test/… internal/test/…", pkg) }
+
+// allowed returns the reason why a file of pkg may not import path, or "" if it may. path is either
+// relative to the module or a library's import path.
+func allowed(pkg, path string, ours, test bool) string {
+	if !ours {
+		return allowedLibrary(pkg, path, test)
+	}
+	from, to := layerOf(pkg), layerOf(path)
+	folder, _, _ := strings.Cut(pkg, "/")
+	switch {
+	case from < 0 || to < 0:
+		return "the package is in no layer"
+	case testOnly(path) && !test && !testOnly(pkg):
+		return "only tests may import it"
+	case from == len(layers), from == to && matches(folder+"/…", path), test && (to <= from || matches("internal/…", path)):
+		return ""
+	case to < len(layers) && (matches(layers[from].imports, layers[to].name) || matches(layers[from].imports, path)):
+		return ""
+	}
+	return "the layer " + layers[from].name + " may import only " + layers[from].imports
+}

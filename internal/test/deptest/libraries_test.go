@@ -1,0 +1,88 @@
+package deptest_test
+
+import (
+	"slices"
+	"strings"
+)
+
+// libraries lists the direct dependencies and the packages that may import each one. Tests and
+// test-only packages may use all of them. An empty list means tests only.
+var libraries = map[string][]string{
+	// The recovery key pair, whose identity leaves the process once.
+	"filippo.io/age": {"backup", "cmd/kmsd/internal/backupfile", "internal/client/ageplugin", "cmd/kmsd/internal/pod"},
+	// ML-DSA, until Go 1.27 has it.
+	"filippo.io/mldsa":           {"crypto"},
+	"github.com/alecthomas/kong": {"cmd/kmsd", "cmd/kmsd/internal/nodecmd", "cmd/kmsd/internal/admincmd", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/settings"},
+	// ML-KEM-512, which crypto/mlkem lacks, and secret sharing.
+	"github.com/cloudflare/circl": {"crypto", "crypto/seal/shamir"},
+	// ECDSA on a curve that crypto/ecdsa lacks.
+	"github.com/decred/dcrd/dcrec/secp256k1/v4": {"crypto"},
+	// C libraries without cgo.
+	"github.com/ebitengine/purego": {"cmd/kmsd-pkcs11", "internal/test/mongocrypt"},
+	"github.com/fxamacker/cbor/v2": {"fsm", "service", "cluster", "audit", "crypto", "crypto/attestation", "usage"},
+	// The configuration file: strict, without dependencies of its own, maintained.
+	"github.com/goccy/go-yaml": {"cmd/kmsd/internal/seed", "cmd/kmsd/internal/nodecmd", "internal/node/config"},
+	// SAML signatures, and the XML trees that the signature library works on.
+	"github.com/russellhaering/goxmldsig": {"saml"},
+	"github.com/beevik/etree":             {"saml"},
+	// The tokens of OpenID Connect providers, and their keys.
+	"github.com/go-jose/go-jose/v4": {"webidentity", "cmd/kmsd/internal/kube"},
+	"github.com/gorilla/mux":        {"httpapi"},
+	"github.com/hashicorp/go-hclog": {"cluster", "cluster/peernet", "cluster/snapstore"},
+	// memberlist's own encoding, used to validate its input.
+	"github.com/hashicorp/go-msgpack/v2":  {"cluster/gossip"},
+	"github.com/hashicorp/memberlist":     {"cluster/gossip"},
+	"github.com/hashicorp/raft":           {"cluster", "cluster/internal/consensus", "cluster/peernet", "cluster/raftstore", "cluster/snapstore"},
+	"github.com/hashicorp/raft-boltdb/v2": {"cluster/raftstore"},
+	// The PROXY protocol, version 2, with which a load balancer reports the client's address. The
+	// library is small and fuzzed, bounds lengths before it allocates, and refuses address families
+	// that are not in the specification. v0.16.0 requires Go 1.26.9.
+	"github.com/pires/go-proxyproto":      {"httpapi"},
+	"github.com/prometheus/client_golang": {"internal/node", "httpapi", "service", "cluster", "cluster/gossip", "audit", "audit/nodelogs", "delivery", "internal/apitls", "internal/kmip/kmipserver", "xksclient"},
+	"github.com/klauspost/compress":       {"audit", "audit/nodelogs", "internal/test/canary"},
+	"github.com/ovh/kmip-go":              {"internal/handlers/kmipapi", "internal/test/kept", "test/deny"},
+	"github.com/tidwall/btree":            {"fsm"},
+	"go.etcd.io/bbolt":                    {"cluster/raftstore", "usage"},
+	"go.opentelemetry.io/otel":            {"internal/node"},
+	"golang.org/x/crypto":                 {"crypto", "crypto/seal", "cluster/trust"},
+	"golang.org/x/sys":                    {"cmd/kmsd/internal/valuecmd", "cmd/kmsd/internal/nodecmd", "bench/server", "internal/sys/durable", "internal/node/doctor", "internal/sys/harden", "internal/volume", "cmd/kmsd-pkcs11", "cluster", "cluster/peernet", "audit", "delivery", "internal/node/config", "httpapi", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/machine"},
+	"golang.org/x/time":                   {"service", "cmd/kmsd/internal/pod"}, // token buckets
+	"golang.org/x/term":                   {"cmd/kmsd/internal/cli", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/valuecmd"},
+	"google.golang.org/grpc":              {"internal/client/k8splugin"},
+	"k8s.io/kms":                          {"internal/client/k8splugin"},
+	// The linearizability checker.
+	"github.com/anishathalye/porcupine":  {},
+	"github.com/aws/aws-sdk-go-v2":       {"internal/client/adminclient", "cmd/kmsd/internal/demo", "cmd/kmsd/internal/seed", "kmsdtest", "crypto/seal/awskms", "backup/awss3", "bench/scale", "bench/server", "xksclient", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/logincmd", "internal/node/config", "internal/client/kmsclient", "internal/client/envelope"},
+	"github.com/aws/smithy-go":           {"internal/client/kmsclient"},
+	"github.com/c2sp/wycheproof":         {},
+	"github.com/google/go-cmp":           {},
+	"github.com/prometheus/client_model": {},
+	"go.uber.org/goleak":                 {},
+	"go.opentelemetry.io/proto/otlp":     {}, // decodes what a collector receives
+	"google.golang.org/protobuf":         {},
+}
+
+// library returns the module of the table that an import path belongs to.
+func library(path string) (string, bool) {
+	var found string
+	for module := range libraries {
+		if (path == module || strings.HasPrefix(path, module+"/")) && len(module) > len(found) {
+			found = module
+		}
+	}
+	return found, found != ""
+}
+
+func allowedLibrary(pkg, path string, test bool) string {
+	module, known := library(path)
+	switch {
+	case !known:
+		return "the library is not in the table; a new one needs a written reason"
+	case test || testOnly(pkg) || slices.Contains(libraries[module], pkg):
+		return ""
+	case len(libraries[module]) == 0:
+		return "only tests may import the library"
+	default:
+		return "the library is for " + strings.Join(libraries[module], ", ")
+	}
+}
