@@ -41,7 +41,7 @@ check: # what catches most mistakes, for every few lines of code
 lint: # formatting, vet, staticcheck, apidiff, go.mod, generated code
 	bash .ci/lint
 
-generate: # wire types from AWS's API models, and the generated parts of the manual
+generate: # wire types from wire/*/api.txt, and the generated parts of the manual
 	$(GO) generate ./...
 	$(GO) test ./cmd/kmsd ./internal/test/deptest -run '^Test(CompatibilityTable|.*Document)$$' -update
 

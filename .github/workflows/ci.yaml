@@ -64,8 +64,6 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      # AWS's API models are not in the repository, so lint cannot compare the generated code here.
       - run: .ci/run "$CHECK"
         env:
           CHECK: ${{ matrix.check }}
-          KMSD_WITHOUT_MODELS: "1"

@@ -85,7 +85,7 @@ func (c comparison) compare(sdk, own string) {
 		case cmp.Or(absent[name], absent[shape]) != "":
 			c.used[name], c.used[shape] = true, true
 		default:
-			c.t.Errorf("%s is missing: add it in wire/internal/wiregen/additions, and serve or refuse it", name)
+			c.t.Errorf("%s is missing: add it to the service's api.txt in wire, and serve or refuse it", name)
 		}
 	}
 }

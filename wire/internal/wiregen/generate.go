@@ -15,13 +15,17 @@ type generator struct {
 	sources map[string]*source
 }
 
-// generate returns the output files of a service by name. operations limits
-// what is generated; nil means all.
-func generate(m *model, service string, operations []string) (map[string][]byte, error) {
-	if operations == nil {
-		operations = slices.Collect(maps.Keys(m.Operations))
+// generate returns the output files of a description by name.
+func (d *description) generate() (map[string][]byte, error) {
+	m, err := d.model()
+	if err != nil {
+		return nil, err
 	}
-	p, err := newPlan(m, slices.Sorted(slices.Values(operations)))
+	return generate(m, m.service)
+}
+
+func generate(m *model, service string) (map[string][]byte, error) {
+	p, err := newPlan(m)
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +106,7 @@ func (g *generator) emitOperations() {
 		f.line("{Name: %q, New: func() wire.Request { return new(%s) }, Output: wire.%s, %sErrors: []string{",
 			op.Name, op.Input.Shape, g.outputKind(op), g.largestBody(op))
 		for _, e := range op.Errors {
-			f.line("%q,", g.model.errorCode(&e))
+			f.line("%q,", e.Shape)
 		}
 		f.line("}},")
 	}

@@ -1,17 +1,17 @@
 // Command wiregen generates the request and response types of the AWS services below wire
-// from AWS's API models (botocore's service-2.json files). It is run by go
-// generate, and its output is committed and never edited.
+// from their descriptions, wire/NAME/api.txt. It is run by go generate, and its output is committed
+// and never edited. With -models, it first refreshes the description from AWS's API model.
+// wire/README.md explains both.
 //
-// It takes names, types and constraints from a model, but none of its documentation. quirks.go
-// corrects the models' gaps and errors. If a model uses an unsupported feature, wiregen fails: it
-// never drops a constraint silently.
+// If an API uses an unsupported feature, wiregen fails: it never drops a constraint silently.
 //
-// Its input is a file that the developer supplies. It is not part of kmsd.
+// Its input is files that the developer supplies. It is not part of kmsd.
 package main
 
 import (
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 )
@@ -25,42 +25,66 @@ func main() {
 
 func run(args []string) error {
 	flags := flag.NewFlagSet("wiregen", flag.ContinueOnError)
-	service := flags.String("service", "", "service: the package wire/<service> and the model <service>-service-2*.json")
-	models := flags.String("models", "", "folder of the models (default ../shared/aws beside the repository)")
-	out := flags.String("out", "", "folder of the output (default wire/<service> in the repository)")
+	service := flags.String("service", "", "service: the package wire/<service>")
+	models := flags.String("models", "", "refresh the description from <service>-service-2.json in this folder")
 	check := flags.Bool("check", false, "write nothing; fail when the output differs from what is there")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
-	if *service == "" || flags.NArg() > 0 {
-		return fmt.Errorf("usage: wiregen -service NAME [flags]")
+	if *service == "" || flags.NArg() > 0 || *check && *models != "" {
+		return fmt.Errorf("usage: wiregen -service NAME [-check | -models FOLDER]")
 	}
 	root, err := repository()
 	if err != nil {
 		return err
 	}
-	if *models == "" {
-		*models = filepath.Join(root, "..", "shared", "aws")
-	}
-	if *out == "" {
-		*out = filepath.Join(root, "wire", *service)
-	}
-	path, err := modelPath(*models, *service)
-	if err != nil {
-		return err
-	}
-	m, err := loadModel(path)
-	if err != nil {
-		return err
-	}
-	files, err := generate(m, *service, served[*service])
+	dir := filepath.Join(root, "wire", *service)
+	files, err := build(dir, *models, os.Stderr)
 	if err != nil {
 		return err
 	}
 	if *check {
-		return compare(*out, files)
+		return compare(dir, files)
 	}
-	return write(*out, files)
+	return write(dir, files)
+}
+
+const descriptionFile = "api.txt"
+
+// build returns the generated files of the package in dir. Given a folder of models, it also returns
+// the refreshed description.
+func build(dir, models string, report io.Writer) (map[string][]byte, error) {
+	path, service := filepath.Join(dir, descriptionFile), filepath.Base(dir)
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	d, err := parse(path, data)
+	if err != nil {
+		return nil, err
+	}
+	if b := d.blocks[0]; b.rest != service {
+		return nil, b.errorf("the service must have the name of its folder, %s", service)
+	}
+	if models == "" {
+		return d.generate()
+	}
+	aws, err := loadModel(models, service)
+	if err != nil {
+		return nil, err
+	}
+	if d, err = refresh(d, aws, report); err != nil {
+		return nil, err
+	}
+	files, err := d.generate()
+	if err != nil {
+		return nil, err
+	}
+	files[descriptionFile] = d.format()
+	if _, err := parse("the refreshed description", files[descriptionFile]); err != nil {
+		return nil, err
+	}
+	return files, nil
 }
 
 // repository returns the folder of go.mod at or above the working directory.
@@ -79,15 +103,4 @@ func repository() (string, error) {
 		}
 		dir = parent
 	}
-}
-
-// modelPath finds a service's model, which may be a subset of AWS's.
-func modelPath(dir, service string) (string, error) {
-	for _, name := range []string{service + "-service-2.json", service + "-service-2.subset.json"} {
-		path := filepath.Join(dir, name)
-		if _, err := os.Stat(path); err == nil {
-			return path, nil
-		}
-	}
-	return "", fmt.Errorf("no model of %s in %s", service, dir)
 }

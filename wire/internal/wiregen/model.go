@@ -5,41 +5,39 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
-	"os"
-	"slices"
 )
 
-// model is the part of a botocore service model that is used.
+// model is an API. The generator gets it from a description. The importer decodes it from a botocore
+// service model, whose layout it follows.
 type model struct {
+	service  string
 	Metadata struct {
-		APIVersion     string `json:"apiVersion"`
-		EndpointPrefix string `json:"endpointPrefix"`
-		Protocol       string `json:"protocol"`
-		TargetPrefix   string `json:"targetPrefix"`
-		XMLNamespace   string `json:"xmlNamespace"`
+		APIVersion   string `json:"apiVersion"`
+		Protocol     string `json:"protocol"`
+		TargetPrefix string `json:"targetPrefix"`
+		XMLNamespace string `json:"xmlNamespace"`
 	} `json:"metadata"`
 	Operations map[string]*operation `json:"operations"`
 	Shapes     map[string]*shape     `json:"shapes"`
 }
 
 type operation struct {
-	Name   string     `json:"name"`
-	Input  *reference `json:"input"`
-	Output *struct {
-		reference
-		ResultWrapper string `json:"resultWrapper"`
-	} `json:"output"`
+	Name   string      `json:"name"`
+	Input  *reference  `json:"input"`
+	Output *reference  `json:"output"`
 	Errors []reference `json:"errors"`
 }
 
 type reference struct {
-	Shape        string `json:"shape"`
-	LocationName string `json:"locationName"`
+	Shape         string `json:"shape"`
+	LocationName  string `json:"locationName"`
+	ResultWrapper string `json:"resultWrapper"`
 }
 
 type shape struct {
 	name      string
 	service   string
+	position  string     // in the description
 	Type      string     `json:"type"`
 	Members   members    `json:"members"`
 	Required  []string   `json:"required"`
@@ -77,46 +75,17 @@ func (m *members) UnmarshalJSON(b []byte) error {
 		if err != nil {
 			return err
 		}
-		one := member{Name: key.(string)}
+		name, ok := key.(string)
+		if !ok {
+			return fmt.Errorf("members must be an object")
+		}
+		one := member{Name: name}
 		if err := d.Decode(&one.reference); err != nil {
 			return err
 		}
 		*m = append(*m, one)
 	}
 	return nil
-}
-
-func loadModel(path string) (*model, error) {
-	b, err := os.ReadFile(path)
-	if err != nil {
-		return nil, fmt.Errorf("reading the model: %w", err)
-	}
-	m := &model{}
-	if err := json.Unmarshal(b, m); err != nil {
-		return nil, fmt.Errorf("parsing %s: %w", path, err)
-	}
-	if err := m.complete(); err != nil {
-		return nil, fmt.Errorf("adding to %s: %w", path, err)
-	}
-	for name, s := range m.Shapes {
-		s.name, s.service = name, m.Metadata.EndpointPrefix
-		s.Sensitive = s.Sensitive || sensitive[s.qualified()]
-		if emptyUntilAuthorized[s.qualified()] {
-			s.Min = nil
-		}
-		if checkedByService[s.qualified()] {
-			s.unbind()
-		}
-		s.Members = slices.DeleteFunc(s.Members, func(m member) bool { return leftOut[name+"."+m.Name] })
-	}
-	for name, op := range m.Operations {
-		if own := ownOutput[name]; own != "" {
-			s := *m.Shapes[op.Output.Shape]
-			s.name = own
-			m.Shapes[own], op.Output.Shape = &s, own
-		}
-	}
-	return m, nil
 }
 
 // qualified returns "service.Shape", the key of the tables that correct a shape. Different models
@@ -140,15 +109,6 @@ func (m *model) input(op *operation) *reference {
 		op.Input = &reference{Shape: name}
 	}
 	return op.Input
-}
-
-// errorCode is what an error is called on the wire: in the query protocol the
-// shape's code, in JSON its name.
-func (m *model) errorCode(r *reference) string {
-	if s := m.Shapes[r.Shape]; s != nil && s.Error.Code != "" && m.query() {
-		return s.Error.Code
-	}
-	return r.Shape
 }
 
 func (m *model) query() bool { return m.Metadata.Protocol == "query" }

@@ -33,13 +33,14 @@ type plan struct {
 }
 
 type structure struct {
-	name    string
-	fields  []*field
-	request bool   // the input of an operation
-	input   bool   // read from requests
-	output  bool   // written into responses
-	nested  bool   // written inside of another structure
-	wrapper string // of a query protocol's result
+	name     string
+	fields   []*field
+	request  bool   // the input of an operation
+	input    bool   // read from requests
+	output   bool   // written into responses
+	nested   bool   // written inside of another structure
+	visiting bool   // reach is below it
+	wrapper  string // of a query protocol's result
 }
 
 type field struct {
@@ -52,29 +53,26 @@ type field struct {
 	rule     string // the variable with the constraints; empty if there are none
 }
 
-func newPlan(m *model, names []string) (*plan, error) {
+func newPlan(m *model) (*plan, error) {
 	p := &plan{model: m, rules: map[string]string{}}
 	found := map[string]*structure{}
-	for _, name := range names {
+	for _, name := range slices.Sorted(maps.Keys(m.Operations)) {
 		op := m.Operations[name]
-		if op == nil {
-			return nil, fmt.Errorf("operation %q is not in the model", name)
-		}
 		p.operations = append(p.operations, op)
 		in, err := p.reach(found, m.input(op), func(s *structure) *bool { return &s.input })
 		if err != nil {
-			return nil, fmt.Errorf("input of %s: %w", name, err)
+			return nil, err
 		}
 		in.request = true
 		if op.Output == nil {
 			continue
 		}
-		out, err := p.reach(found, &op.Output.reference, func(s *structure) *bool { return &s.output })
+		out, err := p.reach(found, op.Output, func(s *structure) *bool { return &s.output })
 		if err != nil {
-			return nil, fmt.Errorf("output of %s: %w", name, err)
+			return nil, err
 		}
 		if out.wrapper != "" && out.wrapper != op.Output.ResultWrapper {
-			return nil, fmt.Errorf("output of %s: %s has two wrappers", name, out.name)
+			return nil, fmt.Errorf("%s: output of %s: %s has two wrappers", m.Shapes[out.name].position, name, out.name)
 		}
 		out.wrapper = op.Output.ResultWrapper
 	}
@@ -98,10 +96,13 @@ func (p *plan) reach(found map[string]*structure, r *reference, direction func(*
 			return nil, err
 		}
 	}
+	if st.visiting && st.input {
+		return nil, fmt.Errorf("%s: %s contains itself, which a request may not", s.position, s.name)
+	}
 	if *direction(st) {
 		return st, nil
 	}
-	*direction(st) = true
+	*direction(st), st.visiting = true, true
 	for _, f := range st.fields {
 		next := f.shape
 		if f.kind == kindStructures {
@@ -111,22 +112,20 @@ func (p *plan) reach(found map[string]*structure, r *reference, direction func(*
 		}
 		below, err := p.reach(found, &reference{Shape: next.name}, direction)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", f.name, err)
+			return nil, err
 		}
 		below.nested = true
 	}
+	st.visiting = false
 	return st, nil
 }
 
 func (p *plan) fieldsOf(s *shape) ([]*field, error) {
-	if s.Type != "structure" {
-		return nil, fmt.Errorf("%s is a %s, not a structure", s.name, s.Type)
-	}
 	var out []*field
 	for _, m := range s.Members {
 		f, err := p.fieldOf(&m)
 		if err != nil {
-			return nil, fmt.Errorf("%s.%s: %w", s.name, m.Name, err)
+			return nil, fmt.Errorf("%s: %s.%s: %w", p.model.Shapes[m.Shape].position, s.name, m.Name, err)
 		}
 		f.required = slices.Contains(s.Required, m.Name)
 		out = append(out, f)
@@ -139,11 +138,8 @@ func (p *plan) fieldOf(m *member) (*field, error) {
 	if err != nil {
 		return nil, err
 	}
-	switch {
-	case s.Max != nil && *s.Max == 0:
+	if s.Max != nil && *s.Max == 0 {
 		return nil, fmt.Errorf("a maximum of 0 is not supported")
-	case m.LocationName != "" || s.Flattened:
-		return nil, fmt.Errorf("other names on the wire and flattened lists are not supported")
 	}
 	f := &field{name: upperFirst(m.Name), member: m.Name, shape: s}
 	switch {
@@ -228,13 +224,13 @@ func (p *plan) restrict() error {
 	for _, s := range p.structures {
 		for _, f := range s.fields {
 			if s.input && slices.Contains(p.unread(), f.kind) || s.output && slices.Contains(p.unwritten(), f.kind) {
-				return fmt.Errorf("%s.%s: a %s is not supported there in this protocol", s.name, f.name, f.shape.Type)
+				return fmt.Errorf("%s: %s.%s: a %s is not supported there in this protocol", f.shape.position, s.name, f.name, f.shape.Type)
 			}
 			if !s.input {
 				continue
 			}
 			if err := p.declareRule(s, f); err != nil {
-				return fmt.Errorf("%s.%s: %w", s.name, f.name, err)
+				return fmt.Errorf("%s: %s.%s: %w", f.shape.position, s.name, f.name, err)
 			}
 		}
 	}

@@ -1,5 +1,7 @@
 package main
 
+import "slices"
+
 // enumListing is the order in which AWS's error messages list an enum, where such a message has
 // been published. Newer values follow in the model's order.
 var enumListing = map[string][]string{
@@ -15,12 +17,6 @@ var enumListing = map[string][]string{
 // "Structure.Member" → shape. AWS was observed to do this for an invalid GenerateDataKey KeySpec.
 var listedEnum = map[string]string{
 	"GenerateDataKeyRequest.KeySpec": "KeySpec",
-}
-
-// unpublished holds patterns that the model lacks but that AWS was observed to enforce. They are
-// spelled as in its error messages.
-var unpublished = map[string]string{
-	"KeyIdType": `^\p{ASCII}+$`,
 }
 
 // matchedAs has replacements for patterns that use a lookahead or a class that only Java has. They
@@ -43,10 +39,6 @@ var elementOrder = map[string][]string{
 // must not (AWS: "Using a grant token"), nor may the code of a second factor.
 var hidden = map[string]bool{"kms.GrantTokenType": true, "sts.tokenCodeType": true}
 
-// sensitive names the shapes that hold secrets although the model does not call
-// them sensitive: a session token is half of a credential.
-var sensitive = map[string]bool{"sts.tokenType": true}
-
 // leftOut names the optional members that kmsd does not use: "Structure.Member". Responses never
 // have them, and a request with an exclusion list is rejected regardless of its content.
 var leftOut = map[string]bool{
@@ -68,6 +60,19 @@ var checkedByService = map[string]bool{
 	"cloudtrail.EventCategory": true, "cloudtrail.MaxResults": true,
 }
 
-// emptyUntilAuthorized names the lists whose minimum length the handler checks, because AWS was
-// observed to authorize the call first.
-var emptyUntilAuthorized = map[string]bool{"secretsmanager.SecretVersionStagesType": true}
+// applyQuirks applies the tables that change shapes. The emitters consult the others.
+func (m *model) applyQuirks() {
+	for name, s := range m.Shapes {
+		if checkedByService[s.qualified()] {
+			s.unbind()
+		}
+		s.Members = slices.DeleteFunc(s.Members, func(m member) bool { return leftOut[name+"."+m.Name] })
+	}
+	for name, op := range m.Operations {
+		if own := ownOutput[name]; own != "" && op.Output != nil {
+			s := *m.Shapes[op.Output.Shape]
+			s.name = own
+			m.Shapes[own], op.Output.Shape = &s, own
+		}
+	}
+}

@@ -85,7 +85,7 @@ func textRule(s, listed *shape) (string, error) {
 		parts = append(parts, "Listed: "+stringSlice(listing(listed)))
 	}
 	parts = append(parts, bounds(s)...)
-	if pattern := cmp.Or(s.Pattern, unpublished[s.name]); pattern != "" {
+	if pattern := s.Pattern; pattern != "" {
 		re2, err := translatePattern(cmp.Or(matchedAs[pattern], pattern))
 		if err != nil {
 			return "", err

@@ -76,16 +76,12 @@ func TestUnknownModelsAreRefused(t *testing.T) {
 		`{"type":"map","key":{"shape":"Text"},"value":{"shape":"Number"}}`:       "only strings and numbers without constraints",
 		`{"type":"map","key":{"shape":"Text"},"value":{"shape":"Text"},"max":3}`: "only strings and numbers without constraints",
 		`{"type":"map","key":{"shape":"Text"},"value":{"shape":"Count"}}`:        "a map is not supported there",
-		`{"type":"list","member":{"shape":"Text"},"flattened":true}`:             "flattened lists",
 		`{"type":"boolean","min":1}`:                                             "constraints on a boolean",
 	} {
-		_, err := generate(small(member), "x", nil)
+		_, err := generate(small(member), "x")
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want an error with %q", member, err, want)
 		}
-	}
-	if _, err := generate(small(`{"type":"string"}`), "x", []string{"Gone"}); err == nil {
-		t.Error("unknown operation: got no error, want one")
 	}
 	for _, member := range []string{
 		`{"type":"blob"}`, `{"type":"timestamp"}`, `{"type":"structure","members":{}}`,
@@ -93,14 +89,9 @@ func TestUnknownModelsAreRefused(t *testing.T) {
 	} {
 		query := small(member)
 		query.Metadata.Protocol = "query"
-		if _, err := generate(query, "x", nil); err == nil || !strings.Contains(err.Error(), "is not supported there in this protocol") {
+		if _, err := generate(query, "x"); err == nil || !strings.Contains(err.Error(), "is not supported there in this protocol") {
 			t.Errorf("query input of %s: got %v, want an error", member, err)
 		}
-	}
-	renamed := small(`{"type":"string"}`)
-	renamed.Shapes["DoRequest"].Members[0].LocationName = "z"
-	if _, err := generate(renamed, "x", nil); err == nil || !strings.Contains(err.Error(), "other names on the wire") {
-		t.Errorf("a member with another name on the wire: got %v, want an error", err)
 	}
 }
 
@@ -110,10 +101,10 @@ func query(member string) *model {
 	m := small(`{"type":"string"}`)
 	m.Metadata.Protocol = "query"
 	text := `{"operations":{
-			"Get":{"name":"Get","output":{"shape":"GetResponse","resultWrapper":"GetResult"},"errors":[{"shape":"GoneException"}]}},
+			"Get":{"name":"Get","output":{"shape":"GetResponse","resultWrapper":"GetResult"},"errors":[{"shape":"Gone"}]}},
 		"shapes":{"GetResponse":{"type":"structure","members":{"L":{"shape":"List"},"one":{"shape":"One"}}},
 			"One":{"type":"structure","members":{"L":{"shape":"List"},"R":{"shape":"List"}},"required":["R"]},
-			"List":` + member + `,"GoneException":{"type":"structure","members":{},"error":{"code":"Gone"}}}}`
+			"List":` + member + `}}`
 	other := &model{}
 	if err := json.Unmarshal([]byte(text), other); err != nil {
 		panic(err)
@@ -128,7 +119,7 @@ func query(member string) *model {
 
 func TestQueryProtocol(t *testing.T) {
 	t.Parallel()
-	files, err := generate(query(`{"type":"list","member":{"shape":"Text"}}`), "x", nil)
+	files, err := generate(query(`{"type":"list","member":{"shape":"Text"}}`), "x")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -168,7 +159,7 @@ func (v *One) appendMembers(dst []byte) []byte {
 
 func TestQueryModelsAreRefused(t *testing.T) {
 	t.Parallel()
-	if _, err := generate(query(`{"type":"map","key":{"shape":"Text"},"value":{"shape":"Text"}}`), "x", nil); err == nil || !strings.Contains(err.Error(), "not supported there") {
+	if _, err := generate(query(`{"type":"map","key":{"shape":"Text"},"value":{"shape":"Text"}}`), "x"); err == nil || !strings.Contains(err.Error(), "not supported there") {
 		t.Errorf("a map of strings in a response: got %v, want an error", err)
 	}
 	m := query(`{"type":"list","member":{"shape":"Text"}}`)
@@ -177,24 +168,24 @@ func TestQueryModelsAreRefused(t *testing.T) {
 	wrapped.ResultWrapper = "AgainResult"
 	again.Name, again.Output = "Again", &wrapped
 	m.Operations["Again"] = &again
-	if _, err := generate(m, "x", nil); err == nil || !strings.Contains(err.Error(), "two wrappers") {
+	if _, err := generate(m, "x"); err == nil || !strings.Contains(err.Error(), "two wrappers") {
 		t.Errorf("one output with two wrappers: got %v, want an error", err)
 	}
 	m = query(`{"type":"list","member":{"shape":"Text"}}`)
 	m.Shapes["DoRequest"].Members[0].Shape = "text"
 	m.Shapes["text"] = &shape{name: "text", Type: "string", Pattern: "a"}
-	if _, err := generate(m, "x", nil); err == nil || !strings.Contains(err.Error(), "share the name ruleText") {
+	if _, err := generate(m, "x"); err == nil || !strings.Contains(err.Error(), "share the name ruleText") {
 		t.Errorf("shapes that differ in case: got %v, want an error", err)
 	}
 }
 
 func TestGenerateIsDeterministicAndChecked(t *testing.T) {
 	t.Parallel()
-	first, err := generate(small(`{"type":"string","enum":["B","A"]}`), "x", nil)
+	first, err := generate(small(`{"type":"string","enum":["B","A"]}`), "x")
 	if err != nil {
 		t.Fatal(err)
 	}
-	again, err := generate(small(`{"type":"string","enum":["B","A"]}`), "x", nil)
+	again, err := generate(small(`{"type":"string","enum":["B","A"]}`), "x")
 	if err != nil || !maps.EqualFunc(first, again, bytes.Equal) {
 		t.Errorf("got different files the second time, %v", err)
 	}
@@ -226,15 +217,11 @@ func TestGenerateIsDeterministicAndChecked(t *testing.T) {
 	}
 }
 
-// TestCommittedOutput needs AWS's models, which are not in the repository.
 func TestCommittedOutput(t *testing.T) {
 	t.Parallel()
 	root, err := repository()
 	if err != nil {
 		t.Fatal(err)
-	}
-	if _, err := os.Stat(filepath.Join(root, "..", "shared", "aws")); err != nil {
-		t.Skipf("the models are not there: %v", err)
 	}
 	tables, err := filepath.Glob(filepath.Join(root, "wire", "*", "operations_gen.go"))
 	if err != nil || len(tables) == 0 {
@@ -275,7 +262,7 @@ func TestLargestBody(t *testing.T) {
 		in.Members = in.Members[2:]
 		bound := 10
 		m.Shapes["Short"] = &shape{name: "Short", Type: "string", Max: &bound}
-		files, err := generate(m, "x", nil)
+		files, err := generate(m, "x")
 		if err != nil {
 			t.Fatal(err)
 		}
