@@ -9,8 +9,7 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
-// do runs one call. The order of the steps follows AWS (kms: "order of checks") and is
-// documented only here:
+// do runs one call. The order of the steps follows AWS and is documented only here:
 //
 //  1. Decode the request and check the model's constraints. This needs no state, so it also
 //     runs before forwarding.
