@@ -1,15 +1,15 @@
 package kept
 
 import (
-	"embed"
 	"encoding/json"
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/test/manual"
 )
 
 // fileCluster is in the archive beside the nodes' directories.
@@ -47,16 +47,23 @@ type Node struct{ ID, Data, Seal string }
 // A Credential signs requests.
 type Credential struct{ AccessKeyID, SecretAccessKey, SessionToken string }
 
-//go:embed testdata/*.tar.gz
-var archives embed.FS
+// archives returns the folder of the archives. They cannot be embedded, because they are not part
+// of the module.
+func archives(t testing.TB) fs.FS {
+	t.Helper()
+	return os.DirFS(manual.Path(t, "internal/test/kept/testdata"))
+}
 
 // Archives returns the names of the archived clusters.
 func Archives(t testing.TB) []string {
 	t.Helper()
-	names, err := fs.Glob(archives, "testdata/*.tar.gz")
+	names, err := fs.Glob(archives(t), "*.tar.gz")
 	check(t, err)
+	if len(names) == 0 {
+		t.Fatal("found no archives: they are in a clone of the repository, but not in the module download")
+	}
 	for i, name := range names {
-		names[i] = strings.TrimSuffix(path.Base(name), ".tar.gz")
+		names[i] = strings.TrimSuffix(name, ".tar.gz")
 	}
 	return names
 }
@@ -64,7 +71,7 @@ func Archives(t testing.TB) []string {
 // Describe returns what is known about a kept cluster, without unpacking its files.
 func Describe(t testing.TB, name string) *Cluster {
 	t.Helper()
-	archive, err := archives.Open("testdata/" + name + ".tar.gz")
+	archive, err := archives(t).Open(name + ".tar.gz")
 	check(t, err)
 	defer archive.Close()
 	c := new(Cluster)
@@ -76,7 +83,7 @@ func Describe(t testing.TB, name string) *Cluster {
 func Unpack(t testing.TB, name string) *Cluster {
 	t.Helper()
 	c := &Cluster{Dir: t.TempDir()}
-	archive, err := archives.Open("testdata/" + name + ".tar.gz")
+	archive, err := archives(t).Open(name + ".tar.gz")
 	check(t, err)
 	defer archive.Close()
 	check(t, unpack(archive, c.Dir))
