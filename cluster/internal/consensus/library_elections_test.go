@@ -19,6 +19,9 @@ func TestLibraryNoticesSilentLeaderLate(t *testing.T) {
 		m.start()
 		for term := uint64(10); term < 100; term += 10 { // its timer is random
 			m.must(m.b.heartbeat(term))
+			if m.corrected {
+				m.node.MetLeader(term)
+			}
 			time.Sleep(timeout + time.Millisecond)
 			_, leader := m.LeaderWithID()
 			late = late || leader == "b"

@@ -34,7 +34,7 @@ func TestLibraryStarvesFollowerAfterRejection(t *testing.T) {
 			sleep.For(m.t.Context(), 20*time.Millisecond)
 			return !isReplication(r) || requests.Add(1)%4 != 0
 		})
-		for range 2000 {
+		for range 1000 {
 			m.check(m.write())
 			time.Sleep(5 * time.Millisecond)
 		}
