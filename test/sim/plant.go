@@ -62,59 +62,64 @@ func selectBugs(list string) ([]string, error) {
 
 // findBugs searches for each bug, and fails if one is missed.
 func (s *simulator) findBugs(ctx context.Context, names []string) error {
-	queue := make(chan string, len(names))
-	for _, name := range names {
-		queue <- name
+	queue := searchOrder(names)
+	var found, passing sync.Map // bugs; seeds that pass without a bug
+	isFound := func(name string) bool {
+		_, ok := found.Load(name)
+		return ok
 	}
-	close(queue)
-	var missed sync.Map
 	err := inParallel(func() (more bool, err error) {
-		name, ok := <-queue
-		if !ok {
-			return false, nil
+		j, ok := <-queue
+		if !ok || isFound(j.bug) {
+			return ok, nil
 		}
-		found, err := s.findBug(ctx, name)
-		if !found {
-			missed.Store(name, true)
+		with, err := s.run(ctx, j)
+		if err != nil || with.Failure == "" {
+			return true, err
 		}
-		return true, err
+		if _, known := passing.LoadOrStore(j.seed, true); !known {
+			if err := s.checkPasses(ctx, j.seed); err != nil {
+				return false, err
+			}
+		}
+		found.Store(j.bug, true)
+		summary, _, _ := strings.Cut(with.Failure, "\n")
+		fmt.Printf("%-32s found by seed %3d: %.150s\n", j.bug, j.seed, summary)
+		return true, nil
 	})
-	names = slices.DeleteFunc(names, func(name string) bool {
-		_, ok := missed.Load(name)
-		return !ok
-	})
-	if err == nil && len(names) > 0 {
-		return fmt.Errorf("these planted bugs were not found: %s", strings.Join(names, ", "))
+	if missed := slices.DeleteFunc(names, isFound); err == nil && len(missed) > 0 {
+		return fmt.Errorf("these planted bugs were not found: %s", strings.Join(missed, ", "))
 	}
 	return err
 }
 
-// findBug runs seeds until one fails with the bug and passes without it.
-func (s *simulator) findBug(ctx context.Context, name string) (bool, error) {
+// searchOrder returns all jobs of a search. Each seed is tried with every bug before the next one, so that
+// a rare bug does not delay the others.
+func searchOrder(names []string) <-chan job {
 	var seeds []uint64
 	for i := range cmp.Or(*maxSeeds, bugBudget) {
 		seeds = append(seeds, *firstSeed+uint64(i))
 	}
 	seeds = append(seeds, failedSeeds...)
-	for _, seed := range seeds {
-		with, err := s.run(ctx, job{seed, name})
-		if err != nil {
-			return false, err
+	queue := make(chan job, len(names)*(1+len(seeds)))
+	defer close(queue)
+	for _, name := range names {
+		if seed, ok := likelySeeds[name]; ok {
+			queue <- job{seed, name}
 		}
-		if with.Failure == "" {
-			continue
-		}
-		without, err := s.run(ctx, job{seed: seed})
-		if err != nil {
-			return false, err
-		}
-		if without.Failure != "" {
-			return false, fmt.Errorf("seed %d fails without a planted bug too: %s", seed, without.Failure)
-		}
-		summary, _, _ := strings.Cut(with.Failure, "\n")
-		fmt.Printf("%-32s found by seed %3d: %.150s\n", name, seed, summary)
-		return true, nil
 	}
-	fmt.Printf("%-32s NOT FOUND in %d seeds\n", name, len(seeds))
-	return false, nil
+	for _, seed := range seeds {
+		for _, name := range names {
+			queue <- job{seed, name}
+		}
+	}
+	return queue
+}
+
+func (s *simulator) checkPasses(ctx context.Context, seed uint64) error {
+	out, err := s.run(ctx, job{seed: seed})
+	if err == nil && out.Failure != "" {
+		return fmt.Errorf("seed %d fails without a planted bug too: %s", seed, out.Failure)
+	}
+	return err
 }
