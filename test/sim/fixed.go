@@ -17,7 +17,3 @@ func fixedSeeds() []uint64 {
 	slices.Sort(seeds)
 	return slices.Compact(seeds)
 }
-
-// likelySeeds are tried first in the search for a planted bug. A change to the product alters a seed's
-// history, but not its settings and its kinds of faults.
-var likelySeeds = map[string]uint64{}

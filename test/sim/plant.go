@@ -101,13 +101,8 @@ func searchOrder(names []string) <-chan job {
 		seeds = append(seeds, *firstSeed+uint64(i))
 	}
 	seeds = append(seeds, failedSeeds...)
-	queue := make(chan job, len(names)*(1+len(seeds)))
+	queue := make(chan job, len(names)*len(seeds))
 	defer close(queue)
-	for _, name := range names {
-		if seed, ok := likelySeeds[name]; ok {
-			queue <- job{seed, name}
-		}
-	}
 	for _, seed := range seeds {
 		for _, name := range names {
 			queue <- job{seed, name}
