@@ -11,6 +11,8 @@ STEPS ?= .*
 # For how long "make simulate" runs, and its first seed.
 TIME ?= 4m
 FIRST ?= 1
+# Which steps of .ci/run "make release-check" runs. Default: all.
+CHECKS ?=
 
 .PHONY: build build-fips man release test check lint generate clients console console-test console-screenshots bench bench-server bench-report bench-scale bench-failover scale simulate vulncheck release-check ci
 
@@ -91,8 +93,8 @@ simulate: # whole nodes under faults, in virtual time; SIMFLAGS=-help tells more
 vulncheck: # known vulnerabilities: needs the database at vuln.go.dev
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.9.0 ./...
 
-release-check: # CI with new seeds, every long sweep in full, the planted bugs, and the builds for macOS and FIPS
-	KMSD_TEST_FULL=1 bash .ci/run
+release-check: # CI with new seeds, every long sweep in full, the planted bugs, and the builds for macOS and FIPS; resumes where it stopped
+	KMSD_TEST_FULL=1 KMSD_CI_RESUME=bin/release-check bash .ci/run $(CHECKS)
 
 ci:
 	bash .ci/run

@@ -2,11 +2,11 @@ package fsm_test
 
 import (
 	"fmt"
-	"os"
 	"testing"
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // A version of 64 KiB is larger than a part. With KMSD_TEST_FULL the values nearly fill the cluster's
@@ -14,7 +14,7 @@ import (
 func TestLargestValuesAreRestored(t *testing.T) {
 	t.Parallel()
 	secrets, versions, parameters := 1, 3, 10
-	if os.Getenv("KMSD_TEST_FULL") != "" {
+	if sweep.Full() {
 		secrets, versions, parameters = 72, 100, 30_000
 	}
 	d, value := started(t, nil), make([]byte, 64<<10+28)

@@ -25,8 +25,13 @@ dying() { exit 7; }
 // runCI runs .ci/run with sampleSteps in the given order.
 func runCI(t *testing.T, order string, env ...string) (output string, passed bool) {
 	t.Helper()
-	dir := filepath.Join(t.TempDir(), ".ci")
-	if err := os.Mkdir(dir, 0o700); err != nil {
+	return runCIIn(t, t.TempDir(), order, env...)
+}
+
+func runCIIn(t *testing.T, checkout, order string, env ...string) (output string, passed bool) {
+	t.Helper()
+	dir := filepath.Join(checkout, ".ci")
+	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
 	for name, text := range map[string]string{"run": manual.Read(t, ".ci/run"), "install": "", "steps": sampleSteps + "everything() { " + order + "; }"} {
@@ -68,5 +73,31 @@ func TestFullCIDrawsASeed(t *testing.T) {
 	}
 	if first, second, given := seed(), seed(), seed("KMSD_TEST_SEED=5"); first == second || given != "5" {
 		t.Errorf("got the seeds %s, %s and %s, want two different ones and 5", first, second, given)
+	}
+}
+
+func TestCIResumes(t *testing.T) {
+	t.Parallel()
+	checkout, state := t.TempDir(), t.TempDir()
+	for _, run := range []struct {
+		change, full string
+		repeats      bool
+	}{
+		{"git init -q && touch a && git add a && git -c user.name=test -c user.email=test@example.com commit -qm a", "1", true},
+		{"true", "1", false},
+		{"true", "", true},
+		{"echo tracked >a", "1", true},
+		{"echo untracked >b", "1", true},
+		{"true", "1", false},
+	} {
+		cmd := exec.CommandContext(t.Context(), "sh", "-c", run.change)
+		cmd.Dir, cmd.Env = checkout, []string{"PATH=" + os.Getenv("PATH")}
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		out, passed := runCIIn(t, checkout, "step good first", "KMSD_CI_RESUME="+state, "KMSD_TEST_FULL="+run.full)
+		if passed || !strings.Contains(out, "FAILED: first") || strings.Contains(out, "seed=") != run.repeats {
+			t.Errorf("%+v: passed is %t:\n%s", run, passed, out)
+		}
 	}
 }

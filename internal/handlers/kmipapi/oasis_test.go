@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // The files of test cases that come with github.com/ovh/kmip-go: OASIS's, and the library's variants of them.
@@ -81,7 +83,7 @@ func TestOASIS(t *testing.T) {
 		name := caseName(path)
 		i := slices.IndexFunc(patterns, func(p *regexp.Regexp) bool { return p.MatchString(name) })
 		if i >= 0 {
-			if used[exclusions[i]]++; os.Getenv("KMSD_TEST_FULL") == "" {
+			if used[exclusions[i]]++; !sweep.Full() {
 				continue
 			}
 		}
