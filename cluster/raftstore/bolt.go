@@ -24,6 +24,7 @@ type boltStore struct {
 	behind     sync.WaitGroup                    // digests that are stored in the background
 	vars       atomic.Pointer[map[string][]byte] // contents.vars, for readers that must not wait for the disk
 	unreported atomic.Pointer[error]             // the error of a digest that was stored in the background
+	bytesRead  atomic.Int64                      // of entries, since pages were last released
 
 	mu       sync.Mutex // held during writes
 	contents *contents  // guarded by mu
@@ -66,6 +67,7 @@ func openBolt(path string) (*boltStore, error) {
 	if err := b.count(b.setDigest()); err != nil {
 		return nil, errors.Join(err, b.Close())
 	}
+	b.releasePages() // bbolt has visited all of them to rebuild the freelist
 	return b, nil
 }
 
@@ -134,7 +136,21 @@ func (b *boltStore) GetLog(index uint64, log *raft.Log) error {
 	case err != nil || log.Index != index || !stripTrailer(log):
 		return fmt.Errorf("entry %d in %s: %w", index, fileName, ErrDamaged)
 	}
+	b.countRead(len(log.Data))
 	return nil
+}
+
+// releaseAfter is how many bytes of entries are read before the file's pages are released.
+const releaseAfter = 1 << 20
+
+// countRead keeps a pass over the log, at startup or for a lagging follower, from leaving the whole
+// file resident. It never waits for a write.
+func (b *boltStore) countRead(size int) {
+	if b.bytesRead.Add(int64(size)) >= releaseAfter && b.mu.TryLock() {
+		defer b.mu.Unlock()
+		b.bytesRead.Store(0)
+		b.releasePages()
+	}
 }
 
 func (b *boltStore) StoreLog(log *raft.Log) error { return b.StoreLogs([]*raft.Log{log}) }
