@@ -10,6 +10,7 @@ import (
 	"hash"
 	"io"
 	"slices"
+	"strings"
 )
 
 // Restore replaces the state with the snapshot in r, which it reads to EOF. The new state is built
@@ -208,7 +209,10 @@ func (p *chunk) open(number uint8, c collection, item *loadedRecord, s *state) {
 	if c.indexEntries != nil {
 		item.indexEntries = c.indexEntries(unpacked(rec))
 	}
-	for _, p := range item.indexEntries {
+	for i, p := range item.indexEntries {
+		if _, ok := rec.(*packedKey); ok {
+			item.indexEntries[i].key = strings.Clone(p.key) // or the index would also retain the material's ID (unpackIDs)
+		}
 		item.owners = append(item.owners, s.ownerSlot(p))
 	}
 }
