@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"runtime/debug"
 	"sync"
 	"time"
 
@@ -63,6 +64,7 @@ func (c *Server) Run(ctx context.Context, std *cli.Streams) error {
 	running, stopBackground := context.WithCancel(ctx)
 	var background sync.WaitGroup
 	background.Go(func() { m.ReportReadiness(running) })
+	background.Go(debug.FreeOSMemory) // loading the state leaves more garbage than state
 	background.Go(func() { reloadOnHangup(running, std, m) })
 	if c.member != nil {
 		background.Go(func() { c.member.Run(running, m, log) })
