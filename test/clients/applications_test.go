@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/internal/test/realcluster"
 	"github.com/kmsd/kmsd/internal/test/testport"
 )
 
@@ -182,12 +183,12 @@ listener "tcp" {
 		})
 	}
 	const server = "export SSL_CERT_FILE=$AWS_CA_BUNDLE\nunset AWS_CA_BUNDLE AWS_ENDPOINT_URL\nexec vault server -config=server.hcl -config=seal.hcl\n"
-	stop := background(t, a.shell(t.Context(), dir, server))
+	stop := realcluster.StartDaemon(t, a.shell(t.Context(), dir, server)).Kill
 	awaitHealth("an uninitialized Vault", http.StatusNotImplemented)
 	wantShown(t, a.run(t, dir, "vault operator init -address=http://"+address+"\n"), `Recovery Key 1`)
 	awaitHealth("an unsealed Vault", http.StatusOK)
 	stop()
-	background(t, a.shell(t.Context(), dir, server))
+	realcluster.StartDaemon(t, a.shell(t.Context(), dir, server))
 	awaitHealth("an unsealed Vault after the restart", http.StatusOK)
 }
 

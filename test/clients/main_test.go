@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
 )
 
 // The clients that must be installed, as Debian's packages install them.
@@ -44,14 +46,15 @@ func run(m *testing.M) (code int, err error) {
 		return 1, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	if binaryPath, err = build(dir, "kmsd", filepath.Join("..", ".."), "./cmd/kmsd"); err != nil {
+	binaryPath = filepath.Join(dir, "kmsd")
+	if err := launcher.Build(context.Background(), binaryPath, launcher.Variant{Env: []string{"CGO_ENABLED=0"}}); err != nil {
 		return 1, err
 	}
-	if providerPath, err = build(dir, "provider", ".", "./provider"); err != nil {
+	if providerPath, err = build(dir, "provider"); err != nil {
 		return 1, err
 	}
 	preloaded.dir = dir
-	if preloaded.client, err = build(dir, "warm", ".", "./warm"); err != nil {
+	if preloaded.client, err = build(dir, "warm"); err != nil {
 		return 1, err
 	}
 	defer stopPreloaded()
@@ -97,13 +100,12 @@ func mandatory() error {
 	return errors.Join(append(errs, installedJS())...)
 }
 
-// build makes the static binary of a package, of the module in a directory.
-func build(dir, name, module, pkg string) (string, error) {
+// build makes the static binary of a package of this module.
+func build(dir, name string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
 	defer cancel()
 	binary := filepath.Join(dir, name)
-	cmd := exec.CommandContext(ctx, "go", "build", "-ldflags=-w", "-o", binary, pkg)
-	cmd.Dir = module
+	cmd := exec.CommandContext(ctx, "go", "build", "-ldflags=-w", "-o", binary, "./"+name)
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("building %s: %w\n%s", name, err, out)

@@ -1,7 +1,6 @@
 package clients_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"flag"
@@ -18,6 +17,8 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/internal/test/realcluster"
+	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
 	"github.com/kmsd/kmsd/internal/test/testport"
 )
 
@@ -121,14 +122,17 @@ func newWorkstation(t *testing.T) *workstation {
 			pairs = append(pairs, example, string(m[1]))
 		}
 	}
-	background(t, kmsd("server"))
+	server := realcluster.StartDaemon(t, kmsd("server"))
 
 	w := &workstation{home: home, localize: strings.NewReplacer(pairs...)}
 	var ca []byte
-	await(t, "the CA certificate", func() bool {
+	fetchCA := func() (err error) {
 		ca, err = kmsd("ca").Output()
-		return err == nil
-	})
+		return err
+	}
+	if err := launcher.Await(t.Context(), startTimeout, 100*time.Millisecond, fetchCA, server.Process); err != nil {
+		t.Fatal(err)
+	}
 	client := (&cluster{ca: w.write(t, home, "kmsd-ca.pem", string(ca))}).http(t)
 	await(t, "the node", func() bool {
 		res, err := client.Get("https://" + api + "/readyz")
@@ -152,26 +156,6 @@ func newWorkstation(t *testing.T) *workstation {
 		"HTTP_PROXY="+proxy.URL, "HTTPS_PROXY="+proxy.URL, "NO_PROXY=127.0.0.1",
 		"CHECKPOINT_DISABLE=1", "SOPS_DISABLE_VERSION_CHECK=true", "HELMFILE_UPGRADE_NOTICE_DISABLED=true")
 	return w
-}
-
-// background starts a server and returns a function that stops it, which also runs when the
-// test ends. The server's output is logged if the test has failed.
-func background(t *testing.T, cmd *exec.Cmd) (stop func()) {
-	t.Helper()
-	var log bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &log, &log
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	stop = sync.OnceFunc(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait() // it was killed
-		if t.Failed() {
-			t.Logf("%s:\n%s", cmd, &log)
-		}
-	})
-	t.Cleanup(stop)
-	return stop
 }
 
 // write creates a file and returns its path.

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
 )
 
 const waitTimeout = 5 * time.Minute
@@ -125,19 +127,13 @@ func (s *service) main(t *testing.T, args ...string) *exec.Cmd {
 }
 
 // A process is a service that runs.
-type process struct {
-	cmd *exec.Cmd
-	log string
-}
+type process struct{ *launcher.Process }
 
 // start runs the service until it is stopped or the test ends.
 func (s *service) start(t *testing.T, args ...string) *process {
-	p := &process{s.main(t, args...), filepath.Join(t.TempDir(), "log")}
-	log, err := os.Create(p.log)
-	check(t, err)
-	defer log.Close()
-	p.cmd.Stdout, p.cmd.Stderr = log, log
-	check(t, p.cmd.Start())
+	p := &process{launcher.New(s.main(t, args...))}
+	p.Cmd.Stdout = p.Stderr
+	check(t, p.Start())
 	t.Cleanup(func() {
 		p.kill()
 		if t.Failed() {
@@ -149,21 +145,19 @@ func (s *service) start(t *testing.T, args ...string) *process {
 
 // kill ends the process and its children.
 func (p *process) kill() {
-	if p.cmd.ProcessState == nil {
-		_ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL) // it may have exited
-		_ = p.cmd.Wait()
+	if p.Running() {
+		_ = syscall.Kill(-p.Cmd.Process.Pid, syscall.SIGKILL) // it may have exited
+		<-p.Exited
 	}
 }
 
 func (p *process) stop() error {
-	_ = p.cmd.Process.Signal(syscall.SIGTERM) // Wait reports why it has already exited
-	return p.cmd.Wait()
+	_ = p.Cmd.Process.Signal(syscall.SIGTERM) // Err reports why it has already exited
+	<-p.Exited
+	return p.Err
 }
 
-func (p *process) printed() string {
-	text, _ := os.ReadFile(p.log) // start has created it
-	return string(text)
-}
+func (p *process) printed() string { return p.Stderr.String() }
 
 // healthy runs the image's health check.
 func (s *service) healthy(t *testing.T) bool {

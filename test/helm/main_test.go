@@ -3,15 +3,19 @@
 package helm_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
 )
 
 const (
@@ -53,10 +57,9 @@ func prepareHost() error {
 	if err := unix.Mount("tmpfs", "/run", "tmpfs", 0, "size=100g,mode=755"); err != nil {
 		return err
 	}
-	build := exec.Command("go", "build", "-ldflags=-w", "-o", binary, "../../cmd/kmsd")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	return errors.Join(
-		runCommand(build),
+		os.MkdirAll(filepath.Dir(binary), 0o755),
+		launcher.Build(context.Background(), binary, launcher.Variant{Env: []string{"CGO_ENABLED=0"}}),
 		ip("link set lo up", "link add pods type bridge", "addr add "+hostIP+"/16 dev pods", "link set pods up",
 			// A bridge would otherwise change its hardware address as pods come and go.
 			"link set pods address 02:00:00:00:00:01"),

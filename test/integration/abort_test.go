@@ -15,21 +15,21 @@ func TestCrashIsNoExitCode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(c.kill)
-	if err := c.cmd.Process.Signal(syscall.SIGABRT); err != nil {
+	t.Cleanup(c.Kill)
+	if err := c.Cmd.Process.Signal(syscall.SIGABRT); err != nil {
 		t.Fatal(err)
 	}
-	code, err := c.wait(waitTimeout)
+	code, err := c.Wait(waitTimeout)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if got := exitSignal(c.process); got != syscall.SIGABRT {
 		t.Errorf("it exited with code %d and signal %v, want SIGABRT", code, got)
 	}
-	if c.cmd.ProcessState.Sys().(syscall.WaitStatus).CoreDump() {
+	if c.Cmd.ProcessState.Sys().(syscall.WaitStatus).CoreDump() {
 		t.Error("there is a core dump, with every key in it")
 	}
-	if !strings.Contains(c.stderr.String(), "goroutine ") {
+	if !strings.Contains(c.Stderr.String(), "goroutine ") {
 		t.Error("there is no traceback")
 	}
 }

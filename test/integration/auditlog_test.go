@@ -43,7 +43,7 @@ func TestOldRecords(t *testing.T) {
 	if shown := verified(); !strings.Contains(shown, "Records    1 to ") {
 		t.Errorf("after compression, audit verify says\n%s", shown)
 	}
-	if err := m.terminate(); err != nil {
+	if err := m.Stop(); err != nil {
 		t.Fatal(err)
 	}
 
@@ -64,7 +64,7 @@ func TestOldRecords(t *testing.T) {
 func (m *member) stopWithOldRecords() {
 	t := m.f.t
 	t.Helper()
-	if err := m.terminate(); err != nil {
+	if err := m.Stop(); err != nil {
 		t.Fatal(err)
 	}
 	path := trailFiles(t, filepath.Join(m.data, "audit"), ".jsonl")[0]

@@ -261,7 +261,7 @@ func TestBackupsInStore(t *testing.T) {
 	if s.LastBackup != "" || len(store.Keys()) != len(unrelated)+3 {
 		t.Errorf("the last backup was made %s, and the store has %q", s.LastBackup, store.Keys())
 	}
-	must(t, "stopping the node", 0, m.terminate())
+	must(t, "stopping the node", 0, m.Stop())
 
 	for _, operation := range []string{"CreateMultipartUpload", "PutObject"} {
 		store.Break(operation, bucket.None)

@@ -1,13 +1,13 @@
 package integration_test
 
 import (
-	"fmt"
+	"context"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
 	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
@@ -34,19 +34,13 @@ func buildBinaries(dir string) error {
 	return build(fastBinary, false, buildTags)
 }
 
-// build builds the program. It inherits GOFLAGS and adds no compiler flags, so that it finds the
-// packages in the build cache. It omits debug information, which takes much of the linker's time.
 func build(path string, race bool, tags string) error {
-	args := []string{"build", "-ldflags=-w", "-tags=" + tags, fmt.Sprint("-race=", race), "-o", path, "../../cmd/kmsd"}
-	cmd := exec.Command("go", args...)
+	variant := launcher.Variant{Tags: tags, Race: race}
 	// CI enables cgo and sets compiler flags for the race detector, and builds everything else without
 	// them. If CGO_ENABLED is unset, keep the default, because changing it would recompile every library.
 	if raceDetector && !race && os.Getenv("CGO_ENABLED") != "" {
 		flags := slices.DeleteFunc(strings.Fields(os.Getenv("GOFLAGS")), func(flag string) bool { return strings.HasPrefix(flag, "-gcflags=") })
-		cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS="+strings.Join(flags, " "))
+		variant.Env = []string{"CGO_ENABLED=0", "GOFLAGS=" + strings.Join(flags, " ")}
 	}
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("go %q: %w\n%s", args, err, out)
-	}
-	return nil
+	return launcher.Build(context.Background(), path, variant)
 }

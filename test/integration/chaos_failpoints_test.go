@@ -53,9 +53,9 @@ func (c *chaos) killVoting(ctx context.Context, b injection) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	leader.process().kill()
+	leader.process().Kill()
 	effective, err := await(ctx, 5*time.Second)
-	voter.process().kill()
+	voter.process().Kill()
 	return effective, err
 }
 
@@ -66,7 +66,7 @@ func (c *chaos) killInSnapshot(ctx context.Context, b injection) (bool, error) {
 		return false, err
 	}
 	effective, err := await(ctx, 10*time.Second)
-	b.victim.process().kill()
+	b.victim.process().Kill()
 	return effective, err
 }
 
@@ -82,11 +82,11 @@ func (c *chaos) powerOffSending(ctx context.Context, b injection) (bool, error) 
 	}
 	behind := c.hosts[b.others(c, leader)[0]]
 	behind.power.Lock()
-	behind.process().kill()
+	behind.process().Kill()
 	leader.awaitNewSnapshots(ctx, 3*b.length)
 	behind.power.Unlock()
 	if effective, err := await(ctx, 10*time.Second); !effective || err != nil {
-		leader.process().kill()
+		leader.process().Kill()
 		return false, err
 	}
 	return c.lose(ctx, leader, 0)

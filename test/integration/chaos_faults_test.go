@@ -72,18 +72,18 @@ func newInjection(f fault, victim *host, seed uint64) injection {
 func (c *chaos) kill(_ context.Context, b injection) (bool, error) {
 	p := b.victim.process()
 	select {
-	case <-p.exited:
+	case <-p.Exited:
 		return false, nil
 	default:
 	}
-	p.kill()
-	status, ok := p.cmd.ProcessState.Sys().(syscall.WaitStatus)
+	p.Kill()
+	status, ok := p.Cmd.ProcessState.Sys().(syscall.WaitStatus)
 	return ok && status.Signal() == syscall.SIGKILL, nil
 }
 
 // pause suspends a process.
 func (c *chaos) pause(ctx context.Context, b injection) (bool, error) {
-	p := b.victim.process().cmd.Process
+	p := b.victim.process().Cmd.Process
 	if err := p.Signal(syscall.SIGSTOP); err != nil {
 		return false, ignoreEnded(err)
 	}

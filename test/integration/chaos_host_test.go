@@ -23,6 +23,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/iam"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
+
+	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
 )
 
 // A host is a member on a simulated machine, with its own network namespace, data file system and
@@ -73,9 +75,9 @@ func (h *host) run(ctx context.Context) error {
 			return err
 		}
 		select {
-		case <-p.exited:
+		case <-p.Exited:
 		case <-ctx.Done():
-			return p.terminate()
+			return p.Stop()
 		}
 		if err := h.checkEnd(p); err != nil {
 			return err
@@ -107,7 +109,7 @@ func (h *host) start(ctx context.Context) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := p.start(); err != nil {
+	if err := p.Start(); err != nil {
 		return nil, errors.Join(err, j.close())
 	}
 	h.mu.Lock()
@@ -130,7 +132,7 @@ func (h *host) tidy() error {
 func (h *host) command(args ...string) (*process, error) {
 	p := command()
 	path, err := exec.LookPath("ip")
-	p.cmd.Path, p.cmd.Args = path, append([]string{path, "netns", "exec", namespace(h.at), h.program}, args...)
+	p.Cmd.Path, p.Cmd.Args = path, append([]string{path, "netns", "exec", namespace(h.at), h.program}, args...)
 	setenv("KMSD_CONFIG="+h.m.config, "KMSD_AUDIT_DIR="+filepath.Join(h.volume(), "audit"), "KMSD_LOG_LEVEL=debug")(p)
 	return p, err
 }
@@ -138,22 +140,22 @@ func (h *host) command(args ...string) (*process, error) {
 // checkEnd returns an error if the program crashed, or exited in a way after which systemd would
 // not restart it.
 func (h *host) checkEnd(p *process) error {
-	code, err := p.wait(exitTimeout)
+	code, err := p.Wait(launcher.ExitTimeout)
 	if err == nil {
 		h.latestJournal().await()
-		err = p.raced()
+		err = p.Raced()
 	}
-	if strings.Contains(p.stderr.String(), "goroutine ") {
+	if strings.Contains(p.Stderr.String(), "goroutine ") {
 		err = errors.New("it panicked")
 	}
-	if status, ok := p.cmd.ProcessState.Sys().(syscall.WaitStatus); ok && status.Signal() == syscall.SIGPIPE {
+	if status, ok := p.Cmd.ProcessState.Sys().(syscall.WaitStatus); ok && status.Signal() == syscall.SIGPIPE {
 		err = errors.New("it died because nobody reads its log")
 	}
 	if err == nil && !h.isOut() && (code == codeUsage || code == codeUndecodable || code == codeNotConfigured) {
 		err = errors.New("starting it again does not help")
 	}
 	if err != nil {
-		return fmt.Errorf("%s exited with code %d: %w\n%s", h.m.name, code, err, p.tail())
+		return fmt.Errorf("%s exited with code %d: %w\n%s", h.m.name, code, err, p.Tail())
 	}
 	return nil
 }
@@ -176,7 +178,7 @@ func (h *host) said(text string) (n int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, p := range h.runs {
-		n += strings.Count(p.stderr.String(), text)
+		n += strings.Count(p.Stderr.String(), text)
 	}
 	return n
 }

@@ -27,7 +27,7 @@ type journal struct {
 // newJournal makes the journal of a process that is not started yet.
 func newJournal(p *process) (*journal, error) {
 	r, w, err := os.Pipe()
-	p.cmd.Stderr = w
+	p.Cmd.Stderr = w
 	return &journal{p: p, r: r, w: w, exited: make(chan struct{})}, err
 }
 
@@ -39,7 +39,7 @@ func (j *journal) begin() error {
 		for {
 			n, err := j.r.Read(part)
 			j.reading.Lock()
-			_, _ = j.p.stderr.Write(part[:n]) // to memory
+			_, _ = j.p.Stderr.Write(part[:n]) // to memory
 			j.reading.Unlock()
 			if err != nil {
 				return
@@ -69,7 +69,7 @@ func (c *chaos) hang(ctx context.Context, b injection) (effective bool, err erro
 
 // fill fills the pipe. The process may have exited.
 func (j *journal) fill() {
-	pipe := fmt.Sprintf("/proc/%d/fd/2", j.p.cmd.Process.Pid)
+	pipe := fmt.Sprintf("/proc/%d/fd/2", j.p.Cmd.Process.Pid)
 	fd, err := syscall.Open(pipe, syscall.O_WRONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return
@@ -84,7 +84,7 @@ func (j *journal) fill() {
 
 // isStuck reports whether the process is blocked writing to the pipe.
 func (j *journal) isStuck() bool {
-	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/wchan", j.p.cmd.Process.Pid)) // the pattern is good
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/wchan", j.p.Cmd.Process.Pid)) // the pattern is good
 	for _, path := range threads {
 		if at, err := os.ReadFile(path); err == nil && strings.HasSuffix(string(at), "pipe_write") {
 			return true
@@ -108,7 +108,7 @@ func (h *host) causeLogLine() {
 func (c *chaos) closeLog(ctx context.Context, b injection) (bool, error) {
 	j := b.victim.latestJournal()
 	select {
-	case <-j.p.exited:
+	case <-j.p.Exited:
 		return false, nil
 	default:
 	}
@@ -119,10 +119,10 @@ func (c *chaos) closeLog(ctx context.Context, b injection) (bool, error) {
 		b.victim.causeLogLine()
 	}
 	select {
-	case <-j.p.exited:
+	case <-j.p.Exited:
 		return false, nil
 	default:
-		j.p.kill()
+		j.p.Kill()
 		return true, nil
 	}
 }

@@ -26,7 +26,7 @@ func (c *chaos) killLeaving(ctx context.Context, b injection) (bool, error) {
 	}
 	leave, err := h.command("leave", "--yes")
 	if err == nil {
-		err = leave.start()
+		err = leave.Start()
 	}
 	if err != nil {
 		return false, err
@@ -34,12 +34,12 @@ func (c *chaos) killLeaving(ctx context.Context, b injection) (bool, error) {
 	_, err = await(ctx, b.length)
 	effective := false
 	select {
-	case <-leave.exited:
+	case <-leave.Exited:
 	default:
 		effective = true
 	}
-	h.process().kill()
-	leave.kill()
+	h.process().Kill()
+	leave.Kill()
 	if err != nil {
 		return false, err
 	}
@@ -99,16 +99,16 @@ func (h *host) ask(args ...string) (string, error) {
 	}
 	root := h.chaos.root
 	setenv("AWS_ACCESS_KEY_ID="+root.AccessKeyID, "AWS_SECRET_ACCESS_KEY="+root.SecretAccessKey)(p)
-	if err := p.start(); err != nil {
+	if err := p.Start(); err != nil {
 		return "", err
 	}
-	code, err := p.wait(commandTimeout)
+	code, err := p.Wait(commandTimeout)
 	if err != nil {
-		p.kill()
+		p.Kill()
 	} else if code != 0 {
-		err = fmt.Errorf("kmsd %s exited with code %d: %s", args[0], code, p.tail())
+		err = fmt.Errorf("kmsd %s exited with code %d: %s", args[0], code, p.Tail())
 	}
-	return p.stdout.String(), err
+	return p.Stdout.String(), err
 }
 
 // recoverVotes waits until all nodes serve and vote.

@@ -22,7 +22,7 @@ func (c *chaos) lose(ctx context.Context, h *host, d time.Duration) (bool, error
 	h.power.Lock()
 	defer h.power.Unlock()
 	err := c.net.unplug(h.at)
-	h.process().kill()
+	h.process().Kill()
 	if err == nil {
 		err = c.recoverWithout(ctx, h)
 	}

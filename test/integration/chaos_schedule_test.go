@@ -121,7 +121,7 @@ func (c *chaos) describe() string {
 	for i, m := range c.measure() {
 		h := c.hosts[i]
 		fmt.Fprintf(&b, "%s: ready %v, leader %v, term %v; it said last:\n%s\n", h.m.name,
-			m["kmsd_cluster_ready"], m["kmsd_cluster_leader"], m["kmsd_cluster_term"], h.process().tail())
+			m["kmsd_cluster_ready"], m["kmsd_cluster_leader"], m["kmsd_cluster_term"], h.process().Tail())
 	}
 	return b.String()
 }
@@ -196,7 +196,7 @@ func (c *chaos) leaderChanges() (n int) {
 	for i, h := range c.hosts {
 		h.mu.Lock()
 		for _, p := range h.runs {
-			for _, m := range leads.FindAllStringSubmatch(p.stderr.String(), -1) {
+			for _, m := range leads.FindAllStringSubmatch(p.Stderr.String(), -1) {
 				term, _ := strconv.Atoi(m[1]) // digits
 				led[term] = i
 			}

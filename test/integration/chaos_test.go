@@ -154,7 +154,7 @@ func (c *chaos) keepArtifacts() {
 		for _, h := range c.hosts {
 			for i, p := range h.runs {
 				name := filepath.Join(c.artifacts, fmt.Sprintf("%s-%03d.log", h.m.name, i))
-				must(c.t, "keeping a log", 0, os.WriteFile(name, []byte(p.stderr.String()), 0o600))
+				must(c.t, "keeping a log", 0, os.WriteFile(name, []byte(p.Stderr.String()), 0o600))
 			}
 		}
 		c.t.Logf("the logs of all nodes are in %s", c.artifacts)
@@ -169,7 +169,7 @@ func (c *chaos) makeCluster(dir string) {
 	dev, err := launch(c.f.dir, nil, "--nodes", fmt.Sprint(len(c.hosts)), "--data", dir)
 	must(t, "founding the cluster", dev, err)
 	c.root = credential{dev.accessKey, dev.secretKey}
-	must(t, "stopping kmsd dev", 0, dev.terminate())
+	must(t, "stopping kmsd dev", 0, dev.Stop())
 	addresses := map[string]string{}
 	for i, n := range dev.nodes {
 		c.hosts[i].m.id = n.id

@@ -204,14 +204,14 @@ func (f *deployment) followers(leader *member) []*member {
 // end stops all running members.
 func (f *deployment) end() {
 	for _, m := range f.alive() {
-		if err := m.terminate(); err != nil {
+		if err := m.Stop(); err != nil {
 			f.t.Errorf("%s: %v", m.name, err)
 		}
 	}
 	if f.t.Failed() {
 		for _, m := range f.members {
 			if m.process != nil {
-				f.t.Logf("the end of %s's log:\n%s", m.name, m.tail())
+				f.t.Logf("the end of %s's log:\n%s", m.name, m.Tail())
 			}
 		}
 	}
@@ -302,18 +302,18 @@ func runOnce(t *testing.T, program string, env []string, args ...string) result 
 	t.Helper()
 	p := commandOf(forCommands(program), args...)
 	setenv(env...)(p)
-	if err := p.start(); err != nil {
+	if err := p.Start(); err != nil {
 		t.Fatal(err)
 	}
-	code, err := p.wait(commandTimeout)
+	code, err := p.Wait(commandTimeout)
 	if err != nil {
-		p.kill()
-		t.Fatalf("kmsd %q: %v\n%s", args, err, p.tail())
+		p.Kill()
+		t.Fatalf("kmsd %q: %v\n%s", args, err, p.Tail())
 	}
-	if err := p.raced(); err != nil {
+	if err := p.Raced(); err != nil {
 		t.Error(err)
 	}
-	return result{args, code, p.stdout.String(), p.stderr.String()}
+	return result{args, code, p.Stdout.String(), p.Stderr.String()}
 }
 
 // newMember prepares a node: its files are written, its ports chosen.

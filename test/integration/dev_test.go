@@ -21,7 +21,7 @@ import (
 
 // setenv gives a process environment variables.
 func setenv(vars ...string) func(*process) {
-	return func(p *process) { p.cmd.Env = append(p.cmd.Env, vars...) }
+	return func(p *process) { p.Cmd.Env = append(p.Cmd.Env, vars...) }
 }
 
 // TestEnvFile reads the environment file as soon as it appears. It must be complete, and every node
@@ -30,7 +30,7 @@ func TestEnvFile(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "env")
 	p := command("dev", "--listen", "127.0.0.1:0", "--region", "eu-west-3", "--account", "000000000001", "--env-file", file)
-	if err := p.start(); err != nil {
+	if err := p.Start(); err != nil {
 		t.Fatal(err)
 	}
 	var text []byte
@@ -40,7 +40,7 @@ func TestEnvFile(t *testing.T) {
 		return err == nil
 	})
 	// The log arrives through a pipe, possibly later than the file.
-	until(t, "the nodes' addresses", func() bool { return len(startedLine.FindAllString(p.stderr.String(), -1)) >= 3 })
+	until(t, "the nodes' addresses", func() bool { return strings.Count(p.Stderr.String(), `msg="node started"`) >= 3 })
 	c := &cluster{process: p}
 	if err := c.read(string(text)); err != nil {
 		t.Error(err)
@@ -60,14 +60,14 @@ func TestEnvFile(t *testing.T) {
 	if !regexp.MustCompile(`^AKIA[A-Z2-7]{16}$`).MatchString(c.accessKey) || !regexp.MustCompile(`^[A-Za-z0-9+/]{40}$`).MatchString(c.secretKey) {
 		t.Errorf("the credential %q does not have AWS's format", c.accessKey)
 	}
-	<-p.stdout.line
-	if err := p.terminate(); err != nil {
+	<-p.Stdout.Line
+	if err := p.Stop(); err != nil {
 		t.Fatal(err)
 	}
-	if out := p.stdout.String(); out != string(text) {
+	if out := p.Stdout.String(); out != string(text) {
 		t.Errorf("standard output is %q, the file %q", out, text)
 	}
-	if strings.Contains(p.stderr.String(), c.secretKey) {
+	if strings.Contains(p.Stderr.String(), c.secretKey) {
 		t.Error("the log has the secret access key")
 	}
 	if info, err := os.Stat(file); err != nil || info.Mode() != 0o600 {
@@ -91,7 +91,7 @@ func TestTemporaryData(t *testing.T) {
 	id, _ := create(t, client)
 	_, err := client.Encrypt(t.Context(), &kms.EncryptInput{KeyId: &id, Plaintext: []byte("x")})
 	must(t, "Encrypt", 0, err)
-	if err := c.terminate(); err != nil {
+	if err := c.Stop(); err != nil {
 		t.Fatal(err)
 	}
 	if got := entries(t, tmp); len(got) != 0 {
@@ -116,11 +116,11 @@ func TestStopBeforeReady(t *testing.T) {
 	tmp := t.TempDir()
 	p := command("dev", "--listen", "127.0.0.1:0")
 	setenv("TMPDIR=" + tmp)(p)
-	if err := p.start(); err != nil {
+	if err := p.Start(); err != nil {
 		t.Fatal(err)
 	}
-	<-p.stderr.line // it runs, and catches signals
-	if err := p.terminate(); err != nil {
+	<-p.Stderr.Line // it runs, and catches signals
+	if err := p.Stop(); err != nil {
 		t.Fatal(err)
 	}
 	if got := entries(t, tmp); len(got) != 0 {
@@ -142,7 +142,7 @@ func TestDataDirectory(t *testing.T) {
 	wantModes(t, data)
 	second := []string{"dev", "--listen", "127.0.0.1:0", "--nodes", "1", "--data", data}
 	refused(t, command(second...), 1, "in use") // while the first one runs
-	if err := c.terminate(); err != nil {
+	if err := c.Stop(); err != nil {
 		t.Fatal(err)
 	}
 	wantModes(t, data)
@@ -190,22 +190,22 @@ func wantModes(t *testing.T, dir string) {
 // refused runs a process that must exit with the given code and message.
 func refused(t *testing.T, p *process, code int, text string) {
 	t.Helper()
-	if err := p.start(); err != nil {
+	if err := p.Start(); err != nil {
 		t.Fatal(err)
 	}
-	got, err := p.wait(waitTimeout)
+	got, err := p.Wait(waitTimeout)
 	if err != nil {
-		p.kill()
+		p.Kill()
 		t.Fatal(err)
 	}
-	args := p.cmd.Args[1:]
-	if got != code || !strings.Contains(p.stderr.String(), text) {
-		t.Errorf("kmsd %q exited with %d, want %d and %q:\n%s", args, got, code, text, p.tail())
+	args := p.Cmd.Args[1:]
+	if got != code || !strings.Contains(p.Stderr.String(), text) {
+		t.Errorf("kmsd %q exited with %d, want %d and %q:\n%s", args, got, code, text, p.Tail())
 	}
-	if out := p.stdout.String(); out != "" {
+	if out := p.Stdout.String(); out != "" {
 		t.Errorf("kmsd %q printed %q", args, out)
 	}
-	if err := p.raced(); err != nil {
+	if err := p.Raced(); err != nil {
 		t.Error(err)
 	}
 }
@@ -245,10 +245,10 @@ func TestUsage(t *testing.T) {
 		{args: []string{"dev"}, env: []string{"KMSD_ROOT_ACCESS_KEY_ID=AKIAABCDEFGHIJKLMNOP", "KMSD_ROOT_SECRET_ACCESS_KEY=short"}, want: "at least 16 characters"},
 	} {
 		p := command(tc.args...)
-		p.cmd.Path = fastBinary
+		p.Cmd.Path = fastBinary
 		setenv(tc.env...)(p)
 		refused(t, p, 2, tc.want)
-		if strings.Contains(p.stderr.String(), "msg=") {
+		if strings.Contains(p.Stderr.String(), "msg=") {
 			t.Errorf("kmsd %q began to work", tc.args)
 		}
 	}
@@ -257,11 +257,11 @@ func TestUsage(t *testing.T) {
 func TestHelp(t *testing.T) {
 	t.Parallel()
 	p := command("dev", "--help")
-	if err := p.start(); err != nil {
+	if err := p.Start(); err != nil {
 		t.Fatal(err)
 	}
-	code, err := p.wait(waitTimeout)
-	if out := p.stdout.String(); err != nil || code != 0 || !strings.Contains(out, "--env-file") || regexp.MustCompile(`(?i)secret.access.key`).MatchString(out) {
+	code, err := p.Wait(waitTimeout)
+	if out := p.Stdout.String(); err != nil || code != 0 || !strings.Contains(out, "--env-file") || regexp.MustCompile(`(?i)secret.access.key`).MatchString(out) {
 		t.Errorf("kmsd dev --help exited with %d, %v and printed %q", code, err, out)
 	}
 }
@@ -311,9 +311,9 @@ func TestPorts(t *testing.T) {
 	t.Parallel()
 	base := testport.Row(t, 3)
 	c := startCluster(t, func(p *process) {
-		for i, a := range p.cmd.Args {
+		for i, a := range p.Cmd.Args {
 			if a == "127.0.0.1:0" {
-				p.cmd.Args[i] = fmt.Sprint("127.0.0.1:", base)
+				p.Cmd.Args[i] = fmt.Sprint("127.0.0.1:", base)
 			}
 		}
 	})

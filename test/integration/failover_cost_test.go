@@ -49,7 +49,7 @@ func (f *deployment) totalCPUTime() (sum time.Duration) {
 	f.t.Helper()
 	const tick = 10 * time.Millisecond // USER_HZ is 100 wherever Go runs
 	for _, m := range f.alive() {
-		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", m.cmd.Process.Pid))
+		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", m.Cmd.Process.Pid))
 		must(f.t, "reading the CPU time", stat, err)
 		// The name before the bracket may hold spaces. utime and stime are fields 14 and 15.
 		fields := strings.Fields(string(stat[strings.LastIndex(string(stat), ")")+1:]))

@@ -27,7 +27,7 @@ func TestOnlyClockWasAhead(t *testing.T) {
 	m.replaceCA("kmip")
 	f.rotateRoot()
 	m.setFault("clock", "1 0s")
-	must(t, "stopping "+m.name, 0, m.terminate())
+	must(t, "stopping "+m.name, 0, m.Stop())
 	m.launch()
 	m.awaitUnready("kmsd rotate-ca")
 	if !isFuture(m.bundle("kmip")[0]) {

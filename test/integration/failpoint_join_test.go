@@ -135,18 +135,18 @@ func (f *deployment) admit(env string, meanwhile func(first *member)) string {
 	t.Helper()
 	first, m := f.members[0], f.newMember()
 	token := f.token()
-	must(t, "stopping the first node", 0, first.terminate())
+	must(t, "stopping the first node", 0, first.Stop())
 	first.arm(env)
 	first.launch()
 	first.awaitReady()
 	first.fire()
 	join := command("join", "--config", m.config, "--token", token, first.cluster)
-	must(t, "starting to join", 0, join.start())
+	must(t, "starting to join", 0, join.Start())
 	meanwhile(first)
-	code, err := join.wait(waitTimeout)
+	code, err := join.Wait(waitTimeout)
 	if err != nil || code != 0 {
-		join.kill()
-		t.Fatalf("joining exited with code %d, %v: %s", code, err, join.tail())
+		join.Kill()
+		t.Fatalf("joining exited with code %d, %v: %s", code, err, join.Tail())
 	}
 	return token
 }

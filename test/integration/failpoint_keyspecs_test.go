@@ -25,7 +25,7 @@ func TestEveryKeySpecInSnapshots(t *testing.T) {
 			return slices.ContainsFunc(first.snapshots(), func(s string) bool { return !slices.Contains(seen, s) })
 		})
 	}
-	must(t, "stopping the node", 0, first.terminate())
+	must(t, "stopping the node", 0, first.Stop())
 	first.launch()
 	first.awaitReady()
 	checkKeys(t, "from a snapshot", all, f.kms(first))

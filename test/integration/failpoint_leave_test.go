@@ -2,7 +2,11 @@
 
 package integration_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
+)
 
 // ofLeave kills a leaving member at each failpoint hit after the command. It either remains a
 // member, or refuses to start and keeps no keys.
@@ -12,8 +16,8 @@ func (c *crashes) ofLeave(t *testing.T) {
 	f.members[1].arm(tr.env())
 	f.startTwo()
 	f.ok(f.members[1].local("leave", "--yes"))
-	if code, err := f.members[1].wait(waitTimeout); err != nil || code != 0 {
-		t.Fatalf("the member that leaves exited with code %d, %v\n%s", code, err, f.members[1].tail())
+	if code, err := f.members[1].Wait(waitTimeout); err != nil || code != 0 {
+		t.Fatalf("the member that leaves exited with code %d, %v\n%s", code, err, f.members[1].Tail())
 	}
 	f.end()
 	each(t, c.sample(t, tr.hits(t)), func(t *testing.T, at hit) {
@@ -23,7 +27,7 @@ func (c *crashes) ofLeave(t *testing.T) {
 		f.startTwo()
 		leave := m.startLeaving()
 		c.account(at, m.killedAt(at))
-		if _, err := leave.wait(commandTimeout); err != nil {
+		if _, err := leave.Wait(commandTimeout); err != nil {
 			t.Error(err)
 		}
 		m.env = []string{fastElections}
@@ -53,7 +57,7 @@ func (c *crashes) ofLeaderDuringLeave(t *testing.T) {
 		lead.env = []string{fastElections}
 		lead.launch()
 		lead.awaitReady()
-		if _, err := leave.wait(commandTimeout); err != nil {
+		if _, err := leave.Wait(commandTimeout); err != nil {
 			t.Error(err)
 		}
 		m.finishLeaving()
@@ -68,7 +72,7 @@ func (m *member) startLeaving() *process {
 	m.f.t.Helper()
 	p := command("leave", "--yes")
 	setenv("KMSD_CONFIG=" + m.config)(p)
-	must(m.f.t, "starting to leave", 0, p.start())
+	must(m.f.t, "starting to leave", 0, p.Start())
 	return p
 }
 
@@ -89,8 +93,8 @@ func (m *member) finishLeaving() {
 		m.leave()
 		return
 	}
-	if code, err := m.wait(exitTimeout); err != nil || code != 0 && code != codeNotConfigured {
-		t.Errorf("%s exited with code %d, %v\n%s", m.name, code, err, m.tail())
+	if code, err := m.Wait(launcher.ExitTimeout); err != nil || code != 0 && code != codeNotConfigured {
+		t.Errorf("%s exited with code %d, %v\n%s", m.name, code, err, m.Tail())
 	}
 	m.mustNotStart()
 }

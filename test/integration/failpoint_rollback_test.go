@@ -18,7 +18,7 @@ func (c *crashes) ofRollback(t *testing.T) {
 		kept, _ := create(t, f.kms(m))
 		path, _ := f.backup(m, "backup")
 		later, _ := create(t, f.kms(m))
-		must(t, "stopping the node", 0, m.terminate())
+		must(t, "stopping the node", 0, m.Stop())
 		m.env = []string{fastElections, at.kill()}
 		m.launch()
 		m.awaitReady()

@@ -23,7 +23,7 @@ func (c *crashes) ofNewRoot(t *testing.T) {
 		m.awaitReady()
 		m.id = m.nodeID()
 		for _, m := range f.members {
-			must(t, "stopping "+m.name, 0, m.terminate())
+			must(t, "stopping "+m.name, 0, m.Stop())
 		}
 		return f
 	}

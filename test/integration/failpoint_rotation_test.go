@@ -139,11 +139,11 @@ func (f *deployment) removeThird(tm *template, meanwhile func()) {
 	poll(t, pollInterval, "the third member to be removed and the CA to be replaced", func() bool {
 		meanwhile()
 		select {
-		case <-removal.exited:
+		case <-removal.Exited:
 		default:
 			return false
 		}
-		if removal.cmd.ProcessState.ExitCode() != 0 { // the outcome is unknown
+		if removal.Cmd.ProcessState.ExitCode() != 0 { // the outcome is unknown
 			removal = f.startRemoval()
 			return false
 		}
@@ -177,7 +177,7 @@ func (f *deployment) startRemoval() *process {
 	f.t.Helper()
 	p := command("remove-peer", "--yes", f.members[2].id)
 	setenv("KMSD_CONFIG="+f.members[0].config, "AWS_ACCESS_KEY_ID="+f.root.AccessKeyID, "AWS_SECRET_ACCESS_KEY="+f.root.SecretAccessKey)(p)
-	must(f.t, "starting the removal", 0, p.start())
+	must(f.t, "starting the removal", 0, p.Start())
 	return p
 }
 

@@ -27,7 +27,7 @@ func (c *crashes) ofNewSeal(t *testing.T) {
 	m.env = append(m.env, tr.env())
 	m.launch()
 	m.awaitReady()
-	must(t, "stopping the node", 0, m.terminate())
+	must(t, "stopping the node", 0, m.Stop())
 	ofFormerSeal := slices.DeleteFunc(tr.hits(t), func(at hit) bool { return !strings.Contains(string(at), ".former") })
 	if len(ofFormerSeal) == 0 {
 		t.Fatal("no hit concerns the former seal")
@@ -69,7 +69,7 @@ func (c *crashes) ofSealChange(t *testing.T) {
 		m.launch()
 		m.awaitReady()
 		m.f.ok(m.run(change...))
-		must(t, "stopping the node", 0, m.terminate())
+		must(t, "stopping the node", 0, m.Stop())
 		m.env = append(m.env, "KMSD_SEAL="+change[3])
 		m.launch()
 		m.awaitReady()

@@ -30,7 +30,7 @@ func (m *member) make(keys []string) []string {
 			cancel()
 		case <-ctx.Done():
 		}
-	}(m.exited)
+	}(m.Exited)
 	for range keysPerSnapshot {
 		out, err := client.CreateKey(ctx, &kms.CreateKeyInput{})
 		if err != nil {
@@ -76,8 +76,8 @@ func newSnapshotted(t *testing.T) *snapshotted {
 	second.launch()
 	second.awaitReady()
 	second.id = second.nodeID()
-	must(t, "stopping the second node", 0, second.terminate())
-	must(t, "stopping the first node", 0, first.terminate())
+	must(t, "stopping the second node", 0, second.Stop())
+	must(t, "stopping the first node", 0, first.Stop())
 	first.env = []string{snapshots}
 	first.launch()
 	first.awaitReady()
@@ -133,7 +133,7 @@ func (c *crashes) ofSnapshots(t *testing.T) {
 func makeUntil(t *testing.T, env string, done func(*member) bool) (m *member, keys []string) {
 	t.Helper()
 	m = startFast(t).members[0]
-	must(t, "stopping the node", 0, m.terminate())
+	must(t, "stopping the node", 0, m.Stop())
 	m.arm(env)
 	m.env = append(m.env, snapshots)
 	m.launch()

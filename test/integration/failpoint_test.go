@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
 	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
@@ -174,9 +175,9 @@ func (m *member) starts(remedies ...string) bool {
 	if m.awaitReadyOrExit() {
 		return true
 	}
-	code, err := m.wait(exitTimeout)
+	code, err := m.Wait(launcher.ExitTimeout)
 	must(t, "waiting for the end of "+m.name, 0, err)
-	text := m.stderr.String()
+	text := m.Stderr.String()
 	if code != codeNotConfigured || !slices.ContainsFunc(remedies, func(r string) bool { return strings.Contains(text, r) }) {
 		t.Errorf("%s exited with code %d, want %d; it says %q, want one of %q", m.name, code, codeNotConfigured, text, remedies)
 	}
@@ -236,7 +237,7 @@ func (m *member) killedAt(at hit) bool {
 	t.Helper()
 	if m.awaitReadyOrExit() {
 		select {
-		case <-m.exited:
+		case <-m.Exited:
 		case <-time.After(grace):
 		}
 	}
@@ -244,9 +245,9 @@ func (m *member) killedAt(at hit) bool {
 		m.crash()
 		return false
 	}
-	code, err := m.wait(waitTimeout)
+	code, err := m.Wait(waitTimeout)
 	if err != nil || code != codeKilled && code != 0 {
-		t.Fatalf("%s exited with code %d, %v, instead of at %q\n%s", m.name, code, err, at, m.tail())
+		t.Fatalf("%s exited with code %d, %v, instead of at %q\n%s", m.name, code, err, at, m.Tail())
 	}
 	return code == codeKilled
 }
@@ -255,8 +256,8 @@ func (m *member) killedAt(at hit) bool {
 func (m *member) awaitKill(at hit) {
 	t := m.f.t
 	t.Helper()
-	code, err := m.wait(waitTimeout)
+	code, err := m.Wait(waitTimeout)
 	if err != nil || code != codeKilled {
-		t.Fatalf("%s exited with code %d, %v, instead of at %q\n%s", m.name, code, err, at, m.tail())
+		t.Fatalf("%s exited with code %d, %v, instead of at %q\n%s", m.name, code, err, at, m.Tail())
 	}
 }

@@ -76,7 +76,7 @@ func (m *member) machine(file string) string { return filepath.Join(m.dir, "mach
 // again restarts the member.
 func (m *member) again() {
 	m.f.t.Helper()
-	must(m.f.t, "stopping "+m.name, 0, m.terminate())
+	must(m.f.t, "stopping "+m.name, 0, m.Stop())
 	m.launch()
 	m.awaitReady()
 }
@@ -104,7 +104,7 @@ func (f *deployment) wrongClock() {
 	m.setFault("clock", "1 0s")
 	m.awaitReady()
 	poll(f.t, pollInterval, m.name+" to log both", func() bool {
-		log := m.stderr.String()
+		log := m.Stderr.String()
 		return strings.Count(log, `msg="node not ready any more"`) == 1 && strings.Count(log, `msg="node ready again"`) == 1
 	})
 }
@@ -128,7 +128,7 @@ func (f *deployment) hangingDisk() {
 func (f *deployment) damagedLog() {
 	f.t.Helper()
 	m := f.followers(f.leader())[0]
-	must(f.t, "stopping "+m.name, 0, m.terminate())
+	must(f.t, "stopping "+m.name, 0, m.Stop())
 	log := filepath.Join(m.data, "raft", "raft.db")
 	text, err := os.ReadFile(log)
 	must(f.t, "reading the log", 0, err)
@@ -145,14 +145,14 @@ func (f *deployment) damagedLog() {
 func (f *deployment) olderImage() {
 	f.t.Helper()
 	m := f.followers(f.leader())[0]
-	must(f.t, "stopping "+m.name, 0, m.terminate())
+	must(f.t, "stopping "+m.name, 0, m.Stop())
 	image := filepath.Join(m.dir, "image")
 	text, err := exec.Command("cp", "-a", m.data, image).CombinedOutput()
 	must(f.t, "copying the directory: "+string(text), 0, err)
 	m.launch()
 	m.awaitReady()
 	create(f.t, f.kms(m, func(o *kms.Options) { o.Region = newRegion() })) // the traffic counts the keys of its Region
-	must(f.t, "stopping "+m.name, 0, m.terminate())
+	must(f.t, "stopping "+m.name, 0, m.Stop())
 	must(f.t, "removing the directory", 0, os.RemoveAll(m.data))
 	must(f.t, "setting the disk back", 0, os.Rename(image, m.data))
 	m.launch()
@@ -164,8 +164,8 @@ func (f *deployment) olderImage() {
 
 func (m *member) wantResync() {
 	m.f.t.Helper()
-	if !strings.Contains(m.stderr.String(), "this node is resyncing from the leader") {
-		m.f.t.Errorf("%s does not say that it gets the whole state:\n%s", m.name, m.tail())
+	if !strings.Contains(m.Stderr.String(), "this node is resyncing from the leader") {
+		m.f.t.Errorf("%s does not say that it gets the whole state:\n%s", m.name, m.Tail())
 	}
 }
 
@@ -177,7 +177,7 @@ func (f *deployment) missingSeal() {
 	poll(f.t, pollInterval, "a warning before the next start", func() bool {
 		return strings.Contains(m.local("status").stdout, "this node would fail to start again")
 	})
-	must(f.t, "stopping "+m.name, 0, m.terminate())
+	must(f.t, "stopping "+m.name, 0, m.Stop())
 	if r := m.run("server"); r.code == 0 || !strings.Contains(r.stderr, m.seal) {
 		f.t.Errorf("without the seal's key: got %+v", r)
 	}
@@ -209,7 +209,7 @@ func (f *deployment) endedCertificate() {
 		f.trusted.AppendCertsFromPEM(chain)
 	}
 	issue(time.Now().Add(-time.Hour))
-	must(t, "stopping "+m.name, 0, m.terminate())
+	must(t, "stopping "+m.name, 0, m.Stop())
 	m.env = append(m.env, "KMSD_TLS_CERT="+cert, "KMSD_TLS_KEY="+key)
 	m.launch()
 	poll(t, pollInterval, m.name+" to serve with an old certificate", func() bool { s, ok := m.tryStatus(); return ok && s.Ready })
@@ -301,13 +301,13 @@ func TestDamagedFiles(t *testing.T) {
 		keys = m.make(keys)
 		return len(m.snapshots()) == 2
 	})
-	must(t, "stopping the node", 0, m.terminate())
+	must(t, "stopping the node", 0, m.Stop())
 	states := m.files("raft/snapshots/*/state.bin") // their names are in order
 	must(t, "damaging the newest snapshot", 0, os.Truncate(states[len(states)-1], 100))
 	m.launch()
 	m.awaitReady()
 	m.checkKeys(keys)
-	must(t, "stopping the node", 0, m.terminate())
+	must(t, "stopping the node", 0, m.Stop())
 
 	log := filepath.Join(m.data, "raft", "raft.db")
 	must(t, "taking the log away", 0, os.Rename(log, log+".away"))

@@ -17,7 +17,7 @@ func TestNoRoomForRecords(t *testing.T) {
 	t.Parallel()
 	f := startOne(t)
 	m := f.members[0]
-	if err := m.terminate(); err != nil {
+	if err := m.Stop(); err != nil {
 		t.Fatal(err)
 	}
 	m.process = command("server", "--config", m.config)
@@ -27,15 +27,15 @@ func TestNoRoomForRecords(t *testing.T) {
 		t.Fatal(err)
 	}
 	// The unit is 512 or 1,024 bytes, depending on the shell.
-	m.cmd.Path, m.cmd.Args = shell, append([]string{"sh", "-c", `ulimit -S -f 1000; exec "$0" "$@"`}, m.cmd.Args...)
-	if err := m.start(); err != nil {
+	m.Cmd.Path, m.Cmd.Args = shell, append([]string{"sh", "-c", `ulimit -S -f 1000; exec "$0" "$@"`}, m.Cmd.Args...)
+	if err := m.Start(); err != nil {
 		t.Fatal(err)
 	}
 	const why = "the audit log cannot be written: file too large"
 	var said result
 	poll(t, pollInterval, "the node to tell its status", func() bool {
 		if !m.runs() {
-			t.Fatalf("the node exited: %v\n%s", m.err, m.tail())
+			t.Fatalf("the node exited: %v\n%s", m.Err, m.Tail())
 		}
 		said = m.local("status")
 		return strings.Contains(said.stdout, "Ready")
@@ -51,7 +51,7 @@ func TestNoRoomForRecords(t *testing.T) {
 		return r.code == 0 && strings.Contains(r.stdout, "0 of 1 voters are healthy") && strings.Contains(r.stdout, " is not ready: "+why)
 	})
 	limit := unix.Rlimit{Cur: unix.RLIM_INFINITY, Max: unix.RLIM_INFINITY}
-	if err := unix.Prlimit(m.cmd.Process.Pid, syscall.RLIMIT_FSIZE, &limit, nil); err != nil {
+	if err := unix.Prlimit(m.Cmd.Process.Pid, syscall.RLIMIT_FSIZE, &limit, nil); err != nil {
 		t.Fatal(err)
 	}
 	m.awaitReady()

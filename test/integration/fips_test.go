@@ -51,8 +51,8 @@ func TestFIPSModesOfAnExistingNode(t *testing.T) {
 		status := m.readyStatus().stdout
 		wantText(t, status, "FIPS mode", mode+" (module ")
 		wantText(t, m.run("version").stdout, "fips140="+mode+" (module ")
-		until(t, "the mode in the log", func() bool { return strings.Contains(m.stderr.String(), "fips_module") })
-		for _, text := range []string{status, m.stderr.String()} {
+		until(t, "the mode in the log", func() bool { return strings.Contains(m.Stderr.String(), "fips_module") })
+		for _, text := range []string{status, m.Stderr.String()} {
 			if strings.Contains(text, "is not supported: backups") != (mode == "only") {
 				t.Errorf("wrong warning with fips140=%s:\n%s", mode, text)
 			}

@@ -38,7 +38,7 @@ func TestFullDisk(t *testing.T) {
 	client := f.kms(m, once)
 	create(t, client)
 	m.leaveFree(4)
-	poll(t, pollInterval, "the node to notice", func() bool { return strings.Contains(m.stderr.String(), "is nearly full") })
+	poll(t, pollInterval, "the node to notice", func() bool { return strings.Contains(m.Stderr.String(), "is nearly full") })
 	m.awaitReady() // no other node could take its requests
 	create(t, client)
 	m.leaveFree(1)
@@ -63,7 +63,7 @@ func TestFullDisk(t *testing.T) {
 		var said result
 		poll(t, pollInterval, "the node to tell its status", func() bool {
 			if !m.runs() {
-				t.Fatalf("the node exited: %v\n%s", m.err, m.tail())
+				t.Fatalf("the node exited: %v\n%s", m.Err, m.Tail())
 			}
 			said = m.local("status")
 			return strings.Contains(said.stdout, "Ready")
@@ -125,19 +125,19 @@ func TestNoRoomForSnapshots(t *testing.T) {
 
 	f.json(m.local("root-credential", "reset", "--yes", "--json"), &f.root)
 	poll(t, pollInterval, "destroyed secrets", func() bool { return says("Destroyed secrets") })
-	must(t, "stopping the node", 0, m.terminate())
+	must(t, "stopping the node", 0, m.Stop())
 	since := fmt.Sprintf(`{"cleared":0,"since":%d}`, time.Now().Add(-48*time.Hour).UnixMilli())
 	must(t, "making the secrets older", 0, os.WriteFile(filepath.Join(m.data, "erased.json"), []byte(since), 0o600))
 	m.launch()
 	m.awaitReady()
 	poll(t, pollInterval, "a warning about destroyed secrets", func() bool { return says(destroyed) })
 	poll(t, pollInterval, "the log to say why", func() bool {
-		return strings.Contains(m.stderr.String(), "purging destroyed secrets from the disk failed") && strings.Contains(m.stderr.String(), "no space left on device")
+		return strings.Contains(m.Stderr.String(), "purging destroyed secrets from the disk failed") && strings.Contains(m.Stderr.String(), "no space left on device")
 	})
 
 	must(t, "freeing disk space", 0, syscall.Mount("kmsd-full", place, "tmpfs", syscall.MS_REMOUNT, "mode=0700,size=64m"))
 	poll(t, pollInterval, "snapshots", func() bool { return !says(noSnapshot) })
-	must(t, "stopping the node, which would try again within ten minutes", 0, m.terminate())
+	must(t, "stopping the node, which would try again within ten minutes", 0, m.Stop())
 	m.launch()
 	m.awaitReady()
 	poll(t, pollInterval, "a disk that is clear", func() bool { return !says(destroyed) && !says("Destroyed secrets") })

@@ -91,13 +91,13 @@ func (f *deployment) start(g *greedy, answers map[string]int) (end func()) {
 	text, err := json.Marshal(g)
 	must(f.t, "describing a client", text, err)
 	p := commandOf("nice", "-n", "19", os.Args[0])
-	p.cmd.Env = append(os.Environ(), greedyEnv+"="+string(text))
-	must(f.t, "starting a client", 0, p.start())
-	f.t.Cleanup(p.kill)
-	until(f.t, "the first answer", func() bool { return strings.Contains(p.stdout.String(), "Encrypt: 200") })
+	p.Cmd.Env = append(os.Environ(), greedyEnv+"="+string(text))
+	must(f.t, "starting a client", 0, p.Start())
+	f.t.Cleanup(p.Kill)
+	until(f.t, "the first answer", func() bool { return strings.Contains(p.Stdout.String(), "Encrypt: 200") })
 	return func() {
-		p.kill()
-		for line := range strings.Lines(p.stdout.String()) {
+		p.Kill()
+		for line := range strings.Lines(p.Stdout.String()) {
 			answers[strings.TrimSpace(line)]++
 		}
 	}

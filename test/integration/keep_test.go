@@ -265,7 +265,7 @@ func (k *keeper) stop(commit string) {
 	k.c.Version, k.c.Index, k.c.Digest, k.c.Made = commit, s.DigestIndex, s.StateDigest, time.Now().UTC().Truncate(time.Second)
 	for i, m := range append(k.f.followers(leader), leader) {
 		if i > 0 {
-			must(k.t, "stopping "+m.name, 0, m.terminate())
+			must(k.t, "stopping "+m.name, 0, m.Stop())
 		} else if m.crash(); len(m.files("raft/raft.journal")) == 0 {
 			k.t.Fatal("the node has left no journal")
 		}

@@ -27,18 +27,18 @@ func logPipe(t *testing.T) (r, w *os.File) {
 func startUnread(t *testing.T, w *os.File) *process {
 	t.Helper()
 	p := command("dev", "--nodes", "1", "--listen", "127.0.0.1:0")
-	p.cmd.Stderr = w
-	if err := p.start(); err != nil {
+	p.Cmd.Stderr = w
+	if err := p.Start(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(p.kill)
+	t.Cleanup(p.Kill)
 	_ = w.Close()
 	limit := time.NewTimer(waitTimeout)
 	defer limit.Stop()
 	select {
-	case <-p.stdout.line: // it says how to reach it when it is ready
-	case <-p.exited:
-		t.Fatalf("kmsd exited before it was ready: %v", p.err)
+	case <-p.Stdout.Line: // it says how to reach it when it is ready
+	case <-p.Exited:
+		t.Fatalf("kmsd exited before it was ready: %v", p.Err)
 	case <-limit.C:
 		t.Fatal("kmsd is not ready")
 	}
@@ -51,7 +51,7 @@ func TestLogReaderGoesAway(t *testing.T) {
 	r, w := logPipe(t)
 	_ = r.Close()
 	p := startUnread(t, w)
-	if err := p.terminate(); err != nil {
+	if err := p.Stop(); err != nil {
 		t.Error(err)
 	}
 }
@@ -68,7 +68,7 @@ func TestLogReaderHangs(t *testing.T) {
 		b, _ := io.ReadAll(r)
 		text <- string(b[min(len(b), filled):])
 	}()
-	if err := p.terminate(); err != nil {
+	if err := p.Stop(); err != nil {
 		t.Error(err)
 	}
 	log := <-text
@@ -109,19 +109,19 @@ func TestOutputIsCut(t *testing.T) {
 	r, w := logPipe(t)
 	_ = r.Close()
 	p := command("version")
-	p.cmd.Stdout = w
-	if err := p.start(); err != nil {
+	p.Cmd.Stdout = w
+	if err := p.Start(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := p.wait(waitTimeout); err != nil {
+	if _, err := p.Wait(waitTimeout); err != nil {
 		t.Fatal(err)
 	}
-	if got := exitSignal(p); got != syscall.SIGPIPE || p.stderr.String() != "" {
-		t.Errorf("it was killed by signal %v and said %q, want SIGPIPE and nothing", got, p.stderr)
+	if got := exitSignal(p); got != syscall.SIGPIPE || p.Stderr.String() != "" {
+		t.Errorf("it was killed by signal %v and said %q, want SIGPIPE and nothing", got, p.Stderr)
 	}
 }
 
 // exitSignal returns the signal that killed a process, or -1 if it exited normally.
 func exitSignal(p *process) syscall.Signal {
-	return p.cmd.ProcessState.Sys().(syscall.WaitStatus).Signal()
+	return p.Cmd.ProcessState.Sys().(syscall.WaitStatus).Signal()
 }

@@ -82,7 +82,7 @@ func (s *sharedCluster) end() error {
 	if s.c == nil {
 		return s.err
 	}
-	return s.c.terminate()
+	return s.c.Stop()
 }
 
 var regions atomic.Int64

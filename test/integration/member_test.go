@@ -3,6 +3,7 @@ package integration_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -14,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
 	"github.com/kmsd/kmsd/internal/test/testport"
 )
 
@@ -87,9 +89,9 @@ func (m *member) launch() {
 	m.process = commandOf(m.program, "server", "--config", m.config)
 	setenv(m.env...)(m.process)
 	if w := m.f.wrapper; w != nil {
-		m.cmd.Path, m.cmd.Args = w[0], slices.Concat(w, []string{m.program}, m.cmd.Args[1:])
+		m.Cmd.Path, m.Cmd.Args = w[0], slices.Concat(w, []string{m.program}, m.Cmd.Args[1:])
 	}
-	if err := m.start(); err != nil {
+	if err := m.Start(); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -98,24 +100,14 @@ func (m *member) launch() {
 // another one.
 func (m *member) replace(program string) {
 	m.f.t.Helper()
-	must(m.f.t, "stopping "+m.name, 0, m.terminate())
+	must(m.f.t, "stopping "+m.name, 0, m.Stop())
 	m.program = program
 	m.launch()
 	m.awaitReady()
 }
 
 // runs reports whether the process was started and has not exited.
-func (m *member) runs() bool {
-	if m.process == nil {
-		return false
-	}
-	select {
-	case <-m.exited:
-		return false
-	default:
-		return true
-	}
-}
+func (m *member) runs() bool { return m.process != nil && m.Running() }
 
 // awaitReady waits until the node serves.
 func (m *member) awaitReady() {
@@ -123,12 +115,13 @@ func (m *member) awaitReady() {
 	t.Helper()
 	probe := m.newProbe()
 	defer probe.close()
-	poll(t, pollInterval, m.name+" to be ready", func() bool {
-		if !m.runs() {
-			t.Fatalf("%s exited before it was ready: %v\n%s", m.name, m.err, m.tail())
+	err := launcher.Await(context.Background(), waitTimeout, pollInterval, func() error {
+		if !probe.isReady() {
+			return errors.New("it is not ready")
 		}
-		return probe.isReady()
-	})
+		return nil
+	}, m.process)
+	must(t, "waiting for "+m.name, 0, err)
 }
 
 // isReady reports whether the node serves.
@@ -174,11 +167,11 @@ func (m *member) awaitUnready(why string) {
 // exitsWith waits for a member to exit with the given code, without being stopped.
 func (m *member) exitsWith(want int) {
 	m.f.t.Helper()
-	code, err := m.wait(waitTimeout)
+	code, err := m.Wait(waitTimeout)
 	if err != nil || code != want {
-		m.f.t.Fatalf("%s exited with code %d, %v; want %d\n%s", m.name, code, err, want, m.tail())
+		m.f.t.Fatalf("%s exited with code %d, %v; want %d\n%s", m.name, code, err, want, m.Tail())
 	}
-	if err := m.raced(); err != nil {
+	if err := m.Raced(); err != nil {
 		m.f.t.Error(err)
 	}
 }
@@ -186,8 +179,8 @@ func (m *member) exitsWith(want int) {
 // crash kills the process as kill -9 does. A race detector's findings count.
 func (m *member) crash() {
 	m.f.t.Helper()
-	m.kill()
-	if err := m.raced(); err != nil {
+	m.Kill()
+	if err := m.Raced(); err != nil {
 		m.f.t.Error(err)
 	}
 }
@@ -198,7 +191,7 @@ func (m *member) thaw()   { m.signal(syscall.SIGCONT) }
 
 func (m *member) signal(s syscall.Signal) {
 	m.f.t.Helper()
-	if err := m.cmd.Process.Signal(s); err != nil {
+	if err := m.Cmd.Process.Signal(s); err != nil {
 		m.f.t.Fatal(err)
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
 )
 
 // The exit codes that the tests look at.
@@ -59,10 +61,10 @@ func (m *member) leave() {
 		}
 		return true
 	})
-	if code, err := m.wait(exitTimeout); code != 0 || err != nil {
-		t.Fatalf("%s left and exited with code %d, %v\n%s", m.name, code, err, m.tail())
+	if code, err := m.Wait(launcher.ExitTimeout); code != 0 || err != nil {
+		t.Fatalf("%s left and exited with code %d, %v\n%s", m.name, code, err, m.Tail())
 	}
-	if err := m.raced(); err != nil {
+	if err := m.Raced(); err != nil {
 		t.Error(err)
 	}
 	for _, name := range []string{"seal", "tls", "raft", "gossip.keys"} {
@@ -155,10 +157,10 @@ func (m *member) mustExit() {
 	t := m.f.t
 	t.Helper()
 	m.launch()
-	if code, err := m.wait(waitTimeout); err != nil || code != 0 {
-		t.Fatalf("%s, which was removed, exited with code %d, %v; want 0\n%s", m.name, code, err, m.tail())
+	if code, err := m.Wait(waitTimeout); err != nil || code != 0 {
+		t.Fatalf("%s, which was removed, exited with code %d, %v; want 0\n%s", m.name, code, err, m.Tail())
 	}
-	if err := m.raced(); err != nil {
+	if err := m.Raced(); err != nil {
 		t.Error(err)
 	}
 	m.mustNotStart()

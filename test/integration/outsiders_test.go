@@ -86,14 +86,14 @@ func TestTwoClusters(t *testing.T) {
 	second := f.join(f.token())
 	first, outsider := f.members[0], other.members[0]
 	id, _ := create(t, f.kms(first))
-	must(t, "stopping a member", 0, second.terminate())
-	must(t, "stopping the other cluster's node", 0, outsider.terminate())
+	must(t, "stopping a member", 0, second.Stop())
+	must(t, "stopping the other cluster's node", 0, outsider.Stop())
 	outsider.cluster, second.cluster = second.cluster, outsider.cluster
 	outsider.configure()
 	outsider.launch()
 	outsider.awaitReady()
 	poll(t, pollInterval, "the two to meet", func() bool {
-		return strings.Contains(outsider.stderr.String(), "connection to the cluster port refused")
+		return strings.Contains(outsider.Stderr.String(), "connection to the cluster port refused")
 	})
 	first.refuses("a node of the second cluster", other.steal(outsider).PeerCredentials())
 	outsider.refuses("a node of the first cluster", f.steal(second).PeerCredentials())
@@ -135,7 +135,7 @@ func TestFramesAreBounded(t *testing.T) {
 	t.Parallel()
 	f := startOne(t)
 	only := f.members[0]
-	must(t, "stopping the node", 0, only.terminate())
+	must(t, "stopping the node", 0, only.Stop())
 	own := f.steal(only).PeerCredentials()
 	only.launch()
 	only.awaitReady()
@@ -177,6 +177,6 @@ func (m *member) rejectsFrames(name string, limit uint32, line string, connect f
 	all.Wait()
 	said := regexp.MustCompile(line)
 	poll(t, pollInterval, "the node to say why it hung up on "+name, func() bool {
-		return len(said.FindAllString(m.stderr.String(), -1)) == 2*concurrentFrames
+		return len(said.FindAllString(m.Stderr.String(), -1)) == 2*concurrentFrames
 	})
 }

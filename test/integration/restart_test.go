@@ -100,7 +100,7 @@ func startLoad(ctx context.Context, c *cluster, s *writtenData) *load {
 				out, err := client.CreateKey(ctx, &kms.CreateKeyInput{})
 				if err != nil {
 					select {
-					case <-c.exited:
+					case <-c.Exited:
 						return
 					case <-time.After(pollInterval):
 					}
@@ -130,7 +130,7 @@ func TestRestart(t *testing.T) {
 	c := startCluster(t, nil, "--data", data)
 	s := fill(t, c)
 	s.check(t, c)
-	if err := c.terminate(); err != nil {
+	if err := c.Stop(); err != nil {
 		t.Fatal(err)
 	}
 	s.checkTrails(t, data, len(c.nodes))
@@ -143,9 +143,9 @@ func TestRestart(t *testing.T) {
 	before := len(s.keys)
 	l := startLoad(t.Context(), again, s)
 	until(t, "keys of the load", func() bool { return l.count() >= before+20 })
-	again.kill()
+	again.Kill()
 	l.wg.Wait()
-	if err := again.raced(); err != nil {
+	if err := again.Raced(); err != nil {
 		t.Error(err)
 	}
 
@@ -161,7 +161,7 @@ func TestRestart(t *testing.T) {
 	s.check(t, last)
 	s.awaitCopies(t, data, len(c.nodes))
 	last.compareCopies(t, data)
-	if err := last.terminate(); err != nil {
+	if err := last.Stop(); err != nil {
 		t.Fatal(err)
 	}
 	s.checkTrails(t, data, len(c.nodes))

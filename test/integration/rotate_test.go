@@ -64,7 +64,7 @@ func TestRotateRoot(t *testing.T) {
 	later, _ := f.backup(first, "later")
 	old := first.root().RootKeyID
 	down := f.followers(f.leader())[0]
-	must(t, "stopping a follower", 0, down.terminate())
+	must(t, "stopping a follower", 0, down.Stop())
 	stolenNode := f.steal(down)
 	must(t, "reading the disk with what was taken from it", 0, stolenNode.Reads(down.data))
 	tr := f.startTraffic()
@@ -90,7 +90,7 @@ func TestRotateRoot(t *testing.T) {
 	}
 
 	for _, m := range f.members {
-		must(t, "stopping "+m.name, 0, m.terminate())
+		must(t, "stopping "+m.name, 0, m.Stop())
 		if err := stolenNode.Reads(m.data); err == nil {
 			t.Errorf("the old root key opens what %s has on its disk", m.name)
 		}
@@ -169,7 +169,7 @@ func TestLostSealIsReplaced(t *testing.T) {
 	if r := m.run("seal", "change", "--to", "file:"+filepath.Join(m.data, "seal.key")); r.code == 0 {
 		t.Errorf("a key file in the data directory: got %+v", r)
 	}
-	must(t, "stopping the node", 0, m.terminate())
+	must(t, "stopping the node", 0, m.Stop())
 	if r := m.run("seal", "change", "--to", "file:"+filepath.Join(m.dir, "keys", "newer.key")); r.code != 1 || !strings.Contains(r.stderr, "A running node does not need the old seal, but the request to it failed: ") {
 		t.Errorf("without a node that runs: got %+v", r)
 	}

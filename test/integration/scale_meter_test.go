@@ -23,22 +23,22 @@ func (m *member) measured(what string, args ...string) result {
 	setenv("KMSD_CONFIG="+m.config, "AWS_ACCESS_KEY_ID="+m.f.root.AccessKeyID, "AWS_SECRET_ACCESS_KEY="+m.f.root.SecretAccessKey)(p)
 	setenv(m.env...)(p)
 	began := time.Now()
-	must(t, "starting "+what, 0, p.start())
+	must(t, "starting "+what, 0, p.Start())
 	// The peak that wait4 reports includes the memory of the parent, so /proc is sampled instead.
 	peak := 0
-	stop := sampleUntilStopped(func() { peak = max(peak, p.megabytes("VmHWM")) })
-	code, err := p.wait(scaleTimeout)
+	stop := sampleUntilStopped(func() { peak = max(peak, megabytes(p, "VmHWM")) })
+	code, err := p.Wait(scaleTimeout)
 	stop()
 	if err != nil {
-		p.kill()
-		t.Fatalf("%s: %v\n%s", what, err, p.tail())
+		p.Kill()
+		t.Fatalf("%s: %v\n%s", what, err, p.Tail())
 	}
-	cpu := p.cmd.ProcessState.UserTime() + p.cmd.ProcessState.SystemTime()
+	cpu := p.Cmd.ProcessState.UserTime() + p.Cmd.ProcessState.SystemTime()
 	t.Logf("%s: %.2f s, CPU %.2f s, peak %d MB", what, time.Since(began).Seconds(), cpu.Seconds(), peak)
 	if code != 0 {
-		t.Fatalf("%s exited with code %d:\n%s", what, code, p.tail())
+		t.Fatalf("%s exited with code %d:\n%s", what, code, p.Tail())
 	}
-	return result{args, code, p.stdout.String(), p.stderr.String()}
+	return result{args, code, p.Stdout.String(), p.Stderr.String()}
 }
 
 // measureNodes runs work, and logs the CPU time and peak memory of each running node meanwhile.
@@ -47,11 +47,11 @@ func (f *deployment) measureNodes(what string, work func()) {
 	nodes, began := f.alive(), time.Now()
 	cpu, before, peak := make([]time.Duration, len(nodes)), make([]int, len(nodes)), make([]int, len(nodes))
 	for i, m := range nodes {
-		cpu[i], before[i] = m.cpuTime(), m.megabytes("VmRSS")
+		cpu[i], before[i] = cpuTime(m.process), megabytes(m.process, "VmRSS")
 	}
 	stop := sampleUntilStopped(func() {
 		for i, m := range nodes {
-			peak[i] = max(peak[i], m.megabytes("VmRSS"))
+			peak[i] = max(peak[i], megabytes(m.process, "VmRSS"))
 		}
 	})
 	defer stop()
@@ -59,7 +59,7 @@ func (f *deployment) measureNodes(what string, work func()) {
 	stop()
 	var lines strings.Builder
 	for i, m := range nodes {
-		fmt.Fprintf(&lines, "\n%s: CPU %.2f s, %d MB before, peak %d MB", m.name, (m.cpuTime() - cpu[i]).Seconds(), before[i], peak[i])
+		fmt.Fprintf(&lines, "\n%s: CPU %.2f s, %d MB before, peak %d MB", m.name, (cpuTime(m.process) - cpu[i]).Seconds(), before[i], peak[i])
 	}
 	f.t.Logf("the nodes during %s (%.2f s):%s", what, time.Since(began).Seconds(), &lines)
 }
@@ -72,11 +72,11 @@ func (m *member) measuredStart(what string) {
 	m.launch()
 	m.f.awaitLong(m.name+" to be ready", func() bool {
 		if !m.runs() {
-			t.Fatalf("%s exited before it was ready: %v\n%s", m.name, m.err, m.tail())
+			t.Fatalf("%s exited before it was ready: %v\n%s", m.name, m.Err, m.Tail())
 		}
 		return m.isReady()
 	})
-	t.Logf("%s: %.2f s, CPU %.2f s, peak %d MB", what, time.Since(began).Seconds(), m.cpuTime().Seconds(), m.megabytes("VmHWM"))
+	t.Logf("%s: %.2f s, CPU %.2f s, peak %d MB", what, time.Since(began).Seconds(), cpuTime(m.process).Seconds(), megabytes(m.process, "VmHWM"))
 }
 
 // awaitLong is poll for work that grows with the number of keys.
@@ -115,22 +115,22 @@ func sampleUntilStopped(sample func()) (stop func()) {
 }
 
 // procFile reads a file of proc(5). It is empty once the process has exited.
-func (p *process) procFile(name string) string {
-	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/%s", p.cmd.Process.Pid, name))
+func procFile(p *process, name string) string {
+	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/%s", p.Cmd.Process.Pid, name))
 	return string(text)
 }
 
 // megabytes returns a memory field of the process's status.
-func (p *process) megabytes(field string) int {
-	_, rest, _ := strings.Cut(p.procFile("status"), field+":")
+func megabytes(p *process, field string) int {
+	_, rest, _ := strings.Cut(procFile(p, "status"), field+":")
 	value, _, _ := strings.Cut(rest, "kB")
 	kib, _ := strconv.Atoi(strings.TrimSpace(value))
 	return kib * 1024 / 1e6
 }
 
 // cpuTime is the sum of utime and stime, which count hundredths of a second.
-func (p *process) cpuTime() time.Duration {
-	_, rest, _ := strings.Cut(p.procFile("stat"), ") ")
+func cpuTime(p *process) time.Duration {
+	_, rest, _ := strings.Cut(procFile(p, "stat"), ") ")
 	fields := strings.Fields(rest)
 	if len(fields) < 13 {
 		return 0

@@ -300,7 +300,7 @@ func (c *largeCluster) rotateRoot() {
 		}
 	})
 	m := c.members[2]
-	must(c.t, "stopping "+m.name, 0, m.terminate())
+	must(c.t, "stopping "+m.name, 0, m.Stop())
 	m.measuredStart("a restart")
 	c.wantKeys(m, c.keys, c.ledger)
 }

@@ -38,14 +38,14 @@ func TestCredentialSeal(t *testing.T) {
 	}
 
 	second := f.join(f.token())
-	must(t, "stopping the second node", 0, second.terminate())
+	must(t, "stopping the second node", 0, second.Stop())
 	key, err := os.ReadFile(second.seal)
 	must(t, "reading its key file", 0, err)
 	must(t, "removing its key file", 0, os.Remove(second.seal))
 	second.credential("kmsd-seal", key)
 	second.launch()
 	second.awaitReady()
-	must(t, "stopping the second node", 0, second.terminate())
+	must(t, "stopping the second node", 0, second.Stop())
 
 	second.env = second.env[:1]
 	r := second.run("server")
@@ -71,15 +71,15 @@ func TestPassphraseSeal(t *testing.T) {
 	say("correct horse battery staple")
 	m.launch()
 	m.awaitReady()
-	must(t, "stopping the node", 0, m.terminate())
+	must(t, "stopping the node", 0, m.Stop())
 
 	say("wrong horse battery staple")
 	if r := m.run("server"); r.code != 1 || !strings.Contains(r.stderr, "wrong passphrase") || strings.Contains(r.stderr, "horse") {
 		t.Errorf("with another passphrase: got %+v", r)
 	}
 	m.launch()
-	poll(t, pollInterval, "the node to wait for its passphrase", func() bool { return strings.Contains(m.stderr.String(), "opening the seal") })
-	must(t, "stopping a node that waits for its passphrase", 0, m.terminate())
+	poll(t, pollInterval, "the node to wait for its passphrase", func() bool { return strings.Contains(m.Stderr.String(), "opening the seal") })
+	must(t, "stopping a node that waits for its passphrase", 0, m.Stop())
 }
 
 // A sealKMS is a cluster whose KMS key is the seal of other nodes. It can be stopped and restarted
@@ -119,10 +119,10 @@ func (m *member) waitsForSeal(times int, why string) {
 	m.f.t.Helper()
 	poll(m.f.t, pollInterval, m.name+" to wait for its seal", func() bool {
 		if !m.runs() {
-			m.f.t.Fatalf("%s exited instead of waiting: %v\n%s", m.name, m.err, m.tail())
+			m.f.t.Fatalf("%s exited instead of waiting: %v\n%s", m.name, m.Err, m.Tail())
 		}
 		said := 0
-		for line := range strings.Lines(m.stderr.String()) {
+		for line := range strings.Lines(m.Stderr.String()) {
 			if strings.Contains(line, "the node waits for its seal") && strings.Contains(line, why) {
 				said++
 			}
@@ -148,9 +148,9 @@ func TestKMSSeal(t *testing.T) {
 	f.ok(second.run("join", "--token", f.token(), first.cluster))
 	second.launch()
 	second.awaitReady()
-	must(t, "stopping the second node", 0, second.terminate())
+	must(t, "stopping the second node", 0, second.Stop())
 
-	must(t, "stopping the other cluster", 0, k.terminate())
+	must(t, "stopping the other cluster", 0, k.Stop())
 	second.launch()
 	second.waitsForSeal(2, "connection refused")
 	if conn, err := net.Dial("tcp", second.api); err == nil {
@@ -165,7 +165,7 @@ func TestKMSSeal(t *testing.T) {
 	if s := second.status(); !s.Ready {
 		t.Errorf("after its seal was opened, the node tells %+v", s)
 	}
-	must(t, "stopping the second node", 0, second.terminate())
+	must(t, "stopping the second node", 0, second.Stop())
 
 	_, err := k.client().DisableKey(t.Context(), &kms.DisableKeyInput{KeyId: &k.key})
 	must(t, "disabling the seal's key", 0, err)
@@ -174,7 +174,7 @@ func TestKMSSeal(t *testing.T) {
 	}
 	second.launch()
 	second.waitsForSeal(1, "DisabledException")
-	must(t, "stopping a node that waits", 0, second.terminate())
+	must(t, "stopping a node that waits", 0, second.Stop())
 	_, err = k.client().EnableKey(t.Context(), &kms.EnableKeyInput{KeyId: &k.key})
 	must(t, "enabling the seal's key", 0, err)
 	second.launch()
@@ -182,7 +182,7 @@ func TestKMSSeal(t *testing.T) {
 
 	_, k.key = create(t, k.client())
 	k.seals(first)
-	must(t, "stopping the first node", 0, first.terminate())
+	must(t, "stopping the first node", 0, first.Stop())
 	if r := first.run("server"); r.code != 1 || !strings.Contains(r.stderr, "another KMS key") {
 		t.Errorf("with another key: got %+v", r)
 	}
@@ -208,11 +208,11 @@ func TestTwoKMSSeals(t *testing.T) {
 		"HTTPS_PROXY=http://" + testport.Addr(t), // nothing leaves the machine, whatever the profiles say
 	}
 	f.readInit(m.run("init", "--json")) // which asks both
-	must(t, "stopping the first cluster", 0, one.terminate())
+	must(t, "stopping the first cluster", 0, one.Stop())
 	m.launch()
 	m.awaitReady()
-	if !strings.Contains(m.stderr.String(), "a seal does not open this node, another does") {
-		t.Errorf("with the first seal unreachable, the node says\n%s", m.tail())
+	if !strings.Contains(m.Stderr.String(), "a seal does not open this node, another does") {
+		t.Errorf("with the first seal unreachable, the node says\n%s", m.Tail())
 	}
 }
 
@@ -239,22 +239,22 @@ func TestSealChange(t *testing.T) {
 	}
 	restart := func() {
 		t.Helper()
-		must(t, "stopping the node", 0, m.terminate())
+		must(t, "stopping the node", 0, m.Stop())
 		m.launch()
 		m.awaitReady()
 	}
 	for range 2 {
 		restart()
-		if !strings.Contains(m.stderr.String(), "put the new seal in its settings") {
-			t.Errorf("started with the old seal, the node says\n%s", m.tail())
+		if !strings.Contains(m.Stderr.String(), "put the new seal in its settings") {
+			t.Errorf("started with the old seal, the node says\n%s", m.Tail())
 		}
 	}
 
-	must(t, "stopping the other cluster", 0, k.terminate())
+	must(t, "stopping the other cluster", 0, k.Stop())
 	m.set(k, "KMSD_SEAL=awskms:"+k.key, "KMSD_SEAL_SPARE=file:"+spare)
 	restart()
-	if !strings.Contains(m.stderr.String(), "a seal does not open this node, another does") {
-		t.Errorf("with the first seal unreachable, the node says\n%s", m.tail())
+	if !strings.Contains(m.Stderr.String(), "a seal does not open this node, another does") {
+		t.Errorf("with the first seal unreachable, the node says\n%s", m.Tail())
 	}
 	if r := m.local("status"); !strings.Contains(r.stdout, "its awskms seal did not open it") {
 		t.Errorf("with the first seal unreachable, the status is\n%s", r.stdout)
@@ -263,7 +263,7 @@ func TestSealChange(t *testing.T) {
 	m.set(k, "KMSD_SEAL=awskms:"+k.key)
 	restart()
 
-	must(t, "stopping the node", 0, m.terminate())
+	must(t, "stopping the node", 0, m.Stop())
 	m.set(k)
 	if r := m.run("server"); r.code != 1 || !strings.Contains(r.stderr, "configure the key that it was sealed with") {
 		t.Errorf("with the old seal: got %+v", r)

@@ -66,13 +66,13 @@ func TestSharedSeal(t *testing.T) {
 	if code != 0 || !strings.Contains(said, "Share 2 of 2 of "+m.cluster) || !strings.Contains(said, "\nseal: shamir:2of2\nseal-spare: file:") {
 		t.Fatalf("kmsd seal change exited with %d and %q", code, said)
 	}
-	must(t, "stopping the node", 0, m.terminate())
+	must(t, "stopping the node", 0, m.Stop())
 	m.env = []string{"KMSD_SEAL=shamir:2of2"}
 	m.launch()
 	m.opened(said)
 
 	// The server creates the shares if nothing else can open the seal.
-	must(t, "stopping the node", 0, m.terminate())
+	must(t, "stopping the node", 0, m.Stop())
 	m.env = []string{"KMSD_SEAL=file:" + spare}
 	m.launch()
 	m.awaitReady()
@@ -81,7 +81,7 @@ func TestSharedSeal(t *testing.T) {
 	if code != 0 {
 		t.Fatalf("kmsd seal change exited with %d and %q", code, said)
 	}
-	must(t, "stopping the node", 0, m.terminate())
+	must(t, "stopping the node", 0, m.Stop())
 	m.env = []string{"KMSD_SEAL=shamir:2of2"}
 	m.launch()
 	m.opened(said)

@@ -59,7 +59,7 @@ func TestModuleSeal(t *testing.T) {
 	f.readInit(m.run("init", "--json"))
 	m.launch()
 	m.awaitReady()
-	must(t, "stopping the node", 0, m.terminate())
+	must(t, "stopping the node", 0, m.Stop())
 
 	must(t, "taking the module away", 0, os.Rename(tokens, tokens+".away"))
 	m.launch()
@@ -93,7 +93,7 @@ func TestWrongPINSurvivesRestarts(t *testing.T) {
 		m.launch()
 		m.waitsForSeal(1, "not be tried again")
 		wantDoctorToFind(t, m, "failed +node +the node is running, but does not serve.*not be tried again")
-		must(t, "stopping the node", 0, m.terminate())
+		must(t, "stopping the node", 0, m.Stop())
 	}
 	if got, _ := os.ReadFile(rejected); len(got) != 1 {
 		t.Errorf("the token has rejected %d PINs, want 1", len(got))
@@ -165,7 +165,7 @@ func TestModuleStore(t *testing.T) {
 	if _, err := b.Decrypt(ctx, blob); code(err) != "KMSInvalidStateException" {
 		t.Errorf("without the module's key: got %v", err)
 	}
-	must(t, "stopping a node", 0, second.terminate())
+	must(t, "stopping a node", 0, second.Stop())
 }
 
 func succeeds[In, Out any](t *testing.T, call func(context.Context, *In, ...func(*kms.Options)) (*Out, error), in *In) (out *Out) {

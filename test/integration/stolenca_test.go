@@ -40,7 +40,7 @@ func (m *member) awaitRotation() {
 	m.f.t.Helper()
 	poll(m.f.t, pollInterval, "the CA to be replaced", func() bool {
 		return slices.ContainsFunc(m.f.alive(), func(m *member) bool {
-			return strings.Contains(m.stderr.String(), "the old CA is no longer trusted")
+			return strings.Contains(m.Stderr.String(), "the old CA is no longer trusted")
 		})
 	})
 }
@@ -115,11 +115,11 @@ func TestStolenCAKey(t *testing.T) {
 	}
 
 	// The leader finds the attacker at the address of a member that is down.
-	must(t, "stopping a member", 0, other.terminate())
+	must(t, "stopping a member", 0, other.Stop())
 	th.impersonate(leader, other, testkit.ProtocolRaft, testkit.ProtocolRPC)
 	// A member that was just started, at another address, looks for the leader, and has
 	// not heard yet who the members are.
-	must(t, "stopping the leader", 0, leader.terminate())
+	must(t, "stopping the leader", 0, leader.Stop())
 	other.move()
 	other.launch()
 	th.impersonate(other, leader, testkit.ProtocolRPC)
@@ -159,7 +159,7 @@ func (th *attacker) take(members []*member) {
 	th.t.Helper()
 	th.members = map[*member]*testkit.CompromisedNode{}
 	for _, m := range members {
-		must(th.t, "stopping a member", 0, m.terminate())
+		must(th.t, "stopping a member", 0, m.Stop())
 		stolenNode := m.f.steal(m)
 		m.launch()
 		m.awaitReady()

@@ -18,8 +18,8 @@ func TestRaftNamesAreSynced(t *testing.T) {
 	startCluster(t, func(p *process) {
 		underStrace(t, p, trace)
 		// One file in the order of time, with the path of each descriptor.
-		p.cmd.Args[slices.Index(p.cmd.Args, "-ff")] = "-fy"
-		p.cmd.Args[slices.Index(p.cmd.Args, "-e")+1] = "trace=openat,mkdirat,fsync"
+		p.Cmd.Args[slices.Index(p.Cmd.Args, "-ff")] = "-fy"
+		p.Cmd.Args[slices.Index(p.Cmd.Args, "-e")+1] = "trace=openat,mkdirat,fsync"
 	}, "--nodes", "1", "--data", data)
 	calls, err := os.ReadFile(trace)
 	must(t, "reading the trace", calls, err)

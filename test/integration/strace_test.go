@@ -98,14 +98,14 @@ func underStrace(t *testing.T, p *process, trace string) {
 		t.Fatal(err)
 	}
 	args := []string{path, "-D", "-ff", "-o", trace, "-e", "trace=openat,fdatasync,fsync", "-e", "signal=none", "--"}
-	p.cmd.Path, p.cmd.Args = path, append(args, append([]string{binary}, p.cmd.Args[1:]...)...)
+	p.Cmd.Path, p.Cmd.Args = path, append(args, append([]string{binary}, p.Cmd.Args[1:]...)...)
 }
 
 // leads finds the node that reports being the leader. It returns false if another node was the
 // leader before, or if this one has lost a term.
 func (c *cluster) leads(t *testing.T) (int, bool) {
 	t.Helper()
-	found := regexp.MustCompile(`msg="this node is now the leader" node=(\S+)`).FindAllStringSubmatch(c.stderr.String(), -1)
+	found := regexp.MustCompile(`msg="this node is now the leader" node=(\S+)`).FindAllStringSubmatch(c.Stderr.String(), -1)
 	for i, n := range c.nodes {
 		if len(found) == 1 && found[0][1] == n.id {
 			return i, true

@@ -32,7 +32,7 @@ func TestThreeNodes(t *testing.T) {
 		m := f.join(token)
 		secrets = append(secrets, f.everywhere(fmt.Sprint("with ", m.name))...)
 		// Repeat the command, as an operator would who is unsure whether it succeeded.
-		must(t, "stopping a node", 0, m.terminate())
+		must(t, "stopping a node", 0, m.Stop())
 		f.ok(m.run("join", "--token", token, first.cluster))
 		m.launch()
 		m.awaitReady()
@@ -133,7 +133,7 @@ func (f *deployment) checkFiles(secrets []canary.Canary) {
 		if err != nil || files < 8 {
 			f.t.Errorf("searched %d files of %s: %v", files, m.name, err)
 		}
-		found = append(found, canary.Search("the log of "+m.name, []byte(m.stderr.String()+m.stdout.String()), secrets...)...)
+		found = append(found, canary.Search("the log of "+m.name, []byte(m.Stderr.String()+m.Stdout.String()), secrets...)...)
 		for _, one := range found {
 			f.t.Errorf("found: %v", one)
 		}
@@ -151,7 +151,7 @@ func TestOtherAddresses(t *testing.T) {
 	f.everywhere("before")
 	leader := f.leader()
 	for _, m := range append(f.followers(leader)[:1], leader) {
-		must(t, "stopping "+m.name, 0, m.terminate())
+		must(t, "stopping "+m.name, 0, m.Stop())
 		m.move()
 		m.launch()
 		m.awaitReady()

@@ -45,7 +45,7 @@ func (f *deployment) workWhileHeld(backups string) {
 	moved.configure()
 	moved.launch()
 	moved.awaitReady()
-	must(t, "stopping "+busy.name, 0, busy.terminate())
+	must(t, "stopping "+busy.name, 0, busy.Stop())
 
 	busy.seal += ".new"
 	f.ok(busy.run("seal", "change", "--to", "file:"+busy.seal))
@@ -186,7 +186,7 @@ func (f *deployment) wantNoDamage() {
 	t := f.t
 	t.Helper()
 	for _, m := range f.members {
-		for line := range strings.Lines(m.stderr.String()) {
+		for line := range strings.Lines(m.Stderr.String()) {
 			if strings.Contains(line, "damaged") || strings.Contains(line, "unknown field") {
 				t.Errorf("%s logs: %s", m.name, line)
 			}

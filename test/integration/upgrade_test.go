@@ -159,7 +159,7 @@ func (m *member) refusesDowngrade() {
 	t := m.f.t
 	t.Helper()
 	poll(t, pollInterval, "the new release's cluster version", m.versions)
-	must(t, "stopping "+m.name, 0, m.terminate())
+	must(t, "stopping "+m.name, 0, m.Stop())
 	m.program = m.f.program
 	m.launch()
 	m.exitsWith(codeUndecodable)
@@ -180,7 +180,7 @@ func (m *member) refusesJournal() {
 	m.program = m.f.program
 	m.launch()
 	m.exitsWith(1)
-	wantText(t, m.stderr.String(), "node.json has format 2")
+	wantText(t, m.Stderr.String(), "node.json has format 2")
 	m.program = binary
 	m.launch()
 	m.awaitReady()

@@ -36,7 +36,7 @@ func TestFullDiskForecast(t *testing.T) {
 	if got := m.metric("kmsd_volume_full_in_seconds"); got["audit"] != "+Inf" || got["data"] != "+Inf" {
 		t.Errorf("the volumes are full in %v seconds", got)
 	}
-	if err := m.terminate(); err != nil {
+	if err := m.Stop(); err != nil {
 		t.Fatal(err)
 	}
 

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
 )
 
 // zshTypes lets an interactive zsh complete a line and run it.
@@ -24,7 +26,9 @@ print -r -- $output
 func TestShellsComplete(t *testing.T) {
 	t.Parallel()
 	bin := t.TempDir()
-	command(t, root, nil, "go", "build", "-ldflags=-w", "-o", bin, "./cmd/kmsd")
+	if err := launcher.Build(t.Context(), filepath.Join(bin, "kmsd"), launcher.Variant{}); err != nil {
+		t.Fatal(err)
+	}
 	env := []string{"PATH=" + bin + string(filepath.ListSeparator) + os.Getenv("PATH"), "HOME=" + t.TempDir()}
 	for _, tt := range []struct{ shell, script, want string }{
 		{"bash", `source <(kmsd completion bash); COMP_WORDS=(kmsd config c); COMP_CWORD=2; _kmsd kmsd; echo "${COMPREPLY[@]}"`, "check\n"},

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
 	"github.com/kmsd/kmsd/internal/test/testport"
 )
 
@@ -201,20 +202,15 @@ func runNode(t *testing.T, unit map[string]string) {
 	if out, err := as(t.Context(), "kmsd init --config "+configFile).CombinedOutput(); err != nil {
 		t.Fatalf("kmsd init: %v\n%s", err, out)
 	}
-	var log strings.Builder
-	node := as(t.Context(), unit["ExecStart"])
-	node.Stderr = &log
+	node := launcher.New(as(t.Context(), unit["ExecStart"]))
 	if err := node.Start(); err != nil {
 		t.Fatal(err)
 	}
 	ready := awaitReady(notify)
 	status, statusErr := as(t.Context(), "kmsd status").CombinedOutput()
-	if err := node.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Error(err)
-	}
-	stopped := node.Wait()
+	stopped := node.Stop()
 	if ready != nil || statusErr != nil || stopped != nil {
-		t.Errorf("ready: %v; kmsd status: %v; stopped: %v\n%s\n%s", ready, statusErr, stopped, status, &log)
+		t.Errorf("ready: %v; kmsd status: %v; stopped: %v\n%s\n%s", ready, statusErr, stopped, status, node.Stderr)
 	}
 }
 

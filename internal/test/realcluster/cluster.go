@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
 	"github.com/kmsd/kmsd/internal/test/testport"
 )
 
@@ -83,10 +84,13 @@ func StartWith(t testing.TB, size int, options Options) *Cluster {
 		c.onNode(n, "join", "--token", made.Token, first.clusterAddr)
 		c.Restart(n)
 	}
-	Until(t, "all nodes to vote", func() bool {
+	c.await(func() error {
 		out, _ := c.Command("kmsd", "members", "--json", "--endpoint", first.Endpoint).Output()
-		return bytes.Count(out, []byte(`"voter"`)) == size-1 // the other one is the leader
-	})
+		if bytes.Count(out, []byte(`"voter"`)) != size-1 { // the other one is the leader
+			return errors.New("not all nodes vote")
+		}
+		return nil
+	}, c.Nodes...)
 	return c
 }
 
@@ -99,10 +103,8 @@ func Attach(t testing.TB, endpoint, caFile, accessKeyID, secretAccessKey string)
 func build(t testing.TB) string {
 	t.Helper()
 	binary := filepath.Join(t.TempDir(), "kmsd")
-	cmd := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-s -w", "-o", binary, "./cmd/kmsd")
-	cmd.Dir = manual.Path(t, ".")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("building kmsd: %v\n%s", err, out)
+	if err := launcher.Build(t.Context(), binary, launcher.Variant{}); err != nil {
+		t.Fatal(err)
 	}
 	if err := os.Symlink("kmsd", filepath.Join(filepath.Dir(binary), "age-plugin-kmsd")); err != nil {
 		t.Fatal(err)
@@ -146,7 +148,19 @@ func (c *Cluster) Restart(n *Node) {
 	server := exec.Command(c.Binary, "server")
 	server.Env = n.settings
 	n.process = StartDaemon(c.t, server)
-	Until(c.t, "a node to be ready", func() bool { return c.Command("kmsd", "status", "--endpoint", n.Endpoint).Run() == nil })
+	c.await(func() error { return c.Command("kmsd", "status", "--endpoint", n.Endpoint).Run() }, n)
+}
+
+// await polls ready until it succeeds. It fails the test as soon as one of the nodes exits.
+func (c *Cluster) await(ready func() error, nodes ...*Node) {
+	c.t.Helper()
+	var processes []*launcher.Process
+	for _, n := range nodes {
+		processes = append(processes, n.process.Process)
+	}
+	if err := launcher.Await(c.t.Context(), waitTimeout, pollInterval, ready, processes...); err != nil {
+		c.t.Fatal("waiting for the cluster: ", err)
+	}
 }
 
 // Kill kills a node's process, if it is running.
@@ -155,7 +169,7 @@ func (c *Cluster) Kill(n *Node) { n.process.Kill() }
 // Signal sends a signal to a node's process.
 func (c *Cluster) Signal(n *Node, signal os.Signal) {
 	c.t.Helper()
-	if err := n.process.cmd.Process.Signal(signal); err != nil {
+	if err := n.process.Cmd.Process.Signal(signal); err != nil {
 		c.t.Fatal(err)
 	}
 }
@@ -231,13 +245,15 @@ func (c *Cluster) decode(text string, v any) {
 // waitTimeout limits every wait. A passing test never reaches it.
 const waitTimeout = 5 * time.Minute
 
+const pollInterval = 250 * time.Millisecond
+
 // Until polls done until it returns true.
 func Until(t testing.TB, what string, done func() bool) {
 	t.Helper()
 	deadline := time.After(waitTimeout)
 	for !done() {
 		select {
-		case <-time.After(250 * time.Millisecond):
+		case <-time.After(pollInterval):
 		case <-deadline:
 			t.Fatalf("timed out waiting for %s", what)
 		}
