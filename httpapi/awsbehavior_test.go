@@ -1,7 +1,6 @@
 package httpapi_test
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -13,11 +12,11 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/httpapi"
 	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/internal/test/testsign"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 )
@@ -225,7 +224,7 @@ func testSessionTokens(t *testing.T, n *node) {
 			r.Header.Set(k, v)
 		}
 		creds := aws.Credentials{AccessKeyID: token.AccessKeyID, SecretAccessKey: token.Secret, SessionToken: sent}
-		if err := v4.NewSigner().SignHTTP(context.Background(), creds, r, hexHash("{}"), "kms", "us-east-1", n.Now()); err != nil {
+		if err := testsign.Sign(r, "{}", creds, "kms", "us-east-1", n.Now()); err != nil {
 			t.Fatal(err)
 		}
 		return r

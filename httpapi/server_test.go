@@ -13,12 +13,12 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"go.uber.org/goleak"
 
 	"github.com/kmsd/kmsd/httpapi"
 	"github.com/kmsd/kmsd/iam/sigv4"
 	"github.com/kmsd/kmsd/internal/apis"
+	"github.com/kmsd/kmsd/internal/test/testsign"
 )
 
 // TestMain raises the default number of parallel tests. Many of them only wait for net/http, which
@@ -228,7 +228,7 @@ func signedFor(t testing.TB, service, region, method, url string, header map[str
 	}
 	r.Header.Del("Host")
 	creds := aws.Credentials{AccessKeyID: accessKey, SecretAccessKey: secretKey}
-	if err := v4.NewSigner().SignHTTP(context.Background(), creds, r, hexHash(body), service, region, at); err != nil {
+	if err := testsign.Sign(r, body, creds, service, region, at); err != nil {
 		t.Fatal(err)
 	}
 	return r

@@ -3,10 +3,8 @@ package main
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -19,7 +17,8 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+
+	"github.com/kmsd/kmsd/internal/test/testsign"
 )
 
 // A client calls one node as the benchmark's user.
@@ -56,9 +55,7 @@ func (c *client) sign(operation, body string) (call, error) {
 	}
 	req.Header.Set("Content-Type", "application/x-amz-json-1.1")
 	req.Header.Set("X-Amz-Target", "TrentService."+operation)
-	sum := sha256.Sum256([]byte(body))
-	err = v4.NewSigner().SignHTTP(context.Background(), aws.Credentials{AccessKeyID: accessKeyID, SecretAccessKey: secretAccessKey},
-		req, hex.EncodeToString(sum[:]), "kms", region, time.Now())
+	err = testsign.Sign(req, body, aws.Credentials{AccessKeyID: accessKeyID, SecretAccessKey: secretAccessKey}, "kms", region, time.Now())
 	return call{req.Header, []byte(body)}, err
 }
 

@@ -2,8 +2,6 @@ package main
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"io"
 	"net/http"
@@ -15,11 +13,11 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/internal/test/testsign"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -44,9 +42,8 @@ func (n *testNode) iam(op string, params ...string) string {
 		n.t.Fatal(err)
 	}
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	sum := sha256.Sum256([]byte(body))
 	key := aws.Credentials{AccessKeyID: n.created.AccessKeyID, SecretAccessKey: n.created.SecretAccessKey}
-	if err := v4.NewSigner().SignHTTP(n.t.Context(), key, r, hex.EncodeToString(sum[:]), "iam", "us-east-1", time.Now()); err != nil {
+	if err := testsign.Sign(r, body, key, "iam", "us-east-1", time.Now()); err != nil {
 		n.t.Fatal(err)
 	}
 	res, err := n.https(n.created.CAFile).Do(r)

@@ -5,11 +5,9 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
-	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/hex"
 	"encoding/json"
 	"encoding/pem"
 	"io"
@@ -23,10 +21,10 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/testsign"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -94,9 +92,8 @@ func (e *externalStore) ask(path, more string) (status int, body map[string]stri
 	if err != nil {
 		e.t.Fatal(err)
 	}
-	sum := sha256.Sum256([]byte(text))
 	signer := aws.Credentials{AccessKeyID: e.AccessKeyID, SecretAccessKey: string(e.SecretAccessKey)}
-	if err := v4.NewSigner().SignHTTP(e.t.Context(), signer, r, hex.EncodeToString(sum[:]), "kms-xks-proxy", testRegion, time.Now()); err != nil {
+	if err := testsign.Sign(r, text, signer, "kms-xks-proxy", testRegion, time.Now()); err != nil {
 		e.t.Fatal(err)
 	}
 	res, err := e.http.Do(r)

@@ -3,8 +3,6 @@ package node
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"io"
 	"log/slog"
@@ -17,10 +15,10 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
 	"github.com/kmsd/kmsd/internal/apis"
 	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/internal/test/testsign"
 )
 
 // benchPlaintext is 32 bytes in base64.
@@ -86,9 +84,9 @@ func (n *benchNode) request(target, body string) *http.Request {
 	r.Header.Set("X-Amz-Target", target)
 	r.Header.Set("Content-Type", "application/x-amz-json-1.1")
 	service, _ := apis.Served.SplitTarget(target)
-	root, sum := aws.Credentials{AccessKeyID: n.Root.ID, SecretAccessKey: n.Root.Secret}, sha256.Sum256([]byte(body))
+	root := aws.Credentials{AccessKeyID: n.Root.ID, SecretAccessKey: n.Root.Secret}
 	r.ContentLength, r.RequestURI = 0, "/" // the length is not signed
-	if err := v4.NewSigner().SignHTTP(n.b.Context(), root, r, hex.EncodeToString(sum[:]), service.Name, testkit.Region, time.Now()); err != nil {
+	if err := testsign.Sign(r, body, root, service.Name, testkit.Region, time.Now()); err != nil {
 		n.b.Fatal(err)
 	}
 	r.ContentLength = int64(len(body))

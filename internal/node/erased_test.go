@@ -1,19 +1,17 @@
 package node_test
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"net/http"
 	"testing"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam/sigv4"
 	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/internal/test/testsign"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 )
@@ -36,9 +34,8 @@ func (c *testCluster) hasSigningKey(i int, modIndex uint64) bool {
 	c.t.Helper()
 	r, err := http.NewRequest(http.MethodPost, "http://localhost/", http.NoBody)
 	check(c.t, err)
-	sum := sha256.Sum256(nil)
 	now := time.Now()
-	if err := v4.NewSigner().SignHTTP(c.t.Context(), root, r, hex.EncodeToString(sum[:]), "kms", testkit.Region, now); err != nil {
+	if err := testsign.Sign(r, "", root, "kms", testkit.Region, now); err != nil {
 		c.t.Fatal(err)
 	}
 	in := &sigv4.Request{Method: r.Method, Path: "/", Host: r.Host, Header: r.Header}

@@ -1,8 +1,6 @@
 package node_test
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"io"
 	"net/http"
 	"net/url"
@@ -11,7 +9,8 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+
+	"github.com/kmsd/kmsd/internal/test/testsign"
 )
 
 // query makes one signed call of the query protocol through a node and returns the
@@ -28,8 +27,7 @@ func (c *testCluster) query(i int, who aws.Credentials, service, region string, 
 		c.t.Fatal(err)
 	}
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded; charset=utf-8")
-	sum := sha256.Sum256([]byte(body))
-	if err := v4.NewSigner().SignHTTP(c.t.Context(), who, r, hex.EncodeToString(sum[:]), service, region, time.Now()); err != nil {
+	if err := testsign.Sign(r, body, who, service, region, time.Now()); err != nil {
 		c.t.Fatal(err)
 	}
 	r.Close = true

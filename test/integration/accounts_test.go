@@ -58,7 +58,7 @@ func (m *member) iam(who credential, operation string, params ...string) (answer
 		must(t, operation, req, err)
 		req.Header.Set("Content-Type", "application/x-www-form-urlencoded; charset=utf-8")
 		req.Header.Set("Amz-Sdk-Invocation-Id", m.name) // with the body, unique for each call of a test
-		must(t, "signing", 0, sign(t.Context(), req, body, who, "iam", "us-east-1"))
+		must(t, "signing", 0, sign(req, body, who, "iam", "us-east-1"))
 		resp, err := client.Do(req)
 		must(t, operation, resp, err)
 		defer resp.Body.Close()

@@ -2,8 +2,6 @@ package integration_test
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"io"
 	"net/http"
@@ -14,11 +12,12 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/aws/ratelimit"
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
-	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"github.com/aws/smithy-go"
+
+	"github.com/kmsd/kmsd/internal/test/testsign"
 )
 
 // newRetryer returns the SDK's retryer for server and connection errors, with more attempts,
@@ -123,7 +122,7 @@ func (c *cluster) do(ctx context.Context, endpoint string, in call) (status int,
 	if in.invocation != "" {
 		req.Header.Set("Amz-Sdk-Invocation-Id", in.invocation)
 	}
-	if err := c.sign(ctx, req, in.body, in.region); err != nil {
+	if err := c.sign(req, in.body, in.region); err != nil {
 		return 0, "", err
 	}
 	resp, err := http.DefaultClient.Do(req)
@@ -150,15 +149,14 @@ func (c *cluster) untilDefinite(t *testing.T, endpoint string, in call) (status 
 	return status, body
 }
 
-func (c *cluster) sign(ctx context.Context, req *http.Request, body, region string) error {
-	return sign(ctx, req, body, credential{c.accessKey, c.secretKey}, "kms", region)
+func (c *cluster) sign(req *http.Request, body, region string) error {
+	return sign(req, body, credential{c.accessKey, c.secretKey}, "kms", region)
 }
 
 // sign signs a request for a service.
-func sign(ctx context.Context, req *http.Request, body string, who credential, service, region string) error {
-	sum := sha256.Sum256([]byte(body))
+func sign(req *http.Request, body string, who credential, service, region string) error {
 	creds := aws.Credentials{AccessKeyID: who.AccessKeyID, SecretAccessKey: who.SecretAccessKey}
-	return v4.NewSigner().SignHTTP(ctx, creds, req, hex.EncodeToString(sum[:]), service, region, time.Now())
+	return testsign.Sign(req, body, creds, service, region, time.Now())
 }
 
 // getAnswer fetches a URL, again while the node is too busy to serve.

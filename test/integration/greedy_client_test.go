@@ -125,7 +125,7 @@ func (g *greedy) request(operation, region, body string) *http.Request {
 	if err == nil {
 		req.Header.Set("Content-Type", "application/x-amz-json-1.1")
 		req.Header.Set("X-Amz-Target", "TrentService."+operation)
-		err = sign(req.Context(), req, body, g.Credential, "kms", region)
+		err = sign(req, body, g.Credential, "kms", region)
 	}
 	if err != nil {
 		panic(err)

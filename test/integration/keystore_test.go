@@ -1,8 +1,6 @@
 package integration_test
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"io"
 	"net/http"
 	"strings"
@@ -12,8 +10,9 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
+
+	"github.com/kmsd/kmsd/internal/test/testsign"
 )
 
 // The surviving nodes keep answering AWS KMS while the leader is killed and replaced. On a busy
@@ -67,9 +66,9 @@ func (s *keyStore) encrypts(m *member) bool {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	sum, began := sha256.Sum256([]byte(body)), time.Now()
+	began := time.Now()
 	credential := aws.Credentials{AccessKeyID: s.AccessKeyID, SecretAccessKey: s.SecretAccessKey}
-	if err := v4.NewSigner().SignHTTP(s.t.Context(), credential, r, hex.EncodeToString(sum[:]), "kms-xks-proxy", s.region, began); err != nil {
+	if err := testsign.Sign(r, body, credential, "kms-xks-proxy", s.region, began); err != nil {
 		s.t.Fatal(err)
 	}
 	res, err := s.transport.RoundTrip(r)

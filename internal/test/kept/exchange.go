@@ -2,8 +2,6 @@ package kept
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"io"
 	"net/http"
@@ -12,7 +10,8 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+
+	"github.com/kmsd/kmsd/internal/test/testsign"
 )
 
 // An Exchange is a request and its answer.
@@ -43,9 +42,8 @@ func (x *Exchange) Ask(ctx context.Context, client *http.Client, endpoint string
 		req.Header.Set("Content-Type", "application/x-amz-json-1.1")
 		req.Header.Set("X-Amz-Target", prefix+"."+x.Operation)
 	}
-	sum := sha256.Sum256([]byte(x.Body))
 	by := aws.Credentials{AccessKeyID: x.By.AccessKeyID, SecretAccessKey: x.By.SecretAccessKey, SessionToken: x.By.SessionToken}
-	if err := v4.NewSigner().SignHTTP(ctx, by, req, hex.EncodeToString(sum[:]), x.Service, x.Region, now); err != nil {
+	if err := testsign.Sign(req, x.Body, by, x.Service, x.Region, now); err != nil {
 		return 0, "", err
 	}
 	resp, err := client.Do(req)
