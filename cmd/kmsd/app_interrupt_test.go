@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 // An appCutter is a proxy that ends a command at one of its writes, as if the process were killed.
@@ -74,9 +76,9 @@ func (c *appCutter) cutCommand(steps int, line string) result {
 	defer cancel()
 	c.arm(steps, cancel)
 	defer c.arm(0, nil)
-	var out, err lockedBuffer
+	var out, err testtext.Buffer
 	code := run(ctx, strings.Fields(line), c.process(&out, &err))
-	return result{code, string(out.bytes()), string(err.bytes())}
+	return result{code, string(out.Bytes()), string(err.Bytes())}
 }
 
 // repeat runs a command again, and returns the run whose key works.

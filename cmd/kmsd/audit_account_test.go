@@ -11,6 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 func TestSearchAndUsageWithinAccount(t *testing.T) {
@@ -73,7 +74,7 @@ func TestAuditTailFindsTheDirectory(t *testing.T) {
 	m.env["KMSD_DATA"] = data
 	other := filepath.Join(data, "other")
 	for want, args := range map[string][]string{
-		filepath.Join(data, "audit"): nil, other: {other}, other + "2": {"--config", writeFile(t, "audit: {dir: "+other+"2}\n")},
+		filepath.Join(data, "audit"): nil, other: {other}, other + "2": {"--config", testtext.WriteFile(t, "audit: {dir: "+other+"2}\n")},
 	} {
 		got := m.run(append([]string{"audit", "tail"}, args...)...)
 		if !strings.Contains(got.err, want+":") || !strings.Contains(got.err, "kmsd audit search --endpoint") {

@@ -11,6 +11,7 @@ import (
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/testaudit"
 )
 
 // A search for an unknown name says so, because empty output would suggest that no such call was
@@ -19,8 +20,8 @@ func TestAuditSearchReportsUnknownNames(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()
 	dir, config := filepath.Join(data, "audit"), filepath.Join(data, "kmsd.yaml")
-	writeLog(t, dir, recordOf("1", "Decrypt", "bob", 1, false, searchedKey), recordOf("2", "DeleteAlias", "ann", 2, false, searchedAlias, searchedKey),
-		recordOf("3", "OfAnotherRelease", "ann", 3, false))
+	testaudit.WriteLog(t, dir, testaudit.Record("1", "Decrypt", "bob", 1, false, testaudit.Key), testaudit.Record("2", "DeleteAlias", "ann", 2, false, testaudit.Alias, testaudit.Key),
+		testaudit.Record("3", "OfAnotherRelease", "ann", 3, false))
 	if err := os.WriteFile(config, []byte("data: /nowhere\naudit: {dir: "+dir+"}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +38,7 @@ func TestAuditSearchReportsUnknownNames(t *testing.T) {
 		{[]string{dir, "--principal=bbo", "--account=111111111111"}, cli.ExitOK, "", "No audit record mentions the principal \"bbo\".\n"},
 		{[]string{dir, "--account=222222222222"}, cli.ExitOK, "", "No audit record mentions the account \"222222222222\".\n"},
 		{[]string{dir, "--key=1234abcd", "--principal=bob"}, cli.ExitOK, "", "No audit record mentions the key \"1234abcd\".\n"},
-		{[]string{dir, "--key", searchedKey, "--principal=bob", "--account=111111111111", "--refused"}, cli.ExitOK, "", ""},
+		{[]string{dir, "--key", testaudit.Key, "--principal=bob", "--account=111111111111", "--refused"}, cli.ExitOK, "", ""},
 		{[]string{dir, "--principal=bob", "--until=1999-01-01"}, cli.ExitOK, "", ""},
 		{[]string{dir, "--key=alias/orders"}, cli.ExitOK, "2 1", ""},
 		{[]string{dir, "--operation=OfAnotherRelease"}, cli.ExitOK, "3", ""},
@@ -47,7 +48,7 @@ func TestAuditSearchReportsUnknownNames(t *testing.T) {
 		{[]string{"--config", config}, cli.ExitOK, "3 2 1", ""},
 	} {
 		got := runCLI(t, append([]string{"audit", "search"}, tt.args...)...)
-		if got.code != tt.code || idsOf(got.out) != tt.ids || !strings.Contains(got.err, tt.err) || tt.err == "" && got.err != "" {
+		if got.code != tt.code || testaudit.EventIDs(got.out) != tt.ids || !strings.Contains(got.err, tt.err) || tt.err == "" && got.err != "" {
 			t.Errorf("%q: got %+v", tt.args, got)
 		}
 	}

@@ -100,7 +100,7 @@ func (c *testCluster) wantNone(where string, choose func(string) bool, some int,
 // credential.
 func (c *testCluster) wantCleanLog(canaries []canary.Canary) {
 	c.t.Helper()
-	before, line, found := bytes.Cut(c.out.bytes(), []byte("export AWS_ENDPOINT_URL="))
+	before, line, found := bytes.Cut(c.out.Bytes(), []byte("export AWS_ENDPOINT_URL="))
 	_, after, _ := bytes.Cut(line, []byte("\n"))
 	if !found || len(before) == 0 || len(after) == 0 {
 		c.t.Errorf("the log is missing or incomplete: %d and %d bytes", len(before), len(after))

@@ -21,6 +21,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -76,7 +77,7 @@ func TestClusterConfig(t *testing.T) {
 			t.Errorf("AWS's rates are %v", rates)
 		}
 
-		file := writeFile(t, "# Requests per second.\nCreateAlias: 2\n\"GenerateDataKeyPair.RSA_4096\": 0.1\nsymmetric: 1000.0\n")
+		file := testtext.WriteFile(t, "# Requests per second.\nCreateAlias: 2\n\"GenerateDataKeyPair.RSA_4096\": 0.1\nsymmetric: 1000.0\n")
 		custom := regexp.MustCompile(` +`).ReplaceAllString(table("7", "60", "custom"), " +") // the rates widen the first column
 		custom += regexp.QuoteMeta("  CreateAlias                   2\n  GenerateDataKeyPair.RSA_4096  0.1\n  symmetric                     1000\n")
 		n.want(cli.ExitOK, custom, "", "config", "set", "throttle="+file)
@@ -92,10 +93,10 @@ func TestClusterConfig(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := n.configJSON("config", "set", "throttle="+writeFile(t, string(text))).Rates; fmt.Sprint(got) != fmt.Sprint(rates) {
+		if got := n.configJSON("config", "set", "throttle="+testtext.WriteFile(t, string(text))).Rates; fmt.Sprint(got) != fmt.Sprint(rates) {
 			t.Errorf("got %v, want %v", got, rates)
 		}
-		n.want(cli.ExitRefused, "", `kmsd: ValidationException: There is no request quota "CreateKeys"\.\n`, "config", "set", "throttle="+writeFile(t, "CreateKeys: 5\n"))
+		n.want(cli.ExitRefused, "", `kmsd: ValidationException: There is no request quota "CreateKeys"\.\n`, "config", "set", "throttle="+testtext.WriteFile(t, "CreateKeys: 5\n"))
 		n.want(cli.ExitOK, table("100000", "60", "off"), "", "config", "set", "throttle=off")
 		if got := n.configJSON("config", "set", "regions=us-east-1,eu-west-1").Regions; !slices.Equal(got, []string{"eu-west-1", "us-east-1"}) {
 			t.Errorf("the Regions are %v", got)
@@ -172,7 +173,7 @@ func TestClusterConfigUsage(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	m.useKey("AKIAIOSFODNN7EXAMPLE", "")
-	rates := func(text string) string { return "throttle=" + writeFile(t, text) }
+	rates := func(text string) string { return "throttle=" + testtext.WriteFile(t, text) }
 	const bad = "a rate is a number of requests per second, such as 5 or 0.25, with at most three decimal places"
 	for _, tt := range []struct {
 		args []string

@@ -20,6 +20,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -31,19 +32,19 @@ var (
 // devProcess is a running "kmsd dev".
 type devProcess struct {
 	endpoint string
-	log      lockedBuffer
+	log      testtext.Buffer
 	stop     func()
 }
 
 // runDev starts "kmsd dev" on the ports from 9400 on. Commands then use the root credential.
 func (m *machine) runDev(args ...string) *devProcess {
-	d, out, ended := new(devProcess), new(lockedBuffer), make(chan struct{})
+	d, out, ended := new(devProcess), new(testtext.Buffer), make(chan struct{})
 	ctx, cancel := context.WithCancel(m.t.Context())
 	p := m.process(out, &d.log)
 	go func() {
 		defer close(ended)
 		if code := run(ctx, append([]string{"dev", "--region", testRegion}, args...), p); code != cli.ExitOK {
-			m.t.Errorf("kmsd dev exited with %d: %s", code, d.log.bytes())
+			m.t.Errorf("kmsd dev exited with %d: %s", code, d.log.Bytes())
 		}
 	}()
 	d.stop = func() {
@@ -51,9 +52,9 @@ func (m *machine) runDev(args ...string) *devProcess {
 		<-ended
 	}
 	m.t.Cleanup(d.stop)
-	until(m.t, "kmsd dev to be ready", func() bool { return devExports.Match(out.bytes()) })
+	until(m.t, "kmsd dev to be ready", func() bool { return devExports.Match(out.Bytes()) })
 	synctest.Wait() // for the log
-	exports := devExports.FindStringSubmatch(string(out.bytes()))
+	exports := devExports.FindStringSubmatch(string(out.Bytes()))
 	d.endpoint = exports[1]
 	m.useKey(exports[2], exports[3])
 	return d
@@ -106,7 +107,7 @@ func TestConsoleLinkWorksOnceInTheCluster(t *testing.T) {
 		m := newSimulatedMachine(t)
 		d, browser := m.runDev(), &http.Client{Transport: m.transport()}
 		nodes := []string{"http://127.0.0.1:9400", "http://127.0.0.1:9401", "http://127.0.0.1:9402"}
-		useLink(t, browser, string(d.log.bytes()), nodes...)
+		useLink(t, browser, string(d.log.Bytes()), nodes...)
 		got := m.run("console", "--endpoint", nodes[2], "--region", testRegion)
 		page := useLink(t, browser, got.out, slices.Concat(nodes, nodes)...)
 
@@ -127,8 +128,8 @@ func TestConsoleTurnedOff(t *testing.T) {
 		m := newSimulatedMachine(t)
 		m.env["KMSD_DEV_CONSOLE_ENABLED"] = "false"
 		d, browser := m.runDev("--nodes", "1"), &http.Client{Transport: m.transport()}
-		if status, _ := browse(t, browser, "GET", d.endpoint+"/console/", ""); status != http.StatusNotFound || len(d.log.bytes()) > 0 {
-			t.Errorf("got %d and the log %q", status, d.log.bytes())
+		if status, _ := browse(t, browser, "GET", d.endpoint+"/console/", ""); status != http.StatusNotFound || len(d.log.Bytes()) > 0 {
+			t.Errorf("got %d and the log %q", status, d.log.Bytes())
 		}
 		if _, body := browse(t, browser, "POST", d.endpoint+"/v1/console/login", `{"token":"x"}`); !strings.Contains(string(body), "UnknownOperation") {
 			t.Errorf("a sign-in: %s", body)
@@ -150,7 +151,7 @@ func TestDemoOnKeptData(t *testing.T) {
 		m, data := newSimulatedMachine(t), filepath.Join(memnet.TempDir(t), "data")
 		for range 2 {
 			d := m.runDev("--nodes", "1", "--demo", "--data", data)
-			page := useLink(t, &http.Client{Transport: m.transport()}, string(d.log.bytes()), d.endpoint)
+			page := useLink(t, &http.Client{Transport: m.transport()}, string(d.log.Bytes()), d.endpoint)
 			keys, err := page.ListKeys(t.Context(), &awskms.ListKeysInput{})
 			if err != nil || len(keys.Keys) != 13 {
 				t.Fatalf("got %+v, %v; want 11 sample keys and 2 AWS managed keys", keys, err)

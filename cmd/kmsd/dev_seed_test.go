@@ -190,7 +190,7 @@ func TestDevBeyondLoopback(t *testing.T) {
 		m.wantRefusal("unless you add --expose", "dev", "--kmip-listen", ":5696")
 		for address, warns := range map[string]bool{"0.0.0.0:9400": true, "127.0.0.1:9410": false} {
 			d := m.runDev("--nodes", "1", "--expose", "--listen", address)
-			if log := string(d.log.bytes()); strings.Contains(log, "WARNING") != warns {
+			if log := string(d.log.Bytes()); strings.Contains(log, "WARNING") != warns {
 				t.Errorf("on %s, it prints %q", address, log)
 			}
 			d.stop()

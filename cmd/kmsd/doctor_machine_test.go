@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
 // filesBelow returns the contents of all files, and "" for directories.
@@ -81,7 +82,7 @@ func TestDoctorWithStoppedNode(t *testing.T) {
 		n.examine("--seal-spare=shamir:2of3").want("skipped seal .*would wait for input", "ok seal : the other seal")
 		n.examine("--seal=credential:kmsd-seal").want("skipped seal .*only to the service").wantNone("ok seal")
 
-		_, cert, key := writeServerCertificate(t, n.dir)
+		_, cert, key := testkit.WriteServerCertificate(t, n.dir)
 		own := []string{"--tls-cert", cert, "--tls-key", key}
 		valid := n.examine(own...).want("ok certificates : the API certificate is valid")
 		ends, err := time.Parse(time.RFC3339, regexp.MustCompile(`API certificate is valid until (\S+Z)`).FindStringSubmatch(valid.lines)[1])
@@ -140,7 +141,7 @@ func TestDoctorWithRunningNode(t *testing.T) {
 		n.useKey(n.created.AccessKeyID, "wrong")
 		n.doctor(remote...).wantCode(cli.ExitRefused).want("skipped cluster : the cluster refused")
 		n.asRoot()
-		otherCA, _, _ := writeServerCertificate(t, n.dir)
+		otherCA, _, _ := testkit.WriteServerCertificate(t, n.dir)
 		n.doctor("--endpoint", "https://"+n.api, "--ca-bundle", otherCA).want("failed certificates : this machine does not accept")
 		n.doctor(remote...).want("ok seal kms1", "skipped restore : no backup was restored")
 
@@ -158,7 +159,7 @@ func TestDoctorFindsExpiringCertificateOfRunningNode(t *testing.T) {
 		n, clock := newSimulatedNode(t), new(movedClock)
 		clock.Clock = n.clock
 		n.clock = clock
-		_, n.env["KMSD_TLS_CERT"], n.env["KMSD_TLS_KEY"] = writeServerCertificate(t, n.dir) // valid for 30 days
+		_, n.env["KMSD_TLS_CERT"], n.env["KMSD_TLS_KEY"] = testkit.WriteServerCertificate(t, n.dir) // valid for 30 days
 		n.init()
 		n.serve()
 		clock.days.Store(17)

@@ -21,6 +21,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -119,7 +120,7 @@ func TestTextOfAccountsStaysText(t *testing.T) {
 		n.init()
 		n.serve()
 		n.asRoot()
-		before, after, identity := filepath.Join(n.dir, "before"), filepath.Join(n.dir, "after"), writeFile(t, n.created.RecoveryIdentity)
+		before, after, identity := filepath.Join(n.dir, "before"), filepath.Join(n.dir, "after"), testtext.WriteFile(t, n.created.RecoveryIdentity)
 		n.want(cli.ExitOK, "(?s).*", "", "backup", "create", "-o", before)
 		key := n.plantHostileText()
 		n.want(cli.ExitOK, "(?s).*", "", "backup", "create", "-o", after)
@@ -152,7 +153,7 @@ func TestTextOfAccountsStaysText(t *testing.T) {
 				t.Errorf("%s has a forged line or column: %s", args[0], got.out)
 			}
 		}
-		wantHarmless(t, "the log", string(n.out.bytes()))
+		wantHarmless(t, "the log", string(n.out.Bytes()))
 	})
 }
 
@@ -223,8 +224,8 @@ func TestTextOfRecordsStaysText(t *testing.T) {
 func TestTextOfFilesAndArgumentsStaysText(t *testing.T) {
 	t.Parallel()
 	const top = `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"kms:*","Resource":"*",`
-	wantText(t, "a fault", runCLI(t, "policy", "check", writeFile(t, top+asJSON(hostile)+`:1}}`)).err)
-	wantText(t, "a warning", runCLI(t, "policy", "check", writeFile(t, top+`"Condition":{"Null":{`+asJSON("kms:"+hostile)+`:"true"}}}}`)).out)
+	wantText(t, "a fault", runCLI(t, "policy", "check", testtext.WriteFile(t, top+asJSON(hostile)+`:1}}`)).err)
+	wantText(t, "a warning", runCLI(t, "policy", "check", testtext.WriteFile(t, top+`"Condition":{"Null":{`+asJSON("kms:"+hostile)+`:"true"}}}}`)).out)
 	for _, args := range [][]string{{hostile + "\xff"}, {"policy", "check", hostile + "\xff"}} {
 		got := runCLI(t, args...)
 		wantHarmless(t, args[0], got.err)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 // A testNode is the environment of a node: its configuration file and the paths that it names.
@@ -23,9 +24,9 @@ type testNode struct {
 	*machine
 	dir, data, config string
 	created           nodecmd.InitResult
-	out               *lockedBuffer // the server's output
-	stop              func() int    // stops the server and returns its exit code
-	api               string        // address
+	out               *testtext.Buffer // the server's output
+	stop              func() int       // stops the server and returns its exit code
+	api               string           // address
 	clusterAddr       string
 }
 
@@ -164,9 +165,9 @@ func TestInitFailsIfCredentialsCannotBePrinted(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{{"init"}, {"init", "--json"}} {
 		n := newTestNode(t, "")
-		var stderr lockedBuffer
+		var stderr testtext.Buffer
 		code := run(t.Context(), append(args, "--config", n.config), n.process(fullDisk{}, &stderr))
-		if text := string(stderr.bytes()); code != cli.ExitFailed || !strings.Contains(text, "Remove "+n.data+" and run kmsd init again") {
+		if text := string(stderr.Bytes()); code != cli.ExitFailed || !strings.Contains(text, "Remove "+n.data+" and run kmsd init again") {
 			t.Errorf("%q: code %d, %s", args, code, text)
 		}
 		got := runCLI(t, "server", "--config", n.config)

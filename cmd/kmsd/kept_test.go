@@ -16,6 +16,7 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/test/kept"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 // A keptCluster runs in the directories that an earlier version has written.
@@ -40,7 +41,7 @@ func startKept(t *testing.T, c *kept.Cluster) *keptCluster {
 	m := newSimulatedMachine(t)
 	m.useKey(c.Root.AccessKeyID, c.Root.SecretAccessKey)
 	k := &keptCluster{kept: c, client: &http.Client{Transport: m.transport()}}
-	out := &lockedBuffer{}
+	out := &testtext.Buffer{}
 	log := slog.New(slog.NewTextHandler(out, nil))
 	k.testCluster = &testCluster{machine: m, out: out, cmd: &node.DevConfig{Listen: "127.0.0.1:0", Host: m.host, Clock: m.clock}}
 	if c.KMIP != nil {
@@ -60,7 +61,7 @@ func startKept(t *testing.T, c *kept.Cluster) *keptCluster {
 	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	if err := k.WaitReady(ctx); err != nil {
-		t.Fatalf("%v\n%s", err, out.bytes())
+		t.Fatalf("%v\n%s", err, out.Bytes())
 	}
 	return k
 }

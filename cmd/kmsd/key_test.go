@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kmsd/kmsd/internal/test/testtext"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -71,7 +72,7 @@ func TestKeyLifecycle(t *testing.T) {
 func TestInterruptedKeyCommandsLeaveOneKey(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		c, keys := newAppCutter(s), 1
-		for _, command := range []string{"create c%d", "import i%d " + writeFile(t, strings.Repeat("ab", 32)+"\r\n")} {
+		for _, command := range []string{"create c%d", "import i%d " + testtext.WriteFile(t, strings.Repeat("ab", 32)+"\r\n")} {
 			for steps, finished := 0, false; !finished; steps++ {
 				line := "key " + fmt.Sprintf(command, steps)
 				finished = c.cutCommand(steps, line).code == 0
@@ -124,9 +125,9 @@ func TestSignatures(t *testing.T) {
 			} else {
 				text, signature = large, s.line(0, large, "sign --key "+spec).out
 			}
-			verify := "verify --signature " + writeFile(t, signature)
+			verify := "verify --signature " + testtext.WriteFile(t, signature)
 			s.line(0, text, verify+" --key "+spec, "is valid")
-			public := writeFile(t, "\ufeff"+strings.ReplaceAll(s.line(0, "", "key public "+spec).out, "\n", "\r\n"))
+			public := testtext.WriteFile(t, "\ufeff"+strings.ReplaceAll(s.line(0, "", "key public "+spec).out, "\n", "\r\n"))
 			s.as(result{}, func() {
 				s.line(0, text, verify+" --public-key "+public, "is valid")
 				s.line(1, text+"x", verify+" --public-key "+public, "not valid")
@@ -134,7 +135,7 @@ func TestSignatures(t *testing.T) {
 		}
 		s.line(2, "", "sign --key signing", "is empty")
 		s.line(3, "x", "sign --key shop", "--type signing")
-		file := writeFile(t, "precious")
+		file := testtext.WriteFile(t, "precious")
 		s.line(2, "", "sign --key signing -o "+file+" "+file)
 		s.as(s.app(0, "create signer --key signing"), func() { s.line(0, "x", "sign --key signing") })
 	})

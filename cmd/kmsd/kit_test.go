@@ -1,10 +1,7 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
 	"context"
-	"crypto/tls"
 	"errors"
 	"io"
 	"log/slog"
@@ -29,6 +26,7 @@ import (
 	"github.com/kmsd/kmsd/internal/node"
 	store "github.com/kmsd/kmsd/internal/test/bucket"
 	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 const oneHSM = `cluster-payments234:
@@ -48,25 +46,7 @@ type testCluster struct {
 	*node.DevCluster
 	*machine
 	cmd *node.DevConfig
-	out *lockedBuffer // the log
-}
-
-// A lockedBuffer is a buffer that is safe for concurrent use.
-type lockedBuffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer // guarded by mu
-}
-
-func (l *lockedBuffer) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Write(p)
-}
-
-func (l *lockedBuffer) bytes() []byte {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return bytes.Clone(l.b.Bytes())
+	out *testtext.Buffer // the log
 }
 
 // startCluster starts three nodes in a synctest bubble, as "kmsd dev --data DIR" does, and waits until
@@ -74,7 +54,7 @@ func (l *lockedBuffer) bytes() []byte {
 // credential.
 func startCluster(t *testing.T) *testCluster {
 	t.Helper()
-	c := &testCluster{machine: newSimulatedMachine(t), out: &lockedBuffer{}}
+	c := &testCluster{machine: newSimulatedMachine(t), out: &testtext.Buffer{}}
 	c.cmd = &node.DevConfig{
 		Nodes: 3, Listen: "127.0.0.1:0", Data: filepath.Join(memnet.TempDir(t), "data"), Account: "123456789012",
 		Host: c.host, Clock: c.clock,
@@ -185,43 +165,6 @@ func outcomeOf(err error) outcome {
 		return unknown
 	}
 	return denied
-}
-
-// serveSyslog starts a syslog server and returns its address. Each piece of text that it reads goes to got.
-func serveSyslog(t *testing.T, certFile, keyFile string, got func(text string)) string {
-	t.Helper()
-	pair, err := tls.LoadX509KeyPair(certFile, keyFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	l, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{pair}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var served sync.WaitGroup
-	served.Go(func() {
-		for {
-			conn, err := l.Accept()
-			if err != nil {
-				return
-			}
-			served.Go(func() {
-				defer conn.Close()
-				for in := bufio.NewReader(conn); ; {
-					text, err := in.ReadString('}')
-					got(text)
-					if err != nil {
-						return
-					}
-				}
-			})
-		}
-	})
-	t.Cleanup(func() {
-		_ = l.Close()
-		served.Wait()
-	})
-	return l.Addr().String()
 }
 
 // serveStore starts an S3 store and returns the environment variables that point to it.

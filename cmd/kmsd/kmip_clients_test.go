@@ -134,7 +134,7 @@ func (n *kmipNode) daysToKMIPExpiry() float64 {
 
 func (n *kmipNode) wantOperatorsCertificate() {
 	db := n.newDatabase("backup-server")
-	caFile, certFile, keyFile := writeServerCertificate(n.t, n.t.TempDir())
+	caFile, certFile, keyFile := testkit.WriteServerCertificate(n.t, n.t.TempDir())
 	n.stop()
 	n.serveKMIP("--kmip-cert", certFile, "--kmip-key", keyFile)
 	n.writeFile(n.readFile(caFile), db.dir, "ca.pem")
@@ -191,8 +191,8 @@ func (n *kmipNode) wantRenewalAndRevocation() {
 		}
 		open = n.connect(next.dir)
 	}
-	if _, err := open.get(db.id); err == nil || !strings.Contains(string(n.out.bytes()), "it may have been revoked") {
-		t.Errorf("a revoked client connects: %v\n%s", err, n.out.bytes())
+	if _, err := open.get(db.id); err == nil || !strings.Contains(string(n.out.Bytes()), "it may have been revoked") {
+		t.Errorf("a revoked client connects: %v\n%s", err, n.out.Bytes())
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
 func TestKMIPSettingsFitTheListener(t *testing.T) {
@@ -16,7 +18,7 @@ func TestKMIPSettingsFitTheListener(t *testing.T) {
 		n.wantCreation("named", "kmip.example.com:"+port+"\n", "", "--server=kmip.example.com")
 		n.wantCreation("unnamed", "other.example.com:1\n", "added to kmip.name", "--server=other.example.com:1")
 
-		caFile, certFile, keyFile := writeServerCertificate(t, t.TempDir(), "*.kms.example.com")
+		caFile, certFile, keyFile := testkit.WriteServerCertificate(t, t.TempDir(), "*.kms.example.com")
 		n.stop()
 		n.serveKMIP("--tls-cert", certFile, "--tls-key", keyFile, "--kmip-name=192.0.2.9")
 		n.env["AWS_CA_BUNDLE"] = caFile

@@ -17,6 +17,7 @@ import (
 	"github.com/kmsd/kmsd/internal/kmip/kmipcert"
 	"github.com/kmsd/kmsd/internal/test/manual"
 	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 // TestKMIPPage runs the kmsd commands of the page, and then uses the files of its clients.
@@ -47,15 +48,15 @@ func TestKMIPPage(t *testing.T) {
 // startDev runs kmsd dev until the test ends, and sets the variables that it prints.
 func (n *kmipNode) startDev(args []string) {
 	ctx, cancel := context.WithCancel(context.Background())
-	var out lockedBuffer
+	var out testtext.Buffer
 	p, ended := n.process(&out, n.t.Output()), make(chan int)
 	go func() { ended <- run(ctx, args, p) }()
 	n.t.Cleanup(func() {
 		cancel()
 		<-ended
 	})
-	until(n.t, "kmsd dev", func() bool { return len(out.bytes()) > 0 })
-	for _, variable := range strings.Fields(string(out.bytes()))[1:] {
+	until(n.t, "kmsd dev", func() bool { return len(out.Bytes()) > 0 })
+	for _, variable := range strings.Fields(string(out.Bytes()))[1:] {
 		name, value, _ := strings.Cut(variable, "=")
 		n.env[name] = value
 	}

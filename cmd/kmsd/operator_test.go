@@ -15,6 +15,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -199,7 +200,7 @@ func TestOperatorCredentials(t *testing.T) {
 		for _, command := range []string{"config get", "config set throttle=off", "explain carol kms:Decrypt"} {
 			n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", strings.Fields(command)...)
 		}
-		file := writeFile(t, "[ana]\naws_access_key_id = "+n.created.AccessKeyID+"\naws_secret_access_key = "+n.created.SecretAccessKey+"\n")
+		file := testtext.WriteFile(t, "[ana]\naws_access_key_id = "+n.created.AccessKeyID+"\naws_secret_access_key = "+n.created.SecretAccessKey+"\n")
 		n.env["AWS_SHARED_CREDENTIALS_FILE"] = file
 		n.env["AWS_PROFILE"] = "ana"
 		n.want(cli.ExitOK, "(?s)ID .*", "", "members", "--endpoint", endpoint, "--ca-bundle", bundle)
@@ -355,7 +356,7 @@ func (n *testNode) leave() {
 	if got.code != cli.ExitOK || got.err != "" || !regexp.MustCompile("^Node "+uuid+` has left the cluster\.\n$`).MatchString(got.out) {
 		n.t.Errorf("leave: got %+v", got)
 	}
-	until(n.t, "the server to exit", func() bool { return strings.Contains(string(n.out.bytes()), "has left its cluster") })
+	until(n.t, "the server to exit", func() bool { return strings.Contains(string(n.out.Bytes()), "has left its cluster") })
 	if code := n.stop(); code != cli.ExitOK {
 		n.t.Errorf("the server that left exited with %d", code)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 // parse parses a command line without running it.
@@ -36,7 +37,7 @@ func TestParserFor(t *testing.T) {
 // TestEnvironmentVariables covers empty and invalid values, required flags and the help.
 func TestEnvironmentVariables(t *testing.T) {
 	t.Parallel()
-	file := writeFile(t, base+"name: from-file\n")
+	file := testtext.WriteFile(t, base+"name: from-file\n")
 	for _, tt := range []struct {
 		variable, args string
 		code           int
@@ -65,7 +66,7 @@ func TestEnvironmentVariables(t *testing.T) {
 func TestCredentialSealUsesTheEnvironment(t *testing.T) {
 	t.Parallel()
 	n := newTestNode(t, "")
-	key := writeFile(t, strings.Repeat("x", 32))
+	key := testtext.WriteFile(t, strings.Repeat("x", 32))
 	seal := "--seal=credential:" + filepath.Base(key)
 	if got := n.run("init", "--config", n.config, seal); got.code != cli.ExitFailed || !strings.Contains(got.err, "$CREDENTIALS_DIRECTORY is not set") {
 		t.Errorf("without the variable: got %+v", got)

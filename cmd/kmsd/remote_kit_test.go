@@ -8,6 +8,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 // A servedNode is a simulated node that commands reach through AWS's variables, as its root user.
@@ -44,9 +45,9 @@ func (n *servedNode) want(code int, out, err string, args ...string) result {
 }
 
 func (m *machine) runWithInput(input string, args ...string) result {
-	var out, err lockedBuffer
+	var out, err testtext.Buffer
 	p := m.process(&out, &err)
 	p.Stdin = strings.NewReader(input)
 	code := run(m.t.Context(), args, p)
-	return result{code, string(out.bytes()), string(err.bytes())}
+	return result{code, string(out.Bytes()), string(err.Bytes())}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 func TestConfigCheckTriesSeals(t *testing.T) {
@@ -26,7 +27,7 @@ func TestConfigCheckTriesSeals(t *testing.T) {
 	check(cli.ExitOK, "") // before init, without a key file
 	n.init()
 	check(cli.ExitOK, "")
-	other, absent := "file:"+writeFile(t, strings.Repeat("x", 32)), "file:"+filepath.Join(n.dir, "absent.key")
+	other, absent := "file:"+testtext.WriteFile(t, strings.Repeat("x", 32)), "file:"+filepath.Join(n.dir, "absent.key")
 	check(cli.ExitFailed, "--seal does not open this node", "--seal", other)
 	check(cli.ExitFailed, "mount the medium", "--seal", absent)
 	check(cli.ExitFailed, "--seal-spare does not open this node", "--seal-spare", other)

@@ -11,6 +11,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 const (
@@ -30,8 +31,8 @@ func TestFlawedPassphraseDoesNotSeal(t *testing.T) {
 		goodPassphrase + " \n":                     config.ErrPassphraseSpace,
 		"correct horse battery sta\u0308ple\n":     config.ErrPassphraseAccents,
 	} {
-		for name, data := range editorEncodings(text) {
-			got := runCLI(t, "init", "--config", n.config, "--seal", "passphrase:"+writeBytes(t, data))
+		for name, data := range testtext.Encodings(text) {
+			got := runCLI(t, "init", "--config", n.config, "--seal", "passphrase:"+testtext.WriteBytes(t, data))
 			if got.code != cli.ExitFailed || !strings.Contains(got.err, want.Error()) || strings.Contains(got.err, "horse") || config.CheckEmptyDir(n.data) != nil {
 				t.Fatalf("%q, %s: got %+v, want %q", text, name, got, want)
 			}
@@ -45,7 +46,7 @@ func TestSealOfACommentKeepsWorking(t *testing.T) {
 	t.Parallel()
 	n := newTestNode(t, "")
 	n.init()
-	cfg := config.Config{Data: n.data, Seal: "passphrase:" + writeFile(t, commentLine+"\n"+goodPassphrase+"\n"), SealOnSameDisk: true}
+	cfg := config.Config{Data: n.data, Seal: "passphrase:" + testtext.WriteFile(t, commentLine+"\n"+goodPassphrase+"\n"), SealOnSameDisk: true}
 	sealNext := func() error { // as rotate-root and recover do
 		s, err := cfg.OpenSeal(t.Context(), false)
 		if err == nil {
@@ -72,7 +73,7 @@ func TestSealOfACommentKeepsWorking(t *testing.T) {
 		t.Errorf("got the warnings %q", seals.CommentWarnings())
 	}
 
-	got := runCLI(t, "config", "check", "--config", n.config, "--seal", "passphrase:"+writeFile(t, goodPassphrase+" \n"))
+	got := runCLI(t, "config", "check", "--config", n.config, "--seal", "passphrase:"+testtext.WriteFile(t, goodPassphrase+" \n"))
 	if got.code != cli.ExitFailed || !strings.Contains(got.err, "wrong passphrase") || !strings.Contains(got.err, config.ErrPassphraseSpace.Error()) {
 		t.Errorf("a wrong passphrase: got %+v", got)
 	}

@@ -4,11 +4,9 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"io"
 	"net"
 	"net/http"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -23,7 +21,8 @@ import (
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/apitls"
+	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 var serverStarted = regexp.MustCompile(`msg="node started" node=\S+ cluster=\S+ api=\[(\S+)\] cluster_port=(\S+)`)
@@ -32,7 +31,7 @@ var serverStarted = regexp.MustCompile(`msg="node started" node=\S+ cluster=\S+ 
 func (n *testNode) serve(args ...string) {
 	n.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
-	n.out = &lockedBuffer{}
+	n.out = &testtext.Buffer{}
 	var log io.Writer = n.out
 	if testing.Verbose() {
 		log = io.MultiWriter(n.out, n.t.Output())
@@ -52,12 +51,12 @@ func (n *testNode) serve(args ...string) {
 	until(n.t, "the server to be ready", func() bool {
 		select {
 		case <-ended:
-			n.t.Fatalf("the server exited with %d:\n%s", code, n.out.bytes())
+			n.t.Fatalf("the server exited with %d:\n%s", code, n.out.Bytes())
 		default:
 		}
-		return strings.Contains(string(n.out.bytes()), `msg="node ready"`)
+		return strings.Contains(string(n.out.Bytes()), `msg="node ready"`)
 	})
-	n.api = serverStarted.FindStringSubmatch(string(n.out.bytes()))[1]
+	n.api = serverStarted.FindStringSubmatch(string(n.out.Bytes()))[1]
 }
 
 // https returns a client that trusts the API CA, or another, by the name localhost.
@@ -122,7 +121,7 @@ func TestServerServes(t *testing.T) {
 			t.Fatal(err)
 		}
 		if code := n.stop(); code != cli.ExitOK {
-			t.Errorf("the server exited with %d:\n%s", code, n.out.bytes())
+			t.Errorf("the server exited with %d:\n%s", code, n.out.Bytes())
 		}
 		n.serve()
 		if _, err := n.kms().DescribeKey(t.Context(), &awskms.DescribeKeyInput{KeyId: made.KeyMetadata.KeyId}); err != nil {
@@ -160,46 +159,17 @@ func TestServerDrains(t *testing.T) {
 	})
 }
 
-// writeServerCertificate writes a server certificate issued by a new CA, and returns the files of the CA, the
-// certificate and its key.
-func writeServerCertificate(t *testing.T, dir string, moreNames ...string) (caFile, certFile, keyFile string) {
-	t.Helper()
-	ca, err := apitls.NewAuthority("00000000-0000-4000-8000-000000000000", time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
-	pair, err := ca.Issue(apitls.Hosts{Names: append([]string{"localhost"}, moreNames...), IPs: []netip.Addr{netip.MustParseAddr("127.0.0.1")}}, time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
-	key, err := x509.MarshalPKCS8PrivateKey(pair.PrivateKey)
-	if err != nil {
-		t.Fatal(err)
-	}
-	caFile, certFile, keyFile = filepath.Join(dir, "ca.pem"), filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
-	for path, block := range map[string]*pem.Block{
-		caFile:   {Type: "CERTIFICATE", Bytes: ca.Certificate()},
-		certFile: {Type: "CERTIFICATE", Bytes: pair.Certificate[0]},
-		keyFile:  {Type: "PRIVATE KEY", Bytes: key},
-	} {
-		if err := os.WriteFile(path, pem.EncodeToMemory(block), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return caFile, certFile, keyFile
-}
-
 // TestServerReloadsItsCertificate replaces the operator's certificate and sends
 // SIGHUP.
 func TestServerReloadsItsCertificate(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedNode(t)
-		caFile, certFile, keyFile := writeServerCertificate(t, n.dir)
+		caFile, certFile, keyFile := testkit.WriteServerCertificate(t, n.dir)
 		n.init()
 		n.serve("--tls-cert", certFile, "--tls-key", keyFile)
-		n.wantReady(n.https(caFile))     // with the operator's certificate
-		writeServerCertificate(t, n.dir) // in place of the first
+		n.wantReady(n.https(caFile))             // with the operator's certificate
+		testkit.WriteServerCertificate(t, n.dir) // in place of the first
 		second := n.https(caFile)
 		server := <-n.hangups
 		server <- syscall.SIGHUP

@@ -11,6 +11,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 func wantNoSecret(t *testing.T, what string, got result) {
@@ -22,7 +23,7 @@ func wantNoSecret(t *testing.T, what string, got result) {
 
 func TestConfigCheckHidesThePasswordOfTheProxy(t *testing.T) {
 	t.Parallel()
-	config := writeFile(t, base+"oidc: {proxy: 'http://ann:planted@proxy.example.com:3128'}\n")
+	config := testtext.WriteFile(t, base+"oidc: {proxy: 'http://ann:planted@proxy.example.com:3128'}\n")
 	for _, got := range []string{effectiveConfig(t, "--config", config), effectiveConfig(t, "--config", config, "--json")} {
 		if strings.Contains(got, "planted") || !strings.Contains(got, "http://xxxxx@proxy.example.com:3128") {
 			t.Errorf("got %s", got)
@@ -34,7 +35,7 @@ func TestConfigCheckHidesThePasswordOfTheProxy(t *testing.T) {
 func TestNoSettingEchoesCredentials(t *testing.T) {
 	t.Parallel()
 	const value = "https://ann:planted/planted@127.0.0.1:1"
-	parsed, err := parse(t, "config", "check", "--config", writeFile(t, base))
+	parsed, err := parse(t, "config", "check", "--config", testtext.WriteFile(t, base))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,18 +65,18 @@ func TestNoSettingEchoesCredentials(t *testing.T) {
 func TestErrorsDoNotEchoCredentials(t *testing.T) {
 	t.Parallel()
 	const pem = "-----BEGIN PRIVATE KEY-----\nplanted\n-----END PRIVATE KEY-----\n"
-	check := []string{"config", "check", "--config", writeFile(t, base)}
+	check := []string{"config", "check", "--config", testtext.WriteFile(t, base)}
 	for _, args := range [][]string{
 		append(check, "--data", "https://ann:planted@127.0.0.1:1"), // audit.dir is derived from it
 		append(check, "--drain", "https://ann:planted@127.0.0.1:1"),
 		append(check, "--audit-syslog", "ann:planted@127.0.0.1:1"),
 		append(check, "--oidc-keys", "https://ann:planted planted@issuer.example.com"),
 		append(check, "--seal", "pkcs11:object=a?module-path=/m.so;pin-value=planted"),
-		append(check, "--tls-cert", writeFile(t, ""), "--tls-key="+pem),
+		append(check, "--tls-cert", testtext.WriteFile(t, ""), "--tls-key="+pem),
 		append(check, "--hsm-clusters", oneHSM),
 		append(check, "http://ann:planted@127.0.0.1:1"),
-		{"config", "check", "--config", writeFile(t, "oidc: {proxy:http://ann:planted@a}\n")},
-		{"config", "check", "--config", writeFile(t, "oidc: {proxy: http://ann:a,planted@a}\n")},
+		{"config", "check", "--config", testtext.WriteFile(t, "oidc: {proxy:http://ann:planted@a}\n")},
+		{"config", "check", "--config", testtext.WriteFile(t, "oidc: {proxy: http://ann:a,planted@a}\n")},
 		{"status", "--endpoint", "https://ann:planted/@127.0.0.1:1"},
 		{"backup", "verify", "file", "--recovery-identity", "AGE-SECRET-KEY-1PLANTEDPLANTEDPLANTED"},
 	} {
@@ -94,13 +95,13 @@ func TestYAMLErrorsDoNotQuoteTheFile(t *testing.T) {
 		"*planted", "|planted", ">planted", "&planted", "!planted", "@planted", "`planted", "[planted", "{planted", `"planted\q"`,
 		"!!bool planted", "planted: x", "{planted: 1, planted: 2}", "a\n%YAML planted\n---", "'planted",
 	} {
-		modules := writeFile(t, strings.Replace(oneHSM, "'planted-word'", password, 1))
+		modules := testtext.WriteFile(t, strings.Replace(oneHSM, "'planted-word'", password, 1))
 		_, err := (&config.HSM{Clusters: modules}).Read(t.Context(), slog.New(slog.DiscardHandler))
 		if err == nil || !strings.Contains(err.Error(), modules) || strings.Contains(err.Error(), "lanted") {
 			t.Errorf("%s: got %v", password, err)
 		}
 	}
-	wantNoSecret(t, "another file", runCLI(t, "config", "set", "xks.routes="+writeFile(t, "a: *planted\n")))
+	wantNoSecret(t, "another file", runCLI(t, "config", "set", "xks.routes="+testtext.WriteFile(t, "a: *planted\n")))
 }
 
 func TestLogHidesCredentials(t *testing.T) {

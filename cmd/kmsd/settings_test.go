@@ -2,8 +2,6 @@ package main
 
 import (
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -15,6 +13,9 @@ import (
 	"github.com/kmsd/kmsd/internal/node/config"
 	store "github.com/kmsd/kmsd/internal/test/bucket"
 	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/internal/test/testaudit"
+	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 // TestSettingsDocument compares docs/reference/configuration.md with the settings.
@@ -29,16 +30,6 @@ func TestSettingsDocument(t *testing.T) {
 		b.WriteString(".\n\n" + s.Tag.Get("help") + "\n\n")
 	}
 	wantSection(t, manual.Configuration, "the settings", b.String())
-}
-
-// writeFile writes a file of the test and returns its path.
-func writeFile(t *testing.T, text string) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "kmsd.yaml")
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
 }
 
 // effectiveConfig returns the lines of "config check".
@@ -145,12 +136,12 @@ drain: 5s
 
 func TestConfigCheckPrintsWhatIsInEffect(t *testing.T) {
 	t.Parallel()
-	file := writeFile(t, base)
+	file := testtext.WriteFile(t, base)
 	if diff := cmp.Diff(wantBase, effectiveConfig(t, "--config", file)); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 	// The output is itself a configuration file with the same meaning.
-	if got := effectiveConfig(t, "--config", writeFile(t, wantBase)); got != wantBase {
+	if got := effectiveConfig(t, "--config", testtext.WriteFile(t, wantBase)); got != wantBase {
 		t.Errorf("the printed file gives another configuration:\n%s", cmp.Diff(wantBase, got))
 	}
 	got := effectiveConfig(t, "--json", "--config", file)
@@ -178,7 +169,7 @@ func TestPrecedence(t *testing.T) {
 			text, want = text+"drain: 1s\n", "drain: 1s\n"
 		}
 		m := newMachine(t)
-		m.env["KMSD_CONFIG"] = writeFile(t, text)
+		m.env["KMSD_CONFIG"] = testtext.WriteFile(t, text)
 		if bits&2 != 0 {
 			m.env["KMSD_DRAIN"] = "2s"
 			want = "drain: 2s\n"
@@ -195,8 +186,8 @@ func TestPrecedence(t *testing.T) {
 // TestEverySettingIsInAllThreePlaces sets each setting individually, by each of its names.
 func TestEverySettingIsInAllThreePlaces(t *testing.T) {
 	t.Parallel()
-	caFile, certFile, keyFile := writeServerCertificate(t, t.TempDir())
-	syslog := serveSyslog(t, certFile, keyFile, func(string) {})
+	caFile, certFile, keyFile := testkit.WriteServerCertificate(t, t.TempDir())
+	syslog := testaudit.ServeSyslog(t, certFile, keyFile, func(string) {})
 	storeEnv := serveStore(t)
 	const issuer, role = "https://login.example", "arn:aws:iam::123456789012:role/auditor"
 	other := map[string]string{
@@ -214,9 +205,9 @@ func TestEverySettingIsInAllThreePlaces(t *testing.T) {
 		"log.level": "warn", "log.format": "json", "drain": "7s", "attestation.roots": caFile,
 		"console.enabled": "false", "console.issuer": issuer, "console.client": "kmsd-console", "console.roles": role,
 		"console.scopes": "openid", "console.origins": "https://tokens.example",
-		"hsm.clusters":  writeFile(t, oneHSM),
+		"hsm.clusters":  testtext.WriteFile(t, oneHSM),
 		"oidc.networks": "10.0.0.0/8", "oidc.proxy": "http://proxy.example:3128",
-		"oidc.keys": "https://kubernetes.default.svc=" + writeFile(t, `{"keys":[{"kty":"OKP","crv":"Ed25519","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}]}`), // RFC 8037, appendix A.2
+		"oidc.keys": "https://kubernetes.default.svc=" + testtext.WriteFile(t, `{"keys":[{"kty":"OKP","crv":"Ed25519","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}]}`), // RFC 8037, appendix A.2
 	}
 	companions := map[string][]string{ // the flags without which a setting is invalid
 		"tls.cert":           {"--tls-key", keyFile},
@@ -240,7 +231,7 @@ func TestEverySettingIsInAllThreePlaces(t *testing.T) {
 	// The check of a syslog server waits for four seconds, so all checks run at once.
 	var checks sync.WaitGroup
 	for _, s := range config.Settings() {
-		args := append([]string{"--config", writeFile(t, base)}, companions[s.Key]...)
+		args := append([]string{"--config", testtext.WriteFile(t, base)}, companions[s.Key]...)
 		checks.Go(func() { wantFlagAndVariable(t, s, other[s.Key], storeEnv, args) })
 	}
 	checks.Wait()
@@ -287,7 +278,7 @@ func TestFileRefuses(t *testing.T) {
 		"seal-on-same-disk: perhaps":      "--seal-on-same-disk",
 		strings.Repeat("# long\n", 10000): "longer than 65536 bytes",
 	} {
-		got := runCLI(t, "config", "check", "--config", writeFile(t, text))
+		got := runCLI(t, "config", "check", "--config", testtext.WriteFile(t, text))
 		if got.code != cli.ExitUsage || got.out != "" || !strings.Contains(got.err, want) {
 			t.Errorf("%.40q: got %+v, want exit code 2 and %q", text, got, want)
 		}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 // validationCases are flags to add to the base configuration, with the error that they cause.
@@ -134,7 +135,7 @@ var validationCases = []struct{ args, want string }{
 // TestValidate checks every rule between settings, and that each message names its flag.
 func TestValidate(t *testing.T) {
 	t.Parallel()
-	file := writeFile(t, base)
+	file := testtext.WriteFile(t, base)
 	for _, tt := range validationCases {
 		got := runCLI(t, append([]string{"config", "check", "--config", file}, strings.Fields(tt.args)...)...)
 		switch {

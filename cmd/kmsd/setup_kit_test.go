@@ -11,6 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 // A setupHost is a machine on which kmsd setup runs. Its files are in one directory, and it has no system
@@ -51,14 +52,14 @@ func (h *setupHost) args(args []string) []string {
 // setup runs the command, and checks its exit code and that its output matches a pattern.
 func (h *setupHost) setup(code int, pattern string, args ...string) string {
 	h.t.Helper()
-	var out lockedBuffer
+	var out testtext.Buffer
 	p := h.process(&out, &out)
 	p.Stdin, p.Getenv = strings.NewReader(h.input), variables{"PATH": h.path("bin")}.get
 	got := run(h.t.Context(), h.args(args), p)
-	if got != code || !regexp.MustCompile("(?s)"+pattern).Match(out.bytes()) {
-		h.t.Fatalf("setup %q: exit code %d, want %d and %q:\n%s", args, got, code, pattern, out.bytes())
+	if got != code || !regexp.MustCompile("(?s)"+pattern).Match(out.Bytes()) {
+		h.t.Fatalf("setup %q: exit code %d, want %d and %q:\n%s", args, got, code, pattern, out.Bytes())
 	}
-	return string(out.bytes())
+	return string(out.Bytes())
 }
 
 // initAlone creates a single-node cluster, which does not run the node.

@@ -9,6 +9,7 @@ import (
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 // On Debian, the host's name resolves to a loopback address, so the node advertises an IP address.
@@ -47,7 +48,7 @@ func TestSetupJoinsAfterCancelledInit(t *testing.T) {
 		discarded, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
 		second.must(err)
 		defer discarded.Close()
-		if run(t.Context(), second.args(second.fileSeal("--init")), second.process(discarded, &lockedBuffer{})) == cli.ExitOK {
+		if run(t.Context(), second.args(second.fileSeal("--init")), second.process(discarded, &testtext.Buffer{})) == cli.ExitOK {
 			t.Fatal("a second cluster was created")
 		}
 		first.serve()

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 // terminalWith returns a terminal at which text has been typed.
@@ -42,12 +43,12 @@ func TestSetupAsks(t *testing.T) {
 		{"new\nyes\n", cli.ExitOK, `Discard any credentials.*when you have saved.*Still unprotected`},
 		{"", cli.ExitOK, `^This machine already is a node`},
 	} {
-		var out lockedBuffer
+		var out testtext.Buffer
 		p := h.process(&out, &out)
 		p.Stdin = h.terminalWith(c.typed)
 		code := run(t.Context(), h.args([]string{"--nodes", "1"}), p)
-		if code != c.code || !regexp.MustCompile("(?s)"+c.pattern).Match(out.bytes()) {
-			t.Fatalf("after typing %q: exit code %d, want %d and %q:\n%s", c.typed, code, c.code, c.pattern, out.bytes())
+		if code != c.code || !regexp.MustCompile("(?s)"+c.pattern).Match(out.Bytes()) {
+			t.Fatalf("after typing %q: exit code %d, want %d and %q:\n%s", c.typed, code, c.code, c.pattern, out.Bytes())
 		}
 	}
 }

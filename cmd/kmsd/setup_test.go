@@ -11,6 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 var joinLine = regexp.MustCompile(`(?m)^  echo (kmsd1\.\S+) \| sudo kmsd setup (.*)$`)
@@ -131,7 +132,7 @@ func TestSetupDoesNotLoseSecrets(t *testing.T) {
 		}
 		stdout, err := os.OpenFile(path, flag, 0)
 		h.must(err)
-		code := run(t.Context(), h.args(h.fileSeal("--init")), h.process(stdout, &lockedBuffer{}))
+		code := run(t.Context(), h.args(h.fileSeal("--init")), h.process(stdout, &testtext.Buffer{}))
 		h.must(stdout.Close())
 		if _, exists := h.files()["data/node.json"]; exists || code == cli.ExitOK {
 			t.Fatalf("output to %s: exit code %d, node created: %v", path, code, exists)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 // TestCustomKeyStore sets a route as an operator does, and uses it with the AWS SDK. The node has
@@ -25,7 +26,7 @@ func TestCustomKeyStore(t *testing.T) {
 		n.init()
 		n.serve()
 		n.asRoot()
-		file := writeFile(t, "XKS.example.com: {addresses: ['"+route.Addresses[0]+"'], roots: proxy.pem}\n")
+		file := testtext.WriteFile(t, "XKS.example.com: {addresses: ['"+route.Addresses[0]+"'], roots: proxy.pem}\n")
 		if err := os.WriteFile(filepath.Join(filepath.Dir(file), "proxy.pem"), []byte(route.Roots), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -82,7 +83,7 @@ func (n *testNode) rotateAndVerify() {
 		return got.code == cli.ExitOK && !strings.Contains(got.out, "rootKeyRotation")
 	})
 	n.want(cli.ExitOK, anything, anything, "backup", "create", "-o", path)
-	if got := runCLI(n.t, "backup", "verify", path, "--recovery-identity", writeFile(n.t, n.created.RecoveryIdentity)); got.code != cli.ExitOK {
+	if got := runCLI(n.t, "backup", "verify", path, "--recovery-identity", testtext.WriteFile(n.t, n.created.RecoveryIdentity)); got.code != cli.ExitOK {
 		n.t.Errorf("verify: %+v", got)
 	}
 }

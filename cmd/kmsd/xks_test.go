@@ -24,6 +24,7 @@ import (
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/internal/test/testsign"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -120,7 +121,7 @@ func TestExternalKeyStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newSimulatedMachine(t)
 		addr, clients := m.freeAddr(), newClientCA(t)
-		caFile, certFile, keyFile := writeServerCertificate(t, t.TempDir())
+		caFile, certFile, keyFile := testkit.WriteServerCertificate(t, t.TempDir())
 		n := m.newNode("xks: {listen: '" + addr + "', cert: " + certFile + ", key: " + keyFile + ", client-roots: " + clients.file + ", client-name: cks.kms.eu-test-1.amazonaws.com}\n")
 		n.init()
 		n.serve()

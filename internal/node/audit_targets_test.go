@@ -1,22 +1,16 @@
 package node
 
 import (
-	"bufio"
 	"bytes"
 	"compress/gzip"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"log/slog"
 	"net/http"
-	"net/netip"
 	"os"
-	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	awsconfig "github.com/aws/aws-sdk-go-v2/config"
@@ -26,50 +20,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/kmsd/kmsd/audit"
-	"github.com/kmsd/kmsd/internal/apitls"
 	"github.com/kmsd/kmsd/internal/node/config"
 	store "github.com/kmsd/kmsd/internal/test/bucket"
 	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/internal/test/testaudit"
 	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 	"github.com/kmsd/kmsd/kms"
 )
-
-// serveSyslog starts a syslog server and returns its address. Each piece of text that it reads goes
-// to got.
-func serveSyslog(t *testing.T, certFile, keyFile string, got func(text string)) string {
-	t.Helper()
-	pair, err := tls.LoadX509KeyPair(certFile, keyFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	l, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{pair}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var served sync.WaitGroup
-	served.Go(func() {
-		for {
-			conn, err := l.Accept()
-			if err != nil {
-				return
-			}
-			served.Go(func() {
-				defer conn.Close()
-				for in := bufio.NewReader(conn); ; {
-					text, err := in.ReadString('}')
-					if got(text); err != nil {
-						return
-					}
-				}
-			})
-		}
-	})
-	t.Cleanup(func() {
-		_ = l.Close()
-		served.Wait()
-	})
-	return l.Addr().String()
-}
 
 // serveStore starts an S3 store, and makes it the only AWS endpoint of the settings.
 func serveStore(t *testing.T, settings *config.Config) *store.Store {
@@ -118,8 +76,8 @@ func startSingleNode(t testing.TB) (*Node, *awskms.Client) {
 // of the operator account, which leaves a record.
 func TestAuditTargets(t *testing.T) {
 	t.Parallel()
-	caFile, certFile, keyFile := writePair(t, t.TempDir())
-	var syslog, stdout lockedBuffer
+	caFile, certFile, keyFile := testkit.WriteServerCertificate(t, t.TempDir())
+	var syslog, stdout testtext.Buffer
 	running, client := startSingleNode(t)
 	newKey := func(spec types.KeySpec, usage types.KeyUsageType) string {
 		out, err := client.CreateKey(t.Context(), &awskms.CreateKeyInput{KeySpec: spec, KeyUsage: usage})
@@ -132,7 +90,7 @@ func TestAuditTargets(t *testing.T) {
 	n := &Node{cfg: running.cfg, cluster: running.cluster, auditLog: running.auditLog}
 	n.cfg.Stdout = &stdout
 	settings := &config.Config{Audit: config.Audit{
-		Syslog: serveSyslog(t, certFile, keyFile, func(text string) { _, _ = syslog.Write([]byte(text)) }), SyslogRoots: caFile,
+		Syslog: testaudit.ServeSyslog(t, certFile, keyFile, func(text string) { _, _ = syslog.Write([]byte(text)) }), SyslogRoots: caFile,
 		Bucket: "s3://" + store.Name + "/trail", Stdout: true, DigestKey: kms.KeyARN(testkit.Region, testkit.Account, key),
 		Await: []string{config.TargetSyslog, config.TargetStdout}, AwaitLimit: testkit.Timeout,
 	}}
@@ -143,7 +101,7 @@ func TestAuditTargets(t *testing.T) {
 	}
 	r := n.auditEvent()
 	r.EventName, r.EventSource, r.ServiceEvent = "Awaited", audit.SourceAdmin, true
-	if err := n.auditDestination().Append(t.Context(), r); err != nil || !bytes.Contains(stdout.bytes(), []byte(r.EventID)) {
+	if err := n.auditDestination().Append(t.Context(), r); err != nil || !bytes.Contains(stdout.Bytes(), []byte(r.EventID)) {
 		t.Errorf("Append does not wait for standard output: %v", err)
 	}
 	sign, err := n.digestKey(t.Context())
@@ -177,7 +135,7 @@ func TestAuditTargets(t *testing.T) {
 	}
 	for _, event := range []string{"CreateKey", "SignAuditDigests", "Verify"} {
 		want := `"eventName":"` + event + `"`
-		for name, got := range map[string][]byte{"the syslog server": syslog.bytes(), "standard output": stdout.bytes(), "the bucket": stored.Bytes()} {
+		for name, got := range map[string][]byte{"the syslog server": syslog.Bytes(), "standard output": stdout.Bytes(), "the bucket": stored.Bytes()} {
 			if !bytes.Contains(got, []byte(want)) {
 				t.Errorf("%s has no record of %s", name, event)
 			}
@@ -195,51 +153,4 @@ func TestAuditTargets(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", name, err, want)
 		}
 	}
-}
-
-// A lockedBuffer is a buffer that is safe for concurrent use.
-type lockedBuffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer // guarded by mu
-}
-
-func (l *lockedBuffer) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Write(p)
-}
-
-func (l *lockedBuffer) bytes() []byte {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return bytes.Clone(l.b.Bytes())
-}
-
-// writePair writes a server certificate issued by a new CA, and returns the files of the CA, the
-// certificate and its key.
-func writePair(t *testing.T, dir string) (caFile, certFile, keyFile string) {
-	t.Helper()
-	ca, err := apitls.NewAuthority("00000000-0000-4000-8000-000000000000", time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
-	pair, err := ca.Issue(apitls.Hosts{Names: []string{"localhost"}, IPs: []netip.Addr{netip.MustParseAddr("127.0.0.1")}}, time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
-	key, err := x509.MarshalPKCS8PrivateKey(pair.PrivateKey)
-	if err != nil {
-		t.Fatal(err)
-	}
-	caFile, certFile, keyFile = filepath.Join(dir, "ca.pem"), filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
-	for path, block := range map[string]*pem.Block{
-		caFile:   {Type: "CERTIFICATE", Bytes: ca.Certificate()},
-		certFile: {Type: "CERTIFICATE", Bytes: pair.Certificate[0]},
-		keyFile:  {Type: "PRIVATE KEY", Bytes: key},
-	} {
-		if err := os.WriteFile(path, pem.EncodeToMemory(block), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return caFile, certFile, keyFile
 }

@@ -4,6 +4,8 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 const oneHSM = `cluster-payments234:
@@ -15,7 +17,7 @@ const oneHSM = `cluster-payments234:
 func TestHSMFile(t *testing.T) {
 	t.Parallel()
 	read := func(text string) (HSMs, error) {
-		return (&HSM{Clusters: writeFile(t, text)}).Read(t.Context(), slog.New(slog.DiscardHandler))
+		return (&HSM{Clusters: testtext.WriteFile(t, text)}).Read(t.Context(), slog.New(slog.DiscardHandler))
 	}
 	all, err := read(oneHSM)
 	if m := all.ByCluster["cluster-payments234"]; err != nil || m.Account != "012345678901" || m.Password != "planted-word" {
@@ -30,7 +32,7 @@ func TestHSMFile(t *testing.T) {
 		{"word'", "word", "line 4"},
 		{"token=a", "object=a", "not a key"},
 		{"m.so", "m.so&pin-value=planted", "must not appear in settings"},
-		{"m.so", "m.so&pin-source=" + writeFile(t, "planted-word\n"), "must not be the token's PIN"},
+		{"m.so", "m.so&pin-source=" + testtext.WriteFile(t, "planted-word\n"), "must not be the token's PIN"},
 	} {
 		_, err := read(strings.Replace(oneHSM, tt.old, tt.new, 1))
 		if err == nil || !strings.Contains(err.Error(), tt.want) || strings.Contains(err.Error(), "planted") {

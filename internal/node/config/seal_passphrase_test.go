@@ -10,13 +10,14 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/crypto/seal"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 func TestPassphraseFilesWithoutFlaws(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{goodPassphrase + "\n\n \n", "#generated-password-of-32-letters\n"} {
-		for name, data := range saved(text) {
-			if flaw := passphraseFileFlaw(writeBytes(t, data)); flaw != nil {
+		for name, data := range testtext.Encodings(text) {
+			if flaw := passphraseFileFlaw(testtext.WriteBytes(t, data)); flaw != nil {
 				t.Errorf("%q, %s: %v", text, name, flaw)
 			}
 		}
@@ -45,7 +46,7 @@ func TestShareAsSaved(t *testing.T) {
 	shares := []string{"1-HZEH7H91-XV5RFZK5", "2-HZEH7H91-EPPCG6ZV"}
 	_, printed, _ := strings.Cut(Seals{{Kind: sealShamir, value: "2of2"}}.DescribeShares(shares, "[::1]:9500"), "\n\n")
 	for _, text := range []string{printed, shares[0] + "\n" + shares[1], "# Anna\n\n" + shares[0] + " # Jörg\n" + shares[1] + "\n# end\n"} {
-		for name, data := range saved(text) {
+		for name, data := range testtext.Encodings(text) {
 			r, in := &secretReader{what: "share", extract: shareIn}, bytes.NewReader(data)
 			for _, want := range shares {
 				if got, err := r.readLine(in); string(got) != want || err != nil {
@@ -63,8 +64,8 @@ func TestShareAsSaved(t *testing.T) {
 func TestSavedPassphrases(t *testing.T) {
 	t.Parallel()
 	const want = "correct horse battery stäple"
-	for name, data := range saved(want + "\nmore\n") {
-		line, err := readPassphrase(t.Context(), writeBytes(t, data), true)
+	for name, data := range testtext.Encodings(want + "\nmore\n") {
+		line, err := readPassphrase(t.Context(), testtext.WriteBytes(t, data), true)
 		got := cleanPassphrase(line)
 		if err != nil || string(got.Text) != want || (got.Raw == nil) != (name == "nothing") || got.Raw != nil && !bytes.Equal(got.Raw, line) {
 			t.Errorf("%s: got %q, %v", name, got.Text, err)

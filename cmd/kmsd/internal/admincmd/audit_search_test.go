@@ -13,6 +13,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/test/testaudit"
 )
 
 // TestAuditTable prints records as on a terminal, which their text must not be able to control.
@@ -20,7 +21,7 @@ func TestAuditTable(t *testing.T) {
 	t.Parallel()
 	var out bytes.Buffer
 	std := &cli.Streams{Out: &out, Err: &out}
-	c := auditFilter{Dir: searched(t), Key: "alias/orders"}
+	c := auditFilter{Dir: testaudit.WriteSearchableLogs(t), Key: "alias/orders"}
 	folder, q, err := c.open(t.Context(), std, c.request())
 	if err != nil {
 		t.Fatal(err)
@@ -47,17 +48,17 @@ func TestAuditTable(t *testing.T) {
 // another node's log.
 func TestAuditTail(t *testing.T) {
 	t.Parallel()
-	dir := searched(t)
+	dir := testaudit.WriteSearchableLogs(t)
 	ctx, end := context.WithCancel(t.Context())
 	defer end()
 	lines := make(chan string, 10)
-	std := cli.NewStreams(cli.Process{Stdout: writerFunc(func(b []byte) { lines <- idsOf(string(b)) }), Stderr: &bytes.Buffer{}})
+	std := cli.NewStreams(cli.Process{Stdout: writerFunc(func(b []byte) { lines <- testaudit.EventIDs(string(b)) }), Stderr: &bytes.Buffer{}})
 	done := make(chan error, 1)
 	go func() {
 		done <- (&auditTailCmd{auditFilter: auditFilter{Dir: dir, Principal: "ann"}}).Run(ctx, std)
 	}()
 	got := []string{<-lines, <-lines}
-	writeLog(t, filepath.Join(dir, "nodes", "b"), recordOf("5", "Sign", "bob", 5, false), recordOf("6", "Verify", "ann", 6, false))
+	testaudit.WriteLog(t, filepath.Join(dir, "nodes", "b"), testaudit.Record("5", "Sign", "bob", 5, false), testaudit.Record("6", "Verify", "ann", 6, false))
 	got = append(got, <-lines)
 	end()
 	if err := <-done; err != nil || !slices.Equal(got, []string{"1", "4", "6"}) {
@@ -122,7 +123,7 @@ func TestAuditSearchPages(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		pages, more = append(pages, idsOf(strings.Join(page.Records, "\n"))), page.NextMarker != ""
+		pages, more = append(pages, testaudit.EventIDs(strings.Join(page.Records, "\n"))), page.NextMarker != ""
 		q.Before, _ = node.ParseSearchMarker(page.NextMarker)
 	}
 	if !slices.Equal(pages, []string{"3 2", "1"}) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 // TestSavedCertificates gives a node its certificate and key.
@@ -35,9 +36,9 @@ func TestSavedCertificates(t *testing.T) {
 	}
 	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 	private := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret})
-	certificates, keys := saved(string(certificate)), saved(string(private))
+	certificates, keys := testtext.Encodings(string(certificate)), testtext.Encodings(string(private))
 	for name := range keys {
-		c := config.TLS{Cert: writeBytes(t, certificates[name]), Key: writeBytes(t, keys[name])}
+		c := config.TLS{Cert: testtext.WriteBytes(t, certificates[name]), Key: testtext.WriteBytes(t, keys[name])}
 		if err := c.Check(); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -50,12 +51,12 @@ func TestSavedCertificates(t *testing.T) {
 		cert, key []byte
 		want      string
 	}{{certificate, encrypted, "decrypt it with openssl pkey"}, {der, private, "it is binary"}, {certificate, secret, "it is binary"}} {
-		c := config.TLS{Cert: writeBytes(t, tt.cert), Key: writeBytes(t, tt.key)}
+		c := config.TLS{Cert: testtext.WriteBytes(t, tt.cert), Key: testtext.WriteBytes(t, tt.key)}
 		if err := c.Check(); err == nil || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("got %v, want %q", err, tt.want)
 		}
 	}
-	if _, err := (&operator{Endpoint: "https://a", CABundle: writeBytes(t, der)}).client(&cli.Streams{Getenv: os.Getenv}); err == nil || !strings.Contains(err.Error(), "it is binary") {
+	if _, err := (&operator{Endpoint: "https://a", CABundle: testtext.WriteBytes(t, der)}).client(&cli.Streams{Getenv: os.Getenv}); err == nil || !strings.Contains(err.Error(), "it is binary") {
 		t.Errorf("--ca-bundle, binary: %v", err)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/iam"
 	"github.com/kmsd/kmsd/internal/apis/policynames"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 // warningsOf checks an identity policy with the given elements, and returns its warnings without
@@ -20,7 +21,7 @@ import (
 func warningsOf(t *testing.T, elements string) string {
 	t.Helper()
 	var out strings.Builder
-	c := policyCheckCmd{Kind: "identity", File: writeFile(t, `{"Version":"2012-10-17","Statement":{"Effect":"Deny",`+elements+`}}`)}
+	c := policyCheckCmd{Kind: "identity", File: testtext.WriteFile(t, `{"Version":"2012-10-17","Statement":{"Effect":"Deny",`+elements+`}}`)}
 	if err := c.Run(cli.NewStreams(cli.Process{Stdout: &out, Stderr: t.Output()})); err != nil {
 		t.Errorf("%s: %v", elements, err)
 	}
@@ -95,7 +96,7 @@ func TestPolicyCheckWarnsOfUnknownConditionKeys(t *testing.T) {
 
 func TestPolicyCheckPlacesAndBoundsWarnings(t *testing.T) {
 	t.Parallel()
-	file := writeFile(t, `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"AWS":"123456789012"},"Resource":"*",`+
+	file := testtext.WriteFile(t, `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"AWS":"123456789012"},"Resource":"*",`+
 		"\r\n\"Action\": [\"kms:Sign\", \"kms:Frobnicate\"],\r\n\"Condition\": {\"Null\": {\"aws:Frobnicate\": true}}}]}")
 	want := file + " is a valid key policy\nWarning: " + file + ", line 2, column 24: there is no action kms:Frobnicate.\n" +
 		"Warning: " + file + ", line 3, column 24: there is no condition key aws:Frobnicate.\n"

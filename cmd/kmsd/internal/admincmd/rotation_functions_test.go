@@ -5,14 +5,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kmsd/kmsd/internal/test/testtext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
 func TestFunctionFiles(t *testing.T) {
 	const arn = "arn:aws:lambda:us-east-1:111122223333:function:db"
-	key := writeFile(t, "\xff\xfek\x00e\x00y\x00\r\x00\n\x00") // as PowerShell saves it
+	key := testtext.WriteFile(t, "\xff\xfek\x00e\x00y\x00\r\x00\n\x00") // as PowerShell saves it
 	parse := func(text string) (*admin.SetConfigRequest, error) {
-		return parseSettings([]string{"rotation.functions=" + writeFile(t, strings.ReplaceAll(text, "KEY", key))})
+		return parseSettings([]string{"rotation.functions=" + testtext.WriteFile(t, strings.ReplaceAll(text, "KEY", key))})
 	}
 	in, err := parse("\ufeff" + arn + ":\r\n  url: https://a\r\n  accounts: [111122223333, '000000000007']\r\n  key-file: KEY\r\n")
 	want := []admin.RotationFunction{{ARN: arn, URL: "https://a", Accounts: []string{"111122223333", "000000000007"}, Key: "key"}}

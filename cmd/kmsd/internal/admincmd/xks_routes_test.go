@@ -3,14 +3,16 @@ package admincmd
 import (
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 func TestRouteFiles(t *testing.T) {
 	for text, want := range map[string]string{
 		"{}": "defines no proxy", "a: b": "a route requires addresses", "a: {addresses: ['b:1'], root: c}": "a route requires addresses",
-		"a: {addresses: ['b:1'], roots: c}": "no such file", "a: {addresses: ['b:1'], roots: " + writeFile(t, "") + "}": "it is empty",
+		"a: {addresses: ['b:1'], roots: c}": "no such file", "a: {addresses: ['b:1'], roots: " + testtext.WriteFile(t, "") + "}": "it is empty",
 	} {
-		if _, err := parseSettings([]string{"xks.routes=" + writeFile(t, text)}); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := parseSettings([]string{"xks.routes=" + testtext.WriteFile(t, text)}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", text, err, want)
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"filippo.io/age"
+
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 // TestSavedIdentities reads a recovery identity from files in various formats, and checks that
@@ -15,14 +17,14 @@ func TestSavedIdentities(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, data := range saved("# recovery\n" + identity.String() + "\n") {
-		got, err := readIdentities(writeBytes(t, data))
+	for name, data := range testtext.Encodings("# recovery\n" + identity.String() + "\n") {
+		got, err := readIdentities(testtext.WriteBytes(t, data))
 		if err != nil || len(got) != 1 || got[0].(*age.X25519Identity).String() != identity.String() {
 			t.Errorf("%s: got %d, %v", name, len(got), err)
 		}
 	}
-	for name, data := range saved("-----BEGIN AGE ENCRYPTED FILE-----\nYWdl\n") {
-		if _, err := readIdentities(writeBytes(t, data)); err == nil || !strings.Contains(err.Error(), "age -d") {
+	for name, data := range testtext.Encodings("-----BEGIN AGE ENCRYPTED FILE-----\nYWdl\n") {
+		if _, err := readIdentities(testtext.WriteBytes(t, data)); err == nil || !strings.Contains(err.Error(), "age -d") {
 			t.Errorf("encrypted, %s: %v", name, err)
 		}
 	}

@@ -7,11 +7,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 // A slowReader simulates the reader of the log. It accepts one write for each token.
 type slowReader struct {
-	lockedBuffer
+	testtext.Buffer
 	writing chan struct{} // signals that a write has started
 	tokens  chan error    // what the next write returns
 }
@@ -21,7 +23,7 @@ func (s *slowReader) Write(p []byte) (int, error) {
 	if err := <-s.tokens; err != nil {
 		return 0, err
 	}
-	return s.lockedBuffer.Write(p)
+	return s.Buffer.Write(p)
 }
 
 func plainText(w io.Writer) slog.Handler {
@@ -62,7 +64,7 @@ func TestLogQueueDropsLinesWhenFull(t *testing.T) {
 	r.tokens <- nil
 	q.flush(waitTimeout)
 	want := "first\n" + strings.Repeat(line, 4) + lostLine + "3\n" + "last\n"
-	if got := string(r.bytes()); got != want {
+	if got := string(r.Bytes()); got != want {
 		t.Errorf("the reader got %d bytes, want %d: ...%q", len(got), len(want), got[max(0, len(got)-200):])
 	}
 }
@@ -78,14 +80,14 @@ func TestLogQueueSurvivesItsReader(t *testing.T) {
 	r.tokens <- nil
 	_, _ = io.WriteString(q, "somebody does\n")
 	q.flush(waitTimeout)
-	if got, want := string(r.bytes()), "somebody does\n"+lostLine+"2\n"; got != want || q.Dropped() != 2 {
+	if got, want := string(r.Bytes()), "somebody does\n"+lostLine+"2\n"; got != want || q.Dropped() != 2 {
 		t.Errorf("the reader got %q and %d lines are lost, want %q and 2", got, q.Dropped(), want)
 	}
 }
 
 func TestLogQueueKeepsTheOrder(t *testing.T) {
 	t.Parallel()
-	var out lockedBuffer
+	var out testtext.Buffer
 	q := newLogQueue(&out, plainText)
 	var want strings.Builder
 	for i := range 1000 {
@@ -94,7 +96,7 @@ func TestLogQueueKeepsTheOrder(t *testing.T) {
 		_, _ = io.WriteString(q, text)
 	}
 	q.flush(waitTimeout)
-	if string(out.bytes()) != want.String() {
+	if string(out.Bytes()) != want.String() {
 		t.Error("the log is not what was written")
 	}
 }
