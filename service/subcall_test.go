@@ -6,6 +6,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/fakeproxy"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -174,12 +175,12 @@ func TestBuiltInServicesWaitForTheUpgrade(t *testing.T) {
 
 func TestSubcallsWithAnExternalKey(t *testing.T) {
 	t.Parallel()
-	s, proxy := newSealer(t, testkit.Start(t)), testkit.StartProxy(t)
-	s.Apply(t, testkit.SetRoutes(proxy.Route()))
+	s, proxy := newSealer(t, testkit.Start(t)), fakeproxy.Start(t)
+	s.Apply(t, fakeproxy.SetRoutes(proxy.Route()))
 	store := s.Must(t, "CreateCustomKeyStore", testkit.JSON{
 		"CustomKeyStoreName": "store", "CustomKeyStoreType": "EXTERNAL_KEY_STORE", "XksProxyConnectivity": "PUBLIC_ENDPOINT",
 		"XksProxyUriEndpoint": "https://" + proxy.Route().Name, "XksProxyUriPath": "/kms/xks/v1",
-		"XksProxyAuthenticationCredential": testkit.JSON{"AccessKeyId": testkit.ProxyKeyID, "RawSecretAccessKey": testkit.ProxySecret},
+		"XksProxyAuthenticationCredential": testkit.JSON{"AccessKeyId": fakeproxy.KeyID, "RawSecretAccessKey": fakeproxy.Secret},
 	})
 	s.Must(t, "ConnectCustomKeyStore", store)
 	made := s.Must(t, "CreateKey", testkit.JSON{"CustomKeyStoreId": store["CustomKeyStoreId"], "Origin": "EXTERNAL_KEY_STORE", "XksKeyId": "k"})

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/internal/test/fakeissuer"
 	"github.com/kmsd/kmsd/webidentity"
 )
 
@@ -92,7 +92,7 @@ func TestSkippedKeysAreLogged(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	others := jwks(t, jwk(obj{"kid": "broken", "e": nil}), jwk(obj{"kid": "encrypts", "use": "enc"}))
-	good := testkit.JWKS(map[string]crypto.PublicKey{"one": c.issuer.Key.Public()})
+	good := fakeissuer.JWKS(map[string]crypto.PublicKey{"one": c.issuer.Key.Public()})
 	set := strings.TrimSuffix(string(good), "]}") + "," + others[strings.Index(others, "[")+1:]
 	c.issuer.Answer(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/keys" {
@@ -104,7 +104,7 @@ func TestSkippedKeysAreLogged(t *testing.T) {
 	for name, files := range map[string]map[string]string{"fetched": nil, "from a file": {c.issuer.URL: saved(t, set)}} {
 		var log bytes.Buffer
 		logger := slog.New(slog.NewTextHandler(&log, nil))
-		source := testkit.NewKeySource(logger, c.now)
+		source := fakeissuer.NewKeySource(logger, c.now)
 		c.nodes[0] = webidentity.NewVerifier(webidentity.Config{Ask: source.Answer, Files: files, Logger: logger, Now: c.now})
 		for range 2 {
 			_, err := c.check(t, 0, c.issuer.Sign(t, c.claims(nil)))

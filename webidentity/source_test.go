@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/internal/test/fakeissuer"
 	"github.com/kmsd/kmsd/webidentity"
 )
 
@@ -49,7 +49,7 @@ func TestJudge(t *testing.T) {
 func ask(t *testing.T, cfg webidentity.SourceConfig, issuer, thumbprints string) (answer struct{ Pinned bool }, err error) {
 	t.Helper()
 	cfg.Logger, cfg.Now = slog.New(slog.DiscardHandler), func() time.Time { return began }
-	cfg.Timeout = cmp.Or(cfg.Timeout, testkit.Timeout)
+	cfg.Timeout = cmp.Or(cfg.Timeout, fakeissuer.Timeout)
 	question, err := json.Marshal(map[string]string{"account": "111122223333", "url": issuer, "thumbprints": thumbprints})
 	if err != nil {
 		t.Fatal(err)

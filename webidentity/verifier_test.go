@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/internal/test/fakeissuer"
 	"github.com/kmsd/kmsd/webidentity"
 )
 
@@ -33,7 +33,7 @@ var loopback = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 
 // cluster is two nodes: one leads and asks the provider, both check tokens.
 type cluster struct {
-	issuer   *testkit.Issuer
+	issuer   *fakeissuer.Issuer
 	provider *webidentity.Provider
 	nodes    [2]*webidentity.Verifier
 	lost     atomic.Bool // the leader
@@ -47,9 +47,9 @@ func (c *cluster) pass(d time.Duration) { c.passed.Add(int64(d)) }
 
 func newCluster(t *testing.T) *cluster {
 	t.Helper()
-	c := &cluster{issuer: testkit.NewIssuer(t)}
+	c := &cluster{issuer: fakeissuer.New(t)}
 	c.provider = &webidentity.Provider{Account: "111122223333", URL: c.issuer.Name, ClientIDs: []string{"client", "other"}, Thumbprints: []string{c.issuer.Thumbprint}}
-	source := testkit.NewKeySource(slog.New(slog.DiscardHandler), c.now)
+	source := fakeissuer.NewKeySource(slog.New(slog.DiscardHandler), c.now)
 	for i := range c.nodes {
 		c.nodes[i] = webidentity.NewVerifier(webidentity.Config{Logger: slog.New(slog.DiscardHandler), Now: c.now, Ask: func(ctx context.Context, question []byte) ([]byte, error) {
 			if c.asking != nil {
@@ -158,15 +158,15 @@ func TestTokens(t *testing.T) {
 		{"a subject that is too long", sign(obj{"sub": strings.Repeat("s", 1025)}), "InvalidIdentityToken: The claims sub, aud and amr may have 1,024 bytes each."},
 		{"without an issuer", sign(obj{"iss": nil}), "InvalidIdentityToken: Missing a required claim: iss"},
 		{"plain HTTP", sign(obj{"iss": "http://" + c.issuer.Name}), "InvalidIdentityToken: Issuer must start with https://\nanother issuer: "},
-		{"another key under the same id", testkit.SignJWT(t, header, c.claims(nil), stranger), noProof},
-		{"an unknown key", testkit.SignJWT(t, obj{"alg": "RS256", "kid": "two"}, c.claims(nil), stranger), noKey},
-		{"an algorithm that the key is not for", testkit.SignJWT(t, obj{"alg": "ES256", "kid": "one"}, c.claims(nil), stranger), noKey},
-		{"unsigned", testkit.SignJWT(t, obj{"alg": "none"}, c.claims(nil), nil), "InvalidIdentityToken: We don't accept unsigned JWTs"},
-		{"a MAC under the public key", testkit.SignJWT(t, obj{"alg": "HS256", "kid": "one"}, c.claims(nil), public), noJWT},
+		{"another key under the same id", fakeissuer.SignJWT(t, header, c.claims(nil), stranger), noProof},
+		{"an unknown key", fakeissuer.SignJWT(t, obj{"alg": "RS256", "kid": "two"}, c.claims(nil), stranger), noKey},
+		{"an algorithm that the key is not for", fakeissuer.SignJWT(t, obj{"alg": "ES256", "kid": "one"}, c.claims(nil), stranger), noKey},
+		{"unsigned", fakeissuer.SignJWT(t, obj{"alg": "none"}, c.claims(nil), nil), "InvalidIdentityToken: We don't accept unsigned JWTs"},
+		{"a MAC under the public key", fakeissuer.SignJWT(t, obj{"alg": "HS256", "kid": "one"}, c.claims(nil), public), noJWT},
 		{"changed", strings.Replace(sign(nil), ".", ".e30", 1), noJWT},
-		{"claims that are no object", testkit.SignJWT(t, header, nil, c.issuer.Key), noJWT},
+		{"claims that are no object", fakeissuer.SignJWT(t, header, nil, c.issuer.Key), noJWT},
 		{"a long issuer", sign(obj{"iss": "https://" + strings.Repeat("a", 256)}), "InvalidIdentityToken: Invalid value of claim: iss"},
-		{"a long header", testkit.SignJWT(t, obj{"alg": "RS256", "kid": "one", "x": strings.Repeat("x", 4096)}, c.claims(nil), c.issuer.Key), noJWT},
+		{"a long header", fakeissuer.SignJWT(t, obj{"alg": "RS256", "kid": "one", "x": strings.Repeat("x", 4096)}, c.claims(nil), c.issuer.Key), noJWT},
 		{"an access token", "2YotnFZFEjr1zCsicMWpAA", noJWT},
 	} {
 		_, err := c.check(t, 0, tt.token)
@@ -182,7 +182,7 @@ func TestAlgorithms(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p256, p384, p521 := testkit.NewECKey(t, elliptic.P256()), testkit.NewECKey(t, elliptic.P384()), testkit.NewECKey(t, elliptic.P521())
+	p256, p384, p521 := fakeissuer.NewECKey(t, elliptic.P256()), fakeissuer.NewECKey(t, elliptic.P384()), fakeissuer.NewECKey(t, elliptic.P521())
 	keys := map[string]crypto.Signer{"RS256": c.issuer.Key, "RS384": c.issuer.Key, "RS512": c.issuer.Key, "PS256": c.issuer.Key, "PS384": c.issuer.Key, "PS512": c.issuer.Key,
 		"ES256": p256, "ES384": p384, "ES512": p521, "EdDSA": ed}
 	published := map[string]crypto.PublicKey{}
@@ -191,16 +191,16 @@ func TestAlgorithms(t *testing.T) {
 	}
 	c.issuer.Publish(published)
 	for algorithm, key := range keys {
-		_, err := c.check(t, 0, testkit.SignJWT(t, obj{"alg": algorithm, "kid": algorithm}, c.claims(nil), key))
+		_, err := c.check(t, 0, fakeissuer.SignJWT(t, obj{"alg": algorithm, "kid": algorithm}, c.claims(nil), key))
 		wantError(t, algorithm, err, "")
-		_, err = c.check(t, 0, testkit.SignJWT(t, obj{"alg": algorithm}, c.claims(nil), key))
+		_, err = c.check(t, 0, fakeissuer.SignJWT(t, obj{"alg": algorithm}, c.claims(nil), key))
 		wantError(t, algorithm+" without an id", err, noKey)
 	}
-	_, err = c.check(t, 0, testkit.SignJWT(t, obj{"alg": "ES384", "kid": "ES256"}, c.claims(nil), p256))
+	_, err = c.check(t, 0, fakeissuer.SignJWT(t, obj{"alg": "ES384", "kid": "ES256"}, c.claims(nil), p256))
 	wantError(t, "another curve's algorithm", err, noProof)
 	c.issuer.Publish(map[string]crypto.PublicKey{"only": p256.Public()})
 	c.pass(time.Minute)
-	_, err = c.check(t, 1, testkit.SignJWT(t, obj{"alg": "ES256"}, c.claims(nil), p256))
+	_, err = c.check(t, 1, fakeissuer.SignJWT(t, obj{"alg": "ES256"}, c.claims(nil), p256))
 	wantError(t, "the only key, without an id", err, "")
 }
 
@@ -209,10 +209,10 @@ func TestAlgorithms(t *testing.T) {
 func TestChangeOfKeys(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
-	second := testkit.NewECKey(t, elliptic.P256())
+	second := fakeissuer.NewECKey(t, elliptic.P256())
 	old := c.issuer.Sign(t, c.claims(nil))
-	new := testkit.SignJWT(t, obj{"alg": "ES256", "kid": "two"}, c.claims(nil), second)
-	never := testkit.SignJWT(t, obj{"alg": "ES256", "kid": "never"}, c.claims(nil), second)
+	new := fakeissuer.SignJWT(t, obj{"alg": "ES256", "kid": "two"}, c.claims(nil), second)
+	never := fakeissuer.SignJWT(t, obj{"alg": "ES256", "kid": "never"}, c.claims(nil), second)
 	both := func(what, token, want string) {
 		t.Helper()
 		for node := range c.nodes {
@@ -314,7 +314,7 @@ func TestProviderAway(t *testing.T) {
 func writeKeys(t *testing.T, keys map[string]crypto.PublicKey) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "keys.json")
-	if err := os.WriteFile(path, testkit.JWKS(keys), 0o600); err != nil {
+	if err := os.WriteFile(path, fakeissuer.JWKS(keys), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	return path
@@ -332,7 +332,7 @@ func TestKeysFromFile(t *testing.T) {
 	wantError(t, "from the file", err, "")
 	_, err = c.check(t, 1, token)
 	wantError(t, "without the file", err, noKey)
-	if err := os.WriteFile(path, testkit.JWKS(map[string]crypto.PublicKey{"two": c.issuer.Key.Public()}), 0o600); err != nil {
+	if err := os.WriteFile(path, fakeissuer.JWKS(map[string]crypto.PublicKey{"two": c.issuer.Key.Public()}), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	c.pass(time.Minute)
@@ -371,6 +371,6 @@ func TestNewNodeWhileProviderIsAway(t *testing.T) {
 	c.pass(10 * time.Minute)
 	_, err = c.check(t, 1, text)
 	wantError(t, "the other node", err, "")
-	_, err = c.check(t, 1, testkit.SignJWT(t, obj{"alg": "RS256", "kid": "two"}, c.claims(nil), c.issuer.Key))
+	_, err = c.check(t, 1, fakeissuer.SignJWT(t, obj{"alg": "RS256", "kid": "two"}, c.claims(nil), c.issuer.Key))
 	wantError(t, "an unknown key", err, away)
 }

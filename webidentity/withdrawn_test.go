@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/internal/test/fakeissuer"
 	"github.com/kmsd/kmsd/webidentity"
 )
 
@@ -78,7 +78,7 @@ func TestWithdrawalReachesEveryNode(t *testing.T) {
 		t.Errorf("the provider was asked %d times for keys that are fresh", n)
 	}
 	c.issuer.Publish(nil)
-	_, err := c.check(t, 0, testkit.SignJWT(t, obj{"alg": "RS256", "kid": "two"}, c.claims(nil), c.issuer.Key))
+	_, err := c.check(t, 0, fakeissuer.SignJWT(t, obj{"alg": "RS256", "kid": "two"}, c.claims(nil), c.issuer.Key))
 	wantError(t, "an unknown key", err, noKey)
 	c.wantOnAll(t, "withdrawn", token, noKey)
 }
@@ -87,7 +87,7 @@ func TestFormerLeaderRevivesNoKey(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	log := slog.New(slog.DiscardHandler)
-	first, second := testkit.NewKeySource(log, c.now), testkit.NewKeySource(log, c.now)
+	first, second := fakeissuer.NewKeySource(log, c.now), fakeissuer.NewKeySource(log, c.now)
 	token := c.issuer.Sign(t, c.claims(nil))
 	leader := first
 	c.nodes[0] = webidentity.NewVerifier(webidentity.Config{Logger: log, Now: c.now,
@@ -116,8 +116,8 @@ func TestLargeKeySets(t *testing.T) {
 	for i := 1; i <= 101; i++ {
 		keys = append(keys, jwk(obj{"kid": fmt.Sprint(i), "n": n, "alg": "RS256", "x5c": []string{strings.Repeat("A", 4000)}}))
 	}
-	ec := testkit.NewECKey(t, elliptic.P256())
-	last := string(testkit.JWKS(map[string]crypto.PublicKey{"ec": ec.Public()}))
+	ec := fakeissuer.NewECKey(t, elliptic.P256())
+	last := string(fakeissuer.JWKS(map[string]crypto.PublicKey{"ec": ec.Public()}))
 	rsa := jwks(t, keys...)
 	c.publishText(rsa[:strings.LastIndex(rsa, "]")] + "," + last[strings.Index(last, "[")+1:])
 	for _, tt := range []struct {
@@ -128,7 +128,7 @@ func TestLargeKeySets(t *testing.T) {
 		{"51", "RS256", c.issuer.Key, ""}, {"100", "RS256", c.issuer.Key, ""}, {"101", "RS256", c.issuer.Key, noKey},
 		{"ec", "ES256", ec, ""}, {"1", "RS512", c.issuer.Key, ""}, {"1", "ES256", ec, noKey},
 	} {
-		c.wantOnAll(t, tt.kid+" "+tt.alg, testkit.SignJWT(t, obj{"alg": tt.alg, "kid": tt.kid}, c.claims(nil), tt.key), tt.want)
+		c.wantOnAll(t, tt.kid+" "+tt.alg, fakeissuer.SignJWT(t, obj{"alg": tt.alg, "kid": tt.kid}, c.claims(nil), tt.key), tt.want)
 	}
 }
 
@@ -138,7 +138,7 @@ func TestAlgChoosesAmongKeys(t *testing.T) {
 	n := base64.RawURLEncoding.EncodeToString(c.issuer.Key.N.Bytes())
 	c.publishText(jwks(t, jwk(obj{"alg": "PS256"}), jwk(obj{"alg": "RS256", "n": n}), jwk(obj{"kid": "wraps", "alg": "RSA-OAEP", "n": n})))
 	c.wantOnAll(t, "the second key of an id", c.issuer.Sign(t, c.claims(nil)), "")
-	c.wantOnAll(t, "a key for encryption", testkit.SignJWT(t, obj{"alg": "RS256", "kid": "wraps"}, c.claims(nil), c.issuer.Key), noKey)
+	c.wantOnAll(t, "a key for encryption", fakeissuer.SignJWT(t, obj{"alg": "RS256", "kid": "wraps"}, c.claims(nil), c.issuer.Key), noKey)
 }
 
 func TestKeptKeysAreBounded(t *testing.T) {

@@ -15,13 +15,14 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/kmsd/kmsd/internal/test/fakeproxy"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/xksclient"
 )
 
 type rig struct {
 	*xksclient.Client
-	server   *testkit.Proxy
+	server   *fakeproxy.Proxy
 	proxy    xksclient.Proxy
 	limits   testkit.Limits
 	log      bytes.Buffer
@@ -30,10 +31,10 @@ type rig struct {
 
 func newRig(t *testing.T) *rig {
 	t.Parallel()
-	r := &rig{server: testkit.StartProxy(t), registry: prometheus.NewRegistry()}
+	r := &rig{server: fakeproxy.Start(t), registry: prometheus.NewRegistry()}
 	route := r.server.Route()
 	r.proxy = xksclient.Proxy{Store: "cks-1", Account: testkit.Account, Region: testkit.Region, Host: route.Name, Path: "/kms/xks/v1",
-		Addresses: route.Addresses, Roots: route.Roots, AccessKeyID: testkit.ProxyKeyID, Secret: testkit.ProxySecret}
+		Addresses: route.Addresses, Roots: route.Roots, AccessKeyID: fakeproxy.KeyID, Secret: fakeproxy.Secret}
 	r.Client = xksclient.New(xksclient.Config{Timeout: r.limits.Timeout, Now: time.Now, Logger: slog.New(slog.NewTextHandler(&r.log, nil)), Registerer: r.registry})
 	return r
 }
@@ -64,11 +65,11 @@ func TestOddAnswers(t *testing.T) {
 		if req.URL.Path != "/health" {
 			http.Redirect(w, req, "/health", http.StatusTemporaryRedirect)
 		}
-		testkit.Manager(w, req)
+		fakeproxy.Manager(w, req)
 	})
 	r.want(t, xksclient.Malformed)
 	r.server.Set(func(w http.ResponseWriter, req *http.Request) {
-		testkit.Manager(w, req)
+		fakeproxy.Manager(w, req)
 		_, _ = io.WriteString(w, strings.Repeat(" ", 64<<10))
 	})
 	r.want(t, xksclient.Malformed)
@@ -81,7 +82,7 @@ func TestOddAnswers(t *testing.T) {
 	r.want(t, xksclient.TimedOut)
 	r.server.Set(func(w http.ResponseWriter, req *http.Request) {
 		r.limits.Pass(249 * time.Millisecond)
-		testkit.Manager(w, req)
+		fakeproxy.Manager(w, req)
 	})
 	r.want(t, nil)
 }
@@ -90,7 +91,7 @@ func TestCertificates(t *testing.T) {
 	r := newRig(t)
 	r.proxy.Host = "xks.example.org"
 	r.want(t, xksclient.BadTLS)
-	r.proxy.Host = testkit.ProxyName
+	r.proxy.Host = fakeproxy.Name
 	r.want(t, nil)
 	r.proxy.Roots = ""
 	r.want(t, xksclient.BadTLS)
@@ -100,11 +101,11 @@ func TestCertificates(t *testing.T) {
 func TestConnections(t *testing.T) {
 	r := newRig(t)
 	r.server.Set(func(w http.ResponseWriter, req *http.Request) {
-		if req.Host != testkit.ProxyName || req.TLS.Version < tls.VersionTLS12 || req.Header.Get("Content-Type") != "application/json" ||
+		if req.Host != fakeproxy.Name || req.TLS.Version < tls.VersionTLS12 || req.Header.Get("Content-Type") != "application/json" ||
 			!strings.Contains(req.Header.Get("Authorization"), "/us-east-1/kms-xks-proxy/aws4_request") {
 			t.Errorf("got %+v", req)
 		}
-		testkit.Manager(w, req)
+		fakeproxy.Manager(w, req)
 	})
 	r.want(t, nil)
 	r.server.CloseClientConnections()
@@ -141,7 +142,7 @@ func TestHealthChecks(t *testing.T) {
 	for _, unhealthy := range []float64{1, 0} {
 		r.server.Set(func(w http.ResponseWriter, req *http.Request) {
 			if body, _ := io.ReadAll(req.Body); unhealthy == 0 && bytes.Contains(body, []byte(`"kmsOperation":"KmsHealthCheck"`)) {
-				testkit.Manager(w, req)
+				fakeproxy.Manager(w, req)
 			}
 		})
 		r.Check(t.Context(), func(yield func(*xksclient.Proxy, error) bool) { yield(&r.proxy, nil) })

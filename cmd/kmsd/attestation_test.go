@@ -14,7 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 	"github.com/aws/smithy-go"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/internal/test/fakeenclave"
 )
 
 // TestServerUsesAttestationRoots checks that a server trusts attestation documents that chain to its
@@ -22,7 +22,7 @@ import (
 func TestServerUsesAttestationRoots(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		n, e := newSimulatedNode(t), testkit.NewEnclave(t, time.Now())
+		n, e := newSimulatedNode(t), fakeenclave.New(t, time.Now())
 		n.init()
 		file := filepath.Join(n.dir, "roots.pem")
 		if err := os.WriteFile(file, e.RootPEM(), 0o600); err != nil {

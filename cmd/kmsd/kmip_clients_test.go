@@ -19,6 +19,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/kmip/kmipcert"
+	"github.com/kmsd/kmsd/internal/test/fakeissuer"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -222,7 +223,7 @@ func (n *kmipNode) wantFailedCreationLeavesNothing() {
 
 // foreignRequest returns a file with a signing request for another account.
 func (n *kmipNode) foreignRequest() string {
-	csr, err := kmipcert.NewRequest(testkit.NewECKey(n.t, elliptic.P256()), "444455556666", "nas")
+	csr, err := kmipcert.NewRequest(fakeissuer.NewECKey(n.t, elliptic.P256()), "444455556666", "nas")
 	if err != nil {
 		n.t.Fatal(err)
 	}

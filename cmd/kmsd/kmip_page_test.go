@@ -15,8 +15,8 @@ import (
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 
 	"github.com/kmsd/kmsd/internal/kmip/kmipcert"
+	"github.com/kmsd/kmsd/internal/test/fakeissuer"
 	"github.com/kmsd/kmsd/internal/test/manual"
-	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
@@ -77,7 +77,7 @@ func (n *kmipNode) inDirectory(args []string) []string {
 		return args
 	}
 	if i := slices.Index(args, "--csr"); i >= 0 {
-		csr, err := kmipcert.NewRequest(testkit.NewECKey(n.t, elliptic.P256()), "123456789012", args[3])
+		csr, err := kmipcert.NewRequest(fakeissuer.NewECKey(n.t, elliptic.P256()), "123456789012", args[3])
 		if err != nil {
 			n.t.Fatal(err)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/fakeproxy"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
@@ -22,7 +23,7 @@ func TestCustomKeyStore(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedNode(t)
-		route := testkit.StartProxyOn(t, n.listen()).Route()
+		route := fakeproxy.StartOn(t, n.listen()).Route()
 		n.init()
 		n.serve()
 		n.asRoot()
@@ -38,7 +39,7 @@ func TestCustomKeyStore(t *testing.T) {
 			return client.CreateCustomKeyStore(ctx, &awskms.CreateCustomKeyStoreInput{
 				CustomKeyStoreName: new("a"), CustomKeyStoreType: types.CustomKeyStoreTypeExternalKeyStore, XksProxyConnectivity: types.XksProxyConnectivityTypePublicEndpoint,
 				XksProxyUriEndpoint: new("https://xks.example.com"), XksProxyUriPath: new("/kms/xks/v1"),
-				XksProxyAuthenticationCredential: &types.XksProxyAuthenticationCredentialType{AccessKeyId: new(testkit.ProxyKeyID), RawSecretAccessKey: new(testkit.ProxySecret)},
+				XksProxyAuthenticationCredential: &types.XksProxyAuthenticationCredentialType{AccessKeyId: new(fakeproxy.KeyID), RawSecretAccessKey: new(fakeproxy.Secret)},
 			})
 		}).CustomKeyStoreId
 		key := eventually(t, func() (*awskms.CreateKeyOutput, error) {

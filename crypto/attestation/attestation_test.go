@@ -15,7 +15,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"github.com/kmsd/kmsd/crypto/attestation"
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/internal/test/fakeenclave"
 )
 
 // at is when the tests verify.
@@ -23,7 +23,7 @@ var at = time.Date(2026, 11, 24, 12, 0, 0, 345e6, time.UTC)
 
 func TestVerify(t *testing.T) {
 	t.Parallel()
-	e := testkit.NewEnclave(t, at)
+	e := fakeenclave.New(t, at)
 	document := e.Document(t, at)
 	tagged := append([]byte{0xd2}, document...) // tag 18
 	full := e.Statement(t, at)
@@ -62,12 +62,12 @@ func TestVerify(t *testing.T) {
 // A document may chain to any of several roots.
 func TestSeveralRoots(t *testing.T) {
 	t.Parallel()
-	one, two, other := testkit.NewEnclave(t, at), testkit.NewEnclave(t, at), testkit.NewEnclave(t, at)
+	one, two, other := fakeenclave.New(t, at), fakeenclave.New(t, at), fakeenclave.New(t, at)
 	roots, err := attestation.ParseRoots(append(append([]byte("# two of them\n"), one.RootPEM()...), two.RootPEM()...))
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, e := range []*testkit.Enclave{one, two} {
+	for _, e := range []*fakeenclave.Enclave{one, two} {
 		if _, err := roots.Verify(e.Document(t, at), at); err != nil {
 			t.Error(err)
 		}
@@ -79,7 +79,7 @@ func TestSeveralRoots(t *testing.T) {
 
 func TestParseRootsRefuses(t *testing.T) {
 	t.Parallel()
-	e := testkit.NewEnclave(t, at)
+	e := fakeenclave.New(t, at)
 	leaf := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: e.Chain[3]})
 	key := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: []byte{1}})
 	for text, want := range map[string]string{
@@ -94,7 +94,7 @@ func TestParseRootsRefuses(t *testing.T) {
 }
 
 // refuses checks that a document is refused for a reason.
-func refuses(t *testing.T, name string, e *testkit.Enclave, signed []byte, want error) {
+func refuses(t *testing.T, name string, e *fakeenclave.Enclave, signed []byte, want error) {
 	t.Helper()
 	if d, err := e.Roots(t).Verify(signed, at); !errors.Is(err, want) || d != nil {
 		t.Errorf("%s: got %v, %v, want %v", name, d, err, want)
@@ -104,7 +104,7 @@ func refuses(t *testing.T, name string, e *testkit.Enclave, signed []byte, want 
 func TestNoRoots(t *testing.T) {
 	t.Parallel()
 	var none *attestation.Roots
-	for _, signed := range [][]byte{nil, {0}, testkit.NewEnclave(t, at).Document(t, at)} {
+	for _, signed := range [][]byte{nil, {0}, fakeenclave.New(t, at).Document(t, at)} {
 		if _, err := none.Verify(signed, at); !errors.Is(err, attestation.ErrNoRoots) {
 			t.Errorf("got %v", err)
 		}
@@ -114,7 +114,7 @@ func TestNoRoots(t *testing.T) {
 // Whichever byte of a document is changed, it is refused.
 func TestEveryByteCounts(t *testing.T) {
 	t.Parallel()
-	e := testkit.NewEnclave(t, at)
+	e := fakeenclave.New(t, at)
 	document := e.Document(t, at)
 	step := 7
 	for i := 0; i < len(document); i += step {
@@ -131,49 +131,49 @@ func TestEveryByteCounts(t *testing.T) {
 
 func TestCertificates(t *testing.T) {
 	t.Parallel()
-	e, other := testkit.NewEnclave(t, at), testkit.NewEnclave(t, at)
-	with := func(change func(e *testkit.Enclave)) []byte {
+	e, other := fakeenclave.New(t, at), fakeenclave.New(t, at)
+	with := func(change func(e *fakeenclave.Enclave)) []byte {
 		c := *e
 		c.Chain = append([][]byte(nil), e.Chain...)
 		change(&c)
 		return c.Document(t, at)
 	}
 	refuses(t, "another root", e, other.Document(t, at), attestation.ErrCertificate)
-	for name, change := range map[string]func(e *testkit.Enclave){
-		"another root in the bundle": func(e *testkit.Enclave) { e.Chain[0] = other.Chain[0] },
-		"the root behind":            func(e *testkit.Enclave) { e.Chain[0], e.Chain[1] = e.Chain[1], e.Chain[0] },
-		"another's in between":       func(e *testkit.Enclave) { e.Chain[1] = other.Chain[1] },
-		"one left out":               func(e *testkit.Enclave) { e.Chain = append(e.Chain[:2:2], e.Chain[3]) },
-		"one twice": func(e *testkit.Enclave) {
+	for name, change := range map[string]func(e *fakeenclave.Enclave){
+		"another root in the bundle": func(e *fakeenclave.Enclave) { e.Chain[0] = other.Chain[0] },
+		"the root behind":            func(e *fakeenclave.Enclave) { e.Chain[0], e.Chain[1] = e.Chain[1], e.Chain[0] },
+		"another's in between":       func(e *fakeenclave.Enclave) { e.Chain[1] = other.Chain[1] },
+		"one left out":               func(e *fakeenclave.Enclave) { e.Chain = append(e.Chain[:2:2], e.Chain[3]) },
+		"one twice": func(e *fakeenclave.Enclave) {
 			e.Chain = [][]byte{e.Chain[0], e.Chain[1], e.Chain[1], e.Chain[2], e.Chain[3]}
 		},
-		"another order":        func(e *testkit.Enclave) { e.Chain[1], e.Chain[2] = e.Chain[2], e.Chain[1] },
-		"another's at the end": func(e *testkit.Enclave) { e.Chain[3] = other.Chain[3] },
-		"bytes behind one":     func(e *testkit.Enclave) { e.Chain[2] = append(bytes.Clone(e.Chain[2]), 0) },
-		"no certificate":       func(e *testkit.Enclave) { e.Chain[2] = []byte{1} },
-		"the CA's itself":      func(e *testkit.Enclave) { e.Chain = e.Chain[:3] },
-		"the root alone":       func(e *testkit.Enclave) { e.Chain = [][]byte{e.Chain[0], e.Chain[0]} },
+		"another order":        func(e *fakeenclave.Enclave) { e.Chain[1], e.Chain[2] = e.Chain[2], e.Chain[1] },
+		"another's at the end": func(e *fakeenclave.Enclave) { e.Chain[3] = other.Chain[3] },
+		"bytes behind one":     func(e *fakeenclave.Enclave) { e.Chain[2] = append(bytes.Clone(e.Chain[2]), 0) },
+		"no certificate":       func(e *fakeenclave.Enclave) { e.Chain[2] = []byte{1} },
+		"the CA's itself":      func(e *fakeenclave.Enclave) { e.Chain = e.Chain[:3] },
+		"the root alone":       func(e *fakeenclave.Enclave) { e.Chain = [][]byte{e.Chain[0], e.Chain[0]} },
 	} {
 		refuses(t, name, e, with(change), attestation.ErrCertificate)
 	}
-	for name, cfg := range map[string]testkit.EnclaveConfig{
+	for name, cfg := range map[string]fakeenclave.Config{
 		"expired":            {From: at.Add(-2 * time.Hour), To: at.Add(-time.Minute)},
 		"not yet valid":      {From: at.Add(time.Minute), To: at.Add(time.Hour)},
 		"a CA's":             {From: at.Add(-time.Hour), To: at.Add(time.Hour), IsCA: true, Usage: x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign},
 		"not for signatures": {From: at.Add(-time.Hour), To: at.Add(time.Hour), Usage: x509.KeyUsageKeyAgreement},
 	} {
-		bad := testkit.NewEnclaveWith(t, cfg)
+		bad := fakeenclave.NewWith(t, cfg)
 		refuses(t, name, bad, bad.Document(t, at), attestation.ErrCertificate)
 	}
 }
 
 func TestSignatures(t *testing.T) {
 	t.Parallel()
-	e, other := testkit.NewEnclave(t, at), testkit.NewEnclave(t, at)
+	e, other := fakeenclave.New(t, at), fakeenclave.New(t, at)
 	stolen := *e
 	stolen.Signer = other.Signer
 	refuses(t, "another's key", e, stolen.Document(t, at), attestation.ErrSignature)
-	p256 := testkit.NewEnclaveWith(t, testkit.EnclaveConfig{From: at.Add(-time.Hour), To: at.Add(time.Hour), Curve: elliptic.P256()})
+	p256 := fakeenclave.NewWith(t, fakeenclave.Config{From: at.Add(-time.Hour), To: at.Add(time.Hour), Curve: elliptic.P256()})
 	refuses(t, "another curve", p256, p256.Document(t, at), attestation.ErrSignature)
 	document := e.Document(t, at)
 	for i := len(document) - 96; i < len(document); i++ {
@@ -187,7 +187,7 @@ func TestSignatures(t *testing.T) {
 
 func TestTimes(t *testing.T) {
 	t.Parallel()
-	e := testkit.NewEnclave(t, at)
+	e := fakeenclave.New(t, at)
 	for _, row := range []struct {
 		made time.Duration
 		want error
@@ -206,7 +206,7 @@ func TestTimes(t *testing.T) {
 
 func TestPublicKeys(t *testing.T) {
 	t.Parallel()
-	e := testkit.NewEnclave(t, at)
+	e := fakeenclave.New(t, at)
 	short, err := rsa.GenerateKey(rand.Reader, 3072)
 	if err != nil {
 		t.Fatal(err)
@@ -236,7 +236,7 @@ func TestPublicKeys(t *testing.T) {
 // The fields must meet AWS's "Syntactical validation".
 func TestStatements(t *testing.T) {
 	t.Parallel()
-	e := testkit.NewEnclave(t, at)
+	e := fakeenclave.New(t, at)
 	for _, row := range []struct {
 		member string
 		value  any
@@ -284,7 +284,7 @@ func encoded(t *testing.T, value any) []byte {
 // A document has only one valid envelope, and ambiguous CBOR is rejected.
 func TestEncodings(t *testing.T) {
 	t.Parallel()
-	e := testkit.NewEnclave(t, at)
+	e := fakeenclave.New(t, at)
 	document, payload := e.Document(t, at), encoded(t, e.Statement(t, at))
 	var parts []any
 	if err := cbor.Unmarshal(document, &parts); err != nil {
@@ -329,7 +329,7 @@ func TestEncodings(t *testing.T) {
 // Sealed data of any length decrypts with the enclave's key, and the ciphertext is randomized.
 func TestSeal(t *testing.T) {
 	t.Parallel()
-	e := testkit.NewEnclave(t, at)
+	e := fakeenclave.New(t, at)
 	d, err := e.Roots(t).Verify(e.Document(t, at), at)
 	if err != nil {
 		t.Fatal(err)
@@ -355,7 +355,7 @@ func TestSeal(t *testing.T) {
 
 // No input crashes the parser, and unsigned content is never accepted.
 func FuzzVerify(f *testing.F) {
-	e, other := testkit.NewEnclave(f, at), testkit.NewEnclave(f, at)
+	e, other := fakeenclave.New(f, at), fakeenclave.New(f, at)
 	roots := e.Roots(f)
 	f.Add([]byte{})
 	f.Add([]byte{0xd2, 0x84, 0x44, 0xa1, 0x01, 0x38, 0x22, 0xa0})

@@ -11,13 +11,13 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/internal/test/fakeenclave"
 )
 
 // TestOpenSSLOpens lets OpenSSL decrypt what was sealed.
 func TestOpenSSLOpens(t *testing.T) {
 	t.Parallel()
-	e := testkit.NewEnclave(t, at)
+	e := fakeenclave.New(t, at)
 	d, err := e.Roots(t).Verify(e.Document(t, at), at)
 	if err != nil {
 		t.Fatal(err)

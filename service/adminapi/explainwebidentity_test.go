@@ -6,13 +6,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/fakeissuer"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
 // Explanations for users of an identity provider match the results of their requests for a session.
 func TestExplainWebIdentities(t *testing.T) {
 	t.Parallel()
-	s, issuer := start(t), testkit.NewIssuer(t)
+	s, issuer := start(t), fakeissuer.New(t)
 	provider := "arn:aws:iam::111122223333:oidc-provider/" + issuer.Name
 	for _, url := range []string{issuer.Name, "idp.example.com"} {
 		s.Apply(t, fsm.CreateOpenIDProvider{Provider: fsm.OpenIDProvider{Account: testkit.Account, URL: url, ClientIDs: []string{"sts"}, Thumbprints: []string{issuer.Thumbprint}}})

@@ -15,6 +15,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/kmip/kmipcert"
+	"github.com/kmsd/kmsd/internal/test/fakeissuer"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
@@ -65,7 +66,7 @@ type keyPair struct {
 func (k keyPair) hex() string { return hex.EncodeToString(k.fingerprint[:]) }
 
 func (a *kmipAccount) newPair(name string) keyPair {
-	key := testkit.NewECKey(a.t, elliptic.P256())
+	key := fakeissuer.NewECKey(a.t, elliptic.P256())
 	csr, err := kmipcert.NewRequest(key, a.id, name)
 	if err != nil {
 		a.t.Fatal(err)

@@ -5,12 +5,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kmsd/kmsd/internal/test/fakeproxy"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
 func TestRoutes(t *testing.T) {
 	t.Parallel()
-	s, roots := testkit.Start(t), testkit.StartProxy(t).Route().Roots
+	s, roots := testkit.Start(t), fakeproxy.Start(t).Route().Roots
 	set := func(routes string) testkit.Answer {
 		return s.Admin(t, testkit.Root, "SetConfig", `{"xksRoutes":[`+routes+`]}`)
 	}

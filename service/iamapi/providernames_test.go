@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/fakeissuer"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
@@ -59,7 +60,7 @@ func TestIssuerWithDefaultPortFindsItsProvider(t *testing.T) {
 
 // withRealms makes the issuer's server a provider at each path.
 func (f *federation) withRealms() {
-	keys := testkit.JWKS(map[string]crypto.PublicKey{"one": f.issuer.Key.Public()})
+	keys := fakeissuer.JWKS(map[string]crypto.PublicKey{"one": f.issuer.Key.Public()})
 	f.issuer.Answer(func(w http.ResponseWriter, r *http.Request) {
 		if path, ok := strings.CutSuffix(r.URL.Path, "/.well-known/openid-configuration"); ok {
 			fmt.Fprintf(w, `{"issuer":%q,"jwks_uri":%q}`, f.issuer.URL+path, f.issuer.URL+"/keys")

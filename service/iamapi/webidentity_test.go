@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/fakeissuer"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
@@ -24,13 +25,13 @@ type webAnswer struct {
 // federation is an account that trusts an OpenID Connect provider.
 type federation struct {
 	*testkit.Solo
-	issuer   *testkit.Issuer
+	issuer   *fakeissuer.Issuer
 	provider string // its ARN
 }
 
 func trustIssuer(t *testing.T) *federation {
 	t.Helper()
-	f := &federation{Solo: testkit.Start(t), issuer: testkit.NewIssuer(t)}
+	f := &federation{Solo: testkit.Start(t), issuer: fakeissuer.New(t)}
 	f.provider = "arn:aws:iam::111122223333:oidc-provider/" + f.issuer.Name
 	f.Apply(t, fsm.CreateOpenIDProvider{Provider: fsm.OpenIDProvider{Account: testkit.Account, URL: f.issuer.Name, ClientIDs: []string{"sts.amazonaws.com"}, Thumbprints: []string{f.issuer.Thumbprint}}})
 	return f

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/fakeissuer"
 	"github.com/kmsd/kmsd/internal/test/testcluster"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
@@ -16,9 +17,9 @@ import (
 func TestNodesAskProviderOnce(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, testcluster.Options{RealSockets: true, AdjustPipeline: func(cfg *service.Config) {
-		cfg.Answer = testkit.NewKeySource(cfg.Logger, cfg.Now).Answer // allows loopback, and waits longer
+		cfg.Answer = fakeissuer.NewKeySource(cfg.Logger, cfg.Now).Answer // allows loopback, and waits longer
 	}})
-	issuer := testkit.NewIssuer(t)
+	issuer := fakeissuer.New(t)
 	trust := `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"Federated":"arn:aws:iam::111122223333:oidc-provider/` + issuer.Name + `"},"Action":"sts:AssumeRoleWithWebIdentity"}]}`
 	c.Apply(fsm.CreateOpenIDProvider{Provider: fsm.OpenIDProvider{Account: testkit.Account, URL: issuer.Name, ClientIDs: []string{"sts"}, Thumbprints: []string{issuer.Thumbprint}}})
 	c.Apply(fsm.CreateIdentity{Texts: []string{trust}, Identity: fsm.Identity{

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/fakeproxy"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -17,7 +18,7 @@ import (
 // Bodies of the operations on custom key stores.
 const (
 	toCreateStore = `{"CustomKeyStoreName":"new","CustomKeyStoreType":"EXTERNAL_KEY_STORE","XksProxyConnectivity":"PUBLIC_ENDPOINT","XksProxyUriEndpoint":"https://xks.example.com",` +
-		`"XksProxyUriPath":"/kms/xks/v1","XksProxyAuthenticationCredential":{"AccessKeyId":"` + testkit.ProxyKeyID + `","RawSecretAccessKey":"` + testkit.ProxySecret + `"}}`
+		`"XksProxyUriPath":"/kms/xks/v1","XksProxyAuthenticationCredential":{"AccessKeyId":"` + fakeproxy.KeyID + `","RawSecretAccessKey":"` + fakeproxy.Secret + `"}}`
 	byStore = `{"CustomKeyStoreId":"$STORE"}`
 )
 
@@ -26,15 +27,15 @@ func ofStores(op string) bool { return strings.Contains(op, "CustomKeyStore") }
 // custom is a connected custom key store with its proxy.
 type custom struct {
 	*testkit.Solo
-	proxy *testkit.Proxy
+	proxy *fakeproxy.Proxy
 	id    string
 	ref   obj
 }
 
 func newCustom(t testing.TB, s *testkit.Solo) *custom {
 	t.Helper()
-	c := &custom{Solo: s, proxy: testkit.StartProxy(t)}
-	s.Apply(t, testkit.SetRoutes(c.proxy.Route()))
+	c := &custom{Solo: s, proxy: fakeproxy.Start(t)}
+	s.Apply(t, fakeproxy.SetRoutes(c.proxy.Route()))
 	n := len(s.Machine.View().CustomStores(testkit.Account, testkit.Region))
 	c.ref = s.Must(t, "CreateCustomKeyStore", storeNamed(t, "s"+strconv.Itoa(n)))
 	c.id = c.ref["CustomKeyStoreId"].(string)
@@ -139,13 +140,13 @@ func TestCustomStoreSettings(t *testing.T) {
 	c := newCustom(t, testkit.Start(t))
 	a, b := c.proxy.Route(), c.proxy.Route()
 	a.Name, a.Service, b.Name, b.Service = "a.example.com", service+"a", "b.example.com", service+"b"
-	c.Apply(t, testkit.SetRoutes(a, b, c.proxy.Route()))
+	c.Apply(t, fakeproxy.SetRoutes(a, b, c.proxy.Route()))
 	private := func(host, name string) obj {
 		return obj{"XksProxyConnectivity": "VPC_ENDPOINT_SERVICE", "XksProxyUriEndpoint": "https://" + host + ".example.com", "XksProxyVpcEndpointServiceName": service + name}
 	}
 	c.proxy.Answer(500, "") // it is not asked yet
 	c.Must(t, "CreateCustomKeyStore", with(storeNamed(t, "a"), private("a", "a")))
-	c.proxy.Set(testkit.Manager)
+	c.proxy.Set(fakeproxy.Manager)
 	c.ref = c.Must(t, "CreateCustomKeyStore", storeNamed(t, "changed"))
 	for _, row := range []struct {
 		body obj
@@ -174,7 +175,7 @@ func TestCustomStoreSettings(t *testing.T) {
 	c.Must(t, "UpdateCustomKeyStore", with(c.ref, private("b", "b")))
 	wantJSON(t, c.described(t)["XksProxyConfiguration"], `{"AccessKeyId":"ABCDE234567ABCDE234567","Connectivity":"VPC_ENDPOINT_SERVICE","UriEndpoint":"https://b.example.com",
 		"UriPath":"/changed/kms/xks/v1","VpcEndpointServiceName":"`+service+`b","VpcEndpointServiceOwner":"111122223333"}`)
-	c.Apply(t, testkit.SetRoutes(c.proxy.Route()))
+	c.Apply(t, fakeproxy.SetRoutes(c.proxy.Route()))
 	c.Must(t, "ConnectCustomKeyStore", c.ref)
 	wantJSON(t, c.described(t)["ConnectionErrorCode"], `"XKS_VPC_ENDPOINT_SERVICE_NOT_FOUND"`)
 }
@@ -230,12 +231,12 @@ func TestCustomStoreRecords(t *testing.T) {
 	update := with(c.ref, parse(t, toCreateStore))
 	c.Must(t, "UpdateCustomKeyStore", update)
 	c.refuses(t, "CreateCustomKeyStore", parse(t, fill(toCreateStore, "=", "=!")), "Validation")
-	c.proxy.Answer(401, `{"errorName":"AuthenticationFailedException","errorMessage":"`+testkit.ProxySecret+`"}`)
+	c.proxy.Answer(401, `{"errorName":"AuthenticationFailedException","errorMessage":"`+fakeproxy.Secret+`"}`)
 	c.refuses(t, "UpdateCustomKeyStore", update, "XksProxyIncorrectAuthenticationCredential")
 	if err := c.Machine.Snapshot().Persist(kept); err != nil {
 		t.Fatal(err)
 	}
-	if secret := testkit.ProxySecret[:30]; c.CountInAuditLog(t, secret) > 0 || strings.Contains(kept.String(), secret) {
+	if secret := fakeproxy.Secret[:30]; c.CountInAuditLog(t, secret) > 0 || strings.Contains(kept.String(), secret) {
 		t.Error("the secret is in a record, in the log or in the state")
 	}
 }

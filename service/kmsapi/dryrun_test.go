@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kmsd/kmsd/internal/test/fakeenclave"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
@@ -196,7 +197,7 @@ func TestIgnoredCiphertexts(t *testing.T) {
 func TestDryRunsForEnclaves(t *testing.T) {
 	t.Parallel()
 	s, e := startAttested(t)
-	good, bad := recipient(e.Document(t, s.Now())), recipient(testkit.NewEnclave(t, s.Now()).Document(t, s.Now()))
+	good, bad := recipient(e.Document(t, s.Now())), recipient(fakeenclave.New(t, s.Now()).Document(t, s.Now()))
 	for _, c := range recipientCases(t, s) {
 		if c.op == "GenerateRandom" {
 			continue // it has no DryRun

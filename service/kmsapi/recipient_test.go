@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kmsd/kmsd/internal/test/fakeenclave"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service"
 )
@@ -21,10 +22,10 @@ func notVerified(why string) outcome {
 }
 
 // startAttested is a server that trusts an enclave's root.
-func startAttested(t testing.TB) (*testkit.Solo, *testkit.Enclave) {
+func startAttested(t testing.TB) (*testkit.Solo, *fakeenclave.Enclave) {
 	t.Helper()
 	s := testkit.Start(t)
-	e := testkit.NewEnclave(t, s.Now())
+	e := fakeenclave.New(t, s.Now())
 	s.Service = s.NewServiceWith(func(c *service.Config) { c.Roots = e.Roots(t) })
 	return s, e
 }
@@ -100,8 +101,8 @@ func TestRecipients(t *testing.T) {
 func TestRefusedRecipients(t *testing.T) {
 	t.Parallel()
 	s, e := startAttested(t)
-	other := testkit.NewEnclave(t, s.Now())
-	expired := testkit.NewEnclaveWith(t, testkit.EnclaveConfig{From: s.Now().Add(-time.Hour), To: s.Now().Add(-time.Minute)})
+	other := fakeenclave.New(t, s.Now())
+	expired := fakeenclave.NewWith(t, fakeenclave.Config{From: s.Now().Add(-time.Hour), To: s.Now().Add(-time.Minute)})
 	tampered := e.Document(t, s.Now())
 	tampered[len(tampered)-1] ^= 1
 	keyless := e.Statement(t, s.Now())
@@ -183,7 +184,7 @@ func TestRecipientsInOrder(t *testing.T) {
 func TestAttestationConditions(t *testing.T) {
 	t.Parallel()
 	s, e := startAttested(t)
-	other, cases := testkit.NewEnclave(t, s.Now()), recipientCases(t, s)
+	other, cases := fakeenclave.New(t, s.Now()), recipientCases(t, s)
 	good, bad := e.Document(t, s.Now()), other.Document(t, s.Now())
 	for i, row := range []struct {
 		operator, key, value string
@@ -244,7 +245,7 @@ func TestAttestationKeyPolicy(t *testing.T) {
 }
 
 // tpmDocument is a document of NitroTPM: PCR 4 is 48 bytes of 0xa4, PCR 12 of 0xac.
-func tpmDocument(t testing.TB, s *testkit.Solo, e *testkit.Enclave) []byte {
+func tpmDocument(t testing.TB, s *testkit.Solo, e *fakeenclave.Enclave) []byte {
 	t.Helper()
 	statement := e.Statement(t, s.Now())
 	delete(statement, "pcrs")

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/kmsd/kmsd/internal/test/fakeproxy"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service/kmsapi"
 )
@@ -23,7 +24,7 @@ func (c *custom) captureRequests() <-chan obj {
 		_ = json.Unmarshal(text, &body)
 		heard <- body
 		r.Body = io.NopCloser(bytes.NewReader(text))
-		testkit.Manager(w, r)
+		fakeproxy.Manager(w, r)
 	})
 	return heard
 }
@@ -60,7 +61,7 @@ func TestDoubleEncryption(t *testing.T) {
 		}
 	}
 
-	c.proxy.Set(testkit.Manager)
+	c.proxy.Set(fakeproxy.Manager)
 	good := unb64(t, c.NewBlob(t, key))
 	for i := range good {
 		changed := slices.Clone(good)
@@ -168,7 +169,7 @@ func TestSlowProxyHoldsNothing(t *testing.T) {
 			arrived <- true
 			<-answer
 		}
-		testkit.Manager(w, r)
+		fakeproxy.Manager(w, r)
 	})
 	var calls sync.WaitGroup
 	defer calls.Wait()

@@ -18,6 +18,7 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/test/canary"
+	"github.com/kmsd/kmsd/internal/test/fakeproxy"
 	"github.com/kmsd/kmsd/internal/test/memnet"
 	"github.com/kmsd/kmsd/internal/test/testcluster"
 	"github.com/kmsd/kmsd/internal/test/testkit"
@@ -51,7 +52,7 @@ func withRotator(t *testing.T, test func(*testing.T, *rotator)) {
 			t.Fatal(err, logErr)
 		}
 		t.Cleanup(func() { _ = log.Close() })
-		server := testkit.StartProxyOn(t, l)
+		server := fakeproxy.StartOn(t, l)
 		server.Set(r.serve)
 		r.Cluster = testcluster.Start(t, testcluster.Options{Network: r.network, AdjustNode: func(cfg *node.Config) {
 			cfg.Log = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))

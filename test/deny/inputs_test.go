@@ -16,6 +16,8 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/handlers/valuerestore"
+	"github.com/kmsd/kmsd/internal/test/fakeissuer"
+	"github.com/kmsd/kmsd/internal/test/fakeproxy"
 	"github.com/kmsd/kmsd/internal/test/samlidp"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service/adminapi"
@@ -40,7 +42,7 @@ func members(v any) string {
 // inputs are the variables that no response supplies.
 var inputs = map[string]func(*world) string{
 	"issuer": func(w *world) string {
-		w.issuer = testkit.NewIssuer(w.t)
+		w.issuer = fakeissuer.New(w.t)
 		return w.issuer.Name
 	},
 	"thumbprint": func(w *world) string { return w.issuer.Thumbprint },
@@ -56,14 +58,14 @@ var inputs = map[string]func(*world) string{
 		return base64.StdEncoding.EncodeToString(must(rsa.EncryptOAEP(sha256.New(), rand.Reader, public.(*rsa.PublicKey), make([]byte, 32), nil)))
 	},
 	"proxy": func(w *world) string {
-		w.Apply(w.t, testkit.SetRoutes(testkit.StartProxy(w.t).Route()))
+		w.Apply(w.t, fakeproxy.SetRoutes(fakeproxy.Start(w.t).Route()))
 		return members(obj{
-			"XksProxyUriEndpoint": "https://" + testkit.ProxyName, "XksProxyUriPath": "/kms/xks/v1",
-			"XksProxyAuthenticationCredential": obj{"AccessKeyId": testkit.ProxyKeyID, "RawSecretAccessKey": testkit.ProxySecret},
+			"XksProxyUriEndpoint": "https://" + fakeproxy.Name, "XksProxyUriPath": "/kms/xks/v1",
+			"XksProxyAuthenticationCredential": obj{"AccessKeyId": fakeproxy.KeyID, "RawSecretAccessKey": fakeproxy.Secret},
 		})
 	},
 	"csr": func(w *world) string {
-		key := testkit.NewECKey(w.t, elliptic.P256())
+		key := fakeissuer.NewECKey(w.t, elliptic.P256())
 		w.fingerprint = sha256.Sum256(must(x509.MarshalPKIXPublicKey(key.Public())))
 		subject := pkix.Name{Organization: []string{testkit.Account}, CommonName: "db"}
 		der := must(x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{Subject: subject}, key))

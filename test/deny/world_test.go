@@ -13,6 +13,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
+	"github.com/kmsd/kmsd/internal/test/fakeissuer"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
@@ -25,7 +26,7 @@ type world struct {
 	vars        map[string]string
 	user, role  *fsm.Identity
 	caller      testkit.Caller
-	issuer      *testkit.Issuer
+	issuer      *fakeissuer.Issuer
 	fingerprint [32]byte // of the KMIP client
 }
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/internal/test/fakeproxy"
 )
 
 // The HSM of the kept clusters.
@@ -37,7 +37,7 @@ func keptModule(t *testing.T) (env []string) {
 // customStores creates a custom key store of each type, with a key.
 func (k *keeper) customStores() {
 	const service = "com.amazonaws.vpce.us-east-1.vpce-svc-kept"
-	route, dir := testkit.StartProxy(k.t).Route(), k.t.TempDir()
+	route, dir := fakeproxy.Start(k.t).Route(), k.t.TempDir()
 	routes := fmt.Sprintf("%s: {addresses: ['%s'], roots: roots.pem, service: %s}", route.Name, route.Addresses[0], service)
 	must(k.t, "writing the roots", 0, os.WriteFile(filepath.Join(dir, "roots.pem"), []byte(route.Roots), 0o600))
 	must(k.t, "writing the routes", 0, os.WriteFile(filepath.Join(dir, "routes.yaml"), []byte(routes), 0o600))

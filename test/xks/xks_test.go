@@ -19,6 +19,7 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/test/fakeproxy"
 	"github.com/kmsd/kmsd/internal/test/memnet"
 	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testcluster"
@@ -35,8 +36,8 @@ type pair struct {
 	*testing.T
 	user, provider *testcluster.Cluster
 	network        *memnet.Network
-	direct         fsm.Route      // to the provider's XKS listeners
-	proxy          *testkit.Proxy // the route with injected faults
+	direct         fsm.Route        // to the provider's XKS listeners
+	proxy          *fakeproxy.Proxy // the route with injected faults
 	// The ids of the store and of both keys, as requests name them.
 	store, key, external obj
 }
@@ -79,24 +80,24 @@ func (p *pair) startProvider() {
 		p.direct.Addresses = append(p.direct.Addresses, n.Server.Config().XKSListener.Addr().String())
 	}
 	id := p.provider.NewKey(0)
-	secret, err := p.provider.Nodes[0].Keyring().Seal(service.SecretPurpose, testkit.ProxyKeyID, []byte(testkit.ProxySecret))
+	secret, err := p.provider.Nodes[0].Keyring().Seal(service.SecretPurpose, fakeproxy.KeyID, []byte(fakeproxy.Secret))
 	p.check(err)
 	p.provider.Apply(fsm.CreateKeyStore{
 		Store:     fsm.KeyStore{Account: testkit.Account, Name: "a", Keys: []string{testkit.ARN(id)}, Principals: []string{kms.RootARN(testkit.Account)}, Regions: []string{testkit.Region}},
-		AccessKey: fsm.AccessKey{ID: testkit.ProxyKeyID, Account: testkit.Account, Type: kms.PrincipalKeyStore, UniqueID: "a", Status: fsm.StatusActive, SecretTerm: 1, Secret: secret},
+		AccessKey: fsm.AccessKey{ID: fakeproxy.KeyID, Account: testkit.Account, Type: kms.PrincipalKeyStore, UniqueID: "a", Status: fsm.StatusActive, SecretTerm: 1, Secret: secret},
 	})
 	p.external = obj{"KeyId": id}
 }
 
 func newPair(t *testing.T) *pair {
 	p := &pair{T: t, network: memnet.New(sweep.Seed(t))}
-	p.proxy = testkit.StartProxyOn(t, p.listen())
+	p.proxy = fakeproxy.StartOn(t, p.listen())
 	p.user = testcluster.Start(t, testcluster.Options{Network: p.network})
 	p.startProvider()
-	p.user.Apply(testkit.SetRoutes(p.direct))
+	p.user.Apply(fakeproxy.SetRoutes(p.direct))
 	p.store = p.must(0, "CreateCustomKeyStore", obj{
-		"CustomKeyStoreName": "a", "CustomKeyStoreType": "EXTERNAL_KEY_STORE", "XksProxyConnectivity": "PUBLIC_ENDPOINT", "XksProxyUriEndpoint": "https://" + testkit.ProxyName,
-		"XksProxyUriPath": "/111122223333/a/kms/xks/v1", "XksProxyAuthenticationCredential": obj{"AccessKeyId": testkit.ProxyKeyID, "RawSecretAccessKey": testkit.ProxySecret},
+		"CustomKeyStoreName": "a", "CustomKeyStoreType": "EXTERNAL_KEY_STORE", "XksProxyConnectivity": "PUBLIC_ENDPOINT", "XksProxyUriEndpoint": "https://" + fakeproxy.Name,
+		"XksProxyUriPath": "/111122223333/a/kms/xks/v1", "XksProxyAuthenticationCredential": obj{"AccessKeyId": fakeproxy.KeyID, "RawSecretAccessKey": fakeproxy.Secret},
 	})
 	p.connect(nil)
 	made := p.must(1, "CreateKey", obj{"Origin": "EXTERNAL_KEY_STORE", "CustomKeyStoreId": p.store["CustomKeyStoreId"], "XksKeyId": p.external["KeyId"]})
@@ -199,7 +200,7 @@ func testTwoClusters(t *testing.T) {
 	p.faults(made)
 	p.replays(made)
 
-	p.user.Apply(testkit.SetRoutes(p.direct))
+	p.user.Apply(fakeproxy.SetRoutes(p.direct))
 	p.decrypts(made)
 	p.provider.Stop(0) // the first address of the route
 	p.decrypts(made)
@@ -228,19 +229,19 @@ func (p *pair) faults(made obj) {
 		{untrusted, p.forward, "cannot establish a TLS connection", "XKS_PROXY_INVALID_TLS_CONFIGURATION"},
 		{good, changed, "could not authenticate AWS KMS", "INVALID_CREDENTIALS"},
 	} {
-		p.user.Apply(testkit.SetRoutes(f.route))
+		p.user.Apply(fakeproxy.SetRoutes(f.route))
 		p.proxy.Set(f.way)
 		p.fails("Decrypt", made, f.text)
 		p.fails("GenerateDataKey", p.key, f.text)
 		p.decrypts(p.must(0, "GenerateDataKey", own))
 		p.connect(f.code)
 		p.fails("Decrypt", made, "is unavailable")
-		p.user.Apply(testkit.SetRoutes(p.direct))
+		p.user.Apply(fakeproxy.SetRoutes(p.direct))
 		p.connect(nil)
 		p.decrypts(made)
 	}
 	_, got := p.do(0, "UpdateCustomKeyStore", obj{"CustomKeyStoreId": p.store["CustomKeyStoreId"],
-		"XksProxyAuthenticationCredential": obj{"AccessKeyId": testkit.ProxyKeyID, "RawSecretAccessKey": strings.Repeat("a", 43)}})
+		"XksProxyAuthenticationCredential": obj{"AccessKeyId": fakeproxy.KeyID, "RawSecretAccessKey": strings.Repeat("a", 43)}})
 	if got == nil || got.Code != "XksProxyIncorrectAuthenticationCredentialException" {
 		p.Errorf("a wrong secret: got %v", got)
 	}
@@ -249,7 +250,7 @@ func (p *pair) faults(made obj) {
 // replays sends genuine responses to other requests, and a genuine request long after it was
 // signed.
 func (p *pair) replays(made obj) {
-	p.user.Apply(testkit.SetRoutes(p.proxy.Route()))
+	p.user.Apply(fakeproxy.SetRoutes(p.proxy.Route()))
 	p.proxy.Set(p.echo())
 	other := p.must(0, "GenerateDataKey", p.key)
 	p.fails("GenerateDataKey", p.key, "cannot interpret the response")

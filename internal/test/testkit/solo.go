@@ -18,6 +18,7 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/handlers/inventory"
 	"github.com/kmsd/kmsd/internal/node/operations"
+	"github.com/kmsd/kmsd/internal/test/fakeissuer"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/service/kmsapi"
@@ -151,7 +152,7 @@ func (s *Solo) NewServiceWith(change func(*service.Config)) *service.Service {
 		logger = slog.New(slog.DiscardHandler)
 	}
 	kmsConfig.Proxies = xksclient.New(xksclient.Config{Timeout: new(Limits).Timeout, Now: s.Now, Logger: logger})
-	source := NewKeySource(logger, s.Now)
+	source := fakeissuer.NewKeySource(logger, s.Now)
 	tokens := webidentity.NewVerifier(webidentity.Config{
 		Ask: func(ctx context.Context, question []byte) ([]byte, error) { return s.Service.AskLeader(ctx, question) }, Logger: logger, Now: s.Now,
 	})

@@ -12,21 +12,21 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kmsd/kmsd/internal/test/fakeproxy"
 	"github.com/kmsd/kmsd/internal/test/memnet"
-	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service/secretsapi/internal/rotation/endpoint"
 )
 
 const password = "password-in-a-response"
 
 // serve starts a server on a simulated network.
-func serve(t *testing.T) (*testkit.Proxy, endpoint.Client, endpoint.Endpoint) {
+func serve(t *testing.T) (*fakeproxy.Proxy, endpoint.Client, endpoint.Endpoint) {
 	network := memnet.New(1)
 	l, err := network.Machine(1).Listen("127.0.0.1:8443")
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := testkit.StartProxyOn(t, l)
+	server := fakeproxy.StartOn(t, l)
 	e := endpoint.Endpoint{URL: "https://127.0.0.1:8443/db", Roots: server.Route().Roots, Key: []byte("key")}
 	return server, endpoint.Client{Dial: network.Machine(0).Dial}, e
 }

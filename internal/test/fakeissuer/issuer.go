@@ -1,4 +1,6 @@
-package testkit
+// Package fakeissuer runs an OpenID Connect provider for tests.
+// It is not part of the product.
+package fakeissuer
 
 import (
 	"crypto"
@@ -27,6 +29,11 @@ import (
 	"github.com/kmsd/kmsd/webidentity"
 )
 
+// Timeout limits a request to an Issuer. It is only reached when something is wrong.
+const Timeout = 2 * time.Minute
+
+type object = map[string]any
+
 // Issuer is an OpenID Connect provider over TLS on loopback.
 type Issuer struct {
 	// URL is its own, Name the same without "https://". Thumbprint is that of its certificate.
@@ -46,8 +53,8 @@ type Issuer struct {
 // issuerKey is generated once, because RSA key generation is slow.
 var issuerKey = sync.OnceValues(func() (*rsa.PrivateKey, error) { return rsa.GenerateKey(rand.Reader, 2048) })
 
-// NewIssuer starts a provider that ends with the test. It publishes one key.
-func NewIssuer(t testing.TB) *Issuer {
+// New starts a provider that ends with the test. It publishes one key.
+func New(t testing.TB) *Issuer {
 	t.Helper()
 	key, err := issuerKey()
 	check(t, err)
@@ -77,7 +84,7 @@ func (i *Issuer) serve(w http.ResponseWriter, r *http.Request) {
 	case i.answer != nil:
 		i.answer(w, r)
 	case r.URL.Path == "/.well-known/openid-configuration":
-		_ = json.NewEncoder(w).Encode(JSON{"issuer": i.URL, "jwks_uri": i.URL + "/keys"})
+		_ = json.NewEncoder(w).Encode(object{"issuer": i.URL, "jwks_uri": i.URL + "/keys"})
 	case r.URL.Path == "/keys":
 		for name, value := range i.header {
 			w.Header().Set(name, value)
@@ -118,26 +125,26 @@ func (i *Issuer) Requests() int {
 
 // JWKS writes public keys as a JSON Web Key Set (RFC 7517, RFC 7518 section 6, RFC 8037).
 func JWKS(keys map[string]crypto.PublicKey) []byte {
-	list := []JSON{}
+	list := []object{}
 	for id, key := range keys {
-		var k JSON
+		var k object
 		switch key := key.(type) {
 		case *rsa.PublicKey:
-			k = JSON{"kty": "RSA", "n": encode(key.N.Bytes()), "e": "AQAB", "use": "sig"}
+			k = object{"kty": "RSA", "n": encode(key.N.Bytes()), "e": "AQAB", "use": "sig"}
 		case *ecdsa.PublicKey:
 			point, err := key.Bytes()
 			if err != nil {
 				panic(err)
 			}
 			half := len(point) / 2
-			k = JSON{"kty": "EC", "crv": key.Params().Name, "x": encode(point[1 : 1+half]), "y": encode(point[1+half:])}
+			k = object{"kty": "EC", "crv": key.Params().Name, "x": encode(point[1 : 1+half]), "y": encode(point[1+half:])}
 		case ed25519.PublicKey:
-			k = JSON{"kty": "OKP", "crv": "Ed25519", "x": encode(key)}
+			k = object{"kty": "OKP", "crv": "Ed25519", "x": encode(key)}
 		}
 		k["kid"] = id
 		list = append(list, k)
 	}
-	text, err := json.Marshal(JSON{"keys": list})
+	text, err := json.Marshal(object{"keys": list})
 	if err != nil {
 		panic(err)
 	}
@@ -147,9 +154,9 @@ func JWKS(keys map[string]crypto.PublicKey) []byte {
 func encode(b []byte) string { return base64.RawURLEncoding.EncodeToString(b) }
 
 // Sign returns a token with these claims, signed with Key.
-func (i *Issuer) Sign(t testing.TB, claims JSON) string {
+func (i *Issuer) Sign(t testing.TB, claims object) string {
 	t.Helper()
-	return SignJWT(t, JSON{"alg": "RS256", "kid": "one"}, claims, i.Key)
+	return SignJWT(t, object{"alg": "RS256", "kid": "one"}, claims, i.Key)
 }
 
 // hashes are those of the algorithms by the ends of their names (RFC 7518, section 3.1).
@@ -157,10 +164,10 @@ var hashes = map[string]crypto.Hash{"256": crypto.SHA256, "384": crypto.SHA384, 
 
 // SignJWT signs a token as its header says: with a private key, with the bytes of a secret, or not
 // at all.
-func SignJWT(t testing.TB, header, claims JSON, key any) string {
+func SignJWT(t testing.TB, header, claims object, key any) string {
 	t.Helper()
 	var parts [2]string
-	for n, object := range []JSON{header, claims} {
+	for n, object := range []object{header, claims} {
 		text, err := json.Marshal(object)
 		check(t, err)
 		parts[n] = encode(text)
@@ -205,4 +212,11 @@ func NewECKey(t testing.TB, curve elliptic.Curve) *ecdsa.PrivateKey {
 	key, err := ecdsa.GenerateKey(curve, rand.Reader)
 	check(t, err)
 	return key
+}
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }

@@ -1,7 +1,8 @@
-package testkit
+// Package fakeproxy runs the proxy of an external key store for tests.
+// It is not part of the product.
+package fakeproxy
 
 import (
-	"context"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/rand"
@@ -15,19 +16,19 @@ import (
 	"net/http/httptest"
 	"path"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/kmsd/kmsd/fsm"
 )
 
+type object = map[string]any
+
 // The name of a Proxy, which its certificate has, and a credential of the form that AWS KMS takes.
 const (
-	ProxyName   = "xks.example.com"
-	ProxyKeyID  = "ABCDE234567ABCDE234567"
-	ProxySecret = "DXjSUawnel2fr6SKC7G25CNxTyWKE5PF9XX6H/u9pSo="
+	Name   = "xks.example.com"
+	KeyID  = "ABCDE234567ABCDE234567"
+	Secret = "DXjSUawnel2fr6SKC7G25CNxTyWKE5PF9XX6H/u9pSo="
 )
 
 // Proxy is the proxy of an external key store, on loopback with TLS.
@@ -36,15 +37,17 @@ type Proxy struct {
 	handler atomic.Pointer[http.HandlerFunc]
 }
 
-// StartProxy starts a proxy that is served by Manager. It stops when the test ends.
-func StartProxy(t testing.TB) *Proxy {
+// Start starts a proxy that is served by Manager. It stops when the test ends.
+func Start(t testing.TB) *Proxy {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
-	return StartProxyOn(t, l)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return StartOn(t, l)
 }
 
-// StartProxyOn is like StartProxy, but serves the given listener.
-func StartProxyOn(t testing.TB, l net.Listener) *Proxy {
+// StartOn is like Start, but serves the given listener.
+func StartOn(t testing.TB, l net.Listener) *Proxy {
 	p := new(Proxy)
 	p.Set(Manager)
 	p.Server = &httptest.Server{Listener: l, Config: &http.Server{
@@ -70,7 +73,7 @@ func (p *Proxy) Answer(status int, body string) {
 // Route returns a route to the proxy.
 func (p *Proxy) Route() fsm.Route {
 	roots := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: p.Certificate().Raw})
-	return fsm.Route{Name: ProxyName, Addresses: []string{p.Listener.Addr().String()}, Roots: string(roots)}
+	return fsm.Route{Name: Name, Addresses: []string{p.Listener.Addr().String()}, Roots: string(roots)}
 }
 
 // SetRoutes is the command that sets routes, which are sorted.
@@ -87,57 +90,25 @@ func Manager(w http.ResponseWriter, r *http.Request) {
 	key := sha256.Sum256([]byte(path.Base(dir)))
 	block, _ := aes.NewCipher(key[:])
 	gcm, _ := cipher.NewGCMWithNonceSize(block, 16)
-	var out JSON
+	var out object
 	switch operation {
 	case "health":
-		out = JSON{"xksProxyFleetSize": 2, "xksProxyVendor": "Acme Corp", "xksProxyModel": "Acme XKS Proxy 1.0", "ekmVendor": "Acme Corp",
-			"ekmFleetDetails": []JSON{{"id": "1", "model": "a", "healthStatus": "DEGRADED"}, {"id": "2", "model": "a", "healthStatus": "UNAVAILABLE"}}}
+		out = object{"xksProxyFleetSize": 2, "xksProxyVendor": "Acme Corp", "xksProxyModel": "Acme XKS Proxy 1.0", "ekmVendor": "Acme Corp",
+			"ekmFleetDetails": []object{{"id": "1", "model": "a", "healthStatus": "DEGRADED"}, {"id": "2", "model": "a", "healthStatus": "UNAVAILABLE"}}}
 	case "metadata":
-		out = JSON{"keySpec": "AES_256", "keyUsage": []string{"ENCRYPT", "DECRYPT", "WRAP"}, "keyStatus": "ENABLED"}
+		out = object{"keySpec": "AES_256", "keyUsage": []string{"ENCRYPT", "DECRYPT", "WRAP"}, "keyStatus": "ENABLED"}
 	case "encrypt":
 		iv, n := []byte(rand.Text()[:16]), len(in.Plaintext)
 		box := gcm.Seal(nil, iv, in.Plaintext, in.AdditionalAuthenticatedData)
 		sum := sha256.Sum256(slices.Concat(in.AdditionalAuthenticatedData, iv, box))
-		out = JSON{"ciphertext": box[:n], "authenticationTag": box[n:], "initializationVector": iv, "ciphertextDataIntegrityValue": sum[:]}
+		out = object{"ciphertext": box[:n], "authenticationTag": box[n:], "initializationVector": iv, "ciphertextDataIntegrityValue": sum[:]}
 	case "decrypt":
 		plaintext, err := gcm.Open(nil, in.InitializationVector, slices.Concat(in.Ciphertext, in.AuthenticationTag), in.AdditionalAuthenticatedData)
-		out = JSON{"plaintext": plaintext}
+		out = object{"plaintext": plaintext}
 		if err != nil {
 			w.WriteHeader(http.StatusBadRequest)
-			out = JSON{"errorName": "InvalidCiphertextException"}
+			out = object{"errorName": "InvalidCiphertextException"}
 		}
 	}
 	_ = json.NewEncoder(w).Encode(out)
-}
-
-// Limits controls the timeouts of calls to proxies. They expire only when the test calls Pass.
-type Limits struct {
-	running sync.Map // time.Duration by *context.CancelFunc
-}
-
-// Timeout is for xksclient.Config.
-func (l *Limits) Timeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithTimeout(ctx, Timeout)
-	l.running.Store(&cancel, d)
-	return ctx, func() {
-		l.running.Delete(&cancel)
-		cancel()
-	}
-}
-
-// Pass expires the running timeouts of at most d.
-func (l *Limits) Pass(d time.Duration) {
-	for cancel, length := range l.running.Range {
-		if length.(time.Duration) <= d {
-			(*cancel.(*context.CancelFunc))()
-		}
-	}
-}
-
-// Hang is a handler that never responds, and expires the 250 ms timeout of AWS's specification.
-func (l *Limits) Hang(_ http.ResponseWriter, r *http.Request) {
-	_, _ = io.Copy(io.Discard, r.Body) // or the server would not see the client leave
-	l.Pass(250 * time.Millisecond)
-	<-r.Context().Done()
-	panic(http.ErrAbortHandler)
 }

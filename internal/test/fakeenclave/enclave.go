@@ -1,4 +1,6 @@
-package testkit
+// Package fakeenclave makes the attestation documents of a Nitro enclave for tests.
+// It is not part of the product.
+package fakeenclave
 
 import (
 	"cmp"
@@ -34,9 +36,9 @@ type Enclave struct {
 	Key    *rsa.PrivateKey
 }
 
-// EnclaveConfig configures an enclave's certificates. Zero values match AWS's certificates: P-384,
+// Config configures an enclave's certificates. Zero values match AWS's certificates: P-384,
 // and a leaf that is not a CA.
-type EnclaveConfig struct {
+type Config struct {
 	From, To time.Time      // of all certificates: required
 	Curve    elliptic.Curve // of the last certificate's key, at most P-384
 	IsCA     bool           // of the last certificate
@@ -46,15 +48,15 @@ type EnclaveConfig struct {
 // enclaveKey is generated once, because RSA key generation is slow.
 var enclaveKey = sync.OnceValues(func() (*rsa.PrivateKey, error) { return rsa.GenerateKey(rand.Reader, 2048) })
 
-// NewEnclave returns an enclave whose certificates are valid from an hour before a time
+// New returns an enclave whose certificates are valid from an hour before a time
 // until a day after it.
-func NewEnclave(t testing.TB, at time.Time) *Enclave {
+func New(t testing.TB, at time.Time) *Enclave {
 	t.Helper()
-	return NewEnclaveWith(t, EnclaveConfig{From: at.Add(-time.Hour), To: at.Add(24 * time.Hour)})
+	return NewWith(t, Config{From: at.Add(-time.Hour), To: at.Add(24 * time.Hour)})
 }
 
-// NewEnclaveWith is NewEnclave with other certificates.
-func NewEnclaveWith(t testing.TB, cfg EnclaveConfig) *Enclave {
+// NewWith is New with other certificates.
+func NewWith(t testing.TB, cfg Config) *Enclave {
 	t.Helper()
 	key, err := enclaveKey()
 	check(t, err)
@@ -202,4 +204,11 @@ func (e *Enclave) Open(t testing.TB, ciphertext []byte) []byte {
 		}
 	}
 	return content[:len(content)-padding]
+}
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }

@@ -1,0 +1,41 @@
+package testkit
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"sync"
+	"time"
+)
+
+// Limits controls the timeouts of calls to proxies. They expire only when the test calls Pass.
+type Limits struct {
+	running sync.Map // time.Duration by *context.CancelFunc
+}
+
+// Timeout is for xksclient.Config.
+func (l *Limits) Timeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	l.running.Store(&cancel, d)
+	return ctx, func() {
+		l.running.Delete(&cancel)
+		cancel()
+	}
+}
+
+// Pass expires the running timeouts of at most d.
+func (l *Limits) Pass(d time.Duration) {
+	for cancel, length := range l.running.Range {
+		if length.(time.Duration) <= d {
+			(*cancel.(*context.CancelFunc))()
+		}
+	}
+}
+
+// Hang is a handler that never responds, and expires the 250 ms timeout of AWS's specification.
+func (l *Limits) Hang(_ http.ResponseWriter, r *http.Request) {
+	_, _ = io.Copy(io.Discard, r.Body) // or the server would not see the client leave
+	l.Pass(250 * time.Millisecond)
+	<-r.Context().Done()
+	panic(http.ErrAbortHandler)
+}
