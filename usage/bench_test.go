@@ -8,6 +8,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/internal/test/testusage"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/usage"
 )
@@ -38,8 +39,8 @@ func BenchmarkReport(b *testing.B) {
 			s := testkit.Start(b)
 			addKeys(b, s, keys)
 			for b.Loop() {
-				c := open(b, filepath.Join(b.TempDir(), "usage.db"), s.Machine.View, s.Now)
-				if list, _ := all(b, c, s.Machine.View(), "2026-11"); len(list) != keys {
+				c := testusage.Open(b, filepath.Join(b.TempDir(), "usage.db"), s.Machine.View, s.Now)
+				if list, _ := testusage.All(b, c, s.Machine.View(), "2026-11"); len(list) != keys {
 					b.Fatalf("got %d keys", len(list))
 				}
 			}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/internal/test/testusage"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/usage"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -53,8 +54,8 @@ func soundFile(t *testing.T, s *testkit.Solo) []byte {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "usage.db")
 	must(t, os.WriteFile(path, earlierFile(t), 0o600))
-	c := open(t, path, s.Machine.View, s.Now)
-	all(t, c, s.Machine.View(), "2026-12")
+	c := testusage.Open(t, path, s.Machine.View, s.Now)
+	testusage.All(t, c, s.Machine.View(), "2026-12")
 	must(t, c.Close())
 	return readFile(t, path)
 }
@@ -73,8 +74,8 @@ func TestEarlierFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "usage.db")
 	must(t, os.WriteFile(path, earlierFile(t), 0o600))
 	for range 2 {
-		c := openWith(t, usage.Config{Path: path, View: s.Machine.View, Now: s.Now, Self: "recovered"})
-		list, missing := all(t, c, s.Machine.View(), "2026-12")
+		c := testusage.OpenWith(t, usage.Config{Path: path, View: s.Machine.View, Now: s.Now, Self: "recovered"})
+		list, missing := testusage.All(t, c, s.Machine.View(), "2026-12")
 		if after := c.After(trail.Log{Name: "recovered"}); len(list) != 60 || plain(list) != 66 || missing != nil || after != 67 {
 			t.Errorf("got %d requests with %d keys up to line %d, missing %+v", plain(list), len(list), after, missing)
 		}
@@ -99,13 +100,13 @@ func TestDamagedFile(t *testing.T) {
 	for i, damage := range damages {
 		must(t, errors.Join(os.RemoveAll(path), damage()))
 		for range 2 {
-			c := open(t, path, s.Machine.View, s.Now)
+			c := testusage.Open(t, path, s.Machine.View, s.Now)
 			c.Add("a", call(1, 0))
-			list, missing := all(t, c, s.Machine.View(), "2026-11")
+			list, missing := testusage.All(t, c, s.Machine.View(), "2026-11")
 			if plain(list) != 1 || len(missing) != 1 || missing[0].Reason != admin.MissingDamagedTotals {
 				t.Errorf("damage %d: got %+v, missing %+v", i, list, missing)
 			}
-			if _, later := all(t, c, s.Machine.View(), "2026-12"); later != nil {
+			if _, later := testusage.All(t, c, s.Machine.View(), "2026-12"); later != nil {
 				t.Errorf("damage %d: a later month misses %+v", i, later)
 			}
 			must(t, c.Close())
@@ -136,9 +137,9 @@ func TestFlippedBits(t *testing.T) {
 				found++
 				continue
 			}
-			c := open(t, path, s.Machine.View, s.Now)
+			c := testusage.Open(t, path, s.Machine.View, s.Now)
 			c.Add("a", call(1, 0))
-			list, _ := all(t, c, s.Machine.View(), "2026-12")
+			list, _ := testusage.All(t, c, s.Machine.View(), "2026-12")
 			must(t, c.Close())
 			if i == 1 && (plain(list) != 66 || len(list) != 60) || usage.Damaged(path) {
 				t.Fatalf("file %d, byte %d: got %d requests with %d keys, damaged later: %v", i, at, plain(list), len(list), usage.Damaged(path))
@@ -164,16 +165,16 @@ func TestDamageWhileOpen(t *testing.T) {
 		for _, rest := range [][]byte{nil, bytes.Repeat([]byte{0xa5}, len(file)-keep)} {
 			path := filepath.Join(t.TempDir(), "usage.db")
 			must(t, os.WriteFile(path, file, 0o600))
-			c := open(t, path, s.Machine.View, s.Now)
+			c := testusage.Open(t, path, s.Machine.View, s.Now)
 			must(t, os.WriteFile(path, append(readFile(t, path)[:keep], rest...), 0o600))
 			for seq := range uint64(2) {
 				c.Add("a", call(seq+1, 0))
-				if page, err := c.Page(t.Context(), s.Machine.View(), 2026*12+11, "", prices); err == nil {
+				if page, err := c.Page(t.Context(), s.Machine.View(), 2026*12+11, "", testusage.Prices); err == nil {
 					t.Errorf("got %+v", page)
 				}
 			}
 			must(t, c.Close())
-			if _, missing := all(t, open(t, path, s.Machine.View, s.Now), s.Machine.View(), "2026-11"); len(missing) != 1 {
+			if _, missing := testusage.All(t, testusage.Open(t, path, s.Machine.View, s.Now), s.Machine.View(), "2026-11"); len(missing) != 1 {
 				t.Errorf("after the next start %+v is missing", missing)
 			}
 		}
@@ -202,10 +203,10 @@ func TestPrunedFileIsSound(t *testing.T) {
 	s := testkit.Start(t)
 	path := filepath.Join(t.TempDir(), "usage.db")
 	must(t, os.WriteFile(path, earlierFile(t), 0o600))
-	c := open(t, path, s.Machine.View, s.Now)
+	c := testusage.Open(t, path, s.Machine.View, s.Now)
 	s.Advance(27 * 31 * 24 * time.Hour)
 	c.Add("a", call(1, int64(s.Now().Sub(testkit.Began).Seconds())))
-	list, _ := all(t, c, s.Machine.View(), "2026-12")
+	list, _ := testusage.All(t, c, s.Machine.View(), "2026-12")
 	must(t, c.Close())
 	if diff := cmp.Diff([]admin.Usage(nil), list); diff != "" || usage.Damaged(path) {
 		t.Errorf("damaged: %v; %s", usage.Damaged(path), diff)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/internal/test/testusage"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/usage"
@@ -29,7 +30,7 @@ func addLines(c *usage.Counter, log string, from, to uint64) {
 // missing.
 func wantCounted(t *testing.T, c *usage.Counter, s *testkit.Solo, requests uint64, missing ...string) {
 	t.Helper()
-	list, got := all(t, c, s.Machine.View(), "2026-11")
+	list, got := testusage.All(t, c, s.Machine.View(), "2026-11")
 	var named []string
 	for _, m := range got {
 		named = append(named, m.NodeID+m.Reason)
@@ -44,7 +45,7 @@ func TestAfterRecover(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	cfg := usage.Config{Path: filepath.Join(t.TempDir(), "usage.db"), View: s.Machine.View, Now: s.Now, Self: "before"}
-	c := openWith(t, cfg)
+	c := testusage.OpenWith(t, cfg)
 	addLines(c, "before", 1, 10)
 	addLines(c, "lost", 1, 5)
 	wantCounted(t, c, s, 15)
@@ -59,11 +60,11 @@ func TestAfterRecover(t *testing.T) {
 				held = seq
 			}
 		}
-		c = openWith(t, cfg)
+		c = testusage.OpenWith(t, cfg)
 		addLines(c, "another", 1, 12)
 		wantCounted(t, c, s, 17, "lost")
 		s.Advance(10 * 24 * time.Hour)
-		if _, missing := all(t, c, s.Machine.View(), "2026-12"); missing != nil || held != 12 {
+		if _, missing := testusage.All(t, c, s.Machine.View(), "2026-12"); missing != nil || held != 12 {
 			t.Errorf("the next month misses %+v; the log is released up to %d", missing, held)
 		}
 		must(t, c.Close())
@@ -74,11 +75,11 @@ func TestAfterRecover(t *testing.T) {
 func TestLogUnderAnotherID(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
-	c := open(t, filepath.Join(t.TempDir(), "usage.db"), s.Machine.View, s.Now)
+	c := testusage.Open(t, filepath.Join(t.TempDir(), "usage.db"), s.Machine.View, s.Now)
 	s.Must(t, "ListKeys", testkit.JSON{})
-	feed(t, c, "before", s.AuditDir)
+	testusage.Feed(t, c, "before", s.AuditDir)
 	s.Must(t, "ListKeys", testkit.JSON{})
-	feed(t, c, "after", s.AuditDir)
+	testusage.Feed(t, c, "after", s.AuditDir)
 	wantCounted(t, c, s, 2)
 }
 
@@ -87,7 +88,7 @@ func TestAfterInitFromBackup(t *testing.T) {
 	s := testkit.Start(t)
 	s.Advance(time.Minute)
 	s.RestoreFromBackup(t)
-	c := openWith(t, usage.Config{Path: filepath.Join(t.TempDir(), "usage.db"), View: s.Machine.View, Now: s.Now, Self: "another"})
+	c := testusage.OpenWith(t, usage.Config{Path: filepath.Join(t.TempDir(), "usage.db"), View: s.Machine.View, Now: s.Now, Self: "another"})
 	pending := call(1, 0) // the backup has the record of its last write
 	pending.ReadOnly = false
 	c.Add("another", pending)
@@ -101,7 +102,7 @@ func TestCopyComesBack(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	path := filepath.Join(t.TempDir(), "usage.db")
-	c := open(t, path, s.Machine.View, s.Now)
+	c := testusage.Open(t, path, s.Machine.View, s.Now)
 	addLines(c, "b", 1, 10)
 	addLines(c, "b", 31, 40)
 	wantCounted(t, c, s, 20, "b")
@@ -110,7 +111,7 @@ func TestCopyComesBack(t *testing.T) {
 	}
 	wantCounted(t, c, s, 30, "b")
 	must(t, c.Close())
-	c = open(t, path, s.Machine.View, s.Now)
+	c = testusage.Open(t, path, s.Machine.View, s.Now)
 	addLines(c, "b.past-31", 1, 30)
 	wantCounted(t, c, s, 40)
 }
@@ -123,7 +124,7 @@ func TestLaggingMember(t *testing.T) {
 	s.RestoreFromBackup(t) // gives the state the member "another"
 	s.Advance(time.Second)
 	lags := true
-	c := openWith(t, usage.Config{Path: filepath.Join(t.TempDir(), "usage.db"), View: s.Machine.View, Now: s.Now, Self: "a",
+	c := testusage.OpenWith(t, usage.Config{Path: filepath.Join(t.TempDir(), "usage.db"), View: s.Machine.View, Now: s.Now, Self: "a",
 		Lags: func(string) bool { return lags }})
 	c.Add("a", call(1, -1))
 	c.Add("another", call(1, 0))
@@ -148,7 +149,7 @@ func restore(t *testing.T, s *testkit.Solo, state *fsm.Snapshot) {
 func TestKeysAcrossRestores(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
-	c := open(t, filepath.Join(t.TempDir(), "usage.db"), s.Machine.View, s.Now)
+	c := testusage.Open(t, filepath.Join(t.TempDir(), "usage.db"), s.Machine.View, s.Now)
 	want := func(key string, hours float64) {
 		t.Helper()
 		wantHours(t, c, s, "2026-11", 720, key, hours)
@@ -158,13 +159,13 @@ func TestKeysAcrossRestores(t *testing.T) {
 	early := s.Machine.Snapshot()
 	want(stays, 0)
 	young := s.NewKey(t)
-	feed(t, c, "n", s.AuditDir)
+	testusage.Feed(t, c, "n", s.AuditDir)
 	late := s.NewKey(t) // its record comes after the restore
 	s.Advance(10 * time.Hour)
 	undo := s.Machine.Snapshot()
 	restore(t, s, early)
 	want(young, 11)
-	feed(t, c, "n", s.AuditDir)
+	testusage.Feed(t, c, "n", s.AuditDir)
 	s.Advance(5 * time.Hour)
 	want(stays, 16)
 	want(young, 11)
@@ -181,7 +182,7 @@ func TestKeysAcrossRestores(t *testing.T) {
 func TestAccountThatIsGone(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
-	c := open(t, filepath.Join(t.TempDir(), "usage.db"), s.Machine.View, s.Now)
+	c := testusage.Open(t, filepath.Join(t.TempDir(), "usage.db"), s.Machine.View, s.Now)
 	e := call(1, 0)
 	e.Account, e.Caller.Account = []byte("222222222222"), []byte("222222222222")
 	c.Add("a", e)
@@ -208,7 +209,7 @@ func TestManyKeys(t *testing.T) {
 	addKeys(t, s, 2500)
 	path := filepath.Join(t.TempDir(), "usage.db")
 	view := s.Machine.View()
-	list, _ := all(t, open(t, path, s.Machine.View, s.Now), view, "2026-11")
+	list, _ := testusage.All(t, testusage.Open(t, path, s.Machine.View, s.Now), view, "2026-11")
 	if len(list) != 2500 || len(view.Reads()) > 10 || usage.Damaged(path) {
 		t.Errorf("got %d keys with %d reads; damaged: %v", len(list), len(view.Reads()), usage.Damaged(path))
 	}
@@ -219,7 +220,7 @@ func TestBackfillPositionForEarlierReleases(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	path := filepath.Join(t.TempDir(), "usage.db")
-	c := open(t, path, s.Machine.View, s.Now)
+	c := testusage.Open(t, path, s.Machine.View, s.Now)
 	addLines(c, "b", 31, 40)
 	addLines(c, "b.past-31", 1, 20)
 	wantCounted(t, c, s, 30, "b")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/internal/test/testusage"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/usage"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -29,7 +30,7 @@ func call(seq uint64, second int64) *trail.Event {
 func TestLostRecords(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
-	c := open(t, filepath.Join(t.TempDir(), "usage.db"), s.Machine.View, s.Now)
+	c := testusage.Open(t, filepath.Join(t.TempDir(), "usage.db"), s.Machine.View, s.Now)
 	add := func(log string, from, to uint64, second int64) {
 		for seq := from; seq <= to; seq++ {
 			c.Add(log, call(seq, second+int64(seq-from)))
@@ -37,7 +38,7 @@ func TestLostRecords(t *testing.T) {
 	}
 	want := func(plain uint64, missing ...admin.MissingRecords) {
 		t.Helper()
-		list, got := all(t, c, s.Machine.View(), "2026-11")
+		list, got := testusage.All(t, c, s.Machine.View(), "2026-11")
 		if diff := cmp.Diff(missing, got); diff != "" || requests(list, testkit.Account, "").Plain != plain {
 			t.Errorf("got %+v, want %d requests; missing: -want +got:\n%s", list, plain, diff)
 		}
@@ -70,7 +71,7 @@ func TestLostRecords(t *testing.T) {
 func TestServiceCalls(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
-	c := open(t, filepath.Join(t.TempDir(), "usage.db"), s.Machine.View, s.Now)
+	c := testusage.Open(t, filepath.Join(t.TempDir(), "usage.db"), s.Machine.View, s.Now)
 	own, others := testkit.OtherARN("1234abcd-12ab-34cd-56ef-1234567890ab"), testkit.ARN("1234abcd-12ab-34cd-56ef-1234567890ab")
 	n := uint64(0)
 	add := func(recipient, id, owner, key string, caller trail.Caller) {
@@ -86,7 +87,7 @@ func TestServiceCalls(t *testing.T) {
 	add(testkit.Account, "2", testkit.OtherAccount, own, session)
 	add(testkit.OtherAccount, "3", testkit.Account, others, service)
 	add(testkit.Account, "4", testkit.Account, others, service)
-	list, _ := all(t, c, s.Machine.View(), "2026-11")
+	list, _ := testusage.All(t, c, s.Machine.View(), "2026-11")
 	if len(list) != 2 || requests(list, testkit.OtherAccount, own).Plain != 1 || requests(list, testkit.OtherAccount, others).Plain != 1 {
 		t.Errorf("got %+v", list)
 	}
@@ -98,13 +99,13 @@ func TestSilentNode(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	heard := s.Now()
-	c := openWith(t, usage.Config{Path: filepath.Join(t.TempDir(), "usage.db"), View: s.Machine.View, Now: s.Now,
+	c := testusage.OpenWith(t, usage.Config{Path: filepath.Join(t.TempDir(), "usage.db"), View: s.Machine.View, Now: s.Now,
 		Heard: func(log string) (time.Time, bool) { return heard, log == "b" }})
 	c.Add("a", call(1, 0))
 	c.Add("b", call(1, 0))
 	want := func(month string, missing ...admin.MissingRecords) {
 		t.Helper()
-		if _, got := all(t, c, s.Machine.View(), month); !cmp.Equal(missing, got) {
+		if _, got := testusage.All(t, c, s.Machine.View(), month); !cmp.Equal(missing, got) {
 			t.Errorf("%s at %v: got %+v, want %+v", month, s.Now(), got, missing)
 		}
 	}

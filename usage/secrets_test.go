@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/internal/test/testusage"
 	"github.com/kmsd/kmsd/usage"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -21,7 +22,7 @@ func mustCall(t *testing.T, s *testkit.Solo, service, op, body string) {
 // wantValueHours checks the hours of secrets and advanced parameters in a month of the given days.
 func wantValueHours(t *testing.T, c *usage.Counter, s *testkit.Solo, month string, days, secrets, parameters float64) {
 	t.Helper()
-	list, _ := all(t, c, s.Machine.View(), month)
+	list, _ := testusage.All(t, c, s.Machine.View(), month)
 	got := [2]float64{math.Round(list[0].SecretMonths * days * 24), math.Round(list[0].ParameterMonths * days * 24)}
 	if got != [2]float64{secrets, parameters} {
 		t.Errorf("%s: got %v hours, want %v and %v", month, got, secrets, parameters)
@@ -32,7 +33,7 @@ func wantValueHours(t *testing.T, c *usage.Counter, s *testkit.Solo, month strin
 func TestHoursOfSecretsAndParameters(t *testing.T) {
 	t.Parallel()
 	s, path := testkit.Start(t), filepath.Join(t.TempDir(), "usage.db") // on November 24 at noon
-	c := open(t, path, s.Machine.View, s.Now)
+	c := testusage.Open(t, path, s.Machine.View, s.Now)
 	mustCall(t, s, "secretsmanager", "CreateSecret", `{"Name":"kept"}`)
 	mustCall(t, s, "secretsmanager", "CreateSecret", `{"Name":"scheduled"}`)
 	mustCall(t, s, "secretsmanager", "CreateSecret", `{"Name":"destroyed"}`)
@@ -51,7 +52,7 @@ func TestHoursOfSecretsAndParameters(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.Advance(7 * 24 * time.Hour) // December 2, at midnight
-	c = open(t, path, s.Machine.View, s.Now)
+	c = testusage.Open(t, path, s.Machine.View, s.Now)
 	for range 2 {
 		wantValueHours(t, c, s, "2026-11", 30, 156+10+10, 144)
 		wantValueHours(t, c, s, "2026-12", 31, 25, 25)
@@ -62,15 +63,15 @@ func TestHoursOfSecretsAndParameters(t *testing.T) {
 func TestCallsOfSecretsAndParameters(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
-	c := open(t, filepath.Join(t.TempDir(), "usage.db"), s.Machine.View, s.Now)
+	c := testusage.Open(t, filepath.Join(t.TempDir(), "usage.db"), s.Machine.View, s.Now)
 	key := s.NewKey(t)
 	mustCall(t, s, "ssm", "PutParameter", `{"Name":"/a/standard","Type":"String","Value":"1"}`)
 	mustCall(t, s, "ssm", "PutParameter", `{"Name":"/a/advanced","Type":"SecureString","Value":"1","Tier":"Advanced","KeyId":"`+key+`"}`)
 	mustCall(t, s, "ssm", "GetParametersByPath", `{"Path":"/a","WithDecryption":true}`)
 	mustCall(t, s, "secretsmanager", "CreateSecret", `{"Name":"s"}`)
 	mustCall(t, s, "secretsmanager", "ListSecrets", `{}`)
-	feed(t, c, "n", s.AuditDir)
-	list, _ := all(t, c, s.Machine.View(), "2026-11")
+	testusage.Feed(t, c, "n", s.AuditDir)
+	list, _ := testusage.All(t, c, s.Machine.View(), "2026-11")
 	if got, want := requests(list, testkit.Account, ""), (admin.Requests{Secrets: 2, Parameters: 2}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/internal/test/testusage"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/usage"
 )
@@ -30,7 +31,7 @@ func line(seq uint64) *trail.Event {
 }
 
 func openAs(t testing.TB, s *testkit.Solo, self string) *usage.Counter {
-	c := openWith(t, usage.Config{Path: filepath.Join(t.TempDir(), "usage.db"), View: s.Machine.View, Now: s.Now, Self: self})
+	c := testusage.OpenWith(t, usage.Config{Path: filepath.Join(t.TempDir(), "usage.db"), View: s.Machine.View, Now: s.Now, Self: self})
 	if err := c.Observe(); err != nil {
 		t.Fatal(err)
 	}
@@ -109,8 +110,8 @@ func TestSpanCountsLikeItsLines(t *testing.T) {
 		t.Error("a span was counted twice")
 	}
 	for _, month := range []string{"2026-10", "2026-11"} {
-		want, _ := all(t, owner, s.Machine.View(), month)
-		got, _ := all(t, other, s.Machine.View(), month)
+		want, _ := testusage.All(t, owner, s.Machine.View(), month)
+		got, _ := testusage.All(t, other, s.Machine.View(), month)
 		if diff := cmp.Diff(want, got); diff != "" || len(got) == 0 {
 			t.Errorf("%s: got %d rows; -owner +other:\n%s", month, len(got), diff)
 		}
@@ -132,7 +133,7 @@ func TestSpansOfManyKeys(t *testing.T) {
 		}
 		must(t, other.AddSpans("a", answer))
 	}
-	if list, _ := all(t, other, s.Machine.View(), "2026-11"); len(list) != keys+1 || plain(list) != keys+1 || size > 128*keys {
+	if list, _ := testusage.All(t, other, s.Machine.View(), "2026-11"); len(list) != keys+1 || plain(list) != keys+1 || size > 128*keys {
 		t.Errorf("got %d requests in %d rows from %d bytes", plain(list), len(list), size)
 	}
 }
@@ -215,7 +216,7 @@ func FuzzSpans(f *testing.F) {
 		c := openAs(t, s, "b")
 		c.Add("a", line(1))
 		_ = c.AddSpans("a", answer) // they may not follow that line
-		if list, _ := all(t, c, s.Machine.View(), "2026-11"); plain(list) > 1+uint64(len(answer))*usage.SpanLines {
+		if list, _ := testusage.All(t, c, s.Machine.View(), "2026-11"); plain(list) > 1+uint64(len(answer))*usage.SpanLines {
 			t.Errorf("%d bytes gave %d requests", len(answer), plain(list))
 		}
 	})
@@ -226,14 +227,14 @@ func TestStoredPosition(t *testing.T) {
 	t.Parallel()
 	for _, version := range []uint32{8, fsm.NewestVersion} {
 		s, path := testkit.StartInVersion(t, version), filepath.Join(t.TempDir(), "usage.db")
-		c := open(t, path, s.Machine.View, s.Now)
+		c := testusage.Open(t, path, s.Machine.View, s.Now)
 		c.Add("a", line(1))
 		wantCounted(t, c, s, 1)
 		must(t, c.Close())
 		if got := storedPosition(t, path); !bytes.Equal(got, golden(t, fmt.Sprintf("position-%d.hex", min(version, 9)))) {
 			t.Errorf("version %d: got %x", version, got)
 		}
-		c = open(t, path, s.Machine.View, s.Now)
+		c = testusage.Open(t, path, s.Machine.View, s.Now)
 		c.Add("a", line(1))
 		must(t, c.AddSpans("a", goldenSpan(t)))
 		wantCounted(t, c, s, 5)

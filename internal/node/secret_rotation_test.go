@@ -1,4 +1,4 @@
-package secretsapi_test
+package node_test
 
 import (
 	"encoding/json"
@@ -25,7 +25,19 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-const newPassword = "EXAMPLE-password-from-the-endpoint"
+const (
+	newPassword  = "EXAMPLE-password-from-the-endpoint"
+	signingKey   = "EXAMPLE-signing-key-0123456789abcdef"
+	dbFunction   = "arn:aws:lambda:us-east-1:" + testkit.Account + ":function:db"
+	otherBuiltIn = "arn:aws:lambda:us-east-1:" + testkit.OtherAccount + ":function:kmsd-random-password"
+)
+
+func versionID(n int) string { return fmt.Sprintf("EXAMPLE-version-%016d", n) }
+
+// rotateRequest asks for a secret's second version.
+func rotateRequest(name, function string) obj {
+	return obj{"SecretId": name, "RotationLambdaARN": function, "ClientRequestToken": versionID(2)}
+}
 
 type event struct{ SecretId, ClientRequestToken, Step string }
 
@@ -84,13 +96,13 @@ func (r *rotator) serve(w http.ResponseWriter, request *http.Request) {
 	switch {
 	case fault != nil && fault(e, w, request):
 	case e.Step == "createSecret":
-		r.call("PutSecretValue", id(e.SecretId, obj{
-			"ClientRequestToken": e.ClientRequestToken, "SecretString": newPassword, "VersionStages": []string{"AWSPENDING"},
-		}))
+		r.call("PutSecretValue", obj{
+			"SecretId": e.SecretId, "ClientRequestToken": e.ClientRequestToken, "SecretString": newPassword, "VersionStages": []string{"AWSPENDING"},
+		})
 	case e.Step == "finishSecret":
-		r.call("UpdateSecretVersionStage", id(e.SecretId, obj{
-			"VersionStage": "AWSCURRENT", "MoveToVersionId": e.ClientRequestToken, "RemoveFromVersionId": v(1),
-		}))
+		r.call("UpdateSecretVersionStage", obj{
+			"SecretId": e.SecretId, "VersionStage": "AWSCURRENT", "MoveToVersionId": e.ClientRequestToken, "RemoveFromVersionId": versionID(1),
+		})
 	}
 }
 
@@ -137,15 +149,20 @@ func (r *rotator) callAs(who testkit.Caller, service, op string, body obj) obj {
 	return out
 }
 
-func (r *rotator) call(op string, body obj) obj { return r.callAs(root, "secretsmanager", op, body) }
+func (r *rotator) call(op string, body obj) obj {
+	return r.callAs(testkit.Root, "secretsmanager", op, body)
+}
 
 func (r *rotator) allow(account string) {
-	r.callAs(root, admin.ServiceName, "SetConfig", functionSetting(r.roots, account))
+	function := obj{"arn": dbFunction, "url": "https://127.0.0.1:8443/db", "accounts": []string{account}, "key": signingKey, "roots": r.roots}
+	r.callAs(testkit.Root, admin.ServiceName, "SetConfig", obj{"rotationFunctions": []obj{function}})
 }
 
 func (r *rotator) rotate(name, function string) {
-	r.call("CreateSecret", obj{"Name": name, "SecretString": "value 1", "ClientRequestToken": v(1)})
-	r.call("RotateSecret", rotation(name, function, 2, monthly))
+	r.call("CreateSecret", obj{"Name": name, "SecretString": "value 1", "ClientRequestToken": versionID(1)})
+	request := rotateRequest(name, function)
+	request["RotationRules"] = obj{"AutomaticallyAfterDays": 30}
+	r.call("RotateSecret", request)
 }
 
 // await waits for a service event that contains a text.
@@ -153,7 +170,9 @@ func (r *rotator) await(name, text string) {
 	r.t.Helper()
 	r.Until(name+" with "+text, func() bool {
 		time.Sleep(time.Second)
-		return strings.Contains(toJSON(r.Events(name)), text)
+		events, err := json.Marshal(r.Events(name))
+		check(r.t, err)
+		return strings.Contains(string(events), text)
 	})
 }
 
@@ -173,7 +192,7 @@ func (r *rotator) wantFailing(n int) {
 }
 
 // The old leader is cut off from its peers, but still reaches the endpoint.
-func TestRotationSurvivesLeaderChange(t *testing.T) {
+func TestSecretRotationSurvivesLeaderChange(t *testing.T) {
 	withRotator(t, func(t *testing.T, r *rotator) {
 		release := make(chan struct{})
 		r.setFault(func(e event, _ http.ResponseWriter, _ *http.Request) bool {
@@ -189,22 +208,22 @@ func TestRotationSurvivesLeaderChange(t *testing.T) {
 			r.network.Cut(memnet.Route{From: old, To: peer}, memnet.Route{From: peer, To: old})
 		}
 		r.Until("another node leads", func() bool { return r.Leader() != old })
-		r.call("RotateSecret", rotation("db", dbFunction, 2)) // asks for a retry at once
+		r.call("RotateSecret", rotateRequest("db", dbFunction)) // asks for a retry at once
 		r.Advance(3 * time.Minute)
 		r.wantSteps("create set")
 		close(release)
 		r.wantSteps("create set")
 		r.Advance(2 * time.Minute)
 		r.wantSteps("create set create set test finish")
-		r.await("RotationSucceeded", v(2))
+		r.await("RotationSucceeded", versionID(2))
 		r.network.Heal()
-		if got := r.call("GetSecretValue", id("db")); got["SecretString"] != newPassword || got["VersionId"] != v(2) {
+		if got := r.call("GetSecretValue", obj{"SecretId": "db"}); got["SecretString"] != newPassword || got["VersionId"] != versionID(2) {
 			t.Errorf("got %v", got)
 		}
 	})
 }
 
-func TestEndpointFailures(t *testing.T) {
+func TestRotationEndpointFailures(t *testing.T) {
 	withRotator(t, func(t *testing.T, r *rotator) {
 		finishWith := func(status int) {
 			r.setFault(func(e event, w http.ResponseWriter, _ *http.Request) bool {
@@ -234,22 +253,22 @@ func TestEndpointFailures(t *testing.T) {
 		r.setFault(nil)
 		r.StopAbruptly(r.Leader())
 		r.Advance(4 * time.Minute)
-		r.await("RotationSucceeded", v(2))
+		r.await("RotationSucceeded", versionID(2))
 		r.wantSteps(attempt + attempt + attempt)
 		r.wantFailing(0)
 	})
 }
 
-func TestCancelDuringAStep(t *testing.T) {
+func TestCancelRotationDuringAStep(t *testing.T) {
 	withRotator(t, func(t *testing.T, r *rotator) {
 		r.setFault(func(e event, _ http.ResponseWriter, _ *http.Request) bool {
 			if e.Step == "setSecret" {
-				r.call("CancelRotateSecret", id("db"))
+				r.call("CancelRotateSecret", obj{"SecretId": "db"})
 			}
 			return false
 		})
 		r.rotate("db", dbFunction)
-		r.await("RotationAbandoned", v(2))
+		r.await("RotationAbandoned", versionID(2))
 		r.Advance(31 * 24 * time.Hour)
 		r.wantSteps("create set")
 	})
@@ -263,10 +282,10 @@ func TestHangingEndpointDelaysNoOtherWork(t *testing.T) {
 		}
 		r.wantSteps("create create create create")
 
-		second := r.callAs(root, admin.ServiceName, "CreateAccount", obj{"accountId": testkit.OtherAccount})
+		second := r.callAs(testkit.Root, admin.ServiceName, "CreateAccount", obj{"accountId": testkit.OtherAccount})
 		who := testkit.Caller{AccessKey: second["accessKeyId"].(string), Region: testkit.Region}
 		r.callAs(who, "secretsmanager", "CreateSecret", obj{"Name": "token"})
-		r.callAs(who, "secretsmanager", "RotateSecret", rotation("token", strings.Replace(builtIn, testkit.Account, testkit.OtherAccount, 1), 2))
+		r.callAs(who, "secretsmanager", "RotateSecret", rotateRequest("token", otherBuiltIn))
 		r.await("RotationSucceeded", "token")
 		key := r.NewKey(0)
 		r.Must(0, "RotateKeyOnDemand", obj{"KeyId": key})
@@ -277,7 +296,7 @@ func TestHangingEndpointDelaysNoOtherWork(t *testing.T) {
 		r.wantSteps("create create create create create")
 		r.Advance(2 * time.Minute) // past the backoff, but the endpoint may still be working
 		r.wantSteps("create create create create create")
-		if s, _ := r.View(0).Secret(testkit.Account, testkit.Region, "db0"); s.Holder(fsm.StagePending) != v(2) {
+		if s, _ := r.View(0).Secret(testkit.Account, testkit.Region, "db0"); s.Holder(fsm.StagePending) != versionID(2) {
 			t.Errorf("the labels are %v", s.Stages)
 		}
 	})

@@ -1,7 +1,8 @@
-package iamapi_test
+package node_test
 
 import (
 	"crypto/sha256"
+	"net/url"
 	"testing"
 	"time"
 
@@ -33,7 +34,7 @@ func TestNodesAskProviderOnce(t *testing.T) {
 			if err == nil {
 				_, err = session.Do(t.Context(), &service.Call{
 					Service: "sts", Operation: "AssumeRoleWithWebIdentity", Region: testkit.Region, Source: testkit.Source, RequestID: service.NewUUID(),
-					Body: []byte(form("RoleArn", "arn:aws:iam::111122223333:role/App", "RoleSessionName", "pod", "WebIdentityToken", token)),
+					Body: []byte(url.Values{"RoleArn": {"arn:aws:iam::111122223333:role/App"}, "RoleSessionName": {"pod"}, "WebIdentityToken": {token}}.Encode()),
 				})
 			}
 			if e, ok := kms.AsError(err); err != nil && ok && kms.Info(e.Code).Fault == kms.FaultClient {
