@@ -133,7 +133,7 @@ func (s *subject) startServers(ctx context.Context, path, dir string, nodes int)
 			}
 		}
 	}
-	return clients, s.awaitVoters(ctx, path, access, min(nodes, maxVoters))
+	return clients, s.awaitVoters(ctx, path, access, min(nodes-1+nodes%2, maxVoters)) // the number is always odd
 }
 
 // maxVoters is how many members of a cluster vote. Further members stay non-voters.
