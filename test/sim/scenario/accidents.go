@@ -10,7 +10,7 @@ import (
 
 // accidents are rounds that begin in a healthy cluster with an idle operator, so that they can demand more
 // than that it heals afterward.
-var accidents = []func(*world){oneBadNode, oneBadNode, badDisk, damagedNode, damagedNode, coldStart, coldStart, rollingUpdate}
+var accidents = []func(*world){oneBadNode, oneBadNode, badDisk, damagedNode, damagedNode, coldStart, coldStart, rollingUpdate, replaceLongLog}
 
 // nodeFaults are the faults that affect only one node and its links.
 var nodeFaults = slices.Concat(crashes, []fault{

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/kmsd/kmsd/test/sim/simnet"
@@ -51,6 +52,21 @@ func crashAfterSnapshot(w *world, m *machine) {
 	if m == w.leader && chance(0.5) {
 		w.writeUnreplicated(m, 6*trailingLogs) // its log may then reach beyond the snapshot
 	}
+	w.missLog(m)
+	m.trap = &trap{kind: fileCall, steps: 1 + rand.N(6), after: "raft: Installed remote snapshot"}
+	time.Sleep(2 * time.Second)
+}
+
+// replaceLongLog sends a former leader a snapshot that ends before its diverged log does. The node must
+// then catch up without a restart.
+func replaceLongLog(w *world) {
+	if m := w.leader; w.shortLog && !w.clients.paused && len(w.members) >= 3 && slices.Contains(w.members, m) {
+		w.writeUnreplicated(m, 15*trailingLogs)
+		w.missLog(m)
+	}
+}
+
+func (w *world) missLog(m *machine) {
 	w.injected("missed log", "%v stays down until it needs a snapshot", m)
 	m.downUntil = time.Now().Add(time.Minute)
 	m.kill()
@@ -60,8 +76,6 @@ func crashAfterSnapshot(w *world, m *machine) {
 	}
 	w.writeAround(m)
 	m.downUntil = time.Time{}
-	m.trap = &trap{kind: fileCall, steps: 1 + rand.N(6), after: "raft: Installed remote snapshot"}
-	time.Sleep(2 * time.Second)
 }
 
 // writeAround makes more writes than a short log keeps, unless one fails.
