@@ -46,6 +46,7 @@ func TestUpgrade(t *testing.T) {
 			program := p.build(t)
 			t.Run("rolling", func(t *testing.T) { upgradeFrom(t, p, program) })
 			if p.commit == "6c52dfa" {
+				t.Run("page tokens", func(t *testing.T) { continuesListsOf(t, program) })
 				t.Run("fips140=only", func(t *testing.T) { repairRecipientOf(t, program) })
 			}
 			if p.version >= 5 {
