@@ -17,8 +17,9 @@ import (
 // that opens very many connections cannot lock out other clients or health checks. A connection
 // that is running a call, or has just finished one, stays open.
 type connections struct {
-	limit  int
-	memory *memory
+	limit    int
+	memory   *memory
+	rawCalls bool // sockets are read and written through package directtcp
 
 	mu   sync.Mutex
 	open map[*connection]struct{} // guarded by mu
@@ -121,7 +122,10 @@ func (l *listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &connection{Conn: directtcp.Wrap(accepted), all: l.all}
+	if l.all.rawCalls {
+		accepted = directtcp.Wrap(accepted)
+	}
+	c := &connection{Conn: accepted, all: l.all}
 	c.lastActive.Store(time.Now().UnixNano())
 	for {
 		victim, ok := l.all.add(c)

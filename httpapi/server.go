@@ -19,7 +19,6 @@ import (
 	"github.com/kmsd/kmsd/httpapi/internal/fastpath"
 	"github.com/kmsd/kmsd/iam/sigv4"
 	"github.com/kmsd/kmsd/internal/apis"
-	"github.com/kmsd/kmsd/internal/sys/directtcp"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -108,7 +107,8 @@ type Config struct {
 	// Drain is how long a node reports that it is not ready before it stops or leaves the cluster.
 	// The admin call for leaving may take that much longer. Default 0.
 	Drain time.Duration
-	// DisableFastPath makes net/http serve every request. By default, an HTTP/1.1 connection that
+	// DisableFastPath makes net/http serve every request, without raw system calls.
+	// By default, an HTTP/1.1 connection that
 	// carries only frequent KMS calls switches to a parser that uses less CPU. The responses are
 	// the same.
 	DisableFastPath bool
@@ -188,9 +188,7 @@ func newServing(served *apis.Catalog, cfg Config) (*Server, error) {
 	s.http = s.newServer(s.routes(call), cfg.TLS)
 	s.stores = s.newServer(s.storeRoutes(), cfg.StoresTLS)
 	s.socket = s.newSocketServer()
-	if cfg.DisableFastPath {
-		directtcp.Disable()
-	}
+	s.connections.rawCalls = !cfg.DisableFastPath
 	s.fastPath = fastpath.New(fastpath.Config{
 		Handler: call, HandBack: s.http.Serve, IdleTimeout: idleTimeout, WriteTimeout: writeGrace,
 		Eligible: func(h http.Header) bool { return s.target(h).FastPath },
