@@ -11,17 +11,18 @@ type layer struct{ name, packages, imports string }
 
 // layers is ordered from the bottom up. A package belongs to the first layer that matches.
 var layers = []layer{
-	{"base", "kms internal/sys/… internal/text/… internal/apitls internal/esdk internal/version internal/volume", "base"},
-	{"types", "wire/… internal/apis/…", "kms types"},
-	{"pure", "fsm cluster/lease", "kms"},
-	{"core", "audit/… crypto/… iam/…", "base types"},
-	{"features", "backup/… delivery trail usage saml webidentity xksclient internal/kmip/…", "base types fsm core features"},
-	{"replication", "cluster/…", "base pure crypto/…"},
-	{"pipeline", "service", "base types fsm core"},
-	{"handlers", "service/… internal/handlers/…", "base types fsm core features pipeline handlers"},
-	{"http", "httpapi/…", "base types iam/sigv4 pipeline"},
-	{"clients", "internal/client/… cmd/kmsd/internal/cli cmd/kmsd/internal/clientcmd cmd/kmsd/internal/valuecmd", "base types clients"},
-	{"server", "internal/node/… kmsdtest", "base types fsm core features replication pipeline handlers http server"},
+	{"pure", "kms fsm cluster/lease", "kms"},
+	{"base", "internal/sys/… internal/text/… internal/apitls internal/esdk internal/version internal/volume", "kms base"},
+	{"types", "wire/… internal/apis/…", "kms base types"},
+	{"core", "audit/… crypto/… iam/…", "kms base types"},
+	{"features", "backup/… delivery trail usage saml webidentity xksclient internal/kmip/…", "pure base types core features"},
+	{"replication", "cluster/…", "pure base crypto/…"},
+	{"pipeline", "service", "pure base types core"},
+	{"handlers", "service/… internal/handlers/…", "pure base types core features pipeline handlers"},
+	{"http", "httpapi/…", "kms base types iam/sigv4 pipeline"},
+	{"clients", "internal/client/… cmd/kmsd-pkcs11 cmd/kmsd/internal/cli cmd/kmsd/internal/appcmd cmd/kmsd/internal/clientcmd " +
+		"cmd/kmsd/internal/keycmd cmd/kmsd/internal/logincmd cmd/kmsd/internal/valuecmd", "kms base types crypto/… clients"},
+	{"server", "internal/node/… kmsdtest", "pure base types core features replication pipeline handlers http server"},
 }
 
 // top holds the commands, tests and benchmarks, which may import every layer.
