@@ -24,7 +24,7 @@ type CrossRegionRecord struct {
 	Details Params
 }
 
-// maxCrossRegionObject bounds each object of an Elsewhere, in bytes of JSON.
+// maxCrossRegionObject bounds each object of a CrossRegionRecord, in bytes of JSON.
 const maxCrossRegionObject = 8 << 10
 
 // elsewhere returns the records that are written in other Regions.

@@ -95,7 +95,7 @@ func TestNoSpaceForPurge(t *testing.T) {
 			t.Errorf("%s = %v, want less", onDisk, got)
 		}
 		until(t, "the node waits for disk space", func() bool { return gather(t, reg)[purges] == 1 }) // postponed
-		s := c.nodes[0].Status().Remnant
+		s := c.nodes[0].Status().Unpurged
 		if s == nil || s.Index != index || s.Since.Before(begun) || s.Since.After(time.Now()) {
 			t.Errorf("Remnant = %+v, want index %d after %v", s, index, begun)
 		}

@@ -276,6 +276,6 @@ func purgedIndex(t testing.TB, dir string) uint64 {
 func (c *testCluster) awaitPurged(i int, index uint64) {
 	c.t.Helper()
 	until(c.t, fmt.Sprintf("node %d purges its disk", i), func() bool {
-		return purgedIndex(c.t, c.dirs[i]) >= index && c.nodes[i].Status().Remnant == nil
+		return purgedIndex(c.t, c.dirs[i]) >= index && c.nodes[i].Status().Unpurged == nil
 	})
 }

@@ -43,7 +43,7 @@ func TestEvictedValuesAreErasedHourly(t *testing.T) {
 			return d
 		}
 		wantPurged := func(d *tracedSecret, index uint64) {
-			until(t, "the erasure is seen", func() bool { s := c.nodes[0].Status().Remnant; return s != nil && s.Index == index })
+			until(t, "the erasure is seen", func() bool { s := c.nodes[0].Status().Unpurged; return s != nil && s.Index == index })
 			c.wantOnDisk(0, d)
 			clock.ahead.Add(int64(time.Hour))
 			c.awaitPurged(0, index)

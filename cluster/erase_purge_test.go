@@ -188,9 +188,9 @@ func TestMemberThatWasDownPurgesLater(t *testing.T) {
 		c.stop(down)
 		index := c.destroy(d)
 		until(t, "the nodes know that their disks are not purged", func() bool {
-			return c.nodes[other].Status().Remnant != nil && c.nodes[lead].Status().Remnant != nil
+			return c.nodes[other].Status().Unpurged != nil && c.nodes[lead].Status().Unpurged != nil
 		})
-		if s := c.nodes[lead].Status().Remnant; s.Index != index {
+		if s := c.nodes[lead].Status().Unpurged; s.Index != index {
 			t.Errorf("the leader's disk is not purged at %d, want %d", s.Index, index)
 		}
 

@@ -36,11 +36,11 @@ func TestOnePurgePerHour(t *testing.T) {
 		var index uint64
 		for range 3 {
 			index = c.resetRoot()
-			until(t, "the erasure is seen", func() bool { s := n.Status().Remnant; return s != nil && s.Index == index })
+			until(t, "the erasure is seen", func() bool { s := n.Status().Unpurged; return s != nil && s.Index == index })
 		}
 		clock.ahead.Add(int64(20 * time.Minute)) // ten minutes before the hour
 		index = c.resetRoot()
-		until(t, "the erasure is seen", func() bool { s := n.Status().Remnant; return s != nil && s.Index == index })
+		until(t, "the erasure is seen", func() bool { s := n.Status().Unpurged; return s != nil && s.Index == index })
 		if got := rewritten.Load(); got != 0 {
 			t.Errorf("%d rewrites before the hour was over", got)
 		}
@@ -50,7 +50,7 @@ func TestOnePurgePerHour(t *testing.T) {
 		c.start(0) // the pending erasure survives the restart
 		c.ready()
 		index = c.resetRoot()
-		until(t, "the erasure is seen", func() bool { s := c.nodes[0].Status().Remnant; return s != nil && s.Index == index })
+		until(t, "the erasure is seen", func() bool { s := c.nodes[0].Status().Unpurged; return s != nil && s.Index == index })
 		if got := rewritten.Load(); got != 1 {
 			t.Errorf("%d rewrites, want one", got)
 		}
@@ -89,8 +89,8 @@ func TestJoinedNodePurgesItsDisk(t *testing.T) {
 		second := c.adopt(cfg)
 		c.ready()
 		n := c.nodes[second]
-		until(t, "the node knows that its disk is not purged", func() bool { return n.Status().Remnant != nil })
-		if since := n.Status().Remnant.Since; since.Before(joining) {
+		until(t, "the node knows that its disk is not purged", func() bool { return n.Status().Unpurged != nil })
+		if since := n.Status().Unpurged.Since; since.Before(joining) {
 			t.Errorf("a disk that is new is not purged since %v, want %v or later", since, joining)
 		}
 		if !d.inLog(t, c.dirs[second]) {

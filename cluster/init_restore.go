@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/kmsd/kmsd/cluster/internal/consensus"
 	"github.com/kmsd/kmsd/cluster/raftstore"
 	"github.com/kmsd/kmsd/cluster/snapstore"
 	"github.com/kmsd/kmsd/cluster/trust"
@@ -123,7 +124,7 @@ func (d dataDir) writeRaftState(state *fsm.Snapshot, keyring *kmscrypto.Keyring,
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(db.SetUint64([]byte("CurrentTerm"), firstTerm), db.Close()); err != nil {
+	if err := errors.Join(db.SetUint64([]byte(consensus.VarTerm), firstTerm), db.Close()); err != nil {
 		return err
 	}
 	var trouble atomic.Pointer[snapstore.WriteFailure]
@@ -131,7 +132,7 @@ func (d dataDir) writeRaftState(state *fsm.Snapshot, keyring *kmscrypto.Keyring,
 		Dir: d.path(dirRaft), RaftLog: hclog.NewNullLogger(), Logger: slog.New(slog.DiscardHandler), Wall: time.Now,
 		Room:  func(int64, bool) error { return nil }, // a full disk makes the write itself fail
 		File:  func(f *os.File) snapstore.File { return f },
-		Leads: func() bool { return false }, Trouble: &trouble,
+		Leads: func() bool { return false }, Failure: &trouble,
 	})
 	if err != nil {
 		return err

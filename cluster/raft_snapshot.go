@@ -20,7 +20,7 @@ func (n *Node) openSnapshots(config *raft.Config) (*snapstore.Store, error) {
 	return snapstore.Open(snapstore.Config{
 		Dir: n.dir.path(n.raftDir), RaftLog: config.Logger, Logger: n.log, Wall: n.clock.Wall,
 		Room: n.checkSnapshotSpace, File: n.cfg.hooks.snapshot, Check: n.readSnapshot,
-		Leads: func() bool { return n.lead.Load() != nil }, Trouble: &n.snapshotTrouble,
+		Leads: func() bool { return n.lead.Load() != nil }, Failure: &n.snapshotTrouble,
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kmsd/kmsd/cluster/internal/consensus"
 	"github.com/kmsd/kmsd/cluster/raftstore"
 	"github.com/kmsd/kmsd/cluster/snapstore"
 	"github.com/kmsd/kmsd/internal/sys/durable"
@@ -227,7 +228,7 @@ func (d dataDir) readRaftState() (raftState, error) {
 }
 
 func (p *raftState) readLog(db *raftstore.DB) (err error) {
-	if p.term, err = db.GetUint64([]byte("CurrentTerm")); err != nil {
+	if p.term, err = db.GetUint64([]byte(consensus.VarTerm)); err != nil {
 		return err
 	}
 	first, last, err := raftstore.Bounds(db)

@@ -44,7 +44,9 @@ type Status struct {
 	ClockAhead time.Duration
 	// CertificateEnds is when the node's certificate for the cluster port expires.
 	CertificateEnds time.Time
-	// Remnant describes destroyed secrets that are not purged from the disk yet, or is nil.
+	// Unpurged describes destroyed secrets that are not purged from the disk yet, or is nil.
+	Unpurged *UnpurgedSecrets
+	// Deprecated: Use Unpurged.
 	Remnant *UnpurgedSecrets
 	// Snapshots describes why snapshots are failing, or is nil.
 	Snapshots *snapstore.WriteFailure
@@ -61,8 +63,9 @@ func (n *Node) Status() Status {
 		Applied: n.applied.Load(), Stable: n.stable.Load(), Starts: n.startCount, NotReady: n.Ready(), Supports: n.versions().newest,
 		Address: n.cfg.Advertise, APIAddress: n.cfg.APIAddress, SealKind: n.cfg.Seal.Kind(), SpareLost: n.spareLost.Load(),
 		DiskFree: disk.Free, DiskTotal: disk.Size, ClockAhead: n.skew(), CertificateEnds: n.creds.Load().NotAfter(),
-		Remnant: n.remnant.Load(), Snapshots: n.snapshotTrouble.Load(), Lease: n.leaseLeft(), NoLease: n.mayServe(), LeasesOff: n.machine.LeasesOff(),
+		Unpurged: n.remnant.Load(), Snapshots: n.snapshotTrouble.Load(), Lease: n.leaseLeft(), NoLease: n.mayServe(), LeasesOff: n.machine.LeasesOff(),
 	}
+	s.Remnant = s.Unpurged
 	if meta := n.machine.View().Meta(); meta != nil {
 		s.ClusterVersion, s.OperatorAccount = meta.ClusterVersion, meta.OperatorAccount
 	}

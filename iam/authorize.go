@@ -23,8 +23,10 @@ type Request struct {
 	Optimistic bool
 	// Deprecated: Use Optimistic.
 	Hopeful bool
-	// Turn is consulted once by an expensive evaluation. If it is nil, the evaluation continues
+	// Limiter is consulted once by an expensive evaluation. If it is nil, the evaluation continues
 	// without waiting.
+	Limiter Limiter
+	// Deprecated: Use Limiter.
 	Turn Limiter
 	// Effort, if set, is filled in by AuthorizeKey. AuthorizeResource sets only its Steps.
 	Effort *Effort

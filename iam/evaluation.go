@@ -1,6 +1,7 @@
 package iam
 
 import (
+	"cmp"
 	"math"
 	"strings"
 
@@ -14,7 +15,7 @@ import (
 // the policies test can reach it.
 const maxSteps = 1 << 23
 
-// usualSteps is how many steps a decision may take before it must wait for Request.Turn. They take
+// usualSteps is how many steps a decision may take before it must wait for Request.Limiter. They take
 // 0.1 to 0.2 ms.
 const usualSteps = 1 << 15
 
@@ -23,7 +24,7 @@ type evaluation struct {
 	*Request
 	// left is the number of steps remaining. Below 0, the evaluation is aborted.
 	left int
-	// awaitAt is the value of left below which the evaluation must wait for Request.Turn.
+	// awaitAt is the value of left below which the evaluation must wait for Request.Limiter.
 	awaitAt int
 	// uncertain is set if a comparison could not be made.
 	uncertain bool
@@ -58,7 +59,7 @@ func (e *evaluation) spend(steps int) bool {
 	e.left -= steps
 	if e.left < e.awaitAt {
 		e.awaitAt = math.MinInt
-		if e.Turn != nil && !e.Turn.Await() {
+		if l := cmp.Or(e.Limiter, e.Turn); l != nil && !l.Await() {
 			e.left = -1
 		}
 	}

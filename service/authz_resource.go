@@ -98,7 +98,7 @@ func (r *Request) prepare(action string, res *Resource, fromParams func(string) 
 		r.authzRequest.Effort = &r.permission.Effort
 	}
 	if r.service != nil { // findings are computed without a Service
-		r.authzRequest.Turn = r
+		r.authzRequest.Limiter = r
 	}
 	return &r.authzRequest
 }

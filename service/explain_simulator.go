@@ -182,7 +182,7 @@ func (s *Simulator) Decide(action, resource string) Simulated {
 	c.simulated.absent = map[string]bool{}
 	request := c.prepare(action, &Resource{ARN: resource, region: arn.Region}, noConditions)
 	request.Account = account
-	request.Turn = nil // the call already has a slot for slow work
+	request.Limiter = nil // the call already has a slot for slow work
 	var out Simulated
 	if s.resource != nil {
 		out.Decision = iam.AuthorizeKey(&s.subject, request, s.resource, true)

@@ -11,7 +11,7 @@
 //   - Damage to either file is reported as ErrDamaged, and never returned as data.
 //   - A process that crashes between the two writes of a vote has voted for nobody.
 //   - The node is notified of every error, and of a stalled disk on the leader (WatchedLog,
-//     WatchedVars). Raft never sees an error (Start).
+//     WatchedVars).
 //
 // The package does not inspect entries, which are ciphertext, or decide what may be deleted, and it
 // never ignores an error. Snapshots are stored by package snapstore.

@@ -1,6 +1,7 @@
 package snapstore
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -51,7 +52,9 @@ type Config struct {
 	// Leads reports whether this node is the leader, in which case Raft opens snapshots to send
 	// them.
 	Leads func() bool
-	// Trouble holds the current write failure, or nil if the last snapshot succeeded.
+	// Failure holds the current write failure, or nil if the last snapshot succeeded.
+	Failure *atomic.Pointer[WriteFailure]
+	// Deprecated: Use Failure.
 	Trouble *atomic.Pointer[WriteFailure]
 }
 
@@ -84,6 +87,7 @@ type WriteFailure struct {
 
 // Open opens or creates the store.
 func Open(cfg Config) (*Store, error) {
+	cfg.Failure = cmp.Or(cfg.Failure, cfg.Trouble)
 	files, err := raft.NewFileSnapshotStoreWithLogger(cfg.Dir, maxListed, cfg.RaftLog)
 	if err != nil {
 		return nil, err
@@ -224,16 +228,16 @@ func (s *Store) Deletable(last uint64) uint64 {
 
 // recordResult records whether a snapshot could be written, and logs when that changes.
 func (s *Store) recordResult(err error) {
-	last := s.cfg.Trouble.Load()
+	last := s.cfg.Failure.Load()
 	switch {
 	case err == nil && last != nil:
-		s.cfg.Trouble.Store(nil)
+		s.cfg.Failure.Store(nil)
 		s.cfg.Logger.Info("snapshots can be written again", "after", s.cfg.Wall().Sub(last.Since))
 	case err != nil && last == nil:
-		s.cfg.Trouble.Store(&WriteFailure{err, s.cfg.Wall()})
+		s.cfg.Failure.Store(&WriteFailure{err, s.cfg.Wall()})
 		s.cfg.Logger.Error("cannot write a snapshot: the Raft log will grow until a snapshot succeeds", "err", err)
 	case err != nil:
-		s.cfg.Trouble.Store(&WriteFailure{err, last.Since})
+		s.cfg.Failure.Store(&WriteFailure{err, last.Since})
 	}
 }
 

@@ -24,7 +24,7 @@ func open(t *testing.T, dir string) *snapstore.Store {
 		Leads: func() bool { return true },
 		Dir:   dir, RaftLog: hclog.NewNullLogger(), Logger: slog.New(slog.NewTextHandler(t.Output(), nil)), Wall: time.Now,
 		Room: func(int64, bool) error { return nil }, File: func(f *os.File) snapstore.File { return f },
-		Check: func(io.Reader) error { return nil }, Trouble: new(atomic.Pointer[snapstore.WriteFailure]),
+		Check: func(io.Reader) error { return nil }, Failure: new(atomic.Pointer[snapstore.WriteFailure]),
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -105,8 +105,8 @@ func (n adminNode) nodeStatus(ctx context.Context) *admin.GetStatusResponse {
 	if s.Leads {
 		out.Role = admin.RoleLeader
 	}
-	if s.Remnant != nil {
-		out.DestroyedSecrets = &admin.DestroyedSecrets{Index: s.Remnant.Index, Since: s.Remnant.Since.UTC()}
+	if s.Unpurged != nil {
+		out.DestroyedSecrets = &admin.DestroyedSecrets{Index: s.Unpurged.Index, Since: s.Unpurged.Since.UTC()}
 	}
 	if err := n.ready(ctx); err != nil {
 		out.NotReady = append(out.NotReady, err.Error())
@@ -189,8 +189,8 @@ func (n adminNode) nodeWarnings(s *cluster.Status) []warning {
 	if s.Snapshots != nil {
 		add(showLog, "writing snapshots has been failing since "+s.Snapshots.Since.UTC().Format(time.RFC3339)+", so the Raft log keeps growing: "+s.Snapshots.Err.Error())
 	}
-	if s.Remnant != nil && now.Sub(s.Remnant.Since) > cluster.PurgeLimit {
-		add(showLog, "secrets that were destroyed at "+s.Remnant.Since.UTC().Format(time.RFC3339)+" may still be on the disk: check the log for the cause")
+	if s.Unpurged != nil && now.Sub(s.Unpurged.Since) > cluster.PurgeLimit {
+		add(showLog, "secrets that were destroyed at "+s.Unpurged.Since.UTC().Format(time.RFC3339)+" may still be on the disk: check the log for the cause")
 	}
 	return out
 }

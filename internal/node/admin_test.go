@@ -13,7 +13,7 @@ func TestDestroyedSecretsWarning(t *testing.T) {
 	t.Parallel()
 	n := adminNode{&Node{}}
 	for age, want := range map[time.Duration]bool{0: false, 23 * time.Hour: false, 25 * time.Hour: true} {
-		s := &cluster.Status{Remnant: &cluster.UnpurgedSecrets{Index: 1, Since: time.Now().Add(-age)}}
+		s := &cluster.Status{Unpurged: &cluster.UnpurgedSecrets{Index: 1, Since: time.Now().Add(-age)}}
 		if got := strings.Contains(fmt.Sprint(n.nodeWarnings(s)), "may still be on the disk"); got != want {
 			t.Errorf("after %v: warned %v, want %v", age, got, want)
 		}
