@@ -1,8 +1,5 @@
 package audit
 
-// Deprecated: Use CrossRegionRecord.
-type Elsewhere = CrossRegionRecord
-
 // Deprecated: Use Enforce.
 func (h *Hold) Insist() { h.Enforce() }
 

@@ -75,7 +75,12 @@ type Subject struct {
 func (s *Subject) isRoot() bool { return s.Principal.Type == kms.PrincipalRoot }
 
 // DecisionSource is the kind of policy that determined a decision.
-type DecisionSource uint8
+type DecisionSource = Ground
+
+// Ground remains the defined type, because other packages' declarations use it.
+//
+// Deprecated: Use DecisionSource.
+type Ground uint8
 
 // The grounds, in the order of precedence in which AWS reports them when several policies deny.
 const (

@@ -3,9 +3,6 @@ package iam
 // Deprecated: Use Limiter.
 type Turn = Limiter
 
-// Deprecated: Use DecisionSource.
-type Ground = DecisionSource
-
 // Deprecated: Use Effects.
 func (p *Policy) Says(r *Request, caller *Subject) (allows, denies bool) { return p.Effects(r, caller) }
 

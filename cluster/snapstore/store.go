@@ -80,7 +80,12 @@ type Store struct {
 
 // WriteFailure describes why a node cannot write snapshots. Meanwhile its log grows, and it
 // tries again.
-type WriteFailure struct {
+type WriteFailure = Trouble
+
+// Trouble remains the defined type, because other packages' declarations use it.
+//
+// Deprecated: Use WriteFailure.
+type Trouble struct {
 	Err   error // of the last attempt
 	Since time.Time
 }
