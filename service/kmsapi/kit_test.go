@@ -137,6 +137,9 @@ func newKeyOf(t testing.TB, s *testkit.Solo, kind string) string {
 func exampleOf(t testing.TB, s *testkit.Solo, op string) (key, body string) {
 	t.Helper()
 	i := slices.IndexFunc(permissionCases, func(c permissionCase) bool { return c.op == op })
+	if i < 0 {
+		t.Fatalf("%s has no row in permissions_test.go", op)
+	}
 	key = newKeyFor(t, s, op)
 	return key, fill(permissionCases[i].body, append(prepareInputs(t, s, op, key), "$KEY", key)...)
 }

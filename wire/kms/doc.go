@@ -1,5 +1,5 @@
 // Package kms holds the requests and responses of the AWS KMS API (2014-11-01), generated from its
-// model: all 56 operations, with the constraints of every request member and AWS's error messages
+// model: all operations, with the constraints of every request member and AWS's error messages
 // for violating them.
 //
 // Decode produces a request that satisfies the model, or an error that describes the problem and

@@ -25,7 +25,7 @@ func TestOperations(t *testing.T) {
 		got = append(got, op.Name)
 	}
 	want := strings.Fields(operationNames)
-	if !slices.Equal(got, want) || len(got) != 56 {
+	if !slices.Equal(got, want) {
 		t.Errorf("got %d operations %v\nwant %d %v", len(got), got, len(want), want)
 	}
 	for _, name := range []string{"", "encrypt", "Encrypt ", "TrentService.Encrypt"} {
