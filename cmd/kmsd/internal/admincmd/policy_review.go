@@ -69,7 +69,7 @@ func printFindings(std *cli.Streams, findings []admin.AccessFinding) error {
 	if len(findings) > 0 {
 		rows = findingRows(findings)
 	}
-	const others = "The upgrade notes in the changelog name the other changes that stored data does not show."
+	const others = "The upgrade notes in the manual name the other changes that stored data does not show."
 	return std.Table(append(rows, nil, []string{service.SessionPolicyNote}, []string{others})...)
 }
 
