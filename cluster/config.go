@@ -43,6 +43,8 @@ type Config struct {
 	APIAddress string
 	// Name is the node's name for operators; see fsm.ValidNodeName. May be empty.
 	Name string
+	// Site is the node's site, in the same format. If it is empty, the node keeps the site that it has.
+	Site string
 	// Resolve returns a member's current address, or false if it is not known yet. It is called
 	// concurrently, at each dial. If Resolve is nil, the node tries the address that the member
 	// registered, the address from gossip, and the last known address.
@@ -123,8 +125,8 @@ func (c *Config) validate() error {
 	case c.Logger == nil:
 		return errors.New("cluster: no logger")
 	}
-	if c.Name != "" && !fsm.ValidNodeName(c.Name) {
-		return errors.New("cluster: invalid node name")
+	if c.Name != "" && !fsm.ValidNodeName(c.Name) || c.Site != "" && !fsm.ValidNodeName(c.Site) {
+		return errors.New("cluster: invalid node name or site")
 	}
 	if _, _, err := net.SplitHostPort(c.ListenAddr); err != nil {
 		return errors.New("cluster: the listen address is not host:port")

@@ -42,6 +42,9 @@ type JoinConfig struct {
 	Advertise string
 	// APIAddress is where clients reach this node. It is only displayed, and may be empty.
 	APIAddress string
+	// Site is as in Config. A node with NonVoter is never promoted, and needs cluster version fsm.Sites.
+	Site     string
+	NonVoter bool
 	// Logger receives the log. Required.
 	Logger *slog.Logger
 	// Clock is the node's clock. If it is nil, the system clocks are used.
@@ -318,7 +321,7 @@ func (j *joiner) askOne(ctx context.Context, addr string) (*joinReply, error) {
 	r := joinRequest{
 		NodeID: j.nodeID, TokenID: j.token.ID, CSR: j.csr,
 		Address: j.cfg.Advertise, APIAddress: j.cfg.APIAddress,
-		Version: j.cfg.versions.newest, Oldest: j.cfg.versions.oldest,
+		Version: j.cfg.versions.newest, Oldest: j.cfg.versions.oldest, Site: j.cfg.Site, NonVoter: j.cfg.NonVoter,
 	}
 	if j.cfg.Bearer != nil {
 		r.Bearer = j.cfg.Bearer.Token // the handshake has checked the pin
@@ -331,6 +334,8 @@ func (j *joiner) askOne(ctx context.Context, addr string) (*joinReply, error) {
 	}
 	reply, err := exchangeJoin(c, &r)
 	switch {
+	case errors.Is(err, errShort) && (r.Site != "" || r.NonVoter):
+		return nil, fmt.Errorf("%w (a member of an earlier release does that if a node has a site or is a non-voter)", err)
 	case err != nil:
 		return nil, err
 	case reply.Code == codeRetry:

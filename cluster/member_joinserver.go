@@ -52,6 +52,9 @@ type joinRequest struct {
 	Refresh bool `cbor:"9,keyasint,omitempty"`
 	// Bearer is a secret that replaces the join token; see Config.Vouch.
 	Bearer string `cbor:"11,keyasint,omitempty"`
+	// Site and NonVoter are as in JoinConfig.
+	Site     string `cbor:"12,keyasint,omitempty"`
+	NonVoter bool   `cbor:"13,keyasint,omitempty"`
 }
 
 // joinReply is the answer. Code is empty for success.
@@ -249,15 +252,32 @@ func (n *Node) admit(ctx context.Context, c *tls.Conn, r *joinRequest) (*joinRep
 			return nil, err
 		}
 	}
+	if err := r.checkPlacement(view.ClusterVersion()); err != nil {
+		return nil, err
+	}
 	cert, err := n.askLeader(ctx, kindAdmit, encodeCBOR(admitRequest{
 		TokenID: r.TokenID, CSR: r.CSR, NodeID: r.NodeID, Address: r.Address, APIAddress: r.APIAddress,
-		Version: r.Version, Oldest: r.Oldest,
+		Version: r.Version, Oldest: r.Oldest, Site: r.Site, NonVoter: r.NonVoter,
 	}))
 	if err != nil {
 		return nil, err
 	}
 	nodeAdmitted.Hit("")
 	return n.newJoinReply(cert)
+}
+
+// checkPlacement drops a site that the cluster cannot store yet, because the node reports it again later.
+func (r *joinRequest) checkPlacement(version uint32) error {
+	switch {
+	case r.Site != "" && !fsm.ValidNodeName(r.Site):
+		return &kms.Error{Code: kms.CodeValidation, Message: "The site's name is malformed."}
+	case version >= fsm.Sites:
+	case r.NonVoter:
+		return &kms.Error{Code: kms.CodeConflict, Message: fmt.Sprintf("Non-voters require cluster version %d. Finish the upgrade first.", fsm.Sites)}
+	default:
+		r.Site = ""
+	}
+	return nil
 }
 
 // checkToken verifies that the node holds the token and connects from one of the token's networks.
@@ -338,6 +358,8 @@ type admitRequest struct {
 	APIAddress string `cbor:"5,keyasint"`
 	Version    uint32 `cbor:"6,keyasint"`
 	Oldest     uint32 `cbor:"7,keyasint,omitempty"`
+	Site       string `cbor:"8,keyasint,omitempty"`
+	NonVoter   bool   `cbor:"9,keyasint,omitempty"`
 }
 
 // handleAdmit adds a node to the state and only then returns its certificate, so that no node ever
@@ -375,6 +397,7 @@ func (l *leadership) handleAdmit(ctx context.Context, body []byte) ([]byte, uint
 	}
 	index, err := l.n.proposeInternal(ctx, &fsm.NodeAdmit{TokenID: r.TokenID, Node: fsm.NodeRecord{
 		ID: r.NodeID, SPKI: spki, Address: r.Address, APIAddress: r.APIAddress, Version: r.Version, CertIssuer: ca.SPKI(),
+		Site: r.Site, NonVoter: r.NonVoter,
 	}}, nil)
 	if err != nil {
 		return nil, 0, err

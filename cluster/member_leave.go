@@ -87,7 +87,7 @@ func (l *leadership) mayLeave(ctx context.Context) error {
 	voters, healthy = voters-1, healthy-1
 	if voters == 0 {
 		for _, m := range l.memberStates() {
-			if l.keepsUp(m, l.n.clock.Boot()) {
+			if l.mayVote(m, l.n.clock.Boot()) {
 				return nil // a non-voter will be promoted
 			}
 		}
@@ -132,7 +132,7 @@ func (l *leadership) transferForLeave(ctx context.Context) error {
 	}
 	if voters, _ := l.countVotersExcept(config, l.n.id, 0); voters == 1 {
 		for _, m := range l.memberStates() {
-			if l.keepsUp(m, l.n.clock.Boot()) {
+			if l.mayVote(m, l.n.clock.Boot()) {
 				if err := l.makeVoter(ctx, m.ID); err != nil {
 					return err
 				}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/kmsd/kmsd/cluster/lease"
 	"github.com/kmsd/kmsd/fsm"
 )
 
@@ -210,64 +209,4 @@ func (l *leadership) untrack(id string) {
 	l.n.mu.Unlock()
 	delete(l.members.caughtUpSince, id)
 	l.advance()
-}
-
-// promote promotes non-voters that have stayed caught up, provided that the number of voters ends
-// up odd. An even number of voters tolerates no more failures than the odd number below it.
-func (l *leadership) promote(ctx context.Context, config map[string]bool) (more bool, err error) {
-	ready := l.promotable(config)
-	voters := 0
-	for _, votes := range config {
-		if votes {
-			voters++
-		}
-	}
-	need := 1 + voters%2 // one more makes an even number odd, two more keep it odd
-	if len(ready) < need || voters+need > maxVoters {
-		return false, nil
-	}
-	return true, l.makeVoter(ctx, ready[0])
-}
-
-func (l *leadership) makeVoter(ctx context.Context, id string) error {
-	err := l.configure(ctx, func() raft.IndexFuture {
-		return l.n.raft.AddVoter(raft.ServerID(id), raft.ServerAddress(id), 0, enqueueTimeout)
-	})
-	if err != nil {
-		return fmt.Errorf("promoting node %s: %w", id, err)
-	}
-	l.track(id, true)
-	delete(l.members.caughtUpSince, id)
-	l.n.log.Info("the node was promoted to voter", "node", id, "name", l.n.nameOf(id))
-	return nil
-}
-
-// promotable returns the non-voters that have been caught up long enough, sorted by ID.
-func (l *leadership) promotable(config map[string]bool) []string {
-	if l.members.caughtUpSince == nil {
-		l.members.caughtUpSince = map[string]time.Duration{}
-	}
-	now := l.n.clock.Boot()
-	var out []string
-	for _, m := range l.memberStates() {
-		votes, member := config[m.ID]
-		if votes || !member || !l.keepsUp(m, now) {
-			delete(l.members.caughtUpSince, m.ID)
-			continue
-		}
-		since, seen := l.members.caughtUpSince[m.ID]
-		if !seen {
-			since = now
-			l.members.caughtUpSince[m.ID] = now
-		}
-		if now-since >= l.n.cfg.hooks.promote {
-			out = append(out, m.ID)
-		}
-	}
-	return out
-}
-
-// keepsUp reports whether a member is reachable, not far behind, and healthy.
-func (l *leadership) keepsUp(m lease.Member, now time.Duration) bool {
-	return m.Near && now-m.Heard < lease.Silence && !m.Last.Unhealthy
 }

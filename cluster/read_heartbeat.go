@@ -164,8 +164,9 @@ func (l *leadership) heartbeatLoop(ctx context.Context, peer string, kick <-chan
 		case <-kick:
 		case <-timer.C:
 		}
-		next := lease.Every
+		sent := time.Now()
 		result = l.sendHeartbeat(ctx, peer, result == heartbeatLost)
+		next := lease.Every - time.Since(sent) // or the leader's own lease would lapse on long links
 		if result != heartbeatAnswered {
 			next = heartbeatRetryDelay
 			sleep.For(ctx, heartbeatRetryDelay) // so that commits do not cause constant dials to a member that is down

@@ -22,7 +22,7 @@ const (
 	askTimeout = 3 * time.Second
 )
 
-// registerAddresses reports this node's addresses, name and version to the cluster, at startup and
+// registerAddresses reports this node's addresses, name, site and version to the cluster, at startup and
 // whenever the state has different values. The node initiates the connection, because the leader
 // cannot reach it after its address has changed.
 func (n *Node) registerAddresses() {
@@ -41,9 +41,12 @@ func (n *Node) registerAddresses() {
 		case n.cfg.Name != "": // this node has no state yet, or the cluster is being upgraded
 			wait = retryDelay
 		}
+		if n.clusterVersion() >= fsm.Sites {
+			hello.Site = n.cfg.Site
+		}
 		if rec, ok := n.machine.View().Node(n.id); n.hasGenesis() && n.isCaughtUp() && !ok {
 			n.log.Debug("this node is not a member in the applied state") // see watchRemoval
-		} else if ok && rec.Address == hello.Address && rec.APIAddress == hello.APIAddress && rec.Version == hello.Version && rec.Name == hello.Name {
+		} else if ok && isRegistered(rec, &hello) {
 			n.log.Debug("this node's addresses are registered with the cluster")
 		} else if _, err := n.askLeader(n.ctx, kindHello, encodeCBOR(hello)); err != nil {
 			wait = retryDelay
@@ -57,6 +60,11 @@ func (n *Node) registerAddresses() {
 		case <-n.ctx.Done():
 		}
 	}
+}
+
+func isRegistered(rec *fsm.NodeRecord, h *fsm.NodeHello) bool {
+	return rec.Address == h.Address && rec.APIAddress == h.APIAddress && rec.Version == h.Version && rec.Name == h.Name &&
+		(h.Site == "" || rec.Site == h.Site)
 }
 
 // handleHello stores a member's addresses in the state.

@@ -115,9 +115,11 @@ type MemberStatus struct {
 	Added    int64  `cbor:"10,keyasint,omitempty"` // milliseconds since 1970
 	// Lease is how long the member may still serve reads without asking the leader.
 	Lease time.Duration `cbor:"11,keyasint,omitempty"`
-	// Name comes from the local applied state. The leader does not send it, because members with an
-	// earlier release would reject the field.
-	Name string `cbor:"-"`
+	// Name, Site and NonVoter come from the local applied state. The leader does not send them, because
+	// members with an earlier release would reject the fields.
+	Name     string `cbor:"-"`
+	Site     string `cbor:"-"`
+	NonVoter bool   `cbor:"-"`
 }
 
 // Members returns all members as the leader sees them, sorted by ID. It works on every
@@ -132,7 +134,9 @@ func (n *Node) Members(ctx context.Context) ([]MemberStatus, error) {
 		return nil, err
 	}
 	for i := range out {
-		out[i].Name = n.nameOf(out[i].ID)
+		if r, ok := n.machine.View().Node(out[i].ID); ok {
+			out[i].Name, out[i].Site, out[i].NonVoter = r.Name, r.Site, r.NonVoter
+		}
 	}
 	return out, nil
 }
@@ -149,6 +153,7 @@ func (n *Node) KnownMembers() []MemberStatus {
 	var out []MemberStatus
 	for _, r := range n.machine.View().Nodes() {
 		s := MemberStatus{ID: r.ID, Name: r.Name, Address: r.Address, APIAddress: r.APIAddress, Version: r.Version, Added: r.Added, Role: RoleAdmitted}
+		s.Site, s.NonVoter = r.Site, r.NonVoter
 		if voter, configured := votes[r.ID]; voter {
 			s.Role = RoleVoter
 		} else if configured {

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -31,6 +32,10 @@ type NodeRecord struct {
 	// Name is the name that the operator gave the node, or "" for none. Several members may have
 	// the same name.
 	Name string `cbor:"9,keyasint,omitempty"`
+	// Site names the place whose members fail together, in the format of Name, or is "".
+	Site string `cbor:"10,keyasint,omitempty"`
+	// NonVoter is set if the member is never promoted.
+	NonVoter bool `cbor:"11,keyasint,omitempty"`
 }
 
 func (n *NodeRecord) appendID(dst []byte) []byte { return append(dst, n.ID...) }
@@ -69,7 +74,12 @@ type NodeAdmit struct {
 	Node NodeRecord `cbor:"2,keyasint"`
 }
 
-func (NodeAdmit) command() (Type, uint8) { return TypeNodeAdmit, 1 }
+func (c NodeAdmit) command() (Type, uint8) {
+	if c.Node.Site != "" || c.Node.NonVoter {
+		return TypeNodeAdmit, 2
+	}
+	return TypeNodeAdmit, 1
+}
 
 func (c NodeAdmit) check() error {
 	n := &c.Node
@@ -81,12 +91,15 @@ func (c NodeAdmit) check() error {
 	case n.Name != "":
 		return errors.New("a new member with a name: NodeHello brings that")
 	}
-	return errors.Join(checkMemberID(c.TokenID), checkMemberID(n.ID), checkAddresses(n.Address, n.APIAddress))
+	return errors.Join(checkMemberID(c.TokenID), checkMemberID(n.ID), checkAddresses(n.Address, n.APIAddress), checkSite(n.Site))
 }
 
 func nodeAdmit(t *txn, c *NodeAdmit) (*kms.Error, error) {
 	existing, ok := t.state.get(tableNodes, c.Node.ID).(*NodeRecord)
 	if ok && existing.SPKI == c.Node.SPKI {
+		if existing.NonVoter != c.Node.NonVoter {
+			return conflictError("The node was admitted with another value of --non-voter. Repeat the first command, or remove the member."), nil
+		}
 		again := *existing
 		again.CertIssuer = c.Node.CertIssuer
 		t.putNode(existing, again)
@@ -227,9 +240,14 @@ type NodeHello struct {
 	Version    uint32 `cbor:"4,keyasint,omitempty"`
 	// Name may be set from cluster version Names on.
 	Name string `cbor:"5,keyasint,omitempty"`
+	// Site may be set from cluster version Sites on. If it is empty, the member keeps its site.
+	Site string `cbor:"6,keyasint,omitempty"`
 }
 
 func (c NodeHello) command() (Type, uint8) {
+	if c.Site != "" {
+		return TypeNodeHello, 3
+	}
 	if c.Name == "" {
 		return TypeNodeHello, 1
 	}
@@ -240,7 +258,14 @@ func (c NodeHello) check() error {
 	if c.Name != "" && !ValidNodeName(c.Name) {
 		return errors.New("not a node's name")
 	}
-	return errors.Join(checkMemberID(c.ID), checkAddresses(c.Address, c.APIAddress))
+	return errors.Join(checkMemberID(c.ID), checkAddresses(c.Address, c.APIAddress), checkSite(c.Site))
+}
+
+func checkSite(site string) error {
+	if site != "" && !ValidNodeName(site) {
+		return errors.New("not a site's name")
+	}
+	return nil
 }
 
 // ValidNodeName reports whether name is a valid member name. Like a host name, it consists of up to
@@ -258,6 +283,7 @@ func nodeHello(t *txn, c *NodeHello) (*kms.Error, error) {
 	}
 	n := *existing
 	n.Address, n.APIAddress, n.Version, n.Name = c.Address, c.APIAddress, c.Version, c.Name
+	n.Site = cmp.Or(c.Site, n.Site)
 	t.putNode(existing, n)
 	return nil, nil
 }

@@ -28,7 +28,7 @@ var (
 // supports the version that added it, so no member receives a command that it does not know.
 const (
 	OldestVersion uint32 = 1
-	NewestVersion uint32 = 10
+	NewestVersion uint32 = 11
 )
 
 // CredentialOnce is the first cluster version in which idempotency keys depend on the caller's
@@ -57,6 +57,9 @@ const Names uint32 = 4
 
 // SecretStorage is the first cluster version that serves Secrets Manager and Parameter Store.
 const SecretStorage uint32 = 7
+
+// Sites is the first cluster version with sites, permanent non-voters, stale reads and take-overs.
+const Sites uint32 = 11
 
 // An entry holds the functions that decode and apply one version of one command.
 type entry struct {
@@ -299,5 +302,9 @@ var commands = func() *registry {
 	register(r, TypeRestoreState, 3, restoreState)
 	register(r, TypeAgreeToRestoreKey, 2, agreeToRestoreKey)
 	register(r, TypeRestoreValue, 1, restoreValue)
+
+	r.since = 11
+	register(r, TypeNodeAdmit, 2, nodeAdmit)
+	register(r, TypeNodeHello, 3, nodeHello)
 	return r
 }()

@@ -39,6 +39,7 @@ type peer struct {
 	stoppedInc uint64 // start count of a process that has stopped serving, or 0
 	done       bool   // none of the peer's processes can hold a lease from an earlier term
 	late       bool   // a write waited for its lease to expire, and it has not caught up since
+	probation  probation
 
 	until time.Duration // when its latest lease expires, on this node's clock; 0 if it has none
 	drops uint64        // incremented whenever the peer is known to hold no lease
@@ -146,6 +147,9 @@ func (l *Leader) eligible(p *peer, now Reading) bool {
 	if l.off || p.paused || p.late || !l.near(p) {
 		return false
 	}
+	if p.probation.until != 0 {
+		return false
+	}
 	return len(l.waiting) == 0 || p.index >= l.waiting[0].index || now.Boot-l.waiting[0].at < Silence/2
 }
 
@@ -163,6 +167,7 @@ func (l *Leader) Answer(from string, round uint64, r Reply, now Reading) (counts
 	if p == nil || r.Term != l.term || round != p.round || r.Inc < p.last.Inc {
 		return false, false
 	}
+	l.reviewProbation(p, now.Boot)
 	if r.Inc > p.last.Inc { // the process that held the leases has exited
 		p.drop()
 		p.index = 0

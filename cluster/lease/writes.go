@@ -73,6 +73,9 @@ func (l *Leader) Advance(now Reading) Progress {
 		return p
 	}
 	l.node.enter(l.term) // Clean covers only the other members
+	if l.waiting[0].index == l.open {
+		l.noteFailover(now.Boot)
+	}
 	for len(l.waiting) > 0 {
 		head := l.waiting[0]
 		for _, h := range head.holds {
@@ -86,7 +89,7 @@ func (l *Leader) Advance(now Reading) Progress {
 		l.waiting = l.waiting[1:]
 		l.stable, p.Stable, p.Moved = head.index, head.index, true
 		p.Waited = append(p.Waited, now.Boot-head.at)
-		p.Late = append(p.Late, l.markLate(head)...)
+		p.Late = append(p.Late, l.markLate(head, now.Boot)...)
 	}
 	l.node.Learn(l.stable)
 	return p
@@ -94,12 +97,13 @@ func (l *Leader) Advance(now Reading) Progress {
 
 // markLate marks the members that had not applied a write when it became stable as late, and
 // returns their IDs.
-func (l *Leader) markLate(w write) (ids []string) {
+func (l *Leader) markLate(w write, now time.Duration) (ids []string) {
 	for _, h := range w.holds {
 		if h.p.index >= w.index || h.p.drops != h.drops || h.p.late {
 			continue
 		}
 		h.p.late = true
+		h.p.probation.stall(now)
 		for id, p := range l.peers {
 			if p == h.p {
 				ids = append(ids, id)

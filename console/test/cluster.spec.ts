@@ -1,5 +1,5 @@
 import type { Page } from '@playwright/test';
-import type { Traffic } from '../src/cluster/status';
+import type { Members, Traffic } from '../src/cluster/status';
 import { expect, review, signIn, test, visit } from './harness';
 
 function member(page: Page, name: string) {
@@ -37,6 +37,18 @@ test('the cluster page survives the death of the leader that serves it', async (
 
   await cluster.restartKilled();
   await eventually(page, () => expect(member(page, killed)).toContainText('Healthy', { timeout: 3000 }));
+});
+
+test('the members have their sites, and the page names one that holds the quorum', async ({ page, cluster, operator }) => {
+  await cluster.healthy();
+  await page.route('**/v1/members', async (route) => {
+    const list = (await (await route.fetch()).json()) as Members;
+    const members = list.members.map((m) => ({ ...m, site: m.name === 'kms3' ? 'west' : 'east' }));
+    await route.fulfill({ json: { ...list, members, criticalSites: ['east'] } });
+  });
+  await signIn(page, operator, '/cluster');
+  await expect(member(page, 'kms3')).toContainText('Site west');
+  await expect(page.getByText('Losing site east would end the quorum.')).toBeVisible();
 });
 
 test('the charts show each node, in requests per second and milliseconds', async ({ page, cluster, operator }) => {

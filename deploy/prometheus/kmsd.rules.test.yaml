@@ -28,6 +28,16 @@ tests:
     promql_expr_test:
       - { eval_time: 5m, expr: *firing }
       - { eval_time: 6m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdNoFailureTolerated", instance="kms2"}', value: 1 }] }
+  - name: KmsdNonVoterWithoutLease
+    interval: 1m
+    input_series:
+      - { series: 'kmsd_cluster_non_voter{instance="kms1"}', values: 0x10 }
+      - { series: 'kmsd_cluster_lease_seconds{instance="kms1"}', values: 0x10 }
+      - { series: 'kmsd_cluster_non_voter{instance="kms2"}', values: 1x10 }
+      - { series: 'kmsd_cluster_lease_seconds{instance="kms2"}', values: 1 0x10 }
+    promql_expr_test:
+      - { eval_time: 5m, expr: *firing }
+      - { eval_time: 6m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdNonVoterWithoutLease", instance="kms2"}', value: 1 }] }
   - name: KmsdCallsFail
     interval: 1m
     input_series:

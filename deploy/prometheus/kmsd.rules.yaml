@@ -24,6 +24,13 @@ groups:
         annotations:
           summary: "The cluster will lose quorum if another node fails"
           description: "Run kmsd members to see which node is missing. This alert always fires for a cluster of one or two nodes."
+      - alert: KmsdNonVoterWithoutLease
+        expr: kmsd_cluster_non_voter == 1 and kmsd_cluster_lease_seconds == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has no lease, so it may lack acknowledged writes if the voters are lost"
+          description: "Check the link between the sites. This alert always fires with lease.mode=off."
       - alert: KmsdCallsFail
         expr: sum by (instance) (rate(kmsd_http_requests_total{code=~"KMSInternalException|ServiceUnavailableException|InternalFailure|ServiceUnavailable"}[5m])) / sum by (instance) (rate(kmsd_http_requests_total[5m])) > 0.01
         for: 5m

@@ -249,6 +249,7 @@ func (n adminNode) membersFromLeader(ctx context.Context) (*admin.ListMembersRes
 
 func listMembers(list []cluster.MemberStatus, reports map[string]cluster.Report) *admin.ListMembersResponse {
 	out := &admin.ListMembersResponse{Members: make([]admin.Member, len(list)), Quorum: admin.Quorum(cluster.QuorumOf(list))}
+	out.CriticalSites = cluster.CriticalSites(list)
 	for i, member := range list {
 		report := reports[member.ID]
 		out.Members[i] = admin.Member{
@@ -257,6 +258,8 @@ func listMembers(list []cluster.MemberStatus, reports map[string]cluster.Report)
 			Address:    member.Address,
 			APIAddress: member.APIAddress,
 			Role:       member.Role,
+			Site:       member.Site,
+			NonVoter:   member.NonVoter,
 			Healthy:    member.Healthy,
 			Version:    member.Version,
 			Release:    report.Release,

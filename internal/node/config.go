@@ -30,6 +30,7 @@ import (
 type Config struct {
 	DataDir string
 	Name    string // the node's name for operators; may be empty
+	Site    string // may be empty
 	// ReserveDisk reserves space in the data directory, so that the node can start on a full disk.
 	ReserveDisk bool
 	// InProcess is set if the whole cluster runs in this process. No node may leave it then.
@@ -165,6 +166,7 @@ func NewConfig(ctx context.Context, cfg *config.Config, log *slog.Logger) (Confi
 	out := Config{
 		DataDir:         cfg.Data,
 		Name:            cfg.NodeName(),
+		Site:            cfg.Site,
 		ReserveDisk:     true,
 		DrainTime:       cfg.Drain,
 		NewSeals:        cfg.NewSeals,

@@ -139,6 +139,7 @@ func (n *Node) openCluster(ctx context.Context, registry Registry) (err error) {
 	n.cluster, err = cluster.Open(ctx, cluster.Config{
 		DataDir:    cfg.DataDir,
 		Name:       cfg.Name,
+		Site:       cfg.Site,
 		Seal:       cfg.Seal,
 		Waiting:    n.waitForSeal,
 		Again:      n.unseal.retry,

@@ -219,6 +219,8 @@ type Member struct {
 	APIAddress string `json:"apiAddress,omitempty"` // where clients reach it
 	Role       string `json:"role"`
 	Healthy    bool   `json:"healthy"`
+	Site       string `json:"site,omitempty"`
+	NonVoter   bool   `json:"nonVoter,omitempty"` // it is never promoted
 	// LastContact is the time since the leader last heard from the member, in milliseconds. It is
 	// absent if unknown.
 	LastContact *int64 `json:"lastContactMilliseconds,omitempty"`
@@ -256,6 +258,8 @@ type AuditCopy struct {
 type ListMembersResponse struct {
 	Members []Member `json:"members"`
 	Quorum  Quorum   `json:"quorum"`
+	// CriticalSites are the sites whose loss would leave too few healthy voters for a quorum.
+	CriticalSites []string `json:"criticalSites,omitempty"`
 }
 
 // Quorum describes the cluster's failure tolerance.

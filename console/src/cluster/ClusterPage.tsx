@@ -8,7 +8,7 @@ import { RefreshButton } from '../ui/RefreshButton';
 import { useLoad } from '../ui/useLoad';
 import { MemberTable } from './MemberTable';
 import { Overview } from './Overview';
-import { asMember, warningsOf, type Members, type Status, type Traffic } from './status';
+import { asMember, describeSites, warningsOf, type Members, type Status, type Traffic } from './status';
 import { TrafficCharts } from './TrafficCharts';
 import { Warnings } from './Warnings';
 
@@ -32,6 +32,7 @@ export default function ClusterPage() {
 
   const self = status.data ? [asMember(status.data)] : [];
   const listed = members.data?.members;
+  const sites = members.data && describeSites(members.data);
   const reporting = [...self, ...(listed ?? [])];
   const refresh = () => [status, members, traffic].forEach(({ reload }) => reload());
   return (
@@ -44,7 +45,7 @@ export default function ClusterPage() {
         <Loading what="the members" />
       ) : (
         <Loaded state={members} what="the members">
-          {() => (listed ?? self).length > 0 && <MemberTable members={listed ?? self} />}
+          {() => (listed ?? self).length > 0 && <MemberTable members={listed ?? self} description={sites} />}
         </Loaded>
       )}
       {may('kmsd:GetTraffic') && (

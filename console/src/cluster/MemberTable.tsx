@@ -70,6 +70,7 @@ const columns: TableProps.ColumnDefinition<Member>[] = [
       <>
         <Box variant="strong">{nameOf(member)}</Box>
         <Detail>{member.address}</Detail>
+        {member.site && <Detail>Site {member.site}</Detail>}
       </>
     ),
   },
@@ -82,11 +83,11 @@ const columns: TableProps.ColumnDefinition<Member>[] = [
   { header: 'Release', minWidth: 120, cell: ({ release }) => <span className="wrap">{release ?? '–'}</span> },
 ];
 
-export function MemberTable({ members }: { members: Member[] }) {
+export function MemberTable({ members, description }: { members: Member[]; description?: string }) {
   return (
     <Table
       wrapLines
-      header={<Header counter={`(${members.length})`}>Members</Header>}
+      header={<Header counter={`(${members.length})`} description={description}>Members</Header>}
       ariaLabels={{ tableLabel: 'Members' }}
       trackBy="memberId"
       columnDefinitions={columns}

@@ -56,6 +56,8 @@ export interface Status extends NodeReport {
 export interface Member extends NodeReport {
   memberId: string;
   address?: string;
+  site?: string;
+  nonVoter?: boolean;
   healthy: boolean;
   lastContactMilliseconds?: number;
   lagEntries?: number;
@@ -65,6 +67,7 @@ export interface Member extends NodeReport {
 export interface Members {
   members: Member[];
   quorum: Quorum;
+  criticalSites?: string[];
 }
 
 export interface Minute {
@@ -85,6 +88,14 @@ export function nameOf({ name, memberId }: { name?: string; memberId: string }):
 
 export function byName<Node extends { name?: string; memberId: string }>(nodes: Node[]): Node[] {
   return nodes.toSorted((a, b) => nameOf(a).localeCompare(nameOf(b), 'en', { numeric: true }));
+}
+
+/** Says which site's loss would end the quorum, if there are sites and a quorum. */
+export function describeSites({ members, quorum, criticalSites = [] }: Members): string | undefined {
+  if (!members.some(({ site }) => site) || quorum.healthyVoters < quorum.neededVoters) return undefined;
+  if (criticalSites.length > 0) return `Losing site ${criticalSites.join(' or ')} would end the quorum.`;
+  if (members.some(({ site, nonVoter }) => !site && !nonVoter)) return 'Some members have no site.';
+  return 'The quorum survives the loss of any one site.';
 }
 
 /** Describes the answering node as a member, for when the cluster cannot list them. */

@@ -12,6 +12,10 @@ bootstrap: true
 
 # 3 or 5.
 replicas: 3
+# Pods that serve clients but never vote, in addition to 3 replicas: 0, 1 or 2. They are for a second site.
+nonVoters: 0
+# The site of each pod, in the order of their numbers, such as [east, east, east, west]. It does not place them.
+sites: []
 # Keep the cluster version during an upgrade, so that you can still roll back.
 holdVersion: false
 

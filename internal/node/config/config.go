@@ -24,6 +24,7 @@ import (
 type Config struct {
 	Data           string `env:"KMSD_DATA" default:"/var/lib/kmsd" help:"The node's data directory, created with mode 0700. It must be on a local disk, and only one process can use it at a time."`
 	Name           string `env:"KMSD_NAME" placeholder:"NAME" help:"The node's name in kmsd members, kmsd status, metrics, logs and audit records. Commands accept it in place of the member ID. It may contain letters, digits, hyphens, dots and underscores. Default: the hostname."`
+	Site           string `env:"KMSD_SITE" placeholder:"NAME" help:"The node's site: a data center, zone or room whose nodes can fail together. Voters are spread over the sites, and kmsd members shows which site's loss would end the quorum. It has the format of --name. Default: the site that the node had before, if any."`
 	Seal           string `env:"KMSD_SEAL" placeholder:"KIND:…" help:"The seal that protects the root key on this node's disk. file:PATH is a key file of 32 random bytes with mode 0600, which init and join create if it is missing. Keep it outside the data directory, on a different device: anyone who has both can read every key. credential:NAME is the same kind of key, which systemd decrypts for the service. awskms:KEY is a key in AWS KMS or in another cluster; add ?profile=NAME to use a separate AWS profile. pkcs11:URI is a key in an HSM. passphrase:PATH reads a passphrase from a terminal, pipe or file descriptor at each start. shamir:3of5 unseals the node once three of five people have entered their shares with kmsd unseal. Required."`
 	SealSpare      string `env:"KMSD_SEAL_SPARE" placeholder:"KIND:…" help:"A second seal, in the same format as --seal. Either seal can unseal the node, so it can start while one is unavailable. To add one to an existing node, use kmsd seal change."`
 	SealOnSameDisk bool   `env:"KMSD_SEAL_ON_SAME_DISK" help:"Allow the seal's key file to be on the same file system as the data directory. Anyone who obtains that disk can then read every key, and kmsd status shows a warning."`
@@ -156,6 +157,9 @@ func (c *Config) Finalize() error {
 	}
 	if c.Name != "" && !fsm.ValidNodeName(c.Name) {
 		return errors.New("--name may contain up to 253 letters, digits, hyphens, dots and underscores")
+	}
+	if c.Site != "" && !fsm.ValidNodeName(c.Site) {
+		return errors.New("--site may contain up to 253 letters, digits, hyphens, dots and underscores")
 	}
 	if c.Drain < 0 || c.Drain > MaxDrain {
 		return errors.New("--drain must be between 0s and 5m")

@@ -35,8 +35,16 @@ func (c *Members) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	rows := [][]string{{"ID", "NAME", "ROLE", "HEALTHY", "ADDRESS", "API", "HEARD", "LAG", "LEASE", "VERSION", "RELEASE"}}
 	text := "\n"
+	hasSites := len(Sites(out.Members)) > 0
+	if hasSites {
+		rows[0] = append(rows[0], "SITE")
+	}
 	for _, m := range out.Members {
-		rows = append(rows, memberRow(&m))
+		row := memberRow(&m)
+		if hasSites {
+			row = append(row, cmp.Or(m.Site, "-"))
+		}
+		rows = append(rows, row)
 		for _, why := range m.NotReady {
 			text += safetext.Cell(memberLabel(m.Name, m.Address)+" is not ready: "+why) + "\n"
 		}
@@ -50,6 +58,9 @@ func (c *Members) Run(ctx context.Context, std *cli.Streams) error {
 	if !slices.ContainsFunc(out.Members, func(m admin.Member) bool { return m.Role == admin.RoleLeader }) {
 		_, err = fmt.Fprintf(std.Out, "%sThere is no leader. %d of %d voters are reachable, and a quorum requires %d.\n", text, out.Quorum.Healthy, out.Quorum.Voters, out.Quorum.Needed)
 		return err
+	}
+	if sites := DescribeSites(out); sites != "" {
+		text += "Sites: " + sites + ".\n"
 	}
 	_, err = fmt.Fprintf(std.Out, "%s%v.\n", text, out.Quorum)
 	return err
@@ -105,7 +116,7 @@ func (c *Leave) Run(ctx context.Context, std *cli.Streams) error {
 		return c.outcome(err)
 	}
 	what := fmt.Sprintf("Node %s will permanently leave cluster %s. Its keys and its Raft log will be erased, and the server will exit.", s.NodeID, s.ClusterID)
-	if err := c.Ask(std, what); err != nil {
+	if err := c.Ask(std, what+removalWarnings(ctx, client, s.NodeID)); err != nil {
 		return err
 	}
 	// The ID ensures that no other node leaves if a load balancer routes this call elsewhere.
@@ -138,7 +149,7 @@ func (c *RemovePeer) Run(ctx context.Context, std *cli.Streams) error {
 		member += " (" + id + ")"
 	}
 	what := fmt.Sprintf("Member %s will be permanently removed. Make sure that it is dead. To add it back, you must wipe it and join it again.", member)
-	if err := c.Ask(std, what); err != nil {
+	if err := c.Ask(std, what+removalWarnings(ctx, client, id)); err != nil {
 		return err
 	}
 	if err := client.RemoveMember(ctx, id, c.Force); err != nil {

@@ -79,6 +79,9 @@ func (e *examination) checkCluster(ctx context.Context) {
 		e.add(doctor.Cluster.Skip("the members could not be listed", err, showMembers))
 	}
 	e.add(quorumResult(c.status.Quorum, c.members))
+	if err == nil && admincmd.DescribeSites(list) != "" {
+		e.add(sitesResult(list))
+	}
 	if len(c.status.OtherReleases) > 0 {
 		e.add(doctor.Cluster.Warn("the members run different releases", nil, fixUpgrade))
 	}
@@ -124,6 +127,14 @@ func quorumResult(q *admin.Quorum, members []admin.Member) doctor.Result {
 		return doctor.Cluster.Warn(q.String(), nil, fixAddNode)
 	}
 	return doctor.Cluster.OK(q.String())
+}
+
+// sitesResult warns only if there are three sites, because with fewer one of them must hold the quorum.
+func sitesResult(list *admin.ListMembersResponse) doctor.Result {
+	if len(list.CriticalSites) > 0 && len(admincmd.Sites(list.Members)) >= 3 {
+		return doctor.Cluster.Warn(admincmd.DescribeSites(list), nil, showMembers)
+	}
+	return doctor.Cluster.OK(admincmd.DescribeSites(list))
 }
 
 func (e *examination) addProbe(n *admin.NodeProbe) {

@@ -22,11 +22,12 @@ import (
 // there. Running it again is harmless.
 type Join struct {
 	cli.ConfigFile
-	Config config.Config `embed:""`
-	Token  string        `required:"" env:"KMSD_TOKEN" placeholder:"TOKEN" help:"The join token that kmsd token create printed. Use the environment variable to keep it out of the process list."`
-	Wait   time.Duration `default:"1m" help:"How long to keep retrying if no member responds."`
-	JSON   bool          `help:"Print JSON."`
-	Addrs  []string      `arg:"" name:"address" help:"Cluster addresses (HOST:PORT) of existing members, tried in order."`
+	Config   config.Config `embed:""`
+	Token    string        `required:"" env:"KMSD_TOKEN" placeholder:"TOKEN" help:"The join token that kmsd token create printed. Use the environment variable to keep it out of the process list."`
+	NonVoter bool          `help:"Never promote this node to a voter. It still has every key and serves clients. Use it in the second of two sites."`
+	Wait     time.Duration `default:"1m" help:"How long to keep retrying if no member responds."`
+	JSON     bool          `help:"Print JSON."`
+	Addrs    []string      `arg:"" name:"address" help:"Cluster addresses (HOST:PORT) of existing members, tried in order."`
 }
 
 // Validate checks the rules that need more than one flag.
@@ -77,7 +78,7 @@ func (c *Join) joinWith(ctx context.Context, std *cli.Streams, sealer seal.Seale
 	err := cluster.JoinCluster(ctx, cluster.JoinConfig{
 		DataDir: c.Config.Data, Seal: sealer, Token: c.Token, Addrs: c.Addrs,
 		Advertise: c.Config.Cluster.Advertise, APIAddress: c.Config.API.Advertise, Logger: c.Config.Log.Logger(std.Err),
-		Host: cluster.Host{Network: std.Network}, Clock: std.Clock,
+		Host: cluster.Host{Network: std.Network}, Clock: std.Clock, Site: c.Config.Site, NonVoter: c.NonVoter,
 	})
 	out := JoinResult{c.Config.Data, config.TakeShares(sealer)}
 	if err == nil || out.SealShares != nil {

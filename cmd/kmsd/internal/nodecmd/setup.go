@@ -22,6 +22,7 @@ type Setup struct {
 	Join            []string      `xor:"action" placeholder:"HOST:PORT" help:"Join the cluster that has members at these cluster addresses."`
 	Reseal          bool          `xor:"action" help:"Repair a node that uses --seal tpm. If the TPM no longer unseals it, unseal it with the spare seal and create a new credential. Otherwise, replace the spare passphrase."`
 	Token           string        `env:"KMSD_TOKEN" placeholder:"TOKEN" help:"The join token, or - to read it from standard input, which keeps it out of the process list. Default: ask for it."`
+	NonVoter        bool          `help:"With --join, never promote this node to a voter. Use it in the second of two sites."`
 	Account         string        `placeholder:"ID" help:"With --init, the 12-digit ID of the operator account. Default: random."`
 	Regions         []string      `placeholder:"NAME,…" help:"With --init, the Regions in which KMS is served. Default: all."`
 	Nodes           int           `default:"3" enum:"1,3,5" help:"The number of nodes that the cluster will have: 1, 3 or 5. --init prints a command line for each of the others."`
@@ -44,6 +45,8 @@ func (c *Setup) Validate() error {
 		return errors.New("--config must name a file")
 	case len(c.Join) > 0 && (c.Account != "" || len(c.Regions) > 0):
 		return errors.New("--account and --regions cannot be used with --join")
+	case c.NonVoter && len(c.Join) == 0:
+		return errors.New("--non-voter requires --join")
 	case c.restores() && !c.Init:
 		return errors.New("--from-backup requires --init")
 	case c.SparePassphrase != "" && !c.Reseal:

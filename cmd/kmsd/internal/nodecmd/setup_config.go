@@ -205,7 +205,7 @@ func inheritedFlags(c, defaults *config.Config) (flags []string) {
 		}
 		ownAddress := strings.HasSuffix(s.Flag, "-listen") && !strings.HasPrefix(text, ":") && !strings.HasPrefix(text, "0.0.0.0:")
 		switch _, isBool := value.(bool); {
-		case s.Flag == "name", strings.HasSuffix(s.Flag, "-advertise"), ownAddress, safetext.Redact(text) != text:
+		case s.Flag == "name", s.Flag == "site", strings.HasSuffix(s.Flag, "-advertise"), ownAddress, safetext.Redact(text) != text:
 		case text == config.TPMSeal:
 			flags = append(flags, "--"+s.Flag, tpmChoice)
 		case isBool:

@@ -35,6 +35,9 @@ func (s *setupRun) invite(ctx context.Context, sealer seal.Sealer, founded *Init
 	for _, token := range tokens {
 		s.say("  echo %s | %s --token -\n", token, s.joinLine())
 	}
+	if s.Config.Site != "" {
+		s.say("Add --site NAME to each line.\n")
+	}
 	s.invited = true
 	return nil
 }

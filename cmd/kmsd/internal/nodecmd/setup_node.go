@@ -168,7 +168,7 @@ func (s *setupRun) joinCluster(ctx context.Context, sealer seal.Sealer, spare st
 	}
 	// This undoes an --init that was cancelled. The join continues or reports any other contents.
 	_ = cluster.DiscardInterruptedInit(s.Config.Data, caFileName)
-	c := &Join{Config: s.Config, Token: s.Token, Wait: s.Wait, Addrs: s.Join}
+	c := &Join{Config: s.Config, Token: s.Token, Wait: s.Wait, Addrs: s.Join, NonVoter: s.NonVoter}
 	if err := c.joinWith(ctx, s.std, sealer); err != nil {
 		return err
 	}

@@ -126,7 +126,7 @@ func (s *setupRun) observe(ctx context.Context) (*nodeState, error) {
 // promotionDue reports whether the cluster has enough healthy members for the next odd number of voters, up to five.
 func (n *nodeState) promotionDue() bool {
 	healthy := slices.DeleteFunc(slices.Clone(n.members.Members), func(m admin.Member) bool {
-		return !m.Healthy && m.MemberID != n.status.NodeID
+		return m.NonVoter || !m.Healthy && m.MemberID != n.status.NodeID
 	})
 	next := (n.members.Quorum.Voters + 1) | 1
 	return len(healthy) >= next && next <= 5

@@ -114,6 +114,8 @@ func (p *Pod) joinConfig(ctx context.Context, marker *kube.ConfigMap) (cluster.J
 		Bearer:     &cluster.Bearer{Token: strings.TrimSpace(string(token)), Pin: pin},
 		Advertise:  p.node.Cluster.Advertise,
 		APIAddress: p.node.API.Advertise,
+		Site:       p.node.Site,
+		NonVoter:   p.settings.NonVoters && p.ordinal >= minReplicas,
 		Logger:     p.log,
 		Host:       p.host,
 	}

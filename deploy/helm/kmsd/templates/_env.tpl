@@ -8,6 +8,7 @@ depends on the number of replicas: scaling must not restart the pods that hold t
 {{- if and .Values.seal.existingSecret .Values.seal.kmsKey }}{{ fail "set only one of seal.existingSecret and seal.kmsKey" }}{{ end -}}
 {{- if and .Values.backup.url .Values.backup.existingClaim }}{{ fail "set only one of backup.url and backup.existingClaim" }}{{ end -}}
 {{- if regexMatch ":[^/]*$" .Values.image.repository }}{{ fail "image.repository must not include a tag: set image.tag" }}{{ end -}}
+{{- if and .Values.nonVoters (ne (int .Values.replicas) 3) }}{{ fail "nonVoters requires 3 replicas" }}{{ end -}}
 {{- $account := .Values.account | default "" -}}
 {{- $env := dict
   "KMSD_DATA" "/var/lib/kmsd/node"
@@ -18,6 +19,8 @@ depends on the number of replicas: scaling must not restart the pods that hold t
   "KMSD_POD_SERVICE_ACCOUNT" $name
   "KMSD_POD_TOKEN_FILE" "/var/run/secrets/kmsd/token"
   "KMSD_POD_ACCOUNT" (ternary $account (int64 $account) (kindIs "string" $account))
+  "KMSD_POD_SITES" (join "," .Values.sites)
+  "KMSD_POD_NON_VOTERS" (not (empty .Values.nonVoters))
   "KMSD_POD_SEAL_SECRET" (include "kmsd.sealSecret" .)
   "KMSD_POD_CREATE_SEAL" (include "kmsd.createsSeal" .)
   "KMSD_SEAL" (ternary "file:/media/kmsd-seal/seal.key" (printf "awskms:%s" .Values.seal.kmsKey) (empty .Values.seal.kmsKey))

@@ -4,7 +4,7 @@ kind: StatefulSet
 metadata:
   {{- include "kmsd.metadata" . | nindent 2 }}
 spec:
-  replicas: {{ .Values.replicas }}
+  replicas: {{ add .Values.replicas .Values.nonVoters }}
   serviceName: {{ $name }}-peers
   # No pod is ready without a quorum, so none may wait for another to be ready.
   podManagementPolicy: Parallel

@@ -1,0 +1,59 @@
+package admincmd
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/internal/client/adminclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// Sites returns the members' sites, sorted.
+func Sites(members []admin.Member) (sites []string) {
+	for _, m := range members {
+		if m.Site != "" {
+			sites = append(sites, m.Site)
+		}
+	}
+	slices.Sort(sites)
+	return slices.Compact(sites)
+}
+
+// DescribeSites says which site's loss would end the quorum. It returns "" without sites or a quorum.
+func DescribeSites(list *admin.ListMembersResponse) string {
+	switch {
+	case len(Sites(list.Members)) == 0 || list.Quorum.Healthy < list.Quorum.Needed:
+		return ""
+	case len(list.CriticalSites) > 0:
+		return describeCritical(list.CriticalSites)
+	case slices.ContainsFunc(list.Members, func(m admin.Member) bool { return m.Site == "" && !m.NonVoter }):
+		return "some members have no site, so it is not known which site's loss would end the quorum"
+	}
+	return "the quorum survives the loss of any one site"
+}
+
+func describeCritical(sites []string) string {
+	return "losing site " + safetext.Line(strings.Join(sites, " or ")) + " would end the quorum"
+}
+
+// removalWarnings returns sentences about the consequences of removing a member. The removal itself
+// reports a cluster that does not answer.
+func removalWarnings(ctx context.Context, client *adminclient.Client, id string) (text string) {
+	list, err := client.Members(ctx)
+	if err != nil {
+		return ""
+	}
+	var rest []cluster.MemberStatus
+	for _, m := range list.Members {
+		if m.MemberID != id {
+			rest = append(rest, cluster.MemberStatus{Role: m.Role, Site: m.Site, Healthy: m.Healthy})
+		}
+	}
+	if critical := cluster.CriticalSites(rest); len(critical) > 0 && len(Sites(list.Members)) > 1 {
+		text += " Without it, " + describeCritical(critical) + "."
+	}
+	return text
+}
