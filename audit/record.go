@@ -50,6 +50,9 @@ type Record struct {
 	// Additional is additionalEventData: absent when nothing was added, or on
 	// failure.
 	Additional Params
+	// Stale is set if the call was decided by a node that was cut off. It adds staleRead to
+	// additionalEventData, also on failure.
+	Stale *StaleRead
 
 	// Resources is absent from the record when it is nil (a service without
 	// resources, or a call whose key was not resolved) and [] when it is empty
@@ -286,14 +289,33 @@ func (r *Record) appendObjects(dst []byte) []byte {
 	dst = appendName(dst, "requestParameters")
 	if r.Err != nil {
 		dst = appendObject(dst, r.RequestParameters, maxRefused)
-		return append(appendName(dst, "responseElements"), "null"...)
+		return r.appendAdditional(append(appendName(dst, "responseElements"), "null"...), Params{})
 	}
 	dst = appendObject(dst, r.RequestParameters, maxObject)
 	dst = appendObject(appendName(dst, "responseElements"), r.ResponseElements, maxObject)
-	if r.Additional.Empty() {
+	return r.appendAdditional(dst, r.Additional)
+}
+
+// StaleRead describes the state from which a node that was cut off has decided a call.
+type StaleRead struct {
+	Index uint64        // in the Raft log
+	Age   time.Duration // since the node last proved it current
+}
+
+func (r *Record) appendAdditional(dst []byte, additional Params) []byte {
+	if r.Stale != nil {
+		var marked Params
+		marked.Object("staleRead", func(p *Params) {
+			p.Int("index", int64(r.Stale.Index))
+			p.Int("ageSeconds", int64(r.Stale.Age.Seconds()))
+		})
+		marked.Include(additional)
+		additional = marked
+	}
+	if additional.Empty() {
 		return dst
 	}
-	return appendObject(appendName(dst, "additionalEventData"), r.Additional, maxObject)
+	return appendObject(appendName(dst, "additionalEventData"), additional, maxObject)
 }
 
 // appendDetails appends serviceEventDetails.

@@ -12,9 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/kmsd/kmsd/cluster/internal/consensus"
 	"github.com/kmsd/kmsd/cluster/peernet"
-	"github.com/kmsd/kmsd/cluster/raftstore"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 )
@@ -141,63 +139,10 @@ func openOffline(ctx context.Context, cfg *RecoverConfig) (n *Node, term uint64,
 	if err := n.openStores(n.raftConfig(nil)); err != nil {
 		return nil, 0, err
 	}
-	if term, err = n.replay(); err != nil {
+	if term, err = n.replay(n.applier()); err != nil {
 		return nil, 0, errors.Join(err, n.store.Close())
 	}
 	return n, term, nil
-}
-
-// replay applies the newest readable snapshot, and the log after it.
-func (n *Node) replay() (term uint64, err error) {
-	a := n.applier()
-	list, err := n.snapshots.List()
-	if err != nil {
-		return 0, err
-	}
-	base, _, err := n.newestReadable(list)
-	if err != nil {
-		return 0, err
-	}
-	_, last, err := raftstore.Bounds(n.logs)
-	if err != nil {
-		return 0, err
-	}
-	for _, meta := range list {
-		if meta.Index != base {
-			continue
-		}
-		_, r, err := n.snapshots.Open(meta.ID)
-		if err != nil {
-			return 0, err
-		}
-		if err := errors.Join(a.Restore(r), r.Close()); err != nil {
-			return 0, err
-		}
-		_, superseded, err := consensus.Superseded(n.logs, meta)
-		if err != nil {
-			return 0, err
-		}
-		if superseded == last {
-			last = base
-		}
-		term = meta.Term
-		break
-	}
-	for i := base + 1; i <= last; i++ {
-		entry := new(raft.Log)
-		if err := n.logs.GetLog(i, entry); err != nil {
-			return 0, fmt.Errorf("log entry %d: %w", i, err)
-		}
-		a.ApplyBatch([]*raft.Log{entry})
-		if _, why := n.FatalError(); why != nil {
-			return 0, why
-		}
-		term = entry.Term
-	}
-	if !n.hasGenesis() {
-		return 0, ErrNoNode
-	}
-	return term, nil
 }
 
 func (n *Node) survivor(term uint64) *Survivor {
@@ -267,7 +212,7 @@ func (n *Node) checkNoPeerAlive(ctx context.Context, others map[string]string) e
 // replacedFiles are the old node's files that a recovery moves aside.
 var replacedFiles = []string{
 	fileNode, filePeers, fileGenesis, dirTLS, dirSeal, dirRaft, fileJoined, filePending, fileGossip, fileErased, fileProgress, fileStateLoss, dirLostRaft,
-	fileFormer,
+	fileFormer, fileProof,
 }
 
 // finishRecovery replaces the old node with the new one, resuming where an earlier attempt stopped.

@@ -96,6 +96,7 @@ func (m *metrics) register(n *Node) error {
 		gauge("kmsd_cluster_failure_tolerance",
 			"On the leader, how many more voters can fail without the cluster losing quorum; -1 on other nodes.", n.toleranceGauge),
 		gauge("kmsd_cluster_non_voter", "1 if this node has joined with --non-voter.", func() float64 { return flag(n.IsNonVoter()) }),
+		gauge("kmsd_cluster_stale_reads_seconds", "While this node is cut off and serves stale reads, the time until they end; otherwise 0.", n.staleGauge),
 		gauge("kmsd_cluster_ready", "1 while this node may serve reads.", n.readyGauge),
 		gauge("kmsd_cluster_term", "The latest Raft term in which this node was the leader or heard from one.", n.termGauge),
 		gauge("kmsd_cluster_lease_seconds", "Time left on this node's read lease; 0 when it has no valid lease.", n.leaseGauge),

@@ -58,6 +58,9 @@ type Handlers struct {
 	Probe func(ctx context.Context) []byte
 	// Records answers another member's AskRecords request with less than 1 MiB of data. May be nil.
 	Records func(ctx context.Context, request []byte) (answer []byte, err error)
+	// Stale records a step in a period of stale reads for the accounts in view. They begin only after it has
+	// succeeded. May be nil.
+	Stale func(ctx context.Context, to StaleState, view *fsm.View) error
 }
 
 // A Node is one running member of a cluster. Its methods are safe for concurrent
@@ -141,6 +144,7 @@ type Node struct {
 	leaseChanges  watermark                    // counts changes to leases
 	servableUntil atomic.Int64                 // boot time in ns until which this node can prove that reads are fresh
 	readIndexes   readIndexQueue               // ReadIndex requests, used when there is no lease
+	stale         staleReads
 
 	progress      *progressTracker
 	stateLoss     atomic.Pointer[stateLoss] // nil unless this node may have lost acknowledged entries or votes
@@ -180,6 +184,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		joinLimiter: newLimiter(), stateVerified: make(chan struct{}), processID: rand.Uint64() | 1,
 	}
 	n.readIndexes.kick = make(chan struct{}, 1)
+	n.stale.wake = make(chan struct{}, 1)
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.fatal = newFatalState(n.log, n.cancel)
 	n.started = n.clock.Boot()
@@ -221,6 +226,7 @@ func (n *Node) open(ctx context.Context) error {
 	n.work.Go(n.verifyState)
 	n.work.Go(n.watchLeadership)
 	n.work.Go(n.readIndexLoop)
+	n.work.Go(n.staleLoop)
 	n.work.Go(n.removeFirstStartFiles)
 	n.work.Go(n.followState)
 	n.work.Go(n.renew)
@@ -326,6 +332,9 @@ func (n *Node) evictErased(ids []string) {
 // onApplied wakes everything that waits for the state at index.
 func (n *Node) onApplied(index uint64) {
 	n.applied.Raise(index)
+	if r := n.stale.record.Load(); r != nil && r.Limit != n.machine.StaleReads() {
+		nudge(n.stale.wake)
+	}
 	l := n.lead.Load()
 	if l == nil {
 		return

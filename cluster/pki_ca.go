@@ -67,7 +67,7 @@ var errNoCA = errors.New("the cluster's CAs are not known yet")
 // APIAuthority returns the API CA from the applied state. It issues certificates for API listeners
 // that have no operator-supplied certificate.
 func (n *Node) APIAuthority() (*apitls.Authority, error) {
-	rec := n.machine.View().Authority()
+	rec := n.ServedState().View().Authority()
 	if rec == nil {
 		return nil, errNoCA
 	}
@@ -81,7 +81,7 @@ func (n *Node) APIAuthority() (*apitls.Authority, error) {
 
 // APICertificate returns the API CA's certificate in DER, for clients to trust.
 func (n *Node) APICertificate() ([]byte, error) {
-	rec := n.machine.View().Authority()
+	rec := n.ServedState().View().Authority()
 	if rec == nil {
 		return nil, errNoCA
 	}

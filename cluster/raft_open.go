@@ -20,6 +20,9 @@ func (n *Node) openRaft() error {
 	if err := n.openRaftState(config); err != nil {
 		return err
 	}
+	if err := n.loadProof(); err != nil {
+		return err
+	}
 	vars, transport := n.variables(), n.transport(config)
 	founding, err := n.bootstrap(config, n.logs, vars, n.snaps, transport)
 	if err != nil {

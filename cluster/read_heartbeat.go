@@ -36,6 +36,7 @@ func (n *Node) handleHeartbeat(ctx context.Context, from string, b lease.Beat) l
 	counts := n.leaseNode.Take(b, term, leader == raft.ServerID(from), n.applied.Load(), n.reading())
 	if counts {
 		n.noteMedian(b.Wall)
+		n.stale.contact.Store(int64(n.clock.Boot()))
 		n.publish(b)
 		if b.Grant.Length > 0 {
 			n.clearFailedLeave(b.Grant.Asked)

@@ -32,6 +32,17 @@ type readIndexRequest struct {
 // readIndex returns nil once this node's state has everything that was acknowledged
 // before the call.
 func (n *Node) readIndex(ctx context.Context) error {
+	q := n.queueReadIndex()
+	select {
+	case <-q.answered:
+		return q.err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// queueReadIndex returns a request that has not been sent yet.
+func (n *Node) queueReadIndex() *readIndexRequest {
 	n.readIndexes.mu.Lock()
 	q := n.readIndexes.next
 	if q == nil {
@@ -40,12 +51,7 @@ func (n *Node) readIndex(ctx context.Context) error {
 	}
 	n.readIndexes.mu.Unlock()
 	nudge(n.readIndexes.kick)
-	select {
-	case <-q.answered:
-		return q.err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return q
 }
 
 // readIndexLoop sends ReadIndex requests until the node stops.
@@ -61,7 +67,10 @@ func (n *Node) readIndexLoop() {
 		n.readIndexes.next = nil
 		n.readIndexes.mu.Unlock()
 		if q != nil {
-			q.err = n.requestReadIndex(attempt)
+			asked := n.reading()
+			if q.err = n.requestReadIndex(attempt); q.err == nil {
+				n.noteProof(asked)
+			}
 			close(q.answered)
 		}
 	}

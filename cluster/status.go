@@ -120,6 +120,8 @@ type MemberStatus struct {
 	Name     string `cbor:"-"`
 	Site     string `cbor:"-"`
 	NonVoter bool   `cbor:"-"`
+	// StaleUntil is until when an unreachable member may serve under the setting stale-reads, or zero.
+	StaleUntil time.Time `cbor:"-"`
 }
 
 // Members returns all members as the leader sees them, sorted by ID. It works on every
@@ -134,6 +136,7 @@ func (n *Node) Members(ctx context.Context) ([]MemberStatus, error) {
 		return nil, err
 	}
 	for i := range out {
+		out[i].StaleUntil = n.staleUntil(out[i].SilentFor)
 		if r, ok := n.machine.View().Node(out[i].ID); ok {
 			out[i].Name, out[i].Site, out[i].NonVoter = r.Name, r.Site, r.NonVoter
 		}

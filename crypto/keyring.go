@@ -50,6 +50,8 @@ type Keyring struct {
 	mu    sync.Mutex // serializes changes to roots and terms
 	roots atomic.Pointer[[]*Root]
 	terms atomic.Pointer[termSet]
+
+	fallback atomic.Pointer[Keyring]
 }
 
 // A termSet is immutable. It always holds term 0.

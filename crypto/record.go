@@ -27,6 +27,9 @@ func (k *Keyring) Seal(purpose, id string, plaintext []byte) ([]byte, error) {
 	}
 	t := k.terms.Load().current
 	if t.number == 0 {
+		if fallback := k.fallback.Load(); fallback != nil {
+			return fallback.Seal(purpose, id, plaintext)
+		}
 		return nil, ErrNoTerm
 	}
 	t.seals.Add(1)
@@ -50,6 +53,9 @@ func (k *Keyring) Open(purpose, id string, sealed []byte) ([]byte, error) {
 	}
 	t, err := k.byNumber(number)
 	if err != nil {
+		if fallback := k.fallback.Load(); fallback != nil {
+			return fallback.Open(purpose, id, sealed)
+		}
 		return nil, fmt.Errorf("opening a record's secret: %w", err)
 	}
 	key := deriveKey(t.key.Bytes(), head[recordHeadSize-saltSize:], recordInfo, keySize)
@@ -60,6 +66,10 @@ func (k *Keyring) Open(purpose, id string, sealed []byte) ([]byte, error) {
 	}
 	return out, nil
 }
+
+// SetFallback sets the keyring that Seal and Open use if k lacks their term, or nil for none. Its terms
+// may be from uncommitted log entries, so they never become k's own, and seal no entry or snapshot.
+func (k *Keyring) SetFallback(other *Keyring) { k.fallback.Store(other) }
 
 func (k *Keyring) recordAAD(head []byte, purpose, id string) []byte {
 	aad := appendField(make([]byte, 0, 160), recordInfo)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/kmsd/kmsd/kms"
 )
@@ -39,6 +40,11 @@ type Config struct {
 	BytesPerCluster uint64 `cbor:"8,keyasint,omitempty"`
 	// RotationFunctions are the endpoints that rotate secrets; nil for none.
 	RotationFunctions *RotationFunctions `cbor:"9,keyasint,omitempty"`
+	// StaleReads is how long a node may serve reads after it last proved its state current; 0 for never.
+	StaleReads time.Duration `cbor:"10,keyasint,omitempty"`
+	// FormerStaleUntil is when the earlier, higher values of StaleReads end for nodes that have missed
+	// their change, in milliseconds since 1970.
+	FormerStaleUntil int64 `cbor:"11,keyasint,omitempty"`
 }
 
 func (*Config) appendID(dst []byte) []byte { return append(dst, configID...) }
@@ -147,6 +153,9 @@ func (v *View) Throttle() (t *Throttle, since uint64) {
 	if v.root.settings == nil {
 		return nil, 0
 	}
+	if !v.IsCommitted(v.root.settings.ModIndex) { // Raft may reuse that index
+		return v.root.settings.Throttle, 0
+	}
 	return v.root.settings.Throttle, v.root.settings.ModIndex
 }
 
@@ -170,11 +179,16 @@ type SetConfig struct {
 	BytesPerAccount   *uint64            `cbor:"7,keyasint,omitempty"`
 	BytesPerCluster   *uint64            `cbor:"8,keyasint,omitempty"`
 	RotationFunctions *RotationFunctions `cbor:"9,keyasint,omitempty"`
+	// Version 5 of the command added this field.
+	StaleReads *time.Duration `cbor:"10,keyasint,omitempty"`
 }
 
 // command returns the first version that has all fields which are set, so that members of
 // earlier cluster versions know the command.
 func (c SetConfig) command() (Type, uint8) {
+	if c.StaleReads != nil {
+		return TypeSetConfig, 5
+	}
 	if c.BytesPerAccount != nil || c.BytesPerCluster != nil || c.RotationFunctions != nil {
 		return TypeSetConfig, 4
 	}
@@ -194,6 +208,8 @@ func (c SetConfig) check() error {
 	case outOfRange(c.KeysPerRegion, MaxKeysPerRegion) || outOfRange(c.AliasesPerKey, MaxAliasesPerKey),
 		outOfRange(c.BytesPerAccount, MaxStoredBytes) || outOfRange(c.BytesPerCluster, MaxStoredBytes):
 		return errors.New("a quota out of range")
+	case c.StaleReads != nil && (*c.StaleReads < 0 || *c.StaleReads > MaxStaleReads):
+		return errors.New("a limit of stale reads out of range")
 	}
 	errs := []error{c.Routes.check(), c.RotationFunctions.check()}
 	if c.Throttle != nil {
@@ -230,22 +246,15 @@ func setConfig(t *txn, c *SetConfig) (*kms.Error, error) {
 	if c.Throttle != nil {
 		changed.setThrottle(c.Throttle)
 	}
+	if c.StaleReads != nil {
+		changed.setStaleReads(*c.StaleReads, t.now)
+	}
 	if c.LeasesOff != nil {
 		changed.LeasesOff = *c.LeasesOff
 	}
 	if c.Regions != nil {
-		if region := t.excludedRegionWithKeys(*c.Regions); region != "" {
-			return &kms.Error{Code: kms.CodeConflict,
-				Message: "There are keys in the Region " + region + ", which is not among those named. Nothing was changed."}, nil
-		}
-		if region := t.excludedRegionWithParameters(*c.Regions); region != "" {
-			return conflictError("There are parameters in the Region " + region + ", which is not among those named. Nothing was changed."), nil
-		}
-		if region := t.excludedRegionWithSecrets(*c.Regions); region != "" {
-			return conflictError("There are secrets in the Region " + region + ", which is not among those named. Nothing was changed."), nil
-		}
-		if region := t.excludedRegionWithKMIPObjects(*c.Regions); region != "" {
-			return conflictError("There are KMIP objects in the Region " + region + ", which is not among those named. Nothing was changed."), nil
+		if refusal := t.checkExcludedRegions(*c.Regions); refusal != nil {
+			return refusal, nil
 		}
 		changed.Regions = *c.Regions
 	}
@@ -265,6 +274,24 @@ func setConfig(t *txn, c *SetConfig) (*kms.Error, error) {
 		t.put(tableConfig, &changed)
 	}
 	return nil, nil
+}
+
+// checkExcludedRegions refuses Regions that leave out one which is in use.
+func (t *txn) checkExcludedRegions(regions Regions) *kms.Error {
+	if region := t.excludedRegionWithKeys(regions); region != "" {
+		return &kms.Error{Code: kms.CodeConflict,
+			Message: "There are keys in the Region " + region + ", which is not among those named. Nothing was changed."}
+	}
+	if region := t.excludedRegionWithParameters(regions); region != "" {
+		return conflictError("There are parameters in the Region " + region + ", which is not among those named. Nothing was changed.")
+	}
+	if region := t.excludedRegionWithSecrets(regions); region != "" {
+		return conflictError("There are secrets in the Region " + region + ", which is not among those named. Nothing was changed.")
+	}
+	if region := t.excludedRegionWithKMIPObjects(regions); region != "" {
+		return conflictError("There are KMIP objects in the Region " + region + ", which is not among those named. Nothing was changed.")
+	}
+	return nil
 }
 
 // setThrottle replaces the rate limits only if they differ, so that an unchanged setting does not

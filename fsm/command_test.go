@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
@@ -101,6 +102,7 @@ var goldens = append(slices.Concat(timeGoldens, kmipObjectGoldens, kmipClientGol
 	fsm.NodeHello{ID: "node-a", Address: "a.example:7777", APIAddress: "a.example:8443", Version: 4, Name: "kms1"},
 	fsm.NodeHello{ID: "node-a", Address: "a.example:7777", Version: 11, Name: "kms1", Site: "east"},
 	fsm.NodeAdmit{TokenID: "golden", Node: fsm.NodeRecord{ID: "node-c", SPKI: [32]byte{3}, Address: "c.example:7777", Site: "west", NonVoter: true}},
+	fsm.SetConfig{StaleReads: ptr(4 * time.Hour)},
 	createStore("archive", "STOREKEY1"),
 	fsm.SetKeyStore{Store: keyStore("archive"), AccessKey: ptr(storeKey("archive", "STOREKEY2")), Only: "STOREKEY1"},
 	fsm.DeleteKeyStore{Account: account, Name: "archive"},
@@ -230,7 +232,7 @@ func TestSince(t *testing.T) {
 	}
 	later := map[string]uint32{"15 version 2": 4, "31 version 2": 2, "61 version 1": 3, "62 version 1": 3,
 		"66 version 3": 10, "67 version 3": 10, "74 version 2": 10,
-		"12 version 2": 11, "15 version 3": 11,
+		"12 version 2": 11, "15 version 3": 11, "31 version 5": 11,
 		"63 version 1": 3, "64 version 1": 3, "65 version 1": 3,
 		"66 version 2": 6, "67 version 2": 6, "98 version 1": 6, "99 version 1": 6, "100 version 1": 6,
 		"50 version 2": 6, "61 version 2": 6, "110 version 1": 6, "111 version 1": 6,

@@ -306,5 +306,6 @@ var commands = func() *registry {
 	r.since = 11
 	register(r, TypeNodeAdmit, 2, nodeAdmit)
 	register(r, TypeNodeHello, 3, nodeHello)
+	register(r, TypeSetConfig, 5, setConfig)
 	return r
 }()

@@ -14,6 +14,7 @@ type View struct {
 	root  *root
 	max   uint64
 	reads []readEntry
+	stale *Staleness
 	// first is the initial backing array of reads, which is large enough for most requests.
 	first [8]readEntry
 }

@@ -111,6 +111,8 @@ var adminRoutes = []adminRoute{
 	{method: http.MethodPut, path: "/v1/backup/recovery", operation: "SetRecoveryRecipient"},
 	{method: http.MethodPost, path: "/v1/root-key", operation: "RotateRootKey"},
 	{method: http.MethodPost, path: "/v1/seal", operation: "ChangeSeal"},
+	{method: http.MethodPost, path: "/v1/stale-reads", operation: "StartStaleReads"},
+	{method: http.MethodDelete, path: "/v1/stale-reads", operation: "StopStaleReads"},
 	{method: http.MethodPost, path: "/v1/keys", operation: "RestoreKey"},
 	{method: http.MethodPost, path: "/v1/restore-agreements", operation: "AgreeToRestoreKey"},
 	{method: http.MethodPost, path: "/v1/restore/parts", operation: "StageBackup"},

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 const (
@@ -57,6 +58,9 @@ func (x *exchange) take(n int64) bool {
 // be sent. The limit can thus be exceeded by about one response.
 func (x *exchange) do(ctx context.Context, session Session, call *service.Call) ([]byte, error) {
 	out, err := session.Do(ctx, call)
+	if call.Stale {
+		x.w.Header()[admin.StaleHeader] = []string{"true"}
+	}
 	if len(out) <= ordinaryResponse {
 		return out, err
 	}

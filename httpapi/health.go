@@ -15,9 +15,14 @@ var typeText = []string{"text/plain; charset=utf-8"}
 func (x *exchange) serveLive() { x.write(http.StatusOK, typeText, []byte("ok")) }
 
 // serveReady returns 200 if this node can serve requests, and otherwise 503 with the reason.
+// With the parameter "stale", stale reads suffice.
 func (x *exchange) serveReady() {
 	if x.server.draining.Load() { // the files in deploy/haproxy look for this text
 		x.write(http.StatusServiceUnavailable, typeText, []byte("shutting down"))
+		return
+	}
+	if b, ok := x.server.cfg.Backend.(interface{ ServesStale() bool }); ok && b.ServesStale() && x.r.URL.Query().Has("stale") {
+		x.write(http.StatusOK, typeText, []byte("stale"))
 		return
 	}
 	ctx, cancel := context.WithTimeout(x.r.Context(), readyTimeout)

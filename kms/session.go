@@ -53,6 +53,8 @@ type Session struct {
 	// StandsFor is the long-term access key whose rights a console session has. It is empty if the
 	// link was created with temporary credentials.
 	StandsFor string
+	// Stale is set if the session, or one that it descends from, was issued by a node that was cut off.
+	Stale bool
 }
 
 // SessionTag is a tag of a session.

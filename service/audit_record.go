@@ -81,6 +81,9 @@ func (s *Service) readBarrier(ctx context.Context, r *Request) error {
 	if r.View == nil {
 		return nil
 	}
+	if r.View.Stale() != nil {
+		return s.checkStillStale(r.View)
+	}
 	return s.cluster.Settle(ctx, r.View.MaxIndex())
 }
 
@@ -98,14 +101,14 @@ func (s *Service) refuse(ctx context.Context, r *Request, err error) error {
 	}
 	r.Record.Err = s.clientError(r.Call, err)
 	if r.skipsAudit() || s.suppress(r) {
-		return r.Record.Err
+		return r.refusal()
 	}
 	r.addAuditCopies()
 	if appendErr := s.auditLog.Append(ctx, &r.Record); appendErr != nil {
 		return s.auditFailure(ctx, r, err, appendErr)
 	}
 	s.noteSubcalls(r)
-	return r.Record.Err
+	return r.refusal()
 }
 
 // auditFailure returns the error for a call whose audit record could not be written, since no

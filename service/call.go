@@ -39,6 +39,8 @@ type Call struct {
 	// ReadOnly is set during the call if its operation changes nothing. A transport that has to
 	// drop the response may then report that nothing was done.
 	ReadOnly bool
+	// Stale is set during the call if it is decided from stale state.
+	Stale bool
 
 	// These are set for writes. sentKey is the request key that the call is forwarded with. The
 	// leader derives reqKey from it, and applies the command at most once under reqKey.
@@ -140,6 +142,9 @@ func (s *Service) initRequest(r *Request, c *Call, op *Row, view *fsm.View, now 
 	}
 	if c.delegation != nil {
 		r.Record.InvokedBy = op.eventSource
+	}
+	if stale := view.Stale(); stale != nil {
+		r.Record.Stale = &audit.StaleRead{Index: view.Index(), Age: stale.Age}
 	}
 	if op.resourcesEmpty {
 		r.Record.Resources = []audit.Resource{}

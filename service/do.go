@@ -42,10 +42,13 @@ func (s *Service) do(ctx context.Context, c *Call, view *fsm.View) ([]byte, erro
 	if op == nil {
 		return nil, &kms.Error{Code: kms.CodeUnknownOperation}
 	}
+	if view.Stale() != nil && !op.Stale && (op.Public || c.Principal.Type == kms.PrincipalLocalOperator) {
+		view = nil
+	}
 	if view == nil && c.Principal.Type != kms.PrincipalLocalOperator && !op.Public {
 		return nil, kms.ErrUnavailable
 	}
-	c.ReadOnly = !op.Write && !op.isAct
+	c.ReadOnly, c.Stale = !op.Write && !op.isAct, view.Stale() != nil
 	r := s.newRequest(c, op, view)
 	if (len(op.keys) > 0 || op.on.Type != nil) && !op.Write { // the frequent calls; nothing refers to r after they return
 		defer r.recycle()
@@ -61,6 +64,9 @@ func (s *Service) do(ctx context.Context, c *Call, view *fsm.View) ([]byte, erro
 		return nil, s.refuse(ctx, r, err)
 	case op.Public:
 		return s.readPublic(ctx, r, in)
+	case r.isStale() && !r.allowsStale():
+		op.params(in, &r.Record.RequestParameters)
+		return nil, s.refuse(ctx, r, r.notStaleError())
 	case op.Write:
 		return s.forwardWrite(ctx, r, in)
 	case op.isAct:
@@ -94,6 +100,9 @@ func (s *Service) read(ctx context.Context, r *Request, in any) ([]byte, error) 
 		if err := s.makeManagedKey(ctx, r, in); err != nil { // 6
 			return nil, s.refuse(ctx, r, err)
 		}
+	}
+	if err := r.checkKeysCommitted(); err != nil {
+		return nil, s.refuse(ctx, r, err)
 	}
 	out, err := r.op.read(ctx, r, in) // 7
 	err = cmp.Or(r.aborted, err)

@@ -236,6 +236,9 @@ func (s *Service) refreshView(ctx context.Context, r *Request) error {
 	if r.Principal.Type == kms.PrincipalLocalOperator && !r.op.Write {
 		return nil // neither the caller's permissions nor the response depend on the state
 	}
+	if r.View.Stale() != nil {
+		return s.checkStillStale(r.View)
+	}
 	view, err := s.cluster.View(ctx)
 	if err != nil {
 		return err

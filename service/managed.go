@@ -116,6 +116,9 @@ func (s *Service) makeManagedKey(ctx context.Context, r *Request, in any) error 
 	if r.op.dryRun(in) {
 		return errDryRun
 	}
+	if r.isStale() {
+		return r.notStaleError()
+	}
 	r.release() // so that another call can use the slot meanwhile
 	r.firstUse = true
 	_, err := s.forward(ctx, r.Call)

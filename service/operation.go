@@ -77,6 +77,11 @@ type Traits struct {
 	// Since is the cluster version that added the operation. A cluster of a lower version refuses it,
 	// even if it only reads.
 	Since uint32
+	// Stale is set for the reads that a node serves while it is cut off, if the operator allows that. With
+	// Local, only the local operator is served.
+	Stale bool
+	// Encrypts is set for those of them whose result is useless if their key turns out to be uncommitted.
+	Encrypts bool
 }
 
 // Op is the descriptor of one operation. The pipeline uses its fields for everything that

@@ -64,7 +64,9 @@ type Config struct {
 	Keys    Keys
 	Trail   Trail
 	Rows    []*Row
-	Due     []*DueWork
+	// StaleView returns a stale View while the node serves one, and otherwise nil. It may be nil.
+	StaleView func() *fsm.View
+	Due       []*DueWork
 	// Tasks are the scheduled tasks on resources other than keys.
 	Tasks []*Task
 	// Job is the scheduled work that calls other servers. It may be nil.
@@ -95,11 +97,12 @@ type Config struct {
 
 // Service serves authenticated calls. It is safe for concurrent use.
 type Service struct {
-	cluster  Cluster
-	keys     Keys
-	auditLog Trail
-	roots    *attestation.Roots
-	ops      map[opKey]*Row
+	cluster   Cluster
+	keys      Keys
+	staleView func() *fsm.View
+	auditLog  Trail
+	roots     *attestation.Roots
+	ops       map[opKey]*Row
 	// knownActions returns the result of actions, which is computed once and must not be modified.
 	knownActions func() []string
 	// actionIndex returns the result of indexActions, in the same way.
@@ -144,6 +147,9 @@ func New(cfg Config) *Service {
 		lastUse: newLastUseLog(), lastUseInterval: cmp.Or(cfg.UsageEvery, defaultLastUseInterval),
 		policies: policyCache{maxBytes: maxCompiled}, recorded: durableIndexes{trail: cfg.Trail},
 		throttle: newThrottle(cfg.Now), pools: newPools(int64(runtime.GOMAXPROCS(0))),
+	}
+	if s.staleView = cfg.StaleView; s.staleView == nil {
+		s.staleView = func() *fsm.View { return nil }
 	}
 	s.knownActions = sync.OnceValue(s.actions)
 	s.actionIndex = sync.OnceValue(s.indexActions)

@@ -29,9 +29,9 @@ type revokedCredential struct {
 }
 
 // Open returns the session of one request. It returns kms.ErrUnavailable when the
-// node cannot prove that its state is fresh.
+// node cannot prove that its state is fresh, and serves no stale reads.
 func (s *Service) Open(ctx context.Context) (*Session, error) {
-	view, err := s.cluster.View(ctx)
+	view, err := s.clientView(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +48,7 @@ const localTimeout = time.Second
 func (s *Service) OpenLocal(ctx context.Context) *Session {
 	ctx, cancel := context.WithTimeout(ctx, localTimeout)
 	defer cancel()
-	view, err := s.cluster.View(ctx)
+	view, err := s.clientView(ctx)
 	if err != nil {
 		view = nil
 	}
@@ -118,9 +118,13 @@ func (x *Session) temporary(accessKeyID string, token kms.SessionToken) (sigv4.S
 func (x *Session) Serves(region string) bool { return x.view.Serves(region) }
 
 // Settle is the read barrier. It waits until every node serves the state that the session has read.
+// It precedes a refusal, so it fails if that state is stale.
 func (x *Session) Settle(ctx context.Context) error {
 	if x.view == nil {
 		return nil
+	}
+	if x.view.Stale() != nil {
+		return staleRefusal("the credential is not accepted")
 	}
 	return x.service.cluster.Settle(ctx, x.view.MaxIndex())
 }

@@ -58,6 +58,8 @@ type Token struct {
 	// StandsIn is set if the session has the rights of the access key By, instead of those of
 	// temporary credentials.
 	StandsIn bool `cbor:"19,keyasint,omitempty"`
+	// Stale is kms.Session.Stale.
+	Stale bool `cbor:"22,keyasint,omitempty"`
 	// Padding extends the token to the requested size.
 	Padding []byte `cbor:"17,keyasint,omitempty"`
 }
@@ -146,7 +148,7 @@ func (t *Token) principal(view *fsm.View) (kms.Principal, bool) {
 	p := kms.Principal{Type: t.Type, Account: t.Account, AccessKeyID: t.AccessKeyID, UniqueID: t.Subject}
 	p.Session = &kms.Session{
 		Issued: t.Issued, Policies: t.Policies, PolicyARNs: t.PolicyARNs, Tags: t.Tags,
-		SourceIdentity: t.SourceIdentity, From: t.From, Scopes: t.Scopes, Console: t.Console,
+		SourceIdentity: t.SourceIdentity, From: t.From, Scopes: t.Scopes, Console: t.Console, Stale: t.Stale,
 	}
 	if t.StandsIn {
 		p.Session.StandsFor = t.By

@@ -38,6 +38,14 @@ tests:
     promql_expr_test:
       - { eval_time: 5m, expr: *firing }
       - { eval_time: 6m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdNonVoterWithoutLease", instance="kms2"}', value: 1 }] }
+  - name: KmsdStaleReads
+    interval: 1m
+    input_series:
+      - { series: 'kmsd_cluster_stale_reads_seconds{instance="kms1"}', values: 0x10 }
+      - { series: 'kmsd_cluster_stale_reads_seconds{instance="kms2"}', values: 0 3600-60x10 }
+    promql_expr_test:
+      - { eval_time: 0m, expr: *firing }
+      - { eval_time: 1m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdStaleReads", instance="kms2"}', value: 1 }] }
   - name: KmsdCallsFail
     interval: 1m
     input_series:

@@ -31,6 +31,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no lease, so it may lack acknowledged writes if the voters are lost"
           description: "Check the link between the sites. This alert always fires with lease.mode=off."
+      - alert: KmsdStaleReads
+        expr: kmsd_cluster_stale_reads_seconds > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} is cut off, and serves stale reads for another {{ $value | humanizeDuration }}"
+          description: "It does not learn of revocations. Restore its contact with a quorum, or run kmsd stale-reads stop on it."
       - alert: KmsdCallsFail
         expr: sum by (instance) (rate(kmsd_http_requests_total{code=~"KMSInternalException|ServiceUnavailableException|InternalFailure|ServiceUnavailable"}[5m])) / sum by (instance) (rate(kmsd_http_requests_total[5m])) > 0.01
         for: 5m

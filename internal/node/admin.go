@@ -89,6 +89,7 @@ func (n adminNode) nodeStatus(ctx context.Context) *admin.GetStatusResponse {
 		APICertificateExpires: n.apiCertificateExpiry(),
 	}
 	addFIPSStatus(out)
+	n.addStaleStatus(out)
 	warn(out, n.nodeWarnings(&s)...)
 	warn(out, warningsWith(fixBackupOld, splitWarnings(n.cluster.FormerMembers(), n.cluster.RecoveredMembers()))...)
 	volumes, volumeWarnings := n.volumeStatus()
@@ -260,6 +261,7 @@ func listMembers(list []cluster.MemberStatus, reports map[string]cluster.Report)
 			Role:       member.Role,
 			Site:       member.Site,
 			NonVoter:   member.NonVoter,
+			StaleUntil: member.StaleUntil,
 			Healthy:    member.Healthy,
 			Version:    member.Version,
 			Release:    report.Release,

@@ -44,7 +44,7 @@ func (n *Node) kmipCertificate() (func(*tls.ClientHelloInfo) (*tls.Certificate, 
 	var err error
 	n.kmipHosts, err = n.hostsForKMIP()
 	issuer := &kmipcert.Issuer{
-		Authority: func() *fsm.KMIPAuthority { return n.cluster.State().View().KMIPAuthority() },
+		Authority: func() *fsm.KMIPAuthority { return n.cluster.ServedState().View().KMIPAuthority() },
 		Hosts:     n.kmipHosts,
 		Keyring:   n.cluster.Keyring(), Now: cfg.now,
 	}

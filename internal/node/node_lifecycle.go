@@ -22,6 +22,7 @@ func (n *Node) Serve(ctx context.Context) {
 		Report:  adminNode{n}.report,
 		Probe:   adminNode{n}.probe,
 		Records: n.logCopies.Answer,
+		Stale:   n.recordStale,
 	})
 	ctx, n.stopBackground = context.WithCancel(context.WithoutCancel(ctx))
 	n.startBackgroundTasks(ctx)
@@ -39,7 +40,7 @@ func (n *Node) startBackgroundTasks(ctx context.Context) {
 	n.background.Go(func() { n.runBackupSchedule(ctx) })
 	n.background.Go(func() { n.watchTrust(ctx) })
 	n.background.Go(func() { n.traffic.run(ctx, n.cfg.now) })
-	n.background.Go(func() { n.xksClient.Watch(ctx, kmsapi.ConnectedProxies(n.cluster.Keyring(), n.cluster.State)) })
+	n.background.Go(func() { n.xksClient.Watch(ctx, kmsapi.ConnectedProxies(n.cluster.Keyring(), n.cluster.ServedState)) })
 	n.followRecords(ctx)
 	if n.apiCerts != nil {
 		n.background.Go(func() { n.apiCerts.Run(ctx) })

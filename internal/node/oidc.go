@@ -9,7 +9,7 @@ import (
 )
 
 // newOIDCVerifier returns the verifier of OIDC tokens, and the source that fetches the providers'
-// keys while this node is the leader.
+// keys while this node is the leader or serves stale reads.
 func (n *Node) newOIDCVerifier() (*webidentity.Verifier, *webidentity.Source) {
 	s := &n.cfg.OIDC
 	source := webidentity.NewSource(webidentity.SourceConfig{
@@ -20,7 +20,12 @@ func (n *Node) newOIDCVerifier() (*webidentity.Verifier, *webidentity.Source) {
 		Now:      n.cfg.now,
 	})
 	return webidentity.NewVerifier(webidentity.Config{
-		Ask:    func(ctx context.Context, request []byte) ([]byte, error) { return n.service.AskLeader(ctx, request) },
+		Ask: func(ctx context.Context, request []byte) ([]byte, error) {
+			if n.service.ServesStale() {
+				return source.Answer(ctx, request)
+			}
+			return n.service.AskLeader(ctx, request)
+		},
 		Files:  s.Files,
 		Plain:  s.AllowHTTP,
 		Logger: n.cfg.Log,

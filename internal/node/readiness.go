@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net"
 	"time"
 
@@ -27,12 +28,18 @@ func (n *Node) awaitReady(ctx context.Context) {
 	defer tick.Stop()
 	var lastStatus string
 	var lastSent time.Time
+	var servedStale bool
 	for {
 		err := n.ready(ctx)
 		if err == nil {
 			n.Notify("READY=1\nSTATUS=serving")
 			n.cfg.Log.Info("node ready")
 			return
+		}
+		if n.service.ServesStale() && !servedStale {
+			servedStale = true
+			n.ReloadCertificates()
+			n.Notify("READY=1")
 		}
 		if text := err.Error(); text != lastStatus || time.Since(lastSent) > startupNotifyInterval {
 			n.Notify("EXTEND_TIMEOUT_USEC=30000000\nSTATUS=" + text)
@@ -80,6 +87,9 @@ func (n *Node) watchReady(ctx context.Context) {
 // ready returns nil if the node can serve requests and has an API certificate.
 func (n *Node) ready(ctx context.Context) error {
 	if err := n.service.Ready(ctx); err != nil {
+		if n.service.ServesStale() {
+			return fmt.Errorf("serving only stale reads: %w", err)
+		}
 		return err
 	}
 	if n.apiCerts != nil && n.apiCerts.NotAfter().IsZero() {

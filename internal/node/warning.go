@@ -35,6 +35,8 @@ var (
 	fixSeal        = command{"kmsd seal change --config /etc/kmsd/kmsd.yaml --to file:NEW-KEY-FILE"}
 	fixSettings    = command{"sudoedit /etc/kmsd/kmsd.yaml && sudo systemctl restart kmsd"}
 	fixSpareSeal   = command{"kmsd seal change --config /etc/kmsd/kmsd.yaml --to file:KEY-FILE --to passphrase:/dev/tty"}
+	fixStaleReads  = command{"kmsd stale-reads stop"}
+	showMembers    = command{"kmsd members"}
 	showLog        = command{"journalctl -u kmsd --since yesterday"}
 	showPolicies   = command{"kmsd policy review"}
 )

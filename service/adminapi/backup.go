@@ -17,7 +17,7 @@ import (
 func (a *api) backupOps() []*service.Row {
 	return append([]*service.Row{
 		service.Op[wire.GetBackupRequest, wire.GetBackupResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "GetBackup", Operator: "kmsd:GetBackup", Local: true},
+			Traits: service.Traits{Service: wire.ServiceName, Name: "GetBackup", Operator: "kmsd:GetBackup", Local: true, Stale: true},
 			Params: func(in *wire.GetBackupRequest, p *audit.Params) { p.OptBool("temporary", in.Temporary) },
 			Read:   a.getBackup,
 		}.Row(),
@@ -54,7 +54,7 @@ func (a *api) getBackup(_ context.Context, r *service.Request, in *wire.GetBacku
 	if node, ok := a.node.(localBackuper); ok && err != nil {
 		write = node.LocalBackup
 	}
-	if e, ok := a.node.(exporter); ok && given(in.Temporary) {
+	if e, ok := a.node.(exporter); ok && (given(in.Temporary) || r.View.Stale() != nil) { // a stale backup must not count as the latest
 		write = e.Export
 	}
 	r.Stream = func(w io.Writer) error { return write(w, state) }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
@@ -37,6 +38,7 @@ func configOps(keyring service.Sealer) []*service.Row {
 				audit.OptInt(p, "accountBytes", in.AccountBytes)
 				audit.OptInt(p, "clusterBytes", in.ClusterBytes)
 				recordFunctions(p, in.RotationFunctions)
+				audit.OptInt(p, "staleReadsSeconds", in.StaleReadsSeconds)
 			},
 			Write: func(_ context.Context, r *service.Request, in *wire.SetConfigRequest) (fsm.Args, *wire.Settings, error) {
 				return setConfig(keyring, r, in)
@@ -52,7 +54,7 @@ func settings(c fsm.Config) *wire.Settings {
 		KeysPerRegion: int(c.KeysPerRegion), AliasesPerKey: int(c.AliasesPerKey),
 		Throttle: wire.ThrottleOff, LeaseMode: wire.LeasesOn, Regions: c.Regions.Names(),
 		AccountBytes: int(c.BytesPerAccount), ClusterBytes: int(c.BytesPerCluster),
-		RotationFunctions: shownFunctions(c.RotationFunctions),
+		RotationFunctions: shownFunctions(c.RotationFunctions), StaleReadsSeconds: int(c.StaleReads.Seconds()),
 	}
 	for _, route := range c.Routes.All() {
 		out.Routes = append(out.Routes, wire.Route(route))
@@ -80,7 +82,7 @@ func checkConfig(in *wire.SetConfigRequest) error {
 	switch {
 	case in.KeysPerRegion == nil && in.AliasesPerKey == nil && in.Throttle == nil && in.Rates == nil &&
 		in.LeaseMode == nil && in.Regions == nil && in.Routes == nil && in.AccountBytes == nil && in.ClusterBytes == nil &&
-		in.RotationFunctions == nil:
+		in.RotationFunctions == nil && in.StaleReadsSeconds == nil:
 		return invalid("The request specifies no setting.")
 	case custom && len(in.Rates) == 0:
 		return invalid("The throttle mode custom requires rates.")
@@ -129,6 +131,10 @@ func setConfig(keyring service.Sealer, r *service.Request, in *wire.SetConfigReq
 	if in.LeaseMode != nil {
 		after.LeasesOff = *in.LeaseMode == wire.LeasesOff
 		change.LeasesOff = &after.LeasesOff
+	}
+	if in.StaleReadsSeconds != nil {
+		after.StaleReads = time.Duration(*in.StaleReadsSeconds) * time.Second
+		change.StaleReads = &after.StaleReads
 	}
 	if in.Regions != nil {
 		after.Regions = fsm.NewRegions(in.Regions)

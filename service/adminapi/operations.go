@@ -8,7 +8,8 @@
 // Over a node's admin socket, no credentials are needed to read status, members, usage and
 // findings, to run the checks of kmsd doctor, to make that node leave, to reset a root credential, to
 // fetch an encrypted backup, to restore a backup and then resume scheduled tasks, to repair the
-// cluster's time, to rotate the root key, or to change the node's seal, which is possible only there. Only the owner of the data
+// cluster's time, or to rotate the root key. The node's seal and what it serves in an outage can be changed
+// only there. Only the owner of the data
 // directory and root can open the socket, and they could do the same with the files.
 //
 // Trust: with a join token, a root credential of the operator account or permission to remove
@@ -124,7 +125,7 @@ func Rows(cfg Config) []*service.Row {
 	a := &api{cfg.Node, cfg.Keyring, cfg.CheckMaterial, cfg.CheckRecipients}
 	return slices.Concat(
 		a.memberOps(), a.secretOps(), tokenOps(), a.accountOps(), a.backupOps(), a.sealOps(), configOps(cfg.Keyring), a.storeOps(), explainOps(),
-		a.consoleOps(), timeOps(), accessOps(cfg), a.kmipClientOps(), a.kmipAuthorityOps(), policyResetOps(),
+		a.consoleOps(), timeOps(), accessOps(cfg), a.kmipClientOps(), a.kmipAuthorityOps(), policyResetOps(), a.outageOps(),
 		[]*service.Row{agreementOp(), a.usageOp(), accountUsageOp(cfg), trafficOp(cfg), searchAuditOp(cfg), findingsOp(), a.probeOp(), rotateManagedOp(cfg), revokeSessionsOp()},
 	)
 }

@@ -67,10 +67,10 @@ func Rows(cfg Config) []*service.Row {
 func (a *api) stsOps() []*service.Row {
 	return []*service.Row{
 		service.Op[wire.GetCallerIdentityRequest, wire.GetCallerIdentityResponse]{
-			Traits: service.Traits{Service: "sts", Name: "GetCallerIdentity", Open: true}, Read: getCallerIdentity,
+			Traits: service.Traits{Service: "sts", Name: "GetCallerIdentity", Open: true, Stale: true}, Read: getCallerIdentity,
 		}.Row(),
 		service.Op[wire.AssumeRoleRequest, wire.AssumeRoleResponse]{
-			Traits: service.Traits{Service: "sts", Name: "AssumeRole", Open: true}, Check: checkAssumeRole, Params: assumeRoleParams, Read: a.assumeRole,
+			Traits: service.Traits{Service: "sts", Name: "AssumeRole", Open: true, Stale: true}, Check: checkAssumeRole, Params: assumeRoleParams, Read: a.assumeRole,
 		}.Row(),
 		service.Op[wire.GetSessionTokenRequest, wire.GetSessionTokenResponse]{
 			Traits: service.Traits{Service: "sts", Name: "GetSessionToken", Open: true},
@@ -204,6 +204,9 @@ func (a *api) openSession(r *service.Request, role *fsm.Identity, in *wire.Assum
 		return nil, err
 	}
 	token := a.newToken(r, seconds)
+	if err := r.LimitStale(token); err != nil {
+		return nil, err
+	}
 	if r.Principal.IsExternalIdentity() {
 		token.Web = r.Principal.Web
 	}

@@ -19,7 +19,7 @@ const webIdentityAction = "sts:AssumeRoleWithWebIdentity"
 
 func (a *api) webIdentityOp() *service.Row {
 	return service.Op[wire.AssumeRoleWithWebIdentityRequest, wire.AssumeRoleWithWebIdentityResponse]{
-		Traits:   service.Traits{Service: "sts", Name: "AssumeRoleWithWebIdentity", Open: true},
+		Traits:   service.Traits{Service: "sts", Name: "AssumeRoleWithWebIdentity", Open: true, Stale: true},
 		Identify: a.identify,
 		Params: func(in *wire.AssumeRoleWithWebIdentityRequest, p *audit.Params) {
 			p.String("roleArn", in.RoleArn)

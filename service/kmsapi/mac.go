@@ -25,7 +25,7 @@ func (a *api) macOps() []*service.Row {
 			Read:        a.generateMac,
 		}.Row(),
 		service.Op[wire.VerifyMacRequest, wire.VerifyMacResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "VerifyMac", Quota: service.QuotaSymmetric},
+			Traits: service.Traits{Service: serviceName, Name: "VerifyMac", Quota: service.QuotaSymmetric, Stale: true},
 			Keys: []service.KeyRule[wire.VerifyMacRequest]{use(kms.GenerateVerifyMac, func(in *wire.VerifyMacRequest) string { return in.KeyId },
 				"kms:VerifyMac", func(in *wire.VerifyMacRequest, key string) []string {
 					return parameter(key, "kms:macalgorithm", in.MacAlgorithm)

@@ -107,7 +107,7 @@ func manage[In any](id func(*In) string, action string, states service.States) [
 func (a *api) cryptoOps() []*service.Row {
 	return []*service.Row{
 		service.Op[wire.EncryptRequest, wire.EncryptResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "Encrypt", QuotaOf: service.QuotaOfKey},
+			Traits: service.Traits{Service: serviceName, Name: "Encrypt", QuotaOf: service.QuotaOfKey, Stale: true, Encrypts: true},
 			Keys: []service.KeyRule[wire.EncryptRequest]{withContext(use(kms.EncryptDecrypt, func(in *wire.EncryptRequest) string { return in.KeyId },
 				"kms:Encrypt", func(in *wire.EncryptRequest, key string) []string {
 					return encryption(key, in.EncryptionAlgorithm)
@@ -123,7 +123,7 @@ func (a *api) cryptoOps() []*service.Row {
 			Read: a.encrypt,
 		}.Row(),
 		service.Op[wire.DecryptRequest, wire.DecryptResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "Decrypt", QuotaOf: service.QuotaOfKey},
+			Traits: service.Traits{Service: serviceName, Name: "Decrypt", QuotaOf: service.QuotaOfKey, Stale: true},
 			Keys: []service.KeyRule[wire.DecryptRequest]{{
 				ID: func(in *wire.DecryptRequest) string { return text(in.KeyId) }, Blob: decryptBlob,
 				KeyTraits: service.KeyTraits{Aliases: true, Action: "kms:Decrypt", CrossAccount: true, Usage: kms.EncryptDecrypt, States: service.Usable},
@@ -168,7 +168,7 @@ func (a *api) cryptoOps() []*service.Row {
 func (a *api) dataKeyOps() []*service.Row {
 	return []*service.Row{
 		service.Op[wire.GenerateDataKeyRequest, wire.GenerateDataKeyResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "GenerateDataKey", Quota: service.QuotaSymmetric},
+			Traits: service.Traits{Service: serviceName, Name: "GenerateDataKey", Quota: service.QuotaSymmetric, Stale: true, Encrypts: true},
 			Keys: []service.KeyRule[wire.GenerateDataKeyRequest]{withContext(use(kms.EncryptDecrypt,
 				func(in *wire.GenerateDataKeyRequest) string { return in.KeyId }, "kms:GenerateDataKey",
 				func(in *wire.GenerateDataKeyRequest, key string) []string {
@@ -186,7 +186,7 @@ func (a *api) dataKeyOps() []*service.Row {
 			Read:      a.generateDataKey,
 		}.Row(),
 		service.Op[wire.GenerateDataKeyWithoutPlaintextRequest, wire.GenerateDataKeyWithoutPlaintextResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "GenerateDataKeyWithoutPlaintext", Quota: service.QuotaSymmetric},
+			Traits: service.Traits{Service: serviceName, Name: "GenerateDataKeyWithoutPlaintext", Quota: service.QuotaSymmetric, Stale: true, Encrypts: true},
 			Keys: []service.KeyRule[wire.GenerateDataKeyWithoutPlaintextRequest]{
 				withContext(use(kms.EncryptDecrypt, func(in *wire.GenerateDataKeyWithoutPlaintextRequest) string { return in.KeyId },
 					"kms:GenerateDataKeyWithoutPlaintext", func(in *wire.GenerateDataKeyWithoutPlaintextRequest, key string) []string {
@@ -225,7 +225,7 @@ func (a *api) keyOps() []*service.Row {
 			Write: a.createKey, Repeat: createdKey,
 		}.Row(),
 		service.Op[wire.DescribeKeyRequest, wire.DescribeKeyResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "DescribeKey"},
+			Traits: service.Traits{Service: serviceName, Name: "DescribeKey", Stale: true},
 			Keys: []service.KeyRule[wire.DescribeKeyRequest]{{
 				ID: func(in *wire.DescribeKeyRequest) string { return in.KeyId },
 				KeyTraits: service.KeyTraits{

@@ -12,7 +12,7 @@ import (
 func publicKeyOps() []*service.Row {
 	return []*service.Row{
 		service.Op[wire.GetPublicKeyRequest, wire.GetPublicKeyResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "GetPublicKey"},
+			Traits: service.Traits{Service: serviceName, Name: "GetPublicKey", Stale: true, Encrypts: true},
 			Keys: []service.KeyRule[wire.GetPublicKeyRequest]{{
 				ID:        func(in *wire.GetPublicKeyRequest) string { return in.KeyId },
 				KeyTraits: service.KeyTraits{Aliases: true, Action: "kms:GetPublicKey", CrossAccount: true, States: service.Complete},

@@ -28,7 +28,7 @@ func (a *api) signOps() []*service.Row {
 			Read: a.sign,
 		}.Row(),
 		service.Op[wire.VerifyRequest, wire.VerifyResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "Verify", QuotaOf: service.QuotaOfKey},
+			Traits: service.Traits{Service: serviceName, Name: "Verify", QuotaOf: service.QuotaOfKey, Stale: true},
 			Keys: []service.KeyRule[wire.VerifyRequest]{use(kms.SignVerify, func(in *wire.VerifyRequest) string { return in.KeyId }, "kms:Verify",
 				func(in *wire.VerifyRequest, key string) []string {
 					return signing(key, in.SigningAlgorithm, in.MessageType)

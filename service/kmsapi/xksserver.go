@@ -28,14 +28,14 @@ func StoreRows(cfg Config, fleet Fleet) []*service.Row {
 	a := newAPI(cfg)
 	return []*service.Row{
 		service.Op[xks.GetHealthStatusRequest, xks.GetHealthStatusResponse]{
-			Traits: service.Traits{Service: xks.ServiceName, Name: "GetHealthStatus", Store: true},
+			Traits: service.Traits{Service: xks.ServiceName, Name: "GetHealthStatus", Store: true, Stale: true},
 			Params: func(in *xks.GetHealthStatusRequest, p *audit.Params) { recordCause(p, &in.Metadata) },
 			Read: func(ctx context.Context, _ *service.Request, _ *xks.GetHealthStatusRequest) (*xks.GetHealthStatusResponse, error) {
 				return a.health(fleet(ctx))
 			},
 		}.Row(),
 		service.Op[xks.GetKeyMetadataRequest, xks.GetKeyMetadataResponse]{
-			Traits: service.Traits{Service: xks.ServiceName, Name: "GetKeyMetadata", Store: true},
+			Traits: service.Traits{Service: xks.ServiceName, Name: "GetKeyMetadata", Store: true, Stale: true},
 			// This reveals only the key's state, so the key store's rules need not list the
 			// principals that create and describe keys in AWS.
 			Keys:   keyStoreRule("kms:DescribeKey", "", service.AnyState, func(*fsm.KeyStore, *xks.GetKeyMetadataRequest) error { return nil }),
@@ -43,7 +43,7 @@ func StoreRows(cfg Config, fleet Fleet) []*service.Row {
 			Read:   storedKeyMetadata,
 		}.Row(),
 		service.Op[xks.EncryptRequest, xks.EncryptResponse]{
-			Traits: service.Traits{Service: xks.ServiceName, Name: "Encrypt", Store: true},
+			Traits: service.Traits{Service: xks.ServiceName, Name: "Encrypt", Store: true, Stale: true, Encrypts: true},
 			Keys: keyStoreRule("kms:Encrypt", kms.EncryptDecrypt, service.Usable, func(s *fsm.KeyStore, in *xks.EncryptRequest) error {
 				return checkStoreRules(s, &in.Metadata)
 			}),
@@ -52,7 +52,7 @@ func StoreRows(cfg Config, fleet Fleet) []*service.Row {
 			Read:   a.encryptExternal,
 		}.Row(),
 		service.Op[xks.DecryptRequest, xks.DecryptResponse]{
-			Traits: service.Traits{Service: xks.ServiceName, Name: "Decrypt", Store: true},
+			Traits: service.Traits{Service: xks.ServiceName, Name: "Decrypt", Store: true, Stale: true},
 			Keys: keyStoreRule("kms:Decrypt", kms.EncryptDecrypt, service.Usable, func(s *fsm.KeyStore, in *xks.DecryptRequest) error {
 				return checkStoreRules(s, &in.Metadata)
 			}),

@@ -81,7 +81,7 @@ func batchGetSecretValue(ctx context.Context, r *service.Request, in *wire.Batch
 func (b *batch) add(ctx context.Context, id string) bool {
 	call := service.Subcall{Service: wire.ServiceName, Operation: "GetSecretValue", RequestID: b.r.RequestID + ":" + id}
 	got, err := service.Invoke[wire.GetSecretValueResponse](ctx, b.r, call, &wire.GetSecretValueRequest{SecretId: id})
-	if refused := refusal(err); refused != nil {
+	if refused := refusal(err); refused != nil && b.r.View.Stale() == nil { // no refusal of a stale node is final
 		b.Errors = append(b.Errors, wire.APIErrorType{SecretId: &id, ErrorCode: &refused.Code, Message: &refused.Message})
 		return true
 	}

@@ -20,16 +20,22 @@ import (
 // Rows returns the descriptors of the operations.
 func Rows() []*service.Row {
 	return []*service.Row{
-		createSecretOp.Row(), updateSecretOp.Row(), describeSecretOp.Row(), listSecretsOp.Row(),
+		createSecretOp.Row(), updateSecretOp.Row(), stale(describeSecretOp), stale(listSecretsOp),
 		deleteSecretOp.Row(), restoreSecretOp.Row(),
-		getSecretValueOp.Row(), batchGetSecretValueOp.Row(), putSecretValueOp.Row(),
-		listSecretVersionIdsOp.Row(), updateSecretVersionStageOp.Row(),
+		stale(getSecretValueOp), stale(batchGetSecretValueOp), putSecretValueOp.Row(),
+		stale(listSecretVersionIdsOp), updateSecretVersionStageOp.Row(),
 		tagResourceOp.Row(), untagResourceOp.Row(),
 		putResourcePolicyOp.Row(), getResourcePolicyOp.Row(), deleteResourcePolicyOp.Row(), validateResourcePolicyOp.Row(),
 		replicateSecretOp.Row(), removeRegionsOp.Row(), stopReplicationOp.Row(),
 		listResourcePoliciesOp.Row(), associateReplicaOp.Row(), disassociateReplicaOp.Row(),
 		getRandomPasswordOp.Row(), rotateSecretOp.Row(), cancelRotateSecretOp.Row(), moveRow(),
 	}
+}
+
+// stale returns the descriptor of a read that a node may serve while it is cut off.
+func stale[In, Out any](op service.Op[In, Out]) *service.Row {
+	op.Stale = true
+	return op.Row()
 }
 
 // action returns the IAM action of an operation.

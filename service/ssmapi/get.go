@@ -142,6 +142,9 @@ func readIfValid(ctx context.Context, r *service.Request, n name, res *service.R
 		return nil, nil
 	}
 	i, err := readItem(ctx, r, n, res, decrypt)
+	if r.View.Stale() != nil { // the parameter may exist elsewhere
+		return i, err
+	}
 	if refused, ok := errors.AsType[*kms.Error](err); ok && (refused.Code == codeNotFound || refused.Code == codeVersionNotFound) {
 		return nil, nil
 	}

@@ -33,6 +33,13 @@ func traits(name string) service.Traits {
 	}
 }
 
+// stale returns the traits of a read that a node may serve while it is cut off.
+func stale(name string) service.Traits {
+	t := traits(name)
+	t.Stale = true
+	return t
+}
+
 // once returns the traits of an operation whose retries must not be applied again.
 func once(name string) service.Traits {
 	t := traits(name)
@@ -53,29 +60,29 @@ func repeatEmpty[Out any](*service.Request, *fsm.Once) (*Out, error) { return ne
 func readRows() []*service.Row {
 	return []*service.Row{
 		service.Op[wire.GetParameterRequest, wire.GetParameterResult]{
-			Traits: traits("GetParameter"), ResourceTraits: readable,
+			Traits: stale("GetParameter"), ResourceTraits: readable,
 			On:    service.ByName(func(in *wire.GetParameterRequest) string { return in.Name }),
 			Check: checkGet, Params: getParams, Read: getParameter,
 		}.Row(),
 		service.Op[wire.GetParametersRequest, wire.GetParametersResult]{
-			Traits: traits("GetParameters"), ResourceTraits: readable,
+			Traits: stale("GetParameters"), ResourceTraits: readable,
 			On:     service.ByName(func(in *wire.GetParametersRequest) string { return in.Names[0] }),
 			Params: batchParams, Read: getParameters,
 		}.Row(),
 		service.Op[wire.GetParameterHistoryRequest, wire.GetParameterHistoryResult]{
-			Traits: traits("GetParameterHistory"), ResourceTraits: readable,
+			Traits: stale("GetParameterHistory"), ResourceTraits: readable,
 			On:     service.ByName(func(in *wire.GetParameterHistoryRequest) string { return in.Name }),
 			Check:  func(in *wire.GetParameterHistoryRequest) error { return splitName(in.Name).checkWhole() },
 			Params: historyParams, Read: getParameterHistory,
 		}.Row(),
 		service.Op[wire.GetParametersByPathRequest, wire.GetParametersByPathResult]{
-			Traits: traits("GetParametersByPath"), ResourceTraits: service.ResourceTraits{Type: hierarchies},
+			Traits: stale("GetParametersByPath"), ResourceTraits: service.ResourceTraits{Type: hierarchies},
 			On:         service.ByName(func(in *wire.GetParametersByPathRequest) string { return in.Path }),
 			Check:      checkByPath,
 			Conditions: pathConditions, Params: pathParams, Read: getParametersByPath,
 		}.Row(),
 		service.Op[wire.DescribeParametersRequest, wire.DescribeParametersResult]{
-			Traits: traits("DescribeParameters"), Params: describeParams, Read: describeParameters,
+			Traits: stale("DescribeParameters"), Params: describeParams, Read: describeParameters,
 		}.Row(),
 	}
 }

@@ -98,6 +98,8 @@ type SetConfigRequest struct {
 	ClusterBytes *int `json:"clusterBytes,omitempty"`
 	// RotationFunctions replace all rotation functions; decoding bounds only their number.
 	RotationFunctions []RotationFunction `json:"rotationFunctions,omitzero"`
+	// StaleReadsSeconds is how long a node that is cut off serves reads: 0, or MinStaleReads to MaxStaleReads.
+	StaleReadsSeconds *int `json:"staleReadsSeconds,omitempty"`
 }
 
 // Settings are the cluster's current settings, as returned by GetConfig and SetConfig.
@@ -116,6 +118,7 @@ type Settings struct {
 	ClusterBytes int `json:"clusterBytes,omitempty"`
 	// RotationFunctions have no keys.
 	RotationFunctions []RotationFunction `json:"rotationFunctions,omitempty"`
+	StaleReadsSeconds int                `json:"staleReadsSeconds,omitempty"`
 }
 
 var (
@@ -143,6 +146,9 @@ func (v *SetConfigRequest) Decode(body []byte) error {
 			c.Texts("regions", v.Regions, &ruleRegions)
 			c.Int("accountBytes", v.AccountBytes, &ruleStoredBytes)
 			c.Int("clusterBytes", v.ClusterBytes, &ruleStoredBytes)
+			if v.StaleReadsSeconds != nil && *v.StaleReadsSeconds != 0 {
+				c.Int("staleReadsSeconds", v.StaleReadsSeconds, &ruleStaleSeconds)
+			}
 		},
 		member{"keysPerRegion", func(r *wire.Reader) { v.KeysPerRegion = r.Int() }},
 		member{"aliasesPerKey", func(r *wire.Reader) { v.AliasesPerKey = r.Int() }},
@@ -152,6 +158,7 @@ func (v *SetConfigRequest) Decode(body []byte) error {
 		member{"rates", func(r *wire.Reader) { v.Rates, ratesProblem = readRates(r) }},
 		member{"xksRoutes", func(r *wire.Reader) { v.Routes, routesProblem = readRoutes(r) }},
 		member{"accountBytes", func(r *wire.Reader) { v.AccountBytes = r.Long() }},
+		member{"staleReadsSeconds", func(r *wire.Reader) { v.StaleReadsSeconds = r.Int() }},
 		member{"clusterBytes", func(r *wire.Reader) { v.ClusterBytes = r.Long() }},
 		member{"rotationFunctions", func(r *wire.Reader) { v.RotationFunctions, functionsProblem = readRotationFunctions(r) }},
 	)

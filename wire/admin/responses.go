@@ -70,6 +70,8 @@ type GetStatusResponse struct {
 	// WallOffset is the node's wall clock minus the median of its peers', in milliseconds.
 	WallOffset int64  `json:"wallOffsetMilliseconds"`
 	Lease      *Lease `json:"lease,omitempty"`
+	// StaleReads is absent unless the node would serve reads while it is cut off.
+	StaleReads *StaleReads `json:"staleReads,omitempty"`
 	// CertificateExpires is when the node certificate expires.
 	CertificateExpires time.Time `json:"certificateExpires,omitzero"`
 	// APICertificateExpires is the same for the certificate that clients see; absent where
@@ -231,6 +233,8 @@ type Member struct {
 	// milliseconds; absent where that is not known.
 	Lease   *int64 `json:"leaseMilliseconds,omitempty"`
 	Version uint32 `json:"version"` // the highest cluster version that it accepts
+	// StaleUntil is until when an unreachable member may serve under the setting stale-reads.
+	StaleUntil time.Time `json:"staleReadsUntil,omitzero"`
 	// HoldsVersion is as in GetStatusResponse. Version is then the cluster's.
 	HoldsVersion bool `json:"holdsClusterVersion,omitempty"`
 	// Release, NotReady and Warnings are reported by the member, as in GetStatusResponse. They are

@@ -137,7 +137,7 @@ func (c *Client) send(ctx context.Context, endpoint, region string, credentials 
 	if err := v4.NewSigner().SignHTTP(ctx, credentials, request, hex.EncodeToString(sum[:]), m.name, region, time.Now()); err != nil {
 		return nil, err
 	}
-	response, err := c.api.Options().HTTPClient.Do(request)
+	response, err := staleDetector{c.api.Options().HTTPClient}.Do(request)
 	if err != nil {
 		return nil, err
 	}

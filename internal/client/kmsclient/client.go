@@ -119,7 +119,7 @@ func invoke[In, Out any](ctx context.Context, c *Client, r request, in *In,
 	}
 	out, err := failover(ctx, c.endpoints, func(ctx context.Context, endpoint string) (*Out, error) {
 		out, err := operation(ctx, in, func(o *kms.Options) {
-			o.Region = r.region
+			o.Region, o.HTTPClient = r.region, staleDetector{o.HTTPClient}
 			o.Credentials = aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) { return credentials, nil })
 			if endpoint != "" {
 				o.BaseEndpoint = &endpoint

@@ -34,7 +34,8 @@ var backoff = []time.Duration{200 * time.Millisecond, 800 * time.Millisecond, 2 
 // endpoints are the URLs of one service. An empty URL stands for AWS's endpoint in the call's Region.
 type endpoints struct {
 	urls      []string
-	preferred atomic.Int32 // index of the last endpoint that answered
+	preferred atomic.Int32              // index of the last endpoint that answered
+	searched  atomic.Pointer[time.Time] // when no endpoint but a stale one last answered
 }
 
 // unavailableError has the last error of each endpoint, none of which gave a definitive answer.
@@ -102,20 +103,25 @@ func failoverAfter[T any](parent context.Context, e *endpoints, hedge time.Durat
 	}
 }
 
+// An answer is the result of one attempt.
+type answer[T any] struct {
+	index int // of the endpoint
+	out   T
+	err   error
+	stale bool // it is from a node that is cut off from its cluster
+}
+
+func (a *answer[T]) isDefinitive() bool { return a.err == nil || definitive(a.err) }
+
 // tryAll tries each endpoint once, beginning with the preferred one. It starts the next attempt when
 // one fails or takes longer than hedge.
 func tryAll[T any](ctx context.Context, e *endpoints, hedge time.Duration, attempt func(context.Context, string) (T, error)) (T, error) {
-	type answer struct {
-		index int
-		out   T
-		err   error
-	}
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	answers := make(chan answer, len(e.urls))
+	answers := make(chan answer[T], len(e.urls))
 	first, started := int(e.preferred.Load()), 0
 	startNext := func() {
 		if started == len(e.urls) {
@@ -126,8 +132,9 @@ func tryAll[T any](ctx context.Context, e *endpoints, hedge time.Duration, attem
 		running.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 			defer cancel()
-			out, err := attempt(ctx, e.urls[index])
-			answers <- answer{index, out, err}
+			var stale atomic.Bool
+			out, err := attempt(context.WithValue(ctx, staleKey{}, &stale), e.urls[index])
+			answers <- answer[T]{index, out, err, stale.Load()}
 		})
 	}
 	failure := &unavailableError{urls: e.urls, errs: make([]error, len(e.urls))}
@@ -136,7 +143,13 @@ func tryAll[T any](ctx context.Context, e *endpoints, hedge time.Duration, attem
 		select {
 		case <-time.After(hedge):
 		case a := <-answers:
-			if a.err == nil || definitive(a.err) {
+			if a.isDefinitive() {
+				if a.stale && e.shouldSearch() {
+					for range e.urls {
+						startNext()
+					}
+					a = preferCurrent(e, a, answers, len(e.urls)-failed-1)
+				}
 				e.preferred.Store(int32(a.index))
 				return a.out, a.err
 			}

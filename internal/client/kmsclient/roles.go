@@ -69,7 +69,7 @@ func callSTS[In, Out any](ctx context.Context, r *roleSessions, in *In, options 
 	}
 	return failover(ctx, r.endpoints, func(ctx context.Context, endpoint string) (*Out, error) {
 		return operation(ctx, in, append(slices.Clip(options), func(o *sts.Options) {
-			o.BaseEndpoint = &endpoint
+			o.BaseEndpoint, o.HTTPClient = &endpoint, staleDetector{o.HTTPClient}
 			o.Region = cmp.Or(o.Region, "us-east-1") // sessions are valid in every Region
 			o.Retryer, o.RetryMaxAttempts = aws.NopRetryer{}, 0
 		})...)

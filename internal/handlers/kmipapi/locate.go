@@ -86,6 +86,9 @@ func locate(ctx context.Context, r *service.Request, in *request[payloads.Locate
 	if err != nil {
 		return nil, err
 	}
+	if found.total == 0 && s.criteria.name != "" && r.View.Stale() != nil { // the object may exist elsewhere
+		return nil, failure(kmip.ResultReasonItemNotFound, "No object has this name.")
+	}
 	if err := found.checkKeys(ctx, r); err != nil {
 		return nil, err
 	}
@@ -144,6 +147,9 @@ func (s *search) run(steps int) (found matches, err error) {
 			continue
 		}
 		if found.total++; found.total > s.offset && len(found.ids) < s.limit {
+			if err := s.r.CheckCommitted(record.ModIndex); err != nil { // only a search can reveal an uncommitted ID
+				return matches{}, err
+			}
 			found.ids = append(found.ids, record.ID)
 			if s.criteria.name != "" {
 				found.sample(record)

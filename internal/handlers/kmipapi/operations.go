@@ -86,7 +86,7 @@ func Rows(generate func(kms.KeySpec) (secret, public []byte, err error)) []*serv
 		creates("CreateKeyPair", keyPairs{generate}.create, repeatCreateKeyPair),
 		creates("Register", register, repeatID),
 		service.Op[request[payloads.LocateRequestPayload], response]{
-			Traits: traits("Locate", "Locate", quotaLocate),
+			Traits: readTraits("Locate", quotaLocate),
 			On:     onGroup[payloads.LocateRequestPayload], Params: recordParams[payloads.LocateRequestPayload], Read: locate,
 		}.Row(),
 		reads("Get", get),
@@ -115,16 +115,22 @@ func traits(name, action string, quota service.Quota) service.Traits {
 	return service.Traits{Service: serviceName, Name: name, Identity: serviceName + ":" + action, Quota: quota, Since: fsm.KMIPVersion}
 }
 
+func readTraits(name string, quota service.Quota) service.Traits {
+	t := traits(name, name, quota)
+	t.Stale = true
+	return t
+}
+
 // open describes an operation that every client may call.
 func open[P any](name string, read readFunc[P]) *service.Row {
-	t := service.Traits{Service: serviceName, Name: name, Open: true, Quota: quotaRead, Since: fsm.KMIPVersion}
+	t := service.Traits{Service: serviceName, Name: name, Open: true, Stale: true, Quota: quotaRead, Since: fsm.KMIPVersion}
 	return service.Op[request[P], response]{Traits: t, Params: recordParams[P], Read: read}.Row()
 }
 
 // reads describes a read of one object.
 func reads[P any](name string, read readFunc[P]) *service.Row {
 	return service.Op[request[P], response]{
-		Traits: traits(name, name, quotaRead), ResourceTraits: objectTraits, On: onObject[P], Params: recordParams[P], Read: read,
+		Traits: readTraits(name, quotaRead), ResourceTraits: objectTraits, On: onObject[P], Params: recordParams[P], Read: read,
 	}.Row()
 }
 

@@ -73,6 +73,12 @@ var ClusterSettings = []ClusterSetting{
 		get: func(s *admin.Settings) string { return s.LeaseMode },
 	},
 	{
+		Name: "stale-reads", Value: "off, or 15s to 72h", Default: "off",
+		Help: "How long a node that is cut off keeps decrypting and serving secrets. For that long, it ignores the revocations that it has missed (see docs/operate/sites.md).",
+		Set:  setStaleReads,
+		get:  staleReadsText,
+	},
+	{
 		Name: "regions", Value: "comma-separated names, or all", Default: "all",
 		Help: "The Regions in which KMS, Secrets Manager, Parameter Store and KMIP are served. Calls for other Regions are rejected as AWS rejects a credential scoped to the wrong Region; IAM and STS accept signatures for any Region. A Region that has keys cannot be removed, unless they are all unused AWS managed keys, nor can one that has secrets, parameters or KMIP objects.",
 		Set: func(in *admin.SetConfigRequest, value string) error {

@@ -45,6 +45,9 @@ func (c *Members) Run(ctx context.Context, std *cli.Streams) error {
 			row = append(row, cmp.Or(m.Site, "-"))
 		}
 		rows = append(rows, row)
+		if !m.StaleUntil.IsZero() {
+			text += safetext.Cell(memberLabel(m.Name, m.Address)+" may serve stale reads until "+m.StaleUntil.Format(time.RFC3339)) + "\n"
+		}
 		for _, why := range m.NotReady {
 			text += safetext.Cell(memberLabel(m.Name, m.Address)+" is not ready: "+why) + "\n"
 		}

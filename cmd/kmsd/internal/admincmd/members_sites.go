@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
@@ -50,6 +51,8 @@ func removalWarnings(ctx context.Context, client *adminclient.Client, id string)
 	for _, m := range list.Members {
 		if m.MemberID != id {
 			rest = append(rest, cluster.MemberStatus{Role: m.Role, Site: m.Site, Healthy: m.Healthy})
+		} else if !m.StaleUntil.IsZero() {
+			text += " If it is still running, it may serve stale reads until " + m.StaleUntil.Format(time.RFC3339) + "."
 		}
 	}
 	if critical := cluster.CriticalSites(rest); len(critical) > 0 && len(Sites(list.Members)) > 1 {

@@ -44,6 +44,9 @@ func (m *Member) serveReady(w http.ResponseWriter, r *http.Request) {
 	switch n := m.node.Load(); {
 	case n == nil:
 		http.Error(w, "the node has not started: see the pod's log", http.StatusServiceUnavailable)
+	case n.Service().ServesStale() && !m.leader.isAlive():
+		r.URL.RawQuery = "stale"
+		n.APIHandler().ServeHTTP(w, r)
 	case !votes(n.Cluster()) && !n.Cluster().IsNonVoter():
 		http.Error(w, "the node is not a voter yet", http.StatusServiceUnavailable)
 	case n.Cluster().Ready() != nil: // the node has a more basic reason

@@ -34,6 +34,7 @@ type Member struct {
 	refusals *rate.Limiter // limits the audit records of refused joins
 	changes  sync.Mutex    // held while a pod is admitted or a member removed
 	reach    reachGate
+	leader   leaderWatch
 }
 
 // Member returns the companion of the pod's node.
@@ -63,9 +64,9 @@ func (m *Member) Run(ctx context.Context, n *node.Node, log *slog.Logger) {
 func (m *Member) reconcile(ctx context.Context, c *cluster.Node) error {
 	err := m.pod.dropRecovered(c)
 	if !c.Status().Leads {
-		return err
+		return errors.Join(err, m.watchLeader(ctx, c))
 	}
-	return errors.Join(err, m.refreshMarker(ctx), m.scaleDown(ctx))
+	return errors.Join(err, m.refreshMarker(ctx), m.scaleDown(ctx), m.announceLeader(ctx, c))
 }
 
 // refreshMarker keeps the marker's CAs current, and creates it again if it was deleted. The state is

@@ -20,7 +20,7 @@ rules:
     verbs: [create]
   - apiGroups: [""]
     resources: [configmaps]
-    resourceNames: [{{ $name }}-cluster]
+    resourceNames: [{{ $name }}-cluster, {{ $name }}-leader]
     verbs: [get, patch]
   {{- if include "kmsd.createsSeal" . }}
   - apiGroups: [""]

@@ -75,7 +75,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # Succeeds while the node serves requests and votes.
+          # Succeeds while the node serves requests and votes, or serves stale reads while no pod leads.
           readinessProbe:
             httpGet: {path: /readyz, port: health}
             periodSeconds: 2

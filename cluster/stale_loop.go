@@ -1,0 +1,162 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/kmsd/kmsd/cluster/lease"
+	kmscrypto "github.com/kmsd/kmsd/crypto"
+	"github.com/kmsd/kmsd/fsm"
+)
+
+const (
+	// staleReviewEvery is how often a node checks whether its state is current.
+	staleReviewEvery = 500 * time.Millisecond
+	// staleRetryDelay follows an error, because the next attempt may replay the log.
+	staleRetryDelay = 3 * time.Second
+)
+
+// A StaleState is a step in a period of stale reads.
+type StaleState string
+
+// The states that Handlers.Stale reports.
+const (
+	StateStale   StaleState = "stale"
+	StateExpired StaleState = "expired" // the deadline has passed, or stale reads were stopped
+	StateCurrent StaleState = "current"
+)
+
+// staleLoop keeps the proofRecord, and begins and ends stale reads, until the node stops.
+func (n *Node) staleLoop() {
+	select {
+	case <-n.handlersSet:
+	case <-n.ctx.Done():
+		return
+	}
+	for logged := ""; n.ctx.Err() == nil; {
+		n.stale.Lock()
+		n.takeProof()
+		err := errors.Join(n.reviewStale(n.ctx), n.refreshProofFile())
+		n.stale.Unlock()
+		delay := staleReviewEvery
+		if err != nil && n.ctx.Err() == nil {
+			if delay = staleRetryDelay; err.Error() != logged {
+				logged = err.Error()
+				n.log.Warn("cannot prepare for stale reads", "err", err)
+			}
+		}
+		select {
+		case <-n.stale.wake:
+		case <-time.After(delay):
+		case <-n.ctx.Done():
+		}
+	}
+}
+
+// takeProof moves the latest proof into the record. Like the functions below, it needs n.stale's lock.
+func (n *Node) takeProof() {
+	s, now := &n.stale, n.reading()
+	if n.mayServe() == nil {
+		n.noteProof(now)
+	} else if now.Boot < time.Duration(n.servableUntil.Load()) || s.served.Load() != nil {
+		n.queueReadIndex() // no client may be asking for one
+	}
+	if n.clusterVersion() < fsm.Sites {
+		return
+	}
+	r := *s.record.Load()
+	if at := s.proof.Swap(nil); at != nil {
+		r, s.proved = r.provedAt(*at), true
+	}
+	if s.proved {
+		r.Committed, r.Limit = n.machine.Index(), n.machine.StaleReads()
+	}
+	s.record.Store(&r)
+}
+
+// refreshProofFile writes the record periodically, and once more when the proofs have ceased.
+func (n *Node) refreshProofFile() error {
+	s, r := &n.stale, n.currentProof()
+	current := s.proved && r.Age <= lease.Length
+	ceased := s.proved && !current && s.stored.Age <= lease.Length
+	if ceased || (current || s.served.Load() != nil) && s.stored.isOutdatedBy(r) {
+		return n.storeProof()
+	}
+	return nil
+}
+
+// reviewStale begins or ends stale reads.
+func (n *Node) reviewStale(ctx context.Context) error {
+	s, r := &n.stale, n.currentProof()
+	if served := s.served.Load(); served != nil && n.StaleView() == nil {
+		s.served.Store(nil)
+		n.keyring.SetFallback(nil)
+		n.evictErased(nil) // Raft may reuse the log indexes in the caches' keys
+		if r.left() <= 0 && n.isCutOff() {
+			return errors.Join(n.storeProof(), n.reportStale(ctx, StateExpired, served.Snapshot))
+		}
+	}
+	switch {
+	case s.served.Load() != nil:
+	case r.left() > 0 && n.isCutOff() && n.staleError() == nil:
+		return n.beginStale(ctx)
+	case r.Unreported && s.proved && r.Age <= lease.Length:
+		if err := n.reportStale(ctx, StateCurrent, n.State()); err != nil {
+			return err
+		}
+		r.Unreported = false
+		s.record.Store(&r)
+	}
+	return nil
+}
+
+// beginStale chooses the state to serve. Raft does not store which entries are committed, so a restarted
+// node needs its whole log: a shorter part could lack an acknowledged revocation.
+func (n *Node) beginStale(ctx context.Context) (err error) {
+	s := &n.stale
+	state := &staleState{applied: n.applied.Load(), Snapshot: n.State()}
+	var keyring *kmscrypto.Keyring
+	if !s.proved {
+		if state.Snapshot, keyring, err = n.replayCopy(); err != nil {
+			return fmt.Errorf("replaying the Raft log: %w", err)
+		}
+	}
+	r := n.currentProof()
+	if _, member := state.View().Node(n.id); !member || state.Index() < r.Committed {
+		s.record.Store(&proofRecord{Unreported: r.Unreported})
+		s.proved = false
+		return errors.New("the node was removed, or its Raft log lacks entries that it had")
+	}
+	r.Limit = min(r.Limit, state.View().Config().StaleReads)
+	r.Unreported = r.Unreported || r.left() > 0
+	s.record.Store(&r)
+	if err := n.storeProof(); err != nil || r.left() <= 0 {
+		return err
+	}
+	if err := n.reportStale(ctx, StateStale, state.Snapshot); err != nil {
+		return err
+	}
+	n.keyring.SetFallback(keyring)
+	s.served.Store(state)
+	return nil
+}
+
+func (n *Node) reportStale(ctx context.Context, to StaleState, state *fsm.Snapshot) error {
+	if n.stale.reported == to {
+		return nil
+	}
+	if report := n.handlers.Stale; report != nil {
+		if err := report(ctx, to, state.View()); err != nil {
+			return fmt.Errorf("writing the audit records: %w", err)
+		}
+	}
+	n.stale.reported = to
+	if to == StateStale {
+		n.log.Warn("this node is cut off, and serves stale reads", "until", n.StaleStatus().Until, "index", state.Index())
+	} else {
+		n.log.Warn("this node serves no stale reads now", "state", string(to))
+	}
+	return nil
+}

@@ -1,0 +1,134 @@
+package cluster
+
+import (
+	"errors"
+	"io/fs"
+	"time"
+
+	"github.com/kmsd/kmsd/cluster/lease"
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/sys/durable"
+)
+
+// fileProof holds a proofRecord.
+const fileProof = "proof.json"
+
+// A proofRecord says when this node last proved its state current, and how long it may serve that state.
+// The zero value allows nothing.
+type proofRecord struct {
+	// Seen is the wall clock time to which Age and Started refer, in milliseconds since 1970.
+	Seen int64         `json:"seen"`
+	Age  time.Duration `json:"age"`
+	// Committed is a log index that is committed, and Limit the setting stale-reads at that index.
+	Committed uint64        `json:"committed"`
+	Limit     time.Duration `json:"limit,omitempty"`
+	// Started is what remains of StartStaleReads. Stopped is set from StopStaleReads until the next proof.
+	Started time.Duration `json:"started,omitempty"`
+	Stopped bool          `json:"stopped,omitempty"`
+	// Unreported is set if StateCurrent must be reported when contact returns.
+	Unreported bool `json:"unreported,omitempty"`
+
+	boot   time.Duration // the boot clock at Seen, or when the record was loaded
+	loaded bool          // only the wall clock knows how long the node was down
+}
+
+// at returns the record as of now. Of the two clocks, it goes by the one that has advanced further.
+func (r proofRecord) at(now lease.Reading) proofRecord {
+	const longest = 100 * 365 * 24 * time.Hour // keeps a wrong clock from causing an overflow
+	passed := min(longest, max(now.Boot-r.boot, time.UnixMilli(now.Wall).Sub(time.UnixMilli(r.Seen))))
+	r.Age, r.boot = min(longest, r.Age+passed), now.Boot
+	if r.Started > 0 {
+		r.Started = max(0, r.Started-passed)
+	}
+	if !r.loaded || now.Wall >= r.Seen {
+		r.Seen, r.loaded = now.Wall, false
+	}
+	return r
+}
+
+// provedAt returns the record after a proof.
+func (r proofRecord) provedAt(now lease.Reading) proofRecord {
+	r = r.at(now)
+	r.Seen, r.Age, r.Stopped, r.loaded = now.Wall, 0, false, false
+	return r
+}
+
+// check returns why not even an operator can allow stale reads. Like left, it needs a result of at.
+func (r proofRecord) check() error {
+	switch {
+	case r.Committed == 0:
+		return errors.New("it has no record of when its state was last current, which needs cluster version 11")
+	case r.loaded:
+		return errors.New("its clock is behind " + r.time(0).Format(time.RFC3339) + ", which it had reached before the restart")
+	case r.Age >= fsm.MaxStaleReads:
+		return errors.New("its state was last current at " + r.time(-r.Age).Format(time.RFC3339) + ", more than 72 hours ago")
+	}
+	return nil
+}
+
+// left returns for how long the node may still serve stale reads.
+func (r proofRecord) left() time.Duration {
+	if r.Stopped || r.check() != nil {
+		return 0
+	}
+	return max(r.Limit-r.Age, min(r.Started, fsm.MaxStaleReads-r.Age))
+}
+
+// time returns Seen plus d, in whole seconds.
+func (r proofRecord) time(d time.Duration) time.Time {
+	return time.UnixMilli(r.Seen).Add(d).UTC().Truncate(time.Second)
+}
+
+// isOutdatedBy reports whether the stored record r should be replaced by next, which is that of a node
+// that is current or serves stale reads.
+func (r proofRecord) isOutdatedBy(next proofRecord) bool {
+	every := time.Minute
+	switch {
+	case r.Committed == 0 || r.loaded || r.Limit != next.Limit || r.Stopped != next.Stopped || r.Unreported != next.Unreported:
+		return true
+	case r.Age > next.Age+lease.Length: // contact has returned
+		return true
+	case next.Limit > 0 && r.Committed != next.Committed:
+		every = time.Second // a restarted node encrypts only under keys up to that index
+	case next.Limit > 0:
+		every = min(every, next.Limit/10)
+	}
+	return next.boot-r.boot >= every
+}
+
+// readProof returns the zero record if the file is missing or damaged.
+func (n *Node) readProof() (r proofRecord) {
+	if err := n.dir.readJSON(fileProof, &r); err != nil {
+		if !errors.Is(err, fs.ErrNotExist) {
+			n.log.Warn("this node cannot serve stale reads until it has had contact with a leader", "err", err)
+		}
+		return proofRecord{}
+	}
+	r.boot, r.loaded = n.clock.Boot(), true
+	return r
+}
+
+// loadProof is called after Raft's files are opened. The record does not describe the files of a resync.
+func (n *Node) loadProof() (err error) {
+	s, r := &n.stale, n.readProof()
+	if n.stateLoss.Load() != nil && r.Committed != 0 {
+		r, err = proofRecord{Unreported: r.Unreported}, durable.Remove(n.dir.path(fileProof))
+	}
+	s.stored = r
+	s.record.Store(&r)
+	s.contact.Store(int64(n.clock.Boot()))
+	return err
+}
+
+// currentProof returns the record as of now.
+func (n *Node) currentProof() proofRecord { return n.stale.record.Load().at(n.reading()) }
+
+// storeProof writes the record. The caller must hold n.stale's lock.
+func (n *Node) storeProof() error {
+	r := n.currentProof()
+	err := n.dir.writeChecked(fileProof, r)
+	if err == nil {
+		n.stale.stored = r
+	}
+	return err
+}
