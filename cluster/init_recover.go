@@ -12,7 +12,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/kmsd/kmsd/cluster/peernet"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 )
@@ -31,6 +30,9 @@ type RecoverConfig struct {
 	Host Host
 	// HoldVersion and KeepAPICA are as in RestoredConfig.
 	HoldVersion, KeepAPICA bool
+	// TakeOver keeps the API CA and the sessions, and fences the old members when they are in contact again.
+	// Members may be reachable, unless they have or can elect a leader, or have a later log.
+	TakeOver bool
 }
 
 // A Survivor describes the cluster state on a surviving member's disk.
@@ -42,19 +44,15 @@ type Survivor struct {
 	Term, Index uint64
 	// LastWrite is the timestamp of the last command. Later writes that other members acknowledged
 	// are lost.
-	LastWrite      time.Time
+	LastWrite time.Time
+	// LastCurrent is a time before which the member has every acknowledged write, or zero if it is unknown.
+	LastCurrent    time.Time
 	Accounts, Keys int
 	// Others are the members, by ID, that must never run again with their current data directories.
 	Others map[string]string // the last known address of each
 }
 
-// ErrMemberReachable is returned by Recover if another member answers.
-var ErrMemberReachable = errors.New("another member is reachable")
-
 const (
-	// peerProbeTimeout bounds the search for running members.
-	peerProbeTimeout = 5 * time.Second
-
 	dirRecovering     = "recovery.tmp" // the new node while it is being created
 	dirRecovery       = "recovery"     // the complete new node, before it replaces the old one
 	dirBeforeRecovery = "before-recovery"
@@ -65,7 +63,7 @@ const (
 // contains every acknowledged write that this node had received. The old node's files are kept in
 // before-recovery.
 //
-// It returns ErrMemberReachable, an error from Agree, or one of Open's errors for a directory that
+// It returns ErrMemberReachable, ErrTakeOver, an error from Agree, or one of Open's errors for a directory that
 // contains no node or cannot be read.
 func Recover(ctx context.Context, cfg RecoverConfig) (*InitResult, error) {
 	dir := dataDir(cfg.Node.DataDir)
@@ -85,10 +83,7 @@ func Recover(ctx context.Context, cfg RecoverConfig) (*InitResult, error) {
 		return nil, fmt.Errorf("reading this node's Raft state: %w", err)
 	}
 	s, former := n.survivor(term), n.otherMembers()
-	err = n.checkNoPeerAlive(ctx, s.Others)
-	if err == nil {
-		err = cfg.Agree(s)
-	}
+	err = n.confirmRecovery(ctx, &cfg, s)
 	if err == nil {
 		err = os.RemoveAll(dir.path(dirRecovering))
 	}
@@ -99,8 +94,9 @@ func Recover(ctx context.Context, cfg RecoverConfig) (*InitResult, error) {
 	node.DataDir = dir.path(dirRecovering)
 	out, err := InitRestored(ctx, RestoredConfig{
 		Node: node, State: n.machine, Keyring: n.keyring, Now: n.clock.Wall(), HoldVersion: cfg.HoldVersion, KeepAPICA: cfg.KeepAPICA,
+		takeOver: cfg.TakeOver, site: n.site(),
 		Announce: func(f *InitResult) error {
-			if err := n.writeFormerCluster(dataDir(node.DataDir), former); err != nil || cfg.Announce == nil {
+			if err := n.writeFormerCluster(dataDir(node.DataDir), former, cfg.TakeOver); err != nil || cfg.Announce == nil {
 				return err
 			}
 			return cfg.Announce(node.DataDir, f, n.machine.Snapshot())
@@ -151,6 +147,9 @@ func (n *Node) survivor(term uint64) *Survivor {
 		ClusterID: n.clusterID, NodeID: n.id, Term: term, Index: state.Index(), LastWrite: n.lastWrite(state, term),
 		Accounts: state.Accounts(), Keys: state.Keys(), Others: map[string]string{},
 	}
+	if r := n.readProof(); r.Committed != 0 && r.Committed <= s.Index {
+		s.LastCurrent = r.time(-r.Age)
+	}
 	for id, p := range *n.storedPeers.Load() {
 		s.Others[id] = p.address
 	}
@@ -173,46 +172,10 @@ func (n *Node) lastWrite(state *fsm.Snapshot, term uint64) time.Time {
 	return time.UnixMilli(millis).UTC()
 }
 
-// checkNoPeerAlive fails if another member answers, because the cluster may then not be lost.
-func (n *Node) checkNoPeerAlive(ctx context.Context, others map[string]string) error {
-	port, err := peernet.Listen(peernet.Config{ // used only to dial
-		NodeID: n.id, ListenAddr: "127.0.0.1:0", Network: n.cfg.Host.network(), Logger: n.log,
-		Wall: n.clock.Wall, Boot: n.clock.Boot, Credentials: n.creds.Load, Accept: n.isMember, Member: n.isMember, Resolve: n.resolve,
-	})
-	if err != nil {
-		return err
-	}
-	defer port.Close() //nolint:errcheck // it has accepted nothing
-	ctx, cancel := context.WithTimeout(ctx, peerProbeTimeout)
-	defer cancel()
-	answers := make(chan string, len(others))
-	pool := peernet.NewPool(port, 1)
-	for id := range others {
-		go func() {
-			if pool.Connect(ctx, id, true) != nil {
-				id = ""
-			}
-			answers <- id
-		}()
-	}
-	var alive []string
-	for range others {
-		if id := <-answers; id != "" {
-			alive = append(alive, id+" at "+others[id])
-		}
-	}
-	if len(alive) > 0 {
-		slices.Sort(alive)
-		return fmt.Errorf("%w: %v. Start the remaining members; if they can never form a quorum again, stop them all before you recover",
-			ErrMemberReachable, alive)
-	}
-	return nil
-}
-
 // replacedFiles are the old node's files that a recovery moves aside.
 var replacedFiles = []string{
 	fileNode, filePeers, fileGenesis, dirTLS, dirSeal, dirRaft, fileJoined, filePending, fileGossip, fileErased, fileProgress, fileStateLoss, dirLostRaft,
-	fileFormer, fileProof,
+	fileFormer, fileProof, fileFence,
 }
 
 // finishRecovery replaces the old node with the new one, resuming where an earlier attempt stopped.

@@ -35,6 +35,9 @@ type RestoredConfig struct {
 	// KeepAPICA keeps the state's API CA, and the next one during a rotation, so that clients need no
 	// change. They then also trust the former members. The cluster port never accepts that CA.
 	KeepAPICA bool
+
+	takeOver bool // see fsm.RestoreCluster
+	site     string
 }
 
 // firstTerm is the Raft term of the restored state. The first leader opens a later one.
@@ -88,16 +91,18 @@ func restoreState(cfg *RestoredConfig) (*clusterBuilder, error) {
 	if cfg.HoldVersion {
 		version = min(version, cfg.State.View().ClusterVersion())
 	}
-	return f, f.takeOver(cfg.State, cfg.Keyring, version, cfg.KeepAPICA)
+	return f, f.replaceMembers(cfg, version)
 }
 
-// takeOver makes the new node the only member in the restored state.
-func (f *clusterBuilder) takeOver(state *fsm.Machine, keyring *kmscrypto.Keyring, version uint32, keepAPICA bool) error {
+// replaceMembers makes the new node the only member in the restored state.
+func (f *clusterBuilder) replaceMembers(cfg *RestoredConfig, version uint32) error {
+	state, node := cfg.State, f.record(0)
+	node.Site = cfg.site
 	var g fsm.Genesis
-	if err := f.addCAs(&g, keyring); err != nil {
+	if err := f.addCAs(&g, cfg.Keyring); err != nil {
 		return err
 	}
-	if keepAPICA {
+	if cfg.KeepAPICA || cfg.takeOver {
 		old := state.View().Authority()
 		if old == nil {
 			return errors.New("the state has no API CA to keep")
@@ -105,7 +110,7 @@ func (f *clusterBuilder) takeOver(state *fsm.Machine, keyring *kmscrypto.Keyring
 		g.Authority.API, g.Authority.NextAPI = old.API, old.NextAPI
 	}
 	cmd, err := fsm.NewCommand(fsm.ReqKey{}, fsm.Meta{Time: f.cfg.Now.UnixMilli()}, fsm.RestoreCluster{
-		Node: f.record(0), Authority: *g.Authority, GossipKeys: *g.GossipKeys, ClusterVersion: version,
+		Node: node, Authority: *g.Authority, GossipKeys: *g.GossipKeys, ClusterVersion: version, TakeOver: cfg.takeOver,
 	})
 	if err != nil {
 		return err

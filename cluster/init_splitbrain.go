@@ -19,8 +19,8 @@ import (
 
 // Members that return after Recover continue the old cluster alongside the new one, which is a
 // split brain. The recovered node keeps dialing their addresses, and a single handshake lets each
-// side detect the other. Detection only produces warnings, because neither side knows which one the
-// operator intends to keep.
+// side detect the other. Except after a take-over (init_fence.go), detection only produces warnings,
+// because neither side knows which one the operator intends to keep.
 const (
 	// fileFormer lists the members of the cluster from before a recovery.
 	fileFormer = "former.json"
@@ -116,7 +116,7 @@ func (s *sightings) recent(now time.Duration) []SplitNode {
 
 // writeFormerCluster writes the files that the recovered node in dir needs to recognize the old
 // members and to prove to them that it descends from this node.
-func (n *Node) writeFormerCluster(dir dataDir, members []formerMember) error {
+func (n *Node) writeFormerCluster(dir dataDir, members []formerMember, takeOver bool) error {
 	cert, err := dir.read(fileCert)
 	if err != nil {
 		return err
@@ -126,7 +126,15 @@ func (n *Node) writeFormerCluster(dir dataDir, members []formerMember) error {
 	for _, pin := range n.creds.Load().Pins() {
 		former.CAs = append(former.CAs, pin)
 	}
-	return errors.Join(n.endorse(dir, cert), dir.writeChecked(fileFormer, former))
+	endorse := n.creds.Load().Endorse
+	if takeOver {
+		endorse = n.creds.Load().EndorseTakeOver
+	}
+	lineage, err := endorse(n.storedLineage(), cert)
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.write(fileLineage, lineage.PEM()), dir.writeChecked(fileFormer, former))
 }
 
 // otherMembers lists the other members in the state and in peers.json.
@@ -218,6 +226,7 @@ func (n *Node) noteRecovered(cs tls.ConnectionState) {
 	if err != nil || member.NodeID == client.NodeID {
 		return
 	}
+	n.obeyTakeOver(n.findTakeOver(trust.PeerLineage(cs)))
 	node := SplitNode{ID: member.NodeID, Address: n.knownPeers()[member.NodeID].address}
 	if rec, ok := n.machine.View().Node(member.NodeID); ok {
 		node.Name, node.Address = rec.Name, rec.Address

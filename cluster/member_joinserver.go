@@ -55,6 +55,8 @@ type joinRequest struct {
 	// Site and NonVoter are as in JoinConfig.
 	Site     string `cbor:"12,keyasint,omitempty"`
 	NonVoter bool   `cbor:"13,keyasint,omitempty"`
+	// TakeOver is the statement that has fenced the sender.
+	TakeOver trust.Lineage `cbor:"14,keyasint,omitempty"`
 }
 
 // joinReply is the answer. Code is empty for success.
@@ -71,9 +73,10 @@ type joinReply struct {
 
 	// Earlier releases reject a reply that has the following fields. They are sent only for a
 	// refresh request with a version, and to a client that has presented a lineage.
-	Lineage trust.Lineage `cbor:"10,keyasint,omitempty"` // of the sender's key
-	Index   uint64        `cbor:"11,keyasint,omitempty"` // of the state that Peers are from
-	Stale   bool          `cbor:"12,keyasint,omitempty"` // the sender cannot prove that this state is current
+	Lineage  trust.Lineage `cbor:"10,keyasint,omitempty"` // of the sender's key
+	Index    uint64        `cbor:"11,keyasint,omitempty"` // of the state that Peers are from
+	Stale    bool          `cbor:"12,keyasint,omitempty"` // the sender cannot prove that this state is current
+	TakeOver trust.Lineage `cbor:"13,keyasint,omitempty"` // as in joinRequest
 }
 
 func (r *joinReply) wipe() {
@@ -196,7 +199,8 @@ func (n *Node) answerJoin(ctx context.Context, c *tls.Conn, r *joinRequest) *joi
 	if len(r.CSR) == 0 {
 		reply := n.answerRemoval(r.NodeID)
 		if trust.PeerLineage(c.ConnectionState()) != nil {
-			reply.Lineage = n.creds.Load().Lineage(n.storedLineage())
+			n.obeyTakeOver(n.findTakeOver(r.TakeOver))
+			reply.Lineage, reply.TakeOver = n.creds.Load().Lineage(n.storedLineage()), n.fence.record.Load().Statement
 		}
 		return reply
 	}
@@ -236,6 +240,9 @@ func refused(message string) error {
 // admit performs the checks that depend on this TLS connection, and leaves the rest to the leader.
 // This node sends the root key only after the cluster has accepted the new node's key.
 func (n *Node) admit(ctx context.Context, c *tls.Conn, r *joinRequest) (*joinReply, error) {
+	if err := n.Fenced(); err != nil {
+		return nil, err
+	}
 	view, err := n.View(ctx)
 	if err != nil {
 		return nil, err

@@ -43,7 +43,7 @@ type Handlers struct {
 	// forwarding node retries with the same bytes. A *kms.Error is passed to that node unchanged,
 	// and any other error without its text. Required.
 	Execute func(ctx context.Context, call []byte) (reply []byte, index uint64, err error)
-	// Lead runs in its own goroutine while this node leads an open term, and must return soon after
+	// Lead runs in its own goroutine while this node leads an open term unfenced, and must return soon after
 	// ctx is done. opened is the index of the entry that opened the term; every command before it
 	// belongs to an earlier term. May be nil.
 	Lead func(ctx context.Context, opened uint64)
@@ -152,6 +152,7 @@ type Node struct {
 
 	former    sightings // members from before this node's recovery
 	recovered sightings // members that were recovered into a new cluster
+	fence     fence
 
 	snapshots       *snapstore.Store                       // the store behind snaps
 	snapshotTrouble atomic.Pointer[snapstore.WriteFailure] // nil if the last snapshot succeeded
@@ -233,6 +234,7 @@ func (n *Node) open(ctx context.Context) error {
 	n.work.Go(n.registerAddresses)
 	n.work.Go(n.watchRemoval)
 	n.work.Go(n.watchFormer)
+	n.work.Go(n.watchTakeOvers)
 	n.work.Go(n.watchDisk)
 	n.work.Go(n.startJournal)
 	n.work.Go(n.purgeLoop)
@@ -264,6 +266,7 @@ func (n *Node) openIdentity(ctx context.Context) error {
 		return withRemedy(err, filePeers)
 	}
 	n.storedPeers.Store(&peers)
+	n.loadFence()
 	if n.progress, err = openProgressTracker(n.dir, n.log); err != nil {
 		return err
 	}

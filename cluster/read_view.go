@@ -124,6 +124,9 @@ func (n *Node) Ready() error {
 	default:
 		return errNoServe
 	}
+	if err := n.Fenced(); err != nil {
+		return err
+	}
 	if err := n.healthError(); err != nil && !n.servesDespite(err) {
 		return err
 	}

@@ -48,6 +48,8 @@ const (
 	kindTime  peernet.Kind = 18
 	// kindCondition asks any member for its health, and which members it can connect to.
 	kindCondition peernet.Kind = 19
+	// kindPosition asks any member whether it has a leader, and where its log ends.
+	kindPosition peernet.Kind = 20
 )
 
 const (
@@ -100,6 +102,8 @@ func (n *Node) answer(peer trust.Identity, kind peernet.Kind, left time.Duration
 		return n.encodeOutcome(reply, index, err)
 	case kindProgress:
 		return n.answerProgress(peer.NodeID, body)
+	case kindPosition:
+		return n.answerPosition()
 	case kindReport:
 		if !n.isKnown(peer.NodeID) {
 			return statusUnavailable, nil

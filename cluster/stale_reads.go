@@ -75,7 +75,7 @@ func (n *Node) staleError() error {
 	case unhealthy != nil:
 		return *unhealthy
 	}
-	return nil
+	return n.Fenced()
 }
 
 // noteProof records that the applied state has every write that was acknowledged before a time.

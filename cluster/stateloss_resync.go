@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/hashicorp/raft"
 
@@ -27,7 +28,11 @@ func (n *Node) verifyState() {
 		return
 	}
 	disk := n.ownProgress()
-	for id, r := range n.exchangeProgress() {
+	var asking sync.WaitGroup // so that a node whose cluster was taken over never serves
+	asking.Go(func() { n.exchangeTakeOvers(n.otherMemberIDs(), progressTimeout) })
+	replies := n.exchangeProgress()
+	asking.Wait()
+	for id, r := range replies {
 		if missing := disk.missingFrom(r.You); missing != "" {
 			n.exitForResync(r.You, fmt.Sprintf("member %s %s: %s", id, whyRollback, missing))
 			return

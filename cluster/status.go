@@ -167,6 +167,14 @@ func (n *Node) KnownMembers() []MemberStatus {
 	return out
 }
 
+// site returns this node's site in the applied state.
+func (n *Node) site() string {
+	if rec, ok := n.machine.View().Node(n.id); ok {
+		return rec.Site
+	}
+	return ""
+}
+
 // nameOf returns a member's name in the applied state, or "" if it has none.
 func (n *Node) nameOf(id string) string {
 	if rec, ok := n.machine.View().Node(id); ok {

@@ -307,5 +307,6 @@ var commands = func() *registry {
 	register(r, TypeNodeAdmit, 2, nodeAdmit)
 	register(r, TypeNodeHello, 3, nodeHello)
 	register(r, TypeSetConfig, 5, setConfig)
+	register(r, TypeRestoreCluster, 3, restoreClusterWithSeries)
 	return r
 }()

@@ -19,9 +19,14 @@ type RestoreCluster struct {
 	GossipKeys GossipKeys `cbor:"3,keyasint"`
 	// ClusterVersion is the highest version that the member supports.
 	ClusterVersion uint32 `cbor:"4,keyasint"`
+	// TakeOver keeps the existing sessions and grant tokens valid, and gives every account a notice.
+	TakeOver bool `cbor:"5,keyasint,omitempty"`
 }
 
 func (c RestoreCluster) command() (Type, uint8) {
+	if c.TakeOver {
+		return TypeRestoreCluster, 3
+	}
 	if c.ClusterVersion >= BackupCoverage {
 		return TypeRestoreCluster, 2
 	}
@@ -65,6 +70,10 @@ func (c *RestoreCluster) apply(t *txn, adjust func(next *Cluster)) (*kms.Error, 
 	next.ClusterVersion, next.RestoreEpoch, next.Suspended = c.ClusterVersion, existing.RestoreEpoch+1, t.now
 	next.RootRotation = nil // the new member's disk has only the active root key
 	adjust(&next)
+	if c.TakeOver {
+		next.TakenOver, next.TakeOverEpoch = t.meta.Time, next.Epoch()
+		t.noticeNewCluster(0)
+	}
 	t.put(tableMeta, &next)
 	t.put(tableNodes, &c.Node)
 	t.put(tableAuthority, &c.Authority)

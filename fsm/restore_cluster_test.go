@@ -115,3 +115,9 @@ func TestSetRecipients(t *testing.T) {
 		t.Errorf("then for %v", got)
 	}
 }
+
+func takenOver(id string) fsm.RestoreCluster {
+	c := restored(id)
+	c.ClusterVersion, c.TakeOver = 11, true
+	return c
+}

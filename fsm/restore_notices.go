@@ -138,10 +138,15 @@ func noteOrigin(t *txn, c *NoteOrigin) (*kms.Error, error) {
 	next := *existing
 	next.RecipientsFrom = max(1, c.BackupTime)
 	t.put(tableMeta, &next)
-	for i, a := range indexed[*Account](&t.state.root, accountsByID, "") {
-		t.put(tableNotices, &RestoreNotice{Index: t.index, Seq: uint32(i), Account: a.ID, Time: t.meta.Time, BackupTime: c.BackupTime})
-	}
+	t.noticeNewCluster(c.BackupTime)
 	return nil, nil
+}
+
+// noticeNewCluster gives every account a notice. backupTime is 0 if the state is not from a backup.
+func (t *txn) noticeNewCluster(backupTime int64) {
+	for i, a := range indexed[*Account](&t.state.root, accountsByID, "") {
+		t.put(tableNotices, &RestoreNotice{Index: t.index, Seq: uint32(i), Account: a.ID, Time: t.meta.Time, BackupTime: backupTime})
+	}
 }
 
 // RestoreNotices returns the first notices that are not known to be in the audit log.

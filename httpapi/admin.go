@@ -113,6 +113,7 @@ var adminRoutes = []adminRoute{
 	{method: http.MethodPost, path: "/v1/seal", operation: "ChangeSeal"},
 	{method: http.MethodPost, path: "/v1/stale-reads", operation: "StartStaleReads"},
 	{method: http.MethodDelete, path: "/v1/stale-reads", operation: "StopStaleReads"},
+	{method: http.MethodDelete, path: "/v1/fence", operation: "Unfence"},
 	{method: http.MethodPost, path: "/v1/keys", operation: "RestoreKey"},
 	{method: http.MethodPost, path: "/v1/restore-agreements", operation: "AgreeToRestoreKey"},
 	{method: http.MethodPost, path: "/v1/restore/parts", operation: "StageBackup"},

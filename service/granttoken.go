@@ -60,7 +60,7 @@ func (s *Service) openGrantToken(text string) (t GrantToken, ok bool) {
 // kms.ErrUnavailable if this node's state is older than the token.
 func (r *Request) tokenGrant(text string) (*fsm.Grant, error) {
 	t, ok := r.service.openGrantToken(text)
-	if !ok || t.Epoch != r.View.Meta().Epoch() {
+	if !ok || !r.View.Meta().AcceptsEpoch(t.Epoch) {
 		return nil, errGrantToken
 	}
 	g, ok := r.View.Grant(t.Region, t.KeyID, t.GrantID)

@@ -66,7 +66,9 @@ type Config struct {
 	Rows    []*Row
 	// StaleView returns a stale View while the node serves one, and otherwise nil. It may be nil.
 	StaleView func() *fsm.View
-	Due       []*DueWork
+	// Fenced returns an error while the node must serve only its local operator. It may be nil.
+	Fenced func() error
+	Due    []*DueWork
 	// Tasks are the scheduled tasks on resources other than keys.
 	Tasks []*Task
 	// Job is the scheduled work that calls other servers. It may be nil.
@@ -100,6 +102,7 @@ type Service struct {
 	cluster   Cluster
 	keys      Keys
 	staleView func() *fsm.View
+	fenced    func() error
 	auditLog  Trail
 	roots     *attestation.Roots
 	ops       map[opKey]*Row
@@ -139,7 +142,7 @@ type opKey struct{ service, name string }
 // are already registered.
 func New(cfg Config) *Service {
 	s := &Service{
-		cluster: cfg.Cluster, keys: cfg.Keys, auditLog: cfg.Trail, log: cfg.Logger, now: cfg.Now, roots: cfg.Roots,
+		cluster: cfg.Cluster, fenced: cfg.Fenced, keys: cfg.Keys, auditLog: cfg.Trail, log: cfg.Logger, now: cfg.Now, roots: cfg.Roots,
 		ops:   make(map[opKey]*Row, len(cfg.Rows)),
 		tasks: cfg.Due, resourceTasks: cfg.Tasks, makeManaged: cfg.Managed, preset: cfg.Preset, queryHandler: cfg.Answer,
 		taskPoll: cmp.Or(cfg.DuePoll, defaultTaskPoll), drain: cfg.Drain, commandApplied: make(chan struct{}, 1),

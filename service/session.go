@@ -32,11 +32,18 @@ type revokedCredential struct {
 // node cannot prove that its state is fresh, and serves no stale reads.
 func (s *Service) Open(ctx context.Context) (*Session, error) {
 	view, err := s.clientView(ctx)
+	if s.isFenced() {
+		return nil, errFenced
+	}
 	if err != nil {
 		return nil, err
 	}
 	return &Session{service: s, view: view}, nil
 }
+
+var errFenced = &kms.Error{Code: kms.CodeServiceUnavailable, Message: "This node is fenced, because another site has taken over. Nothing was done."}
+
+func (s *Service) isFenced() bool { return s.fenced != nil && s.fenced() != nil }
 
 // localTimeout limits the wait for fresh state in calls that can be served without it, so that a
 // node's status is available during an election.
@@ -132,6 +139,9 @@ func (x *Session) Settle(ctx context.Context) error {
 // Do runs the authenticated call from the session's View, and notes the use of the
 // credential that signed it.
 func (x *Session) Do(ctx context.Context, c *Call) ([]byte, error) {
+	if c.Principal.Type == "" && x.service.isFenced() { // a public call
+		return nil, errFenced
+	}
 	if x.view != nil && c.Principal.Type == kms.PrincipalLocalOperator {
 		c.Principal, _ = x.service.identify(x.view, c)
 	}

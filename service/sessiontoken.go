@@ -142,7 +142,7 @@ func (t *Token) isFromRepairedTime(meta *fsm.Cluster) bool {
 // token is valid. That requires that the accounts, the role or user, and the access key that
 // requested it still exist, and that the epoch has not changed since.
 func (t *Token) principal(view *fsm.View) (kms.Principal, bool) {
-	if meta := view.Meta(); meta == nil || meta.SessionEpoch() != t.Epoch || t.isFromRepairedTime(meta) {
+	if meta := view.Meta(); meta == nil || !meta.AcceptsSession(t.Epoch, t.Issued) || t.isFromRepairedTime(meta) {
 		return kms.Principal{}, false
 	}
 	p := kms.Principal{Type: t.Type, Account: t.Account, AccessKeyID: t.AccessKeyID, UniqueID: t.Subject}

@@ -3,6 +3,7 @@ package trust
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -46,11 +47,15 @@ func (c *Credentials) Lineage(stored Lineage) Lineage {
 // Endorse signs the identity and the key of a node certificate with the key in use, and
 // returns the lineage of that new key. stored is as for Lineage.
 func (c *Credentials) Endorse(stored Lineage, certPEM []byte) (Lineage, error) {
+	return c.endorse(stored, certPEM, "")
+}
+
+func (c *Credentials) endorse(stored Lineage, certPEM []byte, name string) (Lineage, error) {
 	next, err := parseCertificate(certPEM)
 	if err != nil {
 		return nil, err
 	}
-	template := &x509.Certificate{URIs: next.URIs, NotBefore: next.NotBefore, NotAfter: next.NotAfter}
+	template := &x509.Certificate{Subject: pkix.Name{CommonName: name}, URIs: next.URIs, NotBefore: next.NotBefore, NotAfter: next.NotAfter}
 	link, err := sign(template, &x509.Certificate{}, next.PublicKey, c.key)
 	if err != nil {
 		return nil, fmt.Errorf("endorsing the node's next key: %w", err)

@@ -59,6 +59,7 @@ type commandTree struct {
 	RestoreAgreement admincmd.RestoreAgreement `cmd:"" help:"Allow the operators to restore one key, secret, parameter or KMIP object from a backup. Run it as an administrator of the resource's account; the agreement expires after three days." example:"kmsd restore-agreement arn:aws:kms:us-east-1:222233334444:key/1234abcd-12ab-34cd-56ef-1234567890ab --endpoint https://kms.example.com"`
 	StaleReads       admincmd.StaleReads       `cmd:"" help:"Start or stop reads without a quorum on one node."`
 	Recover          nodecmd.Recover           `cmd:"" help:"Rebuild the cluster from this node after quorum is permanently lost. The node must be stopped." example:"kmsd recover --config /etc/kmsd/kmsd.yaml"`
+	Unfence          admincmd.Unfence          `cmd:"" help:"Let this node serve again after a mistaken take-over has fenced it. Run it on each node of the old cluster." example:"kmsd unfence"`
 	Resume           admincmd.Resume           `cmd:"" help:"Resume the deletion, expiry and rotation of keys after a restore, a recovery or a jump of the clocks." example:"kmsd resume"`
 	RepairTime       admincmd.RepairTime       `cmd:"" help:"Set the cluster's time back after the clocks were ahead." example:"kmsd repair-time"`
 	Seal             nodecmd.Seal              `cmd:"" help:"Change the seal that protects a node's root key."`

@@ -7,6 +7,8 @@ import (
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
+	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -23,6 +25,23 @@ func (n adminNode) StartStaleReads(ctx context.Context, d time.Duration) (*admin
 func (n adminNode) StopStaleReads(ctx context.Context) (*admin.StaleReads, error) {
 	err := n.cluster.StopStaleReads(ctx)
 	return new(admin.StaleReads(n.cluster.StaleStatus())), err
+}
+
+// Unfence serves the admin API.
+func (n adminNode) Unfence() error { return n.cluster.Unfence() }
+
+// recordFence writes an event for the operator account, once this node has a state that names it.
+func (n *Node) recordFence(ctx context.Context) {
+	for ok := true; ok; ok = sleep.For(ctx, time.Second) {
+		r := &audit.Record{
+			EventID: service.NewUUID(), EventName: "Fence", EventSource: audit.SourceAdmin, Region: audit.GlobalRegion,
+			Time: n.cfg.now().UnixMilli(), RecipientAccount: n.cluster.Status().OperatorAccount, ServiceEvent: true,
+		}
+		r.Details.String("nodeId", n.cluster.ID())
+		if r.RecipientAccount != "" && n.auditLog.Append(ctx, r) == nil {
+			return
+		}
+	}
 }
 
 // recordStale is cluster.Handlers.Stale.

@@ -41,7 +41,7 @@ func (n *Node) openPipeline(registry Registry) {
 		Traffic:      n.clusterTraffic,
 	})
 	pipeline.Cluster = n.cluster
-	pipeline.StaleView = n.cluster.StaleView
+	pipeline.StaleView, pipeline.Fenced = n.cluster.StaleView, n.cluster.Fenced
 	pipeline.Keys = n.cluster.Keyring()
 	pipeline.Trail = n.auditDestination()
 	pipeline.Answer = providerKeys.Answer

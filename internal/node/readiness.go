@@ -28,7 +28,7 @@ func (n *Node) awaitReady(ctx context.Context) {
 	defer tick.Stop()
 	var lastStatus string
 	var lastSent time.Time
-	var servedStale bool
+	var started bool
 	for {
 		err := n.ready(ctx)
 		if err == nil {
@@ -36,8 +36,8 @@ func (n *Node) awaitReady(ctx context.Context) {
 			n.cfg.Log.Info("node ready")
 			return
 		}
-		if n.service.ServesStale() && !servedStale {
-			servedStale = true
+		if (n.service.ServesStale() || n.cluster.Fenced() != nil) && !started {
+			started = true
 			n.ReloadCertificates()
 			n.Notify("READY=1")
 		}

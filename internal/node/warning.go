@@ -16,6 +16,7 @@ var (
 	fixAddNode     = command{"kmsd token create --ttl 10m"}
 	fixBackup      = command{"kmsd backup create --endpoint URL -o FILE"}
 	fixBackupOld   = command{"kmsd backup create --endpoint OLD-CLUSTER-URL -o FILE"}
+	fixBackupHere  = command{"kmsd backup create -o FILE"}
 	fixByteQuota   = command{"kmsd config set quota.cluster-bytes=SIZE --endpoint URL"}
 	fixCertificate = command{"cp NEW-CERTIFICATE TLS-CERT-FILE && cp NEW-KEY TLS-KEY-FILE"}
 	fixClock       = command{"timedatectl set-ntp true"}

@@ -44,3 +44,11 @@ func addSplitWarnings(out *admin.GetStatusResponse, members []admin.Member) {
 		}
 	}
 }
+
+// splitFix returns the command that backs up the old cluster. A fenced node answers only on its socket.
+func (n *Node) splitFix() command {
+	if n.cluster.Fenced() != nil {
+		return fixBackupHere
+	}
+	return fixBackupOld
+}

@@ -14,6 +14,7 @@ import (
 type outageNode interface {
 	StartStaleReads(context.Context, time.Duration) (*wire.StaleReads, error)
 	StopStaleReads(context.Context) (*wire.StaleReads, error)
+	Unfence() error
 }
 
 func (a *api) outageOps() []*service.Row {
@@ -25,6 +26,9 @@ func (a *api) outageOps() []*service.Row {
 		start.Row(),
 		outageOp(a, "StopStaleReads", func(ctx context.Context, n outageNode, _ *wire.StopStaleReadsRequest) (*wire.StaleReads, error) {
 			return n.StopStaleReads(ctx)
+		}).Row(),
+		outageOp(a, "Unfence", func(_ context.Context, n outageNode, _ *wire.UnfenceRequest) (*wire.UnfenceResponse, error) {
+			return &wire.UnfenceResponse{}, n.Unfence()
 		}).Row(),
 	}
 }

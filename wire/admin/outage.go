@@ -23,6 +23,12 @@ type StartStaleReadsRequest struct {
 // StopStaleReadsRequest is DELETE /v1/stale-reads, on the admin socket.
 type StopStaleReadsRequest struct{}
 
+// UnfenceRequest is DELETE /v1/fence, on the admin socket.
+type UnfenceRequest struct{}
+
+// UnfenceResponse confirms that the node ignores the take-over.
+type UnfenceResponse struct{}
+
 // StaleReads describes a node's reads without a quorum.
 type StaleReads struct {
 	Serving bool `json:"serving"`
@@ -52,3 +58,9 @@ func (v *StopStaleReadsRequest) Decode(body []byte) error { return decode(body, 
 
 // AppendJSON implements wire.Response.
 func (v *StaleReads) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }
+
+// Decode implements wire.Request.
+func (v *UnfenceRequest) Decode(body []byte) error { return decode(body, noCheck) }
+
+// AppendJSON implements wire.Response.
+func (v *UnfenceResponse) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }

@@ -19,3 +19,8 @@ func (c *Client) StopStaleReads(ctx context.Context) (*admin.StaleReads, error) 
 	out := new(admin.StaleReads)
 	return out, c.do(ctx, call{method: http.MethodDelete, path: "/v1/stale-reads", local: true, changes: true}, out)
 }
+
+// Unfence makes the node ignore the take-over that has fenced it.
+func (c *Client) Unfence(ctx context.Context) error {
+	return c.do(ctx, call{method: http.MethodDelete, path: "/v1/fence", local: true, changes: true}, nil)
+}

@@ -80,6 +80,23 @@ func (c *staleStop) Run(ctx context.Context, std *cli.Streams) error {
 	})
 }
 
+// Unfence is "kmsd unfence".
+type Unfence struct {
+	localNode
+	cli.Confirmation
+}
+
+// Run lets a fenced node serve again.
+func (c *Unfence) Run(ctx context.Context, std *cli.Streams) error {
+	const what = "This node will serve clients again, without the keys and revocations of the cluster that took over. Back that cluster up and stop it first."
+	if err := c.Ask(std, what); err != nil {
+		return err
+	}
+	return c.run(std, func(client *adminclient.Client) (wire.Response, string, error) {
+		return &admin.UnfenceResponse{}, "This node is no longer fenced. Run this on the other members too.", client.Unfence(ctx)
+	})
+}
+
 func validStaleTime(d time.Duration) bool {
 	return d >= admin.MinStaleReads && d <= admin.MaxStaleReads && d%time.Second == 0
 }

@@ -133,8 +133,7 @@ Deletion, expiry and rotation of keys, secrets and parameters are paused until y
 
 type kubernetesRecover struct {
 	podFlags
-	apiCAFlag
-	cli.Confirmation
+	recoverFlags
 }
 
 // Run creates a single-node cluster from this pod's volume.
@@ -143,12 +142,9 @@ func (c *kubernetesRecover) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	err = p.Recover(ctx, c.KeepAPICA, func(s *cluster.Survivor) error { return c.Ask(std, describeSurvivor(s)) })
-	if errors.Is(err, cluster.ErrMemberReachable) {
-		return &cli.ExitError{Code: cli.ExitRefused, Err: err}
-	}
+	err = p.Recover(ctx, c.KeepAPICA, c.TakeOver, func(s *cluster.Survivor) error { return c.agree(std, s) })
 	if err != nil {
-		return fmt.Errorf("recovering the cluster: %w", err)
+		return recoverError(err)
 	}
-	return std.Printf("The cluster is recovered.\n"+afterRepair, c.describeAPICA(publishedCA))
+	return std.Printf("The cluster is recovered.\n"+afterRepair, c.describeClients(publishedCA))
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -24,9 +25,36 @@ import (
 type Recover struct {
 	cli.ConfigFile
 	Config config.Config `embed:""`
-	apiCAFlag
-	cli.Confirmation
+	recoverFlags
 	JSON bool `help:"Print JSON."`
+}
+
+// recoverFlags is embedded by the commands that recover a cluster.
+type recoverFlags struct {
+	apiCAFlag
+	TakeOver bool `help:"Take over from a lost site. Clients keep their CA and sessions, and the old members stop serving once they are in contact with this node. Do not use it after a compromise, or for a drill."`
+	cli.Confirmation
+}
+
+func (f *recoverFlags) agree(std *cli.Streams, s *cluster.Survivor) error {
+	if f.TakeOver {
+		return f.Ask(std, describeTakeOver(s))
+	}
+	return f.Ask(std, describeSurvivor(s))
+}
+
+func (f *recoverFlags) describeClients(caPlace string) string {
+	if f.TakeOver {
+		return "Clients keep their CA and sessions. The old members are fenced when they are in contact with this node."
+	}
+	return f.describeAPICA(caPlace)
+}
+
+func recoverError(err error) error {
+	if errors.Is(err, cluster.ErrMemberReachable) || errors.Is(err, cluster.ErrTakeOver) {
+		return &cli.ExitError{Code: cli.ExitRefused, Err: err}
+	}
+	return fmt.Errorf("recovering the cluster: %w", err)
 }
 
 // Validate checks the rules that need more than one flag.
@@ -38,6 +66,8 @@ type RecoverResult struct {
 	NodeID    string   `json:"nodeId"`
 	CAFile    string   `json:"apiCaFile"`
 	Lost      []string `json:"lostNodeIds"`
+	// LastCurrent is as in cluster.Survivor.
+	LastCurrent time.Time `json:"lastCurrent,omitzero"`
 }
 
 // Run creates a single-node cluster from this node's data.
@@ -52,35 +82,37 @@ func (c *Recover) Run(ctx context.Context, std *cli.Streams) error {
 	recovered, err := cluster.Recover(ctx, cluster.RecoverConfig{
 		Node:   cluster.InitNode{DataDir: c.Config.Data, Seal: sealer, Advertise: c.Config.Cluster.Advertise, APIAddress: c.Config.API.Advertise},
 		Logger: log,
-		Host:   cluster.Host{Network: std.Network}, HoldVersion: c.Config.Cluster.HoldVersion, KeepAPICA: c.KeepAPICA,
+		Host:   cluster.Host{Network: std.Network}, HoldVersion: c.Config.Cluster.HoldVersion, KeepAPICA: c.KeepAPICA, TakeOver: c.TakeOver,
 		Agree: func(s *cluster.Survivor) error {
 			for id := range s.Others {
 				out.Lost = append(out.Lost, id)
 			}
 			slices.Sort(out.Lost)
-			return c.Ask(std, describeSurvivor(s))
+			out.LastCurrent = s.LastCurrent
+			return c.agree(std, s)
 		},
 		Announce: func(dir string, _ *cluster.InitResult, state *fsm.Snapshot) error {
 			return durable.WriteFile(filepath.Join(dir, caFileName), apitls.EncodePEM(state.View().Authority().API.Cert))
 		},
 	})
-	if errors.Is(err, cluster.ErrMemberReachable) {
-		return &cli.ExitError{Code: cli.ExitRefused, Err: err}
-	}
 	if err != nil {
-		return fmt.Errorf("recovering the cluster: %w", err)
+		return recoverError(err)
 	}
 	out.ClusterID, out.NodeID = recovered.ClusterID, recovered.NodeIDs[0]
 	if c.JSON {
 		return std.JSON(out)
 	}
+	if c.TakeOver && c.Yes {
+		fmt.Fprintln(std.Out, describeLastCurrent(out.LastCurrent))
+	}
 	_, err = fmt.Fprintf(std.Out, `Cluster %s was recovered on this node, %s.
 %s
 
 Deletion, expiry and rotation of keys, secrets and parameters are paused until you run kmsd resume.
-Start the node with kmsd server, then join new nodes. The lost nodes are no longer members: wipe their disks.
+Start the node with kmsd server, then join new nodes. The lost nodes are no longer members: if they return with later writes,
+back them up, and then wipe their disks.
 This node's previous data is in %s: remove it once the cluster is running.
-`, out.ClusterID, out.NodeID, c.describeAPICA(out.CAFile), filepath.Join(c.Config.Data, "before-recovery"))
+`, out.ClusterID, out.NodeID, c.describeClients(out.CAFile), filepath.Join(c.Config.Data, "before-recovery"))
 	return err
 }
 
@@ -100,4 +132,21 @@ Never start these nodes again with their current data:
 		fmt.Fprintf(&b, "  %s  %s\n", id, safetext.Line(addr))
 	}
 	return b.String()
+}
+
+func describeTakeOver(s *cluster.Survivor) string {
+	return fmt.Sprintf(`This node will take over as a single-node cluster, with its %d keys of %d accounts.
+%s
+
+Until the old members are in contact with this node, they can still accept writes, and clients trust both sides.
+Confirm that they are switched off, or removed from the load balancer and DNS:
+  %s
+`, s.Keys, s.Accounts, describeLastCurrent(s.LastCurrent), safetext.Line(strings.Join(slices.Sorted(maps.Values(s.Others)), ", ")))
+}
+
+func describeLastCurrent(t time.Time) string {
+	if t.IsZero() {
+		return "It is not known when this node was last current, so it may lack any number of acknowledged writes."
+	}
+	return "This node has every write that was acknowledged before " + t.Format(time.RFC3339) + ", when it was last current. Later ones may be lost."
 }

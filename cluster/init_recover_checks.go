@@ -1,0 +1,149 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/kmsd/kmsd/cluster/peernet"
+	"github.com/kmsd/kmsd/fsm"
+)
+
+var (
+	// ErrMemberReachable is returned by Recover if another member answers.
+	ErrMemberReachable = errors.New("another member is reachable")
+	// ErrTakeOver is returned by Recover if it refuses a take-over.
+	ErrTakeOver = errors.New("the take-over is refused, and nothing was changed")
+)
+
+// peerProbeTimeout bounds the search for running members.
+const peerProbeTimeout = 5 * time.Second
+
+// A position is what a member tells one that is about to recover. Later releases may add fields.
+type position struct {
+	HasLeader bool     `cbor:"1,keyasint,omitempty"`
+	Log       logEnd   `cbor:"2,keyasint"`
+	Voters    []string `cbor:"3,keyasint,omitempty"`
+}
+
+func (n *Node) answerPosition() (peernet.Status, []byte) {
+	end, err := n.logEnd()
+	if err != nil {
+		return statusUnavailable, nil
+	}
+	return statusOK, encodeCBOR(position{HasLeader: n.knownLeader() != "", Log: end, Voters: n.raft.Voters()})
+}
+
+// confirmRecovery asks the other members and the operator. If the operator takes a while, it asks the members again.
+func (n *Node) confirmRecovery(ctx context.Context, cfg *RecoverConfig, s *Survivor) error {
+	port, err := peernet.Listen(peernet.Config{ // used only to dial
+		NodeID: n.id, ListenAddr: "127.0.0.1:0", Network: n.cfg.Host.network(), Logger: n.log,
+		Wall: n.clock.Wall, Boot: n.clock.Boot, Credentials: n.creds.Load, Accept: n.isMember, Member: n.isMember, Resolve: n.resolve,
+	})
+	if err != nil {
+		return err
+	}
+	defer port.Close() //nolint:errcheck // it has accepted nothing
+	pool, check := peernet.NewPool(port, 1), checkNoPeerAlive
+	if cfg.TakeOver {
+		check = n.checkTakeOver
+	}
+	if err := check(ctx, pool, s); err != nil {
+		return err
+	}
+	asked := time.Now()
+	if err := cfg.Agree(s); err != nil || time.Since(asked) < time.Second {
+		return err
+	}
+	return check(ctx, pool, s)
+}
+
+// askOthers calls ask for all other members at once, and returns the answers that are not empty.
+func askOthers(ctx context.Context, s *Survivor, ask func(ctx context.Context, id string) string) []string {
+	ctx, cancel := context.WithTimeout(ctx, peerProbeTimeout)
+	defer cancel()
+	var all sync.WaitGroup
+	answers := make([]string, len(s.Others))
+	for i, id := range slices.Sorted(maps.Keys(s.Others)) {
+		all.Go(func() { answers[i] = ask(ctx, id) })
+	}
+	all.Wait()
+	return slices.DeleteFunc(answers, func(answer string) bool { return answer == "" })
+}
+
+// checkNoPeerAlive fails if another member answers, because the cluster may then not be lost.
+func checkNoPeerAlive(ctx context.Context, pool *peernet.Pool, s *Survivor) error {
+	alive := askOthers(ctx, s, func(ctx context.Context, id string) string {
+		if pool.Connect(ctx, id, true) != nil {
+			return ""
+		}
+		return id + " at " + s.Others[id]
+	})
+	if len(alive) > 0 {
+		return fmt.Errorf("%w: %v. Start the remaining members; if they can never form a quorum again, stop them all before you recover",
+			ErrMemberReachable, alive)
+	}
+	return ctx.Err()
+}
+
+// checkTakeOver fails if the old cluster can continue, or if another member is the better survivor.
+func (n *Node) checkTakeOver(ctx context.Context, pool *peernet.Pool, s *Survivor) error {
+	if n.clusterVersion() < fsm.Sites {
+		return fmt.Errorf("%w: it requires cluster version %d. Use kmsd recover --keep-api-ca", ErrTakeOver, fsm.Sites)
+	}
+	if err := n.Fenced(); err != nil {
+		return fmt.Errorf("%w: %w", ErrTakeOver, err)
+	}
+	own, err := n.logEnd()
+	if err != nil {
+		return err
+	}
+	var mu sync.Mutex
+	positions := map[string]position{n.id: {}}
+	objections := askOthers(ctx, s, func(ctx context.Context, id string) string {
+		p, objection := n.askPosition(ctx, pool, id, own)
+		if objection != "" {
+			return fmt.Sprintf("member %s at %s %s", cmp.Or(n.nameOf(id), id), oneLine(s.Others[id]), objection)
+		}
+		if p != nil {
+			mu.Lock()
+			defer mu.Unlock()
+			positions[id] = *p
+		}
+		return ""
+	})
+	if len(objections) > 0 {
+		return fmt.Errorf("%w: %s", ErrTakeOver, objections[0])
+	}
+	for _, p := range positions {
+		lost := slices.DeleteFunc(slices.Clone(p.Voters), func(id string) bool { _, ok := positions[id]; return ok })
+		if 2*len(lost) < len(p.Voters) {
+			return fmt.Errorf("%w: the reachable voters have a quorum. Start this node again", ErrTakeOver)
+		}
+	}
+	return ctx.Err()
+}
+
+// askPosition returns a member's position, or why it rules out a take-over, or neither if it is unreachable.
+func (n *Node) askPosition(ctx context.Context, pool *peernet.Pool, id string, own logEnd) (p *position, objection string) {
+	status, body, _, err := pool.Call(ctx, id, kindPosition, nil, true)
+	takeOver, reached := n.askTakeOver(ctx, id)
+	switch {
+	case takeOver != nil:
+		return nil, "reports an earlier take-over. Join the new cluster instead"
+	case err != nil && !reached:
+		return nil, ""
+	case err != nil || status != statusOK || reportMode.Unmarshal(body, &p) != nil || p == nil:
+		return nil, "is running, but does not accept this node, which may have been removed or be far behind"
+	case p.HasLeader:
+		return nil, "has a leader"
+	case cmp.Or(cmp.Compare(p.Log.Term, own.Term), cmp.Compare(p.Log.Index, own.Index)) > 0:
+		return nil, "has a later log. Take over there instead"
+	}
+	return p, ""
+}
