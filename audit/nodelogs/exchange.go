@@ -89,6 +89,9 @@ func (l *Logs) needs(h copyInfo) bool {
 		return false // this node has its own backfill
 	}
 	c, isMember := l.contact(h.Log)
+	if !isMember && slices.Contains(l.cfg.Others(), h.Log) {
+		return false // its follower is about to start, and would take the fetched lines for damage
+	}
 	if h.Log == l.cfg.Self || isMember && l.cfg.Now().Sub(c.at) < unreachableAfter {
 		return false
 	}
