@@ -340,6 +340,12 @@ func (l *trace) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
+func (l *trace) clear() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.next = 0
+}
+
 // logf logs an action of the test script.
 func (l *trace) logf(format string, args ...any) {
 	_, _ = l.Write([]byte(time.Now().Format("=== 15:04:05.000 ") + fmt.Sprintf(format, args...) + "\n")) // never fails

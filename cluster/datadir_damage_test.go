@@ -195,11 +195,11 @@ func TestFlippedBitAfterRecovery(t *testing.T) {
 		b.start(2)
 		try := func(name string, change func([]byte) []byte) {
 			b.kill(0, false)
-			warned := b.logged(warning)
+			b.trace.clear()
 			defer damageFile(t, filepath.Join(b.dirs[0], name), change)()
 			b.start(0)
 			b.until("a warning despite damage to "+name, 30*time.Second, func() bool {
-				return len(b.node(0).FormerMembers()) == 2 || b.logged(warning) > warned
+				return len(b.node(0).FormerMembers()) == 2 || b.logged(warning) > 0
 			})
 		}
 		try("former.json", replacing(old[1].ID, "x"+old[1].ID[1:]))

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
@@ -105,6 +106,7 @@ func (c *datedCluster) restart(jump time.Duration) {
 func (c *datedCluster) want(left int, usable bool, fix string) {
 	c.t.Helper()
 	if len(c.Nodes) == 1 {
+		synctest.Wait() // until the leader has noted when its term began
 		c.Nodes[0].Clock.AddUptime(10 * time.Minute)
 	}
 	time.Sleep(4 * time.Second)

@@ -75,7 +75,9 @@ func (p *parameter) shows(v parameterVersion) obj {
 func (p *parameter) observe(node int, all bool) string {
 	latest, code := p.call(node, "GetParameter", obj{"Name": p.name, "WithDecryption": true})
 	if !p.exists() {
-		return differences(noParameter, code)
+		// After a jump of the clock, an expired parameter's values are refused before it is deleted. Its tags are not.
+		_, tagsCode := p.call(node, "ListTagsForResource", obj{"ResourceType": "Parameter", "ResourceId": p.name})
+		return cmp.Or(differences(noParameter, code), differences("InvalidResourceId", tagsCode))
 	}
 	var want []any
 	for _, v := range p.versions {
