@@ -312,6 +312,12 @@ func (r *Record) appendAdditional(dst []byte, additional Params) []byte {
 		marked.Include(additional)
 		additional = marked
 	}
+	if s := r.Principal.Session; s != nil && s.Stale {
+		var marked Params
+		marked.Bool("staleSession", true)
+		marked.Include(additional)
+		additional = marked
+	}
 	if additional.Empty() {
 		return dst
 	}

@@ -331,5 +331,3 @@ func (n *Node) ReportStateLoss(ctx context.Context) error {
 
 // Fail causes a fatal condition.
 func (n *Node) Fail() { n.fatal.fail(ExitRestart, errDisk) }
-
-var NextVoter = nextVoter

@@ -20,6 +20,8 @@ func (n *Node) healthError() error {
 	switch a := n.unhealthy.Load(); {
 	case a != nil:
 		return *a
+	case n.Fenced() != nil:
+		return ErrFenced
 	case n.skew().Abs() > maxSkew:
 		return errSkew
 	case n.disk().Under(volume.Low): // last, because the node may still serve

@@ -90,7 +90,7 @@ func (l *leadership) median() int64 {
 	now := l.n.clock.Boot()
 	clocks := []int64{l.n.clock.Wall().UnixMilli()}
 	for _, m := range l.memberStates() {
-		if m.Any && now-m.Heard < lease.Silence {
+		if l.countsClock(m, now) {
 			clocks = append(clocks, m.Last.Now.Wall+(now-m.Heard).Milliseconds())
 		}
 	}
@@ -99,6 +99,17 @@ func (l *leadership) median() int64 {
 	}
 	slices.Sort(clocks)
 	return clocks[(len(clocks)-1)/2] // not the mean of two, which could make every clock wrong
+}
+
+// countsClock reports whether a member's clock is known and counts. The non-voters of a second site may share a wrong
+// time source, and must not outvote the first.
+func (l *leadership) countsClock(m lease.Member, now time.Duration) bool {
+	if !m.Voter {
+		if r, ok := l.n.machine.View().Node(m.ID); ok && r.NonVoter {
+			return false
+		}
+	}
+	return m.Any && now-m.Heard < lease.Silence
 }
 
 // Passed returns the latest time that the wall clocks of a majority of the voters are known to have
@@ -177,7 +188,7 @@ func (l *leadership) clusterTime() (time.Time, error) {
 	alone, agreed := true, false
 	for _, m := range l.memberStates() {
 		alone = alone && !m.Voter
-		if m.Any && now-m.Heard < lease.Silence {
+		if l.countsClock(m, now) {
 			other := time.UnixMilli(m.Last.Now.Wall).Add(now - m.Heard)
 			agreed = wall.Sub(other).Abs() <= maxSkew
 		}

@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -34,13 +35,14 @@ type fenceRecord struct {
 	// Successor is the ID of the new cluster's first node, or "" if this node is not fenced.
 	Successor string        `json:"successor,omitempty"`
 	Statement trust.Lineage `json:"statement,omitempty"`
-	// Ignored are the successors whose take-overs Unfence has undone.
+	// Ignored are the successors whose take-overs Unfence has undone, or that were made on a copy of a member.
 	Ignored []string `json:"ignored,omitempty"`
 }
 
 type fence struct {
 	record  atomic.Pointer[fenceRecord] // set by Open
 	changes watermark
+	former  sync.Map // by the ID of a former member, whether that is fenced
 	chanMutex
 	stored *fenceRecord // guarded by the lock
 }
@@ -62,6 +64,20 @@ func (n *Node) Fenced() error {
 		return ErrFenced
 	}
 	return nil
+}
+
+// Successor returns the ID of the node that has taken over, or "".
+func (n *Node) Successor() string { return n.fence.record.Load().Successor }
+
+// MayBeTakenOver reports whether another site could have taken over without this node's knowledge. Only a leader
+// that hears from all non-voters and other sites can rule that out.
+func (n *Node) MayBeTakenOver() bool {
+	l, view := n.lead.Load(), n.machine.View()
+	own, ok := view.Node(n.id)
+	return l == nil || !ok || slices.ContainsFunc(l.memberStates(), func(m lease.Member) bool {
+		r, ok := view.Node(m.ID)
+		return ok && (r.NonVoter || r.Site != own.Site) && (!m.Any || n.clock.Boot()-m.Heard > lease.Length)
+	})
 }
 
 // Unfence lets this node serve again, and ignore the take-over that has fenced it.
@@ -98,10 +114,15 @@ func (n *Node) findTakeOver(l trust.Lineage) *trust.TakeOver {
 
 // obeyTakeOver fences this node unless t is nil. In any case, it retries storing an earlier fence.
 func (n *Node) obeyTakeOver(t *trust.TakeOver) {
-	f := &n.fence
+	f, copied := &n.fence, t != nil && n.Fenced() == nil && n.isRunning(t.Member)
 	f.Lock()
 	defer f.Unlock()
-	if old := f.record.Load(); t != nil && old.Successor == "" && !slices.Contains(old.Ignored, t.Successor) {
+	switch old := f.record.Load(); {
+	case t == nil || old.Successor != "" || slices.Contains(old.Ignored, t.Successor):
+	case copied:
+		f.record.Store(&fenceRecord{Ignored: append(slices.Clip(old.Ignored), t.Successor)})
+		n.log.Error("ignoring a take-over on a copy of a member that is still running", "member", t.Member, "successor", t.Successor)
+	default:
 		f.set(&fenceRecord{Successor: t.Successor, Statement: t.Statement, Ignored: old.Ignored})
 		n.log.Error(ErrFenced.Error(), "member", t.Member, "name", n.nameOf(t.Member), "successor", t.Successor)
 	}
@@ -114,22 +135,47 @@ func (n *Node) obeyTakeOver(t *trust.TakeOver) {
 	}
 }
 
-// askTakeOver exchanges statements with the node at a member's address. reached is set if that claims to
-// belong to this cluster or to its successor.
-func (n *Node) askTakeOver(ctx context.Context, member string) (t *trust.TakeOver, reached bool) {
+// isRunning reports whether a member answers under its own identity, which a take-over would have replaced.
+func (n *Node) isRunning(member string) bool {
+	if member == n.id {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(n.ctx, fenceAskEvery)
+	defer cancel()
+	c, peer := n.dialMemberAddress(ctx, member)
+	if c == nil {
+		return false
+	}
+	defer c.Close()
+	return peer.NodeID == member && n.accept(member, peer.SPKI)
+}
+
+// dialMemberAddress returns nil unless the node at a member's address claims this cluster's ID.
+func (n *Node) dialMemberAddress(ctx context.Context, member string) (c *tls.Conn, peer trust.Identity) {
 	addrs := n.resolve(member)
 	if len(addrs) == 0 {
-		return nil, false
+		return nil, peer
 	}
 	c, err := dialJoin(ctx, n.cfg.Host.network(), cmp.Or(n.knownPeers()[member].address, addrs[0]), n.creds.Load().LineageClient(nil, n.clock.Wall))
 	if err != nil {
+		return nil, peer
+	}
+	if peer, err = trust.Peer(c.ConnectionState()); err != nil || peer.ClusterID != n.clusterID {
+		_ = c.NetConn().Close()
+		return nil, peer
+	}
+	return c, peer
+}
+
+// askTakeOver exchanges statements with the node at a member's address. reached is set if that claims to
+// belong to this cluster or to its successor.
+func (n *Node) askTakeOver(ctx context.Context, member string) (t *trust.TakeOver, reached bool) {
+	c, _ := n.dialMemberAddress(ctx, member)
+	if c == nil {
 		return nil, false
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { _ = c.NetConn().Close() })()
-	if peer, err := trust.Peer(c.ConnectionState()); err != nil || peer.ClusterID != n.clusterID {
-		return nil, false
-	}
 	reply, err := exchangeJoin(c, &joinRequest{NodeID: n.id, TakeOver: n.fence.record.Load().Statement})
 	if err != nil {
 		return nil, true

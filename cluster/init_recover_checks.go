@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster/peernet"
+	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/fsm"
 )
 
@@ -131,15 +132,21 @@ func (n *Node) checkTakeOver(ctx context.Context, pool *peernet.Pool, s *Survivo
 
 // askPosition returns a member's position, or why it rules out a take-over, or neither if it is unreachable.
 func (n *Node) askPosition(ctx context.Context, pool *peernet.Pool, id string, own logEnd) (p *position, objection string) {
-	status, body, _, err := pool.Call(ctx, id, kindPosition, nil, true)
-	takeOver, reached := n.askTakeOver(ctx, id)
+	var (
+		asking   sync.WaitGroup
+		takeOver *trust.TakeOver
+		reached  bool
+	)
+	asking.Go(func() { takeOver, reached = n.askTakeOver(ctx, id) })
+	status, body, sent, err := pool.Call(ctx, id, kindPosition, nil, true)
+	asking.Wait()
 	switch {
 	case takeOver != nil:
 		return nil, "reports an earlier take-over. Join the new cluster instead"
-	case err != nil && !reached:
+	case err != nil && !reached && !sent:
 		return nil, ""
 	case err != nil || status != statusOK || reportMode.Unmarshal(body, &p) != nil || p == nil:
-		return nil, "is running, but does not accept this node, which may have been removed or be far behind"
+		return nil, "is running, but does not answer this node. It may be slow, or this node may have been removed or be far behind"
 	case p.HasLeader:
 		return nil, "has a leader"
 	case cmp.Or(cmp.Compare(p.Log.Term, own.Term), cmp.Compare(p.Log.Index, own.Index)) > 0:

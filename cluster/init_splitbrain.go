@@ -70,6 +70,12 @@ func (f *formerCluster) issued(cs tls.ConnectionState, now func() time.Time) boo
 // Name and Address may be empty.
 type SplitNode struct{ ID, Name, Address string }
 
+// IsFormerFenced reports whether one of FormerMembers has last said that it is fenced.
+func (n *Node) IsFormerFenced(id string) bool {
+	fenced, _ := n.fence.former.Load(id)
+	return fenced == true
+}
+
 // FormerMembers returns the members of the old cluster that are still running, sorted by ID. Only a
 // node that Recover created has any.
 func (n *Node) FormerMembers() []SplitNode { return n.former.recent(n.clock.Boot()) }
@@ -195,20 +201,23 @@ func (n *Node) probeFormer(addr string, former *formerCluster) {
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { _ = c.NetConn().Close() })()
 	peer, err := trust.Peer(c.ConnectionState())
-	at := slices.IndexFunc(former.Members, func(m formerMember) bool { return m.NodeID == peer.NodeID })
-	if err != nil || peer.ClusterID != n.clusterID || at < 0 {
+	if err != nil || peer.ClusterID != n.clusterID {
 		return
 	}
-	// The reply matters only if the old cluster has replaced both this key and its CA.
-	var lineage trust.Lineage
+	// The reply matters only if the old cluster has replaced both this key and its CA, or if that member was recovered too.
+	var lineage, statement trust.Lineage
 	if reply, err := exchangeJoin(c, &joinRequest{NodeID: n.id}); err == nil {
-		lineage = reply.Lineage
+		lineage, statement = reply.Lineage, reply.TakeOver
+	}
+	at := slices.IndexFunc(former.Members, func(m formerMember) bool {
+		_, err := lineage.Ancestor(peer, func(id string, spki [32]byte) bool { return id == m.NodeID && slices.Contains(m.Keys, spki) })
+		return err == nil || m.NodeID == peer.NodeID && former.issued(c.ConnectionState(), n.clock.Wall)
+	})
+	if at < 0 {
+		return
 	}
 	m := former.Members[at]
-	_, err = lineage.Ancestor(peer, func(id string, spki [32]byte) bool { return id == m.NodeID && slices.Contains(m.Keys, spki) })
-	if err != nil && !former.issued(c.ConnectionState(), n.clock.Wall) {
-		return
-	}
+	n.fence.former.Store(m.NodeID, len(statement) > 0)
 	first := n.former.add(SplitNode{m.NodeID, m.Name, addr}, n.clock.Boot())
 	if first {
 		n.log.Warn("a member of the cluster from before the recovery is running", "member", m.NodeID, "name", m.Name, "address", addr)

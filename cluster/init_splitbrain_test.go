@@ -15,27 +15,35 @@ import (
 // splitOff kills all three nodes and recovers node 0 into a new, running cluster. It returns the
 // old members.
 func splitOff(t *testing.T) (*bubble, []cluster.SplitNode) {
-	b := newBubble(t, 3, 1, func(_ int, cfg *cluster.Config) {
-		cfg.SetGranted(func(cluster.LeaseGrant) {}) // the bubble's checks are for one cluster
-		cfg.SetAcknowledged(func(uint64, uint64) {})
-	})
+	b := newBubble(t, 3, 1, allowSplit)
 	b.leader()
 	var old []cluster.SplitNode
 	for i := range 3 {
 		old = append(old, cluster.SplitNode{ID: b.node(i).ID(), Address: clusterAddr(i)})
 		b.kill(i, false)
 	}
-	cfg := cluster.RecoverConfig{
-		Node:   cluster.InitNode{DataDir: b.dirs[0], Seal: b.seals[0], Advertise: clusterAddr(0)},
-		Logger: b.log(0), Agree: func(*cluster.Survivor) error { return nil },
-	}
-	cfg.Host.Network = b.net.Machine(0)
-	if _, err := cluster.Recover(t.Context(), cfg); err != nil {
-		t.Fatal(err)
-	}
+	b.recover(0, false)
 	b.start(0)
 	b.leader()
 	return b, old
+}
+
+// allowSplit turns off the bubble's checks, which are for one cluster.
+func allowSplit(_ int, cfg *cluster.Config) {
+	cfg.SetGranted(func(cluster.LeaseGrant) {})
+	cfg.SetAcknowledged(func(uint64, uint64) {})
+}
+
+func (b *bubble) recover(i int, takeOver bool) {
+	b.t.Helper()
+	cfg := cluster.RecoverConfig{
+		Node:   cluster.InitNode{DataDir: b.dirs[i], Seal: b.seals[i], Advertise: clusterAddr(i)},
+		Logger: b.log(i), TakeOver: takeOver, Agree: func(*cluster.Survivor) error { return nil },
+	}
+	cfg.Host.Network = b.net.Machine(i)
+	if _, err := cluster.Recover(b.t.Context(), cfg); err != nil {
+		b.t.Fatal(err)
+	}
 }
 
 // awaitSplit waits until a node names exactly these nodes of the other side.

@@ -26,17 +26,17 @@ func (l *leadership) promote(ctx context.Context, config map[string]bool) (more 
 			candidates = append(candidates, m)
 		}
 	}
-	id := nextVoter(voters, candidates)
+	id := NextVoter(voters, candidates)
 	if id == "" {
 		return false, nil
 	}
 	return true, l.makeVoter(ctx, id)
 }
 
-// nextVoter returns the candidate to promote, or "". It prefers the sites with the fewest voters. The number
+// NextVoter returns the candidate to promote, or "". It prefers the sites with the fewest voters. The number
 // of voters must end up odd, because an even number tolerates no more failures than the odd number below it.
 // A cluster that survives the loss of any site must also do so afterward.
-func nextVoter(voters, candidates []MemberStatus) string {
+func NextVoter(voters, candidates []MemberStatus) string {
 	need := 1 + len(voters)%2 // one more makes an even number odd, two more keep it odd
 	if len(candidates) < need || len(voters)+need > maxVoters {
 		return ""

@@ -100,6 +100,7 @@ func (n *Node) reviewStale(ctx context.Context) error {
 	}
 	switch {
 	case s.served.Load() != nil:
+		return n.reportStale(ctx, StateStale, s.served.Load().Snapshot) // again after StartStaleReads
 	case r.left() > 0 && n.isCutOff() && n.staleError() == nil:
 		return n.beginStale(ctx)
 	case r.Unreported && s.proved && r.Age <= lease.Length:

@@ -30,18 +30,23 @@ type proofRecord struct {
 
 	boot   time.Duration // the boot clock at Seen, or when the record was loaded
 	loaded bool          // only the wall clock knows how long the node was down
+	behind bool          // the wall clock was behind Seen at the start, and is still wrong when it has run past it
 }
 
 // at returns the record as of now. Of the two clocks, it goes by the one that has advanced further.
 func (r proofRecord) at(now lease.Reading) proofRecord {
 	const longest = 100 * 365 * 24 * time.Hour // keeps a wrong clock from causing an overflow
 	passed := min(longest, max(now.Boot-r.boot, time.UnixMilli(now.Wall).Sub(time.UnixMilli(r.Seen))))
+	least := r.Seen
+	if r.behind {
+		least += (now.Boot - r.boot).Milliseconds()
+	}
 	r.Age, r.boot = min(longest, r.Age+passed), now.Boot
 	if r.Started > 0 {
 		r.Started = max(0, r.Started-passed)
 	}
-	if !r.loaded || now.Wall >= r.Seen {
-		r.Seen, r.loaded = now.Wall, false
+	if r.Seen, r.loaded = now.Wall, r.loaded && now.Wall < least; r.loaded {
+		r.Seen = least
 	}
 	return r
 }
@@ -59,7 +64,7 @@ func (r proofRecord) check() error {
 	case r.Committed == 0:
 		return errors.New("it has no record of when its state was last current, which needs cluster version 11")
 	case r.loaded:
-		return errors.New("its clock is behind " + r.time(0).Format(time.RFC3339) + ", which it had reached before the restart")
+		return errors.New("its clock has gone back during the restart: the time is at least " + r.time(0).Format(time.RFC3339))
 	case r.Age >= fsm.MaxStaleReads:
 		return errors.New("its state was last current at " + r.time(-r.Age).Format(time.RFC3339) + ", more than 72 hours ago")
 	}
@@ -88,6 +93,8 @@ func (r proofRecord) isOutdatedBy(next proofRecord) bool {
 		return true
 	case r.Age > next.Age+lease.Length: // contact has returned
 		return true
+	case (time.UnixMilli(next.Seen).Sub(time.UnixMilli(r.Seen)) - (next.boot - r.boot)).Abs() > lease.Length: // the clock was set
+		return true
 	case next.Limit > 0 && r.Committed != next.Committed:
 		every = time.Second // a restarted node encrypts only under keys up to that index
 	case next.Limit > 0:
@@ -104,7 +111,7 @@ func (n *Node) readProof() (r proofRecord) {
 		}
 		return proofRecord{}
 	}
-	r.boot, r.loaded = n.clock.Boot(), true
+	r.boot, r.loaded, r.behind = n.clock.Boot(), true, n.reading().Wall < r.Seen
 	return r
 }
 

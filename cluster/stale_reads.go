@@ -23,6 +23,7 @@ type staleReads struct {
 	record  atomic.Pointer[proofRecord]   // set by Open
 	proof   atomic.Pointer[lease.Reading] // the latest that is not in record yet, or nil
 	contact atomic.Int64                  // boot time of the last proof or heartbeat, or of the start
+	stops   atomic.Int32                  // running calls of StopStaleReads, which may wait for a hung disk
 	wake    chan struct{}
 
 	chanMutex
@@ -41,7 +42,7 @@ type staleState struct {
 // does not block. The state contains every write that was acknowledged before the node's last proof.
 func (n *Node) StaleView() *fsm.View {
 	served := n.stale.served.Load()
-	if served == nil {
+	if served == nil || n.stale.stops.Load() > 0 {
 		return nil
 	}
 	r := n.currentProof()
@@ -115,6 +116,8 @@ func (n *Node) StartStaleReads(ctx context.Context, d time.Duration) error {
 // its state current again. After an error, that holds only until the next restart.
 func (n *Node) StopStaleReads(ctx context.Context) error {
 	s := &n.stale
+	s.stops.Add(1)
+	defer s.stops.Add(-1)
 	s.Lock()
 	defer s.Unlock()
 	n.takeProof()

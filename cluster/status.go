@@ -68,6 +68,8 @@ func (n *Node) Status() Status {
 	s.Remnant = s.Unpurged
 	if meta := n.machine.View().Meta(); meta != nil {
 		s.ClusterVersion, s.OperatorAccount = meta.ClusterVersion, meta.OperatorAccount
+	} else if meta := n.ServedState().View().Meta(); meta != nil {
+		s.OperatorAccount = meta.OperatorAccount
 	}
 	if l := n.lead.Load(); l != nil {
 		s.Leads = l.isOpen() && n.raft.State() == raft.Leader

@@ -298,6 +298,6 @@ func (l *leadership) callLead() {
 		return
 	}
 	if lead := l.n.handlers.Lead; lead != nil {
-		l.n.WhileFenced(l.ctx, false, func(ctx context.Context) { lead(ctx, l.opened) })
+		lead(l.ctx, l.opened)
 	}
 }

@@ -43,3 +43,11 @@ func (c *Config) setStaleReads(limit time.Duration, now int64) {
 	}
 	c.StaleReads = limit
 }
+
+// keepStaleReads exempts the setting from a rollback, which would change it without naming it to the accounts.
+func (t *txn) keepStaleReads(restored Config) {
+	if live := t.state.config(); live.StaleReads != restored.StaleReads || live.FormerStaleUntil != restored.FormerStaleUntil {
+		restored.StaleReads, restored.FormerStaleUntil = live.StaleReads, live.FormerStaleUntil
+		t.put(tableConfig, &restored)
+	}
+}

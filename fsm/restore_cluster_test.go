@@ -3,6 +3,7 @@ package fsm_test
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -120,4 +121,33 @@ func takenOver(id string) fsm.RestoreCluster {
 	c := restored(id)
 	c.ClusterVersion, c.TakeOver = 11, true
 	return c
+}
+
+func TestTakeOverKeepsOnlyEarlierSessions(t *testing.T) {
+	t.Parallel()
+	old := fsm.Cluster{RestoreEpoch: 3, SessionOffset: 1 << 50}
+	taken := fsm.Cluster{RestoreEpoch: 4, SessionOffset: 1 << 50, TakenOver: 1000, TakeOverEpoch: 4}
+	if !taken.AcceptsSession(old.SessionEpoch(), 1000) || taken.AcceptsSession(old.SessionEpoch(), 1001) || taken.AcceptsSession(old.SessionEpoch()-1, 0) {
+		t.Error("exactly the previous epoch's sessions from before the take-over must be valid")
+	}
+	recovered, rolledBack, revoked := taken, taken, taken
+	recovered.RestoreEpoch, rolledBack.Restored, revoked.SessionOffset = 5, 70, 1<<40
+	for _, later := range []fsm.Cluster{recovered, rolledBack, revoked} {
+		if later.AcceptsSession(old.SessionEpoch(), 0) || later.AcceptsSession(taken.SessionEpoch(), 0) {
+			t.Errorf("%+v accepts an earlier session", later)
+		}
+	}
+}
+
+func TestRollbackKeepsTheStaleReadsSetting(t *testing.T) {
+	t.Parallel()
+	d := started(t, nil)
+	d.ok(fsm.SetConfig{StaleReads: new(time.Hour)})
+	backup := d.Snapshot()
+	d.ok(fsm.SetConfig{StaleReads: new(time.Duration)})
+	until := d.View().Config().FormerStaleUntil
+	d.rollBack(backup, false)
+	if got := d.View().Config(); got.StaleReads != 0 || got.FormerStaleUntil != until || until == 0 {
+		t.Errorf("got %+v, want the setting off, and the deadline %d", got, until)
+	}
 }

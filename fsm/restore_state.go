@@ -277,6 +277,7 @@ func restoreState(t *txn, c *RestoreState) (*kms.Error, error) {
 	next.Suspended, next.Restored = t.now, t.index
 	t.staged = staged
 	t.keepKMIPAuthority()
+	t.keepStaleReads(*staged.settings)
 	t.dropStaged()
 	t.put(tableMeta, &next)
 	return nil, nil

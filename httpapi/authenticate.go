@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"context"
+	"errors"
 	"strings"
 
 	"github.com/kmsd/kmsd/iam/sigv4"
@@ -44,10 +45,7 @@ func (x *exchange) authenticate(ctx context.Context) (*caller, error) {
 	}
 	principal, err := x.verify(session, sig, req)
 	if err != nil {
-		if unsettled := session.Settle(ctx); unsettled != nil {
-			return nil, notStarted(unsettled)
-		}
-		return nil, err
+		return nil, settledRefusal(ctx, session, principal, err)
 	}
 	if x.conn.headerless.Load() { // unsigned health checks may omit the PROXY header, but signed calls should not
 		x.server.mismatches.warn(mismatchNoHeader, x.conn.RemoteAddr())
@@ -87,10 +85,17 @@ func (x *exchange) verify(session Session, sig *sigv4.Signature, req *sigv4.Requ
 		}
 		return principal, nil
 	}
-	if err := x.server.cfg.Verifier.Verify(sig, req, secret, now); err != nil {
-		return kms.Principal{}, err
+	return principal, x.server.cfg.Verifier.Verify(sig, req, secret, now)
+}
+
+// settledRefusal returns verify's error after the read barrier, at which a stale node responds with an error of its own.
+// For an active credential, the reason does not depend on the state, and SDKs need it to correct their clock or renew a token.
+func settledRefusal(ctx context.Context, session Session, active kms.Principal, reason error) error {
+	err := session.Settle(ctx)
+	if _, stale := errors.AsType[*kms.Error](err); err == nil || stale && active.Type != "" {
+		return reason
 	}
-	return principal, nil
+	return notStarted(err)
 }
 
 // globalRegion is the Region of calls to global services. It is the one that CloudTrail and

@@ -191,3 +191,15 @@ func TestSessionFailures(t *testing.T) {
 		})
 	}
 }
+
+func TestStaleNodeReportsAWrongSignature(t *testing.T) {
+	t.Parallel()
+	f := newFakeService(t)
+	f.settleErr = &kms.Error{Code: kms.CodeServiceUnavailable, Message: "cut off"}
+	addr := start(t, f)
+	for _, c := range [][3]string{{accessKey, "AKIAOTHERKEYEXAMPLE2", "cut off"}, {"{}", "[]", "InvalidSignatureException"}} {
+		if got := send(t, addr, strings.Replace(signedKMS(t, addr, "Encrypt", "{}"), c[0], c[1], 1)); !strings.Contains(got.body, c[2]) {
+			t.Errorf("got %s, want %s", got.body, c[2])
+		}
+	}
+}

@@ -67,7 +67,7 @@ func (r *Request) tokenGrant(text string) (*fsm.Grant, error) {
 	switch {
 	case ok:
 		return g, nil
-	case r.View.Index() <= t.Index:
+	case r.View.Index() <= t.Index && t.Epoch == r.View.Meta().Epoch():
 		return nil, kms.ErrUnavailable
 	}
 	return nil, errGrantToken

@@ -25,10 +25,18 @@ const pruneInterval = time.Minute
 // terms.
 func (s *Service) Lead(ctx context.Context, opened uint64) {
 	var background sync.WaitGroup
-	background.Go(func() { s.runScheduler(ctx) })
-	background.Go(func() { s.runJobs(ctx) })
+	background.Go(func() { s.whileUnfenced(ctx, s.runScheduler) })
+	background.Go(func() { s.whileUnfenced(ctx, s.runJobs) })
 	s.maintainRecords(ctx, opened)
 	background.Wait() // not deferred, because that would block a panic
+}
+
+func (s *Service) whileUnfenced(ctx context.Context, work func(context.Context)) {
+	if s.unfenced == nil {
+		work(ctx)
+		return
+	}
+	s.unfenced(ctx, work)
 }
 
 // maintainRecords writes the audit records that only the state has, and prunes them, until ctx is done.

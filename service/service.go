@@ -68,7 +68,9 @@ type Config struct {
 	StaleView func() *fsm.View
 	// Fenced returns an error while the node must serve only its local operator. It may be nil.
 	Fenced func() error
-	Due    []*DueWork
+	// WhileUnfenced runs work whenever Fenced returns nil, until its context is done. It may be nil.
+	WhileUnfenced func(ctx context.Context, work func(context.Context))
+	Due           []*DueWork
 	// Tasks are the scheduled tasks on resources other than keys.
 	Tasks []*Task
 	// Job is the scheduled work that calls other servers. It may be nil.
@@ -103,6 +105,7 @@ type Service struct {
 	keys      Keys
 	staleView func() *fsm.View
 	fenced    func() error
+	unfenced  func(context.Context, func(context.Context))
 	auditLog  Trail
 	roots     *attestation.Roots
 	ops       map[opKey]*Row
@@ -142,11 +145,11 @@ type opKey struct{ service, name string }
 // are already registered.
 func New(cfg Config) *Service {
 	s := &Service{
-		cluster: cfg.Cluster, fenced: cfg.Fenced, keys: cfg.Keys, auditLog: cfg.Trail, log: cfg.Logger, now: cfg.Now, roots: cfg.Roots,
+		cluster: cfg.Cluster, keys: cfg.Keys, auditLog: cfg.Trail, log: cfg.Logger, now: cfg.Now, roots: cfg.Roots,
 		ops:   make(map[opKey]*Row, len(cfg.Rows)),
 		tasks: cfg.Due, resourceTasks: cfg.Tasks, makeManaged: cfg.Managed, preset: cfg.Preset, queryHandler: cfg.Answer,
 		taskPoll: cmp.Or(cfg.DuePoll, defaultTaskPoll), drain: cfg.Drain, commandApplied: make(chan struct{}, 1),
-		job: cfg.Job, jobsChanged: make(chan struct{}, 1),
+		fenced: cfg.Fenced, unfenced: cfg.WhileUnfenced, job: cfg.Job, jobsChanged: make(chan struct{}, 1),
 		lastUse: newLastUseLog(), lastUseInterval: cmp.Or(cfg.UsageEvery, defaultLastUseInterval),
 		policies: policyCache{maxBytes: maxCompiled}, recorded: durableIndexes{trail: cfg.Trail},
 		throttle: newThrottle(cfg.Now), pools: newPools(int64(runtime.GOMAXPROCS(0))),

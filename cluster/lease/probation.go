@@ -35,7 +35,7 @@ func (l *Leader) reviewProbation(p *peer, now time.Duration) {
 	}
 	switch {
 	case p.probation.until == 0:
-	case now-p.heard > Silence:
+	case wasSilent:
 		p.probation.until = now + probationTime
 	case now >= p.probation.until:
 		p.probation.until = 0

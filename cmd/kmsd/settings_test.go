@@ -52,6 +52,7 @@ const base = "data: /nonexistent/kmsd\nseal: file:/nonexistent.key\nseal-on-same
 
 const wantBase = `data: /nonexistent/kmsd
 name: ""
+site: ""
 seal: file:/nonexistent.key
 seal-spare: ""
 seal-on-same-disk: true
@@ -145,7 +146,7 @@ func TestConfigCheckPrintsWhatIsInEffect(t *testing.T) {
 		t.Errorf("the printed file gives another configuration:\n%s", cmp.Diff(wantBase, got))
 	}
 	got := effectiveConfig(t, "--json", "--config", file)
-	const want = `{"data": "/nonexistent/kmsd", "name": "", "seal": "file:/nonexistent.key", "seal-spare": "", "seal-on-same-disk": true, ` +
+	const want = `{"data": "/nonexistent/kmsd", "name": "", "site": "", "seal": "file:/nonexistent.key", "seal-spare": "", "seal-on-same-disk": true, ` +
 		`"cluster": {"listen": "192.0.2.1:9500", "advertise": "192.0.2.1:9500", "peers": [], "hold-version": false}, ` +
 		`"api": {"listen": [":9400"], "advertise": "192.0.2.1:9400", "name": [], "proxy-protocol": [], "connections": 0, "memory": 0, "address-share": 50, "fast-path": true}, ` +
 		`"tls": {"cert": "", "key": ""}, "xks": {"listen": "", "cert": "", "key": "", "client-roots": "", "client-name": []}, ` +
@@ -191,7 +192,7 @@ func TestEverySettingIsInAllThreePlaces(t *testing.T) {
 	storeEnv := serveStore(t)
 	const issuer, role = "https://login.example", "arn:aws:iam::123456789012:role/auditor"
 	other := map[string]string{
-		"data": "/nonexistent/other", "name": "other", "seal": "file:/other.key", "seal-spare": "credential:kmsd-seal", "seal-on-same-disk": "true",
+		"data": "/nonexistent/other", "name": "other", "site": "east", "seal": "file:/other.key", "seal-spare": "credential:kmsd-seal", "seal-on-same-disk": "true",
 		"cluster.listen": "192.0.2.2:1", "cluster.advertise": "other:2", "cluster.peers": "other:6", "api.listen": "192.0.2.2:3", "api.advertise": "other:4",
 		"api.name": "other.example", "api.proxy-protocol": "192.0.2.0/24", "api.connections": "123", "api.memory": "456", "api.address-share": "78",
 		"api.fast-path": "false", "cluster.hold-version": "true", "tls.cert": certFile, "tls.key": keyFile,

@@ -39,7 +39,11 @@ test('the cluster page survives the death of the leader that serves it', async (
   await eventually(page, () => expect(member(page, killed)).toContainText('Healthy', { timeout: 3000 }));
 });
 
-test('the members have their sites, and the page names one that holds the quorum', async ({ page, cluster, operator }) => {
+test('the members have their sites, and the page names one that holds the quorum', async ({
+  page,
+  cluster,
+  operator,
+}) => {
   await cluster.healthy();
   await page.route('**/v1/members', async (route) => {
     const list = (await (await route.fetch()).json()) as Members;

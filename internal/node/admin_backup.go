@@ -60,6 +60,9 @@ func (n adminNode) encodeBackup(w io.Writer, state *fsm.Snapshot) error {
 		return kms.ErrUnavailable
 	}
 	h := backup.Header{Created: n.cfg.now().UTC(), Release: version.Current().Version, Recipients: meta.BackupRecipients()}
+	if s := n.cluster.StaleStatus(); s.Serving { // it must not pass for newer than the other side's backups
+		h.Created = s.LastCurrent
+	}
 	err := backup.Write(w, state, n.cluster.Keyring(), h)
 	if errors.Is(err, backup.ErrNoRecipient) {
 		err = &kms.Error{Code: kms.CodeConflict, Message: "The cluster has no backup recipients: set them with kmsd backup recipients."}

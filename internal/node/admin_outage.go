@@ -38,6 +38,7 @@ func (n *Node) recordFence(ctx context.Context) {
 			Time: n.cfg.now().UnixMilli(), RecipientAccount: n.cluster.Status().OperatorAccount, ServiceEvent: true,
 		}
 		r.Details.String("nodeId", n.cluster.ID())
+		r.Details.String("successorNodeId", n.cluster.Successor())
 		if r.RecipientAccount != "" && n.auditLog.Append(ctx, r) == nil {
 			return
 		}

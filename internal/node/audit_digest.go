@@ -26,7 +26,7 @@ func (n *Node) digestKey(ctx context.Context) (*delivery.DigestKey, error) {
 		return nil, err
 	}
 	r := n.auditEvent()
-	if r == nil {
+	if r == nil || n.cluster.Status().LeaderID == "" {
 		return nil, errors.New("the node has not yet verified its clock against the cluster")
 	}
 	r.EventName, r.EventSource, r.ServiceEvent, r.Region = eventSignDigests, audit.SourceAdmin, true, key.Region

@@ -13,10 +13,11 @@ const globalEventRegion = "us-east-1"
 
 // auditEvent returns a new record for an event of the audit log itself, such as a deletion. It
 // returns nil until the node knows the operator account and that its clock is correct. Nothing is
-// deleted until then, because the clock determines which records are old.
+// deleted until then, because the clock determines which records are old. A stale node cannot wait
+// for that, because its disk would fill; retentionTime keeps its clock from doing harm.
 func (n *Node) auditEvent() *audit.Record {
 	s := n.cluster.Status()
-	if s.OperatorAccount == "" || s.LeaderID == "" || s.ClockAhead.Abs() > maxClockSkew {
+	if s.OperatorAccount == "" || s.LeaderID == "" && n.cluster.StaleView() == nil || s.ClockAhead.Abs() > maxClockSkew {
 		return nil
 	}
 	return &audit.Record{

@@ -23,11 +23,12 @@ func (n *Node) openPipeline(registry Registry) {
 	verifier, providerKeys := n.newOIDCVerifier()
 	pipeline := operations.Config(operations.Backends{
 		KMS: kmsapi.Config{
-			Keyring:     n.cluster.Keyring(),
-			Materials:   n.materials,
-			Proxies:     n.xksClient,
-			Modules:     cfg.HSMs.ByCluster,
-			GenerateKey: cfg.GenerateKey,
+			Keyring:        n.cluster.Keyring(),
+			Materials:      n.materials,
+			MayBeTakenOver: n.cluster.MayBeTakenOver,
+			Proxies:        n.xksClient,
+			Modules:        cfg.HSMs.ByCluster,
+			GenerateKey:    cfg.GenerateKey,
 		},
 		Fleet:        n.xksFleet,
 		WebIdentity:  verifier,
@@ -42,6 +43,7 @@ func (n *Node) openPipeline(registry Registry) {
 	})
 	pipeline.Cluster = n.cluster
 	pipeline.StaleView, pipeline.Fenced = n.cluster.StaleView, n.cluster.Fenced
+	pipeline.WhileUnfenced = func(ctx context.Context, work func(context.Context)) { n.cluster.WhileFenced(ctx, false, work) }
 	pipeline.Keys = n.cluster.Keyring()
 	pipeline.Trail = n.auditDestination()
 	pipeline.Answer = providerKeys.Answer

@@ -13,9 +13,14 @@ import (
 const splitPrefix = "two clusters are running: "
 
 // splitWarnings returns one warning for each node on the other side of a recovery.
-func splitWarnings(former, recovered []cluster.SplitNode) []string {
+func splitWarnings(former, recovered []cluster.SplitNode, isFenced func(id string) bool) []string {
 	var out []string
 	for _, m := range former {
+		if isFenced(m.ID) {
+			out = append(out, splitPrefix+"former member "+describeSplitNode(m)+" is fenced, and serves no clients. "+
+				"Make a backup there if it may have accepted writes, then stop it and wipe its disk")
+			continue
+		}
 		out = append(out, splitPrefix+"former member "+describeSplitNode(m)+" is back after kmsd recover, and keys made there are not "+
 			"in this cluster. Take it out of the load balancer, make a backup there if clients have used it, then stop it and wipe its disk")
 	}

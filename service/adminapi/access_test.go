@@ -2,6 +2,7 @@ package adminapi_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/kmsd/kmsd/fsm"
@@ -12,7 +13,7 @@ import (
 // local are the operations that need no credentials on the admin socket, public
 // those that need none anywhere.
 var (
-	local  = []string{"GetStatus", "ProbeCluster", "ListMembers", "LeaveCluster", "ResetRootCredential", "GetBackup", "GetUsage", "ListAccessFindings", "StageBackup", "RestoreBackup", "ResumeDue", "PreviewTimeRepair", "RepairTime", "RotateAuthority", "RotateKMIPAuthority", "RotateRootKey", "ChangeSeal"}
+	local  = []string{"GetStatus", "ProbeCluster", "ListMembers", "LeaveCluster", "ResetRootCredential", "GetBackup", "GetUsage", "ListAccessFindings", "StageBackup", "RestoreBackup", "ResumeDue", "PreviewTimeRepair", "RepairTime", "RotateAuthority", "RotateKMIPAuthority", "RotateRootKey", "ChangeSeal", "StartStaleReads", "StopStaleReads", "Unfence"}
 	public = []string{"GetAuthority", "GetKMIPAuthority"}
 	// aboutAccess are the operations under /v1/access, which any account may call, with the actions
 	// that their descriptors name.
@@ -54,7 +55,7 @@ func TestRows(t *testing.T) {
 	for _, name := range got {
 		bodyOf(t, name) // no row without the tests that go through bodies
 	}
-	wantSame(t, got, []string{"AgreeToResetKeyPolicy", "AgreeToRestoreKey", "ChangeSeal", "CloseAccount", "CreateAccount", "CreateJoinToken", "CreateKMIPClient", "CreateKeyStore", "DeleteKeyStore", "Explain", "ExplainAllowed", "GetAccountUsage", "GetAuthority", "GetBackup", "GetConfig", "GetKMIPAuthority", "GetStatus", "GetTraffic", "GetUsage", "LeaveCluster", "ListAccessFindings", "ListAccounts", "ListJoinTokens", "ListKMIPClients", "ListKeyStores", "ListMembers", "PreviewAccountPurge", "PreviewTimeRepair", "ProbeCluster", "PurgeAccount", "RemoveMember", "RenewKMIPClient", "RepairTime", "ResetKeyPolicy", "ResetRootCredential", "RestoreBackup", "RestoreKey", "ResumeDue", "RevokeJoinToken", "RevokeKMIPClient", "RevokeSessions", "RotateAuthority", "RotateKMIPAuthority", "RotateKeyStore", "RotateManagedKeys", "RotateRootKey", "SearchAudit", "SetBackupRecipients", "SetConfig", "SetKeyStore", "SetRecoveryRecipient", "StageBackup"})
+	wantSame(t, got, []string{"AgreeToResetKeyPolicy", "AgreeToRestoreKey", "ChangeSeal", "CloseAccount", "CreateAccount", "CreateJoinToken", "CreateKMIPClient", "CreateKeyStore", "DeleteKeyStore", "Explain", "ExplainAllowed", "GetAccountUsage", "GetAuthority", "GetBackup", "GetConfig", "GetKMIPAuthority", "GetStatus", "GetTraffic", "GetUsage", "LeaveCluster", "ListAccessFindings", "ListAccounts", "ListJoinTokens", "ListKMIPClients", "ListKeyStores", "ListMembers", "PreviewAccountPurge", "PreviewTimeRepair", "ProbeCluster", "PurgeAccount", "RemoveMember", "RenewKMIPClient", "RepairTime", "ResetKeyPolicy", "ResetRootCredential", "RestoreBackup", "RestoreKey", "ResumeDue", "RevokeJoinToken", "RevokeKMIPClient", "RevokeSessions", "RotateAuthority", "RotateKMIPAuthority", "RotateKeyStore", "RotateManagedKeys", "RotateRootKey", "SearchAudit", "SetBackupRecipients", "SetConfig", "SetKeyStore", "SetRecoveryRecipient", "StageBackup", "StartStaleReads", "StopStaleReads", "Unfence"})
 }
 
 // start returns a Solo whose cluster has a CA.
@@ -97,6 +98,8 @@ func TestAccounts(t *testing.T) {
 			body := bodyOf(t, row.Name)
 			if a := start(t).Admin(t, testkit.Root, row.Name, body); row.Name == "ChangeSeal" { // it changes the machine's files, so no remote operator may call it
 				wantRefusal(t, a, "AccessDeniedException", "A node's seal can be changed only through its admin socket, without credentials.")
+			} else if row.Name == "Unfence" || strings.HasSuffix(row.Name, "StaleReads") {
+				wantRefusal(t, a, "AccessDeniedException", row.Name+" can be called only through a node's admin socket, without credentials.")
 			} else {
 				wantAllowed(t, a, row.Name)
 			}
@@ -141,6 +144,8 @@ func wantAllowed(t *testing.T, a testkit.Answer, op string) {
 		wantRefusal(t, a, "NotFoundException", "The account 111122223333 has no role 'app'.")
 	case "RenewKMIPClient", "RevokeKMIPClient":
 		wantRefusal(t, a, "NotFoundException", "The KMIP client db does not exist.")
+	case "StartStaleReads", "StopStaleReads", "Unfence":
+		wantRefusal(t, a, "UnsupportedOperationException", "This node does not support "+op+".")
 	case "SearchAudit":
 		wantRefusal(t, a, "UnsupportedOperationException", "Audit log search is not available on this node.")
 	case "GetAccountUsage", "GetTraffic", "ProbeCluster":

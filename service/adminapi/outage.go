@@ -18,35 +18,39 @@ type outageNode interface {
 }
 
 func (a *api) outageOps() []*service.Row {
-	start := outageOp(a, "StartStaleReads", func(ctx context.Context, n outageNode, in *wire.StartStaleReadsRequest) (*wire.StaleReads, error) {
-		return n.StartStaleReads(ctx, time.Duration(*in.Seconds)*time.Second)
-	})
-	start.Params = func(in *wire.StartStaleReadsRequest, p *audit.Params) { audit.OptInt(p, "seconds", in.Seconds) }
 	return []*service.Row{
-		start.Row(),
-		outageOp(a, "StopStaleReads", func(ctx context.Context, n outageNode, _ *wire.StopStaleReadsRequest) (*wire.StaleReads, error) {
-			return n.StopStaleReads(ctx)
-		}).Row(),
-		outageOp(a, "Unfence", func(_ context.Context, n outageNode, _ *wire.UnfenceRequest) (*wire.UnfenceResponse, error) {
-			return &wire.UnfenceResponse{}, n.Unfence()
-		}).Row(),
+		service.Op[wire.StartStaleReadsRequest, wire.StaleReads]{
+			Traits: service.Traits{Service: wire.ServiceName, Name: "StartStaleReads", Operator: "kmsd:StartStaleReads", Local: true},
+			Params: func(in *wire.StartStaleReadsRequest, p *audit.Params) { audit.OptInt(p, "seconds", in.Seconds) },
+			Act: onSocket(a, func(ctx context.Context, n outageNode, in *wire.StartStaleReadsRequest) (*wire.StaleReads, error) {
+				return n.StartStaleReads(ctx, time.Duration(*in.Seconds)*time.Second)
+			}),
+		}.Row(),
+		service.Op[wire.StopStaleReadsRequest, wire.StaleReads]{
+			Traits: service.Traits{Service: wire.ServiceName, Name: "StopStaleReads", Operator: "kmsd:StopStaleReads", Local: true},
+			Act: onSocket(a, func(ctx context.Context, n outageNode, _ *wire.StopStaleReadsRequest) (*wire.StaleReads, error) {
+				return n.StopStaleReads(ctx)
+			}),
+		}.Row(),
+		service.Op[wire.UnfenceRequest, wire.UnfenceResponse]{
+			Traits: service.Traits{Service: wire.ServiceName, Name: "Unfence", Operator: "kmsd:Unfence", Local: true},
+			Act: onSocket(a, func(_ context.Context, n outageNode, _ *wire.UnfenceRequest) (*wire.UnfenceResponse, error) {
+				return &wire.UnfenceResponse{}, n.Unfence()
+			}),
+		}.Row(),
 	}
 }
 
-// outageOp describes an operation for the admin socket only. A node in an outage cannot tell whether a
-// credential has been revoked.
-func outageOp[In, Out any](a *api, name string, act func(context.Context, outageNode, *In) (*Out, error)) service.Op[In, Out] {
-	return service.Op[In, Out]{
-		Traits: service.Traits{Service: wire.ServiceName, Name: name, Operator: "kmsd:" + name, Local: true},
-		Act: func(ctx context.Context, r *service.Request, in *In) (*Out, error) {
-			node, ok := a.node.(outageNode)
-			switch {
-			case r.Principal.Type != kms.PrincipalLocalOperator:
-				return nil, &kms.Error{Code: kms.CodeAccessDenied, Message: name + " can be called only through a node's admin socket, without credentials."}
-			case !ok:
-				return nil, &kms.Error{Code: kms.CodeUnsupportedOperation, Message: "This node does not support " + name + "."}
-			}
-			return act(ctx, node, in)
-		},
+// onSocket limits an operation to the admin socket. A node in an outage cannot tell whether a credential has been revoked.
+func onSocket[In, Out any](a *api, act func(context.Context, outageNode, *In) (*Out, error)) func(context.Context, *service.Request, *In) (*Out, error) {
+	return func(ctx context.Context, r *service.Request, in *In) (*Out, error) {
+		node, ok := a.node.(outageNode)
+		switch {
+		case r.Principal.Type != kms.PrincipalLocalOperator:
+			return nil, &kms.Error{Code: kms.CodeAccessDenied, Message: r.Operation + " can be called only through a node's admin socket, without credentials."}
+		case !ok:
+			return nil, &kms.Error{Code: kms.CodeUnsupportedOperation, Message: "This node does not support " + r.Operation + "."}
+		}
+		return act(ctx, node, in)
 	}
 }

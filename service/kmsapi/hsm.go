@@ -162,6 +162,9 @@ func (a *api) discardHSMKey(v *fsm.View, k *fsm.Key) error {
 	if k.External.Epoch != v.Meta().Epoch() {
 		return errors.New("the key is left in its HSM: it is older than the last restore, and another cluster may use it")
 	}
+	if a.MayBeTakenOver != nil && a.MayBeTakenOver() {
+		return errors.New("the key is left in its HSM: a member in another site is unreachable, and may have taken over")
+	}
 	if store, ok := v.CustomStore(k.Account, k.Region, k.External.Store); ok && store.State == kms.Connected {
 		if m, ok := a.hsm(store.Account, store.Cluster); ok {
 			m.Token.Discard(k.External.ID)

@@ -278,3 +278,19 @@ func TestRestoredClusterKeepsHSMKeys(t *testing.T) {
 		t.Errorf("ended %t; the HSM has the key out of the backup: %t", ended, h.token.has(inherited))
 	}
 }
+
+func TestHSMKeyStaysWhileASiteIsUnreachable(t *testing.T) {
+	t.Parallel()
+	s := testkit.Start(t)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	s.MayBeTakenOver = func() bool { cancel(); return true }
+	h := newHSMFixture(t, s)
+	key := h.makeKey(t)
+	h.Must(t, "ScheduleKeyDeletion", obj{"KeyId": key})
+	h.Advance(32 * 24 * time.Hour)
+	h.Service.Lead(ctx, 0)
+	if h.Machine.Snapshot().Keys() != 0 || !h.token.has(key) {
+		t.Error("want the KMS key deleted, and its HSM key kept")
+	}
+}

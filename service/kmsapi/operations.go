@@ -30,6 +30,8 @@ type Config struct {
 	Proxies *xksclient.Client
 	// Modules are the HSMs of custom key stores, by CloudHsmClusterId.
 	Modules map[string]Module
+	// MayBeTakenOver reports whether another site may have taken over, and so shares the HSMs. It may be nil.
+	MayBeTakenOver func() bool
 	// GenerateKey generates key pairs. The caller owns the secret. Default: crypto.GenerateKey.
 	GenerateKey func(kms.KeySpec) (secret, public []byte, err error)
 }

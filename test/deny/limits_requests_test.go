@@ -18,7 +18,7 @@ import (
 var exemptBodies = map[string]string{
 	"GetIssuer": `"accountId":"111122223333"`, "GetIssuerKeys": `"accountId":"111122223333"`, "ConsoleLogin": `"token":"a"`,
 	"CheckAccess": `"checks":[{"action":"kms:Decrypt","resource":"$key"}]`, "AgreeToResetKeyPolicy": `"keyArn":"$key"`,
-	"ChangeSeal": `"seals":["file:/seal.key"]`, "GetHealthStatus": `$request`,
+	"ChangeSeal": `"seals":["file:/seal.key"]`, "GetHealthStatus": `$request`, "StartStaleReads": `"seconds":3600`,
 }
 
 // otherForms are valid requests with members that the operation's first row excludes. One that
@@ -65,6 +65,9 @@ var adminRequests = map[string]any{
 
 	"AgreeToRestoreKey":                    admin.AgreeToRestoreKeyRequest{},
 	"ChangeSeal":                           admin.ChangeSealRequest{},
+	"StartStaleReads":                      admin.StartStaleReadsRequest{},
+	"StopStaleReads":                       admin.StopStaleReadsRequest{},
+	"Unfence":                              admin.UnfenceRequest{},
 	"CheckAccess":                          admin.CheckAccessRequest{},
 	"CheckKeyPolicy":                       admin.CheckKeyPolicyRequest{},
 	"CloseAccount":                         admin.CloseAccountRequest{},

@@ -22,6 +22,7 @@ func TestChart(t *testing.T) {
 		"scale":       testScale,
 		"recover":     testRecover,
 		"restore":     testRestore,
+		"sites":       testSites,
 		"move":        testMove,
 		"options":     testOptions,
 	} {

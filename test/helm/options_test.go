@@ -93,6 +93,8 @@ func (s *site) checkBadValues() {
 	s.wantFailure(template, "kmsd kubernetes identity")
 	for values, message := range map[string]string{
 		"replicas=2":                               "replicas",
+		"replicas=5,sites='{a,b,c,a,a}'":           "two of five",
+		"replicas=5,nonVoters=1":                   "3 replicas",
 		"replica=3":                                "replica",
 		"recoveryRecipient=AGE-SECRET-KEY-1":       "recoveryRecipient",
 		"seal.existingSecret=a,seal.kmsKey=b":      "only one of seal",

@@ -79,11 +79,16 @@ func (s *site) runSteps(steps []manual.Step) {
 // install follows the page, with more flags for helm install. Before that command it runs before.
 func (s *site) install(before, flags string) {
 	s.t.Helper()
+	s.runInstall(before, flags)
+	s.wantVoters(3)
+}
+
+func (s *site) runInstall(before, flags string) {
+	s.t.Helper()
 	steps := s.steps("Install")
 	i := slices.IndexFunc(steps, func(step manual.Step) bool { return strings.HasPrefix(step.Command, "helm install") })
 	steps[i].Command = before + "\n" + strings.TrimSpace(steps[i].Command) + " " + flags + "\n"
 	s.runSteps(steps)
-	s.wantVoters(3)
 }
 
 func (s *site) try(script string) (string, error) {

@@ -111,10 +111,10 @@ func (f *deployment) joinTwo() {
 }
 
 // join creates a node, lets it join with a token and starts it.
-func (f *deployment) join(token string) *member {
+func (f *deployment) join(token string, flags ...string) *member {
 	f.t.Helper()
 	m := f.newMember()
-	f.ok(m.run("join", "--token", token, f.alive()[0].cluster))
+	f.ok(m.run(append([]string{"join", "--token", token, f.alive()[0].cluster}, flags...)...))
 	m.launch()
 	m.awaitReady()
 	m.id = m.nodeID()

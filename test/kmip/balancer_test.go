@@ -116,6 +116,32 @@ func testLostQuorum(t *testing.T, s *site) {
 		s.Signal(n, syscall.SIGSTOP)
 	}
 	realcluster.Until(t, "HAProxy to notice", func() bool { return strings.Contains(c.balancers[0].Output(), "'kmip' has no server available") })
+	s.resume(t, c)
+	c.session.createAES()
+}
+
+// testStaleNode checks that new connections reach a stale node if no node is current.
+func testStaleNode(t *testing.T, s *site) {
+	c := s.callFirstNode(t, "stale", patientChecks...)
+	id := c.session.createAES()
+	check(t, s.Command("kmsd", "config", "set", "stale-reads=1h", "--endpoint", s.Nodes[0].Endpoint).Run())
+	for _, n := range s.Nodes[1:] {
+		s.Signal(n, syscall.SIGSTOP)
+	}
+	for _, b := range c.balancers {
+		realcluster.Until(t, "HAProxy to fall back", func() bool { return strings.Contains(b.Output(), "kmsd/kms1-stale is UP") })
+		send(t, dial(t, b.api, &tls.Config{InsecureSkipVerify: true}), "GET /readyz?stale HTTP/1.1\r\nHost: kms.example.com\r\n\r\n", http.StatusOK)
+	}
+	pair := filepath.Join(c.session.dir, "client.pem")
+	conn := dial(t, c.balancers[0].kmip, tlsConfig(t, filepath.Join(c.session.dir, "ca.pem"), pair, pair))
+	c.session.stream = new(ttlv.NewStream(conn, maxResponse))
+	c.session.value(id)
+	s.resume(t, c)
+	check(t, s.Command("kmsd", "config", "set", "stale-reads=off", "--endpoint", s.Nodes[0].Endpoint).Run())
+}
+
+// resume continues the suspended nodes, and waits until all accept writes.
+func (s *site) resume(t *testing.T, c callers) {
 	for _, n := range s.Nodes[1:] {
 		s.Signal(n, syscall.SIGCONT)
 	}
@@ -124,7 +150,6 @@ func testLostQuorum(t *testing.T, s *site) {
 			return s.Command("kmsd", "kmip", "client", "renew", c.session.name, "--out", c.session.dir, "--endpoint", n.Endpoint).Run() == nil
 		})
 	}
-	c.session.createAES()
 }
 
 // testHungNode checks that the health checks end a hung node's connections. TestHealthChecksTake5sAtMost

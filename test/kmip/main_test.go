@@ -43,6 +43,7 @@ func TestProducts(t *testing.T) {
 		{"Synology", testSynology},
 		{"Veeam", testVeeam},
 		{"LostQuorum", testLostQuorum},
+		{"StaleNode", testStaleNode},
 		{"HungNode", testHungNode},
 		{"StoppingNode", testStoppingNode},
 		{"CephRGW", testCephRGW}, // last, because it kills a node

@@ -32,7 +32,7 @@ export default function ClusterPage() {
 
   const self = status.data ? [asMember(status.data)] : [];
   const listed = members.data?.members;
-  const sites = members.data && describeSites(members.data);
+  const sites = members.data ? describeSites(members.data) : undefined;
   const reporting = [...self, ...(listed ?? [])];
   const refresh = () => [status, members, traffic].forEach(({ reload }) => reload());
   return (

@@ -87,7 +87,11 @@ export function MemberTable({ members, description }: { members: Member[]; descr
   return (
     <Table
       wrapLines
-      header={<Header counter={`(${members.length})`} description={description}>Members</Header>}
+      header={
+        <Header counter={`(${members.length})`} description={description}>
+          Members
+        </Header>
+      }
       ariaLabels={{ tableLabel: 'Members' }}
       trackBy="memberId"
       columnDefinitions={columns}

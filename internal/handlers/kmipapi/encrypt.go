@@ -28,6 +28,9 @@ func encrypt(ctx context.Context, r *service.Request, in *request[payloads.Encry
 	if err != nil {
 		return nil, err
 	}
+	if err := r.CheckCommitted(o.ModIndex); err != nil {
+		return nil, err
+	}
 	consumption, err := o.consumption(len(p.Data))
 	if err != nil {
 		return nil, err

@@ -86,8 +86,9 @@ func locate(ctx context.Context, r *service.Request, in *request[payloads.Locate
 	if err != nil {
 		return nil, err
 	}
-	if found.total == 0 && s.criteria.name != "" && r.View.Stale() != nil { // the object may exist elsewhere
-		return nil, failure(kmip.ResultReasonItemNotFound, "No object has this name.")
+	// The object may exist elsewhere. Other searches must succeed: MySQL lists each type of object when it starts.
+	if found.total == 0 && s.criteria.name+s.criteria.id != "" && r.View.Stale() != nil {
+		return nil, failure(kmip.ResultReasonItemNotFound, "No object has this name or ID.")
 	}
 	if err := found.checkKeys(ctx, r); err != nil {
 		return nil, err
@@ -147,7 +148,7 @@ func (s *search) run(steps int) (found matches, err error) {
 			continue
 		}
 		if found.total++; found.total > s.offset && len(found.ids) < s.limit {
-			if err := s.r.CheckCommitted(record.ModIndex); err != nil { // only a search can reveal an uncommitted ID
+			if err := s.r.CheckCommitted(record.ModIndex); err != nil { // the client may encrypt with it
 				return matches{}, err
 			}
 			found.ids = append(found.ids, record.ID)

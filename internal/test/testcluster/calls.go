@@ -68,6 +68,15 @@ func (c *Cluster) DoIn(i int, who testkit.Caller, serviceName, op string, body t
 	return out, nil
 }
 
+// Try is like Do, but makes only one attempt and discards the response.
+func (c *Cluster) Try(i int, op string, body testkit.JSON) error {
+	text, err := json.Marshal(body)
+	if err == nil {
+		_, err = c.call(c.Nodes[i], testkit.Root, "kms", op, text, service.NewUUID())
+	}
+	return err
+}
+
 func (c *Cluster) call(n *Node, who testkit.Caller, serviceName, op string, body []byte, invocation string) ([]byte, error) {
 	session, err := n.Service.Open(c.t.Context())
 	if err != nil {

@@ -56,6 +56,8 @@ type Solo struct {
 	Logger *slog.Logger
 	// Modules are the HSMs that NewService gives the service.
 	Modules map[string]kmsapi.Module
+	// MayBeTakenOver is for kmsapi.Config.
+	MayBeTakenOver func() bool
 	// AuditDir is the audit log's directory.
 	AuditDir string
 	// Registry has the metrics of Service.
@@ -147,6 +149,7 @@ func (s *Solo) NewService() *service.Service { return s.NewServiceWith(func(*ser
 // NewServiceWith is NewService with other settings.
 func (s *Solo) NewServiceWith(change func(*service.Config)) *service.Service {
 	kmsConfig := kmsapi.Config{Keyring: s.Keyring, Materials: crypto.NewMaterialCache(1000), GenerateKey: s.made.generate, Modules: s.Modules}
+	kmsConfig.MayBeTakenOver = s.MayBeTakenOver
 	logger := s.Logger
 	if logger == nil {
 		logger = slog.New(slog.DiscardHandler)

@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/alecthomas/kong"
+
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -31,6 +33,15 @@ type auditVerifyCmd struct {
 	After     string   `placeholder:"RECORD:HASH" help:"The last record number and hash that an earlier run printed. Verification fails if the log has since been changed or truncated up to that record."`
 	Members   bool     `help:"Ask the node about the copies on other members, and fail if a record that any of them has was changed or truncated. The log is treated as the node's own, unless the directory is named after a member ID."`
 	operator
+	AuditDir string `env:"KMSD_AUDIT_DIR" placeholder:"DIR" help:"The directory to read if <dir> is not given. Default: the audit subdirectory of --data."`
+}
+
+// AfterApply finds the directory as "kmsd audit search" does.
+func (c *auditVerifyCmd) AfterApply(parsed *kong.Context) error {
+	if !hasArgument(parsed) {
+		c.Dir = cmp.Or(c.AuditDir, filepath.Join(c.Data, "audit"))
+	}
+	return nil
 }
 
 // AuditVerifyResult is the JSON output of "kmsd audit verify" for an intact log.

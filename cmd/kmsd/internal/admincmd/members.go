@@ -119,7 +119,8 @@ func (c *Leave) Run(ctx context.Context, std *cli.Streams) error {
 		return c.outcome(err)
 	}
 	what := fmt.Sprintf("Node %s will permanently leave cluster %s. Its keys and its Raft log will be erased, and the server will exit.", s.NodeID, s.ClusterID)
-	if err := c.Ask(std, what+removalWarnings(ctx, client, s.NodeID)); err != nil {
+	fmt.Fprint(std.Err, removalWarnings(ctx, client, s.NodeID))
+	if err := c.Ask(std, what); err != nil {
 		return err
 	}
 	// The ID ensures that no other node leaves if a load balancer routes this call elsewhere.
@@ -152,7 +153,8 @@ func (c *RemovePeer) Run(ctx context.Context, std *cli.Streams) error {
 		member += " (" + id + ")"
 	}
 	what := fmt.Sprintf("Member %s will be permanently removed. Make sure that it is dead. To add it back, you must wipe it and join it again.", member)
-	if err := c.Ask(std, what+removalWarnings(ctx, client, id)); err != nil {
+	fmt.Fprint(std.Err, removalWarnings(ctx, client, id))
+	if err := c.Ask(std, what); err != nil {
 		return err
 	}
 	if err := client.RemoveMember(ctx, id, c.Force); err != nil {

@@ -40,7 +40,7 @@ func describeCritical(sites []string) string {
 	return "losing site " + safetext.Line(strings.Join(sites, " or ")) + " would end the quorum"
 }
 
-// removalWarnings returns sentences about the consequences of removing a member. The removal itself
+// removalWarnings returns lines about the consequences of removing a member. The removal itself
 // reports a cluster that does not answer.
 func removalWarnings(ctx context.Context, client *adminclient.Client, id string) (text string) {
 	list, err := client.Members(ctx)
@@ -52,11 +52,11 @@ func removalWarnings(ctx context.Context, client *adminclient.Client, id string)
 		if m.MemberID != id {
 			rest = append(rest, cluster.MemberStatus{Role: m.Role, Site: m.Site, Healthy: m.Healthy})
 		} else if !m.StaleUntil.IsZero() {
-			text += " If it is still running, it may serve stale reads until " + m.StaleUntil.Format(time.RFC3339) + "."
+			text += "Warning: if this member is still running, it may serve stale reads until " + m.StaleUntil.Format(time.RFC3339) + ".\n"
 		}
 	}
 	if critical := cluster.CriticalSites(rest); len(critical) > 0 && len(Sites(list.Members)) > 1 {
-		text += " Without it, " + describeCritical(critical) + "."
+		text += "Warning: without this member, " + describeCritical(critical) + ".\n"
 	}
 	return text
 }

@@ -104,7 +104,7 @@ func validStaleTime(d time.Duration) bool {
 func setStaleReads(in *admin.SetConfigRequest, value string) error {
 	d, _ := time.ParseDuration(value) // 0 after an error
 	if value != "off" && !validStaleTime(d) {
-		return errors.New("must be off, or a duration from 15s to 72h in whole seconds")
+		return errors.New("must be off, or a duration from 15s to 72h, in the units h, m and s")
 	}
 	in.StaleReadsSeconds = new(int(d.Seconds()))
 	return nil

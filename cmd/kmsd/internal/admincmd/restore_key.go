@@ -32,7 +32,8 @@ func (c *Restore) restoreKey(ctx context.Context, std *cli.Streams, client *admi
 	}
 	kept, ok := b.Machine.View().KeptKey(key.Region, key.ID)
 	if !ok {
-		return fmt.Errorf("%s is an AWS managed key, which can only be restored with the whole cluster", key.ARN())
+		return fmt.Errorf("%s is an AWS managed key, which can only be restored with the whole cluster. "+
+			"To get its values, restore the backup into a separate cluster, and copy them from there", key.ARN())
 	}
 	request, err := adminapi.SealKey(b.Keyring, kept)
 	if err != nil {

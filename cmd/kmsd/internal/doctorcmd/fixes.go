@@ -11,7 +11,7 @@ const (
 	fixPeers         = "kmsd doctor --cluster-peers MEMBER:9500"
 	fixAddNode       = "kmsd token create --ttl 10m"
 	fixIncoming      = "sudo ufw allow from OTHER-NODES to any port CLUSTER-PORT  # or correct cluster.advertise and restart"
-	fixQuorum        = "ssh NODE sudo systemctl start kmsd  # if addresses have changed, set cluster.peers; to decrypt meanwhile, use kmsd stale-reads start; if most nodes are lost for good, use kmsd recover"
+	fixQuorum        = "ssh NODE sudo systemctl start kmsd  # if addresses have changed, set cluster.peers; to decrypt meanwhile, use kmsd stale-reads start; if most nodes are lost for good, use kmsd recover, with --take-over for a lost site"
 	fixSeal          = "kmsd seal change --config /etc/kmsd/kmsd.yaml --to file:NEW-KEY-FILE"
 	fixCA            = "ssh NODE sudo -u kmsd kmsd ca >kmsd-ca.pem && export AWS_CA_BUNDLE=kmsd-ca.pem"
 	fixCredentials   = "export AWS_PROFILE=OPERATOR-PROFILE"

@@ -138,8 +138,8 @@ func describeTakeOver(s *cluster.Survivor) string {
 	return fmt.Sprintf(`This node will take over as a single-node cluster, with its %d keys of %d accounts.
 %s
 
-Until the old members are in contact with this node, they can still accept writes, and clients trust both sides.
-Confirm that they are switched off, or removed from the load balancer and DNS:
+Until the old members are in contact with this node, they can still accept writes and rotate secrets,
+and clients trust both sides. Confirm that they are switched off, and removed from the load balancer and DNS:
   %s
 `, s.Keys, s.Accounts, describeLastCurrent(s.LastCurrent), safetext.Line(strings.Join(slices.Sorted(maps.Values(s.Others)), ", ")))
 }

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -123,13 +123,18 @@ func (s *setupRun) observe(ctx context.Context) (*nodeState, error) {
 	return &nodeState{status, members}, nil
 }
 
-// promotionDue reports whether the cluster has enough healthy members for the next odd number of voters, up to five.
+// promotionDue reports whether the leader is going to promote a member.
 func (n *nodeState) promotionDue() bool {
-	healthy := slices.DeleteFunc(slices.Clone(n.members.Members), func(m admin.Member) bool {
-		return m.NonVoter || !m.Healthy && m.MemberID != n.status.NodeID
-	})
-	next := (n.members.Quorum.Voters + 1) | 1
-	return len(healthy) >= next && next <= 5
+	var voters, candidates []cluster.MemberStatus
+	for _, m := range n.members.Members {
+		as := cluster.MemberStatus{ID: m.MemberID, Site: m.Site, Role: cluster.RoleVoter, Healthy: true}
+		if m.Role == cluster.RoleVoter || m.Role == cluster.RoleLeader {
+			voters = append(voters, as)
+		} else if !m.NonVoter && (m.Healthy || m.MemberID == n.status.NodeID) {
+			candidates = append(candidates, as)
+		}
+	}
+	return cluster.NextVoter(voters, candidates) != ""
 }
 
 // awaitNode waits until the node is ready, and until it votes if the number of members allows that.

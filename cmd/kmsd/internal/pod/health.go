@@ -44,7 +44,7 @@ func (m *Member) serveReady(w http.ResponseWriter, r *http.Request) {
 	switch n := m.node.Load(); {
 	case n == nil:
 		http.Error(w, "the node has not started: see the pod's log", http.StatusServiceUnavailable)
-	case n.Service().ServesStale() && !m.leader.isAlive():
+	case n.Service().ServesStale() && m.leader.gone.Load():
 		r.URL.RawQuery = "stale"
 		n.APIHandler().ServeHTTP(w, r)
 	case !votes(n.Cluster()) && !n.Cluster().IsNonVoter():

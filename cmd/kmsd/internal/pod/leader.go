@@ -12,7 +12,7 @@ import (
 )
 
 // A Service has no backup endpoints, so a stale pod must be ready only if no pod is current. It cannot
-// ask them, being cut off. While a member is silent, the leader therefore keeps changing a ConfigMap.
+// ask them, being cut off. While there may be such a pod, the leader therefore keeps changing a ConfigMap.
 const (
 	keyRenewed = "renewed"
 	// leaderTimeout is how long after such a change the leader counts as alive.
@@ -24,7 +24,9 @@ func (p *Pod) leaderName() string { return p.set + "-leader" }
 // announceLeader runs on the leader.
 func (m *Member) announceLeader(ctx context.Context, c *cluster.Node) error {
 	members, err := c.Members(ctx)
-	if !slices.ContainsFunc(members, func(s cluster.MemberStatus) bool { return s.SilentFor >= goneAfter }) {
+	config := c.State().View().Config()
+	enabled := config.StaleReads > 0 || config.FormerStaleUntil > time.Now().UnixMilli() // also on removed members
+	if !enabled && !slices.ContainsFunc(members, func(s cluster.MemberStatus) bool { return s.SilentFor >= goneAfter }) {
 		return err
 	}
 	p, data := m.pod, map[string]string{keyRenewed: time.Now().UTC().Format(time.RFC3339Nano)}
@@ -35,28 +37,25 @@ func (m *Member) announceLeader(ctx context.Context, c *cluster.Node) error {
 	return err
 }
 
-// A leaderWatch notices changes of that ConfigMap. It compares no clocks.
+// A leaderWatch notices when that ConfigMap no longer changes. It compares no clocks.
 type leaderWatch struct {
-	last    *string // the value at the previous look during this outage
-	changed atomic.Pointer[time.Time]
-}
-
-func (w *leaderWatch) isAlive() bool {
-	at := w.changed.Load()
-	return at != nil && time.Since(*at) < leaderTimeout
+	last  string
+	since time.Time // when last was first read during this outage, or zero
+	gone  atomic.Bool
 }
 
 func (w *leaderWatch) see(value string) {
-	if w.last != nil && *w.last != value {
-		w.changed.Store(new(time.Now()))
+	if w.since.IsZero() || w.last != value {
+		w.last, w.since = value, time.Now()
 	}
-	w.last = &value
+	w.gone.Store(time.Since(w.since) >= leaderTimeout)
 }
 
-// watchLeader reads the ConfigMap while the node knows no leader.
+// watchLeader reads the ConfigMap while the node knows no leader. An error leaves the verdict as it is.
 func (m *Member) watchLeader(ctx context.Context, c *cluster.Node) error {
 	if c.Status().LeaderID != "" {
-		m.leader.last = nil
+		m.leader.since = time.Time{}
+		m.leader.gone.Store(false)
 		return nil
 	}
 	switch announcement, err := m.pod.api.ConfigMap(ctx, m.pod.leaderName()); {

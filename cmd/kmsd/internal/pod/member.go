@@ -62,9 +62,9 @@ func (m *Member) Run(ctx context.Context, n *node.Node, log *slog.Logger) {
 }
 
 func (m *Member) reconcile(ctx context.Context, c *cluster.Node) error {
-	err := m.pod.dropRecovered(c)
-	if !c.Status().Leads {
-		return errors.Join(err, m.watchLeader(ctx, c))
+	err := errors.Join(m.pod.dropRecovered(c), m.watchLeader(ctx, c))
+	if !c.Status().Leads || c.Fenced() != nil {
+		return err
 	}
 	return errors.Join(err, m.refreshMarker(ctx), m.scaleDown(ctx), m.announceLeader(ctx, c))
 }

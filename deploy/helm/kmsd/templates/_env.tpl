@@ -9,6 +9,11 @@ depends on the number of replicas: scaling must not restart the pods that hold t
 {{- if and .Values.backup.url .Values.backup.existingClaim }}{{ fail "set only one of backup.url and backup.existingClaim" }}{{ end -}}
 {{- if regexMatch ":[^/]*$" .Values.image.repository }}{{ fail "image.repository must not include a tag: set image.tag" }}{{ end -}}
 {{- if and .Values.nonVoters (ne (int .Values.replicas) 3) }}{{ fail "nonVoters requires 3 replicas" }}{{ end -}}
+{{- range .Values.sites -}}
+{{- if and (eq (int $.Values.replicas) 5) (gt (len (uniq $.Values.sites)) 2) (lt (len (without $.Values.sites .)) (sub (len $.Values.sites) 2)) -}}
+{{- fail "with three sites, none may have more than two of five voters" -}}
+{{- end -}}
+{{- end -}}
 {{- $account := .Values.account | default "" -}}
 {{- $env := dict
   "KMSD_DATA" "/var/lib/kmsd/node"

@@ -1,5 +1,3 @@
-//go:build keep || upgrade
-
 package integration_test
 
 import (

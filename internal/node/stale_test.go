@@ -1,0 +1,261 @@
+package node_test
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/internal/test/testcluster"
+	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/kms"
+)
+
+// An outage is a cluster with a key, whose leader is about to be cut off.
+type outage struct {
+	*testcluster.Cluster
+	t       *testing.T
+	network *memnet.Network
+	alone   int
+	key     string
+}
+
+func runOutage(t *testing.T, limit time.Duration, test func(o *outage)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		o := &outage{t: t, network: memnet.New(1)}
+		o.Cluster = testcluster.Start(t, testcluster.Options{Network: o.network})
+		o.Apply(fsm.SetConfig{StaleReads: &limit})
+		o.alone, o.key = o.Leader(), o.NewKey(0)
+		time.Sleep(2 * time.Second)
+		test(o)
+	})
+}
+
+func (o *outage) node() *testcluster.Node { return o.Nodes[o.alone] }
+func (o *outage) other() int              { return (o.alone + 1) % 3 }
+func (o *outage) cut()                    { o.network.Cut(memnet.Around(o.alone)...) }
+
+func (o *outage) restart() {
+	o.StopAbruptly(o.alone)
+	o.Start(o.alone)
+}
+
+// after checks whether the node serves after some time.
+func (o *outage) after(d time.Duration, serves bool) {
+	o.t.Helper()
+	time.Sleep(d)
+	if err := o.Try(o.alone, "DescribeKey", obj{"KeyId": o.key}); (err == nil) != serves {
+		o.t.Fatalf("after %v: got %v, want serving to be %v", d, err, serves)
+	}
+}
+
+func (o *outage) wantEvents(account, want string) {
+	o.t.Helper()
+	var states []any
+	for _, e := range o.Events("StaleReads") {
+		if e["recipientAccountId"] == account {
+			states = append(states, e["serviceEventDetails"].(obj)["state"])
+		}
+	}
+	if got := fmt.Sprint(states); got != want {
+		o.t.Errorf("account %s has the events %s, want %s", account, got, want)
+	}
+}
+
+func (o *outage) start(d time.Duration, accepted bool) {
+	o.t.Helper()
+	if err := o.node().StartStaleReads(o.t.Context(), d); (err == nil) != accepted {
+		o.t.Fatalf("starting stale reads: %v", err)
+	}
+}
+
+const untilStale = 12 * time.Second
+
+func TestStaleReadsEndAtTheirDeadline(t *testing.T) {
+	runOutage(t, time.Minute, func(o *outage) {
+		o.cut()
+		o.after(3*time.Second, false)
+		o.after(8*time.Second, true)
+		made, _ := o.DoIn(o.other(), testkit.Root, "kmsd", "CreateAccount", obj{})
+		o.restart()
+		o.after(untilStale, true)
+		o.after(37*time.Second, false)
+		o.restart()
+		o.after(untilStale, false)
+		o.network.Heal()
+		o.after(untilStale, true)
+		o.wantEvents(testkit.Account, "[stale stale expired current]")
+		o.wantEvents(made["accountId"].(string), "[current]")
+	})
+}
+
+func TestStaleReadsByCommand(t *testing.T) {
+	runOutage(t, 0, func(o *outage) {
+		o.cut()
+		o.restart()
+		o.after(untilStale, false)
+		o.start(time.Hour, true)
+		o.after(0, true)
+		o.restart()
+		o.after(untilStale, true)
+		o.Advance(time.Hour)
+		o.after(0, false)
+		o.start(72*time.Hour, true)
+		o.after(0, true)
+		o.Advance(71 * time.Hour)
+		o.after(0, false)
+		o.start(time.Hour, false)
+	})
+}
+
+func TestAccountsLearnOfAnExtension(t *testing.T) {
+	runOutage(t, time.Minute, func(o *outage) {
+		o.cut()
+		o.after(untilStale, true)
+		o.start(time.Hour, true)
+		o.after(time.Minute, true)
+		o.wantEvents(testkit.Account, "[stale stale]")
+	})
+}
+
+func TestStopOverridesTheSettingUntilContact(t *testing.T) {
+	runOutage(t, time.Hour, func(o *outage) {
+		o.cut()
+		o.after(untilStale, true)
+		if err := o.node().StopStaleReads(o.t.Context()); err != nil {
+			o.t.Fatal(err)
+		}
+		o.after(0, false)
+		o.restart()
+		o.after(untilStale, false)
+		o.network.Heal()
+		o.after(untilStale, true)
+		o.cut()
+		o.after(untilStale, true)
+	})
+}
+
+func TestStaleReadsNeedTheClockAndTheFile(t *testing.T) {
+	runOutage(t, time.Hour, func(o *outage) {
+		o.cut()
+		for _, skew := range []time.Duration{-8 * time.Second, -day, 3 * 365 * day} {
+			o.Stop(o.alone)
+			o.node().Clock.SetSkew(skew)
+			o.Start(o.alone)
+			o.after(untilStale, false)
+			o.start(time.Hour, false)
+			o.node().Clock.SetSkew(0)
+			o.after(time.Second, true)
+		}
+		o.Stop(o.alone)
+		if err := os.Truncate(filepath.Join(o.node().Server.Config().DataDir, "proof.json"), 30); err != nil {
+			o.t.Fatal(err)
+		}
+		o.Start(o.alone)
+		o.after(untilStale, false)
+		o.start(time.Hour, false)
+	})
+}
+
+func TestStaleReadsJustAfterTheClockWasCorrected(t *testing.T) {
+	runOutage(t, time.Hour, func(o *outage) {
+		o.alone = o.other()
+		o.node().Clock.SetSkew(-5 * day)
+		time.Sleep(70 * time.Second)
+		o.node().Clock.SetSkew(0)
+		time.Sleep(2 * time.Second)
+		o.cut()
+		o.restart()
+		o.after(untilStale, true)
+	})
+}
+
+func TestStaleReadsWaitForTheirAuditEvent(t *testing.T) {
+	runOutage(t, time.Hour, func(o *outage) {
+		o.node().BeforeAudit(func(r *audit.Record) error {
+			if r.ServiceEvent {
+				return os.ErrPermission
+			}
+			return nil
+		})
+		o.cut()
+		o.after(untilStale, false)
+		o.node().BeforeAudit(nil)
+		o.after(4*time.Second, true)
+	})
+}
+
+func TestSwitchingOffJustBeforeACrashHolds(t *testing.T) {
+	runOutage(t, time.Hour, func(o *outage) {
+		path := filepath.Join(o.node().Server.Config().DataDir, "proof.json")
+		outdated, err := os.ReadFile(path)
+		o.Apply(fsm.SetConfig{StaleReads: new(time.Duration)})
+		o.cut()
+		o.Stop(o.alone)
+		if err := errors.Join(err, os.WriteFile(path, outdated, 0o600)); err != nil {
+			o.t.Fatal(err)
+		}
+		o.Start(o.alone)
+		o.after(untilStale, false)
+	})
+}
+
+func TestUncommittedSettingAllowsNothing(t *testing.T) {
+	runOutage(t, 0, func(o *outage) {
+		cmd, _ := fsm.NewCommand(fsm.ReqKey{}, fsm.Meta{}, fsm.SetConfig{StaleReads: new(time.Hour)})
+		o.cut()
+		if _, _, err := o.node().Propose(o.t.Context(), cmd); !errors.Is(err, kms.ErrOutcomeUnknown) {
+			o.t.Fatal(err)
+		}
+		o.restart()
+		o.after(untilStale, false)
+	})
+}
+
+func TestNothingIsEncryptedUnderAnUncommittedKey(t *testing.T) {
+	runOutage(t, time.Hour, func(o *outage) {
+		o.cut()
+		_ = o.Try(o.alone, "CreateKey", obj{})
+		o.restart()
+		o.after(untilStale, true)
+		state := o.node().ServedState()
+		for key := range state.EachKey() {
+			if err := o.Try(o.alone, "Encrypt", obj{"KeyId": key.ID, "Plaintext": "AA=="}); (err == nil) != (key.ID == o.key) {
+				o.t.Errorf("key %s, of which %s is committed: %v", key.ID, o.key, err)
+			}
+		}
+		o.network.Heal()
+		o.after(untilStale, true)
+		if healed := o.node().ServedState().Keys(); state.Keys() != 2 || healed != 1 {
+			o.t.Errorf("the node had %d keys and then %d, want 2 and 1", state.Keys(), healed)
+		}
+	})
+}
+
+func TestMembersShowUntilWhenANodeMayServe(t *testing.T) {
+	runOutage(t, time.Hour, func(o *outage) {
+		o.alone = o.other()
+		o.cut()
+		o.after(untilStale, true)
+		for _, limit := range []time.Duration{time.Hour, 0} { // the node misses the change
+			o.Apply(fsm.SetConfig{StaleReads: &limit})
+			members, err := o.Nodes[o.other()].Members(o.t.Context())
+			if err != nil {
+				o.t.Fatal(err)
+			}
+			for _, m := range members {
+				late := m.StaleUntil.Sub(o.node().StaleStatus().Until)
+				if (m.ID == o.node().ID()) != (late >= 0 && late < time.Minute) {
+					o.t.Errorf("with the setting %v: %+v", limit, m)
+				}
+			}
+		}
+	})
+}

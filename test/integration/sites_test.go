@@ -1,0 +1,208 @@
+package integration_test
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/service/kms"
+
+	"github.com/kmsd/kmsd/internal/test/manual"
+)
+
+// client runs a client command once, with all members as its endpoints.
+func (f *deployment) client(args ...string) result {
+	f.t.Helper()
+	var endpoints []string
+	for _, m := range f.members {
+		endpoints = append(endpoints, "https://"+m.api)
+	}
+	return runOnce(f.t, binary, []string{
+		"KMSD_ENDPOINT=" + strings.Join(endpoints, ","), "AWS_CA_BUNDLE=" + f.root.APICAFile, "AWS_REGION=" + f.region,
+		"AWS_ACCESS_KEY_ID=" + f.root.AccessKeyID, "AWS_SECRET_ACCESS_KEY=" + f.root.SecretAccessKey, "PATH=" + os.Getenv("PATH"),
+	}, args...)
+}
+
+func (m *member) awaitStale() {
+	m.f.t.Helper()
+	probe := m.newProbe()
+	defer probe.close()
+	probe.url += "?stale"
+	poll(m.f.t, pollInterval, m.name+" to serve stale reads", func() bool { return !m.isReady() && probe.isReady() && !m.isReady() })
+}
+
+func TestOneNodeUnlocksAfterAPowerCut(t *testing.T) {
+	t.Parallel()
+	f := startOne(t)
+	m := f.members[0]
+	gateway := m.newKMIPClient()
+	f.joinTwo()
+	f.ok(m.admin("config", "set", "stale-reads=4h"))
+	f.awaitVoters(3)
+	gateway.create("volume")
+	key, _ := create(t, f.kms(m))
+	revoked, _ := create(t, f.kms(m))
+	env, disk, stolen := filepath.Join(f.dir, "env"), filepath.Join(f.dir, "disk.key"), filepath.Join(f.dir, "stolen.key")
+	must(t, "writing a file", 0, os.WriteFile(env, []byte("PASSWORD=swordfish\n"), 0o600))
+	f.ok(f.client("secret", "put", "shop", "--env-file", env, "--key", key))
+	f.ok(f.client("disk", "enroll", disk, "--name", "tank", "--key", key))
+	f.ok(f.client("disk", "enroll", stolen, "--name", "tank", "--key", revoked))
+	want := f.client("disk", "key", disk, "--name", "tank").stdout
+	_, err := f.kms(m).DisableKey(t.Context(), &kms.DisableKeyInput{KeyId: &revoked})
+	must(t, "DisableKey", 0, err)
+	for _, m := range f.members {
+		m.crash()
+	}
+
+	m.launch()
+	m.awaitStale()
+	if r := f.client("disk", "key", disk, "--name", "tank"); len(want) != 64 || r.stdout != want {
+		t.Errorf("kmsd disk key: %+v", r)
+	}
+	if r := f.client("run", "--secret", "shop", "--", "printenv", "PASSWORD"); r.stdout != "swordfish\n" {
+		t.Errorf("kmsd run: %+v", r)
+	}
+	for id, object := range gateway.Objects {
+		if !bytes.Equal(gateway.Read(t, gateway.dial(), id), object) {
+			t.Error("KMIP Get returns another object")
+		}
+	}
+	if r := f.client("disk", "key", stolen, "--name", "tank"); r.code == 0 || r.stdout != "" || !strings.Contains(r.stderr, "DisabledException") {
+		t.Errorf("with the disabled key: %+v", r)
+	}
+
+	f.members[1].launch()
+	m.awaitReady()
+	if r := f.client("disk", "key", stolen, "--name", "tank"); r.code == 0 || strings.Contains(r.stderr, "cut off") {
+		t.Errorf("with a quorum again: %+v", r)
+	}
+}
+
+// A runbook runs the blocks of the page about sites, in their order. The host kms1 is the first member.
+type runbook struct {
+	*deployment
+	blocks [][]string // the whole text, the hosts and the commands
+	key    string     // stands for the page's example
+}
+
+func (b *runbook) next(about string) {
+	b.t.Helper()
+	block := b.blocks[0]
+	if b.blocks = b.blocks[1:]; !strings.Contains(block[2], about) {
+		b.t.Fatalf("the page's next block is not about %q: %s", about, block[0])
+	}
+	script := strings.NewReplacer(
+		"kms1.example.com:9400", b.members[0].api+" --ca-bundle "+b.root.APICAFile, "kms4.example.com:9400", b.members[3].api+" --ca-bundle "+b.root.APICAFile,
+		"/var/backups/kmsd", b.dir, " old-site", " "+b.dir+"/old-site", "recovery.txt", b.dir+"/recovery.txt", " --config /etc/kmsd/kmsd.yaml", "",
+	).Replace(regexp.MustCompile(`arn:\S+`).ReplaceAllString(block[2], b.key))
+	for host := range strings.FieldsSeq(block[1]) {
+		for line := range strings.Lines(script) {
+			b.run(host, strings.Fields(strings.TrimPrefix(line, "sudo -u kmsd ")))
+		}
+	}
+}
+
+func (b *runbook) run(host string, words []string) {
+	b.t.Helper()
+	if host == "admin" {
+		b.ok(b.members[0].admin(words[1:]...))
+		return
+	}
+	switch m := b.members[host[3]-'1']; strings.Join(words, " ") {
+	case "sudo systemctl stop kmsd":
+		must(b.t, "stopping "+host, 0, m.Stop())
+	case "sudo systemctl start kmsd":
+		m.launch()
+		m.awaitReady()
+	default:
+		b.ok(m.local(words[1:]...))
+	}
+}
+
+// wantKey checks whether a member serves a key, or else is unavailable.
+func (m *member) wantKey(key string, served bool) {
+	m.f.t.Helper()
+	client := m.f.kms(m, once)
+	if served {
+		client = m.f.kms(m)
+	}
+	_, err := client.DescribeKey(m.f.t.Context(), &kms.DescribeKeyInput{KeyId: &key})
+	if served && err != nil || !served && code(err) != "ServiceUnavailableException" {
+		m.f.t.Fatalf("DescribeKey on %s: %v", m.name, err)
+	}
+}
+
+func startTwoSites(t *testing.T) *deployment {
+	f := newDeployment(t)
+	first := f.newMember()
+	first.env = append(first.env, "KMSD_SITE=east")
+	f.readInit(first.run("init", "--json"))
+	first.launch()
+	first.awaitReady()
+	token := f.token("--uses", "3")
+	f.join(token, "--site", "east")
+	f.join(token, "--site", "east")
+	f.join(token, "--site", "west", "--non-voter")
+	f.awaitVoters(3)
+	must(t, "saving the identity", 0, os.WriteFile(f.dir+"/recovery.txt", []byte(f.root.RecoveryIdentity), 0o600))
+	for _, command := range []string{"members", "doctor"} {
+		poll(t, pollInterval, "kmsd "+command+" to name the site", func() bool {
+			return strings.Contains(first.local(command).stdout, "losing site east would end the quorum")
+		})
+	}
+	return f
+}
+
+func TestSitesPage(t *testing.T) {
+	t.Parallel()
+	f := startTwoSites(t)
+	east, west := f.members[:3], f.members[3]
+	page := &runbook{deployment: f, blocks: regexp.MustCompile("(?s)```sh ([^\n]+)\n(.*?)```").FindAllStringSubmatch(manual.Read(t, manual.Sites), -1)}
+	page.next("stale-reads=4h")
+	key, _ := create(t, f.kms(west))
+	west.crash()
+	if r := west.run("recover", "--take-over", "--yes"); r.code != codeRefused || len(west.files("*recovery*")) > 0 {
+		t.Fatalf("a take-over beside a leader: %+v", r)
+	}
+	_, page.key = create(t, f.kms(east[0])) // only east has it
+	for _, m := range east {
+		m.crash()
+	}
+
+	west.launch()
+	west.awaitStale()
+	page.next("stale-reads start")
+	west.wantKey(key, true)
+	page.next("stale-reads stop")
+	west.wantKey(key, false)
+	page.next("--take-over")
+	west.wantKey(key, true)
+	create(t, f.kms(west))
+
+	for _, m := range east {
+		m.launch()
+	}
+	for _, m := range east {
+		m.awaitUnready("is fenced")
+	}
+	poll(t, pollInterval, "the survivor to report the fences", func() bool { return strings.Contains(west.local("status").stdout, "is fenced") })
+	page.next("backup create")
+	page.next("kmsd restore")
+	west.wantKey(page.key, true)
+	poll(t, pollInterval, "a fenced node's refusal", func() bool {
+		_, err := f.kms(east[0], once).DescribeKey(t.Context(), &kms.DescribeKeyInput{KeyId: &key})
+		return err != nil && strings.Contains(err.Error(), "is fenced")
+	})
+
+	page.next("unfence") // it holds although the survivor still runs
+	for _, m := range east {
+		m.awaitReady()
+		m.wantKey(key, true)
+	}
+	if len(page.blocks) > 0 {
+		t.Errorf("not run: %s", page.blocks[0][0])
+	}
+}
