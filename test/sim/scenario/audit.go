@@ -62,7 +62,8 @@ func (c *clients) isExcused(r receipt) bool {
 // records sums up the audit logs of all machines.
 type records struct {
 	requestIDs map[string]bool
-	createKey  []byte // the lines of that operation
+	stale      map[string]bool // the IDs of the records that are marked as stale
+	createKey  []byte          // the lines of that operation
 }
 
 // checkAuditLogs verifies the chains, and looks for the records of all answered calls. Each of the keys
@@ -79,6 +80,9 @@ func (w *world) checkAuditLogs(keys []string) {
 		}
 	}
 	for _, r := range w.clients.receipts {
+		if all.requestIDs[r.requestID] && all.stale[r.requestID] != r.stale {
+			w.fail("audit: the record and the response of %s at %.4f disagree on whether it is stale", r.what, r.came.Seconds())
+		}
 		if !all.requestIDs[r.requestID] && !w.clients.isExcused(r) {
 			w.result.FailedAt = r.came
 			w.fail("audit: no log has a record of %s, which %v answered at %.4f", r.what, r.from, r.came.Seconds())
@@ -142,6 +146,9 @@ func (all *records) add(dir string) error {
 		_, rest, _ := bytes.Cut(line, []byte(`"requestID":"`))
 		id, _, _ := bytes.Cut(rest, []byte(`"`))
 		all.requestIDs[string(id)] = true
+		if bytes.Contains(line, []byte(`"staleRead":`)) {
+			all.stale[string(id)] = true
+		}
 		if bytes.Contains(line, []byte(`"eventName":"CreateKey"`)) {
 			all.createKey = append(all.createKey, line...)
 		}

@@ -85,6 +85,7 @@ func (o *operator) tryRollback(c *adminclient.Client) error {
 	o.did("rollback", "to the backup of %.4f", o.backup.began.Seconds())
 	began := o.now()
 	err = c.RestoreBackup(background, &admin.RestoreBackupRequest{Restore: id, Parts: &parts, Seen: new(int(live.header.Index))})
+	o.rolledBack = o.now()
 	if err == nil {
 		o.clients.recordAll(operation{kind: rollBack, began: began, ended: o.now()})
 	} else if failure, ok := errors.AsType[*adminclient.Error](err); ok && failure.Outcome == adminclient.Unknown {

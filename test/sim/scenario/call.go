@@ -61,6 +61,8 @@ type response struct {
 	requestID  string
 	from       *machine
 	sent, came time.Duration
+	stale      bool          // it is marked as such
+	proved     time.Duration // machine.proved when it was sent
 }
 
 func (r *response) String() string {
@@ -95,7 +97,7 @@ type apiConn struct {
 
 // attempt sends a request to a machine once. Attempts of the same call share the invocation ID.
 func (c *clients) attempt(m *machine, req request, invocation string) *response {
-	r := &response{outcome: unavailable, code: "no connection", from: m, sent: c.now()}
+	r := &response{outcome: unavailable, code: "no connection", from: m, sent: c.now(), proved: m.proved}
 	p := m.process
 	if conn := c.connect(p); conn != nil {
 		if err := r.exchange(conn, c.sign(m, req, invocation)); err != nil {
@@ -112,7 +114,11 @@ func (c *clients) attempt(m *machine, req request, invocation string) *response 
 		value, _ := req.value(r)
 		text += "with " + value
 	}
+	if r.stale {
+		text += " (stale)"
+	}
 	c.print(result.Call, text)
+	c.judgeStale(req, r)
 	return r
 }
 
@@ -155,7 +161,7 @@ func encode(req request) (http.Header, []byte) {
 		header := http.Header{"Content-Type": {"application/x-amz-json-1.1"}, "X-Amz-Target": {target + req.operation}}
 		return header, must(json.Marshal(req.input))
 	}
-	form := url.Values{"Action": {req.operation}, "Version": {"2010-05-08"}}
+	form := url.Values{"Action": {req.operation}, "Version": {map[string]string{"iam": "2010-05-08", "sts": "2011-06-15"}[req.service]}}
 	for name, value := range req.input {
 		form.Set(name, fmt.Sprint(value))
 	}
@@ -177,6 +183,7 @@ func (r *response) exchange(conn *apiConn, req *http.Request) error {
 		return err
 	}
 	r.requestID = in.Header.Get("X-Amzn-Requestid")
+	r.stale = in.Header.Get("X-Kmsd-Stale") != ""
 	r.classify(in.StatusCode)
 	return nil
 }

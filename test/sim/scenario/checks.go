@@ -27,6 +27,7 @@ func (w *world) finalChecks() {
 	w.clients.readAll()
 	w.clients.checkHistories()
 	keys := w.clients.ledger.checkAll()
+	w.awaitAutomaticBackup()
 	time.Sleep(2 * time.Second) // for the leader to write the audit records of its predecessors
 	for _, m := range w.machines {
 		m.retired = true

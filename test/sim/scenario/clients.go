@@ -111,7 +111,7 @@ func (c *clients) insist(req request) (r *response) {
 	invocation := newUUID()
 	c.await(healLimit, req.operation+" gets no answer", func() error {
 		r = c.attempt(c.anyMember(), req, invocation)
-		if r.outcome != succeeded && r.outcome != refused {
+		if r.outcome != succeeded && r.outcome != refused || r.stale {
 			return fmt.Errorf("%v", r)
 		}
 		return nil
@@ -206,6 +206,10 @@ func (c *clients) read(reg *register, m *machine) bool {
 	value, ok := reg.parse(r)
 	if !ok {
 		c.unexpected(req, r)
+	}
+	if r.stale {
+		reg.staleReads = append(reg.staleReads, operation{kind: read, value: value, on: m, began: r.proved, ended: r.came})
+		return false
 	}
 	reg.add(operation{kind: read, value: value, on: m, began: r.sent, ended: r.came})
 	c.expectRecord(req, r)

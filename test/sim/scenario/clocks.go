@@ -36,7 +36,7 @@ func coldStart(w *world) {
 	w.operator.resumeWork() // otherwise neither the state nor any clock might know the true time
 	order, key := w.others(nil), w.clients.newKey(newUUID())
 	wrong := order[:pick(1, len(order)/2, len(order)/2+1, len(order))]
-	if 2*len(wrong) > len(order) { // retries are not idempotent across a jump of the cluster's time
+	if 2*len(voters(wrong)) > w.size { // retries are not idempotent across a jump of the cluster's time
 		w.clients.pause()
 		defer w.clients.resume()
 	}
@@ -74,7 +74,7 @@ func coldStart(w *world) {
 // the only voter.
 func (w *world) noteClocks() {
 	skews := []time.Duration{}
-	for _, m := range w.members {
+	for _, m := range voters(w.members) {
 		skews = append(skews, m.skew)
 	}
 	slices.Sort(skews)

@@ -80,7 +80,7 @@ func recoverCluster(o *operator) func() {
 	o.loseMachines(m)
 	m.retire()
 	pick(m.kill, m.cutPower)()
-	lastWrite := o.recoverOn(m)
+	lastWrite := o.recoverOn(m, false)
 	o.did("recovery", "%v has everything up to %.4f", m, lastWrite.Seconds())
 	o.clients.mayLoseAfter(lastWrite, m)
 	o.clients.ledger.forgetAfter(lastWrite, anyKey)
@@ -96,9 +96,12 @@ func (o *operator) awaitWrite(m *machine) {
 
 // recoverOn runs the recovery, which may crash. It returns the time up to which the command has
 // promised to keep all writes.
-func (o *operator) recoverOn(m *machine) (lastWrite time.Duration) {
-	cfg := cluster.RecoverConfig{Node: m.initNode(), Logger: m.log(), Agree: func(s *cluster.Survivor) error {
+func (o *operator) recoverOn(m *machine, takeOver bool) (lastWrite time.Duration) {
+	cfg := cluster.RecoverConfig{Node: m.initNode(), Logger: m.log(), TakeOver: takeOver, Agree: func(s *cluster.Survivor) error {
 		lastWrite = o.now() - time.Since(s.LastWrite)
+		if takeOver && !s.LastCurrent.IsZero() {
+			lastWrite = max(lastWrite, o.now()-time.Since(s.LastCurrent))
+		}
 		return nil
 	}}
 	m.removeOldFiles()
@@ -113,7 +116,7 @@ func (o *operator) recoverOn(m *machine) (lastWrite time.Duration) {
 			o.fail("%v cannot be recovered: %v", m, err)
 		}
 	}
-	m.trap = nil
+	m.trap, m.nonVoter = nil, false
 	return lastWrite
 }
 

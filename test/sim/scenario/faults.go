@@ -24,7 +24,7 @@ var otherFaults = []fault{
 	crashInElection, crashAtStart, powerFailureEverywhere,
 	isolate, cutOneWay, splitCluster, cutOneLink, loseMessages, delayMessages, hangConnections, resetConnections, reject,
 	slowDisk, slowDisks, hangDisk, fillDisk, nearlyFillDisk, failWrite, failSync,
-	jumpClock, hideName, breakResolver, moveMachine,
+	jumpClock, hideName, breakResolver, moveMachine, cutSite, powerFailureInSite,
 }
 
 // injected counts a fault and adds it to the timeline.

@@ -186,6 +186,7 @@ func firstBadRead(initial string, history []operation) (operation, bool) {
 // checkHistories fails the run unless all registers are linearizable.
 func (c *clients) checkHistories() {
 	for _, r := range c.registers {
+		c.checkStaleReads(r)
 		if bad, found := firstBadRead(r.initial, r.history); found {
 			c.result.FailedAt = bad.ended
 			c.fail("linearizability: %v returned %q for %s at %.4f, which the calls before it rule out:\n%s",

@@ -93,7 +93,7 @@ func (l *ledger) encryptWith(key string) {
 	plaintext := base64.StdEncoding.EncodeToString(fmt.Append(nil, l.prefix, l.count))
 	req := kmsRequest("Encrypt", object{"KeyId": key, "Plaintext": plaintext})
 	req.about = "with " + key
-	if r := l.succeed(req); r != nil {
+	if r := l.succeed(req); r != nil && !(r.stale && r.proved < l.operator.rolledBack) { // that may have removed the material
 		c := ciphertext{key, r.text("CiphertextBlob"), plaintext, r.came}
 		l.ciphertexts = append(l.ciphertexts, c)
 		l.verify(c, l.succeed(c.decryption()))

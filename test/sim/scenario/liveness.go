@@ -67,11 +67,14 @@ func (w *world) checkFailover() {
 		return
 	}
 	time.Sleep(between(3*time.Second, 4*time.Second)) // until no lease of an earlier term can be left
-	old := w.leader
+	old, limit := w.leader, failoverLimit
+	if w.sites > 0 {
+		limit += 25 * w.roundTrip / 2 // 3 s at 80 ms
+	}
 	pick(kill, powerFailure, suspend, isolate)(w, old)
-	old.downUntil = time.Now().Add(failoverLimit)
+	old.downUntil = time.Now().Add(limit)
 	began := time.Now()
-	if err := w.clients.tryWrite(w.others(old)[0]); err != nil || time.Since(began) > failoverLimit {
+	if err := w.clients.tryWrite(w.others(old)[0]); err != nil || time.Since(began) > limit {
 		w.fail("liveness: after the loss of the leader, a write took %v (error: %v)", time.Since(began), err)
 	}
 	w.event("the failover took %v", time.Since(began).Round(time.Millisecond))
@@ -103,12 +106,17 @@ func (w *world) checkVoters() error {
 	}
 	for _, member := range list.Members {
 		fromLeader := member.Lag != nil
-		if !fromLeader || member.Role != admin.RoleLeader && member.Role != admin.RoleVoter {
+		votes := member.Role == admin.RoleLeader || member.Role == admin.RoleVoter
+		nonVoter := slices.ContainsFunc(w.members, func(m *machine) bool { return m.id == member.MemberID && m.nonVoter })
+		if votes && nonVoter {
+			w.fail("sites: the non-voter %s was promoted", member.MemberID)
+		}
+		if !fromLeader || !votes && !nonVoter {
 			return fmt.Errorf("%s is not known to vote: its role is %s", member.MemberID, member.Role)
 		}
 	}
-	if len(list.Members) != w.size {
-		return fmt.Errorf("it has %d members instead of %d", len(list.Members), w.size)
+	if len(list.Members) != w.fullSize() {
+		return fmt.Errorf("it has %d members instead of %d", len(list.Members), w.fullSize())
 	}
 	return w.checkReady()
 }

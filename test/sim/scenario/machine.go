@@ -34,6 +34,12 @@ type machine struct {
 	disk  *simdisk.Disk
 	id    string // of its node; empty before the first start
 
+	site     string
+	nonVoter bool
+	proved   time.Duration // when the last call was sent that it answered from current state
+	started  bool          // kmsd stale-reads start is in effect
+	staleEnd time.Duration // after which it must give no stale response, or 0 if that is unknown
+
 	booted time.Time
 	rate   float64       // of the boot clock
 	skew   time.Duration // of the wall clock
@@ -57,6 +63,7 @@ func (w *world) newMachine() *machine {
 	m := &machine{world: w, host: len(w.machines) + 1, auditSynced: w.now(), seal: watchedSeal{seal.NewMemory(), w}}
 	check(os.Mkdir(m.String(), 0o700))
 	check(os.MkdirAll(m.backupDir(), 0o700))
+	m.place()
 	m.boot()
 	w.machines = append(w.machines, m)
 	return m

@@ -28,7 +28,7 @@ func leaveAndJoin(o *operator) func() {
 	}
 	m := o.victim()
 	return func() {
-		if chance(0.5) {
+		if o.sites != 2 && chance(0.5) {
 			o.join()
 		}
 		o.leave(m)
@@ -76,7 +76,7 @@ func (o *operator) remove(m *machine) {
 
 // grow adds members until the cluster has its full size.
 func (o *operator) grow() {
-	for len(o.members) < o.size {
+	for len(o.members) < o.fullSize() {
 		o.join()
 	}
 }
@@ -114,7 +114,7 @@ func (p *process) join(token string) error {
 	m := p.machine
 	cfg := cluster.JoinConfig{
 		DataDir: m.dataDir(), Seal: m.seal, Token: token, Advertise: m.advertised(clusterPort), APIAddress: m.advertised(apiPort),
-		Logger: m.log(), Clock: m, Host: p.host(),
+		Logger: m.log(), Clock: m, Host: p.host(), Site: m.site, NonVoter: m.nonVoter,
 	}
 	for _, member := range m.world.others(m) {
 		cfg.Addrs = append(cfg.Addrs, member.advertised(clusterPort))

@@ -16,9 +16,10 @@ import (
 // An operator does one thing at a time to the cluster, and retries it until it is done.
 type operator struct {
 	*world
-	working bool
-	problem error // why the last attempt failed
-	backup  savedBackup
+	working    bool
+	problem    error // why the last attempt failed
+	backup     savedBackup
+	rolledBack time.Duration // when the last attempt of a rollback ended
 }
 
 // An action begins in a healthy cluster, before a round's faults. It returns the part that runs during
@@ -27,7 +28,7 @@ type action func(o *operator) (rest func())
 
 var operatorActions = []action{
 	rotateRootKey, ageCertificates, resumeAfterJump, switchLeases, leaveAndJoin, loseAndJoin,
-	takeBackup, rollBackCluster, restoreNewCluster, recoverCluster,
+	takeBackup, rollBackCluster, restoreNewCluster, recoverCluster, takeOver,
 }
 
 func (o *operator) begin(a action) {

@@ -108,6 +108,7 @@ func (p *process) nodeConfig() node.Config {
 		DataDir:     m.dataDir(),
 		Name:        m.String(),
 		Seal:        m.seal,
+		Site:        m.site,
 		AdminSocket: m.addr(adminPort),
 		ClusterAddr: m.addr(clusterPort),
 		Advertise:   m.advertised(clusterPort),

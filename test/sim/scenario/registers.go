@@ -29,11 +29,12 @@ type register struct {
 	// harmless is an error code with which a write may be refused.
 	harmless string
 
-	initial string // allowed, or else 0, after which the values count up
-	writes  int
-	seen    string // the value that was last read or acknowledged
-	history []operation
-	expired time.Duration // the time before which unknown writes have expired
+	initial    string // allowed, or else 0, after which the values count up
+	writes     int
+	seen       string // the value that was last read or acknowledged
+	history    []operation
+	staleReads []operation   // each begins at the last known proof of its node
+	expired    time.Duration // the time before which unknown writes have expired
 }
 
 // next returns the value for the next write.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -93,15 +94,20 @@ func matching(dir string, name *regexp.Regexp) []string {
 
 // checkAutomaticBackups opens one of each member's automatic backups.
 func (w *world) checkAutomaticBackups() {
-	found := false
 	for _, m := range w.machines {
 		all := matching(m.backupDir(), regularBackup)
-		found = found || len(all) > 0
 		if len(all) > 0 && !m.isDamaged("backups/") {
 			w.operator.open(must(os.ReadFile(pick(all...))))
 		}
 	}
-	if w.backupEvery > 0 && !found {
-		w.fail("there is no automatic backup")
-	}
+}
+
+// awaitAutomaticBackup allows for one of the leader's checks, which are ten seconds apart. Faults may have hit all earlier ones.
+func (w *world) awaitAutomaticBackup() {
+	w.await(15*time.Second, "there is no automatic backup", func() error {
+		if w.backupEvery > 0 && !slices.ContainsFunc(w.machines, func(m *machine) bool { return len(matching(m.backupDir(), regularBackup)) > 0 }) {
+			return fs.ErrNotExist
+		}
+		return nil
+	})
 }

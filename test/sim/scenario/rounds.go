@@ -11,10 +11,17 @@ import (
 func (w *world) injectFaults() {
 	faults := slices.Concat(subset(crashes, 0.6), subset(otherFaults, pick(0.15, 0.4, 1)), subset(sequences, 0.3))
 	actions, busy := subset(operatorActions, 0.6), pick(0.05, 0.2, 0.4)
-	unlucky := pick(0, 0.15, 0.5)
+	unlucky, siteRounds := pick(0, 0.15, 0.5), pick(0, 0, 0, 1)
+	if w.sites > 0 || w.staleReads > 0 {
+		siteRounds = 1
+	}
 	for spent := time.Duration(0); w.now() < faultTime+spent; {
 		if spent < accidentTime && chance(unlucky) {
-			spent += w.playAccident()
+			spent += w.playAccident(accidents)
+		}
+		if siteRounds > 0 && chance(0.2) {
+			siteRounds--
+			w.playAccident(w.siteAccidents())
 		}
 		if !w.operator.working && chance(busy) {
 			w.operator.begin(pick(actions...))
@@ -40,7 +47,7 @@ func (w *world) injectFaults() {
 }
 
 // playAccident plays an accident if the cluster is healthy, and returns how long it took.
-func (w *world) playAccident() time.Duration {
+func (w *world) playAccident(accidents []func(*world)) time.Duration {
 	if w.fragile || w.operator.working || w.checkVoters() != nil {
 		return 0
 	}

@@ -32,7 +32,10 @@ const (
 
 // settings are the choices that hold for a whole run.
 type settings struct {
-	size          int           // of the cluster
+	size          int           // the number of voters
+	sites         int           // 0 without sites. With two, the second has a non-voter
+	roundTrip     time.Duration // between sites
+	staleReads    time.Duration // the setting
 	syncTime      time.Duration // of a healthy disk
 	auditSync     bool          // audit.durability is sync
 	shortLog      bool          // a snapshot drops all but trailingLogs entries
@@ -54,6 +57,9 @@ func chooseSettings() settings {
 	shortLog := chance(0.85)
 	return settings{
 		size:          pick(3, 3, 3, 5),
+		sites:         pick(0, 0, 0, 0, 2, 3),
+		roundTrip:     pick[time.Duration](30, 80, 80, 150) * time.Millisecond,
+		staleReads:    pick(0, 0, staleTime),
 		syncTime:      pick(syncTimes...),
 		auditSync:     chance(0.5),
 		shortLog:      shortLog,
@@ -102,7 +108,7 @@ func newWorld(finished chan<- *world) *world {
 		settings: chooseSettings(), finished: finished, net: simnet.New(),
 		root: node.NewCredential(), recovery: must(age.GenerateX25519Identity()),
 		result:  result.Result{Faults: map[string]int{}, Actions: map[string]int{}, Calls: map[string]int{}, Destroyed: map[string]int{}},
-		created: map[string]time.Time{}, records: &records{requestIDs: map[string]bool{}},
+		created: map[string]time.Time{}, records: &records{requestIDs: map[string]bool{}, stale: map[string]bool{}},
 	}
 	w.timeline.start = time.Now()
 	w.clients, w.operator = newClients(w), &operator{world: w}
@@ -118,7 +124,11 @@ func (w *world) run() {
 	w.event("%d nodes, syncs take %v, audit.durability=sync is %v, a short log is %v, early snapshots are %v",
 		w.size, w.syncTime, w.auditSync, w.shortLog, w.earlySnapshot)
 	w.event("DNS names are %v, backup.every is %v, a shared backup.dir is %v, retention is %v", w.dns, w.backupEvery, w.sharedBackups, w.retention)
+	w.event("%d sites, with a round trip of %v; stale-reads is %v", w.sites, w.roundTrip, w.staleReads)
 	w.createCluster()
+	w.awaitService()
+	w.operator.grow()
+	w.operator.setStaleReads()
 	w.awaitService()
 	w.clients.start()
 	w.checkFailover()

@@ -36,12 +36,15 @@ type Link struct {
 	// Jitter is the longest extra delay of a packet. It reorders datagrams, and the messages of
 	// different connections.
 	Jitter time.Duration
+
+	delay time.Duration // see SetDelay
 }
 
 // A Network connects hosts.
 type Network struct {
 	start     time.Time
 	links     map[[2]int]Link
+	delays    map[[2]int]time.Duration
 	off       map[int]bool // hosts without power
 	moves     map[int]byte // how often each host has changed its address
 	answers   map[[2]int]Answer
@@ -56,7 +59,7 @@ type Network struct {
 func New() *Network {
 	return &Network{
 		start: time.Now(), links: map[[2]int]Link{}, off: map[int]bool{}, moves: map[int]byte{}, answers: map[[2]int]Answer{},
-		listeners: map[netip.AddrPort]*listener{}, sockets: map[netip.AddrPort]*PacketConn{},
+		listeners: map[netip.AddrPort]*listener{}, sockets: map[netip.AddrPort]*PacketConn{}, delays: map[[2]int]time.Duration{},
 	}
 }
 
@@ -80,6 +83,11 @@ func (n *Network) Checksum() uint32 { return n.checksum }
 func (n *Network) SetLink(from, to int, l Link) {
 	n.links[[2]int{from, to}] = l
 	n.reroute()
+}
+
+// SetDelay adds a constant travel time to the packets between two hosts. Repair keeps it.
+func (n *Network) SetDelay(a, b int, d time.Duration) {
+	n.delays[[2]int{a, b}], n.delays[[2]int{b, a}] = d, d
 }
 
 // Repair makes all links and DNS healthy. Connections that hang stay that way.
@@ -127,7 +135,11 @@ func (n *Network) forget(c *conn) {
 
 func (n *Network) now() time.Duration { return time.Since(n.start) }
 
-func (n *Network) link(from, to int) Link { return n.links[[2]int{from, to}] }
+func (n *Network) link(from, to int) Link {
+	l := n.links[[2]int{from, to}]
+	l.delay = n.delays[[2]int{from, to}]
+	return l
+}
 
 // passes reports whether packets get from one host to another.
 func (n *Network) passes(from, to int) bool {
@@ -138,7 +150,7 @@ func (n *Network) rejects(a, b int) bool { return n.link(a, b).Reject || n.link(
 
 // latency returns the travel time of one packet.
 func (l Link) latency() time.Duration {
-	return 100*time.Microsecond + rand.N(200*time.Microsecond+l.Jitter)
+	return l.delay + 100*time.Microsecond + rand.N(200*time.Microsecond+l.Jitter)
 }
 
 // streamLatency is like latency, but includes TCP's retransmissions.
