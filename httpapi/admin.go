@@ -83,6 +83,8 @@ var adminRoutes = []adminRoute{
 	{method: http.MethodPost, path: "/v1/kmip/ca/rotation", operation: "RotateKMIPAuthority"},
 	{method: http.MethodPost, path: "/v1/key-inventory", operation: "ListKeyInventory"},
 	{method: http.MethodPost, path: "/v1/key-activity", operation: "GetKeyActivity"},
+	{method: http.MethodPost, path: "/v1/key-dependents", operation: "ListKeyDependents"},
+	{method: http.MethodPost, path: "/v1/events/search", operation: "SearchEvents"},
 	{method: http.MethodPost, path: "/v1/key-policy-resets", operation: "ResetKeyPolicy"},
 	{method: http.MethodPost, path: "/v1/key-policy-resets/agreements", operation: "AgreeToResetKeyPolicy"},
 	{method: http.MethodPost, path: "/v1/managed-key-rotations", operation: "RotateManagedKeys"},

@@ -219,11 +219,11 @@ func (s *Server) newServer(handler http.Handler, secured *tls.Config) *http.Serv
 // cause a redirect, which no AWS client follows with its signature intact.
 func (s *Server) routes(call http.Handler) http.Handler {
 	r := mux.NewRouter().SkipClean(true)
+	s.handleConsole(r)
 	r.Handle("/", call).Methods(http.MethodPost, http.MethodGet)
 	r.Handle("/", s.exchange((*exchange).servePreflight)).Methods(http.MethodOptions)
 	s.handleAdmin(r)
 	s.handleStores(r)
-	s.handleConsole(r)
 	s.handleRest(r)
 	return &routes{r, s, call}
 }

@@ -35,7 +35,7 @@ func launched(minute, second int) int64 {
 
 // awsManaged are in the order of their names (AWS: "AWS managed policies").
 var awsManaged = sync.OnceValue(func() []*ManagedPolicy {
-	list := generalPolicies()
+	list := append(generalPolicies(), consolePolicies()...)
 	for _, s := range apis.Served.Services() {
 		for _, p := range s.ManagedPolicies {
 			list = append(list, &ManagedPolicy{ID: p.ID, Name: p.Name, Description: p.Description, Text: p.Text, Created: p.Created.UnixMilli()})

@@ -2,6 +2,7 @@ package service
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
@@ -168,6 +169,9 @@ func (r *Request) Locks(key *Key, policy *iam.Policy) (bool, error) {
 // the account.
 func (r *Request) AttachablePolicy(account, arn string) bool {
 	if p, ok := iam.AWSManaged(arn); ok {
+		if strings.HasPrefix(p.Name, "Kmsd") {
+			return r.View.ClusterVersion() >= fsm.Sites
+		}
 		return r.View.ClusterVersion() >= fsm.SecretStorage || !isBuiltInPolicy(p.Name) // older members do not know those
 	}
 	p, ok := r.View.ManagedPolicy(arn)

@@ -136,6 +136,8 @@ var otherLists = map[string]string{
 	"kmsd RotateManagedKeys":           "only a count",
 	"kmsd MoveValues":                  "the page size of internal/handlers/valuemove, where it is tested",
 	"kmsd ReplayKeyPolicy":             "a Budget, which TestReplayPages in service/adminapi tests",
+	"kmsd SearchEvents":                "a Budget in service/trailapi",
+	"kmsd ListKeyDependents":           "a Budget in internal/handlers/inventory",
 	"kmsd SearchAudit":                 "a Budget in internal/node, where it is tested",
 	"kmsd ListKeyInventory":            "a Budget in internal/handlers/inventory, where it is tested",
 }

@@ -15,6 +15,8 @@ import (
 type Query struct {
 	// Conditions must all match. There may be at most 64.
 	Conditions []Condition
+	// Except leaves out the events for which it returns true. It may be nil, and Scan ignores it.
+	Except func(*Event) bool
 	// From and To are the inclusive time range, in Unix seconds. A To of 0 means no upper bound.
 	From, To int64
 	// Limit is the maximum number of events in a page.
@@ -315,7 +317,7 @@ func (s *search) blocks(page func(number int) *page) uint64 {
 func (s *search) read(p *part) {
 	s.work += workBlock
 	p.log.lines(p.log.start(p.number)+uint64(p.block)*p.log.blockLines, p.log.blockLines, func(e *Event) {
-		if e.Time < s.From || e.Time > s.top || !e.Matches(s.Conditions) {
+		if e.Time < s.From || e.Time > s.top || !e.Matches(s.Conditions) || s.Except != nil && s.Except(e) {
 			return
 		}
 		if s.visit != nil {

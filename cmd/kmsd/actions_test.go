@@ -24,6 +24,8 @@ var borrowedActions = map[string][]string{
 	"kmsd ExplainAccessAllowed": {"kmsd:ExplainAccess"},
 	"kmsd ExplainDenial":        {"cloudtrail:LookupEvents"},
 	"kmsd GetKeyActivity":       {"cloudtrail:LookupEvents"},
+	"kmsd SearchEvents":         {"cloudtrail:LookupEvents"},
+	"kmsd ListKeyDependents":    {"kms:ListKeys"},
 	"kmsd ListKeyInventory":     {"kms:ListKeys"},
 	"kmsd ReplayKeyPolicy":      {"cloudtrail:LookupEvents", "kms:GetKeyPolicy"},
 }

@@ -51,6 +51,8 @@ var adminCalls = map[string][2]any{
 	"GetUsage":             {admin.GetUsageRequest{}, admin.GetUsageResponse{}},
 	"GetAccountUsage":      {admin.GetUsageRequest{}, admin.GetUsageResponse{}},
 	"GetTraffic":           {admin.GetTrafficRequest{}, admin.GetTrafficResponse{}},
+	"SearchEvents":         {admin.SearchEventsRequest{}, admin.SearchEventsResponse{}},
+	"ListKeyDependents":    {admin.ListKeyDependentsRequest{}, admin.ListKeyDependentsResponse{}},
 	"GetKeyActivity":       {admin.GetKeyActivityRequest{}, admin.GetKeyActivityResponse{}},
 	"ListKeyInventory":     {admin.ListKeyInventoryRequest{}, admin.ListKeyInventoryResponse{}},
 	"SearchAudit":          {admin.SearchAuditRequest{}, admin.SearchAuditResponse{}},

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/apis"
@@ -202,6 +203,7 @@ func NextRecords(ctx context.Context, search SearchFunc, q *trail.Query) (*admin
 	}
 	q.Before = page.Next
 	if p := page.Next; p != nil {
+		out.SearchedTo = time.Unix(p.Time, 0).UTC()
 		out.NextMarker = pagetoken.Encode(fmt.Sprintf("%d/%d/%s", p.Time, p.Seq, p.Log))
 	}
 	return out, nil

@@ -21,7 +21,7 @@ var featuresSince = map[uint32][]string{
 	9: {"compressed copies of audit logs", "faster writes"},
 	10: {"protection from clock jumps", "restoring single secrets, parameters and KMIP objects", "key policy resets",
 		"promoting replica secrets whose policy denies by Region", "rotating managed keys", "purging closed accounts"},
-	11: {"sites and non-voters", "stale reads", "kmsd recover --take-over"},
+	11: {"sites and non-voters", "stale reads", "kmsd recover --take-over", "the console's managed policies"},
 }
 
 // waitingFeatures lists the features that this release has but the cluster's version lacks.

@@ -88,9 +88,9 @@ func (a api) lookupEvents(ctx context.Context, r *service.Request, in *wire.Look
 	if err != nil {
 		return nil, err
 	}
-	page, err := a.Search(ctx, query(r, in, before))
+	page, err := a.search(ctx, query(r, in, before))
 	if err != nil {
-		return nil, fmt.Errorf("%w: searching for events: %w", kms.ErrUnavailable, err)
+		return nil, err
 	}
 	var e trail.Event
 	var budget service.Budget

@@ -1,4 +1,4 @@
-// Package trailapi implements AWS CloudTrail's LookupEvents operation.
+// Package trailapi implements AWS CloudTrail's LookupEvents operation, and kmsd's SearchEvents, which combines conditions.
 //
 // An account sees only its own events, from the audit logs of all nodes.
 //
@@ -13,8 +13,10 @@ import (
 	"context"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/wire/admin"
 	wire "github.com/kmsd/kmsd/wire/cloudtrail"
 )
 
@@ -22,6 +24,8 @@ import (
 type Config struct {
 	// Search finds events, as trail.Index.Search does.
 	Search func(context.Context, *trail.Query) (trail.Page, error)
+	// Missing lists the parts of logs that this node lacks in a period, given in Unix seconds. It may be nil.
+	Missing func(view *fsm.View, from, to int64) []admin.MissingRecords
 }
 
 // callsPerSecond is AWS's quota of LookupEvents for an account in a Region (AWS CloudTrail: "LookupEvents").
@@ -37,6 +41,7 @@ func Rows(cfg Config) []*service.Row {
 			},
 			CheckAt: checkLookup, Params: lookupParams, Read: a.lookupEvents,
 		}.Row(),
+		a.searchRow(),
 	}
 }
 

@@ -34,10 +34,20 @@ type GetKeyActivityResponse struct {
 	// MoreCallers is set if there were others.
 	Callers     []KeyCaller `json:"callers"`
 	MoreCallers bool        `json:"moreCallers,omitempty"`
+	// Workloads are those that the calls show. MoreWorkloads is set if there were others.
+	Workloads     []KeyWorkload `json:"workloads,omitempty"`
+	MoreWorkloads bool          `json:"moreWorkloads,omitempty"`
 	// Truncated is set if one call cannot read all records. Since is then later than requested.
 	Truncated bool `json:"truncated,omitempty"`
 	// Incomplete is set if this node lacks a part of some node's audit log in the period.
 	Incomplete bool `json:"incomplete,omitempty"`
+}
+
+// A KeyWorkload is of the Kind "volume" or "kubernetes". A Kubernetes cluster's Name is its plugin's principal.
+type KeyWorkload struct {
+	Kind     string    `json:"kind"`
+	Name     string    `json:"name"`
+	LastCall time.Time `json:"lastCall"`
 }
 
 // CallCounts counts calls, in total and by operation.

@@ -42,6 +42,8 @@ type SearchAuditResponse struct {
 	Missing []MissingRecords `json:"missing,omitempty"`
 	// NextMarker gets the next page; empty on the last one.
 	NextMarker string `json:"nextMarker,omitempty"`
+	// SearchedTo is how far back the search has come. It is set with NextMarker.
+	SearchedTo time.Time `json:"searchedTo,omitzero"`
 }
 
 var (
@@ -100,6 +102,9 @@ func (v *SearchAuditResponse) AppendJSON(dst []byte) []byte {
 	}
 	if v.NextMarker != "" {
 		dst = wire.AppendString(append(dst, `,"nextMarker":`...), v.NextMarker)
+	}
+	if !v.SearchedTo.IsZero() {
+		dst = appendJSON(append(dst, `,"searchedTo":`...), v.SearchedTo)
 	}
 	return append(dst, '}')
 }

@@ -74,6 +74,7 @@ type InventoryKey struct {
 	MultiRegion  bool      `json:"multiRegion,omitempty"`
 	Created      time.Time `json:"created,omitzero"`
 	DeletionDate time.Time `json:"deletionDate,omitzero"`
+	ValidTo      time.Time `json:"validTo,omitzero"` // when imported material expires
 	// These require kms:GetKeyLastUsage.
 	LastUsed      time.Time `json:"lastUsed,omitzero"`
 	LastOperation string    `json:"lastOperation,omitempty"`
@@ -112,7 +113,7 @@ var (
 	ruleInventoryTags    = wire.ListRule{Max: 10, Element: &wire.TextRule{Min: 1, Max: 128 + len("=") + 256}}
 	ruleInventorySort    = wire.TextRule{Values: []string{
 		"keyId", "alias", "description", "state", "keySpec", "keyUsage", "origin", "created", "lastUsed", "nextRotation",
-		"deletionDate", "tags",
+		"deletionDate", "tags", "validTo",
 	}}
 	ruleInventoryLimit  = wire.IntRule{Min: 1, Max: MaxInventoryLimit}
 	ruleInventoryMarker = wire.TextRule{Min: 1, Max: 1024}

@@ -72,6 +72,7 @@ func (records Records) keyActivity(ctx context.Context, r *service.Request, in *
 		Truncated: since > q.From, Incomplete: len(records.Missing(r.View, since, q.To)) > 0,
 	}
 	summarize(out, found.calls)
+	out.Workloads, out.MoreWorkloads = found.workloads.list(), found.workloads.more
 	return out, found.err
 }
 
@@ -84,7 +85,8 @@ type call struct {
 
 // A collector gathers the calls that the caller may look up.
 type collector struct {
-	calls []call
+	calls     []call
+	workloads workloads
 	// A key's records are in its own Region, except those of XKS requests. regions has the decision
 	// on LookupEvents for each Region that occurred.
 	lookUp  *service.OperationPermission
@@ -97,8 +99,9 @@ type collector struct {
 
 func newCollector(r *service.Request) *collector {
 	return &collector{
-		lookUp:  r.Permission("cloudtrail", "LookupEvents"),
-		regions: map[string]bool{}, writes: map[string]bool{}, texts: map[string]string{},
+		lookUp:    r.Permission("cloudtrail", "LookupEvents"),
+		workloads: workloads{last: map[admin.KeyWorkload]int64{}},
+		regions:   map[string]bool{}, writes: map[string]bool{}, texts: map[string]string{},
 	}
 }
 
@@ -109,6 +112,7 @@ func (c *collector) add(e *trail.Event) {
 	if !e.ReadOnly {
 		c.writes[string(e.ID)] = true
 	}
+	c.workloads.add(e)
 	c.calls = append(c.calls, call{e.Time, c.intern(e.Name), c.intern(principalOf(&e.Caller)), e.ErrorCode != nil})
 }
 

@@ -1,5 +1,6 @@
-// Package inventory implements the admin API's two overviews of an account's keys: the list with
-// search, filters and sorting (ListKeyInventory), and a key's use over time (GetKeyActivity).
+// Package inventory implements the admin API's overviews of an account's keys: the list with
+// search, filters and sorting (ListKeyInventory), a key's use over time (GetKeyActivity), and what is
+// stored under it (ListKeyDependents).
 // Principals of any account can call them for their own account. They have no actions of their own:
 // each fact requires the action of the AWS operation that returns it.
 //
@@ -32,6 +33,16 @@ func Rows(records Records) []*service.Row {
 				Rate: activityCallsPerSecond, Searches: true,
 			},
 			CheckAt: checkActivity, Params: activityParams, Read: records.keyActivity,
+		}.Row(),
+		service.Op[admin.ListKeyDependentsRequest, admin.ListKeyDependentsResponse]{
+			Traits: service.Traits{
+				Service: admin.ServiceName, Name: "ListKeyDependents", Identity: "kms:ListKeys", Quota: "ListKeys", Searches: true,
+			},
+			Params: func(in *admin.ListKeyDependentsRequest, p *audit.Params) {
+				p.String("keyId", in.KeyID)
+				p.String("kind", in.Kind)
+			},
+			Read: listDependents,
 		}.Row(),
 	}
 }

@@ -36,6 +36,7 @@ var columns = map[string]column{
 	"keyUsage":     ofMetadata(func(m metadata) value { return value{text: m.usage} }),
 	"origin":       ofMetadata(func(m metadata) value { return value{text: m.origin} }),
 	"created":      ofMetadata(func(m metadata) value { return value{time: m.created} }),
+	"validTo":      ofMetadata(func(m metadata) value { return value{time: m.validTo} }),
 	"deletionDate": ofMetadata(func(m metadata) value { return value{time: m.deletion} }),
 	"lastUsed": func(k *reader) value {
 		used, _, _ := k.lastUse()

@@ -132,7 +132,7 @@ type metadata struct {
 	description                         string
 	state, spec, usage, origin, manager string
 	multiRegion                         bool
-	created, deletion                   int64
+	created, deletion, validTo          int64
 }
 
 func (k *reader) metadata() (m metadata, ok bool) {
@@ -144,7 +144,7 @@ func (k *reader) metadata() (m metadata, ok bool) {
 	return metadata{
 		description: key.Description, state: string(k.r.View.StateOf(key)), spec: string(key.Spec), usage: string(key.Usage),
 		origin: string(key.Origin), manager: string(key.Manager), multiRegion: key.MultiRegion,
-		created: key.Created, deletion: key.DeletionDate,
+		created: key.Created, deletion: key.DeletionDate, validTo: key.ValidTo,
 	}, true
 }
 

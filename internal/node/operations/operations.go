@@ -64,7 +64,7 @@ func Config(b Backends) service.Config {
 			ssmapi.Rows(),
 			secretsapi.Rows(),
 			kmipapi.Rows(b.KMS.GenerateKey),
-			trailapi.Rows(trailapi.Config{Search: b.LookupEvents}),
+			trailapi.Rows(trailapi.Config{Search: b.LookupEvents, Missing: b.Records.Missing}),
 			valuerestore.Rows(keyring),
 			inventory.Rows(b.Records),
 			adminapi.Rows(adminapi.Config{

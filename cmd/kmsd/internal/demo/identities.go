@@ -2,15 +2,6 @@ package demo
 
 import (
 	"context"
-	_ "embed"
-)
-
-// These are the policies that the console's manual recommends.
-var (
-	//go:embed policies/auditor.json
-	auditorPolicy string
-	//go:embed policies/key-administrator.json
-	keyAdministratorPolicy string
 )
 
 // identity is a sample user or role.
@@ -27,8 +18,8 @@ var identities = []identity{
 	{kind: "User", name: "developer", team: "payments", inline: policy(
 		allow("FindKeys", "kms:ListKeys", "kms:ListAliases", "kms:DescribeKey"),
 	)},
-	{kind: "Role", name: "auditor", team: "security", inline: auditorPolicy},
-	{kind: "Role", name: "key-administrator", team: "security", inline: keyAdministratorPolicy},
+	{kind: "Role", name: "auditor", team: "security", managed: "KmsdAuditor"},
+	{kind: "Role", name: "key-administrator", team: "security", managed: "KmsdKeyAdministrator"},
 	{kind: "Role", name: "payments-app", team: "payments", inline: policy(
 		allow("ReadSettings", "secretsmanager:GetSecretValue", "ssm:GetParameter").when("aws:ResourceTag/team", "payments"),
 	)},

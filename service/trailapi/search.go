@@ -1,0 +1,167 @@
+package trailapi
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/internal/handlers/pagetoken"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/wire/admin"
+	wire "github.com/kmsd/kmsd/wire/cloudtrail"
+)
+
+// searchesPerSecond limits SearchEvents for an account, on each node.
+const searchesPerSecond = 10
+
+func (a api) searchRow() *service.Row {
+	return service.Op[admin.SearchEventsRequest, admin.SearchEventsResponse]{
+		Traits: service.Traits{
+			Service: admin.ServiceName, Name: "SearchEvents", Identity: "cloudtrail:LookupEvents", Rate: searchesPerSecond, Searches: true,
+		},
+		Params: searchParams, Read: a.searchEvents,
+	}.Row()
+}
+
+func searchParams(in *admin.SearchEventsRequest, p *audit.Params) {
+	p.OptString("key", in.Key)
+	p.OptString("secret", in.Secret)
+	p.OptString("parameter", in.Parameter)
+	p.OptString("principal", in.Principal)
+	p.OptString("operation", in.Operation)
+	p.OptString("eventId", in.EventID)
+	p.OptString("source", in.Source)
+	p.OptString("resourceType", in.ResourceType)
+	p.Strings("resources", in.Resources)
+	p.OptBool("refused", in.Refused)
+	p.OptBool("readOnly", in.ReadOnly)
+	audit.OptInt(p, "since", in.Since)
+	audit.OptInt(p, "until", in.Until)
+}
+
+// searchEvents does the work of at most two pages of package trail.
+func (a api) searchEvents(ctx context.Context, r *service.Request, in *admin.SearchEventsRequest) (*admin.SearchEventsResponse, error) {
+	markers := pagetoken.For("SearchEvents", r.Principal.Account, r.Region)
+	q := searchQuery(r, in)
+	if in.Marker != nil {
+		position, _ := markers.Position(in.Marker)
+		q.Before = new(trail.Place)
+		if _, err := fmt.Sscanf(position, placeFormat, &q.Before.Time, &q.Before.Seq, &q.Before.Log); err != nil {
+			return nil, refusal(kms.CodeInvalidMarker, "The marker is damaged, or belongs to another search.")
+		}
+	}
+	if q.To != 0 && q.To < q.From {
+		return nil, refusal(kms.CodeValidation, "The period must begin before it ends, and include a part of the last 90 days.")
+	}
+	out := &admin.SearchEventsResponse{Incomplete: a.Missing != nil && len(a.Missing(r.View, q.From, q.To)) > 0}
+	names, err := a.newAliases(r)
+	if err == nil && in.Key != nil {
+		out.AliasIncomplete, err = names.requireKey(ctx, q, *in.Key)
+	}
+	if err != nil {
+		return nil, err
+	}
+	page, err := a.search(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	out.Events, out.SearchedTo = takeEvents(&page, names), time.Unix(q.From, 0).UTC()
+	if p := page.Next; p != nil {
+		out.SearchedTo, out.NextMarker = time.Unix(p.Time, 0).UTC(), *markers.Token(fmt.Sprintf(placeFormat, p.Time, p.Seq, p.Log))
+	}
+	return out, nil
+}
+
+const placeFormat = "%d %d %q"
+
+func (a api) search(ctx context.Context, q *trail.Query) (trail.Page, error) {
+	page, err := a.Search(ctx, q)
+	if err != nil {
+		err = fmt.Errorf("%w: searching for events: %w", kms.ErrUnavailable, err)
+	}
+	return page, err
+}
+
+// takeEvents returns the events that fit into a response, and ends the page after them.
+func takeEvents(page *trail.Page, names *aliases) []admin.FoundEvent {
+	var e trail.Event
+	var budget service.Budget
+	events := []admin.FoundEvent{}
+	for i, found := range page.Events {
+		_ = e.Parse(found.Line) // the search has parsed it too
+		event := admin.FoundEvent{Record: string(trail.Record(e.Line)), Aliases: names.of(&e)}
+		if refs := e.ResourceRefs(); len(refs) > 0 {
+			event.Resource = string(refs[0].Name)
+		}
+		if !budget.Take(event) {
+			page.Next = &page.Events[i-1].Place
+			break
+		}
+		events = append(events, event)
+	}
+	return events
+}
+
+func require(q *trail.Query, a trail.Attribute, values ...string) {
+	q.Conditions = append(q.Conditions, trail.Condition{Attribute: a, Values: values})
+}
+
+// searchQuery has all conditions but the key.
+func searchQuery(r *service.Request, in *admin.SearchEventsRequest) *trail.Query {
+	q := query(r, &wire.LookupEventsRequest{MaxResults: in.Limit}, nil)
+	if in.Since != nil {
+		q.From = max(q.From, *in.Since)
+	}
+	if in.Until != nil {
+		q.To = max(1, *in.Until)
+	}
+	for attribute, text := range map[trail.Attribute]*string{
+		trail.Principal: in.Principal, trail.EventName: in.Operation, trail.EventID: in.EventID,
+		trail.EventSource: in.Source, trail.ResourceType: in.ResourceType,
+	} {
+		if text != nil {
+			require(q, attribute, *text)
+		}
+	}
+	for attribute, flag := range map[trail.Attribute]*bool{trail.Refused: in.Refused, trail.ReadOnly: in.ReadOnly} {
+		if flag != nil {
+			require(q, attribute, strconv.FormatBool(*flag))
+		}
+	}
+	if in.Resources != nil {
+		require(q, trail.ResourceName, in.Resources...)
+	}
+	if in.Secret != nil {
+		require(q, trail.EventSource, trail.SourceSecrets)
+		require(q, trail.ResourceName, *in.Secret)
+	}
+	if in.Parameter != nil {
+		path := strings.TrimPrefix(*in.Parameter, "/")
+		require(q, trail.EventSource, trail.SourceParameters)
+		require(q, trail.ResourceName, path, "/"+path)
+	}
+	// Anyone can get a console session or send its User-Agent, but nobody else has this session's access key.
+	if own := r.Principal.AccessKeyID; in.HideOwnReads != nil && *in.HideOwnReads && r.Principal.Session != nil {
+		q.Except = func(e *trail.Event) bool { return string(e.Caller.AccessKeyID) == own && readsMetadata(e) }
+	}
+	return q
+}
+
+// metadataReads are the operations that neither use a key nor return a value, beside List and Describe.
+var metadataReads = []string{
+	"CheckAccess", "CheckKeyPolicy", "ExplainAccess", "ExplainAccessAllowed", "ExplainDenial", "GetAccountUsage", "GetCallerIdentity",
+	"GetKeyActivity", "GetKeyLastUsage", "GetKeyPolicy", "GetKeyRotationStatus", "GetPublicKey", "GetResourcePolicies",
+	"GetResourcePolicy", "GetStatus", "GetTraffic", "GetUsage", "LookupEvents", "ReplayKeyPolicy", "SearchEvents",
+}
+
+func readsMetadata(e *trail.Event) bool {
+	name := string(e.Name)
+	return e.ReadOnly && e.ErrorCode == nil && (string(e.Source) == "iam.amazonaws.com" ||
+		strings.HasPrefix(name, "List") || strings.HasPrefix(name, "Describe") || slices.Contains(metadataReads, name))
+}

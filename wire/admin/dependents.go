@@ -1,0 +1,49 @@
+package admin
+
+import "github.com/kmsd/kmsd/wire"
+
+// ListKeyDependentsRequest is POST /v1/key-dependents. It lists what the caller's account stores under one of its keys.
+type ListKeyDependentsRequest struct {
+	// KeyID is the ID of a key in the call's Region.
+	KeyID string `json:"keyId"`
+	// Kind is "secrets", "parameters" or "kmipObjects". Each requires the action that lists it.
+	Kind   string  `json:"kind"`
+	Marker *string `json:"marker,omitempty"`
+}
+
+// ListKeyDependentsResponse is a page. It may be short or empty even if more follow.
+type ListKeyDependentsResponse struct {
+	Dependents []KeyDependent `json:"dependents"`
+	NextMarker string         `json:"nextMarker,omitempty"`
+}
+
+// A KeyDependent has a version that is encrypted under the key.
+type KeyDependent struct {
+	Name string `json:"name"`
+	ARN  string `json:"arn"`
+	// Current is set if its current version is one of those.
+	Current bool `json:"current,omitempty"`
+}
+
+var (
+	ruleDependentKind   = wire.TextRule{Values: []string{"secrets", "parameters", "kmipObjects"}}
+	ruleDependentMarker = wire.TextRule{Min: 1, Max: 4096}
+)
+
+// Decode implements wire.Request.
+func (v *ListKeyDependentsRequest) Decode(body []byte) error {
+	v.KeyID, v.Kind = wire.Absent, wire.Absent
+	return zeroOnError(v, decode(body,
+		func(c *wire.Checker) {
+			c.RequiredText("keyId", &v.KeyID, &ruleActivityKey)
+			c.RequiredText("kind", &v.Kind, &ruleDependentKind)
+			c.OptionalText("marker", v.Marker, &ruleDependentMarker)
+		},
+		member{"keyId", func(r *wire.Reader) { v.KeyID = r.Text() }},
+		member{"kind", func(r *wire.Reader) { v.Kind = r.Text() }},
+		member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }},
+	))
+}
+
+// AppendJSON implements wire.Response.
+func (v *ListKeyDependentsResponse) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }

@@ -1,0 +1,99 @@
+package admin
+
+import (
+	"time"
+
+	"github.com/kmsd/kmsd/wire"
+)
+
+// MaxEventResources limits SearchEventsRequest.Resources.
+const MaxEventResources = 100
+
+// SearchEventsRequest is POST /v1/events/search. Of the events that LookupEvents shows the caller, it returns
+// those that match every given condition, newest first.
+type SearchEventsRequest struct {
+	// Key is an ID, an ARN, or an alias with or without its prefix. An alias matches every key that it has referred to.
+	Key *string `json:"key,omitempty"`
+	// These are as in SearchAuditRequest, but Operation must be spelled exactly.
+	Secret    *string `json:"secret,omitempty"`
+	Parameter *string `json:"parameter,omitempty"`
+	Principal *string `json:"principal,omitempty"`
+	Operation *string `json:"operation,omitempty"`
+	Since     *int64  `json:"since,omitempty"`
+	Until     *int64  `json:"until,omitempty"`
+	Limit     *int    `json:"limit,omitempty"`
+	Marker    *string `json:"marker,omitempty"`
+	// Resources are ARNs or names, of which an event must have one.
+	Resources []string `json:"resources,omitempty"`
+	// These are LookupEvents' attributes EventId, EventSource and ResourceType.
+	EventID      *string `json:"eventId,omitempty"`
+	Source       *string `json:"source,omitempty"`
+	ResourceType *string `json:"resourceType,omitempty"`
+	// Refused selects the calls that were refused or failed, or those that succeeded.
+	Refused  *bool `json:"refused,omitempty"`
+	ReadOnly *bool `json:"readOnly,omitempty"`
+	// HideOwnReads leaves out the successful reads of metadata that were signed with the same temporary credentials.
+	HideOwnReads *bool `json:"hideOwnReads,omitempty"`
+}
+
+// SearchEventsResponse is a page of events. It may have few or none even if more follow.
+type SearchEventsResponse struct {
+	Events []FoundEvent `json:"events"`
+	// SearchedTo is how far back the search has come.
+	SearchedTo time.Time `json:"searchedTo"`
+	// Incomplete is set if this node lacks a part of some node's audit log in the period.
+	Incomplete bool `json:"incomplete,omitempty"`
+	// AliasIncomplete is set if the alias may have referred to other keys too.
+	AliasIncomplete bool   `json:"aliasIncomplete,omitempty"`
+	NextMarker      string `json:"nextMarker,omitempty"`
+}
+
+// A FoundEvent is an audit record.
+type FoundEvent struct {
+	// Record is JSON in CloudTrail's format.
+	Record string `json:"record"`
+	// Resource is the first resource that the event names.
+	Resource string `json:"resource,omitempty"`
+	// Aliases has a current alias for each of the record's key ARNs. It requires kms:ListAliases.
+	Aliases map[string]string `json:"aliases,omitempty"`
+}
+
+var ruleEventResources = wire.ListRule{Min: 1, Max: MaxEventResources, Element: &ruleSearchText}
+
+// Decode implements wire.Request.
+func (v *SearchEventsRequest) Decode(body []byte) error {
+	return zeroOnError(v, decode(body,
+		func(c *wire.Checker) {
+			c.OptionalText("key", v.Key, &ruleSearchText)
+			c.OptionalText("secret", v.Secret, &ruleSearchText)
+			c.OptionalText("parameter", v.Parameter, &ruleSearchText)
+			c.OptionalText("principal", v.Principal, &ruleSearchText)
+			c.OptionalText("operation", v.Operation, &ruleSearchText)
+			c.OptionalText("eventId", v.EventID, &ruleSearchText)
+			c.OptionalText("source", v.Source, &ruleSearchText)
+			c.OptionalText("resourceType", v.ResourceType, &ruleSearchText)
+			c.Texts("resources", v.Resources, &ruleEventResources)
+			c.Int("limit", v.Limit, &ruleSearchLimit)
+			c.OptionalText("marker", v.Marker, &ruleSearchMarker)
+		},
+		member{"key", func(r *wire.Reader) { v.Key = r.OptionalText() }},
+		member{"secret", func(r *wire.Reader) { v.Secret = r.OptionalText() }},
+		member{"parameter", func(r *wire.Reader) { v.Parameter = r.OptionalText() }},
+		member{"principal", func(r *wire.Reader) { v.Principal = r.OptionalText() }},
+		member{"operation", func(r *wire.Reader) { v.Operation = r.OptionalText() }},
+		member{"eventId", func(r *wire.Reader) { v.EventID = r.OptionalText() }},
+		member{"source", func(r *wire.Reader) { v.Source = r.OptionalText() }},
+		member{"resourceType", func(r *wire.Reader) { v.ResourceType = r.OptionalText() }},
+		member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }},
+		member{"resources", func(r *wire.Reader) { v.Resources = r.Texts() }},
+		member{"refused", func(r *wire.Reader) { v.Refused = r.Bool() }},
+		member{"readOnly", func(r *wire.Reader) { v.ReadOnly = r.Bool() }},
+		member{"hideOwnReads", func(r *wire.Reader) { v.HideOwnReads = r.Bool() }},
+		member{"since", func(r *wire.Reader) { v.Since = unixSeconds(r.Time()) }},
+		member{"until", func(r *wire.Reader) { v.Until = unixSeconds(r.Time()) }},
+		member{"limit", func(r *wire.Reader) { v.Limit = r.Int() }},
+	))
+}
+
+// AppendJSON implements wire.Response.
+func (v *SearchEventsResponse) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }
