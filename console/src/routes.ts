@@ -9,8 +9,10 @@ export interface Route {
   nav?: { section: string; text: string; needs: string[] };
 }
 
-/** The first route that matches is used. The first entry that a user may open is the start page. */
+/** The first route that matches is used. */
 export const routes: Route[] = [
+  { path: '/', page: () => import('./home/HomePage') },
+
   // Keys
   {
     path: '/keys',
@@ -61,6 +63,7 @@ export const routes: Route[] = [
     page: () => import('./iam/UsersPage'),
     nav: { section: 'Account', text: 'Users', needs: ['iam:ListUsers'] },
   },
+  { path: '/applications/create', page: () => import('./apps/CreateAppPage') },
   { path: '/users/:name', page: () => import('./iam/UserPage') },
   {
     path: '/roles',

@@ -48,10 +48,10 @@ async function choose(page: Page, label: string, option: string): Promise<void> 
 test("an administrator searches a key's events and learns why one was refused", async ({ page, account }) => {
   const keyId = await refuseACall(account);
   await signIn(page, account.admin, '/audit');
-  await page.getByLabel('Exact value').fill(keyId);
+  await page.getByLabel('Key', { exact: true }).fill(keyId);
   await expectEvents(page, ['CreateKey', 'Encrypt', 'DescribeKey', 'Encrypt']);
-  await page.getByRole('button', { name: 'AWS CLI command' }).click();
-  await expect(page.getByText(`aws cloudtrail lookup-events --lookup-attributes`)).toContainText(keyId);
+  await page.getByRole('button', { name: 'kmsd command' }).click();
+  await expect(page.getByText('kmsd audit search')).toContainText(keyId);
   await review(page, 'audit');
 
   await page.getByRole('button', { name: 'CreateKey' }).click();
@@ -76,8 +76,7 @@ test("an administrator searches a key's events and learns why one was refused", 
 test('a search can be narrowed by time, continued, and come up empty', async ({ page, account }) => {
   await Promise.all(Array.from({ length: 60 }, () => account.admin.client.kms('GenerateRandom', { NumberOfBytes: 1 })));
   await signIn(page, account.admin, '/audit');
-  await choose(page, 'Search by', 'Event name');
-  await page.getByLabel('Exact value').fill('GenerateRandom');
+  await page.getByLabel('Event name').fill('GenerateRandom');
   await page.getByRole('button', { name: /^Time/ }).click();
   await page.getByRole('radio', { name: 'Last 1 hour' }).check();
   await page.getByRole('button', { name: 'Apply' }).click();
@@ -85,7 +84,7 @@ test('a search can be narrowed by time, continued, and come up empty', async ({ 
   await page.getByRole('button', { name: 'Search older events' }).click();
   await expect(page.getByText('60 events in all')).toBeVisible();
 
-  await page.getByLabel('Exact value').fill(markup);
+  await page.getByLabel('Event name').fill(markup);
   await page.keyboard.press('Enter');
   await expect(page.getByText('Values must match exactly')).toBeVisible();
 });

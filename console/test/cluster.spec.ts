@@ -83,7 +83,11 @@ test("an operator who may read only the status sees one node, and other accounts
   cluster,
   account,
 }) => {
-  await signIn(page, await cluster.createUser(await cluster.root(), `on-call-${account.id}`, ['kmsd:GetStatus']));
+  await signIn(
+    page,
+    await cluster.createUser(await cluster.root(), `on-call-${account.id}`, ['kmsd:GetStatus']),
+    '/cluster',
+  );
   await expect(page.getByRole('table', { name: 'Members' }).getByRole('rowheader')).toHaveText(['kms1']);
   await expect(page.getByRole('heading', { name: 'Latency' })).toBeHidden();
   await expect(page.getByRole('alert')).toHaveCount(0);

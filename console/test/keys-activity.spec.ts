@@ -21,7 +21,15 @@ test('the parts of a long audit log add up', async () => {
     [59, part(0, 59, counts(5, 1, 40, time(30)))],
   ]);
   const whole = await wholeActivity((until) => Promise.resolve(parts.get(until) ?? part(0, 0, {})));
-  expect(whole).toEqual(part(0, 90, { ...counts(7, 3, 80, time(30)), incomplete: true, moreCallers: false }));
+  expect(whole).toEqual(
+    part(0, 90, {
+      ...counts(7, 3, 80, time(30)),
+      incomplete: true,
+      moreCallers: false,
+      workloads: [],
+      moreWorkloads: false,
+    }),
+  );
 });
 
 test('a log that is too long for ten parts stays marked as truncated', async () => {

@@ -193,14 +193,15 @@ test('a signing key shows its public key and its grants', async ({ page, account
 test('a key offers only what a user may do', async ({ page, account, balancer }) => {
   const { KeyId } = await createKey(account.admin, 'payments');
   const user = await account.createUser('on-call', ['kms:DescribeKey', 'kms:DisableKey']);
-  await signIn(page, user, `/keys/${KeyId}`);
-  await expect(page.getByRole('tab')).toHaveText(['Aliases and tags', 'Rotation']);
+  await signIn(page, user, `/keys/${KeyId}?tab=names`);
+  await expect(page.getByRole('tab')).toHaveText(['What depends on it', 'Aliases and tags', 'Rotation']);
   await expect(page.getByText('No permission')).toHaveCount(4);
   await expect(page.getByRole('button', { name: /^(Actions|Add alias|Edit tags)$/ })).toHaveCount(0);
   await review(page, 'key-few-rights');
 
   await button(page, 'Disable').click();
   await expect(page.getByText('It is not known who uses this key')).toBeVisible();
+  await expect(page.getByText('It is not known what depends on this key')).toBeVisible();
   await submit(page, 'Disable key');
   await expect(page.getByText('Disabled', { exact: true })).toBeVisible();
   await expect(button(page, 'Enable')).toHaveCount(0);

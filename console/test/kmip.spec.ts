@@ -1,19 +1,9 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
 import type { Client } from '../src/api/client';
 import { clientStatus } from '../src/kmip/clients';
 import { readObjects, type Filters } from '../src/kmip/objects';
-import { expect, markup, review, signIn, test, visit, type User } from './harness';
-import type { Cluster } from './harness/cluster';
+import { expect, markup, review, signIn, test, visit } from './harness';
 import { button, choose, createKey, rows } from './keys';
-
-async function createClient(cluster: Cluster, user: User, name: string, ...flags: string[]): Promise<void> {
-  const out = mkdtempSync(path.join(tmpdir(), 'kmsd-kmip-'));
-  await cluster
-    .kmsd(user, 'kmip', 'client', 'create', name, '--key=alias/databases', `--out=${out}`, ...flags)
-    .finally(() => rmSync(out, { recursive: true }));
-}
+import { createClient } from './kmip';
 
 test('clients at risk are marked, and the command shown revokes one', async ({ page, account, cluster }) => {
   const { admin } = account;
@@ -40,7 +30,7 @@ test('clients at risk are marked, and the command shown revokes one', async ({ p
   await button(page, 'Refresh').click();
   await expect(page.getByText('No such client')).toBeVisible();
 
-  await signIn(page, await account.createUser('auditor', ['kmsd:ListKMIPClients']));
+  await signIn(page, await account.createUser('auditor', ['kmsd:ListKMIPClients']), '/kmip/clients');
   await expect(rows(page, 'clients')).toHaveCount(1);
   await visit(page, '/kmip/objects');
   await expect(page.getByRole('alert')).toContainText('You do not have permission to see the KMIP objects');

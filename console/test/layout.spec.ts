@@ -8,7 +8,7 @@ function navigation(page: Page) {
 test('the first load, up to the start page, is at most 600 KB', async ({ page, account, balancer }) => {
   await page.goto('/console/');
   await enterKeys(page, account.admin);
-  await expect(page.getByRole('table')).toBeVisible();
+  await expect(page.getByText('What needs attention')).toBeVisible();
   const needed = await page.evaluate(() => {
     const idle = performance.getEntriesByName('preload')[0]?.startTime ?? Infinity;
     return performance.getEntriesByType('resource').flatMap(({ name, startTime }) => (startTime < idle ? [name] : []));
@@ -22,7 +22,7 @@ test('the first load, up to the start page, is at most 600 KB', async ({ page, a
 
 test('the navigation offers only what the user may do', async ({ page, account, operator }) => {
   await signIn(page, await account.createUser('auditor', ['cloudtrail:LookupEvents', 'iam:ListRoles']));
-  await expect(page).toHaveTitle('Audit events | kmsd');
+  await expect(page).toHaveTitle('Overview | kmsd');
   await expect(navigation(page)).toHaveText(['Audit events', 'Roles']);
 
   await visit(page, '/users');
@@ -67,8 +67,8 @@ test('the Region and the appearance are remembered', async ({ page, account, bal
   await page.getByRole('menuitemcheckbox', { name: 'Dark' }).click();
   await page.getByRole('button', { name: 'Region: us-east-1' }).click();
   await page.getByRole('menuitemcheckbox', { name: 'eu-west-1' }).click();
-  const lastLookup = () => balancer.exchanges.findLast(({ operation }) => operation === 'LookupEvents');
-  await expect.poll(() => lastLookup()?.headers.authorization).toContain('/eu-west-1/cloudtrail/');
+  const lastLookup = () => balancer.exchanges.findLast(({ operation }) => operation === '/v1/events/search');
+  await expect.poll(() => lastLookup()?.headers.authorization).toContain('/eu-west-1/kmsd/');
 
   await signIn(page, account.admin, '/audit');
   await expect(page.getByRole('button', { name: 'Region: eu-west-1' })).toBeVisible();

@@ -103,7 +103,11 @@ test('a new value keeps the key and the tier, also with the shown command', asyn
 
 test('a user with few rights is offered only those', async ({ page, account }) => {
   await put(account.admin, 'region', 'north');
-  await signIn(page, await account.createUser('auditor', ['ssm:DescribeParameters', 'ssm:ListTagsForResource']));
+  await signIn(
+    page,
+    await account.createUser('auditor', ['ssm:DescribeParameters', 'ssm:ListTagsForResource']),
+    '/parameters',
+  );
   await page.getByRole('link', { name: 'region', exact: true }).click();
   await expect(page.getByRole('tab')).toHaveText(['Tags']);
   await expect(button(page, 'Store a new value')).toHaveCount(0);

@@ -50,7 +50,10 @@ test('a value is fetched only on a click, which is recorded', async ({ page, acc
   await expect(shownValue(page)).toBeVisible();
   await openTab(page, 'Versions');
   await expectAbsent(page, 'hunter2');
-  await rows(page, 'versions').filter({ hasText: 'AWSPREVIOUS' }).getByRole('button').click();
+  await rows(page, 'versions')
+    .filter({ hasText: 'AWSPREVIOUS' })
+    .getByRole('button', { name: /^Show value/ })
+    .click();
   await expect(shownValue(page)).toHaveText('/wAB');
   await expect(page.getByRole('dialog')).toContainText('It is binary');
   await visit(page, '/secrets');
@@ -166,7 +169,7 @@ test('the key decides who can read, and a refused read is explained', async ({ p
 test('a user with few rights is offered only those', async ({ page, account }) => {
   await call(account.admin, 'CreateSecret', { Name: 'shop/db', SecretString: 'password' });
   const auditor = await account.createUser('auditor', ['secretsmanager:ListSecret*', 'secretsmanager:DescribeSecret']);
-  await signIn(page, auditor);
+  await signIn(page, auditor, '/secrets');
   await expect(page).toHaveTitle('Secrets | kmsd');
   await expect(rows(page, 'Secrets')).toContainText('shop/db');
   await expect(page.getByRole('link', { name: 'Create secret' })).toHaveCount(0);

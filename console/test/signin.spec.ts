@@ -21,6 +21,22 @@ test('an access key signs in, and a wrong secret does not', async ({ page, accou
   await expect(page.getByLabel('Secret access key')).toBeEmpty();
 });
 
+test('the root leads to the console, where a reload keeps the session until sign-out', async ({ page, account }) => {
+  await page.goto('/');
+  await enterKeys(page, account.admin);
+  await expect(accountMenu(page)).toBeVisible();
+  await page.reload();
+  await accountMenu(page).click();
+  await page.getByRole('menuitem', { name: 'Sign out' }).click();
+  expect(await page.evaluate(() => sessionStorage.length)).toBe(0);
+});
+
+test('a key that cannot be exchanged signs in, but is not stored', async ({ page, account }) => {
+  await page.route('**/v1/console/links', (route) => route.fulfill({ status: 400, body: '{}' }));
+  await signIn(page, account.admin);
+  expect(await page.evaluate(() => sessionStorage.length)).toBe(0);
+});
+
 test('temporary credentials sign in with their session token', async ({ page, account }) => {
   const issued = (await account.admin.client.query('sts', 'GetSessionToken', {})).child('Credentials');
   await signIn(page, {
@@ -66,6 +82,7 @@ test('a session ends after an hour', async ({ page, account }) => {
   await expect(page.getByText('Your session ends within five minutes').first()).toBeVisible();
   await page.clock.fastForward('05:00');
   await expect(page.getByText('Your session has expired')).toBeVisible();
+  expect(await page.evaluate(() => sessionStorage.length)).toBe(0);
   await expect(accountMenu(page)).toBeHidden();
 });
 
@@ -82,6 +99,18 @@ test('a second tab shares the session, and signing out ends both', async ({ page
   await accountMenu(second).click();
   await second.getByRole('menuitem', { name: 'Sign out' }).click();
   await expect(page.getByText('You have signed out.')).toBeVisible();
+});
+
+test('a tab that misses the sign-out does not resume the session', async ({ page, context, account }) => {
+  await signIn(page, account.admin);
+  const second = await context.newPage();
+  await second.goto('/console/');
+  await accountMenu(second).click();
+  await page.goto('about:blank');
+  await second.getByRole('menuitem', { name: 'Sign out' }).click();
+  await page.goto('/console/');
+  await expect.poll(() => page.evaluate(() => sessionStorage.length)).toBe(0);
+  await expect(accountMenu(page)).toBeHidden();
 });
 
 test.describe('without a load balancer', () => {

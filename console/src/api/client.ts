@@ -20,11 +20,16 @@ export interface CallOptions {
   invocationId?: string;
 }
 
-type QueryParameters = Record<string, string | number | boolean | undefined>;
+/** Flattens lists and structures as the Query protocol does. */
+function pairs([name, value]: [string, unknown]): [string, string][] {
+  if (Array.isArray(value)) return value.flatMap((each, index) => pairs([`${name}.member.${index + 1}`, each]));
+  if (value instanceof Object)
+    return Object.entries(value).flatMap(([member, each]) => pairs([`${name}.${member}`, each]));
+  return value === undefined ? [] : [[name, typeof value === 'string' ? value : JSON.stringify(value)]];
+}
 
 function encode(parameters: object): string {
-  const present = Object.entries(parameters as QueryParameters).filter(([, value]) => value !== undefined);
-  return canonicalQuery(present.map(([name, value]) => [name, String(value)]));
+  return canonicalQuery(Object.entries(parameters).flatMap(pairs));
 }
 
 interface ClientOptions {
@@ -54,7 +59,7 @@ export class Client {
   }
 
   /** Calls a service that uses AWS's Query protocol, and returns the result element. */
-  async query(service: keyof typeof queryVersions, action: string, input: QueryParameters, options?: CallOptions) {
+  async query(service: keyof typeof queryVersions, action: string, input: object, options?: CallOptions) {
     const headers = { 'content-type': 'application/x-www-form-urlencoded' };
     const body = encode({ ...input, Action: action, Version: queryVersions[service] });
     const request = { method: 'POST', url: this.url('/'), headers, body };

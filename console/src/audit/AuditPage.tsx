@@ -1,91 +1,112 @@
-import Button from '@cloudscape-design/components/button';
-import FormField from '@cloudscape-design/components/form-field';
-import Input from '@cloudscape-design/components/input';
-import { useCallback, useEffect, useState, type FormEvent } from 'react';
+import Checkbox from '@cloudscape-design/components/checkbox';
+import { useCallback } from 'react';
 import { useSession } from '../session/context';
 import { defaultRegion } from '../session/regions';
 import { useQuery } from '../shell/router';
-import { Choice } from '../ui/Choice';
-import { awsCli } from '../ui/cli';
+import { awsCli, kmsdCli } from '../ui/cli';
 import { CliCommand } from '../ui/CliCommand';
 import { Page } from '../ui/Page';
 import { EventTable } from './EventTable';
-import { attributeOf, attributes, lookup, lookupInput, type Attribute } from './lookup';
-import { isoTime } from './period';
-import { PeriodField } from './PeriodField';
-import { useEvents } from './useEvents';
+import { Export } from './Export';
+import { Filters, textsOf } from './Filters';
+import { boundsOf, isoTime, parsePeriod } from './period';
+import { searchEvents } from './search';
+import { useEvents, type Search } from './useEvents';
 
-const labels = Object.fromEntries(Object.entries(attributes).map(([name, { label }]) => [name, label]));
-const shown = { '': 'All events', changes: 'Changes', refused: 'Refused or failed' };
+const fields = [
+  { name: 'key', label: 'Key', hint: 'Alias, ID or ARN' },
+  { name: 'secret', label: 'Secret', hint: 'Name or ARN' },
+  { name: 'resource', label: 'Other resource', hint: 'Parameter, user, ARN' },
+  { name: 'user', label: 'Caller', hint: 'Name or access key' },
+  { name: 'event', label: 'Event name', hint: 'Decrypt' },
+  { name: 'eventId', label: 'Event ID', hint: 'UUID' },
+  { name: 'accessKey', label: 'Access key ID' },
+  { name: 'source', label: 'Service' },
+  { name: 'type', label: 'Resource type' },
+];
 
-function Filters({ onSearch }: { onSearch: () => void }) {
-  const [query, setQuery] = useQuery();
-  const applied = attributeOf(query);
-  const appliedValue = applied ? (query.get(applied) ?? '') : '';
-  const [attribute, setAttribute] = useState<Attribute>(applied ?? 'resource');
-  const [value, setValue] = useState(appliedValue);
+const shown = { '': 'All events', changes: 'Changes', refused: 'Refused or failed', succeeded: 'Succeeded' };
 
-  useEffect(() => {
-    if (applied) setAttribute(applied);
-    setValue(appliedValue);
-  }, [applied, appliedValue]);
-
-  const pending = { [applied ?? attribute]: undefined, [attribute]: value.trim() };
-  const submit = (event: FormEvent) => {
-    event.preventDefault();
-    setQuery(pending);
-    onSearch();
+function inputOf(query: URLSearchParams) {
+  const { key, secret, resource, user, accessKey, event, eventId, source, type } = textsOf(fields, query);
+  const show = query.get('show');
+  return {
+    key,
+    secret,
+    eventId,
+    source,
+    resources: resource ? [resource] : undefined,
+    resourceType: type,
+    principal: user ?? accessKey,
+    operation: event,
+    refused: show === 'refused' || (show === 'succeeded' ? false : undefined),
+    readOnly: show === 'changes' ? false : undefined,
+    hideOwnReads: !query.has('own') && !eventId,
+    ...boundsOf(parsePeriod(query.get('period'))),
   };
+}
+
+/** Shows a command only if it can express all of the conditions. */
+function SearchCommands({ input }: { input: ReturnType<typeof inputOf> }) {
+  const { region, identity } = useSession();
+  const { key, secret, principal, operation, refused, readOnly } = input;
+  const [since, until] = [isoTime(input.since), isoTime(input.until)];
+  const onlyAws = {
+    ResourceName: input.resources?.[0],
+    EventId: input.eventId,
+    EventSource: input.source,
+    ResourceType: input.resourceType,
+    ReadOnly: readOnly?.toString(),
+  };
+  const attributes = Object.entries({ ...onlyAws, EventName: operation }).flatMap(([AttributeKey, AttributeValue]) =>
+    AttributeValue ? [{ AttributeKey, AttributeValue }] : [],
+  );
+  const lookup = { LookupAttributes: attributes.length > 0 ? attributes : undefined, StartTime: since, EndTime: until };
+  const flags = { account: identity.account, key, secret, principal, operation, refused, since, until, region };
   return (
-    <form className="filters" role="search" onSubmit={submit}>
-      <Choice
-        label="Search by"
-        options={labels}
-        value={attribute}
-        onChange={(name) => setAttribute(name as Attribute)}
-      />
-      <div className="wide">
-        <FormField label="Exact value" stretch>
-          <Input
-            value={value}
-            placeholder={attributes[attribute].hint}
-            spellcheck={false}
-            onChange={({ detail }) => setValue(detail.value)}
-          />
-        </FormField>
-      </div>
-      <Choice
-        label="Show"
-        options={shown}
-        value={query.get('show') ?? ''}
-        onChange={(show) => setQuery({ ...pending, show })}
-      />
-      <PeriodField placeholder="Last 90 days" pending={pending} />
-      <div className="fixed">
-        <Button variant="primary" formAction="submit">
-          Search
-        </Button>
-      </div>
-    </form>
+    <div>
+      {refused !== false && !Object.values(onlyAws).some(Boolean) && (
+        <CliCommand command={kmsdCli(['audit', 'search'], flags)} />
+      )}
+      {attributes.length <= 1 && (key ?? secret ?? principal ?? refused) === undefined && (
+        <CliCommand command={awsCli('cloudtrail', 'LookupEvents', lookup, region)} />
+      )}
+    </div>
   );
 }
 
 export default function AuditPage() {
   const { client, region } = useSession();
-  const [query] = useQuery();
-  const search = useEvents(useCallback(() => lookup(client, query), [client, query]));
+  const [query, setQuery] = useQuery();
+  const start = useCallback((): Search => {
+    const input = inputOf(query);
+    return (paging, signal) => searchEvents(client, { ...input, ...paging }, { signal });
+  }, [client, query]);
+  const search = useEvents(start);
 
-  const input = lookupInput(query);
-  const times = { StartTime: isoTime(input.StartTime), EndTime: isoTime(input.EndTime) };
   const elsewhere = region === defaultRegion ? 'another Region' : `${defaultRegion}, which has the events of IAM`;
+  const form = (
+    <Filters fields={fields} shown={shown} anyTime="Last 90 days" onSearch={search.reload}>
+      <Checkbox
+        checked={query.has('own')}
+        onChange={({ detail }) => setQuery({ own: detail.checked ? 'shown' : undefined })}
+      >
+        Include this session's own reads
+      </Checkbox>
+    </Filters>
+  );
   return (
-    <Page title="Audit events" description={`The calls that this account made or received in ${region}, newest first.`}>
+    <Page
+      title="Audit events"
+      description={`The calls that this account made or received in ${region} in the last 90 days, newest first.`}
+      actions={<Export found={search.data} />}
+    >
       <EventTable
         search={search}
-        filters={<Filters onSearch={search.reload} />}
+        filters={form}
         advice={`Values must match exactly. Check the spelling, choose a longer time, or look in ${elsewhere}.`}
       />
-      <CliCommand command={awsCli('cloudtrail', 'LookupEvents', { ...input, ...times }, region)} />
+      <SearchCommands input={inputOf(query)} />
     </Page>
   );
 }

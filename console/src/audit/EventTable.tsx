@@ -1,3 +1,4 @@
+import Alert from '@cloudscape-design/components/alert';
 import Box from '@cloudscape-design/components/box';
 import Button from '@cloudscape-design/components/button';
 import SpaceBetween from '@cloudscape-design/components/space-between';
@@ -6,15 +7,15 @@ import { useState, type ReactNode } from 'react';
 import { PrincipalName } from '../policy/PrincipalName';
 import { Empty } from '../ui/Empty';
 import { ErrorAlert } from '../ui/ErrorAlert';
-import { formatCount, formatTime } from '../ui/format';
 import { Loading } from '../ui/Loaded';
 import { MissingAlert } from '../ui/MissingAlert';
 import { ResourceLink } from '../ui/ResourceLink';
 import { Time } from '../ui/Time';
+import { useNarrow } from '../ui/useNarrow';
 import { EventDialog } from './EventDialog';
 import { Outcome } from './Outcome';
 import { callerOf, wasDenied, type AuditEvent } from './record';
-import type { useEvents } from './useEvents';
+import { describeFound, hasGaps, type useEvents } from './useEvents';
 
 type Column = TableProps.ColumnDefinition<AuditEvent>;
 
@@ -42,19 +43,28 @@ function columns(open: (event: AuditEvent) => void): Column[] {
       {wasDenied(event) && opener(event, 'Why?', `Why? Explain the refusal of ${event.eventName}`)}
     </span>
   );
-  const resources = ({ subjects }: AuditEvent) =>
+  const resources = ({ subjects, aliases = {} }: AuditEvent) =>
     subjects.map((arn, index) => (
       <div key={index}>
-        <ResourceLink arn={arn} />
+        <ResourceLink arn={arn} text={Object.hasOwn(aliases, arn) ? aliases[arn] : undefined} />
       </div>
     ));
   return [
     { header: 'Event', isRowHeader: true, cell: (event) => opener(event, event.eventName) },
     { header: 'Result', cell: result },
     { header: 'Time', minWidth: 220, cell: ({ eventTime }) => <Time value={eventTime} /> },
-    { header: 'Caller', minWidth: 180, cell: (event) => <PrincipalName arn={callerOf(event)} inline /> },
+    { header: 'Caller', minWidth: 180, cell: (event) => <PrincipalName arn={callerOf(event)} caller inline /> },
     { header: 'Resource', minWidth: 220, cell: (event) => (event.subjects.length > 0 ? resources(event) : '–') },
   ];
+}
+
+/** Puts all of an event's cells below each other. */
+function stacked(all: Column[]): Column {
+  return {
+    header: 'Event',
+    isRowHeader: true,
+    cell: (event) => all.map((column, index) => <div key={index}>{column.cell(event)}</div>),
+  };
 }
 
 interface Props {
@@ -67,13 +77,12 @@ interface Props {
 
 function Footer({ search: { data, more } }: Pick<Props, 'search'>) {
   if (!data) return null;
-  const count = `${formatCount(data.events.length)} ${data.events.length === 1 ? 'event' : 'events'}`;
   return (
     <SpaceBetween size="xs" alignItems="center">
       {more.error && <ErrorAlert error={more.error} what="older events" />}
       <div role="status">
         <Box color="text-body-secondary" textAlign="center">
-          {data.next ? `${count}${data.oldest ? ` back to ${formatTime(data.oldest)}` : ' so far'}` : `${count} in all`}
+          {describeFound(data)}
         </Box>
       </div>
       {data.next && (
@@ -88,20 +97,29 @@ function Footer({ search: { data, more } }: Pick<Props, 'search'>) {
 export function EventTable({ search, filters, advice, showAccounts = false }: Props) {
   const [opened, setOpened] = useState<AuditEvent>();
   const { data, error, loading, reload } = search;
+  const narrow = useNarrow();
+  const all = [...columns(setOpened), ...(showAccounts ? [accountColumn] : [])];
   const nothing = data?.next ? (
     <Empty title="No match among the newest events">Search older events, or narrow the search.</Empty>
   ) : (
-    <Empty title="No events match">{advice}</Empty>
+    <Empty title={data && hasGaps(data) ? 'No match in the records that could be searched' : 'No events match'}>
+      {advice}
+    </Empty>
   );
   return (
     <SpaceBetween size="l">
       {error && <ErrorAlert error={error} what="the audit events" onRetry={reload} />}
       {data?.missing && <MissingAlert missing={data.missing} header="Some records were not searched" />}
+      {data?.caveats?.map((text) => (
+        <Alert key={text} type="warning" header="Events may be missing">
+          {text}
+        </Alert>
+      ))}
       <Table
         wrapLines
         ariaLabels={{ tableLabel: 'Audit events' }}
         header={filters}
-        columnDefinitions={[...columns(setOpened), ...(showAccounts ? [accountColumn] : [])]}
+        columnDefinitions={narrow ? [stacked(all)] : all}
         items={data?.events ?? []}
         empty={loading ? <Loading what="events" /> : data && nothing}
         footer={data && (data.events.length > 0 || data.next) ? <Footer search={search} /> : undefined}

@@ -13,6 +13,7 @@ export interface AuditRecord {
   errorCode?: string;
   errorMessage?: string;
   userIdentity?: Partial<Record<'type' | 'arn' | 'accountId' | 'accessKeyId' | 'userName' | 'invokedBy', string>>;
+  serviceEventDetails?: { reason?: string };
   resources?: { ARN?: string }[];
 }
 
@@ -21,6 +22,8 @@ export interface AuditEvent extends AuditRecord {
   text: string;
   /** What the call was about: ARNs, or names where the record has none. */
   subjects: string[];
+  /** By key ARN. */
+  aliases?: Record<string, string>;
 }
 
 export function parseEvent(text: string, names: string[] = []): AuditEvent {

@@ -1,4 +1,6 @@
 import { useState } from 'react';
+import { counted } from '../policy/words';
+import { formatTime } from '../ui/format';
 import type { MissingRecords } from '../ui/MissingAlert';
 import { useAction } from '../ui/useAction';
 import { useLoad } from '../ui/useLoad';
@@ -8,37 +10,47 @@ export interface EventPage {
   events: AuditEvent[];
   next?: string;
   missing?: MissingRecords[];
+  /** Other reasons why events may be missing. */
+  caveats?: string[];
+  /** How far back the search has come. */
+  searchedTo?: string;
 }
 
 /** One search, with its time range fixed, because a marker is only valid for the same request. */
-export interface Search {
-  read: (marker?: string, signal?: AbortSignal) => Promise<EventPage>;
-  /** A filter that the server cannot apply. */
-  keep?: (event: AuditEvent) => boolean;
-}
+export type Search = (paging: { marker?: string; limit: number }, signal?: AbortSignal) => Promise<EventPage>;
 
 export interface Found extends EventPage {
   search: Search;
-  /** The time of the oldest event that was examined. */
-  oldest?: string;
 }
 
-const wanted = 25;
-const pagesAtOnce = 8;
+const oneClick = { events: 50, pages: 8 };
+const largestPage = 500;
 
-/** Reads on until it has enough new events to show, or has done enough work for one click. */
-async function readMore(from: Found, signal?: AbortSignal): Promise<Found> {
-  const { read, keep = () => true } = from.search;
+/** Reads on until it has enough new events, or has read enough pages. */
+export async function readMore(from: Found, signal?: AbortSignal, most = oneClick): Promise<Found> {
   const found = { ...from, events: [...from.events] };
-  for (let pages = 0; pages < pagesAtOnce && found.events.length < from.events.length + wanted; pages++) {
-    const page = await read(found.next, signal);
-    found.events.push(...page.events.filter(keep));
-    found.oldest = page.events.at(-1)?.eventTime ?? found.oldest;
+  const wanted = () => from.events.length + most.events - found.events.length;
+  for (let pages = 0; pages < most.pages && wanted() > 0; pages++) {
+    const page = await from.search({ marker: found.next, limit: Math.min(wanted(), largestPage) }, signal);
+    found.events.push(...page.events);
+    found.searchedTo = page.searchedTo;
     found.missing ??= page.missing;
+    found.caveats = [...new Set([...(found.caveats ?? []), ...(page.caveats ?? [])])];
     found.next = page.next;
     if (!page.next) break;
   }
   return found;
+}
+
+export function hasGaps({ missing = [], caveats = [] }: EventPage): boolean {
+  return missing.length + caveats.length > 0;
+}
+
+/** Says how many events were found, and how complete that is. */
+export function describeFound(found: EventPage): string {
+  const count = counted(found.events.length, 'event');
+  if (found.next) return found.searchedTo ? `${count} back to ${formatTime(found.searchedTo)}` : `${count} so far`;
+  return hasGaps(found) ? `${count} in the records that could be searched` : `${count} in all`;
 }
 
 /** Runs a search whenever the function that starts it changes, and continues it on request. */

@@ -41,16 +41,22 @@ function LastBackup({ time }: { time?: string }) {
 }
 
 function Unbacked({ status: { unbacked, onlyOnNodes } }: { status: Status }) {
-  const keys = unbacked?.keys ?? 0;
-  const materials = unbacked?.keyMaterials ?? 0;
+  if (!unbacked) {
+    return (
+      <Figure value="Unknown">
+        <StatusIndicator type="warning">The node does not report it</StatusIndicator>
+      </Figure>
+    );
+  }
+  const { keys, keyMaterials: materials, values = 0 } = unbacked;
   const local = (onlyOnNodes?.keys ?? 0) - keys;
-  const values = unbacked?.values ?? 0;
   const localValues = (onlyOnNodes?.values ?? 0) - values;
   const countValues = (n: number) => `${formatCount(n)} secret or parameter ${n === 1 ? 'value' : 'values'}`;
   const risks = [
     ...(keys + materials > 0
       ? [`${formatCount(materials)} key ${materials === 1 ? 'material' : 'materials'} in no backup`]
       : []),
+    ...(onlyOnNodes ? [] : ['It is not known whether a backup is stored off the nodes']),
     ...(local > 0 ? [`${formatCount(local)} only on the nodes' disks`] : []),
     ...(values > 0 ? [`${countValues(values)} in no backup`] : []),
     ...(localValues > 0 ? [`${countValues(localValues)} only on the nodes' disks`] : []),

@@ -1,6 +1,9 @@
+import Button from '@cloudscape-design/components/button';
+import SpaceBetween from '@cloudscape-design/components/space-between';
 import type { TableProps } from '@cloudscape-design/components/table';
 import { useSession } from '../session/context';
 import { useMay } from '../session/useMay';
+import { href } from '../shell/router';
 import { awsCli } from '../ui/cli';
 import { CliCommand } from '../ui/CliCommand';
 import { Empty } from '../ui/Empty';
@@ -52,13 +55,19 @@ export function EntityList({ kind }: { kind: 'User' | 'Role' }) {
   const { client } = useSession();
   const entities = useLoad((signal) => listEntities(client, kind, signal), [client, kind]);
   const mayOpen = useMay([`iam:Get${kind}`])(`iam:Get${kind}`);
+  const mayCreate = useMay(['iam:CreatePolicy'])('iam:CreatePolicy');
   const noun = kind.toLowerCase();
   return (
     <Page
       title={`${kind}s`}
       counter={entities.data && `(${formatCount(entities.data.length)})`}
-      description={`${kinds[kind].description} To change them, use the AWS CLI.`}
-      actions={<RefreshButton onClick={entities.reload} />}
+      description={kinds[kind].description}
+      actions={
+        <SpaceBetween direction="horizontal" size="xs">
+          <RefreshButton onClick={entities.reload} />
+          {mayCreate && <Button href={href('/applications/create')}>Give an application access</Button>}
+        </SpaceBetween>
+      }
     >
       <Loaded state={entities} what={`the ${noun}s`}>
         {(items) => (

@@ -6,12 +6,14 @@ import type { Client } from '../api/client';
 import { isDenied } from '../api/errors';
 import type { Xml } from '../api/xml';
 import { useSession } from '../session/context';
-import { useMay } from '../session/useMay';
+import { useMay, type May } from '../session/useMay';
 import { href, type PageProps } from '../shell/router';
 import { Empty } from '../ui/Empty';
 import { Loaded } from '../ui/Loaded';
 import { Time } from '../ui/Time';
 import { useLoad } from '../ui/useLoad';
+import { useModal } from '../ui/useModal';
+import { AccessKeyDialog, LastUse, type KeyChange } from './AccessKeyDialog';
 import { listAll } from './api';
 import { EntityPage } from './EntityPage';
 
@@ -45,11 +47,11 @@ const columns: TableProps.ColumnDefinition<AccessKey>[] = [
   { header: 'Created', cell: ({ created }) => <Time value={created} /> },
   {
     header: 'Last used',
-    cell: ({ lastUsed }) => (lastUsed === '' ? 'No use recorded' : <Time value={lastUsed} relative />),
+    cell: ({ lastUsed }) => <LastUse time={lastUsed} />,
   },
 ];
 
-function KeyTable({ name }: { name: string }) {
+function KeyTable({ name, may }: { name: string; may: May }) {
   const { client } = useSession();
   const keys = useLoad(
     async (signal) => {
@@ -58,24 +60,44 @@ function KeyTable({ name }: { name: string }) {
     },
     [client, name],
   );
+  const [dialog, open] = useModal(keys.reload);
+  const action = (key: AccessKey, change: KeyChange) => (
+    <Button
+      variant="inline-link"
+      ariaLabel={`${change} ${key.id}`}
+      onClick={() => open((onClose) => <AccessKeyDialog user={name} {...key} change={change} onClose={onClose} />)}
+    >
+      {change}
+    </Button>
+  );
+  const cell = (key: AccessKey) => (
+    <span className="inline-row">
+      {may('iam:UpdateAccessKey') && action(key, key.active ? 'Deactivate' : 'Activate')}
+      {may('iam:DeleteAccessKey') && action(key, 'Delete')}
+    </span>
+  );
+  const changes = may('iam:UpdateAccessKey') || may('iam:DeleteAccessKey');
   return (
-    <Loaded state={keys} what="the access keys">
-      {(items) => (
-        <Table
-          header={<Header counter={`(${items.length})`}>Access keys</Header>}
-          ariaLabels={{ tableLabel: 'Access keys' }}
-          columnDefinitions={columns}
-          items={items}
-          empty={<Empty title="No access keys">Create one with aws iam create-access-key.</Empty>}
-        />
-      )}
-    </Loaded>
+    <>
+      <Loaded state={keys} what="the access keys">
+        {(items) => (
+          <Table
+            header={<Header counter={`(${items.length})`}>Access keys</Header>}
+            ariaLabels={{ tableLabel: 'Access keys' }}
+            columnDefinitions={changes ? [...columns, { header: 'Actions', cell }] : columns}
+            items={items}
+            empty={<Empty title="No access keys">Create one with aws iam create-access-key.</Empty>}
+          />
+        )}
+      </Loaded>
+      {dialog}
+    </>
   );
 }
 
 function AccessKeys({ user }: { user: Xml }) {
-  const may = useMay(['iam:ListAccessKeys'], user.text('Arn'));
-  return may('iam:ListAccessKeys') && <KeyTable name={user.text('UserName')} />;
+  const may = useMay(['iam:ListAccessKeys', 'iam:UpdateAccessKey', 'iam:DeleteAccessKey'], user.text('Arn'));
+  return may('iam:ListAccessKeys') && <KeyTable name={user.text('UserName')} may={may} />;
 }
 
 export default function UserPage({ params: { name = '' } }: PageProps) {

@@ -27,12 +27,16 @@ interface Props {
   done: string;
   /** Says why the action cannot be submitted yet. */
   blocked?: string;
+  /** Runs before the calls, and prevents them by failing. */
+  before?: () => Promise<void>;
+  /** Gets the last call's output, and returns a warning that replaces `done`. */
+  after?: (output: unknown) => Promise<string | undefined>;
   size?: ModalProps.Size;
   onClose: () => void;
   children: ReactNode;
 }
 
-/** Confirms a change, and shows the AWS CLI commands for exactly the calls that it makes. */
+/** Confirms a change, and shows the commands for exactly the calls that it makes. */
 export function ActionDialog({
   title,
   submit,
@@ -40,6 +44,8 @@ export function ActionDialog({
   calls,
   done,
   blocked,
+  before,
+  after,
   size,
   onClose,
   children,
@@ -49,10 +55,16 @@ export function ActionDialog({
   // With the same ID, submitting again after a lost response does not repeat the change.
   const [invocationId] = useState(() => crypto.randomUUID());
   const action = useAction(async () => {
+    await before?.();
+    let output: unknown;
     for (const { service = 'kms', operation, input } of calls) {
-      await client.json(service, operation, input, { invocationId });
+      output =
+        service === 'iam'
+          ? await client.query(service, operation, input, { invocationId })
+          : await client.json(service, operation, input, { invocationId });
     }
-    notify('success', <span className="wrap">{done}</span>);
+    const warning = await after?.(output);
+    notify(warning ? 'warning' : 'success', <span className="wrap">{warning ?? done}</span>);
     onClose();
   });
   const onSubmit = (event: FormEvent) => {

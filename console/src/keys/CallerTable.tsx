@@ -21,7 +21,12 @@ interface Props extends Pick<TableProps, 'variant' | 'header' | 'empty'> {
 export function CallerTable({ callers, pageSize, cryptographic, ...rest }: Props) {
   const list = useLongList(callers, { noun: 'callers', pageSize, textOf: ({ principal }) => principal });
   const columns: TableProps.ColumnDefinition<Caller>[] = [
-    { header: 'Caller', isRowHeader: true, minWidth: 160, cell: ({ principal }) => <PrincipalName arn={principal} /> },
+    {
+      header: 'Caller',
+      isRowHeader: true,
+      minWidth: 160,
+      cell: ({ principal }) => <PrincipalName caller arn={principal} />,
+    },
     { header: 'Operations', cell: ({ operations }) => operations.map(({ operation }) => operation).join(', ') },
     { header: 'Succeeded', cell: ({ operations }) => formatCount(successes(operations)) },
     { header: 'Failed', cell: failed },

@@ -3,11 +3,16 @@ import { useSession } from '../session/context';
 import { awsCli, fileOption } from '../ui/cli';
 import { CliCommand } from '../ui/CliCommand';
 import type { Call } from './api';
+import { kmsdCommand } from './kmsdCommand';
 
 function needsRecentCli({ operation, input }: Call): boolean {
   return (
     operation === 'RotateKeyOnDemand' || ('RotationPeriodInDays' in input && input.RotationPeriodInDays !== undefined)
   );
+}
+
+function onlyCreates({ operation, input }: Call): boolean {
+  return operation === 'CreateSecret' || (operation === 'PutParameter' && !('Overwrite' in input));
 }
 
 function commandOf({ service = 'kms', operation, input, confidential }: Call, region: string): string {
@@ -17,14 +22,23 @@ function commandOf({ service = 'kms', operation, input, confidential }: Call, re
   return `${awsCli(service, operation, rest, region)} ${fileOption(confidential, 'value.txt')}`;
 }
 
-/** Shows calls as AWS CLI commands, one on each line. */
+/** Shows calls as AWS CLI commands, one on each line, and as kmsd's if it has them. */
 export function Commands({ calls, expanded }: { calls: Call[]; expanded?: boolean }) {
   const { region } = useSession();
   if (calls.length === 0) return null;
   const lines = calls.map((call) => commandOf(call, region));
+  const own = calls.map((call) => kmsdCommand(call, region));
+  const hasOwn = own.every(Boolean);
   return (
     <div>
-      <CliCommand command={lines.join('\n')} expanded={expanded} />
+      {hasOwn && (
+        <CliCommand
+          command={own.join('\n')}
+          expanded={expanded}
+          remark={calls.some(onlyCreates) ? 'Unlike this form, it replaces the value if the name exists.' : undefined}
+        />
+      )}
+      <CliCommand command={lines.join('\n')} expanded={expanded && !hasOwn} />
       {calls.some(needsRecentCli) && <Box variant="small">Older AWS CLIs, such as 2.9, cannot run this command.</Box>}
     </div>
   );

@@ -9,6 +9,7 @@ import { hasPublicKey, rotates } from './kinds';
 import { keysCrumb } from './links';
 import { LoadedKey } from './LoadedKey';
 import { AccessTab } from './tabs/AccessTab';
+import { DependentsTab } from './tabs/DependentsTab';
 import { GrantsTab } from './tabs/GrantsTab';
 import { NamesTab } from './tabs/NamesTab';
 import { PolicyTab } from './tabs/PolicyTab';
@@ -27,6 +28,12 @@ interface Tab {
 
 const tabs: Tab[] = [
   { id: 'use', label: 'Use', Content: UseTab, shown: ({ offers }) => offers('cloudtrail:LookupEvents') },
+  {
+    id: 'dependents',
+    label: 'What depends on it',
+    Content: DependentsTab,
+    shown: ({ metadata }) => metadata.KeySpec === 'SYMMETRIC_DEFAULT',
+  },
   { id: 'access', label: 'Who can use it', Content: AccessTab, shown: ({ offers }) => offers('kmsd:ExplainAccess') },
   { id: 'policy', label: 'Policy', Content: PolicyTab, shown: ({ offers }) => offers('kms:GetKeyPolicy') },
   { id: 'grants', label: 'Grants', Content: GrantsTab, shown: ({ offers }) => offers('kms:ListGrants') },

@@ -5,12 +5,14 @@ import { serverNow } from '../api/clock';
 import { counted } from '../policy/words';
 import { formatRelative } from '../ui/format';
 import { Loading } from '../ui/Loaded';
-import { gaps, onlyCryptographic } from './activity';
+import type { Load } from '../ui/useLoad';
+import { gaps, onlyCryptographic, type Activity } from './activity';
 import { CallerTable } from './CallerTable';
-import { useActivity } from './useActivity';
+import { DependentTable } from './DependentTable';
+import { recentDays, useRecentActivity } from './useActivity';
 import type { Key } from './useKey';
 
-const days = 30;
+const days = recentDays;
 const unknown = 'It is not known who uses this key';
 
 function lastUse({ usage }: Key): string {
@@ -20,8 +22,8 @@ function lastUse({ usage }: Key): string {
   return `The key was last used ${formatRelative(Timestamp)}, for ${Operation}.`;
 }
 
-function RecentCallers({ subject }: { subject: Key }) {
-  const { data, error, reload } = useActivity(subject.metadata.Arn, days);
+function RecentCallers({ subject, activity }: { subject: Key; activity: Load<Activity | undefined> }) {
+  const { data, error, reload } = activity;
   if (error) {
     return (
       <Alert
@@ -69,13 +71,22 @@ function RecentCallers({ subject }: { subject: Key }) {
   );
 }
 
-/** Shows who would notice if the key stopped working, or says that this is not known. */
+/** Shows who and what would notice if the key stopped working, or says that this is not known. */
 export function RecentUse({ subject }: { subject: Key }) {
-  if (subject.offers('cloudtrail:LookupEvents')) return <RecentCallers subject={subject} />;
+  const activity = useRecentActivity(subject);
   return (
-    <Alert type="warning" header={unknown}>
-      Reading the audit log needs cloudtrail:LookupEvents. Ask someone who has it before you continue.{' '}
-      {lastUse(subject)}
-    </Alert>
+    <SpaceBetween size="m">
+      {subject.metadata.KeySpec === 'SYMMETRIC_DEFAULT' && (
+        <DependentTable subject={subject} activity={activity} pageSize={5} />
+      )}
+      {subject.offers('cloudtrail:LookupEvents') ? (
+        <RecentCallers subject={subject} activity={activity} />
+      ) : (
+        <Alert type="warning" header={unknown}>
+          Reading the audit log needs cloudtrail:LookupEvents. Ask someone who has it before you continue.{' '}
+          {lastUse(subject)}
+        </Alert>
+      )}
+    </SpaceBetween>
   );
 }

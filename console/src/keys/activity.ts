@@ -31,6 +31,8 @@ export interface Activity {
   operations?: OperationCount[];
   callers?: Caller[];
   moreCallers?: boolean;
+  workloads?: { kind: 'volume' | 'kubernetes'; name: string; lastCall: string }[];
+  moreWorkloads?: boolean;
   truncated?: boolean;
   incomplete?: boolean;
 }

@@ -44,7 +44,7 @@ export interface Tag {
 /** A call of the API. The console sends it, and shows it as an AWS CLI command. */
 export interface Call {
   /** The default is KMS. */
-  service?: 'kms' | 'secretsmanager' | 'ssm';
+  service?: 'kms' | 'secretsmanager' | 'ssm' | 'iam';
   operation: string;
   input: object;
   /** The member of the input that must not be shown. The command reads it from a file. */

@@ -18,6 +18,7 @@ export interface KeyRow {
   multiRegion?: boolean;
   created?: string;
   deletionDate?: string;
+  validTo?: string;
   lastUsed?: string;
   lastOperation?: string;
   rotationEnabled?: boolean;

@@ -10,3 +10,8 @@ export function keyHref(keyId: string, query?: { tab?: string; region?: string }
 export function aliasName(alias: string): string {
   return alias.replace(/^alias\//, '');
 }
+
+/** Returns what KMS accepts for a key's ID, ARN or alias. The alias may lack its prefix. */
+export function keyReference(name: string): string {
+  return /^(arn:|alias\/|mrk-[\da-f]{32}$|[\da-f-]{36}$)/.test(name) ? name : `alias/${name}`;
+}

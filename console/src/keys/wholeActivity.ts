@@ -43,6 +43,12 @@ function merge(newer: Activity, older: Activity): Activity {
     operations: addOperations(newer.operations, older.operations),
     callers: union(callers, ({ principal }) => principal, addCallers).toSorted(byLastUse),
     moreCallers: [newer, older].some((part) => part.moreCallers),
+    workloads: union(
+      [...(newer.workloads ?? []), ...(older.workloads ?? [])],
+      ({ kind, name }) => kind + name,
+      (first) => first,
+    ),
+    moreWorkloads: [newer, older].some((part) => part.moreWorkloads),
     incomplete: [newer, older].some((part) => part.incomplete),
   };
 }

@@ -5,10 +5,18 @@ import type { Tag } from '../keys/api';
 import { tagsError, TagsField } from '../keys/fields';
 import { useMayOnNew } from '../session/useMay';
 import { CreatePage } from '../values/CreatePage';
-import { descriptionError, DescriptionField, NameField, tagsInput, valueError, ValueField } from '../values/fields';
+import { descriptionError, DescriptionField, NameField, tagsInput, valueError } from '../values/fields';
 import { keyError, KeyField } from '../values/KeyField';
-import { defaultKey, fullName, maxDescriptionLength, maxValueBytes } from './api';
-import { parameterCall, parameterHref, parametersCrumb } from './api';
+import { ValueField } from '../values/ValueField';
+import {
+  defaultKey,
+  fullName,
+  maxDescriptionLength,
+  maxValueBytes,
+  parameterCall,
+  parameterHref,
+  parametersCrumb,
+} from './api';
 
 const types = [
   { value: 'SecureString', label: 'SecureString', description: 'Encrypted under a KMS key. Use it for passwords.' },

@@ -11,14 +11,20 @@ import { Empty } from '../ui/Empty';
 import { ErrorAlert } from '../ui/ErrorAlert';
 import { ListTable } from '../ui/ListTable';
 import { Time } from '../ui/Time';
+import { useModal } from '../ui/useModal';
 import { readAll, type ListCall } from '../values/api';
 import { Labels } from '../values/cells';
 import { shortKeyName } from '../values/KeyName';
 import { useRead } from '../values/useRead';
 import { VersionValue } from '../values/Value';
-import { nameOf, parameterCall, type Parameter, type ParameterMetadata } from './api';
+import { VersionActions } from '../values/VersionActions';
+import { nameOf, parameterCall, readCall, type Parameter, type ParameterMetadata } from './api';
+import { UpdateDialog } from './UpdateDialog';
 
-interface Version extends Pick<ParameterMetadata, 'Version' | 'KeyId' | 'LastModifiedDate' | 'LastModifiedUser'> {
+interface Version extends Pick<
+  ParameterMetadata,
+  'Version' | 'Type' | 'KeyId' | 'LastModifiedDate' | 'LastModifiedUser'
+> {
   Labels?: string[];
 }
 
@@ -32,7 +38,7 @@ const columns: TableProps.ColumnDefinition<Version>[] = [
   { header: 'Version', isRowHeader: true, minWidth: 100, cell: (row) => row.Version },
   { header: 'Labels', minWidth: 130, cell: (row) => <Labels labels={row.Labels} /> },
   { header: 'Created', minWidth: 130, cell: (row) => <Time value={row.LastModifiedDate} relative /> },
-  { header: 'By', minWidth: 160, cell: (row) => <PrincipalName arn={row.LastModifiedUser} inline /> },
+  { header: 'By', minWidth: 160, cell: (row) => <PrincipalName caller arn={row.LastModifiedUser} inline /> },
   {
     header: 'Key',
     minWidth: 150,
@@ -42,18 +48,32 @@ const columns: TableProps.ColumnDefinition<Version>[] = [
 
 function valueColumn(name: string): TableProps.ColumnDefinition<Version> {
   const cell = ({ Version: number }: Version) => {
-    const call = parameterCall('GetParameter', { Name: `${name}:${number}`, WithDecryption: true });
+    const call = readCall(name, number);
     return <VersionValue key={number} call={call} version={String(number)} />;
   };
   return { header: 'Value', minWidth: 130, cell };
 }
 
 /** GetParameterHistory returns the values of String parameters, so it waits for a click as GetParameter does. */
-export function HistoryTab({ parameter }: { parameter: Parameter }) {
+export function HistoryTab({ parameter, reload }: { parameter: Parameter; reload: () => void }) {
   const { client } = useSession();
   const { data, error, running, start } = useRead<Version[]>();
   const Name = nameOf(parameter);
   const call = { ...parameterCall('GetParameterHistory', { Name }), member: 'Parameters' };
+  const [dialog, open] = useModal(reload);
+  const metadata = parameter.offers('ssm:PutParameter') ? parameter.metadata : undefined;
+  const cell = (row: Version) =>
+    data?.some((other) => other.Version > row.Version) && (
+      <VersionActions
+        key={row.Version}
+        version={String(row.Version)}
+        reads={[readCall(Name, row.Version), readCall(Name)]}
+        onMakeCurrent={
+          metadata &&
+          (() => open((onClose) => <UpdateDialog metadata={metadata} readable earlier={row} onClose={onClose} />))
+        }
+      />
+    );
   const load = (
     <Button loading={running} onClick={() => start((signal) => readHistory(client, call, signal))}>
       Show history
@@ -66,7 +86,11 @@ export function HistoryTab({ parameter }: { parameter: Parameter }) {
           noun="versions"
           header={<Header counter={`(${data.length})`}>History</Header>}
           items={data}
-          columns={parameter.offers('ssm:GetParameter') ? [...columns, valueColumn(Name)] : columns}
+          columns={
+            parameter.offers('ssm:GetParameter')
+              ? [...columns, valueColumn(Name), { header: 'Actions', cell }]
+              : columns
+          }
           searched={['Version', 'Labels', 'LastModifiedUser']}
           sortedBy="Version"
           descending
@@ -82,6 +106,7 @@ export function HistoryTab({ parameter }: { parameter: Parameter }) {
         </Container>
       )}
       <Commands calls={[call]} />
+      {dialog}
     </SpaceBetween>
   );
 }

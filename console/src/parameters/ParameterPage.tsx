@@ -1,7 +1,6 @@
 import Alert from '@cloudscape-design/components/alert';
 import Button from '@cloudscape-design/components/button';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import { useState } from 'react';
 import { hasCode } from '../api/errors';
 import { PrincipalName } from '../policy/PrincipalName';
 import { useSession } from '../session/context';
@@ -10,11 +9,21 @@ import { Loaded } from '../ui/Loaded';
 import { Page } from '../ui/Page';
 import { Time } from '../ui/Time';
 import { useLoad } from '../ui/useLoad';
+import { useModal } from '../ui/useModal';
 import { DetailTabs, EventsButton, NotFound, Summary } from '../values/details';
 import { KeyName } from '../values/KeyName';
 import { ValuePanel } from '../values/Value';
-import { fullName, loadParameter, nameOf, parameterCall, parametersCrumb, pathsOf } from './api';
-import type { Parameter, ParameterMetadata } from './api';
+import {
+  fullName,
+  loadParameter,
+  nameOf,
+  parametersCrumb,
+  pathsOf,
+  readCall,
+  type Parameter,
+  type ParameterMetadata,
+} from './api';
+import { DeleteDialog } from './DeleteDialog';
 import { HistoryTab } from './HistoryTab';
 import { AccessTab, PolicyTab, TagsTab } from './tabs';
 import { UpdateDialog } from './UpdateDialog';
@@ -34,7 +43,7 @@ function ParameterSummary({ metadata }: { metadata: ParameterMetadata }) {
     { label: 'Version', value: metadata.Version },
     { label: 'Tier', value: metadata.Tier },
     { label: 'Last change', value: <Time value={metadata.LastModifiedDate} relative /> },
-    { label: 'Changed by', value: <PrincipalName arn={metadata.LastModifiedUser} inline /> },
+    { label: 'Changed by', value: <PrincipalName caller arn={metadata.LastModifiedUser} inline /> },
     { label: 'Expires', value: expiration(metadata) },
     { label: 'Allowed pattern', value: <span className="wrap">{metadata.AllowedPattern ?? 'Any value'}</span> },
   ];
@@ -42,25 +51,28 @@ function ParameterSummary({ metadata }: { metadata: ParameterMetadata }) {
 }
 
 /** Without the metadata a new value is not offered: it would silently get the default key. */
-function Actions({ parameter: { arn, metadata, offers }, reload }: { parameter: Parameter; reload: () => void }) {
-  const [open, setOpen] = useState(false);
-  const onClose = () => {
-    setOpen(false);
-    reload();
-  };
+function Actions({ parameter, reload }: { parameter: Parameter; reload: () => void }) {
+  const { arn, metadata, offers } = parameter;
+  const [dialog, open] = useModal(reload);
+  const update =
+    metadata &&
+    (() =>
+      open((onClose) => <UpdateDialog metadata={metadata} readable={offers('ssm:GetParameter')} onClose={onClose} />));
+  const remove = () => open((onClose) => <DeleteDialog name={nameOf(parameter)} onClose={onClose} />);
   return (
     <>
       <SpaceBetween direction="horizontal" size="xs">
         {offers('cloudtrail:LookupEvents') && <EventsButton arn={arn} />}
-        {metadata && offers('ssm:PutParameter') && <Button onClick={() => setOpen(true)}>Store a new value</Button>}
+        {offers('ssm:DeleteParameter') && <Button onClick={remove}>Delete</Button>}
+        {update && offers('ssm:PutParameter') && <Button onClick={update}>Store a new value</Button>}
       </SpaceBetween>
-      {open && metadata && <UpdateDialog metadata={metadata} onClose={onClose} />}
+      {dialog}
     </>
   );
 }
 
-function tabsOf(parameter: Parameter) {
-  const value = <ValuePanel call={parameterCall('GetParameter', { Name: nameOf(parameter), WithDecryption: true })} />;
+function tabsOf(parameter: Parameter, reload: () => void) {
+  const value = <ValuePanel call={readCall(nameOf(parameter))} />;
   return [
     { id: 'value', label: 'Value', content: value, needs: 'ssm:GetParameter' },
     {
@@ -72,10 +84,15 @@ function tabsOf(parameter: Parameter) {
     {
       id: 'history',
       label: 'History',
-      content: <HistoryTab parameter={parameter} />,
+      content: <HistoryTab parameter={parameter} reload={reload} />,
       needs: 'ssm:GetParameterHistory',
     },
-    { id: 'policy', label: 'Policy', content: <PolicyTab parameter={parameter} />, needs: 'ssm:GetResourcePolicies' },
+    {
+      id: 'policy',
+      label: 'Policy',
+      content: <PolicyTab parameter={parameter} reload={reload} />,
+      needs: 'ssm:GetResourcePolicies',
+    },
     { id: 'tags', label: 'Tags', content: <TagsTab parameter={parameter} />, needs: 'ssm:ListTagsForResource' },
   ].map(({ needs, ...tab }) => ({ ...tab, shown: parameter.offers(needs) }));
 }
@@ -96,7 +113,7 @@ export default function ParameterPage({ params: { name = '' } }: PageProps) {
       ) : (
         <Alert>To see the parameter's type and key, or to change it here, ask for ssm:DescribeParameters.</Alert>
       )}
-      <DetailTabs key={parameter.metadata?.Version} noun="parameter" tabs={tabsOf(parameter)} />
+      <DetailTabs key={parameter.metadata?.Version} noun="parameter" tabs={tabsOf(parameter, reload)} />
     </SpaceBetween>
   );
   return (
@@ -104,7 +121,7 @@ export default function ParameterPage({ params: { name = '' } }: PageProps) {
       title={data?.metadata?.Name ?? fullName(name)}
       parents={[parametersCrumb, ...pathsOf(name).map(pathCrumb)]}
       description={data?.metadata?.Description && <span className="wrap">{data.metadata.Description}</span>}
-      actions={data && <Actions parameter={data} reload={reload} />}
+      actions={data && !state.error && <Actions parameter={data} reload={reload} />}
     >
       {hasCode(state.error, 'ParameterNotFound') ? (
         <NotFound noun="parameter" list={parametersCrumb} />

@@ -69,15 +69,26 @@ const operations = [
   'PutParameter',
   'ListTagsForResource',
   'GetResourcePolicies',
+  'PutResourcePolicy',
+  'DeleteResourcePolicy',
+  'AddTagsToResource',
+  'RemoveTagsFromResource',
+  'DeleteParameter',
 ];
+
+export async function describeParameter(client: Client, name: string, signal?: AbortSignal) {
+  const call = describeCall([{ Key: 'Name', Option: 'Equals', Values: [fullName(name)] }]);
+  const [found] = await readAll<ParameterMetadata>(client, call, signal);
+  if (!found) throw new ApiError('ParameterNotFound', 'There is no such parameter.', 400);
+  return found;
+}
+
+export function readCall(name: string, version?: number) {
+  return parameterCall('GetParameter', { Name: version ? `${name}:${version}` : name, WithDecryption: true });
+}
 
 export function loadParameter(client: Client, account: string, name: string, signal: AbortSignal): Promise<Parameter> {
   const arn = `arn:aws:ssm:${client.region}:${account}:parameter/${withoutSlash(name)}`;
-  const describe = async () => {
-    const call = describeCall([{ Key: 'Name', Option: 'Equals', Values: [fullName(name)] }]);
-    const [found] = await readAll<ParameterMetadata>(client, call, signal);
-    if (!found) throw new ApiError('ParameterNotFound', 'There is no such parameter.', 400);
-    return found;
-  };
+  const describe = () => describeParameter(client, name, signal);
   return loadSubject(client, { arn, describe, actions: operations.map((operation) => `ssm:${operation}`) }, signal);
 }

@@ -1,14 +1,16 @@
 import Alert from '@cloudscape-design/components/alert';
 import Box from '@cloudscape-design/components/box';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import { useState } from 'react';
+import { useCallback, useState } from 'react';
 import { WhoCanUse, type ActionOption } from '../policy/WhoCanUse';
 import { useSession } from '../session/context';
 import { Choice } from '../ui/Choice';
 import { Loaded } from '../ui/Loaded';
 import { useLoad } from '../ui/useLoad';
 import { send, type Tag } from '../values/api';
-import { PolicyPanel, TagTable } from '../values/details';
+import { TagTable } from '../values/details';
+import { tagsInput } from '../values/fields';
+import { PolicyPanel, type StoredPolicy } from '../values/PolicyPanel';
 import { nameOf, parameterCall, pathsOf, type Parameter } from './api';
 
 interface Props {
@@ -20,21 +22,39 @@ function policyCall(ResourceArn: string) {
 }
 
 /** A parameter has at most one resource policy. */
-function usePolicy({ arn, offers }: Parameter) {
+function usePolicyReader({ arn: ResourceArn, metadata, offers }: Parameter) {
   const { client } = useSession();
-  const readable = offers('ssm:GetResourcePolicies');
-  return useLoad(
-    async (signal) => {
-      if (!readable) return '';
-      const { Policies } = await send<{ Policies?: { Policy: string }[] }>(client, policyCall(arn), signal);
-      return Policies?.[0]?.Policy ?? '';
+  return useCallback(
+    async (signal?: AbortSignal): Promise<StoredPolicy> => {
+      if (!offers('ssm:GetResourcePolicies')) return { text: '' };
+      type Output = { Policies?: { Policy: string; PolicyId?: string; PolicyHash?: string }[] };
+      const { Policies } = await send<Output>(client, policyCall(ResourceArn), signal);
+      const { Policy: text, ...revision } = Policies?.[0] ?? { Policy: '' };
+      const put = (Policy: string) => parameterCall('PutResourcePolicy', { ResourceArn, Policy, ...revision });
+      return {
+        text,
+        put: offers('ssm:PutResourcePolicy') && metadata?.Tier !== 'Standard' ? put : undefined,
+        remove:
+          text && offers('ssm:DeleteResourcePolicy')
+            ? parameterCall('DeleteResourcePolicy', { ResourceArn, ...revision })
+            : undefined,
+      };
     },
-    [client, arn, readable],
+    [client, ResourceArn, metadata, offers],
   );
 }
 
-export function PolicyTab({ parameter }: Props) {
-  return <PolicyPanel noun="parameter" policy={usePolicy(parameter)} call={policyCall(parameter.arn)} />;
+export function PolicyTab({ parameter, reload }: Props & { reload: () => void }) {
+  const remark = parameter.metadata?.Tier === 'Standard' ? 'A policy needs the advanced tier.' : undefined;
+  return (
+    <PolicyPanel
+      noun="parameter"
+      read={usePolicyReader(parameter)}
+      call={policyCall(parameter.arn)}
+      remark={remark}
+      reload={reload}
+    />
+  );
 }
 
 export function TagsTab({ parameter }: Props) {
@@ -47,9 +67,25 @@ export function TagsTab({ parameter }: Props) {
     },
     [client, ResourceId],
   );
+  const named = { ResourceType: 'Parameter', ResourceId };
   return (
     <Loaded state={tags} what="the tags">
-      {({ TagList }) => <TagTable tags={TagList} />}
+      {({ TagList }) => (
+        <TagTable
+          tags={TagList}
+          reload={tags.reload}
+          add={
+            parameter.offers('ssm:AddTagsToResource')
+              ? (rows) => parameterCall('AddTagsToResource', { ...named, Tags: tagsInput(rows) })
+              : undefined
+          }
+          remove={
+            parameter.offers('ssm:RemoveTagsFromResource')
+              ? (TagKeys) => parameterCall('RemoveTagsFromResource', { ...named, TagKeys })
+              : undefined
+          }
+        />
+      )}
     </Loaded>
   );
 }
@@ -67,7 +103,8 @@ const byPath: [ActionOption] = [{ value: 'ssm:GetParametersByPath', label: 'Read
 /** GetParametersByPath is authorized on the path alone, so each path above the parameter has its own readers. */
 export function AccessTab({ parameter }: Props) {
   const [path, setPath] = useState('');
-  const policy = usePolicy(parameter).data;
+  const read = usePolicyReader(parameter);
+  const policy = useLoad((signal) => read(signal), [read]).data?.text;
   // Policies see a path as the caller writes it, with or without a final slash.
   const paths = ['/', ...pathsOf(nameOf(parameter)).flatMap((each) => [`${each}/`, each])].toReversed();
   const options = { '': 'By its name', ...Object.fromEntries(paths.map((each) => [each, `Through the path ${each}`])) };

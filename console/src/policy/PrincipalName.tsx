@@ -17,9 +17,21 @@ export function describePrincipal(arn: string, ownAccount: string): { name: stri
   return { name: role, kind: (session === '*' ? 'Role' : `Role, session ${session}`) + where };
 }
 
+interface Props {
+  arn: string;
+  kind?: string;
+  inline?: boolean;
+  /** The principal has made a call. In a policy, the root user's ARN stands for the whole account. */
+  caller?: boolean;
+}
+
 /** Shows a principal's name, with its kind below it or, if inline, after it. */
-export function PrincipalName({ arn, kind, inline = false }: { arn: string; kind?: string; inline?: boolean }) {
-  const described = describePrincipal(arn, useSession().identity.account);
+export function PrincipalName({ arn, kind, inline = false, caller = false }: Props) {
+  const { account } = useSession().identity;
+  const rootOf = caller && /^arn:[^:]*:iam::(\d+):root$/.exec(arn)?.[1];
+  const described = rootOf
+    ? { name: 'Root user', kind: rootOf === account ? '' : `of account ${rootOf}` }
+    : describePrincipal(arn, account);
   return (
     <span className="wrap" title={arn}>
       <Box variant="strong">{described.name}</Box>{' '}

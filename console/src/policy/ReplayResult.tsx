@@ -45,7 +45,7 @@ const columns: TableProps.ColumnDefinition<Change>[] = [
     header: 'Caller',
     isRowHeader: true,
     minWidth: 170,
-    cell: ({ principal }) => <PrincipalName arn={principal.arn} />,
+    cell: ({ principal }) => <PrincipalName caller arn={principal.arn} />,
   },
   { header: 'Action', cell: ({ action }) => action },
   { header: 'Calls', cell: ({ count }) => formatCount(count) },

@@ -3,8 +3,9 @@ import type { Tag } from '../keys/api';
 import { tagsError, TagsField } from '../keys/fields';
 import { useMayOnNew } from '../session/useMay';
 import { CreatePage } from '../values/CreatePage';
-import { descriptionError, DescriptionField, NameField, tagsInput, valueError, ValueField } from '../values/fields';
+import { descriptionError, DescriptionField, NameField, tagsInput, valueError } from '../values/fields';
 import { keyError, KeyField } from '../values/KeyField';
+import { ValueField } from '../values/ValueField';
 import { defaultKey, maxDescriptionLength, maxValueBytes, secretCall, secretHref, secretsCrumb } from './api';
 import { useRequestToken } from './useRequestToken';
 

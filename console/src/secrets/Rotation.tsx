@@ -4,8 +4,10 @@ import Header from '@cloudscape-design/components/header';
 import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import Link from '@cloudscape-design/components/link';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
+import type { ReactNode } from 'react';
 import type { Client } from '../api/client';
 import { serverNow } from '../api/clock';
+import { searchEvents } from '../audit/search';
 import { counted } from '../policy/words';
 import { useSession } from '../session/context';
 import { href } from '../shell/router';
@@ -36,14 +38,7 @@ export function RotationState({ metadata }: Props) {
   return <StatusIndicator>{metadata.NextRotationDate ? 'Automatic' : 'On demand'}</StatusIndicator>;
 }
 
-interface Failure {
-  eventID: string;
-  eventTime: string;
-  resources?: { ARN?: string }[];
-  serviceEventDetails?: { reason?: string };
-}
-
-/** Finds the secret among the account's latest failures since its last successful rotation. */
+/** Finds the secret's latest failure since its last successful rotation. */
 async function lastFailure(
   client: Client,
   arn: string,
@@ -51,12 +46,8 @@ async function lastFailure(
   pending: boolean,
   signal: AbortSignal,
 ) {
-  const AttributeValue = pending ? 'RotationFailed' : 'TestRotationFailed';
-  const input = { LookupAttributes: [{ AttributeKey: 'EventName', AttributeValue }], StartTime: since };
-  type Output = { Events: { CloudTrailEvent: string }[] };
-  const { Events } = await client.json<Output>('cloudtrail', 'LookupEvents', input, { signal });
-  const failures = Events.map(({ CloudTrailEvent }) => JSON.parse(CloudTrailEvent) as Failure);
-  return failures.find(({ resources = [] }) => resources.some(({ ARN }) => ARN === arn));
+  const query = { resources: [arn], operation: pending ? 'RotationFailed' : 'TestRotationFailed', since, limit: 1 };
+  return (await searchEvents(client, query, { signal })).events[0];
 }
 
 /** Warns of a rotation that is late. With `audited`, it takes the reason from the audit log. */
@@ -96,7 +87,7 @@ function schedule({ RotationRules: rules = {} }: SecretMetadata): string {
   return rules.Duration ? `${when}, within ${rules.Duration}` : when;
 }
 
-export function RotationTab({ metadata }: Props) {
+export function RotationTab({ metadata, actions }: Props & { actions: ReactNode }) {
   const name = metadata.RotationLambdaARN?.split(':function:').at(-1);
   const items = [
     { label: 'State', value: <RotationState metadata={metadata} /> },
@@ -107,11 +98,11 @@ export function RotationTab({ metadata }: Props) {
     { label: 'Pending version', value: unfinishedVersion(metadata) ?? '–' },
   ];
   return (
-    <Container header={<Header>Rotation</Header>}>
+    <Container header={<Header actions={actions}>Rotation</Header>}>
       {metadata.RotationEnabled ? (
         <KeyValuePairs columns={3} items={items} />
       ) : (
-        <Empty title="Rotation is off">To turn it on, run aws secretsmanager rotate-secret.</Empty>
+        <Empty title="Rotation is off">The value changes only when somebody stores a new one.</Empty>
       )}
     </Container>
   );

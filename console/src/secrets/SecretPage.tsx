@@ -1,53 +1,55 @@
 import Alert from '@cloudscape-design/components/alert';
 import Button from '@cloudscape-design/components/button';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import { useState } from 'react';
+import { useState, type ReactNode } from 'react';
 import { hasCode } from '../api/errors';
 import { useSession } from '../session/context';
 import type { PageProps } from '../shell/router';
 import { Loaded } from '../ui/Loaded';
 import { Page } from '../ui/Page';
 import { useLoad } from '../ui/useLoad';
-import { DetailTabs, EventsButton, NotFound, TagTable } from '../values/details';
+import { useModal } from '../ui/useModal';
+import { DetailTabs, EventsButton, NotFound } from '../values/details';
 import { ValuePanel } from '../values/Value';
-import { AccessTab, PolicyTab } from './accessTabs';
-import { isReplica, loadSecret, secretCall, secretsCrumb, type Secret } from './api';
-import { EditDialog, NewValueDialog } from './dialogs';
+import { AccessTab, PolicyTab, TagsTab } from './accessTabs';
+import { isReplica, loadSecret, mayChange, secretCall, secretsCrumb, type Secret, type SecretProps } from './api';
+import { DeleteDialog, EditDialog, NewValueDialog, RestoreDialog, type SecretDialogProps } from './dialogs';
 import { ReplicasTab } from './ReplicasTab';
 import { RotationTab } from './Rotation';
+import { RotationActions } from './RotationActions';
 import { SecretSummary } from './SecretSummary';
 import { VersionsTab } from './VersionsTab';
 
-function Actions({ secret: { arn, metadata, offers }, reload }: { secret: Secret; reload: () => void }) {
-  const [open, setOpen] = useState<'value' | 'edit'>();
-  const writable = !metadata || (!metadata.DeletedDate && !isReplica(metadata));
-  const onClose = () => {
-    setOpen(undefined);
-    reload();
-  };
+function Actions({ secret, reload }: SecretProps) {
+  const { arn, metadata, offers } = secret;
+  const [dialog, open] = useModal(reload);
+  const opener = (text: string, Dialog: (props: SecretDialogProps) => ReactNode) => (
+    <Button onClick={() => open((onClose) => <Dialog secret={secret} onClose={onClose} />)}>{text}</Button>
+  );
   return (
     <>
       <SpaceBetween direction="horizontal" size="xs">
-        {offers('cloudtrail:LookupEvents') && <EventsButton arn={arn} />}
-        {writable && metadata && offers('secretsmanager:UpdateSecret') && (
-          <Button onClick={() => setOpen('edit')}>Edit</Button>
+        {offers('cloudtrail:LookupEvents') && <EventsButton arn={metadata ? arn : arn.replace(/^.*:secret:/, '')} />}
+        {mayChange(secret, 'DeleteSecret') && opener('Delete', DeleteDialog)}
+        {(!metadata || metadata.DeletedDate !== undefined) &&
+          offers('secretsmanager:RestoreSecret') &&
+          opener('Restore', RestoreDialog)}
+        {metadata && mayChange(secret, 'UpdateSecret') && (
+          <Button onClick={() => open((onClose) => <EditDialog metadata={metadata} onClose={onClose} />)}>Edit</Button>
         )}
-        {writable && offers('secretsmanager:PutSecretValue') && (
-          <Button onClick={() => setOpen('value')}>Store a new value</Button>
-        )}
+        {mayChange(secret, 'PutSecretValue') && opener('Store a new value', NewValueDialog)}
       </SpaceBetween>
-      {open === 'value' && <NewValueDialog arn={arn} onClose={onClose} />}
-      {open === 'edit' && metadata && <EditDialog metadata={metadata} onClose={onClose} />}
+      {dialog}
     </>
   );
 }
 
-function tabsOf(secret: Secret) {
+function tabsOf(secret: Secret, reload: () => void) {
   const { arn, metadata, offers } = secret;
   const readable = offers('secretsmanager:GetSecretValue') && !metadata?.DeletedDate;
-  const versions = <VersionsTab secret={secret} readable={readable} />;
+  const versions = <VersionsTab secret={secret} readable={readable} reload={reload} />;
   const value = <ValuePanel call={secretCall('GetSecretValue', { SecretId: arn })} />;
-  const policy = <PolicyTab secret={secret} />;
+  const policy = <PolicyTab secret={secret} reload={reload} />;
   const tabs = [
     { id: 'value', label: 'Value', content: value, shown: readable },
     {
@@ -62,9 +64,14 @@ function tabsOf(secret: Secret) {
   if (!metadata) return tabs;
   return [
     ...tabs,
-    { id: 'rotation', label: 'Rotation', content: <RotationTab metadata={metadata} />, shown: true },
+    {
+      id: 'rotation',
+      label: 'Rotation',
+      content: <RotationTab metadata={metadata} actions={<RotationActions secret={secret} reload={reload} />} />,
+      shown: true,
+    },
     { id: 'replicas', label: 'Replicas', content: <ReplicasTab metadata={metadata} />, shown: !isReplica(metadata) },
-    { id: 'tags', label: 'Tags', content: <TagTable tags={metadata.Tags} />, shown: true },
+    { id: 'tags', label: 'Tags', content: <TagsTab secret={secret} reload={reload} />, shown: true },
   ];
 }
 
@@ -85,7 +92,7 @@ export default function SecretPage({ params: { name = '' } }: PageProps) {
       ) : (
         <Alert>To see the secret's key, rotation and tags, ask for secretsmanager:DescribeSecret.</Alert>
       )}
-      <DetailTabs key={changes} noun="secret" tabs={tabsOf(secret)} />
+      <DetailTabs key={changes} noun="secret" tabs={tabsOf(secret, reload)} />
     </SpaceBetween>
   );
   return (

@@ -1,22 +1,12 @@
 import Alert from '@cloudscape-design/components/alert';
 import Link from '@cloudscape-design/components/link';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import { Commands } from '../keys/Commands';
 import { formatDate } from '../ui/format';
 import { Time } from '../ui/Time';
 import { Summary } from '../values/details';
 import { KeyName } from '../values/KeyName';
-import { defaultKey, formatLastRead, isReplica, secretCall, secretHref, type SecretMetadata } from './api';
+import { defaultKey, formatLastRead, isReplica, secretHref, type SecretMetadata } from './api';
 import { isRotationLate, RotationNotice, RotationState } from './Rotation';
-
-function DeletionNotice({ metadata: { ARN } }: { metadata: SecretMetadata }) {
-  return (
-    <Alert type="warning" header="This secret is scheduled for deletion">
-      Nobody can read or change it. Until its recovery window ends, this command restores it.
-      <Commands calls={[secretCall('RestoreSecret', { SecretId: ARN })]} expanded />
-    </Alert>
-  );
-}
 
 function ReplicaNotice({ metadata: { Name, PrimaryRegion = '' } }: { metadata: SecretMetadata }) {
   return (
@@ -42,7 +32,11 @@ export function SecretSummary({ metadata, audited }: { metadata: SecretMetadata;
   ];
   return (
     <SpaceBetween size="l">
-      {metadata.DeletedDate !== undefined && <DeletionNotice metadata={metadata} />}
+      {metadata.DeletedDate !== undefined && (
+        <Alert type="warning" header="This secret is scheduled for deletion">
+          Nobody can read or change it. It can be restored until its recovery window ends.
+        </Alert>
+      )}
       {isReplica(metadata) && <ReplicaNotice metadata={metadata} />}
       {isRotationLate(metadata) && <RotationNotice metadata={metadata} audited={audited} />}
       {stale.length > 0 && (

@@ -10,11 +10,14 @@ import { Loaded } from '../ui/Loaded';
 import { ResourceLink } from '../ui/ResourceLink';
 import { Time } from '../ui/Time';
 import { useLoad } from '../ui/useLoad';
+import { useModal } from '../ui/useModal';
 import { readAll } from '../values/api';
 import { Labels } from '../values/cells';
 import { shortKeyName } from '../values/KeyName';
 import { VersionValue } from '../values/Value';
-import { formatLastRead, secretCall, type Secret } from './api';
+import { VersionActions } from '../values/VersionActions';
+import { formatLastRead, mayChange, secretCall, type SecretProps } from './api';
+import { RollbackDialog } from './dialogs';
 
 interface Version {
   VersionId: string;
@@ -38,7 +41,7 @@ function keyOf(id: string) {
 const columns: TableProps.ColumnDefinition<Row>[] = [
   { header: 'Version', isRowHeader: true, minWidth: 200, cell: (row) => <span className="wrap">{row.VersionId}</span> },
   { header: 'Labels', minWidth: 150, cell: (row) => <Labels labels={row.VersionStages} /> },
-  { header: 'Created', minWidth: 130, cell: (row) => <Time value={row.CreatedDate} relative /> },
+  { header: 'Created', minWidth: 110, cell: (row) => <Time value={row.CreatedDate} relative /> },
   { header: 'Last read', minWidth: 130, cell: (row) => formatLastRead(row.LastAccessedDate) },
   { header: 'Keys', minWidth: 120, cell: ({ KmsKeyIds = [] }) => <Lines items={KmsKeyIds.map(keyOf)} /> },
 ];
@@ -55,9 +58,28 @@ function listCall(SecretId: string) {
   return { ...secretCall('ListSecretVersionIds', { SecretId, IncludeDeprecated: true }), member: 'Versions' };
 }
 
-export function VersionsTab({ secret, readable }: { secret: Secret; readable: boolean }) {
+export function VersionsTab({ secret, readable, reload }: SecretProps & { readable: boolean }) {
   const { client } = useSession();
   const versions = useLoad((signal) => readAll<Version>(client, listCall(secret.arn), signal), [client, secret]);
+  const [dialog, open] = useModal(reload);
+  const current = versions.data?.find(({ VersionStages }) => VersionStages?.includes('AWSCURRENT'))?.VersionId;
+  const movable = mayChange(secret, 'UpdateSecretVersionStage');
+  const read = (VersionId?: string) => secretCall('GetSecretValue', { SecretId: secret.arn, VersionId });
+  const cell = ({ VersionId: id, KmsKeyIds }: Row) =>
+    id !== current &&
+    KmsKeyIds && (
+      <VersionActions
+        key={id}
+        version={id}
+        reads={readable ? [read(id), read()] : undefined}
+        onMakeCurrent={
+          movable
+            ? () =>
+                open((onClose) => <RollbackDialog secret={secret} version={id} current={current} onClose={onClose} />)
+            : undefined
+        }
+      />
+    );
   return (
     <SpaceBetween size="l">
       <Loaded state={versions} what="the versions">
@@ -66,7 +88,11 @@ export function VersionsTab({ secret, readable }: { secret: Secret; readable: bo
             noun="versions"
             header={<Header counter={`(${list.length})`}>Versions</Header>}
             items={list.map((version, position) => ({ ...version, position }))}
-            columns={readable ? [...columns, valueColumn(secret.arn)] : columns}
+            columns={[
+              ...columns,
+              ...(readable ? [valueColumn(secret.arn)] : []),
+              ...(readable || movable ? [{ header: 'Actions', cell }] : []),
+            ]}
             searched={['VersionId', 'VersionStages']}
             sortedBy="position"
             descending
@@ -75,6 +101,7 @@ export function VersionsTab({ secret, readable }: { secret: Secret; readable: bo
         )}
       </Loaded>
       <Commands calls={[listCall(secret.arn)]} />
+      {dialog}
     </SpaceBetween>
   );
 }

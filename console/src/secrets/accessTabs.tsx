@@ -1,36 +1,73 @@
+import { useCallback } from 'react';
 import { WhoCanUse } from '../policy/WhoCanUse';
 import { useSession } from '../session/context';
 import { useLoad } from '../ui/useLoad';
 import { send } from '../values/api';
-import { PolicyPanel } from '../values/details';
-import { secretCall, type Secret } from './api';
+import { TagTable } from '../values/details';
+import { tagsInput } from '../values/fields';
+import { PolicyPanel, type StoredPolicy } from '../values/PolicyPanel';
+import { mayChange, secretCall, type Secret, type SecretProps } from './api';
 
 function policyCall(SecretId: string) {
   return secretCall('GetResourcePolicy', { SecretId });
 }
 
-function usePolicy({ arn, offers }: Secret) {
+function usePolicyReader(secret: Secret) {
   const { client } = useSession();
-  const readable = offers('secretsmanager:GetResourcePolicy');
-  return useLoad(
-    async (signal) => {
-      if (!readable) return '';
-      return (await send<{ ResourcePolicy?: string }>(client, policyCall(arn), signal)).ResourcePolicy ?? '';
+  return useCallback(
+    async (signal?: AbortSignal): Promise<StoredPolicy> => {
+      if (!secret.offers('secretsmanager:GetResourcePolicy')) return { text: '' };
+      const SecretId = secret.arn;
+      const { ResourcePolicy: text = '' } = await send<{ ResourcePolicy?: string }>(
+        client,
+        policyCall(SecretId),
+        signal,
+      );
+      const put = (ResourcePolicy: string) =>
+        secretCall('PutResourcePolicy', { SecretId, ResourcePolicy, BlockPublicPolicy: true });
+      return {
+        text,
+        put: mayChange(secret, 'PutResourcePolicy') ? put : undefined,
+        remove:
+          text && mayChange(secret, 'DeleteResourcePolicy')
+            ? secretCall('DeleteResourcePolicy', { SecretId })
+            : undefined,
+      };
     },
-    [client, arn, readable],
+    [client, secret],
   );
 }
 
-export function PolicyTab({ secret }: { secret: Secret }) {
-  return <PolicyPanel noun="secret" policy={usePolicy(secret)} call={policyCall(secret.arn)} />;
+export function PolicyTab({ secret, reload }: SecretProps) {
+  return <PolicyPanel noun="secret" read={usePolicyReader(secret)} call={policyCall(secret.arn)} reload={reload} />;
+}
+
+export function TagsTab({ secret, reload }: SecretProps) {
+  const SecretId = secret.arn;
+  return (
+    <TagTable
+      tags={secret.metadata?.Tags}
+      reload={reload}
+      add={
+        mayChange(secret, 'TagResource')
+          ? (tags) => secretCall('TagResource', { SecretId, Tags: tagsInput(tags) })
+          : undefined
+      }
+      remove={
+        mayChange(secret, 'UntagResource') ? (TagKeys) => secretCall('UntagResource', { SecretId, TagKeys }) : undefined
+      }
+    />
+  );
 }
 
 export function AccessTab({ secret }: { secret: Secret }) {
+  const read = usePolicyReader(secret);
+  const { data } = useLoad((signal) => read(signal), [read]);
   return (
     <WhoCanUse
       resource={secret.arn}
       noun="secret"
-      policy={usePolicy(secret).data}
+      policy={data?.text}
       actions={[
         { value: 'secretsmanager:GetSecretValue', label: 'Read the value' },
         { value: 'secretsmanager:PutSecretValue', label: 'Store a new value' },

@@ -53,13 +53,43 @@ export function isReplica({ ARN, PrimaryRegion }: SecretMetadata): boolean {
   return PrimaryRegion !== undefined && PrimaryRegion !== ARN.split(':')[3];
 }
 
+export interface SecretProps {
+  secret: Secret;
+  reload: () => void;
+}
+
+/** Reports whether the user is allowed an operation, and the secret can be changed. */
+export function mayChange({ metadata, offers }: Secret, operation: string): boolean {
+  return offers(`secretsmanager:${operation}`) && (!metadata || (!metadata.DeletedDate && !isReplica(metadata)));
+}
+
+/** Returns the ID of the version that has a label, or an empty string. */
+export function labeledVersion({ VersionIdsToStages = {} }: SecretMetadata, label: string): string {
+  return Object.entries(VersionIdsToStages).find(([, labels]) => labels.includes(label))?.[0] ?? '';
+}
+
 /** Secrets Manager keeps only the day of the last read, as midnight UTC. */
 export function formatLastRead(day?: number): string {
   if (!day) return 'Never';
   return new Date(day * 1000).toLocaleDateString('en-US', { dateStyle: 'medium', timeZone: 'UTC' });
 }
 
-const operations = ['GetSecretValue', 'ListSecretVersionIds', 'GetResourcePolicy', 'PutSecretValue', 'UpdateSecret'];
+const operations = [
+  'GetSecretValue',
+  'ListSecretVersionIds',
+  'GetResourcePolicy',
+  'PutSecretValue',
+  'UpdateSecret',
+  'UpdateSecretVersionStage',
+  'DeleteSecret',
+  'RestoreSecret',
+  'TagResource',
+  'UntagResource',
+  'PutResourcePolicy',
+  'DeleteResourcePolicy',
+  'RotateSecret',
+  'CancelRotateSecret',
+];
 
 /** The name may end in the suffix of the secret's ARN, as it does in links from audit events. */
 export function loadSecret(client: Client, account: string, name: string, signal: AbortSignal): Promise<Secret> {

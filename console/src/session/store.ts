@@ -1,9 +1,10 @@
 import { useSyncExternalStore } from 'react';
 import type { Credential } from '../api/sigv4';
+import type { Secrets } from '../signin/start';
 import type { Identity } from './context';
+import { hasEnded, noteEnded, storedSignIn, storeSignIn } from './storage';
 
-// A sign-in exists only in the memory of the console's tabs. A new tab asks the others for it, and
-// receives the signing key as a CryptoKey that it cannot read either.
+// A new tab asks the others for their sign-in. A long-term key exists only as a CryptoKey, which no tab can read.
 
 export interface SignIn {
   id: string;
@@ -11,6 +12,8 @@ export interface SignIn {
   identity: Identity;
   /** In milliseconds, by the browser's clock. */
   endsAt: number;
+  /** The credential, if it may be kept for a reload. */
+  storable?: Secrets;
 }
 
 interface State {
@@ -34,6 +37,7 @@ function post(message: Message): void {
 
 function set(next: State): void {
   state = next;
+  storeSignIn(next.signIn);
   asking = false;
   timers.forEach(clearTimeout);
   // The timeout holds if the clock is set back, and the interval if the computer sleeps.
@@ -41,9 +45,10 @@ function set(next: State): void {
   listeners.forEach((listener) => listener());
 }
 
-function watchExpiry({ endsAt }: SignIn): number[] {
+function watchExpiry({ id, endsAt }: SignIn): number[] {
   const check = () => {
     if (Date.now() >= endsAt) signOut(expired);
+    else if (hasEnded(id)) set({ notice: 'You have signed out.' });
   };
   return [window.setTimeout(() => signOut(expired), endsAt - Date.now()), window.setInterval(check, 1000)];
 }
@@ -55,7 +60,14 @@ channel.onmessage = ({ data }: MessageEvent<Message>) => {
   if (data.type === 'end' && data.id === signIn?.id) set({ notice: data.notice });
 };
 
-export function askOtherTabs(): void {
+/** Continues this tab's sign-in after a reload, or else that of another tab. */
+export async function resumeSession(): Promise<void> {
+  const signIn = await storedSignIn();
+  if (state.signIn) return;
+  if (signIn) {
+    set({ signIn });
+    return;
+  }
   asking = true;
   post({ type: 'ask' });
 }
@@ -67,6 +79,7 @@ export function beginSession(signIn: SignIn): void {
 /** Ends a sign-in in every tab that shares it. The default is this tab's current one. */
 export function signOut(notice: string, id = state.signIn?.id): void {
   if (id === undefined || id !== state.signIn?.id) return;
+  noteEnded(id);
   post({ type: 'end', id, notice });
   set({ notice });
 }

@@ -13,7 +13,7 @@ import { href, matchPath, type PageProps } from './router';
 function Failure({ error }: { error: Error }) {
   return (
     <Page title="This page failed">
-      <ErrorAlert error={error} header="Reload the console and sign in again" onRetry={() => location.reload()} />
+      <ErrorAlert error={error} header="Reload the console" onRetry={() => location.reload()} />
     </Page>
   );
 }

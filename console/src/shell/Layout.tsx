@@ -6,8 +6,8 @@ import { useEffect, useState } from 'react';
 import { useSession } from '../session/context';
 import { NotifyContext, useNotifications } from '../ui/notifications';
 import { BreadcrumbContext, type Crumb } from '../ui/Page';
+import { useNarrow } from '../ui/useNarrow';
 import { CurrentPage } from './CurrentPage';
-import { Home } from './Home';
 import { navigationItems, sectionOf, useOffered } from './navigation';
 import { href, useLocation } from './router';
 
@@ -22,20 +22,16 @@ const labels = {
 
 /** The navigation is open on wide screens and closed on narrow ones, until the user says otherwise. */
 function useNavigationOpen() {
-  const [narrow] = useState(() => matchMedia('(max-width: 688px)')); // Cloudscape's breakpoint
-  const [open, setOpen] = useState(!narrow.matches);
-  useEffect(() => {
-    const adapt = () => setOpen(!narrow.matches);
-    narrow.addEventListener('change', adapt);
-    return () => narrow.removeEventListener('change', adapt);
-  }, [narrow]);
+  const narrow = useNarrow();
+  const [open, setOpen] = useState(!narrow);
+  useEffect(() => setOpen(!narrow), [narrow]);
   return [open, setOpen] as const;
 }
 
 export function Layout({ endsAt }: { endsAt: number }) {
   const { region, identity } = useSession();
   const { path } = useLocation();
-  const { offered, loading } = useOffered();
+  const { offered } = useOffered();
   const [navigationOpen, setNavigationOpen] = useNavigationOpen();
   const [crumbs, setCrumbs] = useState<Crumb[]>([]);
   const [notifications, notify] = useNotifications(path);
@@ -61,7 +57,7 @@ export function Layout({ endsAt }: { endsAt: number }) {
       breadcrumbs={<BreadcrumbGroup ariaLabel="Breadcrumbs" items={[account, ...crumbs]} />}
       navigation={
         <SideNavigation
-          header={{ text: 'Console', href: href('/') }}
+          header={{ text: 'Overview', href: href('/') }}
           activeHref={href(sectionOf(path))}
           items={navigationItems(offered)}
         />
@@ -69,11 +65,7 @@ export function Layout({ endsAt }: { endsAt: number }) {
       content={
         <NotifyContext.Provider value={notify}>
           <BreadcrumbContext.Provider value={setCrumbs}>
-            {path === '/' ? (
-              <Home first={offered[0]?.path} loading={loading} />
-            ) : (
-              <CurrentPage key={`${region} ${path}`} path={path} />
-            )}
+            <CurrentPage key={`${region} ${path}`} path={path} />
           </BreadcrumbContext.Provider>
         </NotifyContext.Provider>
       }

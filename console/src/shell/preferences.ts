@@ -1,6 +1,6 @@
 // The only things that the console keeps between visits. Browsers can refuse access to storage.
 
-type Preference = 'theme' | 'region';
+type Preference = 'theme' | 'region' | 'ended';
 
 export function readPreference(name: Preference): string | null {
   try {

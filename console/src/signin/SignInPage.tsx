@@ -64,8 +64,8 @@ export function SignInPage(props: Props) {
             <Methods {...props} />
           </Container>
           <Box variant="p" fontSize="body-s" color="text-body-secondary" textAlign="center">
-            Credentials stay in the browser&apos;s memory and are never stored. You are signed out after one hour, or
-            when you close or reload the console&apos;s last tab.
+            Your access key is never stored. The tab keeps a session, which ends after one hour, or when you sign out or
+            close the console&apos;s last tab.
           </Box>
         </SpaceBetween>
       </main>

@@ -2,7 +2,8 @@ import { useSyncExternalStore } from 'react';
 import { Client } from '../api/client';
 import { toError } from '../api/errors';
 import { defaultRegion } from '../session/regions';
-import { askOtherTabs, signOut } from '../session/store';
+import { storeSignIn } from '../session/storage';
+import { resumeSession, signOut } from '../session/store';
 import { href, navigate } from '../shell/router';
 import { finishOidc } from './oidc';
 import { startSession, type Secrets } from './start';
@@ -27,6 +28,7 @@ export function clearArrival(): void {
 
 function track(obtain: () => Promise<Secrets>): void {
   if (!isSecureContext) return; // The page cannot sign, so it must not use up the link.
+  storeSignIn(); // If this sign-in fails, a reload must not continue an earlier one.
   report({ running: true });
   obtain()
     .then(startSession)
@@ -53,7 +55,7 @@ function takeOidcResponse(): boolean {
 
 /** Removes a link's token or an authorization code from the URL and the history, and signs in with it. */
 export function watchArrivals(): void {
-  if (!takeLink(location.href) && !takeOidcResponse()) askOtherTabs();
+  if (!takeLink(location.href) && !takeOidcResponse()) void resumeSession();
   // The event comes later than the change, and a page may have navigated on in between.
   window.addEventListener('hashchange', ({ newURL }) => newURL && takeLink(newURL));
 }

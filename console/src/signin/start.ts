@@ -14,12 +14,37 @@ export interface Secrets {
   expiration?: string;
 }
 
+const exchangeTimeoutMs = 5000;
+/** Allows for the error of serverNow. */
+const clockMarginMs = 5000;
+
+function credentialOf({ accessKeyId, secretAccessKey, sessionToken }: Secrets) {
+  return importCredential(accessKeyId, secretAccessKey, sessionToken);
+}
+
+function remainingMs({ expiration }: Secrets): number {
+  return expiration ? Date.parse(expiration) - serverNow() : Infinity;
+}
+
+/** Gets a session of an hour with the same rights. That needs a quorum, which signing in must not. */
+async function exchange(client: Client): Promise<Secrets | undefined> {
+  const options = { signal: AbortSignal.timeout(exchangeTimeoutMs) };
+  try {
+    const { token } = await client.admin<{ token: string }>('POST', '/v1/console/links', {}, options);
+    return await new Client(defaultRegion).admin<Secrets>('POST', '/v1/console/login', { token }, options);
+  } catch {
+    return undefined;
+  }
+}
+
 /** Checks a credential with the cluster, and signs in with it. */
-export async function startSession({ accessKeyId, secretAccessKey, sessionToken, expiration }: Secrets): Promise<void> {
-  const credential = await importCredential(accessKeyId, secretAccessKey, sessionToken);
-  const caller = await new Client(defaultRegion, credential).query('sts', 'GetCallerIdentity', {});
+export async function startSession(given: Secrets): Promise<void> {
+  const client = new Client(defaultRegion, await credentialOf(given));
+  const caller = await client.query('sts', 'GetCallerIdentity', {});
   const identity = { arn: caller.text('Arn'), account: caller.text('Account'), userId: caller.text('UserId') };
-  const remaining = expiration ? Date.parse(expiration) - serverNow() : Infinity;
-  const endsAt = Date.now() + Math.min(remaining, longestSessionMs);
-  beginSession({ id: crypto.randomUUID(), credential, identity, endsAt });
+  const brief = given.sessionToken && remainingMs(given) <= longestSessionMs + clockMarginMs;
+  const storable = brief ? given : await exchange(client);
+  const used = storable ?? given;
+  const endsAt = Date.now() + Math.min(remainingMs(used), longestSessionMs);
+  beginSession({ id: crypto.randomUUID(), credential: await credentialOf(used), identity, endsAt, storable });
 }

@@ -1,9 +1,12 @@
 import Box from '@cloudscape-design/components/box';
 import Button from '@cloudscape-design/components/button';
 import Container from '@cloudscape-design/components/container';
+import ExpandableSection from '@cloudscape-design/components/expandable-section';
 import Header from '@cloudscape-design/components/header';
 import Modal from '@cloudscape-design/components/modal';
 import SpaceBetween from '@cloudscape-design/components/space-between';
+import StatusIndicator from '@cloudscape-design/components/status-indicator';
+import Table, { type TableProps } from '@cloudscape-design/components/table';
 import type { Client } from '../api/client';
 import type { Call } from '../keys/api';
 import { Commands } from '../keys/Commands';
@@ -12,12 +15,16 @@ import { Code } from '../ui/Code';
 import { Empty } from '../ui/Empty';
 import { ErrorAlert } from '../ui/ErrorAlert';
 import { Loading } from '../ui/Loaded';
+import { useLongList } from '../ui/useLongList';
 import { send } from './api';
+import { isBrokenJson, parseFields, type Field } from './objectFields';
 import { useRead, type Read } from './useRead';
 
-interface Value {
+export interface Value {
+  /** In Base64 if the value is binary. */
   text: string;
-  remark: string;
+  version: string;
+  binary?: boolean;
 }
 
 /** The output of GetSecretValue or GetParameter. */
@@ -28,11 +35,35 @@ interface Output {
   Parameter?: { Value: string; Version: number };
 }
 
-async function readValue(client: Client, call: Call, signal: AbortSignal): Promise<Value> {
+export async function readValue(client: Client, call: Call, signal?: AbortSignal): Promise<Value> {
   const { Parameter, SecretString = '', SecretBinary, VersionId = '' } = await send<Output>(client, call, signal);
-  if (Parameter) return { text: Parameter.Value, remark: `Version ${Parameter.Version}` };
-  if (SecretBinary) return { text: SecretBinary, remark: `Version ${VersionId}. It is binary, and shown in Base64.` };
-  return { text: SecretString, remark: `Version ${VersionId}` };
+  if (Parameter) return { text: Parameter.Value, version: String(Parameter.Version) };
+  if (SecretBinary) return { text: SecretBinary, version: VersionId, binary: true };
+  return { text: SecretString, version: VersionId };
+}
+
+const columns: TableProps.ColumnDefinition<Field>[] = [
+  { header: 'Field', isRowHeader: true, cell: ({ name }) => <span className="wrap">{name}</span> },
+  { header: 'Value', cell: ({ name, value }) => <Code text={value} label={`Value of ${name}`} /> },
+];
+
+function Content({ text }: { text: string }) {
+  const fields = parseFields(text) ?? [];
+  const list = useLongList(fields, { noun: 'fields', pageSize: 25, textOf: ({ name }) => name });
+  const whole = <Code text={text} label="Value" />;
+  if (fields.length === 0)
+    return (
+      <>
+        {whole}
+        {isBrokenJson(text) && <StatusIndicator type="warning">This is not valid JSON</StatusIndicator>}
+      </>
+    );
+  return (
+    <>
+      <Table {...list} variant="embedded" wrapLines ariaLabels={{ tableLabel: 'Fields' }} columnDefinitions={columns} />
+      <ExpandableSection headerText="As text">{whole}</ExpandableSection>
+    </>
+  );
 }
 
 function Result({ read: { data, error, running } }: { read: Read<Value> }) {
@@ -42,9 +73,10 @@ function Result({ read: { data, error, running } }: { read: Read<Value> }) {
   // Browsers send the text that they translate to a server.
   return (
     <div translate="no">
-      <Code text={data.text} label="Value" />
+      <Content text={data.text} />
       <Box variant="small" display="block" padding={{ top: 'xxs' }}>
-        {data.remark}
+        Version {data.version}
+        {data.binary && '. It is binary, and shown in Base64.'}
       </Box>
     </div>
   );

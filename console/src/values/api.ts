@@ -17,6 +17,7 @@ export interface ListCall extends Call {
 }
 
 export function send<Output>(client: Client, { service = 'kms', operation, input }: Call, signal?: AbortSignal) {
+  if (service === 'iam') throw new Error('IAM has no JSON protocol');
   return client.json<Output>(service, operation, input, { signal });
 }
 

@@ -6,17 +6,12 @@ import KeyValuePairs, { type KeyValuePairsProps } from '@cloudscape-design/compo
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import Table, { type TableProps } from '@cloudscape-design/components/table';
 import Tabs, { type TabsProps } from '@cloudscape-design/components/tabs';
-import type { Call } from '../keys/api';
-import { Commands } from '../keys/Commands';
-import { formatPolicy } from '../policy/document';
-import { Statements } from '../policy/Statements';
+import { TagsDialog, type Tagging } from '../keys/TagsDialog';
 import { useSession } from '../session/context';
 import { href, useQuery } from '../shell/router';
-import { Code } from '../ui/Code';
 import { Empty } from '../ui/Empty';
-import { Loaded } from '../ui/Loaded';
 import type { Crumb } from '../ui/Page';
-import type { Load } from '../ui/useLoad';
+import { useModal } from '../ui/useModal';
 import type { Tag } from './api';
 
 // The parts that the page of a secret and the page of a parameter share.
@@ -75,33 +70,29 @@ const tagColumns: TableProps.ColumnDefinition<Tag>[] = [
   { header: 'Value', cell: ({ Value }) => <span className="wrap">{Value || '–'}</span> },
 ];
 
-export function TagTable({ tags = [] }: { tags?: Tag[] }) {
+export function TagTable({ tags = [], reload, ...tagging }: Tagging & { tags?: Tag[]; reload: () => void }) {
+  const [dialog, open] = useModal(reload);
+  const stored = tags.map(({ Key: TagKey, Value: TagValue = '' }) => ({ TagKey, TagValue }));
+  const edit = (tagging.add ?? tagging.remove) && (
+    <>
+      <Button onClick={() => open((onClose) => <TagsDialog {...tagging} stored={stored} onClose={onClose} />)}>
+        Edit tags
+      </Button>
+      {dialog}
+    </>
+  );
   return (
     <Table
-      header={<Header counter={`(${tags.length})`}>Tags</Header>}
+      header={
+        <Header counter={`(${tags.length})`} actions={edit}>
+          Tags
+        </Header>
+      }
       wrapLines
       ariaLabels={{ tableLabel: 'Tags' }}
       columnDefinitions={tagColumns}
       items={tags}
-      empty={<Empty title="No tags">Policies can test tags. Add them with the AWS CLI.</Empty>}
+      empty={<Empty title="No tags">Policies can test tags.</Empty>}
     />
-  );
-}
-
-/** The policy is empty if there is none. */
-export function PolicyPanel({ noun, policy, call }: { noun: string; policy: Load<string>; call: Call }) {
-  const show = (text: string) => (
-    <SpaceBetween size="m">
-      <Statements policy={text} />
-      <Code text={formatPolicy(text)} label="Resource policy" />
-    </SpaceBetween>
-  );
-  const none = <Empty title="No resource policy">Only this account's IAM policies give access to the {noun}.</Empty>;
-  return (
-    <Container header={<Header>Resource policy</Header>} footer={<Commands calls={[call]} />}>
-      <Loaded state={policy} what="the resource policy">
-        {(text) => (text ? show(text) : none)}
-      </Loaded>
-    </Container>
   );
 }

@@ -1,8 +1,8 @@
 import FormField from '@cloudscape-design/components/form-field';
 import Input from '@cloudscape-design/components/input';
 import Textarea from '@cloudscape-design/components/textarea';
-import { filledTags } from '../keys/fields';
 import type { Tag as KeyTag } from '../keys/api';
+import { filledTags } from '../keys/fields';
 import { formatCount } from '../ui/format';
 import type { Tag } from './api';
 
@@ -20,33 +20,8 @@ export function valueError(text: string, maxBytes: number): string | undefined {
   return byteLength(text) > maxBytes ? `The value is larger than ${maxBytes / 1024} KiB.` : undefined;
 }
 
-/** Keeps the browser from storing the text, and from sending it to a spelling or translation service. */
-export function ValueField({
-  label = 'Value',
-  maxBytes,
-  value,
-  onChange,
-}: Props & { label?: string; maxBytes: number }) {
-  return (
-    <div translate="no">
-      <FormField
-        label={label}
-        constraintText={`Up to ${maxBytes / 1024} KiB. It never appears in the audit log.`}
-        errorText={value && valueError(value, maxBytes)}
-        warningText={value !== value.trim() && 'The value begins or ends with a space or a line break.'}
-      >
-        <Textarea
-          value={value}
-          rows={4}
-          autoComplete={false}
-          spellcheck={false}
-          disableBrowserAutocorrect
-          onChange={({ detail }) => onChange(detail.value)}
-        />
-      </FormField>
-    </div>
-  );
-}
+/** Keeps the browser from storing a text, and from sending it to a spelling service. */
+export const confidentialInput = { autoComplete: false, spellcheck: false, disableBrowserAutocorrect: true };
 
 export function NameField({ rule, error, value, onChange }: Props & { rule: string; error?: string }) {
   return (

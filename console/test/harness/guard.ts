@@ -35,19 +35,26 @@ export async function watch(context: BrowserContext, origins: string[]): Promise
   return problems;
 }
 
-/** Checks that the page has stored nothing but its two preferences. */
+/** Checks that the page has stored nothing but its preferences, the IDs of ended sign-ins, and a temporary credential. */
 export async function expectNothingStored(page: Page, secrets: string[]): Promise<void> {
-  const { preferences, others, url } = await page.evaluate(async () => ({
+  const { preferences, session, others, url } = await page.evaluate(async () => ({
     preferences: Object.entries(localStorage) as [string, string][],
+    session: sessionStorage.getItem('kmsd.session'),
     others: [
-      ...Object.keys(sessionStorage),
+      ...Object.keys(sessionStorage).filter((name) => name !== 'kmsd.session'),
       ...(await indexedDB.databases()).map(({ name }) => name),
       ...(await caches.keys()),
     ],
     url: location.href + JSON.stringify(history.state),
   }));
+  if (session) {
+    const { accessKeyId, expiration } = (JSON.parse(session) as { storable: Record<string, string> }).storable;
+    expect(accessKeyId).toMatch(/^ASIA/);
+    expect(Date.parse(expiration ?? '')).toBeLessThanOrEqual(Date.now() + 3_600_000);
+  }
   expect(others).toEqual([]);
   expect(await page.context().cookies()).toEqual([]);
-  for (const [name, value] of preferences) expect(`${name}=${value}`).toMatch(/^kmsd\.(theme|region)=[a-z\d-]{1,32}$/);
-  expect(secrets.filter((secret) => url.includes(secret))).toEqual([]);
+  for (const [name, value] of preferences)
+    expect(`${name}=${value}`).toMatch(/^kmsd\.((theme|region)=[a-z\d-]{1,32}|ended=([\da-f-]{36} ?)+)$/);
+  expect(secrets.filter((secret) => url.includes(secret) || session?.includes(secret))).toEqual([]);
 }

@@ -60,13 +60,14 @@ export function accountMenu(page: Page) {
 
 /** Loads the console at a route such as /keys, and signs in with an access key. */
 export async function signIn(page: Page, user: Keys, route = '/'): Promise<void> {
+  if (page.url() !== 'about:blank') await page.evaluate(() => sessionStorage.clear());
   await page.goto('about:blank');
   await page.goto(`/console/#${route}`);
   await enterKeys(page, user);
   await expect(accountMenu(page)).toBeVisible();
 }
 
-/** Opens a route without reloading the page, which would sign out. */
+/** Opens a route without reloading the page. */
 export async function visit(page: Page, route: string): Promise<void> {
   await page.evaluate((hash) => (location.hash = hash), route);
 }

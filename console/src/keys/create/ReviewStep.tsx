@@ -8,7 +8,7 @@ import { KeyPolicyEditor } from '../../policy/KeyPolicyEditor';
 import { Lines } from '../../policy/Lines';
 import { Statements } from '../../policy/Statements';
 import { useSession } from '../../session/context';
-import { awsCli } from '../../ui/cli';
+import { awsCli, kmsdCli } from '../../ui/cli';
 import { CliCommand } from '../../ui/CliCommand';
 import { filledTags, fullAlias } from '../fields';
 import { specName } from '../kinds';
@@ -43,8 +43,26 @@ function Policy({ plan, change }: StepProps) {
   );
 }
 
+/** kmsd key create makes only a named key in one Region, with the default policy and no tags. */
+function kmsdScript(plan: Plan, region: string): string | undefined {
+  const extras = plan.users.length + plan.administrators.length + filledTags(plan.tags).length;
+  if (!plan.alias.trim() || extras > 0 || plan.multiRegion || plan.editedPolicy !== undefined) return undefined;
+  const name = fullAlias(plan.alias);
+  const usage = /^(RSA|ECC)/.test(plan.spec) && plan.type.usage !== 'SIGN_VERIFY' ? plan.type.usage : undefined;
+  const create = kmsdCli(['key', 'create', name], {
+    type: plan.spec,
+    usage,
+    description: plan.description || undefined,
+    region,
+  });
+  return willRotate(plan)
+    ? `${create}\n${kmsdCli(['key', 'rotate', name], { every: `${plan.rotationDays}d`, region })}`
+    : create;
+}
+
 export function ReviewStep({ plan, change }: StepProps) {
   const { identity, region } = useSession();
+  const own = kmsdScript(plan, region);
   const items = [
     { label: 'Alias', value: <span className="wrap">{plan.alias.trim() ? fullAlias(plan.alias) : '–'}</span> },
     { label: 'Type', value: `${plan.type.label}, ${specName(plan.spec)}` },
@@ -62,7 +80,9 @@ export function ReviewStep({ plan, change }: StepProps) {
         <KeyValuePairs columns={3} items={items} />
       </Container>
       <Policy plan={plan} change={change} />
-      <CliCommand command={script(plan, identity.account, region)} />
+      <div>
+        {own && <CliCommand command={own} />} <CliCommand command={script(plan, identity.account, region)} />
+      </div>
     </SpaceBetween>
   );
 }

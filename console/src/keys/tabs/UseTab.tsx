@@ -69,7 +69,7 @@ export function UseTab({ subject: { metadata } }: KeyProps) {
       Include management calls, such as DescribeKey
     </Toggle>
   );
-  const audit = <Button href={href('/audit', { resource: metadata.Arn })}>View audit events</Button>;
+  const audit = <Button href={href('/audit', { key: metadata.KeyId })}>View audit events</Button>;
   return (
     <SpaceBetween size="l">
       <Container

@@ -1,0 +1,101 @@
+import Button from '@cloudscape-design/components/button';
+import Container from '@cloudscape-design/components/container';
+import FormField from '@cloudscape-design/components/form-field';
+import Header from '@cloudscape-design/components/header';
+import SpaceBetween from '@cloudscape-design/components/space-between';
+import Textarea from '@cloudscape-design/components/textarea';
+import { useState } from 'react';
+import { ActionDialog } from '../keys/ActionDialog';
+import type { Call } from '../keys/api';
+import { Commands } from '../keys/Commands';
+import { formatPolicy, positionOf, syntaxProblem } from '../policy/document';
+import { Statements } from '../policy/Statements';
+import { Code } from '../ui/Code';
+import { Empty } from '../ui/Empty';
+import { Loaded } from '../ui/Loaded';
+import { useLoad } from '../ui/useLoad';
+import { useModal } from '../ui/useModal';
+
+export interface StoredPolicy {
+  /** Is empty if there is none. */
+  text: string;
+  /** Each is absent if the user may not make the call. */
+  put?: (text: string) => Call;
+  remove?: Call;
+}
+
+type ReadPolicy = (signal?: AbortSignal) => Promise<StoredPolicy>;
+
+const template = '{"Version":"2012-10-17","Statement":[]}';
+
+function PolicyDialog({ stored, read, onClose }: { stored: StoredPolicy; read: ReadPolicy; onClose: () => void }) {
+  const [text, setText] = useState(() => formatPolicy(stored.text || template));
+  const removes = text.trim() === '';
+  const call = removes ? stored.remove : stored.put?.(text);
+  const problem = removes ? undefined : syntaxProblem(text);
+  const error = problem && `Line ${positionOf(text, problem.from ?? 0).line}: ${problem.message}`;
+  const before = async () => {
+    if ((await read()).text !== stored.text)
+      throw new Error('The policy has changed meanwhile. Copy your text, and open the policy again.');
+  };
+  return (
+    <ActionDialog
+      title="Edit resource policy"
+      size="large"
+      submit={removes ? 'Delete policy' : 'Save'}
+      done={`The policy is ${removes ? 'deleted' : 'saved'}.`}
+      calls={call ? [call] : []}
+      blocked={error ?? (call ? undefined : 'You cannot make this change.')}
+      before={before}
+      onClose={onClose}
+    >
+      <FormField
+        label="Policy document"
+        constraintText={stored.remove && 'To delete the policy, clear the text.'}
+        errorText={error}
+        stretch
+      >
+        <Textarea value={text} rows={14} spellcheck={false} onChange={({ detail }) => setText(detail.value)} />
+      </FormField>
+    </ActionDialog>
+  );
+}
+
+interface Props {
+  noun: string;
+  read: ReadPolicy;
+  /** The call that `read` makes. */
+  call: Call;
+  remark?: string;
+  reload: () => void;
+}
+
+export function PolicyPanel({ noun, read, call, remark, reload }: Props) {
+  const policy = useLoad((signal) => read(signal), [read]);
+  const [dialog, open] = useModal(reload);
+  const stored = policy.data;
+  const edit = stored && (stored.put ?? stored.remove) && (
+    <Button onClick={() => open((onClose) => <PolicyDialog stored={stored} read={read} onClose={onClose} />)}>
+      Edit policy
+    </Button>
+  );
+  const show = (text: string) => (
+    <SpaceBetween size="m">
+      <Statements policy={text} />
+      <Code text={formatPolicy(text)} label="Resource policy" />
+    </SpaceBetween>
+  );
+  const none = (
+    <Empty title="No resource policy">
+      Only this account&apos;s IAM policies give access to the {noun}. {remark}
+    </Empty>
+  );
+  return (
+    <Container header={<Header actions={edit}>Resource policy</Header>} footer={<Commands calls={[call]} />}>
+      <Loaded state={policy} what="the resource policy">
+        {({ text }) => (text ? show(text) : none)}
+      </Loaded>
+      {dialog}
+    </Container>
+  );
+}

@@ -1,0 +1,112 @@
+import Alert from '@cloudscape-design/components/alert';
+import Box from '@cloudscape-design/components/box';
+import Button from '@cloudscape-design/components/button';
+import Checkbox from '@cloudscape-design/components/checkbox';
+import SpaceBetween from '@cloudscape-design/components/space-between';
+import { useRef, useState } from 'react';
+import type { Call } from '../keys/api';
+import { useSession } from '../session/context';
+import { ErrorAlert } from '../ui/ErrorAlert';
+import { useAction } from '../ui/useAction';
+import { valueError } from './fields';
+import { parseFields } from './objectFields';
+import { readValue } from './Value';
+import { ValueField } from './ValueField';
+
+interface Options {
+  maxBytes: number;
+  /** The version that was current when the dialog opened, if that is known. */
+  opened?: string;
+  /** Returns the current version without reading a value. It is absent if the user may not. */
+  currentVersion?: () => Promise<string>;
+  /** Reads the value to start from. It is absent if the user may not. */
+  read?: Call;
+  /** Is set if `read` returns this earlier version. */
+  earlier?: string;
+}
+
+export const overtaken =
+  'Your value is stored, but somebody else stored one at the same moment. Compare the latest versions.';
+
+/** Holds a new value, and notices if somebody else stores one meanwhile. Neither service has a conditional write. */
+export function useDraftValue({ maxBytes, opened, currentVersion, read, earlier }: Options) {
+  const { client } = useSession();
+  const [value, setValue] = useState('');
+  const [base, setBase] = useState(opened);
+  const [loads, setLoads] = useState(0);
+  const [conflict, setConflict] = useState<{ version: string; accepted: boolean }>();
+  const attempted = useRef(false);
+  const [carriageReturns, setCarriageReturns] = useState(false);
+  const load = useAction(async (call: Call) => {
+    const { text, version, binary } = await readValue(client, call);
+    if (binary) throw new Error('It is binary, and cannot be edited here.');
+    setValue(text);
+    setCarriageReturns(/\r|\\r/.test(text));
+    setLoads(loads + 1);
+    if (earlier) return;
+    setBase(version);
+    setConflict(undefined);
+  });
+  const replaced = conflict?.accepted ? conflict.version : base;
+
+  /** Fails if the current version is neither the expected one nor `own`, which an earlier attempt has stored. */
+  async function check(own?: string): Promise<void> {
+    if (replaced === undefined) return;
+    const version = currentVersion ? await currentVersion() : read && (await readValue(client, read)).version;
+    if (version === undefined || version === replaced || version === own) {
+      attempted.current = true;
+      return;
+    }
+    setConflict({ version, accepted: false });
+    if (attempted.current) throw new Error('The value has changed meanwhile. That may have been your earlier attempt.');
+    throw new Error('Somebody else has changed the value meanwhile. Nothing was stored.');
+  }
+
+  const editor = (
+    <SpaceBetween size="m">
+      {conflict && (
+        <Checkbox
+          key="conflict"
+          checked={conflict.accepted}
+          description="Their version stays in the history."
+          onChange={({ detail }) => setConflict({ ...conflict, accepted: detail.checked })}
+        >
+          Replace their value with mine
+        </Checkbox>
+      )}
+      {read && (loads === 0 || (conflict && !earlier)) && (
+        <div key="load">
+          <Button formAction="none" loading={load.running} onClick={() => load.run(read)}>
+            {earlier ? `Load version ${earlier}` : 'Load the current value'}
+          </Button>
+          <Box variant="small" display="block" padding={{ top: 'xxs' }}>
+            {value
+              ? 'This replaces what you have entered.'
+              : !earlier && 'Do this to change single fields and keep the others.'}{' '}
+            It is recorded as a read by you
+            {currentVersion ? '.' : ', and so is the check for other changes when you store it.'}
+          </Box>
+        </div>
+      )}
+      {load.error && <ErrorAlert key="error" error={load.error} what="the value" />}
+      <ValueField key={loads} label="New value" maxBytes={maxBytes} value={value} onChange={setValue} />
+      {loads === 0 && opened !== '' && parseFields(value) && (
+        <Alert key="whole" type="warning">
+          The new value has only these fields. None of the current value's other fields is kept.
+        </Alert>
+      )}
+      {carriageReturns && (
+        <Alert key="lines" type="warning">
+          The value has carriage returns. The browser turns them into line feeds in any text that you edit.
+        </Alert>
+      )}
+      {base === undefined && (
+        <Box key="unchecked" variant="small">
+          The current version is not known, so a change by somebody else will not be noticed.
+        </Box>
+      )}
+    </SpaceBetween>
+  );
+  const undecided = conflict?.accepted === false ? 'Somebody else has changed the value.' : undefined;
+  return { value, editor, check, replaced, blocked: valueError(value, maxBytes) ?? undecided };
+}

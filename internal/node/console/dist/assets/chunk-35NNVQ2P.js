@@ -1,1 +1,0 @@
-import{a as r}from"./chunk-EW65SS6Q.js";var s={text:"Keys",href:"#/keys"};function i(e,t){return r(`/keys/${encodeURIComponent(e)}`,t)}function o(e){return e.replace(/^alias\//,"")}export{s as a,i as b,o as c};
