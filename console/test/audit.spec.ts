@@ -45,13 +45,15 @@ async function choose(page: Page, label: string, option: string): Promise<void> 
   await page.getByRole('option', { name: option, exact: true }).click();
 }
 
-test("an administrator searches a key's events and learns why one was refused", async ({ page, account }) => {
+test("an administrator searches a key's events and learns why one was refused", async ({ page, account, cluster }) => {
   const keyId = await refuseACall(account);
   await signIn(page, account.admin, '/audit');
   await page.getByLabel('Key', { exact: true }).fill(keyId);
   await expectEvents(page, ['CreateKey', 'Encrypt', 'DescribeKey', 'Encrypt']);
   await page.getByRole('button', { name: 'kmsd command' }).click();
   await expect(page.getByText('kmsd audit search')).toContainText(keyId);
+  const command = (await page.getByText('kmsd audit search').innerText()).split(' ').slice(1);
+  expect((await cluster.kmsd(account.admin, ...command)).split('\n')).toHaveLength(4);
   await review(page, 'audit');
 
   await page.getByRole('button', { name: 'CreateKey' }).click();

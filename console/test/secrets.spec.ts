@@ -187,3 +187,15 @@ test('a user with few rights is offered only those', async ({ page, account }) =
   await visit(page, '/secrets');
   await expect(page.getByRole('alert')).toContainText('You do not have permission to see the secrets');
 });
+
+test('one of 300 fields is changed, and another removed', async ({ page, account: { admin } }) => {
+  const fields = Object.fromEntries(Array.from({ length: 300 }, (_, index) => [`F${index}`, 'old']));
+  await call(admin, 'CreateSecret', { Name: 'env', SecretString: JSON.stringify(fields) });
+  await signIn(page, admin, '/secrets/env');
+  for (const name of ['Store a new value', 'Load the current value', 'Next page', 'Remove field F26'])
+    await button(page, name).click();
+  await page.getByLabel('Field value').first().fill('new');
+  await submit(page, 'Store value');
+  const { SecretString } = await call(admin, 'GetSecretValue', { SecretId: 'env' });
+  expect(SecretString).toBe(JSON.stringify({ ...fields, F25: 'new', F26: undefined }));
+});

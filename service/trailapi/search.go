@@ -1,7 +1,9 @@
 package trailapi
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -137,7 +139,9 @@ func searchQuery(r *service.Request, in *admin.SearchEventsRequest) *trail.Query
 	if in.Resources != nil {
 		require(q, trail.ResourceName, in.Resources...)
 	}
-	if in.Secret != nil {
+	if in.Secret != nil && in.Key != nil {
+		q.Except = func(e *trail.Event) bool { return !isForSecret(e, *in.Secret) }
+	} else if in.Secret != nil {
 		require(q, trail.EventSource, trail.SourceSecrets)
 		require(q, trail.ResourceName, *in.Secret)
 	}
@@ -147,10 +151,20 @@ func searchQuery(r *service.Request, in *admin.SearchEventsRequest) *trail.Query
 		require(q, trail.ResourceName, path, "/"+path)
 	}
 	// Anyone can get a console session or send its User-Agent, but nobody else has this session's access key.
-	if own := r.Principal.AccessKeyID; in.HideOwnReads != nil && *in.HideOwnReads && r.Principal.Session != nil {
+	if own := r.Principal.AccessKeyID; in.HideOwnReads != nil && *in.HideOwnReads && r.Principal.Session != nil && q.Except == nil {
 		q.Except = func(e *trail.Event) bool { return string(e.Caller.AccessKeyID) == own && readsMetadata(e) }
 	}
 	return q
+}
+
+// isForSecret reports whether a call of KMS has a secret in its encryption context.
+func isForSecret(e *trail.Event, secret string) bool {
+	var in struct{ EncryptionContext struct{ SecretARN string } }
+	if !bytes.Contains(e.Parameters, []byte(secret)) || json.Unmarshal(e.Parameters, &in) != nil {
+		return false
+	}
+	ref := trail.ResourceRef{Type: []byte("AWS::SecretsManager::Secret"), Name: []byte(in.EncryptionContext.SecretARN)}
+	return string(ref.Name) == secret || string(ref.ValueName()) == secret
 }
 
 // metadataReads are the operations that neither use a key nor return a value, beside List and Describe.

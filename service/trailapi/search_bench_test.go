@@ -3,6 +3,7 @@ package trailapi_test
 import (
 	"context"
 	"encoding/json"
+	"io"
 	"log/slog"
 	"slices"
 	"testing"
@@ -20,6 +21,10 @@ import (
 func BenchmarkFirstPageOfRefusals(b *testing.B) {
 	const calls, refusals = 1_000_000, 50
 	s := testkit.Start(b)
+	logger := slog.New(slog.DiscardHandler)
+	index := trail.NewIndex(b.TempDir(), logger)
+	log := trail.Log{Name: "solo", Dir: s.AuditDir, Wait: func(context.Context, uint64) error { return io.EOF }}
+	index.After(log) // from its first line, as on a running node
 	denied, _ := s.NewUser(b, testkit.Account, "denied")
 	body := `{"KeyId":"` + s.NewKey(b) + `","Plaintext":"AA=="}`
 	for i := range calls {
@@ -30,19 +35,21 @@ func BenchmarkFirstPageOfRefusals(b *testing.B) {
 		s.Raw(b, who, "kms", "Encrypt", body)
 		s.Advance(time.Millisecond)
 	}
-	log := slog.New(slog.DiscardHandler)
-	index := trail.NewIndex(b.TempDir(), log)
-	following, end := context.WithCancel(b.Context())
-	trail.NewFollower(log, index).Follow(following, trail.Log{Name: "solo", Dir: s.AuditDir, Wait: func(context.Context, uint64) error { end(); return nil }})
+	trail.NewFollower(logger, index).Follow(b.Context(), log)
 	s.Service = s.NewServiceWith(func(cfg *service.Config) {
 		cfg.Rows = slices.DeleteFunc(cfg.Rows, func(r *service.Row) bool { return r.Service != "kms" })
 		cfg.Rows = append(cfg.Rows, trailapi.Rows(trailapi.Config{Search: index.Search})...)
 	})
 	for b.Loop() {
-		s.Advance(time.Second)
-		var page admin.SearchEventsResponse
-		if err := json.Unmarshal(s.Admin(b, testkit.Root, "SearchEvents", `{"refused":true}`).Raw, &page); len(page.Events) != refusals {
-			b.Fatalf("found %d refusals: %v", len(page.Events), err)
+		in := admin.SearchEventsRequest{Refused: new(true)}
+		for found := 0; found < refusals; { // on a busy machine, a call runs out of time and the console continues
+			s.Advance(time.Second)
+			var page admin.SearchEventsResponse
+			body, _ := json.Marshal(in)
+			if err := json.Unmarshal(s.Admin(b, testkit.Root, "SearchEvents", string(body)).Raw, &page); err != nil {
+				b.Fatalf("found %d refusals: %v", found, err)
+			}
+			found, in.Marker = found+len(page.Events), &page.NextMarker
 		}
 	}
 }

@@ -2,6 +2,7 @@ package trailapi_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -68,6 +69,22 @@ func TestSearchCombinesConditions(t *testing.T) {
 	wantFound(t, s, testkit.Other, `"key":"`+testkit.ARN(key)+`"`, "")
 	wantFound(t, s, testkit.Other, `"key":"shop"`, "NotFoundException")
 	wantFound(t, s, testkit.Root, `"until":1000`, "ValidationException")
+}
+
+func TestSearchByKeyAndSecret(t *testing.T) {
+	t.Parallel()
+	s := testkit.Start(t)
+	key := s.NewKey(t)
+	for _, name := range []string{"db", "db2"} {
+		s.Raw(t, testkit.Root, "secretsmanager", "CreateSecret", `{"Name":"`+name+`","SecretString":"x","KmsKeyId":"`+key+`"}`)
+	}
+	s.Advance(time.Minute)
+	since := fmt.Sprintf(`"since":%d,`, s.Now().Unix())
+	for _, name := range []string{"db", "db2"} {
+		s.Raw(t, testkit.Root, "secretsmanager", "GetSecretValue", `{"SecretId":"`+name+`"}`)
+	}
+	wantFound(t, s, testkit.Root, since+`"secret":"db"`, "GetSecretValue")
+	wantFound(t, s, testkit.Root, since+`"secret":"db","key":"`+key+`"`, "Decrypt")
 }
 
 func TestAliasWithoutARecordOfItsFirstKey(t *testing.T) {

@@ -14,7 +14,8 @@ const MaxEventResources = 100
 type SearchEventsRequest struct {
 	// Key is an ID, an ARN, or an alias with or without its prefix. An alias matches every key that it has referred to.
 	Key *string `json:"key,omitempty"`
-	// These are as in SearchAuditRequest, but Operation must be spelled exactly.
+	// These are as in SearchAuditRequest, but Operation must be spelled exactly. With Key, Secret selects
+	// the calls of KMS for that secret.
 	Secret    *string `json:"secret,omitempty"`
 	Parameter *string `json:"parameter,omitempty"`
 	Principal *string `json:"principal,omitempty"`

@@ -1,14 +1,17 @@
 import Button from '@cloudscape-design/components/button';
 import Container from '@cloudscape-design/components/container';
+import ExpandableSection from '@cloudscape-design/components/expandable-section';
 import Form from '@cloudscape-design/components/form';
 import FormField from '@cloudscape-design/components/form-field';
 import Header from '@cloudscape-design/components/header';
 import Input from '@cloudscape-design/components/input';
+import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useState } from 'react';
 import type { Xml } from '../api/xml';
 import { Commands } from '../keys/Commands';
 import { formatPolicy } from '../policy/document';
+import { Lines } from '../policy/Lines';
 import { useSession } from '../session/context';
 import { Choice } from '../ui/Choice';
 import { CliCommand } from '../ui/CliCommand';
@@ -20,6 +23,18 @@ import { Created } from './Created';
 import { appCommand, filledFields, formError, workloads, type AppForm } from './form';
 import { planApp, type AppPlan } from './plan';
 import { appPolicy, trustPolicy } from './policies';
+
+function summaryOf({ rights, trust }: AppPlan) {
+  const lists = {
+    'May use these keys': Object.keys(rights.keys),
+    'May read these secrets': rights.secrets,
+    'May read the parameters at and below': rights.parameterPaths,
+    'Signs in with': [trust ? `A token of ${trust.issuer} for ${trust.subject}` : 'A new access key'],
+  };
+  return Object.entries(lists)
+    .filter(([, items]) => items.length > 0)
+    .map(([label, items]) => ({ label, value: <Lines items={items} /> }));
+}
 
 function Review({ plan, command, onBack }: { plan: AppPlan; command: string; onBack: () => void }) {
   const { client, identity } = useSession();
@@ -55,8 +70,16 @@ function Review({ plan, command, onBack }: { plan: AppPlan; command: string; onB
         }
       >
         <SpaceBetween size="m">
-          <Code text={formatPolicy(appPolicy(plan.rights))} label="Policy" />
-          {plan.trust && <Code text={formatPolicy(trustPolicy(plan.trust, identity.account))} label="Trust policy" />}
+          <KeyValuePairs items={summaryOf(plan)} />
+          <ExpandableSection headerText="Policies">
+            <SpaceBetween size="m">
+              {' '}
+              <Code text={formatPolicy(appPolicy(plan.rights))} label="Policy" />
+              {plan.trust && (
+                <Code text={formatPolicy(trustPolicy(plan.trust, identity.account))} label="Trust policy" />
+              )}
+            </SpaceBetween>
+          </ExpandableSection>
           {create.error && (
             <ErrorAlert
               error={create.error}

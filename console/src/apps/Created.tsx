@@ -95,7 +95,7 @@ export function Created({ plan, output }: { plan: AppPlan; output: Xml }) {
         <Loaded state={refusals} what="whether other policies refuse it">
           {(warnings) =>
             warnings.length > 0 ? (
-              <Alert type="warning" header="Some calls may be refused">
+              <Alert type="warning" header="Not all of its access could be confirmed">
                 <Lines items={warnings} />
               </Alert>
             ) : (

@@ -37,7 +37,7 @@ function inputOf(query: URLSearchParams) {
     source,
     resources: resource ? [resource] : undefined,
     resourceType: type,
-    principal: user ?? accessKey,
+    principal: user?.replace(/^root user$/i, 'root') ?? accessKey,
     operation: event,
     refused: show === 'refused' || (show === 'succeeded' ? false : undefined),
     readOnly: show === 'changes' ? false : undefined,
@@ -62,11 +62,14 @@ function SearchCommands({ input }: { input: ReturnType<typeof inputOf> }) {
     AttributeValue ? [{ AttributeKey, AttributeValue }] : [],
   );
   const lookup = { LookupAttributes: attributes.length > 0 ? attributes : undefined, StartTime: since, EndTime: until };
-  const flags = { account: identity.account, key, secret, principal, operation, refused, since, until, region };
+  const flags = { account: identity.account, key, secret, principal, operation, refused, since, until };
   return (
     <div>
-      {refused !== false && !Object.values(onlyAws).some(Boolean) && (
-        <CliCommand command={kmsdCli(['audit', 'search'], flags)} />
+      {refused !== false && !(key && secret) && !Object.values(onlyAws).some(Boolean) && (
+        <CliCommand
+          command={kmsdCli(['audit', 'search'], flags)}
+          remark="It searches the Region of your profile or, for an operator, all Regions."
+        />
       )}
       {attributes.length <= 1 && (key ?? secret ?? principal ?? refused) === undefined && (
         <CliCommand command={awsCli('cloudtrail', 'LookupEvents', lookup, region)} />

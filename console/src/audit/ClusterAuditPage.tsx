@@ -70,7 +70,7 @@ export default function ClusterAuditPage() {
       <EventTable
         search={search}
         filters={<Filters fields={fields} shown={shown} anyTime="Any time" onSearch={search.reload} />}
-        advice="An event must match every field exactly. Clear a field, or choose a longer time."
+        advice="An event must match every field exactly, and none names both a key and a secret. Clear a field, or choose a longer time."
         showAccounts
       />
       <CliCommand command={kmsdCli(['audit', 'search'], flags)} />

@@ -54,6 +54,8 @@ export function ActionDialog({
   const notify = useNotify();
   // With the same ID, submitting again after a lost response does not repeat the change.
   const [invocationId] = useState(() => crypto.randomUUID());
+  // A slip of the mouse or Escape must not discard a draft.
+  const [typed, setTyped] = useState(false);
   const action = useAction(async () => {
     await before?.();
     let output: unknown;
@@ -90,10 +92,22 @@ export function ActionDialog({
     </Box>
   );
   return (
-    <Modal visible size={size} header={<span className="wrap">{title}</span>} footer={footer} onDismiss={onClose}>
+    <Modal
+      visible
+      size={size}
+      header={<span className="wrap">{title}</span>}
+      footer={footer}
+      onDismiss={({ detail }) => {
+        if (!typed || detail.reason === 'closeButton') onClose();
+      }}
+    >
       <SpaceBetween size="m">
         {action.error && <ErrorAlert key="error" error={action.error} header="The change failed" />}
-        <form key="form" onSubmit={onSubmit}>
+        <form
+          key="form"
+          onSubmit={onSubmit}
+          onInput={({ target }) => setTyped(typed || target instanceof HTMLTextAreaElement)}
+        >
           <SpaceBetween size="m">{children}</SpaceBetween>
         </form>
         <Commands key="commands" calls={calls} expanded />

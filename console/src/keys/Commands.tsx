@@ -39,6 +39,9 @@ export function Commands({ calls, expanded }: { calls: Call[]; expanded?: boolea
         />
       )}
       <CliCommand command={lines.join('\n')} expanded={expanded && !hasOwn} />
+      {calls.some(({ confidential }) => confidential) && (
+        <Box variant="small">value.txt must hold the whole value, as the form shows it under Text.</Box>
+      )}
       {calls.some(needsRecentCli) && <Box variant="small">Older AWS CLIs, such as 2.9, cannot run this command.</Box>}
     </div>
   );

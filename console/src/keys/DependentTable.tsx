@@ -5,38 +5,53 @@ import { counted } from '../policy/words';
 import { useSession } from '../session/context';
 import { Loading } from '../ui/Loaded';
 import { ResourceLink } from '../ui/ResourceLink';
-import { useLoad, type Load } from '../ui/useLoad';
+import { useLoad } from '../ui/useLoad';
 import { useLongList } from '../ui/useLongList';
-import type { Activity } from './activity';
 import { storedUnder, workloadsOf, type Dependent } from './dependents';
-import { recentDays } from './useActivity';
+import { recentDays, useRecentActivity } from './useActivity';
 import type { Key } from './useKey';
 
 const columns: TableProps.ColumnDefinition<Dependent>[] = [
-  { header: 'Name', isRowHeader: true, cell: ({ name, arn }) => <ResourceLink arn={arn ?? ''} text={name} /> },
+  {
+    header: 'Name',
+    isRowHeader: true,
+    minWidth: 170,
+    cell: ({ name, arn }) => <ResourceLink arn={arn ?? ''} text={name} />,
+  },
   { header: 'Type', cell: ({ kind }) => kind },
-  { header: 'Use of the key', cell: ({ detail }) => detail },
+  { header: 'Use of the key', minWidth: 170, cell: ({ detail }) => detail },
 ];
 
-interface Props {
-  subject: Key;
-  activity: Load<Activity | undefined>;
-  pageSize: number;
+/** Loads who and what would notice if the key stopped working. Only symmetric keys have values stored under them. */
+export function useImpact(subject: Key) {
+  const { client } = useSession();
+  const { KeyId, KeySpec } = subject.metadata;
+  const activity = useRecentActivity(subject);
+  const stored = useLoad(
+    async (signal) => (KeySpec === 'SYMMETRIC_DEFAULT' ? storedUnder(client, KeyId, signal) : undefined),
+    [client, KeyId, KeySpec],
+  );
+  return { subject, activity, stored, loading: activity.loading || stored.loading };
 }
 
+export type Impact = ReturnType<typeof useImpact>;
+
+/** `warns` is set in a dialog that is about to stop the key. */
 export function DependentTable({
-  subject: {
-    metadata: { KeyId },
-  },
-  activity,
-  pageSize,
-}: Props) {
-  const { client } = useSession();
-  const stored = useLoad((signal) => storedUnder(client, KeyId, signal), [client, KeyId]);
+  impact: { activity, stored, loading },
+  warns = false,
+}: {
+  impact: Impact;
+  warns?: boolean;
+}) {
   const seen = workloadsOf(activity.data);
   const items = [...seen.items, ...(stored.data?.items ?? [])];
-  const list = useLongList(items, { noun: 'dependents', pageSize, textOf: ({ kind, name }) => `${kind} ${name}` });
-  if (stored.loading || activity.loading) return <Loading what="what depends on the key" />;
+  const list = useLongList(items, {
+    noun: 'dependents',
+    pageSize: warns ? 5 : 25,
+    textOf: ({ kind, name }) => `${kind} ${name}`,
+  });
+  if (loading) return <Loading what="what depends on the key" />;
 
   const unknown = [
     ...(stored.data?.unknown ?? [`Stored values were not checked: ${stored.error?.message ?? ''}`]),
@@ -49,7 +64,10 @@ export function DependentTable({
     : 'It is not known what depends on this key';
   return (
     <SpaceBetween size="xs">
-      <Alert type={complete && items.length === 0 ? 'info' : 'warning'} header={items.length > 0 ? some : none}>
+      <Alert
+        type={complete && !(warns && items.length > 0) ? 'info' : 'warning'}
+        header={items.length > 0 ? some : none}
+      >
         {unknown.map((text) => (
           <div key={text} className="wrap">
             {text}

@@ -8,8 +8,8 @@ import { Loading } from '../ui/Loaded';
 import type { Load } from '../ui/useLoad';
 import { gaps, onlyCryptographic, type Activity } from './activity';
 import { CallerTable } from './CallerTable';
-import { DependentTable } from './DependentTable';
-import { recentDays, useRecentActivity } from './useActivity';
+import { DependentTable, type Impact } from './DependentTable';
+import { recentDays } from './useActivity';
 import type { Key } from './useKey';
 
 const days = recentDays;
@@ -72,13 +72,11 @@ function RecentCallers({ subject, activity }: { subject: Key; activity: Load<Act
 }
 
 /** Shows who and what would notice if the key stopped working, or says that this is not known. */
-export function RecentUse({ subject }: { subject: Key }) {
-  const activity = useRecentActivity(subject);
+export function RecentUse({ impact }: { impact: Impact }) {
+  const { subject, activity } = impact;
   return (
     <SpaceBetween size="m">
-      {subject.metadata.KeySpec === 'SYMMETRIC_DEFAULT' && (
-        <DependentTable subject={subject} activity={activity} pageSize={5} />
-      )}
+      {subject.metadata.KeySpec === 'SYMMETRIC_DEFAULT' && <DependentTable impact={impact} warns />}
       {subject.offers('cloudtrail:LookupEvents') ? (
         <RecentCallers subject={subject} activity={activity} />
       ) : (

@@ -3,8 +3,9 @@ import { ActionDialog } from './ActionDialog';
 import type { Call, Tag } from './api';
 import { filledTags, tagsError, TagsField } from './fields';
 
-/** Each returns a call, and is absent if the user may not make it. */
 export interface Tagging {
+  read: () => Promise<Tag[]>;
+  /** Each returns a call, and is absent if the user may not make it. */
   add?: (tags: Tag[]) => Call;
   remove?: (names: string[]) => Call;
 }
@@ -22,8 +23,15 @@ export function TagsDialog({ stored, onClose, ...tagging }: Tagging & { stored: 
   const [tags, setTags] = useState(stored);
   const calls = tagCalls(tagging, stored, filledTags(tags));
   const blocked = tagsError(tags) ?? (calls.length === 0 ? 'Nothing has changed.' : undefined);
+  const before = async () => {
+    const known = (tag: Tag) =>
+      [...stored, ...filledTags(tags)].some((own) => own.TagKey === tag.TagKey && own.TagValue === tag.TagValue);
+    if (!(await tagging.read()).every(known))
+      throw new Error('Somebody else has changed the tags meanwhile. Cancel, and edit them again.');
+  };
   return (
     <ActionDialog
+      before={before}
       title="Edit tags"
       submit="Save"
       done="The tags are saved."

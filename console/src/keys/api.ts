@@ -52,7 +52,7 @@ export interface Call {
 }
 
 /** Reads all pages of a list operation, whose items are in the given member of its output. */
-export function listAll<Item>(client: Client, { operation, input }: Call, member: string, signal: AbortSignal) {
+export function listAll<Item>(client: Client, { operation, input }: Call, member: string, signal?: AbortSignal) {
   return allPages<Item>(async (Marker) => {
     const page = await client.kms<Record<string, unknown>>(operation, { ...input, Marker }, { signal });
     return { items: (page[member] ?? []) as Item[], next: page.NextMarker as string | undefined };

@@ -3,22 +3,27 @@ import { useState } from 'react';
 import { serverNow } from '../api/clock';
 import { formatDate } from '../ui/format';
 import { ActionDialog, type DialogProps } from './ActionDialog';
-import { DaysField, daysError, DescriptionField, descriptionError, waitingPeriods } from './fields';
+import { useImpact } from './DependentTable';
+import { daysError, DaysField, descriptionError, DescriptionField, waitingPeriods } from './fields';
 import { RecentUse } from './RecentUse';
 
+const checking = 'The console is still checking what depends on the key.';
+
 export function DisableDialog({ subject, onClose }: DialogProps) {
+  const impact = useImpact(subject);
   const calls = [{ operation: 'DisableKey', input: { KeyId: subject.metadata.KeyId } }];
   return (
     <ActionDialog
       title={`Disable ${subject.name}?`}
       submit="Disable key"
       done="The key is disabled."
+      blocked={impact.loading ? checking : undefined}
       size="large"
       calls={calls}
       onClose={onClose}
     >
       <div>The key stops working on every node at once. You can enable it again at any time.</div>
-      <RecentUse subject={subject} />
+      <RecentUse impact={impact} />
     </ActionDialog>
   );
 }
@@ -39,6 +44,7 @@ export function EnableDialog({ subject, onClose }: DialogProps) {
 }
 
 export function DeleteDialog({ subject, onClose }: DialogProps) {
+  const impact = useImpact(subject);
   const { KeyId, MultiRegionConfiguration: related } = subject.metadata;
   const [days, setDays] = useState(String(waitingPeriods.max));
   const [confirmed, setConfirmed] = useState(false);
@@ -53,14 +59,16 @@ export function DeleteDialog({ subject, onClose }: DialogProps) {
       done="The key is scheduled for deletion."
       size="large"
       calls={error ? [] : [{ operation: 'ScheduleKeyDeletion', input: { KeyId, PendingWindowInDays: Number(days) } }]}
-      blocked={error ?? (confirmed ? undefined : 'Confirm that you understand the consequence.')}
+      blocked={
+        (impact.loading ? checking : error) ?? (confirmed ? undefined : 'Confirm that you understand the consequence.')
+      }
       onClose={onClose}
     >
       <div>
         The key stops working at once, and is destroyed {when}. Until then you can cancel the deletion.
         {hasReplicas && ' The waiting period starts when its replicas have been deleted.'}
       </div>
-      <RecentUse subject={subject} />
+      <RecentUse impact={impact} />
       <DaysField label="Waiting period" range={waitingPeriods} value={days} onChange={setDays} />
       <Checkbox checked={confirmed} onChange={({ detail }) => setConfirmed(detail.checked)}>
         I understand that whatever depends on this key is lost when it is destroyed.

@@ -9,7 +9,7 @@ import { Loaded } from '../ui/Loaded';
 import { useLoad } from '../ui/useLoad';
 import { send, type Tag } from '../values/api';
 import { TagTable } from '../values/details';
-import { tagsInput } from '../values/fields';
+import { tagRows, tagsInput } from '../values/fields';
 import { PolicyPanel, type StoredPolicy } from '../values/PolicyPanel';
 import { nameOf, parameterCall, pathsOf, type Parameter } from './api';
 
@@ -72,6 +72,9 @@ export function TagsTab({ parameter }: Props) {
     <Loaded state={tags} what="the tags">
       {({ TagList }) => (
         <TagTable
+          read={async () =>
+            tagRows((await send<{ TagList?: Tag[] }>(client, parameterCall('ListTagsForResource', named))).TagList)
+          }
           tags={TagList}
           reload={tags.reload}
           add={

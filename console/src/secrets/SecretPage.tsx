@@ -59,7 +59,12 @@ function tabsOf(secret: Secret, reload: () => void) {
       shown: offers('kmsd:ExplainAccess'),
     },
     { id: 'versions', label: 'Versions', content: versions, shown: offers('secretsmanager:ListSecretVersionIds') },
-    { id: 'policy', label: 'Policy', content: policy, shown: offers('secretsmanager:GetResourcePolicy') },
+    {
+      id: 'policy',
+      label: 'Policy',
+      content: policy,
+      shown: offers('secretsmanager:GetResourcePolicy') && !metadata?.DeletedDate,
+    },
   ];
   if (!metadata) return tabs;
   return [

@@ -4,9 +4,9 @@ import { useSession } from '../session/context';
 import { useLoad } from '../ui/useLoad';
 import { send } from '../values/api';
 import { TagTable } from '../values/details';
-import { tagsInput } from '../values/fields';
+import { tagRows, tagsInput } from '../values/fields';
 import { PolicyPanel, type StoredPolicy } from '../values/PolicyPanel';
-import { mayChange, secretCall, type Secret, type SecretProps } from './api';
+import { mayChange, secretCall, type Secret, type SecretMetadata, type SecretProps } from './api';
 
 function policyCall(SecretId: string) {
   return secretCall('GetResourcePolicy', { SecretId });
@@ -16,7 +16,7 @@ function usePolicyReader(secret: Secret) {
   const { client } = useSession();
   return useCallback(
     async (signal?: AbortSignal): Promise<StoredPolicy> => {
-      if (!secret.offers('secretsmanager:GetResourcePolicy')) return { text: '' };
+      if (!secret.offers('secretsmanager:GetResourcePolicy') || secret.metadata?.DeletedDate) return { text: '' };
       const SecretId = secret.arn;
       const { ResourcePolicy: text = '' } = await send<{ ResourcePolicy?: string }>(
         client,
@@ -44,8 +44,10 @@ export function PolicyTab({ secret, reload }: SecretProps) {
 
 export function TagsTab({ secret, reload }: SecretProps) {
   const SecretId = secret.arn;
+  const { client } = useSession();
   return (
     <TagTable
+      read={async () => tagRows((await send<SecretMetadata>(client, secretCall('DescribeSecret', { SecretId }))).Tags)}
       tags={secret.metadata?.Tags}
       reload={reload}
       add={

@@ -11,6 +11,7 @@ import { Commands } from '../keys/Commands';
 import { useSession } from '../session/context';
 import { Empty } from '../ui/Empty';
 import { ErrorAlert } from '../ui/ErrorAlert';
+import { formatCount } from '../ui/format';
 import { useLongList } from '../ui/useLongList';
 import { compareValues, type Difference } from './objectFields';
 import { useRead } from './useRead';
@@ -42,6 +43,9 @@ function Differences({ items }: { items: Difference[] }) {
       <Toggle checked={shown} onChange={({ detail }) => setShown(detail.checked)}>
         Show values
       </Toggle>
+      <Box variant="p">
+        Differences: {formatCount(items.filter(changed).length)} of {formatCount(items.length)}, listed first.
+      </Box>
       <Table
         {...list}
         variant="embedded"

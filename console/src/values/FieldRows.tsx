@@ -1,5 +1,6 @@
 import AttributeEditor from '@cloudscape-design/components/attribute-editor';
 import Input from '@cloudscape-design/components/input';
+import Pagination from '@cloudscape-design/components/pagination';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import Textarea from '@cloudscape-design/components/textarea';
 import Toggle from '@cloudscape-design/components/toggle';
@@ -8,21 +9,29 @@ import { confidentialInput } from './fields';
 import { isJson, type Field } from './objectFields';
 
 /** More would make typing slow. */
-export const maxRows = 200;
+const pageSize = 25;
 
-export function rowError({ name, value }: Field, index: number, all: Field[]): string | undefined {
-  if (name === '') return value === '' ? undefined : 'Enter a name.';
-  return all.findIndex((other) => other.name === name) < index ? 'Another row has this name.' : undefined;
+/** Returns what is wrong with each row. */
+export function rowErrors(rows: Field[]): (string | undefined)[] {
+  const first = new Map(rows.map(({ name }, index) => [name, index] as const).toReversed());
+  return rows.map(({ name, value }, index) => {
+    if (name === '') return value === '' ? undefined : 'Enter a name.';
+    return first.get(name) === index ? undefined : 'Another row has this name.';
+  });
 }
 
 /** The values are masked by a style. A password field would drop line breaks, and browsers would offer to save it. */
 export function FieldRows({ rows, onChange }: { rows: Field[]; onChange: (rows: Field[]) => void }) {
   const [shown, setShown] = useState(false);
+  const [wanted, setPage] = useState(1);
+  const pages = Math.max(Math.ceil(rows.length / pageSize), 1);
+  const page = Math.min(wanted, pages);
+  const [start, errors] = [(page - 1) * pageSize, rowErrors(rows)];
   const name = (row: Field, index: number) => (
     <Input
       {...confidentialInput}
       value={row.name}
-      onChange={({ detail }) => onChange(rows.with(index, { ...row, name: detail.value }))}
+      onChange={({ detail }) => onChange(rows.with(start + index, { ...row, name: detail.value }))}
     />
   );
   const value = (row: Field, index: number) => (
@@ -31,7 +40,7 @@ export function FieldRows({ rows, onChange }: { rows: Field[]; onChange: (rows: 
         {...confidentialInput}
         rows={shown && row.value.includes('\n') ? 3 : 1}
         value={row.value}
-        onChange={({ detail }) => onChange(rows.with(index, { ...row, value: detail.value }))}
+        onChange={({ detail }) => onChange(rows.with(start + index, { ...row, value: detail.value }))}
       />
     </div>
   );
@@ -44,17 +53,29 @@ export function FieldRows({ rows, onChange }: { rows: Field[]; onChange: (rows: 
       <Toggle checked={shown} onChange={({ detail }) => setShown(detail.checked)}>
         Show values
       </Toggle>
+      {pages > 1 && (
+        <Pagination
+          key="pages"
+          currentPageIndex={page}
+          pagesCount={pages}
+          onChange={({ detail }) => setPage(detail.currentPageIndex)}
+        />
+      )}
       <AttributeEditor
-        items={rows}
+        key="rows"
+        items={rows.slice(start, start + pageSize)}
         definition={[
-          { label: 'Field name', control: name, errorText: (row, index) => rowError(row, index, rows) },
+          { label: 'Field name', control: name, errorText: (_, index) => errors[start + index] },
           { label: 'Field value', control: value, warningText: warning },
         ]}
         addButtonText="Add field"
         removeButtonText="Remove"
         removeButtonAriaLabel={(row) => `Remove field ${row.name}`}
-        onAddButtonClick={() => onChange([...rows, { name: '', value: '' }])}
-        onRemoveButtonClick={({ detail }) => onChange(rows.toSpliced(detail.itemIndex, 1))}
+        onAddButtonClick={() => {
+          setPage(Infinity);
+          onChange([...rows, { name: '', value: '' }]);
+        }}
+        onRemoveButtonClick={({ detail }) => onChange(rows.toSpliced(start + detail.itemIndex, 1))}
       />
     </SpaceBetween>
   );

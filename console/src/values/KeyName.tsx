@@ -1,3 +1,4 @@
+import Box from '@cloudscape-design/components/box';
 import Link from '@cloudscape-design/components/link';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import { allowedActions, type KeyMetadata } from '../keys/api';
@@ -25,6 +26,11 @@ export function KeyName({ keyId }: { keyId: string }) {
   return (
     <div className="wrap" title={keyId}>
       <div>{key && own ? <Link href={keyHref(key.KeyId)}>{shortKeyName(keyId)}</Link> : shortKeyName(keyId)}</div>
+      {/alias\/(?!aws\/)/.test(keyId) && (
+        <Box variant="small" display="block">
+          For new values. Stored ones keep the key that the alias had then.
+        </Box>
+      )}
       {key && key.KeyState !== 'Enabled' && (
         <StatusIndicator type="error">Not enabled: it decrypts nothing</StatusIndicator>
       )}

@@ -55,7 +55,9 @@ function PolicyDialog({ stored, read, onClose }: { stored: StoredPolicy; read: R
         errorText={error}
         stretch
       >
-        <Textarea value={text} rows={14} spellcheck={false} onChange={({ detail }) => setText(detail.value)} />
+        <div className="document">
+          <Textarea value={text} rows={14} spellcheck={false} onChange={({ detail }) => setText(detail.value)} />
+        </div>
       </FormField>
     </ActionDialog>
   );

@@ -5,7 +5,7 @@ import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import Textarea from '@cloudscape-design/components/textarea';
 import { useState } from 'react';
 import { parseEnvFile } from './envFile';
-import { FieldRows, maxRows, rowError } from './FieldRows';
+import { FieldRows, rowErrors } from './FieldRows';
 import { confidentialInput, valueError } from './fields';
 import { formatFields, isBrokenJson, parseFields, type Field } from './objectFields';
 
@@ -21,12 +21,12 @@ type Mode = { id: 'text' } | { id: 'rows'; rows: Field[] } | { id: 'env'; file: 
 
 function rowsOf(value: string): Field[] | undefined {
   const fields = value === '' ? [{ name: '', value: '' }] : parseFields(value);
-  return fields && fields.length <= maxRows && !fields.some(rowError) ? fields : undefined;
+  return fields && !rowErrors(fields).some(Boolean) ? fields : undefined;
 }
 
 /** Returns the fields that the input stands for, or its error. */
 function fieldsOf(mode: Exclude<Mode, { id: 'text' }>): Field[] | string {
-  if (mode.id === 'rows') return mode.rows.map(rowError).find(Boolean) ?? mode.rows.filter(({ name }) => name);
+  if (mode.id === 'rows') return rowErrors(mode.rows).find(Boolean) ?? mode.rows.filter(({ name }) => name);
   const pasted = mode.file === '' ? new Map<string, string>() : parseEnvFile(mode.file);
   if (typeof pasted === 'string') return pasted;
   return [
@@ -60,7 +60,7 @@ export function ValueField({ label = 'Value', maxBytes, value, onChange }: Props
       id: 'rows',
       text: 'Fields',
       next: rows && ({ id: 'rows', rows } as const),
-      needs: `This needs a JSON object with up to ${maxRows} different names.`,
+      needs: 'This needs a JSON object whose names all differ.',
     },
     {
       id: 'env',

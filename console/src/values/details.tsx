@@ -13,6 +13,7 @@ import { Empty } from '../ui/Empty';
 import type { Crumb } from '../ui/Page';
 import { useModal } from '../ui/useModal';
 import type { Tag } from './api';
+import { tagRows } from './fields';
 
 // The parts that the page of a secret and the page of a parameter share.
 
@@ -72,7 +73,7 @@ const tagColumns: TableProps.ColumnDefinition<Tag>[] = [
 
 export function TagTable({ tags = [], reload, ...tagging }: Tagging & { tags?: Tag[]; reload: () => void }) {
   const [dialog, open] = useModal(reload);
-  const stored = tags.map(({ Key: TagKey, Value: TagValue = '' }) => ({ TagKey, TagValue }));
+  const stored = tagRows(tags);
   const edit = (tagging.add ?? tagging.remove) && (
     <>
       <Button onClick={() => open((onClose) => <TagsDialog {...tagging} stored={stored} onClose={onClose} />)}>

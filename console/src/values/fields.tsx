@@ -3,8 +3,10 @@ import Input from '@cloudscape-design/components/input';
 import Textarea from '@cloudscape-design/components/textarea';
 import type { Tag as KeyTag } from '../keys/api';
 import { filledTags } from '../keys/fields';
+import type { Key } from '../keys/useKey';
 import { formatCount } from '../ui/format';
 import type { Tag } from './api';
+import type { Value } from './Value';
 
 interface Props {
   value: string;
@@ -52,4 +54,8 @@ export function DescriptionField({ maxLength, value, onChange }: Props & { maxLe
 export function tagsInput(rows: KeyTag[]): Tag[] | undefined {
   const tags = filledTags(rows).map(({ TagKey, TagValue }) => ({ Key: TagKey, Value: TagValue }));
   return tags.length > 0 ? tags : undefined;
+}
+
+export function tagRows(tags: Tag[] = []): KeyTag[] {
+  return tags.map(({ Key, Value = '' }) => ({ TagKey: Key, TagValue: Value }));
 }

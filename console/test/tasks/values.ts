@@ -25,6 +25,7 @@ export async function editSecret({ page, cluster, balancer }: Shop, user: User):
   await button(dialog, '.env file').click();
   await dialog.getByLabel('Paste a .env file').fill('# settings\nexport PORT=5432 # TCP\n');
   await button(dialog, 'Fields').click();
+  await page.keyboard.press('Escape');
   await review(page, 'secret-fields');
   await user.client.json('secretsmanager', 'PutSecretValue', { SecretId: 'shop/db', SecretString: 'theirs' });
   await button(dialog, 'Store value').click();
@@ -75,6 +76,17 @@ async function editTagsAndPolicy(page: Page, statement: object): Promise<void> {
 
 export async function manageSecret({ page, cluster }: Shop, user: User): Promise<void> {
   await editTagsAndPolicy(page, allow('Partner', '444455556666', 'secretsmanager:DescribeSecret'));
+  await openTab(page, 'Tags');
+  await button(page, 'Edit tags').click();
+  await button(page, 'Add tag').click();
+  await page.getByRole('textbox', { name: 'Tag name' }).fill('owner');
+  await user.client.json('secretsmanager', 'TagResource', {
+    SecretId: 'shop/db',
+    Tags: [{ Key: 'owner', Value: 'theirs' }],
+  });
+  await button(page, 'Save').click();
+  await expect(page.getByText('Somebody else has changed the tags')).toBeVisible();
+  await submit(page, 'Cancel');
   await act(page, 'Delete', 'Delete secret');
   await act(page, 'Restore', 'Restore secret');
   await openTab(page, 'Value');

@@ -3,8 +3,7 @@ import Header from '@cloudscape-design/components/header';
 import { useSession } from '../../session/context';
 import { kmsdCli } from '../../ui/cli';
 import { CliCommand } from '../../ui/CliCommand';
-import { DependentTable } from '../DependentTable';
-import { useRecentActivity } from '../useActivity';
+import { DependentTable, useImpact } from '../DependentTable';
 import type { KeyProps } from '../useKey';
 
 export function DependentsTab({ subject }: KeyProps) {
@@ -12,7 +11,7 @@ export function DependentsTab({ subject }: KeyProps) {
   const command = kmsdCli(['key', 'show', subject.metadata.KeyId], { region });
   return (
     <Container header={<Header>What depends on it</Header>} footer={<CliCommand command={command} />}>
-      <DependentTable subject={subject} activity={useRecentActivity(subject)} pageSize={25} />
+      <DependentTable impact={useImpact(subject)} />
     </Container>
   );
 }

@@ -1,6 +1,7 @@
 import Button from '@cloudscape-design/components/button';
 import Header from '@cloudscape-design/components/header';
 import Table, { type TableProps } from '@cloudscape-design/components/table';
+import type { Client } from '../../api/client';
 import { useSession } from '../../session/context';
 import { Empty } from '../../ui/Empty';
 import { ErrorAlert } from '../../ui/ErrorAlert';
@@ -10,8 +11,9 @@ import { TagsDialog, type Tagging } from '../TagsDialog';
 import { useDialog } from '../useDialog';
 import type { Key, KeyProps } from '../useKey';
 
-function taggingOf({ metadata: { KeyId }, offers }: Key): Tagging {
+function taggingOf(client: Client, { metadata: { KeyId }, offers }: Key): Tagging {
   return {
+    read: () => listAll<Tag>(client, { operation: 'ListResourceTags', input: { KeyId } }, 'Tags'),
     add: offers('kms:TagResource') ? (Tags) => ({ operation: 'TagResource', input: { KeyId, Tags } }) : undefined,
     remove: offers('kms:UntagResource')
       ? (TagKeys) => ({ operation: 'UntagResource', input: { KeyId, TagKeys } })
@@ -43,7 +45,9 @@ export function Tags({ subject, reload }: KeyProps) {
   const stored = tags.data;
   const edit = stored && (offers('kms:TagResource') || (offers('kms:UntagResource') && stored.length > 0)) && (
     <Button
-      onClick={() => open(({ onClose }) => <TagsDialog {...taggingOf(subject)} onClose={onClose} stored={stored} />)}
+      onClick={() =>
+        open(({ onClose }) => <TagsDialog {...taggingOf(client, subject)} onClose={onClose} stored={stored} />)
+      }
     >
       Edit tags
     </Button>
