@@ -75,6 +75,7 @@ func (r *rivals) ask(voter raft.ServerID, own *raft.RequestPreVoteRequest, respo
 	if err := send(); err != nil || response.Term > own.Term {
 		return err
 	}
+	roundTrip := min(time.Since(began), r.spread)
 	others := r.await(own.Term, began)
 	if o, ok := others[voter]; ok && !response.Granted && !o.at.Before(began) {
 		if err := send(); err != nil {
@@ -82,9 +83,9 @@ func (r *rivals) ask(voter raft.ServerID, own *raft.RequestPreVoteRequest, respo
 		}
 	}
 	if better := countBetter(others, own); response.Granted && better > 0 {
-		// Each better candidate gets a turn to store its term and vote, because the best one may be
-		// unable to win.
-		turn := r.spread/2 + voterWrites*r.timer.writeTime()
+		// Each better candidate gets a turn to store its term and vote and to reach this node, because
+		// the best one may be unable to win.
+		turn := r.spread/2 + roundTrip + voterWrites*r.timer.writeTime()
 		sleep.For(r.ctx, min(time.Duration(better)*turn, maxElectionTimeout/2))
 	}
 	return nil

@@ -45,3 +45,19 @@ func TestFormerRivalsAreForgotten(t *testing.T) {
 		}
 	})
 }
+
+// The better candidate's request for a vote follows its pre-vote request by a round trip.
+func TestDistantRivalGetsItsTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const roundTrip = 150 * time.Millisecond
+		r, began := newTestRivals(t), time.Now()
+		err := r.ask("c", preVoteOf("b"), &raft.RequestPreVoteResponse{Term: 2, Granted: true}, func() error {
+			time.Sleep(roundTrip)
+			r.saw(preVoteOf("c"))
+			return nil
+		})
+		if took := time.Since(began); err != nil || took <= 2*roundTrip {
+			t.Errorf("the worse candidate went ahead after %v: %v", took, err)
+		}
+	})
+}
