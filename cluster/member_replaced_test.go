@@ -51,7 +51,7 @@ func (b *bubble) replace(i int) {
 		b.partitionRandomly(ctx)
 	}()
 	b.removeMember(i)
-	b.join(i)
+	b.join(i, false)
 	b.until("three voters", replaceTimeout, func() bool { return b.voters() == len(b.nodes) })
 	cancel()
 	<-over
@@ -103,10 +103,10 @@ func (b *bubble) removeMember(i int) {
 }
 
 // join makes a machine without a node a member and starts it.
-func (b *bubble) join(i int) {
+func (b *bubble) join(i int, nonVoter bool) {
 	b.t.Helper()
 	cfg := cluster.JoinConfig{
-		DataDir: b.dirs[i], Seal: b.seals[i], Advertise: clusterAddr(i), Logger: b.log(i), Clock: newClock(b.rand),
+		DataDir: b.dirs[i], Seal: b.seals[i], Advertise: clusterAddr(i), Logger: b.log(i), Clock: newClock(b.rand), NonVoter: nonVoter,
 	}
 	cfg.Host.Network = b.net.Machine(i)
 	for other := range b.nodes {

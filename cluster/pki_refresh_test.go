@@ -83,7 +83,7 @@ func TestMissedJoinAndASecondFailure(t *testing.T) {
 		missed, replaced := (lead+1)%5, (lead+2)%5
 		b.isolate(missed)
 		b.removeMember(replaced)
-		b.join(replaced)
+		b.join(replaced, false)
 		b.until("five voters", time.Minute, func() bool { return b.voters() == 5 })
 		b.mustWrite(lead)
 		joined := b.node(replaced).Credentials().Identity()

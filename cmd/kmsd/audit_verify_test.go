@@ -38,6 +38,9 @@ func TestAuditVerify(t *testing.T) {
 			t.Errorf("%s: got %+v, want %q", tt.flag, got, tt.want)
 		}
 	}
+	if got := runCLI(t, "audit", "verify", "--data", dir); !strings.Contains(got.err, dir+"/audit") {
+		t.Errorf("without a directory: %+v", got)
+	}
 	if got := runCLI(t, "audit", "verify", dir, "--after=4:"+head); got.code != cli.ExitFailed || !strings.Contains(got.err, "the newest records are missing") {
 		t.Errorf("after a missing record: got %+v", got)
 	}

@@ -95,3 +95,14 @@ test("an operator who may read only the status sees one node, and other accounts
   await signIn(page, account.admin, '/cluster');
   await expect(page.getByRole('alert')).toContainText('You do not have permission');
 });
+
+test('a count that the node does not report is unknown, and not zero', async ({ page, operator }) => {
+  await page.route('**/v1/status', async (route) => {
+    const status = (await (await route.fetch()).json()) as object;
+    await route.fulfill({ json: { ...status, unbacked: undefined } });
+  });
+  await signIn(page, operator, '/cluster');
+  await expect(page.getByText('The node does not report it')).toBeVisible();
+  await expect(page.getByText('No key is at risk')).toBeHidden();
+  await page.unrouteAll({ behavior: 'wait' });
+});
