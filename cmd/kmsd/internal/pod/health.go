@@ -47,7 +47,9 @@ func (m *Member) serveReady(w http.ResponseWriter, r *http.Request) {
 	case n.Service().ServesStale() && m.leader.gone.Load():
 		r.URL.RawQuery = "stale"
 		n.APIHandler().ServeHTTP(w, r)
-	case !votes(n.Cluster()) && !n.Cluster().IsNonVoter():
+	case n.Cluster().IsNonVoter(): // no quorum depends on it
+		n.APIHandler().ServeHTTP(w, r)
+	case !votes(n.Cluster()):
 		http.Error(w, "the node is not a voter yet", http.StatusServiceUnavailable)
 	case n.Cluster().Ready() != nil: // the node has a more basic reason
 		n.APIHandler().ServeHTTP(w, r)
