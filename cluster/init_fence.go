@@ -197,13 +197,14 @@ func (n *Node) exchangeTakeOvers(members []string, timeout time.Duration) {
 	all.Wait()
 }
 
-// watchTakeOvers exchanges statements until the node stops. It sends nothing in a healthy cluster.
+// watchTakeOvers exchanges statements until the node stops. It sends nothing in a healthy cluster, nor during
+// a short election, where its handshakes would slow an overloaded machine further.
 func (n *Node) watchTakeOvers() {
-	for sleep.For(n.ctx, fenceAskEvery) {
+	for before := n.lead.Load(); sleep.For(n.ctx, fenceAskEvery); before = n.lead.Load() {
 		var members []string
-		if l := n.lead.Load(); n.Fenced() != nil || n.knownLeader() == "" {
+		if l := n.lead.Load(); n.Fenced() != nil || n.isCutOffFor(staleAfter-2*fenceAskEvery) {
 			members = n.otherMemberIDs()
-		} else if l != nil {
+		} else if l != nil && l == before {
 			for _, m := range l.memberStates() {
 				if n.clock.Boot()-m.Heard > lease.Length {
 					members = append(members, m.ID)

@@ -60,8 +60,10 @@ func (n *Node) ServedState() *fsm.Snapshot {
 	return n.State()
 }
 
-func (n *Node) isCutOff() bool {
-	return n.clock.Boot()-time.Duration(n.stale.contact.Load()) >= staleAfter && n.knownLeader() == ""
+func (n *Node) isCutOff() bool { return n.isCutOffFor(staleAfter) }
+
+func (n *Node) isCutOffFor(d time.Duration) bool {
+	return n.clock.Boot()-time.Duration(n.stale.contact.Load()) >= d && n.knownLeader() == ""
 }
 
 // staleError returns why this node must not serve stale reads, whatever the age of its state.
