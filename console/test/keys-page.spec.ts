@@ -150,6 +150,9 @@ test('descriptions, aliases and tags are edited, and stay text', async ({ page, 
   const tags = () => admin.client.kms('ListResourceTags', { KeyId });
   await runInShell(cluster, admin, await shownCommand(dialog));
   expect(await tags()).toMatchObject({ Tags: [{ TagKey: 'cost center', TagValue: 'a=b c/é' }] });
+  await submit(page, 'Cancel');
+  await expect(rows(page, 'Tags')).toContainText('cost center');
+  await button(page, 'Edit tags').click();
   await dialog.getByLabel('Tag value').fill('4711');
   await submit(page, 'Save');
   await expect(rows(page, 'Tags')).toHaveText(['cost center4711']);
