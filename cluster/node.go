@@ -335,7 +335,7 @@ func (n *Node) evictErased(ids []string) {
 // onApplied wakes everything that waits for the state at index.
 func (n *Node) onApplied(index uint64) {
 	n.applied.Raise(index)
-	if r := n.stale.record.Load(); r != nil && r.Limit != n.machine.StaleReads() {
+	if r := n.stale.record.Load(); r != nil && r.Limit.Milliseconds() != n.machine.StaleReads() {
 		nudge(n.stale.wake)
 	}
 	l := n.lead.Load()

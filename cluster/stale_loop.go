@@ -71,7 +71,7 @@ func (n *Node) takeProof() {
 		r, s.proved = r.provedAt(*at), true
 	}
 	if s.proved {
-		r.Committed, r.Limit = n.machine.Index(), n.machine.StaleReads()
+		r.Committed, r.Limit = n.machine.Index(), time.Duration(n.machine.StaleReads())*time.Millisecond
 	}
 	s.record.Store(&r)
 }
@@ -130,7 +130,7 @@ func (n *Node) beginStale(ctx context.Context) (err error) {
 		s.proved = false
 		return errors.New("the node was removed, or its Raft log lacks entries that it had")
 	}
-	r.Limit = min(r.Limit, state.View().Config().StaleReads)
+	r.Limit = min(r.Limit, time.Duration(state.View().Config().StaleReads)*time.Millisecond)
 	r.Unreported = r.Unreported || r.left() > 0
 	s.record.Store(&r)
 	if err := n.storeProof(); err != nil || r.left() <= 0 {

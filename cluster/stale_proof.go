@@ -13,6 +13,8 @@ import (
 // fileProof holds a proofRecord.
 const fileProof = "proof.json"
 
+const maxStaleAge = fsm.MaxStaleReads * time.Millisecond
+
 // A proofRecord says when this node last proved its state current, and how long it may serve that state.
 // The zero value allows nothing.
 type proofRecord struct {
@@ -65,7 +67,7 @@ func (r proofRecord) check() error {
 		return errors.New("it has no record of when its state was last current, which needs cluster version 11")
 	case r.loaded:
 		return errors.New("its clock has gone back during the restart: the time is at least " + r.time(0).Format(time.RFC3339))
-	case r.Age >= fsm.MaxStaleReads:
+	case r.Age >= maxStaleAge:
 		return errors.New("its state was last current at " + r.time(-r.Age).Format(time.RFC3339) + ", more than 72 hours ago")
 	}
 	return nil
@@ -76,7 +78,7 @@ func (r proofRecord) left() time.Duration {
 	if r.Stopped || r.check() != nil {
 		return 0
 	}
-	return max(r.Limit-r.Age, min(r.Started, fsm.MaxStaleReads-r.Age))
+	return max(r.Limit-r.Age, min(r.Started, maxStaleAge-r.Age))
 }
 
 // time returns Seen plus d, in whole seconds.

@@ -49,7 +49,7 @@ func (n *Node) StaleView() *fsm.View {
 	if r.left() <= 0 || !n.isCutOff() || n.staleError() != nil || served.applied != n.applied.Load() {
 		return nil
 	}
-	return served.StaleView(fsm.Staleness{Age: r.Age, Committed: max(r.Committed, served.applied)})
+	return served.StaleView(fsm.Staleness{Age: r.Age.Milliseconds(), Committed: max(r.Committed, served.applied)})
 }
 
 // ServedState is like State, but returns what a stale node serves.
@@ -168,7 +168,7 @@ func (n *Node) staleGauge() float64 {
 // setting, or zero.
 func (n *Node) staleUntil(silent time.Duration) time.Time {
 	config, now := n.machine.View().Config(), n.clock.Wall()
-	until := time.UnixMilli(max(now.Add(config.StaleReads+lease.Length-silent).UnixMilli(), config.FormerStaleUntil))
+	until := time.UnixMilli(max(now.Add(lease.Length-silent).UnixMilli()+config.StaleReads, config.FormerStaleUntil))
 	if silent <= lease.Length || until.Before(now) {
 		return time.Time{}
 	}

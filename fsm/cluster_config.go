@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/kmsd/kmsd/kms"
 )
@@ -40,8 +39,8 @@ type Config struct {
 	BytesPerCluster uint64 `cbor:"8,keyasint,omitempty"`
 	// RotationFunctions are the endpoints that rotate secrets; nil for none.
 	RotationFunctions *RotationFunctions `cbor:"9,keyasint,omitempty"`
-	// StaleReads is how long a node may serve reads after it last proved its state current; 0 for never.
-	StaleReads time.Duration `cbor:"10,keyasint,omitempty"`
+	// StaleReads is for how many milliseconds a node may serve reads after it last proved its state current; 0 for never.
+	StaleReads int64 `cbor:"10,keyasint,omitempty"`
 	// FormerStaleUntil is when the earlier, higher values of StaleReads end for nodes that have missed
 	// their change, in milliseconds since 1970.
 	FormerStaleUntil int64 `cbor:"11,keyasint,omitempty"`
@@ -180,7 +179,7 @@ type SetConfig struct {
 	BytesPerCluster   *uint64            `cbor:"8,keyasint,omitempty"`
 	RotationFunctions *RotationFunctions `cbor:"9,keyasint,omitempty"`
 	// Version 5 of the command added this field.
-	StaleReads *time.Duration `cbor:"10,keyasint,omitempty"`
+	StaleReads *int64 `cbor:"10,keyasint,omitempty"`
 }
 
 // command returns the first version that has all fields which are set, so that members of

@@ -1,15 +1,13 @@
 package fsm
 
-import "time"
-
 // MaxStaleReads limits the age of a state that a node serves. It is below the shortest deletion window,
 // so that no node uses a key after its scheduled destruction.
-const MaxStaleReads = 72 * time.Hour
+const MaxStaleReads = 72 * 60 * 60 * 1000 // milliseconds
 
 // Staleness describes the state of a node that is cut off from its cluster.
 type Staleness struct {
-	// Age is the time since the node last proved its state current.
-	Age time.Duration
+	// Age is the time since the node last proved its state current, in milliseconds.
+	Age int64
 	// Committed is the log index up to which the state is known to be committed. Later changes may vanish.
 	Committed uint64
 }
@@ -35,11 +33,11 @@ func (v *View) IsCommitted(modIndex uint64) bool {
 }
 
 // StaleReads returns that setting of the published state.
-func (m *Machine) StaleReads() time.Duration { return m.published.Load().config().StaleReads }
+func (m *Machine) StaleReads() int64 { return m.published.Load().config().StaleReads }
 
-func (c *Config) setStaleReads(limit time.Duration, now int64) {
+func (c *Config) setStaleReads(limit int64, now int64) {
 	if limit < c.StaleReads {
-		c.FormerStaleUntil = max(c.FormerStaleUntil, now+c.StaleReads.Milliseconds())
+		c.FormerStaleUntil = max(c.FormerStaleUntil, now+c.StaleReads)
 	}
 	c.StaleReads = limit
 }

@@ -103,7 +103,7 @@ var goldens = append(slices.Concat(timeGoldens, kmipObjectGoldens, kmipClientGol
 	fsm.NodeHello{ID: "node-a", Address: "a.example:7777", APIAddress: "a.example:8443", Version: 4, Name: "kms1"},
 	fsm.NodeHello{ID: "node-a", Address: "a.example:7777", Version: 11, Name: "kms1", Site: "east"},
 	fsm.NodeAdmit{TokenID: "golden", Node: fsm.NodeRecord{ID: "node-c", SPKI: [32]byte{3}, Address: "c.example:7777", Site: "west", NonVoter: true}},
-	fsm.SetConfig{StaleReads: ptr(4 * time.Hour)},
+	fsm.SetConfig{StaleReads: ptr((4 * time.Hour).Milliseconds())},
 	createStore("archive", "STOREKEY1"),
 	fsm.SetKeyStore{Store: keyStore("archive"), AccessKey: ptr(storeKey("archive", "STOREKEY2")), Only: "STOREKEY1"},
 	fsm.DeleteKeyStore{Account: account, Name: "archive"},

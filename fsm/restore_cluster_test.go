@@ -142,9 +142,9 @@ func TestTakeOverKeepsOnlyEarlierSessions(t *testing.T) {
 func TestRollbackKeepsTheStaleReadsSetting(t *testing.T) {
 	t.Parallel()
 	d := started(t, nil)
-	d.ok(fsm.SetConfig{StaleReads: new(time.Hour)})
+	d.ok(fsm.SetConfig{StaleReads: new(time.Hour.Milliseconds())})
 	backup := d.Snapshot()
-	d.ok(fsm.SetConfig{StaleReads: new(time.Duration)})
+	d.ok(fsm.SetConfig{StaleReads: new(int64)})
 	until := d.View().Config().FormerStaleUntil
 	d.rollBack(backup, false)
 	if got := d.View().Config(); got.StaleReads != 0 || got.FormerStaleUntil != until || until == 0 {

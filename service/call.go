@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"sync"
+	"time"
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/crypto"
@@ -144,7 +145,7 @@ func (s *Service) initRequest(r *Request, c *Call, op *Row, view *fsm.View, now 
 		r.Record.InvokedBy = op.eventSource
 	}
 	if stale := view.Stale(); stale != nil {
-		r.Record.Stale = &audit.StaleRead{Index: view.Index(), Age: stale.Age}
+		r.Record.Stale = &audit.StaleRead{Index: view.Index(), Age: time.Duration(stale.Age) * time.Millisecond}
 	}
 	if op.resourcesEmpty {
 		r.Record.Resources = []audit.Resource{}

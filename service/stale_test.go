@@ -19,7 +19,7 @@ import (
 func cutOff(s *testkit.Solo, committed uint64) (rows []*service.Row) {
 	state := s.Machine.Snapshot()
 	s.Service = s.NewServiceWith(func(cfg *service.Config) {
-		cfg.StaleView = func() *fsm.View { return state.StaleView(fsm.Staleness{Age: 90 * time.Second, Committed: committed}) }
+		cfg.StaleView = func() *fsm.View { return state.StaleView(fsm.Staleness{Age: 90_000, Committed: committed}) }
 		rows = cfg.Rows
 	})
 	return rows

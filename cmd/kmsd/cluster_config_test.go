@@ -66,7 +66,7 @@ func TestClusterConfig(t *testing.T) {
 		n.serve()
 		n.asRoot()
 		table := func(keys, aliases, throttle string) string {
-			return regexp.QuoteMeta("quota.keys-per-region  "+keys+"\nquota.aliases-per-key  "+aliases+"\nquota.account-bytes    128MiB\nquota.cluster-bytes    512MiB\nlease.mode             on\nregions                all\nxks.routes             none\nrotation.functions     none\nthrottle               "+throttle) + `\n`
+			return regexp.QuoteMeta("quota.keys-per-region  "+keys+"\nquota.aliases-per-key  "+aliases+"\nquota.account-bytes    128MiB\nquota.cluster-bytes    512MiB\nlease.mode             on\nstale-reads            off\nregions                all\nxks.routes             none\nrotation.functions     none\nthrottle               "+throttle) + `\n`
 		}
 		n.want(cli.ExitOK, table("100000", "50", "off"), "", "config", "get")
 		n.want(cli.ExitOK, table("7", "50", "off"), "", "config", "set", "quota.keys-per-region=7")
@@ -180,7 +180,7 @@ func TestClusterConfigUsage(t *testing.T) {
 		want string
 	}{
 		{nil, `expected "<setting> ..."`},
-		{[]string{"quota=5"}, `unknown cluster setting "quota"; the settings are quota.keys-per-region, quota.aliases-per-key, quota.account-bytes, quota.cluster-bytes, lease.mode, regions, xks.routes, rotation.functions, throttle`},
+		{[]string{"quota=5"}, `unknown cluster setting "quota"; the settings are quota.keys-per-region, quota.aliases-per-key, quota.account-bytes, quota.cluster-bytes, lease.mode, stale-reads, regions, xks.routes, rotation.functions, throttle`},
 		{[]string{"throttle=aws", "Throttle=off"}, `unknown cluster setting "Throttle"`},
 		{[]string{"throttle"}, "throttle needs a value: throttle=VALUE"},
 		{[]string{"throttle=off", "throttle=aws"}, "throttle is given twice"},

@@ -114,7 +114,7 @@ func TestAdminCalls(t *testing.T) {
 	}
 	inspect(t, func(dir string, n ast.Node) {
 		row, ok := n.(*ast.CompositeLit)
-		mixed := slices.Contains([]string{"internal/handlers/kmipapi", "internal/handlers/valuerestore", "service/secretsapi", "service/ssmapi"}, dir)
+		mixed := slices.Contains([]string{"internal/handlers/kmipapi", "internal/handlers/valuerestore", "service/secretsapi", "service/ssmapi", "service/trailapi"}, dir)
 		if !ok || dir != "service/adminapi" && dir != "internal/handlers/inventory" && !mixed {
 			return
 		}

@@ -31,7 +31,7 @@ func runOutage(t *testing.T, limit time.Duration, test func(o *outage)) {
 	synctest.Test(t, func(t *testing.T) {
 		o := &outage{t: t, network: memnet.New(1)}
 		o.Cluster = testcluster.Start(t, testcluster.Options{Network: o.network})
-		o.Apply(fsm.SetConfig{StaleReads: &limit})
+		o.Apply(fsm.SetConfig{StaleReads: new(limit.Milliseconds())})
 		o.alone, o.key = o.Leader(), o.NewKey(0)
 		time.Sleep(2 * time.Second)
 		test(o)
@@ -196,7 +196,7 @@ func TestSwitchingOffJustBeforeACrashHolds(t *testing.T) {
 	runOutage(t, time.Hour, func(o *outage) {
 		path := filepath.Join(o.node().Server.Config().DataDir, "proof.json")
 		outdated, err := os.ReadFile(path)
-		o.Apply(fsm.SetConfig{StaleReads: new(time.Duration)})
+		o.Apply(fsm.SetConfig{StaleReads: new(int64)})
 		o.cut()
 		o.Stop(o.alone)
 		if err := errors.Join(err, os.WriteFile(path, outdated, 0o600)); err != nil {
@@ -209,7 +209,7 @@ func TestSwitchingOffJustBeforeACrashHolds(t *testing.T) {
 
 func TestUncommittedSettingAllowsNothing(t *testing.T) {
 	runOutage(t, 0, func(o *outage) {
-		cmd, _ := fsm.NewCommand(fsm.ReqKey{}, fsm.Meta{}, fsm.SetConfig{StaleReads: new(time.Hour)})
+		cmd, _ := fsm.NewCommand(fsm.ReqKey{}, fsm.Meta{}, fsm.SetConfig{StaleReads: new(time.Hour.Milliseconds())})
 		o.cut()
 		if _, _, err := o.node().Propose(o.t.Context(), cmd); !errors.Is(err, kms.ErrOutcomeUnknown) {
 			o.t.Fatal(err)
@@ -245,7 +245,7 @@ func TestMembersShowUntilWhenANodeMayServe(t *testing.T) {
 		o.cut()
 		o.after(untilStale, true)
 		for _, limit := range []time.Duration{time.Hour, 0} { // the node misses the change
-			o.Apply(fsm.SetConfig{StaleReads: &limit})
+			o.Apply(fsm.SetConfig{StaleReads: new(limit.Milliseconds())})
 			members, err := o.Nodes[o.other()].Members(o.t.Context())
 			if err != nil {
 				o.t.Fatal(err)

@@ -144,8 +144,6 @@ func wantAllowed(t *testing.T, a testkit.Answer, op string) {
 		wantRefusal(t, a, "NotFoundException", "The account 111122223333 has no role 'app'.")
 	case "RenewKMIPClient", "RevokeKMIPClient":
 		wantRefusal(t, a, "NotFoundException", "The KMIP client db does not exist.")
-	case "StartStaleReads", "StopStaleReads", "Unfence":
-		wantRefusal(t, a, "UnsupportedOperationException", "This node does not support "+op+".")
 	case "SearchAudit":
 		wantRefusal(t, a, "UnsupportedOperationException", "Audit log search is not available on this node.")
 	case "GetAccountUsage", "GetTraffic", "ProbeCluster":

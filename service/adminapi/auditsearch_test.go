@@ -54,15 +54,14 @@ func TestSearchAuditNeedsItsAction(t *testing.T) {
 	auditor, _ := s.NewUser(t, testkit.Account, "auditor", allows(`"kmsd:SearchAudit"`))
 	wantOK(t, s.Admin(t, auditor, "SearchAudit", `{}`))
 	reader, id := s.NewUser(t, testkit.Account, "reader", allows(`"kmsd:Get*","kmsd:List*"`))
-	s.Change(t, id, func(i *fsm.Identity) {
-		for _, p := range iam.AWSManagedPolicies() {
-			if p.Name != "AdministratorAccess" {
-				i.Attached = append(i.Attached, p.ARN())
-			}
+	for _, p := range iam.AWSManagedPolicies() {
+		if p.Name == "AdministratorAccess" {
+			continue
 		}
-	})
-	if a := s.Admin(t, reader, "SearchAudit", `{}`); a.Refusal == nil || a.Refusal.Code != "AccessDeniedException" {
-		t.Errorf("got %+v", a)
+		s.Change(t, id, func(i *fsm.Identity) { i.Attached = []string{p.ARN()} })
+		if a := s.Admin(t, reader, "SearchAudit", `{}`); a.Refusal == nil || a.Refusal.Code != "AccessDeniedException" {
+			t.Errorf("with %s: got %+v", p.Name, a)
+		}
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
@@ -54,7 +53,7 @@ func settings(c fsm.Config) *wire.Settings {
 		KeysPerRegion: int(c.KeysPerRegion), AliasesPerKey: int(c.AliasesPerKey),
 		Throttle: wire.ThrottleOff, LeaseMode: wire.LeasesOn, Regions: c.Regions.Names(),
 		AccountBytes: int(c.BytesPerAccount), ClusterBytes: int(c.BytesPerCluster),
-		RotationFunctions: shownFunctions(c.RotationFunctions), StaleReadsSeconds: int(c.StaleReads.Seconds()),
+		RotationFunctions: shownFunctions(c.RotationFunctions), StaleReadsSeconds: int(c.StaleReads / 1000),
 	}
 	for _, route := range c.Routes.All() {
 		out.Routes = append(out.Routes, wire.Route(route))
@@ -133,7 +132,7 @@ func setConfig(keyring service.Sealer, r *service.Request, in *wire.SetConfigReq
 		change.LeasesOff = &after.LeasesOff
 	}
 	if in.StaleReadsSeconds != nil {
-		after.StaleReads = time.Duration(*in.StaleReadsSeconds) * time.Second
+		after.StaleReads = int64(*in.StaleReadsSeconds) * 1000
 		change.StaleReads = &after.StaleReads
 	}
 	if in.Regions != nil {

@@ -45,7 +45,7 @@ func TestListPolicies(t *testing.T) {
 	t.Parallel()
 	s := listAccount(t)
 	const managed = "AdministratorAccess AmazonSSMFullAccess AmazonSSMReadOnlyAccess AWSKeyManagementServicePowerUser IAMFullAccess " +
-		"IAMReadOnlyAccess ReadOnlyAccess SecretsManagerReadWrite SecurityAudit ViewOnlyAccess"
+		"IAMReadOnlyAccess KmsdAuditor KmsdKeyAdministrator ReadOnlyAccess SecretsManagerReadWrite SecurityAudit ViewOnlyAccess"
 	const own = "Attached Both Bounding idle"
 	for _, c := range []struct {
 		params []string
@@ -75,7 +75,8 @@ func TestListPolicies(t *testing.T) {
 		}
 	}
 	if got := pages(t, s, "ListPolicies", "MaxItems", "3"); got != "AdministratorAccess AmazonSSMFullAccess AmazonSSMReadOnlyAccess|"+
-		"AWSKeyManagementServicePowerUser IAMFullAccess IAMReadOnlyAccess|ReadOnlyAccess SecretsManagerReadWrite SecurityAudit|ViewOnlyAccess Attached Both|Bounding idle" {
+		"AWSKeyManagementServicePowerUser IAMFullAccess IAMReadOnlyAccess|KmsdAuditor KmsdKeyAdministrator ReadOnlyAccess|"+
+		"SecretsManagerReadWrite SecurityAudit ViewOnlyAccess|Attached Both Bounding|idle" {
 		t.Errorf("got %q", got)
 	}
 	const both = "<PolicyName>Both</PolicyName><PolicyId>ANPA</PolicyId><Arn>arn:aws:iam::111122223333:policy/eng/Both</Arn><Path>/eng/</Path><DefaultVersionId>v1</DefaultVersionId>"

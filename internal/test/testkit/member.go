@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/fsm"
@@ -122,6 +123,19 @@ func (m *Member) RemovePeer(ctx context.Context, id string, force bool) error {
 func (m *Member) ChangeSeal(ctx context.Context, seals []string) (string, []string, error) {
 	return MemberID, nil, m.begin(ctx, "ChangeSeal", fmt.Sprint(" to ", seals))
 }
+
+// StartStaleReads records the call.
+func (m *Member) StartStaleReads(ctx context.Context, _ time.Duration) (*admin.StaleReads, error) {
+	return new(admin.StaleReads), m.begin(ctx, "StartStaleReads", "")
+}
+
+// StopStaleReads records the call.
+func (m *Member) StopStaleReads(ctx context.Context) (*admin.StaleReads, error) {
+	return new(admin.StaleReads), m.begin(ctx, "StopStaleReads", "")
+}
+
+// Unfence records the call.
+func (m *Member) Unfence() error { return m.begin(context.Background(), "Unfence", "") }
 
 // NewAPIAuthority returns a CA with placeholder text as its certificate.
 func (m *Member) NewAPIAuthority() (fsm.AuthorityKey, error) {
