@@ -3,10 +3,8 @@ import Input from '@cloudscape-design/components/input';
 import Textarea from '@cloudscape-design/components/textarea';
 import type { Tag as KeyTag } from '../keys/api';
 import { filledTags } from '../keys/fields';
-import type { Key } from '../keys/useKey';
 import { formatCount } from '../ui/format';
 import type { Tag } from './api';
-import type { Value } from './Value';
 
 interface Props {
   value: string;
