@@ -51,9 +51,13 @@ func (l *Leader) waitsLongFor(p *peer, now time.Duration) bool {
 	return slices.ContainsFunc(w.holds, func(h hold) bool { return h.p == p && !h.over(w.index, now) })
 }
 
-// noteFailover counts the election as a stall by the previous leader, if that has not answered.
+// noteFailover counts the election as a stall by the silent members that caused it: the previous leader, or,
+// if that was this node, the voters that cost it its quorum.
 func (l *Leader) noteFailover(now time.Duration) {
-	if p := l.peers[l.prior.leader]; p != nil && !p.done {
-		p.probation.stall(now)
+	reelected := l.prior.term != 0 && l.prior.leader == ""
+	for id, p := range l.peers {
+		if !p.done && (id == l.prior.leader || reelected && p.voter) {
+			p.probation.stall(now)
+		}
 	}
 }

@@ -5,6 +5,7 @@ import "slices"
 // failedSeeds are all seeds that have ever found a fault. Add each new one.
 var failedSeeds = []uint64{
 	2, 12, 12597, 12908, 15530, 17149, 18176, 19047, 24304, 24757, 30011, 31043, 31053, 33078, 33142, 33223, 33623, 33671, 33813, 33848, 33892,
+	33963,
 }
 
 // ordinarySeeds is the number of seeds, from 1 on, that fill a run of -fixed up to about three minutes of CPU time.
