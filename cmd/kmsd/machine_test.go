@@ -102,7 +102,7 @@ func (m *machine) process(stdout, stderr io.Writer) cli.Process {
 	env := variables(maps.Clone(m.env))
 	return cli.Process{
 		Stdin: strings.NewReader(""), Stdout: stdout, Stderr: stderr,
-		Getenv: env.get, LookupEnv: env.lookup, LoadAWSConfig: env.loadAWSConfig,
+		Getenv: env.get, LookupEnv: env.lookup, Unsetenv: env.unset, LoadAWSConfig: env.loadAWSConfig,
 		NotifyHangup: m.notifyHangup, Network: m.host.Network, Clock: m.clock, Stat: m.stat,
 	}
 }
@@ -141,6 +141,11 @@ func runCLI(t *testing.T, args ...string) result { return newMachine(t).run(args
 type variables map[string]string
 
 func (v variables) get(name string) string { return v[name] }
+
+func (v variables) unset(name string) error {
+	delete(v, name)
+	return nil
+}
 
 func (v variables) lookup(name string) (string, bool) {
 	value, set := v[name]

@@ -19,6 +19,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/earlygc"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/keycmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/logincmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/migratecmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/valuecmd"
 	"github.com/kmsd/kmsd/internal/sys/failpoint"
@@ -27,7 +28,7 @@ import (
 
 // commandTree is the whole command line.
 type commandTree struct {
-	Dev              nodecmd.Dev               `cmd:"" help:"Run a development cluster in one process, on the loopback interface." example:"kmsd dev --data ./dev-cluster"`
+	Dev              nodecmd.Dev               `cmd:"" help:"Run a development cluster in one process, on the loopback interface. Without a command, each SIGUSR1 stops one node, so that you can try a failover." example:"kmsd dev --data ./dev-cluster"`
 	Setup            nodecmd.Setup             `cmd:"" help:"Set up this machine as a node: write the configuration, create the seal, create or join a cluster, and start the service. Run it as root. It asks for what it cannot determine, and is safe to run again." example:"kmsd setup --init --api-name kms.example.com"`
 	Init             nodecmd.Init              `cmd:"" help:"Create a cluster and its first node. Run it once; it prints the root credential and the recovery identity." example:"kmsd init --config /etc/kmsd/kmsd.yaml --account 123456789012"`
 	Join             nodecmd.Join              `cmd:"" help:"Add this node to an existing cluster. Run it once, before kmsd server." example:"kmsd join --config /etc/kmsd/kmsd.yaml --token kmsd1.EXAMPLE kms1.example.com:9500"`
@@ -50,6 +51,9 @@ type commandTree struct {
 	Run              valuecmd.Run              `cmd:"" help:"Start a program with secrets as variables or as files in memory. Nothing starts if a value is missing or empty." example:"kmsd run --secret shop/env -- ./server"`
 	Sign             keycmd.Sign               `cmd:"" help:"Sign a file of any size, in a form that OpenSSL verifies." example:"kmsd sign --key release -o app.sig app.tar"`
 	Verify           keycmd.Verify             `cmd:"" help:"Verify a file's signature, also offline. The exit code is 0 only if it is valid." example:"kmsd verify --key release --signature app.sig app.tar"`
+	SSHAgent         keycmd.SSHAgent           `cmd:"" name:"ssh-agent" help:"Serve signing keys to OpenSSH and git, for logins, signed commits and an SSH CA. The private keys stay in the cluster." example:"kmsd ssh-agent --key ssh --socket ~/.ssh/kmsd.sock"`
+	CSR              keycmd.CSR                `cmd:"" name:"csr" help:"Print an X.509 certificate signing request for a signing key." example:"kmsd csr --key release --subject /O=Example/CN=Releases >release.csr"`
+	Migrate          migratecmd.Migrate        `cmd:"" help:"Copy secrets and parameters from AWS or Vault."`
 	App              appcmd.App                `cmd:"" help:"Give applications access to keys, secrets and parameters."`
 	XKS              admincmd.XKS              `cmd:"" name:"xks" help:"Manage the external key stores (XKS) through which AWS KMS uses keys of this cluster."`
 	KMIP             admincmd.KMIP             `cmd:"" name:"kmip" help:"Manage the clients and objects of the KMIP listener, from which databases, storage systems and hypervisors get their keys."`

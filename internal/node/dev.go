@@ -383,6 +383,15 @@ func (c *DevCluster) Stop(ctx context.Context) error {
 	return errors.Join(stopAll(ctx, followers), stopAll(ctx, leaders), c.remove())
 }
 
+// StopFirst stops the first of Nodes and drops it from that list. It remains a member.
+func (c *DevCluster) StopFirst(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), DevStopTimeout)
+	defer cancel()
+	first := c.Nodes[0]
+	c.Nodes = c.Nodes[1:]
+	return first.Stop(ctx)
+}
+
 // stopAll stops the nodes concurrently.
 func stopAll(ctx context.Context, nodes []*Node) error {
 	errs := make([]error, len(nodes))

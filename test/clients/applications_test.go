@@ -34,7 +34,7 @@ type application struct {
 // TestApplications runs the examples of the pages for application developers.
 func TestApplications(t *testing.T) {
 	t.Parallel()
-	pages := []string{manual.SDKs, manual.EnvelopeEncryption, manual.Tools, manual.SecretsTools, manual.Testing, manual.MigrateFromAWS}
+	pages := []string{manual.SDKs, manual.Tools, manual.SecretsTools, manual.Testing, manual.MigrateFromAWS}
 	a := application{newWorkstation(t), readSnippets(t, pages...)}
 	a.profile = a.get(t, manual.SDKs, "", "sh") + a.get(t, manual.SDKs, "Retries and failover", "sh")
 	a.profile += a.run(t, a.home, a.get(t, manual.SDKs, "AWS CLI", "sh")+"declare -f aws\ndeclare -p KEY\n")
@@ -97,13 +97,14 @@ func (a application) goSDK(t *testing.T, dir string) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	wantShown(t, a.run(t, dir, "./example >blob\naws kms decrypt --ciphertext-blob fileb://blob --query Plaintext --output text | base64 -d\n"), printsHello)
+	shell := manual.Shell{Dir: manual.Path(t, "examples"), Env: cmd.Env, Replace: []string{"kmsd dev", binaryPath + " dev"}}
+	shell.Run(t, manual.Steps(manual.Section(t, manual.Examples, "Go")))
 }
 
 func (a application) python(t *testing.T, dir string) {
-	for page, heading := range map[string]string{manual.SDKs: "Python", manual.EnvelopeEncryption: "GenerateDataKey"} {
-		a.write(t, dir, "example.py", a.get(t, page, heading, "python"))
-		wantShown(t, a.run(t, dir, "python3 example.py\n"), printsHello)
-	}
+	a.write(t, dir, "example.py", a.get(t, manual.SDKs, "Python", "python"))
+	wantShown(t, a.run(t, dir, "python3 example.py\n"), printsHello)
+	a.example(t, dir, "Python", "")
 }
 
 func (a application) javaScript(t *testing.T, dir string) {
@@ -114,10 +115,16 @@ func (a application) javaScript(t *testing.T, dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for page, heading := range map[string]string{manual.SDKs: "JavaScript", manual.EnvelopeEncryption: "AWS Encryption SDK"} {
-		a.write(t, dir, "example.mjs", a.get(t, page, heading, "js"))
-		wantShown(t, a.run(t, dir, a.get(t, manual.SDKs, "JavaScript", "sh")+"node example.mjs\n"), printsHello)
-	}
+	a.write(t, dir, "example.mjs", a.get(t, manual.SDKs, "JavaScript", "js"))
+	wantShown(t, a.run(t, dir, a.get(t, manual.SDKs, "JavaScript", "sh")+"node example.mjs\n"), printsHello)
+	a.example(t, dir, "JavaScript", "")
+}
+
+// example runs a section of the examples' README on a copy of their folder.
+func (a application) example(t *testing.T, dir, heading, prelude string) {
+	t.Helper()
+	prelude += fmt.Sprintf("mkdir examples && cd examples && cp -r %q/{seed.yaml,%s} .", manual.Path(t, "examples"), strings.ToLower(heading))
+	manual.Shell{Dir: dir, Env: a.env, Prelude: prelude}.Run(t, manual.Steps(manual.Section(t, manual.Examples, heading)))
 }
 
 func (a application) sops(t *testing.T, dir string) {
@@ -146,7 +153,8 @@ func (a application) openTofu(t *testing.T, dir string) {
 	settings := "export TF_CLI_CONFIG_FILE=" + config + " TF_CLI_ARGS=-no-color TF_CLI_ARGS_apply=-auto-approve\n"
 
 	const resources = "Terraform and OpenTofu resources"
-	a.write(t, dir, "main.tf", a.get(t, manual.Tools, resources, "hcl"))
+	a.example(t, t.TempDir(), "Terraform", settings)
+	a.write(t, dir, "main.tf", manual.Read(t, "examples/terraform/main.tf"))
 	a.write(t, dir, "encryption.tf", a.get(t, manual.Tools, "OpenTofu state encryption", "hcl"))
 	a.writeSecretResources(t, dir) // in the same configuration, because the provider takes seconds to start
 	applied := a.run(t, dir, settings+a.get(t, manual.Tools, resources, "sh"))

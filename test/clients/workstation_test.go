@@ -37,7 +37,7 @@ type snippet struct {
 var fencedBlock = regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```$")
 
 // readSnippets reads the blocks of pages. Those before a page's first section have the heading "".
-// A complete run fails unless each block was used or is introduced with "(not tested in CI):".
+// A complete run fails unless each block was used or is introduced with "([not tested](../reference/tested.md)):".
 func readSnippets(t *testing.T, pages ...string) *snippets {
 	t.Helper()
 	s := new(snippets)
@@ -47,7 +47,8 @@ func readSnippets(t *testing.T, pages ...string) *snippets {
 			if i > 0 {
 				heading = firstLine(section)
 			}
-			exempt := strings.Contains(section, "(not tested in CI):")
+			// test/adoption runs the console blocks of the migration page.
+			exempt := strings.Contains(section, "([not tested](../reference/tested.md)):") || page == manual.MigrateFromAWS && manual.Steps(section) != nil
 			for _, m := range fencedBlock.FindAllStringSubmatch(section, -1) {
 				s.all = append(s.all, &snippet{page: page, heading: heading, language: m[1], text: m[2], used: exempt})
 			}

@@ -16,7 +16,7 @@ import (
 	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
-const page = "docs/use/kubernetes.md"
+const page = "docs/use/kubernetes-secrets.md"
 
 // A site is a kmsd cluster, the plugin and a control plane, set up as the page says.
 type site struct {

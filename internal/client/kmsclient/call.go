@@ -88,7 +88,7 @@ func (c *Client) Query(ctx context.Context, path string, in, out any) error {
 
 func (c *Client) exchange(ctx context.Context, r request, m message, outs ...any) error {
 	targets := c.endpointsOf(m.name)
-	if targets.urls[0] == "" {
+	if targets.urls[0] == "" && (c.sources.NoAWS || !m.storesValues) {
 		return &Error{Cause: Misconfigured, message: Target{}.Check().Error()}
 	}
 	credentials, err := c.prepare(ctx, &r)
@@ -105,7 +105,7 @@ func (c *Client) exchange(ctx context.Context, r request, m message, outs ...any
 	body, err := failoverAfter(ctx, targets, hedge, func(ctx context.Context, endpoint string) ([]byte, error) {
 		var connected atomic.Bool
 		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
-		body, err := c.send(ctx, endpoint, r.region, credentials, m)
+		body, err := c.send(ctx, cmp.Or(endpoint, m.awsEndpoint(r.region)), r.region, credentials, m)
 		if err == nil {
 			return body, nil
 		}

@@ -84,3 +84,34 @@ func TestRoleSessionsStayAtTheEndpoint(t *testing.T) {
 	t.Setenv("AWS_ENDPOINT_URL_KMS", serve(t, echoSigner))
 	wantSigner(t, newClient(t, Options{Profile: "pod", NoAWS: true}), testKey, "ASIASESSION in eu-west-3")
 }
+
+// The hosts are those of AWS's General Reference. Nothing is sent.
+func TestDefaultEndpointsOfValues(t *testing.T) {
+	for _, tt := range []struct {
+		action, region string
+		noAWS          bool
+		want           string
+	}{
+		{"secretsmanager:ListSecrets", "eu-west-1", false, "https://secretsmanager.eu-west-1.amazonaws.com/"},
+		{"ssm:DescribeParameters", "cn-north-1", false, "https://ssm.cn-north-1.amazonaws.com.cn/"},
+		{"ssm:DescribeParameters", "s3", false, ""},
+		{"ssm:DescribeParameters", "eu-west-1", true, ""},
+	} {
+		var got string
+		cfg := aws.Config{Region: tt.region, Credentials: credentials.NewStaticCredentialsProvider("a", "b", "")}
+		cfg.HTTPClient = smithyhttp.ClientDoFunc(func(r *http.Request) (*http.Response, error) {
+			got, r.URL.Host = r.URL.String(), "refusing"
+			return answerByHost(r)
+		})
+		c, err := New(t.Context(), Options{
+			NoAWS: tt.noAWS, Getenv: func(string) string { return "" },
+			LoadConfig: func(context.Context, ...func(*config.LoadOptions) error) (aws.Config, error) { return cfg, nil },
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := c.Call(t.Context(), tt.action, nil, nil); got != tt.want {
+			t.Errorf("%+v: called %q: %v", tt, got, err)
+		}
+	}
+}

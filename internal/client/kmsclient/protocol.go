@@ -33,6 +33,15 @@ var services = []service{
 	{name: "sts", id: "STS", version: "2011-06-15"},
 }
 
+// awsEndpoint returns AWS's endpoint of a regional service.
+func (s service) awsEndpoint(region string) string {
+	endpoint := "https://" + s.name + "." + region + ".amazonaws.com"
+	if strings.HasPrefix(region, "cn-") {
+		endpoint += ".cn"
+	}
+	return endpoint
+}
+
 // Input is a request's members, by their names in AWS's API.
 type Input = map[string]any
 

@@ -21,12 +21,12 @@ var layers = []layer{
 	{"handlers", "service/… internal/handlers/…", "pure base types core features pipeline handlers"},
 	{"http", "httpapi/…", "kms base types iam/sigv4 pipeline"},
 	{"clients", "internal/client/… cmd/kmsd-pkcs11 cmd/kmsd/internal/cli cmd/kmsd/internal/appcmd cmd/kmsd/internal/clientcmd " +
-		"cmd/kmsd/internal/keycmd cmd/kmsd/internal/logincmd cmd/kmsd/internal/valuecmd", "kms base types crypto/… clients"},
+		"cmd/kmsd/internal/keycmd cmd/kmsd/internal/logincmd cmd/kmsd/internal/migratecmd cmd/kmsd/internal/valuecmd", "kms base types crypto/… clients"},
 	{"server", "internal/node/… kmsdtest", "pure base types core features replication pipeline handlers http server"},
 }
 
 // top holds the commands, tests and benchmarks, which may import every layer.
-const top = "cmd/… bench/… test/… internal/test/…"
+const top = "cmd/… bench/… examples/… test/… internal/test/…"
 
 func matches(patterns, pkg string) bool {
 	return slices.ContainsFunc(strings.Fields(patterns), func(pattern string) bool {

@@ -12,7 +12,7 @@ var libraries = map[string][]string{
 	"filippo.io/age": {"backup", "cmd/kmsd/internal/backupfile", "internal/client/ageplugin", "cmd/kmsd/internal/pod"},
 	// ML-DSA, until Go 1.27 has it.
 	"filippo.io/mldsa":           {"crypto"},
-	"github.com/alecthomas/kong": {"cmd/kmsd", "cmd/kmsd/internal/nodecmd", "cmd/kmsd/internal/admincmd", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/settings"},
+	"github.com/alecthomas/kong": {"cmd/kmsd/internal/keycmd", "cmd/kmsd", "cmd/kmsd/internal/nodecmd", "cmd/kmsd/internal/admincmd", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/settings"},
 	// ML-KEM-512, which crypto/mlkem lacks, and secret sharing.
 	"github.com/cloudflare/circl": {"crypto", "crypto/seal/shamir"},
 	// ECDSA on a curve that crypto/ecdsa lacks.
@@ -44,7 +44,7 @@ var libraries = map[string][]string{
 	"github.com/tidwall/btree":            {"fsm"},
 	"go.etcd.io/bbolt":                    {"cluster/raftstore", "usage"},
 	"go.opentelemetry.io/otel":            {"internal/node"},
-	"golang.org/x/crypto":                 {"crypto", "crypto/seal", "cluster/trust"},
+	"golang.org/x/crypto":                 {"crypto", "crypto/seal", "cluster/trust", "cmd/kmsd/internal/keycmd"},
 	"golang.org/x/sys":                    {"cmd/kmsd/internal/valuecmd", "cmd/kmsd/internal/nodecmd", "bench/server", "internal/sys/durable", "internal/node/doctor", "internal/sys/harden", "internal/volume", "cmd/kmsd-pkcs11", "cluster", "cluster/peernet", "audit", "delivery", "internal/node/config", "httpapi", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/machine"},
 	"golang.org/x/time":                   {"service", "cmd/kmsd/internal/pod"}, // token buckets
 	"golang.org/x/term":                   {"cmd/kmsd/internal/cli", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/valuecmd"},
@@ -52,7 +52,7 @@ var libraries = map[string][]string{
 	"k8s.io/kms":                          {"internal/client/k8splugin"},
 	// The linearizability checker.
 	"github.com/anishathalye/porcupine":  {},
-	"github.com/aws/aws-sdk-go-v2":       {"internal/client/adminclient", "cmd/kmsd/internal/demo", "cmd/kmsd/internal/seed", "kmsdtest", "crypto/seal/awskms", "backup/awss3", "bench/scale", "bench/server", "xksclient", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/logincmd", "internal/node/config", "internal/client/kmsclient", "internal/client/envelope"},
+	"github.com/aws/aws-sdk-go-v2":       {"internal/client/adminclient", "cmd/kmsd/internal/demo", "cmd/kmsd/internal/seed", "kmsdtest", "crypto/seal/awskms", "backup/awss3", "bench/scale", "bench/server", "xksclient", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/logincmd", "internal/node/config", "internal/client/kmsclient", "internal/client/envelope", "examples/go"},
 	"github.com/aws/smithy-go":           {"internal/client/kmsclient"},
 	"github.com/c2sp/wycheproof":         {},
 	"github.com/google/go-cmp":           {},

@@ -4,4 +4,7 @@ package manual
 const (
 	Disks     = "docs/use/disks.md"
 	Databases = "docs/use/databases.md"
+	MariaDB   = "docs/use/mariadb.md"
+	Queues    = "docs/use/queues.md"
+	TPM       = "docs/use/tpm.md"
 )

@@ -20,7 +20,7 @@ import (
 type Policy struct {
 	Check policyCheckCmd `cmd:"" help:"Validate a policy file: report the line, element and reason of an error, and warn about unknown actions and condition keys, and about resources that cannot match. The exit code is 0 if the policy is valid." example:"kmsd policy check key-policy.json"`
 
-	Review policyReviewCmd `cmd:"" help:"List the stored policies, grants and key stores that this release refuses or evaluates more strictly than earlier ones, in a running cluster or in a backup. The exit code is 0 with or without findings." example:"kmsd policy review --backup kmsd-2026-12-24.backup --recovery-identity recovery.txt"`
+	Review policyReviewCmd `cmd:"" help:"List the stored policies, grants and key stores that an upgrade to this release would refuse or restrict, in a running cluster or in a backup. The exit code is 0 with or without findings." example:"kmsd policy review --backup kmsd-2026-12-24.backup --recovery-identity recovery.txt"`
 }
 
 type policyCheckCmd struct {

@@ -26,11 +26,15 @@ type Process struct {
 	LookupEnv func(name string) (value string, set bool)
 	// Environ is like os.Environ.
 	Environ func() []string
+	// Unsetenv is like os.Unsetenv.
+	Unsetenv func(name string) error
 	// LoadAWSConfig returns the AWS SDK's configuration, like config.LoadDefaultConfig.
 	LoadAWSConfig func(context.Context, ...func(*config.LoadOptions) error) (aws.Config, error)
 	// NotifyHangup relays SIGHUP to c until stop is called.
 	NotifyHangup func(c chan<- os.Signal) (stop func())
 
+	// NotifyContext is like signal.NotifyContext. It is nil in a process that gets no signals.
+	NotifyContext func(context.Context, ...os.Signal) (context.Context, context.CancelFunc)
 	// Network, Clock and Stat replace the machine's in tests, unless they are nil.
 	Network Network
 	Clock   Clock
@@ -53,8 +57,9 @@ type Clock interface {
 func CurrentProcess() Process {
 	return Process{
 		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
-		Getenv: os.Getenv, LookupEnv: os.LookupEnv, Environ: os.Environ, LoadAWSConfig: config.LoadDefaultConfig,
-		NotifyHangup: notifyHangup,
+		Getenv: os.Getenv, LookupEnv: os.LookupEnv, Environ: os.Environ, Unsetenv: os.Unsetenv, LoadAWSConfig: config.LoadDefaultConfig,
+		NotifyContext: signal.NotifyContext,
+		NotifyHangup:  notifyHangup,
 	}
 }
 

@@ -2,6 +2,8 @@ package cli
 
 import (
 	"context"
+	"fmt"
+	"strings"
 
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
@@ -36,4 +38,35 @@ func (s *Streams) Resolve(ctx context.Context, o kmsclient.Options) (*kmsclient.
 		return nil, &ExitError{ExitUsage, err}
 	}
 	return client, nil
+}
+
+// targetVariables configure the service that a command writes to.
+var targetVariables = strings.Fields(`AWS_ENDPOINT_URL AWS_ENDPOINT_URL_KMS AWS_ENDPOINT_URL_SECRETS_MANAGER AWS_ENDPOINT_URL_SSM
+AWS_ENDPOINT_URL_STS AWS_ENDPOINT_URL_IAM AWS_ENDPOINT_URL_CLOUDTRAIL AWS_IGNORE_CONFIGURED_ENDPOINT_URLS AWS_CA_BUNDLE AWS_REGION
+AWS_DEFAULT_REGION AWS_PROFILE AWS_DEFAULT_PROFILE AWS_ACCESS_KEY_ID AWS_ACCESS_KEY AWS_SECRET_ACCESS_KEY AWS_SECRET_KEY
+AWS_SESSION_TOKEN AWS_ROLE_ARN AWS_WEB_IDENTITY_TOKEN_FILE`)
+
+// ResolveSource returns the client of a second service, which only a profile configures. It removes the
+// first service's variables from the process, where the SDK and a credential_process would prefer them.
+// The target must have an endpoint, or a migration from AWS could end at AWS.
+func (s *Streams) ResolveSource(ctx context.Context, target *kmsclient.Client, profile, region string) (*kmsclient.Client, error) {
+	if profile == "" {
+		return nil, Usagef("--from-profile is empty")
+	}
+	if err := target.Target().Check(); err != nil {
+		return nil, Usagef("the target: %w", err)
+	}
+	if _, err := target.Credentials(ctx); err != nil {
+		return nil, fmt.Errorf("the target's credentials: %w", err)
+	}
+	for _, name := range targetVariables {
+		if err := s.unsetenv(name); err != nil {
+			return nil, err
+		}
+	}
+	source, err := s.Resolve(ctx, kmsclient.Options{Profile: profile, Region: region})
+	if err == nil && len(source.Target().Endpoints) > 0 {
+		err = source.Target().Check()
+	}
+	return source, err
 }

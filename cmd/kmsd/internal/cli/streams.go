@@ -38,11 +38,13 @@ type Streams struct {
 	// LoadAWSConfig returns the AWS SDK's configuration, like its LoadDefaultConfig.
 	LoadAWSConfig func(context.Context, ...func(*config.LoadOptions) error) (aws.Config, error)
 	// These are as in Process.
-	Environ      func() []string
-	NotifyHangup func(c chan<- os.Signal) (stop func())
-	Network      Network
-	Clock        Clock
-	stat         func(path string) (os.FileInfo, error)
+	Environ       func() []string
+	NotifyHangup  func(c chan<- os.Signal) (stop func())
+	NotifyContext func(context.Context, ...os.Signal) (context.Context, context.CancelFunc)
+	Network       Network
+	Clock         Clock
+	unsetenv      func(name string) error
+	stat          func(path string) (os.FileInfo, error)
 }
 
 // NewStreams returns the streams of a command that runs in p.
@@ -50,7 +52,7 @@ func NewStreams(p Process) *Streams {
 	return &Streams{
 		In: p.Stdin, Out: safetext.NewWriter(p.Stdout), Err: safetext.NewWriter(p.Stderr), Raw: p.Stdout, RawErr: p.Stderr, Environ: p.Environ,
 		Getenv: p.Getenv, LoadAWSConfig: p.LoadAWSConfig, NotifyHangup: p.NotifyHangup, Network: p.Network, Clock: p.Clock,
-		stat: p.Stat,
+		NotifyContext: p.NotifyContext, stat: p.Stat, unsetenv: p.Unsetenv,
 	}
 }
 

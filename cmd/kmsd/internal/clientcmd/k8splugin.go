@@ -7,6 +7,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/k8splugin"
+	"github.com/kmsd/kmsd/internal/sys/ownersocket"
 )
 
 // K8sPlugin is "kmsd k8s-plugin".
@@ -22,7 +23,7 @@ func (c *K8sPlugin) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	listener, err := k8splugin.Listen(ctx, c.Socket)
+	listener, err := ownersocket.Listen(ctx, c.Socket)
 	if err != nil {
 		return err
 	}

@@ -32,6 +32,7 @@ type Rewrap struct {
 	Key             []string       `required:"" sep:"none" placeholder:"KEY" help:"The new KMS key: its name, alias, ID or ARN. Repeatable. These keys replace all of a file's keys, unless --keep-other-keys is given."`
 	FromKey         []string       `sep:"none" placeholder:"KEY" help:"Decrypt only with this key. Repeatable. Default: any key that a file names."`
 	FromAccount     []string       `sep:"none" placeholder:"ID" help:"Decrypt only with keys of this account, or those of --from-key. Repeatable."`
+	FromProfile     *string        `placeholder:"NAME" help:"Decrypt with the service of this AWS profile, such as AWS KMS. Environment variables and the other flags apply only to the new keys."`
 	Context         ContextEntries `placeholder:"KEY=VALUE" help:"Require this entry in each file's encryption context. Repeatable."`
 	KeepOtherKeys   bool           `help:"Replace only the keys that --from-key or --from-account select. The file's other KMS keys need kms:Encrypt."`
 	DropForeignKeys bool           `help:"Also rewrap files with a key of another provider, such as an offline key. That key is lost."`
@@ -66,6 +67,9 @@ func (c *Rewrap) Validate() error {
 	if c.KeepOtherKeys && len(c.FromKey)+len(c.FromAccount) == 0 {
 		return errors.New("--keep-other-keys needs --from-key or --from-account")
 	}
+	if c.KeepOtherKeys && c.FromProfile != nil {
+		return errors.New("--keep-other-keys cannot be used with --from-profile")
+	}
 	return errors.Join(envelope.CheckKeys(c.Key), c.policy().Check())
 }
 
@@ -78,16 +82,22 @@ func (c *Rewrap) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
+	source := client
+	if c.FromProfile != nil {
+		if source, err = std.ResolveSource(ctx, client, *c.FromProfile, ""); err != nil {
+			return err
+		}
+	}
 	for i, name := range c.FromKey {
 		if envelope.IsAlias(name) {
-			if c.FromKey[i], err = client.KeyARN(ctx, name); err != nil {
+			if c.FromKey[i], err = source.KeyARN(ctx, name); err != nil {
 				return err
 			}
 		}
 	}
 	target := &rewrapTarget{kms: client, keys: c.Key}
 	return forEachFile(ctx, std, c.Files, "rewrapped", func(path string) error {
-		err := c.rewrap(ctx, std, target, path)
+		err := c.rewrap(ctx, std, source, target, path)
 		if kmsclient.AffectsAllKeys(err) {
 			return fatalError{err}
 		}
@@ -95,7 +105,7 @@ func (c *Rewrap) Run(ctx context.Context, std *cli.Streams) error {
 	})
 }
 
-func (c *Rewrap) rewrap(ctx context.Context, std *cli.Streams, target *rewrapTarget, path string) error {
+func (c *Rewrap) rewrap(ctx context.Context, std *cli.Streams, source envelope.KMS, target *rewrapTarget, path string) error {
 	if err := checkReplaceable(path); err != nil {
 		return err
 	}
@@ -114,7 +124,15 @@ func (c *Rewrap) rewrap(ctx context.Context, std *cli.Streams, target *rewrapTar
 	if in.info.Size() > largeFile {
 		debug.FreeOSMemory() // the buffers of earlier files must not add to this one's
 	}
-	err = message.Unlock(ctx, target.kms, c.policy())
+	if c.FromProfile != nil { // the source does not know the new keys
+		if err := target.resolve(ctx, message); err != nil {
+			return in.blame(err)
+		}
+		if slices.Equal(sortedKeyNames(message.Keys), target.arns) {
+			return in.blame(c.confirmRewrapped(ctx, std, target, in, message, nil))
+		}
+	}
+	err = message.Unlock(ctx, source, c.policy())
 	if errors.Is(err, envelope.ErrKeyNotAllowed) {
 		return in.blame(c.confirmRewrapped(ctx, std, target, in, message, err))
 	}

@@ -32,9 +32,7 @@ func (c *Sign) Run(ctx context.Context, std *cli.Streams) error {
 		if err != nil {
 			return nil, err
 		}
-		var out struct{ Signature []byte }
-		err = client.Call(ctx, "kms:Sign", input{"KeyId": key.KeyId, "SigningAlgorithm": m.algorithm, "MessageType": m.kind, "Message": m.data}, &out)
-		return out.Signature, err
+		return m.sign(ctx, client, key.KeyId)
 	})
 }
 

@@ -187,7 +187,7 @@ func (d *Dev) serve(ctx context.Context, c *node.DevCluster, std *cli.Streams) e
 		return err
 	}
 	_, _ = io.WriteString(std.Err, hint) // like a log line, it may be lost
-	return c.Wait(ctx)
+	return stopNodesOnSignal(ctx, c, std)
 }
 
 // Announce waits until every node is ready and prints how to reach the cluster. The

@@ -2,6 +2,7 @@ package nodecmd
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -11,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/node"
 )
 
 var relayedSignals = []os.Signal{syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM, syscall.SIGUSR1, syscall.SIGUSR2}
@@ -85,4 +87,21 @@ func inForeground(pid int) bool {
 		}
 	}
 	return false
+}
+
+// stopNodesOnSignal waits for the cluster. Each SIGUSR1 stops a node, except for the last one.
+func stopNodesOnSignal(ctx context.Context, c *node.DevCluster, std *cli.Streams) error {
+	for std.NotifyContext != nil && len(c.Nodes) > 1 {
+		untilSignal, stop := std.NotifyContext(ctx, syscall.SIGUSR1)
+		err := c.Wait(untilSignal)
+		if stop(); err != nil || ctx.Err() != nil {
+			return err
+		}
+		endpoint := c.Endpoint(0)
+		if err := c.StopFirst(ctx); err != nil {
+			return err
+		}
+		fmt.Fprintf(std.Err, "Stopped the node at %s.\n", endpoint)
+	}
+	return c.Wait(ctx)
 }

@@ -1,4 +1,7 @@
-package k8splugin
+// Package ownersocket listens on Unix sockets whose file permissions are the only access control.
+//
+// Trust: other users of the machine can neither connect to such a socket nor replace it.
+package ownersocket
 
 import (
 	"context"
@@ -51,7 +54,7 @@ func Listen(ctx context.Context, path string) (net.Listener, error) {
 }
 
 // checkDirectory refuses a directory in which another user could put their own socket, and receive
-// the API server's seeds. The sticky bit does not help while the plugin is stopped.
+// the clients' requests. The sticky bit does not help while the server is stopped.
 func checkDirectory(dir string) error {
 	info, err := os.Stat(dir)
 	if err != nil {
@@ -59,7 +62,7 @@ func checkDirectory(dir string) error {
 	}
 	owner := int(info.Sys().(*syscall.Stat_t).Uid)
 	if owner != 0 && owner != os.Geteuid() || info.Mode().Perm()&0o022 != 0 {
-		return fmt.Errorf("other users can write to %s and impersonate the plugin: put the socket into a directory of its own", dir)
+		return fmt.Errorf("other users can write to %s and replace the socket: put the socket into a directory of its own", dir)
 	}
 	return nil
 }

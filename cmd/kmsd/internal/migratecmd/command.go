@@ -1,0 +1,125 @@
+// Package migratecmd has "kmsd migrate", which copies secrets and parameters from AWS or Vault. It
+// keeps no state of its own: a tag marks an unfinished copy in the target.
+//
+// Trust: whoever can write to the source chooses names, tags and values. Names are printed escaped, and
+// values never. Whoever can create a name in the target receives no value through it without --overwrite.
+package migratecmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+)
+
+// Migrate is "kmsd migrate".
+type Migrate struct {
+	AWS   awsCmd   `cmd:"" name:"aws" help:"Copy secrets and parameters from AWS or another kmsd, with their versions and tags. It shows a plan first, and resumes if you run it again." example:"kmsd migrate aws --from-profile aws --key shop shop/"`
+	Vault vaultCmd `cmd:"" help:"Copy Vault's KV secrets, with their versions and metadata. It uses VAULT_ADDR, VAULT_CACERT, VAULT_NAMESPACE, and VAULT_TOKEN or the token of vault login." example:"kmsd migrate vault --key shop secret/shop"`
+}
+
+// options are the flags of both commands.
+type options struct {
+	Key       string        `required:"" placeholder:"KEY" help:"The KMS key to encrypt the copies under."`
+	Prefix    string        `placeholder:"TEXT" help:"Put this before each name, such as imported/."`
+	Overwrite bool          `help:"If a name exists with another value, add the source's current value as a new version."`
+	DryRun    bool          `help:"Only show the plan. It reads the values on both sides."`
+	Wait      time.Duration `default:"2m" help:"How long to retry a call that is throttled or gets no answer."`
+	cli.Confirmation
+	cli.Format
+	cli.Remote
+}
+
+// open connects to the target, and checks the key.
+func (o *options) open(ctx context.Context, std *cli.Streams) (*migration, error) {
+	if notInSecretName.MatchString(o.Prefix) {
+		return nil, cli.Usagef("--prefix can have only letters, digits and /_+=.@-!")
+	}
+	client, err := o.Connect(ctx, std)
+	if err != nil {
+		return nil, err
+	}
+	var out struct {
+		KeyMetadata struct{ Arn, KeyState, KeySpec, KeyManager string }
+	}
+	if err := client.Call(ctx, "kms:DescribeKey", input{"KeyId": kmsclient.KeyID(o.Key)}, &out); err != nil {
+		return nil, err
+	}
+	key := out.KeyMetadata
+	if key.KeyState != "Enabled" || key.KeySpec != "SYMMETRIC_DEFAULT" || key.KeyManager != "CUSTOMER" || !strings.Contains(key.Arn, ":"+client.Region()+":") {
+		return nil, cli.Usagef("--key must be an enabled symmetric key of your own in %s\nCreate one: kmsd key create NAME", client.Region())
+	}
+	return &migration{options: o, std: std, key: key.Arn, target: &store{client, newRetrier(std, "the target", o.Wait)}}, nil
+}
+
+type awsCmd struct {
+	Names       string  `arg:"" optional:"" name:"name-prefix" help:"Copy only names that begin with this text. A leading / does not count."`
+	FromProfile string  `required:"" placeholder:"NAME" help:"The AWS profile with the source's credentials, Region and any endpoint. Environment variables apply only to the target."`
+	FromRegion  string  `placeholder:"REGION" help:"The source's Region. Default: that of its profile."`
+	Only        *string `enum:"secrets,parameters" placeholder:"KIND" help:"Copy only secrets, or only parameters."`
+	options
+}
+
+// Run copies from AWS.
+func (c *awsCmd) Run(ctx context.Context, std *cli.Streams) error {
+	m, err := c.open(ctx, std)
+	if err != nil {
+		return err
+	}
+	client, err := std.ResolveSource(ctx, m.target.client, c.FromProfile, c.FromRegion)
+	if err != nil {
+		return err
+	}
+	if client.Region() == "" {
+		return cli.Usagef("the source's profile has no region: pass --from-region")
+	}
+	if t := client.Target(); len(t.Services) > 0 || len(t.Endpoints) > 0 && !client.UsesProfileEndpoint() {
+		return cli.Usagef("the source's profile has endpoints for single services: use one with endpoint_url, or with none for AWS")
+	}
+	if err := checkDistinct(ctx, client, m.target.client); err != nil {
+		return err
+	}
+	return m.run(ctx, &awsSource{&store{client, newRetrier(std, "the source", c.Wait)}, c.Names, *cmp.Or(c.Only, new(""))})
+}
+
+// checkDistinct refuses a source that is the target.
+func checkDistinct(ctx context.Context, from, to *kmsclient.Client) error {
+	if from.Region() != to.Region() || !slices.Contains(to.Target().Endpoints, cmp.Or(from.Target().Endpoints...)) {
+		return nil
+	}
+	reader, readerErr := from.Caller(ctx)
+	writer, writerErr := to.Caller(ctx)
+	if err := errors.Join(readerErr, writerErr); err != nil || reader.Account != writer.Account {
+		return err
+	}
+	return cli.Usagef("the source and the target have the same endpoint, account and Region")
+}
+
+type vaultCmd struct {
+	Path string `arg:"" help:"A KV mount, or a folder or secret in it, as for vault kv list. A secret is named by its path without the mount."`
+	options
+}
+
+// Run copies from Vault.
+func (c *vaultCmd) Run(ctx context.Context, std *cli.Streams) error {
+	client, err := newVaultClient(std, newRetrier(std, "Vault", c.Wait))
+	if err != nil {
+		return cli.Usagef("%w", err)
+	}
+	defer client.http.CloseIdleConnections()
+	m, err := c.open(ctx, std)
+	if err != nil {
+		return err
+	}
+	from, err := openKV(ctx, client, c.Path)
+	if err != nil {
+		return fmt.Errorf("finding the KV mount of %q: %w\nvault secrets list shows the mounts", c.Path, err)
+	}
+	return m.run(ctx, from)
+}

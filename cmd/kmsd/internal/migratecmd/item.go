@@ -1,0 +1,146 @@
+package migratecmd
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// The kinds of items.
+const (
+	kindSecret    = "secret"
+	kindParameter = "parameter"
+)
+
+const (
+	labelCurrent  = "AWSCURRENT"
+	labelPrevious = "AWSPREVIOUS"
+	secureString  = "SecureString"
+	secretString  = "SecretString"
+	secretBinary  = "SecretBinary"
+
+	// The target's limits.
+	maxValue           = 64 << 10
+	maxVersions        = 100
+	maxTags            = 50
+	maxTagKey          = 128
+	maxTagValue        = 256
+	maxSecretName      = 512
+	maxParameterARN    = 1011
+	maxParameterLevels = 15
+)
+
+// unfinished is on a copy until all its versions have been read back.
+var unfinished = tag{"kmsd:migration", "unfinished"}
+
+type tag struct{ Key, Value string }
+
+// An item is a secret or a parameter, with its values.
+type item struct {
+	arn, description, key string
+	versions              []version // oldest first
+	tags                  []tag
+	deleted, replica      bool
+	mayHavePolicy         bool
+	// omitted describes what a copy will lack.
+	omitted []string
+}
+
+type version struct {
+	id     string // a secret's version ID, or a parameter's version number
+	labels []string
+	// typ is secretString, secretBinary or a parameter's type.
+	typ, value string
+	current    bool
+	// settings are further members of PutParameter.
+	settings input
+}
+
+func (v version) sameValue(other version) bool { return v.typ == other.typ && v.value == other.value }
+
+// current returns the current version, or the zero value.
+func (it *item) current() version {
+	if i := slices.IndexFunc(it.versions, func(v version) bool { return v.current }); i >= 0 {
+		return it.versions[i]
+	}
+	return version{}
+}
+
+func (it *item) omit(format string, args ...any) {
+	it.omitted = append(it.omitted, fmt.Sprintf(format, args...))
+}
+
+func (it *item) isUnfinished() bool { return slices.Contains(it.tags, unfinished) }
+
+// startsWith reports whether other has exactly the item's first values.
+func (it *item) startsWith(other *item) bool {
+	n := len(other.versions)
+	return n <= len(it.versions) && slices.EqualFunc(it.versions[:n], other.versions, version.sameValue)
+}
+
+// isCopyOf compares all values, labels and tags.
+func (it *item) isCopyOf(source *item) bool {
+	return containsAll(it.tags, source.tags) && slices.EqualFunc(it.versions, source.versions, func(a, b version) bool {
+		return a.sameValue(b) && containsAll(a.labels, b.labels)
+	})
+}
+
+func containsAll[T comparable](all, some []T) bool {
+	return !slices.ContainsFunc(some, func(x T) bool { return !slices.Contains(all, x) })
+}
+
+var (
+	notInSecretName = regexp.MustCompile(`[^\w/+=.@!-]`)
+	parameterName   = regexp.MustCompile(`^/?[\w.-]+(/[\w.-]+)*$`)
+	reservedName    = regexp.MustCompile(`^/?(?i:aws|ssm)`)
+)
+
+// omitInvalidTags removes the tags that the target would refuse.
+func (it *item) omitInvalidTags() {
+	invalid := func(c rune) bool {
+		return !unicode.In(c, unicode.L, unicode.Z, unicode.N) && !strings.ContainsRune("_.:/=+-@", c)
+	}
+	var kept []tag
+	for _, t := range it.tags {
+		switch {
+		case strings.HasPrefix(strings.ToLower(t.Key), "aws:") || t.Key == unfinished.Key:
+			it.omit("tag %.64q (reserved)", t.Key)
+		case t.Key == "" || strings.ContainsFunc(t.Key+t.Value, invalid):
+			it.omit("tag %.64q (invalid characters)", t.Key)
+		case utf8.RuneCountInString(t.Key) > maxTagKey || utf8.RuneCountInString(t.Value) > maxTagValue:
+			it.omit("tag %.64q (too long)", t.Key)
+		case len(kept) == maxTags:
+			it.omit("tag %.64q (more than %d tags)", t.Key, maxTags)
+		default:
+			kept = append(kept, t)
+		}
+	}
+	it.tags = kept
+}
+
+// targetName returns the name of a copy.
+func targetName(kind, prefix, name string) string {
+	switch {
+	case kind == kindSecret:
+		return prefix + notInSecretName.ReplaceAllString(name, "_")
+	case prefix == "":
+		return name
+	}
+	return "/" + strings.TrimPrefix(prefix, "/") + strings.TrimPrefix(name, "/")
+}
+
+// checkName refuses what a Region of the target would.
+func checkName(kind, name, region string) error {
+	path := strings.TrimPrefix(name, "/")
+	switch {
+	case kind == kindSecret && len(name) > maxSecretName, len("arn:aws:ssm:"+region+":123456789012:parameter/"+path) > maxParameterARN:
+		return errors.New("the name is too long")
+	case kind == kindParameter && (!parameterName.MatchString(name) || reservedName.MatchString(name) || strings.Count(path, "/") > maxParameterLevels):
+		return errors.New("a parameter's name can have only letters, digits and ._- in up to 15 levels, and cannot begin with aws or ssm")
+	}
+	return nil
+}

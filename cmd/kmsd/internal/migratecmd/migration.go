@@ -1,0 +1,99 @@
+package migratecmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+)
+
+const (
+	// workers bounds the calls in flight, and the items whose values are in memory.
+	workers          = 8
+	progressInterval = 5 * time.Second
+)
+
+// A source is only read.
+type source interface {
+	fmt.Stringer
+	list(ctx context.Context) ([]*entry, error)
+	// read returns nil if the item no longer exists.
+	read(ctx context.Context, e *entry) (*item, error)
+}
+
+type migration struct {
+	*options
+	std    *cli.Streams
+	source source
+	target *store
+	key    string // an ARN
+}
+
+func (m *migration) run(ctx context.Context, from source) error {
+	m.source = from
+	fmt.Fprintf(m.std.Err, "Planning the copy from %s to %s.\n", from, m.target)
+	entries, err := m.plan(ctx)
+	if err != nil {
+		return fmt.Errorf("nothing was copied: %w", err)
+	}
+	if len(entries) == 0 {
+		return errors.New("the source has nothing to copy: write names without * and paths without data/, and check the Region or namespace")
+	}
+	if err := m.printPlan(entries); err != nil {
+		return err
+	}
+	pending := slices.DeleteFunc(slices.Clone(entries), func(e *entry) bool { return !e.writes() })
+	if len(pending) > 0 && !m.DryRun {
+		if err := m.Ask(m.std, fmt.Sprintf("%d of %d will be copied, under %s.", len(pending), len(entries), m.key)); err != nil {
+			return err
+		}
+		stopped := m.each(ctx, "Copied", statusFailed, pending, m.copy)
+		if err := cmp.Or(stopped, m.printResult(entries)); err != nil {
+			return &cli.ExitError{Code: cli.ExitFailed, Err: fmt.Errorf("%w\nRun the same command again to continue. Until then, those that --dry-run lists as resume may serve an old version", err)}
+		}
+	}
+	if n := count(entries, statusRefused) + count(entries, statusFailed); n > 0 {
+		return fmt.Errorf("%d of %d cannot be copied, for the reasons above", n, len(entries))
+	}
+	return nil
+}
+
+// each processes entries concurrently and reports its progress. An error gives its entry the status
+// failure, unless it affects all entries.
+func (m *migration) each(parent context.Context, verb, failure string, entries []*entry, process func(context.Context, *entry) error) error {
+	ctx, cancel := context.WithCancelCause(parent)
+	defer cancel(nil)
+	var next, done atomic.Int64
+	var running sync.WaitGroup
+	for range workers {
+		running.Go(func() {
+			for i := next.Add(1) - 1; i < int64(len(entries)) && ctx.Err() == nil; i = next.Add(1) - 1 {
+				if err := process(ctx, entries[i]); affectsAll(err) {
+					cancel(fmt.Errorf("%q: %w", entries[i].Source, err))
+				} else if err != nil && ctx.Err() == nil {
+					entries[i].fail(failure, err)
+				}
+				done.Add(1)
+			}
+		})
+	}
+	finished := make(chan struct{})
+	go func() { running.Wait(); close(finished) }()
+	for {
+		select {
+		case <-time.After(progressInterval):
+			fmt.Fprintf(m.std.Err, "%s %d of %d.\n", verb, done.Load(), len(entries))
+		case <-finished:
+			if parent.Err() != nil {
+				return cli.ErrInterrupted
+			}
+			return context.Cause(ctx)
+		}
+	}
+}

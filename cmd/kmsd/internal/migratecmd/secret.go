@@ -1,0 +1,127 @@
+package migratecmd
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+)
+
+const secretNotFound = "ResourceNotFoundException"
+
+func (s *store) getSecret(ctx context.Context, id string) (*item, error) {
+	var out struct {
+		ARN, Description, KmsKeyId, PrimaryRegion, OwningService, Type string
+		Tags                                                           []tag
+		DeletedDate                                                    kmsclient.Time
+		RotationEnabled                                                bool
+		ReplicationStatus                                              []struct{}
+	}
+	if err := s.call(ctx, "secretsmanager:DescribeSecret", input{"SecretId": id}, &out); kmsclient.Code(err) == secretNotFound {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	it := &item{
+		arn: out.ARN, description: out.Description, key: cmp.Or(out.KmsKeyId, "alias/aws/secretsmanager"), tags: out.Tags,
+		deleted: !out.DeletedDate.IsZero(), replica: out.PrimaryRegion != "" && out.PrimaryRegion != s.client.Region(),
+	}
+	if it.deleted {
+		return it, nil
+	}
+	if out.RotationEnabled {
+		it.omit("rotation")
+	}
+	if manager := cmp.Or(out.OwningService, out.Type); manager != "" {
+		it.omit("management by %s", manager)
+	}
+	if len(out.ReplicationStatus) > 0 {
+		it.omit("replicas")
+	}
+	if err := s.checkPolicy(ctx, it, "secretsmanager:GetResourcePolicy", input{"SecretId": it.arn}); err != nil {
+		return nil, err
+	}
+	return it, s.getSecretVersions(ctx, it)
+}
+
+type listedVersion struct {
+	VersionId     string
+	VersionStages []string
+	CreatedDate   kmsclient.Time
+}
+
+func (s *store) getSecretVersions(ctx context.Context, it *item) error {
+	all, err := listAll[listedVersion](ctx, s, "secretsmanager:ListSecretVersionIds", input{"SecretId": it.arn, "IncludeDeprecated": true, "MaxResults": 100})
+	slices.SortStableFunc(all, func(a, b listedVersion) int { return a.CreatedDate.Compare(b.CreatedDate.Time) })
+	surplus := len(all) - maxVersions
+	for _, listed := range all {
+		v := version{id: listed.VersionId, labels: listed.VersionStages, current: slices.Contains(listed.VersionStages, labelCurrent)}
+		if surplus > 0 && len(v.labels) == 0 {
+			it.omit("version %s (more than %d versions)", v.id, maxVersions)
+			surplus--
+			continue
+		}
+		var out struct {
+			SecretString string
+			SecretBinary []byte
+		}
+		err := s.call(ctx, "secretsmanager:GetSecretValue", input{"SecretId": it.arn, "VersionId": v.id}, &out)
+		if !v.current && isUnreadable(err) {
+			it.omit("version %s (%s)", v.id, kmsclient.Code(err))
+			continue
+		} else if err != nil {
+			return err
+		}
+		if v.typ, v.value = secretString, out.SecretString; out.SecretBinary != nil {
+			v.typ, v.value = secretBinary, string(out.SecretBinary)
+		}
+		it.versions = append(it.versions, v)
+	}
+	return err
+}
+
+// A secretWriter writes to one secret of the target.
+type secretWriter struct {
+	*store
+	name, arn, key string
+}
+
+func (w *secretWriter) put(ctx context.Context, operation string, v version, in input) error {
+	in["ClientRequestToken"], in[v.typ] = v.id, v.value
+	if v.typ == secretBinary {
+		in[v.typ] = []byte(v.value)
+	}
+	return w.call(ctx, "secretsmanager:"+operation, in, &struct{ ARN *string }{&w.arn})
+}
+
+func (w *secretWriter) create(ctx context.Context, from *item, tags []tag) error {
+	return w.put(ctx, "CreateSecret", from.versions[0], input{"Name": w.name, "KmsKeyId": w.key, "Description": from.description, "Tags": tags})
+}
+
+// add needs some label, or the version would become current.
+func (w *secretWriter) add(ctx context.Context, v version) error {
+	return w.put(ctx, "PutSecretValue", v, input{"SecretId": w.arn, "VersionStages": []string{labelPrevious}})
+}
+
+// label puts the version. If that exists, only the labels move.
+func (w *secretWriter) label(ctx context.Context, _ int, v version) error {
+	return w.put(ctx, "PutSecretValue", v, input{"SecretId": w.arn, "VersionStages": v.labels})
+}
+
+func (w *secretWriter) overwrite(ctx context.Context, v version) error {
+	v.id = kmsclient.NewToken()
+	return w.label(ctx, 0, v)
+}
+
+// finish also removes the label that add has borrowed, unless the source has it.
+func (w *secretWriter) finish(ctx context.Context, from, to *item) error {
+	isPrevious := func(v version) bool { return slices.Contains(v.labels, labelPrevious) }
+	if i := slices.IndexFunc(to.versions, isPrevious); i >= 0 && !isPrevious(from.versions[i]) {
+		in := input{"SecretId": w.arn, "VersionStage": labelPrevious, "RemoveFromVersionId": to.versions[i].id}
+		if err := w.call(ctx, "secretsmanager:UpdateSecretVersionStage", in, nil); err != nil {
+			return err
+		}
+	}
+	return w.call(ctx, "secretsmanager:UntagResource", input{"SecretId": w.arn, "TagKeys": []string{unfinished.Key}}, nil)
+}

@@ -1,0 +1,148 @@
+package migratecmd
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/textfile"
+)
+
+const (
+	vaultTimeout = time.Minute
+	// maxVaultList limits a folder's names, which Vault does not page, and maxVaultResponse all other responses.
+	maxVaultList     = 64 << 20
+	maxVaultResponse = 4 << 20
+)
+
+var (
+	errVaultUnavailable = errors.New("unavailable")
+	errVaultToken       = errors.New("the token is invalid or has expired")
+	errVaultDenied      = errors.New("permission denied")
+	errVaultNotFound    = errors.New("not found")
+	errTooLarge         = errors.New("too large")
+)
+
+// A vaultClient sends only GET requests.
+type vaultClient struct {
+	address string
+	header  http.Header
+	http    *http.Client
+	retry   *retrier
+}
+
+// newVaultClient reads the settings of Vault's own command.
+func newVaultClient(std *cli.Streams, retry *retrier) (*vaultClient, error) {
+	address, token := std.Getenv("VAULT_ADDR"), strings.TrimSpace(std.Getenv("VAULT_TOKEN"))
+	if kmsclient.CheckEndpoint(address) != nil {
+		return nil, errors.New("set VAULT_ADDR to a URL such as https://vault.example.com:8200")
+	}
+	if home := std.Getenv("HOME"); token == "" && home != "" {
+		saved, _ := os.ReadFile(filepath.Join(home, ".vault-token")) // the next check reports a missing token
+		token = strings.TrimSpace(textfile.Decode(saved))
+	}
+	if token == "" || strings.ContainsFunc(token, unicode.IsControl) {
+		return nil, errors.New("set VAULT_TOKEN to a token, or run vault login")
+	}
+	config, err := vaultTLS(std.Getenv)
+	if err != nil {
+		return nil, err
+	}
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: std.Dial, MaxIdleConnsPerHost: workers, TLSClientConfig: config}
+	header := http.Header{"X-Vault-Token": {token}, "X-Vault-Request": {"true"}, "User-Agent": {"kmsd"}}
+	if namespace := std.Getenv("VAULT_NAMESPACE"); namespace != "" {
+		header.Set("X-Vault-Namespace", namespace)
+	}
+	keepToken := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	return &vaultClient{strings.TrimSuffix(address, "/"), header, &http.Client{Transport: transport, Timeout: vaultTimeout, CheckRedirect: keepToken}, retry}, nil
+}
+
+func vaultTLS(getenv func(string) string) (*tls.Config, error) {
+	config := &tls.Config{ServerName: getenv("VAULT_TLS_SERVER_NAME")}
+	if path := getenv("VAULT_CACERT"); path != "" {
+		bundle, err := kmsclient.ReadCABundle(path)
+		if err != nil {
+			return nil, fmt.Errorf("VAULT_CACERT: %w", err)
+		}
+		config.RootCAs = x509.NewCertPool()
+		config.RootCAs.AppendCertsFromPEM(bundle)
+	}
+	if path := getenv("VAULT_CLIENT_CERT"); path != "" {
+		certificate, certificateErr := os.ReadFile(path)
+		key, keyErr := os.ReadFile(getenv("VAULT_CLIENT_KEY"))
+		pair, err := tls.X509KeyPair(textfile.PEM(certificate), textfile.PEM(key))
+		if err := cmp.Or(certificateErr, keyErr, err); err != nil {
+			return nil, fmt.Errorf("VAULT_CLIENT_CERT and VAULT_CLIENT_KEY: %w", err)
+		}
+		config.Certificates = []tls.Certificate{pair}
+	}
+	return config, nil
+}
+
+const listQuery = "list=true"
+
+// get decodes a response's member "data" into out.
+func (c *vaultClient) get(ctx context.Context, path, query string, out any) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, c.address+(&url.URL{Path: "/v1/" + path, RawQuery: query}).String(), nil)
+	if err != nil {
+		return err
+	}
+	request.Header = c.header
+	limit := maxVaultResponse
+	if query == listQuery {
+		limit = maxVaultList
+	}
+	return c.retry.do(ctx, func() error {
+		response, err := c.http.Do(request)
+		if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted || errors.Is(err, http.ErrSchemeMismatch) {
+			return fmt.Errorf("%w\nCheck VAULT_ADDR and VAULT_CACERT", err)
+		} else if err != nil {
+			return fmt.Errorf("%w: %w", errVaultUnavailable, err)
+		}
+		defer response.Body.Close()
+		switch body, err := io.ReadAll(io.LimitReader(response.Body, int64(limit)+1)); {
+		case err != nil:
+			return fmt.Errorf("%w: %w", errVaultUnavailable, err)
+		case response.StatusCode != http.StatusOK:
+			return fmt.Errorf("%.200q: %w", path, vaultError(response.StatusCode, body))
+		case len(body) > limit:
+			return errTooLarge
+		case json.Unmarshal(body, &struct{ Data any }{out}) != nil: // the error could quote a value
+			return errors.New("the response is malformed")
+		}
+		return nil
+	})
+}
+
+func vaultError(status int, body []byte) error {
+	var out struct{ Errors []string }
+	fromVault := json.Unmarshal(body, &out) == nil
+	text := fmt.Sprintf("HTTP status %d %.300q", status, strings.Join(strings.Fields(strings.Join(out.Errors, " ")), " "))
+	switch {
+	case status == http.StatusNotFound && fromVault && len(out.Errors) == 0:
+		return errVaultNotFound
+	case status == http.StatusForbidden && strings.Contains(text, "invalid token"):
+		return errVaultToken
+	case status == http.StatusForbidden:
+		return errVaultDenied
+	case status == http.StatusTooManyRequests || status == http.StatusPreconditionFailed || status > http.StatusInternalServerError:
+		return fmt.Errorf("%w: %s", errVaultUnavailable, text)
+	case status/100 == 3:
+		return errors.New("it redirects, and the token is sent nowhere else: set VAULT_ADDR to the active node")
+	}
+	return errors.New(text)
+}

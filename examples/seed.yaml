@@ -1,0 +1,2 @@
+keys:
+  - alias: orders
