@@ -21,7 +21,7 @@ import (
 	"github.com/kmsd/kmsd/internal/test/realcluster"
 )
 
-const kubernetesPage = "docs/use/kubernetes.md"
+const kubernetesPage = "docs/use/kubernetes-secrets.md"
 
 // cardNumber is what the databases page stores.
 const cardNumber = "4111-1111-1111-1111"
@@ -39,6 +39,7 @@ type site struct {
 	admin   manual.Shell
 	image   *guest.Image
 	machine *guest.Machine
+	tpm     *guest.TPM
 
 	dataKey, postgresKey string
 	postgresDisk         string
@@ -53,7 +54,11 @@ func testBoot(t *testing.T, c *realcluster.Cluster) {
 	s.setUp()
 	s.checkOtherVolume()
 	s.addNofail()
+	sealed := s.sealDiskKey()
 	s.machine.PowerOff(t)
+	if s.image.Contains(t, sealed) {
+		t.Error("the system disk contains the sealed access key")
+	}
 	if disk := readFile(t, s.postgresDisk); bytes.Contains(disk, []byte(cardNumber)) || bytes.Contains(disk, []byte("pg_catalog")) {
 		t.Error("the database's disk contains plaintext")
 	}
@@ -67,13 +72,15 @@ func testBoot(t *testing.T, c *realcluster.Cluster) {
 	s.machine.PowerOff(t)
 
 	s.bootWithDisabledKey()
+	s.checkServers()
+	s.checkStolenDisk()
 	s.onMachine(manual.Disks, "Change or end the enrollment", exampleUUID, s.uuid("/dev/vdb"))
 	s.checkKeyFile()
 	s.checkKubernetesUnit()
 }
 
 func newSite(t *testing.T, c *realcluster.Cluster) *site {
-	s := &site{T: t, cluster: c, admin: c.Shell(), image: newImage(t)}
+	s := &site{T: t, cluster: c, admin: c.Shell(), image: newImage(t), tpm: guest.NewTPM(t)}
 	s.asAdmin("Create a key and a user")
 	described, err := c.KMS().DescribeKey(t.Context(), &kms.DescribeKeyInput{KeyId: aws.String("alias/disks")})
 	check(t, err)
@@ -114,7 +121,7 @@ func (s *site) boot(offline bool) {
 	check(s.T, err)
 	port, err := strconv.Atoi(endpoint.Port())
 	check(s.T, err)
-	s.machine = s.image.Boot(s.T, guest.Options{Ports: map[int]int{9400: port}, Offline: offline})
+	s.machine = s.image.Boot(s.T, guest.Options{Ports: map[int]int{9400: port}, Offline: offline, TPM: s.tpm})
 }
 
 func (s *site) setUp() {
@@ -196,7 +203,7 @@ func (s *site) bootWithDisabledKey() {
 	s.machine.Console.Type(s.T, recovery)
 	s.machine.WaitForBoot(s.T)
 	s.checkDatabase()
-	s.run("set -a; . /etc/kmsd/disk.env; set +a")
+	s.run("set -a; . /root/disk.env; set +a")
 }
 
 // checkKeyFile runs the commands for ZFS, which the guest does not have. They must give it one key.

@@ -29,6 +29,7 @@ done
 dpkg-deb -x linux-image-*.deb kernel
 cp kernel/boot/vmlinuz-* out/vmlinuz
 cp root/bin/busybox out/
+[[ " $* " != *" kmod "* ]] || cp -r kernel/lib/modules root/lib/ # the guest must run depmod
 
 # The initramfs loads all modules that the guest needs, in the order of their dependencies.
 modules="virtio_ring virtio virtio_pci_legacy_dev virtio_pci_modern_dev virtio_pci virtio_blk virtio-rng
@@ -104,4 +105,4 @@ END
 chmod +x usr/local/bin/network-up
 cd ..
 
-mke2fs -q -t ext4 -O ^has_journal -d root out/root.img 1G
+mke2fs -q -t ext4 -O ^has_journal -d root out/root.img 4G

@@ -55,6 +55,16 @@ func (im *Image) WriteFile(t testing.TB, to, text string, mode os.FileMode) {
 	im.Copy(t, from, to)
 }
 
+// Contains searches the root disk, including its free blocks.
+func (im *Image) Contains(t testing.TB, text string) bool {
+	t.Helper()
+	grep := exec.Command("grep", "-qF", "-e", text, im.disks[0])
+	if err := grep.Run(); grep.ProcessState.ExitCode() != 1 {
+		check(t, err)
+	}
+	return grep.ProcessState.Success()
+}
+
 // debugfs edits the root file system and returns the output. Failed commands do not affect
 // debugfs's exit code.
 func (im *Image) debugfs(t testing.TB, script string) string {

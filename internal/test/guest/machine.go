@@ -38,6 +38,9 @@ type Options struct {
 	Offline bool
 	// TPM is the machine's TPM, if it has one.
 	TPM *TPM
+	// SlowClock counts a nanosecond for each instruction, so that timeouts hold however slow the emulation is.
+	// The guest's time falls behind the host's.
+	SlowClock bool
 }
 
 // A Machine is a running guest.
@@ -93,6 +96,9 @@ func (im *Image) arguments(o Options) []string {
 		"-accel", "tcg", "-m", "1024", "-nodefaults", "-display", "none", "-no-reboot",
 		"-kernel", filepath.Join(im.base, "vmlinuz"), "-initrd", filepath.Join(im.base, "initrd"), "-append", kernel,
 		"-device", "virtio-rng-pci", "-nic", network,
+	}
+	if o.SlowClock {
+		args = append(args, "-icount", "shift=0")
 	}
 	for _, disk := range im.disks {
 		args = append(args, "-drive", "if=virtio,format=raw,cache=unsafe,file="+disk)

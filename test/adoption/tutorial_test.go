@@ -1,0 +1,34 @@
+//go:build adoption
+
+package adoption
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/internal/test/manual"
+)
+
+func testTutorial(u *user) {
+	page := manual.Read(u, manual.Tutorial)
+	u.shell.Env = slices.DeleteFunc(u.shell.Env, func(v string) bool { return strings.HasPrefix(v, "AWS_") && !strings.Contains(v, "METADATA") })
+	dev := u.start(strings.TrimSpace(manual.Block(u, page, "sh"))+" --listen 127.0.0.1:0 --log-level info", "/console/#")
+	for _, node := range regexp.MustCompile(`index=(\d) endpoint=(\S+)`).FindAllStringSubmatch(dev.Output(), -1) {
+		u.shell.Replace = append(u.shell.Replace, "http://127.0.0.1:940"+node[1], node[2])
+	}
+	if len(u.shell.Replace) != 6 {
+		u.Fatal("kmsd dev has not logged three endpoints")
+	}
+	// A reader has a terminal, and is slower than the leader's failure detection.
+	u.shell.Prelude = fmt.Sprintf(`
+pkill() {
+	kill $1 %d
+	timeout 300 sh -c 'until kmsd members --endpoint %s | grep "^2 of 3"; do sleep 0.2; done'
+}
+kmsd() { if [[ $1 == audit ]]; then script -qec "kmsd $*" /dev/null; else command kmsd "$@"; fi; }`, dev.Cmd.Process.Pid, u.shell.Replace[3])
+	u.shell.Run(u, manual.Steps(page))
+	u.await(dev, "Stopped the node at "+u.shell.Replace[1])
+	u.check(dev.Stop())
+}
