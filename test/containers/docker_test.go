@@ -59,7 +59,7 @@ func TestDocker(t *testing.T) {
 	h.machine.WaitForBoot(t)
 	h.run("cd /root/deploy/compose && . ./client.env")
 	h.awaitVoters()
-	wantText(t, h.await("kmsd secret get before && kmsd secret get during"), "firstsecond")
+	wantText(t, h.await("kmsd secret get before && kmsd secret get during"), "first\nsecond")
 }
 
 func (h *dockerHost) runDev() {
