@@ -1,14 +1,17 @@
 package cluster_test
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/cluster/trust"
 )
 
 // stoppedCluster returns a bubble whose nodes have all been killed.
@@ -87,4 +90,19 @@ func TestLeaderKnowsWhenATakeOverIsPossible(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestMemberThatDoesNotAnswerInTimePreventsATakeOver(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		b, _ := stoppedCluster(t, 5)
+		b.start(1)
+		b.net.Cut(b.around([]int{1}, true, true, []string{trust.ProtocolRPC})...)
+		_, err := cluster.Recover(t.Context(), cluster.RecoverConfig{
+			Node: cluster.InitNode{DataDir: b.dirs[0], Seal: b.seals[0], Advertise: clusterAddr(0)}, Host: cluster.Host{Network: b.net.Machine(0)},
+			Logger: b.log(0), TakeOver: true, Agree: func(*cluster.Survivor) error { return nil },
+		})
+		if !errors.Is(err, cluster.ErrTakeOver) || !strings.Contains(err.Error(), "It may be slow") {
+			t.Errorf("got %v", err)
+		}
+	})
 }

@@ -12,3 +12,4 @@ func (n *Node) Materials() *kmscrypto.MaterialCache { return n.materials }
 func (n *Node) Verifier() *sigv4.Verifier           { return n.verifier }
 func (n *Node) EvictAllSecrets()                    { n.evictSecrets(nil) }
 func (n *Node) AdminBackend() adminapi.Node         { return n.adminBackend() }
+func (n *Node) MayDeleteAuditFiles() bool           { return n.auditEvent() != nil }

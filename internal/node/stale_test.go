@@ -259,3 +259,14 @@ func TestMembersShowUntilWhenANodeMayServe(t *testing.T) {
 		}
 	})
 }
+
+func TestAuditRetentionContinuesWhileStale(t *testing.T) {
+	runOutage(t, time.Minute, func(o *outage) {
+		o.cut()
+		for _, stale := range []bool{true, false} {
+			if o.after(40*time.Second, stale); o.node().Server.MayDeleteAuditFiles() != stale {
+				o.t.Errorf("retention runs: %t, want %t", !stale, stale)
+			}
+		}
+	})
+}

@@ -7,9 +7,11 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 
+	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/internal/test/manual"
 )
 
@@ -172,9 +174,14 @@ func TestSitesPage(t *testing.T) {
 		m.crash()
 	}
 
+	lost := time.Now()
 	west.launch()
 	west.awaitStale()
 	page.next("stale-reads start")
+	saved, err := os.ReadFile(f.dir + "/outage.backup")
+	if header, unread := backup.PeekHeader(bytes.NewReader(saved)); err != nil || unread != nil || header.Created.After(lost) {
+		t.Errorf("a backup of the state before %v is dated %v: %v, %v", lost, header.Created, err, unread)
+	}
 	west.wantKey(key, true)
 	page.next("stale-reads stop")
 	west.wantKey(key, false)
