@@ -1,5 +1,6 @@
 // Package containers holds the tests of the Dockerfile and the Compose file. They have the build tag
-// containers, and need root, Buildah, runc, iproute2, HAProxy, curl and Docker Compose.
+// containers, and need root, Buildah, runc, iproute2, HAProxy, curl and Docker Compose. TestDocker also has the
+// tag docker, and needs QEMU.
 //
 // Trust: the tests run only programs that they have built or that are installed.
 package containers

@@ -143,6 +143,8 @@ func (m *migration) examineDeleted(ctx context.Context, e *entry) error {
 
 var errDeletedInSource = errors.New("it is deleted in the source, but the target has this name")
 
+const forceDelete = "aws secretsmanager delete-secret --force-delete-without-recovery"
+
 // examineExisting decides about a name that the target has. An overwrite never changes its key or type.
 func (m *migration) examineExisting(ctx context.Context, e *entry, from, to *item) error {
 	e.TargetARN = to.arn
@@ -151,13 +153,14 @@ func (m *migration) examineExisting(ctx context.Context, e *entry, from, to *ite
 	case err != nil:
 		return err
 	case to.deleted:
-		return errors.New("the target is scheduled for deletion: undelete it, or use aws secretsmanager delete-secret --force-delete-without-recovery")
+		return errors.New("the target is scheduled for deletion: undelete it, or use " + forceDelete)
 	case otherKey:
 		return fmt.Errorf("the target exists under another key, %s", to.key)
 	case canResume(from, to):
 		e.Status, e.Versions = statusResume, len(from.versions)-len(to.versions)
 	case to.isUnfinished():
-		return fmt.Errorf("the target is an unfinished copy, and differs in %s: delete it, a secret with aws secretsmanager delete-secret --force-delete-without-recovery", cmp.Or(cmp.Or(to.omitted...), "its tags or values"))
+		return fmt.Errorf("the target is an unfinished copy, and differs in %s: save any value that only it has, and delete it (a secret with %s)",
+			cmp.Or(cmp.Or(to.omitted...), "its tags or values"), forceDelete)
 	case to.current().sameValue(from.current()):
 		e.Status, e.Versions = statusUnchanged, 0
 		if !to.isCopyOf(from) {
