@@ -20,6 +20,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/doctorcmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/migratecmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/version"
@@ -218,6 +219,8 @@ var printers = []struct {
 	{"kmsd disk enroll", clientcmd.DiskResult{}, nil},
 	{"kmsd disk rekey", clientcmd.DiskResult{}, nil},
 	{"kmsd kubernetes credential", nodecmd.CredentialResult{}, nil},
+	{"kmsd migrate aws", migratecmd.Output{}, nil},
+	{"kmsd migrate vault", migratecmd.Output{}, nil},
 	{"kmsd version", version.Info{}, nil},
 	{"kmsd config check", config.Config{}, nil},
 	{"kmsd audit search", json.RawMessage{}, nil}, // records, as the log has them

@@ -8,6 +8,9 @@ import (
 	"strings"
 )
 
+// Output is what --json prints. Its only member is "plan" or "result".
+type Output map[string][]*entry
+
 func (m *migration) printPlan(entries []*entry) error {
 	return m.print("Plan", entries, []string{"PLAN", "KIND", "SOURCE", "TARGET", "VERSIONS", "REMARKS"}, func(e *entry) []string {
 		remarks := e.Reason
@@ -34,7 +37,7 @@ func (m *migration) printResult(entries []*entry) error {
 func (m *migration) print(title string, entries []*entry, header []string, row func(*entry) []string) error {
 	slices.SortStableFunc(entries, func(a, b *entry) int { return slices.Index(statuses, a.Status) - slices.Index(statuses, b.Status) })
 	if m.JSON {
-		return m.std.JSON(map[string][]*entry{strings.ToLower(title): entries})
+		return m.std.JSON(Output{strings.ToLower(title): entries})
 	}
 	rows := [][]string{header}
 	for _, e := range entries {
