@@ -49,7 +49,7 @@ func newBuilder(t *testing.T) builder {
 	write(t, filepath.Join(context, "Containerfile"), `FROM scratch
 COPY root/ /
 ENV PATH=/go/root/bin:/usr/bin GOROOT=/go/root GOMODCACHE=/go/modules GOCACHE=/go/cache
-ENV GOPROXY=off GOTOOLCHAIN=local GOFLAGS=-buildvcs=false
+ENV GOPROXY=off GOTOOLCHAIN=local GOFLAGS="`+os.Getenv("GOFLAGS")+` -buildvcs=false"
 `)
 	base := regexp.MustCompile(`(?m)^FROM (\S+) AS build$`).FindStringSubmatch(manual.Read(t, "Dockerfile"))[1]
 	b.buildah("build", "--tag", base, context)

@@ -39,7 +39,7 @@ func build(path string, race bool, tags string) error {
 	// CI enables cgo and sets compiler flags for the race detector, and builds everything else without
 	// them. If CGO_ENABLED is unset, keep the default, because changing it would recompile every library.
 	if raceDetector && !race && os.Getenv("CGO_ENABLED") != "" {
-		flags := slices.DeleteFunc(strings.Fields(os.Getenv("GOFLAGS")), func(flag string) bool { return strings.HasPrefix(flag, "-gcflags=") })
+		flags := slices.DeleteFunc(strings.Fields(os.Getenv("GOFLAGS")), func(flag string) bool { return strings.HasSuffix(flag, "=-race=false") })
 		variant.Env = []string{"CGO_ENABLED=0", "GOFLAGS=" + strings.Join(flags, " ")}
 	}
 	return launcher.Build(context.Background(), path, variant)

@@ -46,7 +46,7 @@ func TestGoInstall(t *testing.T) {
 		}},
 	} {
 		env := append(tt.env,
-			"GOMODCACHE="+tt.dir, "GOBIN="+filepath.Join(tt.dir, "bin"), "GOFLAGS=-modcacherw -trimpath", "GOSUMDB=off", "GOTOOLCHAIN=local",
+			"GOMODCACHE="+tt.dir, "GOBIN="+filepath.Join(tt.dir, "bin"), "GOFLAGS=-modcacherw -trimpath "+os.Getenv("GOFLAGS"), "GOSUMDB=off", "GOTOOLCHAIN=local",
 			"GIT_CONFIG_GLOBAL=/dev/null", "GIT_CONFIG_SYSTEM=/dev/null", "GIT_ALLOW_PROTOCOL=file")
 		command(t, dir, env, "go", "install", module+"/cmd/kmsd@latest")
 		got := command(t, dir, nil, filepath.Join(tt.dir, "bin", "kmsd"), "version")
