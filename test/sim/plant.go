@@ -93,8 +93,8 @@ func (s *simulator) findBugs(ctx context.Context, names []string) error {
 	return err
 }
 
-// searchOrder returns all jobs of a search. Each seed is tried with every bug before the next one, so that
-// a rare bug does not delay the others.
+// searchOrder returns all jobs of a search, beginning with those of lastFound. Then each seed is tried with
+// every bug before the next one, so that a rare bug does not delay the others.
 func searchOrder(names []string) <-chan job {
 	var seeds []uint64
 	for i := range cmp.Or(*maxSeeds, bugBudget) {
@@ -103,9 +103,16 @@ func searchOrder(names []string) <-chan job {
 	seeds = append(seeds, failedSeeds...)
 	queue := make(chan job, len(names)*len(seeds))
 	defer close(queue)
+	for _, name := range names {
+		if slices.Contains(seeds, lastFound[name]) {
+			queue <- job{lastFound[name], name}
+		}
+	}
 	for _, seed := range seeds {
 		for _, name := range names {
-			queue <- job{seed, name}
+			if seed != lastFound[name] {
+				queue <- job{seed, name}
+			}
 		}
 	}
 	return queue

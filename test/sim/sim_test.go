@@ -15,3 +15,27 @@ func TestBugsApply(t *testing.T) {
 		t.Errorf("update bugs.go or limits.go:\n%v", err)
 	}
 }
+
+// TestSearchOrder checks that lastFound changes the order of a search, and nothing else.
+func TestSearchOrder(t *testing.T) {
+	for name, seed := range lastFound {
+		names, err := selectBugs("journal-not-synced," + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		queue := searchOrder(names)
+		first := <-queue
+		if first != (job{seed, name}) {
+			t.Errorf("the search begins with %v, want seed %d for %s", first, seed, name)
+		}
+		tried := map[job]bool{first: true}
+		for j := range queue {
+			tried[j] = true
+		}
+		for i := range uint64(bugBudget) {
+			if !tried[job{i + 1, names[0]}] || !tried[job{i + 1, name}] {
+				t.Errorf("the search for %v leaves out seed %d", names, i+1)
+			}
+		}
+	}
+}
