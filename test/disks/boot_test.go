@@ -30,7 +30,7 @@ const cardNumber = "4111-1111-1111-1111"
 // but no access to a mirror.
 const installPostgreSQL = `useradd --system --user-group --home-dir /var/lib/postgresql postgres &&
 	chown postgres: /var/lib/postgresql && systemctl enable --no-reload postgresql &&
-	pg_createcluster --start "$(ls /usr/lib/postgresql)" main -- --no-sync`
+	pg_createcluster --start "$(ls /usr/lib/postgresql)" main -- --no-sync --wal-segsize=1`
 
 // A site is a machine that is set up as the pages describe, and its administrator's shell.
 type site struct {

@@ -11,9 +11,11 @@ import (
 )
 
 // packScript does what deploy/package/release does, with the working tree and a binary that is
-// already built.
+// already built. The package is not compressed, because the guest is slow to unpack it.
 const packScript = `mkdir -p bin/package
-ln -s "$tree"/{LICENSE,cmd,deploy,internal} .
+ln -s "$tree"/{LICENSE,cmd,internal} .
+cp -r "$tree/deploy" .
+echo 'deb: { compression: none }' >>deploy/package/nfpm.yaml
 cp "$binary" bin/package/kmsd
 go -C "$tree" build -ldflags='-s -w' -o "$PWD/bin/package/" ./cmd/kmsd-pkcs11
 "$binary" man | gzip >bin/package/kmsd.1.gz

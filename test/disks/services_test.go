@@ -15,9 +15,11 @@ import (
 )
 
 // installServers does what the scripts of Debian's packages do, and turns on MariaDB's binary log.
+// It leaves out the help texts and the sys schema, which are slow to load.
 const installServers = `useradd --system --user-group mysql && useradd --system --user-group nats &&
 	ln -s mariadb.cnf /etc/mysql/my.cnf && touch /etc/mysql/debian.cnf && ln -sf /bin/true /etc/mysql/debian-start &&
 	printf '[mariadbd]\nlog_bin\ninnodb_log_file_size=4M\ninnodb_buffer_pool_size=16M\n' >/etc/mysql/conf.d/test.cnf &&
+	truncate -s 0 /usr/share/mysql/{fill_help_tables,mysql_sys_schema}.sql &&
 	install -d -o mysql /run/mysqld && mariadb-install-db --user=mysql --skip-test-db --skip-name-resolve`
 
 // natsRequest defines a shell function that prints NATS's reply: nats SUBJECT BODY
