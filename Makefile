@@ -60,7 +60,7 @@ console-test: console # the console's types, ESLint and browser tests: needs the
 	npm --prefix console test
 
 console-screenshots: console # the README's pictures, from the browser tests
-	npm --prefix console test -- keys-list.spec policy.spec
+	KMSD_CONSOLE_SCREENSHOTS=1 npm --prefix console test -- keys-list.spec policy.spec
 	mkdir -p docs/images
 	cp console/screenshots/key-list.png docs/images/console-keys.png
 	cp console/screenshots/policy-replay.png docs/images/console-replay.png

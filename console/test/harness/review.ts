@@ -6,7 +6,8 @@ declare const axe: typeof Axe; // in the page
 
 const axeSource = readFileSync(new URL(import.meta.resolve('axe-core/axe.min.js')), 'utf8');
 const narrow = { width: 390, height: 844 };
-const all = process.env.KMSD_CONSOLE_SCREENSHOTS === 'all';
+const screenshots = process.env.KMSD_CONSOLE_SCREENSHOTS;
+const all = screenshots === 'all';
 
 async function settle(page: Page): Promise<void> {
   await expect(page.locator('[data-loading]')).toHaveCount(0);
@@ -46,14 +47,14 @@ async function useScheme(page: Page, colorScheme: 'light' | 'dark'): Promise<voi
 }
 
 /**
- * Checks the page as it is now with axe, in light and dark, and that it fits a narrow screen. It writes
- * screenshots/NAME.png, and with KMSD_CONSOLE_SCREENSHOTS=all also NAME-dark.png and NAME-narrow.png.
+ * Checks the page as it is now with axe, in light and dark, and that it fits a narrow screen. With
+ * KMSD_CONSOLE_SCREENSHOTS=1 it writes screenshots/NAME.png, and with =all also NAME-dark.png and NAME-narrow.png.
  */
 export async function review(page: Page, name: string): Promise<void> {
   const wide = page.viewportSize() ?? narrow;
   await page.mouse.move(0, 0);
   await settle(page);
-  await capture(page, name);
+  if (screenshots) await capture(page, name);
   await expectAccessible(page, name);
 
   await useScheme(page, 'dark');
