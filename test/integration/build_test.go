@@ -36,10 +36,10 @@ func buildBinaries(dir string) error {
 
 func build(path string, race bool, tags string) error {
 	variant := launcher.Variant{Tags: tags, Race: race}
-	// CI enables cgo and sets compiler flags for the race detector, and builds everything else without
-	// them. If CGO_ENABLED is unset, keep the default, because changing it would recompile every library.
+	// CI enables cgo and sets some packages' compiler flags for the race detector, and builds everything else
+	// without them. If CGO_ENABLED is unset, keep the default, because changing it would recompile every library.
 	if raceDetector && !race && os.Getenv("CGO_ENABLED") != "" {
-		flags := slices.DeleteFunc(strings.Fields(os.Getenv("GOFLAGS")), func(flag string) bool { return strings.HasSuffix(flag, "=-race=false") })
+		flags := slices.DeleteFunc(strings.Fields(os.Getenv("GOFLAGS")), func(flag string) bool { return strings.Contains(flag, "/...=") })
 		variant.Env = []string{"CGO_ENABLED=0", "GOFLAGS=" + strings.Join(flags, " ")}
 	}
 	return launcher.Build(context.Background(), path, variant)
