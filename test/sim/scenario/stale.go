@@ -144,6 +144,9 @@ func (l *ledger) encryptWithNewest(m *machine) {
 			newest = key
 		}
 	}
+	if newest == nil {
+		l.fail("stale reads: %v has none of the ledger's keys", m)
+	}
 	const plaintext = "c3RhbGU="
 	if r := l.attempt(m, kmsRequest("Encrypt", object{"KeyId": newest.ARN(), "Plaintext": plaintext}), newUUID()); r.outcome == succeeded {
 		l.ciphertexts = append(l.ciphertexts, ciphertext{newest.ARN(), r.text("CiphertextBlob"), plaintext, r.came})
