@@ -35,7 +35,7 @@ test: # everything that needs only Go and a C compiler
 	$(GO) test -race ./...
 
 check: # what catches most mistakes, for every few lines of code
-	@test -z "$$(gofmt -l . | tee /dev/stderr)"
+	@! gofmt -l . | grep .
 	$(GO) vet ./...
 	$(GO) test -vet=off $$($(GO) list ./... | grep -vE '/(cluster|cmd/kmsd|internal/node|test/integration|test/model)$$')
 	$(GO) test -vet=off -run 'Offered|Document|Table|Kept' ./cmd/kmsd
