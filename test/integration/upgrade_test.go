@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -70,7 +71,8 @@ func upgradeFrom(t *testing.T, p predecessor, previous string) {
 	values := f.newValueLedger(p)
 
 	tr := f.startTraffic()
-	upgraded := f.followers(f.leader())[0]
+	// Among candidates with equal logs the higher ID wins, so the lowest might never become the leader.
+	upgraded := slices.MaxFunc(f.followers(f.leader()), func(a, b *member) int { return strings.Compare(a.id, b.id) })
 	upgraded.replace(binary)
 	upgraded.awaitOthers(2)
 	tr.awaitMore(20)
