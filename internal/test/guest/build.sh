@@ -71,9 +71,18 @@ DefaultTimeoutStartSec=infinity
 DefaultDeviceTimeoutSec=infinity
 END
 
+# Each generator adds 0.2 s to a boot or reload, and the guest has no use for these.
+rm -f lib/systemd/system-generators/systemd-{debug,getty,gpt-auto,hibernate-resume,integritysetup,rc-local,run,system-update,sysv,veritysetup}-generator
+
 cd etc/systemd/system
+mkdir systemd-udev-trigger.service.d
+cat >systemd-udev-trigger.service.d/guest.conf <<END
+[Service]
+ExecStart=
+ExecStart=udevadm trigger --action=add -s block -s misc -s tpm -s tpmrm
+END
 for unit in getty.target ldconfig.service modprobe@.service {dev-hugepages,dev-mqueue,sys-kernel-{debug,tracing}}.mount \
-	systemd-{hwdb-update,journal-catalog-update,logind,firstboot,pstore,update-utmp{,-runlevel}}.service; do
+	systemd-{hwdb-update,journal-catalog-update,logind,firstboot,modules-load,random-seed,pstore,update-utmp{,-runlevel}}.service; do
 	ln -s /dev/null $unit
 done
 cat >guest-shell.service <<END

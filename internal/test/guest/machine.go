@@ -26,7 +26,7 @@ const kernelArguments = "console=ttyS0 quiet panic=-1 net.ifnames=0 no_timer_che
 // emulationArguments turn off work that is expensive to emulate. With randomized addresses, QEMU would
 // translate the same programs and libraries again for every process.
 const emulationArguments = "norandmaps mitigations=off cryptomgr.notests init_on_alloc=0 randomize_kstack_offset=off " +
-	"audit=0 lsm=capability nowatchdog"
+	"audit=0 lsm=capability nowatchdog transparent_hugepage=never"
 
 // Options configure one boot.
 type Options struct {
