@@ -64,6 +64,7 @@ func testDebian(t *testing.T, deb string) {
 			}
 		}
 		dpkg(t, "--purge", "kmsd")
+		dpkg(t, "--triggers", "--triggers-only", "--pending")
 		for path, was := range before {
 			if is := machine(t, brings)[path]; is != was {
 				t.Errorf("%s was %q before the package came, and is %q after it went", path, was, is)
@@ -306,10 +307,10 @@ func lockPackages(t *testing.T) {
 	}
 }
 
-// dpkg runs dpkg and returns its output.
+// dpkg runs dpkg and returns its output. It defers triggers, because that of man-db takes seconds.
 func dpkg(t *testing.T, args ...string) string {
 	t.Helper()
-	cmd := exec.Command("dpkg", args...)
+	cmd := exec.Command("dpkg", append([]string{"--no-triggers"}, args...)...)
 	cmd.Env = append(os.Environ(), "DPKG_FRONTEND_LOCKED=true")
 	out, err := cmd.CombinedOutput()
 	if err != nil {

@@ -73,6 +73,8 @@ func releasedRepository(t *testing.T, dir string) (repository, tag string) {
 		args = append([]string{"--git-dir", repository, "--work-tree", ".", "-c", "user.name=kmsd", "-c", "user.email=kmsd@example.com"}, args...)
 		return strings.TrimSpace(command(t, root, hermetic, "git", args...))
 	}
+	git("config", "core.compression", "0") // packing for a local fetch would only cost time
+	git("config", "pack.window", "0")
 	git("add", "--all")
 	git("update-index", "--cacheinfo", "100644,"+git("hash-object", "-w", released)+","+versionFile)
 	git("commit", "--quiet", "--message", "Release "+version)
