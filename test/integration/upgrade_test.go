@@ -76,12 +76,15 @@ func upgradeFrom(t *testing.T, p predecessor, previous string) {
 	upgraded.replace(binary)
 	upgraded.awaitOthers(2)
 	tr.awaitMore(20)
-	for f.leader() != upgraded { // a graceful handover may pick the other node each time
+	until(t, "the upgraded node to lead", func() bool {
 		m := f.leader()
-		m.crash()
-		m.launch()
-		m.awaitReady()
-	}
+		if m != upgraded {
+			m.crash() // a graceful handover may pick the other node each time
+			m.launch()
+			m.awaitReady()
+		}
+		return m == upgraded
+	})
 	tr.awaitMore(20)
 	values.extend(upgraded)
 	upgraded.replace(binary)
