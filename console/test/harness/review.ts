@@ -60,10 +60,9 @@ export async function review(page: Page, name: string): Promise<void> {
   await useScheme(page, 'dark');
   if (all) await capture(page, `${name}-dark`);
   await expectAccessible(page, `${name} in dark mode`, ['color-contrast', 'link-in-text-block']); // the rules on colors
-  await useScheme(page, 'light');
 
   await page.setViewportSize(narrow);
-  await settle(page);
+  await useScheme(page, 'light');
   const width = () => page.evaluate(() => document.documentElement.scrollWidth);
   await expect.poll(width, `${name} fits a narrow screen`).toBeLessThanOrEqual(narrow.width);
   if (all) await capture(page, `${name}-narrow`);
