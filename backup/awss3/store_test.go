@@ -56,7 +56,7 @@ var whole = sync.OnceValue(func() []byte {
 // The sizes around those of a part of 8 MiB.
 var sizes = []int{0, 1, 8<<20 - 1, 8 << 20, 8<<20 + 1, 16 << 20, 17 << 20}
 
-func TestStoreObjects(t *testing.T) {
+func TestObjects(t *testing.T) {
 	served, s := open(t)
 	served.Put("of/another", nil)
 	for _, size := range sizes {
@@ -115,7 +115,7 @@ func TestPut(t *testing.T) {
 }
 
 // After any fault, no unacknowledged object and no parts remain.
-func TestStoreFaults(t *testing.T) {
+func TestFaults(t *testing.T) {
 	served, s := open(t)
 	for _, operation := range []string{"PutObject", "CreateMultipartUpload", "UploadPart", "CompleteMultipartUpload", "ListObjectsV2"} {
 		for _, fault := range []bucket.Fault{bucket.Refused, bucket.Busy, bucket.Cut, bucket.Lost, bucket.Damaged} {
