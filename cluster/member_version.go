@@ -60,6 +60,9 @@ func (n *Node) mayPropose(cmd fsm.Command) error {
 // Raft's configuration, which has the same members as the state. Only recent reports count. A
 // member that is down delays the new version, because it may return with an old release or a hold.
 func (l *leadership) raiseVersion(ctx context.Context, config map[string]bool) (more bool, err error) {
+	if err := l.makeFirstMark(ctx); err != nil {
+		return false, fmt.Errorf("making the history's first mark: %w", err)
+	}
 	common := l.n.acceptedVersion()
 	now, heard := l.n.clock.Boot(), 0
 	for _, m := range l.memberStates() {
@@ -80,6 +83,15 @@ func (l *leadership) raiseVersion(ctx context.Context, config map[string]bool) (
 	}
 	l.n.log.Info("every member supports the cluster version", "version", common)
 	return true, nil
+}
+
+// makeFirstMark makes a mark as soon as the cluster's version has them, without waiting for the next term.
+func (l *leadership) makeFirstMark(ctx context.Context) error {
+	if l.n.clusterVersion() < fsm.History || l.n.machine.Snapshot().Position().Mark != 0 {
+		return nil
+	}
+	_, err := l.n.proposeInternal(ctx, l.marking(), nil)
+	return err
 }
 
 // tooNew returns an error if the cluster version is newer than this build supports.

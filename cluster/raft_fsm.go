@@ -50,19 +50,24 @@ type batch struct {
 }
 
 // ApplyBatch implements raft.BatchingFSM. The entries are commands and Raft configuration changes;
-// the latter only advance the index.
+// the latter only advance the index. A mark of the history records the index before it, which must
+// therefore depend neither on the batches nor on the no-ops that a replay passes here.
 func (a *applier) ApplyBatch(logs []*raft.Log) []any {
 	answers := make([]any, len(logs))
 	known := a.machine.Index()
 	var b batch
-	var skip uint64
 	for i, log := range logs {
 		answers[i] = &outcome{term: log.Term}
 		if log.Index <= known {
 			continue // resent after a snapshot that was older than the state; no caller waits for it
 		}
+		if log.Type == raft.LogConfiguration {
+			a.flush(&b, answers)
+			if !a.fatal.failed.Load() {
+				a.machine.Skip(log.Index)
+			}
+		}
 		if log.Type != raft.LogCommand {
-			skip = log.Index
 			continue
 		}
 		cmd, err := a.open(log)
@@ -84,7 +89,6 @@ func (a *applier) ApplyBatch(logs []*raft.Log) []any {
 	}
 	a.flush(&b, answers)
 	if !a.fatal.failed.Load() {
-		a.machine.Skip(skip)
 		a.applied(a.machine.Index())
 	}
 	return answers

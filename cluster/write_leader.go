@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -243,8 +244,11 @@ func (l *leadership) tryOpen() (index uint64, err error) {
 	if err := l.ensureGenesis(); err != nil {
 		return 0, fmt.Errorf("committing the cluster's first command: %w", err)
 	}
+	if err := l.learnVersion(); err != nil {
+		return 0, err
+	}
 	// The command has no date, because no other clock is known yet.
-	cmd, err := fsm.NewCommand(fsm.ReqKey{}, fsm.Meta{}, &fsm.LeaderOpen{Term: l.term, NodeID: n.id})
+	cmd, err := fsm.NewCommand(fsm.ReqKey{}, fsm.Meta{}, l.marking())
 	if err != nil {
 		return 0, err
 	}
@@ -264,6 +268,32 @@ func (l *leadership) tryOpen() (index uint64, err error) {
 	return index, nil
 }
 
+// marking returns a LeaderOpen that makes a new mark, if the cluster's version has marks.
+func (l *leadership) marking() *fsm.LeaderOpen {
+	open := &fsm.LeaderOpen{Term: l.term, NodeID: l.n.id}
+	if l.n.clusterVersion() >= fsm.History {
+		open.Mark = rand.Uint64() | 1
+	}
+	return open
+}
+
+// learnVersion applies the entries of earlier terms if they may raise the cluster to a version with
+// marks. The term's first command must then make one.
+func (l *leadership) learnVersion() error {
+	n := l.n
+	onlyNoOpIsPending := n.applied.Load()+1 >= n.raft.LastIndex()
+	if n.clusterVersion() >= fsm.History || onlyNoOpIsPending {
+		return nil
+	}
+	return l.applyEarlierTerms()
+}
+
+func (l *leadership) applyEarlierTerms() error {
+	ctx, cancel := context.WithTimeout(l.ctx, commitTimeout)
+	defer cancel()
+	return l.n.await(ctx, l.n.raft.Barrier(enqueueTimeout))
+}
+
 // ensureGenesis commits the cluster's first command unless the state has it. It first
 // applies the entries of earlier terms, because the command may be among them.
 func (l *leadership) ensureGenesis() error {
@@ -271,9 +301,7 @@ func (l *leadership) ensureGenesis() error {
 	if n.hasGenesis() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(l.ctx, commitTimeout)
-	defer cancel()
-	if err := n.await(ctx, n.raft.Barrier(enqueueTimeout)); err != nil {
+	if err := l.applyEarlierTerms(); err != nil {
 		return err
 	}
 	if n.hasGenesis() {

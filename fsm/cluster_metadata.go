@@ -241,14 +241,21 @@ func genesis(t *txn, g *Genesis) (*kms.Error, error) {
 }
 
 // LeaderOpen is the first command of a leader's term. Once it is applied, the leader's
-// state has everything that earlier leaders acknowledged. It changes nothing but the time, and the
-// leader repeats it for that purpose.
+// state has everything that earlier leaders acknowledged. It changes nothing but the time and the
+// marks of the history, and the leader repeats it for those purposes.
 type LeaderOpen struct {
 	Term   uint64 `cbor:"1,keyasint"`
 	NodeID string `cbor:"2,keyasint"`
+	// Mark is the random ID of a new Mark, or 0 to make none.
+	Mark uint64 `cbor:"3,keyasint,omitempty"`
 }
 
-func (LeaderOpen) command() (Type, uint8) { return TypeLeaderOpen, 1 }
+func (c LeaderOpen) command() (Type, uint8) {
+	if c.Mark != 0 {
+		return TypeLeaderOpen, 2
+	}
+	return TypeLeaderOpen, 1
+}
 
 func (c LeaderOpen) check() error {
 	if c.Term == 0 || c.NodeID == "" {
@@ -257,7 +264,12 @@ func (c LeaderOpen) check() error {
 	return nil
 }
 
-func leaderOpen(*txn, *LeaderOpen) (*kms.Error, error) { return nil, nil }
+func leaderOpen(t *txn, c *LeaderOpen) (*kms.Error, error) {
+	if c.Mark != 0 {
+		t.addMark(c.Mark)
+	}
+	return nil, nil
+}
 
 // VersionBump raises the cluster version. From then on the leader may propose the commands that
 // this version added. The leader proposes it when every member supports them. Raising the version

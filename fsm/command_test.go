@@ -28,6 +28,7 @@ var writeGolden = flag.Bool("write-golden", false, "write golden files that do n
 var goldens = append(slices.Concat(timeGoldens, kmipObjectGoldens, kmipClientGoldens, linkGoldens, iamGoldens, grantGoldens, openIDGoldens, federationGoldens, profileGoldens, restoreGoldens, secretGoldens, coverageGoldens, parameterGoldens), []fsm.Args{
 	genesisWithConfig(),
 	fsm.LeaderOpen{Term: 7, NodeID: "node-a"},
+	fsm.LeaderOpen{Term: 7, NodeID: "node-a", Mark: 1<<63 + 9},
 	fsm.HashCheck{PrevIndex: 1000, PrevDigest: [32]byte{1, 2, 3}},
 	createKey(1),
 	setState(1, true),
@@ -228,10 +229,11 @@ func TestRegisterUnsupportedPanics(t *testing.T) {
 // version 1. A later release adds entries here only for its own commands.
 func TestSince(t *testing.T) {
 	t.Parallel()
-	if fsm.OldestVersion != 1 || fsm.NewestVersion != 11 {
-		t.Errorf("the build supports the cluster versions %d to %d, want 1 to 11", fsm.OldestVersion, fsm.NewestVersion)
+	if fsm.OldestVersion != 1 || fsm.NewestVersion != 12 {
+		t.Errorf("the build supports the cluster versions %d to %d, want 1 to 12", fsm.OldestVersion, fsm.NewestVersion)
 	}
 	later := map[string]uint32{"15 version 2": 4, "31 version 2": 2, "61 version 1": 3, "62 version 1": 3,
+		"2 version 2":  12,
 		"66 version 3": 10, "67 version 3": 10, "74 version 2": 10,
 		"12 version 2": 11, "15 version 3": 11, "31 version 5": 11, "61 version 3": 11,
 		"63 version 1": 3, "64 version 1": 3, "65 version 1": 3,
@@ -256,6 +258,9 @@ func TestSince(t *testing.T) {
 		if c.Type >= 190 {
 			later[name] = 10
 		}
+		if c.Type >= 270 {
+			later[name] = 12
+		}
 		if got, want := c.Since(), max(1, later[name]); got != want {
 			t.Errorf("command type %s came with cluster version %d, want %d", name, got, want)
 		}
@@ -279,7 +284,7 @@ func TestStrictDecoding(t *testing.T) {
 		{"trailing byte", "a2010702636e2d6100", false},
 		{"truncated", "a2010702636e2d", false},
 		{"duplicate key", "a30107010702636e2d61", false},
-		{"unknown integer key", "a3010702636e2d610300", false},
+		{"unknown integer key", "a3010702636e2d610901", false},
 		{"unknown text key", "a3010702636e2d61617800", false},
 		{"keys out of order", "a202636e2d610107", false},
 		{"number longer than needed", "a201180702636e2d61", false},

@@ -251,7 +251,7 @@ func (g *generator) args(m *fsm.Machine) fsm.Args {
 			return g.configArgs()
 		}
 	}
-	return fsm.LeaderOpen{Term: 1 + g.rng.Uint64N(100), NodeID: "node-a"}
+	return fsm.LeaderOpen{Term: 1 + g.rng.Uint64N(100), NodeID: "node-a", Mark: g.rng.Uint64N(50)}
 }
 
 // iamArgs generates commands over a few identities, policies and access keys.

@@ -28,7 +28,7 @@ var (
 // supports the version that added it, so no member receives a command that it does not know.
 const (
 	OldestVersion uint32 = 1
-	NewestVersion uint32 = 11
+	NewestVersion uint32 = 12
 )
 
 // CredentialOnce is the first cluster version in which idempotency keys depend on the caller's
@@ -308,5 +308,8 @@ var commands = func() *registry {
 	register(r, TypeNodeHello, 3, nodeHello)
 	register(r, TypeSetConfig, 5, setConfig)
 	register(r, TypeRestoreCluster, 3, restoreClusterWithSeries)
+
+	r.since = 12
+	register(r, TypeLeaderOpen, 2, leaderOpen)
 	return r
 }()

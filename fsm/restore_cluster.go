@@ -74,6 +74,9 @@ func (c *RestoreCluster) apply(t *txn, adjust func(next *Cluster)) (*kms.Error, 
 		next.TakenOver, next.TakeOverEpoch = t.meta.Time, next.Epoch()
 		t.noticeNewCluster(0)
 	}
+	if c.ClusterVersion >= History {
+		t.addMark(markOfNode(c.Node.ID))
+	}
 	t.put(tableMeta, &next)
 	t.put(tableNodes, &c.Node)
 	t.put(tableAuthority, &c.Authority)

@@ -330,7 +330,7 @@ func (s *state) adopt(staged *root, index uint64) {
 // unchanged.
 func isClusterIndex(index int) bool {
 	switch index {
-	case auditByIndex, nodesByID, keyringByTerm, tokensByExpiry, noticesInOrder, linksByExpiry, linksByOwner:
+	case auditByIndex, nodesByID, keyringByTerm, tokensByExpiry, noticesInOrder, linksByExpiry, linksByOwner, marksInOrder:
 		return true
 	}
 	return false

@@ -53,6 +53,7 @@ func populated(t testing.TB) *driver {
 	d.addSecrets()
 	d.addKMIPClient()
 	d.addKMIPObjects()
+	d.ok(mark(1))
 	d.PutNotice(fsm.RestoreNotice{Index: 1, Account: account, Changes: []fsm.Change{{Fate: fsm.FateRemoved, Kind: "key", Name: keyARN(9)}}})
 	for name, n := range d.TableSizes() {
 		if n == 0 {

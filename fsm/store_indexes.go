@@ -64,6 +64,8 @@ const (
 	kmipObjectsInOrder  // account → KMIP objects by group, Region and creation
 	kmipObjectsByName   // account → KMIP objects by group, name, Region and creation
 	kmipDestroyedByDate // account → destroyed KMIP objects by their last change
+
+	marksInOrder // "" → marks of the history by log index
 	indexCount
 )
 

@@ -50,7 +50,9 @@ const (
 	tableKMIPObjects   uint8 = 40
 	tableKMIPDestroyed uint8 = 41
 
-	tableCount = 42
+	tableMarks uint8 = 42
+
+	tableCount = 43
 )
 
 // A collection describes one table. Persist, Restore, Digest, the ordered indexes and the
@@ -115,6 +117,8 @@ func init() {
 		tableKMIPAuthority: {"kmipAuthority", of[KMIPAuthority](), nil, false},
 		tableKMIPObjects:   {"kmipObjects", of[KMIPObject](), kmipObjectIndexEntries, false},
 		tableKMIPDestroyed: {"kmipDestroyed", of[destroyedKMIPObject](), destroyedKMIPIndexEntries, false},
+
+		tableMarks: {"marks", of[Mark](), markIndexEntries, true},
 	}
 }
 
