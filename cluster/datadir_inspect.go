@@ -12,6 +12,8 @@ import (
 type Stored struct {
 	// Peers are the last known addresses of the other members, sorted.
 	Peers []string
+	// Predecessors are the IDs of the other members that have this node's address, sorted.
+	Predecessors []string
 	// CertificateEnds is when the node's certificate for the cluster port expires.
 	CertificateEnds time.Time
 }
@@ -31,9 +33,13 @@ func ReadStored(dir string) (*Stored, error) {
 	for id, p := range peers {
 		if id != f.NodeID && p.address != "" {
 			out.Peers = append(out.Peers, p.address)
+			if p.address == peers[f.NodeID].address {
+				out.Predecessors = append(out.Predecessors, id)
+			}
 		}
 	}
 	slices.Sort(out.Peers)
+	slices.Sort(out.Predecessors)
 	out.CertificateEnds, err = d.certificateEnd()
 	return out, err
 }

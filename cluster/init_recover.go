@@ -33,6 +33,9 @@ type RecoverConfig struct {
 	// TakeOver keeps the API CA and the sessions, and fences the old members when they are in contact again.
 	// Members may be reachable, unless they have or can elect a leader, or have a later log.
 	TakeOver bool
+	// IgnoreUnverified disregards nodes at the members' addresses that claim the cluster's ID, but that
+	// this node cannot authenticate. It does not apply to a take-over.
+	IgnoreUnverified bool
 }
 
 // A Survivor describes the cluster state on a surviving member's disk.

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kmsd/kmsd/cluster/peernet"
@@ -30,6 +31,8 @@ type position struct {
 	HasLeader bool     `cbor:"1,keyasint,omitempty"`
 	Log       logEnd   `cbor:"2,keyasint"`
 	Voters    []string `cbor:"3,keyasint,omitempty"`
+	// LostLog is where the log ends that the member has moved aside, while it waits for a resync.
+	LostLog logEnd `cbor:"8,keyasint,omitzero"`
 }
 
 func (n *Node) answerPosition() (peernet.Status, []byte) {
@@ -37,20 +40,29 @@ func (n *Node) answerPosition() (peernet.Status, []byte) {
 	if err != nil {
 		return statusUnavailable, nil
 	}
-	return statusOK, encodeCBOR(position{HasLeader: n.knownLeader() != "", Log: end, Voters: n.raft.Voters()})
+	p := position{HasLeader: n.knownLeader() != "", Log: end, Voters: n.raft.Voters()}
+	if l := n.stateLoss.Load(); l != nil {
+		p.LostLog = l.end
+	}
+	return statusOK, encodeCBOR(p)
+}
+
+// dialingPort returns a port with which a node that is not running can call the members.
+func (n *Node) dialingPort(accept trust.Accept) (*peernet.Port, error) {
+	return peernet.Listen(peernet.Config{
+		NodeID: n.id, ListenAddr: "127.0.0.1:0", Network: n.cfg.Host.network(), Logger: n.log,
+		Wall: n.clock.Wall, Boot: n.clock.Boot, Credentials: n.creds.Load, Accept: accept, Member: n.isMember, Resolve: n.resolve,
+	})
 }
 
 // confirmRecovery asks the other members and the operator. If the operator takes a while, it asks the members again.
 func (n *Node) confirmRecovery(ctx context.Context, cfg *RecoverConfig, s *Survivor) error {
-	port, err := peernet.Listen(peernet.Config{ // used only to dial
-		NodeID: n.id, ListenAddr: "127.0.0.1:0", Network: n.cfg.Host.network(), Logger: n.log,
-		Wall: n.clock.Wall, Boot: n.clock.Boot, Credentials: n.creds.Load, Accept: n.isMember, Member: n.isMember, Resolve: n.resolve,
-	})
+	port, err := n.dialingPort(n.isMember)
 	if err != nil {
 		return err
 	}
 	defer port.Close() //nolint:errcheck // it has accepted nothing
-	pool, check := peernet.NewPool(port, 1), checkNoPeerAlive
+	pool, check := peernet.NewPool(port, 1), peerSearch{n, cfg.IgnoreUnverified}.checkNoneAlive
 	if cfg.TakeOver {
 		check = n.checkTakeOver
 	}
@@ -77,14 +89,29 @@ func askOthers(ctx context.Context, s *Survivor, ask func(ctx context.Context, i
 	return slices.DeleteFunc(answers, func(answer string) bool { return answer == "" })
 }
 
-// checkNoPeerAlive fails if another member answers, because the cluster may then not be lost.
-func checkNoPeerAlive(ctx context.Context, pool *peernet.Pool, s *Survivor) error {
+// A peerSearch looks for running members before a recovery.
+type peerSearch struct {
+	n                *Node
+	ignoreUnverified bool
+}
+
+// checkNoneAlive fails if another member answers, because the cluster may then not be lost. An outdated
+// node cannot authenticate the members, so a certificate with the cluster's ID also counts.
+func (p peerSearch) checkNoneAlive(ctx context.Context, pool *peernet.Pool, s *Survivor) error {
+	var verified atomic.Bool
 	alive := askOthers(ctx, s, func(ctx context.Context, id string) string {
-		if pool.Connect(ctx, id, true) != nil {
+		if pool.Connect(ctx, id, true) == nil {
+			verified.Store(true)
+		} else if p.ignoreUnverified || p.n.identityAt(ctx, s.Others[id]).ClusterID != p.n.clusterID {
 			return ""
 		}
 		return id + " at " + s.Others[id]
 	})
+	if len(alive) > 0 && !verified.Load() {
+		return fmt.Errorf("%w: a node with this cluster's ID answers for %v, but this node does not know its key. This node is probably outdated: "+
+			"compare it with kmsd backup compare, then remove it with kmsd remove-peer and join it again. "+
+			"If no working cluster runs there, use --ignore-unverified-members", ErrMemberReachable, alive)
+	}
 	if len(alive) > 0 {
 		return fmt.Errorf("%w: %v. Start the remaining members; if they can never form a quorum again, stop them all before you recover",
 			ErrMemberReachable, alive)
@@ -149,7 +176,7 @@ func (n *Node) askPosition(ctx context.Context, pool *peernet.Pool, id string, o
 		return nil, "is running, but does not answer this node. It may be slow, or this node may have been removed or be far behind"
 	case p.HasLeader:
 		return nil, "has a leader"
-	case cmp.Or(cmp.Compare(p.Log.Term, own.Term), cmp.Compare(p.Log.Index, own.Index)) > 0:
+	case p.Log.compare(own) > 0:
 		return nil, "has a later log. Take over there instead"
 	}
 	return p, ""

@@ -62,11 +62,12 @@ func (l *leadership) makeVoter(ctx context.Context, id string) error {
 	}
 	l.track(id, true)
 	delete(l.members.caughtUpSince, id)
+	delete(l.members.formerVoters, id)
 	l.n.log.Info("the node was promoted to voter", "node", id, "name", l.n.nameOf(id))
 	return nil
 }
 
-// promotable returns the non-voters that have been caught up long enough, sorted by ID.
+// promotable returns the non-voters that have been caught up long enough or have just resynced, sorted by ID.
 func (l *leadership) promotable(config map[string]bool) []string {
 	if l.members.caughtUpSince == nil {
 		l.members.caughtUpSince = map[string]time.Duration{}
@@ -84,7 +85,7 @@ func (l *leadership) promotable(config map[string]bool) []string {
 			since = now
 			l.members.caughtUpSince[m.ID] = now
 		}
-		if now-since >= l.n.cfg.hooks.promote {
+		if now-since >= l.n.cfg.hooks.promote || l.members.formerVoters[m.ID].hasResynced(m) {
 			out = append(out, m.ID)
 		}
 	}

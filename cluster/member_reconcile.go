@@ -32,6 +32,8 @@ type membership struct {
 	changePending bool
 	// caughtUpSince records since when each non-voter has been caught up. Guarded by the lock.
 	caughtUpSince map[string]time.Duration
+	// formerVoters are the members that this leader has demoted for a resync. Guarded by the lock.
+	formerVoters map[string]formerVoter
 	// nextFresh is set if the next CA was created in this term, after the last removal. Guarded by
 	// the lock.
 	nextFresh bool

@@ -149,6 +149,8 @@ type Node struct {
 	progress      *progressTracker
 	stateLoss     atomic.Pointer[stateLoss] // nil unless this node may have lost acknowledged entries or votes
 	stateVerified chan struct{}             // closed when Raft may vote and acknowledge
+	clones        *cloneCheck
+	vote          voteWait
 
 	former    sightings // members from before this node's recovery
 	recovered sightings // members that were recovered into a new cluster
@@ -184,6 +186,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		caughtUp: make(chan struct{}), erasures: make(chan struct{}, 1),
 		joinLimiter: newLimiter(), stateVerified: make(chan struct{}), processID: rand.Uint64() | 1,
 	}
+	n.clones = newCloneCheck(n)
 	n.readIndexes.kick = make(chan struct{}, 1)
 	n.stale.wake = make(chan struct{}, 1)
 	n.ctx, n.cancel = context.WithCancel(context.Background())

@@ -20,6 +20,9 @@ func (n *Node) openRaft() error {
 	if err := n.openRaftState(config); err != nil {
 		return err
 	}
+	if l := n.stateLoss.Load(); l != nil {
+		l.end = n.dir.lostLogEnd()
+	}
 	if err := n.loadProof(); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -70,6 +71,11 @@ func (n *Node) replay(a *applier) (term uint64, err error) {
 type logEnd struct {
 	Term  uint64 `cbor:"1,keyasint"`
 	Index uint64 `cbor:"2,keyasint"`
+}
+
+// compare orders logs as Raft's elections do.
+func (e logEnd) compare(other logEnd) int {
+	return cmp.Or(cmp.Compare(e.Term, other.Term), cmp.Compare(e.Index, other.Index))
 }
 
 // logEnd returns the last entry of this node's log or, if that is empty, of its newest snapshot.

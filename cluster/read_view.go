@@ -137,7 +137,7 @@ func (n *Node) Ready() error {
 	if isTransient(why) {
 		now, until := n.clock.Boot(), time.Duration(n.servableUntil.Load())
 		if now < until || now < until+electionTimeout && n.hearsMajority() {
-			return nil
+			return n.vote.check(n)
 		}
 	}
 	return why

@@ -17,6 +17,9 @@ const gossipLeaveTimeout = 200 * time.Millisecond
 // run, because gossip may be needed to find the leader, and the current keys arrive only with the
 // leader's state. Gossip decides nothing; it only provides hints about members' addresses.
 func (n *Node) runGossip() {
+	if !n.clones.awaitAdmission() {
+		return
+	}
 	seen, err := n.resumeGossip()
 	if err != nil {
 		n.log.Error("cannot start gossip with the keys from the previous run", "err", err)

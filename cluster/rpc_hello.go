@@ -26,7 +26,7 @@ const (
 // whenever the state has different values. The node initiates the connection, because the leader
 // cannot reach it after its address has changed.
 func (n *Node) registerAddresses() {
-	if n.cfg.Advertise == "" {
+	if n.cfg.Advertise == "" || !n.clones.awaitAdmission() {
 		return
 	}
 	hello := fsm.NodeHello{ID: n.id, Address: n.cfg.Advertise, APIAddress: n.cfg.APIAddress, Version: n.versions().newest}

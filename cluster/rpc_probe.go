@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster/peernet"
+	"github.com/kmsd/kmsd/cluster/trust"
 )
 
 const (
@@ -35,6 +36,8 @@ type Link struct {
 	NodeID, Name, Address string
 	// TCP is nil if the member accepted a new connection and authenticated.
 	TCP error
+	// Found is set if TCP failed although a node answers at Address. It is what that node claims to be.
+	Found trust.Identity
 	// UDP is nil if the member answered a gossip packet. UDPTested is false while gossip is off.
 	UDP       error
 	UDPTested bool
@@ -56,7 +59,13 @@ func (n *Node) Links(ctx context.Context) []Link {
 		if addrs := n.resolve(id); len(addrs) > 0 {
 			link.Address = addrs[0]
 		}
-		all.Go(func() { n.testTCP(ctx, link) })
+		all.Go(func() {
+			began := n.clock.Boot()
+			n.testTCP(ctx, link)
+			if timedOut := n.clock.Boot()-began > linkTimeout/2; link.TCP != nil && !timedOut {
+				link.Found = n.identityAt(ctx, link.Address)
+			}
+		})
 		all.Go(func() { n.testUDP(ctx, link) })
 	}
 	all.Wait()
@@ -80,6 +89,22 @@ func (n *Node) testTCP(ctx context.Context, link *Link) {
 	// The member read its clock during the call, so a slow call is not mistaken for skew.
 	link.ClockAhead = max(0, before.Sub(theirs)) + min(0, n.clock.Wall().Sub(theirs))
 	link.ClockKnown = true
+}
+
+// identityAt returns what the node at an address claims to be, or zero if none answers. Nothing is verified.
+func (n *Node) identityAt(ctx context.Context, address string) trust.Identity {
+	if address == "" {
+		return trust.Identity{}
+	}
+	ctx, cancel := context.WithTimeout(ctx, linkTimeout)
+	defer cancel()
+	c, err := dialJoin(ctx, n.cfg.Host.network(), address, trust.AskClient(n.clock.Wall))
+	if err != nil {
+		return trust.Identity{}
+	}
+	defer c.Close()
+	identity, _ := trust.Peer(c.ConnectionState())
+	return identity
 }
 
 func (n *Node) testUDP(ctx context.Context, link *Link) {

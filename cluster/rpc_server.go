@@ -50,6 +50,9 @@ const (
 	kindCondition peernet.Kind = 19
 	// kindPosition asks any member whether it has a leader, and where its log ends.
 	kindPosition peernet.Kind = 20
+	// kindClaim announces a starting process to any member, which sends kindChallenge to the member's address.
+	kindClaim     peernet.Kind = 27
+	kindChallenge peernet.Kind = 28
 )
 
 const (
@@ -71,7 +74,7 @@ func (n *Node) serveRPC(peer trust.Identity, c net.Conn) {
 			}
 			return
 		}
-		status, reply := n.answer(peer, kind, left, body)
+		status, reply := n.answer(peer, c.RemoteAddr(), kind, left, body)
 		if err := c.SetWriteDeadline(time.Now().Add(replyTimeout)); err != nil {
 			return
 		}
@@ -81,7 +84,7 @@ func (n *Node) serveRPC(peer trust.Identity, c net.Conn) {
 	}
 }
 
-func (n *Node) answer(peer trust.Identity, kind peernet.Kind, left time.Duration, body []byte) (peernet.Status, []byte) {
+func (n *Node) answer(peer trust.Identity, from net.Addr, kind peernet.Kind, left time.Duration, body []byte) (peernet.Status, []byte) {
 	ctx, cancel := context.WithTimeout(n.ctx, left)
 	defer cancel()
 	if hook := n.cfg.hooks.heartbeat; hook != nil && (kind == kindHeartbeat || kind == kindReadIndex) {
@@ -100,7 +103,14 @@ func (n *Node) answer(peer trust.Identity, kind peernet.Kind, left time.Duration
 		}
 		reply, index, err := n.execute(ctx, body)
 		return n.encodeOutcome(reply, index, err)
+	case kindClaim:
+		return n.clones.answerClaim(ctx, peer.NodeID, from, body)
+	case kindChallenge:
+		return n.clones.answerChallenge(body)
 	case kindProgress:
+		if !n.clones.admits(peer.NodeID, from, body) {
+			return statusUnavailable, nil
+		}
 		return n.answerProgress(peer.NodeID, body)
 	case kindPosition:
 		return n.answerPosition()

@@ -50,6 +50,8 @@ type stateLoss struct {
 	// be read.
 	Term  uint64 `json:"term,omitempty"`
 	Index uint64 `json:"index,omitempty"`
+	// end is the last entry in the old files. It is not stored.
+	end logEnd
 }
 
 func (l *stateLoss) Error() string {
@@ -168,7 +170,7 @@ func (n *Node) prepareResync() error {
 		}
 		return errors.Join(err, durable.MkdirAll(n.dir.path(dirRaft)))
 	}
-	old, err := n.dir.readRaftState()
+	old, err := n.dir.readRaftState(dirRaft)
 	switch {
 	case err != nil && len(n.otherMemberIDs()) == 0:
 		return fmt.Errorf("%w, and its files cannot be read: %w", l, err)
@@ -192,6 +194,7 @@ func (n *Node) prepareResync() error {
 // A raftState summarizes the content of Raft's files.
 type raftState struct {
 	term, index uint64
+	lastTerm    uint64 // of the entry at index
 	config      raft.Configuration
 	voters      int
 }
@@ -206,25 +209,29 @@ func (p *raftState) isVoter(id string) bool {
 }
 
 // readRaftState reads Raft's files, which must not be in use. It fails if a log entry is missing.
-func (d dataDir) readRaftState() (raftState, error) {
+func (d dataDir) readRaftState(name string) (raftState, error) {
 	var p raftState
-	snaps, err := raft.NewFileSnapshotStore(d.path(dirRaft), snapstore.Kept, nil)
+	snaps, err := raft.NewFileSnapshotStore(d.path(name), snapstore.Kept, nil)
 	if err != nil {
 		return p, err
 	}
-	list, err := snaps.List()
-	if err != nil {
+	if err := p.readSnapshot(snaps); err != nil {
 		return p, err
 	}
-	if len(list) > 0 {
-		p.index, p.config = list[0].Index, list[0].Configuration
-	}
-	db, err := raftstore.Open(d.path(dirRaft))
+	db, err := raftstore.Open(d.path(name))
 	if err != nil {
 		return p, err
 	}
 	err = p.readLog(db)
 	return p, errors.Join(err, db.Close())
+}
+
+func (p *raftState) readSnapshot(snaps raft.SnapshotStore) error {
+	list, err := snaps.List()
+	if len(list) > 0 {
+		p.index, p.lastTerm, p.config = list[0].Index, list[0].Term, list[0].Configuration
+	}
+	return err
 }
 
 func (p *raftState) readLog(db *raftstore.DB) (err error) {
@@ -244,7 +251,9 @@ func (p *raftState) readLog(db *raftstore.DB) (err error) {
 			p.config = raft.DecodeConfiguration(entry.Data)
 		}
 	}
-	p.index = max(p.index, last)
+	if last > p.index {
+		p.index, p.lastTerm = last, entry.Term
+	}
 	for _, s := range p.config.Servers {
 		if s.Suffrage == raft.Voter {
 			p.voters++

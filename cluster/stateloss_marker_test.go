@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -331,7 +332,7 @@ func TestTooFewNodesHaveState(t *testing.T) {
 func TestMajorityLostState(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		fails := make([]atomic.Bool, 3)
-		c := newCluster(t, 3, all(shortIntervals, unsynced(fails)))
+		c := newCluster(t, 3, all(shortIntervals, unsynced(fails), fixedAddresses))
 		c.ready()
 		id := c.forward(0)
 		for i := range fails {
@@ -359,17 +360,16 @@ func TestMajorityLostState(t *testing.T) {
 		for _, i := range lost {
 			until(t, "the node says that it has lost state", func() bool {
 				err := c.nodes[i].Ready()
-				return err != nil && strings.Contains(err.Error(), "may have lost Raft state")
+				return err != nil && strings.Contains(err.Error(), "may have lost Raft state") && strings.Contains(err.Error(), "--trust-disk")
 			})
+		}
+		for _, i := range slices.Concat(lost, lost) { // a node is refused while another has a later log, or a leader
 			c.stop(i)
-			dir := c.dirs[i]
-			if err := errors.Join(os.Remove(filepath.Join(dir, "forgotten.json")), os.RemoveAll(filepath.Join(dir, "raft")),
-				os.Rename(filepath.Join(dir, "raft.forgotten"), filepath.Join(dir, "raft"))); err != nil {
+			if err := c.trustDisk(i); err != nil && !errors.Is(err, cluster.ErrTrustDisk) {
 				t.Fatal(err)
 			}
-		}
-		for _, i := range lost {
 			c.start(i)
+			time.Sleep(10 * time.Second)
 		}
 		c.serving()
 		c.wantKeys([]string{id})

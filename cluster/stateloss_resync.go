@@ -19,6 +19,10 @@ import (
 // verifyState checks whether this node has lost anything that it acknowledged, and if not, lets it
 // participate in Raft. If no other member answers, the node relies on its own disk.
 func (n *Node) verifyState() {
+	n.vote.pending.Store(n.stateLoss.Load() != nil || n.raft.HasResynced())
+	if !n.clones.claim() {
+		return
+	}
 	if n.stateLoss.Load() != nil {
 		n.resync()
 		return
@@ -59,7 +63,7 @@ func (n *Node) exitForResync(known peerProgress, why string) {
 }
 
 // resync waits until a leader has demoted this node, and then lets Raft run with empty files. The
-// leader resends the whole state and promotes the node again once it has stayed caught up. While it
+// leader resends the whole state and promotes the node again once it has caught up. While it
 // waits, resync logs the progress of this node and the others.
 func (n *Node) resync() {
 	l, logged := n.stateLoss.Load(), ""
@@ -76,7 +80,7 @@ func (n *Node) resync() {
 		}
 		if text := n.describePeers(); text != logged && n.ctx.Err() == nil {
 			logged = text
-			n.log.Error("cannot resync: no leader is reachable", "known", text, "err", err)
+			n.log.Error("cannot resync: no leader is reachable", "known", text, "advice", adviceTrustDisk, "err", err)
 		}
 		if !sleep.For(n.ctx, retryDelay) {
 			return
@@ -115,7 +119,7 @@ func (n *Node) describePeers() string {
 // other members have lost theirs. In the second case the error names those members.
 func (n *Node) checkStateLoss() error {
 	if l := n.stateLoss.Load(); l != nil {
-		return l
+		return fmt.Errorf("%w. %s", l, adviceTrustDisk)
 	}
 	lost := n.progress.withStateLoss()
 	if len(lost) == 0 || n.knownLeader() != "" {
@@ -126,7 +130,7 @@ func (n *Node) checkStateLoss() error {
 		out = append(out, fmt.Sprintf("%s had entry %d in term %d", id, m.Index, m.Term))
 	}
 	slices.Sort(out)
-	return fmt.Errorf("%d other members have lost Raft state and are waiting for a leader: %s", len(lost), strings.Join(out, "; "))
+	return fmt.Errorf("%d other members have lost Raft state and are waiting for a leader: %s. %s", len(lost), strings.Join(out, "; "), adviceTrustDisk)
 }
 
 // handleStateLoss demotes a member that has lost state. Committing the demotion requires a majority
@@ -155,5 +159,12 @@ func (l *leadership) handleStateLoss(ctx context.Context, from string) ([]byte, 
 		return nil, 0, err
 	}
 	delete(l.members.caughtUpSince, from)
-	return consensus.ResyncEntry(l.term, l.n.applied.Load()), 0, nil
+	index := l.n.applied.Load()
+	if _, again := l.members.formerVoters[from]; again || config[from] {
+		if l.members.formerVoters == nil {
+			l.members.formerVoters = map[string]formerVoter{}
+		}
+		l.members.formerVoters[from] = formerVoter{index, l.n.clock.Boot()}
+	}
+	return consensus.ResyncEntry(l.term, index), 0, nil
 }

@@ -50,6 +50,10 @@ type Status struct {
 	Remnant *UnpurgedSecrets
 	// Snapshots describes why snapshots are failing, or is nil.
 	Snapshots *snapstore.WriteFailure
+	// Clones are the members of which this node has refused a copy within the last hour. Address is the copy's host.
+	Clones []SplitNode
+	// StateLoss is set while this node waits for a leader to resync from, or has no leader while others do.
+	StateLoss bool
 	// Members is what the leader knows about the others; nil on other nodes. Times are on
 	// the leader's boot clock.
 	Members []lease.Member
@@ -66,6 +70,7 @@ func (n *Node) Status() Status {
 		Unpurged: n.remnant.Load(), Snapshots: n.snapshotTrouble.Load(), Lease: n.leaseLeft(), NoLease: n.mayServe(), LeasesOff: n.machine.LeasesOff(),
 	}
 	s.Remnant = s.Unpurged
+	s.Clones, s.StateLoss = n.clones.recent(), n.checkStateLoss() != nil
 	if meta := n.machine.View().Meta(); meta != nil {
 		s.ClusterVersion, s.OperatorAccount = meta.ClusterVersion, meta.OperatorAccount
 	} else if meta := n.ServedState().View().Meta(); meta != nil {

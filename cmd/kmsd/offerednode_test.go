@@ -124,9 +124,11 @@ func routesOf(t *testing.T, m *node.Node) facts {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, pattern := m.MetricsHandler().(*http.ServeMux).Handler(httptest.NewRequest(http.MethodGet, "/metrics", nil))
-	method, path, _ := strings.Cut(pattern, " ")
-	routes.add("metrics "+path, method)
+	for _, asked := range []string{"/metrics", "/readyz"} {
+		_, pattern := m.MetricsHandler().(*http.ServeMux).Handler(httptest.NewRequest(http.MethodGet, asked, nil))
+		method, path, _ := strings.Cut(pattern, " ")
+		routes.add("metrics "+path, method)
+	}
 	return routes
 }
 

@@ -91,6 +91,7 @@ func (n adminNode) nodeStatus(ctx context.Context) *admin.GetStatusResponse {
 	addFIPSStatus(out)
 	n.addStaleStatus(out)
 	warn(out, n.nodeWarnings(&s)...)
+	warn(out, identityWarnings(&s)...)
 	warn(out, warningsWith(n.splitFix(), splitWarnings(n.cluster.FormerMembers(), n.cluster.RecoveredMembers(), n.cluster.IsFormerFenced))...)
 	volumes, volumeWarnings := n.volumeStatus()
 	out.Volumes = volumes

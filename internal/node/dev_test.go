@@ -49,6 +49,9 @@ func TestDevClusterInVirtualTime(t *testing.T) {
 			if want := `kmsd_volume_free_bytes{volume="audit"} 1.23e+11`; !strings.Contains(metrics, want) {
 				t.Errorf("the metrics of node %d lack %s", i, want)
 			}
+			if got := get(t, web, "http://"+n.Config().MetricsListener.Addr().String()+"/readyz"); got != "ok" {
+				t.Errorf("/readyz on the metrics port of node %d: %s", i, got)
+			}
 			if free := n.Cluster().Status().DiskFree; free != 123e9 {
 				t.Errorf("node %d reports %d free bytes", i, free)
 			}

@@ -130,6 +130,7 @@ func (n *Node) openServers(registry Registry) (err error) {
 		return err
 	}
 	n.metrics = httpapi.NewMetricsServer(registry, cfg.Log)
+	n.metrics.Handler = withReadiness(n.metrics.Handler, n.APIHandler())
 	if cfg.AdminSocket != "" {
 		n.admin, err = n.listenAdmin()
 	}

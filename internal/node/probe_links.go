@@ -20,16 +20,19 @@ func (n adminNode) testLinks(ctx context.Context) []doctor.Result {
 			doctor.Clock.Skip("there is no other member to compare the clock with", nil, fixAddNode.line),
 		}
 	}
-	return append(portResults(links), clockResult(links))
+	status := n.cluster.Status()
+	return append(portResults(links, &status), clockResult(links))
 }
 
 // portResults has a result for each connection that fails, and one for all others.
-func portResults(links []cluster.Link) (results []doctor.Result) {
+func portResults(links []cluster.Link, status *cluster.Status) (results []doctor.Result) {
 	var reached []string
 	for _, l := range links {
 		name := cmp.Or(l.Name, l.NodeID)
 		to := fmt.Sprintf("%s (%s)", name, l.Address)
 		switch {
+		case l.Found.NodeID != "":
+			results = append(results, refusedLinkResult(&l, to, status))
 		case l.TCP != nil && l.UDP != nil:
 			results = append(results, doctor.Ports.Fail("neither TCP nor UDP works to "+to, l.TCP, doctor.FixUnreachable(l.Address, "")))
 		case l.TCP != nil:

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/internal/node/doctor"
 )
 
@@ -53,9 +54,25 @@ func TestPortResults(t *testing.T) {
 	got := portResults([]cluster.Link{
 		{Name: "kms1", Address: "kms1:9500", UDPTested: true},
 		{Name: "kms2", Address: "kms2:9500", UDPTested: true, TCP: blocked, UDP: blocked},
-	})
+	}, new(cluster.Status))
 	if len(got) != 2 || got[0].Text != "neither TCP nor UDP works to kms2 (kms2:9500)" || !strings.HasSuffix(got[0].Fix, "port 9500") ||
 		got[1] != doctor.Ports.OK("TCP and UDP work to kms1") {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestPortResultsOfRefusedHandshakes(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ cluster, node, leader, text, fix string }{
+		{"other", "x", "a", "another cluster", "kmsd remove-peer b"},
+		{"own", "x", "a", "has replaced", "kmsd remove-peer b"},
+		{"own", "b", "a", "so it may be outdated", "compare DATA-DIRECTORY && kmsd remove-peer b"},
+		{"own", "b", "", "this node may be outdated", "compare DATA-DIRECTORY && kmsd remove-peer a"},
+	} {
+		link := cluster.Link{NodeID: "b", TCP: trust.ErrRefused, Found: trust.Identity{ClusterID: c.cluster, NodeID: c.node}}
+		got := portResults([]cluster.Link{link}, &cluster.Status{ClusterID: "own", NodeID: "a", LeaderID: c.leader})[0]
+		if got.Level != doctor.Failed || !strings.Contains(got.Text, c.text) || !strings.Contains(got.Fix, c.fix) {
+			t.Errorf("%+v: got %+v", c, got)
+		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/http"
 	"time"
 
 	"github.com/kmsd/kmsd/httpapi"
@@ -99,6 +100,15 @@ func (n *Node) ready(ctx context.Context) error {
 		return n.cfg.Starting()
 	}
 	return nil
+}
+
+// withReadiness adds the API's /readyz to the metrics port. A node without state has no API certificate,
+// so only this port can say why it is not ready.
+func withReadiness(metrics, api http.Handler) http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("GET /metrics", metrics)
+	mux.Handle("GET /readyz", api)
+	return mux
 }
 
 // startingBackend applies Config.Starting to /readyz.

@@ -20,6 +20,7 @@ var (
 	fixByteQuota   = command{"kmsd config set quota.cluster-bytes=SIZE --endpoint URL"}
 	fixCertificate = command{"cp NEW-CERTIFICATE TLS-CERT-FILE && cp NEW-KEY TLS-KEY-FILE"}
 	fixClock       = command{"timedatectl set-ntp true"}
+	fixClone       = command{"ssh HOST-OF-THE-COPY sudo systemctl disable --now kmsd"}
 	fixKMIPClient  = command{"kmsd kmip client renew NAME --endpoint URL"}
 	fixKMIPOldKey  = command{"kmsd kmip client revoke NAME --fingerprint FINGERPRINT --endpoint URL"}
 	fixKMIPServer  = command{"cp NEW-CERTIFICATE KMIP-CERT-FILE && cp NEW-KEY KMIP-KEY-FILE"}
@@ -37,6 +38,7 @@ var (
 	fixSettings    = command{"sudoedit /etc/kmsd/kmsd.yaml && sudo systemctl restart kmsd"}
 	fixSpareSeal   = command{"kmsd seal change --config /etc/kmsd/kmsd.yaml --to file:KEY-FILE --to passphrase:/dev/tty"}
 	fixStaleReads  = command{"kmsd stale-reads stop"}
+	fixTrustDisk   = command{"sudo systemctl stop kmsd && sudo -u kmsd kmsd recover --trust-disk --config /etc/kmsd/kmsd.yaml; sudo systemctl start kmsd"}
 	showMembers    = command{"kmsd members"}
 	showLog        = command{"journalctl -u kmsd --since yesterday"}
 	showPolicies   = command{"kmsd policy review"}

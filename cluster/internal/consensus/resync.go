@@ -33,6 +33,17 @@ func (n *Node) SetResyncEntry(entry []byte) error {
 	return n.cfg.Vars.Set([]byte(varResyncEntry), entry)
 }
 
+// StoreResyncEntry is SetResyncEntry for the variables of a node that is not running.
+func StoreResyncEntry(vars raft.StableStore, term, index uint64) error {
+	return vars.Set([]byte(varResyncEntry), ResyncEntry(term, index))
+}
+
+// HasResynced reports whether this node has a resync entry.
+func (n *Node) HasResynced() bool {
+	_, index := n.resyncEntry()
+	return index > 0
+}
+
 // resyncEntry returns zeros if this node has never resynced, or did so from an earlier release.
 func (n *Node) resyncEntry() (term, index uint64) {
 	value, _ := n.cfg.Vars.Get([]byte(varResyncEntry)) // if the store is broken, Raft cannot vote either
@@ -59,8 +70,12 @@ func (n *Node) isBeforeResync(request any) bool {
 
 // isResyncing reports whether this node does not have the resync entry yet.
 func (n *Node) isResyncing() bool {
-	_, index := n.resyncEntry()
+	term, index := n.resyncEntry()
 	last, _ := n.cfg.Log.LastIndex()
+	var entry raft.Log
+	if index > 0 && last >= index && n.cfg.Applied() < index && n.cfg.Log.GetLog(last, &entry) == nil {
+		return entry.Term < term // a trusted disk can have a longer log from an earlier term
+	}
 	return max(last, n.cfg.Applied()) < index
 }
 

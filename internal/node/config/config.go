@@ -80,7 +80,7 @@ type TLS struct {
 
 // Metrics configures the port that Prometheus scrapes.
 type Metrics struct {
-	Listen string `env:"LISTEN" default:"127.0.0.1:9600" help:"Listen address for /metrics, which is served over plain HTTP without authentication. Metrics contain operation names and numbers, but no secrets."`
+	Listen string `env:"LISTEN" default:"127.0.0.1:9600" help:"Listen address for /metrics and /readyz, which are served over plain HTTP without authentication. Metrics contain operation names and numbers, but no secrets."`
 }
 
 // Audit configures the node's audit log and its targets.

@@ -74,6 +74,16 @@ func FixUnreachable(address, protocol string) string {
 	return "ssh NODE " + FixStart + "  # or: " + FixFirewall(address, protocol)
 }
 
+// FixRemovePeer returns the command that removes a member.
+func FixRemovePeer(id string) string {
+	return "kmsd remove-peer " + safetext.Line(id) + " --endpoint URL"
+}
+
+// FixOutdated returns the commands that replace a member whose disk was restored from an old image.
+func FixOutdated(id string) string {
+	return "kmsd backup compare DATA-DIRECTORY && " + FixRemovePeer(id) + "  # with that node stopped; then wipe its data directory and join it again"
+}
+
 // OK returns the result of a check that has passed.
 func (c Check) OK(text string) Result { return Result{Check: string(c), Level: OK, Text: text} }
 

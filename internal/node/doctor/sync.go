@@ -26,18 +26,23 @@ const (
 // SyncLatency measures how long a small write takes to become durable in dir. It removes its file
 // again. name describes the directory.
 func SyncLatency(name, dir string) Result {
-	if InMemory(dir) {
-		return DiskSync.Warn(name+" is in RAM, so a restart of the machine loses it", nil, mountDisk(dir))
-	}
 	f, err := os.CreateTemp(dir, syncFile)
 	if err != nil {
-		return DiskSync.Fail(name+" is not writable", err, "findmnt --target "+Quote(dir)+" && ls -ld "+Quote(dir))
+		return DiskSync.Fail(name+" is not writable", err, ShowMount(dir))
+	}
+	if InMemory(dir) {
+		return DiskSync.Warn(name+" is in RAM, so a restart of the machine loses it", errors.Join(f.Close(), os.Remove(f.Name())), mountDisk(dir))
 	}
 	samples, err := timeSyncs(f)
 	if err := errors.Join(err, f.Close(), os.Remove(f.Name())); err != nil {
 		return DiskSync.Fail("a write to "+name+" failed", err, "df -h "+Quote(dir)+" && sudo dmesg --level err")
 	}
 	return judgeSyncs(name, dir, samples)
+}
+
+// ShowMount returns the command that shows why a directory is not writable.
+func ShowMount(dir string) string {
+	return "findmnt --target " + Quote(dir) + " && ls -ld " + Quote(dir)
 }
 
 func mountDisk(dir string) string { return "sudo mount LOCAL-SSD " + Quote(dir) }

@@ -63,3 +63,13 @@ func TestBundleBelongsToCaller(t *testing.T) {
 		t.Errorf("the owner is %d (%v), want %d", stat.Uid, err, want)
 	}
 }
+
+func TestReadOnlyNodeIsNotToldToStart(t *testing.T) {
+	t.Parallel()
+	if got := stoppedResult("/data", syscall.EROFS); got.Level != doctor.Failed || !strings.Contains(got.Fix, "findmnt") {
+		t.Errorf("got %+v", got)
+	}
+	if got := stoppedResult("/data", nil); got.Level != doctor.Warning || got.Fix != doctor.FixStart {
+		t.Errorf("got %+v", got)
+	}
+}

@@ -53,11 +53,22 @@ func (e *examination) loadEnvironment() {
 func (e *examination) checkIdleMachine(ctx context.Context) {
 	stored := e.readStored()
 	if stored != nil {
-		e.add(doctor.Node.Warn("the node is stopped", nil, doctor.FixStart))
+		e.add(stoppedResult(e.Config.Data, syscall.Access(e.Config.Data, writable)))
 	}
 	e.checkSettings()
 	e.checkListeners()
 	e.checkHost(ctx, stored)
+}
+
+// writable is W_OK of access(2).
+const writable = 2
+
+// stoppedResult advises starting the node only if it can start. unwritable is why dir is not writable, or nil.
+func stoppedResult(dir string, unwritable error) doctor.Result {
+	if errors.Is(unwritable, syscall.EROFS) {
+		return doctor.Node.Fail("the node cannot start, because its data directory is on a read-only file system", nil, doctor.ShowMount(dir))
+	}
+	return doctor.Node.Warn("the node is stopped", nil, doctor.FixStart)
 }
 
 // readStored returns nil if the data directory contains no usable node, and reports why.
@@ -143,7 +154,6 @@ func (e *examination) checkDisks() {
 
 // checkDisk checks a directory or, if it does not exist yet, the ancestor in which it will be created.
 func (e *examination) checkDisk(name, dir string, exists bool) {
-	const writable = 2 // W_OK
 	e.add(doctor.FreeSpace(name, dir, volume.Measure(dir)))
 	if err := syscall.Access(dir, writable); !exists && errors.Is(err, fs.ErrPermission) {
 		e.add(doctor.DiskSync.Skip("this user may not write where "+name+" will be", nil, fixAsRoot))

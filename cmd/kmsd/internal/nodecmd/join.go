@@ -15,6 +15,7 @@ import (
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -97,7 +98,20 @@ func (c *Join) joinWith(ctx context.Context, std *cli.Streams, sealer seal.Seale
 	if err != nil {
 		return fmt.Errorf("joining the cluster: %w", err)
 	}
+	c.namePredecessors(std)
 	return nil
+}
+
+// namePredecessors prints the command that removes the members that this node has replaced at its address.
+func (c *Join) namePredecessors(std *cli.Streams) {
+	stored, err := cluster.ReadStored(c.Config.Data)
+	if err != nil { // the node's start reports it
+		return
+	}
+	for _, id := range stored.Predecessors {
+		fmt.Fprintf(std.Err, "Another member has this node's address. If this node replaces it, it can become a voter only after you run:\n  %s\n",
+			doctor.FixRemovePeer(id))
+	}
 }
 
 // show prints the shares of the node's seal. The JSON output also includes the data directory.

@@ -26,7 +26,9 @@ type Recover struct {
 	cli.ConfigFile
 	Config config.Config `embed:""`
 	recoverFlags
-	JSON bool `help:"Print JSON."`
+	TrustDisk               bool `help:"Create no new cluster, but let this node, which has lost Raft state, take part again with the files that it has. All other voters must be running, without a leader."`
+	IgnoreUnverifiedMembers bool `help:"Recover although a node that this one cannot authenticate answers with the cluster's ID at a member's address."`
+	JSON                    bool `help:"Print JSON."`
 }
 
 // recoverFlags is embedded by the commands that recover a cluster.
@@ -58,7 +60,15 @@ func recoverError(err error) error {
 }
 
 // Validate checks the rules that need more than one flag.
-func (c *Recover) Validate() error { return c.Config.Finalize() }
+func (c *Recover) Validate() error {
+	switch {
+	case c.TrustDisk && (c.TakeOver || c.KeepAPICA || c.IgnoreUnverifiedMembers):
+		return errors.New("--trust-disk creates no new cluster, so it excludes --take-over, --keep-api-ca and --ignore-unverified-members")
+	case c.TakeOver && c.IgnoreUnverifiedMembers:
+		return errors.New("--ignore-unverified-members does not apply to --take-over")
+	}
+	return c.Config.Finalize()
+}
 
 // RecoverResult is the output of "kmsd recover".
 type RecoverResult struct {
@@ -79,10 +89,10 @@ func (c *Recover) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	log := slog.New(slog.NewTextHandler(std.Err, &slog.HandlerOptions{Level: slog.LevelWarn, ReplaceAttr: config.RedactAttr}))
 	out := &RecoverResult{CAFile: filepath.Join(c.Config.Data, caFileName)}
-	recovered, err := cluster.Recover(ctx, cluster.RecoverConfig{
+	cfg := cluster.RecoverConfig{
 		Node:   cluster.InitNode{DataDir: c.Config.Data, Seal: sealer, Advertise: c.Config.Cluster.Advertise, APIAddress: c.Config.API.Advertise},
-		Logger: log,
-		Host:   cluster.Host{Network: std.Network}, HoldVersion: c.Config.Cluster.HoldVersion, KeepAPICA: c.KeepAPICA, TakeOver: c.TakeOver,
+		Logger: log, IgnoreUnverified: c.IgnoreUnverifiedMembers,
+		Host: cluster.Host{Network: std.Network}, HoldVersion: c.Config.Cluster.HoldVersion, KeepAPICA: c.KeepAPICA, TakeOver: c.TakeOver,
 		Agree: func(s *cluster.Survivor) error {
 			for id := range s.Others {
 				out.Lost = append(out.Lost, id)
@@ -94,7 +104,11 @@ func (c *Recover) Run(ctx context.Context, std *cli.Streams) error {
 		Announce: func(dir string, _ *cluster.InitResult, state *fsm.Snapshot) error {
 			return durable.WriteFile(filepath.Join(dir, caFileName), apitls.EncodePEM(state.View().Authority().API.Cert))
 		},
-	})
+	}
+	if c.TrustDisk {
+		return c.trustDisk(ctx, std, cfg)
+	}
+	recovered, err := cluster.Recover(ctx, cfg)
 	if err != nil {
 		return recoverError(err)
 	}

@@ -1,0 +1,211 @@
+package cluster
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"encoding/binary"
+	"errors"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/kmsd/kmsd/cluster/peernet"
+	"github.com/kmsd/kmsd/cluster/trust"
+)
+
+// A clone is a process that starts from a copy of a member's disk while that member is running. If the
+// other members recorded its start, they would later take the original's disk for an older one.
+//
+// A starting process therefore first announces its random process ID. Each member calls the registered
+// address. If another process answers there, that process signs the ID, and the member returns the
+// signature and records nothing. A restart is never mistaken for this, because the directory's lock ends
+// the old process first. If nothing answers, the process is admitted: the node may have moved.
+const (
+	// exitNotMember is the exit code of a clone and of an outdated node. A restart does not help.
+	exitNotMember = 78
+	// challengeTimeout bounds the call to the registered address, and claimTimeout the whole exchange.
+	challengeTimeout = time.Second
+	claimTimeout     = challengeTimeout + 500*time.Millisecond
+	// cloneWarningTTL is how long a member reports a clone that it has refused.
+	cloneWarningTTL = time.Hour
+
+	purposeClone = "other-process"
+)
+
+var errClone = errors.New("this node is a copy of a member that is running, and was refused. " +
+	"Switch this machine off, or wipe its data directory and join it as a new node")
+
+// A claimVerdict is what the process at a member's address says about a process ID. It is empty if
+// none has answered.
+type claimVerdict struct {
+	Same bool `cbor:"1,keyasint,omitempty"`
+	// Other is set if the process has another ID. Its text is the ID in question.
+	Other *trust.Notice `cbor:"2,keyasint,omitempty"`
+}
+
+// A cloneCheck plays all three parts of the exchange. It is safe for concurrent use.
+type cloneCheck struct {
+	n        *Node
+	admitted chan struct{} // closed once no member has refused this process
+
+	mu      sync.Mutex
+	checked map[string]uint64   // guarded by mu; the last admitted process of each member
+	refused map[string]sighting // guarded by mu; the last clone of each member
+}
+
+func newCloneCheck(n *Node) *cloneCheck {
+	return &cloneCheck{n: n, admitted: make(chan struct{}), checked: map[string]uint64{}, refused: map[string]sighting{}}
+}
+
+// claim announces this process, and stops the node if it is a clone. It reports whether the node may continue.
+func (c *cloneCheck) claim() bool {
+	n, process := c.n, appendWords(nil, c.n.processID)
+	others := n.otherMemberIDs()
+	verdicts := make(chan claimVerdict, len(others))
+	for _, id := range others {
+		n.work.Go(func() { verdicts <- c.announce(id, process) })
+	}
+	for range others {
+		v := <-verdicts
+		if v.Same {
+			break
+		}
+		if _, err := n.creds.Load().VerifyNotice(purposeClone, v.Other); err == nil && bytes.Equal(v.Other.Text, process) {
+			c.exit()
+			return false
+		}
+	}
+	close(c.admitted)
+	return true
+}
+
+// announce returns an empty verdict if the member is unreachable or runs an earlier release.
+func (c *cloneCheck) announce(member string, process []byte) (v claimVerdict) {
+	ctx, cancel := context.WithTimeout(c.n.ctx, claimTimeout)
+	defer cancel()
+	status, body, _, err := c.n.callPool.Call(ctx, member, kindClaim, process, false)
+	if err != nil || status != statusOK || decodeCBOR(body, &v) != nil {
+		return claimVerdict{}
+	}
+	return v
+}
+
+// exit stops a clone. Its start does not count, or repeated starts would make its disk look newer
+// than the original's.
+func (c *cloneCheck) exit() {
+	file := c.n.file
+	file.Starts--
+	c.n.fatal.fail(exitNotMember, errors.Join(errClone, c.n.dir.writeJSON(fileNode, file)))
+}
+
+// awaitAdmission returns false if the node stops first.
+func (c *cloneCheck) awaitAdmission() bool {
+	select {
+	case <-c.admitted:
+		return true
+	case <-c.n.ctx.Done():
+		return false
+	}
+}
+
+// answerClaim answers a starting process of a member.
+func (c *cloneCheck) answerClaim(ctx context.Context, member string, from net.Addr, body []byte) (peernet.Status, []byte) {
+	if len(body) != 8 {
+		return statusFailed, nil
+	}
+	return statusOK, encodeCBOR(c.check(ctx, member, from, binary.BigEndian.Uint64(body)))
+}
+
+// admits reports whether the progress in a request of kindProgress may be recorded. The process may
+// have missed the verdict on its claim, or run a release that makes none.
+func (c *cloneCheck) admits(member string, from net.Addr, body []byte) bool {
+	var claim peerProgress
+	if decodeCBOR(body, &claim) != nil {
+		return false
+	}
+	c.mu.Lock()
+	checked := c.checked[member]
+	c.mu.Unlock()
+	return checked == claim.Process || c.check(c.n.ctx, member, from, claim.Process).Other == nil
+}
+
+// check asks the process at a member's address about a process ID, and records the verdict.
+func (c *cloneCheck) check(ctx context.Context, member string, from net.Addr, process uint64) claimVerdict {
+	v := c.challenge(ctx, member, process)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if v.Other == nil {
+		if ctx.Err() == nil {
+			c.checked[member] = process
+		}
+		return v
+	}
+	host, _, _ := net.SplitHostPort(from.String())
+	clone := SplitNode{ID: member, Name: c.n.nameOf(member), Address: host}
+	c.refused[member] = sighting{clone, c.n.clock.Boot()}
+	c.n.log.Error("refusing a copy of a member that is running", "member", member, "name", clone.Name, "from", host)
+	return v
+}
+
+// challenge bypasses the pools, because they also dial the host of the member's last connection, which
+// is the claimant's.
+func (c *cloneCheck) challenge(ctx context.Context, member string, process uint64) (v claimVerdict) {
+	n := c.n
+	addrs := n.resolve(member)
+	if len(addrs) == 0 {
+		return v
+	}
+	address := addrs[0]
+	if !n.isCaughtUp() && n.cfg.Resolve == nil { // the state may be an old snapshot
+		address = cmp.Or(n.knownPeers()[member].address, address)
+	}
+	ctx, cancel := context.WithTimeout(ctx, challengeTimeout)
+	defer cancel()
+	raw, err := n.cfg.Host.network().Dial(ctx, address)
+	if err != nil {
+		return v
+	}
+	defer raw.Close()
+	defer context.AfterFunc(ctx, func() { _ = raw.Close() })()
+	conn := tls.Client(raw, n.creds.Load().Client(trust.ProtocolRPC, member, n.accept, n.clock.Wall))
+	if peernet.WriteRequest(conn, kindChallenge, challengeTimeout, appendWords(nil, process)) != nil {
+		return v
+	}
+	status, body, err := peernet.ReadReply(conn)
+	if err != nil || status != statusOK || decodeCBOR(body, &v) != nil {
+		return claimVerdict{}
+	}
+	return v
+}
+
+// answerChallenge says whether this process has the given ID.
+func (c *cloneCheck) answerChallenge(process []byte) (peernet.Status, []byte) {
+	n := c.n
+	switch {
+	case len(process) != 8 || n.fatal.failed.Load():
+		return statusUnavailable, nil
+	case binary.BigEndian.Uint64(process) == n.processID:
+		return statusOK, encodeCBOR(claimVerdict{Same: true})
+	}
+	notice, err := n.creds.Load().SignNotice(n.storedLineage(), purposeClone, process)
+	if err != nil {
+		return statusFailed, nil
+	}
+	return statusOK, encodeCBOR(claimVerdict{Other: notice})
+}
+
+// recent returns the clones that were refused recently, sorted by ID.
+func (c *cloneCheck) recent() (clones []SplitNode) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, id := range slices.Sorted(maps.Keys(c.refused)) {
+		if seen := c.refused[id]; c.n.clock.Boot()-seen.at < cloneWarningTTL {
+			clones = append(clones, seen.node)
+		}
+	}
+	return clones
+}
