@@ -10,7 +10,8 @@ import (
 )
 
 // maxStaleSession limits a session that a stale node issues, together with all that are chained from it.
-const maxStaleSession = time.Hour
+// Such a session stays restricted after the outage, and SDKs replace a session only when it is about to expire.
+const maxStaleSession = 4 * time.Minute
 
 const cutOffText = "This node is cut off from its cluster"
 

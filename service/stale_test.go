@@ -96,7 +96,7 @@ func TestStaleSessionsStayLimited(t *testing.T) {
 	s.Change(t, role.ID, func(i *fsm.Identity) { i.MaxSession = 43200 })
 	who, _ := s.NewUser(t, testkit.Account, "user", all)
 	cutOff(s, s.Machine.Index())
-	expires := s.Now().Add(time.Hour).UTC().Format("2006-01-02T15:04")
+	expires := s.Now().Add(4 * time.Minute).UTC().Format("2006-01-02T15:04")
 	for _, seconds := range []string{"43200", "3600"} { // on the stale node, and then chained on a current one
 		a := s.Raw(t, who, "sts", "AssumeRole", "RoleSessionName=app&RoleArn="+role.ARN()+"&DurationSeconds="+seconds)
 		if a.Refusal != nil {
@@ -110,7 +110,7 @@ func TestStaleSessionsStayLimited(t *testing.T) {
 		}
 		who.AccessKey, who.Token = element("AccessKeyId"), kms.SessionToken(element("SessionToken"))
 		s.Service = s.NewService()
-		s.Advance(10 * time.Minute)
+		s.Advance(90 * time.Second)
 		s.MustAs(t, who, "DescribeKey", testkit.JSON{"KeyId": key})
 		if records := s.Records(t); !strings.Contains(fmt.Sprint(records[len(records)-1]), "staleSession:true") {
 			t.Error("the session's call is not marked")

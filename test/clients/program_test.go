@@ -33,6 +33,7 @@ type call struct {
 	Wait        string `json:"wait,omitempty"`
 	Attempts    int    `json:"attempts,omitempty"`
 	Renew       bool   `json:"renew,omitempty"` // fetch new credentials, which boto3 does automatically
+	Role        string `json:"role,omitempty"`  // for boto3 to assume
 }
 
 // reply is a line of output.
@@ -45,6 +46,7 @@ type reply struct {
 	Status    int      `json:"status"`
 	RequestID string   `json:"requestId"`
 	Retries   int      `json:"retries"`
+	Assumed   []int    `json:"assumed"` // the status of each AssumeRole that the call caused
 }
 
 // refusal is an error as the SDK shows it: the exception's class, what is in its

@@ -4,7 +4,8 @@ A line of input names the endpoint, service, operation, parameters and botocore'
 retry configuration. Bytes travel as {"$bytes": base64}, times as {"$time":
 seconds since 1970}. With "environment" set, the endpoint is given by
 AWS_ENDPOINT_URL, otherwise by the parameter endpoint_url. With "wait", the call is
-made by the waiter of that name, at most "attempts" times.
+made by the waiter of that name, at most "attempts" times. With "role", the client
+assumes that role at the same endpoint, and renews the session as it would for a profile.
 """
 
 import base64
@@ -16,7 +17,12 @@ import sys
 import boto3
 import botocore
 import botocore.config
+import botocore.credentials
 import botocore.exceptions
+import botocore.session
+
+# The HTTP status of every attempt to assume a role since the last reply.
+assumed = []
 
 
 def packed(value):
@@ -41,8 +47,24 @@ def unpacked(value):
     return value
 
 
+def role_session(call):
+    """Older releases send a profile's AssumeRole to AWS, so this builds the same provider with an endpoint."""
+
+    def sts(service, **keys):
+        client = boto3.client(service, endpoint_url=call["endpoint"], **keys)
+        client.meta.events.register("needs-retry", lambda response, **_: assumed.append(response[0].status_code if response else 0))
+        return client
+
+    fetcher = botocore.credentials.AssumeRoleCredentialFetcher(sts, boto3.Session().get_credentials(), call["role"])
+    session = botocore.session.get_session()
+    session._credentials = botocore.credentials.DeferredRefreshableCredentials(fetcher.fetch_credentials, "assume-role")
+    return boto3.Session(botocore_session=session)
+
+
 def new_client(call):
     config = botocore.config.Config(retries=call.get("retries") or None, connect_timeout=5, read_timeout=30)
+    if call.get("role"):
+        return role_session(call).client(call["service"], endpoint_url=call["endpoint"], config=config)
     if not call["environment"]:
         return boto3.client(call["service"], endpoint_url=call["endpoint"], config=config)
     os.environ["AWS_ENDPOINT_URL"] = call["endpoint"]
@@ -90,7 +112,7 @@ def main():
     clients = {}
     for line in sys.stdin:
         call = json.loads(line)
-        which = json.dumps([call["endpoint"], call["service"], call.get("retries")], sort_keys=True)
+        which = json.dumps([call["endpoint"], call["service"], call.get("retries"), call.get("role")], sort_keys=True)
         if which not in clients:
             clients[which] = new_client(call)
         try:
@@ -101,7 +123,8 @@ def main():
             reply = {"gaveUp": str(error)}
         except Exception as error:  # reported to the test, which fails
             reply = {"failure": repr(error)}
-        print(json.dumps(reply), flush=True)
+        print(json.dumps(dict(reply, assumed=assumed)), flush=True)
+        assumed.clear()
 
 
 if __name__ == "__main__":

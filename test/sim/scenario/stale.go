@@ -174,8 +174,9 @@ func (c *clients) writeAs(session *response) *response {
 	})
 }
 
+// checkCannotWrite allows for the session's expiry, because it lasts only a few minutes.
 func (c *clients) checkCannotWrite(session *response) {
-	if r := c.writeAs(session); r.code != "AccessDeniedException" {
+	if r := c.writeAs(session); r.code != "AccessDeniedException" && r.code != "ExpiredTokenException" {
 		c.fail("stale reads: a write with a stale node's session has this outcome: %v", r)
 	}
 }
