@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"time"
 
@@ -60,15 +61,27 @@ func (r proofRecord) provedAt(now lease.Reading) proofRecord {
 	return r
 }
 
+// withOperatorsClock returns the record for StartStaleReads. An earlier start with a fast clock leaves Seen in the
+// future, so the clock is accepted if it was past the last proof when this process started. r must be a result of at.
+func (r proofRecord) withOperatorsClock(now lease.Reading, uptime time.Duration) proofRecord {
+	proved := time.UnixMilli(r.Seen).Add(-r.Age)
+	age := time.UnixMilli(now.Wall).Sub(proved)
+	if r.loaded && age >= uptime {
+		r.Seen, r.Age = now.Wall, age
+		r.loaded = false
+	}
+	return r
+}
+
 // check returns why not even an operator can allow stale reads. Like left, it needs a result of at.
 func (r proofRecord) check() error {
 	switch {
 	case r.Committed == 0:
 		return errors.New("it has no record of when its state was last current, which needs cluster version 11")
 	case r.loaded:
-		return errors.New("its clock has gone back during the restart: the time is at least " + r.time(0).Format(time.RFC3339))
+		return fmt.Errorf("%w: the time is at least %s", ErrClockBehind, r.time(-r.Age).Format(time.RFC3339))
 	case r.Age >= maxStaleAge:
-		return errors.New("its state was last current at " + r.time(-r.Age).Format(time.RFC3339) + ", more than 72 hours ago")
+		return fmt.Errorf("%w: it was last current at %s", ErrStateTooOld, r.time(-r.Age).Format(time.RFC3339))
 	}
 	return nil
 }
@@ -79,6 +92,23 @@ func (r proofRecord) left() time.Duration {
 		return 0
 	}
 	return max(r.Limit-r.Age, min(r.Started, maxStaleAge-r.Age))
+}
+
+// obstacle returns why no time is left, or nil. Its arguments are those of withOperatorsClock.
+func (r proofRecord) obstacle(now lease.Reading, uptime time.Duration) error {
+	switch refusal := r.withOperatorsClock(now, uptime).check(); {
+	case r.left() > 0:
+		return nil
+	case refusal != nil:
+		return refusal
+	case r.loaded:
+		return errors.New("its clock is behind the time that it had before the restart")
+	case r.Stopped:
+		return errors.New("they were stopped")
+	case r.Limit > 0:
+		return errors.New("they have expired: its state was last current at " + r.time(-r.Age).Format(time.RFC3339))
+	}
+	return errors.New("the setting stale-reads is off")
 }
 
 // time returns Seen plus d, in whole seconds.

@@ -94,7 +94,8 @@ func (n *Node) StartStaleReads(ctx context.Context, d time.Duration) error {
 	s.Lock()
 	defer s.Unlock()
 	n.takeProof()
-	before, r := s.record.Load(), n.currentProof()
+	before, now := s.record.Load(), n.reading()
+	r := before.at(now).withOperatorsClock(now, now.Boot-n.started)
 	err := cmp.Or(n.staleError(), r.check())
 	if err == nil {
 		r.Started, r.Stopped, r.Unreported = d, false, true
@@ -140,7 +141,16 @@ type StaleStatus struct {
 	// Until is when stale reads end unless contact returns, and StartedUntil when StartStaleReads does. Each
 	// is zero if it is not in the future.
 	Until, StartedUntil time.Time
+	// Obstacle is why a node that is cut off, but otherwise able to serve, serves no stale reads. It is nil
+	// for all other nodes.
+	Obstacle error
 }
+
+// The obstacles that StartStaleReads cannot overcome. A StaleStatus.Obstacle may wrap them.
+var (
+	ErrClockBehind = errors.New("its clock has gone back during the restart")
+	ErrStateTooOld = errors.New("its state is more than 72 hours old")
+)
 
 // StaleStatus returns the state of this node's stale reads.
 func (n *Node) StaleStatus() StaleStatus {
@@ -153,6 +163,9 @@ func (n *Node) StaleStatus() StaleStatus {
 	}
 	if r.Started > 0 {
 		s.StartedUntil = r.time(r.Started)
+	}
+	if r.Committed != 0 && n.isCutOff() && n.staleError() == nil {
+		s.Obstacle = r.obstacle(n.reading(), n.clock.Boot()-n.started)
 	}
 	return s
 }

@@ -302,11 +302,6 @@ func (n adminNode) Leave(ctx context.Context, force bool) error {
 	return err
 }
 
-// RemovePeer implements adminapi.Node.
-func (n adminNode) RemovePeer(ctx context.Context, id string, force bool) error {
-	return n.cluster.RemovePeer(ctx, id, force)
-}
-
 // NewAPIAuthority implements adminapi.Node.
 func (n adminNode) NewAPIAuthority() (fsm.AuthorityKey, error) { return n.cluster.NewAPIAuthority() }
 

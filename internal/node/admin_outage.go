@@ -2,12 +2,16 @@ package node
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/cluster/lease"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
+	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -18,13 +22,17 @@ func (n adminNode) StartStaleReads(ctx context.Context, d time.Duration) (*admin
 	if err == nil && n.service.ServesStale() {
 		n.ReloadCertificates() // so that clients can connect when the call returns
 	}
-	return new(admin.StaleReads(n.cluster.StaleStatus())), err
+	return staleReads(n.cluster.StaleStatus()), err
 }
 
 // StopStaleReads serves the admin API.
 func (n adminNode) StopStaleReads(ctx context.Context) (*admin.StaleReads, error) {
 	err := n.cluster.StopStaleReads(ctx)
-	return new(admin.StaleReads(n.cluster.StaleStatus())), err
+	return staleReads(n.cluster.StaleStatus()), err
+}
+
+func staleReads(s cluster.StaleStatus) *admin.StaleReads {
+	return &admin.StaleReads{Serving: s.Serving, LastCurrent: s.LastCurrent, Until: s.Until, StartedUntil: s.StartedUntil}
 }
 
 // Unfence serves the admin API.
@@ -62,16 +70,67 @@ func (n *Node) recordStale(ctx context.Context, to cluster.StaleState, view *fsm
 }
 
 func (n adminNode) addStaleStatus(out *admin.GetStatusResponse) {
-	s := admin.StaleReads(n.cluster.StaleStatus())
+	s := n.cluster.StaleStatus()
 	if !s.Until.IsZero() {
-		out.StaleReads = &s
+		out.StaleReads = staleReads(s)
 	}
 	switch {
+	case s.Obstacle != nil:
+		warn(out, notStaleWarning(s.Obstacle))
 	case s.Serving:
 		warn(out, warning{"this node is cut off, and serves its state of " + s.LastCurrent.Format(time.RFC3339) +
 			" until " + s.Until.Format(time.RFC3339), showMembers})
 	case !s.StartedUntil.IsZero():
 		warn(out, warning{"kmsd stale-reads start is in effect until " + s.StartedUntil.Format(time.RFC3339) +
 			", so this node ignores revocations while it is cut off", fixStaleReads})
+	}
+}
+
+// notStaleWarning says why a node without a quorum serves nothing, and what would let it serve.
+func notStaleWarning(obstacle error) warning {
+	text := "this node has no quorum, and serves no stale reads because " + obstacle.Error()
+	switch {
+	case errors.Is(obstacle, cluster.ErrClockBehind):
+		return warning{text + ". Correct the clock", fixClock}
+	case errors.Is(obstacle, cluster.ErrStateTooOld):
+		return warning{text + ". Start the other members, or use kmsd recover if they are lost", fixMember}
+	}
+	return warning{text + ". To decrypt meanwhile, and ignore revocations that it has missed, run kmsd stale-reads start on it", fixStartStale}
+}
+
+// RemovePeer implements adminapi.Node. A removed member's audit records never reach the cluster, so the accounts
+// are told if it may serve stale reads, or may have served them.
+func (n adminNode) RemovePeer(ctx context.Context, id string, force bool) error {
+	members, _ := n.cluster.Members(ctx) // without them, the member counts as just seen
+	_, wasMember := n.cluster.State().View().Node(id)
+	err := n.cluster.RemovePeer(ctx, id, force)
+	if err != nil && !errors.Is(err, kms.ErrOutcomeUnknown) {
+		return err
+	}
+	lastContact := n.cfg.now()
+	if i := slices.IndexFunc(members, func(m cluster.MemberStatus) bool { return m.ID == id }); i >= 0 {
+		wasMember = true
+		lastContact = lastContact.Add(-members[i].SilentFor)
+	}
+	if wasMember {
+		n.recordRemoved(context.WithoutCancel(ctx), id, lastContact)
+	}
+	return err
+}
+
+// recordRemoved writes a StaleReads event for every account, if the setting has applied to the removed member.
+func (n adminNode) recordRemoved(ctx context.Context, id string, lastContact time.Time) {
+	view := n.cluster.State().View()
+	config := view.Config()
+	if config.StaleReads == 0 && config.FormerStaleUntil <= lastContact.UnixMilli() {
+		return
+	}
+	until := time.UnixMilli(max(lastContact.Add(lease.Length).UnixMilli()+config.StaleReads, config.FormerStaleUntil))
+	var details audit.Params
+	details.String("state", "removed")
+	details.String("nodeId", id)
+	details.String("until", until.UTC().Add(time.Second).Format(time.RFC3339))
+	if err := n.service.NotifyAll(ctx, view, "StaleReads", details); err != nil {
+		n.cfg.Log.Error("cannot tell the accounts that a removed member may serve stale reads", "member", id, "err", err)
 	}
 }

@@ -1,10 +1,13 @@
 package node_test
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,6 +18,8 @@ import (
 	"github.com/kmsd/kmsd/internal/test/testcluster"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // An outage is a cluster with a key, whose leader is about to be cut off.
@@ -76,6 +81,29 @@ func (o *outage) start(d time.Duration, accepted bool) {
 	}
 }
 
+// status calls GetStatus on the node's admin socket.
+func (o *outage) status() (out admin.GetStatusResponse) {
+	o.t.Helper()
+	response, err := o.node().Service.OpenLocal(o.t.Context()).Do(o.t.Context(), &service.Call{
+		Service: admin.ServiceName, Operation: "GetStatus", Region: testkit.Region, RequestID: service.NewUUID(),
+		Principal: kms.Principal{Type: kms.PrincipalLocalOperator, Account: testkit.Account},
+	})
+	check(o.t, err)
+	check(o.t, json.Unmarshal(response, &out))
+	return out
+}
+
+// wantObstacle checks the status's reason for serving no stale reads, and its fix.
+func (o *outage) wantObstacle(reason, fix string) {
+	o.t.Helper()
+	status := o.status()
+	if !slices.ContainsFunc(status.Fixes, func(f admin.Fix) bool {
+		return strings.Contains(f.Warning, "serves no stale reads because "+reason) && strings.Contains(f.Command, fix)
+	}) {
+		o.t.Errorf("got %q, want the reason %q with the fix %q", status.Fixes, reason, fix)
+	}
+}
+
 const untilStale = 12 * time.Second
 
 func TestStaleReadsEndAtTheirDeadline(t *testing.T) {
@@ -89,6 +117,7 @@ func TestStaleReadsEndAtTheirDeadline(t *testing.T) {
 		o.after(37*time.Second, false)
 		o.restart()
 		o.after(untilStale, false)
+		o.wantObstacle("they have expired", "stale-reads start")
 		o.network.Heal()
 		o.after(untilStale, true)
 		o.wantEvents(testkit.Account, "[stale stale expired current]")
@@ -101,6 +130,7 @@ func TestStaleReadsByCommand(t *testing.T) {
 		o.cut()
 		o.restart()
 		o.after(untilStale, false)
+		o.wantObstacle("the setting stale-reads is off", "stale-reads start")
 		o.start(time.Hour, true)
 		o.after(0, true)
 		o.restart()
@@ -111,6 +141,7 @@ func TestStaleReadsByCommand(t *testing.T) {
 		o.after(0, true)
 		o.Advance(71 * time.Hour)
 		o.after(0, false)
+		o.wantObstacle("its state is more than 72 hours old", "systemctl restart")
 		o.start(time.Hour, false)
 	})
 }
@@ -133,6 +164,7 @@ func TestStopOverridesTheSettingUntilContact(t *testing.T) {
 			o.t.Fatal(err)
 		}
 		o.after(0, false)
+		o.wantObstacle("they were stopped", "stale-reads start")
 		o.restart()
 		o.after(untilStale, false)
 		o.network.Heal()
@@ -162,6 +194,64 @@ func TestStaleReadsNeedTheClockAndTheFile(t *testing.T) {
 		o.after(untilStale, false)
 		o.start(time.Hour, false)
 	})
+}
+
+func TestStaleReadsStartAfterOneStartWithAFastClock(t *testing.T) {
+	runOutage(t, 4*time.Hour, func(o *outage) {
+		startWith := func(skew time.Duration, serves bool) {
+			o.Stop(o.alone)
+			o.node().Clock.SetSkew(skew)
+			o.Start(o.alone)
+			o.after(untilStale, serves)
+		}
+		o.cut()
+		proved := time.Now()
+		startWith(2*time.Hour, true)
+		startWith(-time.Hour, false)
+		o.wantObstacle("its clock has gone back", "timedatectl")
+		o.start(time.Hour, false)
+		startWith(0, false)
+		o.wantObstacle("its clock is behind the time that it had", "stale-reads start")
+		o.start(time.Hour, true)
+		o.after(0, true)
+		if got := o.node().StaleStatus().LastCurrent; got.Sub(proved).Abs() > 5*time.Second {
+			o.t.Errorf("the state was last current at %v, want %v", got, proved)
+		}
+		startWith(0, true)
+	})
+}
+
+func TestAccountsLearnThatARemovedNodeMayServe(t *testing.T) {
+	for limit, want := range map[time.Duration]string{0: "[]", time.Hour: "[stale removed]"} {
+		t.Run(limit.String(), func(t *testing.T) {
+			runOutage(t, limit, func(o *outage) {
+				o.cut()
+				o.after(time.Minute, limit > 0)
+				for range 2 {
+					if _, err := o.DoIn(o.other(), testkit.Root, "kmsd", "RemoveMember", obj{"memberId": o.node().ID()}); err != nil {
+						o.t.Fatal(err)
+					}
+				}
+				var states []string
+				for _, e := range o.Events("StaleReads") {
+					details := e["serviceEventDetails"].(obj)
+					if e["recipientAccountId"] != testkit.Account || details["nodeId"] != o.node().ID() {
+						continue
+					}
+					states = append(states, details["state"].(string))
+					until, err := time.Parse(time.RFC3339, details["until"].(string))
+					if late := until.Sub(o.node().StaleStatus().Until); err != nil || late < -time.Second || late > time.Minute {
+						o.t.Errorf("%v differs from the node's deadline by %v: %v", details, late, err)
+					}
+				}
+				slices.Sort(states)
+				slices.Reverse(states)
+				if got := fmt.Sprint(states); got != want {
+					o.t.Errorf("got the events %s, want %s", got, want)
+				}
+			})
+		})
+	}
 }
 
 func TestStaleReadsJustAfterTheClockWasCorrected(t *testing.T) {

@@ -39,6 +39,7 @@ var (
 	fixSpareSeal   = command{"kmsd seal change --config /etc/kmsd/kmsd.yaml --to file:KEY-FILE --to passphrase:/dev/tty"}
 	fixStaleReads  = command{"kmsd stale-reads stop"}
 	fixTrustDisk   = command{"sudo systemctl stop kmsd && sudo -u kmsd kmsd recover --trust-disk --config /etc/kmsd/kmsd.yaml; sudo systemctl start kmsd"}
+	fixStartStale  = command{"kmsd stale-reads start --for 4h"}
 	showMembers    = command{"kmsd members"}
 	showLog        = command{"journalctl -u kmsd --since yesterday"}
 	showPolicies   = command{"kmsd policy review"}

@@ -83,6 +83,7 @@ func TestOperations(t *testing.T) {
 		}
 	}
 	d.run(t, s, "Rejoin a removed node")
+	wantShown(t, s.run(t, "kms2", "the removed node's audit log", "find /var/lib/kmsd-audit-* -maxdepth 1 -type f\n"), `\.jsonl`)
 	const describe = "aws --endpoint-url https://kms.example.com kms describe-key --key-id alias/orders --query KeyMetadata.KeyState --output text\n"
 	wantShown(t, s.run(t, "admin", "the first key", describe), `^Enabled`)
 	d.run(t, s, rotateAPICA) // last, because the load balancer keeps the old CA
