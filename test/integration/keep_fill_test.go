@@ -23,6 +23,7 @@ import (
 // fill creates every kind of resource that a cluster can hold. The keys are used now, so that their
 // last use is in the state after the nodes restart.
 func (k *keeper) fill() {
+	k.revocations()
 	k.keySpecs()
 	k.lives()
 	k.imports()
@@ -32,8 +33,9 @@ func (k *keeper) fill() {
 	k.values()
 	k.schedules()
 	k.objects()
+	k.repairs()
 	k.consoleLink()
-	k.f.ok(k.f.members[0].admin("config", "set", "quota.aliases-per-key=60", "quota.keys-per-region=5000"))
+	k.f.ok(k.f.members[0].admin("config", "set", "quota.aliases-per-key=60", "quota.keys-per-region=5000", "stale-reads=1h"))
 	k.f.token("--uses", "3") // one that nobody has used up
 	identity, err := age.ParseX25519Identity(k.f.root.RecoveryIdentity)
 	must(k.t, "reading the recovery identity", identity, err)
@@ -199,6 +201,8 @@ func (k *keeper) people() {
 	k.iam(k.root, nil, "TagUser", "UserName", "reader", "Tags.member.1.Key", "team", "Tags.member.1.Value", "blue")
 	k.iam(k.root, nil, "CreateGroup", "GroupName", "staff")
 	k.iam(k.root, nil, "PutGroupPolicy", "GroupName", "staff", "PolicyName", "inline", "PolicyDocument", allow)
+	k.iam(k.root, nil, "CreateGroup", "GroupName", "auditors")
+	k.iam(k.root, nil, "AttachGroupPolicy", "GroupName", "auditors", "PolicyArn", "arn:aws:iam::aws:policy/KmsdAuditor")
 	k.iam(k.root, nil, "AddUserToGroup", "GroupName", "staff", "UserName", "reader")
 	k.iam(k.root, nil, "CreateRole", "RoleName", "opener", "AssumeRolePolicyDocument",
 		`{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":{"AWS":"`+arn("user", "kept/reader")+`"},"Action":"sts:AssumeRole"}}`)
@@ -307,6 +311,7 @@ func (k *keeper) fillLog() {
 	k.logStores()
 	k.logValues()
 	k.logObjects()
+	k.logRepairs()
 }
 
 // logProviders creates, changes and deletes identity providers and instance profiles.

@@ -24,8 +24,8 @@ var (
 	keepIn     = flag.String("in", "../../internal/test/kept/testdata", "where the archives are written")
 )
 
-// TestKeepDirectories makes the archives of package kept: the directories of one node and
-// of three, by the program of a commit.
+// TestKeepDirectories makes the archives of package kept: the directories of one node, and
+// of three voters with a non-voter at another site, by the program of a commit.
 func TestKeepDirectories(t *testing.T) {
 	in, err := filepath.Abs(*keepIn)
 	must(t, "finding the directory", in, err)
@@ -40,7 +40,7 @@ func TestKeepDirectories(t *testing.T) {
 		nodes, calls int
 	}{
 		{"single", 1, 65_300}, // the index writes its first file at 65,536 records
-		{"cluster", 3, 1200},
+		{"cluster", 4, 1200},
 	} {
 		t.Run(size.name, func(t *testing.T) {
 			k := newKeeper(t, program, size.nodes)
@@ -92,21 +92,26 @@ func newKeeper(t *testing.T, program string, nodes int) *keeper {
 	f := newDeployment(t)
 	f.program, f.region = program, "eu-central-1"
 	first := f.newMember()
-	first.env = append(keptModule(t), "KMSD_AUDIT_KEEP=1MiB", frequentSnapshots)
+	first.env = append(keptModule(t), "KMSD_AUDIT_KEEP=1MiB", "KMSD_BACKUP_DIR="+t.TempDir(), "KMSD_SITE=east", frequentSnapshots)
 	f.readInit(first.run("init", "--json", "--account", "111122223333"))
 	first.launch()
 	first.awaitReady()
-	for range nodes - 1 {
-		token := f.token()
+	voters := min(nodes, 3)
+	for i := 1; i < nodes; i++ {
+		join := []string{"join", "--token", f.token(), first.cluster}
 		m := f.newMember()
-		m.env = first.env
-		f.ok(m.run("join", "--token", token, first.cluster))
+		m.env = slices.Clone(first.env)
+		if i >= voters {
+			m.env = append(m.env, "KMSD_SITE=west")
+			join = append(join, "--non-voter")
+		}
+		f.ok(m.run(join...))
 		m.launch()
 		m.awaitReady()
 		s, _ := m.tryStatus()
 		m.id = s.NodeID
 	}
-	poll(t, pollInterval, "voters", func() bool { return f.voters() == nodes })
+	poll(t, pollInterval, "voters", func() bool { return f.voters() == voters })
 	k := &keeper{t: t, f: f, c: &kept.Cluster{Dir: f.dir}, regions: []string{f.region, "us-east-1"}, early: map[string]bool{}}
 	k.client = &http.Client{Transport: &http.Transport{TLSClientConfig: f.tls()}}
 	t.Cleanup(k.client.CloseIdleConnections)
