@@ -111,8 +111,8 @@ func (f *deployment) wantHeld(p predecessor) {
 			return len(s.ClusterVersionHeldBy) == len(holders)
 		})
 		shown := m.readyStatus().stdout
-		wantText(f.t, shown, "Waiting features", "key policy resets")
-		if strings.Contains(shown, "Secrets Manager") == p.storesValues() {
+		wantText(f.t, shown, "Waiting features")
+		if strings.Contains(shown, "Secrets Manager") == p.storesValues() || strings.Contains(shown, "key policy resets") == p.resetsPolicy() {
 			f.t.Errorf("%s lists the wrong features at version %d:\n%s", m.name, p.version, shown)
 		}
 	}

@@ -24,11 +24,13 @@ var predecessors = []predecessor{
 	{"730e63f", 1, ""},
 	{"6085827", 5, "cmd/kmsd/VERSION"},
 	{"6c52dfa", 9, "internal/version/VERSION"},
+	{"19630d9", 11, "internal/version/VERSION"},
 }
 
 func (p predecessor) rotatesRoot() bool  { return p.version >= 4 }
 func (p predecessor) storesValues() bool { return p.version >= 8 }
 func (p predecessor) hasJournal() bool   { return p.version >= 9 }
+func (p predecessor) resetsPolicy() bool { return p.version >= 10 }
 
 func (p predecessor) build(t *testing.T) (program string) {
 	if p.versionFile == "" {
