@@ -68,6 +68,24 @@ func (k KMS) CheckDecrypt(ctx context.Context, keyID string, context map[string]
 	return err
 }
 
+// CheckKeyChange refuses to let a resource leave a key that denies the caller, who could otherwise read
+// its later values. Anyone may leave a key that is gone, and the root user one that locks the account out.
+func (k KMS) CheckKeyChange(ctx context.Context, current string, context map[string]string) error {
+	if k.r.Principal.ARN == kms.RootARN(k.account) {
+		return nil
+	}
+	err := k.CheckDecrypt(ctx, current, context)
+	refused, ok := errors.AsType[*kms.Error](err)
+	if !ok {
+		return err
+	}
+	switch refused.Code {
+	case kms.CodeAccessDenied, kms.CodeThrottling, kms.CodeServiceUnavailable: // denied, or not decided
+		return err
+	}
+	return nil
+}
+
 // KeyARN returns the ARN of the key that keyID names, or "" if there is none. It needs no permission,
 // so it reveals nothing about other accounts: their key ARNs are returned unchecked, and their aliases
 // are not resolved.

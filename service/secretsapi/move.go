@@ -49,8 +49,7 @@ func moveKeySetting(ctx context.Context, p *valuemove.Page, s fsm.Secret) error 
 	if err := allowMove(p, &s); err != nil {
 		return err
 	}
-	s.KeyID = p.ToID
-	if err := validateKey(ctx, p.Request, &s); err != nil {
+	if err := changeKey(ctx, p.Request, &s, p.ToID); err != nil {
 		return err
 	}
 	p.Command.Secrets = append(p.Command.Secrets, fsm.KeySetting{Name: s.Name, Key: s.KeyID})

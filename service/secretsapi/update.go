@@ -6,7 +6,6 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/secretsmanager"
 )
@@ -68,11 +67,7 @@ func (c *change) update(ctx context.Context, in *wire.UpdateSecretRequest, p pla
 		s.Description = *in.Description
 	}
 	if in.KmsKeyId != nil {
-		if err := c.checkKeyChange(ctx, *in.KmsKeyId); err != nil {
-			return err
-		}
-		s.KeyID = *in.KmsKeyId
-		if err := validateKey(ctx, c.r, s); err != nil {
+		if err := changeKey(ctx, c.r, s, *in.KmsKeyId); err != nil {
 			return err
 		}
 	}
@@ -87,15 +82,17 @@ func (c *change) update(ctx context.Context, in *wire.UpdateSecretRequest, p pla
 	return c.rewrap(ctx, s, c.old)
 }
 
-// checkKeyChange refuses a caller whom the current customer managed key denies, and who could otherwise
-// read later values. Anyone may leave a key that is gone, and the root user one that locks the account out.
-func (c *change) checkKeyChange(ctx context.Context, next string) error {
-	if isDefaultKey(c.old.KeyID) || next == c.old.KeyID || c.r.Principal.ARN == kms.RootARN(c.old.Account) {
-		return nil
+// changeKey sets the key of a secret's future versions. Every route that changes it must come here.
+func changeKey(ctx context.Context, r *service.Request, s *fsm.Secret, next string) error {
+	if !isDefaultKey(s.KeyID) && next != s.KeyID {
+		err := r.KMS(s.Account, s.Region).CheckKeyChange(ctx, s.KeyID, keyContext(s.ARN(), validationVersion))
+		if isDenial(err) {
+			return errKMSDenied
+		}
+		if err != nil {
+			return err
+		}
 	}
-	err := checkDecrypt(ctx, c.r, c.old)
-	if refused := refusal(err); refused != nil && refused.Code != kms.CodeAccessDenied {
-		return nil
-	}
-	return err
+	s.KeyID = next
+	return validateKey(ctx, r, s)
 }

@@ -47,7 +47,8 @@ func checkTarget(p *valuemove.Page) error {
 	return nil
 }
 
-// moveClient requires the permission with which the client's key was chosen, and a usable target.
+// moveClient requires the permission with which the client's key was chosen, access to that key, and a
+// usable target.
 func moveClient(ctx context.Context, p *valuemove.Page, c *fsm.KMIPClient) error {
 	p.View.KMIPClient(c.Account, c.Name) // makes it a precondition
 	if err := p.AuthorizeAlso("kmsd:CreateKMIPClient", c.ARN(), nil); err != nil {
@@ -56,7 +57,11 @@ func moveClient(ctx context.Context, p *valuemove.Page, c *fsm.KMIPClient) error
 	if err := checkTarget(p); err != nil {
 		return err
 	}
-	if _, err := p.Wrap(ctx, keyContext(groupOf(c).ObjectARN("*")), []byte("trial")); err != nil {
+	bound := keyContext(groupOf(c).ObjectARN("*"))
+	if err := p.KMS(c.Account, c.Region).CheckKeyChange(ctx, c.Key, bound); err != nil {
+		return err
+	}
+	if _, err := p.Wrap(ctx, bound, []byte("trial")); err != nil {
 		return err
 	}
 	p.Command.KMIPClients = append(p.Command.KMIPClients, fsm.KeySetting{Name: c.Name, Key: p.To})

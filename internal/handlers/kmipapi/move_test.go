@@ -40,6 +40,9 @@ func TestMoveObjects(t *testing.T) {
 	}
 	mover, _ := k.NewUser(t, testkit.Account, "mover", `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":["kmsd:Move*","kms:*"],"Resource":"*"}}`)
 	k.same("without permissions on KMIP", k.move(mover, next), [2]int{0, 81})
+	denied, _ := k.NewUser(t, testkit.Account, "denied", `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"},`+
+		`{"Effect":"Deny","Action":"kms:*","NotResource":"`+testkit.ARN(next)+`"}]}`)
+	k.same("without permissions on the old key", k.move(denied, next), [2]int{0, 81})
 	k.same("to another account's key", k.move(testkit.Root, testkit.OtherARN(k.NewKeyOf(t, testkit.Other))), [2]int{0, 81})
 
 	k.Must(t, "RotateKeyOnDemand", testkit.JSON{"KeyId": k.key})

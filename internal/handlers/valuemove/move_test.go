@@ -234,6 +234,29 @@ func TestMoveFollowsPolicies(t *testing.T) {
 	})
 }
 
+// A changed key setting would give the caller the values that the owner writes later.
+func TestCallerWhomTheKeyDeniesMovesNothing(t *testing.T) {
+	run(t, func(k *kit) {
+		k.secret("a", k.old, 1)
+		k.parameter("/a", k.old, 1, 0)
+		k.parameter("/b", k.old, 1, 5000)
+		k.secret("managed", "alias/aws/secretsmanager", 1)
+		k.who, _ = k.NewUser(k.t, testkit.Account, "denied", `{"Version":"2012-10-17","Statement":[`+
+			`{"Effect":"Allow","Action":"*","Resource":"*"},{"Effect":"Deny","Action":"kms:*","Resource":"`+k.old+`"}]}`)
+		k.wantMove(k.old, k.next, 0, 3)
+		k.wantMove(k.old, "alias/aws/secretsmanager", 0, 3)
+
+		k.Apply(k.t, fsm.SetConfig{Throttle: fsm.NewThrottle([]fsm.Rate{{Quota: "symmetric", Milli: 1000}})})
+		for range 5 { // most of these find the quota exhausted
+			k.try("kms", "GenerateRandom", obj{"NumberOfBytes": 1})
+			k.try("kmsd", "MoveSecrets", obj{"from": k.old, "to": "alias/aws/secretsmanager"})
+		}
+		if key := k.call("secretsmanager", "DescribeSecret", obj{"SecretId": "a"})["KmsKeyId"]; key != k.old {
+			k.t.Errorf("the secret has the key %v", key)
+		}
+	})
+}
+
 func TestOperatorsMoveNothingOfOtherAccounts(t *testing.T) {
 	run(t, func(k *kit) {
 		theirs := testkit.OtherARN(k.NewKeyOf(k.t, testkit.Other))
