@@ -22,6 +22,11 @@ const installServers = `useradd --system --user-group mysql && useradd --system 
 	truncate -s 0 /usr/share/mysql/{fill_help_tables,mysql_sys_schema}.sql &&
 	install -d -o mysql /run/mysqld && mariadb-install-db --user=mysql --skip-test-db --skip-name-resolve`
 
+// updateRows puts card numbers into the undo log. The checkpoint writes that to disk before it is purged.
+const updateRows = `mariadb -e "CREATE TABLE shop.updated (id INT PRIMARY KEY, number CHAR(30));
+	INSERT INTO shop.updated SELECT seq, '` + cardNumber + `' FROM shop.seq_1_to_200;
+	BEGIN; UPDATE shop.updated SET number = 'replaced'; SET GLOBAL innodb_log_checkpoint_now = ON; COMMIT"`
+
 // natsRequest defines a shell function that prints NATS's reply: nats SUBJECT BODY
 const natsRequest = `nats() {
 	until (: <>/dev/tcp/127.0.0.1/4222) 2>/dev/null; do systemctl -q is-active nats-server || return; sleep 1; done
@@ -37,6 +42,8 @@ func (s *site) checkServers() {
 	s.sealAccessKey(s.cluster.Run("kmsd", "app", "rotate", "nats"), "kmsd-disk@", "nats-server", "/disk.", "/nats.")
 	s.onMachine(manual.MariaDB, "Configure the server")
 	s.onMachine(manual.Queues, "Configure the server")
+	s.run(updateRows)
+	s.onMachine(manual.MariaDB, "Make a physical backup")
 	s.run(`mariadb -e "CREATE TABLE shop.plain ENGINE=MyISAM AS SELECT 'stays-readable' AS text"`)
 	s.run(`nats '$JS.API.STREAM.CREATE.orders' '{"name": "orders", "retention": "workqueue"}'`)
 	contains(s.T, s.run("nats orders "+cardNumber), `"seq":1`)
@@ -48,7 +55,7 @@ func (s *site) checkServers() {
 	for _, unit := range []string{"mariadb", "nats-server"} {
 		contains(s.T, s.run("systemctl is-failed "+unit+" && journalctl -n 9 -u "+unit), "is disabled")
 	}
-	found := s.run("grep -rlF -e stays-readable -e " + cardNumber + " /var/lib/mysql /var/lib/nats/jetstream")
+	found := s.run("grep -rlF -e stays-readable -e " + cardNumber + " /var/lib/mysql /var/backups/mariadb /var/lib/nats/jetstream")
 	if strings.TrimSpace(found) != "/var/lib/mysql/shop/plain.MYD" {
 		s.Errorf("only the MyISAM table should be plaintext, but these files are:\n%s", found)
 	}
@@ -57,6 +64,9 @@ func (s *site) checkServers() {
 		s.cluster.Run("kmsd", "key", "rotate", key)
 	}
 	s.run("systemctl start mariadb nats-server")
+	s.readFromServers()
+	s.onMachine(manual.MariaDB, "Restore a physical backup")
+	s.run("test ! -e /var/lib/mysql/shop/plain.MYD") // it is newer than the backup
 	s.readFromServers()
 }
 
