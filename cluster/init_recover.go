@@ -48,6 +48,8 @@ type Survivor struct {
 	// LastWrite is the timestamp of the last command. Later writes that other members acknowledged
 	// are lost.
 	LastWrite time.Time
+	// StateTime is the state's time. It is far before LastWrite if the clocks had jumped ahead.
+	StateTime time.Time
 	// LastCurrent is a time before which the member has every acknowledged write, or zero if it is unknown.
 	LastCurrent    time.Time
 	Accounts, Keys int
@@ -149,6 +151,7 @@ func (n *Node) survivor(term uint64) *Survivor {
 	s := &Survivor{
 		ClusterID: n.clusterID, NodeID: n.id, Term: term, Index: state.Index(), LastWrite: n.lastWrite(state, term),
 		Accounts: state.Accounts(), Keys: state.Keys(), Others: map[string]string{},
+		StateTime: time.UnixMilli(state.Time()).UTC(),
 	}
 	if r := n.readProof(); r.Committed != 0 && r.Committed <= s.Index {
 		s.LastCurrent = r.time(-r.Age)
@@ -164,9 +167,13 @@ func (n *Node) survivor(term uint64) *Survivor {
 }
 
 // lastWrite returns the time of the last log entry. The state's time alone can be too late: it never
-// decreases, so one command from a leader whose clock was ahead leaves it in the future.
+// decreases, so one command from a leader whose clock was ahead leaves it in the future. It can also be
+// too early, because it does not follow a jump of the clocks.
 func (n *Node) lastWrite(state *fsm.Snapshot, term uint64) time.Time {
 	millis := state.Time()
+	if meta := state.View().Meta(); meta != nil {
+		millis = max(millis, meta.DatedAhead)
+	}
 	var entry raft.Log
 	last, err := n.logs.LastIndex()
 	if err == nil && last >= state.Index() && n.logs.GetLog(last, &entry) == nil && entry.Term == term && !entry.AppendedAt.IsZero() {

@@ -133,6 +133,9 @@ This node's previous data is in %s: remove it once the cluster is running.
 // describeSurvivor describes what the new cluster will have, and what may be lost.
 func describeSurvivor(s *cluster.Survivor) string {
 	var b strings.Builder
+	if s.LastWrite.Sub(s.StateTime) > time.Hour {
+		fmt.Fprintf(&b, "The clocks had jumped ahead of the cluster's time, %s. The date below is by those clocks.\n\n", s.StateTime.Format(time.RFC3339))
+	}
 	fmt.Fprintf(&b, `This node will become a single-node cluster, with its %d keys of %d accounts.
 
 It has everything up to %s (term %d, log entry %d). Later writes that the lost
