@@ -63,6 +63,8 @@ type Cluster struct {
 	ResumedTo   int64 `cbor:"22,keyasint,omitempty"`
 	// TimeRepaired is the time that the last RepairTime set.
 	TimeRepaired int64 `cbor:"20,keyasint,omitempty"`
+	// SetBackAfter is the log index before a RepairTime that set the time back, until AcceptTime accepts a jump.
+	SetBackAfter uint64 `cbor:"43,keyasint,omitempty"`
 	// TakenOver is the time of the last take-over, and TakeOverEpoch the Epoch that began with it.
 	TakenOver     int64  `cbor:"23,keyasint,omitempty"`
 	TakeOverEpoch uint64 `cbor:"24,keyasint,omitempty"`

@@ -82,18 +82,41 @@ func acceptTime(t *txn, _ *AcceptTime) (*kms.Error, error) {
 			next.Suspended = 0
 			return
 		}
-		if t.time-t.state.time > hour {
-			next.ResumedFrom, next.ResumedTo = t.state.time, t.time
+		if after := next.datedEarlyAfter(t.state.time, t.time); after != 0 {
+			t.restartDeletions(after)
 		}
-		if next.BehindSince != 0 {
-			t.restartDeletions(next.BehindSince)
+		if t.time-t.state.time > hour {
+			next.ResumedFrom, next.ResumedTo, next.SetBackAfter = t.state.time, t.time, 0
 		}
 		next.Suspended, next.JumpsUntil, next.BehindSince = 0, 0, 0
 	})
 }
 
-// restartDeletions gives their whole waiting period to the deletions that were scheduled after a log
-// index. The state's time stood still then, so their dates are too early.
+// longestWaitingPeriod is that of the deletion of a key or secret.
+const longestWaitingPeriod = 30 * day
+
+// datedEarlyAfter returns the log index after which deletions may have got their dates from clocks that
+// were behind, if the time now moves between the given values. It returns 0 if there are none. A jump
+// soon after the time was set back suggests that the repair trusted such clocks.
+func (c *Cluster) datedEarlyAfter(from, to int64) uint64 {
+	contradictsRepair := c.SetBackAfter != 0 && to-from > hour && from < c.TimeRepaired+longestWaitingPeriod
+	if contradictsRepair {
+		return c.SetBackAfter // it precedes BehindSince, which the repair has reset
+	}
+	return c.BehindSince
+}
+
+// DeletionsRestartAfter returns the log index after which a scheduled deletion starts its waiting period
+// again if AcceptTime accepts the given time, or 0 if none does.
+func (v *View) DeletionsRestartAfter(now int64) uint64 {
+	c, ok := v.root.get(tableMeta, "cluster").(*Cluster)
+	if !ok || now+day < v.root.time {
+		return 0
+	}
+	return c.datedEarlyAfter(v.root.time, now)
+}
+
+// restartDeletions gives their whole waiting period to the deletions that were dated after a log index.
 func (t *txn) restartDeletions(after uint64) {
 	rewrite(t, tableKeys, func(k *Key) bool {
 		k.DeletionDate = max(k.DeletionDate, t.now+int64(k.PendingWindow)*day)

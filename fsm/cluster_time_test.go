@@ -10,6 +10,7 @@ import (
 
 var timeGoldens = []fsm.Args{
 	fsm.FollowJump{From: start}, fsm.AcceptTime{}, fsm.NoteBehind{}, fsm.RepairTime{To: start},
+	fsm.RepairTime{To: start, GuardDeletions: true},
 	fsm.RecordCoverage{Backup: fsm.BackupMark{Made: start, Index: 7}, Keep: day, RegularBy: "node-a"},
 }
 
@@ -108,5 +109,30 @@ func TestRepairTime(t *testing.T) {
 	}
 	if old, _ := before.View().Secret(account, region, "rotated"); old.Rotation.Last != ahead {
 		t.Error("the repair has changed an earlier state")
+	}
+}
+
+func TestJumpAfterARepairRestartsDeletions(t *testing.T) {
+	t.Parallel()
+	const now, slow = start + 100*day, start + 60*day
+	for name, tt := range map[string]struct {
+		repair             fsm.RepairTime
+		ran, jump, wantDue int64
+	}{
+		"the clocks were behind": {fsm.RepairTime{To: slow, GuardDeletions: true}, day, 40 * day, now + 31*day},
+		"version 1":              {fsm.RepairTime{To: slow}, day, 40 * day, slow + 30*day},
+		"no jump":                {fsm.RepairTime{To: slow, GuardDeletions: true}, day, 1, slow + 30*day},
+		"long after the repair":  {fsm.RepairTime{To: slow, GuardDeletions: true}, 30 * day, 40 * day, slow + 30*day},
+		"the time was right":     {fsm.RepairTime{To: now - 1, GuardDeletions: true}, day, 40 * day, now - 1 + 30*day},
+	} {
+		d := started(t, nil)
+		d.ok(createKey(1))
+		d.ok(createKey(2))
+		d.ok(fsm.ScheduleKeyDeletion{Account: account, Region: region, KeyID: keyID(1), Window: 7, DeletionDate: start + 8*day})
+		d.atTime(now).ok(fsm.ScheduleKeyDeletion{Account: account, Region: region, KeyID: keyID(2), Window: 30, DeletionDate: now + 30*day})
+		d.atTime(tt.repair.To).ok(tt.repair)
+		d.atTime(tt.repair.To + tt.ran).ok(fsm.PruneAudit{})
+		d.atTime(tt.repair.To + tt.ran + tt.jump).ok(fsm.AcceptTime{})
+		wantEqual(t, name, []int64{d.key(1).DeletionDate, d.key(2).DeletionDate}, []int64{start + 8*day, tt.wantDue})
 	}
 }

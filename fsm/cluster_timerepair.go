@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -15,9 +16,16 @@ type RepairTime struct {
 	// To is the correct time, in milliseconds since 1970. It must be the command's time, which a
 	// majority of the clocks confirm.
 	To int64 `cbor:"1,keyasint"`
+	// GuardDeletions sets Cluster.SetBackAfter, in case the clocks are behind. It selects version 2.
+	GuardDeletions bool `cbor:"2,keyasint,omitempty"`
 }
 
-func (RepairTime) command() (Type, uint8) { return TypeRepairTime, 1 }
+func (c RepairTime) command() (Type, uint8) {
+	if c.GuardDeletions {
+		return TypeRepairTime, 2
+	}
+	return TypeRepairTime, 1
+}
 
 func (c RepairTime) check() error {
 	if c.To <= 0 {
@@ -34,7 +42,12 @@ func repairTime(t *txn, c *RepairTime) (*kms.Error, error) {
 	r := timeRepair{t, func(TimeChange) {}}
 	r.records()
 	t.dropStaged()
-	return t.changeCluster(r.cluster)
+	return t.changeCluster(func(next *Cluster) {
+		if c.GuardDeletions && t.state.time-c.To > hour {
+			next.SetBackAfter = cmp.Or(next.SetBackAfter, t.index-1)
+		}
+		r.cluster(next)
+	})
 }
 
 // A TimeChange is a change by RepairTime that users notice.

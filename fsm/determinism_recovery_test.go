@@ -45,7 +45,7 @@ func (g *generator) clockArgs() fsm.Args {
 		return fsm.FollowJump{From: g.time - jump}
 	case 1:
 		g.time -= jump
-		return fsm.RepairTime{To: g.time}
+		return fsm.RepairTime{To: g.time, GuardDeletions: jump%2 == 0}
 	case 2:
 		return fsm.NoteBehind{}
 	}

@@ -30,7 +30,8 @@ func (g KMIPGroup) ObjectARN(id string) string {
 }
 
 // KMIPObject is a managed object of KMIP. Its numbers are values of KMIP's enumerations, which the
-// state machine does not interpret. Only its KMIPMetadata and Key can change.
+// state machine does not interpret, except that a rollback recognizes a compromise.
+// Only its KMIPMetadata and Key can change.
 type KMIPObject struct {
 	Versioned
 	Group KMIPGroup `cbor:"1,keyasint"`

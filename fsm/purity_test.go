@@ -24,7 +24,7 @@ var pureImports = []string{
 // not ranged over.
 var pureMaps = []string{
 	"versions", "stateTexts", "kinds", "owners", "overlay", "merged", "batches", "notified",
-	"superseded", "wanted", "lineages", "liveLineages", "oldLineages", "sequence", "listed",
+	"superseded", "wanted", "lineages", "liveLineages", "oldLineages", "sequence", "listed", "unchanged",
 }
 
 // TestPure parses the package and refuses constructs that could make two machines diverge.

@@ -311,5 +311,7 @@ var commands = func() *registry {
 
 	r.since = 12
 	register(r, TypeLeaderOpen, 2, leaderOpen)
+	register(r, TypeRestoreState, 4, restoreState)
+	register(r, TypeRepairTime, 2, repairTime)
 	return r
 }()

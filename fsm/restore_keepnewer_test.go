@@ -20,6 +20,7 @@ var restoreGoldens = []fsm.Args{
 	fsm.RestoreState{Restore: restoreID, Parts: 8, Options: &fsm.RestoreOptions{Seen: 12, Changes: [32]byte{3}, KeepNewer: true, BackupTime: start}},
 	fsm.StageState{Restore: restoreID, Part: 7, Records: []fsm.StagedRecord{{Table: 2, Record: []byte{0xa0}}}, Renew: true},
 	fsm.RestoreState{Restore: restoreID, Parts: 8, Options: &fsm.RestoreOptions{Seen: 12}, DropTokens: true},
+	fsm.RestoreState{Restore: restoreID, Parts: 8, Options: &fsm.RestoreOptions{Seen: 12}, DropTokens: true, KeepCompromises: true},
 	fsm.AgreeToRestoreKey{Account: account, Agreement: fsm.Agreement{Key: parameterID("db").ARN(), Until: start}},
 	fsm.RestoreValue{Kept: fsm.KeptValue{KMIPObject: ptr(kmipObject(1, "name"))}},
 	fsm.PruneNotices{Index: 12, Seq: 3},
@@ -44,7 +45,10 @@ func (d *driver) preview(backup *fsm.Snapshot, keepNewer bool) (fsm.RestoreState
 	}
 	options := &fsm.RestoreOptions{Seen: d.Index(), Changes: fsm.DigestChanges(changes), KeepNewer: keepNewer, BackupTime: start}
 	newest := d.View().ClusterVersion() >= fsm.ValueRestores
-	return fsm.RestoreState{Restore: restoreID, Parts: d.stage(backup, restoreID), Options: options, DropTokens: newest}, changes
+	return fsm.RestoreState{
+		Restore: restoreID, Parts: d.stage(backup, restoreID), Options: options,
+		DropTokens: newest, KeepCompromises: d.View().ClusterVersion() >= fsm.History,
+	}, changes
 }
 
 func (d *driver) rotateNow(key, n int) {

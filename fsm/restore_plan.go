@@ -81,6 +81,9 @@ func (s *Snapshot) PlanRestore(backup *Snapshot, keepNewer bool) ([]Change, erro
 	if s.View().ClusterVersion() >= ValueRestores {
 		plan.planMovedValues(keepNewer)
 	}
+	if s.View().ClusterVersion() >= History {
+		plan.keepCompromises()
+	}
 	return plan.changes, nil
 }
 

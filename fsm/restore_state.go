@@ -209,6 +209,9 @@ type RestoreState struct {
 	// DropTokens removes all join tokens and console links, because the restore may remove their creators.
 	// It selects version 3, which also compares the encryption of values.
 	DropTokens bool `cbor:"4,keyasint,omitempty"`
+	// KeepCompromises keeps KMIP objects compromised that the backup has in another state. It selects
+	// version 4, and needs Options.
+	KeepCompromises bool `cbor:"5,keyasint,omitempty"`
 }
 
 // RestoreOptions describe what the operator has confirmed. They are checked when the command is
@@ -237,6 +240,9 @@ var (
 )
 
 func (c RestoreState) command() (Type, uint8) {
+	if c.KeepCompromises {
+		return TypeRestoreState, 4
+	}
 	if c.DropTokens {
 		return TypeRestoreState, 3
 	}
@@ -299,6 +305,9 @@ func (t *txn) applyOptions(c *RestoreState, staged *root) *kms.Error {
 	}
 	if _, version := c.command(); version >= 3 {
 		plan.planMovedValues(o.KeepNewer)
+	}
+	if c.KeepCompromises {
+		plan.keepCompromises()
 	}
 	if o.Changes != [32]byte{} && o.Changes != DigestChanges(plan.changes) {
 		return ErrStaleChanges

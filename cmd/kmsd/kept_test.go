@@ -237,7 +237,7 @@ func (k *keptCluster) operate(command, preview string) {
 	if got := k.command(0, command); got.code == 0 || !strings.Contains(got.err, preview) {
 		k.t.Fatalf("the preview of %s: %+v", command, got)
 	}
-	if got := k.command(0, command, "--yes"); got.code != 0 {
+	if got := k.command(0, command, "--yes"); got.code != 0 || !strings.Contains(got.err, preview) {
 		k.t.Fatalf("%s: %+v", command, got)
 	}
 }

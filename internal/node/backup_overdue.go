@@ -25,9 +25,15 @@ func (n adminNode) addOverdue(s *admin.Suspended) {
 		}
 		return counts[action] > admin.MaxOverdue
 	}
-	s.OverdueValues = slices.DeleteFunc(overdueValues(view, now), func(o admin.OverdueValue) bool { return omits(o.Action) })
+	restartAfter := view.DeletionsRestartAfter(now)
+	s.RestartsDeletions = restartAfter != 0
+	restarts := func(modIndex uint64) bool { return s.RestartsDeletions && modIndex > restartAfter }
+	s.OverdueValues = slices.DeleteFunc(overdueValues(view, now, restarts), func(o admin.OverdueValue) bool { return omits(o.Action) })
 	for _, work := range n.scheduledTasks {
 		for _, key := range work.Find(view, now, allDue) {
+			if work.Event == "DeleteKey" && restarts(key.ModIndex) {
+				continue
+			}
 			if at, ok := work.Due(key); ok && at > 0 && !omits(work.Event) {
 				s.Overdue = append(s.Overdue, admin.Overdue{Event: work.Event, Key: key.ARN(), Due: time.UnixMilli(at).UTC()})
 			}
@@ -36,9 +42,14 @@ func (n adminNode) addOverdue(s *admin.Suspended) {
 }
 
 // overdueValues returns the tasks on secrets and parameters that are due at a time, deletions first.
-func overdueValues(view *fsm.View, now int64) []admin.OverdueValue {
+// It omits the deletions whose waiting period restarts.
+func overdueValues(view *fsm.View, now int64, restarts func(modIndex uint64) bool) []admin.OverdueValue {
+	deletions := slices.DeleteFunc(view.DueSecretDeletions(now, allDue), func(d fsm.Due) bool {
+		s, ok := view.Secret(d.Account, d.Region, d.Name)
+		return ok && restarts(s.ModIndex)
+	})
 	return slices.Concat(
-		overdueSecrets(view, "DeleteSecret", view.DueSecretDeletions(now, allDue)),
+		overdueSecrets(view, "DeleteSecret", deletions),
 		expirations(view, view.DueParameters(now, allDue), now),
 		overdueSecrets(view, "DeleteSecretVersions", view.DueSecretCollections(now, allDue)),
 		overdueSecrets(view, "RotateSecret", dueRotations(view, now)),

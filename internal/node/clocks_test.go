@@ -287,6 +287,23 @@ func TestClocksBehindForDays(t *testing.T) {
 	})
 }
 
+func TestRepairByASlowClockShortensNoWindow(t *testing.T) {
+	runDated(t, testcluster.Options{Size: 1}, func(t *testing.T, c *datedCluster) {
+		c.restart(-40 * day)
+		c.must("kmsd", "RepairTime", obj{})
+		c.restart(40 * day)
+		c.want(4, true, "kmsd resume")
+		preview := c.must("kmsd", "GetStatus", obj{})["suspended"].(obj)
+		if preview["restartsDeletions"] != true || strings.Contains(fmt.Sprint(preview), ":Delete") {
+			t.Errorf("the preview is %v", preview)
+		}
+		c.must("kmsd", "ResumeDue", obj{})
+		c.want(4, true, "")
+		elapse(t, c.Cluster, 31*day)
+		c.want(2, true, "")
+	})
+}
+
 // Before cluster version 10, any leader's clock could move the state's time.
 func TestRepairOfATimeThatIsAhead(t *testing.T) {
 	unchecked := true

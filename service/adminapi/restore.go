@@ -83,6 +83,7 @@ func restoreBackup(_ context.Context, r *service.Request, in *wire.RestoreBackup
 	}
 	restore := fsm.RestoreState{Restore: restoreID(in.Restore), Parts: uint32(*in.Parts), Options: &options}
 	restore.DropTokens = r.View.ClusterVersion() >= fsm.ValueRestores
+	restore.KeepCompromises = r.View.ClusterVersion() >= fsm.History
 	// During an upgrade, a request of the previous release is served as that release served it.
 	if r.View.ClusterVersion() < fsm.CheckedRestores && options == (fsm.RestoreOptions{Seen: options.Seen}) {
 		if r.View.Snapshot().MaterialChangedSince(options.Seen) {

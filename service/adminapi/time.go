@@ -61,7 +61,7 @@ func repairTime(ctx context.Context, r *service.Request, in *wire.RepairTimeRequ
 		return nil, nil, err
 	}
 	out, err := previewTimeRepair(ctx, r, nil)
-	return fsm.RepairTime{To: r.Now}, out, err
+	return fsm.RepairTime{To: r.Now, GuardDeletions: r.View.ClusterVersion() >= fsm.History}, out, err
 }
 
 func newTimeRepair(r *service.Request) *wire.TimeRepair {

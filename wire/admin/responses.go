@@ -147,6 +147,9 @@ type Suspended struct {
 	Overdue []Overdue `json:"overdue"`
 	// OverdueValues is like Overdue, for secrets and parameters.
 	OverdueValues []OverdueValue `json:"overdueValues,omitempty"`
+	// RestartsDeletions is set if resuming gives the deletions that were dated by clocks which were behind
+	// their whole waiting period again. They are not listed as overdue.
+	RestartsDeletions bool `json:"restartsDeletions,omitempty"`
 	// Omitted counts the overdue tasks beyond those limits, by event or action.
 	Omitted map[string]int `json:"omitted,omitempty"`
 }

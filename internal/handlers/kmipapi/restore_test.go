@@ -30,8 +30,11 @@ func (c *client) backUpOf(account, id string) func(compromised *bool) string {
 	}
 }
 
-func (c *client) rollBackTo(backup *fsm.Snapshot) {
-	rollback := fsm.RestoreState{Restore: [16]byte{1}}
+// rollBackTo rolls back as before cluster version 12, which keeps no compromise.
+func (c *client) rollBackTo(backup *fsm.Snapshot) { c.rollBackWith(backup, fsm.RestoreState{}) }
+
+func (c *client) rollBackWith(backup *fsm.Snapshot, rollback fsm.RestoreState) {
+	rollback.Restore = [16]byte{1}
 	for records := range backup.Parts() {
 		c.Apply(c.t, fsm.StageState{Restore: rollback.Restore, Part: rollback.Parts, Records: records})
 		rollback.Parts++

@@ -34,7 +34,7 @@ func (c *Resume) Run(ctx context.Context, std *cli.Streams) error {
 	if s.Suspended == nil {
 		return c.done(std, &admin.ResumeDueResponse{}, "Nothing is suspended.")
 	}
-	if err := c.Ask(std, describeSuspended(s.Suspended)); err != nil {
+	if err := showAndAsk(std, &c.Confirmation, describeSuspended(s.Suspended)); err != nil {
 		return err
 	}
 	var in admin.ResumeDueRequest
@@ -45,6 +45,15 @@ func (c *Resume) Run(ctx context.Context, std *cli.Streams) error {
 		return c.outcome(err)
 	}
 	return c.done(std, &admin.ResumeDueResponse{}, "Key deletion, expiration and rotation have resumed.")
+}
+
+// showAndAsk prints the preview also with --yes, because it is the only sign that the clocks are wrong.
+func showAndAsk(std *cli.Streams, c *cli.Confirmation, preview string) error {
+	if !c.Yes {
+		return c.Ask(std, preview)
+	}
+	_, err := fmt.Fprintln(std.Err, preview)
+	return err
 }
 
 func describeSuspended(s *admin.Suspended) string {
@@ -68,6 +77,9 @@ func describeSuspended(s *admin.Suspended) string {
 	}
 	for _, action := range slices.Sorted(maps.Keys(s.Omitted)) {
 		lines = append(lines, fmt.Sprintf("  and %d more of %s", s.Omitted[action], action))
+	}
+	if s.RestartsDeletions {
+		lines = append(lines, "The clocks may have been behind. Deletions that were dated by them will start their waiting period again.")
 	}
 	if !s.BackupsBefore.IsZero() {
 		lines = append(lines, "Automatic backups from before "+s.BackupsBefore.Format(time.RFC3339)+" will be deleted, except for the three newest.")
@@ -94,7 +106,7 @@ func (c *RepairTime) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return c.outcome(err)
 	}
-	if err := c.Ask(std, describeRepair(preview)); err != nil {
+	if err := showAndAsk(std, &c.Confirmation, describeRepair(preview)); err != nil {
 		return err
 	}
 	out, err := client.RepairTime(ctx, &admin.RepairTimeRequest{Previewed: new(int(preview.ClockTime.UnixMilli()))})
