@@ -12,6 +12,9 @@ import (
 type Stored struct {
 	// Peers are the last known addresses of the other members, sorted.
 	Peers []string
+	// Outdated is set if the node has found that its disk was restored from an old image, and does not start.
+	Outdated bool
+	NodeID   string
 	// Predecessors are the IDs of the other members that have this node's address, sorted.
 	Predecessors []string
 	// CertificateEnds is when the node's certificate for the cluster port expires.
@@ -29,7 +32,10 @@ func ReadStored(dir string) (*Stored, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := new(Stored)
+	out := &Stored{NodeID: f.NodeID}
+	if out.Outdated, err = d.has(fileOutdated); err != nil {
+		return nil, err
+	}
 	for id, p := range peers {
 		if id != f.NodeID && p.address != "" {
 			out.Peers = append(out.Peers, p.address)

@@ -331,3 +331,9 @@ func (n *Node) ReportStateLoss(ctx context.Context) error {
 
 // Fail causes a fatal condition.
 func (n *Node) Fail() { n.fatal.fail(ExitRestart, errDisk) }
+
+// HeldReceipt returns this node's receipt from a member, or nil.
+func (n *Node) HeldReceipt(member string) *trust.Notice { return n.receipts.of(member) }
+
+// JudgeReceipt does what the node does when a receipt arrives.
+func (n *Node) JudgeReceipt(notice *trust.Notice) { n.receipts.judge(notice) }

@@ -176,7 +176,11 @@ func (n *Node) askTakeOver(ctx context.Context, member string) (t *trust.TakeOve
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { _ = c.NetConn().Close() })()
-	reply, err := exchangeJoin(c, &joinRequest{NodeID: n.id, TakeOver: n.fence.record.Load().Statement})
+	request := &joinRequest{NodeID: n.id, TakeOver: n.fence.record.Load().Statement}
+	if len(request.TakeOver) == 0 { // both may not fit
+		request.Receipt = n.receipts.of(member)
+	}
+	reply, err := exchangeJoin(c, request)
 	if err != nil {
 		return nil, true
 	}

@@ -185,7 +185,7 @@ func (n *Node) lastWrite(state *fsm.Snapshot, term uint64) time.Time {
 // replacedFiles are the old node's files that a recovery moves aside.
 var replacedFiles = []string{
 	fileNode, filePeers, fileGenesis, dirTLS, dirSeal, dirRaft, fileJoined, filePending, fileGossip, fileErased, fileProgress, fileStateLoss, dirLostRaft,
-	fileFormer, fileProof, fileFence,
+	fileReceipts, fileOutdated, fileFormer, fileProof, fileFence,
 }
 
 // finishRecovery replaces the old node with the new one, resuming where an earlier attempt stopped.

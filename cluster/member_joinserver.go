@@ -57,6 +57,8 @@ type joinRequest struct {
 	NonVoter bool   `cbor:"13,keyasint,omitempty"`
 	// TakeOver is the statement that has fenced the sender.
 	TakeOver trust.Lineage `cbor:"14,keyasint,omitempty"`
+	// Receipt is the last one that the sender has from the member at this address.
+	Receipt *trust.Notice `cbor:"20,keyasint,omitempty"`
 }
 
 // joinReply is the answer. Code is empty for success.
@@ -197,6 +199,7 @@ func (n *Node) serveJoin(c *tls.Conn) {
 
 func (n *Node) answerJoin(ctx context.Context, c *tls.Conn, r *joinRequest) *joinReply {
 	if len(r.CSR) == 0 {
+		n.receipts.judge(r.Receipt)
 		reply := n.answerRemoval(r.NodeID)
 		if trust.PeerLineage(c.ConnectionState()) != nil {
 			n.obeyTakeOver(n.findTakeOver(r.TakeOver))

@@ -150,6 +150,7 @@ type Node struct {
 	stateLoss     atomic.Pointer[stateLoss] // nil unless this node may have lost acknowledged entries or votes
 	stateVerified chan struct{}             // closed when Raft may vote and acknowledge
 	clones        *cloneCheck
+	receipts      receiptBook
 	vote          voteWait
 
 	former    sightings // members from before this node's recovery
@@ -204,6 +205,9 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 }
 
 func (n *Node) open(ctx context.Context) error {
+	if err := n.receipts.open(n); err != nil {
+		return err
+	}
 	if err := n.openIdentity(ctx); err != nil {
 		return err
 	}
@@ -238,6 +242,7 @@ func (n *Node) open(ctx context.Context) error {
 	n.work.Go(n.watchRemoval)
 	n.work.Go(n.watchFormer)
 	n.work.Go(n.watchTakeOvers)
+	n.work.Go(n.receipts.giveLoop)
 	n.work.Go(n.watchDisk)
 	n.work.Go(n.startJournal)
 	n.work.Go(n.purgeLoop)

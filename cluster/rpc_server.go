@@ -53,6 +53,8 @@ const (
 	// kindClaim announces a starting process to any member, which sends kindChallenge to the member's address.
 	kindClaim     peernet.Kind = 27
 	kindChallenge peernet.Kind = 28
+	// kindReceipt gives any member the sender's receipt.
+	kindReceipt peernet.Kind = 29
 )
 
 const (
@@ -105,6 +107,8 @@ func (n *Node) answer(peer trust.Identity, from net.Addr, kind peernet.Kind, lef
 		return n.encodeOutcome(reply, index, err)
 	case kindClaim:
 		return n.clones.answerClaim(ctx, peer.NodeID, from, body)
+	case kindReceipt:
+		return n.receipts.keep(ctx, peer.NodeID, body)
 	case kindChallenge:
 		return n.clones.answerChallenge(body)
 	case kindProgress:

@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -69,5 +70,30 @@ func TestWipedNodeIsToldToRemoveItsPredecessor(t *testing.T) {
 		}
 		wiped.serve()
 		n.examine().want("failed ports .*another node has replaced .*=> " + command).wantNone("failed ports.*ufw")
+	})
+}
+
+func TestOutdatedNodeIsToldToCompareAndRejoin(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.init()
+		n.serve()
+		n.stop()
+		image := filepath.Join(n.dir, "image")
+		mustWork(t, exec.Command("cp", "-a", n.data, image).Run())
+		n.serve()
+		n.joined()
+		n.joined()
+		time.Sleep(30 * time.Second)
+		n.stop()
+		mustWork(t, os.RemoveAll(n.data))
+		mustWork(t, os.Rename(image, n.data))
+		for range 2 {
+			if got := n.run("server", "--config", n.config); got.code != cli.ExitNotConfigured || !strings.Contains(got.err, "Compare, then rejoin") {
+				t.Fatalf("server: %+v", got)
+			}
+		}
+		n.examine().want("failed node : this node is outdated.*kmsd backup compare .*kmsd remove-peer " + uuid).wantNone("warning node : the node is stopped")
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -66,10 +67,10 @@ func TestBundleBelongsToCaller(t *testing.T) {
 
 func TestReadOnlyNodeIsNotToldToStart(t *testing.T) {
 	t.Parallel()
-	if got := stoppedResult("/data", syscall.EROFS); got.Level != doctor.Failed || !strings.Contains(got.Fix, "findmnt") {
+	if got := stoppedResult(new(cluster.Stored), "/data", syscall.EROFS); got.Level != doctor.Failed || !strings.Contains(got.Fix, "findmnt") {
 		t.Errorf("got %+v", got)
 	}
-	if got := stoppedResult("/data", nil); got.Level != doctor.Warning || got.Fix != doctor.FixStart {
+	if got := stoppedResult(new(cluster.Stored), "/data", nil); got.Level != doctor.Warning || got.Fix != doctor.FixStart {
 		t.Errorf("got %+v", got)
 	}
 }

@@ -53,7 +53,7 @@ func (e *examination) loadEnvironment() {
 func (e *examination) checkIdleMachine(ctx context.Context) {
 	stored := e.readStored()
 	if stored != nil {
-		e.add(stoppedResult(e.Config.Data, syscall.Access(e.Config.Data, writable)))
+		e.add(stoppedResult(stored, e.Config.Data, syscall.Access(e.Config.Data, writable)))
 	}
 	e.checkSettings()
 	e.checkListeners()
@@ -64,7 +64,11 @@ func (e *examination) checkIdleMachine(ctx context.Context) {
 const writable = 2
 
 // stoppedResult advises starting the node only if it can start. unwritable is why dir is not writable, or nil.
-func stoppedResult(dir string, unwritable error) doctor.Result {
+func stoppedResult(stored *cluster.Stored, dir string, unwritable error) doctor.Result {
+	if stored.Outdated {
+		return doctor.Node.Fail("this node is outdated, because its disk was restored from an old image: compare it, then remove and rejoin it",
+			nil, doctor.FixOutdated(stored.NodeID))
+	}
 	if errors.Is(unwritable, syscall.EROFS) {
 		return doctor.Node.Fail("the node cannot start, because its data directory is on a read-only file system", nil, doctor.ShowMount(dir))
 	}

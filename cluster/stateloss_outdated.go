@@ -1,0 +1,214 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/kmsd/kmsd/cluster/peernet"
+	"github.com/kmsd/kmsd/cluster/trust"
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
+)
+
+// A node is outdated if its disk was restored from an image so old that the other members cannot tell it
+// so: it was the only voter then, or its key has since been replaced. It cannot authenticate them either.
+//
+// Each member therefore gives the others a receipt, which is its signed position. They present it to the
+// member while it is silent (askTakeOver). The node believes only its own signature, and a receipt proves
+// nothing to an intact disk, so replaying one is harmless.
+const (
+	// fileReceipts holds the other members' receipts.
+	fileReceipts = "receipts.json"
+	// fileOutdated marks the directory of an outdated node.
+	fileOutdated = "OUTDATED"
+
+	purposeReceipt = "receipt"
+	// maxReceipt leaves room in a joinRequest, in bytes.
+	maxReceipt = maxJoinFrame / 2
+	// Receipts are sent within minReceiptDelay after the node's key or the voters have changed. The delay
+	// between further rounds doubles up to maxReceiptDelay.
+	minReceiptDelay = time.Second
+	maxReceiptDelay = 10 * time.Minute
+	// outdatedAfter is how long a node with a replaced key waits for a member that still accepts it.
+	outdatedAfter = 5 * time.Second
+)
+
+var errOutdated = errors.New("this node is outdated: its disk was restored from an old image, and the cluster has continued without it. " +
+	"Compare, then rejoin: run kmsd backup compare on its data directory, remove it with kmsd remove-peer, wipe the directory and join again")
+
+// A receipt is the text of a trust.Notice.
+type receipt struct {
+	Holder   string       `cbor:"1,keyasint"` // the member to which it was given
+	Position fsm.Position `cbor:"2,keyasint"`
+}
+
+// A receiptBook gives, keeps and judges receipts. It is safe for concurrent use.
+type receiptBook struct {
+	n *Node
+
+	writeMu sync.Mutex // held while the file is written
+	mu      sync.Mutex
+	held    map[string]*trust.Notice // guarded by mu; by signer; replaced, never modified
+}
+
+// open reads the receipts, or returns an *ExitError if the node is outdated.
+func (b *receiptBook) open(n *Node) error {
+	b.n = n
+	switch outdated, err := n.dir.has(fileOutdated); {
+	case err != nil:
+		return err
+	case outdated:
+		return &ExitError{exitNotMember, errOutdated}
+	}
+	if err := n.dir.readJSON(fileReceipts, &b.held); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		n.log.Warn("the other members' receipts cannot be read, and will be replaced", "err", err)
+		b.held = nil
+	}
+	return nil
+}
+
+// of returns a member's receipt, or nil.
+func (b *receiptBook) of(member string) *trust.Notice {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.held[member]
+}
+
+// giveLoop keeps the other members' receipts from this node recent, until the node stops.
+func (b *receiptBook) giveLoop() {
+	n := b.n
+	var (
+		key           [32]byte
+		voters        []string
+		changed, next time.Duration
+		given         map[string]fsm.Position // with that key
+	)
+	for sleep.For(n.ctx, minReceiptDelay) {
+		state, now := n.machine.Snapshot(), n.clock.Boot()
+		if !n.isCaughtUp() || state.Position().Mark == 0 {
+			continue
+		}
+		newKey, newVoters := n.creds.Load().Identity().SPKI, n.raft.Voters()
+		if newKey != key || !slices.Equal(newVoters, voters) {
+			key, voters = newKey, newVoters
+			changed, next = now, now
+			given = map[string]fsm.Position{}
+		}
+		if now >= next {
+			next = now + min(now-changed, maxReceiptDelay)
+			b.giveAll(state, given)
+		}
+	}
+}
+
+// giveAll sends a receipt to each member that lacks the state's position, and updates given.
+func (b *receiptBook) giveAll(state *fsm.Snapshot, given map[string]fsm.Position) {
+	members := state.View().Nodes()
+	taken := make([]bool, len(members))
+	var all sync.WaitGroup
+	for i, m := range members {
+		if m.ID != b.n.id && given[m.ID] != state.Position() {
+			all.Go(func() { taken[i] = b.give(receipt{m.ID, state.Position()}) })
+		}
+	}
+	all.Wait()
+	for i, m := range members {
+		if taken[i] {
+			given[m.ID] = state.Position()
+		}
+	}
+}
+
+func (b *receiptBook) give(r receipt) (taken bool) {
+	n := b.n
+	notice, err := n.creds.Load().SignNotice(n.storedLineage(), purposeReceipt, encodeCBOR(r))
+	if err != nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(n.ctx, askTimeout)
+	defer cancel()
+	status, _, sent, err := n.callPool.Call(ctx, r.Holder, kindReceipt, encodeCBOR(notice), false)
+	if err != nil && sent && ctx.Err() == nil { // the member may have restarted since the connection was last used
+		status, _, _, err = n.callPool.Call(ctx, r.Holder, kindReceipt, encodeCBOR(notice), true)
+	}
+	return err == nil && status == statusOK
+}
+
+// keep stores a member's receipt. It must be from this node's history, or a restored member would
+// replace the evidence against itself.
+func (b *receiptBook) keep(ctx context.Context, member string, body []byte) (peernet.Status, []byte) {
+	n, notice := b.n, new(trust.Notice)
+	var r receipt
+	if len(body) > maxReceipt || decodeCBOR(body, notice) != nil || decodeCBOR(notice.Text, &r) != nil {
+		return statusFailed, nil
+	}
+	if n.applied.Wait(ctx, r.Position.Index) != nil || !n.machine.Snapshot().Contains(r.Position) {
+		return statusUnavailable, nil
+	}
+	b.writeMu.Lock()
+	defer b.writeMu.Unlock()
+	held := map[string]*trust.Notice{}
+	b.mu.Lock()
+	maps.Copy(held, b.held)
+	held[member] = notice
+	maps.DeleteFunc(held, func(id string, _ *trust.Notice) bool { return n.isRemoved(id) })
+	b.held = held
+	b.mu.Unlock()
+	if err := n.dir.writeChecked(fileReceipts, held); err != nil {
+		n.log.Warn("cannot store a member's receipt", "member", member, "err", err)
+		return statusUnavailable, nil
+	}
+	return statusOK, nil
+}
+
+// judge stops this node for good if a receipt, from any sender, proves it outdated. notice may be nil.
+func (b *receiptBook) judge(notice *trust.Notice) {
+	n := b.n
+	superseded, err := n.creds.Load().VerifyNotice(purposeReceipt, notice)
+	var r receipt
+	if err != nil || decodeCBOR(notice.Text, &r) != nil || n.isRemoved(r.Holder) || n.fatal.failed.Load() {
+		return
+	}
+	var why string
+	switch {
+	case b.leadsAlone() && lacks(n.machine.Snapshot(), r.Position):
+		why = fmt.Sprintf("it once had log entry %d, which is not in its history now", r.Position.Index)
+	case superseded && b.isShutOut(r.Holder):
+		why = "it has since replaced the key on this disk"
+	default:
+		return
+	}
+	n.fatal.refuse()
+	err = n.dir.write(fileOutdated, fmt.Appendf(nil, "node %s of cluster %s\nmember %s has proved that %s\n", n.id, n.clusterID, r.Holder, why))
+	n.fatal.fail(exitNotMember, errors.Join(fmt.Errorf("%w (member %s has proved that %s)", errOutdated, r.Holder, why), err))
+}
+
+// leadsAlone reports whether this node is the only voter, and has applied its whole log.
+func (b *receiptBook) leadsAlone() bool {
+	l := b.n.lead.Load()
+	return l != nil && l.isOpen() && slices.Equal(b.n.raft.Voters(), []string{b.n.id})
+}
+
+// isShutOut reports whether no member accepts this node any more. Members that were restored together
+// accept each other, and continue. holder must be a member, because the state may not show its removal yet.
+func (b *receiptBook) isShutOut(holder string) bool {
+	n, now := b.n, b.n.clock.Boot()
+	others := n.otherMemberIDs()
+	_, isMember := n.knownPeers()[holder]
+	isHeard := func(id string) bool { return n.port.HeardWithin(id, now, outdatedAfter) }
+	return isMember && now-n.started >= outdatedAfter && !slices.ContainsFunc(others, isHeard)
+}
+
+// lacks reports whether the state's history is known not to contain a position. The mark of a position
+// before the oldest mark may have been pruned.
+func lacks(state *fsm.Snapshot, p fsm.Position) bool {
+	marks := state.View().Marks()
+	mayBePruned := len(marks) > 0 && p.Index < marks[0].Index
+	return !mayBePruned && !state.Contains(p)
+}
