@@ -14,17 +14,20 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/lease"
 	"github.com/kmsd/kmsd/cluster/trust"
+	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/kms"
 )
 
 // A member of a cluster that was taken over is fenced: it serves no client and runs no scheduled task. The
-// statement arrives in the new node's handshake (init_splitbrain.go). Members also ask for it and pass it on,
-// because the new node may not reach or know them.
+// new cluster's members deliver the statement (init_splitbrain.go). Old members also ask for it and pass it on,
+// because the new cluster may not reach or know them.
 const (
 	fileFence = "fence.json"
 	// fenceAskEvery is the interval between these exchanges, and the timeout of each.
 	fenceAskEvery = 2 * time.Second
+	// unknownSuccessor stands for the successor in a damaged fileFence.
+	unknownSuccessor = "unknown"
 )
 
 // ErrFenced is the reason why a fenced node does not serve.
@@ -43,6 +46,8 @@ type fence struct {
 	record  atomic.Pointer[fenceRecord] // set by Open
 	changes watermark
 	former  sync.Map // by the ID of a former member, whether that is fenced
+	// provisional is set if the node was fenced before it had caught up, and so could not know what its cluster ignores.
+	provisional atomic.Bool
 	chanMutex
 	stored *fenceRecord // guarded by the lock
 }
@@ -52,7 +57,7 @@ func (n *Node) loadFence() {
 	r := new(fenceRecord)
 	if err := n.dir.readJSON(fileFence, r); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		n.log.Error("this node counts as fenced", "err", err)
-		r = &fenceRecord{Successor: "unknown"}
+		r = &fenceRecord{Successor: unknownSuccessor}
 	}
 	n.fence.record.Store(r)
 	n.fence.stored = r
@@ -80,12 +85,15 @@ func (n *Node) MayBeTakenOver() bool {
 	})
 }
 
-// Unfence lets this node serve again, and ignore the take-over that has fenced it.
+// Unfence lets this node serve again, and ignore the take-over that has fenced it. Repeating it changes nothing.
 func (n *Node) Unfence() error {
 	n.fence.Lock()
 	defer n.fence.Unlock()
 	old := n.fence.record.Load()
-	if old.Successor == "" {
+	switch {
+	case old.Successor == "" && len(old.Ignored) > 0:
+		return nil
+	case old.Successor == "":
 		return &kms.Error{Code: kms.CodeConflict, Message: "This node is not fenced."}
 	}
 	r := &fenceRecord{Ignored: append(slices.Clip(old.Ignored), old.Successor)}
@@ -98,6 +106,16 @@ func (n *Node) Unfence() error {
 	return nil
 }
 
+// isUndone reports whether the fence can be lifted without an operator. The cluster must ignore the take-over, and
+// must either have done so before this node was fenced, or have removed the member that signed it.
+func (f *fence) isUndone(view *fsm.View, accept trust.Accept) bool {
+	r, provisional := f.record.Load(), f.provisional.Swap(false)
+	if !view.IgnoresTakeOver(r.Successor) {
+		return false
+	}
+	return provisional || r.Statement.TakeOver(view.Meta().ClusterID, accept) == nil
+}
+
 func (f *fence) set(r *fenceRecord) {
 	f.record.Store(r)
 	f.changes.Raise(f.changes.Load() + 1)
@@ -106,7 +124,7 @@ func (f *fence) set(r *fenceRecord) {
 // findTakeOver returns the take-over in a lineage if it applies to this node, or nil.
 func (n *Node) findTakeOver(l trust.Lineage) *trust.TakeOver {
 	t := l.TakeOver(n.clusterID, n.accept)
-	if t == nil || slices.Contains(n.fence.record.Load().Ignored, t.Successor) {
+	if t == nil || slices.Contains(n.fence.record.Load().Ignored, t.Successor) || n.machine.View().IgnoresTakeOver(t.Successor) {
 		return nil
 	}
 	return t
@@ -123,6 +141,7 @@ func (n *Node) obeyTakeOver(t *trust.TakeOver) {
 		f.record.Store(&fenceRecord{Ignored: append(slices.Clip(old.Ignored), t.Successor)})
 		n.log.Error("ignoring a take-over on a copy of a member that is still running", "member", t.Member, "successor", t.Successor)
 	default:
+		f.provisional.Store(!n.isCaughtUp())
 		f.set(&fenceRecord{Successor: t.Successor, Statement: t.Statement, Ignored: old.Ignored})
 		n.log.Error(ErrFenced.Error(), "member", t.Member, "name", n.nameOf(t.Member), "successor", t.Successor)
 	}
@@ -205,6 +224,11 @@ func (n *Node) exchangeTakeOvers(members []string, timeout time.Duration) {
 // a short election, where its handshakes would slow an overloaded machine further.
 func (n *Node) watchTakeOvers() {
 	for before := n.lead.Load(); sleep.For(n.ctx, fenceAskEvery); before = n.lead.Load() {
+		if n.isCaughtUp() && n.fence.isUndone(n.machine.View(), n.accept) {
+			if err := n.Unfence(); err != nil {
+				n.log.Error("cannot lift the fence of a take-over that was undone", "err", err)
+			}
+		}
 		var members []string
 		if l := n.lead.Load(); n.Fenced() != nil || n.isCutOffFor(staleAfter-2*fenceAskEvery) {
 			members = n.otherMemberIDs()

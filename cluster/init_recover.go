@@ -87,7 +87,7 @@ func Recover(ctx context.Context, cfg RecoverConfig) (*InitResult, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading this node's Raft state: %w", err)
 	}
-	s, former := n.survivor(term), n.otherMembers()
+	s, former := n.survivor(term), newSuccession(n, cfg.TakeOver)
 	err = n.confirmRecovery(ctx, &cfg, s)
 	if err == nil {
 		err = os.RemoveAll(dir.path(dirRecovering))
@@ -99,9 +99,9 @@ func Recover(ctx context.Context, cfg RecoverConfig) (*InitResult, error) {
 	node.DataDir = dir.path(dirRecovering)
 	out, err := InitRestored(ctx, RestoredConfig{
 		Node: node, State: n.machine, Keyring: n.keyring, Now: n.clock.Wall(), HoldVersion: cfg.HoldVersion, KeepAPICA: cfg.KeepAPICA,
-		takeOver: cfg.TakeOver, site: n.site(),
+		takeOver: cfg.TakeOver, site: n.site(), takeOvers: former.takeOvers,
 		Announce: func(f *InitResult) error {
-			if err := n.writeFormerCluster(dataDir(node.DataDir), former, cfg.TakeOver); err != nil || cfg.Announce == nil {
+			if err := former.write(dataDir(node.DataDir)); err != nil || cfg.Announce == nil {
 				return err
 			}
 			return cfg.Announce(node.DataDir, f, n.machine.Snapshot())

@@ -38,6 +38,8 @@ type RestoredConfig struct {
 
 	takeOver bool // see fsm.RestoreCluster
 	site     string
+	// takeOvers returns fsm.RestoreCluster.TakeOvers, given the new node's certificate. It may be nil.
+	takeOvers func(cert []byte) ([]fsm.TakeOver, error)
 }
 
 // firstTerm is the Raft term of the restored state. The first leader opens a later one.
@@ -109,9 +111,14 @@ func (f *clusterBuilder) replaceMembers(cfg *RestoredConfig, version uint32) err
 		}
 		g.Authority.API, g.Authority.NextAPI = old.API, old.NextAPI
 	}
-	cmd, err := fsm.NewCommand(fsm.ReqKey{}, fsm.Meta{Time: f.cfg.Now.UnixMilli()}, fsm.RestoreCluster{
-		Node: node, Authority: *g.Authority, GossipKeys: *g.GossipKeys, ClusterVersion: version, TakeOver: cfg.takeOver,
-	})
+	args := fsm.RestoreCluster{Node: node, Authority: *g.Authority, GossipKeys: *g.GossipKeys, ClusterVersion: version, TakeOver: cfg.takeOver}
+	if cfg.takeOvers != nil && version >= fsm.History {
+		var err error
+		if args.TakeOvers, err = cfg.takeOvers(f.members[0].cert); err != nil {
+			return err
+		}
+	}
+	cmd, err := fsm.NewCommand(fsm.ReqKey{}, fsm.Meta{Time: f.cfg.Now.UnixMilli()}, args)
 	if err != nil {
 		return err
 	}

@@ -36,6 +36,8 @@ type formerCluster struct {
 	Members []formerMember `json:"members"`
 	// CAs are the public key hashes of the CAs that the old cluster trusted.
 	CAs []hexHash `json:"cas"`
+
+	statement trust.Lineage // of a take-over in the state, which has no such file
 }
 
 type formerMember struct {
@@ -77,7 +79,7 @@ func (n *Node) IsFormerFenced(id string) bool {
 }
 
 // FormerMembers returns the members of the old cluster that are still running, sorted by ID. Only a
-// node that Recover created has any.
+// node that Recover created has any, and the other members after a take-over.
 func (n *Node) FormerMembers() []SplitNode { return n.former.recent(n.clock.Boot()) }
 
 // RecoveredMembers returns the members of this cluster from which Recover created a new cluster
@@ -120,29 +122,6 @@ func (s *sightings) recent(now time.Duration) []SplitNode {
 	return out
 }
 
-// writeFormerCluster writes the files that the recovered node in dir needs to recognize the old
-// members and to prove to them that it descends from this node.
-func (n *Node) writeFormerCluster(dir dataDir, members []formerMember, takeOver bool) error {
-	cert, err := dir.read(fileCert)
-	if err != nil {
-		return err
-	}
-	former := n.readFormer() // of an earlier recovery
-	former.Members = append(former.Members, members...)
-	for _, pin := range n.creds.Load().Pins() {
-		former.CAs = append(former.CAs, pin)
-	}
-	endorse := n.creds.Load().Endorse
-	if takeOver {
-		endorse = n.creds.Load().EndorseTakeOver
-	}
-	lineage, err := endorse(n.storedLineage(), cert)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.write(fileLineage, lineage.PEM()), dir.writeChecked(fileFormer, former))
-}
-
 // otherMembers lists the other members in the state and in peers.json.
 func (n *Node) otherMembers() []formerMember {
 	var out []formerMember
@@ -173,12 +152,19 @@ func (n *Node) readFormer() formerCluster {
 // watchFormer dials the former members until the node stops. It skips addresses that belong to
 // current members.
 func (n *Node) watchFormer() {
-	former := n.readFormer()
-	for len(former.Members) > 0 {
+	stored, logged := n.readFormer(), map[string]bool{}
+	for {
 		var round sync.WaitGroup
-		members := n.machine.View().Nodes()
-		for _, m := range former.Members {
-			if m.Address != "" && !slices.ContainsFunc(members, func(r *fsm.NodeRecord) bool { return r.Address == m.Address }) {
+		view := n.machine.View()
+		for _, former := range append(takenOverClusters(view), stored) {
+			for _, m := range former.Members {
+				if m.Address == "" || slices.ContainsFunc(view.Nodes(), func(r *fsm.NodeRecord) bool { return r.Address == m.Address }) {
+					continue
+				}
+				if !logged[m.NodeID] {
+					logged[m.NodeID] = true
+					n.log.Info("looking for a former member", "member", m.NodeID, "name", m.Name, "address", m.Address)
+				}
 				round.Go(func() { n.probeFormer(m.Address, &former) })
 			}
 		}
@@ -190,7 +176,7 @@ func (n *Node) watchFormer() {
 }
 
 // probeFormer checks whether a former member is listening at addr, and presents this node's lineage
-// to it.
+// and the take-over's statement to it.
 func (n *Node) probeFormer(addr string, former *formerCluster) {
 	ctx, cancel := context.WithTimeout(n.ctx, askTimeout)
 	defer cancel()
@@ -206,7 +192,7 @@ func (n *Node) probeFormer(addr string, former *formerCluster) {
 	}
 	// The reply matters only if the old cluster has replaced both this key and its CA, or if that member was recovered too.
 	var lineage, statement trust.Lineage
-	if reply, err := exchangeJoin(c, &joinRequest{NodeID: n.id}); err == nil {
+	if reply, err := exchangeJoin(c, &joinRequest{NodeID: n.id, TakeOver: former.statement}); err == nil {
 		lineage, statement = reply.Lineage, reply.TakeOver
 	}
 	at := slices.IndexFunc(former.Members, func(m formerMember) bool {

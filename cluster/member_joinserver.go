@@ -55,7 +55,7 @@ type joinRequest struct {
 	// Site and NonVoter are as in JoinConfig.
 	Site     string `cbor:"12,keyasint,omitempty"`
 	NonVoter bool   `cbor:"13,keyasint,omitempty"`
-	// TakeOver is the statement that has fenced the sender.
+	// TakeOver is the statement that has fenced the sender, or with which its cluster has replaced the recipient's.
 	TakeOver trust.Lineage `cbor:"14,keyasint,omitempty"`
 	// Receipt is the last one that the sender has from the member at this address.
 	Receipt *trust.Notice `cbor:"20,keyasint,omitempty"`
@@ -204,6 +204,9 @@ func (n *Node) answerJoin(ctx context.Context, c *tls.Conn, r *joinRequest) *joi
 		if trust.PeerLineage(c.ConnectionState()) != nil {
 			n.obeyTakeOver(n.findTakeOver(r.TakeOver))
 			reply.Lineage, reply.TakeOver = n.creds.Load().Lineage(n.storedLineage()), n.fence.record.Load().Statement
+			if t, ok := n.machine.View().TakeOverOf(r.NodeID); ok {
+				reply.TakeOver = t.Statement
+			}
 		}
 		return reply
 	}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -73,6 +74,7 @@ func (l *leadership) reconcile() {
 	l.watchSkew()
 	l.watchHeartbeats()
 	more, err := l.change(l.ctx)
+	err = errors.Join(err, l.recordIgnoredTakeOver(l.ctx))
 	if l.ctx.Err() != nil || l.n.closing.Load() {
 		return
 	}

@@ -29,7 +29,8 @@ type removeRequest struct {
 
 // RemovePeer permanently removes another member, whether or not it is running. Every node then
 // rejects the member's key and closes its connections to it, and the CA and the gossip key are
-// rotated. Removing a node that was already removed succeeds.
+// rotated. Removing a node that was already removed succeeds. Given a member of a cluster that
+// this one has taken over, it ends the delivery of the fence to that node.
 //
 // Rejections are *kms.Error: QuorumAtRiskException if the remaining members could not form a quorum
 // and force is not set, NotFoundException for an unknown node, and ConflictException for the leader
@@ -62,6 +63,9 @@ func (l *leadership) remove(ctx context.Context, r removeRequest) (uint64, error
 	view := l.n.machine.View()
 	if removed, ok := view.Removed(r.ID); ok {
 		return removed.ModIndex, nil
+	}
+	if _, isFormer := view.TakeOverOf(r.ID); isFormer && !r.Check {
+		return l.n.proposeInternal(ctx, &fsm.ForgetFormerMember{ID: r.ID}, nil)
 	}
 	if err := l.mayRemove(ctx, view, r); err != nil || r.Check {
 		return 0, err

@@ -157,6 +157,10 @@ func (b *bubble) token(ctx context.Context) (string, error) {
 	if n == nil {
 		return "", os.ErrNotExist
 	}
+	return tokenFrom(ctx, n)
+}
+
+func tokenFrom(ctx context.Context, n *bubbleNode) (string, error) {
 	v, err := n.View(ctx)
 	if err != nil {
 		return "", err

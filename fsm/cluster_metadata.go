@@ -68,6 +68,9 @@ type Cluster struct {
 	// TakenOver is the time of the last take-over, and TakeOverEpoch the Epoch that began with it.
 	TakenOver     int64  `cbor:"23,keyasint,omitempty"`
 	TakeOverEpoch uint64 `cbor:"24,keyasint,omitempty"`
+	// TakeOvers are those of RestoreCluster, and IgnoredTakeOvers the successors of IgnoreTakeOver.
+	TakeOvers        []TakeOver `cbor:"40,keyasint,omitempty"`
+	IgnoredTakeOvers []string   `cbor:"41,keyasint,omitempty"`
 }
 
 // KeptBackup is an automatic backup. The cluster deletes it once its retention has passed and a

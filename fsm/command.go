@@ -90,6 +90,9 @@ const (
 	TypeAgreeToRestoreKey Type = 74
 	TypeRestoreValue      Type = 200
 
+	TypeIgnoreTakeOver     Type = 290
+	TypeForgetFormerMember Type = 291
+
 	TypeCreateOpenIDProvider Type = 75
 	TypeSetOpenIDProvider    Type = 76
 	TypeDeleteOpenIDProvider Type = 77

@@ -313,5 +313,8 @@ var commands = func() *registry {
 	register(r, TypeLeaderOpen, 2, leaderOpen)
 	register(r, TypeRestoreState, 4, restoreState)
 	register(r, TypeRepairTime, 2, repairTime)
+	register(r, TypeRestoreCluster, 4, restoreClusterWithSeries)
+	register(r, TypeIgnoreTakeOver, 1, ignoreTakeOver)
+	register(r, TypeForgetFormerMember, 1, forgetFormerMember)
 	return r
 }()

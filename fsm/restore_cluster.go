@@ -21,9 +21,14 @@ type RestoreCluster struct {
 	ClusterVersion uint32 `cbor:"4,keyasint"`
 	// TakeOver keeps the existing sessions and grant tokens valid, and gives every account a notice.
 	TakeOver bool `cbor:"5,keyasint,omitempty"`
+	// TakeOvers replace those of the state, so a cluster that is made from a backup fences nothing.
+	TakeOvers []TakeOver `cbor:"6,keyasint,omitempty"`
 }
 
 func (c RestoreCluster) command() (Type, uint8) {
+	if len(c.TakeOvers) > 0 {
+		return TypeRestoreCluster, 4
+	}
 	if c.TakeOver {
 		return TypeRestoreCluster, 3
 	}
@@ -38,7 +43,8 @@ func (c RestoreCluster) check() error {
 	if n.SPKI == [32]byte{} || n.NextSPKI != [32]byte{} || n.ModIndex != 0 || c.Authority.ModIndex != 0 || c.GossipKeys.ModIndex != 0 {
 		return errors.New("a restored cluster with an old member or old keys")
 	}
-	return errors.Join(checkMemberID(n.ID), checkAddresses(n.Address, n.APIAddress), c.Authority.check(), c.GossipKeys.check())
+	return errors.Join(checkMemberID(n.ID), checkAddresses(n.Address, n.APIAddress), c.Authority.check(), c.GossipKeys.check(),
+		checkTakeOvers(c.TakeOvers))
 }
 
 func restoreCluster(t *txn, c *RestoreCluster) (*kms.Error, error) {
@@ -69,6 +75,7 @@ func (c *RestoreCluster) apply(t *txn, adjust func(next *Cluster)) (*kms.Error, 
 	next := *existing
 	next.ClusterVersion, next.RestoreEpoch, next.Suspended = c.ClusterVersion, existing.RestoreEpoch+1, t.now
 	next.RootRotation = nil // the new member's disk has only the active root key
+	next.TakeOvers = c.TakeOvers
 	adjust(&next)
 	if c.TakeOver {
 		next.TakenOver, next.TakeOverEpoch = t.meta.Time, next.Epoch()

@@ -123,6 +123,39 @@ func takenOver(id string) fsm.RestoreCluster {
 	return c
 }
 
+func withFence(c fsm.RestoreCluster) fsm.RestoreCluster {
+	c.ClusterVersion = fsm.History
+	c.TakeOvers = []fsm.TakeOver{{
+		Statement: [][]byte{[]byte("link"), []byte("member")}, CAs: [][32]byte{{1}},
+		Members: []fsm.FormerMember{{ID: "node-a", Name: "a", Address: "a:9500", Keys: [][32]byte{{2}}}, {ID: "node-b"}},
+	}}
+	return c
+}
+
+func TestFenceIsNotTakenFromABackup(t *testing.T) {
+	t.Parallel()
+	d := started(t, nil)
+	d.ok(withFence(takenOver("node-y")))
+	backup := d.Snapshot()
+	d.ok(fsm.ForgetFormerMember{ID: "node-a"})
+	_, forgotten := d.View().TakeOverOf("node-a")
+	_, other := d.View().TakeOverOf("node-b")
+	if forgotten || !other || len(backup.View().TakeOvers()[0].Members) != 2 {
+		t.Errorf("after one member was forgotten: %+v", d.View().TakeOvers())
+	}
+	d.ok(fsm.IgnoreTakeOver{Successor: "node-x"})
+	d.rollBack(backup, false)
+	if _, back := d.View().TakeOverOf("node-a"); back || !d.View().IgnoresTakeOver("node-x") {
+		t.Errorf("after a rollback: %+v", d.View().Meta())
+	}
+	fromBackup := restored("node-z")
+	fromBackup.ClusterVersion = fsm.History
+	d.ok(fromBackup)
+	if got := d.View().TakeOvers(); len(got) > 0 {
+		t.Errorf("a new cluster delivers %+v", got)
+	}
+}
+
 func TestTakeOverKeepsOnlyEarlierSessions(t *testing.T) {
 	t.Parallel()
 	old := fsm.Cluster{RestoreEpoch: 3, SessionOffset: 1 << 50}

@@ -22,7 +22,7 @@ var featuresSince = map[uint32][]string{
 	10: {"protection from clock jumps", "restoring single secrets, parameters and KMIP objects", "key policy resets",
 		"promoting replica secrets whose policy denies by Region", "rotating managed keys", "purging closed accounts"},
 	11: {"sites and non-voters", "stale reads", "kmsd recover --take-over", "the console's managed policies"},
-	12: {"protection from restored and copied disks"},
+	12: {"a fence that outlives the node that took over", "protection from restored and copied disks"},
 }
 
 // waitingFeatures lists the features that this release has but the cluster's version lacks.
