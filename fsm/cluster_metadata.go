@@ -35,6 +35,8 @@ type Cluster struct {
 	Restored uint64 `cbor:"9,keyasint,omitempty"`
 	// SessionOffset is that of the last RevokeSessions. It is secret.
 	SessionOffset uint64 `cbor:"30,keyasint,omitempty"`
+	// SessionsRevoked is the time of that command, from cluster version History on.
+	SessionsRevoked int64 `cbor:"34,keyasint,omitempty"`
 	// RootRotation is nil unless the root key is being replaced.
 	RootRotation *RootRotation `cbor:"10,keyasint,omitempty"`
 	// KeptBackup is the latest automatic backup; nil before the first.

@@ -42,6 +42,9 @@ func revokeSessions(t *txn, c *RevokeSessions) (*kms.Error, error) {
 	}
 	next := *existing
 	next.SessionOffset = c.Offset
+	if next.ClusterVersion >= History {
+		next.SessionsRevoked = t.now
+	}
 	t.put(tableMeta, &next)
 	return nil, nil
 }

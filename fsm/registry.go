@@ -310,6 +310,9 @@ var commands = func() *registry {
 	register(r, TypeRestoreCluster, 3, restoreClusterWithSeries)
 
 	r.since = 12
+	register(r, TypeRestoreKey, 4, restoreKey)
+	register(r, TypeRestoreMaterials, 2, restoreMaterials)
+	register(r, TypeRestoreValue, 2, restoreValue)
 	register(r, TypeLeaderOpen, 2, leaderOpen)
 	register(r, TypeRestoreState, 4, restoreState)
 	register(r, TypeRepairTime, 2, repairTime)

@@ -94,3 +94,20 @@ func agreeToRestoreKey(t *txn, c *AgreeToRestoreKey) (*kms.Error, error) {
 	t.put(tableAccounts, &next)
 	return nil, nil
 }
+
+// endAgreement removes an account's agreement to a restore that has finished.
+func (t *txn) endAgreement(account, arn string) {
+	old, ok := t.state.get(tableAccounts, account).(*Account)
+	if !ok {
+		return
+	}
+	next := *old
+	next.Agreements = slices.DeleteFunc(slices.Clone(old.Agreements), func(g Agreement) bool { return g.Key == arn })
+	if len(next.Agreements) == len(old.Agreements) {
+		return
+	}
+	if len(next.Agreements) == 0 {
+		next.Agreements = nil
+	}
+	t.put(tableAccounts, &next)
+}

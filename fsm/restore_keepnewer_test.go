@@ -25,6 +25,9 @@ var restoreGoldens = []fsm.Args{
 	fsm.RestoreValue{Kept: fsm.KeptValue{KMIPObject: ptr(kmipObject(1, "name"))}},
 	fsm.PruneNotices{Index: 12, Seq: 3},
 	lostRotation(1, 1),
+	fsm.RestoreKey{Kept: restoredKey(1).Kept, Policy: "{}", EndsAgreement: true},
+	fsm.RestoreMaterials{Account: account, Region: region, KeyID: keyID(1), Materials: lostRotation(1, 1).Materials, EndsAgreement: true},
+	fsm.RestoreValue{Kept: fsm.KeptValue{KMIPObject: ptr(kmipObject(1, "name")), Last: true}},
 	fsm.NoteOrigin{BackupTime: start},
 }
 

@@ -20,6 +20,12 @@ type KeptValue struct {
 	KMIPObject       *KMIPObject       `cbor:"5,keyasint,omitempty"`
 	// History lists the versions of all steps. The current one comes first.
 	History []KeptVersion `cbor:"6,keyasint,omitempty"`
+	// Policy becomes the resource policy of a secret or parameter that the step creates. A parameter's
+	// also needs a PolicyID.
+	Policy   string `cbor:"7,keyasint,omitempty"`
+	PolicyID string `cbor:"8,keyasint,omitempty"`
+	// Last is set in the step that finishes the restore. It removes the account's agreement.
+	Last bool `cbor:"9,keyasint,omitempty"`
 }
 
 // A KeptVersion identifies a version in a backup.
@@ -123,6 +129,8 @@ func (k *KeptValue) check() error {
 	switch versioned := k.SecretVersion != nil || k.ParameterVersion != nil; {
 	case versioned && !slices.Contains(k.History, k.version()), !versioned && len(k.History) > 0:
 		return errors.New("a version that is not in its history")
+	case len(k.Policy) > maxPolicy, len(k.PolicyID) > maxRequestID, k.Policy != "" && k.KMIPObject != nil:
+		return errors.New("a policy that the resource cannot have")
 	case k.Secret != nil && !parameter && k.KMIPObject == nil:
 		return k.checkSecret()
 	case k.Parameter != nil && k.ParameterVersion != nil && !secret && k.KMIPObject == nil:

@@ -17,14 +17,17 @@ type KeptKey struct {
 	Key       Key        `cbor:"1,keyasint"`
 	Materials []Material `cbor:"2,keyasint"`
 	Tags      []Tag      `cbor:"3,keyasint,omitempty"`
+	// Service is the service of an AWS managed key, such as "s3".
+	Service string `cbor:"4,keyasint,omitempty"`
 }
 
 // KeptKey returns a key in the form in which it is restored: disabled, and without a scheduled
-// deletion or rotation. A multi-Region key becomes the primary of a set without replicas. ok is
-// false if there is no such key, or if it is an AWS managed key, which is recreated automatically.
+// deletion or rotation. A multi-Region key becomes the primary of a set without replicas. An AWS
+// managed key stays enabled and keeps its rotation, because no caller could set them. ok is false if
+// there is no such key.
 func (v *View) KeptKey(region, id string) (kept *KeptKey, ok bool) {
 	k, found := v.Key(region, id)
-	if !found || k.Manager != kms.ManagerCustomer {
+	if !found {
 		return nil, false
 	}
 	out := &KeptKey{Key: *k, Tags: v.Tags(region, id)}
@@ -35,6 +38,10 @@ func (v *View) KeptKey(region, id string) (kept *KeptKey, ok bool) {
 	if k.CurrentMaterial == "" || k.Incomplete {
 		out.Key.State = kms.PendingImport
 	}
+	if k.Manager == kms.ManagerAWS {
+		out.Key.State, out.Key.RotationPeriod, out.Key.NextRotation = kms.Enabled, k.RotationPeriod, k.NextRotation
+		out.Service = v.serviceOf(k)
+	}
 	materials, _ := v.Materials(k.MaterialOwner(), 0, maxListed)
 	for _, m := range materials {
 		plain := *m
@@ -42,6 +49,19 @@ func (v *View) KeptKey(region, id string) (kept *KeptKey, ok bool) {
 		out.Materials = append(out.Materials, plain)
 	}
 	return out, true
+}
+
+// serviceOf returns the service of an AWS managed key. One that was restored without its alias names the
+// service only in its description.
+func (v *View) serviceOf(k *Key) string {
+	for _, alias := range indexed[*Alias](v.root, aliasesByKey, k.Account, k.Region, k.ID) {
+		if service, ok := strings.CutPrefix(alias.Name, kms.ManagedAliasPrefix); ok {
+			return service
+		}
+	}
+	_, rest, _ := strings.Cut(k.Description, "the service ")
+	service, _, _ := strings.Cut(rest, " ")
+	return service
 }
 
 // Encode returns the encoding of the key that DecodeKeptKey reads.
@@ -65,6 +85,22 @@ func DecodeKeptKey(text []byte) (*KeptKey, error) {
 }
 
 func (k *KeptKey) check() error {
+	if k.Service == "" {
+		return k.checkCustomerKey()
+	}
+	key := &k.Key
+	plain := key.Spec == kms.SymmetricDefault && key.Origin == kms.OriginKMS && !key.MultiRegion && len(k.Tags) == 0
+	rotates := key.RotationPeriod == ManagedRotation && key.NextRotation > 0
+	if key.Manager != kms.ManagerAWS || key.State != kms.Enabled || !plain || !rotates || !kms.ValidServiceName(k.Service) {
+		return errors.New("not an AWS managed key")
+	}
+	rest := *k
+	rest.Key.Manager, rest.Key.State = kms.ManagerCustomer, kms.Disabled
+	rest.Key.RotationPeriod, rest.Key.NextRotation = 0, 0
+	return rest.checkCustomerKey()
+}
+
+func (k *KeptKey) checkCustomerKey() error {
 	key := &k.Key
 	switch {
 	case !kms.ValidKeyID(key.ID) || !kms.ValidAccount(key.Account) || !kms.ValidRegion(key.Region):
@@ -95,13 +131,19 @@ func (k *KeptKey) check() error {
 // RestoreKey restores a deleted key, with the policy given in the command. It is refused with
 // AlreadyExistsException if the key exists. It is refused with ConflictException if a related key
 // exists, because ReplicateKey can then recreate the key with the set's current materials. For a
-// key in a custom key store, the store must exist and no other key may use the external key.
+// key in a custom key store, the store must exist and no other key may use the external key. An AWS
+// managed key gets its alias only if that is free.
 type RestoreKey struct {
 	Kept   KeptKey `cbor:"1,keyasint"`
 	Policy string  `cbor:"2,keyasint"`
+	// EndsAgreement removes the account's agreement to the restore.
+	EndsAgreement bool `cbor:"3,keyasint,omitempty"`
 }
 
 func (c RestoreKey) command() (Type, uint8) {
+	if c.EndsAgreement || c.Kept.Service != "" {
+		return TypeRestoreKey, 4
+	}
 	if c.Kept.Key.External != nil {
 		return TypeRestoreKey, 3
 	}
@@ -137,6 +179,13 @@ func restoreKey(t *txn, c *RestoreKey) (*kms.Error, error) {
 		t.put(tableMaterials, &c.Kept.Materials[i])
 	}
 	t.putNewKey(k, c.Policy, c.Kept.Tags)
+	alias := kms.ManagedAliasPrefix + c.Kept.Service
+	if c.Kept.Service != "" && t.state.get(tableAliases, k.Account, k.Region, alias) == nil {
+		t.put(tableAliases, &Alias{Account: k.Account, Region: k.Region, Name: alias, KeyID: k.ID, Created: t.now, Updated: t.now})
+	}
+	if c.EndsAgreement {
+		t.endAgreement(k.Account, k.ARN())
+	}
 	return nil, nil
 }
 
@@ -161,9 +210,16 @@ type RestoreMaterials struct {
 	Region    string     `cbor:"2,keyasint"`
 	KeyID     string     `cbor:"3,keyasint"`
 	Materials []Material `cbor:"4,keyasint"`
+	// EndsAgreement is as in RestoreKey.
+	EndsAgreement bool `cbor:"5,keyasint,omitempty"`
 }
 
-func (RestoreMaterials) command() (Type, uint8) { return TypeRestoreMaterials, 1 }
+func (c RestoreMaterials) command() (Type, uint8) {
+	if c.EndsAgreement {
+		return TypeRestoreMaterials, 2
+	}
+	return TypeRestoreMaterials, 1
+}
 
 func (c RestoreMaterials) check() error {
 	for i := range c.Materials {
@@ -199,5 +255,8 @@ func restoreMaterials(t *txn, c *RestoreMaterials) (*kms.Error, error) {
 		return &kms.Error{Code: kms.CodeAlreadyExists, Message: "The key " + k.ARN() + " exists."}, nil
 	}
 	t.createdIDs = []string{k.ID, strconv.Itoa(len(t.changes))}
+	if c.EndsAgreement {
+		t.endAgreement(k.Account, k.ARN())
+	}
 	return nil, nil
 }

@@ -160,15 +160,43 @@ func TestRestoreImportedMultiRegionKey(t *testing.T) {
 	d.ok(onDemandMRK("eu-west-1"))
 }
 
-// AWS managed keys, which are recreated automatically, are not restored. Nor is a key in any form
-// other than the one that KeptKey returns.
+// An AWS managed key returns enabled. It gets its alias only if no newer key has that.
+func TestRestoreManagedKey(t *testing.T) {
+	t.Parallel()
+	source := withToken(t)
+	source.ok(managedKey(1, "s3"))
+	kept, _ := source.View().KeptKey(region, keyID(1))
+	kept.Key.PolicyHash = sha256.Sum256([]byte("{}"))
+	for wantAliasOf, service := range map[int]string{1: "ssm", 2: "s3"} {
+		d := withToken(t)
+		d.ok(managedKey(2, service))
+		d.ok(fsm.RestoreKey{Kept: *kept, Policy: "{}"})
+		key, _ := d.View().Key(region, keyID(1))
+		alias, _ := d.View().Alias(account, region, "alias/aws/s3")
+		if key.State != kms.Enabled || key.RotationPeriod != fsm.ManagedRotation || alias.KeyID != keyID(wantAliasOf) {
+			t.Errorf("beside the key of %s: got %+v and %+v", service, key, alias)
+		}
+	}
+	for name, change := range map[string]func(*fsm.KeptKey){
+		"of a customer":     func(k *fsm.KeptKey) { k.Key.Manager = kms.ManagerCustomer },
+		"that is disabled":  func(k *fsm.KeptKey) { k.Key.State = kms.Disabled },
+		"without rotation":  func(k *fsm.KeptKey) { k.Key.RotationPeriod = 0 },
+		"without a service": func(k *fsm.KeptKey) { k.Service = "" },
+		"of a bad service":  func(k *fsm.KeptKey) { k.Service = `"` },
+		"without material":  func(k *fsm.KeptKey) { k.Materials = nil },
+	} {
+		k := *kept
+		change(&k)
+		if _, err := fsm.DecodeKeptKey(k.Encode()); err == nil {
+			t.Errorf("a key %s was taken", name)
+		}
+	}
+}
+
+// A key is not restored in any form other than the one that KeptKey returns.
 func TestKeptKeyRefusals(t *testing.T) {
 	t.Parallel()
 	d := withToken(t)
-	d.ok(managedKey(1, "s3"))
-	if _, ok := d.View().KeptKey(region, keyID(1)); ok {
-		t.Error("an AWS managed key was kept")
-	}
 	if _, ok := d.View().KeptKey(region, keyID(2)); ok {
 		t.Error("a key that is not there was kept")
 	}

@@ -45,6 +45,9 @@ func (t *txn) restoreParameter(k *KeptValue) *kms.Error {
 	p := Parameter{ParameterID: v.ParameterID, Name: k.Parameter.Name, Tags: k.Parameter.Tags, Oldest: 1, Restoring: k.fingerprint()}
 	if live := t.parameter(v.ParameterID); live != nil {
 		p = *live
+	} else if k.Policy != "" {
+		p.Share = ShareParameter{PolicyID: k.PolicyID, Policy: k.Policy}.Share()
+		t.updatePolicyRefs(nil, p.Share.hashes(), []string{k.Policy})
 	}
 	if v.Number > p.Latest && !p.Advanced {
 		if refusal := t.checkParameterQuota(&p, &PutParameter{Version: *v}); refusal != nil {

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"errors"
 	"slices"
 
@@ -43,6 +44,9 @@ func (t *txn) restoreSecret(k *KeptValue) *kms.Error {
 	next.Stages, next.Restoring = nil, k.fingerprint()
 	if old != nil {
 		*next = *old
+	} else if k.Policy != "" {
+		next.PolicyHash, next.PolicySize = sha256.Sum256([]byte(k.Policy)), len(k.Policy)
+		t.updatePolicyRefs(nil, [][32]byte{next.PolicyHash}, []string{k.Policy})
 	}
 	next.Changed = t.meta.Time
 	versions := t.state.secretVersions(next)
@@ -60,7 +64,7 @@ func (t *txn) restoreSecret(k *KeptValue) *kms.Error {
 	if len(versions)-writtenVersions(versions) >= len(k.History) {
 		next.Restoring = nil
 	}
-	(&secretTxn{txn: t}).putSecret(next, old, versions) // the policy's reference count does not change
+	(&secretTxn{txn: t}).putSecret(next, old, versions) // this counts no reference to a policy
 	return t.checkSecretLimits(next, old, 0)
 }
 

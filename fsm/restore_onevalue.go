@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -15,9 +16,19 @@ type RestoreValue struct {
 	Kept KeptValue `cbor:"1,keyasint"`
 }
 
-func (RestoreValue) command() (Type, uint8) { return TypeRestoreValue, 1 }
+func (c RestoreValue) command() (Type, uint8) {
+	if k := &c.Kept; k.Policy != "" || k.PolicyID != "" || k.Last {
+		return TypeRestoreValue, 2
+	}
+	return TypeRestoreValue, 1
+}
 
-func (c RestoreValue) check() error { return c.Kept.check() }
+func (c RestoreValue) check() error {
+	if k := &c.Kept; k.Parameter != nil && (k.Policy == "") != (k.PolicyID == "") {
+		return errors.New("a resource policy without its ID or text")
+	}
+	return c.Kept.check()
+}
 
 var (
 	errCurrentFirst = conflictError("The current version must be restored first. Run the restore again.")
@@ -46,6 +57,9 @@ func restoreValue(t *txn, c *RestoreValue) (*kms.Error, error) {
 	}
 	if refusal != nil {
 		return refusal, nil
+	}
+	if k.Last {
+		t.endAgreement(arn.Account, k.ARN())
 	}
 	return t.checkStoredBytes(), nil
 }

@@ -49,6 +49,8 @@ func TestRestoredValueGoldens(t *testing.T) {
 	secret, parameter := d.keptValues()
 	checkGolden(t, "-secret", fsm.RestoreValue{Kept: secret[0]})
 	checkGolden(t, "-parameter", fsm.RestoreValue{Kept: parameter[0]})
+	parameter[0].Policy, parameter[0].PolicyID = "{}", "share-1"
+	checkGolden(t, "-policy", fsm.RestoreValue{Kept: parameter[0]})
 }
 
 func TestRestoredValuesLackTheirSettings(t *testing.T) {

@@ -241,7 +241,13 @@ func (p *restorePlan) addMaterial(fate Fate, k *Key, m *Material) {
 
 // add lists a record of listedTables, or a key.
 func (p *restorePlan) add(fate Fate, rec record) {
-	var c Change
+	c := p.name(rec)
+	c.Fate = fate
+	p.changes = append(p.changes, c)
+}
+
+// name returns the change of such a record, without its fate.
+func (p *restorePlan) name(rec record) (c Change) {
 	switch r := rec.(type) {
 	case *Config:
 		c = Change{Kind: "settings", Name: "of the cluster"}
@@ -277,8 +283,7 @@ func (p *restorePlan) add(fate Fate, rec record) {
 	case *Key:
 		c = Change{Kind: ChangeOfKey, Name: r.ARN(), Account: r.Account, Region: r.Region}
 	}
-	c.Fate = fate
-	p.changes = append(p.changes, c)
+	return c
 }
 
 // holder returns the ARN of an access key's user; empty for the credential of a key store.

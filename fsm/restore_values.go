@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"iter"
 	"slices"
-	"strconv"
 )
 
 // The kinds of changes that concern values. A version is listed only if both states have its secret
@@ -149,13 +148,8 @@ func (p *restorePlan) listValues(diff *valueDiff, owners, versions uint8) {
 func (p *restorePlan) listVersions(owner record, table uint8, differing []pair) {
 	of := valueChange(owner)
 	add := func(fate Fate, version record) {
-		c := Change{Fate: fate, Of: of.Name, Account: of.Account, Region: of.Region}
-		switch v := version.(type) {
-		case *SecretVersion:
-			c.Kind, c.Name = changeOfSecretVersion, v.ID
-		case *ParameterVersion:
-			c.Kind, c.Name = changeOfParameterVersion, strconv.FormatInt(v.Number, 10)
-		}
+		c := versionChange(of, version)
+		c.Fate = fate
 		p.changes = append(p.changes, c)
 	}
 	for _, d := range differing {

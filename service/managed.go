@@ -81,6 +81,20 @@ func (r *Request) managedKeyPolicy(service string) (string, bool) {
 	return policy, ok && r.View.ClusterVersion() >= fsm.SecretStorage
 }
 
+// RestoredKeyPolicy returns the policy of a restored key: the default one, or that of its service for an
+// AWS managed key.
+func RestoredKeyPolicy(view *fsm.View, kept *fsm.KeptKey) string {
+	account, region := kept.Key.Account, kept.Key.Region
+	if kept.Service == "" {
+		return iam.DefaultKeyPolicy(account)
+	}
+	_, hasRole := view.ServiceRole(view.Meta().OperatorAccount, kept.Service)
+	if policy, builtIn := builtInKeyPolicy(account, region, kept.Service); builtIn && !hasRole {
+		return policy
+	}
+	return iam.ManagedKeyPolicy(account, region, kept.Service)
+}
+
 // PredefinedAliases returns the names of aliases whose AWS managed keys do not exist yet and would
 // be created on first use (AWS KMS: ListAliases). It returns up to limit names that sort after the
 // given name, in order.

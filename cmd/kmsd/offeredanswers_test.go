@@ -207,10 +207,12 @@ var printers = []struct {
 	{"kmsd init", nodecmd.InitResult{}, nil},
 	{"kmsd join", nodecmd.JoinResult{}, nil},
 	{"kmsd backup create", backup.Header{}, nil},
+	{"kmsd backup compare", admincmd.CompareResult{}, nil},
 	{"kmsd backup verify", backupfile.Contents{}, nil},
 	{"kmsd recover", nodecmd.RecoverResult{}, nil},
 	{"kmsd restore", admincmd.RestoreResourceResult{}, nil},
 	{"kmsd restore", "RestoreKey", nil},
+	{"kmsd restore", admincmd.RestoreMissingResult{}, nil},
 	{"kmsd restore", admincmd.RestoreResult{}, nil}, // without --key
 	{"kmsd seal change", nodecmd.SealChangeResult{}, nil},
 	{"kmsd unseal", admin.UnsealResponse{}, nil},

@@ -65,7 +65,8 @@ func sealedKey(t *testing.T, s *testkit.Solo, kept *fsm.KeptKey) string {
 
 func withoutOwner(request string) string { return `{"withoutOwner":true,` + request[1:] }
 
-const unsealed = "The key is not sealed by a backup of this cluster: use kmsd restore --key of the release that the cluster runs."
+const unsealed = "The key is not sealed by a backup of this cluster: use kmsd restore --key of the release that the cluster runs. " +
+	"If the root key was rotated since, that command also needs kmsd:GetBackup and the current recovery identity."
 
 // An operator cannot read a tenant's ciphertexts through a key with the same id (which would share
 // its material): neither with a hand-made record, nor with a sealed one.

@@ -10,7 +10,6 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/iam"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/admin"
@@ -38,11 +37,12 @@ func (a *api) openKey(in *wire.RestoreKeyRequest) (*fsm.KeptKey, error) {
 	}
 	sum := sha256.Sum256(in.Key)
 	if sealed, err := a.keyring.Open(keyPurpose, "", in.Seal); err != nil || !bytes.Equal(sealed, sum[:]) {
-		return nil, invalid("The key is not sealed by a backup of this cluster: use kmsd restore --key of the release that the cluster runs.")
+		return nil, invalid("The key is not sealed by a backup of this cluster: use kmsd restore --key of the release that the cluster runs. " +
+			"If the root key was rotated since, that command also needs kmsd:GetBackup and the current recovery identity.")
 	}
 	key := &kept.Key
 	usable := slices.ContainsFunc(kept.Materials, func(m fsm.Material) bool { return m.ID == key.CurrentMaterial && m.Present() })
-	if key.State == kms.Disabled && !usable || key.MultiRegion != strings.HasPrefix(key.ID, "mrk-") {
+	if (key.State != kms.PendingImport && !usable) || key.MultiRegion != strings.HasPrefix(key.ID, "mrk-") {
 		return nil, invalid("The value at 'key' is not a key of a backup.")
 	}
 	for i := range kept.Materials {
@@ -85,19 +85,20 @@ func (a *api) restoreKey(_ context.Context, r *service.Request, in *wire.Restore
 		return nil, nil, noSuchAccount(key.Account)
 	}
 	agreed := key.Account == r.View.Meta().OperatorAccount || account.Agreed(key.ARN(), max(r.Now, r.View.Time())) != 0
-	if !agreed && !given(in.WithoutOwner) {
-		return nil, nil, notAgreed(key, "")
-	}
 	live, exists := r.View.Key(key.Region, key.ID)
 	switch {
 	case exists && live.Account == key.Account:
 		return restoreMaterials(r, live, kept, agreed)
+	case !agreed && !given(in.WithoutOwner):
+		return nil, nil, notAgreed(key, "")
+	case kept.Service != "" && r.View.ClusterVersion() < fsm.History:
+		return nil, nil, &kms.Error{Code: kms.CodeConflict, Message: "Restoring an AWS managed key needs cluster version 12: finish the upgrade first."}
 	case exists, !key.MultiRegion && r.View.Snapshot().HasKeyID(key.ID): // materials are stored by key ID only
 		return nil, nil, &kms.Error{Code: kms.CodeAlreadyExists, Message: "Another account or Region has a key with the ID " + key.ID + "."}
 	}
-	policy := iam.DefaultKeyPolicy(key.Account)
+	policy := service.RestoredKeyPolicy(r.View, kept)
 	key.PolicyHash = sha256.Sum256([]byte(policy))
-	return fsm.RestoreKey{Kept: *kept, Policy: policy}, &wire.RestoreKeyResponse{KeyARN: key.ARN()}, nil
+	return fsm.RestoreKey{Kept: *kept, Policy: policy, EndsAgreement: r.View.ClusterVersion() >= fsm.History}, &wire.RestoreKeyResponse{KeyARN: key.ARN()}, nil
 }
 
 func notAgreed(key *fsm.Key, more string) error {
@@ -127,8 +128,9 @@ func restoreMaterials(r *service.Request, live *fsm.Key, kept *fsm.KeptKey, agre
 		ids[i] = missing[i].ID
 	}
 	r.Record.Additional.Strings("keyMaterialIds", ids)
-	return fsm.RestoreMaterials{Account: live.Account, Region: live.Region, KeyID: live.ID, Materials: missing},
-		&wire.RestoreKeyResponse{KeyARN: live.ARN(), AddedMaterials: len(missing)}, nil
+	restore := fsm.RestoreMaterials{Account: live.Account, Region: live.Region, KeyID: live.ID, Materials: missing}
+	restore.EndsAgreement = r.View.ClusterVersion() >= fsm.History
+	return restore, &wire.RestoreKeyResponse{KeyARN: live.ARN(), AddedMaterials: len(missing)}, nil
 }
 
 func repeatRestoreKey(r *service.Request, once *fsm.Once) (*wire.RestoreKeyResponse, error) {

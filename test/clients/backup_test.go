@@ -20,6 +20,7 @@ func TestBackup(t *testing.T) {
 	wantShown(t, d.run(t, s, "Create a backup"), `^kmsd.backup contains 0 keys in 1 account,`)
 	s.run(t, "admin", "the identity", "echo AGE-SECRET-KEY-1EXAMPLE >recovery.txt\n")
 	wantShown(t, d.run(t, s, "Verify a backup"), `Decrypted +all secrets \(0 key materials`)
+	wantShown(t, d.run(t, s, "Bring back what is missing"), `Restored: 0 resources`)
 	followDoctor(t, s)
 	lost := s.run(t, "admin", "a key", "aws --endpoint-url https://kms1.example.com:9400 kms create-key --query KeyMetadata.KeyId --output text\n")
 	wantShown(t, d.run(t, s, "Roll back the cluster"), `The cluster is restored to 20`)

@@ -17,6 +17,18 @@ const scaleTimeout = 30 * time.Minute
 // measured runs a command with the member's configuration and the root credential, once. It logs the
 // command's wall time, CPU time and peak memory, and fails the test unless the exit code is 0.
 func (m *member) measured(what string, args ...string) result {
+	m.f.t.Helper()
+	r, _ := m.costOf(what, args...)
+	return r
+}
+
+type commandCost struct {
+	elapsed time.Duration
+	peakMB  int
+}
+
+// costOf is measured, and also returns the figures.
+func (m *member) costOf(what string, args ...string) (result, commandCost) {
 	t := m.f.t
 	t.Helper()
 	p := commandOf(m.program, args...)
@@ -38,7 +50,7 @@ func (m *member) measured(what string, args ...string) result {
 	if code != 0 {
 		t.Fatalf("%s exited with code %d:\n%s", what, code, p.Tail())
 	}
-	return result{args, code, p.Stdout.String(), p.Stderr.String()}
+	return result{args, code, p.Stdout.String(), p.Stderr.String()}, commandCost{time.Since(began), peak}
 }
 
 // measureNodes runs work, and logs the CPU time and peak memory of each running node meanwhile.

@@ -37,6 +37,7 @@ func TestScale(t *testing.T) {
 		{"policy-review", c.reviewPolicies},
 		{"backup-create", func() { c.backedUp() }},
 		{"backup-verify", c.verifyBackup},
+		{"backup-compare", func() { c.members[0].checkCostOfCompare(c.backedUp().path) }},
 		{"backup-doctor", c.proveRestore},
 		{"init-from-backup", func() { c.cloned() }},
 		{"restore-key", c.restoreKey},
@@ -201,6 +202,16 @@ func (c *largeCluster) verifyBackup() {
 	c.json(c.members[0].measured("backup verify", "backup", "verify", "--json", b.path, "--recovery-identity", c.identity()), &v)
 	if v.Keys != b.keys || v.Materials != b.keys {
 		c.t.Errorf("got %+v, want %d keys and materials", v, b.keys)
+	}
+}
+
+// checkCostOfCompare checks that comparing a backup that the cluster contains takes at most three times the
+// time and memory of verifying it.
+func (m *member) checkCostOfCompare(path string) {
+	_, verify := m.costOf("backup verify", "backup", "verify", path, "--recovery-identity", m.f.identity())
+	_, compare := m.costOf("backup compare", "backup", "compare", path, "--recovery-identity", m.f.identity())
+	if compare.elapsed > 3*verify.elapsed || compare.peakMB > 3*verify.peakMB {
+		m.f.t.Errorf("compare costs %+v, more than three times the %+v of verify", compare, verify)
 	}
 }
 

@@ -3,7 +3,8 @@
 //
 // Trust: a request must be sealed by the cluster's keyring, so the permission alone lets an operator
 // invent nothing. One who can also decrypt a backup can seal any content. That content takes only a free
-// name unless the account has agreed, gets no resource policy, and is recorded in the account's audit log.
+// name unless the account has agreed, gets no statement that allows access, and is recorded in the account's
+// audit log.
 package valuerestore
 
 import (
@@ -73,6 +74,10 @@ func (a api) restore(_ context.Context, r *service.Request, in *admin.RestoreVal
 	if err := a.checkReadable(r.View, kept); err != nil {
 		return nil, nil, err
 	}
+	if err := preparePolicy(r.View, kept); err != nil {
+		return nil, nil, err
+	}
+	kept.Last = kept.Last && r.View.ClusterVersion() >= fsm.History
 	out := new(admin.RestoreValueResponse)
 	if kept.KMIPObject != nil {
 		compromised := in.Compromised
@@ -113,6 +118,8 @@ func checkConsent(r *service.Request, in *admin.RestoreValueRequest, kept *fsm.K
 	agreed = account.ID == r.View.Meta().OperatorAccount || account.Agreed(in.ARN, max(r.Now, r.View.Time())) != 0
 	missing := "The account " + account.ID + " has not agreed: its administrator must run kmsd restore-agreement " + in.ARN
 	switch existing, refusal := r.View.CheckKeptValue(kept); {
+	case refusal != nil && refusal.Code == kms.CodeAlreadyExists: // a finished restore has ended the agreement
+		return false, refusal
 	case !agreed && !isSet(in.WithoutOwner):
 		return false, &kms.Error{Code: kms.CodeConflict, Message: missing}
 	case refusal != nil:

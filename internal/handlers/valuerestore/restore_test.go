@@ -1,6 +1,7 @@
 package valuerestore_test
 
 import (
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -156,4 +157,39 @@ func TestHistoryWithAGap(t *testing.T) {
 		}
 		k.restore(steps[1], true, "")
 	})
+}
+
+// Whatever policy the caller seals, the resource gets no statement that allows access.
+func TestOnlyDenialsAreRestored(t *testing.T) {
+	const rest = `"Principal":"*","Action":"*","Resource":"*"`
+	forBothServices(t, func(k *kit) {
+		_, steps := k.lose()
+		step := steps[0]
+		for _, malformed := range []string{`[]`, `{"Statement":{"Effect":"Deny"}}`} {
+			step.Policy = malformed
+			k.restore(step, true, "not from a backup")
+		}
+		step.Policy = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","effect":"Deny",` + rest + `},{"Effect":"Deny",` + rest + `}]}`
+		k.restore(step, true, "")
+		restored := k.kept()[0]
+		if err := valuerestore.AddDenials(k.Machine.View(), &restored); err != nil {
+			k.t.Fatal(err)
+		}
+		stored, _ := k.Machine.View().PolicyText(sha256.Sum256([]byte(restored.Policy)))
+		if !strings.Contains(stored, "Deny") || strings.Contains(stored, "Allow") {
+			k.t.Errorf("the policy is %q", stored)
+		}
+	})
+}
+
+func TestDenialsNeedTheClusterVersion(t *testing.T) {
+	t.Parallel()
+	s := testkit.StartInVersion(t, fsm.History-1)
+	k := &kit{s, t, "secretsmanager", s.NewKeyOf(t, testkit.Other)}
+	_, steps := k.lose()
+	step := steps[0]
+	step.Last, step.Policy = true, `{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Principal":"*","Action":"*","Resource":"*"}]}`
+	k.restore(step, true, "cluster version 12")
+	step.Policy = ""
+	k.restore(step, true, "")
 }

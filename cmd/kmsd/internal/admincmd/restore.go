@@ -1,15 +1,11 @@
 package admincmd
 
 import (
-	"bytes"
 	"context"
 	"errors"
 
-	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	kmscrypto "github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/internal/client/adminclient"
 )
 
 // Restore is "kmsd restore". The recovery identity never leaves this machine, and everything that is
@@ -19,12 +15,14 @@ type Restore struct {
 	backupfile.RecoveryFlags
 	cli.Confirmation
 	nodeSeal
-	File         string   `arg:"" help:"The backup file."`
-	KeepNewer    bool     `help:"Keep the keys, key material, secrets, parameters, their versions and the KMIP objects that are newer than the backup, so that no ciphertext or value is lost. Such keys are disabled. Recommended."`
-	Key          selector `placeholder:"KEY" help:"Restore only this key or its lost material, given by its ARN, ID or alias in the backup. Without this flag or --resource, the whole cluster is rolled back."`
-	Resource     selector `placeholder:"ARN" help:"Restore only this secret, parameter or KMIP object, or its lost versions, given by its ARN, name or KMIP identifier in the backup."`
-	Compromised  string   `placeholder:"yes|no" help:"Whether the KMIP object was compromised after the backup. Required if the cluster has no record of the object. A compromise that is on record always stays."`
-	WithoutOwner bool     `help:"Restore a deleted key or resource of an account other than the operator account, even if that account has not run kmsd restore-agreement. The audit log records the override."`
+	File             string   `arg:"" help:"The backup file. With --missing, --key or --resource, also a stopped node's data directory or a copy that a node has kept. With --key, also a directory of backups."`
+	Missing          bool     `help:"Restore all keys, key material and values that the cluster lacks and has not destroyed. Nothing is removed. The exit code is 1 if anything was skipped or refused."`
+	IncludeUndecided bool     `help:"With --missing, also restore the items that may have been destroyed on purpose. --yes alone skips them."`
+	KeepNewer        bool     `help:"Keep the keys, key material, secrets, parameters, their versions and the KMIP objects that are newer than the backup, so that no ciphertext or value is lost. Such keys are disabled. Recommended."`
+	Key              selector `placeholder:"KEY" help:"Restore only this key or its lost material, given by its ARN, ID or alias in the backup. Without this flag, --resource or --missing, the whole cluster is rolled back."`
+	Resource         selector `placeholder:"ARN" help:"Restore only this secret, parameter or KMIP object, or its lost versions, given by its ARN, name or KMIP identifier in the backup."`
+	Compromised      string   `placeholder:"yes|no" help:"Whether the KMIP object was compromised after the backup. Required if the cluster has no record of the object. A compromise that is on record always stays."`
+	WithoutOwner     bool     `help:"Restore a deleted key or resource of an account other than the operator account, even if that account has not run kmsd restore-agreement. The audit log records the override."`
 }
 
 // A selector names the one resource to restore.
@@ -41,62 +39,47 @@ func (s *selector) UnmarshalText(text []byte) error {
 // Validate checks that the backup can be decrypted with the given flags, and that they are
 // compatible.
 func (c *Restore) Validate() error {
+	single := c.Key != "" || c.Resource != ""
 	switch {
 	case len(c.RecoveryIdentity) == 0 && c.Seal == "":
-		return errors.New("--recovery-identity is required to decrypt the backup. On a node, --config is enough if the backup was created under the current root key")
+		return errNoKeys
+	case c.Missing && (single || c.KeepNewer):
+		return errors.New("--missing cannot be combined with --key, --resource or --keep-newer")
+	case c.IncludeUndecided && !c.Missing:
+		return errors.New("--include-undecided requires --missing")
 	case c.Resource != "" && (c.Key != "" || c.KeepNewer):
 		return errors.New("--resource cannot be combined with --key or --keep-newer")
-	case c.Compromised != "" && (c.Resource == "" || c.Compromised != "yes" && c.Compromised != "no"):
+	case c.Missing && c.Compromised != "" && c.Compromised != "no":
+		return errors.New("--missing accepts only --compromised=no: restore each compromised object first, with --resource")
+	case !c.Missing && c.Compromised != "" && (c.Resource == "" || c.Compromised != "yes" && c.Compromised != "no"):
 		return errors.New("--compromised must be yes or no, and requires --resource")
-	case c.Key == "" && c.Resource == "" && c.WithoutOwner:
-		return errors.New("--without-owner applies to a single resource and requires --key or --resource")
+	case !single && !c.Missing && c.WithoutOwner:
+		return errors.New("--without-owner does not apply to a rollback, and requires --key, --resource or --missing")
 	case c.Key != "" && c.KeepNewer:
 		return errors.New("--keep-newer applies only to a restore of the whole cluster: --key removes nothing")
 	}
 	return nil
 }
 
-// Run reads the backup and restores one key, one other resource or the whole cluster from it.
+// Run reads the backup and restores one key, one other resource, all that is missing or the whole cluster from it.
 func (c *Restore) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	o, err := newOpener(ctx, std, &c.operator, &c.RecoveryFlags, &c.nodeSeal)
 	if err != nil {
 		return err
 	}
-	keys, err := c.Keys()
+	switch {
+	case c.Missing:
+		return c.restoreMissing(ctx, std, o)
+	case c.Resource != "":
+		return c.restoreResource(ctx, std, o)
+	case c.Key != "":
+		return c.restoreKey(ctx, std, o)
+	case isDirectory(c.File):
+		return usageError(c.File + " is a directory. A rollback needs one backup file; to restore from a directory, add --missing or --key")
+	}
+	b, err := o.keys.Open(c.File)
 	if err != nil {
 		return err
 	}
-	if len(keys.Identities) > 0 {
-		keys.Fallbacks = append(keys.Fallbacks, func() (*kmscrypto.Root, error) { return currentRoot(ctx, client, keys), nil })
-	}
-	if c.Seal != "" {
-		keys.Fallbacks = append(keys.Fallbacks, func() (*kmscrypto.Root, error) { return c.rootKey(ctx, std, c.Data) })
-	}
-	b, err := keys.Open(c.File)
-	if err != nil {
-		return err
-	}
-	if c.Resource != "" {
-		return c.restoreResource(ctx, std, client, b)
-	}
-	if c.Key == "" {
-		return c.restoreAll(ctx, std, client, b, keys)
-	}
-	return c.restoreKey(ctx, std, client, b)
-}
-
-// currentRoot returns the root key in use if the identities open a new backup, and nil otherwise.
-// So the current recovery identity also opens backups from before kmsd rotate-recovery, until the
-// root key is replaced.
-func currentRoot(ctx context.Context, client *adminclient.Client, keys *backupfile.Keys) *kmscrypto.Root {
-	var current bytes.Buffer
-	if client.Export(ctx, &current) != nil {
-		return nil
-	}
-	file, err := backup.Read(bytes.NewReader(current.Bytes()))
-	if err != nil {
-		return nil
-	}
-	root, _ := file.Root(keys.Identities...)
-	return root
+	return c.restoreAll(ctx, std, o.client, b, o.keys)
 }

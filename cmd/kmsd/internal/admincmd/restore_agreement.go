@@ -35,7 +35,7 @@ func (c *RestoreAgreement) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	effect := "A deleted key is restored disabled, with a key policy that names only this account. An existing key regains its lost material and keeps its state."
 	if fsm.IsValueARN(c.Key) {
-		effect = "It is usable at once, and returns without its resource policy. A restored version of a parameter becomes the latest if it has the highest number."
+		effect = "It is usable at once, and returns with only the Deny statements of its resource policy. A restored version of a parameter becomes the latest if it has the highest number."
 	}
 	return c.done(std, out, "The operators may restore "+c.Key+" until "+out.Until.Format(time.RFC3339)+".", effect)
 }

@@ -1,21 +1,15 @@
 package admincmd
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/client/adminclient"
-	"github.com/kmsd/kmsd/internal/handlers/valuerestore"
 	"github.com/kmsd/kmsd/kms"
-	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // RestoreResourceResult is the output of "kmsd restore --resource --json".
@@ -30,15 +24,19 @@ type RestoreResourceResult struct {
 }
 
 // restoreResource restores a secret, parameter or KMIP object, or the versions that it has lost.
-func (c *Restore) restoreResource(ctx context.Context, std *cli.Streams, client *adminclient.Client, b *backupfile.Backup) error {
-	steps, err := c.findResource(b.Machine.Snapshot())
+func (c *Restore) restoreResource(ctx context.Context, std *cli.Streams, o *opener) error {
+	t, err := c.openTransfer(ctx, o, c.File)
+	if err != nil {
+		return err
+	}
+	steps, err := c.findResource(t.source.Machine.Snapshot())
 	if err != nil {
 		return err
 	}
 	if c.Compromised != "" && steps[0].KMIPObject == nil {
 		return usageError("--compromised applies only to KMIP objects")
 	}
-	r, err := c.restoreSteps(ctx, client, b, steps)
+	r, err := t.sendSteps(ctx, steps)
 	switch {
 	case err != nil && r.Restored+r.Present > 0:
 		return c.outcome(fmt.Errorf("%w\nThe cluster has %d of the backup's %d versions. Repeat the command to add the others",
@@ -53,44 +51,11 @@ func (c *Restore) restoreResource(ctx context.Context, std *cli.Streams, client 
 	return c.done(std, nil, r.summary(&steps[0])...)
 }
 
-// restoreSteps continues after a version whose key material is missing, because others may have theirs.
-func (c *Restore) restoreSteps(ctx context.Context, client *adminclient.Client, b *backupfile.Backup, steps []fsm.KeptValue) (*RestoreResourceResult, error) {
-	r := &RestoreResourceResult{ARN: steps[0].ARN()}
-	var unreadable error
-	for i := range steps {
-		out, err := c.restoreStep(ctx, client, b, &steps[i])
-		switch refusal, ok := errors.AsType[*adminclient.Error](err); {
-		case err == nil:
-			r.Restored, r.State, r.TakenNames = r.Restored+1, out.State, out.TakenNames
-		case ok && refusal.Code == kms.CodeAlreadyExists:
-			r.Present++
-		case ok && refusal.Code == kms.CodeInvalidState:
-			unreadable = cmp.Or(unreadable, err)
-		default:
-			return r, errors.Join(err, unreadable)
-		}
-	}
-	return r, unreadable
-}
-
-func (c *Restore) restoreStep(ctx context.Context, client *adminclient.Client, b *backupfile.Backup, step *fsm.KeptValue) (*admin.RestoreValueResponse, error) {
-	request, err := valuerestore.Seal(b.Keyring, step)
-	if err != nil {
-		return nil, fmt.Errorf("sealing the value: %w", err)
-	}
-	if c.WithoutOwner {
-		request.WithoutOwner = &c.WithoutOwner
-	}
-	if c.Compromised != "" {
-		request.Compromised = new(c.Compromised == "yes")
-	}
-	return client.RestoreValue(ctx, request)
-}
-
 func (r *RestoreResourceResult) summary(first *fsm.KeptValue) []string {
 	lines := []string{r.ARN + " was restored."}
 	if first.KMIPObject == nil {
-		lines = append(lines, fmt.Sprintf("Versions: %d added, %d already present. Policies, rotation and replicas are not restored.",
+		lines = append(lines, fmt.Sprintf("Versions: %d added, %d already present. Of a resource policy, only the Deny statements are restored. "+
+			"Rotation and replicas are not.",
 			len(first.History)-r.Present, r.Present))
 	}
 	if r.State != "" {

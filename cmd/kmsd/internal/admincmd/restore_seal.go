@@ -8,6 +8,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
+	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/node/config"
 )
 
@@ -21,9 +22,7 @@ type nodeSeal struct {
 
 // rootKey unseals the node's root key, which decrypts the backups created under it.
 func (n *nodeSeal) rootKey(ctx context.Context, std *cli.Streams, data string) (*kmscrypto.Root, error) {
-	node := config.Config{Data: data, Seal: n.Seal, SealSpare: n.SealSpare, SealOnSameDisk: n.SealOnSameDisk}
-	node.SetEnvironment(settings.Environment(std))
-	sealer, err := node.OpenSeal(ctx, false)
+	sealer, err := n.openSeal(ctx, std, data)
 	if err != nil {
 		return nil, err
 	}
@@ -32,4 +31,10 @@ func (n *nodeSeal) rootKey(ctx context.Context, std *cli.Streams, data string) (
 		return nil, fmt.Errorf("opening the root key of the node in %s: %w", data, err)
 	}
 	return root, nil
+}
+
+func (n *nodeSeal) openSeal(ctx context.Context, std *cli.Streams, data string) (seal.Sealer, error) {
+	node := config.Config{Data: data, Seal: n.Seal, SealSpare: n.SealSpare, SealOnSameDisk: n.SealOnSameDisk}
+	node.SetEnvironment(settings.Environment(std))
+	return node.OpenSeal(ctx, false)
 }

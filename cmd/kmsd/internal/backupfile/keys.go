@@ -143,3 +143,6 @@ func NewIdentity() (*age.X25519Identity, error) {
 	}
 	return identity, nil
 }
+
+// AddRoot makes a root key known that was found elsewhere.
+func (k *Keys) AddRoot(root *kmscrypto.Root) { k.roots = append(k.roots, root) }

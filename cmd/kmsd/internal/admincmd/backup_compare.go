@@ -1,0 +1,172 @@
+package admincmd
+
+import (
+	"bufio"
+	"context"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/node/compare"
+	"github.com/kmsd/kmsd/internal/text/safetext"
+)
+
+// backupCompareCmd is "kmsd backup compare".
+type backupCompareCmd struct {
+	operator
+	backupfile.RecoveryFlags
+	nodeSeal
+	Source string `arg:"" help:"A backup file, a stopped node's data directory, or a copy that a node has kept in its data directory, such as raft.forgotten or before-recovery."`
+}
+
+// CompareResult is the output of "kmsd backup compare --json".
+type CompareResult struct {
+	// SourceTime is when the backup was made, or the time of the node's last write.
+	SourceTime time.Time      `json:"sourceTime"`
+	Items      []compare.Item `json:"items"`
+	// AuditLogs and OtherCopies are what a data directory holds besides the state that was compared.
+	AuditLogs   []compare.AuditLog `json:"auditLogs,omitempty"`
+	OtherCopies []string           `json:"otherCopies,omitempty"`
+	Discardable bool               `json:"discardable"`
+}
+
+// Validate requires something that can decrypt the source.
+func (c *backupCompareCmd) Validate() error {
+	if len(c.RecoveryIdentity) == 0 && c.Seal == "" {
+		return errNoKeys
+	}
+	return nil
+}
+
+// Run prints what only the source has.
+func (c *backupCompareCmd) Run(ctx context.Context, std *cli.Streams) error {
+	o, err := newOpener(ctx, std, &c.operator, &c.RecoveryFlags, &c.nodeSeal)
+	if err != nil {
+		return err
+	}
+	s, live, err := o.openBoth(ctx, c.Source)
+	if err != nil {
+		return err
+	}
+	r := &CompareResult{SourceTime: s.Header.Created, Items: compareStates(live, s)}
+	if s.stored != nil {
+		r.AuditLogs = compare.AuditLogs(ctx, filepath.Join(c.Source, "audit"), s.stored.NodeID, o.client.SearchAudit)
+		r.OtherCopies = s.stored.Others
+	}
+	needed := slices.ContainsFunc(r.Items, func(i compare.Item) bool { return i.Verdict != compare.Destroyed })
+	r.Discardable = !needed && len(r.AuditLogs) == 0 && len(r.OtherCopies) == 0
+	if c.JSON {
+		err = std.JSON(r)
+	} else {
+		err = r.print(std.Out, c.Source)
+	}
+	if err == nil && !r.Discardable {
+		err = cli.Exit(cli.ExitFailed)
+	}
+	return err
+}
+
+// openBoth opens a source and the live state, which must be of the same cluster.
+func (o *opener) openBoth(ctx context.Context, path string) (*source, *backupfile.Backup, error) {
+	s, err := o.open(ctx, path)
+	if err != nil {
+		return nil, nil, err
+	}
+	live, err := o.live()
+	if err != nil {
+		return nil, nil, err
+	}
+	return s, live, s.checkOrigin(live)
+}
+
+func compareStates(live *backupfile.Backup, s *source) []compare.Item {
+	if items := compare.States(live.Machine.Snapshot(), s.Machine.Snapshot()); items != nil {
+		return items
+	}
+	return []compare.Item{} // for JSON
+}
+
+func (r *CompareResult) print(to io.Writer, path string) error {
+	w := newListWriter(to)
+	w.printf("%s has the cluster's state as of %s.\n", path, r.SourceTime.Format(time.RFC3339))
+	w.groups(r.Items, destroyedItems, missingItems, undecidedValues, changeItems, undecidedChanges, revocationItems)
+	for _, log := range r.AuditLogs {
+		w.printf("%s may be the only copy of audit records: %s. Move it to a safe place.\n", log.Dir, log.Reason)
+	}
+	for _, other := range r.OtherCopies {
+		w.printf("The directory has another copy of the state. Compare that too, and delete it first:\n  kmsd backup compare %s\n", compare.Quote(other))
+	}
+	switch {
+	case r.Discardable:
+		w.printf("The cluster lacks nothing that the source has. It can be discarded.\n")
+	case slices.ContainsFunc(r.Items, isRestorable):
+		w.printf("Keep the source. To bring back its keys and values, run this with the same flags:\n  kmsd restore %s --missing\n", compare.Quote(path))
+	default:
+		w.printf("The cluster lacks no key or value of the source. Keep the source until you have dealt with what is listed above.\n")
+	}
+	return w.Flush()
+}
+
+func isRestorable(i compare.Item) bool { return i.Record != nil && i.Verdict != compare.Destroyed }
+
+// An itemGroup is one heading of a comparison.
+type itemGroup struct {
+	title   string
+	verdict compare.Verdict
+	// values is set if the items are keys and values.
+	values bool
+}
+
+func (g itemGroup) has(i compare.Item) bool {
+	return i.Verdict == g.verdict && (i.Record != nil) == g.values
+}
+
+var (
+	destroyedItems   = itemGroup{"Destroyed in the cluster, and not restored by --missing", compare.Destroyed, true}
+	missingItems     = itemGroup{"Missing from the cluster", compare.Missing, true}
+	undecidedValues  = itemGroup{"Undecided: the cluster lacks these, but they may have been destroyed on purpose", compare.Undecided, true}
+	changeItems      = itemGroup{"Changes in the source that are not restored. Repeat those that you need", compare.Change, false}
+	undecidedChanges = itemGroup{"Undecided: these differ, but the cluster's version may be the intended one", compare.Undecided, false}
+	revocationItems  = itemGroup{"LOST REVOCATIONS. Repeat each with credentials of its account", compare.Revocation, false}
+)
+
+// A listWriter prints lists with other people's text. Flush returns its first error.
+type listWriter struct{ *bufio.Writer }
+
+func newListWriter(to io.Writer) listWriter { return listWriter{bufio.NewWriter(to)} }
+
+func (w listWriter) printf(format string, args ...any) { _ = safetext.Fprintf(w, format, args...) }
+
+func (w listWriter) groups(items []compare.Item, groups ...itemGroup) {
+	for _, g := range groups {
+		count := 0
+		for _, item := range items {
+			if !g.has(item) {
+				continue
+			}
+			if count++; count == 1 {
+				w.printf("%s:\n", g.title)
+			}
+			w.printf("  %s\n", describeItem(&item))
+			for _, command := range item.Commands {
+				w.printf("    %s\n", command)
+			}
+		}
+		if count > 1 {
+			w.printf("  (%d in all)\n", count)
+		}
+	}
+}
+
+func describeItem(i *compare.Item) string {
+	text := describeChange(&fsm.Change{Kind: i.Kind, Name: i.Name, Of: i.Of, Account: i.Account})
+	if len(i.Details) > 0 {
+		text += ": " + strings.Join(i.Details, "; ")
+	}
+	return text
+}

@@ -1,0 +1,139 @@
+package admincmd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/kmsd/kmsd/backup"
+	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	kmscrypto "github.com/kmsd/kmsd/crypto"
+	"github.com/kmsd/kmsd/crypto/seal"
+	"github.com/kmsd/kmsd/internal/client/adminclient"
+)
+
+var errNoKeys = errors.New("--recovery-identity is required to decrypt the backup. On a node, --config is enough " +
+	"for the node's own files, and if the backup was created under the current root key")
+
+// An opener decrypts copies of the cluster's state with what the operator has given.
+type opener struct {
+	client *adminclient.Client
+	keys   *backupfile.Keys
+	// export returns a backup of the live state, and live its content. Each does its work once.
+	export func() ([]byte, error)
+	live   func() (*backupfile.Backup, error)
+	seal   func() (seal.Sealer, error)
+}
+
+func newOpener(ctx context.Context, std *cli.Streams, op *operator, flags *backupfile.RecoveryFlags, node *nodeSeal) (o *opener, err error) {
+	o = new(opener)
+	if o.client, err = op.client(std); err != nil {
+		return nil, err
+	}
+	if o.keys, err = flags.Keys(); err != nil {
+		return nil, err
+	}
+	o.export = sync.OnceValues(func() ([]byte, error) {
+		var file bytes.Buffer
+		err := o.client.Export(ctx, &file)
+		return file.Bytes(), op.outcome(err)
+	})
+	o.live = sync.OnceValues(o.readExport)
+	o.seal = func() (seal.Sealer, error) {
+		if node.Seal == "" {
+			return nil, usageError("the node's seal is needed to read its files: add --config with the node's configuration")
+		}
+		return node.openSeal(ctx, std, op.Data)
+	}
+	o.keys.Fallbacks = append(o.keys.Fallbacks, func() (*kmscrypto.Root, error) { return o.currentRoot(), nil })
+	if node.Seal != "" {
+		o.keys.Fallbacks = append(o.keys.Fallbacks, func() (*kmscrypto.Root, error) { return node.rootKey(ctx, std, op.Data) })
+	}
+	return o, nil
+}
+
+func (o *opener) readExport() (*backupfile.Backup, error) {
+	file, err := o.export()
+	if err != nil {
+		return nil, err
+	}
+	live, err := o.keys.Read(bytes.NewReader(file))
+	if err != nil {
+		return nil, fmt.Errorf("a backup of the cluster's current state is needed, but %w", err)
+	}
+	return live, nil
+}
+
+// currentRoot returns the root key in use if the identities open a new backup, and nil otherwise.
+// So the current recovery identity also opens backups from before kmsd rotate-recovery, until the
+// root key is replaced.
+func (o *opener) currentRoot() *kmscrypto.Root {
+	if len(o.keys.Identities) == 0 {
+		return nil
+	}
+	current, err := o.export()
+	if err != nil {
+		return nil
+	}
+	file, err := backup.Read(bytes.NewReader(current))
+	if err != nil {
+		return nil
+	}
+	root, _ := file.Root(o.keys.Identities...)
+	return root
+}
+
+// A source is a decrypted copy of the state: a backup, or a node's files.
+type source struct {
+	*backupfile.Backup
+	path string
+	// stored is nil for a backup.
+	stored *cluster.StoredState
+}
+
+func isDirectory(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
+}
+
+func (o *opener) open(ctx context.Context, path string) (*source, error) {
+	if !isDirectory(path) {
+		b, err := o.keys.Open(path)
+		return &source{Backup: b, path: path}, err
+	}
+	stored, err := cluster.ReadState(ctx, path, o.currentRoot(), o.seal)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	o.keys.AddRoot(stored.Keyring.Root())
+	state := stored.Machine.Snapshot()
+	header := backup.Header{
+		ClusterID: stored.Keyring.ClusterID(), ClusterVersion: state.View().ClusterVersion(),
+		Index: state.Index(), Created: time.UnixMilli(state.Time()).UTC(),
+	}
+	return &source{Backup: &backupfile.Backup{Header: header, Machine: stored.Machine, Keyring: stored.Keyring}, path: path, stored: stored}, nil
+}
+
+// checkOrigin refuses a source that shares no keyring term with the live state. The cluster's
+// ID proves nothing, because anyone can encrypt a file with that ID to the recovery identity.
+func (s *source) checkOrigin(live *backupfile.Backup) error {
+	const purpose = "kmsd/restore-origin/v1"
+	for number, wrapped := range s.Machine.View().WrappedTerms() {
+		term, err := s.Keyring.At(map[uint32][]byte{number: wrapped})
+		if err != nil {
+			return fmt.Errorf("%s: %w", s.path, err)
+		}
+		if sealed, err := term.Seal(purpose, "", []byte{1}); err == nil {
+			if _, err := live.Keyring.Open(purpose, "", sealed); err == nil {
+				return nil
+			}
+		}
+	}
+	return &cli.ExitError{Code: cli.ExitRefused, Err: fmt.Errorf("%s belongs to another cluster", s.path)}
+}

@@ -1,0 +1,161 @@
+package compare
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// A Search returns one page of the cluster's audit records.
+type Search func(context.Context, *admin.SearchAuditRequest) (*admin.SearchAuditResponse, error)
+
+// An AuditLog is a directory that may hold the only copy of audit records.
+type AuditLog struct {
+	Dir    string `json:"dir"`
+	Reason string `json:"reason"`
+}
+
+// AuditLogs returns the logs in a node's audit directory, its own and its copies of others, that the cluster
+// is not known to have in full.
+func AuditLogs(ctx context.Context, dir, nodeID string, search Search) (only []AuditLog) {
+	check := func(dir, nodeID string) {
+		if err := checkLog(ctx, dir, nodeID, search); err != nil {
+			only = append(only, AuditLog{Dir: dir, Reason: err.Error()})
+		}
+	}
+	if _, err := os.Lstat(dir); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	check(dir, nodeID)
+	copiesDir := filepath.Join(dir, "nodes")
+	copies, err := os.ReadDir(copiesDir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		only = append(only, AuditLog{Dir: copiesDir, Reason: err.Error()})
+	}
+	for _, entry := range copies {
+		if entry.IsDir() {
+			owner, _, _ := strings.Cut(entry.Name(), ".")
+			check(filepath.Join(copiesDir, entry.Name()), owner)
+		}
+	}
+	return only
+}
+
+// tailSize is how many of a log's last records are looked for, at most.
+const tailSize = 32
+
+// checkLog looks for the first and the last records of a log in the cluster, and for gaps between them.
+func checkLog(ctx context.Context, dir, nodeID string, search Search) error {
+	oldest, newest, err := audit.Extent(dir)
+	if err != nil || oldest == 0 {
+		return err
+	}
+	head, err := readRecords(dir, oldest-1, 1, false)
+	if err != nil || len(head) == 0 {
+		return err
+	}
+	tail, err := readRecords(dir, max(oldest-1, newest-min(newest, tailSize)), tailSize, true)
+	if err != nil {
+		return err
+	}
+	if len(tail) == 0 {
+		return errors.New("its last records cannot be read")
+	}
+	first, last := head[0], tail[len(tail)-1]
+	if err := checkTail(ctx, tail, first.seq, search); err != nil {
+		return err
+	}
+	if _, err := first.find(ctx, search); err != nil {
+		return err
+	}
+	page, err := search(ctx, &admin.SearchAuditRequest{Since: new(first.Time.Unix()), Until: new(max(first.Time.Unix(), last.Time.Unix())), Limit: new(1)})
+	if err != nil {
+		return fmt.Errorf("searching the cluster's audit log: %w", err)
+	}
+	for _, gap := range page.Missing {
+		inside := gap.From != nil && gap.To != nil && gap.From.Before(last.Time) && gap.To.After(first.Time)
+		if inside && gap.NodeID == nodeID {
+			return fmt.Errorf("the cluster lacks records after %s", gap.From.Format(time.RFC3339))
+		}
+	}
+	return nil
+}
+
+// checkTail goes back through the last records until the cluster has the very same line, which vouches for
+// the earlier ones with its hash. Numbers prove nothing, because a restored node reuses them. Nor does the
+// same event, because a new leader records the last writes again.
+func checkTail(ctx context.Context, tail []*auditRecord, firstSeq uint64, search Search) error {
+	for _, r := range slices.Backward(tail) {
+		sameLine, err := r.find(ctx, search)
+		if err != nil || sameLine || r.seq == firstSeq {
+			return err
+		}
+	}
+	return fmt.Errorf("the cluster may lack the records before %d", tail[0].seq)
+}
+
+type auditRecord struct {
+	Time time.Time `json:"eventTime"`
+	ID   string    `json:"eventID"`
+	line string
+	seq  uint64
+}
+
+// readRecords returns up to count records after a sequence number: the last ones if toEnd is set, and
+// otherwise the first.
+func readRecords(dir string, after uint64, count int, toEnd bool) (records []*auditRecord, err error) {
+	reader := audit.NewReader(dir, after)
+	defer reader.Close()
+	for toEnd || len(records) < count {
+		line, seq, err := reader.Next()
+		if _, gap := errors.AsType[*audit.GapError](err); gap {
+			continue
+		}
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			return nil, err
+		}
+		records = append(records, &auditRecord{line: string(line), seq: seq})
+		records = records[max(0, len(records)-count):]
+	}
+	for _, r := range records {
+		if json.Unmarshal([]byte(r.line), r) != nil {
+			return nil, fmt.Errorf("record %d is damaged", r.seq)
+		}
+	}
+	return records, nil
+}
+
+// find returns an error unless the cluster has the record's event. A search returns one line for each event.
+func (r *auditRecord) find(ctx context.Context, search Search) (sameLine bool, err error) {
+	request := &admin.SearchAuditRequest{Since: new(r.Time.Unix()), Until: new(r.Time.Unix())}
+	for {
+		page, err := search(ctx, request)
+		if err != nil {
+			return false, fmt.Errorf("searching the cluster's audit log: %w", err)
+		}
+		for _, line := range page.Records {
+			var found auditRecord
+			if json.Unmarshal([]byte(line), &found) == nil && found.ID == r.ID {
+				return line == r.line, nil
+			}
+		}
+		if page.NextMarker == "" {
+			return false, fmt.Errorf("the cluster lacks record %d of %s", r.seq, r.Time.Format(time.RFC3339))
+		}
+		request.Marker = &page.NextMarker
+	}
+}

@@ -1,0 +1,246 @@
+package compare
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/service"
+)
+
+// A repeat describes what the source has done to one resource, with the commands that do the same here.
+type repeat struct {
+	*comparison
+	item *Item
+	// onlyThere is set if the live state has not changed the resource since the fork.
+	onlyThere bool
+	revokes   bool
+}
+
+var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
+
+// Quote returns a word in the form that a shell reads back unchanged.
+func Quote(word string) string {
+	if plainWord.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
+// change notes one thing that the source has done. command repeats it, or is empty. Its arguments alternate
+// between names of flags and their values, and a value without a flag follows an empty name.
+func (r *repeat) change(detail, command string, arguments ...string) {
+	if !slices.Contains(r.item.Details, detail) {
+		r.item.Details = append(r.item.Details, detail)
+	}
+	if command == "" {
+		return
+	}
+	if r.item.Region != "" && strings.HasPrefix(command, "aws ") {
+		arguments = append(arguments, "--region", r.item.Region)
+	}
+	for argument := range slices.Chunk(arguments, 2) {
+		flag, value := argument[0], argument[1]
+		switch {
+		case flag == "":
+			command += " " + Quote(value)
+		case strings.HasPrefix(value, "-"):
+			command += " " + flag + "=" + Quote(value)
+		default:
+			command += " " + flag + " " + Quote(value)
+		}
+	}
+	r.item.Commands = append(r.item.Commands, command)
+}
+
+// revoke is change for something that may have taken access away.
+func (r *repeat) revoke(detail, command string, arguments ...string) {
+	r.revokes = true
+	r.change(detail, command, arguments...)
+}
+
+// policy returns the text of one of the source's policies, on one line.
+func (r *repeat) policy(hash [32]byte) string {
+	text, _ := r.source.View().PolicyText(hash)
+	var line bytes.Buffer
+	if json.Compact(&line, []byte(text)) != nil {
+		return text
+	}
+	return line.String()
+}
+
+// boundPolicy is policy for one that names its principals by their unique IDs.
+func (r *repeat) boundPolicy(hash [32]byte) string {
+	stored := r.policy(hash)
+	if text, err := service.ShowPolicy(r.source.View(), stored); err == nil {
+		return text
+	}
+	return stored
+}
+
+const (
+	deletedThere = "deleted there"
+	changedThere = "changed there"
+)
+
+func (r *repeat) describe(d *fsm.Difference) {
+	switch {
+	case d.Kind == "tags":
+		here, _ := d.Here.([]fsm.Tag)
+		there, _ := d.There.([]fsm.Tag)
+		r.keyTags(here, there)
+	case d.There == nil:
+		r.deletion(d.Here)
+	case d.Here == nil:
+		r.creation(d.There)
+	default:
+		r.update(d.Here, d.There)
+	}
+}
+
+// creation describes a resource without a key or value that only the source has.
+func (r *repeat) creation(record any) {
+	view := r.live.View()
+	switch there := record.(type) {
+	case *fsm.Alias:
+		r.alias("aws kms create-alias", there)
+		return
+	case *fsm.Identity:
+		if here, ok := view.IdentityNamed(there.Account, there.Kind, there.Name); ok { // it was created again
+			r.identity(here, there)
+			return
+		}
+	}
+	r.change("exists only there", "")
+}
+
+// deletion describes a resource that only the live state has.
+func (r *repeat) deletion(record any) {
+	switch here := record.(type) {
+	case *fsm.SecretVersion, *fsm.ParameterVersion: // old versions go without a request
+	case *fsm.Key:
+		if !isPendingDeletion(here) {
+			r.revoke(deletedThere, "aws kms schedule-key-deletion", "--key-id", here.ID)
+		}
+	case *fsm.Material:
+		r.revoke(deletedThere, "aws kms delete-imported-key-material", "--key-id", here.KeyID, "--key-material-id", here.ID)
+	case *fsm.Alias:
+		r.revoke(deletedThere, "aws kms delete-alias", "--alias-name", here.Name)
+	case *fsm.Grant:
+		r.revoke(deletedThere, "aws kms revoke-grant", "--key-id", here.KeyID, "--grant-id", here.ID)
+	case *fsm.CustomStore:
+		r.revoke(deletedThere, "aws kms delete-custom-key-store", "--custom-key-store-id", here.ID)
+	case *fsm.Secret:
+		if here.Deleted == 0 {
+			r.revoke(deletedThere, "aws secretsmanager delete-secret", "--secret-id", here.ARN())
+		}
+	case *fsm.Parameter:
+		r.revoke(deletedThere, "aws ssm delete-parameter", "--name", here.Name)
+	case *fsm.KMIPObject:
+		r.revoke("destroyed there: its KMIP client must repeat Destroy", "")
+	case *fsm.KMIPClient:
+		r.revoke(deletedThere, "kmsd kmip client revoke", "", here.Name)
+	case *fsm.KeyStore:
+		r.revoke(deletedThere, "kmsd xks delete", "", here.Name)
+	case *fsm.JoinToken:
+		if r.onlyThere {
+			r.revoke("used or revoked there", "kmsd token revoke", "", here.ID)
+		}
+	default:
+		r.iamDeletion(record)
+	}
+}
+
+// update describes a resource that both states have.
+func (r *repeat) update(liveRecord, sourceRecord any) {
+	switch here := liveRecord.(type) {
+	case *fsm.Key:
+		r.key(here, sourceRecord.(*fsm.Key))
+	case *fsm.Alias:
+		if there := sourceRecord.(*fsm.Alias); there.KeyID != here.KeyID {
+			r.alias("aws kms update-alias", there)
+		}
+	case *fsm.Secret:
+		r.secret(here, sourceRecord.(*fsm.Secret))
+	case *fsm.Parameter:
+		r.parameter(here, sourceRecord.(*fsm.Parameter))
+	case *fsm.KMIPObject:
+		r.kmipObject(here, sourceRecord.(*fsm.KMIPObject))
+	case *fsm.KMIPClient:
+		r.kmipClient(here, sourceRecord.(*fsm.KMIPClient))
+	case *fsm.Account:
+		r.account(here, sourceRecord.(*fsm.Account))
+	case *fsm.AccessKey:
+		r.accessKey(here, sourceRecord.(*fsm.AccessKey))
+	case *fsm.Identity:
+		r.identity(here, sourceRecord.(*fsm.Identity))
+	case *fsm.ManagedPolicy:
+		r.managedPolicy(here, sourceRecord.(*fsm.ManagedPolicy))
+	case *fsm.OpenIDProvider:
+		r.openIDProvider(here, sourceRecord.(*fsm.OpenIDProvider))
+	case *fsm.NodeRecord:
+		r.revoke("removed there", "kmsd remove-peer", "", here.ID)
+	default:
+		r.change(changedThere, "")
+	}
+}
+
+// otherSettings notes a difference for which there is no command here. If both sides have changed the
+// resource, the live state's settings are taken as intended.
+func (r *repeat) otherSettings(differ bool, which string) {
+	if differ && r.onlyThere {
+		r.change(which+" "+changedThere, "")
+	}
+}
+
+// clusterItems returns the revocations that are recorded for the whole cluster.
+func (c *comparison) clusterItems() (items []Item) {
+	if c.contained {
+		return nil
+	}
+	add := func(verdict Verdict, kind, detail, command string) {
+		items = append(items, Item{Verdict: verdict, Kind: kind, Name: "of the cluster", Details: []string{detail}, Commands: []string{command}})
+	}
+	live, source := c.live.View(), c.source.View()
+	here, there := live.Meta(), source.Meta()
+	if there.SessionOffset != 0 && there.SessionOffset != here.SessionOffset {
+		switch {
+		case there.SessionsRevoked > here.SessionsRevoked, here.SessionOffset == 0:
+			add(Revocation, "sessions", "revoked there", "kmsd account revoke-sessions")
+		case here.SessionsRevoked == 0:
+			add(Undecided, "sessions", "revoked there", "kmsd account revoke-sessions")
+		}
+	}
+	if c.madeOnlyThere(live.Keyring()[0].ModIndex, source.Keyring()[0].ModIndex) { // only a rotation rewrites a term
+		add(Revocation, "root key", "rotated there", "kmsd rotate-root")
+	}
+	if a, b := live.Authority(), source.Authority(); a != nil && b != nil {
+		if c.madeOnlyThere(a.ModIndex, b.ModIndex) && !bytes.Equal(a.API.Cert, b.API.Cert) {
+			add(Revocation, "API CA", "replaced there", "kmsd rotate-ca")
+		}
+	}
+	for _, recipient := range here.BackupRecipients() {
+		if !slices.Contains(there.BackupRecipients(), recipient) && c.there.high < c.source.Index() {
+			add(Undecided, "backup recipients", "not a recipient there: "+recipient, cmp.Or(recipientsCommand(there), "kmsd rotate-recovery"))
+			break
+		}
+	}
+	return items
+}
+
+func (c *comparison) madeOnlyThere(hereIndex, thereIndex uint64) bool {
+	return hereIndex <= c.here.high && thereIndex > max(c.there.low, hereIndex)
+}
+
+// recipientsCommand returns the command that sets a state's backup recipients, or "" if it has only the
+// recovery identity.
+func recipientsCommand(state *fsm.Cluster) (command string) {
+	for _, recipient := range state.Recipients {
+		command = cmp.Or(command, "kmsd backup recipients") + " " + Quote(recipient)
+	}
+	return command
+}

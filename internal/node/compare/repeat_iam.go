@@ -1,0 +1,174 @@
+package compare
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/kms"
+)
+
+// iamDeletion describes a record of IAM that only the live state has.
+func (r *repeat) iamDeletion(record any) {
+	switch here := record.(type) {
+	case *fsm.AccessKey:
+		r.deletedAccessKey(here)
+	case *fsm.Identity:
+		r.revoke(deletedThere, "")
+		r.removePermissions(here, new(fsm.Identity))
+		kind := kindName(here)
+		r.revoke(deletedThere, "aws iam delete-"+kind, "--"+kind+"-name", here.Name)
+	case *fsm.ManagedPolicy:
+		r.revoke(deletedThere, "aws iam delete-policy", "--policy-arn", here.ARN())
+	case *fsm.InstanceProfile:
+		r.revoke(deletedThere, "aws iam delete-instance-profile", "--instance-profile-name", here.Name)
+	case *fsm.OpenIDProvider:
+		r.revoke(deletedThere, "aws iam delete-open-id-connect-provider", "--open-id-connect-provider-arn", here.ARN())
+	case *fsm.SAMLProvider:
+		r.revoke(deletedThere, "aws iam delete-saml-provider", "--saml-provider-arn", here.ARN())
+	default:
+		r.revoke(deletedThere, "")
+	}
+}
+
+func (r *repeat) deletedAccessKey(here *fsm.AccessKey) {
+	switch {
+	case here.Type == kms.PrincipalUser:
+		r.revoke(deletedThere, "aws iam delete-access-key", r.accessKeyArguments(here)...)
+	case here.Type != kms.PrincipalRoot:
+		r.revoke(deletedThere, "kmsd xks rotate", "", here.UniqueID)
+	case here.Account == r.live.View().Meta().OperatorAccount:
+		r.revoke(deletedThere, "kmsd root-credential reset")
+	default:
+		r.revoke(deletedThere, "kmsd account reset-root", "", here.Account)
+	}
+}
+
+func (r *repeat) accessKeyArguments(k *fsm.AccessKey) []string {
+	arguments := []string{"--access-key-id", k.ID}
+	if user, ok := r.live.View().Identity(k.UniqueID); ok {
+		arguments = append(arguments, "--user-name", user.Name)
+	}
+	return arguments
+}
+
+func (r *repeat) accessKey(here, there *fsm.AccessKey) {
+	arguments := append(r.accessKeyArguments(here), "--status", there.Status)
+	switch {
+	case here.Status == there.Status:
+	case there.Status == fsm.StatusInactive:
+		r.revoke("deactivated there", "aws iam update-access-key", arguments...)
+	case r.onlyThere:
+		r.change("activated there", "aws iam update-access-key", arguments...)
+	}
+}
+
+func (r *repeat) account(here, there *fsm.Account) {
+	if there.Status == fsm.StatusClosed && here.Status != fsm.StatusClosed {
+		r.revoke("closed there", "kmsd account close", "", here.ID)
+	}
+	if here.Issuer != nil && !reflect.DeepEqual(here.Issuer, there.Issuer) {
+		r.revoke("outbound web identity federation "+changedThere, "")
+	}
+	r.otherSettings(here.Issuer == nil && there.Issuer != nil, "outbound web identity federation")
+	r.otherSettings(here.Alias != there.Alias, "alias")
+	r.otherSettings(!reflect.DeepEqual(here.Passwords, there.Passwords), "password policy")
+}
+
+// kindName returns the word for an identity in the AWS CLI's commands.
+func kindName(i *fsm.Identity) string {
+	return map[fsm.IdentityKind]string{fsm.KindUser: "user", fsm.KindGroup: "group", fsm.KindRole: "role"}[i.Kind]
+}
+
+const permissionsChanged = "permissions " + changedThere
+
+// identity counts added policies as revocations too, because they can have Deny statements.
+func (r *repeat) identity(here, there *fsm.Identity) {
+	kind := kindName(here)
+	run := func(command string, arguments ...string) {
+		command = "aws iam " + strings.Replace(command, "KIND", kind, 1)
+		r.revoke(permissionsChanged, command, append([]string{"--" + kind + "-name", here.Name}, arguments...)...)
+	}
+	for _, p := range without(there.Inline, here.Inline) {
+		run("put-KIND-policy", "--policy-name", p.Name, "--policy-document", r.policy(p.Hash))
+	}
+	for _, arn := range without(there.Attached, here.Attached) {
+		run("attach-KIND-policy", "--policy-arn", arn)
+	}
+	for _, group := range without(groupNames(r.source, there), groupNames(r.live, here)) {
+		run("add-user-to-group", "--group-name", group)
+	}
+	switch {
+	case here.Boundary == there.Boundary:
+	case there.Boundary == "":
+		run("delete-KIND-permissions-boundary")
+	default:
+		run("put-KIND-permissions-boundary", "--permissions-boundary", there.Boundary)
+	}
+	if here.Trust != there.Trust {
+		run("update-assume-role-policy", "--policy-document", r.boundPolicy(there.Trust))
+	}
+	r.removePermissions(here, there)
+	r.tags(here.Tags, there.Tags)
+	r.otherSettings(here.ARN() != there.ARN(), "name or path")
+	r.otherSettings(here.MaxSession != there.MaxSession, "maximum session duration")
+}
+
+// removePermissions takes the policies and groups from an identity that it lacks in the source.
+func (r *repeat) removePermissions(here, there *fsm.Identity) {
+	kind := kindName(here)
+	detail := permissionsChanged
+	if there.ID == "" {
+		detail = deletedThere
+	}
+	run := func(command, flag, value string) {
+		r.revoke(detail, "aws iam "+command, "--"+kind+"-name", here.Name, flag, value)
+	}
+	for _, p := range here.Inline {
+		if !slices.ContainsFunc(there.Inline, func(other fsm.InlinePolicy) bool { return other.Name == p.Name }) {
+			run("delete-"+kind+"-policy", "--policy-name", p.Name)
+		}
+	}
+	for _, arn := range without(here.Attached, there.Attached) {
+		run("detach-"+kind+"-policy", "--policy-arn", arn)
+	}
+	for _, group := range without(groupNames(r.live, here), groupNames(r.source, there)) {
+		run("remove-user-from-group", "--group-name", group)
+	}
+}
+
+func groupNames(state *fsm.Snapshot, user *fsm.Identity) (names []string) {
+	for _, id := range user.Groups {
+		if group, ok := state.View().Identity(id); ok {
+			names = append(names, group.Name)
+		}
+	}
+	return names
+}
+
+func (r *repeat) managedPolicy(here, there *fsm.ManagedPolicy) {
+	if hash := defaultVersion(there); hash != defaultVersion(here) {
+		r.revoke(changedThere, "aws iam create-policy-version --set-as-default", "--policy-arn", here.ARN(), "--policy-document", r.policy(hash))
+	}
+}
+
+func defaultVersion(p *fsm.ManagedPolicy) (hash [32]byte) {
+	for _, v := range p.Versions {
+		if v.ID == p.Default {
+			hash = v.Hash
+		}
+	}
+	return hash
+}
+
+func (r *repeat) openIDProvider(here, there *fsm.OpenIDProvider) {
+	for _, id := range without(here.ClientIDs, there.ClientIDs) {
+		r.revoke("client ID "+deletedThere, "aws iam remove-client-id-from-open-id-connect-provider",
+			"--open-id-connect-provider-arn", here.ARN(), "--client-id", id)
+	}
+	if !slices.Equal(here.Thumbprints, there.Thumbprints) {
+		r.revoke("thumbprints "+changedThere, "")
+	}
+	r.otherSettings(len(without(there.ClientIDs, here.ClientIDs)) > 0, "client IDs")
+}

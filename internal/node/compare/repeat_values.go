@@ -1,0 +1,166 @@
+package compare
+
+import (
+	"encoding/hex"
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/kms"
+)
+
+func isPendingDeletion(k *fsm.Key) bool {
+	return k.State == kms.PendingDeletion || k.State == kms.PendingReplicaDeletion
+}
+
+func (r *repeat) key(here, there *fsm.Key) {
+	if here.PolicyHash != there.PolicyHash && here.Manager == kms.ManagerCustomer {
+		r.revoke("policy "+changedThere, "aws kms put-key-policy", "--key-id", here.ID, "--policy", r.boundPolicy(there.PolicyHash))
+	}
+	switch {
+	case isPendingDeletion(there) && !isPendingDeletion(here):
+		r.revoke("scheduled for deletion there", "aws kms schedule-key-deletion", "--key-id", here.ID)
+	case isPendingDeletion(here) && !isPendingDeletion(there):
+		r.change("not scheduled for deletion there", "aws kms cancel-key-deletion", "--key-id", here.ID)
+	case there.State == kms.Disabled && here.State == kms.Enabled:
+		r.revoke("disabled there", "aws kms disable-key", "--key-id", here.ID)
+	case there.State == kms.Enabled && here.State == kms.Disabled && r.onlyThere:
+		r.change("enabled there", "aws kms enable-key", "--key-id", here.ID)
+	}
+	r.otherSettings(here.Description != there.Description, "description")
+	r.otherSettings(here.RotationPeriod != there.RotationPeriod, "automatic rotation")
+	r.otherSettings(here.Replica != there.Replica, "primary Region")
+}
+
+// keyTags counts every change as a revocation, because policies can depend on tags.
+func (r *repeat) keyTags(here, there []fsm.Tag) {
+	for _, tag := range here {
+		if !slices.ContainsFunc(there, func(t fsm.Tag) bool { return t.Key == tag.Key }) {
+			r.revoke(changedThere, "aws kms untag-resource", "--key-id", r.item.Name, "--tag-keys", tag.Key)
+		}
+	}
+	for _, tag := range without(there, here) {
+		text, _ := json.Marshal([]map[string]string{{"TagKey": tag.Key, "TagValue": tag.Value}})
+		r.revoke(changedThere, "aws kms tag-resource", "--key-id", r.item.Name, "--tags", string(text))
+	}
+}
+
+// without returns the elements of a list that another one lacks.
+func without[T comparable](list, other []T) []T {
+	return slices.DeleteFunc(slices.Clone(list), func(e T) bool { return slices.Contains(other, e) })
+}
+
+// alias omits the aliases of AWS managed keys, which no command sets.
+func (r *repeat) alias(command string, there *fsm.Alias) {
+	if !strings.HasPrefix(there.Name, kms.ManagedAliasPrefix) {
+		r.change("names the key "+there.KeyID+" there", command, "--alias-name", there.Name, "--target-key-id", there.KeyID)
+	}
+}
+
+func (r *repeat) secret(here, there *fsm.Secret) {
+	const aws = "aws secretsmanager "
+	id := here.ARN()
+	switch {
+	case here.PolicyHash == there.PolicyHash:
+	case there.PolicyHash == [32]byte{}:
+		r.revoke("policy "+deletedThere, aws+"delete-resource-policy", "--secret-id", id)
+	default:
+		r.revoke("policy "+changedThere, aws+"put-resource-policy", "--secret-id", id, "--resource-policy", r.boundPolicy(there.PolicyHash))
+	}
+	if from, to := here.Holder(fsm.StageCurrent), there.Holder(fsm.StageCurrent); from != to && from != "" && to != "" {
+		r.change("another version is current there", aws+"update-secret-version-stage", "--secret-id", id,
+			"--version-stage", fsm.StageCurrent, "--move-to-version-id", to, "--remove-from-version-id", from)
+	}
+	hereRegions, thereRegions := replicaRegions(here), replicaRegions(there)
+	for _, region := range without(hereRegions, thereRegions) {
+		r.revoke("replica "+deletedThere, aws+"remove-regions-from-replication", "--secret-id", id, "--remove-replica-regions", region)
+	}
+	for _, region := range without(thereRegions, hereRegions) {
+		r.change("replicated there", aws+"replicate-secret-to-regions", "--secret-id", id, "--add-replica-regions", "Region="+region)
+	}
+	switch {
+	case there.Deleted != 0 && here.Deleted == 0:
+		r.revoke("scheduled for deletion there", aws+"delete-secret", "--secret-id", id)
+	case there.Deleted == 0 && here.Deleted != 0:
+		r.change("not scheduled for deletion there", aws+"restore-secret", "--secret-id", id)
+	}
+	r.tags(here.Tags, there.Tags)
+	r.otherSettings(here.Description != there.Description, "description")
+	r.otherSettings(here.KeyID != there.KeyID, "KMS key")
+	r.otherSettings(rotates(here) != rotates(there), "rotation")
+}
+
+func replicaRegions(s *fsm.Secret) (regions []string) {
+	for _, replica := range s.Replicas {
+		regions = append(regions, replica.Region)
+	}
+	return regions
+}
+
+func rotates(s *fsm.Secret) bool { return s.Rotation != nil && s.Rotation.Enabled }
+
+// tags notes the tags that differ on a resource other than a key.
+func (r *repeat) tags(here, there []fsm.Tag) {
+	for _, tag := range slices.Concat(without(here, there), without(there, here)) {
+		r.revoke("tag "+strconv.Quote(tag.Key)+" "+changedThere, "")
+	}
+}
+
+func (r *repeat) parameter(here, there *fsm.Parameter) {
+	target := []string{"--resource-arn", here.ARN()}
+	if here.Share.ID != "" {
+		target = append(target, "--policy-id", here.Share.ID, "--policy-hash", here.Share.Revision())
+	}
+	switch {
+	case here.Share.Hash == there.Share.Hash:
+	case there.Share.ID == "":
+		r.revoke("policy "+deletedThere, "aws ssm delete-resource-policy", target...)
+	default:
+		r.revoke("policy "+changedThere, "aws ssm put-resource-policy", append(target, "--policy", r.boundPolicy(there.Share.Hash))...)
+	}
+	for _, label := range without(there.Labels, here.Labels) {
+		r.change("labels "+changedThere, "aws ssm label-parameter-version",
+			"--name", here.Name, "--parameter-version", strconv.FormatInt(label.Version, 10), "--labels", label.Name)
+	}
+	r.tags(here.Tags, there.Tags)
+}
+
+// These are values of KMIP's State enumeration.
+const (
+	kmipDeactivated = 3
+	kmipCompromised = 4
+)
+
+func (r *repeat) kmipObject(here, there *fsm.KMIPObject) {
+	switch state := there.Metadata.State; {
+	case state == kmipCompromised && here.Metadata.State != state:
+		r.revoke("compromised there: its KMIP client must repeat Revoke", "")
+	case state == kmipDeactivated && here.Metadata.State < state:
+		r.revoke("deactivated there: its KMIP client must repeat Revoke", "")
+	default:
+		r.otherSettings(true, "attributes")
+	}
+}
+
+func (r *repeat) kmipClient(here, there *fsm.KMIPClient) {
+	hereKeys, thereKeys := fingerprints(here), fingerprints(there)
+	revoked := without(hereKeys, thereKeys)
+	switch {
+	case len(revoked) == len(hereKeys):
+		r.revoke("key pairs revoked there", "kmsd kmip client revoke", "", here.Name)
+	case len(revoked) > 0:
+		r.revoke("key pair revoked there", "kmsd kmip client revoke", "", here.Name, "--fingerprint", revoked[0])
+	}
+	r.otherSettings(len(without(thereKeys, hereKeys)) > 0, "certificates")
+	r.otherSettings(here.Key != there.Key, "KMS key")
+}
+
+func fingerprints(c *fsm.KMIPClient) (all []string) {
+	for _, certificate := range c.Certificates {
+		sum := certificate.Fingerprint()
+		all = append(all, hex.EncodeToString(sum[:]))
+	}
+	return all
+}
