@@ -236,9 +236,8 @@ func TestSince(t *testing.T) {
 		t.Errorf("the build supports the cluster versions %d to %d, want 1 to 12", fsm.OldestVersion, fsm.NewestVersion)
 	}
 	later := map[string]uint32{"15 version 2": 4, "31 version 2": 2, "61 version 1": 3, "62 version 1": 3,
-		"2 version 2":  12,
 		"66 version 3": 10, "67 version 3": 10, "74 version 2": 10,
-		"12 version 2": 11, "15 version 3": 11, "31 version 5": 11, "61 version 3": 11, "61 version 4": 12,
+		"12 version 2": 11, "15 version 3": 11, "31 version 5": 11, "61 version 3": 11,
 		"63 version 1": 3, "64 version 1": 3, "65 version 1": 3,
 		"66 version 2": 6, "67 version 2": 6, "98 version 1": 6, "99 version 1": 6, "100 version 1": 6,
 		"50 version 2": 6, "61 version 2": 6, "110 version 1": 6, "111 version 1": 6,
@@ -250,6 +249,7 @@ func TestSince(t *testing.T) {
 		"85 version 1": 5, "86 version 1": 5, "87 version 1": 5, "4 version 2": 5, "64 version 3": 5, "31 version 3": 5, "31 version 4": 7,
 		"75 version 1": 5, "76 version 1": 5, "77 version 1": 5, "78 version 1": 5, "79 version 1": 5,
 		"80 version 1": 5, "81 version 1": 5, "82 version 1": 5, "83 version 1": 5, "84 version 1": 5, "44 version 2": 5}
+	withHistory := []string{"2 version 2", "61 version 4", "64 version 4", "67 version 4", "99 version 2", "191 version 2", "200 version 2"}
 	for _, c := range fsm.Registered() {
 		name := fmt.Sprintf("%d version %d", c.Type, c.Version)
 		if c.Type >= 120 && later[name] == 0 {
@@ -261,7 +261,7 @@ func TestSince(t *testing.T) {
 		if c.Type >= 190 {
 			later[name] = 10
 		}
-		if c.Type >= 270 {
+		if c.Type >= 270 || slices.Contains(withHistory, name) {
 			later[name] = 12
 		}
 		if got, want := c.Since(), max(1, later[name]); got != want {
