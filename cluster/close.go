@@ -128,6 +128,9 @@ func (n *Node) stop() error {
 	close(n.raftStopped)
 	n.raftWork.Wait()
 	n.metrics.unregister()
+	if err := n.history.storePosition(); err != nil {
+		n.log.Warn("cannot store this node's position", "err", err)
+	}
 	errs = append(errs, n.closeStore())
 	if n.left.Load() {
 		errs = append(errs, n.dir.erase())

@@ -65,6 +65,9 @@ type Config struct {
 	// HoldVersion keeps the cluster at its current version for as long as this node runs, whichever
 	// node leads.
 	HoldVersion bool
+	// RemovedDirs is a pattern, as for filepath.Glob, that matches the former data directories of removed
+	// nodes. Status lists those that hold state among its kept copies. May be empty.
+	RemovedDirs string
 	// Logger receives the node's log. Required.
 	Logger *slog.Logger
 	// Registerer registers the node's metrics. May be nil. Nodes that share a registry each need a

@@ -314,6 +314,9 @@ func (d dataDir) writeGossipKeys(nodeID string, root *kmscrypto.Root, k *storedG
 // is wiped.
 const markLeft = "left\n"
 
+// markEraseKept precedes markLeft if the kept copies are erased too. Earlier releases did not check them.
+const markEraseKept = "erase kept copies\n"
+
 // finishLeaving erases the keys and log of a node that has left, in case the process exited before
 // doing so.
 func (d dataDir) finishLeaving() error {
@@ -333,9 +336,12 @@ func (d dataDir) locked(do func() error) error {
 	return errors.Join(do(), lock.Release())
 }
 
-// erase removes the keys and the log of a node that has left.
+// erase removes the keys and the log. It also removes the kept copies if the file REMOVED says so.
 func (d dataDir) erase() error {
 	var errs []error
+	if text, _ := d.read(fileRemoved); strings.HasSuffix(string(text), markEraseKept+markLeft) {
+		errs = append(errs, d.eraseKept())
+	}
 	for _, name := range []string{dirSeal, dirTLS, dirRaft, fileGossip} {
 		errs = append(errs, os.RemoveAll(d.path(name)))
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kmsd/kmsd/cluster/internal/consensus"
 	"github.com/kmsd/kmsd/cluster/lease"
 	"github.com/kmsd/kmsd/cluster/peernet"
 	"github.com/kmsd/kmsd/cluster/snapstore"
@@ -179,6 +180,9 @@ func (n *Node) WaitApplied(ctx context.Context, index uint64) error {
 func (n *Node) CutConnections() {
 	n.port.Review(func(trust.Identity, bool) bool { return false })
 }
+
+// Ticket returns the Leader field with which a leader that a test plays passes the node's gate.
+func (n *Node) Ticket() []byte { return consensus.Ticket(n.processID) }
 
 // Kill stops the node without notifying any peer. The caller must then call Close.
 func (n *Node) Kill() { n.fatal.fail(ExitRestart, errors.New("killed by a test")) }

@@ -95,12 +95,15 @@ func Recover(ctx context.Context, cfg RecoverConfig) (*InitResult, error) {
 	if err := errors.Join(err, n.store.Close()); err != nil {
 		return nil, err
 	}
-	node := cfg.Node
+	node, recovered := cfg.Node, n.machine.Snapshot().Position()
 	node.DataDir = dir.path(dirRecovering)
 	out, err := InitRestored(ctx, RestoredConfig{
 		Node: node, State: n.machine, Keyring: n.keyring, Now: n.clock.Wall(), HoldVersion: cfg.HoldVersion, KeepAPICA: cfg.KeepAPICA,
 		takeOver: cfg.TakeOver, site: n.site(), takeOvers: former.takeOvers,
 		Announce: func(f *InitResult) error {
+			if err := dataDir(node.DataDir).writeChecked(fileRecovered, recovered); err != nil {
+				return err
+			}
 			if err := former.write(dataDir(node.DataDir)); err != nil || cfg.Announce == nil {
 				return err
 			}
@@ -185,7 +188,7 @@ func (n *Node) lastWrite(state *fsm.Snapshot, term uint64) time.Time {
 // replacedFiles are the old node's files that a recovery moves aside.
 var replacedFiles = []string{
 	fileNode, filePeers, fileGenesis, dirTLS, dirSeal, dirRaft, fileJoined, filePending, fileGossip, fileErased, fileProgress, fileStateLoss, dirLostRaft,
-	fileReceipts, fileOutdated, fileFormer, fileProof, fileFence,
+	fileReceipts, fileOutdated, fileFormer, fileProof, fileFence, filePosition, fileRecovered,
 }
 
 // finishRecovery replaces the old node with the new one, resuming where an earlier attempt stopped.

@@ -20,7 +20,8 @@ var ErrLeft = errors.New("this node has left its cluster")
 // exit code 0, and Close erases the node's keys and log. The file REMOVED remains in the directory.
 //
 // Unless force is set, Leave fails with QuorumAtRiskException if the remaining members could not
-// form a quorum or if this is the last member. After an error the node remains a member, except
+// form a quorum or if this is the last member, and with ConflictException if the cluster's history does
+// not contain this node's, or one of its kept copies. After an error the node remains a member, except
 // that after kms.ErrOutcomeUnknown it may have been removed. In that case it soon finds out, and
 // stops as if Leave had succeeded.
 func (n *Node) Leave(ctx context.Context, force bool, retire func(context.Context) error) error {
@@ -50,6 +51,9 @@ func (n *Node) leave(ctx context.Context, force bool, retire func(context.Contex
 		return nil, nil
 	}
 	if !force { // check first, so that a rejection drains nothing
+		if err := n.dir.checkErasable(n.machine.Snapshot()); err != nil {
+			return nil, err
+		}
 		if err := n.mayLeave(ctx); err != nil {
 			return nil, err
 		}

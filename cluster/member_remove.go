@@ -40,10 +40,15 @@ func (n *Node) RemovePeer(ctx context.Context, id string, force bool) error {
 	return err
 }
 
-func (l *leadership) handleRemove(ctx context.Context, body []byte) ([]byte, uint64, error) {
+func (l *leadership) handleRemove(ctx context.Context, from string, body []byte) ([]byte, uint64, error) {
 	var r removeRequest
 	if err := decodeCBOR(body, &r); err != nil {
 		return nil, 0, errRequest
+	}
+	if isLeaving := r.ID == from && from != l.n.id; isLeaving && r.Check { // it erases its disk afterward
+		if err := l.n.history.recheck(ctx, from, l.term); err != nil {
+			return nil, 0, err
+		}
 	}
 	l.members.Lock()
 	defer l.members.Unlock()

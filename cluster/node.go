@@ -146,6 +146,7 @@ type Node struct {
 	readIndexes   readIndexQueue               // ReadIndex requests, used when there is no lease
 	stale         staleReads
 
+	history       *nodeHistory
 	progress      *progressTracker
 	stateLoss     atomic.Pointer[stateLoss] // nil unless this node may have lost acknowledged entries or votes
 	stateVerified chan struct{}             // closed when Raft may vote and acknowledge
@@ -228,9 +229,13 @@ func (n *Node) open(ctx context.Context) error {
 	if n.metrics, err = newMetrics(n, n.cfg.Registerer); err != nil {
 		return err
 	}
+	if n.history, err = loadHistory(n); err != nil {
+		return err
+	}
 	if err := n.openRaft(); err != nil {
 		return err
 	}
+	n.history.start(n)
 	n.work.Go(n.verifyState)
 	n.work.Go(n.watchLeadership)
 	n.work.Go(n.readIndexLoop)

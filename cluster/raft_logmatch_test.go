@@ -97,6 +97,7 @@ func (p *playedLeader) send(prev, commit uint64, entries []*raft.Log) {
 	transport, id, addr := p.connect()
 	request := &raft.AppendEntriesRequest{
 		RPCHeader: playedHeader, Term: p.term, PrevLogEntry: prev, PrevLogTerm: p.entry(prev).Term, Entries: entries, LeaderCommitIndex: commit,
+		Leader: p.nodes[p.follower].Ticket(),
 	}
 	var response raft.AppendEntriesResponse
 	if err := transport.AppendEntries(id, addr, request, &response); err != nil || !response.Success {
@@ -139,6 +140,7 @@ func (p *playedLeader) sendSnapshot(term uint64) bool {
 	request := &raft.InstallSnapshotRequest{
 		RPCHeader: playedHeader, SnapshotVersion: meta.Version, Term: term, LastLogIndex: meta.Index, LastLogTerm: meta.Term,
 		Size: meta.Size, Configuration: raft.EncodeConfiguration(meta.Configuration), ConfigurationIndex: meta.ConfigurationIndex,
+		Leader: p.nodes[p.follower].Ticket(),
 	}
 	var response raft.InstallSnapshotResponse
 	if err := transport.InstallSnapshot(id, addr, request, &response, data); err != nil {

@@ -26,6 +26,7 @@ func (n *Node) openRaft() error {
 	if err := n.loadProof(); err != nil {
 		return err
 	}
+	n.history.openGate(n)
 	vars, transport := n.variables(), n.transport(config)
 	founding, err := n.bootstrap(config, n.logs, vars, n.snaps, transport)
 	if err != nil {
@@ -36,7 +37,11 @@ func (n *Node) openRaft() error {
 		Raft: config, FSM: n.applier(), Log: n.logs, Vars: vars, Snapshots: n.snaps, Transport: transport, Logger: n.log,
 		Founding: founding && len(*n.storedPeers.Load()) != 1, Verified: n.stateVerified,
 		Boot: n.clock.Boot, Applied: n.applied.Load, HasJournal: n.store.HasJournal, DeleteEntries: n.store.DeleteRange,
-		CheckSpace: n.checkSpaceOf, Receiving: n.snapshots.Expect,
+		CheckSpace: n.checkSpaceOf, Gate: n.history,
+		Receiving: func(r *raft.InstallSnapshotRequest) {
+			n.history.copy.Receiving(r.LastLogIndex)
+			n.snapshots.Expect(r)
+		},
 		Unresponsive: func(d time.Duration) { n.raftUnresponsive.Store(int64(d)) },
 		Fail:         func(err error) { n.fatal.fail(ExitRestart, err) },
 		Failed:       n.stopsHeartbeats,

@@ -30,10 +30,11 @@ const (
 // one critical section. If the leader requests it, the reply is delayed until the leader's index is
 // applied. The other fields of the reply are read just before it is sent.
 func (n *Node) handleHeartbeat(ctx context.Context, from string, b lease.Beat) lease.Reply {
+	trusted := n.history.Trusts(from, b.Term)
 	n.mu.Lock()
 	term := n.raft.CurrentTerm()
 	_, leader := n.raft.LeaderWithID()
-	counts := n.leaseNode.Take(b, term, leader == raft.ServerID(from), n.applied.Load(), n.reading())
+	counts := n.leaseNode.Take(b, term, trusted && leader == raft.ServerID(from), n.applied.Load(), n.reading())
 	if counts {
 		n.noteMedian(b.Wall)
 		n.stale.contact.Store(int64(n.clock.Boot()))
@@ -190,7 +191,13 @@ const (
 // connection is established.
 func (l *leadership) sendHeartbeat(ctx context.Context, peer string, fresh bool) heartbeatResult {
 	n := l.n
-	if !l.connect(ctx, peer, fresh) {
+	if n.history.IsForked(peer) || !l.connect(ctx, peer, fresh) {
+		return heartbeatLost
+	}
+	if fresh {
+		n.history.Revoke(peer) // the member may have restarted
+	}
+	if _, err := n.history.Admit(ctx, peer, l.term); err != nil {
 		return heartbeatLost
 	}
 	n.mu.Lock()

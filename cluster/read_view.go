@@ -131,6 +131,9 @@ func (n *Node) Ready() error {
 		return err
 	}
 	why := n.mayServe()
+	if why != nil && n.history.Isolated() {
+		return errIsolated
+	}
 	if lost := n.checkStateLoss(); lost != nil {
 		return lost
 	}

@@ -146,7 +146,7 @@ func (n *Node) recordRemoval(statement []byte, why error) {
 		n.left.Store(true)
 	}
 	if n.left.Load() {
-		text = append(text, markLeft...)
+		text = append(text, markEraseKept+markLeft...)
 	}
 	if err := n.dir.write(fileRemoved, text); err != nil {
 		n.left.Store(false) // so that the keys are kept: the next start needs them to ask again

@@ -9,6 +9,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"github.com/kmsd/kmsd/cluster/internal/history"
 	"github.com/kmsd/kmsd/cluster/peernet"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
@@ -94,6 +95,8 @@ func (n *Node) askLeaderOnce(ctx context.Context, attempt int, kind peernet.Kind
 		switch {
 		case err != nil:
 			return nil, 0, err
+		case status == statusOK && needsGate(kind) && !n.history.Trusts(target, n.raft.CurrentTerm()):
+			return nil, 0, fmt.Errorf("%w: %w", kms.ErrUnavailable, history.ErrUnchecked)
 		case status != statusNotLeader:
 			return decodeOutcome(status, reply)
 		}
@@ -146,6 +149,11 @@ func (n *Node) handleLeaderRequest(ctx context.Context, from string, kind peerne
 	if err != nil {
 		return nil, 0, err
 	}
+	if from != n.id {
+		if err := n.history.admitRequest(ctx, from, l.term, kind); err != nil {
+			return nil, 0, err
+		}
+	}
 	switch kind {
 	case kindHello:
 		return l.handleHello(ctx, from, body)
@@ -156,7 +164,7 @@ func (n *Node) handleLeaderRequest(ctx context.Context, from string, kind peerne
 	case kindAdmit:
 		return l.handleAdmit(ctx, body)
 	case kindRemove:
-		return l.handleRemove(ctx, body)
+		return l.handleRemove(ctx, from, body)
 	case kindMembers:
 		return l.handleMembers()
 	case kindGoodbye:

@@ -55,6 +55,8 @@ const (
 	kindChallenge peernet.Kind = 28
 	// kindReceipt gives any member the sender's receipt.
 	kindReceipt peernet.Kind = 29
+	// kindHistory asks any member about its copy of the history.
+	kindHistory peernet.Kind = 21
 )
 
 const (
@@ -116,6 +118,8 @@ func (n *Node) answer(peer trust.Identity, from net.Addr, kind peernet.Kind, lef
 			return statusUnavailable, nil
 		}
 		return n.answerProgress(peer.NodeID, body)
+	case kindHistory:
+		return n.history.answer(peer.NodeID, body)
 	case kindPosition:
 		return n.answerPosition()
 	case kindReport:

@@ -75,6 +75,8 @@ func (n *Node) staleError() error {
 		return errLeaving
 	case n.stateLoss.Load() != nil:
 		return errStateLoss
+	case n.history.Isolated():
+		return errIsolated
 	case unhealthy != nil:
 		return *unhealthy
 	}

@@ -113,6 +113,9 @@ func (n *Node) openRaftState(config *raft.Config) error {
 	if err == nil {
 		err = n.checkRaftState()
 	}
+	if err == nil {
+		err = n.history.checkLog(n)
+	}
 	if !errors.Is(err, ErrStateLost) || len(n.otherMemberIDs()) == 0 || n.stateLoss.Load() != nil {
 		return err
 	}
@@ -157,11 +160,11 @@ func (n *Node) prepareResync() error {
 			l.Why += ", and perhaps a member " + whyRollback
 		}
 	}
-	if err != nil {
-		return err
+	if err == nil && l == nil {
+		l, err = n.dir.findUnmarkedLoss(n.clock.Wall())
 	}
-	if l == nil {
-		return os.RemoveAll(n.dir.path(dirLostRaft))
+	if err != nil || l == nil {
+		return err
 	}
 	if moved, err := n.dir.has(dirLostRaft); err != nil || moved {
 		n.stateLoss.Store(l)
@@ -189,6 +192,19 @@ func (n *Node) prepareResync() error {
 	}
 	n.stateLoss.Store(l)
 	return err
+}
+
+// findUnmarkedLoss handles old Raft files whose marker was removed by hand. If the new files are still
+// empty, the node has lost state as before. Otherwise the old files become a kept copy.
+func (d dataDir) findUnmarkedLoss(now time.Time) (*stateLoss, error) {
+	if moved, err := d.has(dirLostRaft); err != nil || !moved {
+		return nil, err
+	}
+	if current, err := d.readRaftState(dirRaft); err != nil || current.index > 0 {
+		return nil, d.keep(dirLostRaft)
+	}
+	l := &stateLoss{Why: fileStateLoss + " was removed, but the Raft log is empty", Since: now.UnixMilli()}
+	return l, d.writeJSON(fileStateLoss, l)
 }
 
 // A raftState summarizes the content of Raft's files.
@@ -273,5 +289,5 @@ func (n *Node) continueAsSoleVoter(l *stateLoss) error {
 		return fmt.Errorf("%w, and its log cannot be copied: %w", l, err)
 	}
 	n.log.Warn("syncing the Raft log failed in the previous run; this node is the only voter and continues with a copy of the log", "why", l.Why)
-	return durable.Remove(n.dir.path(fileStateLoss))
+	return errors.Join(n.history.reset(), durable.Remove(n.dir.path(fileStateLoss)))
 }

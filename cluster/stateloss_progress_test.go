@@ -2,7 +2,6 @@ package cluster_test
 
 import (
 	"errors"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -68,7 +67,7 @@ func TestTruncatedLogIsNoRollback(t *testing.T) {
 	})
 }
 
-// Only Raft's files are rolled back, within a term, and only a follower is there to notice.
+// Only Raft's files and the position are rolled back, within a term, and only a follower is there to notice.
 func TestRolledBackLogIsNoticedByAFollower(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		b := newBubble(t, 3, 1)
@@ -83,9 +82,7 @@ func TestRolledBackLogIsNoticedByAFollower(t *testing.T) {
 		time.Sleep(time.Second)
 		b.stop(back)
 		b.kill(lead, false)
-		if err := os.RemoveAll(files); err != nil {
-			t.Fatal(err)
-		}
+		removeAll(t, files, filepath.Join(b.dirs[back], "position.json"))
 		copyDir(t, image, files)
 		b.start(back)
 		if why := b.failure(back); !strings.Contains(why, "it had log entry") {

@@ -37,7 +37,7 @@ func (n *Node) verifyState() {
 	replies := n.exchangeProgress()
 	asking.Wait()
 	for id, r := range replies {
-		if missing := disk.missingFrom(r.You); missing != "" {
+		if missing := disk.missingFrom(r.You); missing != "" && !n.history.isForeign(n.ctx, id) {
 			n.exitForResync(r.You, fmt.Sprintf("member %s %s: %s", id, whyRollback, missing))
 			return
 		}

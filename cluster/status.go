@@ -54,6 +54,12 @@ type Status struct {
 	Clones []SplitNode
 	// StateLoss is set while this node waits for a leader to resync from, or has no leader while others do.
 	StateLoss bool
+	// Forked lists the members whose history has forked from this node's. Isolated is set if this node
+	// has no leader for that reason.
+	Forked   []string
+	Isolated bool
+	// KeptCopies are the earlier copies of the state on this node's disk.
+	KeptCopies []KeptCopy
 	// Members is what the leader knows about the others; nil on other nodes. Times are on
 	// the leader's boot clock.
 	Members []lease.Member
@@ -71,6 +77,8 @@ func (n *Node) Status() Status {
 	}
 	s.Remnant = s.Unpurged
 	s.Clones, s.StateLoss = n.clones.recent(), n.checkStateLoss() != nil
+	s.Forked, s.Isolated = n.history.Forked(), n.history.Isolated() && n.lead.Load() == nil
+	s.KeptCopies = n.history.kept.list(n.machine.Snapshot())
 	if meta := n.machine.View().Meta(); meta != nil {
 		s.ClusterVersion, s.OperatorAccount = meta.ClusterVersion, meta.OperatorAccount
 	} else if meta := n.ServedState().View().Meta(); meta != nil {

@@ -211,6 +211,10 @@ func (n *Node) endTerm(l *leadership) {
 // openTerm commits the term's first command, preceded in a new cluster by the genesis command. It
 // retries until it succeeds or the term ends.
 func (l *leadership) openTerm() bool {
+	select {
+	case <-l.n.stateVerified: // a sole voter leads earlier, and its mark would fork a restored disk's history
+	case <-l.ctx.Done():
+	}
 	for l.ctx.Err() == nil {
 		index, err := l.tryOpen()
 		if err == nil {

@@ -127,6 +127,7 @@ func (m *member) startCorrected(config *raft.Config, network *transport) {
 			}
 			return 0
 		},
+		Gate:         openGate{},
 		HasJournal:   func() bool { return false },
 		CheckSpace:   func(string, int64) error { return m.noSpace },
 		Receiving:    func(*raft.InstallSnapshotRequest) {},
@@ -204,3 +205,11 @@ func (d *disk) SetUint64(name []byte, value uint64) error {
 }
 
 func (d *disk) has(index uint64) bool { return d.GetLog(index, new(raft.Log)) == nil }
+
+// An openGate lets every member pass. The tests of package cluster cover the real one.
+type openGate struct{}
+
+func (openGate) Admit(context.Context, string, uint64) (uint64, error) { return 0, nil }
+func (openGate) Revoke(string)                                         {}
+func (openGate) Accept(uint64) error                                   { return nil }
+func (openGate) IsForked(string) bool                                  { return false }

@@ -45,6 +45,8 @@ type Config struct {
 	DeleteEntries func(first, last uint64) error
 	// CheckSpace returns an error if a member has no disk space for a snapshot.
 	CheckSpace func(member string, size int64) error
+	// Gate decides which members may exchange entries with this node.
+	Gate Gate
 	// Receiving is called before a snapshot from the leader is stored.
 	Receiving func(*raft.InstallSnapshotRequest)
 	// Unresponsive is told every second for how long Raft has not responded.
@@ -62,6 +64,7 @@ type Node struct {
 	id  string
 
 	rpcs          chan raft.RPC // the corrected requests, which Raft consumes
+	laterTerms    chan uint64   // from EnterTerm
 	timer         *electionTimer
 	rivals        *rivals
 	commits       commitRelay
@@ -77,7 +80,7 @@ type Node struct {
 func Start(ctx context.Context, cfg Config) (*Node, error) {
 	n := &Node{
 		cfg: cfg, id: string(cfg.Raft.LocalID), ctx: ctx,
-		rpcs: make(chan raft.RPC), timer: newElectionTimer(), stopped: make(chan struct{}),
+		rpcs: make(chan raft.RPC), laterTerms: make(chan uint64, 1), timer: newElectionTimer(), stopped: make(chan struct{}),
 	}
 	n.rivals = newRivals(ctx, n.Voters, n.timer, cfg.Raft.HeartbeatTimeout)
 	n.commits.changed = make(chan struct{}, 1)

@@ -40,13 +40,13 @@ func StoreResyncEntry(vars raft.StableStore, term, index uint64) error {
 
 // HasResynced reports whether this node has a resync entry.
 func (n *Node) HasResynced() bool {
-	_, index := n.resyncEntry()
+	_, index := resyncEntry(n.cfg.Vars)
 	return index > 0
 }
 
 // resyncEntry returns zeros if this node has never resynced, or did so from an earlier release.
-func (n *Node) resyncEntry() (term, index uint64) {
-	value, _ := n.cfg.Vars.Get([]byte(varResyncEntry)) // if the store is broken, Raft cannot vote either
+func resyncEntry(vars raft.StableStore) (term, index uint64) {
+	value, _ := vars.Get([]byte(varResyncEntry)) // if the store is broken, Raft cannot vote either
 	if len(value) != 16 {
 		return 0, 0
 	}
@@ -64,19 +64,25 @@ func (n *Node) isBeforeResync(request any) bool {
 	default:
 		return false
 	}
-	term, index := n.resyncEntry()
+	term, index := resyncEntry(n.cfg.Vars)
 	return cmp.Or(cmp.Compare(lastTerm, term), cmp.Compare(lastIndex, index)) < 0
 }
 
 // isResyncing reports whether this node does not have the resync entry yet.
 func (n *Node) isResyncing() bool {
-	term, index := n.resyncEntry()
+	term, index := resyncEntry(n.cfg.Vars)
 	last, _ := n.cfg.Log.LastIndex()
 	var entry raft.Log
 	if index > 0 && last >= index && n.cfg.Applied() < index && n.cfg.Log.GetLog(last, &entry) == nil {
 		return entry.Term < term // a trusted disk can have a longer log from an earlier term
 	}
 	return max(last, n.cfg.Applied()) < index
+}
+
+// IsResyncing reports whether a node whose files end at an index does not have its resync entry yet.
+func IsResyncing(vars raft.StableStore, last uint64) bool {
+	_, index := resyncEntry(vars)
+	return last < index
 }
 
 // resyncVars refuses this node's vote for itself while it resyncs. A sole voter sends no request, so this is

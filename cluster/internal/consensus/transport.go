@@ -15,7 +15,7 @@ type Transport interface {
 }
 
 // A guardedTransport wraps Raft's transport. It keeps the node out of Raft until its state is
-// verified, corrects incoming entries and snapshots (logmatch.go), and does not send
+// verified, applies the gate (gate.go), corrects incoming entries and snapshots (logmatch.go), and does not send
 // snapshots that the receiver has no disk space for.
 type guardedTransport struct {
 	Transport
@@ -33,7 +33,18 @@ func (t guardedTransport) AppendEntries(
 	if t.n.cfg.Failed() {
 		return raft.ErrTransportShutdown
 	}
-	return t.Transport.AppendEntries(id, target, args, resp)
+	if t.n.cfg.Gate.IsForked(string(id)) {
+		return errForked
+	}
+	request := *args
+	if !isHeartbeat(args) {
+		ticket, err := t.n.admit(id, args.Term)
+		if err != nil {
+			return err
+		}
+		request.Leader = ticket
+	}
+	return t.n.revokeAfter(id, t.Transport.AppendEntries(id, target, &request, resp))
 }
 
 func (t guardedTransport) verified() bool {
@@ -76,7 +87,13 @@ func (t guardedTransport) InstallSnapshot(
 	if err := t.n.cfg.CheckSpace(string(id), args.Size); err != nil {
 		return err
 	}
-	return t.Transport.InstallSnapshot(id, target, args, resp, data)
+	ticket, err := t.n.admit(id, args.Term)
+	if err != nil {
+		return err
+	}
+	request := *args
+	request.Leader = ticket
+	return t.n.revokeAfter(id, t.Transport.InstallSnapshot(id, target, &request, resp, data))
 }
 
 // relayRPCs delivers incoming messages to Raft until Raft has stopped. It starts only after this
@@ -92,6 +109,10 @@ func (n *Node) relayRPCs() {
 	for {
 		select {
 		case m := <-incoming:
+			if err := n.accept(m.Command); err != nil {
+				n.refuse(m, err)
+				continue
+			}
 			if n.isBeforeResync(m.Command) {
 				m.Respond(nil, errBeforeResync)
 				continue
@@ -113,6 +134,8 @@ func (n *Node) relayRPCs() {
 				vote.ID, m.Command = n.asVoter(r.ID), &vote
 			}
 			n.deliver(m)
+		case term := <-n.laterTerms:
+			n.deliver(termRequest(term))
 		case <-n.commits.changed:
 		case <-n.stopped:
 			return
