@@ -69,7 +69,7 @@ func TestRebuildKeepsAPICA(t *testing.T) {
 		n.examine().want("warning node : the directory before-recovery")
 		n.serve()
 		n.backupWithNewKey()
-		n.examine().want("warning node .*the directory before-recovery")
+		n.examine().want("warning node .*an earlier copy of the state retains destroyed secrets")
 
 		kept, fresh := n.neighbor(), n.neighbor()
 		if got := kept.run("init", "--keep-api-ca", "--config", kept.config); got.code != cli.ExitUsage {

@@ -131,6 +131,14 @@ tests:
     promql_expr_test:
       - { eval_time: 10m, expr: *firing }
       - { eval_time: 11m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdSnapshotsFail", instance="kms2"}', value: 1 }] }
+  - name: KmsdHistoryForked
+    interval: 1m
+    input_series:
+      - { series: 'kmsd_cluster_foreign_copies{instance="kms1"}', values: 0 1 0 0 }
+      - { series: 'kmsd_cluster_foreign_copies{instance="kms2"}', values: 0 1 1 1 }
+    promql_expr_test:
+      - { eval_time: 1m, expr: *firing }
+      - { eval_time: 2m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdHistoryForked", instance="kms2"}', value: 1 }] }
   - name: KmsdDestroyedSecretsRemain
     interval: 1m
     input_series:

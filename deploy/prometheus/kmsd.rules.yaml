@@ -105,6 +105,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write snapshots, so its Raft log is growing"
           description: "Run kmsd status on the node to see why. The usual cause is low disk space."
+      - alert: KmsdHistoryForked
+        expr: kmsd_cluster_foreign_copies > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} knows of a copy of the state that may have keys and revocations that the cluster lacks"
+          description: "Wipe and delete nothing yet. Run kmsd status on the node, and then the kmsd backup compare command that it prints."
       - alert: KmsdDestroyedSecretsRemain
         expr: kmsd_cluster_destroyed_secrets_on_disk_seconds > 86400
         labels: { severity: warning }

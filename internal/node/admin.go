@@ -93,6 +93,7 @@ func (n adminNode) nodeStatus(ctx context.Context) *admin.GetStatusResponse {
 	warn(out, n.nodeWarnings(&s)...)
 	warn(out, identityWarnings(&s)...)
 	warn(out, warningsWith(n.splitFix(), splitWarnings(n.cluster.FormerMembers(), n.cluster.RecoveredMembers(), n.cluster.IsFormerFenced))...)
+	warn(out, n.historyWarnings(&s)...)
 	volumes, volumeWarnings := n.volumeStatus()
 	out.Volumes = volumes
 	warn(out, volumeWarnings...)
@@ -153,6 +154,7 @@ func (n adminNode) addClusterStatus(ctx context.Context, out *admin.GetStatusRes
 	}
 	addHolders(out, list.Members)
 	addSplitWarnings(out, list.Members)
+	addForkWarnings(out, list.Members)
 	out.Quorum = &list.Quorum
 	if out.Quorum.FailureTolerance == 0 {
 		warn(out, quorumWarning(out.Quorum))

@@ -89,6 +89,10 @@ func (n adminNode) addBackupStatus(out *admin.GetStatusResponse) {
 	}
 	out.BackupRecipients = meta.BackupRecipients()
 	out.DestroyedInBackups = heldByBackups(state.View().Erasure(), meta, n.cfg.Backups.Every, n.cluster.Clocks().Trusted)
+	if state.View().Erasure() != nil && n.keepsCopies() {
+		out.DestroyedInBackups = &admin.DestroyedInBackups{InKeptCopies: true}
+	}
+	warn(out, n.strayBackupWarnings()...)
 	n.reportUnbacked(meta, out)
 	warn(out, recipientWarnings(out.BackupRecipients)...)
 	if meta.RecipientsFrom != 0 {

@@ -20,5 +20,5 @@ func (n *Node) auditBreakWarnings() []warning {
 
 // testFiles checks the audit files, and looks for leftovers in the data directory.
 func (n adminNode) testFiles(ctx context.Context) []doctor.Result {
-	return append(doctor.AuditFiles(ctx, n.cfg.AuditDir), doctor.Leftovers(n.cfg.DataDir)...)
+	return doctor.AuditFiles(ctx, n.cfg.AuditDir)
 }

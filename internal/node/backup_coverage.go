@@ -20,6 +20,10 @@ const unbackedCheckInterval = time.Second
 // backupCoverage tracks the keys and values that are missing from backups.
 type backupCoverage struct {
 	target atomic.Pointer[config.BackupTarget] // nil without backup.dir, and until it was inspected
+	// uncontained are the backups of this cluster's series that the state did not contain at the last
+	// listing. hasForeign is set if that had backups of another series.
+	uncontained atomic.Pointer[[]backupEntry]
+	hasForeign  atomic.Bool
 
 	mu                 sync.Mutex
 	anywhere, offNodes unbackedTracker     // guarded by mu

@@ -27,13 +27,16 @@ const (
 //
 // Nodes that support only cluster version 5 recognize only the last form, and ignore the others.
 // From cluster version 10, TIME is followed by -or-TIME if the clocks and the state disagreed about it.
+// From version 12, names end with the position in the history: -INDEX-MARK, or -extra-INDEX-MARK.
 type backupNames struct {
 	prefix string           // common to all clusters with this id
 	series fsm.BackupSeries // zero while the cluster has none
+	state  *fsm.Snapshot
 }
 
-func backupNamesOf(meta *fsm.Cluster) backupNames {
-	names := backupNames{prefix: "kmsd-" + meta.ClusterID[:8] + "-"}
+func backupNamesOf(state *fsm.Snapshot) backupNames {
+	meta := state.View().Meta()
+	names := backupNames{prefix: "kmsd-" + meta.ClusterID[:8] + "-", state: state}
 	if meta.BackupSeries != nil {
 		names.series = *meta.BackupSeries
 	}
@@ -49,6 +52,8 @@ type backupEntry struct {
 	// extra is the log index of the state in an extra backup, and 0 for a regular one. It orders
 	// extra backups even if the clocks of successive leaders differ.
 	extra uint64
+	// position is zero for a backup from before the history had marks.
+	position fsm.Position
 }
 
 func (b backupEntry) isRegular() bool { return b.extra == 0 }
@@ -64,11 +69,17 @@ func (n backupNames) name(b backupEntry) string {
 	}
 	if b.extra != 0 {
 		name += fmt.Sprintf("-extra-%d", b.extra)
+	} else if b.position.Mark != 0 {
+		name += fmt.Sprintf("-%d", b.position.Index)
+	}
+	if b.position.Mark != 0 {
+		name += fmt.Sprintf("-%016x", b.position.Mark)
 	}
 	return n.prefix + name + backupSuffix
 }
 
-var backupNamePattern = regexp.MustCompile(`^kmsd-[^-]+-(?:([0-9a-f]{8})-)?(\d{8}T\d{6}Z)(?:-or-(\d{8}T\d{6}Z))?(?:-extra-(\d+))?\.backup$`)
+var backupNamePattern = regexp.MustCompile(`^kmsd-[^-]+-(?:([0-9a-f]{8})-)?(\d{8}T\d{6}Z)(?:-or-(\d{8}T\d{6}Z))?` +
+	`(?:(-extra)?-(\d+)(?:-([0-9a-f]{16}))?)?\.backup$`)
 
 // parse is the inverse of name. ok is false for all other files.
 func (n backupNames) parse(name string) (b backupEntry, ok bool) {
@@ -81,32 +92,54 @@ func (n backupNames) parse(name string) (b backupEntry, ok bool) {
 	b.at, _ = time.Parse(backupTime, parts[2])
 	if b.series != "" {
 		b.orAt, _ = time.Parse(backupTime, parts[3])
-		b.extra, _ = strconv.ParseUint(parts[4], 10, 64)
+		index, _ := strconv.ParseUint(parts[5], 10, 64)
+		if parts[4] != "" {
+			b.extra = index
+		}
+		if mark, _ := strconv.ParseUint(parts[6], 16, 64); mark != 0 {
+			b.position = fsm.Position{Mark: mark, Index: index}
+		}
 	}
 	return b, n.name(b) == name
 }
 
-// owns reports whether a backup was made by this cluster, rather than by another one with the same
-// ID.
+// owns reports whether a backup is of this cluster's history. Only such a backup is counted and deleted.
 func (n backupNames) owns(b backupEntry) bool {
+	return n.inSeries(b) && (b.position.Mark == 0 || n.state.Contains(b.position))
+}
+
+// inSeries reports whether a backup was made by this cluster, rather than by another one with the same
+// ID. The cluster's disks may have been restored since.
+func (n backupNames) inSeries(b backupEntry) bool {
 	return b.series == n.series.ID || b.series == "" && b.at.UnixMilli() <= n.series.UnnamedUntil
 }
 
 // split returns the backups among files, the newest first: this cluster's, and those of other
-// clusters with the same id.
+// clusters with the same ID.
 func (n backupNames) split(files []string, now time.Time) (own, foreign []backupEntry) {
 	for _, file := range files {
 		switch b, ok := n.parse(file); {
 		case !ok || b.at.Sub(now) >= maxBackupClockSkew:
 		case n.owns(b):
 			own = append(own, b)
-		default:
+		case !n.inSeries(b):
 			foreign = append(foreign, b)
 		}
 	}
 	slices.SortFunc(own, newestFirst)
 	slices.SortFunc(foreign, newestFirst)
 	return own, foreign
+}
+
+// uncontained returns the backups of this cluster's series that it does not own, the newest first.
+func (n backupNames) uncontained(files []string) (list []backupEntry) {
+	for _, file := range files {
+		if b, ok := n.parse(file); ok && n.inSeries(b) && !n.owns(b) {
+			list = append(list, b)
+		}
+	}
+	slices.SortFunc(list, newestFirst)
+	return list
 }
 
 // future returns the names of this cluster's backups that split ignores because of their dates.

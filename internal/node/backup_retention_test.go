@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -121,8 +122,8 @@ func TestBackupsOfUncertainDateAreRetained(t *testing.T) {
 			n := openBackupNode(t, c)
 			n.pass(time.Minute)
 			list := func() []string {
-				files, _ := filepath.Glob(filepath.Join(c.Backup.Dir, "*Z.backup"))
-				return files
+				files, _ := filepath.Glob(filepath.Join(c.Backup.Dir, "*.backup"))
+				return slices.DeleteFunc(files, func(file string) bool { return strings.Contains(file, "-extra-") })
 			}
 			accept := func(ahead int64) []string {
 				n.clock.ahead.Store(ahead)

@@ -66,7 +66,7 @@ func (s *backupSchedule) check(ctx context.Context) {
 	}
 	extra := leads && !now.Before(s.nextExtra) && n.targetLacksKeys()
 	last, jumped := n.lastRegularBackup(), n.cluster.Clocks().Jumped
-	if now.Before(s.next) && leads == s.wasLeader && !extra && (leads || last == s.last) && jumped == s.jumped {
+	if now.Before(s.next) && leads == s.wasLeader && !extra && (leads || last == s.last) && jumped == s.jumped && len(n.strayBackups()) == 0 {
 		return
 	}
 	s.wasLeader, s.last, s.jumped = leads, last, jumped
@@ -175,6 +175,9 @@ func (n adminNode) backUp(ctx context.Context, leads, extra bool) (name string, 
 		if !regular {
 			made.extra = r.state.Index()
 		}
+		if position := n.cluster.Mark(ctx, r.state); position.Mark != 0 && made.series != "" {
+			made.position = position
+		}
 		name = r.names.name(made)
 		err = r.removePartial(ctx)
 		if failed := n.writeBackup(ctx, r, made, target.OffNodes); failed != nil {
@@ -201,10 +204,15 @@ func (n adminNode) beginRound(ctx context.Context) (*backupRound, error) {
 		cfg: &n.cfg.Backups, store: store, state: n.cluster.State(), node: n.cluster.ID(), now: clocks.Trusted, paused: clocks.Behind,
 		latest: latestTime(clocks),
 	}
-	r.names = backupNamesOf(r.state.View().Meta())
+	r.names = backupNamesOf(r.state)
 	files, err := store.List(ctx, r.names.prefix)
 	r.own, r.foreign = r.names.split(files, r.now)
 	r.future = r.names.future(files, clocks.Wall)
+	if err == nil {
+		uncontained := r.names.uncontained(files)
+		n.coverage.uncontained.Store(&uncontained)
+		n.coverage.hasForeign.Store(len(r.foreign) > 0)
+	}
 	return r, err
 }
 
@@ -222,7 +230,7 @@ func (r *backupRound) untilRegular() time.Duration {
 func (r *backupRound) removePartial(ctx context.Context) error {
 	return r.store.Clear(ctx, r.names.prefix, func(name string) bool {
 		b, ok := r.names.parse(name)
-		return ok && r.names.owns(b) && r.now.Sub(b.at) > 2*backupWriteTimeout
+		return ok && r.names.inSeries(b) && r.now.Sub(b.at) > 2*backupWriteTimeout
 	})
 }
 

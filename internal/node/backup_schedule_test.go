@@ -199,8 +199,8 @@ func TestBackupNames(t *testing.T) {
 	t.Parallel()
 	began := time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)
 	version5 := backupNames{prefix: "kmsd-5d0b6ad2-"}
-	upgraded := backupNames{version5.prefix, fsm.BackupSeries{ID: "0123abcd", UnnamedUntil: began.UnixMilli()}}
-	recovered := backupNames{version5.prefix, fsm.BackupSeries{ID: "20260101"}}
+	upgraded := backupNames{prefix: version5.prefix, series: fsm.BackupSeries{ID: "0123abcd", UnnamedUntil: began.UnixMilli()}}
+	recovered := backupNames{prefix: version5.prefix, series: fsm.BackupSeries{ID: "20260101"}}
 	for file, owners := range map[string][]backupNames{
 		"kmsd-5d0b6ad2-20260101T000000Z.backup":                   {version5, upgraded},
 		"kmsd-5d0b6ad2-20260103T000000Z.backup":                   {version5}, // of a former member

@@ -88,6 +88,8 @@ type Config struct {
 	HoldVersion bool
 	// Resolve, if set, finds members' cluster ports in place of the addresses that they announce.
 	Resolve func(nodeID string) (addr string, ok bool)
+	// RemovedDirs matches the former data directories of removed nodes; see cluster.Config.
+	RemovedDirs string
 	// Vouch, if set, admits nodes that present a bearer token; see cluster.Config.
 	Vouch func(context.Context, cluster.Applicant) (tokenID string, err error)
 

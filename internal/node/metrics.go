@@ -26,6 +26,7 @@ func (n *Node) registerNodeMetrics(registry prometheus.Registerer) {
 	}, []string{"version", "revision", "go", "fips_mode", "fips_module", "node", "name"})
 	n.registerByteQuotaMetrics(registry)
 	n.registerClockMetrics(registry)
+	n.registerHistoryMetric(registry)
 	n.registerKMIPExpiryMetric(registry)
 	v := version.Current()
 	build.WithLabelValues(v.Version, v.Revision, v.Go, v.FIPSMode, v.FIPSModule, n.cluster.ID(), n.cfg.Name).Set(1)

@@ -13,42 +13,61 @@ import (
 type command struct{ line string }
 
 var (
-	fixAddNode     = command{"kmsd token create --ttl 10m"}
-	fixBackup      = command{"kmsd backup create --endpoint URL -o FILE"}
-	fixBackupOld   = command{"kmsd backup create --endpoint OLD-CLUSTER-URL -o FILE"}
-	fixBackupHere  = command{"kmsd backup create -o FILE"}
-	fixByteQuota   = command{"kmsd config set quota.cluster-bytes=SIZE --endpoint URL"}
-	fixCertificate = command{"cp NEW-CERTIFICATE TLS-CERT-FILE && cp NEW-KEY TLS-KEY-FILE"}
-	fixClock       = command{"timedatectl set-ntp true"}
-	fixClone       = command{"ssh HOST-OF-THE-COPY sudo systemctl disable --now kmsd"}
-	fixKMIPClient  = command{"kmsd kmip client renew NAME --endpoint URL"}
-	fixKMIPOldKey  = command{"kmsd kmip client revoke NAME --fingerprint FINGERPRINT --endpoint URL"}
-	fixKMIPServer  = command{"cp NEW-CERTIFICATE KMIP-CERT-FILE && cp NEW-KEY KMIP-KEY-FILE"}
-	fixDevOrigin   = command{"kmsd init --data NEW-DIRECTORY --cluster-advertise HOST:9500 --seal file:NEW-KEY-FILE"}
-	fixFIPS        = command{"sudo systemctl edit kmsd && sudo systemctl restart kmsd"}
-	fixHold        = command{"ssh HOLDING-MEMBER 'sudo rm /etc/systemd/system/kmsd.service.d/hold.conf && sudo systemctl daemon-reload && sudo systemctl restart kmsd'"}
-	fixMember      = command{"ssh UNHEALTHY-MEMBER sudo systemctl restart kmsd"}
-	fixOldBackups  = command{"rm OLD-BACKUP-FILES"}
-	fixOldObjects  = command{"aws s3 rm OLD-BACKUP-URL"}
-	fixRecovery    = command{"kmsd rotate-recovery --endpoint URL"}
-	fixRepairTime  = command{"kmsd repair-time"}
-	fixReseal      = command{"kmsd setup --reseal"}
-	fixResume      = command{"kmsd resume"}
-	fixSeal        = command{"kmsd seal change --config /etc/kmsd/kmsd.yaml --to file:NEW-KEY-FILE"}
-	fixSettings    = command{"sudoedit /etc/kmsd/kmsd.yaml && sudo systemctl restart kmsd"}
-	fixSpareSeal   = command{"kmsd seal change --config /etc/kmsd/kmsd.yaml --to file:KEY-FILE --to passphrase:/dev/tty"}
-	fixStaleReads  = command{"kmsd stale-reads stop"}
-	fixTrustDisk   = command{"sudo systemctl stop kmsd && sudo -u kmsd kmsd recover --trust-disk --config /etc/kmsd/kmsd.yaml; sudo systemctl start kmsd"}
-	fixStartStale  = command{"kmsd stale-reads start --for 4h"}
-	showMembers    = command{"kmsd members"}
-	showLog        = command{"journalctl -u kmsd --since yesterday"}
-	showPolicies   = command{"kmsd policy review"}
+	fixAddNode       = command{"kmsd token create --ttl 10m"}
+	fixBackup        = command{"kmsd backup create --endpoint URL -o FILE"}
+	fixBackupOld     = command{"kmsd backup create --endpoint OLD-CLUSTER-URL -o FILE"}
+	fixBackupHere    = command{"kmsd backup create -o FILE"}
+	fixByteQuota     = command{"kmsd config set quota.cluster-bytes=SIZE --endpoint URL"}
+	fixCertificate   = command{"cp NEW-CERTIFICATE TLS-CERT-FILE && cp NEW-KEY TLS-KEY-FILE"}
+	fixClock         = command{"timedatectl set-ntp true"}
+	fixClone         = command{"ssh HOST-OF-THE-COPY sudo systemctl disable --now kmsd"}
+	fixKMIPClient    = command{"kmsd kmip client renew NAME --endpoint URL"}
+	fixKMIPOldKey    = command{"kmsd kmip client revoke NAME --fingerprint FINGERPRINT --endpoint URL"}
+	fixKMIPServer    = command{"cp NEW-CERTIFICATE KMIP-CERT-FILE && cp NEW-KEY KMIP-KEY-FILE"}
+	fixCompareBackup = command{"kmsd backup compare BACKUP --recovery-identity RECOVERY-FILE"}
+	fixCompareMember = command{"ssh FORKED-MEMBER 'sudo systemctl stop kmsd && sudo -u kmsd kmsd backup compare /var/lib/kmsd --config /etc/kmsd/kmsd.yaml --endpoint URL'"}
+	fixDevOrigin     = command{"kmsd init --data NEW-DIRECTORY --cluster-advertise HOST:9500 --seal file:NEW-KEY-FILE"}
+	fixFIPS          = command{"sudo systemctl edit kmsd && sudo systemctl restart kmsd"}
+	fixHold          = command{"ssh HOLDING-MEMBER 'sudo rm /etc/systemd/system/kmsd.service.d/hold.conf && sudo systemctl daemon-reload && sudo systemctl restart kmsd'"}
+	fixMember        = command{"ssh UNHEALTHY-MEMBER sudo systemctl restart kmsd"}
+	fixOldBackups    = command{"rm OLD-BACKUP-FILES"}
+	fixOldObjects    = command{"aws s3 rm OLD-BACKUP-URL"}
+	fixRecovery      = command{"kmsd rotate-recovery --endpoint URL"}
+	fixRepairTime    = command{"kmsd repair-time"}
+	fixReseal        = command{"kmsd setup --reseal"}
+	fixResume        = command{"kmsd resume"}
+	fixSeal          = command{"kmsd seal change --config /etc/kmsd/kmsd.yaml --to file:NEW-KEY-FILE"}
+	fixSettings      = command{"sudoedit /etc/kmsd/kmsd.yaml && sudo systemctl restart kmsd"}
+	fixSpareSeal     = command{"kmsd seal change --config /etc/kmsd/kmsd.yaml --to file:KEY-FILE --to passphrase:/dev/tty"}
+	fixStaleReads    = command{"kmsd stale-reads stop"}
+	fixTrustDisk     = command{"sudo systemctl stop kmsd && sudo -u kmsd kmsd recover --trust-disk --config /etc/kmsd/kmsd.yaml; sudo systemctl start kmsd"}
+	fixStartStale    = command{"kmsd stale-reads start --for 4h"}
+	showMembers      = command{"kmsd members"}
+	showLog          = command{"journalctl -u kmsd --since yesterday"}
+	showPolicies     = command{"kmsd policy review"}
 )
 
 // showDiskUse lists what takes the space in a directory.
 func showDiskUse(dir string) command {
 	return command{"sudo du -xh --max-depth=2 '" + strings.ReplaceAll(dir, "'", `'\''`) + "'"}
 }
+
+func compareDirectory(dir string) command {
+	return command{"sudo -u kmsd kmsd backup compare " + doctor.Quote(dir) + " --config /etc/kmsd/kmsd.yaml"}
+}
+
+func compareStopped(dataDir string) command {
+	return command{"sudo systemctl stop kmsd && " + compareDirectory(dataDir).line + " --endpoint URL"}
+}
+
+func compareBackup(location string) command {
+	if strings.HasPrefix(location, "s3://") {
+		return command{"aws s3 cp " + doctor.Quote(location) + " BACKUP && " + fixCompareBackup.line}
+	}
+	return command{strings.Replace(fixCompareBackup.line, "BACKUP", doctor.Quote(location), 1)}
+}
+
+func deleteDirectory(dir string) command { return command{"sudo rm -r " + doctor.Quote(dir)} }
 
 func verifyAudit(dir string) command { return command{doctor.VerifyAudit(dir)} }
 

@@ -154,10 +154,10 @@ func testScale(s *site) {
 	if slices.ContainsFunc(first, func(p *pod) bool { return p.gone.Load() }) {
 		s.t.Error("scaling has restarted a pod")
 	}
-	left, _ := filepath.Glob(s.pod("kmsd-4").root() + "/var/lib/kmsd/removed-*/*")
-	if len(left) != 1 || filepath.Base(left[0]) != "audit" {
-		s.t.Errorf("the removed member has left %v, want its audit log", left)
-	}
+	realcluster.Until(s.t, "only the audit log of the removed member to be left", func() bool {
+		left, _ := filepath.Glob(s.pod("kmsd-4").root() + "/var/lib/kmsd/removed-*/*")
+		return len(left) == 1 && filepath.Base(left[0]) == "audit"
+	})
 }
 
 // wantWaiting checks that pods with empty volumes wait for the existing cluster.

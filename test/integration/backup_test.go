@@ -165,9 +165,9 @@ func TestAutomaticBackups(t *testing.T) {
 	m.launch()
 	m.awaitReady()
 	list := func() []string {
-		found, err := filepath.Glob(filepath.Join(dir, own+"*Z.backup"))
+		found, err := filepath.Glob(filepath.Join(dir, own+"*Z*.backup"))
 		must(t, "listing the directory", found, err)
-		return found
+		return slices.DeleteFunc(found, func(file string) bool { return strings.Contains(file, "-extra-") })
 	}
 	poll(t, pollInterval, "a backup that takes the oldest one's place", func() bool {
 		found := list()

@@ -212,8 +212,11 @@ type DestroyedSecrets struct {
 // and access key secrets, which anyone who can decrypt backups could recover.
 type DestroyedInBackups struct {
 	// Until is when the last of these backups is removed. It is absent while that waits for
-	// newer backups, because the three newest always stay.
+	// newer backups, because the three newest always stay, and if InKeptCopies is set.
 	Until time.Time `json:"until,omitzero"`
+	// InKeptCopies is set if a copy of the state stays until an operator deletes it: a directory, a
+	// forked member, or a backup from another history.
+	InKeptCopies bool `json:"inKeptCopies,omitempty"`
 }
 
 // Member is a member of the cluster.

@@ -58,7 +58,8 @@ func damagedLog(dir string, own bool, cause error) Result {
 		"sudo systemctl stop kmsd && sudo mv "+Quote(dir)+" OTHER-DIRECTORY && "+FixStart)
 }
 
-// Leftovers warns of the previous state that kmsd recover has left in a data directory.
+// Leftovers warns of the previous state that kmsd recover has left in the data directory of a stopped
+// node. The status of a running one lists all kept copies.
 func Leftovers(data string) []Result {
 	dir := filepath.Join(data, "before-recovery")
 	if _, err := os.Lstat(dir); err != nil {

@@ -22,7 +22,7 @@ const (
 )
 
 var (
-	regularBackup = regexp.MustCompile(`^kmsd-.*Z\.backup$`)
+	regularBackup = regexp.MustCompile(`^kmsd-.*Z(-\d+-[0-9a-f]{16})?\.backup$`)
 	auditFile     = regexp.MustCompile(`^audit-\d+-\w+\.jsonl(\.gz)?$`)
 )
 

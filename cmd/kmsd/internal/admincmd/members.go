@@ -105,7 +105,7 @@ const leaveTimeout = config.MaxDrain + 70*time.Second
 type Leave struct {
 	operator
 	cli.Confirmation
-	Force bool `help:"Leave even if the remaining members would lose quorum, or if this is the last member. All keys may be lost."`
+	Force bool `help:"Leave even if the remaining members would lose quorum, if this is the last member, or if its disk has writes that the cluster lacks. All keys may be lost."`
 }
 
 // Run makes the node leave its cluster.

@@ -42,8 +42,12 @@ func (c *Status) Run(ctx context.Context, std *cli.Streams) error {
 
 func statusRows(s *admin.GetStatusResponse) [][]string {
 	rows := slices.Concat(nodeRows(s), hostRows(s), secretRows(s), backupRows(s))
-	for _, w := range s.Warnings {
+	for i, w := range s.Warnings {
 		rows = append(rows, []string{"Warning", w})
+		// kmsd doctor prints all fixes. This one must come before anything else that an operator might try.
+		if i < len(s.Fixes) && strings.Contains(s.Fixes[i].Command, "kmsd backup compare") {
+			rows = append(rows, []string{"Next command", s.Fixes[i].Command})
+		}
 	}
 	return rows
 }
@@ -132,7 +136,9 @@ func secretRows(s *admin.GetStatusResponse) (rows [][]string) {
 	if d := s.DestroyedSecrets; d != nil {
 		rows = append(rows, []string{"Destroyed secrets", "on the disk, sealed, since " + d.Since.UTC().Format(time.RFC3339)})
 	}
-	if d := s.DestroyedInBackups; d != nil {
+	if d := s.DestroyedInBackups; d != nil && d.InKeptCopies {
+		rows = append(rows, []string{"Destroyed secrets", "in kept copies and in backups of other histories, until you delete them"})
+	} else if d != nil {
 		until := "until three newer backups exist"
 		if !d.Until.IsZero() {
 			until = "until " + d.Until.UTC().Format(time.DateOnly)

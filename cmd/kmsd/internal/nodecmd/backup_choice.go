@@ -10,6 +10,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/kmsd/kmsd/backup/awss3"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
@@ -25,6 +27,9 @@ const maxBackupHeader = 1<<20 + 16
 
 // automaticName matches the cluster and the series in the name of an automatic backup.
 var automaticName = regexp.MustCompile(`(kmsd-[0-9a-f]{8}-[0-9a-f]{8})-\d{8}T[^/]*$`)
+
+// automaticPosition matches the log index and the mark at the end of such a name.
+var automaticPosition = regexp.MustCompile(`-(\d+)-([0-9a-f]{16})\.backup$`)
 
 // A candidate is a stored backup with its header, which is unverified until the backup is opened.
 type candidate struct {
@@ -46,15 +51,26 @@ func (c candidate) series() string {
 	return c.name
 }
 
+// position returns the position in an automatic backup's name, or zero.
+func (c candidate) position() (p fsm.Position) {
+	if m := automaticPosition.FindStringSubmatch(c.name); m != nil && automaticName.MatchString(c.name) {
+		p.Index, _ = strconv.ParseUint(m[1], 10, 64) // an index that is too large is in no history
+		p.Mark, _ = strconv.ParseUint(m[2], 16, 64)
+	}
+	return p
+}
+
 // A backupChoice finds the newest intact backup. Backups are ordered by their log index, because
 // clocks can be wrong. That works only within one history, and each recovery or restore into a new
-// cluster begins another. Nothing tells a real one from a drill, so the operator must choose.
+// cluster begins another. So does a restore of the nodes' disks, which only the marks reveal. Nothing
+// tells a real one from a drill, so the operator must choose.
 type backupChoice struct {
 	std    *cli.Streams
 	keys   *backupfile.Keys
 	best   *backupfile.Backup
 	newest map[string]candidate // by history
 	locked []candidate          // those that the identities do not decrypt
+	forked []candidate          // those that the newest backup of their history does not contain
 }
 
 // chooseBackup opens the newest intact backup of the sources, and prints what it chose and skipped.
@@ -137,7 +153,7 @@ func (c *backupChoice) openNewest(ctx context.Context, candidates []candidate) e
 	done := map[string]bool{}
 	for _, next := range candidates {
 		series := next.header.ClusterID + next.series()
-		if done[series] {
+		if done[series] && !c.mayBeForked(next) {
 			continue
 		}
 		b, err := c.open(ctx, next.storedBackup)
@@ -151,13 +167,30 @@ func (c *backupChoice) openNewest(ctx context.Context, candidates []candidate) e
 		case err != nil:
 			return err
 		default:
-			if _, seen := c.newest[historyOf(b)]; !seen {
-				c.newest[historyOf(b)], c.best = next, b
-			}
+			c.add(next, b)
 		}
 		done[series] = true
 	}
 	return nil
+}
+
+// mayBeForked reports whether the name of a backup leaves open that the best one does not contain it.
+// One fork is enough to stop the choice.
+func (c *backupChoice) mayBeForked(other candidate) bool {
+	p := other.position()
+	return c.best != nil && len(c.newest) == 1 && len(c.forked) == 0 && p.Mark != 0 && !c.best.Machine.Snapshot().Contains(p)
+}
+
+// add records an opened backup, whose log index is not above those before it.
+func (c *backupChoice) add(next candidate, b *backupfile.Backup) {
+	if _, seen := c.newest[historyOf(b)]; !seen {
+		c.newest[historyOf(b)], c.best = next, b
+		return
+	}
+	p := b.Machine.Snapshot().Position()
+	if len(c.newest) == 1 && p.Mark != 0 && !c.best.Machine.Snapshot().Contains(p) {
+		c.forked = append(c.forked, next)
+	}
 }
 
 func historyOf(b *backupfile.Backup) string {
@@ -177,6 +210,11 @@ func (c *backupChoice) decide(found int) (*backupfile.Backup, error) {
 		}
 		return nil, fmt.Errorf("the backups are from several clusters, or from before and after a recovery. "+
 			"These are the newest of each; name one in --from-backup:\n%s", strings.Join(lines, "\n"))
+	}
+	if len(c.forked) > 0 {
+		return nil, fmt.Errorf("the backups are from different histories, as after the nodes' disks were restored, and each may have keys "+
+			"that the other lacks. Name one in --from-backup, and then run kmsd restore --missing with the other:\n%v\n%v",
+			c.newest[historyOf(c.best)], c.forked[0])
 	}
 	h := &c.best.Header
 	for _, other := range c.locked {

@@ -97,7 +97,7 @@ func (c *Server) open(ctx context.Context, log *slog.Logger, std *cli.Streams) (
 	cfg.DroppedLogLines, cfg.Stdout, cfg.NotifySocket = std.Queue.Dropped, std.Raw, std.Getenv("NOTIFY_SOCKET")
 	cfg.Host, cfg.Clock = cluster.Host{Network: std.Network}, std.Clock
 	if c.member != nil {
-		cfg.Vouch = c.member.Vouch
+		cfg.Vouch, cfg.RemovedDirs = c.member.Vouch, c.member.RemovedDirs()
 	}
 	var listeners []net.Listener
 	cfg.Listen = func(cfg *node.Config) (err error) {

@@ -61,8 +61,11 @@ func (m *Member) Run(ctx context.Context, n *node.Node, log *slog.Logger) {
 	}
 }
 
+// RemovedDirs returns cluster.Config.RemovedDirs.
+func (m *Member) RemovedDirs() string { return m.pod.volume.removedDirs() }
+
 func (m *Member) reconcile(ctx context.Context, c *cluster.Node) error {
-	err := errors.Join(m.pod.dropRecovered(c), m.watchLeader(ctx, c))
+	err := errors.Join(m.pod.dropContained(c), m.watchLeader(ctx, c))
 	if !c.Status().Leads || c.Fenced() != nil {
 		return err
 	}

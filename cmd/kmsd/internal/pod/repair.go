@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/kmsd/kmsd/cluster"
@@ -89,14 +90,23 @@ func (p *Pod) repair(ctx context.Context, do func(replaces string) error) error 
 	return errors.Join(err, lock.Release())
 }
 
-// dropRecovered deletes the node from before a recovery, which would keep destroyed keys, once the
-// state is on enough volumes again. The image has no program with which an operator could do that.
-func (p *Pod) dropRecovered(c *cluster.Node) error {
-	const dir = "before-recovery"
-	if !p.volume.has(dir) || cluster.QuorumOf(c.KnownMembers()).Voters < minReplicas {
+// dropContained deletes the kept copies that the node's history contains, because they retain destroyed
+// keys. It waits until the state is on enough volumes. The image has no program with which an operator
+// could delete them.
+func (p *Pod) dropContained(c *cluster.Node) (err error) {
+	if cluster.QuorumOf(c.KnownMembers()).Voters < minReplicas {
 		return nil
 	}
-	return os.RemoveAll(filepath.Join(p.volume.data, dir))
+	for _, kept := range c.Status().KeptCopies {
+		switch {
+		case !kept.Contained:
+		case strings.HasPrefix(filepath.Base(kept.Path), prefixRemoved):
+			err = errors.Join(err, keepOnlyAudit(kept.Path))
+		default:
+			err = errors.Join(err, os.RemoveAll(kept.Path))
+		}
+	}
+	return err
 }
 
 func writeClaim(dir, replaces string, f *cluster.InitResult, state *fsm.View) error {

@@ -72,13 +72,13 @@ func (v volume) setGeneration(generation string) error {
 
 // tidy clears what a crash, a removal or a new mount has left. The caller must hold the lock.
 func (v volume) tidy() error {
-	return errors.Join(os.RemoveAll(v.path(dirNew)), v.retireRemoved(time.Now()), v.makePrivate())
+	return errors.Join(os.RemoveAll(v.path(dirNew)), v.retireRemoved(time.Now()), makePrivate(v.data))
 }
 
 // makePrivate removes the group permissions that Kubernetes adds when it mounts a volume for an
 // fsGroup. The node refuses files that have them.
-func (v volume) makePrivate() error {
-	err := filepath.WalkDir(v.data, func(path string, entry fs.DirEntry, err error) error {
+func makePrivate(dir string) error {
+	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.IsDir() && !entry.Type().IsRegular() {
 			return err
 		}
@@ -99,17 +99,37 @@ func (v volume) makePrivate() error {
 }
 
 // retireRemoved moves a node that was removed from its cluster aside, so that the pod can join
-// again. Only its audit log is kept.
+// again. Its state stays until the new node is known to contain it (dropContained).
 func (v volume) retireRemoved(now time.Time) error {
 	if _, err := os.Lstat(filepath.Join(v.data, "REMOVED")); err == nil {
 		if err := durable.Rename(v.data, v.path(prefixRemoved+now.UTC().Format("20060102T150405Z"))); err != nil {
 			return err
 		}
 	}
-	files, err := filepath.Glob(v.path(prefixRemoved + "*/*"))
-	for _, file := range files {
-		if filepath.Base(file) != "audit" {
-			err = errors.Join(err, os.RemoveAll(file))
+	dirs, err := filepath.Glob(v.removedDirs())
+	for _, dir := range dirs {
+		if _, statErr := os.Lstat(filepath.Join(dir, "raft")); errors.Is(statErr, fs.ErrNotExist) {
+			err = errors.Join(err, keepOnlyAudit(dir))
+		} else {
+			err = errors.Join(err, makePrivate(dir))
+		}
+	}
+	return err
+}
+
+// removedDirs returns a pattern for the directories of removed nodes.
+func (v volume) removedDirs() string { return v.path(prefixRemoved + "*") }
+
+// keepOnlyAudit deletes a removed node. Its Raft files go first, because the other files show
+// whether they may.
+func keepOnlyAudit(dir string) error {
+	if err := os.RemoveAll(filepath.Join(dir, "raft")); err != nil {
+		return err
+	}
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		if e.Name() != "audit" {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, e.Name())))
 		}
 	}
 	return err

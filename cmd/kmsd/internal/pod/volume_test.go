@@ -1,0 +1,34 @@
+package pod
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestRemovedNodeKeepsItsStateUntilItIsContained(t *testing.T) {
+	v := newNamespace(t).pods[0].volume
+	for _, dir := range []string{"raft", "seal", "audit"} {
+		check(t, os.MkdirAll(filepath.Join(v.data, dir), 0o700))
+	}
+	check(t, os.WriteFile(filepath.Join(v.data, "REMOVED"), nil, 0o600))
+	left := func() []string {
+		files, err := filepath.Glob(v.removedDirs() + "/*")
+		check(t, err)
+		return files
+	}
+	for range 2 {
+		check(t, v.tidy())
+		if len(left()) != 4 {
+			t.Fatalf("a start has left %v", left())
+		}
+	}
+
+	// The process ends after the first step of keepOnlyAudit.
+	removed := filepath.Dir(left()[0])
+	check(t, os.RemoveAll(filepath.Join(removed, "raft")))
+	check(t, v.tidy())
+	if got := left(); len(got) != 1 || filepath.Base(got[0]) != "audit" {
+		t.Errorf("the next start has left %v, want the audit log", got)
+	}
+}

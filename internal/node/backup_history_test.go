@@ -1,0 +1,76 @@
+package node
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kmsd/kmsd/internal/node/doctor"
+)
+
+// copyPrivate replaces a directory with a copy of another.
+func copyPrivate(t *testing.T, from, to string) {
+	t.Helper()
+	err := os.RemoveAll(to)
+	if err == nil {
+		err = os.CopyFS(to, os.DirFS(from))
+	}
+	if err == nil {
+		err = filepath.WalkDir(to, func(path string, _ os.DirEntry, _ error) error { return os.Chmod(path, 0o700) })
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// The node's disk is restored to before a backup, and its log then outgrows that backup's.
+func TestBackupOfLostWritesIsKept(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, image := backupSettings(t, t.TempDir()), t.TempDir()
+		initCluster(t, c)
+		n := openBackupNode(t, c)
+		n.pass(time.Minute)
+		time.Sleep(time.Minute)
+		copyPrivate(t, c.Data, image)
+		n.createKey()
+		n.pass(5 * time.Minute)
+		_, extra := n.wantFiles("before the restore", 1, 1)
+		n.want("before the restore", 0, "only on the nodes")
+		lost := filepath.Join(c.Backup.Dir, extra[0])
+		if err := n.Stop(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+
+		copyPrivate(t, image, c.Data)
+		n = openBackupNode(t, c)
+		n.pass(backupCheckInterval)
+		n.want("after the restore", 0, extra[0])
+		for range 10 {
+			n.createKey()
+			n.pass(5 * time.Minute)
+		}
+		n.want("after backup.keep", 0, extra[0], "only on the nodes")
+		if _, err := os.Stat(lost); err != nil {
+			t.Fatal(err)
+		}
+		var failures []doctor.Result
+		for _, r := range n.statusResults(t.Context()) {
+			if r.Level == doctor.Failed && r.Check == "backups" {
+				failures = append(failures, r)
+			}
+		}
+		if len(failures) != 1 || failures[0].Text != strayWarning || !strings.Contains(failures[0].Fix, "kmsd backup compare "+doctor.Quote(lost)) {
+			t.Errorf("doctor's failures: %+v", failures)
+		}
+
+		if err := os.Remove(lost); err != nil {
+			t.Fatal(err)
+		}
+		n.pass(backupCheckInterval)
+		n.want("after the file was deleted", 0, "only on the nodes")
+	})
+}
