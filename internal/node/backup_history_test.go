@@ -3,6 +3,7 @@ package node
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -72,5 +73,30 @@ func TestBackupOfLostWritesIsKept(t *testing.T) {
 		}
 		n.pass(backupCheckInterval)
 		n.want("after the file was deleted", 0, "only on the nodes")
+	})
+}
+
+// The image is older than the first backup, so the restored cluster begins another series.
+func TestBackupOfLostSeriesIsReported(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, image := backupSettings(t, t.TempDir()), t.TempDir()
+		initCluster(t, c)
+		copyPrivate(t, c.Data, image)
+		n := openBackupNode(t, c)
+		n.createKey()
+		n.pass(time.Minute)
+		regular, _ := n.wantFiles("before the restore", 1, 0)
+		if err := n.Stop(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+
+		copyPrivate(t, image, c.Data)
+		n = openBackupNode(t, c)
+		n.pass(backupCheckInterval)
+		if stray := n.strayBackups(); !slices.Equal(stray, regular) {
+			t.Errorf("the node reports %v, want %v", stray, regular)
+		}
+		n.wantFiles("after the restore", 1, 0)
 	})
 }

@@ -109,9 +109,11 @@ func (n backupNames) owns(b backupEntry) bool {
 }
 
 // inSeries reports whether a backup was made by this cluster, rather than by another one with the same
-// ID. The cluster's disks may have been restored since.
+// ID. The cluster's disks may have been restored since, even to before it began its first series. The
+// mark in the name then keeps the files of that series from counting as the cluster's own.
 func (n backupNames) inSeries(b backupEntry) bool {
-	return b.series == n.series.ID || b.series == "" && b.at.UnixMilli() <= n.series.UnnamedUntil
+	isEarlier := b.at.UnixMilli() <= n.series.UnnamedUntil
+	return b.series == n.series.ID || isEarlier && (b.series == "" || b.position.Mark != 0)
 }
 
 // split returns the backups among files, the newest first: this cluster's, and those of other
