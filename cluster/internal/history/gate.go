@@ -174,7 +174,7 @@ func (g *Gate) Answer(member string, q Question) Claim {
 		delete(g.forked, member)
 	}
 	_, claim.Forked = g.forked[member]
-	if q.Leads != 0 {
+	if q.Leads > g.askedIn[member] { // Raft's replication from an earlier term can outlive the next election
 		g.askedIn[member] = q.Leads
 	}
 	return claim
