@@ -55,8 +55,11 @@ func TestTwoTakeOversNoticeEachOther(t *testing.T) {
 		b.recover(1, true)
 		b.start(0)
 		b.start(1)
+		old[0].Rival, old[1].Rival = true, true
 		b.awaitSplit(b.node(0).FormerMembers, old[1])
 		b.awaitSplit(b.node(1).FormerMembers, old[0])
+		time.Sleep(15 * time.Second)
+		b.wantFenced(false, 0, 1)
 	})
 }
 

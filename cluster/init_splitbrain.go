@@ -70,7 +70,11 @@ func (f *formerCluster) issued(cs tls.ConnectionState, now func() time.Time) boo
 
 // A SplitNode is a node on the other side of a recovery, as it was known before the recovery.
 // Name and Address may be empty.
-type SplitNode struct{ ID, Name, Address string }
+type SplitNode struct {
+	ID, Name, Address string
+	// Rival is set for a former member that was recovered too, into yet another cluster.
+	Rival bool
+}
 
 // IsFormerFenced reports whether one of FormerMembers has last said that it is fenced.
 func (n *Node) IsFormerFenced(id string) bool {
@@ -204,7 +208,7 @@ func (n *Node) probeFormer(addr string, former *formerCluster) {
 	}
 	m := former.Members[at]
 	n.fence.former.Store(m.NodeID, len(statement) > 0)
-	first := n.former.add(SplitNode{m.NodeID, m.Name, addr}, n.clock.Boot())
+	first := n.former.add(SplitNode{ID: m.NodeID, Name: m.Name, Address: addr, Rival: peer.NodeID != m.NodeID}, n.clock.Boot())
 	if first {
 		n.log.Warn("a member of the cluster from before the recovery is running", "member", m.NodeID, "name", m.Name, "address", addr)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/crypto/seal"
 )
 
 // The machines of twoSites.
@@ -188,5 +189,56 @@ func TestUndoneTakeOverNeverFencesAgain(t *testing.T) {
 		b.wantFenced(false, 2)
 		time.Sleep(20 * time.Second)
 		b.wantFenced(false, 0, 1, 2, west3)
+	})
+}
+
+func TestUndoneTakeOverSparesAMemberThatWasDown(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		b, _ := twoSites(t)
+		b.startAll(0, 1)
+		b.wantFenced(true, 0, 1)
+		for i := range 2 {
+			if err := b.node(i).Unfence(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.Sleep(20 * time.Second)
+		b.start(2)
+		time.Sleep(10 * time.Second)
+		for range 30 {
+			if err := b.node(2).Ready(); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Second)
+		}
+	})
+}
+
+// A backup of the new cluster contains its statement, and a drill may run where it can reach the old site.
+func TestClusterFromABackupDeliversNoFence(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		b, _ := twoSites(t)
+		b.stop(west1)
+		b.stop(west2)
+		state, err := cluster.ReadState(t.Context(), b.dirs[west1], nil, func() (seal.Sealer, error) { return b.seals[west1], nil })
+		if err != nil || len(state.Machine.View().TakeOvers()) != 1 {
+			t.Fatalf("the state has no take-over: %v", err)
+		}
+		if err := os.RemoveAll(b.dirs[west1]); err != nil {
+			t.Fatal(err)
+		}
+		_, err = cluster.InitRestored(t.Context(), cluster.RestoredConfig{
+			Node:  cluster.InitNode{DataDir: b.dirs[west1], Seal: b.seals[west1], Advertise: clusterAddr(west1)},
+			State: state.Machine, Keyring: state.Keyring, Now: time.Now(),
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		b.startAll(west1, 0, 1, 2) // the old members also ask at the survivor's address
+		time.Sleep(30 * time.Second)
+		b.wantFenced(false, 0, 1, 2)
+
+		b.start(west2)
+		b.wantFenced(true, 0, 1, 2)
 	})
 }

@@ -91,6 +91,9 @@ func (n *Node) askLeaderOnce(ctx context.Context, attempt int, kind peernet.Kind
 		if target == "" || target == n.id {
 			return nil, 0, kms.ErrNotLeader
 		}
+		if err := n.clones.confirm(ctx, target); err != nil {
+			return nil, 0, err
+		}
 		status, reply, err := n.callLeader(ctx, target, kind, body, fresh)
 		switch {
 		case err != nil:

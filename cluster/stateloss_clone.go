@@ -7,14 +7,18 @@ import (
 	"crypto/tls"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"maps"
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kmsd/kmsd/cluster/peernet"
 	"github.com/kmsd/kmsd/cluster/trust"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
+	"github.com/kmsd/kmsd/kms"
 )
 
 // A clone is a process that starts from a copy of a member's disk while that member is running. If the
@@ -24,12 +28,15 @@ import (
 // address. If another process answers there, that process signs the ID, and the member returns the
 // signature and records nothing. A restart is never mistaken for this, because the directory's lock ends
 // the old process first. If nothing answers, the process is admitted: the node may have moved.
+// A process that reaches no member runs, but repeats its claim, and asks nothing of a leader before an answer.
 const (
 	// exitNotMember is the exit code of a clone and of an outdated node. A restart does not help.
 	exitNotMember = 78
 	// challengeTimeout bounds the call to the registered address, and claimTimeout the whole exchange.
 	challengeTimeout = time.Second
 	claimTimeout     = challengeTimeout + 500*time.Millisecond
+	// claimRetryDelay is the interval between further claims while no member has answered.
+	claimRetryDelay = 2 * time.Second
 	// cloneWarningTTL is how long a member reports a clone that it has refused.
 	cloneWarningTTL = time.Hour
 
@@ -51,6 +58,8 @@ type claimVerdict struct {
 type cloneCheck struct {
 	n        *Node
 	admitted chan struct{} // closed once no member has refused this process
+	answered atomic.Bool   // set once a member has answered without refusing it
+	exit     sync.Once
 
 	mu      sync.Mutex
 	checked map[string]uint64   // guarded by mu; the last admitted process of each member
@@ -63,43 +72,91 @@ func newCloneCheck(n *Node) *cloneCheck {
 
 // claim announces this process, and stops the node if it is a clone. It reports whether the node may continue.
 func (c *cloneCheck) claim() bool {
-	n, process := c.n, appendWords(nil, c.n.processID)
+	n := c.n
 	others := n.otherMemberIDs()
-	verdicts := make(chan claimVerdict, len(others))
+	verdicts := make(chan *claimVerdict, len(others))
 	for _, id := range others {
-		n.work.Go(func() { verdicts <- c.announce(id, process) })
+		n.work.Go(func() { verdicts <- c.announce(n.ctx, id, claimTimeout) })
 	}
+	answered := len(others) == 0
 	for range others {
 		v := <-verdicts
+		if v == nil {
+			continue
+		}
+		if c.obey(v) != nil {
+			return false
+		}
+		answered = true
 		if v.Same {
 			break
 		}
-		if _, err := n.creds.Load().VerifyNotice(purposeClone, v.Other); err == nil && bytes.Equal(v.Other.Text, process) {
-			c.exit()
-			return false
-		}
+	}
+	if answered {
+		c.answered.Store(true)
+	} else {
+		n.work.Go(c.repeatClaim)
 	}
 	close(c.admitted)
 	return true
 }
 
-// announce returns an empty verdict if the member is unreachable or runs an earlier release.
-func (c *cloneCheck) announce(member string, process []byte) (v claimVerdict) {
-	ctx, cancel := context.WithTimeout(c.n.ctx, claimTimeout)
+// repeatClaim asks one member after another until one answers. A clone's network may come up after its start.
+func (c *cloneCheck) repeatClaim() {
+	n := c.n
+	for attempt := 0; sleep.For(n.ctx, claimRetryDelay); attempt++ {
+		member := n.pickMember(attempt)
+		if member == "" || c.confirm(n.ctx, member) == nil {
+			return
+		}
+	}
+}
+
+// confirm announces this process to a member, unless one has already answered. After an error, the node
+// must not ask that member to change anything.
+func (c *cloneCheck) confirm(ctx context.Context, member string) error {
+	if c.answered.Load() {
+		return nil
+	}
+	v := c.announce(ctx, member, askTimeout)
+	if v == nil {
+		return fmt.Errorf("%w: %w", kms.ErrUnavailable, errNoReply)
+	}
+	if err := c.obey(v); err != nil {
+		return err
+	}
+	c.answered.Store(true)
+	return nil
+}
+
+// announce returns nil if the member is unreachable, and an empty verdict if it runs an earlier release.
+func (c *cloneCheck) announce(ctx context.Context, member string, timeout time.Duration) *claimVerdict {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	status, body, _, err := c.n.callPool.Call(ctx, member, kindClaim, process, false)
-	if err != nil || status != statusOK || decodeCBOR(body, &v) != nil {
-		return claimVerdict{}
+	status, body, _, err := c.n.callPool.Call(ctx, member, kindClaim, appendWords(nil, c.n.processID), false)
+	if err != nil {
+		return nil
+	}
+	v := new(claimVerdict)
+	if status != statusOK || decodeCBOR(body, v) != nil {
+		return new(claimVerdict)
 	}
 	return v
 }
 
-// exit stops a clone. Its start does not count, or repeated starts would make its disk look newer
-// than the original's.
-func (c *cloneCheck) exit() {
-	file := c.n.file
-	file.Starts--
-	c.n.fatal.fail(exitNotMember, errors.Join(errClone, c.n.dir.writeJSON(fileNode, file)))
+// obey stops the node and returns errClone if another process with this node's key has signed this process's ID.
+// The start then does not count, or repeated starts would make the clone's disk look newer than the original's.
+func (c *cloneCheck) obey(v *claimVerdict) error {
+	n := c.n
+	if _, err := n.creds.Load().VerifyNotice(purposeClone, v.Other); err != nil || !bytes.Equal(v.Other.Text, appendWords(nil, n.processID)) {
+		return nil
+	}
+	c.exit.Do(func() {
+		file := n.file
+		file.Starts--
+		n.fatal.fail(exitNotMember, errors.Join(errClone, n.dir.writeJSON(fileNode, file)))
+	})
+	return errClone
 }
 
 // awaitAdmission returns false if the node stops first.

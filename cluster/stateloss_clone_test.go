@@ -123,6 +123,53 @@ func TestCloneWithStateLossDemotesNobody(t *testing.T) {
 	})
 }
 
+// The clone's first claim reaches nobody, as when a VM boots with its network disconnected.
+func TestCloneThatIsConnectedLaterIsRefused(t *testing.T) {
+	t.Parallel()
+	for name, advertise := range map[string]string{"the same address": clusterAddr(0), "its own address": clusterAddr(cloneMachine)} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				c := newCluster(t, 3, fixedAddresses)
+				c.ready()
+				image := c.image(t, 0)
+				c.net.Cut(memnet.Around(cloneMachine)...)
+				clone := c.startClone(t, 0, image, advertise)
+				defer clone.Close(t.Context())
+				time.Sleep(20 * time.Second)
+				c.net.Heal()
+				for range 1000 {
+					if r, _ := c.view(1).Node(c.founded.NodeIDs[0]); r.Address != clusterAddr(0) {
+						t.Fatalf("the member is registered at %s", r.Address)
+					}
+					time.Sleep(10 * time.Millisecond)
+				}
+				wantFatal(t, clone, exitNotMember)
+				c.stop(0)
+				c.start(0)
+				c.ready()
+				c.wantNoMarker(0)
+			})
+		})
+	}
+}
+
+func TestNodeThatMovesWhileCutOffIsNoClone(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, fixedAddresses)
+		c.ready()
+		c.stop(0)
+		c.net.Cut(append(memnet.Around(0), memnet.Around(cloneMachine)...)...)
+		c.nodes[0] = c.startClone(t, 0, c.dirs[0], clusterAddr(cloneMachine))
+		time.Sleep(20 * time.Second)
+		c.net.Restore(memnet.Around(cloneMachine)...)
+		until(t, "the new address", func() bool {
+			r, _ := c.view(1).Node(c.founded.NodeIDs[0])
+			return r.Address == clusterAddr(cloneMachine)
+		})
+		c.ready()
+	})
+}
+
 func TestFastRestartsAndMovesAreNoClones(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := newCluster(t, 3, fixedAddresses)

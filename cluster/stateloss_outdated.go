@@ -31,7 +31,7 @@ const (
 	purposeReceipt = "receipt"
 	// maxReceipt leaves room in a joinRequest, in bytes.
 	maxReceipt = maxJoinFrame / 2
-	// Receipts are sent within minReceiptDelay after the node's key or the voters have changed. The delay
+	// Receipts are sent within minReceiptDelay after the node's key, the members or the voters have changed. The delay
 	// between further rounds doubles up to maxReceiptDelay.
 	minReceiptDelay = time.Second
 	maxReceiptDelay = 10 * time.Minute
@@ -86,6 +86,7 @@ func (b *receiptBook) giveLoop() {
 	var (
 		key           [32]byte
 		voters        []string
+		members       []string
 		changed, next time.Duration
 		given         map[string]fsm.Position // with that key
 	)
@@ -95,8 +96,9 @@ func (b *receiptBook) giveLoop() {
 			continue
 		}
 		newKey, newVoters := n.creds.Load().Identity().SPKI, n.raft.Voters()
-		if newKey != key || !slices.Equal(newVoters, voters) {
-			key, voters = newKey, newVoters
+		newMembers := n.otherMemberIDs()
+		if newKey != key || !slices.Equal(newVoters, voters) || !slices.Equal(newMembers, members) {
+			key, voters, members = newKey, newVoters, newMembers
 			changed, next = now, now
 			given = map[string]fsm.Position{}
 		}

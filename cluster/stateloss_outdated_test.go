@@ -103,6 +103,21 @@ func TestRestoredSoleVoterWithNonvotersStops(t *testing.T) {
 	})
 }
 
+// The second member stays a non-voter, so the voters do not change.
+func TestSoleVoterRestoredToBeforeAJoinStops(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 1, fixedAddresses)
+		c.ready()
+		image := c.image(t, 0)
+		time.Sleep(5 * time.Minute)
+		c.role(c.join(0), cluster.RoleNonvoter)
+		time.Sleep(5 * time.Second)
+		c.revert(t, 0, image)
+		c.start(0)
+		c.wantOutdated(t, 0, "it once had log entry")
+	})
+}
+
 func TestNodeRestoredToAReplacedKeyStops(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := newCluster(t, 3, fixedAddresses)
