@@ -90,9 +90,10 @@ func (n adminNode) nodeStatus(ctx context.Context) *admin.GetStatusResponse {
 	}
 	addFIPSStatus(out)
 	n.addStaleStatus(out)
+	n.addFenceStatus(out)
 	warn(out, n.nodeWarnings(&s)...)
 	warn(out, identityWarnings(&s)...)
-	warn(out, warningsWith(n.splitFix(), splitWarnings(n.cluster.FormerMembers(), n.cluster.RecoveredMembers(), n.cluster.IsFormerFenced))...)
+	warn(out, warningsWith(fixCompareFormer, splitWarnings(n.cluster.FormerMembers(), n.cluster.RecoveredMembers(), n.cluster.IsFormerFenced))...)
 	warn(out, n.historyWarnings(&s)...)
 	volumes, volumeWarnings := n.volumeStatus()
 	out.Volumes = volumes

@@ -38,19 +38,36 @@ func staleReads(s cluster.StaleStatus) *admin.StaleReads {
 // Unfence serves the admin API.
 func (n adminNode) Unfence() error { return n.cluster.Unfence() }
 
-// recordFence writes an event for the operator account, once this node has a state that names it.
+// recordFence writes an event for the operator account, once this node has a state that names it. ctx ends when
+// the node stops or the fence is lifted. The latter gets an event too, because it can happen without a call.
 func (n *Node) recordFence(ctx context.Context) {
-	for ok := true; ok; ok = sleep.For(ctx, time.Second) {
-		r := &audit.Record{
-			EventID: service.NewUUID(), EventName: "Fence", EventSource: audit.SourceAdmin, Region: audit.GlobalRegion,
-			Time: n.cfg.now().UnixMilli(), RecipientAccount: n.cluster.Status().OperatorAccount, ServiceEvent: true,
-		}
-		r.Details.String("nodeId", n.cluster.ID())
-		r.Details.String("successorNodeId", n.cluster.Successor())
-		if r.RecipientAccount != "" && n.auditLog.Append(ctx, r) == nil {
+	successor := n.cluster.Successor()
+	for n.appendFenceEvent(ctx, "fenced", successor) != nil {
+		if !sleep.For(ctx, time.Second) {
 			return
 		}
 	}
+	<-ctx.Done()
+	if n.cluster.Successor() == successor {
+		return
+	}
+	if err := n.appendFenceEvent(context.WithoutCancel(ctx), "lifted", successor); err != nil {
+		n.cfg.Log.Error("cannot record that the fence was lifted", "err", err)
+	}
+}
+
+func (n *Node) appendFenceEvent(ctx context.Context, state, successor string) error {
+	r := &audit.Record{
+		EventID: service.NewUUID(), EventName: "Fence", EventSource: audit.SourceAdmin, Region: audit.GlobalRegion,
+		Time: n.cfg.now().UnixMilli(), RecipientAccount: n.cluster.Status().OperatorAccount, ServiceEvent: true,
+	}
+	if r.RecipientAccount == "" {
+		return kms.ErrUnavailable
+	}
+	r.Details.String("state", state)
+	r.Details.String("nodeId", n.cluster.ID())
+	r.Details.String("successorNodeId", successor)
+	return n.auditLog.Append(ctx, r)
 }
 
 // recordStale is cluster.Handlers.Stale.

@@ -80,8 +80,8 @@ func AuditQuery(ctx context.Context, search SearchFunc, view *fsm.View, in *admi
 // eventNames are the operations of all services and the events that kmsd records without a call.
 var eventNames = sync.OnceValue(func() []string {
 	names := []string{
-		eventSignDigests, "DeleteAuditRecords", "FindDamagedAuditFile", "FindLostAuditRecords",
-		"RestoreCluster", "SuppressAuditRecords", "SynchronizeMultiRegionKey",
+		eventSignDigests, "DeleteAuditRecords", "Fence", "FindDamagedAuditFile", "FindLostAuditRecords",
+		"RestoreCluster", "StaleReads", "SuppressAuditRecords", "SynchronizeMultiRegionKey",
 	}
 	for _, s := range apis.Served.Services() {
 		for _, op := range s.Operations {

@@ -15,8 +15,6 @@ type command struct{ line string }
 var (
 	fixAddNode       = command{"kmsd token create --ttl 10m"}
 	fixBackup        = command{"kmsd backup create --endpoint URL -o FILE"}
-	fixBackupOld     = command{"kmsd backup create --endpoint OLD-CLUSTER-URL -o FILE"}
-	fixBackupHere    = command{"kmsd backup create -o FILE"}
 	fixByteQuota     = command{"kmsd config set quota.cluster-bytes=SIZE --endpoint URL"}
 	fixCertificate   = command{"cp NEW-CERTIFICATE TLS-CERT-FILE && cp NEW-KEY TLS-KEY-FILE"}
 	fixClock         = command{"timedatectl set-ntp true"}
@@ -25,6 +23,7 @@ var (
 	fixKMIPOldKey    = command{"kmsd kmip client revoke NAME --fingerprint FINGERPRINT --endpoint URL"}
 	fixKMIPServer    = command{"cp NEW-CERTIFICATE KMIP-CERT-FILE && cp NEW-KEY KMIP-KEY-FILE"}
 	fixCompareBackup = command{"kmsd backup compare BACKUP --recovery-identity RECOVERY-FILE"}
+	fixCompareFormer = command{"ssh OLD-NODE 'sudo systemctl stop kmsd && sudo -u kmsd kmsd backup compare /var/lib/kmsd --config /etc/kmsd/kmsd.yaml --endpoint NEW-CLUSTER-URL'"}
 	fixCompareMember = command{"ssh FORKED-MEMBER 'sudo systemctl stop kmsd && sudo -u kmsd kmsd backup compare /var/lib/kmsd --config /etc/kmsd/kmsd.yaml --endpoint URL'"}
 	fixDevOrigin     = command{"kmsd init --data NEW-DIRECTORY --cluster-advertise HOST:9500 --seal file:NEW-KEY-FILE"}
 	fixFIPS          = command{"sudo systemctl edit kmsd && sudo systemctl restart kmsd"}

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -300,7 +301,14 @@ func forCommands(program string) string {
 // runOnce runs a program to completion, without retries.
 func runOnce(t *testing.T, program string, env []string, args ...string) result {
 	t.Helper()
+	return runAnswering(t, program, env, nil, args...)
+}
+
+// runAnswering is runOnce with a standard input.
+func runAnswering(t *testing.T, program string, env []string, answers io.Reader, args ...string) result {
+	t.Helper()
 	p := commandOf(forCommands(program), args...)
+	p.Cmd.Stdin = answers
 	setenv(env...)(p)
 	if err := p.Start(); err != nil {
 		t.Fatal(err)

@@ -87,41 +87,55 @@ func TestOneNodeUnlocksAfterAPowerCut(t *testing.T) {
 type runbook struct {
 	*deployment
 	blocks [][]string // the whole text, the hosts and the commands
-	key    string     // stands for the page's example
 }
 
-func (b *runbook) next(about string) {
+// next runs the next block, and returns the result of its last kmsd command. Only a comparison may fail.
+func (b *runbook) next(about string) (last result) {
 	b.t.Helper()
 	block := b.blocks[0]
 	if b.blocks = b.blocks[1:]; !strings.Contains(block[2], about) {
 		b.t.Fatalf("the page's next block is not about %q: %s", about, block[0])
 	}
 	script := strings.NewReplacer(
-		"kms1.example.com:9400", b.members[0].api+" --ca-bundle "+b.root.APICAFile, "kms4.example.com:9400", b.members[3].api+" --ca-bundle "+b.root.APICAFile,
-		"/var/backups/kmsd", b.dir, " old-site", " "+b.dir+"/old-site", "recovery.txt", b.dir+"/recovery.txt", " --config /etc/kmsd/kmsd.yaml", "",
-	).Replace(regexp.MustCompile(`arn:\S+`).ReplaceAllString(block[2], b.key))
+		"kms1.example.com:9400", b.members[0].api, "kms4.example.com:9400", b.members[3].api, "/var/lib/kmsd", b.members[0].data,
+		"/var/backups/kmsd", b.dir, " new-site", " "+b.dir+"/new-site", "recovery.txt", b.dir+"/recovery.txt", "\\\n", "",
+	).Replace(block[2])
 	for host := range strings.FieldsSeq(block[1]) {
 		for line := range strings.Lines(script) {
-			b.run(host, strings.Fields(strings.TrimPrefix(line, "sudo -u kmsd ")))
+			switch line = strings.TrimSpace(line); line {
+			case "sudo systemctl stop kmsd":
+				must(b.t, "stopping "+host, 0, b.host(host).Stop())
+			case "sudo systemctl start kmsd":
+				b.host(host).launch()
+				b.host(host).awaitReady()
+			default:
+				last = b.command(host, line)
+			}
 		}
 	}
+	return last
 }
 
-func (b *runbook) run(host string, words []string) {
+func (b *runbook) host(name string) *member { return b.members[name[3]-'1'] }
+
+// command runs one line of a block, and answers its question with yes.
+func (b *runbook) command(host, line string) (r result) {
 	b.t.Helper()
-	if host == "admin" {
-		b.ok(b.members[0].admin(words[1:]...))
-		return
+	env := []string{"AWS_ACCESS_KEY_ID=" + b.root.AccessKeyID, "AWS_SECRET_ACCESS_KEY=" + b.root.SecretAccessKey, "AWS_CA_BUNDLE=" + b.root.APICAFile}
+	if strings.HasPrefix(line, "sudo -u kmsd ") { // it drops the environment, and the socket is not in its default place here
+		env = []string{"KMSD_CONFIG=" + b.host(host).config}
 	}
-	switch m := b.members[host[3]-'1']; strings.Join(words, " ") {
-	case "sudo systemctl stop kmsd":
-		must(b.t, "stopping "+host, 0, m.Stop())
-	case "sudo systemctl start kmsd":
-		m.launch()
-		m.awaitReady()
-	default:
-		b.ok(m.local(words[1:]...))
+	if host != "admin" {
+		_, line, _ = strings.Cut(strings.ReplaceAll(line, "/etc/kmsd/kmsd.yaml", b.host(host).config), "-u kmsd ")
 	}
+	poll(b.t, pollInterval, line, func() bool {
+		r = runAnswering(b.t, binary, env, strings.NewReader("yes\n"), strings.Fields(line)[1:]...)
+		return !strings.Contains(r.stderr, "ServiceUnavailableException") && !strings.Contains(r.stderr, "KMSInternalException")
+	})
+	if !strings.Contains(line, "backup compare") {
+		b.ok(r)
+	}
+	return r
 }
 
 // wantKey checks whether a member serves a key, or else is unavailable.
@@ -169,7 +183,7 @@ func TestSitesPage(t *testing.T) {
 	if r := west.run("recover", "--take-over", "--yes"); r.code != codeRefused || len(west.files("*recovery*")) > 0 {
 		t.Fatalf("a take-over beside a leader: %+v", r)
 	}
-	_, page.key = create(t, f.kms(east[0])) // only east has it
+	eastKey, _ := create(t, f.kms(east[0]))
 	for _, m := range east {
 		m.crash()
 	}
@@ -185,31 +199,63 @@ func TestSitesPage(t *testing.T) {
 	west.wantKey(key, true)
 	page.next("stale-reads stop")
 	west.wantKey(key, false)
-	page.next("--take-over")
+	if r := page.next("--take-over"); !strings.Contains(r.stderr, "Type yes") {
+		t.Errorf("the take-over did not ask: %+v", r)
+	}
 	west.wantKey(key, true)
-	create(t, f.kms(west))
+	page.next("resume")
 
+	page.rescueOldSite(eastKey)
+	page.undoTakeOver(key)
+	if len(page.blocks) > 0 {
+		t.Errorf("not run: %s", page.blocks[0][0])
+	}
+}
+
+// rescueOldSite brings back a key from one old node, which has no quorum.
+func (b *runbook) rescueOldSite(key string) {
+	old, west := b.members[0], b.members[3]
+	old.launch()
+	old.awaitUnready("is fenced")
+	west.awaitWarnings("is fenced, and serves no clients", "kmsd restore --missing")
+	if r := old.local("doctor"); !strings.Contains(r.stdout, "kmsd backup compare") || strings.Contains(r.stdout, "stale-reads start") {
+		b.t.Errorf("the doctor of a fenced node: %+v", r)
+	}
+	if r := b.next("backup compare"); r.code != 1 || !strings.Contains(r.stdout, key) {
+		b.t.Fatalf("the comparison does not list %s: %+v", key, r)
+	}
+	b.next("--missing")
+	west.wantKey(key, true)
+}
+
+// undoTakeOver brings back a key that the new cluster made under another root key. Both clusters have the key shared.
+func (b *runbook) undoTakeOver(shared string) {
+	t, east, west := b.t, b.members[:3], b.members[3]
+	oldRoot := west.root().RootKeyID
+	b.ok(west.local("rotate-root"))
+	poll(t, pollInterval, "the new root key", func() bool { return west.hasNewRoot(oldRoot) })
+	key, _ := create(t, b.kms(west))
 	for _, m := range east {
 		m.launch()
 	}
 	for _, m := range east {
 		m.awaitUnready("is fenced")
 	}
-	poll(t, pollInterval, "the survivor to report the fences", func() bool { return strings.Contains(west.local("status").stdout, "is fenced") })
-	page.next("backup create")
-	page.next("kmsd restore")
-	west.wantKey(page.key, true)
 	poll(t, pollInterval, "a fenced node's refusal", func() bool {
-		_, err := f.kms(east[0], once).DescribeKey(t.Context(), &kms.DescribeKeyInput{KeyId: &key})
+		_, err := b.kms(east[0], once).DescribeKey(t.Context(), &kms.DescribeKeyInput{KeyId: &shared})
 		return err != nil && strings.Contains(err.Error(), "is fenced")
 	})
 
-	page.next("unfence") // it holds although the survivor still runs
+	b.next("backup create")
+	b.next("unfence") // it holds although the survivor still runs
 	for _, m := range east {
 		m.awaitReady()
-		m.wantKey(key, true)
+		m.wantKey(shared, true)
 	}
-	if len(page.blocks) > 0 {
-		t.Errorf("not run: %s", page.blocks[0][0])
-	}
+	b.next("--missing")
+	east[1].wantKey(key, true)
+	poll(t, pollInterval, "the records of the fence", func() bool {
+		found := east[0].local("audit", "search", filepath.Join(east[0].data, "audit"), "--operation", "Fence", "--json").stdout
+		return strings.Contains(found, `"fenced"`) && strings.Contains(found, `"lifted"`)
+	})
 }

@@ -45,6 +45,8 @@ type GetStatusResponse struct {
 	// Ready reports whether the node is serving. NotReady lists the reasons if it is not.
 	Ready    bool     `json:"ready"`
 	NotReady []string `json:"notReady,omitempty"`
+	// Fenced is set if the node serves no clients because another site has taken over.
+	Fenced bool `json:"fenced,omitempty"`
 	// Warnings lists conditions that an operator should fix, such as a nearly full disk, a wrong
 	// clock, or a seal stored with the data that it protects.
 	Warnings []string `json:"warnings,omitempty"`

@@ -81,7 +81,8 @@ func FixRemovePeer(id string) string {
 
 // FixOutdated returns the commands that replace a member whose disk was restored from an old image.
 func FixOutdated(id string) string {
-	return "kmsd backup compare DATA-DIRECTORY && " + FixRemovePeer(id) + "  # with that node stopped; then wipe its data directory and join it again"
+	return "kmsd backup compare DATA-DIRECTORY --config /etc/kmsd/kmsd.yaml --endpoint URL && " + FixRemovePeer(id) +
+		"  # with that node stopped; then wipe its data directory and join it again"
 }
 
 // OK returns the result of a check that has passed.

@@ -78,7 +78,11 @@ func (e *examination) checkCluster(ctx context.Context) {
 	} else {
 		e.add(doctor.Cluster.Skip("the members could not be listed", err, showMembers))
 	}
-	e.add(quorumResult(c.status.Quorum, c.members))
+	if c.status.Fenced { // its quorum no longer matters, and the remedies for a lost one are refused
+		e.add(doctor.Cluster.Fail("another site has taken over from this cluster", nil, fixFenced))
+	} else {
+		e.add(quorumResult(c.status.Quorum, c.members))
+	}
 	if err == nil && admincmd.DescribeSites(list) != "" {
 		e.add(sitesResult(list))
 	}

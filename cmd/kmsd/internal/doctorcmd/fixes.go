@@ -12,6 +12,7 @@ const (
 	fixAddNode       = "kmsd token create --ttl 10m"
 	fixIncoming      = "sudo ufw allow from OTHER-NODES to any port CLUSTER-PORT  # or correct cluster.advertise and restart"
 	fixQuorum        = "ssh NODE sudo systemctl start kmsd  # if addresses have changed, set cluster.peers; to decrypt meanwhile, use kmsd stale-reads start; if most nodes are lost for good, use kmsd recover, with --take-over for a lost site"
+	fixFenced        = "sudo systemctl stop kmsd && sudo -u kmsd kmsd backup compare /var/lib/kmsd --config /etc/kmsd/kmsd.yaml --endpoint NEW-CLUSTER-URL  # if the take-over was a mistake, use kmsd unfence instead"
 	fixSeal          = "kmsd seal change --config /etc/kmsd/kmsd.yaml --to file:NEW-KEY-FILE"
 	fixCA            = "ssh NODE sudo -u kmsd kmsd ca >kmsd-ca.pem && export AWS_CA_BUNDLE=kmsd-ca.pem"
 	fixCredentials   = "export AWS_PROFILE=OPERATOR-PROFILE"

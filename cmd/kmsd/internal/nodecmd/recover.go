@@ -123,8 +123,8 @@ func (c *Recover) Run(ctx context.Context, std *cli.Streams) error {
 %s
 
 Deletion, expiry and rotation of keys, secrets and parameters are paused until you run kmsd resume.
-Start the node with kmsd server, then join new nodes. The lost nodes are no longer members: if they return with later writes,
-back them up, and then wipe their disks.
+Start the node with kmsd server, then join new nodes. The lost nodes are no longer members: if they return, check them for later writes
+with kmsd backup compare before you wipe their disks.
 This node's previous data is in %s: remove it once the cluster is running.
 `, out.ClusterID, out.NodeID, c.describeClients(out.CAFile), filepath.Join(c.Config.Data, "before-recovery"))
 	return err

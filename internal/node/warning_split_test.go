@@ -1,0 +1,20 @@
+package node
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/kmsd/kmsd/cluster"
+)
+
+func TestSplitWarningsAdviseComparingBeforeWiping(t *testing.T) {
+	t.Parallel()
+	former := []cluster.SplitNode{{ID: "fenced"}, {ID: "back"}, {ID: "rival", Rival: true}}
+	got := splitWarnings(former, []cluster.SplitNode{{ID: "survivor"}}, func(id string) bool { return id == "fenced" })
+	for i, want := range []string{"is fenced", "is back", "Choose one", "was recovered into a new cluster"} {
+		beforeWipe, _, _ := strings.Cut(got[i], "wipe")
+		if !strings.Contains(beforeWipe, want) || !strings.Contains(beforeWipe, "compare") || !strings.Contains(beforeWipe, "restore --missing") {
+			t.Errorf("got %q, want %q and a comparison", got[i], want)
+		}
+	}
+}
