@@ -50,6 +50,15 @@ func (d dataDir) readPosition(nodeID string) (history.Point, error) {
 	return f.Point, nil
 }
 
+// limitPosition sets the stored position back to the end of a log that has lost committed entries.
+func (d dataDir) limitPosition(nodeID string, end fsm.Position) error {
+	stored, err := d.readPosition(nodeID)
+	if err != nil || stored.Index <= end.Index {
+		return nil // the next start reports a file that it cannot read
+	}
+	return d.writeChecked(filePosition, positionFile{nodeID, history.Point{Position: end, Term: stored.Term}})
+}
+
 // A nodeHistory is a node's copy of the history, with the gate that protects it.
 type nodeHistory struct {
 	*history.Gate
@@ -110,6 +119,9 @@ func (h *nodeHistory) openGate(n *Node) {
 		Term:      func() uint64 { return n.raft.CurrentTerm() },
 		LastIndex: func() uint64 { return n.raft.LastIndex() },
 		Replay: func() (*fsm.Snapshot, error) {
+			if l := n.lead.Load(); l != nil && l.isOpen() {
+				return nil, errors.New("the entry is not applied yet") // it soon is, and the member is asked again
+			}
 			state, _, err := n.replayCopy()
 			return state, err
 		},

@@ -62,17 +62,17 @@ func (d dataDir) keptDirs() ([]keptDir, error) {
 // removedDir describes the former data directory of a node that was removed. It returns false if that
 // holds no state. A node from before cluster version 12 has no position, and counts as contained.
 func (d dataDir) removedDir() (keptDir, bool) {
-	hasRaft, raftErr := d.has(dirRaft)
 	nested, nestedErr := d.keptDirs()
 	node, nodeErr := d.readNode()
 	p, err := d.readPosition(node.NodeID)
 	k := keptDir{path: string(d), positions: []fsm.Position{p.Position}}
-	k.unknown = errors.Join(raftErr, nestedErr, nodeErr, err) != nil
+	hadMarks := d.hasAny(fileReceipts)
+	k.unknown = errors.Join(nestedErr, nodeErr, err) != nil || (hadMarks && p.Mark == 0)
 	for _, inner := range nested {
 		k.positions = append(k.positions, inner.positions...)
 		k.unknown = k.unknown || inner.unknown
 	}
-	return k, hasRaft || raftErr != nil
+	return k, d.hasAny(dirRaft, dirLostRaft) || len(nested) > 0
 }
 
 // keep renames a directory with Raft's files so that no start and no resync deletes it.

@@ -42,7 +42,7 @@ const intactNode = 2
 // newTerm is set, to the term before. Their first leader then reuses that term.
 func newFork(t *testing.T, newTerm bool) *forkedCluster {
 	t.Helper()
-	c := &forkedCluster{testCluster: newCluster(t, 3, all(shortIntervals, stableLeader, func(_ int, cfg *cluster.Config) {
+	c := &forkedCluster{testCluster: newCluster(t, 3, all(shortIntervals, stableLeader, fixedAddresses, func(_ int, cfg *cluster.Config) {
 		cfg.SetTune(func(r *raft.Config) { r.TrailingLogs = 1 })
 	}))}
 	c.ready()
@@ -165,18 +165,43 @@ func TestRestoredMajorityLeavesTheIntactNodeAlone(t *testing.T) {
 
 // The intact node remembers more starts and entries of the others than their disks have.
 func TestIsolatedNodeDoesNotStopTheMajority(t *testing.T) {
+	t.Parallel()
+	for name, hasLostState := range map[string]bool{"with its state": false, "after it has lost state": true} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				c := newFork(t, true)
+				if hasLostState {
+					c.markStateLoss(intactNode)
+				}
+				c.isolate(intactNode, true)
+				c.startRestored(0)
+				c.start(intactNode)
+				c.isolate(intactNode, false)
+				c.wantIsolated()
+				for _, i := range []int{0, 1, intactNode} {
+					c.stop(i)
+					c.start(i)
+					time.Sleep(5 * time.Second)
+					c.wantIsolated()
+				}
+			})
+		})
+	}
+}
+
+// Without its position, the node would let a forked leader truncate its log.
+func TestTrustedDiskKeepsItsPosition(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		c := newFork(t, true)
-		c.isolate(intactNode, true)
-		c.startRestored(0)
-		c.start(intactNode)
-		c.isolate(intactNode, false)
-		c.wantIsolated()
-		for _, i := range []int{0, 1, intactNode} {
-			c.stop(i)
-			c.start(i)
-			time.Sleep(5 * time.Second)
-			c.wantIsolated()
+		c := newFork(t, false)
+		c.markStateLoss(intactNode)
+		c.markStateLoss(1)
+		c.start(0)
+		c.start(1)
+		if err := c.trustDisk(intactNode); err != nil {
+			t.Fatal(err)
+		}
+		if !exists(filepath.Join(c.dirs[intactNode], "position.json")) {
+			t.Error("the position is gone")
 		}
 	})
 }
@@ -256,12 +281,11 @@ func TestLogThatEndsBeforeThePositionIsStateLoss(t *testing.T) {
 	})
 }
 
-// A restored image also restores a release that has no gate.
 func TestUncheckedEntriesAreRefused(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		p := playLeader(t)
 		transport, id, addr := p.connect()
-		for name, field := range map[string][]byte{"no check": []byte("leader"), "another process": p.nodes[p.lead].Ticket()} {
+		for name, field := range map[string][]byte{"no process": make([]byte, 9), "another process": p.nodes[p.lead].Ticket()} {
 			request := &raft.AppendEntriesRequest{
 				RPCHeader: playedHeader, Leader: field, Term: p.term,
 				PrevLogEntry: p.base, PrevLogTerm: p.entry(p.base).Term, Entries: []*raft.Log{p.entry(p.base + 1)},
@@ -271,6 +295,25 @@ func TestUncheckedEntriesAreRefused(t *testing.T) {
 			}
 		}
 		p.wantLastStored(p.base)
+	})
+}
+
+// A restored image also restores a release that has no gate.
+func TestLeaderWithoutAGateIsReportedAsAFork(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		p := playLeader(t)
+		transport, id, addr := p.connect()
+		request := &raft.AppendEntriesRequest{
+			RPCHeader: playedHeader, Leader: []byte("leader"), Term: p.term, PrevLogEntry: p.base, PrevLogTerm: p.entry(p.base).Term,
+		}
+		if err := transport.AppendEntries(id, addr, request, new(raft.AppendEntriesResponse)); err == nil {
+			t.Fatal("the request was accepted")
+		}
+		node := p.nodes[slices.IndexFunc(p.nodes, func(n *cluster.Node) bool { return n.ID() == string(id) })]
+		if !node.Status().Isolated {
+			t.Error("the node reports no fork")
+		}
+		wantConflict(t, node.Leave(t.Context(), false, retireNobody), "kmsd backup compare")
 	})
 }
 
@@ -347,9 +390,12 @@ func TestRemovedDirectoriesAreJudged(t *testing.T) {
 		foreign, contained := filepath.Join(volume, "removed-1"), filepath.Join(volume, "removed-2")
 		copyDir(t, c.dirs[intactNode], foreign)
 		copyDir(t, c.dirs[1], contained)
+		unknown := filepath.Join(volume, "removed-3")
+		copyDir(t, c.dirs[intactNode], unknown)
+		removeAll(t, filepath.Join(unknown, "position.json"))
 		c.adapt = all(c.adapt, func(_ int, cfg *cluster.Config) { cfg.RemovedDirs = filepath.Join(volume, "removed-*") })
 		c.startRestored(20)
-		want := []cluster.KeptCopy{{Path: foreign}, {Path: contained, Contained: true}}
+		want := []cluster.KeptCopy{{Path: foreign}, {Path: contained, Contained: true}, {Path: unknown}}
 		if got := c.nodes[0].Status().KeptCopies; !slices.Equal(got, want) {
 			t.Errorf("kept copies: got %v, want %v", got, want)
 		}

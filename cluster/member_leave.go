@@ -73,6 +73,9 @@ func (n *Node) mayLeave(ctx context.Context) error {
 	if l := n.lead.Load(); l != nil {
 		return l.mayLeave(ctx)
 	}
+	if n.history.Isolated() { // a leader whose release has no gate would agree
+		return errForkedRequest
+	}
 	_, err := n.askLeader(ctx, kindRemove, encodeCBOR(removeRequest{ID: n.id, Check: true}))
 	return err
 }

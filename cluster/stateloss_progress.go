@@ -156,6 +156,9 @@ func (n *Node) answerProgress(from string, body []byte) (peernet.Status, []byte)
 	if err != nil {
 		n.log.Error("cannot store a member's start count", "member", from, "err", err)
 	}
+	if n.stateLoss.Load() != nil && n.history.HasCut() {
+		known = peerProgress{} // it is from another history, which this node cannot show without its state
+	}
 	return statusOK, encodeCBOR(progressReply{You: known, Me: n.ownProgress()})
 }
 

@@ -81,9 +81,6 @@ func (t *diskTrust) prepare(ctx context.Context, agree func(*Survivor) error) er
 	if err := consensus.StoreResyncEntry(t.n.store, t.latest.Term, t.latest.Index); err != nil {
 		return err
 	}
-	if err := durable.Remove(t.n.dir.path(filePosition)); err != nil { // the log may end before it
-		return err
-	}
 	// After a failed sync, parts of the old file may exist only in the page cache.
 	_, err = t.n.store.Rewrite(ctx, func(string) error { return nil })
 	return err
@@ -195,6 +192,9 @@ func (t *diskTrust) putBack() error {
 		if err := durable.Rename(dir.path(dirLostRaft), dir.path(dirRaft)); err != nil {
 			return err
 		}
+	}
+	if err := dir.limitPosition(t.n.id, t.n.machine.Snapshot().Position()); err != nil {
+		return err
 	}
 	for _, name := range []string{fileProof, fileJoined, fileStateLoss} {
 		if err := durable.Remove(dir.path(name)); err != nil {

@@ -88,9 +88,11 @@ func (n adminNode) addBackupStatus(out *admin.GetStatusResponse) {
 		return
 	}
 	out.BackupRecipients = meta.BackupRecipients()
-	out.DestroyedInBackups = heldByBackups(state.View().Erasure(), meta, n.cfg.Backups.Every, n.cluster.Clocks().Trusted)
 	if state.View().Erasure() != nil && n.keepsCopies() {
 		out.DestroyedInBackups = &admin.DestroyedInBackups{InKeptCopies: true}
+	}
+	if out.DestroyedInBackups == nil { // no other member has reported a copy either
+		out.DestroyedInBackups = heldByBackups(state.View().Erasure(), meta, n.cfg.Backups.Every, n.cluster.Clocks().Trusted)
 	}
 	warn(out, n.strayBackupWarnings()...)
 	n.reportUnbacked(meta, out)

@@ -71,7 +71,7 @@ func TestBackupOfLostWritesIsKept(t *testing.T) {
 		if err := os.Remove(lost); err != nil {
 			t.Fatal(err)
 		}
-		n.pass(backupCheckInterval)
+		n.pass(strayListInterval + backupCheckInterval)
 		n.want("after the file was deleted", 0, "only on the nodes")
 	})
 }

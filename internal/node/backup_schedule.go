@@ -19,6 +19,8 @@ const (
 	// backupListInterval is the longest time for which it relies on its last listing of the store.
 	backupCheckInterval = 10 * time.Second
 	backupListInterval  = time.Hour
+	// strayListInterval lets the warning about another history's backups end soon after they are deleted.
+	strayListInterval = time.Minute
 	// The backoff after a failure grows from firstBackupRetry to maxBackupRetry: one lost request must
 	// not delay the backup of new keys for long, and a full disk must not be refilled constantly.
 	firstBackupRetry = 30 * time.Second
@@ -66,11 +68,14 @@ func (s *backupSchedule) check(ctx context.Context) {
 	}
 	extra := leads && !now.Before(s.nextExtra) && n.targetLacksKeys()
 	last, jumped := n.lastRegularBackup(), n.cluster.Clocks().Jumped
-	if now.Before(s.next) && leads == s.wasLeader && !extra && (leads || last == s.last) && jumped == s.jumped && len(n.strayBackups()) == 0 {
+	if now.Before(s.next) && leads == s.wasLeader && !extra && (leads || last == s.last) && jumped == s.jumped {
 		return
 	}
 	s.wasLeader, s.last, s.jumped = leads, last, jumped
 	made, wait, err := n.backUp(ctx, leads, extra)
+	if n.coverage.hasUncontained() {
+		wait = min(wait, strayListInterval)
+	}
 	s.next = now.Add(wait)
 	if made != "" {
 		s.nextExtra = now.Add(cfg.Within / 2)

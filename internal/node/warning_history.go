@@ -17,6 +17,7 @@ import (
 const (
 	forkWarning  = "the members' histories have forked"
 	strayWarning = "a backup has writes that this cluster lacks"
+	keptWarning  = "an earlier copy of the state"
 )
 
 const afterCompare = "kmsd restore --missing brings back what the cluster lacks"
@@ -51,25 +52,29 @@ func (n *Node) forkWarning(member string, isolated bool) warning {
 
 func keptCopyWarning(kept cluster.KeptCopy) warning {
 	if kept.Contained {
-		text := "an earlier copy of the state retains destroyed secrets: the cluster has everything in " + kept.Path +
+		text := keptWarning + " retains destroyed secrets: the cluster has everything in " + kept.Path +
 			", so delete it once the cluster has three nodes and a backup"
 		return warning{text, deleteDirectory(kept.Path)}
 	}
-	text := "an earlier copy of the state may have keys that the cluster lacks: compare " + kept.Path + " with the cluster. " +
+	text := keptWarning + " may have keys that the cluster lacks: compare " + kept.Path + " with the cluster. " +
 		afterCompare + ". Then delete the copy, which retains destroyed secrets"
 	return warning{text, compareDirectory(kept.Path)}
+}
+
+func (c *backupCoverage) hasUncontained() bool {
+	listed := c.uncontained.Load()
+	return listed != nil && len(*listed) > 0
 }
 
 // strayBackups returns the names of the automatic backups in this cluster's series that its history
 // does not contain, newest first. Only a current node can tell.
 func (n *Node) strayBackups() []string {
-	listed := n.coverage.uncontained.Load()
-	if listed == nil || len(*listed) == 0 || n.cluster.Ready() != nil {
+	if !n.coverage.hasUncontained() || n.cluster.Ready() != nil {
 		return nil
 	}
 	names := backupNamesOf(n.cluster.State())
 	var stray []string
-	for _, b := range *listed {
+	for _, b := range *n.coverage.uncontained.Load() {
 		if !names.owns(b) {
 			stray = append(stray, names.name(b))
 		}
@@ -95,12 +100,18 @@ func (n *Node) keepsCopies() bool {
 	return len(s.Forked)+len(s.KeptCopies)+len(n.strayBackups()) > 0 || n.coverage.hasForeign.Load()
 }
 
-// addForkWarnings adds what the other members report about forks. Only a leader notices one.
-func addForkWarnings(out *admin.GetStatusResponse, members []admin.Member) {
+// addMembersCopies adds what the other members report: forks, which only a leader notices, and copies
+// that postpone the erasure of destroyed secrets.
+func (n *Node) addMembersCopies(out *admin.GetStatusResponse, members []admin.Member) {
+	hasDestroyed := n.cluster.State().View().Erasure() != nil
 	for _, m := range members {
 		for _, w := range m.Warnings {
 			if strings.HasPrefix(w, forkWarning+": member ") && !slices.Contains(out.Warnings, w) {
 				warn(out, warning{w, fixCompareMember})
+			}
+			isCopy := strings.HasPrefix(w, forkWarning) || strings.HasPrefix(w, strayWarning) || strings.HasPrefix(w, keptWarning)
+			if isCopy && hasDestroyed {
+				out.DestroyedInBackups = &admin.DestroyedInBackups{InKeptCopies: true}
 			}
 		}
 	}

@@ -14,6 +14,7 @@ type Gate interface {
 	Admit(ctx context.Context, member string, term uint64) (process uint64, err error)
 	Revoke(member string)
 	Accept(process uint64) error
+	AcceptUngated(leader string) error
 	IsForked(member string) bool
 }
 
@@ -27,11 +28,12 @@ const ticketSize = 1 + 8
 // Ticket returns the Leader field of a request to a process.
 func Ticket(process uint64) []byte { return binary.BigEndian.AppendUint64([]byte{0}, process) }
 
-func decodeTicket(field []byte) (process uint64) {
+// acceptTicket checks the Leader field of a request.
+func (n *Node) acceptTicket(leader, field []byte) error {
 	if len(field) != ticketSize || field[0] != 0 {
-		return 0
+		return n.cfg.Gate.AcceptUngated(string(leader))
 	}
-	return binary.BigEndian.Uint64(field[1:])
+	return n.cfg.Gate.Accept(binary.BigEndian.Uint64(field[1:]))
 }
 
 // isHeartbeat reports whether a request can change neither the log nor the commit index. Heartbeats pass
@@ -62,10 +64,10 @@ func (n *Node) accept(request any) error {
 	switch r := request.(type) {
 	case *raft.AppendEntriesRequest:
 		if !isHeartbeat(r) {
-			return n.cfg.Gate.Accept(decodeTicket(r.Leader))
+			return n.acceptTicket(r.ID, r.Leader)
 		}
 	case *raft.InstallSnapshotRequest:
-		return n.cfg.Gate.Accept(decodeTicket(r.Leader))
+		return n.acceptTicket(r.ID, r.Leader)
 	}
 	return nil
 }

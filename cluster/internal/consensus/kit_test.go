@@ -211,5 +211,6 @@ type openGate struct{}
 
 func (openGate) Admit(context.Context, string, uint64) (uint64, error) { return 0, nil }
 func (openGate) Revoke(string)                                         {}
+func (openGate) AcceptUngated(string) error                            { return nil }
 func (openGate) Accept(uint64) error                                   { return nil }
 func (openGate) IsForked(string) bool                                  { return false }

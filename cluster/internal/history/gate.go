@@ -18,6 +18,9 @@ var (
 	errNoVerdict = errors.New("the member's history could not be checked")
 )
 
+// ungated stands for the process of a member whose release has no gate.
+const ungated = 0
+
 // Config configures a Gate. All fields are required.
 type Config struct {
 	Copy *Copy
@@ -65,6 +68,7 @@ type Gate struct {
 	askedIn  map[string]uint64        // guarded by mu; the last term in which each leader has asked
 	forked   map[string]uint64        // guarded by mu; the process of each member that is cut off
 	isolated bool                     // guarded by mu; neither led nor followed since the last cut
+	hasCut   bool                     // guarded by mu
 }
 
 // An admission lets the leader of a term send entries to one process of a member.
@@ -181,16 +185,25 @@ func (g *Gate) Answer(member string, q Question) Claim {
 }
 
 // Accept returns nil if this node may take entries, commits or a snapshot from a leader. process is
-// what the leader's Admit returned. Only a node without marks follows a leader that has no gate,
-// because a restored image also restores the old release.
+// what the leader's Admit returned.
 func (g *Gate) Accept(process uint64) error {
-	if process != g.cfg.Process && (process != 0 || g.cfg.Copy.hasMark()) {
+	if process != g.cfg.Process && (process != ungated || g.cfg.Copy.hasMark()) {
 		return ErrUnchecked
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.isolated = false
 	return nil
+}
+
+// AcceptUngated is Accept for a leader whose release has no gate. If this node has marks, the leader
+// was restored from an image with that release, and the link is cut.
+func (g *Gate) AcceptUngated(leader string) error {
+	if g.cfg.Copy.hasMark() {
+		g.cut(leader, ungated)
+		return ErrForked
+	}
+	return g.Accept(ungated)
 }
 
 // Trusts reports whether this node may take a lease, a read index or the permission to resync from the
@@ -232,10 +245,11 @@ func (g *Gate) contradicts(p Point) bool {
 
 func (g *Gate) cut(member string, process uint64) {
 	g.mu.Lock()
-	known := g.forked[member] == process
+	before, isForked := g.forked[member]
+	known := isForked && before == process
 	if !known {
 		g.forked[member] = process
-		g.isolated = true
+		g.isolated, g.hasCut = true, true
 		delete(g.admitted, member)
 	}
 	g.mu.Unlock()
@@ -254,7 +268,10 @@ func (g *Gate) Review(ctx context.Context, members []string) {
 	g.mu.Unlock()
 	for member, process := range forked {
 		claim, err := g.cfg.Ask(ctx, member, Question{Process: g.cfg.Process, Forked: process})
-		if err != nil || (claim != nil && claim.Process == process) {
+		if claim == nil {
+			claim = &Claim{Process: ungated}
+		}
+		if err != nil || claim.Process == process {
 			continue
 		}
 		g.mu.Lock()
@@ -278,6 +295,13 @@ func (g *Gate) Forked() []string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return slices.Sorted(maps.Keys(g.forked))
+}
+
+// HasCut reports whether this process has ever cut a link.
+func (g *Gate) HasCut() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.hasCut
 }
 
 // Isolated reports whether this node has cut a link, and has neither led nor followed since.

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -108,7 +109,8 @@ func (v volume) retireRemoved(now time.Time) error {
 	}
 	dirs, err := filepath.Glob(v.removedDirs())
 	for _, dir := range dirs {
-		if _, statErr := os.Lstat(filepath.Join(dir, "raft")); errors.Is(statErr, fs.ErrNotExist) {
+		entries, readErr := os.ReadDir(dir)
+		if readErr == nil && !slices.ContainsFunc(entries, holdsState) {
 			err = errors.Join(err, keepOnlyAudit(dir))
 		} else {
 			err = errors.Join(err, makePrivate(dir))
@@ -120,13 +122,23 @@ func (v volume) retireRemoved(now time.Time) error {
 // removedDirs returns a pattern for the directories of removed nodes.
 func (v volume) removedDirs() string { return v.path(prefixRemoved + "*") }
 
-// keepOnlyAudit deletes a removed node. Its Raft files go first, because the other files show
+// holdsState reports whether an entry of a data directory is a copy of the state.
+func holdsState(e fs.DirEntry) bool {
+	return e.IsDir() && (strings.HasPrefix(e.Name(), "raft") || e.Name() == "before-recovery")
+}
+
+// keepOnlyAudit deletes a removed node. Its copies of the state go first, because the other files show
 // whether they may.
 func keepOnlyAudit(dir string) error {
-	if err := os.RemoveAll(filepath.Join(dir, "raft")); err != nil {
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		if err == nil && holdsState(e) {
+			err = os.RemoveAll(filepath.Join(dir, e.Name()))
+		}
+	}
+	if err != nil {
 		return err
 	}
-	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
 		if e.Name() != "audit" {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, e.Name())))

@@ -8,7 +8,7 @@ import (
 
 func TestRemovedNodeKeepsItsStateUntilItIsContained(t *testing.T) {
 	v := newNamespace(t).pods[0].volume
-	for _, dir := range []string{"raft", "seal", "audit"} {
+	for _, dir := range []string{"raft.forgotten", "seal", "audit"} {
 		check(t, os.MkdirAll(filepath.Join(v.data, dir), 0o700))
 	}
 	check(t, os.WriteFile(filepath.Join(v.data, "REMOVED"), nil, 0o600))
@@ -26,7 +26,7 @@ func TestRemovedNodeKeepsItsStateUntilItIsContained(t *testing.T) {
 
 	// The process ends after the first step of keepOnlyAudit.
 	removed := filepath.Dir(left()[0])
-	check(t, os.RemoveAll(filepath.Join(removed, "raft")))
+	check(t, os.RemoveAll(filepath.Join(removed, "raft.forgotten")))
 	check(t, v.tidy())
 	if got := left(); len(got) != 1 || filepath.Base(got[0]) != "audit" {
 		t.Errorf("the next start has left %v, want the audit log", got)
