@@ -93,7 +93,7 @@ func (h *Handle[T]) Release() {
 // Cached returns a handle to the material for key, calling open on a cache miss. Concurrent calls
 // for one key share a single call of open and its result. Errors are not cached. The cache owns the
 // material that open returns, and wipes it if it has a Wipe method. All calls for one key must use
-// the same type.
+// the same type. Material that has been found damaged is opened again.
 func Cached[T comparable](c *MaterialCache, key MaterialKey, open func() (T, error)) (*Handle[T], error) {
 	s := c.shard(key.KeyID)
 	e, found := s.acquire(key)
@@ -105,6 +105,11 @@ func Cached[T comparable](c *MaterialCache, key MaterialKey, open func() (T, err
 	if e.err != nil {
 		e.drop()
 		return nil, e.err
+	}
+	if m, ok := e.opened.(interface{ isDamaged() bool }); found && ok && m.isDamaged() {
+		s.forget(e)
+		e.drop()
+		return Cached(c, key, open)
 	}
 	return &Handle[T]{entry: e}, nil
 }

@@ -41,7 +41,7 @@ type eccPublic struct {
 type eccPrivate struct {
 	scheme eccScheme
 	key    *ecdsa.PrivateKey
-	ecdh   *ecdh.PrivateKey
+	sum    uint64 // of key
 	pub    eccPublic
 }
 
@@ -77,12 +77,12 @@ func (s eccScheme) openPrivate(secret []byte) (privateKey, error) {
 		wipeECC(key)
 		return nil, ErrPrivateKey
 	}
-	agreement, err := key.ECDH()
-	if err != nil {
-		wipeECC(key)
-		return nil, ErrPrivateKey
-	}
-	return eccPrivate{s, key, agreement, eccPublic{pub, s.spki.join(point)}}, nil
+	return eccPrivate{s, key, checksumECC(key), eccPublic{pub, s.spki.join(point)}}, nil
+}
+
+func checksumECC(key *ecdsa.PrivateKey) uint64 {
+	//lint:ignore SA1019 The number is only read.
+	return checksumInt(key.D)
 }
 
 func (s eccScheme) openPublic(der []byte) (publicKey, error) {
@@ -115,7 +115,11 @@ func wipeECC(key *ecdsa.PrivateKey) {
 }
 
 func (k eccPrivate) sign(in signingInput) ([]byte, error) {
-	return ecdsa.SignASN1(rand.Reader, k.key, in.bytes)
+	signature, err := ecdsa.SignASN1(rand.Reader, k.key, in.bytes)
+	if checksumECC(k.key) != k.sum {
+		return nil, ErrDamaged
+	}
+	return signature, err
 }
 
 func (k eccPrivate) agree(peer []byte) ([]byte, error) {
@@ -127,7 +131,11 @@ func (k eccPrivate) agree(peer []byte) ([]byte, error) {
 	if err != nil {
 		return nil, ErrPublicKey
 	}
-	secret, err := k.ecdh.ECDH(key)
+	own, err := k.key.ECDH() // not cached, because no checksum could cover that copy
+	if err != nil || checksumECC(k.key) != k.sum {
+		return nil, ErrDamaged
+	}
+	secret, err := own.ECDH(key)
 	if err != nil {
 		return nil, ErrPublicKey
 	}

@@ -98,5 +98,9 @@ func (k ed25519Private) public() publicKey { return k.pub }
 func (k ed25519Private) wipe() { Wipe(k.key) }
 
 func (k ed25519Private) sign(in signingInput) ([]byte, error) {
-	return k.key.Sign(nil, in.bytes, &ed25519.Options{Hash: in.hash})
+	signature, err := k.key.Sign(nil, in.bytes, &ed25519.Options{Hash: in.hash})
+	if err == nil && !k.pub.verify(in, signature) { // no checksum could cover the library's expanded key
+		return nil, ErrDamaged
+	}
+	return signature, err
 }

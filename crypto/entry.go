@@ -1,6 +1,7 @@
 package crypto
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 )
@@ -44,12 +45,15 @@ func (k *Keyring) SealEntry(h EntryHeader, body []byte) ([]byte, error) {
 	out = append(out, Random(saltSize)...)
 	key := deriveKey(t.key.Bytes(), out[entryHeadSize-saltSize:], entryInfo, keySize)
 	defer Wipe(key)
+	if err := k.verifyTerm(t); err != nil {
+		return nil, err
+	}
 	return sealGCM(key, out, body, k.entryAAD(out)), nil
 }
 
 // OpenEntry reverses SealEntry. On an error it still returns as much of the header as it could
-// read, for use in messages, but the header is then unauthenticated. It returns ErrUnknownTerm, or
-// ErrOpen for any other failure.
+// read, for use in messages, but the header is then unauthenticated. It returns ErrUnknownTerm,
+// ErrDamaged, or ErrOpen for any other failure.
 func (k *Keyring) OpenEntry(data []byte) (EntryHeader, []byte, error) {
 	h, head, box, err := parseEntry(data)
 	if err != nil {
@@ -67,7 +71,7 @@ func (k *Keyring) OpenEntry(data []byte) (EntryHeader, []byte, error) {
 			return h, body, nil
 		}
 	}
-	return h, nil, ErrOpen
+	return h, nil, cmp.Or(k.Verify(), ErrOpen)
 }
 
 func parseEntry(data []byte) (h EntryHeader, head, box []byte, err error) {

@@ -133,7 +133,11 @@ func SignEd25519ph(k *PrivateKey, prehashed []byte) ([]byte, error) {
 
 // Encapsulate512 is Encapsulate with the randomness m.
 func Encapsulate512(k *PublicKey, m []byte) (secret, ciphertext []byte) {
-	return k.key.(mlkemPublic).key.(encapsulationKey512).encapsulate(m)
+	key, err := k.key.(mlkemPublic).expand()
+	if err != nil {
+		panic(err)
+	}
+	return key.(encapsulationKey512).encapsulate(m)
 }
 
 // UnwrapKWP unwraps under an AES key of any size.

@@ -2,6 +2,7 @@ package crypto
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -67,6 +68,34 @@ type term struct {
 	root    *Root          // that wrapped it
 	wrapped []byte         // nil for term 0
 	seals   *atomic.Uint64 // shared by all wrappings of the same key
+	sum     uint64         // the result of Keyring.checksum when the term was loaded
+}
+
+// checksum covers all that data sealed under a term depends on.
+func (k *Keyring) checksum(t *term) uint64 {
+	return checksum(t.key.Bytes()) + checksumString(k.clusterID) + uint64(t.number)
+}
+
+// verifyTerm returns ErrDamaged if a term has changed in memory.
+func (k *Keyring) verifyTerm(t *term) error {
+	if k.checksum(t) != t.sum {
+		return fmt.Errorf("keyring term %d: %w", t.number, ErrDamaged)
+	}
+	return nil
+}
+
+// Verify returns ErrDamaged if a term or a root key has changed in memory. The methods that use such
+// a key return the same error.
+func (k *Keyring) Verify() error {
+	set := k.terms.Load()
+	err := set.root.verify()
+	for _, root := range *k.roots.Load() {
+		err = cmp.Or(err, root.verify())
+	}
+	for _, t := range set.byNumber {
+		err = cmp.Or(err, k.verifyTerm(t))
+	}
+	return err
 }
 
 // NewKeyring returns a keyring that holds only term 0. That key is derived from the root key and
@@ -86,7 +115,9 @@ func NewKeyring(clusterID string, root *Root, others ...*Root) *Keyring {
 
 func (k *Keyring) termZero(root *Root) *term {
 	key := deriveKey(root.Bytes(), []byte(k.clusterID), termZeroInfo, keySize)
-	return &term{key: NewSecret(key), root: root, seals: new(atomic.Uint64)}
+	t := &term{key: NewSecret(key), root: root, seals: new(atomic.Uint64)}
+	t.sum = k.checksum(t)
+	return t
 }
 
 func newTermSet(root *Root, byNumber map[uint32]*term) *termSet {
@@ -172,7 +203,7 @@ func (k *Keyring) merge(terms map[uint32]*term) error {
 		if have := next[number]; have == nil {
 			next[number] = t
 		} else if !have.key.Equal(t.key.Bytes()) {
-			return fmt.Errorf("kmsd: keyring term %d has two different keys", number)
+			return k.conflict(have)
 		}
 	}
 	k.terms.Store(newTermSet(set.root, next))
@@ -196,13 +227,19 @@ func (k *Keyring) unwrap(root *Root, number uint32, wrapped []byte, have *term) 
 		return nil, fmt.Errorf("opening keyring term %d: %w", number, err)
 	}
 	if have != nil && !have.key.Equal(key) {
-		return nil, fmt.Errorf("kmsd: keyring term %d has two different keys", number)
+		return nil, k.conflict(have)
 	}
 	t := &term{number: number, key: NewSecret(key), root: root, wrapped: bytes.Clone(wrapped), seals: new(atomic.Uint64)}
+	t.sum = k.checksum(t)
 	if have != nil {
 		t.seals = have.seals
 	}
 	return t, nil
+}
+
+// conflict returns the error for a loaded term whose key differs from a stored one.
+func (k *Keyring) conflict(have *term) error {
+	return cmp.Or(k.verifyTerm(have), fmt.Errorf("kmsd: keyring term %d has two different keys", have.number))
 }
 
 func (k *Keyring) termID(number uint32) string {

@@ -56,6 +56,8 @@ type Material struct {
 	prefix [saltAt]byte // the start of every blob: versions and ids
 	info   string       // HKDF's info
 	wiped  atomic.Bool
+	sum    uint64 // the result of checksum when the material was opened
+	damage
 }
 
 // OpenMaterial takes ownership of secret, the 32 bytes of a key's material as
@@ -75,7 +77,13 @@ func OpenMaterial(keyID string, secret []byte) (*Material, error) {
 	m := &Material{keyID: keyID, id: hex.EncodeToString(sum[:]), secret: NewSecret(secret)}
 	m.prefix = [saltAt]byte(append(prefix, sum[:materialIDSize]...))
 	m.info = blobInfo + string(m.prefix[keyIDAt:])
+	m.sum = m.checksum()
 	return m, nil
+}
+
+// checksum covers all that a blob depends on.
+func (m *Material) checksum() uint64 {
+	return checksum(m.secret.Bytes()) + checksum(m.prefix[:]) + checksumString(m.info)
 }
 
 // KeyID returns the id of the key that the material belongs to.
@@ -88,12 +96,13 @@ func (m *Material) ID() string { return m.id }
 func (m *Material) Wipe() {
 	m.wiped.Store(true)
 	m.secret.Wipe()
+	m.sum = 0
 }
 
 // Encrypt appends the blob of plaintext to dst. The context is what
 // CanonicalContext returned, and only the same bytes decrypt the blob. The
 // plaintext has at most MaxPlaintext bytes (else ErrPlaintextTooLarge) and must
-// not overlap dst's spare capacity.
+// not overlap dst's spare capacity. Damaged material returns ErrDamaged.
 func (m *Material) Encrypt(dst, context, plaintext []byte) ([]byte, error) {
 	return m.encrypt(blobVersion, dst, context, plaintext)
 }
@@ -114,13 +123,16 @@ func (m *Material) encrypt(version byte, dst, context, plaintext []byte) ([]byte
 	_, _ = rand.Read(salt) // never fails: see Random
 	keys := m.derive(salt)
 	defer Wipe(keys)
+	if m.checksum() != m.sum {
+		return nil, m.markDamaged()
+	}
 	dst = append(dst[:start+commitmentAt], keys[keySize:]...)
 	return sealGCM(keys[:keySize], dst, plaintext, blobAAD(dst[start:], context)), nil
 }
 
 // Decrypt appends the plaintext of b to dst. Every failure — other key, other
 // material, other context, changed bytes — is ErrCiphertext after the same work.
-// The dst must not overlap the blob.
+// The dst must not overlap the blob. Damaged material returns ErrDamaged for any blob.
 func (m *Material) Decrypt(dst, context []byte, b Blob) ([]byte, error) {
 	if len(b.raw) < BlobOverhead {
 		return nil, DummyDecrypt(context, b.raw)
@@ -128,6 +140,9 @@ func (m *Material) Decrypt(dst, context []byte, b Blob) ([]byte, error) {
 	head, box := b.raw[:blobHeadSize], b.raw[blobHeadSize:]
 	keys := m.derive(head[saltAt:commitmentAt])
 	defer Wipe(keys)
+	if m.checksum() != m.sum {
+		return nil, m.markDamaged()
+	}
 	genuine := subtle.ConstantTimeCompare(head[1:saltAt], m.prefix[1:]) & // GCM authenticates the version
 		subtle.ConstantTimeCompare(head[commitmentAt:], keys[keySize:])
 	// GCM runs even if the commitment check has failed, so that timing does not reveal which of the
@@ -172,6 +187,6 @@ var dummy = sync.OnceValue(func() *Material {
 func DummyDecrypt(context, ciphertext []byte) error {
 	raw := make([]byte, max(BlobOverhead, min(len(ciphertext), MaxBlob)))
 	copy(raw, ciphertext)
-	_, err := dummy().Decrypt(nil, context, Blob{raw: raw})
-	return err
+	_, _ = dummy().Decrypt(nil, context, Blob{raw: raw})
+	return ErrCiphertext
 }

@@ -1,6 +1,7 @@
 package crypto
 
 import (
+	stdcrypto "crypto"
 	"crypto/x509/pkix"
 	"encoding/asn1"
 
@@ -44,6 +45,7 @@ type mldsaPublic struct {
 
 type mldsaPrivate struct {
 	key *mldsa.PrivateKey
+	sum uint64 // of key, which holds all its parts by value
 	pub mldsaPublic
 }
 
@@ -61,7 +63,7 @@ func (s mldsaScheme) openPrivate(secret []byte) (privateKey, error) {
 		return nil, ErrPrivateKey
 	}
 	pub := key.PublicKey()
-	return mldsaPrivate{key, mldsaPublic{s, pub, s.spki.join(pub.Bytes())}}, nil
+	return mldsaPrivate{key, checksumValue(*key), mldsaPublic{s, pub, s.spki.join(pub.Bytes())}}, nil
 }
 
 func (s mldsaScheme) openPublic(der []byte) (publicKey, error) {
@@ -92,9 +94,21 @@ func (k mldsaPrivate) public() publicKey { return k.pub }
 // wipe does nothing, because the library does not expose the key's memory.
 func (mldsaPrivate) wipe() {}
 
+// sign also checks the key before it uses it, because the library would reject every candidate
+// signature of a damaged key, and never return.
 func (k mldsaPrivate) sign(in signingInput) ([]byte, error) {
-	if in.mu {
-		return k.key.Sign(nil, in.bytes, mldsacrypto.MLDSAMu)
+	if k.isDamaged() {
+		return nil, ErrDamaged
 	}
-	return k.key.Sign(nil, in.bytes, nil)
+	var options stdcrypto.SignerOpts
+	if in.mu {
+		options = mldsacrypto.MLDSAMu
+	}
+	signature, err := k.key.Sign(nil, in.bytes, options)
+	if k.isDamaged() {
+		return nil, ErrDamaged
+	}
+	return signature, err
 }
+
+func (k mldsaPrivate) isDamaged() bool { return checksumValue(*k.key) != k.sum }

@@ -3,6 +3,7 @@ package crypto
 import (
 	stdcrypto "crypto"
 	"crypto/mlkem"
+	"crypto/subtle"
 	"crypto/x509/pkix"
 	"encoding/asn1"
 
@@ -63,15 +64,24 @@ func seedOf(key interface{ Bytes() []byte }, err error) ([]byte, error) {
 	return key.Bytes(), nil
 }
 
+// The libraries do not expose the memory of expanded keys for a checksum. A public key is therefore
+// expanded for each use, and a private key must decapsulate a known ciphertext after each use.
 type mlkemPublic struct {
-	key stdcrypto.Encapsulator
-	der []byte
+	scheme mlkemScheme
+	der    []byte
+	sum    uint64 // of der
 }
 
 type mlkemPrivate struct {
-	key        stdcrypto.Decapsulator
-	ciphertext int
-	pub        mlkemPublic
+	key         stdcrypto.Decapsulator
+	pub         mlkemPublic
+	probe       []byte // a ciphertext
+	probeSecret []byte
+}
+
+func (s mlkemScheme) publicOf(raw []byte) mlkemPublic {
+	der := s.spki.join(raw)
+	return mlkemPublic{s, der, checksum(der)}
 }
 
 func (s mlkemScheme) generate() (secret, public []byte, err error) {
@@ -93,7 +103,8 @@ func (s mlkemScheme) openPrivate(secret []byte) (privateKey, error) {
 		return nil, ErrPrivateKey
 	}
 	pub := key.Encapsulator()
-	return mlkemPrivate{key, s.ciphertext, mlkemPublic{pub, s.spki.join(pub.Bytes())}}, nil
+	probeSecret, probe := pub.Encapsulate()
+	return mlkemPrivate{key, s.publicOf(pub.Bytes()), probe, probeSecret}, nil
 }
 
 func (s mlkemScheme) openPublic(der []byte) (publicKey, error) {
@@ -101,18 +112,33 @@ func (s mlkemScheme) openPublic(der []byte) (publicKey, error) {
 	if !ok {
 		return nil, ErrPublicKey
 	}
-	key, err := s.newPublic(raw)
-	if err != nil {
+	if _, err := s.newPublic(raw); err != nil {
 		return nil, ErrPublicKey
 	}
-	return mlkemPublic{key, s.spki.join(raw)}, nil
+	return s.publicOf(raw), nil
 }
 
 func (s mlkemScheme) pkcs8(secret []byte) ([]byte, error) { return s.seedPKCS8.wrap(secret) }
 
 func (p mlkemPublic) spki() []byte { return p.der }
 
-func (p mlkemPublic) encapsulate() (secret, ciphertext []byte) { return p.key.Encapsulate() }
+func (p mlkemPublic) expand() (stdcrypto.Encapsulator, error) {
+	raw, _ := p.scheme.spki.cut(p.der)
+	key, err := p.scheme.newPublic(raw)
+	if err != nil || checksum(p.der) != p.sum {
+		return nil, ErrDamaged
+	}
+	return key, nil
+}
+
+func (p mlkemPublic) encapsulate() (secret, ciphertext []byte, err error) {
+	key, err := p.expand()
+	if err != nil {
+		return nil, nil, err
+	}
+	secret, ciphertext = key.Encapsulate()
+	return secret, ciphertext, nil
+}
 
 func (k mlkemPrivate) public() publicKey { return k.pub }
 
@@ -120,12 +146,16 @@ func (k mlkemPrivate) public() publicKey { return k.pub }
 func (mlkemPrivate) wipe() {}
 
 func (k mlkemPrivate) decapsulate(ciphertext []byte) ([]byte, error) {
-	if len(ciphertext) != k.ciphertext {
+	if len(ciphertext) != k.pub.scheme.ciphertext {
 		return nil, ErrCiphertext
 	}
 	secret, err := k.key.Decapsulate(ciphertext)
 	if err != nil {
 		return nil, ErrCiphertext
+	}
+	known, err := k.key.Decapsulate(k.probe)
+	if err != nil || subtle.ConstantTimeCompare(known, k.probeSecret) != 1 {
+		return nil, ErrDamaged
 	}
 	return secret, nil
 }

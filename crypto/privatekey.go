@@ -27,13 +27,15 @@ type (
 
 // PrivateKey is the unsealed private key of an asymmetric KMS key. All precomputation happens when
 // it is opened, which makes it worth caching. It is safe for concurrent use. Only its owner may
-// call Wipe, once it is no longer in use.
+// call Wipe, once it is no longer in use. Sign, DeriveSharedSecret and Decapsulate return ErrDamaged
+// instead of a wrong result.
 type PrivateKey struct {
 	redacted
 	public *PublicKey
 	// key is nil after Wipe. The atomic pointer also hides the key from code that walks a struct by
 	// reflection.
 	key atomic.Pointer[privateKey]
+	damage
 }
 
 // OpenPrivateKey takes ownership of secret, as GenerateKey made it and Keyring.Open
@@ -102,6 +104,7 @@ func (k *PrivateKey) Sign(alg kms.SigningAlgorithm, messageType kms.MessageType,
 	}
 	signature, err := k.opened().(signer).sign(in)
 	if err != nil {
+		k.found.Store(true) // crypto/rsa has no distinct error for a signature that it cannot verify
 		return nil, fmt.Errorf("signing with %s: %w", alg, err)
 	}
 	return signature, nil
@@ -128,7 +131,7 @@ func (k *PrivateKey) DeriveSharedSecret(peer []byte) ([]byte, error) {
 	if !ok {
 		return nil, ErrAlgorithm
 	}
-	return key.agree(peer)
+	return k.noteDamage(key.agree(peer))
 }
 
 // Decapsulate returns the 32-byte shared secret of an ML-KEM ciphertext. It returns ErrAlgorithm
@@ -140,5 +143,5 @@ func (k *PrivateKey) Decapsulate(ciphertext []byte) ([]byte, error) {
 	if !ok {
 		return nil, ErrAlgorithm
 	}
-	return key.decapsulate(ciphertext)
+	return k.noteDamage(key.decapsulate(ciphertext))
 }

@@ -16,17 +16,18 @@ type (
 		maxPlaintext(alg kms.EncryptionAlgorithm) int
 	}
 	encapsulator interface {
-		encapsulate() (secret, ciphertext []byte)
+		encapsulate() (secret, ciphertext []byte, err error)
 	}
 )
 
-// PublicKey is the public key of an asymmetric KMS key. It is immutable and safe for
-// concurrent use.
+// PublicKey is the public key of an asymmetric KMS key. It is safe for concurrent use. Encrypt and
+// Encapsulate return ErrDamaged instead of a ciphertext that nobody can decrypt.
 type PublicKey struct {
 	spec       kms.KeySpec
 	key        publicKey
 	signing    []kms.SigningAlgorithm
 	encryption []kms.EncryptionAlgorithm
+	damage
 }
 
 func newPublicKey(spec kms.KeySpec, key publicKey) *PublicKey {
@@ -81,7 +82,7 @@ func (k *PublicKey) Encrypt(alg kms.EncryptionAlgorithm, plaintext []byte) ([]by
 	if !slices.Contains(k.encryption, alg) {
 		return nil, ErrAlgorithm
 	}
-	return k.key.(encrypter).encrypt(alg, plaintext)
+	return k.noteDamage(k.key.(encrypter).encrypt(alg, plaintext))
 }
 
 // MaxPlaintext returns the most bytes that Encrypt accepts: the size of the modulus, minus twice
@@ -100,6 +101,9 @@ func (k *PublicKey) Encapsulate() (secret, ciphertext []byte, err error) {
 	if !ok {
 		return nil, nil, ErrAlgorithm
 	}
-	secret, ciphertext = key.encapsulate()
+	secret, ciphertext, err = key.encapsulate()
+	if err != nil {
+		return nil, nil, k.markDamaged()
+	}
 	return secret, ciphertext, nil
 }

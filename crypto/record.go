@@ -1,6 +1,7 @@
 package crypto
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 )
@@ -38,10 +39,13 @@ func (k *Keyring) Seal(purpose, id string, plaintext []byte) ([]byte, error) {
 	out = append(out, Random(saltSize)...)
 	key := deriveKey(t.key.Bytes(), out[recordHeadSize-saltSize:], recordInfo, keySize)
 	defer Wipe(key)
+	if err := k.verifyTerm(t); err != nil {
+		return nil, err
+	}
 	return sealGCM(key, out, plaintext, k.recordAAD(out, purpose, id)), nil
 }
 
-// Open reverses Seal. It returns ErrUnknownTerm, or ErrOpen for everything else.
+// Open reverses Seal. It returns ErrUnknownTerm, ErrDamaged, or ErrOpen for everything else.
 func (k *Keyring) Open(purpose, id string, sealed []byte) ([]byte, error) {
 	if len(sealed) < recordOverhead || len(sealed) > recordOverhead+MaxRecordSecret || sealed[0] != recordVersion {
 		return nil, ErrOpen
@@ -62,7 +66,7 @@ func (k *Keyring) Open(purpose, id string, sealed []byte) ([]byte, error) {
 	defer Wipe(key)
 	out, err := openGCM(key, nil, box, k.recordAAD(head, purpose, id))
 	if err != nil {
-		return nil, ErrOpen
+		return nil, cmp.Or(k.verifyTerm(t), ErrOpen)
 	}
 	return out, nil
 }

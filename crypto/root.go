@@ -1,6 +1,7 @@
 package crypto
 
 import (
+	"cmp"
 	"encoding/hex"
 	"fmt"
 )
@@ -25,6 +26,7 @@ type Root struct {
 	redacted
 	key Secret
 	id  string
+	sum uint64 // the result of checksum when the key was made
 }
 
 // NewRoot makes a random root key.
@@ -40,15 +42,33 @@ func ParseRoot(key []byte) (*Root, error) {
 }
 
 func newRoot(key []byte) *Root {
-	return &Root{key: NewSecret(key), id: hex.EncodeToString(deriveKey(key, nil, rootIDInfo, rootIDSize))}
+	r := &Root{key: NewSecret(key), id: hex.EncodeToString(deriveKey(key, nil, rootIDInfo, rootIDSize))}
+	r.sum = r.checksum()
+	return r
+}
+
+func (r *Root) checksum() uint64 { return checksum(r.key.Bytes()) + checksumString(r.id) }
+
+// verify returns ErrDamaged if the key has changed in memory.
+func (r *Root) verify() error {
+	if r.checksum() != r.sum {
+		return fmt.Errorf("the root key: %w", ErrDamaged)
+	}
+	return nil
 }
 
 // ID names the root key without disclosing it: 32 lower-case hexadecimal digits
 // derived from the key, so that the same key has the same id on every node.
 func (r *Root) ID() string { return r.id }
 
-// Bytes returns the key itself, for a seal. It must not be changed or kept.
-func (r *Root) Bytes() []byte { return r.key.Bytes() }
+// Bytes returns the key itself, for a seal. It must not be changed or kept. Like Seal, it panics if
+// the key is damaged in memory.
+func (r *Root) Bytes() []byte {
+	if err := r.verify(); err != nil {
+		panic(err)
+	}
+	return r.key.Bytes()
+}
 
 // Seal encrypts a node's own small secrets, which are needed before the keyring is loaded. The
 // result is version ‖ salt ‖ nonce ‖ ciphertext ‖ tag, bound to purpose, id and the root
@@ -56,13 +76,13 @@ func (r *Root) Bytes() []byte { return r.key.Bytes() }
 func (r *Root) Seal(purpose, id string, plaintext []byte) []byte {
 	out := make([]byte, 0, rootBoxOverhead+len(plaintext))
 	out = append(append(out, rootBoxVersion), Random(saltSize)...)
-	key := deriveKey(r.key.Bytes(), out[1:], rootBoxInfo, keySize)
+	key := deriveKey(r.Bytes(), out[1:], rootBoxInfo, keySize)
 	defer Wipe(key)
 	return sealGCM(key, out, plaintext, r.aad(out, purpose, id))
 }
 
 // Open reverses Seal. It returns ErrOpen when sealed was changed, or was made for
-// another purpose or id, or under another root.
+// another purpose or id, or under another root, and ErrDamaged if the key is damaged in memory.
 func (r *Root) Open(purpose, id string, sealed []byte) ([]byte, error) {
 	if len(sealed) < rootBoxOverhead || sealed[0] != rootBoxVersion {
 		return nil, ErrOpen
@@ -72,7 +92,7 @@ func (r *Root) Open(purpose, id string, sealed []byte) ([]byte, error) {
 	defer Wipe(key)
 	out, err := openGCM(key, nil, box, r.aad(head, purpose, id))
 	if err != nil {
-		return nil, ErrOpen
+		return nil, cmp.Or(r.verify(), ErrOpen)
 	}
 	return out, nil
 }

@@ -33,7 +33,7 @@ func (k *Keyring) heldRoot(id string) *Root {
 }
 
 // Rewrap returns all terms, plus a new highest term, wrapped by root. The keyring is unchanged:
-// pass the terms to Load once they are in the replicated state.
+// pass the terms to Load once they are in the replicated state. It panics if a key is damaged in memory.
 func (k *Keyring) Rewrap(root *Root) map[uint32][]byte {
 	set := k.terms.Load()
 	out := map[uint32][]byte{}
@@ -41,6 +41,9 @@ func (k *Keyring) Rewrap(root *Root) map[uint32][]byte {
 		if number > 0 {
 			out[number] = root.Seal(termPurpose, k.termID(number), t.key.Bytes())
 		}
+	}
+	if err := k.Verify(); err != nil {
+		panic(err)
 	}
 	key := Random(keySize)
 	defer Wipe(key)
@@ -51,13 +54,16 @@ func (k *Keyring) Rewrap(root *Root) map[uint32][]byte {
 
 // At returns a keyring that holds exactly the given terms of an earlier or later state, as
 // Load takes them. What it seals can be opened by the root that wraps the terms in that
-// state, even if the root in use changes meanwhile.
+// state, even if the root in use changes meanwhile. It returns ErrDamaged if Verify does.
 func (k *Keyring) At(terms map[uint32][]byte) (*Keyring, error) {
 	out := &Keyring{clusterID: k.clusterID}
 	out.epoch.Store(k.epoch.Load())
 	out.roots.Store(k.roots.Load())
 	out.terms.Store(k.terms.Load())
-	return out, out.Load(terms)
+	if err := out.Load(terms); err != nil {
+		return out, err
+	}
+	return out, out.Verify()
 }
 
 // candidates returns the terms that have the given number: a single term, or each root key's term

@@ -27,6 +27,7 @@ type rsaScheme struct{ bits int }
 type rsaPublic struct {
 	key *rsa.PublicKey
 	der []byte
+	sum uint64 // of key
 }
 
 type rsaPrivate struct {
@@ -84,8 +85,10 @@ func (s rsaScheme) checked(key *rsa.PublicKey) (rsaPublic, error) {
 		return rsaPublic{}, ErrPublicKey
 	}
 	der, err := x509.MarshalPKIXPublicKey(key)
-	return rsaPublic{key, der}, err
+	return rsaPublic{key, der, checksumRSA(key)}, err
 }
+
+func checksumRSA(key *rsa.PublicKey) uint64 { return checksumInt(key.N) + uint64(key.E) }
 
 // parsePKCS8 parses a key of type K. It rejects any encoding that differs from what crypto/x509
 // would write, including trailing bytes.
@@ -157,7 +160,11 @@ func (p rsaPublic) encrypt(alg kms.EncryptionAlgorithm, plaintext []byte) ([]byt
 	if len(plaintext) > p.maxPlaintext(alg) {
 		return nil, ErrPlaintextTooLarge
 	}
-	return rsa.EncryptOAEP(oaepHash(alg), rand.Reader, p.key, plaintext, nil)
+	ciphertext, err := rsa.EncryptOAEP(oaepHash(alg), rand.Reader, p.key, plaintext, nil)
+	if checksumRSA(p.key) != p.sum {
+		return nil, ErrDamaged
+	}
+	return ciphertext, err
 }
 
 func (k rsaPrivate) decrypt(alg kms.EncryptionAlgorithm, ciphertext []byte) ([]byte, error) {

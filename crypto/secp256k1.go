@@ -52,6 +52,7 @@ type secp256k1Public struct {
 
 type secp256k1Private struct {
 	scalar *secp256k1.ModNScalar
+	sum    uint64 // of scalar
 	pub    secp256k1Public
 }
 
@@ -81,7 +82,7 @@ func (secp256k1Scheme) openPrivate(secret []byte) (privateKey, error) {
 		k.Zero()
 		return nil, ErrPrivateKey
 	}
-	return secp256k1Private{k, pub}, nil
+	return secp256k1Private{k, checksumValue(*k), pub}, nil
 }
 
 func (secp256k1Scheme) openPublic(der []byte) (publicKey, error) {
@@ -152,6 +153,9 @@ func (k secp256k1Private) sign(in signingInput) ([]byte, error) {
 		nonce := secp256k1.NonceRFC6979(key[:], in.bytes, extra, nil, i)
 		signature := k.signOnce(in.bytes, nonce)
 		nonce.Zero()
+		if checksumValue(*k.scalar) != k.sum {
+			return nil, ErrDamaged
+		}
 		if signature != nil {
 			return signature, nil
 		}

@@ -76,10 +76,14 @@ func (k *Keyring) SealStream(w io.Writer, index uint64) (io.WriteCloser, error) 
 	if err != nil {
 		return nil, err
 	}
+	key := newStreamKey(set.current, salt, header)
+	if err := k.Verify(); err != nil {
+		return nil, err
+	}
 	if _, err := w.Write(header); err != nil {
 		return nil, fmt.Errorf("writing a sealed stream's header: %w", err)
 	}
-	return &streamWriter{w: w, key: newStreamKey(set.current, salt, header), buf: make([]byte, 0, chunkSize)}, nil
+	return &streamWriter{w: w, key: key, buf: make([]byte, 0, chunkSize)}, nil
 }
 
 func (k *Keyring) streamHeader(set *termSet, index uint64, salt []byte) ([]byte, error) {

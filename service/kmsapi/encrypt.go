@@ -2,6 +2,7 @@ package kmsapi
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strconv"
 
@@ -147,7 +148,12 @@ func (a *api) openPrivate(r *service.Request, key *service.Key, algorithm kms.En
 }
 
 // invalidCiphertext is the error for every ciphertext that cannot be decrypted.
-func invalidCiphertext(error) error { return &kms.Error{Code: kms.CodeInvalidCiphertext} }
+func invalidCiphertext(cause error) error {
+	if errors.Is(cause, crypto.ErrDamaged) { // the node is at fault, and a retry succeeds
+		return cause
+	}
+	return &kms.Error{Code: kms.CodeInvalidCiphertext}
+}
 
 // checkSource is checkAlgorithm for ciphertexts. A request for an asymmetric key without an
 // algorithm, which means SYMMETRIC_DEFAULT, is refused like a wrong ciphertext.

@@ -126,6 +126,9 @@ func (a *api) openInHSM(ctx context.Context, r *service.Request, key *service.Ke
 		return nil, err
 	}
 	plaintext, err := m.Decrypt(nil, canonical, key.Blob.Inner(body))
+	if errors.Is(err, crypto.ErrDamaged) {
+		return nil, err
+	}
 	if err != nil {
 		return nil, invalidCiphertext(err)
 	}

@@ -200,6 +200,9 @@ func (a *api) openDouble(ctx context.Context, r *service.Request, key *service.K
 		return nil, err
 	}
 	plaintext, err := m.Decrypt(nil, canonical, key.Blob.Inner(body))
+	if errors.Is(err, crypto.ErrDamaged) {
+		return nil, err
+	}
 	if err != nil {
 		return nil, &kms.Error{Code: kms.CodeInvalidState,
 			Message: "The ciphertext that the external key store proxy submitted for decryption, or the encryption context, is corrupted, missing, or otherwise invalid."}

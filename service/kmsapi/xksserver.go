@@ -208,6 +208,9 @@ func (a *api) decryptExternal(_ context.Context, r *service.Request, in *xks.Dec
 		}
 		plaintext, err := h.Opened().DecryptExternal(in.Data, x)
 		h.Release()
+		if errors.Is(err, crypto.ErrDamaged) {
+			return nil, err
+		}
 		if err == nil {
 			r.Record.Additional.String("keyMaterialId", id)
 			return &xks.DecryptResponse{Plaintext: plaintext}, nil
