@@ -254,3 +254,9 @@ func (m *Machine) PutNotice(n RestoreNotice) {
 	m.state.put(tableNotices, index, &n)
 	m.Skip(index)
 }
+
+// BreakAliasIndex damages an index, so that a command that drops the alias panics halfway.
+func (m *Machine) BreakAliasIndex(alias *Alias) {
+	entry := aliasIndexEntries(alias)[0]
+	m.state.indexes[entry.index].at(m.state.ownerSlot(entry)).recs = nil
+}

@@ -159,6 +159,11 @@ func started(t testing.TB, config *fsm.Config) *driver {
 	g := genesis()
 	g.Config = config
 	d.ok(g)
+	t.Cleanup(func() {
+		if err := d.Snapshot().Verify(); err != nil {
+			t.Errorf("a command has changed a stored record: %v", err)
+		}
+	})
 	return d
 }
 

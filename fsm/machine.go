@@ -38,10 +38,9 @@ type Result struct {
 	// Repeat is set if the command is a retry. It is the idempotency record of the first
 	// application of the same ReqKey. Nothing has changed.
 	Repeat *Once
-	// Fatal is set if the command could not be interpreted, or if this machine's state
-	// differs from the leader's. The node must stop (exit status 70). Nothing has changed,
-	// and later commands change nothing either. The error never quotes the entry. It wraps
-	// ErrUnknownCommand, ErrUndecodable, ErrInconsistent or ErrDiverged.
+	// Fatal is set if the command could not be interpreted or applied. The node must stop.
+	// Nothing has changed, and later commands change nothing either. The error never quotes the
+	// entry. It wraps ErrUnknownCommand, ErrUndecodable, ErrInconsistent or ErrPanic.
 	Fatal error
 }
 
@@ -62,7 +61,7 @@ func (m *Machine) Apply(index uint64, cmd Command) Result {
 
 // ApplyBatch applies commands in order and publishes the state once, after the last one. If
 // a command is fatal, neither it nor the following ones are applied, and their results all
-// have its error.
+// have its error. After a panic, that goes for the whole batch.
 func (m *Machine) ApplyBatch(indexes []uint64, cmds []Command) []Result {
 	if len(indexes) != len(cmds) {
 		panic("kmsd: a batch has as many indexes as commands")
@@ -70,6 +69,11 @@ func (m *Machine) ApplyBatch(indexes []uint64, cmds []Command) []Result {
 	results := make([]Result, len(cmds))
 	for i := range cmds {
 		results[i] = m.apply(indexes[i], cmds[i])
+	}
+	for i, index := range indexes {
+		if index > m.state.index {
+			results[i] = Result{Index: index, Fatal: m.stopped}
+		}
 	}
 	m.publish()
 	return results
@@ -102,7 +106,7 @@ func (m *Machine) apply(index uint64, cmd Command) Result {
 	if m.stopped != nil {
 		return Result{Index: index, Fatal: m.stopped}
 	}
-	r, err := m.decide(index, cmd)
+	r, err := m.decideOrRevert(index, cmd)
 	if err != nil {
 		m.stopped = fmt.Errorf("applying log entry %d (command type %d version %d, %d bytes): %w",
 			index, cmd.Type, cmd.Version, len(cmd.Body), err)

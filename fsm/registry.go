@@ -3,6 +3,7 @@ package fsm
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/kmsd/kmsd/kms"
 )
@@ -18,9 +19,9 @@ var (
 	// ErrInconsistent is returned when a command, an index or a snapshot
 	// contradicts the state or itself.
 	ErrInconsistent = errors.New("fsm: inconsistent")
-	// ErrDiverged is returned when a HashCheck shows that this machine's state
-	// differs from the leader's.
-	ErrDiverged = errors.New("fsm: this node's state differs from the leader's")
+	// ErrDiverged is the reason why a node stops if its state differs from that of a majority. The
+	// machine itself never returns it.
+	ErrDiverged = errors.New("fsm: this node's state differs from the majority's")
 )
 
 // OldestVersion and NewestVersion are the range of cluster versions that this build supports. A
@@ -64,6 +65,7 @@ const Sites uint32 = 11
 // An entry holds the functions that decode and apply one version of one command.
 type entry struct {
 	since uint32 // the cluster version that added it
+	name  string
 	// open decodes a body and checks it. The arguments are of the registered
 	// type.
 	open func(body []byte) (*Meta, Args, error)
@@ -109,6 +111,7 @@ func register[A any, P argsOf[A]](r *registry, t Type, v uint8, apply func(*txn,
 	}
 	r.versions[registryKey{t, v}] = entry{
 		since: r.since,
+		name:  strings.TrimPrefix(fmt.Sprintf("%T", P(nil)), "*fsm."),
 		open: func(body []byte) (*Meta, Args, error) {
 			var b struct {
 				_    struct{} `cbor:",toarray"`
@@ -126,6 +129,14 @@ func register[A any, P argsOf[A]](r *registry, t Type, v uint8, apply func(*txn,
 		},
 		apply: func(t *txn, args Args) (*kms.Error, error) { return apply(t, args.(P)) },
 	}
+}
+
+// Name returns the name of the command's arguments, such as "CreateKey", or "unknown".
+func (c Command) Name() string {
+	if e, ok := commands.find(c.Type, c.Version); ok {
+		return e.name
+	}
+	return "unknown"
 }
 
 // Since returns the cluster version that added the command's type and version. For commands

@@ -40,6 +40,7 @@ type (
 	table struct {
 		epoch, mod uint64
 		count      int
+		checksums  uint64 // see store_checksum.go; 0 in an index
 		groups     [fanout]*group
 		digest     atomic.Pointer[[32]byte]
 	}
@@ -169,7 +170,7 @@ func (t *table) mutable(epoch, index uint64) *table {
 	if t == nil {
 		t = &table{epoch: epoch}
 	} else if t.epoch != epoch {
-		t = &table{epoch: epoch, count: t.count, groups: t.groups}
+		t = &table{epoch: epoch, count: t.count, checksums: t.checksums, groups: t.groups}
 	}
 	t.mod = index
 	return t

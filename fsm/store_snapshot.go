@@ -126,7 +126,7 @@ func each[R record](s *Snapshot, table uint8) iter.Seq[R] {
 }
 
 // Persist writes the snapshot to w. It may run concurrently with Apply. Equal states produce equal
-// bytes.
+// bytes. If a record is damaged, it returns ErrDamaged and leaves a stream that Restore refuses.
 func (s *Snapshot) Persist(w io.Writer) error {
 	p := &persister{w: w, sum: sha256.New()}
 	h := snapshotHeader{Format: snapshotFormat, Version: snapshotVersion,
@@ -137,9 +137,9 @@ func (s *Snapshot) Persist(w io.Writer) error {
 	p.write([]byte(snapshotMagic))
 	encode(&p.item, &h)
 	p.writeItem()
-	for number, t := range s.root.tables {
-		if t.size() > 0 {
-			p.writeTable(uint8(number), t)
+	for number := range s.root.tables {
+		if err := p.writeTable(s.root, number); err != nil {
+			return fmt.Errorf("writing snapshot: %w", err)
 		}
 	}
 	p.write([]byte{0})
@@ -187,13 +187,17 @@ func (p *persister) writeItem() {
 	p.write(p.item.Bytes())
 }
 
-func (p *persister) writeTable(number uint8, t *table) {
-	p.write([]byte{number})
-	t.eachStored(func(rec record) bool {
-		encodeStored(&p.item, rec)
+// writeTable returns ErrDamaged or nil. It also verifies an empty table, whose last record may have
+// been copied before it was dropped.
+func (p *persister) writeTable(r *root, number int) error {
+	hasRecords := r.tables[number].size() > 0
+	if hasRecords {
+		p.write([]byte{uint8(number)})
+		defer p.write([]byte{0, 0, 0, 0})
+	}
+	return r.eachVerified(number, &p.item, func() bool {
 		p.writeItem()
 		p.count++
 		return p.err == nil
 	})
-	p.write([]byte{0, 0, 0, 0})
 }

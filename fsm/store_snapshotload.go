@@ -126,6 +126,7 @@ type chunk struct {
 type loadedRecord struct {
 	begin, end   int // offsets in chunk.text
 	rec          record
+	checksum     uint64
 	seeded       []byte // seed ‖ ID
 	slot         slot
 	indexEntries []indexEntry
@@ -202,7 +203,7 @@ func (p *chunk) open(number uint8, c collection, item *loadedRecord, s *state) {
 			return
 		}
 	}
-	item.rec = rec
+	item.rec, item.checksum = rec, checksum(text)
 	item.seeded = rec.appendID(s.seeded(item.seeded[:0]))
 	item.slot = slotOf(item.seeded)
 	item.indexEntries, item.owners = nil, item.owners[:0]
@@ -228,6 +229,7 @@ func (l *loader) store(number uint8, p *chunk) error {
 			return fmt.Errorf("%w: record %d is out of order or newer than the snapshot", ErrInconsistent, l.count)
 		}
 		stored, _ := l.state.store(number, item.rec.mod(), item.rec, item.seeded, item.slot)
+		l.state.tables[number].checksums += item.checksum
 		for i, p := range item.indexEntries {
 			l.state.addIndexEntry(p, item.owners[i], stored.mod(), stored, p.weight)
 		}

@@ -1,6 +1,9 @@
 package fsm
 
-import "slices"
+import (
+	"bytes"
+	"slices"
+)
 
 // root is one state of the machine. A published root, and everything that it refers to,
 // never changes.
@@ -67,6 +70,8 @@ type state struct {
 	// kinds interns every keyKind that this machine has seen, so that keys share them. There are
 	// few, because a kind depends only on account, Region, type and state.
 	kinds map[keyKind]*keyKind
+	// scratch holds the encoding of a record while its checksum is computed.
+	scratch bytes.Buffer
 }
 
 // freeze returns the state as an immutable root. Later changes copy the nodes that they modify.
@@ -89,12 +94,13 @@ func (s *state) put(table uint8, index uint64, rec record) {
 func (s *state) load(table uint8, index uint64, rec record) (replaced bool) {
 	b := rec.appendID(s.seeded(make([]byte, 0, 96)))
 	stored, old := s.store(table, index, rec, b, slotOf(b))
+	s.tables[table].checksums += checksumOf(&s.scratch, stored) - checksumOf(&s.scratch, old)
 	s.reindex(table, index, old, unpacked(rec), stored)
 	return old != nil
 }
 
-// store puts a record into its table without updating the indexes. It returns the record in its
-// stored form, and the record that it replaces. seeded is seed ‖ ID.
+// store puts a record into its table without updating the indexes and checksums. It returns the record
+// in its stored form, and the record that it replaces. seeded is seed ‖ ID.
 func (s *state) store(table uint8, index uint64, rec record, seeded []byte, at slot) (stored, old record) {
 	stored = s.packed(rec)
 	s.tables[table], old = s.tables[table].put(s.epoch, index, at, seeded[seedSize:], stored)
@@ -116,6 +122,7 @@ func (s *state) drop(table uint8, index uint64, rec record) {
 	var buf idBuffer
 	b := rec.appendID(s.seeded(buf[:0]))
 	t, old := s.tables[table].drop(s.epoch, index, slotOf(b), b[seedSize:])
+	t.checksums -= checksumOf(&s.scratch, old)
 	s.tables[table] = t
 	s.meter(old, -1, index)
 	s.reindex(table, index, old, nil, nil)

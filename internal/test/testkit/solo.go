@@ -139,6 +139,11 @@ func startSolo(t testing.TB, config *fsm.Config, version uint32) *Solo {
 	check(t, err)
 	s.Trail = &Trail{Log: trail}
 	t.Cleanup(func() { _ = trail.Close() })
+	t.Cleanup(func() { // a node would take that for damaged memory
+		if err := s.Machine.Snapshot().Verify(); err != nil {
+			t.Errorf("a stored record was changed in place: %v", err)
+		}
+	})
 	s.Service = s.NewServiceWith(func(c *service.Config) { c.Registerer = s.Registry })
 	return s
 }
