@@ -62,6 +62,10 @@ func (n *Node) openStores(config *raft.Config) (err error) {
 	if err != nil {
 		return err
 	}
+	if index := n.store.DroppedEntry(); index != 0 {
+		n.log.Warn("the last append to the Raft log is unreadable and was dropped: either a crash interrupted it, or the disk has "+
+			"damaged an acknowledged write", "index", index)
+	}
 	var base raft.LogStore = n.store
 	if n.cfg.Host.WrapLogStore != nil {
 		base = n.cfg.Host.WrapLogStore(base)

@@ -15,7 +15,8 @@ import (
 // Recovery relies on one invariant: an entry in the file with an index above raft.db's last one
 // belongs to the log. The file is therefore wiped before raft.db loses any entry.
 type journal struct {
-	path string
+	path    string
+	dropped uint64 // see DroppedEntry; set before Open returns
 
 	writeMu sync.Mutex // held while the log changes
 	id      []byte     // guarded by writeMu

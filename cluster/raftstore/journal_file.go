@@ -58,6 +58,10 @@ func (s *DB) HasJournal() bool {
 	return s.journal.file != nil
 }
 
+// DroppedEntry returns the first index of the last append if Open could not read it, or 0. A write that a
+// crash has torn cannot be told from one that was acknowledged and then damaged.
+func (s *DB) DroppedEntry() uint64 { return s.journal.dropped }
+
 // createJournal writes every page of a new journal, so that appends need no disk space and their
 // syncs write no metadata.
 func createJournal(path string, id []byte) (journalFile, error) {
@@ -132,7 +136,7 @@ func (l journaledLog) recover() error {
 	if err := errors.Join(err, other); err != nil {
 		return err
 	}
-	if l.pending, err = parseJournal(file, id, last); err != nil {
+	if l.pending, l.dropped, err = parseJournal(file, id, last); err != nil {
 		return err
 	}
 	return l.retire()

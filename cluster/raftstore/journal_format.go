@@ -85,32 +85,53 @@ func appendField(b, field []byte) []byte {
 // parseJournal returns the entries that follow last, the last index in raft.db. Entries up to last
 // have been moved already. A frame that is beyond repair is skipped, because it may be partly
 // overwritten or the torn last append. If it was neither, the next frame leaves a gap, which is
-// reported as ErrDamaged.
-func parseJournal(file, id []byte, last uint64) (logs []*raft.Log, err error) {
+// reported as ErrDamaged. dropped is the first index of an unreadable last append, or 0.
+func parseJournal(file, id []byte, last uint64) (logs []*raft.Log, dropped uint64, err error) {
 	if len(file) != journalSize || !bytes.HasPrefix(file, encodeHeader(id)) {
-		return nil, fmt.Errorf("%w: its size or header is wrong, or it belongs to another %s", ErrDamaged, fileName)
+		return nil, 0, fmt.Errorf("%w: its size or header is wrong, or it belongs to another %s", ErrDamaged, fileName)
 	}
 	for at := pageSize; at < len(file); {
 		entries := frameEntries(file[at:], id)
 		if entries == nil {
 			entries = repairFrame(file[at:], id)
 		}
+		if entries == nil && beginsWith(file[at:], id, last+1) {
+			dropped = last + 1
+		}
 		at += padded(frameHead + len(entries))
 		for len(entries) > 0 {
 			var l *raft.Log
 			switch l, entries = cutEntry(entries); {
 			case l == nil:
-				return nil, fmt.Errorf("%w: an entry is malformed", ErrDamaged)
+				return nil, 0, fmt.Errorf("%w: an entry is malformed", ErrDamaged)
 			case l.Index <= last:
 			case l.Index == last+1:
 				logs = append(logs, l)
 				last++
 			default:
-				return nil, fmt.Errorf("%w: entries %d to %d are missing", ErrDamaged, last+1, l.Index-1)
+				return nil, 0, fmt.Errorf("%w: entries %d to %d are missing", ErrDamaged, last+1, l.Index-1)
 			}
 		}
 	}
-	return logs, nil
+	if dropped <= last { // a later frame has the entry
+		dropped = 0
+	}
+	return logs, dropped, nil
+}
+
+// beginsWith reports whether the unreadable frame at the start of pages began with the given index. If
+// the index itself is damaged, the frame is intact once it is put back.
+func beginsWith(pages, id []byte, index uint64) bool {
+	if bigEndian.Uint64(pages[frameHead:]) == index {
+		return true
+	}
+	entries, _, ok := cutField(pages[4:])
+	if !ok || len(entries) < entryHead {
+		return false
+	}
+	frame := bytes.Clone(pages[:frameHead+len(entries)])
+	bigEndian.PutUint64(frame[frameHead:], index)
+	return frameEntries(frame, id) != nil
 }
 
 // frameEntries returns the encoded entries of the frame at the start of pages, or nil if there is no

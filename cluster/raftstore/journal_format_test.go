@@ -56,7 +56,7 @@ func TestJournalGolden(t *testing.T) {
 		t.Error("the format has changed")
 	}
 	for moved := range len(goldenLogs) + 1 {
-		got, err := raftstore.ParseJournal(golden, goldenID, uint64(6+moved))
+		got, _, err := raftstore.ParseJournal(golden, goldenID, uint64(6+moved))
 		if err != nil || !slices.EqualFunc(got, goldenLogs[moved:], sameEntry) {
 			t.Errorf("after %d moved entries: got %s, %v", moved, describe(got), err)
 		}
@@ -74,7 +74,7 @@ func FuzzParseJournal(f *testing.F) {
 	f.Fuzz(func(t *testing.T, page, entries []byte, last uint64) {
 		body := append(binary.BigEndian.AppendUint32(nil, uint32(len(entries))), entries...)
 		frame := append(binary.BigEndian.AppendUint32(nil, raftstore.Checksum(goldenID, body)), body...)
-		logs, err := raftstore.ParseJournal(journalOf(raftstore.EncodeHeader(goldenID), page, frame), goldenID, last)
+		logs, _, err := raftstore.ParseJournal(journalOf(raftstore.EncodeHeader(goldenID), page, frame), goldenID, last)
 		if err != nil && (!errors.Is(err, raftstore.ErrDamaged) || logs != nil) {
 			t.Fatalf("got %s, %v", describe(logs), err)
 		}

@@ -2,6 +2,7 @@ package raftstore_test
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"io/fs"
 	"os"
@@ -210,6 +211,35 @@ func TestDamagedJournal(t *testing.T) {
 	torn := crashed(t, dir)
 	must(t, flip(3*raftstore.PageSize+50)(torn))
 	wantStored(t, torn, logs[:3])
+}
+
+func TestDamagedLastAppendIsReported(t *testing.T) {
+	t.Parallel()
+	_, dir, logs := journaled(t, 4)
+	file := readJournal(t, dir)
+	id := file[len("kmsd raft journal 1\n"):][:16]
+	const lastFrame = 3 * raftstore.PageSize
+	size := 8 + int(binary.BigEndian.Uint32(file[lastFrame+4:]))
+	for at := lastFrame; at < lastFrame+size; at++ {
+		file[at] ^= 0xff
+		got, dropped, err := raftstore.ParseJournal(file, id, 1)
+		if err != nil || len(got) != 2 || dropped != logs[3].Index {
+			t.Errorf("byte %d: got %s, dropped %d, %v", at-lastFrame, describe(got), dropped, err)
+		}
+		file[at] ^= 0xff
+	}
+	if got := open(t, crashed(t, dir)).DroppedEntry(); got != 0 {
+		t.Errorf("an intact journal has dropped entry %d", got)
+	}
+	file[lastFrame+50] ^= 0xff
+	if _, dropped, _ := raftstore.ParseJournal(file, id, 4); dropped != 0 {
+		t.Errorf("entry %d counts as dropped although raft.db has it", dropped)
+	}
+	image := crashed(t, dir)
+	must(t, os.WriteFile(journalPath(image), file, 0o600))
+	if got := open(t, image).DroppedEntry(); got != logs[3].Index {
+		t.Errorf("DroppedEntry = %d, want %d", got, logs[3].Index)
+	}
 }
 
 func TestFailedJournalRefusesWrites(t *testing.T) {
