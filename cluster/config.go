@@ -87,6 +87,7 @@ type hooks struct {
 	heartbeat       func(context.Context) // runs before a heartbeat or a ReadIndex request is handled
 	writeTimeout    time.Duration         // instead of raftstore.WriteLimit
 	hash            time.Duration         // instead of hashEvery
+	release         string                // instead of the build's version
 	renew           time.Duration         // instead of renewEvery
 	promote         time.Duration         // instead of promoteAfter
 	askRemovedAfter time.Duration         // instead of askRemovedAfter

@@ -179,6 +179,9 @@ func (s *StoredState) replay(ctx context.Context, dir dataDir) error {
 		a.applied, a.restored = func(uint64) {}, func() {} // nothing serves this state
 		_, err = n.replay(a)
 	}
+	if _, ok := errors.AsType[*entryError](err); ok {
+		err = fmt.Errorf("%w. Keep these files: only a release that can apply that entry can read them", err)
+	}
 	if n.store != nil {
 		err = errors.Join(err, n.store.Close())
 	}

@@ -28,6 +28,9 @@ import (
 func (c *Config) SetHeartbeatHook(f func(context.Context)) { c.hooks.heartbeat = f }
 func (c *Config) SetHashEvery(d time.Duration)             { c.hooks.hash = d }
 
+// SetRelease replaces the release that the node reports when it compares states.
+func (c *Config) SetRelease(release string) { c.hooks.release = release }
+
 // SetTune modifies Raft's settings, after any earlier SetTune function.
 func (c *Config) SetTune(f func(*raft.Config)) {
 	before := c.hooks.tune

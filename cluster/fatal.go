@@ -9,7 +9,7 @@ import (
 // These are the exit codes for fatal conditions.
 const (
 	// ExitUndecodable means that a log entry or snapshot cannot be applied, or that this node's
-	// state differs from the leader's. A restart does not help.
+	// state differs from a majority's and cannot be rebuilt. A restart does not help.
 	ExitUndecodable = 70
 	// ExitRestart means that this process cannot continue, but a restart may help.
 	ExitRestart = 75

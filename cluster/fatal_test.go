@@ -202,38 +202,6 @@ func TestNewTermThatCannotBeWritten(t *testing.T) {
 	})
 }
 
-func TestDifferentStateIsFatal(t *testing.T) {
-	simulate(t, func(t *testing.T) {
-		c := newCluster(t, 1, func(_ int, cfg *cluster.Config) { cfg.SetHashEvery(20 * time.Millisecond) })
-		c.ready()
-		n := c.nodes[0]
-		first, _ := n.Machine().Check()
-		until(t, "two checks", func() bool {
-			index, _ := n.Machine().Check()
-			return first != 0 && index > first || func() bool { first, _ = n.Machine().Check(); return false }()
-		})
-		select {
-		case <-n.Fatal():
-			t.Fatal(n.FatalError())
-		default:
-		}
-		until(t, "a false check to be compared", func() bool {
-			index, digest := n.Machine().Check()
-			digest[0]++
-			cmd, err := fsm.NewCommand(fsm.ReqKey{}, fsm.Meta{}, &fsm.HashCheck{PrevIndex: index, PrevDigest: digest})
-			if err != nil {
-				t.Fatal(err)
-			}
-			_, _, _ = n.Propose(t.Context(), cmd) // the node's own check may have run first
-			code, _ := n.FatalError()
-			return code != 0
-		})
-		if err := wantFatal(t, n, cluster.ExitUndecodable); !errors.Is(err, fsm.ErrDiverged) {
-			t.Errorf("FatalError: %v, want ErrDiverged", err)
-		}
-	})
-}
-
 func TestNodesCompareTheirStates(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := newCluster(t, 3, func(_ int, cfg *cluster.Config) { cfg.SetHashEvery(30 * time.Millisecond) })
@@ -248,6 +216,9 @@ func TestNodesCompareTheirStates(t *testing.T) {
 			})
 			if code, err := n.FatalError(); code != 0 {
 				t.Errorf("node %d: %v", i, err)
+			}
+			if warning := n.Status().Divergence; warning != "" {
+				t.Errorf("node %d: %s", i, warning)
 			}
 		}
 		c.wantEqual()

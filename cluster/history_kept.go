@@ -67,7 +67,7 @@ func (d dataDir) removedDir() (keptDir, bool) {
 	p, err := d.readPosition(node.NodeID)
 	k := keptDir{path: string(d), positions: []fsm.Position{p.Position}}
 	hadMarks := d.hasAny(fileReceipts)
-	k.unknown = errors.Join(nestedErr, nodeErr, err) != nil || (hadMarks && p.Mark == 0)
+	k.unknown = errors.Join(nestedErr, nodeErr, err) != nil || (hadMarks && p.Mark == 0) || d.hasDiverged()
 	for _, inner := range nested {
 		k.positions = append(k.positions, inner.positions...)
 		k.unknown = k.unknown || inner.unknown
@@ -103,12 +103,17 @@ type keptCopies struct {
 	dirs atomic.Pointer[[]keptDir]
 }
 
-// start lists the copies until none is left. New ones appear only before Raft starts.
+// start lists the copies until none is left. New ones appear only before Raft starts, or when a
+// resync does.
 func (c *keptCopies) start(n *Node) {
-	left := c.refresh(n.dir, n.cfg.RemovedDirs)
+	refresh := func() bool {
+		awaitsResync := n.stateLoss.Load() != nil
+		return c.refresh(n.dir, n.cfg.RemovedDirs) || awaitsResync
+	}
+	left := refresh()
 	n.work.Go(func() {
 		for left && sleep.For(n.ctx, historyInterval) {
-			left = c.refresh(n.dir, n.cfg.RemovedDirs)
+			left = refresh()
 		}
 	})
 }
@@ -143,6 +148,10 @@ func (c *keptCopies) list(state *fsm.Snapshot) []KeptCopy {
 
 // checkErasable returns an error if erasing a data directory could destroy the only copy of a key.
 func (d dataDir) checkErasable(state *fsm.Snapshot) error {
+	if d.hasDiverged() {
+		return &kms.Error{Code: kms.CodeConflict, Message: "This node's state has differed from the majority's, so it may have keys " +
+			"that the cluster lacks. Wait until it has rebuilt its state, or erase it with --force. Nothing was changed."}
+	}
 	kept, err := d.keptDirs()
 	if err != nil {
 		return err

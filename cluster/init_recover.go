@@ -36,6 +36,9 @@ type RecoverConfig struct {
 	// IgnoreUnverified disregards nodes at the members' addresses that claim the cluster's ID, but that
 	// this node cannot authenticate. It does not apply to a take-over.
 	IgnoreUnverified bool
+	// StopBefore is the index of a log entry that cannot be applied, or 0. That entry and all later
+	// ones are left out.
+	StopBefore uint64
 }
 
 // A Survivor describes the cluster state on a surviving member's disk.
@@ -55,6 +58,8 @@ type Survivor struct {
 	Accounts, Keys int
 	// Others are the members, by ID, that must never run again with their current data directories.
 	Others map[string]string // the last known address of each
+	// Dropped describes the entries that StopBefore leaves out, or is nil.
+	Dropped *DroppedEntries
 }
 
 const (
@@ -68,8 +73,8 @@ const (
 // contains every acknowledged write that this node had received. The old node's files are kept in
 // before-recovery.
 //
-// It returns ErrMemberReachable, ErrTakeOver, an error from Agree, or one of Open's errors for a directory that
-// contains no node or cannot be read.
+// It returns ErrMemberReachable, ErrTakeOver, ErrStopBefore, an error from Agree, or one of Open's errors
+// for a directory that contains no node or cannot be read.
 func Recover(ctx context.Context, cfg RecoverConfig) (*InitResult, error) {
 	dir := dataDir(cfg.Node.DataDir)
 	if err := dir.requireMember(); err != nil {
@@ -83,11 +88,11 @@ func Recover(ctx context.Context, cfg RecoverConfig) (*InitResult, error) {
 		return nil, err
 	}
 	defer lock.Release() //nolint:errcheck // the process exits soon
-	n, term, err := openOffline(ctx, &cfg)
+	n, s, err := openOffline(ctx, &cfg)
 	if err != nil {
 		return nil, fmt.Errorf("reading this node's Raft state: %w", err)
 	}
-	s, former := n.survivor(term), newSuccession(n, cfg.TakeOver)
+	former := newSuccession(n, cfg.TakeOver)
 	err = n.confirmRecovery(ctx, &cfg, s)
 	if err == nil {
 		err = os.RemoveAll(dir.path(dirRecovering))
@@ -101,8 +106,10 @@ func Recover(ctx context.Context, cfg RecoverConfig) (*InitResult, error) {
 		Node: node, State: n.machine, Keyring: n.keyring, Now: n.clock.Wall(), HoldVersion: cfg.HoldVersion, KeepAPICA: cfg.KeepAPICA,
 		takeOver: cfg.TakeOver, site: n.site(), takeOvers: former.takeOvers,
 		Announce: func(f *InitResult) error {
-			if err := dataDir(node.DataDir).writeChecked(fileRecovered, recovered); err != nil {
-				return err
+			if s.Dropped == nil { // otherwise the old files have more than the new node
+				if err := dataDir(node.DataDir).writeChecked(fileRecovered, recovered); err != nil {
+					return err
+				}
 			}
 			if err := former.write(dataDir(node.DataDir)); err != nil || cfg.Announce == nil {
 				return err
@@ -120,8 +127,8 @@ func Recover(ctx context.Context, cfg RecoverConfig) (*InitResult, error) {
 }
 
 // openOffline loads the directory's content into the state machine without starting Raft. It also
-// returns the term of the last entry.
-func openOffline(ctx context.Context, cfg *RecoverConfig) (n *Node, term uint64, err error) {
+// describes the result.
+func openOffline(ctx context.Context, cfg *RecoverConfig) (n *Node, s *Survivor, err error) {
 	n = &Node{
 		raftDir: dirRaft,
 		cfg:     Config{DataDir: cfg.Node.DataDir, Seal: cfg.Node.Seal, Logger: cfg.Logger, Host: cfg.Host}, log: cfg.Logger,
@@ -131,22 +138,25 @@ func openOffline(ctx context.Context, cfg *RecoverConfig) (n *Node, term uint64,
 	n.ctx, n.cancel = context.WithCancel(ctx)
 	n.fatal = newFatalState(n.log, n.cancel)
 	if err := n.openIdentity(ctx); err != nil {
-		return nil, 0, err
+		return nil, nil, err
 	}
 	lostState, err := n.dir.has(dirLostRaft)
 	if err != nil {
-		return nil, 0, err
+		return nil, nil, err
 	}
 	if lostState { // the files from before the state loss are all that is left
 		n.raftDir = dirLostRaft
 	}
 	if err := n.openStores(n.raftConfig(nil)); err != nil {
-		return nil, 0, err
+		return nil, nil, err
 	}
-	if term, err = n.replay(n.applier()); err != nil {
-		return nil, 0, errors.Join(err, n.store.Close())
+	term, dropped, err := replayBefore(n, cfg.StopBefore)
+	if err != nil {
+		return nil, nil, errors.Join(err, n.store.Close())
 	}
-	return n, term, nil
+	s = n.survivor(term)
+	s.Dropped = dropped
+	return n, s, nil
 }
 
 func (n *Node) survivor(term uint64) *Survivor {

@@ -145,6 +145,7 @@ type Node struct {
 	servableUntil atomic.Int64                 // boot time in ns until which this node can prove that reads are fresh
 	readIndexes   readIndexQueue               // ReadIndex requests, used when there is no lease
 	stale         staleReads
+	damage        *damageWatch
 
 	history       *nodeHistory
 	progress      *progressTracker
@@ -236,6 +237,7 @@ func (n *Node) open(ctx context.Context) error {
 		return err
 	}
 	n.history.start(n)
+	n.damage = newDamageWatch(n)
 	n.work.Go(n.verifyState)
 	n.work.Go(n.watchLeadership)
 	n.work.Go(n.readIndexLoop)
@@ -253,6 +255,7 @@ func (n *Node) open(ctx context.Context) error {
 	n.work.Go(n.purgeLoop)
 	n.work.Go(n.rootRotationLoop)
 	n.work.Go(n.replaceDamaged)
+	n.work.Go(n.damage.run)
 	if n.cfg.Gossip {
 		n.work.Go(n.runGossip)
 	}

@@ -34,6 +34,9 @@ type applier struct {
 	restored func()
 	erased   func(ids []string) // called with the keys whose secrets were destroyed; nil if they are not known
 
+	// stopBefore is the first log entry that replay leaves out, or 0.
+	stopBefore uint64
+
 	terms []*fsm.KeyringTerm // the terms that the keyring has loaded
 }
 
@@ -77,7 +80,7 @@ func (a *applier) ApplyBatch(logs []*raft.Log) []any {
 		}
 		if err != nil {
 			a.flush(&b, answers)
-			a.fatal.fail(ExitUndecodable, err)
+			a.fatal.fail(exitCodeOf(err), err)
 		}
 		if a.fatal.failed.Load() {
 			a.refuse(answers[i:], logs[i:])
@@ -116,7 +119,7 @@ func (a *applier) flush(b *batch, answers []any) {
 		erased = append(erased, result.Erased...)
 		replaced = replaced || result.Replaced
 		if result.Fatal != nil {
-			a.fatal.fail(ExitUndecodable, result.Fatal)
+			a.fatal.fail(exitCodeOf(result.Fatal), result.Fatal)
 		}
 	}
 	cmds := b.cmds
@@ -127,7 +130,7 @@ func (a *applier) flush(b *batch, answers []any) {
 		a.erased(erased)
 	}
 	if err := a.sync(); err != nil {
-		a.fatal.fail(ExitUndecodable, err)
+		a.fatal.fail(exitCodeOf(err), err)
 	}
 	if failpoint.On {
 		for _, cmd := range cmds {
@@ -205,13 +208,13 @@ func (a *applier) Restore(r io.ReadCloser) error {
 	if err := a.machine.RestoreWith(plain, inParallel); err != nil {
 		// The data was authenticated, so it is not damaged: another release must have written it.
 		if errors.Is(err, fsm.ErrUndecodable) {
-			a.fatal.fail(ExitUndecodable, err)
+			a.fatal.fail(exitCodeOf(err), err)
 		}
 		return err
 	}
 	restoreDone.Hit("")
 	if err := a.sync(); err != nil {
-		a.fatal.fail(ExitUndecodable, err)
+		a.fatal.fail(exitCodeOf(err), err)
 		return err
 	}
 	a.erased(nil)

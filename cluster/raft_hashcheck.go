@@ -9,8 +9,8 @@ import (
 // hashEvery is how often all nodes compare their states.
 const hashEvery = 10 * time.Minute
 
-// checkHashes periodically proposes a HashCheck while this node leads. Each one carries the digest
-// of the state right after the previous HashCheck. A node whose digest differs stops.
+// checkHashes periodically proposes a HashCheck while this node leads. It gives all nodes a checkpoint
+// to compare (damage_rebuild.go).
 func (l *leadership) checkHashes() {
 	ticker := time.NewTicker(l.n.cfg.hooks.hash)
 	defer ticker.Stop()
@@ -27,8 +27,7 @@ func (l *leadership) checkHashes() {
 }
 
 func (l *leadership) checkHash() error {
-	index, digest := l.n.machine.Check()
-	cmd, err := fsm.NewCommand(fsm.ReqKey{}, l.n.meta(), &fsm.HashCheck{PrevIndex: index, PrevDigest: digest})
+	cmd, err := fsm.NewCommand(fsm.ReqKey{}, l.n.meta(), &fsm.HashCheck{})
 	if err != nil {
 		return err
 	}

@@ -50,6 +50,9 @@ func (n *Node) replay(a *applier) (term uint64, err error) {
 		term = meta.Term
 		break
 	}
+	if a.stopBefore != 0 {
+		last = a.stopBefore - 1
+	}
 	for i := base + 1; i <= last; i++ {
 		entry := new(raft.Log)
 		if err := n.logs.GetLog(i, entry); err != nil {
@@ -57,7 +60,7 @@ func (n *Node) replay(a *applier) (term uint64, err error) {
 		}
 		a.ApplyBatch([]*raft.Log{entry})
 		if a.fatal.failed.Load() {
-			return 0, a.fatal.err
+			return 0, &entryError{i, a.fatal.err}
 		}
 		term = entry.Term
 	}
@@ -98,15 +101,20 @@ func (n *Node) logEnd() (logEnd, error) {
 
 var errLogChanged = errors.New("the Raft log has changed meanwhile")
 
-// replayCopy replays into a separate state machine and keyring while Raft runs. It fails if Raft has
-// changed the log. Only a leader of a later term could change the log and then change it back.
-func (n *Node) replayCopy() (*fsm.Snapshot, *kmscrypto.Keyring, error) {
-	roots, term := n.roots.Load(), n.raft.CurrentTerm()
-	a := &applier{
+// scratchApplier returns an applier with its own state machine and keyring, whose failure does not stop the node.
+func scratchApplier(n *Node) *applier {
+	roots := n.roots.Load()
+	return &applier{
 		machine: fsm.New(), keyring: kmscrypto.NewKeyring(n.clusterID, roots.current, roots.older...),
 		fatal: newFatalState(slog.New(slog.DiscardHandler), func() {}), builds: n.versions(),
 		applied: func(uint64) {}, restored: func() {}, erased: func([]string) {},
 	}
+}
+
+// replayCopy replays into a separate state machine and keyring while Raft runs. It fails if Raft has
+// changed the log. Only a leader of a later term could change the log and then change it back.
+func (n *Node) replayCopy() (*fsm.Snapshot, *kmscrypto.Keyring, error) {
+	a, term := scratchApplier(n), n.raft.CurrentTerm()
 	before, err := n.logEnd()
 	if err == nil {
 		_, err = n.replay(a)

@@ -57,6 +57,8 @@ const (
 	kindReceipt peernet.Kind = 29
 	// kindHistory asks any member about its copy of the history.
 	kindHistory peernet.Kind = 21
+	// kindDigest asks any member for the digest of its latest checkpoint.
+	kindDigest peernet.Kind = 24
 )
 
 const (
@@ -127,6 +129,8 @@ func (n *Node) answer(peer trust.Identity, from net.Addr, kind peernet.Kind, lef
 			return statusUnavailable, nil
 		}
 		return n.answerReport(ctx)
+	case kindDigest:
+		return n.damage.answer(peer.NodeID, body)
 	case kindProbe, kindTime:
 		return n.answerProbe(ctx, peer.NodeID, kind)
 	case kindCondition:

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -87,7 +86,7 @@ func (n *Node) resync() {
 		}
 	}
 	// The marker is removed last. As long as it exists, the next start repeats all of this.
-	if err := errors.Join(os.RemoveAll(n.dir.path(dirLostRaft)), durable.Remove(n.dir.path(fileStateLoss))); err != nil {
+	if err := errors.Join(n.dir.dropLostRaft(), durable.Remove(n.dir.path(fileStateLoss))); err != nil {
 		n.fatal.fail(ExitRestart, fmt.Errorf("starting the resync: %w", err))
 		return
 	}

@@ -37,11 +37,11 @@ func TrustDisk(ctx context.Context, cfg RecoverConfig) error {
 		if lost, err := dir.has(fileStateLoss); err != nil || !lost {
 			return cmp.Or(err, fmt.Errorf("%w: this node has not lost Raft state. Start it again", ErrTrustDisk))
 		}
-		n, term, err := openOffline(ctx, &cfg)
+		n, s, err := openOffline(ctx, &cfg)
 		if err != nil {
 			return fmt.Errorf("reading this node's Raft state: %w. If its files are damaged, trust another node's disk, or run kmsd recover there", err)
 		}
-		t := &diskTrust{n: n, survivor: n.survivor(term)}
+		t := &diskTrust{n: n, survivor: s}
 		if err := errors.Join(t.prepare(ctx, cfg.Agree), n.store.Close()); err != nil {
 			return err
 		}

@@ -60,6 +60,11 @@ type Status struct {
 	Isolated bool
 	// KeptCopies are the earlier copies of the state on this node's disk.
 	KeptCopies []KeptCopy
+	// Divergence describes how the last comparison of the members' states has failed, or is empty.
+	Divergence string
+	// LostEntry is the first index of an append that this process found unreadable at the end of the
+	// log, or 0. It is only set on a cluster's sole voter, to which no leader can resend the entry.
+	LostEntry uint64
 	// Members is what the leader knows about the others; nil on other nodes. Times are on
 	// the leader's boot clock.
 	Members []lease.Member
@@ -79,6 +84,10 @@ func (n *Node) Status() Status {
 	s.Clones, s.StateLoss = n.clones.recent(), n.checkStateLoss() != nil
 	s.Forked, s.Isolated = n.history.Forked(), n.history.Isolated() && n.lead.Load() == nil
 	s.KeptCopies = n.history.kept.list(n.machine.Snapshot())
+	s.Divergence = n.damage.monitor.Warning()
+	if index := n.store.DroppedEntry(); index != 0 && len(n.raft.Voters()) == 1 {
+		s.LostEntry = index
+	}
 	if meta := n.machine.View().Meta(); meta != nil {
 		s.ClusterVersion, s.OperatorAccount = meta.ClusterVersion, meta.OperatorAccount
 	} else if meta := n.ServedState().View().Meta(); meta != nil {

@@ -128,7 +128,12 @@ func (n *Node) meta() fsm.Meta {
 
 // sealCommand returns the encrypted log entry for a command.
 func (n *Node) sealCommand(cmd fsm.Command) ([]byte, error) {
-	return sealEntry(n.keyring, n.clusterVersion(), cmd)
+	entry, err := sealEntry(n.keyring, n.clusterVersion(), cmd)
+	if errors.Is(err, kmscrypto.ErrDamaged) {
+		n.fatal.fail(ExitRestart, err)
+		return nil, fmt.Errorf("%w: %w", kms.ErrUnavailable, err)
+	}
+	return entry, err
 }
 
 // sealEntry encrypts a command. The envelope carries the cluster version in the clear, so that

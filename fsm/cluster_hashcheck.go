@@ -2,16 +2,15 @@ package fsm
 
 import (
 	"errors"
-	"fmt"
 	"sync/atomic"
 
 	"github.com/kmsd/kmsd/kms"
 )
 
-// HashCheck detects diverged replicas. Every node keeps the state that it had right after the last
-// HashCheck, and the next HashCheck carries the leader's digest of that state. A node with a
-// different digest stops with ErrDiverged. Nothing is compared if PrevIndex is 0, or on a node
-// whose checkpoint is not at PrevIndex, which happens when the checks of two leaders overlap.
+// HashCheck makes every node keep a checkpoint of its state, whose digests the nodes then compare
+// outside of the log. Earlier releases set the fields to the leader's previous checkpoint, and stop if
+// their own differs. This release leaves them zero and ignores them: a wrong digest in the log would
+// stop every node, again at each replay.
 type HashCheck struct {
 	PrevIndex  uint64   `cbor:"1,keyasint"`
 	PrevDigest [32]byte `cbor:"2,keyasint"`
@@ -26,11 +25,7 @@ func (c HashCheck) check() error {
 	return nil
 }
 
-func hashCheck(t *txn, c *HashCheck) (*kms.Error, error) {
-	index, digest := t.state.check.get(c.PrevIndex)
-	if c.PrevIndex != 0 && index == c.PrevIndex && digest != c.PrevDigest {
-		return nil, fmt.Errorf("%w: compared at log index %d", ErrDiverged, index)
-	}
+func hashCheck(t *txn, _ *HashCheck) (*kms.Error, error) {
 	t.checkpoint = true
 	return nil, nil
 }
@@ -52,17 +47,6 @@ func (s *state) setCheckpoint(index uint64) {
 	s.check = c
 }
 
-// get returns the checkpoint's index, and its digest if the index is want.
-func (c *checkpoint) get(want uint64) (index uint64, digest [32]byte) {
-	if c == nil {
-		return 0, digest
-	}
-	if c.index == want {
-		digest = c.sum()
-	}
-	return c.index, digest
-}
-
 // sum may be called by several goroutines. They compute the same digest, and the root is
 // released only after the digest is stored.
 func (c *checkpoint) sum() [32]byte {
@@ -77,10 +61,8 @@ func (c *checkpoint) sum() [32]byte {
 }
 
 // Check returns the index of the last applied HashCheck and the digest of the state right
-// after it, the two values that the next HashCheck carries; 0 and zeroes if there was none.
-// The first call after a HashCheck hashes what changed since the one before. Call it soon,
-// outside of the applying goroutine. Otherwise applying the next HashCheck has to compute
-// the digest.
+// after it; 0 and zeroes if there was none. The first call after a HashCheck hashes what
+// changed since the one before, and releases that state's memory.
 func (m *Machine) Check() (index uint64, digest [32]byte) {
 	c := m.published.Load().check
 	if c == nil {

@@ -341,23 +341,22 @@ func TestHashCheck(t *testing.T) {
 	if ra, rb := both(fsm.HashCheck{PrevIndex: index, PrevDigest: sum}); ra.Fatal != nil || rb.Fatal != nil {
 		t.Fatalf("equal states: %v, %v", ra.Fatal, rb.Fatal)
 	}
-	// The checks of two leaders overlap, so there is nothing to compare with.
-	if ra, rb := both(fsm.HashCheck{PrevIndex: index, PrevDigest: [32]byte{1}}); ra.Fatal != nil || rb.Fatal != nil {
-		t.Fatalf("crossed checks: %v, %v", ra.Fatal, rb.Fatal)
-	}
 	k := createKey(1).Key
 	b.OverwriteKey(k)
 	a.Skip(b.Index())
 	both(fsm.HashCheck{})
 	m := restore(t, persist(t, b.Machine)) // the checkpoint survives a snapshot
 	index, sum = a.Check()
-	ra, rb := both(fsm.HashCheck{PrevIndex: index, PrevDigest: sum})
-	if ra.Fatal != nil || !errors.Is(rb.Fatal, fsm.ErrDiverged) {
-		t.Errorf("different states: got %v, %v, want the second to have diverged", ra.Fatal, rb.Fatal)
+	otherIndex, otherSum := b.Check()
+	if otherIndex != index || otherSum == sum {
+		t.Errorf("different states: got %x at %d and %x at %d", sum, index, otherSum, otherIndex)
 	}
-	cmd := command(t, fsm.ReqKey{}, fsm.Meta{Time: start}, fsm.HashCheck{PrevIndex: index, PrevDigest: sum})
-	if r := m.Apply(a.Index(), cmd); !errors.Is(r.Fatal, fsm.ErrDiverged) {
-		t.Errorf("different states, restored: got %v", r.Fatal)
+	if i, d := m.Check(); i != otherIndex || d != otherSum {
+		t.Errorf("restored: got %x at %d, want %x at %d", d, i, otherSum, otherIndex)
+	}
+	// A leader of an earlier release may have logged the digest of a damaged state.
+	if ra, rb := both(fsm.HashCheck{PrevIndex: index, PrevDigest: [32]byte{1}}); ra.Fatal != nil || rb.Fatal != nil {
+		t.Errorf("a wrong digest in the log: %v, %v", ra.Fatal, rb.Fatal)
 	}
 }
 

@@ -194,6 +194,13 @@ func (n adminNode) nodeWarnings(s *cluster.Status) []warning {
 	if s.Snapshots != nil {
 		add(showLog, "writing snapshots has been failing since "+s.Snapshots.Since.UTC().Format(time.RFC3339)+", so the Raft log keeps growing: "+s.Snapshots.Err.Error())
 	}
+	if s.Divergence != "" {
+		add(showLog, s.Divergence)
+	}
+	if s.LostEntry != 0 {
+		add(showLog, fmt.Sprintf("the last append to the Raft log, from entry %d, was unreadable at this start and was dropped. "+
+			"Unless a power failure interrupted it, an acknowledged write is lost: check the last writes in the audit log", s.LostEntry))
+	}
 	if s.Unpurged != nil && now.Sub(s.Unpurged.Since) > cluster.PurgeLimit {
 		add(showLog, "secrets that were destroyed at "+s.Unpurged.Since.UTC().Format(time.RFC3339)+" may still be on the disk: check the log for the cause")
 	}

@@ -142,7 +142,7 @@ func (c *kubernetesRecover) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	err = p.Recover(ctx, c.KeepAPICA, c.TakeOver, func(s *cluster.Survivor) error { return c.agree(std, s) })
+	err = p.Recover(ctx, c.KeepAPICA, c.TakeOver, c.StopBefore, func(s *cluster.Survivor) error { return c.agree(std, s) })
 	if err != nil {
 		return recoverError(err)
 	}

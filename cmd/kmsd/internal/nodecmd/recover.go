@@ -34,11 +34,15 @@ type Recover struct {
 // recoverFlags is embedded by the commands that recover a cluster.
 type recoverFlags struct {
 	apiCAFlag
-	TakeOver bool `help:"Take over from a lost site. Clients keep their CA and sessions, and the old members stop serving once they are in contact with this node. Do not use it after a compromise, or for a drill."`
+	TakeOver   bool   `help:"Take over from a lost site. Clients keep their CA and sessions, and the old members stop serving once they are in contact with this node. Do not use it after a compromise, or for a drill."`
+	StopBefore uint64 `placeholder:"INDEX" help:"Drop the log entry at which every node fails, and all later ones. The nodes' errors name its index."`
 	cli.Confirmation
 }
 
 func (f *recoverFlags) agree(std *cli.Streams, s *cluster.Survivor) error {
+	if s.Dropped != nil { // also with --yes
+		fmt.Fprintln(std.Err, describeDropped(s.Dropped))
+	}
 	if f.TakeOver {
 		return f.Ask(std, describeTakeOver(s))
 	}
@@ -53,7 +57,7 @@ func (f *recoverFlags) describeClients(caPlace string) string {
 }
 
 func recoverError(err error) error {
-	if errors.Is(err, cluster.ErrMemberReachable) || errors.Is(err, cluster.ErrTakeOver) {
+	if errors.Is(err, cluster.ErrMemberReachable) || errors.Is(err, cluster.ErrTakeOver) || errors.Is(err, cluster.ErrStopBefore) {
 		return &cli.ExitError{Code: cli.ExitRefused, Err: err}
 	}
 	return fmt.Errorf("recovering the cluster: %w", err)
@@ -64,6 +68,8 @@ func (c *Recover) Validate() error {
 	switch {
 	case c.TrustDisk && (c.TakeOver || c.KeepAPICA || c.IgnoreUnverifiedMembers):
 		return errors.New("--trust-disk creates no new cluster, so it excludes --take-over, --keep-api-ca and --ignore-unverified-members")
+	case c.TrustDisk && c.StopBefore != 0:
+		return errors.New("--trust-disk keeps the whole log, so it excludes --stop-before")
 	case c.TakeOver && c.IgnoreUnverifiedMembers:
 		return errors.New("--ignore-unverified-members does not apply to --take-over")
 	}
@@ -91,7 +97,7 @@ func (c *Recover) Run(ctx context.Context, std *cli.Streams) error {
 	out := &RecoverResult{CAFile: filepath.Join(c.Config.Data, caFileName)}
 	cfg := cluster.RecoverConfig{
 		Node:   cluster.InitNode{DataDir: c.Config.Data, Seal: sealer, Advertise: c.Config.Cluster.Advertise, APIAddress: c.Config.API.Advertise},
-		Logger: log, IgnoreUnverified: c.IgnoreUnverifiedMembers,
+		Logger: log, IgnoreUnverified: c.IgnoreUnverifiedMembers, StopBefore: c.StopBefore,
 		Host: cluster.Host{Network: std.Network}, HoldVersion: c.Config.Cluster.HoldVersion, KeepAPICA: c.KeepAPICA, TakeOver: c.TakeOver,
 		Agree: func(s *cluster.Survivor) error {
 			for id := range s.Others {
@@ -166,4 +172,21 @@ func describeLastCurrent(t time.Time) string {
 		return "It is not known when this node was last current, so it may lack any number of acknowledged writes."
 	}
 	return "This node has every write that was acknowledged before " + t.Format(time.RFC3339) + ", when it was last current. Later ones may be lost."
+}
+
+// describeDropped describes the log entries that --stop-before leaves out.
+func describeDropped(d *cluster.DroppedEntries) string {
+	var commands []string
+	for _, name := range slices.Sorted(maps.Keys(d.Commands)) {
+		commands = append(commands, fmt.Sprintf("%d %s", d.Commands[name], name))
+	}
+	since := ""
+	if !d.Since.IsZero() {
+		since = ", written since " + d.Since.Format(time.RFC3339) + ","
+	}
+	return fmt.Sprintf(`Log entries %d to %d%s are dropped. Their commands: %s.
+The first one fails: %s
+If another node or another release could apply that entry, these are acknowledged writes. They stay in
+before-recovery, which kmsd backup compare can read with a corrected release.
+`, d.First, d.Last, since, strings.Join(commands, ", "), safetext.Line(d.Cause))
 }

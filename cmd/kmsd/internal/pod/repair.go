@@ -39,7 +39,7 @@ func (p *Pod) Restore(ctx context.Context, state *fsm.Machine, keyring *kmscrypt
 
 // Recover makes this pod's node the first node of a new generation, as cluster.Recover does. It
 // runs beside the pod's main process, which must be paused and then starts the node.
-func (p *Pod) Recover(ctx context.Context, keepAPICA, takeOver bool, agree func(*cluster.Survivor) error) error {
+func (p *Pod) Recover(ctx context.Context, keepAPICA, takeOver bool, stopBefore uint64, agree func(*cluster.Survivor) error) error {
 	return p.repair(ctx, func(replaces string) error {
 		if err := p.checkNoLaterGeneration(ctx, replaces); err != nil {
 			return err
@@ -50,7 +50,7 @@ func (p *Pod) Recover(ctx context.Context, keepAPICA, takeOver bool, agree func(
 		}
 		_, err = cluster.Recover(ctx, cluster.RecoverConfig{
 			Node: p.initNode(p.volume.data, sealer), Logger: p.log, Host: p.host, Agree: agree,
-			HoldVersion: p.node.Cluster.HoldVersion, KeepAPICA: keepAPICA, TakeOver: takeOver,
+			HoldVersion: p.node.Cluster.HoldVersion, KeepAPICA: keepAPICA, TakeOver: takeOver, StopBefore: stopBefore,
 			Announce: func(dir string, f *cluster.InitResult, state *fsm.Snapshot) error {
 				return writeClaim(dir, replaces, f, state.View())
 			},

@@ -1,0 +1,185 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"time"
+
+	"github.com/kmsd/kmsd/cluster/internal/divergence"
+	"github.com/kmsd/kmsd/cluster/peernet"
+	kmscrypto "github.com/kmsd/kmsd/crypto"
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/sys/durable"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
+	"github.com/kmsd/kmsd/internal/version"
+)
+
+const (
+	// fileDiverged marks a Raft directory whose state has differed from the majority's. That may hold
+	// what the cluster lacks, even if the cluster's history contains its position. The file moves aside
+	// with the directory, which is then a kept copy.
+	fileDiverged = "diverged"
+	// comparesPerCheckpoint is how often a node tries to compare each checkpoint.
+	comparesPerCheckpoint = 20
+	// turnCheckpoints is for how many checkpoints an unfinished rebuild delays the next one.
+	turnCheckpoints = 6
+	// digestTimeout allows a member to read its whole state before it answers.
+	digestTimeout = 20 * time.Second
+)
+
+// A digestRequest is the body of kindDigest. Later releases may add fields.
+type digestRequest struct {
+	Claim bool `cbor:"1,keyasint,omitempty"`
+}
+
+// A damageWatch looks for damage to this node's state and keys, and repairs it.
+type damageWatch struct {
+	n       *Node
+	monitor *divergence.Monitor
+}
+
+func newDamageWatch(n *Node) *damageWatch {
+	w := &damageWatch{n: n}
+	w.monitor = divergence.New(divergence.Config{
+		ID: n.id, Release: cmp.Or(n.cfg.hooks.release, version.Current().Version), Log: n.log,
+		Boot: n.clock.Boot, TurnLimit: turnCheckpoints * n.cfg.hooks.hash,
+		Checkpoint: n.machine.Check, Others: w.others, Ask: w.ask,
+		Verify: func() error { return n.machine.Snapshot().Verify() },
+		Voters: func() []string { return n.raft.Voters() },
+		Name:   func(id string) string { return cmp.Or(n.nameOf(id), id) },
+		IsCurrent: func(ctx context.Context) bool {
+			_, err := n.View(ctx)
+			return err == nil
+		},
+	})
+	return w
+}
+
+func (w *damageWatch) run() {
+	n := w.n
+	for sleep.For(n.ctx, n.cfg.hooks.hash/comparesPerCheckpoint) {
+		if err := n.keyring.Verify(); err != nil {
+			w.stop(ExitRestart, err)
+			return
+		}
+		if !n.isCaughtUp() || n.closing.Load() {
+			continue
+		}
+		switch w.monitor.Compare(n.ctx) {
+		case divergence.Confirmed:
+			w.endRebuild()
+		case divergence.Rebuild:
+			w.rebuild()
+			return
+		}
+	}
+}
+
+// others returns the other members whose releases compare states.
+func (w *damageWatch) others() (ids []string) {
+	for _, r := range w.n.machine.View().Nodes() {
+		if r.ID != w.n.id && r.Version >= fsm.History {
+			ids = append(ids, r.ID)
+		}
+	}
+	return ids
+}
+
+func (w *damageWatch) ask(ctx context.Context, ids []string, claim bool) map[string]divergence.Report {
+	ctx, cancel := context.WithTimeout(ctx, digestTimeout)
+	defer cancel()
+	reports := map[string]divergence.Report{}
+	for id, body := range w.n.callEach(ctx, ids, kindDigest, encodeCBOR(digestRequest{claim})) {
+		var r divergence.Report
+		if reportMode.Unmarshal(body, &r) == nil {
+			reports[id] = r
+		}
+	}
+	return reports
+}
+
+func (w *damageWatch) answer(from string, body []byte) (peernet.Status, []byte) {
+	var request digestRequest
+	if !w.n.isKnown(from) || w.n.fatal.failed.Load() || reportMode.Unmarshal(body, &request) != nil {
+		return statusUnavailable, nil
+	}
+	return statusOK, encodeCBOR(w.monitor.Answer(from, request.Claim))
+}
+
+// rebuild ends this process. The next one replays the disk, which cures damaged memory. If that has
+// been tried, it moves the files aside and resyncs.
+func (w *damageWatch) rebuild() {
+	n := w.n
+	marker := dirRaft + "/" + fileDiverged
+	if replayed, _ := n.dir.has(marker); !replayed {
+		err := n.dir.write(marker, nil)
+		w.stop(ExitRestart, errors.Join(fmt.Errorf("%w: the next start replays its disk", fsm.ErrDiverged), err))
+		return
+	}
+	why := fmt.Errorf("%w, even after it has replayed its disk", fsm.ErrDiverged)
+	if kept := n.dir.divergedCopy(); kept != "" {
+		w.stop(ExitUndecodable, fmt.Errorf("%w, and %s holds an earlier copy: run kmsd backup compare on that, move it away, "+
+			"and start the node again, or replace the node", why, kept))
+		return
+	}
+	n.markStateLoss(why.Error())
+	w.stop(ExitRestart, fmt.Errorf("%w: the next start keeps its files and resyncs", why))
+}
+
+func (w *damageWatch) stop(code int, why error) {
+	_ = w.n.handOver(w.n.ctx) // otherwise the others hold an election
+	w.n.fatal.fail(code, why)
+}
+
+// endRebuild removes the marker of a rebuild.
+func (w *damageWatch) endRebuild() {
+	n := w.n
+	marker := dirRaft + "/" + fileDiverged
+	if rebuilding, _ := n.dir.has(marker); !rebuilding {
+		return
+	}
+	n.log.Warn("this node's state agrees with the majority's again after it has replayed its disk: test its memory")
+	if err := durable.Remove(n.dir.path(marker)); err != nil {
+		n.log.Error("cannot remove the marker of a rebuild", "err", err)
+	}
+}
+
+// dropLostRaft deletes the files from before a resync, unless they have diverged.
+func (d dataDir) dropLostRaft() error {
+	diverged, err := d.has(dirLostRaft + "/" + fileDiverged)
+	if err != nil {
+		return err
+	}
+	if diverged {
+		return d.keep(dirLostRaft)
+	}
+	return os.RemoveAll(d.path(dirLostRaft))
+}
+
+// hasDiverged reports whether the node's current files, or those that it is replacing, are marked.
+func (d dataDir) hasDiverged() bool {
+	return d.hasAny(dirRaft+"/"+fileDiverged, dirLostRaft+"/"+fileDiverged)
+}
+
+// divergedCopy returns the path of files that dropLostRaft has kept, or "".
+func (d dataDir) divergedCopy() string {
+	markers, _ := fs.Glob(os.DirFS(string(d)), dirLostRaft+".*/"+fileDiverged) // the pattern is valid
+	if len(markers) == 0 {
+		return ""
+	}
+	return d.path(path.Dir(markers[0]))
+}
+
+// exitCodeOf returns the exit code for an entry or snapshot that cannot be applied. A restart cures
+// damaged memory, which can also be the cause of a panic.
+func exitCodeOf(err error) int {
+	if errors.Is(err, kmscrypto.ErrDamaged) || errors.Is(err, fsm.ErrPanic) {
+		return ExitRestart
+	}
+	return ExitUndecodable
+}
