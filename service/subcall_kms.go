@@ -80,7 +80,7 @@ func (k KMS) CheckKeyChange(ctx context.Context, current string, context map[str
 		return err
 	}
 	switch refused.Code {
-	case kms.CodeAccessDenied, kms.CodeThrottling, kms.CodeServiceUnavailable: // denied, or not decided
+	case kms.CodeAccessDenied, kms.CodeThrottling, kms.CodeInternal, kms.CodeServiceUnavailable: // denied, or not decided
 		return err
 	}
 	return nil
