@@ -75,3 +75,15 @@ func TestSpareOfSharesStaysOutOfTheConfiguration(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestSealChangeReportsAnUnusableSeal(t *testing.T) {
+	t.Parallel()
+	n := newTestNode(t, "")
+	n.init()
+	unusable := filepath.Join(n.dir, "short.key")
+	mustWork(t, os.WriteFile(unusable, []byte("short"), 0o600))
+	got := runCLI(t, "seal", "change", "--config", n.config, "--to", "file:"+unusable)
+	if got.code == cli.ExitOK || !strings.Contains(got.err, unusable) {
+		t.Errorf("got %+v", got)
+	}
+}

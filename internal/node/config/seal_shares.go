@@ -26,7 +26,7 @@ func parseSharing(text string) (shamir.Config, error) {
 
 // SharesOf returns the Shamir seal among a node's seals, or nil.
 func SharesOf(s seal.Sealer) *shamir.Seal {
-	if either, ok := s.(*seal.Any); ok {
+	if either, ok := s.(*seal.Any); ok && either != nil { // nil if it could not be opened
 		for _, one := range either.Seals {
 			if shares, ok := one.(*shamir.Seal); ok {
 				return shares
