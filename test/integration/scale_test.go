@@ -37,7 +37,7 @@ func TestScale(t *testing.T) {
 		{"policy-review", c.reviewPolicies},
 		{"backup-create", func() { c.backedUp() }},
 		{"backup-verify", c.verifyBackup},
-		{"backup-compare", func() { c.members[0].checkCostOfCompare(c.backedUp().path) }},
+		{"backup-compare", c.compareSources},
 		{"backup-doctor", c.proveRestore},
 		{"init-from-backup", func() { c.cloned() }},
 		{"restore-key", c.restoreKey},
@@ -205,14 +205,21 @@ func (c *largeCluster) verifyBackup() {
 	}
 }
 
-// checkCostOfCompare checks that comparing a backup that the cluster contains takes at most three times the
-// time and memory of verifying it.
-func (m *member) checkCostOfCompare(path string) {
-	_, verify := m.costOf("backup verify", "backup", "verify", path, "--recovery-identity", m.f.identity())
-	_, compare := m.costOf("backup compare", "backup", "compare", path, "--recovery-identity", m.f.identity())
-	if compare.elapsed > 3*verify.elapsed || compare.peakMB > 3*verify.peakMB {
-		m.f.t.Errorf("compare costs %+v, more than three times the %+v of verify", compare, verify)
+// compareSources checks that a comparison takes at most three times the time and memory of verifying a
+// backup. It compares that backup, and the Raft files of a stopped node.
+func (c *largeCluster) compareSources() {
+	file, m, stopped := c.backedUp().path, c.members[0], c.members[2]
+	must(c.t, "stopping "+stopped.name, 0, stopped.Stop())
+	c.leader()
+	_, verify := m.costOf("backup verify", "backup", "verify", file, "--recovery-identity", c.identity())
+	for _, source := range []string{file, filepath.Join(stopped.data, "raft")} {
+		what := "backup compare " + filepath.Base(source)
+		_, compare := m.costOf(what, "backup", "compare", source, "--recovery-identity", c.identity())
+		if compare.elapsed > 3*verify.elapsed || compare.peakMB > 3*verify.peakMB {
+			c.t.Errorf("%s costs %+v, more than three times the %+v of verify", what, compare, verify)
+		}
 	}
+	stopped.measuredStart("a restart")
 }
 
 func (c *largeCluster) proveRestore() {
