@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	kmscrypto "github.com/kmsd/kmsd/crypto"
@@ -21,6 +22,8 @@ type StoredState struct {
 	NodeID  string
 	Machine *fsm.Machine
 	Keyring *kmscrypto.Keyring
+	// IsNode is set for the directory of a whole node, as opposed to only Raft's files.
+	IsNode bool
 	// Others are the paths of further copies of the state inside the directory.
 	Others []string
 }
@@ -65,11 +68,15 @@ func ReadState(ctx context.Context, path string, known *kmscrypto.Root, openSeal
 	if err := copyRaftFiles(raftDir, filepath.Join(temporary, dirRaft)); err != nil {
 		return nil, err
 	}
-	roots, err := owner.readRoots(ctx, file, known, openSeal)
+	roots, err := owner.readRoots(ctx, known, openSeal)
+	if err == nil {
+		roots, err = dataDir(raftDir).rootsOfCopy(roots)
+	}
 	if err != nil {
 		return nil, err
 	}
 	out := &StoredState{NodeID: file.NodeID, Machine: fsm.New(), Keyring: kmscrypto.NewKeyring(file.ClusterID, roots.current, roots.older...)}
+	out.IsNode = dataDir(path).hasAny(fileNode)
 	if out.Others, err = otherCopies(path, raftDir); err != nil {
 		return nil, err
 	}
@@ -127,21 +134,49 @@ func copyRaftFiles(from, to string) error {
 	})
 }
 
-func (d dataDir) readRoots(ctx context.Context, f nodeFile, root *kmscrypto.Root, openSeal func() (seal.Sealer, error)) (*rootKeys, error) {
+// readRoots returns the root keys of the node in d.
+func (d dataDir) readRoots(ctx context.Context, known *kmscrypto.Root, openSeal func() (seal.Sealer, error)) (*rootKeys, error) {
+	file, err := d.readNode()
+	if err != nil {
+		return nil, err
+	}
 	current, err := d.read(fileCurrent)
 	if err != nil {
 		return nil, err
 	}
-	if root == nil || root.ID() != strings.TrimSpace(string(current)) {
-		sealer, err := openSeal()
-		if err != nil {
-			return nil, err
-		}
-		if root, _, err = d.unseal(ctx, sealer, f); err != nil {
-			return nil, err
-		}
+	isCurrent := func(root *kmscrypto.Root) bool { return root != nil && root.ID() == strings.TrimSpace(string(current)) }
+	candidates := []*kmscrypto.Root{known}
+	if !isCurrent(known) {
+		candidates = d.rootsFromSuccessor(ctx, known, openSeal)
 	}
-	return d.withOlder(f.NodeID, root)
+	if i := slices.IndexFunc(candidates, isCurrent); i >= 0 {
+		return d.withOlder(file.NodeID, candidates[i])
+	}
+	sealer, err := openSeal()
+	if err != nil {
+		return nil, err
+	}
+	root, _, err := d.unseal(ctx, sealer, file)
+	if err != nil {
+		return nil, err
+	}
+	return d.withOlder(file.NodeID, root)
+}
+
+// rootsFromSuccessor returns the keys that a recovered node has for its former self in d, whose own seal
+// may have been replaced since. It returns nil if there is no such node, or if that cannot be unsealed.
+func (d dataDir) rootsFromSuccessor(ctx context.Context, known *kmscrypto.Root, openSeal func() (seal.Sealer, error)) []*kmscrypto.Root {
+	if !d.parent().hasAny(fileNode) {
+		return nil
+	}
+	roots, err := d.parent().readRoots(ctx, known, openSeal)
+	if err == nil {
+		roots, err = d.rootsOfCopy(roots)
+	}
+	if err != nil {
+		return nil
+	}
+	return roots.all()
 }
 
 // otherCopies returns the subdirectories of path that hold a state, except for the one that was read.

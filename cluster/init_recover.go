@@ -97,6 +97,9 @@ func Recover(ctx context.Context, cfg RecoverConfig) (*InitResult, error) {
 	if err == nil {
 		err = os.RemoveAll(dir.path(dirRecovering))
 	}
+	if roots := n.roots.Load(); err == nil && len(roots.older) > 0 { // the new node gets only the key in use
+		err = dir.keepRoots(&rootKeys{current: n.keyring.Root(), older: roots.all()})
+	}
 	if err := errors.Join(err, n.store.Close()); err != nil {
 		return nil, err
 	}

@@ -1,9 +1,9 @@
 package cluster
 
 import (
-	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	kmscrypto "github.com/kmsd/kmsd/crypto"
@@ -19,6 +19,8 @@ type rootKeys struct {
 	// encrypted under current, so that the seal has to unseal only one key at startup.
 	older []*kmscrypto.Root
 }
+
+func (k *rootKeys) all() []*kmscrypto.Root { return append([]*kmscrypto.Root{k.current}, k.older...) }
 
 // Open decrypts a small secret of the node with whichever root key sealed it.
 func (k *rootKeys) Open(purpose, id string, sealed []byte) ([]byte, error) {
@@ -37,12 +39,27 @@ func olderFile(id string) string { return "seal/root." + id + ".older" }
 const purposeOlder = "kmsd/older-roots/v1"
 
 func (d dataDir) writeOlder(nodeID string, k *rootKeys) error {
-	plain := make([]byte, 0, len(k.older)*kmscrypto.RootSize)
-	for _, root := range k.older {
+	return d.write(olderFile(k.current.ID()), sealRoots(k.current, purposeOlder, nodeID, k.older))
+}
+
+func sealRoots(under *kmscrypto.Root, purpose, id string, roots []*kmscrypto.Root) []byte {
+	plain := make([]byte, 0, len(roots)*kmscrypto.RootSize)
+	for _, root := range roots {
 		plain = append(plain, root.Bytes()...)
 	}
 	defer kmscrypto.Wipe(plain)
-	return d.write(olderFile(k.current.ID()), k.current.Seal(purposeOlder, nodeID, plain))
+	return under.Seal(purpose, id, plain)
+}
+
+func parseRoots(plain []byte) (roots []*kmscrypto.Root, err error) {
+	for key := range slices.Chunk(plain, kmscrypto.RootSize) {
+		root, err := kmscrypto.ParseRoot(key)
+		if err != nil {
+			return nil, err
+		}
+		roots = append(roots, root)
+	}
+	return roots, nil
 }
 
 // withOlder returns all of a node's root keys, given the unsealed current one.
@@ -56,15 +73,11 @@ func (d dataDir) withOlder(nodeID string, current *kmscrypto.Root) (*rootKeys, e
 		return nil, err
 	}
 	plain, err := current.Open(purposeOlder, nodeID, sealed)
-	if err != nil || len(plain)%kmscrypto.RootSize != 0 {
-		return nil, errors.Join(fmt.Errorf("%s cannot be read", name), err)
+	if err == nil {
+		k.older, err = parseRoots(plain)
 	}
-	for ; len(plain) > 0; plain = plain[kmscrypto.RootSize:] {
-		root, err := kmscrypto.ParseRoot(plain[:kmscrypto.RootSize:kmscrypto.RootSize])
-		if err != nil {
-			return nil, err
-		}
-		k.older = append(k.older, root)
+	if err != nil {
+		return nil, fmt.Errorf("%s cannot be read: %w", name, err)
 	}
 	return k, nil
 }
@@ -92,6 +105,9 @@ func (d dataDir) removeOlderRoots(nodeID string, k *rootKeys) error {
 		if err := d.reseal(name, purpose, nodeID, k); err != nil {
 			return err
 		}
+	}
+	if err := d.keepRoots(k); err != nil {
+		return fmt.Errorf("saving the root key for a kept copy of the state: %w", err)
 	}
 	entries, err := os.ReadDir(d.path(dirSeal))
 	if err != nil {
