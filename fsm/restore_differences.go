@@ -10,7 +10,8 @@ type Difference struct {
 	// Change names the resource. Its Fate is empty.
 	Change
 	// Here and There are the record in each state, such as a *Key, or nil. A key's tags are a []Tag, and a
-	// material without its secret is nil.
+	// material without its secret is nil. A value that both states have under different keys or key
+	// material is a []WrappedKey.
 	Here, There any
 	// HereIndex and ThereIndex are the log indexes at which they were written.
 	HereIndex, ThereIndex uint64
@@ -41,6 +42,7 @@ func (s *Snapshot) Differences(other *Snapshot) (all []Difference, sharedIndex u
 		o := cmp.Or(records.backup, records.live).(*KMIPObject)
 		d.note(Change{Kind: changeOfKMIPObject, Name: o.ARN(), Account: o.Group.Account, Region: o.Group.Region}, records)
 	}
+	d.noteMoves()
 	d.noteMembership()
 	sharedIndex, sharedTime = d.shared()
 	return d.all, sharedIndex, sharedTime
@@ -112,6 +114,21 @@ func (d *differ) noteValues(diff valueDiff) {
 				d.note(versionChange(name, cmp.Or(versions.backup, versions.live)), versions)
 			}
 		}
+	}
+}
+
+// noteMoves adds the values that one of the states has encrypted again.
+func (d *differ) noteMoves() {
+	for _, table := range [...]uint8{tableSecretVersions, tableParameterVersions, tableKMIPObjects} {
+		eachPair(d.live.tables[table], d.backup.tables[table], func(values pair) {
+			if !isMoved(values) {
+				return
+			}
+			name := d.live.ownerChange(values.live)
+			name.Kind = changeOfEncryption
+			noted := d.note(name, values)
+			noted.Here, noted.There = ciphertextsOf(values.live), ciphertextsOf(values.backup)
+		})
 	}
 }
 

@@ -276,6 +276,9 @@ func addValue(f facts, path string, t reflect.Type, whole string) {
 		f.add(path, "object")
 		for field := range t.Fields() {
 			name, options, _ := strings.Cut(field.Tag.Get("json"), ",")
+			if name == "-" || (!field.IsExported() && !field.Anonymous) {
+				continue
+			}
 			if field.Type == reflect.PointerTo(t) {
 				f.add(path+"."+name, "object") // with the same fields
 				continue

@@ -163,7 +163,7 @@ func TestCompareKeptCopies(t *testing.T) {
 		n.check(os.Rename(outside, forgotten))
 		n.expect(cli.ExitFailed, []string{"backup", "compare", forgotten, "--recovery-identity", n.identity}, key)
 		n.succeed("restore", forgotten, "--missing", "--yes", "--config", n.config)
-		n.succeed(compare(forgotten)...)
+		n.expect(cli.ExitFailed, compare(forgotten), "lacks no key or value", `"eventName":"CreateKey"`)
 
 		n.stop()
 		if got := n.run("recover", "--yes", "--config", n.config); got.code != cli.ExitOK {

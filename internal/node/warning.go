@@ -23,8 +23,8 @@ var (
 	fixKMIPOldKey    = command{"kmsd kmip client revoke NAME --fingerprint FINGERPRINT --endpoint URL"}
 	fixKMIPServer    = command{"cp NEW-CERTIFICATE KMIP-CERT-FILE && cp NEW-KEY KMIP-KEY-FILE"}
 	fixCompareBackup = command{"kmsd backup compare BACKUP --recovery-identity RECOVERY-FILE"}
-	fixCompareFormer = command{"ssh OLD-NODE 'sudo systemctl stop kmsd && sudo -u kmsd kmsd backup compare /var/lib/kmsd --config /etc/kmsd/kmsd.yaml --endpoint NEW-CLUSTER-URL'"}
-	fixCompareMember = command{"ssh FORKED-MEMBER 'sudo systemctl stop kmsd && sudo -u kmsd kmsd backup compare /var/lib/kmsd --config /etc/kmsd/kmsd.yaml --endpoint URL'"}
+	fixCompareFormer = command{compareStopped("/var/lib/kmsd").line + "  # on each old node, with the new cluster's URL"}
+	fixCompareMember = command{compareStopped("/var/lib/kmsd").line + "  # on the forked member"}
 	fixDevOrigin     = command{"kmsd init --data NEW-DIRECTORY --cluster-advertise HOST:9500 --seal file:NEW-KEY-FILE"}
 	fixFIPS          = command{"sudo systemctl edit kmsd && sudo systemctl restart kmsd"}
 	fixHold          = command{"ssh HOLDING-MEMBER 'sudo rm /etc/systemd/system/kmsd.service.d/hold.conf && sudo systemctl daemon-reload && sudo systemctl restart kmsd'"}
@@ -52,7 +52,7 @@ func showDiskUse(dir string) command {
 }
 
 func compareDirectory(dir string) command {
-	return command{"sudo -u kmsd kmsd backup compare " + doctor.Quote(dir) + " --config /etc/kmsd/kmsd.yaml"}
+	return command{doctor.CompareDirectory(doctor.Quote(dir))}
 }
 
 func compareStopped(dataDir string) command {

@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -24,18 +26,73 @@ type Search func(context.Context, *admin.SearchAuditRequest) (*admin.SearchAudit
 type AuditLog struct {
 	Dir    string `json:"dir"`
 	Reason string `json:"reason"`
+	// Records are set if Dir is not a log, but has a state with these records. A state holds the record of
+	// a write until a log is known to have it.
+	Records []string `json:"records,omitempty"`
 }
 
-// AuditLogs returns the logs in a node's audit directory, its own and its copies of others, that the cluster
-// is not known to have in full.
-func AuditLogs(ctx context.Context, dir, nodeID string, search Search) (only []AuditLog) {
+// PendingRecords returns the audit records in the source's state that the cluster is not known to have.
+func PendingRecords(ctx context.Context, dir string, live, source *fsm.Snapshot, search Search) []AuditLog {
+	if live.Contains(source.Position()) {
+		return nil
+	}
+	log := AuditLog{Dir: dir}
+	var failure error
+	for _, pending := range source.View().PendingAudit(0, maxPending) {
+		r, err := decodePending(pending)
+		if err = cmp.Or(failure, err); err == nil {
+			_, err = r.find(ctx, search)
+		}
+		if err == nil {
+			continue
+		}
+		if !errors.Is(err, errLacksRecord) {
+			failure = err // no further search would succeed
+		}
+		log.Reason = cmp.Or(failure, errors.New("the cluster lacks the records of its last writes")).Error()
+		log.Records = append(log.Records, r.line)
+	}
+	if log.Records == nil {
+		return nil
+	}
+	return []AuditLog{log}
+}
+
+func decodePending(pending fsm.PendingAudit) (auditRecord, error) {
+	record, err := audit.DecodeRecord(pending.Record)
+	if err != nil {
+		return auditRecord{line: fmt.Sprintf("the record of log entry %d is damaged", pending.Index)}, err
+	}
+	record.Err = pending.Err
+	return auditRecord{Time: time.UnixMilli(record.Time), ID: record.EventID, line: string(record.AppendJSON(nil)), seq: pending.Index}, nil
+}
+
+// maxPending is above the number of audit records that a state holds.
+const maxPending = 1 << 20
+
+var errLacksRecord = errors.New("the cluster lacks record")
+
+// AuditLogs returns the logs in a node's data directory, its own and its copies of others, that the cluster
+// is not known to have in full. It looks in every subdirectory, because audit.dir can name any.
+func AuditLogs(ctx context.Context, dataDir, nodeID string, search Search) (only []AuditLog) {
+	entries, err := os.ReadDir(dataDir)
+	if err != nil {
+		return []AuditLog{{Dir: dataDir, Reason: err.Error()}}
+	}
+	for _, entry := range entries {
+		dir := filepath.Join(dataDir, entry.Name())
+		if info, err := os.Stat(dir); err == nil && info.IsDir() && entry.Name() != "lost+found" {
+			only = append(only, logsIn(ctx, dir, nodeID, search)...)
+		}
+	}
+	return only
+}
+
+func logsIn(ctx context.Context, dir, nodeID string, search Search) (only []AuditLog) {
 	check := func(dir, nodeID string) {
 		if err := checkLog(ctx, dir, nodeID, search); err != nil {
 			only = append(only, AuditLog{Dir: dir, Reason: err.Error()})
 		}
-	}
-	if _, err := os.Lstat(dir); errors.Is(err, fs.ErrNotExist) {
-		return nil
 	}
 	check(dir, nodeID)
 	copiesDir := filepath.Join(dir, "nodes")
@@ -154,7 +211,7 @@ func (r *auditRecord) find(ctx context.Context, search Search) (sameLine bool, e
 			}
 		}
 		if page.NextMarker == "" {
-			return false, fmt.Errorf("the cluster lacks record %d of %s", r.seq, r.Time.Format(time.RFC3339))
+			return false, fmt.Errorf("%w %d of %s", errLacksRecord, r.seq, r.Time.Format(time.RFC3339))
 		}
 		request.Marker = &page.NextMarker
 	}

@@ -7,6 +7,7 @@ package compare
 
 import (
 	"cmp"
+	"reflect"
 	"slices"
 
 	"github.com/kmsd/kmsd/fsm"
@@ -44,6 +45,10 @@ type Item struct {
 	// Record is the source's key, material, secret, parameter, version or KMIP object that the live state
 	// lacks. It is nil for other items.
 	Record any `json:"-"`
+	// maybeRestored is set for a missing resource that the live state can have got by a restore and
+	// destroyed since. created is its creation time.
+	maybeRestored bool
+	created       int64
 }
 
 // Resource returns the ARN of the resource that restoring the item creates or extends.
@@ -60,9 +65,12 @@ func States(live, source *fsm.Snapshot) []Item {
 		}
 	}
 	slices.SortFunc(items, func(a, b Item) int {
-		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Of, b.Of), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Of, b.Of), cmp.Compare(a.Name, b.Name),
+			cmp.Compare(a.Verdict, b.Verdict), slices.Compare(a.Details, b.Details), slices.Compare(a.Commands, b.Commands))
 	})
-	return items
+	return slices.CompactFunc(items, func(a, b Item) bool { // the versions of a resource move together
+		return a.Record == nil && reflect.DeepEqual(a, b)
+	})
 }
 
 type comparison struct {
@@ -78,6 +86,8 @@ func (c *comparison) judge(d *fsm.Difference) (item Item, ok bool) {
 	}
 	if lost, ok := c.lostValue(d); ok {
 		item.Verdict, item.Record = c.whyLost(lost), d.There
+		item.maybeRestored = item.Verdict == Missing && d.Of == "" && !c.nothingDestroyed(lost)
+		item.created = lost.created
 		if lost.doomed {
 			item.Details = []string{"scheduled for deletion there"}
 		}
@@ -177,13 +187,17 @@ func (c *comparison) lostValue(d *fsm.Difference) (lostValue, bool) {
 // maxMaterials is above the number of materials that a key can have.
 const maxMaterials = 1 << 20
 
+// nothingDestroyed reports whether the live state has destroyed nothing like the value since the fork.
+func (c *comparison) nothingDestroyed(l lostValue) bool {
+	return l.erases && !c.erasedHere && !c.here.rolledBack()
+}
+
 func (c *comparison) whyLost(l lostValue) Verdict {
 	neverHere := c.there.isAfterFork(l.first) && l.created >= c.there.began
-	nothingDestroyed := l.erases && !c.erasedHere && !c.here.rolledBack()
 	switch {
 	case l.destroyed:
 		return Destroyed
-	case neverHere || nothingDestroyed:
+	case neverHere || c.nothingDestroyed(l):
 		if l.doomed {
 			return Undecided
 		}
@@ -247,6 +261,8 @@ func created(state *fsm.Snapshot, record any) int64 {
 	case *fsm.OpenIDProvider:
 		return r.Created
 	case *fsm.SAMLProvider:
+		return r.Created
+	case *fsm.JoinToken:
 		return r.Created
 	case *fsm.KeyStore:
 		return r.Created

@@ -3,6 +3,7 @@ package compare
 import (
 	"bytes"
 	"cmp"
+	"crypto/x509"
 	"encoding/json"
 	"regexp"
 	"slices"
@@ -147,9 +148,7 @@ func (r *repeat) deletion(record any) {
 	case *fsm.KeyStore:
 		r.revoke(deletedThere, "kmsd xks delete", "", here.Name)
 	case *fsm.JoinToken:
-		if r.onlyThere {
-			r.revoke("used or revoked there", "kmsd token revoke", "", here.ID)
-		}
+		r.revoke("used or revoked there", "kmsd token revoke", "", here.ID)
 	default:
 		r.iamDeletion(record)
 	}
@@ -182,6 +181,14 @@ func (r *repeat) update(liveRecord, sourceRecord any) {
 		r.managedPolicy(here, sourceRecord.(*fsm.ManagedPolicy))
 	case *fsm.OpenIDProvider:
 		r.openIDProvider(here, sourceRecord.(*fsm.OpenIDProvider))
+	case *fsm.InstanceProfile:
+		r.instanceProfile(here, sourceRecord.(*fsm.InstanceProfile))
+	case *fsm.CustomStore:
+		r.customStore(here, sourceRecord.(*fsm.CustomStore))
+	case *fsm.SAMLProvider, *fsm.KeyStore: // they say who gets access
+		r.revoke(changedThere, "")
+	case []fsm.WrappedKey:
+		r.encryption(keyARNs(here), keyARNs(sourceRecord.([]fsm.WrappedKey)))
 	case *fsm.NodeRecord:
 		r.revoke("removed there", "kmsd remove-peer", "", here.ID)
 	default:
@@ -189,11 +196,13 @@ func (r *repeat) update(liveRecord, sourceRecord any) {
 	}
 }
 
-// otherSettings notes a difference for which there is no command here. If both sides have changed the
-// resource, the live state's settings are taken as intended.
+// otherSettings notes a difference for which there is no command here.
 func (r *repeat) otherSettings(differ bool, which string) {
-	if differ && r.onlyThere {
+	switch {
+	case differ && r.onlyThere:
 		r.change(which+" "+changedThere, "")
+	case differ:
+		r.change(which+" not the same there", "")
 	}
 }
 
@@ -202,8 +211,8 @@ func (c *comparison) clusterItems() (items []Item) {
 	if c.contained {
 		return nil
 	}
-	add := func(verdict Verdict, kind, detail, command string) {
-		items = append(items, Item{Verdict: verdict, Kind: kind, Name: "of the cluster", Details: []string{detail}, Commands: []string{command}})
+	add := func(verdict Verdict, kind, detail string, commands ...string) {
+		items = append(items, Item{Verdict: verdict, Kind: kind, Name: "of the cluster", Details: []string{detail}, Commands: commands})
 	}
 	live, source := c.live.View(), c.source.View()
 	here, there := live.Meta(), source.Meta()
@@ -218,10 +227,11 @@ func (c *comparison) clusterItems() (items []Item) {
 	if c.madeOnlyThere(live.Keyring()[0].ModIndex, source.Keyring()[0].ModIndex) { // only a rotation rewrites a term
 		add(Revocation, "root key", "rotated there", "kmsd rotate-root")
 	}
-	if a, b := live.Authority(), source.Authority(); a != nil && b != nil {
-		if c.madeOnlyThere(a.ModIndex, b.ModIndex) && !bytes.Equal(a.API.Cert, b.API.Cert) {
-			add(Revocation, "API CA", "replaced there", "kmsd rotate-ca")
-		}
+	if a, b := live.Authority(), source.Authority(); a != nil && b != nil && c.replacedThere(a.API, b.API, b.ModIndex) {
+		add(Revocation, "API CA", "replaced there", "kmsd rotate-ca", "kmsd rotate-ca --finish")
+	}
+	if a, b := live.KMIPAuthority(), source.KMIPAuthority(); a != nil && b != nil && c.replacedThere(a.Current, b.Current, b.ModIndex) {
+		add(Revocation, "KMIP CA", "replaced there", "kmsd kmip rotate-ca", "kmsd kmip rotate-ca --finish")
 	}
 	for _, recipient := range here.BackupRecipients() {
 		if !slices.Contains(there.BackupRecipients(), recipient) && c.there.high < c.source.Index() {
@@ -234,6 +244,17 @@ func (c *comparison) clusterItems() (items []Item) {
 
 func (c *comparison) madeOnlyThere(hereIndex, thereIndex uint64) bool {
 	return hereIndex <= c.here.high && thereIndex > max(c.there.low, hereIndex)
+}
+
+// replacedThere reports whether the source has a newer CA than the live state. The index of the live record
+// proves nothing: it also changes with the cluster CA, and with the first step of a rotation.
+func (c *comparison) replacedThere(here, there fsm.AuthorityKey, thereIndex uint64) bool {
+	if bytes.Equal(here.Cert, there.Cert) || c.there.isBeforeFork(thereIndex) {
+		return false
+	}
+	hereCA, hereErr := x509.ParseCertificate(here.Cert)
+	thereCA, thereErr := x509.ParseCertificate(there.Cert)
+	return hereErr != nil || thereErr != nil || !hereCA.NotBefore.After(thereCA.NotBefore)
 }
 
 // recipientsCommand returns the command that sets a state's backup recipients, or "" if it has only the

@@ -113,6 +113,7 @@ func (r *repeat) identity(here, there *fsm.Identity) {
 	r.tags(here.Tags, there.Tags)
 	r.otherSettings(here.ARN() != there.ARN(), "name or path")
 	r.otherSettings(here.MaxSession != there.MaxSession, "maximum session duration")
+	r.otherSettings(here.Description != there.Description, "description")
 }
 
 // removePermissions takes the policies and groups from an identity that it lacks in the source.
@@ -151,6 +152,19 @@ func (r *repeat) managedPolicy(here, there *fsm.ManagedPolicy) {
 	if hash := defaultVersion(there); hash != defaultVersion(here) {
 		r.revoke(changedThere, "aws iam create-policy-version --set-as-default", "--policy-arn", here.ARN(), "--policy-document", r.policy(hash))
 	}
+	lacksVersion := slices.ContainsFunc(there.Versions, func(v fsm.PolicyVersion) bool {
+		return v.ID != there.Default && !slices.ContainsFunc(here.Versions, func(own fsm.PolicyVersion) bool { return own.Hash == v.Hash })
+	})
+	r.otherSettings(lacksVersion, "other versions")
+	r.tags(here.Tags, there.Tags)
+}
+
+func (r *repeat) instanceProfile(here, there *fsm.InstanceProfile) {
+	if role, ok := r.live.View().Identity(here.Role); ok && here.Role != there.Role {
+		r.revoke("role removed there", "aws iam remove-role-from-instance-profile", "--instance-profile-name", here.Name, "--role-name", role.Name)
+	}
+	r.otherSettings(there.Role != "" && here.Role != there.Role, "role")
+	r.tags(here.Tags, there.Tags)
 }
 
 func defaultVersion(p *fsm.ManagedPolicy) (hash [32]byte) {
@@ -171,4 +185,5 @@ func (r *repeat) openIDProvider(here, there *fsm.OpenIDProvider) {
 		r.revoke("thumbprints "+changedThere, "")
 	}
 	r.otherSettings(len(without(there.ClientIDs, here.ClientIDs)) > 0, "client IDs")
+	r.tags(here.Tags, there.Tags)
 }

@@ -3,6 +3,7 @@ package compare
 import (
 	"encoding/hex"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,6 +33,43 @@ func (r *repeat) key(here, there *fsm.Key) {
 	r.otherSettings(here.Description != there.Description, "description")
 	r.otherSettings(here.RotationPeriod != there.RotationPeriod, "automatic rotation")
 	r.otherSettings(here.Replica != there.Replica, "primary Region")
+	r.otherSettings(here.ValidTo != there.ValidTo, "expiration of the key material")
+}
+
+func (r *repeat) customStore(here, there *fsm.CustomStore) {
+	if there.State == kms.Disconnected && here.State != kms.Disconnected {
+		r.revoke("disconnected there", "aws kms disconnect-custom-key-store", "--custom-key-store-id", here.ID)
+	}
+	r.change(changedThere, "")
+}
+
+func keyARNs(keys []fsm.WrappedKey) (arns []string) {
+	for _, k := range keys {
+		arns = append(arns, k.KeyARN)
+	}
+	return arns
+}
+
+// encryption describes a value that the source has moved. An operator who repeated only the deletion of
+// the old key would lose the value.
+func (r *repeat) encryption(here, there []string) {
+	const move = "kmsd key move-values"
+	left, added := without(here, there), without(there, here)
+	switch {
+	case len(there) == 0:
+	case len(left) > 0:
+		to := slices.Concat(added, there)[0]
+		for _, from := range left {
+			r.revoke("under the key "+to+" there: move it before you disable or delete "+from, move, "", from, "--to", to)
+		}
+	case !r.onlyThere: // the move was repeated
+	case len(added) > 0:
+		r.change("also under the key "+added[0]+" there", "")
+	default:
+		for _, key := range here {
+			r.revoke("under newer material of its key there", move, "", key)
+		}
+	}
 }
 
 // keyTags counts every change as a revocation, because policies can depend on tags.
@@ -73,6 +111,12 @@ func (r *repeat) secret(here, there *fsm.Secret) {
 		r.change("another version is current there", aws+"update-secret-version-stage", "--secret-id", id,
 			"--version-stage", fsm.StageCurrent, "--move-to-version-id", to, "--remove-from-version-id", from)
 	}
+	for _, stage := range without(there.Stages, here.Stages) {
+		r.otherSettings(stage.Name != fsm.StageCurrent && stage.Name != fsm.StagePrevious, "label "+strconv.Quote(stage.Name))
+	}
+	for _, stage := range here.Stages {
+		r.otherSettings(there.Holder(stage.Name) == "" && stage.Name != fsm.StagePrevious, "label "+strconv.Quote(stage.Name))
+	}
 	hereRegions, thereRegions := replicaRegions(here), replicaRegions(there)
 	for _, region := range without(hereRegions, thereRegions) {
 		r.revoke("replica "+deletedThere, aws+"remove-regions-from-replication", "--secret-id", id, "--remove-replica-regions", region)
@@ -89,7 +133,8 @@ func (r *repeat) secret(here, there *fsm.Secret) {
 	r.tags(here.Tags, there.Tags)
 	r.otherSettings(here.Description != there.Description, "description")
 	r.otherSettings(here.KeyID != there.KeyID, "KMS key")
-	r.otherSettings(rotates(here) != rotates(there), "rotation")
+	r.otherSettings(rotation(here) != rotation(there), "rotation")
+	r.otherSettings(here.Primary != there.Primary, "primary Region")
 }
 
 func replicaRegions(s *fsm.Secret) (regions []string) {
@@ -99,7 +144,14 @@ func replicaRegions(s *fsm.Secret) (regions []string) {
 	return regions
 }
 
-func rotates(s *fsm.Secret) bool { return s.Rotation != nil && s.Rotation.Enabled }
+// rotation returns the settings of a secret's rotation in a comparable form, or "" if it is off.
+func rotation(s *fsm.Secret) string {
+	r := s.Rotation
+	if r == nil || !r.Enabled {
+		return ""
+	}
+	return fmt.Sprintf("%q %d %q %q", r.FunctionARN, r.AfterDays, r.Schedule, r.Duration)
+}
 
 // tags notes the tags that differ on a resource other than a key.
 func (r *repeat) tags(here, there []fsm.Tag) {
@@ -123,6 +175,12 @@ func (r *repeat) parameter(here, there *fsm.Parameter) {
 	for _, label := range without(there.Labels, here.Labels) {
 		r.change("labels "+changedThere, "aws ssm label-parameter-version",
 			"--name", here.Name, "--parameter-version", strconv.FormatInt(label.Version, 10), "--labels", label.Name)
+	}
+	for _, label := range here.Labels {
+		if !slices.ContainsFunc(there.Labels, func(l fsm.ParameterLabel) bool { return l.Name == label.Name }) {
+			r.change("labels "+changedThere, "aws ssm unlabel-parameter-version",
+				"--name", here.Name, "--parameter-version", strconv.FormatInt(label.Version, 10), "--labels", label.Name)
+		}
 	}
 	r.tags(here.Tags, there.Tags)
 }

@@ -79,9 +79,16 @@ func FixRemovePeer(id string) string {
 	return "kmsd remove-peer " + safetext.Line(id) + " --endpoint URL"
 }
 
+// CompareDirectory returns the command that compares a copy of the state with the cluster. dir must be quoted.
+// The command needs the node's seal, and the operator's credentials, which sudo would drop.
+func CompareDirectory(dir string) string {
+	return "sudo -u kmsd --preserve-env=AWS_ACCESS_KEY_ID,AWS_SECRET_ACCESS_KEY,AWS_SESSION_TOKEN,AWS_CA_BUNDLE " +
+		"kmsd backup compare " + dir + " --config /etc/kmsd/kmsd.yaml"
+}
+
 // FixOutdated returns the commands that replace a member whose disk was restored from an old image.
 func FixOutdated(id string) string {
-	return "kmsd backup compare DATA-DIRECTORY --config /etc/kmsd/kmsd.yaml --endpoint URL && " + FixRemovePeer(id) +
+	return CompareDirectory("DATA-DIRECTORY") + " --endpoint URL && " + FixRemovePeer(id) +
 		"  # with that node stopped; then wipe its data directory and join it again"
 }
 

@@ -54,8 +54,9 @@ func (c *backupCompareCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	r := &CompareResult{SourceTime: s.Header.Created, Items: compareStates(live, s)}
+	_ = compare.FindRestored(ctx, r.Items, o.client.SearchAudit) // the items are listed either way
 	if s.stored != nil {
-		r.AuditLogs = compare.AuditLogs(ctx, filepath.Join(c.Source, "audit"), s.stored.NodeID, o.client.SearchAudit)
+		r.AuditLogs = o.onlyRecords(ctx, s, live)
 		r.OtherCopies = s.stored.Others
 	}
 	needed := slices.ContainsFunc(r.Items, func(i compare.Item) bool { return i.Verdict != compare.Destroyed })
@@ -69,6 +70,16 @@ func (c *backupCompareCmd) Run(ctx context.Context, std *cli.Streams) error {
 		err = cli.Exit(cli.ExitFailed)
 	}
 	return err
+}
+
+// onlyRecords returns where a directory may have the only copy of audit records.
+func (o *opener) onlyRecords(ctx context.Context, s *source, live *backupfile.Backup) []compare.AuditLog {
+	logs := compare.AuditLogs(ctx, s.path, s.stored.NodeID, o.client.SearchAudit)
+	logIsElsewhere := s.stored.IsNode && !isDirectory(filepath.Join(s.path, "audit"))
+	if len(logs) > 0 || logIsElsewhere { // that log has the records of the last writes too
+		return logs
+	}
+	return compare.PendingRecords(ctx, s.path, live.Machine.Snapshot(), s.Machine.Snapshot(), o.client.SearchAudit)
 }
 
 // openBoth opens a source and the live state, which must be of the same cluster.
@@ -96,10 +107,17 @@ func (r *CompareResult) print(to io.Writer, path string) error {
 	w.printf("%s has the cluster's state as of %s.\n", path, r.SourceTime.Format(time.RFC3339))
 	w.groups(r.Items, destroyedItems, missingItems, undecidedValues, changeItems, undecidedChanges, revocationItems)
 	for _, log := range r.AuditLogs {
-		w.printf("%s may be the only copy of audit records: %s. Move it to a safe place.\n", log.Dir, log.Reason)
+		advice := "Move it to a safe place."
+		if log.Records != nil {
+			advice = "Save them before you discard it:"
+		}
+		w.printf("%s may be the only copy of audit records: %s. %s\n", log.Dir, log.Reason, advice)
+		for _, record := range log.Records {
+			w.printf("  %s\n", record)
+		}
 	}
 	for _, other := range r.OtherCopies {
-		w.printf("The directory has another copy of the state. Compare that too, and delete it first:\n  kmsd backup compare %s\n", compare.Quote(other))
+		w.printf("The directory has another copy of the state. Compare that too, with the same flags, and delete it first:\n  kmsd backup compare %s\n", compare.Quote(other))
 	}
 	switch {
 	case r.Discardable:

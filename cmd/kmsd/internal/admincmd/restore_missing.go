@@ -43,6 +43,10 @@ func (c *Restore) restoreMissing(ctx context.Context, std *cli.Streams, o *opene
 	}
 	t := c.newTransfer(o, s, live)
 	r := &RestoreMissingResult{Items: compareStates(live, s), Resources: []string{}}
+	if err := compare.FindRestored(ctx, r.Items, o.client.SearchAudit); err != nil {
+		compare.AssumeRestored(r.Items)
+		std.PrintError(fmt.Errorf("some items are undecided, because the audit log does not show whether they were restored before: %w", err))
+	}
 	undecided, err := c.confirmMissing(ctx, std, t, r.Items)
 	if err != nil {
 		return err

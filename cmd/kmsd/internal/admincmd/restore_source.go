@@ -45,12 +45,12 @@ func newOpener(ctx context.Context, std *cli.Streams, op *operator, flags *backu
 		return file.Bytes(), op.outcome(err)
 	})
 	o.live = sync.OnceValues(o.readExport)
-	o.seal = func() (seal.Sealer, error) {
+	o.seal = sync.OnceValues(func() (seal.Sealer, error) {
 		if node.Seal == "" {
 			return nil, usageError("the node's seal is needed to read its files: add --config with the node's configuration")
 		}
 		return node.openSeal(ctx, std, op.Data)
-	}
+	})
 	o.keys.Fallbacks = append(o.keys.Fallbacks, func() (*kmscrypto.Root, error) { return o.currentRoot(), nil })
 	if node.Seal != "" {
 		o.keys.Fallbacks = append(o.keys.Fallbacks, func() (*kmscrypto.Root, error) { return node.rootKey(ctx, std, op.Data) })

@@ -1,5 +1,7 @@
 package doctorcmd
 
+import "github.com/kmsd/kmsd/internal/node/doctor"
+
 // A test in cmd/kmsd parses the fixes that run kmsd.
 const (
 	fixAsRoot        = "sudo kmsd doctor"
@@ -12,7 +14,6 @@ const (
 	fixAddNode       = "kmsd token create --ttl 10m"
 	fixIncoming      = "sudo ufw allow from OTHER-NODES to any port CLUSTER-PORT  # or correct cluster.advertise and restart"
 	fixQuorum        = "ssh NODE sudo systemctl start kmsd  # if addresses have changed, set cluster.peers; to decrypt meanwhile, use kmsd stale-reads start; if most nodes are lost for good, use kmsd recover, with --take-over for a lost site"
-	fixFenced        = "sudo systemctl stop kmsd && sudo -u kmsd kmsd backup compare /var/lib/kmsd --config /etc/kmsd/kmsd.yaml --endpoint NEW-CLUSTER-URL  # if the take-over was a mistake, use kmsd unfence instead"
 	fixSeal          = "kmsd seal change --config /etc/kmsd/kmsd.yaml --to file:NEW-KEY-FILE"
 	fixCA            = "ssh NODE sudo -u kmsd kmsd ca >kmsd-ca.pem && export AWS_CA_BUNDLE=kmsd-ca.pem"
 	fixCredentials   = "export AWS_PROFILE=OPERATOR-PROFILE"
@@ -21,3 +22,6 @@ const (
 	showSettings     = "kmsd config check --config /etc/kmsd/kmsd.yaml"
 	showStores       = "aws kms describe-custom-key-stores"
 )
+
+var fixFenced = "sudo systemctl stop kmsd && " + doctor.CompareDirectory("/var/lib/kmsd") +
+	" --endpoint NEW-CLUSTER-URL  # if the take-over was a mistake, use kmsd unfence instead"

@@ -1,0 +1,235 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/testtext"
+)
+
+// keepCopy moves the Raft files of another directory into the node's, as a kept copy.
+func (n *forkNode) keepCopy(dir string) string {
+	path := filepath.Join(n.data, "raft.forgotten.1")
+	n.stop()
+	n.check(os.Rename(filepath.Join(dir, "raft"), path))
+	n.serve()
+	return path
+}
+
+// printedCompare returns the arguments of the comparison that kmsd status suggests.
+func (n *forkNode) printedCompare() []string {
+	n.t.Helper()
+	found := regexp.MustCompile(`kmsd (backup compare '.*)`).FindStringSubmatch(n.succeed("status"))
+	if found == nil {
+		n.t.Fatal("kmsd status suggests no comparison")
+	}
+	return strings.Fields(strings.NewReplacer("'", "", "/etc/kmsd/kmsd.yaml", n.config).Replace(found[1]))
+}
+
+func TestKeptCopyOutlivesRootKeys(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		revert := n.image()
+		key := n.newKey()
+		blob := n.encrypt(key)
+		copied := n.keepCopy(revert())
+		for range 3 {
+			n.rotateRoot()
+			time.Sleep(2 * time.Second)
+			if files, _ := filepath.Glob(filepath.Join(n.data, "seal", "root.*")); len(files) != 1 {
+				t.Fatalf("the node has older root keys: %q", files)
+			}
+			n.expect(cli.ExitFailed, n.printedCompare(), key)
+			n.expect(cli.ExitFailed, []string{"backup", "compare", copied, "--recovery-identity", n.identity}, key)
+		}
+		n.succeed("restore", copied, "--missing", "--yes", "--config", n.config)
+		n.call("kms EnableKey", `{"KeyId":%q}`, key)
+		n.call("kms Decrypt", `{"CiphertextBlob":%q}`, blob)
+
+		// The older keys are nowhere else, and their loss does not block a rotation.
+		n.check(os.WriteFile(filepath.Join(copied, "roots.sealed"), []byte("damaged"), 0o600))
+		n.expect(cli.ExitFailed, n.withKeys("backup", "compare", copied), "reading the Raft files")
+		n.rotateRoot()
+	})
+}
+
+// The recovered node has only one root key, whichever step the rotation had reached.
+func TestKeptCopyOutlivesARecoveryDuringARotation(t *testing.T) {
+	t.Parallel()
+	for delay := 250 * time.Millisecond; delay < 2*time.Second; delay += 500 * time.Millisecond {
+		t.Run(delay.String(), func(t *testing.T) {
+			runForkNode(t, func(t *testing.T, n *forkNode) {
+				revert := n.image()
+				key := n.newKey()
+				copied := n.keepCopy(revert())
+				n.succeed("rotate-root")
+				time.Sleep(delay)
+				n.stop()
+				if got := n.run("recover", "--yes", "--config", n.config); got.code != cli.ExitOK {
+					t.Fatalf("%+v", got)
+				}
+				n.serve()
+				n.expect(cli.ExitFailed, []string{"backup", "compare", copied, "--config", n.config}, key)
+			})
+		})
+	}
+}
+
+func TestBeforeRecoveryOutlivesItsSeal(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		n.newKey()
+		n.stop()
+		next := "file:" + filepath.Join(n.dir, "next.key")
+		if got := n.run("recover", "--yes", "--config", n.config); got.code != cli.ExitOK {
+			t.Fatalf("%+v", got)
+		}
+		n.serve()
+		n.stop()
+		if got := n.run("seal", "change", "--config", n.config, "--to", next); got.code != cli.ExitOK {
+			t.Fatalf("%+v", got)
+		}
+		n.serve("--seal", next)
+		compare := []string{"backup", "compare", filepath.Join(n.data, "before-recovery"), "--config", n.config, "--seal", next}
+		n.succeed(compare...)
+		n.rotateRoot()
+		time.Sleep(2 * time.Second)
+		n.succeed(compare...)
+	})
+}
+
+// An operator who repeated only the deletion of the old key would lose the values.
+func TestCompareListsMovedValues(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		old, next := n.newKey(), n.newKey()
+		for range 2 {
+			n.call("ssm PutParameter", `{"Name":"p","Type":"SecureString","Value":"value","KeyId":%q,"Overwrite":true}`, old)
+		}
+		revert := n.image()
+		n.succeed("key", "move-values", old, "--to", next)
+		file := n.backup("moved")
+		revert()
+
+		out := n.expect(cli.ExitFailed, n.withKeys("backup", "compare", file), "LOST REVOCATIONS")
+		if strings.Count(out, "kmsd key move-values "+old+" --to "+next+"\n") != 1 {
+			t.Errorf("want the move once:\n%s", out)
+		}
+		n.succeed("key", "move-values", old, "--to", next)
+		n.succeed(n.withKeys("backup", "compare", file)...)
+	})
+}
+
+// Other writes to the same records here must not hide what the source has done.
+func TestCompareListsChangesOfBothSides(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		key := n.newKey()
+		create := []string{"kmip", "client", "create", "db", "--key", key, "--key-type=ecdsa", "--out", filepath.Join(n.dir, "db")}
+		if got := n.run(append(create, "--endpoint", "https://"+n.api, "--ca-bundle", n.created.CAFile)...); got.code != cli.ExitOK {
+			t.Fatalf("%+v", got)
+		}
+		revert := n.image()
+		rotations := [][]string{{"rotate-ca", "--yes"}, {"kmip", "rotate-ca", "--yes"}}
+		for _, rotate := range rotations {
+			time.Sleep(2 * time.Second)
+			n.succeed(rotate...)
+			n.succeed(append(rotate, "--finish")...)
+		}
+		n.created.CAFile = testtext.WriteFile(t, n.succeed("ca"))
+		time.Sleep(2 * time.Second)
+		n.call("kms EnableKeyRotation", `{"KeyId":%q}`, key)
+		file := n.backup("newer")
+		revert()
+
+		time.Sleep(2 * time.Second)
+		n.created.CAFile = testtext.WriteFile(t, n.succeed("ca"))
+		n.call("kms RotateKeyOnDemand", `{"KeyId":%q}`, key)
+		for _, rotate := range rotations {
+			n.succeed(rotate...)
+		}
+		n.wantVerdicts(file, map[string]string{key: "undecided", "API CA": "revocation", "KMIP CA": "revocation"})
+		n.call("kms EnableKeyRotation", `{"KeyId":%q}`, key)
+		for _, rotate := range rotations {
+			n.succeed(append(rotate, "--finish")...)
+		}
+		n.succeed(n.withKeys("backup", "compare", file)...)
+	})
+}
+
+func TestRestoreMissingSkipsWhatWasDestroyedAfterItsRestore(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		revert := n.image()
+		destroyed, later := n.putSecret("CreateSecret", "destroyed", "one"), n.putSecret("CreateSecret", "later", "one")
+		managed := firstValue(n.call("kms DescribeKey", `{"KeyId":"alias/aws/secretsmanager"}`), "Arn")
+		dir := revert()
+		n.succeed(n.withKeys("restore", dir, "--key", managed)...)
+		n.succeed(n.withKeys("restore", dir, "--resource", destroyed)...)
+		n.destroySecret("destroyed")
+		n.wantVerdicts(dir, map[string]string{destroyed: "undecided", later: "missing"})
+
+		restore := n.withKeys("restore", dir, "--missing", "--yes")
+		n.withoutCredentials()
+		n.expect(cli.ExitFailed, restore, "the audit log does not show", "restores them:\n  "+destroyed+"\n  "+later)
+		n.asRoot()
+		n.expect(cli.ExitFailed, restore, "and destroyed since", "Restored: 1 resource.")
+		if n.hasSecret("destroyed") || !n.hasSecret("later") {
+			t.Error("the wrong secret was restored")
+		}
+		n.succeed(append(restore, "--include-undecided")...)
+	})
+}
+
+func TestCompareFindsAuditRecordsAnywhere(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		revert := n.image()
+		n.call("kms CreateKey", `{"Description":"the last write"}`)
+		dir := revert()
+		n.succeed(n.withKeys("restore", dir, "--missing", "--yes")...)
+
+		other := filepath.Join(dir, "trail")
+		n.check(os.Rename(filepath.Join(dir, "audit"), other))
+		n.expect(cli.ExitFailed, n.withKeys("backup", "compare", dir), other+" may be the only copy of audit records")
+		n.expect(cli.ExitFailed, n.withKeys("backup", "compare", n.keepCopy(dir)), "Save them before you discard it", "the last write")
+	})
+}
+
+func TestCompareRefusesADamagedSnapshot(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		n.rotateRoot() // writes a snapshot
+		n.image()
+		image := filepath.Join(n.dir, "image")
+		snapshots, _ := filepath.Glob(filepath.Join(image, "raft", "snapshots", "*", "state.bin"))
+		for _, path := range snapshots {
+			n.check(os.Truncate(path, 100))
+		}
+		n.expect(cli.ExitFailed, n.withKeys("backup", "compare", image), "the state cannot be read from this disk")
+	})
+}
+
+func TestCompareListsRemovedMembersAndTokens(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		member := n.neighbor()
+		if got := member.join(strings.TrimSpace(n.succeed("token", "create")), n.clusterAddr); got.code != cli.ExitOK {
+			t.Fatalf("%+v", got)
+		}
+		stored, err := os.ReadFile(filepath.Join(member.data, "node.json"))
+		n.check(err)
+		id := firstValue(string(stored), "nodeId")
+		token := firstValue(n.succeed("token", "create", "--json"), "tokenId")
+		revert := n.image()
+		revocations := [][]string{{"remove-peer", id, "--yes"}, {"token", "revoke", token}}
+		for _, revoke := range revocations {
+			n.succeed(revoke...)
+		}
+		compare := n.withKeys("backup", "compare", n.backup("newer"))
+		revert()
+
+		n.expect(cli.ExitFailed, compare, "LOST REVOCATIONS", "kmsd remove-peer "+id+"\n", "kmsd token revoke "+token+"\n")
+		for _, revoke := range revocations {
+			n.succeed(revoke...)
+		}
+		n.succeed(compare...)
+	})
+}
