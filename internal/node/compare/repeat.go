@@ -185,8 +185,10 @@ func (r *repeat) update(liveRecord, sourceRecord any) {
 		r.instanceProfile(here, sourceRecord.(*fsm.InstanceProfile))
 	case *fsm.CustomStore:
 		r.customStore(here, sourceRecord.(*fsm.CustomStore))
-	case *fsm.SAMLProvider, *fsm.KeyStore: // they say who gets access
-		r.revoke(changedThere, "")
+	case *fsm.SAMLProvider:
+		r.samlProvider(here, sourceRecord.(*fsm.SAMLProvider))
+	case *fsm.KeyStore:
+		r.keyStore(sourceRecord.(*fsm.KeyStore))
 	case []fsm.WrappedKey:
 		r.encryption(keyARNs(here), keyARNs(sourceRecord.([]fsm.WrappedKey)))
 	case *fsm.NodeRecord:

@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"encoding/json"
 	"reflect"
 	"slices"
 	"strings"
@@ -68,12 +69,19 @@ func (r *repeat) account(here, there *fsm.Account) {
 	if there.Status == fsm.StatusClosed && here.Status != fsm.StatusClosed {
 		r.revoke("closed there", "kmsd account close", "", here.ID)
 	}
-	if here.Issuer != nil && !reflect.DeepEqual(here.Issuer, there.Issuer) {
+	switch {
+	case canSign(here.Issuer) && !canSign(there.Issuer):
+		r.revoke("outbound web identity federation disabled there", "aws iam disable-outbound-web-identity-federation")
+	case here.Issuer != nil && !reflect.DeepEqual(here.Issuer, there.Issuer):
 		r.revoke("outbound web identity federation "+changedThere, "")
 	}
 	r.otherSettings(here.Issuer == nil && there.Issuer != nil, "outbound web identity federation")
 	r.otherSettings(here.Alias != there.Alias, "alias")
 	r.otherSettings(!reflect.DeepEqual(here.Passwords, there.Passwords), "password policy")
+}
+
+func canSign(issuer *fsm.Issuer) bool {
+	return issuer != nil && slices.ContainsFunc(issuer.Keys, func(k fsm.IssuerKey) bool { return k.Retired == 0 })
 }
 
 // kindName returns the word for an identity in the AWS CLI's commands.
@@ -110,7 +118,7 @@ func (r *repeat) identity(here, there *fsm.Identity) {
 		run("update-assume-role-policy", "--policy-document", r.boundPolicy(there.Trust))
 	}
 	r.removePermissions(here, there)
-	r.tags(here.Tags, there.Tags)
+	r.iamTags(here.Tags, there.Tags, kind, "name", here.Name)
 	r.otherSettings(here.ARN() != there.ARN(), "name or path")
 	r.otherSettings(here.MaxSession != there.MaxSession, "maximum session duration")
 	r.otherSettings(here.Description != there.Description, "description")
@@ -156,7 +164,7 @@ func (r *repeat) managedPolicy(here, there *fsm.ManagedPolicy) {
 		return v.ID != there.Default && !slices.ContainsFunc(here.Versions, func(own fsm.PolicyVersion) bool { return own.Hash == v.Hash })
 	})
 	r.otherSettings(lacksVersion, "other versions")
-	r.tags(here.Tags, there.Tags)
+	r.iamTags(here.Tags, there.Tags, "policy", "arn", here.ARN())
 }
 
 func (r *repeat) instanceProfile(here, there *fsm.InstanceProfile) {
@@ -164,7 +172,7 @@ func (r *repeat) instanceProfile(here, there *fsm.InstanceProfile) {
 		r.revoke("role removed there", "aws iam remove-role-from-instance-profile", "--instance-profile-name", here.Name, "--role-name", role.Name)
 	}
 	r.otherSettings(there.Role != "" && here.Role != there.Role, "role")
-	r.tags(here.Tags, there.Tags)
+	r.iamTags(here.Tags, there.Tags, "instance-profile", "name", here.Name)
 }
 
 func defaultVersion(p *fsm.ManagedPolicy) (hash [32]byte) {
@@ -182,8 +190,25 @@ func (r *repeat) openIDProvider(here, there *fsm.OpenIDProvider) {
 			"--open-id-connect-provider-arn", here.ARN(), "--client-id", id)
 	}
 	if !slices.Equal(here.Thumbprints, there.Thumbprints) {
-		r.revoke("thumbprints "+changedThere, "")
+		list, _ := json.Marshal(append([]string{}, there.Thumbprints...))
+		r.revoke("thumbprints "+changedThere, "aws iam update-open-id-connect-provider-thumbprint",
+			"--open-id-connect-provider-arn", here.ARN(), "--thumbprint-list", string(list))
 	}
 	r.otherSettings(len(without(there.ClientIDs, here.ClientIDs)) > 0, "client IDs")
-	r.tags(here.Tags, there.Tags)
+	r.iamTags(here.Tags, there.Tags, "open-id-connect-provider", "arn", here.ARN())
+}
+
+var lineBreaks = strings.NewReplacer("\r", " ", "\n", " ", "\t", " ")
+
+func (r *repeat) samlProvider(here, there *fsm.SAMLProvider) {
+	if metadata := lineBreaks.Replace(there.Metadata); metadata != lineBreaks.Replace(here.Metadata) {
+		r.revoke("metadata "+changedThere, "aws iam update-saml-provider", "--saml-provider-arn", here.ARN(), "--saml-metadata-document", metadata)
+	}
+	r.otherSettings(here.Encryption != there.Encryption, "assertion encryption")
+	r.iamTags(here.Tags, there.Tags, "saml-provider", "arn", here.ARN())
+}
+
+// iamTags is tags for a kind of IAM resource, which the AWS CLI identifies by its "name" or "arn".
+func (r *repeat) iamTags(here, there []fsm.Tag, kind, identifier, value string) {
+	r.tags(here, there, "aws iam tag-"+kind, "aws iam untag-"+kind, "--"+kind+"-"+identifier, value)
 }

@@ -21,6 +21,8 @@ var unlisted = map[reflect.Type]string{
 	reflect.TypeFor[fsm.ManagedPolicy]():   "ID Account Name Path Created Description Updated Made Default",
 	reflect.TypeFor[fsm.InstanceProfile](): "ID Account Name Path Created",
 	reflect.TypeFor[fsm.OpenIDProvider]():  "Account URL Created",
+	// The keys and the expiry follow from the metadata.
+	reflect.TypeFor[fsm.SAMLProvider](): "Account Name UUID Created ValidUntil Keys",
 	reflect.TypeFor[fsm.Secret](): "Account Region Name Suffix Created Changed Token Tagged PolicySize DeletionDate Collect " +
 		"Restoring FormerPrimaries Rotation",
 	// Each version has the tier and the policies.
@@ -42,6 +44,50 @@ func TestEveryChangedFieldIsListed(t *testing.T) {
 			if len(r.item.Details) == 0 {
 				t.Errorf("a change of %s.%s is not listed", recordType, field.Name)
 			}
+		}
+	}
+}
+
+// The commands and their flags are those of the AWS CLI's reference.
+func TestRevocationsHaveCommands(t *testing.T) {
+	const account = "111122223333"
+	old, changed := []fsm.Tag{{Key: "a", Value: "1"}}, []fsm.Tag{{Key: "b", Value: "2"}}
+	const untag, tag = " --tag-keys a", ` --tags '[{"Key":"b","Value":"2"}]'`
+	const saml, openID = "arn:aws:iam::111122223333:saml-provider/p", "arn:aws:iam::111122223333:oidc-provider/id.example.com"
+	for _, test := range []struct {
+		here, there any
+		want        []string
+	}{
+		{
+			&fsm.Identity{Kind: fsm.KindRole, Name: "r", Tags: old}, &fsm.Identity{Kind: fsm.KindRole, Name: "r", Tags: changed},
+			[]string{"aws iam untag-role --role-name r" + untag, "aws iam tag-role --role-name r" + tag},
+		},
+		{
+			&fsm.Parameter{Name: "/p", Tags: old}, &fsm.Parameter{Name: "/p"},
+			[]string{"aws ssm remove-tags-from-resource --resource-type Parameter --resource-id /p" + untag},
+		},
+		{
+			&fsm.SAMLProvider{Account: account, Name: "p", Metadata: "<old/>"}, &fsm.SAMLProvider{Metadata: "<a>\n</a>"},
+			[]string{"aws iam update-saml-provider --saml-provider-arn " + saml + " --saml-metadata-document '<a> </a>'"},
+		},
+		{
+			&fsm.OpenIDProvider{Account: account, URL: "id.example.com", Thumbprints: []string{"1"}}, &fsm.OpenIDProvider{},
+			[]string{"aws iam update-open-id-connect-provider-thumbprint --open-id-connect-provider-arn " + openID + " --thumbprint-list '[]'"},
+		},
+		{
+			&fsm.KeyStore{Name: "s"}, &fsm.KeyStore{Name: "s", Keys: []string{"k1", "k2"}, Regions: []string{"eu-west-1"}},
+			[]string{"kmsd xks set s --key k1 --key k2 --principal '*' --via '*' --region eu-west-1 --rate 0"},
+		},
+		{
+			&fsm.Account{Issuer: &fsm.Issuer{Keys: []fsm.IssuerKey{{}}}}, &fsm.Account{Issuer: &fsm.Issuer{Keys: []fsm.IssuerKey{{Retired: 1}}}},
+			[]string{"aws iam disable-outbound-web-identity-federation"},
+		},
+	} {
+		empty := fsm.New().Snapshot()
+		r := &repeat{comparison: &comparison{live: empty, source: empty}, item: new(Item)}
+		r.update(test.here, test.there)
+		if !r.revokes || !slices.Equal(r.item.Commands, test.want) {
+			t.Errorf("%T: got %q (a revocation: %t), want %q", test.here, r.item.Commands, r.revokes, test.want)
 		}
 	}
 }

@@ -43,6 +43,24 @@ func (r *repeat) customStore(here, there *fsm.CustomStore) {
 	r.change(changedThere, "")
 }
 
+func (r *repeat) keyStore(there *fsm.KeyStore) {
+	arguments := []string{"", there.Name}
+	add := func(flag string, values []string) {
+		if len(values) == 0 {
+			values = []string{"*"}
+		}
+		for _, value := range values {
+			arguments = append(arguments, flag, value)
+		}
+	}
+	add("--key", there.Keys)
+	add("--principal", there.Principals)
+	add("--via", there.Services)
+	add("--region", there.Regions)
+	add("--rate", []string{fmt.Sprint(there.Rate)})
+	r.revoke(changedThere, "kmsd xks set", arguments...)
+}
+
 func keyARNs(keys []fsm.WrappedKey) (arns []string) {
 	for _, k := range keys {
 		arns = append(arns, k.KeyARN)
@@ -74,10 +92,8 @@ func (r *repeat) encryption(here, there []string) {
 
 // keyTags counts every change as a revocation, because policies can depend on tags.
 func (r *repeat) keyTags(here, there []fsm.Tag) {
-	for _, tag := range here {
-		if !slices.ContainsFunc(there, func(t fsm.Tag) bool { return t.Key == tag.Key }) {
-			r.revoke(changedThere, "aws kms untag-resource", "--key-id", r.item.Name, "--tag-keys", tag.Key)
-		}
+	for _, tag := range removedTags(here, there) {
+		r.revoke(changedThere, "aws kms untag-resource", "--key-id", r.item.Name, "--tag-keys", tag.Key)
 	}
 	for _, tag := range without(there, here) {
 		text, _ := json.Marshal([]map[string]string{{"TagKey": tag.Key, "TagValue": tag.Value}})
@@ -130,7 +146,7 @@ func (r *repeat) secret(here, there *fsm.Secret) {
 	case there.Deleted == 0 && here.Deleted != 0:
 		r.change("not scheduled for deletion there", aws+"restore-secret", "--secret-id", id)
 	}
-	r.tags(here.Tags, there.Tags)
+	r.tags(here.Tags, there.Tags, aws+"tag-resource", aws+"untag-resource", "--secret-id", id)
 	r.otherSettings(here.Description != there.Description, "description")
 	r.otherSettings(here.KeyID != there.KeyID, "KMS key")
 	r.otherSettings(rotation(here) != rotation(there), "rotation")
@@ -153,11 +169,24 @@ func rotation(s *fsm.Secret) string {
 	return fmt.Sprintf("%q %d %q %q", r.FunctionARN, r.AfterDays, r.Schedule, r.Duration)
 }
 
-// tags notes the tags that differ on a resource other than a key.
-func (r *repeat) tags(here, there []fsm.Tag) {
-	for _, tag := range slices.Concat(without(here, there), without(there, here)) {
-		r.revoke("tag "+strconv.Quote(tag.Key)+" "+changedThere, "")
+// tags is keyTags for other resources. add and remove are their commands, and target names the resource.
+func (r *repeat) tags(here, there []fsm.Tag, add, remove string, target ...string) {
+	run := func(tag fsm.Tag, command string, arguments ...string) {
+		r.revoke("tag "+strconv.Quote(tag.Key)+" "+changedThere, command, slices.Concat(target, arguments)...)
 	}
+	for _, tag := range removedTags(here, there) {
+		run(tag, remove, "--tag-keys", tag.Key)
+	}
+	for _, tag := range without(there, here) {
+		text, _ := json.Marshal([]map[string]string{{"Key": tag.Key, "Value": tag.Value}})
+		run(tag, add, "--tags", string(text))
+	}
+}
+
+func removedTags(here, there []fsm.Tag) []fsm.Tag {
+	return slices.DeleteFunc(slices.Clone(here), func(tag fsm.Tag) bool {
+		return slices.ContainsFunc(there, func(t fsm.Tag) bool { return t.Key == tag.Key })
+	})
 }
 
 func (r *repeat) parameter(here, there *fsm.Parameter) {
@@ -182,7 +211,8 @@ func (r *repeat) parameter(here, there *fsm.Parameter) {
 				"--name", here.Name, "--parameter-version", strconv.FormatInt(label.Version, 10), "--labels", label.Name)
 		}
 	}
-	r.tags(here.Tags, there.Tags)
+	r.tags(here.Tags, there.Tags, "aws ssm add-tags-to-resource", "aws ssm remove-tags-from-resource",
+		"--resource-type", "Parameter", "--resource-id", here.Name)
 }
 
 // These are values of KMIP's State enumeration.
