@@ -14,7 +14,7 @@ FIRST ?= 1
 # Which steps of .ci/run "make release-check" runs. Default: all.
 CHECKS ?=
 
-.PHONY: build build-fips man release test check lint generate clients console console-test console-screenshots bench bench-server bench-report bench-scale bench-failover bench-sites docker-test scale simulate vulncheck release-check ci
+.PHONY: build build-fips man release test check lint generate clients console console-test console-screenshots bench bench-server bench-report bench-scale bench-failover bench-sites drill docker-test scale simulate vulncheck release-check ci
 
 build: # a static binary, bin/kmsd, and bin/kmsd-pkcs11 for HSMs
 	mkdir -p bin
@@ -86,6 +86,9 @@ bench-failover: # ten kills of the leader: gaps of reads, outage of writes, and 
 
 bench-sites: # the loss of a site or the quorum, with 80 ms between sites: needs root and iproute2
 	$(GO) test -count=3 -timeout 20m -tags netns,sites -v -run '^TestSiteLosses$$' ./test/integration
+
+drill: # restored, cloned and damaged nodes and take-overs, on real processes with a ledger: needs root
+	bash .ci/run drill
 
 docker-test: # the image and the Compose file under Debian's Docker, in a QEMU guest: needs root and micromamba
 	bash .ci/run docker

@@ -9,6 +9,7 @@
 //   - "failover" takes measurements, so it needs an otherwise idle machine.
 //   - "netns" also uses failpoints, and needs root and iproute2's "ip". It creates network
 //     namespaces and mounts file systems, and removes them afterward.
+//   - "drill" also uses failpoints, and needs root, to change the memory of a node that it has started.
 //   - "upgrade" and "keep" build earlier commits from the repository's history.
 //
 // Trust: a test is its cluster's root user and runs only what it built. Nothing here is reachable

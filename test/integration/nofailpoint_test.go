@@ -1,4 +1,4 @@
-//go:build !failpoint && !netns
+//go:build !failpoint && !netns && !drill
 
 package integration_test
 
