@@ -16,6 +16,8 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
+//lint:file-ignore SA1019 The deprecated Leader field carries the history gate's ticket.
+
 func removeAll(t *testing.T, paths ...string) {
 	t.Helper()
 	for _, path := range paths {

@@ -13,6 +13,8 @@ import (
 	"github.com/kmsd/kmsd/cluster/peernet"
 )
 
+//lint:file-ignore SA1019 The deprecated Leader field carries the history gate's ticket.
+
 // A commitCounter counts the AppendEntries requests that only announce a commit.
 type commitCounter struct {
 	peernet.RaftTransport

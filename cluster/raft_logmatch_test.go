@@ -13,6 +13,8 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 )
 
+//lint:file-ignore SA1019 The deprecated Leader field carries the history gate's ticket.
+
 // A playedLeader sends chosen messages to a follower that is cut off from its cluster. The entries and
 // the snapshot are those of the real leader.
 type playedLeader struct {

@@ -9,8 +9,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 )
 
-// startSites starts three voters in the east, and returns them with a non-voter in the west.
-func startSites(t *testing.T) (east *deployment, survivor *member) {
+// startEastAndWest starts three voters in the east, and returns them with a non-voter in the west.
+func startEastAndWest(t *testing.T) (east *deployment, survivor *member) {
 	east = startThree(t, true)
 	return east, east.join(east.token(), "--non-voter", "--site", "west")
 }
@@ -34,7 +34,7 @@ func isFenced(m *member) bool { return len(m.files("fence.json")) > 0 && !m.isRe
 // The node that took over has left by the time that the old site returns.
 func TestDrillFenceOutlivesTheSurvivor(t *testing.T) {
 	t.Parallel()
-	east, survivor := startSites(t)
+	east, survivor := startEastAndWest(t)
 	ledger := survivor.write(2)
 	east.crashAll()
 	west := east.takeOver(survivor)
@@ -56,7 +56,7 @@ func TestDrillFenceOutlivesTheSurvivor(t *testing.T) {
 // The old site has acknowledged writes that the survivor never got. Only one of its nodes returns.
 func TestDrillWritesOfTheOldSite(t *testing.T) {
 	t.Parallel()
-	east, survivor := startSites(t)
+	east, survivor := startEastAndWest(t)
 	first := east.members[0]
 	shared := first.write(3)
 	east.checkDigests()
@@ -79,7 +79,7 @@ func TestDrillWritesOfTheOldSite(t *testing.T) {
 // A take-over is undone after both sides have rotated the root key.
 func TestDrillUndoneTakeOver(t *testing.T) {
 	t.Parallel()
-	east, survivor := startSites(t)
+	east, survivor := startEastAndWest(t)
 	first, formerID := east.members[0], survivor.id
 	shared := first.write(2)
 	east.crashAll()

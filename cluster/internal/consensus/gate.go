@@ -9,6 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+//lint:file-ignore SA1019 The deprecated Leader field carries the history gate's ticket.
+
 // A Gate keeps Raft from replicating between two histories. Package history documents its methods.
 type Gate interface {
 	Admit(ctx context.Context, member string, term uint64) (process uint64, err error)

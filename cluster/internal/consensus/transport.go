@@ -7,6 +7,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+//lint:file-ignore SA1019 The deprecated Leader field carries the history gate's ticket.
+
 // A Transport is what a node needs of a transport of hashicorp/raft.
 type Transport interface {
 	raft.Transport
