@@ -34,7 +34,8 @@ var (
 	profile = flag.String("cpuprofile", "", "with -seed: write a CPU profile to this `file`")
 	keep    = flag.Bool("keep", false, "with -seed: keep the nodes' files")
 
-	churn = flag.Bool("churn", false, "check that memory and disk level off over two months of steady churn")
+	churn      = flag.Bool("churn", false, "check that memory and disk level off over two months of steady churn")
+	onlyFinale = flag.Bool("finale", false, "skip the rounds of faults, and play only each seed's finale")
 
 	bugNames = flag.String("bugs", "", "search for these planted bugs, separated by commas, or for `all`")
 )

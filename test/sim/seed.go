@@ -30,10 +30,14 @@ type job struct {
 
 // command returns the command that repeats the job.
 func (j job) command() string {
-	if j.bug != "" {
-		return fmt.Sprintf("go run ./test/sim -seed %d -bugs %s", j.seed, j.bug)
+	command := fmt.Sprint("go run ./test/sim -seed ", j.seed)
+	if *onlyFinale {
+		command += " -finale"
 	}
-	return fmt.Sprintf("go run ./test/sim -seed %d", j.seed)
+	if j.bug != "" {
+		command += " -bugs " + j.bug
+	}
+	return command
 }
 
 // An outcome is a finished job.
@@ -78,6 +82,9 @@ func (s *simulator) run(ctx context.Context, j job) (*outcome, error) {
 
 func (s *simulator) command(ctx context.Context, j job, dir string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, s.program, "-seed", strconv.FormatUint(j.seed, 10), "-churn="+strconv.FormatBool(*churn))
+	if *onlyFinale {
+		cmd.Args = append(cmd.Args, "-finale")
+	}
 	if *profile != "" {
 		path, _ := filepath.Abs(*profile)
 		cmd.Args = append(cmd.Args, "-cpuprofile", path)
@@ -85,7 +92,7 @@ func (s *simulator) command(ctx context.Context, j job, dir string) *exec.Cmd {
 	// The environment is fixed, because a variable such as GODEBUG would change the run. TLS does without
 	// ML-KEM, which is slow and no concern of the checks.
 	cmd.Dir = dir
-	cmd.Env = []string{"GOMAXPROCS=1", "GOGC=off", "GODEBUG=tlsmlkem=0", "TZ=UTC", bugVariable + "=" + j.bug}
+	cmd.Env = []string{"GOMAXPROCS=1", "GOGC=off", "GODEBUG=tlsmlkem=0", "TZ=UTC", "TMPDIR=.", bugVariable + "=" + j.bug}
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGQUIT) } // prints the goroutines
 	return cmd
 }

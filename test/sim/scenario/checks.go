@@ -28,6 +28,8 @@ func (w *world) finalChecks() {
 	w.clients.checkHistories()
 	keys := w.clients.ledger.checkAll()
 	w.awaitAutomaticBackup()
+	w.await(healLimit, "extra backups are not superseded", w.checkSuperseded)
+	w.checkNoLostBackup()
 	time.Sleep(2 * time.Second) // for the leader to write the audit records of its predecessors
 	for _, m := range w.machines {
 		m.retired = true

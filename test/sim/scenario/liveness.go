@@ -142,7 +142,7 @@ func (w *world) checkSettled() error {
 	if slices.ContainsFunc(states, func(s *fsm.Snapshot) bool { return s.Index() != states[0].Index() }) {
 		return errors.New("the members have not applied the same entries")
 	}
-	return nil
+	return w.checkErased()
 }
 
 // states returns the states of the members, which must all be running.

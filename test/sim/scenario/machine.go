@@ -57,6 +57,9 @@ type machine struct {
 	auditSynced time.Duration
 	syncFailed  bool     // at any time
 	damaged     []string // the files in which bits were flipped
+	// mayBeOutdated is set if the members may have seen a newer copy of the disk.
+	mayBeOutdated bool
+	posesAs       *machine // whose addresses a clone announces, or nil
 }
 
 func (w *world) newMachine() *machine {

@@ -16,9 +16,10 @@ import (
 )
 
 var (
-	seed    = flag.Uint64("seed", 1, "the seed")
-	churn   = flag.Bool("churn", false, "run steady churn instead of faults")
-	profile = flag.String("cpuprofile", "", "write a CPU profile to this file")
+	seed       = flag.Uint64("seed", 1, "the seed")
+	churn      = flag.Bool("churn", false, "run steady churn instead of faults")
+	onlyFinale = flag.Bool("finale", false, "skip the rounds of faults")
+	profile    = flag.String("cpuprofile", "", "write a CPU profile to this file")
 )
 
 func main() {

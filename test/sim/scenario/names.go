@@ -10,6 +10,9 @@ import (
 
 // advertised returns the address that the machine announces for a port.
 func (m *machine) advertised(port uint16) string {
+	if m.posesAs != nil {
+		return m.posesAs.advertised(port)
+	}
 	if m.world.dns {
 		return fmt.Sprintf("%s:%d", simnet.Name(m.host), port)
 	}

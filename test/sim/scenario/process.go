@@ -89,6 +89,7 @@ func (p *process) server() error {
 	p.machine.judgeStateLoss()
 	n.Serve(background)
 	p.node, p.opened = n, time.Now()
+	go p.watchAlarms()
 	err = n.Wait(p.ctx)
 	p.node = nil
 	ctx, cancel := context.WithTimeout(background, 30*time.Second)

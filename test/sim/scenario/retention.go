@@ -2,7 +2,6 @@ package main
 
 import (
 	"io/fs"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -97,7 +96,7 @@ func (w *world) checkAutomaticBackups() {
 	for _, m := range w.machines {
 		all := matching(m.backupDir(), regularBackup)
 		if len(all) > 0 && !m.isDamaged("backups/") {
-			w.operator.open(must(os.ReadFile(pick(all...))))
+			w.openFile(pick(all...))
 		}
 	}
 }

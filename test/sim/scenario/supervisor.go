@@ -17,8 +17,12 @@ const troubleLasts = 15 * time.Second
 
 // serve makes the machine a member, and keeps its node running as systemd would.
 func (m *machine) serve() {
-	m.retired = false
 	m.world.members = append(m.world.members, m)
+	m.supervise()
+}
+
+func (m *machine) supervise() {
+	m.retired = false
 	m.generation++
 	generation := m.generation
 	go func() {
@@ -42,9 +46,14 @@ func (m *machine) judgeExit(err error) {
 	exit, hasCode := errors.AsType[*cluster.ExitError](err)
 	switch {
 	case err == nil:
-	case m.leaving && (errors.Is(err, cluster.ErrLeft) || errors.Is(err, cluster.ErrRemoved)):
+	case m.leaving && errors.Is(err, cluster.ErrLeft):
+		m.checkLeft()
 		m.retire()
-	case m.isDamaged(identityFiles...):
+	case m.leaving && errors.Is(err, cluster.ErrRemoved):
+		m.retire()
+	case m.mayBeOutdated && hasExitCode(err, exitNotMember):
+		m.retired = true
+	case m.isDamaged(identityFiles...), m.mayBeOutdated && m.hasLostState():
 	case hasCode && exit.Code != cluster.ExitRestart:
 		m.world.fail("%v exits with code %d, after which it is not restarted: %v", m, exit.Code, err)
 	case !m.isTroubled() && !(hasCode && m.isDamaged(raftFiles)):
@@ -55,9 +64,16 @@ func (m *machine) judgeExit(err error) {
 // judgeStateLoss fails the run if the node has set its Raft files aside without a failed sync or a flipped bit.
 // The resync would otherwise hide that a crash has damaged them.
 func (m *machine) judgeStateLoss() {
-	if marker, err := os.ReadFile(filepath.Join(m.dataDir(), "forgotten.json")); err == nil && !m.syncFailed && !m.isDamaged(raftFiles) {
+	if marker, err := os.ReadFile(m.stateLossMarker()); err == nil && !m.syncFailed && !m.isDamaged(raftFiles) && !m.mayBeOutdated {
 		m.world.fail("%v has lost Raft state although no sync has failed: %s", m, bytes.Join(bytes.Fields(marker), []byte(" ")))
 	}
+}
+
+func (m *machine) stateLossMarker() string { return filepath.Join(m.dataDir(), "forgotten.json") }
+
+func (m *machine) hasLostState() bool {
+	_, err := os.Stat(m.stateLossMarker())
+	return err == nil
 }
 
 func (m *machine) isTroubled() bool {

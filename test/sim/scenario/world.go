@@ -45,6 +45,7 @@ type settings struct {
 	backupEvery   time.Duration // 0 without automatic backups
 	sharedBackups bool          // all nodes have the same backup.dir
 	retention     time.Duration // backup.keep and audit.keep
+	finale        finale
 }
 
 // syncTimes are the speeds of healthy disks. With the last one, an election outlasts Raft's usual timeout.
@@ -69,6 +70,7 @@ func chooseSettings() settings {
 		backupEvery:   pick(0, 10*time.Second, 10*time.Second, day),
 		sharedBackups: chance(0.6),
 		retention:     pick(2*day, 30*day),
+		finale:        chooseFinale(),
 	}
 }
 
@@ -97,10 +99,12 @@ type world struct {
 	lostState bool
 	// regrowing is set from a restore or a recovery until all members vote again.
 	regrowing bool
+	expected  alarms
 
 	confirmed time.Time            // the latest time that the clocks of a majority have shown
 	created   map[string]time.Time // backups and audit files, by the true clock
 	records   *records             // nil if they are not checked
+	backups   backupCache
 }
 
 func newWorld(finished chan<- *world) *world {
@@ -109,6 +113,7 @@ func newWorld(finished chan<- *world) *world {
 		root: node.NewCredential(), recovery: must(age.GenerateX25519Identity()),
 		result:  result.Result{Faults: map[string]int{}, Actions: map[string]int{}, Calls: map[string]int{}, Destroyed: map[string]int{}},
 		created: map[string]time.Time{}, records: &records{requestIDs: map[string]bool{}, stale: map[string]bool{}},
+		backups: backupCache{},
 	}
 	w.timeline.start = time.Now()
 	w.clients, w.operator = newClients(w), &operator{world: w}
@@ -131,10 +136,14 @@ func (w *world) run() {
 	w.operator.setStaleReads()
 	w.awaitService()
 	w.clients.start()
-	w.checkFailover()
-	w.injectFaults()
-	w.clients.pause()
-	w.finalChecks()
+	if !*onlyFinale {
+		w.checkFailover()
+		w.injectFaults()
+		w.clients.pause()
+		w.finalChecks()
+		w.startMembers()
+	}
+	w.playFinale()
 	w.finish("")
 }
 
