@@ -49,6 +49,7 @@ func (s *simulator) compile(ctx context.Context, planted bool) error {
 		return err
 	}
 	lowerLimits(o, module)
+	addFailingEntry(o, module)
 	if planted {
 		plantBugs(o, module)
 	}

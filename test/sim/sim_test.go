@@ -10,6 +10,7 @@ import (
 func TestBugsApply(t *testing.T) {
 	o := overlay.New()
 	lowerLimits(o, "../..")
+	addFailingEntry(o, "../..")
 	plantBugs(o, "../..")
 	if err := o.Err(); err != nil {
 		t.Errorf("update bugs.go or limits.go:\n%v", err)

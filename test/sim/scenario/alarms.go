@@ -12,7 +12,7 @@ import (
 )
 
 // alarms are what the nodes may report, because it is true.
-type alarms struct{ clones, forks bool }
+type alarms struct{ clones, forks, damage, failingEntry bool }
 
 // watchAlarms runs in a server's process, and fails the run if the node raises a false alarm.
 func (p *process) watchAlarms() {
@@ -24,6 +24,8 @@ func (p *process) watchAlarms() {
 			w.fail("false alarm: %v reports the clones %v", m, s.Clones)
 		case w.expected.forks:
 			continue
+		case s.Divergence != "" && !w.expected.damage:
+			w.fail("false alarm: %v reports: %s", m, s.Divergence)
 		case len(s.Forked) > 0:
 			w.fail("false alarm: %v reports a fork with %v", m, s.Forked)
 		}
@@ -35,9 +37,12 @@ func (p *process) watchAlarms() {
 	}
 }
 
-// explains reports whether a kept copy is what a recovery leaves to the operator.
+// explains reports whether a kept copy is what a recovery or a rebuild leaves to the operator.
 func (m *machine) explains(kept cluster.KeptCopy) bool {
-	return filepath.Base(kept.Path) == "before-recovery" && (kept.Contained || m.isDamaged("data/before-recovery"))
+	if kept.Path != m.oldFiles() {
+		return m.altered == divergedState
+	}
+	return kept.Contained || m.failedAtEntry || m.isDamaged("data/before-recovery")
 }
 
 // reportsLostBackup reports whether a member's status names a backup with writes that the cluster lacks.

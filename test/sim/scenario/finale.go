@@ -15,7 +15,7 @@ const exitNotMember = 78
 type finale interface{ play(*witnesses) }
 
 func chooseFinale() finale {
-	return pick(chooseReverting, chooseReverting, chooseReverting, chooseCloning)()
+	return pick(chooseReverting, chooseReverting, chooseReverting, chooseCloning, chooseAltering, chooseAltering, chooseFailing)()
 }
 
 // startMembers starts the members again after the final checks of the rounds.
@@ -26,7 +26,7 @@ func (w *world) startMembers() {
 }
 
 func (w *world) playFinale() {
-	w.event("the finale is %T%+[1]v", w.finale)
+	w.event("the finale begins")
 	w.clients.pause()
 	w.records = nil
 	w.awaitSettled()

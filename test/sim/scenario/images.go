@@ -54,14 +54,21 @@ func (m *machine) clone(data image) *machine {
 	return c
 }
 
-// readDisk returns the state in the machine's data directory, as "kmsd backup compare" reads it.
+// readState returns the state in one of the machine's directories, as "kmsd backup compare" reads it.
+func (m *machine) readState(dir string) (openedBackup, error) {
+	s, err := cluster.ReadState(background, dir, nil, func() (seal.Sealer, error) { return m.seal, nil })
+	if err != nil {
+		return openedBackup{}, err
+	}
+	return openedBackup{state: s.Machine, keyring: s.Keyring}, nil
+}
+
 func (m *machine) readDisk() (state openedBackup, ok bool) {
-	s, err := cluster.ReadState(background, m.dataDir(), nil, func() (seal.Sealer, error) { return m.seal, nil })
+	state, err := m.readState(m.dataDir())
 	if err != nil {
 		m.world.event("the disk of %v has no state: %v", m, err)
-		return state, false
 	}
-	return openedBackup{state: s.Machine, keyring: s.Keyring}, true
+	return state, err == nil
 }
 
 // statesOnDisk returns the states in the machines' data directories, by name.

@@ -59,6 +59,9 @@ type machine struct {
 	damaged     []string // the files in which bits were flipped
 	// mayBeOutdated is set if the members may have seen a newer copy of the disk.
 	mayBeOutdated bool
+	altered       alteration // empty if its memory was never altered
+	rebuilds      int        // the exits because of that
+	failedAtEntry bool
 	posesAs       *machine // whose addresses a clone announces, or nil
 }
 

@@ -91,6 +91,7 @@ func (p *process) server() error {
 	p.node, p.opened = n, time.Now()
 	go p.watchAlarms()
 	err = n.Wait(p.ctx)
+	p.machine.checkNotApplied()
 	p.node = nil
 	ctx, cancel := context.WithTimeout(background, 30*time.Second)
 	defer cancel()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/test/sim/simrt"
 )
 
@@ -51,6 +52,10 @@ func (m *machine) judgeExit(err error) {
 		m.retire()
 	case m.leaving && errors.Is(err, cluster.ErrRemoved):
 		m.retire()
+	case m.altered != "" && errors.Is(err, fsm.ErrDiverged) && hasExitCode(err, cluster.ExitRestart):
+		m.judgeRebuild()
+	case m.world.expected.failingEntry && errors.Is(err, fsm.ErrPanic):
+		m.failedAtEntry = true
 	case m.mayBeOutdated && hasExitCode(err, exitNotMember):
 		m.retired = true
 	case m.isDamaged(identityFiles...), m.mayBeOutdated && m.hasLostState():
@@ -64,7 +69,8 @@ func (m *machine) judgeExit(err error) {
 // judgeStateLoss fails the run if the node has set its Raft files aside without a failed sync or a flipped bit.
 // The resync would otherwise hide that a crash has damaged them.
 func (m *machine) judgeStateLoss() {
-	if marker, err := os.ReadFile(m.stateLossMarker()); err == nil && !m.syncFailed && !m.isDamaged(raftFiles) && !m.mayBeOutdated {
+	hasReason := m.syncFailed || m.isDamaged(raftFiles) || m.mayBeOutdated || m.altered == divergedState
+	if marker, err := os.ReadFile(m.stateLossMarker()); err == nil && !hasReason {
 		m.world.fail("%v has lost Raft state although no sync has failed: %s", m, bytes.Join(bytes.Fields(marker), []byte(" ")))
 	}
 }

@@ -130,6 +130,7 @@ func (w *world) run() {
 		w.size, w.syncTime, w.auditSync, w.shortLog, w.earlySnapshot)
 	w.event("DNS names are %v, backup.every is %v, a shared backup.dir is %v, retention is %v", w.dns, w.backupEvery, w.sharedBackups, w.retention)
 	w.event("%d sites, with a round trip of %v; stale-reads is %v", w.sites, w.roundTrip, w.staleReads)
+	w.event("the finale is %T%+[1]v", w.finale)
 	w.createCluster()
 	w.awaitService()
 	w.operator.grow()
