@@ -102,9 +102,11 @@ func locateState(path string) (owner dataDir, raftDir string, err error) {
 	if !owner.hasAny(fileNode) {
 		owner = dataDir(filepath.Dir(path))
 	}
-	switch {
+	switch _, err := os.ReadDir(raftDir); {
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		return "", "", err
 	case !dataDir(raftDir).hasAny(raftFiles...):
-		return "", "", errors.New("the directory has no Raft files")
+		return "", "", errors.New("the directory has no Raft files. If it holds backups, name one of them")
 	case !owner.hasAny(fileNode):
 		return "", "", errors.New("these Raft files can be read only inside the data directory of their node, which has its root key")
 	}

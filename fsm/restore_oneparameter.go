@@ -16,7 +16,7 @@ func (k *KeptValue) checkParameter() error {
 }
 
 var errOtherHistory = conflictError("The parameter's versions differ from the backup's: it was created again, or changed after a rollback. " +
-	"Its owner must delete it first.")
+	"Its owner must delete it first, which destroys its present values: save them.")
 
 // fitsParameter compares the histories, because nothing else tells two parameters with one name apart. A
 // version becomes the latest only if it descends from the one that is the latest now.

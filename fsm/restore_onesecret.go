@@ -28,7 +28,7 @@ func (k *KeptValue) checkSecret() error {
 func (v *View) fitsSecret(k *KeptValue, live *Secret) *kms.Error {
 	switch {
 	case live.Suffix != k.Secret.Suffix:
-		return conflictError("Another secret has this name now. Its owner must delete it without a recovery window first.")
+		return conflictError("Another secret has this name now. Its owner must delete it without a recovery window first, which destroys its values: save them.")
 	case live.Deleted != 0:
 		return conflictError("The secret is only scheduled for deletion: run aws secretsmanager restore-secret.")
 	case k.SecretVersion == nil || versionIndex(v.SecretVersions(live), k.SecretVersion.ID) >= 0:

@@ -23,8 +23,8 @@ var (
 	fixKMIPOldKey    = command{"kmsd kmip client revoke NAME --fingerprint FINGERPRINT --endpoint URL"}
 	fixKMIPServer    = command{"cp NEW-CERTIFICATE KMIP-CERT-FILE && cp NEW-KEY KMIP-KEY-FILE"}
 	fixCompareBackup = command{"kmsd backup compare BACKUP --recovery-identity RECOVERY-FILE"}
-	fixCompareFormer = command{compareStopped("/var/lib/kmsd").line + "  # on each old node, with the new cluster's URL"}
-	fixCompareMember = command{compareStopped("/var/lib/kmsd").line + "  # on the forked member"}
+	fixCompareFormer = compareElsewhere("on each old node once it is stopped, with the new cluster's URL")
+	fixCompareMember = compareElsewhere("on the forked member, once it is stopped")
 	fixDevOrigin     = command{"kmsd init --data NEW-DIRECTORY --cluster-advertise HOST:9500 --seal file:NEW-KEY-FILE"}
 	fixFIPS          = command{"sudo systemctl edit kmsd && sudo systemctl restart kmsd"}
 	fixHold          = command{"ssh HOLDING-MEMBER 'sudo rm /etc/systemd/system/kmsd.service.d/hold.conf && sudo systemctl daemon-reload && sudo systemctl restart kmsd'"}
@@ -57,6 +57,11 @@ func compareDirectory(dir string) command {
 
 func compareStopped(dataDir string) command {
 	return command{"sudo systemctl stop kmsd && " + compareDirectory(dataDir).line + " --endpoint URL"}
+}
+
+// compareElsewhere stops no node, because an operator may run it on this one, which the quorum needs.
+func compareElsewhere(where string) command {
+	return command{compareDirectory("/var/lib/kmsd").line + " --endpoint URL # " + where}
 }
 
 func compareBackup(location string) command {

@@ -18,3 +18,13 @@ func TestSplitWarningsAdviseComparingBeforeWiping(t *testing.T) {
 		}
 	}
 }
+
+// These appear on healthy nodes, in a table that escapes double spaces.
+func TestFixesForOtherNodesDoNotStopThisOne(t *testing.T) {
+	t.Parallel()
+	for _, fix := range []command{fixCompareMember, fixCompareFormer} {
+		if strings.Contains(fix.line, "systemctl") || strings.Contains(fix.line, "  ") {
+			t.Errorf("the fix is %s", fix.line)
+		}
+	}
+}

@@ -43,6 +43,7 @@ func (p *revertedPair) rescue(later []drillEntry) {
 	supervise("the intact node to report the fork", warns(compareAdvice), p.intact)
 	p.intact.wantReported(compareAdvice)
 	p.leaderOf(p.restored).wantReported(compareAdvice)
+	p.intact.awaitOutput("this node is cut off", "doctor")
 	if p.intact.isReady() {
 		p.t.Error("the intact node serves beside the restored ones")
 	}

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/kmsd/kmsd/fsm"
@@ -83,6 +84,13 @@ func (r *repeat) boundPolicy(hash [32]byte) string {
 	return stored
 }
 
+// window returns the waiting period, in days, that comes closest to a deletion date of the source.
+func (r *repeat) window(date int64) string {
+	const day, shortest, longest = 24 * 60 * 60 * 1000, 7, 30
+	days := (date - r.live.Time() + day/2) / day
+	return strconv.FormatInt(min(max(days, shortest), longest), 10)
+}
+
 const (
 	deletedThere = "deleted there"
 	changedThere = "changed there"
@@ -125,7 +133,7 @@ func (r *repeat) deletion(record any) {
 	case *fsm.SecretVersion, *fsm.ParameterVersion: // old versions go without a request
 	case *fsm.Key:
 		if !isPendingDeletion(here) {
-			r.revoke(deletedThere, "aws kms schedule-key-deletion", "--key-id", here.ID)
+			r.revoke(deletedThere, "aws kms schedule-key-deletion", "--key-id", here.ID, "--pending-window-in-days", r.window(0))
 		}
 	case *fsm.Material:
 		r.revoke(deletedThere, "aws kms delete-imported-key-material", "--key-id", here.KeyID, "--key-material-id", here.ID)
@@ -136,7 +144,11 @@ func (r *repeat) deletion(record any) {
 	case *fsm.CustomStore:
 		r.revoke(deletedThere, "aws kms delete-custom-key-store", "--custom-key-store-id", here.ID)
 	case *fsm.Secret:
-		if here.Deleted == 0 {
+		switch {
+		case here.Deleted != 0:
+		case r.onlyThere:
+			r.revoke("destroyed there", "aws secretsmanager delete-secret --force-delete-without-recovery", "--secret-id", here.ARN())
+		default: // it may have values that the source never had
 			r.revoke(deletedThere, "aws secretsmanager delete-secret", "--secret-id", here.ARN())
 		}
 	case *fsm.Parameter:

@@ -5,8 +5,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/kms"
 )
 
 // unlisted has the fields whose difference alone is not listed, or that need particular values, which the
@@ -75,6 +77,10 @@ func TestRevocationsHaveCommands(t *testing.T) {
 			[]string{"aws iam update-open-id-connect-provider-thumbprint --open-id-connect-provider-arn " + openID + " --thumbprint-list '[]'"},
 		},
 		{
+			&fsm.Key{ID: "k", State: kms.Enabled}, &fsm.Key{State: kms.PendingDeletion, DeletionDate: (10 * 24 * time.Hour).Milliseconds()},
+			[]string{"aws kms schedule-key-deletion --key-id k --pending-window-in-days 10"},
+		},
+		{
 			&fsm.KeyStore{Name: "s"}, &fsm.KeyStore{Name: "s", Keys: []string{"k1", "k2"}, Regions: []string{"eu-west-1"}},
 			[]string{"kmsd xks set s --key k1 --key k2 --principal '*' --via '*' --region eu-west-1 --rate 0"},
 		},
@@ -88,6 +94,16 @@ func TestRevocationsHaveCommands(t *testing.T) {
 		r.update(test.here, test.there)
 		if !r.revokes || !slices.Equal(r.item.Commands, test.want) {
 			t.Errorf("%T: got %q (a revocation: %t), want %q", test.here, r.item.Commands, r.revokes, test.want)
+		}
+	}
+}
+
+func TestOnlyAnUnchangedSecretIsDestroyedAtOnce(t *testing.T) {
+	for _, onlyThere := range []bool{true, false} {
+		r := &repeat{item: new(Item), onlyThere: onlyThere}
+		r.deletion(&fsm.Secret{Name: "s"})
+		if forced := strings.Contains(r.item.Commands[0], "--force-delete-without-recovery"); forced != onlyThere {
+			t.Errorf("changed only there: %t, but the command is %s", onlyThere, r.item.Commands[0])
 		}
 	}
 }

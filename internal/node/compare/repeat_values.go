@@ -22,7 +22,11 @@ func (r *repeat) key(here, there *fsm.Key) {
 	}
 	switch {
 	case isPendingDeletion(there) && !isPendingDeletion(here):
-		r.revoke("scheduled for deletion there", "aws kms schedule-key-deletion", "--key-id", here.ID)
+		window := r.window(there.DeletionDate)
+		if there.PendingWindow != 0 { // a primary key waits for its replicas
+			window = fmt.Sprint(there.PendingWindow)
+		}
+		r.revoke("scheduled for deletion there", "aws kms schedule-key-deletion", "--key-id", here.ID, "--pending-window-in-days", window)
 	case isPendingDeletion(here) && !isPendingDeletion(there):
 		r.change("not scheduled for deletion there", "aws kms cancel-key-deletion", "--key-id", here.ID)
 	case there.State == kms.Disabled && here.State == kms.Enabled:
@@ -142,7 +146,7 @@ func (r *repeat) secret(here, there *fsm.Secret) {
 	}
 	switch {
 	case there.Deleted != 0 && here.Deleted == 0:
-		r.revoke("scheduled for deletion there", aws+"delete-secret", "--secret-id", id)
+		r.revoke("scheduled for deletion there", aws+"delete-secret", "--secret-id", id, "--recovery-window-in-days", r.window(there.DeletionDate))
 	case there.Deleted == 0 && here.Deleted != 0:
 		r.change("not scheduled for deletion there", aws+"restore-secret", "--secret-id", id)
 	}

@@ -150,7 +150,7 @@ var (
 	undecidedValues  = itemGroup{"Undecided: the cluster lacks these, but they may have been destroyed on purpose", compare.Undecided, true}
 	changeItems      = itemGroup{"Changes in the source that are not restored. Repeat those that you need", compare.Change, false}
 	undecidedChanges = itemGroup{"Undecided: these differ, but the cluster's version may be the intended one", compare.Undecided, false}
-	revocationItems  = itemGroup{"LOST REVOCATIONS. Repeat each with credentials of its account", compare.Revocation, false}
+	revocationItems  = itemGroup{"LOST REVOCATIONS. Repeat each with the cluster's endpoint and credentials of its account", compare.Revocation, false}
 )
 
 // A listWriter prints lists with other people's text. Flush returns its first error.

@@ -131,7 +131,7 @@ func (t *transfer) printAgreements(w listWriter, items []compare.Item) {
 		}
 	}
 	for _, account := range slices.Sorted(maps.Keys(needed)) {
-		w.printf("The account %s has not agreed to these. Its administrator must run:\n", account)
+		w.printf("The account %s has not agreed to these. Its administrator must run the following, with --endpoint:\n", account)
 		arns := slices.Compact(slices.Sorted(slices.Values(needed[account])))
 		for _, arn := range arns {
 			w.printf("  kmsd restore-agreement %s\n", compare.Quote(arn))

@@ -34,6 +34,24 @@ func TestQuorumFixes(t *testing.T) {
 	}
 }
 
+func TestForksAndLostStateHaveTheirOwnAdvice(t *testing.T) {
+	t.Parallel()
+	leader := []admin.Member{{Role: admin.RoleLeader, Healthy: true}}
+	for _, c := range []struct {
+		notReady string
+		members  []admin.Member
+		want     string
+	}{
+		{"this node's history has forked from the leader's", leader, fixForked},
+		{"run kmsd recover --trust-disk there", nil, fixLostState},
+		{"the lease has expired", nil, fixQuorum},
+	} {
+		if got := clusterResult(&admin.GetStatusResponse{NotReady: []string{c.notReady}}, c.members).Fix; got != c.want {
+			t.Errorf("%s: got %q, want %q", c.notReady, got, c.want)
+		}
+	}
+}
+
 // A file that the operator creates by following a fix would replace the one that kmsd setup writes.
 func TestNoSettingsAreBlamedBeforeSetup(t *testing.T) {
 	t.Parallel()

@@ -78,11 +78,7 @@ func (e *examination) checkCluster(ctx context.Context) {
 	} else {
 		e.add(doctor.Cluster.Skip("the members could not be listed", err, showMembers))
 	}
-	if c.status.Fenced { // its quorum no longer matters, and the remedies for a lost one are refused
-		e.add(doctor.Cluster.Fail("another site has taken over from this cluster", nil, fixFenced))
-	} else {
-		e.add(quorumResult(c.status.Quorum, c.members))
-	}
+	e.add(clusterResult(c.status, c.members))
 	if err == nil && admincmd.DescribeSites(list) != "" {
 		e.add(sitesResult(list))
 	}
@@ -113,6 +109,20 @@ func probeFix(err error) string {
 func isUnknownOperation(err error) bool {
 	answer, ok := errors.AsType[*adminclient.Error](err)
 	return ok && answer.Code == kms.CodeUnknownOperation
+}
+
+// clusterResult names the causes for which the usual remedies for a lost quorum are wrong.
+func clusterResult(s *admin.GetStatusResponse, members []admin.Member) doctor.Result {
+	notReady := strings.Join(s.NotReady, "\n")
+	switch {
+	case s.Fenced:
+		return doctor.Cluster.Fail("another site has taken over from this cluster", nil, fixFenced)
+	case s.Quorum == nil && strings.Contains(notReady, "history has forked"):
+		return doctor.Cluster.Fail("this node is cut off, because its history has forked from the cluster's", nil, fixForked)
+	case s.Quorum == nil && len(members) == 0 && strings.Contains(notReady, "--trust-disk"):
+		return doctor.Cluster.Fail("no leader answers, and members have lost Raft state", nil, fixLostState)
+	}
+	return quorumResult(s.Quorum, members)
 }
 
 // quorumResult judges the quorum in a node's status, which is nil if no leader reaches the node. The members

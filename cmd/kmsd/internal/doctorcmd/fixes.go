@@ -14,6 +14,7 @@ const (
 	fixAddNode       = "kmsd token create --ttl 10m"
 	fixIncoming      = "sudo ufw allow from OTHER-NODES to any port CLUSTER-PORT  # or correct cluster.advertise and restart"
 	fixQuorum        = "ssh NODE sudo systemctl start kmsd  # if addresses have changed, set cluster.peers; to decrypt meanwhile, use kmsd stale-reads start; if most nodes are lost for good, use kmsd recover, with --take-over for a lost site"
+	fixLostState     = "ssh -t NODE-THAT-LOST-STATE 'sudo systemctl stop kmsd && sudo -u kmsd kmsd recover --trust-disk --config /etc/kmsd/kmsd.yaml; sudo systemctl start kmsd'  # only if all voters run: start them first"
 	fixSeal          = "kmsd seal change --config /etc/kmsd/kmsd.yaml --to file:NEW-KEY-FILE"
 	fixCA            = "ssh NODE sudo -u kmsd kmsd ca >kmsd-ca.pem && export AWS_CA_BUNDLE=kmsd-ca.pem"
 	fixCredentials   = "export AWS_PROFILE=OPERATOR-PROFILE"
@@ -23,5 +24,8 @@ const (
 	showStores       = "aws kms describe-custom-key-stores"
 )
 
-var fixFenced = "sudo systemctl stop kmsd && " + doctor.CompareDirectory("/var/lib/kmsd") +
-	" --endpoint NEW-CLUSTER-URL  # if the take-over was a mistake, use kmsd unfence instead"
+var (
+	stopAndCompare = "sudo systemctl stop kmsd && " + doctor.CompareDirectory("/var/lib/kmsd")
+	fixFenced      = stopAndCompare + " --endpoint NEW-CLUSTER-URL  # if the take-over was a mistake, use kmsd unfence instead"
+	fixForked      = stopAndCompare + " --endpoint URL"
+)
