@@ -4,16 +4,20 @@ import "slices"
 
 // failedSeeds are all seeds that have ever found a fault. Add each new one.
 var failedSeeds = []uint64{
-	2, 12, 12597, 12908, 15530, 17149, 18176, 19047, 24304, 24757, 30011, 31043, 31053, 33078, 33142, 33223, 33623, 33671, 33813, 33848, 33892,
-	33963,
+	2, 9, 12, 13, 12597, 12908, 15530, 17149, 18176, 19047, 24304, 24757, 30011, 31043, 31053, 33078, 33142, 33223, 33623, 33671, 33813, 33848,
+	33892, 33963,
 }
 
-// ordinarySeeds is the number of seeds, from 1 on, that fill a run of -fixed up to about three minutes of CPU time.
-const ordinarySeeds = 10
+// finaleSeeds add the finales that the first seeds lack: altered memory on two of five nodes, clones of running nodes,
+// a reverted majority that outgrows the log in the same term, and altered memory on a majority.
+var finaleSeeds = []uint64{8, 15, 23, 80}
+
+// ordinarySeeds is the number of seeds, from 1 on, that fill a run of -fixed up to about five minutes of CPU time.
+const ordinarySeeds = 6
 
 // fixedSeeds returns the seeds of -fixed.
 func fixedSeeds() []uint64 {
-	seeds := slices.Clone(failedSeeds)
+	seeds := slices.Concat(failedSeeds, finaleSeeds)
 	for seed := range uint64(ordinarySeeds) {
 		seeds = append(seeds, seed+1)
 	}

@@ -52,7 +52,7 @@ func (w *world) checkRefused(clones []*machine) {
 		w.await(fenceLimit, "a clone is not refused", func() error {
 			for i, err := range exits {
 				if !hasExitCode(err, exitNotMember) {
-					return fmt.Errorf("the exit of %v is %w", clones[i], err)
+					return fmt.Errorf("%v has not exited with code %d (error: %v)", clones[i], exitNotMember, err)
 				}
 			}
 			return nil

@@ -177,7 +177,7 @@ func (d *damage) checkOnlyWarned(altered []*machine) {
 	}
 	d.await(rebuildLimit, "a member does not warn of different states", func() error {
 		for _, m := range d.members {
-			if m.node().Cluster().Status().Divergence == "" {
+			if m.node() == nil || m.node().Cluster().Status().Divergence == "" {
 				return errors.New(m.String())
 			}
 		}
@@ -239,6 +239,9 @@ func (d *damage) checkKeptFiles(m *machine) {
 }
 
 func (w *world) checkNoDivergence() error {
+	if err := w.checkReady(); err != nil {
+		return err
+	}
 	for _, m := range w.members {
 		if warning := m.node().Cluster().Status().Divergence; warning != "" {
 			return fmt.Errorf("%v: %s", m, warning)
