@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/cluster"
@@ -66,7 +67,8 @@ func (m *machine) readState(dir string) (openedBackup, error) {
 func (m *machine) readDisk() (state openedBackup, ok bool) {
 	state, err := m.readState(m.dataDir())
 	if err != nil {
-		m.world.event("the disk of %v has no state: %v", m, err)
+		// The run's directory has a random name, which must not reach the timeline.
+		m.world.event("the disk of %v has no state: %s", m, strings.ReplaceAll(err.Error(), must(os.Getwd()), "."))
 	}
 	return state, err == nil
 }
