@@ -8,12 +8,12 @@ var failedSeeds = []uint64{
 	33892, 33963,
 }
 
-// finaleSeeds add the finales that the first seeds lack: altered memory on two of five nodes, clones of running nodes,
+// finaleSeeds add the finales that the first seeds lack: clones of running nodes,
 // a reverted majority that outgrows the log in the same term, and altered memory on a majority.
-var finaleSeeds = []uint64{8, 15, 23, 80}
+var finaleSeeds = []uint64{15, 23, 80}
 
 // ordinarySeeds is the number of seeds, from 1 on, that fill a run of -fixed up to about five minutes of CPU time.
-const ordinarySeeds = 6
+const ordinarySeeds = 10
 
 // fixedSeeds returns the seeds of -fixed.
 func fixedSeeds() []uint64 {
