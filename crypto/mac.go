@@ -33,7 +33,7 @@ type MACKey struct {
 	// keyed returns a new HMAC. It is nil once the key was wiped.
 	keyed atomic.Pointer[func() hash.Hash]
 	// probe is the MAC of an empty message. The state of an HMAC cannot be read for a checksum.
-	probe Secret
+	probe *Secret
 	damage
 }
 
@@ -51,7 +51,7 @@ func OpenMACKey(spec kms.KeySpec, secret []byte) (*MACKey, error) {
 		return nil, fmt.Errorf("opening a key of spec %s: %w", spec, ErrPrivateKey)
 	}
 	keyed := hmacsOf(h, secret)
-	k := &MACKey{spec: spec, probe: NewSecret(keyed().Sum(nil))}
+	k := &MACKey{spec: spec, probe: new(NewSecret(keyed().Sum(nil)))}
 	k.keyed.Store(&keyed)
 	return k, nil
 }
