@@ -97,10 +97,10 @@ func flappingMember(w *world) {
 	m := w.others(leader)[0]
 	w.injected("flapping member", "%v", m)
 	for range 4 {
-		began := w.now()
+		began, applied := w.now(), leader.applied()
 		isolate(w, m)
 		time.AfterFunc(3*time.Second, w.net.Repair)
-		if w.clients.tryWrite(leader) == nil && w.now()-began > 1500*time.Millisecond {
+		if w.clients.tryWrite(leader) == nil && w.now()-began > 1500*time.Millisecond && w.hasQuorumAfter(applied, m) {
 			stalls++
 		}
 		time.Sleep(began + 7*time.Second - w.now())
@@ -108,4 +108,19 @@ func flappingMember(w *world) {
 	if stalls > 2 && changes == w.result.LeaderChanges && w.syncTime <= 10*time.Millisecond {
 		w.fail("sites: the flapping member %v has stalled writes %d times", m, stalls)
 	}
+}
+
+// hasQuorumAfter reports whether a majority without one member has applied more than an index. Otherwise a
+// write has waited for the quorum, as when a connection still hangs from an earlier fault.
+func (w *world) hasQuorumAfter(index uint64, without *machine) bool {
+	current := slices.DeleteFunc(voters(w.members), func(m *machine) bool { return m == without || m.applied() <= index })
+	return 2*len(current) > w.size
+}
+
+// applied returns 0 for a machine without a running node.
+func (m *machine) applied() uint64 {
+	if m.node() == nil {
+		return 0
+	}
+	return m.node().Cluster().State().Index()
 }
