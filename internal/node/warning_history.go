@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -29,7 +30,7 @@ func (n *Node) historyWarnings(s *cluster.Status) []warning {
 		out = append(out, n.forkWarning(id, s.Isolated))
 	}
 	for _, kept := range s.KeptCopies {
-		out = append(out, keptCopyWarning(kept))
+		out = append(out, keptCopyWarning(kept, n.cfg.RemovedDirs))
 	}
 	return out
 }
@@ -50,7 +51,13 @@ func (n *Node) forkWarning(member string, isolated bool) warning {
 	return warning{text, fixCompareMember}
 }
 
-func keptCopyWarning(kept cluster.KeptCopy) warning {
+func keptCopyWarning(kept cluster.KeptCopy, removedDirs string) warning {
+	wasNode, _ := filepath.Match(removedDirs, kept.Path) // the pattern is the program's
+	if kept.Contained && wasNode {
+		// Its audit log may be the only copy, so the operator must not delete the directory.
+		text := keptWarning + " retains destroyed secrets: " + kept.Path + " is deleted, except for its audit log, once the cluster has three voters"
+		return warning{text, showMembers}
+	}
 	if kept.Contained {
 		text := keptWarning + " retains destroyed secrets: the cluster has everything in " + kept.Path +
 			", so delete it once the cluster has three nodes and a backup"
