@@ -39,6 +39,8 @@ const (
 	claimRetryDelay = 2 * time.Second
 	// cloneWarningTTL is how long a member reports a clone that it has refused.
 	cloneWarningTTL = time.Hour
+	// keptProcesses is how many of a member's admitted processes are remembered.
+	keptProcesses = 8
 
 	purposeClone = "other-process"
 )
@@ -62,12 +64,12 @@ type cloneCheck struct {
 	exit     sync.Once
 
 	mu      sync.Mutex
-	checked map[string]uint64   // guarded by mu; the last admitted process of each member
+	checked map[string][]uint64 // guarded by mu; the last admitted processes of each member, the newest first
 	refused map[string]sighting // guarded by mu; the last clone of each member
 }
 
 func newCloneCheck(n *Node) *cloneCheck {
-	return &cloneCheck{n: n, admitted: make(chan struct{}), checked: map[string]uint64{}, refused: map[string]sighting{}}
+	return &cloneCheck{n: n, admitted: make(chan struct{}), checked: map[string][]uint64{}, refused: map[string]sighting{}}
 }
 
 // claim announces this process, and stops the node if it is a clone. It reports whether the node may continue.
@@ -187,7 +189,7 @@ func (c *cloneCheck) admits(member string, from net.Addr, body []byte) bool {
 	c.mu.Lock()
 	checked := c.checked[member]
 	c.mu.Unlock()
-	return checked == claim.Process || c.check(c.n.ctx, member, from, claim.Process).Other == nil
+	return slices.Index(checked, claim.Process) == 0 || c.check(c.n.ctx, member, from, claim.Process).Other == nil
 }
 
 // check asks the process at a member's address about a process ID, and records the verdict.
@@ -195,10 +197,14 @@ func (c *cloneCheck) check(ctx context.Context, member string, from net.Addr, pr
 	v := c.challenge(ctx, member, process)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	earlier := c.checked[member]
 	if v.Other == nil {
-		if ctx.Err() == nil {
-			c.checked[member] = process
+		if ctx.Err() == nil && slices.Index(earlier, process) != 0 {
+			c.checked[member] = slices.Concat([]uint64{process}, earlier[:min(len(earlier), keptProcesses-1)])
 		}
+		return v
+	}
+	if slices.Contains(earlier, process) { // a late message from a process that has ended is no clone
 		return v
 	}
 	host, _, _ := net.SplitHostPort(from.String())
