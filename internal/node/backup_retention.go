@@ -56,11 +56,16 @@ func (r *backupRound) expired(newest *fsm.KeptBackup) (old []backupEntry, wait t
 
 // otherTime returns a new backup's orAt. During a jump, or with clocks that are behind, nobody knows yet
 // which time is right, and the earlier one alone could make the backup expire as soon as that is settled.
-func (r *backupRound) otherTime() time.Time {
-	if r.latest.Sub(r.now) < maxBackupClockSkew || r.state.View().ClusterVersion() < fsm.ClockJumps {
+// This node's clock counts too, because what it knows of the other clocks may predate a jump of all.
+func (r *backupRound) otherTime(ownClock time.Time) time.Time {
+	latest := r.latest
+	if ownClock.After(latest) {
+		latest = ownClock.UTC()
+	}
+	if latest.Sub(r.now) < maxBackupClockSkew || r.state.View().ClusterVersion() < fsm.ClockJumps {
 		return time.Time{}
 	}
-	return r.latest
+	return latest
 }
 
 // age returns how old a backup is at least. An orAt in the future has turned out to be wrong.

@@ -176,7 +176,7 @@ func (n adminNode) backUp(ctx context.Context, leads, extra bool) (name string, 
 	}
 	target.Abandoned = r.abandoned()
 	if regular := r.untilRegular() <= 0; leads && (regular || extra) {
-		made := backupEntry{series: r.names.series.ID, at: r.now, orAt: r.otherTime()}
+		made := backupEntry{series: r.names.series.ID, at: r.now, orAt: r.otherTime(n.cfg.now())}
 		if !regular {
 			made.extra = r.state.Index()
 		}
