@@ -157,7 +157,7 @@ var accidentBugs = []bug{
 	{"audit-files-expire-by-wall-clock",
 		skip("internal/node/clocks.go", "func (n *Node) retentionTime() time.Time", "time.Now()")},
 	{"backup-named-by-wrong-clock",
-		skip("internal/node/backup_retention.go", "func (r *backupRound) otherTime() time.Time", "time.Time{}")},
+		skip("internal/node/backup_retention.go", "func (r *backupRound) otherTime(ownClock time.Time) time.Time", "time.Time{}")},
 	{"last-backups-expire",
 		skip("internal/node/backup_retention.go",
 			"func (r *backupRound) withoutNewest(ctx context.Context, old []backupEntry) ([]backupEntry, error)", "old, nil")},
