@@ -13,11 +13,11 @@ import (
 // accepts it only on its own admin socket.
 func TestActionsInManual(t *testing.T) {
 	t.Parallel()
-	page := manual.Read(t, manual.Accounts)
+	page := manual.Read(t, manual.Permissions)
 	for _, row := range adminapi.Rows(adminapi.Config{}) {
 		for _, action := range row.Actions() {
 			if !slices.Contains([]string{"kmsd:ChangeSeal"}, action) && !strings.Contains(page, "`"+action+"`") {
-				t.Errorf("%s does not name %s", manual.Accounts, action)
+				t.Errorf("%s does not name %s", manual.Permissions, action)
 			}
 		}
 	}

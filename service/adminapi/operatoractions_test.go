@@ -18,21 +18,10 @@ type power struct{ reach, seen string }
 
 var actionName = regexp.MustCompile(`kmsd:[A-Za-z*]+`)
 
-// manualSection returns the text under a heading of the page on accounts.
-func manualSection(t *testing.T, heading string) string {
-	t.Helper()
-	_, rest, ok := strings.Cut(manual.Read(t, manual.Accounts), "\n## "+heading+"\n")
-	if !ok {
-		t.Fatalf("%s has no section %q", manual.Accounts, heading)
-	}
-	section, _, _ := strings.Cut(rest, "\n## ")
-	return section
-}
-
 func documentedPowers(t *testing.T) map[string]power {
 	t.Helper()
 	powers := map[string]power{}
-	for line := range strings.Lines(manualSection(t, "Operator permissions")) {
+	for line := range strings.Lines(manual.Section(t, manual.Permissions, "Operator permissions")) {
 		cells := strings.Split(strings.Trim(line, "| \n"), " | ")
 		if len(cells) != 5 {
 			continue
@@ -59,7 +48,7 @@ func TestEveryOperatorActionIsClassified(t *testing.T) {
 		p, ok := powers[row.Operator]
 		switch {
 		case !ok:
-			t.Errorf("%s does not say what an operator can do with %s", manual.Accounts, row.Operator)
+			t.Errorf("%s does not say what an operator can do with %s", manual.Permissions, row.Operator)
 		case !slices.Contains([]string{"reads", "maintains", "disrupts", "rolls back", "gets keys"}, p.reach):
 			t.Errorf("%s: %q is no class", row.Operator, p.reach)
 		case p.reach == "reads" && row.Write:
@@ -78,7 +67,7 @@ func TestEveryOperatorActionIsClassified(t *testing.T) {
 // The policy that the manual offers for operators without access to keys allows no way to them.
 func TestExampleOperatorsGetNoKeys(t *testing.T) {
 	t.Parallel()
-	_, statement, _ := strings.Cut(manualSection(t, "Operators without access to keys"), `"Action":`)
+	_, statement, _ := strings.Cut(manual.Section(t, manual.Accounts, "Operators without access to keys"), `"Action":`)
 	statement, _, _ = strings.Cut(statement, "\n")
 	patterns := actionName.FindAllString(statement, -1)
 	if len(patterns) == 0 {

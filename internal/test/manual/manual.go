@@ -37,6 +37,7 @@ const (
 	Metrics       = "docs/reference/metrics.md"
 	Operations    = "docs/operate/operations.md"
 	Parameters    = "docs/use/parameters.md"
+	Permissions   = "docs/reference/permissions.md"
 	Seals         = "docs/operate/seals.md"
 	Run           = "docs/use/run.md"
 	Secrets       = "docs/use/secrets.md"
