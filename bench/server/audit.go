@@ -26,7 +26,7 @@ const auditHead = `| call | bytes | connections | build | CPU time per call | ag
 func (p *plan) compareAudit(ctx context.Context, w work) error {
 	costs, ratios := make([][]float64, len(p.programs)), make([][]float64, len(p.programs))
 	for range p.rounds {
-		err := p.onNewServers(ctx, p.starters(), func(subjects []*subject) error {
+		err := p.onNewServers(ctx, p.starters(w), func(subjects []*subject) error {
 			used, err := takeTurns(subjects, w)
 			for i, d := range used {
 				costs[i] = append(costs[i], float64(d.Microseconds())/(turns*turnCalls))

@@ -33,11 +33,16 @@ func (c cut) apply(root string) (string, error) {
 	return strings.Replace(string(source), c.line, c.instead, 1), err
 }
 
-// build builds kmsd with the cut into dir.
-func (c cut) build(ctx context.Context, dir string) (program, error) {
+// build builds kmsd with the cut into dir. addedFile is the source of a further file, or empty.
+func (c cut) build(ctx context.Context, dir, addedFile string) (program, error) {
 	p := program{name: c.name, path: filepath.Join(dir, c.name)}
 	source, err := c.apply(".")
-	overlay, other := json.Marshal(object{"Replace": object{c.file: p.path + ".txt"}})
+	files := object{c.file: p.path + ".txt"}
+	if addedFile != "" {
+		files[filepath.Join(filepath.Dir(c.file), "added.go")] = p.path + ".added"
+		err = errors.Join(err, os.WriteFile(p.path+".added", []byte(addedFile), 0o600))
+	}
+	overlay, other := json.Marshal(object{"Replace": files})
 	if err := errors.Join(err, other, os.WriteFile(p.path+".txt", []byte(source), 0o600), os.WriteFile(p.path+".json", overlay, 0o600)); err != nil {
 		return p, err
 	}
@@ -48,7 +53,7 @@ func (c cut) build(ctx context.Context, dir string) (program, error) {
 // buildCuts builds this checkout into dir, once with each cut.
 func buildCuts(ctx context.Context, dir string, cuts ...cut) (built []program, err error) {
 	for _, c := range cuts {
-		p, err := c.build(ctx, dir)
+		p, err := c.build(ctx, dir, "")
 		if err != nil {
 			return nil, err
 		}
@@ -57,10 +62,13 @@ func buildCuts(ctx context.Context, dir string, cuts ...cut) (built []program, e
 	return built, nil
 }
 
-// buildKMSD builds this checkout into dir.
-func buildKMSD(ctx context.Context, dir string) (program, error) {
-	p := program{name: "kmsd", path: filepath.Join(dir, "kmsd")}
-	return p, launcher.Build(ctx, p.path, launcher.Variant{})
+// buildKMSD builds this checkout.
+func (p *plan) buildKMSD(ctx context.Context) (program, error) {
+	if p.profile != "" {
+		return buildProfiled(ctx, p.dir, p.profile)
+	}
+	built := program{name: "kmsd", path: filepath.Join(p.dir, "kmsd")}
+	return built, launcher.Build(ctx, built.path, launcher.Variant{})
 }
 
 const etcdModule, etcdVersion = "go.etcd.io/etcd/server/v3", "v3.7.4"

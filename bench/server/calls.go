@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -49,19 +48,24 @@ var table = map[string]operation{
 		return object{"KeyId": key}, nil
 	}},
 	"GetSecretValue": {usage: "ENCRYPT_DECRYPT", spec: "SYMMETRIC_DEFAULT", body: storedSecret},
+	"PutSecretValue": {usage: "ENCRYPT_DECRYPT", spec: "SYMMETRIC_DEFAULT"}, // see secretWriters
 	"GetParameter":   {usage: "ENCRYPT_DECRYPT", spec: "SYMMETRIC_DEFAULT", body: storedParameter},
 	"CreateKey":      {body: func(*client, string, int) (object, error) { return object{"Description": "made by a benchmark"}, nil }},
 	"SignECDSA":      signing("Sign", "ECC_NIST_P256", "ECDSA_SHA_256"),
 	"VerifyECDSA":    signing("Verify", "ECC_NIST_P256", "ECDSA_SHA_256"),
+	"SignEd25519":    signing("Sign", "ECC_NIST_EDWARDS25519", "ED25519_SHA_512"),
 	"SignRSA":        signing("Sign", "RSA_2048", "RSASSA_PSS_SHA_256"),
 	"VerifyRSA":      signing("Verify", "RSA_2048", "RSASSA_PSS_SHA_256"),
 }
 
-func operations() []string { return slices.Sorted(maps.Keys(table)) }
+func operations() []string { return append(slices.Sorted(maps.Keys(table)), mixedOp) }
 
 func signing(name, spec, algorithm string) operation {
 	return operation{name, "SIGN_VERIFY", spec, func(c *client, key string, _ int) (object, error) {
 		in := object{"KeyId": key, "SigningAlgorithm": algorithm, "Message": random(32), "MessageType": "DIGEST"}
+		if algorithm == "ED25519_SHA_512" {
+			in["MessageType"] = "RAW"
+		}
 		if name == "Sign" {
 			return in, nil
 		}
@@ -154,6 +158,9 @@ func prepare(clients []*client, w work) (newCaller, error) {
 		}
 		keys[i] = made.KeyMetadata.KeyId
 	}
+	if op.name == "PutSecretValue" {
+		return secretWriters(clients, keys, w.size)
+	}
 	bodies := make([][]byte, prepared)
 	for i := range bodies {
 		in, err := op.body(clients[0], keys[i%len(keys)], w.size)
@@ -170,43 +177,23 @@ func prepare(clients []*client, w work) (newCaller, error) {
 	case reconnectingClient:
 		return reconnectingCallers(clients, op.name, bodies), nil
 	}
+	return leanCallers(clients, func(c *client, number int) requests {
+		if op.name == "CreateKey" { // each write needs its own invocation ID
+			return func() ([]byte, error) { return c.text(op.name, bodies[0]), nil }
+		}
+		var signed [][]byte
+		for _, body := range bodies {
+			signed = append(signed, c.text(op.name, body))
+		}
+		return cycle(signed, number)
+	}), nil
+}
+
+// leanCallers spreads connections over the clients' addresses.
+func leanCallers(clients []*client, source func(c *client, number int) requests) newCaller {
 	return func(number int) (caller, error) {
 		c := clients[number%len(clients)]
 		x, err := dial(c.address, c.tls)
-		if err != nil {
-			return nil, err
-		}
-		signed := &signedCaller{connection: x, client: c, name: op.name, next: number * 7, bodies: bodies}
-		if op.usage != "" {
-			for _, b := range bodies {
-				signed.requests = append(signed.requests, c.text(op.name, b))
-			}
-		}
-		return signed, nil
-	}, nil
-}
-
-// A signedCaller cycles through presigned requests. Writes are signed again each time.
-type signedCaller struct {
-	*connection
-	client   *client
-	name     string
-	next     int
-	bodies   [][]byte
-	requests [][]byte
-}
-
-func (c *signedCaller) call() error {
-	c.next++
-	var request []byte
-	if c.requests != nil {
-		request = c.requests[c.next%len(c.requests)]
-	} else {
-		request = c.client.text(c.name, c.bodies[c.next%len(c.bodies)])
+		return &leanCaller{x, source(c, number)}, err
 	}
-	_, err := c.ask(request)
-	if err != nil {
-		return fmt.Errorf("%s: %w", strings.ToLower(c.name), err)
-	}
-	return nil
 }

@@ -18,11 +18,12 @@ import (
 // The ways to call kmsd.
 const (
 	leanClient         = "lean"      // presigned requests over HTTP/1.1 connections that stay open
+	roleClient         = "role"      // like lean, with the credentials of a role session
 	sdkClient          = "sdk"       // the AWS SDK for Go over HTTP/2, with one shared client for each node
 	reconnectingClient = "reconnect" // a new connection for each call, without TLS session resumption
 )
 
-var clientKinds = []string{leanClient, sdkClient, reconnectingClient}
+var clientKinds = []string{leanClient, roleClient, sdkClient, reconnectingClient}
 
 func checkClient(kind string) error {
 	if !slices.Contains(clientKinds, kind) {

@@ -96,3 +96,29 @@ func contentLength(head []byte) (int, error) {
 	value, _, _ := bytes.Cut(rest, []byte("\r"))
 	return strconv.Atoi(string(value))
 }
+
+// requests returns the next request of a connection.
+type requests func() ([]byte, error)
+
+// cycle repeats prepared requests. Connections with different numbers start at different places.
+func cycle(prepared [][]byte, number int) requests {
+	next := number * 7
+	return func() ([]byte, error) {
+		next++
+		return prepared[next%len(prepared)], nil
+	}
+}
+
+// A leanCaller sends requests over one connection.
+type leanCaller struct {
+	*connection
+	next requests
+}
+
+func (c *leanCaller) call() error {
+	request, err := c.next()
+	if err == nil {
+		_, err = c.ask(request)
+	}
+	return err
+}

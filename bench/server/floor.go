@@ -6,6 +6,7 @@ import (
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/ecdsa"
+	"crypto/ed25519"
 	"crypto/elliptic"
 	"crypto/hmac"
 	"crypto/rand"
@@ -64,12 +65,14 @@ type floor struct {
 	mac  []byte
 	rsa  *rsa.PrivateKey
 	ec   *ecdsa.PrivateKey
+	ed   ed25519.PrivateKey
 }
 
 func newFloor() (*floor, error) {
 	day := time.Now().UTC().Format(amzDate)[:8]
 	f := &floor{day: day, key: floorSigner.signingKey(day, "kms"), mac: make([]byte, 32)}
 	_, _ = rand.Read(f.mac) // never returns an error
+	f.ed = ed25519.NewKeyFromSeed(f.mac)
 	block, err := aes.NewCipher(f.mac)
 	if err != nil {
 		return nil, err
@@ -238,6 +241,8 @@ func (f *floor) sign(verify bool, in *input, out *answer) (err error) {
 	case verify:
 		err = rsa.VerifyPSS(&f.rsa.PublicKey, crypto.SHA256, in.Message, in.Signature, nil)
 		out.SignatureValid = err == nil
+	case in.SigningAlgorithm == "ED25519_SHA_512":
+		out.Signature = ed25519.Sign(f.ed, in.Message)
 	case onCurve:
 		out.Signature, err = ecdsa.SignASN1(rand.Reader, f.ec, in.Message)
 	default:

@@ -6,14 +6,11 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
-	"encoding/xml"
 	"errors"
 	"fmt"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/kmsd/kmsd/internal/test/testport"
 )
@@ -36,14 +33,20 @@ func startKMSD(ctx context.Context, p program, dir string, secure bool) (*subjec
 	if err != nil {
 		return s, errors.Join(err, ctx.Err())
 	}
-	user, err := newUser(clients[0])
+	users, err := newIdentity(clients, clients[0].signer, p.client)
 	if err != nil {
 		return s, err
 	}
-	for _, c := range clients {
-		c.signer, c.kind = user, p.client
+	s.prepare = func(w work) (newCaller, error) {
+		if !w.otherAccount {
+			return prepare(users, w)
+		}
+		others, err := s.newAccount(ctx, p, clients)
+		if err != nil {
+			return nil, err
+		}
+		return prepare(others, w)
 	}
-	s.prepare = func(w work) (newCaller, error) { return prepare(clients, w) }
 	s.auditDirs, err = findAuditDirs(dir, p.nodes)
 	return s, err
 }
@@ -62,7 +65,7 @@ func (s *subject) startDev(ctx context.Context, path, dir string, nodes int) ([]
 		name, value, _ := strings.Cut(word, "=")
 		set[name] = value
 	}
-	c := &client{signer: signer{set["AWS_ACCESS_KEY_ID"], set["AWS_SECRET_ACCESS_KEY"], set["AWS_REGION"]}, address: strings.TrimPrefix(set["AWS_ENDPOINT_URL"], "http://")}
+	c := &client{signer: signer{set["AWS_ACCESS_KEY_ID"], set["AWS_SECRET_ACCESS_KEY"], set["AWS_REGION"], ""}, address: strings.TrimPrefix(set["AWS_ENDPOINT_URL"], "http://")}
 	return []*client{c}, nil
 }
 
@@ -76,7 +79,7 @@ cluster:
 api:
   listen: [%q]
 metrics:
-  listen: 127.0.0.1:0
+  listen: %q
 `
 
 func (s *subject) startServers(ctx context.Context, path, dir string, nodes int) ([]*client, error) {
@@ -85,16 +88,17 @@ func (s *subject) startServers(ctx context.Context, path, dir string, nodes int)
 		root    struct{ AccessKeyID, SecretAccessKey, APICAFile string }
 		trusted = x509.NewCertPool()
 		first   string // cluster address of the first node
-		access  []string
 		token   struct{ Token string }
 	)
 	for i := range nodes {
 		cluster, err := testport.Reserve()
 		api, other := testport.Reserve()
+		metrics, third := testport.Reserve()
+		s.metrics = append(s.metrics, metrics)
 		place := filepath.Join(dir, fmt.Sprint("n", i))
 		file := filepath.Join(place, "kmsd.yaml")
-		text := fmt.Sprintf(configuration, filepath.Join(place, "data"), "file:"+filepath.Join(place, "seal.key"), cluster, api)
-		if err := errors.Join(err, other, os.MkdirAll(place, 0o700), os.WriteFile(file, []byte(text), 0o600)); err != nil {
+		text := fmt.Sprintf(configuration, filepath.Join(place, "data"), "file:"+filepath.Join(place, "seal.key"), cluster, api, metrics)
+		if err := errors.Join(err, other, third, os.MkdirAll(place, 0o700), os.WriteFile(file, []byte(text), 0o600)); err != nil {
 			return nil, err
 		}
 		if i == 0 {
@@ -111,20 +115,20 @@ func (s *subject) startServers(ctx context.Context, path, dir string, nodes int)
 				return nil, err
 			}
 			trusted.AppendCertsFromPEM(ca)
-			access = []string{"KMSD_CONFIG=" + file, "AWS_ACCESS_KEY_ID=" + root.AccessKeyID, "AWS_SECRET_ACCESS_KEY=" + root.SecretAccessKey}
+			s.admin = []string{"KMSD_CONFIG=" + file, "AWS_ACCESS_KEY_ID=" + root.AccessKeyID, "AWS_SECRET_ACCESS_KEY=" + root.SecretAccessKey}
 		} else if _, err := output(ctx, nil, path, "join", "--config", file, "--token", token.Token, first); err != nil {
 			return nil, err
 		}
 		if err := s.run(ctx, nil, path, "server", "--config", file, "--log-level", "error"); err != nil {
 			return nil, err
 		}
-		c := &client{signer: signer{root.AccessKeyID, root.SecretAccessKey, "us-east-1"}, address: api, tls: &tls.Config{RootCAs: trusted, ServerName: "127.0.0.1"}}
+		c := &client{signer: signer{root.AccessKeyID, root.SecretAccessKey, "us-east-1", ""}, address: api, tls: &tls.Config{RootCAs: trusted, ServerName: "127.0.0.1"}}
 		if err := s.await(ctx, func() error { return c.ask("ListKeys", object{}, &struct{}{}) }); err != nil {
 			return nil, err
 		}
 		clients = append(clients, c)
 		if i == 0 && nodes > 1 {
-			out, err := output(ctx, access, path, "token", "create", "--uses", fmt.Sprint(nodes-1), "--json")
+			out, err := output(ctx, s.admin, path, "token", "create", "--uses", fmt.Sprint(nodes-1), "--json")
 			if err != nil {
 				return nil, err
 			}
@@ -133,51 +137,19 @@ func (s *subject) startServers(ctx context.Context, path, dir string, nodes int)
 			}
 		}
 	}
-	return clients, s.awaitVoters(ctx, path, access, min(nodes-1+nodes%2, maxVoters)) // the number is always odd
+	return clients, s.awaitVoters(ctx, path, min(nodes-1+nodes%2, maxVoters)) // the number is always odd
 }
 
 // maxVoters is how many members of a cluster vote. Further members stay non-voters.
 const maxVoters = 5
 
 // awaitVoters waits until that many members are voters. A new member is a non-voter for a few seconds.
-func (s *subject) awaitVoters(ctx context.Context, path string, access []string, nodes int) error {
+func (s *subject) awaitVoters(ctx context.Context, path string, nodes int) error {
 	return s.await(ctx, func() error {
-		out, err := output(ctx, access, path, "members", "--json")
+		out, err := output(ctx, s.admin, path, "members", "--json")
 		if voters := bytes.Count(out, []byte(`"leader"`)) + bytes.Count(out, []byte(`"voter"`)); err == nil && voters < nodes {
 			err = fmt.Errorf("%d of %d nodes vote", voters, nodes)
 		}
 		return err
 	})
-}
-
-// userPolicy is a typical policy: a few statements, one of which allows the calls.
-const userPolicy = `{"Version":"2012-10-17","Statement":[
-{"Sid":"OwnKeys","Effect":"Allow","Action":["iam:ListAccessKeys","iam:CreateAccessKey"],"Resource":"arn:aws:iam::*:user/${aws:username}"},
-{"Sid":"Keys","Effect":"Allow","Action":["kms:Encrypt","kms:Decrypt","kms:ReEncrypt*","kms:GenerateDataKey*","kms:DescribeKey","kms:Sign","kms:Verify","kms:GenerateMac","kms:CreateKey",
-"secretsmanager:CreateSecret","secretsmanager:GetSecretValue","ssm:PutParameter","ssm:GetParameter"],"Resource":"*"}]}`
-
-// newUser creates a user with an access key and userPolicy.
-func newUser(root *client) (signer, error) {
-	var made struct {
-		Key struct {
-			ID     string `xml:"AccessKeyId"`
-			Secret string `xml:"SecretAccessKey"`
-		} `xml:"CreateAccessKeyResult>AccessKey"`
-	}
-	for _, form := range []url.Values{
-		{"Action": {"CreateUser"}},
-		{"Action": {"PutUserPolicy"}, "PolicyName": {"keys"}, "PolicyDocument": {userPolicy}},
-		{"Action": {"CreateAccessKey"}},
-	} {
-		form.Set("Version", "2010-05-08")
-		form.Set("UserName", "bench")
-		answer, err := root.post(root.request(root.address, "iam", map[string]string{"content-type": "application/x-www-form-urlencoded; charset=utf-8"}, []byte(form.Encode()), time.Now()))
-		if err == nil {
-			err = xml.Unmarshal(answer, &made)
-		}
-		if err != nil {
-			return signer{}, fmt.Errorf("%s: %w", form.Get("Action"), err)
-		}
-	}
-	return signer{made.Key.ID, made.Key.Secret, root.region}, nil
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -10,8 +11,11 @@ import (
 
 // A work describes a workload.
 type work struct {
-	op          string
-	size, conns int
+	op           string
+	size, conns  int
+	arrivals     float64 // calls per second; 0 means that each connection calls as fast as it can
+	otherAccount bool    // the caller belongs to a new account
+	background   *work   // runs at the same time
 }
 
 // A load is a workload running against one subject.
@@ -19,16 +23,19 @@ type load struct {
 	work
 	subject *subject
 	calls   newCaller
+	beside  *load // runs the background workload
 }
 
 // A round is the result of one measurement.
 type round struct {
-	rate     float64 // calls per second
-	p50, p99 time.Duration
-	resident int64         // bytes
-	calls    int64         // including those of the warm-up
-	cpuTime  time.Duration // the subject's CPU time for these calls; see meter
-	copied   float64       // bytes that these calls added on each other node
+	rate             float64       // calls per second
+	p50, p99         time.Duration // from the time at which a call was due
+	sentP50, sentP99 time.Duration // from the time at which it was sent
+	background       *round        // its costs are part of this round's
+	resident         int64         // bytes
+	calls            int64         // including those of the warm-up
+	cpuTime          time.Duration // the subject's CPU time for these calls; see meter
+	copied           float64       // bytes that these calls added on each other node
 }
 
 // warm is the warm-up time before a measurement.
@@ -47,26 +54,73 @@ func (l *load) turn(ctx context.Context, d time.Duration) (*round, error) {
 	return &r, s.settle(ctx)
 }
 
-// run runs all callers in a closed loop for d. It stops at the first error.
+// run opens the connections, and runs the workload and its background for d.
 func (l *load) run(ctx context.Context, d time.Duration) (round, error) {
+	callers, err := openAll(l.calls, l.conns)
+	defer closeAll(callers)
+	if err != nil {
+		return round{}, err
+	}
+	if l.beside == nil {
+		return l.drive(ctx, callers, d)
+	}
+	others, err := openAll(l.beside.calls, l.beside.conns)
+	defer closeAll(others)
+	if err != nil {
+		return round{}, err
+	}
+	var background round
+	done := make(chan error)
+	go func() {
+		var err error
+		background, err = l.beside.drive(ctx, others, d)
+		done <- err
+	}()
+	r, err := l.drive(ctx, callers, d)
+	err = errors.Join(err, <-done)
+	r.background = &background
+	r.calls += background.calls
+	return r, err
+}
+
+// openAll opens n callers. Those that it returns with an error must be closed, too.
+func openAll(open newCaller, n int) (callers []caller, err error) {
+	for number := range n {
+		c, err := open(number)
+		if err != nil {
+			return callers, err
+		}
+		callers = append(callers, c)
+	}
+	return callers, nil
+}
+
+func closeAll(callers []caller) {
+	for _, c := range callers {
+		c.close()
+	}
+}
+
+func (w work) drive(ctx context.Context, callers []caller, d time.Duration) (round, error) {
+	if w.arrivals > 0 {
+		return openLoop(ctx, callers, w.arrivals, d)
+	}
+	return closedLoop(ctx, callers, d)
+}
+
+// closedLoop lets each caller make one call after another for d. It stops at the first error.
+func closedLoop(ctx context.Context, callers []caller, d time.Duration) (round, error) {
 	var (
 		measuring atomic.Bool
 		calls     atomic.Int64
 		calling   sync.WaitGroup
-		times     = make([]hist, l.conns)
-		failed    = make(chan error, l.conns)
+		times     = make([]hist, len(callers))
+		failed    = make(chan error, len(callers))
 	)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	for i := range l.conns {
-		c, err := l.calls(i)
-		if err != nil {
-			cancel()
-			calling.Wait()
-			return round{}, err
-		}
+	for i, c := range callers {
 		calling.Go(func() {
-			defer c.close()
 			for ctx.Err() == nil {
 				began := time.Now()
 				if err := c.call(); err != nil {
@@ -93,10 +147,7 @@ func (l *load) run(ctx context.Context, d time.Duration) (round, error) {
 	if err != nil {
 		return round{}, err
 	}
-	var all hist
-	for i := range times {
-		all.merge(&times[i])
-	}
+	all := merged(times)
 	if all.n == 0 {
 		return round{}, fmt.Errorf("no call ended within %v", d)
 	}

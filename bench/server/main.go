@@ -22,6 +22,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -43,8 +44,10 @@ type plan struct {
 	floor    bool
 	client   string
 	rounds   int
+	rate     float64 // calls per second; 0 for the workload's default
 	time     time.Duration
 	dir      string
+	profile  string // directory for CPU profiles
 	etcd     string // path of the binary
 
 	parts  []string // of the report; none for a table
@@ -70,8 +73,11 @@ func main() {
 	flag.BoolVar(&p.floor, "floor", true, "compare with the floor, unless another flag names a baseline")
 	flag.StringVar(&p.client, "client", leanClient, "how to call kmsd: "+strings.Join(clientKinds, ", "))
 	flag.StringVar(&p.etcd, "etcd", "", "etcd's binary. Default: build "+etcdVersion)
+	flag.StringVar(&p.profile, "profile", "", "a directory into which each kmsd process writes a CPU profile")
 	flag.IntVar(&p.rounds, "rounds", 5, "rounds, whose median counts")
 	flag.DurationVar(&p.time, "time", time.Second, "time of each measurement")
+	flag.Float64Var(&p.rate, "rate", 0, fmt.Sprintf("calls per second, at fixed intervals, for %d times -time. "+
+		"Default: %d for flood, %d for %s, otherwise no limit", openLoopFactor, floodRate, mixedRate, mixedOp))
 	flag.Func("kmsd", "a build, as "+programForm+"; may be repeated. Default: this checkout's", func(s string) error {
 		program, err := parseProgram(s)
 		p.programs = append(p.programs, program)
@@ -122,11 +128,17 @@ func numbers(list string) ([]int, error) {
 
 // check refuses flags that make no sense.
 func (p *plan) check() error {
-	if p.rounds < 1 || p.nodes < 1 || p.time <= 0 {
-		return errors.New("-rounds, -nodes and -time must be positive")
+	if p.rounds < 1 || p.nodes < 1 || p.time <= 0 || p.rate < 0 {
+		return errors.New("-rounds, -nodes, -rate and -time must be positive")
 	}
-	if p.parts != nil && p.programs != nil {
-		return errors.New("-report measures this checkout, and takes no -kmsd")
+	if p.parts != nil && len(p.programs) > 1 && !slices.Equal(p.parts, []string{"flood"}) {
+		return errors.New("only the part flood takes more than one -kmsd")
+	}
+	if p.programs != nil && slices.Contains(p.parts, "nodes") {
+		return errors.New("the part nodes compares two builds of this checkout, and takes no -kmsd")
+	}
+	if p.programs != nil && p.profile != "" {
+		return errors.New("-profile builds this checkout, and takes no -kmsd")
 	}
 	return checkClient(p.client)
 }

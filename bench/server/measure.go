@@ -38,7 +38,7 @@ func (p *plan) addRounds(ctx context.Context, subjects []*subject, rows []row) e
 	}
 	for done := 0; len(rows[0].rounds) < p.rounds && !couldCompress(subjects, done); done++ {
 		for i, l := range loads {
-			r, err := l.turn(ctx, p.time)
+			r, err := l.turn(ctx, l.duration(p.time))
 			if err != nil {
 				return fmt.Errorf("%s: %s: %w", l.subject.name, l.op, err)
 			}
@@ -50,14 +50,25 @@ func (p *plan) addRounds(ctx context.Context, subjects []*subject, rows []row) e
 
 func prepareLoads(subjects []*subject, rows []row) (loads []*load, err error) {
 	for i, r := range rows {
-		s := subjects[i%len(subjects)]
-		calls, err := s.prepare(r.work)
+		l, err := newLoad(subjects[i%len(subjects)], r.work)
 		if err != nil {
-			return nil, fmt.Errorf("%s: preparing %s: %w", s.name, r.op, err)
+			return nil, err
 		}
-		loads = append(loads, &load{work: r.work, subject: s, calls: calls})
+		loads = append(loads, l)
 	}
 	return loads, nil
+}
+
+func newLoad(s *subject, w work) (*load, error) {
+	calls, err := s.prepare(w)
+	if err != nil {
+		return nil, fmt.Errorf("%s: preparing %s: %w", s.name, w.op, err)
+	}
+	l := &load{work: w, subject: s, calls: calls}
+	if w.background != nil {
+		l.beside, err = newLoad(s, *w.background)
+	}
+	return l, err
 }
 
 // couldCompress reports whether a log that took this many rounds may exceed neverCompressed in the

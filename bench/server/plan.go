@@ -26,13 +26,20 @@ func (p *plan) printTable(ctx context.Context) error {
 	for _, op := range p.ops {
 		for _, size := range p.sizes {
 			for _, conns := range p.conns {
-				if err := compare(ctx, work{op: op, size: size, conns: conns}); err != nil {
+				if err := compare(ctx, p.workload(op, size, conns)); err != nil {
 					return err
 				}
 			}
 		}
 	}
 	return nil
+}
+
+func (p *plan) workload(op string, size, conns int) work {
+	if op == mixedOp {
+		return mixed(cmp.Or(p.rate, mixedRate), size)
+	}
+	return work{op: op, size: size, conns: conns, arrivals: p.rate}
 }
 
 // build builds the programs that the flags ask for, and gives each the flags' defaults.
@@ -42,7 +49,7 @@ func (p *plan) build(ctx context.Context) error {
 		cuts = append(cuts, noCopies)
 	}
 	if len(p.programs) == 0 {
-		whole, err := buildKMSD(ctx, p.dir)
+		whole, err := p.buildKMSD(ctx)
 		if err != nil {
 			return err
 		}
@@ -73,10 +80,11 @@ func (p *plan) applyDefaults() {
 }
 
 // starters lists the servers to compare. The first one is the baseline.
-func (p *plan) starters() (all []starter) {
+func (p *plan) starters(w work) (all []starter) {
+	floorServes := p.client == leanClient && apiOf(w.op).service == "kms"
 	if p.writes {
 		all = append(all, etcdStarter(p.etcd))
-	} else if p.floor && !p.audit && !p.copies && p.client == leanClient {
+	} else if p.floor && !p.audit && !p.copies && floorServes {
 		all = append(all, floorStarter(p.tls))
 	}
 	for _, program := range p.programs {
@@ -87,7 +95,7 @@ func (p *plan) starters() (all []starter) {
 
 // compare measures a workload and prints its rows.
 func (p *plan) compare(ctx context.Context, w work) error {
-	rows, err := p.measure(ctx, w, p.starters()...)
+	rows, err := p.measure(ctx, w, p.starters(w)...)
 	printRows(rows)
 	return err
 }

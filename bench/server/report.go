@@ -18,6 +18,7 @@ type report struct {
 	kmsd      program
 	noCopies  program
 	vaultName string
+	head      string   // of the table that is being printed
 	summary   []string // table rows
 }
 
@@ -30,6 +31,7 @@ type part struct {
 var parts = []part{
 	{"floor", (*report).besideFloor},
 	{"vault", (*report).besideVault},
+	{"flood", (*report).underFlood},
 	{"clients", (*report).compareClients},
 	{"nodes", (*report).compareClusters},
 	{"disk", (*report).measureDisk},
@@ -65,10 +67,22 @@ func (p *plan) printReport(ctx context.Context) error {
 	for _, name := range []string{"GOGC", "GOMEMLIMIT"} { // every server runs with its defaults
 		_ = os.Unsetenv(name)
 	}
-	fmt.Printf("%d CPUs, %s, %d rounds of %v\n\n%s\n", runtime.NumCPU(), runtime.Version(), p.rounds, p.time, tableHead)
+	fmt.Printf("%d CPUs, %s, %d rounds of %v\n", runtime.NumCPU(), runtime.Version(), p.rounds, p.time)
 	err := r.measureParts(ctx)
-	fmt.Printf("\n%s\n%s\n\nThe report took %v.\n", summaryHead, strings.Join(r.summary, "\n"), time.Since(began).Round(time.Second))
+	if r.summary != nil {
+		r.beginTable(summaryHead)
+		fmt.Println(strings.Join(r.summary, "\n"))
+	}
+	fmt.Printf("\nThe report took %v.\n", time.Since(began).Round(time.Second))
 	return err
+}
+
+// beginTable prints a table's head, unless that table is already being printed.
+func (r *report) beginTable(head string) {
+	if r.head != head {
+		fmt.Printf("\n%s\n", head)
+	}
+	r.head = head
 }
 
 func (r *report) wants(part string) bool { return slices.Contains(r.parts, part) }
@@ -86,11 +100,12 @@ func (r *report) findPrograms(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if r.kmsd, err = buildKMSD(ctx, r.dir); err != nil {
+	if err := r.build(ctx); err != nil {
 		return err
 	}
+	r.kmsd = r.programs[len(r.programs)-1]
 	if r.wants("nodes") {
-		if r.noCopies, err = noCopies.build(ctx, r.dir); err != nil {
+		if r.noCopies, err = noCopies.build(ctx, r.dir, ""); err != nil {
 			return err
 		}
 	}
@@ -116,6 +131,7 @@ func (r *report) measureParts(ctx context.Context) (failed error) {
 // measureRows measures a workload and prints its rows.
 func (r *report) measureRows(ctx context.Context, w work, starters ...starter) ([]row, error) {
 	rows, err := r.measure(ctx, w, starters...)
+	r.beginTable(tableHead)
 	printRows(rows)
 	return rows, err
 }

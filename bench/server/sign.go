@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// A signer signs requests with a long-term credential (AWS IAM: "Signature Version 4").
-type signer struct{ id, secret, region string }
+// A signer signs requests (AWS IAM: "Signature Version 4"). Only a role session has a token.
+type signer struct{ id, secret, region, token string }
 
 func mac(key []byte, text string) []byte {
 	h := hmac.New(sha256.New, key)
@@ -32,6 +32,9 @@ func (s signer) request(host, service string, more map[string]string, body []byt
 	date := at.UTC().Format(amzDate)
 	headers := map[string]string{"content-length": strconv.Itoa(len(body)), "host": host, "x-amz-date": date}
 	maps.Copy(headers, more)
+	if s.token != "" {
+		headers["x-amz-security-token"] = s.token
+	}
 	names := slices.Sorted(maps.Keys(headers))
 	var canonical, text strings.Builder
 	canonical.WriteString("POST\n/\n\n")

@@ -21,6 +21,8 @@ type subject struct {
 	name      string
 	processes []*launcher.Process
 	auditDirs []string // of kmsd's nodes
+	metrics   []string // the nodes' addresses for metrics, with TLS only
+	admin     []string // the environment of admin commands, with TLS only
 	meter     meter
 	// prepare creates the resources that a workload needs, and returns a function that opens a
 	// caller for each connection.

@@ -27,10 +27,23 @@ func p50Millis(r *round) float64     { return float64(r.p50) / float64(time.Mill
 func p99Millis(r *round) float64     { return float64(r.p99) / float64(time.Millisecond) }
 func residentMiB(r *round) float64   { return float64(r.resident) / (1 << 20) }
 
+func sentP50Millis(r *round) float64 { return float64(r.sentP50) / float64(time.Millisecond) }
+func sentP99Millis(r *round) float64 { return float64(r.sentP99) / float64(time.Millisecond) }
+
+// inBackground returns a quantity of the background workload.
+func inBackground(of quantity) quantity {
+	return func(r *round) float64 { return of(r.background) }
+}
+
 // A sample is a sorted list of values, one for each round.
 type sample []float64
 
 func (s sample) median() float64 { return s[len(s)/2] }
+
+// String returns the median and the range.
+func (s sample) String() string {
+	return fmt.Sprintf("%.2f (%.2f–%.2f)", s.median(), s[0], s[len(s)-1])
+}
 
 // middleHalf returns the first and the third quartile.
 func (s sample) middleHalf() (low, high float64) { return s[len(s)/4], s[len(s)-1-len(s)/4] }

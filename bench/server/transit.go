@@ -102,7 +102,7 @@ func (t *transit) prepare(ctx context.Context, w work) (newCaller, error) {
 	}
 	return func(number int) (caller, error) {
 		x, err := dial(t.address, t.tls)
-		return &signedCaller{connection: x, name: w.op, next: number, requests: requests}, err
+		return &leanCaller{x, cycle(requests, number)}, err
 	}, nil
 }
 
