@@ -29,7 +29,11 @@ func TestKMIPPage(t *testing.T) {
 		n.startDev(strings.Fields(commands[0][1]))
 		n.createKeyAlias("alias/databases")
 		for _, command := range commands[1:] {
-			n.must(n.inDirectory(strings.Fields(command[1]))...)
+			args := n.inDirectory(strings.Fields(command[1]))
+			if args[2] == "revoke" {
+				args = append(args, "--yes") // a reader confirms it on the terminal
+			}
+			n.must(args...)
 		}
 		n.kmip = "127.0.0.1:5696"
 		id, err := n.connect(filepath.Join(n.dir, "orders-db")).create()
@@ -63,7 +67,7 @@ func (n *kmipNode) startDev(args []string) {
 	n.env["AWS_ENDPOINT_URL_KMS"] = n.env["AWS_ENDPOINT_URL"]
 }
 
-// createKeyAlias stands in for the page's calls of the AWS CLI.
+// createKeyAlias stands in for the page's kmsd key create.
 func (n *kmipNode) createKeyAlias(name string) {
 	n.createAlias(awskms.New(awskms.Options{
 		BaseEndpoint: new(n.env["AWS_ENDPOINT_URL"]), Region: n.env["AWS_REGION"], HTTPClient: &http.Client{Transport: n.transport()},

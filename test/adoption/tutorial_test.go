@@ -14,7 +14,8 @@ import (
 func testTutorial(u *user) {
 	page := manual.Read(u, manual.Tutorial)
 	u.shell.Env = slices.DeleteFunc(u.shell.Env, func(v string) bool { return strings.HasPrefix(v, "AWS_") && !strings.Contains(v, "METADATA") })
-	dev := u.start(strings.TrimSpace(manual.Block(u, page, "sh"))+" --listen 127.0.0.1:0 --log-level info", "/console/#")
+	start := strings.Replace(manual.Block(u, page, "sh"), "kmsd dev", "kmsd dev --listen 127.0.0.1:0 --log-level info", 1)
+	dev := u.start(start, "/console/#")
 	for _, node := range regexp.MustCompile(`index=(\d) endpoint=(\S+)`).FindAllStringSubmatch(dev.Output(), -1) {
 		u.shell.Replace = append(u.shell.Replace, "http://127.0.0.1:940"+node[1], node[2])
 	}
@@ -23,12 +24,12 @@ func testTutorial(u *user) {
 	}
 	// A reader has a terminal, and is slower than the copying of audit records and the leader's failure detection.
 	u.shell.Prelude = fmt.Sprintf(`
-pkill() {
-	timeout 300 sh -c 'until kmsd audit search --refused --endpoint %[2]s | grep DisabledException; do sleep 0.2; done'
-	kill $1 %[1]d
-	timeout 300 sh -c 'until kmsd members --endpoint %[2]s | grep "^2 of 3"; do sleep 0.2; done'
+kill() {
+	timeout 300 sh -c 'until kmsd audit search --refused --endpoint %[1]s | grep DisabledException; do sleep 0.2; done'
+	builtin kill "$@" || return
+	timeout 300 sh -c 'until kmsd members --endpoint %[1]s | grep "^2 of 3"; do sleep 0.2; done'
 }
-kmsd() { if [[ $1 == audit ]]; then script -qec "kmsd $*" /dev/null; else command kmsd "$@"; fi; }`, dev.Cmd.Process.Pid, u.shell.Replace[3])
+kmsd() { if [[ $1 == audit ]]; then script -qec "kmsd $*" /dev/null; else command kmsd "$@"; fi; }`, u.shell.Replace[3])
 	u.shell.Run(u, manual.Steps(page))
 	u.await(dev, "Stopped the node at "+u.shell.Replace[1])
 	u.check(dev.Stop())

@@ -254,6 +254,9 @@ func (s *site) onMachine(page, heading string, replace ...string) {
 	}
 	for _, step := range steps {
 		var answers []guest.Answer
+		if step.Confirms {
+			answers = append(answers, guest.Answer{Prompt: regexp.QuoteMeta(manual.ConfirmationPrompt), Line: "yes"})
+		}
 		shown, asks := strings.CutPrefix(replacer.Replace(step.Shown), "Recovery passphrase:")
 		if asks {
 			answers = append(answers, guest.Answer{Prompt: "Recovery passphrase: ", Line: recovery})

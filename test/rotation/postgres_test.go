@@ -35,9 +35,9 @@ func TestPostgreSQLExample(t *testing.T) {
 	}
 	run("Set up an endpoint")
 
-	id, secret := realcluster.ReadAccessKey(t, filepath.Join(shell.Dir, "rotator.json"))
-	endpoint := exec.Command("/usr/bin/python3", "rotate.py")
-	endpoint.Dir, endpoint.Env = shell.Dir, c.Env(path, "AWS_ACCESS_KEY_ID="+id, "AWS_SECRET_ACCESS_KEY="+secret)
+	endpoint := exec.Command("bash", "-c", ". ./rotator.env && exec /usr/bin/python3 rotate.py")
+	endpoint.Dir = shell.Dir
+	endpoint.Env = c.Env(path, "AWS_ACCESS_KEY_ID=unset") // only the file's access key may work
 	realcluster.StartDaemon(t, endpoint)
 	realcluster.Until(t, "the endpoint listens", func() bool {
 		conn, err := net.Dial("tcp", "127.0.0.1:"+endpointPort)

@@ -10,7 +10,14 @@ import (
 
 // Step is a command in a page's "console" block, and the output that the page shows below it. In the
 // output, "…" stands for any text on one line.
-type Step struct{ Command, Shown string }
+type Step struct {
+	Command, Shown string
+	// Confirms is set if the page shows that the reader answers ConfirmationPrompt with yes.
+	Confirms bool
+}
+
+// ConfirmationPrompt is what kmsd asks before it destroys something.
+const ConfirmationPrompt = "Continue? Type yes: "
 
 var consoleBlock = regexp.MustCompile("(?ms)^```console\n(.*?)^```")
 
@@ -26,6 +33,8 @@ func Steps(text string) (steps []Step) {
 				steps = append(steps, Step{Command: command})
 			case continued:
 				steps[len(steps)-1].Command += line
+			case line == ConfirmationPrompt+"yes\n":
+				steps[len(steps)-1].Confirms = true
 			case strings.TrimSpace(line) != "" && line[0] != '#':
 				steps[len(steps)-1].Shown += line
 			}
@@ -57,7 +66,11 @@ func (s Shell) Run(t testing.TB, steps []Step) {
 	replacer := strings.NewReplacer(s.Replace...)
 	script := "exec 2>&1\nset -o pipefail\n" + s.Prelude + "\n"
 	for _, step := range steps {
-		script += replacer.Replace(step.Command) + "printf '" + strings.ReplaceAll(end, "\n", `\n`) + "%d\\n' $?\n"
+		command := replacer.Replace(step.Command)
+		if step.Confirms {
+			command = "{ " + command + "} <<<yes\n"
+		}
+		script += command + "printf '" + strings.ReplaceAll(end, "\n", `\n`) + "%d\\n' $?\n"
 	}
 	cmd := exec.CommandContext(t.Context(), "bash", "-c", script)
 	cmd.Dir, cmd.Env = s.Dir, s.Env
@@ -77,6 +90,9 @@ func (s Shell) Run(t testing.TB, steps []Step) {
 		fails := strings.HasPrefix(step.Shown, "An error occurred") || strings.HasPrefix(step.Shown, "kmsd: ")
 		if (code != 0) != fails {
 			t.Errorf("%s exited with %d:\n%s", step.Command, code, got)
+		}
+		if step.Confirms && !strings.Contains(got, ConfirmationPrompt) {
+			t.Errorf("%s does not ask for confirmation:\n%s", step.Command, got)
 		}
 		shown := strings.ReplaceAll(regexp.QuoteMeta(strings.TrimSpace(replacer.Replace(step.Shown))), "…", ".*")
 		if !regexp.MustCompile(shown).MatchString(got) {
