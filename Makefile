@@ -4,7 +4,7 @@ GO ?= go
 # Which benchmarks "make bench" runs, and for how long each.
 BENCH ?= .
 BENCHTIME ?= 1s
-# Which parts "make bench-report" measures: all, or some of floor,vault,clients,nodes,disk,writes.
+# Which parts "make bench-report" measures: all, or some of floor,vault,flood,clients,nodes,disk,writes.
 PARTS ?= all
 # Which steps "make scale" runs: a regular expression.
 STEPS ?= .*
@@ -76,7 +76,7 @@ bench-server: # what a call costs beside a bare HTTP server; BENCHFLAGS=-help te
 	$(GO) run ./bench/server $(BENCHFLAGS)
 
 bench-report: # the main figures of docs/design/performance.md, and its chart: needs Vault
-	$(GO) run ./bench/server -report $(PARTS) -rounds 9 -chart docs/design/vault.svg $(BENCHFLAGS)
+	$(GO) run ./bench/server -report $(PARTS) -chart docs/design/vault.svg $(BENCHFLAGS)
 
 bench-scale: build # how memory, start, rates and joins grow with the number of keys
 	$(GO) run ./bench/scale $(BENCHFLAGS)

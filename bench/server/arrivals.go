@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -67,14 +66,11 @@ func openLoop(ctx context.Context, callers []caller, perSecond float64, d time.D
 		})
 	}
 	calling.Wait()
-	took := max(d, time.Since(start)-warm)
-	due, sent := merged(fromDue), merged(fromSent)
-	if due.n == 0 {
-		fail(fmt.Errorf("no call was due within %v", d))
+	if ctx.Err() != nil {
+		return round{}, context.Cause(ctx)
 	}
-	return round{
-		rate: float64(due.n) / took.Seconds(), calls: calls.Load(),
-		p50: due.quantile(.5), p99: due.quantile(.99),
-		sentP50: sent.quantile(.5), sentP99: sent.quantile(.99),
-	}, context.Cause(ctx)
+	r, err := newRound(merged(fromDue), calls.Load(), max(d, time.Since(start)-warm))
+	sent := merged(fromSent)
+	r.sentP50, r.sentP99 = sent.quantile(.5), sent.quantile(.99)
+	return r, err
 }

@@ -4,59 +4,54 @@ import (
 	"fmt"
 	"html"
 	"math"
+	"slices"
 	"strconv"
 )
 
-// A panel is one bar chart.
-type panel struct {
-	title, hint string
-	of          quantity
-	label       func(float64) string
+// A bar shows how many times better kmsd is in one row.
+type bar struct {
+	title  string
+	ratios sample
 }
 
-var panels = []panel{
-	{"Encryptions per second", "more is better", rate, withCommas},
-	{"CPU time per encryption", "less is better", cpuPerCall, func(v float64) string { return withCommas(v) + " µs" }},
-	{"p99 latency", "less is better", p99Millis, func(v float64) string { return fmt.Sprintf("%.1f ms", v) }},
-	{"Resident memory", "less is better", residentMiB, func(v float64) string { return withCommas(v) + " MiB" }},
-}
-
-// The size of a panel and of its bars, in pixels.
+// The chart's layout, in pixels.
 const (
-	panelWidth, panelHeight = 230, 215
-	barWidth, barHeight     = 60, 120
-	barBottom               = 185
+	chartWidth           = 860
+	barsLeft, barsTop    = 330, 40
+	barsWidth            = 470
+	barHeight, rowHeight = 16, 24
 )
 
-var barColors = []string{"steelblue", "darkgray"}
-
-// chart draws the rows' medians as SVG. Its opaque background keeps it readable on a dark page.
-func chart(rows []row, caption string) []byte {
-	width := len(panels) * panelWidth
-	out := fmt.Appendf(nil, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" font-family="sans-serif" `+
-		`font-size="12" text-anchor="middle">`+"\n", width, panelHeight+25)
-	out = append(out, `<rect width="100%" height="100%" fill="white"/>`+"\n"...)
-	for i, p := range panels {
-		out = fmt.Appendf(out, "<g transform=\"translate(%d 0)\">\n%s</g>\n", i*panelWidth, p.draw(rows))
+// chart draws each median as a bar and its range as a line, on a linear scale that starts at zero.
+// The SVG's opaque background keeps it readable on a dark page.
+func chart(title string, bars []bar, caption string) []byte {
+	highest := 1.0
+	for _, b := range bars {
+		highest = max(highest, slices.Max(b.ratios))
 	}
-	return append(out, svgText(width/2, panelHeight+13, `fill="dimgray"`, caption)+"</svg>\n"...)
+	x := func(ratio float64) int { return barsLeft + int(math.Round(barsWidth*ratio/highest)) }
+	bottom := barsTop + len(bars)*rowHeight
+	out := fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" font-family="sans-serif" `+
+		`font-size="12" text-anchor="middle">`+"\n", chartWidth, bottom+50)
+	out += `<rect width="100%" height="100%" fill="white"/>` + "\n"
+	out += svgText(chartWidth/2, 22, `font-weight="bold"`, title)
+	for i, b := range bars {
+		out += b.draw(x, barsTop+i*rowHeight+rowHeight/2)
+	}
+	out += fmt.Sprintf(`<path d="M%d %dV%d" stroke="black" stroke-dasharray="3"/>`+"\n", x(1), barsTop, bottom)
+	out += svgText(x(1), bottom+14, `fill="dimgray"`, "equal")
+	out += svgText(chartWidth/2, bottom+38, `fill="dimgray"`, caption)
+	return []byte(out + "</svg>\n")
 }
 
-// draw returns a bar for each row, on a linear scale that starts at zero.
-func (p panel) draw(rows []row) string {
-	var highest float64
-	for _, r := range rows {
-		highest = max(highest, r.median(p.of))
-	}
-	out := svgText(panelWidth/2, 20, `font-weight="bold"`, p.title) + svgText(panelWidth/2, 36, `fill="dimgray"`, p.hint)
-	for i, r := range rows {
-		value := r.median(p.of)
-		x, height := (i+1)*panelWidth/(len(rows)+1), int(math.Round(barHeight*value/highest))
-		out += fmt.Sprintf(`<rect x="%d" y="%d" width="%d" height="%d" fill=%q/>`+"\n",
-			x-barWidth/2, barBottom-height, barWidth, height, barColors[i%len(barColors)])
-		out += svgText(x, barBottom-height-6, `fill="black"`, p.label(value)) + svgText(x, barBottom+16, `fill="black"`, r.name)
-	}
-	return out
+// draw returns the bar whose middle is at y. x gives the position of a ratio.
+func (b bar) draw(x func(float64) int, y int) string {
+	median := b.ratios.median()
+	left, right := x(slices.Min(b.ratios)), x(slices.Max(b.ratios))
+	out := svgText(barsLeft-8, y+4, `text-anchor="end"`, b.title)
+	out += fmt.Sprintf(`<path d="M%d %dH%d" stroke="steelblue" stroke-width="%d"/>`+"\n", x(0), y, x(median), barHeight)
+	out += fmt.Sprintf(`<path d="M%d %dH%d" stroke="black"/>`+"\n", left, y, right)
+	return out + svgText(max(right, x(1))+6, y+4, `text-anchor="start"`, fmt.Sprintf("%.1f×", median))
 }
 
 func svgText(x, y int, attributes, text string) string {

@@ -21,9 +21,10 @@ type work struct {
 // A load is a workload running against one subject.
 type load struct {
 	work
-	subject *subject
-	calls   newCaller
-	beside  *load // runs the background workload
+	subject  *subject
+	calls    newCaller
+	external runner // replaces calls
+	beside   *load  // runs the background workload
 }
 
 // A round is the result of one measurement.
@@ -56,6 +57,9 @@ func (l *load) turn(ctx context.Context, d time.Duration) (*round, error) {
 
 // run opens the connections, and runs the workload and its background for d.
 func (l *load) run(ctx context.Context, d time.Duration) (round, error) {
+	if l.external != nil {
+		return l.external(ctx, d)
+	}
 	callers, err := openAll(l.calls, l.conns)
 	defer closeAll(callers)
 	if err != nil {
@@ -147,12 +151,16 @@ func closedLoop(ctx context.Context, callers []caller, d time.Duration) (round, 
 	if err != nil {
 		return round{}, err
 	}
-	all := merged(times)
+	return newRound(merged(times), calls.Load(), took)
+}
+
+// newRound summarizes the latencies of the calls that were measured during took.
+func newRound(all *hist, calls int64, took time.Duration) (round, error) {
 	if all.n == 0 {
-		return round{}, fmt.Errorf("no call ended within %v", d)
+		return round{}, fmt.Errorf("no call ended within %v", took)
 	}
 	return round{
-		rate: float64(all.n) / took.Seconds(), calls: calls.Load(),
+		rate: float64(all.n) / took.Seconds(), calls: calls,
 		p50: all.quantile(.5), p99: all.quantile(.99),
 	}, nil
 }

@@ -5,6 +5,7 @@
 //
 //	go run ./bench/server                        # the most frequent operations
 //	go run ./bench/server -report all            # beside the floor, Vault and etcd, on up to nine nodes
+//	go run ./bench/server -report flood          # Decrypt's latency while another account signs with RSA
 //	go run ./bench/server -writes                # CreateKey beside etcd's put, three nodes each
 //	go run ./bench/server -audit -op Encrypt     # what the audit log costs
 //	go run ./bench/server -secrets               # GetSecretValue and GetParameter beside Decrypt
@@ -61,7 +62,8 @@ func main() {
 		exit(serveFloor(os.Args[2] == "tls"))
 	}
 	p := &plan{}
-	ops := flag.String("op", "Encrypt,Decrypt,GenerateDataKey", "operations, separated by commas: "+strings.Join(operations(), " "))
+	ops := flag.String("op", "", "operations, separated by commas: "+strings.Join(operations(), " ")+
+		". Default: "+defaultOps+". With -report vault, rows: "+strings.Join(comparisonNames(), " "))
 	conns := flag.String("c", "16", "connections")
 	sizes := flag.String("size", "32", "bytes to encrypt, to decrypt or to authenticate")
 	flag.BoolVar(&p.tls, "tls", false, "speak TLS 1.3: nodes of kmsd server instead of kmsd dev")
@@ -74,7 +76,7 @@ func main() {
 	flag.StringVar(&p.client, "client", leanClient, "how to call kmsd: "+strings.Join(clientKinds, ", "))
 	flag.StringVar(&p.etcd, "etcd", "", "etcd's binary. Default: build "+etcdVersion)
 	flag.StringVar(&p.profile, "profile", "", "a directory into which each kmsd process writes a CPU profile")
-	flag.IntVar(&p.rounds, "rounds", 5, "rounds, whose median counts")
+	flag.IntVar(&p.rounds, "rounds", 0, "rounds, whose median counts. Default: 5, and 9 in the short parts of -report")
 	flag.DurationVar(&p.time, "time", time.Second, "time of each measurement")
 	flag.Float64Var(&p.rate, "rate", 0, fmt.Sprintf("calls per second, at fixed intervals, for %d times -time. "+
 		"Default: %d for flood, %d for %s, otherwise no limit", openLoopFactor, floodRate, mixedRate, mixedOp))
@@ -85,7 +87,9 @@ func main() {
 	})
 	p.addReportFlags()
 	flag.Parse()
-	p.ops = strings.Split(*ops, ",")
+	if *ops != "" {
+		p.ops = strings.Split(*ops, ",")
+	}
 	var err, badSize error
 	p.conns, err = numbers(*conns)
 	p.sizes, badSize = numbers(*sizes)
@@ -101,7 +105,7 @@ func (p *plan) addReportFlags() {
 	})
 	flag.StringVar(&p.vault, "vault", "vault", "Vault's binary, for -report")
 	flag.StringVar(&p.before, "before", "", "an earlier build of kmsd, with which -report compares the SDK's calls")
-	flag.StringVar(&p.chart, "chart", "", "an SVG file into which -report draws kmsd beside Vault")
+	flag.StringVar(&p.chart, "chart", "", "an SVG file into which -report draws the ratios to Vault, unless -op selects rows")
 }
 
 func exit(err error) {
@@ -128,7 +132,7 @@ func numbers(list string) ([]int, error) {
 
 // check refuses flags that make no sense.
 func (p *plan) check() error {
-	if p.rounds < 1 || p.nodes < 1 || p.time <= 0 || p.rate < 0 {
+	if p.rounds < 0 || p.nodes < 1 || p.time <= 0 || p.rate < 0 {
 		return errors.New("-rounds, -nodes, -rate and -time must be positive")
 	}
 	if p.parts != nil && len(p.programs) > 1 && !slices.Equal(p.parts, []string{"flood"}) {

@@ -59,12 +59,16 @@ func prepareLoads(subjects []*subject, rows []row) (loads []*load, err error) {
 	return loads, nil
 }
 
-func newLoad(s *subject, w work) (*load, error) {
-	calls, err := s.prepare(w)
+func newLoad(s *subject, w work) (l *load, err error) {
+	l = &load{work: w, subject: s}
+	if s.prepareExternal != nil {
+		l.external, err = s.prepareExternal(w)
+	} else {
+		l.calls, err = s.prepare(w)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: preparing %s: %w", s.name, w.op, err)
 	}
-	l := &load{work: w, subject: s, calls: calls}
 	if w.background != nil {
 		l.beside, err = newLoad(s, *w.background)
 	}

@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"runtime"
 )
 
-// encrypt is the workload of all parts of the report except writes.
+// encrypt is the workload of most parts of the report.
 var encrypt = work{op: "Encrypt", size: 32, conns: 16}
 
 // withTLS returns a starter for a cluster of kmsd server processes, named after its settings.
@@ -30,21 +28,6 @@ func (r *report) besideFloor(ctx context.Context) error {
 		r.addRatio("Encrypt on one node without TLS: rate against the floor", rate, rows[1], rows[0])
 	}
 	return err
-}
-
-func (r *report) besideVault(ctx context.Context) error {
-	rows, err := r.measureRows(ctx, encrypt, r.kmsd.withTLS(1, leanClient), vaultStarter(r.vaultName, r.vault))
-	if err != nil {
-		return err
-	}
-	r.addRatio("CPU per encryption: "+r.vaultName+" against kmsd", cpuPerCall, rows[1], rows[0])
-	r.addRatio("Encryptions per second: kmsd against "+r.vaultName, rate, rows[0], rows[1])
-	if r.chart == "" {
-		return nil
-	}
-	caption := fmt.Sprintf("One node with TLS and an audit log, %d bytes, %d connections. Server and client share %d CPUs.",
-		encrypt.size, encrypt.conns, runtime.NumCPU())
-	return os.WriteFile(r.chart, chart(rows, caption), 0o644)
 }
 
 func (r *report) compareClients(ctx context.Context) error {

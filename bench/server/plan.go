@@ -5,10 +5,20 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
+)
+
+const (
+	defaultOps  = "Encrypt,Decrypt,GenerateDataKey"
+	tableRounds = 5
 )
 
 // printTable measures each combination of operation, size and number of connections.
 func (p *plan) printTable(ctx context.Context) error {
+	p.rounds = cmp.Or(p.rounds, tableRounds)
+	if p.ops == nil {
+		p.ops = strings.Split(defaultOps, ",")
+	}
 	if p.writes {
 		p.ops, p.sizes, p.nodes, p.tls = []string{"CreateKey"}, []int{32}, 3, true
 	}

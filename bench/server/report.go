@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -15,27 +17,29 @@ import (
 // as it goes, and the ratios at the end.
 type report struct {
 	*plan
-	kmsd      program
-	noCopies  program
-	vaultName string
-	head      string   // of the table that is being printed
-	summary   []string // table rows
+	kmsd        program
+	noCopies    program
+	vaultName   string
+	vaultClient string   // path of bench/vaultclient's binary
+	head        string   // of the table that is being printed
+	summary     []string // table rows
 }
 
 // A part is a group of figures that -report can select.
 type part struct {
 	name    string
+	rounds  int // unless -rounds is given
 	measure func(*report, context.Context) error
 }
 
 var parts = []part{
-	{"floor", (*report).besideFloor},
-	{"vault", (*report).besideVault},
-	{"flood", (*report).underFlood},
-	{"clients", (*report).compareClients},
-	{"nodes", (*report).compareClusters},
-	{"disk", (*report).measureDisk},
-	{"writes", (*report).besideEtcd},
+	{"floor", 9, (*report).besideFloor},
+	{"vault", 5, (*report).besideVault},
+	{"flood", 5, (*report).underFlood},
+	{"clients", 9, (*report).compareClients},
+	{"nodes", 9, (*report).compareClusters},
+	{"disk", 1, (*report).measureDisk},
+	{"writes", 9, (*report).besideEtcd},
 }
 
 func partNames() (names []string) {
@@ -67,7 +71,8 @@ func (p *plan) printReport(ctx context.Context) error {
 	for _, name := range []string{"GOGC", "GOMEMLIMIT"} { // every server runs with its defaults
 		_ = os.Unsetenv(name)
 	}
-	fmt.Printf("%d CPUs, %s, %d rounds of %v\n", runtime.NumCPU(), runtime.Version(), p.rounds, p.time)
+	debug.SetGCPercent(100) // and so does every client
+	fmt.Printf("%d CPUs, %s, rounds of %v\n", runtime.NumCPU(), runtime.Version(), p.time)
 	err := r.measureParts(ctx)
 	if r.summary != nil {
 		r.beginTable(summaryHead)
@@ -91,7 +96,7 @@ func (r *report) wants(part string) bool { return slices.Contains(r.parts, part)
 // of one.
 func (r *report) findPrograms(ctx context.Context) (err error) {
 	if r.wants("vault") {
-		if r.vaultName, err = vaultName(ctx, r.vault); err != nil {
+		if err := r.findVault(ctx); err != nil {
 			return err
 		}
 	}
@@ -117,10 +122,12 @@ func (r *report) findPrograms(ctx context.Context) (err error) {
 
 // measureParts continues after a part has failed, so that the others' figures are not lost.
 func (r *report) measureParts(ctx context.Context) (failed error) {
+	rounds := r.rounds
 	for _, p := range parts {
 		if !r.wants(p.name) || ctx.Err() != nil {
 			continue
 		}
+		r.rounds = cmp.Or(rounds, p.rounds)
 		if err := p.measure(r, ctx); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("%s: %w", p.name, err))
 		}

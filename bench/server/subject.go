@@ -27,7 +27,12 @@ type subject struct {
 	// prepare creates the resources that a workload needs, and returns a function that opens a
 	// caller for each connection.
 	prepare func(w work) (newCaller, error)
+	// prepareExternal replaces prepare if the callers run in another process.
+	prepareExternal func(w work) (runner, error)
 }
+
+// A runner runs a workload for d.
+type runner func(ctx context.Context, d time.Duration) (round, error)
 
 // newCaller opens the connection with the given number.
 type newCaller func(number int) (caller, error)

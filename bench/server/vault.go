@@ -24,6 +24,7 @@ api_addr      = "https://%[1]s"
 cluster_addr  = "https://%[2]s"
 storage "raft" {
   path = %[3]q
+  performance_multiplier = %[5]d
 }
 listener "tcp" {
   address         = %[1]q
@@ -49,36 +50,60 @@ func vaultName(ctx context.Context, path string) (string, error) {
 	return words[0] + " " + strings.Trim(words[1], "v,"), nil
 }
 
-// vaultStarter runs one Vault node as it runs in production: with integrated storage, TLS and a file
-// audit device. The caller has a token whose policy allows the calls.
-func vaultStarter(name, path string) starter {
+// A vault is a running Vault cluster. All calls go to its first node, which is the active one: a
+// standby would only forward them.
+type vault struct {
+	*subject
+	addresses   []string
+	ca          []byte // the certificate of all nodes, as PEM
+	tls         *tls.Config
+	root, token string
+}
+
+// vaultStarter runs Vault as it runs in production: with integrated storage, TLS and a file audit
+// device. The caller has a token whose policy allows the calls. goClient is bench/vaultclient's binary.
+func vaultStarter(p program, goClient string) starter {
 	return func(ctx context.Context, dir string) (*subject, error) {
-		s := &subject{name: name}
-		address, file, err := configureVault(dir)
-		if err != nil {
-			return s, err
+		v := &vault{subject: &subject{name: p.name}}
+		v.prepare = func(w work) (newCaller, error) { return v.callers(ctx, w) }
+		if p.client == sdkClient {
+			v.prepareExternal = func(w work) (runner, error) { return v.goClientRunner(ctx, goClient, w) }
 		}
-		env := append([]string{"HOME=" + dir}, vaultEnvironment...)
-		if err := s.run(ctx, env, path, "server", "-config", file, "-log-level", "error"); err != nil {
-			return s, err
+		identity := filepath.Join(dir, "tls.pem")
+		if err := errors.Join(os.MkdirAll(dir, 0o700), v.writeIdentity(identity)); err != nil {
+			return v.subject, err
 		}
-		t := &transit{server: s, address: address, tls: &tls.Config{InsecureSkipVerify: true}} // its certificate is generated at startup
-		s.prepare = func(w work) (newCaller, error) { return t.prepare(ctx, w) }
-		return s, t.setUp(ctx, filepath.Join(dir, "audit.log"))
+		for i := range p.nodes {
+			if err := v.startNode(ctx, p, filepath.Join(dir, fmt.Sprint("n", i)), identity); err != nil {
+				return v.subject, err
+			}
+		}
+		if err := v.setUp(ctx, filepath.Join(dir, "audit.log")); err != nil {
+			return v.subject, err
+		}
+		return v.subject, v.logIn(ctx, p.client)
 	}
 }
 
-// configureVault writes a configuration file, and returns it with the API's address.
-func configureVault(dir string) (address, file string, err error) {
-	address, err = testport.Reserve()
+func (v *vault) startNode(ctx context.Context, p program, dir, identity string) error {
+	timeoutFactor := 5 // the default
+	if p.nodes == 1 {
+		timeoutFactor = 1 // shortens the wait for the only election
+	}
+	address, err := testport.Reserve()
 	cluster, other := testport.Reserve()
-	identity, file := filepath.Join(dir, "tls.pem"), filepath.Join(dir, "server.hcl")
-	text := fmt.Appendf(nil, vaultConfiguration, address, cluster, dir, identity)
-	return address, file, errors.Join(err, other, os.MkdirAll(dir, 0o700), writeIdentity(identity), os.WriteFile(file, text, 0o600))
+	file := filepath.Join(dir, "server.hcl")
+	text := fmt.Appendf(nil, vaultConfiguration, address, cluster, dir, identity, timeoutFactor)
+	if err := errors.Join(err, other, os.Mkdir(dir, 0o700), os.WriteFile(file, text, 0o600)); err != nil {
+		return err
+	}
+	v.addresses = append(v.addresses, address)
+	env := append([]string{"HOME=" + dir}, vaultEnvironment...)
+	return v.run(ctx, env, p.path, "server", "-config", file, "-log-level", "error")
 }
 
-// writeIdentity writes a new P-256 key and its certificate into one file.
-func writeIdentity(path string) error {
+// writeIdentity writes a new P-256 key and its certificate into one file, and trusts the certificate.
+func (v *vault) writeIdentity(path string) error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return err
@@ -88,7 +113,9 @@ func writeIdentity(path string) error {
 	if err := errors.Join(err, other); err != nil {
 		return err
 	}
-	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Certificate[0]})
-	text = append(text, pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der})...)
-	return os.WriteFile(path, text, 0o600)
+	v.ca = pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Certificate[0]})
+	v.tls = &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "127.0.0.1"}
+	v.tls.RootCAs.AppendCertsFromPEM(v.ca)
+	text := pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der})
+	return os.WriteFile(path, append(text, v.ca...), 0o600)
 }
