@@ -9,7 +9,7 @@ import (
 )
 
 // TestAccounts runs the commands of docs/operate/accounts.md, docs/operate/audit.md and
-// docs/operate/usage.md with the AWS CLI, on the cluster that docs/operate/install.md creates.
+// docs/operate/usage.md on the cluster that docs/operate/install.md creates.
 func TestAccounts(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
@@ -29,10 +29,15 @@ func TestAccounts(t *testing.T) {
 	s.refuses(t, "orders", "./kmsd account list --endpoint https://kms.example.com",
 		`^kmsd: AccessDeniedException: User: arn:aws:iam::222233334444:user/kmsd-user/olga is not authorized to perform: kmsd:ListAccounts on resource: `+
 			`arn:aws:kmsd::123456789012:cluster/[0-9a-f-]{36} because no identity-based policy allows the kmsd:ListAccounts action\n$`)
-	wantShown(t, d.run(t, s, "Cross-account access"), `"arn:aws:iam::333344445555:user/rita"(?s:.*)an order$`)
+	install.run(t, s, prepareHost, "reports")
+	wantShown(t, d.run(t, s, "Cross-account access"), `Principal +arn:aws:iam::333344445555:user/kmsd-user/rita\b(?s:.*)an order$`)
 
 	audits := openDocument(t, manual.Audit)
-	records := audits.run(t, s, "Cross-account calls")
+	var records string
+	await(t, "the owner's record", func() bool {
+		records = audits.run(t, s, "Cross-account calls")
+		return strings.Contains(records, `"eventName":"Decrypt"`)
+	})
 	wantShown(t, records, `"userIdentity":\{"type":"AWSAccount","principalId":"AIDA[A-Z2-7]{17}","accountId":"333344445555"\}`)
 	if strings.Contains(records, "rita") {
 		t.Errorf("the owner's records name the user:\n%s", records)
@@ -43,7 +48,10 @@ aws kms create-alias --alias-name alias/orders --target-key-id "$KEY"
 	await(t, "the alias in the audit log", func() bool {
 		return strings.Contains(audits.run(t, s, "Search with CloudTrail LookupEvents"), "CreateAlias\tada")
 	})
-	wantShown(t, audits.run(t, s, "Search all accounts"), `"eventName":"CreateAlias"`)
+	await(t, "the alias in a search", func() bool {
+		return strings.Contains(audits.run(t, s, "Search the log"), `"eventName":"CreateAlias"`)
+	})
+	wantShown(t, audits.run(t, s, "Search the files on a node"), `"eventName":"CreateAlias"`)
 	audits.run(t, s, "Verify the log")
 	audits.finish(t)
 

@@ -194,7 +194,7 @@ func (s *site) environment(h *host) []string {
 }
 
 // run types a script into a shell of a host. Variables that it sets stay set in the
-// host's later scripts.
+// host's later scripts. The first command that asks for confirmation gets the answer "yes".
 func (s *site) run(t *testing.T, name, where, script string) string {
 	t.Helper()
 	h, ok := s.hosts[name]
@@ -208,6 +208,7 @@ func (s *site) run(t *testing.T, name, where, script string) string {
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "bash", "-c", prologue+s.localize(h, script)+epilogue)
 	cmd.Dir, cmd.Env = h.home, s.environment(h)
+	cmd.Stdin = strings.NewReader("yes\n")
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	started := time.Now()
