@@ -1,0 +1,66 @@
+package clients_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/manual"
+)
+
+// TestRestoredNodes restores two of three nodes from images, and follows the manual to bring back a
+// secret that only the third has. It then rehearses a restore of the repaired cluster.
+func TestRestoredNodes(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	install := openDocument(t, manual.Install)
+	for _, section := range []string{prepareHost, initFirstNode, joinOtherNodes, setUpAdmin, "Create an administrator"} {
+		install.run(t, s, section)
+	}
+	restartTwoNodes(t, s, "cp -a /var/lib/kmsd image\n")
+	install.run(t, s, "Store the first secret")
+	s.run(t, "kms3", "the outage", "systemctl stop kmsd\n")
+	restartTwoNodes(t, s, "rm -r /var/lib/kmsd\nmv image /var/lib/kmsd\n")
+	s.refuses(t, "admin", "kmsd secret get orders/db", `orders/db|ResourceNotFound`)
+
+	s.run(t, "admin", "the API CA", "scp kmsd-ca.pem kms3.example.com:kmsd-ca.pem\n")
+	bringBack := manual.Block(t, manual.Section(t, manual.Backup, "Bring back what is missing"), "sh")
+	// The comparison exits with 1, because it finds something.
+	wantShown(t, s.run(t, "kms3", manual.Backup, "set +e\n"+bringBack), `Restored: 2 resources`)
+	// The site replaces this example with the ARN that kmsd key create printed.
+	const enable = "kmsd key enable arn:aws:kms:us-east-1:222233334444:key/1234abcd-12ab-34cd-56ef-1234567890ab\n"
+	wantShown(t, s.run(t, "admin", "the lost secret", enable+"kmsd secret get orders/db\n"), `swordfish`)
+
+	install.run(t, s, prepareHost, "kms4")
+	rehearseRestore(t, s)
+}
+
+// restartTwoNodes runs a script on kms1 and kms2 while both are down. They start together, because
+// neither is ready without a quorum.
+func restartTwoNodes(t *testing.T, s *site, script string) {
+	t.Helper()
+	first := s.hosts["kms1"].units["kmsd"]
+	second := s.hosts["kms2"].units["kmsd"]
+	first.kill()
+	second.kill()
+	s.run(t, "kms1", "the image", script)
+	s.run(t, "kms2", "the image", script)
+	started := make(chan error)
+	go func() { started <- first.start() }()
+	if err := errors.Join(second.start(), <-started); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// rehearseRestore reads the secret of the installation guide from a rehearsal on kms4.
+func rehearseRestore(t *testing.T, s *site) {
+	t.Helper()
+	openDocument(t, manual.Backup).run(t, s, "Create a backup")
+	s.run(t, "admin", "the backup", "scp kmsd.backup kms4.example.com:kmsd.backup\n")
+	s.run(t, "kms4", "the identity", "echo AGE-SECRET-KEY-1EXAMPLE >recovery.txt\n")
+	section := manual.Section(t, manual.Backup, "Rehearse a restore")
+	restore := manual.Block(t, section, "sh")
+	s.run(t, "kms4", manual.Backup, restore)
+	_, rest, _ := strings.Cut(section, restore)
+	wantShown(t, s.run(t, "admin", manual.Backup, manual.Block(t, rest, "sh")), `swordfish`)
+}
