@@ -36,7 +36,7 @@ var libraries = map[string][]string{
 	"github.com/hashicorp/raft-boltdb/v2": {"cluster/raftstore"},
 	// The PROXY protocol, version 2, with which a load balancer reports the client's address. The
 	// library is small and fuzzed, bounds lengths before it allocates, and refuses address families
-	// that are not in the specification. v0.16.0 requires Go 1.26.9.
+	// that are not in the specification.
 	"github.com/pires/go-proxyproto":      {"httpapi"},
 	"github.com/prometheus/client_golang": {"internal/node", "httpapi", "service", "cluster", "cluster/gossip", "audit", "audit/nodelogs", "delivery", "internal/apitls", "internal/kmip/kmipserver", "xksclient"},
 	"github.com/klauspost/compress":       {"audit", "audit/nodelogs", "internal/test/canary"},

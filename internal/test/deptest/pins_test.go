@@ -14,11 +14,7 @@ import (
 )
 
 // pins are the versions that were reviewed, measured and wrapped. Upgrade them deliberately,
-// together with this table.
-//
-// raft 1.8.0 and memberlist 0.7.0 require go-metrics 0.7.0, which lacks the compat package that
-// raft-boltdb 2.3.1 imports. They build with a raft-boltdb that imports go-metrics directly, so try
-// them with its next release.
+// together with this table and the reasons in DESIGN.md.
 var pins = map[string]string{
 	"github.com/hashicorp/memberlist":     "v0.6.0",
 	"github.com/hashicorp/raft":           "v1.7.3",
