@@ -1,15 +1,19 @@
 # kmsd in a container: a static binary, and the authorities that vouch for servers on the internet.
 #
-#     docker build --tag kmsd .
+#     docker build --pull --tag kmsd .
 #
 # See docs/operate/containers.md.
 
-FROM golang:1.26.8-bookworm AS build
+# The tag selects Go's newest patch release, and "kmsd version" prints which one that was.
+FROM golang:1.26 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -mod=readonly -trimpath -ldflags="-s -w" -o /out/kmsd ./cmd/kmsd
+# The release workflow runs this stage on the builder's own platform, and Go cross-compiles.
+ARG TARGETARCH
+RUN CGO_ENABLED=0 GOARCH=$TARGETARCH go build -mod=readonly -trimpath -ldflags="-s -w" -o /out/kmsd ./cmd/kmsd
+RUN GOARCH=$TARGETARCH deploy/package/licenses kmsd >/out/copyright
 # Volumes take owner and mode from the image's directories.
 RUN install -d -m 0700 /out/root/var/lib/kmsd /out/root/media/kmsd-seal /out/root/var/backups/kmsd && \
     install -d -m 0755 /out/root/etc/kmsd && install -d -m 1777 /out/root/tmp
@@ -25,6 +29,7 @@ ENTRYPOINT ["/bootstrap"]
 FROM scratch
 COPY --from=build --chown=65532:65532 /out/root/ /
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
+COPY --from=build /out/copyright /usr/share/doc/kmsd/
 COPY --from=build /out/kmsd /kmsd
 # Not root, by number: there is no /etc/passwd.
 USER 65532:65532

@@ -1,4 +1,5 @@
-# Runs each check of .ci/run as a job of its own. The nightly run is a full one, with new seeds and fuzzing.
+# Runs each check of .ci/run as a job of its own. The nightly run is a full one, with new seeds,
+# fuzzing and a search for known vulnerabilities.
 name: CI
 
 on:
@@ -29,7 +30,7 @@ jobs:
     outputs:
       checks: ${{ steps.list.outputs.checks }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - id: list
@@ -49,40 +50,57 @@ jobs:
       image: buildpack-deps:bookworm
       options: --privileged --init --shm-size 1g
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the upgrade tests and apidiff build earlier commits
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with:
-          go-version: 1.26.8 # as in the Dockerfile
+          go-version: "1.26"
+          check-latest: true
           cache-dependency-path: "**/go.sum"
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with:
-          node-version: 20
-      - uses: mamba-org/setup-micromamba@v2
+          node-version: 24
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: .ci/run "$CHECK"
         env:
           CHECK: ${{ matrix.check }}
 
+  vulncheck:
+    if: inputs.full || github.event_name == 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v7
+        with:
+          go-version: "1.26"
+          check-latest: true
+          cache: false
+      - run: make vulncheck
+
   fuzz:
     if: inputs.full || github.event_name == 'schedule'
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with:
-          go-version: 1.26.8 # as in the Dockerfile
+          go-version: "1.26"
+          check-latest: true
           cache-dependency-path: "**/go.sum"
       - run: make fuzz
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: fuzz-inputs
           path: "**/testdata/fuzz"

@@ -19,7 +19,7 @@ jobs:
       # An OCI registry with a path, such as registry.example.com/kmsd.
       REGISTRY: ${{ vars.REGISTRY }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Check the tag and the settings
@@ -34,13 +34,13 @@ jobs:
             exit 1
           fi
           echo "VERSION=$version" >>"$GITHUB_ENV"
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with:
-          go-version: 1.26.8 # as in the Dockerfile
+          go-version: "1.26"
+          check-latest: true
           cache: false
-      - uses: azure/setup-helm@v4
-      - uses: docker/setup-qemu-action@v3
-      - uses: docker/setup-buildx-action@v3
+      - uses: azure/setup-helm@v5
+      - uses: docker/setup-buildx-action@v4
 
       - name: Look for known vulnerabilities
         run: make vulncheck
@@ -67,11 +67,16 @@ jobs:
 
       - name: Publish the image and the chart
         run: |
+          # Cross-compile instead of emulating. The Dockerfile omits this flag, because Docker's legacy builder fails on it.
+          sed 's|^FROM golang|FROM --platform=linux/amd64 golang|' Dockerfile >"$RUNNER_TEMP/Dockerfile"
           docker buildx build --push --platform linux/amd64,linux/arm64 --tag "$REGISTRY/kmsd:$VERSION" \
+            --file "$RUNNER_TEMP/Dockerfile" \
             --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" .
           helm push "bin/release/kmsd-$VERSION.tgz" "oci://$REGISTRY/charts"
 
       - name: Publish the release
         env:
           GH_TOKEN: ${{ github.token }}
-        run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes "See CHANGELOG.md." bin/release/*
+        run: |
+          toolchain=$("bin/release/kmsd_${VERSION}_linux_amd64" version | grep -o 'go1[0-9.]*')
+          gh release create "$GITHUB_REF_NAME" --verify-tag --notes "See CHANGELOG.md. Built with $toolchain." bin/release/*

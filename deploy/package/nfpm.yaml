@@ -26,7 +26,7 @@ contents:
   - { src: cmd/kmsd/completion/kmsd.zsh, dst: /usr/share/zsh/site-functions/_kmsd, packager: rpm }
   - { dst: /usr/share/doc/kmsd, type: dir } # RPM removes only directories that are listed
   - { dst: /usr/share/doc/kmsd/examples, type: dir }
-  - { src: LICENSE, dst: /usr/share/doc/kmsd/copyright }
+  - { src: bin/package/copyright, dst: /usr/share/doc/kmsd/copyright } # minimal systems omit the other files here
   - { src: deploy/kmsd.yaml, dst: /usr/share/doc/kmsd/examples/kmsd.yaml }
   - { src: deploy/prometheus/kmsd.rules.yaml, dst: /usr/share/doc/kmsd/examples/kmsd.rules.yaml }
   - { src: deploy/grafana/kmsd.json, dst: /usr/share/doc/kmsd/examples/kmsd-dashboard.json }

@@ -9,12 +9,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kmsd/kmsd/internal/test/licensetest"
 	"github.com/kmsd/kmsd/internal/test/manual"
 )
 
 func TestContainers(t *testing.T) {
 	b := newBuilder(t)
 	kmsd := b.build("")
+	licensetest.Check(t, filepath.Join(kmsd.root, "usr/share/doc/kmsd/copyright"), filepath.Join(kmsd.root, "kmsd"))
 	t.Run("dev", func(t *testing.T) { testDev(t, kmsd) })
 	t.Run("compose", func(t *testing.T) { testCompose(t, b, kmsd) })
 }

@@ -73,6 +73,7 @@ func testDebian(t *testing.T, deb string) {
 	})
 
 	checkOperatorUnit(t, deb)
+	checkPackagedLicenses(t, "/")
 	unit := readUnit(t)
 	units := packagedUnits(t)
 	if path, err := exec.LookPath("systemd-analyze"); err == nil {

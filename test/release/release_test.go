@@ -7,10 +7,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/kmsd/kmsd/internal/test/licensetest"
 	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
@@ -22,6 +24,7 @@ const platform = "linux/amd64"
 func release(t *testing.T, env ...string) (dir string, files []string) {
 	t.Helper()
 	dir = t.TempDir()
+	env = append(env, "GOTOOLCHAIN=local") // another Go would compile everything again
 	command(t, root, env, "deploy/package/release", dir, platform)
 	err := fs.WalkDir(os.DirFS(dir), ".", func(path string, d fs.DirEntry, err error) error {
 		if err == nil && !d.IsDir() {
@@ -39,8 +42,8 @@ func release(t *testing.T, env ...string) (dir string, files []string) {
 // root on Debian. A full run builds the release twice.
 func TestRelease(t *testing.T) {
 	dir, files := release(t, "TZ=America/Lima")
-	if len(files) != 7 {
-		t.Fatalf("the release has the files %q, want two programs, their SBOMs, two packages and their sums", files)
+	if len(files) != 8 {
+		t.Fatalf("the release has the files %q, want two programs, their SBOMs and licenses, two packages and their sums", files)
 	}
 	checkFiles(t, dir, files)
 	checkPackages(t, dir, files)
@@ -71,10 +74,11 @@ func checkFiles(t *testing.T, dir string, files []string) {
 		return strings.HasPrefix(name, "kmsd_") && strings.HasSuffix(name, "_linux_amd64")
 	})]
 	commit := strings.TrimSpace(command(t, root, nil, "git", "rev-parse", "HEAD"))
-	if got := command(t, dir, nil, "./"+program, "version"); !strings.HasSuffix(got, " "+platform+" commit "+commit+"\n") {
-		t.Errorf("the program says %q, want the commit %s", got, commit)
+	if got := command(t, dir, nil, "./"+program, "version"); !strings.HasSuffix(got, " "+runtime.Version()+" "+platform+" commit "+commit+"\n") {
+		t.Errorf("the program says %q, want %s and the commit %s", got, runtime.Version(), commit)
 	}
 	checkSBOM(t, filepath.Join(dir, program+".cdx.json"))
+	licensetest.Check(t, filepath.Join(dir, program+".licenses.txt"), filepath.Join(dir, program))
 }
 
 // checkSBOM checks that the SBOM lists the modules from go.mod that the program is known to

@@ -110,6 +110,7 @@ func testRPM(t *testing.T, file string) {
 		t.Errorf("the package does not name the operator's older unit: %q", said)
 	}
 	m.checkOwner(t)
+	checkPackagedLicenses(t, m.root)
 	_, calls = m.rpm(t, "--nodeps", "--reinstall", file) // as an upgrade: the new one comes, then the old one goes
 	wantCalls("replaced", calls, "daemon-reload", "daemon-reload")
 	_, calls = m.rpm(t, "--erase", "kmsd")

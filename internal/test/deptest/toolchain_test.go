@@ -1,23 +1,43 @@
 package deptest_test
 
 import (
-	"os"
 	"regexp"
+	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/manual"
 )
 
-func TestImageAndWorkflowsUseOneToolchain(t *testing.T) {
+// minimumGo is the oldest Go that builds kmsd. "go get" raises it when a dependency needs a newer one.
+const minimumGo = "1.26.4"
+
+func TestModulesRequireNoNewerGo(t *testing.T) {
 	t.Parallel()
-	versions := map[string]string{}
-	for _, name := range []string{"Dockerfile", ".github/workflows/ci.yaml", ".github/workflows/release.yaml"} {
-		text, err := os.ReadFile("../../../" + name)
-		match := regexp.MustCompile(`(?:FROM golang:|go-version: )([\d.]+)`).FindSubmatch(text)
-		if match == nil {
-			t.Fatalf("%s names no Go version (%v)", name, err)
+	for _, name := range []string{"go.mod", "test/clients/go.mod", "test/files/go.mod"} {
+		got := regexp.MustCompile(`(?m)^(?:go|toolchain) .*`).FindAllString(manual.Read(t, name), -1)
+		if len(got) != 1 || got[0] != "go "+minimumGo {
+			t.Errorf("%s has %q, want only go %s", name, got, minimumGo)
 		}
-		versions[string(match[1])] = name
 	}
-	if len(versions) != 1 {
-		t.Errorf("the Go versions differ: %v", versions)
+}
+
+// A version without a patch number selects the newest patch release, which has the security fixes.
+func TestBuildsUseNewestPatchRelease(t *testing.T) {
+	t.Parallel()
+	want := minimumGo[:strings.LastIndexByte(minimumGo, '.')]
+	for _, name := range []string{"Dockerfile", "deploy/package/release", ".github/workflows/ci.yaml", ".github/workflows/release.yaml"} {
+		text := manual.Read(t, name)
+		matches := regexp.MustCompile(`(?:golang:| go@|go-version: "?)([\d.]+)`).FindAllStringSubmatch(text, -1)
+		if matches == nil {
+			t.Errorf("%s names no Go version", name)
+		}
+		for _, match := range matches {
+			if match[1] != want {
+				t.Errorf("%s uses Go %s, want %s", name, match[1], want)
+			}
+		}
+		if strings.Count(text, "check-latest: true") < strings.Count(text, "actions/setup-go") {
+			t.Errorf("%s has setup-go without check-latest, which may use an old patch release", name)
+		}
 	}
 }
