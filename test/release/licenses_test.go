@@ -32,8 +32,8 @@ func TestLicensesRejectUnlicensedModule(t *testing.T) {
 
 func TestLicensesIncludeLinkedSubdirectories(t *testing.T) {
 	t.Parallel()
-	out, err := licensesWith(t, "COPYING", "copied/License.md", "unused/LICENSE")
-	if err != nil || !strings.Contains(out, "text of copied/License.md") || strings.Contains(out, "unused/") {
+	out, err := licensesWith(t, "COPYING", "copied/License.txt", "unused/LICENSE")
+	if err != nil || !strings.Contains(out, "text of copied/License.txt") || strings.Contains(out, "unused/") {
 		t.Errorf("got %v, want the license of the linked package and not of the other:\n%s", err, out)
 	}
 }
