@@ -20,11 +20,8 @@ func (r *Request) Outside(ctx context.Context, wait func() error) error {
 	if ctx.Err() != nil {
 		return kms.ErrUnavailable
 	}
-	if pool != nil {
-		if err := pool.acquire(ctx); err != nil {
-			return err
-		}
-		r.pool = pool
+	if err := r.returnTo(ctx, pool); err != nil {
+		return err
 	}
 	return err
 }

@@ -9,7 +9,7 @@ import (
 // Fill makes every pool full, including its queue, and returns a function that undoes it.
 func (s *Service) Fill() (empty func()) {
 	full := newPool(0, 0, 0)
-	return s.replace(pools{full, full, full, full, full, full, full})
+	return s.replace(pools{full, full, nil, full, full, full, full, full})
 }
 
 // FillPool is Fill for one pool: "read", "rsa", "heavy", "search", "identity", "write" or "operator".
@@ -37,9 +37,14 @@ func (s *Service) Limit(name string, slots int64) {
 	s.replace(limited)
 }
 
+// SetSpareCPUs sets how many CPUs slow cryptography may borrow.
+func (s *Service) SetSpareCPUs(cpus int64) { s.pools.spare = newSparePool(cpus) }
+
+// replace installs other pools, without spare CPUs.
 func (s *Service) replace(other pools) (back func()) {
 	was := s.pools
 	s.pools = other
+	s.SetSpareCPUs(0)
 	return func() { s.pools = was }
 }
 

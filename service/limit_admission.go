@@ -34,6 +34,8 @@ type pools struct {
 	// rsa is for slow cryptography, mainly RSA, and for attestation documents. It gets half of the
 	// CPUs, which leaves the other half for all other calls.
 	rsa *pool
+	// spare takes the slow cryptography for which rsa has no slot, while the other half is idle.
+	spare *sparePool
 	// heavy is for long computations within a call that was already admitted (Heavy). It gets a
 	// quarter of the CPUs, so that it can run alongside a full rsa pool.
 	heavy *pool
@@ -70,9 +72,11 @@ const (
 )
 
 func newPools(cpus int64) pools {
+	half := max(1, cpus/2)
 	return pools{
 		read:     newPool(cpus*readsPerCPU, cpus*queuedReadsPerCPU, queueTimeout),
-		rsa:      newPool(max(1, cpus/2), cpus*queuedRSAPerCPU, queueTimeout),
+		rsa:      newPool(half, cpus*queuedRSAPerCPU, queueTimeout),
+		spare:    newSparePool(cpus - half),
 		heavy:    newPool(max(1, cpus/4), cpus*queuedHeavyPerCPU, heavyQueueTimeout),
 		search:   newFairPool(max(1, cpus/4), cpus*queuedHeavyPerCPU, heavyQueueTimeout),
 		identity: newPool(max(1, cpus/4), cpus*queuedRSAPerCPU, queueTimeout),
@@ -143,8 +147,10 @@ func (p *pool) wait(ctx context.Context) bool {
 	return true
 }
 
-func (p *pool) tryAcquire() bool {
-	if p.running.Add(1) <= p.limit {
+func (p *pool) tryAcquire() bool { return p.tryAcquireWithin(p.limit) }
+
+func (p *pool) tryAcquireWithin(limit int64) bool {
+	if p.running.Add(1) <= limit {
 		return true
 	}
 	p.running.Add(-1)
@@ -178,12 +184,17 @@ func (s *Service) admit(ctx context.Context, r *Request, in any) error {
 	}
 	r.recipient.signed = r.op.recipient(in)
 	pool := s.pools.forRequest(r)
+	if pool != s.pools.rsa {
+		s.pools.spare.noteOtherCall()
+	}
 	if pool.turns == nil && pool.tryAcquire() {
 		r.pool = pool
 		return nil
 	}
 	began := time.Now()
-	if err := r.enter(ctx, pool); err != nil {
+	if pool == s.pools.rsa && s.pools.tryBorrow() {
+		r.pool = &s.pools.spare.pool
+	} else if err := r.enter(ctx, pool); err != nil {
 		return err
 	}
 	if time.Since(began) <= staleAfter {
@@ -205,6 +216,22 @@ func (r *Request) enter(ctx context.Context, pool *pool) (err error) {
 	}
 	if err := pool.acquire(ctx); err != nil {
 		r.release()
+		return err
+	}
+	r.pool = pool
+	return nil
+}
+
+// returnTo waits for a slot in the pool that the call has left, if it had one. A call that had
+// borrowed a spare CPU waits in the rsa pool.
+func (r *Request) returnTo(ctx context.Context, pool *pool) error {
+	if pool == nil {
+		return nil
+	}
+	if pool == &r.service.pools.spare.pool {
+		pool = r.service.pools.rsa
+	}
+	if err := pool.acquire(ctx); err != nil {
 		return err
 	}
 	r.pool = pool
@@ -263,12 +290,10 @@ func (s *Service) refreshView(ctx context.Context, r *Request) error {
 
 // resetLookups discards the results cached from the old View.
 func (r *Request) resetLookups() {
-
 	r.resolved = 0
 	r.subject = iam.Subject{}
 	r.resourceMissing = false
 	r.store = nil
-
 }
 
 // errUnrecognized is returned for a credential that is no longer active.

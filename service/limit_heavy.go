@@ -40,11 +40,8 @@ func Heavy[T any](ctx context.Context, r *Request, work func() (T, error)) (T, e
 	if err != nil {
 		return none, err
 	}
-	if pool != nil {
-		if err := pool.acquire(ctx); err != nil {
-			return none, err
-		}
-		r.pool = pool
+	if err := r.returnTo(ctx, pool); err != nil {
+		return none, err
 	}
 	return result.(T), nil
 }

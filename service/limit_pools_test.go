@@ -164,7 +164,7 @@ func TestPoolMetrics(t *testing.T) {
 		wantCode(t, s.Call(t, testkit.Root, "ListKeys", `{}`), "ThrottlingException")
 		wantCode(t, s.Call(t, testkit.Root.In("eu-west-1"), "ListKeys", `{}`), "")
 		want := map[string]float64{"kmsd_throttle_buckets": 2, "kmsd_throttled_total ListKeys": 1, "kmsd_audit_suppressed_refusals_total": 0}
-		for _, pool := range []string{"read", "rsa", "heavy", "search", "identity", "write", "operator"} {
+		for _, pool := range []string{"read", "rsa", "spare", "heavy", "search", "identity", "write", "operator"} {
 			want["kmsd_admission_running "+pool], want["kmsd_admission_waiting "+pool], want["kmsd_admission_refused_total "+pool] = 0, 0, 0
 		}
 		wantSame(t, gatherMetrics(t, s.Registry), want)

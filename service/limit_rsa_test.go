@@ -2,6 +2,8 @@ package service_test
 
 import (
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
@@ -37,4 +39,26 @@ func TestRSAStarvesNobody(t *testing.T) {
 		}
 		empty()
 	}
+}
+
+// A slow call that finds its pool full runs on a spare CPU, but only while no other call needs that.
+func TestSlowCallsBorrowAnIdleCPU(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := testkit.Start(t)
+		key := keyID(s.Call(t, testkit.Root, "CreateKey", obj{"KeySpec": "ECC_NIST_P384", "KeyUsage": "SIGN_VERIFY"}))
+		sign := obj{"KeyId": key, "Message": "AA==", "SigningAlgorithm": "ECDSA_SHA_384"}
+		s.Service.FillPool("rsa")
+		s.Service.SetSpareCPUs(1)
+		for _, other := range []string{"ListKeys", "CreateKey"} {
+			time.Sleep(2 * time.Second)
+			wantCode(t, s.Call(t, testkit.Root, "Sign", sign), "")
+			wantCode(t, s.Call(t, testkit.Root, "Sign", sign), "") // the first has released the slot
+
+			wantCode(t, s.Call(t, testkit.Other, other, `{}`), "")
+			wantCode(t, s.Call(t, testkit.Root, "Sign", sign), "ThrottlingException")
+			time.Sleep(time.Second)
+			wantCode(t, s.Call(t, testkit.Root, "Sign", sign), "ThrottlingException")
+		}
+	})
 }

@@ -46,9 +46,5 @@ func (r *Request) deciding(decisions func() error) error {
 		return err
 	}
 	r.release()
-	if err := own.acquire(ctx); err != nil {
-		return err
-	}
-	r.pool = own
-	return nil
+	return r.returnTo(ctx, own)
 }

@@ -26,7 +26,7 @@ func newMetrics(reg prometheus.Registerer, p *pools, t *throttle) *metrics {
 		Help: "Request quotas that are being counted, per account and Region.",
 	}, t.size))
 	byName := map[string]*pool{
-		"read": p.read, "rsa": p.rsa, "heavy": p.heavy, "search": p.search,
+		"read": p.read, "rsa": p.rsa, "spare": &p.spare.pool, "heavy": p.heavy, "search": p.search,
 		"identity": p.identity, "write": p.write, "operator": p.operator,
 	}
 	for name, pool := range byName {
