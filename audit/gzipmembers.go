@@ -7,6 +7,8 @@ import (
 	"encoding/binary"
 	"io"
 	"os"
+
+	fastgzip "github.com/klauspost/compress/gzip"
 )
 
 // A compressed file is a series of gzip members, each of which starts at a line and holds about
@@ -25,7 +27,7 @@ type memberWriter struct {
 	out        io.Writer
 	lines      []byte // of the next member
 	begun      bool
-	compressor *gzip.Writer
+	compressor *fastgzip.Writer
 	done       bytes.Buffer // the member
 }
 
@@ -58,7 +60,7 @@ func (w *memberWriter) flush(lines []byte) error {
 	w.begun = true
 	w.done.Reset()
 	if w.compressor == nil {
-		w.compressor = gzip.NewWriter(&w.done)
+		w.compressor = fastgzip.NewWriter(&w.done)
 	} else {
 		w.compressor.Reset(&w.done)
 	}
