@@ -19,7 +19,7 @@
 // the service unchanged. Once a write has been proposed, the service detaches it, so it completes
 // even without its client.
 //
-// An HTTP/1.1 connection that carries one short call after another switches to the fast path
+// An HTTP/1.1 connection that carries one frequent call after another switches to the fast path
 // (internal/fastpath), which reads and writes more cheaply than net/http. The connection is handed back
 // to net/http at the first request of any other form. A call on the fast path runs to completion
 // even if its client disconnects.

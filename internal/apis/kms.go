@@ -18,7 +18,7 @@ var KMS = &Service{
 	TargetPrefixes: []string{wire.TargetPrefix},
 	Operations:     wire.Operations(),
 	FastPath: strings.Fields(`Encrypt Decrypt ReEncrypt GenerateDataKey GenerateDataKeyWithoutPlaintext
-		GenerateMac VerifyMac Sign Verify DescribeKey`),
+		GenerateMac VerifyMac Sign Verify DescribeKey CreateKey`),
 
 	OtherActions: []string{"ReEncryptFrom", "ReEncryptTo", "SynchronizeMultiRegionKey"},
 	NotActions:   []string{"ReEncrypt"},

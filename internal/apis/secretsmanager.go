@@ -17,7 +17,7 @@ var SecretsManager = &Service{
 	Protocol:       JSON,
 	TargetPrefixes: []string{wire.TargetPrefix},
 	Operations:     wire.Operations(),
-	FastPath:       []string{"GetSecretValue", "DescribeSecret"},
+	FastPath:       []string{"GetSecretValue", "DescribeSecret", "CreateSecret", "PutSecretValue"},
 
 	Errors: jsonErrors("InternalServiceError",
 		`DecryptionFailure EncryptionFailure InvalidNextTokenException InvalidParameterException

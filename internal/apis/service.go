@@ -64,8 +64,8 @@ type Service struct {
 
 	// Operations is the table of the service's package below wire.
 	Operations []wire.Operation
-	// FastPath names the operations that clients call many times a second. They must be short,
-	// because the HTTP/1.1 fast path does not notice a client disconnecting. JSON only.
+	// FastPath names the operations that clients call many times a second. The HTTP/1.1 fast path does
+	// not notice a client disconnecting, so they must be short, or writes, which continue anyway. JSON only.
 	FastPath []string
 
 	// Errors describes the codes that package kms lacks, or that this service sends differently.

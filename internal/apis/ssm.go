@@ -17,7 +17,7 @@ var SSM = &Service{
 	Protocol:       JSON,
 	TargetPrefixes: []string{wire.TargetPrefix},
 	Operations:     wire.Operations(),
-	FastPath:       []string{"GetParameter", "GetParameters"},
+	FastPath:       []string{"GetParameter", "GetParameters", "PutParameter"},
 
 	Errors: jsonErrors("InternalServerError",
 		`InvalidFilterValue InvalidNextToken MalformedResourcePolicyDocumentException ResourceNotFoundException
