@@ -32,7 +32,7 @@ func (c *Client) Credentials(ctx context.Context) (aws.Credentials, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, credentialsTimeout)
 	defer cancel()
-	found, err := s.cfg.Credentials.Retrieve(ctx)
+	found, err := retrieveUnexpired(ctx, s.cfg.Credentials)
 	if _, ok := errors.AsType[*processcreds.ProviderError](err); ok { // its text may quote what the program has printed
 		err = errors.New("the profile's credential_process returned none")
 		if s.usesSignOn() {
@@ -40,6 +40,19 @@ func (c *Client) Credentials(ctx context.Context) (aws.Credentials, error) {
 		}
 	}
 	return found, err
+}
+
+// retrieveUnexpired returns a provider's credentials, or the reason why they cannot be renewed. After a
+// failed renewal, the SDK's cache hides the error and returns the expired session for at least a minute.
+// That would prolong an outage, and report it as rejected credentials.
+func retrieveUnexpired(ctx context.Context, provider aws.CredentialsProvider) (aws.Credentials, error) {
+	found, err := provider.Retrieve(ctx)
+	cache, cached := provider.(*aws.CredentialsCache)
+	if err != nil || !cached || !found.Expired() {
+		return found, err
+	}
+	cache.Invalidate()
+	return cache.Retrieve(ctx)
 }
 
 // credentialsFrom follows the SDK's order. It returns "" where the SDK would ask a metadata service.
