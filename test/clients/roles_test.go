@@ -120,6 +120,7 @@ func (r *roleTest) deleted(t *testing.T, running *kms.Client) {
 	_, err = r.encrypt(t, fresh)
 	sdkError[smithy.APIError](t, err, "AccessDenied", "User: "+r.userARN+" is not authorized to perform: sts:AssumeRole on resource: "+r.roleARN)
 	newRole(t, r.role, r.userARN, "", "")
+	fresh = r.assumed(t, 2, func(*stscreds.AssumeRoleOptions) {}) // the SDK caches a refusal for some seconds
 	_, err = r.encrypt(t, fresh)
 	sdkError[smithy.APIError](t, err, "AccessDeniedException", r.refusal("kms:Encrypt", "identity-based policy"))
 }
