@@ -26,6 +26,7 @@ type made struct {
 
 func identity(t *testing.T) *age.X25519Identity {
 	t.Helper()
+	//lint:ignore SA1019 Recovery identities are X25519 keys.
 	id, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)

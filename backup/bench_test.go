@@ -33,6 +33,7 @@ type large struct {
 }
 
 var newLarge = sync.OnceValues(func() (*large, error) {
+	//lint:ignore SA1019 Recovery identities are X25519 keys.
 	id, err := age.GenerateX25519Identity()
 	return &large{identity: id}, err
 })

@@ -120,6 +120,7 @@ func CheckRecipients(recipients []string) error {
 
 // WrapRoot encrypts the root key to the recipients.
 func WrapRoot(root *crypto.Root, recipients []string) ([]byte, error) {
+	//lint:ignore SA1019 Recovery identities are X25519 keys.
 	to, err := age.ParseRecipients(strings.NewReader(strings.Join(recipients, "\n")))
 	if err != nil {
 		return nil, fmt.Errorf("reading the backup recipients: %w", err)

@@ -152,6 +152,7 @@ func TestBackupReceipts(t *testing.T) {
 		}
 		n.wantUnbackedKeys("1") // the second key is not in the file
 
+		//lint:ignore SA1019 Recovery identities are X25519 keys.
 		identity, err := age.GenerateX25519Identity()
 		if err != nil {
 			t.Fatal(err)

@@ -87,6 +87,7 @@ func TestOfflineCommandsPrintJSON(t *testing.T) {
 	member("recipient", "age1kmsd", "", "age", "recipient", "--key=alias/shop")
 	member("identity", "AGE-PLUGIN-", "", "age", "identity", "--account=111122223333")
 	file := filepath.Join(t.TempDir(), "identity")
+	//lint:ignore SA1019 Recovery identities are X25519 keys.
 	recipients, err := age.ParseRecipients(strings.NewReader(member("recoveryRecipient", "age1", "", "kubernetes", "identity", file)))
 	if err != nil {
 		t.Fatal(err)

@@ -113,6 +113,7 @@ func TestSeededDataDirectory(t *testing.T) {
 			"--seal-on-same-disk", "--cluster-listen", "127.0.0.1:9500", "--api-listen", "127.0.0.1:9400")
 
 		d = m.runDev(flags...) // it remains for tests without the flags
+		//lint:ignore SA1019 Recovery identities are X25519 keys.
 		identity, err := age.GenerateX25519Identity()
 		if err != nil {
 			t.Fatal(err)

@@ -26,6 +26,7 @@ import (
 // backupFlags writes a backup and its recovery identity to dir, and returns the flags that name them.
 func backupFlags(t testing.TB, s *testkit.Solo, dir string) []string {
 	t.Helper()
+	//lint:ignore SA1019 Recovery identities are X25519 keys.
 	identity, err := age.GenerateX25519Identity()
 	mustWork(t, err)
 	file, identityFile := filepath.Join(dir, "kmsd.backup"), filepath.Join(dir, "recovery.txt")

@@ -25,6 +25,7 @@ func outdatedBackup(t *testing.T) (file, identityFile string, findings []string)
 	t.Helper()
 	s := testkit.Start(t)
 	findings = s.StoreOutdated(t)
+	//lint:ignore SA1019 Recovery identities are X25519 keys.
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)

@@ -116,6 +116,7 @@ func sampleBackups(t *testing.T) (all map[string][]byte, identity string) {
 		n.serve()
 		all["recovered"], identity = n.backupWithNewKey(), n.created.RecoveryIdentity
 	})
+	//lint:ignore SA1019 Recovery identities are X25519 keys.
 	stranger, _ := age.GenerateX25519Identity()
 	all["locked"] = withHeader(t, identity, all["two"], func(h *backup.Header) { h.Recipients = []string{stranger.Recipient().String()} })
 	all["future"] = withHeader(t, identity, all["one"], func(h *backup.Header) { h.Created = time.Now().AddDate(3, 0, 0) })

@@ -24,6 +24,7 @@ func TestBackupsAreCheckedAfterFailoverAndRestart(t *testing.T) {
 		}
 	}
 	testcluster.Run(t, testcluster.Options{AdjustNode: adjust}, func(t *testing.T, c *testcluster.Cluster) {
+		//lint:ignore SA1019 Recovery identities are X25519 keys.
 		identity, err := age.GenerateX25519Identity()
 		check(t, err)
 		c.Apply(fsm.SetRecovery{Recipient: identity.Recipient().String()})

@@ -74,6 +74,7 @@ func firstNode(t *testing.T, c *config.Config) cluster.InitNode {
 // initCluster creates a cluster, as kmsd init does, and returns its recovery identity.
 func initCluster(t *testing.T, c *config.Config) *age.X25519Identity {
 	t.Helper()
+	//lint:ignore SA1019 Recovery identities are X25519 keys.
 	recovery, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)

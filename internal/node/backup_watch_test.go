@@ -169,6 +169,7 @@ func TestBackupFollowsNewRecoveryIdentity(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n, _ := startDailyBackups(t)
+		//lint:ignore SA1019 Recovery identities are X25519 keys.
 		identity, err := age.GenerateX25519Identity()
 		noError(t, errors.Join(err, n.Backup(io.Discard, n.cluster.State())))
 		n.propose(fsm.SetRecovery{Recipient: identity.Recipient().String()})

@@ -25,6 +25,7 @@ const (
 
 // enableBackups creates a recovery identity, because "kmsd dev" creates the cluster without one.
 func (c *chaos) enableBackups() error {
+	//lint:ignore SA1019 Recovery identities are X25519 keys.
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
 		return err

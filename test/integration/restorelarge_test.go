@@ -37,6 +37,7 @@ func (f *deployment) largeBackup(path string) (ciphertext []byte) {
 	s.NewUser(t, testkit.Account, "padded", `{"Version":"2012-10-17",`+strings.Repeat(" ", 130_000)+`"Statement":{"Effect":"Allow","Action":"kms:ListKeys","Resource":"*"}}`)
 	s.AddLargestRecord(t)
 
+	//lint:ignore SA1019 Recovery identities are X25519 keys.
 	identity, err := age.GenerateX25519Identity()
 	must(t, "making an identity", 0, err)
 	s.WriteBackup(t, path, identity.Recipient().String())

@@ -122,6 +122,7 @@ func (f *deployment) overdueBackups() (withKey, withoutKey, key string) {
 		Policies: []fsm.ParameterPolicy{{Type: fsm.ParameterExpiration, Text: "{}", Due: week}},
 	}})
 
+	//lint:ignore SA1019 Recovery identities are X25519 keys.
 	identity, err := age.GenerateX25519Identity()
 	must(t, "making an identity", 0, err)
 	withKey, withoutKey = filepath.Join(f.dir, "with.backup"), filepath.Join(f.dir, "without.backup")

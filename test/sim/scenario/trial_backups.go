@@ -107,6 +107,7 @@ func deleteNewestBackup(l *witnesses) {
 
 func rotateRecovery(l *witnesses) {
 	l.operator.did("new recovery identity", "the old one is lost")
+	//lint:ignore SA1019 Recovery identities are X25519 keys.
 	l.recovery = must(age.GenerateX25519Identity())
 	l.keepSecret("the new recovery identity", l.recovery.String())
 	l.operator.retry("rotating the recovery identity", func(c *adminclient.Client) error {

@@ -113,6 +113,7 @@ type world struct {
 func newWorld(finished chan<- *world) *world {
 	w := &world{
 		settings: chooseSettings(), finished: finished, net: simnet.New(),
+		//lint:ignore SA1019 Recovery identities are X25519 keys.
 		root: node.NewCredential(), recovery: must(age.GenerateX25519Identity()),
 		result:  result.Result{Faults: map[string]int{}, Actions: map[string]int{}, Calls: map[string]int{}, Destroyed: map[string]int{}},
 		created: map[string]time.Time{}, records: &records{requestIDs: map[string]bool{}, stale: map[string]bool{}},

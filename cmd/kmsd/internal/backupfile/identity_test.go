@@ -13,6 +13,7 @@ import (
 // errors do not quote it.
 func TestSavedIdentities(t *testing.T) {
 	t.Parallel()
+	//lint:ignore SA1019 Recovery identities are X25519 keys.
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)

@@ -134,6 +134,7 @@ func (k *Keys) wrongIdentityError(h *backup.Header) error {
 // NewIdentity generates a recovery identity to which backups can be encrypted. Where X25519 is
 // forbidden, age returns one with an empty public key and no error.
 func NewIdentity() (*age.X25519Identity, error) {
+	//lint:ignore SA1019 Recovery identities are X25519 keys.
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
 		return nil, err

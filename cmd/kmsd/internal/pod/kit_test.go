@@ -67,6 +67,7 @@ func newNamespace(t *testing.T) *namespace {
 	env := map[string]string{"KUBERNETES_SERVICE_HOST": host, "KUBERNETES_SERVICE_PORT": port}
 	var err, keyErr error
 	n.api, err = kube.NewClient(func(name string) string { return env[name] }, dir)
+	//lint:ignore SA1019 Recovery identities are X25519 keys.
 	n.identity, keyErr = age.GenerateX25519Identity()
 	check(t, errors.Join(err, keyErr))
 	for i := range n.pods {
