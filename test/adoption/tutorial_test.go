@@ -22,6 +22,7 @@ func testTutorial(u *user) {
 	if len(u.shell.Replace) != 6 {
 		u.Fatal("kmsd dev has not logged three endpoints")
 	}
+	u.shell.Replace = append(u.shell.Replace, "kill -USR1 PID", regexp.MustCompile(`kill -USR1 \d+`).FindString(dev.Output()))
 	// A reader has a terminal, and is slower than the copying of audit records and the leader's failure detection.
 	u.shell.Prelude = fmt.Sprintf(`
 kill() {

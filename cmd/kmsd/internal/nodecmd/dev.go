@@ -176,10 +176,10 @@ func (d *Dev) prepare(ctx context.Context, c *node.DevCluster, s *seeding, std *
 	return nil
 }
 
-// serve announces the cluster and waits. The console's link goes to standard error, because a shell
+// serve announces the cluster and waits. The hints go to standard error, because a shell
 // may evaluate standard output.
 func (d *Dev) serve(ctx context.Context, c *node.DevCluster, std *cli.Streams) error {
-	hint := d.consoleHint(ctx, c, std)
+	hint := signalHint(c) + d.consoleHint(ctx, c, std)
 	if ctx.Err() != nil {
 		return nil // stopped before it was ready
 	}

@@ -65,6 +65,14 @@ func (r *signalRelay) stop() {
 	close(r.signals)
 }
 
+// signalHint says how to stop a node, if the cluster has one to spare.
+func signalHint(c *node.DevCluster) string {
+	if len(c.Nodes) == 1 {
+		return ""
+	}
+	return fmt.Sprintf("To try a failover, stop one node with: kill -USR1 %d\n", os.Getpid())
+}
+
 // stopNodesOnSignal waits for the cluster. Each SIGUSR1 stops a node, except for the last one.
 func stopNodesOnSignal(ctx context.Context, c *node.DevCluster, std *cli.Streams) error {
 	for std.NotifyContext != nil && len(c.Nodes) > 1 {
