@@ -165,7 +165,7 @@ func TestInitChoosesBackup(t *testing.T) {
 		store.Put(series+date+"T000000Z.backup", all[name])
 	}
 	want(cli.ExitOK, `Skipped \S+20000101.*Chose `+url+series+`20000102.*: 2 keys`, url+"kmsd")
-	want(cli.ExitOK, `: 1 keys`, url+series+"20300101T000000Z.backup")
+	want(cli.ExitOK, `: 1 key in `, url+series+"20300101T000000Z.backup")
 	store.Break("GetObject", bucket.Refused)
 	want(cli.ExitFailed, `To leave that backup out`, url+"kmsd", dir("one"))
 }

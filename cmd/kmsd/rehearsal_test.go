@@ -200,15 +200,18 @@ func TestSetupOfRehearsal(t *testing.T) {
 		identity := testtext.WriteFile(t, printed(t, out, "recovery identity"))
 		flags := []string{"--init", "--rehearsal", "--from-backup", original.path("backups"), "--recovery-identity", identity}
 		original.setup(cli.ExitUsage, `a node of a real cluster`, original.fileSeal(flags...)...)
-		rehearsal.setup(cli.ExitOK, `this cluster is a rehearsal`, rehearsal.fileSeal(flags...)...)
-		rehearsal.setup(cli.ExitOK, `already is a node`, rehearsal.fileSeal(flags...)...)
+		said := rehearsal.setup(cli.ExitOK, `0 keys in 1 account\..*this cluster is a rehearsal`, rehearsal.fileSeal(flags...)...)
+		said += rehearsal.setup(cli.ExitOK, `already is a node`, rehearsal.fileSeal(flags...)...)
 		rehearsal.serve()
 		rehearsal.useKey(printed(t, out, "access key id"), printed(t, out, "secret access key"))
 		token := strings.TrimSpace((&forkNode{testNode: rehearsal.testNode}).succeed("token", "create"))
 		second := m.newSetupHost()
 		join := second.fileSeal("--join", rehearsal.clusterAddr, "--token", token)
 		second.setup(cli.ExitUsage, `--rehearsal requires --from-backup`, append(join, "--rehearsal")...)
-		second.setup(cli.ExitOK, `Joined the cluster`, join...)
+		said += second.setup(cli.ExitOK, `Joined the cluster`, join...)
+		if strings.Contains(said, "backup.dir") || strings.Contains(said, "audit.syslog") {
+			t.Errorf("setup recommends settings that a rehearsal ignores:\n%s", said)
+		}
 		for _, h := range []*setupHost{rehearsal, second} { // one is running, and one is not
 			if got := h.run("doctor", "--config", h.config); !strings.Contains(got.out, "a rehearsal makes no automatic backups") {
 				t.Errorf("doctor has tested backup.dir: %+v", got)
@@ -221,7 +224,7 @@ func TestSetupOfRehearsal(t *testing.T) {
 		rehearsal.examine().want("warning .*this cluster is a rehearsal.*kmsd setup --init --from-backup BACKUP --recovery-identity")
 		original.stop()
 		restored := m.newSetupHost()
-		restored.setup(cli.ExitOK, ``, restored.fileSeal("--init", "--from-backup", original.path("backups"), "--recovery-identity", identity)...)
+		restored.setup(cli.ExitOK, `set backup.dir.*Set audit.syslog`, restored.fileSeal("--init", "--from-backup", original.path("backups"), "--recovery-identity", identity)...)
 		restored.serve()
 		restored.wantNoWarning("is a rehearsal")
 		restored.examine().wantNone("failed")

@@ -43,7 +43,7 @@ func TestSetupThreeNodes(t *testing.T) {
 		second := join(lines[0], cli.ExitOK, `Joined the cluster`)
 		join(lines[0], cli.ExitRefused, `token`)
 		join(lines[1], cli.ExitOK, `Joined the cluster`)
-		until(t, "three voters", func() bool { return strings.Contains(second.setup(cli.ExitOK, ""), "3 member(s) and 3 voter(s)") })
+		until(t, "three voters", func() bool { return strings.Contains(second.setup(cli.ExitOK, ""), "3 members and 3 voters") })
 		if text := second.read("etc/kmsd.yaml"); !strings.Contains(text, "kms.example.com") || strings.Contains(text, "first") {
 			t.Errorf("want the shared name and not the first node's own:\n%s", text)
 		}

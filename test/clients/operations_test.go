@@ -34,7 +34,7 @@ func TestOperations(t *testing.T) {
 	s, install, d := newSite(t), openDocument(t, manual.Install), openDocument(t, manual.Operations)
 	install.run(t, s, prepareHost)
 	install.run(t, s, initFirstNode)
-	wantShown(t, install.run(t, s, joinOtherNodes), `3 member\(s\) and 3 voter\(s\)`)
+	wantShown(t, install.run(t, s, joinOtherNodes), `3 members and 3 voters`)
 	install.run(t, s, setUpAdmin)
 	install.run(t, s, setUpBalancer)
 	wantShown(t, install.run(t, s, "Create an administrator"), `Principal +\S+:user/kmsd-user/alex`)

@@ -146,7 +146,7 @@ func (c *Init) restoreWith(ctx context.Context, b *backupfile.Backup, sealer sea
 }
 
 func (c *Init) showRestored(std *cli.Streams, r *restoreResult) error {
-	_, err := fmt.Fprintf(std.Out, `Cluster %s is restored as of %s: %d keys in %d accounts. %s is the data directory of its first node, %s.
+	_, err := fmt.Fprintf(std.Out, `Cluster %s is restored as of %s: %s. %s is the data directory of its first node, %s.
 
 All credentials come from the backup. %s
 
@@ -156,7 +156,11 @@ To add a node, create a token with kmsd token create,
 run kmsd join --token TOKEN %s on the new host, and start kmsd server there.
 
 If the original cluster is still running, the two clusters are independent and will diverge.
-`, r.ClusterID, r.Backup.Created.Format(time.RFC3339), r.Backup.Keys, r.Backup.Accounts, c.Config.Data, r.NodeID,
+`, r.ClusterID, r.Backup.Created.Format(time.RFC3339), describeKeys(r.Backup.Keys, r.Backup.Accounts), c.Config.Data, r.NodeID,
 		c.describeAPICA(r.CAFile), c.Config.Cluster.Advertise)
 	return err
+}
+
+func describeKeys(keys, accounts int) string {
+	return node.Counted(keys, "key") + " in " + node.Counted(accounts, "account")
 }

@@ -120,8 +120,8 @@ func (c *kubernetesRestore) Run(ctx context.Context, std *cli.Streams) error {
 	if err := p.Restore(ctx, b.Machine, b.Keyring, c.KeepAPICA, c.Rehearsal); err != nil {
 		return fmt.Errorf("restoring the cluster: %w", err)
 	}
-	return std.Printf("The cluster is restored as of %s: %d keys in %d accounts.\n"+afterRepair+"\nWARNING: %s.\n",
-		b.Header.Created.Format(time.RFC3339), b.Header.Keys, b.Header.Accounts, c.describeAPICA(publishedCA), restoreWarning(b))
+	return std.Printf("The cluster is restored as of %s: %s.\n"+afterRepair+"\nWARNING: %s.\n",
+		b.Header.Created.Format(time.RFC3339), describeKeys(b.Header.Keys, b.Header.Accounts), c.describeAPICA(publishedCA), restoreWarning(b))
 }
 
 const publishedCA = "a copy of ca.crt from the cluster's ConfigMap"

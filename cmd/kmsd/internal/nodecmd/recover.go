@@ -149,7 +149,7 @@ func describeSurvivor(s *cluster.Survivor) string {
 	if s.LastWrite.Sub(s.StateTime) > time.Hour {
 		fmt.Fprintf(&b, "The clocks had jumped ahead of the cluster's time, %s. The date below is by those clocks.\n\n", s.StateTime.Format(time.RFC3339))
 	}
-	fmt.Fprintf(&b, `This node will become a single-node cluster, with its %d keys of %d accounts.
+	fmt.Fprintf(&b, `This node will become a single-node cluster, with its %s.
 
 It has everything up to %s (term %d, log entry %d). Later writes that the lost
 nodes acknowledged will be lost. If another node's disk survived, run kmsd recover there without
@@ -157,7 +157,7 @@ confirming, and recover the node with the highest term, then the highest log ent
 in flight when the other nodes failed may have taken effect without their callers knowing.
 
 Never start these nodes again with their current data:
-`, s.Keys, s.Accounts, s.LastWrite.Format(time.RFC3339), s.Term, s.Index)
+`, describeKeys(s.Keys, s.Accounts), s.LastWrite.Format(time.RFC3339), s.Term, s.Index)
 	for id, addr := range s.Others {
 		fmt.Fprintf(&b, "  %s  %s\n", id, safetext.Line(addr))
 	}
@@ -165,13 +165,13 @@ Never start these nodes again with their current data:
 }
 
 func describeTakeOver(s *cluster.Survivor) string {
-	return fmt.Sprintf(`This node will take over as a single-node cluster, with its %d keys of %d accounts.
+	return fmt.Sprintf(`This node will take over as a single-node cluster, with its %s.
 %s
 
 Until the old members are in contact with this node, they can still accept writes and rotate secrets,
 and clients trust both sides. Confirm that they are switched off, and removed from the load balancer and DNS:
   %s
-`, s.Keys, s.Accounts, describeLastCurrent(s.LastCurrent), safetext.Line(strings.Join(slices.Sorted(maps.Values(s.Others)), ", ")))
+`, describeKeys(s.Keys, s.Accounts), describeLastCurrent(s.LastCurrent), safetext.Line(strings.Join(slices.Sorted(maps.Values(s.Others)), ", ")))
 }
 
 func describeLastCurrent(t time.Time) string {

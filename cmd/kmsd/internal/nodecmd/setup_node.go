@@ -150,7 +150,7 @@ func (s *setupRun) restoreCluster(ctx context.Context, c *Init, sealer seal.Seal
 	if err != nil {
 		return fmt.Errorf("restoring the cluster: %w", err)
 	}
-	s.say("Cluster %s is restored as of %s: %d keys in %d accounts.", out.ClusterID, out.Backup.Created.Format(time.RFC3339), out.Backup.Keys, out.Backup.Accounts)
+	s.say("Cluster %s is restored as of %s: %s.", out.ClusterID, out.Backup.Created.Format(time.RFC3339), describeKeys(out.Backup.Keys, out.Backup.Accounts))
 	s.say("All credentials come from the backup. %s", s.describeAPICA(out.CAFile))
 	s.say("Deletion, expiration and rotation are suspended until you run kmsd resume.")
 	s.say("WARNING: %s.", restoreWarning(s.backup))

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -12,8 +14,8 @@ import (
 // report ends the run. state is nil if the node is not running.
 func (s *setupRun) report(state *nodeState) {
 	if state != nil {
-		s.say("The node is ready at https://%s. Its role is %s; the cluster has %d member(s) and %d voter(s).",
-			s.Config.API.Advertise, state.status.Role, len(state.members.Members), state.members.Quorum.Voters)
+		s.say("The node is ready at https://%s. Its role is %s; the cluster has %s and %s.",
+			s.Config.API.Advertise, state.status.Role, node.Counted(len(state.members.Members), "member"), node.Counted(state.members.Quorum.Voters, "voter"))
 	}
 	if !s.invited && (state == nil && s.Nodes > 1 || state != nil && len(state.members.Members) < s.Nodes) {
 		s.say("\nTo add a node, use a line that the first node printed. If none is left, run kmsd token create with the\n"+
@@ -70,7 +72,9 @@ func (s *setupRun) sealRisks() []string {
 }
 
 func (s *setupRun) storageRisks() (risks []string) {
+	rehearsal := cluster.IsRehearsal(s.Config.Data) // it ignores backup.dir and the audit targets
 	switch backup := &s.Config.Backup; {
+	case rehearsal:
 	case backup.Dir == "":
 		risks = append(risks, "There are no automatic backups. Set backup.dir.")
 	case !backup.Inspect(s.Config.Data).OffNodes:
@@ -79,7 +83,7 @@ func (s *setupRun) storageRisks() (risks []string) {
 	if keep, _ := s.Config.Audit.Retention(); keep.Bytes == 0 { // checked by plan
 		risks = append(risks, "The audit log can fill the disk. Add a size to audit.keep.")
 	}
-	if s.Config.Audit.Syslog == "" && s.Config.Audit.Bucket == "" && !s.Config.Audit.Stdout {
+	if !rehearsal && s.Config.Audit.Syslog == "" && s.Config.Audit.Bucket == "" && !s.Config.Audit.Stdout {
 		risks = append(risks, "The audit log exists only on the nodes. Set audit.syslog or audit.bucket.")
 	}
 	return risks
