@@ -30,7 +30,7 @@ func (v *View) fitsSecret(k *KeptValue, live *Secret) *kms.Error {
 	case live.Suffix != k.Secret.Suffix:
 		return conflictError("Another secret has this name now. Its owner must delete it without a recovery window first, which destroys its values: save them.")
 	case live.Deleted != 0:
-		return conflictError("The secret is only scheduled for deletion: run aws secretsmanager restore-secret.")
+		return conflictError("The secret is only scheduled for deletion: run kmsd secret undelete.")
 	case k.SecretVersion == nil || versionIndex(v.SecretVersions(live), k.SecretVersion.ID) >= 0:
 		return errNotLost
 	case live.Primary != "":

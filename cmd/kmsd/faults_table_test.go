@@ -59,6 +59,7 @@ var serverCommands = map[string][]commandRow{
 	"keys": {
 		{line: stepKey + " --description done", result: shows(askKey, `"Description":"done"`), partial: "has no name yet|exists, but"},
 		{line: "key import $N $DIR/material", before: writeKeyMaterial, result: shows(askKey, `"KeyState":"Enabled"`), partial: "has no name yet|exists, but"},
+		{line: "key alias signer $N", result: shows(askKey, `"SIGN_VERIFY"`)},
 		{line: "key show shop"},
 		{line: "key list"},
 		{line: "key public signer"},
@@ -81,6 +82,7 @@ var serverCommands = map[string][]commandRow{
 	},
 	"values": {
 		{line: stepSecret, result: secretIsStored},
+		{line: stepSecret + " --new"},
 		{
 			line: stepSecret + " --key shop", before: steps("secret put $N --file $DIR/identity"),
 			result: allOf(secretIsStored, shows("secretsmanager:DescribeSecret SecretId=$N", "KmsKeyId")),

@@ -70,6 +70,21 @@ func TestKeyLifecycle(t *testing.T) {
 	})
 }
 
+func TestKeyAliasNeverMovesAName(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.line(0, "", "key alias "+s.key+" second", "^alias/second names the key "+s.key)
+		s.line(0, "", "key alias shop alias/second", s.key)
+		s.line(0, "", "key create other")
+		s.line(3, "", "key alias other second", "already names another key, "+s.key)
+		s.line(3, "", "key alias absent third")
+		for _, bad := range []string{"aws/x", "a.b", s.key} {
+			s.line(2, "", "key alias shop "+bad, "a key's name has")
+		}
+		s.as(s.app(0, "create reader --key shop"), func() { s.line(3, "", "key alias shop third", "kms:CreateAlias") })
+		s.line(0, "", "key show second", s.key, `Aliases +alias/second\W+alias/shop\n`)
+	})
+}
+
 func TestInterruptedKeyCommandsLeaveOneKey(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		c, keys := newAppCutter(s), 1

@@ -48,7 +48,7 @@ func TestRestoreMissingAfterAFork(t *testing.T) {
 		delete(want, "root key")
 		n.wantVerdicts(dir, want)
 		n.expect(cli.ExitFailed, n.withKeys("backup", "compare", dir), "kmsd restore "+dir+" --missing\n",
-			"aws iam delete-access-key --access-key-id "+accessKey+" --user-name ana\n", "aws kms disable-key --key-id ", "kmsd account revoke-sessions\n")
+			"aws iam delete-access-key --access-key-id "+accessKey+" --user-name ana\n", "kmsd key disable "+disabled+"\n", "kmsd account revoke-sessions\n")
 
 		n.expect(cli.ExitUsage, n.withKeys("restore", dir, "--missing"), "not confirmed")
 		n.wantVerdicts(dir, want)
@@ -137,7 +137,7 @@ func TestRestoreMissingNeedsConsent(t *testing.T) {
 		n.useKey(n.caller.AccessKeyID, n.caller.SecretAccessKey)
 		n.succeed("restore-agreement", grown)
 		n.asRoot()
-		n.expect(cli.ExitOK, restore, "Restored: 1 resource.", "aws secretsmanager update-secret-version-stage")
+		n.expect(cli.ExitOK, restore, "Restored: 1 resource.", "kmsd secret rollback "+grown+" --to ")
 
 		n.destroySecret("grown") // the agreement is used up
 		n.expect(cli.ExitRefused, n.withKeys("restore", dir, "--resource", grown), "has not agreed")

@@ -56,7 +56,7 @@ var (
 	fixMaterial          = command{"aws kms import-key-material --key-id KEY-ARN --import-token fileb://TOKEN --encrypted-key-material fileb://WRAPPED --valid-to DATE --region REGION --endpoint-url URL"}
 	fixParameterExpiry   = command{"aws ssm put-parameter --name NAME --value file://VALUE-FILE --overwrite --policies '[]' --region REGION --endpoint-url URL"}
 	fixSecretDeletion    = command{"kmsd secret undelete SECRET-ARN --endpoint URL"}
-	showRotationFailures = command{"aws cloudtrail lookup-events --lookup-attributes AttributeKey=EventName,AttributeValue=EVENT --region REGION --endpoint-url URL"}
+	showRotationFailures = command{"kmsd audit search --secret NAME --refused --json --region REGION --endpoint URL"}
 )
 
 // showDiskUse lists what takes the space in a directory.

@@ -2,6 +2,7 @@ package clients_test
 
 import (
 	"errors"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -26,9 +27,10 @@ func TestRestoredNodes(t *testing.T) {
 	s.run(t, "admin", "the API CA", "scp kmsd-ca.pem kms3.example.com:kmsd-ca.pem\n")
 	bringBack := manual.Block(t, manual.Section(t, manual.Backup, "Bring back what is missing"), "sh")
 	// The comparison exits with 1, because it finds something.
-	wantShown(t, s.run(t, "kms3", manual.Backup, "set +e\n"+bringBack), `Restored: 2 resources`)
-	// The site replaces this example with the ARN that kmsd key create printed.
-	const enable = "kmsd key enable arn:aws:kms:us-east-1:222233334444:key/1234abcd-12ab-34cd-56ef-1234567890ab\n"
+	restored := s.run(t, "kms3", manual.Backup, "set +e\n"+bringBack)
+	wantShown(t, restored, `Restored: 2 resources`)
+	giveName := regexp.MustCompile(`kmsd key alias \S+ alias/orders`).FindString(restored)
+	enable := giveName + "\nkmsd key enable orders\n"
 	wantShown(t, s.run(t, "admin", "the lost secret", enable+"kmsd secret get orders/db\n"), `swordfish`)
 
 	install.run(t, s, prepareHost, "kms4")

@@ -55,7 +55,7 @@ func (s remedyShell) follow(text string, placeholders ...string) string {
 		_, command = s.fix(text)
 		return command != ""
 	})
-	if !strings.HasSuffix(command, " --endpoint-url URL") {
+	if !strings.HasSuffix(command, " --endpoint-url URL") && !strings.HasSuffix(command, " --endpoint URL") {
 		s.Fatalf("%s would not address the node", command)
 	}
 	return s.run(strings.NewReplacer(append(placeholders, "REGION", remedyRegion, "URL", remedyURL)...).Replace(command))
@@ -114,7 +114,7 @@ func (s remedyShell) repairRotation() {
 		" --rotation-lambda-arn arn:aws:lambda:" + remedyRegion + ":" + account + ":function:kmsd-random-password")
 
 	await(s.T, "the failure's reason", func() bool {
-		return strings.Contains(s.follow(title, "EVENT", "TestRotationFailed"), "not an object with the member")
+		return strings.Contains(s.follow(title, "NAME", "db"), "not an object with the member")
 	})
 	warning, _ := s.fix(title)
 	s.aws(`secretsmanager put-secret-value --secret-id db --secret-string '{"user":"shop","password":"x"}'`)

@@ -38,7 +38,7 @@ func (a api) checkReadable(view *fsm.View, kept *fsm.KeptValue) error {
 		return nil
 	case errors.Is(err, errPendingDeletion):
 		return &kms.Error{Code: kms.CodeInvalidState, Message: "The value needs " + needed +
-			", which is pending deletion. Its owner must run aws kms cancel-key-deletion first."}
+			", which is pending deletion. Its owner must run kmsd key undelete first."}
 	case errors.Is(err, kmsapi.ErrNoMaterial):
 		return &kms.Error{Code: kms.CodeInvalidState, Message: "The value needs key material of " + needed +
 			" that the cluster lacks. Restore it first with kmsd restore --key, or import it again."}

@@ -150,7 +150,7 @@ func TestRefusals(t *testing.T) {
 
 		date := k.Now().AddDate(0, 0, 7).UnixMilli()
 		k.Apply(t, fsm.ScheduleKeyDeletion{Account: testkit.OtherAccount, Region: testkit.Region, KeyID: k.key, Window: 7, DeletionDate: date})
-		k.restore(steps[0], true, "cancel-key-deletion")
+		k.restore(steps[0], true, "kmsd key undelete")
 		k.Advance(9 * 24 * time.Hour)
 		k.Apply(t, fsm.DeleteKey{Account: testkit.OtherAccount, Region: testkit.Region, KeyID: k.key, DeletionDate: date})
 		k.restore(steps[0], true, k.key+" that the cluster lacks")

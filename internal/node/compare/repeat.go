@@ -122,7 +122,8 @@ func (r *repeat) creation(record any) {
 		r.signOn(there)
 		return
 	case *fsm.Alias:
-		r.alias("aws kms create-alias", there)
+		key := fsm.Key{Account: there.Account, Region: there.Region, ID: there.KeyID}
+		r.alias(there, "kmsd key alias", "", key.ARN(), "", there.Name)
 		return
 	case *fsm.Identity:
 		if here, ok := view.IdentityNamed(there.Account, there.Kind, there.Name); ok { // it was created again
@@ -142,7 +143,7 @@ func (r *repeat) deletion(record any) {
 		r.revoke(deletedThere, "kmsd sso remove")
 	case *fsm.Key:
 		if !isPendingDeletion(here) {
-			r.revoke(deletedThere, "aws kms schedule-key-deletion", "--key-id", here.ID, "--pending-window-in-days", r.window(0))
+			r.revoke(deletedThere, "kmsd key delete", "", here.ARN(), "--days", r.window(0))
 		}
 	case *fsm.Material:
 		r.revoke(deletedThere, "aws kms delete-imported-key-material", "--key-id", here.KeyID, "--key-material-id", here.ID)
@@ -158,11 +159,11 @@ func (r *repeat) deletion(record any) {
 		case r.onlyThere:
 			r.revoke("destroyed there", "aws secretsmanager delete-secret --force-delete-without-recovery", "--secret-id", here.ARN())
 		default: // it may have values that the source never had
-			r.revoke(deletedThere, "aws secretsmanager delete-secret", "--secret-id", here.ARN())
+			r.revoke(deletedThere, "kmsd secret delete", "", here.ARN())
 		}
 	case *fsm.Parameter:
 		if r.onlyThere || here.HasVersion(1) {
-			r.revoke(deletedThere, "aws ssm delete-parameter", "--name", here.Name)
+			r.parameterDeletion(here)
 		} else {
 			r.revoke("either deleted there or created here", "")
 		}
@@ -186,7 +187,7 @@ func (r *repeat) update(liveRecord, sourceRecord any) {
 		r.key(here, sourceRecord.(*fsm.Key))
 	case *fsm.Alias:
 		if there := sourceRecord.(*fsm.Alias); there.KeyID != here.KeyID {
-			r.alias("aws kms update-alias", there)
+			r.alias(there, "aws kms update-alias", "--alias-name", there.Name, "--target-key-id", there.KeyID)
 		}
 	case *fsm.Secret:
 		r.secret(here, sourceRecord.(*fsm.Secret))

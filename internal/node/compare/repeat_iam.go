@@ -17,6 +17,7 @@ func (r *repeat) iamDeletion(record any) {
 		r.deletedAccessKey(here)
 	case *fsm.Identity:
 		r.revoke(deletedThere, "")
+		r.mentionOwnDeletion(here)
 		r.removePermissions(here, new(fsm.Identity))
 		kind := kindName(here)
 		r.revoke(deletedThere, "aws iam delete-"+kind, "--"+kind+"-name", here.Name)
@@ -30,6 +31,21 @@ func (r *repeat) iamDeletion(record any) {
 		r.revoke(deletedThere, "aws iam delete-saml-provider", "--saml-provider-arn", here.ARN())
 	default:
 		r.revoke(deletedThere, "")
+	}
+}
+
+// deleteCommands has the commands for the identities that kmsd's own commands create, by their path.
+var deleteCommands = map[string]string{"/kmsd-app/": "kmsd app delete", kms.PeoplePath: "kmsd user delete", kms.TeamPath: "kmsd team delete"}
+
+// mentionOwnDeletion names kmsd's command for an identity. It does not replace IAM's commands, because
+// it can refuse an identity that was changed with those.
+func (r *repeat) mentionOwnDeletion(here *fsm.Identity) {
+	name := here.Name
+	if here.Path == kms.TeamPath {
+		name = strings.TrimPrefix(name, "team-")
+	}
+	if command, ok := deleteCommands[here.Path]; ok {
+		r.change("without the AWS CLI, run "+command+" "+Quote(name)+", and compare again", "")
 	}
 }
 

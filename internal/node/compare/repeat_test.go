@@ -77,8 +77,9 @@ func TestRevocationsHaveCommands(t *testing.T) {
 			[]string{"aws iam update-open-id-connect-provider-thumbprint --open-id-connect-provider-arn " + openID + " --thumbprint-list '[]'"},
 		},
 		{
-			&fsm.Key{ID: "k", State: kms.Enabled}, &fsm.Key{State: kms.PendingDeletion, DeletionDate: (10 * 24 * time.Hour).Milliseconds()},
-			[]string{"aws kms schedule-key-deletion --key-id k --pending-window-in-days 10"},
+			&fsm.Key{Account: account, Region: "eu-west-1", ID: "k", State: kms.Enabled},
+			&fsm.Key{State: kms.PendingDeletion, DeletionDate: (10 * 24 * time.Hour).Milliseconds()},
+			[]string{"kmsd key delete arn:aws:kms:eu-west-1:" + account + ":key/k --days 10"},
 		},
 		{
 			&fsm.KeyStore{Name: "s"}, &fsm.KeyStore{Name: "s", Keys: []string{"k1", "k2"}, Regions: []string{"eu-west-1"}},

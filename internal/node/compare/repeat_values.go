@@ -26,13 +26,13 @@ func (r *repeat) key(here, there *fsm.Key) {
 		if there.PendingWindow != 0 { // a primary key waits for its replicas
 			window = fmt.Sprint(there.PendingWindow)
 		}
-		r.revoke("scheduled for deletion there", "aws kms schedule-key-deletion", "--key-id", here.ID, "--pending-window-in-days", window)
+		r.revoke("scheduled for deletion there", "kmsd key delete", "", here.ARN(), "--days", window)
 	case isPendingDeletion(here) && !isPendingDeletion(there):
-		r.change("not scheduled for deletion there", "aws kms cancel-key-deletion", "--key-id", here.ID)
+		r.change("not scheduled for deletion there", "kmsd key undelete", "", here.ARN())
 	case there.State == kms.Disabled && here.State != kms.Disabled:
-		r.revoke("disabled there", "aws kms disable-key", "--key-id", here.ID)
+		r.revoke("disabled there", "kmsd key disable", "", here.ARN())
 	case there.State == kms.Enabled && here.State == kms.Disabled && r.onlyThere:
-		r.change("enabled there", "aws kms enable-key", "--key-id", here.ID)
+		r.change("enabled there", "kmsd key enable", "", here.ARN())
 	}
 	r.otherSettings(here.Description != there.Description, "description")
 	r.otherSettings(here.RotationPeriod != there.RotationPeriod, "automatic rotation")
@@ -111,9 +111,9 @@ func without[T comparable](list, other []T) []T {
 }
 
 // alias omits the aliases of AWS managed keys, which no command sets.
-func (r *repeat) alias(command string, there *fsm.Alias) {
+func (r *repeat) alias(there *fsm.Alias, command string, arguments ...string) {
 	if !strings.HasPrefix(there.Name, kms.ManagedAliasPrefix) {
-		r.change("names the key "+there.KeyID+" there", command, "--alias-name", there.Name, "--target-key-id", there.KeyID)
+		r.change("names the key "+there.KeyID+" there", command, arguments...)
 	}
 }
 
@@ -128,8 +128,7 @@ func (r *repeat) secret(here, there *fsm.Secret) {
 		r.revoke("policy "+changedThere, aws+"put-resource-policy", "--secret-id", id, "--resource-policy", r.boundPolicy(there.PolicyHash))
 	}
 	if from, to := here.Holder(fsm.StageCurrent), there.Holder(fsm.StageCurrent); from != to && from != "" && to != "" {
-		r.change("another version is current there", aws+"update-secret-version-stage", "--secret-id", id,
-			"--version-stage", fsm.StageCurrent, "--move-to-version-id", to, "--remove-from-version-id", from)
+		r.change("another version is current there", "kmsd secret rollback", "", id, "--to", to)
 	}
 	for _, stage := range without(there.Stages, here.Stages) {
 		r.otherSettings(stage.Name != fsm.StageCurrent && stage.Name != fsm.StagePrevious, "label "+strconv.Quote(stage.Name))
@@ -146,9 +145,9 @@ func (r *repeat) secret(here, there *fsm.Secret) {
 	}
 	switch {
 	case there.Deleted != 0 && here.Deleted == 0:
-		r.revoke("scheduled for deletion there", aws+"delete-secret", "--secret-id", id, "--recovery-window-in-days", r.window(there.DeletionDate))
+		r.revoke("scheduled for deletion there", "kmsd secret delete", "", id, "--days", r.window(there.DeletionDate))
 	case there.Deleted == 0 && here.Deleted != 0:
-		r.change("not scheduled for deletion there", aws+"restore-secret", "--secret-id", id)
+		r.change("not scheduled for deletion there", "kmsd secret undelete", "", id)
 	}
 	r.tags(here.Tags, there.Tags, aws+"tag-resource", aws+"untag-resource", "--secret-id", id)
 	r.otherSettings(here.Description != there.Description, "description")
@@ -191,6 +190,14 @@ func removedTags(here, there []fsm.Tag) []fsm.Tag {
 	return slices.DeleteFunc(slices.Clone(here), func(tag fsm.Tag) bool {
 		return slices.ContainsFunc(there, func(t fsm.Tag) bool { return t.Key == tag.Key })
 	})
+}
+
+func (r *repeat) parameterDeletion(here *fsm.Parameter) {
+	name := here.Name
+	if strings.HasPrefix(name, "-") { // it would be read as a flag
+		name = "/" + name
+	}
+	r.revoke(deletedThere, "kmsd parameter delete", "", name, "--region", here.Region)
 }
 
 func (r *repeat) parameter(here, there *fsm.Parameter) {

@@ -46,7 +46,8 @@ func (c *Restore) restoreKey(ctx context.Context, std *cli.Streams, o *opener) e
 	case kept.Service != "":
 		return c.done(std, out, out.KeyARN+" was restored. It is an AWS managed key, so it is enabled.")
 	}
-	return c.done(std, out, out.KeyARN+" was restored and is disabled. An administrator of its account can enable it and set its key policy.")
+	return c.done(std, out, out.KeyARN+" was restored and is disabled. An administrator of its account can enable it and set its key policy. "+
+		"It has no alias: kmsd key alias gives it one.")
 }
 
 // openKey opens the source, and finds the key in it.

@@ -146,7 +146,7 @@ func (r *Restored) results() []doctor.Result {
 		}
 	}
 	skip(r.KeysInCustomStores, "key", "in custom key stores", showStores)
-	skip(r.KeysWithoutMaterial, "key", "without imported material", "aws kms import-key-material --key-id KEY …")
+	skip(r.KeysWithoutMaterial, "key", "without imported material", "kmsd key import NAME FILE")
 	skip(r.ValuesNotRead, "value", "under such keys or deleted ones", "kmsd backup verify FILE --recovery-identity FILE --json")
 	return results
 }

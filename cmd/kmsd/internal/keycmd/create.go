@@ -36,8 +36,8 @@ func (c *newKey) Validate() error {
 	const maxDescription = 8192
 	switch spec := c.spec(); {
 	case c.Name == "": // kong reports it
-	case !aliasName().MatchString(c.alias()) || strings.HasPrefix(c.alias(), "alias/aws/"):
-		return errors.New("a key's name has up to 250 letters, digits and the characters /_-, is no key ID, and does not begin with aws/")
+	case !validAlias(c.alias()):
+		return errInvalidName
 	case !spec.Asymmetric() && spec.MacAlgorithms() == nil && spec != kms.SymmetricDefault:
 		return errors.New("--type must be encryption, signing, hmac, or a key spec such as RSA_3072, ECC_NIST_P384, ECC_NIST_EDWARDS25519 or ML_DSA_65")
 	case len(c.Description) > maxDescription:

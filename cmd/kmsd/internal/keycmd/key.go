@@ -16,6 +16,7 @@ import (
 // Commands are a part of "kmsd key".
 type Commands struct {
 	Create   createCmd   `cmd:"" help:"Create a key with the alias alias/NAME." example:"kmsd key create shop"`
+	Alias    aliasCmd    `cmd:"" help:"Give an existing key the alias alias/NAME, unless another key has it." example:"kmsd key alias 1234abcd-12ab-34cd-56ef-1234567890ab shop"`
 	Show     showCmd     `cmd:"" help:"Show a key, its recent callers, and what is stored under it." example:"kmsd key show shop"`
 	Rotate   rotateCmd   `cmd:"" help:"Give a key new material, now or regularly. Old ciphertexts still decrypt." example:"kmsd key rotate shop --every 90d"`
 	Disable  disableCmd  `cmd:"" help:"Stop all use of a key until it is enabled." example:"kmsd key disable shop"`

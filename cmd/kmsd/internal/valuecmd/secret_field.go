@@ -43,6 +43,13 @@ func (c *secretPut) putFields(ctx context.Context, std *cli.Streams, client *kms
 		edit.value = value
 	}
 	c.warnIfReserved(std, edit.name)
+	if c.New {
+		value, err := edit.apply(stored{})
+		if err != nil {
+			return err
+		}
+		return c.putNew(ctx, std, client, value)
+	}
 	w := &fieldWriter{std: std, client: client, name: c.Name, key: c.Key, edit: edit}
 	base, version, err := w.write(ctx)
 	if err != nil {

@@ -19,6 +19,7 @@ const (
 )
 
 type secretPut struct {
+	New     bool    `help:"Only create the secret. If it exists, change nothing and fail."`
 	EnvFile *string `xor:"source" placeholder:"FILE" help:"Store the variables of a .env file as a JSON object, for kmsd run. They replace all earlier fields."`
 	envFileFlags
 	valueSource
@@ -30,6 +31,9 @@ type secretPut struct {
 func (c *secretPut) Run(ctx context.Context, std *cli.Streams) error {
 	if c.EnvFile == nil && (c.Expand || c.NoExpand) {
 		return cli.Usagef("--expand and --no-expand need --env-file")
+	}
+	if c.New && (len(c.RemoveField) > 0 || strings.HasPrefix(c.Name, "arn:")) {
+		return cli.Usagef("--new creates a secret, so it cannot be used with an ARN or --remove-field")
 	}
 	client, err := c.Connect(ctx, std)
 	if err != nil {
@@ -43,6 +47,9 @@ func (c *secretPut) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	warnOfNewline(std, value)
+	if c.New {
+		return c.putNew(ctx, std, client, value)
+	}
 	current, err := getSecret(ctx, client, c.Name, nil)
 	if err != nil && kmsclient.Code(err) == "" { // a writer need not be allowed to read
 		return err
@@ -66,6 +73,19 @@ func (c *secretPut) Run(ctx context.Context, std *cli.Streams) error {
 		}
 	}
 	return c.Report(std, written, "Stored %s as version %s.", written.Name, written.Version)
+}
+
+// putNew calls only CreateSecret, so that no failure or race can make it replace a value.
+func (c *secretPut) putNew(ctx context.Context, std *cli.Streams, client *kmsclient.Client, value []byte) error {
+	var out secretResponse
+	err := client.Call(ctx, "secretsmanager:CreateSecret", c.request("Name", value), &out)
+	if kmsclient.Code(err) == "ResourceExistsException" {
+		return refusedf("the secret %q already exists, so nothing was changed", c.Name)
+	}
+	if err != nil {
+		return err
+	}
+	return c.Report(std, out.stored(), "Stored %s as version %s.", out.Name, out.VersionId)
 }
 
 func (c *secretPut) value(ctx context.Context, std *cli.Streams) ([]byte, error) {
@@ -103,16 +123,7 @@ func (c *secretPut) write(ctx context.Context, client *kmsclient.Client, value [
 		update = "UpdateSecret"
 	}
 	call := func(operation, nameMember string) error {
-		in := input{nameMember: c.Name, "ClientRequestToken": kmsclient.NewToken()}
-		if utf8.Valid(value) {
-			in["SecretString"] = string(value)
-		} else {
-			in["SecretBinary"] = value
-		}
-		if c.Key != nil {
-			in["KmsKeyId"] = kmsclient.KeyID(*c.Key)
-		}
-		return client.Call(ctx, "secretsmanager:"+operation, in, &out)
+		return client.Call(ctx, "secretsmanager:"+operation, c.request(nameMember, value), &out)
 	}
 	if isARN := strings.HasPrefix(c.Name, "arn:"); isARN || !seemsNew {
 		if err = call(update, "SecretId"); isARN || kmsclient.Code(err) != secretNotFound {
@@ -125,4 +136,18 @@ func (c *secretPut) write(ctx context.Context, client *kmsclient.Client, value [
 		err = call(update, "SecretId")
 	}
 	return out, created, err
+}
+
+// request returns the input of a call that stores a value. nameMember is the member that names the secret.
+func (c *secretPut) request(nameMember string, value []byte) input {
+	in := input{nameMember: c.Name, "ClientRequestToken": kmsclient.NewToken()}
+	if utf8.Valid(value) {
+		in["SecretString"] = string(value)
+	} else {
+		in["SecretBinary"] = value
+	}
+	if c.Key != nil {
+		in["KmsKeyId"] = kmsclient.KeyID(*c.Key)
+	}
+	return in
 }

@@ -1,0 +1,56 @@
+package keycmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/kms"
+)
+
+var errInvalidName = errors.New("a key's name has up to 250 letters, digits and the characters /_-, is no key ID, and does not begin with aws/")
+
+func validAlias(alias string) bool {
+	return aliasName().MatchString(alias) && !strings.HasPrefix(alias, "alias/aws/")
+}
+
+type aliasCmd struct {
+	oneKey
+	Name string `arg:"" help:"The new name: letters, digits and the characters /_-."`
+}
+
+// Run gives the key a name. It succeeds if the key already has it, and never takes it from another key.
+func (c *aliasCmd) Run(ctx context.Context, std *cli.Streams) error {
+	alias := kmsclient.KeyID(c.Name)
+	if !validAlias(alias) {
+		return cli.Usagef("%w", errInvalidName)
+	}
+	k, err := c.open(ctx, std)
+	if err != nil {
+		return err
+	}
+	err = k.client.Call(ctx, "kms:CreateAlias", input{"AliasName": alias, "TargetKeyId": k.ARN}, nil)
+	if kmsclient.Code(err) == kms.CodeAlreadyExists {
+		err = k.checkHasAlias(ctx, alias)
+	}
+	if err != nil {
+		return err
+	}
+	return c.Report(std, k.metadata, "%s names the key %s.", alias, k.ARN)
+}
+
+// checkHasAlias returns an error unless an existing alias names this key.
+func (k *key) checkHasAlias(ctx context.Context, alias string) error {
+	named, err := describe(ctx, k.client, alias)
+	if err != nil {
+		return fmt.Errorf("%s already exists, and its key cannot be shown: %w", alias, err)
+	}
+	if named.ARN != k.ARN {
+		err := fmt.Errorf("%s already names another key, %s, so nothing was changed: choose another name", alias, named.ARN)
+		return &cli.ExitError{Code: cli.ExitRefused, Err: err}
+	}
+	return nil
+}

@@ -1,0 +1,72 @@
+package main
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+)
+
+// runLines runs commands of an account. Their input is "yes", as a confirmation or as a value.
+func (n *forkNode) runLines(lines ...string) {
+	n.t.Helper()
+	for _, line := range lines {
+		time.Sleep(time.Second) // the request quotas
+		args := append(strings.Fields(line), "--endpoint", "https://"+n.api, "--ca-bundle", n.created.CAFile)
+		got := n.runWithInput("yes", args...)
+		if got.code != cli.ExitOK {
+			n.t.Fatalf("%s: %+v", line, got)
+		}
+	}
+}
+
+// The printed commands run in a shell whose Region is not that of the resources.
+func TestPrintedCommandsRepeatLostChanges(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		n.env["AWS_REGION"] = testRegion
+		n.runLines("key create a", "key create b", "key create c", "key create d", "key disable c", "key delete d",
+			"secret put a", "secret put b", "secret put c --field f --generate", "secret delete b", "parameter put /a/b")
+		n.call("ssm PutParameter", `{"Name":"-p","Type":"String","Value":"v"}`)
+		revert := n.image()
+		n.runLines("key disable a", "key delete b --days 9", "key enable c", "key undelete d", "key create lost",
+			"secret delete a --days 9", "secret undelete b", "secret put c --field f --generate", "parameter delete /a/b")
+		n.call("ssm DeleteParameter", `{"Name":"-p"}`)
+		file := n.backup("newer")
+		revert()
+
+		n.env["AWS_REGION"] = "ap-south-1"
+		out := n.succeed(n.withKeys("restore", file, "--missing", "--yes")...)
+		if strings.Contains(out, " aws ") {
+			t.Errorf("it needs the AWS CLI:\n%s", out)
+		}
+		for _, command := range regexp.MustCompile(`(?m)^    kmsd (.*)`).FindAllStringSubmatch(out, -1) {
+			n.runLines(command[1])
+		}
+		n.runLines("key enable lost --region " + testRegion)
+		n.expect(cli.ExitOK, n.withKeys("backup", "compare", file), "It can be discarded")
+	})
+}
+
+func TestLostDeletionsOfIdentitiesNeedNoAWSCLI(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		n.runLines("key create k", "app create shop --key k", "team create dev --key k", "user create bob --team dev")
+		n.iam("CreateUser", "UserName", "ana")
+		revert := n.image()
+		deletions := []string{"app delete shop", "user delete bob", "team delete dev"}
+		n.runLines(deletions...)
+		n.iam("DeleteUser", "UserName", "ana")
+		compare := n.withKeys("backup", "compare", n.backup("newer"))
+		revert()
+
+		for _, deletion := range deletions {
+			n.expect(cli.ExitFailed, compare, "run kmsd "+deletion+",")
+			n.runLines(deletion)
+		}
+		out := n.expect(cli.ExitFailed, compare, "aws iam delete-user --user-name ana")
+		if strings.Count(out, " aws ") != 1 || strings.Contains(out, "without the AWS CLI") {
+			t.Errorf("only IAM's command for ana should be left:\n%s", out)
+		}
+	})
+}
