@@ -173,10 +173,10 @@ func (s *Service) act(ctx context.Context, r *Request, in any) ([]byte, error) {
 // forwardWrite sends a decoded write to the leader, which writes the audit record. This node writes
 // it only if there was no leader or the outcome is unknown.
 func (s *Service) forwardWrite(ctx context.Context, r *Request, in any) ([]byte, error) {
-	s.pools.spare.noteOtherCall()
 	if err := s.screenUnsigned(ctx, r, in); err != nil {
 		return nil, s.refuse(ctx, r, err)
 	}
+	s.pools.spare.noteOtherCall()
 	r.sentKey = s.requestKey(r.Call, r.op)
 	reply, err := s.forward(ctx, r.Call)
 	if err == nil && r.op.Operator != "" && reply.Message != noticesWritten {

@@ -184,7 +184,7 @@ func (s *Service) admit(ctx context.Context, r *Request, in any) error {
 	}
 	r.recipient.signed = r.op.recipient(in)
 	pool := s.pools.forRequest(r)
-	if pool != s.pools.rsa {
+	if pool != s.pools.rsa && !r.op.Public && !r.unidentified() { // anonymous callers cannot reserve CPUs
 		s.pools.spare.noteOtherCall()
 	}
 	if pool.turns == nil && pool.tryAcquire() {

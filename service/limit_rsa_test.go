@@ -52,6 +52,7 @@ func TestSlowCallsBorrowAnIdleCPU(t *testing.T) {
 		s.Service.SetSpareCPUs(1)
 		for _, other := range []string{"ListKeys", "CreateKey"} {
 			time.Sleep(2 * time.Second)
+			wantCode(t, s.AdminAnonymous(t, "GetAuthority", ``), "NotFoundException") // reserves no CPU
 			wantCode(t, s.Call(t, testkit.Root, "Sign", sign), "")
 			wantCode(t, s.Call(t, testkit.Root, "Sign", sign), "") // the first has released the slot
 
