@@ -9,6 +9,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
 	"github.com/aws/aws-sdk-go-v2/credentials/processcreds"
 )
 
@@ -44,11 +45,12 @@ func (c *Client) Credentials(ctx context.Context) (aws.Credentials, error) {
 
 // retrieveUnexpired returns a provider's credentials, or the reason why they cannot be renewed. After a
 // failed renewal, the SDK's cache hides the error and returns the expired session for at least a minute.
-// That would prolong an outage, and report it as rejected credentials.
+// That would prolong an outage, and report it as rejected credentials. An EC2 instance's credentials are
+// kept, because AWS still accepts them while its metadata service is down.
 func retrieveUnexpired(ctx context.Context, provider aws.CredentialsProvider) (aws.Credentials, error) {
 	found, err := provider.Retrieve(ctx)
 	cache, cached := provider.(*aws.CredentialsCache)
-	if err != nil || !cached || !found.Expired() {
+	if err != nil || !cached || !found.Expired() || found.Source == ec2rolecreds.ProviderName {
 		return found, err
 	}
 	cache.Invalidate()
