@@ -66,7 +66,9 @@ func (l *load) run(ctx context.Context, d time.Duration) (round, error) {
 		return round{}, err
 	}
 	if l.beside == nil {
-		return l.drive(ctx, callers, d)
+		r, err := l.drive(ctx, callers, d)
+		r.calls += int64(len(callers))
+		return r, err
 	}
 	others, err := openAll(l.beside.calls, l.beside.conns)
 	defer closeAll(others)
@@ -83,11 +85,12 @@ func (l *load) run(ctx context.Context, d time.Duration) (round, error) {
 	r, err := l.drive(ctx, callers, d)
 	err = errors.Join(err, <-done)
 	r.background = &background
-	r.calls += background.calls
+	r.calls += background.calls + int64(len(callers)+len(others))
 	return r, err
 }
 
-// openAll opens n callers. Those that it returns with an error must be closed, too.
+// openAll opens n callers, and makes one call with each, because a server soon closes a connection that
+// has never been used. Those that it returns with an error must be closed, too.
 func openAll(open newCaller, n int) (callers []caller, err error) {
 	for number := range n {
 		c, err := open(number)
@@ -95,6 +98,9 @@ func openAll(open newCaller, n int) (callers []caller, err error) {
 			return callers, err
 		}
 		callers = append(callers, c)
+		if err := c.call(); err != nil {
+			return callers, err
+		}
 	}
 	return callers, nil
 }

@@ -135,6 +135,6 @@ func (p pair) printMixed(title, cpu string) (bar, error) {
 	reads := p.vault.against(p.kmsd, p99Millis)
 	writes := p.vault.against(p.kmsd, inBackground(p99Millis))
 	p.print(title+": 99% decrypt", label+reads.String(), cpu, rate, p99Millis)
-	p.print(title+": 1% create a key", label+writes.String(), "included above", inBackground(rate), inBackground(p99Millis))
+	p.print(title+": 1% create a key", "slowest write, Vault/kmsd: "+writes.String(), "included above", inBackground(rate), inBackground(p99Millis))
 	return bar{title + " (read p99, Vault/kmsd)", reads}, nil
 }
