@@ -249,7 +249,17 @@ func explainCredentials(err error) *Error {
 	if _, network := errors.AsType[*net.OpError](err); network || errors.Is(err, context.DeadlineExceeded) {
 		cause = Unavailable // the credentials come from a service that may be reachable later
 	}
-	return &Error{cause, "no AWS credentials: " + reason(err) + "\nSet AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or select a profile with --profile or AWS_PROFILE. kmsd login saves one.", err}
+	return &Error{cause, "no AWS credentials: " + reason(err) + "\n" + credentialsAdvice(err), err}
+}
+
+// credentialsAdvice does not recommend an access key to a pod or CI job whose token was refused.
+func credentialsAdvice(err error) string {
+	call, called := errors.AsType[*smithy.OperationError](err)
+	_, refused := errors.AsType[smithy.APIError](err)
+	if called && refused && call.Operation() == "AssumeRoleWithWebIdentity" {
+		return "Check that the role exists, and that it trusts the token's issuer, audience and subject. A pod's subject names its service account."
+	}
+	return "Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or select a profile with --profile or AWS_PROFILE. kmsd login saves one."
 }
 
 // reason returns the part of the SDK's error that tells the user something.
