@@ -15,16 +15,15 @@ import (
 	"github.com/kmsd/kmsd/internal/test/realcluster"
 )
 
-const page = "docs/operate/kubernetes.md"
-
-// prelude replaces the two commands of kubectl that need a real kubelet.
+// prelude replaces the two commands of kubectl that need a real kubelet, and answers kmsd's questions.
 const prelude = `kubectl() {
 	case $1 in
 	logs) cat "` + work + `/pods/$NAMESPACE.$2/log" ;;
 	exec) [[ $2 != -i ]] || shift; sh "` + work + `/pods/$NAMESPACE.$2/exec" "${@:4}" ;;
 	*) command kubectl "$@" ;;
 	esac
-}`
+}
+exec < <(yes yes 2>/dev/null)`
 
 // A site is a namespace, and the workstation of its operator.
 type site struct {
@@ -65,7 +64,7 @@ func (s *site) follow(heading string) {
 }
 
 func (s *site) steps(heading string) []manual.Step {
-	return manual.Steps(manual.Section(s.t, page, heading))
+	return manual.Steps(manual.Section(s.t, manual.Kubernetes, heading))
 }
 
 func (s *site) runSteps(steps []manual.Step) {

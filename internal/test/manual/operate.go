@@ -1,5 +1,8 @@
 package manual
 
+// Kubernetes is the page whose commands test/helm and test/containers run.
+const Kubernetes = "docs/operate/kubernetes.md"
+
 // More pages for operators, whose commands test/clients runs.
 const (
 	Sites           = "docs/operate/sites.md"
