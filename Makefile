@@ -14,7 +14,7 @@ FIRST ?= 1
 # Which steps of .ci/run "make release-check" runs. Default: all.
 CHECKS ?=
 
-.PHONY: build build-fips man release test check lint generate clients console console-test console-screenshots bench bench-server bench-report bench-scale bench-failover bench-sites drill docker-test scale simulate fuzz mutation vulncheck release-check ci
+.PHONY: build build-fips man release test check lint generate clients console console-test console-screenshots bench bench-server bench-report bench-scale bench-failover bench-sites drill docker-test kubelet-test scale simulate fuzz mutation vulncheck release-check ci
 
 build: # a static binary, bin/kmsd, and bin/kmsd-pkcs11 for HSMs
 	mkdir -p bin
@@ -92,6 +92,9 @@ drill: # accidents on real processes with a ledger: needs root
 
 docker-test: # the image and the Compose file under Debian's Docker, in a QEMU guest: needs root and micromamba
 	bash .ci/run docker
+
+kubelet-test: # the Helm chart on a real kubelet, in a QEMU guest: needs root and micromamba
+	bash .ci/run kubelet
 
 scale: # every operator command against 100,000 keys, or KMSD_TEST_KEYS
 	cd test/integration && $(GO) test -count=1 -timeout 0 -tags scale -v -run '^TestScale$$/^($(STEPS))$$'

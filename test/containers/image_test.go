@@ -33,6 +33,8 @@ type imageConfig struct {
 type builder struct {
 	t   *testing.T
 	dir string
+	// source is the directory with the Dockerfile.
+	source string
 }
 
 func (b builder) buildah(args ...string) string {
@@ -41,17 +43,22 @@ func (b builder) buildah(args ...string) string {
 	return output(b.t, exec.Command("buildah", slices.Concat(storage, args)...))
 }
 
-// newBuilder returns a builder that has a stand-in for the Dockerfile's base image. The stand-in is
+// newBuilder returns a builder for this checkout.
+func newBuilder(t *testing.T) builder { return newBuilderOf(t, manual.Path(t, ".")) }
+
+// newBuilderOf returns a builder that has a stand-in for the Dockerfile's base image. The stand-in is
 // nearly empty: builds mount this machine's programs, Go and its caches.
-func newBuilder(t *testing.T) builder {
-	b, context := builder{t, t.TempDir()}, t.TempDir()
+func newBuilderOf(t *testing.T, source string) builder {
+	b, context := builder{t, t.TempDir(), source}, t.TempDir()
 	skeleton(t, filepath.Join(context, "root"))
 	write(t, filepath.Join(context, "Containerfile"), `FROM scratch
 COPY root/ /
 ENV PATH=/go/root/bin:/usr/bin GOROOT=/go/root GOMODCACHE=/go/modules GOCACHE=/go/cache
 ENV GOPROXY=off GOTOOLCHAIN=local GOFLAGS="`+os.Getenv("GOFLAGS")+` -buildvcs=false"
 `)
-	base := regexp.MustCompile(`(?m)^FROM (\S+) AS build$`).FindStringSubmatch(manual.Read(t, "Dockerfile"))[1]
+	dockerfile, err := os.ReadFile(filepath.Join(source, "Dockerfile"))
+	check(t, err)
+	base := regexp.MustCompile(`(?m)^FROM (\S+) AS build$`).FindStringSubmatch(string(dockerfile))[1]
 	b.buildah("build", "--tag", base, context)
 	return b
 }
@@ -74,7 +81,7 @@ func (b builder) build(target string) *image {
 	name := "kmsd" + target
 	b.buildah("build", "--runtime", "runc", "--network", "none", "--pull-never", "--format", "docker", "--target", target, "--tag", name,
 		"--volume", "/usr:/usr:ro", "--volume", goEnv[0]+":/go/root:ro", "--volume", goEnv[1]+":/go/modules:ro",
-		"--volume", goEnv[2]+":/go/cache", manual.Path(b.t, "."))
+		"--volume", goEnv[2]+":/go/cache", b.source)
 	var inspected struct{ Docker struct{ Config imageConfig } }
 	check(b.t, json.Unmarshal([]byte(b.buildah("inspect", "--type", "image", name)), &inspected))
 	root := b.buildah("mount", b.buildah("from", "--pull-never", name))

@@ -2,6 +2,7 @@ package guest
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"net"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 )
 
 const (
@@ -41,6 +43,13 @@ type Options struct {
 	// SlowClock counts a nanosecond for each instruction, so that timeouts hold however slow the emulation is.
 	// The guest's time falls behind the host's.
 	SlowClock bool
+	// SkipIdle makes a slow clock jump to the next timer while the guest is idle. The guest's time is then
+	// independent of the host's, and the guest does not notice if the host suspends it.
+	SkipIdle bool
+	// MemoryMiB is the size of the memory. The default is 1024.
+	MemoryMiB int
+	// Timeout limits every wait for the guest, in the host's time. The default is ten minutes.
+	Timeout time.Duration
 }
 
 // A Machine is a running guest.
@@ -59,8 +68,9 @@ func (im *Image) Boot(t testing.TB, o Options) *Machine {
 	m := &Machine{qemu: exec.Command("qemu-system-x86_64", im.arguments(o)...)}
 	var stderr bytes.Buffer
 	m.qemu.Stderr, m.qemu.SysProcAttr = &stderr, childAttributes()
-	m.Console = m.addSerialPort(t)
-	m.shell = m.addSerialPort(t)
+	timeout := cmp.Or(o.Timeout, 10*time.Minute)
+	m.Console = m.addSerialPort(t, timeout)
+	m.shell = m.addSerialPort(t, timeout)
 	if o.TPM != nil {
 		m.addTPM(t, o.TPM)
 	}
@@ -93,12 +103,16 @@ func (im *Image) arguments(o Options) []string {
 		kernel += " guest.offline"
 	}
 	args := []string{
-		"-accel", "tcg", "-m", "1024", "-nodefaults", "-display", "none", "-no-reboot",
+		"-accel", "tcg", "-m", strconv.Itoa(cmp.Or(o.MemoryMiB, 1024)), "-nodefaults", "-display", "none", "-no-reboot",
 		"-kernel", filepath.Join(im.base, "vmlinuz"), "-initrd", filepath.Join(im.base, "initrd"), "-append", kernel,
 		"-device", "virtio-rng-pci", "-nic", network,
 	}
 	if o.SlowClock {
-		args = append(args, "-icount", "shift=0")
+		clock := "shift=0"
+		if o.SkipIdle {
+			clock += ",sleep=off"
+		}
+		args = append(args, "-icount", clock)
 	}
 	for _, disk := range im.disks {
 		args = append(args, "-drive", "if=virtio,format=raw,cache=unsafe,file="+disk)
@@ -125,7 +139,7 @@ func (m *Machine) addSocket(t testing.TB) (id string, other *os.File) {
 }
 
 // addSerialPort connects the guest's next serial port.
-func (m *Machine) addSerialPort(t testing.TB) *Terminal {
+func (m *Machine) addSerialPort(t testing.TB, timeout time.Duration) *Terminal {
 	t.Helper()
 	id, ours := m.addSocket(t)
 	defer ours.Close()
@@ -133,7 +147,7 @@ func (m *Machine) addSerialPort(t testing.TB) *Terminal {
 	check(t, err)
 	t.Cleanup(func() { conn.Close() })
 	m.qemu.Args = append(m.qemu.Args, "-serial", "chardev:"+id)
-	return newTerminal(conn)
+	return newTerminal(conn, timeout)
 }
 
 // An Answer is typed when a command prints a prompt.

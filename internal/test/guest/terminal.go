@@ -9,12 +9,10 @@ import (
 	"time"
 )
 
-// timeout limits every wait for the guest. A passing test never reaches it.
-const timeout = 10 * time.Minute
-
 // A Terminal is a serial port of the guest.
 type Terminal struct {
 	conn    net.Conn
+	timeout time.Duration // of each Expect
 	changed chan struct{} // signals new output, and is closed when the output ends
 
 	mu      sync.Mutex
@@ -22,8 +20,8 @@ type Terminal struct {
 	matched int    // the end of the last match in output; guarded by mu
 }
 
-func newTerminal(conn net.Conn) *Terminal {
-	term := &Terminal{conn: conn, changed: make(chan struct{}, 1)}
+func newTerminal(conn net.Conn, timeout time.Duration) *Terminal {
+	term := &Terminal{conn: conn, timeout: timeout, changed: make(chan struct{}, 1)}
 	go term.read()
 	return term
 }
@@ -58,7 +56,7 @@ func (term *Terminal) Output() string {
 func (term *Terminal) Expect(t testing.TB, pattern string) []string {
 	t.Helper()
 	re := regexp.MustCompile(pattern)
-	deadline := time.After(timeout)
+	deadline := time.After(term.timeout)
 	for open := true; ; {
 		if groups := term.match(re); groups != nil {
 			return groups
