@@ -192,7 +192,7 @@ func (s *Service) admit(ctx context.Context, r *Request, in any) error {
 		return nil
 	}
 	began := time.Now()
-	if pool == s.pools.rsa && s.pools.tryBorrow() {
+	if pool == s.pools.rsa && r.View != nil && s.pools.tryBorrow(r.View.Index()) {
 		r.pool = &s.pools.spare.pool
 	} else if err := r.enter(ctx, pool); err != nil {
 		return err

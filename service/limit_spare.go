@@ -17,6 +17,9 @@ type sparePool struct {
 	// busyUntil is the time since epoch at which one CPU would finish the other calls that have
 	// arrived, if each took otherCallTime.
 	busyUntil atomic.Int64
+	// index and indexSeen are the argument and the time of the last noteIndex.
+	index     atomic.Uint64
+	indexSeen atomic.Int64
 }
 
 const (
@@ -42,6 +45,17 @@ func (p *sparePool) noteOtherCall() {
 	p.busyUntil.Store(int64(now + backlog))
 }
 
+// noteIndex counts a recent change of the state as another call. A follower does not admit the writes
+// that other nodes receive, but each of them waits for it.
+func (p *sparePool) noteIndex(index uint64) {
+	now := time.Since(p.epoch)
+	lastSeen := time.Duration(p.indexSeen.Swap(int64(now)))
+	lastIndex := p.index.Swap(index)
+	if index != lastIndex && now-lastSeen < quietTime {
+		p.noteOtherCall()
+	}
+}
+
 // idleCPUs returns how many of the pool's CPUs the recent other calls leave.
 func (p *sparePool) idleCPUs() int64 {
 	backlog := time.Duration(p.busyUntil.Load()) - time.Since(p.epoch)
@@ -54,8 +68,9 @@ func (p *sparePool) idleCPUs() int64 {
 	return p.limit
 }
 
-// tryBorrow takes a slot in the spare pool, if a CPU is idle.
-func (p *pools) tryBorrow() bool {
+// tryBorrow takes a slot in the spare pool, if a CPU is idle. index is that of the call's View.
+func (p *pools) tryBorrow(index uint64) bool {
+	p.spare.noteIndex(index)
 	longCalls := p.heavy.running.Load() + p.search.running.Load() + p.identity.running.Load()
 	if !p.spare.tryAcquireWithin(p.spare.idleCPUs() - longCalls) {
 		return false

@@ -8,7 +8,7 @@ import (
 
 // borrowAll returns how many spare CPUs slow calls would get now.
 func borrowAll(p *pools) (borrowed int) {
-	for p.tryBorrow() {
+	for p.tryBorrow(0) {
 		defer p.spare.release()
 		borrowed++
 	}
@@ -41,6 +41,33 @@ func TestSpareCPUsFollowOtherCalls(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestReplicatedWritesReserveACPU(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		p := newPools(2)
+		for _, step := range []struct {
+			name  string
+			after time.Duration
+			index uint64
+			want  bool
+		}{
+			{"writes before the first slow call", time.Minute, 7, true},
+			{"a write between two slow calls", time.Millisecond, 8, false},
+			{"a second later", time.Second, 8, false},
+			{"two seconds later", time.Second, 8, true},
+		} {
+			time.Sleep(step.after)
+			borrowed := p.tryBorrow(step.index)
+			if borrowed {
+				p.spare.release()
+			}
+			if borrowed != step.want {
+				t.Errorf("%s: borrowed is %v", step.name, borrowed)
+			}
+		}
+	})
 }
 
 func TestLongCallsKeepTheirCPUs(t *testing.T) {
