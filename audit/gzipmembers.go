@@ -7,8 +7,6 @@ import (
 	"encoding/binary"
 	"io"
 	"os"
-
-	fastgzip "github.com/klauspost/compress/gzip"
 )
 
 // A compressed file is a series of gzip members, each of which starts at a line and holds about
@@ -27,7 +25,7 @@ type memberWriter struct {
 	out        io.Writer
 	lines      []byte // of the next member
 	begun      bool
-	compressor *fastgzip.Writer
+	compressor *gzip.Writer
 	done       bytes.Buffer // the member
 }
 
@@ -60,7 +58,7 @@ func (w *memberWriter) flush(lines []byte) error {
 	w.begun = true
 	w.done.Reset()
 	if w.compressor == nil {
-		w.compressor = fastgzip.NewWriter(&w.done)
+		w.compressor = gzip.NewWriter(&w.done)
 	} else {
 		w.compressor.Reset(&w.done)
 	}
