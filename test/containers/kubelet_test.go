@@ -66,7 +66,7 @@ func (h *kubeHost) admitServiceAccount() {
 	h.run("kubectl create namespace payments && kubectl -n payments create serviceaccount api")
 	h.run("kubectl -n payments create configmap kmsd-ca --from-file=ca.pem=kmsd-ca.pem")
 	wantText(h.T, h.readSecretAs("api"), "swordfish")
-	wantText(h.T, h.readSecretAs("default"), "Not authorized to perform sts:AssumeRoleWithWebIdentity\nCheck that the role exists")
+	wantText(h.T, h.readSecretAs("default"), "Not authorized to perform sts:AssumeRoleWithWebIdentity\n  Check that the role exists")
 }
 
 // readSecretAs runs the application's pod with a service account, and returns its log.
