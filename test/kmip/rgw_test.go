@@ -30,10 +30,10 @@ func testCephRGW(t *testing.T, s *site) {
 	c := startCeph(t, gateway.settings)
 	_, err := c.s3.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: new(bucket)})
 	check(t, err)
-	check(t, c.put("first", sseKey))
+	check(t, c.put("first", sseKey, invoice))
 	check(t, c.read("first"))
 	c.checkCiphertext("first")
-	if c.put("unknown", "no-such-key") == nil {
+	if c.put("unknown", "no-such-key", invoice) == nil {
 		t.Error("the gateway stored an object under a key that does not exist")
 	}
 
@@ -47,7 +47,7 @@ func testCephRGW(t *testing.T, s *site) {
 	check(t, c.read("first"))
 	s.Kill(s.lastNodeOf(t, gateway))
 	c.awaitReconnect("first")
-	check(t, c.put("second", sseKey))
+	check(t, c.put("second", sseKey, invoice))
 	check(t, c.read("second"))
 	c.checkCiphertext("second")
 }
@@ -71,9 +71,9 @@ func (s *site) audit(t *testing.T, filters ...string) string {
 	return output(t, s.Command("kmsd", append([]string{"audit", "search", "--json", "--endpoint", s.Nodes[0].Endpoint}, filters...)...))
 }
 
-func (c *ceph) put(name, key string) error {
+func (c *ceph) put(name, key, content string) error {
 	_, err := c.s3.PutObject(c.t.Context(), &s3.PutObjectInput{
-		Bucket: new(bucket), Key: &name, Body: strings.NewReader(invoice),
+		Bucket: new(bucket), Key: &name, Body: strings.NewReader(content),
 		ServerSideEncryption: types.ServerSideEncryptionAwsKms, SSEKMSKeyId: &key,
 	})
 	return err
@@ -98,8 +98,10 @@ func (c *ceph) checkCiphertext(name string) {
 	}
 }
 
+// checkLocked uploads an empty object. The gateway refuses before it reads a body, and the interrupted
+// upload could close the connection before the client has read the error.
 func (c *ceph) checkLocked(name string) {
-	for _, err := range []error{c.read(name), c.put("refused", sseKey)} {
+	for _, err := range []error{c.read(name), c.put("refused", sseKey, "")} {
 		if err == nil || !strings.Contains(err.Error(), "InvalidArgument") {
 			c.t.Errorf("with a disabled key: got %v, want InvalidArgument", err)
 		}
