@@ -136,11 +136,14 @@ func (c *clients) unexpected(req request, r *response) {
 // tryWrite makes one attempt of a write that no check looks at.
 func (c *clients) tryWrite(m *machine) error { return c.putParameter(m, "heartbeat") }
 
-func (c *clients) putParameter(m *machine, name string) error {
-	req := request{service: "ssm", operation: "PutParameter", about: "to test the cluster", input: object{
+func parameterWrite(name string) request {
+	return request{service: "ssm", operation: "PutParameter", about: "to test the cluster", input: object{
 		"Name": name, "Type": "String", "Value": "1", "Overwrite": true,
 	}}
-	if r := c.attempt(m, req, newUUID()); r.outcome != succeeded {
+}
+
+func (c *clients) putParameter(m *machine, name string) error {
+	if r := c.attempt(m, parameterWrite(name), newUUID()); r.outcome != succeeded {
 		return fmt.Errorf("a write through %v: %v", m, r)
 	}
 	return nil

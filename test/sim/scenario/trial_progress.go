@@ -85,10 +85,6 @@ func (w *world) requireStableLeader(work func()) {
 
 // slowDisksEverywhere has two steps, because a leader whose fast disk suddenly needs seconds takes it for hung.
 func slowDisksEverywhere(w *world) {
-	limit := outageLimit
-	if w.earlySnapshot { // compactions then occupy such disks for half of the time
-		limit = healLimit
-	}
 	w.requireStableLeader(func() {
 		for _, slow := range []time.Duration{400 * time.Millisecond, time.Second} {
 			w.injected("slow disks everywhere", "a sync takes %v", slow)
@@ -96,10 +92,26 @@ func slowDisksEverywhere(w *world) {
 				m.disk.Faults.Slow = slow
 			}
 			for end := w.now() + 40*time.Second; w.now() < end; {
-				w.awaitWriteWithin(limit)
+				if w.earlySnapshot {
+					w.awaitRetriedWrite()
+				} else {
+					w.awaitWriteWithin(outageLimit)
+				}
 			}
 		}
 	})
+}
+
+// awaitRetriedWrite repeats one write, as an SDK does. If compactions occupy slow disks for half of the
+// time, a write takes about as long as a call may, so only its retry may learn that it has succeeded.
+func (w *world) awaitRetriedWrite() {
+	invocation := newUUID()
+	acknowledged := func() bool {
+		return w.clients.attempt(w.leader, parameterWrite("heartbeat"), invocation).outcome == succeeded
+	}
+	if !becomes(healLimit, acknowledged) {
+		w.fail("progress: a write and its retries have failed for %v", healLimit)
+	}
 }
 
 func (w *world) awaitWriteWithin(limit time.Duration) {
