@@ -2,6 +2,9 @@ package kmsclient
 
 import (
 	"context"
+	"fmt"
+	"net/http"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -48,4 +51,26 @@ func TestSessionThatExpiresInAnOutageIsRenewedAtOnce(t *testing.T) {
 			t.Errorf("after the outage: got %v and a session until %v, want a new session", err, found.Expires)
 		}
 	})
+}
+
+// A stale node's sessions last four minutes.
+func TestShortSessionIsReused(t *testing.T) {
+	var issued atomic.Int32
+	endpoint := serve(t, func(w http.ResponseWriter, _ *http.Request) {
+		issued.Add(1)
+		w.Header().Set("x-amzn-RequestId", "1")
+		fmt.Fprintf(w, `<AssumeRoleResponse><AssumeRoleResult><Credentials><AccessKeyId>id</AccessKeyId><SecretAccessKey>s</SecretAccessKey>
+<SessionToken>t</SessionToken><Expiration>%s</Expiration></Credentials></AssumeRoleResult></AssumeRoleResponse>`,
+			time.Now().Add(4*time.Minute).UTC().Format(time.RFC3339))
+	})
+	useEnvironment(t, "[profile role]\nrole_arn = arn:aws:iam::111122223333:role/r\ncredential_source = Environment\n")
+	c := newClient(t, Options{Endpoints: []string{endpoint}, Profile: "role"})
+	for range 3 {
+		if _, err := c.Credentials(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := issued.Load(); got != 1 {
+		t.Errorf("three calls took %d sessions, want 1", got)
+	}
 }

@@ -28,6 +28,8 @@ type roleSessions struct {
 // options returns the settings with which the AWS configuration must be loaded.
 func (r *roleSessions) options(mfaCode func(device string) (string, error)) []func(*config.LoadOptions) error {
 	return []func(*config.LoadOptions) error{
+		// The SDK would renew five minutes early, and so before every call if a stale node has issued the session.
+		config.WithCredentialsCacheOptions(func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = 10 * time.Second }),
 		config.WithAssumeRoleCredentialOptions(func(o *stscreds.AssumeRoleOptions) {
 			o.Client = assumeRole{r, o.Client}
 			if device := aws.ToString(o.SerialNumber); device != "" && mfaCode != nil {
