@@ -70,3 +70,25 @@ func TestLostDeletionsOfIdentitiesNeedNoAWSCLI(t *testing.T) {
 		}
 	})
 }
+
+func TestLostRotationsOfAccessKeysNeedNoAWSCLI(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		n.runLines("key create k", "app create shop --key k", "team create dev --key k", "user create bob --team dev")
+		revert := n.image()
+		rotations := []string{"app rotate shop", "user rotate bob"}
+		for _, rotation := range rotations {
+			n.runLines(rotation, rotation+" --finish")
+		}
+		compare := n.withKeys("backup", "compare", n.backup("newer"))
+		revert()
+
+		for _, rotation := range rotations {
+			n.expect(cli.ExitFailed, compare, "run kmsd "+rotation+",")
+			n.runLines(rotation, rotation+" --finish")
+		}
+		// The lost new access keys are still listed.
+		if out := n.expect(cli.ExitFailed, compare); strings.Contains(out, " aws ") {
+			t.Errorf("no command of IAM should be left:\n%s", out)
+		}
+	})
+}

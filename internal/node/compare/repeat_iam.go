@@ -49,10 +49,24 @@ func (r *repeat) mentionOwnDeletion(here *fsm.Identity) {
 	}
 }
 
+var rotateCommands = map[string]string{"/kmsd-app/": "kmsd app rotate", kms.PeoplePath: "kmsd user rotate"}
+
+// mentionOwnRotation names kmsd's command for a deleted access key whose user the source still has.
+func (r *repeat) mentionOwnRotation(key *fsm.AccessKey) {
+	user, ok := r.source.View().Identity(key.UniqueID)
+	if !ok {
+		return
+	}
+	if command, ok := rotateCommands[user.Path]; ok {
+		r.change("without the AWS CLI, run "+command+" "+Quote(user.Name)+", then the same with --finish, and compare again", "")
+	}
+}
+
 func (r *repeat) deletedAccessKey(here *fsm.AccessKey) {
 	switch {
 	case here.Type == kms.PrincipalUser:
 		r.revoke(deletedThere, "aws iam delete-access-key", r.accessKeyArguments(here)...)
+		r.mentionOwnRotation(here)
 	case here.Type != kms.PrincipalRoot:
 		r.revoke(deletedThere, "kmsd xks rotate", "", here.UniqueID)
 	case here.Account == r.live.View().Meta().OperatorAccount:
@@ -134,10 +148,18 @@ func (r *repeat) identity(here, there *fsm.Identity) {
 		run("update-assume-role-policy", "--policy-document", r.boundPolicy(there.Trust))
 	}
 	r.removePermissions(here, there)
-	r.iamTags(here.Tags, there.Tags, kind, "name", here.Name)
+	r.iamTags(withoutRotationTags(here.Tags), withoutRotationTags(there.Tags), kind, "name", here.Name)
 	r.otherSettings(here.ARN() != there.ARN(), "name or path")
 	r.otherSettings(here.MaxSession != there.MaxSession, "maximum session duration")
 	r.otherSettings(here.Description != there.Description, "description")
+}
+
+// withoutRotationTags omits the tags in which kmsd app and kmsd user name a user's access keys. The keys
+// are compared by themselves, and a copied tag would name one that the cluster lacks.
+func withoutRotationTags(tags []fsm.Tag) []fsm.Tag {
+	return slices.DeleteFunc(slices.Clone(tags), func(tag fsm.Tag) bool {
+		return tag.Key == "kmsd:app-key" || tag.Key == "kmsd:app-old-key" || tag.Key == "kmsd:app-issuing"
+	})
 }
 
 // removePermissions takes the policies and groups from an identity that it lacks in the source.
