@@ -161,6 +161,17 @@ func FormStructure[T any](read func(*T, *Form)) func(*T, *Form) {
 	}
 }
 
+// FormMember reads a member that is a structure. It returns nil if there is none.
+func FormMember[T any](f *Form, name string, read func(*T, *Form)) *T {
+	member := f.children[name]
+	if member == nil {
+		return nil
+	}
+	v := new(T)
+	FormStructure(read)(v, member)
+	return v
+}
+
 // FormList reads a list: name.member.1 and so on without gaps, or name= for an empty list. It
 // returns nil if the list is absent. The allocation depends on the number of elements in the
 // request, not on their indexes.

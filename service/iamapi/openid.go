@@ -197,7 +197,14 @@ func checkNewProvider(in *wire.CreateOpenIDConnectProviderRequest) error {
 	if err != nil || !strings.HasPrefix(in.Url, httpsScheme) || u.Hostname() == "" || u.User != nil || u.String() != in.Url {
 		return invalid(refusal)
 	}
-	return resourceTags.check(in.Tags)
+	return cmp.Or(resourceTags.check(in.Tags), checkNoIdentityCenter(in.ContextProvider, in.IdentityCenterInstanceArn))
+}
+
+func checkNoIdentityCenter(provider *wire.ContextProvider, instance *string) error {
+	if provider != nil || instance != nil {
+		return invalidInput("Trusted identity propagation and IAM Identity Center are not supported.")
+	}
+	return nil
 }
 
 func checkThumbprintUpdate(in *wire.UpdateOpenIDConnectProviderThumbprintRequest) error {

@@ -1,6 +1,7 @@
 package iamapi
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"unicode"
@@ -16,7 +17,10 @@ import (
 func roleOps() []*service.Row {
 	return []*service.Row{
 		iamOp("CreateRole", service.Op[wire.CreateRoleRequest, wire.CreateRoleResponse]{
-			Traits: service.Traits{Once: true, Makes: true}, Check: func(in *wire.CreateRoleRequest) error { return checkTags(in.Tags) },
+			Traits: service.Traits{Once: true, Makes: true},
+			Check: func(in *wire.CreateRoleRequest) error {
+				return cmp.Or(checkTags(in.Tags), checkNoSignInDuration(in.MaxSigninSessionDuration))
+			},
 			On:   onNew(fsm.KindRole, func(in *wire.CreateRoleRequest) (*string, string) { return in.Path, in.RoleName }),
 			Also: func(in *wire.CreateRoleRequest) []string { return tagAction("iam:TagRole", in.Tags) },
 			Conditions: func(in *wire.CreateRoleRequest, key string) []string {
@@ -30,7 +34,8 @@ func roleOps() []*service.Row {
 			Read:   getRole,
 		}),
 		iamOp("UpdateRole", service.Op[wire.UpdateRoleRequest, wire.UpdateRoleResponse]{
-			On: on(fsm.KindRole, func(in *wire.UpdateRoleRequest) string { return in.RoleName }),
+			Check: func(in *wire.UpdateRoleRequest) error { return checkNoSignInDuration(in.MaxSigninSessionDuration) },
+			On:    on(fsm.KindRole, func(in *wire.UpdateRoleRequest) string { return in.RoleName }),
 			Params: func(in *wire.UpdateRoleRequest, p *audit.Params) {
 				p.String("roleName", in.RoleName)
 				p.OptString("description", in.Description)
@@ -122,6 +127,14 @@ func roleOps() []*service.Row {
 			},
 		}),
 	}
+}
+
+// checkNoSignInDuration refuses the limit for AWS Sign-In, which would limit no session here.
+func checkNoSignInDuration(seconds *int) error {
+	if seconds != nil {
+		return invalid("MaxSigninSessionDuration is not supported. Use MaxSessionDuration.")
+	}
+	return nil
 }
 
 func createRoleParams(in *wire.CreateRoleRequest, p *audit.Params) {

@@ -231,3 +231,24 @@ func TestSizesOfSessionTokens(t *testing.T) {
 		}
 	}
 }
+
+func TestSettingsOfSignInAndIdentityCenterAreRefused(t *testing.T) {
+	t.Parallel()
+	s := trustCorp(t)
+	const noSignIn = "ValidationException: MaxSigninSessionDuration is not supported. Use MaxSessionDuration."
+	walk(t, s, []step{
+		{"CreateRole", p("RoleName", "x", "AssumeRolePolicyDocument", "{}", "MaxSigninSessionDuration", "3600"), noSignIn},
+		{"UpdateRole", p("RoleName", "app", "MaxSigninSessionDuration", "3600"), noSignIn},
+	})
+	const noCenter = "InvalidInput: Trusted identity propagation and IAM Identity Center are not supported."
+	for member, value := range map[string]string{
+		"ContextProvider.SubjectSourceKey": "sub",
+		"IdentityCenterInstanceArn":        "arn:aws:sso:::instance/ssoins-0123456789abcdef",
+	} {
+		walk(t, s, []step{
+			{"CreateOpenIDConnectProvider", p("Url", "https://id.example", member, value), noCenter},
+			{"CreateSAMLProvider", p("Name", "x", "SAMLMetadataDocument", samlidp.Metadata(samlidp.One()), member, value), noCenter},
+			{"UpdateSAMLProvider", p("SAMLProviderArn", corpARN, member, value), noCenter},
+		})
+	}
+}

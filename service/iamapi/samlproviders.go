@@ -19,7 +19,11 @@ func samlProviderOps() []*service.Row {
 		iamOp("CreateSAMLProvider", service.Op[wire.CreateSAMLProviderRequest, wire.CreateSAMLProviderResponse]{
 			Traits: service.Traits{Once: true, Makes: true},
 			Check: func(in *wire.CreateSAMLProviderRequest) error {
-				return cmp.Or(resourceTags.check(in.Tags), checkUnencrypted(in.AssertionEncryptionMode, in.AddPrivateKey != nil))
+				return cmp.Or(
+					resourceTags.check(in.Tags),
+					checkUnencrypted(in.AssertionEncryptionMode, in.AddPrivateKey != nil),
+					checkNoIdentityCenter(in.ContextProvider, in.IdentityCenterInstanceArn),
+				)
 			},
 			On: func(r *service.Request, in *wire.CreateSAMLProviderRequest) service.Resource {
 				return service.Resource{ARN: (&fsm.SAMLProvider{Account: r.Principal.Account, Name: in.Name}).ARN()}
@@ -39,7 +43,10 @@ func samlProviderOps() []*service.Row {
 		samlProviderOp("UpdateSAMLProvider", func(in *wire.UpdateSAMLProviderRequest) string { return in.SAMLProviderArn },
 			service.Op[wire.UpdateSAMLProviderRequest, wire.UpdateSAMLProviderResponse]{
 				Check: func(in *wire.UpdateSAMLProviderRequest) error {
-					return checkUnencrypted(in.AssertionEncryptionMode, in.AddPrivateKey != nil || in.RemovePrivateKey != nil)
+					return cmp.Or(
+						checkUnencrypted(in.AssertionEncryptionMode, in.AddPrivateKey != nil || in.RemovePrivateKey != nil),
+						checkNoIdentityCenter(in.ContextProvider, in.IdentityCenterInstanceArn),
+					)
 				},
 				Params: func(in *wire.UpdateSAMLProviderRequest, p *audit.Params) { recordMetadata(p, in.SAMLMetadataDocument) },
 				Write:  updateSAMLProvider,

@@ -42,6 +42,10 @@ func (v *ContextEntry) check(c *wire.Checker) {
 	c.Text("contextKeyType", &v.ContextKeyType, &ruleContextKeyTypeEnum)
 }
 
+func (v *ContextProvider) check(c *wire.Checker) {
+	c.OptionalText("subjectSourceKey", v.SubjectSourceKey, &ruleStringType)
+}
+
 func (v *CreateAccessKeyRequest) check(c *wire.Checker) {
 	c.OptionalText("userName", v.UserName, &ruleExistingUserNameType)
 }
@@ -76,6 +80,12 @@ func (v *CreateOpenIDConnectProviderRequest) check(c *wire.Checker) {
 		v.Tags[i].check(c)
 		c.Leave()
 	}
+	if v.ContextProvider != nil {
+		c.Enter("contextProvider")
+		v.ContextProvider.check(c)
+		c.Leave()
+	}
+	c.OptionalText("identityCenterInstanceArn", v.IdentityCenterInstanceArn, &ruleArnType)
 }
 
 func (v *CreatePolicyRequest) check(c *wire.Checker) {
@@ -109,6 +119,7 @@ func (v *CreateRoleRequest) check(c *wire.Checker) {
 		v.Tags[i].check(c)
 		c.Leave()
 	}
+	c.Int("maxSigninSessionDuration", v.MaxSigninSessionDuration, &ruleMaxSigninSessionDurationType)
 }
 
 func (v *CreateSAMLProviderRequest) check(c *wire.Checker) {
@@ -122,6 +133,12 @@ func (v *CreateSAMLProviderRequest) check(c *wire.Checker) {
 	}
 	c.Text("assertionEncryptionMode", &v.AssertionEncryptionMode, &ruleAssertionEncryptionModeType)
 	c.OptionalText("addPrivateKey", (*string)(v.AddPrivateKey), &rulePrivateKeyType)
+	if v.ContextProvider != nil {
+		c.Enter("contextProvider")
+		v.ContextProvider.check(c)
+		c.Leave()
+	}
+	c.OptionalText("identityCenterInstanceArn", v.IdentityCenterInstanceArn, &ruleArnType)
 }
 
 func (v *CreateUserRequest) check(c *wire.Checker) {
@@ -777,6 +794,7 @@ func (v *UpdateRoleRequest) check(c *wire.Checker) {
 	c.RequiredText("roleName", &v.RoleName, &ruleRoleNameType)
 	c.OptionalText("description", v.Description, &ruleRoleDescriptionType)
 	c.Int("maxSessionDuration", v.MaxSessionDuration, &ruleRoleMaxSessionDurationType)
+	c.Int("maxSigninSessionDuration", v.MaxSigninSessionDuration, &ruleMaxSigninSessionDurationType)
 }
 
 func (v *UpdateSAMLProviderRequest) check(c *wire.Checker) {
@@ -785,6 +803,12 @@ func (v *UpdateSAMLProviderRequest) check(c *wire.Checker) {
 	c.Text("assertionEncryptionMode", &v.AssertionEncryptionMode, &ruleAssertionEncryptionModeType)
 	c.OptionalText("addPrivateKey", (*string)(v.AddPrivateKey), &rulePrivateKeyType)
 	c.OptionalText("removePrivateKey", v.RemovePrivateKey, &rulePrivateKeyIdType)
+	if v.ContextProvider != nil {
+		c.Enter("contextProvider")
+		v.ContextProvider.check(c)
+		c.Leave()
+	}
+	c.OptionalText("identityCenterInstanceArn", v.IdentityCenterInstanceArn, &ruleArnType)
 }
 
 func (v *UpdateUserRequest) check(c *wire.Checker) {

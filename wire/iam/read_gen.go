@@ -42,6 +42,10 @@ func (v *ContextEntry) read(f *wire.Form) {
 	v.ContextKeyType = f.Text("ContextKeyType")
 }
 
+func (v *ContextProvider) read(f *wire.Form) {
+	v.SubjectSourceKey = f.OptionalText("SubjectSourceKey")
+}
+
 func (v *CreateAccessKeyRequest) read(f *wire.Form) {
 	v.UserName = f.OptionalText("UserName")
 }
@@ -66,6 +70,8 @@ func (v *CreateOpenIDConnectProviderRequest) read(f *wire.Form) {
 	v.ClientIDList = f.Texts("ClientIDList")
 	v.ThumbprintList = f.Texts("ThumbprintList")
 	v.Tags = wire.FormList(f, "Tags", wire.FormStructure((*Tag).read))
+	v.ContextProvider = wire.FormMember(f, "ContextProvider", (*ContextProvider).read)
+	v.IdentityCenterInstanceArn = f.OptionalText("IdentityCenterInstanceArn")
 }
 
 func (v *CreatePolicyRequest) read(f *wire.Form) {
@@ -90,6 +96,7 @@ func (v *CreateRoleRequest) read(f *wire.Form) {
 	v.MaxSessionDuration = f.Int("MaxSessionDuration")
 	v.PermissionsBoundary = f.OptionalText("PermissionsBoundary")
 	v.Tags = wire.FormList(f, "Tags", wire.FormStructure((*Tag).read))
+	v.MaxSigninSessionDuration = f.Int("MaxSigninSessionDuration")
 }
 
 func (v *CreateSAMLProviderRequest) read(f *wire.Form) {
@@ -98,6 +105,8 @@ func (v *CreateSAMLProviderRequest) read(f *wire.Form) {
 	v.Tags = wire.FormList(f, "Tags", wire.FormStructure((*Tag).read))
 	v.AssertionEncryptionMode = f.Text("AssertionEncryptionMode")
 	v.AddPrivateKey = (*wire.SensitiveString)(f.OptionalText("AddPrivateKey"))
+	v.ContextProvider = wire.FormMember(f, "ContextProvider", (*ContextProvider).read)
+	v.IdentityCenterInstanceArn = f.OptionalText("IdentityCenterInstanceArn")
 }
 
 func (v *CreateUserRequest) read(f *wire.Form) {
@@ -690,6 +699,7 @@ func (v *UpdateRoleRequest) read(f *wire.Form) {
 	v.RoleName = f.Text("RoleName")
 	v.Description = f.OptionalText("Description")
 	v.MaxSessionDuration = f.Int("MaxSessionDuration")
+	v.MaxSigninSessionDuration = f.Int("MaxSigninSessionDuration")
 }
 
 func (v *UpdateSAMLProviderRequest) read(f *wire.Form) {
@@ -698,6 +708,8 @@ func (v *UpdateSAMLProviderRequest) read(f *wire.Form) {
 	v.AssertionEncryptionMode = f.Text("AssertionEncryptionMode")
 	v.AddPrivateKey = (*wire.SensitiveString)(f.OptionalText("AddPrivateKey"))
 	v.RemovePrivateKey = f.OptionalText("RemovePrivateKey")
+	v.ContextProvider = wire.FormMember(f, "ContextProvider", (*ContextProvider).read)
+	v.IdentityCenterInstanceArn = f.OptionalText("IdentityCenterInstanceArn")
 }
 
 func (v *UpdateUserRequest) read(f *wire.Form) {

@@ -49,6 +49,11 @@ type ContextEntry struct {
 	ContextKeyType   string
 }
 
+// ContextProvider is the API shape of that name.
+type ContextProvider struct {
+	SubjectSourceKey *string
+}
+
 // CreateAccessKeyRequest is the API shape of that name.
 type CreateAccessKeyRequest struct {
 	UserName *string
@@ -74,10 +79,12 @@ type CreateInstanceProfileRequest struct {
 
 // CreateOpenIDConnectProviderRequest is the API shape of that name.
 type CreateOpenIDConnectProviderRequest struct {
-	Url            string
-	ClientIDList   []string
-	ThumbprintList []string
-	Tags           []Tag
+	Url                       string
+	ClientIDList              []string
+	ThumbprintList            []string
+	Tags                      []Tag
+	ContextProvider           *ContextProvider
+	IdentityCenterInstanceArn *string
 }
 
 // CreatePolicyRequest is the API shape of that name.
@@ -105,15 +112,18 @@ type CreateRoleRequest struct {
 	MaxSessionDuration       *int
 	PermissionsBoundary      *string
 	Tags                     []Tag
+	MaxSigninSessionDuration *int
 }
 
 // CreateSAMLProviderRequest is the API shape of that name.
 type CreateSAMLProviderRequest struct {
-	SAMLMetadataDocument    string
-	Name                    string
-	Tags                    []Tag
-	AssertionEncryptionMode string
-	AddPrivateKey           *wire.SensitiveString
+	SAMLMetadataDocument      string
+	Name                      string
+	Tags                      []Tag
+	AssertionEncryptionMode   string
+	AddPrivateKey             *wire.SensitiveString
+	ContextProvider           *ContextProvider
+	IdentityCenterInstanceArn *string
 }
 
 // CreateUserRequest is the API shape of that name.
@@ -839,18 +849,21 @@ type UpdateRoleDescriptionRequest struct {
 
 // UpdateRoleRequest is the API shape of that name.
 type UpdateRoleRequest struct {
-	RoleName           string
-	Description        *string
-	MaxSessionDuration *int
+	RoleName                 string
+	Description              *string
+	MaxSessionDuration       *int
+	MaxSigninSessionDuration *int
 }
 
 // UpdateSAMLProviderRequest is the API shape of that name.
 type UpdateSAMLProviderRequest struct {
-	SAMLMetadataDocument    *string
-	SAMLProviderArn         string
-	AssertionEncryptionMode string
-	AddPrivateKey           *wire.SensitiveString
-	RemovePrivateKey        *string
+	SAMLMetadataDocument      *string
+	SAMLProviderArn           string
+	AssertionEncryptionMode   string
+	AddPrivateKey             *wire.SensitiveString
+	RemovePrivateKey          *string
+	ContextProvider           *ContextProvider
+	IdentityCenterInstanceArn *string
 }
 
 // UpdateUserRequest is the API shape of that name.

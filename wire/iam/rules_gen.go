@@ -50,6 +50,8 @@ var ruleMaxItemsType = wire.IntRule{Min: 1, Max: 1000}
 
 var ruleMaxPasswordAgeType = wire.IntRule{Min: 1, Max: 1095}
 
+var ruleMaxSigninSessionDurationType = wire.IntRule{Min: 3600, Max: 7776000}
+
 var ruleMinimumPasswordLengthType = wire.IntRule{Min: 6, Max: 128}
 
 var ruleOpenIDConnectProviderUrlType = wire.TextRule{Min: 1, Max: 255}
@@ -115,6 +117,8 @@ var ruleSimulationPolicyListType = wire.ListRule{Element: &rulePolicyDocumentTyp
 var ruleSortKeyType = wire.TextRule{Values: []string{"SERVICE_NAMESPACE_ASCENDING", "SERVICE_NAMESPACE_DESCENDING", "LAST_AUTHENTICATED_TIME_ASCENDING", "LAST_AUTHENTICATED_TIME_DESCENDING"}}
 
 var ruleStatusType = wire.TextRule{Values: []string{"Active", "Inactive", "Expired"}}
+
+var ruleStringType = wire.TextRule{}
 
 var ruleTagKeyListType = wire.ListRule{Max: 50, Element: &ruleTagKeyType}
 

@@ -31,6 +31,22 @@ var absent = map[string]string{
 	"iam PolicyIdentifier.InlinePolicyIdentifier":                           "exclusion lists are refused",
 	"iam GetMFADeviceOutput.Certifications":                                 "there are no MFA devices",
 	"iam Role.SourceRoleTemplate":                                           "there are no role templates",
+
+	"iam ContextProvider":                                                    "context providers are refused",
+	"iam GetSAMLProviderOutput.SAMLKeyHashes":                                "the metadata document has the keys",
+	"iam Role.MaxSigninSessionDuration":                                      "the duration cannot be set",
+	"iam LoginProfile.MaxSigninSessionDuration":                              "the duration cannot be set",
+	"iam UpdateRoleInput.ResetMaxSigninSessionDuration":                      "the duration cannot be set",
+	"iam GetOpenIDConnectProviderOutput.ContextProvider":                     "there is no Identity Center",
+	"iam GetOpenIDConnectProviderOutput.IdentityCenterInstanceArn":           "there is no Identity Center",
+	"iam GetOpenIDConnectProviderOutput.IdentityStoreArn":                    "there is no Identity Center",
+	"iam GetSAMLProviderOutput.ContextProvider":                              "there is no Identity Center",
+	"iam GetSAMLProviderOutput.IdentityCenterInstanceArn":                    "there is no Identity Center",
+	"iam GetSAMLProviderOutput.IdentityStoreArn":                             "there is no Identity Center",
+	"iam OpenIDConnectProviderListEntry.IsTrustedIdentityPropagationEnabled": "there is no Identity Center",
+	"iam SAMLProviderListEntry.IsTrustedIdentityPropagationEnabled":          "there is no Identity Center",
+	"iam UpdateSAMLProviderInput.RemoveContextProvider":                      "there is no Identity Center",
+	"iam UpdateSAMLProviderInput.RemoveIdentityCenterInstance":               "there is no Identity Center",
 }
 
 func TestMembersMatchTheSDK(t *testing.T) {

@@ -198,6 +198,9 @@ var added = map[string]bool{
 	"ResultMetadata": true, "SourceRoleTemplate": true,
 	"EvalDecisionDetails": true, "PolicyExclusionList": true, "Certifications": true,
 	"MinimumSessionTokenSize": true, "SessionTokenSize": true, "SessionTokenUtilization": true,
+	"MaxSigninSessionDuration": true, "ResetMaxSigninSessionDuration": true, "SAMLKeyHashes": true,
+	"ContextProvider": true, "IdentityCenterInstanceArn": true, "IdentityStoreArn": true,
+	"RemoveContextProvider": true, "RemoveIdentityCenterInstance": true, "IsTrustedIdentityPropagationEnabled": true,
 }
 
 // members are the names of a structure's members, without what the SDK adds.

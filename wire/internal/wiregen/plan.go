@@ -240,7 +240,7 @@ func (p *plan) restrict() error {
 // unread are the kinds that the protocol's requests cannot hold.
 func (p *plan) unread() []kind {
 	if p.model.query() {
-		return []kind{kindBlob, kindTime, kindMap, kindCounts, kindTextLists, kindStructure}
+		return []kind{kindBlob, kindTime, kindMap, kindCounts, kindTextLists}
 	}
 	return []kind{kindCounts, kindTextLists}
 }

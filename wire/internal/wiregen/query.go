@@ -30,6 +30,8 @@ func (m *field) readForm() string {
 		return fmt.Sprintf("f.Int(%q)", m.member)
 	case kindTexts:
 		return fmt.Sprintf("f.Texts(%q)", m.member)
+	case kindStructure:
+		return fmt.Sprintf("wire.FormMember(f, %q, (*%s).read)", m.member, m.shape.name)
 	case kindStructures:
 		return fmt.Sprintf("wire.FormList(f, %q, wire.FormStructure((*%s).read))", m.member, m.element.name)
 	}

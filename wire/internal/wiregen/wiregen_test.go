@@ -84,7 +84,7 @@ func TestUnknownModelsAreRefused(t *testing.T) {
 		}
 	}
 	for _, member := range []string{
-		`{"type":"blob"}`, `{"type":"timestamp"}`, `{"type":"structure","members":{}}`,
+		`{"type":"blob"}`, `{"type":"timestamp"}`,
 		`{"type":"map","key":{"shape":"Text"},"value":{"shape":"Text"}}`, `{"type":"map","key":{"shape":"Text"},"value":{"shape":"Count"}}`,
 	} {
 		query := small(member)
