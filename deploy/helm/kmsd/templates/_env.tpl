@@ -1,6 +1,7 @@
 {{/*
 The node's settings. They are variables, so that "kubectl exec … kmsd status" finds them too. None
 depends on the number of replicas: scaling must not restart the pods that hold the quorum.
+TMPDIR is for the commands that read a kept copy of the state, because /tmp is read-only.
 */}}
 {{- define "kmsd.env" -}}
 {{- $name := include "kmsd.name" . -}}
@@ -17,6 +18,7 @@ depends on the number of replicas: scaling must not restart the pods that hold t
 {{- $account := .Values.account | default "" -}}
 {{- $env := dict
   "KMSD_DATA" "/var/lib/kmsd/node"
+  "TMPDIR" "/var/lib/kmsd"
   "KMSD_CLUSTER_ADVERTISE" (printf "$(KMSD_NAME).%s-peers.%s.svc.%s:9500" $name $namespace .Values.clusterDomain)
   "KMSD_CLUSTER_HOLD_VERSION" .Values.holdVersion
   "KMSD_METRICS_LISTEN" ":9600"

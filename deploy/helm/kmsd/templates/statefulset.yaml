@@ -91,6 +91,11 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/kmsd}
             - {name: seal, mountPath: /media/kmsd-seal}
+            {{- $ownProfiles := false }}
+            {{- range .Values.extraVolumeMounts }}{{ if eq (clean .mountPath) "/.aws" }}{{ $ownProfiles = true }}{{ end }}{{ end }}
+            {{- if not $ownProfiles }}
+            - {name: kmsd-login, mountPath: /.aws}
+            {{- end }}
             - {name: join-token, mountPath: /var/run/secrets/kmsd, readOnly: true}
             {{- if .Values.tls.existingSecret }}
             - {name: tls, mountPath: /etc/kmsd/tls, readOnly: true}
@@ -104,6 +109,9 @@ spec:
       volumes:
         # The pod copies the seal's key here. It never reaches the host's disk.
         - name: seal
+          emptyDir: {medium: Memory, sizeLimit: 1Mi}
+        # "kubectl exec … kmsd login" saves an operator's access key here, until the pod is deleted.
+        - name: kmsd-login
           emptyDir: {medium: Memory, sizeLimit: 1Mi}
         - name: join-token
           projected:
