@@ -22,6 +22,7 @@ func TestChart(t *testing.T) {
 		"scale":       testScale,
 		"recover":     testRecover,
 		"restore":     testRestore,
+		"fork":        testFork,
 		"sites":       testSites,
 		"move":        testMove,
 		"options":     testOptions,

@@ -80,9 +80,10 @@ func (k *kubelet) add(o podObject) {
 	k.running.Go(func() { p.run(ctx) })
 }
 
-// writeHosts publishes the names that headless Services give to pods.
+// writeHosts publishes localhost, and the names that headless Services give to pods.
 func (k *kubelet) writeHosts() error {
 	var hosts strings.Builder
+	hosts.WriteString("127.0.0.1 localhost\n")
 	for _, p := range k.pods {
 		if !p.gone.Load() && (p.namedEarly.Load() || p.ready.Load()) {
 			fmt.Fprintf(&hosts, "%s %s.%s.%s.svc.cluster.local\n", p.ip, p.Spec.Hostname, p.Spec.Subdomain, p.Metadata.Namespace)
