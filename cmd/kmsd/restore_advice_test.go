@@ -30,7 +30,7 @@ func TestPrintedCommandsRepeatLostChanges(t *testing.T) {
 			"secret put a", "secret put b", "secret put c --field f --generate", "secret delete b", "parameter put /a/b")
 		n.call("ssm PutParameter", `{"Name":"-p","Type":"String","Value":"v"}`)
 		revert := n.image()
-		n.runLines("key disable a", "key delete b --days 9", "key enable c", "key undelete d", "key create lost",
+		n.runLines("key disable a", "key delete b --days 9", "key enable c", "key undelete d", "key create lost", "key create off", "key disable off",
 			"secret delete a --days 9", "secret undelete b", "secret put c --field f --generate", "parameter delete /a/b")
 		n.call("ssm DeleteParameter", `{"Name":"-p"}`)
 		file := n.backup("newer")
@@ -44,7 +44,7 @@ func TestPrintedCommandsRepeatLostChanges(t *testing.T) {
 		for _, command := range regexp.MustCompile(`(?m)^    kmsd (.*)`).FindAllStringSubmatch(out, -1) {
 			n.runLines(command[1])
 		}
-		n.runLines("key enable lost --region " + testRegion)
+		n.runLines("secret put proof --key lost --region " + testRegion) // needs an enabled key
 		n.expect(cli.ExitOK, n.withKeys("backup", "compare", file), "It can be discarded")
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/fsm"
@@ -27,6 +28,8 @@ type RestoreMissingResult struct {
 	Resources []string          `json:"restoredResources"`
 	Skipped   []string          `json:"skipped,omitempty"`
 	Refused   []RefusedResource `json:"refused,omitempty"`
+
+	toEnable []string // the restored keys that are enabled in the source
 }
 
 // A RefusedResource was not restored, or only in part.
@@ -53,6 +56,9 @@ func (c *Restore) restoreMissing(ctx context.Context, std *cli.Streams, o *opene
 		err := t.sendParts(ctx, parts)
 		if err == nil {
 			r.Resources = append(r.Resources, arn)
+			if key, ok := parts[0].Record.(*fsm.Key); ok && key.State == kms.Enabled && key.Manager == kms.ManagerCustomer {
+				r.toEnable = append(r.toEnable, arn)
+			}
 			continue
 		}
 		r.Refused = append(r.Refused, RefusedResource{ARN: arn, Reason: err.Error()})
@@ -234,10 +240,23 @@ func (r *RestoreMissingResult) print(to io.Writer, path string) error {
 	for _, refused := range r.Refused {
 		w.printf("  %s: %s\n", refused.ARN, refused.Reason)
 	}
+	if slices.ContainsFunc(r.Refused, func(refused RefusedResource) bool { return strings.Contains(refused.ARN, ":ssm:") }) {
+		w.printf("If you delete a parameter to make room for the source's, add --include-undecided.\n")
+	}
 	w.groups(r.Items, changeItems, undecidedChanges, revocationItems)
+	r.printKeysToEnable(w)
 	w.printf("Before you discard the source, run this with the same flags for the cluster and the seal:\n  kmsd backup compare %s\n", compare.Quote(path))
 	if len(r.Skipped) > 0 {
 		w.printf(undecidedAdvice)
 	}
 	return w.Flush()
+}
+
+func (r *RestoreMissingResult) printKeysToEnable(w listWriter) {
+	if len(r.toEnable) > 0 {
+		w.printf("These keys were enabled in the source. Nothing under them can be decrypted until you check their policies and run:\n")
+	}
+	for _, arn := range r.toEnable {
+		w.printf("    kmsd key enable %s\n", compare.Quote(arn))
+	}
 }
