@@ -42,7 +42,7 @@ func TestLoginServesANewShell(t *testing.T) {
 			t.Errorf("doctor has not checked the cluster: %+v", got)
 		}
 		for _, installed := range []string{t.TempDir(), ""} {
-			laptop.installed = installed
+			laptop.installed, laptop.settings = installed, installed
 			want(cli.ExitOK, "Enabled", "key list")
 		}
 		want(cli.ExitOK, "Saved", "login --yes "+url+","+down)

@@ -84,7 +84,12 @@ func TestFindingTheServer(t *testing.T) {
 		}
 		const local = `(?s)kmsd: using the local node in \S+ not the endpoint from AWS_ENDPOINT_URL;.*`
 		n.want(cli.ExitOK, anything, local, "status", "--config", n.config)
-		n.installed = t.TempDir() // a node that is down
+		n.installed = t.TempDir() // only the package
+		for _, command := range []string{"status", "key list", "audit search"} {
+			n.want(cli.ExitOK, anything, anything, strings.Fields(command)...)
+		}
+		n.want(cli.ExitFailed, "", noServer, "rotate-root")
+		n.settings = n.config // a node that is down
 		n.want(cli.ExitFailed, "", local+"no server is running.*", "key", "list")
 		n.want(cli.ExitOK, anything, "", "whoami")
 

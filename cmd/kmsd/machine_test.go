@@ -54,6 +54,7 @@ type machine struct {
 	clock     cluster.Clock
 	awsConfig *aws.Config           // replaces the AWS variables, unless it is nil
 	installed string                // stands in for the default data directory
+	settings  string                // stands in for the default configuration file
 	hangups   chan chan<- os.Signal // receives the channel on which a server waits for SIGHUP
 }
 
@@ -120,8 +121,13 @@ func (m *machine) process(stdout, stderr io.Writer) cli.Process {
 
 // stat hides a node that is installed on the developer's machine.
 func (m *machine) stat(path string) (os.FileInfo, error) {
-	if path == "/var/lib/kmsd" {
+	switch {
+	case path == "/var/lib/kmsd":
 		path = m.installed
+	case strings.HasPrefix(path, "/var/lib/kmsd/"):
+		return nil, os.ErrPermission
+	case path == "/etc/kmsd/kmsd.yaml":
+		path = m.settings
 	}
 	return os.Lstat(path)
 }

@@ -54,7 +54,7 @@ func (o *operator) locate(std *cli.Streams, parsed *kong.Context) error {
 	command := parsed.Selected().Path()
 	namesNode := o.HasEndpoint() || given["data"] || given["endpoint"] || given["dir"] || given["audit-dir"] ||
 		o.Config+std.Getenv("KMSD_DATA")+std.Getenv("KMSD_AUDIT_DIR") != ""
-	mayFollow := !namesNode && slices.Contains(followAWS, command) && !std.Exists(o.Data)
+	mayFollow := !namesNode && slices.Contains(followAWS, command) && !std.HasNode(o.Data)
 	// Like the other key commands, key list also uses the login on a node.
 	o.useLogin = (mayFollow && slices.Contains(followLogin, command)) || (!namesNode && command == "key list")
 	client, err := o.resolve(std)
@@ -80,7 +80,7 @@ func (o *operator) locate(std *cli.Streams, parsed *kong.Context) error {
 	case mayFollow:
 		o.Endpoint = target.Endpoints
 	case command == "sso setup", command == "sso remove": // they never use the local node
-	case std.Exists(o.Data):
+	case std.HasNode(o.Data):
 		return safetext.Fprintf(std.Err, "kmsd: using the local node in %s, not the endpoint from %s; --endpoint selects another node\n", o.Data, target.EndpointsFrom)
 	default:
 		o.ignored = target.EndpointsFrom

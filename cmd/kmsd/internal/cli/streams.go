@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"strings"
 	"syscall"
 
@@ -58,12 +59,25 @@ func NewStreams(p Process) *Streams {
 
 // Exists reports whether a file exists. One that the user may not see counts.
 func (s *Streams) Exists(path string) bool {
+	return !errors.Is(s.lookUp(path), os.ErrNotExist)
+}
+
+// HasNode reports whether a node is set up in a data directory. That the directory exists is not enough:
+// the package also creates it on a workstation, where a user cannot see that it is empty.
+func (s *Streams) HasNode(dataDir string) bool {
+	if s.lookUp(filepath.Join(dataDir, "node.json")) == nil {
+		return true
+	}
+	return s.Exists(dataDir) && s.Exists("/etc/kmsd/kmsd.yaml")
+}
+
+func (s *Streams) lookUp(path string) error {
 	stat := s.stat
 	if stat == nil {
 		stat = os.Lstat
 	}
 	_, err := stat(path)
-	return !errors.Is(err, os.ErrNotExist)
+	return err
 }
 
 // Dial connects to an address on the process's network.
