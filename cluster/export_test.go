@@ -361,3 +361,10 @@ func (n *Node) CheckHistory(ctx context.Context, member string, term uint64) err
 
 // ReplayHistory returns the state at the end of the log, as the history gate gets it.
 func (n *Node) ReplayHistory() (*fsm.Snapshot, error) { return n.history.copy.Replay() }
+
+// StorePosition replaces the position that a stopped node has stored.
+func StorePosition(dir, nodeID string, p fsm.Position) error {
+	f := positionFile{NodeID: nodeID}
+	f.Position = p
+	return dataDir(dir).writeChecked(filePosition, f)
+}

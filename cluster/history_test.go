@@ -403,3 +403,28 @@ func TestRemovedDirectoriesAreJudged(t *testing.T) {
 		}
 	})
 }
+
+func TestDirectoryOfAForkedMemberIsKeptWhateverItsPosition(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := newFork(t, false)
+		c.startRestored(20)
+		c.start(intactNode)
+		c.wantIsolated()
+		id := c.nodes[intactNode].ID()
+		c.remove(0, intactNode)
+		c.wantStopped(intactNode, cluster.ErrRemoved, false)
+
+		removed := c.dirs[intactNode]
+		if err := cluster.StorePosition(removed, id, c.nodes[0].Machine().Snapshot().Position()); err != nil {
+			t.Fatal(err)
+		}
+		c.adapt = all(c.adapt, func(_ int, cfg *cluster.Config) { cfg.RemovedDirs = removed })
+		c.stop(0)
+		c.start(0)
+		c.ready()
+		want := []cluster.KeptCopy{{Path: removed}}
+		if got := c.nodes[0].Status().KeptCopies; !slices.Equal(got, want) {
+			t.Errorf("kept copies: got %v, want %v", got, want)
+		}
+	})
+}

@@ -141,6 +141,7 @@ func newDeparture(n *Node) *departure {
 		mayLeave:      n.mayLeave,
 		resign:        n.resign,
 		askLeaderOnce: n.askLeaderOnce,
+		hasForked:     func() bool { return n.history.hasForked() },
 		stop:          n.fatal.fail,
 	}
 }
