@@ -178,16 +178,6 @@ func (h *nodeHistory) isForeign(ctx context.Context, member string) bool {
 	return errors.Is(h.Compare(ctx, member), history.ErrForked)
 }
 
-// hasForked is like Isolated, but may be called before the gate is open.
-func (h *nodeHistory) hasForked() bool {
-	select {
-	case <-h.started:
-		return h.Isolated()
-	default:
-		return false
-	}
-}
-
 // storePosition writes the node's position if it has advanced.
 func (h *nodeHistory) storePosition() error {
 	p := h.copy.Reached()

@@ -141,7 +141,7 @@ func newDeparture(n *Node) *departure {
 		mayLeave:      n.mayLeave,
 		resign:        n.resign,
 		askLeaderOnce: n.askLeaderOnce,
-		hasForked:     func() bool { return n.history.hasForked() },
+		hasForked:     func() bool { return n.history.Isolated() },
 		stop:          n.fatal.fail,
 	}
 }
