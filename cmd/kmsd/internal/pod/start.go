@@ -27,6 +27,10 @@ const (
 // joins the cluster if necessary, and otherwise logs what it waits for. The caller must hold the
 // returned lock while the node runs.
 func (p *Pod) Prepare(ctx context.Context) (*durable.Lock, error) {
+	// This is not part of each attempt, because an operator may run a comparison while the pod waits.
+	if err := p.volume.dropTemporaryStates(); err != nil {
+		p.log.Warn("a temporary copy of the state was not deleted", "err", err)
+	}
 	var reason string
 	var logged time.Time
 	for delay := firstDelay; ; delay = min(delay+delay/4, maxDelay) {

@@ -76,6 +76,16 @@ func (v volume) tidy() error {
 	return errors.Join(os.RemoveAll(v.path(dirNew)), v.retireRemoved(time.Now()), makePrivate(v.data))
 }
 
+// dropTemporaryStates deletes the copies that a killed comparison or restore has left in TMPDIR, which
+// the chart sets to the volume. They would retain destroyed keys.
+func (v volume) dropTemporaryStates() error {
+	dirs, err := filepath.Glob(v.path("kmsd-state-*"))
+	for _, dir := range dirs {
+		err = errors.Join(err, os.RemoveAll(dir))
+	}
+	return err
+}
+
 // makePrivate removes the group permissions that Kubernetes adds when it mounts a volume for an
 // fsGroup. The node refuses files that have them.
 func makePrivate(dir string) error {

@@ -32,3 +32,15 @@ func TestRemovedNodeKeepsItsStateUntilItIsContained(t *testing.T) {
 		t.Errorf("the next start has left %v, want the audit log", got)
 	}
 }
+
+func TestStartDeletesTemporaryStates(t *testing.T) {
+	p := newNamespace(t).pods[0]
+	left := p.volume.path("kmsd-state-1")
+	check(t, os.MkdirAll(filepath.Join(left, "raft"), 0o700))
+	lock, err := p.Prepare(t.Context())
+	check(t, err)
+	check(t, lock.Release())
+	if _, err := os.Stat(left); !os.IsNotExist(err) {
+		t.Errorf("the copy is still there: %v", err)
+	}
+}
