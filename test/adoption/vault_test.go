@@ -159,7 +159,7 @@ func (v vault) testTransit() {
 		v.match(v.call("kms:Verify", input{"KeyId": "alias/" + key.typ, "Message": message, "Signature": signature, "SigningAlgorithm": key.algorithm}), `Valid":true`)
 	}
 	ciphertext := bare(v.post("transit/encrypt/rsa-2048", input{"plaintext": message})["ciphertext"])
-	v.follow(manual.MigrateFromVault, "Move a Transit key pair", "wrap-release", "wrap-oaep", "alias/release", "alias/oaep", "release", "rsa-2048",
+	v.follow(manual.MigrateFromVault, "Move a Transit key pair", "wrap-release", "wrap-oaep", "$KEY release", "$KEY oaep", "release", "rsa-2048",
 		"ECC_NIST_P256", "RSA_2048", "SIGN_VERIFY", "ENCRYPT_DECRYPT")
 	v.match(v.call("kms:Decrypt", input{"KeyId": "alias/oaep", "CiphertextBlob": ciphertext, "EncryptionAlgorithm": "RSAES_OAEP_SHA_256"}), `"aGVsbG8="`)
 
