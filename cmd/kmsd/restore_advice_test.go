@@ -2,6 +2,7 @@ package main
 
 import (
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -89,6 +90,44 @@ func TestLostRotationsOfAccessKeysNeedNoAWSCLI(t *testing.T) {
 		// The lost new access keys are still listed.
 		if out := n.expect(cli.ExitFailed, compare); strings.Contains(out, " aws ") {
 			t.Errorf("no command of IAM should be left:\n%s", out)
+		}
+	})
+}
+
+func TestLostEndOfARotationDeletesTheSameAccessKey(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		n.runLines("key create k", "app create a --key k", "app create b --key k", "app rotate a", "app rotate b")
+		revert := n.image()
+		ends := []string{"app rotate a --finish", "app rotate b --cancel"}
+		n.runLines(ends...)
+		compare := n.withKeys("backup", "compare", n.backup("newer"))
+		revert()
+
+		for _, end := range ends {
+			n.expect(cli.ExitFailed, compare, "run kmsd "+end+",")
+			n.runLines(end)
+		}
+		n.expect(cli.ExitOK, compare)
+	})
+}
+
+func TestRestoreAdviceForOwnPoliciesAndChangedParameters(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		put := func(value string) {
+			n.call("ssm PutParameter", `{"Name":"p","Type":"String","Overwrite":true,"Value":"`+value+`"}`)
+		}
+		put("common")
+		revert := n.image()
+		put("lost")
+		const policy = `{"Statement":[{"Effect":"Allow","Principal":"*","Action":"kms:PutKeyPolicy","Resource":"*"}]}`
+		n.call("kms CreateKey", `{"Policy":`+strconv.Quote(policy)+`}`)
+		restore := n.withKeys("restore", n.backup("newer"), "--missing", "--yes")
+		revert()
+		put("other")
+
+		out := n.expect(cli.ExitFailed, restore, "with their own policies", "add --include-undecided")
+		if strings.Contains(out, "kmsd key enable") {
+			t.Errorf("the key would be enabled with the default policy:\n%s", out)
 		}
 	})
 }

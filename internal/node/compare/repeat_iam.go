@@ -53,13 +53,22 @@ var rotateCommands = map[string]string{"/kmsd-app/": "kmsd app rotate", kms.Peop
 
 // mentionOwnRotation names kmsd's command for a deleted access key whose user the source still has.
 func (r *repeat) mentionOwnRotation(key *fsm.AccessKey) {
-	user, ok := r.source.View().Identity(key.UniqueID)
-	if !ok {
+	live := r.live.View()
+	user, isHere := live.Identity(key.UniqueID)
+	_, isThere := r.source.View().Identity(key.UniqueID)
+	if !isHere || !isThere || rotateCommands[user.Path] == "" {
 		return
 	}
-	if command, ok := rotateCommands[user.Path]; ok {
-		r.change("without the AWS CLI, run "+command+" "+Quote(user.Name)+", then the same with --finish, and compare again", "")
+	command := rotateCommands[user.Path] + " " + Quote(user.Name)
+	switch {
+	case len(live.AccessKeys(key.Account, key.Type, key.UniqueID)) == 1:
+		command += ", then the same with --finish"
+	case slices.Contains(user.Tags, fsm.Tag{Key: "kmsd:app-key", Value: key.ID}): // the new key of an open rotation
+		command += " --cancel"
+	default:
+		command += " --finish"
 	}
+	r.change("without the AWS CLI, run "+command+", and compare again", "")
 }
 
 func (r *repeat) deletedAccessKey(here *fsm.AccessKey) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/iam"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/compare"
@@ -29,7 +30,8 @@ type RestoreMissingResult struct {
 	Skipped   []string          `json:"skipped,omitempty"`
 	Refused   []RefusedResource `json:"refused,omitempty"`
 
-	toEnable []string // the restored keys that are enabled in the source
+	// These are the restored keys that are enabled in the source, with the default policy or their own.
+	toEnable, withOwnPolicy []string
 }
 
 // A RefusedResource was not restored, or only in part.
@@ -56,8 +58,8 @@ func (c *Restore) restoreMissing(ctx context.Context, std *cli.Streams, o *opene
 		err := t.sendParts(ctx, parts)
 		if err == nil {
 			r.Resources = append(r.Resources, arn)
-			if key, ok := parts[0].Record.(*fsm.Key); ok && key.State == kms.Enabled && key.Manager == kms.ManagerCustomer {
-				r.toEnable = append(r.toEnable, arn)
+			if key, ok := parts[0].Record.(*fsm.Key); ok {
+				r.noteRestoredKey(s.Machine.View(), key)
 			}
 			continue
 		}
@@ -240,8 +242,8 @@ func (r *RestoreMissingResult) print(to io.Writer, path string) error {
 	for _, refused := range r.Refused {
 		w.printf("  %s: %s\n", refused.ARN, refused.Reason)
 	}
-	if slices.ContainsFunc(r.Refused, func(refused RefusedResource) bool { return strings.Contains(refused.ARN, ":ssm:") }) {
-		w.printf("If you delete a parameter to make room for the source's, add --include-undecided.\n")
+	if slices.ContainsFunc(r.Refused, isParameterConflict) {
+		w.printf("If you save a parameter's values and delete it to make room for the source's, add --include-undecided.\n")
 	}
 	w.groups(r.Items, changeItems, undecidedChanges, revocationItems)
 	r.printKeysToEnable(w)
@@ -252,11 +254,33 @@ func (r *RestoreMissingResult) print(to io.Writer, path string) error {
 	return w.Flush()
 }
 
+func isParameterConflict(refused RefusedResource) bool {
+	return strings.Contains(refused.ARN, ":ssm:") && strings.Contains(refused.Reason, string(kms.CodeConflict))
+}
+
+// noteRestoredKey sets a key with its own policy apart, because the default policy may allow more.
+func (r *RestoreMissingResult) noteRestoredKey(source *fsm.View, key *fsm.Key) {
+	if key.State != kms.Enabled || key.Manager != kms.ManagerCustomer {
+		return
+	}
+	if policy, _ := source.PolicyText(key.PolicyHash); policy == iam.DefaultKeyPolicy(key.Account) {
+		r.toEnable = append(r.toEnable, key.ARN())
+	} else {
+		r.withOwnPolicy = append(r.withOwnPolicy, key.ARN())
+	}
+}
+
 func (r *RestoreMissingResult) printKeysToEnable(w listWriter) {
 	if len(r.toEnable) > 0 {
-		w.printf("These keys were enabled in the source. Nothing under them can be decrypted until you check their policies and run:\n")
+		w.printf("These keys were enabled in the source. Nothing under them can be decrypted until you run:\n")
 	}
 	for _, arn := range r.toEnable {
 		w.printf("    kmsd key enable %s\n", compare.Quote(arn))
+	}
+	if len(r.withOwnPolicy) > 0 {
+		w.printf("These keys were enabled in the source, with their own policies. Set those as kmsd backup compare shows, and only then enable the keys:\n")
+	}
+	for _, arn := range r.withOwnPolicy {
+		w.printf("  %s\n", arn)
 	}
 }
