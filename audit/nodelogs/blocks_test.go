@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
@@ -172,11 +173,12 @@ func TestBusyLogsAreSampled(t *testing.T) {
 		for i := 0; i < 2000 && b.copies.Busy(a.id); i++ {
 			a.load(t, 20, 200*time.Millisecond)
 		}
+		synctest.Wait() // a copy has no head while it is reopened after a bad block
 		caught := b.copies.Heads()[a.id]
 		a.load(t, 2000, time.Second)
 		<-time.After(time.Minute)
 		if b.copies.Busy(a.id) || b.copies.Heads()[a.id] != caught {
-			t.Error("bad blocks are still stored")
+			t.Errorf("bad blocks are still stored: the copy has grown from line %d to %d; busy: %v", caught.Seq, b.copies.Heads()[a.id].Seq, b.copies.Busy(a.id))
 		}
 		stored := strings.Contains(events(t, b.copyOf(a)), "X") // unless the first one was sampled
 		if _, err := audit.Verify(b.copyOf(a)); stored != (err != nil) {
