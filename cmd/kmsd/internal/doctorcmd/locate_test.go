@@ -17,6 +17,9 @@ func TestOnlyASelectedProfileReplacesTheMachine(t *testing.T) {
 	if err := os.WriteFile(file, []byte("[profile kmsd]\nendpoint_url = https://kms.invalid\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	if err := os.WriteFile(filepath.Join(dir, "node.json"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
 	for _, variable := range os.Environ() {
 		name, _, _ := strings.Cut(variable, "=")
 		if strings.HasPrefix(name, "AWS_") || strings.HasPrefix(name, "KMSD_") {
