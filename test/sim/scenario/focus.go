@@ -46,6 +46,7 @@ var focuses = []trial{
 	{"old-backups", inTurn(collectBackups, passDays(10), act(resumeAfterJump), collectBackups), withFrequentBackups},
 	{"quorum-outage", repeated(2, quorumOutage), func(s *settings) { withFewWrites(s); s.staleReads = staleTime }},
 	{"take-over", inTurn(stayCalm, act(takeOver)), func(s *settings) { withFewWrites(s); s.sites = 2 }},
+	{"new-member-in-site", inTurn(stayCalm, act(loseAndJoin)), func(s *settings) { withFewWrites(s); s.sites = 2 }},
 	{"flapping", flappingMember, withFewWrites},
 }
 
