@@ -2,7 +2,6 @@ package main
 
 import (
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -114,13 +113,13 @@ func TestLostEndOfARotationDeletesTheSameAccessKey(t *testing.T) {
 func TestRestoreAdviceForOwnPoliciesAndChangedParameters(t *testing.T) {
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		put := func(value string) {
-			n.call("ssm PutParameter", `{"Name":"p","Type":"String","Overwrite":true,"Value":"`+value+`"}`)
+			n.call("ssm PutParameter", `{"Name":"p","Type":"String","Overwrite":true,"Value":%q}`, value)
 		}
 		put("common")
 		revert := n.image()
 		put("lost")
 		const policy = `{"Statement":[{"Effect":"Allow","Principal":"*","Action":"kms:PutKeyPolicy","Resource":"*"}]}`
-		n.call("kms CreateKey", `{"Policy":`+strconv.Quote(policy)+`}`)
+		n.call("kms CreateKey", `{"Policy":%q}`, policy)
 		restore := n.withKeys("restore", n.backup("newer"), "--missing", "--yes")
 		revert()
 		put("other")
