@@ -59,34 +59,6 @@ func (d dataDir) keptDirs() ([]keptDir, error) {
 	return kept, err
 }
 
-// markForked is a line in the file REMOVED of a node that knew of a fork. Its stored position may not
-// show the fork, because it lacks the last second before a crash.
-const markForked = "forked\n"
-
-func (d dataDir) wasRemovedAfterFork() bool {
-	text, err := d.read(fileRemoved)
-	if err != nil {
-		return !errors.Is(err, os.ErrNotExist)
-	}
-	return strings.Contains(string(text), markForked)
-}
-
-// removedDir describes the former data directory of a node that was removed. It returns false if that
-// holds no state. A node from before cluster version 12 has no position, and counts as contained.
-func (d dataDir) removedDir() (keptDir, bool) {
-	nested, nestedErr := d.keptDirs()
-	node, nodeErr := d.readNode()
-	p, err := d.readPosition(node.NodeID)
-	k := keptDir{path: string(d), positions: []fsm.Position{p.Position}}
-	hadMarks := d.hasAny(fileReceipts)
-	k.unknown = errors.Join(nestedErr, nodeErr, err) != nil || (hadMarks && p.Mark == 0) || d.hasDiverged() || d.wasRemovedAfterFork()
-	for _, inner := range nested {
-		k.positions = append(k.positions, inner.positions...)
-		k.unknown = k.unknown || inner.unknown
-	}
-	return k, d.hasAny(dirRaft, dirLostRaft) || len(nested) > 0
-}
-
 // keep renames a directory with Raft's files so that no start and no resync deletes it.
 func (d dataDir) keep(name string) error {
 	for i := 1; ; i++ {

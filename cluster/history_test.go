@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -36,6 +37,8 @@ func exists(path string) bool {
 type forkedCluster struct {
 	*testCluster
 	later []string
+	// common is the position of the images.
+	common fsm.Position
 }
 
 const intactNode = 2
@@ -50,6 +53,7 @@ func newFork(t *testing.T, newTerm bool) *forkedCluster {
 	c.ready()
 	c.forward(0)
 	time.Sleep(2 * time.Second)
+	c.common = c.nodes[0].Machine().Snapshot().Position()
 	images := []string{t.TempDir(), t.TempDir()}
 	for i, image := range images {
 		copyDir(t, c.dirs[i], image)
@@ -380,51 +384,6 @@ func TestLeaveErasesOnlyContainedCopies(t *testing.T) {
 		c.stop(0)
 		if exists(recovered) {
 			t.Error("before-recovery is still there")
-		}
-	})
-}
-
-// A pod keeps the directory of a removed node beside that of its successor.
-func TestRemovedDirectoriesAreJudged(t *testing.T) {
-	simulate(t, func(t *testing.T) {
-		c := newFork(t, false)
-		volume := t.TempDir()
-		foreign, contained := filepath.Join(volume, "removed-1"), filepath.Join(volume, "removed-2")
-		copyDir(t, c.dirs[intactNode], foreign)
-		copyDir(t, c.dirs[1], contained)
-		unknown := filepath.Join(volume, "removed-3")
-		copyDir(t, c.dirs[intactNode], unknown)
-		removeAll(t, filepath.Join(unknown, "position.json"))
-		c.adapt = all(c.adapt, func(_ int, cfg *cluster.Config) { cfg.RemovedDirs = filepath.Join(volume, "removed-*") })
-		c.startRestored(20)
-		want := []cluster.KeptCopy{{Path: foreign}, {Path: contained, Contained: true}, {Path: unknown}}
-		if got := c.nodes[0].Status().KeptCopies; !slices.Equal(got, want) {
-			t.Errorf("kept copies: got %v, want %v", got, want)
-		}
-	})
-}
-
-func TestDirectoryOfAForkedMemberIsKeptWhateverItsPosition(t *testing.T) {
-	simulate(t, func(t *testing.T) {
-		c := newFork(t, false)
-		c.startRestored(20)
-		c.start(intactNode)
-		c.wantIsolated()
-		id := c.nodes[intactNode].ID()
-		c.remove(0, intactNode)
-		c.wantStopped(intactNode, cluster.ErrRemoved, false)
-
-		removed := c.dirs[intactNode]
-		if err := cluster.StorePosition(removed, id, c.nodes[0].Machine().Snapshot().Position()); err != nil {
-			t.Fatal(err)
-		}
-		c.adapt = all(c.adapt, func(_ int, cfg *cluster.Config) { cfg.RemovedDirs = removed })
-		c.stop(0)
-		c.start(0)
-		c.ready()
-		want := []cluster.KeptCopy{{Path: removed}}
-		if got := c.nodes[0].Status().KeptCopies; !slices.Equal(got, want) {
-			t.Errorf("kept copies: got %v, want %v", got, want)
 		}
 	})
 }

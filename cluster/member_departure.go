@@ -27,8 +27,8 @@ type departure struct {
 	resign func(context.Context) error
 	// askLeaderOnce sends the leader a request without retrying, over a new connection if fresh is set.
 	askLeaderOnce func(ctx context.Context, attempt int, kind peernet.Kind, body []byte, fresh bool) ([]byte, uint64, error)
-	// hasForked reports whether this node knows that its history has forked from the cluster's.
-	hasForked func() bool
+	// removalMark returns what the file REMOVED must say about this node's history.
+	removalMark func() string
 	// stop stops the node.
 	stop func(exitCode int, why error)
 
@@ -174,9 +174,7 @@ func (d *departure) askRemovalAt(ctx context.Context, addr string) (*joinReply, 
 // recordRemoval records on disk that this node is no longer a member, and stops the node.
 func (d *departure) recordRemoval(statement []byte, why error) {
 	text := fmt.Appendf(nil, "node %s of cluster %s\nstatement %x\n", d.id, d.clusterID, statement)
-	if d.hasForked() {
-		text = append(text, markForked...)
-	}
+	text = append(text, d.removalMark()...)
 	if why == ErrLeft {
 		d.left.Store(true)
 	}

@@ -141,7 +141,7 @@ func newDeparture(n *Node) *departure {
 		mayLeave:      n.mayLeave,
 		resign:        n.resign,
 		askLeaderOnce: n.askLeaderOnce,
-		hasForked:     func() bool { return n.history.Isolated() },
+		removalMark:   func() string { return n.history.removalMark(n) },
 		stop:          n.fatal.fail,
 	}
 }
