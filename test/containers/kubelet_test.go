@@ -20,6 +20,7 @@ var kubeletStages = []struct {
 }{
 	{"install", (*kubeHost).install},
 	{"service account", (*kubeHost).admitServiceAccount},
+	{"login in a pod", (*kubeHost).logInToPod},
 	{"deleted pod", (*kubeHost).deleteLeader},
 	{"deleted volume", (*kubeHost).deleteVolume},
 	{"older volume", (*kubeHost).restoreOlderVolume},
@@ -74,6 +75,15 @@ func (h *kubeHost) readSecretAs(account string) string {
 	pod := h.run("sed 's/serviceAccountName: api/serviceAccountName: " + account + "/' pod.yaml | kubectl -n payments create -o name -f -")
 	h.await("kubectl -n payments get " + pod + " | grep -E 'Completed|Error'")
 	return h.run("kubectl -n payments logs " + pod)
+}
+
+// logInToPod checks that the chart's writable directory is in the home that the container runtime assigns.
+func (h *kubeHost) logInToPod() {
+	login := manual.Steps(h.section("Bring back the newer writes"))[:2]
+	for _, step := range login {
+		h.run(step.Command)
+	}
+	wantText(h.T, h.run("kubectl exec kmsd-2 -- kmsd secret get payments/password --profile repair"), "swordfish")
 }
 
 func (h *kubeHost) deleteLeader() {
