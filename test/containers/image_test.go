@@ -49,6 +49,7 @@ func newBuilder(t *testing.T) builder { return newBuilderOf(t, manual.Path(t, ".
 // newBuilderOf returns a builder that has a stand-in for the Dockerfile's base image. The stand-in is
 // nearly empty: builds mount this machine's programs, Go and its caches.
 func newBuilderOf(t *testing.T, source string) builder {
+	output(t, exec.Command("go", "-C", source, "mod", "download")) // builds have no network
 	b, context := builder{t, t.TempDir(), source}, t.TempDir()
 	skeleton(t, filepath.Join(context, "root"))
 	write(t, filepath.Join(context, "Containerfile"), `FROM scratch

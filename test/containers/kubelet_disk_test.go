@@ -61,13 +61,12 @@ func version(t *testing.T) string {
 	return strings.TrimSpace(manual.Read(t, "internal/version/VERSION"))
 }
 
-// previousSource returns the previous build's files, and downloads its modules.
+// previousSource returns the previous build's files.
 func previousSource(t *testing.T) string {
 	dir := t.TempDir()
 	archive := filepath.Join(t.TempDir(), "source.tar")
 	output(t, exec.Command("git", "-C", manual.Path(t, "."), "archive", "--output", archive, previousCommit))
 	output(t, exec.Command("tar", "-x", "-C", dir, "-f", archive))
-	output(t, exec.Command("go", "-C", dir, "mod", "download"))
 	return dir
 }
 
