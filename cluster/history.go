@@ -65,8 +65,6 @@ type nodeHistory struct {
 	copy *history.Copy
 	// started is closed when Raft can be used. Raft calls the gate before that.
 	started chan struct{}
-	// lastIndexAtStart is the end of the log that earlier processes have written.
-	lastIndexAtStart uint64
 
 	dir    dataDir
 	nodeID string
@@ -196,7 +194,6 @@ func (h *nodeHistory) storePosition() error {
 // start runs the background work until the node stops. Each part has its own goroutine, because a
 // disk or a member can hang.
 func (h *nodeHistory) start(n *Node) {
-	h.lastIndexAtStart = n.raft.LastIndex()
 	close(h.started)
 	n.work.Go(func() {
 		for failing := false; sleep.For(n.ctx, historyInterval); {

@@ -9,8 +9,8 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 )
 
-// A removed node's stored position lacks the last second before a crash. These lines in the file
-// REMOVED keep its successor from deleting the only copy of that second's writes.
+// A removed node's log can have acknowledged writes beyond its stored position, if it crashed or was
+// cut off. These lines in the file REMOVED keep its successor from deleting their only copy.
 const (
 	// markForked is written by a node that knows of a fork, or cannot rule one out.
 	markForked = "forked\n"
@@ -26,7 +26,14 @@ func (h *nodeHistory) removalMark(n *Node) string {
 	if n.cfg.RemovedDirs == "" {
 		return "" // no successor will delete the directory
 	}
-	if reached := h.copy.Reached(); reached.Mark == 0 || reached.Index >= h.lastIndexAtStart {
+	reached := h.copy.Reached()
+	if reached.Mark == 0 {
+		return ""
+	}
+	if lost := n.stateLoss.Load(); lost != nil && (lost.end.Index == 0 || lost.end.Index > reached.Index) {
+		return markForked // the files that were set aside are unreadable, or have more
+	}
+	if reached.Index >= n.raft.LastIndex() {
 		return ""
 	}
 	state, err := h.copy.Replay()

@@ -3,7 +3,11 @@ package cluster_test
 import (
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/fsm"
@@ -59,6 +63,8 @@ func (c *testCluster) wantJudged(want cluster.KeptCopy) {
 	}
 }
 
+func asPods(_ int, cfg *cluster.Config) { cfg.RemovedDirs = cfg.DataDir + "-removed-*" }
+
 // removeAfterCrash removes the stopped node 2, and starts it as a pod that has stored only an earlier position.
 func (c *testCluster) removeAfterCrash(stored fsm.Position) {
 	c.t.Helper()
@@ -66,7 +72,7 @@ func (c *testCluster) removeAfterCrash(stored fsm.Position) {
 		c.t.Fatal(err)
 	}
 	c.remove(0, 2)
-	c.adapt = all(c.adapt, func(_ int, cfg *cluster.Config) { cfg.RemovedDirs = filepath.Join(c.t.TempDir(), "*") })
+	c.adapt = all(c.adapt, asPods)
 	c.start(2)
 	c.wantStopped(2, cluster.ErrRemoved, false)
 }
@@ -93,6 +99,75 @@ func TestCrashedMemberWithoutAForkIsContained(t *testing.T) {
 		c.start(1)
 		c.ready()
 		c.removeAfterCrash(stored)
+		c.wantJudged(cluster.KeptCopy{Path: c.dirs[2], Contained: true})
+	})
+}
+
+func TestRemovedMemberKeepsTheLastWritesOfItsLostState(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := newFork(t, false)
+		c.startRestored(20)
+		c.markStateLoss(intactNode)
+		c.removeAfterCrash(c.common)
+		c.wantJudged(cluster.KeptCopy{Path: c.dirs[intactNode]})
+	})
+}
+
+// A hookedLog calls a function once, before it stores the next entries.
+type hookedLog struct {
+	raft.LogStore
+	hook *atomic.Pointer[func()]
+}
+
+func (l hookedLog) StoreLogs(entries []*raft.Log) error {
+	if hook := l.hook.Swap(nil); hook != nil {
+		(*hook)()
+	}
+	return l.LogStore.StoreLogs(entries)
+}
+
+func TestRemovedMemberKeepsAWriteWhoseCommitItHasMissed(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		var hooks [3]atomic.Pointer[func()]
+		c := newCluster(t, 3, all(shortIntervals, stableLeader, fixedAddresses, asPods, func(i int, cfg *cluster.Config) {
+			cfg.Host.WrapLogStore = func(l raft.LogStore) raft.LogStore { return hookedLog{l, &hooks[i]} }
+		}))
+		c.ready()
+		if c.leader() != 0 {
+			c.makeLeader(0)
+		}
+		c.forward(0)
+		restore := c.takeImages(t)
+		cutOff := func() { c.isolate(intactNode, true) }
+		hooks[intactNode].Store(&cutOff)
+		c.forward(0)
+		until(t, "the write reaches the intact node", func() bool { return hooks[intactNode].Load() == nil })
+
+		for i := range intactNode {
+			c.nodes[i].Kill()
+			c.stop(i)
+		}
+		restore()
+		c.start(0)
+		c.start(1)
+		time.Sleep(30 * time.Second)
+		c.remove(0, intactNode)
+		c.isolate(intactNode, false)
+		c.wantStopped(intactNode, cluster.ErrRemoved, false)
+		c.wantJudged(cluster.KeptCopy{Path: c.dirs[intactNode]})
+	})
+}
+
+func TestRunningMemberIsContainedAfterItsRemoval(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, all(shortIntervals, stableLeader, fixedAddresses, asPods))
+		c.ready()
+		if c.leader() != 0 {
+			c.makeLeader(0)
+		}
+		c.forward(0)
+		c.remove(0, 2)
+		c.wantStopped(2, cluster.ErrRemoved, false)
 		c.wantJudged(cluster.KeptCopy{Path: c.dirs[2], Contained: true})
 	})
 }

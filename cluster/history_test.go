@@ -52,12 +52,8 @@ func newFork(t *testing.T, newTerm bool) *forkedCluster {
 	}))}
 	c.ready()
 	c.forward(0)
-	time.Sleep(2 * time.Second)
+	restore := c.takeImages(t)
 	c.common = c.nodes[0].Machine().Snapshot().Position()
-	images := []string{t.TempDir(), t.TempDir()}
-	for i, image := range images {
-		copyDir(t, c.dirs[i], image)
-	}
 	if newTerm {
 		c.killAll()
 		c.startAll()
@@ -68,11 +64,23 @@ func newFork(t *testing.T, newTerm bool) *forkedCluster {
 	}
 	c.wantEqual()
 	c.killAll()
-	for i, image := range images {
-		removeAll(t, c.dirs[i])
-		copyDir(t, image, c.dirs[i])
-	}
+	restore()
 	return c
+}
+
+// takeImages copies the disks of nodes 0 and 1 once they are idle, and returns a function that restores them.
+func (c *testCluster) takeImages(t *testing.T) (restore func()) {
+	time.Sleep(2 * time.Second)
+	images := []string{t.TempDir(), c.t.TempDir()}
+	for i, image := range images {
+		copyDir(t, c.dirs[i], image)
+	}
+	return func() {
+		for i, image := range images {
+			removeAll(t, c.dirs[i])
+			copyDir(t, image, c.dirs[i])
+		}
+	}
 }
 
 // killAll stops the nodes without a change of the leader.

@@ -174,12 +174,13 @@ func (d *departure) askRemovalAt(ctx context.Context, addr string) (*joinReply, 
 // recordRemoval records on disk that this node is no longer a member, and stops the node.
 func (d *departure) recordRemoval(statement []byte, why error) {
 	text := fmt.Appendf(nil, "node %s of cluster %s\nstatement %x\n", d.id, d.clusterID, statement)
-	text = append(text, d.removalMark()...)
 	if why == ErrLeft {
 		d.left.Store(true)
 	}
 	if d.left.Load() {
 		text = append(text, markEraseKept+markLeft...)
+	} else {
+		text = append(text, d.removalMark()...)
 	}
 	if err := d.dir.write(fileRemoved, text); err != nil {
 		d.left.Store(false) // so that the keys are kept: the next start needs them to ask again
