@@ -79,7 +79,8 @@ func (h *kubeHost) readSecretAs(account string) string {
 
 // logInToPod checks that the chart's writable directory is in the home that the container runtime assigns.
 func (h *kubeHost) logInToPod() {
-	login := manual.Steps(h.section("Bring back the newer writes"))[:2]
+	_, repair, _ := strings.Cut(h.section("If a volume was restored from a snapshot"), "### Bring back the newer writes")
+	login := manual.Steps(repair)[:2]
 	for _, step := range login {
 		h.run(step.Command)
 	}
