@@ -3,7 +3,6 @@ package cluster_test
 import (
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
@@ -14,8 +13,7 @@ func TestFlappingMemberStallsWritesAtMostTwice(t *testing.T) {
 		down        time.Duration
 	}{{1, 3 * time.Second}, {1, 1200 * time.Millisecond}, {0, 3 * time.Second}} {
 		t.Run(fmt.Sprint(tt), func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
 				b := newBubble(t, 3, 1)
 				defer b.end()
 				b.mustWrite(b.leader(0, 1, 2))
