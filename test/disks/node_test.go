@@ -85,6 +85,8 @@ func (h *host) joinSecondNode() {
 		" --cluster-listen " + guest.Address + ":9501 --api-listen :9401 --metrics-listen 127.0.0.1:9601" +
 		" --seal file:/etc/second/seal.key --seal-on-same-disk")
 	h.run("systemd-run --unit second --uid kmsd -p Type=notify kmsd server" + config)
+	// A new node registers its name once it has the state, which can take until after it is ready.
+	h.run("for attempt in {1..60}; do kmsd members | grep -w second && break; sleep 1; done")
 	contains(h.T, h.run("kmsd members"), "second")
 }
 
