@@ -2,15 +2,27 @@ package main
 
 import "slices"
 
-// failedSeeds are all seeds that have ever found a fault. Add each new one.
+// failedSeeds once found a fault for which no directed test is known. Add none: a change to the product gives a seed
+// a new history, so a new bug needs a directed test. Once a test covers a seed's fault, remove the seed, or move it
+// to finaleSeeds if no other seed has its finale.
 var failedSeeds = []uint64{
-	2, 9, 12, 13, 423, 445, 475, 12597, 12908, 15530, 17149, 18176, 19047, 24304, 24757, 30011, 31043, 31053, 33078, 33142, 33223, 33623, 33671, 33813, 33848,
-	33892, 33963, 500123, 500154, 500242, 500705,
+	33963,  // a flapping follower that forced a re-election stalled writes three times
+	500154, // a late message from an ended process was reported as a clone
+	500242, // a backup expired early after all clocks had jumped while the leader was cut off
+
+	// The faults of these seeds were not recorded.
+	9, 13, 445, 475, 33623, 33671, 33813, 33848,
 }
 
-// finaleSeeds add the finales that the first seeds lack: clones of running nodes,
-// a reverted majority that outgrows the log in the same term, and altered memory on a majority.
-var finaleSeeds = []uint64{15, 23, 80}
+// finaleSeeds add the finales that the other seeds lack.
+var finaleSeeds = []uint64{
+	12,     // a failing entry with later writes
+	15,     // clones of running nodes
+	23,     // a reverted majority that outgrows the log in the same term
+	80,     // altered memory on a majority
+	17149,  // a failing entry without later writes
+	500123, // a clone with its own address
+}
 
 // trialKinds is the number of consecutive seeds that play every trial once (scenario/trials.go).
 const trialKinds = 20
@@ -23,7 +35,7 @@ func trialSeeds(count uint64) (seeds []uint64) {
 	return seeds
 }
 
-// ordinarySeeds is the number of seeds, from 1 on, that fill a run of -fixed up to about eight minutes of CPU time.
+// ordinarySeeds is the number of seeds, from 1 on, that -fixed runs.
 const ordinarySeeds = 10
 
 // fixedSeeds returns the seeds of -fixed.

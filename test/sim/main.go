@@ -22,7 +22,7 @@ import (
 )
 
 var (
-	fixed     = flag.Bool("fixed", false, "run the fixed seeds, which include all that have ever failed, without a time limit")
+	fixed     = flag.Bool("fixed", false, "run the fixed seeds, without a time limit")
 	duration  = flag.Duration("time", time.Minute, "start no seed after this `duration`, not counting the build")
 	firstSeed = flag.Uint64("first", 1, "the first `seed`")
 	maxSeeds  = flag.Int("seeds", 0, "run at most this `number` of seeds")
