@@ -89,6 +89,15 @@ func (s *watchSite) watch(node int, run Run) {
 	s.check(err)
 }
 
+// cutOff separates the last node from the others, and waits until it has noticed.
+func (s *watchSite) cutOff(alone int) {
+	time.Sleep(2 * time.Second)
+	for other := range alone {
+		s.network.Cut(memnet.Route{From: alone, To: other}, memnet.Route{From: other, To: alone})
+	}
+	time.Sleep(15 * time.Second)
+}
+
 // poll lets the watcher poll up to three times.
 func (s *watchSite) poll() *launch {
 	s.log.Reset()
@@ -232,15 +241,8 @@ func TestWatchKeepsTheProgramUntilItCanBeReplaced(t *testing.T) {
 func TestWatchIgnoresOutagesAndStaleReads(t *testing.T) {
 	withWatchSite(t, 3, func(s *watchSite) {
 		const alone = 2
-		cut := func() {
-			time.Sleep(2 * time.Second)
-			for other := range alone {
-				s.network.Cut(memnet.Route{From: alone, To: other}, memnet.Route{From: other, To: alone})
-			}
-			time.Sleep(15 * time.Second)
-		}
 		s.watch(alone, Run{Secret: []string{"app"}})
-		cut()
+		s.cutOff(alone)
 		s.put(`{"A":"two"}`)
 		s.wantNoRestart("unavailable")
 		s.network.Heal()
@@ -248,7 +250,7 @@ func TestWatchIgnoresOutagesAndStaleReads(t *testing.T) {
 		s.wantRestart("A=two")
 
 		s.Apply(fsm.SetConfig{StaleReads: new(time.Hour.Milliseconds())})
-		cut()
+		s.cutOff(alone)
 		s.put(`{"A":"three"}`)
 		s.watch(alone, Run{Secret: []string{"app"}}) // a stale value suffices for the start
 		s.watcher.client = s.clientOf(alone, 0)
