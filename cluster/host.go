@@ -40,9 +40,5 @@ func (h *Host) network() peernet.Network {
 
 // diskSpace measures the volume that holds dir.
 func (h *Host) diskSpace(dir string) volume.Room {
-	if h.DiskSpace == nil {
-		return volume.Measure(dir)
-	}
-	free, total := h.DiskSpace()
-	return volume.Room{Free: free, Size: total}
+	return volume.MeasureWith(h.DiskSpace, dir)
 }

@@ -168,11 +168,7 @@ func (c *Config) currentSettings() (*config.Config, error) {
 
 // diskSpace measures the volume that holds dir.
 func (c *Config) diskSpace(dir string) volume.Room {
-	if c.Host.DiskSpace == nil {
-		return volume.Measure(dir)
-	}
-	free, total := c.Host.DiskSpace()
-	return volume.Room{Free: free, Size: total}
+	return volume.MeasureWith(c.Host.DiskSpace, dir)
 }
 
 // SocketName is the name of the admin socket in the data directory.

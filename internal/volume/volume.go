@@ -71,6 +71,15 @@ func Measure(dir string) Room {
 	return Room{Free: fs.Bavail * uint64(fs.Bsize), Size: fs.Blocks * uint64(fs.Bsize), FreeInodes: fs.Ffree, Inodes: fs.Files}
 }
 
+// MeasureWith is like Measure, but reports the figures of a test's substitute unless that is nil.
+func MeasureWith(substitute func() (free, total uint64), dir string) Room {
+	if substitute == nil {
+		return Measure(dir)
+	}
+	free, total := substitute()
+	return Room{Free: free, Size: total}
+}
+
 // Same reports whether two directories are on the same volume.
 func Same(a, b string) bool {
 	var x, y unix.Stat_t

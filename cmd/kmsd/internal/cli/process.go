@@ -35,10 +35,11 @@ type Process struct {
 
 	// NotifyContext is like signal.NotifyContext. It is nil in a process that gets no signals.
 	NotifyContext func(context.Context, ...os.Signal) (context.Context, context.CancelFunc)
-	// Network, Clock and Stat replace the machine's in tests, unless they are nil.
-	Network Network
-	Clock   Clock
-	Stat    func(path string) (os.FileInfo, error)
+	// Network, Clock, DiskSpace and Stat replace the machine's in tests, unless they are nil.
+	Network   Network
+	Clock     Clock
+	DiskSpace func() (free, total uint64)
+	Stat      func(path string) (os.FileInfo, error)
 }
 
 // Network carries TCP connections, and those to the admin socket, whose address is its path.

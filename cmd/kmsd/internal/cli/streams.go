@@ -44,6 +44,7 @@ type Streams struct {
 	NotifyContext func(context.Context, ...os.Signal) (context.Context, context.CancelFunc)
 	Network       Network
 	Clock         Clock
+	DiskSpace     func() (free, total uint64)
 	unsetenv      func(name string) error
 	stat          func(path string) (os.FileInfo, error)
 }
@@ -53,7 +54,7 @@ func NewStreams(p Process) *Streams {
 	return &Streams{
 		In: p.Stdin, Out: safetext.NewWriter(p.Stdout), Err: safetext.NewWriter(p.Stderr), Raw: p.Stdout, RawErr: p.Stderr, Environ: p.Environ,
 		Getenv: p.Getenv, LoadAWSConfig: p.LoadAWSConfig, NotifyHangup: p.NotifyHangup, Network: p.Network, Clock: p.Clock,
-		NotifyContext: p.NotifyContext, stat: p.Stat, unsetenv: p.Unsetenv,
+		NotifyContext: p.NotifyContext, DiskSpace: p.DiskSpace, stat: p.Stat, unsetenv: p.Unsetenv,
 	}
 }
 

@@ -153,12 +153,12 @@ func (e *examination) checkDisks() {
 		return
 	}
 	keep, _ := e.Config.Audit.Retention() // checkSettings reports an error
-	e.add(doctor.AuditSpace(auditDir, keep, volume.Measure(audit), e.now())...)
+	e.add(doctor.AuditSpace(auditDir, keep, volume.MeasureWith(e.std.DiskSpace, audit), e.now())...)
 }
 
 // checkDisk checks a directory or, if it does not exist yet, the ancestor in which it will be created.
 func (e *examination) checkDisk(name, dir string, exists bool) {
-	e.add(doctor.FreeSpace(name, dir, volume.Measure(dir)))
+	e.add(doctor.FreeSpace(name, dir, volume.MeasureWith(e.std.DiskSpace, dir)))
 	if err := syscall.Access(dir, writable); !exists && errors.Is(err, fs.ErrPermission) {
 		e.add(doctor.DiskSync.Skip("this user may not write where "+name+" will be", nil, fixAsRoot))
 		return

@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
@@ -138,7 +137,7 @@ func (d *Dev) withCluster(ctx context.Context, std *cli.Streams, use func(*node.
 	cfg := &node.DevConfig{
 		Nodes: d.Nodes, Listen: d.Listen, Data: d.Data, Account: d.Account, KMIPListen: d.KMIPListen, KMIPNames: d.KMIPName,
 		AccessKeyID: d.AccessKeyID, SecretAccessKey: d.SecretAccessKey, DroppedLogLines: std.Queue.Dropped,
-		Host: cluster.Host{Network: std.Network}, Clock: std.Clock, Console: d.Console, Socket: d.Socket,
+		Host: clusterHost(std), Clock: std.Clock, Console: d.Console, Socket: d.Socket,
 	}
 	if d.TestCredentials {
 		cfg.AccessKeyID, cfg.SecretAccessKey = node.TestAccessKeyID, node.TestSecretAccessKey

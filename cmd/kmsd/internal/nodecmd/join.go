@@ -79,7 +79,7 @@ func (c *Join) joinWith(ctx context.Context, std *cli.Streams, sealer seal.Seale
 	err := cluster.JoinCluster(ctx, cluster.JoinConfig{
 		DataDir: c.Config.Data, Seal: sealer, Token: c.Token, Addrs: c.Addrs,
 		Advertise: c.Config.Cluster.Advertise, APIAddress: c.Config.API.Advertise, Logger: c.Config.Log.Logger(std.Err),
-		Host: cluster.Host{Network: std.Network}, Clock: std.Clock, Site: c.Config.Site, NonVoter: c.NonVoter,
+		Host: clusterHost(std), Clock: std.Clock, Site: c.Config.Site, NonVoter: c.NonVoter,
 		SealKeys:    func() []string { return config.ClusterKeysOf(sealer) },
 		UnderOwnKey: func() { printProblem(std, node.SealUnderOwnKey) },
 	})

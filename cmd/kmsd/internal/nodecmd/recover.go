@@ -105,7 +105,7 @@ func (c *Recover) Run(ctx context.Context, std *cli.Streams) error {
 	cfg := cluster.RecoverConfig{
 		Node:   cluster.InitNode{DataDir: c.Config.Data, Seal: sealer, Advertise: c.Config.Cluster.Advertise, APIAddress: c.Config.API.Advertise},
 		Logger: log, IgnoreUnverified: c.IgnoreUnverifiedMembers, StopBefore: c.StopBefore,
-		Host: cluster.Host{Network: std.Network}, HoldVersion: c.Config.Cluster.HoldVersion, KeepAPICA: c.KeepAPICA, TakeOver: c.TakeOver,
+		Host: clusterHost(std), HoldVersion: c.Config.Cluster.HoldVersion, KeepAPICA: c.KeepAPICA, TakeOver: c.TakeOver,
 		Agree: func(s *cluster.Survivor) error {
 			for id := range s.Others {
 				out.Lost = append(out.Lost, id)

@@ -103,7 +103,7 @@ func (c *Server) open(ctx context.Context, log *slog.Logger, std *cli.Streams) (
 		cfg.Seal = c.sealer
 	}
 	cfg.DroppedLogLines, cfg.Stdout, cfg.NotifySocket = std.Queue.Dropped, std.Raw, std.Getenv("NOTIFY_SOCKET")
-	cfg.Host, cfg.Clock = cluster.Host{Network: std.Network}, std.Clock
+	cfg.Host, cfg.Clock = clusterHost(std), std.Clock
 	if c.member != nil {
 		cfg.Vouch, cfg.RemovedDirs = c.member.Vouch, c.member.RemovedDirs()
 	}
@@ -176,4 +176,9 @@ func withExitCode(err error) error {
 		return &cli.ExitError{Code: fatal.Code, Err: err}
 	}
 	return err
+}
+
+// clusterHost returns the parts of the machine that a test has replaced.
+func clusterHost(std *cli.Streams) cluster.Host {
+	return cluster.Host{Network: std.Network, DiskSpace: std.DiskSpace}
 }

@@ -144,7 +144,7 @@ func normalizeSettings(c *config.Config) (err error) {
 // dataRoom returns the bytes that the node can use. For a new node, that is the free space as kmsd doctor
 // counts it. An existing node's logs may already fill its volume, and must not be cut short.
 func (s *setupRun) dataRoom() uint64 {
-	room := volume.Measure(machine.ExistingAncestor(s.Config.Data))
+	room := volume.MeasureWith(s.std.DiskSpace, machine.ExistingAncestor(s.Config.Data))
 	if s.clusterID != "" {
 		return room.Size
 	}
