@@ -1,6 +1,7 @@
 package deptest_test
 
 import (
+	"go/version"
 	"regexp"
 	"strings"
 	"testing"
@@ -18,6 +19,15 @@ func TestModulesRequireNoNewerGo(t *testing.T) {
 		if len(got) != 1 || got[0] != "go "+minimumGo {
 			t.Errorf("%s has %q, want only go %s", name, got, minimumGo)
 		}
+	}
+}
+
+// Without GOTOOLCHAIN, an older Go downloads exactly minimumGo, which lacks later security fixes.
+func TestInstallationNamesPatchedGo(t *testing.T) {
+	t.Parallel()
+	match := regexp.MustCompile(`GOTOOLCHAIN=(\S+) make build`).FindStringSubmatch(manual.Read(t, manual.Install))
+	if match == nil || version.Compare(match[1], "go"+minimumGo) <= 0 {
+		t.Errorf("the installation page has %q, want a Go after %s", match, minimumGo)
 	}
 }
 
