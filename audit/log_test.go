@@ -26,6 +26,9 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // open opens a log that is closed at the test's end.
 func open(t testing.TB, cfg audit.Config) *audit.Log {
 	t.Helper()
+	if cfg.Room == nil { // retention differs on a machine whose disk is nearly full
+		cfg.Room = quiet(cfg.Dir, false).Room
+	}
 	l, err := audit.Open(cfg)
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/volume"
 )
 
@@ -80,6 +81,7 @@ func content(t testing.TB, dir string) []byte {
 
 // Closed files are compressed after a day or when disk space is low, and keep their contents.
 func TestClosedFilesAreCompressed(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	for _, crowded := range []bool{false, true} {
 		dir := t.TempDir()

@@ -78,6 +78,7 @@ func (m *movableCluster) leaveUnreplicated() int {
 // Only one node can win the election, and it is the one that the others can reach
 // and that cannot reach them.
 func TestMovedMembersAreFoundByTheirNextLeader(t *testing.T) {
+	sweep.Long(t)
 	inRealTime(t)
 	m := newMovableCluster(t, nil)
 	longest := m.leaveUnreplicated()
@@ -95,6 +96,7 @@ func TestMovedMembersAreFoundByTheirNextLeader(t *testing.T) {
 // All nodes have moved. The operator configures one node's address on the others, or some node's
 // address on each.
 func TestAllMembersMove(t *testing.T) {
+	sweep.Long(t)
 	inRealTime(t)
 	for name, hints := range map[string][3][]int{
 		"one is named":        {{}, {0}, {0}},
@@ -139,6 +141,7 @@ func TestAllMembersMove(t *testing.T) {
 // While a member was down, all others moved and renewed their keys, so it recognizes none of them
 // and has no valid address. It moves as well.
 func TestMemberReturnsToMovedAndRenewedMembers(t *testing.T) {
+	sweep.Long(t)
 	inRealTime(t)
 	var clock steppedClock
 	m := newMovableCluster(t, func(_ int, cfg *cluster.Config) {
@@ -193,6 +196,7 @@ func TestMemberReturnsToMovedAndRenewedMembers(t *testing.T) {
 // The gossip keys that a node stores follow the state. If the file is missing or damaged, the node
 // waits for the leader as it did at its first start.
 func TestStoredGossipKeys(t *testing.T) {
+	sweep.Long(t)
 	inRealTime(t)
 	m := newMovableCluster(t, nil)
 	kept := func() {

@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { defineConfig } from '@playwright/test';
 
@@ -10,6 +11,9 @@ function chromium(): string {
   if (!found) throw new Error('chromium is not on the PATH: install it, or set KMSD_CONSOLE_BROWSER');
   return found;
 }
+
+// The nodes and Chromium create Unix sockets there, whose paths are limited to about 100 bytes.
+if (tmpdir().length > 20) process.env.TMPDIR = '/tmp';
 
 const offline = [
   '--disable-background-networking',

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/crypto"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -45,6 +46,7 @@ func TestOAEP(t *testing.T) {
 }
 
 func TestOAEPRefusesEverythingElse(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	key, other := openFixture(t, "RSA_2048"), generate(t, "RSA_2048").open(t, "RSA_2048")
 	for alg, otherAlg := range map[kms.EncryptionAlgorithm]kms.EncryptionAlgorithm{

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/crypto"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -56,6 +57,7 @@ func (p *publicVector) UnmarshalJSON(b []byte) error {
 // Signatures are tested in one direction here; what Sign makes is verified in
 // TestSignatures, and where it is deterministic in TestWycheproofPKCS1Sign.
 func TestWycheproofSignatures(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	for _, tc := range []struct {
 		file string
@@ -346,6 +348,7 @@ func TestWycheproofOAEP(t *testing.T) {
 // belong there. All are refused: a key has one encoding, so that nobody gets two answers
 // about one.
 func TestWycheproofECDH(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	for _, tc := range []struct {
 		file  string

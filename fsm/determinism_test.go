@@ -18,6 +18,7 @@ import (
 // batches, and to a third that is a restored snapshot from somewhere in the
 // middle on. KMSD_TEST_SEED selects other commands.
 func TestDeterminism(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	first := sweep.Seed(t)
 	seeds := []uint64{first + 4, 1, 2, 3, 4, first + 5}[:sweep.Size(2, 6)]

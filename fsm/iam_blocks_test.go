@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -28,6 +29,7 @@ func signOnWith(client string) fsm.SetSignOn {
 }
 
 func TestBlockQuotaKeepsRecentlyLiftedBlocks(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	d := started(t, nil)
 	for i := range 10_000 {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -122,6 +123,7 @@ func TestCreateKeyLimits(t *testing.T) {
 
 // TestDefaultKeyQuota fills a Region up to AWS's number.
 func TestDefaultKeyQuota(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	d := started(t, nil)
 	d.BulkKeys(createKey(1).Key, 99_999, keyID)

@@ -4,9 +4,11 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 func TestRestoresAreTraced(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	d := withToken(t)
 	d.ok(fsm.VersionBump{Version: fsm.History})

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -188,6 +189,7 @@ func storedValues(state *fsm.Snapshot) (out []string) {
 
 // Whatever the two histories, --keep-newer leaves a consistent state, and loses no value unannounced.
 func TestKeepNewerOfRandomValues(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	for seed := range uint64(10) {
 		d, rng := started(t, nil), rand.New(rand.NewPCG(seed, 0))

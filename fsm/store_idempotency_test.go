@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -137,6 +138,7 @@ func TestOnceSweep(t *testing.T) {
 
 // TestOnceCount checks that the oldest entries are removed when there are more than 200,000.
 func TestOnceCount(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	d := started(t, nil)
 	keyOf := func(i int) (k fsm.ReqKey) {

@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -230,6 +231,7 @@ func checkSnapshot(t *testing.T, name string, d *driver) {
 // TestRestoreRefuses damaged snapshots, and keeps the old state. The steps are
 // coprime to the usual sizes, so that every kind of field is hit.
 func TestRestoreRefuses(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	data := persist(t, populated(t).Machine)
 	old := started(t, nil)

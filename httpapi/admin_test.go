@@ -18,6 +18,7 @@ import (
 	"github.com/kmsd/kmsd/httpapi"
 	"github.com/kmsd/kmsd/iam/sigv4"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
+	"github.com/kmsd/kmsd/internal/test/testhost"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -35,16 +36,7 @@ var (
 	stranger = &adminclient.Credentials{AccessKeyID: testkit.OtherKey, SecretAccessKey: secretKey}
 )
 
-// socketPath returns a path for a socket: t.TempDir's may be too long.
-func socketPath(t *testing.T) string {
-	t.Helper()
-	dir, err := os.MkdirTemp("", "kmsd")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	return filepath.Join(dir, "admin.sock")
-}
+func socketPath(t *testing.T) string { return filepath.Join(testhost.SocketDir(t), "admin.sock") }
 
 func startAdmin(t *testing.T) *adminNode {
 	t.Helper()

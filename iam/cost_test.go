@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/iam"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // cost is a key policy at the size limit, with the worst-case request of a given length.
@@ -98,6 +99,7 @@ func TestAllPoliciesOfAUserAreDecided(t *testing.T) {
 // A request that exhausts the step budget is denied with that reason: an Allow does not apply, and
 // a Deny does. The root user can still replace the key policy.
 func TestTooLargeRequests(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	var names []string
 	for i := range 2000 {

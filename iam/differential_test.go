@@ -30,6 +30,7 @@ func pairs(t *testing.T, usual int) (n int, seed uint64) {
 // TestNaiveEvaluatorAgrees decides random pairs with the evaluator under test and
 // with the naive one.
 func TestNaiveEvaluatorAgrees(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	n, seed := pairs(t, sweep.Size(6_000, 1_000_000))
 	t.Logf("KMSD_TEST_SEED=%d KMSD_TEST_PAIRS=%d", seed, n)

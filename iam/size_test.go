@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/iam"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // full fills a key policy up to its limit with what one item adds.
@@ -44,6 +45,7 @@ func largest() map[string]string {
 // A policy's reported size matches its real memory use, which is bounded by the length of its text.
 // No other test runs in parallel with this one.
 func TestSize(t *testing.T) {
+	sweep.Long(t)
 	for name, text := range largest() {
 		const copies = 20
 		kept := make([]*iam.Policy, copies)

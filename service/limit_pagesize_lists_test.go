@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/internal/apis"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/wire"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -146,6 +147,7 @@ var otherLists = map[string]string{
 
 // Every operation that has a marker, or is called List…, needs a worst case that shows its bound.
 func TestEveryListEndsBySize(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	missing := listOperations(t)
 	for name, page := range fullPages() {

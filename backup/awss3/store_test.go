@@ -15,6 +15,7 @@ import (
 
 	"github.com/kmsd/kmsd/backup/awss3"
 	"github.com/kmsd/kmsd/internal/test/bucket"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // open starts a mock store and opens it through the AWS configuration.
@@ -57,6 +58,7 @@ var whole = sync.OnceValue(func() []byte {
 var sizes = []int{0, 1, 8<<20 - 1, 8 << 20, 8<<20 + 1, 16 << 20, 17 << 20}
 
 func TestObjects(t *testing.T) {
+	sweep.Long(t)
 	served, s := open(t)
 	served.Put("of/another", nil)
 	for _, size := range sizes {
@@ -133,6 +135,7 @@ func TestPut(t *testing.T) {
 
 // After any fault, no unacknowledged object and no parts remain.
 func TestFaults(t *testing.T) {
+	sweep.Long(t)
 	served, s := open(t)
 	for _, operation := range []string{"PutObject", "CreateMultipartUpload", "UploadPart", "CompleteMultipartUpload", "ListObjectsV2"} {
 		for _, fault := range []bucket.Fault{bucket.Refused, bucket.Busy, bucket.Cut, bucket.Lost, bucket.Damaged} {

@@ -99,6 +99,7 @@ func (t *totals) add(s *sim, seed int64) {
 // TestNoNodeServesAnOldState simulates the protocol with all faults, and on fewer seeds without
 // some of them.
 func TestNoNodeServesAnOldState(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	fewer := max(seeds/4, min(seeds/2, 20)) // enough for the activity check to hold in any range of seeds
 	for _, tt := range []struct {

@@ -73,6 +73,7 @@ type crashRun struct {
 // TestJournalSurvivesPowerFailures cuts the power before syncs of the journal and between operations.
 // The log must be the acknowledged one, with all or nothing of the operation in progress.
 func TestJournalSurvivesPowerFailures(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	for i := range sweep.Size(6, 300) {
 		seed := 1000*sweep.Seed(t) + uint64(i)

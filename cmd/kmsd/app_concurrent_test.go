@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // noLock, in a command of interleave, makes its endpoint refuse the lock.
@@ -68,6 +70,7 @@ func (s *appSite) interleave(setup []string, first, second string, check func(na
 }
 
 func TestConcurrentAppCommandsPrintNoDeadKey(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		const create, rotate = "create NAME --key shop", "rotate NAME"
 		worksOrFailed := func(r result) bool { return r.code != 0 || s.works(r) }
@@ -89,6 +92,7 @@ func TestConcurrentAppCommandsPrintNoDeadKey(t *testing.T) {
 }
 
 func TestConcurrentAppCommandsLoseNoRevocation(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		user := []string{"create NAME --key shop --parameter-path /stays --parameter-path /revoked"}
 		role := []string{"create NAME --parameter-path /a --subject revoked --issuer https://a.invalid"}
@@ -145,6 +149,7 @@ func TestAppRevokesWithoutTheLock(t *testing.T) {
 }
 
 func TestAppUpdateWithoutTheLockLosesNoRevocation(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		setup := []string{"create NAME --parameter-path /stays --parameter-path /revoked"}
 		holdsOrFails := func(name string, _ []result, a, b result) bool {
@@ -159,6 +164,7 @@ func TestAppUpdateWithoutTheLockLosesNoRevocation(t *testing.T) {
 }
 
 func TestAppUpdateWithoutTheLockRestoresNoTrust(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		const tokens = " --issuer https://a.invalid --audience a"
 		setup := []string{"create NAME --parameter-path /a --subject revoked" + tokens}
@@ -199,6 +205,7 @@ func TestAppCreateDoesNotWaitForItsOwnLock(t *testing.T) {
 }
 
 func TestAppRotationsWithoutTheLockLeaveAWorkingKey(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		const create, rotate = "create NAME --key shop", "rotate NAME"
 		const finish, cancel = rotate + " --finish --yes", rotate + " --cancel --yes"

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
@@ -120,6 +121,7 @@ func (c *appCutter) wantKeys(step int, printed ...result) {
 }
 
 func TestAppCommandsCanBeRepeated(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		c := newAppCutter(s)
 		const create, update = "create shop --key shop", "update shop --parameter-path /a"

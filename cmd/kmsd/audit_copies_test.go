@@ -10,6 +10,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
@@ -27,6 +28,7 @@ func (e *examinedCluster) wantCopyWarning(i int, after time.Duration, want bool)
 }
 
 func TestStatusReportsGapInCopy(t *testing.T) {
+	sweep.Long(t)
 	runExamined(t, func(t *testing.T, e *examinedCluster) {
 		const twoChecks = 65 * time.Second
 		check := func(err error) {
@@ -56,6 +58,7 @@ func TestStatusReportsGapInCopy(t *testing.T) {
 }
 
 func TestStatusReportsDamageInOwnLog(t *testing.T) {
+	sweep.Long(t)
 	runExamined(t, func(t *testing.T, e *examinedCluster) {
 		const twoChecks = 65 * time.Second
 		for range 20 {
@@ -90,6 +93,7 @@ func TestStatusReportsDamageInOwnLog(t *testing.T) {
 }
 
 func TestStatusReportsLaggingCopy(t *testing.T) {
+	sweep.Long(t)
 	runExamined(t, func(t *testing.T, e *examinedCluster) {
 		leader := e.Leader()
 		a, b := (leader+1)%3, (leader+2)%3

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
@@ -35,6 +36,7 @@ func (n *forkNode) printedCompare() []string {
 }
 
 func TestKeptCopyOutlivesRootKeys(t *testing.T) {
+	sweep.Long(t)
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		revert := n.image()
 		key := n.newKey()
@@ -62,6 +64,7 @@ func TestKeptCopyOutlivesRootKeys(t *testing.T) {
 
 // The recovered node has only one root key, whichever step the rotation had reached.
 func TestKeptCopyOutlivesARecoveryDuringARotation(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	for delay := 250 * time.Millisecond; delay < 2*time.Second; delay += 500 * time.Millisecond {
 		t.Run(delay.String(), func(t *testing.T) {
@@ -127,6 +130,7 @@ func TestCompareListsMovedValues(t *testing.T) {
 
 // Other writes to the same records here must not hide what the source has done.
 func TestCompareListsChangesOfBothSides(t *testing.T) {
+	sweep.Long(t)
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		key := n.newKey()
 		create := []string{"kmip", "client", "create", "db", "--key", key, "--key-type=ecdsa", "--out", filepath.Join(n.dir, "db")}
@@ -232,6 +236,7 @@ func TestRestoreMissingSkipsWhatWasDestroyedAfterARollback(t *testing.T) {
 
 // A replica that only the source has would bring back the material of a key that the cluster has deleted.
 func TestReplicaOfADestroyedKeyIsUndecided(t *testing.T) {
+	sweep.Long(t)
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		primary := firstValue(n.call("kms CreateKey", `{"MultiRegion":true}`), "Arn")
 		revert := n.image()
@@ -318,6 +323,7 @@ func TestCompareVerifiesTheClustersAuditRecords(t *testing.T) {
 }
 
 func TestRestoreMissingSkipsDisplacedVersions(t *testing.T) {
+	sweep.Long(t)
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		const put = `{"Name":"p","Type":"String","Value":"value","Overwrite":true}`
 		n.call("ssm PutParameter", put)

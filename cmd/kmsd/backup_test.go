@@ -12,6 +12,7 @@ import (
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -72,6 +73,7 @@ func TestConfigCheckOfBackupDir(t *testing.T) {
 // A follower retains its newest backup while it knows of no other, and removes it soon after it
 // learns of three.
 func TestFollowerRemovesSupersededBackup(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		leader := newSimulatedNode(t)

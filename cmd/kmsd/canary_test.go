@@ -24,6 +24,7 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/test/canary"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/service/kmsapi"
 )
 
@@ -49,6 +50,7 @@ func canaryPolicy(account string) *string {
 // searches all files and the log for them. The audit log is intentionally in plaintext, and must
 // contain what CloudTrail shows and nothing else.
 func TestCanaries(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := startCluster(t)

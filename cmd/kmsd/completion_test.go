@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // TestComplete completes command lines whose last word is unfinished.
 func TestComplete(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	for line, want := range map[string]string{
 		"tok":                               "token",

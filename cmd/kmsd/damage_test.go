@@ -32,7 +32,7 @@ func (n *testNode) appendFailingEntry() uint64 {
 	member, err := cluster.Open(t.Context(), cluster.Config{
 		DataDir: n.data, Seal: sealer, ListenAddr: memnet.Addr(0, 0), Logger: slog.New(slog.DiscardHandler), Clock: bubbleClock{},
 		Resolve: func(string) (string, bool) { return "", false },
-		Host:    cluster.Host{Network: memnet.New(1).Machine(0), TrustDates: true},
+		Host:    cluster.Host{Network: memnet.New(1).Machine(0), DiskSpace: memnet.EmptyDisk, TrustDates: true},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testcluster"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
@@ -117,6 +118,7 @@ func TestDoctorWithoutQuorum(t *testing.T) {
 
 // TestDoctorFindsBlockedUDP puts a member behind a forwarder of TCP, which drops UDP.
 func TestDoctorFindsBlockedUDP(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	first, second := newTestNode(t, "name: kms1\n"), newTestNode(t, "name: kms2\n")
 	first.init()

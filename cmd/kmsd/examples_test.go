@@ -7,6 +7,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // commandLines matches the kmsd command lines in a help text, without shell redirections and pipes.
@@ -14,6 +15,7 @@ var commandLines = regexp.MustCompile(`\bkmsd [^>|)\n]+`)
 
 // TestExamples checks that the help of each command shows an example, and that the example parses.
 func TestExamples(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	model := commandModel()
 	wantExamplesParse(t, "", model.Detail)

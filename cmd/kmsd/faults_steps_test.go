@@ -22,6 +22,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/transport"
+	"github.com/kmsd/kmsd/internal/test/testhost"
 )
 
 // This file has the preparations and results of serverCommands that take more than a line.
@@ -206,7 +207,7 @@ func newBackupRecipient(s *faultSite) {
 func (s *faultSite) cryptsetup(line string) string {
 	const program = "/usr/sbin/cryptsetup"
 	if _, err := os.Stat(program); err != nil {
-		s.t.Skip("cryptsetup is not installed")
+		testhost.Lacks(s.t, "cryptsetup")
 	}
 	output, err := exec.Command(program, strings.Fields(s.expand(line))...).CombinedOutput()
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/internal/client/transport"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // A commandRow describes one use of a command that calls a server. Its texts can use the variables of
@@ -51,6 +52,7 @@ func TestEveryCommandHasAFaultRow(t *testing.T) {
 }
 
 func TestCommandsReportOnlyRealSuccess(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	for group, rows := range serverCommands {
 		t.Run(group, func(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // The restored side outgrows the lost one, so its backup has the higher log index.
@@ -36,6 +37,7 @@ func TestInitRefusesBackupsOfForkedHistories(t *testing.T) {
 }
 
 func TestKeptCopyIsReported(t *testing.T) {
+	sweep.Long(t)
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		revert := n.image()
 		n.newKey()

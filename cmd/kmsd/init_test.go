@@ -16,6 +16,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
+	"github.com/kmsd/kmsd/internal/test/testhost"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
@@ -41,7 +42,7 @@ func newSimulatedNode(t *testing.T) *testNode { return newSimulatedMachine(t).ne
 func (m *machine) newNode(more string) *testNode {
 	t := m.t
 	t.Helper()
-	n := &testNode{machine: m, dir: t.TempDir(), clusterAddr: m.freeAddr()}
+	n := &testNode{machine: m, dir: testhost.SocketDir(t), clusterAddr: m.freeAddr()}
 	n.data, n.config = filepath.Join(n.dir, "data"), filepath.Join(n.dir, "kmsd.yaml")
 	text := "data: " + n.data + "\nseal: file:" + filepath.Join(n.dir, "seal.key") + "\nseal-on-same-disk: true\ndrain: 100ms\n" +
 		"cluster: {listen: '" + n.clusterAddr + "'}\n" +

@@ -12,6 +12,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/kept"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -37,6 +38,7 @@ func decodeResult(t *testing.T, got result, into any) {
 
 // TestKeptAuditLogs verifies and searches the logs, copies and index files of earlier versions.
 func TestKeptAuditLogs(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	forKeptBackups(t, func(t *testing.T, name string) {
 		c := kept.Unpack(t, name)
@@ -58,6 +60,7 @@ func TestKeptAuditLogs(t *testing.T) {
 
 // TestKeptBackups verifies the backups of earlier versions and makes new clusters from them.
 func TestKeptBackups(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	forKeptBackups(t, func(t *testing.T, name string) {
 		c := kept.Unpack(t, name)
@@ -82,6 +85,7 @@ func TestKeptBackups(t *testing.T) {
 // TestKeptBackupsRestore restores the backup of an earlier version into its own cluster, after the keys
 // that decrypt the kept ciphertexts were disabled.
 func TestKeptBackupsRestore(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	forKeptBackups(t, func(t *testing.T, name string) {
 		k := openKept(t, name, func(made time.Time) time.Time { return made.Add(time.Minute) })

@@ -16,6 +16,7 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/test/kept"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
@@ -180,6 +181,7 @@ func forArchives(t *testing.T, names []string, test func(t *testing.T, name stri
 // and checks that everything is unchanged: keys with their policies, grants, tags and last uses,
 // users, roles, accounts, ciphertexts, signatures, shared secrets and the usage totals.
 func TestKeptDirectories(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	forArchives(t, kept.Archives(t), func(t *testing.T, name string) {
 		k := openKept(t, name, func(made time.Time) time.Time { return made.Add(time.Minute) })
@@ -196,6 +198,7 @@ func TestKeptDirectories(t *testing.T) {
 // years. Their certificates expired long ago, but they must find each other and renew them.
 // After kmsd resume, everything that had an expiration date is gone, and everything else still works.
 func TestKeptDirectoriesYearsLater(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	forArchives(t, kept.Archives(t), func(t *testing.T, name string) {
 		k := openKept(t, name, func(made time.Time) time.Time { return made.AddDate(3, 0, 0) })
@@ -218,6 +221,7 @@ func TestKeptDirectoriesYearsLater(t *testing.T) {
 
 // TestKeptTimeIsRepaired opens a directory that 6c52dfa wrote at what is now a future time.
 func TestKeptTimeIsRepaired(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	forArchives(t, []string{"6c52dfa-cluster"}, func(t *testing.T, name string) {
 		k := openKept(t, name, func(made time.Time) time.Time { return made.Add(-30 * time.Minute) })

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -24,6 +25,7 @@ func (s *appSite) line(code int, input, line string, patterns ...string) result 
 }
 
 func TestKeyLifecycle(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.line(0, "", "key create other --description mine", "^Created alias/other: arn:")
 		s.line(0, "", "key create other", "already exists")
@@ -86,6 +88,7 @@ func TestKeyAliasNeverMovesAName(t *testing.T) {
 }
 
 func TestInterruptedKeyCommandsLeaveOneKey(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		c, keys := newAppCutter(s), 1
 		for _, command := range []string{"create c%d", "import i%d " + testtext.WriteFile(t, strings.Repeat("ab", 32)+"\r\n")} {
@@ -127,6 +130,7 @@ func TestPlantedKeysAreNotAdopted(t *testing.T) {
 }
 
 func TestSignatures(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		large := strings.Repeat("x", 100_000)
 		for spec, algorithm := range map[string]string{

@@ -20,12 +20,14 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/kmip/kmipcert"
 	"github.com/kmsd/kmsd/internal/test/fakeissuer"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // The client's files stay unchanged, except for the rotation of the KMIP CA at the end.
 func TestKMIPClientOutlivesTheCluster(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		backups := t.TempDir()
@@ -97,6 +99,7 @@ func (n *kmipNode) wantKMIPOnAFollower(db database) {
 }
 
 func TestKMIPClientCommands(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := startKMIPNode(t, "--metrics-listen", kmipMetrics)

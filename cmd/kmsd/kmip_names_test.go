@@ -7,10 +7,12 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
 func TestKMIPSettingsFitTheListener(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := startKMIPNode(t, "--kmip-name=kmip.example.com")

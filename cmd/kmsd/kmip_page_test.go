@@ -17,11 +17,13 @@ import (
 	"github.com/kmsd/kmsd/internal/kmip/kmipcert"
 	"github.com/kmsd/kmsd/internal/test/fakeissuer"
 	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 // TestKMIPPage runs the kmsd commands of the page, and then uses the files of its clients.
 func TestKMIPPage(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		commands := regexp.MustCompile(`(?m)^kmsd ((?:dev|kmip) [^>\n]*)`).FindAllStringSubmatch(manual.Read(t, manual.KMIP), -1)

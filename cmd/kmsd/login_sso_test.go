@@ -16,12 +16,14 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // onlySession matches the output of kmsd credentials without a warning.
 const onlySession = `^\{\s+"Version": 1,\s+"AccessKeyId": "ASIA`
 
 func TestSSOLoginSavesNothingAfterAFailure(t *testing.T) {
+	sweep.Long(t)
 	withLoginSite(t, func(t *testing.T, s *loginSite) {
 		type members = map[string]any
 		plain := strings.Replace(s.provider.url, "https", "http", 1)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/test/kept"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -102,6 +103,7 @@ func (n *testNode) awaitTrustWarning(want string) {
 // The kept backups were written by earlier releases. They have one finding: a grant whose retiring
 // principal has a permissions boundary without kms:RetireGrant.
 func TestPolicyReviewOfKeptBackups(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	forKeptBackups(t, func(t *testing.T, name string) {
 		c := kept.Unpack(t, name)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // joined returns a running node that has joined n's cluster.
@@ -74,6 +75,7 @@ func TestWipedNodeIsToldToRemoveItsPredecessor(t *testing.T) {
 }
 
 func TestOutdatedNodeIsToldToCompareAndRejoin(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedNode(t)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
@@ -114,6 +115,7 @@ func TestRestoredClusterCallsNoEndpointBeforeResume(t *testing.T) {
 }
 
 func TestRehearsalReachesNothingOfTheOriginal(t *testing.T) {
+	sweep.Long(t)
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		outside, calls := n.countConnections()
 		first := n.restoredCopy(n.stopDuringRotation(outside), "--rehearsal")

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // runLines runs commands of an account. Their input is "yes", as a confirmation or as a value.
@@ -24,6 +25,7 @@ func (n *forkNode) runLines(lines ...string) {
 
 // The printed commands run in a shell whose Region is not that of the resources.
 func TestPrintedCommandsRepeatLostChanges(t *testing.T) {
+	sweep.Long(t)
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		n.env["AWS_REGION"] = testRegion
 		n.runLines("key create a", "key create b", "key create c", "key create d", "key disable c", "key delete d",

@@ -9,11 +9,13 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/test/kept"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 // Both sides of a fork rotate the root key, and create their own AWS managed key for parameters.
 func TestRestoreMissingAfterAFork(t *testing.T) {
+	sweep.Long(t)
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		disabled, rotated := n.newKey(), n.newKey()
 		destroyed := n.putSecret("CreateSecret", "destroyed", "one")

@@ -16,6 +16,8 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/internal/test/testhost"
 )
 
 func (n *testNode) keyFileSeal(name string) string { return "file:" + filepath.Join(n.dir, name) }
@@ -57,7 +59,7 @@ func TestSealInMemory(t *testing.T) {
 	t.Parallel()
 	ram := memnet.TempDir(t)
 	if !doctor.InMemory(ram) || doctor.InMemory(t.TempDir()) {
-		t.Skip("this needs one directory in RAM and one on a disk")
+		testhost.Lacks(t, "one directory in RAM and one on a disk")
 	}
 	synctest.Test(t, func(t *testing.T) {
 		const refusal, warning = "would be in RAM", "key file is in RAM"
@@ -87,6 +89,7 @@ func TestSealInMemory(t *testing.T) {
 }
 
 func TestSealUnderOwnKey(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const own, says = "awskms:alias/seal", "is a key of this cluster"
@@ -135,6 +138,7 @@ func TestSealUnderOwnKey(t *testing.T) {
 }
 
 func TestJoinWarnsOfSealUnderOwnKey(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const says = "is a key of this cluster"
@@ -190,6 +194,7 @@ func TestDisabledSealKeyIsReportedWithinAMinute(t *testing.T) {
 }
 
 func TestLostSealIsReplacedFromBackup(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedNode(t)
@@ -342,6 +347,7 @@ func TestDeadSpareIsReportedUntilItIsReplaced(t *testing.T) {
 }
 
 func TestLostPassphraseFileIsReported(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedNode(t)
@@ -372,9 +378,10 @@ func (h *setupHost) serveWithCredential() {
 }
 
 func TestLostTPMCredential(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	if os.Geteuid() != 0 {
-		t.Skip("only root decrypts credentials")
+		testhost.Lacks(t, "root, to decrypt credentials")
 	}
 	synctest.Test(t, func(t *testing.T) {
 		const says = "systemd could not decrypt the seal's credential"

@@ -11,6 +11,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
@@ -43,6 +44,7 @@ func TestFlawedPassphraseDoesNotSeal(t *testing.T) {
 // TestSealOfACommentKeepsWorking uses a node that an earlier version sealed with a file's comment
 // as the passphrase.
 func TestSealOfACommentKeepsWorking(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	n := newTestNode(t, "")
 	n.init()

@@ -12,6 +12,7 @@ import (
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 const rotationStalled = "the root key rotation has stalled"
@@ -69,6 +70,7 @@ func (n stalledRotation) wantRefusal(backup []string) {
 }
 
 func TestLostSealsDuringRootKeyRotation(t *testing.T) {
+	sweep.Long(t)
 	runStalledRotation(t, func(t *testing.T, n stalledRotation) {
 		n.restartServer() // now further files need the new key
 		n.stop()
@@ -81,6 +83,7 @@ func TestLostSealsDuringRootKeyRotation(t *testing.T) {
 }
 
 func TestDeletedSealDirectoryDuringRootKeyRotation(t *testing.T) {
+	sweep.Long(t)
 	runStalledRotation(t, func(t *testing.T, n stalledRotation) {
 		mustWork(t, os.RemoveAll(filepath.Join(n.data, "seal")))
 		n.changeSeal(n.keyFileSeal("running.key"))
@@ -103,6 +106,7 @@ func TestDeletedSealDirectoryDuringRootKeyRotation(t *testing.T) {
 }
 
 func TestReplacedIdentityDoesNotOpenTheNewRootKey(t *testing.T) {
+	sweep.Long(t)
 	runStalledRotation(t, func(t *testing.T, n stalledRotation) {
 		n.asRoot()
 		got := n.ask("rotate-recovery", "--yes")
@@ -121,6 +125,7 @@ func TestReplacedIdentityDoesNotOpenTheNewRootKey(t *testing.T) {
 }
 
 func TestStalledRootKeyRotationIsReported(t *testing.T) {
+	sweep.Long(t)
 	runStalledRotation(t, func(_ *testing.T, n stalledRotation) {
 		time.Sleep(5 * time.Minute)
 		n.wantStartWarning(rotationStalled)

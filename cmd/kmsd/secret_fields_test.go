@@ -14,6 +14,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -103,6 +104,7 @@ func TestSecretPutField(t *testing.T) {
 
 // Another writer acts before each of the six calls of an edit.
 func TestSecretPutFieldLosesNoConcurrentChange(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		var name string
 		var finish func()

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/internal/test/fakeproxy"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // firstPoll is the number of the call with which kmsd secret rotate first asks for the result.
@@ -79,6 +80,7 @@ func TestSecretRotateLeavesAPersonsPendingValue(t *testing.T) {
 }
 
 func TestSecretRotateWaitsThroughAnOutage(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		outage := func(length time.Duration) string {
 			var calls atomic.Int32
@@ -160,6 +162,7 @@ func (s *appSite) registerRotator() (failAt *atomic.Value) {
 }
 
 func TestSecretRotateWithAnEndpoint(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		failAt := s.registerRotator()
 		s.line(0, `{"user":"u","pw":"old"}`, "secret put db")

@@ -13,6 +13,7 @@ import (
 	"github.com/kmsd/kmsd/internal/node/config"
 	store "github.com/kmsd/kmsd/internal/test/bucket"
 	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testaudit"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/internal/test/testtext"
@@ -189,6 +190,7 @@ func TestPrecedence(t *testing.T) {
 
 // TestEverySettingIsInAllThreePlaces sets each setting individually, by each of its names.
 func TestEverySettingIsInAllThreePlaces(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	caFile, certFile, keyFile := testkit.WriteServerCertificate(t, t.TempDir())
 	syslog := testaudit.ServeSyslog(t, certFile, keyFile, func(string) {})

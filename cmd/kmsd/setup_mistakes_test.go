@@ -11,6 +11,7 @@ import (
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/internal/test/testhost"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
@@ -33,7 +34,7 @@ func TestSetupCreatesNoKeyInMemory(t *testing.T) {
 	t.Parallel()
 	h, disk := newMachine(t).newSetupHost(), t.TempDir()
 	if !doctor.InMemory(h.dir) || doctor.InMemory(disk) {
-		t.Skip("this needs one directory in RAM and one on a disk")
+		testhost.Lacks(t, "one directory in RAM and one on a disk")
 	}
 	args := []string{"--data", disk, "--seal", "file:" + h.path("keys/seal.key")}
 	h.setup(cli.ExitUsage, `would be in RAM`, append(args, "--init")...)

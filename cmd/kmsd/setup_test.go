@@ -11,6 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
@@ -18,6 +19,7 @@ var joinLine = regexp.MustCompile(`(?m)^  echo (kmsd1\.\S+) \| sudo kmsd setup (
 
 // The lines that the first node prints give three voters, and each works once.
 func TestSetupThreeNodes(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m := newSimulatedMachine(t)
@@ -184,6 +186,7 @@ func TestSetupFromBackup(t *testing.T) {
 }
 
 func TestSetupWithTPM(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	h := newMachine(t).newSetupHost()
 	h.addSystemd()

@@ -16,6 +16,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/test/fakeissuer"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 const (
@@ -102,6 +103,7 @@ func offerGroupsAndTokenOrigin(issuer *fakeissuer.Issuer) {
 }
 
 func TestSSOSetup(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	_, _ = x509.SystemCertPool() // on a busy machine, loading it could use up the node's timeout for the provider
 	s := &signOnSite{newFaultSite(newMachine(t)), fakeissuer.New(t), fakeissuer.New(t)}

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/internal/test/testhost"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
@@ -93,6 +95,7 @@ func newNodeWithFiles(t *testing.T) *testNode {
 // TestStartCheckIsShared breaks one file under a running node. The status, doctor, config check and the
 // start must agree, and the warning must end when the file is back.
 func TestStartCheckIsShared(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	remove := func(n *testNode, path string) { mustWork(n.t, os.Remove(path)) }
 	overwrite := func(n *testNode, path string) { mustWork(n.t, os.WriteFile(path, []byte(strings.Repeat("x", 32)), 0)) }
@@ -200,7 +203,7 @@ func TestExpiredCertificateOnDiskIsReported(t *testing.T) {
 func TestMissingVolumeNamesTheMount(t *testing.T) {
 	t.Parallel()
 	if _, err := os.Stat("/proc/self/mountinfo"); err != nil {
-		t.Skip("this needs Linux")
+		testhost.Lacks(t, "Linux")
 	}
 	newTestNode(t, "").wantExit(cli.ExitNotConfigured, "mount its volume instead: the directory is now on the mount /", "server")
 	if got := unitSettings(t)["RequiresMountsFor"]; !strings.HasPrefix(got, "/var/lib/kmsd ") {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/sys/durable"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 var (
@@ -323,6 +324,7 @@ func withPassphrase(text string) *seal.Remote {
 // TestPassphraseOfAFile opens what was sealed with a passphrase as it stands in a file, and
 // seals with the text alone.
 func TestPassphraseOfAFile(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	const text = "correct horse battery staple"
 	file := seal.NewPassphrase(func(context.Context) (seal.Passphrase, error) {
@@ -340,6 +342,7 @@ func TestPassphraseOfAFile(t *testing.T) {
 }
 
 func TestPassphrase(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	right := withPassphrase("correct horse battery staple")
 	golden, err := hex.DecodeString(goldenPassphrase)

@@ -20,6 +20,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/internal/node/config"
 	store "github.com/kmsd/kmsd/internal/test/bucket"
 	"github.com/kmsd/kmsd/internal/test/memnet"
@@ -57,6 +58,7 @@ func startSingleNode(t testing.TB) (*Node, *awskms.Client) {
 	c, err := StartDev(t.Context(), &DevConfig{
 		Nodes: 1, Listen: "127.0.0.1:0", Data: memnet.TempDir(t), Account: testkit.Account,
 		AccessKeyID: testkit.AccessKey, SecretAccessKey: testkit.RootSecret,
+		Host: cluster.Host{DiskSpace: memnet.EmptyDisk},
 	}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)

@@ -11,11 +11,13 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testcluster"
 )
 
 // Each node has its own backup.dir.
 func TestBackupsAreCheckedAfterFailoverAndRestart(t *testing.T) {
+	sweep.Long(t)
 	root := t.TempDir()
 	adjust := func(cfg *node.Config) {
 		cfg.Backups = config.Backup{Dir: filepath.Join(root, cfg.Name), Every: 24 * time.Hour, Keep: 720 * time.Hour, Within: time.Minute}

@@ -136,6 +136,7 @@ func openBackupNode(t *testing.T, c *config.Config) *backupNode {
 	clock := &steppedClock{began: time.Now()}
 	cfg.Clock, cfg.AdminSocket, cfg.ReserveDisk = clock, "", false
 	cfg.Host.Network = memnet.New(1).Machine(0)
+	cfg.Host.DiskSpace = memnet.EmptyDisk
 	n, err := Open(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testcluster"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
@@ -163,6 +164,7 @@ func (c *datedCluster) scheduleDeletion() (check func()) {
 }
 
 func TestOneWrongClockAtAColdStart(t *testing.T) {
+	sweep.Long(t)
 	runDated(t, testcluster.Options{}, func(t *testing.T, c *datedCluster) {
 		for _, skew := range []time.Duration{threeYears, 20 * time.Hour, -threeYears} {
 			wrong := c.Leader()
@@ -186,6 +188,7 @@ func TestOneWrongClockAtAColdStart(t *testing.T) {
 }
 
 func TestAllClocksJump(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	jumps := map[string]func(*datedCluster, time.Duration){"running": (*datedCluster).Advance, "restart": (*datedCluster).restart}
 	for name, jump := range jumps {
@@ -306,6 +309,7 @@ func TestRepairByASlowClockShortensNoWindow(t *testing.T) {
 
 // Before cluster version 10, any leader's clock could move the state's time.
 func TestRepairOfATimeThatIsAhead(t *testing.T) {
+	sweep.Long(t)
 	unchecked := true
 	o := testcluster.Options{AdjustNode: func(cfg *node.Config) { cfg.Host.TrustDates = unchecked }}
 	runDated(t, o, func(t *testing.T, c *datedCluster) {

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -97,6 +98,7 @@ func (r *rotator) refuse(service, op string, body obj) {
 }
 
 func TestKeyDeletionIsAnnounced(t *testing.T) {
+	sweep.Long(t)
 	withRotator(t, func(t *testing.T, r *rotator) {
 		const kind = admin.DeadlineKeyDeletion
 		key, unused := r.NewKey(0), r.NewKey(0)
@@ -163,6 +165,7 @@ func (r *rotator) importUntil(key string, validTo time.Time) {
 func (r *rotator) stateTime() time.Time { return time.UnixMilli(r.View(0).Time()).UTC() }
 
 func TestMaterialExpiryIsAnnounced(t *testing.T) {
+	sweep.Long(t)
 	withRotator(t, func(t *testing.T, r *rotator) {
 		key := r.Must(0, "CreateKey", obj{"Origin": "EXTERNAL"})["KeyMetadata"].(map[string]any)["KeyId"].(string)
 		encrypt := obj{"KeyId": key, "Plaintext": "AA=="}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testcluster"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
@@ -76,6 +77,7 @@ func awaitDeadline(ctx context.Context) error {
 }
 
 func TestLeaderWhoseWritesHangStepsDown(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	for name, fault := range map[string]*writeFault{
 		"a lock before the log": {propose: hang},
@@ -94,6 +96,7 @@ func TestLeaderWhoseWritesHangStepsDown(t *testing.T) {
 }
 
 func TestHangAfterHeavyWorkIsNoticed(t *testing.T) {
+	sweep.Long(t)
 	runWithFaultyLeader(t, &writeFault{propose: hang}, func(t *testing.T, c *testcluster.Cluster, lead int) {
 		began := time.Now()
 		rsa := obj{"KeySpec": "RSA_2048", "KeyUsage": "SIGN_VERIFY"}
@@ -105,6 +108,7 @@ func TestHangAfterHeavyWorkIsNoticed(t *testing.T) {
 }
 
 func TestSlowCallsCauseNoElection(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	for name, handler := range map[string]func(context.Context, *service.Request) error{
 		"a dead key store": func(ctx context.Context, r *service.Request) error {

@@ -16,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 	"github.com/aws/smithy-go"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
@@ -259,6 +260,7 @@ const callsBefore, callsAfter = 40, 40
 // TestLeaderStopsUnderLoad stops the leader while all nodes serve reads and writes. It stops either
 // the whole node, as when "kmsd dev" exits, or only the Raft member while the API keeps running.
 func TestLeaderStopsUnderLoad(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	for name, stop := range map[string]func(c *testCluster, i int){
 		"whole node":       func(c *testCluster, i int) { c.Stop(i) },

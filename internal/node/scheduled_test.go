@@ -7,6 +7,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testcluster"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
@@ -194,6 +195,7 @@ func TestLeaderStopsBeforeTheRecord(t *testing.T) {
 // Leaders come and go while many keys are rotated: each key is rotated once, under one
 // event id.
 func TestLeadersChangeDuringRotations(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	testcluster.Run(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster) {
 		var ids []string

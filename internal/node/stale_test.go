@@ -15,6 +15,7 @@ import (
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testcluster"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
@@ -107,6 +108,7 @@ func (o *outage) wantObstacle(reason, fix string) {
 const untilStale = 12 * time.Second
 
 func TestStaleReadsEndAtTheirDeadline(t *testing.T) {
+	sweep.Long(t)
 	runOutage(t, time.Minute, func(o *outage) {
 		o.cut()
 		o.after(3*time.Second, false)
@@ -232,6 +234,7 @@ func TestStaleReadsStartAfterOneStartWithAFastClock(t *testing.T) {
 }
 
 func TestAccountsLearnThatARemovedNodeMayServe(t *testing.T) {
+	sweep.Long(t)
 	for limit, want := range map[time.Duration]string{0: "[]", time.Hour: "[stale removed]"} {
 		t.Run(limit.String(), func(t *testing.T) {
 			runOutage(t, limit, func(o *outage) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/fakeissuer"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testcluster"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
@@ -16,6 +17,7 @@ import (
 
 // Every node accepts a provider's token, and the provider is contacted once for all of them.
 func TestNodesAskProviderOnce(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	c := testcluster.Start(t, testcluster.Options{RealSockets: true, AdjustPipeline: func(cfg *service.Config) {
 		cfg.Answer = fakeissuer.NewKeySource(cfg.Logger, cfg.Now).Answer // allows loopback, and waits longer

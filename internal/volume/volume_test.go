@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/volume"
 )
 
@@ -49,6 +50,7 @@ func (d *disk) live(t *testing.T, w *volume.Watch, hours int, change func(hour i
 
 // The expected prediction is the free space divided by the daily growth.
 func TestFull(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	steadily := func(int) int64 { return -gib }
 	for name, tt := range map[string]struct {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -141,6 +142,7 @@ func (g *grantFixture) deniedByName(h *grantHolder, question obj) bool {
 // both, for random grants, accounts, session policies, boundaries and key stores. KMSD_TEST_SEED
 // draws other scenes.
 func TestExplainAgreesOnGrants(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	seed, _ := strconv.ParseUint(os.Getenv("KMSD_TEST_SEED"), 10, 64)
 	seen := map[string]int{}

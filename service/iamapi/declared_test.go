@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/wire"
 	iamwire "github.com/kmsd/kmsd/wire/iam"
@@ -104,7 +105,7 @@ func ranAllTests() bool {
 			return false
 		}
 	}
-	return true
+	return sweep.RunsLong()
 }
 
 // Every error that a listed operation is excused from is one that it declares.

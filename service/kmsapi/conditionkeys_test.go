@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -340,6 +341,7 @@ func (c *conditionCase) check(t *testing.T, r *permissionFixture, restore func(t
 // A condition on each key matches the expected value, no other value, and nothing if the key is
 // absent, in both identity policies and key policies.
 func TestConditionKeyValues(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	byOperation := map[string][]conditionCase{}
 	for _, c := range conditionCases {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
@@ -60,7 +61,7 @@ func ranAllTests() bool {
 			return false
 		}
 	}
-	return true
+	return sweep.RunsLong()
 }
 
 // Every error that an operation is excused from is one that it declares, once, and for a

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service"
 )
@@ -168,6 +169,7 @@ func TestRequestQuotas(t *testing.T) {
 // AWS's figures in force: as many calls at once, and as many more in the next
 // second, by whichever of the operations that share the quota.
 func TestAWSRates(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	shared := map[string][]int{}
 	for i, row := range quotaCases {

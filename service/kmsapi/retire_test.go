@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
@@ -355,6 +356,7 @@ func TestListRetirableGrants(t *testing.T) {
 
 // A key has at most 50,000 grants.
 func TestGrantQuota(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	s := testkit.Start(t)
 	key := s.NewKey(t)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service"
 )
@@ -104,6 +105,7 @@ func rsaPublicOf(t testing.TB, s *testkit.Solo, key string) *rsa.PublicKey {
 // Everything that can be wrong with a ciphertext is one answer, and what was encrypted
 // outside with the public key decrypts.
 func TestOAEPCiphertexts(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	s := startWithRSA(t)
 	key, other := newRSA(t, s), newRSA(t, s)

@@ -12,6 +12,7 @@ import (
 	"github.com/kmsd/kmsd/internal/test/manual"
 	"github.com/kmsd/kmsd/internal/test/realcluster"
 	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/internal/test/testhost"
 )
 
 const (
@@ -207,13 +208,13 @@ func testMany(u *user) {
 		source.call("ssm:PutParameter", input{"Name": "history", "Value": fmt.Sprint(i), "Type": "String", "Overwrite": true})
 	}
 	measure := "/usr/bin/time -o used -f '%M KiB, %e s' "
-	if _, err := os.Stat("/usr/bin/time"); err != nil && !sweep.Full() {
+	if _, err := os.Stat("/usr/bin/time"); err != nil {
 		measure = ""
 	}
 	u.migrate(0, "kmsd key create shop; "+measure+migrateAWS+"--yes", fmt.Sprintf("Result: %d copied", secrets+61))
 	u.run(0, "kmsd secret get s119; kmsd parameter get history:60", " 11959$")
 	if measure == "" {
-		return
+		testhost.Lacks(u, "GNU time, to check the memory")
 	}
 	used := u.run(0, "cat used")
 	if kib, err := strconv.Atoi(strings.Fields(used)[0]); err != nil || kib > maxKiB {

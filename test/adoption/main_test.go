@@ -18,9 +18,11 @@ import (
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/test/manual"
 	"github.com/kmsd/kmsd/internal/test/realcluster"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 func TestMigrationFromAWS(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	runAll(t, map[string]func(*user){"AWS": testAWS, "Interruptions": testInterruptions, "Many": testMany})
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
+	"github.com/kmsd/kmsd/internal/test/testhost"
 )
 
 // The clients that must be installed, as Debian's packages install them.
@@ -41,7 +42,7 @@ func run(m *testing.M) (code int, err error) {
 	if err := errors.Join(setParallel(), mandatory()); err != nil {
 		return 1, err
 	}
-	dir, err := os.MkdirTemp("", "kmsd-clients-")
+	dir, err := os.MkdirTemp(testhost.TempRoot(), "kmsd-clients-")
 	if err != nil {
 		return 1, err
 	}

@@ -29,6 +29,7 @@ var characters = []string{"a", "é", "𠀀", "\x01"}
 // the members before it at their limits. Except in a full run, only "é" goes into every member, and the
 // other characters, numbers and blobs into a sample.
 func TestNoLimitGivesAServerError(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	for service, table := range readTables(t) {
 		t.Run(service, func(t *testing.T) {

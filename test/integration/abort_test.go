@@ -4,12 +4,15 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // TestCrashIsNoExitCode checks that a Go runtime crash kills a node with a signal. The exit code
 // would otherwise be 2, which means invalid settings and makes supervisors leave the node down. The
 // runtime treats an external SIGABRT as such a crash.
 func TestCrashIsNoExitCode(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	c, err := launch(t.TempDir(), nil, "--nodes", "1")
 	if err != nil {

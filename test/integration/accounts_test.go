@@ -19,6 +19,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 
 	"github.com/kmsd/kmsd/internal/test/canary"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // A credential is an access key as commands print it and as IAM answers it.
@@ -173,6 +174,7 @@ func answered(err error) string {
 // other through the second node. The user uses the key on the third. Closing an account takes
 // effect on all nodes immediately.
 func TestAccounts(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startThree(t, false)
 	one, two, three := f.members[0], f.members[1], f.members[2]

@@ -5,10 +5,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // TestDamagedAuditFile restarts a member with a damaged audit line. The other members' copies stay intact.
 func TestDamagedAuditFile(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startThree(t, true)
 	m, peer := f.leader(), f.followers(f.leader())[0]

@@ -14,11 +14,14 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // TestOldRecords gives a node 100 days of audit log. The node compresses the old files, and deletes
 // them once a retention period is set. The log can be verified throughout.
 func TestOldRecords(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startOne(t)
 	m := f.members[0]

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/internal/test/bucket"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // A verified backup is what "kmsd backup verify --json" prints.
@@ -55,6 +56,7 @@ func (f *deployment) restored(of *deployment, path string) {
 // TestBackupBecomesCluster creates a new cluster from a backup that a follower wrote under load.
 // All earlier acknowledged writes are present, and neither cluster accepts the other's members.
 func TestBackupBecomesCluster(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	old := startThree(t, false)
 	tr := old.startTraffic()
@@ -104,6 +106,7 @@ func TestBackupBecomesCluster(t *testing.T) {
 // TestRestoreRefusals checks that init creates nothing when given an invalid backup or the wrong
 // identity.
 func TestRestoreRefusals(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startOne(t)
 	path, _ := f.backup(f.members[0], "backup")
@@ -145,6 +148,7 @@ func oldBackups(prefix string) map[string][]byte {
 // TestAutomaticBackups has the leader write scheduled backups to a directory. It removes only
 // its own old backups.
 func TestAutomaticBackups(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := newDeployment(t)
 	m := f.newMember()
@@ -219,6 +223,7 @@ func TestAutomaticBackups(t *testing.T) {
 // TestBackupsInStore has the leader write backups to a store that refuses them at first. The
 // operator is warned, and no backup counts until the store has it.
 func TestBackupsInStore(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	store := bucket.Serve(t)
 	f := newDeployment(t)

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // frozen is how long the leader is stopped.
@@ -13,6 +15,7 @@ const frozen = 5 * time.Second
 // under read and write load on all nodes. No acknowledged write is lost, every response is correct
 // or retryable, and the states match at the end.
 func TestCrashesUnderLoad(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startThree(t, true)
 	tr := f.startTraffic()

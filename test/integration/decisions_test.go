@@ -10,12 +10,15 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	ststypes "github.com/aws/aws-sdk-go-v2/service/sts/types"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // TestChangesDecideAtOnce changes a caller's permissions through one node and immediately calls the
 // others, without retries. All nodes must enforce a change as soon as it is acknowledged. Each node
 // takes a turn at making the changes.
 func TestChangesDecideAtOnce(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	c := shared.get(t)
 	for name, decide := range map[string]func(*change){

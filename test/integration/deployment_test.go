@@ -18,6 +18,8 @@ import (
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
+
+	"github.com/kmsd/kmsd/internal/test/testhost"
 )
 
 // A deployment is a cluster of "kmsd server" processes as operators run them: each has
@@ -67,7 +69,7 @@ func startOneWith(t *testing.T, program string) *deployment {
 // newDeployment returns a deployment without members.
 func newDeployment(t *testing.T) *deployment {
 	t.Helper()
-	f := &deployment{t: t, ports: t, dir: t.TempDir(), region: newRegion(), program: binary, trusted: x509.NewCertPool()}
+	f := &deployment{t: t, ports: t, dir: testhost.NodeDir(t), region: newRegion(), program: binary, trusted: x509.NewCertPool()}
 	t.Cleanup(f.end)
 	return f
 }

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"testing/fstest"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // devCommand returns "kmsd dev" with its own home directory, and checks at the end that no files are left.
@@ -30,6 +32,7 @@ func devCommand(t *testing.T, args ...string) *exec.Cmd {
 }
 
 func TestDevCommandExitCodes(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	for args, want := range map[string]int{
 		"--,sh,-c,kill -PIPE $$": 141, "--,no-such-program": 127, "--,./missing": 127, "--,/": 126,
@@ -44,6 +47,7 @@ func TestDevCommandExitCodes(t *testing.T) {
 }
 
 func TestDevCommandKeepsStreamsAndUmask(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	const raw = "\x1b[31m\xff,a"
 	umask, err := exec.Command("sh", "-c", "umask").Output()
@@ -59,6 +63,7 @@ func TestDevCommandKeepsStreamsAndUmask(t *testing.T) {
 }
 
 func TestDevCommandReachesOnlyItsCluster(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("another server was called") }))
 	defer other.Close()
@@ -81,6 +86,7 @@ echo text | "$kmsd" encrypt --key alias/payments >file`)
 }
 
 func TestDevCommandUsesTheClusterAfterASignal(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	for name, signal := range map[string]syscall.Signal{"INT": syscall.SIGINT, "TERM": syscall.SIGTERM, "QUIT": syscall.SIGQUIT} {
 		cmd := devCommand(t, "--", "sh", "-c", `trap 'kill $!; "$kmsd" members && exit 9' `+name+`; sleep 300 >&- & echo; wait`)
@@ -97,6 +103,7 @@ func TestDevCommandUsesTheClusterAfterASignal(t *testing.T) {
 
 // A run that is interrupted before its command starts must not look like a test suite that has passed.
 func TestDevCommandInterruptedWhileStarting(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	cmd := devCommand(t, "--seed", "seed", "--", "sleep", "300")
 	path := filepath.Join(cmd.Dir, "seed")

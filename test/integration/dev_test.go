@@ -16,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testport"
 )
 
@@ -27,6 +28,7 @@ func setenv(vars ...string) func(*process) {
 // TestEnvFile reads the environment file as soon as it appears. It must be complete, and every node
 // must be ready.
 func TestEnvFile(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "env")
 	p := command("dev", "--listen", "127.0.0.1:0", "--region", "eu-west-3", "--account", "000000000001", "--env-file", file)
@@ -78,6 +80,7 @@ func TestEnvFile(t *testing.T) {
 // TestTemporaryData stops a cluster that has no data directory configured, and checks that it
 // leaves nothing behind.
 func TestTemporaryData(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	tmp := t.TempDir()
 	c := startCluster(t, setenv("TMPDIR="+tmp), "--nodes", "1")
@@ -112,6 +115,7 @@ func entries(t *testing.T, dir string) []string {
 
 // TestStopBeforeReady stops a cluster before it can have become ready.
 func TestStopBeforeReady(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	tmp := t.TempDir()
 	p := command("dev", "--listen", "127.0.0.1:0")
@@ -131,6 +135,7 @@ func TestStopBeforeReady(t *testing.T) {
 // TestDataDirectory checks the file modes in a data directory, and restarts the cluster with other
 // settings.
 func TestDataDirectory(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	data := filepath.Join(t.TempDir(), "deep", "data")
 	root := setenv("KMSD_ROOT_ACCESS_KEY_ID=AKIAABCDEFGHIJKLMNOP", "KMSD_ROOT_SECRET_ACCESS_KEY=a-secret-of-the-users-own-choice")
@@ -211,6 +216,7 @@ func refused(t *testing.T, p *process, code int, text string) {
 }
 
 func TestPortInUse(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, "listening", l, err)
@@ -225,6 +231,7 @@ func TestPortInUse(t *testing.T) {
 }
 
 func TestUsage(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	for _, tc := range []struct {
 		args []string
@@ -255,6 +262,7 @@ func TestUsage(t *testing.T) {
 }
 
 func TestHelp(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	p := command("dev", "--help")
 	if err := p.Start(); err != nil {
@@ -268,6 +276,7 @@ func TestHelp(t *testing.T) {
 
 // TestHealthAndMetrics reads the health and metrics endpoints.
 func TestHealthAndMetrics(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	c := shared.get(t)
 	region := newRegion()
@@ -308,6 +317,7 @@ func TestHealthAndMetrics(t *testing.T) {
 
 // TestPorts starts node i on port + i.
 func TestPorts(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	base := testport.Row(t, 3)
 	c := startCluster(t, func(p *process) {

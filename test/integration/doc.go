@@ -4,9 +4,9 @@
 //
 // By default the tests need neither root nor a network beyond loopback. Build tags add more:
 //
-//   - "strace" needs the strace program.
+//   - "strace" and "softhsm" need those programs.
 //   - "failpoint" builds the program with failpoints (package internal/sys/failpoint).
-//   - "failover" takes measurements, so it needs an otherwise idle machine.
+//   - "failover", "scale" and "sites" take measurements, so they need an otherwise idle machine.
 //   - "netns" also uses failpoints, and needs root and iproute2's "ip". It creates network
 //     namespaces and mounts file systems, and removes them afterward.
 //   - "drill" also uses failpoints, and needs root, to change the memory of a node that it has started.

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/testhost"
 )
 
 // replaceSeals gives all stopped members a new key file, with the root key in a backup, and starts them.
@@ -81,7 +83,7 @@ func (m *member) correctSealEnvironment() {
 func TestDrillRunAsRoot(t *testing.T) {
 	t.Parallel()
 	if os.Geteuid() != 0 {
-		t.Skip("this needs root")
+		testhost.Lacks(t, "root")
 	}
 	const serviceUser = 54321
 	f := startOne(t)
@@ -157,7 +159,7 @@ func TestDrillRunAsRoot(t *testing.T) {
 func TestDrillUnmountedDataVolume(t *testing.T) {
 	t.Parallel()
 	if _, err := os.Stat("/etc/fstab"); err != nil || os.Geteuid() != 0 {
-		t.Skip("this needs root and /etc/fstab")
+		testhost.Lacks(t, "root and /etc/fstab")
 	}
 	f := startOne(t)
 	m := f.members[0]

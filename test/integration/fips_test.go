@@ -6,11 +6,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 const fipsOnly = "GODEBUG=fips140=only"
 
 func TestFIPSOnlyCreatesNothing(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startOneWith(t, fastBinary)
 	m, identity := f.newMember(), filepath.Join(f.dir, "identity")
@@ -36,6 +39,7 @@ func TestFIPSOnlyCreatesNothing(t *testing.T) {
 }
 
 func TestFIPSModesOfAnExistingNode(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startOneWith(t, fastBinary)
 	m := f.members[0]

@@ -14,6 +14,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 	"github.com/aws/smithy-go/middleware"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // TestLostReply drops the first reply to calls that the SDK retries. Each call must succeed and
@@ -117,6 +119,7 @@ const attempts = 9
 // TestNineAttempts sends one call with the same invocation ID nine times over all nodes:
 // sequentially, concurrently, and half of each.
 func TestNineAttempts(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	c := shared.get(t)
 	for name, serial := range map[string]int{"serial": attempts, "concurrent": 0, "mixed": 3} {
@@ -162,6 +165,7 @@ func (c *cluster) attempt(t *testing.T, i int, in call) map[string]any {
 // TestPinnedInvocation reuses an invocation ID for calls that differ or that set a value. Each call
 // must take effect.
 func TestPinnedInvocation(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	c := shared.get(t)
 	region := newRegion()

@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 
 	"github.com/kmsd/kmsd/internal/test/canary"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // A keyUse is a kind of key, one of its algorithms, and how a client uses it. make produces an
@@ -231,6 +232,7 @@ func (u *used) decapsulate(client *kms.Client) {
 // used through another and checked through all, including after a full restart and through a node
 // that joined later. No file may contain the secrets that were sent over the wire.
 func TestEveryKeySpec(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startOneWith(t, fastBinary)
 	f.joinTwo()

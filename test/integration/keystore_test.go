@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testsign"
 )
 
@@ -19,6 +20,7 @@ import (
 // machine a response may be that the 200 ms deadline has passed. With -v the test logs how many
 // were.
 func TestKeyStoreOutlivesTheLeader(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startThree(t, true)
 	leader := f.leader()

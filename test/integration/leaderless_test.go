@@ -3,10 +3,13 @@ package integration_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // TestMembersWithoutLeader lists the members on the last surviving node of three.
 func TestMembersWithoutLeader(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startThree(t, true)
 	last := f.members[0]

@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // logPipe returns a pipe for a process's log.
@@ -47,6 +49,7 @@ func startUnread(t *testing.T, w *os.File) *process {
 
 // TestLogReaderGoesAway checks that a node keeps running when its log has no reader.
 func TestLogReaderGoesAway(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	r, w := logPipe(t)
 	_ = r.Close()
@@ -59,6 +62,7 @@ func TestLogReaderGoesAway(t *testing.T) {
 // TestLogReaderHangs checks that a stalled log reader blocks nothing, and receives everything when
 // it resumes.
 func TestLogReaderHangs(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	r, w := logPipe(t)
 	filled := fillPipe(t, w)
@@ -105,6 +109,7 @@ func fillPipe(t *testing.T, w *os.File) (n int) {
 // TestOutputIsCut checks that a command exits silently when its output is closed, as in "kmsd
 // members | head -1".
 func TestOutputIsCut(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	r, w := logPipe(t)
 	_ = r.Close()

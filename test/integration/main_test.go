@@ -10,18 +10,12 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // waitTimeout is the timeout for every wait in a test. It is only reached when something is wrong.
 const waitTimeout = 3 * time.Minute
 
 func TestMain(m *testing.M) {
-	sweep.PlainRunOnly(
-		TestMainJob, TestDataKeys, TestErrors, TestReadYourWrites, TestLostReply,
-		TestThreeNodes, TestRestart, TestBackupBecomesCluster, TestRunEnvironment,
-	)
 	os.Exit(run(m))
 }
 

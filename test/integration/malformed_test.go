@@ -13,11 +13,14 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // TestMalformedTraffic sends malformed requests to every node. Each response must be the documented
 // one, and the state must not change.
 func TestMalformedTraffic(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	c := shared.get(t)
 	region := newRegion()

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // The exit codes that the tests look at.
@@ -23,6 +24,7 @@ const (
 // TestMembersJoinAndLeave lets a fourth node join, a follower leave and the leader
 // leave, while all nodes are written to and read from.
 func TestMembersJoinAndLeave(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startThree(t, true)
 	tr := f.startTraffic()
@@ -111,6 +113,7 @@ func (m *member) mustNotStart() {
 // TestRemovedMember removes a dead node. Neither its directory nor a copy of it can be used
 // afterward, and a replacement node can join.
 func TestRemovedMember(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startThree(t, false)
 	tr := f.startTraffic()
@@ -168,6 +171,7 @@ func (m *member) mustExit() {
 
 // TestLastMemberStays refuses to let the only node leave or be removed.
 func TestLastMemberStays(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startOne(t)
 	only := f.members[0]

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/internal/test/testport"
 )
@@ -18,6 +19,7 @@ import (
 // TestJoinRefused tries to join with invalid tokens. Nothing about the cluster is disclosed, no
 // member is added, and a valid token still works.
 func TestJoinRefused(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f, other := startOne(t), startOne(t)
 	first := f.members[0]
@@ -81,6 +83,7 @@ func (f *deployment) refuses(t *testing.T, name, token, addr, text string) {
 // TestTwoClusters starts a node of one cluster at the address of another cluster's member. Neither
 // accepts the other.
 func TestTwoClusters(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f, other := startOne(t), startOne(t)
 	second := f.join(f.token())
@@ -132,6 +135,7 @@ const concurrentFrames = 8
 // TestFramesAreBounded announces oversized messages, as a non-member and as a member. They must be
 // refused based on their length.
 func TestFramesAreBounded(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startOne(t)
 	only := f.members[0]

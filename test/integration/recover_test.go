@@ -6,12 +6,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // TestRecover loses two of three nodes. The third is recovered as a single node with all
 // acknowledged writes, and new nodes join it. The lost nodes then return as the old majority. They
 // are not accepted as members, although the API CA is kept, and status warns on both sides.
 func TestRecover(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startThree(t, true)
 	tr := f.startTraffic()

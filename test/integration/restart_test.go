@@ -22,6 +22,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/internal/test/testhost"
 )
 
 // writtenData is the data written to a cluster, which must be readable later.
@@ -125,8 +127,9 @@ func (l *load) count() int {
 // TestRestart restarts a cluster after a clean stop and after a kill under load, each time on new
 // ports. Every acknowledged write must be present and audited.
 func TestRestart(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
-	data := filepath.Join(t.TempDir(), "data")
+	data := filepath.Join(testhost.NodeDir(t), "data")
 	c := startCluster(t, nil, "--data", data)
 	s := fill(t, c)
 	s.check(t, c)

@@ -10,6 +10,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // readers decrypt on every node until the returned function is called, which returns the slowest
@@ -44,6 +46,7 @@ func (f *deployment) readers(sealed []byte) (stop func() int) {
 // TestRestoreOfARunningCluster restores three serving nodes to a backup. Newer resources are listed
 // beforehand, disappear from all nodes at once, and can be brought back the same way.
 func TestRestoreOfARunningCluster(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startThree(t, false)
 	clients := f.everyKMS(f.members)

@@ -9,6 +9,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // wantText checks that an output has all the texts.
@@ -24,6 +26,7 @@ func wantText(t *testing.T, output string, texts ...string) {
 // TestRestoreNamesAndReturnsWhatItRemoves: with --yes, too, a restore names the lost keys and the
 // undo file, from which a key and a rotation's material come back one by one.
 func TestRestoreNamesAndReturnsWhatItRemoves(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startOne(t)
 	m := f.members[0]
@@ -81,6 +84,7 @@ func TestRestoreNamesAndReturnsWhatItRemoves(t *testing.T) {
 // TestRestoreAcrossRotateRecovery: either identity is enough while the root key is the same, and
 // both together are afterwards.
 func TestRestoreAcrossRotateRecovery(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startOne(t)
 	m := f.members[0]
@@ -114,6 +118,7 @@ func TestRestoreAcrossRotateRecovery(t *testing.T) {
 // may have been retired. It lasts until the identity is replaced. The account also learns where the
 // cluster came from.
 func TestClusterFromBackupWarnsOfItsRecipients(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	old, f := startOne(t), newDeployment(t)
 	path, _ := old.backup(old.members[0], "old.backup")

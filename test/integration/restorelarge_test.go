@@ -14,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
@@ -57,6 +58,7 @@ type rolledBack struct {
 // TestRestoreOfManyKeys restores 5,000 keys and the largest records with the real commands: while
 // a client creates keys, then without keeping them, and then the undo file.
 func TestRestoreOfManyKeys(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	source, f := newDeployment(t), newDeployment(t)
 	path := filepath.Join(f.dir, "large.backup")

@@ -11,11 +11,13 @@ import (
 	"filippo.io/age"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
 // TestRestoreOfValues takes secrets and parameters through every disaster command.
 func TestRestoreOfValues(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startOne(t)
 	m, c := f.members[0], f.members[0].values()
@@ -65,6 +67,7 @@ func TestRestoreOfValues(t *testing.T) {
 }
 
 func TestRestoreOfSingleValues(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startOne(t)
 	m, c := f.members[0], f.members[0].values()
@@ -139,6 +142,7 @@ func (f *deployment) overdueBackups() (withKey, withoutKey, key string) {
 
 // Overdue deletions wait for kmsd resume, and a restored key makes its secrets readable again.
 func TestRestoreOfOverdueValues(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	source, f := newDeployment(t), newDeployment(t)
 	withKey, withoutKey, key := source.overdueBackups()

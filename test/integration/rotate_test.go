@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/service/kms"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // A rootStatus is what "kmsd status --json" says of the root key.
@@ -53,6 +55,7 @@ func (m *member) hasNewRoot(old string) bool {
 // reports that. An earlier copy of a disk and its seal cannot decrypt later data, and earlier
 // backups still work.
 func TestRotateRoot(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startThree(t, false)
 	first := f.members[0]
@@ -126,6 +129,7 @@ func TestRotateRoot(t *testing.T) {
 // TestRotateRecovery checks that the new identity opens later backups and the old one opens earlier
 // backups.
 func TestRotateRecovery(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startOne(t)
 	m := f.members[0]
@@ -155,6 +159,7 @@ func TestRotateRecovery(t *testing.T) {
 
 // TestLostSealIsReplaced gives a running node a new seal after its old one is lost.
 func TestLostSealIsReplaced(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startOne(t)
 	m := f.members[0]

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/service/kms"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // bundle returns the certificates that "kmsd ca" prints, or the same command in a group.
@@ -35,6 +37,7 @@ func (m *member) trusts(cert *x509.Certificate) bool {
 // TestRotateCA replaces the API CA. Clients that trust the bundle that "kmsd ca" prints during the
 // rotation can connect both before and after.
 func TestRotateCA(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startOne(t)
 	m := f.members[0]

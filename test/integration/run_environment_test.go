@@ -1,8 +1,12 @@
 package integration_test
 
 import (
+	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/internal/test/testhost"
 )
 
 // environmentKit defines the checks of the scripts below. Each looks at the last command.
@@ -136,7 +140,11 @@ quiet
 `
 
 func TestRunEnvironment(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
+	if _, err := exec.LookPath("jq"); err != nil {
+		testhost.Lacks(t, "jq")
+	}
 	projects, err := filepath.Abs("../../cmd/kmsd/internal/valuecmd/internal/envfile/testdata/projects")
 	if err != nil {
 		t.Fatal(err)

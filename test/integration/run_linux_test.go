@@ -2,6 +2,8 @@ package integration_test
 
 import (
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // runScript checks kmsd run as an application that has only the rights from kmsd app create.
@@ -46,6 +48,7 @@ wait $! || want $? 143
 `
 
 func TestRun(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	if out, err := devCommand(t, "--", "sh", "-ec", runScript).CombinedOutput(); err != nil {
 		t.Errorf("%v:\n%s", err, out)

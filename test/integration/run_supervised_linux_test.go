@@ -8,6 +8,9 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/internal/test/testhost"
 )
 
 // nobodyID is the user and group that replace root.
@@ -58,9 +61,10 @@ func scriptDirectory(t *testing.T, parent string) string {
 }
 
 func TestRunFileDir(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	if _, err := exec.LookPath("ssh"); err != nil {
-		t.Skip("OpenSSH's client is not installed")
+		testhost.Lacks(t, "OpenSSH's client")
 	}
 	runUnprivileged(t, `
 ssh-keygen -q -t ed25519 -N '' -f key
@@ -97,10 +101,11 @@ want "$(ls "$memory"),$(ls "$memory/other")" other,kept
 }
 
 func TestRunFileDirRefusesDisks(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	var fs unix.Statfs_t
 	if err := unix.Statfs(os.TempDir(), &fs); err != nil || fs.Type == unix.TMPFS_MAGIC {
-		t.Skip("temporary files are on no disk")
+		testhost.Lacks(t, "a TMPDIR on a disk")
 	}
 	runUnprivileged(t, `
 printf a | ./kmsd secret put a
@@ -111,6 +116,7 @@ refused 'not in memory' --file-dir "$memory/link" --file A=secret:a
 }
 
 func TestRunDecryptsOnlyWithTheNamedKey(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	runUnprivileged(t, `
 ./kmsd key create shop
@@ -124,6 +130,7 @@ refused 'decrypting file.enc' --key shop --file A=file:file.enc --watch 1m
 }
 
 func TestRunWatch(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	maxKiB := "39000"
 	if raceDetector && fastBinary == binary {

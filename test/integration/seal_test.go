@@ -11,6 +11,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testport"
 )
 
@@ -26,6 +27,7 @@ func (m *member) credential(name string, content []byte) {
 // TestCredentialSeal creates a cluster with a key from a systemd credential, and moves a node from
 // a key file to such a key.
 func TestCredentialSeal(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := newDeployment(t)
 	first := f.newMember()
@@ -56,6 +58,7 @@ func TestCredentialSeal(t *testing.T) {
 
 // TestPassphraseSeal passes a node its passphrase through a pipe.
 func TestPassphraseSeal(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := newDeployment(t)
 	f.program = fastBinary // for scrypt
@@ -134,6 +137,7 @@ func (m *member) waitsForSeal(times int, why string) {
 // TestKMSSeal creates and joins nodes that are sealed with another cluster's key. They wait while
 // that cluster is down or refuses, and then unseal automatically.
 func TestKMSSeal(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	k := newSealKMS(t)
 	f := newDeployment(t)
@@ -195,6 +199,7 @@ func (k *sealKMS) profile(name, settings string) string {
 
 // TestTwoKMSSeals creates a node with two seals, at two endpoints and with two credentials.
 func TestTwoKMSSeals(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	one, two := newSealKMS(t), newSealKMS(t)
 	f := newDeployment(t)
@@ -226,6 +231,7 @@ func (m *member) set(k *sealKMS, seals ...string) {
 // TestSealChange moves a running node from its key file to another cluster's key and a spare key
 // file. The old seal works until the new ones have unsealed the node.
 func TestSealChange(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	k := newSealKMS(t)
 	f := startOne(t)

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // typed runs a command of the member with standard input.
@@ -25,6 +27,7 @@ func (m *member) typed(input string, args ...string) (code int, said string) {
 
 // TestSharedSeal creates a node that needs two of three shares to unseal.
 func TestSharedSeal(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := newDeployment(t)
 	m := f.newMember()
@@ -101,6 +104,7 @@ func (m *member) opened(printed string) {
 
 // TestJoinWithShares joins a node that is unsealed with shares.
 func TestJoinWithShares(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startOne(t)
 	m := f.newMember()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // client runs a client command once, with all members as its endpoints.
@@ -37,6 +38,7 @@ func (m *member) awaitStale() {
 }
 
 func TestOneNodeUnlocksAfterAPowerCut(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startOne(t)
 	m := f.members[0]
@@ -173,6 +175,7 @@ func startTwoSites(t *testing.T) *deployment {
 }
 
 func TestSitesPage(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startTwoSites(t)
 	east, west := f.members[:3], f.members[3]

@@ -11,6 +11,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
@@ -77,6 +78,7 @@ func (m *member) refuses(name string, who *testkit.PeerCredentials) {
 // current CA, give no access to any member's port, and do not let their holder impersonate another
 // member.
 func TestStolenCAKey(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startThree(t, false)
 	leader := f.leader()

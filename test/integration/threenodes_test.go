@@ -13,12 +13,14 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 
 	"github.com/kmsd/kmsd/internal/test/canary"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // TestThreeNodes creates a cluster of three nodes as the manual describes. It writes through each
 // node and immediately reads through all, without retries. It then searches all files and logs for
 // secrets.
 func TestThreeNodes(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startOne(t)
 	first := f.members[0]
@@ -146,6 +148,7 @@ func (f *deployment) checkFiles(secrets []canary.Canary) {
 // TestOtherAddresses restarts a follower and then the leader with new addresses. Finally it moves
 // all nodes at once, which requires the operator to give them one peer's address.
 func TestOtherAddresses(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startThree(t, false)
 	f.everywhere("before")
@@ -201,6 +204,7 @@ func (f *deployment) healthy() int {
 // TestRootCredentialReset replaces the root user's credential through a node's socket. The old one
 // is immediately invalid on every node.
 func TestRootCredentialReset(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startOne(t)
 	f.join(f.token())

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // A volumeStatus is what "kmsd status --json" says of volumes.
@@ -25,6 +27,7 @@ type volumeStatus struct {
 // TestFullDiskForecast gives a node a history of shrinking free space that predicts a full disk in
 // about ten days.
 func TestFullDiskForecast(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startOne(t)
 	m := f.members[0]
@@ -48,8 +51,10 @@ func TestFullDiskForecast(t *testing.T) {
 	}
 	var notes []note
 	now, volume := time.Now(), before.Volumes[0]
-	for hours := uint64(72); hours > 1; hours-- {
-		notes = append(notes, note{now.Add(-time.Duration(hours) * time.Hour).Unix(), volume.FreeBytes + volume.FreeBytes*hours/24/rest, volume.SizeBytes})
+	// Only the slope counts. These figures fit even an empty volume, and the last is so recent that the node adds none.
+	for hours := 72; hours >= 0; hours-- {
+		free := volume.FreeBytes * uint64(hours) / 24 / rest
+		notes = append(notes, note{now.Add(-time.Duration(hours) * time.Hour).Unix(), free, volume.SizeBytes})
 	}
 	text, err := json.Marshal(notes)
 	must(t, "writing notes", text, err)

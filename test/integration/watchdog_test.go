@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // A serviceManager receives a member's notifications, as systemd does.
@@ -46,6 +48,7 @@ func (s serviceManager) await(n int, prefix string) {
 }
 
 func TestWatchdogWhileSealed(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	k := newSealKMS(t)
 	f := newDeployment(t)
@@ -60,6 +63,7 @@ func TestWatchdogWhileSealed(t *testing.T) {
 }
 
 func TestWatchdogWithoutQuorum(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := startThree(t, false)
 	for _, m := range f.members {
@@ -79,6 +83,7 @@ func TestWatchdogWithoutQuorum(t *testing.T) {
 
 // A process that cannot write its traceback never exits, so the watchdog must expire.
 func TestWatchdogAfterCrash(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	f := newDeployment(t)
 	m := f.newMember()

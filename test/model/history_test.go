@@ -23,6 +23,7 @@ const (
 // TestSecretHistories and TestParameterHistories play random calls against a model, while time jumps
 // and nodes fail. KMSD_TEST_SEED selects the history.
 func TestSecretHistories(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		h := newHistory(t, "secretsmanager", secretOutcomes)
@@ -31,6 +32,7 @@ func TestSecretHistories(t *testing.T) {
 }
 
 func TestParameterHistories(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		h := newHistory(t, "ssm", parameterOutcomes)

@@ -138,6 +138,7 @@ type importRun struct {
 // TestImportsOfNodes randomly imports, expires, deletes, reimports and rotates key material
 // on three nodes. KMSD_TEST_SEED repeats the steps of a run.
 func TestImportsOfNodes(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, testImportsOfNodes)
 }

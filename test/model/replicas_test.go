@@ -32,6 +32,7 @@ type replicaRun struct {
 // Region is decrypted in another, through whichever node. KMSD_TEST_SEED repeats the steps
 // of a run.
 func TestReplicas(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, testReplicas)
 }

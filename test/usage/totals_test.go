@@ -189,6 +189,7 @@ func (w *workload) expire(n *node) {
 // of a month, under crashes, power failures and lost messages, and after a node has joined, files
 // have expired, and a node has died and been removed.
 func TestTotalsEqualRecords(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	for i := range uint64(sweep.Size(1, 30)) {
 		seed := sweep.Seed(t) + i

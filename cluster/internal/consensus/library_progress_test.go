@@ -7,11 +7,13 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kmsd/kmsd/internal/sys/sleep"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // The correction relies on Raft reading the acknowledged entries from its own request. If it did not, it
 // would commit entries that were never sent.
 func TestLibrarySendsRequestsOfAnySize(t *testing.T) {
+	sweep.Long(t)
 	compare(t, func(m *member) bool {
 		m.c.kill()
 		m.lead()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/crypto/seal/pkcs11"
+	"github.com/kmsd/kmsd/internal/test/testhost"
 )
 
 const softHSM = "/usr/lib/softhsm/libsofthsm2.so"
@@ -37,6 +38,7 @@ func newToken(t *testing.T) *token {
 	k.configure("")
 	k.writePIN("123456")
 	t.Setenv("CGO_ENABLED", "0") // as it is released
+	testhost.DisableCache()
 	k.tool("go", "build", "-o", k.program, "github.com/kmsd/kmsd/cmd/kmsd-pkcs11")
 	k.tool("softhsm2-util", "--init-token", "--free", "--label", "kmsd test", "--pin", "123456", "--so-pin", "654321")
 	return k

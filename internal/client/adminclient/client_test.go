@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -16,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/kmsd/kmsd/internal/client/adminclient"
+	"github.com/kmsd/kmsd/internal/test/testhost"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -95,12 +95,7 @@ func serve(t *testing.T, handler http.HandlerFunc) (socket, endpoint string) {
 		w.Header().Set("x-amzn-RequestId", "request")
 		handler(w, r)
 	})
-	dir, err := os.MkdirTemp("", "kmsd") // short: a socket's path is bounded
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	socket = filepath.Join(dir, "admin.sock")
+	socket = filepath.Join(testhost.SocketDir(t), "admin.sock")
 	l, err := net.Listen("unix", socket)
 	if err != nil {
 		t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kmsd/kmsd/internal/client/envelope"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // sizedKMS unwraps anything to a data key of one size.
@@ -21,6 +22,7 @@ func (k sizedKMS) Decrypt(_ context.Context, key string, _ []byte, _ map[string]
 }
 
 func TestFormat1(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	for size, suites := range map[int][]string{16: {"14", "114", "214"}, 24: {"46", "146", "346"}, 32: {"78", "178", "378"}} {
 		for _, suite := range suites {

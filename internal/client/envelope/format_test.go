@@ -91,6 +91,7 @@ func TestEveryTruncationAndExtensionIsRefused(t *testing.T) {
 
 // TestFlippedBitsAreRefused flips one bit of every byte, or all bits in a full run.
 func TestFlippedBitsAreRefused(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	random := rand.New(rand.NewPCG(sweep.Seed(t), 0))
 	for _, name := range slices.Sorted(maps.Keys(goldenSizes)) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -18,6 +17,7 @@ import (
 	"github.com/kmsd/kmsd/internal/client/k8splugin"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/sys/ownersocket"
+	"github.com/kmsd/kmsd/internal/test/testhost"
 )
 
 const (
@@ -55,15 +55,7 @@ func (k *fakeKMS) Decrypt(_ context.Context, key string, ciphertext []byte, ec m
 	return kmsclient.DataKey{Plaintext: []byte(parts[3]), KeyARN: key, MaterialID: parts[1]}, k.decryptError
 }
 
-// socketPath is short enough for a socket, unlike t.TempDir on some systems.
-func socketPath(t *testing.T) string {
-	dir, err := os.MkdirTemp("", "k8s")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	return filepath.Join(dir, "kms.sock")
-}
+func socketPath(t *testing.T) string { return filepath.Join(testhost.SocketDir(t), "kms.sock") }
 
 func startPlugin(t *testing.T) (*fakeKMS, kmsv2.KeyManagementServiceClient) {
 	t.Helper()

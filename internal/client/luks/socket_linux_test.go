@@ -7,11 +7,13 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/testhost"
 )
 
 // listen returns a socket, and a crypttab in which it is the key file of the volume "data".
 func listen(t *testing.T) (*net.UnixListener, string) {
-	dir := t.TempDir()
+	dir := testhost.SocketDir(t)
 	socket, crypttab := filepath.Join(dir, filepath.Base(Socket)), filepath.Join(dir, "crypttab")
 	for _, name := range []string{"data", "other"} {
 		must(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/handlers/deadline"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -134,6 +135,7 @@ func TestDocumentedPolicyProtectsUsedKeys(t *testing.T) {
 }
 
 func TestDeadlinesAmongManyKeys(t *testing.T) {
+	sweep.Long(t)
 	const keys, deleted = 100_000, 150
 	s := testkit.Start(t)
 	s.ApplyAll(t, keys, func(i int) fsm.Args { return newKey(keyID(i), "", "") })

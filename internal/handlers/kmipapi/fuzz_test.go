@@ -11,6 +11,7 @@ import (
 	"github.com/ovh/kmip-go/payloads"
 	"github.com/ovh/kmip-go/ttlv"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -92,6 +93,7 @@ func variants(s ttlv.Struct) (out []ttlv.Struct) {
 }
 
 func TestMissingAndExtremeFields(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	c := start(t).client("db")
 	for _, items := range seedBatches() {

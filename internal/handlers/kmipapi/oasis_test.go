@@ -72,6 +72,7 @@ func caseName(path string) string {
 
 // TestOASIS also runs the excluded cases with KMSD_TEST_FULL=1, and then fails if one of them passes.
 func TestOASIS(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	k, passed, used := start(t), 0, map[exclusion]int{}
 	patterns := make([]*regexp.Regexp, len(exclusions))

@@ -8,17 +8,10 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/internal/sys/ownersocket"
+	"github.com/kmsd/kmsd/internal/test/testhost"
 )
 
-// socketPath is short enough for a socket, unlike t.TempDir on some systems.
-func socketPath(t *testing.T) string {
-	dir, err := os.MkdirTemp("", "socket")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	return filepath.Join(dir, "kms.sock")
-}
+func socketPath(t *testing.T) string { return filepath.Join(testhost.SocketDir(t), "kms.sock") }
 
 func TestListen(t *testing.T) {
 	t.Parallel()

@@ -16,6 +16,7 @@ import (
 
 	"github.com/kmsd/kmsd/internal/test/manual"
 	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
+	"github.com/kmsd/kmsd/internal/test/testhost"
 	"github.com/kmsd/kmsd/internal/test/testport"
 )
 
@@ -113,7 +114,7 @@ func build(t testing.TB) string {
 }
 
 func (c *Cluster) addNode(options Options) *Node {
-	dir, api := c.t.TempDir(), testport.Addr(c.t)
+	dir, api := testhost.NodeDir(c.t), testport.Addr(c.t)
 	n := &Node{Endpoint: "https://" + api, DataDir: filepath.Join(dir, "data"), clusterAddr: testport.Addr(c.t)}
 	n.settings = []string{
 		fmt.Sprint("KMSD_NAME=kms", len(c.Nodes)+1),
@@ -221,7 +222,7 @@ func (c *Cluster) Run(name string, args ...string) string {
 // Shell returns a shell for a page's commands, with Env and an empty directory. Its "aws" is Debian's
 // AWS CLI, which gets the endpoint as a flag because it does not read AWS_ENDPOINT_URL.
 func (c *Cluster) Shell() manual.Shell {
-	return manual.Shell{Dir: c.t.TempDir(), Env: c.Env(), Prelude: `aws() { /usr/bin/aws --endpoint-url "$AWS_ENDPOINT_URL" "$@"; }`}
+	return manual.Shell{Dir: testhost.SocketDir(c.t), Env: c.Env(), Prelude: `aws() { /usr/bin/aws --endpoint-url "$AWS_ENDPOINT_URL" "$@"; }`}
 }
 
 func (c *Cluster) output(cmd *exec.Cmd) string {

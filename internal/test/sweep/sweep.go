@@ -1,6 +1,6 @@
-// Package sweep scales long deterministic tests. By default they run a seeded sample of their cases.
-// With KMSD_TEST_FULL=1, which "make release-check" sets, they run all cases. It is not part of the
-// product.
+// Package sweep marks long tests, and scales those with generated cases. By default these run a seeded
+// sample. With KMSD_TEST_FULL=1, which "make release-check" sets, they run all cases. It is not part of
+// the product.
 package sweep
 
 import (

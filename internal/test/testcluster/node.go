@@ -14,6 +14,7 @@ import (
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/test/memnet"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service"
 )
@@ -79,7 +80,7 @@ func (c *Cluster) nodeConfig(i int) node.Config {
 		AuditDir:        n.AuditDir,
 		Prices:          config.AWSPrices,
 		Clock:           n.Clock,
-		Host:            cluster.Host{Network: network, DiskSpace: emptyDisk},
+		Host:            cluster.Host{Network: network, DiskSpace: memnet.EmptyDisk},
 		AdjustPipeline:  func(pipeline *service.Config) { c.adjustPipeline(n, pipeline) },
 		Log:             slog.New(slog.DiscardHandler),
 	}
@@ -91,9 +92,6 @@ func (c *Cluster) nodeConfig(i int) node.Config {
 	}
 	return cfg
 }
-
-// emptyDisk makes the nodes independent of the machine's free disk space.
-func emptyDisk() (free, total uint64) { return 100 << 30, 100 << 30 }
 
 func (c *Cluster) adjustPipeline(n *Node, pipeline *service.Config) {
 	pipeline.Trail = hookedLog{pipeline.Trail, n}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/kmsd/kmsd/internal/test/testhost"
 	"github.com/kmsd/kmsd/test/sim/simdisk"
 	"github.com/kmsd/kmsd/test/sim/simrt"
 )
@@ -51,7 +52,7 @@ func (p process) replace(name, text string) {
 // TestPowerFailure starts with a synced file that contains "old", and lists what it may contain in the end.
 func TestPowerFailure(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("the simulator runs only on Linux")
+		testhost.Lacks(t, "Linux")
 	}
 	for name, tc := range map[string]struct {
 		steps func(process)

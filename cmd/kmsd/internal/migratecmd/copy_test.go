@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/valuecmd"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 const (
@@ -79,6 +80,7 @@ func (r *rig) stopEverywhere(kind, fault string, tags int, finish func(name stri
 }
 
 func TestStopAtEveryWrite(t *testing.T) {
+	sweep.Long(t)
 	withRig(t, func(r *rig) {
 		for _, kind := range names {
 			for _, fault := range []string{denied, quotaFull, lost} {
@@ -105,6 +107,7 @@ func TestStopAtEveryWriteWhileTheSourceChanges(t *testing.T) {
 }
 
 func TestACopyCanBeRolledBack(t *testing.T) {
+	sweep.Long(t)
 	withRig(t, func(r *rig) {
 		copyAndRollBack := func(name string) {
 			r.migrate(0, fromAWS+name)

@@ -18,6 +18,7 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testcluster"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
@@ -239,6 +240,7 @@ func TestWatchKeepsTheProgramUntilItCanBeReplaced(t *testing.T) {
 }
 
 func TestWatchIgnoresOutagesAndStaleReads(t *testing.T) {
+	sweep.Long(t)
 	withWatchSite(t, 3, func(s *watchSite) {
 		const alone = 2
 		s.watch(alone, Run{Secret: []string{"app"}})

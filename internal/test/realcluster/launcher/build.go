@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+
+	"github.com/kmsd/kmsd/internal/test/testhost"
 )
 
 // A Variant is a way to build kmsd. Every variant inherits GOFLAGS, so that it finds the packages in
@@ -25,6 +27,7 @@ type Variant struct {
 // The checkout's bin/variants holds one binary for each variant, which the go command only links
 // again if it is out of date. The caller gets a copy, so a later build does not affect it.
 func Build(ctx context.Context, path string, v Variant) error {
+	testhost.DisableCache()
 	root, err := v.run(ctx, "go", "list", "-m", "-f={{.Dir}}", "github.com/kmsd/kmsd")
 	if err != nil {
 		return err

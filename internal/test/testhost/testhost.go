@@ -1,0 +1,21 @@
+// Package testhost keeps the results of tests independent of the machine that runs them. It is not
+// part of the product.
+package testhost
+
+import (
+	"os"
+	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
+)
+
+// Lacks skips a test because the machine lacks something that it needs. When CI runs the long tests
+// too, it must provide everything, so the test fails instead.
+func Lacks(t testing.TB, what string) {
+	t.Helper()
+	if os.Getenv("CI") != "" && sweep.RunsLong() {
+		t.Fatal("this test needs", what)
+	} else {
+		t.Skip("this test needs", what)
+	}
+}
