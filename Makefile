@@ -11,10 +11,13 @@ STEPS ?= .*
 # For how long "make simulate" runs, and its first seed.
 TIME ?= 4m
 FIRST ?= 1
-# Which steps of .ci/run "make release-check" runs. Default: all.
+# Which steps of .ci/run "make slow" and "make release-check" run. Default: all.
 CHECKS ?=
 
-.PHONY: build build-fips man release test check lint generate clients console console-test console-screenshots bench bench-server bench-report bench-scale bench-failover bench-sites drill docker-test kubelet-test scale simulate fuzz mutation vulncheck release-check ci
+# Tests have CI's build flags, so that both use the same compiled packages.
+TESTENV = . ./.ci/env &&
+
+.PHONY: build build-fips man release test check lint generate clients console console-test console-screenshots bench bench-server bench-report bench-scale bench-failover bench-sites drill docker-test kubelet-test scale simulate fuzz mutation vulncheck ci slow release-check
 
 build: # a static binary, bin/kmsd, and bin/kmsd-pkcs11 for HSMs
 	mkdir -p bin
@@ -31,25 +34,23 @@ release: # programs, packages, SBOMs and checksums of this commit: bin/release
 	rm -rf bin/release
 	deploy/package/release bin/release
 
-test: # everything that needs only Go and a C compiler
-	KMSD_TEST_ALL=1 $(GO) test -race -timeout 1h ./...
-
-check: # what catches most mistakes, for every few lines of code
+check: # formatting, vet and the quick tests
 	@! gofmt -l . | grep .
-	$(GO) vet ./...
-	$(GO) test -vet=off $$($(GO) list ./... | grep -vE '/(cluster|cmd/kmsd|internal/node|test/adoption|test/integration|test/model)$$')
-	$(GO) test -vet=off -run 'Offered|Document|Table|Kept' ./cmd/kmsd
+	$(TESTENV) $(GO) vet ./...
+	$(TESTENV) $(GO) test -vet=off ./...
+
+test: # the quick and the long tests
+	$(TESTENV) KMSD_TEST_ALL=1 $(GO) test -vet=off -timeout 30m ./...
 
 lint: # formatting, vet, staticcheck, apidiff, go.mod, generated code
 	bash .ci/lint
 
 generate: # wire types from wire/*/api.txt, and the generated parts of the manual
-	$(GO) generate ./...
-	$(GO) test ./cmd/kmsd ./internal/test/deptest -run '^Test(CompatibilityTable|.*Document)$$' -update
+	$(TESTENV) $(GO) generate ./...
+	$(TESTENV) $(GO) test ./cmd/kmsd ./internal/test/deptest -run '^Test(CompatibilityTable|.*Document)$$' -update
 
-clients: # real clients: needs the packages awscli, python3-boto3, haproxy, rsyslog and rsyslog-gnutls, and Node.js 20
-	npm --prefix test/clients/testdata/js ci --omit=dev --ignore-scripts --no-audit --no-fund
-	cd test/clients && $(GO) test -count=1 ./...
+clients: # real clients, and the commands in the manual: needs root and micromamba to install them
+	bash .ci/run clients
 
 console: console/node_modules # the web console's bundle, internal/node/console/dist: needs Node.js 20
 	npm --prefix console run build
@@ -57,10 +58,10 @@ console: console/node_modules # the web console's bundle, internal/node/console/
 console-test: console # the console's types, ESLint and browser tests: needs the packages chromium-headless-shell and awscli
 	npm --prefix console run types
 	npm --prefix console run lint
-	npm --prefix console test
+	$(TESTENV) npm --prefix console test
 
 console-screenshots: console # the README's pictures, from the browser tests
-	KMSD_CONSOLE_SCREENSHOTS=1 npm --prefix console test -- keys-list.spec policy.spec
+	$(TESTENV) KMSD_CONSOLE_SCREENSHOTS=1 npm --prefix console test -- keys-list.spec policy.spec
 	mkdir -p docs/images
 	cp console/screenshots/key-list.png docs/images/console-keys.png
 	cp console/screenshots/policy-replay.png docs/images/console-replay.png
@@ -100,7 +101,7 @@ scale: # every operator command against 100,000 keys, or KMSD_TEST_KEYS
 	cd test/integration && $(GO) test -count=1 -timeout 0 -tags scale -v -run '^TestScale$$/^($(STEPS))$$'
 
 simulate: # whole nodes under faults, in virtual time; SIMFLAGS=-help tells more
-	$(GO) run ./test/sim -time $(TIME) -first $(FIRST) $(SIMFLAGS)
+	$(TESTENV) $(GO) run ./test/sim -time $(TIME) -first $(FIRST) $(SIMFLAGS)
 
 fuzz: # every fuzz target, for half a minute; takes FUZZ, FUZZTIME and WORKERS
 	bash .ci/fuzz
@@ -111,8 +112,11 @@ mutation: # changes to the rules that no test notices; takes AREA, FILES, WORKER
 vulncheck: # known vulnerabilities: needs the database at vuln.go.dev
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.9.0 ./...
 
-release-check: # CI with new seeds, every long sweep in full, the planted bugs, and the builds for macOS and FIPS; resumes where it stopped
-	KMSD_TEST_FULL=1 KMSD_CI_RESUME=bin/release-check bash .ci/run $(CHECKS)
-
-ci:
+ci: # the gate, which every change must pass
 	bash .ci/run
+
+slow: # the simulator, the browser, other products, and the race detector on everything
+	bash .ci/run $(or $(CHECKS),slow)
+
+release-check: # all tiers, with a new seed and every sweep in full
+	KMSD_TEST_FULL=1 bash .ci/run $(or $(CHECKS),gate slow release)

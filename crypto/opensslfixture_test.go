@@ -10,7 +10,7 @@ import (
 )
 
 // opensslOutputs were made once by OpenSSL 3.0 (pkeyutl -sign -rawin, -encrypt and
-// -derive) with the keys of openssl_keys.json. The build tag "openssl" has the tests that
+// -derive) with the keys of openssl_keys.json. The build tag "slow" has the tests that
 // run OpenSSL itself, and in both directions.
 type opensslOutputs struct {
 	Message     hexBytes // what was signed, and what was encrypted

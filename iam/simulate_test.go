@@ -1,11 +1,11 @@
-//go:build simulate
+//go:build slow
 
 // Another reader of AWS's policy language, the simulator iam-simulate of npm, decides
 // random questions beside kmsd. It runs as a process of its own; nothing of it is part of
 // kmsd. To install it and to run the test:
 //
 //	npm --prefix iam/testdata/simulate ci --omit=dev --ignore-scripts
-//	go test -tags simulate -run TestSimulatorAgrees -v ./iam
+//	go test -tags slow -run TestSimulatorAgrees -v ./iam
 //
 // KMSD_TEST_CASES sets how many questions, KMSD_TEST_SEED repeats a run. The test prints
 // which kinds of decisions there were, and where the two differ and why: the list is

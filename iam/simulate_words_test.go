@@ -1,4 +1,4 @@
-//go:build simulate
+//go:build slow
 
 package iam_test
 

@@ -1,5 +1,5 @@
-# Runs each check of .ci/run as a job of its own. The nightly run is a full one, with new seeds,
-# fuzzing and a search for known vulnerabilities.
+# Runs each step of the gate and the slow tier as a job of its own. The nightly run is the release check,
+# with fuzzing and a search for known vulnerabilities.
 name: CI
 
 on:
@@ -34,13 +34,17 @@ jobs:
         with:
           persist-credentials: false
       - id: list
-        run: echo "checks=$(.ci/run --checks)" >>"$GITHUB_OUTPUT"
+        run: |
+          names=$(.ci/run --list gate slow "$MORE")
+          echo "checks=$(jq -Rnc '[inputs]' <<<"$names")" >>"$GITHUB_OUTPUT"
+        env:
+          MORE: ${{ env.KMSD_TEST_FULL && 'release' || 'guests' }}
 
   check:
     name: ${{ matrix.check }}
     needs: list
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ (inputs.full || github.event_name == 'schedule') && 180 || 45 }}
+    timeout-minutes: ${{ (inputs.full || github.event_name == 'schedule') && 180 || 90 }}
     strategy:
       fail-fast: false
       matrix:

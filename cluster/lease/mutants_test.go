@@ -1,4 +1,4 @@
-//go:build mutants
+//go:build slow
 
 package lease_test
 

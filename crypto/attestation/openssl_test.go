@@ -1,4 +1,4 @@
-//go:build openssl
+//go:build slow
 
 package attestation_test
 

@@ -1,4 +1,4 @@
-//go:build adoption
+//go:build slow
 
 package adoption
 

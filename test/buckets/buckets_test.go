@@ -1,4 +1,4 @@
-//go:build seaweedfs
+//go:build slow
 
 package buckets_test
 

@@ -1,4 +1,4 @@
 // Package buckets tests SSE-KMS in a real SeaweedFS with a real cluster, following
 // docs/use/buckets.md, and a program that uses S3 under kmsd run.
-// The tests have the build tag "seaweedfs", and need weed and Debian's AWS CLI.
+// The tests have the build tag "slow", and need weed and Debian's AWS CLI.
 package buckets

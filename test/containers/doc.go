@@ -1,5 +1,5 @@
 // Package containers holds the tests of the Dockerfile and the Compose file. They have the build tag
-// containers, and need root, Buildah, runc, iproute2, HAProxy, curl and Docker Compose. TestDocker also has the
+// "slow", and need root, Buildah, runc, iproute2, HAProxy, curl and Docker Compose. TestDocker also has the
 // tag docker, and needs QEMU. TestKubelet runs the image with the Helm chart. It has the tag kubelet, and
 // needs QEMU, Helm, etcd, CoreDNS, the programs of Kubernetes and the repository's history.
 //

@@ -1,4 +1,4 @@
-//go:build containers && docker
+//go:build slow && docker
 
 package containers_test
 

@@ -1,4 +1,4 @@
-//go:build containers
+//go:build slow
 
 package containers_test
 
@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/internal/test/testhost"
 )
 
 // An image is a root directory with the settings for running it.
@@ -49,6 +50,7 @@ func newBuilder(t *testing.T) builder { return newBuilderOf(t, manual.Path(t, ".
 // newBuilderOf returns a builder that has a stand-in for the Dockerfile's base image. The stand-in is
 // nearly empty: builds mount this machine's programs, Go and its caches.
 func newBuilderOf(t *testing.T, source string) builder {
+	testhost.DisableCache()
 	output(t, exec.Command("go", "-C", source, "mod", "download")) // builds have no network
 	b, context := builder{t, t.TempDir(), source}, t.TempDir()
 	skeleton(t, filepath.Join(context, "root"))

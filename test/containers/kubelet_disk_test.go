@@ -1,4 +1,4 @@
-//go:build containers && kubelet
+//go:build slow && kubelet
 
 package containers_test
 

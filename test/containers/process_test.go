@@ -1,4 +1,4 @@
-//go:build containers
+//go:build slow
 
 package containers_test
 

@@ -1,4 +1,4 @@
-//go:build containers && (docker || kubelet)
+//go:build slow && (docker || kubelet)
 
 package containers_test
 

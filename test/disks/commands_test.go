@@ -1,4 +1,4 @@
-//go:build disks
+//go:build slow
 
 package disks
 
@@ -14,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 
 	"github.com/kmsd/kmsd/internal/test/realcluster"
+	"github.com/kmsd/kmsd/internal/test/testhost"
 )
 
 func testLifecycle(t *testing.T, c *realcluster.Cluster) {
@@ -145,7 +146,7 @@ func testCrashes(t *testing.T, c *realcluster.Cluster) {
 func testUnlockService(t *testing.T, c *realcluster.Cluster) {
 	key := c.NewKey("alias/service")
 	v := newVolume(t, c)
-	socket := filepath.Join(t.TempDir(), "kmsd-disk.sock")
+	socket := filepath.Join(testhost.SocketDir(t), "kmsd-disk.sock")
 	line := fmt.Sprintf("data /dev/detached %s _netdev,header=%s\n", socket, strings.ReplaceAll(v.path, " ", `\040`))
 	check(t, os.WriteFile(v.crypttab, []byte(line), 0o600))
 	v.refused("systemctl enable --now kmsd-disk.socket", recovery, "enroll", "--key", key)

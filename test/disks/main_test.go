@@ -1,4 +1,4 @@
-//go:build disks
+//go:build slow
 
 package disks
 
@@ -23,21 +23,27 @@ const (
 	cheapKDF = "--pbkdf=pbkdf2 --pbkdf-force-iterations=1000"
 )
 
-// TestDisks shares one cluster between the tests, each of which has its own keys.
 func TestDisks(t *testing.T) {
-	c := realcluster.Start(t, 1, guest.HostAddress)
-	var running sync.WaitGroup
-	for name, test := range map[string]func(*testing.T, *realcluster.Cluster){
-		"Boot":          testBoot,
-		"Node":          testNode,
+	runAll(t, map[string]func(*testing.T, *realcluster.Cluster){
 		"Lifecycle":     testLifecycle,
 		"Refusals":      testRefusals,
 		"CopiedToken":   testCopiedToken,
 		"Crashes":       testCrashes,
 		"UnlockService": testUnlockService,
 		"MongoDB":       testMongoDB,
-	} {
-		// With t.Parallel, a guest could wait for its turn until the short tests are over.
+	})
+}
+
+// TestGuests has the tests that boot an emulated machine.
+func TestGuests(t *testing.T) {
+	runAll(t, map[string]func(*testing.T, *realcluster.Cluster){"Boot": testBoot, "Node": testNode})
+}
+
+// runAll runs all the tests at once. They share one cluster, and each has its own keys.
+func runAll(t *testing.T, tests map[string]func(*testing.T, *realcluster.Cluster)) {
+	c := realcluster.Start(t, 1, guest.HostAddress)
+	var running sync.WaitGroup
+	for name, test := range tests {
 		running.Go(func() { t.Run(name, func(t *testing.T) { test(t, c) }) })
 	}
 	running.Wait()

@@ -100,6 +100,9 @@ type holdStatus struct {
 // wantHeld waits until every member knows all holders, and checks what status prints.
 func (f *deployment) wantHeld(p predecessor) {
 	f.t.Helper()
+	if !p.hasOlderVersion() {
+		return
+	}
 	holders := slices.DeleteFunc(f.alive(), func(m *member) bool { return !slices.Contains(m.env, holdVariable) })
 	for _, m := range f.alive() {
 		poll(f.t, pollInterval, m.name+" to name the holders", func() bool {

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/service/kms"
+
+	"github.com/kmsd/kmsd/fsm"
 )
 
 // A predecessor is a commit from which a serving cluster can be upgraded.
@@ -26,12 +28,16 @@ var predecessors = []predecessor{
 	{"6c52dfa", 9, "internal/version/VERSION"},
 	{"19630d9", 11, "internal/version/VERSION"},
 	{"75afe21", 12, "internal/version/VERSION"},
+	{"26ab42d", 13, "internal/version/VERSION"},
 }
 
 func (p predecessor) rotatesRoot() bool  { return p.version >= 4 }
 func (p predecessor) storesValues() bool { return p.version >= 8 }
 func (p predecessor) hasJournal() bool   { return p.version >= 9 }
 func (p predecessor) resetsPolicy() bool { return p.version >= 10 }
+
+// hasOlderVersion reports whether an upgrade raises the cluster version. If not, there is nothing to hold.
+func (p predecessor) hasOlderVersion() bool { return p.version < fsm.NewestVersion }
 
 func (p predecessor) build(t *testing.T) (program string) {
 	if p.versionFile == "" {
@@ -114,7 +120,9 @@ func upgradeFrom(t *testing.T, p predecessor, previous string) {
 	tr.check()
 	checkKeys(t, "with all nodes upgraded", keys, clients[0])
 
-	upgraded.refusesDowngrade()
+	if p.hasOlderVersion() {
+		upgraded.refusesDowngrade()
+	}
 	if !p.hasJournal() {
 		upgraded.refusesJournal()
 	}

@@ -1,4 +1,4 @@
-//go:build kmip
+//go:build slow
 
 package kmip_test
 
@@ -16,6 +16,7 @@ import (
 
 	"github.com/kmsd/kmsd/internal/test/manual"
 	"github.com/kmsd/kmsd/internal/test/realcluster"
+	"github.com/kmsd/kmsd/internal/test/testhost"
 	"github.com/kmsd/kmsd/internal/test/testport"
 )
 
@@ -36,7 +37,7 @@ type ceph struct {
 
 // startCeph appends settings to the gateway's section of ceph.conf.
 func startCeph(t *testing.T, settings string) *ceph {
-	c := &ceph{t: t, dir: t.TempDir(), monitor: testport.Addr(t), gateway: testport.Addr(t)}
+	c := &ceph{t: t, dir: testhost.SocketDir(t), monitor: testport.Addr(t), gateway: testport.Addr(t)}
 	c.unpack()
 	writeFile(t, c.dir, "ceph.conf", c.config()+settings)
 	c.run("monmaptool", "--create", "--fsid", fsid, "--addv", "a", "[v2:"+c.monitor+"]", "monmap")

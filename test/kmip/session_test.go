@@ -1,4 +1,4 @@
-//go:build kmip
+//go:build slow
 
 package kmip_test
 

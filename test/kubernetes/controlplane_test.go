@@ -1,4 +1,4 @@
-//go:build kubernetes
+//go:build slow
 
 package kubernetes_test
 
@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/internal/test/realcluster"
+	"github.com/kmsd/kmsd/internal/test/testhost"
 	"github.com/kmsd/kmsd/internal/test/testport"
 )
 
@@ -38,7 +39,7 @@ current-context: test
 // newControlPlane starts etcd and prepares the API server's files.
 func newControlPlane(t *testing.T) *controlPlane {
 	t.Helper()
-	p := &controlPlane{t: t, dir: t.TempDir(), etcdURL: "http://" + testport.Addr(t), addr: testport.Addr(t)}
+	p := &controlPlane{t: t, dir: testhost.SocketDir(t), etcdURL: "http://" + testport.Addr(t), addr: testport.Addr(t)}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)

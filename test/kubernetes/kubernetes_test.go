@@ -1,4 +1,4 @@
-//go:build kubernetes
+//go:build slow
 
 package kubernetes_test
 

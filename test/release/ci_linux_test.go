@@ -6,42 +6,39 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/kmsd/kmsd/internal/test/manual"
 )
 
-const sampleSteps = `
-midway() { false; echo "after an error"; }
-seed() { echo "seed=${KMSD_TEST_SEED:-none}."; }
-setup tool '' tool false
-check first '' first midway
-check needy tool needy echo "without its tool"
-check aside '' aside midway
-check good '' good seed
-lane() { step aside good; }
-failing() { printf '%s\n' '--- FAIL: TestA' '    the cause' 'ok b' >>"$results"; false; }
-check unit '' unit failing
-dying() { exit 7; }
+const (
+	sampleGate = `step_good() { echo "seed=${KMSD_TEST_SEED:-none}."; }`
+	sampleSlow = `
+step_first() { false; echo "after an error"; }
+step_unit() { printf '%s\n' '--- FAIL: TestA' '    the cause'; false; }
 `
+	sampleRelease = `
+step_killed() { kill $$; }
+step_empty() { go() { echo 'ok pkg 0.1s [no tests to run]'; }; tests; }
+`
+)
 
-// runCI runs .ci/run with sampleSteps in the given order.
-func runCI(t *testing.T, order string, env ...string) (output string, passed bool) {
+// runCI runs .ci/run with the sample tiers.
+func runCI(t *testing.T, args string, env ...string) (output string, passed bool) {
 	t.Helper()
-	return runCIIn(t, t.TempDir(), order, env...)
-}
-
-func runCIIn(t *testing.T, checkout, order string, env ...string) (output string, passed bool) {
-	t.Helper()
-	dir := filepath.Join(checkout, ".ci")
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	files := fstest.MapFS{
+		"tiers/gate":    {Data: []byte(sampleGate + "\n")},
+		"tiers/slow":    {Data: []byte(sampleSlow)},
+		"tiers/release": {Data: []byte(sampleRelease)},
+	}
+	for _, name := range []string{"run", "env", "install", "gotest"} {
+		files[name] = &fstest.MapFile{Data: []byte(manual.Read(t, ".ci/"+name))}
+	}
+	dir := filepath.Join(t.TempDir(), ".ci")
+	if err := os.CopyFS(dir, files); err != nil {
 		t.Fatal(err)
 	}
-	for name, text := range map[string]string{"run": manual.Read(t, ".ci/run"), "install": "", "steps": sampleSteps + "everything() { " + order + "; }"} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	cmd := exec.CommandContext(t.Context(), "bash", filepath.Join(dir, "run"))
+	cmd := exec.CommandContext(t.Context(), "bash", append([]string{filepath.Join(dir, "run")}, strings.Fields(args)...)...)
 	cmd.Env = append(env, "PATH="+os.Getenv("PATH"), "HOME="+dir)
 	out, err := cmd.CombinedOutput()
 	return string(out), err == nil
@@ -49,27 +46,35 @@ func runCIIn(t *testing.T, checkout, order string, env ...string) (output string
 
 func TestCIReportsEveryFailure(t *testing.T) {
 	t.Parallel()
-	for order, want := range map[string]string{
-		"step good":                  "== all steps passed\n",
-		"step first needy good":      "FAILED: first (exit code 1)\nFAILED: tool (exit code 1)\nFAILED: needy (not run, because it needs tool)\n",
-		"step unit good":             "--- FAIL: TestA\nok b\n--- FAIL: TestA\n    the cause\nFAILED: unit (exit code 1)\n",
-		"beside 19 lane":             "FAILED: aside (exit code 1)\n",
-		"beside 19 dying; step good": "FAILED: steps that ran beside the others were interrupted (exit code 7)\n",
+	for args, want := range map[string]string{
+		"":           "== all steps passed",
+		"first good": "== FAILED. The remaining steps: .ci/run first\n",
+		"good empty": "== FAILED. The remaining steps: .ci/run empty\n",
+		"slow gate":  "== FAILED. The remaining steps: .ci/run first unit\n",
+		"good unit":  "of a core\n--- FAIL: TestA\n    the cause\n== FAILED",
 	} {
-		out, passed := runCI(t, order)
-		if !strings.HasSuffix(out, "test results:\n"+want) || passed == strings.Contains(want, "FAILED") {
-			t.Errorf("%s: passed is %t, want the end %q:\n%s", order, passed, want, out)
+		out, passed := runCI(t, args)
+		if !strings.Contains(out, want) || passed == strings.Contains(want, "FAILED") {
+			t.Errorf("%s: passed is %t, want %q:\n%s", args, passed, want, out)
 		}
-		if !strings.Contains(out, "seed=none.") || strings.Contains(out, "after an error") || strings.Contains(out, "without its tool") {
-			t.Errorf("%s: the wrong commands ran:\n%s", order, out)
+		if !strings.Contains(out, "seed=none.") || strings.Contains(out, "after an error") {
+			t.Errorf("%s: the wrong commands ran:\n%s", args, out)
 		}
+	}
+}
+
+func TestCIRejectsUnknownSteps(t *testing.T) {
+	t.Parallel()
+	out, passed := runCI(t, "good typo")
+	if passed || !strings.Contains(out, `no tier or step "typo"`) || strings.Contains(out, "seed=") {
+		t.Errorf("passed is %t:\n%s", passed, out)
 	}
 }
 
 func TestFullCIDrawsASeed(t *testing.T) {
 	t.Parallel()
 	seed := func(env ...string) string {
-		out, _ := runCI(t, "step good", append(env, "KMSD_TEST_FULL=1")...)
+		out, _ := runCI(t, "good", append(env, "KMSD_TEST_FULL=1")...)
 		_, rest, _ := strings.Cut(out, "seed=")
 		seed, _, _ := strings.Cut(rest, ".")
 		return seed
@@ -79,28 +84,11 @@ func TestFullCIDrawsASeed(t *testing.T) {
 	}
 }
 
-func TestCIResumes(t *testing.T) {
+func TestInterruptedCINamesItsSeedAndRemainingSteps(t *testing.T) {
 	t.Parallel()
-	checkout, state := t.TempDir(), t.TempDir()
-	for _, run := range []struct {
-		change, full string
-		repeats      bool
-	}{
-		{"git init -q && touch a && git add a && git -c user.name=test -c user.email=test@example.com commit -qm a", "1", true},
-		{"true", "1", false},
-		{"true", "", true},
-		{"echo tracked >a", "1", true},
-		{"echo untracked >b", "1", true},
-		{"true", "1", false},
-	} {
-		cmd := exec.CommandContext(t.Context(), "sh", "-c", run.change)
-		cmd.Dir, cmd.Env = checkout, []string{"PATH=" + os.Getenv("PATH")}
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
-		out, passed := runCIIn(t, checkout, "step good first", "KMSD_CI_RESUME="+state, "KMSD_TEST_FULL="+run.full)
-		if passed || !strings.Contains(out, "FAILED: first") || strings.Contains(out, "seed=") != run.repeats {
-			t.Errorf("%+v: passed is %t:\n%s", run, passed, out)
-		}
+	out, passed := runCI(t, "first good killed unit", "KMSD_TEST_FULL=1", "KMSD_TEST_SEED=5")
+	const want = "KMSD_TEST_FULL=1 KMSD_TEST_SEED=5 .ci/run first killed unit\n"
+	if passed || !strings.Contains(out, want) {
+		t.Errorf("passed is %t, want %q:\n%s", passed, want, out)
 	}
 }

@@ -1,4 +1,4 @@
-//go:build release
+//go:build slow
 
 package release_test
 
@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
+	"github.com/kmsd/kmsd/internal/test/testhost"
 	"github.com/kmsd/kmsd/internal/test/testport"
 )
 
@@ -76,11 +77,9 @@ func testDebian(t *testing.T, deb string) {
 	checkPackagedLicenses(t, "/")
 	unit := readUnit(t)
 	units := packagedUnits(t)
-	if path, err := exec.LookPath("systemd-analyze"); err == nil {
-		// It exits with 0 even if it complains about a setting.
-		if said, err := exec.Command(path, append([]string{"verify"}, units...)...).CombinedOutput(); err != nil || strings.Contains(string(said), "kmsd") {
-			t.Errorf("systemd-analyze verify: %v\n%s", err, said)
-		}
+	// systemd-analyze exits with 0 even if it complains about a setting.
+	if said, err := exec.Command("systemd-analyze", append([]string{"verify"}, units...)...).CombinedOutput(); err != nil || strings.Contains(string(said), "kmsd") {
+		t.Errorf("systemd-analyze verify: %v\n%s", err, said)
 	}
 	if target, err := filepath.EvalSymlinks("/usr/bin/age-plugin-kmsd"); err != nil || target != "/usr/bin/kmsd" {
 		t.Errorf("the age plugin's link leads to %q, %v", target, err)
@@ -173,7 +172,7 @@ func runNode(t *testing.T, unit map[string]string) {
 
 	// This directory holds the seal's key and the readiness socket. Only root can enter
 	// t.TempDir().
-	medium, err := os.MkdirTemp("", "kmsd-seal-")
+	medium, err := os.MkdirTemp(testhost.TempRoot(), "kmsd-seal-")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-//go:build release
+//go:build slow
 
 package release_test
 
@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/testhost"
 )
 
 // module is the module's path, which is also its address without "https://".
@@ -85,6 +87,7 @@ func releasedRepository(t *testing.T, dir string) (repository, tag string) {
 // command runs a program and returns what it printed. env is added to the test's own.
 func command(t *testing.T, dir string, env []string, name string, args ...string) string {
 	t.Helper()
+	testhost.DisableCache()
 	cmd := exec.CommandContext(t.Context(), name, args...)
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "AWS_CONFIG_FILE="+os.DevNull) // hides the developer's login

@@ -1,4 +1,4 @@
-//go:build postgres
+//go:build slow
 
 package rotation_test
 
@@ -14,6 +14,7 @@ import (
 
 	"github.com/kmsd/kmsd/internal/test/manual"
 	"github.com/kmsd/kmsd/internal/test/realcluster"
+	"github.com/kmsd/kmsd/internal/test/testhost"
 	"github.com/kmsd/kmsd/internal/test/testport"
 )
 
@@ -75,7 +76,7 @@ func awaitRotations(t *testing.T, c *realcluster.Cluster, n int) {
 func startPostgreSQL(t *testing.T, port string) (bin string) {
 	versions, _ := filepath.Glob("/usr/lib/postgresql/*/bin/postgres")
 	if len(versions) == 0 {
-		t.Fatal("PostgreSQL is not installed: run .ci/run postgresql")
+		t.Fatal("PostgreSQL is not installed: run .ci/run rotation")
 	}
 	bin = filepath.Dir(versions[len(versions)-1])
 	dir, user := serverDir(t)
@@ -102,7 +103,7 @@ func startPostgreSQL(t *testing.T, port string) (bin string) {
 // refuses to run as root.
 func serverDir(t *testing.T) (string, *syscall.Credential) {
 	const nobody = 65534
-	dir, err := os.MkdirTemp("", "postgres") // the parent of t.TempDir is closed to other users
+	dir, err := os.MkdirTemp(testhost.TempRoot(), "postgres") // the parent of t.TempDir is closed to other users
 	check(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	if os.Geteuid() != 0 {

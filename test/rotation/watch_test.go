@@ -1,4 +1,4 @@
-//go:build postgres
+//go:build slow
 
 package rotation_test
 

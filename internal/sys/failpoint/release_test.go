@@ -1,4 +1,4 @@
-//go:build release
+//go:build slow
 
 package failpoint_test
 
@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/testhost"
 )
 
 // traces are the strings that a binary with failpoints contains: symbol, variable and point names.
@@ -30,14 +32,10 @@ func TestReleasesHaveNone(t *testing.T) {
 
 func build(t *testing.T, name string, flags ...string) []byte {
 	t.Helper()
+	testhost.DisableCache()
 	path := filepath.Join(t.TempDir(), name)
 	args := append(append([]string{"build"}, flags...), "-o", path, "../../../cmd/kmsd")
 	cmd := exec.CommandContext(t.Context(), "go", args...)
-	// CI enables cgo for the race detector, and builds everything else without it. If CGO_ENABLED
-	// is unset, keep the default, because changing it would recompile every library.
-	if os.Getenv("CGO_ENABLED") != "" {
-		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	}
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("go %q: %v\n%s", args, err, out)
 	}

@@ -1,5 +1,5 @@
 // Package mongocrypt drives the real libmongocrypt as a MongoDB driver does. Its client needs the
-// build tag "disks" or "kmip". It is not part of the product.
+// build tag "slow". It is not part of the product.
 package mongocrypt
 
 import "encoding/binary"

@@ -1,4 +1,4 @@
-//go:build disks || kmip
+//go:build slow
 
 package mongocrypt
 

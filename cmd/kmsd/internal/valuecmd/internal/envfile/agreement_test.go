@@ -1,4 +1,4 @@
-//go:build dotenv
+//go:build slow
 
 package envfile
 
