@@ -34,6 +34,7 @@ require (
 	github.com/dafny-lang/DafnyRuntimeGo/v4 v4.11.3 // indirect
 	github.com/google/uuid v1.6.0 // indirect
 	github.com/klauspost/compress v1.21.0 // indirect
+	golang.org/x/sys v0.51.0 // indirect
 )
 
 replace github.com/kmsd/kmsd => ../..
