@@ -86,8 +86,6 @@ func TestBackupBecomesCluster(t *testing.T) {
 	for _, m := range rebuilt.members {
 		tr.checkMember(m)
 	}
-	rebuilt.members[0].refuses("a member of the old cluster", old.steal(old.members[0]).PeerCredentials())
-	old.members[0].refuses("a member of the new cluster", rebuilt.steal(rebuilt.members[0]).PeerCredentials())
 
 	waits := func() bool {
 		var s struct{ Suspended *json.RawMessage }
@@ -101,6 +99,12 @@ func TestBackupBecomesCluster(t *testing.T) {
 	if waits() {
 		t.Error("something waits after kmsd resume")
 	}
+
+	oldMember, newMember := old.members[2], rebuilt.members[2]
+	oldMember.crash()
+	newMember.crash()
+	rebuilt.members[0].refuses("a member of the old cluster", old.steal(oldMember).PeerCredentials())
+	old.members[0].refuses("a member of the new cluster", rebuilt.steal(newMember).PeerCredentials())
 }
 
 // TestRestoreRefusals checks that init creates nothing when given an invalid backup or the wrong

@@ -91,6 +91,7 @@ func TestTwoClusters(t *testing.T) {
 	id, _ := create(t, f.kms(first))
 	must(t, "stopping a member", 0, second.Stop())
 	must(t, "stopping the other cluster's node", 0, outsider.Stop())
+	foreign := other.steal(outsider).PeerCredentials()
 	outsider.cluster, second.cluster = second.cluster, outsider.cluster
 	outsider.configure()
 	outsider.launch()
@@ -98,7 +99,7 @@ func TestTwoClusters(t *testing.T) {
 	poll(t, pollInterval, "the two to meet", func() bool {
 		return strings.Contains(outsider.Stderr.String(), "connection to the cluster port refused")
 	})
-	first.refuses("a node of the second cluster", other.steal(outsider).PeerCredentials())
+	first.refuses("a node of the second cluster", foreign)
 	outsider.refuses("a node of the first cluster", f.steal(second).PeerCredentials())
 	if r := outsider.run("join", "--token", f.token(), first.cluster); r.code == 0 {
 		t.Error("a node of another cluster joins")

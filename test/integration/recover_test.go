@@ -57,6 +57,7 @@ func TestRecover(t *testing.T) {
 	first.awaitReady()
 	rebuilt.joinTwo()
 
+	stolen := f.steal(lost[0]).PeerCredentials()
 	for _, m := range lost {
 		m.launch()
 	}
@@ -66,7 +67,7 @@ func TestRecover(t *testing.T) {
 	tr.f = rebuilt
 	for _, m := range rebuilt.members {
 		tr.checkMember(m)
-		m.refuses("a lost node", f.steal(lost[0]).PeerCredentials())
+		m.refuses("a lost node", stolen)
 	}
 	for _, m := range rebuilt.members {
 		m.awaitWarnings("at "+lost[0].cluster+" is back after kmsd recover", "at "+lost[1].cluster+" is back after kmsd recover")

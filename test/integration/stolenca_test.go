@@ -28,6 +28,9 @@ type attacker struct {
 // steal copies the directory of a stopped member, and opens the copy.
 func (f *deployment) steal(m *member) *testkit.CompromisedNode {
 	f.t.Helper()
+	if m.Running() {
+		f.t.Fatalf("%s is running, so its files could change during the copy", m.name)
+	}
 	dir := filepath.Join(f.t.TempDir(), "copy")
 	text, err := exec.Command("cp", "-a", m.data, dir).CombinedOutput()
 	must(f.t, "copying the directory: "+string(text), 0, err)
