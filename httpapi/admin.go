@@ -84,6 +84,9 @@ var adminRoutes = []adminRoute{
 	{method: http.MethodPost, path: "/v1/key-inventory", operation: "ListKeyInventory"},
 	{method: http.MethodPost, path: "/v1/key-activity", operation: "GetKeyActivity"},
 	{method: http.MethodPost, path: "/v1/key-dependents", operation: "ListKeyDependents"},
+	{method: http.MethodPost, path: "/v1/key-shares", operation: "ListKeyShares"},
+	{method: http.MethodPost, path: "/v1/key-shares/change", operation: "ChangeKeyShares"},
+	{method: http.MethodPost, path: "/v1/key-shares/check", operation: "CheckKeyShares"},
 	{method: http.MethodGet, path: "/v1/deadlines/keys", operation: "GetKeyDeadlines"},
 	{method: http.MethodGet, path: "/v1/deadlines/secrets", operation: "GetSecretDeadlines"},
 	{method: http.MethodGet, path: "/v1/deadlines/parameters", operation: "GetParameterDeadlines"},
@@ -274,8 +277,8 @@ func urlMembers(r *http.Request, a adminRoute) ([]byte, bool) {
 
 // booleanMembers are the admin API's boolean request fields. In all others, "true" is a string.
 var booleanMembers = []string{
-	"bypassPolicyLockoutSafetyCheck", "confirm", "descending", "finish", "force", "keepNewer", "multiRegion", "refused", "reset",
-	"rotationEnabled", "temporary", "withoutOwner",
+	"bypassPolicyLockoutSafetyCheck", "confirm", "descending", "finish", "force", "keepNewer", "multiRegion", "refused", "remove",
+	"reset", "rotationEnabled", "temporary", "withoutOwner",
 }
 
 // appendMember appends a field to a JSON object that has no closing brace yet.

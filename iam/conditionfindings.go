@@ -17,7 +17,7 @@ import (
 //
 // The codes are malformed-arn, long-condition-key, missing-set-operator, multivalued-variable,
 // arn-pattern, irregular-network, precision, case-folding, single-character-wildcard, untyped-value,
-// negated-claim and federated-caller-key.
+// negated-claim, group-condition and federated-caller-key.
 func ConditionFindings(text string, kind Kind) (found []Finding) {
 	p, err := Parse(text, kind)
 	if err != nil {
@@ -32,6 +32,9 @@ func ConditionFindings(text string, kind Kind) (found []Finding) {
 		}
 		if s.hasOverlongKey() {
 			add("long-condition-key", "A condition key has more than 256 characters. "+failsClosed(s.deny))
+		}
+		if checkGroupIDs(kind)(nil, s) != nil {
+			add("group-condition", misusedGroupIDs)
 		}
 		if slices.ContainsFunc(s.resources, pattern.hasMultivaluedVariable) {
 			add("multivalued-variable", "A resource "+multivaluedVariable)

@@ -54,7 +54,7 @@ func (s *statement) isLenient(c *condition, kind Kind) bool {
 	if !compared || s.void || c.isRegular(s.deny) {
 		return false
 	}
-	return s.appliesToAction(&evaluation{Request: &Request{Action: putKeyPolicy}, left: maxSteps})
+	return s.coversAction(putKeyPolicy)
 }
 
 const lenientCondition = `A statement that covers kms:PutKeyPolicy cannot have a condition with "*" or a variable in place of ` +

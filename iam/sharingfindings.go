@@ -23,10 +23,7 @@ func SharingFindings(text string) (found []Finding) {
 	}
 	for i := range p.statements {
 		s := &p.statements[i]
-		covers := func(action string) bool {
-			return s.appliesToAction(&evaluation{Request: &Request{Action: action}, left: maxSteps})
-		}
-		if !s.deny && slices.ContainsFunc(unsharedActions, covers) {
+		if !s.deny && slices.ContainsFunc(unsharedActions, s.coversAction) {
 			found = append(found, Finding{i + 1, s.sid, "unshared-action",
 				"The statement now allows only GetParameter, GetParameters and GetParameterHistory."})
 		}

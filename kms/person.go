@@ -2,11 +2,15 @@ package kms
 
 import "strings"
 
-// The IAM paths of the users that are people, and of teams.
+// The IAM paths of the users that are people, of teams, and of applications.
 const (
 	PeoplePath = "/kmsd-user/"
 	TeamPath   = "/kmsd-team/"
+	AppPath    = "/kmsd-app/"
 )
+
+// TeamPrefix precedes a team's name in the names of its role and its group.
+const TeamPrefix = "team-"
 
 // Person is the verified identity with which a chain of role sessions began: a provider's subject,
 // or an IAM user. The caller can choose none of its fields, and policies cannot test them.

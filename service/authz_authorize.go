@@ -31,6 +31,9 @@ func (s *Service) authorizeKey(r *Request, rule *keyRule, key *Key, in any) erro
 	if err != nil || decision.Allowed {
 		return err
 	}
+	if rule.OrExplain && r.mayExplainKey(key.Key) {
+		return nil
+	}
 	return r.keyDenial(rule, key, decision)
 }
 
@@ -161,7 +164,7 @@ func (r *Request) Locks(key *Key, policy *iam.Policy) (bool, error) {
 		return false, err
 	}
 	res := key.resource()
-	request := r.prepare("kms:PutKeyPolicy", &res, r.conditions.fromParams)
+	request := r.prepare(putKeyPolicy, &res, r.conditions.fromParams)
 	return !res.evaluate(subject, request, policy).Allowed, nil
 }
 

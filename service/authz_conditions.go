@@ -74,6 +74,9 @@ func (c *conditions) query() *fsm.GrantQuery {
 }
 
 func (c *conditions) values(name string) []string {
+	if name == groupIDsKey {
+		return c.r.groupIDs()
+	}
 	service, rest, _ := strings.Cut(name, ":")
 	switch service {
 	case "aws":

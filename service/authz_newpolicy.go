@@ -5,6 +5,8 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
+const putKeyPolicy = "kms:PutKeyPolicy"
+
 // errLockedOut is the error for a policy that would prevent the caller from changing it again.
 var errLockedOut = &kms.Error{Code: kms.CodeMalformedPolicy, Message: "The new key policy will not allow you to update the key policy in the future."}
 
@@ -14,6 +16,9 @@ func (r *Request) NewKeyPolicy(key *Key, text string, bypass bool) (string, erro
 	policy, err := iam.ParseNew(text, iam.KeyPolicy)
 	if err != nil {
 		return "", err
+	}
+	if fault := r.checkKeyConditions(key, text); fault != nil {
+		return "", fault.Refusal
 	}
 	stored, err := BindPolicy(r.View, text)
 	if err != nil {
@@ -30,4 +35,19 @@ func (r *Request) NewKeyPolicy(key *Key, text string, bypass bool) (string, erro
 		err = errLockedOut
 	}
 	return stored, err
+}
+
+// checkKeyConditions is iam.CheckKeyConditions for a key, which may be a new one.
+func (r *Request) checkKeyConditions(key *Key, text string) *iam.Fault {
+	fault := iam.CheckKeyConditions(text, "")
+	if fault == nil {
+		return nil
+	}
+	existing, ok := r.View.Key(key.Region, key.ID)
+	if !ok {
+		return fault
+	}
+	stored, _ := r.View.PolicyText(existing.PolicyHash)
+	current, _ := ShowPolicy(r.View, stored) // a stored policy is well-formed
+	return iam.CheckKeyConditions(text, current)
 }

@@ -56,6 +56,22 @@ func policyHolder(p *kms.Principal) string {
 	return ""
 }
 
+// groupIDsKey lets a key policy name the local members of a team.
+const groupIDsKey = "kmsd:principalgroupids"
+
+// groupIDs returns the groups of an IAM user. A federated user must not get those of its issuer: a statement
+// for the principal "*" would bypass its session policies.
+func (r *Request) groupIDs() []string {
+	if r.Principal.Type != kms.PrincipalUser {
+		return nil
+	}
+	user, ok := r.View.Identity(r.Principal.UniqueID)
+	if !ok {
+		return nil
+	}
+	return user.Groups
+}
+
 // attachFederated completes a federated user's policies. A session created by a root user may do
 // everything that its session policies allow. A session without session policies may do only what
 // resource policies allow (AWS STS: GetFederationToken).

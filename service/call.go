@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"sync"
@@ -143,7 +144,7 @@ func (s *Service) newRequest(c *Call, op *Row, view *fsm.View) *Request {
 func (s *Service) initRequest(r *Request, c *Call, op *Row, view *fsm.View, now int64) {
 	r.Call, r.View, r.Now, r.op, r.lastUse, r.service = c, view, now, op, s.lastUse, s
 	r.Record = audit.Record{
-		EventID: NewUUID(), RequestID: c.RequestID, EventName: c.Operation, EventSource: op.eventSource,
+		EventID: NewUUID(), RequestID: c.RequestID, EventName: cmp.Or(op.AuditedAs, c.Operation), EventSource: op.eventSource,
 		Region: recordedRegion(c, view), Time: r.Now, Principal: c.Principal, Source: c.Source, ReadOnly: op.readOnly(),
 	}
 	if c.delegation != nil {

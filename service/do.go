@@ -252,7 +252,7 @@ func (s *Service) write(ctx context.Context, r *Request, in any, place *turn) ([
 	if once, ok := r.storedValue(); ok {
 		return s.answerRetry(ctx, r, in, once)
 	}
-	if err := place.ask(r.Resource.ARN); err != nil {
+	if err := place.ask(r.contendedARN()); err != nil {
 		return nil, 0, err
 	}
 	args, out, err := r.op.write(ctx, r, in) // 7

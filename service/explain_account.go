@@ -88,8 +88,8 @@ func (r *Request) decideOwn(action, resource string) (*Explanation, error) {
 	return x.out, x.decide()
 }
 
-// may reports whether the caller is allowed such a call.
-func (r *Request) may(action, resource string) bool {
+// May reports whether the caller is allowed a call that has no parameters besides its resource.
+func (r *Request) May(action, resource string) bool {
 	e, err := r.decideOwn(action, resource)
 	return err == nil && e.Decision.Allowed
 }

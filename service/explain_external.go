@@ -36,7 +36,7 @@ func (w *whoQuery) isExternal(p *kms.Principal) bool {
 func (w *whoQuery) simulateExternal(p kms.Principal, hopeful bool) (*explainer, error) {
 	s := scenario{
 		action: w.action, resource: w.q.Resource, grantID: w.q.GrantID, call: Call{Principal: p}, now: w.r.Now, subject: allowAllSubject(),
-		context: simulatedContext{given: w.q.Context, context: w.q.EncryptionContext, anyCall: true, override: unknownOfStandIn},
+		context: simulatedContext{given: w.q.Context, context: w.q.EncryptionContext, anyCall: true, override: w.override},
 	}
 	x := s.prepare(w.r, hopeful)
 	return x, x.decide()
@@ -59,7 +59,7 @@ func unknownOfStandIn(c *conditions, name string) ([]string, bool) {
 func isPrincipalKey(name string) bool {
 	return strings.HasPrefix(name, "aws:principaltag/") || isClaimKey(name) || slices.Contains([]string{
 		"aws:principalarn", "aws:principaltype", "aws:userid", "aws:username", "aws:sourceidentity", "aws:tokenissuetime",
-		"aws:multifactorauthpresent", "aws:federatedprovider",
+		"aws:multifactorauthpresent", "aws:federatedprovider", groupIDsKey,
 	}, name)
 }
 

@@ -28,7 +28,7 @@ func (r *Request) CheckKeyPolicy(ctx context.Context, text string, bypass bool) 
 	if err := r.UseSlowPool(ctx); err != nil {
 		return nil, err
 	}
-	c := &policyCheck{r: r, text: text, problems: []admin.PolicyProblem{}}
+	c := &policyCheck{r: r, key: key, text: text, problems: []admin.PolicyProblem{}}
 	if err = checkPolicyText(text); err == nil {
 		_, err = r.NewKeyPolicy(key, text, bypass)
 	}
@@ -39,6 +39,9 @@ func (r *Request) CheckKeyPolicy(ctx context.Context, text string, bypass bool) 
 		c.locate(err)
 	}
 	c.warn()
+	if err == nil {
+		c.warnOfNoEffect()
+	}
 	return &admin.CheckKeyPolicyResponse{Valid: err == nil, Problems: c.problems}, nil
 }
 
@@ -74,6 +77,7 @@ func checkPolicyText(text string) error {
 // policyCheck collects the problems of one policy.
 type policyCheck struct {
 	r        *Request
+	key      *Key
 	text     string
 	problems []admin.PolicyProblem
 }
@@ -99,6 +103,9 @@ func (c *policyCheck) locate(err error) {
 
 func (c *policyCheck) locateFault(problem admin.PolicyProblem) {
 	fault := iam.Diagnose(c.text, iam.KeyPolicy)
+	if fault == nil {
+		fault = c.r.checkKeyConditions(c.key, c.text)
+	}
 	switch {
 	case fault == nil:
 		c.locatePrincipals(problem)
@@ -131,9 +138,6 @@ func (c *policyCheck) warn() {
 	names, warnings := policynames.NewChecker(c.r.service.knownActions()), 0
 	for _, m := range iam.Mentions(c.text) {
 		text := names.Warning(m.Name, m.IsAction)
-		if m.AbsentFrom(iam.KeyPolicy) {
-			text = policynames.NotInKeyPolicies(m.Name)
-		}
 		if text != "" {
 			problem := admin.PolicyProblem{Severity: admin.SeverityWarning, Code: "UnknownName", Message: strings.Replace(text, "there", "There", 1)}
 			c.add(problem, m.Offset, c.tokenEnd(m.Offset))
@@ -142,6 +146,17 @@ func (c *policyCheck) warn() {
 		if warnings == maxPolicyProblems {
 			return
 		}
+	}
+}
+
+// warnOfNoEffect adds a warning for each statement of a valid policy that cannot have its written effect.
+func (c *policyCheck) warnOfNoEffect() {
+	for _, f := range iam.KeyFindings(c.text, c.key.ARN) {
+		if len(c.problems) >= maxPolicyProblems {
+			return
+		}
+		from, to := iam.StatementSpan(c.text, f.Statement-1)
+		c.add(admin.PolicyProblem{Severity: admin.SeverityWarning, Code: "NoEffect", Message: f.Detail}, from, to)
 	}
 }
 

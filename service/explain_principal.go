@@ -228,9 +228,21 @@ type Consulted struct {
 	given        string   // the text of a policy that came with the question
 }
 
-// consult lists the policies that the decision has used, and finds the statement that
-// decided.
+// consult is like findDecisive, and adds the text of the statement that decided.
 func (x *explainer) consult() error {
+	if err := x.findDecisive(); err != nil || x.out.Decisive == nil {
+		return err
+	}
+	text, err := x.text(x.out.Decisive)
+	if err != nil {
+		return err
+	}
+	x.out.Statement = iam.StatementText(text, x.out.Decision.Statement)
+	return nil
+}
+
+// findDecisive lists the policies that the decision has used, and finds the one that decided.
+func (x *explainer) findDecisive() error {
 	if err := x.consultOwn(); err != nil {
 		return err
 	}
@@ -254,11 +266,7 @@ func (x *explainer) consult() error {
 	d := &x.out.Decision
 	for i := range x.out.Consulted {
 		if c := &x.out.Consulted[i]; d.Decided() && x.out.Decisive == nil && c.ground == d.Ground && c.decisionName == d.Policy {
-			text, err := x.text(c)
-			if err != nil {
-				return err
-			}
-			x.out.Decisive, x.out.Statement = c, iam.StatementText(text, d.Statement)
+			x.out.Decisive = c
 		}
 	}
 	return nil

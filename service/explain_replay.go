@@ -52,9 +52,9 @@ func (r *Request) Replay(text string) (*Replay, error) {
 			return nil, err
 		}
 	}
-	p.readsTags = r.may("kms:ListResourceTags", p.key.ARN)
-	p.readsAliases = r.may("kms:ListAliases", "*")
-	p.describes = r.may(describeKey, p.key.ARN)
+	p.readsTags = r.May("kms:ListResourceTags", p.key.ARN)
+	p.readsAliases = r.May("kms:ListAliases", "*")
+	p.describes = r.May(describeKey, p.key.ARN)
 	return p, p.compile(text)
 }
 

@@ -40,9 +40,9 @@ func (p *Replay) access(who *kms.Principal) holderAccess {
 		arn = identity.ARN() // it may have been renamed
 	}
 	a := holderAccess{missing: admin.MissingIdentityPolicies}
-	switch reads := p.r.may(simulateAction, arn); {
+	switch reads := p.r.May(simulateAction, arn); {
 	case reads && exists:
-		a = holderAccess{tags: p.r.may(listTags, arn), identity: identity}
+		a = holderAccess{tags: p.r.May(listTags, arn), identity: identity}
 	case reads:
 		a.missing = admin.MissingPrincipal
 	}
@@ -63,7 +63,7 @@ func (p *Replay) checkNewPrincipals(current, text string) error {
 	if err != nil {
 		return err
 	}
-	denial := p.r.require("kms:PutKeyPolicy", p.key.ARN)
+	denial := p.r.require(putKeyPolicy, p.key.ARN)
 	if denial == nil {
 		return nil
 	}
@@ -75,7 +75,7 @@ func (p *Replay) checkNewPrincipals(current, text string) error {
 		if account, _ := iam.GranteeARN(name); name == "*" || account != "" || known[name] {
 			continue
 		}
-		if ownerOf(name) != p.key.Account || !p.r.may(simulateAction, name) {
+		if ownerOf(name) != p.key.Account || !p.r.May(simulateAction, name) {
 			return denial
 		}
 		known[name] = true

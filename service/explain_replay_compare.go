@@ -45,7 +45,8 @@ func (p *Replay) newComparison(rec *recorded, op *Row, rule *keyRule) *compariso
 	recordedValue := c.base.context.override
 	c.base.context.override = func(values *conditions, name string) ([]string, bool) {
 		c.timed = c.timed || name == "aws:currenttime" || name == "aws:epochtime"
-		if p.hides(name, c.holder) {
+		hidesGroups := c.holder.missing != "" && values.r.Principal.Type == kms.PrincipalUser
+		if p.hides(name, c.holder) || (name == groupIDsKey && hidesGroups) {
 			return iam.Unknowable, true
 		}
 		return recordedValue(values, name)

@@ -279,7 +279,9 @@ func (x *explainer) onKey() error {
 		rule.granted = func(any) fsm.GrantQuery { return r.simulated.grantQuery(strings.TrimPrefix(rule.Action, "kms:")) }
 	}
 	var key Key
-	if err := r.resolveARN(&key, &rule, x.out.Resource); err != nil {
+	lookup := rule
+	lookup.Aliases = rule.Aliases || !r.simulated.observed // a question may name the key in a way that a call may not
+	if err := r.resolveARN(&key, &lookup, x.out.Resource); err != nil {
 		return err
 	}
 	switch {

@@ -136,6 +136,8 @@ type whoQuery struct {
 	resourcePolicy *Consulted
 	// names caches namedInPolicy.
 	names []string
+	// unknown, if set, names further condition keys that count as unknown for a principal.
+	unknown func(p *kms.Principal, name string) bool
 }
 
 // begin evaluates the question for the root user of the resource's account. This rejects an invalid
@@ -214,7 +216,7 @@ func (w *whoQuery) decide(p kms.Principal) (*Allowed, error) {
 		if !x.out.Decision.Allowed {
 			continue
 		}
-		if err := x.consult(); err != nil {
+		if err := x.findDecisive(); err != nil {
 			return nil, err
 		}
 		a := &Allowed{Principal: x.out.Principal, Decisive: x.out.Decisive, Decision: x.out.Decision, Grant: x.out.Grant}
@@ -239,7 +241,18 @@ func (w *whoQuery) simulate(p kms.Principal, hopeful bool) (*explainer, error) {
 	if w.isExternal(&p) {
 		return w.simulateExternal(p, hopeful)
 	}
-	return w.r.simulateCall(w.q, w.action, p, &simulatedContext{anyCall: true, hopeful: hopeful})
+	return w.r.simulateCall(w.q, w.action, p, &simulatedContext{anyCall: true, hopeful: hopeful, override: w.override})
+}
+
+// override is a simulatedContext.override.
+func (w *whoQuery) override(c *conditions, name string) ([]string, bool) {
+	switch p := &c.r.Principal; {
+	case w.unknown != nil && w.unknown(p, name):
+		return iam.Unknowable, true
+	case w.isExternal(p):
+		return unknownOfStandIn(c, name)
+	}
+	return nil, false
 }
 
 // depends returns the condition keys that decide whether a call is allowed.

@@ -82,6 +82,8 @@ type Traits struct {
 	Stale bool
 	// Encrypts is set for those of them whose result is useless if their key turns out to be uncommitted.
 	Encrypts bool
+	// AuditedAs is the KMS operation under whose name the calls are recorded, if they have its effect.
+	AuditedAs string
 }
 
 // Op is the descriptor of one operation. The pipeline uses its fields for everything that
@@ -185,6 +187,8 @@ type KeyTraits struct {
 	// Managed says which calls, naming the key by its alias, create a missing AWS managed
 	// key.
 	Managed Managed
+	// OrExplain is set if kmsd:ExplainAccess on the key can replace Action.
+	OrExplain bool
 }
 
 // KeyRule says how a call names a key, and which conditions the key must meet.

@@ -72,6 +72,9 @@ func eraseOp[In, Out any](o *pointerOp[In, Out]) *Row {
 		hasAlias: o.alias != nil, hasResource: o.resource != nil,
 		resourcesEmpty: o.Traits.Identity != "", eventSource: eventSource(o.Traits.Service),
 	}
+	if op.AuditedAs != "" {
+		op.eventSource = audit.SourceKMS
+	}
 	op.Quota = op.quota()
 	for _, k := range o.keys {
 		op.CrossAccount = op.CrossAccount || k.CrossAccount

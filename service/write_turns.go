@@ -38,6 +38,15 @@ type turn struct {
 	held  bool
 }
 
+// contendedARN names the line of a write. Of the writes to a key, only those to its policy have one: grants
+// do not conflict with each other.
+func (r *Request) contendedARN() string {
+	if r.op.rule(putKeyPolicy) != nil {
+		return r.Keys[0].ARN
+	}
+	return r.Resource.ARN
+}
+
 // ask joins the resource's line, once, and returns errNotMyTurn if the write has to wait.
 func (t *turn) ask(arn string) error {
 	if t.arn != "" || arn == "" || arn == "*" {

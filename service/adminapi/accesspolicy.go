@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/internal/handlers/keyshare"
 	"github.com/kmsd/kmsd/internal/handlers/pagetoken"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
@@ -39,7 +40,11 @@ func checkKeyPolicyOp() *service.Row {
 			p.OptBool("bypassPolicyLockoutSafetyCheck", in.Bypass)
 		},
 		Read: func(ctx context.Context, r *service.Request, in *wire.CheckKeyPolicyRequest) (*wire.CheckKeyPolicyResponse, error) {
-			return r.CheckKeyPolicy(ctx, in.Policy, in.Bypass != nil && *in.Bypass)
+			out, err := r.CheckKeyPolicy(ctx, in.Policy, in.Bypass != nil && *in.Bypass)
+			if err != nil {
+				return nil, err
+			}
+			return out, keyshare.Preview(r, in.Policy, out)
 		},
 	}.Row()
 }

@@ -43,12 +43,23 @@ func (p *findingsPage) identityPolicy(hash [32]byte, account string) func() []ia
 		if p.replication == nil {
 			p.replication = replicationByAccount(p.view.Snapshot())
 		}
-		return p.policies.of(p.view, policyID{hash, iam.IdentityPolicy, p.replication[account]})
+		return p.policies.of(p.view, policyID{hash: hash, kind: iam.IdentityPolicy, replication: p.replication[account]})
+	}
+}
+
+// keyPolicy is like policy for a key policy, whose statements may name another key by mistake.
+func (p *findingsPage) keyPolicy(k *fsm.Key) func() []iam.Finding {
+	return func() []iam.Finding {
+		id := policyID{hash: k.PolicyHash, kind: iam.KeyPolicy}
+		if text, _ := p.lookup().PolicyText(k.PolicyHash); strings.Contains(text, ":key/") {
+			id.keyARN = k.ARN()
+		}
+		return p.policies.of(p.view, id)
 	}
 }
 
 func keyItems(p *findingsPage, k *fsm.Key) []reviewItem {
-	policy := reviewItem{k.ARN(), wire.FindingKeyPolicy, "", p.policy(k.PolicyHash, iam.KeyPolicy)}
+	policy := reviewItem{k.ARN(), wire.FindingKeyPolicy, "", p.keyPolicy(k)}
 	return append([]reviewItem{policy}, tagItems(policy.resource, p.lookup().Tags(k.Region, k.ID))...)
 }
 

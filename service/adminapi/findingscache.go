@@ -30,6 +30,7 @@ type policyID struct {
 	hash        [32]byte
 	kind        iam.Kind
 	replication replication
+	keyARN      string // set only for a key policy that names keys
 }
 
 // of returns the findings of a policy that a record of the view refers to. The caller must not
@@ -42,8 +43,8 @@ func (c *findingsCache) of(view *fsm.View, id policyID) []iam.Finding {
 		return found
 	}
 	text, _ := view.PolicyText(id.hash)
-	found = policyFindings(text, id.kind, id.replication)
-	size := cacheEntrySize + len(id.replication.primaries) + len(id.replication.replicas)
+	found = policyFindings(text, id)
+	size := cacheEntrySize + len(id.keyARN) + len(id.replication.primaries) + len(id.replication.replicas)
 	for _, f := range found {
 		size += cacheEntrySize + len(f.Sid) + len(f.Detail)
 	}
@@ -58,7 +59,8 @@ func (c *findingsCache) of(view *fsm.View, id policyID) []iam.Finding {
 }
 
 // policyFindings returns all findings of a policy in the order of its statements, truncated.
-func policyFindings(text string, kind iam.Kind, r replication) []iam.Finding {
+func policyFindings(text string, id policyID) []iam.Finding {
+	kind := id.kind
 	found := iam.ConditionFindings(text, kind)
 	if kind == iam.TrustPolicy {
 		found = append(found, iam.TrustFindings(text)...)
@@ -66,7 +68,10 @@ func policyFindings(text string, kind iam.Kind, r replication) []iam.Finding {
 		found = append(found, iam.DefaultFindings(text, kind)...)
 	}
 	if kind == iam.IdentityPolicy {
-		found = append(found, identitySecretFindings(text, r)...)
+		found = append(found, identitySecretFindings(text, id.replication)...)
+	}
+	if kind == iam.KeyPolicy {
+		found = append(found, iam.KeyFindings(text, id.keyARN)...)
 	}
 	return inOrder(found)
 }

@@ -139,7 +139,7 @@ func visibleEvents(r *service.Request, in *admin.SearchEventsRequest) *trail.Que
 
 // metadataReads are the operations that neither use a key nor return a value, beside List and Describe.
 var metadataReads = []string{
-	"CheckAccess", "CheckKeyPolicy", "ExplainAccess", "ExplainAccessAllowed", "ExplainDenial", "GetAccountUsage", "GetCallerIdentity",
+	"CheckAccess", "CheckKeyPolicy", "CheckKeyShares", "ExplainAccess", "ExplainAccessAllowed", "ExplainDenial", "GetAccountUsage", "GetCallerIdentity",
 	"GetKeyActivity", "GetKeyDeadlines", "GetKeyLastUsage", "GetKeyPolicy", "GetKeyRotationStatus", "GetParameterDeadlines", "GetPublicKey",
 	"GetResourcePolicies", "GetResourcePolicy", "GetSecretDeadlines", "GetStatus", "GetTraffic", "GetUsage", "LookupEvents",
 	"ReplayKeyPolicy", "SearchEvents",

@@ -1,10 +1,6 @@
 package admin
 
-import (
-	"slices"
-
-	"github.com/kmsd/kmsd/wire"
-)
+import "github.com/kmsd/kmsd/wire"
 
 // maxAccessChecks bounds the checks of one CheckAccessRequest.
 const maxAccessChecks = 100
@@ -90,27 +86,11 @@ func readChecks(r *wire.Reader) (checks []AccessCheck, problem string) {
 }
 
 func (v *AccessCheck) read(r *wire.Reader) (problem string) {
-	if !r.Object() {
-		return ""
-	}
-	var seen []string
-	for r.Next() {
-		switch name := string(r.Name()); {
-		case slices.Contains(seen, name):
-			problem = messageTwice
-			r.Skip()
-		case name == "action":
-			seen, v.Action = append(seen, name), r.Text()
-		case name == "resource":
-			seen, v.Resource = append(seen, name), r.OptionalText()
-		case name == "new":
-			seen, v.New = append(seen, name), r.Bool()
-		default:
-			problem = messageUnknown
-			r.Skip()
-		}
-	}
-	return problem
+	return readMembers(r,
+		member{"action", func(r *wire.Reader) { v.Action = r.Text() }},
+		member{"resource", func(r *wire.Reader) { v.Resource = r.OptionalText() }},
+		member{"new", func(r *wire.Reader) { v.New = r.Bool() }},
+	)
 }
 
 // AppendJSON implements wire.Response.

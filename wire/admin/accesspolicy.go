@@ -19,6 +19,29 @@ type CheckKeyPolicyRequest struct {
 type CheckKeyPolicyResponse struct {
 	Valid    bool            `json:"valid"` // there is no error
 	Problems []PolicyProblem `json:"problems"`
+	// Access compares a valid policy with the key's. It is absent unless the caller may read that.
+	Access *AccessChanges `json:"access,omitempty"`
+	// Deleted lists the principals of an invalid policy that have been deleted. WithoutDeleted is the policy
+	// without them.
+	Deleted        []string `json:"deletedPrincipals,omitempty"`
+	WithoutDeleted string   `json:"policyWithoutDeleted,omitempty"`
+}
+
+// AccessChanges compares what two key policies say about each principal that they name. IAM policies,
+// grants and statements about other principals can still allow or deny the same actions.
+type AccessChanges struct {
+	Gains  []AccessChange `json:"gains"`
+	Losses []AccessChange `json:"losses"`
+	// Omitted counts the changes for which the response has no room.
+	Omitted int `json:"omitted,omitempty"`
+}
+
+// An AccessChange describes, for people, what one principal gains or loses.
+type AccessChange struct {
+	Who  string `json:"who"`  // such as "account 222233334444"
+	What string `json:"what"` // such as "Decrypt, DescribeKey" or "use, administration"
+	// Conditional is set if conditions limit the change to some calls.
+	Conditional bool `json:"conditional,omitempty"`
 }
 
 // The values of PolicyProblem.Severity.
@@ -28,10 +51,10 @@ const (
 )
 
 // PolicyProblem is an error for which a policy is refused, or a warning about a name that does not
-// exist.
+// exist or a statement without effect.
 type PolicyProblem struct {
 	Severity string `json:"severity"`
-	// Code and Message are those of PutKeyPolicy's error. A warning has the code UnknownName.
+	// Code and Message are those of PutKeyPolicy's error. A warning has the code UnknownName or NoEffect.
 	Code    string `json:"code"`
 	Message string `json:"message"`
 	Reason  string `json:"reason,omitempty"`  // adds detail to Message

@@ -24,9 +24,24 @@ type member struct {
 // then runs check over what was read.
 func decode(body []byte, check func(*wire.Checker), members ...member) error {
 	r := wire.NewReader(body)
+	problem := readMembers(&r, members...)
+	if err := r.Err(); err != nil {
+		return err
+	}
+	if problem != "" {
+		return &wire.SerializationError{Message: problem}
+	}
+	var c wire.Checker
+	check(&c)
+	return c.Err()
+}
+
+// readMembers reads an object. It returns the message for an unknown or repeated member, or "".
+func readMembers(r *wire.Reader, members ...member) (problem string) {
+	if !r.Object() {
+		return ""
+	}
 	var seen []string
-	var problem string
-	r.Object()
 	for r.Next() {
 		i := slices.IndexFunc(members, func(m member) bool { return m.name == string(r.Name()) })
 		switch {
@@ -38,18 +53,10 @@ func decode(body []byte, check func(*wire.Checker), members ...member) error {
 			r.Skip()
 		default:
 			seen = append(seen, members[i].name)
-			members[i].read(&r)
+			members[i].read(r)
 		}
 	}
-	if err := r.Err(); err != nil {
-		return err
-	}
-	if problem != "" {
-		return &wire.SerializationError{Message: problem}
-	}
-	var c wire.Checker
-	check(&c)
-	return c.Err()
+	return problem
 }
 
 // decodeMarker is decode for a list whose only member is its marker.

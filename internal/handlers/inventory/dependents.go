@@ -67,6 +67,18 @@ func listDependents(_ context.Context, r *service.Request, in *admin.ListKeyDepe
 	return out, nil
 }
 
+// MayHaveDependents reports false only if the caller could see, on the first pages of ListKeyDependents, that
+// nothing is stored under a key.
+func MayHaveDependents(ctx context.Context, r *service.Request, keyARN string) bool {
+	for kind := range dependentKinds {
+		page, err := listDependents(ctx, r, &admin.ListKeyDependentsRequest{KeyID: keyARN, Kind: kind})
+		if err != nil || len(page.Dependents) > 0 || page.NextMarker != "" {
+			return true
+		}
+	}
+	return false
+}
+
 // keyInRegion returns the ARN of a key in the call's Region, given by ID or ARN. The key need not exist.
 func keyInRegion(r *service.Request, keyID string) (key string, ok bool) {
 	arn, isARN := kms.ParseARN(keyID)

@@ -35,7 +35,7 @@ func (r *repeat) iamDeletion(record any) {
 }
 
 // deleteCommands has the commands for the identities that kmsd's own commands create, by their path.
-var deleteCommands = map[string]string{"/kmsd-app/": "kmsd app delete", kms.PeoplePath: "kmsd user delete", kms.TeamPath: "kmsd team delete"}
+var deleteCommands = map[string]string{kms.AppPath: "kmsd app delete", kms.PeoplePath: "kmsd user delete", kms.TeamPath: "kmsd team delete"}
 
 // mentionOwnDeletion names kmsd's command for an identity. It does not replace IAM's commands, because
 // it can refuse an identity that was changed with those.
@@ -49,7 +49,7 @@ func (r *repeat) mentionOwnDeletion(here *fsm.Identity) {
 	}
 }
 
-var rotateCommands = map[string]string{"/kmsd-app/": "kmsd app rotate", kms.PeoplePath: "kmsd user rotate"}
+var rotateCommands = map[string]string{kms.AppPath: "kmsd app rotate", kms.PeoplePath: "kmsd user rotate"}
 
 // mentionOwnRotation names kmsd's command for a deleted access key whose user the source still has.
 func (r *repeat) mentionOwnRotation(key *fsm.AccessKey) {

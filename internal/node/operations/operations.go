@@ -15,6 +15,7 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/handlers/deadline"
 	"github.com/kmsd/kmsd/internal/handlers/inventory"
+	"github.com/kmsd/kmsd/internal/handlers/keyshare"
 	"github.com/kmsd/kmsd/internal/handlers/kmipapi"
 	"github.com/kmsd/kmsd/internal/handlers/signon"
 	"github.com/kmsd/kmsd/internal/handlers/valuerestore"
@@ -77,6 +78,7 @@ func Config(b Backends) service.Config {
 			valuerestore.Rows(keyring),
 			inventory.Rows(b.Records),
 			inventory.DeadlineRows(refusals),
+			keyshare.Rows(),
 			adminapi.Rows(adminapi.Config{
 				Node:            b.Admin,
 				Keyring:         keyring,

@@ -1,0 +1,80 @@
+package iam
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/kmsd/kmsd/internal/apis"
+)
+
+// KeyFindings lists the statements of a key policy that cannot have their written effect. keyARN is empty
+// if the key is unknown. The codes are iam-only-condition and no-effect.
+func KeyFindings(text, keyARN string) (found []Finding) {
+	p, err := Parse(text, KeyPolicy)
+	if err != nil {
+		return nil
+	}
+	doc, _ := parseDocument(text) // Parse has read it
+	for i, written := range statementValues(text) {
+		s := &p.statements[i]
+		if key, ok := written.iamOnlyKey(); ok {
+			detail := fmt.Sprintf("%.80q never has a value in a key policy, so new statements with it are refused. Use it in an IAM policy.", key.Name)
+			found = append(found, Finding{i + 1, s.sid, "iam-only-condition", detail})
+		}
+		if reason := s.whyNoEffect(&doc.statements[i], keyARN); reason != "" {
+			found = append(found, Finding{i + 1, s.sid, "no-effect", "The statement has no effect, because " + reason + "."})
+		}
+	}
+	return found
+}
+
+var kmsActions = sync.OnceValue(func() []string {
+	return slices.DeleteFunc(apis.Served.Actions(), func(action string) bool { return !strings.HasPrefix(action, "kms:") })
+})
+
+func (s *statement) whyNoEffect(c *clause, keyARN string) string {
+	switch {
+	case len(c.actions) == 0:
+		return "it has no Action"
+	case len(c.resources) == 0:
+		return `it has no Resource: add "Resource": "*"`
+	case !slices.ContainsFunc(kmsActions(), s.coversAction):
+		return "it covers no action of KMS"
+	case keyARN != "" && !s.mayCoverKey(keyARN), keyARN == "" && !c.mayCoverSomeKey():
+		return `it does not cover the key: write "Resource": "*"`
+	}
+	return ""
+}
+
+func (s *statement) coversAction(action string) bool {
+	return s.appliesToAction(&evaluation{Request: &Request{Action: action}, left: maxSteps})
+}
+
+// mayCoverKey counts a resource with a variable as a match.
+func (s *statement) mayCoverKey(arn string) bool {
+	hasVariable := slices.ContainsFunc(s.resources, func(p pattern) bool { return len(p.vars) > 0 })
+	return hasVariable || s.coversResource(&matcher{evaluation: &evaluation{Request: &Request{Resource: arn}, left: maxSteps}})
+}
+
+// keyPattern matches the resources that could be a key's ARN: wildcards and variables can stand for any part.
+var keyPattern = regexp.MustCompile(`^[^:]*[*?$]|^arn:[^:]*[*$][^:]*$|^arn:[^:]*:(kms|[^:]*[*?$][^:]*)($|(:.*)?:(key/|[key]*[*?$]))`)
+
+func (c *clause) mayCoverSomeKey() bool {
+	if c.notResource {
+		return !slices.Contains(c.resources, "*")
+	}
+	return slices.ContainsFunc(c.resources, keyPattern.MatchString)
+}
+
+// CoveredActions returns those of the actions on a key to which a statement, counted from 0, can apply.
+// It ignores the statement's principals and conditions.
+func (p *Policy) CoveredActions(index int, keyARN string, actions []string) []string {
+	s := &p.statements[index]
+	if s.void || !s.mayCoverKey(keyARN) {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(actions), func(action string) bool { return !s.coversAction(action) })
+}

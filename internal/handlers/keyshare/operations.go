@@ -1,0 +1,117 @@
+// Package keyshare implements the admin API's operations that share a key. A share is a statement of the key
+// policy that only this package composes. See DESIGN.md.
+//
+// Trust: a caller who may change shares could store the same policy with PutKeyPolicy. The check tells such a
+// caller what the account's principals may do with the key. Of other accounts, only their existence is disclosed.
+package keyshare
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+const (
+	getKeyPolicy = "kms:GetKeyPolicy"
+	putKeyPolicy = "kms:PutKeyPolicy"
+	createGrant  = "kms:CreateGrant"
+	policyName   = "default"
+)
+
+// Rows returns the descriptors of the operations.
+func Rows() []*service.Row {
+	return []*service.Row{
+		service.Op[admin.ListKeySharesRequest, admin.ListKeySharesResponse]{
+			Traits: service.Traits{Service: admin.ServiceName, Name: "ListKeyShares", Quota: "GetKeyPolicy"},
+			Keys:   onPolicy(service.KeyTraits{Action: getKeyPolicy}, func(in *admin.ListKeySharesRequest) string { return in.KeyID }),
+			Params: func(in *admin.ListKeySharesRequest, p *audit.Params) { p.String("keyId", in.KeyID) },
+			Read:   listShares,
+		}.Row(),
+		service.Op[admin.ChangeKeySharesRequest, admin.ChangeKeySharesResponse]{
+			Traits: service.Traits{Service: admin.ServiceName, Name: "ChangeKeyShares", Quota: "PutKeyPolicy", AuditedAs: "PutKeyPolicy", Once: true},
+			Keys:   onPolicy(service.KeyTraits{Action: putKeyPolicy}, func(in *admin.ChangeKeySharesRequest) string { return in.KeyID }),
+			Params: func(in *admin.ChangeKeySharesRequest, p *audit.Params) {
+				changeParams(in, p)
+				p.String("policyName", policyName)
+				p.Bool("bypassPolicyLockoutSafetyCheck", false)
+			},
+			Write: changeShares,
+			Repeat: func(*service.Request, *fsm.Once) (*admin.ChangeKeySharesResponse, error) {
+				return new(admin.ChangeKeySharesResponse), nil
+			},
+		}.Row(),
+		service.Op[admin.CheckKeySharesRequest, admin.CheckKeySharesResponse]{
+			Traits: service.Traits{Service: admin.ServiceName, Name: "CheckKeyShares", Quota: "GetKeyPolicy"},
+			Keys:   onPolicy(service.KeyTraits{Action: putKeyPolicy, OrExplain: true}, func(in *admin.CheckKeySharesRequest) string { return in.KeyID }),
+			Params: func(in *admin.CheckKeySharesRequest, p *audit.Params) { changeParams(&in.ChangeKeySharesRequest, p) },
+			Read:   checkShares,
+		}.Row(),
+	}
+}
+
+// onPolicy returns the key rule of KMS's operations on a key policy.
+func onPolicy[In any](traits service.KeyTraits, id func(*In) string) []service.KeyRule[In] {
+	traits.States = service.AnyState
+	conditions := func(_ *In, key string) []string {
+		if key != "kms:policyname" {
+			return nil
+		}
+		return []string{policyName}
+	}
+	return []service.KeyRule[In]{{KeyTraits: traits, ID: id, Conditions: conditions}}
+}
+
+func changeParams(in *admin.ChangeKeySharesRequest, p *audit.Params) {
+	p.String("keyId", in.KeyID)
+	p.Object("share", func(p *audit.Params) {
+		p.Objects("who", len(in.Who), func(i int, p *audit.Params) {
+			p.String("kind", in.Who[i].Kind)
+			p.String("name", in.Who[i].Name)
+		})
+		p.OptString("level", in.Level)
+		p.OptBool("remove", in.Remove)
+	})
+}
+
+// openPolicy returns the policy of the call's key.
+func openPolicy(r *service.Request) (*policy, error) {
+	if r.Principal.Service != nil { // in KMS, the session does not have its role's permissions
+		return nil, &kms.Error{Code: kms.CodeAccessDenied, Message: "Services cannot read or change shares."}
+	}
+	return readPolicy(r.View, r.Keys[0].Key), nil
+}
+
+func listShares(_ context.Context, r *service.Request, _ *admin.ListKeySharesRequest) (*admin.ListKeySharesResponse, error) {
+	p, err := openPolicy(r)
+	if err != nil {
+		return nil, err
+	}
+	out := &admin.ListKeySharesResponse{Shares: []admin.KeyShare{}, Levels: levelsOf(p.key)}
+	for _, s := range p.statements {
+		if s.edited {
+			out.Edited = append(out.Edited, s.Sid)
+			continue
+		}
+		for _, id := range s.holders {
+			if h, ok := p.holderOf(id); ok {
+				out.Shares = append(out.Shares, admin.KeyShare{ShareHolder: h.ShareHolder, Level: s.level, GroupID: h.group})
+			}
+		}
+	}
+	slices.SortFunc(out.Shares, func(a, b admin.KeyShare) int {
+		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Level, b.Level))
+	})
+	out.Shares = slices.Compact(out.Shares) // a team is in two statements
+	return out, nil
+}
+
+func invalid(format string, args ...any) error {
+	return &kms.Error{Code: kms.CodeValidation, Message: fmt.Sprintf(format, args...)}
+}

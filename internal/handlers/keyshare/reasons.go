@@ -1,0 +1,128 @@
+package keyshare
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/iam"
+	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// A reason is the source of a decision, as far as the caller of the check may learn it.
+type reason struct {
+	kind, source, remedy string
+	// owner has the share or policy, if that is known.
+	owner holder
+}
+
+const askAuditor = "Ask someone with kmsd:ExplainAccess to run kmsd explain --who on the key."
+
+func (c *checker) whyAllowed(who caller, a *service.Allowed) reason {
+	var why reason
+	switch {
+	case a.Grant != nil:
+		why = reason{kind: "grant", source: "the grant " + a.Grant.ID, remedy: "Revoke it on the key's page in the console, or with RevokeGrant."}
+	case a.Decision.Ground != iam.ByKeyPolicy:
+		why = c.byIAMPolicy(who, a)
+	case c.statements[a.Decision.Statement].isShare():
+		why = c.byShare(who, c.statements[a.Decision.Statement])
+	default:
+		why = c.byStatement(a.Decision)
+	}
+	why.source += c.dependingOn(a.If)
+	return why
+}
+
+func (c *checker) whyDenied(d iam.Decision) reason {
+	switch {
+	case d.Explicit && d.Ground == iam.ByKeyPolicy:
+		return c.byStatement(d)
+	case d.Explicit && c.access.Explains:
+		return reason{source: "a Deny in the " + d.Ground.String() + " " + d.Policy, remedy: "Change that policy."}
+	case d.Explicit:
+		return reason{source: "a Deny in an IAM policy", remedy: askAuditor}
+	case d.Ground == iam.ByBoundary:
+		return reason{source: "its permissions boundary", remedy: "Allow these actions in that policy."}
+	}
+	return reason{source: "the key policy, which lacks the share", remedy: "kmsd key show " + c.key.ARN()}
+}
+
+func (c *checker) byStatement(d iam.Decision) reason {
+	name := fmt.Sprint("statement ", d.Statement+1)
+	if d.Sid != "" {
+		name += fmt.Sprintf(" (%.128s)", d.Sid)
+	}
+	return reason{kind: "statement", source: name + " of the key policy", remedy: "kmsd key policy " + c.key.ARN() + " --set FILE"}
+}
+
+func (c *checker) byShare(who caller, s statement) reason {
+	owner := who.holder
+	switch {
+	case s.members && !slices.Contains(s.holders, who.holder.group):
+		user, _ := c.view.Identity(who.name) // only a user has groups
+		groups := append(common(user.Groups, s.holders), "")
+		owner, _ = c.holderOf(groups[0])
+	case !s.members && who.member != nil:
+		owner = c.describe(who.member)
+	}
+	if owner != who.holder && !c.access.Explains { // it would show who is a member
+		return reason{kind: "share", source: "another share", remedy: "kmsd key show " + c.key.ARN()}
+	}
+	remedy := "kmsd key unshare " + c.key.ARN() + " " + owner.flag()
+	if s.level == admin.LevelAdmin {
+		remedy += " --admin"
+	}
+	return reason{kind: "share", source: "the share of " + owner.String(), remedy: remedy, owner: owner}
+}
+
+func (c *checker) byIAMPolicy(who caller, a *service.Allowed) reason {
+	if !c.access.Explains || a.Decisive == nil {
+		return reason{kind: "iam-policy", source: "an IAM policy", remedy: askAuditor}
+	}
+	name := a.Decisive.Name
+	identity := c.byARN(a.Decisive.Holder)
+	owner := c.describe(identity)
+	why := reason{kind: "iam-policy", source: "the IAM policy " + path.Base(name) + " of " + owner.String(), owner: owner}
+	update := "kmsd " + owner.Kind + " update " + safetext.ShellWord(owner.Name)
+	isTeam := owner.Kind == admin.HolderTeam && owner.principal != ""
+	isGenerated := (isTeam || identity.Path == kms.AppPath) && strings.Contains(name, ":policy"+identity.Path)
+	switch {
+	case isTeam && who.holder.Kind == admin.HolderUser:
+		why.remedy = "kmsd user update " + who.holder.Name + " --remove-team " + owner.Name
+	case isGenerated:
+		why.remedy = update + " --remove-key " + c.key.ARN()
+	case isTeam && strings.HasPrefix(name, "arn:"):
+		why.remedy = update + " --remove-policy " + path.Base(name)
+	case identity.Path == kms.PeoplePath && name == iam.AWSManagedPrefix+"AdministratorAccess":
+		why.remedy = update + " --remove-admin"
+	default:
+		why.remedy = "Change or detach that policy."
+	}
+	if isGenerated && owner.Kind == admin.HolderApp {
+		why.remedy += " --no-rights" // in case it is the last one
+	}
+	return why
+}
+
+// dependingOn names the condition keys that decide. Without kmsd:ExplainAccess, it names only those of the key policy.
+func (c *checker) dependingOn(keys []string) string {
+	const maxShown = 5
+	if len(keys) == 0 {
+		return ""
+	}
+	keys = sortedSet(keys)
+	keys = keys[:min(len(keys), maxShown)]
+	if !c.access.Explains {
+		text := strings.ToLower(c.text)
+		keys = slices.DeleteFunc(keys, func(key string) bool { return !strings.Contains(text, key) })
+	}
+	if len(keys) == 0 {
+		return ", depending on conditions"
+	}
+	return ", depending on " + strings.Join(keys, ", ")
+}

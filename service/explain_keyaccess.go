@@ -1,0 +1,84 @@
+package service
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/iam"
+	"github.com/kmsd/kmsd/kms"
+)
+
+// KeyAccess decides actions on a key of the caller's account for one principal at a time, as a confined
+// Who does. It is valid only during its Request.
+type KeyAccess struct {
+	// Explains is set if the caller has kmsd:ExplainAccess on the key. Otherwise the principals' tags count as
+	// unknown, and the caller must not learn the names of IAM policies or of groups' members.
+	Explains bool
+	query    whoQuery
+}
+
+// KeyAccess returns nil unless the caller may replace the key's policy or has kmsd:ExplainAccess on it.
+func (r *Request) KeyAccess(key *fsm.Key) *KeyAccess {
+	a := &KeyAccess{Explains: r.mayExplainKey(key)}
+	if !a.Explains && !r.May(putKeyPolicy, key.ARN()) {
+		return nil
+	}
+	a.query = whoQuery{r: r, q: &Question{Resource: key.ARN(), confinedTo: key.Account}, unknown: a.isUnknown}
+	return a
+}
+
+func (r *Request) mayExplainKey(key *fsm.Key) bool {
+	if key.Account != r.Principal.Account {
+		return false
+	}
+	res := Resource{ARN: key.ARN(), Tags: r.View.Tags(key.Region, key.ID), region: key.Region}
+	decision, err := r.service.decideOn(r, explainAccessAction, &res, noConditions)
+	return err == nil && decision.Allowed
+}
+
+// viaKeys say whether a service makes the call for the principal.
+var viaKeys = []string{"kms:viaservice", "aws:viaawsservice", "aws:calledvia", "aws:calledviafirst", "aws:calledvialast"}
+
+// isUnknown reports whether a condition key could have any value. Calls through a service count only for
+// other accounts: in the key's own, the rights to a secret or a parameter decide them.
+func (a *KeyAccess) isUnknown(p *kms.Principal, name string) bool {
+	switch {
+	case a.query.isExternal(p):
+		return slices.Contains(viaKeys, name)
+	case strings.HasPrefix(name, "aws:principaltag/"):
+		return !a.Explains
+	}
+	return p.RoleID != "" && (isClaimKey(name) || name == "aws:federatedprovider")
+}
+
+// Allowed returns nil if no call by a principal is allowed an action. The principal is named as in a stored
+// policy: by its unique ID, or by the ARN of another account.
+func (a *KeyAccess) Allowed(principal, action string) (*Allowed, error) {
+	p, ok := a.ask(principal, action)
+	if !ok {
+		return nil, nil
+	}
+	return a.query.decide(p)
+}
+
+// Denial returns the decision on an action for which Allowed returns nil.
+func (a *KeyAccess) Denial(principal, action string) (iam.Decision, error) {
+	p, _ := a.ask(principal, action)
+	x, err := a.query.simulate(p, true)
+	if err != nil {
+		return iam.Decision{}, err
+	}
+	return x.out.Decision, nil
+}
+
+// ask sets the query's action, and returns the principal or its stand-in.
+func (a *KeyAccess) ask(principal, action string) (p kms.Principal, exists bool) {
+	w := &a.query
+	w.action = w.r.service.actionNamed(action)
+	if standIn := w.standIn(principal); standIn.Type != "" {
+		return standIn, true
+	}
+	p, exists, err := lookupPrincipal(w.r.View, principal)
+	return p, exists && err == nil
+}
