@@ -20,6 +20,9 @@ func servedOperations() []*service.Row {
 // borrowedActions lists the operations that require another operation's action, because they show
 // the same facts. kmsd explain decides such an action as the other operation does.
 var borrowedActions = map[string][]string{
+	"kmsd ChangeKeyShares":       {"kms:PutKeyPolicy"},
+	"kmsd CheckKeyShares":        {"kms:PutKeyPolicy"},
+	"kmsd ListKeyShares":         {"kms:GetKeyPolicy"},
 	"kmsd CheckKeyPolicy":        {"kms:PutKeyPolicy"},
 	"kmsd ExplainAccessAllowed":  {"kmsd:ExplainAccess"},
 	"kmsd ExplainDenial":         {"cloudtrail:LookupEvents"},

@@ -79,6 +79,9 @@ func (c *Client) callRoute(ctx context.Context, effect transport.Effect, path st
 		Method: http.MethodPost, Path: path, Service: "kmsd", Effect: effect,
 		Header: http.Header{"Content-Type": {"application/json"}}, Body: body,
 	}}
+	if effect == transport.DeduplicatedWrite {
+		m.Header.Set("Amz-Sdk-Invocation-Id", NewToken())
+	}
 	if in == nil {
 		m.Method, m.Body = http.MethodGet, nil
 	}

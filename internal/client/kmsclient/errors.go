@@ -117,7 +117,7 @@ func (r request) explainRefusal(code, message string) (Cause, string) {
 	}
 	command := func(own, ofAWS string) string {
 		if r.endpoint != "" && !belongsToAWS(r.endpoint) {
-			return "kmsd key " + own + " " + ShellWord(cmp.Or(keyARN.FindString(message), key))
+			return "kmsd key " + own + " " + safetext.ShellWord(cmp.Or(keyARN.FindString(message), key))
 		}
 		return "aws kms " + ofAWS + " --region " + r.region + " --key-id " + cmp.Or(keyARN.FindString(key+" "+message), "KEY")
 	}
@@ -186,19 +186,9 @@ func (r request) explainCommand(message string) string {
 		words = append(words, "--ca-bundle", r.caBundle)
 	}
 	for i, word := range words {
-		words[i] = ShellWord(quoted(word))
+		words[i] = safetext.ShellWord(quoted(word))
 	}
 	return strings.Join(words, " ")
-}
-
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
-
-// ShellWord quotes a word for a POSIX shell.
-func ShellWord(word string) string {
-	if plainWord.MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
 func explainUnavailable(service string, err *transport.UnavailableError) *Error {

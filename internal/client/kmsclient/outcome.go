@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/aws/smithy-go"
+
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // Outcome says what a failed call has done.
@@ -71,7 +73,7 @@ func (r request) explainCall(code, message string) (Cause, string) {
 	switch code {
 	case "AccessDeniedException", "AccessDenied":
 		if match := denial.FindStringSubmatch(message); match != nil {
-			message += "\nTo see why: kmsd explain " + ShellWord(match[1]) + " " + ShellWord(match[2]) + " " + ShellWord(match[3])
+			message += "\nTo see why: kmsd explain " + safetext.ShellWord(match[1]) + " " + safetext.ShellWord(match[2]) + " " + safetext.ShellWord(match[3])
 		}
 		return AccessDenied, "no permission: " + message
 	case "DisabledException", "KMSInvalidStateException", "NotFoundException":

@@ -3,9 +3,11 @@ package admincmd
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -29,6 +31,7 @@ func (c *Explain) listAllowed(ctx context.Context, std *cli.Streams, in *admin.E
 	if c.JSON {
 		return c.answer(std, out)
 	}
+	defer pointToValues(std, out)
 	if len(out.Allowed) == 0 {
 		return std.Printf("No principal is allowed %s on %s\n", out.Action, out.Resource)
 	}
@@ -45,6 +48,15 @@ func (c *Explain) listAllowed(ctx context.Context, std *cli.Streams, in *admin.E
 		rows = append(rows, []string{a.Principal.ARN, may, by(a)})
 	}
 	return std.Table(rows...)
+}
+
+// pointToValues notes that the list omits those who use a key only through a service. Setting kms:ViaService
+// would instead list the readers of all secrets.
+func pointToValues(std *cli.Streams, out *admin.ExplainAllowedResponse) {
+	if slices.Contains([]string{"kms:Decrypt", "kms:Encrypt", "kms:GenerateDataKey"}, out.Action) {
+		_ = safetext.Fprintf(std.Err, "\nNot listed: those who use the key only through secrets or parameters.\n"+
+			"  To list these values: kmsd key show %s\n  To list a secret's readers: kmsd explain --who GetSecretValue SECRET\n", out.Resource)
+	}
 }
 
 // by describes the statement, grant or implicit rule that allows the principal.

@@ -18,9 +18,9 @@ import (
 
 // Policy is "kmsd policy".
 type Policy struct {
-	Check policyCheckCmd `cmd:"" help:"Validate a policy file: report the line, element and reason of an error, and warn about unknown actions and condition keys, and about resources that cannot match. The exit code is 0 if the policy is valid." example:"kmsd policy check key-policy.json"`
+	Check policyCheckCmd `cmd:"" help:"Validate a policy file: report the line, element and reason of an error, and warn about unknown actions and condition keys, and about resources and statements without effect. The exit code is 0 if the policy is valid." example:"kmsd policy check key-policy.json"`
 
-	Review policyReviewCmd `cmd:"" help:"List the stored policies, grants and key stores that an upgrade to this release would refuse or restrict, in a running cluster or in a backup. The exit code is 0 with or without findings." example:"kmsd policy review --backup kmsd-2026-12-24.backup --recovery-identity recovery.txt"`
+	Review policyReviewCmd `cmd:"" help:"List the stored policies, grants and key stores that an upgrade to this release would refuse or restrict, and statements of key policies without effect, in a running cluster or in a backup. The exit code is 0 with or without findings." example:"kmsd policy review --backup kmsd-2026-12-24.backup --recovery-identity recovery.txt"`
 }
 
 type policyCheckCmd struct {
@@ -77,14 +77,24 @@ func (c *policyCheckCmd) Run(std *cli.Streams) error {
 
 // check returns the policy's error, or warnings about elements that are valid but probably unintended.
 func (c *policyCheckCmd) check(text string, kind iam.Kind) (warnings []string, err error) {
-	if fault := iam.Diagnose(text, kind); fault != nil {
+	// A secret's policy has the same elements as a key policy.
+	ofKey := kind == iam.KeyPolicy && (c.Kind != "auto" || namesOnlyKeyActions(text))
+	fault := iam.Diagnose(text, kind)
+	if fault == nil && ofKey {
+		fault = iam.CheckKeyConditions(text, "")
+	}
+	if fault != nil {
 		return nil, errors.New(c.at(text, fault.Offset) + safetext.Line(describeSyntaxError(text, fault)))
 	}
 	if i := strings.IndexFunc(text, isInvisible); i >= 0 {
 		char, _ := utf8.DecodeRuneInString(text[i:])
 		return nil, errors.New(c.at(text, i) + textfile.Name(char) + " appears in a string, which therefore matches nothing")
 	}
-	warnings = append(c.nameWarnings(text, kind), c.resourceWarnings(text)...)
+	warnings = c.nameWarnings(text, kind)
+	if ofKey {
+		return append(warnings, c.noEffectWarnings(text)...), nil
+	}
+	warnings = append(warnings, c.resourceWarnings(text)...)
 	if kind == iam.TrustPolicy {
 		policy, err := iam.Parse(text, kind)
 		if err != nil {
@@ -95,6 +105,15 @@ func (c *policyCheckCmd) check(text string, kind iam.Kind) (warnings []string, e
 		}
 	}
 	return warnings, nil
+}
+
+// noEffectWarnings returns a warning for each statement of a key policy that can never apply.
+func (c *policyCheckCmd) noEffectWarnings(text string) (warnings []string) {
+	for _, f := range iam.KeyFindings(text, "") {
+		from, _ := iam.StatementSpan(text, f.Statement-1)
+		warnings = append(warnings, c.at(text, from)+f.Detail)
+	}
+	return warnings
 }
 
 func (c *policyCheckCmd) read(in io.Reader) ([]byte, error) {
@@ -165,6 +184,8 @@ func policyKindOf(text string) string {
 	switch principals, resources := has("Principal"), has("Resource"); {
 	case principals == 0:
 		return "identity"
+	case namesOnlyKeyActions(text):
+		return "key"
 	case resources == 0:
 		return "trust"
 	case resources == len(list):

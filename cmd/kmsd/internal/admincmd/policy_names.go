@@ -35,6 +35,13 @@ func (c *policyCheckCmd) nameWarnings(text string, kind iam.Kind) (warnings []st
 	return warnings
 }
 
+// namesOnlyKeyActions reports whether a policy names actions of KMS, and none on secrets or parameters.
+func namesOnlyKeyActions(text string) bool {
+	onKey := func(m iam.Mention) bool { return m.IsAction && strings.HasPrefix(strings.ToLower(m.Name), "kms:") }
+	mentions := iam.Mentions(text)
+	return slices.ContainsFunc(mentions, onKey) && !slices.ContainsFunc(mentions, isActionOnValues)
+}
+
 func isActionOnValues(m iam.Mention) bool {
 	service, _, _ := strings.Cut(strings.ToLower(m.Name), ":")
 	return m.IsAction && (service == "secretsmanager" || service == "ssm")

@@ -18,6 +18,8 @@ import (
 type checker struct {
 	*identity
 	warnings []string
+	// parameterKeys has the keys under which a parameter was checked for local members.
+	parameterKeys []string
 }
 
 var errOtherAccount = errors.New("it or its key belongs to another account, whose policy must allow this access too")
@@ -62,7 +64,7 @@ func (c *checker) refused(e *admin.ExplainResponse, what string) {
 	if by == "resource-based policy" && strings.HasPrefix(e.Action, "kms:") {
 		by = "key policy"
 	}
-	c.warn("on %s, the %s still refuses %s. See: kmsd explain %s %s %s", e.Resource, by, what, c.Arn, e.Action, e.Resource)
+	c.roleWarning("on %s, the %s still refuses %s. See: kmsd explain %s %s %s", e.Resource, by, what, c.Arn, e.Action, e.Resource)
 }
 
 func (c *checker) explain(ctx context.Context, action, resource string, with map[string][]string) (*admin.ExplainResponse, error) {
@@ -83,12 +85,11 @@ func (c *checker) key(ctx context.Context, key string, actions []string) error {
 		}
 	}
 	if len(refused) == len(actions) {
-		refused = []string{"every use"}
-	}
-	if first != nil {
+		c.refused(first, "every use")
+	} else if first != nil {
 		c.refused(first, strings.Join(refused, ", "))
 	}
-	return nil
+	return c.localMembers(ctx, key, actions, refused)
 }
 
 // value checks the current version of a secret or parameter. It returns the key that it examined, if any.
@@ -102,17 +103,26 @@ func (c *checker) value(ctx context.Context, action, arn string) (key string, er
 		if action == putSecret {
 			use = "encrypt"
 		}
-		c.warn("the key policy of %s, or a Deny, still refuses to %s %s. See: kmsd explain %s %s %[3]s", e.Key.Resource, use, arn, c.Arn, action)
+		c.roleWarning("the key policy of %s, or a Deny, still refuses to %s %s. See: kmsd explain %s %s %[3]s", e.Key.Resource, use, arn, c.Arn, action)
 	case !e.Allowed:
 		c.refused(e, action)
 	}
-	if e.Key == nil {
-		return "", nil
+	if e.Key != nil {
+		key = e.Key.Resource
 	}
-	return e.Key.Resource, nil
+	if action == getParameter { // there can be thousands, and each list of who may read one covers the account
+		if slices.Contains(c.parameterKeys, key) {
+			return key, nil
+		}
+		c.parameterKeys = append(c.parameterKeys, key)
+	}
+	return key, c.localMembers(ctx, arn, []string{action}, nil)
 }
 
-const putSecret = "secretsmanager:PutSecretValue"
+const (
+	putSecret    = "secretsmanager:PutSecretValue"
+	getParameter = "ssm:GetParameter"
+)
 
 // secrets checks an entry of the rights. Below a prefix, it checks one secret for each key, and for a writer
 // each replicated one.
@@ -190,7 +200,7 @@ func (c *checker) replicas(ctx context.Context, secret, region string) error {
 			return err
 		}
 		if e.Key != nil && !e.Key.Allowed {
-			c.warn("after a write to %[1]s, its replica in %[2]s would keep the old value. The policy of its key must allow the write, "+
+			c.roleWarning("after a write to %[1]s, its replica in %[2]s would keep the old value. The policy of its key must allow the write, "+
 				"and the right must cover that Region. Run: %[3]s update %[4]s --write-secrets %[1]s --region %[2]s",
 				out.Name, replica.Region, c.command, c.name())
 		}
@@ -257,7 +267,7 @@ func (c *checker) secureStrings(ctx context.Context, region string, filters []in
 				if p.Type != "SecureString" {
 					continue
 				}
-				if key, err := c.value(ctx, "ssm:GetParameter", p.ARN); err != nil {
+				if key, err := c.value(ctx, getParameter, p.ARN); err != nil {
 					return false, err
 				} else if key == "" {
 					c.unchecked(p.ARN, errOtherAccount)

@@ -11,6 +11,7 @@ import (
 type createCmd struct {
 	Name string `arg:"" help:"The name of the application, and of its IAM user or role."`
 	RightsFlags
+	NoRightsFlag
 	TrustFlags
 	DryRun bool `help:"Print the policy, and change nothing."`
 	cli.Format
@@ -18,8 +19,8 @@ type createCmd struct {
 }
 
 func (c *createCmd) Run(ctx context.Context, std *cli.Streams) error {
-	if c.empty() {
-		return cli.Usagef("name what the application may use, for example with --key, --secret or --parameter-path")
+	if c.empty() && !c.NoRights {
+		return cli.Usagef("name what the application may use, for example with --key, --secret or --parameter-path, or pass --no-rights")
 	}
 	s, err := apps.connect(ctx, std, &c.Remote)
 	if err != nil {

@@ -20,9 +20,9 @@ type family struct {
 }
 
 var (
-	apps   = &family{command: "kmsd app", noun: "application", path: "/kmsd-app/", tagKey: "kmsd:app", kinds: []string{user, role}}
+	apps   = &family{command: "kmsd app", noun: "application", path: kms.AppPath, tagKey: "kmsd:app", kinds: []string{user, role}}
 	people = &family{command: "kmsd user", noun: "user", path: kms.PeoplePath, tagKey: "kmsd:user", kinds: []string{user}}
-	teams  = &family{command: "kmsd team", noun: "team", path: kms.TeamPath, tagKey: "kmsd:team", kinds: []string{role}, prefix: "team-"}
+	teams  = &family{command: "kmsd team", noun: "team", path: kms.TeamPath, tagKey: "kmsd:team", kinds: []string{role}, prefix: kms.TeamPrefix}
 )
 
 var iamName = regexp.MustCompile(`^[\w+=,.@-]+$`)

@@ -59,15 +59,12 @@ const (
 // keyActions has the actions that use each type of key.
 var keyActions = func() map[string][]string {
 	actions := map[string][]string{
-		symmetricKeys: {
-			"kms:Decrypt", "kms:DescribeKey", "kms:Encrypt", "kms:GenerateDataKey", "kms:GenerateDataKeyPair",
-			"kms:GenerateDataKeyPairWithoutPlaintext", "kms:GenerateDataKeyWithoutPlaintext", "kms:ReEncryptFrom", "kms:ReEncryptTo",
-		},
-		asymmetricKeys: {"kms:Decrypt", "kms:DescribeKey", "kms:Encrypt", "kms:GetPublicKey", "kms:ReEncryptFrom", "kms:ReEncryptTo"},
-		signingKeys:    {"kms:DescribeKey", "kms:GetPublicKey", "kms:Sign", "kms:Verify"},
-		hmacKeys:       {"kms:DescribeKey", "kms:GenerateMac", "kms:VerifyMac"},
-		kemKeys:        {"kms:Decapsulate", "kms:DescribeKey", "kms:Encapsulate", "kms:GetPublicKey"},
-		agreementKeys:  {"kms:DeriveSharedSecret", "kms:DescribeKey", "kms:GetPublicKey"},
+		symmetricKeys:  kms.UseActions(kms.EncryptDecrypt, false),
+		asymmetricKeys: kms.UseActions(kms.EncryptDecrypt, true),
+		signingKeys:    kms.UseActions(kms.SignVerify, true),
+		hmacKeys:       kms.UseActions(kms.GenerateVerifyMac, false),
+		kemKeys:        kms.UseActions(kms.EncapsulateDecapsulate, true),
+		agreementKeys:  kms.UseActions(kms.KeyAgreement, true),
 	}
 	// A key's type never changes, and KMS refuses the actions of other types.
 	actions[unknownKeys] = sortedSet(slices.Concat(slices.Collect(maps.Values(actions))...))
@@ -138,6 +135,9 @@ func (r rights) basicPolicy() document {
 		d.Statement = append(d.Statement, allow("ParameterSettings", []string{"*"}, "ssm:DescribeParameters"))
 	}
 	d.Statement = slices.DeleteFunc(d.Statement, func(s statement) bool { return len(s.Resource) == 0 })
+	if len(d.Statement) == 0 { // IAM requires one
+		d.Statement = append(d.Statement, allow("NoRights", []string{"*"}, "sts:GetCallerIdentity"))
+	}
 	return d
 }
 

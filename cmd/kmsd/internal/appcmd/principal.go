@@ -50,8 +50,9 @@ type identity struct {
 	deleted bool
 	// unlocked is set if the lock was refused, so that other commands may be changing the identity.
 	unlocked bool
-	// group holds a team's local members. loadGroup sets it.
-	group *identity
+	// group holds a team's local members. loadGroup sets both.
+	group   *identity
+	members []entity
 }
 
 func (a *identity) iamName() string { return cmp.Or(a.UserName, a.RoleName, a.GroupName) }

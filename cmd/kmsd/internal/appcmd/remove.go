@@ -113,6 +113,7 @@ func (s *session) inAnyRegion(name string, test func(entry string) bool) func(en
 func (s *session) keyRemoval(ctx context.Context, name string) (removal, error) {
 	arn := s.arn("kms", "key/", kmsclient.KeyID(name))
 	if keyARN.MatchString(arn) { // an ID needs no lookup, and its key may be deleted
+		s.removedKeys = append(s.removedKeys, arn)
 		removes := func(entry string) bool { return entry == arn }
 		return removal{"--remove-key", name, arn, removes, s.inAnyRegion(name, removes), heldElsewhere}, nil
 	}
@@ -120,11 +121,14 @@ func (s *session) keyRemoval(ctx context.Context, name string) (removal, error) 
 	if err != nil && kmsclient.Code(err) != "NotFoundException" {
 		return removal{}, fmt.Errorf("--remove-key %s (%s show lists the ARNs): %w", name, s.command, err)
 	}
+	if target != "" {
+		s.removedKeys = append(s.removedKeys, target)
+	}
 	return removal{
 		flag: "--remove-key", name: name,
 		removes: func(entry string) bool { return entry == target },
 		mayMean: func(string) bool { return true },
-		doubt:   "the alias may once have named a key that the " + s.noun + " has",
+		doubt:   "the alias may once have named a key that the " + s.noun + " has (for a share, use kmsd key unshare)",
 	}, nil
 }
 

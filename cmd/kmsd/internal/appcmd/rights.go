@@ -23,6 +23,11 @@ type RightsFlags struct {
 	WriteParameters []string `sep:"none" placeholder:"/PREFIX/" help:"A prefix whose parameters it may read, create and change. Without the final slash, one parameter."`
 }
 
+// NoRightsFlag is for an application or team that has only shares.
+type NoRightsFlag struct {
+	NoRights bool `help:"Accept that it has no rights besides those from kmsd key share. This flag removes none."`
+}
+
 // Everything in a policy matches one of these, none of which admits a wildcard or a policy variable.
 var (
 	keyARN    = regexp.MustCompile(`^arn:aws:kms:[a-z0-9-]+:\d{12}:key/[\w-]+$`)

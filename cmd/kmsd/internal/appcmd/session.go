@@ -22,6 +22,8 @@ type session struct {
 	account string
 	caller  string   // an ARN
 	done    []string // the changes that the command has made
+	// removedKeys has the ARNs that --remove-key has named.
+	removedKeys []string
 	// missedRecords is set if a search of the audit log was incomplete.
 	missedRecords bool
 }

@@ -45,6 +45,7 @@ func (a *identity) show(ctx context.Context, asJSON bool) error {
 	}
 	c := checker{identity: a}
 	d.rights = c.storedRights(ctx, p)
+	c.keyRemovals(ctx, d.rights)
 	if a.kind == role && d.Trust == nil {
 		c.warn("the trust policy is not shown, because it was edited by other means")
 	}
@@ -74,7 +75,7 @@ func (d *details) rows() table {
 	t.addRights(d.rights)
 	t.add("Also has", d.Additions...)
 	t.addKeys(d.AccessKeys)
-	return t
+	return append(t, sharesNotListed)
 }
 
 // A table has rows of a label and a value.

@@ -20,8 +20,8 @@ type Team struct {
 
 // loadGroup sets a.group if the team's IAM group exists, and returns its users.
 func (a *identity) loadGroup(ctx context.Context) (members []entity, err error) {
-	a.group, members, err = a.findGroup(ctx, a.name())
-	return members, err
+	a.group, a.members, err = a.findGroup(ctx, a.name())
+	return a.members, err
 }
 
 // findGroup returns nil if a team has no IAM group. Groups have no tags, so only the path marks it.

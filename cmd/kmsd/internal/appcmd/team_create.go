@@ -11,6 +11,7 @@ import (
 type teamCreate struct {
 	Name string `arg:"" help:"The name of the team. Its IAM role and group are named team-NAME."`
 	RightsFlags
+	NoRightsFlag
 	PolicyFlag
 	GroupFlags
 	DryRun bool `help:"Print the policies, and change nothing."`
@@ -19,8 +20,8 @@ type teamCreate struct {
 }
 
 func (c *teamCreate) Run(ctx context.Context, std *cli.Streams) error {
-	if c.empty() && len(c.Policy) == 0 {
-		return cli.Usagef("name what the team may use, for example with --key, --read-secrets, --write-secrets or --policy")
+	if c.empty() && len(c.Policy) == 0 && !c.NoRights {
+		return cli.Usagef("name what the team may use, for example with --key, --read-secrets, --write-secrets or --policy, or pass --no-rights")
 	}
 	if err := cmp.Or(teams.checkName(c.Name), c.checkGroups()); err != nil {
 		return err

@@ -82,6 +82,7 @@ func (a *identity) showTeam(ctx context.Context, asJSON bool) error {
 	}
 	c := checker{identity: a}
 	r := c.storedRights(ctx, p)
+	c.keyRemovals(ctx, r)
 	c.groups(ctx)
 	if asJSON {
 		return a.std.JSON(teamDetails{s, r, p.others(), additions, c.warnings})
@@ -94,7 +95,7 @@ func (a *identity) showTeam(ctx context.Context, asJSON bool) error {
 	for _, name := range s.Groups {
 		t.add("Group", name+" at "+s.Issuer)
 	}
-	return a.std.Table(t...)
+	return a.std.Table(append(t, sharesNotListed)...)
 }
 
 // teamAdditions lists what a team's role and group have that kmsd team does not manage.

@@ -10,6 +10,7 @@ import (
 type updateCmd struct {
 	Name string `arg:"" help:"The application."`
 	RightsFlags
+	NoRightsFlag
 	RemovalFlags
 	TrustFlags
 	DryRun bool `help:"Print the new policy, and change nothing."`
@@ -58,8 +59,8 @@ func (c *updateCmd) update(ctx context.Context, a *identity) error {
 	if err != nil {
 		return err
 	}
-	if r.empty() {
-		return cli.Usagef("no rights would remain: use kmsd app delete %s", c.Name)
+	if r.empty() && !c.NoRights {
+		return cli.Usagef("no rights would remain: pass --no-rights, or use kmsd app delete %s", c.Name)
 	}
 	if c.DryRun {
 		return a.printPolicies(r, t, c.JSON)

@@ -17,7 +17,9 @@ import (
 type Commands struct {
 	Create   createCmd   `cmd:"" help:"Create a key with the alias alias/NAME." example:"kmsd key create shop"`
 	Alias    aliasCmd    `cmd:"" help:"Give an existing key the alias alias/NAME, unless another key has it." example:"kmsd key alias 1234abcd-12ab-34cd-56ef-1234567890ab shop"`
-	Show     showCmd     `cmd:"" help:"Show a key, its recent callers, and what is stored under it." example:"kmsd key show shop"`
+	Show     showCmd     `cmd:"" help:"Show a key, its shares, its recent callers, and what is stored under it." example:"kmsd key show shop"`
+	Share    shareCmd    `cmd:"" help:"Let users, teams, applications or other accounts use or manage a key. The exit code is 1 if their access then differs from the share." example:"kmsd key share backups --app nightly --only encrypt"`
+	Unshare  unshareCmd  `cmd:"" help:"Take a share back. The exit code is 1 if access remains by other means, which it names." example:"kmsd key unshare shop --user bob"`
 	Rotate   rotateCmd   `cmd:"" help:"Give a key new material, now or regularly. Old ciphertexts still decrypt." example:"kmsd key rotate shop --every 90d"`
 	Disable  disableCmd  `cmd:"" help:"Stop all use of a key until it is enabled." example:"kmsd key disable shop"`
 	Enable   enableCmd   `cmd:"" help:"Allow the use of a disabled key." example:"kmsd key enable shop"`

@@ -38,6 +38,7 @@ type details struct {
 	*key
 	Aliases    partialList[string] `json:"aliases"`
 	Rotation   *rotation           `json:"rotation"` // nil if unknown
+	Shares     partialList[share]  `json:"shares"`
 	Callers    partialList[caller] `json:"callers"`
 	Secrets    partialList[string] `json:"secrets"`
 	Parameters partialList[string] `json:"parameters"`
@@ -93,6 +94,7 @@ func (k *key) details(ctx context.Context) *details {
 	none := partialList[string]{Items: []string{}}
 	d := &details{key: k, Aliases: none, Secrets: none, Parameters: none, Objects: none}
 	d.findCallers(ctx)
+	d.findShares(ctx)
 	_ = k.call(ctx, "GetKeyRotationStatus", nil, &d.Rotation) // it stays unknown
 	for page, err := range kmsclient.Pages[struct{ Aliases []struct{ AliasName string } }](ctx, k.client, "kms:ListAliases", input{"KeyId": k.ARN}) {
 		d.Aliases.failed(err)
@@ -136,7 +138,8 @@ func (d *details) rows() [][]string {
 		{"Type", fmt.Sprintf("%s, %s, %s", d.Spec, d.Usage, d.Origin)}, {"Created", d.Created.String()}, {"Rotation", rotation},
 	}, func(row []string) bool { return row[1] == "-" })
 	return slices.Concat(
-		[][]string{{"Key", d.ARN}}, d.Aliases.rows("Aliases"), facts, d.Callers.rows(fmt.Sprintf("Callers, %d days", callerDays)),
+		[][]string{{"Key", d.ARN}}, d.Aliases.rows("Aliases"), facts, d.Shares.rows("Shares"),
+		d.Callers.rows(fmt.Sprintf("Callers, %d days", callerDays)),
 		d.Secrets.rows("Secrets"), d.Parameters.rows("Parameters"), d.Objects.rows("KMIP objects"),
 		[][]string{{"Not listed", "other accounts' values, and files, disks or databases under this key"}},
 	)

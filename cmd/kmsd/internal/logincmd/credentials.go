@@ -16,6 +16,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 const (
@@ -161,7 +162,7 @@ func (s *signIn) refresh(ctx context.Context, std *cli.Streams) (*idToken, error
 // processArguments returns the arguments in credential_process. They name the cluster, because a running
 // program keeps its endpoint, and must not get the session of a later login to another cluster.
 func processArguments(url, profile string) string {
-	return " credentials --cluster " + kmsclient.ShellWord(url) + " --profile " + profile
+	return " credentials --cluster " + safetext.ShellWord(url) + " --profile " + profile
 }
 
 // credentialProcess returns the setting that makes AWS's tools run this program. It prefers the name in
@@ -178,5 +179,5 @@ func credentialProcess(url, profile string) (string, error) {
 	if strings.ContainsAny(program, "#;\r\n") {
 		return "", cli.Usagef("a profile cannot name the program %q: move it to a path without # and ;", program)
 	}
-	return kmsclient.ShellWord(program) + processArguments(url, profile), nil
+	return safetext.ShellWord(program) + processArguments(url, profile), nil
 }

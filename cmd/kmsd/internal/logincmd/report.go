@@ -34,9 +34,9 @@ func (c *Login) report(ctx context.Context, std *cli.Streams, principal string) 
 		fmt.Fprintln(std.Out, "unset", strings.Join(set, " "))
 	}
 	// Some SDKs take a profile's credential, but not its endpoint or its CA.
-	variables := "AWS_SDK_LOAD_CONFIG=1 AWS_ENDPOINT_URL=" + kmsclient.ShellWord(c.urls[0])
+	variables := "AWS_SDK_LOAD_CONFIG=1 AWS_ENDPOINT_URL=" + safetext.ShellWord(c.urls[0])
 	if c.caFile != "" {
-		variables += " AWS_CA_BUNDLE=" + kmsclient.ShellWord(c.caFile)
+		variables += " AWS_CA_BUNDLE=" + safetext.ShellWord(c.caFile)
 	}
 	err := std.Printf("export AWS_PROFILE=%s\nexport %s\n", c.Profile, variables)
 	fmt.Fprintln(std.Err, oldClientsNotice)

@@ -162,10 +162,10 @@ func (s *signIn) pins() string {
 
 // repeatCommand returns the command that repeats this login. The profile remembers its team and the CAs.
 func (c *Login) repeatCommand() string {
-	command := "kmsd login " + kmsclient.ShellWord(strings.Join(c.urls, ",")) + " --sso"
+	command := "kmsd login " + safetext.ShellWord(strings.Join(c.urls, ",")) + " --sso"
 	add := func(flag, value, byDefault string) {
 		if value != byDefault {
-			command += " " + flag + " " + kmsclient.ShellWord(value)
+			command += " " + flag + " " + safetext.ShellWord(value)
 		}
 	}
 	add("--profile", c.Profile, kmsclient.LoginProfile)

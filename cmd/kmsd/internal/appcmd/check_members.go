@@ -1,0 +1,73 @@
+package appcmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// roleWarning warns of a decision for the user or role. A team's role stands only for those who use single sign-on.
+func (c *checker) roleWarning(format string, args ...any) {
+	if c.family == teams {
+		format = "for single sign-on members, " + format
+	}
+	c.warn(format, args...)
+}
+
+// localMembers warns of a team's local members who are refused an action. If the role is refused some actions, it
+// also names those who are not.
+func (c *checker) localMembers(ctx context.Context, resource string, actions, refusedToRole []string) error {
+	if len(c.members) == 0 {
+		return nil
+	}
+	refused := map[string][]string{} // actions by the list of the members who lack them
+	var lists, exempt []string
+	for _, action := range actions {
+		never, always, err := c.splitMembers(ctx, action, resource)
+		if err != nil {
+			return err
+		}
+		if len(never) > 0 {
+			list := someNames(never)
+			lists = append(lists, list)
+			refused[list] = append(refused[list], action)
+		}
+		if slices.Contains(refusedToRole, action) {
+			exempt = append(exempt, always...)
+		}
+	}
+	for _, list := range sortedSet(lists) {
+		c.warn("on %[1]s, a policy still refuses %[2]s to the local members %[3]s. See: kmsd explain USER %[4]s %[1]s",
+			resource, strings.Join(refused[list], ", "), list, refused[list][0])
+	}
+	if len(exempt) > 0 {
+		c.warn("on %s, that refusal does not apply to the local members %s", resource, someNames(sortedSet(exempt)))
+	}
+	return nil
+}
+
+// splitMembers returns the local members who are never allowed an action, and those who always are.
+func (c *checker) splitMembers(ctx context.Context, action, resource string) (never, always []string, err error) {
+	allowed, err := c.Allowed(ctx, action, resource)
+	conditions := map[string][]string{}
+	for _, a := range allowed {
+		conditions[a.Principal.ARN] = a.If
+	}
+	for _, member := range c.members {
+		if keys, ok := conditions[member.Arn]; !ok {
+			never = append(never, member.UserName)
+		} else if len(keys) == 0 {
+			always = append(always, member.UserName)
+		}
+	}
+	return never, always, err
+}
+
+func someNames(names []string) string {
+	const limit = 10
+	if len(names) <= limit {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], ", "), len(names)-limit)
+}

@@ -1,0 +1,185 @@
+package keycmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// holderFlags name who gets or loses a share.
+type holderFlags struct {
+	User    []string `sep:"none" placeholder:"NAME" help:"A user. Repeat this flag and the following ones for several."`
+	Team    []string `sep:"none" placeholder:"NAME" help:"A team, with its local and single sign-on members."`
+	App     []string `sep:"none" placeholder:"NAME" help:"An application, or the ARN of another role."`
+	Account []string `sep:"none" placeholder:"ID" help:"Another account, whose administrators decide who uses the key there."`
+}
+
+func (f *holderFlags) holders() (who []admin.ShareHolder) {
+	add := func(kind string, names []string) {
+		for _, name := range names {
+			who = append(who, admin.ShareHolder{Kind: kind, Name: name})
+		}
+	}
+	add(admin.HolderUser, f.User)
+	add(admin.HolderTeam, f.Team)
+	add(admin.HolderApp, f.App)
+	add(admin.HolderAccount, f.Account)
+	return who
+}
+
+type shareCmd struct {
+	holderFlags
+	Only  *string `xor:"level" enum:"encrypt,decrypt,sign,verify" placeholder:"USE" help:"Allow only one use: encrypt, decrypt, sign or verify."`
+	Admin bool    `xor:"level" help:"Allow managing and sharing this key, instead of using it."`
+	oneKey
+}
+
+// Run replaces the holders' level of use, or makes them administrators.
+func (c *shareCmd) Run(ctx context.Context, std *cli.Streams) error {
+	level := admin.LevelUse
+	if c.Only != nil {
+		level = *c.Only
+	} else if c.Admin {
+		level = admin.LevelAdmin
+	}
+	in := &admin.ChangeKeySharesRequest{Who: c.holders(), Level: &level}
+	return c.changeShares(ctx, std, in, shareTexts{
+		done:      "Shared %s with %s (" + levelText(level) + ").",
+		unchecked: "shared, but not checked",
+		failed:    "the share is stored, but the access differs from it",
+	})
+}
+
+type unshareCmd struct {
+	holderFlags
+	Admin bool `help:"End only the administration of this key, and keep its use."`
+	oneKey
+}
+
+// Run removes shares. It fails if access remains, but the removal stands.
+func (c *unshareCmd) Run(ctx context.Context, std *cli.Streams) error {
+	in := &admin.ChangeKeySharesRequest{Who: c.holders(), Remove: new(true)}
+	texts := shareTexts{done: "Removed any share of %s with %s.", unchecked: "removed, but not checked", failed: "access remains"}
+	if c.Admin {
+		in.Level = new(admin.LevelAdmin)
+		texts.done = "Removed any share of %s with %s (administration)."
+	}
+	return c.changeShares(ctx, std, in, texts)
+}
+
+// shareTexts has the messages for the outcomes of a change. done takes the key and the holders.
+type shareTexts struct{ done, unchecked, failed string }
+
+// shareResult is what --json prints.
+type shareResult struct {
+	ARN       string               `json:"arn"`
+	Confirmed bool                 `json:"confirmed"`
+	Findings  []admin.ShareFinding `json:"findings"`
+}
+
+// changeShares makes a change, and then checks its outcome.
+func (c *oneKey) changeShares(ctx context.Context, std *cli.Streams, in *admin.ChangeKeySharesRequest, texts shareTexts) error {
+	if len(in.Who) == 0 || len(in.Who) > admin.MaxShareHolders {
+		return cli.Usagef("name who is meant, with up to %d of --user, --team, --app and --account", admin.MaxShareHolders)
+	}
+	k, err := c.open(ctx, std)
+	if err != nil {
+		return err
+	}
+	in.KeyID = k.ARN
+	if err := k.client.ChangeShares(ctx, in); err != nil {
+		return err
+	}
+	if !c.JSON {
+		if err := std.Printf(texts.done+"\n", c.Key, holderNames(in.Who)); err != nil {
+			return err
+		}
+	}
+	findings, err := k.client.CheckShares(ctx, in)
+	failure := texts.verdict(findings, err)
+	if c.JSON {
+		return cmp.Or(std.JSON(shareResult{k.ARN, failure == nil, append([]admin.ShareFinding{}, findings...)}), failure)
+	}
+	printFindings(std, findings)
+	return failure
+}
+
+func (t shareTexts) verdict(findings []admin.ShareFinding, err error) error {
+	isProblem := func(f admin.ShareFinding) bool { return !f.Note }
+	isCertain := func(f admin.ShareFinding) bool { return !f.Note && f.Kind != "unchecked" }
+	switch {
+	case err != nil: // its own exit code would say that nothing was changed
+		return &cli.ExitError{Code: cli.ExitFailed, Err: fmt.Errorf("%s: %w", t.unchecked, err)}
+	case slices.ContainsFunc(findings, isCertain):
+		return errors.New(t.failed)
+	case slices.ContainsFunc(findings, isProblem):
+		return errors.New(t.unchecked)
+	}
+	return nil
+}
+
+// printFindings prints all notes and the first problems on standard error.
+func printFindings(std *cli.Streams, findings []admin.ShareFinding) {
+	problems := 0
+	for _, f := range findings {
+		if f.Note {
+			f.Text = "Note: " + f.Text
+		} else {
+			problems++
+		}
+		if !f.Note && problems > maxShown {
+			continue
+		}
+		_ = safetext.Fprintf(std.Err, "%s\n", f.Text) // the exit code has the verdict
+		if f.Remedy != "" {
+			_ = safetext.Fprintf(std.Err, "  %s\n", f.Remedy)
+		}
+	}
+	if problems > maxShown {
+		_ = safetext.Fprintf(std.Err, "There are %d more findings, which --json lists.\n", problems-maxShown)
+	}
+}
+
+func holderNames(who []admin.ShareHolder) string {
+	var names []string
+	for _, h := range who {
+		names = append(names, h.Kind+" "+h.Name)
+	}
+	return strings.Join(names, ", ")
+}
+
+func levelText(level string) string {
+	switch level {
+	case admin.LevelUse:
+		return "every use"
+	case admin.LevelAdmin:
+		return "administration"
+	}
+	return "only " + level
+}
+
+// A share is an entry of kmsd key show.
+type share struct {
+	admin.ShareHolder
+	Level string `json:"level"`
+}
+
+func (s share) String() string { return fmt.Sprintf("%s %s (%s)", s.Kind, s.Name, levelText(s.Level)) }
+
+func (d *details) findShares(ctx context.Context) {
+	out, err := d.client.Shares(ctx, d.ARN)
+	if !d.Shares.failed(err) && len(out.Edited) > 0 {
+		d.Shares.Incomplete = "these statements were edited by other means: " + strings.Join(out.Edited, ", ")
+	}
+	d.Shares.Items = []share{}
+	for _, s := range out.Shares {
+		d.Shares.Items = append(d.Shares.Items, share{s.ShareHolder, s.Level})
+	}
+}
