@@ -2,7 +2,6 @@ package iam
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -59,14 +58,26 @@ func (s *statement) mayCoverKey(arn string) bool {
 	return hasVariable || s.coversResource(&matcher{evaluation: &evaluation{Request: &Request{Resource: arn}, left: maxSteps}})
 }
 
-// keyPattern matches the resources that could be a key's ARN: wildcards and variables can stand for any part.
-var keyPattern = regexp.MustCompile(`^[^:]*[*?$]|^arn:[^:]*[*$][^:]*$|^arn:[^:]*:(kms|[^:]*[*?$][^:]*)($|(:.*)?:(key/|[key]*[*?$]))`)
+// mayBeKey reports whether a resource could match some key. It compares the service and the type, up to their
+// first wildcard.
+func mayBeKey(resource string) bool {
+	mayBe := func(pattern, want string) bool {
+		end := strings.IndexAny(pattern, "*?")
+		return pattern == want || (end >= 0 && strings.HasPrefix(want, pattern[:end]))
+	}
+	parts := strings.SplitN(resource, ":", arnParts)
+	if len(parts) < arnParts || strings.Contains(resource, "${") {
+		return strings.ContainsAny(resource, "*$")
+	}
+	resourceType, _, _ := strings.Cut(parts[5], "/")
+	return mayBe(parts[2], "kms") && mayBe(resourceType, "key")
+}
 
 func (c *clause) mayCoverSomeKey() bool {
 	if c.notResource {
 		return !slices.Contains(c.resources, "*")
 	}
-	return slices.ContainsFunc(c.resources, keyPattern.MatchString)
+	return slices.ContainsFunc(c.resources, mayBeKey)
 }
 
 // CoveredActions returns those of the actions on a key to which a statement, counted from 0, can apply.

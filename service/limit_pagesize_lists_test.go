@@ -141,6 +141,8 @@ var otherLists = map[string]string{
 	"kmsd ReplayKeyPolicy":             "a Budget, which TestReplayPages in service/adminapi tests",
 	"kmsd SearchEvents":                "a Budget in service/trailapi",
 	"kmsd ListKeyDependents":           "a Budget in internal/handlers/inventory",
+	"kmsd ListKeyShares":               "the size of a key policy",
+	"kmsd CheckKeyShares":              "about 100 findings, which TestCheckPages in internal/handlers/keyshare tests",
 	"kmsd SearchAudit":                 "a Budget in internal/node, where it is tested",
 	"kmsd ListKeyInventory":            "a Budget in internal/handlers/inventory, where it is tested",
 }

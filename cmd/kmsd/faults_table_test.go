@@ -36,6 +36,7 @@ const (
 
 	askShop      = "kms:DescribeKey KeyId=alias/shop"
 	askKey       = "kms:DescribeKey KeyId=alias/$N"
+	askKeyPolicy = "kms:GetKeyPolicy KeyId=$KEY"
 	askAppPolicy = "iam:GetPolicy PolicyArn=arn:aws:iam::$OWNER:policy/kmsd-app/kmsd-app-$N"
 	askSecret    = "secretsmanager:GetSecretValue SecretId=$N"
 	askParameter = "ssm:GetParameter Name=/$N WithDecryption=true"
@@ -62,6 +63,8 @@ var serverCommands = map[string][]commandRow{
 		{line: "key alias signer $N", result: shows(askKey, `"SIGN_VERIFY"`)},
 		{line: "key show shop"},
 		{line: "key list"},
+		{line: "key share $N --app $N", before: steps(stepApp, stepKey), result: shows(askKeyPolicy, "KmsdShareUse"), partial: "but not checked"},
+		{line: "key unshare $N --app $N", before: steps(stepApp, stepKey, "key share $N --app $N"), result: lacks(askKeyPolicy, "KmsdShareUse"), partial: "but not checked"},
 		{line: "key public signer"},
 		{line: "key rotate shop"},
 		{line: "key enable shop"},

@@ -8,6 +8,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 // asUTF16 is text as PowerShell saves it.
@@ -53,6 +54,25 @@ func TestPolicyCheck(t *testing.T) {
 		}
 		if want := (result{wantCode, wantOut, wantErr}); got != want {
 			t.Errorf("%q: got %+v, want %+v", tt.text, got, want)
+		}
+	}
+}
+
+func TestPolicyCheckFindsRestrictionsWithoutEffect(t *testing.T) {
+	t.Parallel()
+	const onTag = `"Resource":"*","Condition":{"StringEquals":{"aws:ResourceTag/stage":"live"}}`
+	for _, tt := range []struct {
+		elements, want string
+		code           int
+	}{
+		{`"Action":"kms:Decrypt",` + onTag, "aws:ResourceTag/stage never has a value", cli.ExitFailed},
+		{`"Action":"secretsmanager:GetSecretValue",` + onTag, "is a valid", cli.ExitOK},
+		{`"Action":"kms:Decrypt"`, "line 2, column 1: The statement has no effect, because it has no Resource", cli.ExitOK},
+	} {
+		file := testtext.WriteFile(t, `{"Statement":[{"Effect":"Allow","Principal":"*","Action":"*","Resource":"*"},`+"\n"+
+			`{"Effect":"Deny","Principal":"*",`+tt.elements+"}]}")
+		if got := runCLI(t, "policy", "check", file); got.code != tt.code || !strings.Contains(got.out+got.err, tt.want) {
+			t.Errorf("%s: got %+v", tt.elements, got)
 		}
 	}
 }

@@ -60,6 +60,9 @@ func TestCheckKeyPolicyWarnsAboutUnknownNames(t *testing.T) {
 	wantSame(t, got, admin.CheckKeyPolicyResponse{Valid: true, Problems: []admin.PolicyProblem{{
 		Severity: "warning", Code: "UnknownName", Message: "There is no action kms:Decrpt. Did you mean kms:Decrypt?",
 		Start: &admin.TextPosition{Offset: at, Line: 2, Column: column}, End: &admin.TextPosition{Offset: at + 12, Line: 2, Column: column + 12},
+	}, {
+		Severity: "warning", Code: "NoEffect", Message: "The statement has no effect, because it covers no action of KMS.",
+		Start: &admin.TextPosition{Offset: 124, Line: 2, Column: 1}, End: &admin.TextPosition{Offset: 202, Line: 2, Column: 79},
 	}}})
 }
 
@@ -97,11 +100,11 @@ func FuzzCheckKeyPolicy(f *testing.F) {
 	})
 }
 
-func TestCheckKeyPolicyWarnsOfResourceTags(t *testing.T) {
+func TestCheckKeyPolicyRefusesResourceTags(t *testing.T) {
 	t.Parallel()
 	const policy = `{"Statement":{"Effect":"Deny","Principal":"*","Action":"kms:Encrypt","Resource":"*","Condition":{"StringEquals":{"aws:ResourceTag/level":"top"}}}}`
 	a := start(t).Admin(t, testkit.Root, "CheckKeyPolicy", `{"policy":"`+strings.ReplaceAll(policy, `"`, `\"`)+`"}`)
-	if !strings.Contains(string(a.Raw), "There is no condition key aws:ResourceTag/level in key policies") {
+	if a.Body["valid"] != false || !strings.Contains(string(a.Raw), "aws:ResourceTag/level never has a value in a key policy") {
 		t.Errorf("got %s, %v", a.Raw, a.Refusal)
 	}
 }

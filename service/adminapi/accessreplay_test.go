@@ -175,7 +175,6 @@ func TestReplayIsNoOracle(t *testing.T) {
 	}{
 		{`"kms:KeySpec":"SYMMETRIC_DEFAULT"`, `"kms:KeySpec":"RSA_2048"`, true},
 		{`"aws:PrincipalTag/in` + tenant + `":"yes"`, `"aws:PrincipalTag/in` + tenant + `":"no"`, true},
-		{`"aws:ResourceTag/team":"red"`, `"aws:ResourceTag/team":"blue"`, false}, // key policies cannot test it
 		{`"aws:PrincipalTag/in111122223333":"yes"`, `"aws:PrincipalTag/in111122223333":"no"`, false},
 		{`"aws:PrincipalArn":"` + foreignIAM + `user/app"`, `"aws:PrincipalArn":"` + foreignIAM + `user/other"`, false},
 	} {
@@ -189,6 +188,8 @@ func TestReplayIsNoOracle(t *testing.T) {
 			t.Errorf("%s: the auditor learns it: %t; the root user: %t", c.right, learns(auditor), learns(testkit.Other))
 		}
 	}
+	onTag := policyOf(keyStatement("Deny", "*", "kms:Encrypt", `{"StringEquals":{"aws:ResourceTag/team":"red"}}`))
+	wantErrorCode(t, callAccess(t, s, auditor, "ReplayKeyPolicy", obj{"keyId": key, "policy": onTag}), "MalformedPolicyDocumentException")
 }
 
 // Pages that end because the response is full cover every call once.

@@ -354,7 +354,7 @@ func TestExplainRefuses(t *testing.T) {
 		{rootLets, "kms:Decrypt", unknown, "NotFoundException: Key '" + unknown + "' does not exist"},
 		{otherLets, "kms:Decrypt", unknown, "NotFoundException: Key '" + unknown + "' does not exist"},
 		{otherLets, "kms:Decrypt", testkit.AliasARN("alias/none"), "NotFoundException: Alias " + testkit.AliasARN("alias/none") + " is not found."},
-		{rootLets, "kms:DisableKey", testkit.AliasARN("alias/none"), "InvalidArnException: Key Aliases are not supported for this operation."},
+		{rootLets, "kms:DisableKey", testkit.AliasARN("alias/none"), "NotFoundException: Alias " + testkit.AliasARN("alias/none") + " is not found."},
 		{rootLets, "kms:decrypt", "*", "ValidationException: The action kms:Decrypt does not apply to *: the resource must be the ARN of a key or of an alias."},
 		{rootLets, "kms:CreateKey", key, "ValidationException: The action kms:CreateKey does not apply to " + key + ": the resource must be *."},
 		{rootLets, "kmsd:GetStatus", key, "ValidationException: The action kmsd:GetStatus does not apply to " + key + ": the resource must be " + cluster + "."},

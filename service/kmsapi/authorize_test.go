@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/iam"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
@@ -31,8 +32,23 @@ func setPolicy(t *testing.T, s *testkit.Solo, key string, statements ...string) 
 	t.Helper()
 	policy := strings.TrimSuffix(rootPolicy, `]}`) + "," + strings.Join(statements, ",") + `]}`
 	for _, region := range regionsOf(s, key) {
+		storeIfRefused(t, s, region, key, policy)
 		wantOutcome(t, s.Call(t, testkit.Root.In(region), "PutKeyPolicy", obj{"KeyId": key, "Policy": policy}), success)
 	}
+}
+
+// storeIfRefused stores a policy with condition keys that only earlier releases accepted. PutKeyPolicy must
+// then accept it too, and it must keep its meaning.
+func storeIfRefused(t *testing.T, s *testkit.Solo, region, key, policy string) {
+	t.Helper()
+	if iam.CheckKeyConditions(policy, "") == nil {
+		return
+	}
+	stored, err := service.BindPolicy(s.Machine.View(), policy)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Apply(t, fsm.PutKeyPolicy{Account: testkit.Account, Region: region, KeyID: key, Policy: stored})
 }
 
 func keyStatement(effect, principal, action, condition string) string {

@@ -59,6 +59,9 @@ func TestUpgrade(t *testing.T) {
 				t.Run("page tokens", func(t *testing.T) { continuesListsOf(t, program) })
 				t.Run("fips140=only", func(t *testing.T) { repairRecipientOf(t, program) })
 			}
+			if p.commit == "26ab42d" {
+				t.Run("shares", func(t *testing.T) { sharesAmong(t, program) })
+			}
 			if p.version >= 5 {
 				t.Run("held", func(t *testing.T) { heldUpgradeFrom(t, p, program) })
 			}

@@ -1,0 +1,89 @@
+package keyshare_test
+
+import (
+	"path"
+	"strings"
+	"testing"
+
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+func (s *site) preview(as testkit.Caller, policy string) admin.CheckKeyPolicyResponse {
+	return read[admin.CheckKeyPolicyResponse](s, as, "CheckKeyPolicy", obj{"keyId": s.key, "policy": policy})
+}
+
+func TestPreviewListsGainsAndLosses(t *testing.T) {
+	s := newSite(t)
+	bob := s.identities["user bob"].ARN()
+	decrypts := statement("Allow", bob, "kms:Decrypt", "")
+	for _, c := range []struct{ before, after, want string }{
+		{delegation, statement("Allow", testkit.OtherAccount, "kms:ReEncrypt*", ""), "+" + partner + ": ReEncryptFrom, ReEncryptTo"},
+		{delegation, statement("Allow", "*", "*", inShop), "+anyone, in any account: everything?"},
+		{decrypts, statement("Allow", bob, "kms:Encrypt", ""), "+user bob: Encrypt-user bob: Decrypt"},
+		{decrypts, statement("Allow", bob, "kms:decry*", `,"Sid":"Same"`), ""},
+		{decrypts, statement("Allow", bob, "kms:Decrypt", inShop), "-user bob: Decrypt?"},
+		{decrypts, strings.Replace(decrypts, `"*"`, `"`+s.openKey+`"`, 1), "-user bob: Decrypt"},
+		{statement("Deny", bob, "kms:Decrypt", ""), delegation, "+user bob: Decrypt"},
+		{delegation, statement("Deny", s.identities["team pay"].ARN(), "kms:Decrypt", ""), "-team pay (single sign-on members): Decrypt"},
+	} {
+		s.putPolicy(policyOf(delegation, c.before))
+		access := s.preview(testkit.Root, policyOf(delegation, c.after)).Access
+		wantSame(t, changesText("+", access.Gains)+changesText("-", access.Losses), c.want)
+	}
+	s.change("use", "team pay")
+	losses := s.preview(testkit.Root, policyOf(delegation)).Access.Losses
+	wantSame(t, changesText("-", losses), "-team pay (local members): every use-team pay (single sign-on members): every use")
+	blind, _ := s.NewUser(t, testkit.Account, "blind", allowing("kms:PutKeyPolicy", ""))
+	wantSame(t, s.preview(blind, policyOf(delegation)).Access, nil)
+}
+
+func changesText(sign string, changes []admin.AccessChange) (text string) {
+	for _, c := range changes {
+		text += sign + c.Who + ": " + c.What
+		if c.Conditional {
+			text += "?"
+		}
+	}
+	return text
+}
+
+func TestPreviewOffersToDropDeletedHolders(t *testing.T) {
+	s := newSite(t)
+	old := s.NewIdentity(t, fsm.KindUser, testkit.Account, "/kmsd-app/old")
+	s.change("use", "user bob")
+	want := s.policy()
+	s.change("use", "app old")
+	s.change("admin", "app old")
+	saved := s.policy()
+	s.iam("DeleteUser", "UserName=old")
+	for name, policy := range map[string]string{old.ID: s.policy(), old.ARN(): saved} {
+		got := s.preview(testkit.Root, policy)
+		wantSame(t, got.Deleted, []string{name})
+		wantSame(t, got.WithoutDeleted, want)
+	}
+	mistyped := policyOf(delegation, statement("Deny", iamARN+"user/bbo", "kms:Decrypt", ""))
+	wantSame(t, s.preview(testkit.Root, mistyped).Deleted, nil)
+}
+
+func TestStoredTagConditionBlocksNoChange(t *testing.T) {
+	s := newSite(t)
+	onTag := statement("Deny", "*", "kms:Decrypt", `,"Condition":{"StringEquals":{"aws:ResourceTag/stage":"live"}}`)
+	policy := policyOf(delegation, onTag)
+	s.useNewKey(obj{"MultiRegion": true, "Tags": []obj{{"TagKey": "stage", "TagValue": "live"}}})
+	s.wantCode(s.Call(t, testkit.Root, "CreateKey", obj{"Policy": policy}), kms.CodeMalformedPolicy)
+	s.wantCode(s.Call(t, testkit.Root, "PutKeyPolicy", obj{"KeyId": s.key, "Policy": policy, "BypassPolicyLockoutSafetyCheck": true}), kms.CodeMalformedPolicy)
+	wantSame(t, s.preview(testkit.Root, policy).Problems[0].Element, "Statement[1]")
+
+	s.Apply(t, fsm.PutKeyPolicy{Account: testkit.Account, Region: testkit.Region, KeyID: path.Base(s.key), Policy: policy})
+	s.change("use", "user ann", "user bob")
+	wantSame(t, s.can(s.callers["user bob"], "Decrypt"), true)
+	s.change("remove", "user bob")
+	s.putPolicy(policy)
+	wantSame(t, s.can(s.callers["user ann"], "Decrypt"), false)
+	wantSame(t, s.preview(testkit.Root, policy).Problems[0].Code, "NoEffect")
+	wantSame(t, strings.Contains(string(s.call(testkit.Root, "ListAccessFindings", obj{}).Raw), "iam-only-condition"), true)
+	s.wantCode(s.Call(t, testkit.Root, "ReplicateKey", obj{"KeyId": s.key, "ReplicaRegion": "us-west-2", "Policy": policy}), kms.CodeMalformedPolicy)
+}
