@@ -7,12 +7,15 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/envelope"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/kms"
 )
 
 // Encrypt is "kmsd encrypt".
 type Encrypt struct {
 	Key     []string       `required:"" sep:"none" placeholder:"KEY" help:"The KMS key: its name, alias, ID or ARN. Repeat the flag to let any one of several keys decrypt the file."`
 	Context ContextEntries `placeholder:"KEY=VALUE" help:"Add an entry to the encryption context, which is authenticated but not secret. Repeatable."`
+	RawFormat
 	FileStreams
 	Connection
 }
@@ -22,7 +25,7 @@ func (c *Encrypt) Validate() error {
 	if len(c.Key) == 0 {
 		return nil // kong reports the missing flag
 	}
-	return errors.Join(c.FileStreams.check(), envelope.CheckKeys(c.Key), envelope.CheckContext(c.Context))
+	return errors.Join(c.FileStreams.check(), c.RawFormat.check(c.Key), envelope.CheckKeys(c.Key), envelope.CheckContext(c.Context))
 }
 
 // Run encrypts the input.
@@ -42,17 +45,21 @@ func (c *Encrypt) Run(ctx context.Context, std *cli.Streams) error {
 	if _, terminal := out.(*terminalOutput); terminal {
 		return &cli.ExitError{Code: cli.ExitUsage, Err: errors.New("encrypted output is binary, so it is not written to a terminal: use -o FILE, or redirect it")}
 	}
+	if c.Raw {
+		return c.convertRaw(ctx, std, in, out, c.encryptRaw)
+	}
 	client, err := c.connectAsUser(ctx, std)
 	if err != nil {
 		return err
 	}
 	encrypter, err := envelope.NewEncrypter(ctx, client, c.Key, c.Context)
+	if kmsclient.Code(err) == kms.CodeInvalidKeyUsage {
+		return fmt.Errorf("%w\nTo encrypt a short message with an RSA key, pass --raw", err)
+	}
 	if err != nil {
 		return err
 	}
-	if isTerminalStream(in.src) {
-		fmt.Fprintln(std.Err, "kmsd: reading from the terminal; press Ctrl-D to finish, or Ctrl-C to cancel")
-	}
+	in.promptOnTerminal(std)
 	if err := c.transfer(ctx, std, in, func() error { return encrypter.Encrypt(out, in) }); err != nil {
 		return err
 	}

@@ -56,12 +56,22 @@ func (in *fileInput) close() {
 	}
 }
 
+// promptOnTerminal says how to end the input, if a person types it.
+func (in *fileInput) promptOnTerminal(std *cli.Streams) {
+	if isTerminalStream(in.src) {
+		fmt.Fprintln(std.Err, "kmsd: reading from the terminal; press Ctrl-D to finish, or Ctrl-C to cancel")
+	}
+}
+
 // openMessage reads the header of an encrypted input.
 func (in *fileInput) openMessage(ctx context.Context) (*envelope.Message, error) {
 	if isTerminalStream(in.src) {
 		return nil, &cli.ExitError{Code: cli.ExitUsage, Err: errors.New("the input is a terminal: name an encrypted file, or pipe one in")}
 	}
 	message, err := cli.Interruptible(ctx, func() (*envelope.Message, error) { return envelope.Open(in) })
+	if errors.Is(err, envelope.ErrNotEncrypted) && in.consumed.Load() > 0 {
+		err = fmt.Errorf("%w; kmsd decrypt --raw reads ciphertexts of the KMS API and of RSA keys", err)
+	}
 	return message, in.blame(err)
 }
 
