@@ -2,6 +2,7 @@ package keycmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 
@@ -64,7 +65,7 @@ func (c *Verify) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	v, err := newVerifier(key, signature)
 	if err != nil {
-		return fmt.Errorf("%s: %w", c.Signature, err)
+		return clientcmd.SuggestMovedAlias(fmt.Errorf("%s: %w", c.Signature, err), c.Key)
 	}
 	algorithm, err := cli.Interruptible(ctx, func() (kms.SigningAlgorithm, error) {
 		file, err := std.Open(c.File)
@@ -74,6 +75,9 @@ func (c *Verify) Run(ctx context.Context, std *cli.Streams) error {
 		defer file.Close()
 		return v.verify(file)
 	})
+	if errors.Is(err, errInvalidSignature) {
+		return clientcmd.SuggestMovedAlias(err, c.Key)
+	}
 	if err != nil {
 		return err
 	}

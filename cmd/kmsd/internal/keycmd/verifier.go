@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha512"
 	"errors"
+	"fmt"
 	"io"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/keyfile"
@@ -14,7 +15,10 @@ import (
 // maxEd25519File limits the memory for Ed25519, which cannot be verified from a digest.
 const maxEd25519File = 256 << 20
 
-var errMismatch = errors.New("the signature is not valid for this file and key: it belongs to other contents or another key, or uses another algorithm")
+var (
+	errInvalidSignature = errors.New("the signature is not valid")
+	errMismatch         = fmt.Errorf("%w for this file and key: it belongs to other contents or another key, or uses another algorithm", errInvalidSignature)
+)
 
 // A verifier checks one signature. Signatures do not say which algorithm made them, so it tries each.
 type verifier struct {

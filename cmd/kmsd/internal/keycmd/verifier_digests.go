@@ -36,7 +36,7 @@ func (v *verifier) verifyDigests(file io.Reader) (kms.SigningAlgorithm, error) {
 	if rewind == nil {
 		algorithm, err := v.tryHashes(file, kmsHashes)
 		if errors.Is(err, errMismatch) {
-			err = errors.New("the signature is not valid for this input and key with SHA-256, SHA-384 or SHA-512: to try other digests, name a regular file")
+			err = fmt.Errorf("%w for this input and key with SHA-256, SHA-384 or SHA-512: to try other digests, name a regular file", errInvalidSignature)
 		}
 		return algorithm, err
 	}
