@@ -3,8 +3,10 @@ package keycmd
 import (
 	"context"
 	"fmt"
+	"maps"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -47,18 +49,43 @@ func (c *importCmd) Run(ctx context.Context, std *cli.Streams) error {
 			return err
 		}
 	}
-	if err := k.importMaterial(ctx, material); err != nil {
-		if isNew {
-			return fmt.Errorf("%s exists, but its import is not finished; run the same command again: %w", c.alias(), err)
-		}
+	err = k.importMaterial(ctx, material, k.expiration())
+	switch {
+	case err != nil && isNew:
+		return fmt.Errorf("%s exists, but its import is not finished; run the same command again: %w", c.alias(), err)
+	case kmsclient.Code(err) == kms.CodeIncorrectKeyMaterial:
+		return fmt.Errorf("%w\n%s", err, k.rotationAdvice(c.Name))
+	case err != nil:
 		return err
+	case !isNew:
+		return c.reportState(ctx, std, k)
 	}
 	k.State = "Enabled"
 	return c.Report(std, k.metadata, "Imported %s: %s", c.alias(), k.ARN)
 }
 
-// importMaterial keeps the expiration of material that the key still has.
-func (k *key) importMaterial(ctx context.Context, material []byte) error {
+// reportState reads an existing key again, because one that was rotated works only when it has all its materials.
+func (c *importCmd) reportState(ctx context.Context, std *cli.Streams, k *key) error {
+	k, err := describe(ctx, k.client, k.ARN)
+	if err != nil {
+		return partlyDone("imported the material", err)
+	}
+	if k.State == "PendingImport" {
+		return c.Report(std, k.metadata, "Imported %s: %s\nIts state is still PendingImport. To use it, import its other materials too.", c.alias(), k.ARN)
+	}
+	return c.Report(std, k.metadata, "Imported %s: %s", c.alias(), k.ARN)
+}
+
+// expiration returns the import options that keep the expiration of material that the key still has.
+func (k *key) expiration() input {
+	if k.State != "Enabled" || k.ValidTo.IsZero() {
+		return nil
+	}
+	return input{"ExpirationModel": "KEY_MATERIAL_EXPIRES", "ValidTo": k.ValidTo.Unix()}
+}
+
+// importMaterial wraps and imports material. options has further members of the request.
+func (k *key) importMaterial(ctx context.Context, material []byte, options input) error {
 	algorithm, wrap := "RSAES_OAEP_SHA_256", wrapWithRSA
 	if k.Spec.Asymmetric() {
 		algorithm, wrap = "RSA_AES_KEY_WRAP_SHA_256", wrapWithAES
@@ -72,8 +99,6 @@ func (k *key) importMaterial(ctx context.Context, material []byte) error {
 		return fmt.Errorf("wrapping the material: %w", err)
 	}
 	in := input{"ImportToken": out.ImportToken, "EncryptedKeyMaterial": wrapped, "ExpirationModel": "KEY_MATERIAL_DOES_NOT_EXPIRE"}
-	if k.State == "Enabled" && !k.ValidTo.IsZero() {
-		in["ExpirationModel"], in["ValidTo"] = "KEY_MATERIAL_EXPIRES", k.ValidTo.Unix()
-	}
+	maps.Copy(in, options)
 	return k.call(ctx, "ImportKeyMaterial", in, nil)
 }

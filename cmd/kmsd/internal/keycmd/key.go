@@ -6,6 +6,7 @@ package keycmd
 
 import (
 	"context"
+	"fmt"
 	"maps"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -16,8 +17,10 @@ import (
 // Commands are a part of "kmsd key".
 type Commands struct {
 	Create   createCmd   `cmd:"" help:"Create a key with the alias alias/NAME." example:"kmsd key create shop"`
-	Alias    aliasCmd    `cmd:"" help:"Give an existing key the alias alias/NAME, unless another key has it." example:"kmsd key alias 1234abcd-12ab-34cd-56ef-1234567890ab shop"`
+	Alias    aliasCmd    `cmd:"" help:"Give an existing key the alias alias/NAME, or move that alias from another key." example:"kmsd key alias 1234abcd-12ab-34cd-56ef-1234567890ab shop"`
 	Show     showCmd     `cmd:"" help:"Show a key, its shares, its recent callers, and what is stored under it." example:"kmsd key show shop"`
+	Update   updateCmd   `cmd:"" help:"Change a key's description or tags, or remove an alias." example:"kmsd key update shop --tag team=pay"`
+	Policy   policyCmd   `cmd:"" help:"Print a key's policy, or replace it." example:"kmsd key policy shop >policy.json"`
 	Share    shareCmd    `cmd:"" help:"Let users, teams, applications or other accounts use or manage a key. The exit code is 1 if their access then differs from the share." example:"kmsd key share backups --app nightly --only encrypt"`
 	Unshare  unshareCmd  `cmd:"" help:"Take a share back. The exit code is 1 if access remains by other means, which it names." example:"kmsd key unshare shop --user bob"`
 	Rotate   rotateCmd   `cmd:"" help:"Give a key new material, now or regularly. Old ciphertexts still decrypt." example:"kmsd key rotate shop --every 90d"`
@@ -48,17 +51,23 @@ type metadata struct {
 // A key has a client in its Region.
 type key struct {
 	metadata
-	client *kmsclient.Client
+	client  *kmsclient.Client
+	regions regionKeys
 }
 
 // fetchKey makes a call that returns KeyMetadata.
 func fetchKey(ctx context.Context, client *kmsclient.Client, operation string, in input) (*key, error) {
-	var out struct{ KeyMetadata metadata }
+	var out struct {
+		KeyMetadata struct {
+			metadata
+			MultiRegionConfiguration regionKeys
+		}
+	}
 	if err := client.Call(ctx, "kms:"+operation, in, &out); err != nil {
 		return nil, err
 	}
 	arn, _ := kms.ParseARN(out.KeyMetadata.ARN)
-	return &key{out.KeyMetadata, client.InRegion(arn.Region)}, nil
+	return &key{out.KeyMetadata.metadata, client.InRegion(arn.Region), out.KeyMetadata.MultiRegionConfiguration}, nil
 }
 
 func describe(ctx context.Context, client *kmsclient.Client, name string) (*key, error) {
@@ -70,6 +79,20 @@ func (k *key) call(ctx context.Context, operation string, in input, out any) err
 	members := input{"KeyId": k.ARN}
 	maps.Copy(members, in)
 	return k.client.Call(ctx, "kms:"+operation, members, out)
+}
+
+// refusef returns the error of a command that has changed nothing because of what it found.
+func refusef(format string, args ...any) error {
+	return &cli.ExitError{Code: cli.ExitRefused, Err: fmt.Errorf(format, args...)}
+}
+
+// partlyDone reports a failure after an earlier step took effect. Its exit code never says that nothing was changed.
+func partlyDone(done string, err error) error {
+	err = fmt.Errorf("%w\nDone so far: %s. To finish, run the same command again", err, done)
+	if cli.ExitCode(err) == cli.ExitUnknown {
+		return err
+	}
+	return &cli.ExitError{Code: cli.ExitFailed, Err: err}
 }
 
 // oneKey is embedded by the commands on an existing key.

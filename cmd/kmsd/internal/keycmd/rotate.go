@@ -7,11 +7,14 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 )
 
 type rotateCmd struct {
-	Every *string `placeholder:"PERIOD" help:"Instead of rotating now, rotate automatically: every 90d to 2560d, or never."`
+	Every    *string `xor:"how" placeholder:"PERIOD" help:"Instead of rotating now, rotate automatically: every 90d to 2560d, or never."`
+	Material *string `xor:"how" placeholder:"FILE" help:"For an imported key: the new AES key, as 32 bytes, hex or base64. - is standard input. Keep the earlier material too."`
 	oneKey
 }
 
@@ -32,10 +35,37 @@ func (c *rotateCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	if k.Spec != kms.SymmetricDefault {
-		return &cli.ExitError{Code: cli.ExitRefused, Err: fmt.Errorf("a key of type %s cannot be rotated: create a new one", k.Spec)}
+		return refusef("a key of type %s cannot be rotated\n%s", k.Spec, k.rotationAdvice(c.Key))
+	}
+	if c.Material != nil {
+		return c.rotateImported(ctx, std, k)
 	}
 	if err := k.call(ctx, operation, in, nil); err != nil {
-		return err
+		return c.explain(k, err)
 	}
 	return c.Report(std, k.metadata, "%s %s.", c.Key, result)
+}
+
+// explain adds advice to a refusal that is due to the origin of the key's material.
+func (c *rotateCmd) explain(k *key, err error) error {
+	code := kmsclient.Code(err)
+	switch {
+	case code == kms.CodeInvalidState && k.isImported() && k.State == "Enabled":
+		return refusef("%q is an imported key, and has no new material to rotate to\n%s", c.Key, k.rotationAdvice(c.Key))
+	case code == kms.CodeUnsupportedOperation && k.Origin != string(kms.OriginKMS):
+		return fmt.Errorf("%w\n%s", err, k.rotationAdvice(c.Key))
+	}
+	return err
+}
+
+func (k *key) isImported() bool { return k.Origin == string(kms.OriginExternal) }
+
+const replacementAdvice = "To replace it, create or import a new key, and move the name: kmsd key alias NEWKEY NAME --move"
+
+// rotationAdvice says how to rotate a key for which kmsd generates no new material.
+func (k *key) rotationAdvice(name string) string {
+	if k.isImported() && k.Spec == kms.SymmetricDefault && len(k.replicas()) == 0 {
+		return "To give it new material: kmsd key rotate " + safetext.ShellWord(name) + " --material FILE"
+	}
+	return replacementAdvice
 }

@@ -36,19 +36,28 @@ func (c *showCmd) Run(ctx context.Context, std *cli.Streams) error {
 // details describe a key and what depends on it.
 type details struct {
 	*key
-	Aliases    partialList[string] `json:"aliases"`
-	Rotation   *rotation           `json:"rotation"` // nil if unknown
-	Shares     partialList[share]  `json:"shares"`
-	Callers    partialList[caller] `json:"callers"`
-	Secrets    partialList[string] `json:"secrets"`
-	Parameters partialList[string] `json:"parameters"`
-	Objects    partialList[string] `json:"kmipObjects"`
+	Aliases    partialList[string]  `json:"aliases"`
+	Rotation   *rotation            `json:"rotation"` // nil if unknown
+	Tags       partialList[tag]     `json:"tags"`
+	Replicas   partialList[replica] `json:"replicas"`
+	Shares     partialList[share]   `json:"shares"`
+	Callers    partialList[caller]  `json:"callers"`
+	Secrets    partialList[string]  `json:"secrets"`
+	Parameters partialList[string]  `json:"parameters"`
+	Objects    partialList[string]  `json:"kmipObjects"`
 }
 
 type rotation struct {
 	Days int            `json:"rotationPeriodInDays,omitempty"`
 	Next kmsclient.Time `json:"nextRotationDate,omitzero"`
 }
+
+type tag struct {
+	Key   string `json:"tagKey"`
+	Value string `json:"tagValue"`
+}
+
+func (t tag) String() string { return t.Key + "=" + t.Value }
 
 type caller admin.KeyCaller
 
@@ -92,20 +101,27 @@ func (l *partialList[T]) rows(label string) (rows [][]string) {
 
 func (k *key) details(ctx context.Context) *details {
 	none := partialList[string]{Items: []string{}}
-	d := &details{key: k, Aliases: none, Secrets: none, Parameters: none, Objects: none}
+	d := &details{key: k, Secrets: none, Parameters: none, Objects: none}
 	d.findCallers(ctx)
 	d.findShares(ctx)
+	d.findTags(ctx)
+	d.findReplicas(ctx)
 	_ = k.call(ctx, "GetKeyRotationStatus", nil, &d.Rotation) // it stays unknown
-	for page, err := range kmsclient.Pages[struct{ Aliases []struct{ AliasName string } }](ctx, k.client, "kms:ListAliases", input{"KeyId": k.ARN}) {
-		d.Aliases.failed(err)
-		for _, a := range page.Aliases {
-			d.Aliases.Items = append(d.Aliases.Items, a.AliasName)
-		}
-	}
+	aliases, err := k.aliases(ctx)
+	d.Aliases.Items = aliases
+	d.Aliases.failed(err)
 	if k.Spec == kms.SymmetricDefault {
 		d.findValues(ctx)
 	}
 	return d
+}
+
+func (d *details) findTags(ctx context.Context) {
+	d.Tags.Items = []tag{}
+	for page, err := range kmsclient.Pages[struct{ Tags []tag }](ctx, d.client, "kms:ListResourceTags", input{"KeyId": d.ARN}) {
+		d.Tags.failed(err)
+		d.Tags.Items = append(d.Tags.Items, page.Tags...)
+	}
 }
 
 func (d *details) findCallers(ctx context.Context) {
@@ -137,8 +153,11 @@ func (d *details) rows() [][]string {
 		{"Description", cmp.Or(d.Description, "-")}, {"State", d.State}, {"Deletion", d.Deletion.String()}, {"Expires", d.ValidTo.String()},
 		{"Type", fmt.Sprintf("%s, %s, %s", d.Spec, d.Usage, d.Origin)}, {"Created", d.Created.String()}, {"Rotation", rotation},
 	}, func(row []string) bool { return row[1] == "-" })
+	if len(d.Replicas.Items) > 0 {
+		facts = append(facts, d.Replicas.rows("Replicas")...)
+	}
 	return slices.Concat(
-		[][]string{{"Key", d.ARN}}, d.Aliases.rows("Aliases"), facts, d.Shares.rows("Shares"),
+		[][]string{{"Key", d.ARN}}, d.Aliases.rows("Aliases"), facts, d.Tags.rows("Tags"), d.Shares.rows("Shares"),
 		d.Callers.rows(fmt.Sprintf("Callers, %d days", callerDays)),
 		d.Secrets.rows("Secrets"), d.Parameters.rows("Parameters"), d.Objects.rows("KMIP objects"),
 		[][]string{{"Not listed", "other accounts' values, and files, disks or databases under this key"}},

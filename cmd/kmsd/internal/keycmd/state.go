@@ -28,6 +28,7 @@ func (c *stopCmd) stop(ctx context.Context, std *cli.Streams, k *key, effect str
 			return nil, err
 		}
 	}
+	d.warnOfReplicas(std)
 	if c.Yes {
 		return d, nil
 	}
@@ -45,7 +46,11 @@ func (c *disableCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	d, err := c.stop(ctx, std, k, "Nothing can use this key, or read what is under it, until it is enabled.", func() error {
+	effect := "Nothing can use this key, or read what is under it, until it is enabled."
+	if len(k.replicas()) > 0 {
+		effect = "Nothing can use this key in its own Region until it is enabled."
+	}
+	d, err := c.stop(ctx, std, k, effect, func() error {
 		k.State = "Disabled"
 		return k.call(ctx, "DisableKey", nil, nil)
 	})
@@ -70,6 +75,9 @@ func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	c.Yes = c.Yes || k.isDeleted()
 	effect := fmt.Sprintf("This key stops working now. In %d days it is destroyed, and all that it has encrypted is lost.", c.Days)
+	if len(k.replicas()) > 0 {
+		effect = "This key stops working in its own Region now. Once it is destroyed in every Region, all that it has encrypted is lost."
+	}
 	d, err := c.stop(ctx, std, k, effect, func() error {
 		if k.isDeleted() {
 			return nil

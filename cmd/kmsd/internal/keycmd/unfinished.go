@@ -32,7 +32,7 @@ func (c *newKey) findUnfinished(ctx context.Context, client *kmsclient.Client, o
 			if found.Description != c.marker() || len(found.Aliases)+len(found.Denied) > 0 || !found.LastUsed.IsZero() {
 				continue
 			}
-			switch plain, err := (&key{metadata{ARN: found.KeyARN}, client}).hasDefaultAccess(ctx); {
+			switch plain, err := (&key{metadata: metadata{ARN: found.KeyARN}, client: client}).hasDefaultAccess(ctx); {
 			case err != nil:
 				return nil, err
 			case plain:
