@@ -24,7 +24,7 @@ func testSigning(u *user) {
 git init -q; git config user.name test; git config user.email test@example.com`)
 	for i, spec := range []string{"signing", "ECC_NIST_P384", "ECC_NIST_P521", "RSA_2048", "ECC_NIST_EDWARDS25519"} {
 		u.setenv(fmt.Sprint("AWS_REGION=us-signing-", i))
-		u.follow(manual.Signing, "Start the agent", "signing", spec)
+		u.follow(manual.Signing, "Start the SSH agent", "signing", spec)
 		agent := u.start(manual.Block(u, manual.Read(u, manual.Signing), "sh"), "listening")
 		for _, heading := range []string{"Log in", "Sign git commits", "Issue SSH certificates", "Request an X.509 certificate"} {
 			u.follow(manual.Signing, heading, "--type signing", "--type "+spec)

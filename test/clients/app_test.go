@@ -35,7 +35,7 @@ func testAppRoles(t *testing.T, p *provider) {
 			manual.Step{Command: `env -i HTTPS_PROXY="$AWS_ENDPOINT_URL" PATH="$PATH" HOME="$PWD" AWS_EC2_METADATA_DISABLED=true bash -eo pipefail -c ` +
 				`'. ./app.env; AWS_WEB_IDENTITY_TOKEN_FILE=token; kmsd encrypt --key alias/orders < app.env | kmsd decrypt | cmp - app.env'` + "\n"})
 	}
-	runTour(t, steps, identityRegion)
+	dev.tourShell(t, identityRegion).Run(t, steps)
 	for name, subject := range subjects {
 		_, err := assume(t, "arn:aws:iam::"+account+":role/kmsd-app/"+name+"-of-test", p.token(t, subject+"2"))
 		sdkError[smithy.APIError](t, err, "AccessDenied", "Not authorized to perform sts:AssumeRoleWithWebIdentity")

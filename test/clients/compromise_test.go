@@ -41,7 +41,7 @@ func TestCompromise(t *testing.T) {
 	s.run(t, "admin", "stored values", storeValues)
 	wantShown(t, d.run(t, s, "Secure the cluster"), `All sessions are revoked.\nAWS managed keys rotated: 2\.`)
 	wantShown(t, d.run(t, s, "Secure each account"), `(?s)^(Moved: 1\. Left: 0.*){3}Moved: 2\. Left: 0.*Moved: 0\. Left: 0.*will be destroyed`)
-	const oldKeyState = `aws kms describe-key --key-id "$KEY" --query KeyMetadata.KeyState --output text`
+	const oldKeyState = `aws kms describe-key --key-id alias/payments-stolen --query KeyMetadata.KeyState --output text`
 	wantShown(t, s.run(t, "admin", "the replaced key", oldKeyState), `^PendingDeletion\n$`)
 	wantShown(t, s.run(t, "admin", "reading the values", readValues), `^one\ntwo\nthree\nnew password\nfour\tnew token\n$`)
 	wantShown(t, openDocument(t, manual.Operations).run(t, s, rotateAPICA), `The next API CA is in use`)

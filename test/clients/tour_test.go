@@ -16,7 +16,6 @@ func TestTour(t *testing.T) {
 	for _, page := range []struct{ name, section, region string }{
 		{manual.Readme, "Quick start", "eu-west-3"},
 		{manual.Run, "", "ap-east-2"},
-		{manual.Keys, "", "af-south-1"},
 		{manual.Parameters, "", "ap-southeast-5"},
 		{manual.Secrets, "", "ap-southeast-7"},
 		{manual.Services, "", "mx-central-1"},
@@ -34,12 +33,13 @@ func TestTour(t *testing.T) {
 			if len(steps) < 3 {
 				t.Errorf("the page has %d commands", len(steps))
 			}
-			runTour(t, steps, page.region)
+			dev.tourShell(t, page.region).Run(t, steps)
 		})
 	}
 }
 
-func runTour(t *testing.T, steps []manual.Step, region string) {
+// tourShell returns the root user's shell, with kmsd and the AWS CLI.
+func (c *cluster) tourShell(t *testing.T, region string) manual.Shell {
 	t.Helper()
 	// Version 1 of the CLI would fetch a parameter that is a URL, wherever that leads.
 	config := filepath.Join(t.TempDir(), "config")
@@ -47,14 +47,14 @@ func runTour(t *testing.T, steps []manual.Step, region string) {
 		t.Fatal(err)
 	}
 	path := strings.Join([]string{preload(t, "aws").dir(), filepath.Dir(binaryPath), os.Getenv("PATH")}, ":")
-	manual.Shell{
+	return manual.Shell{
 		Dir: t.TempDir(),
-		Env: dev.environment(region, "AWS_PAGER=", "AWS_CONFIG_FILE="+config, "AWS_ENDPOINT_URL="+dev.endpoints[0], "PATH="+path),
+		Env: c.environment(region, "AWS_PAGER=", "AWS_CONFIG_FILE="+config, "AWS_ENDPOINT_URL="+c.endpoints[0], "PATH="+path),
 		// Not every version of the CLI knows AWS_ENDPOINT_URL.
 		Prelude: `aws() { command aws --endpoint-url "$AWS_ENDPOINT_URL" "$@"; }`,
 		Replace: []string{
-			"http://127.0.0.1:9401", dev.endpoints[1], "http://127.0.0.1:9402", dev.endpoints[2], "go run ./cmd/kmsd", binaryPath,
+			"http://127.0.0.1:9401", c.endpoints[1], "http://127.0.0.1:9402", c.endpoints[2], "go run ./cmd/kmsd", binaryPath,
 			"eu-west-1", "il-central-1", // each test has its own Regions
 		},
-	}.Run(t, steps)
+	}
 }

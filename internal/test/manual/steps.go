@@ -21,6 +21,8 @@ const ConfirmationPrompt = "Continue? Type yes: "
 
 var consoleBlock = regexp.MustCompile("(?ms)^```console\n(.*?)^```")
 
+var errorLine = regexp.MustCompile(`(?m)^(An error occurred|kmsd: )`)
+
 // Steps returns the commands of a text's "console" blocks in their order. A command continues on the
 // next line after a backslash or a pipe, and while a single quote is open.
 func Steps(text string) (steps []Step) {
@@ -56,7 +58,7 @@ type Shell struct {
 }
 
 // Run runs the steps in one shell. Each command must print the output shown below it, and must
-// succeed unless that output begins with an error of the AWS CLI or of kmsd.
+// succeed unless that output has an error of the AWS CLI or of kmsd.
 func (s Shell) Run(t testing.TB, steps []Step) {
 	t.Helper()
 	if len(steps) == 0 {
@@ -87,8 +89,7 @@ func (s Shell) Run(t testing.TB, steps []Step) {
 			t.Fatalf("%s did not finish: %v\n%s", step.Command, err, got)
 		}
 		_, rest, _ = strings.Cut(rest, "\n")
-		fails := strings.HasPrefix(step.Shown, "An error occurred") || strings.HasPrefix(step.Shown, "kmsd: ")
-		if (code != 0) != fails {
+		if (code != 0) != errorLine.MatchString(step.Shown) {
 			t.Errorf("%s exited with %d:\n%s", step.Command, code, got)
 		}
 		if step.Confirms && !strings.Contains(got, ConfirmationPrompt) {
