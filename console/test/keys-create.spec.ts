@@ -48,7 +48,7 @@ test('an administrator creates a key for an application', async ({ page, account
   await pickPrincipal(page, 'Key administrators', 'key-administrator');
   await review(page, 'key-create-access');
   await next(page, 'Review and create');
-  await expect(rows(page, 'Statements')).toHaveCount(3);
+  await expect(rows(page, 'Statements')).toHaveCount(1);
   await review(page, 'key-create-review');
 
   balancer.loseNextResponse('CreateKey');
@@ -135,10 +135,15 @@ test('a user with few rights creates a signing key', async ({ page, account }) =
   await expect(page.getByText('You lack kms:CreateAlias for this alias.').first()).toBeVisible();
   await page.getByLabel('Alias').clear();
   await next(page, 'Choose who has access');
-  await page.getByRole('combobox', { name: 'Key users' }).fill(creator.arn);
+  await page.getByRole('combobox', { name: 'Key users' }).fill(`${creator.arn}-typo`);
   await page.keyboard.press('Enter');
   await next(page, 'Review and create');
   await button(page, 'Create key').click();
+  await expect(page.getByText('The key is not shared with its users yet')).toBeVisible();
+  await button(page, 'Remove developer-typo').click();
+  await page.getByRole('combobox', { name: 'Key users' }).fill(creator.arn);
+  await page.keyboard.press('Enter');
+  await button(page, 'Finish setup').click();
   await expect(page.getByRole('tab')).toHaveText(['Aliases and tags', 'Public key']);
   await expect(page.getByText('Signing, P-256')).toBeVisible();
 

@@ -106,6 +106,10 @@ test('a key is rotated and replicated', async ({ page, account, balancer }) => {
   await page.getByRole('link', { name: 'eu-west-1' }).click();
   await expect(rows(page, 'Regions')).toHaveText([/^us-east-1Primary/, /^eu-west-1 \(this key\)Replica/]);
   await review(page, 'key-regions');
+
+  await button(page, 'Disable').click();
+  await expect(page.getByRole('dialog').getByRole('listitem')).toHaveText(['us-east-1']);
+  await review(page, 'key-disable-replica');
 });
 
 test('descriptions, aliases and tags are edited, and stay text', async ({ page, account, cluster }) => {

@@ -141,7 +141,7 @@ test('the replay shows whom a new policy would refuse or let in', async ({ page,
   await button(page, 'Review changes').click();
   const affected = [
     /Would be refused.*payments-app.*kms:GenerateDataKey23.*No longer allowed by “Payments”/,
-    /Newly let in.*reports-app.*kms:Decrypt1.*Allowed by “Reports”/,
+    /Would be allowed.*reports-app.*kms:Decrypt1.*Allowed by “Reports”/,
     /Cannot tell.*backup-job.*kms:Decrypt6.*The record lacks aws:principaltag\/team/,
   ];
   await expect(rows(page, 'Affected callers')).toHaveText(affected);

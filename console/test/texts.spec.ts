@@ -24,6 +24,11 @@ test('the policies are those of kmsd app create', () => {
   expect(JSON.parse(trustPolicy(golden.trust, golden.account))).toEqual(golden.trustPolicy);
 });
 
+test('the policy of kmsd app create --no-rights is recognized', () => {
+  const Statement = [{ Sid: 'NoRights', Effect: 'Allow', Action: ['sts:GetCallerIdentity'], Resource: ['*'] }];
+  expect(rightsOf(JSON.stringify({ Version: '2012-10-17', Statement }))?.keys).toEqual({});
+});
+
 test('the policies are those of kmsd team create', () => {
   type Golden = { account: string; rights: Rights; signOn: SignOn };
   const { account, rights, signOn, ...policies } = JSON.parse(

@@ -20,9 +20,14 @@ function Content({ name, document }: { name: string; document: string }) {
   const rights = rightsOf(document);
   const json = <Code text={formatPolicy(document)} label={`Policy ${name}`} />;
   if (!rights) return json;
+  const lists = describeRights(rights);
   return (
     <SpaceBetween size="s">
-      <LabeledLists lists={describeRights(rights)} />
+      {Object.values(lists).flat().length > 0 ? (
+        <LabeledLists lists={lists} />
+      ) : (
+        <div>This policy gives no rights. Shares are listed with each key.</div>
+      )}
       <ExpandableSection headerText="As JSON">{json}</ExpandableSection>
     </SpaceBetween>
   );

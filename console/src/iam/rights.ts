@@ -126,6 +126,8 @@ function policyOf(rights: Rights, further: ReturnType<typeof allow>[]): string {
     ...valueStatements(rights),
     ...further,
   ].filter(({ Resource }) => Resource.length > 0);
+  // IAM requires a statement.
+  if (statements.length === 0) statements.push(allow('NoRights', ['*'], ['sts:GetCallerIdentity']));
   const complete = JSON.stringify({ Version, Statement: [...statements, ...otherSecretReads] });
   if (allSecrets(rights).length > 0 && complete.length <= maxPolicyLength) return complete;
   return JSON.stringify({ Version, Statement: statements });

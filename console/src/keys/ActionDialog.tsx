@@ -4,6 +4,7 @@ import Modal, { type ModalProps } from '@cloudscape-design/components/modal';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useState, type FormEvent, type ReactNode } from 'react';
 import { useSession } from '../session/context';
+import { CliCommand } from '../ui/CliCommand';
 import { ErrorAlert } from '../ui/ErrorAlert';
 import { useNotify } from '../ui/notifications';
 import { useAction } from '../ui/useAction';
@@ -23,12 +24,14 @@ interface Props {
   dismiss?: string;
   /** They are made in order. */
   calls: Call[];
+  /** The kmsd command for a change that AWS's API lacks. */
+  command?: string;
   /** The notification after success. */
-  done: string;
+  done?: string;
   /** Says why the action cannot be submitted yet. */
   blocked?: string;
   /** Runs before the calls, and prevents them by failing. */
-  before?: () => Promise<void>;
+  before?: (invocationId: string) => Promise<void>;
   /** Gets the last call's output, and returns a warning that replaces `done`. */
   after?: (output: unknown) => Promise<string | undefined>;
   size?: ModalProps.Size;
@@ -42,6 +45,7 @@ export function ActionDialog({
   submit,
   dismiss = 'Cancel',
   calls,
+  command,
   done,
   blocked,
   before,
@@ -57,7 +61,7 @@ export function ActionDialog({
   // A slip of the mouse or Escape must not discard a draft.
   const [typed, setTyped] = useState(false);
   const action = useAction(async () => {
-    await before?.();
+    await before?.(invocationId);
     let output: unknown;
     for (const { service = 'kms', operation, input } of calls) {
       output =
@@ -66,7 +70,8 @@ export function ActionDialog({
           : await client.json(service, operation, input, { invocationId });
     }
     const warning = await after?.(output);
-    notify(warning ? 'warning' : 'success', <span className="wrap">{warning ?? done}</span>);
+    const message = warning ?? done;
+    if (message) notify(warning ? 'warning' : 'success', <span className="wrap">{message}</span>);
     onClose();
   });
   const onSubmit = (event: FormEvent) => {
@@ -110,6 +115,7 @@ export function ActionDialog({
         >
           <SpaceBetween size="m">{children}</SpaceBetween>
         </form>
+        {command && <CliCommand key="command" command={command} expanded />}
         <Commands key="commands" calls={calls} expanded />
       </SpaceBetween>
     </Modal>

@@ -11,8 +11,10 @@ function needsRecentCli({ operation, input }: Call): boolean {
   );
 }
 
-function onlyCreates({ operation, input }: Call): boolean {
-  return operation === 'CreateSecret' || (operation === 'PutParameter' && !('Overwrite' in input));
+function remarkOn({ operation, input }: Call): string | undefined {
+  if (operation === 'PutKeyPolicy') return 'policy.json must hold the new policy.';
+  const onlyCreates = operation === 'CreateSecret' || (operation === 'PutParameter' && !('Overwrite' in input));
+  return onlyCreates ? 'Unlike this form, it replaces the value if the name exists.' : undefined;
 }
 
 function commandOf({ service = 'kms', operation, input, confidential }: Call, region: string): string {
@@ -31,13 +33,7 @@ export function Commands({ calls, expanded }: { calls: Call[]; expanded?: boolea
   const hasOwn = own.every(Boolean);
   return (
     <div>
-      {hasOwn && (
-        <CliCommand
-          command={own.join('\n')}
-          expanded={expanded}
-          remark={calls.some(onlyCreates) ? 'Unlike this form, it replaces the value if the name exists.' : undefined}
-        />
-      )}
+      {hasOwn && <CliCommand command={own.join('\n')} expanded={expanded} remark={calls.map(remarkOn).find(Boolean)} />}
       <CliCommand command={lines.join('\n')} expanded={expanded && !hasOwn} />
       {calls.some(({ confidential }) => confidential) && (
         <Box variant="small">value.txt must hold the whole value, as the form shows it under Text.</Box>

@@ -34,7 +34,12 @@ const tabs: Tab[] = [
     Content: DependentsTab,
     shown: ({ metadata }) => metadata.KeySpec === 'SYMMETRIC_DEFAULT',
   },
-  { id: 'access', label: 'Who can use it', Content: AccessTab, shown: ({ offers }) => offers('kmsd:ExplainAccess') },
+  {
+    id: 'access',
+    label: 'Who can use it',
+    Content: AccessTab,
+    shown: ({ offers }) => offers('kmsd:ExplainAccess') || offers('kms:GetKeyPolicy'),
+  },
   { id: 'policy', label: 'Policy', Content: PolicyTab, shown: ({ offers }) => offers('kms:GetKeyPolicy') },
   { id: 'grants', label: 'Grants', Content: GrantsTab, shown: ({ offers }) => offers('kms:ListGrants') },
   { id: 'names', label: 'Aliases and tags', Content: NamesTab, shown: () => true },

@@ -5,14 +5,15 @@ import Form from '@cloudscape-design/components/form';
 import Header from '@cloudscape-design/components/header';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useEffect, useRef, useState } from 'react';
+import { AccessChanges } from '../policy/AccessChanges';
 import { Conflict } from '../policy/Conflict';
-import { samePolicy, withinSizeLimit, type Problem } from '../policy/document';
+import { samePolicy, withinSizeLimit } from '../policy/document';
 import { KeyPolicyEditor } from '../policy/KeyPolicyEditor';
 import { Lines } from '../policy/Lines';
 import { PolicyDiff } from '../policy/PolicyDiff';
 import { ReplayPanel } from '../policy/ReplayPanel';
 import { useDraft, type Draft } from '../policy/useDraft';
-import { checkKeyPolicy, hasErrors } from '../policy/usePolicyCheck';
+import { checkKeyPolicy, hasErrors, type CheckedPolicy } from '../policy/usePolicyCheck';
 import { useSession } from '../session/context';
 import { navigate } from '../shell/router';
 import { ErrorAlert } from '../ui/ErrorAlert';
@@ -22,18 +23,19 @@ import { getPolicy, type Call, type KeyMetadata } from './api';
 import { Commands } from './Commands';
 import { keyHref } from './links';
 
-type Stage = { name: 'edit' } | { name: 'review'; warnings: Problem[] } | { name: 'conflict'; theirs: string };
+type Stage = { name: 'edit' } | { name: 'review'; checked: CheckedPolicy } | { name: 'conflict'; theirs: string };
 
 function putPolicy(KeyId: string, text: string): Call {
   return { operation: 'PutKeyPolicy', input: { KeyId, PolicyName: 'default', Policy: withinSizeLimit(text) } };
 }
 
-function Review({ metadata, draft, warnings }: { metadata: KeyMetadata; draft: Draft; warnings: Problem[] }) {
+function Review({ metadata, draft, checked }: { metadata: KeyMetadata; draft: Draft; checked: CheckedPolicy }) {
   return (
     <SpaceBetween size="l">
-      {warnings.length > 0 && (
+      <AccessChanges access={checked.access} />
+      {checked.problems.length > 0 && (
         <Alert type="warning" header="The policy is valid, but may not do what you mean">
-          <Lines items={warnings.map(({ message }) => message)} />
+          <Lines items={checked.problems.map(({ message }) => message)} />
         </Alert>
       )}
       <ReplayPanel keyArn={metadata.Arn} policy={withinSizeLimit(draft.text)} />
@@ -78,10 +80,10 @@ export function PolicyForm({ metadata, stored }: { metadata: KeyMetadata; stored
     return conflict;
   };
   const review = async () => {
-    const problems = await checkKeyPolicy(client, draft.text, metadata.Arn);
-    setInvalid(hasErrors(problems) ? draft.text : undefined);
-    if (hasErrors(problems) || (await conflicts())) return;
-    setStage({ name: 'review', warnings: problems });
+    const checked = await checkKeyPolicy(client, draft.text, metadata.Arn);
+    setInvalid(hasErrors(checked.problems) ? draft.text : undefined);
+    if (hasErrors(checked.problems) || (await conflicts())) return;
+    setStage({ name: 'review', checked });
   };
   const save = async () => {
     if (await conflicts()) return;
@@ -134,7 +136,7 @@ export function PolicyForm({ metadata, stored }: { metadata: KeyMetadata; stored
               onChange={(text) => update({ ...draft, text })}
             />
           )}
-          {stage.name === 'review' && <Review metadata={metadata} draft={draft} warnings={stage.warnings} />}
+          {stage.name === 'review' && <Review metadata={metadata} draft={draft} checked={stage.checked} />}
           {stage.name === 'conflict' && <Conflict draft={draft} theirs={stage.theirs} onResolve={edit} />}
           {next.error && <ErrorAlert error={next.error} header="The policy was not saved" />}
         </SpaceBetween>

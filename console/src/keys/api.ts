@@ -1,4 +1,4 @@
-import type { Client } from '../api/client';
+import type { CallOptions, Client } from '../api/client';
 import { allPages } from '../api/pages';
 
 // Shapes of the KMS API. Times are seconds since 1970.
@@ -57,6 +57,15 @@ export function listAll<Item>(client: Client, { operation, input }: Call, member
     const page = await client.kms<Record<string, unknown>>(operation, { ...input, Marker }, { signal });
     return { items: (page[member] ?? []) as Item[], next: page.NextMarker as string | undefined };
   });
+}
+
+export async function describeKey(client: Client, KeyId: string, options?: CallOptions): Promise<KeyMetadata> {
+  return (await client.kms<{ KeyMetadata: KeyMetadata }>('DescribeKey', { KeyId }, options)).KeyMetadata;
+}
+
+/** Returns all keys of a multi-Region set, the primary first. */
+export function relatedKeys({ MultiRegionConfiguration: related }: KeyMetadata): RelatedKey[] {
+  return related ? [related.PrimaryKey, ...(related.ReplicaKeys ?? [])] : [];
 }
 
 export async function getPolicy(client: Client, KeyId: string, signal?: AbortSignal): Promise<string> {

@@ -1,10 +1,11 @@
 import { kmsdCli, shellQuote } from '../ui/cli';
-import type { Call } from './api';
+import type { Call, Tag } from './api';
 
-type Input = Record<string, string | undefined>;
+type Input = Record<string, string | undefined> & { Tags?: Tag[] };
+type Argument = string | undefined;
 
-/** Returns the command's words, its argument and its flags. It may use only the members that are listed with it. */
-type Translation = [members: string, translate: (input: Input) => [string, string | undefined, object?] | undefined];
+/** Returns the command's words, its arguments and its flags. It may use only the members that are listed with it. */
+type Translation = [members: string, translate: (input: Input) => [string, Argument | Argument[], object?] | undefined];
 
 const file = 'value.txt';
 
@@ -20,6 +21,20 @@ const translations: Record<string, Translation | undefined> = {
   ],
   DisableKeyRotation: ['KeyId', (i) => ['key rotate', i.KeyId, { every: 'never' }]],
   GetPublicKey: ['KeyId', (i) => ['key public', i.KeyId]],
+  CreateAlias: ['AliasName TargetKeyId', (i) => ['key alias', [i.TargetKeyId, i.AliasName]]],
+  UpdateAlias: ['AliasName TargetKeyId', (i) => ['key alias', [i.TargetKeyId, i.AliasName], { move: true }]],
+  DeleteAlias: ['AliasName', (i) => ['key update', i.AliasName, { 'remove-alias': i.AliasName }]],
+  UpdateKeyDescription: ['KeyId Description', (i) => ['key update', i.KeyId, { description: i.Description }]],
+  TagResource: [
+    'KeyId Tags',
+    ({ KeyId, Tags = [] }) =>
+      Tags.some(({ TagKey }) => TagKey.includes('='))
+        ? undefined
+        : ['key update', KeyId, { tag: Tags.map(({ TagKey, TagValue }) => `${TagKey}=${TagValue}`) }],
+  ],
+  UntagResource: ['KeyId TagKeys', (i) => ['key update', i.KeyId, { 'remove-tag': i.TagKeys }]],
+  GetKeyPolicy: ['KeyId PolicyName', (i) => ['key policy', i.KeyId]],
+  PutKeyPolicy: ['KeyId PolicyName Policy', (i) => ['key policy', i.KeyId, { set: 'policy.json' }]],
   CreateSecret: ['Name SecretString KmsKeyId', (i) => ['secret put', i.Name, { file, key: i.KmsKeyId }]],
   PutSecretValue: ['SecretId SecretString', (i) => ['secret put', i.SecretId, { file }]],
   GetSecretValue: ['SecretId VersionId', (i) => ['secret get', i.SecretId, { version: i.VersionId }]],
@@ -50,9 +65,11 @@ const translations: Record<string, Translation | undefined> = {
 export function kmsdCommand({ operation, input }: Call, region: string): string | undefined {
   const [members = '', translate] = translations[operation] ?? [];
   const known = [...members.split(' '), 'ClientRequestToken'];
-  const [words, argument, flags] = translate?.(input as Input) ?? [];
-  if (!words || Object.entries(input).some(([name, value]) => value !== undefined && !known.includes(name)))
-    return undefined;
-  if (argument?.startsWith('-')) return `${kmsdCli(words.split(' '), { ...flags, region })} -- ${shellQuote(argument)}`;
-  return kmsdCli([...words.split(' '), ...(argument === undefined ? [] : [argument])], { ...flags, region });
+  if (Object.entries(input).some(([name, value]) => value !== undefined && !known.includes(name))) return undefined;
+  const [words, given, flags] = translate?.(input as Input) ?? [];
+  if (!words) return undefined;
+  const args = [given].flat().filter((argument) => argument !== undefined);
+  if (args.some((argument) => argument.startsWith('-')))
+    return `${kmsdCli(words.split(' '), { ...flags, region })} -- ${args.map(shellQuote).join(' ')}`;
+  return kmsdCli([...words.split(' '), ...args], { ...flags, region });
 }

@@ -6,6 +6,7 @@ import { ActionDialog, type DialogProps } from './ActionDialog';
 import { useImpact } from './DependentTable';
 import { daysError, DaysField, descriptionError, DescriptionField, waitingPeriods } from './fields';
 import { RecentUse } from './RecentUse';
+import { WorkingReplicas } from './WorkingReplicas';
 
 const checking = 'The console is still checking what depends on the key.';
 
@@ -23,6 +24,7 @@ export function DisableDialog({ subject, onClose }: DialogProps) {
       onClose={onClose}
     >
       <div>The key stops working on every node at once. You can enable it again at any time.</div>
+      <WorkingReplicas metadata={subject.metadata} />
       <RecentUse impact={impact} />
     </ActionDialog>
   );
@@ -68,6 +70,7 @@ export function DeleteDialog({ subject, onClose }: DialogProps) {
         The key stops working at once, and is destroyed {when}. Until then you can cancel the deletion.
         {hasReplicas && ' The waiting period starts when its replicas have been deleted.'}
       </div>
+      <WorkingReplicas metadata={subject.metadata} />
       <RecentUse impact={impact} />
       <DaysField label="Waiting period" range={waitingPeriods} value={days} onChange={setDays} />
       <Checkbox checked={confirmed} onChange={({ detail }) => setConfirmed(detail.checked)}>

@@ -3,11 +3,11 @@ import type { Client } from '../api/client';
 import { isDenied } from '../api/errors';
 import { useSession } from '../session/context';
 import { useLoad, type Load } from '../ui/useLoad';
-import { allowedActions, listAll, type KeyMetadata, type LastUsage, type RotationStatus } from './api';
+import { allowedActions, describeKey, listAll, type KeyMetadata, type LastUsage, type RotationStatus } from './api';
 import { rotates } from './kinds';
 import { aliasName } from './links';
 
-const pendingDeletion = (state: string) => state === 'PendingDeletion' || state === 'PendingReplicaDeletion';
+export const pendingDeletion = (state: string) => state === 'PendingDeletion' || state === 'PendingReplicaDeletion';
 const always = () => true;
 const enabled = ({ KeyState }: KeyMetadata) => KeyState === 'Enabled';
 const editable = ({ KeyState }: KeyMetadata) => !pendingDeletion(KeyState);
@@ -28,6 +28,7 @@ const actions = {
   'kms:ListKeyRotations': rotates,
   'kms:ReplicateKey': (key) => enabled(key) && key.MultiRegionConfiguration?.MultiRegionKeyType === 'PRIMARY',
   'kms:CreateAlias': editable,
+  'kms:UpdateAlias': always,
   'kms:DeleteAlias': always,
   'kms:TagResource': editable,
   'kms:UntagResource': always,
@@ -78,11 +79,7 @@ function absentIfDenied(error: unknown): undefined {
 }
 
 async function loadKey(client: Client, keyId: string, signal: AbortSignal): Promise<Key> {
-  const { KeyMetadata: metadata } = await client.kms<{ KeyMetadata: KeyMetadata }>(
-    'DescribeKey',
-    { KeyId: keyId },
-    { signal },
-  );
+  const metadata = await describeKey(client, keyId, { signal });
   // Asking first keeps AccessDenied events, which nobody meant to cause, out of the audit log.
   const offered = await offeredActions(client, metadata, signal);
   const input = { KeyId: metadata.Arn };

@@ -7,17 +7,10 @@ import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useState } from 'react';
 import type { Statement } from './document';
 import { PrincipalPicker } from './PrincipalInput';
-import { allowAdministration, allowAudit, allowUse, denyUse, type KeyKind } from './templates';
+import { allowAudit, denyUse, type KeyKind } from './templates';
 import { usePrincipals } from './usePrincipals';
 
 const templates = [
-  { value: 'use', label: 'Allow use', description: "The key's cryptographic operations.", build: allowUse },
-  {
-    value: 'administration',
-    label: 'Allow administration',
-    description: 'Change the key and its policy, but not use it or delete it.',
-    build: (arns: string[]) => allowAdministration(arns, false),
-  },
   {
     value: 'audit',
     label: 'Allow audit',
@@ -35,7 +28,7 @@ interface Props {
 
 export function AddStatementDialog({ kind, onAdd, onDismiss }: Props) {
   const principals = usePrincipals();
-  const [template, setTemplate] = useState('use');
+  const [template, setTemplate] = useState('audit');
   const [arns, setArns] = useState<string[]>([]);
   const [submitted, setSubmitted] = useState(false);
   const add = () => {
@@ -65,7 +58,10 @@ export function AddStatementDialog({ kind, onAdd, onDismiss }: Props) {
           value={arns}
           onChange={setArns}
         />
-        <FormField label="What">
+        <FormField
+          label="What"
+          description="To let someone use or administer the key, share it under “Who can use it”."
+        >
           <RadioGroup items={templates} value={template} onChange={({ detail }) => setTemplate(detail.value)} />
         </FormField>
       </SpaceBetween>

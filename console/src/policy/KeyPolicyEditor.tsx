@@ -1,3 +1,4 @@
+import Alert from '@cloudscape-design/components/alert';
 import Button from '@cloudscape-design/components/button';
 import Container from '@cloudscape-design/components/container';
 import Header from '@cloudscape-design/components/header';
@@ -35,9 +36,18 @@ export function KeyPolicyEditor({ kind, keyArn, value, onChange }: Props) {
       </Button>
     </SpaceBetween>
   );
+  const { deletedPrincipals, policyWithoutDeleted: cleaned } = check;
+  const drop = cleaned && <Button onClick={() => onChange(formatPolicy(cleaned))}>Drop them</Button>;
   return (
     <Container header={<Header actions={actions}>Key policy</Header>}>
-      <PolicyField label="Key policy" value={value} onChange={onChange} check={check} />
+      <SpaceBetween size="s">
+        <PolicyField label="Key policy" value={value} onChange={onChange} check={check} />
+        {deletedPrincipals && (
+          <Alert type="warning" header="The policy names users or roles that have been deleted" action={drop}>
+            It cannot be saved with them: {deletedPrincipals.join(', ')}.
+          </Alert>
+        )}
+      </SpaceBetween>
       {adding && <AddStatementDialog kind={kind} onAdd={add} onDismiss={() => setAdding(false)} />}
     </Container>
   );

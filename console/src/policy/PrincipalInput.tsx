@@ -3,11 +3,11 @@ import FormField from '@cloudscape-design/components/form-field';
 import TokenGroup from '@cloudscape-design/components/token-group';
 import { useState } from 'react';
 import { useSession } from '../session/context';
-import { describePrincipal } from './PrincipalName';
+import { describePrincipal, isTeamRole } from './PrincipalName';
 import type { Principals } from './usePrincipals';
 
 /** More suggestions than this are slow to render, and typing narrows them. */
-const maxSuggestions = 100;
+export const maxSuggestions = 100;
 
 interface InputProps {
   principals: Principals;
@@ -50,12 +50,22 @@ interface PickerProps {
   description?: string;
   errorText?: string;
   principals: Principals;
+  /** In a share, a team's role stands for its local members too. */
+  wholeTeams?: boolean;
   value: string[];
   onChange: (arns: string[]) => void;
 }
 
-/** Collects the principals of a statement. */
-export function PrincipalPicker({ label, description, errorText, principals, value, onChange }: PickerProps) {
+/** Collects the principals of a statement or share. */
+export function PrincipalPicker({
+  label,
+  description,
+  errorText,
+  principals,
+  wholeTeams,
+  value,
+  onChange,
+}: PickerProps) {
   const { account } = useSession().identity;
   const [text, setText] = useState('');
   const [rejected, setRejected] = useState(false);
@@ -67,9 +77,11 @@ export function PrincipalPicker({ label, description, errorText, principals, val
     setText('');
     if (!value.includes(arn)) onChange([...value, arn]);
   };
+  const kindOf = (arn: string) => (wholeTeams && isTeamRole(arn) ? 'Team' : describePrincipal(arn, account).kind);
+  const options = principals.options.map((option) => ({ ...option, labelTag: kindOf(option.value) }));
   const tokens = value.map((arn) => {
-    const { name, kind } = describePrincipal(arn, account);
-    return { label: name, labelTag: kind, dismissLabel: `Remove ${name}` };
+    const { name } = describePrincipal(arn, account);
+    return { label: name, labelTag: kindOf(arn), dismissLabel: `Remove ${name}` };
   });
   return (
     <div>
@@ -79,7 +91,7 @@ export function PrincipalPicker({ label, description, errorText, principals, val
         errorText={rejected ? "Choose from the list, or enter an ARN or another account's ID." : errorText}
       >
         <PrincipalInput
-          principals={principals}
+          principals={{ ...principals, options }}
           value={text}
           onChange={setText}
           onSelect={add}

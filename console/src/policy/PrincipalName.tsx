@@ -1,5 +1,8 @@
 import Box from '@cloudscape-design/components/box';
+import { pathOf } from '../iam/layout';
 import { useSession } from '../session/context';
+
+export const isTeamRole = (arn: string) => arn.includes(`:role${pathOf('team')}`);
 
 /** Returns a short name for a principal, given as an ARN, an account ID or the name of a service. */
 export function describePrincipal(arn: string, ownAccount: string): { name: string; kind: string } {
@@ -12,7 +15,7 @@ export function describePrincipal(arn: string, ownAccount: string): { name: stri
   if (type === 'root') return { name: `Account ${account}`, kind: own ? 'This account' : 'Another account' };
   const kinds: Record<string, string> = {
     user: 'User',
-    role: 'Role',
+    role: isTeamRole(arn) ? 'Role, single sign-on members only' : 'Role',
     'federated-user': 'Federated user, unverified name',
   };
   const where = own ? '' : ` in account ${account}`;

@@ -32,7 +32,7 @@ export function ReplayPanel({ keyArn, policy }: { keyArn: string; policy: string
           description="The key's recorded calls, replayed against the new policy."
           actions={lacking.length === 0 && <PeriodControl days={days} onChange={setDays} />}
         >
-          Who would be affected?
+          Which past calls would be affected?
         </Header>
       }
     >

@@ -20,7 +20,7 @@ import { counted } from './words';
 
 const effects = {
   refused: { label: 'Would be refused', type: 'error', color: 'text-status-error' },
-  allowed: { label: 'Newly let in', type: 'warning', color: 'text-status-warning' },
+  allowed: { label: 'Would be allowed', type: 'warning', color: 'text-status-warning' },
   undetermined: { label: 'Cannot tell', type: 'info', color: 'text-status-info' },
 } as const;
 
@@ -131,7 +131,9 @@ function Changes({ replay }: { replay: Replay }) {
         <Figures replay={replay} />
       </Box>
       {changes.length === 0 ? (
-        <StatusIndicator>The new policy decides every replayed call as the current one does.</StatusIndicator>
+        <StatusIndicator type="info">
+          No replayed call is decided differently. That says nothing about those who have not called yet.
+        </StatusIndicator>
       ) : (
         <ChangeTable changes={changes} />
       )}

@@ -11,9 +11,25 @@ function except(heading: string, items: ReactNode[]): ReactNode[] {
   return items.length === 0 ? [] : [<Box variant="strong">{heading}</Box>, ...items];
 }
 
+function arnsOf(value?: Principals): string[] {
+  return typeof value === 'string' ? [value] : Object.values(value ?? {}).flat();
+}
+
 function principals(value?: Principals): ReactNode[] {
-  const arns = typeof value === 'string' ? [value] : Object.values(value ?? {}).flat();
-  return arns.map((arn) => <PrincipalName arn={arn} />);
+  return arnsOf(value).map((arn) => <PrincipalName arn={arn} />);
+}
+
+/** The names of teams, by the IDs of their groups. */
+type Teams = Map<string | undefined, string>;
+
+/** A share admits a team's local members by a condition, because a group cannot be a principal. */
+function who({ Principal, NotPrincipal, Condition }: Statement, teams?: Teams): ReactNode[] {
+  const groups = list(Condition?.['ForAnyValue:StringEquals']?.['kmsd:PrincipalGroupIds']).map(String);
+  if (groups.length === 0 || !arnsOf(Principal).includes('*'))
+    return [...principals(Principal), ...except('Everyone except', principals(NotPrincipal))];
+  return groups.map((id) => (
+    <PrincipalName arn={teams?.get(id) ?? id} kind={teams?.has(id) ? 'Team, local members' : 'Members of this group'} />
+  ));
 }
 
 function conditions({ Condition = {}, Resource, NotResource }: Statement): string[] {
@@ -25,7 +41,7 @@ function conditions({ Condition = {}, Resource, NotResource }: Statement): strin
   return list(Resource).includes('*') ? tests : [`The resource is ${list(Resource).join(' or ')}`, ...tests];
 }
 
-const columns: TableProps.ColumnDefinition<Statement & { number: number }>[] = [
+const columns: TableProps.ColumnDefinition<Statement & { number: number; who: ReactNode[] }>[] = [
   {
     header: 'Statement',
     isRowHeader: true,
@@ -40,9 +56,7 @@ const columns: TableProps.ColumnDefinition<Statement & { number: number }>[] = [
   {
     header: 'Who',
     minWidth: 200,
-    cell: (row) => (
-      <Lines items={[...principals(row.Principal), ...except('Everyone except', principals(row.NotPrincipal))]} />
-    ),
+    cell: (row) => <Lines items={row.who} />,
   },
   {
     header: 'Actions',
@@ -53,13 +67,17 @@ const columns: TableProps.ColumnDefinition<Statement & { number: number }>[] = [
 
 const conditionColumn = {
   header: 'Only if',
-  minWidth: 200,
+  minWidth: 250,
   cell: (row: Statement) => <Lines items={conditions(row)} />,
 };
 
 /** Shows a stored policy as a table, for readers who prefer that to JSON. */
-export function Statements({ policy }: { policy: string }) {
-  const rows = statementsOf(policy).map((statement, index) => ({ ...statement, number: index + 1 }));
+export function Statements({ policy, teams }: { policy: string; teams?: Teams }) {
+  const rows = statementsOf(policy).map((statement, index) => ({
+    ...statement,
+    number: index + 1,
+    who: who(statement, teams),
+  }));
   const conditional = rows.some((row) => conditions(row).length > 0);
   return (
     <Table

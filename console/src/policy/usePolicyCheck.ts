@@ -3,9 +3,22 @@ import { useSession } from '../session/context';
 import { useLoad } from '../ui/useLoad';
 import { syntaxProblem, withinSizeLimit, type Problem } from './document';
 
-export interface PolicyCheck {
-  /** Absent until the current text has been checked. */
-  problems?: Problem[];
+export interface AccessChange {
+  who: string;
+  what: string;
+  conditional?: boolean;
+}
+
+export interface CheckedPolicy {
+  problems: Problem[];
+  /** Compares a valid policy with the key's. */
+  access?: { gains: AccessChange[]; losses: AccessChange[]; omitted?: number };
+  deletedPrincipals?: string[];
+  policyWithoutDeleted?: string;
+}
+
+/** The results are absent until the current text has been checked. */
+export interface PolicyCheck extends Partial<CheckedPolicy> {
   error?: Error;
   retry: () => void;
 }
@@ -29,21 +42,23 @@ function messageOf({ message, reason, element, lockout }: ReportedProblem): stri
 }
 
 /** Returns what PutKeyPolicy would object to, or without a key CreateKey. */
-export async function checkKeyPolicy(client: Client, text: string, keyId?: string, signal?: AbortSignal) {
+export async function checkKeyPolicy(
+  client: Client,
+  text: string,
+  keyId?: string,
+  signal?: AbortSignal,
+): Promise<CheckedPolicy> {
   const syntax = syntaxProblem(text);
-  if (syntax) return [syntax];
+  if (syntax) return { problems: [syntax] };
   const policy = withinSizeLimit(text);
   const path = '/v1/access/policy-check';
-  const { problems } = await client.admin<{ problems?: ReportedProblem[] }>(
-    'POST',
-    path,
-    { keyId, policy },
-    { signal },
-  );
-  return (problems ?? []).map((problem): Problem => {
+  type Output = Omit<CheckedPolicy, 'problems'> & { problems?: ReportedProblem[] };
+  const output = await client.admin<Output>('POST', path, { keyId, policy }, { signal });
+  const problems = (output.problems ?? []).map((problem): Problem => {
     const place = policy === text ? { from: problem.start?.offset, to: problem.end?.offset } : {};
     return { severity: problem.severity, message: messageOf(problem), ...place };
   });
+  return { ...output, problems };
 }
 
 export function hasErrors(problems: Problem[] = []): boolean {
@@ -61,5 +76,5 @@ export function usePolicyCheck(text: string, keyId?: string): PolicyCheck {
     },
     [client, text, keyId],
   );
-  return { problems: data, error, retry: reload };
+  return { ...data, error, retry: reload };
 }

@@ -3,35 +3,46 @@ import FormField from '@cloudscape-design/components/form-field';
 import RadioGroup from '@cloudscape-design/components/radio-group';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { listKeys, maxSearchLength, type KeyRow } from '../keys/inventory';
+import { symmetric, type KeyType } from '../keys/kinds';
 import { useSession } from '../session/context';
 import { useMay } from '../session/useMay';
 import { useLoad } from '../ui/useLoad';
 import { usePaused } from '../ui/usePaused';
 
-const usable = { states: ['Enabled'], keySpecs: ['SYMMETRIC_DEFAULT'], keyManager: 'CUSTOMER', limit: 25 };
+const usable = { states: ['Enabled'], keyManager: 'CUSTOMER', limit: 25 };
 
 function option({ aliases, keyArn, description }: KeyRow) {
   return { value: aliases?.[0] ?? keyArn, description: description?.slice(0, 120) };
 }
 
-/** Searches the keys that can encrypt a value. Without the permissions for that, it finds none. */
-function useSuggestions(typed: string) {
+/** Searches the enabled keys with one of the specs. Without the permissions for that, it finds none. */
+function useSuggestions(typed: string, keySpecs: string[]) {
   const { client } = useSession();
   const listable = useMay(['kms:ListKeys'])('kms:ListKeys');
   const search = usePaused(typed);
   return useLoad(
     async (signal) => {
-      const query = { ...usable, search: search.trim().slice(0, maxSearchLength) || undefined };
+      const query = { ...usable, keySpecs, search: search.trim().slice(0, maxSearchLength) || undefined };
       return listable ? (await listKeys(client, query, signal)).keys.map(option) : [];
     },
-    [client, listable, search],
+    [client, listable, search, keySpecs],
   );
 }
 
-function OwnKey({ value, onChange }: { value: string; onChange: (value: string) => void }) {
-  const { data, loading } = useSuggestions(value);
+interface InputProps {
+  label: string;
+  hint: string;
+  /** The type of the keys to suggest. */
+  type: KeyType;
+  error?: string;
+  value: string;
+  onChange: (value: string) => void;
+}
+
+export function KeyInput({ label, hint, type, error, value, onChange }: InputProps) {
+  const { data, loading } = useSuggestions(value, type.specs);
   return (
-    <FormField label="Key" constraintText="The alias, ID or ARN of a symmetric key.">
+    <FormField label={label} constraintText={hint} errorText={error}>
       <Autosuggest
         value={value}
         options={data}
@@ -80,7 +91,15 @@ export function KeyField({ defaultKey, value, onChange }: Props) {
           onChange={({ detail }) => onChange(detail.value === 'own' ? '' : undefined)}
         />
       </FormField>
-      {value !== undefined && <OwnKey value={value} onChange={onChange} />}
+      {value !== undefined && (
+        <KeyInput
+          label="Key"
+          hint="The alias, ID or ARN of a symmetric key."
+          type={symmetric}
+          value={value}
+          onChange={onChange}
+        />
+      )}
     </SpaceBetween>
   );
 }

@@ -6,7 +6,8 @@ import SpaceBetween from '@cloudscape-design/components/space-between';
 import { ErrorAlert } from '../../ui/ErrorAlert';
 import { aliasError, AliasField } from '../fields';
 import { keyHref } from '../links';
-import type { StepProps } from './plan';
+import { plannedLevels, type StepProps } from './plan';
+import { HolderFields } from './steps';
 import type { Unfinished } from './useCreation';
 
 interface Props extends StepProps {
@@ -15,9 +16,17 @@ interface Props extends StepProps {
   onRetry: () => void;
 }
 
+const failures: Record<string, string> = {
+  admin: 'The key is not shared with its administrators yet',
+  use: 'The key is not shared with its users yet',
+  CreateAlias: 'The key has no alias yet',
+  EnableKeyRotation: 'Automatic rotation is not on yet',
+};
+
 /** Replaces the wizard once the key exists, so that nothing on the page can create a second one. */
 export function FinishSetup({ plan, change, unfinished: { keyId, failed }, running, onRetry }: Props) {
-  const needsAlias = failed.some(({ operation }) => operation === 'CreateAlias');
+  const needsAlias = failed.some(({ step }) => step === 'CreateAlias');
+  const levels = plannedLevels.filter((level) => failed.some(({ step }) => step === level));
   const invalid = needsAlias ? aliasError(plan.alias) : undefined;
   const actions = (
     <SpaceBetween direction="horizontal" size="xs">
@@ -33,13 +42,10 @@ export function FinishSetup({ plan, change, unfinished: { keyId, failed }, runni
         <Alert type="success" header="The key is created">
           Its ID is {keyId}. You can finish its setup here, or later on its page.
         </Alert>
-        {failed.map(({ operation, error }) => (
-          <ErrorAlert
-            key={operation}
-            error={error}
-            header={operation === 'CreateAlias' ? 'The key has no alias yet' : 'Automatic rotation is not on yet'}
-          />
+        {failed.map(({ step, error }) => (
+          <ErrorAlert key={step} error={error} header={failures[step]} />
         ))}
+        {levels.length > 0 && <HolderFields plan={plan} change={change} levels={levels} />}
         {needsAlias && (
           <Container>
             <AliasField value={plan.alias} error={invalid} onChange={(alias) => change({ alias })} />

@@ -6,13 +6,15 @@ import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { KeyPolicyEditor } from '../../policy/KeyPolicyEditor';
 import { Lines } from '../../policy/Lines';
+import { describePrincipal } from '../../policy/PrincipalName';
 import { Statements } from '../../policy/Statements';
 import { useSession } from '../../session/context';
 import { awsCli, kmsdCli } from '../../ui/cli';
 import { CliCommand } from '../../ui/CliCommand';
 import { filledTags, fullAlias } from '../fields';
 import { specName } from '../kinds';
-import { createCall, kindOf, policyOf, setupCalls, willRotate, type Plan, type StepProps } from './plan';
+import { shareCommand } from '../shares/api';
+import { createCall, kindOf, policyOf, setupCalls, shareChanges, willRotate, type Plan, type StepProps } from './plan';
 
 /** Returns a shell script that passes the new key's ID to the later commands. */
 function script(plan: Plan, account: string, region: string): string {
@@ -20,7 +22,8 @@ function script(plan: Plan, account: string, region: string): string {
   const placeholder = crypto.randomUUID();
   const create = `KEY=$(${awsCli('kms', operation, input, region)} --query KeyMetadata.KeyId --output text)`;
   const setup = setupCalls(plan, placeholder).map((call) => awsCli('kms', call.operation, call.input, region));
-  return [create, ...setup.map((line) => line.replace(placeholder, '"$KEY"'))].join('\n');
+  const shares = shareChanges(plan, placeholder, account).map((change) => shareCommand(change, region));
+  return [create, ...[...shares, ...setup].map((line) => line.replace(placeholder, '"$KEY"'))].join('\n');
 }
 
 function Policy({ plan, change }: StepProps) {
@@ -36,7 +39,7 @@ function Policy({ plan, change }: StepProps) {
   return (
     <SpaceBetween size="s">
       <Alert action={<Button onClick={() => change({ editedPolicy: undefined })}>Discard edits</Button>}>
-        While you edit the policy, it does not follow changes in the earlier steps.
+        The key's users and administrators are added to this policy after the key is created.
       </Alert>
       <KeyPolicyEditor kind={kindOf(plan)} value={policy} onChange={(editedPolicy) => change({ editedPolicy })} />
     </SpaceBetween>
@@ -44,9 +47,9 @@ function Policy({ plan, change }: StepProps) {
 }
 
 /** kmsd key create makes only a named key in one Region, with the default policy and no tags. */
-function kmsdScript(plan: Plan, region: string): string | undefined {
-  const extras = plan.users.length + plan.administrators.length + filledTags(plan.tags).length;
-  if (!plan.alias.trim() || extras > 0 || plan.multiRegion || plan.editedPolicy !== undefined) return undefined;
+function kmsdScript(plan: Plan, account: string, region: string): string | undefined {
+  const hasTags = filledTags(plan.tags).length > 0;
+  if (!plan.alias.trim() || hasTags || plan.multiRegion || plan.editedPolicy !== undefined) return undefined;
   const name = fullAlias(plan.alias);
   const usage = /^(RSA|ECC)/.test(plan.spec) && plan.type.usage !== 'SIGN_VERIFY' ? plan.type.usage : undefined;
   const create = kmsdCli(['key', 'create', name], {
@@ -55,14 +58,15 @@ function kmsdScript(plan: Plan, region: string): string | undefined {
     description: plan.description || undefined,
     region,
   });
-  return willRotate(plan)
-    ? `${create}\n${kmsdCli(['key', 'rotate', name], { every: `${plan.rotationDays}d`, region })}`
-    : create;
+  const shares = shareChanges(plan, name, account).map((change) => shareCommand(change, region));
+  const rotate = kmsdCli(['key', 'rotate', name], { every: `${plan.rotationDays}d`, region });
+  return [create, ...shares, ...(willRotate(plan) ? [rotate] : [])].join('\n');
 }
 
 export function ReviewStep({ plan, change }: StepProps) {
   const { identity, region } = useSession();
-  const own = kmsdScript(plan, region);
+  const own = kmsdScript(plan, identity.account, region);
+  const names = (arns: string[]) => <Lines items={arns.map((arn) => describePrincipal(arn, identity.account).name)} />;
   const items = [
     { label: 'Alias', value: <span className="wrap">{plan.alias.trim() ? fullAlias(plan.alias) : '–'}</span> },
     { label: 'Type', value: `${plan.type.label}, ${specName(plan.spec)}` },
@@ -73,6 +77,8 @@ export function ReviewStep({ plan, change }: StepProps) {
       label: 'Tags',
       value: <Lines items={filledTags(plan.tags).map(({ TagKey, TagValue }) => `${TagKey}=${TagValue}`)} />,
     },
+    { label: 'Key users', value: names(plan.holders.use) },
+    { label: 'Key administrators', value: names(plan.holders.admin) },
   ];
   return (
     <SpaceBetween size="l">

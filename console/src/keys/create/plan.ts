@@ -1,12 +1,17 @@
 import { withinSizeLimit } from '../../policy/document';
-import { newKeyPolicy, type KeyAccess, type KeyKind } from '../../policy/templates';
+import { defaultKeyPolicy, type KeyKind } from '../../policy/templates';
 import type { Call, Tag } from '../api';
 import { filledTags, fullAlias } from '../fields';
 import { symmetric, type KeyType } from '../kinds';
 import { defaultRotationDays, enableRotation } from '../rotationDialogs';
+import { holderOf, type ShareChange } from '../shares/api';
+
+/** Administration comes first, because the creator may need it for the rest of the setup. */
+export const plannedLevels = ['admin', 'use'] as const;
+export type PlannedLevel = (typeof plannedLevels)[number];
 
 /** What the user has chosen for a new key. */
-export interface Plan extends KeyAccess {
+export interface Plan {
   type: KeyType;
   spec: string;
   multiRegion: boolean;
@@ -15,7 +20,9 @@ export interface Plan extends KeyAccess {
   alias: string;
   description: string;
   tags: Tag[];
-  /** The policy as the user has edited it. Without it, the policy follows from the other choices. */
+  /** The ARNs of those with whom the key is shared. */
+  holders: Record<PlannedLevel, string[]>;
+  /** The policy as the user has edited it. Without it, the key gets the default policy. */
   editedPolicy?: string;
 }
 
@@ -33,9 +40,7 @@ export const defaultPlan: Plan = {
   alias: '',
   description: '',
   tags: [],
-  administrators: [],
-  administratorsMayDelete: true,
-  users: [],
+  holders: { admin: [], use: [] },
 };
 
 export function kindOf({ spec, type }: Plan): KeyKind {
@@ -43,7 +48,7 @@ export function kindOf({ spec, type }: Plan): KeyKind {
 }
 
 export function policyOf(plan: Plan, account: string): string {
-  return plan.editedPolicy ?? newKeyPolicy(account, kindOf(plan), plan);
+  return plan.editedPolicy ?? defaultKeyPolicy(account);
 }
 
 export function willRotate({ type, rotate }: Plan): boolean {
@@ -60,6 +65,12 @@ export function createCall(plan: Plan, account: string): Call {
     Policy: withinSizeLimit(policyOf(plan, account)),
   };
   return { operation: 'CreateKey', input };
+}
+
+export function shareChanges({ holders }: Plan, keyId: string, account: string) {
+  return plannedLevels
+    .map((level) => ({ keyId, level, who: holders[level].map((arn) => holderOf(arn, account)) }) satisfies ShareChange)
+    .filter(({ who }) => who.length > 0);
 }
 
 /** Returns the calls that follow CreateKey. */

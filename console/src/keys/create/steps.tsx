@@ -12,7 +12,7 @@ import { useMayOnNew } from '../../session/useMay';
 import { Loading } from '../../ui/Loaded';
 import { AliasField, DaysField, DescriptionField, rotationPeriods, TagsField } from '../fields';
 import { keyTypes, specName, symmetric } from '../kinds';
-import type { StepProps } from './plan';
+import type { PlannedLevel, StepProps } from './plan';
 
 function SpecField({ plan: { type, spec }, change }: StepProps) {
   const options = type.specs.map((value) => ({ value, label: specName(value), labelTag: value }));
@@ -89,7 +89,7 @@ export function NameStep({ plan, change, aliasError }: StepProps & { aliasError?
       </Container>
 
       {may('kms:TagResource') && (
-        <Container header={<Header description="Tags help to find keys, and policies can test them.">Tags</Header>}>
+        <Container header={<Header description="Tags help to find keys, and IAM policies can test them.">Tags</Header>}>
           <TagsField value={plan.tags} onChange={(tags) => change({ tags })} />
         </Container>
       )}
@@ -97,36 +97,38 @@ export function NameStep({ plan, change, aliasError }: StepProps & { aliasError?
   );
 }
 
-export function AccessStep({ plan, change }: StepProps) {
+const holderFields = {
+  use: {
+    label: 'Key users',
+    description: "They can perform the key's cryptographic operations. Usually these are applications or teams.",
+  },
+  admin: { label: 'Key administrators', description: 'They can change, share and delete the key, but not use it.' },
+};
+
+export function HolderFields({ plan: { holders }, change, levels }: StepProps & { levels: PlannedLevel[] }) {
   const principals = usePrincipals();
   return (
+    <Container>
+      <SpaceBetween size="l">
+        {levels.map((level) => (
+          <PrincipalPicker
+            key={level}
+            {...holderFields[level]}
+            wholeTeams
+            principals={principals}
+            value={holders[level]}
+            onChange={(arns) => change({ holders: { ...holders, [level]: arns } })}
+          />
+        ))}
+      </SpaceBetween>
+    </Container>
+  );
+}
+
+export function AccessStep(props: StepProps) {
+  return (
     <SpaceBetween size="l">
-      <Container>
-        <SpaceBetween size="l">
-          <PrincipalPicker
-            label="Key users"
-            description="They can perform the key's cryptographic operations. Usually these are the roles of applications."
-            principals={principals}
-            value={plan.users}
-            onChange={(users) => change({ users })}
-          />
-          <PrincipalPicker
-            label="Key administrators"
-            description="They can change the key and its policy, but not use the key."
-            principals={principals}
-            value={plan.administrators}
-            onChange={(administrators) => change({ administrators })}
-          />
-          {plan.administrators.length > 0 && (
-            <Checkbox
-              checked={plan.administratorsMayDelete}
-              onChange={({ detail }) => change({ administratorsMayDelete: detail.checked })}
-            >
-              Key administrators may delete the key
-            </Checkbox>
-          )}
-        </SpaceBetween>
-      </Container>
+      <HolderFields {...props} levels={['use', 'admin']} />
       <Alert>
         The account's IAM policies can also give access, so the key stays manageable if these roles and users are
         deleted. You can change that in the next step.

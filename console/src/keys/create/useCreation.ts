@@ -6,12 +6,14 @@ import { useNotify } from '../../ui/notifications';
 import { useAction } from '../../ui/useAction';
 import type { Call, KeyMetadata } from '../api';
 import { keyHref } from '../links';
-import { createCall, setupCalls, type Plan } from './plan';
+import { changeShares, checkShares, type ShareChange } from '../shares/api';
+import { createCall, setupCalls, shareChanges, type Plan } from './plan';
 
 /** A key that exists, and the calls of its setup that failed. */
 export interface Unfinished {
   keyId: string;
-  failed: { operation: string; error: Error }[];
+  /** A step is an operation, or the level of a share. */
+  failed: { step: string; error: Error }[];
 }
 
 /** How long the cluster recognizes a retry, with a margin. */
@@ -44,15 +46,24 @@ export function useCreation() {
     }
   }
 
+  async function share(change: ShareChange): Promise<void> {
+    await changeShares(client, change, invocationId);
+    const verdict = await checkShares(client, change).catch(() => undefined);
+    if (verdict?.confirmed) return;
+    const reasons = verdict?.findings.filter(({ note }) => !note).map(({ text }) => text);
+    notify('warning', reasons?.join(' ') ?? 'The key is shared, but the shares are not checked.');
+  }
+
   const action = useAction(async (plan: Plan) => {
     const keyId = unfinished?.keyId ?? (await create(plan));
-    const due = ({ operation }: Call) => !unfinished || unfinished.failed.some((step) => step.operation === operation);
     const failed: Unfinished['failed'] = [];
-    for (const { operation, input } of setupCalls(plan, keyId).filter(due)) {
-      await client
-        .kms(operation, input, { invocationId })
-        .catch((error: unknown) => failed.push({ operation, error: toError(error) }));
-    }
+    const attempt = async (step: string, run: () => Promise<unknown>) => {
+      const due = !unfinished || unfinished.failed.some((earlier) => earlier.step === step);
+      if (due) await run().catch((error: unknown) => failed.push({ step, error: toError(error) }));
+    };
+    for (const change of shareChanges(plan, keyId, identity.account)) await attempt(change.level, () => share(change));
+    for (const { operation, input } of setupCalls(plan, keyId))
+      await attempt(operation, () => client.kms(operation, input, { invocationId }));
     if (failed.length > 0) {
       setUnfinished({ keyId, failed });
       return;

@@ -1,10 +1,12 @@
 import Button from '@cloudscape-design/components/button';
 import Header from '@cloudscape-design/components/header';
+import SpaceBetween from '@cloudscape-design/components/space-between';
 import Table, { type TableProps } from '@cloudscape-design/components/table';
 import { useState } from 'react';
 import { Empty } from '../../ui/Empty';
 import { ActionDialog, type DialogProps } from '../ActionDialog';
 import { aliasError, AliasField, fullAlias } from '../fields';
+import { MoveAliasDialog } from '../MoveAliasDialog';
 import { useDialog } from '../useDialog';
 import type { KeyProps } from '../useKey';
 
@@ -43,23 +45,34 @@ function DeleteDialog({ alias, onClose }: DialogProps & { alias: string }) {
   );
 }
 
+const rowActions = [
+  { id: 'kms:UpdateAlias', text: 'Move', Dialog: MoveAliasDialog },
+  { id: 'kms:DeleteAlias', text: 'Delete', Dialog: DeleteDialog },
+] as const;
+
 export function Aliases(props: KeyProps) {
   const { aliases, offers } = props.subject;
   const [dialog, open] = useDialog(props);
-  const remove = (alias: string) => (
-    <Button
-      variant="inline-link"
-      wrapText={false}
-      ariaLabel={`Delete ${alias}`}
-      onClick={() => open((own) => <DeleteDialog {...own} alias={alias} />)}
-    >
-      Delete
-    </Button>
+  const offered = rowActions.filter(({ id }) => offers(id));
+  const buttons = ({ alias }: { alias: string }) => (
+    <SpaceBetween direction="horizontal" size="s">
+      {offered.map(({ text, Dialog }) => (
+        <Button
+          key={text}
+          variant="inline-link"
+          wrapText={false}
+          ariaLabel={`${text} ${alias}`}
+          onClick={() => open((own) => <Dialog {...own} alias={alias} />)}
+        >
+          {text}
+        </Button>
+      ))}
+    </SpaceBetween>
   );
   const columns: TableProps.ColumnDefinition<{ alias: string }>[] = [
     { header: 'Alias', isRowHeader: true, cell: ({ alias }) => <span className="wrap">{alias}</span> },
   ];
-  if (offers('kms:DeleteAlias')) columns.push({ header: 'Actions', width: 110, cell: ({ alias }) => remove(alias) });
+  if (offered.length > 0) columns.push({ header: 'Actions', width: 160, cell: buttons });
   const add = offers('kms:CreateAlias') && <Button onClick={() => open(AddDialog)}>Add alias</Button>;
   return (
     <div>

@@ -13,6 +13,7 @@ import { useLoad } from '../../ui/useLoad';
 import { getPolicy } from '../api';
 import { Commands } from '../Commands';
 import { keyHref } from '../links';
+import { listShares } from '../shares/api';
 import type { KeyProps } from '../useKey';
 
 const views = [
@@ -24,6 +25,12 @@ export function PolicyTab({ subject: { metadata, offers } }: KeyProps) {
   const { client } = useSession();
   const [view, setView] = useState('table');
   const policy = useLoad((signal) => getPolicy(client, metadata.Arn, signal), [client, metadata.Arn]);
+  const hasTeams = policy.data?.includes('kmsd:PrincipalGroupIds');
+  const shared = useLoad(
+    async (signal) => (hasTeams ? listShares(client, metadata.Arn, signal) : undefined),
+    [client, metadata.Arn, hasTeams],
+  );
+  const teams = new Map(shared.data?.shares.map(({ groupId, name }) => [groupId, name]));
   const actions = (
     <SpaceBetween direction="horizontal" size="xs">
       <SegmentedControl
@@ -51,7 +58,11 @@ export function PolicyTab({ subject: { metadata, offers } }: KeyProps) {
     >
       <Loaded state={policy} what="the key policy">
         {(text) =>
-          view === 'table' ? <Statements policy={text} /> : <Code text={formatPolicy(text)} label="Key policy" />
+          view === 'table' ? (
+            <Statements policy={text} teams={teams} />
+          ) : (
+            <Code text={formatPolicy(text)} label="Key policy" />
+          )
         }
       </Loaded>
     </Container>

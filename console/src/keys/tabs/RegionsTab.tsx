@@ -10,14 +10,10 @@ import { useSession } from '../../session/context';
 import { Loaded } from '../../ui/Loaded';
 import { useLoad } from '../../ui/useLoad';
 import { ActionDialog, type DialogProps } from '../ActionDialog';
-import { getPolicy, type KeyMetadata, type RelatedKey } from '../api';
+import { getPolicy, relatedKeys, type KeyMetadata, type RelatedKey } from '../api';
 import { keyHref } from '../links';
 import { useDialog } from '../useDialog';
 import type { KeyProps } from '../useKey';
-
-function relatedKeys({ MultiRegionConfiguration: related }: KeyMetadata): RelatedKey[] {
-  return related ? [related.PrimaryKey, ...(related.ReplicaKeys ?? [])] : [];
-}
 
 function freeRegions(metadata: KeyMetadata, regions: string[]): string[] {
   return regions.filter((region) => !relatedKeys(metadata).some(({ Region }) => Region === region));

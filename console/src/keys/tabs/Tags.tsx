@@ -55,7 +55,7 @@ export function Tags({ subject, reload }: KeyProps) {
   function empty() {
     if (tags.error) return <ErrorAlert error={tags.error} what="the tags" onRetry={tags.reload} />;
     if (!readable) return <Empty title="No permission">To see tags, ask for kms:ListResourceTags.</Empty>;
-    return <Empty title="No tags">Tags help to find keys, and policies can test them.</Empty>;
+    return <Empty title="No tags">Tags help to find keys, and IAM policies can test them.</Empty>;
   }
   return (
     <div>

@@ -1,0 +1,122 @@
+import Alert from '@cloudscape-design/components/alert';
+import Box from '@cloudscape-design/components/box';
+import Button from '@cloudscape-design/components/button';
+import Header from '@cloudscape-design/components/header';
+import Table, { type TableProps } from '@cloudscape-design/components/table';
+import { useEffect, useRef, useState } from 'react';
+import { useSession } from '../../session/context';
+import { Empty } from '../../ui/Empty';
+import { ErrorAlert } from '../../ui/ErrorAlert';
+import { useLoad } from '../../ui/useLoad';
+import { useLongList } from '../../ui/useLongList';
+import { useModal } from '../../ui/useModal';
+import type { KeyProps } from '../useKey';
+import { holderKinds, levelNames, listShares, type Holder, type Level, type ShareChange, type ShareList } from './api';
+import { RemoveDialog, ShareDialog } from './dialogs';
+import { Verdict } from './Verdict';
+
+interface Row {
+  holder: Holder;
+  levels: Level[];
+}
+
+function byHolder(shares: ShareList['shares'] = []): Row[] {
+  const rows = new Map<string, Row>();
+  for (const { kind, name, level } of shares) {
+    const id = `${kind} ${name}`;
+    rows.set(id, { holder: { kind, name }, levels: [level, ...(rows.get(id)?.levels ?? [])] });
+  }
+  return [...rows.values()];
+}
+
+const columns: TableProps.ColumnDefinition<Row>[] = [
+  {
+    header: 'Shared with',
+    isRowHeader: true,
+    minWidth: 160,
+    cell: ({ holder }) => <span className="wrap">{holder.name}</span>,
+  },
+  { header: 'Kind', cell: ({ holder }) => holderKinds[holder.kind] },
+  { header: 'May', cell: ({ levels }) => levels.map((level) => levelNames[level]).join(', ') },
+];
+
+export function Shares({ subject: { metadata, offers }, reload }: KeyProps) {
+  const { client } = useSession();
+  const state = useLoad((signal) => listShares(client, metadata.Arn, signal), [client, metadata.Arn]);
+  const [change, setChange] = useState<ShareChange>();
+  const outcome = useRef<HTMLDivElement>(null);
+  // In a long list, a warning above the table would go unseen.
+  useEffect(() => {
+    if (change) outcome.current?.scrollIntoView({ block: 'center' });
+  }, [change]);
+  const [dialog, openModal] = useModal(() => {
+    state.reload();
+    reload();
+  });
+  // A change whose response is lost could make the last verdict untrue.
+  const open: typeof openModal = (render) => {
+    setChange(undefined);
+    openModal(render);
+  };
+  const data = state.error ? undefined : state.data;
+  const rows = byHolder(data?.shares);
+  const list = useLongList(rows, { noun: 'shares', pageSize: 10, textOf: ({ holder }) => holder.name });
+  const editable = offers('kms:PutKeyPolicy');
+  const props = { keyId: metadata.KeyId, onChanged: setChange };
+
+  const share = editable && data && (
+    <Button onClick={() => open((onClose) => <ShareDialog {...props} levels={data.levels} onClose={onClose} />)}>
+      Share
+    </Button>
+  );
+  const remove = (row: Row) => (
+    <Button
+      variant="inline-link"
+      wrapText={false}
+      ariaLabel={`Remove ${row.holder.kind} ${row.holder.name}`}
+      onClick={() => open((onClose) => <RemoveDialog {...props} {...row} onClose={onClose} />)}
+    >
+      Remove
+    </Button>
+  );
+  const description = 'IAM policies, grants and other statements of the key policy can also give access.';
+  return (
+    <div>
+      <div ref={outcome} role="status" aria-label="Outcome" className="wrap">
+        {change && (
+          <Box padding={{ bottom: 'l' }}>
+            <Verdict change={change} />
+          </Box>
+        )}
+      </div>
+      <Table
+        header={
+          <Header counter={data && `(${rows.length})`} description={description} actions={share}>
+            Shares
+          </Header>
+        }
+        footer={
+          data?.edited && (
+            <Alert type="warning">
+              These statements of the key policy were edited, so their holders are not listed: {data.edited.join(', ')}.
+            </Alert>
+          )
+        }
+        wrapLines
+        ariaLabels={{ tableLabel: 'Shares' }}
+        columnDefinitions={editable ? [...columns, { header: 'Actions', width: 120, cell: remove }] : columns}
+        loading={state.loading}
+        loadingText="Loading shares"
+        empty={
+          state.error ? (
+            <ErrorAlert error={state.error} what="the shares" onRetry={state.reload} />
+          ) : (
+            <Empty title="No shares" />
+          )
+        }
+        {...list}
+      />
+      {dialog}
+    </div>
+  );
+}

@@ -1,0 +1,43 @@
+import Alert from '@cloudscape-design/components/alert';
+import Header from '@cloudscape-design/components/header';
+import StatusIndicator from '@cloudscape-design/components/status-indicator';
+import Table, { type TableProps } from '@cloudscape-design/components/table';
+import { Empty } from '../ui/Empty';
+import { useLongList } from '../ui/useLongList';
+import type { AccessChange, CheckedPolicy } from './usePolicyCheck';
+import { counted } from './words';
+
+const title = 'Who gains and who loses access?';
+
+const columns: TableProps.ColumnDefinition<AccessChange & { gains?: boolean }>[] = [
+  {
+    header: 'Change',
+    minWidth: 110,
+    cell: ({ gains }) => (
+      <StatusIndicator type={gains ? 'warning' : 'error'}>{gains ? 'Gains' : 'Loses'}</StatusIndicator>
+    ),
+  },
+  { header: 'Who', isRowHeader: true, minWidth: 200, cell: ({ who }) => <span className="wrap">{who}</span> },
+  { header: 'What', minWidth: 200, cell: ({ what, conditional }) => (conditional ? `${what} (for some calls)` : what) },
+];
+
+export function AccessChanges({ access }: Pick<CheckedPolicy, 'access'>) {
+  const rows = access ? [...access.gains.map((change) => ({ ...change, gains: true })), ...access.losses] : [];
+  const list = useLongList(rows, { noun: 'changes of access', pageSize: 25, textOf: ({ who }) => who });
+  if (!access) return <Alert type="warning">It is not known who gains or loses access. Read the changes below.</Alert>;
+  return (
+    <Table
+      header={
+        <Header description="This compares what the two policies say about each principal. IAM policies, grants and statements about others still apply.">
+          {title}
+        </Header>
+      }
+      footer={access.omitted && <Alert type="warning">The list omits {counted(access.omitted, 'change')}.</Alert>}
+      wrapLines
+      ariaLabels={{ tableLabel: title }}
+      columnDefinitions={columns}
+      empty={<Empty title="Nobody" />}
+      {...list}
+    />
+  );
+}
