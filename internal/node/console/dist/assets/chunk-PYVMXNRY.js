@@ -1,1 +1,0 @@
-import{a as n}from"./chunk-XJ2X7V7O.js";import{J as t,K as r,a as s}from"./chunk-43OEUGYN.js";import{b as p}from"./chunk-SQE76S5B.js";var e=p(s());var a=e.default.forwardRef((o,l)=>{let m=t("Toggle",{props:{readOnly:o.readOnly}});return e.default.createElement(n,{...o,...m,ref:l,__injectAnalyticsComponentMetadata:!0})});r(a,"Toggle");var c=a;export{c as a};
