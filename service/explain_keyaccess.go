@@ -47,7 +47,7 @@ func (a *KeyAccess) isUnknown(p *kms.Principal, name string) bool {
 	case a.query.isExternal(p):
 		return slices.Contains(viaKeys, name)
 	case strings.HasPrefix(name, "aws:principaltag/"):
-		return !a.Explains
+		return !a.Explains || p.RoleID != "" // a session's tags replace its role's
 	}
 	return p.RoleID != "" && (isClaimKey(name) || name == "aws:federatedprovider")
 }

@@ -20,7 +20,6 @@ func servedOperations() []*service.Row {
 // borrowedActions lists the operations that require another operation's action, because they show
 // the same facts. kmsd explain decides such an action as the other operation does.
 var borrowedActions = map[string][]string{
-	"kmsd ChangeKeyShares":       {"kms:PutKeyPolicy"},
 	"kmsd CheckKeyShares":        {"kms:PutKeyPolicy"},
 	"kmsd ListKeyShares":         {"kms:GetKeyPolicy"},
 	"kmsd CheckKeyPolicy":        {"kms:PutKeyPolicy"},
@@ -40,6 +39,7 @@ var borrowedActions = map[string][]string{
 var borrowingWrites = map[string][]string{
 	"kmip ClearFresh":        {"kmip:Get"},
 	"kmip ConsumeUsageLimit": {"kmip:Encrypt"},
+	"kmsd ChangeKeyShares":   {"kms:PutKeyPolicy"},
 	"kmsd ConfirmBackup":     {"kmsd:GetBackup"},
 	"kmsd CreateKMIPObject":  {"kmip:Create"},
 }

@@ -49,7 +49,7 @@ func TestExplainSessionsGrantsAndStores(t *testing.T) {
 		if got := n.ask("xks", "create", "archive", "--key", key); got.code != cli.ExitOK {
 			t.Fatalf("xks create: %+v", got)
 		}
-		n.want(cli.ExitOK, `(?s).*\n`+store+` +always +being a key store that has the key\n`, "", "explain", "--who", "kms:Decrypt", key)
+		n.want(cli.ExitOK, `(?s).*\n`+store+` +always +being a key store that has the key\n`, valuesNotListed, "explain", "--who", "kms:Decrypt", key)
 		n.want(cli.ExitOK, `(?s)Decision +allowed, as a key store that has the key\n.*`, "", "explain", store, "kms:Decrypt", key)
 	})
 }

@@ -91,7 +91,8 @@ func TestExplainDocument(t *testing.T) {
 		all := examples(t)
 		for _, e := range all {
 			got := n.ask(strings.Fields(actual.Replace(e[0]))...)
-			if want := actual.Replace(e[1]); got.code != cli.ExitOK || got.err != "" || collapseSpaces(got.out) != collapseSpaces(want) {
+			otherErrors := regexp.MustCompile(valuesNotListed).ReplaceAllString(got.err, "")
+			if want := actual.Replace(e[1]); got.code != cli.ExitOK || otherErrors != "" || collapseSpaces(got.out) != collapseSpaces(want) {
 				t.Errorf("%s: got %+v\n%s\nwant\n%s", e[0], got, got.out, want)
 			}
 		}
@@ -101,6 +102,9 @@ func TestExplainDocument(t *testing.T) {
 		n.checkExplainOptions(*made.KeyMetadata.Arn)
 	})
 }
+
+// valuesNotListed matches the note that follows a list of those who may decrypt.
+const valuesNotListed = `\nNot listed: .* through secrets or parameters.\n.*kmsd key show .*\n.*GetSecretValue SECRET\n`
 
 // collapseSpaces collapses runs of spaces, because column widths depend on the IDs.
 func collapseSpaces(text string) string { return regexp.MustCompile(` +`).ReplaceAllString(text, " ") }

@@ -46,7 +46,7 @@ func (c proxiedCall) repeats(other proxiedCall) bool {
 
 var (
 	// readingRoutes matches the admin calls that change nothing.
-	readingRoutes = regexp.MustCompile(`^GET |/(access|explain|probe|audit|console|events)\b|sso/(check|teams)|inventory|activity|dependents`)
+	readingRoutes = regexp.MustCompile(`^GET |/(access|explain|probe|audit|console|events)\b|sso/(check|teams)|inventory|activity|dependents|shares(/check)?$`)
 	signedService = regexp.MustCompile(`(\w+)/aws4_request`)
 )
 
@@ -65,6 +65,8 @@ func readCall(r *http.Request) proxiedCall {
 		c.effect = encoded.Effect
 	case readingRoutes.MatchString(c.name), strings.Contains(c.body, admincmd.ProbeRecipient):
 		c.effect = transport.Read
+	case r.URL.Path == "/v1/key-shares/change":
+		c.effect = transport.DeduplicatedWrite
 	case r.URL.Path == "/v1/restore/parts": // a part has a number, and no effect until the restore
 		c.effect = transport.Read
 	}

@@ -131,7 +131,7 @@ func TestTextOfAccountsStaysText(t *testing.T) {
 			{"xks", "list"},
 		} {
 			what := strings.Join(args, " ")
-			wantText(t, what, n.want(cli.ExitOK, "(?s).*", "", args...).out)
+			wantText(t, what, n.want(cli.ExitOK, "(?s).*", "("+valuesNotListed+")?", args...).out)
 			wantValue(t, what+" --json", n.want(cli.ExitOK, "(?s).*", "", append(args, "--json")...).out, hostile)
 		}
 		wantText(t, "a node's refusal", n.want(cli.ExitRefused, "", "kmsd: .*\n", "explain", hostile, "kms:Decrypt", key).err)

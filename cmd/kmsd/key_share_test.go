@@ -52,12 +52,12 @@ func TestRemediesOfUnshareEndTheAccess(t *testing.T) {
 		s.all(0, "team create pay --no-rights", "team create ops --key shop", "app create job --key shop")
 		bob := s.kmsd(0, "user create bob --team pay")
 		for _, c := range []struct{ give, holder string }{
-			{"key share shop --team pay", "--user bob"},
 			{"key share shop --user bob --admin", "--team pay"},
 			{"user update bob --team ops", "--user bob"},
 			{"user update bob --admin", "--user bob"},
 			{"team update pay --key shop", "--team pay"},
 			{"team update pay --policy KmsdKeyAdministrator", "--team pay"},
+			{"key share shop --team pay", "--user bob"},
 		} {
 			s.kmsd(0, c.give)
 			s.wantWorking(true, bob)
@@ -84,7 +84,7 @@ func TestUnshareStandsIfItsCheckFails(t *testing.T) {
 		})
 		s.kmsd(1, "key unshare shop --app job", "removed, but not checked", "finish the upgrade")
 		s.wantWorking(false, job)
-		s.app(0, "update job --remove-key shop --no-rights", "could not check", "kmsd key unshare")
+		s.app(0, "update job --remove-key shop", "could not check", "kmsd key unshare")
 	})
 }
 

@@ -22,6 +22,7 @@ var samples = [][2]string{
 	{"parameter delete", "/p --yes"}, {"verify", "--key signer --signature @/signature @/material"}, {"rewrap", "--key a @/encrypted"},
 	{"app create", "a --key a"}, {"app update", "a --secret s"}, {"app rotate", "a"}, {"app show", "a"}, {"app list"},
 	{"team create", "t --key a"}, {"team update", "t --read-secrets s"}, {"user create", "u --team t"}, {"team show", "t"}, {"team list"},
+	{"key share", "shop --user u --admin"}, {"key show", "shop"}, {"key unshare", "shop --user u"},
 	{"user update", "u --auditor"}, {"user rotate", "u"}, {"user show", "u"}, {"user list"}, {"user delete", "u --yes"},
 	{"user block", "u --issuer https://gone.invalid --force --yes"}, {"user blocked"}, {"user unblock", "u --issuer https://gone.invalid"},
 	{"age recipient", "--key a"}, {"age identity"}, {"kubernetes identity", "@/identity"}, {"policy check", "@/policy"},

@@ -199,7 +199,7 @@ func checkFormat(magic []byte) error {
 	case len(magic) == 0:
 		return fmt.Errorf("%w: the input is empty", ErrNotEncrypted)
 	case startsWith("\x01\x01", "\x01\x02", "AQE", "AQI"):
-		return fmt.Errorf("%w: it looks like a ciphertext of KMS itself, so use aws kms decrypt", ErrNotEncrypted)
+		return fmt.Errorf("%w: it looks like a ciphertext of KMS itself", ErrNotEncrypted)
 	case startsWith("age-"):
 		return fmt.Errorf("%w in the AWS Encryption SDK's format: it looks like an age file, so use age -d", ErrNotEncrypted)
 	}

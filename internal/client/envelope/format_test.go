@@ -170,7 +170,7 @@ func TestOtherInputIsNamed(t *testing.T) {
 		{"hello, world", envelope.ErrNotEncrypted, "kmsd encrypt"},
 		{"\x02\x03\x78 an unknown suite", envelope.ErrNotEncrypted, "kmsd encrypt"},
 		{"age-encryption.org/v1\n", envelope.ErrNotEncrypted, "age -d"},
-		{base64.StdEncoding.EncodeToString([]byte{1, 2, 2, 0}), envelope.ErrNotEncrypted, "aws kms decrypt"},
+		{base64.StdEncoding.EncodeToString([]byte{1, 2, 2, 0}), envelope.ErrNotEncrypted, "a ciphertext of KMS itself"},
 		{base64.StdEncoding.EncodeToString(golden(t, "format1-378")), envelope.ErrUnsupported, "format 1"},
 	} {
 		if _, err := decrypt([]byte(c.input)); !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.text) {

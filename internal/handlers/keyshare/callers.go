@@ -5,11 +5,13 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"math"
+	"path"
 	"slices"
 	"strings"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
+	"github.com/kmsd/kmsd/internal/text/policytext"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 )
@@ -36,7 +38,7 @@ func (p *policy) callers(holders []holder, grants []*fsm.Grant) (all []caller) {
 	}
 	for _, h := range holders {
 		if h.principal != "" {
-			for _, name := range sortedSet(append(named[h.principal], h.principal)) {
+			for _, name := range sortedSet(slices.Concat(named[h.principal], p.sessionsInConditions(h.principal), []string{h.principal})) {
 				add(h, name, nil)
 			}
 		}
@@ -49,18 +51,47 @@ func (p *policy) callers(holders []holder, grants []*fsm.Grant) (all []caller) {
 	return all
 }
 
+// maxSessionPattern has room for a wildcard after each character of the longest session name.
+const maxSessionPattern = 129
+
+// sessionsInConditions returns the sessions of a role that conditions on aws:userid name, as in "*:ann". A
+// pattern stands for the sessions that match it.
+func (p *policy) sessionsInConditions(role string) (names []string) {
+	if !strings.HasPrefix(role, "AROA") {
+		return nil
+	}
+	for _, pattern := range p.valuesOf(" aws:userid") {
+		owner, session, hasOwner := strings.Cut(pattern, ":")
+		if !hasOwner && strings.HasPrefix(pattern, "*") {
+			owner = "*"
+			session = pattern
+		}
+		matches, _ := path.Match(owner, role)
+		if matches && session != "" && session != "*" && len(session) <= maxSessionPattern {
+			names = append(names, role+":"+session)
+		}
+	}
+	return names
+}
+
+// valuesOf returns the values of the elements whose names end in a suffix, in all statements.
+func (p *policy) valuesOf(suffix string) (all []string) {
+	for _, s := range p.statements {
+		for element, values := range s.Sets {
+			if strings.HasSuffix(element, suffix) {
+				all = append(all, values...)
+			}
+		}
+	}
+	return all
+}
+
 // namedByOwner returns the sessions that the policy and the grants name by their roles, and the principals of
 // other accounts by those accounts.
 func (p *policy) namedByOwner(grants []*fsm.Grant) map[string][]string {
 	names := map[string]bool{}
-	for _, s := range p.statements {
-		for element, values := range s.Sets {
-			if strings.HasSuffix(element, "Principal AWS") || strings.HasSuffix(element, " aws:userid") {
-				for _, name := range values {
-					names[name] = true
-				}
-			}
-		}
+	for _, name := range p.valuesOf(policytext.Principals) {
+		names[name] = true
 	}
 	for _, g := range grants {
 		names[granteeOf(g)] = true

@@ -1,6 +1,7 @@
 package keyshare
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -18,6 +19,8 @@ type change struct {
 	holders []holder
 	level   string // empty if all levels are removed
 	remove  bool
+	// impliedTeams are the holders that the request names by the ARN of a team's role.
+	impliedTeams []holder
 }
 
 func (p *policy) parseChange(in *admin.ChangeKeySharesRequest) (*change, error) {
@@ -42,6 +45,9 @@ func (p *policy) parseChange(in *admin.ChangeKeySharesRequest) (*change, error) 
 		}
 		if h.Kind == admin.HolderAccount && c.level == admin.LevelAdmin {
 			return nil, invalid("Another account cannot administer a key.")
+		}
+		if h.Kind == admin.HolderTeam && who.Kind != admin.HolderTeam {
+			c.impliedTeams = append(c.impliedTeams, h)
 		}
 		if !slices.Contains(c.holders, h) {
 			c.holders = append(c.holders, h)
@@ -139,7 +145,8 @@ func checkLockout(r *service.Request, stored string) error {
 	return err
 }
 
-// apply returns the policy after a change. Only the statements whose holders change get a new text.
+// apply returns the policy after a change. Only the statements whose holders change get a new text. An edited
+// statement does not prevent the removal of other shares: the check then reports it.
 func (p *policy) apply(c *change) (string, error) {
 	targets := []shape{{c.level, false}, {c.level, true}}
 	added := map[shape][]string{}
@@ -149,11 +156,10 @@ func (p *policy) apply(c *change) (string, error) {
 		}
 	}
 	var texts []string
+	var refusal error
 	for _, s := range p.statements {
 		text, err := p.edit(s, c, added[s.shape])
-		if err != nil {
-			return "", err
-		}
+		refusal = cmp.Or(refusal, err)
 		texts = append(texts, text)
 		delete(added, s.shape)
 	}
@@ -163,13 +169,17 @@ func (p *policy) apply(c *change) (string, error) {
 		}
 	}
 	stored := policytext.Replace(p.text, texts)
+	if refusal != nil && (!c.remove || stored == p.text) {
+		return "", refusal
+	}
 	if stored == "" {
 		return "", errLockout
 	}
 	return stored, nil
 }
 
-// edit returns the text of one statement after a change. It also drops deleted holders.
+// edit returns the text of one statement after a change. It also drops deleted holders. With an error, the
+// text is unchanged.
 func (p *policy) edit(s statement, c *change, added []string) (string, error) {
 	if s.level == "" {
 		return s.Text, nil
@@ -179,7 +189,7 @@ func (p *policy) edit(s statement, c *change, added []string) (string, error) {
 		holders = without(holders, c.names(s.shape))
 	}
 	if s.edited && (len(added) > 0 || len(holders) < len(s.holders)) {
-		return "", invalid("The statement %s was edited by other means, so nothing was changed. "+
+		return s.Text, invalid("The statement %s was edited by other means, so nothing was changed. "+
 			"Edit it in the key policy, or give it another Sid.", s.Sid)
 	}
 	holders = slices.DeleteFunc(holders, p.isDeleted)

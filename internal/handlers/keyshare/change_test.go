@@ -93,6 +93,7 @@ func TestRefusedChangesChangeNothing(t *testing.T) {
 	}
 	s.key = s.Must(t, "DescribeKey", obj{"KeyId": "alias/aws/ssm"})["KeyMetadata"].(obj)["Arn"].(string)
 	s.wantCode(s.try(testkit.Root, "use", "user bob"), kms.CodeAccessDenied)
+	s.wantCode(s.call(testkit.Root, "CheckKeyShares", request(s.key, "use", "user bob")), kms.CodeValidation)
 }
 
 func TestOtherAccountsNamesAreRefusedAlike(t *testing.T) {
@@ -108,6 +109,7 @@ func TestOtherAccountsNamesAreRefusedAlike(t *testing.T) {
 	}
 	s.change("use", "app "+s.identities["team pay"].ARN(), "user "+s.identities["app job"].ARN())
 	wantSame(t, s.shares(), []string{"app job use", "team pay use"})
+	s.wantVerdict(testkit.Root, "use", "app "+s.identities["team pay"].ARN(), true, "belongs to team pay")
 	foreign := s.NewIdentity(t, fsm.KindGroup, testkit.OtherAccount, "hidden")
 	s.putPolicy(strings.Replace(s.policy(), s.groups["team pay"], foreign.ID, 1))
 	wantSame(t, s.shares(), []string{"app job use", "team pay use"})
@@ -159,7 +161,8 @@ func TestEditedShareBlocksOnlyItsOwnChanges(t *testing.T) {
 			wantSame(t, strings.Contains(a.Refusal.Message, "KmsdShareDecrypt"), true)
 		}
 		s.change("encrypt", "user ann")
-		s.change("remove", "user ann")
+		s.change("admin", "user bob")
+		s.change("remove", "user ann", "user bob")
 		wantSame(t, s.policy(), edited)
 	}
 }

@@ -81,15 +81,15 @@ func (c *change) keysFrom(view *fsm.View, key *fsm.Key, position string) []*fsm.
 	return slices.DeleteFunc(keys, func(k *fsm.Key) bool { return k.Region < region })
 }
 
-// ended returns the actions that the holders should no longer have. After a whole removal they may still read
+// ended returns the actions that the holders should no longer have. After a removal they may still read
 // the key's settings, as an auditor does.
 func (c *change) ended(key *fsm.Key) []string {
 	use := ownActions(key, admin.LevelUse)
 	switch {
 	case c.level == "":
-		return slices.Concat(use, adminWrites, []string{createGrant})
+		return slices.Concat(use, adminWrites, unsharedActions(key))
 	case c.remove:
-		return ownActions(key, admin.LevelAdmin)
+		return adminWrites
 	case c.level == admin.LevelAdmin:
 		return nil
 	}

@@ -14,6 +14,7 @@ import (
 func TestCheckNamesWhatRemains(t *testing.T) {
 	s := newSite(t)
 	s.setTeams("user bob", "team pay")
+	s.Change(t, s.identities["team pay"].ID, func(i *fsm.Identity) { i.Tags = []fsm.Tag{{Key: "t", Value: "a"}} })
 	bob := s.identities["user bob"].ARN()
 	session := kms.SessionARN(testkit.Account, "team-pay", "node-1")
 	zoe := s.identities[partner].ARN()
@@ -27,8 +28,8 @@ func TestCheckNamesWhatRemains(t *testing.T) {
 		prepare      func()
 		holder, want string
 	}{
-		{func() { s.change("use", "team pay") }, "user bob", "the share of team pay: every use. kmsd key unshare KEY --team pay"},
-		{func() { s.change("admin", "team pay") }, "user bob", "can give a removed right back. kmsd key unshare KEY --team pay --admin"},
+		{func() { s.change("use", "team pay") }, "user bob", "the share of team pay: every use."},
+		{func() { s.change("admin", "team pay") }, "user bob", "administration. With that, they can give a removed right back."},
 		{func() { s.change("decrypt", "user bob") }, "team pay", "The member bob of team pay still has access through the share of user bob"},
 		{allow(bob, "kms:Decrypt", inShop), "user bob", "(Mine) of the key policy, depending on kms:encryptioncontext:app: Decrypt."},
 		{allow("*", "kms:ReEncrypt*", ""), "app job", "ReEncryptFrom, ReEncryptTo"},
@@ -36,13 +37,16 @@ func TestCheckNamesWhatRemains(t *testing.T) {
 		{allow(session, "kms:Decrypt", ""), "team pay", session},
 		{allow("*", "kms:Decrypt", when("aws:userid", s.identities["team pay"].ID+":node-1")), "team pay", session},
 		{allow("*", "kms:Decrypt", when("id.invalid:sub", "ada")), "team pay", "The single sign-on role"},
+		{allow("*", "kms:Decrypt", `,"Condition":{"StringLike":{"aws:userid":"*:node-1"}}`), "team pay", session},
+		{allow("*", "kms:Decrypt", when("aws:PrincipalTag/t", "b")), "team pay", "depending on aws:principaltag/t"},
+		{allow(bob, "kms:ReplicateKey", ""), "user bob", "ReplicateKey. With that, they can give"},
 		{allow(zoe, "kms:Decrypt", ""), partner, zoe},
 		{allow("*", "kms:Decrypt", when("aws:PrincipalArn", zoe)), partner, "depending on aws:principalarn"},
 		{allow(testkit.OtherAccount, "kms:Decrypt", when("kms:ViaService", "ssm.us-east-1.amazonaws.com")), partner, "kms:viaservice"},
 		{func() { s.grant(zoe, "Decrypt") }, partner, "grant: The principal " + zoe},
 		{func() { s.grant(session, "Decrypt") }, "team pay", "grant: The principal " + session},
 	} {
-		s.useNewKey(obj{})
+		s.useNewKey(obj{"MultiRegion": true})
 		wantSame(t, s.wantVerdict(testkit.Root, "remove", c.holder, true), "")
 		c.prepare()
 		s.change("remove", c.holder)
@@ -50,6 +54,13 @@ func TestCheckNamesWhatRemains(t *testing.T) {
 	}
 	s.wantVerdict(testkit.Root, "remove", "user bob", true, "stay in force: 1.", "kmsd audit search")
 	s.wantVerdict(testkit.Root, "remove", "user bob", false, s.grant(bob, "Encrypt"))
+}
+
+func TestReadingSettingsIsNotAccess(t *testing.T) {
+	s := newSite(t)
+	s.addUser("user auditor", testkit.Account, "auditor", allowing("kms:Get*", ""), allowing("kms:List*", ""))
+	s.wantVerdict(testkit.Root, "remove", "user auditor", true)
+	s.wantVerdict(testkit.Root, "remove admin", "user auditor", true)
 }
 
 func TestCheckWithoutExplainAccessWithholdsNames(t *testing.T) {

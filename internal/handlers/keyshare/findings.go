@@ -49,8 +49,12 @@ func (c *checker) reportRemaining(who caller, why reason, actions []string) {
 		where = " to the related key in " + c.key.Region
 	}
 	f.Text = fmt.Sprintf("%s still has access%s through %s: %s.", c.subject(who, why), where, why.source, describeActions(c.key, actions))
-	if slices.Contains(actions, putKeyPolicy) || slices.Contains(actions, createGrant) {
+	if len(common(actions, kmsActions("PutKeyPolicy CreateGrant ReplicateKey"))) > 0 {
 		f.Text += " With that, they can give a removed right back."
+	}
+	if why.kind == "share" && who.holder.Kind == admin.HolderUser && why.owner.Kind == admin.HolderTeam {
+		f.Text += " Use kmsd key unshare with " + why.owner.flag() + " for all its members, or remove the user from the team."
+		f.Remedy = leaveTeam(who.holder, why.owner)
 	}
 	c.report(f)
 }
@@ -105,6 +109,9 @@ func (c *checker) noteOtherGrants(callers []caller, grants []*fsm.Grant) {
 }
 
 func (c *checker) noteNextSteps() {
+	for _, team := range c.impliedTeams {
+		c.note("team", "", "That ARN belongs to %s, so the share covers its local and its single sign-on members.", team)
+	}
 	if slices.ContainsFunc(c.holders, func(h holder) bool { return h.Kind == admin.HolderAccount }) {
 		c.note("account", "kmsd app create NAME --key "+c.key.ARN(), "An administrator of the other account decides who uses the key there.")
 	}

@@ -51,7 +51,7 @@ func (d directory) resolve(who admin.ShareHolder) (holder, error) {
 	default:
 		found = d.named(kms.AppPath, who.Name, fsm.KindUser, fsm.KindRole)
 	}
-	if found == nil {
+	if found == nil || (found.Kind == fsm.KindGroup && who.Kind != admin.HolderTeam) {
 		return holder{}, notFound(who)
 	}
 	return d.describe(found), nil

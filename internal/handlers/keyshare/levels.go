@@ -54,6 +54,18 @@ func levelActions(key *fsm.Key, level string) []string {
 	return sortedSet(append(ownActions(key, level), keyLookups...))
 }
 
+// unsharedActions returns the actions on a key that no level has.
+func unsharedActions(key *fsm.Key) []string {
+	names := "CreateGrant"
+	if key.MultiRegion {
+		names += " ReplicateKey UpdatePrimaryRegion"
+	}
+	if key.Origin == kms.OriginExternal {
+		names += " ImportKeyMaterial DeleteImportedKeyMaterial"
+	}
+	return kmsActions(names)
+}
+
 func levelsOf(key *fsm.Key) []string {
 	return slices.DeleteFunc(slices.Clone(allLevels), func(level string) bool {
 		return key.Manager != kms.ManagerCustomer || len(ownActions(key, level)) == 0
@@ -63,11 +75,13 @@ func levelsOf(key *fsm.Key) []string {
 // describeActions lists actions for people. It abbreviates all actions of use, and all of administration.
 func describeActions(key *fsm.Key, actions []string) string {
 	var names []string
-	for _, whole := range []struct{ level, name string }{{admin.LevelUse, "every use"}, {admin.LevelAdmin, "administration"}} {
-		if len(without(ownActions(key, whole.level), actions)) == 0 {
-			names = append(names, whole.name)
-			actions = without(actions, levelActions(key, whole.level))
-		}
+	if len(without(ownActions(key, admin.LevelUse), actions)) == 0 {
+		names = append(names, "every use")
+		actions = without(actions, levelActions(key, admin.LevelUse))
+	}
+	if len(without(adminWrites, actions)) == 0 {
+		names = append(names, "administration")
+		actions = without(actions, levelActions(key, admin.LevelAdmin))
 	}
 	for _, action := range actions {
 		names = append(names, strings.TrimPrefix(action, "kms:"))

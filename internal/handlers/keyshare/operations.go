@@ -21,7 +21,6 @@ import (
 const (
 	getKeyPolicy = "kms:GetKeyPolicy"
 	putKeyPolicy = "kms:PutKeyPolicy"
-	createGrant  = "kms:CreateGrant"
 	policyName   = "default"
 )
 

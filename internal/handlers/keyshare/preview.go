@@ -32,7 +32,7 @@ func Preview(r *service.Request, proposed string, out *admin.CheckKeyPolicyRespo
 		return err
 	}
 	c := comparison{directory: directory{r.View, key.Account}, key: key}
-	c.actions = sortedSet(slices.Concat(levelActions(key, admin.LevelUse), levelActions(key, admin.LevelAdmin), unsharedActions))
+	c.actions = sortedSet(slices.Concat(levelActions(key, admin.LevelUse), levelActions(key, admin.LevelAdmin), unsharedActions(key)))
 	before, errBefore := c.read(stored, current)
 	after, errAfter := c.read(proposed, proposed)
 	out.Access = new(admin.AccessChanges)
@@ -63,9 +63,6 @@ func dropDeleted(view *fsm.View, policy string) (deleted []string, rest string) 
 	}
 	return sortedSet(deleted), rest
 }
-
-// unsharedActions are the actions on a key that no level has.
-var unsharedActions = kmsActions("CreateGrant GetParametersForImport ImportKeyMaterial DeleteImportedKeyMaterial ReplicateKey UpdatePrimaryRegion")
 
 // maxChanges bounds the gains, and the losses, of one response.
 const maxChanges = 200

@@ -93,7 +93,7 @@ func (c *checker) byIAMPolicy(who caller, a *service.Allowed) reason {
 	isGenerated := (isTeam || identity.Path == kms.AppPath) && strings.Contains(name, ":policy"+identity.Path)
 	switch {
 	case isTeam && who.holder.Kind == admin.HolderUser:
-		why.remedy = "kmsd user update " + who.holder.Name + " --remove-team " + owner.Name
+		why.remedy = leaveTeam(who.holder, owner)
 	case isGenerated:
 		why.remedy = update + " --remove-key " + c.key.ARN()
 	case isTeam && strings.HasPrefix(name, "arn:"):
@@ -107,6 +107,10 @@ func (c *checker) byIAMPolicy(who caller, a *service.Allowed) reason {
 		why.remedy += " --no-rights" // in case it is the last one
 	}
 	return why
+}
+
+func leaveTeam(user, team holder) string {
+	return "kmsd user update " + user.Name + " --remove-team " + safetext.ShellWord(team.Name)
 }
 
 // dependingOn names the condition keys that decide. Without kmsd:ExplainAccess, it names only those of the key policy.

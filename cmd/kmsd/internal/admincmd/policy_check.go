@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -77,8 +78,7 @@ func (c *policyCheckCmd) Run(std *cli.Streams) error {
 
 // check returns the policy's error, or warnings about elements that are valid but probably unintended.
 func (c *policyCheckCmd) check(text string, kind iam.Kind) (warnings []string, err error) {
-	// A secret's policy has the same elements as a key policy.
-	ofKey := kind == iam.KeyPolicy && (c.Kind != "auto" || namesOnlyKeyActions(text))
+	ofKey := kind == iam.KeyPolicy && c.isOfKey(text)
 	fault := iam.Diagnose(text, kind)
 	if fault == nil && ofKey {
 		fault = iam.CheckKeyConditions(text, "")
@@ -184,7 +184,7 @@ func policyKindOf(text string) string {
 	switch principals, resources := has("Principal"), has("Resource"); {
 	case principals == 0:
 		return "identity"
-	case namesOnlyKeyActions(text):
+	case slices.ContainsFunc(iam.Mentions(text), isActionOnKeys):
 		return "key"
 	case resources == 0:
 		return "trust"

@@ -35,11 +35,19 @@ func (c *policyCheckCmd) nameWarnings(text string, kind iam.Kind) (warnings []st
 	return warnings
 }
 
-// namesOnlyKeyActions reports whether a policy names actions of KMS, and none on secrets or parameters.
-func namesOnlyKeyActions(text string) bool {
-	onKey := func(m iam.Mention) bool { return m.IsAction && strings.HasPrefix(strings.ToLower(m.Name), "kms:") }
+// isOfKey tells a key policy from the policy of a secret or a parameter, which has the same elements.
+func (c *policyCheckCmd) isOfKey(text string) bool {
 	mentions := iam.Mentions(text)
-	return slices.ContainsFunc(mentions, onKey) && !slices.ContainsFunc(mentions, isActionOnValues)
+	onKeys := slices.ContainsFunc(mentions, isActionOnKeys)
+	onValues := slices.ContainsFunc(mentions, isActionOnValues)
+	if onKeys != onValues {
+		return onKeys
+	}
+	return c.Kind != "auto"
+}
+
+func isActionOnKeys(m iam.Mention) bool {
+	return m.IsAction && strings.HasPrefix(strings.ToLower(m.Name), "kms:")
 }
 
 func isActionOnValues(m iam.Mention) bool {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // roleWarning warns of a decision for the user or role. A team's role stands only for those who use single sign-on.
@@ -49,7 +51,7 @@ func (c *checker) localMembers(ctx context.Context, resource string, actions, re
 
 // splitMembers returns the local members who are never allowed an action, and those who always are.
 func (c *checker) splitMembers(ctx context.Context, action, resource string) (never, always []string, err error) {
-	allowed, err := c.Allowed(ctx, action, resource)
+	allowed, err := c.allowedMembers(ctx, action, resource)
 	conditions := map[string][]string{}
 	for _, a := range allowed {
 		conditions[a.Principal.ARN] = a.If
@@ -62,6 +64,25 @@ func (c *checker) splitMembers(ctx context.Context, action, resource string) (ne
 		}
 	}
 	return never, always, err
+}
+
+// allowedMembers returns a list with at least the allowed members. Listing a whole account pays only for a large team.
+func (c *checker) allowedMembers(ctx context.Context, action, resource string) (allowed []admin.AllowedPrincipal, err error) {
+	const smallTeam = 10
+	if len(c.members) > smallTeam {
+		return c.Allowed(ctx, action, resource)
+	}
+	for _, member := range c.members {
+		var e admin.ExplainResponse
+		if err := c.Query(ctx, "/v1/access/explain", &admin.ExplainRequest{Principal: member.Arn, Action: action, Resource: resource}, &e); err != nil {
+			return nil, err
+		}
+		if !e.Allowed || (e.Key != nil && !e.Key.Allowed) { // some calls may still be allowed
+			return c.Allowed(ctx, action, resource)
+		}
+		allowed = append(allowed, admin.AllowedPrincipal{Principal: e.Principal})
+	}
+	return allowed, nil
 }
 
 func someNames(names []string) string {

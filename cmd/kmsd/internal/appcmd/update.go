@@ -59,7 +59,7 @@ func (c *updateCmd) update(ctx context.Context, a *identity) error {
 	if err != nil {
 		return err
 	}
-	if r.empty() && !c.NoRights {
+	if r.empty() && !r.generates(p.text) && !c.NoRights {
 		return cli.Usagef("no rights would remain: pass --no-rights, or use kmsd app delete %s", c.Name)
 	}
 	if c.DryRun {

@@ -99,10 +99,8 @@ func lostAccess(ctx context.Context, old, next *key) partialList[accessLoss] {
 		if losses.failed(err) {
 			break
 		}
-		for _, who := range before {
-			if !isStillAllowed(who, after) {
-				actions[who.Principal.ARN] = append(actions[who.Principal.ARN], action)
-			}
+		for _, principal := range noLongerAllowed(before, after) {
+			actions[principal] = append(actions[principal], action)
 		}
 	}
 	for _, principal := range slices.Sorted(maps.Keys(actions)) {
@@ -111,11 +109,19 @@ func lostAccess(ctx context.Context, old, next *key) partialList[accessLoss] {
 	return losses
 }
 
-// isStillAllowed reports whether the list has the principal, without conditions or with the same condition keys.
-func isStillAllowed(who admin.AllowedPrincipal, list []admin.AllowedPrincipal) bool {
-	return slices.ContainsFunc(list, func(other admin.AllowedPrincipal) bool {
-		return other.Principal == who.Principal && (len(other.If) == 0 || slices.Equal(other.If, who.If))
-	})
+// noLongerAllowed returns the principals that the second list lacks, or has only with other condition keys.
+func noLongerAllowed(before, after []admin.AllowedPrincipal) (arns []string) {
+	conditions := map[admin.PrincipalSeen][]string{}
+	for _, who := range after {
+		conditions[who.Principal] = who.If
+	}
+	for _, who := range before {
+		keys, listed := conditions[who.Principal]
+		if !listed || (len(keys) > 0 && !slices.Equal(keys, who.If)) {
+			arns = append(arns, who.Principal.ARN)
+		}
+	}
+	return arns
 }
 
 // rows describes the consequences of the move.
