@@ -16,6 +16,7 @@ type KeyAccess struct {
 	// unknown, and the caller must not learn the names of IAM policies or of groups' members.
 	Explains bool
 	query    whoQuery
+	anyTags  bool // set during AllowedWithAnyTags
 }
 
 // KeyAccess returns nil unless the caller may replace the key's policy or has kmsd:ExplainAccess on it.
@@ -47,7 +48,7 @@ func (a *KeyAccess) isUnknown(p *kms.Principal, name string) bool {
 	case a.query.isExternal(p):
 		return slices.Contains(viaKeys, name)
 	case strings.HasPrefix(name, "aws:principaltag/"):
-		return !a.Explains || p.RoleID != "" // a session's tags replace its role's
+		return !a.Explains || (a.anyTags && p.RoleID != "")
 	}
 	return p.RoleID != "" && (isClaimKey(name) || name == "aws:federatedprovider")
 }
@@ -60,6 +61,13 @@ func (a *KeyAccess) Allowed(principal, action string) (*Allowed, error) {
 		return nil, nil
 	}
 	return a.query.decide(p)
+}
+
+// AllowedWithAnyTags is like Allowed, and includes the sessions whose tags replace those of their role.
+func (a *KeyAccess) AllowedWithAnyTags(principal, action string) (*Allowed, error) {
+	a.anyTags = true
+	defer func() { a.anyTags = false }()
+	return a.Allowed(principal, action)
 }
 
 // Denial returns the decision on an action for which Allowed returns nil.

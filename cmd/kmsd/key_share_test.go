@@ -27,7 +27,9 @@ func TestShareWithAnApplication(t *testing.T) {
 		file := testtext.WriteFile(t, "ledger")
 		job := s.app(0, "create job --no-rights")
 		s.wantWorking(false, job)
-		s.kmsd(0, "key share shop --app job --only encrypt")
+		s.kmsd(0, "key share shop --app job --only decrypt")
+		s.kmsd(0, "key share shop --app job --only encrypt", "replaces the share of app job (only decrypt)")
+		s.kmsd(2, "key share shop --app job --only encrypt --only decrypt")
 		s.as(job, func() {
 			s.kmsd(0, "encrypt --key shop -o "+file+".enc "+file)
 			s.kmsd(1, "decrypt "+file+".enc", "no permission")
@@ -50,7 +52,8 @@ func TestShareWithAnApplication(t *testing.T) {
 func TestRemediesOfUnshareEndTheAccess(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.all(0, "team create pay --no-rights", "team create ops --key shop", "app create job --key shop")
-		bob := s.kmsd(0, "user create bob --team pay")
+		bob := s.kmsd(0, "user create bob --no-rights")
+		s.kmsd(0, "user update bob --team pay")
 		for _, c := range []struct{ give, holder string }{
 			{"key share shop --user bob --admin", "--team pay"},
 			{"user update bob --team ops", "--user bob"},

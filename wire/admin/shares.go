@@ -83,7 +83,7 @@ type CheckKeySharesResponse struct {
 // A ShareFinding is a reason why a change lacks its effect, or a note.
 type ShareFinding struct {
 	// Kind is share, iam-policy, statement, grant, administration, replica, denied or unchecked. That of a
-	// note is conditional, other-grants, values, account, administration or handwritten.
+	// note is conditional, other-grants, values, account, team, administration or handwritten.
 	Kind string `json:"kind"`
 	Note bool   `json:"note,omitempty"`
 	Text string `json:"text"`

@@ -80,7 +80,7 @@ var (
 	}
 	errFull = &kms.Error{
 		Code:    kms.CodeLimitExceeded,
-		Message: "The key policy would exceed 32768 bytes. Share the key with a team instead of its members.",
+		Message: "The key policy would exceed 32768 bytes. Remove some shares first, and share with teams instead of their members.",
 	}
 )
 

@@ -122,6 +122,7 @@ func (c *checker) page(ctx context.Context, r *service.Request, after string) (s
 		after = who.position
 		checked++
 	}
+	c.reportEdited()
 	c.addNotes(ctx, r, callers, grants)
 	return "", nil
 }
@@ -146,7 +147,7 @@ func (b *byReason) add(why reason, action string) {
 func (c *checker) checkEnded(who caller) error {
 	var remaining byReason
 	for _, action := range c.ended(c.key) {
-		allowed, err := c.access.Allowed(who.name, action)
+		allowed, err := c.access.AllowedWithAnyTags(who.name, action)
 		if err != nil {
 			return err
 		}

@@ -56,6 +56,23 @@ func TestCheckNamesWhatRemains(t *testing.T) {
 	s.wantVerdict(testkit.Root, "remove", "user bob", false, s.grant(bob, "Encrypt"))
 }
 
+func TestCheckReportsAnEditedShareThatStays(t *testing.T) {
+	s := newSite(t)
+	s.change("use", "user bob")
+	s.putPolicy(strings.Replace(s.policy(), `"Resource":"*"`, `"Resource":"*","Condition":{"DateGreaterThan":{"aws:CurrentTime":"2999-01-01"}}`, 1))
+	s.change("admin", "user bob")
+	s.change("remove", "user bob")
+	s.wantVerdict(testkit.Root, "remove", "user bob", false, "KmsdShareUse")
+}
+
+func TestDenyOnARolesTagDefeatsItsShare(t *testing.T) {
+	s := newSite(t)
+	s.Change(t, s.identities["team pay"].ID, func(i *fsm.Identity) { i.Tags = []fsm.Tag{{Key: "env", Value: "dev"}} })
+	s.putPolicy(s.withStatement(statement("Deny", "*", "kms:Decrypt", `,"Condition":{"StringEquals":{"aws:PrincipalTag/env":"dev"}}`)))
+	s.change("use", "team pay")
+	s.wantVerdict(testkit.Root, "use", "team pay", false, "is refused by statement 1")
+}
+
 func TestReadingSettingsIsNotAccess(t *testing.T) {
 	s := newSite(t)
 	s.addUser("user auditor", testkit.Account, "auditor", allowing("kms:Get*", ""), allowing("kms:List*", ""))

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/iam"
 	"github.com/kmsd/kmsd/internal/handlers/inventory"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
@@ -62,6 +63,18 @@ func (c *checker) reportRemaining(who caller, why reason, actions []string) {
 func (c *checker) reportDenied(who caller, why reason, actions []string) {
 	text := fmt.Sprintf("%s is refused by %s: %s.", c.subject(who, why), why.source, describeActions(c.key, actions))
 	c.report(admin.ShareFinding{Kind: "denied", Text: text, Remedy: why.remedy})
+}
+
+// reportEdited reports the shares that a removal had to leave, even if they allow no call today.
+func (c *checker) reportEdited() {
+	for i, s := range c.statements {
+		left := c.remove && s.edited && !s.Denies() && c.replaces(s.level)
+		if left && len(common(s.holders, c.names(s.shape))) > 0 {
+			why := c.byStatement(iam.Decision{Statement: i, Sid: s.Sid})
+			text := "A share stays in " + why.source + ", which was edited by other means."
+			c.report(admin.ShareFinding{Kind: why.kind, Text: text, Remedy: why.remedy})
+		}
+	}
 }
 
 func (c *checker) reportUnchecked() {

@@ -36,8 +36,8 @@ func Preview(r *service.Request, proposed string, out *admin.CheckKeyPolicyRespo
 	before, errBefore := c.read(stored, current)
 	after, errAfter := c.read(proposed, proposed)
 	out.Access = new(admin.AccessChanges)
-	out.Access.Gains = c.gains(before, after, &out.Access.Omitted)
-	out.Access.Losses = c.gains(after, before, &out.Access.Omitted)
+	out.Access.Gains = c.gains(before, after, " (no longer denied, if otherwise allowed)", &out.Access.Omitted)
+	out.Access.Losses = c.gains(after, before, " (now denied)", &out.Access.Omitted)
 	return cmp.Or(errBefore, errAfter)
 }
 
@@ -171,24 +171,27 @@ func (c comparison) describePrincipal(principal string) string {
 	return h.String()
 }
 
-// gains lists what the second policy gives beyond the first. It counts those beyond maxChanges in omitted.
-func (c comparison) gains(before, after rules, omitted *int) []admin.AccessChange {
+// gains lists what the second policy gives beyond the first. ofDeny marks what is only due to a Deny. It counts
+// the changes beyond maxChanges in omitted.
+func (c comparison) gains(before, after rules, ofDeny string, omitted *int) []admin.AccessChange {
 	changes := []admin.AccessChange{}
-	add := func(who string, set actionSet, conditional bool) {
+	add := func(who string, set actionSet, mark string, conditional bool) {
+		set &^= after[who][alwaysDeny]
 		switch {
 		case set == 0:
 		case len(changes) == maxChanges:
 			*omitted++
 		default:
-			changes = append(changes, admin.AccessChange{Who: who, What: c.describeSet(set), Conditional: conditional})
+			changes = append(changes, admin.AccessChange{Who: who, What: c.describeSet(set) + mark, Conditional: conditional})
 		}
 	}
 	for _, who := range sortedSet(slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))) {
 		allowed, partlyAllowed := addedActions(before[who], after[who], alwaysAllow)
 		freed, partlyFreed := addedActions(after[who], before[who], alwaysDeny)
-		whole := allowed | freed
-		add(who, whole&^after[who][alwaysDeny], false)
-		add(who, (partlyAllowed|partlyFreed)&^whole&^after[who][alwaysDeny], true)
+		add(who, allowed, "", false)
+		add(who, partlyAllowed&^allowed, "", true)
+		add(who, freed&^allowed, ofDeny, false)
+		add(who, partlyFreed&^freed&^allowed, ofDeny, true)
 	}
 	return changes
 }

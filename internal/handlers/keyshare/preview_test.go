@@ -26,8 +26,8 @@ func TestPreviewListsGainsAndLosses(t *testing.T) {
 		{decrypts, statement("Allow", bob, "kms:decry*", `,"Sid":"Same"`), ""},
 		{decrypts, statement("Allow", bob, "kms:Decrypt", inShop), "-user bob: Decrypt?"},
 		{decrypts, strings.Replace(decrypts, `"*"`, `"`+s.openKey+`"`, 1), "-user bob: Decrypt"},
-		{statement("Deny", bob, "kms:Decrypt", ""), delegation, "+user bob: Decrypt"},
-		{delegation, statement("Deny", s.identities["team pay"].ARN(), "kms:Decrypt", ""), "-team pay (single sign-on members): Decrypt"},
+		{statement("Deny", bob, "kms:Decrypt", ""), delegation, "+user bob: Decrypt (no longer denied, if otherwise allowed)"},
+		{delegation, statement("Deny", s.identities["team pay"].ARN(), "kms:Decrypt", ""), "-team pay (single sign-on members): Decrypt (now denied)"},
 	} {
 		s.putPolicy(policyOf(delegation, c.before))
 		access := s.preview(testkit.Root, policyOf(delegation, c.after)).Access

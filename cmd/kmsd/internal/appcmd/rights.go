@@ -23,9 +23,9 @@ type RightsFlags struct {
 	WriteParameters []string `sep:"none" placeholder:"/PREFIX/" help:"A prefix whose parameters it may read, create and change. Without the final slash, one parameter."`
 }
 
-// NoRightsFlag is for an application or team that has only shares.
+// NoRightsFlag is for an application, user or team that has only shares.
 type NoRightsFlag struct {
-	NoRights bool `help:"Accept that it has no rights besides those from kmsd key share. This flag removes none."`
+	NoRights bool `help:"Accept an empty set of rights, for use with kmsd key share. This flag removes none."`
 }
 
 // Everything in a policy matches one of these, none of which admits a wildcard or a policy variable.

@@ -9,14 +9,15 @@ import (
 type userCreate struct {
 	Name string `arg:"" help:"The name of the person's IAM user."`
 	MemberFlags
+	NoRightsFlag
 	DryRun bool `help:"Print the policies that the user would have, and change nothing."`
 	cli.Format
 	cli.Remote
 }
 
 func (c *userCreate) Run(ctx context.Context, std *cli.Streams) error {
-	if c.empty() {
-		return cli.Usagef("name the user's rights, with --team, --admin or --auditor")
+	if c.empty() && !c.NoRights {
+		return cli.Usagef("name the user's rights, with --team, --admin or --auditor, or pass --no-rights")
 	}
 	s, err := people.connect(ctx, std, &c.Remote)
 	if err != nil {

@@ -131,7 +131,8 @@ func (m *aliasMove) rows(alias string, old *key) [][]string {
 		rows = append(rows, []string{"Type", fmt.Sprintf("changes from %s to %s", old.Spec, m.Spec)})
 	}
 	rows = append(rows, m.Losses.rows("Loses access")...)
-	rows = append(rows, []string{"Rights", "stay with the old key; give them again with kmsd key share " + m.ARN})
+	rows = append(rows, []string{"Rights", "stay with the old key; kmsd key show lists its shares, which kmsd key share can give at the same levels"})
+	rows = append(rows, []string{"", "only IAM rights that test the alias move with it, and end for the old key"})
 	switch {
 	case old.Spec == kms.SymmetricDefault:
 		return append(rows, [][]string{

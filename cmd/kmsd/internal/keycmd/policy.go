@@ -95,6 +95,9 @@ func (c *policyChange) print(std *cli.Streams, current, proposed string) error {
 		rows = [][]string{{"Access", "this node does not say who gains or loses it"}}
 	} else if c.Changed {
 		rows = append(accessRows("Gains access", c.Access.Gains), accessRows("Loses access", c.Access.Losses)...)
+		if len(c.Access.Losses) > 0 {
+			rows = append(rows, []string{"Not compared", "IAM policies and grants, which can still give access"})
+		}
 		if c.Access.Omitted > 0 {
 			rows = append(rows, []string{"Not listed", fmt.Sprintf("%d more changes of access", c.Access.Omitted)})
 		}

@@ -14,7 +14,7 @@ import (
 
 type rotateCmd struct {
 	Every    *string `xor:"how" placeholder:"PERIOD" help:"Instead of rotating now, rotate automatically: every 90d to 2560d, or never."`
-	Material *string `xor:"how" placeholder:"FILE" help:"For an imported key: the new AES key, as 32 bytes, hex or base64. - is standard input. Keep the earlier material too."`
+	Material *string `xor:"how" placeholder:"FILE" help:"For an imported key: the new AES key, as 32 bytes, hex or base64. - is standard input. It does not expire. Keep the earlier material too."`
 	oneKey
 }
 

@@ -36,17 +36,20 @@ func (f *holderFlags) holders() (who []admin.ShareHolder) {
 
 type shareCmd struct {
 	holderFlags
-	Only  *string `xor:"level" enum:"encrypt,decrypt,sign,verify" placeholder:"USE" help:"Allow only one use: encrypt, decrypt, sign or verify."`
-	Admin bool    `xor:"level" help:"Allow managing and sharing this key, instead of using it."`
+	Only  []string `xor:"level" sep:"none" enum:"encrypt,decrypt,sign,verify" placeholder:"USE" help:"Allow only one use: encrypt, decrypt, sign or verify. It replaces the use that an earlier share allowed."`
+	Admin bool     `xor:"level" help:"Allow managing and sharing this key, instead of using it."`
 	oneKey
 }
 
 // Run replaces the holders' level of use, or makes them administrators.
 func (c *shareCmd) Run(ctx context.Context, std *cli.Streams) error {
 	level := admin.LevelUse
-	if c.Only != nil {
-		level = *c.Only
-	} else if c.Admin {
+	switch {
+	case len(c.Only) > 1:
+		return cli.Usagef("--only takes one use: for every use, leave it out")
+	case len(c.Only) == 1:
+		level = c.Only[0]
+	case c.Admin:
 		level = admin.LevelAdmin
 	}
 	in := &admin.ChangeKeySharesRequest{Who: c.holders(), Level: &level}
@@ -66,7 +69,11 @@ type unshareCmd struct {
 // Run removes shares. It fails if access remains, but the removal stands.
 func (c *unshareCmd) Run(ctx context.Context, std *cli.Streams) error {
 	in := &admin.ChangeKeySharesRequest{Who: c.holders(), Remove: new(true)}
-	texts := shareTexts{done: "Removed any share of %s with %s.", unchecked: "removed, but not checked", failed: "access remains"}
+	texts := shareTexts{
+		done:      "Removed any share of %s with %s.",
+		unchecked: "removed, but not checked",
+		failed:    "access remains: end it, and run this command again to check",
+	}
 	if c.Admin {
 		in.Level = new(admin.LevelAdmin)
 		texts.done = "Removed any share of %s with %s (administration)."
@@ -94,6 +101,7 @@ func (c *oneKey) changeShares(ctx context.Context, std *cli.Streams, in *admin.C
 		return err
 	}
 	in.KeyID = k.ARN
+	notes := k.replacedShares(ctx, in)
 	if err := k.client.ChangeShares(ctx, in); err != nil {
 		return err
 	}
@@ -103,12 +111,26 @@ func (c *oneKey) changeShares(ctx context.Context, std *cli.Streams, in *admin.C
 		}
 	}
 	findings, err := k.client.CheckShares(ctx, in)
+	findings = append(notes, findings...)
 	failure := texts.verdict(findings, err)
 	if c.JSON {
 		return cmp.Or(std.JSON(shareResult{k.ARN, failure == nil, append([]admin.ShareFinding{}, findings...)}), failure)
 	}
 	printFindings(std, findings)
 	return failure
+}
+
+// replacedShares returns a note for each use that a share for only one use will end, as far as the caller may see.
+func (k *key) replacedShares(ctx context.Context, in *admin.ChangeKeySharesRequest) (notes []admin.ShareFinding) {
+	if in.Level == nil || *in.Level == admin.LevelUse || *in.Level == admin.LevelAdmin {
+		return nil
+	}
+	for _, s := range k.shares(ctx).Items {
+		if slices.Contains(in.Who, s.ShareHolder) && s.Level != *in.Level && s.Level != admin.LevelAdmin {
+			notes = append(notes, admin.ShareFinding{Kind: "share", Note: true, Text: "This replaces the share of " + s.String() + "."})
+		}
+	}
+	return notes
 }
 
 func (t shareTexts) verdict(findings []admin.ShareFinding, err error) error {
@@ -173,13 +195,14 @@ type share struct {
 
 func (s share) String() string { return fmt.Sprintf("%s %s (%s)", s.Kind, s.Name, levelText(s.Level)) }
 
-func (d *details) findShares(ctx context.Context) {
-	out, err := d.client.Shares(ctx, d.ARN)
-	if !d.Shares.failed(err) && len(out.Edited) > 0 {
-		d.Shares.Incomplete = "these statements were edited by other means: " + strings.Join(out.Edited, ", ")
+func (k *key) shares(ctx context.Context) partialList[share] {
+	list := partialList[share]{Items: []share{}}
+	out, err := k.client.Shares(ctx, k.ARN)
+	if !list.failed(err) && len(out.Edited) > 0 {
+		list.Incomplete = "these statements were edited by other means: " + strings.Join(out.Edited, ", ")
 	}
-	d.Shares.Items = []share{}
 	for _, s := range out.Shares {
-		d.Shares.Items = append(d.Shares.Items, share{s.ShareHolder, s.Level})
+		list.Items = append(list.Items, share{s.ShareHolder, s.Level})
 	}
+	return list
 }

@@ -103,7 +103,7 @@ func (k *key) details(ctx context.Context) *details {
 	none := partialList[string]{Items: []string{}}
 	d := &details{key: k, Secrets: none, Parameters: none, Objects: none}
 	d.findCallers(ctx)
-	d.findShares(ctx)
+	d.Shares = k.shares(ctx)
 	d.findTags(ctx)
 	d.findReplicas(ctx)
 	_ = k.call(ctx, "GetKeyRotationStatus", nil, &d.Rotation) // it stays unknown
