@@ -132,7 +132,7 @@ func TestAdminCalls(t *testing.T) {
 	inspect(t, func(dir string, n ast.Node) {
 		row, ok := n.(*ast.CompositeLit)
 		mixed := slices.Contains([]string{"internal/handlers/kmipapi", "internal/handlers/valuerestore", "internal/handlers/signon",
-			"service/iamapi", "service/secretsapi", "service/ssmapi", "service/trailapi"}, dir)
+			"internal/handlers/keyshare", "service/iamapi", "service/secretsapi", "service/ssmapi", "service/trailapi"}, dir)
 		if !ok || dir != "service/adminapi" && dir != "internal/handlers/inventory" && !mixed {
 			return
 		}
