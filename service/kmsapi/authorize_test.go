@@ -37,18 +37,19 @@ func setPolicy(t *testing.T, s *testkit.Solo, key string, statements ...string) 
 	}
 }
 
-// storeIfRefused stores a policy with condition keys that only earlier releases accepted. PutKeyPolicy must
-// then accept it too, and it must keep its meaning.
-func storeIfRefused(t *testing.T, s *testkit.Solo, region, key, policy string) {
+// storeIfRefused stores a policy with condition keys that only earlier releases accepted, and which must
+// keep its meaning. It reports false for other policies.
+func storeIfRefused(t *testing.T, s *testkit.Solo, region, key, policy string) bool {
 	t.Helper()
 	if iam.CheckKeyConditions(policy, "") == nil {
-		return
+		return false
 	}
 	stored, err := service.BindPolicy(s.Machine.View(), policy)
 	if err != nil {
 		t.Fatal(err)
 	}
 	s.Apply(t, fsm.PutKeyPolicy{Account: testkit.Account, Region: region, KeyID: key, Policy: stored})
+	return true
 }
 
 func keyStatement(effect, principal, action, condition string) string {

@@ -198,8 +198,7 @@ func newDecisionFixture(t *testing.T, d *decision) *decisionFixture {
 	}
 	s.callers["S"], s.arns["S"] = sessionOf(t, s.Solo, session), "arn:aws:sts::111122223333:assumed-role/R/s"
 	s.grant(t, d, key)
-	if d.policy != "" {
-		storeIfRefused(t, s.Solo, testkit.Region, key, d.policy)
+	if d.policy != "" && !storeIfRefused(t, s.Solo, testkit.Region, key, d.policy) {
 		s.Must(t, "PutKeyPolicy", obj{"KeyId": key, "Policy": d.policy, "BypassPolicyLockoutSafetyCheck": true})
 	}
 	return s
