@@ -28,13 +28,14 @@ func (s Static) Call(ctx context.Context, action string, in Input, out any) erro
 	return c.Call(ctx, action, in, out)
 }
 
-// Post sends a write to one of kmsd's own routes.
+// Post sends a write to one of kmsd's own routes, which must deduplicate it. It is repeated if it takes too
+// long, as generating a CA's key can on a busy machine.
 func (s Static) Post(ctx context.Context, path string, in Input) error {
 	c, err := s.client(ctx)
 	if err != nil {
 		return err
 	}
-	return c.callRoute(ctx, transport.Write, path, in, nil)
+	return c.callRoute(ctx, transport.DeduplicatedWrite, path, in, nil)
 }
 
 func (s Static) client(ctx context.Context) (*Client, error) {
