@@ -295,7 +295,7 @@ func TestCompareFindsAuditRecordsAnywhere(t *testing.T) {
 		other := filepath.Join(dir, "trail")
 		n.check(os.Rename(filepath.Join(dir, "audit"), other))
 		n.expect(cli.ExitFailed, n.withKeys("backup", "compare", dir), other+" may be the only copy of audit records",
-			"searches will not find", "kmsd audit search NEW-PATH")
+			"searches will not find", "run:\n  kmsd audit search NEW-PATH\n")
 		if got := n.run("audit", "search", other); !strings.Contains(got.out, "CreateKey") {
 			t.Errorf("the suggested search: %+v", got)
 		}

@@ -108,11 +108,14 @@ func (r *CompareResult) print(to io.Writer, path string) error {
 	w.printf("%s has the cluster's state as of %s.\n", path, r.SourceTime.Format(time.RFC3339))
 	w.groups(r.Items, destroyedItems, missingItems, undecidedValues, changeItems, undecidedChanges, revocationItems)
 	for _, log := range r.AuditLogs {
-		advice := "Move it to a safe place. The cluster's searches will not find records that only it has. To search it, run:\n  kmsd audit search NEW-PATH"
+		advice := "Move it to a safe place. The cluster's searches will not find records that only it has. To search it, run:"
 		if log.Records != nil {
 			advice = "Save them before you discard it:"
 		}
 		w.printf("%s may be the only copy of audit records: %s. %s\n", log.Dir, log.Reason, advice)
+		if log.Records == nil {
+			w.printf("  kmsd audit search NEW-PATH\n")
+		}
 		for _, record := range log.Records {
 			w.printf("  %s\n", record)
 		}
