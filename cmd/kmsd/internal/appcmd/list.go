@@ -51,12 +51,16 @@ func (c *listCmd) Run(ctx context.Context, std *cli.Streams) error {
 func cell(list []string) string { return cmp.Or(strings.Join(list, ", "), "-") }
 
 // list connects, and returns the whole family in the order of its names.
-func (f *family) list(ctx context.Context, std *cli.Streams, remote *cli.Remote) (all []*identity, err error) {
+func (f *family) list(ctx context.Context, std *cli.Streams, remote *cli.Remote) ([]*identity, error) {
 	s, err := f.connect(ctx, std, remote)
 	if err != nil {
 		return nil, err
 	}
-	for _, kind := range f.kinds {
+	return s.identities(ctx)
+}
+
+func (s *session) identities(ctx context.Context) (all []*identity, err error) {
+	for _, kind := range s.kinds {
 		all, err = s.appendKind(ctx, all, kind)
 		if err != nil {
 			return nil, err

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
 type userDetails struct {
@@ -52,7 +53,11 @@ type userList struct {
 }
 
 func (c *userList) Run(ctx context.Context, std *cli.Streams) error {
-	all, err := people.list(ctx, std, &c.Remote)
+	s, err := people.connect(ctx, std, &c.Remote)
+	if err != nil {
+		return err
+	}
+	all, err := s.identities(ctx)
 	if err != nil {
 		return err
 	}
@@ -70,7 +75,44 @@ func (c *userList) Run(ctx context.Context, std *cli.Streams) error {
 		users = append(users, d)
 		rows = append(rows, []string{d.Name, d.Created.Format(time.RFC3339), cell(d.Teams), cell(append(d.levels(), d.Additions...))})
 	}
-	return c.List(std, users, rows)
+	if err := c.List(std, users, rows); err != nil {
+		return err
+	}
+	if err := s.noteOtherUsers(ctx, all); err != nil {
+		s.note("Warning: could not check for IAM users that kmsd user did not make: %v", err)
+	}
+	return nil
+}
+
+// noteOtherUsers names the IAM users that neither kmsd user list nor kmsd app list shows.
+func (s *session) noteOtherUsers(ctx context.Context, listed []*identity) error {
+	isListed := map[string]bool{}
+	for _, a := range listed {
+		isListed[a.Arn] = true
+	}
+	type response struct {
+		Users []entity `xml:"Users>member"`
+	}
+	for page, err := range kmsclient.Pages[response](ctx, s.Client, "iam:ListUsers", input{}) {
+		if err != nil {
+			return err
+		}
+		for _, u := range page.Users {
+			if !isListed[u.Arn] && !s.isApplication(ctx, u) {
+				s.note("Not listed, because kmsd user did not make it: %s", u.Arn)
+			}
+		}
+	}
+	return nil
+}
+
+// isApplication reports false if the user's tags cannot be read.
+func (s *session) isApplication(ctx context.Context, u entity) bool {
+	if u.Path != apps.path {
+		return false
+	}
+	a, err := s.principal(ctx, "Get", user, u.UserName, input{}) // lists have no tags
+	return err == nil && apps.owns(a.entity, u.UserName)
 }
 
 type userShow struct {
