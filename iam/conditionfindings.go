@@ -116,13 +116,23 @@ func (c reviewed) findingForFreeText() (code, detail string) {
 	case c.isTypeSensitive():
 		return "untyped-value", "compares a value that can be any text. Text of the wrong type now satisfies no Allow, " +
 			`a Deny treats everything except "true" as false, and addresses, numbers and dates are read as AWS reads them.`
-	case slices.ContainsFunc(c.texts, func(p pattern) bool { return strings.Contains(p.text, anyOne) }):
+	case slices.ContainsFunc(c.texts, c.hasWildcardForFreeText):
 		return "single-character-wildcard", `has a "?", which now matches one UTF-16 code unit: ` +
 			"a character such as an emoji counts as two."
 	case c.isClaim() && c.negated && c.set == noSet && !c.deny && !isSingleClaim(c.key):
 		return "negated-claim", "now allows only if every value of the claim differs from the listed ones."
 	}
 	return "", ""
+}
+
+// hasWildcardForFreeText reports whether a pattern has a "?" that may meet a character outside ASCII.
+// The six random characters at the end of a secret's ARN are always ASCII.
+func (c reviewed) hasWildcardForFreeText(p pattern) bool {
+	text := p.text
+	if c.key == "kms:encryptioncontext:secretarn" {
+		text = strings.TrimSuffix(text, "-"+strings.Repeat(anyOne, 6))
+	}
+	return strings.Contains(text, anyOne)
 }
 
 // freeTextKeys are the keys with a fixed name whose values callers or administrators choose.

@@ -146,3 +146,19 @@ func TestPolicyReviewErrors(t *testing.T) {
 		}
 	}
 }
+
+func TestGeneratedPoliciesHaveNoFindings(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.newSecret("db", s.key)
+		s.putParameter("/shop/a", s.key)
+		for i, rights := range []string{
+			"--no-rights", "--key shop --secret db --parameter-path /shop",
+			"--read-secrets db --read-secrets a/ --write-secrets new --write-secrets b/",
+			"--read-parameters /shop/a --read-parameters /a/ --write-parameters /new --write-parameters /b/",
+		} {
+			s.app(0, fmt.Sprintf("create a%d %s", i, rights))
+			s.kmsd(0, fmt.Sprintf("team create t%d %s", i, rights))
+		}
+		s.kmsd(0, "policy review", "No findings")
+	})
+}
