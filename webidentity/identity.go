@@ -1,6 +1,7 @@
 package webidentity
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -74,14 +75,25 @@ func (i *Identity) VerifiedEmail() string {
 // Values returns a claim's values by the name that follows the provider's URL in a condition key:
 // in lowercase, with a dot between an object's name and its members' names. A claim that is absent,
 // empty or of an unsupported type has no values. If several claims have the name, known is false.
+// It is also false for an email_verified that would vouch for an address that VerifiedEmail rejects.
 func (i *Identity) Values(name string) (values []string, known bool) {
 	if i.keys == nil {
 		i.keys = map[string][]string{}
 		i.flatten("", i.token.claims, maxDepth)
 		i.keys["oaud"], i.keys["aud"] = i.keys["aud"], []string{i.Audience}
+		if i.onlyLooksVerified() {
+			i.keys["email_verified"] = nil
+		}
 	}
 	values, ok := i.keys[name]
 	return values, !ok || values != nil
+}
+
+// onlyLooksVerified reports whether conditions would see a verified address although VerifiedEmail finds
+// none. That happens with lists, and with claims such as Email_Verified that differ from the standard in case.
+func (i *Identity) onlyLooksVerified() bool {
+	looksVerified := len(i.keys["email"]) > 0 && slices.Contains(i.keys["email_verified"], "true")
+	return looksVerified && i.VerifiedEmail() == ""
 }
 
 // maxDepth is how deeply a claim can be nested and still be a condition key.

@@ -24,9 +24,10 @@ type Report struct {
 	Thumbprints []string
 	// PinnedUntil is set if one of them is that of a server's own certificate, and is its expiry.
 	PinnedUntil time.Time
-	// TokenEndpoint and Scopes are from the discovery document.
+	// TokenEndpoint, Scopes and SubjectTypes are from the discovery document.
 	TokenEndpoint string
 	Scopes        []string
+	SubjectTypes  []string
 }
 
 // Probe gets an issuer's keys in the same way as Refresh, but neither reads nor fills a cache. If ca is
@@ -75,10 +76,12 @@ func (s *Source) probe(ctx context.Context, q keysRequest) Report {
 	var optional struct {
 		TokenEndpoint string   `json:"token_endpoint"`
 		Scopes        []string `json:"scopes_supported"`
+		SubjectTypes  []string `json:"subject_types_supported"`
 	}
 	_ = json.Unmarshal(f.discovery, &optional) // members of other types are left out
 	f.report.TokenEndpoint = optional.TokenEndpoint
 	f.report.Scopes = optional.Scopes
+	f.report.SubjectTypes = optional.SubjectTypes
 	return f.report
 }
 

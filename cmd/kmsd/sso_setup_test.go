@@ -90,14 +90,15 @@ func (s *signOnSite) console() string {
 	return response.Header.Get("Content-Security-Policy") + string(config)
 }
 
-// offerGroupsAndTokenOrigin makes a provider publish the scope "groups", and a token endpoint at another origin.
+// offerGroupsAndTokenOrigin makes a provider publish the scope "groups", pairwise subjects, and a token endpoint at another origin.
 func offerGroupsAndTokenOrigin(issuer *fakeissuer.Issuer) {
 	issuer.Answer(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/keys" {
 			_, _ = w.Write(fakeissuer.JWKS(map[string]crypto.PublicKey{"one": issuer.Key.Public()}))
 			return
 		}
-		fmt.Fprintf(w, `{"issuer":%q,"jwks_uri":%q,"scopes_supported":["openid","groups"],"token_endpoint":"https://tokens.invalid/token?p=a"}`,
+		fmt.Fprintf(w, `{"issuer":%q,"jwks_uri":%q,"scopes_supported":["openid","groups"],"subject_types_supported":["pairwise"],`+
+			`"token_endpoint":"https://tokens.invalid/token?p=a"}`,
 			issuer.URL, issuer.URL+"/keys")
 	})
 }
@@ -132,6 +133,8 @@ func TestSSOSetup(t *testing.T) {
 	s.wantFailure(second, "not confirmed")
 	s.wantTexts(s.do(second+" --yes"), "$FIRST for the client terminal are now refused", "kmsd team update shop --group")
 	s.wantTexts(s.console(), "connect-src 'self' $SECOND https://tokens.invalid;", `"scopes":["openid","email","profile","groups"]`)
+	s.wantTexts(s.do(second+" --cli-client terminal"), "The provider uses pairwise subjects")
+	s.do(second + " --cli-client kmsd --yes")
 	steps(second+" --scope openid", second)(s.faultSite)
 	s.wantTexts(s.do("GET /v1/sso"), `"scopes":["openid"],"origins":["https://tokens.invalid"]`)
 	s.wantTexts(s.teamsOf(s.first, "kmsd"), "InvalidIdentityToken")

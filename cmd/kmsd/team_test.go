@@ -174,7 +174,6 @@ func TestTeamAndUserChangeOnlyWhatTheyMade(t *testing.T) {
 		for _, flags := range []string{
 			"", "--read-secrets a/*", "--write-secrets ${aws:username}/", "--write-secrets=", "--read-parameters /", "--write-parameters /a*/",
 			"--policy Missing", "--key shop --group a", "--key shop --group=", "--key shop --group a --issuer " + firstIssuer,
-			"--key shop --group a --groups-claim Email --audience a --issuer " + firstIssuer,
 			"--key shop --group * --audience a --issuer " + firstIssuer,
 		} {
 			s.kmsd(2, "team create shop "+flags)

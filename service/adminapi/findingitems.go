@@ -7,6 +7,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
+	"github.com/kmsd/kmsd/internal/apis/teamclaims"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/admin"
@@ -32,12 +33,25 @@ type reviewItem struct {
 	find                 func() []iam.Finding
 }
 
-// policy returns the find function of a stored policy.
-func (p *findingsPage) policy(hash [32]byte, kind iam.Kind) func() []iam.Finding {
-	return func() []iam.Finding { return p.policies.of(p.view, policyID{hash: hash, kind: kind}) }
+// trustPolicy returns the find function of a role's trust policy. For a team, it adds the repair command.
+func (p *findingsPage) trustPolicy(role *fsm.Identity) func() []iam.Finding {
+	return func() []iam.Finding {
+		found := p.policies.of(p.view, policyID{hash: role.Trust, kind: iam.TrustPolicy})
+		team, hasPrefix := strings.CutPrefix(role.Name, kms.TeamPrefix)
+		if !hasPrefix || role.Path != kms.TeamPath {
+			return found
+		}
+		found = slices.Clone(found) // roles with the same policy share the cached findings
+		for i := range found {
+			if found[i].Code == iam.FindingUnverifiedEmail {
+				found[i].Detail += " " + teamclaims.Repair(role.Account, team)
+			}
+		}
+		return found
+	}
 }
 
-// identityPolicy is like policy for an identity policy, whose findings depend on the account's replicas.
+// identityPolicy returns the find function of an identity policy, whose findings depend on the account's replicas.
 func (p *findingsPage) identityPolicy(hash [32]byte, account string) func() []iam.Finding {
 	return func() []iam.Finding {
 		if p.replication == nil {
@@ -47,7 +61,7 @@ func (p *findingsPage) identityPolicy(hash [32]byte, account string) func() []ia
 	}
 }
 
-// keyPolicy is like policy for a key policy, whose statements may name another key by mistake.
+// keyPolicy returns the find function of a key policy, whose statements may name another key by mistake.
 func (p *findingsPage) keyPolicy(k *fsm.Key) func() []iam.Finding {
 	return func() []iam.Finding {
 		id := policyID{hash: k.PolicyHash, kind: iam.KeyPolicy}
@@ -83,7 +97,7 @@ func tagItems(arn string, tags []fsm.Tag) []reviewItem {
 func identityItems(p *findingsPage, i *fsm.Identity) (items []reviewItem) {
 	arn := i.ARN()
 	if i.Kind == fsm.KindRole {
-		items = append(items, reviewItem{arn, wire.FindingTrustPolicy, "", p.policy(i.Trust, iam.TrustPolicy)})
+		items = append(items, reviewItem{arn, wire.FindingTrustPolicy, "", p.trustPolicy(i)})
 	}
 	for _, inline := range i.Inline {
 		items = append(items, reviewItem{arn, wire.FindingInlinePolicy, inline.Name, p.identityPolicy(inline.Hash, i.Account)})

@@ -64,6 +64,7 @@ func policyFindings(text string, id policyID) []iam.Finding {
 	found := iam.ConditionFindings(text, kind)
 	if kind == iam.TrustPolicy {
 		found = append(found, iam.TrustFindings(text)...)
+		found = append(found, iam.EmailFindings(text)...)
 	} else {
 		found = append(found, iam.DefaultFindings(text, kind)...)
 	}

@@ -86,9 +86,10 @@ type CheckSignOnResponse struct {
 	Thumbprints []string `json:"thumbprints,omitempty"`
 	// PinnedUntil is set if a thumbprint is that of a server's own certificate, and is its expiry.
 	PinnedUntil time.Time `json:"pinnedUntil,omitzero"`
-	// TokenEndpoint and Scopes are from the provider's discovery document, unless the keys are from a file.
+	// TokenEndpoint, Scopes and SubjectTypes are from the provider's discovery document, unless the keys are from a file.
 	TokenEndpoint string   `json:"tokenEndpoint,omitempty"`
 	Scopes        []string `json:"scopes,omitempty"`
+	SubjectTypes  []string `json:"subjectTypes,omitempty"`
 }
 
 // ListOwnTeamsRequest is POST /v1/sso/teams. It is not signed.

@@ -91,6 +91,6 @@ func (a *api) checkSignOn(ctx context.Context, r *service.Request, in *admin.Che
 	})
 	return &admin.CheckSignOnResponse{
 		AccountID: r.Principal.Account, Problem: found.Problem, Thumbprints: found.Thumbprints, PinnedUntil: found.PinnedUntil,
-		TokenEndpoint: found.TokenEndpoint, Scopes: found.Scopes,
+		TokenEndpoint: found.TokenEndpoint, Scopes: found.Scopes, SubjectTypes: found.SubjectTypes,
 	}, err
 }

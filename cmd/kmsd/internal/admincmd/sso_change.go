@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/iam"
+	"github.com/kmsd/kmsd/internal/apis/teamclaims"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/node/compare"
@@ -90,14 +92,14 @@ func (c *signOnChange) report(ctx context.Context) error {
 	return nil
 }
 
-// noteOutdatedTeams names the teams that trust another issuer, claim or set of clients.
+// noteOutdatedTeams names the teams that trust another issuer, claim or set of clients, or unverified addresses.
 func (c *signOnChange) noteOutdatedTeams(ctx context.Context, s *admin.SignOn) {
 	expected := append(s.Audiences(), s.ProviderName()+":"+s.GroupsClaim)
 	in := kmsclient.Input{"PathPrefix": kms.TeamPath}
 	for {
 		var page struct {
-			Roles  []struct{ RoleName, AssumeRolePolicyDocument string } `xml:"ListRolesResult>Roles>member"`
-			Marker string                                                `xml:"ListRolesResult>Marker"`
+			Roles  []struct{ RoleName, Arn, AssumeRolePolicyDocument string } `xml:"ListRolesResult>Roles>member"`
+			Marker string                                                     `xml:"ListRolesResult>Marker"`
 		}
 		if err := c.cluster.CallIAM(ctx, "ListRoles", in, &page); err != nil {
 			c.note("The teams were not checked against these settings; see kmsd team list. %v", err)
@@ -105,12 +107,16 @@ func (c *signOnChange) noteOutdatedTeams(ctx context.Context, s *admin.SignOn) {
 		}
 		for _, role := range page.Roles {
 			trust, _ := url.PathUnescape(role.AssumeRolePolicyDocument)
+			name := strings.TrimPrefix(role.RoleName, kms.TeamPrefix)
+			if len(iam.EmailFindings(trust)) > 0 {
+				arn, _ := kms.ParseARN(role.Arn)
+				c.note("Warning: the team %s admits unverified email addresses. %s", name, teamclaims.Repair(arn.Account, name))
+			}
 			lacks := func(text string) bool {
 				quoted, _ := json.Marshal(text)
 				return !strings.Contains(trust, string(quoted))
 			}
 			if !lacks("Federated") && slices.ContainsFunc(expected, lacks) {
-				name := strings.TrimPrefix(role.RoleName, "team-")
 				c.note("The groups of the team %s are for other settings. Name them again: kmsd team update %s --group GROUP", name, name)
 			}
 		}

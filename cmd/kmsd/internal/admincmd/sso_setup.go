@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/apis/teamclaims"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/handlers/signon"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -69,7 +70,32 @@ func (c *ssoSetupCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	change.note("At the provider, allow the redirect URIs %s/console/ and http://127.0.0.1:9499/callback.", change.cluster.Endpoint())
 	change.note("To give a group access, run: kmsd team update TEAM --group GROUP")
+	change.warnOfClaim(next.GroupsClaim)
+	change.warnOfTwoSubjects(next, found.SubjectTypes)
 	return change.report(ctx)
+}
+
+func (c *signOnChange) warnOfClaim(claim string) {
+	if teamclaims.IsEmail(claim) {
+		c.note("Warning: %s", teamclaims.VerificationWarning)
+	}
+	if warning := teamclaims.Warning(claim); warning != "" {
+		c.note("Warning: %s", warning)
+	}
+}
+
+// warnOfTwoSubjects warns if the console and terminals may know a person by different subjects. The
+// provider's subject types are unknown if its keys are from a file, or if a node runs an earlier release.
+func (c *signOnChange) warnOfTwoSubjects(s *admin.SignOn, subjectTypes []string) {
+	if s.CLIClientID == s.ClientID || slices.Equal(subjectTypes, []string{"public"}) {
+		return
+	}
+	cause := "If the provider uses pairwise subjects for these clients,"
+	if slices.Equal(subjectTypes, []string{"pairwise"}) {
+		cause = "The provider uses pairwise subjects, so"
+	}
+	c.note("Warning: %s a person has one subject in the console and another in terminals, and blocking one leaves the other working. "+
+		"Block both, or use one client for both by passing the value of --client in --cli-client.", cause)
 }
 
 // readCA returns only the certificates of --issuer-ca, because such a file may also hold a private key.

@@ -56,6 +56,7 @@ func TestGoldenTeamPolicies(t *testing.T) {
 		Rights                                                                 rights
 		SignOn                                                                 signOn
 		AppPolicy, TeamPolicy, EmptyTeamPolicy, TrustPolicy, ClosedTrustPolicy json.RawMessage
+		EmailTrustPolicy                                                       json.RawMessage
 	}
 	text, err := os.ReadFile("testdata/teams.json")
 	if err != nil {
@@ -73,7 +74,12 @@ func TestGoldenTeamPolicies(t *testing.T) {
 			t.Errorf("got %s, and recognized is %t", r.policy(), recognized)
 		}
 	}
-	for want, o := range map[string]signOn{string(golden.TrustPolicy): golden.SignOn, string(golden.ClosedTrustPolicy): {}} {
+	byEmail := golden.SignOn
+	byEmail.Claim = "Email"
+	byEmail.Groups = []string{"ada@example.com"}
+	for want, o := range map[string]signOn{
+		string(golden.TrustPolicy): golden.SignOn, string(golden.EmailTrustPolicy): byEmail, string(golden.ClosedTrustPolicy): {},
+	} {
 		if _, recognized := signOnOf(want, golden.Account); !recognized || !o.policy(golden.Account).equals(want) {
 			t.Errorf("got %s, and recognized is %t", o.policy(golden.Account), recognized)
 		}

@@ -91,6 +91,9 @@ func (s *session) printPlan(plan teamPlan) error {
 	out := map[string]any{"policy": plan.rights.policy(), "managedPolicies": append([]string{}, plan.managed...)}
 	if plan.signOn != nil {
 		out["trustPolicy"] = plan.signOn.policy(s.account)
+		if warning := plan.signOn.claimWarning(); warning != "" {
+			s.note("Warning: %s", warning)
+		}
 	}
 	return s.std.JSON(out)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/apis/teamclaims"
 )
 
 type teamCreate struct {
@@ -33,6 +34,9 @@ func (c *teamCreate) Run(ctx context.Context, std *cli.Streams) error {
 	plan, err := c.plan(ctx, s)
 	if err != nil {
 		return err
+	}
+	if plan.signOn.admitsByEmail() {
+		s.note("Warning: %s", teamclaims.VerificationWarning)
 	}
 	if c.DryRun {
 		return s.printPlan(plan)
@@ -96,7 +100,7 @@ func (a *identity) completeTeam(ctx context.Context, plan teamPlan) error {
 	if err != nil {
 		return a.incomplete(a.name(), err)
 	}
-	sameTrust := plan.signOn.policy(a.account).equals(unescape(a.AssumeRolePolicyDocument))
+	sameTrust := plan.signOn.generates(unescape(a.AssumeRolePolicyDocument), a.account)
 	sameRights := plan.rights.generates(p.text) && slices.Equal(p.others(), plan.managed)
 	hasMore := len(without(p.others(), plan.managed)) > 0
 	if !sameTrust || hasMore || (p.attached && !sameRights) {

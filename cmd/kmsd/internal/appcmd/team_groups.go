@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/apis/teamclaims"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -38,8 +39,25 @@ func (o signOn) sharesGroupsWith(other signOn) bool {
 	return o.provider() == other.provider() && o.Claim == other.Claim
 }
 
-// policy returns the trust policy.
+// admitsByEmail reports whether the groups are email addresses.
+func (o signOn) admitsByEmail() bool { return len(o.Groups) > 0 && teamclaims.IsEmail(o.Claim) }
+
+// policy returns the trust policy. An email address counts only if the provider has verified it.
 func (o signOn) policy(account string) document {
+	d := o.basicPolicy(account)
+	if o.admitsByEmail() {
+		d.Statement[0].Condition["StringEquals"][o.provider()+":email_verified"] = []string{"true"}
+	}
+	return d
+}
+
+// generates reports whether a text is this trust policy, from this release or an earlier one.
+func (o signOn) generates(text, account string) bool {
+	return o.policy(account).equals(text) || o.basicPolicy(account).equals(text)
+}
+
+// basicPolicy tests only the audience and the groups.
+func (o signOn) basicPolicy(account string) document {
 	if len(o.Groups) == 0 {
 		nobody := statement{Effect: "Deny", Principal: map[string]string{"AWS": "*"}, Action: []string{"sts:AssumeRole"}}
 		return document{Version: policyVersion, Statement: []statement{nobody}}
@@ -52,7 +70,7 @@ func (o signOn) policy(account string) document {
 	return d
 }
 
-// signOnOf is the inverse of policy. It returns false for a text that policy does not produce.
+// signOnOf is the inverse of policy. It returns false for a text that no release produces.
 func signOnOf(text, account string) (o signOn, generated bool) {
 	var d document
 	if json.Unmarshal([]byte(text), &d) != nil || len(d.Statement) == 0 {
@@ -63,7 +81,7 @@ func signOnOf(text, account string) (o signOn, generated bool) {
 	for key, groups := range s.Condition[anyGroup] {
 		o = signOn{"https://" + provider, s.Condition["StringEquals"][provider+":aud"], strings.TrimPrefix(key, provider+":"), groups}
 	}
-	if !o.policy(account).equals(text) {
+	if !o.generates(text, account) {
 		return signOn{}, false
 	}
 	return o, true
@@ -73,14 +91,25 @@ func (a *identity) signOn() (signOn, bool) {
 	return signOnOf(unescape(a.AssumeRolePolicyDocument), a.account)
 }
 
+// admitsUnverified reports whether an earlier release stored the team's addresses without email_verified.
+func (a *identity) admitsUnverified() bool {
+	own, _ := a.signOn()
+	return own.admitsByEmail() && !own.policy(a.account).equals(unescape(a.AssumeRolePolicyDocument))
+}
+
+// claimWarning returns "" unless people may be able to put themselves into the groups.
+func (o signOn) claimWarning() string {
+	if len(o.Groups) == 0 {
+		return ""
+	}
+	return teamclaims.Warning(o.Claim)
+}
+
 func (f *GroupFlags) checkGroups() error {
 	namesProvider := cmp.Or(f.Issuer, f.Audience, f.GroupsClaim) != "" || f.AddAudience
 	isComplete := issuerURL.MatchString(f.Issuer) && f.Audience != "" && len(f.Group) > 0
 	if namesProvider && !isComplete {
 		return cli.Usagef("another provider needs --issuer with its https:// URL, --audience and --group")
-	}
-	if strings.EqualFold(f.GroupsClaim, "email") {
-		return cli.Usagef("--groups-claim email would admit addresses that the provider has not verified")
 	}
 	return checkLiteral(append([]string{f.Issuer, f.Audience, f.GroupsClaim}, f.Group...)...)
 }

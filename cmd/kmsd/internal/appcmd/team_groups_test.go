@@ -19,7 +19,7 @@ func TestGroupFlags(t *testing.T) {
 		{GroupFlags{Group: dev, Audience: "kms"}, incomplete},
 		{GroupFlags{Group: dev, AddAudience: true}, incomplete},
 		{GroupFlags{Issuer: testIssuer, Audience: "kms"}, incomplete},
-		{GroupFlags{Group: dev, Issuer: testIssuer, Audience: "kms", GroupsClaim: "Email"}, "not verified"},
+		{GroupFlags{Group: dev, Issuer: testIssuer, Audience: "kms", GroupsClaim: "Email"}, ""},
 		{GroupFlags{Group: []string{"*"}}, "one exact value"},
 	} {
 		wantRefusal(t, tt.flags, tt.flags.checkGroups(), tt.refusal)

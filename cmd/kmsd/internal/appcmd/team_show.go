@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/apis/teamclaims"
 )
 
 type teamList struct {
@@ -110,7 +111,7 @@ func (a *identity) teamAdditions(ctx context.Context, p *storedPolicy) (all []st
 	return all, nil
 }
 
-// groups warns if single sign-on does not lead to a team's groups.
+// groups warns if strangers may get into a team's groups, or if single sign-on does not lead to them.
 func (c *checker) groups(ctx context.Context) {
 	own, generated := c.signOn()
 	if !generated {
@@ -118,6 +119,12 @@ func (c *checker) groups(ctx context.Context) {
 	}
 	if len(own.Groups) == 0 {
 		return
+	}
+	if c.admitsUnverified() {
+		c.warn("the team admits unverified email addresses. %s", teamclaims.Repair(c.account, c.name()))
+	}
+	if warning := own.claimWarning(); warning != "" {
+		c.warn("%s", warning)
 	}
 	switch active, err := c.activeSignOn(ctx); {
 	case err != nil:

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/apis/teamclaims"
 )
 
 type teamUpdate struct {
@@ -15,9 +16,10 @@ type teamUpdate struct {
 	PolicyFlag
 	GroupFlags
 	RemovalFlags
-	RemovePolicy []string `sep:"none" placeholder:"NAME" help:"A managed policy that it loses."`
-	RemoveGroup  []string `sep:"none" placeholder:"NAME" help:"A group whose members may no longer sign in to the team."`
-	DryRun       bool     `help:"Print the new policies, and change nothing."`
+	RemovePolicy         []string `sep:"none" placeholder:"NAME" help:"A managed policy that it loses."`
+	RemoveGroup          []string `sep:"none" placeholder:"NAME" help:"A group whose members may no longer sign in to the team."`
+	RequireVerifiedEmail bool     `help:"Repair a team that admits unverified email addresses. Its provider, clients and addresses stay."`
+	DryRun               bool     `help:"Print the new policies, and change nothing."`
 	cli.Format
 	cli.Remote
 }
@@ -26,7 +28,7 @@ func (c *teamUpdate) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.checkGroups(); err != nil {
 		return err
 	}
-	if c.empty() && c.removesNothing() && len(slices.Concat(c.Policy, c.Group, c.RemovePolicy, c.RemoveGroup)) == 0 {
+	if c.keepsRightsAndGroups() && !c.RequireVerifiedEmail {
 		return cli.Usagef("name a change, such as --group NAME or --remove-secret PREFIX/")
 	}
 	a, err := teams.open(ctx, std, &c.Remote, c.Name)
@@ -39,7 +41,26 @@ func (c *teamUpdate) Run(ctx context.Context, std *cli.Streams) error {
 	return a.updateAndShow(ctx, func(ctx context.Context) error { return c.update(ctx, a) }, func() error { return a.showTeam(ctx, c.JSON) })
 }
 
+func (c *teamUpdate) keepsRightsAndGroups() bool {
+	return c.empty() && c.removesNothing() && len(slices.Concat(c.Policy, c.Group, c.RemovePolicy, c.RemoveGroup)) == 0
+}
+
+// repair changes only the trust policy, so it also works if the team's rights were edited by other means.
+func (c *teamUpdate) repair(ctx context.Context, a *identity) error {
+	next, err := c.newSignOn(ctx, a)
+	if err != nil {
+		return err
+	}
+	if c.DryRun {
+		return a.std.JSON(map[string]any{"trustPolicy": next.policy(a.account)})
+	}
+	return c.putSignOn(ctx, a, *next)
+}
+
 func (c *teamUpdate) update(ctx context.Context, a *identity) error {
+	if c.keepsRightsAndGroups() {
+		return c.repair(ctx, a)
+	}
 	p, members, err := a.loadTeam(ctx)
 	if err != nil {
 		return err
@@ -65,15 +86,20 @@ func (c *teamUpdate) update(ctx context.Context, a *identity) error {
 	if plan.signOn == nil {
 		return nil
 	}
+	return c.putSignOn(ctx, a, *plan.signOn)
+}
+
+func (c *teamUpdate) putSignOn(ctx context.Context, a *identity, next signOn) error {
 	if err := c.prepareIssuer(ctx, a.session); err != nil {
 		return err
 	}
 	old, _ := a.signOn()
-	if err := a.putTrustPolicy(ctx, plan.signOn.policy(a.account)); err != nil {
+	admittedUnverified := a.admitsUnverified()
+	if err := a.putTrustPolicy(ctx, next.policy(a.account)); err != nil {
 		return err
 	}
-	dropsGroups := len(old.Groups) > 0 && !old.sharesGroupsWith(*plan.signOn)
-	if dropsGroups || len(c.RemoveGroup) > 0 {
+	dropsGroups := len(old.Groups) > 0 && !old.sharesGroupsWith(next)
+	if dropsGroups || admittedUnverified || len(c.RemoveGroup) > 0 {
 		a.note("Existing sessions have the team's rights, also new ones, until they expire. To end a person's now, run kmsd user block.")
 	}
 	return nil
@@ -104,7 +130,7 @@ func (c *teamUpdate) plan(ctx context.Context, a *identity, p *storedPolicy) (pl
 
 // newSignOn returns nil if the trust policy stays.
 func (c *teamUpdate) newSignOn(ctx context.Context, a *identity) (*signOn, error) {
-	if len(c.Group)+len(c.RemoveGroup) == 0 {
+	if len(c.Group)+len(c.RemoveGroup) == 0 && !c.RequireVerifiedEmail {
 		return nil, nil
 	}
 	old, generated := a.signOn()
@@ -124,9 +150,16 @@ func (c *teamUpdate) newSignOn(ctx context.Context, a *identity) (*signOn, error
 	if err != nil {
 		return nil, err
 	}
+	if c.RequireVerifiedEmail && !next.admitsByEmail() {
+		return nil, cli.Usagef("--require-verified-email is only for a team whose groups are addresses in the claim email")
+	}
 	if unnamed := without(next.Groups, c.Group); a.unlocked && len(unnamed) > 0 {
 		return nil, fmt.Errorf("without the lock, keeping a group could undo another command's revocation. "+
 			"Nothing was changed. Also name these with --group or --remove-group: %s", cell(unnamed))
+	}
+	alreadyRequired := old.sharesGroupsWith(*next) && !a.admitsUnverified()
+	if next.admitsByEmail() && !alreadyRequired {
+		a.note("Warning: %s", teamclaims.VerificationWarning)
 	}
 	return next, nil
 }
