@@ -10,6 +10,7 @@ import {
   type SignOn,
   type Trust,
 } from '../src/iam/rights';
+import { admitsUnverified } from '../src/iam/trust';
 import { toCsv } from '../src/audit/files';
 import { parseEvent } from '../src/audit/record';
 import { operationsByRemedy } from '../src/people/remedies';
@@ -29,6 +30,13 @@ test('the policy of kmsd app create --no-rights is recognized', () => {
   expect(rightsOf(JSON.stringify({ Version: '2012-10-17', Statement }))?.keys).toEqual({});
 });
 
+test('a team that admits unverified addresses is recognized', () => {
+  const policy = (claim: string) =>
+    teamTrustPolicy({ issuer: 'https://id.test:8443', audiences: ['kmsd'], claim, groups: ['a'] }, '111122223333');
+  expect(admitsUnverified(policy('groups').replace(':groups', ':Email'))).toBe(true);
+  for (const claim of ['email', 'groups', 'custom:email']) expect(admitsUnverified(policy(claim))).toBe(false);
+});
+
 test('the policies are those of kmsd team create', () => {
   type Golden = { account: string; rights: Rights; signOn: SignOn };
   const { account, rights, signOn, ...policies } = JSON.parse(
@@ -41,6 +49,7 @@ test('the policies are those of kmsd team create', () => {
     teamPolicy: teamPolicy(rights),
     emptyTeamPolicy: teamPolicy({ keys: {}, secrets: [], parameterPaths: [] }),
     trustPolicy: teamTrustPolicy(signOn, account),
+    emailTrustPolicy: teamTrustPolicy({ ...signOn, claim: 'Email', groups: ['ada@example.com'] }, account),
     closedTrustPolicy: teamTrustPolicy({ ...signOn, groups: [] }, account),
   };
   expect(Object.fromEntries(Object.entries(generated).map(([name, text]) => [name, JSON.parse(text)]))).toEqual(

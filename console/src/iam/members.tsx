@@ -3,13 +3,14 @@ import { permitted } from '../session/permitted';
 import { useLoad } from '../ui/useLoad';
 import { listAll, type Entity } from './api';
 import { LoadedCell } from './columns';
-import { trustedClaims } from './trust';
+import { admitsUnverified, trustedClaims } from './trust';
 
 /** Names the groups at the identity provider that a team's role admits. */
 export function providerGroups(role: Entity): string {
-  return trustedClaims(role, 'ForAnyValue:StringEquals')
+  const groups = trustedClaims(role, 'ForAnyValue:StringEquals')
     .map(({ provider, values }) => `${values.join(', ')} at ${provider}`)
     .join('; ');
+  return admitsUnverified(role.trust) ? `${groups} (admits unverified addresses: see kmsd team show)` : groups;
 }
 
 /** Names the users in a team's group. */

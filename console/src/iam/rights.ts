@@ -173,11 +173,16 @@ export function trustPolicy(trust: Trust, account: string): string {
   return admit(trust, account, { StringEquals });
 }
 
+/** Condition keys ignore case. */
+export const isEmailClaim = (claim: string) => claim.toLowerCase() === 'email';
+
+/** An email address counts only if the provider has verified it. */
 export function teamTrustPolicy(signOn: SignOn | undefined, account: string): string {
   const nobody = { Effect: 'Deny', Principal: { AWS: '*' }, Action: ['sts:AssumeRole'] };
   if (!signOn?.groups.length) return JSON.stringify({ Version, Statement: [nobody] });
+  const verified = isEmailClaim(signOn.claim) ? { [`${providerOf(signOn)}:email_verified`]: ['true'] } : {};
   return admit(signOn, account, {
-    StringEquals: { [`${providerOf(signOn)}:aud`]: sortedSet(signOn.audiences) },
+    StringEquals: { [`${providerOf(signOn)}:aud`]: sortedSet(signOn.audiences), ...verified },
     // ForAllValues would admit people without any group.
     'ForAnyValue:StringEquals': { [`${providerOf(signOn)}:${signOn.claim}`]: sortedSet(signOn.groups) },
   });

@@ -5,12 +5,23 @@ interface Statement {
   Condition?: Record<string, Record<string, string | string[]> | undefined>;
 }
 
+function allowStatements(trust: Entity['trust']): Statement[] {
+  const { Statement = [] } = JSON.parse(trust || '{}') as { Statement?: Statement | Statement[] };
+  return [Statement].flat().filter(({ Effect }) => Effect === 'Allow');
+}
+
+/** Reports whether a trust policy tests an email address, but not whether it is verified. */
+export function admitsUnverified(trust: Entity['trust']): boolean {
+  return allowStatements(trust).some(({ Condition = {} }) => {
+    const keys = Object.values(Condition).flatMap((values) => Object.keys(values ?? {}));
+    const claims = keys.map((key) => key.replace(/^.*?:(?=\D)/, '').toLowerCase());
+    return claims.includes('email') && !claims.includes('email_verified');
+  });
+}
+
 /** Returns the claims other than the audience that a role's trust policy compares with an operator. */
 export function trustedClaims({ trust }: Entity, operator: string): { provider: string; values: string[] }[] {
-  const { Statement = [] } = JSON.parse(trust || '{}') as { Statement?: Statement | Statement[] };
-  return [Statement]
-    .flat()
-    .filter(({ Effect }) => Effect === 'Allow')
+  return allowStatements(trust)
     .flatMap(({ Condition }) => Object.entries(Condition?.[operator] ?? {}))
     .filter(([key]) => !key.endsWith(':aud'))
     .map(([key, values]) => ({ provider: key.replace(/:\D.*/, ''), values: [values].flat() }));

@@ -3,7 +3,7 @@ import { requireFree, type Plan } from '../apps/plan';
 import { checkSize, findRights } from '../apps/lookup';
 import { iamCall, unlessMissing } from '../iam/api';
 import { marks, ownPolicy, pathOf, teamEntity } from '../iam/layout';
-import { describeRights, teamPolicy, teamTrustPolicy, type SignOn } from '../iam/rights';
+import { describeRights, isEmailClaim, teamPolicy, teamTrustPolicy, type SignOn } from '../iam/rights';
 import { loadConfig } from '../session/config';
 import type { Session } from '../session/context';
 
@@ -23,12 +23,17 @@ function warningOf({ policy }: FormTexts): string | undefined {
   return 'In the operator account, an administrator can reach every key of the cluster, in all accounts.';
 }
 
+type Provider = Omit<SignOn, 'groups'> & { warning: string | undefined };
+
+const verificationWarning = 'People whose tokens lack email_verified=true cannot sign in to this team.';
+
 /** Returns the provider of the account's single sign-on, if it has one. */
-export async function loadSignOn(account: string): Promise<Omit<SignOn, 'groups'> | undefined> {
+export async function loadSignOn(account: string): Promise<Provider | undefined> {
   const { oidc } = await loadConfig();
   if (oidc?.accountId !== account) return undefined;
   const { issuer, clientId, cliClientId = clientId, groupsClaim = 'groups' } = oidc;
-  return { issuer, audiences: [clientId, cliClientId], claim: groupsClaim };
+  const warning = isEmailClaim(groupsClaim) ? verificationWarning : oidc.claimWarning;
+  return { issuer, audiences: [clientId, cliClientId], claim: groupsClaim, warning };
 }
 
 export async function planPerson({ client, identity }: Session, form: FormTexts): Promise<Plan> {
@@ -54,7 +59,7 @@ export async function planPerson({ client, identity }: Session, form: FormTexts)
   };
 }
 
-export async function planTeam(session: Session, form: FormTexts, provider?: Omit<SignOn, 'groups'>): Promise<Plan> {
+export async function planTeam(session: Session, form: FormTexts, provider?: Provider): Promise<Plan> {
   const { account } = session.identity;
   const name = form.name?.trim() ?? '';
   const role = { RoleName: teamEntity(name) };
@@ -66,6 +71,7 @@ export async function planTeam(session: Session, form: FormTexts, provider?: Omi
   const PolicyDocument = checkSize(teamPolicy(rights));
   const groups = linesOf(form.group);
   const trust = teamTrustPolicy(provider && { ...provider, groups }, account);
+  const claimWarning = groups.length > 0 ? provider?.warning : undefined;
   const attach = (arn: string) => [
     iamCall('AttachRolePolicy', { ...role, PolicyArn: arn }),
     iamCall('AttachGroupPolicy', { ...group, PolicyArn: arn }),
@@ -80,7 +86,7 @@ export async function planTeam(session: Session, form: FormTexts, provider?: Omi
       'Groups at the identity provider': groups,
     },
     documents: { Policy: PolicyDocument, 'Trust policy': trust },
-    warning: warningOf(form),
+    warning: [warningOf(form), claimWarning].filter(Boolean).join(' ') || undefined,
     // The command takes a team that has its own policy for complete, so that comes last.
     calls: [
       iamCall('CreateRole', { ...role, ...marks('team', name), AssumeRolePolicyDocument: trust }),

@@ -10,6 +10,8 @@ export interface OidcConfig {
   accountId?: string;
   cliClientId?: string;
   groupsClaim?: string;
+  /** Set if people can commonly choose the value of that claim. */
+  claimWarning?: string;
 }
 
 export interface Config {

@@ -103,6 +103,15 @@ func TestPublicConfig(t *testing.T) {
 	}
 }
 
+func TestConfigWarnsOfAClaimThatPeopleChoose(t *testing.T) {
+	t.Parallel()
+	for claim, want := range map[string]bool{"nickname": true, "groups": false} {
+		if got := newProvider(&admin.SignOn{GroupsClaim: claim}).ClaimWarning; (got != "") != want {
+			t.Errorf("%s: got %q", claim, got)
+		}
+	}
+}
+
 func TestAcceptsGzip(t *testing.T) {
 	t.Parallel()
 	for value, want := range map[string]bool{

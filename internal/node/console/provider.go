@@ -3,11 +3,12 @@ package console
 import (
 	"slices"
 
+	"github.com/kmsd/kmsd/internal/apis/teamclaims"
 	"github.com/kmsd/kmsd/internal/handlers/signon"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// provider is the OpenID Connect provider in config.json. Its fields are those of admin.SignOn.
+// provider is the OpenID Connect provider in config.json. Its fields come from admin.SignOn.
 type provider struct {
 	Issuer      string   `json:"issuer"`
 	ClientID    string   `json:"clientId"`
@@ -16,6 +17,8 @@ type provider struct {
 	AccountID   string   `json:"accountId,omitempty"`
 	CLIClientID string   `json:"cliClientId,omitempty"`
 	GroupsClaim string   `json:"groupsClaim,omitempty"`
+	// ClaimWarning is set if people can commonly choose the value of GroupsClaim.
+	ClaimWarning string `json:"claimWarning,omitempty"`
 }
 
 func newProvider(s *admin.SignOn) *provider {
@@ -24,7 +27,7 @@ func newProvider(s *admin.SignOn) *provider {
 	}
 	return &provider{
 		Issuer: s.Issuer, ClientID: s.ClientID, Scopes: s.Scopes, Roles: append([]string{}, s.Roles...),
-		AccountID: s.AccountID, CLIClientID: s.CLIClientID, GroupsClaim: s.GroupsClaim,
+		AccountID: s.AccountID, CLIClientID: s.CLIClientID, GroupsClaim: s.GroupsClaim, ClaimWarning: teamclaims.Warning(s.GroupsClaim),
 	}
 }
 
