@@ -81,7 +81,8 @@ func (c *cluster) signOn(ctx context.Context, std *cli.Streams) (*admin.SignOn, 
 	return console.OIDC, err
 }
 
-// teamRoles returns the ARNs of the roles of the person's teams. The account may be empty.
+// teamRoles returns the ARNs of the roles of the person's teams, and updates the token's groups.
+// The account may be empty.
 func (c *cluster) teamRoles(ctx context.Context, std *cli.Streams, token *idToken, account string) (roles []string, err error) {
 	in := map[string]string{"token": token.text}
 	if account != "" {
@@ -90,11 +91,14 @@ func (c *cluster) teamRoles(ctx context.Context, std *cli.Streams, token *idToke
 	request := &transport.Request{Method: http.MethodPost, Path: "/v1/sso/teams", Header: http.Header{"Content-Type": {"application/json"}}}
 	request.Body, _ = json.Marshal(in) // strings cannot fail
 	var out admin.ListOwnTeamsResponse
-	err = c.call(ctx, std, request, json.Unmarshal, &out)
+	if err := c.call(ctx, std, request, json.Unmarshal, &out); err != nil {
+		return nil, err
+	}
+	token.groups = out.Groups
 	for _, team := range out.Teams {
 		roles = append(roles, team.RoleARN)
 	}
-	return roles, err
+	return roles, nil
 }
 
 // assume exchanges an ID token for a session of one hour, and returns its ARN too.

@@ -17,6 +17,7 @@ type idToken struct {
 	text        string
 	claims      map[string]any
 	groupsClaim string
+	groups      []string // the cluster's answer replaces them, once it has listed the teams
 }
 
 // idToken returns a response's ID token, if it is from this provider and for this client.
@@ -37,9 +38,10 @@ func (p *provider) idToken(response *oauth2.Token) (*idToken, error) {
 	if err != nil {
 		return nil, errors.New("the ID token is malformed")
 	}
-	if t.claim("iss") != p.Issuer || !slices.Contains(t.list("aud"), p.Client) {
+	if t.claim("iss") != p.Issuer || !slices.Contains(stringList(t.claims["aud"]), p.Client) {
 		return nil, errors.New("the ID token is from another issuer or for another client")
 	}
+	t.groups = stringList(findClaim(t.claims, t.groupsClaim))
 	return t, nil
 }
 
@@ -48,14 +50,18 @@ func (t *idToken) claim(name string) string {
 	return text
 }
 
-// list returns a claim that is a string or an array.
-func (t *idToken) list(name string) (texts []string) {
-	switch value := t.claims[name].(type) {
+// stringList returns a claim that is a string or an array of strings, and otherwise nil.
+func stringList(claim any) (texts []string) {
+	switch value := claim.(type) {
 	case string:
 		return []string{value}
 	case []any:
 		for _, member := range value {
-			texts = append(texts, fmt.Sprint(member))
+			text, ok := member.(string)
+			if !ok {
+				return nil
+			}
+			texts = append(texts, text)
 		}
 	}
 	return texts
@@ -74,13 +80,4 @@ func (t *idToken) sessionName() string {
 
 func isAlphanumeric(r rune) bool {
 	return ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z') || ('0' <= r && r <= '9')
-}
-
-// String tells a person who was refused what the token says about them.
-func (t *idToken) String() string {
-	subject := fmt.Sprintf("Your ID token has the subject %q", t.claim("sub"))
-	if t.claims[t.groupsClaim] == nil {
-		return fmt.Sprintf("%s and no claim %q: the identity provider must put your groups there.", subject, t.groupsClaim)
-	}
-	return fmt.Sprintf("%s and the groups %q.", subject, t.list(t.groupsClaim))
 }

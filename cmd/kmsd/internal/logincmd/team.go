@@ -25,15 +25,18 @@ func (c *Login) findRole(ctx context.Context, std *cli.Streams, s *signIn, token
 	case err == nil || (errors.Is(err, errNoRoute) && len(published) > 0):
 	case errors.Is(err, errNoRoute):
 		return "", cli.Usagef("the cluster's release cannot list your teams: pass --role with an ARN")
-	default:
-		return "", fmt.Errorf("%w\n%s", err, token)
+	default: // the groups are not the cause
+		return "", fmt.Errorf("%w\nYour ID token has the subject %q", err, token.claim("sub"))
 	}
 	roles = append(roles, published...)
 	slices.Sort(roles)
 	roles = slices.Compact(roles)
 	switch {
 	case len(roles) == 0:
-		err := fmt.Errorf("you are in no team\n%s\nAn administrator adds a group with: kmsd team update NAME --group GROUP", token)
+		err := fmt.Errorf("you are in no team\n%s", token)
+		if token.groupsProblem() == "" {
+			err = fmt.Errorf("%w\nAn administrator adds a group with: kmsd team update NAME --group GROUP", err)
+		}
 		return "", &cli.ExitError{Code: cli.ExitRefused, Err: err}
 	case wanted == "" && slices.Contains(roles, s.Role):
 		return s.Role, nil
