@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -18,6 +19,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -57,6 +59,10 @@ type providerQuirks struct {
 	redirect                          url.Values
 	// status, if set, is that of every POST, with a Location.
 	status int
+	// habits are those of a row in the table of providers.
+	habits fakeissuer.Provider
+	// refuse returns the error code for a request to a path, or "". It gets the parameters of the sign-in.
+	refuse func(path string, signIn url.Values) string
 }
 
 // A loginProvider signs in ada at once. It demands PKCE in both flows, and rotates refresh tokens.
@@ -65,15 +71,15 @@ type loginProvider struct {
 	url, caFile string
 	key         *ecdsa.PrivateKey
 
-	mu           sync.Mutex // guards the rest
-	quirks       providerQuirks
-	request      url.Values // of the latest sign-in
-	refreshToken string     // the only valid one
-	calls        map[string]int
+	mu            sync.Mutex // guards the rest
+	quirks        providerQuirks
+	request       url.Values      // of the latest sign-in
+	refreshTokens map[string]bool // whether each issued one is still valid
+	calls         map[string]int
 }
 
 func (m *machine) newLoginProvider() *loginProvider {
-	p := &loginProvider{t: m.t, caFile: filepath.Join(m.t.TempDir(), "ca.pem"), calls: map[string]int{}}
+	p := &loginProvider{t: m.t, caFile: filepath.Join(m.t.TempDir(), "ca.pem"), calls: map[string]int{}, refreshTokens: map[string]bool{}}
 	p.key = fakeissuer.NewECKey(m.t, elliptic.P256())
 	server := &httptest.Server{Listener: m.listen(), Config: &http.Server{Handler: p, ErrorLog: log.New(io.Discard, "", 0)}}
 	server.StartTLS()
@@ -111,48 +117,123 @@ func (p *loginProvider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		maps.Copy(members, quirks)
 		_ = json.NewEncoder(w).Encode(members)
 	}
-	switch path := r.URL.Path; {
+	path := r.URL.Path
+	if path == "/auth" || path == "/device" {
+		p.request = r.Form
+	}
+	refusal := ""
+	if p.quirks.refuse != nil {
+		refusal = p.quirks.refuse(path, p.request)
+	}
+	switch {
 	case r.Method == http.MethodPost && p.quirks.status != 0:
 		http.Redirect(w, r, "/elsewhere", p.quirks.status)
 	case path == "/auth":
-		p.request = r.Form
-		response := url.Values{"code": {"code"}, "state": r.Form["state"], "iss": {p.url}}
-		maps.Copy(response, p.quirks.redirect)
-		http.Redirect(w, r, r.Form.Get("redirect_uri")+"?"+response.Encode(), http.StatusFound)
+		p.authorize(w, r, refusal)
+	case r.Method == http.MethodPost && refusal != "":
+		w.WriteHeader(http.StatusBadRequest)
+		answer(map[string]any{"error": refusal, "error_description": "by policy"}, nil)
 	case path == "/device":
-		p.request = r.Form
 		answer(map[string]any{"device_code": "code", "user_code": "ABCD", "verification_uri": p.url + "/enter"}, p.quirks.device)
 	case path == "/token":
 		answer(p.tokens(r.Form), p.quirks.tokens)
-	case path == "/revoke" && r.Form.Get("token") != p.refreshToken:
-		p.t.Error("another token was revoked")
+	case path == "/revoke":
+		p.revoke(r.Form.Get("token"))
 	default:
-		answer(map[string]any{
-			"issuer": p.url, "authorization_endpoint": p.url + "/auth", "token_endpoint": p.url + "/token", "revocation_endpoint": p.url + "/revoke",
-			"device_authorization_endpoint": p.url + "/device", "scopes_supported": []string{"openid", "offline_access"},
-		}, p.quirks.discovery)
+		answer(p.discovery(), p.quirks.discovery)
 	}
+}
+
+func (p *loginProvider) discovery() map[string]any {
+	habits := p.quirks.habits
+	document := map[string]any{
+		"issuer": p.url, "authorization_endpoint": p.url + "/auth", "token_endpoint": p.url + "/token",
+		"device_authorization_endpoint": p.url + "/device", "scopes_supported": []string{"openid", "offline_access"},
+		"subject_types_supported": []string{cmp.Or(habits.SubjectType, "public")},
+	}
+	if habits.Scopes != nil {
+		document["scopes_supported"] = habits.Scopes
+	}
+	if habits.Revocation != "none" {
+		document["revocation_endpoint"] = p.url + "/revoke"
+	}
+	return document
+}
+
+// approvalPage is where a browser stays if only an administrator may consent.
+const approvalPage = "Ask an administrator for approval."
+
+func (p *loginProvider) authorize(w http.ResponseWriter, r *http.Request, refusal string) {
+	if p.quirks.habits.ConsentNeedsAdmin && r.Form.Get("prompt") == "consent" {
+		_, _ = io.WriteString(w, approvalPage)
+		return
+	}
+	response := url.Values{"code": {"code"}, "state": r.Form["state"], "iss": {p.url}}
+	if refusal != "" {
+		response = url.Values{"error": {refusal}, "error_description": {"by policy"}, "state": r.Form["state"]}
+	}
+	maps.Copy(response, p.quirks.redirect)
+	http.Redirect(w, r, r.Form.Get("redirect_uri")+"?"+response.Encode(), http.StatusFound)
+}
+
+func (p *loginProvider) revoke(revoked string) {
+	if _, issued := p.refreshTokens[revoked]; !issued {
+		p.t.Error("the provider was sent a token that it has not issued")
+	}
+	for token := range p.refreshTokens {
+		if token == revoked || p.quirks.habits.Revocation == "all" {
+			p.refreshTokens[token] = false
+		}
+	}
+}
+
+func (p *loginProvider) accepts(refreshToken string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.refreshTokens[refreshToken]
+}
+
+func hasScope(signIn url.Values, scope string) bool {
+	return slices.Contains(strings.Fields(signIn.Get("scope")), scope)
+}
+
+func (p *loginProvider) grantsRefreshToken() bool {
+	offline := hasScope(p.request, "offline_access")
+	switch p.quirks.habits.RefreshToken {
+	case "always":
+		return true
+	case "consent":
+		return offline && p.request.Get("prompt") == "consent"
+	}
+	return offline
 }
 
 func (p *loginProvider) tokens(form url.Values) map[string]any {
 	valid := oauth2.S256ChallengeFromVerifier(form.Get("code_verifier")) == p.request.Get("code_challenge")
 	if form.Has("refresh_token") {
-		valid = form.Get("refresh_token") == p.refreshToken
+		valid = p.refreshTokens[form.Get("refresh_token")]
+		p.refreshTokens[form.Get("refresh_token")] = false
 	}
-	p.refreshToken = ""
 	if !valid {
 		return map[string]any{"error": "invalid_grant"}
 	}
-	if strings.Contains(p.request.Get("scope"), "offline_access") {
-		p.refreshToken = "refresh-" + rand.Text()
+	refreshToken := ""
+	if form.Has("refresh_token") || p.grantsRefreshToken() {
+		refreshToken = "refresh-" + rand.Text()
+		p.refreshTokens[refreshToken] = true
 	}
 	claims := map[string]any{
 		"iss": p.url, "aud": form.Get("client_id"), "sub": "u1", "email": "ada.o'neil@example.com", "groups": []string{"shop"},
 		"nonce": p.request.Get("nonce"), "iat": time.Now().Unix(), "exp": time.Now().Add(time.Hour).Unix(),
 	}
+	if habits := p.quirks.habits; habits.Claims != nil {
+		delete(claims, "groups")
+		maps.Copy(claims, habits.Claims)
+		claims["sub"] = habits.Subjects[form.Get("client_id")]
+	}
 	maps.Copy(claims, p.quirks.claims)
 	token := fakeissuer.SignJWT(p.t, map[string]any{"alg": "ES256", "kid": "one"}, claims, p.key)
-	return map[string]any{"access_token": "unused", "id_token": token, "refresh_token": p.refreshToken}
+	return map[string]any{"access_token": "unused", "id_token": token, "refresh_token": refreshToken}
 }
 
 // A loginSite is a laptop, and a node with single sign-on and the teams shop and bank. No test may let the
@@ -162,6 +243,8 @@ type loginSite struct {
 	server          *servedNode
 	provider, other *loginProvider
 	url, cacheFile  string
+	// beforeConsent, if set, runs before the browser opens a link with prompt=consent.
+	beforeConsent func(interrupt func())
 }
 
 func withLoginSite(t *testing.T, f func(*testing.T, *loginSite)) {
@@ -195,6 +278,14 @@ func (s *loginSite) administer(line string) {
 	s.wantPrinted(s.server.run(strings.Fields(line+" --endpoint "+s.server.env["AWS_ENDPOINT_URL"])...), cli.ExitOK, "")
 }
 
+// useProvider makes the provider behave like a row of the table, and gives its group the team shop.
+func (s *loginSite) useProvider(row fakeissuer.Provider) {
+	s.t.Helper()
+	s.provider.behave(providerQuirks{habits: row})
+	s.administer("sso setup --yes --issuer " + s.provider.url + " --client " + row.Client + " --cli-client " + row.CLIClient + " --groups-claim " + row.GroupsClaim)
+	s.wantPrinted(s.server.run("team", "update", "shop", "--group", row.Group), cli.ExitOK, "")
+}
+
 // login signs in with both CAs and --yes.
 func (s *loginSite) login(code int, pattern, flags string) result {
 	s.t.Helper()
@@ -202,24 +293,30 @@ func (s *loginSite) login(code int, pattern, flags string) result {
 	return s.wantPrinted(s.runWithBrowser("", line), code, pattern)
 }
 
-// runWithBrowser runs a command, and opens the sign-in link that it prints.
+// runWithBrowser runs a command, and opens the sign-in links that it prints.
 func (s *loginSite) runWithBrowser(input, line string) result {
 	var out, err testtext.Buffer
 	p := s.process(&out, &err)
 	p.Stdin = strings.NewReader(input)
 	exit := make(chan int)
-	go func() { exit <- run(s.t.Context(), strings.Fields(line), p) }()
-	link := ""
+	ctx, interrupt := context.WithCancel(s.t.Context())
+	defer interrupt()
+	go func() { exit <- run(ctx, strings.Fields(line), p) }()
+	opened := 0
 	for {
 		select {
 		case code := <-exit:
 			return result{code, string(out.Bytes()), string(err.Bytes())}
 		case <-time.After(time.Second):
 		}
-		printed := string(signInLink.Find(err.Bytes()))
-		if printed != link {
-			link = printed
-			s.browse(link)
+		for _, link := range signInLink.FindAllString(string(err.Bytes()), -1)[opened:] {
+			opened++
+			if s.beforeConsent != nil && strings.Contains(link, "prompt=consent") {
+				s.beforeConsent(interrupt)
+			}
+			if ctx.Err() == nil {
+				s.browse(link)
+			}
 		}
 	}
 }
@@ -238,6 +335,9 @@ func (s *loginSite) browse(link string) {
 		mustWork(s.t, err)
 		page, _ := io.ReadAll(response.Body)
 		response.Body.Close()
+		if string(page) == approvalPage {
+			return
+		}
 		first = cmp.Or(first, string(page))
 		if string(page) != first || !strings.Contains(first, "Close this tab") {
 			s.t.Errorf("the browser shows %q, and then %q", first, page)

@@ -178,7 +178,8 @@ test("one command ends a subject's sessions and sign-ins, and lists what to rota
 });
 
 test('logout revokes the refresh token', async () => {
+  const before = provider.counts.revocations;
   await laptop('ivo').shell('kmsd logout');
-  expect(provider.counts.revocations).toBe(1);
+  expect(provider.counts.revocations).toBe(before + 1);
   await expect(laptop('ivo').shell('kmsd secret list')).rejects.toThrow(`kmsd login ${endpoint} --sso`);
 });

@@ -58,17 +58,26 @@ export class Laptop {
     let printed = '';
     login.child.stderr?.on('data', (text: string) => (printed += text));
     const browse = async () => {
-      if (flags.includes('--device')) await enterCode(page, () => printed);
-      else await this.openLink(page);
-      await enterName(page, this.name);
-      await expect(page.getByText('Close this tab')).toBeVisible();
+      if (flags.includes('--device')) {
+        await enterCode(page, () => printed);
+      } else {
+        await this.openLink(page, /^https:/);
+        await this.logIn(page);
+        await this.openLink(page, /prompt=consent/); // This provider issues a refresh token only then.
+      }
+      await this.logIn(page);
     };
     await Promise.all([login, browse()]).finally(() => login.child.kill());
   }
 
-  private async openLink(page: Page): Promise<void> {
+  private async logIn(page: Page): Promise<void> {
+    await enterName(page, this.name);
+    await expect(page.getByText('Close this tab')).toBeVisible();
+  }
+
+  private async openLink(page: Page, pattern: RegExp): Promise<void> {
     const link = () => readFileSync(this.file('link'), 'utf8');
-    await expect.poll(link).toMatch(/^https:/);
+    await expect.poll(link).toMatch(pattern);
     await page.goto(link());
   }
 

@@ -66,6 +66,27 @@ func (c cache) write(s *signIn) error {
 	return replaceFile(c.file(), text, 0o600)
 }
 
+// replace saves a new sign-in. It returns the previous one, or nil if that is missing or damaged.
+func (c cache) replace(ctx context.Context, s *signIn) (previous *signIn, err error) {
+	err = c.locked(ctx, func() error {
+		previous, _ = c.read()
+		return c.write(s)
+	})
+	return previous, err
+}
+
+// update calls change and saves s, even if change fails. It does neither after a logout or another login.
+func (c cache) update(ctx context.Context, s *signIn, change func() error) error {
+	return c.locked(ctx, func() error {
+		current, _ := c.read()
+		if current == nil || current.Session.AccessKeyId != s.Session.AccessKeyId {
+			return errors.New("another command has ended or replaced this login")
+		}
+		err := change()
+		return errors.Join(err, c.write(s))
+	})
+}
+
 // locked runs f while no other process changes the sign-in.
 func (c cache) locked(ctx context.Context, f func() error) error {
 	if err := os.MkdirAll(c.dir, 0o700); err != nil {

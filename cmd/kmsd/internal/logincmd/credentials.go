@@ -138,9 +138,9 @@ func (s *signIn) renew(ctx context.Context, std *cli.Streams, cache cache) error
 func (s *signIn) refresh(ctx context.Context, std *cli.Streams) (*idToken, error) {
 	ctx, config := s.Provider.oauth(ctx, std)
 	response, err := config.TokenSource(ctx, &oauth2.Token{RefreshToken: s.RefreshToken}).Token()
-	if refusal, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
-		refusal.ErrorDescription = strings.ReplaceAll(refusal.ErrorDescription, s.RefreshToken, "[redacted]")
-		if refusal.ErrorCode == "invalid_grant" {
+	if answer, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
+		answer.ErrorDescription = strings.ReplaceAll(answer.ErrorDescription, s.RefreshToken, "[redacted]")
+		if answer.ErrorCode == "invalid_grant" {
 			s.RefreshToken = ""
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"net/url"
 	"os/exec"
 	"runtime"
-	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/oauth2"
@@ -25,25 +25,36 @@ const (
 	// defaultPort is fixed, because some providers compare the port of a loopback redirect URI.
 	defaultPort   = 9499
 	signInTimeout = 5 * time.Minute
-	offlineAccess = "offline_access"
 	// callbackPage is the same for every request, so that nobody can put a text of theirs on it.
 	callbackPage = "Close this tab. kmsd login shows the result in your terminal.\n"
 )
+
+var errTimeout = errors.New("the sign-in was not completed within five minutes")
 
 // A flow is one sign-in at a provider.
 type flow struct {
 	*oauth2.Config
 	std                     *cli.Streams
 	issuer, verifier, nonce string
+	consent                 bool // asks for the consent page
 }
 
-// authenticate has the person sign in at the provider. The refresh token may be empty.
-func (c *Login) authenticate(ctx context.Context, std *cli.Streams, p *provider, scopes []string) (_ *idToken, refreshToken string, err error) {
+// A grant is the result of a flow.
+type grant struct {
+	token        *idToken
+	refreshToken string   // may be empty
+	scopes       []string // as requested
+	// consentMayHelp means that the provider may issue a missing refresh token after its consent page.
+	consentMayHelp bool
+}
+
+// authenticate has the person sign in at the provider once.
+func (c *Login) authenticate(ctx context.Context, std *cli.Streams, p *provider, scopes []string, consent bool) (_ *grant, err error) {
 	ctx, cancel := context.WithTimeout(ctx, signInTimeout)
 	defer cancel()
 	ctx, config := p.oauth(ctx, std)
-	config.Scopes = c.scopes(scopes, p.Discovery.Scopes)
-	f := &flow{Config: config, std: std, issuer: p.Issuer, verifier: oauth2.GenerateVerifier(), nonce: rand.Text()}
+	config.Scopes = scopes
+	f := &flow{Config: config, std: std, issuer: p.Issuer, verifier: oauth2.GenerateVerifier(), nonce: rand.Text(), consent: consent}
 	var response *oauth2.Token
 	if c.Device {
 		response, err = f.onDevice(ctx)
@@ -51,31 +62,18 @@ func (c *Login) authenticate(ctx context.Context, std *cli.Streams, p *provider,
 		response, err = f.inBrowser(ctx, cmp.Or(c.Port, defaultPort))
 	}
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return nil, "", errors.New("the sign-in was not completed within five minutes")
+		return nil, errTimeout
 	} else if err != nil {
-		return nil, "", err
+		return nil, err
 	}
 	token, err := p.idToken(response)
-	if err == nil && !c.Device && token.claim("nonce") != f.nonce { // the device flow has no nonce
-		return nil, "", errors.New("the ID token was issued for another sign-in")
+	if err != nil {
+		return nil, err
 	}
-	return token, response.RefreshToken, err
-}
-
-// scopes returns the scopes to request, given those that the cluster names and those that the provider has.
-func (c *Login) scopes(published, supported []string) []string {
-	scopes := slices.Concat([]string{"openid"}, published, c.Scope)
-	optional := []string{offlineAccess}
-	if len(published) == 0 {
-		optional = append(optional, "email", "profile", "groups")
+	if !c.Device && token.claim("nonce") != f.nonce { // the device flow has no nonce
+		return nil, errors.New("the ID token was issued for another sign-in")
 	}
-	for _, scope := range optional {
-		if slices.Contains(supported, scope) {
-			scopes = append(scopes, scope)
-		}
-	}
-	slices.Sort(scopes)
-	return slices.DeleteFunc(slices.Compact(scopes), func(scope string) bool { return scope == offlineAccess && c.NoOfflineAccess })
+	return &grant{token: token, refreshToken: response.RefreshToken, scopes: scopes}, nil
 }
 
 // inBrowser runs the authorization code flow with a loopback redirect (RFC 8252).
@@ -87,7 +85,7 @@ func (f *flow) inBrowser(ctx context.Context, port uint16) (*oauth2.Token, error
 	case response.Has("iss") && response.Get("iss") != f.issuer: // RFC 9207
 		return nil, fmt.Errorf("the browser has signed in at another issuer, %.200q", response.Get("iss"))
 	case response.Has("error"):
-		return nil, providerRefusal(response.Get("error"), response.Get("error_description"))
+		return nil, &refusal{response.Get("error"), response.Get("error_description")}
 	}
 	token, err := f.Exchange(ctx, response.Get("code"), oauth2.VerifierOption(f.verifier))
 	if err != nil {
@@ -110,17 +108,21 @@ func (f *flow) awaitRedirect(ctx context.Context, address string) (url.Values, e
 
 	f.RedirectURL = "http://" + address + "/callback"
 	options := []oauth2.AuthCodeOption{oauth2.S256ChallengeOption(f.verifier), oauth2.SetAuthURLParam("nonce", f.nonce)}
-	if slices.Contains(f.Scopes, offlineAccess) {
-		options = append(options, oauth2.SetAuthURLParam("prompt", "consent")) // OpenID Connect Core, section 11
+	if f.consent {
+		options = append(options, oauth2.SetAuthURLParam("prompt", "consent"))
 	}
 	link := f.AuthCodeURL(state, options...)
 	fmt.Fprintf(f.std.Err, "Sign in with a browser on this machine, or start again with --device:\n%s\n", safetext.Line(link))
-	openBrowser(f.std, link)
-	select {
-	case response := <-responses:
-		return response, nil
-	case <-ctx.Done():
-		return nil, cli.ErrInterrupted
+	browserFailed := openBrowser(f.std, link)
+	for {
+		select {
+		case response := <-responses:
+			return response, nil
+		case err := <-browserFailed:
+			f.std.PrintError(fmt.Errorf("warning: the browser did not start, so open the link yourself: %w", err))
+		case <-ctx.Done():
+			return nil, cli.ErrInterrupted
+		}
 	}
 }
 
@@ -142,9 +144,9 @@ func callback(state string, responses chan<- url.Values) http.HandlerFunc {
 	}
 }
 
-// openBrowser starts BROWSER or the desktop's browser. If that fails, the person opens the printed link.
-func openBrowser(std *cli.Streams, link string) {
-	program := std.Getenv("BROWSER")
+// openBrowser starts BROWSER or the desktop's browser. The channel receives the error if that fails.
+func openBrowser(std *cli.Streams, link string) <-chan error {
+	program := strings.TrimSpace(std.Getenv("BROWSER"))
 	switch {
 	case program != "":
 	case runtime.GOOS == "darwin" && std.Interactive():
@@ -152,25 +154,35 @@ func openBrowser(std *cli.Streams, link string) {
 	case std.Getenv("DISPLAY") != "" || std.Getenv("WAYLAND_DISPLAY") != "":
 		program = "xdg-open"
 	default:
-		return
+		return nil
 	}
-	go exec.Command(program, link).Run()
+	words := []string{program}
+	if _, err := exec.LookPath(program); err != nil { // it may have arguments
+		words = strings.Fields(program)
+	}
+	failed := make(chan error, 1)
+	go func() {
+		if err := exec.Command(words[0], append(words[1:], link)...).Run(); err != nil {
+			failed <- fmt.Errorf("%s: %w", program, err)
+		}
+	}()
+	return failed
 }
 
 // onDevice runs the device flow (RFC 8628). It sends PKCE too, which Keycloak can demand.
 func (f *flow) onDevice(ctx context.Context) (*oauth2.Token, error) {
 	if f.Endpoint.DeviceAuthURL == "" {
-		return nil, errors.New("the identity provider does not offer the device flow: sign in without --device")
+		return nil, errors.New("the identity provider does not offer the device flow over HTTPS: sign in without --device")
 	}
-	grant, err := f.DeviceAuth(ctx, oauth2.S256ChallengeOption(f.verifier))
+	device, err := f.DeviceAuth(ctx, oauth2.S256ChallengeOption(f.verifier))
 	if err != nil {
 		return nil, providerError(err)
 	}
-	if err := requireHTTPS(grant.VerificationURI); err != nil {
+	if err := requireHTTPS(device.VerificationURI); err != nil {
 		return nil, err
 	}
-	fmt.Fprintf(f.std.Err, "In any browser, enter the code %s at:\n%s\n", safetext.Line(grant.UserCode), safetext.Line(grant.VerificationURI))
-	token, err := f.DeviceAccessToken(ctx, grant, oauth2.VerifierOption(f.verifier))
+	fmt.Fprintf(f.std.Err, "In any browser, enter the code %s at:\n%s\n", safetext.Line(device.UserCode), safetext.Line(device.VerificationURI))
+	token, err := f.DeviceAccessToken(ctx, device, oauth2.VerifierOption(f.verifier))
 	if err != nil {
 		return nil, providerError(err)
 	}

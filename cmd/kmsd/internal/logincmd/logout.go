@@ -87,10 +87,14 @@ func endSignIn(ctx context.Context, std *cli.Streams, profile string) (found boo
 		notRevoked = s.Provider.revoke(ctx, std, s.RefreshToken)
 	}
 	if notRevoked != nil {
-		std.PrintError(fmt.Errorf("warning: the refresh token was deleted, but not revoked: %w\nIf it may have been copied, end your sessions at the identity provider", notRevoked))
+		warnNotRevoked(std, "the refresh token", notRevoked)
 	}
 	if s != nil && time.Now().Before(s.Session.Expiration) {
 		fmt.Fprintf(std.Err, "Programs that already have the session can use it until %s.\n", s.Session.Expiration.Format(time.RFC3339))
 	}
 	return true, nil
+}
+
+func warnNotRevoked(std *cli.Streams, what string, cause error) {
+	std.PrintError(fmt.Errorf("warning: %s was deleted, but not revoked: %w\nIf it may have been copied, end your sessions at the identity provider", what, cause))
 }

@@ -1,7 +1,6 @@
 package logincmd
 
 import (
-	"cmp"
 	"context"
 	"crypto/x509"
 	"encoding/json"
@@ -74,7 +73,12 @@ func (p *provider) discover(ctx context.Context, std *cli.Streams) error {
 	if d.Issuer != p.Issuer {
 		return fmt.Errorf("the identity provider calls itself %.200q, but the configured issuer is %.200q", d.Issuer, p.Issuer)
 	}
-	return requireHTTPS(d.Authorization, d.Token, cmp.Or(d.Device, d.Token), cmp.Or(d.Revocation, d.Token))
+	for _, optional := range []*string{&d.Device, &d.Revocation} {
+		if requireHTTPS(*optional) != nil {
+			*optional = ""
+		}
+	}
+	return requireHTTPS(d.Authorization, d.Token)
 }
 
 func requireHTTPS(addresses ...string) error {
@@ -90,7 +94,7 @@ func requireHTTPS(addresses ...string) error {
 // revoke ends a refresh token (RFC 7009).
 func (p *provider) revoke(ctx context.Context, std *cli.Streams, token string) error {
 	if p.Discovery.Revocation == "" {
-		return errors.New("the identity provider has no revocation endpoint")
+		return errors.New("the identity provider does not offer revocation over HTTPS")
 	}
 	form := url.Values{"client_id": {p.Client}, "token": {token}, "token_type_hint": {"refresh_token"}}
 	_, err := p.send(ctx, std, http.MethodPost, p.Discovery.Revocation, form)
@@ -130,16 +134,22 @@ func providerError(err error) error {
 	case answer.ErrorCode == "":
 		return fmt.Errorf("the identity provider answered with HTTP status %d", answer.Response.StatusCode)
 	}
-	return providerRefusal(answer.ErrorCode, answer.ErrorDescription)
+	return &refusal{answer.ErrorCode, answer.ErrorDescription}
 }
 
-func providerRefusal(code, description string) error {
-	text := fmt.Sprintf("the identity provider refused: %.500s", safetext.Line(strings.TrimSuffix(code+": "+description, ": ")))
-	if code == "invalid_scope" || code == "consent_required" {
-		text += "\nIf it does not allow offline_access, pass --no-offline-access to kmsd login."
+// A refusal is a provider's OAuth error.
+type refusal struct{ code, description string }
+
+func (r *refusal) Error() string {
+	text := fmt.Sprintf("the identity provider refused: %.500s", safetext.Line(strings.TrimSuffix(r.code+": "+r.description, ": ")))
+	if r.wrongClientType() {
+		text += "\nThe client must be public, without a secret. At Entra ID, keep one registration, and put the terminal's " +
+			"redirect URI under its platform for mobile and desktop applications."
 	}
-	if code == "invalid_client" || strings.Contains(description, "AADSTS9002327") {
-		text += "\nTerminals need a native client without a secret. An operator names it with kmsd sso setup --cli-client."
-	}
-	return errors.New(text)
+	return text
+}
+
+// wrongClientType reports whether the client needs a secret, or is only for single-page applications.
+func (r *refusal) wrongClientType() bool {
+	return r.code == "invalid_client" || strings.Contains(r.description, "AADSTS9002327")
 }

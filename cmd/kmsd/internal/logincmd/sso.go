@@ -33,7 +33,7 @@ type ssoFlags struct {
 	Account         string   `placeholder:"ID" help:"The account that has your team. Default: that of the cluster's identity provider."`
 	IssuerCA        string   `name:"issuer-ca" placeholder:"FILE" help:"PEM file with the identity provider's CA certificate. Default: that of the last login, or the system's CAs."`
 	Scope           []string `help:"Also request this scope."`
-	NoOfflineAccess bool     `help:"Do not request the scope offline_access and its consent page. Most providers then require a login every hour."`
+	NoOfflineAccess bool     `help:"Do not request the scope offline_access. Most providers then require a login every hour."`
 }
 
 func (f ssoFlags) check(urls []string) error {
@@ -74,29 +74,33 @@ func (c *Login) withProvider(ctx context.Context, std *cli.Streams, ca []byte) (
 	if err := c.confirmReplacement(ctx, std, aws.Credentials{}); err != nil {
 		return "", err
 	}
-	token, refreshToken, err := c.authenticate(ctx, std, &s.Provider, settings.Scopes)
+	first, err := c.negotiate(ctx, std, &s.Provider, c.scopes(settings.Scopes, s.Provider.Discovery.Scopes))
 	if err != nil {
 		return "", err
 	}
-	s.Subject = token.claim("sub")
-	s.RefreshToken = refreshToken
+	s.Subject = first.token.claim("sub")
+	s.RefreshToken = first.refreshToken
 	s.RefreshUntil = time.Now().Add(signInLifetime)
-	s.Role, err = c.findRole(ctx, std, s, token, settings.Roles)
+	s.Role, err = c.findRole(ctx, std, s, first.token, settings.Roles)
 	if err != nil {
 		return "", err
 	}
-	s.Session, principal, err = s.Cluster.assume(ctx, std, token, s.Role)
+	s.Session, principal, err = s.Cluster.assume(ctx, std, first.token, s.Role)
 	if err != nil {
 		return "", err
-	}
-	if refreshToken == "" {
-		fmt.Fprintln(std.Err, "The identity provider gave no refresh token, so you must log in again in an hour.")
 	}
 	cache := cacheOf(std, c.Profile)
-	if err := cache.locked(ctx, func() error { return cache.write(s) }); err != nil {
+	previous, err := cache.replace(ctx, s)
+	if err != nil {
 		return "", err
 	}
-	return principal, c.save(std, ca, aws.Credentials{}, process)
+	err = c.save(std, ca, aws.Credentials{}, process)
+	s.revokeReplaced(ctx, std, cache, previous) // also after an error: the cache no longer has the token
+	if err != nil {
+		return "", err
+	}
+	c.ensureRenewal(ctx, std, s, first)
+	return principal, nil
 }
 
 func (c *Login) signOnSettings(ctx context.Context, std *cli.Streams, cluster *cluster) (*admin.SignOn, error) {
