@@ -9,7 +9,7 @@ export function SignInError({ error }: { error: Error }) {
       <p>
         <b>Subject:</b> {error.subject}
         <br />
-        <b>Groups:</b> {error.groups.join(', ') || 'none. The provider may have to be configured to send them.'}
+        <b>Groups:</b> {error.groups}
       </p>
     </ErrorAlert>
   );

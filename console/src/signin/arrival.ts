@@ -35,8 +35,9 @@ async function arriveWith(secrets: Promise<Secrets>): Promise<void> {
 }
 
 async function arriveFromProvider(response: URLSearchParams): Promise<void> {
-  const { oidc, token } = await finishOidc(response);
-  const offer = await findOffer(oidc, token);
+  const signedIn = await finishOidc(response);
+  if (!signedIn) return;
+  const offer = await findOffer(signedIn.oidc, signedIn.token);
   const [first, second] = offer.roles;
   if (first && !second) await arriveWith(offer.assume(first));
   else report({ running: false, offer });

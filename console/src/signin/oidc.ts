@@ -9,6 +9,8 @@ interface Pending {
   nonce: string;
   verifier: string;
   route: string;
+  /** The index in scopeChoices. */
+  attempt: number;
 }
 
 interface Provider {
@@ -56,19 +58,26 @@ async function discover({ issuer }: OidcConfig): Promise<Provider> {
   return provider;
 }
 
+/** Returns the scopes to try: all, without each optional one, and without any. A refusal does not name the scope. */
+function scopeChoices({ scopes }: OidcConfig): string[] {
+  const optional = ['offline_access', 'groups', 'profile', 'email'];
+  const omissions: string[][] = [[], ...optional.map((scope) => [scope]), optional];
+  return [...new Set(omissions.map((omitted) => scopes.filter((scope) => !omitted.includes(scope)).join(' ')))];
+}
+
 /** Leaves the console for the provider's sign-in page. */
-export async function beginOidc(config: OidcConfig): Promise<void> {
+export async function beginOidc(config: OidcConfig, attempt = 0): Promise<void> {
   const url = new URL((await discover(config)).authorization_endpoint);
   if (!['https:', new URL(config.issuer).protocol].includes(url.protocol)) {
     throw new Error("The provider's authorization endpoint does not use HTTPS.");
   }
-  const pending: Pending = { state: random(), nonce: random(), verifier: random(), route: location.hash };
+  const pending: Pending = { state: random(), nonce: random(), verifier: random(), route: location.hash, attempt };
   const challenge = await crypto.subtle.digest('SHA-256', new TextEncoder().encode(pending.verifier));
   const request = {
     response_type: 'code',
     client_id: config.clientId,
     redirect_uri: redirectUri(),
-    scope: config.scopes.join(' '),
+    scope: scopeChoices(config)[attempt] ?? 'openid',
     state: pending.state,
     nonce: pending.nonce,
     code_challenge: base64Url(new Uint8Array(challenge)),
@@ -106,13 +115,18 @@ async function redeem(oidc: OidcConfig, code: string, pending: Pending): Promise
   return token;
 }
 
-/** Exchanges the provider's response for an ID token. */
-export async function finishOidc(response: URLSearchParams): Promise<{ oidc: OidcConfig; token: string }> {
+/** Exchanges the provider's response for an ID token. It returns nothing if it starts again with fewer scopes. */
+export async function finishOidc(response: URLSearchParams): Promise<{ oidc: OidcConfig; token: string } | undefined> {
   const pending = takePending(response);
   navigate(pending.route || '#/', { replace: true });
-  const refusal = response.get('error_description') ?? response.get('error');
-  if (refusal !== null) throw new Error(`The identity provider refused the sign-in: ${refusal}`);
   const { oidc } = await loadConfig();
   if (!oidc) throw new Error('This node has no identity provider configured.');
+  const next = pending.attempt + 1;
+  if (response.get('error') === 'invalid_scope' && next < scopeChoices(oidc).length) {
+    await beginOidc(oidc, next);
+    return undefined;
+  }
+  const refusal = response.get('error_description') ?? response.get('error');
+  if (refusal !== null) throw new Error(`The identity provider refused the sign-in: ${refusal}`);
   return { oidc, token: await redeem(oidc, response.get('code') ?? '', pending) };
 }

@@ -3,6 +3,7 @@ import { toError } from '../api/errors';
 import type { OidcConfig } from '../session/config';
 import { defaultRegion } from '../session/regions';
 import type { Secrets } from '../session/storage';
+import { describeGroups } from './groups';
 import { claimsOf } from './oidc';
 
 /** The roles for which an ID token can be exchanged. The token stays in memory until then. */
@@ -14,23 +15,24 @@ export interface Offer {
 /** A refused ID token, with what an administrator needs to admit its holder. */
 export class Refusal extends Error {
   readonly subject: string;
-  readonly groups: string[];
+  readonly groups: string;
 
   constructor(
     readonly reason: Error,
     token: string,
     { groupsClaim = 'groups' }: OidcConfig,
+    seenByCluster?: string[],
   ) {
     super(reason.message);
     const claims = claimsOf(token);
     this.subject = claims.sub ?? '';
-    this.groups = [claims[groupsClaim]].flat().filter((group) => typeof group === 'string');
+    this.groups = describeGroups(claims, groupsClaim, seenByCluster);
   }
 }
 
 async function assumeRole(role: string, token: string): Promise<Secrets> {
   const { email, preferred_username: username, sub = '' } = claimsOf(token);
-  const name = (email ?? username ?? sub)
+  const name = ([email, username].find(Boolean) ?? sub)
     .replace(/[^\w+=,.@-]/g, '-')
     .slice(0, 64)
     .padEnd(2, '-');
@@ -46,26 +48,24 @@ async function assumeRole(role: string, token: string): Promise<Secrets> {
   };
 }
 
-async function findRoles({ roles }: OidcConfig, token: string): Promise<string[]> {
-  type Output = { teams: { roleArn: string }[] };
-  const { teams } = await new Client(defaultRegion)
-    .admin<Output>('POST', '/v1/sso/teams', { token })
-    .catch((error: unknown) => {
-      // The configured roles also work with a node of an earlier release, and in other accounts.
-      if (roles.length === 0) throw error;
-      return { teams: [] };
-    });
-  const found = [...new Set([...teams.map(({ roleArn }) => roleArn), ...roles])];
-  if (found.length > 0) return found;
-  throw new Error(
-    'You are in no team. An administrator can add one of your groups with kmsd team update TEAM --group GROUP.',
-  );
+interface Membership {
+  teams: { roleArn: string }[];
+  groups?: string[];
 }
 
 export async function findOffer(config: OidcConfig, token: string): Promise<Offer> {
-  const refuse = (error: unknown) => Promise.reject(new Refusal(toError(error), token, config));
-  return {
-    roles: await findRoles(config, token).catch(refuse),
-    assume: (role) => assumeRole(role, token).catch(refuse),
-  };
+  const { teams, groups } = await new Client(defaultRegion)
+    .admin<Membership>('POST', '/v1/sso/teams', { token })
+    .catch((error: unknown): Membership => {
+      // The configured roles also work with a node of an earlier release, and in other accounts.
+      if (config.roles.length === 0) throw new Refusal(toError(error), token, config);
+      return { teams: [] };
+    });
+  const refuse = (error: unknown) => Promise.reject(new Refusal(toError(error), token, config, groups));
+  const roles = [...new Set([...teams.map(({ roleArn }) => roleArn), ...config.roles])];
+  if (roles.length === 0) {
+    const advice = 'An administrator can add one of your groups with kmsd team update TEAM --group GROUP.';
+    return refuse(new Error(`You are in no team. ${advice}`));
+  }
+  return { roles, assume: (role) => assumeRole(role, token).catch(refuse) };
 }
