@@ -33,9 +33,9 @@ type Session interface {
 	// handle that unseals the key's secret, and the key's owner. It reports false if the key is
 	// unknown or inactive, or if the token does not belong to the key.
 	Secret(accessKeyID string, token kms.SessionToken) (sigv4.Secret, kms.Principal, bool)
-	// Ended is called after Secret has reported false. It returns the same values for a credential
-	// that a recent call has revoked. Do then accepts only a retry of that call, and refuses any
-	// other call as coming from an unknown access key.
+	// Ended is called after Secret has reported false. It returns the same values for a revoked
+	// credential. Do then accepts only a retry of the call that revoked it, and refuses any other
+	// call as coming from an unknown access key.
 	Ended() (sigv4.Secret, kms.Principal, bool)
 	// Serves reports whether KMS is served in a Region. The name must be well-formed.
 	Serves(region string) bool

@@ -16,7 +16,8 @@ import (
 
 // The rates at which a node audits refusals of callers who are authenticated only by an identity
 // provider. With a public issuer such as GitHub, anyone can be such a caller. One caller can have
-// many subjects, and many accounts can trust one issuer, so each level has a limit.
+// many subjects, and many accounts can trust one issuer, so each level has a limit. An account's
+// revoked credentials count as one more provider.
 var (
 	callerRefusals   = limit{rate: 0.1, burst: 20}
 	providerRefusals = limit{rate: 1, burst: 100}
@@ -31,15 +32,15 @@ const (
 	maxSubject  = 256
 )
 
-// refusalLimiter decides which refusals of federated callers get a record, and counts the others. It
+// refusalLimiter decides which refusals of federated callers and revoked credentials get a record, and counts the others. It
 // never changes a response and never sees an admitted caller, so a flood locks nobody out.
 //
-// Memory is bounded: there is an entry for each provider in the state at most, and a caller gets one
+// Memory is bounded: there is an entry for each provider and account in the state at most, and a caller gets one
 // only with a record, that is at the rate nodeRefusals. drain removes idle entries.
 type refusalLimiter struct {
 	mu        sync.Mutex
 	node      *rate.Limiter                    // guarded by mu
-	providers map[string]*providerRefusalState // guarded by mu; by ARN
+	providers map[string]*providerRefusalState // guarded by mu; by the source from refusedCaller
 }
 
 // providerRefusalState is the limiter's state for one account's identity provider.
@@ -63,22 +64,35 @@ func newRefusalLimiter() *refusalLimiter {
 
 func (l limit) bucket() *rate.Limiter { return rate.NewLimiter(l.rate, l.burst) }
 
+// refusedCaller returns whom a refusal counts against. The source is the ARN of the caller's provider, or the
+// account of a revoked credential.
+func refusedCaller(who *kms.Principal) (source, subject string) {
+	switch {
+	case who.IsExternalIdentity():
+		return who.Web.Provider, who.Web.Subject
+	case who.Person != nil:
+		return who.Account, who.Person.Subject
+	}
+	return who.Account, who.UniqueID
+}
+
 // admit reports whether a refusal of the caller gets a record. If not, it counts the refusal. A
 // suppressed refusal takes no token, so one noisy caller leaves the provider's tokens to the others.
 func (l *refusalLimiter) admit(who *kms.Principal, now time.Time) bool {
-	id := sha256.Sum256([]byte(who.Web.Subject))
+	source, subject := refusedCaller(who)
+	id := sha256.Sum256([]byte(subject))
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	p := l.provider(who.Web.Provider)
+	p := l.provider(source)
 	caller := p.callers[id]
 	if caller == nil {
 		caller = callerRefusals.bucket()
 	}
 	buckets := []*rate.Limiter{caller, p.bucket, l.node}
 	if slices.ContainsFunc(buckets, func(b *rate.Limiter) bool { return b.TokensAt(now) < 1 }) {
-		subject := string([]byte(who.Web.Subject[:min(len(who.Web.Subject), maxSubject)])) // a copy, not the whole token
+		subject = string([]byte(subject[:min(len(subject), maxSubject)])) // a copy, not the whole token
 		p.suppressed.add(suppressed{
-			account: who.Account, provider: who.Web.Provider, count: 1,
+			account: who.Account, provider: source, count: 1,
 			first: now.UnixMilli(), last: now.UnixMilli(), subjects: map[string]int64{subject: 1},
 		})
 		return false
@@ -147,7 +161,11 @@ func (s *suppressed) record(now time.Time) *audit.Record {
 		EventID: NewUUID(), EventName: eventSuppressed, EventSource: audit.SourceAdmin, Region: audit.GlobalRegion,
 		Time: now.UnixMilli(), RecipientAccount: s.account, ServiceEvent: true,
 	}
-	r.Details.String("identityProvider", s.provider)
+	if s.provider == s.account {
+		r.Details.Bool("revokedCredentials", true)
+	} else {
+		r.Details.String("identityProvider", s.provider)
+	}
 	r.Details.Int("refusals", s.count)
 	r.Details.String("firstTime", timeText(s.first))
 	r.Details.String("lastTime", timeText(s.last))

@@ -242,11 +242,9 @@ func TestRetriesOfRevokedCredentials(t *testing.T) {
 	wantCode(t, call(who.As("one"), "UpdateAccessKey", status(who, "Inactive")), unrecognized)
 	s.Advance(15*time.Minute + time.Millisecond)
 	s.Apply(t, fsm.PruneAudit{})
-	session := must[*service.Session](t)(s.Service.Open(t.Context()))
-	session.Secret(who.AccessKey, "")
-	if _, _, ok := session.Ended(); ok {
-		t.Error("after 15 minutes, signatures of the credential are still looked at")
-	}
+	late := call(who.As("one"), "UpdateAccessKey", status(who, "Inactive"))
+	wantCode(t, late, unrecognized)
+	wantSame(t, s.Record(t, late)["userIdentity"], s.Record(t, first)["userIdentity"])
 }
 
 // A node that has authenticated the credential resends the call that revoked it.

@@ -16,7 +16,7 @@ func newMetrics(reg prometheus.Registerer, p *pools, t *throttle) *metrics {
 	}, []string{"quota"})}
 	m.suppressed = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "kmsd_audit_suppressed_refusals_total",
-		Help: "Refused calls with an OIDC token or a SAML assertion that exceeded the rate limit for audit records and were only counted.",
+		Help: "Refused calls with an OIDC token, a SAML assertion or a revoked credential that exceeded the rate limit for audit records and were only counted.",
 	})
 	if reg == nil {
 		return m

@@ -20,14 +20,6 @@ type Session struct {
 	revoked *revokedCredential
 }
 
-// revokedCredential is an inactive credential for which the latest relevant change was made by a
-// call that is still in the idempotency table.
-type revokedCredential struct {
-	secret    sigv4.Secret
-	principal kms.Principal
-	by        *fsm.Once // that call
-}
-
 // Open returns the session of one request. It returns kms.ErrUnavailable when the
 // node cannot prove that its state is fresh, and serves no stale reads.
 func (s *Service) Open(ctx context.Context) (*Session, error) {
@@ -70,17 +62,12 @@ func (x *Session) Secret(accessKeyID string, token kms.SessionToken) (sigv4.Secr
 	if active {
 		return secret, principal, true
 	}
-	if principal.Account != "" {
-		if once, ok := x.view.OnceAt(x.view.MaxIndex()); ok {
-			x.revoked = &revokedCredential{secret, principal, once}
-		}
-	}
+	x.revoked = x.revocation(secret, principal, token)
 	return sigv4.Secret{}, kms.Principal{}, false
 }
 
-// Ended is like Secret, for a credential that a recent call revoked. Call it after Secret has
-// reported false, because the SDK may be retrying the call with which the credential revoked
-// itself. Do then serves a retry of that call, and rejects all other calls.
+// Ended is like Secret, for a revoked credential. Call it after Secret has reported false. Do then
+// refuses and records every call, except a retry of the one with which the credential revoked itself.
 func (x *Session) Ended() (sigv4.Secret, kms.Principal, bool) {
 	if x.revoked == nil {
 		return sigv4.Secret{}, kms.Principal{}, false
@@ -146,11 +133,8 @@ func (x *Session) Do(ctx context.Context, c *Call) ([]byte, error) {
 		c.Principal, _ = x.service.identify(x.view, c)
 	}
 	c.Principal = c.caller(c.Principal)
-	if x.revoked != nil && !x.service.retriesSetter(c, x.revoked.by) {
-		if err := x.Settle(ctx); err != nil {
-			return nil, err
-		}
-		return nil, errUnrecognized
+	if x.revoked != nil && (x.revoked.by == nil || !x.service.retriesSetter(c, x.revoked.by)) {
+		return nil, x.refuseRevoked(ctx, c)
 	}
 	return x.service.do(ctx, c, x.view)
 }

@@ -233,6 +233,9 @@ func (c *Counter) payer(e *trail.Event) (account []byte, ok bool) {
 	if e.Caller.InvokedBy != nil && !isSubcall(e) && string(e.Caller.Type) != string(kms.PrincipalService) {
 		return nil, false // the operator account's view of a service's call, or KMS's own call in another Region
 	}
+	if string(e.ErrorCode) == kms.CodeUnrecognizedClient {
+		return nil, false // the account has revoked the credential
+	}
 	if e.Caller.Account != nil && string(e.Caller.Account) != string(e.Account) {
 		return nil, false
 	}

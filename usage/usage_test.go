@@ -39,6 +39,9 @@ func TestClasses(t *testing.T) {
 	s.MustAs(t, testkit.Other, "GenerateDataKey", testkit.JSON{"KeyId": testkit.ARN(id), "KeySpec": "AES_256"})
 	s.Must(t, "GenerateDataKeyPair", testkit.JSON{"KeyId": id, "KeyPairSpec": "ECC_NIST_P256"})
 	s.Must(t, "ListKeys", testkit.JSON{})
+	revoked, _ := s.NewUser(t, testkit.Account, "revoked")
+	s.SetAccessKey(t, revoked.AccessKey, fsm.StatusInactive)
+	s.Record(t, s.Call(t, revoked, "ListKeys", testkit.JSON{})) // it is recorded, but free
 	if _, refusal := s.Do(t, testkit.Root, "GenerateDataKeyPair", testkit.JSON{"KeyId": "alias/none", "KeyPairSpec": "RSA_4096"}); refusal == nil {
 		t.Fatal("a key pair without a key")
 	}

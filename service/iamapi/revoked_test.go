@@ -1,0 +1,47 @@
+package iamapi_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/kms"
+)
+
+func TestCallsWithARevokedSessionAreRecordedAtALimitedRate(t *testing.T) {
+	t.Parallel()
+	for name, revoke := range map[string]func(*testing.T, *testkit.Solo){
+		"block":        func(t *testing.T, s *testkit.Solo) { mustAdmin(t, s, testkit.Root, "BlockSubject", adaBody) },
+		"all sessions": func(t *testing.T, s *testkit.Solo) { s.Apply(t, fsm.RevokeSessions{Offset: 7}) },
+		"deleted role": func(t *testing.T, s *testkit.Solo) {
+			role, _ := s.Machine.View().IdentityNamed(testkit.Account, fsm.KindRole, "App")
+			s.Change(t, role.ID, func(i *fsm.Identity) { i.Inline = nil })
+			if refusal := s.Raw(t, testkit.Root, "iam", "DeleteRole", "RoleName=App").Refusal; refusal != nil {
+				t.Fatal(refusal)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := withPeople(t)
+			sessions := []testkit.Caller{f.signIn(t, adaClaims), f.signIn(t, adaClaims)}
+			revoke(t, f.Solo)
+			attempt := func(times int) {
+				for i := range times {
+					a := f.Raw(t, sessions[i%2], "secretsmanager", "CreateSecret", `{"Name":"wanted","SecretString":"swordfish"}`)
+					if a.Refusal == nil || a.Refusal.Code != kms.CodeUnrecognizedClient {
+						t.Fatalf("got %+v", a)
+					}
+				}
+			}
+			attempt(30)
+			f.Advance(10 * time.Second)
+			attempt(5)
+			records := wantSearch(t, f.Solo, testkit.Root, `"subject":"ada","refused":true,"secret":"wanted"`, strings.Repeat(" CreateSecret", 21)[1:])
+			if _, created := f.Machine.View().Secret(testkit.Account, testkit.Region, "wanted"); created || strings.Contains(records, "swordfish") {
+				t.Errorf("created is %t, and the records are %s", created, records)
+			}
+		})
+	}
+}

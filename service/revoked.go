@@ -1,0 +1,72 @@
+package service
+
+import (
+	"context"
+
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/iam/sigv4"
+	"github.com/kmsd/kmsd/kms"
+)
+
+// A revokedCredential is an inactive access key or an ended session, whose signatures can still be verified.
+type revokedCredential struct {
+	secret    sigv4.Secret
+	principal kms.Principal
+	// by is the call that made the latest relevant change, while it is in the idempotency table.
+	by *fsm.Once
+}
+
+// revocation describes a credential that is not active. It returns nil if the cluster does not know it.
+func (x *Session) revocation(secret sigv4.Secret, owner kms.Principal, token kms.SessionToken) *revokedCredential {
+	if owner.Account != "" {
+		revoked := &revokedCredential{secret: secret, principal: owner}
+		if once, ok := x.view.OnceAt(x.view.MaxIndex()); ok {
+			revoked.by = once
+		}
+		return revoked
+	}
+	if !secret.Temporary {
+		return nil
+	}
+	t, err := x.service.openToken(secret.AccessKeyID, token)
+	if err != nil || x.view.Meta() == nil {
+		return nil
+	}
+	return &revokedCredential{secret: secret, principal: t.formerHolder(x.view)}
+}
+
+// formerHolder describes a session for its audit record, after its epoch has ended or its role was deleted.
+func (t Token) formerHolder(view *fsm.View) kms.Principal {
+	t.Epoch = view.Meta().SessionEpoch()
+	t.TimeRepaired = view.Meta().TimeRepaired
+	if p, _ := t.holder(view); p.Account != "" {
+		return p
+	}
+	return kms.Principal{Type: t.Type, Account: t.Account, AccessKeyID: t.AccessKeyID, UniqueID: t.Subject + ":" + t.Name, Person: t.person()}
+}
+
+// refuseRevoked refuses a correctly signed call with a revoked credential, and records it at a limited rate.
+// The response is that to an unknown access key, even if the record cannot be written.
+func (x *Session) refuseRevoked(ctx context.Context, c *Call) error {
+	if err := x.Settle(ctx); err != nil {
+		return err
+	}
+	s := x.service
+	op := s.ops[opKey{c.Service, c.Operation}]
+	if _, exists := x.view.Account(c.Principal.Account); op == nil || !exists {
+		return errUnrecognized
+	}
+	if !s.throttle.refusals.admit(&c.Principal, s.now()) {
+		s.metrics.suppressed.Inc()
+		return errUnrecognized
+	}
+	r := s.newRequest(c, op, x.view)
+	if in, err := op.decode(c.Body); err == nil {
+		op.params(in, &r.Record.RequestParameters)
+	}
+	r.Record.Err = errUnrecognized
+	if err := s.auditLog.Append(ctx, &r.Record); err != nil && ctx.Err() == nil {
+		s.log.Error("audit record not written", "requestID", c.RequestID, "error", err)
+	}
+	return errUnrecognized
+}
