@@ -91,6 +91,8 @@ var adminRoutes = []adminRoute{
 	{method: http.MethodGet, path: "/v1/deadlines/secrets", operation: "GetSecretDeadlines"},
 	{method: http.MethodGet, path: "/v1/deadlines/parameters", operation: "GetParameterDeadlines"},
 	{method: http.MethodPost, path: "/v1/events/search", operation: "SearchEvents"},
+	{method: http.MethodPost, path: "/v1/people/search", operation: "FindPerson"},
+	{method: http.MethodPost, path: "/v1/people/report", operation: "GetDepartureReport"},
 	{method: http.MethodPost, path: "/v1/key-policy-resets", operation: "ResetKeyPolicy"},
 	{method: http.MethodPost, path: "/v1/key-policy-resets/agreements", operation: "AgreeToResetKeyPolicy"},
 	{method: http.MethodPost, path: "/v1/managed-key-rotations", operation: "RotateManagedKeys"},

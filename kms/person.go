@@ -45,3 +45,19 @@ func IssuerKey(issuer string) string {
 	host, path, _ := strings.Cut(name, "/")
 	return strings.TrimSuffix(strings.TrimSuffix(strings.ToLower(host), ":443")+"/"+path, "/")
 }
+
+// IsUserID reports whether text has the form of an IAM user's unique ID.
+func IsUserID(text string) bool { return len(text) == 21 && strings.HasPrefix(text, "AIDA") }
+
+// SessionNameFor returns the name that kmsd login and the console give the session of a person with this address
+// or user name. STS takes 2 to 64 characters of a small set.
+func SessionNameFor(person string) string {
+	name := strings.Map(func(r rune) rune {
+		isAlphanumeric := ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z') || ('0' <= r && r <= '9')
+		if isAlphanumeric || strings.ContainsRune("_+=,.@", r) {
+			return r
+		}
+		return '-'
+	}, person)
+	return name[:min(len(name), 64)] + strings.Repeat("-", max(0, 2-len(name)))
+}

@@ -44,6 +44,18 @@ func (p *OperationPermission) InRegion(region string) (bool, error) {
 	})
 }
 
+// ByRegion returns a form of InRegion that decides each Region once. An error counts as a denial.
+func (p *OperationPermission) ByRegion() func(region string) bool {
+	decided := map[string]bool{}
+	return func(region string) bool {
+		if _, ok := decided[region]; !ok {
+			allowed, err := p.InRegion(region)
+			decided[region] = allowed && err == nil
+		}
+		return decided[region]
+	}
+}
+
 // OnKey decides an operation on a key of the caller's account, which is at a position in a block.
 func (p *OperationPermission) OnKey(key *fsm.Key, block *fsm.KeyBlock, at int) (bool, error) {
 	p.key.Key, p.block, p.at, p.Effort = key, block, at, iam.Effort{}

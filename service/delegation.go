@@ -35,6 +35,15 @@ func (r *Request) Delegate() ([]byte, error) {
 	return tokenEncoder.Marshal(delegation{Caller: *t, IP: r.Source.IP, TLSVersion: r.Source.TLSVersion})
 }
 
+// DelegatedBy returns the unique ID of the user or role that a result of Delegate describes, or "".
+func DelegatedBy(caller []byte) string {
+	var d delegation
+	if forwardDecoder.Unmarshal(caller, &d) != nil {
+		return ""
+	}
+	return d.Caller.Subject
+}
+
 // principal returns the caller, and reports whether it still exists in an active account.
 func (d *delegation) principal(view *fsm.View) (kms.Principal, bool) {
 	t := d.Caller

@@ -140,6 +140,8 @@ var otherLists = map[string]string{
 	"kmsd MoveValues":                  "the page size of internal/handlers/valuemove, where it is tested",
 	"kmsd ReplayKeyPolicy":             "a Budget, which TestReplayPages in service/adminapi tests",
 	"kmsd SearchEvents":                "a Budget in service/trailapi",
+	"kmsd FindPerson":                  "maxSubjectBytes in internal/handlers/signon",
+	"kmsd GetDepartureReport":          "a Budget in service/trailapi",
 	"kmsd ListKeyDependents":           "a Budget in internal/handlers/inventory",
 	"kmsd ListKeyShares":               "the size of a key policy",
 	"kmsd CheckKeyShares":              "about 100 findings, which TestCheckPages in internal/handlers/keyshare tests",

@@ -1,7 +1,6 @@
 package trail
 
 import (
-	"bytes"
 	"strings"
 
 	"github.com/kmsd/kmsd/kms"
@@ -54,12 +53,7 @@ func (c *Caller) inferPerson(provider, issuerID []byte) {
 	}
 }
 
-// userIDSize is the length of a user's unique ID.
-const userIDSize = 21
-
-func isUserID(text []byte) bool {
-	return len(text) == userIDSize && bytes.HasPrefix(text, []byte("AIDA"))
-}
+func isUserID(text []byte) bool { return kms.IsUserID(string(text)) }
 
 // personTerms yields the values by which the caller's person is found.
 func (e *Event) personTerms(yield func(Attribute, []byte)) {
@@ -86,6 +80,16 @@ func (e *Event) issuer() []byte {
 	}
 	s := scanner{rest: e.Parameters, text: &e.text}
 	return s.within("principalArn")
+}
+
+// PersonIssuer returns the issuer of the caller's person, as a block takes it. Earlier releases recorded only the
+// ARN of an OpenID Connect provider.
+func (e *Event) PersonIssuer() string {
+	issuer := string(e.issuer())
+	if kind, url, _ := strings.Cut(issuer, "/"); strings.HasSuffix(kind, ":oidc-provider") {
+		return "https://" + url
+	}
+	return issuer
 }
 
 // IssuerValue returns the value of the attribute Issuer for a provider's URL or ARN.

@@ -30,6 +30,8 @@ var borrowedActions = map[string][]string{
 	"kmsd GetSecretDeadlines":    {"secretsmanager:ListSecrets"},
 	"kmsd GetParameterDeadlines": {"ssm:DescribeParameters"},
 	"kmsd SearchEvents":          {"cloudtrail:LookupEvents"},
+	"kmsd FindPerson":            {"cloudtrail:LookupEvents"},
+	"kmsd GetDepartureReport":    {"cloudtrail:LookupEvents"},
 	"kmsd ListKeyDependents":     {"kms:ListKeys"},
 	"kmsd ListKeyInventory":      {"kms:ListKeys"},
 	"kmsd ReplayKeyPolicy":       {"cloudtrail:LookupEvents", "kms:GetKeyPolicy"},

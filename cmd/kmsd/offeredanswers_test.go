@@ -66,6 +66,8 @@ var adminCalls = map[string][2]any{
 	"GetAccountUsage":       {admin.GetUsageRequest{}, admin.GetUsageResponse{}},
 	"GetTraffic":            {admin.GetTrafficRequest{}, admin.GetTrafficResponse{}},
 	"SearchEvents":          {admin.SearchEventsRequest{}, admin.SearchEventsResponse{}},
+	"FindPerson":            {admin.FindPersonRequest{}, admin.FindPersonResponse{}},
+	"GetDepartureReport":    {admin.GetDepartureReportRequest{}, admin.GetDepartureReportResponse{}},
 	"ListKeyDependents":     {admin.ListKeyDependentsRequest{}, admin.ListKeyDependentsResponse{}},
 	"GetKeyDeadlines":       {admin.GetDeadlinesRequest{}, admin.GetDeadlinesResponse{}},
 	"GetSecretDeadlines":    {admin.GetDeadlinesRequest{}, admin.GetDeadlinesResponse{}},

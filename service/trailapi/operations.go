@@ -1,4 +1,5 @@
-// Package trailapi implements AWS CloudTrail's LookupEvents operation, and kmsd's SearchEvents, which combines conditions.
+// Package trailapi implements AWS CloudTrail's LookupEvents operation, kmsd's SearchEvents, which combines conditions,
+// and the report on a person who leaves.
 //
 // An account sees only its own events, from the audit logs of all nodes.
 //
@@ -26,7 +27,7 @@ type Config struct {
 	Search func(context.Context, *trail.Query) (trail.Page, error)
 	// Missing lists the parts of logs that this node lacks in a period, given in Unix seconds. It may be nil.
 	Missing func(view *fsm.View, from, to int64) []admin.MissingRecords
-	// Scan is like trail.Index.Scan, and Beginning like trail.Beginning. Only searches for the values that a person read need them.
+	// Scan is like trail.Index.Scan, and Beginning like trail.Beginning. Only searches for what a person did need them.
 	Scan      func(context.Context, *trail.Query, func(*trail.Event)) (since int64, err error)
 	Beginning func() int64
 }
@@ -45,6 +46,7 @@ func Rows(cfg Config) []*service.Row {
 			CheckAt: checkLookup, Params: lookupParams, Read: a.lookupEvents,
 		}.Row(),
 		a.searchRow(),
+		a.departureRow(),
 	}
 }
 

@@ -24,51 +24,78 @@ func (a api) valuesRead(ctx context.Context, r *service.Request, in *admin.Searc
 		return nil, err
 	}
 	markers := pagetoken.For("ValuesRead", r.Principal.Account)
-	q := readsQuery(r)
-	auditquery.Narrow(q, in, nil)
+	var top int64
 	if in.Marker != nil {
 		position, _ := markers.Position(in.Marker)
-		if _, err := fmt.Sscan(position, &q.To); err != nil {
+		if _, err := fmt.Sscan(position, &top); err != nil {
 			return nil, errMarker
 		}
 	}
-	found := newReads(r)
-	since, err := a.Scan(ctx, q, found.add)
-	if err == nil {
-		err = a.addOlderSessions(ctx, found)
-	}
+	page, err := a.knownValues(ctx, r, in.PersonFilter, readOperations, top)
 	if err != nil {
 		return nil, fmt.Errorf("%w: searching for events: %w", kms.ErrUnavailable, err)
 	}
-	values, omittedUntil := takeValues(found.values(), q.To)
-	out := &admin.SearchEventsResponse{Events: []admin.FoundEvent{}}
-	if next := max(since-1, omittedUntil); next > 0 {
-		out.SearchedTo = time.Unix(next, 0).UTC()
-		out.NextMarker = *markers.Token(strconv.FormatInt(next, 10))
-	} else {
-		out.SearchedTo = a.noteGaps(found)
+	out := &admin.SearchEventsResponse{
+		Events: []admin.FoundEvent{}, SearchedTo: page.beginning, Incomplete: len(page.NotSearched) > 0, ValuesRead: &page.ValuesRead,
 	}
-	out.Incomplete = len(found.notSearched) > 0
-	out.ValuesRead = &admin.ValuesRead{Values: values, NotSearched: slices.Sorted(maps.Keys(found.notSearched))}
+	if page.next > 0 {
+		out.SearchedTo = time.Unix(page.next, 0).UTC()
+		out.NextMarker = *markers.Token(strconv.FormatInt(page.next, 10))
+	}
 	return out, nil
 }
+
+// A valuesPage has some of the values that a person knows.
+type valuesPage struct {
+	admin.ValuesRead
+	// next is the latest second that remains to be searched. If it is 0, beginning is where the audit log begins.
+	next      int64
+	beginning time.Time
+}
+
+// knownValues searches a person's calls of the operations, from the second top backward. A top of 0 means now.
+func (a api) knownValues(ctx context.Context, r *service.Request, who admin.PersonFilter, operations []string, top int64) (valuesPage, error) {
+	operations = slices.Concat(operations, sessionOperations)
+	q := successfulCalls(r, operations)
+	q.To = top
+	auditquery.Narrow(q, &admin.SearchEventsRequest{PersonFilter: who}, nil)
+	found := newReads(r)
+	since, err := a.Scan(ctx, q, found.add)
+	if err == nil {
+		err = a.addOlderSessions(ctx, found, operations)
+	}
+	if err != nil {
+		return valuesPage{}, err
+	}
+	values, omittedUntil := takeNewest(found.values(), func(v admin.ValueRead) time.Time { return v.LastRead }, top)
+	page := valuesPage{next: max(since-1, omittedUntil)}
+	if page.next == 0 {
+		page.beginning = a.noteGaps(found)
+	}
+	page.ValuesRead = admin.ValuesRead{Values: values, NotSearched: slices.Sorted(maps.Keys(found.notSearched))}
+	return page, nil
+}
+
+var errNoScan = refusal(kms.CodeUnsupportedOperation, "This search is not available on this node.")
+
+func (a api) scans() bool { return a.Scan != nil && a.Beginning != nil && a.Missing != nil }
 
 func (a api) checkValuesRead(in *admin.SearchEventsRequest) error {
 	allowed := admin.SearchEventsRequest{PersonFilter: in.PersonFilter, ValuesRead: in.ValuesRead, Marker: in.Marker}
 	switch {
-	case a.Scan == nil || a.Beginning == nil || a.Missing == nil:
-		return refusal(kms.CodeUnsupportedOperation, "This search is not available on this node.")
+	case !a.scans():
+		return errNoScan
 	case in.User == nil && in.Subject == nil && in.Email == nil, !reflect.DeepEqual(*in, allowed):
 		return refusal(kms.CodeValidation, "A search for the values read needs a user, a subject or an email address, and takes no other filter except the issuer.")
 	}
 	return nil
 }
 
-// readsQuery selects the account's calls that returned a value or a session.
-func readsQuery(r *service.Request) *trail.Query {
+// successfulCalls selects the account's calls of the operations that succeeded.
+func successfulCalls(r *service.Request, operations []string) *trail.Query {
 	q := new(trail.Query)
 	auditquery.Require(q, trail.Account, r.Principal.Account)
-	auditquery.Require(q, trail.EventName, slices.Concat(readOperations, sessionOperations)...)
+	auditquery.Require(q, trail.EventName, operations...)
 	auditquery.Require(q, trail.Refused, "false")
 	return q
 }
@@ -78,11 +105,11 @@ const maxIndexedSessions = 200
 
 // addOlderSessions adds the reads of the person's role sessions whose records name no person,
 // because they began before cluster version 13. It finds them by their access keys.
-func (a api) addOlderSessions(ctx context.Context, found *reads) error {
+func (a api) addOlderSessions(ctx context.Context, found *reads, operations []string) error {
 	if len(found.sessions) == 0 {
 		return nil
 	}
-	q := readsQuery(found.r)
+	q := successfulCalls(found.r, operations)
 	auditquery.Require(q, trail.NoPerson, "true")
 	if len(found.sessions) <= maxIndexedSessions {
 		auditquery.Require(q, trail.AccessKeyID, slices.Collect(maps.Keys(found.sessions))...)
@@ -100,18 +127,19 @@ func (a api) addOlderSessions(ctx context.Context, found *reads) error {
 	return err
 }
 
-// takeValues returns the values that fit into a response, which are those read last, and the latest
-// read among the others. It takes all that were read from the second top on, so that the search advances.
-func takeValues(values []admin.ValueRead, top int64) (taken []admin.ValueRead, omittedUntil int64) {
-	slices.SortStableFunc(values, func(a, b admin.ValueRead) int { return b.LastRead.Compare(a.LastRead) })
+// takeNewest returns the newest items that fit into a response, and the time of the newest among the
+// others. It takes all from the second top on, so that the search advances.
+func takeNewest[T any](items []T, timeOf func(T) time.Time, top int64) (taken []T, omittedUntil int64) {
+	slices.SortStableFunc(items, func(a, b T) int { return timeOf(b).Compare(timeOf(a)) })
 	var budget service.Budget
-	for i, v := range values {
-		fits := budget.Take(v)
-		if !fits && (top == 0 || v.LastRead.Unix() < top) {
-			return values[:i], v.LastRead.Unix()
+	for i, item := range items {
+		fits := budget.Take(item)
+		second := timeOf(item).Unix()
+		if !fits && (top == 0 || second < top) {
+			return items[:i], second
 		}
 	}
-	return values, 0
+	return items, 0
 }
 
 // noteGaps notes the records that this node lacks, and returns the time from which it has every node's log.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"slices"
 	"strings"
 
 	"github.com/kmsd/kmsd/service"
@@ -23,7 +24,7 @@ type reads struct {
 	r           *service.Request
 	byARN       map[string]*valueReads
 	sessions    map[string]bool // the access keys of the person's role sessions
-	regions     map[string]bool // whether the caller may search a Region
+	maySearch   func(region string) bool
 	notSearched map[string]bool
 }
 
@@ -34,13 +35,15 @@ type valueReads struct {
 	versions map[string]int64
 	// primaryRegion is set for a secret's replica.
 	primaryRegion string
+	// stored is set if the person stored one of the versions.
+	stored bool
 }
 
 // anyVersion stands for the version in a record that names none, as those of earlier releases.
 const anyVersion = ""
 
 func newReads(r *service.Request) *reads {
-	return &reads{r: r, byARN: map[string]*valueReads{}, sessions: map[string]bool{}, regions: map[string]bool{}, notSearched: map[string]bool{}}
+	return &reads{r: r, byARN: map[string]*valueReads{}, sessions: map[string]bool{}, maySearch: searchableRegions(r), notSearched: map[string]bool{}}
 }
 
 func (f *reads) skip(what string) { f.notSearched[what] = true }
@@ -49,6 +52,8 @@ func (f *reads) add(e *trail.Event) {
 	switch {
 	case !f.maySearch(string(e.Region)):
 		f.skip("Regions in which you lack cloudtrail:LookupEvents. Search again with that permission.")
+	case slices.Contains(storeOperations, string(e.Name)):
+		f.addStored(e)
 	case string(e.Source) == trail.SourceSecrets:
 		f.addSecret(e)
 	case string(e.Source) == trail.SourceParameters:
@@ -58,12 +63,8 @@ func (f *reads) add(e *trail.Event) {
 	}
 }
 
-func (f *reads) maySearch(region string) bool {
-	if _, decided := f.regions[region]; !decided {
-		allowed, err := f.r.Permission(wire.ServiceName, "LookupEvents").InRegion(region)
-		f.regions[region] = allowed && err == nil
-	}
-	return f.regions[region]
+func searchableRegions(r *service.Request) func(region string) bool {
+	return r.Permission(wire.ServiceName, "LookupEvents").ByRegion()
 }
 
 func (f *reads) note(arn, version string, at int64) *valueReads {

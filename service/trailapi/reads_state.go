@@ -11,7 +11,6 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
-	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -28,12 +27,14 @@ func (f *reads) values() []admin.ValueRead {
 		read := f.byARN[text]
 		arn, _ := kms.ParseARN(text)
 		v := admin.ValueRead{Type: "parameter", Region: arn.Region, ARN: text, LastRead: time.Unix(read.last, 0).UTC(), State: admin.ReadUnknown}
+		v.Stored = read.stored
+		f.r.View.ForgetReads()
 		compare := f.compareParameter
 		v.Name = strings.TrimPrefix(arn.Resource, "parameter")
 		if arn.Service == "secretsmanager" {
 			compare = f.compareSecret
 			v.Type = "secret"
-			v.Name = string(trail.ResourceRef{Type: []byte("AWS::SecretsManager::Secret"), Name: []byte(text)}.ValueName())
+			v.Name = secretName(text)
 		}
 		if arn.Account == f.r.Principal.Account {
 			v.State = compare(&v, read)

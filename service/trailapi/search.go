@@ -142,7 +142,7 @@ var metadataReads = []string{
 	"CheckAccess", "CheckKeyPolicy", "CheckKeyShares", "ExplainAccess", "ExplainAccessAllowed", "ExplainDenial", "GetAccountUsage", "GetCallerIdentity",
 	"GetKeyActivity", "GetKeyDeadlines", "GetKeyLastUsage", "GetKeyPolicy", "GetKeyRotationStatus", "GetParameterDeadlines", "GetPublicKey",
 	"GetResourcePolicies", "GetResourcePolicy", "GetSecretDeadlines", "GetStatus", "GetTraffic", "GetUsage", "LookupEvents",
-	"ReplayKeyPolicy", "SearchEvents",
+	"ReplayKeyPolicy", "SearchEvents", "FindPerson", "GetDepartureReport",
 }
 
 func readsMetadata(e *trail.Event) bool {

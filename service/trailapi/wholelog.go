@@ -20,7 +20,7 @@ func widen(q *trail.Query, r *service.Request, in *admin.SearchEventsRequest, ou
 	}
 	q.From = 0
 	q.Conditions = slices.DeleteFunc(q.Conditions, func(c trail.Condition) bool { return c.Attribute == trail.Region })
-	maySearch := newReads(r).maySearch
+	maySearch := searchableRegions(r)
 	hidden := q.Except
 	q.Except = func(e *trail.Event) bool {
 		if !maySearch(string(e.Region)) {

@@ -128,6 +128,8 @@ var adminRequests = map[string]any{
 	"RotateKeyStore":                       admin.RotateKeyStoreRequest{},
 	"RotateManagedKeys":                    admin.RotateManagedKeysRequest{},
 	"SearchEvents":                         admin.SearchEventsRequest{},
+	"FindPerson":                           admin.FindPersonRequest{},
+	"GetDepartureReport":                   admin.GetDepartureReportRequest{},
 	"SearchAudit":                          admin.SearchAuditRequest{},
 	"SetBackupRecipients":                  admin.SetBackupRecipientsRequest{},
 	"SetConfig":                            admin.SetConfigRequest{},

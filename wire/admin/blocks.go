@@ -72,10 +72,7 @@ func (v *BlockSubjectRequest) Decode(body []byte) error {
 			c.OptionalText("email", &v.Email, &ruleBlockText)
 		},
 		plainText("issuer", &v.Issuer), plainText("subject", &v.Subject), plainText("email", &v.Email),
-		member{"force", func(r *wire.Reader) {
-			force := r.Bool()
-			v.Force = force != nil && *force
-		}},
+		plainBool("force", &v.Force),
 	))
 }
 

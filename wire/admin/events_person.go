@@ -41,6 +41,8 @@ type ValueRead struct {
 	ARN      string    `json:"arn"`
 	LastRead time.Time `json:"lastRead"`
 	State    string    `json:"state"`
+	// Stored is set if they stored a version, which only a departure report counts as a read.
+	Stored bool `json:"stored,omitempty"`
 }
 
 // These are the states of a ValueRead. Among the states of several reads, the first in this list applies.
@@ -54,6 +56,7 @@ const (
 
 // Merge adds another read of the same secret or parameter.
 func (v *ValueRead) Merge(other *ValueRead) {
+	v.Stored = v.Stored || other.Stored
 	if other.LastRead.After(v.LastRead) {
 		v.LastRead = other.LastRead
 	}

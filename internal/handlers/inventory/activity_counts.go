@@ -12,8 +12,8 @@ import (
 
 const maxCallers = 1000
 
-// cryptographic lists the operations that count as a use of a key (AWS KMS: GetKeyLastUsage).
-var cryptographic = []string{
+// Cryptographic lists the operations that count as a use of a key (AWS KMS: GetKeyLastUsage).
+var Cryptographic = []string{
 	"Decapsulate", "Decrypt", "DeriveSharedSecret", "Encapsulate", "Encrypt", "GenerateDataKey", "GenerateDataKeyPair",
 	"GenerateDataKeyPairWithoutPlaintext", "GenerateDataKeyWithoutPlaintext", "GenerateMac", "ReEncrypt", "Sign", "Verify", "VerifyMac",
 }
@@ -43,7 +43,7 @@ func (t *tally) operation(name string) *admin.OperationCalls {
 			return &t.Operations[i]
 		}
 	}
-	t.Operations = append(t.Operations, admin.OperationCalls{Operation: name, Cryptographic: slices.Contains(cryptographic, name)})
+	t.Operations = append(t.Operations, admin.OperationCalls{Operation: name, Cryptographic: slices.Contains(Cryptographic, name)})
 	return &t.Operations[len(t.Operations)-1]
 }
 

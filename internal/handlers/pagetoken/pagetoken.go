@@ -79,3 +79,18 @@ func Decode(token string) (position string, ok bool) {
 	b, err := base64.RawURLEncoding.Strict().DecodeString(token)
 	return string(b), err == nil
 }
+
+// Marshal returns the token for a position that has several fields, which must be encodable as JSON.
+func (q Query) Marshal(position any) string {
+	encoded, err := json.Marshal(position)
+	if err != nil {
+		panic("kmsd: encoding a list's position: " + err.Error())
+	}
+	return *q.Token(string(encoded))
+}
+
+// Unmarshal reverses Marshal, and reports whether the token is valid. Without a token, it changes nothing.
+func (q Query) Unmarshal(token *string, position any) bool {
+	text, ok := q.Position(token)
+	return ok && (text == "" || json.Unmarshal([]byte(text), position) == nil)
+}

@@ -85,7 +85,7 @@ func (a *api) blockSubject(_ context.Context, r *service.Request, in *admin.Bloc
 		return nil, nil, err
 	}
 	account := r.Principal.Account
-	isIssuer := func(other string) bool { return kms.IssuerKey(other) == kms.IssuerKey(issuer) }
+	isIssuer := func(other string) bool { return sameIssuer(other, issuer) }
 	if !in.Force && !slices.ContainsFunc(issuersOf(r), isIssuer) {
 		return nil, nil, &kms.Error{
 			Code: kms.CodeNotFound, Message: "The account has no identity provider " + issuer + ". If it was deleted, force the block.",

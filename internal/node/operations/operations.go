@@ -70,7 +70,7 @@ func Config(b Backends) service.Config {
 			kmsapi.Rows(b.KMS),
 			kmsapi.StoreRows(b.KMS, b.Fleet),
 			iamapi.Rows(iamapi.Config{Keyring: keyring, WebIdentity: b.WebIdentity, SignOn: b.SignOn}),
-			signon.Rows(b.SignOn, b.WebIdentity),
+			signon.Rows(b.SignOn, b.WebIdentity, b.Records),
 			ssmapi.Rows(),
 			secretsapi.Rows(),
 			kmipapi.Rows(b.KMS.GenerateKey),

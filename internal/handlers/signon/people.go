@@ -1,0 +1,159 @@
+package signon
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/handlers/pagetoken"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// lookupsPerSecond limits FindPerson for an account, on each node.
+const lookupsPerSecond = 10
+
+func (a *api) findPersonOp() *service.Row {
+	return service.Op[admin.FindPersonRequest, admin.FindPersonResponse]{
+		Traits: service.Traits{
+			Service: admin.ServiceName, Name: "FindPerson", Identity: "cloudtrail:LookupEvents", Rate: lookupsPerSecond, Searches: true,
+		},
+		Params: func(in *admin.FindPersonRequest, p *audit.Params) { p.String("name", in.Name) },
+		Read:   a.findPerson,
+	}.Row()
+}
+
+func (a *api) findPerson(ctx context.Context, r *service.Request, in *admin.FindPersonRequest) (*admin.FindPersonResponse, error) {
+	markers := pagetoken.For("FindPerson", r.Principal.Account, in.Name)
+	search := newSignIns(r, in.Name, a.records)
+	if !markers.Unmarshal(in.Marker, search) || len(search.Found) > maxSubjects {
+		return nil, &kms.Error{Code: kms.CodeInvalidMarker, Message: "The marker is damaged, or belongs to another search."}
+	}
+	done, err := search.advance(ctx, in.VerifiedOnly)
+	if err != nil {
+		return nil, fmt.Errorf("%w: searching for sign-ins: %w", kms.ErrUnavailable, err)
+	}
+	out := &admin.FindPersonResponse{NotSearched: search.notSearched()}
+	if !done {
+		out.NextMarker = markers.Marshal(search)
+	}
+	subjects := search.Found
+	if r.May("kmsd:ListBlockedSubjects", "*") {
+		markBlocked(r, subjects)
+	} else if len(subjects) > 1 {
+		out.NotSearched = append(out.NotSearched, "Which of these subjects are already blocked, because you lack kmsd:ListBlockedSubjects.")
+	}
+	out.Issuer = a.choose(r, in, subjects)
+	out.Warnings = a.otherClients(r, out.Issuer, subjects)
+	out.Matches = append(usersNamed(r, in.Name), subjects...)
+	return out, nil
+}
+
+// usersNamed returns the user that has the name, or else the part of it before the @.
+func usersNamed(r *service.Request, name string) []admin.PersonMatch {
+	for _, candidate := range []struct{ match, name string }{{admin.MatchUser, name}, {admin.MatchSimilar, localPart(name)}} {
+		user, ok := r.View.IdentityNamed(r.Principal.Account, fsm.KindUser, candidate.name)
+		if ok && r.May("iam:GetUser", user.ARN()) {
+			return []admin.PersonMatch{{Match: candidate.match, User: user.ID, ARN: user.ARN()}}
+		}
+	}
+	return []admin.PersonMatch{}
+}
+
+func localPart(address string) string {
+	local, _, _ := strings.Cut(address, "@")
+	return local
+}
+
+func markBlocked(r *service.Request, subjects []admin.PersonMatch) {
+	for i, s := range subjects {
+		block, ok := r.View.SubjectBlock(r.Principal.Account, s.Issuer, s.Subject)
+		subjects[i].Blocked = ok && !block.Lifted
+	}
+}
+
+// choose marks the subjects that a block of the name means, and returns their issuer, if there is one.
+// An address that only one issuer knows needs no other choice.
+func (a *api) choose(r *service.Request, in *admin.FindPersonRequest, subjects []admin.PersonMatch) (issuer string) {
+	isAddress := !in.Exact && strings.Contains(in.Name, "@")
+	var meant []*admin.PersonMatch
+	for i, s := range subjects {
+		if s.Match == admin.MatchSubject || (isAddress && s.Match == admin.MatchVerified) {
+			meant = append(meant, &subjects[i])
+		}
+	}
+	issuer, _ = a.issuerOrDefault(r, in.Issuer) // without one, nobody is chosen
+	hasOtherIssuer := func(s *admin.PersonMatch) bool { return !sameIssuer(s.Issuer, meant[0].Issuer) }
+	if isAddress && in.Issuer == "" && len(meant) > 0 && !slices.ContainsFunc(meant, hasOtherIssuer) {
+		issuer = meant[0].Issuer
+	}
+	for _, s := range meant {
+		s.Chosen = sameIssuer(s.Issuer, issuer)
+	}
+	return issuer
+}
+
+func sameIssuer(a, b string) bool { return kms.IssuerKey(a) == kms.IssuerKey(b) }
+
+// otherClients warns if the person may have a subject for another client, which no block covers.
+func (a *api) otherClients(r *service.Request, issuer string, subjects []admin.PersonMatch) []string {
+	clients := a.clientsOf(r, issuer)
+	if len(clients) < 2 {
+		return nil
+	}
+	for _, s := range subjects {
+		if s.Chosen || (s.Blocked && sameIssuer(s.Issuer, issuer)) {
+			clients = slices.DeleteFunc(clients, func(client string) bool { return slices.Contains(s.Clients, client) })
+		}
+	}
+	if len(clients) == 0 {
+		return nil
+	}
+	return []string{"Access may continue through the client " + strings.Join(clients, " or ") + ", with which no blocked subject of theirs has signed in. " +
+		"A provider with pairwise subjects, such as Entra ID, gives a person another subject for each client. " +
+		"Disable the person at the provider, and then repeat the block to find any new subject."}
+}
+
+// clientsOf returns the clients through which an issuer's people sign in, as far as the caller may know them.
+func (a *api) clientsOf(r *service.Request, issuer string) []string {
+	active := Active(r.View, a.fixed)
+	if active != nil && active.AccountID == r.Principal.Account && sameIssuer(active.Issuer, issuer) {
+		return active.Audiences()
+	}
+	for _, p := range r.View.OpenIDProviders(r.Principal.Account) {
+		if sameIssuer(p.URL, issuer) && r.May("iam:GetOpenIDConnectProvider", p.ARN()) {
+			return slices.Clone(p.ClientIDs)
+		}
+	}
+	return nil
+}
+
+func (s *signIns) notSearched() (sentences []string) {
+	if s.Hidden {
+		sentences = append(sentences, "Sign-ins in Regions in which you lack cloudtrail:LookupEvents.")
+	}
+	if s.TooMany {
+		sentences = append(sentences, "Further subjects, because too many have this name. Use kmsd audit search --principal.")
+	}
+	if s.AnyCaseSince != 0 {
+		sentences = append(sentences, "Session names with other capitals, before "+time.Unix(s.AnyCaseSince, 0).UTC().Format(time.RFC3339)+
+			". To find those, spell the address as the provider does.")
+	}
+	isGap := func(m admin.MissingRecords) bool { return m.From != nil || m.To == nil } // the others have expired
+	if slices.ContainsFunc(s.records.Missing(s.r.View, 0, 0), isGap) {
+		sentences = append(sentences, "Sign-ins on other nodes, some of whose records this node lacks. Repeat this when all nodes run.")
+	}
+	return sentences
+}
+
+// byCertainty orders subjects by their kind of match, and then the latest first.
+func byCertainty(a, b admin.PersonMatch) int {
+	order := []string{admin.MatchSubject, admin.MatchVerified, admin.MatchUnverified, admin.MatchSimilar}
+	return cmp.Or(cmp.Compare(slices.Index(order, a.Match), slices.Index(order, b.Match)), b.LastSignIn.Compare(a.LastSignIn))
+}

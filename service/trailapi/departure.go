@@ -1,0 +1,125 @@
+package trailapi
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/internal/handlers/auditquery"
+	"github.com/kmsd/kmsd/internal/handlers/pagetoken"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+func (a api) departureRow() *service.Row {
+	return service.Op[admin.GetDepartureReportRequest, admin.GetDepartureReportResponse]{
+		Traits: service.Traits{
+			Service: admin.ServiceName, Name: "GetDepartureReport", Identity: "cloudtrail:LookupEvents", Rate: searchesPerSecond, Searches: true,
+		},
+		Params: func(in *admin.GetDepartureReportRequest, p *audit.Params) {
+			auditquery.RecordPerson(new(personOf(in)), p)
+			p.OptString("userArn", in.UserARN)
+		},
+		Read: a.departureReport,
+	}.Row()
+}
+
+func personOf(in *admin.GetDepartureReportRequest) admin.PersonFilter {
+	return admin.PersonFilter{User: in.User, Issuer: in.Issuer, Subject: in.Subject}
+}
+
+// A departure computes one page of the report on a person who leaves.
+type departure struct {
+	api
+	r         *service.Request
+	who       admin.PersonFilter
+	at        reportPosition
+	out       admin.GetDepartureReportResponse
+	maySearch func(region string) bool
+}
+
+// A reportPosition is the content of a marker.
+type reportPosition struct {
+	Part    int
+	UserARN string
+	// To is the latest second that remains in a part that searches the log. Pages counts that part's pages.
+	To    int64
+	Pages int
+	// These name the last resource that was examined for dependents.
+	Kind          int
+	Region, After string
+}
+
+// reportParts fill one page each, and report whether their part is complete. The most urgent come first.
+var reportParts = []func(*departure, context.Context) (done bool, err error){
+	(*departure).values, (*departure).leftovers, (*departure).dependents, (*departure).keysUsed,
+}
+
+func (a api) departureReport(ctx context.Context, r *service.Request, in *admin.GetDepartureReportRequest) (*admin.GetDepartureReportResponse, error) {
+	isUser := in.User != nil && kms.IsUserID(*in.User) && in.Issuer == nil && in.Subject == nil
+	isSubject := in.User == nil && in.UserARN == nil && in.Issuer != nil && in.Subject != nil
+	switch {
+	case !a.scans():
+		return nil, errNoScan
+	case !isUser && !isSubject:
+		return nil, refusal(kms.CodeValidation, "A report needs either a user's unique ID, or an issuer and a subject.")
+	}
+	d := &departure{api: a, r: r, who: personOf(in), maySearch: searchableRegions(r)}
+	if in.UserARN != nil {
+		d.at.UserARN = *in.UserARN
+	}
+	markers := pagetoken.For("GetDepartureReport", r.Principal.Account, d.who)
+	if !markers.Unmarshal(in.Marker, &d.at) || d.at.Part < 0 || d.at.Part >= len(reportParts) {
+		return nil, errMarker
+	}
+	done, err := reportParts[d.at.Part](d, ctx)
+	if err != nil {
+		return nil, fmt.Errorf("%w: searching for events: %w", kms.ErrUnavailable, err)
+	}
+	if done {
+		d.at = reportPosition{Part: d.at.Part + 1, UserARN: d.at.UserARN}
+	}
+	if d.at.Part < len(reportParts) {
+		d.out.NextMarker = markers.Marshal(d.at)
+	}
+	return &d.out, nil
+}
+
+func (d *departure) values(ctx context.Context) (done bool, err error) {
+	page, err := d.knownValues(ctx, d.r, d.who, slices.Concat(readOperations, storeOperations), d.at.To)
+	d.out.Values = page.Values
+	d.out.NotSearched = page.NotSearched
+	d.out.Since = page.beginning
+	d.at.To = page.next
+	return page.next == 0, err
+}
+
+const missedRecords = "Some of what they set up or used may be missing, because this node lacks records, or you may not search every Region. " +
+	"An operator's kmsd audit search covers all nodes and Regions."
+
+// scan visits one page of the person's successful calls, and returns the latest second that remains, or 0.
+func (d *departure) scan(ctx context.Context, operations []string, visit func(*trail.Event)) (next int64, err error) {
+	q := successfulCalls(d.r, operations)
+	q.To = d.at.To
+	auditquery.Narrow(q, &admin.SearchEventsRequest{PersonFilter: d.who}, nil)
+	since, err := d.Scan(ctx, q, func(e *trail.Event) {
+		if d.maySearch(string(e.Region)) {
+			visit(e)
+		} else {
+			d.notChecked(missedRecords)
+		}
+	})
+	return max(0, since-1), err
+}
+
+func (d *departure) notChecked(sentence string) {
+	if !slices.Contains(d.out.NotChecked, sentence) {
+		d.out.NotChecked = append(d.out.NotChecked, sentence)
+	}
+}
+
+func timeOf(e *trail.Event) time.Time { return time.Unix(e.Time, 0).UTC() }

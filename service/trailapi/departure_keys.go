@@ -1,0 +1,54 @@
+package trailapi
+
+import (
+	"context"
+	"path"
+	"time"
+
+	"github.com/kmsd/kmsd/internal/handlers/inventory"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// maxKeyPages ends the search for keys if a person's credentials have served a busy program.
+const maxKeyPages = 20
+
+// keysUsed lists the keys with which the person made cryptographic calls.
+func (d *departure) keysUsed(ctx context.Context) (done bool, err error) {
+	found := map[string]admin.KeyUsed{}
+	next, err := d.scan(ctx, inventory.Cryptographic, func(e *trail.Event) {
+		if e.Caller.InvokedBy != nil {
+			return // the values cover it
+		}
+		for _, resource := range e.Resources {
+			key := found[string(resource.ARN)]
+			key.Merge(&admin.KeyUsed{ARN: string(resource.ARN), Operations: []string{string(e.Name)}, LastUse: timeOf(e)})
+			found[key.ARN] = key
+		}
+	})
+	taken, omittedUntil := takeNewest(d.withAliases(sortedValues(found)), func(k admin.KeyUsed) time.Time { return k.LastUse }, d.at.To)
+	d.out.Keys = taken
+	d.at.To = max(next, omittedUntil)
+	d.at.Pages++
+	if d.at.To != 0 && d.at.Pages >= maxKeyPages {
+		d.notChecked("Keys that they used only before " + time.Unix(d.at.To+1, 0).UTC().Format(time.RFC3339) +
+			" are not listed, because they made too many calls. kmsd audit search --until finds those.")
+		return true, err
+	}
+	return d.at.To == 0, err
+}
+
+func (d *departure) withAliases(keys []admin.KeyUsed) []admin.KeyUsed {
+	mayList := d.r.Permission("kms", "ListAliases").ByRegion()
+	for i, key := range keys {
+		arn, _ := kms.ParseARN(key.ARN)
+		if arn.Account != d.r.Principal.Account || !mayList(arn.Region) {
+			continue
+		}
+		if aliases, _ := d.r.View.ListKeyAliases(arn.Account, arn.Region, path.Base(arn.Resource), "", 1); len(aliases) > 0 {
+			keys[i].Alias = aliases[0].Name
+		}
+	}
+	return keys
+}

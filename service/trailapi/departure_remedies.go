@@ -1,0 +1,46 @@
+package trailapi
+
+import "strings"
+
+// remedies maps the operations that leave something behind to what ends it.
+var remedies = func() map[string]string {
+	byOperation := map[string]string{}
+	for remedy, operations := range map[string]string{
+		"Replace these with kmsd app rotate or kmsd user rotate, then --finish": "CreateAccessKey",
+		"Run kmsd account reset-root":                                           "CreateAccount ResetRootCredential",
+		"Run kmsd token revoke, and check kmsd members":                         "CreateJoinToken",
+		"Run kmsd kmip client revoke":                                           "CreateKMIPClient RenewKMIPClient",
+		"Run kmsd xks rotate":                                                   "CreateKeyStore RotateKeyStore",
+		"Replace the key store's credential":                                    "CreateCustomKeyStore UpdateCustomKeyStore",
+		"Revoke these grants":                                                   "CreateGrant",
+		"These tokens expire within an hour. If one was exchanged for a role session, run kmsd account revoke-sessions": "GetWebIdentityToken",
+		"Make sure that they have no recovery identity":                                                                 "GetBackup",
+		"Run kmsd rotate-recovery":                                             "SetRecoveryRecipient",
+		"Check the recipients in kmsd status":                                  "SetBackupRecipients",
+		"Check kmsd config get":                                                "SetConfig",
+		"Check the rotation, which continues":                                  "RotateSecret",
+		"They may have a copy of this key material. Rotate or replace the key": "ImportKeyMaterial",
+		"Check the copy":                                                       "ReplicateKey ReplicateSecretToRegions StopReplicationToReplica",
+		"Check who can assume the role":                                        "CreateRole UpdateAssumeRolePolicy",
+		"Check the identity provider": "SetSignOn UnblockSubject CreateOpenIDConnectProvider AddClientIDToOpenIDConnectProvider " +
+			"UpdateOpenIDConnectProviderThumbprint CreateSAMLProvider UpdateSAMLProvider",
+		"Check who got the rights": "CreateKey PutKeyPolicy PutResourcePolicy AddUserToGroup CreatePolicyVersion SetDefaultPolicyVersion " +
+			"AttachUserPolicy AttachGroupPolicy AttachRolePolicy PutUserPolicy PutGroupPolicy PutRolePolicy",
+	} {
+		for operation := range strings.FieldsSeq(operations) {
+			byOperation[operation] = remedy
+		}
+	}
+	return byOperation
+}()
+
+// identifiers are the members of records that say what a call concerned.
+var identifiers = strings.Fields(`userName groupName roleName roleArn accountId name accessKeyId policyName policyArn keyId grantId granteePrincipal
+secretId resourceArn tokenId webIdentityTokenId url issuer subject openIDConnectProviderArn sAMLProviderArn fingerprint`)
+
+// These remedies depend on more than the operation.
+const (
+	remedyOlderSession = "An operator runs kmsd account revoke-sessions"
+	remedyOtherPath    = "These sessions began while the user had another path. " + remedyOlderSession
+	remedyOwnRotation  = "Check the rotation. If it uses the built-in function, it fails without them"
+)

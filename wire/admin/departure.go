@@ -1,0 +1,98 @@
+package admin
+
+import (
+	"slices"
+	"time"
+
+	"github.com/kmsd/kmsd/wire"
+)
+
+// GetDepartureReportRequest is POST /v1/people/report. It lists what remains to be done in the caller's account
+// when a person leaves, before or after their access has ended. It needs User, or Issuer and Subject.
+type GetDepartureReportRequest struct {
+	// User is an IAM user's unique ID.
+	User *string `json:"user,omitempty"`
+	// UserARN finds a deleted user in the conditions of policies. The default is the ARN in the user's audit records.
+	UserARN *string `json:"userArn,omitempty"`
+	Issuer  *string `json:"issuer,omitempty"`
+	Subject *string `json:"subject,omitempty"`
+	Marker  *string `json:"marker,omitempty"`
+}
+
+// GetDepartureReportResponse is a page of the report. An item can appear on several pages, and a page may
+// be empty even if more follow.
+type GetDepartureReportResponse struct {
+	// Values are the secrets and parameters that the person read or stored. See ValueRead.Merge.
+	Values []ValueRead `json:"values,omitempty"`
+	// Since is where the audit log begins. It is on the page that completes the Values.
+	Since time.Time `json:"since,omitzero"`
+	// NotSearched has a sentence for each reason why Values may be missing.
+	NotSearched []string `json:"notSearched,omitempty"`
+
+	NotEnded   []Leftover        `json:"notEnded,omitempty"`
+	Dependents []PersonDependent `json:"dependents,omitempty"`
+	Keys       []KeyUsed         `json:"keys,omitempty"`
+	// NotChecked has a sentence for each reason why those three may be incomplete.
+	NotChecked []string `json:"notChecked,omitempty"`
+	NextMarker string   `json:"nextMarker,omitempty"`
+}
+
+// A Leftover is a call whose effect can outlast its caller's access. Region, Operation and What identify it.
+type Leftover struct {
+	Time      time.Time `json:"time"`
+	Region    string    `json:"region"`
+	Operation string    `json:"operation"`
+	What      string    `json:"what"`
+	Remedy    string    `json:"remedy"`
+	EventID   string    `json:"eventId"`
+}
+
+// A PersonDependent is a key, secret, parameter or role on which something stops working or stops applying
+// without a person.
+type PersonDependent struct {
+	ARN string `json:"arn"`
+	// Effect says what changes, and what to do.
+	Effect string `json:"effect"`
+}
+
+// A KeyUsed is a key that a person used directly, and not through a secret or a parameter.
+type KeyUsed struct {
+	ARN string `json:"arn"`
+	// Alias requires kms:ListAliases.
+	Alias      string    `json:"alias,omitempty"`
+	Operations []string  `json:"operations"`
+	LastUse    time.Time `json:"lastUse"`
+}
+
+// Merge adds other uses of the same key. k may be the zero value.
+func (k *KeyUsed) Merge(other *KeyUsed) {
+	k.ARN = other.ARN
+	k.Alias = other.Alias
+	k.Operations = append(k.Operations, other.Operations...)
+	slices.Sort(k.Operations)
+	k.Operations = slices.Compact(k.Operations)
+	if other.LastUse.After(k.LastUse) {
+		k.LastUse = other.LastUse
+	}
+}
+
+// Decode implements wire.Request.
+func (v *GetDepartureReportRequest) Decode(body []byte) error {
+	return zeroOnError(v, decode(body,
+		func(c *wire.Checker) {
+			c.OptionalText("user", v.User, &ruleSearchText)
+			c.OptionalText("userArn", v.UserARN, &ruleSearchText)
+			c.OptionalText("issuer", v.Issuer, &ruleSearchText)
+			c.OptionalText("subject", v.Subject, &ruleSearchText)
+			c.OptionalText("marker", v.Marker, &rulePersonMarker)
+		},
+		member{"user", func(r *wire.Reader) { v.User = r.OptionalText() }},
+		member{"userArn", func(r *wire.Reader) { v.UserARN = r.OptionalText() }},
+		member{"issuer", func(r *wire.Reader) { v.Issuer = r.OptionalText() }},
+		member{"subject", func(r *wire.Reader) { v.Subject = r.OptionalText() }},
+		member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }},
+	))
+}
+
+// AppendJSON implements wire.Response.
+func (v *GetDepartureReportResponse) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }
