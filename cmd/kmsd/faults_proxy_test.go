@@ -46,7 +46,7 @@ func (c proxiedCall) repeats(other proxiedCall) bool {
 
 var (
 	// readingRoutes matches the admin calls that change nothing.
-	readingRoutes = regexp.MustCompile(`^GET |/(access|explain|probe|audit|console|events)\b|sso/(check|teams)|inventory|activity|dependents|shares(/check)?$`)
+	readingRoutes = regexp.MustCompile(`^GET |/(access|explain|probe|audit|console|events|people)\b|sso/(check|teams)|inventory|activity|dependents|shares(/check)?$`)
 	signedService = regexp.MustCompile(`(\w+)/aws4_request`)
 )
 

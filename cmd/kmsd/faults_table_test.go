@@ -183,6 +183,7 @@ var serverCommands = map[string][]commandRow{
 		{line: stepBlock, result: shows("GET /v1/blocked-subjects", "$N")},
 		{line: "user unblock $N --issuer https://gone.invalid", before: steps(stepBlock), result: lacks("GET /v1/blocked-subjects", "$N")},
 		{line: "user blocked"},
+		{line: "user report AIDAAAAAAAAAAAAAAAAAA"},
 	},
 	"protocols": {
 		{line: stepXKS, before: steps(askShop)},

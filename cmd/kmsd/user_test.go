@@ -3,10 +3,6 @@ package main
 import (
 	"encoding/json"
 	"errors"
-	"io"
-	"maps"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
@@ -117,22 +113,6 @@ func TestUserDeleteNamesSessionsFromAnotherPath(t *testing.T) {
 	})
 }
 
-func TestUserDeleteNamesSessionsFromBeforeTheUpgrade(t *testing.T) {
-	withAppSite(t, func(t *testing.T, s *appSite) {
-		var session result
-		s.as(s.kmsd(0, "user create bob --admin"), func() { session = s.chainedSession() })
-		s.env["AWS_ENDPOINT_URL"] = s.proxyThrough(func(_ string, node http.Handler, w http.ResponseWriter, r *http.Request) {
-			response := httptest.NewRecorder()
-			node.ServeHTTP(response, r)
-			maps.Copy(w.Header(), response.Header())
-			w.Header().Del("Content-Length")
-			w.WriteHeader(response.Code)
-			io.WriteString(w, strings.ReplaceAll(response.Body.String(), "kmsdNamesPerson", "other")) // older records lack it
-		})
-		s.kmsd(0, "user delete bob --yes", "assumed-role/chained/any", s.exportsOf(session)["AWS_ACCESS_KEY_ID"], "revoke-sessions", ":role/chained")
-	})
-}
-
 func TestUserDeleteDoesNotDependOnItsReport(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		bob := s.kmsd(0, "user create bob --admin")
@@ -179,7 +159,7 @@ func TestUserBlockEndsAccessUntilItIsLifted(t *testing.T) {
 		time.Sleep(time.Second)
 		s.wantWorking(false, carol)
 		s.wantWorking(true, other, signIn("u1", true), signIn("u@3", true))
-		s.kmsd(1, "user block carol@example.com --yes", `"u1"`, `"u@3"`)
+		s.kmsd(2, "user block carol@example.com", `"u1"`, `"u@3"`, "not confirmed")
 		s.asUserDenied(`["cloudtrail:*"]`, func() {
 			s.kmsd(3, "user block u@3 --yes", "--exact")
 			s.kmsd(0, "user block u@3 --yes --exact", "Not searched")

@@ -5,11 +5,14 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // identityName names the person behind a call, and the role. It puts a verified address in angle brackets
@@ -61,6 +64,34 @@ func (f *auditFilter) sessionNameWarning(w io.Writer) func(*trail.Event) {
 	}
 }
 
+// reportOtherMatches names the user and the subjects that may be the person of a search, but that its filter does
+// not match. It is only a hint, and prints nothing if the lookup is refused.
+func (c *auditSearchCmd) reportOtherMatches(ctx context.Context, std *cli.Streams) {
+	name := cmp.Or(c.Email, c.Subject, c.User)
+	if name == "" || !c.HasEndpoint() || c.Account != "" {
+		return
+	}
+	client, err := c.resolve(std)
+	if err != nil {
+		return
+	}
+	found, _ := cli.FindPerson(ctx, client, admin.FindPersonRequest{Name: name})
+	filters := map[string]string{admin.MatchVerified: c.Email, admin.MatchSubject: c.Subject, admin.MatchUser: c.User}
+	others := slices.DeleteFunc(found.Matches, func(m admin.PersonMatch) bool {
+		return filters[m.Match] != "" || (c.Email != "" && strings.EqualFold(m.Email, c.Email))
+	})
+	command := "kmsd audit search"
+	if c.ValuesRead {
+		command += " --values-read"
+	}
+	cli.ListMatches(std, "The search leaves out these, which may be the same person:", others, func(m admin.PersonMatch) string {
+		if m.User != "" {
+			return command + " --user " + m.User
+		}
+		return command + " --subject=" + safetext.ShellWord(m.Subject) + " --issuer " + safetext.ShellWord(m.Issuer)
+	})
+}
+
 // listValuesRead is "kmsd audit search --values-read".
 func (c *auditSearchCmd) listValuesRead(ctx context.Context, std *cli.Streams) error {
 	person := auditFilter{Dir: c.Dir, User: c.User, Issuer: c.Issuer, Subject: c.Subject, Email: c.Email}
@@ -83,6 +114,7 @@ func (c *auditSearchCmd) listValuesRead(ctx context.Context, std *cli.Streams) e
 	if len(found.Values)+len(found.Changed) == 0 && c.chooseScope(ctx, std) == nil {
 		c.reportUnknown(ctx, std)
 	}
+	c.reportOtherMatches(ctx, std)
 	if c.JSON {
 		return std.JSON(found)
 	}

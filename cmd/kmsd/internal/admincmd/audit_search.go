@@ -144,6 +144,9 @@ func (c *auditSearchCmd) Run(ctx context.Context, std *cli.Streams) error {
 	case err == nil && printed == 0 && (c.own == nil || !c.own.lacksRoute): // LookupEvents could take hours to read all records
 		c.reportUnknown(ctx, std)
 	}
+	if err == nil {
+		c.reportOtherMatches(ctx, std)
+	}
 	return err
 }
 

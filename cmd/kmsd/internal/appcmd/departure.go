@@ -7,168 +7,163 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// A departure says what remains to be done after a person's access has ended.
+// A departure says what remains to be done when a person leaves. It merges the pages of the cluster's report.
 type departure struct {
 	admin.PersonFilter
-	Read     *cli.ValuesRead `json:"read"`
-	NotEnded []leftover      `json:"notEnded"`
+	// Subjects are all that the report covers. Subject is the first.
+	Subjects   []string                `json:"subjects,omitempty"`
+	Read       *cli.ValuesRead         `json:"read"`
+	Keys       []admin.KeyUsed         `json:"keys"`
+	NotEnded   []admin.Leftover        `json:"notEnded"`
+	Dependents []admin.PersonDependent `json:"dependents"`
 	// NotChecked has a sentence for each kind of access that may remain and is not listed.
 	NotChecked []string `json:"notChecked"`
-	Warnings   []string `json:"warnings,omitempty"`
+	// Others may be the same person, and keep their access.
+	Others   []match  `json:"others,omitempty"`
+	Warnings []string `json:"warnings,omitempty"`
+
+	s   *session
+	who []match // a user, or subjects of one issuer
 }
 
-// A leftover is a call whose effect can outlast its caller's access.
-type leftover struct {
-	Time      time.Time `json:"time"`
-	Region    string    `json:"region"`
-	Operation string    `json:"operation"`
-	What      string    `json:"what"`
-	Remedy    string    `json:"remedy"`
+// newDeparture first waits until the node has the other nodes' latest records.
+func (s *session) newDeparture(ctx context.Context, who ...match) *departure {
+	sleep.For(ctx, cli.CopyDelay)
+	d := &departure{s: s, who: who, Read: &cli.ValuesRead{WithStored: true}, NotChecked: []string{}}
+	if who[0].User != "" {
+		d.User = &who[0].User
+		return d
+	}
+	d.Issuer = &who[0].Issuer
+	d.Subject = &who[0].Subject
+	for _, m := range who {
+		d.Subjects = append(d.Subjects, m.Subject)
+	}
+	return d
 }
 
-const missedRecords = "Some of what they set up may be missing, because this node lacks records, or you may not search every Region. " +
-	"An operator's kmsd audit search covers all nodes and Regions."
+func (d *departure) warn(warning string) {
+	d.Warnings = append(d.Warnings, warning)
+	d.s.note("Warning: %s", warning)
+}
 
-// remedies maps the operations that leave something behind to what ends it.
-var remedies = func() map[string]string {
-	byOperation := map[string]string{}
-	for remedy, operations := range map[string]string{
-		"Replace these with kmsd app rotate or kmsd user rotate, then --finish": "CreateAccessKey",
-		"Run kmsd account reset-root":                                           "CreateAccount ResetRootCredential",
-		"Run kmsd token revoke, and check kmsd members":                         "CreateJoinToken",
-		"Run kmsd kmip client revoke":                                           "CreateKMIPClient RenewKMIPClient",
-		"Run kmsd xks rotate":                                                   "CreateKeyStore RotateKeyStore",
-		"Replace the key store's credential":                                    "CreateCustomKeyStore UpdateCustomKeyStore",
-		"Revoke these grants":                                                   "CreateGrant",
-		"These tokens expire within an hour. If one was exchanged for a role session, run kmsd account revoke-sessions": "GetWebIdentityToken",
-		"Make sure that they have no recovery identity":                                                                 "GetBackup",
-		"Run kmsd rotate-recovery":            "SetRecoveryRecipient",
-		"Check the recipients in kmsd status": "SetBackupRecipients",
-		"Check kmsd config get":               "SetConfig",
-		"Check the rotation, which continues": "RotateSecret",
-		"Check the copy":                      "ReplicateKey ReplicateSecretToRegions StopReplicationToReplica",
-		"Check who can assume the role":       "CreateRole UpdateAssumeRolePolicy",
-		"Check the identity provider": "SetSignOn UnblockSubject CreateOpenIDConnectProvider AddClientIDToOpenIDConnectProvider " +
-			"UpdateOpenIDConnectProviderThumbprint CreateSAMLProvider UpdateSAMLProvider",
-		"Check who got the rights": "CreateKey PutKeyPolicy PutResourcePolicy AddUserToGroup CreatePolicyVersion SetDefaultPolicyVersion " +
-			"AttachUserPolicy AttachGroupPolicy AttachRolePolicy PutUserPolicy PutGroupPolicy PutRolePolicy",
-	} {
-		for operation := range strings.FieldsSeq(operations) {
-			byOperation[operation] = remedy
+// findOthers lists whoever else the name can mean. It runs before the report, which can be slow.
+func (d *departure) findOthers(ctx context.Context, in admin.FindPersonRequest) {
+	found, err := d.s.findPerson(ctx, in)
+	d.Others = filter(found.Matches, func(m match) bool { return !m.Blocked && !includes(d.who, m) })
+	if err != nil {
+		found.NotSearched = append(found.NotSearched, fmt.Sprintf("The audit log: %v", err))
+	}
+	for _, what := range found.NotSearched {
+		d.warn("the person may have subjects that keep their access. Not searched: " + what)
+	}
+	if d.User == nil {
+		if err == nil && !includes(found.Matches, d.who[0]) {
+			d.warn("the audit log has no call by this subject. If the person has signed in, check the spelling and --issuer.")
+		}
+		for _, warning := range found.Warnings {
+			d.warn(warning)
 		}
 	}
-	return byOperation
-}()
-
-// identifiers are the members of records that say what a call concerned.
-var identifiers = strings.Fields(`userName groupName roleName roleArn accountId name accessKeyId policyName policyArn keyId grantId granteePrincipal
-secretId resourceArn tokenId webIdentityTokenId url issuer subject openIDConnectProviderArn sAMLProviderArn fingerprint`)
-
-// reportDeparture runs after the access has ended. A failed search is part of the report, and no error.
-func (s *session) reportDeparture(ctx context.Context, d departure, asJSON bool) error {
-	d.Read, _ = cli.FindValuesRead(ctx, s.Client, d.PersonFilter) // the result has the reason
-	d.NotChecked = []string{}
-	var err error
-	d.NotEnded, err = s.leftovers(ctx, d.PersonFilter)
-	if err != nil {
-		search := fmt.Sprintf("kmsd audit search --principal %s", shellQuote(*cmp.Or(d.User, d.Subject)))
-		d.NotChecked = []string{fmt.Sprintf("Credentials and grants that they created are not ended, and could not be listed. Try %s. (%v)", search, err)}
-	}
-	s.addOlderSessions(ctx, &d)
-	if s.missedRecords {
-		d.NotChecked = append(d.NotChecked, missedRecords)
-	}
-	s.addStaleMembers(ctx, &d)
-	if asJSON {
-		return s.std.JSON(d)
-	}
-	return d.print(s.std)
+	cli.ListMatches(d.s.std, "Warning: these keep their access. Run the command for each that is the same person:", d.Others, endCommand)
 }
 
-func (d *departure) print(std *cli.Streams) error {
-	err := d.Read.Print(std)
-	byRemedy := map[string]table{}
-	for _, l := range d.NotEnded {
-		byRemedy[l.Remedy] = append(byRemedy[l.Remedy], []string{"  " + l.Time.Local().Format(time.DateOnly), l.Region, l.Operation, l.What})
+// finish prints the report after the access has ended. A failed search is part of the report, and no error.
+func (d *departure) finish(ctx context.Context, asJSON bool) error {
+	_ = d.search(ctx)
+	d.addStaleMembers(ctx)
+	return d.print(asJSON)
+}
+
+// preview prints the report for a command that has changed nothing, and so fails if the search does.
+func (d *departure) preview(ctx context.Context, asJSON bool) error {
+	err := d.search(ctx)
+	return cmp.Or(d.print(asJSON), err)
+}
+
+var errOlderReport = &cli.ExitError{Code: cli.ExitRefused, Err: errors.New("the node's release has no such report. " +
+	"Until it is upgraded, kmsd audit search --values-read lists what they read")}
+
+const searchFailed = "Credentials and grants that they created are not ended, and could not be listed in full. " +
+	"Nor could role sessions from before cluster version 13, which kmsd account revoke-sessions ends."
+
+// search fills in the report, as far as it gets.
+func (d *departure) search(ctx context.Context) (err error) {
+	var pages []admin.GetDepartureReportResponse
+	for _, m := range d.who {
+		more, failed := d.s.reportPages(ctx, m)
+		pages = append(pages, more...)
+		err = cmp.Or(err, failed)
 	}
-	if len(byRemedy) > 0 {
-		err = errors.Join(err, std.Printf("\nThey set up the following, which is not ended. Some of it may have been undone since.\n"))
+	if lacksRoute(err) {
+		err = errOlderReport
 	}
-	for _, remedy := range slices.Sorted(maps.Keys(byRemedy)) {
-		err = errors.Join(err, std.Printf("%s:\n", remedy), std.Table(byRemedy[remedy]...))
-	}
-	for _, sentence := range d.NotChecked {
-		err = errors.Join(err, std.Printf("\n%s\n", sentence))
+	d.merge(pages)
+	d.Read.Finish(err)
+	if err != nil {
+		d.NotChecked = append(d.NotChecked, searchFailed)
 	}
 	return err
 }
 
-// leftovers returns what it has found even if it fails.
-func (s *session) leftovers(ctx context.Context, who admin.PersonFilter) ([]leftover, error) {
-	found := []leftover{}
-	seen := map[[3]string]bool{}
-	for _, in := range []admin.SearchEventsRequest{
-		{ReadOnly: new(false)},
-		{Operation: new("GetBackup")},
-		{Operation: new("GetWebIdentityToken")},
-		{Operation: new("AssumeRole"), Since: new(time.Now().Add(-longestSession).Unix())},
-	} {
-		in.PersonFilter = who
-		in.Refused = new(false)
-		for r, err := range s.records(ctx, in) {
-			if err != nil {
-				return found, err
-			}
-			l := leftover{r.EventTime, r.AWSRegion, r.EventName, r.identify(), r.remedy()}
-			key := [3]string{l.Region, l.Operation, l.What}
-			if l.Remedy != "" && !seen[key] && s.mayRemain(ctx, r) {
-				seen[key] = true
-				found = append(found, l)
-			}
+func (s *session) reportPages(ctx context.Context, m match) (pages []admin.GetDepartureReportResponse, err error) {
+	in := admin.GetDepartureReportRequest{Issuer: &m.Issuer, Subject: &m.Subject}
+	if m.User != "" {
+		in = admin.GetDepartureReportRequest{User: &m.User}
+	}
+	if m.ARN != "" {
+		in.UserARN = &m.ARN
+	}
+	for in.Marker == nil || *in.Marker != "" {
+		var page admin.GetDepartureReportResponse
+		sleep.For(ctx, cli.SearchInterval)
+		if err := s.Query(ctx, "/v1/people/report", &in, &page); err != nil {
+			return pages, err
+		}
+		pages = append(pages, page)
+		in.Marker = &page.NextMarker
+	}
+	return pages, nil
+}
+
+func (d *departure) merge(pages []admin.GetDepartureReportResponse) {
+	keys := map[string]admin.KeyUsed{}
+	for _, page := range pages {
+		d.Read.Add(&admin.ValuesRead{Values: page.Values, NotSearched: page.NotSearched})
+		d.Read.Since = cmp.Or(page.Since, d.Read.Since)
+		d.NotEnded = append(d.NotEnded, page.NotEnded...)
+		d.Dependents = append(d.Dependents, page.Dependents...)
+		d.NotChecked = append(d.NotChecked, page.NotChecked...)
+		for _, key := range page.Keys {
+			merged := keys[key.ARN]
+			merged.Merge(&key)
+			keys[key.ARN] = merged
 		}
 	}
-	return found, nil
-}
-
-// longestSession is the most time that a role session can last.
-const longestSession = 12 * time.Hour
-
-// remedy returns what ends the effect of a call, or "" if nothing remains. A role session ends with its user
-// only if the user was under kms.PeoplePath when the chain began.
-func (r *record) remedy() string {
-	user, _ := kms.ParseARN(cmp.Or(r.UserIdentity.KmsdPerson.ARN, r.UserIdentity.ARN))
-	path, isUser := strings.CutPrefix(user.Resource, "user")
-	if r.EventName == "AssumeRole" && isUser && !strings.HasPrefix(path, kms.PeoplePath) {
-		return "These sessions began while the user had another path. An operator runs kmsd account revoke-sessions"
+	d.NotEnded = distinct(d.NotEnded, func(l admin.Leftover) string { return l.Region + " " + l.Operation + " " + l.What })
+	d.Dependents = distinct(d.Dependents, func(p admin.PersonDependent) string { return p.ARN + " " + p.Effect })
+	d.NotChecked = distinct(d.NotChecked, func(sentence string) string { return sentence })
+	d.Keys = []admin.KeyUsed{}
+	for _, arn := range slices.Sorted(maps.Keys(keys)) {
+		d.Keys = append(d.Keys, keys[arn])
 	}
-	return remedies[r.EventName]
 }
 
-func (r *record) identify() string {
-	var parts []string
-	for _, name := range identifiers {
-		if text := r.text(name); text != "" {
-			parts = append(parts, text)
+// distinct returns the first item with each ID. The result is not nil.
+func distinct[T any](items []T, id func(T) string) []T {
+	kept := []T{}
+	seen := map[string]bool{}
+	for _, item := range items {
+		if !seen[id(item)] {
+			seen[id(item)] = true
+			kept = append(kept, item)
 		}
 	}
-	return cell(parts)
-}
-
-// mayRemain leaves out deleted access keys, and keys with the default policy.
-func (s *session) mayRemain(ctx context.Context, r *record) bool {
-	switch r.EventName {
-	case "CreateAccessKey":
-		return !missing(s.Call(ctx, "iam:GetAccessKeyLastUsed", input{"AccessKeyId": r.text("accessKeyId")}, nil))
-	case "CreateKey":
-		return r.RequestParameters == nil || r.RequestParameters["policy"] != nil
-	}
-	return true
+	return kept
 }

@@ -17,8 +17,8 @@ import (
 const silenceNoticed = 3 * time.Second
 
 // addStaleMembers warns of cut-off members that may serve stale reads, and so still accept the person.
-func (s *session) addStaleMembers(ctx context.Context, d *departure) {
-	members, err := s.visibleMembers(ctx)
+func (d *departure) addStaleMembers(ctx context.Context) {
+	members, err := d.s.visibleMembers(ctx)
 	if err != nil && !lacksRoute(err) && !denied(err) {
 		d.NotChecked = append(d.NotChecked, fmt.Sprintf("If stale reads are on, a member that is cut off still accepts them. "+
 			"That could not be checked: an operator runs kmsd members. (%v)", err))
@@ -30,8 +30,7 @@ func (s *session) addStaleMembers(ctx context.Context, d *departure) {
 		warning := fmt.Sprintf("the member %s (%s) is unreachable. If it is running, it may serve stale reads to this person until %s. "+
 			"Reconnect it, or run kmsd stale-reads stop on its host, before you rotate what they could read.",
 			cmp.Or(m.Name, m.MemberID), m.Address, m.StaleUntil.Format(time.RFC3339))
-		d.Warnings = append(d.Warnings, warning)
-		s.note("Warning: %s", warning)
+		d.warn(warning)
 	}
 }
 

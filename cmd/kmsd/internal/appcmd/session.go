@@ -24,8 +24,6 @@ type session struct {
 	done    []string // the changes that the command has made
 	// removedKeys has the ARNs that --remove-key has named.
 	removedKeys []string
-	// missedRecords is set if a search of the audit log was incomplete.
-	missedRecords bool
 }
 
 func (f *family) connect(ctx context.Context, std *cli.Streams, remote *cli.Remote) (*session, error) {

@@ -20,6 +20,7 @@ type User struct {
 	Rotate  userRotate  `cmd:"" help:"Print a new access key for a user. The old one works until you run this again with --finish." example:"kmsd user rotate bob"`
 	Delete  userDelete  `cmd:"" help:"Delete a user and end their sessions. It lists the values to rotate, and what it could not end." example:"kmsd user delete bob"`
 	Block   userBlock   `cmd:"" help:"End the access of a person who uses single sign-on. It lists the values to rotate, and what it could not end." example:"kmsd user block carol@example.com"`
+	Report  userReport  `cmd:"" help:"List what a person knows, what they have set up, and what stops working without them. It also works after they have left." example:"kmsd user report carol@example.com"`
 	Unblock userUnblock `cmd:"" help:"Let a blocked person sign in again." example:"kmsd user unblock carol@example.com"`
 	Blocked userBlocked `cmd:"" help:"List the blocked people." example:"kmsd user blocked"`
 }

@@ -1,103 +1,143 @@
 package appcmd
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"net/url"
+	"slices"
 	"strings"
-	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
 const blocksRoute = "/v1/blocked-subjects"
 
-// SubjectFlags name a person at an identity provider.
-type SubjectFlags struct {
-	Person string `arg:"" help:"The subject in the provider's tokens, or the email address that the provider has verified."`
-	Issuer string `placeholder:"URL" help:"The provider's URL, or a SAML provider's ARN. Default: that of single sign-on, or the account's only one."`
-	Exact  bool   `help:"Take the argument as the subject, even if it contains an @."`
-}
-
-func (f *SubjectFlags) isAddress() bool { return !f.Exact && strings.Contains(f.Person, "@") }
-
-// choose returns the only candidate that the argument and --issuer can mean.
-func (f *SubjectFlags) choose(candidates []admin.BlockedSubject, source string) (chosen admin.BlockedSubject, err error) {
-	var names []string
-	for _, c := range candidates {
-		isNamed := c.Subject == f.Person || strings.EqualFold(c.Email, f.Person)
-		hasIssuer := f.Issuer == "" || kms.IssuerKey(f.Issuer) == kms.IssuerKey(c.Issuer)
-		if isNamed && hasIssuer {
-			chosen = c
-			names = append(names, fmt.Sprintf("%q at %s", c.Subject, c.Issuer))
-		}
-	}
-	names = sortedSet(names)
-	switch len(names) {
-	case 0:
-		return chosen, fmt.Errorf("nothing was changed, because %s has nobody with the verified address %s: %s", source, f.Person, nameTheSubject)
-	case 1:
-		return chosen, nil
-	}
-	return chosen, fmt.Errorf("nothing was changed, because %s can mean %s: %s", f.Person, strings.Join(names, " or "), nameTheSubject)
-}
-
-const nameTheSubject = "name the subject, with --exact if it contains an @"
-
 type userBlock struct {
 	SubjectFlags
-	Force bool `help:"Accept an --issuer that is no longer a provider of the account."`
+	Force  bool `help:"Accept an --issuer that is no longer a provider of the account."`
+	DryRun bool `help:"Print who would be blocked and the report on them, and change nothing."`
 	cli.Confirmation
 	cli.Format
 	cli.Remote
 }
 
+// Run stores the blocks before any search that it does not need for them.
 func (c *userBlock) Run(ctx context.Context, std *cli.Streams) error {
 	s, err := people.connect(ctx, std, &c.Remote)
 	if err != nil {
 		return err
 	}
-	who, err := c.subject(ctx, s)
+	who, err := c.subjects(ctx, s)
 	if err != nil {
 		return err
 	}
-	if err := c.Ask(std, fmt.Sprintf("This ends the sessions of the subject %q, and refuses new sign-ins.", who.Subject)); err != nil {
+	if c.DryRun {
+		cli.ListMatches(std, "This would block:", who, func(match) string { return "" })
+		return c.departure(ctx, s, who).preview(ctx, c.JSON)
+	}
+	if err := c.Ask(std, c.question(who)); err != nil {
 		return err
 	}
-	in := &admin.BlockSubjectRequest{Issuer: who.Issuer, Subject: who.Subject, Email: who.Email, Force: c.Force}
-	if err := s.Post(ctx, blocksRoute, in, &who); err != nil {
-		return explainOlderServer(err)
+	if err := c.block(ctx, s, who); err != nil {
+		return err
 	}
-	s.note("Blocked the subject %s of %s. Its sign-ins and sessions are refused, except any named below.", who.Subject, who.Issuer)
-	d := departure{PersonFilter: admin.PersonFilter{Issuer: &who.Issuer, Subject: &who.Subject}}
-	if !c.isAddress() && s.hasNoRecord(ctx, d.PersonFilter) {
-		d.Warnings = []string{"the audit log has no call by this subject. If the person has signed in, block their email address " +
-			"instead, or check the spelling and --issuer. For a local user, run kmsd user delete."}
-		s.note("Warning: %s", d.Warnings[0])
+	d := c.departure(ctx, s, who)
+	if err := d.finish(ctx, c.JSON); err != nil {
+		return err
 	}
-	return s.reportDeparture(ctx, d, c.JSON)
+	if slices.ContainsFunc(d.Others, func(m match) bool { return m.Match != admin.MatchSimilar }) {
+		return fmt.Errorf("the block is stored, but %s also means a user or subject that still has access: see the commands above the report", c.Person)
+	}
+	return nil
 }
 
-// subject looks an address up among the sign-ins. A subject needs no audit log.
-func (c *userBlock) subject(ctx context.Context, s *session) (admin.BlockedSubject, error) {
+// subjects returns those that the argument means. Blocking a subject needs no audit log.
+func (c *userBlock) subjects(ctx context.Context, s *session) ([]match, error) {
+	if !c.isAddress() && !c.DryRun {
+		return []match{{Issuer: c.Issuer, Subject: c.Person}}, nil
+	}
+	in := c.lookup()
+	in.VerifiedOnly = true
+	found, err := s.findPerson(ctx, in)
+	if err == nil && c.isAddress() && !slices.ContainsFunc(found.Matches, isChosen) {
+		sleep.For(ctx, cli.CopyDelay)
+		found, err = s.findPerson(ctx, c.lookup())
+	}
+	who := filter(found.Matches, isChosen)
+	switch {
+	case err != nil && c.isAddress():
+		return nil, fmt.Errorf("%w\nThe address cannot be looked up: %s", err, nameTheSubject)
+	case err != nil, len(who) > 0:
+		return who, err
+	case c.isAddress():
+		s.listCandidates(c.Person, found, endCommand)
+		return nil, c.nobodyChosen(found.Matches)
+	case found.Issuer == "":
+		return nil, fmt.Errorf("the audit log has no sign-in by the subject %s: check the spelling and --issuer", c.Person)
+	}
+	return []match{{Issuer: found.Issuer, Subject: c.Person}}, nil
+}
+
+// nobodyChosen is the error for an address that means no subject for certain.
+func (c *userBlock) nobodyChosen(candidates []match) error {
+	reason := "nobody has signed in with the verified address " + c.Person
+	if slices.ContainsFunc(candidates, func(m match) bool { return m.Match == admin.MatchVerified || m.Match == admin.MatchSubject }) {
+		reason = "the address belongs to several issuers, or to another one"
+	}
+	advice := "Check the spelling, or look up their user name at the provider with kmsd user report. " +
+		"To block someone who has never signed in, " + nameTheSubject
+	if slices.ContainsFunc(candidates, func(m match) bool { return !m.Blocked }) {
+		advice = "Run the command above for each match that is this person"
+	} else if len(candidates) > 0 {
+		advice = "The matches above are already blocked"
+	}
+	return fmt.Errorf("nothing was changed, because %s. %s", reason, advice)
+}
+
+func (c *userBlock) question(who []match) string {
 	if !c.isAddress() {
-		return admin.BlockedSubject{Issuer: c.Issuer, Subject: c.Person}, nil
+		return fmt.Sprintf("This ends the sessions of the subject %q, and refuses new sign-ins.", c.Person)
 	}
-	var seen []admin.BlockedSubject
-	for _, filter := range []admin.PersonFilter{{Email: &c.Person}, {Subject: &c.Person}} {
-		for r, err := range s.records(ctx, admin.SearchEventsRequest{PersonFilter: filter, Operation: new("AssumeRoleWithWebIdentity")}) {
-			if err != nil {
-				return admin.BlockedSubject{}, fmt.Errorf("%w\nThe address cannot be looked up: %s", err, nameTheSubject)
-			}
-			if p := r.UserIdentity.KmsdPerson; p.AccountID == s.account {
-				seen = append(seen, admin.BlockedSubject{Issuer: p.Issuer, Subject: p.Subject, Email: p.Email})
-			}
+	lines := []string{"This ends the sessions of the following, and refuses new sign-ins."}
+	for _, m := range who {
+		lines = append(lines, "- "+cli.DescribeMatch(m))
+	}
+	return strings.Join(lines, "\n")
+}
+
+// block tries every subject, even if one fails. It fills in a default issuer.
+func (c *userBlock) block(ctx context.Context, s *session, who []match) (failed error) {
+	blocked := 0
+	for i, m := range who {
+		var stored admin.BlockedSubject
+		in := &admin.BlockSubjectRequest{Issuer: m.Issuer, Subject: m.Subject, Email: m.Email, Force: c.Force}
+		if err := s.Post(ctx, blocksRoute, in, &stored); err != nil {
+			failed = explainOlderServer(err)
+			continue
 		}
+		blocked++
+		who[i].Issuer = stored.Issuer
+		s.note("Blocked the subject %s of %s. Its sign-ins and sessions are refused, except any named below.", m.Subject, stored.Issuer)
 	}
-	return c.choose(seen, "the audit log")
+	switch {
+	case failed != nil && blocked > 0:
+		return &cli.ExitError{Code: cli.ExitFailed, Err: fmt.Errorf("%w\nOnly %d of %d subjects are blocked: repeat the command", failed, blocked, len(who))}
+	case kmsclient.Code(failed) == kms.CodeValidation: // the account may have no provider
+		found, _ := s.findPerson(ctx, c.lookup()) // it is only a hint
+		s.listCandidates(c.Person, found, endCommand)
+	}
+	return failed
+}
+
+func (c *userBlock) departure(ctx context.Context, s *session, who []match) *departure {
+	d := s.newDeparture(ctx, who...)
+	in := c.lookup()
+	in.Issuer = who[0].Issuer
+	d.findOthers(ctx, in)
+	return d
 }
 
 func explainOlderServer(err error) error {
@@ -105,69 +145,4 @@ func explainOlderServer(err error) error {
 		return fmt.Errorf("%w\nBlocks need cluster version 13. Until then, disable the person at the provider, and run kmsd account revoke-sessions", err)
 	}
 	return err
-}
-
-type userUnblock struct {
-	SubjectFlags
-	cli.Format
-	cli.Remote
-}
-
-func (c *userUnblock) Run(ctx context.Context, std *cli.Streams) error {
-	s, err := people.connect(ctx, std, &c.Remote)
-	if err != nil {
-		return err
-	}
-	in := admin.UnblockSubjectRequest{Issuer: c.Issuer, Subject: c.Person}
-	if c.isAddress() {
-		blocks, err := s.blocks(ctx)
-		if err != nil {
-			return err
-		}
-		who, err := c.choose(blocks, "kmsd user blocked")
-		if err != nil {
-			return err
-		}
-		in = admin.UnblockSubjectRequest{Issuer: who.Issuer, Subject: who.Subject}
-	}
-	if err := s.Post(ctx, blocksRoute+"/removal", &in, nil); err != nil {
-		return explainOlderServer(err)
-	}
-	return c.Report(std, in, "The subject %s can sign in again. Its earlier sessions stay invalid.", in.Subject)
-}
-
-type userBlocked struct {
-	cli.Format
-	cli.Remote
-}
-
-func (c *userBlocked) Run(ctx context.Context, std *cli.Streams) error {
-	s, err := people.connect(ctx, std, &c.Remote)
-	if err != nil {
-		return err
-	}
-	blocks, err := s.blocks(ctx)
-	if err != nil {
-		return err
-	}
-	rows := [][]string{{"SUBJECT", "EMAIL", "ISSUER", "BLOCKED"}}
-	for _, b := range blocks {
-		rows = append(rows, []string{b.Subject, cmp.Or(b.Email, "-"), b.Issuer, b.Blocked.Format(time.RFC3339)})
-	}
-	return c.List(std, blocks, rows)
-}
-
-func (s *session) blocks(ctx context.Context) ([]admin.BlockedSubject, error) {
-	all := []admin.BlockedSubject{}
-	for route := blocksRoute; ; {
-		var page admin.ListBlockedSubjectsResponse
-		if err := s.Query(ctx, route, nil, &page); err != nil {
-			return nil, explainOlderServer(err)
-		}
-		all = append(all, page.Subjects...)
-		if page.NextMarker == "" {
-			return all, nil
-		}
-		route = blocksRoute + "?marker=" + url.QueryEscape(page.NextMarker)
-	}
 }

@@ -10,7 +10,8 @@ import (
 )
 
 type userDelete struct {
-	Name string `arg:"" help:"The user. For a person who uses single sign-on, see kmsd user block."`
+	Name   string `arg:"" help:"The user. For a person who uses single sign-on, see kmsd user block."`
+	DryRun bool   `help:"Print the report on the user, and change nothing."`
 	cli.Confirmation
 	cli.Format
 	cli.Remote
@@ -30,11 +31,18 @@ func (c *userDelete) Run(ctx context.Context, std *cli.Streams) error {
 	case err != nil:
 		return err
 	case a == nil:
+		found, _ := s.findPerson(ctx, admin.FindPersonRequest{Name: c.Name}) // it is only a hint
+		s.listCandidates(c.Name, found, endCommand)
 		return fmt.Errorf("there is no user %s: see kmsd user list, or for single sign-on, kmsd user block", c.Name)
+	case c.DryRun:
+		s.note("This would delete %s.", a.Arn)
+		return a.departure(ctx).preview(ctx, c.JSON)
 	case a.Arn == s.caller:
 		return cli.Usagef("you cannot delete your own user: ask another administrator")
 	}
-	if err := c.Ask(std, "This deletes "+a.Arn+" with its access keys, memberships and inline policies, and ends its sessions."); err != nil {
+	question := "This deletes " + a.Arn + " with its access keys, memberships and inline policies, and ends its sessions.\n" +
+		"To see first what would stop working, use --dry-run."
+	if err := c.Ask(std, question); err != nil {
 		return err
 	}
 	for range deleteAttempts {
@@ -46,8 +54,14 @@ func (c *userDelete) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return a.partlyDeleted(fmt.Errorf("%w\nThe user's role sessions work until the user is deleted", err))
 	}
-	s.note("Deleted %s. Its access keys and sessions are refused, except any named below.", a.Arn)
-	return s.reportDeparture(ctx, departure{PersonFilter: admin.PersonFilter{User: &a.UserId}}, c.JSON)
+	s.note("Deleted %s (%s). Its access keys and sessions are refused, except any named below.", a.Arn, a.UserId)
+	return a.departure(ctx).finish(ctx, c.JSON)
+}
+
+func (a *identity) departure(ctx context.Context) *departure {
+	d := a.newDeparture(ctx, match{User: a.UserId, ARN: a.Arn})
+	d.findOthers(ctx, admin.FindPersonRequest{Name: a.UserName})
+	return d
 }
 
 // deleteUser also takes away the rights that were given by other means, because IAM deletes no user that has any.

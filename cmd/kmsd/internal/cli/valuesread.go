@@ -31,39 +31,63 @@ type ValuesRead struct {
 	Since       time.Time `json:"since,omitzero"`
 	NotSearched []string  `json:"notSearched,omitempty"`
 
+	// WithStored is set if the values include those that the person stored.
+	WithStored bool `json:"-"`
+
 	command string // repeats the search
+	byARN   map[string]*admin.ValueRead
 }
 
 // FindValuesRead searches the audit log of the caller's account, in all Regions. It reads no value.
 // With an error it also returns what it has found, and NotSearched has the reason.
 func FindValuesRead(ctx context.Context, client *kmsclient.Client, who admin.PersonFilter) (*ValuesRead, error) {
-	v := &ValuesRead{Values: []admin.ValueRead{}, command: valuesReadCommand(who)}
-	found := map[string]*admin.ValueRead{}
-	err := v.search(ctx, client, who, found)
+	v := &ValuesRead{command: valuesReadCommand(who)}
+	err := v.search(ctx, client, who)
 	if code := kmsclient.Code(err); code == kms.CodeSerialization || code == kms.CodeUnknownOperation {
 		err = &ExitError{Code: ExitRefused, Err: errOlderSearch}
 	}
+	v.Finish(err)
+	return v, err
+}
+
+// Add merges one page of a search.
+func (v *ValuesRead) Add(page *admin.ValuesRead) {
+	if v.byARN == nil {
+		v.byARN = map[string]*admin.ValueRead{}
+	}
+	for _, read := range page.Values {
+		if v.byARN[read.ARN] == nil {
+			v.byARN[read.ARN] = &read
+		}
+		v.byARN[read.ARN].Merge(&read)
+	}
+	v.NotSearched = append(v.NotSearched, page.NotSearched...)
+}
+
+// Finish fills in the lists after the last page. err is why the search ended early, or nil.
+func (v *ValuesRead) Finish(err error) {
+	v.Values = []admin.ValueRead{}
 	if err != nil {
+		v.Since = time.Time{}
 		v.NotSearched = append(v.NotSearched, fmt.Sprintf("The audit log: %v", err))
 	}
 	slices.Sort(v.NotSearched)
 	v.NotSearched = slices.Compact(v.NotSearched)
-	for _, arn := range slices.Sorted(maps.Keys(found)) {
-		if found[arn].State == admin.ReadChanged {
-			v.Changed = append(v.Changed, *found[arn])
+	for _, arn := range slices.Sorted(maps.Keys(v.byARN)) {
+		if v.byARN[arn].State == admin.ReadChanged {
+			v.Changed = append(v.Changed, *v.byARN[arn])
 		} else {
-			v.Values = append(v.Values, *found[arn])
+			v.Values = append(v.Values, *v.byARN[arn])
 		}
 	}
-	return v, err
 }
 
-// copyDelay is how long another node's record may take to reach the node that searches.
-const copyDelay = time.Second
+// CopyDelay is how long another node's record may take to reach the node that searches.
+const CopyDelay = time.Second
 
-func (v *ValuesRead) search(ctx context.Context, client *kmsclient.Client, who admin.PersonFilter, found map[string]*admin.ValueRead) error {
+func (v *ValuesRead) search(ctx context.Context, client *kmsclient.Client, who admin.PersonFilter) error {
 	in := admin.SearchEventsRequest{PersonFilter: who, ValuesRead: new(true)}
-	sleep.For(ctx, copyDelay)
+	sleep.For(ctx, CopyDelay)
 	for {
 		var page admin.SearchEventsResponse
 		if err := client.Query(ctx, "/v1/events/search", &in, &page); err != nil {
@@ -72,13 +96,7 @@ func (v *ValuesRead) search(ctx context.Context, client *kmsclient.Client, who a
 		if page.ValuesRead == nil {
 			return errors.New("the response does not list the values that were read")
 		}
-		for _, read := range page.ValuesRead.Values {
-			if found[read.ARN] == nil {
-				found[read.ARN] = &read
-			}
-			found[read.ARN].Merge(&read)
-		}
-		v.NotSearched = append(v.NotSearched, page.ValuesRead.NotSearched...)
+		v.Add(page.ValuesRead)
 		if page.NextMarker == "" {
 			v.Since = page.SearchedTo
 			return nil
@@ -105,14 +123,18 @@ func valuesReadCommand(who admin.PersonFilter) string {
 // Print prints what to rotate, and what the search has covered.
 func (v *ValuesRead) Print(std *Streams) error {
 	var err error
+	verb, noun := "read", "read"
+	if v.WithStored {
+		verb, noun = "read or stored", "read or write"
+	}
 	if len(v.Values) > 0 {
-		err = printValuesRead(std, "Rotate these values, which they read:", v.Values)
+		err = v.printTable(std, "Rotate these values, which they "+verb+":", v.Values)
 	} else if !v.Since.IsZero() {
-		err = std.Printf("The searched records show no read of a version that is still current.\n")
+		err = std.Printf("The searched records show no %s of a version that is still current.\n", noun)
 	}
 	if len(v.Changed) > 0 {
-		const title = "These have a new version since they were read. Rotate those in which it kept a secret field, or the whole value:"
-		err = errors.Join(err, printValuesRead(std, title, v.Changed))
+		title := "These have a new version since they were " + verb + ". Rotate those in which it kept a secret field, or the whole value:"
+		err = errors.Join(err, v.printTable(std, title, v.Changed))
 	}
 	for _, line := range v.notes() {
 		err = errors.Join(err, std.Printf("%s\n", line))
@@ -130,17 +152,20 @@ func (v *ValuesRead) notes() (lines []string) {
 	for _, what := range v.NotSearched {
 		lines = append(lines, "Not searched: "+what)
 	}
-	if len(v.Values)+len(v.Changed)+len(v.NotSearched) > 0 {
+	if v.command != "" && len(v.Values)+len(v.Changed)+len(v.NotSearched) > 0 {
 		lines = append(lines, "To search again: "+v.command)
 	}
 	return lines
 }
 
-// printValuesRead prints a table below a title.
-func printValuesRead(std *Streams, title string, values []admin.ValueRead) error {
+// printTable prints values below a title.
+func (v *ValuesRead) printTable(std *Streams, title string, values []admin.ValueRead) error {
 	rows := [][]string{{"TYPE", "NAME", "REGION", "LAST READ", "SINCE THEN"}}
-	for _, v := range values {
-		rows = append(rows, []string{v.Type, v.Name, v.Region, v.LastRead.Local().Format(time.DateTime), v.State})
+	if v.WithStored {
+		rows[0][3] = "LAST SEEN"
+	}
+	for _, read := range values {
+		rows = append(rows, []string{read.Type, read.Name, read.Region, read.LastRead.Local().Format(time.DateTime), read.State})
 	}
 	return errors.Join(std.Printf("%s\n", title), std.Table(rows...))
 }

@@ -5,11 +5,12 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
 	"golang.org/x/oauth2"
+
+	"github.com/kmsd/kmsd/kms"
 )
 
 // An idToken comes straight from the token endpoint. The cluster verifies its signature.
@@ -69,15 +70,5 @@ func stringList(claim any) (texts []string) {
 
 // sessionName returns the name that the console would give the session.
 func (t *idToken) sessionName() string {
-	name := cmp.Or(t.claim("email"), t.claim("preferred_username"), t.claim("sub"))
-	return strings.Map(func(r rune) rune {
-		if isAlphanumeric(r) || strings.ContainsRune("_+=,.@", r) {
-			return r
-		}
-		return '-'
-	}, fmt.Sprintf("%-2.64s", name)) // STS takes 2 to 64 characters
-}
-
-func isAlphanumeric(r rune) bool {
-	return ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z') || ('0' <= r && r <= '9')
+	return kms.SessionNameFor(cmp.Or(t.claim("email"), t.claim("preferred_username"), t.claim("sub")))
 }

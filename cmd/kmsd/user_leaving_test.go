@@ -1,0 +1,169 @@
+package main
+
+import (
+	"crypto/rand"
+	"encoding/json"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kmsd/kmsd/internal/test/fakeissuer"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// withPeople runs a test on a site whose team "shop" may do everything.
+func withPeople(t *testing.T, test func(*testing.T, *appSite)) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.useIssuer(firstIssuer)
+		s.kmsd(0, "team create shop --policy AdministratorAccess --group a")
+		test(t, s)
+	})
+}
+
+// signInAs signs in as kmsd login does, with the address as the name of the session.
+func (s *appSite) signInAs(subject, address string, verified bool) result {
+	claims := map[string]any{
+		"iss": firstIssuer, "aud": "kmsd", "sub": subject, "iat": time.Now().Unix(), "exp": time.Now().Unix() + 600,
+		"groups": "a", "email": address, "email_verified": verified,
+	}
+	token := fakeissuer.SignJWT(s.t, map[string]any{"alg": "EdDSA", "kid": "a"}, claims, issuerKey)
+	return s.session("sts:AssumeRoleWithWebIdentity", appInput{"RoleArn": s.teamRole("shop"), "RoleSessionName": address, "WebIdentityToken": token})
+}
+
+// follow runs the printed commands that begin with some words, and returns how many there were.
+func (s *appSite) follow(r result, words, flags string, texts ...string) int {
+	s.t.Helper()
+	commands := regexp.MustCompile(`(?m)(?:^  |: )kmsd `+words+`( .*)$`).FindAllStringSubmatch(r.err, -1)
+	for _, command := range commands {
+		s.kmsd(0, words+" "+flags+command[1], texts...)
+	}
+	return len(commands)
+}
+
+func TestBlockOfAnAddressCoversItsVerifiedSubjects(t *testing.T) {
+	withPeople(t, func(t *testing.T, s *appSite) {
+		const address = "carol@example.com"
+		web := s.signInAs("web", address, true)
+		terminal := s.signInAs("terminal", address, true)
+		unverified := s.signInAs("-claimed", "Carol@Example.com", false)
+		local := s.kmsd(0, "user create "+address+" --admin")
+		s.newSecret("read", s.key)
+		s.as(web, func() { s.kmsd(0, "secret get read") })
+		s.as(terminal, func() { s.kmsd(0, "secret put typed"+s.valueFlag("v")) })
+
+		s.kmsd(0, "user block --dry-run "+address, `"web"`, `"terminal"`, "typed", "UNVERIFIED")
+		s.wantWorking(true, web, terminal)
+		got := s.kmsd(1, "user block --yes --json "+address, "still has access")
+		s.wantWorking(false, web, terminal)
+		s.wantWorking(true, unverified, local)
+		var report struct {
+			Subjects []string
+			Read     struct{ Values []admin.ValueRead }
+		}
+		if err := json.Unmarshal([]byte(got.out), &report); err != nil || len(report.Subjects) != 2 || len(report.Read.Values) != 2 {
+			t.Errorf("got %s, %v", got.out, err)
+		}
+		s.follow(got, "user delete", "--yes", "-claimed")
+		s.follow(got, "user block", "--yes")
+		s.wantWorking(false, unverified, local)
+		s.kmsd(0, "user block --yes "+address)
+
+		ambiguous := s.kmsd(1, "user unblock "+address, "nothing was changed")
+		s.wantWorking(false, s.signInAs("web", address, true))
+		s.follow(ambiguous, "user unblock", "")
+		s.wantWorking(true, s.signInAs("web", address, true), s.signInAs("terminal", address, true))
+	})
+}
+
+func TestUnverifiedAddressIsOnlyListed(t *testing.T) {
+	withPeople(t, func(t *testing.T, s *appSite) {
+		lee := s.signInAs("opaque", "lee@example.com", false)
+		const command = "kmsd user block opaque --exact --issuer " + firstIssuer
+		s.kmsd(1, "user block lee@example.com --yes", "nothing was changed", command)
+		s.kmsd(1, "user delete lee@example.com --yes", command)
+		s.kmsd(1, "user report lee@example.com", "kmsd user report opaque")
+		s.kmsd(0, "user block lee --yes", "no call by this subject", command)
+		if s.follow(s.kmsd(0, "audit search --email lee@example.com"), "audit search", "", "AssumeRoleWithWebIdentity") != 1 {
+			t.Error("the search does not lead to the subject")
+		}
+		got := s.kmsd(1, "user block lee@example.com --exact --yes", "still has access")
+		s.wantWorking(true, lee)
+		s.follow(got, "user block", "--yes")
+		s.wantWorking(false, lee)
+		s.kmsd(0, "audit search --subject opaque --refused", "DescribeKey", "UnrecognizedClient")
+	})
+}
+
+func TestBlockNeverDeletesALocalUser(t *testing.T) {
+	withPeople(t, func(t *testing.T, s *appSite) {
+		bob := s.kmsd(0, "user create bob --admin")
+		s.kmsd(1, "user block bob --yes", "kmsd user delete bob")
+		s.asUserDenied(`["cloudtrail:*"]`, func() { s.kmsd(1, "user block Bob --yes", "kmsd user delete bob") })
+		s.wantWorking(true, bob)
+		s.wantWorking(false, s.signInAs("bob", "new@example.com", false))
+	})
+}
+
+func TestReportBeforeAndAfterADeletion(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		ada := s.kmsd(0, "user create ada --admin")
+		s.as(ada, func() {
+			s.kmsd(0, "secret put typed"+s.valueFlag("v"))
+			s.kmsd(0, "secret put rotated"+s.valueFlag("v"))
+			s.kmsd(0, "secret rotate rotated --every 30d")
+			s.line(0, "text", "encrypt --raw --key shop")
+		})
+		want := []string{"typed", "alias/shop", "fails without them", "secret:rotated"}
+		s.kmsd(0, "user delete ada --dry-run", want...)
+		s.kmsd(0, "user report ada", want...)
+		s.wantWorking(true, ada)
+		s.asUserDenied(`["cloudtrail:*"]`, func() { s.kmsd(3, "user delete ada --dry-run") })
+		got := s.kmsd(0, "user delete ada --yes", want...)
+		s.wantAbsent(got, "continues")
+		s.kmsd(0, "user create ada --admin")
+		s.wantAbsent(s.kmsd(0, "user report ada"), want...)
+		if s.follow(got, "user report", "", want...) != 1 {
+			t.Error("the report cannot be repeated")
+		}
+	})
+}
+
+func TestLeavingOnAnOlderNode(t *testing.T) {
+	withPeople(t, func(t *testing.T, s *appSite) {
+		older := " --endpoint " + s.proxyThrough(func(_ string, node http.Handler, w http.ResponseWriter, r *http.Request) {
+			r.URL.Path = strings.Replace(r.URL.Path, "/v1/people/", "/v1/unknown/", 1)
+			node.ServeHTTP(w, r)
+		})
+		for command, credential := range map[string]result{
+			"user delete bob":              s.kmsd(0, "user create bob --admin"),
+			"user block carol@example.com": s.signInAs("u1", "carol@example.com", true),
+		} {
+			secret := rand.Text()
+			s.as(credential, func() { s.kmsd(0, "secret put "+secret+s.valueFlag("v")) })
+			got := s.kmsd(0, command+" --yes"+older, "no such report")
+			s.wantWorking(false, credential)
+			if s.follow(got, "user report", "", secret) != 1 {
+				t.Errorf("%s prints no command for the report", command)
+			}
+		}
+	})
+}
+
+func TestRevocationPrecedesEverySearch(t *testing.T) {
+	withPeople(t, func(t *testing.T, s *appSite) {
+		s.kmsd(0, "user create bob --admin")
+		for command, revocation := range map[string]string{"user delete bob": "DeleteUser", "user block u1": "blocked-subjects"} {
+			var calls []string
+			proxy := s.proxyThrough(func(call string, node http.Handler, w http.ResponseWriter, r *http.Request) {
+				calls = append(calls, call+" "+r.URL.Path)
+				node.ServeHTTP(w, r)
+			})
+			s.kmsd(0, command+" --yes --endpoint "+proxy)
+			if before, _, searched := strings.Cut(strings.Join(calls, "\n"), "/v1/people/"); !searched || !strings.Contains(before, revocation) {
+				t.Errorf("%s made the calls %q", command, calls)
+			}
+		}
+	})
+}
