@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/ecdsa"
 	"fmt"
 	"maps"
 	"strings"
@@ -18,12 +19,14 @@ type appSite struct {
 	*servedNode
 	root         *kmsclient.Client
 	key, account string
+	issuerKey    *ecdsa.PrivateKey // of appIssuers
 }
 
 func withAppSite(t *testing.T, test func(*testing.T, *appSite)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := &appSite{servedNode: newServedNode(t)}
+		issuerKey, flags := offlineIssuers(t)
+		s := &appSite{servedNode: newServedNode(t, flags...), issuerKey: issuerKey}
 		s.root = s.api()
 		s.key = s.newKey("shop", appInput{})
 		s.account = strings.Split(s.key, ":")[4]

@@ -40,7 +40,11 @@ type faultSite struct {
 func newFaultSite(m *machine) *faultSite {
 	s := &faultSite{testNode: m.newNode(""), proxy: newFaultProxy(m)}
 	s.init()
-	s.serve()
+	var flags []string
+	if m.simulated() {
+		_, flags = offlineIssuers(m.t)
+	}
+	s.serve(flags...)
 	s.asRoot()
 	s.proxyURL = s.serveHTTP("127.0.0.1:0", s.proxy)
 	s.env["AWS_REGION"] = testRegion

@@ -135,8 +135,10 @@ var serverCommands = map[string][]commandRow{
 		{line: "app list"},
 		{line: stepApp, result: printedKeyWorks, partial: saysProgress},
 		{
-			line: "app create $N --key shop --issuer https://$N.invalid --subject a", partial: saysProgress,
-			result: allOf(shows("iam:ListAttachedRolePolicies RoleName=$N", "PolicyArn"), shows("iam:ListOpenIDConnectProviders", "$N")),
+			line: "app create $N --key shop --issuer https://new.invalid --subject a", partial: saysProgress,
+			before: steps("app create earlier --key shop --issuer https://new.invalid --subject a",
+				"iam:DeleteOpenIDConnectProvider OpenIDConnectProviderArn=arn:aws:iam::$OWNER:oidc-provider/new.invalid"),
+			result: allOf(shows("iam:ListAttachedRolePolicies RoleName=$N", "PolicyArn"), shows("iam:ListOpenIDConnectProviders", "new.invalid")),
 		},
 		{line: "app update $N --remove-key shop", before: steps(stepApp + " --key signer"), result: appLacksShop, partial: saysProgress},
 		{

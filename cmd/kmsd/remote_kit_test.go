@@ -14,10 +14,10 @@ import (
 // A servedNode is a simulated node that commands reach through AWS's variables, as its root user.
 type servedNode struct{ *testNode }
 
-func newServedNode(t *testing.T) *servedNode {
+func newServedNode(t *testing.T, flags ...string) *servedNode {
 	n := newSimulatedNode(t)
 	n.init()
-	n.serve()
+	n.serve(flags...)
 	n.asRoot()
 	n.env["AWS_ENDPOINT_URL"], n.env["AWS_CA_BUNDLE"], n.env["AWS_REGION"] = "https://"+n.api, n.created.CAFile, testRegion
 	return &servedNode{n}

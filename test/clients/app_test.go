@@ -1,7 +1,6 @@
 package clients_test
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -26,14 +25,14 @@ func testAppRoles(t *testing.T, p *provider) {
 		if i < 0 {
 			t.Fatalf("the page does not create %s", name)
 		}
-		create := regexp.MustCompile(`--issuer \S+`).ReplaceAllString(strings.TrimSpace(page[i].Command), "")
+		create := issuerFlag.ReplaceAllString(strings.TrimSpace(page[i].Command), "")
 		create = strings.Replace(create, name, name+"-of-test", 1) // TestTour creates the page's own roles
 		steps = append(steps,
 			manual.Step{Command: create + " --issuer " + p.Issuer + " > app.env\n"},
 			manual.Step{Command: "printf %s " + p.token(t, subject) + " > token\n"},
 			// The proxy setting keeps a misdirected call on this machine.
 			manual.Step{Command: `env -i HTTPS_PROXY="$AWS_ENDPOINT_URL" PATH="$PATH" HOME="$PWD" AWS_EC2_METADATA_DISABLED=true bash -eo pipefail -c ` +
-				`'. ./app.env; AWS_WEB_IDENTITY_TOKEN_FILE=token; kmsd encrypt --key alias/orders < app.env | kmsd decrypt | cmp - app.env'` + "\n"})
+				`'. ./app.env; export AWS_WEB_IDENTITY_TOKEN_FILE=token; kmsd encrypt --key alias/orders < app.env | kmsd decrypt | cmp - app.env'` + "\n"})
 	}
 	dev.tourShell(t, identityRegion).Run(t, steps)
 	for name, subject := range subjects {

@@ -3,6 +3,7 @@ package clients_test
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -33,9 +34,27 @@ func TestTour(t *testing.T) {
 			if len(steps) < 3 {
 				t.Errorf("the page has %d commands", len(steps))
 			}
+			for i := range steps {
+				steps[i].Command = withLocalIssuer(steps[i].Command)
+			}
 			dev.tourShell(t, page.region).Run(t, steps)
 		})
 	}
+}
+
+var issuerFlag = regexp.MustCompile(`--issuer \S+`)
+
+// withLocalIssuer keeps kmsd app from making the cluster contact the issuer of an example. The replacement
+// is a node's own port, which publishes no keys.
+func withLocalIssuer(command string) string {
+	if !strings.Contains(command, "kmsd app ") {
+		return command
+	}
+	local := "--issuer " + strings.Replace(dev.endpoints[0], "http://", "https://", 1) + "/example"
+	if issuerFlag.MatchString(command) {
+		return issuerFlag.ReplaceAllString(command, local)
+	}
+	return strings.Replace(command, "--github ", local+" --github ", 1)
 }
 
 // tourShell returns the root user's shell, with kmsd and the AWS CLI.
