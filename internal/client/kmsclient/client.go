@@ -59,6 +59,9 @@ func New(ctx context.Context, o Options) (*Client, error) {
 		o.Endpoints = c.target.Endpoints
 	}
 	roles.use(s.cfg, o.Endpoints, c.endpoints)
+	if c.target.CredentialsFrom == GitHubAudienceVariable {
+		s.cfg.Credentials = c.gitHubCredentials()
+	}
 	return c, nil
 }
 

@@ -34,6 +34,9 @@ func (c *Client) Credentials(ctx context.Context) (aws.Credentials, error) {
 	ctx, cancel := context.WithTimeout(ctx, credentialsTimeout)
 	defer cancel()
 	found, err := retrieveUnexpired(ctx, s.cfg.Credentials)
+	if explained, ok := errors.AsType[*Error](err); ok {
+		return found, explained // without the SDK's prefixes
+	}
 	if _, ok := errors.AsType[*processcreds.ProviderError](err); ok { // its text may quote what the program has printed
 		err = errors.New("the profile's credential_process returned none")
 		if s.usesSignOn() {
@@ -59,11 +62,14 @@ func retrieveUnexpired(ctx context.Context, provider aws.CredentialsProvider) (a
 
 // credentialsFrom follows the SDK's order. It returns "" where the SDK would ask a metadata service.
 func (s *sources) credentialsFrom() string {
+	readsEnvironment := s.cfg.ConfigSources != nil // not so with a fixed configuration, such as that of Static
 	switch {
 	case s.Profile == "" && s.variables.Credentials.HasKeys():
 		return "AWS_ACCESS_KEY_ID"
 	case s.Profile == "" && s.variables.WebIdentityTokenFilePath != "":
 		return "AWS_WEB_IDENTITY_TOKEN_FILE"
+	case s.Profile == "" && readsEnvironment && s.Getenv(GitHubAudienceVariable) != "":
+		return GitHubAudienceVariable
 	case hasCredentials(&s.profile):
 		return "profile " + s.profileName()
 	}
@@ -83,6 +89,19 @@ func hasCredentials(profile *config.SharedConfig) bool {
 	}
 	return profile.WebIdentityTokenFile != "" || profile.SSOSessionName != "" || profile.SSOStartURL != "" ||
 		profile.LoginSession != "" || profile.CredentialProcess != ""
+}
+
+// SessionVariables returns the client's current session as the variables that AWS's tools read.
+func (c *Client) SessionVariables(ctx context.Context) (map[string]string, error) {
+	session, err := c.Credentials(ctx)
+	if err != nil {
+		return nil, explainCredentials(err)
+	}
+	return map[string]string{
+		"AWS_ACCESS_KEY_ID":     session.AccessKeyID,
+		"AWS_SECRET_ACCESS_KEY": session.SecretAccessKey,
+		"AWS_SESSION_TOKEN":     session.SessionToken,
+	}, nil
 }
 
 // Caller is the principal that signs a client's calls.

@@ -226,6 +226,9 @@ func mayNeedTLS(e *transport.UnavailableError) bool {
 }
 
 func explainCredentials(err error) *Error {
+	if explained, ok := errors.AsType[*Error](err); ok {
+		return explained
+	}
 	if errors.Is(err, context.Canceled) {
 		return &Error{Other, "the search for credentials was canceled", context.Canceled}
 	}
@@ -247,7 +250,7 @@ func credentialsAdvice(err error) string {
 	call, called := errors.AsType[*smithy.OperationError](err)
 	_, refused := errors.AsType[smithy.APIError](err)
 	if called && refused && call.Operation() == "AssumeRoleWithWebIdentity" {
-		return "Check that the role exists, and that it trusts the token's issuer, audience and subject. A pod's subject names its service account."
+		return "Check that the role exists, and that it trusts the token's issuer, audience and subject, and a job's branch. A pod's subject names its service account."
 	}
 	return "Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or select a profile with --profile or AWS_PROFILE. kmsd login saves one."
 }

@@ -15,7 +15,7 @@ const LoginProfile = "kmsd"
 // selectingVariables name a profile, a credential, or the endpoint of all services.
 var selectingVariables = strings.Fields(`AWS_PROFILE AWS_DEFAULT_PROFILE AWS_ENDPOINT_URL AWS_IGNORE_CONFIGURED_ENDPOINT_URLS
 AWS_ACCESS_KEY_ID AWS_ACCESS_KEY AWS_SECRET_ACCESS_KEY AWS_SECRET_KEY AWS_SESSION_TOKEN AWS_ROLE_ARN AWS_WEB_IDENTITY_TOKEN_FILE
-AWS_CONTAINER_CREDENTIALS_FULL_URI AWS_CONTAINER_CREDENTIALS_RELATIVE_URI`)
+AWS_CONTAINER_CREDENTIALS_FULL_URI AWS_CONTAINER_CREDENTIALS_RELATIVE_URI ` + GitHubAudienceVariable)
 
 // LoginState says what a client does with LoginProfile when no flag or variable has selected anything.
 type LoginState int

@@ -28,8 +28,7 @@ type roleSessions struct {
 // options returns the settings with which the AWS configuration must be loaded.
 func (r *roleSessions) options(mfaCode func(device string) (string, error)) []func(*config.LoadOptions) error {
 	return []func(*config.LoadOptions) error{
-		// The SDK would renew five minutes early, and so before every call if a stale node has issued the session.
-		config.WithCredentialsCacheOptions(func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = 10 * time.Second }),
+		config.WithCredentialsCacheOptions(renewLate),
 		config.WithAssumeRoleCredentialOptions(func(o *stscreds.AssumeRoleOptions) {
 			o.Client = assumeRole{r, o.Client}
 			if device := aws.ToString(o.SerialNumber); device != "" && mfaCode != nil {
@@ -44,6 +43,10 @@ func (r *roleSessions) options(mfaCode func(device string) (string, error)) []fu
 		}),
 	}
 }
+
+// renewLate renews a session just before it expires. The SDK would renew five minutes early, and so before
+// every call if a stale node has issued the session.
+func renewLate(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = 10 * time.Second }
 
 // use sends STS calls to the endpoints that the user listed, unless they are AWS's, where STS has
 // other hosts, or the configuration names an endpoint specifically for STS.

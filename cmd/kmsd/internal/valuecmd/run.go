@@ -38,10 +38,11 @@ var binding = regexp.MustCompile(`^(` + namePattern + `)=(secret|parameter|file)
 
 // Validate never quotes a binding, where a value may have been written by mistake.
 func (c *Run) Validate() error {
+	passesCredentials := c.KeepCredentials && c.Watch == nil
 	switch bindings := slices.Concat(c.Env, c.File); {
 	case len(c.Command) < 2 || c.Command[0] != "--":
 		return errors.New("a program must follow --, as in: kmsd run --secret shop/env -- ./server")
-	case len(c.Secret)+len(c.ParameterPath)+len(bindings) == 0:
+	case len(c.Secret)+len(c.ParameterPath)+len(bindings) == 0 && !passesCredentials:
 		return errors.New("name what the program gets, with --secret, --parameter-path, --env or --file")
 	case slices.ContainsFunc(bindings, func(b string) bool { return !binding.MatchString(b) }):
 		return errors.New("--env and --file take VAR=secret:NAME, VAR=secret:NAME#FIELD, VAR=parameter:NAME or VAR=file:PATH")

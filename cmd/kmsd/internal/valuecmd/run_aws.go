@@ -2,6 +2,7 @@ package valuecmd
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"os"
@@ -36,6 +37,7 @@ func (c *Run) separateAWS(std *cli.Streams, s awsSettings) error {
 	if forKmsd && !c.KeepCredentials {
 		maps.DeleteFunc(s.values, func(name, _ string) bool { return credential.MatchString(name) })
 		s.hideProfiles()
+		s.hideGitHubTokens()
 	}
 	switch {
 	case c.OwnAWS && c.KeepCredentials && isProfile(s.kmsd.CredentialsFrom):
@@ -54,6 +56,34 @@ func (c *Run) separateAWS(std *cli.Streams, s awsSettings) error {
 	case c.KeepCredentials && !s.hasEndpoint():
 		std.PrintError(fmt.Errorf("warning: the program does not get kmsd's endpoint from %s, so it may call AWS: set AWS_ENDPOINT_URL", s.kmsd.EndpointsFrom))
 	}
+	return nil
+}
+
+// hideGitHubTokens keeps the program from getting a token for kmsd's role. If the job does not use GitHub's
+// tokens for kmsd, they are the program's.
+func (s awsSettings) hideGitHubTokens() {
+	if s.values[kmsclient.GitHubAudienceVariable] == "" {
+		return
+	}
+	delete(s.values, kmsclient.GitHubAudienceVariable)
+	delete(s.values, kmsclient.GitHubURLVariable)
+	delete(s.values, kmsclient.GitHubBearerVariable)
+}
+
+// addGitHubSession passes on kmsd's session for --keep-credentials, because AWS's SDKs cannot fetch GitHub's token.
+func (c *Run) addGitHubSession(ctx context.Context, client *kmsclient.Client, values map[string]string) error {
+	if !c.KeepCredentials || client.Target().CredentialsFrom != kmsclient.GitHubAudienceVariable {
+		return nil
+	}
+	if c.Watch != nil {
+		return cli.Usagef("with %s, --keep-credentials passes on a session that the program cannot renew: omit it or --watch", kmsclient.GitHubAudienceVariable)
+	}
+	session, err := client.SessionVariables(ctx)
+	if err != nil {
+		return err
+	}
+	maps.DeleteFunc(values, func(name, _ string) bool { return credential.MatchString(name) })
+	maps.Copy(values, session)
 	return nil
 }
 

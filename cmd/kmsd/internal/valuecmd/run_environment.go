@@ -2,6 +2,7 @@ package valuecmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -109,7 +110,7 @@ func (f environmentFlags) choose(variables []variable) ([]variable, error) {
 
 // environment adds variables to the inherited ones. Only a name from the command line replaces one of those.
 // The variables of --file are returned separately, for the caller to create their files.
-func (c *Run) environment(std *cli.Streams, client *kmsclient.Client, variables []variable) (env []string, files []variable, err error) {
+func (c *Run) environment(ctx context.Context, std *cli.Streams, client *kmsclient.Client, variables []variable) (env []string, files []variable, err error) {
 	variables, err = c.choose(variables)
 	if err != nil {
 		return nil, nil, err
@@ -120,6 +121,9 @@ func (c *Run) environment(std *cli.Streams, client *kmsclient.Client, variables 
 		values[name] = value
 	}
 	if err := c.separateAWS(std, awsSettings{values, client.Target()}); err != nil {
+		return nil, nil, err
+	}
+	if err := c.addGitHubSession(ctx, client, values); err != nil {
 		return nil, nil, err
 	}
 	if err := c.checkStoredKey(std, variables); err != nil {
