@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 )
@@ -42,9 +43,22 @@ func (c *createCmd) Run(ctx context.Context, std *cli.Streams) error {
 
 // create makes whatever is missing of the provider, the principal, its policy and its access key.
 func (c *createCmd) create(ctx context.Context, s *session, r rights, t *trust) error {
-	a, err := c.ensurePrincipal(ctx, s, r, t)
+	a, err := s.find(ctx, c.Name)
 	if err != nil {
 		return err
+	}
+	if _, err := c.compare(ctx, s, a, r, t); err != nil {
+		return err
+	}
+	issuerWarnings, err := c.probeAndPrepareProvider(ctx, s, t)
+	if err != nil {
+		return err
+	}
+	if a == nil {
+		a, err = c.createPrincipal(ctx, s, t)
+		if err != nil {
+			return err
+		}
 	}
 	err = a.withLock(ctx, func(ctx context.Context) error {
 		p, err := c.compare(ctx, s, a, r, t)
@@ -59,29 +73,21 @@ func (c *createCmd) create(ctx context.Context, s *session, r rights, t *trust) 
 	o := output{json: c.JSON, warnings: a.check(ctx, r)} // this can take longer than a lock lasts
 	if t != nil {
 		c.describe(s, t)
+		o.warnings = slices.Concat(issuerWarnings, o.warnings, s.checkBranch(t))
 		return o.print(a, roleVariables(a.Arn, t))
 	}
 	return a.withLock(ctx, func(ctx context.Context) error { return a.firstKey(ctx, o) })
 }
 
-func (c *createCmd) ensurePrincipal(ctx context.Context, s *session, r rights, t *trust) (*identity, error) {
-	a, err := s.find(ctx, c.Name)
-	if err != nil {
-		return nil, err
-	}
-	if _, err := c.compare(ctx, s, a, r, t); err != nil {
-		return nil, err
-	}
-	if err := c.prepareProvider(ctx, s, t); err != nil || a != nil {
-		return a, err
-	}
+func (c *createCmd) createPrincipal(ctx context.Context, s *session, t *trust) (*identity, error) {
 	kind, otherKind := user, role
 	in := s.marks(c.Name)
 	if t != nil {
 		kind, otherKind = role, user
 		in["AssumeRolePolicyDocument"] = t.policy(s.account).String()
 	}
-	if a, err = s.principal(ctx, "Create", kind, c.Name, in); err != nil {
+	a, err := s.principal(ctx, "Create", kind, c.Name, in)
+	if err != nil {
 		return nil, err
 	}
 	// A user and a role of one name would share a policy, but not a lock.

@@ -193,6 +193,8 @@ type trust struct {
 	Issuer   string `json:"issuer"`
 	Audience string `json:"audience"`
 	Subject  string `json:"subject"`
+	// Ref is the required ref claim, for a subject that does not name the branch.
+	Ref string `json:"ref,omitempty"`
 }
 
 // provider returns the issuer as IAM spells it, without the scheme and its default port.
@@ -208,11 +210,15 @@ func (t trust) providerARN(account string) string {
 
 // policy returns the trust policy.
 func (t trust) policy(account string) document {
+	claims := map[string][]string{t.provider() + ":aud": {t.Audience}, t.provider() + ":sub": {t.Subject}}
+	if t.Ref != "" {
+		claims[t.provider()+":ref"] = []string{t.Ref}
+	}
 	return document{Version: policyVersion, Statement: []statement{{
 		Effect:    "Allow",
 		Principal: map[string]string{"Federated": t.providerARN(account)},
 		Action:    []string{"sts:AssumeRoleWithWebIdentity"},
-		Condition: conditions{"StringEquals": {t.provider() + ":aud": {t.Audience}, t.provider() + ":sub": {t.Subject}}},
+		Condition: conditions{"StringEquals": claims},
 	}}}
 }
 
@@ -226,7 +232,7 @@ func trustOf(text, account string) *trust {
 	claim := func(name string) string {
 		return strings.Join(d.Statement[0].Condition["StringEquals"][provider+name], "")
 	}
-	t := &trust{Issuer: "https://" + provider, Audience: claim(":aud"), Subject: claim(":sub")}
+	t := &trust{Issuer: "https://" + provider, Audience: claim(":aud"), Subject: claim(":sub"), Ref: claim(":ref")}
 	if !t.policy(account).equals(text) {
 		return nil
 	}

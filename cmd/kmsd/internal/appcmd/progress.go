@@ -33,6 +33,8 @@ var effects = map[string]string{
 	"iam:DeleteUserPolicy":                   "deleted an inline policy",
 	"iam:DeleteGroup":                        "deleted the group",
 	"iam:DeleteRole":                         "deleted the role",
+
+	"iam:UpdateOpenIDConnectProviderThumbprint": "replaced the OIDC provider's thumbprints",
 }
 
 // Call makes a call, and records its effect for withProgress.

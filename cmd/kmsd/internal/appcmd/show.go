@@ -49,7 +49,7 @@ func (a *identity) show(ctx context.Context, asJSON bool) error {
 	if a.kind == role && d.Trust == nil {
 		c.warn("the trust policy is not shown, because it was edited by other means")
 	}
-	d.Warnings = c.warnings
+	d.Warnings = slices.Concat(c.warnings, a.checkBranch(d.Trust))
 	if asJSON {
 		return a.std.JSON(d)
 	}
@@ -95,6 +95,9 @@ func (s summary) table() (t table) {
 		t.add("Issuer", s.Trust.Issuer)
 		t.add("Audience", s.Trust.Audience)
 		t.add("Subject", s.Trust.Subject)
+		if s.Trust.branch() != "" {
+			t.add("Branch", s.Trust.branch())
+		}
 	}
 	return t
 }

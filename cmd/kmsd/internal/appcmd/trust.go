@@ -2,11 +2,8 @@ package appcmd
 
 import (
 	"cmp"
-	"context"
-	"fmt"
 	"net/url"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -15,17 +12,19 @@ import (
 // TrustFlags name the pod or CI job that may assume an application's role.
 type TrustFlags struct {
 	Kubernetes  string `xor:"subject" placeholder:"NAMESPACE/NAME" help:"Use a role for this Kubernetes service account. It needs --issuer."`
-	GitHub      string `xor:"subject" name:"github" placeholder:"OWNER/REPO" help:"Use a role for this repository's GitHub Actions. It needs --branch or --environment. Write OWNER@ID/REPO@ID if its tokens do."`
-	Branch      string `xor:"job" placeholder:"NAME" help:"The branch whose GitHub jobs may assume the role, or a full ref such as refs/tags/v1."`
-	Environment string `xor:"job" placeholder:"NAME" help:"The environment whose GitHub jobs may assume the role."`
+	GitHub      string `xor:"subject" name:"github" placeholder:"OWNER/REPO" help:"Use a role for this repository's GitHub Actions. It needs --branch, --environment or both. Write OWNER@ID/REPO@ID if its tokens do."`
+	Branch      string `placeholder:"NAME" help:"The branch whose GitHub jobs may assume the role, or a full ref such as refs/tags/v1."`
+	Environment string `placeholder:"NAME" help:"The environment whose GitHub jobs may assume the role. Without --branch, it admits every branch."`
 	Subject     string `xor:"subject" placeholder:"SUB" help:"Use a role for any other OIDC token with exactly this subject. It needs --issuer."`
 	Issuer      string `placeholder:"URL" help:"The tokens' issuer. It is registered as an OIDC provider if necessary."`
+	IssuerCA    string `name:"issuer-ca" placeholder:"FILE" help:"PEM file with the CA of the issuer's certificate, if the nodes do not trust it. Only for the operator account."`
 	Audience    string `placeholder:"AUD" help:"The tokens' audience. Default: the endpoint's host name."`
 	AddAudience bool   `help:"Add the audience to a registered provider that lacks it. This affects the provider's other roles, unless they check the audience."`
 }
 
 const (
 	gitHubIssuer         = "https://token.actions.githubusercontent.com"
+	repositoryPrefix     = "repo:"
 	serviceAccountPrefix = "system:serviceaccount:"
 )
 
@@ -51,10 +50,19 @@ func (f *TrustFlags) trust(defaults trust) (*trust, error) {
 	if f.Kubernetes != "" && !strings.HasPrefix(defaults.Subject, serviceAccountPrefix) {
 		defaults.Issuer = ""
 	}
-	if f.GitHub != "" && !strings.HasPrefix(defaults.Subject, "repo:") {
+	if f.GitHub != "" && !strings.HasPrefix(defaults.Subject, repositoryPrefix) {
 		defaults.Issuer = gitHubIssuer
 	}
-	t := &trust{cmp.Or(f.Issuer, defaults.Issuer), cmp.Or(f.Audience, defaults.Audience), cmp.Or(subject, defaults.Subject)}
+	t := &defaults
+	t.Issuer = cmp.Or(f.Issuer, t.Issuer)
+	t.Audience = cmp.Or(f.Audience, t.Audience)
+	if subject != "" {
+		t.Subject = subject
+		t.Ref = ""
+	}
+	if f.Environment != "" {
+		t.Ref = f.ref()
+	}
 	switch {
 	case t.Subject == "":
 		return nil, cli.Usagef("a role needs --kubernetes, --github or --subject")
@@ -63,7 +71,7 @@ func (f *TrustFlags) trust(defaults trust) (*trust, error) {
 	case !issuerURL.MatchString(t.Issuer):
 		return nil, cli.Usagef("--issuer must be the https:// URL in the tokens' iss claim")
 	}
-	return t, checkLiteral(t.Issuer, t.Audience, t.Subject)
+	return t, checkLiteral(t.Issuer, t.Audience, t.Subject, t.Ref)
 }
 
 func checkLiteral(claims ...string) error {
@@ -91,12 +99,10 @@ func (f *TrustFlags) subject() (string, error) {
 		return "", cli.Usagef("--kubernetes must be a service account, as NAMESPACE/NAME")
 	case f.Kubernetes != "":
 		return serviceAccountPrefix + strings.Replace(f.Kubernetes, "/", ":", 1), nil
-	case strings.HasPrefix(f.Branch, "refs/"):
-		return "repo:" + f.GitHub + ":ref:" + f.Branch, nil
-	case f.Branch != "":
-		return "repo:" + f.GitHub + ":ref:refs/heads/" + f.Branch, nil
 	case f.Environment != "":
-		return "repo:" + f.GitHub + ":environment:" + strings.ReplaceAll(f.Environment, ":", "%3A"), nil
+		return repositoryPrefix + f.GitHub + ":environment:" + strings.ReplaceAll(f.Environment, ":", "%3A"), nil
+	case f.Branch != "":
+		return repositoryPrefix + f.GitHub + ":ref:" + f.ref(), nil
 	}
 	return f.Subject, nil
 }
@@ -109,33 +115,15 @@ func (s *session) defaultAudience() string {
 	return endpoint
 }
 
-// prepareProvider makes the account accept the tokens of t, if there is one.
-func (f *TrustFlags) prepareProvider(ctx context.Context, s *session, t *trust) error {
-	if t == nil {
-		return nil
-	}
-	var provider struct {
-		Audiences []string `xml:"ClientIDList>member"`
-	}
-	in := input{"OpenIDConnectProviderArn": t.providerARN(s.account)}
-	switch err := s.Call(ctx, "iam:GetOpenIDConnectProvider", in, &provider); {
-	case missing(err):
-		s.note("Registering the OIDC provider %s.", t.Issuer)
-		return s.Call(ctx, "iam:CreateOpenIDConnectProvider", input{"Url": t.Issuer, "ClientIDList": []string{t.Audience}}, nil)
-	case err != nil || slices.Contains(provider.Audiences, t.Audience):
-		return err
-	case !f.AddAudience:
-		return fmt.Errorf("the OIDC provider %s accepts the audiences %q, but not %q: choose one with --audience, or pass --add-audience",
-			t.Issuer, provider.Audiences, t.Audience)
-	}
-	s.note("Adding the audience %s to the OIDC provider %s.", t.Audience, t.Issuer)
-	in["ClientID"] = t.Audience
-	return s.Call(ctx, "iam:AddClientIDToOpenIDConnectProvider", in, nil)
-}
-
 // describe says which tokens the workload needs.
 func (f *TrustFlags) describe(s *session, t *trust) {
-	s.note("The role accepts tokens of %s with the audience %s and the subject %s.", t.Issuer, t.Audience, t.Subject)
+	branches := ""
+	if t.Ref != "" {
+		branches = ", only from " + t.Ref
+	} else if t.admitsEveryBranch() {
+		branches = ", from any branch"
+	}
+	s.note("The role accepts tokens of %s with the audience %s and the subject %s%s.", t.Issuer, t.Audience, t.Subject, branches)
 	if f.GitHub != "" && !strings.Contains(f.GitHub, "@") {
 		s.note("A repository created or renamed since July 2026 needs its IDs: kmsd app update with --github OWNER@ID/REPO@ID.")
 	}

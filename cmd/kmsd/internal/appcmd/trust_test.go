@@ -10,20 +10,20 @@ const testIssuer = "https://id.test"
 func TestTrustFlags(t *testing.T) {
 	t.Parallel()
 	fresh := trust{Audience: "kms"}
-	pod := trust{testIssuer, "kms", "system:serviceaccount:shop:web"}
-	job := trust{"https://github.test", "kms", "repo:o/r:ref:refs/heads/main"}
+	pod := trust{testIssuer, "kms", "system:serviceaccount:shop:web", ""}
+	job := trust{"https://github.test", "kms", "repo:o/r:ref:refs/heads/main", ""}
 	longest := strings.Repeat("s", 255)
 	for _, tt := range []struct {
 		flags     TrustFlags
 		old, want trust
 	}{
 		{TrustFlags{Kubernetes: "shop/web", Issuer: testIssuer}, fresh, pod},
-		{TrustFlags{Kubernetes: "shop/db"}, pod, trust{testIssuer, "kms", "system:serviceaccount:shop:db"}},
-		{TrustFlags{GitHub: "o/r", Branch: "main"}, pod, trust{gitHubIssuer, "kms", job.Subject}},
-		{TrustFlags{GitHub: "o/r", Branch: "refs/tags/v1"}, job, trust{job.Issuer, "kms", "repo:o/r:ref:refs/tags/v1"}},
-		{TrustFlags{GitHub: "o@1/r@2", Environment: "a:b"}, fresh, trust{gitHubIssuer, "kms", "repo:o@1/r@2:environment:a%3Ab"}},
-		{TrustFlags{Subject: longest}, pod, trust{testIssuer, "kms", longest}},
-		{TrustFlags{Audience: "other"}, job, trust{job.Issuer, "other", job.Subject}},
+		{TrustFlags{Kubernetes: "shop/db"}, pod, trust{testIssuer, "kms", "system:serviceaccount:shop:db", ""}},
+		{TrustFlags{GitHub: "o/r", Branch: "main"}, pod, trust{gitHubIssuer, "kms", job.Subject, ""}},
+		{TrustFlags{GitHub: "o/r", Branch: "refs/tags/v1"}, job, trust{job.Issuer, "kms", "repo:o/r:ref:refs/tags/v1", ""}},
+		{TrustFlags{GitHub: "o@1/r@2", Environment: "a:b"}, fresh, trust{gitHubIssuer, "kms", "repo:o@1/r@2:environment:a%3Ab", ""}},
+		{TrustFlags{Subject: longest}, pod, trust{testIssuer, "kms", longest, ""}},
+		{TrustFlags{Audience: "other"}, job, trust{job.Issuer, "other", job.Subject, ""}},
 	} {
 		if got, err := tt.flags.trust(tt.old); err != nil || got == nil || *got != tt.want {
 			t.Errorf("%+v: got %v, %v", tt, got, err)
@@ -41,6 +41,7 @@ func TestTrustFlags(t *testing.T) {
 		{TrustFlags{Branch: "main"}, job, "together with"},
 		{TrustFlags{GitHub: "o", Branch: "main"}, job, "OWNER/REPO"},
 		{TrustFlags{GitHub: "o/r", Branch: "*"}, job, "one exact value"},
+		{TrustFlags{GitHub: "o/r", Environment: "e", Branch: "${aws:userid}"}, job, "one exact value"},
 		{TrustFlags{Subject: "s"}, fresh, "--issuer must be"},
 		{TrustFlags{Subject: longest + "s"}, pod, "one exact value"},
 	} {
@@ -76,6 +77,25 @@ func TestDefaultAudienceIsTheHostName(t *testing.T) {
 	t.Parallel()
 	if got := newScriptedSession(t, nil).defaultAudience(); got != "kms.test" {
 		t.Errorf("got %q", got)
+	}
+}
+
+func TestFailedProbeWarnsOnlyOfAnUnusedCA(t *testing.T) {
+	t.Parallel()
+	for code, cause := range map[string]string{
+		"AccessDeniedException":     "kmsd:CheckSignOn",
+		"UnknownOperationException": "earlier release",
+		"ValidationException":       "ValidationException",
+	} {
+		s := newScriptedSession(t, replies{"/v1/sso/check": code})
+		_, warning := s.probeIssuer(t.Context(), testIssuer, "")
+		if warning != "" || !strings.Contains(s.notes.String(), cause) {
+			t.Errorf("%s: got the warning %q and the notes %q", code, warning, &s.notes)
+		}
+		_, warning = s.probeIssuer(t.Context(), testIssuer, "a CA")
+		if !strings.Contains(warning, "not applied") || !strings.Contains(warning, cause) {
+			t.Errorf("%s with a CA: got the warning %q", code, warning)
+		}
 	}
 }
 

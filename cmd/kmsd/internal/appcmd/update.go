@@ -13,13 +13,14 @@ type updateCmd struct {
 	NoRightsFlag
 	RemovalFlags
 	TrustFlags
-	DryRun bool `help:"Print the new policy, and change nothing."`
+	RemoveBranch bool `help:"Stop requiring the branch that was given with --environment."`
+	DryRun       bool `help:"Print the new policy, and change nothing."`
 	cli.Format
 	cli.Remote
 }
 
 func (c *updateCmd) Run(ctx context.Context, std *cli.Streams) error {
-	if c.empty() && c.removesNothing() && c.TrustFlags == (TrustFlags{}) {
+	if c.empty() && c.removesNothing() && c.keepsTrust() {
 		return cli.Usagef("name a change, such as --secret NAME or --remove-key KEY")
 	}
 	a, err := apps.open(ctx, std, &c.Remote, c.Name)
@@ -76,10 +77,12 @@ func (c *updateCmd) update(ctx context.Context, a *identity) error {
 	return nil
 }
 
+func (c *updateCmd) keepsTrust() bool { return c.TrustFlags == (TrustFlags{}) && !c.RemoveBranch }
+
 // newTrust returns nil if the trust policy stays.
 func (c *updateCmd) newTrust(a *identity) (*trust, error) {
 	switch old := a.trust(); {
-	case c.TrustFlags == (TrustFlags{}):
+	case c.keepsTrust():
 		return nil, nil
 	case a.kind == user:
 		return nil, cli.Usagef("%s has an access key and cannot become a role: make another application with kmsd app create", c.Name)
@@ -89,12 +92,39 @@ func (c *updateCmd) newTrust(a *identity) (*trust, error) {
 		return nil, fmt.Errorf("without the lock, keeping a part of the trust policy could undo another command's revocation. "+
 			"Nothing was changed. Name the subject, the issuer and the audience, which are now %q, %q and %q", old.Subject, old.Issuer, old.Audience)
 	default:
-		return c.trust(*old)
+		return c.changeTrust(*old)
 	}
 }
 
+// changeTrust applies the flags. A new subject does not inherit the ref, which may be stale without the lock.
+func (c *updateCmd) changeTrust(old trust) (*trust, error) {
+	if c.RemoveBranch {
+		old.Ref = ""
+	}
+	t, err := c.trust(old)
+	if err != nil {
+		return nil, err
+	}
+	if t == nil {
+		t = &old
+	}
+	switch {
+	case c.RemoveBranch && t.branch() != "":
+		return nil, cli.Usagef("the role would still require %s: --remove-branch needs an environment, and no --branch", t.branch())
+	case old.Ref != "" && t.branch() == "":
+		return nil, cli.Usagef("the role would no longer require the branch %s: name it with --github and --branch, or pass --remove-branch", old.Ref)
+	}
+	return t, nil
+}
+
 func (c *updateCmd) putTrust(ctx context.Context, a *identity, t *trust) error {
-	if err := c.prepareProvider(ctx, a.session, t); err != nil {
+	var err error
+	if t.provider() == a.trust().provider() && c.IssuerCA == "" {
+		err = c.prepareProvider(ctx, a.session, t) // a slow issuer must not delay a revocation
+	} else {
+		_, err = c.probeAndPrepareProvider(ctx, a.session, t)
+	}
+	if err != nil {
 		return err
 	}
 	if err := a.putTrustPolicy(ctx, t.policy(a.account)); err != nil {

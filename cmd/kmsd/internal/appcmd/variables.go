@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
 // output prints the variables of an application or person.
@@ -63,8 +65,11 @@ func exports(variables map[string]string) string {
 	return lines.String()
 }
 
-// roleVariables uses the token files of the manual's examples.
+// roleVariables uses the token files of the manual's examples. A GitHub job needs none.
 func roleVariables(arn string, t *trust) map[string]string {
+	if strings.HasPrefix(t.Subject, repositoryPrefix) {
+		return map[string]string{"AWS_ROLE_ARN": arn, kmsclient.GitHubAudienceVariable: t.Audience}
+	}
 	file := "/tmp/kms-token"
 	if strings.HasPrefix(t.Subject, serviceAccountPrefix) {
 		file = "/var/run/secrets/kms/token"
@@ -77,6 +82,7 @@ func (s *session) printPolicies(r rights, t *trust, asJSON bool) error {
 	documents := map[string]document{"policy": r.policy()}
 	if t != nil {
 		documents["trustPolicy"] = t.policy(s.account)
+		s.checkBranch(t)
 	}
 	if t != nil || asJSON {
 		return s.std.JSON(documents)
