@@ -11,6 +11,7 @@ import {
   type Trust,
 } from '../src/iam/rights';
 import { admitsUnverified } from '../src/iam/trust';
+import { describeTrust, trustOf } from '../src/apps/workloads';
 import { toCsv } from '../src/audit/files';
 import { parseEvent } from '../src/audit/record';
 import { operationsByRemedy } from '../src/people/remedies';
@@ -23,6 +24,18 @@ test('the policies are those of kmsd app create', () => {
   const golden = JSON.parse(readFileSync('../cmd/kmsd/internal/appcmd/testdata/policies.json', 'utf8')) as Golden;
   expect(JSON.parse(appPolicy(golden.rights))).toEqual(golden.policy);
   expect(JSON.parse(trustPolicy(golden.trust, golden.account))).toEqual(golden.trustPolicy);
+});
+
+test('a GitHub role tests the ref only if its subject names an environment', () => {
+  for (const [branch, environment, text] of [
+    ['main', '', 'repo:o/r:ref:refs/heads/main'],
+    ['main', 'a:b', 'repo:o/r:environment:a%3Ab, only from refs/heads/main'],
+    ['', 'e', 'repo:o/r:environment:e, from any branch or pull request'],
+  ] as const) {
+    const trust = trustOf({ workload: 'github', github: 'o/r', branch, environment });
+    expect(trust && describeTrust(trust).split(' for ')[1]).toBe(text);
+    expect(trust && trustPolicy(trust, '1').includes(':ref":["refs/heads/main"]')).toBe(text.includes('only'));
+  }
 });
 
 test('the policy of kmsd app create --no-rights is recognized', () => {

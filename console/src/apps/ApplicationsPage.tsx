@@ -13,9 +13,8 @@ const kinds = ['User', 'Role'] as const;
 
 function credential(app: Entity): string {
   if (app.kind === 'User') return 'An access key';
-  return trustedClaims(app, 'StringEquals')
-    .map(({ values }) => `A token for ${values.join(', ')}`)
-    .join('; ');
+  const claims = trustedClaims(app, 'StringEquals').map(({ values }) => values.join(', '));
+  return claims.length ? `A token for ${claims.join(' and ')}` : '';
 }
 
 function Applications({ may }: { may: May }) {

@@ -3,6 +3,7 @@ import Container from '@cloudscape-design/components/container';
 import Header from '@cloudscape-design/components/header';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import type { Xml } from '../api/xml';
+import type { Trust } from '../iam/rights';
 import { useSession } from '../session/context';
 import { shellQuote } from '../ui/cli';
 import { Code } from '../ui/Code';
@@ -10,13 +11,17 @@ import { ResourceLink } from '../ui/ResourceLink';
 import type { Plan } from './plan';
 import { Refusals } from './Refusals';
 
+function tokenSource({ subject, audience }: Trust): Record<string, string> {
+  if (subject.startsWith('repo:')) return { KMSD_GITHUB_AUDIENCE: audience };
+  const isPod = subject.startsWith('system:serviceaccount:');
+  return { AWS_WEB_IDENTITY_TOKEN_FILE: isPod ? '/var/run/secrets/kms/token' : '/tmp/kms-token' };
+}
+
 function variablesOf({ arn, trust }: Plan, key: Xml, region: string): string {
   const credential: Record<string, string> = trust
     ? {
         AWS_ROLE_ARN: arn,
-        AWS_WEB_IDENTITY_TOKEN_FILE: trust.subject.startsWith('system:serviceaccount:')
-          ? '/var/run/secrets/kms/token'
-          : '/tmp/kms-token',
+        ...tokenSource(trust),
         AWS_ENDPOINT_URL_STS: location.origin, // The AWS SDK for Go would otherwise send the token to AWS.
       }
     : { AWS_ACCESS_KEY_ID: key.text('AccessKeyId'), AWS_SECRET_ACCESS_KEY: key.text('SecretAccessKey') };

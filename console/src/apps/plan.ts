@@ -6,7 +6,7 @@ import type { Call } from '../keys/api';
 import type { Session } from '../session/context';
 import type { FormTexts } from './fields';
 import { checkSize, findRights } from './lookup';
-import { trustOf } from './workloads';
+import { describeTrust, trustOf } from './workloads';
 
 /** How an application, person or team will be created. */
 export interface Plan {
@@ -73,7 +73,7 @@ export async function planApp(session: Session, form: FormTexts): Promise<Plan> 
     trust,
     summary: {
       ...describeRights(rights),
-      'Signs in with': [trust ? `A token of ${trust.issuer} for ${trust.subject}` : 'A new access key'],
+      'Signs in with': [trust ? describeTrust(trust) : 'A new access key'],
     },
     documents: { Policy: PolicyDocument, 'Trust policy': AssumeRolePolicyDocument },
     calls,

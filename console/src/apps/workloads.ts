@@ -29,11 +29,17 @@ const fields: (Field & { only: string[] })[] = [
   {
     flag: 'branch',
     label: 'Branch',
-    hint: 'Enter a branch or an environment.',
+    hint: 'Enter a branch, an environment or both.',
     pattern: optionalClaim,
     only: ['github'],
   },
-  { flag: 'environment', label: 'Environment', hint: 'Such as production.', pattern: optionalClaim, only: ['github'] },
+  {
+    flag: 'environment',
+    label: 'Environment',
+    hint: 'Such as production. An environment alone admits every branch.',
+    pattern: optionalClaim,
+    only: ['github'],
+  },
   { flag: 'subject', label: 'Subject', hint: 'The exact sub claim of its tokens.', pattern: claim, only: ['subject'] },
   {
     flag: 'issuer',
@@ -56,8 +62,8 @@ export function workloadFields({ workload = '' }: FormTexts): Field[] {
 }
 
 export function workloadError({ workload, branch, environment }: FormTexts): string | undefined {
-  const hasExactlyOne = !branch?.trim() !== !environment?.trim();
-  return workload === 'github' && !hasExactlyOne ? 'Enter either a branch or an environment.' : undefined;
+  const hasNeither = !branch?.trim() && !environment?.trim();
+  return workload === 'github' && hasNeither ? 'Enter a branch or an environment.' : undefined;
 }
 
 export function trustOf(form: FormTexts): Trust | undefined {
@@ -68,6 +74,18 @@ export function trustOf(form: FormTexts): Trust | undefined {
   if (form.workload !== 'github') return form.workload ? given : undefined;
   const branch = text('branch');
   const ref = branch.startsWith('refs/') ? branch : `refs/heads/${branch}`;
-  const job = branch ? `ref:${ref}` : `environment:${text('environment').replaceAll(':', '%3A')}`;
-  return { ...given, issuer: 'https://token.actions.githubusercontent.com', subject: `repo:${text('github')}:${job}` };
+  const environment = text('environment').replaceAll(':', '%3A');
+  const job = environment ? `environment:${environment}` : `ref:${ref}`;
+  return {
+    ...given,
+    issuer: 'https://token.actions.githubusercontent.com',
+    subject: `repo:${text('github')}:${job}`,
+    ref: environment && branch ? ref : undefined,
+  };
+}
+
+export function describeTrust({ issuer, subject, ref }: Trust): string {
+  const token = `A token of ${issuer} for ${subject}`;
+  if (ref) return `${token}, only from ${ref}`;
+  return /^repo:[^:]+:environment:[^:]+$/.test(subject) ? `${token}, from any branch or pull request` : token;
 }

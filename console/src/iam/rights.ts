@@ -23,6 +23,8 @@ export interface Trust {
   issuer: string;
   audience: string;
   subject: string;
+  /** The required ref claim, for a subject that does not name the branch. */
+  ref?: string;
 }
 
 const Version = '2012-10-17';
@@ -169,6 +171,7 @@ export function trustPolicy(trust: Trust, account: string): string {
   const StringEquals = {
     [`${providerOf(trust)}:aud`]: [trust.audience],
     [`${providerOf(trust)}:sub`]: [trust.subject],
+    ...(trust.ref ? { [`${providerOf(trust)}:ref`]: [trust.ref] } : {}),
   };
   return admit(trust, account, { StringEquals });
 }

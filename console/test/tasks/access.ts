@@ -9,7 +9,7 @@ const workloads: { option: string; fields: Record<string, string> }[] = [
     option: 'A Kubernetes pod',
     fields: { Name: 'pod', 'Service account': 'shop/api', Issuer: 'https://oidc.example.com' },
   },
-  { option: 'A GitHub', fields: { Name: 'job', Repository: 'shop/api', Branch: 'main' } },
+  { option: 'A GitHub', fields: { Name: 'job', Repository: 'shop/api', Branch: 'main', Environment: 'production' } },
 ];
 
 export async function giveAccess({ page, cluster }: Shop, user: User): Promise<void> {
