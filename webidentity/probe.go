@@ -124,7 +124,7 @@ func withRemedy(err error) string {
 	_, unreachable := errors.AsType[net.Error](err)
 	switch {
 	case errors.Is(err, errThumbprint):
-		return "its certificate is not trusted: give its CA to kmsd sso setup with --issuer-ca, or add that to the nodes' system CAs"
+		return "its certificate is not trusted: pass its CA with --issuer-ca, or add that to the nodes' system CAs"
 	case refused:
 		return err.Error() + " (oidc.networks) on every node"
 	case unreachable && !errors.Is(err, errNotOfCA):
