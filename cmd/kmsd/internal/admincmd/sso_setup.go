@@ -3,15 +3,12 @@ package admincmd
 import (
 	"cmp"
 	"context"
-	"encoding/pem"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/apis/teamclaims"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/handlers/signon"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -35,7 +32,7 @@ func (c *ssoSetupCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err := signon.Check(new(requestFor(c.settings(nil, new(admin.CheckSignOnResponse))))); err != nil {
 		return cli.Usagef("%v", err)
 	}
-	ca, err := c.readCA()
+	ca, err := cli.ReadIssuerCA(c.IssuerCA)
 	if err != nil {
 		return err
 	}
@@ -65,8 +62,7 @@ func (c *ssoSetupCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	change.steps = append(change.steps, "stored the settings")
 	if !found.PinnedUntil.IsZero() {
-		change.note("The provider sends no CA certificate, so the cluster trusts only its current certificate, which expires on %s. "+
-			"Repeat this command when that is replaced, or make the provider send its chain.", found.PinnedUntil.Format(time.DateOnly))
+		change.note("%s", cli.PinnedIssuerNotice(found.PinnedUntil))
 	}
 	change.note("At the provider, allow the redirect URIs %s/console/ and http://127.0.0.1:9499/callback.", change.cluster.Endpoint())
 	change.note("To give a group access, run: kmsd team update TEAM --group GROUP")
@@ -96,23 +92,6 @@ func (c *signOnChange) warnOfTwoSubjects(s *admin.SignOn, subjectTypes []string)
 	}
 	c.note("Warning: %s a person has one subject in the console and another in terminals, and blocking one leaves the other working. "+
 		"Block both, or use one client for both by passing the value of --client in --cli-client.", cause)
-}
-
-// readCA returns only the certificates of --issuer-ca, because such a file may also hold a private key.
-func (c *ssoSetupCmd) readCA() (certificates string, err error) {
-	if c.IssuerCA == "" {
-		return "", nil
-	}
-	text, err := kmsclient.ReadCABundle(c.IssuerCA)
-	if err != nil {
-		return "", fmt.Errorf("--issuer-ca: %w", err)
-	}
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type == "CERTIFICATE" {
-			certificates += string(pem.EncodeToMemory(block))
-		}
-	}
-	return certificates, nil
 }
 
 // settings completes the flags from the stored settings of the same issuer, and from its discovery document.
