@@ -71,6 +71,11 @@ func (k *Keyring) Open(purpose, id string, sealed []byte) ([]byte, error) {
 	return out, nil
 }
 
+// IsCurrent reports whether something that Open accepts was sealed under the current term.
+func (k *Keyring) IsCurrent(sealed []byte) bool {
+	return len(sealed) >= recordHeadSize && binary.BigEndian.Uint32(sealed[1:]) == k.Current()
+}
+
 // SetFallback sets the keyring that Seal and Open use if k lacks their term, or nil for none. Its terms
 // may be from uncommitted log entries, so they never become k's own, and seal no entry or snapshot.
 func (k *Keyring) SetFallback(other *Keyring) { k.fallback.Store(other) }

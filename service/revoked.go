@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"encoding/base64"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam/sigv4"
@@ -25,7 +26,7 @@ func (x *Session) revocation(secret sigv4.Secret, owner kms.Principal, token kms
 		}
 		return revoked
 	}
-	if !secret.Temporary {
+	if !secret.Temporary || !x.service.hasCurrentTerm(token) {
 		return nil
 	}
 	t, err := x.service.openToken(secret.AccessKeyID, token)
@@ -33,6 +34,14 @@ func (x *Session) revocation(secret sigv4.Secret, owner kms.Principal, token kms
 		return nil
 	}
 	return &revokedCredential{secret: secret, principal: t.formerHolder(x.view)}
+}
+
+// hasCurrentTerm guards the audit log against someone who has stolen an earlier term of the keyring. They can seal
+// any token, and only its epoch, which formerHolder ignores, gives them away.
+func (s *Service) hasCurrentTerm(token kms.SessionToken) bool {
+	keyring, ok := s.keys.(interface{ IsCurrent(sealed []byte) bool })
+	sealed, err := base64.StdEncoding.DecodeString(string(token))
+	return ok && err == nil && keyring.IsCurrent(sealed)
 }
 
 // formerHolder describes a session for its audit record, after its epoch has ended or its role was deleted.
@@ -65,6 +74,7 @@ func (x *Session) refuseRevoked(ctx context.Context, c *Call) error {
 		op.params(in, &r.Record.RequestParameters)
 	}
 	r.Record.Err = errUnrecognized
+	r.addAuditCopies()
 	if err := s.auditLog.Append(ctx, &r.Record); err != nil && ctx.Err() == nil {
 		s.log.Error("audit record not written", "requestID", c.RequestID, "error", err)
 	}

@@ -45,3 +45,22 @@ func TestCallsWithARevokedSessionAreRecordedAtALimitedRate(t *testing.T) {
 		})
 	}
 }
+
+// Whoever has stolen an earlier term of the keyring could make up such a token.
+func TestRevokedTokensOfAnEarlierTermAreNotRecorded(t *testing.T) {
+	t.Parallel()
+	f := withPeople(t)
+	ada := f.signIn(t, adaClaims)
+	f.Apply(t, fsm.RevokeSessions{Offset: 7})
+	if err := f.Keyring.Load(f.Keyring.Rewrap(f.Keyring.Root())); err != nil {
+		t.Fatal(err)
+	}
+	session, err := f.Service.Open(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, _, active := session.Secret(ada.AccessKey, ada.Token)
+	if _, _, verifiable := session.Ended(); active || verifiable {
+		t.Errorf("active is %t, and verifiable is %t", active, verifiable)
+	}
+}
