@@ -111,7 +111,7 @@ func TestAppUpdateKeepsTheBranch(t *testing.T) {
 
 		s.wantAbsent(s.app(0, "update ci --github o/r --branch next", "\nBranch "), "refs/heads/main")
 		s.app(2, "update ci --remove-branch", "would still require")
-		s.app(0, "update ci"+inProduction, everyBranch)
+		s.app(0, "update ci"+inProduction, everyBranch, "drops the branch refs/heads/next")
 	})
 }
 

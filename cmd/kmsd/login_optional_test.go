@@ -92,7 +92,7 @@ func TestSSOLoginLeavesOutRefusedScopes(t *testing.T) {
 			{refusing("/auth", "invalid_scope", "profile", "email"), "", "email, groups, offline_access, profile"},
 		} {
 			s.provider.behave(c.quirks)
-			s.login(cli.ExitOK, "by policy\n +Trying again without requesting "+c.omitted+"\n.*Saved", c.flags)
+			s.login(cli.ExitOK, "by policy\n +Trying again without requesting "+c.omitted+", in case that is the cause\n.*Saved", c.flags)
 			s.wantRenewal(!strings.Contains(c.omitted, offline))
 		}
 

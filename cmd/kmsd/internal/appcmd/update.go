@@ -92,12 +92,12 @@ func (c *updateCmd) newTrust(a *identity) (*trust, error) {
 		return nil, fmt.Errorf("without the lock, keeping a part of the trust policy could undo another command's revocation. "+
 			"Nothing was changed. Name the subject, the issuer and the audience, which are now %q, %q and %q", old.Subject, old.Issuer, old.Audience)
 	default:
-		return c.changeTrust(*old)
+		return c.changeTrust(a.session, *old)
 	}
 }
 
 // changeTrust applies the flags. A new subject does not inherit the ref, which may be stale without the lock.
-func (c *updateCmd) changeTrust(old trust) (*trust, error) {
+func (c *updateCmd) changeTrust(s *session, old trust) (*trust, error) {
 	if c.RemoveBranch {
 		old.Ref = ""
 	}
@@ -113,6 +113,8 @@ func (c *updateCmd) changeTrust(old trust) (*trust, error) {
 		return nil, cli.Usagef("the role would still require %s: --remove-branch needs an environment, and no --branch", t.branch())
 	case old.Ref != "" && t.branch() == "":
 		return nil, cli.Usagef("the role would no longer require the branch %s: name it with --github and --branch, or pass --remove-branch", old.Ref)
+	case old.branch() != "" && t.branch() == "": // earlier releases accept this change
+		s.note("Warning: this drops the branch %s. To keep it, repeat the command with --github and --branch.", old.branch())
 	}
 	return t, nil
 }

@@ -59,7 +59,8 @@ func (c *Login) negotiate(ctx context.Context, std *cli.Streams, p *provider, wa
 		default:
 			return nil, err
 		}
-		std.PrintError(fmt.Errorf("warning: %w\nTrying again without requesting %s", err, strings.Join(without(wanted, scopes...), ", ")))
+		omitted := strings.Join(without(wanted, scopes...), ", ")
+		std.PrintError(fmt.Errorf("warning: %w\nTrying again without requesting %s, in case that is the cause", err, omitted))
 	}
 }
 
