@@ -84,10 +84,13 @@ func TestUnverifiedAddressIsOnlyListed(t *testing.T) {
 		s.kmsd(1, "user block lee@example.com --yes", "nothing was changed", command)
 		s.kmsd(1, "user delete lee@example.com --yes", command)
 		s.kmsd(1, "user report lee@example.com", "kmsd user report opaque")
-		s.kmsd(0, "user block lee --yes", "no call by this subject", command)
+		s.kmsd(1, "user block lee --yes", "no call by this subject", command)
 		if s.follow(s.kmsd(0, "audit search --email lee@example.com"), "audit search", "", "AssumeRoleWithWebIdentity") != 1 {
 			t.Error("the search does not lead to the subject")
 		}
+		s.kmsd(0, "user report lee@example.com --exact --issuer "+firstIssuer, "no sign-in by this subject")
+		target := " --endpoint " + s.env["AWS_ENDPOINT_URL"]
+		s.kmsd(1, "user block lee@example.com --dry-run"+target, command+target+"\n")
 		got := s.kmsd(1, "user block lee@example.com --exact --yes", "still has access")
 		s.wantWorking(true, lee)
 		s.follow(got, "user block", "--yes")
@@ -130,6 +133,21 @@ func TestReportBeforeAndAfterADeletion(t *testing.T) {
 	})
 }
 
+func TestReportNamesWhatAdmitsASubjectByName(t *testing.T) {
+	withPeople(t, func(t *testing.T, s *appSite) {
+		const byAddress = " --key shop --issuer " + firstIssuer + " --audience kmsd --groups-claim email --group "
+		s.all(0, "team create hers"+byAddress+"carol@example.com", "team create his"+byAddress+"bob@example.com", "user create carol --auditor")
+		s.signInAs("u1", "carol@example.com", true)
+		session := "arn:aws:sts::" + s.account + ":assumed-role/team-shop/carol@example.com"
+		s.do("kms:CreateGrant", appInput{"KeyId": s.key, "GranteePrincipal": session, "Operations": []string{"Decrypt"}}, nil)
+		s.newSecret("db", s.key)
+		policy := `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"secretsmanager:*","Resource":"*","Principal":{"AWS":"` + session + `"}}}`
+		s.do("secretsmanager:PutResourcePolicy", appInput{"SecretId": "db", "ResourcePolicy": policy}, nil)
+		got := s.kmsd(0, "user block u1 --yes", "--remove-group", "team-hers", "role sessions", s.key, "secret:db", "kmsd user delete carol")
+		s.wantAbsent(got, "team-his", "no sign-in")
+	})
+}
+
 func TestLeavingOnAnOlderNode(t *testing.T) {
 	withPeople(t, func(t *testing.T, s *appSite) {
 		older := " --endpoint " + s.proxyThrough(func(_ string, node http.Handler, w http.ResponseWriter, r *http.Request) {
@@ -144,6 +162,7 @@ func TestLeavingOnAnOlderNode(t *testing.T) {
 			s.as(credential, func() { s.kmsd(0, "secret put "+secret+s.valueFlag("v")) })
 			got := s.kmsd(0, command+" --yes"+older, "no such report")
 			s.wantWorking(false, credential)
+			got.err = strings.ReplaceAll(got.err, older, "") // as after the upgrade
 			if s.follow(got, "user report", "", secret) != 1 {
 				t.Errorf("%s prints no command for the report", command)
 			}

@@ -44,8 +44,8 @@ type departure struct {
 
 // A reportPosition is the content of a marker.
 type reportPosition struct {
-	Part    int
-	UserARN string
+	Part  int
+	Names personNames
 	// To is the latest second that remains in a part that searches the log. Pages counts that part's pages.
 	To    int64
 	Pages int
@@ -70,10 +70,10 @@ func (a api) departureReport(ctx context.Context, r *service.Request, in *admin.
 	}
 	d := &departure{api: a, r: r, who: personOf(in), maySearch: searchableRegions(r)}
 	if in.UserARN != nil {
-		d.at.UserARN = *in.UserARN
+		d.at.Names.UserARN = *in.UserARN
 	}
 	markers := pagetoken.For("GetDepartureReport", r.Principal.Account, d.who)
-	if !markers.Unmarshal(in.Marker, &d.at) || d.at.Part < 0 || d.at.Part >= len(reportParts) {
+	if !markers.Unmarshal(in.Marker, &d.at) || d.at.Part < 0 || d.at.Part >= len(reportParts) || d.at.Names.count() > maxNames {
 		return nil, errMarker
 	}
 	done, err := reportParts[d.at.Part](d, ctx)
@@ -81,7 +81,7 @@ func (a api) departureReport(ctx context.Context, r *service.Request, in *admin.
 		return nil, fmt.Errorf("%w: searching for events: %w", kms.ErrUnavailable, err)
 	}
 	if done {
-		d.at = reportPosition{Part: d.at.Part + 1, UserARN: d.at.UserARN}
+		d.at = reportPosition{Part: d.at.Part + 1, Names: d.at.Names}
 	}
 	if d.at.Part < len(reportParts) {
 		d.out.NextMarker = markers.Marshal(d.at)

@@ -10,10 +10,8 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/handlers/auditquery"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
-	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -68,28 +66,6 @@ func (d *departure) dependents(ctx context.Context) (done bool, err error) {
 	return true, nil
 }
 
-// findUserARN finds the ARN by which conditions would name the user. A deleted user's records have it.
-func (d *departure) findUserARN(ctx context.Context) error {
-	if d.who.User == nil || d.at.UserARN != "" || d.at.After != "" {
-		return nil
-	}
-	if user, ok := d.r.View.Identity(*d.who.User); ok && user.Account == d.r.Principal.Account && d.r.May("iam:GetUser", user.ARN()) {
-		d.at.UserARN = user.ARN()
-		return nil
-	}
-	q := &trail.Query{Limit: 1, Except: func(e *trail.Event) bool { return len(e.Caller.Person.UserARN) == 0 || !d.maySearch(string(e.Region)) }}
-	auditquery.Require(q, trail.Account, d.r.Principal.Account)
-	auditquery.Require(q, trail.User, *d.who.User)
-	page, err := d.Search(ctx, q)
-	var e trail.Event
-	if len(page.Events) > 0 && e.Parse(page.Events[0].Line) == nil {
-		d.at.UserARN = string(e.Caller.Person.UserARN)
-	} else {
-		d.notChecked("Conditions on the user's ARN were not checked, because the search found no call by this user.")
-	}
-	return err
-}
-
 // resources yields the resources that follow the report's position, each with its own.
 func (x *examiner) resources(yield func(reportPosition, resource) bool) {
 	start := x.at
@@ -103,7 +79,7 @@ func (x *examiner) resources(yield func(reportPosition, resource) bool) {
 			case !x.visible(mayList(region)):
 				continue
 			case i != start.Kind || region != start.Region:
-				at = reportPosition{Part: start.Part, UserARN: start.UserARN, Kind: i, Region: region}
+				at = reportPosition{Part: start.Part, Names: start.Names, Kind: i, Region: region}
 			}
 			for after, found := range kind.examine(x, region, at.After) {
 				at.After = after
@@ -169,9 +145,16 @@ func (x *examiner) keyEffects(key *fsm.Key) (effects []string) {
 	if x.visible(explains || x.r.May("kms:GetKeyPolicy", key.ARN())) {
 		effects = x.keyPolicyEffects(key)
 	}
-	if x.who.User != nil && x.visible(explains || x.r.May("kms:ListGrants", key.ARN())) {
-		if grants, _ := x.r.View.ListGranteeGrants(key.Region, key.ID, *x.who.User, "", 1); len(grants) > 0 {
+	hasGrant := func(grantee string) bool {
+		grants, _ := x.r.View.ListGranteeGrants(key.Region, key.ID, grantee, "", 1)
+		return len(grants) > 0
+	}
+	if x.visible(explains || x.r.May("kms:ListGrants", key.ARN())) {
+		if x.who.User != nil && hasGrant(*x.who.User) {
 			effects = append(effects, effectGrant)
+		}
+		if !slices.Contains(effects, effectSession) && slices.ContainsFunc(x.at.Names.Sessions, hasGrant) {
+			effects = append(effects, effectSession)
 		}
 	}
 	return effects

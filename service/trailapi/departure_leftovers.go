@@ -33,6 +33,7 @@ func (d *departure) leftovers(ctx context.Context) (done bool, err error) {
 	olderRoles := map[string]bool{} // where untraceable chains of sessions could have begun
 	next, err := d.scan(ctx, slices.AppendSeq(slices.Clone(roleOperations), maps.Keys(remedies)), func(e *trail.Event) {
 		c := parseCall(e)
+		d.at.Names.learn(c)
 		if c.opensOlderSession() && len(olderRoles) < maxOlderRoles {
 			olderRoles[c.text("roleArn")] = true
 		}
@@ -57,6 +58,9 @@ func (d *departure) leftovers(ctx context.Context) (done bool, err error) {
 	taken, omittedUntil := takeNewest(sortedValues(found), func(l admin.Leftover) time.Time { return l.Time }, d.at.To)
 	d.out.NotEnded = taken
 	d.at.To = max(next, omittedUntil)
+	if d.at.To == 0 && d.who.User == nil && len(d.at.Names.Sessions) == 0 {
+		d.notChecked("The searched records show no sign-in by this subject. If there was one, check the spelling and the issuer.")
+	}
 	return d.at.To == 0, err
 }
 

@@ -16,11 +16,13 @@ import (
 const (
 	effectRotation = "The built-in rotation acts with their rights, and fails without them. Schedule it again with kmsd secret rotate"
 	effectLockout  = "Nobody else can change the key's policy. Have them share the key with another administrator. " +
-		"Afterward, only kmsd key reset-policy helps"
+		"Afterward, it takes kmsd key reset-agreement and kmsd key reset-policy"
 	effectGrant     = "Their grants on the key stop working. Check that no program relies on them"
 	effectAllow     = "The policy gives them access, which ends. Remove them from it, and name a successor if nobody else has that access"
 	effectDeny      = "A Deny in the policy names them. It does not apply to a new user of the same name"
 	effectCondition = "A condition or an exception in the policy names them. Check who has access without them, or could have it under their name"
+	effectSession   = "A policy or a grant names one of their role sessions, and now applies only to whoever takes that session name. Name a successor"
+	effectAddress   = "The policy names their address, and so its next holder too. For a team, run kmsd team update TEAM --remove-group ADDRESS"
 )
 
 // An examiner finds a person in the policies of an account's resources.
@@ -44,6 +46,10 @@ func (x *examiner) policyEffects(hash [32]byte) []string {
 	for _, s := range policytext.Statements(text) {
 		for element, values := range s.Sets {
 			switch {
+			case slices.ContainsFunc(values, x.isSession):
+				effects = append(effects, effectSession)
+			case x.testsClaim(element, "email") && slices.ContainsFunc(values, x.isAddress):
+				effects = append(effects, effectAddress)
 			case !slices.ContainsFunc(values, x.isPerson(element)):
 			case element != policytext.Principals:
 				effects = append(effects, effectCondition)
@@ -59,19 +65,33 @@ func (x *examiner) policyEffects(hash [32]byte) []string {
 	return x.effects[hash]
 }
 
+func (x *examiner) isSession(value string) bool { return slices.Contains(x.at.Names.Sessions, value) }
+
+func (x *examiner) isAddress(value string) bool {
+	return slices.Contains(x.at.Names.Emails, trail.EmailValue(value))
+}
+
+// testsClaim reports whether an element of a statement is a condition on a claim of the person's issuer.
+func (x *examiner) testsClaim(element, claim string) bool {
+	conditionKey := element[strings.LastIndexByte(element, ' ')+1:]
+	provider, isClaim := strings.CutSuffix(conditionKey, ":"+claim)
+	if !isClaim || x.who.Issuer == nil {
+		return false
+	}
+	return provider == "saml" || strings.EqualFold(trail.IssuerValue(provider), trail.IssuerValue(*x.who.Issuer))
+}
+
 // isPerson returns a test for the values of one element of a statement. Wildcards name nobody.
 func (x *examiner) isPerson(element string) func(value string) bool {
-	conditionKey := element[strings.LastIndexByte(element, ' ')+1:]
 	if x.who.User == nil {
-		provider, isSubject := strings.CutSuffix(conditionKey, ":sub")
-		isIssuer := provider == "saml" || strings.EqualFold(trail.IssuerValue(provider), trail.IssuerValue(*x.who.Issuer))
-		return func(value string) bool { return isSubject && isIssuer && value == *x.who.Subject }
+		isSubject := x.testsClaim(element, "sub")
+		return func(value string) bool { return isSubject && value == *x.who.Subject }
 	}
-	name := x.at.UserARN
-	if conditionKey == "aws:username" {
+	name := x.at.Names.UserARN
+	if strings.HasSuffix(element, " aws:username") {
 		name = path.Base(name)
 	}
-	return func(value string) bool { return value == *x.who.User || (x.at.UserARN != "" && value == name) }
+	return func(value string) bool { return value == *x.who.User || (x.at.Names.UserARN != "" && value == name) }
 }
 
 func (x *examiner) keyPolicyEffects(key *fsm.Key) []string {

@@ -6,13 +6,13 @@ import "strings"
 var remedies = func() map[string]string {
 	byOperation := map[string]string{}
 	for remedy, operations := range map[string]string{
-		"Replace these with kmsd app rotate or kmsd user rotate, then --finish": "CreateAccessKey",
-		"Run kmsd account reset-root":                                           "CreateAccount ResetRootCredential",
-		"Run kmsd token revoke, and check kmsd members":                         "CreateJoinToken",
-		"Run kmsd kmip client revoke":                                           "CreateKMIPClient RenewKMIPClient",
-		"Run kmsd xks rotate":                                                   "CreateKeyStore RotateKeyStore",
-		"Replace the key store's credential":                                    "CreateCustomKeyStore UpdateCustomKeyStore",
-		"Revoke these grants":                                                   "CreateGrant",
+		"Replace these with kmsd app rotate or kmsd user rotate, then --finish. For other users, use aws iam delete-access-key": "CreateAccessKey",
+		"Run kmsd account reset-root":                   "CreateAccount ResetRootCredential",
+		"Run kmsd token revoke, and check kmsd members": "CreateJoinToken",
+		"Run kmsd kmip client revoke":                   "CreateKMIPClient RenewKMIPClient",
+		"Run kmsd xks rotate":                           "CreateKeyStore RotateKeyStore",
+		"Replace the key store's credential":            "CreateCustomKeyStore UpdateCustomKeyStore",
+		"Revoke these grants (key, grant, grantee) with aws kms revoke-grant --key-id KEY --grant-id GRANT":             "CreateGrant",
 		"These tokens expire within an hour. If one was exchanged for a role session, run kmsd account revoke-sessions": "GetWebIdentityToken",
 		"Make sure that they have no recovery identity":                                                                 "GetBackup",
 		"Run kmsd rotate-recovery":                                             "SetRecoveryRecipient",

@@ -51,20 +51,33 @@ func (a *api) findPerson(ctx context.Context, r *service.Request, in *admin.Find
 	}
 	out.Issuer = a.choose(r, in, subjects)
 	out.Warnings = a.otherClients(r, out.Issuer, subjects)
-	out.Matches = append(usersNamed(r, in.Name), subjects...)
+	out.Matches = append(findUsers(r, in.Name, subjects), subjects...)
 	return out, nil
 }
 
-// usersNamed returns the user that has the name, or else the part of it before the @.
-func usersNamed(r *service.Request, name string) []admin.PersonMatch {
-	for _, candidate := range []struct{ match, name string }{{admin.MatchUser, name}, {admin.MatchSimilar, localPart(name)}} {
-		user, ok := r.View.IdentityNamed(r.Principal.Account, fsm.KindUser, candidate.name)
-		if ok && r.May("iam:GetUser", user.ARN()) {
-			return []admin.PersonMatch{{Match: candidate.match, User: user.ID, ARN: user.ARN()}}
+// findUsers returns the user that has the name, and those named after it or after a chosen subject.
+func findUsers(r *service.Request, name string, subjects []admin.PersonMatch) []admin.PersonMatch {
+	users := []admin.PersonMatch{}
+	add := func(match, name string) {
+		user, ok := r.View.IdentityNamed(r.Principal.Account, fsm.KindUser, name)
+		isListed := func(m admin.PersonMatch) bool { return m.User == user.ID }
+		if ok && !slices.ContainsFunc(users, isListed) && r.May("iam:GetUser", user.ARN()) {
+			users = append(users, admin.PersonMatch{Match: match, User: user.ID, ARN: user.ARN()})
 		}
 	}
-	return []admin.PersonMatch{}
+	add(admin.MatchUser, name)
+	add(admin.MatchSimilar, localPart(name))
+	for _, s := range subjects {
+		if s.Chosen {
+			add(admin.MatchSimilar, knownAs(s))
+			add(admin.MatchSimilar, localPart(knownAs(s)))
+		}
+	}
+	return users
 }
+
+// knownAs returns the best name that a subject has, verified or not.
+func knownAs(s admin.PersonMatch) string { return cmp.Or(s.Email, s.SessionName) }
 
 func localPart(address string) string {
 	local, _, _ := strings.Cut(address, "@")
@@ -108,7 +121,10 @@ func (a *api) otherClients(r *service.Request, issuer string, subjects []admin.P
 		return nil
 	}
 	for _, s := range subjects {
-		if s.Chosen || (s.Blocked && sameIssuer(s.Issuer, issuer)) {
+		isChosenNamesake := func(other admin.PersonMatch) bool {
+			return other.Chosen && strings.EqualFold(knownAs(other), knownAs(s))
+		}
+		if s.Chosen || (s.Blocked && sameIssuer(s.Issuer, issuer) && slices.ContainsFunc(subjects, isChosenNamesake)) {
 			clients = slices.DeleteFunc(clients, func(client string) bool { return slices.Contains(s.Clients, client) })
 		}
 	}
@@ -142,8 +158,8 @@ func (s *signIns) notSearched() (sentences []string) {
 		sentences = append(sentences, "Further subjects, because too many have this name. Use kmsd audit search --principal.")
 	}
 	if s.AnyCaseSince != 0 {
-		sentences = append(sentences, "Session names with other capitals, before "+time.Unix(s.AnyCaseSince, 0).UTC().Format(time.RFC3339)+
-			". To find those, spell the address as the provider does.")
+		sentences = append(sentences, "Similar names, and those with other capitals, before "+time.Unix(s.AnyCaseSince, 0).UTC().Format(time.RFC3339)+
+			". To find those, spell the whole address as the provider does.")
 	}
 	isGap := func(m admin.MissingRecords) bool { return m.From != nil || m.To == nil } // the others have expired
 	if slices.ContainsFunc(s.records.Missing(s.r.View, 0, 0), isGap) {

@@ -83,7 +83,7 @@ func (s *signIns) learnSessionNames() {
 	s.sessionNames = []string{kms.SessionNameFor(s.name)}
 	for _, found := range s.Found {
 		if found.Match == admin.MatchSubject {
-			s.sessionNames = append(s.sessionNames, kms.SessionNameFor(cmp.Or(found.Email, found.SessionName)))
+			s.sessionNames = append(s.sessionNames, kms.SessionNameFor(knownAs(found)))
 		}
 	}
 }
@@ -134,7 +134,7 @@ func (s *signIns) add(e *trail.Event) {
 func (s *signIns) match(seen *admin.PersonMatch) string {
 	named := func(name string) bool { return strings.EqualFold(seen.SessionName, name) }
 	hasAddress := func(name string) bool { return trail.EmailValue(seen.Email) == trail.EmailValue(name) }
-	sharesLocalPart := strings.EqualFold(localPart(cmp.Or(seen.Email, seen.SessionName)), localPart(s.name))
+	sharesLocalPart := strings.EqualFold(localPart(knownAs(*seen)), localPart(s.name))
 	switch {
 	case seen.Subject == s.name:
 		return admin.MatchSubject

@@ -123,9 +123,9 @@ func TestFindPerson(t *testing.T) {
 		{admin.FindPersonRequest{Name: "eve@example.com", Exact: true}, "claims:verified", "web"},
 		{admin.FindPersonRequest{Name: "O'Neil@example.com"}, "o1:unverified o2:unverified", "web"},
 		{admin.FindPersonRequest{Name: "o1"}, "o1:subject* o2:similar", "client terminal,"},
-		{admin.FindPersonRequest{Name: "l1"}, "l1:subject* gone:similar-", ""},
-		{admin.FindPersonRequest{Name: "Lee"}, ":user l1:unverified gone:unverified-", "client web,"},
-		{admin.FindPersonRequest{Name: "lee@example.com"}, ":similar l1:similar gone:similar-", "client web,"},
+		{admin.FindPersonRequest{Name: "l1"}, ":similar l1:subject* gone:similar-", ""},
+		{admin.FindPersonRequest{Name: "Lee"}, ":user l1:unverified gone:unverified-", "web or terminal"},
+		{admin.FindPersonRequest{Name: "lee@example.com"}, ":similar l1:similar gone:similar-", "web or terminal"},
 	} {
 		page, got := find(t, s, testkit.Root, c.in)
 		warning := strings.Join(page.Warnings, "")

@@ -80,7 +80,7 @@ func (c *auditSearchCmd) reportOtherMatches(ctx context.Context, std *cli.Stream
 	others := slices.DeleteFunc(found.Matches, func(m admin.PersonMatch) bool {
 		return filters[m.Match] != "" || (c.Email != "" && strings.EqualFold(m.Email, c.Email))
 	})
-	command := "kmsd audit search"
+	command := "kmsd audit search" + c.Flags(std)
 	if c.ValuesRead {
 		command += " --values-read"
 	}

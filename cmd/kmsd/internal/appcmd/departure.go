@@ -10,6 +10,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -30,6 +31,8 @@ type departure struct {
 
 	s   *session
 	who []match // a user, or subjects of one issuer
+	// unseen is set if the subject has never signed in.
+	unseen bool
 }
 
 // newDeparture first waits until the node has the other nodes' latest records.
@@ -58,20 +61,22 @@ func (d *departure) findOthers(ctx context.Context, in admin.FindPersonRequest) 
 	found, err := d.s.findPerson(ctx, in)
 	d.Others = filter(found.Matches, func(m match) bool { return !m.Blocked && !includes(d.who, m) })
 	if err != nil {
-		found.NotSearched = append(found.NotSearched, fmt.Sprintf("The audit log: %v", err))
+		d.warn(fmt.Sprintf("the name may also mean a local user or other subjects, which keep their access. Check with kmsd user report %s%s, "+
+			"because this lookup failed: %v", safetext.ShellWord(in.Name), d.s.target, err))
 	}
 	for _, what := range found.NotSearched {
 		d.warn("the person may have subjects that keep their access. Not searched: " + what)
 	}
 	if d.User == nil {
-		if err == nil && !includes(found.Matches, d.who[0]) {
+		d.unseen = err == nil && !includes(found.Matches, d.who[0])
+		if d.unseen {
 			d.warn("the audit log has no call by this subject. If the person has signed in, check the spelling and --issuer.")
 		}
 		for _, warning := range found.Warnings {
 			d.warn(warning)
 		}
 	}
-	cli.ListMatches(d.s.std, "Warning: these keep their access. Run the command for each that is the same person:", d.Others, endCommand)
+	cli.ListMatches(d.s.std, "Warning: these keep their access. Run the command for each that is the same person:", d.Others, d.s.endCommand)
 }
 
 // finish prints the report after the access has ended. A failed search is part of the report, and no error.

@@ -18,7 +18,10 @@ func (d *departure) print(asJSON bool) error {
 		err = d.printText(d.s.std)
 	}
 	for _, m := range d.who {
-		d.s.note("To repeat the report: %s", reportCommand(m))
+		d.s.note("To repeat the report: %s", d.s.reportCommand(m))
+	}
+	if len(d.Others) > 0 {
+		d.s.note("The person may keep some access: see the commands above the report.")
 	}
 	return err
 }

@@ -45,7 +45,8 @@ func (s *session) findPerson(ctx context.Context, in admin.FindPersonRequest) (a
 	}
 	if lacksRoute(err) {
 		found.Matches, err = s.subjectsOnOlderNode(ctx, in)
-		found.NotSearched = []string{"Unverified addresses and second clients, because the node runs an earlier release."}
+		found.NotSearched = []string{"Unverified addresses and second clients, because the node runs an earlier release. " +
+			"kmsd audit search --principal ADDRESS shows the subjects in brackets, if you spell the address as the provider does."}
 	}
 	if people.checkName(in.Name) == nil {
 		if a, failed := s.principal(ctx, "Get", user, in.Name, input{}); failed == nil {
@@ -108,9 +109,9 @@ func (s *session) listCandidates(name string, found admin.FindPersonResponse, co
 }
 
 // subjectCommand returns the command of kmsd user with a verb, for exactly one subject.
-func subjectCommand(verb string, m match) string {
+func (s *session) subjectCommand(verb string, m match) string {
 	subject := safetext.ShellWord(m.Subject)
-	flags := "--exact --issuer " + safetext.ShellWord(m.Issuer)
+	flags := "--exact --issuer " + safetext.ShellWord(m.Issuer) + s.target
 	if strings.HasPrefix(m.Subject, "-") {
 		return "kmsd user " + verb + " " + flags + " -- " + subject
 	}
@@ -118,25 +119,25 @@ func subjectCommand(verb string, m match) string {
 }
 
 // endCommand returns what ends the access of a match, or "" if it has none.
-func endCommand(m match) string {
+func (s *session) endCommand(m match) string {
 	switch {
 	case m.Blocked:
 		return ""
 	case m.User == "":
-		return subjectCommand("block", m)
+		return s.subjectCommand("block", m)
 	}
 	name := path.Base(m.ARN)
 	for _, f := range []*family{people, apps} {
 		if strings.HasSuffix(m.ARN, ":user"+f.path+name) {
-			return f.command + " delete " + name
+			return f.command + " delete " + name + s.target
 		}
 	}
 	return "Delete it in the console or with IAM's calls, because kmsd user did not make it."
 }
 
-func reportCommand(m match) string {
+func (s *session) reportCommand(m match) string {
 	if m.User != "" {
-		return "kmsd user report " + m.User
+		return "kmsd user report " + m.User + s.target
 	}
-	return subjectCommand("report", m)
+	return s.subjectCommand("report", m)
 }

@@ -21,6 +21,7 @@ type session struct {
 	std     *cli.Streams
 	account string
 	caller  string   // an ARN
+	target  string   // the flags with which a printed command reaches the same cluster
 	done    []string // the changes that the command has made
 	// removedKeys has the ARNs that --remove-key has named.
 	removedKeys []string
@@ -32,7 +33,7 @@ func (f *family) connect(ctx context.Context, std *cli.Streams, remote *cli.Remo
 		return nil, err
 	}
 	caller, err := client.Caller(ctx)
-	return &session{Client: client, family: f, std: std, account: caller.Account, caller: caller.Arn}, err
+	return &session{Client: client, family: f, std: std, account: caller.Account, caller: caller.Arn, target: remote.Flags(std)}, err
 }
 
 // note prints a line on standard error.

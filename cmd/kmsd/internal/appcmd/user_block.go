@@ -48,8 +48,9 @@ func (c *userBlock) Run(ctx context.Context, std *cli.Streams) error {
 	if err := d.finish(ctx, c.JSON); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(d.Others, func(m match) bool { return m.Match != admin.MatchSimilar }) {
-		return fmt.Errorf("the block is stored, but %s also means a user or subject that still has access: see the commands above the report", c.Person)
+	isMeant := func(m match) bool { return m.Match != admin.MatchSimilar || d.unseen } // an unseen subject is probably a slip
+	if slices.ContainsFunc(d.Others, isMeant) {
+		return fmt.Errorf("the block is stored, but %s also means a user or subject that still has access", c.Person)
 	}
 	return nil
 }
@@ -73,7 +74,7 @@ func (c *userBlock) subjects(ctx context.Context, s *session) ([]match, error) {
 	case err != nil, len(who) > 0:
 		return who, err
 	case c.isAddress():
-		s.listCandidates(c.Person, found, endCommand)
+		s.listCandidates(c.Person, found, s.endCommand)
 		return nil, c.nobodyChosen(found.Matches)
 	case found.Issuer == "":
 		return nil, fmt.Errorf("the audit log has no sign-in by the subject %s: check the spelling and --issuer", c.Person)
@@ -87,7 +88,7 @@ func (c *userBlock) nobodyChosen(candidates []match) error {
 	if slices.ContainsFunc(candidates, func(m match) bool { return m.Match == admin.MatchVerified || m.Match == admin.MatchSubject }) {
 		reason = "the address belongs to several issuers, or to another one"
 	}
-	advice := "Check the spelling, or look up their user name at the provider with kmsd user report. " +
+	advice := "Check the spelling, or look up their other addresses and their user name with kmsd user report. " +
 		"To block someone who has never signed in, " + nameTheSubject
 	if slices.ContainsFunc(candidates, func(m match) bool { return !m.Blocked }) {
 		advice = "Run the command above for each match that is this person"
@@ -127,7 +128,7 @@ func (c *userBlock) block(ctx context.Context, s *session, who []match) (failed 
 		return &cli.ExitError{Code: cli.ExitFailed, Err: fmt.Errorf("%w\nOnly %d of %d subjects are blocked: repeat the command", failed, blocked, len(who))}
 	case kmsclient.Code(failed) == kms.CodeValidation: // the account may have no provider
 		found, _ := s.findPerson(ctx, c.lookup()) // it is only a hint
-		s.listCandidates(c.Person, found, endCommand)
+		s.listCandidates(c.Person, found, s.endCommand)
 	}
 	return failed
 }

@@ -32,7 +32,7 @@ func (c *userDelete) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	case a == nil:
 		found, _ := s.findPerson(ctx, admin.FindPersonRequest{Name: c.Name}) // it is only a hint
-		s.listCandidates(c.Name, found, endCommand)
+		s.listCandidates(c.Name, found, s.endCommand)
 		return fmt.Errorf("there is no user %s: see kmsd user list, or for single sign-on, kmsd user block", c.Name)
 	case c.DryRun:
 		s.note("This would delete %s.", a.Arn)

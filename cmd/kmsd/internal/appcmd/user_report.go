@@ -46,11 +46,14 @@ func (c *userReport) find(ctx context.Context, s *session) ([]match, error) {
 		who = filter(found.Matches, isChosen)
 	}
 	if len(who) == 0 {
-		s.listCandidates(c.Person, found, reportCommand)
-		return nil, fmt.Errorf("%s is no user, subject or verified address. For a deleted user, pass the unique ID, "+
+		s.listCandidates(c.Person, found, s.reportCommand)
+		return nil, fmt.Errorf("%s is no subject, no verified address, and no user that you may read. For a deleted user, pass the unique ID, "+
 			"which is the principalId in kmsd audit search --user NAME --json", c.Person)
 	}
 	others := filter(found.Matches, func(m match) bool { return !includes(who, m) })
-	cli.ListMatches(s.std, "The report leaves out these, which may be the same person:", others, reportCommand)
+	cli.ListMatches(s.std, "The report leaves out these, which may be the same person:", others, s.reportCommand)
+	for _, what := range found.NotSearched {
+		s.note("Not searched: %s", what)
+	}
 	return who, nil
 }

@@ -51,7 +51,7 @@ func (c *userUnblock) choose(ctx context.Context, s *session) (match, error) {
 			meant = append(meant, match{Issuer: b.Issuer, Subject: b.Subject})
 		}
 	}
-	command := func(m match) string { return subjectCommand("unblock", m) }
+	command := func(m match) string { return s.subjectCommand("unblock", m) }
 	switch len(meant) {
 	case 0:
 		found, _ := s.findPerson(ctx, c.lookup()) // it is only a hint

@@ -1,6 +1,11 @@
 package cli
 
-import "github.com/kmsd/kmsd/internal/client/kmsclient"
+import (
+	"strings"
+
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
+)
 
 // Server has the flags with which every command finds its server. The tag of the embedding field sets
 // endpointHelp, because the default endpoint depends on the kind of command.
@@ -18,6 +23,20 @@ type ClientServer struct {
 
 // HasEndpoint reports whether an endpoint is set.
 func (s *Server) HasEndpoint() bool { return len(s.Endpoint) > 0 }
+
+// Flags returns what a printed command needs in order to reach the same cluster from the same shell. Each flag
+// begins with a space.
+func (s *Server) Flags(std *Streams) (flags string) {
+	add := func(flag, value, variable string) {
+		if value != "" && value != variable {
+			flags += " --" + flag + " " + safetext.ShellWord(value)
+		}
+	}
+	add("endpoint", strings.Join(s.Endpoint, ","), std.Getenv("KMSD_ENDPOINT"))
+	add("profile", s.Profile, "")
+	add("ca-bundle", s.CABundle, std.Getenv("AWS_CA_BUNDLE"))
+	return flags
+}
 
 // Options returns the settings of a client that never defaults to AWS.
 func (s *Server) Options(region string) kmsclient.Options {
