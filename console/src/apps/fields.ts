@@ -16,8 +16,6 @@ export interface Field {
   lines?: boolean;
 }
 
-export const claim = /^(?!.*\$\{)[^*?\p{C}\ufffd]{1,255}$/u;
-
 export function nameField(maxLength = 64): Field {
   return {
     flag: 'name',

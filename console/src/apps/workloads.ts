@@ -1,5 +1,5 @@
 import type { Trust } from '../iam/rights';
-import { claim, type Field, type FormTexts } from './fields';
+import type { Field, FormTexts } from './fields';
 
 export const workloads = {
   '': 'A server, with an access key',
@@ -8,6 +8,7 @@ export const workloads = {
   subject: 'Another workload with an OIDC token',
 };
 
+export const claim = /^(?!.*\$\{)[^*?\p{C}\ufffd]{1,255}$/u;
 const optionalClaim = new RegExp(`^$|${claim.source}`, 'u');
 
 /** Each field names the workloads that have it. */

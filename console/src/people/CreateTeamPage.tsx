@@ -5,7 +5,6 @@ import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useState } from 'react';
 import { FieldGrid } from '../apps/FieldGrid';
 import {
-  claim,
   createCommand,
   fieldError,
   nameField,
@@ -14,6 +13,7 @@ import {
   type Field,
   type FormTexts,
 } from '../apps/fields';
+import { claim } from '../apps/workloads';
 import type { Plan } from '../apps/plan';
 import { PlanForm } from '../apps/PlanForm';
 import { Refusals } from '../apps/Refusals';
