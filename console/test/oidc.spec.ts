@@ -1,10 +1,9 @@
 import type { Page } from '@playwright/test';
 import { hasCode } from '../src/api/errors';
-import { searchEvents } from '../src/audit/search';
 import { accountMenu, expect, policy, review, signIn, test, visit } from './harness';
 import { clientId } from './harness/provider';
 import { operatorAccount, shared } from './harness/shared';
-import { button, choose, createRole, rows, submit } from './keys';
+import { button, createRole, rows, submit } from './keys';
 import { shownValue } from './values';
 
 test.use({ ignoreHTTPSErrors: true }); // The provider's certificate is self-signed.
@@ -119,15 +118,17 @@ test("a group's member chooses a team, is named in the audit log, and is blocked
 
   await visit(page, '/users');
   await button(page, 'Block a person').click();
-  await page.getByRole('textbox', { name: 'Verified email' }).fill('karol@example.com');
-  await button(page, 'Block').click();
-  await expect(page.getByRole('dialog')).toContainText('has no sign-in with');
-  await review(page, 'person-block');
-  await page.getByRole('textbox', { name: 'Verified email' }).fill('carol@example.com');
+  const name = page.getByLabel('Email address or subject');
+  await name.fill('karol@example.com');
+  await name.press('Enter');
+  await expect(page.getByRole('dialog')).toContainText('No sign-in with this address');
+  await expect(button(page, 'Block')).toBeDisabled();
+  await name.fill('carol@example.com');
+  await name.press('Enter');
   await submit(page, 'Block');
   await expect(rows(page, 'values')).toHaveText([/staging\/db/]);
   await expect(page.getByText('show no credential or right')).toBeVisible();
-  await expect(page.getByRole('main')).not.toContainText('They used these roles');
+  await expect(page.getByRole('main')).not.toContainText('before cluster version 13');
   await signInAtProvider(page, carol);
   await expect(page.getByRole('alert')).toContainText('blocked');
 
@@ -135,25 +136,12 @@ test("a group's member chooses a team, is named in the audit log, and is blocked
   await button(page, `Unblock ${carol}`).click();
   await submit(page, 'Unblock');
   await button(page, 'Block a person').click();
-  await choose(page, /^Identify them by/, 'Subject');
-  await page.getByRole('textbox', { name: 'Subject' }).fill('misspelled');
+  await name.fill('misspelled');
   await submit(page, 'Block');
   await expect(page.getByText('has no call by this subject').first()).toBeVisible();
   await cluster.kmsd(operator, 'team', 'delete', 'billing', '--yes');
   await signInAtProvider(page, carol, '/');
   await expect(accountMenu(page)).toHaveAccessibleName(/team-shop/);
-
-  // Another subject has the same address.
-  await signInAtProvider(page, 'carol+developers', '/');
-  await expect(accountMenu(page)).toHaveAccessibleName(/team-shop/);
-  const signIns = { subject: 'carol+developers', operation: 'AssumeRoleWithWebIdentity' };
-  await expect.poll(async () => (await searchEvents(operator.client, signIns)).events).not.toEqual([]);
-  await signIn(page, operator, '/users');
-  await button(page, 'Block a person').click();
-  await page.getByRole('textbox', { name: 'Verified email' }).fill('carol@example.com');
-  await button(page, 'Block').click();
-  await expect(page.getByRole('dialog')).toContainText(/can mean carol\S+ at \S+ or carol/);
-  expect(JSON.stringify(await operator.client.admin('GET', '/v1/blocked-subjects'))).not.toContain('carol');
 });
 
 const alterations = {

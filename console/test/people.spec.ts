@@ -76,6 +76,9 @@ test('a team and a person are created as the commands do, listed apart, and remo
     await bob.json('secretsmanager', 'GetSecretValue', { SecretId });
   await admin.client.json('secretsmanager', 'PutSecretValue', { SecretId: 'staging/mail', SecretString: 'new' });
   await bob.query('iam', 'CreateAccessKey', { UserName: 'checkout' });
+  const { KeyId } = await bob.kms<{ KeyId: string }>('Encrypt', { KeyId: 'alias/shop', Plaintext: 'AAAA' });
+  const GranteePrincipal = (await bob.query('sts', 'GetCallerIdentity', {})).text('Arn');
+  await admin.client.kms('CreateGrant', { KeyId, GranteePrincipal, Operations: ['Decrypt'] });
   await visit(page, '/applications');
   await expect(rows(page, 'applications')).toHaveText([/checkout.*Active/, /deploy.*repo:shop\/api/]);
   await visit(page, '/teams');
@@ -88,11 +91,20 @@ test('a team and a person are created as the commands do, listed apart, and remo
   await expect(rows(page, 'users')).toHaveText([/^administrator/]);
 
   await button(page, 'Remove bob').click();
+  await page.getByRole('link', { name: 'See first' }).click();
+  await expect(rows(page, 'dependents')).toHaveText([/Their grants on the key stop working/]);
+  await expect(rows(page, 'keys')).toHaveText([/alias\/shop.*Encrypt/]);
+  await bob.query('sts', 'GetCallerIdentity', {});
+  await button(page, 'Remove bob').click();
   await submit(page, 'Remove person');
   expect(await bob.query('sts', 'GetCallerIdentity', {}).catch(isCredentialRejected)).toBe(true);
   await expect(rows(page, 'values')).toHaveText([/staging\/db.*Unchanged/]);
   await expect(rows(page, 'calls')).toHaveText([/CreateAccessKey.*checkout.*kmsd app rotate/]);
   await review(page, 'person-removed');
+  await expect(page.getByText('still have access')).toBeHidden();
+  expect(await cluster.kmsd(admin, ...(await commandOf(page)))).toContain('staging/db');
+  await page.getByRole('link', { name: 'CreateAccessKey' }).click();
+  await expect(rows(page, 'Audit events')).toHaveText([/CreateAccessKey.*checkout/]);
 });
 
 test('a removal names the sessions that remain, and what it could not search', async ({ page, cluster, account }) => {
@@ -111,30 +123,32 @@ test('a removal names the sessions that remain, and what it could not search', a
   await submit(page, 'Remove person');
   const sessions = rows(page, 'calls').filter({ hasText: 'revoke-sessions' });
   await expect(sessions).toHaveText([/before-move/]);
-  await expect(main).toContainText('CreateRolerole/after-move');
-  await expect(main).not.toContainText('They used these roles');
+  await expect(main).toContainText(/CreateRole\S*after-move/);
   expect((await before.client.query('sts', 'GetCallerIdentity', {})).text('Arn')).toContain('before-move');
   expect(await after.client.query('sts', 'GetCallerIdentity', {}).catch(isCredentialRejected)).toBe(true);
 
-  // Records from before cluster version 13 lack this member.
-  await page.route('**/v1/events/search', async (route) => {
-    const response = await route.fetch();
-    await route.fulfill({ json: JSON.parse((await response.text()).replaceAll('kmsdNamesPerson', 'other')) as object });
-  });
+  // Only the first page of the report arrives.
+  await page.route('**/v1/people/report', (route) =>
+    route.request().postData()?.includes('marker') ? route.fulfill({ status: 404 }) : route.fallback(),
+  );
   await page.reload();
-  await expect(sessions).toHaveCount(2);
-  await expect(main).toContainText(/before cluster version 13\S+after-move\S+before-move/);
-  await review(page, 'person-sessions');
+  await expect(main).toContainText('The report is incomplete');
+  await expect(rows(page, 'values')).toHaveText([/host.*eu-west-1Stored/]);
+  await expect(main).not.toContainText('records show no');
   await page.unrouteAll({ behavior: 'wait' });
+  await button(page, 'Retry').click();
+  await expect(sessions).toHaveCount(1);
+  await expect(rows(page, 'values')).toHaveCount(1);
 
-  const report = new URL(page.url()).hash.slice(1);
+  // The addresses of earlier releases have no ARN.
+  const report = new URL(page.url()).hash.slice(1).replace(/&arn=[^&]*/, '');
   const Condition = { StringEquals: { 'aws:RequestedRegion': 'us-east-1' } };
   await signIn(
     page,
     await account.createUser('regional', { Effect: 'Allow', Action: '*', Resource: '*', Condition }),
     report,
   );
-  await expect(main).toContainText(/Not searched.*Some of what they set up may be missing/);
+  await expect(main).toContainText(/Not searchedRegions in which you lack.*Not checkedMore may depend.*before-move/);
   await signIn(page, await account.createUser('manager', ['iam:*']), report);
   await expect(main).toContainText('What they set up is not ended');
 });

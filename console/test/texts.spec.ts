@@ -14,7 +14,6 @@ import { admitsUnverified } from '../src/iam/trust';
 import { describeTrust, trustOf } from '../src/apps/workloads';
 import { toCsv } from '../src/audit/files';
 import { parseEvent } from '../src/audit/record';
-import { operationsByRemedy } from '../src/people/remedies';
 import { parseEnvFile } from '../src/values/envFile';
 import { groupByFolder } from '../src/values/folders';
 import { formatFields, parseFields } from '../src/values/objectFields';
@@ -68,12 +67,6 @@ test('the policies are those of kmsd team create', () => {
   expect(Object.fromEntries(Object.entries(generated).map(([name, text]) => [name, JSON.parse(text)]))).toEqual(
     policies,
   );
-});
-
-test('what a person leaves behind is what kmsd user delete lists', () => {
-  const source = readFileSync('../cmd/kmsd/internal/appcmd/departure.go', 'utf8').replace(/" \+\s+"/g, '');
-  const entries = [...source.matchAll(/^\t+"(.+)":\s+"(.+)",$/gm)].map((match) => match.slice(1));
-  expect(Object.entries(operationsByRemedy)).toEqual(entries);
 });
 
 test('folders hide no name', () => {

@@ -22,8 +22,6 @@ export interface AuditRecord {
   userIdentity?: Partial<Record<'type' | 'arn' | 'accountId' | 'accessKeyId' | 'userName' | 'invokedBy', string>> & {
     kmsdPerson?: VerifiedPerson;
   };
-  requestParameters?: { roleArn?: string } | null;
-  responseElements?: { accessKey?: { accessKeyId?: string }; role?: { arn: string }; kmsdNamesPerson?: boolean } | null;
   serviceEventDetails?: { reason?: string };
   resources?: { ARN?: string }[];
 }

@@ -11,7 +11,8 @@ import { Loaded } from '../ui/Loaded';
 import { Time } from '../ui/Time';
 import { useLoad } from '../ui/useLoad';
 import { useModal } from '../ui/useModal';
-import { BlockDialog, UnblockDialog } from './blockDialogs';
+import { UnblockDialog } from './blockDialogs';
+import { BlockPersonDialog } from './BlockPersonDialog';
 import { listBlocks, type Block } from './blocks';
 import { departureHref } from './departure';
 
@@ -22,7 +23,7 @@ const columns: TableProps.ColumnDefinition<Block>[] = [
     minWidth: 160,
     cell: ({ issuer, subject, email }) => (
       <span className="wrap">
-        <Link href={departureHref({ issuer, subject }, email || subject)}>{visible(subject)}</Link>
+        <Link href={departureHref({ name: email || subject, who: [{ issuer, subject }] })}>{visible(subject)}</Link>
       </span>
     ),
   },
@@ -36,7 +37,7 @@ export function BlockedSubjects({ may }: { may: May }) {
   const blocks = useLoad((signal) => listBlocks(client, signal), [client]);
   const [dialog, open] = useModal(blocks.reload);
   const add = may('kmsd:BlockSubject') && (
-    <Button onClick={() => open((onClose) => <BlockDialog onClose={onClose} />)}>Block a person</Button>
+    <Button onClick={() => open((onClose) => <BlockPersonDialog onClose={onClose} />)}>Block a person</Button>
   );
   const lift = (block: Block) => (
     <Button

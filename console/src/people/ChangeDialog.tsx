@@ -1,5 +1,6 @@
 import Box from '@cloudscape-design/components/box';
 import Button from '@cloudscape-design/components/button';
+import Link from '@cloudscape-design/components/link';
 import Modal from '@cloudscape-design/components/modal';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import type { ReactNode } from 'react';
@@ -12,13 +13,15 @@ interface Props {
   submit: string;
   command: string;
   blocked?: string;
+  /** The address of the report on the person whose access the change ends. */
+  report?: string;
   change: () => Promise<void>;
   onClose: () => void;
   children: ReactNode;
 }
 
 /** Confirms a change whose calls are not known in advance. It stays open while the change runs. */
-export function ChangeDialog({ title, submit, command, blocked, change, onClose, children }: Props) {
+export function ChangeDialog({ title, submit, command, blocked, report, change, onClose, children }: Props) {
   const action = useAction(change);
   const footer = (
     <Box float="right">
@@ -48,6 +51,11 @@ export function ChangeDialog({ title, submit, command, blocked, change, onClose,
       <SpaceBetween size="m">
         {action.error && <ErrorAlert key="error" error={action.error} header="The change was not completed" />}
         {children}
+        {report && report !== location.hash && (
+          <Link key="report" href={report}>
+            See first what they know, and what depends on them
+          </Link>
+        )}
         <CliCommand key="command" command={command} expanded />
       </SpaceBetween>
     </Modal>

@@ -1,31 +1,40 @@
-import type { Entity } from '../iam/api';
 import { useSession } from '../session/context';
 import { navigate } from '../shell/router';
 import { kmsdCli } from '../ui/cli';
 import { useNotify } from '../ui/notifications';
 import { ChangeDialog } from './ChangeDialog';
-import { departureHref } from './departure';
-import { removePerson } from './removal';
+import { departureHref, type Departure } from './departure';
+import { removePerson, type Person } from './removal';
 
-export function RemovePersonDialog({ person, onClose }: { person: Entity; onClose: () => void }) {
+interface Props {
+  person: Person;
+  /** The report to which the user is added. */
+  departure?: Departure;
+  onClose: () => void;
+}
+
+export function RemovePersonDialog({ person, departure = { name: person.name, who: [] }, onClose }: Props) {
   const session = useSession();
   const notify = useNotify();
+  const report = departureHref(departure, [{ user: person.id, arn: person.arn }]);
   const change = async () => {
     await removePerson(session, person);
-    notify('success', `${person.name} is removed. Their access keys and sessions are refused, except any named below.`);
-    navigate(departureHref({ user: person.id }, person.name));
+    notify('info', `The local user ${person.name} is removed. Check below for access that remains.`);
+    navigate(report);
+    onClose();
   };
   return (
     <ChangeDialog
       title={`Remove ${person.name}?`}
       submit="Remove person"
       command={kmsdCli(['user', 'delete', person.name])}
+      report={report}
       change={change}
       onClose={onClose}
     >
       <div>
         This deletes their user with its access keys, memberships and inline policies, and ends their sessions. It
-        cannot be undone. Afterward you see which values to rotate.
+        cannot be undone.
       </div>
     </ChangeDialog>
   );

@@ -1,8 +1,12 @@
 import type { Client } from '../api/client';
+import { toError } from '../api/errors';
 import { allPages } from '../api/pages';
-import { searchEvents } from '../audit/search';
-import type { Session } from '../session/context';
-import { searchPerson } from './departure';
+import { useSession } from '../session/context';
+import { navigate } from '../shell/router';
+import { useNotify } from '../ui/notifications';
+import { departureHref, type Departure } from './departure';
+import type { Match } from './lookup';
+import { nameOf } from './matches';
 
 export interface Block {
   issuer: string;
@@ -25,29 +29,27 @@ export function listBlocks(client: Client, signal: AbortSignal): Promise<Block[]
   });
 }
 
-/** Returns the only subject that has signed in with a verified address. */
-export async function findByEmail({ client, identity }: Session, email: string): Promise<Partial<Block>> {
-  const signIns = await searchPerson(
-    client,
-    { email, operation: 'AssumeRoleWithWebIdentity' },
-    ({ userIdentity }) => userIdentity?.kmsdPerson?.accountId === identity.account,
+/** Tries every subject, even if one fails. */
+async function blockAll(client: Client, subjects: Match[]): Promise<Block[]> {
+  const results = await Promise.allSettled(
+    subjects.map(({ issuer, subject, email }) => client.admin<Block>('POST', blocksRoute, { issuer, subject, email })),
   );
-  const people = signIns.events.flatMap(({ userIdentity }) => userIdentity?.kmsdPerson ?? []);
-  const names = [...new Set(people.map(({ subject = '', issuer = '' }) => `${subject} at ${issuer}`))];
-  if (!people[0])
-    throw new Error(`The audit log has no sign-in with the verified address ${email}. Enter the subject.`);
-  if (names.length > 1) throw new Error(`${email} can mean ${names.join(' or ')}. Enter the subject.`);
-  return { issuer: people[0].issuer, subject: people[0].subject, email };
+  const blocks = results.filter((result) => result.status === 'fulfilled').map(({ value }) => value);
+  const failure = results.find((result) => result.status === 'rejected');
+  if (!failure) return blocks;
+  const error = toError(failure.reason);
+  if (blocks.length === 0) throw error;
+  throw new Error(`Blocked only ${blocks.map(nameOf).join(', ')}. ${error.message}`);
 }
 
-/** Reports whether the audit log lacks a subject, which may then be misspelled. It is false if the search fails. */
-export async function hasNoRecord(client: Client, { issuer, subject }: Block): Promise<boolean> {
-  const search = allPages(async (marker) => {
-    const { events, next } = await searchEvents(client, { issuer, subject, wholeLog: true, limit: 1, marker });
-    return { items: events, next: events.length > 0 ? undefined : next };
-  });
-  return search.then(
-    (events) => events.length === 0,
-    () => false,
-  );
+/** Returns a function that blocks subjects, adds them to a report and opens it. */
+export function useBlock(departure: Departure) {
+  const { client } = useSession();
+  const notify = useNotify();
+  return async (subjects: Match[]) => {
+    const blocks = await blockAll(client, subjects);
+    const noun = blocks.length === 1 ? 'subject' : 'subjects';
+    notify('info', `Blocked the ${noun} ${blocks.map(nameOf).join(', ')}. Check below for access that remains.`);
+    navigate(departureHref(departure, blocks));
+  };
 }

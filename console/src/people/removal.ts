@@ -8,6 +8,8 @@ import type { Session } from '../session/context';
 
 // These do what kmsd user delete and kmsd team delete do. The user or role goes last, so either can finish a removal.
 
+export type Person = Pick<Entity, 'id' | 'name' | 'arn'>;
+
 const deleteAttempts = 3;
 
 function requireOwned(owner: Owner, name: string, arn: string, tags: Map<string, string>): void {
@@ -51,7 +53,7 @@ async function deleteUser(client: Client, UserName: string): Promise<void> {
 }
 
 /** Deletes a person's user. Like the command it takes no lock, because the person who leaves could hold it. */
-export async function removePerson({ client, identity }: Session, person: Entity): Promise<void> {
+export async function removePerson({ client, identity }: Session, person: Person): Promise<void> {
   if (person.arn === identity.arn) throw new Error('You cannot remove your own user. Ask another administrator.');
   const current = (await client.query('iam', 'GetUser', { UserName: person.name })).child('User');
   if (current.text('UserId') !== person.id || current.text('Arn') !== person.arn)

@@ -1,0 +1,83 @@
+import type { Client } from '../api/client';
+import { takeTurn } from '../audit/search';
+import { awaitCopies, type Who } from './lookup';
+
+// The server computes the report on a person who leaves. wire/admin/departure.go describes its members.
+
+export type Value = Record<'type' | 'name' | 'region' | 'arn' | 'lastRead' | 'state', string> & { stored?: boolean };
+export type Leftover = Record<'time' | 'region' | 'operation' | 'what' | 'remedy' | 'eventId', string>;
+export type Dependent = Record<'arn' | 'effect', string>;
+
+export interface KeyUsed {
+  arn: string;
+  alias?: string;
+  operations: string[];
+  lastUse: string;
+}
+
+export interface ReportPage {
+  values?: Value[];
+  since?: string;
+  notSearched?: string[];
+  notEnded?: Leftover[];
+  dependents?: Dependent[];
+  keys?: KeyUsed[];
+  notChecked?: string[];
+  nextMarker?: string;
+}
+
+/** Passes on each page as it arrives. If one subject's report fails, it finishes the others before it throws. */
+export async function readReport(client: Client, who: Who[], add: (page: ReportPage) => void, signal: AbortSignal) {
+  const read = async ({ user, arn: userArn, issuer, subject }: Who) => {
+    let page: ReportPage = {};
+    do {
+      await takeTurn();
+      const input = { user, userArn, issuer, subject, marker: page.nextMarker };
+      page = await client.admin('POST', '/v1/people/report', input, { signal });
+      add(page);
+    } while (page.nextMarker);
+  };
+  if (who.length === 0) throw new Error("The page's address names no user or subject.");
+  await awaitCopies();
+  const failures: unknown[] = [];
+  for (const each of who) await read(each).catch((error: unknown) => failures.push(error));
+  if (failures.length > 0) throw failures[0];
+}
+
+/** Among the states of several reads, the first in this list applies. */
+const states = ['unchanged', 'unknown', 'changed'];
+
+const later = (a: string, b: string) => (Date.parse(b) > Date.parse(a) ? b : a);
+
+function mergeValue(a: Value, b: Value): Value {
+  const state = states.find((each) => each === a.state || each === b.state) ?? a.state;
+  return { ...a, state, stored: a.stored ?? b.stored, lastRead: later(a.lastRead, b.lastRead) };
+}
+
+function mergeKey(a: KeyUsed, b: KeyUsed): KeyUsed {
+  const operations = [...new Set([...a.operations, ...b.operations])].sort();
+  return { ...a, operations, lastUse: later(a.lastUse, b.lastUse) };
+}
+
+/** Returns one item for each ID, by default the first. */
+function distinct<Item>(items: Item[], id: (item: Item) => string, merge: (a: Item, b: Item) => Item = (a) => a) {
+  const byId = new Map<string, Item>();
+  for (const item of items) byId.set(id(item), merge(byId.get(id(item)) ?? item, item));
+  return [...byId.values()];
+}
+
+export function mergePages(pages: ReportPage[]) {
+  const values = pages.flatMap((page) => page.values ?? []);
+  const keys = pages.flatMap((page) => page.keys ?? []);
+  const notEnded = pages.flatMap((page) => page.notEnded ?? []);
+  const dependents = pages.flatMap((page) => page.dependents ?? []);
+  return {
+    values: distinct(values, ({ arn }) => arn, mergeValue),
+    keys: distinct(keys, ({ arn }) => arn, mergeKey),
+    notEnded: distinct(notEnded, ({ region, operation, what }) => `${region} ${operation} ${what}`),
+    dependents: distinct(dependents, ({ arn, effect }) => `${arn} ${effect}`),
+    since: pages.findLast((page) => page.since)?.since,
+    notSearched: [...new Set(pages.flatMap((page) => page.notSearched ?? []))],
+    notChecked: [...new Set(pages.flatMap((page) => page.notChecked ?? []))],
+  };
+}
