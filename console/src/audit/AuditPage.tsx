@@ -9,6 +9,7 @@ import { Page } from '../ui/Page';
 import { EventTable } from './EventTable';
 import { Export } from './Export';
 import { Filters, personFields, textsOf } from './Filters';
+import { OtherMatches } from './OtherMatches';
 import { boundsOf, isoTime, parsePeriod } from './period';
 import { searchEvents } from './search';
 import { useEvents, type Search } from './useEvents';
@@ -131,6 +132,7 @@ export default function AuditPage() {
       description={`The calls that this account made or received in ${region} in the last 90 days, newest first.`}
       actions={<Export found={search.data} />}
     >
+      <OtherMatches />
       <EventTable
         search={search}
         filters={form}
