@@ -73,8 +73,8 @@ async function interact(provider: Provider, request: IncomingMessage, response: 
   await provider.interactionFinished(request, response, result);
 }
 
-/** Starts npm's oidc-provider in this process, with a self-signed certificate. */
-export async function startOidcProvider(directory: string, groups: Directory, redirectUris: string[]) {
+/** Starts npm's oidc-provider in this process, with a self-signed certificate. `overrides` replace its settings. */
+export async function startOidcProvider(directory: string, groups: Directory, redirectUris: string[], overrides = {}) {
   const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout id.key -out id.pem';
   const names = '-subj /CN=localhost -addext subjectAltName=DNS:localhost';
   await run('openssl', `${request} ${names}`.split(' '), { cwd: directory });
@@ -82,7 +82,7 @@ export async function startOidcProvider(directory: string, groups: Directory, re
   const server = createServer({ cert: readFileSync(caFile), key: readFileSync(path.join(directory, 'id.key')) });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const issuer = `https://localhost:${(server.address() as AddressInfo).port}`;
-  const provider = new Provider(issuer, configuration(groups, redirectUris));
+  const provider = new Provider(issuer, { ...configuration(groups, redirectUris), ...overrides });
   const handle = provider.callback();
   server.on('request', (request: IncomingMessage, response: ServerResponse) => {
     if (request.url?.startsWith('/interaction/')) void interact(provider, request, response);
