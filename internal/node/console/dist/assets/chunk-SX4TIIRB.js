@@ -1,1 +1,0 @@
-function a({trust:e},n){let{Statement:r=[]}=JSON.parse(e||"{}");return[r].flat().filter(({Effect:t})=>t==="Allow").flatMap(({Condition:t})=>Object.entries(t?.[n]??{})).filter(([t])=>!t.endsWith(":aud")).map(([t,i])=>({provider:t.replace(/:\D.*/,""),values:[i].flat()}))}export{a};
