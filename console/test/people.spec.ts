@@ -274,3 +274,14 @@ test('a developer sees their own values and warnings, and causes no denial', asy
   await expect.poll(() => callers(admin, 'GetSecretValue')).toContain('bob');
   expect((await searchEvents(admin.client, { principal: 'bob', refused: true })).events).toEqual([]);
 });
+
+test('the report names a member that may still serve the person', async ({ page, operator }) => {
+  const members = [
+    { memberId: '1', name: 'kms1' },
+    { memberId: '2', name: 'kms2', staleReadsUntil: '2030-01-02T00:00:00Z' },
+  ];
+  await page.route('**/v1/members*', (route) => route.fulfill({ json: { members } }));
+  await signIn(page, operator, '/users/-/departure?user=AIDAAAAAAAAAAAAAAAAAA');
+  await expect(page.getByRole('main')).toContainText(/kms2 is unreachable.*stale-reads stop/);
+  await expect(page.getByRole('main')).not.toContainText('kms1');
+});

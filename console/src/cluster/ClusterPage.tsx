@@ -1,28 +1,17 @@
-import { useSession } from '../session/context';
 import { useMay } from '../session/useMay';
 import { kmsdCli } from '../ui/cli';
 import { CliCommand } from '../ui/CliCommand';
 import { Loaded, Loading } from '../ui/Loaded';
 import { Page } from '../ui/Page';
 import { RefreshButton } from '../ui/RefreshButton';
-import { useLoad } from '../ui/useLoad';
 import { MemberTable } from './MemberTable';
 import { Overview } from './Overview';
 import { asMember, describeSites, warningsOf, type Members, type Status, type Traffic } from './status';
 import { TrafficCharts } from './TrafficCharts';
 import { Warnings } from './Warnings';
+import { usePolled } from './usePolled';
 
 const actions = ['kmsd:ListMembers', 'kmsd:GetTraffic'];
-
-/** Reads a route again and again. The data is null if the route is not wanted. */
-function usePolled<Data>(path: string, wanted: boolean, refreshMs: number) {
-  const { client } = useSession();
-  return useLoad(
-    async (signal) => (wanted ? client.admin<Data>('GET', path, {}, { signal }) : null),
-    [client, path, wanted],
-    { refreshMs },
-  );
-}
 
 export default function ClusterPage() {
   const may = useMay(actions);

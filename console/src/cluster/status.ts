@@ -62,6 +62,7 @@ export interface Member extends NodeReport {
   lastContactMilliseconds?: number;
   lagEntries?: number;
   leaseMilliseconds?: number;
+  staleReadsUntil?: string;
 }
 
 export interface Members {

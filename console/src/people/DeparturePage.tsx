@@ -8,6 +8,7 @@ import { parseDeparture } from './departure';
 import { DepartureReport } from './DepartureReport';
 import { userCommand } from './lookup';
 import { RemainingAccess } from './RemainingAccess';
+import { StaleMembers } from './StaleMembers';
 
 /** Shows what remains to be done when a person leaves, before or after their access has ended. */
 export default function DeparturePage() {
@@ -25,6 +26,7 @@ export default function DeparturePage() {
       actions={<RefreshButton onClick={reload} />}
     >
       {name && <RemainingAccess key={`access ${key}`} departure={departure} reload={reload} />}
+      <StaleMembers />
       <DepartureReport key={`report ${key}`} who={who} />
       {who.length > 0 && <CliCommand command={who.map((each) => userCommand('report', each)).join('\n')} expanded />}
     </Page>
