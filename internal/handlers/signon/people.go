@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -50,7 +52,11 @@ func (a *api) findPerson(ctx context.Context, r *service.Request, in *admin.Find
 		out.NotSearched = append(out.NotSearched, "Which of these subjects are already blocked, because you lack kmsd:ListBlockedSubjects.")
 	}
 	out.Issuer = a.choose(r, in, subjects)
-	out.Warnings = a.otherClients(r, out.Issuer, subjects)
+	clients, complete := a.clientsOf(r, out.Issuer)
+	if !complete {
+		out.NotSearched = append(out.NotSearched, "Other clients of the provider, through which access may continue, because you lack iam:GetOpenIDConnectProvider.")
+	}
+	out.Warnings = otherClients(clients, out.Issuer, subjects)
 	out.Matches = append(findUsers(r, in.Name, subjects), subjects...)
 	return out, nil
 }
@@ -115,8 +121,7 @@ func (a *api) choose(r *service.Request, in *admin.FindPersonRequest, subjects [
 func sameIssuer(a, b string) bool { return kms.IssuerKey(a) == kms.IssuerKey(b) }
 
 // otherClients warns if the person may have a subject for another client, which no block covers.
-func (a *api) otherClients(r *service.Request, issuer string, subjects []admin.PersonMatch) []string {
-	clients := a.clientsOf(r, issuer)
+func otherClients(clients []string, issuer string, subjects []admin.PersonMatch) []string {
 	if len(clients) < 2 {
 		return nil
 	}
@@ -136,18 +141,45 @@ func (a *api) otherClients(r *service.Request, issuer string, subjects []admin.P
 		"Disable the person at the provider, and then repeat the block to find any new subject."}
 }
 
-// clientsOf returns the clients through which an issuer's people sign in, as far as the caller may know them.
-func (a *api) clientsOf(r *service.Request, issuer string) []string {
+// clientsOf returns the clients through which an issuer's people sign in. complete is false if the caller
+// may not read the provider.
+func (a *api) clientsOf(r *service.Request, issuer string) (clients []string, complete bool) {
 	active := Active(r.View, a.fixed)
-	if active != nil && active.AccountID == r.Principal.Account && sameIssuer(active.Issuer, issuer) {
-		return active.Audiences()
+	isSignOn := active != nil && active.AccountID == r.Principal.Account && sameIssuer(active.Issuer, issuer)
+	if isSignOn {
+		clients = active.Audiences()
 	}
 	for _, p := range r.View.OpenIDProviders(r.Principal.Account) {
-		if sameIssuer(p.URL, issuer) && r.May("iam:GetOpenIDConnectProvider", p.ARN()) {
-			return slices.Clone(p.ClientIDs)
+		if !sameIssuer(p.URL, issuer) {
+			continue
+		}
+		if !r.May("iam:GetOpenIDConnectProvider", p.ARN()) {
+			return clients, false
+		}
+		if !isSignOn {
+			return slices.Clone(p.ClientIDs), true
+		}
+		clients = addClientsOfRoles(clients, r.View, p)
+	}
+	return clients, true
+}
+
+// addClientsOfRoles adds the provider's clients that a role's trust policy names. Applications' roles
+// do not count, because their clients are those of CI jobs.
+func addClientsOfRoles(clients []string, view *fsm.View, p *fsm.OpenIDProvider) []string {
+	roles, _ := view.Identities(p.Account, fsm.KindRole, "", math.MaxInt32)
+	for _, role := range roles {
+		trust, _ := view.PolicyText(role.Trust)
+		if role.Path == kms.AppPath || !strings.Contains(trust, p.ARN()) {
+			continue
+		}
+		for _, client := range p.ClientIDs {
+			if !slices.Contains(clients, client) && strings.Contains(trust, strconv.Quote(client)) {
+				clients = append(clients, client)
+			}
 		}
 	}
-	return nil
+	return clients
 }
 
 func (s *signIns) notSearched() (sentences []string) {

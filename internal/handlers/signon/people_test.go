@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"github.com/kmsd/kmsd/internal/handlers/inventory"
 	"github.com/kmsd/kmsd/internal/handlers/signon"
 	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -39,6 +41,10 @@ func (s signIn) record(second int64) []byte {
 
 // withSignIns starts a node with two clients. Its log has the sign-ins, newest first, and yields a limited number for each page.
 func withSignIns(t *testing.T, perPage int, log ...signIn) *testkit.Solo {
+	return withSignOn(t, nil, perPage, log...)
+}
+
+func withSignOn(t *testing.T, signOn *admin.SignOn, perPage int, log ...signIn) *testkit.Solo {
 	records := inventory.Records{Missing: func(*fsm.View, int64, int64) []admin.MissingRecords { return nil }}
 	records.Scan = func(_ context.Context, q *trail.Query, visit func(*trail.Event)) (int64, error) {
 		visited := 0
@@ -67,7 +73,7 @@ func withSignIns(t *testing.T, perPage int, log ...signIn) *testkit.Solo {
 			t.Fatal(a.Refusal)
 		}
 	}
-	s.Service = s.NewServiceWith(func(cfg *service.Config) { cfg.Rows = replaceRows(cfg.Rows, signon.Rows(nil, nil, records)) })
+	s.Service = s.NewServiceWith(func(cfg *service.Config) { cfg.Rows = replaceRows(cfg.Rows, signon.Rows(signOn, nil, records)) })
 	return s
 }
 
@@ -140,7 +146,7 @@ func TestFindPersonShowsOnlyWhatTheCallerMayRead(t *testing.T) {
 	s := withSignIns(t, 100, signIn{subject: "gone", session: "lee"}, signIn{subject: "far", session: "lee", region: "ap-south-1"})
 	lee, _ := s.NewUser(t, testkit.Account, "lee", `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"cloudtrail:*","Resource":"*",`+
 		`"Condition":{"StringEquals":{"aws:RequestedRegion":"`+testkit.Region+`"}}}}`)
-	if page, got := find(t, s, lee, admin.FindPersonRequest{Name: "lee"}); got != "gone:unverified" || len(page.NotSearched) != 1 || page.Warnings != nil {
+	if page, got := find(t, s, lee, admin.FindPersonRequest{Name: "lee"}); got != "gone:unverified" || len(page.NotSearched) != 2 || page.Warnings != nil {
 		t.Errorf("got %q, %+v", got, page)
 	}
 	if _, got := find(t, s, testkit.Other, admin.FindPersonRequest{Name: "lee"}); got != "" {
@@ -163,5 +169,23 @@ func TestFindPersonInALargeLog(t *testing.T) {
 	page, got = find(t, s, testkit.Root, admin.FindPersonRequest{Name: "bob@example.com"})
 	if !strings.HasPrefix(got, "bob:verified* ") || strings.Count(got, "*") != 1 || !strings.Contains(fmt.Sprint(page.NotSearched), "too many") {
 		t.Errorf("among many who claim the address, got %.100q, %q", got, page.NotSearched)
+	}
+}
+
+func TestFindPersonWarnsOfTheClientsOfTeams(t *testing.T) {
+	t.Parallel()
+	const trust = `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"sts:AssumeRoleWithWebIdentity",` +
+		`"Principal":{"Federated":"arn:aws:iam::` + testkit.Account + `:oidc-provider/id.example.com"},` +
+		`"Condition":{"StringEquals":{"id.example.com:aud":"terminal"}}}}`
+	for path, warns := range map[string]bool{kms.TeamPath: true, "/": true, kms.AppPath: false} {
+		s := withSignOn(t, &admin.SignOn{AccountID: testkit.Account, Issuer: ownIssuer, ClientID: "web"}, 100, signIn{subject: "l1", session: "lee"})
+		role := url.Values{"RoleName": {"second"}, "Path": {path}, "AssumeRolePolicyDocument": {trust}}
+		if a := s.Raw(t, testkit.Root, "iam", "CreateRole", role.Encode()); a.Refusal != nil {
+			t.Fatal(a.Refusal)
+		}
+		page, _ := find(t, s, testkit.Root, admin.FindPersonRequest{Name: "l1"})
+		if strings.Contains(strings.Join(page.Warnings, ""), "client terminal,") != warns {
+			t.Errorf("a role below %s: got %q", path, page.Warnings)
+		}
 	}
 }
