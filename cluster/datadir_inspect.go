@@ -14,7 +14,9 @@ type Stored struct {
 	Peers []string
 	// Outdated is set if the node has found that its disk was restored from an old image, and does not start.
 	Outdated bool
-	NodeID   string
+	// Removed is set if the node is no longer a member, but still has its state.
+	Removed bool
+	NodeID  string
 	// Predecessors are the IDs of the other members that have this node's address, sorted.
 	Predecessors []string
 	// CertificateEnds is when the node's certificate for the cluster port expires.
@@ -32,7 +34,7 @@ func ReadStored(dir string) (*Stored, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &Stored{NodeID: f.NodeID}
+	out := &Stored{NodeID: f.NodeID, Removed: d.hasAny(fileRemoved) && d.hasAny(dirRaft)}
 	if out.Outdated, err = d.has(fileOutdated); err != nil {
 		return nil, err
 	}

@@ -24,6 +24,8 @@ type KeptCopy struct {
 	Path string
 	// Contained is set if the node's history is known to contain the copy, so that deleting it loses no key.
 	Contained bool
+	// Dropped is set for the state before a recovery that may have left out log entries on purpose.
+	Dropped bool
 }
 
 // A keptDir is a kept copy as the disk describes it.
@@ -125,7 +127,8 @@ func (c *keptCopies) list(state *fsm.Snapshot) []KeptCopy {
 	}
 	var out []KeptCopy
 	for _, k := range *dirs {
-		out = append(out, KeptCopy{Path: k.path, Contained: k.containedIn(state)})
+		dropped := k.unknown && filepath.Base(k.path) == dirBeforeRecovery
+		out = append(out, KeptCopy{Path: k.path, Contained: k.containedIn(state), Dropped: dropped})
 	}
 	return out
 }

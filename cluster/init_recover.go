@@ -62,6 +62,10 @@ type Survivor struct {
 	Dropped *DroppedEntries
 	// Diverged is set if the state has differed from a majority's, and has not agreed since.
 	Diverged bool
+	// Ahead are the IDs of the members that had writes which this node lacks, as far as its files show.
+	Ahead []string
+	// State is what the new cluster will have.
+	State *fsm.Snapshot
 }
 
 const (
@@ -185,6 +189,8 @@ func (n *Node) survivor(term uint64) *Survivor {
 		s.Others[rec.ID] = rec.Address
 	}
 	delete(s.Others, n.id)
+	s.State = state
+	s.Ahead = membersAhead(n, s)
 	return s
 }
 

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -99,24 +100,63 @@ type peerSearch struct {
 // node cannot authenticate the members, so a certificate with the cluster's ID also counts.
 func (p peerSearch) checkNoneAlive(ctx context.Context, pool *peernet.Pool, s *Survivor) error {
 	var verified atomic.Bool
+	var ahead atomic.Pointer[string]
 	alive := askOthers(ctx, s, func(ctx context.Context, id string) string {
 		if pool.Connect(ctx, id, true) == nil {
 			verified.Store(true)
+			if p.hasLaterLog(ctx, pool, id) {
+				ahead.Store(new(cmp.Or(p.n.peers.nameOf(id), id) + " at " + oneLine(s.Others[id])))
+			}
 		} else if p.ignoreUnverified || p.n.identityAt(ctx, s.Others[id]).ClusterID != p.n.clusterID {
 			return ""
 		}
 		return id + " at " + s.Others[id]
 	})
 	if len(alive) > 0 && !verified.Load() {
-		return fmt.Errorf("%w: a node with this cluster's ID answers for %v, but this node does not know its key. This node is probably outdated: "+
-			"compare it with kmsd backup compare, then remove it with kmsd remove-peer and join it again. "+
+		return fmt.Errorf("%w: a node with this cluster's ID answers for %v, but this node does not know its key. Either may be the newer one, "+
+			"so wipe neither: kmsd doctor prints how to compare them with kmsd backup compare. "+
 			"If no working cluster runs there, use --ignore-unverified-members", ErrMemberReachable, alive)
+	}
+	if member := ahead.Load(); member != nil {
+		return fmt.Errorf("%w: %s has a later log, so do not recover this node. Start it again, and run kmsd doctor", ErrMemberReachable, *member)
 	}
 	if len(alive) > 0 {
 		return fmt.Errorf("%w: %v. Start the remaining members; if they can never form a quorum again, stop them all before you recover",
 			ErrMemberReachable, alive)
 	}
 	return ctx.Err()
+}
+
+// hasLaterLog reports whether a running member's log, or the one that it has set aside, ends after this node's.
+func (p peerSearch) hasLaterLog(ctx context.Context, pool *peernet.Pool, id string) bool {
+	own, err := p.n.logEnd()
+	if err != nil {
+		return false
+	}
+	var theirs position
+	status, body, _, err := pool.Call(ctx, id, kindPosition, nil, false)
+	if err != nil || status != statusOK || reportMode.Unmarshal(body, &theirs) != nil {
+		return false
+	}
+	return theirs.Log.compare(own) > 0 || theirs.LostLog.compare(own) > 0
+}
+
+// membersAhead returns the members that this node has recorded to be ahead of its files: by their progress,
+// or because they have proved its disk old. A record that cannot be read must not prevent a recovery.
+func membersAhead(n *Node, s *Survivor) (ahead []string) {
+	var seen map[string]peerProgress
+	_ = n.dir.readJSON(fileProgress, &seen)
+	evidence, _ := n.dir.read(fileOutdated)
+	if loss, _ := n.dir.readStateLoss(); loss != nil && loss.isRollback() {
+		evidence = append(evidence, loss.Why...)
+	}
+	end, _ := n.logEnd()
+	for _, id := range slices.Sorted(maps.Keys(s.Others)) {
+		if seen[id].Index > max(end.Index, s.Index) || bytes.Contains(evidence, []byte(id)) {
+			ahead = append(ahead, id)
+		}
+	}
+	return ahead
 }
 
 // checkTakeOver fails if the old cluster can continue, or if another member is the better survivor.

@@ -327,7 +327,7 @@ func TestTooFewNodesHaveState(t *testing.T) {
 }
 
 // The members' shared storage fails briefly. Each node that leads and writes during that time loses
-// state, until none can lead. The procedure in docs/operate/troubleshooting.md recovers the
+// state, until none can lead. The procedure in docs/operate/bad-day.md recovers the
 // cluster.
 func TestMajorityLostState(t *testing.T) {
 	simulate(t, func(t *testing.T) {
@@ -360,7 +360,7 @@ func TestMajorityLostState(t *testing.T) {
 		for _, i := range lost {
 			until(t, "the node says that it has lost state", func() bool {
 				err := c.nodes[i].Ready()
-				return err != nil && strings.Contains(err.Error(), "may have lost Raft state") && strings.Contains(err.Error(), "--trust-disk")
+				return err != nil && strings.Contains(err.Error(), "may have lost Raft state") && strings.Contains(err.Error(), "kmsd doctor")
 			})
 		}
 		for _, i := range slices.Concat(lost, lost) { // a node is refused while another has a later log, or a leader

@@ -40,7 +40,7 @@ const (
 )
 
 var errOutdated = errors.New("this node is outdated: its disk was restored from an old image, and the cluster has continued without it. " +
-	"Compare, then rejoin: run kmsd backup compare on its data directory, remove it with kmsd remove-peer, wipe the directory and join again")
+	"Do not wipe it yet: run kmsd doctor, which prints the kmsd backup compare command for its data directory")
 
 // A receipt is the text of a trust.Notice.
 type receipt struct {
@@ -57,6 +57,9 @@ type receiptBook struct {
 	writeMu sync.Mutex // held while the file is written
 	mu      sync.Mutex
 	held    map[string]*trust.Notice // guarded by mu; by signer; replaced, never modified
+
+	// ahead has the fsm.Position that each member has shown, if this node's history lacks it.
+	ahead sync.Map
 }
 
 // open reads the receipts, or returns an *ExitError if the node is outdated.
@@ -165,6 +168,7 @@ func (b *receiptBook) keep(ctx context.Context, member string, body []byte) (pee
 	if n.applied.Wait(ctx, r.Position.Index) != nil || !n.machine.Snapshot().Contains(r.Position) {
 		return statusUnavailable, nil
 	}
+	b.ahead.Delete(member)
 	b.writeMu.Lock()
 	defer b.writeMu.Unlock()
 	held := map[string]*trust.Notice{}
@@ -191,11 +195,12 @@ func (b *receiptBook) judge(notice *trust.Notice) {
 	}
 	var why string
 	switch {
-	case b.leadsAlone() && lacks(n.machine.Snapshot(), r.Position):
+	case b.leadsAlone() && n.machine.Snapshot().Lacks(r.Position):
 		why = fmt.Sprintf("it once had log entry %d, which is not in its history now", r.Position.Index)
 	case superseded && b.isShutOut(r.Holder):
 		why = "it has since replaced the key on this disk"
 	default:
+		b.noteAhead(r)
 		return
 	}
 	n.fatal.refuse()
@@ -219,10 +224,26 @@ func (b *receiptBook) isShutOut(holder string) bool {
 	return isMember && now-n.started >= outdatedAfter && !slices.ContainsFunc(others, isHeard)
 }
 
-// lacks reports whether the state's history is known not to contain a position. The mark of a position
-// before the oldest mark may have been pruned.
-func lacks(state *fsm.Snapshot, p fsm.Position) bool {
-	marks := state.View().Marks()
-	mayBePruned := len(marks) > 0 && p.Index < marks[0].Index
-	return !mayBePruned && !state.Contains(p)
+// noteAhead records that a receipt's holder has writes which this node has lost. The history gate cannot
+// see that fork if the two no longer accept each other's certificates.
+func (b *receiptBook) noteAhead(r receipt) {
+	if !b.n.isCaughtUp() || !b.n.machine.Snapshot().Lacks(r.Position) {
+		return
+	}
+	if _, known := b.ahead.Swap(r.Holder, r.Position); !known {
+		b.n.log.Error("a member has writes that this cluster lacks, as after disks were restored: run kmsd doctor", "member", r.Holder)
+	}
+}
+
+// withAhead adds the members that noteAhead has recorded to a sorted list of IDs.
+func (b *receiptBook) withAhead(forked []string) []string {
+	state := b.n.machine.Snapshot()
+	for holder, position := range b.ahead.Range {
+		_, isMember := state.View().Node(holder.(string))
+		if isMember && state.Lacks(position.(fsm.Position)) {
+			forked = append(forked, holder.(string))
+		}
+	}
+	slices.Sort(forked)
+	return slices.Compact(forked)
 }

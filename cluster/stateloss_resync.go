@@ -79,7 +79,7 @@ func (n *Node) resync() {
 		}
 		if text := n.describePeers(); text != logged && n.ctx.Err() == nil {
 			logged = text
-			n.log.Error("cannot resync: no leader is reachable", "known", text, "advice", adviceTrustDisk, "err", err)
+			n.log.Error("cannot resync: no leader is reachable", "known", text, "advice", adviceStateLoss, "err", err)
 		}
 		if !sleep.For(n.ctx, retryDelay) {
 			return
@@ -118,7 +118,7 @@ func (n *Node) describePeers() string {
 // other members have lost theirs. In the second case the error names those members.
 func (n *Node) checkStateLoss() error {
 	if l := n.stateLoss.Load(); l != nil {
-		return fmt.Errorf("%w. %s", l, adviceTrustDisk)
+		return fmt.Errorf("%w. %s", l, adviceStateLoss)
 	}
 	lost := n.progress.withStateLoss()
 	if len(lost) == 0 || n.knownLeader() != "" {
@@ -129,7 +129,7 @@ func (n *Node) checkStateLoss() error {
 		out = append(out, fmt.Sprintf("%s had entry %d in term %d", id, m.Index, m.Term))
 	}
 	slices.Sort(out)
-	return fmt.Errorf("%d other members have lost Raft state and are waiting for a leader: %s. %s", len(lost), strings.Join(out, "; "), adviceTrustDisk)
+	return fmt.Errorf("%d other members have lost Raft state and are waiting for a leader: %s. %s", len(lost), strings.Join(out, "; "), adviceStateLoss)
 }
 
 // handleStateLoss demotes a member that has lost state. Committing the demotion requires a majority

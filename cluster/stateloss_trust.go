@@ -19,8 +19,8 @@ import (
 // ErrTrustDisk is returned by TrustDisk if it refuses.
 var ErrTrustDisk = errors.New("the disk is not trusted, and nothing was changed")
 
-// adviceTrustDisk ends the messages of a cluster that has no leader because members have lost state.
-const adviceTrustDisk = "If all voters run and elect no leader, stop one that has lost state and run kmsd recover --trust-disk there"
+// adviceStateLoss ends the messages of a cluster that has no leader because members have lost state.
+const adviceStateLoss = "If no leader is elected, kmsd doctor names the next step"
 
 // TrustDisk lets a stopped node that has lost Raft state take part again with the files that it has,
 // when too few intact voters remain to elect a leader. Writes that no disk has any more are lost.
@@ -105,7 +105,7 @@ func (t *diskTrust) check(ctx context.Context) (err error) {
 	for _, id := range voters {
 		p, ok := t.answers[id]
 		if !ok {
-			return t.refusal(id, "does not answer. Start it; if it is lost for good, use kmsd recover without --trust-disk")
+			return t.refusal(id, "does not answer. Start it; if it is lost for good, start this node again and run kmsd doctor --gone nodes")
 		}
 		if p.Log.compare(t.latest) > 0 || (latestLost != "" && p.Log == t.latest) {
 			t.latest, latestLost = p.Log, ""

@@ -85,7 +85,11 @@ func (n *Node) Status() Status {
 	s.Remnant = s.Unpurged
 	s.Stall = n.stall.status()
 	s.Clones, s.StateLoss = n.clones.recent(), n.checkStateLoss() != nil
-	s.Forked, s.Isolated = n.history.Forked(), n.history.Isolated() && n.lead.Load() == nil
+	s.Forked = n.receipts.withAhead(n.history.Forked())
+	s.Isolated = n.history.Isolated() && n.lead.Load() == nil
+	if s.Isolated { // without a leader, it has not replayed its log
+		s.Applied = max(s.Applied, n.history.copy.Reached().Index)
+	}
 	s.KeptCopies = n.history.kept.list(n.machine.Snapshot())
 	s.Divergence = n.damage.monitor.Warning()
 	if index := n.store.DroppedEntry(); index != 0 && len(n.raft.Voters()) == 1 {

@@ -65,6 +65,35 @@ func (s *Snapshot) Contains(p Position) bool {
 	return ok && p.Index <= m.End
 }
 
+// Lacks reports whether the state's history is known not to contain a position. The mark of a position
+// before the oldest mark may have been pruned.
+func (s *Snapshot) Lacks(p Position) bool {
+	mayBePruned := false
+	s.root.eachMark(func(oldest *Mark) bool {
+		mayBePruned = p.Index < oldest.Index
+		return false
+	})
+	return !mayBePruned && !s.Contains(p)
+}
+
+// Founding returns the mark with which a recovery, or a restore into a new cluster, began this cluster.
+// It returns nil if there was none, or if that mark was pruned.
+func (s *Snapshot) Founding() (newest *Mark) {
+	consider := func(nodeID string) {
+		m, ok := s.root.mark(markOfNode(nodeID))
+		if ok && (newest == nil || m.Index > newest.Index) {
+			newest = m
+		}
+	}
+	for _, member := range s.View().Nodes() {
+		consider(member.ID)
+	}
+	for removed := range s.EachRemoved() {
+		consider(removed.ID)
+	}
+	return newest
+}
+
 // Marks returns the marks that were not pruned, oldest first, without the one that has the ID 0. The
 // read set and MaxIndex do not change.
 func (v *View) Marks() []*Mark {

@@ -120,7 +120,7 @@ func TestCompareListsMovedValues(t *testing.T) {
 		revert()
 
 		out := n.expect(cli.ExitFailed, n.withKeys("backup", "compare", file), "LOST REVOCATIONS")
-		if strings.Count(out, "kmsd key move-values "+old+" --to "+next+"\n") != 1 {
+		if strings.Count(out, "kmsd key move-values "+old+" --to "+next+" --endpoint ") != 1 {
 			t.Errorf("want the move once:\n%s", out)
 		}
 		n.succeed("key", "move-values", old, "--to", next)
@@ -369,7 +369,7 @@ func TestCompareListsRemovedMembersAndTokens(t *testing.T) {
 		compare := n.withKeys("backup", "compare", n.backup("newer"))
 		revert()
 
-		n.expect(cli.ExitFailed, compare, "LOST REVOCATIONS", "kmsd remove-peer "+id+"\n", "kmsd token revoke "+token+"\n")
+		n.expect(cli.ExitFailed, compare, "LOST REVOCATIONS", "kmsd remove-peer "+id+" --endpoint ", "kmsd token revoke "+token+" --endpoint ")
 		for _, revoke := range revocations {
 			n.succeed(revoke...)
 		}

@@ -73,10 +73,13 @@ func TestRecoverStopsBeforeAnEntry(t *testing.T) {
 		if got.code != cli.ExitOK || !strings.Contains(got.err, fmt.Sprintf("Log entries %d to %[1]d", index)) || !strings.Contains(got.err, "1 CreateAlias") {
 			t.Fatalf("recover: %+v", got)
 		}
-		if got := n.run("doctor", "--config", n.config); !strings.Contains(got.out, "kmsd backup compare") {
+		if got := n.run("doctor", "--config", n.config); !strings.Contains(got.out, "before-recovery") || strings.Contains(got.out, "rm -r") {
 			t.Errorf("doctor lets the dropped entries be deleted: %+v", got)
 		}
 		n.serve()
+		if d := n.examine().want("warning node .*writes that a recovery dropped"); d.Next.ID != "resume" {
+			t.Errorf("the next step is %+v", d.Next)
+		}
 		n.backupWithNewKey()
 	})
 }

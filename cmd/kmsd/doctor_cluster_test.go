@@ -105,7 +105,7 @@ func TestDoctorWithoutQuorum(t *testing.T) {
 		e.Stop(2)
 		e.on(0).want("warning cluster : 2 of 3 voters", "failed ports kms1: no TCP connection", `skipped node \S+: the node ran no checks: it did not answer`)
 		e.Stop(1)
-		alone := []string{"failed cluster : no leader answers.*cluster.peers.*kmsd recover",
+		alone := []string{"failed cluster : no leader answers.*systemctl start kmsd$",
 			"failed node kms0: the node is not ready", "skipped clock kms0: no other member told",
 			"failed ports kms0: no TCP connection to " + e.peer(1), "failed ports kms0: no TCP connection to " + e.peer(2), "ok disk-space kms0"}
 		e.on(0).want(alone...)

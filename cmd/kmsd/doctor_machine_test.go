@@ -77,7 +77,7 @@ func TestDoctorWithStoppedNode(t *testing.T) {
 				"ok certificates : the node certificate is valid", "ok backups : backup.dir accepts", "skipped backups : only a running node")
 		})
 		n.examine("--backup-dir", filepath.Join(backups, "missing")).want("failed backups : backup.dir does not accept")
-		n.examine("--backup-dir", filepath.Join(n.data, "seal")).want("warning backups : backup.dir is inside the data directory",
+		n.examine("--backup-dir", filepath.Join(n.data, "seal")).want("warning backups : backup.dir is unsuitable: backup.dir is inside the data directory",
 			"warning backups : backup.dir is on this machine's own disks")
 		n.examine("--seal-spare=shamir:2of3").want("skipped seal .*would wait for input", "ok seal : the other seal")
 		n.examine("--seal=credential:kmsd-seal").want("skipped seal .*only to the service").wantNone("ok seal")

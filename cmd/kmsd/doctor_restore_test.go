@@ -146,7 +146,7 @@ func TestDoctorRestoresFromEndpoint(t *testing.T) {
 		remote := []string{"--endpoint", "https://" + n.api, "--ca-bundle", n.created.CAFile}
 		for range 2 { // the backup that the first run has discarded does not count
 			n.doctor(append(remote, "--recovery-identity", identity)...).want("ok restore .* 1 key, ", "skipped restore .*stored backups were not tried",
-				`warning backups \S+: the cluster has no backup`, `warning backups \S+: 1 key and 1 key material are not in any backup`)
+				`warning backups \S+: the cluster has no backup`, `warning backups \S+: a new backup is needed: 1 key and 1 key material are not in any backup`)
 		}
 		n.doctor(append(remote, backupFlags(t, testkit.Start(t), t.TempDir())...)...).want("failed restore : the backup is of another cluster",
 			"failed restore : the recovery identity does not open the cluster's new backups")

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -32,7 +33,7 @@ func TestDoctorFailsWhileNoWriteCommits(t *testing.T) {
 		m := newMachine(t)
 		m.host.Network = e.network.Machine(a)
 		status := m.run("status", "--data", e.Nodes[a].Server.Config().DataDir)
-		if want := fmt.Sprint("no write can commit: the leader kms", leader); !strings.Contains(fmt.Sprint(status), want) {
+		if want := fmt.Sprint("no write can commit: .*reported by kms", leader); !regexp.MustCompile(want).MatchString(status.out) {
 			t.Errorf("a follower's status lacks %q: %v", want, status)
 		}
 		e.network.Heal()

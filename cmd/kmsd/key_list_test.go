@@ -1,9 +1,6 @@
 package main
 
 import (
-	"os"
-	"regexp"
-	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -47,22 +44,4 @@ func TestKeyList(t *testing.T) {
 		n.want(cli.ExitOK, head, "", "key", "list", "--region", "ap-south-1")
 		n.want(cli.ExitRefused, "", ".*ValidationException.*states.*\n", "key", "list", "--state", "on")
 	})
-}
-
-// The commands that fix the warnings of kmsd status exist, with these flags.
-func TestFixesOfWarningsParse(t *testing.T) {
-	t.Parallel()
-	source, err := os.ReadFile("../../internal/node/warning.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	lines := regexp.MustCompile(`command\{"(kmsd [^"]+)"`).FindAllSubmatch(source, -1)
-	if len(lines) == 0 {
-		t.Fatal("no fix runs kmsd")
-	}
-	for _, line := range lines {
-		for command := range strings.SplitSeq(string(line[1]), " && ") {
-			wantExamplesParse(t, "", command)
-		}
-	}
 }

@@ -92,10 +92,10 @@ func TestOutdatedNodeIsToldToCompareAndRejoin(t *testing.T) {
 		mustWork(t, os.RemoveAll(n.data))
 		mustWork(t, os.Rename(image, n.data))
 		for range 2 {
-			if got := n.run("server", "--config", n.config); got.code != cli.ExitNotConfigured || !strings.Contains(got.err, "Compare, then rejoin") {
+			if got := n.run("server", "--config", n.config); got.code != cli.ExitNotConfigured || !strings.Contains(got.err, "run kmsd doctor") {
 				t.Fatalf("server: %+v", got)
 			}
 		}
-		n.examine().want("failed node : this node is outdated.*kmsd backup compare .*kmsd remove-peer " + uuid).wantNone("warning node : the node is stopped")
+		n.examine().want("failed node : this node is outdated.*kmsd backup compare ").wantNone("warning node : the node is stopped")
 	})
 }

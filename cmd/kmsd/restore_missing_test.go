@@ -49,8 +49,9 @@ func TestRestoreMissingAfterAFork(t *testing.T) {
 		n.rotateRoot()
 		delete(want, "root key")
 		n.wantVerdicts(dir, want)
-		n.expect(cli.ExitFailed, n.withKeys("backup", "compare", dir), "kmsd restore "+dir+" --missing\n",
-			"aws iam delete-access-key --access-key-id "+accessKey+" --user-name ana\n", "kmsd key disable "+disabled+"\n", "kmsd account revoke-sessions\n")
+		n.expect(cli.ExitFailed, n.withKeys("backup", "compare", dir), "kmsd restore "+dir+" --missing ",
+			"aws iam delete-access-key --access-key-id "+accessKey+" --user-name ana --endpoint-url https:", "kmsd key disable "+disabled+" --endpoint https:",
+			"kmsd account revoke-sessions --endpoint https:")
 
 		n.expect(cli.ExitUsage, n.withKeys("restore", dir, "--missing"), "not confirmed")
 		n.wantVerdicts(dir, want)

@@ -218,7 +218,7 @@ func TestLostSealIsReplacedFromBackup(t *testing.T) {
 		wantRefusal(cli.ExitFailed, "Stop the node", current...)
 		n.stop()
 		mustWork(t, os.Remove(filepath.Join(n.dir, "seal.key")))
-		n.examine().want("failed seal .*kmsd seal change --from-backup")
+		n.examine().want("failed seal .*once the seal is back.*kmsd doctor --gone seal")
 		stranger := newSimulatedNode(t)
 		stranger.init()
 		stranger.serve()

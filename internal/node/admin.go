@@ -10,6 +10,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/version"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service/adminapi"
@@ -47,6 +48,7 @@ func (n adminNode) Status(ctx context.Context) (*admin.GetStatusResponse, error)
 	}
 	n.addClusterStatus(ctx, out)
 	n.deadlines.addStatus(ctx, out)
+	n.cfg.fitFixes(out)
 	return out, nil
 }
 
@@ -55,8 +57,8 @@ func (n adminNode) localStatus(ctx context.Context) *admin.GetStatusResponse {
 	out := n.nodeStatus(ctx)
 	n.addBackupStatus(out)
 	n.addRootKeyStatus(out)
-	warn(out, warningsWith(showPolicies, n.trustWarnings())...)
-	warn(out, warningsWith(fixByteQuota, byteQuotaWarnings(n.cluster.State().View()))...)
+	warn(out, doctor.WarnTrustPolicies.Each(n.trustWarnings())...)
+	warn(out, doctor.WarnByteQuota.Each(byteQuotaWarnings(n.cluster.State().View()))...)
 	warn(out, n.kmipWarnings()...)
 	warn(out, n.clockWarnings()...)
 	n.addSuspended(out)
@@ -95,7 +97,7 @@ func (n adminNode) nodeStatus(ctx context.Context) *admin.GetStatusResponse {
 	warn(out, n.nodeWarnings(&s)...)
 	warn(out, stallWarnings(s.Stall)...)
 	warn(out, identityWarnings(&s)...)
-	warn(out, warningsWith(fixCompareFormer, splitWarnings(n.cluster.FormerMembers(), n.cluster.RecoveredMembers(), n.cluster.IsFormerFenced))...)
+	warn(out, splitWarnings(n.cluster.FormerMembers(), n.cluster.RecoveredMembers(), n.cluster.IsFormerFenced)...)
 	warn(out, n.historyWarnings(&s)...)
 	volumes, volumeWarnings := n.volumeStatus()
 	out.Volumes = volumes
@@ -155,10 +157,8 @@ func (n adminNode) addClusterStatus(ctx context.Context, out *admin.GetStatusRes
 			})
 		}
 	}
-	addLeaderStall(out, list.Members)
 	addHolders(out, list.Members)
-	addSplitWarnings(out, list.Members)
-	n.addMembersCopies(out, list.Members)
+	n.addMembersWarnings(out, list.Members)
 	warn(out, n.copyLagWarnings(list.Members)...)
 	out.Quorum = &list.Quorum
 	if out.Quorum.FailureTolerance == 0 {
@@ -178,33 +178,34 @@ func (n adminNode) apiCertificateExpiry() time.Time {
 // nodeWarnings returns warnings about conditions that an operator should fix.
 func (n adminNode) nodeWarnings(s *cluster.Status) []warning {
 	out := append([]warning(nil), n.cfg.warnings...)
-	add := func(fix command, text string) { out = append(out, warning{text, fix}) }
+	add := func(kind *doctor.Kind, text string) { out = append(out, kind.New(text)) }
 	now := n.cfg.now()
 	if s.ClockAhead.Abs() > maxClockSkew {
-		add(fixClock, fmt.Sprintf("clock skew: the wall clock differs from the members' median by %v", s.ClockAhead))
+		add(doctor.WarnClockSkew, fmt.Sprintf("clock skew: the wall clock differs from the members' median by %v", s.ClockAhead))
 	}
 	out = append(out, n.nodeCertificateWarnings(s.CertificateEnds)...)
 	if n.holdsVersion(s) {
 		out = append(out, holdWarning(s.ClusterVersion, "this node"))
 	}
 	if s.SpareLost {
-		add(addSpareSeal(n.cfg.Seals), spareLost+": add it again with kmsd seal change")
+		lost := doctor.WarnSpareLost.New(doctor.WarnSpareLost.Title + ": add it again with kmsd seal change")
+		out = append(out, withFix(lost, addSpareSeal(n.cfg.Seals)))
 	}
 	out = append(out, n.apiCertificateWarnings()...)
 	out = append(out, n.nextStart.warnings()...)
-	out = append(out, warningsWith(showLog, n.auditTargetWarnings())...)
+	out = append(out, doctor.WarnAuditTarget.Each(n.auditTargetWarnings())...)
 	if s.Snapshots != nil {
-		add(showLog, "writing snapshots has been failing since "+s.Snapshots.Since.UTC().Format(time.RFC3339)+", so the Raft log keeps growing: "+s.Snapshots.Err.Error())
+		add(doctor.WarnSnapshots, "writing snapshots has been failing since "+s.Snapshots.Since.UTC().Format(time.RFC3339)+", so the Raft log keeps growing: "+s.Snapshots.Err.Error())
 	}
 	if s.Divergence != "" {
-		add(showLog, s.Divergence)
+		add(doctor.WarnDiverged, s.Divergence)
 	}
 	if s.LostEntry != 0 {
-		add(showLog, fmt.Sprintf("the last append to the Raft log, from entry %d, was unreadable at this start and was dropped. "+
+		add(doctor.WarnLostEntry, fmt.Sprintf("the last append to the Raft log, from entry %d, was unreadable at this start and was dropped. "+
 			"Unless a power failure interrupted it, an acknowledged write is lost: check the last writes in the audit log", s.LostEntry))
 	}
 	if s.Unpurged != nil && now.Sub(s.Unpurged.Since) > cluster.PurgeLimit {
-		add(showLog, "secrets that were destroyed at "+s.Unpurged.Since.UTC().Format(time.RFC3339)+" may still be on the disk: check the log for the cause")
+		add(doctor.WarnNotErased, "secrets that were destroyed at "+s.Unpurged.Since.UTC().Format(time.RFC3339)+" may still be on the disk: check the log for the cause")
 	}
 	return out
 }
@@ -213,7 +214,7 @@ func (n adminNode) nodeCertificateWarnings(expiry time.Time) []warning {
 	if expiry.IsZero() || expiry.Sub(n.cfg.now()) >= nodeCertWarningPeriod {
 		return nil
 	}
-	return []warning{{"the node's certificate expires at " + expiry.UTC().Format(time.RFC3339) + " and has not been renewed", showLog}}
+	return []warning{doctor.WarnNodeCertificate.New("the node's certificate expires at " + expiry.UTC().Format(time.RFC3339) + " and has not been renewed")}
 }
 
 func (n adminNode) apiCertificateWarnings() []warning {
@@ -223,14 +224,11 @@ func (n adminNode) apiCertificateWarnings() []warning {
 	}
 	text := "the API certificate expires at " + expiry.Format(time.RFC3339) +
 		": renew tls.cert and tls.key or, if kmsd issues the certificate, check the log for the cause"
-	return []warning{{text, n.apiCertificateFix()}}
-}
-
-func (n adminNode) apiCertificateFix() command {
+	w := doctor.WarnAPICertificate.New(text)
 	if n.cfg.TLS.Cert == "" {
-		return showLog
+		w.Command = doctor.ShowLog
 	}
-	return fixCertificate
+	return []warning{w}
 }
 
 // Members implements adminapi.Node. Without a leader it asks the members directly, because that is
@@ -292,6 +290,11 @@ func listMembers(list []cluster.MemberStatus, reports map[string]cluster.Report)
 		if member.Role != cluster.RoleAdmitted {
 			silent, lease := member.SilentFor.Milliseconds(), member.Lease.Milliseconds()
 			out.Members[i].LastContact, out.Members[i].Lag, out.Members[i].Lease = &silent, &member.Lag, &lease
+		}
+	}
+	for i, m := range out.Members {
+		if doctor.ForkWarning(out.Members, m.MemberID) != "" { // it is not behind, but on another history
+			out.Members[i].Lag = nil
 		}
 	}
 	return out

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/version"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -96,7 +97,7 @@ func (n adminNode) addBackupStatus(out *admin.GetStatusResponse) {
 	}
 	out.BackupRecipients = meta.BackupRecipients()
 	if meta.Rehearsal {
-		warn(out, warning{RehearsalNotice, fixRehearsal})
+		warn(out, doctor.WarnRehearsal.New(RehearsalNotice))
 		return
 	}
 	if state.View().Erasure() != nil && n.keepsCopies() {
@@ -112,11 +113,11 @@ func (n adminNode) addBackupStatus(out *admin.GetStatusResponse) {
 	}
 	n.reportUnbacked(meta, out)
 	if n.cfg.Backups.Dir == "" && lacksRootKey(state, meta.Coverage().Any) { // with backup.dir, a backup follows
-		warn(out, warning{"the root key was rotated after the last backup, which therefore cannot replace a lost seal: make a new one", fixBackup})
+		warn(out, doctor.WarnBackupNeeded.New("the root key was rotated after the last backup, which therefore cannot replace a lost seal: make a new one"))
 	}
 	warn(out, recipientWarnings(out.BackupRecipients)...)
 	if meta.RecipientsFrom != 0 {
-		warn(out, warning{OldRecipientsWarning(meta), fixRecovery})
+		warn(out, doctor.WarnRecipients.New(OldRecipientsWarning(meta)))
 	}
 	since, what := n.clusterCreated(state), "no backup has been made yet"
 	if last := n.lastBackupTime(meta); last > 0 {
@@ -124,10 +125,10 @@ func (n adminNode) addBackupStatus(out *admin.GetStatusResponse) {
 		since, what = out.LastBackup, "the last backup was made "+out.LastBackup.Format(time.RFC3339)
 	}
 	if n.cluster.Clocks().Trusted.Sub(since) > staleBackupAge {
-		warn(out, warning{what + ": set backup.dir, or run kmsd backup on a schedule", fixBackup})
+		warn(out, doctor.WarnBackupNeeded.New(what+": set backup.dir, or run kmsd backup on a schedule"))
 	}
 	if failing := n.backupFailure.Load(); failing != nil {
-		warn(out, warning{"creating or deleting backups has been failing since " + failing.since.UTC().Format(time.RFC3339) + ": " + failing.err.Error(), showLog})
+		warn(out, doctor.WarnBackupsFailing.New("creating or deleting backups has been failing since "+failing.since.UTC().Format(time.RFC3339)+": "+failing.err.Error()))
 	}
 }
 

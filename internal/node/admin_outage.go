@@ -10,6 +10,7 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cluster/lease"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
@@ -95,11 +96,11 @@ func (n adminNode) addStaleStatus(out *admin.GetStatusResponse) {
 	case s.Obstacle != nil:
 		warn(out, notStaleWarning(s.Obstacle))
 	case s.Serving:
-		warn(out, warning{"this node is cut off, and serves its state of " + s.LastCurrent.Format(time.RFC3339) +
-			" until " + s.Until.Format(time.RFC3339), showMembers})
+		warn(out, doctor.WarnServingStale.New("this node is cut off, and serves its state of "+s.LastCurrent.Format(time.RFC3339)+
+			" until "+s.Until.Format(time.RFC3339)))
 	case !s.StartedUntil.IsZero():
-		warn(out, warning{"kmsd stale-reads start is in effect until " + s.StartedUntil.Format(time.RFC3339) +
-			", so this node ignores revocations while it is cut off", fixStaleReads})
+		warn(out, doctor.WarnStaleStarted.New("kmsd stale-reads start is in effect until "+s.StartedUntil.Format(time.RFC3339)+
+			", so this node ignores revocations while it is cut off"))
 	}
 }
 
@@ -108,11 +109,11 @@ func notStaleWarning(obstacle error) warning {
 	text := "this node has no quorum, and serves no stale reads because " + obstacle.Error()
 	switch {
 	case errors.Is(obstacle, cluster.ErrClockBehind):
-		return warning{text + ". Correct the clock", fixClock}
+		return doctor.WarnClockSkew.New(text + ". Correct the clock")
 	case errors.Is(obstacle, cluster.ErrStateTooOld):
-		return warning{text + ". Start the other members, or use kmsd recover if they are lost", fixMember}
+		return doctor.WarnTooStale.New(text + ". Start the other members")
 	}
-	return warning{text + ". To decrypt meanwhile, and ignore revocations that it has missed, run kmsd stale-reads start on it", fixStartStale}
+	return doctor.WarnNoQuorum.New(text + ". To decrypt meanwhile, and ignore revocations that it has missed, run kmsd stale-reads start on it")
 }
 
 // RemovePeer implements adminapi.Node. A removed member's audit records never reach the cluster, so the accounts

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/internal/handlers/deadline"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -23,17 +24,21 @@ type reportDetails struct {
 	Traffic               []admin.TrafficMinute `json:"traffic"`
 	HoldsVersion          bool                  `json:"holdsVersion,omitempty"`
 	Refusals              []deadline.Refusal    `json:"refusals,omitempty"`
+	// Kinds has the kind, level and subject of each warning. Earlier releases send none.
+	Kinds []admin.Fix `json:"kinds,omitempty"`
 }
 
 // report returns the status that this node reports to the other members.
 func (n adminNode) report(ctx context.Context) cluster.Report {
 	s := n.nodeStatus(ctx)
+	n.cfg.fitFixes(s)
 	details := reportDetails{
 		Volumes: s.Volumes, CertificateExpires: s.CertificateExpires, APICertificateExpires: s.APICertificateExpires,
 		Traffic: n.traffic.lastHour(n.cfg.now()), HoldsVersion: s.HoldsVersion, Refusals: n.deadlines.refusals.Latest(),
 	}
 	for _, fix := range s.Fixes {
 		details.Commands = append(details.Commands, fix.Command)
+		details.Kinds = append(details.Kinds, admin.Fix{Kind: fix.Kind, Level: fix.Level, Subject: fix.Subject})
 	}
 	text, _ := json.Marshal(details) // after an error, the report has no details
 	return cluster.Report{
@@ -56,8 +61,15 @@ func addDetails(member *admin.Member, report *cluster.Report) {
 	member.Volumes, member.HoldsVersion = details.Volumes, details.HoldsVersion
 	member.CertificateExpires, member.APICertificateExpires = details.CertificateExpires, details.APICertificateExpires
 	for i, text := range report.Warnings {
-		member.Fixes = append(member.Fixes, admin.Fix{Warning: text, Command: safetext.Line(details.Commands[i])})
+		var w warning
+		if i < len(details.Kinds) {
+			w = details.Kinds[i]
+		}
+		w.Warning = text
+		w.Command = safetext.Line(details.Commands[i])
+		member.Fixes = append(member.Fixes, w)
 	}
+	member.Fixes = doctor.WarningsOf(member.Warnings, member.Fixes)
 }
 
 // clusterTraffic is adminapi.Config.Traffic.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -34,7 +35,7 @@ func (n adminNode) addRootKeyStatus(out *admin.GetStatusResponse) {
 	if r.InUse {
 		out.RootKeyRotation.Step = admin.RootClearing
 	} else if len(missing) > 0 && n.cfg.now().Sub(out.RootKeyRotation.Since) > stalledRotationAge {
-		warn(out, warning{"the root key rotation has stalled, and no backup has the new key yet: restart or remove " + strings.Join(missing, ", "), fixMember})
+		warn(out, doctor.WarnRootRotation.New("the root key rotation has stalled, and no backup has the new key yet: restart or remove "+strings.Join(missing, ", ")))
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -67,7 +68,7 @@ func (n *Node) findCopyGaps(ctx context.Context) (warnings []warning) {
 			"If another node's search has them, stop this node, move %s* out of the audit directory, and start it to fetch them again. "+
 			"To accept the gap, create the file %s",
 			gap.First, last, cmp.Or(gap.Name, gap.Node), filepath.Join(n.cfg.AuditDir, "nodes", gap.Node), file)
-		warnings = append(warnings, warning{text, acceptGap(file)})
+		warnings = append(warnings, doctor.WarnAuditGap.About(file, text))
 	}
 	return warnings
 }
@@ -85,7 +86,7 @@ func (n *Node) findOwnDamage() (warnings []warning) {
 		}
 		text := fmt.Sprintf("this node's searches lack part of its own audit log: records between %d and %d are damaged. "+
 			"Search for them on another node, and check the disk. To accept the gap, create the file %s", gap.First, last, file)
-		warnings = append(warnings, warning{text, acceptGap(file)})
+		warnings = append(warnings, doctor.WarnAuditGap.About(file, text))
 	}
 	return warnings
 }
@@ -114,7 +115,7 @@ func (n *Node) copyLagWarnings(members []admin.Member) (warnings []warning) {
 		if m.Healthy && (*lagging)[m.MemberID] > maxLaggingChecks && n.logCopies.Lags(m.MemberID) {
 			text := "this node's searches lack the newest part of another node's audit log: the copy of " + cmp.Or(m.Name, m.MemberID) +
 				" is behind. Keep more than 11% or 11 GiB of the audit volume free, and let this node reach that member's cluster port"
-			warnings = append(warnings, warning{text, showLog})
+			warnings = append(warnings, doctor.WarnAuditCopyLags.New(text))
 		}
 	}
 	return warnings

@@ -15,7 +15,7 @@ func (n *Node) auditBreakWarnings() []warning {
 	}
 	text := "the audit log continues after a file that is damaged or was modified: " + strings.Join(files, ", ") +
 		". After investigating, delete the audit directory's subdirectory breaks to clear this warning"
-	return []warning{{text, verifyAudit(n.cfg.AuditDir)}}
+	return []warning{doctor.WarnAuditDamaged.About(n.cfg.AuditDir, text)}
 }
 
 // testFiles checks the audit files, and looks for leftovers in the data directory.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/trail"
 )
 
@@ -33,7 +34,7 @@ func (n *Node) auditWarnings() []warning {
 		}
 		text := fmt.Sprintf("audit records were deleted or damaged before the target %s confirmed them, between this node's records %d and %d. "+
 			"Other members may have copies. To accept the loss, delete %s", m.Consumer, m.First, m.Last, file)
-		warnings = append(warnings, warning{text, acceptLoss(file)})
+		warnings = append(warnings, doctor.WarnAuditMissing.About(file, text))
 	}
 	if len(ranges) == 0 {
 		return warnings
@@ -44,5 +45,5 @@ func (n *Node) auditWarnings() []warning {
 	text := fmt.Sprintf("audit records are missing from this node's log and searches (%s): files in %s were moved, truncated or deleted, "+
 		"or a volume is not mounted. Keep logrotate and cleaners out of that directory. "+
 		"Put the files back while the node is stopped, or accept the loss by deleting %s", strings.Join(ranges, ", "), n.cfg.AuditDir, file)
-	return append(warnings, warning{text, acceptLoss(file)})
+	return append(warnings, doctor.WarnAuditMissing.About(file, text))
 }

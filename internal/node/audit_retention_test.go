@@ -32,7 +32,7 @@ func TestEvictionWarning(t *testing.T) {
 		}
 		time.Sleep(11 * time.Second)
 		const want = "the size limit in audit.keep is deleting audit records that are newer than 400d, and the log now starts on 2000-01-01"
-		if _, warnings := m.volumeStatus(); len(warnings) != 1 || !strings.HasPrefix(warnings[0].text, want) {
+		if _, warnings := m.volumeStatus(); len(warnings) != 1 || !strings.HasPrefix(warnings[0].Warning, want) {
 			t.Errorf("got %q, want %q", warnings, want)
 		}
 	})

@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -20,10 +22,9 @@ const unbackedCheckInterval = time.Second
 // backupCoverage tracks the keys and values that are missing from backups.
 type backupCoverage struct {
 	target atomic.Pointer[config.BackupTarget] // nil without backup.dir, and until it was inspected
-	// uncontained are the backups of this cluster's series that the state did not contain at the last
-	// listing. hasForeign is set if that had backups of another series.
-	uncontained atomic.Pointer[[]backupEntry]
-	hasForeign  atomic.Bool
+	// listed are the files that backup.dir had at the last listing. hasForeign is set if some were of another series.
+	listed     atomic.Pointer[[]string]
+	hasForeign atomic.Bool
 	// repeatedLoss is set while the replacements of a lost backup are lost too.
 	repeatedLoss atomic.Pointer[warning]
 
@@ -126,8 +127,13 @@ func (n *Node) reportUnbacked(meta *fsm.Cluster, out *admin.GetStatusResponse) {
 	out.Unbacked = &anywhere.KeyCount
 	target := n.coverage.target.Load()
 	if target != nil {
-		warn(out, warningsWith(fixSettings, target.Warnings)...)
-		warn(out, warningsWith(deleteBackups(&n.cfg.Backups), target.Abandoned)...)
+		warn(out, doctor.WarnBackupDir.Each(target.Warnings)...)
+		for _, w := range doctor.WarnBackupsLeft.Each(target.Abandoned) {
+			if strings.Contains(n.cfg.Backups.Dir, "://") {
+				w.Command = "aws s3 rm OLD-BACKUP-URL"
+			}
+			warn(out, w)
+		}
 	}
 	if meta.ClusterVersion >= fsm.BackupCoverage {
 		if lastBackupIsUncounted(meta) && anywhere.nonEmpty() {
@@ -146,7 +152,7 @@ func (n *Node) reportUnbacked(meta *fsm.Cluster, out *admin.GetStatusResponse) {
 // target, keys may wait for up to backup.within before they cause a warning.
 func coverageWarnings(c *config.Backup, target *config.BackupTarget, anywhere, offNodes unbacked, now time.Time) []warning {
 	if c.Dir == "" && anywhere.nonEmpty() {
-		return []warning{{DescribeKeyCount(anywhere.KeyCount) + " are not in any backup, and automatic backups are disabled on this node: set backup.dir", fixBackup}}
+		return []warning{doctor.WarnBackupNeeded.New(DescribeKeyCount(anywhere.KeyCount) + " are not in any backup, and automatic backups are disabled on this node: set backup.dir")}
 	}
 	var out []warning
 	overdue := anywhere
@@ -154,12 +160,12 @@ func coverageWarnings(c *config.Backup, target *config.BackupTarget, anywhere, o
 		overdue = offNodes
 	}
 	if c.Dir != "" && overdue.longerThan(c.Within, now) {
-		out = append(out, warning{fmt.Sprintf("the automatic backup of %s has been overdue since %s: check kmsd status and the log on the leader for the cause",
-			DescribeKeyCount(overdue.KeyCount), overdue.since.Add(c.Within).UTC().Format(time.RFC3339)), fixBackup})
+		out = append(out, doctor.WarnBackupNeeded.New(fmt.Sprintf("the automatic backup of %s has been overdue since %s: check kmsd status and the log on the leader for the cause",
+			DescribeKeyCount(overdue.KeyCount), overdue.since.Add(c.Within).UTC().Format(time.RFC3339))))
 	}
 	if local := c.Dir == "" || target != nil && !target.OffNodes; local && offNodes.nonEmpty() {
-		out = append(out, warning{DescribeKeyCount(offNodes.KeyCount) + " exist only on the nodes' own disks" +
-			": set backup.dir to a bucket or a network file system, or run kmsd backup create --endpoint URL -o FILE on another host", fixBackup})
+		out = append(out, doctor.WarnBackupsLocal.New(DescribeKeyCount(offNodes.KeyCount)+" exist only on the nodes' own disks"+
+			": set backup.dir to a bucket or a network file system, or run kmsd backup create --endpoint URL -o FILE on another host"))
 	}
 	return out
 }

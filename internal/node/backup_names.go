@@ -133,17 +133,6 @@ func (n backupNames) split(files []string, now time.Time) (own, foreign []backup
 	return own, foreign
 }
 
-// uncontained returns the backups of this cluster's series that it does not own, the newest first.
-func (n backupNames) uncontained(files []string) (list []backupEntry) {
-	for _, file := range files {
-		if b, ok := n.parse(file); ok && n.inSeries(b) && !n.owns(b) {
-			list = append(list, b)
-		}
-	}
-	slices.SortFunc(list, newestFirst)
-	return list
-}
-
 // future returns the names of this cluster's backups that split ignores because of their dates.
 func (n backupNames) future(files []string, now time.Time) []string {
 	return slices.DeleteFunc(slices.Clone(files), func(file string) bool {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -45,14 +46,11 @@ func withoutBarePrefix(keyID string) string {
 	return strings.TrimPrefix(keyID, "arn:aws:kms:")
 }
 
-// ownKeyWarning starts the warning for which kmsd doctor fails.
-const ownKeyWarning = "the automatic backups cannot be restored while this cluster is off"
-
 func ownKeyWarnings(meta *fsm.Cluster) []warning {
 	key := meta.BackupFiles().OwnKey
 	if key == "" {
 		return nil
 	}
-	return []warning{{ownKeyWarning + ": their bucket encrypts them under the cluster's own " + key +
-		". Backups are already encrypted, so remove the bucket's default key, or set backup.dir to another bucket", fixBucketKey}}
+	return []warning{doctor.WarnBackupOwnKey.New(doctor.WarnBackupOwnKey.Title + ": their bucket encrypts them under the cluster's own " + key +
+		". Backups are already encrypted, so remove the bucket's default key, or set backup.dir to another bucket")}
 }

@@ -109,7 +109,7 @@ func (r *backupRound) abandoned() []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("%s has %s older than backup.keep, up to %s, from before a recovery or from another cluster "+
-		"with the same ID. They are not deleted automatically: delete them when they are no longer needed",
+		"with the same ID. They are not deleted automatically: run kmsd backup compare on them, and delete them when they are no longer needed",
 		r.cfg.Dir, Counted(len(r.foreign)-i, "backup"), r.names.name(r.foreign[i]))}
 }
 

@@ -38,6 +38,7 @@ func (n *Node) runBackupSchedule(ctx context.Context) {
 		return
 	}
 	n.background.Go(func() { n.watchUnbacked(ctx) })
+	_ = n.relistBackups(ctx) // so that a restored node warns as soon as it is ready; the first round reports an error
 	schedule := backupSchedule{n: adminNode{n}}
 	for ctx.Err() == nil {
 		schedule.check(ctx)
@@ -82,7 +83,7 @@ func (s *backupSchedule) check(ctx context.Context) {
 	s.wasLeader, s.last, s.jumped = leads, last, jumped
 	made, wait, err := n.backUp(ctx, leads, extra)
 	s.counted = n.countedBackup().Name
-	if n.coverage.hasUncontained() {
+	if len(n.backupsAhead(n.cluster.State())) > 0 {
 		wait = min(wait, strayListInterval)
 	}
 	s.next = now.Add(wait)
@@ -230,8 +231,7 @@ func (n adminNode) beginRound(ctx context.Context) (*backupRound, error) {
 	r.own, r.foreign = r.names.split(files, r.now)
 	r.future = r.names.future(files, clocks.Wall)
 	if err == nil {
-		uncontained := r.names.uncontained(files)
-		n.coverage.uncontained.Store(&uncontained)
+		n.coverage.listed.Store(&files)
 		n.coverage.hasForeign.Store(len(r.foreign) > 0)
 	}
 	return r, err

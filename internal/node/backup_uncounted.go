@@ -5,6 +5,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 )
 
 // lastBackupIsUncounted reports whether the last backup was a manual one made before cluster
@@ -25,10 +26,10 @@ func uncountedWarnings(c *config.Backup, target *config.BackupTarget, anywhere, 
 	unknown := "the last backup was made before the upgrade, so it is not known whether it has " +
 		DescribeKeyCount(anywhere.KeyCount) + ": make a new one with kmsd backup create"
 	if c.Dir == "" {
-		return []warning{{unknown + ", or set backup.dir", fixBackup}}
+		return []warning{doctor.WarnBackupNeeded.New(unknown + ", or set backup.dir")}
 	}
 	if target == nil || !target.OffNodes {
 		offNodes = unbacked{} // where that backup is stored is not known either
 	}
-	return append(coverageWarnings(c, target, anywhere, offNodes, now), warning{unknown, fixBackup})
+	return append(coverageWarnings(c, target, anywhere, offNodes, now), doctor.WarnBackupNeeded.New(unknown))
 }

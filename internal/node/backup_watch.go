@@ -10,6 +10,7 @@ import (
 	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 )
 
 const (
@@ -151,7 +152,7 @@ func (w *backupWatch) discount(ctx context.Context, n *Node, name string, cause 
 	if w.lost != "" && w.lost != name {
 		text := "automatic backups are lost as soon as they are written: " + cause.Error() +
 			". Stop what deletes or damages them, or set backup.dir to another location"
-		n.coverage.repeatedLoss.Store(&warning{text, fixSettings})
+		n.coverage.repeatedLoss.Store(new(doctor.WarnBackupsLost.New(text)))
 	}
 	w.lost = name
 	n.cfg.Log.Warn("a backup no longer counts", "file", name, "err", cause)

@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -65,21 +66,15 @@ func (n *Node) registerClockMetrics(registry prometheus.Registerer) {
 func (n *Node) clockWarnings() (out []warning) {
 	c := n.cluster.Clocks()
 	if n.clocksJumped() {
-		out = append(out, warning{jumpWarning + ": the cluster's time is " + c.State.Format(time.RFC3339) +
-			". Correct the clocks or, if they are right, run kmsd resume", fixResume})
+		out = append(out, doctor.WarnClockJump.New(doctor.WarnClockJump.Title+": the cluster's time is "+c.State.Format(time.RFC3339)+
+			". Correct the clocks or, if they are right, run kmsd resume"))
 	}
 	if ahead := n.timeAhead(); ahead > maxTimeAhead {
-		out = append(out, warning{aheadWarning + ": they reach " + c.Wall.Add(ahead).Format(time.RFC3339) +
-			". Correct the clocks or, if they are right, run kmsd repair-time", fixRepairTime})
+		out = append(out, doctor.WarnDatesAhead.New(doctor.WarnDatesAhead.Title+": they reach "+c.Wall.Add(ahead).Format(time.RFC3339)+
+			". Correct the clocks or, if they are right, run kmsd repair-time"))
 	}
 	return out
 }
-
-// kmsd doctor fails for the warnings that begin with these texts.
-const (
-	jumpWarning  = "deletion, expiration and rotation are suspended because the clocks have jumped ahead or the cluster was stopped for more than a day"
-	aheadWarning = "the cluster has dates that are ahead of the clocks"
-)
 
 // addSuspended reports whether scheduled tasks are suspended, and why.
 func (n adminNode) addSuspended(out *admin.GetStatusResponse) {
@@ -88,8 +83,8 @@ func (n adminNode) addSuspended(out *admin.GetStatusResponse) {
 	switch {
 	case view.Suspended():
 		s.Since = time.UnixMilli(view.Meta().Suspended).UTC()
-		warn(out, warning{"the cluster was restored from a backup, and key deletion, expiration and rotation have been suspended since " +
-			s.Since.Format(time.RFC3339) + ": run kmsd resume to resume them", fixResume})
+		warn(out, doctor.WarnPaused.New("the cluster was restored from a backup, and key deletion, expiration and rotation have been suspended since "+
+			s.Since.Format(time.RFC3339)+": run kmsd resume to resume them"))
 	case !s.ClockJump:
 		return
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/apitls"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/sys/failpoint"
 	"github.com/kmsd/kmsd/internal/volume"
 	"github.com/kmsd/kmsd/kms"
@@ -240,7 +241,7 @@ func NewConfig(ctx context.Context, cfg *config.Config, log *slog.Logger) (Confi
 	}
 	same, err := cfg.SealOnDataDisk()
 	if same {
-		out.warnings = append(out.warnings, warning{config.SealOnDataDiskWarning, fixSeal})
+		out.warnings = append(out.warnings, doctor.WarnSealOnDisk.New(config.SealOnDataDiskWarning))
 	}
 	return out, err
 }

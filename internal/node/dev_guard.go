@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service/adminapi"
@@ -46,7 +47,7 @@ func checkDevOrigin(dataDir string) ([]warning, error) {
 	if _, err := os.Lstat(filepath.Join(dataDir, "..", devFileName)); err != nil {
 		return nil, nil
 	}
-	return []warning{{"kmsd dev created this cluster and printed its root credential: use a new cluster for real keys", fixDevOrigin}}, nil
+	return []warning{doctor.WarnDevOrigin.New("kmsd dev created this cluster and printed its root credential: use a new cluster for real keys")}, nil
 }
 
 // testOnlyNode adapts a node with a testOnlyFile to the admin API.

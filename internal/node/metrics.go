@@ -1,8 +1,6 @@
 package node
 
 import (
-	"context"
-
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
@@ -30,10 +28,7 @@ func (n *Node) registerNodeMetrics(registry prometheus.Registerer) {
 	n.registerKMIPExpiryMetric(registry)
 	v := version.Current()
 	build.WithLabelValues(v.Version, v.Revision, v.Go, v.FIPSMode, v.FIPSModule, n.cluster.ID(), n.cfg.Name).Set(1)
-	registry.MustRegister(build,
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "kmsd_warnings", Help: "Number of warnings in kmsd status, excluding those about failure tolerance and deadlines.",
-		}, func() float64 { return float64(len(adminNode{n}.localStatus(context.Background()).Warnings)) }),
+	registry.MustRegister(build, warningMetrics{adminNode{n}},
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "kmsd_cluster_last_backup_timestamp_seconds", Help: "Unix time of the cluster's latest backup by any node, or 0 if there has been none.",
 		}, n.lastBackup),

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kmsd/kmsd/internal/node/doctor"
@@ -25,7 +26,11 @@ const (
 )
 
 // probes holds the tests that use the network or a disk.
-type probes struct{ links, disks, files, seals, store sharedTest }
+type probes struct {
+	links, disks, files, seals, store, cpu, listing, survey sharedTest
+	// facts are the outcome of survey.
+	facts atomic.Pointer[doctor.Facts]
+}
 
 // A sharedTest runs once for all concurrent callers, so that a disk that hangs blocks one goroutine.
 type sharedTest struct {
@@ -39,10 +44,10 @@ type testRun struct {
 	results []doctor.Result
 }
 
-func (r *testRun) isStale() bool {
+func (r *testRun) isOlderThan(age time.Duration) bool {
 	select {
 	case <-r.done:
-		return time.Since(r.ended) >= probeReuse
+		return time.Since(r.ended) >= age
 	default:
 		return false
 	}
@@ -50,9 +55,14 @@ func (r *testRun) isStale() bool {
 
 // start returns the current run, and starts a new one if there is none.
 func (t *sharedTest) start(ctx context.Context, test func(context.Context) []doctor.Result) *testRun {
+	return t.startAfter(ctx, probeReuse, test)
+}
+
+// startAfter is start for a test whose results are reused for the given time.
+func (t *sharedTest) startAfter(ctx context.Context, reuse time.Duration, test func(context.Context) []doctor.Result) *testRun {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.last != nil && !t.last.isStale() {
+	if t.last != nil && !t.last.isOlderThan(reuse) {
 		return t.last
 	}
 	run := &testRun{done: make(chan struct{})}
@@ -104,10 +114,14 @@ func (n adminNode) probe(ctx context.Context) []byte {
 	links, disks := n.probes.links.start(ctx, n.testLinks), n.probes.disks.start(ctx, n.testDisks)
 	seals, store := n.probes.seals.start(ctx, n.nextStart.probe), n.probes.store.start(ctx, n.testBackupStore)
 	files := n.probes.files.start(ctx, n.testFiles)
+	cpu := n.probes.cpu.start(ctx, func(context.Context) []doctor.Result { return doctor.Starvation(time.Sleep) })
 	ctx, cancel := context.WithTimeout(ctx, probeWait)
 	defer cancel()
+	listing := n.testListing(ctx)
+	survey := n.probes.survey.startAfter(ctx, 0, n.survey)
 	n.cluster.AwaitProgress(ctx)
 	results := slices.Concat(
+		listing,
 		n.statusResults(ctx),
 		n.deadlines.results(ctx),
 		[]doctor.Result{doctor.SwapUse(os.DirFS("/"))},
@@ -116,55 +130,30 @@ func (n adminNode) probe(ctx context.Context) []byte {
 		files.wait(ctx, doctor.Audit),
 		seals.wait(ctx, doctor.Seal),
 		store.wait(ctx, doctor.Backups),
+		cpu.wait(ctx, doctor.Node),
 	)
-	text, _ := json.Marshal(admin.NodeProbe{Name: n.cfg.Name, Results: results}) // it has only strings
+	host := n.cfg.host()
+	for i, r := range results {
+		results[i].Fix = host.Fit(r.Fix)
+	}
+	out := admin.NodeProbe{Name: n.cfg.Name, Results: results}
+	if survey.wait(ctx, doctor.Node) == nil {
+		out.Facts, _ = json.Marshal(n.probes.facts.Load()) // they are strings and numbers
+	}
+	text, _ := json.Marshal(out)
 	return text
 }
 
 // statusResults sorts what kmsd status knows into checks.
 func (n adminNode) statusResults(ctx context.Context) []doctor.Result {
-	retested := n.nextStart.warnings() // the concurrent test may replace them at any time
 	status := n.localStatus(ctx)
 	results := slices.Concat(readinessResults(status), n.certificateResults(status), n.lastBackupResults(status))
-	checks := n.checksOfWarnings()
-	judged := slices.Concat(n.nodeCertificateWarnings(status.CertificateExpires), n.apiCertificateWarnings(), retested, n.nextStart.warnings())
 	for _, w := range status.Fixes {
-		if slices.ContainsFunc(judged, func(j warning) bool { return j.text == w.Warning }) { // by certificateResults or nextStart
-			continue
+		if !doctor.KindOf(w).Is(doctor.Retested) {
+			results = append(results, doctor.FromStatus(w))
 		}
-		result := cmp.Or(checks[w.Warning], checksOfFixes[w.Command], doctor.Node).FromStatus(w)
-		if result.Text == jumpWarning || result.Text == aheadWarning {
-			result = doctor.Clock.Fail(result.Text, errors.New(result.Detail), result.Fix)
-		}
-		if result.Text == forkWarning || result.Text == strayWarning || result.Text == ownKeyWarning {
-			result = doctor.Check(result.Check).Fail(result.Text, errors.New(result.Detail), result.Fix)
-		}
-		results = append(results, result)
 	}
 	return results
-}
-
-var checksOfFixes = map[string]doctor.Check{fixClock.line: doctor.Clock, fixSeal.line: doctor.Seal, fixSpareSeal.line: doctor.Seal, fixReseal.line: doctor.Seal}
-
-// checksOfWarnings maps the texts of the current warnings to their checks.
-func (n adminNode) checksOfWarnings() map[string]doctor.Check {
-	checks := map[string]doctor.Check{}
-	var backups admin.GetStatusResponse
-	n.addBackupStatus(&backups)
-	for _, text := range backups.Warnings {
-		checks[text] = doctor.Backups
-	}
-	_, volumes := n.volumeStatus()
-	for _, w := range volumes {
-		checks[w.text] = doctor.DiskSpace
-	}
-	for _, w := range n.auditWarnings() {
-		checks[w.text] = doctor.Audit
-	}
-	for _, w := range n.kmipWarnings() {
-		checks[w.text] = doctor.Certificates
-	}
-	return checks
 }
 
 func readinessResults(status *admin.GetStatusResponse) []doctor.Result {

@@ -49,7 +49,7 @@ func (n adminNode) lastBackupResults(status *admin.GetStatusResponse) []doctor.R
 	case status.ClusterVersion == 0:
 		return []doctor.Result{doctor.Backups.Skip("the last backup is not known until the cluster has a leader", nil, doctor.ShowLog)}
 	case status.LastBackup.IsZero():
-		return []doctor.Result{doctor.Backups.Warn("the cluster has no backup", nil, fixBackup.line)}
+		return []doctor.Result{doctor.Backups.Warn("the cluster has no backup", nil, doctor.FixBackup)}
 	case n.cfg.now().Sub(status.LastBackup) > staleBackupAge:
 		return nil // the status warns
 	}
@@ -79,11 +79,11 @@ func (n adminNode) certificateResult(name string, ends time.Time, warnings []war
 	at := ends.UTC().Format(time.RFC3339)
 	switch {
 	case ends.IsZero():
-		return doctor.Certificates.Fail(name+" has not been issued", nil, doctor.ShowLog)
+		return doctor.Labeled(doctor.Certificates.Fail(name+" has not been issued", nil, doctor.ShowLog), doctor.KindNotIssued, "")
 	case len(warnings) == 0:
 		return doctor.Certificates.OK(name + " is valid until " + at)
 	case ends.Before(n.cfg.now()):
-		return doctor.Certificates.Fail(name+" expired at "+at, nil, warnings[0].fix.line)
+		return doctor.Certificates.Fail(name+" expired at "+at, nil, warnings[0].Command)
 	}
-	return doctor.Certificates.Warn(name+" expires at "+at, nil, warnings[0].fix.line)
+	return doctor.Certificates.Warn(name+" expires at "+at, nil, warnings[0].Command)
 }

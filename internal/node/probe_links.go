@@ -13,12 +13,14 @@ import (
 	"github.com/kmsd/kmsd/internal/node/doctor"
 )
 
+const fixHandshake = "ping -c 3 -M do -s SIZE MEMBER  # SIZE is the MTU minus 28 (IPv6: 48). If this fails, correct the MTU; otherwise restart that member"
+
 func (n adminNode) testLinks(ctx context.Context) []doctor.Result {
 	links := n.cluster.Links(ctx)
 	if len(links) == 0 {
 		return []doctor.Result{
-			doctor.Ports.Skip("there is no other member to connect to", nil, fixAddNode.line),
-			doctor.Clock.Skip("there is no other member to compare the clock with", nil, fixAddNode.line),
+			doctor.Ports.Skip("there is no other member to connect to", nil, doctor.FixAddNode),
+			doctor.Clock.Skip("there is no other member to compare the clock with", nil, doctor.FixAddNode),
 		}
 	}
 	status := n.cluster.Status()
@@ -36,11 +38,13 @@ func portResults(links []cluster.Link, status *cluster.Status) (results []doctor
 			results = append(results, refusedLinkResult(&l, to, status))
 		case handshakeTimedOut(l.TCP):
 			text := to + " accepts TCP connections, but the TLS handshake times out: the member hangs, or the MTU is wrong"
-			results = append(results, doctor.Ports.Fail(text, l.TCP, fixHandshake.line))
+			results = append(results, doctor.Ports.Fail(text, l.TCP, fixHandshake))
 		case l.TCP != nil && l.UDP != nil:
-			results = append(results, doctor.Ports.Fail("neither TCP nor UDP works to "+to, l.TCP, doctor.FixUnreachable(l.Address, "")))
+			result := doctor.Ports.Fail("neither TCP nor UDP works to "+to, l.TCP, doctor.FixUnreachable(l.Address, ""))
+			results = append(results, doctor.Labeled(result, doctor.KindUnreachable, l.NodeID))
 		case l.TCP != nil:
-			results = append(results, doctor.Ports.Fail("no TCP connection to "+to, l.TCP, doctor.FixUnreachable(l.Address, "tcp")))
+			result := doctor.Ports.Fail("no TCP connection to "+to, l.TCP, doctor.FixUnreachable(l.Address, "tcp"))
+			results = append(results, doctor.Labeled(result, doctor.KindUnreachable, l.NodeID))
 		case l.UDP != nil:
 			text := "UDP to " + to + " or back fails, so a change of its address can go unnoticed"
 			results = append(results, doctor.Ports.Warn(text, l.UDP, doctor.FixFirewall(l.Address, "udp")))

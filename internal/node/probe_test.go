@@ -66,8 +66,8 @@ func TestPortResultsOfRefusedHandshakes(t *testing.T) {
 	for _, c := range []struct{ cluster, node, leader, text, fix string }{
 		{"other", "x", "a", "another cluster", "kmsd remove-peer b"},
 		{"own", "x", "a", "has replaced", "kmsd remove-peer b"},
-		{"own", "b", "a", "so it may be outdated", "compare DATA-DIRECTORY --config /etc/kmsd/kmsd.yaml --endpoint URL && kmsd remove-peer b"},
-		{"own", "b", "", "this node may be outdated", "compare DATA-DIRECTORY --config /etc/kmsd/kmsd.yaml --endpoint URL && kmsd remove-peer a"},
+		{"own", "b", "a", "Either node may have the newer data", "kmsd doctor"},
+		{"own", "b", "", "Either node may have the newer data", "kmsd doctor"},
 	} {
 		link := cluster.Link{NodeID: "b", TCP: trust.ErrRefused, Found: trust.Identity{ClusterID: c.cluster, NodeID: c.node}}
 		got := portResults([]cluster.Link{link}, &cluster.Status{ClusterID: "own", NodeID: "a", LeaderID: c.leader})[0]

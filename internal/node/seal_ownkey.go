@@ -13,7 +13,7 @@ import (
 
 // SealUnderOwnKey is the problem of a node that only its own cluster can unseal.
 var SealUnderOwnKey = StartProblem{
-	Severity: StartAtRisk, Check: doctor.Seal, fix: fixSeal,
+	Severity: StartAtRisk, Check: doctor.Seal, fix: doctor.FixSeal,
 	text: "the seal is a key of this cluster, so the node would not start while the cluster is down",
 }
 

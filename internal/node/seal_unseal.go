@@ -12,6 +12,7 @@ import (
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/crypto/seal/shamir"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -46,7 +47,7 @@ func (n *Node) waitForSeal(cause error) {
 // warning is logged, and stays in the status for as long as the node runs. It also makes a Shamir
 // seal take its shares from the admin socket.
 func (n *Node) prepareSeals() {
-	n.cfg.warnings = append(n.cfg.warnings, warningsWith(fixSeal, n.cfg.Seals.CommentWarnings())...)
+	n.cfg.warnings = append(n.cfg.warnings, doctor.WarnWeakSeal.Each(n.cfg.Seals.CommentWarnings())...)
 	seals, ok := n.cfg.Seal.(*seal.Any)
 	if !ok {
 		return
@@ -59,7 +60,7 @@ func (n *Node) prepareSeals() {
 	seals.Failed = func(kind string, cause error) {
 		n.cfg.Log.Warn("a seal does not open this node, another does", "kind", kind, "err", cause)
 		text := "when this node started, its " + kind + " seal did not open it: see the node's log for the reason"
-		n.cfg.warnings = append(n.cfg.warnings, warning{text, showLog})
+		n.cfg.warnings = append(n.cfg.warnings, doctor.WarnSealFailed.New(text))
 	}
 }
 

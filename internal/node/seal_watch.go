@@ -106,7 +106,7 @@ func (c *StartCheck) judgeSeals(tests []sealTest, settings *config.Config, state
 	for _, t := range tests {
 		name := "the " + t.seal.Kind + " seal"
 		if t.failed() {
-			c.add(StartAtRisk, doctor.Seal, name+" does not open the node", t.err, replaceSeal(t.seal))
+			c.add(StartAtRisk, doctor.Seal, name+" does not open the node", t.err, repairSeal(t.seal))
 			continue
 		}
 		if t.changed {
@@ -117,7 +117,7 @@ func (c *StartCheck) judgeSeals(tests []sealTest, settings *config.Config, state
 	switch {
 	case len(working) == 0:
 		cause := errors.New("this node would fail to start again until one of its seals works")
-		c.add(StartFails, doctor.Seal, "no seal opens the node, so do not restart it", cause, replaceSeal(tests[0].seal))
+		c.add(StartFails, doctor.Seal, doctor.WarnSealFails.Title, cause, repairSeal(tests[0].seal))
 	case working.All(settings.LostAtReboot):
 		c.add(StartAtRisk, doctor.Seal, sealInMemory, nil, fixSealInMemory)
 	case needsOwnCluster(working, settings, state):

@@ -39,15 +39,28 @@ type StartProblem struct {
 	Check    doctor.Check
 	text     string // has no paths or other values
 	cause    error  // may be nil below StartFails
-	fix      command
+	fix      string
 }
 
 // Result returns the problem as a finding of kmsd doctor.
 func (p StartProblem) Result() doctor.Result {
-	if p.Severity == StartAtRisk {
-		return p.Check.Warn(p.text, p.cause, p.fix.line)
+	result := p.Check.Warn(p.text, p.cause, p.fix)
+	result.Kind = p.kind().ID
+	result.Level = p.kind().Level
+	return result
+}
+
+func (p StartProblem) kind() *doctor.Kind {
+	isRisk := p.Severity == StartAtRisk
+	switch {
+	case p.Check == doctor.Seal && isRisk:
+		return doctor.WarnSealAtRisk
+	case p.Check == doctor.Seal:
+		return doctor.WarnSealFails
+	case isRisk:
+		return doctor.WarnStartAtRisk
 	}
-	return p.Check.Fail(p.text, p.cause, p.fix.line)
+	return doctor.WarnStartFails
 }
 
 // String returns the problem as a warning of kmsd status.
@@ -70,7 +83,6 @@ type StartCheck struct {
 const (
 	invalidSettings = "the node would not start with these settings"
 	sealInMemory    = "the seal's key file is in RAM, so the node would not start after a reboot"
-	spareLost       = "a spare seal that is not in this node's settings can no longer unseal it, because the root key was rotated or the node was recovered"
 )
 
 // UnusableFiles is the finding for a node whose own files are missing, damaged or inaccessible.
@@ -91,7 +103,7 @@ func CheckStart(ctx context.Context, cfg *config.Config, now time.Time) *StartCh
 		c.add(StartAtRisk, doctor.Seal, sealInMemory, nil, fixSealInMemory)
 	}
 	if cluster.SpareLost(cfg.Data) {
-		c.add(StartAtRisk, doctor.Seal, spareLost, nil, addSpareSeal(seals))
+		c.add(StartAtRisk, doctor.Seal, doctor.WarnSpareLost.Title, nil, addSpareSeal(seals))
 	}
 	return c
 }
@@ -107,7 +119,7 @@ func (c *StartCheck) Err(least Severity) error {
 	return errors.Join(errs...)
 }
 
-func (c *StartCheck) add(severity Severity, check doctor.Check, text string, cause error, fix command) {
+func (c *StartCheck) add(severity Severity, check doctor.Check, text string, cause error, fix string) {
 	c.Problems = append(c.Problems, StartProblem{severity, check, text, cause, fix})
 }
 
@@ -137,10 +149,10 @@ func (c *StartCheck) checkCertificate(files config.Certificate, now time.Time) {
 	leaf, err := files.Load()
 	switch {
 	case err != nil:
-		c.add(StartInvalid, doctor.Certificates, files.Name+" cannot be loaded, so the node would not start", err, fixCertificate)
+		c.add(StartInvalid, doctor.Certificates, files.Name+" cannot be loaded, so the node would not start", err, doctor.FixCertificate)
 	case now.Before(leaf.NotBefore), now.After(leaf.NotAfter):
 		cause := fmt.Errorf("%s is only valid from %s to %s", files.Cert, leaf.NotBefore.Format(time.RFC3339), leaf.NotAfter.Format(time.RFC3339))
-		c.add(StartUnusable, doctor.Certificates, "clients would reject "+files.Name+" after a restart", cause, fixCertificate)
+		c.add(StartUnusable, doctor.Certificates, "clients would reject "+files.Name+" after a restart", cause, doctor.FixCertificate)
 	}
 }
 
@@ -148,14 +160,14 @@ func (c *StartCheck) checkCertificate(files config.Certificate, now time.Time) {
 func (c *StartCheck) checkFiles(cfg *config.Config) {
 	switch err := cluster.CheckFiles(cfg.Data); {
 	case err != nil:
-		c.add(StartFails, doctor.Node, UnusableFiles, err, repairFiles(cfg.Data, err))
+		c.add(StartFails, doctor.Node, UnusableFiles, err, RepairFiles(cfg.Data, err))
 	case ownerOf(cluster.NodeFile(cfg.Data)) == 0 && ownerOf(cfg.Data) > 0:
 		const text = "root has run this node, so the owner of its data directory could not start it"
 		c.add(StartAtRisk, doctor.Node, text, nil, resetPermissions(cfg.Data, ownerOf(cfg.Data)))
 	}
 	const readWrite = 6 // R_OK|W_OK of access(2)
 	if err := syscall.Access(cfg.Audit.Dir, readWrite); errors.Is(err, fs.ErrPermission) {
-		c.add(StartFails, doctor.Node, UnusableFiles, fmt.Errorf("%s: %w", cfg.Audit.Dir, err), repairFiles(cfg.Audit.Dir, err))
+		c.add(StartFails, doctor.Node, UnusableFiles, fmt.Errorf("%s: %w", cfg.Audit.Dir, err), RepairFiles(cfg.Audit.Dir, err))
 	}
 }
 
@@ -182,9 +194,7 @@ func (c *StartCheck) checkListenAddresses(cfg *config.Config) {
 }
 
 // RepairFiles returns the command that repairs, or else lists, the files in dir that have caused err.
-func RepairFiles(dir string, err error) string { return repairFiles(dir, err).line }
-
-func repairFiles(dir string, err error) command {
+func RepairFiles(dir string, err error) string {
 	if !errors.Is(err, fs.ErrPermission) && !errors.Is(err, durable.ErrNotPrivate) {
 		return showFiles(dir)
 	}

@@ -134,10 +134,10 @@ func (w *startWatch) warnings() (out []warning) {
 		return nil
 	}
 	for _, p := range w.last.Load().problems {
-		out = append(out, warning{p.String(), p.fix})
+		out = append(out, withFix(p.kind().New(p.String()), p.fix))
 	}
 	if w.hangs.Load() {
-		out = append(out, warning{"the node may not start again, because reading its seal or settings hangs", showMounts})
+		out = append(out, withFix(doctor.WarnStartAtRisk.New("the node may not start again, because reading its seal or settings hangs"), showMounts))
 	}
 	return out
 }
@@ -153,7 +153,7 @@ func (w *startWatch) probe(ctx context.Context) (results []doctor.Result) {
 		switch {
 		case t.failed(), t.changed: // these are among the problems
 		case t.seal.Interactive(), t.at.IsZero():
-			results = append(results, doctor.Seal.Skip(name+" is tried only when the node starts", nil, "sudo systemctl restart kmsd"))
+			results = append(results, doctor.Seal.Skip(name+" is tried only when the node starts", nil, doctor.FixRestart))
 		default:
 			results = append(results, doctor.Seal.OK(name+" opens the node"))
 		}

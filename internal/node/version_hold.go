@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -54,6 +55,6 @@ func addHolders(out *admin.GetStatusResponse, members []admin.Member) {
 }
 
 func holdWarning(version uint32, holders string) warning {
-	return warning{fmt.Sprintf("cluster version %d is held by %s: to release it, after which you cannot roll back, "+
-		"restart every node that has KMSD_CLUSTER_HOLD_VERSION (cluster.hold-version) without it", version, holders), fixHold}
+	return doctor.WarnVersionHeld.New(fmt.Sprintf("cluster version %d is held by %s: to release it, after which you cannot roll back, "+
+		"restart every node that has KMSD_CLUSTER_HOLD_VERSION (cluster.hold-version) without it", version, holders))
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/volume"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -142,23 +143,23 @@ func (n *Node) volumeStatus() (list []admin.Volume, warnings []warning) {
 		space := v.Room()
 		status := admin.Volume{Holds: v.holds, Free: space.Free, Size: space.Size}
 		if space.Below(lowDiskPercent) {
-			warnings = append(warnings, warning{fmt.Sprintf("less than %d %% of %s is free", lowDiskPercent, v.name), showDiskUse(v.dir)})
+			warnings = append(warnings, doctor.WarnDiskLow.About(v.dir, fmt.Sprintf("less than %d %% of %s is free", lowDiskPercent, v.name)))
 		}
 		if space.LowOnInodes() {
 			text := v.name + " has few or no free inodes, which every new file needs: delete unneeded files, or enlarge the volume"
-			warnings = append(warnings, warning{text, showInodeUse(v.dir)})
+			warnings = append(warnings, doctor.WarnInodesLow.About(v.dir, text))
 		}
 		if in, ok := v.Full(); ok {
 			status.Full = n.cfg.now().Add(in).UTC().Truncate(time.Second)
 			if in < diskFullWarningPeriod {
 				text := fmt.Sprintf("%s will be full on %s at the growth rate of the last few days", v.name, status.Full.Format(time.DateOnly))
-				warnings = append(warnings, warning{text, showDiskUse(v.dir)})
+				warnings = append(warnings, doctor.WarnDiskFilling.About(v.dir, text))
 			}
 		}
 		list = append(list, status)
 	}
 	if e, ok := n.auditLog.Eviction(); ok {
-		warnings = append(warnings, warning{evictionWarning(e, n.cfg.AuditRetention), fixSettings})
+		warnings = append(warnings, doctor.WarnAuditEvicted.New(evictionWarning(e, n.cfg.AuditRetention)))
 	}
 	return list, warnings
 }

@@ -13,49 +13,51 @@ import (
 // parameterWarningPeriod is how long before its expiration a parameter causes a warning.
 const parameterWarningPeriod = 3 * 24 * time.Hour
 
-// deadlineTexts describes each kind. A support bundle shows only the title, which names no resource.
+// deadlineTexts has the kind of warning and the advice for each kind of deadline.
 var deadlineTexts = map[string]struct {
-	title, advice string
-	fix           command
+	kind   *doctor.Kind
+	advice string
 }{
-	admin.DeadlineKeyDeletion: {
-		"a used key is pending deletion", "to keep it, its account runs kmsd key undelete and kmsd key enable", fixKeyDeletion},
-	admin.DeadlineMaterialMissing: {
-		"a used key has lost its imported material", "to use it, its account imports the same material again", fixMaterial},
-	admin.DeadlineMaterialExpiry: {
-		"imported key material expires", "its account must import the same material with a later date", fixMaterial},
-	admin.DeadlineKeyRotation: {
-		"the rotation of a key is overdue", "run kmsd resume if rotation is suspended, or else read the leader's log", fixResume},
-	admin.DeadlineSecretDeletion: {
-		"a used secret is scheduled for deletion", "to keep it, its account runs kmsd secret undelete", fixSecretDeletion},
-	admin.DeadlineSecretRotation: {
-		"the rotation of a secret has failed or is overdue",
+	admin.DeadlineKeyDeletion:     {doctor.WarnKeyDeletion, "to keep it, its account runs kmsd key undelete and kmsd key enable"},
+	admin.DeadlineMaterialMissing: {doctor.WarnMaterialMissing, "to use it, its account imports the same material again"},
+	admin.DeadlineMaterialExpiry:  {doctor.WarnMaterialExpiry, "its account must import the same material with a later date"},
+	admin.DeadlineKeyRotation:     {doctor.WarnKeyRotation, "run kmsd resume if rotation is suspended, or else read the leader's log"},
+	admin.DeadlineSecretDeletion:  {doctor.WarnSecretDeletion, "to keep it, its account runs kmsd secret undelete"},
+	admin.DeadlineParameterExpiry: {doctor.WarnParameterExpiry, "to keep it, its account overwrites it with other --policies"},
+	admin.DeadlineSecretRotation: {doctor.WarnSecretRotation,
 		"run kmsd resume if rotation is suspended, or else fix the reason in its audit event RotationFailed or TestRotationFailed; " +
-			"repeat a failed test with aws secretsmanager rotate-secret --no-rotate-immediately",
-		showRotationFailures},
-	admin.DeadlineParameterExpiry: {
-		"a parameter expires", "to keep it, its account overwrites it with other --policies", fixParameterExpiry},
+			"repeat a failed test with aws secretsmanager rotate-secret --no-rotate-immediately"},
 }
 
 // addStatus adds the deadlines to a status. They are not part of kmsd_warnings, because they have their
 // own alerts, and a tenant's deadline must not hide a node's problem.
 func (w *deadlineWatch) addStatus(ctx context.Context, out *admin.GetStatusResponse) {
+	warnings, notices := w.describe(ctx)
+	warn(out, warnings...)
+	for _, notice := range notices {
+		out.Notices = append(out.Notices, notice.Warning)
+	}
+}
+
+// describe separates the deadlines that need action from the others.
+func (w *deadlineWatch) describe(ctx context.Context) (warnings, notices []warning) {
 	found := w.current(ctx)
-	for _, kind := range deadline.Kinds {
-		group := found[kind]
-		texts := deadlineTexts[kind]
+	for _, name := range deadline.Kinds {
+		group := found[name]
+		kind := deadlineTexts[name].kind
 		for _, d := range group.Urgent {
-			text := texts.title + ": " + describeDeadline(&d) + "; " + texts.advice
+			next := kind.New(kind.Title + ": " + describeDeadline(&d) + "; " + deadlineTexts[name].advice)
 			if needsAction(&d, w.now()) {
-				warn(out, warning{text, texts.fix})
+				warnings = append(warnings, next)
 			} else {
-				out.Notices = append(out.Notices, text)
+				notices = append(notices, next)
 			}
 		}
 		if more := group.Count - len(group.Urgent); more > 0 {
-			out.Notices = append(out.Notices, fmt.Sprintf("%s: %d more, which the console shows to their accounts", texts.title, more))
+			notices = append(notices, kind.New(fmt.Sprintf("%s: %d more, which the console shows to their accounts", kind.Title, more)))
 		}
 	}
+	return warnings, notices
 }
 
 // needsAction reports false for what may well be intended.
@@ -85,13 +87,12 @@ func describeDeadline(d *admin.Deadline) string {
 
 // results returns the findings of kmsd doctor. A notice passes, even with --strict.
 func (w *deadlineWatch) results(ctx context.Context) (results []doctor.Result) {
-	var status admin.GetStatusResponse
-	w.addStatus(ctx, &status)
-	for _, fix := range status.Fixes {
-		results = append(results, doctor.Deadlines.FromStatus(fix))
+	warnings, notices := w.describe(ctx)
+	for _, urgent := range warnings {
+		results = append(results, doctor.FromStatus(urgent))
 	}
-	for _, text := range status.Notices {
-		result := doctor.Deadlines.FromStatus(admin.Fix{Warning: text})
+	for _, notice := range notices {
+		result := doctor.FromStatus(withFix(notice, ""))
 		result.Level = doctor.OK
 		results = append(results, result)
 	}

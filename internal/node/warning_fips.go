@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/version"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -23,7 +24,7 @@ func addFIPSStatus(out *admin.GetStatusResponse) {
 	v := version.Current()
 	out.FIPSMode, out.FIPSModule = v.FIPSMode, v.FIPSModule
 	if err := CheckFIPSMode(); err != nil {
-		warn(out, warning{err.Error(), fixFIPS})
+		warn(out, doctor.WarnFIPSOnly.New(err.Error()))
 	}
 }
 
@@ -34,5 +35,5 @@ func recipientWarnings(recipients []string) []warning {
 	if !slices.Contains(recipients, emptyRecipient) {
 		return nil
 	}
-	return []warning{{"no backup can be made, because the recovery recipient is invalid: run kmsd rotate-recovery", fixRecovery}}
+	return []warning{doctor.WarnRecipients.New("no backup can be made, because the recovery recipient is invalid: run kmsd rotate-recovery")}
 }

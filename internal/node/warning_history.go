@@ -11,20 +11,11 @@ import (
 
 	"github.com/kmsd/kmsd/backup/awss3"
 	"github.com/kmsd/kmsd/cluster"
-	"github.com/kmsd/kmsd/wire/admin"
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 )
 
-// These start the warnings about copies of the state that may have the only copy of a key.
-const (
-	forkWarning  = "the members' histories have forked"
-	strayWarning = "a backup has writes that this cluster lacks"
-	keptWarning  = "an earlier copy of the state"
-)
-
-const afterCompare = "kmsd restore --missing brings back what the cluster lacks"
-
-const forkedRecords = "The cluster's searches never get the audit records that only that directory has: " +
-	"keep its audit log, and search it with kmsd audit search DIRECTORY"
+const afterCompare = "The comparison prints the next step, and kmsd doctor the complete command"
 
 // historyWarnings returns the warnings about this node's forks and kept copies.
 func (n *Node) historyWarnings(s *cluster.Status) []warning {
@@ -38,58 +29,51 @@ func (n *Node) historyWarnings(s *cluster.Status) []warning {
 	return out
 }
 
-func (n *Node) forkWarning(member string, isolated bool) warning {
-	if record, ok := n.cluster.State().View().Node(member); ok {
-		member = cmp.Or(record.Name, member)
+func (n *Node) forkWarning(id string, isolated bool) warning {
+	member := id
+	if record, ok := n.cluster.State().View().Node(id); ok {
+		member = cmp.Or(record.Name, id)
 	}
+	const advice = "Do not wipe it yet: stop it and compare its data directory with the cluster. " + afterCompare
 	if isolated {
 		text := fmt.Sprintf("%s: this node has writes that member %s lacks, or the reverse, as after disks were restored. "+
-			"It keeps its data and serves no clients. Do not wipe it yet: stop it and compare its data directory with the cluster. "+
-			"%s. %s. Then remove this node and join it again", forkWarning, member, afterCompare, forkedRecords)
-		return warning{text, compareStopped(n.cfg.DataDir)}
+			"It keeps its data and serves no clients. %s", doctor.WarnForkedNode.Title, member, advice)
+		return doctor.WarnForkedNode.About(id, text)
 	}
-	text := fmt.Sprintf("%s: member %s has writes that this cluster lacks, as after disks were restored, so revocations may be undone here. "+
-		"Do not wipe it yet: stop it and compare its data directory with the cluster. %s. %s. Then remove it and join it again",
-		forkWarning, member, afterCompare, forkedRecords)
-	return warning{text, fixCompareMember}
+	text := fmt.Sprintf("%s: member %s has writes that this cluster lacks, as after disks were restored, so revocations may be undone here. %s",
+		doctor.WarnForkedMember.Title, member, advice)
+	return doctor.WarnForkedMember.About(id, text)
 }
 
 func keptCopyWarning(kept cluster.KeptCopy, removedDirs string) warning {
+	about := func(kind *doctor.Kind, text string) warning { return kind.About(kept.Path, kind.Title+": "+text) }
 	wasNode, _ := filepath.Match(removedDirs, kept.Path) // the pattern is the program's
-	if kept.Contained && wasNode {
-		// Its audit log may be the only copy, so the operator must not delete the directory.
-		text := keptWarning + " retains destroyed secrets: " + kept.Path + " is deleted, except for its audit log, once the cluster has three voters"
-		return warning{text, showMembers}
+	switch {
+	case kept.Contained && wasNode: // its audit log may be the only copy, so the operator must not delete the directory
+		return about(doctor.WarnRemovedCopy, kept.Path+" is deleted, except for its audit log, once the cluster has three voters")
+	case kept.Contained:
+		return about(doctor.WarnKeptCopy, "the cluster has everything in "+kept.Path+", so delete it once the cluster has three nodes and a backup")
+	case kept.Dropped:
+		return about(doctor.WarnDroppedWrites, "keep "+kept.Path+" for as long as you may need them. It retains destroyed secrets")
 	}
-	if kept.Contained {
-		text := keptWarning + " retains destroyed secrets: the cluster has everything in " + kept.Path +
-			", so delete it once the cluster has three nodes and a backup"
-		return warning{text, deleteDirectory(kept.Path)}
-	}
-	text := keptWarning + " may have keys that the cluster lacks: compare " + kept.Path + " with the cluster. " +
-		afterCompare + ". Then delete the copy, which retains destroyed secrets"
-	return warning{text, compareDirectory(kept.Path)}
+	return about(doctor.WarnCopyAhead, "compare "+kept.Path+" with the cluster. It retains destroyed secrets. "+afterCompare)
 }
 
-func (c *backupCoverage) hasUncontained() bool {
-	listed := c.uncontained.Load()
-	return listed != nil && len(*listed) > 0
-}
-
-// strayBackups returns the names of the automatic backups in this cluster's series that its history
-// does not contain, newest first. Only a current node can tell.
-func (n *Node) strayBackups() []string {
-	if !n.coverage.hasUncontained() || n.cluster.Ready() != nil {
+// backupsAhead returns the locations of the listed backups that a state does not contain, newest first.
+func (n *Node) backupsAhead(state *fsm.Snapshot) []string {
+	listed := n.coverage.listed.Load()
+	if listed == nil {
 		return nil
 	}
-	names := backupNamesOf(n.cluster.State())
-	var stray []string
-	for _, b := range *n.coverage.uncontained.Load() {
-		if !names.owns(b) {
-			stray = append(stray, names.name(b))
-		}
+	return BackupsAhead(state, n.cfg.Backups.Dir, *listed)
+}
+
+// strayBackups is backupsAhead for the cluster's state. Only a current node can tell.
+func (n *Node) strayBackups() []string {
+	if n.cluster.Ready() != nil {
+		return nil
 	}
-	return stray
+	return n.backupsAhead(n.cluster.State())
 }
 
 func (n *Node) strayBackupWarnings() []warning {
@@ -97,11 +81,14 @@ func (n *Node) strayBackupWarnings() []warning {
 	if len(stray) == 0 {
 		return nil
 	}
-	dir := strings.TrimSuffix(awss3.TrimProfile(n.cfg.Backups.Dir), "/")
-	text := fmt.Sprintf("%s: %s has %s from a history that ended, as when all disks are restored, so revocations may be undone. "+
-		"Compare the newest, %s, with the cluster. %s. Then delete these files, which never expire",
-		strayWarning, dir, Counted(len(stray), "backup"), stray[0], afterCompare)
-	return []warning{{text, compareBackup(dir + "/" + stray[0])}}
+	text := fmt.Sprintf("%s: backup.dir has %s from a history that ended, as after a recovery or when all disks are restored, "+
+		"so revocations may be undone. Compare the newest, %s, with the cluster. %s",
+		doctor.WarnBackupAhead.Title, Counted(len(stray), "backup"), stray[0], afterCompare)
+	w := doctor.WarnBackupAhead.About(stray[0], text)
+	if strings.HasPrefix(stray[0], awss3.Scheme) {
+		w.Command = "aws s3 cp " + doctor.Quote(stray[0]) + " PATH && " + doctor.WarnBackupAhead.Fix
+	}
+	return []warning{w}
 }
 
 // keepsCopies reports whether a copy of the state stays until an operator deletes it.
@@ -110,30 +97,14 @@ func (n *Node) keepsCopies() bool {
 	return len(s.Forked)+len(s.KeptCopies)+len(n.strayBackups()) > 0 || n.coverage.hasForeign.Load()
 }
 
-// addMembersCopies adds what the other members report: forks, which only a leader notices, and copies
-// that postpone the erasure of destroyed secrets.
-func (n *Node) addMembersCopies(out *admin.GetStatusResponse, members []admin.Member) {
-	hasDestroyed := n.cluster.State().View().Erasure() != nil
-	for _, m := range members {
-		for _, w := range m.Warnings {
-			if strings.HasPrefix(w, forkWarning+": member ") && !slices.Contains(out.Warnings, w) {
-				warn(out, warning{w, fixCompareMember})
-			}
-			isCopy := strings.HasPrefix(w, forkWarning) || strings.HasPrefix(w, strayWarning) || strings.HasPrefix(w, keptWarning)
-			if isCopy && hasDestroyed {
-				out.DestroyedInBackups = &admin.DestroyedInBackups{InKeptCopies: true}
-			}
-		}
-	}
-}
-
 func (n *Node) registerHistoryMetric(registry prometheus.Registerer) {
 	registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "kmsd_cluster_foreign_copies",
-		Help: "Number of members, kept directories and backups that this node's history does not contain, and that may have the only copy of a key.",
+		Help: "Number of members, nodes of a second cluster, kept directories and backups that this node's history does not contain, and that may have the only copy of a key.",
 	}, func() float64 {
 		s := n.cluster.Status()
 		foreign := slices.DeleteFunc(s.KeptCopies, func(kept cluster.KeptCopy) bool { return kept.Contained })
-		return float64(len(s.Forked) + len(foreign) + len(n.strayBackups()))
+		split := len(n.cluster.FormerMembers()) + len(n.cluster.RecoveredMembers())
+		return float64(split + len(s.Forked) + len(foreign) + len(n.strayBackups()))
 	}))
 }

@@ -15,7 +15,7 @@ func TestOnlyContainedCopiesWithoutAnAuditLogMayBeDeleted(t *testing.T) {
 		{Path: "/volume/removed-1", Contained: true}:            false,
 		{Path: "/volume/removed-1"}:                             false,
 	} {
-		fix := keptCopyWarning(kept, "/volume/removed-*").fix.line
+		fix := keptCopyWarning(kept, "/volume/removed-*").Command
 		if strings.Contains(fix, "rm -r") != want {
 			t.Errorf("%+v: the fix is %s", kept, fix)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 )
 
 const (
@@ -41,13 +42,13 @@ func (n *Node) kmipWarnings() (out []warning) {
 			break
 		}
 		if len(out) == maxKMIPWarnings {
-			out = append(out, warning{"the certificates of more KMIP clients expire within 30 days: kmsd kmip client list shows an account's", fixKMIPClient})
+			out = append(out, doctor.WarnKMIPClient.New("the certificates of more KMIP clients expire within 30 days: kmsd kmip client list shows an account's"))
 			break
 		}
 		out = append(out, kmipClientWarning(c, now))
 	}
 	if n.kmipCerts != nil && n.kmipCerts.NotAfter().Before(soon) {
-		out = append(out, warning{"the certificate in kmip.cert " + describeExpiry(n.kmipCerts.NotAfter(), now), fixKMIPServer})
+		out = append(out, doctor.WarnKMIPCertificate.New("the certificate in kmip.cert "+describeExpiry(n.kmipCerts.NotAfter(), now)))
 	}
 	return out
 }
@@ -57,10 +58,10 @@ func (n *Node) kmipWarnings() (out []warning) {
 func kmipClientWarning(c *fsm.KMIPClient, now time.Time) warning {
 	expiry := describeExpiry(time.UnixMilli(c.FirstExpiry()), now)
 	if old := c.Certificates[0]; len(c.Certificates) > 1 && old.Expires == c.FirstExpiry() {
-		return warning{fmt.Sprintf("the old certificate of the KMIP client %s %s: install the new one, then revoke the fingerprint %x",
-			c.ARN(), expiry, old.Fingerprint()), fixKMIPOldKey}
+		return doctor.WarnKMIPOldKey.New(fmt.Sprintf("the old certificate of the KMIP client %s %s: install the new one, then revoke the fingerprint %x",
+			c.ARN(), expiry, old.Fingerprint()))
 	}
-	return warning{"the certificate of the KMIP client " + c.ARN() + " " + expiry + ": the client gets no keys without a valid one", fixKMIPClient}
+	return doctor.WarnKMIPClient.New("the certificate of the KMIP client " + c.ARN() + " " + expiry + ": the client gets no keys without a valid one")
 }
 
 func describeExpiry(at, now time.Time) string {

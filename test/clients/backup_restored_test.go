@@ -25,13 +25,19 @@ func TestRestoredNodes(t *testing.T) {
 	s.refuses(t, "admin", "kmsd secret get orders/db", `orders/db|ResourceNotFound`)
 
 	s.run(t, "admin", "the API CA", "scp kmsd-ca.pem kms3.example.com:kmsd-ca.pem\n")
-	bringBack := manual.Block(t, manual.Section(t, manual.Backup, "Bring back what is missing"), "sh")
-	// The comparison exits with 1, because it finds something.
-	restored := s.run(t, "kms3", manual.Backup, "set +e\n"+bringBack)
-	wantShown(t, restored, `Restored: 2 resources`)
-	giveName := regexp.MustCompile(`kmsd key alias \S+ alias/orders`).FindString(restored)
-	enable := giveName + "\nkmsd key enable orders\n"
-	wantShown(t, s.run(t, "admin", "the lost secret", enable+"kmsd secret get orders/db\n"), `swordfish`)
+	credentials := manual.Block(t, manual.Section(t, manual.BadDay, "Credentials"), "sh")
+	// The comparison exits with 1 while it finds something. The steps end with the real kmsd setup.
+	step := "sudo -u kmsd --preserve-env=AWS_ACCESS_KEY_ID,AWS_SECRET_ACCESS_KEY,AWS_CA_BUNDLE " +
+		"kmsd backup compare /var/lib/kmsd --config /etc/kmsd/kmsd.yaml --endpoint https://kms1.example.com:9400\n"
+	for _, next := range []string{"--keep-newer", "backup compare", "sudo mv", "setup --join", "kmsd resume"} {
+		out := s.run(t, "kms3", manual.BadDay, credentials+"set +e\n"+step+"true\n")
+		step = regexp.MustCompile(`(?m)^Next, on .*:\n(  .*\n)+`).FindString(out)
+		if !strings.Contains(step, next) {
+			t.Fatalf("want a step with %q in:\n%s", next, out)
+		}
+		_, step, _ = strings.Cut(step, "\n")
+	}
+	wantShown(t, s.run(t, "admin", "the lost secret", "kmsd secret get orders/db\n"), `swordfish`)
 
 	install.run(t, s, prepareHost, "kms4")
 	rehearseRestore(t, s)

@@ -20,7 +20,8 @@ func TestBackup(t *testing.T) {
 	wantShown(t, d.run(t, s, "Create a backup"), `^kmsd.backup contains 0 keys in 1 account,`)
 	s.run(t, "admin", "the identity", "echo AGE-SECRET-KEY-1EXAMPLE >recovery.txt\n")
 	wantShown(t, d.run(t, s, "Verify a backup"), `Decrypted +all secrets \(0 key materials`)
-	wantShown(t, d.run(t, s, "Bring back what is missing"), `Restored: 0 resources`)
+	badDay := openDocument(t, manual.BadDay)
+	wantShown(t, badDay.run(t, s, "Bring back what is missing"), `It can be discarded`)
 	followDoctor(t, s)
 	lost := s.run(t, "admin", "a key", "aws --endpoint-url https://kms1.example.com:9400 kms create-key --query KeyMetadata.KeyId --output text\n")
 	wantShown(t, d.run(t, s, "Roll back the cluster"), `The cluster is restored to 20`)
@@ -57,9 +58,10 @@ echo "$KEY"
 	for _, lost := range []string{"kms2", "kms3"} {
 		s.hosts[lost].units["kmsd"].kill()
 	}
-	wantShown(t, d.run(t, s, "Recover from quorum loss"), `was recovered on this node`)
+	wantShown(t, badDay.run(t, s, "Recover from quorum loss"), `was recovered on this node`)
 	opens("kms1")
 	d.run(t, s, "Resume after a restore")
 	wantShown(t, d.run(t, s, "Replace the recovery identity"), `recovery identity +AGE-SECRET-KEY-1`)
 	d.finish(t)
+	badDay.finish(t)
 }

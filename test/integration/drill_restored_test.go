@@ -78,7 +78,7 @@ func TestDrillIntactNodeStartsLast(t *testing.T) {
 func TestDrillIntactNodeStartsWithTheOthers(t *testing.T) {
 	t.Parallel()
 	p := revertTwo(t)
-	needsTrust := func(m *member) bool { return len(m.files("raft.forgotten")) > 0 && warns("--trust-disk")(m) }
+	needsTrust := func(m *member) bool { return len(m.files("raft.forgotten")) > 0 && warns("state-lost")(m) }
 	hasSettled := func(*member) bool {
 		return p.intact.isReady() || warns(compareAdvice)(p.intact) || (needsTrust(p.restored[0]) && needsTrust(p.restored[1]))
 	}

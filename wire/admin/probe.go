@@ -1,5 +1,7 @@
 package admin
 
+import "encoding/json"
+
 // ProbeClusterRequest is POST /v1/probe. It has no parameters, so a caller cannot choose what the nodes
 // connect to.
 type ProbeClusterRequest struct{}
@@ -16,6 +18,8 @@ type NodeProbe struct {
 	// Problem says why the member ran no checks. It is absent if it did.
 	Problem string        `json:"problem,omitempty"`
 	Results []CheckResult `json:"results,omitempty"`
+	// Facts help kmsd doctor to choose the next step. Their format is private.
+	Facts json.RawMessage `json:"facts,omitempty"`
 }
 
 // CheckResult is one finding of kmsd doctor.
@@ -29,6 +33,9 @@ type CheckResult struct {
 	Detail string `json:"detail,omitempty"`
 	// Fix is a shell command, as in Fix.Command. It is absent if Level is ok.
 	Fix string `json:"fix,omitempty"`
+	// Kind and Subject are as in Fix. Most results that are not warnings of the status have neither.
+	Kind    string `json:"kind,omitempty"`
+	Subject string `json:"subject,omitempty"`
 }
 
 // Decode implements wire.Request.

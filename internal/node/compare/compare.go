@@ -52,9 +52,7 @@ func (i *Item) Resource() string { return cmp.Or(i.Of, i.Name) }
 
 // States compares two states of one cluster. The items are sorted by kind and name.
 func States(live, source *fsm.Snapshot) []Item {
-	differences, sharedIndex, sharedTime := live.Differences(source)
-	c := &comparison{live: live, source: source, fork: findFork(live, source, differences, sharedIndex, sharedTime)}
-	c.restores = restoresSince(live.View().Marks(), c.here.low)
+	c, differences := newComparison(live, source)
 	items := c.clusterItems()
 	for i := range differences {
 		if item, ok := c.judge(&differences[i]); ok {
@@ -74,6 +72,13 @@ type comparison struct {
 	live, source *fsm.Snapshot
 	fork
 	restores restores
+}
+
+func newComparison(live, source *fsm.Snapshot) (*comparison, []fsm.Difference) {
+	differences, sharedIndex, sharedTime := live.Differences(source)
+	c := &comparison{live: live, source: source, fork: findFork(live, source, differences, sharedIndex, sharedTime)}
+	c.restores = restoresSince(live.View().Marks(), c.here.low)
+	return c, differences
 }
 
 // judge returns the item for a difference. ok is false if the source has nothing to add.

@@ -94,6 +94,8 @@ func (r *repeat) window(date int64) string {
 const (
 	deletedThere = "deleted there"
 	changedThere = "changed there"
+	// noWindow replaces a command that could not be undone if the comparison is wrong.
+	noWindow = "; deleting it has no recovery window, so check that it is unused, and delete it yourself"
 )
 
 func (r *repeat) describe(d *fsm.Difference) {
@@ -146,7 +148,7 @@ func (r *repeat) deletion(record any) {
 			r.revoke(deletedThere, "kmsd key delete", "", here.ARN(), "--days", r.window(0))
 		}
 	case *fsm.Material:
-		r.revoke(deletedThere, "aws kms delete-imported-key-material", "--key-id", here.KeyID, "--key-material-id", here.ID)
+		r.revoke(deletedThere+noWindow, "")
 	case *fsm.Alias:
 		r.revoke(deletedThere, "aws kms delete-alias", "--alias-name", here.Name)
 	case *fsm.Grant:
@@ -154,16 +156,12 @@ func (r *repeat) deletion(record any) {
 	case *fsm.CustomStore:
 		r.revoke(deletedThere, "aws kms delete-custom-key-store", "--custom-key-store-id", here.ID)
 	case *fsm.Secret:
-		switch {
-		case here.Deleted != 0:
-		case r.onlyThere:
-			r.revoke("destroyed there", "aws secretsmanager delete-secret --force-delete-without-recovery", "--secret-id", here.ARN())
-		default: // it may have values that the source never had
+		if here.Deleted == 0 {
 			r.revoke(deletedThere, "kmsd secret delete", "", here.ARN())
 		}
 	case *fsm.Parameter:
 		if r.onlyThere || here.HasVersion(1) {
-			r.parameterDeletion(here)
+			r.revoke(deletedThere+noWindow, "")
 		} else {
 			r.revoke("either deleted there or created here", "")
 		}
@@ -256,7 +254,8 @@ func (c *comparison) clusterItems() (items []Item) {
 			add(Undecided, "sessions", "revoked there", "kmsd account revoke-sessions")
 		}
 	}
-	if c.madeOnlyThere(live.Keyring()[0].ModIndex, source.Keyring()[0].ModIndex) { // only a rotation rewrites a term
+	// Only a rotation rewrites a term. One that has begun here counts, because it waits for a forked member's removal.
+	if c.madeOnlyThere(live.Keyring()[0].ModIndex, source.Keyring()[0].ModIndex) && here.RootRotation == nil {
 		add(Revocation, "root key", "rotated there", "kmsd rotate-root")
 	}
 	if a, b := live.Authority(), source.Authority(); a != nil && b != nil && c.replacedThere(a.API, b.API, b.ModIndex) {

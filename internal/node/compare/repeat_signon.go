@@ -1,13 +1,23 @@
 package compare
 
-import "github.com/kmsd/kmsd/fsm"
+import (
+	"slices"
+
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/kms"
+)
 
 // subjectBlock describes the source's block. here is nil if the live state has none.
 func (r *repeat) subjectBlock(here, there *fsm.SubjectBlock) {
 	subject := " --issuer=" + Quote(there.Issuer) + " -- " + Quote(there.Subject)
 	blockedHere := here != nil && !here.Lifted
 	if !blockedHere { // a block that was lifted has still ended sessions
-		r.revoke("blocked there", "kmsd user block --force"+subject)
+		command := "kmsd user block"
+		isIssuer := func(p *fsm.OpenIDProvider) bool { return kms.IssuerKey(p.URL) == kms.IssuerKey(there.Issuer) }
+		if !slices.ContainsFunc(r.live.View().OpenIDProviders(there.Account), isIssuer) {
+			command += " --force" // it only accepts an issuer that is no provider
+		}
+		r.revoke("blocked there", command+subject)
 	}
 	if there.Lifted {
 		r.change("block lifted there", "kmsd user unblock"+subject)

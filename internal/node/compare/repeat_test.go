@@ -99,13 +99,27 @@ func TestRevocationsHaveCommands(t *testing.T) {
 	}
 }
 
-func TestOnlyAnUnchangedSecretIsDestroyedAtOnce(t *testing.T) {
-	for _, onlyThere := range []bool{true, false} {
-		r := &repeat{item: new(Item), onlyThere: onlyThere}
-		r.deletion(&fsm.Secret{Name: "s"})
-		if forced := strings.Contains(r.item.Commands[0], "--force-delete-without-recovery"); forced != onlyThere {
-			t.Errorf("changed only there: %t, but the command is %s", onlyThere, r.item.Commands[0])
+func TestNoCommandDeletesWithoutARecoveryWindow(t *testing.T) {
+	secret := &fsm.Secret{Name: "s"}
+	for record, want := range map[any][]string{
+		secret:                    {"kmsd secret delete " + secret.ARN()},
+		&fsm.Parameter{Name: "p"}: nil,
+		&fsm.Material{ID: "m"}:    nil,
+	} {
+		r := &repeat{item: new(Item), onlyThere: true}
+		r.deletion(record)
+		if !r.revokes || !slices.Equal(r.item.Commands, want) {
+			t.Errorf("%T: got %q (a revocation: %t), want %q", record, r.item.Commands, r.revokes, want)
 		}
+	}
+}
+
+func TestACanceledDeletionAlsoEnablesTheKey(t *testing.T) {
+	here, there := &fsm.Key{ID: "k", State: kms.PendingDeletion}, &fsm.Key{ID: "k", State: kms.Enabled}
+	r := &repeat{item: new(Item), onlyThere: true}
+	r.key(here, there)
+	if want := []string{"kmsd key undelete " + here.ARN(), "kmsd key enable " + here.ARN()}; !slices.Equal(r.item.Commands, want) {
+		t.Errorf("got %q, want %q", r.item.Commands, want)
 	}
 }
 

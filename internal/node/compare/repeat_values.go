@@ -29,6 +29,9 @@ func (r *repeat) key(here, there *fsm.Key) {
 		r.revoke("scheduled for deletion there", "kmsd key delete", "", here.ARN(), "--days", window)
 	case isPendingDeletion(here) && !isPendingDeletion(there):
 		r.change("not scheduled for deletion there", "kmsd key undelete", "", here.ARN())
+		if there.State == kms.Enabled { // undelete leaves the key disabled
+			r.change("enabled there", "kmsd key enable", "", here.ARN())
+		}
 	case there.State == kms.Disabled && here.State != kms.Disabled:
 		r.revoke("disabled there", "kmsd key disable", "", here.ARN())
 	case there.State == kms.Enabled && here.State == kms.Disabled && r.onlyThere:
@@ -190,14 +193,6 @@ func removedTags(here, there []fsm.Tag) []fsm.Tag {
 	return slices.DeleteFunc(slices.Clone(here), func(tag fsm.Tag) bool {
 		return slices.ContainsFunc(there, func(t fsm.Tag) bool { return t.Key == tag.Key })
 	})
-}
-
-func (r *repeat) parameterDeletion(here *fsm.Parameter) {
-	name := here.Name
-	if strings.HasPrefix(name, "-") { // it would be read as a flag
-		name = "/" + name
-	}
-	r.revoke(deletedThere, "kmsd parameter delete", "", name, "--region", here.Region)
 }
 
 func (r *repeat) parameter(here, there *fsm.Parameter) {

@@ -147,7 +147,7 @@ func TestAuditSpace(t *testing.T) {
 func TestErrorsStayOutOfText(t *testing.T) {
 	t.Parallel()
 	for _, warning := range []string{"backups have been failing since 12:00:00Z: open /planted", "the first line of /planted is a comment: change it"} {
-		got := Backups.FromStatus(admin.Fix{Warning: warning, Command: ShowLog})
+		got := FromStatus(admin.Fix{Warning: warning, Command: ShowLog})
 		if strings.Contains(got.Text, "planted") || !strings.Contains(got.Detail, "planted") {
 			t.Errorf("got %+v", got)
 		}

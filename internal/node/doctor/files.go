@@ -67,7 +67,7 @@ func Leftovers(data string) []Result {
 	}
 	const text = "the directory before-recovery still holds all keys from before kmsd recover, including any destroyed since"
 	if _, err := os.Lstat(dir + ".json"); err != nil { // the recovery may have dropped log entries
-		return []Result{Node.Warn(text, nil, "kmsd backup compare "+Quote(dir)+"  # once the recovered cluster works, and before you delete it")}
+		return []Result{Node.Warn(text, nil, WarnDroppedWrites.About(dir, "").Command)}
 	}
 	return []Result{Node.Warn(text, nil, "sudo rm -r "+Quote(dir)+"  # once the recovered cluster works")}
 }

@@ -24,7 +24,7 @@ const (
 	usualMembers = 3
 )
 
-func showDiskUse(dir string) string { return "sudo du -xh --max-depth=2 " + Quote(dir) }
+func showDiskUse(dir string) string { return WarnDiskLow.About(dir, "").Command }
 
 // FreeSpace judges the volume of dir. name describes the directory.
 func FreeSpace(name, dir string, room volume.Room) Result {
@@ -46,7 +46,7 @@ func FreeSpace(name, dir string, room volume.Room) Result {
 
 // ShowInodeUse returns a command that lists the directories with the most files on the volume of dir.
 func ShowInodeUse(dir string) string {
-	return `sudo du -xS --inodes "$(sudo stat -c %m ` + Quote(dir) + `)" | sort -n | tail`
+	return WarnInodesLow.About(dir, "").Command
 }
 
 // AuditSpace compares the free space with the growth and the size limit of the audit log in dir, and

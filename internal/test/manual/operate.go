@@ -5,6 +5,7 @@ const Kubernetes = "docs/operate/kubernetes.md"
 
 // More pages for operators, whose commands test/clients runs.
 const (
+	BadDay          = "docs/operate/bad-day.md"
 	Sites           = "docs/operate/sites.md"
 	Monitoring      = "docs/operate/monitoring.md"
 	Troubleshooting = "docs/operate/troubleshooting.md"

@@ -3,16 +3,17 @@ package admincmd
 import (
 	"bufio"
 	"context"
-	"io"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node/compare"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
@@ -21,7 +22,7 @@ type backupCompareCmd struct {
 	operator
 	backupfile.RecoveryFlags
 	nodeSeal
-	Source string `arg:"" help:"A backup file, a stopped node's data directory, or a copy that a node has kept in its data directory, such as raft.forgotten or before-recovery."`
+	Source string `arg:"" help:"A backup file, a directory of backups, a stopped node's data directory, or a copy that a node has kept in its data directory, such as raft.forgotten or before-recovery."`
 }
 
 // CompareResult is the output of "kmsd backup compare --json".
@@ -33,6 +34,9 @@ type CompareResult struct {
 	AuditLogs   []compare.AuditLog `json:"auditLogs,omitempty"`
 	OtherCopies []string           `json:"otherCopies,omitempty"`
 	Discardable bool               `json:"discardable"`
+	// Source is the file or directory that was compared, and Next the step to take now, if commands can take it.
+	Source string         `json:"source"`
+	Next   *doctor.Action `json:"next,omitempty"`
 }
 
 // Validate requires something that can decrypt the source.
@@ -53,7 +57,7 @@ func (c *backupCompareCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	r := &CompareResult{SourceTime: s.Header.Created, Items: compareStates(live, s)}
+	r := &CompareResult{Source: s.path, SourceTime: s.Header.Created, Items: compareStates(live, s)}
 	if s.stored != nil {
 		// Reading whole logs takes long, and a source with missing items must be kept anyway.
 		thorough := !slices.ContainsFunc(r.Items, missingItems.has)
@@ -62,10 +66,13 @@ func (c *backupCompareCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	needed := slices.ContainsFunc(r.Items, func(i compare.Item) bool { return i.Verdict != compare.Destroyed })
 	r.Discardable = !needed && len(r.AuditLogs) == 0 && len(r.OtherCopies) == 0
+	a := o.adviser(s, live)
+	var verdict string
+	verdict, r.Next = a.afterComparison(r)
 	if c.JSON {
 		err = std.JSON(r)
 	} else {
-		err = r.print(std.Out, c.Source)
+		err = r.print(a.listWriter(std.Out), verdict)
 	}
 	if err == nil && !r.Discardable {
 		err = cli.Exit(cli.ExitFailed)
@@ -85,6 +92,12 @@ func (o *opener) onlyRecords(ctx context.Context, s *source, live *backupfile.Ba
 
 // openBoth opens a source and the live state, which must be of the same cluster.
 func (o *opener) openBoth(ctx context.Context, path string) (*source, *backupfile.Backup, error) {
+	if isDirectory(path) && !cluster.HoldsState(path) {
+		var err error
+		if path, err = o.chooseBackup(path); err != nil {
+			return nil, nil, err
+		}
+	}
 	s, err := o.open(ctx, path)
 	if err != nil {
 		return nil, nil, err
@@ -103,9 +116,8 @@ func compareStates(live *backupfile.Backup, s *source) []compare.Item {
 	return []compare.Item{} // for JSON
 }
 
-func (r *CompareResult) print(to io.Writer, path string) error {
-	w := newListWriter(to)
-	w.printf("%s has the cluster's state as of %s.\n", path, r.SourceTime.Format(time.RFC3339))
+func (r *CompareResult) print(w listWriter, verdict string) error {
+	w.printf("%s has the cluster's state as of %s.\n", r.Source, r.SourceTime.Format(time.RFC3339))
 	w.groups(r.Items, destroyedItems, missingItems, undecidedValues, changeItems, undecidedChanges, revocationItems)
 	for _, log := range r.AuditLogs {
 		advice := "Move it to a safe place. The cluster's searches will not find records that only it has. To search it, run:"
@@ -121,18 +133,14 @@ func (r *CompareResult) print(to io.Writer, path string) error {
 		}
 	}
 	for _, other := range r.OtherCopies {
-		w.printf("The directory has another copy of the state. Compare that too, with the same flags, and delete it first:\n  kmsd backup compare %s\n", compare.Quote(other))
-	}
-	switch {
-	case r.Discardable:
-		w.printf("The cluster lacks nothing that the source has. It can be discarded.\n")
-	case slices.ContainsFunc(r.Items, isRestorable):
-		w.printf("Keep the source. To bring back its keys and values, run this with the same flags:\n  kmsd restore %s --missing\n", compare.Quote(path))
-	default:
-		w.printf("The cluster lacks no key or value of the source. Keep the source until you have dealt with what is listed above.\n")
+		w.printf("The directory has another copy of the state. Compare that too, and delete it first: %s\n", other)
 	}
 	if slices.ContainsFunc(r.Items, undecidedValues.has) {
 		w.printf(undecidedAdvice)
+	}
+	w.printf("%s\n", verdict)
+	if r.Next != nil {
+		_ = doctor.PrintActions(w, *r.Next)
 	}
 	return w.Flush()
 }
@@ -164,9 +172,26 @@ var (
 )
 
 // A listWriter prints lists with other people's text. Flush returns its first error.
-type listWriter struct{ *bufio.Writer }
+type listWriter struct {
+	*bufio.Writer
+	// endpoint is added to the commands, unless it is empty.
+	endpoint string
+}
 
-func newListWriter(to io.Writer) listWriter { return listWriter{bufio.NewWriter(to)} }
+// command prints a kmsd or aws command that repeats a change.
+func (w listWriter) command(line string) {
+	endpoint := safetext.ShellWord(w.endpoint)
+	switch {
+	case w.endpoint == "":
+	case strings.HasPrefix(line, "aws "):
+		line += " --endpoint-url " + endpoint
+	case strings.HasPrefix(line, "kmsd user ") && strings.Contains(line, " -- "):
+		line = strings.Replace(line, " -- ", " --endpoint "+endpoint+" -- ", 1)
+	default:
+		line += " --endpoint " + endpoint
+	}
+	w.printf("    %s\n", line)
+}
 
 func (w listWriter) printf(format string, args ...any) { _ = safetext.Fprintf(w, format, args...) }
 
@@ -182,7 +207,7 @@ func (w listWriter) groups(items []compare.Item, groups ...itemGroup) {
 			}
 			w.printf("  %s\n", describeItem(&item))
 			for _, command := range item.Commands {
-				w.printf("    %s\n", command)
+				w.command(command)
 			}
 		}
 		if count > 1 {

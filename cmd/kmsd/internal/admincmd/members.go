@@ -153,7 +153,7 @@ func (c *RemovePeer) Run(ctx context.Context, std *cli.Streams) error {
 	if id != member {
 		member += " (" + id + ")"
 	}
-	what := fmt.Sprintf("Member %s will be permanently removed. Make sure that it is dead. To add it back, you must wipe it and join it again.", member)
+	what := fmt.Sprintf("Member %s will be permanently removed. Make sure that it is dead. To add it back, run kmsd doctor on its machine.", member)
 	fmt.Fprint(std.Err, removalWarnings(ctx, client, id))
 	if err := c.Ask(std, what); err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -46,6 +47,9 @@ func removalWarnings(ctx context.Context, client *adminclient.Client, id string)
 	list, err := client.Members(ctx)
 	if err != nil {
 		return ""
+	}
+	if fork := doctor.ForkWarning(list.Members, id); fork != "" {
+		text += "Warning: " + safetext.Line(fork) + ".\nIf the comparison has printed this command, continue.\n"
 	}
 	var rest []cluster.MemberStatus
 	for _, m := range list.Members {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 )
@@ -15,10 +16,11 @@ type Restore struct {
 	backupfile.RecoveryFlags
 	cli.Confirmation
 	nodeSeal
-	File             string   `arg:"" help:"The backup file. With --missing, --key or --resource, also a stopped node's data directory or a copy that a node has kept. With --key, also a directory of backups."`
+	File             string   `arg:"" help:"The backup file. With --keep-newer, --missing, --key or --resource, also a stopped node's data directory or a copy that a node has kept. With --missing or --key, also a directory of backups."`
 	Missing          bool     `help:"Restore all keys, key material and values that the cluster lacks and has not destroyed. Nothing is removed. The exit code is 1 if anything was skipped or refused."`
 	IncludeUndecided bool     `help:"With --missing, also restore the items that may have been destroyed on purpose. --yes alone skips them."`
 	KeepNewer        bool     `help:"Keep the keys, key material, secrets, parameters, their versions and the KMIP objects that are newer than the backup, so that no ciphertext or value is lost. Such keys are disabled. Recommended."`
+	UndoDir          string   `placeholder:"DIR" help:"Where a rollback saves the current state. Default: beside the backup or the data directory."`
 	Key              selector `placeholder:"KEY" help:"Restore only this key or its lost material, given by its ARN, ID or alias in the backup. Without this flag, --resource or --missing, the whole cluster is rolled back."`
 	Resource         selector `placeholder:"ARN" help:"Restore only this secret, parameter or KMIP object, or its lost versions, given by its ARN, name or KMIP identifier in the backup."`
 	Compromised      string   `placeholder:"yes|no" help:"Whether the KMIP object was compromised after the backup. Required if the cluster has no record of the object. A compromise that is on record always stays."`
@@ -55,6 +57,8 @@ func (c *Restore) Validate() error {
 		return errors.New("--compromised must be yes or no, and requires --resource")
 	case !single && !c.Missing && c.WithoutOwner:
 		return errors.New("--without-owner does not apply to a rollback, and requires --key, --resource or --missing")
+	case (single || c.Missing) && c.UndoDir != "":
+		return errors.New("--undo-dir applies only to a rollback")
 	case c.Key != "" && c.KeepNewer:
 		return errors.New("--keep-newer applies only to a restore of the whole cluster: --key removes nothing")
 	}
@@ -74,12 +78,9 @@ func (c *Restore) Run(ctx context.Context, std *cli.Streams) error {
 		return c.restoreResource(ctx, std, o)
 	case c.Key != "":
 		return c.restoreKey(ctx, std, o)
-	case isDirectory(c.File):
-		return usageError(c.File + " is a directory. A rollback needs one backup file; to restore from a directory, add --missing or --key")
+	case isDirectory(c.File) && (!c.KeepNewer || !cluster.HoldsState(c.File)):
+		return usageError(c.File + " is a directory. A rollback needs one backup file, or --keep-newer and a stopped node's directory; " +
+			"to restore parts of it, add --missing or --key")
 	}
-	b, err := o.keys.Open(c.File)
-	if err != nil {
-		return err
-	}
-	return c.restoreAll(ctx, std, o.client, b, o.keys)
+	return c.restoreAll(ctx, std, o)
 }

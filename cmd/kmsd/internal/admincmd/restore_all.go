@@ -1,6 +1,7 @@
 package admincmd
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -9,11 +10,13 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/handlers/chunkseal"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
@@ -37,15 +40,24 @@ type RestoreResult struct {
 // restoreAll rolls everything that belongs to accounts back to the backup. The current state is
 // saved first, as the undo file. The backup is compared with that file, so that the operator sees
 // what changes; the cluster refuses the restore if it would change anything else.
-func (c *Restore) restoreAll(ctx context.Context, std *cli.Streams, client *adminclient.Client, b *backupfile.Backup, keys *backupfile.Keys) error {
+func (c *Restore) restoreAll(ctx context.Context, std *cli.Streams, o *opener) error {
+	undoDir, err := c.undoDirectory()
+	if err != nil {
+		return err
+	}
+	s, err := o.open(ctx, c.File)
+	if err != nil {
+		return err
+	}
+	client, b := o.client, s.Backup
 	if _, err := b.Check(); err != nil {
 		return fmt.Errorf("%s: %w", c.File, err)
 	}
 	r := &RestoreResult{
 		BackupCreated: b.Header.Created, KeepNewer: c.KeepNewer,
-		UndoFile: filepath.Join(filepath.Dir(c.File), "before-restore-"+time.Now().UTC().Format("20060102T150405.000Z")+".backup"),
+		UndoFile: filepath.Join(undoDir, "before-restore-"+time.Now().UTC().Format("20060102T150405.000Z")+".backup"),
 	}
-	live, err := c.saveUndoFile(ctx, client, r.UndoFile, keys)
+	live, err := c.saveUndoFile(ctx, client, r.UndoFile, o.keys)
 	if err != nil {
 		return err
 	}
@@ -65,7 +77,47 @@ func (c *Restore) restoreAll(ctx context.Context, std *cli.Streams, client *admi
 	}
 	_, err = fmt.Fprintf(std.Out, "The cluster is restored to %s. No key, secret or parameter is deleted or rotated on schedule until you run kmsd resume.\nTo undo the restore, restore %s.\n",
 		r.BackupCreated.Format(time.RFC3339), r.UndoFile)
-	return err
+	if err != nil || !c.KeepNewer || !live.Machine.Snapshot().Lacks(b.Machine.Snapshot().Position()) {
+		return err
+	}
+	return doctor.PrintActions(std.Out, o.adviser(s, live).compareAgain()) // the source is the other side of a fork
+}
+
+// undoDirectory returns where the undo file goes. That must be outside a source directory and the data
+// directory around it, because they will be wiped.
+func (c *Restore) undoDirectory() (string, error) {
+	if !isDirectory(c.File) {
+		return cmp.Or(c.UndoDir, filepath.Dir(c.File)), nil
+	}
+	owner, err := realPath(c.File)
+	if err != nil {
+		return "", err
+	}
+	if _, err := os.Stat(cluster.NodeFile(filepath.Dir(owner))); err == nil {
+		owner = filepath.Dir(owner)
+	}
+	dir, err := realPath(cmp.Or(c.UndoDir, filepath.Dir(owner)))
+	if err != nil {
+		return "", fmt.Errorf("--undo-dir: %w", err)
+	}
+	if isWithin(dir, owner) {
+		return "", usageError("the undo file would be deleted with " + owner + ": name a directory outside it with --undo-dir")
+	}
+	return dir, nil
+}
+
+func realPath(path string) (string, error) {
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return "", err
+	}
+	return filepath.EvalSymlinks(path)
+}
+
+// isWithin reports whether a path is dir or below it.
+func isWithin(path, dir string) bool {
+	relative, err := filepath.Rel(dir, path)
+	return err == nil && filepath.IsLocal(relative)
 }
 
 // withRestoreAdvice adds advice to the error for a list of changes that is out of date.
@@ -85,7 +137,7 @@ func withRestoreAdvice(refusal *adminclient.Error) error {
 func (c *Restore) saveUndoFile(ctx context.Context, client *adminclient.Client, path string, keys *backupfile.Keys) (*backupfile.Backup, error) {
 	f, err := durable.Create(path)
 	if err != nil {
-		return nil, fmt.Errorf("creating the undo file next to the backup: %w", err)
+		return nil, fmt.Errorf("creating the undo file: %w. Name a writable directory with --undo-dir", err)
 	}
 	defer f.Abort()
 	if err := client.Export(ctx, f); err != nil {
@@ -115,6 +167,9 @@ func (c *Restore) prepare(ctx context.Context, std *cli.Streams, client *admincl
 	if need, has := b.Header.ClusterVersion, live.Header.ClusterVersion; need > has {
 		err := fmt.Errorf("%s needs cluster version %d, but the cluster has version %d: upgrade every member first", c.File, need, has)
 		return nil, &cli.ExitError{Code: cli.ExitRefused, Err: err}
+	}
+	if isDirectory(c.File) && !opensAllOf(live, b) {
+		return nil, &cli.ExitError{Code: cli.ExitRefused, Err: fmt.Errorf("%s has a newer root key than the cluster: use --missing instead", c.File)}
 	}
 	if err := c.confirm(std, r, live, b); err != nil {
 		return nil, err

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strconv"
@@ -17,6 +16,7 @@ import (
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/compare"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -47,8 +47,9 @@ func (c *Restore) restoreMissing(ctx context.Context, std *cli.Streams, o *opene
 		return err
 	}
 	t := c.newTransfer(o, s, live)
+	a := o.adviser(s, live)
 	r := &RestoreMissingResult{Items: compareStates(live, s), Resources: []string{}}
-	undecided, err := c.confirmMissing(ctx, std, t, r.Items)
+	undecided, err := c.confirmMissing(ctx, std, t, a, r.Items)
 	if err != nil {
 		return err
 	}
@@ -72,7 +73,7 @@ func (c *Restore) restoreMissing(ctx context.Context, std *cli.Streams, o *opene
 	if c.JSON {
 		err = std.JSON(r)
 	} else {
-		err = r.print(std.Out, c.File)
+		err = r.print(a.listWriter(std.Out), a.compareAgain())
 	}
 	if err == nil && len(r.Skipped)+len(r.Refused) > 0 {
 		err = cli.Exit(cli.ExitFailed)
@@ -90,14 +91,19 @@ func stopsRestore(err error) bool {
 }
 
 // confirmMissing prints what will be restored, and asks. It reports whether undecided items are included.
-func (c *Restore) confirmMissing(ctx context.Context, std *cli.Streams, t *transfer, items []compare.Item) (undecided bool, err error) {
-	w := newListWriter(std.Err)
+func (c *Restore) confirmMissing(ctx context.Context, std *cli.Streams, t *transfer, a *adviser, items []compare.Item) (undecided bool, err error) {
+	w := a.listWriter(std.Err)
 	if c.Yes && !c.JSON {
-		w = newListWriter(std.Out)
+		w = a.listWriter(std.Out)
 	}
 	w.groups(items, destroyedItems, missingItems, undecidedValues)
 	t.printAgreements(w, items)
-	if err := w.Flush(); err != nil || c.Yes || !slices.ContainsFunc(items, isRestorable) {
+	asks := !c.Yes && slices.ContainsFunc(items, isRestorable)
+	if asks && slices.ContainsFunc(items, revocationItems.has) {
+		w.groups(items, revocationItems)
+		w.printf("Until you repeat these, whoever has lost access can read the restored values. To repeat them first, answer no.\n")
+	}
+	if err := w.Flush(); err != nil || !asks {
 		return c.IncludeUndecided, err
 	}
 	question := "Restore the missing items? Type yes: "
@@ -224,8 +230,7 @@ func (t *transfer) sendParts(ctx context.Context, parts []*compare.Item) error {
 	return err
 }
 
-func (r *RestoreMissingResult) print(to io.Writer, path string) error {
-	w := newListWriter(to)
+func (r *RestoreMissingResult) print(w listWriter, next doctor.Action) error {
 	w.printf("Restored: %s.\n", node.Counted(len(r.Resources), "resource"))
 	if len(r.Resources) > 0 {
 		w.printf("Restored customer managed keys are disabled, with the default policy. Existing keys and secrets keep their current material and version.\n")
@@ -247,10 +252,11 @@ func (r *RestoreMissingResult) print(to io.Writer, path string) error {
 	}
 	w.groups(r.Items, changeItems, undecidedChanges, revocationItems)
 	r.printKeysToEnable(w)
-	w.printf("Before you discard the source, run this with the same flags for the cluster and the seal:\n  kmsd backup compare %s\n", compare.Quote(path))
 	if len(r.Skipped) > 0 {
 		w.printf(undecidedAdvice)
 	}
+	w.printf("Run the commands above, one at a time. Do not discard the source before you have compared it again.\n")
+	_ = doctor.PrintActions(w, next)
 	return w.Flush()
 }
 
@@ -275,7 +281,7 @@ func (r *RestoreMissingResult) printKeysToEnable(w listWriter) {
 		w.printf("These keys were enabled in the source. Nothing under them can be decrypted until you run:\n")
 	}
 	for _, arn := range r.toEnable {
-		w.printf("    kmsd key enable %s\n", compare.Quote(arn))
+		w.command("kmsd key enable " + compare.Quote(arn))
 	}
 	if len(r.withOwnPolicy) > 0 {
 		w.printf("These keys were enabled in the source, with their own policies. Set those as kmsd backup compare shows, and only then enable the keys:\n")

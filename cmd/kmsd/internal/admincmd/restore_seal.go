@@ -18,6 +18,8 @@ type nodeSeal struct {
 	Seal           string `env:"KMSD_SEAL" hidden:""`
 	SealSpare      string `env:"KMSD_SEAL_SPARE" hidden:""`
 	SealOnSameDisk bool   `env:"KMSD_SEAL_ON_SAME_DISK" hidden:""`
+	// AuditDir must be emptied before the machine joins again.
+	AuditDir string `env:"KMSD_AUDIT_DIR" hidden:""`
 }
 
 // rootKey unseals the node's root key, which decrypts the backups created under it.

@@ -16,6 +16,8 @@ import (
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
+	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/node/config"
 )
 
 var errNoKeys = errors.New("--recovery-identity is required to decrypt the backup. On a node, --config is enough " +
@@ -29,6 +31,8 @@ type opener struct {
 	export func() ([]byte, error)
 	live   func() (*backupfile.Backup, error)
 	seal   func() (seal.Sealer, error)
+	// adviser returns the adviser for an opened source.
+	adviser func(s *source, live *backupfile.Backup) *adviser
 }
 
 func newOpener(ctx context.Context, std *cli.Streams, op *operator, flags *backupfile.RecoveryFlags, node *nodeSeal) (o *opener, err error) {
@@ -44,6 +48,7 @@ func newOpener(ctx context.Context, std *cli.Streams, op *operator, flags *backu
 		err := o.client.Export(ctx, &file)
 		return file.Bytes(), op.outcome(err)
 	})
+	o.adviser = func(s *source, live *backupfile.Backup) *adviser { return newAdviser(std, op, flags, node, s, live) }
 	o.live = sync.OnceValues(o.readExport)
 	o.seal = sync.OnceValues(func() (seal.Sealer, error) {
 		if node.Seal == "" {
@@ -120,17 +125,46 @@ func (o *opener) open(ctx context.Context, path string) (*source, error) {
 	return &source{Backup: &backupfile.Backup{Header: header, Machine: stored.Machine, Keyring: stored.Keyring}, path: path, stored: stored}, nil
 }
 
+const originPurpose = "kmsd/restore-origin/v1"
+
+// opensAllOf reports whether the cluster has the newest keyring term of a source, as a rollback requires.
+func opensAllOf(live, source *backupfile.Backup) bool {
+	sealed, err := source.Keyring.Seal(originPurpose, "", []byte{1})
+	if err == nil {
+		_, err = live.Keyring.Open(originPurpose, "", sealed)
+	}
+	return err == nil
+}
+
+// chooseBackup returns the newest backup in a directory that has writes which the cluster lacks, or else the newest.
+func (o *opener) chooseBackup(dir string) (string, error) {
+	files, err := backupsIn(dir)
+	if err != nil || len(files) == 0 {
+		return dir, err // opening it reports that it holds nothing
+	}
+	live, err := o.live()
+	if err != nil {
+		return "", err
+	}
+	return append(backupsAhead(live, dir), files...)[0], nil
+}
+
+// backupsAhead returns the automatic backups in a directory that a state does not contain, newest first.
+func backupsAhead(of *backupfile.Backup, dir string) []string {
+	names, _ := node.ListBackups(context.Background(), &config.Backup{Dir: dir}) // then none is known to be ahead
+	return node.BackupsAhead(of.Machine.Snapshot(), dir, names)
+}
+
 // checkOrigin refuses a source that shares no keyring term with the live state. The cluster's
 // ID proves nothing, because anyone can encrypt a file with that ID to the recovery identity.
 func (s *source) checkOrigin(live *backupfile.Backup) error {
-	const purpose = "kmsd/restore-origin/v1"
 	for number, wrapped := range s.Machine.View().WrappedTerms() {
 		term, err := s.Keyring.At(map[uint32][]byte{number: wrapped})
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.path, err)
 		}
-		if sealed, err := term.Seal(purpose, "", []byte{1}); err == nil {
-			if _, err := live.Keyring.Open(purpose, "", sealed); err == nil {
+		if sealed, err := term.Seal(originPurpose, "", []byte{1}); err == nil {
+			if _, err := live.Keyring.Open(originPurpose, "", sealed); err == nil {
 				return nil
 			}
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -46,11 +47,11 @@ func statusRows(s *admin.GetStatusResponse) [][]string {
 	for _, text := range s.Notices {
 		rows = append(rows, []string{"Notice", text})
 	}
-	for i, w := range s.Warnings {
-		rows = append(rows, []string{"Warning", w})
+	for _, w := range doctor.WarningsOf(s.Warnings, s.Fixes) {
+		rows = append(rows, []string{"Warning", w.Warning})
 		// kmsd doctor prints all fixes. This one must come before anything else that an operator might try.
-		if i < len(s.Fixes) && strings.Contains(s.Fixes[i].Command, "kmsd backup compare") {
-			rows = append(rows, []string{"Next command", s.Fixes[i].Command})
+		if doctor.KindOf(w).Is(doctor.Compare) {
+			rows = append(rows, []string{"Next command", w.Command})
 		}
 	}
 	return rows

@@ -25,7 +25,7 @@ func TestQuorumFixes(t *testing.T) {
 		"no leader":                   {nil, nil, fixQuorum},
 		"this node is blocked":        {nil, []admin.Member{leader, blocked}, fixIncoming},
 		"a joined node is blocked":    {one, []admin.Member{leader, blocked}, doctor.RunOnNode},
-		"there is no other node":      {one, []admin.Member{leader}, fixAddNode},
+		"there is no other node":      {one, []admin.Member{leader}, doctor.FixAddNode},
 		"a voter is stopped, or full": {&admin.Quorum{Voters: 3, Healthy: 2}, nil, doctor.RunOnNode},
 	} {
 		if got := quorumResult(c.quorum, c.members).Fix; got != c.want {
@@ -38,16 +38,16 @@ func TestForksAndLostStateHaveTheirOwnAdvice(t *testing.T) {
 	t.Parallel()
 	leader := []admin.Member{{Role: admin.RoleLeader, Healthy: true}}
 	for _, c := range []struct {
-		notReady string
-		members  []admin.Member
-		want     string
+		warning admin.Fix
+		members []admin.Member
+		want    string
 	}{
-		{"this node's history has forked from the leader's", leader, fixForked},
-		{"run kmsd recover --trust-disk there", nil, fixLostState},
-		{"the lease has expired", nil, fixQuorum},
+		{doctor.WarnForkedNode.New("any words"), leader, doctor.WarnForkedNode.Fix},
+		{admin.Fix{Warning: "Raft state was lost, says an older node"}, nil, doctor.WarnStateLost.Fix},
+		{doctor.WarnStalled.New("any words"), nil, fixQuorum},
 	} {
-		if got := clusterResult(&admin.GetStatusResponse{NotReady: []string{c.notReady}}, c.members).Fix; got != c.want {
-			t.Errorf("%s: got %q, want %q", c.notReady, got, c.want)
+		if got := clusterResult(&admin.GetStatusResponse{Warnings: []string{c.warning.Warning}, Fixes: []admin.Fix{c.warning}}, c.members).Fix; got != c.want {
+			t.Errorf("%s: got %q, want %q", c.warning, got, c.want)
 		}
 	}
 }

@@ -49,8 +49,8 @@ var (
 func (e *examination) writeBundle(f *os.File) error {
 	b := bundle{Created: e.now().UTC(), Program: version.Current(), CPUs: runtime.NumCPU(), Restore: e.report.Restore}
 	for _, finding := range e.report.Findings {
-		result := admin.CheckResult{Check: finding.Check, Level: finding.Level, Text: finding.Text}
-		b.Findings = append(b.Findings, Finding{finding.Node, result})
+		result := admin.CheckResult{Check: finding.Check, Level: finding.Level, Text: finding.Text, Kind: finding.Kind}
+		b.Findings = append(b.Findings, Finding{Node: finding.Node, Result: result})
 	}
 	if e.Config.Seal != "" {
 		b.Settings = e.shownSettings()

@@ -25,6 +25,7 @@ type clusterState struct {
 	client  *adminclient.Client
 	status  *admin.GetStatusResponse
 	members []admin.Member
+	probes  []admin.NodeProbe
 }
 
 // connect fetches the status of the node at --endpoint, or else of the local one.
@@ -76,7 +77,7 @@ func (e *examination) checkCluster(ctx context.Context) {
 	if err == nil {
 		c.members = list.Members
 	} else {
-		e.add(doctor.Cluster.Skip("the members could not be listed", err, showMembers))
+		e.add(doctor.Cluster.Skip("the members could not be listed", err, doctor.ShowMembers))
 	}
 	e.add(clusterResult(c.status, c.members))
 	if err == nil && admincmd.DescribeSites(list) != "" {
@@ -91,6 +92,7 @@ func (e *examination) checkCluster(ctx context.Context) {
 		e.addStatusOnly()
 		return
 	}
+	c.probes = probe.Nodes
 	for _, n := range probe.Nodes {
 		e.addProbe(&n)
 	}
@@ -113,32 +115,37 @@ func isUnknownOperation(err error) bool {
 
 // clusterResult names the causes for which the usual remedies for a lost quorum are wrong.
 func clusterResult(s *admin.GetStatusResponse, members []admin.Member) doctor.Result {
-	notReady := strings.Join(s.NotReady, "\n")
+	has := func(kind *doctor.Kind) bool {
+		return slices.ContainsFunc(doctor.WarningsOf(s.Warnings, s.Fixes), func(w admin.Fix) bool { return w.Kind == kind.ID })
+	}
 	switch {
 	case s.Fenced:
-		return doctor.Cluster.Fail("another site has taken over from this cluster", nil, fixFenced)
-	case s.Quorum == nil && strings.Contains(notReady, "history has forked"):
-		return doctor.Cluster.Fail("this node is cut off, because its history has forked from the cluster's", nil, fixForked)
-	case s.Quorum == nil && len(members) == 0 && strings.Contains(notReady, "--trust-disk"):
-		return doctor.Cluster.Fail("no leader answers, and members have lost Raft state", nil, fixLostState)
+		return doctor.Cluster.Fail("another site has taken over from this cluster", nil, doctor.WarnFenced.Fix+"  # if the take-over was a mistake, use kmsd unfence instead")
+	case s.Quorum == nil && has(doctor.WarnForkedNode):
+		return doctor.Cluster.Fail("this node is cut off, because its history has forked from the cluster's", nil, doctor.WarnForkedNode.Fix)
+	case s.Quorum == nil && !hasLeader(members) && has(doctor.WarnStateLost):
+		return doctor.Cluster.Fail("no leader answers, and members have lost Raft state", nil, doctor.WarnStateLost.Fix)
 	}
 	return quorumResult(s.Quorum, members)
+}
+
+func hasLeader(members []admin.Member) bool {
+	return slices.ContainsFunc(members, func(m admin.Member) bool { return m.Role == admin.RoleLeader && m.Healthy })
 }
 
 // quorumResult judges the quorum in a node's status, which is nil if no leader reaches the node. The members
 // come from the leader, which a node can still call if only its incoming connections fail.
 func quorumResult(q *admin.Quorum, members []admin.Member) doctor.Result {
-	hasLeader := slices.ContainsFunc(members, func(m admin.Member) bool { return m.Role == admin.RoleLeader && m.Healthy })
 	hasUnhealthy := slices.ContainsFunc(members, func(m admin.Member) bool { return !m.Healthy })
 	switch {
-	case q == nil && hasLeader:
+	case q == nil && hasLeader(members):
 		return doctor.Cluster.Fail("the leader answers, but does not reach this node", nil, fixIncoming)
 	case q == nil:
 		return doctor.Cluster.Fail("no leader answers, so the cluster may have lost its quorum", nil, fixQuorum)
 	case q.Healthy < q.Voters, q.FailureTolerance == 0 && hasUnhealthy:
 		return doctor.Cluster.Warn(q.String(), nil, doctor.RunOnNode)
 	case q.FailureTolerance == 0:
-		return doctor.Cluster.Warn(q.String(), nil, fixAddNode)
+		return doctor.Cluster.Warn(q.String(), nil, doctor.FixAddNode)
 	}
 	return doctor.Cluster.OK(q.String())
 }
@@ -146,7 +153,7 @@ func quorumResult(q *admin.Quorum, members []admin.Member) doctor.Result {
 // sitesResult warns only if there are three sites, because with fewer one of them must hold the quorum.
 func sitesResult(list *admin.ListMembersResponse) doctor.Result {
 	if len(list.CriticalSites) > 0 && len(admincmd.Sites(list.Members)) >= 3 {
-		return doctor.Cluster.Warn(admincmd.DescribeSites(list), nil, showMembers)
+		return doctor.Cluster.Warn(admincmd.DescribeSites(list), nil, doctor.ShowMembers)
 	}
 	return doctor.Cluster.OK(admincmd.DescribeSites(list))
 }
@@ -154,6 +161,11 @@ func sitesResult(list *admin.ListMembersResponse) doctor.Result {
 func (e *examination) addProbe(n *admin.NodeProbe) {
 	name := cmp.Or(n.Name, n.MemberID)
 	if n.Problem == "" {
+		if n.Facts == nil {
+			for i, r := range n.Results {
+				n.Results[i] = doctor.WithKind(r)
+			}
+		}
 		e.report.add(name, n.Results...)
 		return
 	}
@@ -190,11 +202,7 @@ func (e *examination) addReported(m *admin.Member) {
 		cause := errors.New(strings.Join(m.NotReady, "; "))
 		e.report.add(name, doctor.Node.Fail("the node is not healthy", cause, doctor.RunOnNode))
 	}
-	for i, text := range m.Warnings {
-		warning := admin.Fix{Warning: text, Command: doctor.ShowLog} // earlier releases name no fix
-		if i < len(m.Fixes) {
-			warning = m.Fixes[i]
-		}
-		e.report.add(name, doctor.Node.FromStatus(warning))
+	for _, warning := range doctor.WarningsOf(m.Warnings, m.Fixes) {
+		e.report.add(name, doctor.FromStatus(warning))
 	}
 }

@@ -41,7 +41,7 @@ func TestMixedReleases(t *testing.T) {
 	want := func(texts ...string) {
 		t.Helper()
 		got := examine(t, responses)
-		for _, text := range append(texts, "the members run different releases", "warning  node          b: the disk", "NEW-PACKAGE") {
+		for _, text := range append(texts, "the members run different releases", "warning  node          b: kmsd status shows a warning: the disk", "NEW-PACKAGE") {
 			if !strings.Contains(got, text) || strings.Contains(got, "\nok forged") || strings.Contains(got, "\x1b") {
 				t.Errorf("want %q, and no forged line, in:\n%s", text, got)
 			}

@@ -27,9 +27,10 @@ type Doctor struct {
 	cli.Server `set:"endpointHelp=Check the cluster at this URL instead of this machine. Default without a node or its settings: the selected profile's endpoint_url. Requests are signed with the operator account's credentials, as for kmsd status."`
 	Backup     string `placeholder:"FILE" help:"Prove that this backup restores, in memory. Requires --recovery-identity. Without --endpoint, nothing else is checked. Default with --recovery-identity: a new backup from --endpoint."`
 	backupfile.RecoveryFlags
-	Bundle string `placeholder:"FILE" help:"Also write a support bundle, a JSON file without secrets. The file must not exist."`
-	Strict bool   `help:"Also exit with code 1 after a warning, or a check that could not be made."`
-	JSON   bool   `help:"Print JSON."`
+	Gone   []string `enum:"nodes,seal" placeholder:"nodes|seal" help:"Advise as if the nodes that do not answer, or the seal that does not open, are lost for good. Without it, the advice is to bring them back."`
+	Bundle string   `placeholder:"FILE" help:"Also write a support bundle, a JSON file without secrets. The file must not exist."`
+	Strict bool     `help:"Also exit with code 1 after a warning, or a check that could not be made."`
+	JSON   bool     `help:"Print JSON."`
 
 	Config config.Config `embed:""`
 }
@@ -63,6 +64,7 @@ func (c *Doctor) Run(ctx context.Context, std *cli.Streams, parsed *kong.Context
 	e := &examination{Doctor: c, std: std, keys: keys}
 	err = e.run(ctx)
 	e.report.finish()
+	e.report.conclude(e.situation())
 	if bundleFile != nil {
 		err = errors.Join(err, e.writeBundle(bundleFile))
 	}
@@ -103,6 +105,12 @@ type examination struct {
 	// environmentErr is set if the service's environment file exists but could not be loaded.
 	environmentErr error
 	cluster        clusterState
+
+	// These describe a machine whose node does not serve. contact is the cluster address of a member that
+	// accepts connections, and backupDir is backup.dir if it has automatic backups.
+	state     nodeState
+	contact   string
+	backupDir string
 }
 
 // run returns an error only if it decides the exit code. All problems are in the report.

@@ -12,7 +12,7 @@ import (
 )
 
 // neutralFlags do not say whether the machine or a cluster is to be checked.
-var neutralFlags = []string{"profile", "ca-bundle", "bundle", "strict", "json"}
+var neutralFlags = []string{"profile", "ca-bundle", "bundle", "gone", "strict", "json"}
 
 // followProfile sets the endpoint to that of the selected profile, on a machine that has no node.
 func (c *Doctor) followProfile(ctx context.Context, std *cli.Streams, parsed *kong.Context) error {

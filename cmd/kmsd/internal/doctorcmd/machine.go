@@ -34,7 +34,7 @@ func (e *examination) checkMachine(ctx context.Context) error {
 		e.checkSettings(ctx)
 		e.checkNextSeals(ctx)
 	case errors.Is(err, fs.ErrPermission):
-		e.add(doctor.Node.Fail("this user may not read the data directory, so the node was not checked", err, fixAsRoot))
+		e.add(doctor.Node.Fail("this user may not read the data directory, so the node was not checked", err, doctor.RunHere))
 	case stopped:
 		e.checkIdleMachine(ctx)
 	default: // it waits for its seal, or hangs
@@ -56,7 +56,7 @@ func (e *examination) loadEnvironment(ctx context.Context) {
 	env := settings.Environment(e.std)
 	c.SetEnvironment(env)
 	if err := machine.NewHost(e.std.Getenv("PATH")).DecryptCredentials(ctx, env, file, c.Seal, c.SealSpare); err != nil {
-		e.add(doctor.Seal.Fail("systemd could not decrypt the seal's credential, so the node would not start", err, fixReseal))
+		e.add(sealFailure("systemd could not decrypt the seal's credential, so the node would not start", err))
 	}
 	e.environmentErr = machine.LoadEnvironment(file)
 	e.hasEnvironment = e.environmentErr == nil && machine.Exists(machine.EnvironmentFile(file))
@@ -66,6 +66,10 @@ func (e *examination) loadEnvironment(ctx context.Context) {
 func (e *examination) checkIdleMachine(ctx context.Context) {
 	stored := e.readStored()
 	if stored != nil {
+		e.state = stateStopped
+		if stored.Outdated {
+			e.state = stateOutdated
+		}
 		e.add(stoppedResult(stored, e.Config.Data, syscall.Access(e.Config.Data, writable)))
 	}
 	e.checkSettings(ctx)
@@ -80,7 +84,7 @@ const writable = 2
 func stoppedResult(stored *cluster.Stored, dir string, unwritable error) doctor.Result {
 	if stored.Outdated {
 		return doctor.Node.Fail("this node is outdated, because its disk was restored from an old image: compare it, then remove and rejoin it",
-			nil, doctor.FixOutdated(stored.NodeID))
+			nil, doctor.WarnForkedNode.Fix)
 	}
 	if errors.Is(unwritable, syscall.EROFS) {
 		return doctor.Node.Fail("the node cannot start, because its data directory is on a read-only file system", nil, doctor.ShowMount(dir))
@@ -95,11 +99,16 @@ func (e *examination) readStored() *cluster.Stored {
 		return nil
 	}
 	if config.CheckEmptyDir(e.Config.Data) == nil {
+		e.state = stateEmpty
 		e.add(doctor.Node.Skip("this machine has no node yet", nil, fixSetUp))
 		return nil
 	}
 	if usable, err := cluster.HasSealedRoot(e.Config.Data); !usable {
 		e.add(doctor.Node.Warn("the data directory contains no member: a join, removal or recovery is not finished", err, doctor.ShowLog))
+		if stored, err := cluster.ReadStored(e.Config.Data); err == nil && stored.Removed {
+			e.state = stateRemoved
+			e.Config.Cluster.Peers = append(e.Config.Cluster.Peers, stored.Peers...)
+		}
 		return nil
 	}
 	stored, err := cluster.ReadStored(e.Config.Data)
@@ -129,7 +138,7 @@ func (e *examination) checkHost(ctx context.Context, stored *cluster.Stored) {
 		return
 	}
 	if e.environmentErr != nil {
-		e.add(doctor.Node.Skip("the service's environment variables could not be read", e.environmentErr, fixAsRoot))
+		e.add(doctor.Node.Skip("the service's environment variables could not be read", e.environmentErr, doctor.RunHere))
 	}
 	e.checkSeals(ctx, stored != nil)
 	e.checkCertificates(stored)
@@ -160,7 +169,7 @@ func (e *examination) checkDisks() {
 func (e *examination) checkDisk(name, dir string, exists bool) {
 	e.add(doctor.FreeSpace(name, dir, volume.MeasureWith(e.std.DiskSpace, dir)))
 	if err := syscall.Access(dir, writable); !exists && errors.Is(err, fs.ErrPermission) {
-		e.add(doctor.DiskSync.Skip("this user may not write where "+name+" will be", nil, fixAsRoot))
+		e.add(doctor.DiskSync.Skip("this user may not write where "+name+" will be", nil, doctor.RunHere))
 		return
 	}
 	e.add(doctor.SyncLatency(name, dir))

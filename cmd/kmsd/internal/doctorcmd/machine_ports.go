@@ -74,6 +74,9 @@ func (e *examination) checkPeers(ctx context.Context, stored *cluster.Stored) {
 	}
 	all.Wait()
 	e.add(results...)
+	if i := slices.IndexFunc(results, func(r doctor.Result) bool { return r.Level == doctor.OK }); i >= 0 {
+		e.contact = peers[i]
+	}
 	e.add(doctor.Ports.Skip("UDP, incoming connections and the members' clocks can be tested only by a running node", nil, doctor.FixStart))
 }
 
@@ -85,7 +88,8 @@ func (e *examination) dialPeer(ctx context.Context, addr string) doctor.Result {
 	defer cancel()
 	c, err := e.std.Dial(ctx, "tcp", addr)
 	if err != nil {
-		return doctor.Ports.Fail("no TCP connection to "+addr, err, doctor.FixUnreachable(addr, "tcp"))
+		result := doctor.Ports.Fail("no TCP connection to "+addr, err, doctor.FixUnreachable(addr, "tcp"))
+		return doctor.Labeled(result, doctor.KindUnreachable, "")
 	}
 	_ = c.Close()
 	return doctor.Ports.OK(addr + " accepts TCP connections")

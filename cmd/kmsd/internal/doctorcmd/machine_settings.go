@@ -3,6 +3,7 @@ package doctorcmd
 import (
 	"context"
 	"errors"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -11,7 +12,6 @@ import (
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/node/doctor"
-	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // storeTimeout bounds the check of backup.dir, which blocks while a network file system hangs.
@@ -23,7 +23,8 @@ func (e *examination) checkSettings(ctx context.Context) {
 		return
 	}
 	if err := e.Config.Finalize(); err != nil {
-		e.add(doctor.Node.Fail("the node would not start with these settings", err, showSettings))
+		result := doctor.Node.Fail("the node would not start with these settings", err, doctor.ShowSettings)
+		e.add(doctor.Labeled(result, doctor.WarnStartFails.ID, ""))
 		return
 	}
 	e.start = node.CheckStart(ctx, &e.Config, e.now())
@@ -52,12 +53,13 @@ func (e *examination) checkNextSeals(ctx context.Context) {
 		return
 	}
 	seals, _ := e.Config.Seals() // checkSettings has parsed them
+	e.checkOwnSealFile(ctx, seals[0])
 	for _, s := range seals {
 		name := "the " + s.Kind + " seal of the next start"
 		canTry := s.Decrypted() || (s.Kind == config.SealAWSKMS && e.hasEnvironment)
 		if !canTry {
 			if s.Kind == config.SealCredential {
-				e.add(doctor.Seal.Skip(name+" was not tried: that needs root, and a unit that names its encrypted file", nil, fixAsRoot))
+				e.add(doctor.Seal.Skip(name+" was not tried: that needs root, and a unit that names its encrypted file", nil, doctor.RunHere))
 			}
 			continue
 		}
@@ -65,18 +67,36 @@ func (e *examination) checkNextSeals(ctx context.Context) {
 		case err == nil:
 			e.add(doctor.Seal.OK(name + " opens the node"))
 		case s.Decrypted():
-			e.add(doctor.Seal.Fail(name+" does not open the node", err, fixReseal))
+			e.add(sealFailure(name+" does not open the node", err))
 		default: // the unit may have further variables
 			e.add(doctor.Seal.Warn(name+" does not open the node with the service's environment file", err, "sudoedit /etc/kmsd/seal.env"))
 		}
 	}
 }
 
+// checkOwnSealFile tries the file that this command's settings name, which the running node may not use.
+func (e *examination) checkOwnSealFile(ctx context.Context, s *config.Seal) {
+	if s.Path() == "" || s.Interactive() {
+		return
+	}
+	_, err := os.Stat(s.Path())
+	if err == nil && s.Kind == config.SealFile {
+		err = s.Check(ctx)
+	}
+	if err != nil {
+		e.add(doctor.Seal.Fail("the "+s.Kind+" seal in these settings does not open the node", err, doctor.ShowSettings))
+	}
+}
+
+func sealFailure(text string, cause error) doctor.Result {
+	return doctor.Labeled(doctor.Seal.Fail(text, cause, doctor.FixSealAccess), doctor.WarnSealFails.ID, "")
+}
+
 // checkSeals makes the checks of kmsd config check. Those record a rejected PIN in the data directory,
 // and log in to no token while there is none.
 func (e *examination) checkSeals(ctx context.Context, hasNode bool) {
 	if same, _ := e.Config.SealOnDataDisk(); same {
-		e.add(doctor.Seal.Warn("the seal's key file is on the data directory's file system", nil, fixSeal))
+		e.add(doctor.Seal.Warn("the seal's key file is on the data directory's file system", nil, doctor.FixSeal))
 	}
 	if !hasNode {
 		e.add(doctor.Seal.Skip("there is no root key to try the seal on", nil, fixSetUp))
@@ -92,7 +112,7 @@ func (e *examination) checkSeals(ctx context.Context, hasNode bool) {
 	seals, _ := e.Config.Seals() // checkSettings has parsed them
 	switch untried := strings.Count(notes.String(), "\n"); {
 	case err != nil:
-		e.add(doctor.Seal.Fail("a seal or an HSM does not work", err, fixLostSeal))
+		e.add(sealFailure("a seal or an HSM does not work", err))
 	case untried == 0:
 		e.add(doctor.Seal.OK("every seal opens the node"))
 	case untried < len(seals):
@@ -140,10 +160,17 @@ func (e *examination) checkBackups(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	done := make(chan []doctor.Result, 1)
-	go func() { done <- e.storeResults(ctx) }()
+	var files []string
+	go func() {
+		files, _ = node.ListBackups(ctx, &e.Config.Backup) // storeResults reports a store that fails
+		done <- e.storeResults(ctx)
+	}()
 	select {
 	case results := <-done:
 		e.add(results...)
+		if len(files) > 0 {
+			e.backupDir = e.Config.Backup.Dir
+		}
 	case <-ctx.Done():
 		e.add(doctor.Backups.Fail("backup.dir does not respond", nil, "findmnt --target BACKUP-DIR"))
 	}
@@ -155,7 +182,7 @@ func (e *examination) storeResults(ctx context.Context) []doctor.Result {
 	results := []doctor.Result{node.CheckBackupStore(ctx, c, e.Config.Data)}
 	target := c.Inspect(e.Config.Data)
 	for _, text := range target.Warnings {
-		results = append(results, doctor.Backups.FromStatus(admin.Fix{Warning: text, Command: doctor.FixSettings}))
+		results = append(results, doctor.FromStatus(doctor.WarnBackupDir.New(text)))
 	}
 	if c.Dir != "" && !target.OffNodes {
 		fix := doctor.FixSettings + "  # set backup.dir to a bucket or a network file system"

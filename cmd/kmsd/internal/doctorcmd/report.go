@@ -1,14 +1,17 @@
 package doctorcmd
 
 import (
+	"bufio"
 	"cmp"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // Report is the output of "kmsd doctor".
@@ -21,6 +24,8 @@ type Report struct {
 	Skipped  int `json:"skipped"`
 	// Restore is absent unless a backup was restored.
 	Restore *Restored `json:"restore,omitempty"`
+	// Next is absent if nothing is urgent.
+	Next *Step `json:"next,omitempty"`
 }
 
 // Finding is the result of a check.
@@ -28,11 +33,13 @@ type Finding struct {
 	// Node is the member's name or ID. It is absent for this machine and for the cluster as a whole.
 	Node string `json:"node,omitempty"`
 	doctor.Result
+	// Symptom is set if the cause in Next explains the finding. Its own fix should then not be followed.
+	Symptom bool `json:"symptom,omitempty"`
 }
 
 func (r *Report) add(member string, results ...doctor.Result) {
 	for _, result := range results {
-		r.Findings = append(r.Findings, Finding{member, result})
+		r.Findings = append(r.Findings, Finding{Node: member, Result: result})
 	}
 }
 
@@ -55,16 +62,50 @@ func (r *Report) finish() {
 	}
 }
 
+// conclude chooses the next step, and adapts this command's own fixes to the installation.
+func (r *Report) conclude(s *situation) {
+	r.Next = nextStep(s)
+	for i := range r.Findings {
+		f := &r.Findings[i]
+		f.Symptom = r.Next != nil && f.Level != doctor.OK && r.Next.explains(f.Result)
+		if f.Node == "" || s.self.host.Runs != doctor.InService {
+			f.Fix = s.self.host.Fit(f.Fix)
+		}
+	}
+}
+
 func (r *Report) print(std *cli.Streams, asJSON bool) error {
 	if asJSON {
 		return std.JSON(r)
 	}
+	w := bufio.NewWriter(std.Out) // Flush returns its first error
+	printf := func(format string, args ...any) { _ = safetext.Fprintf(w, format, args...) }
+	var symptoms []Finding
 	for _, f := range merged(r.Findings) {
-		if err := f.print(std); err != nil {
-			return err
+		if f.Symptom {
+			symptoms = append(symptoms, f)
+			continue
+		}
+		printf("%-8s %-13s %s\n", f.Level, f.Check, f.describe())
+		if f.Fix != "" {
+			printf("%22s fix: %s\n", "", f.Fix)
 		}
 	}
-	return std.Printf("\n%d ok, %s, %d failed, %d skipped\n", r.OK, node.Counted(r.Warnings, "warning"), r.Failed, r.Skipped)
+	printf("\n%d ok, %s, %d failed, %d skipped\n", r.OK, node.Counted(r.Warnings, "warning"), r.Failed, r.Skipped)
+	if r.Next == nil {
+		return w.Flush()
+	}
+	printf("\nCause: %s\n", r.Next.Cause)
+	for _, f := range symptoms {
+		printf("%-8s %-13s %s\n", f.Level, f.Check, f.describe())
+	}
+	printf("\n")
+	for _, note := range r.Next.Notes {
+		printf("%s\n", note)
+	}
+	_ = doctor.PrintActions(w, r.Next.Actions...)
+	printf("%s\n", r.Next.Then)
+	return w.Flush()
 }
 
 // merged combines the findings that several members have in common.
@@ -81,18 +122,17 @@ func merged(findings []Finding) (out []Finding) {
 	return out
 }
 
-func (f *Finding) print(std *cli.Streams) error {
+func (f *Finding) describe() string {
 	text := f.Text
+	if strings.HasPrefix(f.Detail, f.Text) {
+		text = f.Detail
+	} else if f.Detail != "" {
+		text += ": " + f.Detail
+	}
 	if f.Node != "" {
 		text = f.Node + ": " + text
 	}
-	if f.Detail != "" {
-		text += ": " + f.Detail
-	}
-	if err := std.Printf("%-8s %-13s %s\n", f.Level, f.Check, text); err != nil || f.Fix == "" {
-		return err
-	}
-	return std.Printf("%22s fix: %s\n", "", f.Fix)
+	return text
 }
 
 // verdict returns the command's error.

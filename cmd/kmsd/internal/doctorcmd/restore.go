@@ -66,7 +66,7 @@ func (e *examination) checkRecipients() {
 		return
 	}
 	if !slices.ContainsFunc(e.keys.Recipients(), func(r string) bool { return slices.Contains(s.BackupRecipients, r) }) {
-		e.add(doctor.Restore.Fail("the recovery identity does not open the cluster's new backups", nil, fixRecovery))
+		e.add(doctor.Restore.Fail("the recovery identity does not open the cluster's new backups", nil, doctor.FixRecovery))
 	}
 }
 

@@ -19,7 +19,7 @@ func (m *migration) examineExisting(ctx context.Context, e *entry, from, to *ite
 	case err != nil:
 		return err
 	case to.deleted:
-		return errors.New("the target is scheduled for deletion: run kmsd secret undelete, or destroy it with aws secretsmanager delete-secret --force-delete-without-recovery")
+		return errors.New("the target is scheduled for deletion: run kmsd secret undelete, or wait until it is deleted")
 	case otherKey:
 		return fmt.Errorf("the target exists under another key, %s", to.key)
 	case upToDate && !to.isUnfinished():

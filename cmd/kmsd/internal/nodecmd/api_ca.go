@@ -6,7 +6,10 @@ type apiCAFlag struct {
 }
 
 // describeAPICA tells the operator what clients need. where names the place of the new certificate.
-func (f apiCAFlag) describeAPICA(where string) string {
+func (f apiCAFlag) describeAPICA(where string, rehearsal bool) string {
+	if f.KeepAPICA && rehearsal {
+		return "The API CA is kept, so clients also trust this copy: keep it out of the load balancer and DNS."
+	}
 	if f.KeepAPICA {
 		return "The API CA is kept, so clients also trust the former nodes: remove those from the load balancer and DNS."
 	}

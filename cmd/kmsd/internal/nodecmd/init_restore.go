@@ -157,7 +157,7 @@ run kmsd join --token TOKEN %s on the new host, and start kmsd server there.
 
 If the original cluster is still running, the two clusters are independent and will diverge.
 `, r.ClusterID, r.Backup.Created.Format(time.RFC3339), describeKeys(r.Backup.Keys, r.Backup.Accounts), c.Config.Data, r.NodeID,
-		c.describeAPICA(r.CAFile), c.Config.Cluster.Advertise)
+		c.describeAPICA(r.CAFile, c.Rehearsal), c.Config.Cluster.Advertise)
 	return err
 }
 

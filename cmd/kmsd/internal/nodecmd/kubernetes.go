@@ -121,7 +121,7 @@ func (c *kubernetesRestore) Run(ctx context.Context, std *cli.Streams) error {
 		return fmt.Errorf("restoring the cluster: %w", err)
 	}
 	return std.Printf("The cluster is restored as of %s: %s.\n"+afterRepair+"\nWARNING: %s.\n",
-		b.Header.Created.Format(time.RFC3339), describeKeys(b.Header.Keys, b.Header.Accounts), c.describeAPICA(publishedCA), restoreWarning(b))
+		b.Header.Created.Format(time.RFC3339), describeKeys(b.Header.Keys, b.Header.Accounts), c.describeAPICA(publishedCA, c.Rehearsal), restoreWarning(b))
 }
 
 const publishedCA = "a copy of ca.crt from the cluster's ConfigMap"
@@ -142,7 +142,7 @@ func (c *kubernetesRecover) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	err = p.Recover(ctx, c.KeepAPICA, c.TakeOver, c.StopBefore, func(s *cluster.Survivor) error { return c.agree(std, s) })
+	err = p.Recover(ctx, c.KeepAPICA, c.TakeOver, c.StopBefore, func(s *cluster.Survivor) error { return c.agree(ctx, std, &c.Config.Backup, s) })
 	if err != nil {
 		return recoverError(err)
 	}

@@ -39,7 +39,8 @@ type recoverFlags struct {
 	cli.Confirmation
 }
 
-func (f *recoverFlags) agree(std *cli.Streams, s *cluster.Survivor) error {
+func (f *recoverFlags) agree(ctx context.Context, std *cli.Streams, backups *config.Backup, s *cluster.Survivor) error {
+	warnOfNewerCopies(ctx, std, backups, s)
 	if s.Diverged {
 		fmt.Fprintln(std.Err, "WARNING: this node's state has differed from the majority's, and may be damaged. Recover another node's disk if one survived.")
 	}
@@ -56,7 +57,7 @@ func (f *recoverFlags) describeClients(caPlace string) string {
 	if f.TakeOver {
 		return "Clients keep their CA and sessions. The old members are fenced when they are in contact with this node."
 	}
-	return f.describeAPICA(caPlace)
+	return f.describeAPICA(caPlace, false)
 }
 
 func recoverError(err error) error {
@@ -112,7 +113,7 @@ func (c *Recover) Run(ctx context.Context, std *cli.Streams) error {
 			}
 			slices.Sort(out.Lost)
 			out.LastCurrent = s.LastCurrent
-			return c.agree(std, s)
+			return c.agree(ctx, std, &c.Config.Backup, s)
 		},
 		Announce: func(dir string, _ *cluster.InitResult, state *fsm.Snapshot) error {
 			return durable.WriteFile(filepath.Join(dir, caFileName), apitls.EncodePEM(state.View().Authority().API.Cert))
@@ -136,7 +137,7 @@ func (c *Recover) Run(ctx context.Context, std *cli.Streams) error {
 %s
 
 Deletion, expiry and rotation of keys, secrets and parameters are paused until you run kmsd resume.
-Start the node with kmsd server, then join new nodes. The lost nodes are no longer members: if they return, check them for later writes
+Start the node, run kmsd doctor, and join new nodes. The lost nodes are no longer members: if they return, check them for later writes
 with kmsd backup compare before you wipe their disks.
 This node's previous data is in %s: remove it once the cluster is running.
 `, out.ClusterID, out.NodeID, c.describeClients(out.CAFile), filepath.Join(c.Config.Data, "before-recovery"))
@@ -152,11 +153,11 @@ func describeSurvivor(s *cluster.Survivor) string {
 	fmt.Fprintf(&b, `This node will become a single-node cluster, with its %s.
 
 It has everything up to %s (term %d, log entry %d). Later writes that the lost
-nodes acknowledged will be lost. If another node's disk survived, run kmsd recover there without
-confirming, and recover the node with the highest term, then the highest log entry. Writes that were
+nodes acknowledged will be lost. If another node's disk survived, answer no, start both nodes,
+and let kmsd doctor --gone nodes choose the newer one. Writes that were
 in flight when the other nodes failed may have taken effect without their callers knowing.
 
-Never start these nodes again with their current data:
+These nodes will no longer be members. Keep them from clients, and compare their disks before you wipe them:
 `, describeKeys(s.Keys, s.Accounts), s.LastWrite.Format(time.RFC3339), s.Term, s.Index)
 	for id, addr := range s.Others {
 		fmt.Fprintf(&b, "  %s  %s\n", id, safetext.Line(addr))

@@ -151,7 +151,7 @@ func (s *setupRun) restoreCluster(ctx context.Context, c *Init, sealer seal.Seal
 		return fmt.Errorf("restoring the cluster: %w", err)
 	}
 	s.say("Cluster %s is restored as of %s: %s.", out.ClusterID, out.Backup.Created.Format(time.RFC3339), describeKeys(out.Backup.Keys, out.Backup.Accounts))
-	s.say("All credentials come from the backup. %s", s.describeAPICA(out.CAFile))
+	s.say("All credentials come from the backup. %s", s.describeAPICA(out.CAFile, s.Rehearsal))
 	s.say("Deletion, expiration and rotation are suspended until you run kmsd resume.")
 	s.say("WARNING: %s.", restoreWarning(s.backup))
 	return nil

@@ -1,0 +1,141 @@
+package doctorcmd
+
+import (
+	"cmp"
+	"path/filepath"
+	"slices"
+
+	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/internal/text/safetext"
+)
+
+// This file has the rules for a machine whose node cannot or does not run.
+
+const (
+	// startNode does not wait, because the service counts as started only once the cluster has a leader.
+	startNode = "sudo systemctl start --no-block kmsd"
+	showPods  = "kubectl get pods --output wide"
+
+	identityNote = "RECOVERY-FILE is a file with the recovery identity. Delete it afterward."
+)
+
+func sealDoesNotOpen(s *situation) *Step {
+	m, _ := s.find(doctor.WarnSealFails.ID)
+	if m == nil {
+		return nil
+	}
+	step := &Step{Cause: "The seal does not open the node on " + m.label() + ".", explains: isSealFailure}
+	if s.state == stateRunning {
+		step.Cause += " Do not restart it."
+	} else {
+		step.explains = ofOutage(doctor.WarnSealFails)
+	}
+	if !s.sealGone {
+		step.ID = "restore-seal"
+		step.Notes = []string{"Bring the seal back: mount its medium, or repair the connection to its KMS or HSM."}
+		step.Actions = m.run(m.host.AsRoot("config check"))
+		step.Then = runAgain + " Only if the seal is lost for good, add --gone seal."
+		return step
+	}
+	step.ID = "replace-seal"
+	replaceSeal(s, m, step)
+	return step
+}
+
+func isSealFailure(r doctor.Result) bool {
+	return r.Kind == doctor.WarnSealAtRisk.ID || (r.Check == string(doctor.Seal) && r.Level == doctor.Failed)
+}
+
+func replaceSeal(s *situation, m *member, step *Step) {
+	change := "seal change --to file:" + safetext.ShellWord(cmp.Or(m.host.SealFile, "NEW-KEY-FILE"))
+	var afterward []string
+	if m.host.SealFile == "" {
+		afterward = []string{m.host.Fit(doctor.EditSettings)}
+		step.Notes = []string{"Put the setting that the change prints into the node's configuration."}
+	}
+	switch {
+	case m.inPod():
+		step.Notes = []string{"All pods share the seal, so the cluster must be restored from a backup, under a new seal. Make one while a pod still runs."}
+		step.Actions = m.run(doctor.FixBackup)
+	case m.host.TPMFile != "":
+		step.Notes = []string{"The command asks for the spare passphrase. If that is lost too, add --from-backup and --recovery-identity."}
+		step.Actions = m.run(m.host.AsRoot("setup --reseal"))
+	case s.state == stateRunning:
+		step.Actions = m.run(append([]string{m.host.AsRoot(change)}, afterward...)...)
+	default:
+		step.Notes = append(step.Notes, "Only the root key is taken from the backup: the node keeps its data. "+identityNote)
+		step.Actions = m.run(slices.Concat([]string{doctor.FixStop, m.host.AsRoot(change + fromBackup(s))}, afterward, []string{startNode})...)
+	}
+}
+
+func fromBackup(s *situation) string {
+	return " --from-backup " + safetext.ShellWord(cmp.Or(s.backupDir, "BACKUP")) + " --recovery-identity RECOVERY-FILE"
+}
+
+// noNode never founds a cluster unless the operator says so, because the other nodes may be running.
+func noNode(s *situation) *Step {
+	if s.state != stateEmpty || (s.backupDir == "" && !s.nodesGone) {
+		return nil
+	}
+	m := s.self
+	if !s.nodesGone || s.contact.Address != "" {
+		join := m.host.Join(endpointFlag(s.contact), cmp.Or(s.contact.Address, "MEMBER:9500"))
+		if m.inPod() {
+			join = showPods
+		}
+		return &Step{
+			ID: "join", Cause: "This machine has no node, but a cluster has existed.",
+			Notes:   []string{"If another machine still has its node, start that one, and join it.", credentialsNote},
+			Actions: m.run(join), explains: ofOutage(),
+			Then: runAgain + " Only if all nodes are lost for good, add --gone nodes.",
+		}
+	}
+	step := &Step{
+		ID: "restore-cluster", Cause: "All nodes are lost, so only the backups have the keys.",
+		Notes:    []string{"If the machines do not share backup.dir, first copy the others' backups here: the newest can be on any of them.", identityNote, newCANote},
+		explains: ofOutage(),
+	}
+	formerID := filepath.Join(filepath.Dir(cmp.Or(m.host.Config, doctor.DefaultConfig)), "cluster-id")
+	step.Actions = m.run("sudo rm -f "+safetext.ShellWord(formerID), m.host.AsRoot("setup --init"+fromBackup(s)))
+	if m.inPod() {
+		step.Notes[0] = "Use the newest backup."
+		step.Actions = m.run("cat RECOVERY-FILE BACKUP | " + m.host.AsNode("kubernetes restore"))
+	}
+	return step
+}
+
+func nodeIsStopped(s *situation) *Step {
+	m := s.self
+	switch {
+	case s.state == stateOutdated && s.nodesGone && s.contact.Address == "":
+		return recoverFrom(m, nil, "This node's disk is old, but the other nodes are lost.")
+	case s.state == stateOutdated:
+		step := compareNode(m, s.contact, "This node's disk was restored from an old image, so it cannot start. It may also have writes that the cluster lacks.")
+		step.Then += " If the cluster has no leader, run kmsd doctor on a node that was not restored."
+		return step
+	case s.state == stateRemoved:
+		return compareNode(m, s.contact, "This node was removed from its cluster, and still has its data.")
+	case s.state != stateStopped:
+		return nil
+	}
+	preventsStart := func(f Finding) bool {
+		return f.Level == doctor.Failed && f.Kind != doctor.KindUnreachable && f.Check != string(doctor.Backups)
+	}
+	if slices.ContainsFunc(s.findings, preventsStart) {
+		return nil
+	}
+	return &Step{
+		ID: "start", Cause: "The node is stopped.", Actions: startMembers([]*member{m}), explains: ofOutage(),
+		Then: runAgain + " If the node has stopped again, its log says why: " + m.host.Fit(doctor.ShowLog),
+	}
+}
+
+func startMembers(members []*member) (actions []doctor.Action) {
+	for _, m := range members {
+		if m.host.Runs != doctor.InService {
+			return m.run(m.host.Fit(doctor.FixStart))
+		}
+		actions = append(actions, m.run(startNode)...)
+	}
+	return actions
+}

@@ -1,0 +1,171 @@
+package doctorcmd
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/kmsd/kmsd/internal/node/doctor"
+)
+
+// This file has the rules for members that do not take part.
+
+const newCANote = "Clients need the new API CA, which kmsd ca prints, unless you add --keep-api-ca. Add nodes afterward."
+
+func isSilent(m *member) bool  { return m.link == doctor.KindUnreachable }
+func refuses(m *member) bool   { return m.link == doctor.KindRefused }
+func answers(m *member) bool   { return m.facts != nil }
+func lostState(m *member) bool { return answers(m) && m.facts.LostState }
+func isForked(m *member) bool  { return m.find(doctor.WarnForkedNode.ID) != nil }
+
+// mayVote also holds for a member that is slow, or runs an older release.
+func mayVote(m *member) bool { return !isSilent(m) && !lostState(m) }
+
+// noLeader advises a recovery only if the cluster cannot elect a leader by itself, and all surviving disks are known.
+func noLeader(s *situation) *Step {
+	if s.state != stateRunning || s.hasLeader || len(s.members) == 0 {
+		return nil
+	}
+	silent, running := s.where(isSilent), s.where(answers)
+	allKnown := len(silent)+len(running) == len(s.members)
+	allForked := len(running) > 1 && len(s.where(isForked)) == len(running)
+	canTrustDisk := len(s.where(lostState)) > 0 && !slices.ContainsFunc(silent, s.votes) && !s.self.inPod()
+	switch {
+	case s.isQuorum(refuses) && answers(s.self) && !s.self.facts.Starting:
+		others := s.where(refuses)
+		return compareNode(s.self, others[0].Peer, labels(others)+" run, but they and "+s.self.label()+
+			" do not accept each other's certificates, as after disks were restored. It is not known which side is newer.")
+	case len(silent) > 0 && !s.nodesGone:
+		return startSilent(s, "There is no leader, and no answer from "+labels(silent)+".")
+	case !allKnown, s.isQuorum(mayVote) && !allForked:
+		return awaitLeader(s)
+	case canTrustDisk && !allForked:
+		return trustDisk(s.where(lostState))
+	}
+	return recoverNewest(running)
+}
+
+func startSilent(s *situation, cause string) *Step {
+	if step := starved(s); step != nil {
+		return step
+	}
+	silent := s.where(isSilent)
+	return &Step{
+		ID: "start", Cause: cause, Actions: startMembers(silent), explains: ofOutage(),
+		Notes: []string{"If a node does not start, run kmsd doctor there. If it runs, check the firewall for its cluster port, and set cluster.peers if addresses have changed."},
+		Then:  runAgain + " Only if the data of " + labels(silent) + " is lost for good, add --gone nodes.",
+	}
+}
+
+func awaitLeader(s *situation) *Step {
+	if step := starved(s); step != nil {
+		return step
+	}
+	isCause := func(f Finding) bool {
+		return f.Level == doctor.Failed && !ofOutage(doctor.WarnForkedNode, doctor.WarnForkedMember)(f.Result)
+	}
+	if slices.ContainsFunc(s.findings, isCause) {
+		return otherFailure(s)
+	}
+	return &Step{
+		ID: "wait", Cause: "There is no leader, but members may still be starting, electing one or overloaded.",
+		Notes:   []string{"Wait half a minute. If that does not help, read the log, and run kmsd doctor on the other members."},
+		Actions: s.self.run(s.self.host.Fit(doctor.ShowLog)), explains: ofOutage(doctor.WarnForkedNode, doctor.WarnForkedMember),
+	}
+}
+
+// trustDisk begins with the latest log, as the command requires.
+func trustDisk(lost []*member) *Step {
+	m := slices.MaxFunc(lost, func(a, b *member) int { return slices.Compare(a.facts.LostLog[:], b.facts.LostLog[:]) })
+	return &Step{
+		ID: "trust-disk", Cause: "There is no leader, because Raft state was lost on " + labels(lost) + ", as after disks were restored.",
+		Notes:   []string{"Keep the other nodes running. The one with the latest log will lead, so only writes that no disk has are lost."},
+		Actions: m.run(doctor.FixStop, m.host.AsNode("recover --trust-disk"), startNode), explains: ofOutage(),
+	}
+}
+
+// recoverNewest chooses the survivor whose history contains all others'. If none does, the comparisons
+// that follow the recovery bring back the others' writes. They need a running cluster.
+func recoverNewest(survivors []*member) *Step {
+	containsAll := func(m *member) bool {
+		return !slices.ContainsFunc(survivors, func(other *member) bool { return other != m && !m.facts.Contains(other.facts) })
+	}
+	candidates := slices.DeleteFunc(slices.Clone(survivors), func(m *member) bool { return !containsAll(m) })
+	isNewest := len(candidates) > 0
+	if !isNewest {
+		candidates = survivors
+	}
+	chosen := slices.MaxFunc(candidates, byFitness)
+	others := slices.DeleteFunc(slices.Clone(survivors), func(m *member) bool { return m == chosen })
+	step := recoverFrom(chosen, others, "The remaining nodes can never elect a leader.")
+	var notes []string
+	switch {
+	case !isNewest:
+		notes = append(notes, "No node's history is known to contain the others', so each may have the only copy of a key. Wipe none before its comparison is clean.")
+	case len(others) > 0:
+		notes = append(notes, fmt.Sprintf("%s is the newest node: its history, up to entry %d, contains that of %s.", chosen.label(), chosen.facts.Position().Index, labels(others)))
+	}
+	if backup := chosen.facts.BackupAhead; backup != "" {
+		notes = append(notes, "The backup "+backup+" has writes that "+chosen.label()+" lacks, perhaps revocations. "+
+			"Keep clients away until they are back: once the node runs, kmsd doctor prints how.")
+	}
+	step.Notes = append(notes, step.Notes...)
+	return step
+}
+
+// byFitness prefers intact files, and then the longer log, which leaves less to bring back.
+func byFitness(a, b *member) int {
+	switch {
+	case lostState(a) == lostState(b):
+		return cmp.Compare(a.facts.Position().Index, b.facts.Position().Index)
+	case lostState(a):
+		return -1
+	}
+	return 1
+}
+
+func recoverFrom(m *member, others []*member, cause string) *Step {
+	step := &Step{
+		ID: "recover", Cause: cause, explains: ofOutage(doctor.WarnForkedNode, doctor.WarnForkedMember),
+		Notes: []string{"Writes that only the lost nodes had are lost. For a lost site, add --take-over.", newCANote},
+	}
+	if m.inPod() {
+		step.Actions = m.run(
+			`kubectl patch configmap RELEASE-cluster -p '{"data":{"paused":"true"}}'`,
+			"kubectl delete pods -l app.kubernetes.io/instance=RELEASE",
+			"until "+m.host.Fit(doctor.ShowLog)+" | grep paused; do sleep 1; done",
+			m.host.AsNode("kubernetes recover"))
+		return step
+	}
+	for _, other := range others {
+		step.Actions = append(step.Actions, other.run(doctor.FixStop)...)
+	}
+	step.Actions = append(step.Actions, m.run(doctor.FixStop, m.host.AsNode("recover"), doctor.FixStart)...)
+	for _, other := range others {
+		step.Actions = append(step.Actions, other.run(compareData(other, m.Peer))...)
+	}
+	if len(others) > 0 {
+		step.Notes = append(step.Notes, credentialsNote)
+		step.Then = followComparison
+	}
+	return step
+}
+
+// memberCannotFollow applies while the cluster has a leader.
+func memberCannotFollow(s *situation) *Step {
+	if out := s.where(refuses); len(out) > 0 {
+		return askThere(out[0], out[0].label()+" runs, but it and the cluster do not accept each other's certificates. It may have the newer data.")
+	}
+	silent := s.where(isSilent)
+	switch {
+	case len(silent) == 0:
+		return nil
+	case !s.nodesGone:
+		return startSilent(s, "There is no answer from "+labels(silent)+".")
+	}
+	return &Step{
+		ID: "remove", Cause: silent[0].label() + " is lost, and is still a member.",
+		Notes:   []string{"Add a new node afterward.", credentialsNote},
+		Actions: s.self.run(removePeer(s, silent[0])), explains: ofOutage(doctor.WarnForkedMember),
+	}
+}

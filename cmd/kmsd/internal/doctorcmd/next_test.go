@@ -1,0 +1,206 @@
+package doctorcmd
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// An event changes a situation. Each begins with three healthy nodes, seen from the leader n1.
+type event func(*situation)
+
+func after(runs string, events []event) *situation {
+	s := &situation{state: stateRunning, hasLeader: true}
+	for _, name := range []string{"n1", "n2", "n3"} {
+		s.members = append(s.members, &member{
+			Peer:  doctor.Peer{ID: name, Name: name, Endpoint: "https://" + name, Voter: true},
+			host:  doctor.Host{Runs: runs, Name: name, Data: "/data", Config: "/" + name + ".yaml", SealFile: "/seal.key"},
+			facts: &doctor.Facts{Leads: name == "n1", History: []fsm.Position{{Mark: 1, Index: 10}}},
+		})
+	}
+	s.self = s.members[0]
+	for _, happen := range events {
+		happen(s)
+	}
+	return s
+}
+
+func leaderless(s *situation) {
+	s.hasLeader = false
+	s.self.facts.Leads = false
+	finds("n1", doctor.Cluster.Fail("no leader", nil, fixQuorum))(s)
+}
+
+func nodesGone(s *situation)   { s.nodesGone = true }
+func sealGone(s *situation)    { s.sealGone = true }
+func hasBackups(s *situation)  { s.backupDir = "/backups" }
+func hasContact(s *situation)  { s.contact = doctor.Peer{Address: "n2:9500", Endpoint: "https://n2"} }
+func justStarted(s *situation) { s.self.facts.Starting = true }
+
+func idle(state nodeState) event {
+	return func(s *situation) { s.state, s.members, s.hasLeader = state, nil, false }
+}
+
+func link(kind string, names ...string) event {
+	return func(s *situation) {
+		for _, name := range names {
+			s.member(name).facts = nil
+			s.member(name).link = kind
+		}
+	}
+}
+
+func silent(names ...string) event { return link(doctor.KindUnreachable, names...) }
+
+func finds(name string, r doctor.Result) event {
+	return func(s *situation) {
+		m := s.member(name)
+		m.results = append(m.results, r)
+		s.findings = append(s.findings, Finding{Node: name, Result: r})
+	}
+}
+
+func warns(name string, kind *doctor.Kind, subject string) event {
+	return finds(name, doctor.FromStatus(kind.About(subject, "any words")))
+}
+
+func lost(name string, term, index uint64) event {
+	return func(s *situation) {
+		s.member(name).facts.LostState = true
+		s.member(name).facts.LostLog = [2]uint64{term, index}
+	}
+}
+
+// continues adds a stretch to a member's history.
+func continues(name string, mark, index uint64) event {
+	return func(s *situation) {
+		facts := s.member(name).facts
+		facts.History = append([]fsm.Position{{Mark: mark, Index: index}}, facts.History...)
+	}
+}
+
+func isPaused(s *situation) {
+	s.suspended = &admin.Suspended{
+		Overdue:       []admin.Overdue{{Event: "DeleteKey", Key: "arn:key"}},
+		OverdueValues: []admin.OverdueValue{{Action: "DeleteSecret", ARN: "arn:secret"}},
+	}
+}
+
+var (
+	sealFails = warns("n1", doctor.WarnSealFails, "")
+	n3Forked  = warns("n1", doctor.WarnForkedMember, "n3")
+	newBackup = warns("n2", doctor.WarnBackupAhead, "/backups/new")
+	noCPU     = finds("n1", doctor.Labeled(doctor.Node.Warn("starved", nil, "top"), doctor.KindStarved, ""))
+	fullDisk  = finds("n1", doctor.DiskSpace.Fail("the disk is full", nil, "du"))
+)
+
+// stepCases has the step that each situation must get, and a pattern for its text.
+var stepCases = map[string]struct {
+	events   []event
+	id, text string
+}{
+	"healthy":        {nil, "", ""},
+	"only a warning": {[]event{warns("n1", doctor.WarnBackupNeeded, "")}, "", ""},
+	"nobody is gone": {[]event{nodesGone, sealGone}, "", ""},
+
+	"a seal fails":              {[]event{sealFails, n3Forked, nodesGone}, "restore-seal", "Do not restart.*config check"},
+	"a running node's seal":     {[]event{sealFails, sealGone}, "replace-seal", "n1: +sudo kmsd seal change --to file:/seal.key --config /n1.yaml"},
+	"a stopped node's seal":     {[]event{sealFails, sealGone, idle(stateStopped), hasBackups}, "replace-seal", "--from-backup /backups"},
+	"a new machine":             {[]event{idle(stateEmpty)}, "", ""},
+	"no node, but backups":      {[]event{idle(stateEmpty), hasBackups}, "join", "setup --join"},
+	"all nodes are gone":        {[]event{idle(stateEmpty), hasBackups, nodesGone}, "restore-cluster", "--init --from-backup /backups"},
+	"gone, but one answers":     {[]event{idle(stateEmpty), hasBackups, nodesGone, hasContact}, "join", "--join n2:9500"},
+	"a stopped node":            {[]event{idle(stateStopped), nodesGone}, "start", "systemctl start"},
+	"a node that cannot start":  {[]event{fullDisk, idle(stateStopped)}, "fix", "the disk is full"},
+	"an outdated node":          {[]event{idle(stateOutdated), hasContact, nodesGone}, "compare", "compare /data --endpoint https://n2"},
+	"an outdated sole survivor": {[]event{idle(stateOutdated), nodesGone}, "recover", "kmsd recover"},
+	"a removed node":            {[]event{idle(stateRemoved), hasContact}, "compare", "compare /data"},
+
+	"an election":                  {[]event{leaderless, nodesGone}, "wait", ""},
+	"a starved CPU":                {[]event{leaderless, noCPU, silent("n2"), finds("n1", doctor.DiskSync.Fail("slow", nil, "df"))}, "free-cpu", "top"},
+	"two are silent":               {[]event{leaderless, silent("n2", "n3")}, "start", "on n2:.*on n3:"},
+	"two are gone":                 {[]event{leaderless, silent("n2", "n3"), nodesGone}, "recover", "kmsd recover --config /n1.yaml"},
+	"one is gone, two can elect":   {[]event{leaderless, silent("n3"), nodesGone}, "wait", ""},
+	"a survivor's disk is unknown": {[]event{leaderless, lost("n1", 1, 10), link("", "n2"), silent("n3"), nodesGone}, "wait", ""},
+	"one has lost state":           {[]event{leaderless, lost("n1", 1, 10)}, "wait", ""},
+	"two have lost state":          {[]event{leaderless, lost("n2", 2, 5), lost("n3", 1, 10)}, "trust-disk", "--trust-disk --config /n2.yaml"},
+	"lost state, one is silent":    {[]event{leaderless, lost("n1", 1, 10), silent("n3")}, "start", "on n3:"},
+	"the other survivor is newer": {[]event{leaderless, lost("n1", 1, 10), continues("n2", 2, 20), silent("n3"), nodesGone},
+		"recover", "n2 is the newest.*recover --config /n2.yaml.*on n1: .*backup compare"},
+	"a higher index is not newer": {[]event{leaderless, lost("n1", 1, 90), continues("n1", 3, 90), continues("n2", 2, 20), silent("n3"), nodesGone},
+		"recover", "No node's history is known to contain.*recover --config /n2.yaml.*on n1: .*backup compare"},
+	"a backup is ahead of the survivor": {[]event{leaderless, silent("n2", "n3"), nodesGone, func(s *situation) { s.self.facts.BackupAhead = "/backups/new" }},
+		"recover", "/backups/new has writes that n1 lacks"},
+	"the others refuse this node": {[]event{leaderless, link(doctor.KindRefused, "n2", "n3"), nodesGone}, "compare", "not known which side.*--endpoint https://n2"},
+	"refused just after a start":  {[]event{leaderless, link(doctor.KindRefused, "n2", "n3"), justStarted}, "wait", ""},
+
+	"a fork":                     {[]event{n3Forked, newBackup, isPaused}, "compare", "on n3: .*compare /data --endpoint https://n1 --config /n3.yaml"},
+	"a forked member is silent":  {[]event{n3Forked, silent("n3")}, "examine", "Do not wipe n3"},
+	"a forked member is gone":    {[]event{n3Forked, silent("n3"), nodesGone}, "remove", "remove-peer n3"},
+	"a refusing member is ahead": {[]event{n3Forked, link(doctor.KindRefused, "n3"), nodesGone}, "examine", "on n3:"},
+	"a backup is ahead":          {[]event{newBackup, isPaused}, "compare", "on n2: .*compare /backups/new"},
+	"a kept copy is ahead":       {[]event{warns("n2", doctor.WarnCopyAhead, "/data/old")}, "compare", "compare /data/old"},
+	"dropped entries":            {[]event{warns("n1", doctor.WarnDroppedWrites, "/data/old")}, "", ""},
+	"a backup of those":          {[]event{warns("n1", doctor.WarnDroppedWrites, "/data/old"), newBackup}, "set-aside", "mv /backups/new"},
+	"a former member is back":    {[]event{warns("n1", doctor.WarnTwoClusters, "old")}, "examine", "on old:"},
+	"a member was recovered":     {[]event{leaderless, silent("n2", "n3"), nodesGone, warns("n1", doctor.WarnSucceeded, "n2")}, "compare", "--endpoint https://n2"},
+
+	"a member is silent": {[]event{silent("n3")}, "start", "on n3:"},
+	"another failure":    {[]event{finds("n1", doctor.Node.Fail("not ready", nil, doctor.ShowLog)), fullDisk, isPaused}, "fix", "the disk is full.* du"},
+	"paused":             {[]event{isPaused}, "resume", "DeleteKey arn:key.*DeleteSecret arn:secret.*kmsd resume"},
+}
+
+func describeStep(step *Step) (id, text string) {
+	if step == nil {
+		return "", ""
+	}
+	var actions strings.Builder
+	_ = doctor.PrintActions(&actions, step.Actions...)
+	return step.ID, step.Cause + strings.Join(step.Notes, " ") + strings.ReplaceAll(actions.String(), "\n", " ") + step.Then
+}
+
+func TestNextStep(t *testing.T) {
+	t.Parallel()
+	for name, c := range stepCases {
+		id, text := describeStep(nextStep(after(doctor.InService, c.events)))
+		if id != c.id || !regexp.MustCompile(c.text).MatchString(text) {
+			t.Errorf("%s: got %q, want %q with %q:\n%s", name, id, c.id, c.text, text)
+		}
+	}
+}
+
+func TestNoStepExceedsTheLimits(t *testing.T) {
+	t.Parallel()
+	for name, c := range stepCases {
+		for _, runs := range []string{doctor.InService, doctor.InPod} {
+			s := after(runs, c.events)
+			forbidden := `--yes|--force|-delete|rm -r|kmsd restore`
+			if !s.nodesGone {
+				forbidden += `|--init|recover --config|kubernetes restore`
+			}
+			if !s.sealGone {
+				forbidden += `|seal change|--reseal`
+			}
+			if runs == doctor.InPod {
+				forbidden += `|systemctl|journalctl`
+			}
+			if _, text := describeStep(nextStep(s)); regexp.MustCompile(forbidden).MatchString(text) {
+				t.Errorf("%s, in %q: %s", name, runs, text)
+			}
+		}
+	}
+}
+
+func TestOnlySymptomsAreFolded(t *testing.T) {
+	t.Parallel()
+	s := after(doctor.InService, []event{leaderless, fullDisk, silent("n2", "n3")})
+	r := Report{Findings: s.findings}
+	r.conclude(s)
+	if !r.Findings[0].Symptom || r.Findings[1].Symptom {
+		t.Errorf("got %+v", r.Findings)
+	}
+}

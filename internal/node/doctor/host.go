@@ -1,0 +1,129 @@
+package doctor
+
+import (
+	"cmp"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/kmsd/kmsd/internal/text/safetext"
+)
+
+// The ways in which a node runs.
+const (
+	InService = "" // the package's systemd unit
+	InPod     = "pod"
+	InDev     = "dev"
+)
+
+// A Host describes how a node is installed, so that advice can name the right commands and paths.
+type Host struct {
+	Runs   string `json:"runs,omitempty"`
+	Name   string `json:"name,omitempty"`
+	Data   string `json:"data,omitempty"`
+	Config string `json:"config,omitempty"`
+	// SealFile is the key file of a file seal, and TPMFile the encrypted credential of a TPM seal.
+	SealFile string `json:"sealFile,omitempty"`
+	TPMFile  string `json:"tpmFile,omitempty"`
+}
+
+// RunsIn tells a command whether it runs in one of the chart's pods.
+func RunsIn(getenv func(string) string) string {
+	if filepath.IsAbs(getenv("KMSD_POD_TOKEN_FILE")) {
+		return InPod
+	}
+	return InService
+}
+
+// HelmUpgrade changes the settings or the release of pods.
+const HelmUpgrade = "helm upgrade RELEASE CHART --reuse-values --values VALUES-FILE"
+
+var (
+	// needsService matches the fixes that work only beside the systemd unit.
+	needsService = regexp.MustCompile(`systemctl|journalctl|sudoedit|apt-get|kmsd setup|sudo -u kmsd|^ssh `)
+	// changesSettings matches those among them that change the settings or the release.
+	changesSettings = regexp.MustCompile(`^sudoedit /etc/kmsd|systemctl edit|hold\.conf|apt-get`)
+)
+
+// Fit adapts a fix, which is written for the package, to this host.
+func (h Host) Fit(fix string) string {
+	switch {
+	case h.Runs == InPod:
+		return h.fitPod(fix)
+	case h.Runs == InDev && needsService.MatchString(fix):
+		return "kmsd dev --log-level info # stop it first, and repeat its other flags"
+	}
+	return strings.NewReplacer(
+		" "+DefaultConfig, " "+safetext.ShellWord(cmp.Or(h.Config, DefaultConfig)),
+		"compare "+Quote(DefaultData), "compare "+Quote(cmp.Or(h.Data, DefaultData)),
+	).Replace(fix)
+}
+
+func (h Host) fitPod(fix string) string {
+	switch {
+	case fix == ShowLog:
+		return "kubectl logs " + h.pod()
+	case fix == FixRestart:
+		return "kubectl delete pod " + h.pod()
+	case fix == RunOnNode:
+		return "kubectl exec POD -- kmsd doctor"
+	case changesSettings.MatchString(fix):
+		return HelmUpgrade
+	case strings.HasPrefix(fix, "ssh "), fix == FixStart:
+		return "kubectl get pods --output wide"
+	case needsService.MatchString(fix):
+		return h.inPod("doctor")
+	}
+	if args, ok := strings.CutPrefix(fix, "sudo kmsd "); ok {
+		return h.inPod(strings.ReplaceAll(args, withConfig, ""))
+	}
+	return fix
+}
+
+func (h Host) pod() string { return safetext.ShellWord(cmp.Or(h.Name, "POD")) }
+
+func (h Host) inPod(args string) string { return "kubectl exec -i " + h.pod() + " -- kmsd " + args }
+
+// AsRoot returns a kmsd command that changes to the node's user by itself.
+func (h Host) AsRoot(args string) string { return h.command("sudo ", args) }
+
+// AsNode returns a kmsd command that needs the node's files or its seal.
+func (h Host) AsNode(args string) string {
+	if h.TPMFile != "" {
+		return h.command(h.withTPM(), args)
+	}
+	return h.command("sudo -u kmsd ", args)
+}
+
+// AsOperator is AsNode for a command that also needs the operator's credentials.
+func (h Host) AsOperator(args string) string {
+	if h.TPMFile != "" {
+		return h.command(h.withTPM()+"--property=EnvironmentFile=CREDENTIALS-FILE ", args)
+	}
+	return h.command(withCredentials, args)
+}
+
+func (h Host) withTPM() string {
+	return "sudo systemd-run --pipe --wait --uid=kmsd --property=LoadCredentialEncrypted=kmsd-seal:" + safetext.ShellWord(h.TPMFile) + " "
+}
+
+func (h Host) command(prefix, args string) string {
+	switch {
+	case h.Runs == InPod:
+		return h.inPod(args)
+	case h.Config != "":
+		args += " --config " + safetext.ShellWord(h.Config)
+	case h.Data != "" && h.Data != DefaultData:
+		args += " --data " + safetext.ShellWord(h.Data)
+	}
+	if h.Runs == InDev {
+		prefix = ""
+	}
+	return prefix + "kmsd " + args
+}
+
+// Join returns the command that makes this host, with an empty data directory, a member. target has the
+// flags that reach the cluster's API, and address is a member's cluster address.
+func (h Host) Join(target, address string) string {
+	return "kmsd token create --ttl 10m" + target + " | " + h.AsRoot("setup --join "+safetext.ShellWord(address)+" --token -")
+}
