@@ -210,6 +210,15 @@ tests:
     promql_expr_test:
       - { eval_time: 5m, expr: *firing }
       - { eval_time: 6m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdTimeAhead", instance="kms1"}', value: 1 }] }
+  - name: KmsdFailure
+    interval: 1m
+    input_series:
+      - { series: 'kmsd_warnings_by_kind{instance="kms1", kind="paused", level="warning"}', values: 1x3 }
+      - { series: 'kmsd_warnings_by_kind{instance="kms2", kind="paused", level="warning"}', values: 1x3 }
+      - { series: 'kmsd_warnings_by_kind{instance="kms2", kind="two-clusters", level="failed"}', values: 0 1 1 1 }
+    promql_expr_test:
+      - { eval_time: 1m, expr: *firing }
+      - { eval_time: 2m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdFailure", instance="kms2"}', value: 1 }] }
   - name: KmsdWarning
     interval: 1m
     input_series:

@@ -132,7 +132,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} knows of a copy of the state that may have keys and revocations that the cluster lacks"
-          description: "Wipe and delete nothing yet. Run kmsd status on the node, and then the kmsd backup compare command that it prints."
+          description: "Wipe and delete nothing yet. Run kmsd doctor on the node, and follow its next step."
       - alert: KmsdDestroyedSecretsRemain
         expr: kmsd_cluster_destroyed_secrets_on_disk_seconds > 86400
         labels: { severity: warning }
@@ -257,6 +257,13 @@ groups:
         annotations:
           summary: "The cluster has dates that are {{ $value | humanizeDuration }} ahead of the clocks"
           description: "Correct the clocks. If they are right, run kmsd repair-time."
+      - alert: KmsdFailure
+        expr: kmsd_warnings_by_kind{level="failed"} > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} reports the failure {{ $labels.kind }}"
+          description: "Run kmsd doctor on the node, and follow its next step."
       - alert: KmsdWarning
         expr: kmsd_warnings > 0
         for: 1h

@@ -28,9 +28,13 @@ export function Warnings({ nodes }: { nodes: Member[] }) {
       }
     >
       <ul className="warnings" aria-label="Warnings">
-        {warnings.map(({ warning, command, nodes: names }) => (
+        {warnings.map(({ warning, command, level, nodes: names }) => (
           <li key={warning}>
-            <Icon name="status-warning" variant="warning" />
+            {level === 'failed' ? (
+              <Icon name="status-negative" variant="error" ariaLabel="Failure" />
+            ) : (
+              <Icon name="status-warning" variant="warning" />
+            )}
             <div className="wrap">
               {sentence(warning)}
               <Box variant="small" display="block" padding={{ bottom: 'xxs' }}>

@@ -3,6 +3,8 @@
 export interface Fix {
   warning: string;
   command?: string;
+  /** Earlier releases send none. */
+  level?: 'warning' | 'failed';
 }
 
 export interface Volume {
@@ -105,7 +107,7 @@ export function asMember(status: Status): Member {
   return { ...status, memberId: status.nodeId, healthy: status.ready, leaseMilliseconds };
 }
 
-/** Returns each warning once, with the names of the nodes that report it. */
+/** Returns each warning once, with the names of the nodes that report it. Failures come first. */
 export function warningsOf(nodes: Member[]): (Fix & { nodes: string[] })[] {
   const found = new Map<string, Fix & { nodes: string[] }>();
   for (const node of nodes) {
@@ -114,5 +116,5 @@ export function warningsOf(nodes: Member[]): (Fix & { nodes: string[] })[] {
       found.set(fix.warning, { ...fix, nodes: [...names].sort() });
     }
   }
-  return [...found.values()];
+  return [...found.values()].sort((a, b) => Number(b.level === 'failed') - Number(a.level === 'failed'));
 }
