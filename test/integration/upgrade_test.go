@@ -87,6 +87,7 @@ func upgradeFrom(t *testing.T, p predecessor, previous string) {
 	upgraded := slices.MaxFunc(f.followers(f.leader()), func(a, b *member) int { return strings.Compare(a.id, b.id) })
 	upgraded.replace(binary)
 	upgraded.awaitOthers(2)
+	f.wantCalmAdvice("during an upgrade", f.members...)
 	tr.awaitMore(20)
 	until(t, "the upgraded node to lead", func() bool {
 		m := f.leader()

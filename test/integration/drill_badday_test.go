@@ -1,0 +1,259 @@
+//go:build drill
+
+package integration_test
+
+import (
+	"context"
+	"os"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/kms"
+)
+
+// A badDay is an accident that an operator repairs with nothing but the printed advice.
+type badDay struct {
+	operator
+	n1, n2, n3 *member
+	backups    string
+	ledger     []drillEntry
+	// revoked is an access key that works in every image, and is deleted afterward.
+	revoked credential
+}
+
+// startBadDay starts three nodes. With backups, they share a backup.dir.
+func startBadDay(t *testing.T, backups bool) *badDay {
+	t.Parallel()
+	f := startThree(t, true)
+	d := &badDay{operator: operator{deployment: f}, n1: f.members[0], n2: f.members[1], n3: f.members[2]}
+	d.trustCAOf(d.n1)
+	if backups {
+		d.backups = t.TempDir()
+		f.restartWith("KMSD_BACKUP_DIR="+d.backups, "KMSD_BACKUP_WITHIN=1m")
+	}
+	d.revoked = d.n1.user(d.rootKey(), "leaver", `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"kms:ListKeys","Resource":"*"}}`)
+	d.ledger = d.n1.write(2)
+	f.checkDigests()
+	return d
+}
+
+func (d *badDay) rootKey() credential {
+	return credential{AccessKeyID: d.root.AccessKeyID, SecretAccessKey: d.root.SecretAccessKey}
+}
+
+// goOn makes the writes that the accident endangers.
+func (d *badDay) goOn() {
+	d.n3.iam(d.rootKey(), "DeleteAccessKey", "UserName", "leaver", "AccessKeyId", d.revoked.AccessKeyID)
+	d.ledger = append(d.ledger, d.n3.write(3)...)
+	if d.backups != "" {
+		d.awaitBackupOf(d.backups, d.ledger)
+	}
+}
+
+// restore makes the writes, and puts some machines back to before them. All nodes are then stopped.
+func (d *badDay) restore(machines ...*member) {
+	images := takeImages(machines...)
+	d.goOn()
+	d.crashAll()
+	revert(images)
+}
+
+// wantRepaired follows the advice, which must include a command with each of the words.
+func (d *badDay) wantRepaired(first *member, words ...string) {
+	t := d.t
+	t.Helper()
+	d.repair(first)
+	wantText(t, d.ran, words...)
+	if want := len(d.members) - len(d.lost); len(d.alive()) != want || d.memberCount() != want {
+		t.Fatalf("%d nodes run, and the cluster has %d members; want %d", len(d.alive()), d.memberCount(), want)
+	}
+	d.wantLedger(d.ledger)
+	for _, m := range d.alive() {
+		_, err := d.kms(m, as(d.revoked)).ListKeys(t.Context(), &kms.ListKeysInput{})
+		if err == nil || !strings.Contains(err.Error(), "UnrecognizedClientException") {
+			t.Errorf("%s answers the deleted access key with %v", m.name, err)
+		}
+	}
+}
+
+// startBehind starts a restored node beside an intact one, which tells it that its disk is old.
+func (d *badDay) startBehind(m *member) {
+	supervise("the old disk to be noticed", func(m *member) bool { return len(m.files("raft.forgotten")) > 0 && warns("state-lost")(m) }, m)
+}
+
+// restoreAfterRestart is restore for machines whose old disks the others can tell by their number of starts.
+func (d *badDay) restoreAfterRestart(machines ...*member) {
+	images := takeImages(machines...)
+	d.restartWith()
+	d.goOn()
+	d.crashAll()
+	revert(images)
+}
+
+func TestDrillDoctorTwoRestoredAndNoticed(t *testing.T) {
+	d := startBadDay(t, false)
+	d.restoreAfterRestart(d.n1, d.n2)
+	d.start(d.n3)
+	d.startBehind(d.n1)
+	d.startBehind(d.n2)
+	d.wantRepaired(d.n3, "recover --trust-disk")
+}
+
+func (d *badDay) fork() {
+	startAll(d.n1, d.n2)
+	d.start(d.n3)
+	supervise("the fork to be reported", warns("forked-member"), d.n1, d.n2)
+}
+
+func TestDrillDoctorFork(t *testing.T) {
+	d := startBadDay(t, true)
+	d.restore(d.n1, d.n2)
+	d.fork()
+	d.wantRepaired(d.n1, "--keep-newer", "-delete", "setup --join", "resume")
+	if got := strings.Count(d.ran, "kmsd restore "); got != 1 {
+		t.Errorf("the fork took %d restores:\n%s", got, d.ran)
+	}
+}
+
+func TestDrillDoctorForkWithWritesOnBothSides(t *testing.T) {
+	d := startBadDay(t, false)
+	d.restore(d.n1, d.n2)
+	d.fork()
+	d.ledger = append(d.ledger, d.n1.write(2)...)
+	d.wantRepaired(d.n3, "--missing", "setup --join")
+}
+
+// The rotation also renews the certificates, so the two sides refuse each other's handshakes.
+func TestDrillDoctorForkAcrossRootKeyRotation(t *testing.T) {
+	d := startBadDay(t, false)
+	images := takeImages(d.n1, d.n2)
+	d.rotateRoot()
+	d.goOn()
+	d.crashAll()
+	revert(images)
+	d.fork()
+	wantText(t, d.n1.admin("remove-peer", d.n3.name).stderr, "has writes that this cluster lacks", "not confirmed")
+	d.wantRepaired(d.n1, "--missing", "rotate-root", "setup --join")
+}
+
+func TestDrillDoctorAllRestored(t *testing.T) {
+	d := startBadDay(t, true)
+	d.restore(d.members...)
+	startAll(d.members...)
+	if out, clean := d.shell(d.n1, "kmsd doctor"); clean {
+		t.Errorf("kmsd doctor passes just after the start:\n%s", out)
+	}
+	d.wantRepaired(d.n1, "--keep-newer", "resume")
+}
+
+func (d *badDay) lose(machines ...*member) {
+	d.gone = "nodes"
+	d.lost = machines
+}
+
+func TestDrillDoctorQuorumLost(t *testing.T) {
+	d := startBadDay(t, false)
+	d.goOn()
+	d.crashAll()
+	d.lose(d.n2, d.n3)
+	d.wantRepaired(d.n1, "--gone nodes", "recover", "resume")
+}
+
+func TestDrillDoctorSurvivorIsBehindItsBackup(t *testing.T) {
+	d := startBadDay(t, true)
+	d.n1.stop()
+	d.goOn()
+	d.crashAll()
+	d.lose(d.n2, d.n3)
+	d.wantRepaired(d.n1, "recover", "--keep-newer")
+	wantText(t, d.saw, "WARNING: the backup "+d.backups)
+}
+
+func TestDrillDoctorOneSurvivorIsOld(t *testing.T) {
+	d := startBadDay(t, false)
+	d.restoreAfterRestart(d.n1)
+	d.lose(d.n2)
+	d.start(d.n3)
+	d.startBehind(d.n1)
+	d.n1.stop()
+	wantText(t, d.n1.run("recover").stderr, "n3 at "+d.n3.cluster+" has a later log")
+	d.n3.stop()
+	wantText(t, d.n1.run("recover").stderr, "member n3 at "+d.n3.cluster+" is ahead", "not confirmed")
+	d.start(d.n3)
+	d.wantRepaired(d.n1, "n3$ sudo -u kmsd kmsd recover", "setup --join")
+}
+
+func TestDrillDoctorOnlyTheBackupIsLeft(t *testing.T) {
+	d := startBadDay(t, true)
+	d.goOn()
+	d.crashAll()
+	d.lose(d.n2, d.n3)
+	must(t, "deleting the data", 0, os.RemoveAll(d.n1.data))
+	d.wantRepaired(d.n1, "--gone nodes", "--from-backup", "resume")
+}
+
+func TestDrillDoctorSealLost(t *testing.T) {
+	d := startBadDay(t, true)
+	d.goOn()
+	d.n1.stop()
+	for _, m := range d.members {
+		must(t, "deleting the seal", 0, os.Remove(m.seal))
+	}
+	d.gone = "seal"
+	d.wantRepaired(d.n1, "--gone seal", "--from-backup")
+	d.restartWith()
+	d.wantLedger(d.ledger)
+}
+
+func TestDrillDoctorTwoClusters(t *testing.T) {
+	d := startBadDay(t, false)
+	d.crashAll()
+	d.ok(d.n1.run("recover", "--keep-api-ca", "--yes"))
+	startAll(d.members...)
+	d.n1.id = d.n1.nodeID()
+	d.goOn()
+	supervise("the split to be reported", warns("two clusters are running"), d.members...)
+	d.wantRepaired(d.n1, "--keep-newer", "setup --join")
+}
+
+func TestDrillDoctorIsCalmDuringRestarts(t *testing.T) {
+	d := startBadDay(t, true)
+	for _, m := range d.members {
+		d.ledger = append(d.ledger, m.write(1)...)
+		m.stop()
+		d.wantCalmAdvice("with a node stopped", d.members...)
+		m.launch()
+		d.wantCalmAdvice("while a node starts", d.members...)
+		startAll(m)
+	}
+	d.crashAll()
+	for _, m := range d.members {
+		m.launch()
+		d.wantCalmAdvice("during a cold start", d.members...)
+	}
+	startAll(d.members...)
+	d.wantLedger(d.ledger)
+}
+
+func TestDrillDoctorNamesAStarvedCPU(t *testing.T) {
+	d := startBadDay(t, false)
+	ctx, cancel := context.WithCancel(t.Context())
+	var throttle sync.WaitGroup
+	defer throttle.Wait()
+	defer cancel()
+	for i, m := range d.members {
+		throttle.Go(func() {
+			for ctx.Err() == nil {
+				_ = m.Cmd.Process.Signal(syscall.SIGSTOP) // a node that has exited fails the test below
+				time.Sleep(time.Duration(900+100*i) * time.Millisecond)
+				_ = m.Cmd.Process.Signal(syscall.SIGCONT)
+				time.Sleep(60 * time.Millisecond)
+			}
+		})
+	}
+	d.wantCalmAdvice("with little CPU time", d.members...)
+	d.n1.awaitOutput("gets too little CPU time", "doctor")
+}

@@ -1,0 +1,202 @@
+//go:build drill
+
+package integration_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// An operator runs only what kmsd doctor and its commands print. It adds credentials and answers.
+type operator struct {
+	*deployment
+	// gone is the answer to --gone, if that is asked. lost are the machines that no longer exist.
+	gone string
+	lost []*member
+	// ran has the commands so far, and saw their output.
+	ran, saw string
+}
+
+// standIns replace sudo, journalctl and kmsd setup. Like the real sudo, this one drops the credentials.
+const standIns = `set -o pipefail
+sudo() (
+	[[ $* == *--preserve-env=* ]] || unset AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_CA_BUNDLE
+	while [[ $1 == -* ]]; do
+		[[ $1 == -u ]] && shift
+		shift
+	done
+	"$@"
+)
+kmsd() {
+	case "$1 $2" in
+	"setup --init") set -- init "${@:3}" ;;
+	"setup --join") set -- join ${3//,/ } "$4" "$(cat)" "${@:6}" ;;
+	esac
+	"$PROGRAM" "$@"
+}
+journalctl() { :; }
+top() { :; }
+`
+
+var (
+	printedAction  = regexp.MustCompile(`(?m)^(?:Next|Then), on (.*):\n((?:  \S.*\n)+)`)
+	printedRepeat  = regexp.MustCompile(`(?m)^    ((?:kmsd|aws) .*)$`)
+	asksForRepeats = regexp.MustCompile(`[Rr]un the commands above`)
+)
+
+// repair follows the advice that begins on a machine, until kmsd doctor is clean on every machine.
+func (o *operator) repair(first *member) {
+	o.t.Helper()
+	defer func() {
+		if o.t.Failed() || testing.Verbose() {
+			o.t.Logf("the operator's screen:\n%s", regexp.MustCompile(`(?m)^ok .*\n`).ReplaceAllString(o.saw, ""))
+		}
+	}()
+	machines := append([]*member{first}, o.members...)
+	needsStep := func(m *member) bool { return !slices.Contains(o.lost, m) && !o.examine(m) }
+	for round := 0; slices.ContainsFunc(machines, needsStep); round++ {
+		if round == 20 {
+			o.t.Fatalf("kmsd doctor is not clean after:\n%s", o.ran)
+		}
+		time.Sleep(2 * time.Second)
+	}
+	if strings.Contains(o.ran, "--yes") || strings.Contains(o.ran, "--force") {
+		o.t.Errorf("a command skips its question:\n%s", o.ran)
+	}
+}
+
+// examine runs kmsd doctor and its next step. It reports whether there was nothing to do.
+func (o *operator) examine(m *member) (clean bool) {
+	o.restartExited()
+	out, ok := o.shell(m, "sudo kmsd doctor")
+	if o.gone != "" && strings.Contains(out, "--gone "+o.gone) {
+		out, ok = o.shell(m, "sudo kmsd doctor --gone "+o.gone)
+	}
+	o.follow(m, out)
+	return ok && !printedAction.MatchString(out)
+}
+
+// restartExited does what systemd does.
+func (o *operator) restartExited() {
+	for _, m := range o.members {
+		if m.process == nil || m.runs() {
+			continue
+		}
+		if code, _ := m.Wait(waitTimeout); code == codeRestart {
+			o.start(m)
+		}
+	}
+}
+
+// follow runs the commands in a text that was printed on a machine.
+func (o *operator) follow(here *member, out string) {
+	if strings.Count(o.ran, "\n") > 60 {
+		o.t.Fatalf("the advice does not end:\n%s", o.ran)
+	}
+	if asksForRepeats.MatchString(out) {
+		o.repeat(here, out)
+	} else if _, revocations, ok := strings.Cut(out, "LOST REVOCATIONS"); ok && strings.Contains(out, "First repeat") {
+		o.repeat(here, revocations)
+	}
+	for _, action := range printedAction.FindAllStringSubmatch(out, -1) {
+		m := o.machine(here, action[1])
+		for command := range strings.SplitSeq(strings.TrimSpace(action[2]), " &&\n  ") {
+			if !o.execute(m, command, out) {
+				break
+			}
+		}
+	}
+}
+
+func (o *operator) repeat(m *member, out string) {
+	for _, command := range printedRepeat.FindAllStringSubmatch(out, -1) {
+		if !strings.Contains(command[1], " --endpoint") {
+			o.t.Fatalf("the command has no endpoint: %s", command[1])
+		}
+		o.shell(m, command[1])
+	}
+}
+
+func (o *operator) machine(here *member, name string) *member {
+	if name == "this machine" {
+		return here
+	}
+	i := slices.IndexFunc(o.members, func(m *member) bool { return m.name == name || m.cluster == name })
+	if i < 0 || slices.Contains(o.lost, o.members[i]) {
+		o.t.Fatalf("there is no machine %q", name)
+	}
+	return o.members[i]
+}
+
+// execute runs one command of a step, and what that prints. advice is the text that has the step.
+func (o *operator) execute(m *member, command, advice string) (ok bool) {
+	switch {
+	case strings.HasPrefix(command, "sudo systemctl stop"):
+		if m.runs() {
+			m.stop()
+		}
+		return true
+	case strings.HasPrefix(command, "sudo systemctl start"):
+		o.start(m)
+		if !strings.Contains(command, "--no-block") {
+			startAll(m)
+		}
+		return true
+	case strings.Contains(command, "URL"):
+		o.t.Fatalf("the command is not complete: %s", command)
+	case strings.Contains(command, "-delete") && !strings.Contains(advice, "It can be discarded"):
+		o.t.Fatalf("a wipe is advised before a clean comparison:\n%s", advice)
+	}
+	out, ok := o.shell(m, strings.ReplaceAll(command, "RECOVERY-FILE", o.identity()))
+	if !ok && strings.Contains(out, "pass --recovery-identity") {
+		out, ok = o.shell(m, command+" --recovery-identity "+o.identity())
+	}
+	if ok && (strings.Contains(command, " recover --config") || strings.Contains(command, " setup --init")) {
+		o.trustCAOf(m)
+	}
+	if ok && strings.Contains(command, " setup ") {
+		startAll(m)
+		m.id = m.nodeID()
+	}
+	if !strings.Contains(out, "--gone ") || o.gone == "" { // examine answers that question
+		o.follow(m, out)
+	}
+	return ok
+}
+
+func (o *operator) start(m *member) {
+	supervise(m.name+" to run", func(m *member) bool { _, ok := m.tryStatus(); return ok }, m)
+}
+
+// trustCAOf gives the clients the API CA that a machine's node has made.
+func (o *operator) trustCAOf(m *member) {
+	ca, err := os.ReadFile(filepath.Join(m.data, filepath.Base(o.root.APICAFile)))
+	must(o.t, "reading the API CA", ca, err)
+	o.trusted.AppendCertsFromPEM(ca)
+	o.root.APICAFile = filepath.Join(o.dir, filepath.Base(o.root.APICAFile))
+	must(o.t, "copying the API CA", 0, os.WriteFile(o.root.APICAFile, ca, 0o600))
+}
+
+// shell runs a command line on a machine, and answers yes. It returns the standard output, followed by the rest after a failure.
+func (o *operator) shell(m *member, line string) (out string, ok bool) {
+	var stderr strings.Builder
+	cmd := exec.CommandContext(o.t.Context(), "bash", "-c", standIns+line)
+	cmd.Stdin = strings.NewReader("yes\n")
+	cmd.Stderr = &stderr
+	cmd.Env = append(slices.Clone(m.env), "PATH="+os.Getenv("PATH"), "HOME="+m.dir, "PROGRAM="+fastBinary, "KMSD_CONFIG="+m.config,
+		"AWS_ACCESS_KEY_ID="+o.root.AccessKeyID, "AWS_SECRET_ACCESS_KEY="+o.root.SecretAccessKey, "AWS_CA_BUNDLE="+o.root.APICAFile,
+		"AWS_DEFAULT_REGION=us-east-1", "AWS_EC2_METADATA_DISABLED=true")
+	stdout, err := cmd.Output()
+	o.ran += m.name + "$ " + line + "\n"
+	o.saw += "\n" + m.name + "$ " + line + "\n" + stderr.String() + string(stdout)
+	if err != nil {
+		return string(stdout) + stderr.String(), false
+	}
+	return string(stdout), true
+}
