@@ -46,6 +46,7 @@ const (
 // copy is followed again.
 func (x *Index) FollowCopy(ctx context.Context, log Log, owner Owner) {
 	c := &copyFollower{l: x.register(log), owner: owner, distrusted: x.distrustFlag(log.Name)}
+	c.l.owner.Store(&owner)
 	c.at = c.l.start(c.l.live.number)
 	growing, end := context.WithCancel(ctx)
 	var watch sync.WaitGroup
@@ -66,7 +67,7 @@ func (x *Index) distrustFlag(log string) *atomic.Bool {
 	return flag.(*atomic.Bool)
 }
 
-// A copyFollower indexes one copy. Its goroutine is the only one that changes l.live.
+// A copyFollower indexes one copy. Its goroutine is the only one that replaces l.live.
 type copyFollower struct {
 	l     *logIndex
 	owner Owner

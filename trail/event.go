@@ -54,6 +54,8 @@ type Caller struct {
 	UID         []byte // of a local operator
 	RoleARN     []byte // the session's role, or the issuer of a federated user's session
 	Person      Person
+
+	hasSession bool // the record has a sessionContext
 }
 
 // A Resource is a key, an alias or a role that an event is about.
@@ -172,6 +174,7 @@ func (c *Caller) parse(s *scanner) {
 		case "uid":
 			c.UID = s.string()
 		case "sessionContext":
+			c.hasSession = true
 			session := scanner{rest: s.rest, text: s.text}
 			c.RoleARN = s.within("sessionIssuer", "arn")
 			if string(c.Type) == "FederatedUser" {

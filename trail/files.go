@@ -40,7 +40,7 @@ func (l *logIndex) list() (list []segmentInfo) {
 		}
 		var k segmentInfo
 		if n, _ := fmt.Sscanf(entry.Name(), segmentName, &k.number, &k.times.first, &k.times.last); n == 3 && k.name() == entry.Name() {
-			k.stored = hasCurrentFormat(filepath.Join(l.files, entry.Name()), k.number)
+			k.examine(filepath.Join(l.files, entry.Name()))
 			list = append(list, k)
 		}
 	}
@@ -48,15 +48,18 @@ func (l *logIndex) list() (list []segmentInfo) {
 	return slices.CompactFunc(list, func(a, b segmentInfo) bool { return a.number == b.number })
 }
 
-// hasCurrentFormat reports whether this release can use a segment's file. If not, Run rebuilds it.
-func hasCurrentFormat(path string, number uint64) bool {
+// examine notes which parts of a segment's file this release can use. Run rebuilds the others.
+func (k *segmentInfo) examine(path string) {
 	f, err := os.Open(path)
 	if err != nil {
-		return false
+		return
 	}
 	defer f.Close()
-	_, err = readTimes(f, number)
-	return err == nil
+	_, err = readTimes(f, k.number)
+	k.stored = err == nil
+	d, err := readDirectory(f, k.number)
+	k.hasTable = err == nil
+	k.skipped = d.skipped
 }
 
 // store records a finished segment and writes its file. Nothing is synced, because a page lost in a
@@ -65,6 +68,11 @@ func (l *logIndex) store(s *segment) {
 	k := segmentInfo{number: s.number, times: noTime}
 	for _, t := range s.times {
 		k.times.add(t)
+	}
+	if s.callers != nil {
+		s.callers.skipTo(l.start(s.number+1) + 1)
+		k.hasTable = true
+		k.skipped = s.callers.skipped
 	}
 	if l.files != "" && !l.readOnly {
 		err := l.write(s, k.name())
@@ -105,8 +113,16 @@ func (l *logIndex) write(s *segment, name string) error {
 	return os.Rename(f.Name(), filepath.Join(l.files, name))
 }
 
-// missing returns the newest finished segment, not older than oldest, that has no file.
+// missing returns the next segment that Run should build.
 func (l *logIndex) missing(oldest uint64) (number uint64, ok bool) {
+	if number, ok := l.withoutFile(oldest); ok {
+		return number, true
+	}
+	return l.withoutTable(oldest)
+}
+
+// withoutFile returns the newest finished segment, not older than oldest, that has no file.
+func (l *logIndex) withoutFile(oldest uint64) (number uint64, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	next := l.live.number

@@ -31,6 +31,7 @@ func (s *segment) filters(first, count int) []filter {
 
 // merge adds the events that a filter describes to a block.
 func (s *segment) merge(block int, f *filter) {
+	s.callers = nil // it would lack these events
 	s.times[block].add(f.times)
 	for p, cells := range &f.cells {
 		each(cells, func(c int) { s.pages[p][c] |= 1 << block })

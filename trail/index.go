@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 
 	"github.com/kmsd/kmsd/audit"
 )
@@ -15,9 +16,9 @@ import (
 // An Index finds events in logs. It is a Consumer, and events that it has received can be found
 // immediately. Older events are found too, but slowly until Run has indexed them.
 //
-// For each log it keeps half a MiB in memory, plus 24 bytes for every 65,536 lines. The rest is
-// stored in files of half a MiB for every 65,536 lines. The files are derived entirely from the
-// logs: deleting them loses nothing, and a damaged one is rebuilt.
+// For each log it keeps half a MiB and a table of callers in memory, plus 48 bytes for every 65,536
+// lines. The rest is stored in a file for every 65,536 lines, of half a MiB plus its table. The files
+// are derived entirely from the logs: deleting them loses nothing, and a damaged one is rebuilt.
 type Index struct {
 	dir        string
 	logger     *slog.Logger
@@ -51,6 +52,7 @@ type logIndex struct {
 	gapLogged sync.Once
 	suspects  suspects
 	scrub     scrub
+	owner     atomic.Pointer[Owner] // nil unless the log is a copy
 
 	mu   sync.Mutex
 	live *segment // guarded by mu: the segment that events are added to
@@ -70,6 +72,9 @@ type segmentInfo struct {
 	number uint64
 	times  span // of all its events
 	stored bool // in a file
+	// hasTable is set if the file has a table of callers, and skipped is what that lacks.
+	hasTable bool
+	skipped  lineGap
 }
 
 func (k segmentInfo) compare(number uint64) int { return cmp.Compare(k.number, number) }
@@ -140,7 +145,7 @@ func (l *logIndex) open() {
 	if n := len(l.finished); n > 0 {
 		start = max(start, l.finished[n-1].number+1)
 	}
-	l.live = newSegment(start)
+	l.live = l.startSegment(start)
 }
 
 // last returns the last line of a log that was added.
@@ -172,6 +177,9 @@ func (l *logIndex) add(e *Event) {
 		l.suspect(e.Seq - 1)
 	}
 	l.moveTo(number)
+	if t := l.live.callers; t != nil && e.Seq <= t.last { // the log was truncated
+		l.recountLive(e.Seq - 1)
+	}
 	l.live.add(block, e)
 	l.last = e.Seq
 	l.wake()
@@ -200,7 +208,7 @@ func (l *logIndex) moveTo(number uint64) {
 	switch {
 	case number > l.live.number:
 		l.store(l.live)
-		l.live = newSegment(number)
+		l.live = l.startSegment(number)
 	case number < l.live.number: // the log was truncated
 		l.dropFrom(number)
 		l.live = l.read(number)
@@ -212,7 +220,7 @@ func (l *logIndex) rewind(number uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.dropFrom(number)
-	l.live, l.last, l.passed = newSegment(number), 0, 0
+	l.live, l.last, l.passed = l.startSegment(number), 0, 0
 }
 
 // wake ends the wait of the searches whose lines have been added. l.mu must be held.
@@ -262,14 +270,28 @@ func (l *logIndex) catchUp(ctx context.Context, head uint64) error {
 	}
 }
 
+// startSegment returns an empty segment. An offline search needs no table of callers.
+func (l *logIndex) startSegment(number uint64) *segment {
+	s := newSegment(number)
+	if !l.readOnly {
+		s.callers = newTable(l.start(number))
+	}
+	return s
+}
+
 // read builds a segment from the log.
 func (l *logIndex) read(number uint64) *segment {
-	s := newSegment(number)
-	l.lines(l.start(number), segmentBlocks*l.blockLines, func(e *Event) {
+	s := l.startSegment(number)
+	l.fill(s, segmentBlocks*l.blockLines)
+	return s
+}
+
+// fill adds a segment's first lines to it.
+func (l *logIndex) fill(s *segment, count uint64) {
+	l.lines(l.start(s.number), count, func(e *Event) {
 		_, block := l.segmentOf(e.Seq)
 		s.add(block, e)
 	})
-	return s
 }
 
 // lines calls see for the events of up to count lines that follow after, and notes the unreadable ones.

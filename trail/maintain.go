@@ -11,7 +11,7 @@ import (
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
-// make builds a segment that has no file, stores it and returns it.
+// make builds a segment from the log, stores it and returns it.
 func (l *logIndex) make(number uint64) *segment {
 	l.buildMu.Lock()
 	defer l.buildMu.Unlock()
@@ -72,6 +72,7 @@ func (l *logIndex) maintain(ctx context.Context) {
 		return
 	}
 	l.drop(oldest)
+	l.dropOutdated(l.firstLine())
 	l.updateSuspects()
 	l.scrubNext(oldest)
 	for ctx.Err() == nil {
@@ -81,7 +82,7 @@ func (l *logIndex) maintain(ctx context.Context) {
 		}
 		began := time.Now()
 		l.make(number)
-		if again, _ := l.missing(oldest); again == number {
+		if again, ok := l.missing(oldest); ok && again == number {
 			return // it could not be written
 		}
 		sleep.For(ctx, pauseRatio*time.Since(began))

@@ -83,9 +83,10 @@ func (x *Index) Scan(ctx context.Context, q *Query, visit func(*Event)) (since i
 }
 
 func (x *Index) search(ctx context.Context, q *Query, visit func(*Event)) (Page, error) {
-	x.mu.Lock()
-	logs := slices.Collect(maps.Values(x.logs))
-	x.mu.Unlock()
+	logs, err := x.currentLogs(ctx)
+	if err != nil {
+		return Page{}, err
+	}
 	s := &search{Query: q, top: q.To, shown: map[string]bool{}, visit: visit}
 	if s.top == 0 {
 		s.top = math.MaxInt64
@@ -93,17 +94,27 @@ func (x *Index) search(ctx context.Context, q *Query, visit func(*Event)) (Page,
 	if q.Before != nil {
 		s.top = min(s.top, q.Before.Time)
 	}
+	for _, l := range logs {
+		s.begin(l)
+	}
+	return s.run(ctx)
+}
+
+// currentLogs returns the logs, once the Index has all lines that they have now.
+func (x *Index) currentLogs(ctx context.Context) ([]*logIndex, error) {
+	x.mu.Lock()
+	logs := slices.Collect(maps.Values(x.logs))
+	x.mu.Unlock()
 	heads := make([]uint64, len(logs))
 	for i, l := range logs { // the logs catch up concurrently
 		heads[i] = l.request()
 	}
 	for i, l := range logs {
 		if err := l.catchUp(ctx, heads[i]); err != nil {
-			return Page{}, err
+			return nil, err
 		}
-		s.begin(l)
 	}
-	return s.run(ctx)
+	return logs, nil
 }
 
 // A search is a running Query. It examines parts of logs in the order of their newest events, and

@@ -29,6 +29,8 @@ type segment struct {
 	times  [segmentBlocks]span
 	pages  [segmentPages]page
 	added  [40]lastValue // by their position among an event's terms
+	// callers is nil unless the segment is being built from records alone.
+	callers *table
 }
 
 // A lastValue is a term of the previous event. It saves hashing, since most events have the same
@@ -83,6 +85,9 @@ func slotOf(a Attribute, value []byte) slot {
 
 // add adds an event of a block.
 func (s *segment) add(block int, e *Event) {
+	if s.callers != nil {
+		s.callers.add(block, e)
+	}
 	s.times[block].add(span{e.Time, e.Time})
 	bit, position := uint64(1)<<block, uint(0)
 	e.terms(func(a Attribute, value []byte) {
@@ -108,8 +113,8 @@ func (p *page) blocks(at slot) uint64 {
 	return found
 }
 
-// A segment file consists of a header and the pages, each followed by a checksum. Numbers are
-// little-endian.
+// A segment file consists of a header and the pages, each followed by a checksum. The table of
+// callers comes last, if there is one. Numbers are little-endian.
 const (
 	// segmentMagic must change whenever Event.terms does. A file with a different magic is rebuilt
 	// from the log.
@@ -139,7 +144,10 @@ func (s *segment) write(out io.Writer) error {
 			return err
 		}
 	}
-	return nil
+	if s.callers == nil {
+		return nil
+	}
+	return s.callers.write(out, s.number)
 }
 
 // appendSum appends the checksum of b, combined with n, the number of the segment or page.

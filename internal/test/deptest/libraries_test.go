@@ -39,7 +39,7 @@ var libraries = map[string][]string{
 	// that are not in the specification.
 	"github.com/pires/go-proxyproto":      {"httpapi"},
 	"github.com/prometheus/client_golang": {"internal/node", "httpapi", "service", "cluster", "cluster/gossip", "audit", "audit/nodelogs", "delivery", "internal/apitls", "internal/kmip/kmipserver", "xksclient"},
-	"github.com/klauspost/compress":       {"audit", "audit/nodelogs", "internal/test/canary"},
+	"github.com/klauspost/compress":       {"audit", "audit/nodelogs", "internal/test/canary", "trail"},
 	"github.com/ovh/kmip-go":              {"internal/handlers/kmipapi", "internal/test/kept", "test/deny"},
 	"github.com/tidwall/btree":            {"fsm"},
 	"go.etcd.io/bbolt":                    {"cluster/raftstore", "usage"},

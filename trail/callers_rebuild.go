@@ -1,0 +1,99 @@
+package trail
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+)
+
+// maxTableAge is the age up to which Run builds missing tables. No route asks for older callers.
+const maxTableAge = 90 * 24 * time.Hour
+
+// withoutTable returns the newest segment whose table should be built now. The tables of a busy copy
+// wait, so that they cost no throughput.
+func (l *logIndex) withoutTable(oldest uint64) (number uint64, ok bool) {
+	if owner := l.owner.Load(); owner != nil && owner.Busy() {
+		return 0, false
+	}
+	since := time.Now().Add(-maxTableAge).Unix()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, k := range slices.Backward(l.finished) {
+		if !k.hasTable && k.number >= oldest && k.times.last >= since {
+			return k.number, true
+		}
+	}
+	return 0, false
+}
+
+// forgetTable makes Run rebuild a segment whose table cannot be read.
+func (l *logIndex) forgetTable(number uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	at, exists := slices.BinarySearchFunc(l.finished, number, segmentInfo.compare)
+	if exists && l.finished[at].hasTable {
+		l.finished = slices.Clone(l.finished)
+		l.finished[at].hasTable = false
+	}
+}
+
+// dropOutdated discards what was indexed without some lines that the log has again. Index.Gaps no
+// longer reports them, so the tables would pass for complete.
+func (l *logIndex) dropOutdated(firstLine uint64) {
+	l.mu.Lock()
+	finished := l.finished
+	var skippedLive lineGap
+	if t := l.live.callers; t != nil {
+		skippedLive = t.skipped
+	}
+	l.mu.Unlock()
+	probe := gapProbe{dir: l.Dir, readable: firstLine}
+	for _, k := range finished {
+		if probe.hasLineIn(k.skipped) {
+			l.dropSegment(k)
+		}
+	}
+	if probe.hasLineIn(skippedLive) {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.recountLive(l.last)
+	}
+}
+
+// A gapProbe examines a log's gaps in ascending order, with one read for a gap of many segments.
+type gapProbe struct {
+	dir      string
+	readable uint64 // the first readable line from the start of the previous gap on
+}
+
+func (p *gapProbe) hasLineIn(gap lineGap) bool {
+	if gap.next <= p.readable {
+		return false
+	}
+	e, ok := eventAfter(p.dir, gap.after)
+	p.readable = max(p.readable, e.Seq)
+	return ok && e.Seq < gap.next
+}
+
+// dropSegment forgets a finished segment and deletes its file, unless it has been rebuilt meanwhile.
+func (l *logIndex) dropSegment(k segmentInfo) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	at := slices.Index(l.finished, k)
+	if at < 0 {
+		return
+	}
+	if k.stored && !l.readOnly {
+		_ = os.Remove(filepath.Join(l.files, k.name())) // store reports a directory that cannot be written
+	}
+	l.finished = slices.Delete(slices.Clone(l.finished), at, at+1)
+}
+
+// recountLive builds the live segment's table again, from its lines up to last. l.mu must be held.
+func (l *logIndex) recountLive(last uint64) {
+	start := l.start(l.live.number)
+	l.live.callers = newTable(start)
+	l.fill(l.live, max(last, start)-start)
+	l.live.callers.skipTo(last + 1)
+}
