@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/kmsd/kmsd/iam"
@@ -24,6 +25,8 @@ type Replay struct {
 	differing         []differingStatement
 	// The caller's permissions to read facts about the key.
 	readsTags, readsAliases, describes bool
+	// hasSelectiveGrant caches findSelectiveGrant.
+	hasSelectiveGrant func() bool
 	// holders caches what the caller may read of users and roles, by their unique IDs.
 	holders map[string]holderAccess
 	// verdicts caches the changes of calls whose records differ only in their time and IDs.
@@ -38,6 +41,7 @@ type verdict struct {
 	isCall  bool // a policy of the key was evaluated
 	changes []admin.PolicyChange
 	timed   bool // a condition tested the time
+	varies  bool // other calls of the record's group may have another verdict
 }
 
 // Replay begins a replay for the call's first key. It returns the errors of PutKeyPolicy for an invalid
@@ -55,6 +59,7 @@ func (r *Request) Replay(text string) (*Replay, error) {
 	p.readsTags = r.May("kms:ListResourceTags", p.key.ARN)
 	p.readsAliases = r.May("kms:ListAliases", "*")
 	p.describes = r.May(describeKey, p.key.ARN)
+	p.hasSelectiveGrant = sync.OnceValue(p.findSelectiveGrant)
 	return p, p.compile(text)
 }
 
@@ -80,25 +85,34 @@ func (p *Replay) compile(text string) error {
 	return err
 }
 
-// Add replays the record of an event of the key's account. Records must come newest first. It reports
-// false, and ignores the record, if the response is full.
+// Add replays the record of an event of the key's account. It reports false, and ignores the record, if
+// the response is full.
 func (p *Replay) Add(line []byte, at time.Time) (bool, error) {
+	decided, err := p.AddGroup(line, at, 1)
+	return decided > 0, err
+}
+
+// AddGroup is like Add, for the last record of a trail.CallGroup with so many calls. It returns how many
+// of them it has decided: all, only this one, or none if the response is full.
+func (p *Replay) AddGroup(line []byte, at time.Time, calls int) (decided int, err error) {
 	id := fingerprint(line)
 	v, known := p.verdicts[id]
 	if !known {
-		var err error
 		if v, err = p.replay(line); err != nil {
-			return false, err
+			return 0, err
 		}
 		if !v.timed {
 			p.verdicts[id] = v
 		}
 	}
 	if !p.fits(v.changes) {
-		return false, nil
+		return 0, nil
 	}
-	p.count(v, line, at)
-	return true, nil
+	if v.varies {
+		calls = 1
+	}
+	p.count(v, line, at, calls)
+	return calls, nil
 }
 
 // fingerprint hashes a record without its time, its IDs and its position in the log. The names that it
@@ -132,23 +146,28 @@ func (p *Replay) fits(changes []admin.PolicyChange) bool {
 	return added == nil || p.budget.Take(added...)
 }
 
-func (p *Replay) count(v verdict, line []byte, at time.Time) {
+func (p *Replay) count(v verdict, line []byte, at time.Time, calls int) {
 	if !v.isCall {
 		return
 	}
-	p.out.Calls++
+	p.out.Calls += calls
 	p.out.Oldest = &at
 	if len(v.changes) == 0 {
-		p.out.Unchanged++
+		p.out.Unchanged += calls
 	}
 	for _, change := range v.changes {
 		name := groupOf(&change)
 		if _, ok := p.groups[name]; !ok {
-			rec, _ := parseRecord(line) // a record with the same fingerprint was parsed
-			change.LastTime, change.LastEventID = at, rec.EventID
-			p.groups[name], p.out.Changes = len(p.out.Changes), append(p.out.Changes, change)
+			p.groups[name] = len(p.out.Changes)
+			p.out.Changes = append(p.out.Changes, change)
 		}
-		p.out.Changes[p.groups[name]].Count++
+		total := &p.out.Changes[p.groups[name]]
+		total.Count += calls
+		if at.After(total.LastTime) {
+			rec, _ := parseRecord(line) // a record with the same fingerprint was parsed
+			total.LastTime = at
+			total.LastEventID = rec.EventID
+		}
 	}
 }
 
@@ -183,7 +202,9 @@ func (p *Replay) replay(line []byte) (v verdict, err error) {
 		if err != nil {
 			return v, err
 		}
-		v.isCall, v.timed = true, v.timed || c.timed
+		v.isCall = true
+		v.timed = v.timed || c.timed
+		v.varies = v.varies || c.varies || c.sessionMatters()
 		if change != nil && (len(v.changes) == 0 || v.changes[0].Action != change.Action) {
 			v.changes = append(v.changes, *change)
 		}

@@ -28,6 +28,8 @@ type comparison struct {
 	// timed is set once a condition has tested the time. unknown collects the unknown condition keys.
 	timed   bool
 	unknown map[string]bool
+	// varies is set once the result depends on something that can differ within the call's group.
+	varies bool
 }
 
 func (p *Replay) newComparison(rec *recorded, op *Row, rule *keyRule) *comparison {
@@ -41,10 +43,12 @@ func (p *Replay) newComparison(rec *recorded, op *Row, rule *keyRule) *compariso
 	}
 	denied, resource, reason := rec.denial()
 	c.denied, c.reason = denied == rule.Action && (resource == "" || resource == p.key.ARN), reason
+	c.varies = rec.denied() // the reasons can differ
 	c.passed = !rec.denied() && rec.ErrorCode != kms.CodeInvalidGrantToken && rec.ErrorCode != kms.CodeNotFound
 	recordedValue := c.base.context.override
 	c.base.context.override = func(values *conditions, name string) ([]string, bool) {
 		c.timed = c.timed || name == "aws:currenttime" || name == "aws:epochtime"
+		c.varies = c.varies || !isConstantInGroup(values, name)
 		hidesGroups := c.holder.missing != "" && values.r.Principal.Type == kms.PrincipalUser
 		if p.hides(name, c.holder) || (name == groupIDsKey && hidesGroups) {
 			return iam.Unknowable, true
@@ -129,8 +133,15 @@ func (c *comparison) run() (*admin.PolicyChange, error) {
 	if err != nil {
 		return nil, err
 	}
+	// If no differing statement applies, it does not matter what the decisions depended on.
+	decisionsVary := c.varies
+	c.varies = false
 	x := trials[0].after.worst
-	if c.deniedByOwnPolicies() || !slices.ContainsFunc(c.differing, func(s differingStatement) bool { return s.applies(x, false) }) {
+	if !slices.ContainsFunc(c.differing, func(s differingStatement) bool { return s.applies(x, false) }) {
+		return nil, nil
+	}
+	c.varies = c.varies || decisionsVary || c.grantsMatter()
+	if c.deniedByOwnPolicies() {
 		return nil, nil
 	}
 	trials = c.explaining(trials)

@@ -36,7 +36,7 @@ func (n *Node) openPipeline(registry Registry) {
 		WebIdentity:  verifier,
 		SignOn:       cfg.Console.SignOn(),
 		LookupEvents: n.index.Search,
-		Records:      inventory.Records{Scan: n.index.Scan, Missing: n.missingBetween, Beginning: n.auditBeginning},
+		Records:      inventory.Records{Scan: n.index.Scan, Callers: n.index.Callers, Missing: n.missingBetween, Beginning: n.auditBeginning},
 		Refusals:     &n.deadlines.refusals,
 		Admin:        n.adminBackend(),
 		SearchAudit:  n.searchAudit,

@@ -71,9 +71,11 @@ func ownEvents(r *service.Request, since time.Time, also trail.Condition) *trail
 	}}
 }
 
+var errNoSearch = &kms.Error{Code: kms.CodeUnsupportedOperation, Message: "Audit log search is not available on this node."}
+
 func (cfg Config) search(ctx context.Context, q *trail.Query) (trail.Page, error) {
 	if cfg.LookupEvents == nil {
-		return trail.Page{}, &kms.Error{Code: kms.CodeUnsupportedOperation, Message: "Audit log search is not available on this node."}
+		return trail.Page{}, errNoSearch
 	}
 	page, err := cfg.LookupEvents(ctx, q)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/internal/handlers/inventory"
 	"github.com/kmsd/kmsd/internal/handlers/keyshare"
 	"github.com/kmsd/kmsd/internal/handlers/pagetoken"
 	"github.com/kmsd/kmsd/kms"
@@ -69,6 +70,7 @@ func replayKeyPolicyOp(cfg Config) *service.Row {
 			p.String("keyId", in.KeyID)
 			audit.OptInt(p, "days", in.Days)
 			p.OptString("marker", in.Marker)
+			p.OptBool("byCaller", in.ByCaller)
 		},
 		Read: cfg.replayKeyPolicy,
 	}.Row()
@@ -76,6 +78,8 @@ func replayKeyPolicyOp(cfg Config) *service.Row {
 
 const (
 	defaultReplayDays = 7
+	// defaultCallerDays includes the last run of a monthly job.
+	defaultCallerDays = 35
 	// A page of a replay ends after replayEvents or replayTime. They are read replayBatch at a time.
 	replayEvents = 50_000
 	replayTime   = 500 * time.Millisecond
@@ -87,9 +91,14 @@ const (
 	noteState      = "Calls are rebuilt from their audit records and decided with the current identity policies, grants and tags."
 	noteExternal   = "Denied calls from other accounts are not in this account's records, so those callers never appear as newly allowed."
 	noteIncomplete = "This node lacks some audit records of the period."
+	noteExpired    = "This node's audit log has no complete records before this period. The setting audit.keep limits its retention."
+	noteTruncated  = "The audit log is not fully indexed, so calls before this period may be missing."
 )
 
 func (cfg Config) replayKeyPolicy(ctx context.Context, r *service.Request, in *wire.ReplayKeyPolicyRequest) (*wire.ReplayKeyPolicyResponse, error) {
+	if in.ByCaller != nil && *in.ByCaller {
+		return cfg.replayByCaller(ctx, r, in)
+	}
 	days := *cmp.Or(in.Days, new(defaultReplayDays))
 	since := time.UnixMilli(r.Now).UTC().AddDate(0, 0, -days).Truncate(time.Second)
 	q := ownEvents(r, since, trail.Condition{Attribute: trail.ResourceName, Values: []string{r.Keys[0].ARN}})
@@ -107,11 +116,23 @@ func (cfg Config) replayKeyPolicy(ctx context.Context, r *service.Request, in *w
 		return nil, err
 	}
 	out := replay.Result()
-	out.Since, out.NextMarker, out.Notes = since, replayMarker(next), []string{noteState, noteExternal}
-	if cfg.MissingRecords != nil && len(cfg.MissingRecords(r.View, since.Unix(), 0)) > 0 {
+	out.NextMarker = replayMarker(next)
+	cfg.describePeriod(out, r, since.Unix())
+	return out, nil
+}
+
+// describePeriod sets the period and the notes of a replay of the records from since on.
+func (cfg Config) describePeriod(out *wire.ReplayKeyPolicyResponse, r *service.Request, since int64) {
+	records := inventory.Records{Missing: cfg.MissingRecords, Beginning: cfg.Beginning}
+	covered := records.Coverage(r.View, since, r.Now/1000)
+	out.Since = covered.Since
+	out.Incomplete = covered.Incomplete
+	out.Notes = []string{noteState, noteExternal}
+	if covered.Expired {
+		out.Notes = append(out.Notes, noteExpired)
+	} else if covered.Incomplete {
 		out.Notes = append(out.Notes, noteIncomplete)
 	}
-	return out, nil
 }
 
 // replayPage replays events until the page is full. It returns where the next page begins, or nil after

@@ -136,9 +136,14 @@ var replayRights = []string{allow("cloudtrail:LookupEvents", "*", ""), allow("km
 
 func TestReplayNeedsItsPermissions(t *testing.T) {
 	t.Parallel()
+	t.Run("in pages", func(t *testing.T) { testReplayPermissions(t, false) })
+	t.Run("by caller", func(t *testing.T) { testReplayPermissions(t, true) })
+}
+
+func testReplayPermissions(t *testing.T, byCaller bool) {
 	s := start(t)
 	key := tenantKey(t, s, delegation)
-	in := obj{"keyId": key, "policy": policyOf(delegation)}
+	in := obj{"keyId": key, "policy": policyOf(delegation), "byCaller": byCaller}
 	for i := range replayRights {
 		user, _ := s.NewUser(t, tenant, fmt.Sprint("/lacks-", i), slices.Delete(slices.Clone(replayRights), i, i+1)...)
 		wantErrorCode(t, callAccess(t, s, user, "ReplayKeyPolicy", in), "AccessDeniedException")
@@ -152,7 +157,7 @@ func TestReplayNeedsItsPermissions(t *testing.T) {
 
 	s.NewUser(t, testkit.Account, "/partner")
 	for _, name := range []string{foreignIAM + "user/partner", foreignIAM + "user/nobody", tenantIAM + "user/nobody"} {
-		in := obj{"keyId": key, "policy": policyOf(keyStatement("Allow", name, "kms:*", ""))}
+		in := obj{"keyId": key, "policy": policyOf(keyStatement("Allow", name, "kms:*", "")), "byCaller": byCaller}
 		wantErrorCode(t, callAccess(t, s, auditor, "ReplayKeyPolicy", in), "AccessDeniedException")
 	}
 }

@@ -62,13 +62,18 @@ func form(params ...string) string {
 // assume returns a session of a role.
 func assume(t *testing.T, s *testkit.Solo, by testkit.Caller, role string, params ...string) testkit.Caller {
 	t.Helper()
-	a := s.Raw(t, by, "sts", "AssumeRole", form(append(params, "RoleArn", role, "RoleSessionName", "ci")...))
+	return sessionOf(t, s.Raw(t, by, "sts", "AssumeRole", form(append(params, "RoleArn", role, "RoleSessionName", "ci")...)))
+}
+
+// sessionOf returns the credentials in a response of STS.
+func sessionOf(t *testing.T, a testkit.Answer) testkit.Caller {
+	t.Helper()
 	var out struct {
 		ID    string `xml:"Credentials>AccessKeyId"`
 		Token string `xml:"Credentials>SessionToken"`
 	}
 	if a.Refusal != nil || xml.Unmarshal(a.Raw, &out) != nil {
-		t.Fatalf("AssumeRole: %v %v", a.Refusal, a.Err)
+		t.Fatalf("no credentials: %v %v", a.Refusal, a.Err)
 	}
 	return testkit.Caller{AccessKey: out.ID, Region: testkit.Region, Token: kms.SessionToken(out.Token)}
 }

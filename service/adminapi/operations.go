@@ -111,6 +111,10 @@ type Config struct {
 	// MissingRecords lists the parts of logs that this node lacks in a period, in Unix seconds. It may
 	// be nil.
 	MissingRecords func(view *fsm.View, from, to int64) []wire.MissingRecords
+	// Callers is like trail.Index.Callers. If it is nil, a replay by caller fails as unsupported.
+	Callers func(context.Context, trail.CallerQuery, func(trail.CallerRow)) (since int64, err error)
+	// Beginning is like trail.Beginning. It may be nil.
+	Beginning func() int64
 }
 
 type api struct {

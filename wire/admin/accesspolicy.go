@@ -78,15 +78,18 @@ type TextPosition struct {
 type ReplayKeyPolicyRequest struct {
 	KeyID  string `json:"keyId"` // a key ID or ARN
 	Policy string `json:"policy"`
-	Days   *int   `json:"days,omitempty"` // 1 to 90; the default is 7
+	Days   *int   `json:"days,omitempty"` // 1 to 90; the default is 7, or 35 with ByCaller
 	// Marker is the NextMarker of the previous page; nil for the first one.
 	Marker *string `json:"marker,omitempty"`
+	// ByCaller covers the whole period in one response, and takes no Marker. It decides similar calls of
+	// a caller together where it can, and reports those that it had no time for as unchecked.
+	ByCaller *bool `json:"byCaller,omitempty"`
 }
 
 // ReplayKeyPolicyResponse covers one page of calls, the newest first. Several pages can have a change
 // for the same principal and action.
 type ReplayKeyPolicyResponse struct {
-	Since time.Time `json:"since"` // the start of the period
+	Since time.Time `json:"since"` // the start of the period that is covered
 	// Calls is the number of calls on this page. Unchanged of them are decided as before.
 	Calls      int            `json:"calls"`
 	Unchanged  int            `json:"unchanged"`
@@ -94,6 +97,20 @@ type ReplayKeyPolicyResponse struct {
 	Changes    []PolicyChange `json:"changes"`
 	Notes      []string       `json:"notes"` // sentences for people
 	NextMarker string         `json:"nextMarker,omitempty"`
+	// Incomplete is set if records of the requested period are missing or were not read. Notes says why.
+	Incomplete bool `json:"incomplete,omitempty"`
+	// UncheckedCalls counts the calls that a replay by caller did not decide. They are not among Calls.
+	// Unchecked lists up to 200 of their callers and operations, the rarest first.
+	UncheckedCalls int               `json:"uncheckedCalls,omitempty"`
+	Unchecked      []UncheckedCaller `json:"unchecked,omitempty"`
+}
+
+// An UncheckedCaller has Calls of an operation, of which a replay decided only Checked.
+type UncheckedCaller struct {
+	Principal string `json:"principal"` // as in KeyCaller
+	Operation string `json:"operation"`
+	Checked   int    `json:"checked"`
+	Calls     int    `json:"calls"`
 }
 
 // The values of PolicyChange.Effect.
@@ -158,6 +175,7 @@ func (v *ReplayKeyPolicyRequest) Decode(body []byte) error {
 		member{"policy", func(r *wire.Reader) { v.Policy = r.Text() }},
 		member{"days", func(r *wire.Reader) { v.Days = r.Int() }},
 		member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }},
+		member{"byCaller", func(r *wire.Reader) { v.ByCaller = r.Bool() }},
 	))
 }
 

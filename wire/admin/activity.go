@@ -7,12 +7,12 @@ import (
 )
 
 // GetKeyActivityRequest is POST /v1/key-activity. It summarizes the caller's account's audit
-// records of one key.
+// records of one key or secret.
 type GetKeyActivityRequest struct {
-	// KeyID is a key ARN, or the ID of a key in the caller's account and Region.
+	// KeyID is the ARN of a key or secret, or the ID of a key in the caller's account and Region.
 	KeyID string `json:"keyId"`
 	// Since and Until are inclusive bounds, in Unix seconds. The defaults are seven days before
-	// Until, and now.
+	// Until, and now. The period is rounded outward to whole hours.
 	Since *int64 `json:"since,omitempty"`
 	Until *int64 `json:"until,omitempty"`
 	// Interval is the length of a bucket: "hour" (the default) or "day", in UTC.
@@ -22,7 +22,8 @@ type GetKeyActivityRequest struct {
 // GetKeyActivityResponse counts the calls on a key.
 type GetKeyActivityResponse struct {
 	KeyARN string `json:"keyArn"`
-	// Since and Until are the period that the counts cover.
+	// Since and Until are the period that the counts cover. If Since is later than requested, they also
+	// include the earlier calls that were found.
 	Since    time.Time `json:"since"`
 	Until    time.Time `json:"until"`
 	Interval string    `json:"interval"`
@@ -41,6 +42,8 @@ type GetKeyActivityResponse struct {
 	Truncated bool `json:"truncated,omitempty"`
 	// Incomplete is set if this node lacks a part of some node's audit log in the period.
 	Incomplete bool `json:"incomplete,omitempty"`
+	// Expired is set with Incomplete if the only reason is that a log begins at Since.
+	Expired bool `json:"expired,omitempty"`
 }
 
 // A KeyWorkload is of the Kind "volume" or "kubernetes". A Kubernetes cluster's Name is its plugin's principal.
@@ -78,9 +81,15 @@ type ActivityBucket struct {
 type KeyCaller struct {
 	// Principal is the ARN of a user or a role, the name of a service, or the ID of another account.
 	Principal string `json:"principal"`
+	// A secret's callers are also divided by the person behind a session, who has one of Email, Subject
+	// and UserName, and by the service that called for them.
+	Email     string `json:"email,omitempty"`
+	Subject   string `json:"subject,omitempty"`
+	UserName  string `json:"userName,omitempty"`
+	InvokedBy string `json:"invokedBy,omitempty"`
 	CallCounts
 	LastCall time.Time `json:"lastCall"`
-	// LastUse is the time of the last successful cryptographic operation.
+	// LastUse is the time of the last successful cryptographic operation, or read of a secret's value.
 	LastUse time.Time `json:"lastUse,omitzero"`
 }
 

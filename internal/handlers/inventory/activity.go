@@ -7,22 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/wire/admin"
 )
-
-// Records gives access to the audit records of all nodes.
-type Records struct {
-	// Scan visits events, as trail.Index.Scan does.
-	Scan func(context.Context, *trail.Query, func(*trail.Event)) (since int64, err error)
-	// Missing lists the parts of logs that this node lacks in a period, given in Unix seconds.
-	Missing func(view *fsm.View, from, to int64) []admin.MissingRecords
-	// Beginning returns the time of the oldest record, in Unix seconds.
-	Beginning func() int64
-}
 
 // These are in seconds.
 const (
@@ -38,13 +27,18 @@ func checkActivity(in *admin.GetKeyActivityRequest, now int64) error {
 	arn, _ := kms.ParseARN(in.KeyID)
 	id, isKey := strings.CutPrefix(arn.Resource, "key/")
 	isKeyARN := isKey && kms.ValidKeyID(id) && in.KeyID == kms.KeyARN(arn.Region, arn.Account, id)
-	if !isKeyARN && !kms.ValidKeyID(in.KeyID) {
-		return invalid("The value at 'keyId' is neither a key ID nor a key ARN.")
+	if !isKeyARN && !isSecretARN(in.KeyID) && !kms.ValidKeyID(in.KeyID) {
+		return invalid("The value at 'keyId' is neither a key ID nor the ARN of a key or secret.")
 	}
 	if since, until := periodOf(in, now); since > until {
 		return invalid("The period must begin before it ends, and include a part of the last 90 days.")
 	}
 	return nil
+}
+
+func isSecretARN(text string) bool {
+	arn, _ := kms.ParseARN(text)
+	return arn.Service == "secretsmanager" && strings.HasPrefix(arn.Resource, "secret:")
 }
 
 // periodOf returns the part of the requested period that can have records, in Unix seconds.
@@ -59,93 +53,43 @@ func (records Records) keyActivity(ctx context.Context, r *service.Request, in *
 	if kms.ValidKeyID(arn) {
 		arn = kms.KeyARN(r.Region, r.Principal.Account, arn)
 	}
-	q := &trail.Query{Conditions: []trail.Condition{
-		{Attribute: trail.Account, Values: []string{r.Principal.Account}},
-		{Attribute: trail.ResourceName, Values: []string{arn}},
-	}}
-	q.From, q.To = periodOf(in, r.Now)
-	found := newCollector(r)
-	since, err := records.Scan(ctx, q, found.add)
+	now := r.Now / 1000
+	from, to := periodOf(in, r.Now)
+	q := trail.CallerQuery{Account: r.Principal.Account, ARN: arn, From: FirstHour(from, now), To: to}.WholeHours()
+	until := min(q.To, now)
+	out := &admin.GetKeyActivityResponse{KeyARN: arn, Until: time.Unix(until, 0).UTC(), Interval: valueOr(in.Interval, "hour")}
+	regions := regionFilter{lookUp: r.Permission("cloudtrail", "LookupEvents"), decisions: map[string]bool{}}
+	counts := newSummary(out)
+	since, err := records.Callers(ctx, q, func(row trail.CallerRow) {
+		if regions.allows(row.Group.Region) {
+			counts.add(&row)
+		}
+	})
 	if err != nil {
-		return nil, fmt.Errorf("%w: searching for events: %w", kms.ErrUnavailable, err)
+		return nil, fmt.Errorf("%w: searching for callers: %w", kms.ErrUnavailable, err)
 	}
-	out := &admin.GetKeyActivityResponse{
-		KeyARN: arn, Since: time.Unix(since, 0).UTC(), Until: time.Unix(q.To, 0).UTC(), Interval: valueOr(in.Interval, "hour"),
-		Truncated: since > q.From, Incomplete: len(records.Missing(r.View, since, q.To)) > 0,
-	}
-	summarize(out, found.calls)
-	out.Workloads, out.MoreWorkloads = found.workloads.list(), found.workloads.more
-	return out, found.err
+	counts.finish()
+	covered := records.Coverage(r.View, since, until)
+	out.Since, out.Incomplete, out.Expired = covered.Since, covered.Incomplete, covered.Expired
+	out.Truncated = since > q.From
+	return out, regions.err
 }
 
-// A call is what the counts need of an audit record.
-type call struct {
-	time                 int64
-	operation, principal string
-	failed               bool
+// A regionFilter decides LookupEvents once for each Region. A key's records are in its own Region,
+// except those of XKS requests.
+type regionFilter struct {
+	lookUp    *service.OperationPermission
+	decisions map[string]bool
+	err       error
 }
 
-// A collector gathers the calls that the caller may look up.
-type collector struct {
-	calls     []call
-	workloads workloads
-	// A key's records are in its own Region, except those of XKS requests. regions has the decision
-	// on LookupEvents for each Region that occurred.
-	lookUp  *service.OperationPermission
-	regions map[string]bool
-	// writes has the event IDs of writes, which can be in the logs of two nodes.
-	writes map[string]bool
-	texts  map[string]string
-	err    error
-}
-
-func newCollector(r *service.Request) *collector {
-	return &collector{
-		lookUp:    r.Permission("cloudtrail", "LookupEvents"),
-		workloads: workloads{last: map[admin.KeyWorkload]int64{}},
-		regions:   map[string]bool{}, writes: map[string]bool{}, texts: map[string]string{},
-	}
-}
-
-func (c *collector) add(e *trail.Event) {
-	if !c.mayLookUp(c.intern(e.Region)) || c.writes[string(e.ID)] {
-		return
-	}
-	if !e.ReadOnly {
-		c.writes[string(e.ID)] = true
-	}
-	c.workloads.add(e)
-	c.calls = append(c.calls, call{e.Time, c.intern(e.Name), c.intern(principalOf(&e.Caller)), e.ErrorCode != nil})
-}
-
-func (c *collector) mayLookUp(region string) bool {
-	allowed, decided := c.regions[region]
+func (f *regionFilter) allows(region string) bool {
+	allowed, decided := f.decisions[region]
 	if !decided {
 		var err error
-		allowed, err = c.lookUp.InRegion(region)
-		c.regions[region], c.err = allowed, cmp.Or(c.err, err)
+		allowed, err = f.lookUp.InRegion(region)
+		f.decisions[region] = allowed
+		f.err = cmp.Or(f.err, err)
 	}
 	return allowed
-}
-
-func (c *collector) intern(b []byte) string {
-	text, ok := c.texts[string(b)]
-	if !ok {
-		text = string(b)
-		c.texts[text] = text
-	}
-	return text
-}
-
-// principalOf names a caller. All sessions of a role have the same name.
-func principalOf(c *trail.Caller) []byte {
-	if string(c.Type) == "AssumedRole" && len(c.RoleARN) > 0 {
-		return c.RoleARN
-	}
-	for _, name := range [...][]byte{c.ARN, c.InvokedBy, c.Account} {
-		if len(name) > 0 {
-			return name
-		}
-	}
-	return c.Type
 }

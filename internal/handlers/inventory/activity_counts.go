@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -24,16 +25,16 @@ type tally struct {
 	lastCall, lastUse int64
 }
 
-func (t *tally) add(c call) {
-	op := t.operation(c.operation)
-	t.Calls++
-	op.Calls++
-	t.lastCall = max(t.lastCall, c.time)
-	if c.failed {
-		t.Errors++
-		op.Errors++
-	} else if op.Cryptographic {
-		t.lastUse = max(t.lastUse, c.time)
+func (t *tally) add(row *trail.CallerRow) {
+	op := t.operation(row.Group.Name)
+	t.Calls += row.Calls
+	op.Calls += row.Calls
+	t.lastCall = max(t.lastCall, row.LastTime)
+	if row.Group.ErrorCode != "" {
+		t.Errors += row.Calls
+		op.Errors += row.Calls
+	} else if op.Cryptographic || op.Operation == "GetSecretValue" {
+		t.lastUse = max(t.lastUse, row.LastTime)
 	}
 }
 
@@ -58,28 +59,71 @@ func (t *tally) counts() admin.CallCounts {
 // tallies groups calls.
 type tallies[K comparable] map[K]*tally
 
-func (all tallies[K]) add(group K, c call) {
-	if all[group] == nil {
-		all[group] = new(tally)
+func (all tallies[K]) add(group K, row *trail.CallerRow) {
+	t := all[group]
+	if t == nil {
+		t = new(tally)
+		all[group] = t
 	}
-	all[group].add(c)
+	t.add(row)
 }
 
-// summarize counts the calls from out.Since on.
-func summarize(out *admin.GetKeyActivityResponse, calls []call) {
-	total := tally{CallCounts: admin.CallCounts{Operations: []admin.OperationCalls{}}}
-	buckets, callers := tallies[int64]{}, tallies[string]{}
-	since, interval := out.Since.Unix(), intervals[out.Interval]
-	for _, c := range calls {
-		if c.time >= since {
-			total.add(c)
-			buckets.add(c.time-c.time%interval, c)
-			callers.add(c.principal, c)
-		}
+// A callerName has more than a principal only for a secret.
+type callerName struct {
+	principal, invokedBy, person string
+	personKind                   trail.Detail
+}
+
+func (n callerName) compare(other callerName) int {
+	return cmp.Or(cmp.Compare(n.principal, other.principal), cmp.Compare(n.invokedBy, other.invokedBy),
+		cmp.Compare(n.person, other.person), cmp.Compare(n.personKind, other.personKind))
+}
+
+// A summary adds up the rows for a response.
+type summary struct {
+	out       *admin.GetKeyActivityResponse
+	ofSecret  bool
+	interval  int64
+	total     tally
+	buckets   tallies[int64]
+	callers   tallies[callerName]
+	workloads workloads
+}
+
+func newSummary(out *admin.GetKeyActivityResponse) *summary {
+	return &summary{
+		out: out, ofSecret: isSecretARN(out.KeyARN), interval: intervals[out.Interval],
+		total:   tally{CallCounts: admin.CallCounts{Operations: []admin.OperationCalls{}}},
+		buckets: tallies[int64]{}, callers: tallies[callerName]{}, workloads: workloads{last: map[admin.KeyWorkload]int64{}},
 	}
-	out.Operations, out.Buckets = total.counts().Operations, oldestFirst(buckets)
-	out.Callers = latestCallers(callers)
-	out.MoreCallers = len(callers) > len(out.Callers)
+}
+
+func (s *summary) add(row *trail.CallerRow) {
+	s.total.add(row)
+	s.buckets.add(row.LastTime-row.LastTime%s.interval, row)
+	g := row.Group
+	if !s.ofSecret {
+		s.callers.add(callerName{principal: g.Principal()}, row)
+		s.workloads.add(row)
+		return
+	}
+	name := callerName{cmp.Or(g.ARN, g.Account, g.Principal()), g.InvokedBy, row.Name, row.Detail}
+	if row.Detail == trail.DetailOthers {
+		name.personKind = trail.DetailNone
+		s.out.MoreCallers = true
+	}
+	s.callers.add(name, row)
+}
+
+// finish puts the counts into the response.
+func (s *summary) finish() {
+	out := s.out
+	out.Operations = s.total.counts().Operations
+	out.Buckets = oldestFirst(s.buckets)
+	out.Callers = latestCallers(s.callers)
+	out.MoreCallers = out.MoreCallers || len(s.callers) > len(out.Callers)
+	out.Workloads = s.workloads.list()
+	out.MoreWorkloads = s.workloads.more
 }
 
 func oldestFirst(buckets tallies[int64]) []admin.ActivityBucket {
@@ -92,10 +136,10 @@ func oldestFirst(buckets tallies[int64]) []admin.ActivityBucket {
 
 // latestCallers puts the key's users first, so that callers who only describe the key or are
 // refused cannot push them off the list.
-func latestCallers(callers tallies[string]) []admin.KeyCaller {
-	names := slices.SortedFunc(maps.Keys(callers), func(a, b string) int {
+func latestCallers(callers tallies[callerName]) []admin.KeyCaller {
+	names := slices.SortedFunc(maps.Keys(callers), func(a, b callerName) int {
 		x, y := callers[a], callers[b]
-		return cmp.Or(cmp.Compare(y.lastUse, x.lastUse), cmp.Compare(y.lastCall, x.lastCall), cmp.Compare(a, b))
+		return cmp.Or(cmp.Compare(y.lastUse, x.lastUse), cmp.Compare(y.lastCall, x.lastCall), a.compare(b))
 	})
 	var size service.Budget
 	list := []admin.KeyCaller{}
@@ -107,8 +151,18 @@ func latestCallers(callers tallies[string]) []admin.KeyCaller {
 	return list
 }
 
-func (t *tally) caller(name string) admin.KeyCaller {
-	return admin.KeyCaller{
-		Principal: name, CallCounts: t.counts(), LastCall: timeOf(t.lastCall * 1000), LastUse: timeOf(t.lastUse * 1000),
+func (t *tally) caller(name callerName) admin.KeyCaller {
+	c := admin.KeyCaller{
+		Principal: name.principal, InvokedBy: name.invokedBy,
+		CallCounts: t.counts(), LastCall: timeOf(t.lastCall * 1000), LastUse: timeOf(t.lastUse * 1000),
 	}
+	switch name.personKind {
+	case trail.DetailEmail:
+		c.Email = name.person
+	case trail.DetailSubject:
+		c.Subject = name.person
+	case trail.DetailUser:
+		c.UserName = name.person
+	}
+	return c
 }

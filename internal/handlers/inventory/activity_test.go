@@ -1,10 +1,12 @@
 package inventory_test
 
 import (
+	"encoding/json"
 	"testing"
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/handlers/inventory"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -93,4 +95,53 @@ func TestBadActivityRequests(t *testing.T) {
 		s.Advance(time.Second)
 		wantCode(t, s.Admin(t, testkit.Root, "GetKeyActivity", encode(t, in)), "ValidationException")
 	}
+}
+
+func TestActivityOfASecret(t *testing.T) {
+	t.Parallel()
+	s := testkit.Start(t)
+	var secret struct{ ARN string }
+	created := s.Raw(t, testkit.Root, "secretsmanager", "CreateSecret", encode(t, obj{"Name": "db", "SecretString": "v", "ClientRequestToken": keyID(1)}))
+	if err := json.Unmarshal(created.Raw, &secret); err != nil {
+		t.Fatal(created.Refusal, err)
+	}
+	in := obj{"keyId": secret.ARN}
+	wantSame(t, "use before a read", activity(t, s, testkit.Root, in).Callers[0].LastUse, time.Time{})
+	s.Raw(t, testkit.Root, "secretsmanager", "GetSecretValue", `{"SecretId":"db"}`)
+	wantSame(t, "use", activity(t, s, testkit.Root, in).Callers[0].LastUse, s.Now().Truncate(time.Second))
+	wantSame(t, "for another account", len(activity(t, s, testkit.Other, in).Callers), 0)
+	user := newUser(t, s, "auditor", allow(`"cloudtrail:LookupEvents"`, everywhere+`,"Condition":{"StringEquals":{"aws:RequestedRegion":"eu-west-1"}}`))
+	wantSame(t, "from another Region", len(activity(t, s, user.In("eu-west-1"), in).Callers), 0)
+}
+
+func TestActivityCoversWholeHoursOf90Days(t *testing.T) {
+	t.Parallel()
+	s := testkit.Start(t)
+	key := s.NewKey(t)
+	hour := s.Now().Truncate(time.Hour)
+	s.Advance(2 * time.Hour)
+	got := activity(t, s, testkit.Root, obj{"keyId": key, "since": hour.Unix() + 60, "until": hour.Unix() + 120})
+	wantSame(t, "a minute", []any{got.Since, got.Until, len(got.Callers)}, []any{hour, hour.Add(time.Hour - time.Second), 1})
+	s.Advance(90*24*time.Hour - 90*time.Minute)
+	got = activity(t, s, testkit.Root, obj{"keyId": key, "since": 1})
+	wantSame(t, "all time", []any{got.Since, got.Truncated, len(got.Callers)}, []any{hour.Add(time.Hour), false, 0})
+}
+
+func TestCoverage(t *testing.T) {
+	t.Parallel()
+	s := testkit.Start(t)
+	at := func(seconds int64) time.Time { return time.Unix(seconds, 0).UTC() }
+	coverage := func(missing ...admin.MissingRecords) inventory.Coverage {
+		return inventory.Records{
+			Missing:   func(*fsm.View, int64, int64) []admin.MissingRecords { return missing },
+			Beginning: func() int64 { return 20 },
+		}.Coverage(s.Machine.View(), 10, 90)
+	}
+	expired := admin.MissingRecords{To: new(at(30))}
+	lagging := admin.MissingRecords{From: new(at(80))}
+	wantSame(t, "a new cluster", coverage(), inventory.Coverage{Since: at(10)})
+	wantSame(t, "expired", coverage(expired), inventory.Coverage{Since: at(30), Incomplete: true, Expired: true})
+	wantSame(t, "also lagging", coverage(expired, lagging), inventory.Coverage{Since: at(30), Incomplete: true})
+	s.RestoreFromBackup(t)
+	wantSame(t, "restored", coverage(), inventory.Coverage{Since: at(20), Incomplete: true, Expired: true})
 }

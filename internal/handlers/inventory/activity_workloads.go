@@ -1,45 +1,39 @@
 package inventory
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/json"
 	"slices"
 
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-const (
-	maxWorkloads = 1000
-	// maxVolumeName is in bytes. Longer names are cut.
-	maxVolumeName = 128
-)
+const maxWorkloads = 1000
 
-// workloads recognizes the calls of kmsd disk and kmsd k8s-plugin by their encryption context.
+// workloads collects the volumes and Kubernetes clusters that use a key.
 type workloads struct {
 	last map[admin.KeyWorkload]int64 // in Unix seconds
 	more bool
 }
 
-// add also counts failed calls, because a disabled key's volumes still need it. It ignores those without permission.
-func (w *workloads) add(e *trail.Event) {
-	var in struct{ EncryptionContext map[string]string }
-	if !bytes.Contains(e.Parameters, []byte(`"kmsd:`)) || bytes.HasPrefix(e.ErrorCode, []byte("AccessDenied")) || json.Unmarshal(e.Parameters, &in) != nil {
+func (w *workloads) add(row *trail.CallerRow) {
+	switch row.Detail {
+	case trail.DetailVolume:
+		w.note(admin.KeyWorkload{Kind: "volume", Name: row.Name}, row.LastTime)
+	case trail.DetailKubernetes:
+		w.note(admin.KeyWorkload{Kind: "kubernetes", Name: row.Group.Principal()}, row.LastTime)
+	case trail.DetailOthers:
+		w.more = true
+	}
+}
+
+func (w *workloads) note(found admin.KeyWorkload, time int64) {
+	last, known := w.last[found]
+	if !known && len(w.last) == maxWorkloads {
+		w.more = true
 		return
 	}
-	name := in.EncryptionContext["kmsd:volume"]
-	found := admin.KeyWorkload{Kind: "volume", Name: name[:min(len(name), maxVolumeName)]}
-	if in.EncryptionContext["kmsd:purpose"] == "kubernetes" {
-		found = admin.KeyWorkload{Kind: "kubernetes", Name: string(principalOf(&e.Caller))}
-	}
-	switch last, known := w.last[found]; {
-	case found.Name == "":
-	case !known && len(w.last) == maxWorkloads:
-		w.more = true
-	default:
-		w.last[found] = max(last, e.Time)
-	}
+	w.last[found] = max(last, time)
 }
 
 func (w *workloads) list() (all []admin.KeyWorkload) {

@@ -90,6 +90,8 @@ func Config(b Backends) service.Config {
 				Traffic:         b.Traffic,
 				LookupEvents:    b.LookupEvents,
 				MissingRecords:  b.Records.Missing,
+				Callers:         b.Records.Callers,
+				Beginning:       b.Records.Beginning,
 			}),
 		),
 		Due:     kmsapi.Due(b.KMS),

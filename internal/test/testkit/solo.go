@@ -61,6 +61,8 @@ type Solo struct {
 	MayBeTakenOver func() bool
 	// AuditDir is the audit log's directory.
 	AuditDir string
+	// Index, if set, is searched instead of the audit log.
+	Index *trail.Index
 	// Registry has the metrics of Service.
 	Registry *prometheus.Registry
 
@@ -173,7 +175,7 @@ func (s *Solo) NewServiceWith(change func(*service.Config)) *service.Service {
 		WebIdentity:  tokens,
 		LookupEvents: s.search,
 		Records: inventory.Records{
-			Scan: s.scan, Missing: func(*fsm.View, int64, int64) []admin.MissingRecords { return nil },
+			Scan: s.scan, Callers: s.callers, Missing: func(*fsm.View, int64, int64) []admin.MissingRecords { return nil },
 			Beginning: func() int64 { return trail.Beginning([]trail.Log{{Dir: s.AuditDir}}) },
 		},
 		Admin: s.Member,
@@ -194,7 +196,14 @@ func (s *Solo) scan(ctx context.Context, q *trail.Query, visit func(*trail.Event
 	return s.indexAuditLog(ctx).Scan(ctx, q, visit)
 }
 
+func (s *Solo) callers(ctx context.Context, q trail.CallerQuery, visit func(trail.CallerRow)) (int64, error) {
+	return s.indexAuditLog(ctx).Callers(ctx, q, visit)
+}
+
 func (s *Solo) indexAuditLog(ctx context.Context) *trail.Index {
+	if s.Index != nil {
+		return s.Index
+	}
 	index := trail.NewIndex("", slog.New(slog.DiscardHandler))
 	following, end := context.WithCancel(ctx)
 	defer end()
