@@ -50,7 +50,7 @@ func (s *appSite) behindOlderRelease(route string) {
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		if r.URL.Path == route {
 			r.URL.Path += "-unknown"
-		} else if regexp.MustCompile(`"(denied|user|region)":`).Match(body) {
+		} else if regexp.MustCompile(`"(denied|user|region|byCaller)":`).Match(body) {
 			w.Header().Set("X-Amzn-Requestid", "1")
 			w.Header().Set("X-Amzn-Errortype", "SerializationException")
 			w.WriteHeader(http.StatusBadRequest)

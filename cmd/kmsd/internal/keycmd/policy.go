@@ -53,6 +53,9 @@ func (c *policyCmd) replace(ctx context.Context, std *cli.Streams, k *key, curre
 		return err
 	}
 	change.Changed = indentJSON(file.text) != indentJSON(current)
+	if change.Changed && !c.Yes {
+		change.replayed = k.replayRows(ctx, file.text)
+	}
 	if err := change.print(std, current, file.text); err != nil {
 		return err
 	}
@@ -82,6 +85,8 @@ type policyChange struct {
 	Access   *admin.AccessChanges `json:"access"` // nil if unknown
 	Dropped  []string             `json:"droppedPrincipals"`
 	Warnings []string             `json:"warnings"`
+
+	replayed [][]string
 }
 
 // print shows the statements that differ, and then, next to the question, what that means.
@@ -102,6 +107,7 @@ func (c *policyChange) print(std *cli.Streams, current, proposed string) error {
 			rows = append(rows, []string{"Not listed", fmt.Sprintf("%d more changes of access", c.Access.Omitted)})
 		}
 	}
+	rows = append(rows, c.replayed...)
 	for _, principal := range c.Dropped {
 		rows = append(rows, []string{"Left out", principal + ", which does not exist any more"})
 	}

@@ -9,17 +9,13 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/callers"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/kms"
-	"github.com/kmsd/kmsd/wire/admin"
 )
 
-const (
-	// callerDays is how far back callers count as recent.
-	callerDays = 30
-	// maxShown limits each list in a table.
-	maxShown = 20
-)
+// maxShown limits each list in a table.
+const maxShown = 20
 
 type showCmd struct{ oneKey }
 
@@ -29,7 +25,7 @@ func (c *showCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	d := k.details(ctx)
+	d := k.details(ctx, callers.Timeout)
 	return cmp.Or(ctx.Err(), c.List(std, d, d.rows()))
 }
 
@@ -41,7 +37,7 @@ type details struct {
 	Tags       partialList[tag]     `json:"tags"`
 	Replicas   partialList[replica] `json:"replicas"`
 	Shares     partialList[share]   `json:"shares"`
-	Callers    partialList[caller]  `json:"callers"`
+	Callers    callerList           `json:"callers"`
 	Secrets    partialList[string]  `json:"secrets"`
 	Parameters partialList[string]  `json:"parameters"`
 	Objects    partialList[string]  `json:"kmipObjects"`
@@ -59,16 +55,6 @@ type tag struct {
 
 func (t tag) String() string { return t.Key + "=" + t.Value }
 
-type caller admin.KeyCaller
-
-func (c caller) String() string {
-	use := "no successful use"
-	if !c.LastUse.IsZero() {
-		use = "last use " + c.LastUse.Format(time.RFC3339)
-	}
-	return fmt.Sprintf("%s (calls: %d, %s)", c.Principal, c.Calls, use)
-}
-
 // A partialList says why it may be incomplete.
 type partialList[T any] struct {
 	Items      []T    `json:"items"`
@@ -83,12 +69,14 @@ func (l *partialList[T]) failed(err error) bool {
 	return err != nil
 }
 
-func (l *partialList[T]) rows(label string) (rows [][]string) {
-	for _, item := range l.Items[:min(len(l.Items), maxShown)] {
+func (l *partialList[T]) rows(label string) [][]string { return l.rowsUpTo(maxShown, label) }
+
+func (l *partialList[T]) rowsUpTo(limit int, label string) (rows [][]string) {
+	for _, item := range l.Items[:min(len(l.Items), limit)] {
 		rows = append(rows, []string{"", fmt.Sprint(item)})
 	}
-	if len(l.Items) > maxShown {
-		rows = append(rows, []string{"", fmt.Sprintf("and %d more, which --json lists", len(l.Items)-maxShown)})
+	if len(l.Items) > limit {
+		rows = append(rows, []string{"", fmt.Sprintf("and %d more, which --json lists", len(l.Items)-limit)})
 	}
 	if l.Incomplete != "" {
 		rows = append(rows, []string{"", "may be incomplete: " + l.Incomplete})
@@ -99,10 +87,10 @@ func (l *partialList[T]) rows(label string) (rows [][]string) {
 	return rows
 }
 
-func (k *key) details(ctx context.Context) *details {
+func (k *key) details(ctx context.Context, callersTimeout time.Duration) *details {
 	none := partialList[string]{Items: []string{}}
 	d := &details{key: k, Secrets: none, Parameters: none, Objects: none}
-	d.findCallers(ctx)
+	d.Callers = k.findCallers(ctx, callersTimeout)
 	d.Shares = k.shares(ctx)
 	d.findTags(ctx)
 	d.findReplicas(ctx)
@@ -124,24 +112,6 @@ func (d *details) findTags(ctx context.Context) {
 	}
 }
 
-func (d *details) findCallers(ctx context.Context) {
-	in := admin.GetKeyActivityRequest{KeyID: d.ARN, Since: new(time.Now().AddDate(0, 0, -callerDays).Unix()), Interval: new("day")}
-	var out admin.GetKeyActivityResponse
-	switch err := d.client.Query(ctx, "/v1/key-activity", &in, &out); {
-	case d.Callers.failed(err):
-	case out.Truncated:
-		d.Callers.Incomplete = "only the calls since " + out.Since.Format(time.RFC3339) + " were read"
-	case out.Incomplete:
-		d.Callers.Incomplete = "this node lacks a part of the audit log"
-	case out.MoreCallers:
-		d.Callers.Incomplete = "there are more callers"
-	}
-	d.Callers.Items = []caller{}
-	for _, c := range out.Callers {
-		d.Callers.Items = append(d.Callers.Items, caller(c))
-	}
-}
-
 func (d *details) rows() [][]string {
 	rotation := "unknown"
 	if d.Rotation != nil && d.Rotation.Days > 0 {
@@ -158,7 +128,7 @@ func (d *details) rows() [][]string {
 	}
 	return slices.Concat(
 		[][]string{{"Key", d.ARN}}, d.Aliases.rows("Aliases"), facts, d.Tags.rows("Tags"), d.Shares.rows("Shares"),
-		d.Callers.rows(fmt.Sprintf("Callers, %d days", callerDays)),
+		d.Callers.rows(),
 		d.Secrets.rows("Secrets"), d.Parameters.rows("Parameters"), d.Objects.rows("KMIP objects"),
 		[][]string{{"Not listed", "other accounts' values, and files, disks or databases under this key"}},
 	)

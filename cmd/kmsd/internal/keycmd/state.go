@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/callers"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
@@ -17,12 +18,14 @@ type stopCmd struct {
 
 // stop shows what depends on the key: before asking, or with --yes after the change, so as not to delay it.
 func (c *stopCmd) stop(ctx context.Context, std *cli.Streams, k *key, effect string, change func() error) (*details, error) {
+	timeout := callers.Timeout
 	if c.Yes {
+		timeout = callers.TimeoutAfterChange
 		if err := change(); err != nil {
 			return nil, err
 		}
 	}
-	d := k.details(ctx)
+	d := k.details(ctx, timeout)
 	if !c.Yes || !c.JSON {
 		if err := safetext.Table(std.Err, d.rows()...); err != nil {
 			return nil, err

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/callers"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
@@ -26,7 +27,7 @@ func (c *secretDelete) Run(ctx context.Context, std *cli.Streams) error {
 		recentReaders
 	}
 	if !c.Yes {
-		out.recentReaders = findReaders(ctx, client, c.Name)
+		out.recentReaders = findReaders(ctx, client, c.Name, callers.Timeout)
 		out.print(std)
 	}
 	if err := c.Ask(std, fmt.Sprintf("The secret %q becomes unreadable now, and is destroyed in %d days.", c.Name, c.Days)); err != nil {
@@ -42,7 +43,7 @@ func (c *secretDelete) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	if c.Yes {
-		out.recentReaders = findReaders(ctx, client, out.ARN)
+		out.recentReaders = findReaders(ctx, client, out.ARN, callers.TimeoutAfterChange)
 	}
 	if c.Yes && !c.JSON {
 		out.print(std)

@@ -1,0 +1,83 @@
+package keycmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/kmsd/kmsd/internal/client/callers"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// replay decides the key's recent calls under a policy. An older node replays only the newest calls.
+func (k *key) replay(ctx context.Context, policy string) (*admin.ReplayKeyPolicyResponse, error) {
+	const route = "/v1/access/policy-replay"
+	ctx, cancel := context.WithTimeout(ctx, callers.Timeout)
+	defer cancel()
+	in := admin.ReplayKeyPolicyRequest{KeyID: k.ARN, Policy: policy, Days: new(callers.Days), ByCaller: new(true)}
+	out := new(admin.ReplayKeyPolicyResponse)
+	err := k.client.Query(ctx, route, &in, out)
+	if kmsclient.Code(err) == kms.CodeSerialization {
+		in.ByCaller = nil
+		err = k.client.Query(ctx, route, &in, out)
+	}
+	return out, err
+}
+
+// replayRows shows which recent calls a policy would affect, or why that is unknown.
+func (k *key) replayRows(ctx context.Context, policy string) [][]string {
+	out, err := k.replay(ctx, policy)
+	if err != nil {
+		reason, _, _ := strings.Cut(err.Error(), "\n")
+		return [][]string{{"Not replayed", reason}}
+	}
+	rows := [][]string{{"Replayed", fmt.Sprintf("%s (calls: %d, unchanged: %d)", replayedPeriod(out), out.Calls, out.Unchanged)}}
+	rows = append(rows, effectRows("Would be refused", admin.EffectRefused, out.Changes)...)
+	rows = append(rows, effectRows("Would be allowed", admin.EffectAllowed, out.Changes)...)
+	rows = append(rows, effectRows("Cannot tell", admin.EffectUndetermined, out.Changes)...)
+	rows = append(rows, uncheckedRows(out)...)
+	for _, note := range out.Notes {
+		rows = append(rows, []string{"Note", note})
+	}
+	return rows
+}
+
+func replayedPeriod(out *admin.ReplayKeyPolicyResponse) string {
+	switch {
+	case out.NextMarker == "":
+		return "the calls since " + out.Since.Format(time.RFC3339)
+	case out.Oldest != nil:
+		return "only the calls since " + out.Oldest.Format(time.RFC3339)
+	}
+	return "only the newest calls"
+}
+
+func effectRows(label, effect string, changes []admin.PolicyChange) (rows [][]string) {
+	for _, c := range changes {
+		if c.Effect != effect {
+			continue
+		}
+		text := fmt.Sprintf("%s: %s (calls: %d, last at %s)", c.Principal.ARN, c.Action, c.Count, c.LastTime.Format(time.RFC3339))
+		if len(c.Missing) > 0 {
+			text += "; unknown: " + strings.Join(c.Missing, ", ")
+		}
+		rows = append(rows, []string{label, text})
+	}
+	return rows
+}
+
+func uncheckedRows(out *admin.ReplayKeyPolicyResponse) (rows [][]string) {
+	const label = "Not checked"
+	unlisted := out.UncheckedCalls
+	for _, u := range out.Unchecked {
+		rows = append(rows, []string{label, fmt.Sprintf("%s: %s (calls: %d of %d)", u.Principal, u.Operation, u.Calls-u.Checked, u.Calls)})
+		unlisted -= u.Calls - u.Checked
+	}
+	if unlisted > 0 {
+		rows = append(rows, []string{label, fmt.Sprintf("others (calls: %d)", unlisted)})
+	}
+	return rows
+}

@@ -1,0 +1,101 @@
+package valuecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/callers"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+type secretReader struct {
+	Caller   string         `json:"caller"`
+	LastRead kmsclient.Time `json:"lastRead"`
+}
+
+// recentReaders says who would miss a secret.
+type recentReaders struct {
+	Readers []secretReader `json:"readers"`
+	// Incomplete says why there may be others.
+	Incomplete string `json:"readersIncomplete,omitempty"`
+	// LastDay comes from the secret itself, so it needs no access to the audit log.
+	LastDay kmsclient.Time `json:"lastAccessedDate,omitzero"`
+}
+
+func findReaders(ctx context.Context, client *kmsclient.Client, name string, timeout time.Duration) recentReaders {
+	r := recentReaders{Readers: []secretReader{}}
+	secret, describeErr := describeSecret(ctx, client, name)
+	if describeErr == nil {
+		name = secret.ARN
+		r.LastDay = secret.LastAccessedDate
+	}
+	err := r.find(ctx, client, name, timeout)
+	if describeErr != nil && len(r.Readers) == 0 { // only the full ARN finds them
+		err = describeErr
+	}
+	if err != nil {
+		r.Incomplete, _, _ = strings.Cut(err.Error(), "\n")
+	}
+	return r
+}
+
+func (r *recentReaders) find(ctx context.Context, client *kmsclient.Client, arn string, timeout time.Duration) error {
+	out, err := callers.Find(ctx, inRegionOfSecret(client, arn), arn, timeout)
+	if kmsclient.Code(err) == kms.CodeValidation {
+		return errors.New("the node's release cannot list them")
+	}
+	if err != nil {
+		return err
+	}
+	r.Incomplete = callers.Caveat(out)
+	for _, c := range out.Callers {
+		if !c.LastUse.IsZero() {
+			r.Readers = append(r.Readers, secretReader{readerName(c), kmsclient.Time{Time: c.LastUse}})
+		}
+	}
+	return nil
+}
+
+func readerName(c admin.KeyCaller) string {
+	name := c.Principal
+	if kms.ValidAccount(name) {
+		name = "account " + name
+	}
+	switch { // the brackets keep a user's name from passing for an address or a subject
+	case c.Email != "":
+		name += " <" + c.Email + ">"
+	case c.Subject != "":
+		name += " [" + c.Subject + "]"
+	case c.UserName != "":
+		name += " (" + c.UserName + ")"
+	}
+	if c.InvokedBy != "" {
+		name += " via " + c.InvokedBy
+	}
+	return name
+}
+
+func (r recentReaders) print(std *cli.Streams) {
+	rows := [][]string{{"RECENT READER", "LAST READ"}}
+	for _, reader := range r.Readers {
+		rows = append(rows, []string{reader.Caller, reader.LastRead.String()})
+	}
+	switch {
+	case len(r.Readers) > 0:
+		_ = safetext.Table(std.Err, rows...) // there is nowhere to report this error
+	case !r.LastDay.IsZero():
+		fmt.Fprintf(std.Err, "The secret was last read on %s.\n", r.LastDay.Format(time.DateOnly))
+	case r.Incomplete == "":
+		fmt.Fprintf(std.Err, "The audit log has no read of the secret in the last %d days.\n", callers.Days)
+	}
+	if r.Incomplete != "" {
+		warnf(std, "could not list all readers: %s\nAn auditor can run: kmsd audit search --operation GetSecretValue --secret NAME", r.Incomplete)
+	}
+}
