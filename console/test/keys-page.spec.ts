@@ -38,7 +38,7 @@ test('a key shows its use, and who would miss it', async ({ page, account, clust
   await review(page, 'key-use');
   await button(page, 'Table').click();
   await button(page, '7 days').click();
-  await expect(rows(page, 'Calls over time')).toHaveCount(7);
+  await expect(rows(page, 'Calls over time')).toHaveCount(8); // seven whole days, and today
   await expect(page.getByRole('table', { name: 'Calls over time' }).getByRole('columnheader')).toHaveText([
     /Day/,
     /Encrypt/,
@@ -54,7 +54,7 @@ test('a key shows its use, and who would miss it', async ({ page, account, clust
   expect(await state()).toBe('Disabled');
 
   const deletion = await openAction(page, 'Schedule deletion');
-  await expect(deletion.getByText('1 caller used this key in the last 30 days')).toBeVisible();
+  await expect(deletion.getByText('1 caller used this key in the last 35 days')).toBeVisible();
   await deletion.getByLabel('Waiting period').fill('6');
   await deletion.getByRole('checkbox').check();
   await expect(button(deletion, 'Schedule deletion')).toBeDisabled();

@@ -1,6 +1,7 @@
 import Alert from '@cloudscape-design/components/alert';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import Table, { type TableProps } from '@cloudscape-design/components/table';
+import { recentDays } from '../policy/PeriodControl';
 import { counted } from '../policy/words';
 import { useSession } from '../session/context';
 import { Loading } from '../ui/Loaded';
@@ -8,7 +9,7 @@ import { ResourceLink } from '../ui/ResourceLink';
 import { useLoad } from '../ui/useLoad';
 import { useLongList } from '../ui/useLongList';
 import { storedUnder, workloadsOf, type Dependent } from './dependents';
-import { recentDays, useRecentActivity } from './useActivity';
+import { useRecentActivity } from './useActivity';
 import type { Key } from './useKey';
 
 const columns: TableProps.ColumnDefinition<Dependent>[] = [

@@ -2,6 +2,7 @@ import Alert from '@cloudscape-design/components/alert';
 import Button from '@cloudscape-design/components/button';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { serverNow } from '../api/clock';
+import { recentDays } from '../policy/PeriodControl';
 import { counted } from '../policy/words';
 import { formatRelative } from '../ui/format';
 import { Loading } from '../ui/Loaded';
@@ -9,7 +10,6 @@ import type { Load } from '../ui/useLoad';
 import { gaps, onlyCryptographic, type Activity } from './activity';
 import { CallerTable } from './CallerTable';
 import { DependentTable, type Impact } from './DependentTable';
-import { recentDays } from './useActivity';
 import type { Key } from './useKey';
 
 const days = recentDays;

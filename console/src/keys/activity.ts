@@ -23,6 +23,7 @@ export interface Bucket {
 
 /** A key's calls, counted from the audit log. */
 export interface Activity {
+  /** The counts are complete from this time on, and can include earlier calls. */
   since: string;
   until: string;
   interval: 'hour' | 'day';
@@ -35,6 +36,8 @@ export interface Activity {
   moreWorkloads?: boolean;
   truncated?: boolean;
   incomplete?: boolean;
+  /** It is incomplete only because the audit log begins at `since`. */
+  expired?: boolean;
 }
 
 export const intervalMs = { hour: 3_600_000, day: 86_400_000 };
@@ -44,7 +47,8 @@ export function allBuckets({ since, until, interval, buckets = [] }: Activity): 
   const step = intervalMs[interval];
   const filled = new Map(buckets.map((bucket) => [Date.parse(bucket.start), bucket]));
   const all: Bucket[] = [];
-  for (let time = Math.floor(Date.parse(since) / step) * step; time <= Date.parse(until); time += step) {
+  const first = Math.min(Date.parse(since), ...filled.keys());
+  for (let time = Math.floor(first / step) * step; time <= Date.parse(until); time += step) {
     all.push(filled.get(time) ?? { start: new Date(time).toISOString(), operations: [] });
   }
   return all;
@@ -59,10 +63,13 @@ export function failures(operations: OperationCount[]): number {
 }
 
 /** Returns a sentence for each reason why calls or callers may be missing. */
-export function gaps({ since, truncated, incomplete, moreCallers }: Activity): string[] {
+export function gaps({ since, truncated, incomplete, expired, moreCallers }: Activity): string[] {
   return [
-    truncated && `The audit log is too long to count at once, so this covers only the time since ${formatTime(since)}.`,
-    incomplete && "A part of another node's audit log is not available, so calls may be missing.",
+    truncated && `Not all calls before ${formatTime(since)} could be counted in time.`,
+    expired && `The audit log only reaches back to ${formatTime(since)}. The setting audit.keep limits its retention.`,
+    incomplete &&
+      !expired &&
+      `A part of the audit log since ${formatTime(since)} is not available, so calls may be missing.`,
     moreCallers && 'There are more callers than can be listed.',
   ].filter((sentence) => typeof sentence === 'string');
 }

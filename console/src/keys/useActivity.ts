@@ -1,25 +1,23 @@
 import type { Client } from '../api/client';
 import { serverNow } from '../api/clock';
+import { recentDays } from '../policy/PeriodControl';
 import { useSession } from '../session/context';
 import { useLoad, type Load } from '../ui/useLoad';
 import { intervalMs, type Activity } from './activity';
 import type { Key } from './useKey';
-import { wholeActivity } from './wholeActivity';
 
 function loadActivity(client: Client, keyId: string, days: number, signal: AbortSignal): Promise<Activity> {
   const interval = days > 1 ? 'day' : 'hour';
   // The period starts with a whole interval, so that the first bar can be compared with the others.
-  const start = Math.ceil((serverNow() - days * intervalMs.day) / intervalMs[interval]) * intervalMs[interval];
+  const start = Math.floor((serverNow() - days * intervalMs.day) / intervalMs[interval]) * intervalMs[interval];
   const input = { keyId, since: start / 1000, interval };
-  return wholeActivity((until) => client.admin<Activity>('POST', '/v1/key-activity', { ...input, until }, { signal }));
+  return client.admin<Activity>('POST', '/v1/key-activity', input, { signal });
 }
 
 export function useActivity(keyId: string, days: number): Load<Activity> {
   const { client } = useSession();
   return useLoad((signal) => loadActivity(client, keyId, days, signal), [client, keyId, days]);
 }
-
-export const recentDays = 30;
 
 /** Has no data if the user may not read the audit log. */
 export function useRecentActivity({ metadata: { Arn }, offers }: Key): Load<Activity | undefined> {

@@ -1,6 +1,12 @@
 import SegmentedControl from '@cloudscape-design/components/segmented-control';
 
-const options = [1, 7, 30, 90].map((days) => ({ id: String(days), text: days === 1 ? '24 hours' : `${days} days` }));
+/** Includes the last run of a monthly job. */
+export const recentDays = 35;
+
+const options = [1, 7, recentDays, 90].map((days) => ({
+  id: String(days),
+  text: days === 1 ? '24 hours' : `${days} days`,
+}));
 
 /** Chooses how many days of the audit log to look at. */
 export function PeriodControl({ days, onChange }: { days: number; onChange: (days: number) => void }) {

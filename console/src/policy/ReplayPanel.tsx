@@ -4,13 +4,13 @@ import Header from '@cloudscape-design/components/header';
 import { useState } from 'react';
 import { useMay } from '../session/useMay';
 import { Loading } from '../ui/Loaded';
-import { PeriodControl } from './PeriodControl';
+import { PeriodControl, recentDays } from './PeriodControl';
 import { ReplayResult } from './ReplayResult';
 
 const needed = ['cloudtrail:LookupEvents', 'kms:GetKeyPolicy', 'kms:ListGrants'];
 
 export function ReplayPanel({ keyArn, policy }: { keyArn: string; policy: string }) {
-  const [days, setDays] = useState(7);
+  const [days, setDays] = useState(recentDays);
   const mayAccount = useMay(['cloudtrail:LookupEvents']);
   const mayKey = useMay(['kms:GetKeyPolicy', 'kms:ListGrants'], keyArn);
   const lacking = needed.filter((action) => !(action.startsWith('kms:') ? mayKey(action) : mayAccount(action)));

@@ -15,6 +15,7 @@ import { useLongList } from '../ui/useLongList';
 import { statementName } from './access';
 import { PrincipalName } from './PrincipalName';
 import type { Change, Effect, Replay } from './replay';
+import { UncheckedCalls } from './UncheckedCalls';
 import { useReplay } from './useReplay';
 import { counted } from './words';
 
@@ -122,7 +123,7 @@ function ChangeTable({ changes }: { changes: Change[] }) {
 
 function Changes({ replay }: { replay: Replay }) {
   const { calls, changes = [] } = replay;
-  if (calls === 0) {
+  if (calls === 0 && !replay.uncheckedCalls) {
     return <Empty title="No calls to replay">Nothing shows how the change affects callers. Try a longer period.</Empty>;
   }
   return (
@@ -138,6 +139,17 @@ function Changes({ replay }: { replay: Replay }) {
         <ChangeTable changes={changes} />
       )}
     </SpaceBetween>
+  );
+}
+
+function Notes({ replay: { since, nextMarker, incomplete, notes = [] } }: { replay: Replay }) {
+  const period = since && !nextMarker ? `The period begins at ${formatTime(since)}.` : '';
+  const text = [period, ...notes].join(' ');
+  if (!incomplete) return <Box variant="small">{text}</Box>;
+  return (
+    <Alert type="warning" header="Calls may be missing">
+      {text}
+    </Alert>
   );
 }
 
@@ -161,7 +173,8 @@ export function ReplayResult(request: { keyId: string; policy: string; days: num
             </Alert>
           )}
           <Changes replay={replay} />
-          <Box variant="small">{replay.notes?.join(' ')}</Box>
+          {replay.unchecked && <UncheckedCalls replay={replay} onCheck={state.checkEveryCall} />}
+          <Notes replay={replay} />
         </SpaceBetween>
       )}
     </Loaded>

@@ -16,7 +16,19 @@ export interface Change {
   missing?: string[];
 }
 
+export interface Unchecked {
+  principal: string;
+  operation: string;
+  checked: number;
+  calls: number;
+}
+
 export interface Replay {
+  /** The start of the period that is covered. */
+  since?: string;
+  /** Records are missing, and the notes say why. */
+  incomplete?: boolean;
+  /** The calls that were decided. */
   calls: number;
   unchanged: number;
   /** The time of the oldest call that was examined. */
@@ -25,6 +37,9 @@ export interface Replay {
   nextMarker?: string;
   changes?: Change[];
   notes?: string[];
+  /** The calls that a replay by caller did not decide. */
+  uncheckedCalls?: number;
+  unchecked?: Unchecked[];
 }
 
 function identity({ effect, principal, action, statement, missing }: Change): string {
@@ -39,6 +54,8 @@ export function mergeReplays(newer: Replay, older: Replay): Replay {
     changes.set(identity(change), known ? { ...known, count: known.count + change.count } : change);
   }
   return {
+    since: older.since,
+    incomplete: newer.incomplete ?? older.incomplete,
     calls: newer.calls + older.calls,
     unchanged: newer.unchanged + older.unchanged,
     oldest: older.oldest ?? newer.oldest,

@@ -1,5 +1,6 @@
 import { useState } from 'react';
 import type { Client } from '../api/client';
+import { hasCode } from '../api/errors';
 import { useSession } from '../session/context';
 import { useLoad } from '../ui/useLoad';
 import { mergeReplays, type Replay } from './replay';
@@ -13,14 +14,27 @@ interface Request {
 /** A busy key has millions of calls, so the user decides whether to go on after this many pages. */
 const pagesAtOnce = 20;
 
-async function replay(client: Client, request: Request, signal: AbortSignal, from?: Replay): Promise<Replay> {
-  let result = from ?? { calls: 0, unchanged: 0 };
+const route = '/v1/access/policy-replay';
+const noCalls: Replay = { calls: 0, unchanged: 0 };
+
+async function replayPages(client: Client, request: Request, signal: AbortSignal, from: Replay): Promise<Replay> {
+  let result = from;
   for (let pages = 0; pages < pagesAtOnce; pages++) {
     const input = { ...request, marker: result.nextMarker };
-    result = mergeReplays(result, await client.admin('POST', '/v1/access/policy-replay', input, { signal }));
+    result = mergeReplays(result, await client.admin('POST', route, input, { signal }));
     if (!result.nextMarker) break;
   }
   return result;
+}
+
+async function replayByCaller(client: Client, request: Request, signal: AbortSignal): Promise<Replay> {
+  try {
+    return await client.admin<Replay>('POST', route, { ...request, byCaller: true }, { signal });
+  } catch (error) {
+    const isOlderNode = hasCode(error, 'SerializationException');
+    if (!isOlderNode) throw error;
+    return replayPages(client, request, signal, noCalls);
+  }
 }
 
 /** Replays a key's recorded calls against a policy. Remount the component if the request changes. */
@@ -28,8 +42,12 @@ export function useReplay({ keyId, policy, days }: Request) {
   const { client } = useSession();
   const [earlier, setEarlier] = useState<Replay>();
   const state = useLoad(
-    (signal) => replay(client, { keyId, policy, days }, signal, earlier),
+    (signal) => {
+      const request = { keyId, policy, days };
+      return earlier ? replayPages(client, request, signal, earlier) : replayByCaller(client, request, signal);
+    },
     [client, keyId, policy, days, earlier],
   );
-  return { ...state, data: state.data ?? earlier, more: () => setEarlier(state.data ?? earlier) };
+  const data = state.data ?? (earlier === noCalls ? undefined : earlier);
+  return { ...state, data, more: () => setEarlier(data), checkEveryCall: () => setEarlier(noCalls) };
 }

@@ -7,7 +7,7 @@ import SpaceBetween from '@cloudscape-design/components/space-between';
 import Toggle from '@cloudscape-design/components/toggle';
 import { useState } from 'react';
 import { serverNow } from '../../api/clock';
-import { PeriodControl } from '../../policy/PeriodControl';
+import { PeriodControl, recentDays } from '../../policy/PeriodControl';
 import { counted } from '../../policy/words';
 import { href } from '../../shell/router';
 import { Empty } from '../../ui/Empty';
@@ -47,7 +47,7 @@ function Calls({ activity, view }: { activity: Activity; view: string }) {
 
 export function UseTab({ subject: { metadata } }: KeyProps) {
   const isNew = serverNow() / 1000 - metadata.CreationDate < 86_400;
-  const [days, setDays] = useState(isNew ? 1 : 7);
+  const [days, setDays] = useState(isNew ? 1 : recentDays);
   const [view, setView] = useState('chart');
   const [management, setManagement] = useState(false);
   const state = useActivity(metadata.Arn, days);
