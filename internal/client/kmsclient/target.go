@@ -99,7 +99,10 @@ func loadSources(ctx context.Context, o Options, options []func(*config.LoadOpti
 			config.WithDefaultsMode(aws.DefaultsModeLegacy)) // the mode "auto" asks the metadata service
 	}
 	if o.Dial != nil {
-		client := awshttp.NewBuildableClient().WithTransportOptions(func(t *http.Transport) { t.DialContext = o.Dial })
+		client := awshttp.NewBuildableClient().WithTransportOptions(func(t *http.Transport) {
+			t.DialContext = o.Dial
+			t.MaxIdleConnsPerHost = MaxReads
+		})
 		options = append(options, config.WithHTTPClient(client))
 	}
 	if o.CABundle != "" {

@@ -20,30 +20,38 @@ type checker struct {
 	warnings []string
 	// parameterKeys has the keys under which a parameter was checked for local members.
 	parameterKeys []string
+
+	// These are for concurrent checks: see each.
+	limit        int
+	versionsTurn chan struct{}
+	isPart       bool
+	notes        []string
 }
 
 var errOtherAccount = errors.New("it or its key belongs to another account, whose policy must allow this access too")
 
 // check prints and returns a warning for each resource that is refused or cannot be checked.
 func (a *identity) check(ctx context.Context, r rights) []string {
-	c := checker{identity: a}
-	each := func(resources []string, check func(resource string, arn kms.ARN) error) {
-		for _, resource := range sortedSet(resources) {
-			err := errOtherAccount
-			if arn, _ := kms.ParseARN(resource); arn.Account == a.account {
-				err = check(resource, arn)
-			}
-			c.unchecked(resource, err)
-		}
+	c := checker{identity: a, limit: maxChecks, versionsTurn: make(chan struct{}, 1)}
+	c.each(slices.Sorted(maps.Keys(r.Keys)), func(c *checker, key string) error {
+		return c.ifOwn(key, func(kms.ARN) error { return c.key(ctx, key, keyActions[r.Keys[key]]) })
+	})
+	c.each(sortedSet(r.allSecrets()), func(c *checker, entry string) error {
+		return c.ifOwn(entry, func(arn kms.ARN) error { return c.secrets(ctx, entry, arn, slices.Contains(r.WriteSecrets, entry)) })
+	})
+	for _, entry := range sortedSet(slices.Concat(r.Paths, r.ReadParameters, r.WriteParameters)) { // they share parameterKeys
+		c.unchecked(entry, c.ifOwn(entry, func(arn kms.ARN) error { return c.parameters(ctx, entry, arn, r) }))
 	}
-	each(slices.Collect(maps.Keys(r.Keys)), func(key string, _ kms.ARN) error { return c.key(ctx, key, keyActions[r.Keys[key]]) })
-	each(r.allSecrets(), func(entry string, arn kms.ARN) error {
-		return c.secrets(ctx, entry, arn, slices.Contains(r.WriteSecrets, entry))
-	})
-	each(slices.Concat(r.Paths, r.ReadParameters, r.WriteParameters), func(entry string, arn kms.ARN) error {
-		return c.parameters(ctx, entry, arn, r)
-	})
 	return c.warnings
+}
+
+// ifOwn runs a check if the resource is in the caller's account.
+func (c *checker) ifOwn(resource string, check func(kms.ARN) error) error {
+	arn, _ := kms.ParseARN(resource)
+	if arn.Account != c.account {
+		return errOtherAccount
+	}
+	return check(arn)
 }
 
 func (c *checker) warn(format string, args ...any) {
@@ -73,15 +81,18 @@ func (c *checker) explain(ctx context.Context, action, resource string, with map
 }
 
 func (c *checker) key(ctx context.Context, key string, actions []string) error {
+	decisions, err := kmsclient.ReadEach(kmsclient.MaxReads, actions, func(action string) (*admin.ExplainResponse, error) {
+		return c.explain(ctx, action, key, nil)
+	})
+	if err != nil {
+		return err
+	}
 	var first *admin.ExplainResponse
 	var refused []string
-	for _, action := range actions {
-		e, err := c.explain(ctx, action, key, nil)
-		if err != nil {
-			return err
-		}
+	for i, e := range decisions {
 		if !e.Allowed {
-			first, refused = cmp.Or(first, e), append(refused, action)
+			first = cmp.Or(first, e)
+			refused = append(refused, actions[i])
 		}
 	}
 	if len(refused) == len(actions) {
@@ -95,9 +106,15 @@ func (c *checker) key(ctx context.Context, key string, actions []string) error {
 // value checks the current version of a secret or parameter. It returns the key that it examined, if any.
 func (c *checker) value(ctx context.Context, action, arn string) (key string, err error) {
 	e, err := c.explain(ctx, action, arn, nil)
-	switch {
-	case err != nil:
+	if err != nil {
 		return "", err
+	}
+	return c.valueDecision(ctx, e, action, arn)
+}
+
+// valueDecision is value for a decision that has been read.
+func (c *checker) valueDecision(ctx context.Context, e *admin.ExplainResponse, action, arn string) (key string, err error) {
+	switch {
 	case e.Key != nil && !e.Key.Allowed:
 		use := "decrypt"
 		if action == putSecret {
@@ -133,18 +150,25 @@ func (c *checker) secrets(ctx context.Context, entry string, arn kms.ARN, writab
 	type list struct {
 		SecretList []struct{ ARN, KmsKeyId, PrimaryRegion string }
 	}
+	prefix := strings.TrimSuffix(strings.TrimPrefix(arn.Resource, "secret:"), "*")
+	in := input{"MaxResults": 100}
+	if !strings.HasPrefix(prefix, "!") { // that would negate the filter
+		in["Filters"] = []input{{"Key": "name", "Values": []string{prefix}}}
+	}
 	checked := map[string]bool{}
-	for page, err := range kmsclient.Pages[list](ctx, c.InRegion(arn.Region), "secretsmanager:ListSecrets", input{"MaxResults": 100}) {
+	for page, err := range kmsclient.Pages[list](ctx, c.InRegion(arn.Region), "secretsmanager:ListSecrets", in) {
 		if err != nil {
 			return err
 		}
+		var chosen []string
 		for _, s := range page.SecretList {
 			writesReplicas := writable && s.PrimaryRegion == arn.Region
 			if covers(entry, s.ARN) && (writesReplicas || !checked[s.KmsKeyId]) {
 				checked[s.KmsKeyId] = true
-				c.unchecked(s.ARN, c.secret(ctx, s.ARN, arn, writable))
+				chosen = append(chosen, s.ARN)
 			}
 		}
+		c.each(chosen, func(c *checker, secret string) error { return c.secret(ctx, secret, arn, writable) })
 	}
 	if len(checked) == 0 && !writable {
 		c.note("No secret matches %s yet.", entry)
@@ -164,8 +188,7 @@ func (c *checker) secret(ctx context.Context, id string, arn kms.ARN, writable b
 			KmsKeyIds []string
 		}
 	}
-	// One page holds all labeled versions.
-	err := c.InRegion(arn.Region).Call(ctx, "secretsmanager:ListSecretVersionIds", input{"SecretId": id, "MaxResults": 100}, &out)
+	err := c.listVersions(ctx, arn.Region, id, &out)
 	if writable && secretMissing(err) {
 		return nil
 	}
@@ -256,6 +279,7 @@ func (c *checker) secureStrings(ctx context.Context, region string, filters []in
 	type parameters struct {
 		Parameters []struct{ ARN, Type string }
 	}
+	var secure []string
 	for _, filter := range filters {
 		in := input{"ParameterFilters": []input{filter}, "MaxResults": 50}
 		for page, err := range kmsclient.Pages[parameters](ctx, c.InRegion(region), "ssm:DescribeParameters", in) {
@@ -264,16 +288,33 @@ func (c *checker) secureStrings(ctx context.Context, region string, filters []in
 			}
 			for _, p := range page.Parameters {
 				found = true
-				if p.Type != "SecureString" {
-					continue
-				}
-				if key, err := c.value(ctx, getParameter, p.ARN); err != nil {
-					return false, err
-				} else if key == "" {
-					c.unchecked(p.ARN, errOtherAccount)
+				if p.Type == "SecureString" {
+					secure = append(secure, p.ARN)
 				}
 			}
 		}
 	}
-	return found, nil
+	return found, c.parameterValues(ctx, secure)
+}
+
+// parameterValues checks the current versions of SecureStrings.
+func (c *checker) parameterValues(ctx context.Context, arns []string) error {
+	for batch := range slices.Chunk(arns, kmsclient.MaxReads) { // so that a failure keeps the earlier findings
+		decisions, err := kmsclient.ReadEach(kmsclient.MaxReads, batch, func(arn string) (*admin.ExplainResponse, error) {
+			return c.explain(ctx, getParameter, arn, nil)
+		})
+		if err != nil {
+			return err
+		}
+		for i, arn := range batch {
+			key, err := c.valueDecision(ctx, decisions[i], getParameter, arn)
+			if err != nil {
+				return err
+			}
+			if key == "" {
+				c.unchecked(arn, errOtherAccount)
+			}
+		}
+	}
+	return nil
 }

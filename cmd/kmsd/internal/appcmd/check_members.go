@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -72,11 +73,14 @@ func (c *checker) allowedMembers(ctx context.Context, action, resource string) (
 	if len(c.members) > smallTeam {
 		return c.Allowed(ctx, action, resource)
 	}
-	for _, member := range c.members {
-		var e admin.ExplainResponse
-		if err := c.Query(ctx, "/v1/access/explain", &admin.ExplainRequest{Principal: member.Arn, Action: action, Resource: resource}, &e); err != nil {
-			return nil, err
-		}
+	decisions, err := kmsclient.ReadEach(smallTeam, c.members, func(member entity) (*admin.ExplainResponse, error) {
+		e := new(admin.ExplainResponse)
+		return e, c.Query(ctx, "/v1/access/explain", &admin.ExplainRequest{Principal: member.Arn, Action: action, Resource: resource}, e)
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range decisions {
 		if !e.Allowed || (e.Key != nil && !e.Key.Allowed) { // some calls may still be allowed
 			return c.Allowed(ctx, action, resource)
 		}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
@@ -127,7 +128,8 @@ func (s *session) reportPages(ctx context.Context, m match) (pages []admin.GetDe
 	}
 	for in.Marker == nil || *in.Marker != "" {
 		var page admin.GetDepartureReportResponse
-		sleep.For(ctx, cli.SearchInterval)
+		sleep.For(ctx, time.Until(s.nextReport))
+		s.nextReport = time.Now().Add(cli.SearchInterval)
 		if err := s.Query(ctx, "/v1/people/report", &in, &page); err != nil {
 			return pages, err
 		}

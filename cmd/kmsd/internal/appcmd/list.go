@@ -11,6 +11,9 @@ import (
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
+// maxIAMPage is the largest page of IAM's lists.
+const maxIAMPage = 1000
+
 type listCmd struct {
 	cli.Format
 	cli.Remote
@@ -75,20 +78,33 @@ func (s *session) appendKind(ctx context.Context, all []*identity, kind string) 
 		Users []string `xml:"Users>member>UserName"`
 		Roles []string `xml:"Roles>member>RoleName"`
 	}
-	for page, err := range kmsclient.Pages[names](ctx, s.Client, "iam:List"+kind+"s", input{"PathPrefix": s.path}) {
+	for page, err := range kmsclient.Pages[names](ctx, s.Client, "iam:List"+kind+"s", input{"PathPrefix": s.path, "MaxItems": maxIAMPage}) {
 		if err != nil {
 			return nil, err
 		}
-		for _, name := range slices.Concat(page.Users, page.Roles) {
-			name = strings.TrimPrefix(name, s.prefix)
-			switch a, err := s.principal(ctx, "Get", kind, name, input{}); { // lists have no tags
-			case missing(err):
-			case err != nil:
-				return nil, err
-			case s.owns(a.entity, name):
-				all = append(all, a)
-			}
+		found, err := kmsclient.ReadEach(kmsclient.MaxReads, slices.Concat(page.Users, page.Roles), func(name string) (*identity, error) {
+			return s.ownIdentity(ctx, kind, strings.TrimPrefix(name, s.prefix))
+		})
+		if err != nil {
+			return nil, err
 		}
+		all = append(all, withoutNil(found)...)
 	}
 	return all, nil
+}
+
+// ownIdentity reads a listed user or role, because lists have no tags. It returns nil unless that is in the family.
+func (s *session) ownIdentity(ctx context.Context, kind, name string) (*identity, error) {
+	a, err := s.principal(ctx, "Get", kind, name, input{})
+	if missing(err) {
+		return nil, nil
+	}
+	if err != nil || !s.owns(a.entity, name) {
+		return nil, err
+	}
+	return a, nil
+}
+
+func withoutNil[T any](items []*T) []*T {
+	return slices.DeleteFunc(items, func(item *T) bool { return item == nil })
 }

@@ -56,20 +56,25 @@ func (f *RightsFlags) addTo(ctx context.Context, s *session, r *rights) error {
 		values  []string
 		entries *[]string
 		find    func(context.Context, string) (string, error)
+		atOnce  int
 	}{
-		{"--secret", f.Secret, &r.Secrets, s.findSecret},
-		{"--read-secrets", f.ReadSecrets, &r.Secrets, s.secretsToRead},
-		{"--write-secrets", f.WriteSecrets, &r.WriteSecrets, s.secretsToWrite},
-		{"--read-parameters", f.ReadParameters, &r.ReadParameters, s.parameterEntry},
-		{"--write-parameters", f.WriteParameters, &r.WriteParameters, s.parameterEntry},
+		{"--secret", f.Secret, &r.Secrets, s.findSecret, kmsclient.MaxReads},
+		{"--read-secrets", f.ReadSecrets, &r.Secrets, s.secretsToRead, kmsclient.MaxReads},
+		{"--write-secrets", f.WriteSecrets, &r.WriteSecrets, s.secretsToWrite, 1}, // it prints notes
+		{"--read-parameters", f.ReadParameters, &r.ReadParameters, s.parameterEntry, 1},
+		{"--write-parameters", f.WriteParameters, &r.WriteParameters, s.parameterEntry, 1},
 	} {
-		for _, name := range flag.values {
+		entries, err := kmsclient.ReadEach(flag.atOnce, flag.values, func(name string) (string, error) {
 			entry, err := flag.find(ctx, name)
 			if err != nil {
-				return fmt.Errorf("%s %s: %w", flag.name, name, err)
+				return "", fmt.Errorf("%s %s: %w", flag.name, name, err)
 			}
-			*flag.entries = append(*flag.entries, entry)
+			return entry, nil
+		})
+		if err != nil {
+			return err
 		}
+		*flag.entries = append(*flag.entries, entries...)
 	}
 	for _, path := range f.ParameterPath {
 		arn := s.pathARN(path)

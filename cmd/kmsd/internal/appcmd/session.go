@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
@@ -25,6 +26,8 @@ type session struct {
 	done    []string // the changes that the command has made
 	// removedKeys has the ARNs that --remove-key has named.
 	removedKeys []string
+	// nextReport is when the quota allows the next page of a report.
+	nextReport time.Time
 }
 
 func (f *family) connect(ctx context.Context, std *cli.Streams, remote *cli.Remote) (*session, error) {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/apis/teamclaims"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
 type teamList struct {
@@ -29,14 +30,13 @@ func (c *teamList) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	summaries := []teamSummary{}
+	summaries, err := kmsclient.ReadEach(kmsclient.MaxReads, all, func(a *identity) (teamSummary, error) { return a.teamSummary(ctx) })
+	if err != nil {
+		return err
+	}
 	rows := [][]string{{"NAME", "USERS", "GROUPS"}}
-	for _, a := range all {
-		s, err := a.teamSummary(ctx)
-		if err != nil {
-			return err
-		}
-		summaries = append(summaries, s)
+	for i, a := range all {
+		s := summaries[i]
 		groups := cell(s.Groups)
 		if _, generated := a.signOn(); !generated {
 			groups = "(edited trust policy)"

@@ -61,18 +61,12 @@ func (c *userList) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	users := []userDetails{}
+	users, err := readUsers(ctx, all)
+	if err != nil {
+		return err
+	}
 	rows := [][]string{{"NAME", "CREATED", "TEAMS", "OTHER RIGHTS"}}
-	for _, a := range all {
-		held, err := a.additions(ctx)
-		if missing(err) {
-			continue
-		}
-		if err != nil {
-			return err
-		}
-		d := a.userDetails(held)
-		users = append(users, d)
+	for _, d := range users {
 		rows = append(rows, []string{d.Name, d.Created.Format(time.RFC3339), cell(d.Teams), cell(append(d.levels(), d.Additions...))})
 	}
 	if err := c.List(std, users, rows); err != nil {
@@ -84,6 +78,18 @@ func (c *userList) Run(ctx context.Context, std *cli.Streams) error {
 	return nil
 }
 
+// readUsers leaves out those who were deleted meanwhile.
+func readUsers(ctx context.Context, all []*identity) ([]*userDetails, error) {
+	users, err := kmsclient.ReadEach(kmsclient.MaxReads, all, func(a *identity) (*userDetails, error) {
+		held, err := a.additions(ctx)
+		if missing(err) {
+			return nil, nil
+		}
+		return new(a.userDetails(held)), err
+	})
+	return withoutNil(users), err
+}
+
 // noteOtherUsers names the IAM users that neither kmsd user list nor kmsd app list shows.
 func (s *session) noteOtherUsers(ctx context.Context, listed []*identity) error {
 	isListed := map[string]bool{}
@@ -93,12 +99,15 @@ func (s *session) noteOtherUsers(ctx context.Context, listed []*identity) error 
 	type response struct {
 		Users []entity `xml:"Users>member"`
 	}
-	for page, err := range kmsclient.Pages[response](ctx, s.Client, "iam:ListUsers", input{}) {
+	for page, err := range kmsclient.Pages[response](ctx, s.Client, "iam:ListUsers", input{"MaxItems": maxIAMPage}) {
 		if err != nil {
 			return err
 		}
-		for _, u := range page.Users {
-			if !isListed[u.Arn] && !s.isApplication(ctx, u) {
+		isShown, _ := kmsclient.ReadEach(kmsclient.MaxReads, page.Users, func(u entity) (bool, error) {
+			return isListed[u.Arn] || s.isApplication(ctx, u), nil
+		})
+		for i, u := range page.Users {
+			if !isShown[i] {
 				s.note("Not listed, because kmsd user did not make it: %s", u.Arn)
 			}
 		}

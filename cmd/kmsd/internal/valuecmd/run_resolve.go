@@ -22,14 +22,17 @@ const maxEncryptedFile = 64 << 20
 type resolver struct {
 	client    *kmsclient.Client
 	policy    envelope.Policy
-	secrets   map[string]stored // each is read once, so that its fields are of one version
+	values    map[valueName]stored // each is read once, so that its fields are of one version
 	variables []variable
 }
 
 func (c *Run) resolve(ctx context.Context, client *kmsclient.Client) ([]variable, error) {
-	r := &resolver{client: client, policy: envelope.Policy{Keys: c.Key}, secrets: map[string]stored{}}
+	r := &resolver{client: client, policy: envelope.Policy{Keys: c.Key}, values: map[valueName]stored{}}
+	if err := r.readValues(ctx, c.valueNames()); err != nil {
+		return nil, err
+	}
 	for _, name := range c.Secret {
-		if err := r.addSecret(ctx, name); err != nil {
+		if err := r.addSecret(name); err != nil {
 			return nil, err
 		}
 	}
@@ -54,19 +57,57 @@ func (c *Run) resolve(ctx context.Context, client *kmsclient.Client) ([]variable
 	return r.variables, nil
 }
 
-func (r *resolver) secret(ctx context.Context, name string) (_ stored, err error) {
-	if _, read := r.secrets[name]; !read {
-		r.secrets[name], err = getSecret(ctx, r.client, name, nil)
+// A valueName names a secret or a parameter.
+type valueName struct{ kind, name string }
+
+// valueNames lists the secrets and single parameters of the flags, once each.
+func (c *Run) valueNames() (names []valueName) {
+	add := func(kind, name string) {
+		if !slices.Contains(names, valueName{kind, name}) {
+			names = append(names, valueName{kind, name})
+		}
 	}
-	return r.secrets[name], err
+	for _, name := range c.Secret {
+		add("secret", name)
+	}
+	for _, text := range slices.Concat(c.Env, c.File) {
+		parts := binding.FindStringSubmatch(text)
+		kind, name := parts[2], parts[3]
+		if kind == "secret" {
+			name, _, _ = strings.Cut(name, "#")
+		}
+		if kind != "file" {
+			add(kind, name)
+		}
+	}
+	return names
 }
 
-func (r *resolver) addSecret(ctx context.Context, name string) error {
-	secret, err := r.secret(ctx, name)
-	if err != nil {
-		return err
+// readValues fills in r.values. It reads the first value alone, so that the others find a working node and
+// an open connection.
+func (r *resolver) readValues(ctx context.Context, names []valueName) error {
+	if len(names) == 0 {
+		return nil
 	}
-	fields, err := secret.fields()
+	for _, batch := range [][]valueName{names[:1], names[1:]} {
+		values, err := kmsclient.ReadEach(kmsclient.MaxReads, batch, func(v valueName) (stored, error) {
+			if v.kind == "parameter" {
+				return getParameter(ctx, r.client, v.name)
+			}
+			return getSecret(ctx, r.client, v.name, nil)
+		})
+		if err != nil {
+			return err
+		}
+		for i, name := range batch {
+			r.values[name] = values[i]
+		}
+	}
+	return nil
+}
+
+func (r *resolver) addSecret(name string) error {
+	fields, err := r.values[valueName{"secret", name}].fields()
 	if err != nil {
 		return fmt.Errorf("%w\nTo put all of it into one variable, pass --env VAR=secret:%s", err, name)
 	}
@@ -104,8 +145,7 @@ func (r *resolver) addPath(ctx context.Context, path string) error {
 func (r *resolver) value(ctx context.Context, kind, name string) ([]byte, error) {
 	switch kind {
 	case "parameter":
-		parameter, err := getParameter(ctx, r.client, name)
-		return parameter.data, err
+		return r.values[valueName{kind, name}].data, nil
 	case "file":
 		plaintext, err := cli.Interruptible(ctx, func() ([]byte, error) { return r.decrypt(ctx, name) })
 		if err != nil {
@@ -114,9 +154,9 @@ func (r *resolver) value(ctx context.Context, kind, name string) ([]byte, error)
 		return plaintext, nil
 	}
 	name, field, hasField := strings.Cut(name, "#")
-	secret, err := r.secret(ctx, name)
-	if err != nil || !hasField {
-		return secret.data, err
+	secret := r.values[valueName{kind, name}]
+	if !hasField {
+		return secret.data, nil
 	}
 	return secret.field(field)
 }
