@@ -4,10 +4,13 @@ import (
 	_ "embed"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/kmsd/kmsd/internal/node/config"
 )
 
 // overview is the help of kmsd itself. It names every command on one screen.
@@ -50,7 +53,7 @@ func printHelp(options kong.HelpOptions, ctx *kong.Context) error {
 		return err
 	}
 	if len(node.Children) == 0 {
-		return kong.DefaultHelpPrinter(options, ctx)
+		return printCommandHelp(options, ctx)
 	}
 	options.Compact, ctx.Model.HelpFlag.Hidden = true, true
 	for _, command := range node.Leaves(true) {
@@ -61,6 +64,41 @@ func printHelp(options kong.HelpOptions, ctx *kong.Context) error {
 	}
 	_, err := fmt.Fprintf(ctx.Stdout, "\nFor details and examples: kmsd help %s COMMAND\n", node.Path())
 	return err
+}
+
+// printCommandHelp leaves the list of node settings to kmsd server.
+func printCommandHelp(options kong.HelpOptions, ctx *kong.Context) error {
+	command := ctx.Selected()
+	hasSettings := slices.ContainsFunc(command.Flags, func(f *kong.Flag) bool { return f.Name == "cluster-listen" })
+	if !hasSettings || command.Path() == "server" {
+		return kong.DefaultHelpPrinter(options, ctx)
+	}
+	hideSettings(command)
+	if err := kong.DefaultHelpPrinter(options, ctx); err != nil {
+		return err
+	}
+	_, err := io.WriteString(ctx.Stdout, "\nIt also takes the node settings as flags. To list them: kmsd help server\n")
+	return err
+}
+
+// hideSettings hides the node settings, except for --data and those that the rest of the help mentions.
+func hideSettings(command *kong.Node) {
+	isSetting := map[string]bool{}
+	for _, s := range config.Settings() {
+		isSetting[s.Flag] = true
+	}
+	texts := []string{"--data", command.Help, command.Detail}
+	for _, flag := range command.Flags {
+		if !isSetting[flag.Name] {
+			texts = append(texts, flag.Help)
+		}
+	}
+	mentioned := regexp.MustCompile(`--[a-z0-9-]+`).FindAllString(strings.Join(texts, " "), -1)
+	for _, flag := range command.Flags {
+		if isSetting[flag.Name] && !slices.Contains(mentioned, "--"+flag.Name) {
+			flag.Hidden = true
+		}
+	}
 }
 
 // commandsNamed returns the commands whose last word is name, for someone who left out the group.

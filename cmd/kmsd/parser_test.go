@@ -49,7 +49,7 @@ func TestEnvironmentVariables(t *testing.T) {
 		{"KMSD_LOG_LEVEL=loud", "config check", cli.ExitUsage, "--log-level must be one of"},
 		{"KMSD_API_MEMORY=x", "config check", cli.ExitUsage, `--api-memory: expected a valid 64 bit int but got "x" (from envar KMSD_API_MEMORY="x")`},
 		{"KMSD_API_MEMORY=x", "config check --api-memory=7", cli.ExitOK, "memory: 7\n"},
-		{"KMSD_API_MEMORY=x", "config check --help", cli.ExitOK, "($KMSD_API_MEMORY)"},
+		{"KMSD_API_MEMORY=x", "server --help", cli.ExitOK, "($KMSD_API_MEMORY)"},
 		{"OTHER=x", "join a:1", cli.ExitUsage, "--token"},
 		{"KMSD_TOKEN=" + trust.NewToken([32]byte{}).Text(), "join a:1 --drain=1h", cli.ExitUsage, "--drain must be between"},
 	} {
