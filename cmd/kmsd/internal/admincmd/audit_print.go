@@ -4,12 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/node/config"
-	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/trail"
 )
 
@@ -17,6 +16,8 @@ import (
 type RecordPrinter struct {
 	Out   io.Writer
 	Table bool
+	// width is that of the terminal, or 0 for no limit.
+	width int
 	// Aliases has the names under which the table shows key ARNs.
 	Aliases map[string]string
 	// warn, if set, sees each record first.
@@ -26,10 +27,10 @@ type RecordPrinter struct {
 
 // newRecordPrinter returns a printer that gives pipes and files the exact bytes of the records.
 func newRecordPrinter(std *cli.Streams, asJSON bool) *RecordPrinter {
-	if !config.IsTerminal(std.Raw) {
+	if !std.OnTerminal() {
 		return &RecordPrinter{Out: std.Raw}
 	}
-	return &RecordPrinter{Out: std.Out, Table: !asJSON}
+	return &RecordPrinter{Out: std.Out, Table: !asJSON, width: std.Width()}
 }
 
 // Page prints one page of records.
@@ -74,10 +75,14 @@ func (p *RecordPrinter) event(e *trail.Event) error {
 
 // row prints a line of the table. The columns have fixed widths, because later rows are not known
 // yet.
-func (p *RecordPrinter) row(at, account, callerName, operation, answer, on string) error {
-	cell := safetext.Cell
-	line := fmt.Sprintf("%-19s  %-12s  %-28s  %-20s  %-14s  %s", at, cell(account), cell(callerName), cell(operation), cell(answer), cell(on))
-	_, err := fmt.Fprintln(p.Out, strings.TrimRight(line, " "))
+func (p *RecordPrinter) row(cells ...string) error {
+	const wide = 140
+	limit := cmp.Or(p.width, math.MaxInt)
+	widths := []int{19, 12, 28, 20, 14, 0}
+	if limit < wide {
+		widths = []int{19, 12, 14, 19, 6, 0}
+	}
+	_, err := io.WriteString(p.Out, cli.FormatRow(cells, widths, limit))
 	return err
 }
 

@@ -77,7 +77,7 @@ func (c *Explain) Run(ctx context.Context, std *cli.Streams) error {
 	if c.JSON {
 		return c.answer(std, out)
 	}
-	return printExplanation(std, out)
+	return c.printExplanation(std, out)
 }
 
 // assignArguments assigns the positional arguments to their fields. With --who there is no principal, so they
@@ -119,17 +119,17 @@ func parseContext(args []string) (map[string][]string, error) {
 	return context, nil
 }
 
-func printExplanation(std *cli.Streams, e *admin.ExplainResponse) error {
-	if err := printDecision(std, e); err != nil || e.Key == nil || !e.Allowed {
+func (c *Explain) printExplanation(std *cli.Streams, e *admin.ExplainResponse) error {
+	if err := c.printDecision(std, e); err != nil || e.Key == nil || !e.Allowed {
 		return err
 	}
 	if err := std.Printf("\nReading the value also needs its key:\n\n"); err != nil {
 		return err
 	}
-	return printDecision(std, e.Key)
+	return c.printDecision(std, e.Key)
 }
 
-func printDecision(std *cli.Streams, e *admin.ExplainResponse) error {
+func (c *Explain) printDecision(std *cli.Streams, e *admin.ExplainResponse) error {
 	if err := std.Table(explanationRows(e)...); err != nil {
 		return err
 	}
@@ -150,6 +150,7 @@ func printDecision(std *cli.Streams, e *admin.ExplainResponse) error {
 		p := &e.Policies[i]
 		rows = append(rows, []string{p.Kind, p.Policy, p.Holder, verdict(p)})
 	}
+	c.showNames(std, e.Resource, rows[1:], 1, 2)
 	return std.Table(rows...)
 }
 

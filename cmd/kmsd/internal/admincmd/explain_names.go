@@ -9,6 +9,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/node/operations"
+	"github.com/kmsd/kmsd/kms"
 )
 
 var (
@@ -53,4 +54,17 @@ func qualifyAction(name string) (string, error) {
 		return "", fmt.Errorf("several services have this action: specify %s", strings.Join(found, " or "))
 	}
 	return found[0], nil
+}
+
+// showNames puts the names of the resource's account into some columns, on a terminal.
+func (c *Explain) showNames(std *cli.Streams, resource string, rows [][]string, columns ...int) {
+	arn, ok := kms.ParseARN(resource)
+	if !ok || !std.OnTerminal() {
+		return
+	}
+	names := cli.Names{Account: arn.Account, Region: arn.Region}
+	if strings.HasPrefix(c.Resource, "alias/") && strings.HasPrefix(c.Action, "kms:") {
+		names.Aliases = map[string]string{resource: c.Resource}
+	}
+	names.Replace(rows, columns...)
 }

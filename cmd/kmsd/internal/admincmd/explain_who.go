@@ -47,6 +47,7 @@ func (c *Explain) listAllowed(ctx context.Context, std *cli.Streams, in *admin.E
 		}
 		rows = append(rows, []string{a.Principal.ARN, may, by(a)})
 	}
+	c.showNames(std, out.Resource, rows, 0, 2)
 	return std.Table(rows...)
 }
 

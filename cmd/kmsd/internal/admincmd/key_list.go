@@ -3,7 +3,10 @@ package admincmd
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
+
+	"github.com/alecthomas/kong"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
@@ -12,7 +15,7 @@ import (
 
 // Key groups the commands on an account's keys.
 type Key struct {
-	List           keyListCmd           `cmd:"" help:"List the keys of your own account, which can be any account, with their aliases, state, type, last use, next rotation, deletion date and tags. Each column and filter needs the permission of the KMS operation that returns it." example:"kmsd key list --endpoint https://kms.example.com --state Enabled --unused-since 90d --sort lastUsed"`
+	List           keyListCmd           `cmd:"" help:"List the keys of your own account, which can be any account, with their aliases, state, type, last use, next rotation, deletion date and tags. A terminal gets the main columns, and those that you search or sort by. Each column and filter needs the permission of the KMS operation that returns it." example:"kmsd key list --endpoint https://kms.example.com --state Enabled --unused-since 90d --sort lastUsed"`
 	MoveValues     keyMoveValuesCmd     `cmd:"" help:"Move all versions of your own account's secrets, parameters and KMIP objects from a key to another key, or to its current material. It uses your own permissions, is safe to repeat, and fails if any value remains." example:"kmsd key move-values alias/old --to alias/new --endpoint https://kms.example.com"`
 	RotateManaged  keyRotateManagedCmd  `cmd:"" help:"As an operator, give AWS managed keys such as alias/aws/secretsmanager new material now, in all Regions. Their old ciphertexts stay readable." example:"kmsd key rotate-managed --endpoint https://kms.example.com"`
 	ResetAgreement keyResetAgreementCmd `cmd:"" help:"As the root user of a key's account, allow the operators to run kmsd key reset-policy on it once, within three days." example:"kmsd key reset-agreement arn:aws:kms:us-east-1:222233334444:key/1234abcd-12ab-34cd-56ef-1234567890ab --endpoint https://kms.example.com"`
@@ -33,7 +36,7 @@ type keyListCmd struct {
 	Rotation    *bool    `help:"Only keys with automatic rotation. With =false, only the others."`
 	UnusedSince timeArg  `placeholder:"TIME" help:"Only keys with no cryptographic use since this time, such as 90d or 2026-12-01."`
 	Tag         []string `placeholder:"KEY[=VALUE]" sep:"none" help:"Only keys with this tag. Repeat the flag to require several."`
-	Sort        string   `default:"keyId" enum:"keyId,alias,description,state,keySpec,keyUsage,origin,created,lastUsed,nextRotation,deletionDate,tags" help:"The column to sort by: ${enum}."`
+	Sort        string   `default:"keyId" enum:"keyId,alias,description,state,keySpec,keyUsage,origin,created,lastUsed,nextRotation,deletionDate,tags" help:"The column to sort by: ${enum}. On a terminal, the default is alias."`
 	Descending  bool     `help:"Sort in descending order."`
 	Limit       int      `default:"0" placeholder:"N" help:"Maximum number of keys to show; 0 shows all."`
 }
@@ -48,8 +51,12 @@ func (c *keyListCmd) Validate() error {
 }
 
 // Run prints the keys.
-func (c *keyListCmd) Run(ctx context.Context, std *cli.Streams) error {
+func (c *keyListCmd) Run(ctx context.Context, std *cli.Streams, parsed *kong.Context) error {
 	c.region = c.Region
+	hasSort := slices.ContainsFunc(parsed.Path, func(p *kong.Path) bool { return p.Flag != nil && p.Flag.Name == "sort" })
+	if std.OnTerminal() && !c.JSON && !hasSort {
+		c.Sort = "alias"
+	}
 	client, err := c.client(std)
 	if err != nil {
 		return err
@@ -61,7 +68,11 @@ func (c *keyListCmd) Run(ctx context.Context, std *cli.Streams) error {
 	case c.JSON:
 		return c.answer(std, all)
 	}
-	if err := std.Table(keyRows(all.Keys)...); err != nil {
+	rows := keyRows(all.Keys)
+	if std.OnTerminal() {
+		rows = c.terminalRows(all.Keys)
+	}
+	if err := std.Table(rows...); err != nil {
 		return err
 	}
 	return printKeyNotes(std.Err, all)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -30,15 +31,69 @@ func keyRow(k *admin.InventoryKey) []string {
 		return cmp.Or(text, "-")
 	}
 	described := func(text string) string { return cell("kms:DescribeKey", text) }
-	var tags []string
-	for _, tag := range k.Tags {
-		tags = append(tags, tag.Key+"="+tag.Value)
-	}
 	return []string{
 		k.KeyID, cell("kms:ListAliases", strings.Join(k.Aliases, ",")), described(k.State), described(k.KeySpec), described(k.KeyUsage),
 		cell("kms:GetKeyLastUsage", cmp.Or(dateOf(k.LastUsed), "never")), cell("kms:GetKeyRotationStatus", dateOf(k.NextRotation)),
-		described(dateOf(k.DeletionDate)), cell("kms:ListResourceTags", strings.Join(tags, ",")), described(k.Description),
+		described(dateOf(k.DeletionDate)), cell("kms:ListResourceTags", strings.Join(tagsOf(k), ",")), described(k.Description),
 	}
+}
+
+// A keyColumn is a cell of the list on a terminal, with the permission that it needs.
+type keyColumn struct {
+	shown                bool
+	header, action, text string
+}
+
+func (c *keyListCmd) terminalColumns(k *admin.InventoryKey) []keyColumn {
+	const describe = "kms:DescribeKey"
+	var names []string
+	for _, alias := range k.Aliases {
+		names = append(names, cli.KeyName(alias))
+	}
+	state := cli.KeyWord(k.State)
+	if !k.DeletionDate.IsZero() {
+		state += " on " + dateOf(k.DeletionDate)
+	}
+	return slices.DeleteFunc([]keyColumn{
+		{true, "NAME", "", cmp.Or(strings.Join(names, ", "), k.KeyID)},
+		{c.Sort == "keyId", "KEY ID", "", k.KeyID},
+		{true, "TYPE", describe, cli.KeyType(k.KeySpec, k.KeyUsage)},
+		{true, "STATE", describe, state},
+		{true, "LAST USED", "kms:GetKeyLastUsage", cmp.Or(dateOf(k.LastUsed), "never")},
+		{c.Sort == "nextRotation" || c.Rotation != nil, "NEXT ROTATION", "kms:GetKeyRotationStatus", dateOf(k.NextRotation)},
+		{c.Sort == "origin" || len(c.Origin) > 0, "ORIGIN", describe, cli.KeyWord(k.Origin)},
+		{c.Sort == "created", "CREATED", describe, dateOf(k.Created)},
+		{c.Sort == "tags" || len(c.Tag) > 0, "TAGS", "kms:ListResourceTags", strings.Join(tagsOf(k), ", ")},
+		{c.Sort == "description" || c.Search != "", "DESCRIPTION", describe, k.Description},
+	}, func(column keyColumn) bool { return !column.shown })
+}
+
+// terminalRows says "(denied)" once for adjacent cells.
+func (c *keyListCmd) terminalRows(keys []admin.InventoryKey) [][]string {
+	rows := make([][]string, 1+len(keys))
+	for _, column := range c.terminalColumns(new(admin.InventoryKey)) {
+		rows[0] = append(rows[0], column.header)
+	}
+	for i, k := range keys {
+		denial := "(denied)"
+		for _, column := range c.terminalColumns(&k) {
+			if slices.Contains(k.Denied, column.action) {
+				rows[1+i] = append(rows[1+i], denial)
+				denial = ""
+				continue
+			}
+			rows[1+i] = append(rows[1+i], cmp.Or(column.text, "-"))
+			denial = "(denied)"
+		}
+	}
+	return rows
+}
+
+func tagsOf(k *admin.InventoryKey) (tags []string) {
+	for _, tag := range k.Tags {
+		tags = append(tags, tag.Key+"="+tag.Value)
+	}
+	return tags
 }
 
 func dateOf(t time.Time) string {

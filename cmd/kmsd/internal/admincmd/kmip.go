@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -83,6 +84,7 @@ func (c *kmipListCmd) Run(ctx context.Context, std *cli.Streams) error {
 			first = make([]string, len(first))
 		}
 	}
+	std.ShowNames(ctx, o.resolved, rows, slices.Index(rows[0], "ROLE"))
 	return std.Table(rows...)
 }
 

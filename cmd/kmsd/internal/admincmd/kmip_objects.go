@@ -76,5 +76,6 @@ func (c *kmipObjectListCmd) Run(ctx context.Context, std *cli.Streams) error {
 			k.ID, k.Group, k.Region, k.Type, algorithm, cmp.Or(k.State, "-"), k.Created.Format(time.RFC3339), strings.Join(k.Names, ", "),
 		})
 	}
+	std.SortByName(rows, len(rows[0])-1)
 	return std.Table(rows...)
 }

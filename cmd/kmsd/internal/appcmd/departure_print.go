@@ -55,6 +55,9 @@ func (d *departure) printKeys(std *cli.Streams) error {
 	for _, k := range d.Keys {
 		rows = append(rows, []string{k.ARN, cmp.Or(k.Alias, "-"), k.LastUse.Local().Format(time.DateTime), cell(k.Operations)})
 	}
+	if std.OnTerminal() {
+		cli.Names{Account: d.s.account, Region: d.s.Region()}.Replace(rows, 0, 1)
+	}
 	const title = "They used these keys, and may have kept the data and its data keys. Rotating a key does not change that:"
 	return errors.Join(std.Printf("\n%s\n", title), std.Table(rows...))
 }

@@ -119,7 +119,7 @@ func (s *session) keyRemoval(ctx context.Context, name string) (removal, error) 
 	}
 	target, _, err := s.findKey(ctx, name)
 	if err != nil && kmsclient.Code(err) != "NotFoundException" {
-		return removal{}, fmt.Errorf("--remove-key %s (%s show lists the ARNs): %w", name, s.command, err)
+		return removal{}, fmt.Errorf("--remove-key %s (%s show --json lists the ARNs): %w", name, s.command, err)
 	}
 	if target != "" {
 		s.removedKeys = append(s.removedKeys, target)

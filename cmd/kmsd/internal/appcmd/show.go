@@ -53,7 +53,7 @@ func (a *identity) show(ctx context.Context, asJSON bool) error {
 	if asJSON {
 		return a.std.JSON(d)
 	}
-	return a.std.Table(d.rows()...)
+	return a.printDetails(ctx, d.rows())
 }
 
 // storedRights returns and checks the rights of a policy.
@@ -85,6 +85,16 @@ func (t *table) add(label string, values ...string) {
 	for _, value := range values {
 		*t = append(*t, []string{label, value})
 	}
+}
+
+// resourceLabels are those of the rows that hold a resource's ARN.
+var resourceLabels = []string{"Key", "Secret", "Writable secret", "Parameter path", "Parameter", "Writable parameter", "Policy", "Also has"}
+
+// printDetails shows the resources by name on a terminal.
+func (s *session) printDetails(ctx context.Context, t table) error {
+	resources := slices.DeleteFunc(slices.Clone(t), func(row []string) bool { return !slices.Contains(resourceLabels, row[0]) })
+	s.std.ShowNames(ctx, s.Client, resources, 1) // they share their cells with t
+	return s.std.Table(t...)
 }
 
 func (s summary) table() (t table) {

@@ -96,7 +96,7 @@ func (a *identity) showTeam(ctx context.Context, asJSON bool) error {
 	for _, name := range s.Groups {
 		t.add("Group", name+" at "+s.Issuer)
 	}
-	return a.std.Table(append(t, sharesNotListed)...)
+	return a.printDetails(ctx, append(t, sharesNotListed))
 }
 
 // teamAdditions lists what a team's role and group have that kmsd team does not manage.

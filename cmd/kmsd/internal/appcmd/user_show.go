@@ -69,6 +69,7 @@ func (c *userList) Run(ctx context.Context, std *cli.Streams) error {
 	for _, d := range users {
 		rows = append(rows, []string{d.Name, d.Created.Format(time.RFC3339), cell(d.Teams), cell(append(d.levels(), d.Additions...))})
 	}
+	std.ShowNames(ctx, s.Client, rows, len(rows[0])-1)
 	if err := c.List(std, users, rows); err != nil {
 		return err
 	}
@@ -156,5 +157,5 @@ func (a *identity) showUser(ctx context.Context, asJSON bool) error {
 	t.add("Team", d.Teams...)
 	t.add("Also has", d.Additions...)
 	t.addKeys(d.AccessKeys)
-	return a.std.Table(t...)
+	return a.printDetails(ctx, t)
 }

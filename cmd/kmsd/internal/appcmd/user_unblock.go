@@ -83,6 +83,8 @@ func (c *userBlocked) Run(ctx context.Context, std *cli.Streams) error {
 	for _, b := range blocks {
 		rows = append(rows, []string{b.Subject, cmp.Or(b.Email, "-"), b.Issuer, b.Blocked.Format(time.RFC3339)})
 	}
+	std.SortByName(rows, 0)
+	std.SortByName(rows, 1) // by address, and then by subject
 	return c.List(std, blocks, rows)
 }
 

@@ -120,9 +120,6 @@ func (s *Streams) JSON(v any) error {
 	return enc.Encode(v)
 }
 
-// Table prints rows in aligned columns.
-func (s *Streams) Table(rows ...[]string) error { return safetext.Table(s.Out, rows...) }
-
 // Printf prints to Out. Only the format can start a new line.
 func (s *Streams) Printf(format string, args ...any) error {
 	return safetext.Fprintf(s.Out, format, args...)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -46,7 +45,7 @@ func (c *aliasCmd) move(ctx context.Context, std *cli.Streams, k *key, alias str
 		return err
 	}
 	result := aliasMove{k.metadata, old.ARN, lostAccess(ctx, old, k)}
-	if err := safetext.Table(std.Err, result.rows(alias, old)...); err != nil {
+	if err := std.ErrTable(result.rows(alias, old)...); err != nil {
 		return err
 	}
 	if err := c.Ask(std, "Everything that uses "+alias+" gets the new key."); err != nil {
