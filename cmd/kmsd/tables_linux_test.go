@@ -56,6 +56,7 @@ func TestTerminalsGetNamesAndPipesGetARNs(t *testing.T) {
 		s.onScreen("explain shop Sign apple", `denied`)
 		s.onScreen("audit search --key shop", `CreateAlias`)
 		s.onScreen("status", `leader`)
+		s.onScreen("key create e --type ed25519", `^Created alias/e: arn:.*\nType: Ed25519 signing`)
 		s.kmsd(0, "key list", "KEY ID", "alias/shop", "SYMMETRIC_DEFAULT")
 		s.kmsd(0, "app show shop", s.key)
 		s.asUserDenied(`["kms:DescribeKey","kms:GetKeyLastUsage"]`, func() { s.onScreen("key list", `\nshop +\(denied\)\n`) })

@@ -3,11 +3,12 @@ package admincmd
 import (
 	"fmt"
 	"regexp"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 )
 
 // A timeArg is a time as typed on the command line: yesterday, -2h, 2026-12-01.
@@ -47,10 +48,8 @@ func (m timeArg) seconds(now time.Time, end bool) (int64, error) {
 		return day(now.Year(), now.Month(), now.Day()-1), nil
 	}
 	before := strings.TrimPrefix(text, "-")
-	if days, ok := strings.CutSuffix(before, "d"); ok {
-		if n, err := strconv.ParseUint(days, 10, 16); err == nil {
-			return now.AddDate(0, 0, -int(n)).Unix(), nil
-		}
+	if days, ok := cli.ParseDays(before); ok {
+		return now.AddDate(0, 0, -days).Unix(), nil
 	}
 	if d, err := time.ParseDuration(before); err == nil && d >= 0 {
 		return now.Add(-d).Unix(), nil

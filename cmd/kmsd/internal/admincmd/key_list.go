@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -28,9 +29,9 @@ type keyListCmd struct {
 	Search      string   `arg:"" optional:"" help:"Only keys with this text in their ID, an alias or the description, in any case."`
 	Region      string   `env:"AWS_REGION,AWS_DEFAULT_REGION" default:"us-east-1" help:"The Region of the keys."`
 	State       []string `placeholder:"STATE" help:"Only keys in one of these states, such as Enabled or PendingDeletion."`
-	Spec        []string `placeholder:"SPEC" help:"Only keys of one of these key specs, such as SYMMETRIC_DEFAULT."`
-	Usage       []string `placeholder:"USAGE" help:"Only keys with one of these key usages, such as SIGN_VERIFY."`
-	Origin      []string `placeholder:"ORIGIN" help:"Only keys with one of these origins, such as EXTERNAL."`
+	Spec        []string `aliases:"type" placeholder:"SPEC" help:"Only keys of one of these types or key specs, such as aes, rsa or ECC_NIST_P256."`
+	Usage       []string `placeholder:"USAGE" help:"Only keys with one of these key usages, such as encrypt or sign."`
+	Origin      []string `placeholder:"ORIGIN" help:"Only keys with one of these origins, such as imported."`
 	Manager     string   `placeholder:"CUSTOMER|AWS" help:"Only customer managed keys, or only AWS managed keys."`
 	MultiRegion *bool    `help:"Only multi-Region keys. With =false, only the others."`
 	Rotation    *bool    `help:"Only keys with automatic rotation. With =false, only the others."`
@@ -80,14 +81,18 @@ func (c *keyListCmd) Run(ctx context.Context, std *cli.Streams, parsed *kong.Con
 
 func (c *keyListCmd) request() *admin.ListKeyInventoryRequest {
 	in := &admin.ListKeyInventoryRequest{
-		States: c.State, KeySpecs: c.Spec, KeyUsages: c.Usage, Origins: c.Origin, MultiRegion: c.MultiRegion,
+		States: cli.KeyStates.ParseAll(c.State), KeySpecs: cli.MatchingSpecs(c.Spec...),
+		KeyUsages: cli.KeyUsages.ParseAll(c.Usage), Origins: cli.KeyOrigins.ParseAll(c.Origin), MultiRegion: c.MultiRegion,
 		RotationEnabled: c.Rotation, Tags: c.Tag, Sort: &c.Sort, Descending: &c.Descending,
+	}
+	if len(c.Usage) == 0 && slices.Equal(c.Spec, []string{"signing"}) { // RSA and ECC keys have other uses too
+		in.KeyUsages = cli.KeyUsages.ParseAll(c.Spec)
 	}
 	if c.Search != "" {
 		in.Search = &c.Search
 	}
 	if c.Manager != "" {
-		in.KeyManager = &c.Manager
+		in.KeyManager = new(strings.ToUpper(c.Manager))
 	}
 	if c.UnusedSince != "" {
 		since, _ := c.UnusedSince.seconds(time.Now(), false) // Validate has checked it

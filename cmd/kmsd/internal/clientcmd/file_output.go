@@ -39,6 +39,19 @@ func (f *FileStreams) openOutput(ctx context.Context, std *cli.Streams, in *file
 	return out, err
 }
 
+// WriteOutput writes the file of -o for a command that has no input.
+func WriteOutput(ctx context.Context, std *cli.Streams, path string, data []byte) error {
+	out, err := openFileOutput(ctx, std, path, new(fileInput))
+	if err != nil {
+		return err
+	}
+	defer out.close()
+	if _, err := out.Write(data); err != nil {
+		return err
+	}
+	return out.commit(ctx)
+}
+
 // openFileOutput replaces regular files atomically, and writes directly to devices and pipes.
 func openFileOutput(ctx context.Context, std *cli.Streams, path string, in *fileInput) (fileOutput, error) {
 	if path == standardStream {

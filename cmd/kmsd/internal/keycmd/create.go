@@ -14,16 +14,13 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
-var (
-	namedTypes = map[string]kms.KeySpec{"encryption": kms.SymmetricDefault, "signing": kms.ECCNistP256, "hmac": kms.HMAC256}
-	aliasName  = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^alias/[\w/-]{1,250}$`) })
-)
+var aliasName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^alias/[\w/-]{1,250}$`) })
 
 // newKey is embedded by the commands that create a key.
 type newKey struct {
 	Name        string `arg:"" help:"The key's name: letters, digits and the characters /_-."`
-	Type        string `placeholder:"TYPE" help:"encryption (AES-256), signing (P-256), hmac, or a key spec such as RSA_3072. Default: encryption, or the type of an imported private key."`
-	Usage       string `placeholder:"USAGE" help:"For RSA and ECC keys that do not sign: ENCRYPT_DECRYPT or KEY_AGREEMENT."`
+	Type        string `aliases:"spec" placeholder:"TYPE" help:"encryption (AES-256), signing (P-256), hmac, rsa (3072 bits), ed25519, or a key spec such as RSA_4096. Default: encryption, or the type of an imported private key."`
+	Usage       string `placeholder:"USAGE" help:"For an RSA key, sign or encrypt. For an ECC key, sign or agreement. Default: sign. Other types have only one use."`
 	Description string `placeholder:"TEXT" help:"What the key is for."`
 	cli.Format
 	cli.Remote
@@ -39,7 +36,7 @@ func (c *newKey) Validate() error {
 	case !validAlias(c.alias()):
 		return errInvalidName
 	case !spec.Asymmetric() && spec.MacAlgorithms() == nil && spec != kms.SymmetricDefault:
-		return errors.New("--type must be encryption, signing, hmac, or a key spec such as RSA_3072, ECC_NIST_P384, ECC_NIST_EDWARDS25519 or ML_DSA_65")
+		return errors.New("--type must be encryption, signing, hmac, rsa, ed25519, or a key spec such as RSA_4096, ECC_NIST_P384 or ML_DSA_65")
 	case len(c.Description) > maxDescription:
 		return fmt.Errorf("--description is longer than %d bytes", maxDescription)
 	}
@@ -47,13 +44,13 @@ func (c *newKey) Validate() error {
 }
 
 func (c *newKey) spec() kms.KeySpec {
-	return cmp.Or(namedTypes[c.Type], kms.KeySpec(strings.ToUpper(strings.ReplaceAll(c.Type, "-", "_"))), kms.SymmetricDefault)
+	return cmp.Or(kms.KeySpec(strings.ToUpper(cli.KeySpecs.Parse(c.Type))), kms.SymmetricDefault)
 }
 
 func (c *newKey) usage() kms.KeyUsage {
 	switch spec := c.spec(); {
 	case c.Usage != "":
-		return kms.KeyUsage(strings.ToUpper(c.Usage))
+		return kms.KeyUsage(cli.KeyUsages.Parse(c.Usage))
 	case spec.SigningAlgorithms() != nil:
 		return kms.SignVerify
 	case spec.MacAlgorithms() != nil:
@@ -77,9 +74,22 @@ func (c *createCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	if !isNew {
-		return c.Report(std, k.metadata, "%s already exists: %s", c.alias(), k.ARN)
+		return c.report(std, k, "%s already exists: %s")
 	}
-	return c.Report(std, k.metadata, "Created %s: %s", c.alias(), k.ARN)
+	return c.report(std, k, "Created %s: %s")
+}
+
+// report prints a format with the alias and the ARN. A terminal also gets the kind of key.
+func (c *newKey) report(std *cli.Streams, k *key, format string) error {
+	err := c.Report(std, k.metadata, format, c.alias(), k.ARN)
+	if err != nil || c.JSON || !std.OnTerminal() {
+		return err
+	}
+	advice := ""
+	if c.Usage == "" && strings.HasPrefix(string(k.Spec), "RSA") {
+		advice = " For an RSA key that encrypts, create one with --usage encrypt."
+	}
+	return std.Printf("Type: %s.%s\n", cli.KeyType(k.Spec, k.Usage), advice)
 }
 
 // ensure returns the key with the alias, after creating whatever is missing.
@@ -94,9 +104,13 @@ func (c *newKey) ensure(ctx context.Context, client *kmsclient.Client, origin st
 	case k.isDeleted():
 		err = fmt.Errorf("%s names a key in the state %s: run kmsd key undelete, or choose another name", c.alias(), k.State)
 		return nil, false, &cli.ExitError{Code: cli.ExitRefused, Err: err}
-	case k.Spec != c.spec() || k.Usage != c.usage() || k.Origin != origin || k.State != "Enabled" && k.State != "PendingImport":
-		err = fmt.Errorf("%s already names another key (%s, %s, %s, %s): see kmsd key show, or choose another name", c.alias(), k.Spec, k.Usage, k.Origin, k.State)
-		return nil, false, &cli.ExitError{Code: cli.ExitRefused, Err: err}
+	case k.Spec != c.spec() || k.Usage != c.usage() || k.Origin != origin:
+		return nil, false, refusef("%s already names another key (%s, %s): see kmsd key show, or choose another name",
+			c.alias(), cli.KeyType(k.Spec, k.Usage), cli.KeyWord(k.Origin))
+	case k.State == "Disabled":
+		return nil, false, refusef("%s already exists, and is disabled\nTo use it: kmsd key enable %s", c.alias(), k.ARN)
+	case k.State != "Enabled" && k.State != "PendingImport":
+		return nil, false, refusef("%s already exists, in the state %s: see kmsd key show, or choose another name", c.alias(), k.State)
 	case k.Description != c.marker():
 		return k, isNew, nil
 	}

@@ -61,7 +61,7 @@ func (c *importCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return c.reportState(ctx, std, k)
 	}
 	k.State = "Enabled"
-	return c.Report(std, k.metadata, "Imported %s: %s", c.alias(), k.ARN)
+	return c.report(std, k, "Imported %s: %s")
 }
 
 // reportState reads an existing key again, because one that was rotated works only when it has all its materials.
@@ -73,7 +73,7 @@ func (c *importCmd) reportState(ctx context.Context, std *cli.Streams, k *key) e
 	if k.State == "PendingImport" {
 		return c.Report(std, k.metadata, "Imported %s: %s\nIts state is still PendingImport. To use it, import its other materials too.", c.alias(), k.ARN)
 	}
-	return c.Report(std, k.metadata, "Imported %s: %s", c.alias(), k.ARN)
+	return c.report(std, k, "Imported %s: %s")
 }
 
 // expiration returns the import options that keep the expiration of material that the key still has.

@@ -29,7 +29,7 @@ type Commands struct {
 	Delete   deleteCmd   `cmd:"" help:"Disable a key, and destroy it after a waiting period." example:"kmsd key delete shop"`
 	Undelete undeleteCmd `cmd:"" help:"Cancel a key's deletion. It stays disabled." example:"kmsd key undelete shop"`
 	Import   importCmd   `cmd:"" help:"Create a key from your own material." example:"kmsd key import legacy private.pem"`
-	Public   publicCmd   `cmd:"" help:"Print a public key as PEM." example:"kmsd key public release >release.pem"`
+	Public   publicCmd   `cmd:"" help:"Print a public key as PEM." example:"kmsd key public release -o release.pem"`
 }
 
 type input = kmsclient.Input

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -33,7 +34,7 @@ func (c *importCmd) material(std *cli.Streams, data []byte) ([]byte, error) {
 	case errors.Is(err, keyfile.ErrNoKey) && c.spec() == kms.SymmetricDefault:
 		spec = kms.SymmetricDefault
 		key, err = aesKey(data)
-	case err == nil && c.Type != "" && c.Type != "signing" && c.spec() != spec:
+	case err == nil && c.Type != "" && c.Type != "signing" && !slices.Contains(cli.MatchingSpecs(c.Type, string(c.spec())), string(spec)):
 		return nil, fmt.Errorf("it is a private key of type %s, not %s: leave out --type", spec, c.spec())
 	}
 	c.Type = string(spec)

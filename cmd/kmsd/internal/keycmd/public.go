@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/keyfile"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/kms"
@@ -39,7 +40,10 @@ func readPublicKey(ctx context.Context, std *cli.Streams, path string) (publicKe
 	return publicKey{path, spec, kms.SignVerify, der}, nil
 }
 
-type publicCmd struct{ oneKey }
+type publicCmd struct {
+	Output string `short:"o" placeholder:"FILE" help:"Write the PEM to this file. Default: standard output."`
+	oneKey
+}
 
 // Run prints the public key.
 func (c *publicCmd) Run(ctx context.Context, std *cli.Streams) error {
@@ -52,9 +56,17 @@ func (c *publicCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	text := pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: key.PublicKey})
+	toFile := c.Output != "" && c.Output != "-"
+	if toFile {
+		if err := clientcmd.WriteOutput(ctx, std, c.Output, text); err != nil {
+			return err
+		}
+	}
 	if c.JSON {
 		return std.JSON(input{"arn": key.KeyId, "keySpec": key.KeySpec, "keyUsage": key.KeyUsage, "publicKey": string(text)})
 	}
-	_, err = std.Out.Write(text)
+	if !toFile {
+		_, err = std.Out.Write(text)
+	}
 	return err
 }

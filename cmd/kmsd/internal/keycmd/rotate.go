@@ -13,7 +13,8 @@ import (
 )
 
 type rotateCmd struct {
-	Every    *string `xor:"how" placeholder:"PERIOD" help:"Instead of rotating now, rotate automatically: every 90d to 2560d, or never."`
+	Every    *string `xor:"how" placeholder:"PERIOD" help:"Instead of rotating now, rotate automatically: every 90d to 2560d, such as 1y, or never."`
+	Off      bool    `xor:"how" help:"Turn automatic rotation off, like --every never."`
 	Material *string `xor:"how" placeholder:"FILE" help:"For an imported key: the new AES key, as 32 bytes, hex or base64. - is standard input. It does not expire. Keep the earlier material too."`
 	oneKey
 }
@@ -21,12 +22,12 @@ type rotateCmd struct {
 // Run rotates the key or sets its schedule.
 func (c *rotateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	operation, in, result := "RotateKeyOnDemand", input{}, "has new key material"
-	if c.Every != nil && *c.Every == "never" {
+	if c.Off || cli.EndsRotation(c.Every) {
 		operation, result = "DisableKeyRotation", "does not rotate automatically"
 	} else if c.Every != nil {
-		days, err := strconv.Atoi(strings.TrimSuffix(*c.Every, "d"))
+		days, err := rotationDays(*c.Every)
 		if err != nil {
-			return cli.Usagef("--every takes a number of days, such as 90d, or never")
+			return err
 		}
 		operation, in["RotationPeriodInDays"], result = "EnableKeyRotation", days, fmt.Sprintf("rotates every %d days", days)
 	}
@@ -44,6 +45,18 @@ func (c *rotateCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return c.explain(k, err)
 	}
 	return c.Report(std, k.metadata, "%s %s.", c.Key, result)
+}
+
+// rotationDays also accepts a number without a unit. The cluster checks the range.
+func rotationDays(period string) (int, error) {
+	if days, ok := cli.ParseDays(period); ok {
+		return days, nil
+	}
+	days, err := strconv.Atoi(strings.TrimSuffix(period, "d"))
+	if err != nil {
+		return 0, cli.Usagef("--every takes a period from 90d to 2560d, such as 180d or 1y, or never")
+	}
+	return days, nil
 }
 
 // explain adds advice to a refusal that is due to the origin of the key's material.
