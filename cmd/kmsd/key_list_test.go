@@ -42,6 +42,6 @@ func TestKeyList(t *testing.T) {
 		list(row("billing"), "", "--tag", "team=billing")
 		list("", "", "--multi-region")
 		n.want(cli.ExitOK, head, "", "key", "list", "--region", "ap-south-1")
-		n.want(cli.ExitRefused, "", ".*ValidationException.*states.*\n", "key", "list", "--state", "on")
+		n.want(cli.ExitRefused, "", "kmsd: --state must .*Enabled.*\n.*\n", "key", "list", "--state", "on")
 	})
 }

@@ -130,12 +130,15 @@ func run(ctx context.Context, args []string, p cli.Process) (code int) {
 	}
 	command.BindTo(ctx, (*context.Context)(nil))
 	letServerParseAgain(command, args, p)
+	if server, ok := command.Selected().Target.Addr().Interface().(interface{ Flags(*cli.Streams) string }); ok {
+		std.Target = server.Flags(std)
+	}
 	defer std.Flush()
 	if err = admincmd.Locate(std, command); err == nil {
 		err = command.Run(std)
 	}
 	if err != nil {
-		std.PrintError(err)
+		std.PrintError(nameRefusedFlag(command, err))
 		return cli.ExitCode(err)
 	}
 	return cli.ExitOK

@@ -37,7 +37,7 @@ func describeParseError(err error) error {
 		}
 		return fmt.Errorf("%s\nThe value to store comes from standard input, a file or a prompt, never from an argument. See %s", problem, help)
 	case len(node.Children) == 0:
-		return err
+		return describeInvalidValue(node, err)
 	}
 	word := strings.TrimPrefix(suggestion.ReplaceAllString(text, ""), "unexpected argument ")
 	if commands := commandsNamed(node, word); commands != "" {

@@ -7,10 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"net/url"
 	"strings"
 
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/client/transport"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -52,12 +54,18 @@ type Error struct {
 	// Err is the cause if there was no response, if it did not come from kmsd, or if several
 	// endpoints have failed.
 	Err error
+	// Advice is a line with the next step, if one is known.
+	Advice string
+
+	unreachable string // replaces the text of Err
 }
 
 // Error returns a message for an operator.
 func (e *Error) Error() string {
 	text := e.Message
 	switch {
+	case e.unreachable != "":
+		text = e.unreachable
 	case e.Err != nil:
 		text = e.Err.Error()
 	case text == "":
@@ -121,7 +129,9 @@ func (c *Client) send(ctx context.Context, r *transport.Request, out any) error 
 	r.Timeout = c.cfg.Timeout
 	body, unknown, err := transport.Send(ctx, c.http, c.endpoints, r)
 	if err != nil {
-		return newError(r, err, unknown)
+		e := newError(r, err, unknown)
+		c.advise(e, err)
+		return e
 	}
 	if out == nil {
 		return nil
@@ -134,6 +144,25 @@ func (c *Client) send(ctx context.Context, r *transport.Request, out any) error 
 		return newError(r, fmt.Errorf("the response is not from kmsd: %w", err), r.Effect != transport.Read)
 	}
 	return nil
+}
+
+// advise explains a denial, or a call that got no response.
+func (c *Client) advise(e *Error, cause error) {
+	e.Advice = kmsclient.DenialAdvice(e.Message, "")
+	all, unavailable := errors.AsType[*transport.UnavailableError](cause)
+	_, noResponse := errors.AsType[*url.Error](cause)
+	if !unavailable || !noResponse || errors.Is(cause, context.Canceled) {
+		return
+	}
+	if c.cfg.Socket == "" {
+		e.unreachable = "cannot reach " + all.Describe(transport.Reason)
+		e.Advice = kmsclient.UnavailableAdvice(all)
+		return
+	}
+	e.unreachable = "cannot reach " + c.cfg.Socket + ": " + transport.Reason(cause)
+	if errors.Is(cause, fs.ErrPermission) {
+		e.Advice = "Run the command as root or as the node's user, or pass --endpoint."
+	}
 }
 
 // newError converts the transport's error.

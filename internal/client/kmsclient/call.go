@@ -109,6 +109,10 @@ func (c *Client) exchange(ctx context.Context, r request, m message, outs ...any
 	if err != nil {
 		r.endpoint = targets.Current()
 		r.signIn = c.sources.signInCommand()
+		if r.key != "" && isKeyDenial(err) {
+			caller, _ := c.Caller(ctx) // it only improves the advice
+			r.caller = caller.Arn
+		}
 		return c.withOutcome(r.explain(err), unknown)
 	}
 	defer clear(body)

@@ -78,6 +78,8 @@ type request struct {
 	endpoint, caBundle string
 	// signIn is the command that replaces the session, if that comes from single sign-on.
 	signIn string
+	// caller is set for a denial that does not name the principal.
+	caller string
 }
 
 // maxQuoted limits each piece of foreign text in a message.
@@ -192,6 +194,11 @@ func (r request) explainCommand(message string) string {
 }
 
 func explainUnavailable(service string, err *transport.UnavailableError) *Error {
+	return &Error{Unavailable, service + " is unavailable: " + err.Describe(reason) + "\n" + UnavailableAdvice(err), err}
+}
+
+// UnavailableAdvice returns the next step after no endpoint has answered.
+func UnavailableAdvice(err *transport.UnavailableError) string {
 	next := "Check the endpoints and the network, and run kmsd status on a node."
 	if onlyTheKey(err) {
 		next = "Check the key's custom key store: aws kms describe-custom-key-stores"
@@ -204,7 +211,7 @@ func explainUnavailable(service string, err *transport.UnavailableError) *Error 
 	} else if slices.Equal(err.URLs, []string{""}) {
 		next = "No endpoint is set, so the call went to AWS. For kmsd, pass --endpoint or set AWS_ENDPOINT_URL."
 	}
-	return &Error{Unavailable, service + " is unavailable: " + err.Describe(reason) + "\n" + next, err}
+	return next
 }
 
 // onlyTheKey reports whether an endpoint is working, but could not reach the key in its HSM.
@@ -261,7 +268,7 @@ func reason(err error) string {
 		return "no response in time"
 	}
 	if failed, ok := errors.AsType[*url.Error](err); ok {
-		return quoted(failed.Err.Error())
+		return quoted(transport.Reason(failed))
 	}
 	if api, ok := errors.AsType[smithy.APIError](err); ok && api.ErrorCode() != "UnknownError" {
 		return quoted(api.ErrorCode() + ": " + api.ErrorMessage())

@@ -2,12 +2,9 @@ package kmsclient
 
 import (
 	"errors"
-	"regexp"
 	"strings"
 
 	"github.com/aws/smithy-go"
-
-	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // Outcome says what a failed call has done.
@@ -65,17 +62,11 @@ func Code(err error) string {
 	return ""
 }
 
-// denial finds the principal, the action and the resource in the text of a denial.
-var denial = regexp.MustCompile(`^User: (\S+) is not authorized to perform: (\S+) on resource: (arn:\S+)`)
-
 // explainCall explains the refusal of a Call or a Query.
 func (r request) explainCall(code, message string) (Cause, string) {
 	switch code {
 	case "AccessDeniedException", "AccessDenied":
-		if match := denial.FindStringSubmatch(message); match != nil {
-			message += "\nTo see why: kmsd explain " + safetext.ShellWord(match[1]) + " " + safetext.ShellWord(match[2]) + " " + safetext.ShellWord(match[3])
-		}
-		return AccessDenied, "no permission: " + message
+		return AccessDenied, strings.TrimSpace("no permission: " + message + "\n" + r.denialAdvice(message))
 	case "DisabledException", "KMSInvalidStateException", "NotFoundException":
 		if r.service == "kms" && r.key != "" {
 			return r.explainRefusal(code, message)

@@ -27,6 +27,12 @@ func (m *timeArg) Decode(ctx *kong.DecodeContext) error {
 	return ctx.Scan.PopValueInto("time", m)
 }
 
+// Validate is called by kong, which adds the flag's name to the error.
+func (m timeArg) Validate() error {
+	_, err := m.seconds(time.Now(), false)
+	return err
+}
+
 // seconds returns the Unix time, or 0 if m is empty. If end is set, a date means the last second of
 // that day.
 func (m timeArg) seconds(now time.Time, end bool) (int64, error) {

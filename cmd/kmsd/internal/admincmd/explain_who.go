@@ -56,7 +56,7 @@ func (c *Explain) listAllowed(ctx context.Context, std *cli.Streams, in *admin.E
 func pointToValues(std *cli.Streams, out *admin.ExplainAllowedResponse) {
 	if slices.Contains([]string{"kms:Decrypt", "kms:Encrypt", "kms:GenerateDataKey"}, out.Action) {
 		_ = safetext.Fprintf(std.Err, "\nNot listed: those who use the key only through secrets or parameters.\n"+
-			"  To list these values: kmsd key show %s\n  To list a secret's readers: kmsd explain --who GetSecretValue SECRET\n", out.Resource)
+			"  To list these values: kmsd key show %s%s\n  To list a secret's readers: kmsd explain --who GetSecretValue SECRET%[2]s\n", out.Resource, std.Target)
 	}
 }
 

@@ -47,8 +47,7 @@ func (c *keyListCmd) Validate() error {
 	if c.Limit < 0 {
 		return errors.New("--limit must not be negative")
 	}
-	_, err := c.UnusedSince.seconds(time.Now(), false)
-	return err
+	return nil
 }
 
 // Run prints the keys.

@@ -28,8 +28,10 @@ func (c *Usage) Validate() error {
 	if c.Month == "" {
 		c.Month = time.Now().UTC().Format("2006-01")
 	}
-	_, err := usage.ParseMonth(c.Month)
-	return err
+	if _, err := usage.ParseMonth(c.Month); err != nil {
+		return fmt.Errorf("--month: %w", err)
+	}
+	return nil
 }
 
 // Run prints what the accounts have used.

@@ -2,6 +2,7 @@ package appcmd
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"strings"
 	"time"
@@ -41,7 +42,7 @@ func (f *family) connect(ctx context.Context, std *cli.Streams, remote *cli.Remo
 
 // note prints a line on standard error.
 func (s *session) note(format string, args ...any) {
-	_ = safetext.Fprintf(s.std.Err, format+"\n", args...) // a lost note must not interrupt a change
+	_ = safetext.Fprintf(s.std.Err, "%s\n", s.std.WithTarget(fmt.Sprintf(format, args...))) // a lost note must not interrupt a change
 }
 
 func denied(err error) bool  { return strings.HasPrefix(kmsclient.Code(err), "AccessDenied") }

@@ -32,6 +32,8 @@ type Streams struct {
 	Queue *LogQueue // the queue behind Err in a long-running command, otherwise nil
 	// RawErr is unfiltered standard error, for another program.
 	RawErr io.Writer
+	// Target is the result of the command's Server.Flags.
+	Target string
 	// Interrupt ends the wait for a confirmation, unless it is nil.
 	Interrupt context.Context
 	// Getenv returns an environment variable.
@@ -134,10 +136,13 @@ func (s *Streams) PrintError(err error) {
 	text := err.Error()
 	if answer, ok := errors.AsType[*adminclient.Error](err); ok {
 		text = strings.Replace(text, answer.Error(), safetext.Line(answer.Error()), 1)
+		if answer.Advice != "" {
+			text += "\n" + answer.Advice
+		}
 	}
 	lines := strings.Split(safetext.Redact(text), "\n")
 	for i, line := range lines {
-		lines[i] = safetext.Line(strings.TrimLeft(line, " "))
+		lines[i] = safetext.Line(s.WithTarget(strings.TrimLeft(line, " ")))
 	}
 	fmt.Fprintln(s.Err, "kmsd:", strings.Join(lines, "\n  "))
 }

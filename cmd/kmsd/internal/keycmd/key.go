@@ -51,8 +51,9 @@ type metadata struct {
 // A key has a client in its Region.
 type key struct {
 	metadata
-	client  *kmsclient.Client
-	regions regionKeys
+	client       *kmsclient.Client
+	regions      regionKeys
+	managedByAWS bool
 }
 
 // fetchKey makes a call that returns KeyMetadata.
@@ -61,13 +62,14 @@ func fetchKey(ctx context.Context, client *kmsclient.Client, operation string, i
 		KeyMetadata struct {
 			metadata
 			MultiRegionConfiguration regionKeys
+			KeyManager               string
 		}
 	}
 	if err := client.Call(ctx, "kms:"+operation, in, &out); err != nil {
 		return nil, err
 	}
 	arn, _ := kms.ParseARN(out.KeyMetadata.ARN)
-	return &key{out.KeyMetadata.metadata, client.InRegion(arn.Region), out.KeyMetadata.MultiRegionConfiguration}, nil
+	return &key{out.KeyMetadata.metadata, client.InRegion(arn.Region), out.KeyMetadata.MultiRegionConfiguration, out.KeyMetadata.KeyManager == "AWS"}, nil
 }
 
 func describe(ctx context.Context, client *kmsclient.Client, name string) (*key, error) {

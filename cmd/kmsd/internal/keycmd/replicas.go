@@ -61,7 +61,7 @@ func (d *details) findReplicas(ctx context.Context) {
 func (d *details) warnOfReplicas(std *cli.Streams) {
 	for _, r := range d.Replicas.Items {
 		if r.Disable != "" {
-			_ = safetext.Fprintf(std.Err, "kmsd: warning: this does not stop the same key in another Region: %s\n  To stop it too: %s\n", r, r.Disable)
+			_ = safetext.Fprintf(std.Err, "kmsd: warning: this does not stop the same key in another Region: %s\n  To stop it too: %s\n", r, r.Disable+std.Target)
 		}
 	}
 }

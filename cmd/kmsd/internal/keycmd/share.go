@@ -100,6 +100,10 @@ func (c *oneKey) changeShares(ctx context.Context, std *cli.Streams, in *admin.C
 	if err != nil {
 		return err
 	}
+	if k.managedByAWS {
+		return refusef("%q is an AWS managed key, whose policy cannot change. Give access to its secrets or parameters instead, "+
+			"with kmsd app update or kmsd team update", c.Key)
+	}
 	in.KeyID = k.ARN
 	notes := k.replacedShares(ctx, in)
 	if err := k.client.ChangeShares(ctx, in); err != nil {
@@ -159,7 +163,10 @@ func printFindings(std *cli.Streams, findings []admin.ShareFinding) {
 		if !f.Note && problems > maxShown {
 			continue
 		}
-		_ = safetext.Fprintf(std.Err, "%s\n", f.Text) // the exit code has the verdict
+		_ = safetext.Fprintf(std.Err, "%s\n", f.Text)                    // the exit code has the verdict
+		if strings.HasPrefix(f.Remedy, "kmsd ") && f.Kind != "account" { // another account has its own profile
+			f.Remedy += std.Target
+		}
 		if f.Remedy != "" {
 			_ = safetext.Fprintf(std.Err, "  %s\n", f.Remedy)
 		}

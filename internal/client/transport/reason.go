@@ -1,0 +1,43 @@
+package transport
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+	"syscall"
+)
+
+// Reason says why a request got no response, without the names of Go's operations and the addresses.
+// It returns the text of any other error.
+func Reason(err error) string {
+	if failed, ok := errors.AsType[*url.Error](err); ok {
+		err = failed.Err
+	}
+	if operation, ok := errors.AsType[*net.OpError](err); ok && operation.Op == "proxyconnect" {
+		return "the proxy failed: " + Reason(operation.Err)
+	}
+	if lookup, ok := errors.AsType[*net.DNSError](err); ok {
+		return "looking up " + lookup.Name + ": " + lookup.Err
+	}
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
+		return errno.Error()
+	}
+	if untrusted, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return strings.TrimPrefix(untrusted.Err.Error(), "x509: ")
+	}
+	switch {
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
+		return "no response in time"
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+		return "the connection was closed"
+	case errors.Is(err, http.ErrSchemeMismatch):
+		return "the port does not use TLS, so its URL begins with http://"
+	}
+	return err.Error()
+}
