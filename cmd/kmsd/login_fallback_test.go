@@ -27,6 +27,8 @@ func TestLoginServesANewShell(t *testing.T) {
 
 		for _, line := range []string{
 			"whoami", "key create a", "encrypt --key a", "secret put a", "parameter list", "app list", "user list", "team list", "console", "audit search", "usage",
+			"members", "ca", "token list", "account list", "xks list", "config get", "sso show", "policy review", "kmip client list", "kmip object list",
+			"key move-values a", "key reset-agreement a",
 		} {
 			want(cli.ExitOK, "", line)
 		}
@@ -37,16 +39,22 @@ func TestLoginServesANewShell(t *testing.T) {
 				t.Errorf("%s has used the login: %+v", line, got)
 			}
 		}
-		want(cli.ExitFailed, "no server is running.*pass --profile kmsd", "status")
+		want(cli.ExitUsage, "add: --endpoint "+down+" --profile kmsd", "token create")
+		want(cli.ExitRefused, "--type signing --profile kmsd\n", "key public a --profile kmsd")
 		if got := laptop.run("doctor", "--profile", "kmsd"); !strings.Contains(got.out, "voter") || strings.Contains(got.out, "kmsd setup") {
 			t.Errorf("doctor has not checked the cluster: %+v", got)
 		}
 		for _, installed := range []string{t.TempDir(), ""} {
 			laptop.installed, laptop.settings = installed, installed
 			want(cli.ExitOK, "Enabled", "key list")
+			want(cli.ExitOK, "allowed", "explain "+n.created.Account+" Decrypt a")
+			if installed != "" {
+				want(cli.ExitFailed, "no server is running", "members")
+				want(cli.ExitOK, "using your login", "config get")
+			}
 		}
 		want(cli.ExitOK, "Saved", "login --yes "+url+","+down)
-		want(cli.ExitOK, "", "status --profile kmsd")
+		want(cli.ExitOK, "", "status")
 		flags := "--endpoint " + url + " --profile kmsd"
 		want(cli.ExitUsage, "add: "+flags, "sso remove")
 		want(cli.ExitOK, "Single sign-on is off", "sso remove "+flags)

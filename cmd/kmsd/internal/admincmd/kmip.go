@@ -38,7 +38,7 @@ type tenant struct {
 // connect returns a client that signs for region, or for the configured one if that is empty. The
 // operator formats its responses and errors.
 func (t *tenant) connect(_ context.Context, std *cli.Streams, region string) (*operator, *adminclient.Client, error) {
-	o := &operator{Server: t.Server, JSON: t.JSON, region: region, anyAccount: true}
+	o := &operator{Server: t.Server, JSON: t.JSON, region: region, anyAccount: true, useLogin: true}
 	if _, err := o.requireEndpoint(std); err != nil {
 		return nil, nil, err
 	}

@@ -18,17 +18,16 @@ import (
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
-// followAWS lists the admin commands that use the AWS configuration's endpoint on a machine without a
-// node. They only read, or act on the caller's own account. A leftover variable must never decide which
-// cluster an operator changes.
-var followAWS = []string{
-	"status", "members", "ca", "token list", "account list", "xks list", "kmip ca", "usage", "config get", "audit search",
-	"explain", "policy review", "key list", "key move-values", "key reset-agreement", "restore-agreement", "sso show",
-}
-
-// followLogin lists those that also fall back to the profile of kmsd login. Any account can use them,
-// and they only read.
-var followLogin = []string{"key list", "explain", "audit search", "policy review", "usage"}
+// These admin commands use the AWS configuration's endpoint, or else the login, on a machine without a node. They
+// only read, or act on the caller's own account. A leftover variable must never decide which cluster an operator changes.
+var (
+	// localReads work on a node without credentials, so they never use the login there.
+	localReads = []string{"status", "members", "ca", "kmip ca", "usage", "audit search", "policy review", "sso show", "backup compare"}
+	// signedCalls also use the login on a node, because it applies only if there are no other credentials.
+	signedCalls = []string{
+		"token list", "account list", "xks list", "config get", "explain", "key list", "key move-values", "key reset-agreement", "restore-agreement",
+	}
+)
 
 // Locate decides which node an admin command calls. It does nothing for other commands.
 func Locate(std *cli.Streams, parsed *kong.Context) error {
@@ -54,9 +53,9 @@ func (o *operator) locate(std *cli.Streams, parsed *kong.Context) error {
 	command := parsed.Selected().Path()
 	namesNode := o.HasEndpoint() || given["data"] || given["endpoint"] || given["dir"] || given["audit-dir"] ||
 		o.Config+std.Getenv("KMSD_DATA")+std.Getenv("KMSD_AUDIT_DIR") != ""
-	mayFollow := !namesNode && slices.Contains(followAWS, command) && !std.HasNode(o.Data)
-	// Like the other key commands, key list also uses the login on a node.
-	o.useLogin = (mayFollow && slices.Contains(followLogin, command)) || (!namesNode && command == "key list")
+	isSigned := slices.Contains(signedCalls, command)
+	mayFollow := !namesNode && (isSigned || slices.Contains(localReads, command)) && !std.HasNode(o.Data)
+	o.useLogin = mayFollow || (!namesNode && isSigned)
 	client, err := o.resolve(std)
 	if err != nil && (mayFollow || o.Profile != "") {
 		return err
@@ -79,6 +78,9 @@ func (o *operator) locate(std *cli.Streams, parsed *kong.Context) error {
 		o.Endpoint = target.Endpoints[:1]
 	case mayFollow:
 		o.Endpoint = target.Endpoints
+		if std.HasNode(o.Data) && !strings.HasPrefix(command, "key ") { // all key commands use the login
+			return safetext.Fprintf(std.Err, "kmsd: using your login at %s; --data selects the local node\n", o.Endpoint[0])
+		}
 	case command == "sso setup", command == "sso remove": // they never use the local node
 	case std.HasNode(o.Data):
 		return safetext.Fprintf(std.Err, "kmsd: using the local node in %s, not the endpoint from %s; --endpoint selects another node\n", o.Data, target.EndpointsFrom)
@@ -126,6 +128,9 @@ func (o *operator) credentials(ctx context.Context, std *cli.Streams) (*admincli
 		return nil, fmt.Errorf("looking for credentials: %v", err)
 	}
 	found, err := client.Credentials(ctx)
+	if errors.Is(err, kmsclient.ErrNoCredentials) && client.Target().Login == kmsclient.LoginUnused {
+		return nil, fmt.Errorf("%w\n%s", adminclient.ErrNoCredentials, o.suggestEndpoint(ctx, std))
+	}
 	if errors.Is(err, kmsclient.ErrNoCredentials) {
 		return nil, fmt.Errorf("%w; %w", adminclient.ErrNoCredentials, err)
 	} else if err != nil {

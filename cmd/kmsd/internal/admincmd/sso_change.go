@@ -53,7 +53,7 @@ func (o *operator) suggestEndpoint(ctx context.Context, std *cli.Streams) string
 	if client.Target().Login == kmsclient.LoginUsed {
 		flags += " --profile " + kmsclient.LoginProfile
 	}
-	return "To change the cluster that your other commands use, add: " + flags
+	return "For the cluster that your other commands use, add: " + flags
 }
 
 func (c *signOnChange) note(format string, args ...any) {
