@@ -1,7 +1,7 @@
 // Command kmsd is a key management service with the API of AWS KMS.
 //
 // This package parses the command line, runs the command and exits. No other package exits the
-// process. The commands are in the packages below this directory.
+// process, except that "kmsd run" ends as its program does. The commands are in the packages below this directory.
 package main
 
 import (

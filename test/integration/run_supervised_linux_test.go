@@ -129,6 +129,22 @@ refused 'decrypting file.enc' --key shop --file A=file:file.enc --watch 1m
 `)
 }
 
+// A shell shows 143 both for the signal and for the exit code. Like systemd, xargs tells them apart.
+func TestRunEndsWithItsProgramsSignal(t *testing.T) {
+	sweep.Long(t)
+	t.Parallel()
+	runUnprivileged(t, `
+printf a | ./kmsd secret put a
+killed=125 failed=123
+result() { xargs ./kmsd run $watch --file-dir "$memory" --file A=secret:a -- sh -c "$1" </dev/null || echo $?; }
+for watch in '' --watch=1m; do
+	want "$(result 'kill $PPID; exec sleep 600')" $killed
+	want "$(result 'exit 143')" $failed
+	want "$(ls "$memory")" ''
+done
+`)
+}
+
 func TestRunWatch(t *testing.T) {
 	sweep.Long(t)
 	t.Parallel()

@@ -16,9 +16,6 @@ import (
 	"github.com/kmsd/kmsd/internal/sys/harden"
 )
 
-// exitSignalBase is added to the number of a fatal signal, as by a shell.
-const exitSignalBase = 128
-
 // Start starts a program with the user's umask.
 func Start(cmd *exec.Cmd) error { return cli.StartError(harden.WithOriginalUmask(cmd.Start)) }
 
@@ -34,9 +31,6 @@ func Wait(cmd *exec.Cmd) error {
 	}
 	return cli.Exit(exit.ExitCode())
 }
-
-// KilledBy returns an error with the exit code for a fatal signal.
-func KilledBy(s syscall.Signal) error { return cli.Exit(exitSignalBase + int(s)) }
 
 // CatchSignals delivers the signals that are meant for a program, until signal.Stop is called.
 func CatchSignals(more ...os.Signal) chan os.Signal {

@@ -19,10 +19,10 @@ const (
 type Supervisor struct {
 	// Signals comes from CatchSignals.
 	Signals <-chan os.Signal
-	// Restartable gives the program its own process group, which is stopped as a whole. Otherwise the
+	// Restartable gives the program its own process group, which ends with it. Otherwise the
 	// program shares kmsd's group and terminal, and the supervisor only forwards signals.
 	Restartable bool
-	// StopTimeout is the time between asking the group to stop and killing it.
+	// StopTimeout is the time between asking the program to stop and killing its group.
 	StopTimeout time.Duration
 	// OnKill is called when the group has been killed.
 	OnKill func()
@@ -77,15 +77,23 @@ func (s *Supervisor) await(p *process, restart <-chan struct{}) (stopSignal sysc
 }
 
 // stop ends the program's process group. It reports whether kmsd was asked to exit meanwhile.
+// The group gets SIGTERM only once the program has exited, so that the program can let its workers finish.
 func (s *Supervisor) stop(p *process, stopSignal syscall.Signal) (interrupted bool) {
-	_ = p.signalGroup(stopSignal)
+	p.pass(stopSignal)
 	_ = p.signalGroup(syscall.SIGCONT) // a suspended process handles no signal
 	kill := time.After(s.StopTimeout)
 	var giveUp <-chan time.Time
+	exited := p.exited
+	if stopSignal == syscall.SIGINT { // the group has it already, and a second signal could cut its cleanup short
+		exited = nil
+	}
 	for p.groupExists() {
 		select {
+		case <-exited:
+			exited = nil
+			_ = p.signalGroup(syscall.SIGTERM)
 		case received := <-s.Signals:
-			Forward(p.Process, received)
+			p.pass(received)
 			if received == syscall.SIGTERM || received == syscall.SIGINT || received == syscall.SIGQUIT {
 				interrupted = true
 			}
@@ -99,6 +107,15 @@ func (s *Supervisor) stop(p *process, stopSignal syscall.Signal) (interrupted bo
 		}
 	}
 	return interrupted
+}
+
+// pass sends SIGINT to the whole group, as a terminal does for Ctrl-C, and any other signal to the program.
+func (p *process) pass(s os.Signal) {
+	if s == syscall.SIGINT {
+		_ = p.signalGroup(syscall.SIGINT)
+		return
+	}
+	Forward(p.Process, s)
 }
 
 func (p *process) signalGroup(s syscall.Signal) error { return syscall.Kill(-p.Pid, s) }

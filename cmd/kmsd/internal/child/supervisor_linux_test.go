@@ -38,6 +38,7 @@ func supervise(t *testing.T, s child.Supervisor, script string) (got outcome) {
 	go func() { output <- obey(r, signals, restart) }()
 	cmd := exec.Command("sh", "-c", "idle() { while :; do sleep 0.1; done; }; "+script)
 	cmd.Stdout = w
+	cmd.Env = append(os.Environ(), "program="+os.Args[0])
 	got.again, err = s.Run(cmd, func() {}, restart)
 	if err != nil {
 		got.code = cli.ExitCode(err)
@@ -81,10 +82,17 @@ func TestSupervisor(t *testing.T) {
 			outcome{again: true, code: terminated, output: "drained returned"}},
 		"the program ignores SIGTERM": {hasty, `trap '' TERM; echo restart; idle`,
 			outcome{again: true, killed: true, code: killed, output: "returned"}},
+		"a worker ignores SIGTERM": {hasty, `trap '' TERM; idle & exit 4`, outcome{killed: true, code: 4, output: "returned"}},
 		"the program is suspended": {patient, `trap 'exit 5' TERM; (kill -STOP $$; echo restart) & idle`,
 			outcome{again: true, code: 5, output: "returned"}},
 		"SIGTERM cancels a restart": {patient, `trap 'trap "exit 6" TERM; echo SIGTERM' TERM; echo restart; idle`,
 			outcome{code: 6, output: "returned"}},
+		"a pool finishes its jobs before a restart": {patient, `exec "$program" pool restart`,
+			outcome{again: true, output: "finished finished returned"}},
+		"a pool finishes its jobs after SIGTERM": {patient, `exec "$program" pool SIGTERM`, outcome{output: "finished finished returned"}},
+		"Ctrl-C reaches the workers":             {patient, `exec "$program" pool SIGINT`, outcome{output: "interrupt interrupt returned"}},
+		"Ctrl-C reaches the workers during a restart": {patient, `exec "$program" pool restart SIGINT`,
+			outcome{output: "interrupt interrupt returned"}},
 		"SIGTERM stops the group":     {patient, `idle & echo SIGTERM; wait`, outcome{code: terminated, output: "returned"}},
 		"other signals are passed on": {patient, `trap 'exit 7' USR1; echo SIGUSR1; idle`, outcome{code: 7, output: "returned"}},
 		"nothing is killed without restarts": {child.Supervisor{}, `trap 'sleep 0.2; exit 8' TERM; echo SIGTERM; idle`,
@@ -96,5 +104,20 @@ func TestSupervisor(t *testing.T) {
 				t.Errorf("got %+v, want %+v", got, test.want)
 			}
 		})
+	}
+}
+
+func TestRaiseAgain(t *testing.T) {
+	t.Parallel()
+	for script, want := range map[string]string{
+		"kill $PPID; exec sleep 600": "signal: terminated",
+		"kill $$":                    "signal: terminated",
+		"kill -KILL $$":              "exit status 137",
+		"exit 143":                   "exit status 143",
+	} {
+		err := exec.Command(os.Args[0], "supervisor", script).Run()
+		if err == nil || err.Error() != want {
+			t.Errorf("%s: got %v, want %s", script, err, want)
+		}
 	}
 }

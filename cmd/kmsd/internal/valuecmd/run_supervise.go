@@ -51,6 +51,7 @@ func (c *Run) supervise(ctx context.Context, std *cli.Streams, w *watcher, first
 	for next != nil {
 		next, err = c.runOnce(ctx, supervisor, w, next)
 	}
+	child.RaiseAgain(err)
 	return err
 }
 
