@@ -57,6 +57,7 @@ type watcher struct {
 
 	versions string   // of the program's values; empty if they are unknown
 	digests  digests  // of the program's values
+	env      []string // the program's variables
 	deleted  []string // the program's variables that the last read did not find
 	warnings string   // what the last read has warned of
 	failure  string   // identifies the last poll's failure, if any
@@ -77,6 +78,7 @@ func (w *watcher) first(ctx context.Context) (programValues, error) {
 		return programValues{}, err
 	}
 	w.digests = values.digests()
+	w.env = values.env
 	if !stale.Load() {
 		w.versions = versions
 	}
@@ -147,14 +149,34 @@ func (w *watcher) poll(ctx context.Context) (*launch, error) {
 		w.reportDeleted(stored)
 		return nil, nil
 	}
+	kept := w.keepVanished(&values, stored)
 	next, err := w.run.prepare(w.std, values)
 	if err != nil {
 		return nil, err
 	}
 	w.versions = versions
-	w.digests = stored
-	w.deleted = nil
+	w.digests = values.digests()
+	w.env = values.env
+	w.deleted = kept
+	if len(kept) > 0 {
+		warnf(w.std, "this restart keeps the last values of deleted variables: %s\n"+
+			"Later restarts omit them. If the program needs them, store them again", strings.Join(kept, ", "))
+	}
 	return next, nil
+}
+
+// keepVanished adds the program's variables that have vanished since the last read, and returns their names.
+// Someone who changes one field may have replaced the whole secret by mistake.
+func (w *watcher) keepVanished(values *programValues, stored digests) (names []string) {
+	for _, entry := range w.env {
+		name, _, _ := strings.Cut(entry, "=")
+		_, found := stored[name]
+		if !found && !slices.Contains(w.deleted, name) {
+			values.env = append(values.env, entry)
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // reportDeleted warns once of variables that are no longer stored. A deletion may be a mistake, so it

@@ -163,6 +163,39 @@ func TestWatchKeepsTheProgramAfterADeletion(t *testing.T) {
 	})
 }
 
+func TestWatchKeepsVanishedVariablesForOneRestart(t *testing.T) {
+	withWatchSite(t, 1, func(s *watchSite) {
+		restartsWith := func(value, want string) {
+			t.Helper()
+			s.put(value)
+			next := s.poll()
+			if next == nil {
+				t.Fatalf("%s caused no restart: %s", value, &s.log)
+			}
+			got := slices.DeleteFunc(slices.Sorted(slices.Values(next.env)), func(entry string) bool { return entry[1] != '=' })
+			if strings.Join(got, " ") != want {
+				t.Fatalf("%s: got %q, want %s", value, got, want)
+			}
+		}
+		s.put(`{"A":"1","B":"hunter2","C":"c"}`)
+		s.watch(0, Run{Secret: []string{"app"}})
+		restartsWith(`{"A":"2"}`, "A=2 B=hunter2 C=c")
+		if log := s.log.String(); !strings.Contains(log, "variables: B, C\n  Later restarts omit") || strings.Contains(log, "hunter2") {
+			t.Errorf("got the warning %s", log)
+		}
+		s.put(`{"A":"2"}`)
+		s.wantNoRestart()
+		s.put(`{"A":"2","B":"hunter2","C":"c"}`) // the repair
+		s.wantNoRestart()
+		restartsWith(`{"A":"3","C":"new"}`, "A=3 B=hunter2 C=new")
+		restartsWith(`{"A":"4"}`, "A=4 C=new")
+		restartsWith(`{"A":"5","D":"d"}`, "A=5 D=d")
+		s.put(`{"A":"5"}`)
+		s.wantNoRestart("deleted values: D\n")
+		restartsWith(`{"A":"6"}`, "A=6")
+	})
+}
+
 func TestWatchRenewsItsSession(t *testing.T) {
 	withWatchSite(t, 1, func(s *watchSite) {
 		var failure error
