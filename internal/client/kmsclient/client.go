@@ -148,7 +148,7 @@ func (c *Client) prepare(ctx context.Context, r *request) (aws.Credentials, erro
 	r.region, r.caBundle = region, c.sources.CABundle
 	credentials, err := c.Credentials(ctx)
 	if err != nil {
-		return aws.Credentials{}, explainCredentials(err)
+		return aws.Credentials{}, c.target.explainCredentials(err)
 	}
 	return credentials, nil
 }

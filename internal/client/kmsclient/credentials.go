@@ -95,7 +95,7 @@ func hasCredentials(profile *config.SharedConfig) bool {
 func (c *Client) SessionVariables(ctx context.Context) (map[string]string, error) {
 	session, err := c.Credentials(ctx)
 	if err != nil {
-		return nil, explainCredentials(err)
+		return nil, c.target.explainCredentials(err)
 	}
 	return map[string]string{
 		"AWS_ACCESS_KEY_ID":     session.AccessKeyID,

@@ -232,7 +232,7 @@ func mayNeedTLS(e *transport.UnavailableError) bool {
 	return false
 }
 
-func explainCredentials(err error) *Error {
+func (t Target) explainCredentials(err error) *Error {
 	if explained, ok := errors.AsType[*Error](err); ok {
 		return explained
 	}
@@ -249,11 +249,14 @@ func explainCredentials(err error) *Error {
 	if _, network := errors.AsType[*net.OpError](err); network || errors.Is(err, context.DeadlineExceeded) {
 		cause = Unavailable // the credentials come from a service that may be reachable later
 	}
-	return &Error{cause, "no AWS credentials: " + reason(err) + "\n" + credentialsAdvice(err), err}
+	return &Error{cause, "no AWS credentials: " + reason(err) + "\n" + t.credentialsAdvice(err), err}
 }
 
 // credentialsAdvice does not recommend an access key to a pod or CI job whose token was refused.
-func credentialsAdvice(err error) string {
+func (t Target) credentialsAdvice(err error) string {
+	if t.withheld {
+		return hiddenAdvice
+	}
 	call, called := errors.AsType[*smithy.OperationError](err)
 	_, refused := errors.AsType[smithy.APIError](err)
 	if called && refused && call.Operation() == "AssumeRoleWithWebIdentity" {

@@ -58,6 +58,8 @@ type Target struct {
 	Login    LoginState
 
 	EndpointsFrom, RegionFrom, CABundleFrom, CredentialsFrom string
+
+	withheld bool // the profiles are hidden, and nothing else has credentials
 }
 
 // FromDefault is the source of a setting that is not configured.
@@ -113,6 +115,9 @@ func loadSources(ctx context.Context, o Options, options []func(*config.LoadOpti
 		options = append(options, config.WithCustomCABundle(bytes.NewReader(bundle)))
 	}
 	cfg, err := o.LoadConfig(ctx, options...)
+	if _, missing := errors.AsType[config.SharedConfigProfileNotExistError](err); missing && o.profilesHidden() {
+		err = fmt.Errorf("%w\n%s", err, hiddenAdvice)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("loading the AWS configuration: %w", err)
 	}
@@ -137,6 +142,7 @@ func (s *sources) target(ctx context.Context) Target {
 		Endpoints: s.Endpoints, Region: s.cfg.Region, CABundle: cmp.Or(s.CABundle, s.variables.CustomCABundle, s.profile.CustomCABundle),
 		Profile: s.profileName(), CredentialsFrom: s.credentialsFrom(), Login: s.login,
 	}
+	t.withheld = s.profilesHidden() && t.CredentialsFrom == ""
 	t.RegionFrom = s.origin(s.Region, s.profile.Region, "--region", "AWS_REGION", "AWS_DEFAULT_REGION")
 	t.CABundleFrom = s.origin(s.CABundle, s.profile.CustomCABundle, "--ca-bundle", "AWS_CA_BUNDLE")
 	if len(s.Endpoints) > 0 {
@@ -188,6 +194,9 @@ func (s *sources) endpoint(ctx context.Context, id string) (url, from string) {
 
 // Check reports whether the target has endpoints, and whether they are well formed.
 func (t Target) Check() error {
+	if len(t.Endpoints) == 0 && t.withheld {
+		return errors.New("no endpoint is set\n" + hiddenAdvice)
+	}
 	if len(t.Endpoints) == 0 && t.Login == LoginShadowed {
 		return errors.New("no endpoint is set in your default AWS profile\nTo use your login instead, pass --profile kmsd or set AWS_PROFILE=kmsd")
 	}
