@@ -32,7 +32,9 @@ const sentences = (messages: string[]) =>
   messages.map((text) => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`).join(' ');
 
 function envWarnings({ references, warnings }: EnvFile): string {
-  const kept = references ? [`${references}: references are stored as text unless you select Expand references`] : [];
+  const kept = references
+    ? [`${references}: references are stored as text, and so is $$. Expand references reads them as Compose does`]
+    : [];
   return sentences([...kept, ...warnings]);
 }
 

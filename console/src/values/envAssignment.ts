@@ -1,3 +1,5 @@
+import { dollar } from './envExpansion';
+
 /** NAME=VALUE in a .env file. That of a blank line or a comment has no name. */
 export interface Assignment {
   name?: string;
@@ -6,6 +8,8 @@ export interface Assignment {
   value?: string;
   /** The value as input for an expansion, with $$ for a quoted or escaped $. */
   template?: string;
+  /** Some reader would replace a $ in the value. */
+  hasReference?: boolean;
   warning?: string;
   error?: string;
 }
@@ -19,19 +23,37 @@ const escape = /\\./gs;
 const escapes: Record<string, string | undefined> = { n: '\n', r: '\r', t: '\t', '"': '"', '\\': '\\', $: '$' };
 const needsQuotes = 'a value that begins with # or an unusual space, or is in backticks, must be in single quotes';
 
+// The warnings for lines that other readers dispute.
+const warnExport = 'programs disagree about export without a name, and here it is the name: add the missing name';
+const warnHash =
+  'programs disagree about whether this # begins a comment, and here it does only after a space: put the value in quotes';
+const warnEscape =
+  'programs disagree about \\t, \\", \\\\ and \\$ in double quotes, and here each is one character: use single quotes';
+const warnBackslash =
+  'programs disagree about a double or final backslash in single quotes, and here it is kept: check the stored value';
+
 const decode = (sequence: string) => escapes[sequence.slice(1)] ?? sequence;
 const doubleDollars = (text: string) => text.split('$').join('$$');
 
 function quotedValue(text: string): Partial<Assignment> {
   const content = text.slice(1, -1);
   if (text.startsWith('`')) return { error: needsQuotes };
-  if (text.startsWith("'")) return { value: content, template: doubleDollars(content) };
+  if (text.startsWith("'"))
+    return {
+      value: content,
+      template: doubleDollars(content),
+      hasReference: content.includes('${'), // python-dotenv expands it in any quotes.
+      warning: /\\(\\|$)/.test(content) ? warnBackslash : undefined,
+    };
   if (content.match(escape)?.some((sequence) => /[abfv0']/.test(sequence)))
     return {
       error: 'programs disagree about an escape in these double quotes: double the backslash, or use single quotes',
     };
+  const value = content.replace(escape, decode);
   return {
-    value: content.replace(escape, decode),
+    value,
+    hasReference: dollar.test(value),
+    warning: /\\[t"\\$]/.test(content) ? warnEscape : undefined,
     template: content.replace(escape, (sequence) => doubleDollars(decode(sequence))),
   };
 }
@@ -42,6 +64,7 @@ function warningFor(line: string, value: string): string | undefined {
     return 'the final backslash is part of the value, and does not continue the line: put the value in quotes';
   if (/^[ \t]*export[ \t]+[^\s=]+=\S*[ \t]+\w+=/.test(line))
     return 'everything after the first = is one value: write one variable on each line, or put the value in quotes';
+  if (/^[^=]*=(?:[ \t\v\f\xa0]*|[^#]*[^ #])#/.test(line)) return warnHash;
   return undefined;
 }
 
@@ -52,7 +75,7 @@ function plainValue(line: string, end: string): Partial<Assignment> {
     .replace(trailingSpaces, '')
     .replace(leadingSpaces, '');
   if (/^([#\p{White_Space}]|`.*`$)/su.test(value)) return { error: needsQuotes };
-  return { value, template: value, warning: warningFor(line, value) };
+  return { value, template: value, hasReference: dollar.test(value), warning: warningFor(line, value) };
 }
 
 /** Reads the first line of a text, and any further lines of its value. */
@@ -66,12 +89,14 @@ export function readAssignment(text: string): Assignment {
       length,
       error: 'expected NAME=VALUE, with only ASCII before the =; a value of several lines must be in quotes',
     };
+  const nameWarning = name === 'export' && !prefix.endsWith('export=') ? warnExport : undefined;
+  const named = (value: Partial<Assignment>) => ({ ...value, name, warning: value.warning ?? nameWarning });
   const end = line.slice(prefix.length);
   const start = length - end.replace(leadingSpaces, '').length;
   const [all, inQuotes = '', after = ''] = quoted.exec(text.slice(start)) ?? [];
-  if (all && blank.test(after)) return { name, length: start + all.length, ...quotedValue(inQuotes) };
+  if (all && blank.test(after)) return { ...named(quotedValue(inQuotes)), length: start + all.length };
   // A backtick that is not closed is ordinary text.
-  if (!/["']/.test(line.charAt(start))) return { name, length, ...plainValue(line, end) };
+  if (!/["']/.test(line.charAt(start))) return { ...named(plainValue(line, end)), length };
   return {
     name,
     length,

@@ -2,15 +2,8 @@ type Values = ReadonlyMap<string, string>;
 
 /** Limits the nesting of references, as in ${A:-${B}}. */
 const maxDepth = 16;
-const dollar = /\$(?:[${]|[A-Za-z_]\w*)/;
+export const dollar = /\$(?:[${]|[A-Za-z_]\w*)/;
 const braced = /^([A-Za-z_]\w*)(?:(:?)([-+?])([^\n]*))?$/;
-
-/** Reports whether a template has ${, or $NAME with a known name. Any other $ is probably a part of a password. */
-export function hasReference(template: string, values: Values): boolean {
-  return (
-    template.match(new RegExp(dollar, 'g'))?.some((token) => token === '${' || values.has(token.slice(1))) ?? false
-  );
-}
 
 /** Splits the text after an opening brace. Both parts are empty if that is not closed. */
 function cutAtClosingBrace(text: string): [string, string] {

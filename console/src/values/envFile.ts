@@ -1,6 +1,6 @@
 import { toError } from '../api/errors';
 import { readAssignment, type Assignment } from './envAssignment';
-import { expand, hasReference } from './envExpansion';
+import { expand } from './envExpansion';
 
 // The rules are those of kmsd secret put --env-file, and one file of cases tests both.
 // Messages quote nothing, because any line may be a part of a value.
@@ -15,7 +15,7 @@ interface Options {
 export interface EnvFile {
   /** Is empty if there are errors. */
   values: Map<string, string>;
-  /** Names the lines whose references were kept as text. */
+  /** Names the lines whose references or $$ were kept as text. */
   references?: string;
   errors: string[];
   warnings: string[];
@@ -56,7 +56,7 @@ class Parser {
   }
 
   /** Sets the name even after an error, so that references to it cause no further ones. */
-  add({ name, value = '', template = '', error, warning }: Assignment, line: number) {
+  add({ name, value = '', template = '', hasReference, error, warning }: Assignment, line: number) {
     if (error) this.errors.add(line, error);
     if (!name) return;
     if (value.includes('\0')) this.errors.add(line, 'this is not valid text: save the file as UTF-8');
@@ -71,7 +71,7 @@ class Parser {
       this.values.set(name, this.expanded(template, line));
       return;
     }
-    if (hasReference(template, this.values)) this.references.push(line);
+    if (hasReference) this.references.push(line);
     this.values.set(name, value);
   }
 

@@ -59,13 +59,13 @@ func (g generator) file() string {
 func agreed(t *testing.T, texts []string) readings {
 	node := readWithScript(t, texts, "node", "-e", nodeScript)
 	python := readWithScript(t, texts, "python", "-c", pythonScript)
-	texts = slices.DeleteFunc(texts, func(text string) bool { return len(node[text]) == 0 || !maps.Equal(node[text], python[text]) })
+	texts = slices.DeleteFunc(slices.Clone(texts), func(text string) bool { return len(node[text]) == 0 || !maps.Equal(node[text], python[text]) })
 	found := readWithCompose(t, texts)
 	maps.DeleteFunc(found, func(text string, values map[string]string) bool { return !maps.Equal(values, node[text]) })
 	return found
 }
 
-func TestAcceptsWhatReadersAgreeOn(t *testing.T) {
+func TestAcceptsAgreedLinesAndReportsOthers(t *testing.T) {
 	t.Parallel()
 	g := newGenerator(t)
 	count := sweep.Size(3000, 40000)
@@ -94,6 +94,13 @@ func TestAcceptsWhatReadersAgreeOn(t *testing.T) {
 	for text, want := range found {
 		wantValues(t, text, false, want)
 		wantValues(t, text, true, want)
+	}
+	for _, text := range texts {
+		file, err := Parse([]byte(text), Options{})
+		silent := err == nil && len(file.Warnings)+len(file.References) == 0
+		if silent && found[text] == nil {
+			t.Errorf("%q: the readers disagree, but there is no warning", text)
+		}
 	}
 }
 

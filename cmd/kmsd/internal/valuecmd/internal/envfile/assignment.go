@@ -19,6 +19,7 @@ const spaces = " \t\v\f\u00a0"
 var (
 	assignmentStart = regexp.MustCompile(`^[\s\v\pZ]*(?:export[` + spaces + `]+)?(` + NamePattern + `)[` + spaces + `]*=`)
 	comment         = regexp.MustCompile(`[ \t]#.*`)
+	disputedHash    = regexp.MustCompile(`^(?:[` + spaces + `]*|[^#]*[^ #])#`)
 	severalExports  = regexp.MustCompile(`^[ \t]*export[ \t]+[^\s\v\pZ=]+=[^\s\v\pZ]*[ \t]+\w+=`)
 	escape          = regexp.MustCompile(`(?s)\\.`)
 	escapes         = map[string]string{`\n`: "\n", `\r`: "\r", `\t`: "\t", `\"`: `"`, `\\`: `\`, `\$`: "$"}
@@ -35,11 +36,20 @@ var (
 	errEscape       = errors.New("programs disagree about an escape in these double quotes: double the backslash, or use single quotes")
 )
 
+// The warnings for lines that other readers dispute.
+const (
+	warnExport    = "programs disagree about export without a name, and here it is the name: add the missing name"
+	warnHash      = "programs disagree about whether this # begins a comment, and here it does only after a space: put the value in quotes"
+	warnEscape    = `programs disagree about \t, \", \\ and \$ in double quotes, and here each is one character: use single quotes`
+	warnBackslash = "programs disagree about a double or final backslash in single quotes, and here it is kept: check the stored value"
+)
+
 // An assignment is NAME=VALUE. That of a blank line or a comment has no name.
 type assignment struct {
-	name, value string
-	template    string // the value as input for an expansion, with $$ for a quoted or escaped $
-	warning     string
+	name, value  string
+	template     string // the value as input for an expansion, with $$ for a quoted or escaped $
+	hasReference bool   // some reader would replace a $ in the value
+	warning      string
 }
 
 // readAssignment reads the first line of a text, and any further lines of its value.
@@ -53,6 +63,9 @@ func readAssignment(text string) (a assignment, rest string, err error) {
 		return a, rest, errNoAssignment
 	}
 	a.name = match[1]
+	if a.name == "export" && !strings.HasSuffix(match[0], "export=") {
+		a.warning = warnExport
+	}
 	start := strings.TrimLeft(text[len(match[0]):], spaces)
 	if start != "" && strings.ContainsAny(start[:1], "'\"`") {
 		content, after, err := cutQuoted(start)
@@ -95,14 +108,22 @@ func (a *assignment) setQuoted(quote byte, content string) error {
 	case '\'':
 		a.value = content
 		a.template = strings.ReplaceAll(content, "$", "$$")
+		a.hasReference = strings.Contains(content, "${") // python-dotenv expands it in any quotes
+		if strings.Contains(content, `\\`) || strings.HasSuffix(content, `\`) {
+			a.warning = warnBackslash
+		}
 		return nil
 	}
 	for _, sequence := range escape.FindAllString(content, -1) {
 		if strings.ContainsAny(sequence, disputedEscapes) {
 			return errEscape
 		}
+		if strings.ContainsAny(sequence[1:], `t"\$`) {
+			a.warning = warnEscape
+		}
 	}
 	a.value = escape.ReplaceAllStringFunc(content, unescape)
+	a.hasReference = dollar.MatchString(a.value)
 	a.template = escape.ReplaceAllStringFunc(content, func(sequence string) string {
 		return strings.ReplaceAll(unescape(sequence), "$", "$$")
 	})
@@ -131,7 +152,10 @@ func (a *assignment) setPlain(line, end string) error {
 		a.warning = "the final backslash is part of the value, and does not continue the line: put the value in quotes"
 	case severalExports.MatchString(line):
 		a.warning = "everything after the first = is one value: write one variable on each line, or put the value in quotes"
+	case disputedHash.MatchString(end):
+		a.warning = warnHash
 	}
+	a.hasReference = dollar.MatchString(value)
 	a.value = value
 	a.template = value
 	return nil

@@ -1,14 +1,17 @@
-// Package envfile reads .env files. It accepts every line on which Docker Compose, dotenv for Node.js and
-// python-dotenv agree. The console has the same rules in TypeScript, and testdata/cases.json tests both.
+// Package envfile reads and writes .env files. It accepts every line on which Docker Compose, dotenv for Node.js and
+// python-dotenv agree, and refuses or reports the others.
+// The console has the same rules in TypeScript, and testdata/cases.json tests both.
 //
 // Trust: a file's author chooses its names and values. A reference cannot read the environment or grow
-// without limit. Messages quote nothing, because any line may be a part of a secret.
+// without limit. Parse's messages quote nothing, because any line may be a part of a secret.
 package envfile
 
 import (
 	"bytes"
 	"errors"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -24,11 +27,16 @@ type Options struct {
 // A File is the result of Parse.
 type File struct {
 	Values     map[string]string
-	References Lines    // the lines whose references were kept as text
+	References Lines    // the lines whose references or $$ were kept as text
 	Warnings   []string // about lines that are valid, but probably mistakes
 }
 
 var errNotText = errors.New("this is not valid text: save the file as UTF-8")
+
+var lineEnd = regexp.MustCompile(`\r\n?|\n`)
+
+// The console needs no such warning, because a browser converts the line ends of pasted text.
+const warnLineEnd = "programs disagree about carriage returns, and here the line ends become LF: save the file with LF line ends"
 
 type parser struct {
 	Options
@@ -42,7 +50,9 @@ type parser struct {
 func Parse(data []byte, o Options) (File, error) {
 	p := parser{Options: o, file: File{Values: map[string]string{}}}
 	p.hasReplacement = utf8.Valid(data) && bytes.Contains(data, []byte("\ufffd"))
-	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(textfile.Decode(data))
+	text := textfile.Decode(data)
+	ends := lineEnd.FindAllString(text, -1)
+	text = lineEnd.ReplaceAllString(text, "\n")
 	for line := 1; text != ""; {
 		a, rest, err := readAssignment(text)
 		if err == nil && a.name != "" {
@@ -55,7 +65,11 @@ func Parse(data []byte, o Options) (File, error) {
 			p.size += len(a.value) - len(p.file.Values[a.name])
 			p.file.Values[a.name] = a.value
 		}
-		line += strings.Count(text[:len(text)-len(rest)], "\n")
+		read := text[:len(text)-len(rest)]
+		if hasDisputedLineEnd(read, ends[line-1:]) {
+			p.warnings.add(line, warnLineEnd)
+		}
+		line += strings.Count(read, "\n")
 		text = rest
 	}
 	if len(p.problems) > 0 {
@@ -66,6 +80,14 @@ func Parse(data []byte, o Options) (File, error) {
 	}
 	p.file.Warnings = p.warnings.messages()
 	return p.file, nil
+}
+
+// hasDisputedLineEnd reports whether Compose would keep a carriage return of an assignment's lines: one in
+// quotes, or one without a line feed. ends begins with their original line ends.
+func hasDisputedLineEnd(lines string, ends []string) bool {
+	all := ends[:strings.Count(lines, "\n")]
+	inQuotes := ends[:strings.Count(strings.TrimSuffix(lines, "\n"), "\n")]
+	return slices.Contains(inQuotes, "\r\n") || slices.Contains(all, "\r")
 }
 
 // valueOf checks an assignment, notes its warnings, and returns its final value.
@@ -81,7 +103,7 @@ func (p *parser) valueOf(a assignment, line int) (string, error) {
 		p.warnings.add(line, a.warning)
 	}
 	if !p.Expand {
-		if hasReference(a.template, p.file.Values) {
+		if a.hasReference {
 			p.file.References = append(p.file.References, line)
 		}
 		return a.value, nil

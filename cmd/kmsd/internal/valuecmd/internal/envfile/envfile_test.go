@@ -41,7 +41,7 @@ func sharedCases(t testing.TB) (cases []sharedCase) {
 
 func (c sharedCase) check(t *testing.T, data []byte) {
 	file, err := Parse(data, Options{Expand: c.Expand, MaxBytes: cmp.Or(c.MaxBytes, maxSecret)})
-	messages := file.Warnings
+	messages := slices.DeleteFunc(file.Warnings, isAboutLineEnds) // each case also runs with CRLF
 	if err != nil {
 		messages = strings.Split(err.Error(), "\n")
 	}
@@ -71,6 +71,18 @@ func TestSharedCases(t *testing.T) {
 	}
 }
 
+func isAboutLineEnds(warning string) bool { return strings.HasSuffix(warning, warnLineEnd) }
+
+func TestDisputedLineEndsAreReported(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]bool{"A='1\r\n2'": true, "B=\rA='1\n2'": true, "B=\r\nA='1\n2'\r\n": false} {
+		file, err := Parse([]byte(text), Options{})
+		if file.Values["A"] != "1\n2" || slices.ContainsFunc(file.Warnings, isAboutLineEnds) != want {
+			t.Errorf("%q: got %+v, %v", text, file, err)
+		}
+	}
+}
+
 func TestDamagedTextIsRefused(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{"A=hunter2\xf6", "A=\"\ufffd\\\xf6\"", "A\x00=\x00x"} {
@@ -83,7 +95,6 @@ func FuzzParse(f *testing.F) {
 	for _, c := range sharedCases(f) {
 		f.Add([]byte(c.text()), c.Expand)
 	}
-	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "$", `\$`, "\r", `\r`)
 	f.Fuzz(func(t *testing.T, data []byte, expand bool) {
 		o := Options{Expand: expand, MaxBytes: 1000}
 		file, err := Parse(data, o)
@@ -93,14 +104,14 @@ func FuzzParse(f *testing.F) {
 		var written []byte
 		size := 0
 		for name, value := range file.Values {
-			written = append(written, name+`="`+quote.Replace(value)+"\"\n"...)
+			written = append(written, name+`="`+addEscapes.Replace(value)+"\"\n"...)
 			size += len(value)
 		}
 		if !utf8.Valid(written) || (expand && size > o.MaxBytes) {
 			t.Fatalf("accepted %d bytes: %q", size, written)
 		}
 		again, err := Parse(written, o)
-		if !maps.Equal(again.Values, file.Values) || len(again.References) > 0 {
+		if !maps.Equal(again.Values, file.Values) {
 			t.Errorf("%q gave %+v, %v", written, again, err)
 		}
 	})

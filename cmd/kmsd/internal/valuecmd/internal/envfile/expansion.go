@@ -19,16 +19,6 @@ var (
 	errTooLarge  = errors.New("the expanded values exceed the limit")
 )
 
-// hasReference reports whether a template has ${, or $NAME with a known name. Any other $ is probably a part of a password.
-func hasReference(template string, values map[string]string) bool {
-	for _, token := range dollar.FindAllString(template, -1) {
-		if _, known := values[token[1:]]; known || token == "${" {
-			return true
-		}
-	}
-	return false
-}
-
 // An expansion builds one value. It never expands the text that it has inserted.
 type expansion struct {
 	values map[string]string

@@ -1,0 +1,46 @@
+package envfile
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var (
+	validName  = regexp.MustCompile(`^` + NamePattern + `$`)
+	plainValue = regexp.MustCompile(`^[\w%+,./:=@-]*$`)
+	addEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "$", `\$`, "\r", `\r`)
+)
+
+// Format returns a file from which Parse reads the same values, with or without expansion.
+func Format(values map[string]string) ([]byte, error) {
+	if len(values) == 0 {
+		return nil, errors.New("a .env file needs at least one variable")
+	}
+	var text []byte
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		if !validName.MatchString(name) {
+			start := strings.SplitAfter(name, "=")[0] // a value may follow
+			return nil, fmt.Errorf("a .env file cannot hold the name %.64q", start)
+		}
+		if strings.ContainsAny(values[name], "\x00\ufffd") {
+			return nil, fmt.Errorf("a .env file cannot hold the value of %.64s, which is binary or damaged text", name)
+		}
+		text = fmt.Appendf(text, "%s=%s\n", name, quoteValue(values[name]))
+	}
+	return text, nil
+}
+
+// quoteValue avoids escapes where it can, because other readers disagree about them.
+func quoteValue(value string) string {
+	switch {
+	case plainValue.MatchString(value):
+		return value
+	case !strings.ContainsAny(value, "'\r"):
+		return "'" + value + "'"
+	}
+	return `"` + addEscapes.Replace(value) + `"`
+}

@@ -1,0 +1,33 @@
+package envfile
+
+import (
+	"maps"
+	"strings"
+	"testing"
+)
+
+func FuzzFormat(f *testing.F) {
+	for _, c := range sharedCases(f) {
+		f.Add("A", c.text())
+		for name, value := range c.Values {
+			f.Add(name, value)
+			f.Add(name, " '\r\n"+value)
+		}
+	}
+	f.Fuzz(func(t *testing.T, name, value string) {
+		want := map[string]string{name: value, "other": "'"}
+		text, err := Format(want)
+		if err != nil {
+			if validName.MatchString(name) && !strings.ContainsAny(value, "\x00\ufffd") {
+				t.Errorf("%q was refused: %v", want, err)
+			}
+			return
+		}
+		for _, expand := range []bool{false, true} {
+			file, err := Parse(text, Options{Expand: expand, MaxBytes: len(text)})
+			if !maps.Equal(file.Values, want) {
+				t.Errorf("%q, expand=%t: got %q, %v", text, expand, file.Values, err)
+			}
+		}
+	})
+}
