@@ -50,6 +50,18 @@ func TestSecretCommands(t *testing.T) {
 	})
 }
 
+func TestPutWarnsOfFinalWhiteSpace(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		for _, line := range []string{"secret put a", "secret put b --field A", "parameter put c"} {
+			for _, end := range []string{" ", "\t\n", "\u00a0", "\u200b"} {
+				s.line(0, "rye"+end, line, "warning: the value ends with white space")
+			}
+			s.line(0, "rye\n\n", line, "final newline")
+			s.line(0, "two\nlines\n", line, storedSilently)
+		}
+	})
+}
+
 func TestParameterCommands(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.line(0, "1", "parameter put /shop/a --key shop")

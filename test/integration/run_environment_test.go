@@ -71,12 +71,19 @@ says 'A_B is set twice'
 put reserved JAVA_OPTS=hunter2 HTTP_PROXY= AWS_ENDPOINT_URL_S3=hunter2 A=reserved
 run --secret reserved $(advice)
 refused run --secret reserved --parameter-path /shop --override
-says JAVA_OPTS HTTP_PROXY AWS_ENDPOINT_URL_S3 parameter:/shop/env
+says JAVA_OPTS AWS_ENDPOINT_URL_S3 parameter:/shop/env
 run --secret reserved --parameter-path /shop --override $(advice)
 has JAVA_OPTS=hunter2 HTTP_PROXY= ENV=shop/env A=shop/a
 printf '{"a b":"","c=hunter2":""}' | kmsd secret put names
 refused run --secret names
 says '"a b"' '"c="'
+
+put harmless LD_SDK_KEY=sdk https_proxy=
+quiet
+run --secret harmless
+has LD_SDK_KEY=sdk https_proxy=
+HTTPS_PROXY=$url run --secret harmless
+lacks https_proxy
 
 export B=inherited
 run --secret defaults
@@ -120,6 +127,13 @@ AWS_ENDPOINT_URL=$url run --secret service --keep-credentials --endpoint $url
 quiet
 
 unset AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY
+AWS_PROFILE=kmsd refused kmsd run --secret service -- "$kmsd" secret get service
+says 'no endpoint' --keep-credentials
+for profile in '' --profile=kmsd; do
+	refused kmsd run --secret service -- "$kmsd" run --endpoint $url $profile --secret service -- true
+	says --keep-credentials
+	kmsd run --secret service --keep-credentials -- "$kmsd" run --endpoint $url $profile --secret service -- true
+done
 AWS_PROFILE=kmsd run --secret service --keep-credentials
 quiet
 AWS_PROFILE=kmsd run --secret s3 --own-aws --profile kmsd

@@ -78,6 +78,7 @@ func (c *parameterPut) Run(ctx context.Context, std *cli.Streams) error {
 	if !utf8.Valid(value) {
 		return cli.Usagef("a parameter must be UTF-8 text: store other data with kmsd secret put")
 	}
+	warnOfFinalSpace(std, value)
 	var out struct{ Version int }
 	in := c.request(value, listedParameter{Type: secureString})
 	err = client.Call(ctx, "ssm:PutParameter", in, &out)

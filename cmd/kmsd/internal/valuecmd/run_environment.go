@@ -27,6 +27,12 @@ NODE_EXTRA_CA_CERTS NODE_TLS_* AWS_*_FILE AWS_*PROFILE AWS_CONTAINER_* KMSD_*
 AWS_ENDPOINT_URL AWS_ENDPOINT_URL_* AWS_IGNORE_CONFIGURED_ENDPOINT_URLS AWS_EC2_METADATA_SERVICE_ENDPOINT* AWS_USE_FIPS_ENDPOINT
 AWS_USE_DUALSTACK_ENDPOINT AWS_STS_REGIONAL_ENDPOINTS AWS_S3_US_EAST_1_REGIONAL_ENDPOINT AWS_ACCOUNT_ID_ENDPOINT_MODE AWS_*ENDPOINT_DISCOVERY*`)
 
+var (
+	// harmlessName matches credentials that only share a prefix with reserved names, such as LaunchDarkly's LD_SDK_KEY.
+	harmlessName = regexp.MustCompile(`(?i)^(LD|GEM|GIT_SSH)_(\w*_)?(KEY|TOKEN|ID)$`)
+	proxyName    = regexp.MustCompile(`(?i)^(HTTPS?|ALL)_PROXY$`)
+)
+
 // maxVariable is Linux's limit for one name and value.
 const maxVariable = 128<<10 - 2
 
@@ -47,7 +53,11 @@ type variable struct {
 	inFile              bool
 }
 
-func isReserved(name string) bool {
+func isReserved(name, value string) bool {
+	emptyProxy := value == "" && proxyName.MatchString(name)
+	if emptyProxy || harmlessName.MatchString(name) {
+		return false
+	}
 	return slices.ContainsFunc(reservedNames, func(pattern string) bool {
 		matches, _ := filepath.Match(pattern, strings.ToUpper(name))
 		return matches
@@ -67,7 +77,7 @@ func (v variable) check() error {
 	case !variableName.MatchString(v.name):
 		name := strings.SplitAfter(v.name, "=")[0] // a value may follow
 		return fmt.Errorf("%s has the name %.64q, which no variable can have: select values with --env", v.source, name)
-	case isReserved(v.name) && !v.explicit:
+	case isReserved(v.name, v.value) && !v.explicit:
 		return fmt.Errorf("%s would set %.64s, which can take over the program: remove it there, or admit it with --env %.500s", v.source, v.name, v.binding())
 	case !v.inFile && (strings.Contains(v.value, "\x00") || len(v.name)+len(v.value) > maxVariable):
 		return fmt.Errorf("%s is binary or too long for the variable %.64s: pass it with --file", v.source, v.name)
@@ -130,12 +140,11 @@ func (c *Run) environment(ctx context.Context, std *cli.Streams, client *kmsclie
 		return nil, nil, err
 	}
 	for _, v := range variables {
-		_, exists := values[v.name]
 		switch {
 		case v.inFile:
 			delete(values, v.name)
 			files = append(files, v)
-		case v.explicit || !exists:
+		case v.explicit || !isSet(values, v.name):
 			values[v.name] = v.value
 		default:
 			std.PrintError(fmt.Errorf("warning: %s is already set, so its value in %s is ignored: to use it, pass --env %s", v.name, v.source, v.binding()))
@@ -145,6 +154,14 @@ func (c *Run) environment(ctx context.Context, std *cli.Streams, client *kmsclie
 		env = append(env, name+"="+values[name])
 	}
 	return env, files, nil
+}
+
+// isSet reports whether an environment has a variable. A proxy counts in either case, because a stored
+// empty https_proxy would turn off an inherited HTTPS_PROXY.
+func isSet(values map[string]string, name string) bool {
+	_, exists := values[name]
+	inEitherCase := values[strings.ToUpper(name)] != "" || values[strings.ToLower(name)] != ""
+	return exists || (inEitherCase && proxyName.MatchString(name))
 }
 
 // withMemoryFiles creates the files of --file in memory, and adds their paths to an environment.

@@ -32,3 +32,18 @@ func TestReservedNamesAreDocumented(t *testing.T) {
 		}
 	}
 }
+
+func TestHarmlessSettingsAreNotReserved(t *testing.T) {
+	t.Parallel()
+	for entries, want := range map[string]bool{
+		"LD_SDK_KEY=x ld_client_id=x LD_TOKEN=x GEM_HOST_API_KEY=x GIT_SSH_KEY=x HTTP_PROXY= all_proxy=":     false,
+		"LD_PRELOAD= LD_KEY_PATH=x GIT_SSH_COMMAND=x HTTP_PROXY=x PATH= AWS_CONTAINER_AUTHORIZATION_TOKEN=x": true,
+	} {
+		for entry := range strings.FieldsSeq(entries) {
+			name, value, _ := strings.Cut(entry, "=")
+			if got := isReserved(name, value); got != want {
+				t.Errorf("%s: reserved is %t", entry, got)
+			}
+		}
+	}
+}

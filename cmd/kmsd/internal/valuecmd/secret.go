@@ -57,12 +57,16 @@ func getSecret(ctx context.Context, client *kmsclient.Client, name string, versi
 
 type secretGet struct {
 	Field   *string `placeholder:"NAME" help:"Print only this field of a JSON object."`
+	Env     bool    `help:"Print the fields as a .env file that kmsd secret put --env-file reads back unchanged."`
 	Version *string `placeholder:"ID" help:"A version from kmsd secret history, or AWSPREVIOUS. Default: the current one."`
 	oneSecret
 }
 
 // Run prints the value.
 func (c *secretGet) Run(ctx context.Context, std *cli.Streams) error {
+	if c.Env && (c.JSON || c.Field != nil) {
+		return cli.Usagef("--env prints all fields as a .env file, so it cannot be used with --json or --field")
+	}
 	client, err := c.Connect(ctx, std)
 	if err != nil {
 		return err
@@ -73,6 +77,12 @@ func (c *secretGet) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	if err != nil {
 		return err
+	}
+	if c.Env {
+		v.data, err = v.asEnvFile()
+		if err != nil {
+			return fmt.Errorf("%w\nTo print the secret as it is stored, leave out --env", err)
+		}
 	}
 	return c.printValue(std, v)
 }

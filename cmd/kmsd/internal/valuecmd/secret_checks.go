@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -53,12 +54,19 @@ func warnf(std *cli.Streams, format string, args ...any) {
 	std.PrintError(fmt.Errorf("warning: "+format, args...))
 }
 
-// warnOfNewline warns of a password that was stored with echo. After a JSON object, a newline is harmless.
-func warnOfNewline(std *cli.Streams, value []byte) {
-	_, rest, hasNewline := bytes.Cut(value, []byte("\n"))
-	if hasNewline && len(rest) == 0 && utf8.Valid(value) && !isObject(stored{data: value}) {
+// warnOfFinalSpace warns of a password that was stored with echo, or pasted with a space. After a JSON object,
+// white space is harmless.
+func warnOfFinalSpace(std *cli.Streams, value []byte) {
+	visible := bytes.TrimRightFunc(value, func(r rune) bool { return unicode.In(r, unicode.White_Space, unicode.Cf) })
+	end := value[len(visible):]
+	oneLine := utf8.Valid(value) && !bytes.Contains(visible, []byte("\n"))
+	switch {
+	case len(end) == 0 || !oneLine || isObject(stored{data: value}):
+	case isEmpty(end):
 		warnf(std, "the value is one line with a final newline, which programs will read as part of it. "+
 			"If that is not intended, store it again with printf %%s instead of echo")
+	default:
+		warnf(std, "the value ends with white space, which programs will read as part of it. If that is not intended, store it again without the space")
 	}
 }
 
@@ -107,8 +115,8 @@ func warnOfRotatedField(std *cli.Streams, secret *secretMetadata, removed []stri
 	}
 }
 
-func (c *secretPut) warnIfReserved(std *cli.Streams, field string) {
-	if isReserved(field) {
+func (c *secretPut) warnIfReserved(std *cli.Streams, field, value string) {
+	if isReserved(field, value) {
 		v := variable{name: field, source: "secret:" + c.Name}
 		warnf(std, "%.64s can take over a program, so kmsd run --secret will need --env %s", field, v.binding())
 	}

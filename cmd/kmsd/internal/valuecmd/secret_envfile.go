@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/valuecmd/internal/envfile"
@@ -32,14 +33,39 @@ func (c *secretPut) readEnvFile(ctx context.Context, std *cli.Streams) ([]byte, 
 		return nil, cli.Usagef("%s has %d bytes as JSON, and a secret holds %d: split it", path, len(value), maxSecret)
 	}
 	if len(file.References) > 0 && !c.NoExpand {
-		std.PrintError(fmt.Errorf("warning: %s: %s: references such as ${NAME} are stored as text\n"+
-			"Pass --expand to replace them with values from this file, or --no-expand to keep them", path, file.References))
+		std.PrintError(fmt.Errorf("warning: %s: %s: references such as ${NAME} are stored as text, and so is $$\n"+
+			"Pass --expand to read them as Docker Compose does, or --no-expand to keep them", path, file.References))
 	}
 	for _, warning := range file.Warnings {
 		std.PrintError(fmt.Errorf("warning: %s: %s", path, warning))
 	}
 	for _, name := range slices.Sorted(maps.Keys(file.Values)) {
-		c.warnIfReserved(std, name)
+		c.warnIfReserved(std, name, file.Values[name])
 	}
 	return value, nil
+}
+
+// asEnvFile returns a text from which readEnvFile gets the same fields.
+func (v stored) asEnvFile() ([]byte, error) {
+	object, err := v.object()
+	if err != nil {
+		return nil, err
+	}
+	fields, err := v.fields()
+	if err != nil {
+		return nil, err
+	}
+	if v.binary || len(encodeFields(fields)) > maxSecret {
+		return nil, fmt.Errorf("the secret %q is binary, or too large to be stored again from a .env file", v.Name)
+	}
+	text, err := envfile.Format(fields)
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range object.Members {
+		if !strings.HasPrefix(m.Value, `"`) {
+			return nil, fmt.Errorf("the field %.64q is not a string, and a .env file would turn it into one", m.Name)
+		}
+	}
+	return text, nil
 }

@@ -42,7 +42,7 @@ func (c *secretPut) putFields(ctx context.Context, std *cli.Streams, client *kms
 		edit.name = c.Field[0]
 		edit.value = value
 	}
-	c.warnIfReserved(std, edit.name)
+	c.warnIfReserved(std, edit.name, edit.value)
 	if c.New {
 		value, err := edit.apply(stored{})
 		if err != nil {
@@ -93,7 +93,7 @@ func (c *secretPut) fieldValue(ctx context.Context, std *cli.Streams) (string, e
 		return "", cli.Usagef("a field holds UTF-8 text, and this value is binary or in another encoding, such as UTF-16: convert it, or use base64")
 	}
 	text := textfile.Decode(data)
-	warnOfNewline(std, []byte(text))
+	warnOfFinalSpace(std, []byte(text))
 	return text, nil
 }
 

@@ -46,7 +46,7 @@ func (c *secretPut) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	warnOfNewline(std, value)
+	warnOfFinalSpace(std, value)
 	if c.New {
 		return c.putNew(ctx, std, client, value)
 	}
