@@ -14,6 +14,9 @@ import (
 // Printing a key and recording that fact cannot be one step. So issue creates the key, deactivates it,
 // records it, prints it, and only then activates it. After an interruption, an unrecorded key was never
 // printed and an inactive one does not work: both can be deleted. A recorded, active key was printed.
+//
+// An env file must not lose a working key for an inactive one, so its key stays active and is recorded last.
+// After an interruption, the repeated command replaces an unrecorded key that has not been used.
 const (
 	// issuingTag is not empty while an unrecorded key may exist. It names the key that existed before, or is "none".
 	issuingTag = "kmsd:app-issuing"
@@ -139,9 +142,9 @@ func (a *identity) setKeyStatus(ctx context.Context, id, status string) error {
 	return a.call(ctx, "iam:UpdateAccessKey", input{"AccessKeyId": id, "Status": status}, nil)
 }
 
-// issue creates and prints an access key. old is the user's only other key, if any.
+// issue creates and delivers an access key. old is the user's only other key, if any.
 func (a *identity) issue(ctx context.Context, old string, o output) error {
-	id, err := a.createAndPrintKey(ctx, old, o)
+	id, err := a.createAndDeliverKey(ctx, old, o)
 	if err != nil {
 		return err
 	}
@@ -153,7 +156,7 @@ func (a *identity) hasActiveKey(ctx context.Context, id string) (bool, error) {
 	return slices.ContainsFunc(keys, func(k accessKey) bool { return k.ID == id && k.active() }), err
 }
 
-func (a *identity) createAndPrintKey(ctx context.Context, old string, o output) (string, error) {
+func (a *identity) createAndDeliverKey(ctx context.Context, old string, o output) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, lockTimeout) // also without the lock: see settledKeys
 	defer cancel()
 	if err := a.call(ctx, "iam:TagUser", input{"Tags": []input{tag(issuingTag, cmp.Or(old, "none"))}}, nil); err != nil {
@@ -166,21 +169,37 @@ func (a *identity) createAndPrintKey(ctx context.Context, old string, o output) 
 	if err := a.call(ctx, "iam:CreateAccessKey", input{}, &key); err != nil {
 		return "", err
 	}
-	err := a.setKeyStatus(ctx, key.ID, "Inactive")
+	credential := map[string]string{"AWS_ACCESS_KEY_ID": key.ID, "AWS_SECRET_ACCESS_KEY": key.Secret}
+	if o.file == nil {
+		return key.ID, a.printKey(ctx, key.ID, old, func() error { return o.deliver(a, credential) })
+	}
+	if err := o.deliver(a, credential); err != nil {
+		return "", err // the key stays, because the file may be in place even so
+	}
+	return key.ID, a.recordKey(ctx, key.ID, old)
+}
+
+func (a *identity) recordKey(ctx context.Context, id, old string) error {
+	return a.call(ctx, "iam:TagUser", input{"Tags": []input{tag(issuingTag, ""), tag(newKeyTag, id), tag(oldKeyTag, old)}}, nil)
+}
+
+// printKey keeps a new key inactive until it is recorded and printed.
+func (a *identity) printKey(ctx context.Context, id, old string, deliver func() error) error {
+	err := a.setKeyStatus(ctx, id, "Inactive")
 	if err == nil {
-		err = a.call(ctx, "iam:TagUser", input{"Tags": []input{tag(issuingTag, ""), tag(newKeyTag, key.ID), tag(oldKeyTag, old)}}, nil)
+		err = a.recordKey(ctx, id, old)
 	}
 	if err == nil {
-		err = o.print(a, map[string]string{"AWS_ACCESS_KEY_ID": key.ID, "AWS_SECRET_ACCESS_KEY": key.Secret})
+		err = deliver()
 	}
 	if err != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 		defer cancel()
-		_ = a.deleteKey(ctx, key.ID) // otherwise the next run deletes it
-		return "", err
+		_ = a.deleteKey(ctx, id) // otherwise the next run deletes it
+		return err
 	}
-	if err := a.setKeyStatus(ctx, key.ID, "Active"); err != nil {
-		return "", fmt.Errorf("the printed access key may not be active: %w", err)
+	if err := a.setKeyStatus(ctx, id, "Active"); err != nil {
+		return fmt.Errorf("the printed access key may not be active: %w", err)
 	}
-	return key.ID, nil
+	return nil
 }

@@ -14,6 +14,7 @@ type createCmd struct {
 	RightsFlags
 	NoRightsFlag
 	TrustFlags
+	EnvFileFlag
 	DryRun bool `help:"Print the policy, and change nothing."`
 	cli.Format
 	cli.Remote
@@ -43,6 +44,11 @@ func (c *createCmd) Run(ctx context.Context, std *cli.Streams) error {
 
 // create makes whatever is missing of the provider, the principal, its policy and its access key.
 func (c *createCmd) create(ctx context.Context, s *session, r rights, t *trust) error {
+	file, err := s.openEnvFile(ctx, c.EnvFile, c.Name)
+	if err != nil {
+		return err
+	}
+	defer file.close()
 	a, err := s.find(ctx, c.Name)
 	if err != nil {
 		return err
@@ -70,11 +76,11 @@ func (c *createCmd) create(ctx context.Context, s *session, r rights, t *trust) 
 	if err != nil {
 		return s.incomplete(c.Name, err)
 	}
-	o := output{json: c.JSON, warnings: a.check(ctx, r)} // this can take longer than a lock lasts
+	o := output{json: c.JSON, file: file, warnings: a.check(ctx, r)} // this can take longer than a lock lasts
 	if t != nil {
 		c.describe(s, t)
 		o.warnings = slices.Concat(issuerWarnings, o.warnings, s.checkBranch(t))
-		return o.print(a, roleVariables(a.Arn, t))
+		return o.deliver(a, roleVariables(a.Arn, t))
 	}
 	return a.withLock(ctx, func(ctx context.Context) error { return a.firstKey(ctx, o) })
 }
@@ -136,6 +142,10 @@ func (a *identity) requireNoKey(ctx context.Context) error {
 func (a *identity) issueFirstKey(ctx context.Context, o output) error {
 	if err := a.issue(ctx, "", o); err != nil {
 		return a.incomplete(a.name(), err)
+	}
+	if o.file != nil {
+		a.note("Created %s. The file has the only copy of its secret access key.", a.Arn)
+		return nil
 	}
 	a.note("Created %s. Its secret access key is shown only this once.", a.Arn)
 	return nil

@@ -10,6 +10,7 @@ import (
 
 type rotateCmd struct {
 	Name string `arg:"" help:"The application."`
+	EnvFileFlag
 	RotationFlags
 }
 
@@ -20,9 +21,15 @@ type RotationFlags struct {
 	cli.Confirmation
 	cli.Format
 	cli.Remote
+
+	envFile *string // only applications have the flag
 }
 
 func (c *rotateCmd) Run(ctx context.Context, std *cli.Streams) error {
+	if c.EnvFile != nil && (c.Finish || c.Cancel) {
+		return cli.Usagef("--finish and --cancel create no access key, so they write no file: leave out --env-file")
+	}
+	c.envFile = c.EnvFile
 	return c.rotate(ctx, std, apps, c.Name)
 }
 
@@ -40,6 +47,11 @@ func (c *RotationFlags) rotate(ctx context.Context, std *cli.Streams, f *family,
 }
 
 func (c *RotationFlags) begin(ctx context.Context, a *identity) error {
+	file, err := a.openEnvFile(ctx, c.envFile, a.name())
+	if err != nil {
+		return err
+	}
+	defer file.close()
 	keys, err := a.deleteAbandonedKeys(ctx)
 	if err != nil {
 		return err
@@ -51,7 +63,7 @@ func (c *RotationFlags) begin(ctx context.Context, a *identity) error {
 	if len(keys) == 1 {
 		old = keys[0].ID
 	}
-	if err := a.issue(ctx, old, output{json: c.JSON}); err != nil {
+	if err := a.issue(ctx, old, output{json: c.JSON, file: file}); err != nil {
 		return fmt.Errorf("%w\nThe old access key is unchanged. Repeat the command", err)
 	}
 	if old != "" {

@@ -11,41 +11,60 @@ import (
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
-// output prints the variables of an application or person.
+// output delivers the variables of an application or person.
 type output struct {
 	json     bool
+	file     *envFile // if not nil, it gets the variables, and they are not printed
 	warnings []string
 }
 
-// print adds the connection's variables to those of a credential, and prints them in one write.
-func (o output) print(a *identity, variables map[string]string) (err error) {
-	target := a.Target()
-	variables["AWS_ENDPOINT_URL"] = target.Endpoints[0]
-	variables["AWS_REGION"], variables["AWS_DEFAULT_REGION"] = a.Region(), a.Region()
+// deliver adds the connection's variables to those of a credential, and prints or saves them in one write.
+func (o output) deliver(a *identity, credential map[string]string) error {
+	variables, err := a.connectionVariables()
+	if err != nil {
+		return err
+	}
+	maps.Copy(variables, credential)
 	if a.kind == role {
 		// The AWS SDK for Go ignores AWS_ENDPOINT_URL when it exchanges a token, and would send the token to AWS.
-		variables["AWS_ENDPOINT_URL_STS"] = target.Endpoints[0]
-	}
-	if len(target.Endpoints) > 1 {
-		variables["KMSD_ENDPOINT"] = strings.Join(target.Endpoints, ",")
-	}
-	if target.CABundle != "" {
-		if variables["AWS_CA_BUNDLE"], err = filepath.Abs(target.CABundle); err != nil {
-			return err
-		}
+		variables["AWS_ENDPOINT_URL_STS"] = variables["AWS_ENDPOINT_URL"]
 	}
 	if a.kind == user && a.std.Getenv("AWS_SESSION_TOKEN") != "" {
 		variables["AWS_SESSION_TOKEN"] = "" // in the caller's shell, its token would be sent with the new key
 	}
+	if o.file == nil {
+		return o.print(a, variables)
+	}
+	if err := o.file.write(variables); err != nil {
+		return err
+	}
+	a.note("Wrote the variables to %s.", o.file.path)
+	return o.print(a, nil)
+}
+
+func (o output) print(a *identity, variables map[string]string) error {
 	if o.json {
 		return a.std.JSON(struct {
 			summary
-			Variables map[string]string `json:"variables"`
+			Variables map[string]string `json:"variables,omitempty"`
 			Warnings  []string          `json:"warnings,omitempty"`
 		}{a.summary(), variables, o.warnings})
 	}
-	_, err = io.WriteString(a.std.Out, exports(variables))
+	_, err := io.WriteString(a.std.Out, exports(variables))
 	return err
+}
+
+// connectionVariables name the endpoints, Region and CA that this command uses.
+func (s *session) connectionVariables() (variables map[string]string, err error) {
+	target := s.Target()
+	variables = map[string]string{"AWS_ENDPOINT_URL": target.Endpoints[0], "AWS_REGION": s.Region(), "AWS_DEFAULT_REGION": s.Region()}
+	if len(target.Endpoints) > 1 {
+		variables["KMSD_ENDPOINT"] = strings.Join(target.Endpoints, ",")
+	}
+	if target.CABundle != "" {
+		variables["AWS_CA_BUNDLE"], err = filepath.Abs(target.CABundle)
+	}
+	return variables, err
 }
 
 var shellWord = regexp.MustCompile(`^[\w+,./:@-]+$`)
