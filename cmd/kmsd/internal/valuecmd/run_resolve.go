@@ -83,25 +83,32 @@ func (c *Run) valueNames() (names []valueName) {
 	return names
 }
 
-// readValues fills in r.values. It reads the first value alone, so that the others find a working node and
-// an open connection.
-func (r *resolver) readValues(ctx context.Context, names []valueName) error {
-	if len(names) == 0 {
-		return nil
+// readSources reads the first source alone, so that the others find a working node and an open connection.
+func readSources[Source, Result any](sources []Source, read func(Source) (Result, error)) ([]Result, error) {
+	if len(sources) == 0 {
+		return nil, nil
 	}
-	for _, batch := range [][]valueName{names[:1], names[1:]} {
-		values, err := kmsclient.ReadEach(kmsclient.MaxReads, batch, func(v valueName) (stored, error) {
-			if v.kind == "parameter" {
-				return getParameter(ctx, r.client, v.name)
-			}
-			return getSecret(ctx, r.client, v.name, nil)
-		})
-		if err != nil {
-			return err
+	first, err := read(sources[0])
+	if err != nil {
+		return nil, err
+	}
+	others, err := kmsclient.ReadEach(kmsclient.MaxReads, sources[1:], read)
+	return append([]Result{first}, others...), err
+}
+
+// readValues fills in r.values.
+func (r *resolver) readValues(ctx context.Context, names []valueName) error {
+	values, err := readSources(names, func(v valueName) (stored, error) {
+		if v.kind == "parameter" {
+			return getParameter(ctx, r.client, v.name)
 		}
-		for i, name := range batch {
-			r.values[name] = values[i]
-		}
+		return getSecret(ctx, r.client, v.name, nil)
+	})
+	if err != nil {
+		return err
+	}
+	for i, name := range names {
+		r.values[name] = values[i]
 	}
 	return nil
 }

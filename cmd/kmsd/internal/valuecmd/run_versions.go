@@ -43,13 +43,19 @@ func (c *Run) watched() (sources []string) {
 
 // readVersions returns a digest that changes whenever a value may have. It uses no key.
 func (w *watcher) readVersions(ctx context.Context) (string, error) {
-	h := sha256.New()
-	for _, source := range w.run.watched() {
+	versions, err := readSources(w.run.watched(), func(source string) (any, error) {
 		kind, name, _ := strings.Cut(source, ":")
 		version, err := w.versionOf(ctx, kind, name)
 		if err != nil {
-			return "", fmt.Errorf("watching the %s %q: %w", kind, name, err)
+			return nil, fmt.Errorf("watching the %s %q: %w", kind, name, err)
 		}
+		return version, nil
+	})
+	if err != nil {
+		return "", err
+	}
+	h := sha256.New()
+	for _, version := range versions {
 		fmt.Fprintln(h, version)
 	}
 	return string(h.Sum(nil)), nil
