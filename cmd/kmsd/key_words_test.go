@@ -20,10 +20,13 @@ func TestKeyCommandsTakeCommonWords(t *testing.T) {
 		} {
 			s.want(0, `KEY ID.*\n\S+ +alias/`+want+` .*\n`, "", strings.Fields("key list "+filter)...)
 		}
+		s.newSecret("db", s.key)
 		for _, off := range []string{"--off", "--every never"} {
 			s.kmsd(0, "key rotate shop --every 1y", "every 365 days")
 			s.kmsd(0, "key rotate shop "+off)
 			s.wantAbsent(s.kmsd(0, "key show shop"), "every 365")
+			s.kmsd(0, "secret rotate db --every 1y", "due by 2000-12-31")
+			s.kmsd(0, "secret rotate db "+off, "is off")
 		}
 		file := filepath.Join(t.TempDir(), "public.pem")
 		for _, key := range []string{"a", "b"} {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -164,6 +165,10 @@ func (c *parameterList) Run(ctx context.Context, std *cli.Streams) error {
 	rows := [][]string{{"NAME", "TYPE", "KEY", "VERSION", "CHANGED"}}
 	for _, p := range all {
 		rows = append(rows, []string{p.Name, p.Type, cmp.Or(p.Key, "-"), strconv.Itoa(p.Version), p.Changed.String()})
+	}
+	if !c.JSON {
+		std.SortByName(rows, 0)
+		std.ShowNames(ctx, client, rows, slices.Index(rows[0], "KEY"))
 	}
 	return c.List(std, input{"parameters": all}, rows)
 }

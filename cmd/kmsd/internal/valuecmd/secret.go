@@ -129,6 +129,9 @@ func (c *secretList) Run(ctx context.Context, std *cli.Streams) error {
 	if slices.ContainsFunc(all, func(s listedSecret) bool { return s.Rotation == rotationFailed }) {
 		warnf(std, "a rotation has failed: kmsd secret rotate NAME tries it again, and reports the result")
 	}
+	if !c.JSON {
+		std.ShowNames(ctx, client, rows, slices.Index(rows[0], "KEY"))
+	}
 	return c.List(std, input{"secrets": all}, rows)
 }
 

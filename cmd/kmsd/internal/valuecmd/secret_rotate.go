@@ -14,7 +14,7 @@ import (
 type secretRotate struct {
 	Field    *string `xor:"field" placeholder:"NAME" help:"The field that the built-in function replaces, or that an endpoint must change. Default: as before, or at first the field password, or a whole value that has no fields."`
 	Function *string `xor:"function" placeholder:"NAME" help:"The name or ARN of a registered endpoint. Default: as before, or at first the built-in kmsd-random-password."`
-	Every    *string `xor:"every" placeholder:"PERIOD" help:"Also repeat the rotation at this interval, such as 30d or 12h."`
+	Every    *string `xor:"every" placeholder:"PERIOD" help:"Also repeat the rotation at this interval, such as 12h, 30d or 1y. never is the same as --off."`
 	Off      bool    `xor:"field,function,every" help:"Turn rotation off instead."`
 	Discard  bool    `help:"With --off: give up an endpoint's unfinished version, after you have checked that the database does not use it."`
 	cli.Confirmation
@@ -26,25 +26,31 @@ func (c *secretRotate) Validate() error {
 	if (c.Field != nil && *c.Field == "") || (c.Function != nil && *c.Function == "") {
 		return errors.New("--field or --function is empty")
 	}
+	if cli.EndsRotation(c.Every) {
+		if c.Field != nil || c.Function != nil {
+			return errors.New("--every never turns rotation off, so it takes no --field or --function")
+		}
+		c.Off = true
+		c.Every = nil
+	}
 	if c.Discard && !c.Off {
 		return errors.New("--discard needs --off")
 	}
 	if c.Every != nil && rotationRules(*c.Every) == nil {
-		return errors.New("--every takes days from 1d to 1000d, or hours from 4h to 999h")
+		return errors.New("--every takes days from 1d to 1000d (also as 2w or 1y), hours from 4h to 999h, or never")
 	}
 	return nil
 }
 
 // rotationRules returns nil for an invalid period.
 func rotationRules(period string) input {
-	number := strings.TrimRight(period, "dh")
-	unit := period[len(number):]
-	n, _ := strconv.Atoi(number) // an error gives a number that is out of range
-	switch {
-	case unit == "d" && n >= 1 && n <= 1000:
-		return input{"AutomaticallyAfterDays": n}
-	case unit == "h" && n >= 4 && n <= 999:
-		return input{"ScheduleExpression": fmt.Sprintf("rate(%d hours)", n)}
+	if days, ok := cli.ParseDays(period); ok && days >= 1 && days <= 1000 {
+		return input{"AutomaticallyAfterDays": days}
+	}
+	number, inHours := strings.CutSuffix(period, "h")
+	hours, _ := strconv.Atoi(number) // an error gives a number that is out of range
+	if inHours && hours >= 4 && hours <= 999 {
+		return input{"ScheduleExpression": fmt.Sprintf("rate(%d hours)", hours)}
 	}
 	return nil
 }
