@@ -18,8 +18,8 @@ func TestInvalidValuesNameTheFlagAndItsRange(t *testing.T) {
 			{2, "key delete shop --days x", "--days: expected a whole number.*7 to 30"},
 			{3, "secret delete db --yes --days 3", "--days.*7 to 30"},
 			{3, "secret get db --version 1", "--version must"},
-			{3, "key create a --usage x", "--usage must be one of"},
-			{3, "key create a --type ed25519 --usage encrypt", "--usage.*For an RSA key"},
+			{3, "key create a --usage x", "--usage .*AES-256.*sign or encrypt"},
+			{3, "key create a --type ed25519 --usage encrypt", "--usage .*Ed25519.*--type rsa"},
 			{3, "key list --type x", "--spec must .*RSA_2048"},
 			{2, "key list --unused-since x", "--unused-since: .*yesterday"},
 			{2, "audit search --until x", "--until: .*yesterday"},
@@ -60,6 +60,9 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 		}
 		s.wantAbsent(s.kmsd(1, "status --data "+t.TempDir(), "no server is running"), "dial", "http")
 		s.all(0, "secret put db"+s.valueFlag("v"))
+		s.kmsd(3, "secret get other", "kmsd secret list")
+		s.kmsd(3, "secret get db --version AWSPREVIOUS", "kmsd secret history")
+		s.kmsd(3, "parameter get /other", "kmsd parameter list")
 		s.kmsd(3, "key share aws/secretsmanager --account 222233334444", "is an AWS managed key")
 	})
 }

@@ -105,7 +105,7 @@ func TestInterruptedKeyCommandsLeaveOneKey(t *testing.T) {
 		}
 		s.line(3, strings.Repeat("\xff", 32), "key import i0 -", "IncorrectKeyMaterial")
 		s.line(0, "", "key disable i0 --yes")
-		s.line(3, strings.Repeat("ab", 32), "key import i0 -", "Disabled")
+		s.line(3, strings.Repeat("ab", 32), "key import i0 -", "is disabled")
 		s.line(2, strings.Repeat("ab", 16), "key import new -", "are text")
 		s.line(2, "short", "key import new -", "5 bytes")
 	})

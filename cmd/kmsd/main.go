@@ -138,7 +138,7 @@ func run(ctx context.Context, args []string, p cli.Process) (code int) {
 		err = command.Run(std)
 	}
 	if err != nil {
-		std.PrintError(nameRefusedFlag(command, err))
+		std.PrintError(adviseList(command, nameRefusedFlag(command, err)))
 		return cli.ExitCode(err)
 	}
 	return cli.ExitOK

@@ -185,7 +185,7 @@ func TestOperatorCredentials(t *testing.T) {
 		endpoint, bundle := "https://localhost:"+n.api[strings.LastIndexByte(n.api, ':')+1:], n.created.CAFile
 		n.asRoot()
 		n.want(cli.ExitOK, "(?s)ID .*", "", "members", "--endpoint", endpoint, "--ca-bundle", bundle)
-		n.want(cli.ExitFailed, "", "kmsd: .*certificate signed by unknown authority\n", "members", "--endpoint", endpoint)
+		n.want(cli.ExitFailed, "", "kmsd: .*certificate signed by unknown authority\n.*--ca-bundle.*\n", "members", "--endpoint", endpoint)
 		n.want(cli.ExitFailed, "", "kmsd: reading --ca-bundle: .*\n", "members", "--endpoint", endpoint, "--ca-bundle", "/nonexistent")
 		n.want(cli.ExitFailed, "", "kmsd: --ca-bundle: .* contains no certificate: .*\n", "members", "--endpoint", endpoint, "--ca-bundle", n.config)
 		n.env["AWS_SECRET_ACCESS_KEY"] = strings.Repeat("x", 40)
@@ -238,7 +238,7 @@ func TestOperatorLearnsThatTheOutcomeIsUnknown(t *testing.T) {
 	n := newTestNode(t, "")
 	n.useKey("AKIAAAAAAAAAAAAAAAAA", "secret")
 	n.want(cli.ExitUnknown, "", "kmsd: it is not known whether the command took effect: .*\n", "token", "create", "--endpoint", lossy.URL)
-	n.want(cli.ExitFailed, "", "kmsd: .*EOF\n", "members", "--endpoint", lossy.URL)
+	n.want(cli.ExitFailed, "", "kmsd: no answer from .*closed\n.*\n", "members", "--endpoint", lossy.URL)
 }
 
 // TestResetWithUnknownOperatorAccount asks a node that knows no operator account: nothing

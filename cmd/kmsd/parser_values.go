@@ -11,6 +11,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/kmsd/kmsd/internal/client/adminclient"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
@@ -101,4 +102,18 @@ func flagOfMember(parsed *kong.Context, member string) (found *kong.Flag) {
 		found = flag
 	}
 	return found
+}
+
+// adviseList adds the next step to the error about a missing secret or parameter, unless it has one.
+func adviseList(parsed *kong.Context, err error) error {
+	kind := map[string]string{"ResourceNotFoundException": "secret", "ParameterNotFound": "parameter"}[kmsclient.Code(err)]
+	group, _, _ := strings.Cut(parsed.Command(), " ")
+	isDaily := group == kind || group == "run" // migrate also calls another service
+	if kind == "" || !isDaily || strings.Contains(err.Error(), "\n") {
+		return err
+	}
+	if strings.Contains(err.Error(), "secret value") {
+		return fmt.Errorf("%w\nTo see its versions: kmsd secret history NAME", err)
+	}
+	return fmt.Errorf("%w\nTo check the name and the Region: kmsd %s list", err, kind)
 }

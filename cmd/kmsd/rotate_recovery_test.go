@@ -37,8 +37,8 @@ func TestRotateRecoveryIsRefusedBeforeItPrints(t *testing.T) {
 		n.want(cli.ExitRefused, "", "kmsd: InvalidSignatureException: .*\n", "rotate-recovery")
 		id, secret := key[0][1]+key[1][1], key[0][2]+key[1][2]
 		n.useKey(id, secret)
-		n.want(cli.ExitRefused, "", "kmsd: AccessDeniedException: .*kmsd:SetRecoveryRecipient.*\n", "rotate-recovery")
-		n.want(cli.ExitRefused, "", "kmsd: AccessDeniedException: .*\n", "rotate-recovery", "--json")
+		n.want(cli.ExitRefused, "", "kmsd: AccessDeniedException: .*kmsd:SetRecoveryRecipient.*\n  To see why: .*\n", "rotate-recovery")
+		n.want(cli.ExitRefused, "", "kmsd: AccessDeniedException: .*\n.*\n", "rotate-recovery", "--json")
 		if got := recipient(); got != before {
 			t.Errorf("backups are encrypted to %s, want %s", got, before)
 		}
@@ -64,7 +64,7 @@ func TestRotateRecoveryFailsAfterItPrints(t *testing.T) {
 		code          int
 		out, err      string
 	}{
-		{lost, lost, cli.ExitFailed, "", "kmsd: Put .*EOF\n"},
+		{lost, lost, cli.ExitFailed, "", "kmsd: no answer from .*closed\n"},
 		{invalid, lost, cli.ExitUnknown, printedIdentity, "kmsd: it is not known .* Keep the old recovery identity as well as this one.*\n"},
 		{invalid, "AccessDeniedException", cli.ExitRefused, printedIdentity, "kmsd: AccessDeniedException.* Discard the identity .*\n"},
 	} {

@@ -155,11 +155,13 @@ func (c *Client) advise(e *Error, cause error) {
 		return
 	}
 	if c.cfg.Socket == "" {
-		e.unreachable = "cannot reach " + all.Describe(transport.Reason)
-		e.Advice = kmsclient.UnavailableAdvice(all)
+		e.unreachable = "no answer from " + all.Describe(transport.Reason)
+		if e.Outcome != Unknown { // then the endpoint was reached
+			e.Advice = kmsclient.UnavailableAdvice(all)
+		}
 		return
 	}
-	e.unreachable = "cannot reach " + c.cfg.Socket + ": " + transport.Reason(cause)
+	e.unreachable = "no answer from " + c.cfg.Socket + ": " + transport.Reason(cause)
 	if errors.Is(cause, fs.ErrPermission) {
 		e.Advice = "Run the command as root or as the node's user, or pass --endpoint."
 	}

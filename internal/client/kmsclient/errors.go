@@ -132,7 +132,7 @@ func (r request) explainRefusal(code, message string) (Cause, string) {
 		}
 		return KeyDisabled, subject + " cannot be used: " + message + "\nTo see its state: " + command("show", "describe-key")
 	case "NotFoundException":
-		return KeyNotFound, subject + " does not exist in " + r.region + "\nCheck the Region, the account and the endpoint. A deleted key cannot decrypt anything."
+		return KeyNotFound, subject + " does not exist in " + r.region + "\nCheck the name, the Region, the account and the endpoint. A deleted key cannot decrypt anything."
 	case "AccessDeniedException":
 		if r.endpoint == "" || belongsToAWS(r.endpoint) {
 			return AccessDenied, "no permission: " + message

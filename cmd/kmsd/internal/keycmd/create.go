@@ -127,6 +127,10 @@ func (c *newKey) create(ctx context.Context, client *kmsclient.Client, origin st
 	if err == nil && k == nil {
 		k, err = fetchKey(ctx, client, "CreateKey", input{"KeySpec": c.spec(), "KeyUsage": c.usage(), "Origin": origin, "Description": c.marker()})
 	}
+	if kmsclient.Code(err) == kms.CodeValidation && c.Usage != "" {
+		return nil, false, refusef("--usage %q does not apply to a key of type %s\n"+
+			"It takes sign or encrypt with --type rsa, and sign or agreement with --type ecc. For other types, leave it out", c.Usage, cli.KeyWord(c.spec()))
+	}
 	if err != nil {
 		return nil, false, err
 	}
