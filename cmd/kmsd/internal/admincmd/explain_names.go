@@ -67,4 +67,8 @@ func (c *Explain) showNames(std *cli.Streams, resource string, rows [][]string, 
 		names.Aliases = map[string]string{resource: c.Resource}
 	}
 	names.Replace(rows, columns...)
+	for _, row := range rows {
+		last := len(row) - 1
+		row[last] = strings.Replace(row[last], " of policy policy ", " of policy ", 1) // a name includes its kind
+	}
 }

@@ -81,6 +81,9 @@ func alignCells(cells []string, widths []int, limit int) string {
 		if line != "" {
 			padding = max(gap, column-textWidth(line))
 		}
+		if text != "" { // the columns apply only to the first line
+			padding = gap
+		}
 		longer := line + strings.Repeat(" ", padding) + cell
 		switch {
 		case cell == "":

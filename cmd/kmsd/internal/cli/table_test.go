@@ -57,3 +57,11 @@ func TestNamesCoverOneAccountAndRegion(t *testing.T) {
 		}
 	}
 }
+
+func TestLongRowContinuesOnOneLine(t *testing.T) {
+	t.Parallel()
+	got := FormatRow([]string{"a", "a-very-long-caller", "ok", "shop"}, []int{2, 8, 4, 0}, 22)
+	if want := "a   a-very-long-caller\n  ok  shop\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -114,7 +114,7 @@ func (c *policyChange) print(std *cli.Streams, current, proposed string) error {
 	for _, warning := range c.Warnings {
 		rows = append(rows, []string{"Warning", warning})
 	}
-	return safetext.Table(std.Err, rows...)
+	return std.ErrTable(rows...)
 }
 
 // printMissing prints the statements that others lacks, with a sign before each line.

@@ -26,7 +26,11 @@ func (c *showCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	d := k.details(ctx, callers.Timeout)
-	return cmp.Or(ctx.Err(), c.List(std, d, d.rows()))
+	rows := d.rows()
+	if std.OnTerminal() {
+		d.showNames(rows)
+	}
+	return cmp.Or(ctx.Err(), c.List(std, d, rows))
 }
 
 // details describe a key and what depends on it.

@@ -7,7 +7,6 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/callers"
-	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // stopCmd is embedded by the commands that stop a key's use.
@@ -27,7 +26,7 @@ func (c *stopCmd) stop(ctx context.Context, std *cli.Streams, k *key, effect str
 	}
 	d := k.details(ctx, timeout)
 	if !c.Yes || !c.JSON {
-		if err := safetext.Table(std.Err, d.rows()...); err != nil {
+		if err := std.ErrTable(d.rows()...); err != nil {
 			return nil, err
 		}
 	}

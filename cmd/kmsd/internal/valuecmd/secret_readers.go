@@ -10,7 +10,6 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/callers"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -89,7 +88,7 @@ func (r recentReaders) print(std *cli.Streams) {
 	}
 	switch {
 	case len(r.Readers) > 0:
-		_ = safetext.Table(std.Err, rows...) // there is nowhere to report this error
+		_ = std.ErrTable(rows...) // there is nowhere to report this error
 	case !r.LastDay.IsZero():
 		fmt.Fprintf(std.Err, "The secret was last read on %s.\n", r.LastDay.Format(time.DateOnly))
 	case r.Incomplete == "":
