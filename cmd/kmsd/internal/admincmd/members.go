@@ -55,6 +55,7 @@ func (c *Members) Run(ctx context.Context, std *cli.Streams) error {
 			text += safetext.Cell(memberLabel(m.Name, m.Address)+" warns: "+what) + "\n"
 		}
 	}
+	std.SortByName(rows, 1)
 	if err := std.Table(rows...); err != nil {
 		return err
 	}

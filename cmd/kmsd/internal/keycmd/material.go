@@ -15,8 +15,9 @@ import (
 )
 
 var (
-	asciiText = regexp.MustCompile(`^[[:print:]\s]*$`)
-	utf8Text  = regexp.MustCompile(`^[^\x00-\x08\x0e-\x1f\x{fffd}]*$`)
+	asciiText  = regexp.MustCompile(`^[[:print:]\s]*$`)
+	utf8Text   = regexp.MustCompile(`^[^\x00-\x08\x0e-\x1f\x{fffd}]*$`)
+	finalSpace = regexp.MustCompile(`[\s\v\pZ\p{Cf}]$`)
 )
 
 // material returns the file's key as KMS takes it, and sets the type.
@@ -73,6 +74,9 @@ func (c *importCmd) hmacKey(std *cli.Streams, data []byte) ([]byte, error) {
 		return nil, errors.New("it is too long with its final newline or byte-order mark: pass --trim-newline")
 	case !isMaterial(c.spec(), data):
 		return nil, fmt.Errorf("its %d bytes are no key of type %s, which has at least as many bytes as its hash and at most 128", len(data), c.spec())
+	case isText && finalSpace.MatchString(text):
+		fmt.Fprintln(std.Err, "kmsd: warning: the file is text, and its final white space becomes part of the HMAC key. "+
+			"If your application uses only the visible text, remove the white space, and import it under a new name with --trim-newline.")
 	case untrimmed:
 		fmt.Fprintln(std.Err, "kmsd: warning: the file is text, and its final newline or byte-order mark becomes part of the HMAC key. "+
 			"If your application uses only the text, import it under a new name with --trim-newline.")
