@@ -164,7 +164,7 @@ func (a *api) clientsOf(r *service.Request, issuer string) (clients []string, co
 	return clients, true
 }
 
-// addClientsOfRoles adds the provider's clients that a role's trust policy names. Applications' roles
+// addClientsOfRoles adds the provider's clients that a role's trust policy admits. Applications' roles
 // do not count, because their clients are those of CI jobs.
 func addClientsOfRoles(clients []string, view *fsm.View, p *fsm.OpenIDProvider) []string {
 	roles, _ := view.Identities(p.Account, fsm.KindRole, "", math.MaxInt32)
@@ -173,8 +173,10 @@ func addClientsOfRoles(clients []string, view *fsm.View, p *fsm.OpenIDProvider) 
 		if role.Path == kms.AppPath || !strings.Contains(trust, p.ARN()) {
 			continue
 		}
+		isNamed := func(client string) bool { return strings.Contains(trust, strconv.Quote(client)) }
+		admitsAll := !slices.ContainsFunc(p.ClientIDs, isNamed)
 		for _, client := range p.ClientIDs {
-			if !slices.Contains(clients, client) && strings.Contains(trust, strconv.Quote(client)) {
+			if !slices.Contains(clients, client) && (admitsAll || isNamed(client)) {
 				clients = append(clients, client)
 			}
 		}

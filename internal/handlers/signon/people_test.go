@@ -180,6 +180,9 @@ func TestFindPersonWarnsOfTheClientsOfTeams(t *testing.T) {
 	for path, warns := range map[string]bool{kms.TeamPath: true, "/": true, kms.AppPath: false} {
 		s := withSignOn(t, &admin.SignOn{AccountID: testkit.Account, Issuer: ownIssuer, ClientID: "web"}, 100, signIn{subject: "l1", session: "lee"})
 		role := url.Values{"RoleName": {"second"}, "Path": {path}, "AssumeRolePolicyDocument": {trust}}
+		if path == "/" { // without an audience, it admits every client
+			role.Set("AssumeRolePolicyDocument", strings.Replace(trust, `:aud":"terminal"`, `:sub":"l2"`, 1))
+		}
 		if a := s.Raw(t, testkit.Root, "iam", "CreateRole", role.Encode()); a.Refusal != nil {
 			t.Fatal(a.Refusal)
 		}
