@@ -84,7 +84,14 @@ func (n *Node) IsFormerFenced(id string) bool {
 
 // FormerMembers returns the members of the old cluster that are still running, sorted by ID. Only a
 // node that Recover created has any, and the other members after a take-over.
-func (n *Node) FormerMembers() []SplitNode { return n.former.recent(n.clock.Boot()) }
+func (n *Node) FormerMembers() []SplitNode {
+	hasRejoined := func(m SplitNode) bool { return isMemberAddress(n.machine.View(), m.Address) }
+	return slices.DeleteFunc(n.former.recent(n.clock.Boot()), hasRejoined)
+}
+
+func isMemberAddress(view *fsm.View, address string) bool {
+	return slices.ContainsFunc(view.Nodes(), func(r *fsm.NodeRecord) bool { return r.Address == address })
+}
 
 // RecoveredMembers returns the members of this cluster from which Recover created a new cluster
 // that is now running, sorted by ID.
@@ -162,7 +169,7 @@ func (n *Node) watchFormer() {
 		view := n.machine.View()
 		for _, former := range append(takenOverClusters(view), stored) {
 			for _, m := range former.Members {
-				if m.Address == "" || slices.ContainsFunc(view.Nodes(), func(r *fsm.NodeRecord) bool { return r.Address == m.Address }) {
+				if m.Address == "" || isMemberAddress(view, m.Address) {
 					continue
 				}
 				if !logged[m.NodeID] {

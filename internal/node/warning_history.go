@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -81,12 +82,16 @@ func (n *Node) strayBackupWarnings() []warning {
 	if len(stray) == 0 {
 		return nil
 	}
-	text := fmt.Sprintf("%s: backup.dir has %s from a history that ended, as after a recovery or when all disks are restored, "+
-		"so revocations may be undone. Compare the newest, %s, with the cluster. %s",
-		doctor.WarnBackupAhead.Title, Counted(len(stray), "backup"), stray[0], afterCompare)
-	w := doctor.WarnBackupAhead.About(stray[0], text)
-	if strings.HasPrefix(stray[0], awss3.Scheme) {
-		w.Command = "aws s3 cp " + doctor.Quote(stray[0]) + " PATH && " + doctor.WarnBackupAhead.Fix
+	kind := doctor.WarnBackupAhead
+	names := backupNamesOf(n.cluster.State())
+	if newest, _ := names.parse(path.Base(stray[0])); names.series.ID != "" && !names.inSeries(newest) {
+		kind = doctor.WarnEarlierBackup // only kmsd doctor can tell whether the recovery has dropped them on purpose
+	}
+	text := fmt.Sprintf("%s: backup.dir has %s from a history that ended, so revocations may be undone. The newest is %s. kmsd doctor prints the next step",
+		kind.Title, Counted(len(stray), "backup"), stray[0])
+	w := kind.About(stray[0], text)
+	if kind == doctor.WarnBackupAhead && strings.HasPrefix(stray[0], awss3.Scheme) {
+		w.Command = "aws s3 cp " + doctor.Quote(stray[0]) + " PATH && " + kind.Fix
 	}
 	return []warning{w}
 }

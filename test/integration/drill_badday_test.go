@@ -46,8 +46,10 @@ func (d *badDay) rootKey() credential {
 
 // goOn makes the writes that the accident endangers.
 func (d *badDay) goOn() {
-	d.n3.iam(d.rootKey(), "DeleteAccessKey", "UserName", "leaver", "AccessKeyId", d.revoked.AccessKeyID)
-	d.ledger = append(d.ledger, d.n3.write(3)...)
+	running := d.alive()
+	last := running[len(running)-1]
+	last.iam(d.rootKey(), "DeleteAccessKey", "UserName", "leaver", "AccessKeyId", d.revoked.AccessKeyID)
+	d.ledger = append(d.ledger, last.write(3)...)
 	if d.backups != "" {
 		d.awaitBackupOf(d.backups, d.ledger)
 	}
@@ -126,6 +128,20 @@ func TestDrillDoctorForkWithWritesOnBothSides(t *testing.T) {
 	d.wantRepaired(d.n3, "--missing", "setup --join")
 }
 
+// A rollback to the node would make the backup's later revocation look intended.
+func TestDrillDoctorForkedNodeIsBehindABackup(t *testing.T) {
+	d := startBadDay(t, true)
+	images := takeImages(d.n1, d.n2)
+	d.ledger = append(d.ledger, d.n1.write(2)...)
+	d.checkDigests()
+	d.n3.stop()
+	d.goOn()
+	d.crashAll()
+	revert(images)
+	d.fork()
+	d.wantRepaired(d.n1, "--missing")
+}
+
 // The rotation also renews the certificates, so the two sides refuse each other's handshakes.
 func TestDrillDoctorForkAcrossRootKeyRotation(t *testing.T) {
 	d := startBadDay(t, false)
@@ -192,7 +208,8 @@ func TestDrillDoctorOnlyTheBackupIsLeft(t *testing.T) {
 	d.crashAll()
 	d.lose(d.n2, d.n3)
 	must(t, "deleting the data", 0, os.RemoveAll(d.n1.data))
-	d.wantRepaired(d.n1, "--gone nodes", "--from-backup", "resume")
+	d.gone = "all"
+	d.wantRepaired(d.n1, "--gone all", "--from-backup", "resume")
 }
 
 func TestDrillDoctorSealLost(t *testing.T) {

@@ -17,15 +17,21 @@ const (
 	ByParts Route = iota
 	// ByRollback is for a rollback to the source, keeping what is newer, that would undo no change.
 	ByRollback
-	// LeftBehind is for a live state that was rolled back after it parted from the source, perhaps on purpose.
+	// LeftBehind is for a live state that had the source's writes, and was rolled back since.
 	LeftBehind
+	// Unordered is for a live state that was rolled back, perhaps to another copy of the source's history.
+	// Either may then have the later writes.
+	Unordered
 )
 
 // RouteOf chooses the route. In doubt, it does not choose a rollback.
 func RouteOf(live, source *fsm.Snapshot) Route {
 	c, differences := newComparison(live, source)
-	if c.here.rolledBack() {
+	if c.here.rolledBack() && live.Contains(source.Position()) {
 		return LeftBehind
+	}
+	if c.here.rolledBack() {
+		return Unordered
 	}
 	if c.contained || c.here.low != c.here.high || slices.ContainsFunc(differences, c.mayUndo) {
 		return ByParts

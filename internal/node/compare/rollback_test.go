@@ -24,7 +24,7 @@ func TestRollbackIsChosenOnlyIfItUndoesNothing(t *testing.T) {
 		"a secret destroyed here":  {steps{destroySecret}, steps{createKey(newKey)}, compare.ByParts},
 		"destroyed, changed there": {steps{destroySecret}, lost, compare.ByParts},
 		"a key destroyed here":     {steps{destroyKey(oldKey)}, steps{describeKey}, compare.ByParts},
-		"a rollback here":          {steps{rollBack}, lost, compare.LeftBehind},
+		"a rollback here":          {steps{rollBack}, lost, compare.Unordered},
 	} {
 		for _, electionsThere := range []steps{nil, {elect}} {
 			live, source := newState(t), newState(t)

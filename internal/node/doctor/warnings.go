@@ -17,6 +17,8 @@ var (
 	WarnForkedNode  = kind("forked-node", Node, Failed, "the members' histories have forked", FixStop+" && "+compareData, Compare, Retains)
 	WarnBackupAhead = kind("backup-ahead", Backups, Failed, "a backup has writes that this cluster lacks",
 		"kmsd backup compare PATH --recovery-identity RECOVERY-FILE --endpoint URL", Compare, Retains)
+	WarnEarlierBackup = kind("earlier-backup-ahead", Backups, Failed, "a backup from before a recovery has writes that this cluster lacks",
+		RunHere, Compare, Retains)
 	WarnCopyAhead = kind("kept-copy-ahead", Node, Warning, "an earlier copy of the state may have keys that the cluster lacks",
 		compareCopy, Compare, Retains)
 	WarnDroppedWrites = kind("dropped-writes", Node, Warning, "an earlier copy of the state may have writes that a recovery dropped",

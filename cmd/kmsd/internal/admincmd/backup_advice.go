@@ -2,12 +2,10 @@ package admincmd
 
 import (
 	"bufio"
-	"cmp"
 	"io"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 
 	"github.com/kmsd/kmsd/cluster"
@@ -18,6 +16,7 @@ import (
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // An adviser chooses the step after a comparison, and writes it for the shell that the comparison ran in.
@@ -92,10 +91,26 @@ func (a *adviser) compareAgain() doctor.Action {
 	return *a.run(a.reading("backup compare", a.source.path, ""))
 }
 
-const nothingLacking = "The cluster lacks no key or value of the source. "
+const (
+	nothingLacking = "The cluster lacks no key or value of the source. "
+	unordered      = "The cluster was rolled back since they parted. IF THIS SOURCE IS NEWER THAN THE ONE THAT YOU RESTORED, " +
+		"the undecided changes include lost revocations, so repeat them."
+)
 
-// afterComparison returns the verdict, and the next step or nil.
-func (a *adviser) afterComparison(r *CompareResult) (string, *doctor.Action) {
+// afterComparison returns the verdict, and the next step or nil. status is the cluster's, or nil if it is not known.
+func (a *adviser) afterComparison(r *CompareResult, status *admin.GetStatusResponse) (string, *doctor.Action) {
+	verdict, next := a.choose(r, status)
+	switch {
+	case next != nil || !a.live.Machine.Snapshot().Lacks(a.source.Machine.Snapshot().Position()):
+	case a.host.Runs == doctor.InPod && a.source.stored != nil:
+		verdict += " Once you need nothing more from it, replace this pod's volume."
+	default:
+		verdict += " If kmsd doctor reports it, move it away once you need nothing more from it."
+	}
+	return verdict, next
+}
+
+func (a *adviser) choose(r *CompareResult, status *admin.GetStatusResponse) (string, *doctor.Action) {
 	if a.live.Machine.View().Rehearsal() && !a.source.Machine.View().Rehearsal() {
 		return "This cluster is a rehearsal. Compare the source with the real cluster before you discard it.", nil
 	}
@@ -110,10 +125,17 @@ func (a *adviser) afterComparison(r *CompareResult) (string, *doctor.Action) {
 	switch {
 	case a.isKeptCopy() && a.source.stored.IsNode:
 		return "This is the state before a recovery, which may have dropped its last writes on purpose. Keep it for as long as you may need them.", nil
-	case route == compare.ByRollback && a.canRollBack():
+	case route == compare.LeftBehind && len(r.Items) > 0:
+		return "The cluster had the source's writes, and was rolled back since. Run the commands above only for what you did not mean to undo. " +
+			"kmsd restore --missing --include-undecided brings back its keys and values.", a.setAside()
+	case route == compare.Unordered && has(undecidedValues):
+		return "Keep the source. " + unordered + " Also answer all in the next step.", a.run(a.reading("restore", a.source.path, " --missing"))
+	case route == compare.Unordered && has(undecidedChanges):
+		return nothingLacking + unordered, a.setAside()
+	case route == compare.ByRollback && a.canRollBack() && a.isNewestInView(status):
 		return "Keep the source. No client's change in the cluster conflicts with it, so one restore brings back everything, " +
 			"and you need none of the commands above.", a.run(a.reading("restore", a.source.path, " --keep-newer"+a.undoFlag()))
-	case has(missingItems), has(undecidedValues) && route != compare.LeftBehind:
+	case has(missingItems), has(undecidedValues):
 		verdict := "Keep the source. A rollback is not safe, so bring back only its keys and values."
 		if has(revocationItems) {
 			verdict += " First repeat the lost revocations above."
@@ -121,9 +143,6 @@ func (a *adviser) afterComparison(r *CompareResult) (string, *doctor.Action) {
 		return verdict, a.run(a.reading("restore", a.source.path, " --missing"))
 	case canRepeat(revocationItems), canRepeat(changeItems):
 		return nothingLacking + "Keep the source, and run the commands above, one at a time.", new(a.compareAgain())
-	case has(undecidedValues):
-		return "The cluster was rolled back after it parted from the source, perhaps to leave these writes behind. " +
-			"Keep the source: --include-undecided can restore its keys and values.", a.setAside()
 	case len(r.OtherCopies) > 0:
 		return nothingLacking + "Keep it until its other copies are gone.", a.run(a.reading("backup compare", r.OtherCopies[0], ""))
 	case has(revocationItems), has(changeItems), has(undecidedChanges):
@@ -135,6 +154,29 @@ func (a *adviser) afterComparison(r *CompareResult) (string, *doctor.Action) {
 // canRollBack leaves out Raft files that a node has set aside, because their state may be damaged.
 func (a *adviser) canRollBack() bool {
 	return !a.isKeptCopy() && a.source.Header.ClusterVersion <= a.live.Header.ClusterVersion && opensAllOf(a.live, a.source.Backup)
+}
+
+// isNewestInView reports whether the cluster knows of no other copy that may be ahead of the source. After
+// a rollback, a comparison could no longer tell that copy's revocations from intended differences.
+func (a *adviser) isNewestInView(status *admin.GetStatusResponse) bool {
+	if status == nil {
+		return false
+	}
+	return !slices.ContainsFunc(doctor.WarningsOf(status.Warnings, status.Fixes), func(w admin.Fix) bool {
+		switch w.Kind {
+		case doctor.WarnForkedMember.ID:
+			return a.source.stored == nil || w.Subject != a.source.stored.NodeID
+		case doctor.WarnBackupAhead.ID, doctor.WarnEarlierBackup.ID:
+			return !a.containsBackup(w.Subject)
+		}
+		return false
+	})
+}
+
+// containsBackup reports whether the source is an automatic backup, or descends from it.
+func (a *adviser) containsBackup(location string) bool {
+	name := filepath.Base(location)
+	return name == filepath.Base(a.source.path) || node.ContainsBackup(a.source.Machine.Snapshot(), name)
 }
 
 // undoFlag names a directory in which the node's user can write, which the one above its data rarely is.
@@ -158,75 +200,4 @@ func (a *adviser) isKeptCopy() bool {
 func (a *adviser) isOwnData() bool {
 	path, _ := filepath.Abs(a.source.path) // like host.Data
 	return a.onNode && a.host.Runs == doctor.InService && path == a.host.Data
-}
-
-// aside returns a new name beside a directory of the node.
-func (a *adviser) aside(dir string) string {
-	return safetext.ShellWord(dir + "-" + a.live.Header.Created.Format("20060102T150405Z"))
-}
-
-func (a *adviser) saveAuditLogs(logs []compare.AuditLog) *doctor.Action {
-	dir := cmp.Or(a.auditDir, filepath.Join(a.host.Data, "audit"))
-	isElsewhere := func(log compare.AuditLog) bool {
-		path, _ := filepath.Abs(log.Dir) // like host.Data
-		return !isWithin(path, dir)
-	}
-	if !a.isOwnData() || slices.ContainsFunc(logs, isElsewhere) {
-		return a.setAside()
-	}
-	return a.run("sudo mv "+safetext.ShellWord(dir)+" "+a.aside(a.host.Data+"-audit"), a.compareAgain().Commands[0])
-}
-
-// discard is the step after a clean comparison. No other step deletes anything.
-func (a *adviser) discard() *doctor.Action {
-	switch {
-	case a.isOwnData():
-		return a.rejoin("sudo find " + safetext.ShellWord(a.host.Data+"/") + " -mindepth 1 -delete")
-	case a.isKeptCopy() && a.host.Runs == doctor.InService:
-		return a.run("sudo rm -r "+safetext.ShellWord(a.source.path), a.host.AsRoot("doctor"))
-	}
-	return a.setAside()
-}
-
-// setAside takes the source out of the cluster's view, and keeps it.
-func (a *adviser) setAside() *doctor.Action {
-	if a.isOwnData() {
-		return a.rejoin(a.moveContents(a.host.Data)...)
-	}
-	if a.source.stored != nil || !a.onNode || a.host.Runs != doctor.InService {
-		return nil
-	}
-	dir := filepath.Dir(a.source.path)
-	files := slices.DeleteFunc(backupsAhead(a.live, dir), func(file string) bool {
-		return filepath.Base(file) != filepath.Base(a.source.path) && !node.ContainsBackup(a.source.Machine.Snapshot(), filepath.Base(file))
-	})
-	if len(files) == 0 {
-		return nil
-	}
-	return a.run(append(doctor.SetAside(files...), a.host.AsRoot("doctor"))...)
-}
-
-// moveContents leaves the directory itself, which may be a mount point.
-func (a *adviser) moveContents(dir string) []string {
-	return []string{
-		"sudo mkdir -m 700 " + a.aside(dir),
-		"sudo find " + safetext.ShellWord(dir+"/") + " -mindepth 1 -maxdepth 1 -exec mv -t " + a.aside(dir) + " {} +",
-	}
-}
-
-// rejoin replaces this machine's node by a new member. empty are the commands that clear its data directory.
-func (a *adviser) rejoin(empty ...string) *doctor.Action {
-	var commands, addresses []string
-	for _, member := range a.live.Machine.View().Nodes() {
-		if member.ID == a.source.stored.NodeID {
-			commands = append(commands, "kmsd remove-peer "+safetext.ShellWord(member.ID)+a.target)
-		} else {
-			addresses = append(addresses, member.Address)
-		}
-	}
-	if a.auditDir != "" && !isWithin(a.auditDir, a.host.Data) {
-		commands = append(commands, a.moveContents(filepath.Clean(a.auditDir))...)
-	}
-	commands = append(commands, empty...)
-	return a.run(append(commands, a.host.Join(a.target, strings.Join(addresses, ",")), a.host.AsRoot("doctor"))...)
 }

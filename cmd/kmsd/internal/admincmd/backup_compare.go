@@ -67,8 +67,12 @@ func (c *backupCompareCmd) Run(ctx context.Context, std *cli.Streams) error {
 	needed := slices.ContainsFunc(r.Items, func(i compare.Item) bool { return i.Verdict != compare.Destroyed })
 	r.Discardable = !needed && len(r.AuditLogs) == 0 && len(r.OtherCopies) == 0
 	a := o.adviser(s, live)
+	status, err := o.client.Status(ctx)
+	if err != nil {
+		status = nil // no rollback is advised then
+	}
 	var verdict string
-	verdict, r.Next = a.afterComparison(r)
+	verdict, r.Next = a.afterComparison(r, status)
 	if c.JSON {
 		err = std.JSON(r)
 	} else {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strconv"
@@ -73,7 +74,7 @@ func (c *Restore) restoreMissing(ctx context.Context, std *cli.Streams, o *opene
 	if c.JSON {
 		err = std.JSON(r)
 	} else {
-		err = r.print(a.listWriter(std.Out), a.compareAgain())
+		err = r.print(std.Out, a)
 	}
 	if err == nil && len(r.Skipped)+len(r.Refused) > 0 {
 		err = cli.Exit(cli.ExitFailed)
@@ -230,7 +231,8 @@ func (t *transfer) sendParts(ctx context.Context, parts []*compare.Item) error {
 	return err
 }
 
-func (r *RestoreMissingResult) print(w listWriter, next doctor.Action) error {
+func (r *RestoreMissingResult) print(to io.Writer, a *adviser) error {
+	w := a.listWriter(to)
 	w.printf("Restored: %s.\n", node.Counted(len(r.Resources), "resource"))
 	if len(r.Resources) > 0 {
 		w.printf("Restored customer managed keys are disabled, with the default policy. Existing keys and secrets keep their current material and version.\n")
@@ -255,8 +257,14 @@ func (r *RestoreMissingResult) print(w listWriter, next doctor.Action) error {
 	if len(r.Skipped) > 0 {
 		w.printf(undecidedAdvice)
 	}
+	isStuck := len(r.Resources) == 0 && len(r.Skipped)+len(r.Refused) > 0
+	if setAside := a.setAside(); isStuck && setAside != nil {
+		w.printf("Run the commands above, one at a time. Continue only if you need none of the items that were not restored. The source is kept.\n")
+		_ = doctor.PrintActions(w, *setAside)
+		return w.Flush()
+	}
 	w.printf("Run the commands above, one at a time. Do not discard the source before you have compared it again.\n")
-	_ = doctor.PrintActions(w, next)
+	_ = doctor.PrintActions(w, a.compareAgain())
 	return w.Flush()
 }
 

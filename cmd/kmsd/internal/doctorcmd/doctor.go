@@ -27,7 +27,7 @@ type Doctor struct {
 	cli.Server `set:"endpointHelp=Check the cluster at this URL instead of this machine. Default without a node or its settings: the selected profile's endpoint_url. Requests are signed with the operator account's credentials, as for kmsd status."`
 	Backup     string `placeholder:"FILE" help:"Prove that this backup restores, in memory. Requires --recovery-identity. Without --endpoint, nothing else is checked. Default with --recovery-identity: a new backup from --endpoint."`
 	backupfile.RecoveryFlags
-	Gone   []string `enum:"nodes,seal" placeholder:"nodes|seal" help:"Advise as if the nodes that do not answer, or the seal that does not open, are lost for good. Without it, the advice is to bring them back."`
+	Gone   []string `enum:"nodes,all,seal" placeholder:"nodes|all|seal" help:"Say what is lost for good: the nodes that do not answer, all nodes, or the seal that does not open. Without it, the advice is to bring them back."`
 	Bundle string   `placeholder:"FILE" help:"Also write a support bundle, a JSON file without secrets. The file must not exist."`
 	Strict bool     `help:"Also exit with code 1 after a warning, or a check that could not be made."`
 	JSON   bool     `help:"Print JSON."`

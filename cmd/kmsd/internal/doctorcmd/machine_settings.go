@@ -110,7 +110,10 @@ func (e *examination) checkSeals(ctx context.Context, hasNode bool) {
 		e.add(doctor.Seal.Skip("a seal is tried only when the node starts", why, doctor.FixStart))
 	}
 	seals, _ := e.Config.Seals() // checkSettings has parsed them
+	opens := func(s *config.Seal) bool { return !s.Interactive() && s.Check(ctx) == nil }
 	switch untried := strings.Count(notes.String(), "\n"); {
+	case err != nil && slices.ContainsFunc(seals, opens):
+		e.add(doctor.Seal.Fail("a seal or an HSM does not work", err, doctor.ShowSettings))
 	case err != nil:
 		e.add(sealFailure("a seal or an HSM does not work", err))
 	case untried == 0:

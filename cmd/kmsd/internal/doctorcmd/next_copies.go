@@ -36,7 +36,7 @@ func removePeer(s *situation, m *member) string {
 }
 
 func ofCopies() func(doctor.Result) bool {
-	return ofOutage(doctor.WarnForkedMember, doctor.WarnForkedNode, doctor.WarnBackupAhead,
+	return ofOutage(doctor.WarnForkedMember, doctor.WarnForkedNode, doctor.WarnBackupAhead, doctor.WarnEarlierBackup,
 		doctor.WarnTwoClusters, doctor.WarnSucceeded, doctor.WarnRival, doctor.WarnFenced, doctor.WarnNoQuorum)
 }
 
@@ -66,7 +66,13 @@ func twoClusters(s *situation) *Step {
 	if m, found := s.find(doctor.WarnSucceeded.ID); m != nil && answers(s.self) {
 		successor := s.member(found.Subject)
 		step := compareNode(s.self, successor.Peer, cause+successor.label()+" was recovered into a new one.")
-		step.Notes = append([]string{"First send all clients to " + successor.label() + ", because this cluster stops serving."}, step.Notes...)
+		if s.hasLeader {
+			step.Notes = append([]string{
+				"Keep the cluster that your clients use. If that is this one, skip the step below: stop " + successor.label() +
+					" instead, and run the comparison there, with" + endpointFlag(s.leader().Peer) + ".",
+				"Otherwise this cluster stops serving. The other accepts credentials that were revoked only here, until the comparison is clean.",
+			}, step.Notes...)
+		}
 		return step
 	}
 	if m, _ := s.find(doctor.WarnFenced.ID); m != nil && answers(m) {
@@ -120,6 +126,9 @@ func isAhead(s *situation, m *member) bool {
 
 func backupIsAhead(s *situation) *Step {
 	m, found := s.find(doctor.WarnBackupAhead.ID)
+	if m == nil {
+		m, found = s.find(doctor.WarnEarlierBackup.ID)
+	}
 	if m == nil || found.Subject == "" {
 		return nil
 	}
@@ -128,14 +137,17 @@ func backupIsAhead(s *situation) *Step {
 	step := &Step{
 		ID: "compare", Cause: "A backup has writes that the cluster lacks, so it may accept revoked credentials. The cluster may have new writes too.",
 		Notes:   []string{"If the file is unreadable, or you have left its writes behind on purpose, move it out of backup.dir instead."},
-		Actions: m.run(m.host.AsNode("backup compare " + file)), Then: followComparison, explains: ofKinds(doctor.WarnBackupAhead),
+		Actions: m.run(m.host.AsNode("backup compare " + file)), Then: followComparison, explains: ofKinds(doctor.WarnBackupAhead, doctor.WarnEarlierBackup),
 	}
-	if dropper, _ := s.find(doctor.WarnDroppedWrites.ID); dropper != nil {
+	if dropper, _ := s.find(doctor.WarnDroppedWrites.ID); dropper != nil && found.Kind == doctor.WarnEarlierBackup.ID {
 		step.ID = "set-aside"
 		step.Cause = "A backup has writes that the recovery of " + dropper.label() + " has dropped on purpose."
 		step.Notes = nil
 		step.Then = ""
 		step.Actions = m.run(doctor.SetAside(found.Subject)...)
+		if m.inPod() && !inBucket { // the image has no mv
+			step.Actions = []doctor.Action{{On: "a machine that mounts the backups' volume", Commands: []string{"mv " + file + " OTHER-DIRECTORY"}}}
+		}
 		return step
 	}
 	if inBucket {

@@ -74,20 +74,20 @@ func fromBackup(s *situation) string {
 
 // noNode never founds a cluster unless the operator says so, because the other nodes may be running.
 func noNode(s *situation) *Step {
-	if s.state != stateEmpty || (s.backupDir == "" && !s.nodesGone) {
+	if s.state != stateEmpty || (s.backupDir == "" && !s.nodesGone && !s.allGone) {
 		return nil
 	}
 	m := s.self
-	if !s.nodesGone || s.contact.Address != "" {
+	if !s.allGone || s.contact.Address != "" {
 		join := m.host.Join(endpointFlag(s.contact), cmp.Or(s.contact.Address, "MEMBER:9500"))
 		if m.inPod() {
 			join = showPods
 		}
 		return &Step{
 			ID: "join", Cause: "This machine has no node, but a cluster has existed.",
-			Notes:   []string{"If another machine still has its node, start that one, and join it.", credentialsNote},
+			Notes:   []string{"If another machine still has its node, follow kmsd doctor there until it serves. Then join it.", credentialsNote},
 			Actions: m.run(join), explains: ofOutage(),
-			Then: runAgain + " Only if all nodes are lost for good, add --gone nodes.",
+			Then: runAgain + " Only if no machine has a node any more, add --gone all.",
 		}
 	}
 	step := &Step{
@@ -107,11 +107,11 @@ func noNode(s *situation) *Step {
 func nodeIsStopped(s *situation) *Step {
 	m := s.self
 	switch {
-	case s.state == stateOutdated && s.nodesGone && s.contact.Address == "":
+	case s.state == stateOutdated && s.allGone && s.contact.Address == "":
 		return recoverFrom(m, nil, "This node's disk is old, but the other nodes are lost.")
 	case s.state == stateOutdated:
 		step := compareNode(m, s.contact, "This node's disk was restored from an old image, so it cannot start. It may also have writes that the cluster lacks.")
-		step.Then += " If the cluster has no leader, run kmsd doctor on a node that was not restored."
+		step.Then += " If the cluster has no leader, run kmsd doctor on a node that was not restored. Only if none is left, add --gone all here."
 		return step
 	case s.state == stateRemoved:
 		return compareNode(m, s.contact, "This node was removed from its cluster, and still has its data.")
@@ -119,7 +119,8 @@ func nodeIsStopped(s *situation) *Step {
 		return nil
 	}
 	preventsStart := func(f Finding) bool {
-		return f.Level == doctor.Failed && f.Kind != doctor.KindUnreachable && f.Check != string(doctor.Backups)
+		canWait := f.Kind == doctor.KindUnreachable || f.Check == string(doctor.Backups) || f.Check == string(doctor.Seal) // another seal opens it
+		return f.Level == doctor.Failed && !canWait
 	}
 	if slices.ContainsFunc(s.findings, preventsStart) {
 		return nil

@@ -37,6 +37,8 @@ func noLeader(s *situation) *Step {
 			" do not accept each other's certificates, as after disks were restored. It is not known which side is newer.")
 	case len(silent) > 0 && !s.nodesGone:
 		return startSilent(s, "There is no leader, and no answer from "+labels(silent)+".")
+	case !allKnown && s.nodesGone && !s.isQuorum(mayVote):
+		return chooseByHand(s)
 	case !allKnown, s.isQuorum(mayVote) && !allForked:
 		return awaitLeader(s)
 	case canTrustDisk && !allForked:
@@ -53,7 +55,7 @@ func startSilent(s *situation, cause string) *Step {
 	return &Step{
 		ID: "start", Cause: cause, Actions: startMembers(silent), explains: ofOutage(),
 		Notes: []string{"If a node does not start, run kmsd doctor there. If it runs, check the firewall for its cluster port, and set cluster.peers if addresses have changed."},
-		Then:  runAgain + " Only if the data of " + labels(silent) + " is lost for good, add --gone nodes.",
+		Then:  runAgain + " Only if the data of " + labels(silent) + " is lost for good, run kmsd doctor --gone nodes on " + s.self.label() + ".",
 	}
 }
 
@@ -72,6 +74,15 @@ func awaitLeader(s *situation) *Step {
 		Notes:   []string{"Wait half a minute. If that does not help, read the log, and run kmsd doctor on the other members."},
 		Actions: s.self.run(s.self.host.Fit(doctor.ShowLog)), explains: ofOutage(doctor.WarnForkedNode, doctor.WarnForkedMember),
 	}
+}
+
+// chooseByHand is for survivors that run an older release, or refuse this node's certificate.
+func chooseByHand(s *situation) *Step {
+	unknown := s.where(func(m *member) bool { return !answers(m) && !isSilent(m) })
+	step := askThere(unknown[0], "The remaining nodes can never elect a leader, and it is not known what the disk of "+labels(unknown)+" has.")
+	step.Then = "If that names no node either, stop them all, run kmsd recover on each, and answer no. " +
+		"Recover the one with the highest term, and then the highest log entry. Compare the others afterward."
+	return step
 }
 
 // trustDisk begins with the latest log, as the command requires.

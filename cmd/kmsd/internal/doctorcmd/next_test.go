@@ -36,6 +36,7 @@ func leaderless(s *situation) {
 }
 
 func nodesGone(s *situation)   { s.nodesGone = true }
+func allGone(s *situation)     { s.allGone = true }
 func sealGone(s *situation)    { s.sealGone = true }
 func hasBackups(s *situation)  { s.backupDir = "/backups" }
 func hasContact(s *situation)  { s.contact = doctor.Peer{Address: "n2:9500", Endpoint: "https://n2"} }
@@ -112,12 +113,13 @@ var stepCases = map[string]struct {
 	"a stopped node's seal":     {[]event{sealFails, sealGone, idle(stateStopped), hasBackups}, "replace-seal", "--from-backup /backups"},
 	"a new machine":             {[]event{idle(stateEmpty)}, "", ""},
 	"no node, but backups":      {[]event{idle(stateEmpty), hasBackups}, "join", "setup --join"},
-	"all nodes are gone":        {[]event{idle(stateEmpty), hasBackups, nodesGone}, "restore-cluster", "--init --from-backup /backups"},
-	"gone, but one answers":     {[]event{idle(stateEmpty), hasBackups, nodesGone, hasContact}, "join", "--join n2:9500"},
+	"only some nodes are gone":  {[]event{idle(stateEmpty), hasBackups, nodesGone}, "join", "--gone all"},
+	"all nodes are gone":        {[]event{idle(stateEmpty), hasBackups, allGone}, "restore-cluster", "--init --from-backup /backups"},
+	"gone, but one answers":     {[]event{idle(stateEmpty), hasBackups, allGone, hasContact}, "join", "--join n2:9500"},
 	"a stopped node":            {[]event{idle(stateStopped), nodesGone}, "start", "systemctl start"},
 	"a node that cannot start":  {[]event{fullDisk, idle(stateStopped)}, "fix", "the disk is full"},
 	"an outdated node":          {[]event{idle(stateOutdated), hasContact, nodesGone}, "compare", "compare /data --endpoint https://n2"},
-	"an outdated sole survivor": {[]event{idle(stateOutdated), nodesGone}, "recover", "kmsd recover"},
+	"an outdated sole survivor": {[]event{idle(stateOutdated), allGone}, "recover", "kmsd recover"},
 	"a removed node":            {[]event{idle(stateRemoved), hasContact}, "compare", "compare /data"},
 
 	"an election":                  {[]event{leaderless, nodesGone}, "wait", ""},
@@ -125,7 +127,7 @@ var stepCases = map[string]struct {
 	"two are silent":               {[]event{leaderless, silent("n2", "n3")}, "start", "on n2:.*on n3:"},
 	"two are gone":                 {[]event{leaderless, silent("n2", "n3"), nodesGone}, "recover", "kmsd recover --config /n1.yaml"},
 	"one is gone, two can elect":   {[]event{leaderless, silent("n3"), nodesGone}, "wait", ""},
-	"a survivor's disk is unknown": {[]event{leaderless, lost("n1", 1, 10), link("", "n2"), silent("n3"), nodesGone}, "wait", ""},
+	"a survivor's disk is unknown": {[]event{leaderless, lost("n1", 1, 10), link("", "n2"), silent("n3"), nodesGone}, "examine", "on n2:"},
 	"one has lost state":           {[]event{leaderless, lost("n1", 1, 10)}, "wait", ""},
 	"two have lost state":          {[]event{leaderless, lost("n2", 2, 5), lost("n3", 1, 10)}, "trust-disk", "--trust-disk --config /n2.yaml"},
 	"lost state, one is silent":    {[]event{leaderless, lost("n1", 1, 10), silent("n3")}, "start", "on n3:"},
@@ -145,7 +147,8 @@ var stepCases = map[string]struct {
 	"a backup is ahead":          {[]event{newBackup, isPaused}, "compare", "on n2: .*compare /backups/new"},
 	"a kept copy is ahead":       {[]event{warns("n2", doctor.WarnCopyAhead, "/data/old")}, "compare", "compare /data/old"},
 	"dropped entries":            {[]event{warns("n1", doctor.WarnDroppedWrites, "/data/old")}, "", ""},
-	"a backup of those":          {[]event{warns("n1", doctor.WarnDroppedWrites, "/data/old"), newBackup}, "set-aside", "mv /backups/new"},
+	"a backup of those":          {[]event{warns("n1", doctor.WarnDroppedWrites, "/data/old"), warns("n2", doctor.WarnEarlierBackup, "/backups/old")}, "set-aside", "mv /backups/old"},
+	"a later fork":               {[]event{warns("n1", doctor.WarnDroppedWrites, "/data/old"), newBackup}, "compare", "compare /backups/new"},
 	"a former member is back":    {[]event{warns("n1", doctor.WarnTwoClusters, "old")}, "examine", "on old:"},
 	"a member was recovered":     {[]event{leaderless, silent("n2", "n3"), nodesGone, warns("n1", doctor.WarnSucceeded, "n2")}, "compare", "--endpoint https://n2"},
 
@@ -179,14 +182,14 @@ func TestNoStepExceedsTheLimits(t *testing.T) {
 		for _, runs := range []string{doctor.InService, doctor.InPod} {
 			s := after(runs, c.events)
 			forbidden := `--yes|--force|-delete|rm -r|kmsd restore`
-			if !s.nodesGone {
+			if !s.nodesGone && !s.allGone {
 				forbidden += `|--init|recover --config|kubernetes restore`
 			}
 			if !s.sealGone {
 				forbidden += `|seal change|--reseal`
 			}
 			if runs == doctor.InPod {
-				forbidden += `|systemctl|journalctl`
+				forbidden += `|systemctl|journalctl|sudo`
 			}
 			if _, text := describeStep(nextStep(s)); regexp.MustCompile(forbidden).MatchString(text) {
 				t.Errorf("%s, in %q: %s", name, runs, text)

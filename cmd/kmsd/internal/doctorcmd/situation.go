@@ -26,8 +26,8 @@ const (
 
 // A situation is everything from which the next step is chosen.
 type situation struct {
-	// nodesGone and sealGone are the operator's word that these are lost for good.
-	nodesGone, sealGone bool
+	// These are the operator's word that the silent nodes, all nodes or the seal are lost for good.
+	nodesGone, allGone, sealGone bool
 
 	state nodeState
 	// self is the node that was asked, or this machine. members includes it if it runs.
@@ -137,7 +137,7 @@ func (e *examination) host() doctor.Host {
 // situation collects what the checks have found.
 func (e *examination) situation() *situation {
 	s := &situation{
-		nodesGone: slices.Contains(e.Gone, "nodes"), sealGone: slices.Contains(e.Gone, "seal"),
+		nodesGone: slices.Contains(e.Gone, "nodes"), allGone: slices.Contains(e.Gone, "all"), sealGone: slices.Contains(e.Gone, "seal"),
 		state: e.state, findings: e.report.Findings, backupDir: e.backupDir,
 		self: &member{Peer: doctor.Peer{Name: doctor.Here}, host: e.host()},
 	}
