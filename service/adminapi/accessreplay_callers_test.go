@@ -22,6 +22,7 @@ import (
 	"github.com/kmsd/kmsd/service/adminapi"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/wire/admin"
+	kmswire "github.com/kmsd/kmsd/wire/kms"
 )
 
 // replayByCaller must run in virtual time, where a replay does not time out.
@@ -231,4 +232,49 @@ func TestReplayByCallerStaysInItsAccountRegionAndPeriod(t *testing.T) {
 	s.Service = s.NewServiceWith(func(cfg *service.Config) { cfg.Rows = adminapi.Rows(adminapi.Config{Callers: callers}) })
 	got := replayByCaller(t, s, testkit.Other, key, delegation)
 	wantSame(t, []any{got.Calls + got.UncheckedCalls, got.Since, got.Incomplete}, []any{0, since, true})
+}
+
+// slowEncrypt stands in for Encrypt in a replay, and delays the decision once for each encryption context.
+func slowEncrypt(delay time.Duration) *service.Row {
+	seen := map[string]bool{}
+	return service.Op[kmswire.EncryptRequest, kmswire.EncryptResponse]{
+		Traits: service.Traits{Service: "kms", Name: "Encrypt"},
+		Keys: []service.KeyRule[kmswire.EncryptRequest]{{
+			ID:        func(in *kmswire.EncryptRequest) string { return in.KeyId },
+			KeyTraits: service.KeyTraits{Action: "kms:Encrypt", States: service.AnyState},
+			Conditions: func(in *kmswire.EncryptRequest, _ string) []string {
+				if pairs := fmt.Sprint(in.EncryptionContext); !seen[pairs] {
+					seen[pairs] = true
+					time.Sleep(delay)
+				}
+				return nil
+			},
+		}},
+		Read: func(context.Context, *service.Request, *kmswire.EncryptRequest) (*kmswire.EncryptResponse, error) {
+			return nil, kms.ErrUnavailable
+		},
+	}.Row()
+}
+
+// The time suffices for four records: each caller's last one, the rest of the rare caller's, and one more.
+func TestReplayByCallerStopsAfterOneSecond(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := start(t)
+		key := tenantKey(t, s, delegation)
+		for name, calls := range map[string]int{"job": 2, "web": 9} {
+			user, _ := s.NewUser(t, tenant, "/"+name, everything)
+			for i := range calls {
+				s.MustAs(t, user, "Encrypt", encryptWith(key, obj{name: fmt.Sprint(i)}))
+			}
+		}
+		s.Service = s.NewServiceWith(func(cfg *service.Config) {
+			at := slices.IndexFunc(cfg.Rows, func(op *service.Row) bool { return op.Service == "kms" && op.Name == "Encrypt" })
+			cfg.Rows[at] = slowEncrypt(300 * time.Millisecond)
+		})
+		byAddress := keyStatement("Deny", "*", "kms:Encrypt", `{"IpAddress":{"aws:SourceIp":"203.0.113.99"}}`)
+		got := replayByCaller(t, s, testkit.Other, key, delegation, byAddress)
+		wantSame(t, []int{got.Calls, got.Unchanged, got.UncheckedCalls}, []int{4, 4, 7})
+		wantSame(t, got.Unchecked, []admin.UncheckedCaller{{Principal: tenantIAM + "user/web", Operation: "Encrypt", Checked: 2, Calls: 9}})
+	})
 }
