@@ -67,8 +67,8 @@ func (m *month) benchmarkCallers(b *testing.B) {
 	in := admin.GetKeyActivityRequest{KeyID: m.key, Since: new(m.Now().AddDate(0, 0, -35).Unix()), Interval: new("day")}
 	_, read := measure(b, func() {
 		out := m.call(b, "GetKeyActivity", in)
-		if !bytes.Contains(out, []byte("role/monthly-job")) || bytes.Contains(out, []byte("truncated")) {
-			b.Fatalf("the job is missing, or the answer is truncated: %.200s", out)
+		if !bytes.Contains(out, []byte("role/monthly-job")) || bytes.Contains(out, []byte("incomplete")) {
+			b.Fatalf("the job is missing, or the answer is incomplete: %.200s", out)
 		}
 	})
 	if limit := 3 * sparseSegments * (4096 + 100*len(m.calls)); read > limit {

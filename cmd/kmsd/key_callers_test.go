@@ -69,3 +69,21 @@ func TestKeyPolicyShowsTheReplay(t *testing.T) {
 		}
 	})
 }
+
+func TestKeyShowSaysWhyCallersMayBeMissing(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		for _, c := range []struct {
+			out  admin.GetKeyActivityResponse
+			want string
+		}{
+			{admin.GetKeyActivityResponse{Incomplete: true, TimedOut: true}, "not all calls before 2000"},
+			{admin.GetKeyActivityResponse{Truncated: true}, "not all calls before 2000"},
+			{admin.GetKeyActivityResponse{Incomplete: true}, "only reaches back to 2000.*lacks a part"},
+			{admin.GetKeyActivityResponse{Incomplete: true, Truncated: true}, "only reaches back to 2000.*lacks a part"},
+			{admin.GetKeyActivityResponse{Incomplete: true, Expired: true, MoreCallers: true}, "audit.keep.*there are more callers"},
+		} {
+			c.out.Since = time.Now().UTC()
+			s.line(0, "", "key show shop"+s.replacingResponses("/v1/key-activity", c.out), "Callers +may be incomplete: .*"+c.want)
+		}
+	})
+}

@@ -38,12 +38,16 @@ type GetKeyActivityResponse struct {
 	// Workloads are those that the calls show. MoreWorkloads is set if there were others.
 	Workloads     []KeyWorkload `json:"workloads,omitempty"`
 	MoreWorkloads bool          `json:"moreWorkloads,omitempty"`
-	// Truncated is set if one call cannot read all records. Since is then later than requested.
+	// Truncated is set only by earlier releases. The counts then begin at Since, and a request with an
+	// earlier Until continues them.
 	Truncated bool `json:"truncated,omitempty"`
-	// Incomplete is set if this node lacks a part of some node's audit log in the period.
+	// Incomplete is set if this node lacks a part of some node's audit log in the period, or had no
+	// time to read all of it.
 	Incomplete bool `json:"incomplete,omitempty"`
-	// Expired is set with Incomplete if the only reason is that a log begins at Since.
-	Expired bool `json:"expired,omitempty"`
+	// Expired or TimedOut is set with Incomplete if nothing is missing after Since. They say whether a
+	// log begins there, or the search stopped there.
+	Expired  bool `json:"expired,omitempty"`
+	TimedOut bool `json:"timedOut,omitempty"`
 }
 
 // A KeyWorkload is of the Kind "volume" or "kubernetes". A Kubernetes cluster's Name is its plugin's principal.

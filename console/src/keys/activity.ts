@@ -34,10 +34,13 @@ export interface Activity {
   moreCallers?: boolean;
   workloads?: { kind: 'volume' | 'kubernetes'; name: string; lastCall: string }[];
   moreWorkloads?: boolean;
+  /** Earlier releases set this instead of `incomplete` and `timedOut`. */
   truncated?: boolean;
   incomplete?: boolean;
   /** It is incomplete only because the audit log begins at `since`. */
   expired?: boolean;
+  /** It is incomplete only because the search stopped at `since`. */
+  timedOut?: boolean;
 }
 
 export const intervalMs = { hour: 3_600_000, day: 86_400_000 };
@@ -63,13 +66,14 @@ export function failures(operations: OperationCount[]): number {
 }
 
 /** Returns a sentence for each reason why calls or callers may be missing. */
-export function gaps({ since, truncated, incomplete, expired, moreCallers }: Activity): string[] {
+export function gaps({ since, truncated, incomplete, expired, timedOut, moreCallers }: Activity): string[] {
+  const stoppedEarly = timedOut ?? truncated;
+  const hasGap = incomplete && !expired && !timedOut;
   return [
-    truncated && `Not all calls before ${formatTime(since)} could be counted in time.`,
+    stoppedEarly && `Not all calls before ${formatTime(since)} could be counted in time.`,
     expired && `The audit log only reaches back to ${formatTime(since)}. The setting audit.keep limits its retention.`,
-    incomplete &&
-      !expired &&
-      `A part of the audit log since ${formatTime(since)} is not available, so calls may be missing.`,
+    hasGap && `The search only reaches back to ${formatTime(since)}.`,
+    hasGap && 'A part of the audit log since then is not available, so calls may be missing.',
     moreCallers && 'There are more callers than can be listed.',
   ].filter((sentence) => typeof sentence === 'string');
 }

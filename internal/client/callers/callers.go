@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
@@ -38,15 +39,17 @@ func Find(ctx context.Context, client *kmsclient.Client, arn string, timeout tim
 // Caveat says why there may be other callers. It is empty if the response is complete.
 func Caveat(a *admin.GetKeyActivityResponse) string {
 	since := a.Since.Format(time.RFC3339)
+	var reasons []string
 	switch {
 	case a.Expired:
-		return "this node's audit log only reaches back to " + since + "; audit.keep sets its retention"
-	case a.Incomplete:
-		return "this node lacks a part of the audit log since " + since
-	case a.Truncated:
-		return "not all calls before " + since + " were read"
-	case a.MoreCallers:
-		return "there are more callers"
+		reasons = append(reasons, "this node's audit log only reaches back to "+since, "audit.keep sets its retention")
+	case a.Incomplete && !a.TimedOut:
+		reasons = append(reasons, "the search only reaches back to "+since+", and this node lacks a part of the audit log since then")
+	case a.TimedOut, a.Truncated:
+		reasons = append(reasons, "not all calls before "+since+" were read")
 	}
-	return ""
+	if a.MoreCallers {
+		reasons = append(reasons, "there are more callers")
+	}
+	return strings.Join(reasons, "; ")
 }

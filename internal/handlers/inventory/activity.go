@@ -71,7 +71,11 @@ func (records Records) keyActivity(ctx context.Context, r *service.Request, in *
 	counts.finish()
 	covered := records.Coverage(r.View, since, until)
 	out.Since, out.Incomplete, out.Expired = covered.Since, covered.Incomplete, covered.Expired
-	out.Truncated = since > q.From
+	if since > q.From && !covered.Incomplete {
+		// Truncated would make clients ask for the earlier calls, some of which are already counted.
+		out.Incomplete = true
+		out.TimedOut = true
+	}
 	return out, regions.err
 }
 

@@ -1,13 +1,17 @@
 package inventory_test
 
 import (
+	"context"
 	"encoding/json"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/handlers/inventory"
 	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -124,7 +128,7 @@ func TestActivityCoversWholeHoursOf90Days(t *testing.T) {
 	wantSame(t, "a minute", []any{got.Since, got.Until, len(got.Callers)}, []any{hour, hour.Add(time.Hour - time.Second), 1})
 	s.Advance(90*24*time.Hour - 90*time.Minute)
 	got = activity(t, s, testkit.Root, obj{"keyId": key, "since": 1})
-	wantSame(t, "all time", []any{got.Since, got.Truncated, len(got.Callers)}, []any{hour.Add(time.Hour), false, 0})
+	wantSame(t, "all time", []any{got.Since, got.Incomplete, len(got.Callers)}, []any{hour.Add(time.Hour), false, 0})
 }
 
 func TestCoverage(t *testing.T) {
@@ -144,4 +148,31 @@ func TestCoverage(t *testing.T) {
 	wantSame(t, "also lagging", coverage(expired, lagging), inventory.Coverage{Since: at(30), Incomplete: true})
 	s.RestoreFromBackup(t)
 	wantSame(t, "restored", coverage(), inventory.Coverage{Since: at(20), Incomplete: true, Expired: true})
+}
+
+// A client continues a truncated response with an earlier until, and would count the older call twice.
+func TestActivityAfterATimeoutIsNotTruncated(t *testing.T) {
+	t.Parallel()
+	s := testkit.Start(t)
+	since := s.Now().Add(-time.Minute).Truncate(time.Second)
+	var missing []admin.MissingRecords
+	records := inventory.Records{
+		Callers: func(_ context.Context, q trail.CallerQuery, visit func(trail.CallerRow)) (int64, error) {
+			visit(trail.CallerRow{Group: &trail.CallGroup{Region: testkit.Region, ARN: "job"}, Calls: 1, LastTime: q.From})
+			return since.Unix(), nil
+		},
+		Missing: func(*fsm.View, int64, int64) []admin.MissingRecords { return missing },
+	}
+	s.Service = s.NewServiceWith(func(cfg *service.Config) {
+		isActivity := func(op *service.Row) bool { return op.Name == "GetKeyActivity" }
+		rows := inventory.Rows(records)
+		cfg.Rows[slices.IndexFunc(cfg.Rows, isActivity)] = rows[slices.IndexFunc(rows, isActivity)]
+	})
+	got := activity(t, s, testkit.Root, obj{"keyId": keyID(1)})
+	wantSame(t, "period and callers", []any{got.Since, len(got.Callers)}, []any{since, 1})
+	wantSame(t, "a timeout", []bool{got.Truncated, got.Incomplete, got.TimedOut}, []bool{false, true, true})
+
+	missing = []admin.MissingRecords{{From: new(s.Now())}}
+	got = activity(t, s, testkit.Root, obj{"keyId": keyID(1)})
+	wantSame(t, "also a gap", []bool{got.Truncated, got.Incomplete, got.TimedOut}, []bool{false, true, false})
 }
