@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
@@ -23,6 +25,8 @@ import (
 var (
 	// localReads work on a node without credentials, so they never use the login there.
 	localReads = []string{"status", "members", "ca", "kmip ca", "usage", "audit search", "policy review", "sso show", "backup compare"}
+	// accountReads are the localReads that any account can use.
+	accountReads = []string{"usage", "audit search", "policy review"}
 	// signedCalls also use the login on a node, because it applies only if there are no other credentials.
 	signedCalls = []string{
 		"token list", "account list", "xks list", "config get", "explain", "key list", "key move-values", "key reset-agreement", "restore-agreement",
@@ -53,9 +57,10 @@ func (o *operator) locate(std *cli.Streams, parsed *kong.Context) error {
 	command := parsed.Selected().Path()
 	namesNode := o.HasEndpoint() || given["data"] || given["endpoint"] || given["dir"] || given["audit-dir"] ||
 		o.Config+std.Getenv("KMSD_DATA")+std.Getenv("KMSD_AUDIT_DIR") != ""
-	isSigned := slices.Contains(signedCalls, command)
-	mayFollow := !namesNode && (isSigned || slices.Contains(localReads, command)) && !std.HasNode(o.Data)
-	o.useLogin = mayFollow || (!namesNode && isSigned)
+	var mayFollow bool
+	if !namesNode {
+		mayFollow, o.useLogin = o.fallbacks(std, command)
+	}
 	client, err := o.resolve(std)
 	if err != nil && (mayFollow || o.Profile != "") {
 		return err
@@ -88,6 +93,21 @@ func (o *operator) locate(std *cli.Streams, parsed *kong.Context) error {
 		o.ignored = target.EndpointsFrom
 	}
 	return nil
+}
+
+// fallbacks reports whether a command that names no node may use the AWS configuration's endpoint, and the login.
+func (o *operator) fallbacks(std *cli.Streams, command string) (endpoint, login bool) {
+	hasNode := std.HasNode(o.Data)
+	switch {
+	case slices.Contains(signedCalls, command):
+		return !hasNode, true
+	case hasNode || !slices.Contains(localReads, command):
+		return false, false
+	case slices.Contains(accountReads, command) || !std.CanSee(filepath.Join(o.Data, node.SocketName)):
+		return true, true
+	}
+	// A socket without a node is that of kmsd dev. A login must not redirect the scripts that call it.
+	return command != "backup compare", false
 }
 
 // resolve loads the AWS configuration, which involves no waiting.
