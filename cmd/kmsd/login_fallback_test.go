@@ -43,6 +43,9 @@ func TestLoginServesANewShell(t *testing.T) {
 			}
 		}
 		want(cli.ExitUsage, "add: --endpoint "+down+" --profile kmsd", "token create")
+		enroll := "disk enroll " + t.TempDir() + "/tank.key --name tank --key a"
+		want(cli.ExitFailed, "ignores your login.*--profile kmsd.*no Region", enroll)
+		want(cli.ExitOK, "Created", enroll+" --profile kmsd")
 		want(cli.ExitRefused, "--type signing --profile kmsd\n", "key public a --profile kmsd")
 		if got := laptop.run("doctor", "--profile", "kmsd"); !strings.Contains(got.out, "voter") || strings.Contains(got.out, "kmsd setup") {
 			t.Errorf("doctor has not checked the cluster: %+v", got)

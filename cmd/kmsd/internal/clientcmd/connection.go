@@ -36,5 +36,8 @@ func (c *Connection) resolve(ctx context.Context, std *cli.Streams, useLogin boo
 	if err == nil && len(client.Target().Endpoints) == 0 && client.Target().Login == kmsclient.LoginShadowed {
 		fmt.Fprintln(std.Err, "kmsd: warning: this calls AWS KMS with your default profile: pass --profile kmsd for your login, or --profile default for AWS")
 	}
+	if err == nil && len(client.Target().Endpoints) == 0 && client.Target().Login == kmsclient.LoginUnused {
+		fmt.Fprintln(std.Err, "kmsd: warning: this command serves the machine, so it ignores your login and calls AWS KMS: for your login, pass --profile kmsd")
+	}
 	return client, err
 }
