@@ -53,6 +53,7 @@ func TestAppEnvFile(t *testing.T) {
 		}
 		s.app(0, "delete shop --yes")
 		const role = "create ci --key shop --subject a --issuer https://a.invalid"
+		mustWork(t, os.Remove(path))
 		if write(role).out != strings.ReplaceAll(s.app(0, role).out, "export ", "") {
 			t.Error("the file has other variables than are printed")
 		}
@@ -72,7 +73,10 @@ func TestAppEnvFileIsCheckedFirst(t *testing.T) {
 				t.Errorf("%s: got %+v", flags, got)
 			}
 		}
-		for _, text := range []string{"AWS_REGION=a\nPASSWORD=hunter2", "export AWS_REGION=a B=hunter2", "hunter2", "AWS_ACCESS_KEY_ID=" + s.env["AWS_ACCESS_KEY_ID"]} {
+		for _, text := range []string{
+			"AWS_ACCESS_KEY_ID=AKIAOFANOTHERCLUSTER", "AWS_ACCESS_KEY_ID=hunter2", "AWS_ACCESS_KEY_ID=hunter2\nAWS_ACCESS_KEY_ID=",
+			"AWS_REGION=a\nPASSWORD=hunter2", "export AWS_REGION=a B=hunter2", "hunter2", "AWS_ACCESS_KEY_ID=" + s.env["AWS_ACCESS_KEY_ID"],
+		} {
 			s.saveEnvFile(path, text)
 			refused(path, "would be lost")
 			if savedIn(path).out != text {
@@ -107,5 +111,15 @@ func TestAppEnvFileSurvivesInterruptions(t *testing.T) {
 			c.app(0, "rotate shop --finish --yes")
 			c.wantKeys(step, savedIn(path))
 		}
+	})
+}
+
+func TestAppEnvFileNamesReplacedSettings(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		path := filepath.Join(t.TempDir(), "shop.env")
+		s.wantAbsent(s.app(0, "create shop --key shop --env-file "+path), "no longer")
+		s.saveEnvFile(path, strings.ReplaceAll(savedIn(path).out, s.env["AWS_ENDPOINT_URL"], "https://a:hunter2@lb.invalid"))
+		got := s.app(0, "rotate shop --env-file "+path, "no longer has AWS_ENDPOINT_URL=https://xxxxx@lb.invalid")
+		s.wantAbsent(got, "hunter2", "AWS_REGION", "AWS_SECRET")
 	})
 }

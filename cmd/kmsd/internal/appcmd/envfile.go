@@ -15,13 +15,17 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/sys/durable"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 const maxEnvFile = 64 << 10
 
+// settingVariables are those of an application that are not part of a credential.
+var settingVariables = strings.Fields(`AWS_ROLE_ARN AWS_WEB_IDENTITY_TOKEN_FILE AWS_ENDPOINT_URL AWS_ENDPOINT_URL_STS
+AWS_REGION AWS_DEFAULT_REGION AWS_CA_BUNDLE KMSD_ENDPOINT ` + kmsclient.GitHubAudienceVariable)
+
 // ownVariables are all that an application can get.
-var ownVariables = strings.Fields(`AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_SESSION_TOKEN AWS_ROLE_ARN AWS_WEB_IDENTITY_TOKEN_FILE
-AWS_ENDPOINT_URL AWS_ENDPOINT_URL_STS AWS_REGION AWS_DEFAULT_REGION AWS_CA_BUNDLE KMSD_ENDPOINT ` + kmsclient.GitHubAudienceVariable)
+var ownVariables = append([]string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"}, settingVariables...)
 
 var (
 	// needsQuotes matches a value that systemd or Compose would change. Quotes are no remedy, because kubectl keeps them.
@@ -37,8 +41,9 @@ type EnvFileFlag struct {
 
 // An envFile replaces the file of --env-file once it is written.
 type envFile struct {
-	path string
-	next *durable.File
+	path     string
+	previous map[string]string
+	next     *durable.File
 }
 
 // openEnvFile runs before the command changes anything, so that a bad path leaves no credential behind.
@@ -57,52 +62,80 @@ func (s *session) openEnvFile(ctx context.Context, path *string, app string) (*e
 	if _, err := plainLines(connection); err != nil {
 		return nil, err
 	}
-	if err := s.checkReplaceable(ctx, *path, app); err != nil {
+	f := &envFile{path: *path}
+	f.previous, err = s.readReplaceable(ctx, *path)
+	if err != nil {
 		return nil, cli.Usagef("--env-file %s: %w\nNothing was changed. Name a file for only this application's credential", *path, err)
 	}
-	next, err := durable.Create(*path)
+	if err := f.checkKeyOwner(ctx, s, app); err != nil {
+		return nil, err
+	}
+	f.next, err = durable.Create(*path)
 	if err != nil {
 		return nil, cli.Usagef("--env-file %s: %w\nNothing was changed. Name a file in a directory that you can write to", *path, err)
 	}
-	return &envFile{*path, next}, nil
+	return f, nil
 }
 
-// checkReplaceable fails if replacing a file would lose anything but the application's own variables.
-func (s *session) checkReplaceable(ctx context.Context, path, app string) error {
+// readReplaceable returns a file's variables. It fails if the file has any that an application does not get.
+func (s *session) readReplaceable(ctx context.Context, path string) (map[string]string, error) {
 	info, err := os.Lstat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil
+		return nil, nil
 	case err != nil:
-		return err
+		return nil, err
 	case !info.Mode().IsRegular():
-		return errors.New("it is a link, a directory or a special file")
+		return nil, errors.New("it is a link, a directory or a special file")
 	case int(info.Sys().(*syscall.Stat_t).Uid) != os.Geteuid():
-		return errors.New("it belongs to another user, who could not read the new file")
+		return nil, errors.New("it belongs to another user, who could not read the new file")
 	}
 	text, err := s.std.ReadFile(ctx, path, maxEnvFile)
 	if err != nil {
-		return err
+		return nil, err
 	}
+	variables := map[string]string{}
 	for i, line := range strings.Split(string(text), "\n") {
 		line = strings.TrimSpace(line)
-		name, value, _ := strings.Cut(strings.TrimPrefix(line, "export "), "=")
-		switch {
-		case line == "":
-		case !slices.Contains(ownVariables, name) || secondAssignment.MatchString(value):
-			return fmt.Errorf("line %d has other variables or text, which would be lost", i+1)
-		case name == "AWS_ACCESS_KEY_ID" && s.belongsToOther(ctx, strings.Trim(value, `'"`), app):
-			return errors.New("it has someone else's access key, which would be lost")
+		if line == "" {
+			continue
 		}
+		name, value, _ := strings.Cut(strings.TrimPrefix(line, "export "), "=")
+		isRepeated := variables[name] != ""
+		if !slices.Contains(ownVariables, name) || isRepeated || secondAssignment.MatchString(value) {
+			return nil, fmt.Errorf("line %d has other variables or text, which would be lost", i+1)
+		}
+		variables[name] = strings.Trim(value, `'"`)
+	}
+	return variables, nil
+}
+
+// checkKeyOwner fails if the file has an access key that IAM does not know as the application's. A deleted key
+// cannot be told from one that works in another account, in another cluster or at AWS.
+func (f *envFile) checkKeyOwner(ctx context.Context, s *session, app string) error {
+	id := f.previous["AWS_ACCESS_KEY_ID"]
+	if id == "" {
+		return nil
+	}
+	var owner struct{ UserName string }
+	err := s.Call(ctx, "iam:GetAccessKeyLastUsed", input{"AccessKeyId": id}, &owner)
+	if err != nil && kmsclient.OutcomeOf(err) != kmsclient.Refused {
+		return err
+	}
+	if !strings.EqualFold(owner.UserName, app) {
+		return cli.Usagef("--env-file %s: it may have someone else's access key, which would be lost\n"+
+			"Nothing was changed. Name another file, or delete this one if its key is no longer needed", f.path)
 	}
 	return nil
 }
 
-// belongsToOther reports whether IAM knows an access key as that of someone other than the application.
-func (s *session) belongsToOther(ctx context.Context, id, app string) bool {
-	var owner struct{ UserName string }
-	err := s.Call(ctx, "iam:GetAccessKeyLastUsed", input{"AccessKeyId": id}, &owner)
-	return err == nil && !strings.EqualFold(owner.UserName, app)
+// warnOfChanges names the replaced settings, which may have been edited for a container or a load balancer.
+func (f *envFile) warnOfChanges(s *session, variables map[string]string) {
+	for _, name := range settingVariables {
+		if old := f.previous[name]; old != "" && old != variables[name] {
+			s.note("Warning: the file no longer has %s=%s. If the application needs that, edit the file.", name, safetext.Redact(old))
+		}
+	}
 }
 
 func (f *envFile) write(variables map[string]string) error {

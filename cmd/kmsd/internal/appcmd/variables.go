@@ -39,6 +39,7 @@ func (o output) deliver(a *identity, credential map[string]string) error {
 		return err
 	}
 	a.note("Wrote the variables to %s.", o.file.path)
+	o.file.warnOfChanges(a.session, variables)
 	return o.print(a, nil)
 }
 
