@@ -15,6 +15,8 @@ func TestInvalidValuesNameTheFlagAndItsRange(t *testing.T) {
 			{3, "key rotate shop --every 30d", "--every must be at least 90.*90d to 2560d"},
 			{2, "key rotate shop --every soon", "--every .*90d to 2560d"},
 			{3, "key delete shop --yes --days 3", "--days.*7 to 30"},
+			{3, "key delete shop --days 3", "--days.*7 to 30"},
+			{3, "secret delete db --days 31", "--days.*7 to 30"},
 			{2, "key delete shop --days x", "--days: expected a whole number.*7 to 30"},
 			{3, "secret delete db --yes --days 3", "--days.*7 to 30"},
 			{3, "secret get db --version 1", "--version must"},
@@ -26,7 +28,7 @@ func TestInvalidValuesNameTheFlagAndItsRange(t *testing.T) {
 			{2, "usage --month x", "--month: "},
 			{2, "token create --ttl 1d", "--ttl: expected a duration.*1s to 24h"},
 		} {
-			s.wantAbsent(s.want(c.code, "", "(?s).*"+c.want+".*", strings.Fields(c.line)...), "Exception", "constraint")
+			s.wantAbsent(s.want(c.code, "", "(?s).*"+c.want+".*", strings.Fields(c.line)...), "Exception", "constraint", "Continue?")
 		}
 	})
 }

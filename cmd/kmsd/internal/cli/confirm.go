@@ -33,3 +33,11 @@ func (c *Confirmation) AskOnTerminal(std *Streams, what string) error {
 	}
 	return c.Ask(std, what)
 }
+
+// CheckDays refuses the --days of a deletion as the cluster would, so that nobody confirms it in vain.
+func (c *Confirmation) CheckDays(days int) error {
+	if c.Yes || (days >= 7 && days <= 30) {
+		return nil
+	}
+	return &ExitError{ExitRefused, errors.New("--days must be from 7 to 30")}
+}

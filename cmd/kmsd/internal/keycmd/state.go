@@ -76,6 +76,9 @@ func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	c.Yes = c.Yes || k.isDeleted()
+	if err := c.CheckDays(c.Days); err != nil {
+		return err
+	}
 	effect := fmt.Sprintf("This key stops working now. In %d days it is destroyed, and all that it has encrypted is lost.", c.Days)
 	if len(k.replicas()) > 0 {
 		effect = "This key stops working in its own Region now. Once it is destroyed in every Region, all that it has encrypted is lost."

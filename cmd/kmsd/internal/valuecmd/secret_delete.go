@@ -21,6 +21,9 @@ func (c *secretDelete) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
+	if err := c.CheckDays(c.Days); err != nil {
+		return err
+	}
 	var out struct {
 		stored
 		Date kmsclient.Time `json:"deletionDate"`
