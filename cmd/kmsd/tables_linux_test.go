@@ -33,7 +33,11 @@ func (m *machine) onScreen(line, pattern string) {
 	mustWork(m.t, unix.IoctlSetWinsize(int(terminal.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Col: screenWidth}))
 	out := &screen{terminal: terminal}
 	var errs testtext.Buffer
-	code := run(m.t.Context(), strings.Fields(line), m.process(out, &errs))
+	p := m.process(out, &errs)
+	if strings.HasSuffix(line, "--yes") { // a confirmation's table goes to standard error
+		p.Stderr = out
+	}
+	code := run(m.t.Context(), strings.Fields(line), p)
 	text := string(out.Bytes())
 	tooWide := slices.ContainsFunc(strings.Split(text, "\n"), func(line string) bool { return len(line) > screenWidth })
 	if code != cli.ExitOK || tooWide || !regexp.MustCompile(pattern).MatchString(text) {
@@ -57,10 +61,12 @@ func TestTerminalsGetNamesAndPipesGetARNs(t *testing.T) {
 		s.onScreen("parameter list", `\n/a +SecureString +shop `)
 		s.onScreen("team show pay", `Secret +shop/\nPolicy +KmsdAuditor\n`)
 		s.onScreen("explain --who Decrypt shop", `\napp shop +always.* of policy kmsd-app-shop of app shop`)
-		s.onScreen("explain shop Sign apple", `denied`)
+		s.onScreen("explain shop Sign apple", `(?s)denied.*Principal +app shop .*Resource +arn:.*of policy kmsd-app-shop of app shop: `)
 		s.onScreen("audit search --key shop", `CreateAlias`)
 		s.onScreen("status", `leader`)
 		s.onScreen("key create e --type ed25519", `^Created alias/e: arn:.*\nType: Ed25519 signing`)
+		s.onScreen("key disable e --yes", `(?s)^Key +arn:.*Type +Ed25519 signing`)
+		s.kmsd(0, "key disable e --yes", "SIGN_VERIFY")
 		s.kmsd(0, "key list", "KEY ID", "alias/shop", "SYMMETRIC_DEFAULT")
 		s.kmsd(0, "app show shop", s.key)
 		s.asUserDenied(`["kms:DescribeKey","kms:GetKeyLastUsage"]`, func() { s.onScreen("key list", `\nshop +\(denied\)\n`) })

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -130,7 +131,13 @@ func (c *Explain) printExplanation(std *cli.Streams, e *admin.ExplainResponse) e
 }
 
 func (c *Explain) printDecision(std *cli.Streams, e *admin.ExplainResponse) error {
-	if err := std.Table(explanationRows(e)...); err != nil {
+	facts := explanationRows(e)
+	for i, row := range facts {
+		if slices.Contains([]string{"Principal", "Policy", "Grant", "Nearest"}, row[0]) { // the resource's ARN shows their account
+			c.showNames(std, e.Resource, facts[i:i+1], 1)
+		}
+	}
+	if err := std.Table(facts...); err != nil {
 		return err
 	}
 	if s := e.Statement; s != nil {

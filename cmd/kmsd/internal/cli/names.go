@@ -21,7 +21,8 @@ type Names struct {
 }
 
 var (
-	identifier   = regexp.MustCompile(`[^ ,]+`)
+	// identifier matches a word without its final punctuation. An IAM path can contain commas and whole ARNs.
+	identifier   = regexp.MustCompile(`[^ ]*[^ ,:]`)
 	secretSuffix = regexp.MustCompile(`-[A-Za-z0-9?]{6}$`)
 )
 

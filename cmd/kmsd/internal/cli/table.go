@@ -33,6 +33,9 @@ func (s *Streams) Width() int { return terminalWidth(s.Raw) }
 // OnTerminal reports whether standard output is for a person. Any other output must stay as scripts know it.
 func (s *Streams) OnTerminal() bool { return s.Width() > 0 }
 
+// ErrOnTerminal is OnTerminal for standard error.
+func (s *Streams) ErrOnTerminal() bool { return terminalWidth(s.RawErr) > 0 }
+
 // Table prints rows in aligned columns. On a terminal it fits them to the width, without shortening any cell.
 // An empty row begins a new table, and a first row in capitals is a header.
 func (s *Streams) Table(rows ...[]string) error { return printTable(s.Out, s.Width(), rows) }

@@ -47,6 +47,7 @@ func TestNamesCoverOneAccountAndRegion(t *testing.T) {
 		"arn:aws:iam::111122223333:role/kmsd-app/shop":     "app shop",
 		"arn:aws:iam::111122223333:role/kmsd-team/team-a":  "team a",
 		"arn:aws:iam::111122223333:role/team-a":            "role team-a",
+		"arn:aws:iam::111122223333:user/kmsd-app/shop,/b":  "user b",
 		"arn:aws:iam::aws:policy/KmsdAuditor":              "KmsdAuditor",
 		"arn:aws:ssm:eu-west-1:111122223333:parameter/a/*": "/a/",
 	} {

@@ -26,7 +26,11 @@ func (c *stopCmd) stop(ctx context.Context, std *cli.Streams, k *key, effect str
 	}
 	d := k.details(ctx, timeout)
 	if !c.Yes || !c.JSON {
-		if err := std.ErrTable(d.rows()...); err != nil {
+		rows := d.rows()
+		if std.ErrOnTerminal() {
+			d.showNames(rows)
+		}
+		if err := std.ErrTable(rows...); err != nil {
 			return nil, err
 		}
 	}
