@@ -58,7 +58,9 @@ func TestKeyPolicyShowsTheReplay(t *testing.T) {
 
 		const route = "/v1/access/policy-replay"
 		busy := admin.ReplayKeyPolicyResponse{UncheckedCalls: 12, Unchecked: []admin.UncheckedCaller{{Principal: "web", Operation: "Sign", Checked: 1, Calls: 9}}}
-		s.line(2, "no", set+s.replacingResponses(route, busy), `Not checked +web: Sign \(calls: 8 of 9\)\nNot checked +others \(calls: 4\)`)
+		s.line(2, "no", set+s.replacingResponses(route, busy), `Not checked +web: Sign \(calls: 8 of 9\)\nNot checked +others \(calls: 4\)\nWARNING +12 calls`)
+		partial := admin.ReplayKeyPolicyResponse{Incomplete: true}
+		s.line(2, "no", set+s.replacingResponses(route, partial), `Replayed +only the calls since`, `WARNING +Some calls are missing`)
 		firstPage := admin.ReplayKeyPolicyResponse{NextMarker: "more", Oldest: new(time.Now())}
 		s.line(2, "no", set+s.replacingResponses(route, firstPage), `Replayed +only the calls since 2000`)
 

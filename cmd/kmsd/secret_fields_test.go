@@ -251,7 +251,7 @@ func TestSecretDeleteNamesReaders(t *testing.T) {
 		})
 		time.Sleep(time.Minute)
 		s.env["AWS_REGION"] = testRegion
-		s.line(2, "no", "secret delete "+arn, `^RECENT READER.*\n\S+user/reader +2000-\S+\nThe secret`)
+		s.line(2, "no", "secret delete "+arn, `^RECENT READER.*\n\S+user/reader +2000-\S+\nThese are all readers of the last 35 days.\nThe secret`)
 		s.asUserDenied(`["cloudtrail:*"]`, func() { s.line(2, "no", "secret delete "+arn, "last read on 2000-01-01", "could not list all readers") })
 		s.line(0, "", "audit search --operation GetSecretValue --secret "+arn, "reader")
 		s.line(0, "", "secret delete --yes --json "+arn, `"caller": ".*user/reader"`, "deletionDate")

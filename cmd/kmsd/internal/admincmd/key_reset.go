@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -47,7 +48,7 @@ func (c *keyResetPolicyCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.resolveKeys(ctx, std, &c.Key); err != nil {
 		return err
 	}
-	if err := c.Ask(std, "The key's policy will be replaced. Anyone whom only that policy allows loses access."); err != nil {
+	if err := c.Ask(std, "The policy of the key "+safetext.Line(c.Key)+" will be replaced. Anyone whom only that policy allows loses access."); err != nil {
 		return err
 	}
 	if err := client.ResetKeyPolicy(ctx, c.Key); err != nil {

@@ -55,6 +55,7 @@ func (c *policyCmd) replace(ctx context.Context, std *cli.Streams, k *key, curre
 	change.Changed = indentJSON(file.text) != indentJSON(current)
 	if change.Changed && !c.Yes {
 		change.replayed = k.replayRows(ctx, file.text)
+		std.ShowNames(ctx, k.client, change.replayed, 1)
 	}
 	if err := change.print(std, current, file.text); err != nil {
 		return err

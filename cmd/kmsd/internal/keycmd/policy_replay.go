@@ -42,11 +42,20 @@ func (k *key) replayRows(ctx context.Context, policy string) [][]string {
 	for _, note := range out.Notes {
 		rows = append(rows, []string{"Note", note})
 	}
+	if out.UncheckedCalls > 0 {
+		text := fmt.Sprintf("%d calls were not checked in time. The console's policy editor can check every call.", out.UncheckedCalls)
+		rows = append(rows, []string{"WARNING", text})
+	}
+	if out.Incomplete {
+		rows = append(rows, []string{"WARNING", "Some calls are missing, so more callers may be refused. If the log is being indexed, try again later."})
+	}
 	return rows
 }
 
 func replayedPeriod(out *admin.ReplayKeyPolicyResponse) string {
 	switch {
+	case out.NextMarker == "" && out.Incomplete:
+		return "only the calls since " + out.Since.Format(time.RFC3339)
 	case out.NextMarker == "":
 		return "the calls since " + out.Since.Format(time.RFC3339)
 	case out.Oldest != nil:

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/callers"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // stopCmd is embedded by the commands that stop a key's use.
@@ -38,7 +39,7 @@ func (c *stopCmd) stop(ctx context.Context, std *cli.Streams, k *key, effect str
 	if c.Yes {
 		return d, nil
 	}
-	if err := c.Ask(std, effect); err != nil {
+	if err := c.Ask(std, "Key "+safetext.Line(c.Key)+":\n"+effect); err != nil {
 		return nil, err
 	}
 	return d, change()

@@ -31,7 +31,7 @@ func (c *secretDelete) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	if !c.Yes {
 		out.recentReaders = findReaders(ctx, client, c.Name, callers.Timeout)
-		out.print(std)
+		out.print(ctx, std, client)
 	}
 	if err := c.Ask(std, fmt.Sprintf("The secret %q becomes unreadable now, and is destroyed in %d days.", c.Name, c.Days)); err != nil {
 		return err
@@ -49,7 +49,7 @@ func (c *secretDelete) Run(ctx context.Context, std *cli.Streams) error {
 		out.recentReaders = findReaders(ctx, client, out.ARN, callers.TimeoutAfterChange)
 	}
 	if c.Yes && !c.JSON {
-		out.print(std)
+		out.print(ctx, std, client)
 	}
 	return c.Report(std, out, "%s will be destroyed at %s. Until then, kmsd secret undelete brings it back.", out.Name, out.Date.String())
 }

@@ -81,14 +81,18 @@ func readerName(c admin.KeyCaller) string {
 	return name
 }
 
-func (r recentReaders) print(std *cli.Streams) {
+func (r recentReaders) print(ctx context.Context, std *cli.Streams, client *kmsclient.Client) {
 	rows := [][]string{{"RECENT READER", "LAST READ"}}
 	for _, reader := range r.Readers {
 		rows = append(rows, []string{reader.Caller, reader.LastRead.String()})
 	}
 	switch {
 	case len(r.Readers) > 0:
+		std.ShowNames(ctx, client, rows[1:], 0)
 		_ = std.ErrTable(rows...) // there is nowhere to report this error
+		if r.Incomplete == "" {
+			fmt.Fprintf(std.Err, "These are all readers of the last %d days.\n", callers.Days)
+		}
 	case !r.LastDay.IsZero():
 		fmt.Fprintf(std.Err, "The secret was last read on %s.\n", r.LastDay.Format(time.DateOnly))
 	case r.Incomplete == "":
