@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // copyPrivate replaces a directory with a copy of another.
@@ -64,7 +65,7 @@ func TestBackupOfLostWritesIsKept(t *testing.T) {
 				failures = append(failures, r)
 			}
 		}
-		fix := "kmsd backup compare " + doctor.Quote(lost) + " --recovery-identity RECOVERY-FILE --endpoint URL"
+		fix := "kmsd backup compare " + safetext.ShellQuote(lost) + " --recovery-identity RECOVERY-FILE --endpoint URL"
 		if len(failures) != 1 || failures[0].Text != strayWarning || !strings.Contains(failures[0].Fix, fix) {
 			t.Errorf("doctor's failures: %+v", failures)
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // The fixes for problems with the next start.
@@ -18,11 +19,11 @@ const (
 )
 
 func showFiles(dir string) string {
-	return "ls -lR " + doctor.Quote(dir) + "  # put the file back, or replace this node"
+	return "ls -lR " + safetext.ShellQuote(dir) + "  # put the file back, or replace this node"
 }
 
 func resetPermissions(dir string, uid int) string {
-	dir = doctor.Quote(dir + "/") // it may be a symbolic link
+	dir = safetext.ShellQuote(dir + "/") // it may be a symbolic link
 	return doctor.FixStop + "; sudo chown -R " + strconv.Itoa(uid) + " " + dir + " && sudo chmod -R u+rwX,go= " + dir + " && " + doctor.FixStart
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 const afterCompare = "The comparison prints the next step, and kmsd doctor the complete command"
@@ -91,7 +92,7 @@ func (n *Node) strayBackupWarnings() []warning {
 		kind.Title, Counted(len(stray), "backup"), stray[0])
 	w := kind.About(stray[0], text)
 	if kind == doctor.WarnBackupAhead && strings.HasPrefix(stray[0], awss3.Scheme) {
-		w.Command = "aws s3 cp " + doctor.Quote(stray[0]) + " PATH && " + kind.Fix
+		w.Command = "aws s3 cp " + safetext.ShellQuote(stray[0]) + " PATH && " + kind.Fix
 	}
 	return []warning{w}
 }

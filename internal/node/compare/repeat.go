@@ -5,12 +5,12 @@ import (
 	"cmp"
 	"crypto/x509"
 	"encoding/json"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/service"
 )
 
@@ -21,16 +21,6 @@ type repeat struct {
 	// onlyThere is set if the live state has not changed the resource since the fork.
 	onlyThere bool
 	revokes   bool
-}
-
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
-
-// Quote returns a word in the form that a shell reads back unchanged.
-func Quote(word string) string {
-	if plainWord.MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
 // change notes one thing that the source has done. command repeats it, or is empty. Its arguments alternate
@@ -49,11 +39,11 @@ func (r *repeat) change(detail, command string, arguments ...string) {
 		flag, value := argument[0], argument[1]
 		switch {
 		case flag == "":
-			command += " " + Quote(value)
+			command += " " + safetext.ShellWord(value)
 		case strings.HasPrefix(value, "-"):
-			command += " " + flag + "=" + Quote(value)
+			command += " " + flag + "=" + safetext.ShellWord(value)
 		default:
-			command += " " + flag + " " + Quote(value)
+			command += " " + flag + " " + safetext.ShellWord(value)
 		}
 	}
 	r.item.Commands = append(r.item.Commands, command)
@@ -292,7 +282,7 @@ func (c *comparison) replacedThere(here, there fsm.AuthorityKey, thereIndex uint
 // recovery identity.
 func recipientsCommand(state *fsm.Cluster) (command string) {
 	for _, recipient := range state.Recipients {
-		command = cmp.Or(command, "kmsd backup recipients") + " " + Quote(recipient)
+		command = cmp.Or(command, "kmsd backup recipients") + " " + safetext.ShellWord(recipient)
 	}
 	return command
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -45,7 +46,7 @@ func (r *repeat) mentionOwnDeletion(here *fsm.Identity) {
 		name = strings.TrimPrefix(name, "team-")
 	}
 	if command, ok := deleteCommands[here.Path]; ok {
-		r.change("without the AWS CLI, run "+command+" "+Quote(name)+", and compare again", "")
+		r.change("without the AWS CLI, run "+command+" "+safetext.ShellWord(name)+", and compare again", "")
 	}
 }
 
@@ -59,7 +60,7 @@ func (r *repeat) mentionOwnRotation(key *fsm.AccessKey) {
 	if !isHere || !isThere || rotateCommands[user.Path] == "" {
 		return
 	}
-	command := rotateCommands[user.Path] + " " + Quote(user.Name)
+	command := rotateCommands[user.Path] + " " + safetext.ShellWord(user.Name)
 	switch {
 	case len(live.AccessKeys(key.Account, key.Type, key.UniqueID)) == 1:
 		command += ", then the same with --finish"

@@ -4,12 +4,13 @@ import (
 	"slices"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 )
 
 // subjectBlock describes the source's block. here is nil if the live state has none.
 func (r *repeat) subjectBlock(here, there *fsm.SubjectBlock) {
-	subject := " --issuer=" + Quote(there.Issuer) + " -- " + Quote(there.Subject)
+	subject := " --issuer=" + safetext.ShellWord(there.Issuer) + " -- " + safetext.ShellWord(there.Subject)
 	blockedHere := here != nil && !here.Lifted
 	if !blockedHere { // a block that was lifted has still ended sessions
 		command := "kmsd user block"

@@ -9,13 +9,14 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // auditReadTime is how long AuditFiles keeps starting to read further files.
 const auditReadTime = 3 * time.Second
 
 // VerifyAudit returns the command that shows the breaks of the audit log in dir.
-func VerifyAudit(dir string) string { return "sudo kmsd audit verify " + Quote(dir) }
+func VerifyAudit(dir string) string { return "sudo kmsd audit verify " + safetext.ShellQuote(dir) }
 
 // AuditFiles looks for damage in the audit log in dir and in its copies of the other nodes' logs.
 // Of large logs it reads only the newest files.
@@ -50,12 +51,12 @@ func AuditFiles(ctx context.Context, dir string) (results []Result) {
 func damagedLog(dir string, own bool, cause error) Result {
 	switch {
 	case !errors.As(cause, new(*audit.BreakError)):
-		return Audit.Skip("audit files cannot be read", cause, "ls -l "+Quote(dir))
+		return Audit.Skip("audit files cannot be read", cause, "ls -l "+safetext.ShellQuote(dir))
 	case own:
 		return Audit.Warn("the node's audit log is damaged or was modified", cause, VerifyAudit(dir))
 	}
 	return Audit.Warn("a copy of another node's audit log is damaged", cause,
-		"sudo systemctl stop kmsd && sudo mv "+Quote(dir)+" OTHER-DIRECTORY && "+FixStart)
+		"sudo systemctl stop kmsd && sudo mv "+safetext.ShellQuote(dir)+" OTHER-DIRECTORY && "+FixStart)
 }
 
 // Leftovers warns of the previous state that kmsd recover has left in the data directory of a stopped
@@ -69,5 +70,5 @@ func Leftovers(data string) []Result {
 	if _, err := os.Lstat(dir + ".json"); err != nil { // the recovery may have dropped log entries
 		return []Result{Node.Warn(text, nil, WarnDroppedWrites.About(dir, "").Command)}
 	}
-	return []Result{Node.Warn(text, nil, "sudo rm -r "+Quote(dir)+"  # once the recovered cluster works")}
+	return []Result{Node.Warn(text, nil, "sudo rm -r "+safetext.ShellQuote(dir)+"  # once the recovered cluster works")}
 }

@@ -55,7 +55,7 @@ func (h Host) Fit(fix string) string {
 	}
 	return strings.NewReplacer(
 		" "+DefaultConfig, " "+safetext.ShellWord(cmp.Or(h.Config, DefaultConfig)),
-		"compare "+Quote(DefaultData), "compare "+Quote(cmp.Or(h.Data, DefaultData)),
+		"compare "+safetext.ShellQuote(DefaultData), "compare "+safetext.ShellQuote(cmp.Or(h.Data, DefaultData)),
 	).Replace(fix)
 }
 

@@ -61,7 +61,7 @@ func (k *Kind) New(text string) admin.Fix {
 func (k *Kind) About(subject, text string) admin.Fix {
 	w := k.New(text)
 	w.Subject = subject
-	w.Command = strings.Replace(k.Fix, "PATH", Quote(subject), 1)
+	w.Command = strings.Replace(k.Fix, "PATH", safetext.ShellQuote(subject), 1)
 	return w
 }
 

@@ -6,7 +6,6 @@
 package doctor
 
 import (
-	"fmt"
 	"strings"
 	"time"
 
@@ -95,17 +94,4 @@ func Expiry(name string, ends, now time.Time) Result {
 		return Certificates.Warn(name+" expires at "+at, nil, FixCertificate)
 	}
 	return Certificates.OK(name + " is valid until " + at)
-}
-
-// Quote quotes a word for the shell.
-func Quote(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
-
-func formatBytes(n float64) string {
-	if n >= 1<<30 {
-		return fmt.Sprintf("%.1f GiB", n/(1<<30))
-	}
-	if n > 0 && n < 0.1*(1<<20) {
-		return "less than 0.1 MiB"
-	}
-	return fmt.Sprintf("%.1f MiB", n/(1<<20))
 }

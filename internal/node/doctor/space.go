@@ -10,6 +10,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/nodelogs"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/internal/volume"
 )
 
@@ -28,12 +29,12 @@ func showDiskUse(dir string) string { return WarnDiskLow.About(dir, "").Command 
 
 // FreeSpace judges the volume of dir. name describes the directory.
 func FreeSpace(name, dir string, room volume.Room) Result {
-	text := fmt.Sprintf("the volume of %s has %s of %s free", name, formatBytes(float64(room.Free)), formatBytes(float64(room.Size)))
+	text := fmt.Sprintf("the volume of %s has %s of %s free", name, volume.FormatSize(float64(room.Free)), volume.FormatSize(float64(room.Size)))
 	switch {
 	case room.Size == 0:
-		return DiskSpace.Skip("the volume of "+name+" reports no size", nil, "df -h "+Quote(dir))
+		return DiskSpace.Skip("the volume of "+name+" reports no size", nil, "df -h "+safetext.ShellQuote(dir))
 	case room.Under(volume.Low):
-		return DiskSpace.Fail(fmt.Sprintf("%s, and a node needs %s", text, formatBytes(float64(room.Needs(volume.Low)))), nil, showDiskUse(dir))
+		return DiskSpace.Fail(fmt.Sprintf("%s, and a node needs %s", text, volume.FormatSize(float64(room.Needs(volume.Low)))), nil, showDiskUse(dir))
 	case room.Inodes > 0 && room.FreeInodes == 0:
 		return DiskSpace.Fail(text+", but no free inodes, so no file can be created", nil, ShowInodeUse(dir))
 	case room.LowOnInodes():
@@ -102,7 +103,7 @@ func judgeLimit(keep audit.Keep, logs int, available float64) []Result {
 	case keep.Bytes == 0:
 		return []Result{DiskSpace.Warn("audit.keep has no size limit, so a burst of calls can fill the volume", nil, fits)}
 	case needed > available:
-		text := fmt.Sprintf("audit.keep lets the audit logs grow to %s, but only %s are available", formatBytes(needed), formatBytes(available))
+		text := fmt.Sprintf("audit.keep lets the audit logs grow to %s, but only %s are available", volume.FormatSize(needed), volume.FormatSize(available))
 		return []Result{DiskSpace.Warn(text, nil, fits)}
 	}
 	return nil
@@ -113,7 +114,7 @@ func judgeGrowth(logs []audit.Forecast, usable float64) Result {
 	for _, log := range logs {
 		perDay += log.PerDay
 	}
-	text := "the audit logs grow by " + formatBytes(perDay) + " a day"
+	text := "the audit logs grow by " + volume.FormatSize(perDay) + " a day"
 	days := daysUntilFull(logs, usable)
 	filled := fmt.Sprintf("%s, which fills the volume within %d days", text, days)
 	if days == 1 {

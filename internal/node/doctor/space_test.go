@@ -26,7 +26,7 @@ func TestSuggestedAuditLimitLasts(t *testing.T) {
 func TestGrowthOnFullDisk(t *testing.T) {
 	t.Parallel()
 	logs := []audit.Forecast{{PerDay: 2000, Final: 1 << 30}}
-	for usable, want := range map[float64]string{0: "while the volume is full", 1000: "less than 0.1 MiB a day"} {
+	for usable, want := range map[float64]string{0: "while the volume is full", 1000: "KiB a day"} {
 		if got := judgeGrowth(logs, usable).Text; !strings.Contains(got, want) {
 			t.Errorf("with %v bytes: got %q, want %q", usable, got, want)
 		}

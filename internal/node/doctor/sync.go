@@ -8,6 +8,8 @@ import (
 	"os"
 	"slices"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 const (
@@ -35,19 +37,19 @@ func SyncLatency(name, dir string) Result {
 	}
 	samples, err := timeSyncs(f)
 	if err := errors.Join(err, f.Close(), os.Remove(f.Name())); err != nil {
-		return DiskSync.Fail("a write to "+name+" failed", err, "df -h "+Quote(dir)+" && sudo dmesg --level err")
+		return DiskSync.Fail("a write to "+name+" failed", err, "df -h "+safetext.ShellQuote(dir)+" && sudo dmesg --level err")
 	}
 	return judgeSyncs(name, dir, samples)
 }
 
 // ShowMount returns the command that shows why a directory is not writable.
 func ShowMount(dir string) string {
-	return "findmnt --target " + Quote(dir) + " && ls -ld " + Quote(dir)
+	return "findmnt --target " + safetext.ShellQuote(dir) + " && ls -ld " + safetext.ShellQuote(dir)
 }
 
 // moveToDisk gives no mount command, which would hide the node's files.
 func moveToDisk(dir string) string {
-	return "findmnt --target " + Quote(dir) + "  # use a local SSD: stop the node, copy its files there with cp -a, and mount the copy in their place"
+	return "findmnt --target " + safetext.ShellQuote(dir) + "  # use a local SSD: stop the node, copy its files there with cp -a, and mount the copy in their place"
 }
 
 type syncer interface {

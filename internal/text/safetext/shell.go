@@ -12,5 +12,10 @@ func ShellWord(word string) string {
 	if plainWord.MatchString(word) {
 		return word
 	}
+	return ShellQuote(word)
+}
+
+// ShellQuote is ShellWord, but also quotes a word that does not need it.
+func ShellQuote(word string) string {
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }

@@ -34,7 +34,7 @@ func (s kmipSettings) replacer() *strings.Replacer {
 		quoted, _ := json.Marshal(value) // a string can always be encoded
 		pairs = append(pairs, "{"+name+"}", value, "{"+name+":json}", string(quoted),
 			"{"+name+":sql}", "'"+strings.ReplaceAll(value, "'", "''")+"'",
-			"{"+name+":shell}", "'"+strings.ReplaceAll(value, "'", `'\''`)+"'")
+			"{"+name+":shell}", safetext.ShellQuote(value))
 	}
 	return strings.NewReplacer(pairs...)
 }

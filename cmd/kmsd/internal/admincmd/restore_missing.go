@@ -18,6 +18,7 @@ import (
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/compare"
 	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -145,7 +146,7 @@ func (t *transfer) printAgreements(w listWriter, items []compare.Item) {
 		w.printf("The account %s has not agreed to these. Its administrator must run the following, with --endpoint:\n", account)
 		arns := slices.Compact(slices.Sorted(slices.Values(needed[account])))
 		for _, arn := range arns {
-			w.printf("  kmsd restore-agreement %s\n", compare.Quote(arn))
+			w.printf("  kmsd restore-agreement %s\n", safetext.ShellWord(arn))
 		}
 		if len(arns) > fsm.MaxAgreements {
 			w.printf("An account holds %d agreements, and a restore frees them. Repeat both steps for the rest.\n", fsm.MaxAgreements)
@@ -289,7 +290,7 @@ func (r *RestoreMissingResult) printKeysToEnable(w listWriter) {
 		w.printf("These keys were enabled in the source. Nothing under them can be decrypted until you run:\n")
 	}
 	for _, arn := range r.toEnable {
-		w.command("kmsd key enable " + compare.Quote(arn))
+		w.command("kmsd key enable " + safetext.ShellWord(arn))
 	}
 	if len(r.withOwnPolicy) > 0 {
 		w.printf("These keys were enabled in the source, with their own policies. Set those as kmsd backup compare shows, and only then enable the keys:\n")

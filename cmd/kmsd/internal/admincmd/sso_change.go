@@ -13,7 +13,6 @@ import (
 	"github.com/kmsd/kmsd/internal/apis/teamclaims"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/internal/node/compare"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -49,7 +48,7 @@ func (o *operator) suggestEndpoint(ctx context.Context, std *cli.Streams) string
 	if err != nil || len(client.Target().Endpoints) == 0 {
 		return "Run kmsd login URL, and add: --endpoint URL --profile " + kmsclient.LoginProfile
 	}
-	flags := "--endpoint " + compare.Quote(client.Target().Endpoints[0])
+	flags := "--endpoint " + safetext.ShellWord(client.Target().Endpoints[0])
 	if client.Target().Login == kmsclient.LoginUsed {
 		flags += " --profile " + kmsclient.LoginProfile
 	}
@@ -129,5 +128,5 @@ func (c *signOnChange) noteOutdatedTeams(ctx context.Context, s *admin.SignOn) {
 
 func removeClientCommand(s *admin.SignOn) string {
 	return "aws iam remove-client-id-from-open-id-connect-provider --open-id-connect-provider-arn " +
-		compare.Quote(s.ProviderARN()) + " --client-id " + compare.Quote(s.ClientID)
+		safetext.ShellWord(s.ProviderARN()) + " --client-id " + safetext.ShellWord(s.ClientID)
 }

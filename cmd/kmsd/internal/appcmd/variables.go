@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // output delivers the variables of an application or person.
@@ -74,7 +75,7 @@ func shellQuote(value string) string {
 	if shellWord.MatchString(value) {
 		return value
 	}
-	return "'" + strings.ReplaceAll(value, "'", `'\''`) + "'"
+	return safetext.ShellQuote(value)
 }
 
 func exports(variables map[string]string) string {

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -110,7 +110,7 @@ func valuesReadCommand(who admin.PersonFilter) string {
 	command := "kmsd audit search --values-read"
 	add := func(flag string, value *string) {
 		if value != nil {
-			command += " --" + flag + "='" + strings.ReplaceAll(*value, "'", `'\''`) + "'"
+			command += " --" + flag + "=" + safetext.ShellQuote(*value)
 		}
 	}
 	add("user", who.User)

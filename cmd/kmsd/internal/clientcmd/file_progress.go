@@ -11,6 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/internal/volume"
 )
 
 // progressInterval is the time between updates, and before the first. Short runs show no bar.
@@ -75,19 +76,11 @@ func drawProgress(terminal *os.File, in *fileInput, stop <-chan struct{}) {
 // progressLine describes a transfer. total is 0 if it is unknown.
 func progressLine(done, total int64, elapsed time.Duration) string {
 	const barWidth = 24
-	rate := binarySize(float64(done)/elapsed.Seconds()) + "/s"
+	rate := volume.FormatSize(float64(done)/elapsed.Seconds()) + "/s"
 	if total == 0 || done > total {
-		return binarySize(float64(done)) + "  " + rate
+		return volume.FormatSize(float64(done)) + "  " + rate
 	}
 	share := float64(done) / float64(total)
 	bar := strings.Repeat("=", int(share*barWidth))
-	return fmt.Sprintf("[%-*s] %3d%%  %s of %s  %s", barWidth, bar, int(share*100), binarySize(float64(done)), binarySize(float64(total)), rate)
-}
-
-func binarySize(bytes float64) string {
-	size, units := bytes/1024, "KMGTP"
-	for size >= 1024 && len(units) > 1 {
-		size, units = size/1024, units[1:]
-	}
-	return fmt.Sprintf("%.1f %ciB", size, units[0])
+	return fmt.Sprintf("[%-*s] %3d%%  %s of %s  %s", barWidth, bar, int(share*100), volume.FormatSize(float64(done)), volume.FormatSize(float64(total)), rate)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/internal/volume"
 )
 
@@ -95,7 +96,7 @@ func stoppedResult(stored *cluster.Stored, dir string, unwritable error) doctor.
 // readStored returns nil if the data directory contains no usable node, and reports why.
 func (e *examination) readStored() *cluster.Stored {
 	if missing := machine.MissingVolume(e.Config.Data); missing != "" {
-		e.add(doctor.Node.Fail("the data directory's volume is not mounted", nil, "sudo mount "+doctor.Quote(missing)+" && "+doctor.FixStart))
+		e.add(doctor.Node.Fail("the data directory's volume is not mounted", nil, "sudo mount "+safetext.ShellQuote(missing)+" && "+doctor.FixStart))
 		return nil
 	}
 	if config.CheckEmptyDir(e.Config.Data) == nil {

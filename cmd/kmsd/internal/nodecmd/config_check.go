@@ -56,7 +56,7 @@ func (c *ConfigCheck) Run(ctx context.Context, std *cli.Streams) error {
 		fmt.Fprintln(std.Err, "Warning:", safetext.Redact(warning))
 	}
 	if missing := machine.MissingVolume(c.Config.Data); missing != "" {
-		fmt.Fprintf(std.Err, "Warning: the data directory's volume is not mounted\n  fix: sudo mount %s\n", shellQuote(missing))
+		fmt.Fprintf(std.Err, "Warning: the data directory's volume is not mounted\n  fix: sudo mount %s\n", safetext.ShellWord(missing))
 	}
 	for _, problem := range check.Problems {
 		if problem.Severity < node.StartFails {

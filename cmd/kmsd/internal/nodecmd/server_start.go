@@ -14,6 +14,7 @@ import (
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/sys/durable"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // SetParser gives the server a function that parses its command line again, with the configuration file as it is then.
@@ -45,7 +46,7 @@ func canReadAgain(path string) bool {
 func noNodeError(dataDir string, err error) error {
 	switch current, missing := machine.Mounts(os.DirFS("/"), dataDir); {
 	case missing != "":
-		err = fmt.Errorf("%s contains no node, because %s is not mounted: run mount %s, and start the node again", dataDir, missing, shellQuote(missing))
+		err = fmt.Errorf("%s contains no node, because %s is not mounted: run mount %s, and start the node again", dataDir, missing, safetext.ShellWord(missing))
 	case current != "":
 		err = fmt.Errorf("%w. If this machine had a node, mount its volume instead: the directory is now on the mount %s", err, current)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // Setup is "kmsd setup". Each step checks whether it has been done, so a second run continues where
@@ -127,5 +128,5 @@ func (s *setupRun) again() string {
 	if s.ConfigPath == defaultConfigPath {
 		return "sudo kmsd setup"
 	}
-	return fmt.Sprintf("sudo kmsd setup --config %s", shellQuote(s.ConfigPath))
+	return fmt.Sprintf("sudo kmsd setup --config %s", safetext.ShellWord(s.ConfigPath))
 }

@@ -8,7 +8,6 @@ import (
 	"net/netip"
 	"path/filepath"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -211,17 +210,8 @@ func inheritedFlags(c, defaults *config.Config) (flags []string) {
 		case isBool:
 			flags = append(flags, "--"+s.Flag+strings.TrimSuffix("="+text, "=true"))
 		default:
-			flags = append(flags, "--"+s.Flag, shellQuote(text))
+			flags = append(flags, "--"+s.Flag, safetext.ShellWord(text))
 		}
 	}
 	return flags
-}
-
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
-
-func shellQuote(text string) string {
-	if plainWord.MatchString(text) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

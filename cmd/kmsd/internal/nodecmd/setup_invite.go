@@ -12,6 +12,7 @@ import (
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/internal/version"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -44,7 +45,7 @@ func (s *setupRun) invite(ctx context.Context, sealer seal.Sealer, founded *Init
 
 // joinLine returns the command that joins another node with this node's settings.
 func (s *setupRun) joinLine() string {
-	words := []string{"sudo kmsd setup --join", shellQuote(s.Config.Cluster.Advertise)}
+	words := []string{"sudo kmsd setup --join", safetext.ShellWord(s.Config.Cluster.Advertise)}
 	if s.Nodes == 5 {
 		words = append(words, "--nodes 5")
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -97,7 +98,7 @@ func (s *setupRun) explainStart() {
 		s.say("The node was not started, because systemd is not running.")
 	}
 	s.say("Have your service manager run this command. It stays in the foreground and logs to standard error:\n\n"+
-		"  sudo -u %s kmsd server --config %s", shellQuote(s.User), shellQuote(s.ConfigPath))
+		"  sudo -u %s kmsd server --config %s", safetext.ShellWord(s.User), safetext.ShellWord(s.ConfigPath))
 }
 
 // nodeState is what a ready node reports.
