@@ -43,9 +43,13 @@ func TestPrintedCommandsRepeatLostChanges(t *testing.T) {
 		if strings.Contains(out, " aws ") {
 			t.Errorf("it needs the AWS CLI:\n%s", out)
 		}
-		for _, command := range regexp.MustCompile(`(?m)^    kmsd (.*)`).FindAllStringSubmatch(out, -1) {
+		for _, command := range regexp.MustCompile(`(?m)^    kmsd (.*) --endpoint \S+$`).FindAllStringSubmatch(out, -1) {
 			n.runLines(command[1])
 		}
+		if got := strings.Count(out, "no recovery window"); got != 2 {
+			t.Errorf("%d of the two deleted parameters are left to the operator:\n%s", got, out)
+		}
+		n.call("ssm DeleteParameters", `{"Names":["/a/b","-p"]}`)
 		n.runLines("secret put proof --key lost --region " + testRegion) // needs an enabled key
 		n.expect(cli.ExitOK, n.withKeys("backup", "compare", file), "It can be discarded")
 	})
@@ -126,9 +130,30 @@ func TestRestoreAdviceForOwnPoliciesAndChangedParameters(t *testing.T) {
 		revert()
 		put("other")
 
-		out := n.expect(cli.ExitFailed, restore, "with their own policies", "add --include-undecided")
-		if strings.Contains(out, "kmsd key enable") {
+		out := n.expect(cli.ExitFailed, restore, "aws kms put-key-policy", policy, "add --include-undecided")
+		if strings.Contains(out, "  kmsd key enable") || !strings.Contains(out, "&& kmsd key enable") {
 			t.Errorf("the key would be enabled with the default policy:\n%s", out)
 		}
+	})
+}
+
+func TestARepeatedPolicyMayDifferInWhiteSpace(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		const policy = `{"Statement": [{"Effect": "Allow", "Principal": "*", "Action": "kms:*", "Resource": "*"}]}`
+		key := n.newKey()
+		n.iam("CreateUser", "UserName", "ana")
+		put := func(text string) {
+			n.call("kms PutKeyPolicy", `{"KeyId":%q,"Policy":%q}`, key, text)
+			inline := regexp.MustCompile(`"Principal": ?"\*",`).ReplaceAllString(text, "")
+			n.iam("PutUserPolicy", "UserName", "ana", "PolicyName", "p", "PolicyDocument", inline)
+		}
+		revert := n.image()
+		put(policy)
+		compare := n.withKeys("backup", "compare", n.backup("newer"))
+		revert()
+		printed := strings.ReplaceAll(policy, " ", "")
+		n.expect(cli.ExitFailed, compare, printed)
+		put(printed)
+		n.expect(cli.ExitOK, compare, "It can be discarded")
 	})
 }

@@ -60,6 +60,9 @@ func (n adminNode) peersIn(s *cluster.Survey) (peers []doctor.Peer) {
 		scheme = "https://"
 	}
 	for _, id := range append(slices.Sorted(maps.Keys(s.Addresses)), n.cluster.ID()) {
+		if _, removed := s.State.View().Removed(id); removed { // without a leader, the node may not have applied that
+			continue
+		}
 		p := doctor.Peer{ID: id, Address: s.Addresses[id], Voter: slices.Contains(s.Voters, id)}
 		if record, ok := s.State.View().Node(id); ok {
 			p.Name = record.Name

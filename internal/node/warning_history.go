@@ -17,7 +17,7 @@ import (
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
-const afterCompare = "The comparison prints the next step, and kmsd doctor the complete command"
+const afterCompare = "The comparison prints the next step"
 
 // historyWarnings returns the warnings about this node's forks and kept copies.
 func (n *Node) historyWarnings(s *cluster.Status) []warning {

@@ -118,6 +118,12 @@ func TestDrillDoctorFork(t *testing.T) {
 	if got := strings.Count(d.ran, "kmsd restore "); got != 1 {
 		t.Errorf("the fork took %d restores:\n%s", got, d.ran)
 	}
+
+	// Without a leader, the node that has joined again cannot apply the removal of its former self.
+	d.awaitVoters(3)
+	d.crashAll()
+	d.lose(d.n1, d.n2)
+	d.wantRepaired(d.n3, "kmsd recover")
 }
 
 func TestDrillDoctorForkWithWritesOnBothSides(t *testing.T) {

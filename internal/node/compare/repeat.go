@@ -56,8 +56,26 @@ func (r *repeat) revoke(detail, command string, arguments ...string) {
 }
 
 // policy returns the text of one of the source's policies, on one line.
-func (r *repeat) policy(hash [32]byte) string {
-	text, _ := r.source.View().PolicyText(hash)
+func (r *repeat) policy(hash [32]byte) string { return compactPolicy(r.source, hash) }
+
+// samePolicy ignores white space, which the printed commands do not keep.
+func (r *repeat) samePolicy(here, there [32]byte) bool {
+	if here == there {
+		return true
+	}
+	text := r.policy(there)
+	return text != "" && text == compactPolicy(r.live, here)
+}
+
+// PolicyCommand returns the command that gives a restored key the policy that it has in the source.
+func PolicyCommand(source *fsm.Snapshot, key *fsm.Key) string {
+	r := &repeat{comparison: &comparison{source: source}, item: &Item{Region: key.Region}}
+	r.keyPolicy(key)
+	return r.item.Commands[0]
+}
+
+func compactPolicy(state *fsm.Snapshot, hash [32]byte) string {
+	text, _ := state.View().PolicyText(hash)
 	var line bytes.Buffer
 	if json.Compact(&line, []byte(text)) != nil {
 		return text

@@ -138,8 +138,11 @@ func (r *repeat) identity(here, there *fsm.Identity) {
 		command = "aws iam " + strings.Replace(command, "KIND", kind, 1)
 		r.revoke(permissionsChanged, command, append([]string{"--" + kind + "-name", here.Name}, arguments...)...)
 	}
-	for _, p := range without(there.Inline, here.Inline) {
-		run("put-KIND-policy", "--policy-name", p.Name, "--policy-document", r.policy(p.Hash))
+	for _, p := range there.Inline {
+		isSame := func(own fsm.InlinePolicy) bool { return own.Name == p.Name && r.samePolicy(own.Hash, p.Hash) }
+		if !slices.ContainsFunc(here.Inline, isSame) {
+			run("put-KIND-policy", "--policy-name", p.Name, "--policy-document", r.policy(p.Hash))
+		}
 	}
 	for _, arn := range without(there.Attached, here.Attached) {
 		run("attach-KIND-policy", "--policy-arn", arn)
@@ -154,7 +157,7 @@ func (r *repeat) identity(here, there *fsm.Identity) {
 	default:
 		run("put-KIND-permissions-boundary", "--permissions-boundary", there.Boundary)
 	}
-	if here.Trust != there.Trust {
+	if !r.samePolicy(here.Trust, there.Trust) {
 		run("update-assume-role-policy", "--policy-document", r.boundPolicy(there.Trust))
 	}
 	r.removePermissions(here, there)
@@ -205,7 +208,7 @@ func groupNames(state *fsm.Snapshot, user *fsm.Identity) (names []string) {
 }
 
 func (r *repeat) managedPolicy(here, there *fsm.ManagedPolicy) {
-	if hash := defaultVersion(there); hash != defaultVersion(here) {
+	if hash := defaultVersion(there); !r.samePolicy(defaultVersion(here), hash) {
 		r.revoke(changedThere, "aws iam create-policy-version --set-as-default", "--policy-arn", here.ARN(), "--policy-document", r.policy(hash))
 	}
 	lacksVersion := slices.ContainsFunc(there.Versions, func(v fsm.PolicyVersion) bool {

@@ -16,9 +16,13 @@ func isPendingDeletion(k *fsm.Key) bool {
 	return k.State == kms.PendingDeletion || k.State == kms.PendingReplicaDeletion
 }
 
+func (r *repeat) keyPolicy(there *fsm.Key) {
+	r.revoke("policy "+changedThere, "aws kms put-key-policy", "--key-id", there.ID, "--policy", r.boundPolicy(there.PolicyHash))
+}
+
 func (r *repeat) key(here, there *fsm.Key) {
-	if here.PolicyHash != there.PolicyHash && here.Manager == kms.ManagerCustomer {
-		r.revoke("policy "+changedThere, "aws kms put-key-policy", "--key-id", here.ID, "--policy", r.boundPolicy(there.PolicyHash))
+	if !r.samePolicy(here.PolicyHash, there.PolicyHash) && here.Manager == kms.ManagerCustomer {
+		r.keyPolicy(there)
 	}
 	switch {
 	case isPendingDeletion(there) && !isPendingDeletion(here):
@@ -124,7 +128,7 @@ func (r *repeat) secret(here, there *fsm.Secret) {
 	const aws = "aws secretsmanager "
 	id := here.ARN()
 	switch {
-	case here.PolicyHash == there.PolicyHash:
+	case r.samePolicy(here.PolicyHash, there.PolicyHash):
 	case there.PolicyHash == [32]byte{}:
 		r.revoke("policy "+deletedThere, aws+"delete-resource-policy", "--secret-id", id)
 	default:
@@ -201,7 +205,7 @@ func (r *repeat) parameter(here, there *fsm.Parameter) {
 		target = append(target, "--policy-id", here.Share.ID, "--policy-hash", here.Share.Revision())
 	}
 	switch {
-	case here.Share.Hash == there.Share.Hash:
+	case r.samePolicy(here.Share.Hash, there.Share.Hash):
 	case there.Share.ID == "":
 		r.revoke("policy "+deletedThere, "aws ssm delete-resource-policy", target...)
 	default:

@@ -93,8 +93,8 @@ func (a *adviser) compareAgain() doctor.Action {
 
 const (
 	nothingLacking = "The cluster lacks no key or value of the source. "
-	unordered      = "The cluster was rolled back since they parted. IF THIS SOURCE IS NEWER THAN THE ONE THAT YOU RESTORED, " +
-		"the undecided changes include lost revocations, so repeat them."
+	unordered      = "The cluster was rolled back since they parted. Unless this source is older than the one that you restored, " +
+		"THE UNDECIDED CHANGES INCLUDE LOST REVOCATIONS: repeat them, except where clients have changed the resource since."
 )
 
 // afterComparison returns the verdict, and the next step or nil. status is the cluster's, or nil if it is not known.
@@ -133,8 +133,8 @@ func (a *adviser) choose(r *CompareResult, status *admin.GetStatusResponse) (str
 	case route == compare.Unordered && has(undecidedChanges):
 		return nothingLacking + unordered, a.setAside()
 	case route == compare.ByRollback && a.canRollBack() && a.isNewestInView(status):
-		return "Keep the source. No client's change in the cluster conflicts with it, so one restore brings back everything, " +
-			"and you need none of the commands above.", a.run(a.reading("restore", a.source.path, " --keep-newer"+a.undoFlag()))
+		return "Keep the source. No client's change in the cluster conflicts with it, so one restore replaces the commands above. " +
+			"It does not delete the keys and values that the source has destroyed: the next comparison lists those.", a.run(a.reading("restore", a.source.path, " --keep-newer"+a.undoFlag()))
 	case has(missingItems), has(undecidedValues):
 		verdict := "Keep the source. A rollback is not safe, so bring back only its keys and values."
 		if has(revocationItems) {

@@ -3,6 +3,7 @@ package admincmd
 import (
 	"bufio"
 	"context"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -107,6 +108,9 @@ func (o *opener) openBoth(ctx context.Context, path string) (*source, *backupfil
 		return nil, nil, err
 	}
 	live, err := o.live()
+	if err != nil && s.stored != nil && stopsRestore(err) {
+		err = fmt.Errorf("%w\nIf the cluster needs this node for its quorum, start it again, and run kmsd doctor", err)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -182,8 +186,16 @@ type listWriter struct {
 	endpoint string
 }
 
-// command prints a kmsd or aws command that repeats a change.
-func (w listWriter) command(line string) {
+// command prints a line of kmsd or aws commands, each of which needs the success of the one before it.
+func (w listWriter) command(commands ...string) {
+	var complete []string
+	for _, line := range commands {
+		complete = append(complete, w.withEndpoint(line))
+	}
+	w.printf("    %s\n", strings.Join(complete, " && "))
+}
+
+func (w listWriter) withEndpoint(line string) string {
 	endpoint := safetext.ShellWord(w.endpoint)
 	switch {
 	case w.endpoint == "":
@@ -194,7 +206,7 @@ func (w listWriter) command(line string) {
 	default:
 		line += " --endpoint " + endpoint
 	}
-	w.printf("    %s\n", line)
+	return line
 }
 
 func (w listWriter) printf(format string, args ...any) { _ = safetext.Fprintf(w, format, args...) }

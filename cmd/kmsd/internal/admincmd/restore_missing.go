@@ -32,8 +32,8 @@ type RestoreMissingResult struct {
 	Skipped   []string          `json:"skipped,omitempty"`
 	Refused   []RefusedResource `json:"refused,omitempty"`
 
-	// These are the restored keys that are enabled in the source, with the default policy or their own.
-	toEnable, withOwnPolicy []string
+	// toEnable has the commands for each restored key that is enabled in the source.
+	toEnable [][]string
 }
 
 // A RefusedResource was not restored, or only in part.
@@ -62,7 +62,7 @@ func (c *Restore) restoreMissing(ctx context.Context, std *cli.Streams, o *opene
 		if err == nil {
 			r.Resources = append(r.Resources, arn)
 			if key, ok := parts[0].Record.(*fsm.Key); ok {
-				r.noteRestoredKey(s.Machine.View(), key)
+				r.noteRestoredKey(s.Machine.Snapshot(), key)
 			}
 			continue
 		}
@@ -273,29 +273,23 @@ func isParameterConflict(refused RefusedResource) bool {
 	return strings.Contains(refused.ARN, ":ssm:") && strings.Contains(refused.Reason, string(kms.CodeConflict))
 }
 
-// noteRestoredKey sets a key with its own policy apart, because the default policy may allow more.
-func (r *RestoreMissingResult) noteRestoredKey(source *fsm.View, key *fsm.Key) {
+// noteRestoredKey enables a key only once it has its own policy again, because the default one may allow more.
+func (r *RestoreMissingResult) noteRestoredKey(source *fsm.Snapshot, key *fsm.Key) {
 	if key.State != kms.Enabled || key.Manager != kms.ManagerCustomer {
 		return
 	}
-	if policy, _ := source.PolicyText(key.PolicyHash); policy == iam.DefaultKeyPolicy(key.Account) {
-		r.toEnable = append(r.toEnable, key.ARN())
-	} else {
-		r.withOwnPolicy = append(r.withOwnPolicy, key.ARN())
+	var commands []string
+	if policy, _ := source.View().PolicyText(key.PolicyHash); policy != iam.DefaultKeyPolicy(key.Account) {
+		commands = append(commands, compare.PolicyCommand(source, key))
 	}
+	r.toEnable = append(r.toEnable, append(commands, "kmsd key enable "+safetext.ShellWord(key.ARN())))
 }
 
 func (r *RestoreMissingResult) printKeysToEnable(w listWriter) {
 	if len(r.toEnable) > 0 {
 		w.printf("These keys were enabled in the source. Nothing under them can be decrypted until you run:\n")
 	}
-	for _, arn := range r.toEnable {
-		w.command("kmsd key enable " + safetext.ShellWord(arn))
-	}
-	if len(r.withOwnPolicy) > 0 {
-		w.printf("These keys were enabled in the source, with their own policies. Set those as kmsd backup compare shows, and only then enable the keys:\n")
-	}
-	for _, arn := range r.withOwnPolicy {
-		w.printf("  %s\n", arn)
+	for _, commands := range r.toEnable {
+		w.command(commands...)
 	}
 }

@@ -15,7 +15,7 @@ import (
 // them restores or wipes: only the comparison can tell which is right, and it prints that step.
 
 const (
-	credentialsNote  = "First export an operator's AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_CA_BUNDLE with a file that has the cluster's CA."
+	credentialsNote  = "First export an operator's AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_CA_BUNDLE with the CA of the cluster that the command calls."
 	podLoginNote     = "First log in inside the pod, with kmsd login --profile repair."
 	followComparison = "The comparison changes nothing, and prints the step after it."
 )
@@ -99,7 +99,7 @@ func copyIsAhead(s *situation) *Step {
 			continue
 		}
 		cause := m.label() + " has writes that the cluster lacks, as after the other nodes' disks were restored. " +
-			"The cluster may have new writes too, and it accepts credentials that were revoked only on " + m.label() + "."
+			"The cluster may have new writes too, and may accept credentials that were revoked only on " + m.label() + "."
 		switch {
 		case isSilent(m) && s.nodesGone:
 			continue

@@ -177,6 +177,7 @@ func (s *situation) addCluster(c *clusterState) {
 			s.self = m
 		}
 	}
+	s.members = s.where(s.isMember)
 	for _, m := range s.members {
 		s.complete(m)
 		isHealthy := s.hasLeader && slices.ContainsFunc(c.members, func(listed admin.Member) bool { return listed.MemberID == m.ID && listed.Healthy })
@@ -184,6 +185,14 @@ func (s *situation) addCluster(c *clusterState) {
 			m.link = s.linkTo(m)
 		}
 	}
+}
+
+// isMember is false for a node whose removal is in the log of self, which probes it until a leader lets it apply that.
+func (s *situation) isMember(m *member) bool {
+	if answers(m) || !answers(s.self) {
+		return true
+	}
+	return slices.ContainsFunc(s.self.facts.Members, func(p doctor.Peer) bool { return p.ID == m.ID })
 }
 
 // complete adds what any member knows about m.
