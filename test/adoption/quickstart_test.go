@@ -10,12 +10,12 @@ import (
 )
 
 // The test has its own node, because IAM's records of all Regions are in one.
-func TestQuickStartLeavesNothingDenied(t *testing.T) {
+func TestQuickStartDeniesOnlyTheRevokedCall(t *testing.T) {
 	u := newUser(t, realcluster.Start(t, 1), "us-east-1")
 	u.follow(manual.Readme, "Quick start")
 	u.run(0, "kmsd audit search --refused", "NotFoundException", "NoSuchEntity")
-	u.run(0, "kmsd audit search --denied", "^$")
+	u.run(0, "kmsd audit search --denied", "^.*courier.*AccessDenied.*\n$")
 
 	u.run(0, "kmsd key disable shop --yes; ! kmsd decrypt hello.enc")
-	u.run(0, "kmsd audit search --denied", "^.*DisabledException.*\n$")
+	u.run(0, "kmsd audit search --denied", "DisabledException", "^(.*\n){2}$")
 }
