@@ -157,6 +157,7 @@ func (g *Gossip) Close() error {
 	g.log.silent.Store(true)
 	g.cancel()
 	err := g.list.Shutdown()
+	g.roster.close()
 	g.loop.Wait()
 	g.metrics.unregister()
 	return err

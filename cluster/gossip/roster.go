@@ -36,8 +36,10 @@ type record struct {
 // call memberlist.
 type roster struct {
 	self    string
-	known   func(nodeID string) bool
 	refused func()
+
+	knownMu sync.Mutex
+	known   func(nodeID string) bool // guarded by knownMu, also during a call
 
 	mu      sync.Mutex
 	records map[string]*record // guarded by mu; at most maxMembers
@@ -59,8 +61,22 @@ func (r *roster) NotifyAlive(n *memberlist.Node) error {
 	return err
 }
 
+func (r *roster) isKnown(nodeID string) bool {
+	r.knownMu.Lock()
+	defer r.knownMu.Unlock()
+	return r.known == nil || r.known(nodeID)
+}
+
+// close ends the calls of Config.Known. memberlist's Shutdown does not wait for its goroutines, so
+// one of them may still report a node.
+func (r *roster) close() {
+	r.knownMu.Lock()
+	defer r.knownMu.Unlock()
+	r.known = func(string) bool { return false }
+}
+
 func (r *roster) admit(n *memberlist.Node) error {
-	if n.Name != r.self && (!uuid.MatchString(n.Name) || r.known != nil && !r.known(n.Name)) {
+	if n.Name != r.self && (!uuid.MatchString(n.Name) || !r.isKnown(n.Name)) {
 		return errNotMember
 	}
 	if _, ok := packetAddr(n); !ok {
