@@ -28,7 +28,7 @@ func TestAccounts(t *testing.T) {
 	wantShown(t, d.run(t, s, "Create an account"), `arn:aws:iam::222233334444:user/kmsd-user/olga`)
 	s.refuses(t, "orders", "./kmsd account list --endpoint https://kms.example.com",
 		`^kmsd: AccessDeniedException: User: arn:aws:iam::222233334444:user/kmsd-user/olga is not authorized to perform: kmsd:ListAccounts on resource: `+
-			`arn:aws:kmsd::123456789012:cluster/[0-9a-f-]{36} because no identity-based policy allows the kmsd:ListAccounts action\n$`)
+			`arn:aws:kmsd::123456789012:cluster/[0-9a-f-]{36} because no identity-based policy allows the kmsd:ListAccounts action\n  To see why: kmsd explain .*\n$`)
 	install.run(t, s, prepareHost, "reports")
 	wantShown(t, d.run(t, s, "Cross-account access"), `Principal +arn:aws:iam::333344445555:user/kmsd-user/rita\b(?s:.*)an order$`)
 

@@ -36,6 +36,7 @@ func TestRestoredNodes(t *testing.T) {
 			t.Fatalf("want a step with %q in:\n%s", next, out)
 		}
 		_, step, _ = strings.Cut(step, "\n")
+		step = strings.ReplaceAll(step, s.hosts["kms3"].root, "") // run adds it again
 	}
 	wantShown(t, s.run(t, "admin", "the lost secret", "kmsd secret get orders/db\n"), `swordfish`)
 
