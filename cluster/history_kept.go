@@ -24,9 +24,10 @@ type KeptCopy struct {
 	Path string
 	// Contained is set if the node's history is known to contain the copy, so that deleting it loses no key.
 	Contained bool
-	// Dropped is set for the state before a recovery that may have left out log entries on purpose.
-	Dropped bool
 }
+
+// Dropped reports whether the copy is the state before a recovery that may have left out log entries on purpose.
+func (k KeptCopy) Dropped() bool { return !k.Contained && filepath.Base(k.Path) == dirBeforeRecovery }
 
 // A keptDir is a kept copy as the disk describes it.
 type keptDir struct {
@@ -127,8 +128,7 @@ func (c *keptCopies) list(state *fsm.Snapshot) []KeptCopy {
 	}
 	var out []KeptCopy
 	for _, k := range *dirs {
-		dropped := k.unknown && filepath.Base(k.path) == dirBeforeRecovery
-		out = append(out, KeptCopy{Path: k.path, Contained: k.containedIn(state), Dropped: dropped})
+		out = append(out, KeptCopy{Path: k.path, Contained: k.containedIn(state)})
 	}
 	return out
 }

@@ -219,7 +219,7 @@ func TestOutdatedNodeDoesNotRecoverBesideItsCluster(t *testing.T) {
 		c.revert(t, 0, image)
 		cfg := c.recoverConfig(0)
 		_, err := cluster.Recover(t.Context(), cfg)
-		if !errors.Is(err, cluster.ErrMemberReachable) || !strings.Contains(err.Error(), "outdated") {
+		if !errors.Is(err, cluster.ErrMemberReachable) || !strings.Contains(err.Error(), "wipe neither") {
 			t.Fatalf("got %v", err)
 		}
 		cfg.IgnoreUnverified = true

@@ -55,7 +55,7 @@ func keptCopyWarning(kept cluster.KeptCopy, removedDirs string) warning {
 		return about(doctor.WarnRemovedCopy, kept.Path+" is deleted, except for its audit log, once the cluster has three voters")
 	case kept.Contained:
 		return about(doctor.WarnKeptCopy, "the cluster has everything in "+kept.Path+", so delete it once the cluster has three nodes and a backup")
-	case kept.Dropped:
+	case kept.Dropped():
 		return about(doctor.WarnDroppedWrites, "keep "+kept.Path+" for as long as you may need them. It retains destroyed secrets")
 	}
 	return about(doctor.WarnCopyAhead, "compare "+kept.Path+" with the cluster. It retains destroyed secrets. "+afterCompare)
