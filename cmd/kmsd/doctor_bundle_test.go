@@ -46,7 +46,7 @@ func TestBundleOfRunningNodeHasNoSecrets(t *testing.T) {
 		}
 		n.examine().want("warning backups .*has been failing since.*planted") // the search can find something
 		text := n.wantCleanBundle(secrets)
-		for _, want := range []string{n.created.ClusterID, n.clusterAddr, `"backup.dir": "(set)"`, `"drain": "100ms"`, "has been failing since"} {
+		for _, want := range []string{n.created.ClusterID, n.clusterAddr, `"backup.dir": "(set)"`, `"drain": "100ms"`, "automatic backups are failing"} {
 			if !strings.Contains(text, want) {
 				t.Errorf("the bundle lacks %s:\n%s", want, text)
 			}

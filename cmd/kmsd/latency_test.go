@@ -50,7 +50,7 @@ var dailyCommands = []dailyCommand{
 	{name: "key show", args: "shop", roundTrips: 18},
 	{name: "key list", roundTrips: 5},
 	{name: "explain", args: "--who Decrypt shop", roundTrips: 8},
-	{name: "doctor", roundTrips: 13},
+	{name: "doctor", roundTrips: 13 + 17}, // the node tests its CPU for half a second
 	{name: "audit search", roundTrips: 8},
 }
 

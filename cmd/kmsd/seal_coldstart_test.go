@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/base64"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -396,11 +397,19 @@ func TestLostTPMCredential(t *testing.T) {
 			h.examine().want("ok seal : the credential seal of the next start opens").wantNone("(warning|failed|skipped) seal")
 			h.wantExit(cli.ExitOK, "", "config", "check")
 		}
+		wantResealAdvice := func() {
+			t.Helper()
+			next := h.examine("--gone", "seal").Next
+			if next == nil || !strings.Contains(fmt.Sprint(next.Actions), "setup --reseal") {
+				t.Errorf("the next step is %+v, want setup --reseal", next)
+			}
+		}
 		wantHealthy()
 		backup := h.backupFlags()
 
 		h.write("bin/tpm", "cleared\n")
-		h.examine().want("failed seal : " + says + ".*another TPM.*setup --reseal")
+		h.examine().want("failed seal : " + says + ".*another TPM.*config check")
+		wantResealAdvice()
 		h.wantExit(cli.ExitFailed, says, "config", "check")
 		h.must(os.Remove(h.path("etc/seal.cred")))
 		h.wantStartWarning("seal.cred: no such file")
@@ -415,7 +424,8 @@ func TestLostTPMCredential(t *testing.T) {
 
 		header, _, _ := strings.Cut(h.read("etc/seal.cred"), "\n")
 		h.write("etc/seal.cred", header+"\n"+base64.StdEncoding.EncodeToString([]byte("the key of another installation."))+"\n")
-		h.examine().want("failed seal : the credential seal of the next start does not open.*setup --reseal")
+		h.examine().want("failed seal : the credential seal of the next start does not open.*config check")
+		wantResealAdvice()
 		h.setup(cli.ExitOK, "Resealed", "--reseal", "--no-start", "--spare-passphrase", spare)
 		h.stop()
 		wantHealthy()

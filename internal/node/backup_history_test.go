@@ -66,7 +66,7 @@ func TestBackupOfLostWritesIsKept(t *testing.T) {
 			}
 		}
 		fix := "kmsd backup compare " + safetext.ShellQuote(lost) + " --recovery-identity RECOVERY-FILE --endpoint URL"
-		if len(failures) != 1 || failures[0].Text != strayWarning || !strings.Contains(failures[0].Fix, fix) {
+		if len(failures) != 1 || failures[0].Text != doctor.WarnBackupAhead.Title || !strings.Contains(failures[0].Fix, fix) {
 			t.Errorf("doctor's failures: %+v", failures)
 		}
 

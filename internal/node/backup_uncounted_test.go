@@ -44,8 +44,8 @@ func TestOverdueBackupAfterUpgrade(t *testing.T) {
 	waiting := unbacked{admin.KeyCount{Keys: 1}, now.Add(-time.Hour)}
 	for _, target := range []*config.BackupTarget{nil, {}, {OffNodes: true}} {
 		got := uncountedWarnings(&c, target, waiting, waiting, now)
-		if len(got) != 2 || !strings.Contains(got[0].text, "has been overdue") || !strings.Contains(got[1].text, "not known") {
-			t.Errorf("%+v: got %q", target, got)
+		if len(got) != 2 || !strings.Contains(got[0].Warning, "has been overdue") || !strings.Contains(got[1].Warning, "not known") {
+			t.Errorf("%+v: got %v", target, got)
 		}
 	}
 }

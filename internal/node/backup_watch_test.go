@@ -16,6 +16,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	teststore "github.com/kmsd/kmsd/internal/test/bucket"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
@@ -207,7 +208,7 @@ func TestBucketUnderOwnKey(t *testing.T) {
 		store.Encrypt(key.ARN(), !writeOnly)
 		n.createKey()
 		n.pass(3 * time.Minute)
-		n.want("under its own key", 1, ownKeyWarning)
+		n.want("under its own key", 1, doctor.WarnBackupOwnKey.Title)
 		n.pass(40 * time.Minute)
 		if n.wantFiles("after backup.keep", 3, 2); store.Object(good) == nil {
 			t.Error("the last backup that restores was deleted")
