@@ -87,7 +87,8 @@ func (n backupNames) lostAtFounding(others []backupEntry) []backupEntry {
 	}
 	return slices.DeleteFunc(others, func(b backupEntry) bool {
 		// A backup is named after a mark that follows its state, so a cluster lacks that of its own origin.
-		isOrigin := b.position.Index+1 == founding.Index
+		// In a restored cluster, NoteOrigin is between the backup's state and the founding.
+		isOrigin := b.position.Index+1 == founding.Index || b.position.Index+2 == founding.Index
 		return !isEarlier[b.series] || isOrigin || !n.state.Lacks(b.position)
 	})
 }

@@ -96,8 +96,9 @@ func TestBackupOfLostSeriesIsReported(t *testing.T) {
 		copyPrivate(t, image, c.Data)
 		n = openBackupNode(t, c)
 		n.pass(backupCheckInterval)
-		if stray := n.strayBackups(); !slices.Equal(stray, regular) {
-			t.Errorf("the node reports %v, want %v", stray, regular)
+		want := []string{filepath.Join(c.Backup.Dir, regular[0])}
+		if stray := n.strayBackups(); !slices.Equal(stray, want) {
+			t.Errorf("the node reports %v, want %v", stray, want)
 		}
 		n.wantFiles("after the restore", 1, 0)
 	})

@@ -172,13 +172,16 @@ func TestClustersShareBackupDir(t *testing.T) {
 		if err := os.WriteFile(unnamed, nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		for range 2 {
+		usual := []string{"has 1 backup older than backup.keep, up to " + filepath.Base(unnamed), "RETIRED recovery identity"}
+		// The second is restored although the directory has newer backups, those of the first.
+		outdated := append([]string{"has 2 backups from a history that ended"}, usual...)
+		for _, warnings := range [][]string{usual, outdated} {
 			other := backupSettings(t, dir)
 			initFromBackup(t, other, readBackup(t, filepath.Join(dir, first[0])), recovery)
 			restored := openBackupNode(t, other)
 			restored.pass(backupCheckInterval)
 			restored.wantFiles("in a restored cluster", 1, 0)
-			restored.want("in a restored cluster", 0, "has 1 backup older than backup.keep, up to "+filepath.Base(unnamed), "RETIRED recovery identity")
+			restored.want("in a restored cluster", 0, warnings...)
 			restored.pass(31 * time.Minute)
 		}
 		if entries, err := os.ReadDir(dir); err != nil || len(entries) != 6 {

@@ -153,7 +153,7 @@ func TestStaleReadsByCommand(t *testing.T) {
 		o.after(0, true)
 		o.Advance(71 * time.Hour)
 		o.after(0, false)
-		o.wantObstacle("its state is more than 72 hours old", "systemctl restart")
+		o.wantObstacle("its state is more than 72 hours old", "kmsd doctor")
 		o.start(time.Hour, false)
 	})
 }
