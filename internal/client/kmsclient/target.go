@@ -195,7 +195,7 @@ func (s *sources) endpoint(ctx context.Context, id string) (url, from string) {
 // Check reports whether the target has endpoints, and whether they are well formed.
 func (t Target) Check() error {
 	if len(t.Endpoints) == 0 && t.withheld {
-		return errors.New("no endpoint is set\n" + hiddenAdvice)
+		return fmt.Errorf("no endpoint is set\n%s", hiddenAdvice)
 	}
 	if len(t.Endpoints) == 0 && t.Login == LoginShadowed {
 		return errors.New("no endpoint is set in your default AWS profile\nTo use your login instead, pass --profile kmsd or set AWS_PROFILE=kmsd")
