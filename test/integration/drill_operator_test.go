@@ -53,11 +53,11 @@ var (
 // repair follows the advice that begins on a machine, until kmsd doctor is clean on every machine.
 func (o *operator) repair(first *member) {
 	o.t.Helper()
-	defer func() {
+	o.t.Cleanup(func() {
 		if o.t.Failed() || testing.Verbose() {
 			o.t.Logf("the operator's screen:\n%s", regexp.MustCompile(`(?m)^ok .*\n`).ReplaceAllString(o.saw, ""))
 		}
-	}()
+	})
 	machines := append([]*member{first}, o.members...)
 	needsStep := func(m *member) bool { return !slices.Contains(o.lost, m) && !o.examine(m) }
 	for round := 0; slices.ContainsFunc(machines, needsStep); round++ {

@@ -70,7 +70,8 @@ func TestDrillWritesOfTheOldSite(t *testing.T) {
 
 	supervise("the old node to be fenced", isFenced, first)
 	first.wantReported(compareAdvice)
-	survivor.wantReported(compareAdvice)
+	survivor.awaitOutput(compareAdvice, "status")
+	survivor.awaitOutput("Next, on n1:", "doctor")
 	first.stop()
 	wantText(t, survivor.bringBack(first, first.data, lost), "LOST REVOCATIONS", disabled.key)
 	west.wantRecovered(shared, lost, later)

@@ -220,7 +220,7 @@ func (b *runbook) rescueOldSite(key string) {
 	old, west := b.members[0], b.members[3]
 	old.launch()
 	old.awaitUnready("is fenced")
-	west.awaitWarnings("is fenced, and serves no clients", "kmsd restore --missing")
+	west.awaitWarnings("is fenced, and serves no clients", "compare its data directory")
 	if r := old.local("doctor"); !strings.Contains(r.stdout, "kmsd backup compare") || strings.Contains(r.stdout, "stale-reads start") {
 		b.t.Errorf("the doctor of a fenced node: %+v", r)
 	}

@@ -81,10 +81,20 @@ func (a *adviser) reading(command, path, flags string) string {
 	switch {
 	case !a.onNode:
 		return "kmsd " + args
-	case a.target == "" && a.source.stored == nil:
+	case a.usesSocket() && flags != " --missing": // which needs credentials even there
 		return a.host.AsNode(args)
 	}
 	return a.host.AsOperator(args)
+}
+
+func (a *adviser) usesSocket() bool { return a.target == "" && a.source.stored == nil }
+
+// restoreMissing adds the step that brings back keys and values to a verdict.
+func (a *adviser) restoreMissing(verdict string) (string, *doctor.Action) {
+	if a.onNode && a.usesSocket() {
+		verdict += " The next step needs an operator's AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY."
+	}
+	return verdict, a.run(a.reading("restore", a.source.path, " --missing"))
 }
 
 func (a *adviser) compareAgain() doctor.Action {
@@ -129,7 +139,7 @@ func (a *adviser) choose(r *CompareResult, status *admin.GetStatusResponse) (str
 		return "The cluster had the source's writes, and was rolled back since. Run the commands above only for what you did not mean to undo. " +
 			"kmsd restore --missing --include-undecided brings back its keys and values.", a.setAside()
 	case route == compare.Unordered && has(undecidedValues):
-		return "Keep the source. " + unordered + " Also answer all in the next step.", a.run(a.reading("restore", a.source.path, " --missing"))
+		return a.restoreMissing("Keep the source. " + unordered + " Also answer all in the next step.")
 	case route == compare.Unordered && has(undecidedChanges):
 		return nothingLacking + unordered, a.setAside()
 	case route == compare.ByRollback && a.canRollBack() && a.isNewestInView(status):
@@ -140,7 +150,7 @@ func (a *adviser) choose(r *CompareResult, status *admin.GetStatusResponse) (str
 		if has(revocationItems) {
 			verdict += " First repeat the lost revocations above."
 		}
-		return verdict, a.run(a.reading("restore", a.source.path, " --missing"))
+		return a.restoreMissing(verdict)
 	case canRepeat(revocationItems), canRepeat(changeItems):
 		return nothingLacking + "Keep the source, and run the commands above, one at a time.", new(a.compareAgain())
 	case len(r.OtherCopies) > 0:

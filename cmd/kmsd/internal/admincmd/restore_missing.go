@@ -227,10 +227,12 @@ func (t *transfer) sendParts(ctx context.Context, parts []*compare.Item) error {
 	}
 	sent, err := t.sendSteps(ctx, steps)
 	if err == nil && sent.Present > 0 {
-		err = errors.New("the cluster has another value with the same version ID or number")
+		err = errOtherValue
 	}
 	return err
 }
+
+var errOtherValue = errors.New("the cluster has another value with the same version ID or number")
 
 func (r *RestoreMissingResult) print(to io.Writer, a *adviser) error {
 	w := a.listWriter(to)
@@ -259,6 +261,10 @@ func (r *RestoreMissingResult) print(to io.Writer, a *adviser) error {
 		w.printf(undecidedAdvice)
 	}
 	isStuck := len(r.Resources) == 0 && len(r.Skipped)+len(r.Refused) > 0
+	if isStuck && slices.ContainsFunc(r.Refused, mayWorkLater) {
+		w.printf("Do not discard the source before you have compared it again.\n")
+		return w.Flush()
+	}
 	if setAside := a.setAside(); isStuck && setAside != nil {
 		w.printf("Run the commands above, one at a time. Continue only if you need none of the items that were not restored. The source is kept.\n")
 		_ = doctor.PrintActions(w, *setAside)
@@ -267,6 +273,12 @@ func (r *RestoreMissingResult) print(to io.Writer, a *adviser) error {
 	w.printf("Run the commands above, one at a time. Do not discard the source before you have compared it again.\n")
 	_ = doctor.PrintActions(w, a.compareAgain())
 	return w.Flush()
+}
+
+// mayWorkLater is false for a conflict with the cluster's own writes, which the operator may prefer.
+func mayWorkLater(refused RefusedResource) bool {
+	isConflict := strings.Contains(refused.Reason, string(kms.CodeConflict)) || refused.Reason == errOtherValue.Error()
+	return !isConflict
 }
 
 func isParameterConflict(refused RefusedResource) bool {
