@@ -29,10 +29,12 @@ func TestRestoredNodes(t *testing.T) {
 	// The comparison exits with 1 while it finds something. The steps end with the real kmsd setup.
 	step := "sudo -u kmsd --preserve-env=AWS_ACCESS_KEY_ID,AWS_SECRET_ACCESS_KEY,AWS_CA_BUNDLE " +
 		"kmsd backup compare /var/lib/kmsd --config /etc/kmsd/kmsd.yaml --endpoint https://kms1.example.com:9400\n"
-	for _, next := range []string{"--keep-newer", "backup compare", "sudo mv", "setup --join", "kmsd resume"} {
+	// If an automatic backup fell between the images and the outage, doctor asks to compare it before resuming.
+	const last = `kmsd resume|backup compare \S+\.backup`
+	for _, next := range []string{"--keep-newer", "backup compare", "sudo mv", "setup --join", last} {
 		out := s.run(t, "kms3", manual.BadDay, credentials+"set +e\n"+step+"true\n")
 		step = regexp.MustCompile(`(?m)^Next, on .*:\n(  .*\n)+`).FindString(out)
-		if !strings.Contains(step, next) {
+		if !regexp.MustCompile(next).MatchString(step) {
 			t.Fatalf("want a step with %q in:\n%s", next, out)
 		}
 		_, step, _ = strings.Cut(step, "\n")
