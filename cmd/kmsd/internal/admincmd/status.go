@@ -13,6 +13,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/internal/volume"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -116,11 +117,11 @@ func hostRows(s *admin.GetStatusResponse) [][]string {
 	rows := [][]string{
 		{"Starts", formatNumber(s.Starts)},
 		{"Seal", s.Seal},
-		{"Disk", fmt.Sprintf("%s of %s free", formatSize(s.DiskFree), formatSize(s.DiskSize))},
+		{"Disk", describeSpace(s.DiskFree, s.DiskSize)},
 	}
 	for _, v := range s.Volumes {
 		if !slices.Contains(v.Holds, admin.HoldsData) {
-			rows = append(rows, []string{"Audit disk", fmt.Sprintf("%s of %s free", formatSize(v.Free), formatSize(v.Size))})
+			rows = append(rows, []string{"Audit disk", describeSpace(v.Free, v.Size)})
 		}
 	}
 	rows = append(rows, []string{"Clock", fmt.Sprintf("%+d ms from the members' median", s.WallOffset)})
@@ -185,11 +186,6 @@ func leaseText(l *admin.Lease) string {
 
 func formatNumber(n uint64) string { return strconv.FormatUint(n, 10) }
 
-// formatSize formats a number of bytes with a unit.
-func formatSize(n uint64) string {
-	const gib, mib = 1 << 30, 1 << 20
-	if n >= 10*gib {
-		return formatNumber(n/gib) + " GiB"
-	}
-	return formatNumber(n/mib) + " MiB"
+func describeSpace(free, size uint64) string {
+	return fmt.Sprintf("%s of %s free", volume.FormatSize(float64(free)), volume.FormatSize(float64(size)))
 }
