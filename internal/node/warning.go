@@ -80,7 +80,7 @@ func (n *Node) addMembersWarnings(out *admin.GetStatusResponse, members []admin.
 	}
 }
 
-// warningMetrics counts the warnings that a node finds by itself.
+// warningMetrics counts the warnings that a node finds locally.
 type warningMetrics struct{ n adminNode }
 
 var (

@@ -99,7 +99,7 @@ async function loadKey(client: Client, keyId: string, signal: AbortSignal): Prom
 
 const pollMs = 1000;
 
-/** Loads a key, and keeps reloading it during a change that the cluster finishes by itself. */
+/** Loads a key, and keeps reloading it during a change that the cluster finishes in the background. */
 export function useKey(keyId: string): Load<Key> {
   const { client } = useSession();
   const state = useLoad((signal) => loadKey(client, keyId, signal), [client, keyId]);

@@ -64,7 +64,7 @@ const confirmations = [
     operation: 'CancelRotateSecret',
     submit: 'Turn off rotation',
     done: 'Rotation is off.',
-    effect: 'The value no longer changes by itself. A rotation that is running may stay unfinished.',
+    effect: 'The value no longer changes automatically. A rotation that is running may stay unfinished.',
   },
   {
     operation: 'RotateSecret',

@@ -12,7 +12,7 @@ export interface Read<Data> {
 }
 
 /**
- * Holds the result of a call that returns values. Unlike useLoad it never makes the call by itself, because
+ * Holds the result of a call that returns values. Unlike useLoad it never makes the call automatically, because
  * each one is recorded as a read by the user. The result is dropped when the user leaves the page.
  */
 export function useRead<Data>(): Read<Data> {

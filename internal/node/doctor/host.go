@@ -84,7 +84,7 @@ func (h Host) pod() string { return safetext.ShellWord(cmp.Or(h.Name, "POD")) }
 
 func (h Host) inPod(args string) string { return "kubectl exec -i " + h.pod() + " -- kmsd " + args }
 
-// AsRoot returns a kmsd command that changes to the node's user by itself.
+// AsRoot returns a kmsd command that starts as root and switches to the node's user.
 func (h Host) AsRoot(args string) string { return h.command("sudo ", args) }
 
 // AsNode returns a kmsd command that needs the node's files or its seal.

@@ -79,7 +79,7 @@ func starved(s *situation) *Step {
 	isOutage := ofOutage(doctor.WarnWritesStalled, doctor.WarnWritesHung)
 	return &Step{
 		ID: "free-cpu", Cause: m.label() + " gets too little CPU time.",
-		Notes:   []string{"Stop what competes with it, or raise its CPU limit. The cluster then continues by itself."},
+		Notes:   []string{"Stop what competes with it, or raise its CPU limit. The cluster then recovers automatically."},
 		Actions: m.run(command),
 		explains: func(r doctor.Result) bool {
 			return isOutage(r) || r.Kind == doctor.KindStarved || r.Check == string(doctor.DiskSync)

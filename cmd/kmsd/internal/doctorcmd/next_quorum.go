@@ -21,7 +21,7 @@ func isForked(m *member) bool  { return m.find(doctor.WarnForkedNode.ID) != nil 
 // mayVote also holds for a member that is slow, or runs an older release.
 func mayVote(m *member) bool { return !isSilent(m) && !lostState(m) }
 
-// noLeader advises a recovery only if the cluster cannot elect a leader by itself, and all surviving disks are known.
+// noLeader advises a recovery only if the cluster cannot elect a leader, and all surviving disks are known.
 func noLeader(s *situation) *Step {
 	if s.state != stateRunning || s.hasLeader || len(s.members) == 0 {
 		return nil
