@@ -83,7 +83,7 @@
 // both sides (package trust). Lengths are checked before anything is allocated. An attacker who
 // controls the network can only delay and cut connections. An attacker who controls a member has
 // the root key and can act as any principal; nothing here protects against that. Secrets on disk
-// are sealed; docs/reference/nodes.md lists the files.
+// are sealed; FILES.md lists the files.
 //
 // This package is not meant for import by other programs, but its exported names stay compatible.
 package cluster

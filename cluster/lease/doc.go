@@ -1,6 +1,6 @@
 // Package lease implements the read lease protocol, which lets every node of a cluster serve reads
 // from its own copy of the state. A write is acknowledged only when no node can still serve the
-// state from before it. docs/design/consistency.md explains the protocol and why it is correct.
+// state from before it. docs/design/consistency.md explains the protocol, and DESIGN.md has the proof.
 //
 // The leader of a term sends lease heartbeats (Beats) to every other member of the committed
 // configuration. A Beat can carry a lease, which permits the member to serve reads for at most

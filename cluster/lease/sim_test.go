@@ -14,7 +14,7 @@ import (
 // register whose value is the index of the log entry that wrote it, so that reading means
 // returning what the node has applied. At each acknowledgement and at random moments it is
 // checked that a node returns nothing older than anyone returned before, and the invariants
-// of docs/design/consistency.md:
+// of DESIGN.md:
 //
 //	I1  a node that may serve has applied every acknowledged write
 //	I2  a majority has confirmed the term of its lease at most Length ago

@@ -26,7 +26,7 @@ func TestKMIPPage(t *testing.T) {
 	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		commands := regexp.MustCompile(`(?m)^kmsd ((?:dev|kmip) [^>\n]*)`).FindAllStringSubmatch(manual.Read(t, manual.KMIP), -1)
+		commands := regexp.MustCompile(`(?m)^(?:\$ )?kmsd ((?:dev|kmip) [^>\n]*)`).FindAllStringSubmatch(manual.Read(t, manual.KMIP), -1)
 		n := &kmipNode{testNode: &testNode{machine: newSimulatedMachine(t), dir: t.TempDir()}}
 		n.startDev(strings.Fields(commands[0][1]))
 		n.createKeyAlias("alias/databases")

@@ -82,7 +82,7 @@ func followPage(t *testing.T) *store {
 	s := &store{t: t, kms: realcluster.Start(t, 1)}
 	admin := s.kms.Shell()
 	admin.Run(t, manual.Steps(manual.Section(t, page, "Create a key and a user")))
-	id, secret := realcluster.ReadAccessKey(t, filepath.Join(admin.Dir, "access-key.json"))
+	id, secret := realcluster.ReadAccessKey(t, filepath.Join(admin.Dir, "seaweedfs.env"))
 	local := strings.NewReplacer("https://kms.example.com", s.kms.Nodes[0].Endpoint, "AKIAEXAMPLE", id, "SECRETEXAMPLE", secret)
 	var endpoint string
 	endpoint, s.dir = realcluster.StartSeaweedFS(t, local.Replace(manual.Block(t, manual.Read(t, page), "json")), "AWS_CA_BUNDLE="+s.kms.CAFile)
@@ -97,6 +97,7 @@ func followPage(t *testing.T) *store {
 	user := s.kms.Shell()
 	user.Env = s.kms.Env("AWS_ENDPOINT_URL="+endpoint, "AWS_ACCESS_KEY_ID=S3ADMIN", "AWS_SECRET_ACCESS_KEY=S3SECRET")
 	user.Run(t, manual.Steps(manual.Section(t, page, "Store objects")))
+	admin.Run(t, manual.Steps(manual.Section(t, page, "Limit the key to one bucket")))
 	return s
 }
 

@@ -38,9 +38,9 @@ func TestApplications(t *testing.T) {
 	a := application{newWorkstation(t), readSnippets(t, pages...)}
 	a.profile = a.get(t, manual.SDKs, "With variables", "sh") + a.get(t, manual.SDKs, "Retries and failover", "sh")
 	a.profile += a.run(t, a.home, a.get(t, manual.SDKs, "AWS CLI", "sh")+"declare -f aws\ndeclare -p KEY\n")
-	a.run(t, a.home, a.get(t, manual.SecretsTools, "", "sh"))
+	a.follow(t, a.home, manual.SecretsTools, "")
 	for name, test := range map[string]func(*testing.T, string){
-		"Go": a.goSDK, "kmsdtest": a.goTest, "Python": a.python, "JavaScript": a.javaScript,
+		"login": a.login, "Go": a.goSDK, "kmsdtest": a.goTest, "Python": a.python, "JavaScript": a.javaScript,
 		"SOPS": a.sops, "OpenTofu": a.openTofu, "Vault": a.vault, "cosign": a.cosign,
 		"test suite": a.testSuite, "migration": a.migration, "helmfile": a.helmfile, "Ansible": a.ansible,
 	} {
@@ -49,6 +49,21 @@ func TestApplications(t *testing.T) {
 			test(t, t.TempDir())
 		})
 	}
+}
+
+// follow runs the commands of a section's console block, and checks their output.
+func (a application) follow(t *testing.T, dir, page, heading string) {
+	t.Helper()
+	block := a.localize.Replace(a.get(t, page, heading, "console"))
+	shell := manual.Shell{Dir: dir, Env: a.env, Prelude: a.localize.Replace(a.profile)}
+	shell.Run(t, manual.Steps("```console\n"+block+"```\n"))
+}
+
+// login saves the profile in its own files, so that the other examples do not find it.
+func (a application) login(t *testing.T, dir string) {
+	w := *a.workstation
+	w.profile += "export AWS_CONFIG_FILE=$PWD/config AWS_SHARED_CREDENTIALS_FILE=$PWD/credentials\n"
+	application{&w, a.snippets}.follow(t, dir, manual.SDKs, "On a workstation")
 }
 
 // findTool returns the path of a program from conda-forge.
@@ -129,7 +144,7 @@ func (a application) example(t *testing.T, dir, heading, prelude string) {
 
 func (a application) sops(t *testing.T, dir string) {
 	findTool(t, "sops")
-	wantShown(t, a.run(t, dir, a.get(t, manual.Tools, "SOPS", "sh")), `(?m)^password: hello$`)
+	a.follow(t, dir, manual.Tools, "SOPS")
 	wantShown(t, a.run(t, dir, "cat secrets.yaml\n"), `(?m)^password: ENC\[`)
 }
 
@@ -208,6 +223,7 @@ func (a application) cosign(t *testing.T, dir string) {
 // testSuite runs the script with a "make test" that creates a key in a Region of its own, and then
 // with one that uses the seed file.
 func (a application) testSuite(t *testing.T, dir string) {
+	a.follow(t, dir, manual.Testing, "")
 	w, script := *a.workstation, a.get(t, manual.Testing, "", "sh")
 	w.profile = fakeMake(`aws --endpoint-url "$AWS_ENDPOINT_URL" --region us-test-1 kms create-key`)
 	wantShown(t, w.run(t, dir, script), `arn:aws:kms:us-test-1:`+account+`:key/`)

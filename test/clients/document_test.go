@@ -2,6 +2,7 @@ package clients_test
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -19,12 +20,22 @@ const (
 )
 
 // block is a fenced code block whose info string is "sh" followed by the hosts on which it runs, in
-// order.
+// order. A block with the info string "text output" can follow it.
 type block struct {
 	section string // the heading above
 	line    int    // in the file
 	hosts   []string
 	script  string
+	output  []string // lines that it must print
+}
+
+// checkOutput ignores the widths of columns. In the page's output, "…" stands for any text.
+func (b block) checkOutput(t *testing.T, printed string) {
+	t.Helper()
+	for _, line := range b.output {
+		words := strings.Fields(regexp.QuoteMeta(line))
+		wantShown(t, printed, strings.ReplaceAll(strings.Join(words, " +"), "…", ".*"))
+	}
 }
 
 // readBlocks returns the blocks of a page in their order.
@@ -33,7 +44,7 @@ func readBlocks(t *testing.T, page string) []block {
 	var blocks []block
 	var section string
 	var open *block
-	fenced := false
+	var fenced, isOutput bool
 	for i, line := range strings.SplitAfter(manual.Read(t, page), "\n") {
 		info, fence := strings.CutPrefix(strings.TrimSuffix(line, "\n"), "```")
 		switch {
@@ -44,11 +55,15 @@ func readBlocks(t *testing.T, page string) []block {
 			fenced = false
 		case fence:
 			fenced = true
+			isOutput = info == "text output"
 			if words := strings.Fields(info); len(words) > 1 && words[0] == "sh" {
 				open = &block{section: section, line: i + 1, hosts: words[1:]}
 			}
 		case open != nil:
 			open.script += line
+		case fenced && isOutput:
+			last := &blocks[len(blocks)-1]
+			last.output = append(last.output, line)
 		case !fenced && strings.HasPrefix(line, "#"):
 			section = strings.TrimSpace(strings.TrimLeft(line, "#"))
 		}
@@ -85,7 +100,9 @@ func (d *document) run(t *testing.T, s *site, section string, others ...string) 
 			hosts = others
 		}
 		for _, name := range hosts {
-			shown += s.run(t, name, fmt.Sprintf("%s:%d", d.path, b.line), b.script)
+			printed := s.run(t, name, fmt.Sprintf("%s:%d", d.path, b.line), b.script)
+			b.checkOutput(t, printed)
+			shown += printed
 			ran++
 		}
 	}

@@ -50,6 +50,7 @@ func TestOperations(t *testing.T) {
 	through := s.cluster(filepath.Join(s.hosts["admin"].home, "kmsd-ca.pem"))
 	s.mainJobs(t, through, "eu-west-1", "eu-west-2")
 	load := startTraffic(t, through, "eu-south-1", sdkRetries)
+	d.run(t, s, "Manage nodes and rotate certificates")
 	d.run(t, s, "Rolling restart")
 	load.stop(t)
 

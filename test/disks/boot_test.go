@@ -4,7 +4,6 @@ package disks
 
 import (
 	"bytes"
-	"encoding/json"
 	"net/url"
 	"path/filepath"
 	"regexp"
@@ -103,16 +102,13 @@ func newSite(t *testing.T, c *realcluster.Cluster) *site {
 
 // settings returns a page's environment file, with the access key that the administrator has saved.
 func (s *site) settings(page, accessKeyFile string) string {
-	var created struct {
-		AccessKey struct{ AccessKeyID, SecretAccessKey string }
-	}
-	check(s.T, json.Unmarshal(readFile(s.T, filepath.Join(s.admin.Dir, accessKeyFile)), &created))
+	id, secret := realcluster.ReadAccessKey(s.T, filepath.Join(s.admin.Dir, accessKeyFile))
 	return strings.NewReplacer(
 		"kms1.example.com", "127.0.0.1", // nothing listens there in the guest, so every call fails over
 		"kms2.example.com", guest.HostAddress,
 		"kms3.example.com", "127.0.0.2",
-		"AKIAEXAMPLE", created.AccessKey.AccessKeyID,
-		"SECRETEXAMPLE", created.AccessKey.SecretAccessKey,
+		"AKIAEXAMPLE", id,
+		"SECRETEXAMPLE", secret,
 	).Replace(codeBlocks(manual.Read(s.T, page), "ini")[0])
 }
 
@@ -220,7 +216,7 @@ func (s *site) checkKeyFile() {
 // tests with the API server have no systemd.
 func (s *site) checkKubernetesUnit() {
 	s.admin.Run(s.T, manual.Steps(manual.Section(s.T, kubernetesPage, "Create a key and a user")))
-	settings := s.settings(kubernetesPage, "access-key.json") + "AWS_EC2_METADATA_DISABLED=true\n"
+	settings := s.settings(kubernetesPage, "kubernetes.env") + "AWS_EC2_METADATA_DISABLED=true\n"
 	s.run("install -m 600 /dev/stdin /etc/kmsd/k8s-plugin.env <<END\n" + settings + "END")
 	s.run("systemctl enable --now --no-ask-password --no-block kmsd-k8s-plugin")
 	s.run("until journalctl -u kmsd-k8s-plugin | grep -qE 'the key is ready|Main process exited'; do sleep 1; done")

@@ -56,7 +56,7 @@ func (s *site) startBalancer(t *testing.T, name string, more ...string) balancer
 	}
 	config, last := manual.Read(t, "deploy/haproxy/"+name), b.api
 	if name == "haproxy.cfg" {
-		config, last = config+manual.Block(t, manual.Read(t, manual.KMIP), "haproxy"), b.kmip
+		config, last = config+manual.Read(t, "deploy/haproxy/kmip.cfg"), b.kmip
 	}
 	path := writeFile(t, t.TempDir(), name, strings.NewReplacer(local...).Replace(config))
 	b.Daemon = realcluster.StartDaemon(t, exec.Command("/usr/sbin/haproxy", "-db", "-f", path))

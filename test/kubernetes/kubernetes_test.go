@@ -40,7 +40,7 @@ func TestKubernetesSecrets(t *testing.T) {
 	shell.Run(t, manual.Steps(manual.Section(t, page, "Create a key and a user")))
 	s.key = s.describeKey("alias/kubernetes").arn
 	s.kms.Kill(s.kms.Nodes[0])
-	s.startPlugin(filepath.Join(shell.Dir, "access-key.json"))
+	s.startPlugin(filepath.Join(shell.Dir, "kubernetes.env"))
 	s.restartAPIServer(s.configFlag)
 	realcluster.Until(t, "the API server to start while a kmsd node is dead", s.ready)
 

@@ -30,8 +30,11 @@ func TestPostgreSQLExample(t *testing.T) {
 		"https://kms.example.com", c.Nodes[0].Endpoint,
 	}
 	run := func(heading string) { shell.Run(t, manual.Steps(manual.Section(t, manual.SecretRotation, heading))) }
-	for file, language := range map[string]string{"rotate.py": "python", "functions.yaml": "yaml"} {
-		text := strings.NewReplacer(shell.Replace...).Replace(manual.Block(t, manual.Read(t, manual.SecretRotation), language))
+	for file, example := range map[string]string{
+		"rotate.py":      manual.Read(t, "examples/python/rotate.py"),
+		"functions.yaml": manual.Block(t, manual.Read(t, manual.SecretRotation), "yaml"),
+	} {
+		text := strings.NewReplacer(shell.Replace...).Replace(example)
 		check(t, os.WriteFile(filepath.Join(shell.Dir, file), []byte(text), 0o600))
 	}
 	run("Set up an endpoint")

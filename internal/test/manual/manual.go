@@ -47,6 +47,7 @@ const (
 	SecretsTools  = "docs/use/secrets-tools.md"
 	Services      = "docs/use/services.md"
 	Usage         = "docs/operate/usage.md"
+	Values        = "docs/reference/values.md"
 	Warnings      = "docs/reference/warnings.md"
 	WrongHands    = "docs/operate/compromise.md"
 )

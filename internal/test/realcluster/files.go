@@ -3,17 +3,23 @@ package realcluster
 import (
 	"encoding/json"
 	"os"
+	"regexp"
 	"testing"
 
 	"github.com/kmsd/kmsd/internal/test/canary"
 )
 
-// ReadAccessKey reads the saved output of "aws iam create-access-key".
+var accessKeyVariables = regexp.MustCompile(`(?s)AWS_ACCESS_KEY_ID=(\S+).*AWS_SECRET_ACCESS_KEY=(\S+)`)
+
+// ReadAccessKey reads the env file of "kmsd app create", or the saved output of "aws iam create-access-key".
 func ReadAccessKey(t testing.TB, path string) (id, secret string) {
 	t.Helper()
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if found := accessKeyVariables.FindStringSubmatch(string(text)); found != nil {
+		return found[1], found[2]
 	}
 	var created struct {
 		AccessKey struct{ AccessKeyID, SecretAccessKey string }

@@ -25,7 +25,7 @@ func FuzzEnvFile(f *testing.F) {
 
 func TestReservedNamesAreDocumented(t *testing.T) {
 	t.Parallel()
-	page := manual.Read(t, manual.Run)
+	page := manual.Read(t, manual.Values)
 	for _, pattern := range reservedNames {
 		if !strings.Contains(page, "`"+pattern+"`") {
 			t.Errorf("the manual lacks %s", pattern)
