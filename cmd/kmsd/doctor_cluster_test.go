@@ -94,9 +94,9 @@ func TestDoctorBlamesTheWrongClock(t *testing.T) {
 func TestDoctorFindsFullDisks(t *testing.T) {
 	runExamined(t, func(t *testing.T, e *examinedCluster) {
 		e.freeGiB.Store(8)
-		e.on(0).want("warning disk-space kms2: the volume of the data directory has 8.0 GiB of 100.0 GiB free.*du -xh")
+		e.on(0).want("warning disk-space kms2: the volume of the data directory has 8192 MiB of 100 GiB free.*du -xh")
 		e.freeGiB.Store(1)
-		e.on(0).want("failed disk-space kms2: .*a node needs 2.0 GiB")
+		e.on(0).want("failed disk-space kms2: .*a node needs 2048 MiB")
 	})
 }
 

@@ -64,7 +64,7 @@ Release            \S+
 Cluster version    \d+ \(this node supports \d+\)
 Starts             1
 Seal               file
-Disk               \d+\.\d [KMGT]iB of \d+\.\d [KMGT]iB free
+Disk               \d+ [GM]iB of \d+ [GM]iB free
 Clock              [+-]\d+ ms from the members' median
 Lease              (?:\d+ms|1(?:\.\d+)?s) left
 Node certificate   until 20\d\d-\d\d-\d\dT\d\d:\d\d:\d\dZ

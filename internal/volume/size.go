@@ -2,11 +2,15 @@ package volume
 
 import "fmt"
 
-// FormatSize formats a number of bytes for people, such as 2.4 MiB.
+// FormatSize formats a number of bytes for people, such as 512 MiB or 40 GiB. It keeps to whole
+// numbers and has no larger unit, because scripts read the output of kmsd status.
 func FormatSize(bytes float64) string {
-	size, units := bytes/1024, "KMGTP"
-	for size >= 1024 && len(units) > 1 {
-		size, units = size/1024, units[1:]
+	const kib, mib, gib = 1 << 10, 1 << 20, 1 << 30
+	switch {
+	case bytes >= 10*gib:
+		return fmt.Sprintf("%d GiB", int64(bytes/gib))
+	case bytes >= kib && bytes < mib:
+		return fmt.Sprintf("%d KiB", int64(bytes/kib))
 	}
-	return fmt.Sprintf("%.1f %ciB", size, units[0])
+	return fmt.Sprintf("%d MiB", int64(bytes/mib))
 }

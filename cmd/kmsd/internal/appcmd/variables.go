@@ -4,7 +4,6 @@ import (
 	"io"
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -69,19 +68,10 @@ func (s *session) connectionVariables() (variables map[string]string, err error)
 	return variables, err
 }
 
-var shellWord = regexp.MustCompile(`^[\w+,./:@-]+$`)
-
-func shellQuote(value string) string {
-	if shellWord.MatchString(value) {
-		return value
-	}
-	return safetext.ShellQuote(value)
-}
-
 func exports(variables map[string]string) string {
 	var lines strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(variables)) {
-		lines.WriteString("export " + name + "=" + shellQuote(variables[name]) + "\n")
+		lines.WriteString("export " + name + "=" + safetext.ShellWord(variables[name]) + "\n")
 	}
 	return lines.String()
 }

@@ -74,8 +74,8 @@ func TestProgressBar(t *testing.T) {
 	terminal, screen := f.openTerminal()
 	path := f.write("file", strings.Repeat(severalFrames, 4))
 	for pattern, input := range map[string]string{
-		`^\[=* +\] +\d+%  [\d.]+ [KM]iB of 2\.4 MiB  [\d.]+ [KM]iB/s *\r$`: path,
-		`^[\d.]+ KiB  [\d.]+ [KM]iB/s *\r$`:                                "-",
+		`^\[=* +\] +\d+%  \d+ [KM]iB of 2 MiB  \d+ [KM]iB/s *\r$`: path,
+		`^\d+ [KM]iB  \d+ [KM]iB/s *\r$`:                          "-",
 	} {
 		output, stdout := io.Pipe()
 		go func() {
