@@ -72,6 +72,8 @@ func TestBuckets(t *testing.T) {
 	s.want("before", large)
 
 	s.checkProgramWithOwnKey()
+	s.kms.Shell().Run(t, manual.Steps(manual.Section(t, page, "Limit the key to one bucket")))
+	s.roundTrip("limited", []byte(marker))
 	s.checkOtherBucketIsRefused()
 	s.checkBucketKey()
 	s.checkCopyFault([]byte(marker))
@@ -97,7 +99,6 @@ func followPage(t *testing.T) *store {
 	user := s.kms.Shell()
 	user.Env = s.kms.Env("AWS_ENDPOINT_URL="+endpoint, "AWS_ACCESS_KEY_ID=S3ADMIN", "AWS_SECRET_ACCESS_KEY=S3SECRET")
 	user.Run(t, manual.Steps(manual.Section(t, page, "Store objects")))
-	admin.Run(t, manual.Steps(manual.Section(t, page, "Limit the key to one bucket")))
 	return s
 }
 
