@@ -119,13 +119,21 @@ func searchOrder(names []string) <-chan job {
 	if *maxSeeds == 0 && planOf(*firstSeed) == (plan{seed: 1}) { // no flag chooses the runs
 		addAll(func(last plan) plan { return last })
 		for i := range uint64(focusBudget) {
-			addAll(func(last plan) plan { return plan{i + 1, last.focus} })
+			addAll(func(last plan) plan { return last.similar(i) })
 		}
 	}
 	for _, seed := range seeds {
 		addAll(func(plan) plan { return planOf(seed) })
 	}
 	return queue
+}
+
+// similar returns the i-th run with the same focus or, after a trial, with the same kind of trial.
+func (p plan) similar(i uint64) plan {
+	if p.focus != "" {
+		return plan{i + 1, p.focus}
+	}
+	return plan{seed: p.seed%1000 + 1000*(i+1)} // the seeds of trials repeat in every thousand
 }
 
 func (s *simulator) checkPasses(ctx context.Context, p plan) error {

@@ -48,6 +48,7 @@ var focuses = []trial{
 	{"take-over", inTurn(stayCalm, act(takeOver)), func(s *settings) { withFewWrites(s); s.sites = 2 }},
 	{"new-member-in-site", inTurn(stayCalm, act(loseAndJoin)), func(s *settings) { withFewWrites(s); s.sites = 2 }},
 	{"flapping", flappingMember, withFewWrites},
+	{"lost-terms", loseManyTerms, withFewWrites},
 }
 
 func withManyWrites(s *settings) { s.writeEvery = 100 * time.Millisecond }
@@ -140,6 +141,14 @@ func act(a action) func(*world) {
 		w.operator.begin(a)
 		w.operator.wait()
 	}
+}
+
+// loseManyTerms reverts a majority so far that the intact member still remembers later terms and more
+// starts of the others when they restart. Like any finale, it ends the run.
+func loseManyTerms(w *world) {
+	w.finale = reverting{disks: "a majority", intact: "running", start: "apart", elections: 10, rotation: "none"}
+	w.playFinale()
+	w.finish("")
 }
 
 func switchLeasesOff(w *world) { w.operator.setLeases(admin.LeasesOff) }
