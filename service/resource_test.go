@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/testkit"
@@ -202,6 +203,10 @@ func askAboutWidget(t *testing.T, s *testkit.Solo, op string, question obj) obj 
 
 func TestResourcePolicyIsExplained(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testResourcePolicyIsExplained) // in real time, a busy machine could end a page early
+}
+
+func testResourcePolicyIsExplained(t *testing.T) {
 	s, _ := startWidgets(t, allowOther)
 	arn, other := widgetARN(testkit.Account, "w"+widgetSuffix), kms.RootARN(testkit.OtherAccount)
 	explained := askAboutWidget(t, s, "Explain", obj{"principal": other, "action": "widgets:Get", "resource": arn})

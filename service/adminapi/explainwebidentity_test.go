@@ -2,6 +2,7 @@ package adminapi_test
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -68,6 +69,10 @@ func TestExplainWebIdentities(t *testing.T) {
 
 func TestExplainSAML(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testExplainSAML) // in real time, a busy machine could end a page early
+}
+
+func testExplainSAML(t *testing.T) {
 	s := start(t)
 	const provider, action = "arn:aws:iam::111122223333:saml-provider/corp", "sts:AssumeRoleWithSAML"
 	s.Apply(t, fsm.CreateSAMLProvider{Provider: fsm.SAMLProvider{Account: testkit.Account, Name: "corp"}})

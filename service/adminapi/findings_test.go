@@ -61,6 +61,10 @@ func affectedKey(n int) fsm.CreateKey {
 
 func TestFindings(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testFindings) // in real time, a busy machine could end a page early
+}
+
+func testFindings(t *testing.T) {
 	s := start(t)
 	s.NewKey(t)
 	s.NewServiceRole(t, "s3")

@@ -3,6 +3,7 @@ package adminapi_test
 import (
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 
@@ -28,7 +29,7 @@ func TestKMIPRoleMustTrustTheService(t *testing.T) {
 	a, _ := newKMIPAccounts(t)
 	existing, plain := a.create("old", nil), kmipStatement("Allow", "")
 	listed := func() bool {
-		return strings.Contains(string(a.Admin(t, a.root, "ListAccessFindings", "").Raw), "untrusted-kmip-client")
+		return slices.Contains(a.FindingCodes(t), "untrusted-kmip-client")
 	}
 	const message = "The trust policy of arn:aws:iam::111122223333:role/app does not allow sts:AssumeRole to the service kmip.amazonaws.com for this client."
 	for _, statements := range []string{

@@ -3,6 +3,7 @@ package iamapi_test
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/testkit"
@@ -23,6 +24,10 @@ const someKey = "arn:aws:kms:us-east-1:111122223333:key/1234abcd-12ab-34cd-56ef-
 // What is simulated for a principal is what it may do.
 func TestSimulatePrincipalPolicy(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testSimulatePrincipalPolicy) // in real time, a busy machine could end a page early
+}
+
+func testSimulatePrincipalPolicy(t *testing.T) {
 	s := testkit.Start(t)
 	who, _ := s.NewUser(t, testkit.Account, "ann", allow(`["kms:ListKeys","kms:Decrypt"]`, "*", ""), strings.Replace(allow(`"kms:CreateKey"`, "*", ""), "Allow", "Deny", 1))
 	s.NewIdentity(t, fsm.KindGroup, testkit.Account, "readers", allow(`"kms:Describe*"`, "*", ""))

@@ -104,9 +104,8 @@ func TestPolicyReview(t *testing.T) {
 	k.setPolicy("s", deny("secretsmanager:GetSecretValue", to("*"), obj{"Resource": arn}), deny("secretsmanager:DeleteSecret", to("*")))
 	team := when("StringEquals", "aws:ResourceTag/team", "a")
 	k.user("u", allow("*", team), deny("kms:*", team), deny("secretsmanager:*", team), deny("*", when("Null", "secretsmanager:KmsKeyArn", "true")))
-	codes := column(k.Admin(t, root, "ListAccessFindings", "{}").Body["findings"], "code")
-	// The primary and its replica come in either order.
-	slices.SortFunc(codes, func(a, b any) int { return strings.Compare(a.(string), b.(string)) })
+	codes := k.FindingCodes(t)
+	slices.Sort(codes) // the primary and its replica come in either order
 	k.same(codes, []string{"new-secret-tags", "replica-deny", "replica-removal", "secret-key-arn"})
 }
 

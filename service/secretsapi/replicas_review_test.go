@@ -14,9 +14,9 @@ import (
 func (k *kit) wantFindings(code string, resources ...string) {
 	k.t.Helper()
 	var got []string
-	for _, item := range k.Admin(k.t, root, "ListAccessFindings", "{}").Body["findings"].([]any) {
-		if finding := item.(obj); finding["code"] == code {
-			got = append(got, finding["resource"].(string))
+	for _, finding := range k.Findings(k.t) {
+		if finding.Code == code {
+			got = append(got, finding.Resource)
 		}
 	}
 	if !slices.Equal(got, resources) {

@@ -41,17 +41,11 @@ func TestPublicPolicies(t *testing.T) {
 	} {
 		c.refused("PutResourcePolicy", with(on, "Policy", policy(statement)), "MalformedResourcePolicyDocumentException", "everyone")
 	}
-	findings := func() (codes list) {
-		for _, f := range c.Admin(t, testkit.Root, "ListAccessFindings", "").Body["findings"].(list) {
-			codes = append(codes, f.(obj)["code"])
-		}
-		return codes
-	}
 	c.must("PutResourcePolicy", with(on, "Policy", policy(when(public, "StringEquals", "aws:PrincipalAccount", testkit.OtherAccount))))
-	same(t, findings(), nil)
+	same(t, c.FindingCodes(t), nil)
 	id := fsm.ParameterID{Account: testkit.Account, Region: testkit.Region, Path: "p"}
 	c.Apply(t, fsm.ShareParameter{ParameterID: id, PolicyID: "old", Policy: policy(with(public, "Action", "ssm:*"))})
-	same(t, findings(), list{"public-parameter", "unshared-action"})
+	same(t, c.FindingCodes(t), list{"public-parameter", "unshared-action"})
 }
 
 func TestOwnersSeeOnlyTheirPartOfABatch(t *testing.T) {

@@ -2,6 +2,7 @@ package keyshare_test
 
 import (
 	"path"
+	"slices"
 	"strings"
 	"testing"
 
@@ -84,6 +85,6 @@ func TestStoredTagConditionBlocksNoChange(t *testing.T) {
 	s.putPolicy(policy)
 	wantSame(t, s.can(s.callers["user ann"], "Decrypt"), false)
 	wantSame(t, s.preview(testkit.Root, policy).Problems[0].Code, "NoEffect")
-	wantSame(t, strings.Contains(string(s.call(testkit.Root, "ListAccessFindings", obj{}).Raw), "iam-only-condition"), true)
+	wantSame(t, slices.Contains(s.FindingCodes(t), "iam-only-condition"), true)
 	s.wantCode(s.Call(t, testkit.Root, "ReplicateKey", obj{"KeyId": s.key, "ReplicaRegion": "us-west-2", "Policy": policy}), kms.CodeMalformedPolicy)
 }
