@@ -149,14 +149,14 @@ func (h *host) startWithLateVolume() {
 	h.use()
 }
 
-// mountAsDoctorSays runs the fix that kmsd doctor prints for a volume that is not mounted.
+// mountAsDoctorSays runs the next step that kmsd doctor prints for a volume that is not mounted.
 func (h *host) mountAsDoctorSays() {
 	const says = "the data directory's volume is not mounted"
 	h.unmount()
 	out, _ := h.machine.Try(h.T, "kmsd config check --config /etc/kmsd/kmsd.yaml >/dev/null")
 	contains(h.T, out, says, "sudo mount /var/lib/kmsd")
 	out, _ = h.machine.Try(h.T, "kmsd doctor --config /etc/kmsd/kmsd.yaml")
-	fix := regexp.MustCompile(says + `.*\n +fix: (.*)`).FindStringSubmatch(out)
+	fix := regexp.MustCompile(says + `\s+Next, on this machine:\s+(.*)`).FindStringSubmatch(out)
 	if fix == nil {
 		h.Fatalf("kmsd doctor reports:\n%s", out)
 	}
