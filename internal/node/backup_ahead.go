@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/kmsd/kmsd/backup/awss3"
@@ -85,10 +86,27 @@ func (n backupNames) lostAtFounding(others []backupEntry) []backupEntry {
 			isEarlier[b.series] = true
 		}
 	}
+	marks := n.state.View().Marks()
 	return slices.DeleteFunc(others, func(b backupEntry) bool {
-		// A backup is named after a mark that follows its state, so a cluster lacks that of its own origin.
-		// In a restored cluster, NoteOrigin is between the backup's state and the founding.
-		isOrigin := b.position.Index+1 == founding.Index || b.position.Index+2 == founding.Index
-		return !isEarlier[b.series] || isOrigin || !n.state.Lacks(b.position)
+		return !isEarlier[b.series] || !n.state.Lacks(b.position) || b.isOriginOf(founding) || b.isEarlierOrigin(marks, founding)
 	})
+}
+
+// isOriginOf reports whether a cluster was founded on the backup's state. A backup is named after a mark
+// that follows its state, so a cluster lacks that of its own origin. In a restored cluster, NoteOrigin is
+// between the backup's state and the founding.
+func (b backupEntry) isOriginOf(founding *fsm.Mark) bool {
+	return b.position.Index+1 == founding.Index || b.position.Index+2 == founding.Index
+}
+
+// isEarlierOrigin is isOriginOf for the foundings before the newest. The state cannot tell them from other
+// marks, so the mark must be the first after the backup by time as well as by index.
+func (b backupEntry) isEarlierOrigin(marks []*fsm.Mark, newest *fsm.Mark) bool {
+	i := sort.Search(len(marks), func(i int) bool { return marks[i].Index > b.position.Index })
+	if i == 0 || i == len(marks) || marks[i].Index >= newest.Index {
+		return false
+	}
+	before, after := marks[i-1], marks[i]
+	made := b.at.Unix() // names have whole seconds
+	return b.isOriginOf(after) && before.Time/1000 <= made && made <= after.Time/1000
 }

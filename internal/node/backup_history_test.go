@@ -103,3 +103,38 @@ func TestBackupOfLostSeriesIsReported(t *testing.T) {
 		n.wantFiles("after the restore", 1, 0)
 	})
 }
+
+// A cluster is restored twice. Only a backup that the first restore has passed over is reported.
+func TestOriginOfEarlierRestoreIsNotReported(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		c := backupSettings(t, dir)
+		recovery := initCluster(t, c)
+		n := openBackupNode(t, c)
+		n.pass(backupCheckInterval)
+		n.createKey()
+		n.pass(6 * time.Minute)
+		_, extra := n.wantFiles("before the restores", 1, 1)
+		want := []string{filepath.Join(dir, extra[0])}
+
+		for _, when := range []string{"after one restore", "after two restores"} {
+			regular, _ := n.files()
+			if err := n.Stop(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(10 * time.Minute)
+			c = backupSettings(t, dir)
+			initFromBackup(t, c, readBackup(t, filepath.Join(dir, regular[0])), recovery)
+			n = openBackupNode(t, c)
+			for range 10 { // the log outgrows that of the lost backup
+				n.createKey()
+				n.cluster.Mark(t.Context(), n.cluster.State())
+			}
+			n.pass(backupCheckInterval)
+			if stray := n.strayBackups(); !slices.Equal(stray, want) {
+				t.Errorf("%s, the node reports %v, want %v", when, stray, want)
+			}
+		}
+	})
+}
