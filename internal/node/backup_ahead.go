@@ -77,18 +77,26 @@ func (n backupNames) uncontained(files []string) (list []backupEntry) {
 // was recovered or restored. A series that began later belongs to a copy of the cluster.
 func (n backupNames) lostAtFounding(others []backupEntry) []backupEntry {
 	founding := n.state.Founding()
-	if founding == nil {
+	if founding == nil || len(others) == 0 {
 		return nil
 	}
 	isEarlier := map[string]bool{}
+	lastContained := map[string]uint64{} // the history has followed a series at least up to this index
 	for _, b := range others {
-		if b.at.UnixMilli() <= founding.Time || n.state.Contains(b.position) {
+		contained := n.state.Contains(b.position)
+		if contained {
+			lastContained[b.series] = max(lastContained[b.series], b.position.Index)
+		}
+		if contained || b.at.UnixMilli() <= founding.Time {
 			isEarlier[b.series] = true
 		}
 	}
 	marks := n.state.View().Marks()
 	return slices.DeleteFunc(others, func(b backupEntry) bool {
-		return !isEarlier[b.series] || !n.state.Lacks(b.position) || b.isOriginOf(founding) || b.isEarlierOrigin(marks, founding)
+		if !isEarlier[b.series] || !n.state.Lacks(b.position) || b.isOriginOf(founding) {
+			return true
+		}
+		return b.position.Index > lastContained[b.series] && b.isEarlierOrigin(marks, founding)
 	})
 }
 

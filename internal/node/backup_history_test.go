@@ -104,7 +104,7 @@ func TestBackupOfLostSeriesIsReported(t *testing.T) {
 	})
 }
 
-// A cluster is restored twice. Only a backup that the first restore has passed over is reported.
+// A cluster is restored twice. Only the backups whose writes it lacks are reported.
 func TestOriginOfEarlierRestoreIsNotReported(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -112,18 +112,25 @@ func TestOriginOfEarlierRestoreIsNotReported(t *testing.T) {
 		c := backupSettings(t, dir)
 		recovery := initCluster(t, c)
 		n := openBackupNode(t, c)
-		n.pass(backupCheckInterval)
+		n.pass(21 * time.Minute)
 		n.createKey()
 		n.pass(6 * time.Minute)
-		_, extra := n.wantFiles("before the restores", 1, 1)
-		want := []string{filepath.Join(dir, extra[0])}
+		regular, extra := n.wantFiles("before the restores", 2, 1)
+		// A fork's backup has the same time and index as the cluster's first.
+		names := backupNamesOf(n.cluster.State())
+		fork, _ := names.parse(regular[1])
+		fork.position.Mark++
+		want := []string{filepath.Join(dir, extra[0]), filepath.Join(dir, names.name(fork))}
+		if err := os.WriteFile(want[1], nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
 
 		for _, when := range []string{"after one restore", "after two restores"} {
-			regular, _ := n.files()
+			regular, _ = n.files()
 			if err := n.Stop(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(10 * time.Minute)
+			time.Sleep(30 * time.Minute)
 			c = backupSettings(t, dir)
 			initFromBackup(t, c, readBackup(t, filepath.Join(dir, regular[0])), recovery)
 			n = openBackupNode(t, c)
