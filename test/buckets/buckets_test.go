@@ -73,6 +73,7 @@ func TestBuckets(t *testing.T) {
 
 	s.checkProgramWithOwnKey()
 	s.kms.Shell().Run(t, manual.Steps(manual.Section(t, page, "Limit the key to one bucket")))
+	s.want("before", large)
 	s.roundTrip("limited", []byte(marker))
 	s.checkOtherBucketIsRefused()
 	s.checkBucketKey()
