@@ -50,21 +50,20 @@ func (n *Node) coverBySnapshots(ctx context.Context, index uint64) error {
 // Raft's own compaction deletes from the start of the log in the same way, and also outside the
 // goroutine that appends.
 func (n *Node) compactLog(index uint64) error {
-	first, last, err := raftstore.Bounds(n.logs)
-	if err != nil {
-		return err
-	}
-	last = min(last, index-1)
-	for ; first <= last; first += compactBatch {
-		if err := n.logs.DeleteRange(first, min(last, first+compactBatch-1)); err != nil {
+	var deleted uint64 // the last entry of the previous batch
+	for {
+		first, last, err := raftstore.Bounds(n.logs)
+		switch {
+		case err != nil || last == 0 || first >= index:
+			return err
+		case first <= deleted: // retainingLog has kept a part of that batch
+			return errEntriesNeeded
+		}
+		deleted = min(last, index-1, first+compactBatch-1)
+		if err := n.logs.DeleteRange(first, deleted); err != nil {
 			return err
 		}
 	}
-	first, last, err = raftstore.Bounds(n.logs)
-	if err == nil && last > 0 && first < index {
-		return errEntriesNeeded
-	}
-	return err
 }
 
 // errEntriesNeeded is returned while a member that was sent a snapshot may need the log

@@ -368,3 +368,9 @@ func StorePosition(dir, nodeID string, p fsm.Position) error {
 	f.Position = p
 	return dataDir(dir).writeChecked(filePosition, f)
 }
+
+// CompactBatch is how many log entries are deleted at a time.
+const CompactBatch = compactBatch
+
+// DeleteEntries deletes log entries, even if they should be retained.
+func (n *Node) DeleteEntries(first, last uint64) error { return n.store.DeleteRange(first, last) }

@@ -26,15 +26,16 @@ type retainingLog struct {
 	n *Node
 }
 
-// DeleteRange implements raft.LogStore. It restricts only compaction, which deletes from the start
-// of the log. Deletions that extend to the end of the log are always executed, because they remove
-// entries that conflict with the leader's, or a log that the leader's snapshot replaces.
+// DeleteRange implements raft.LogStore. Deletions that extend to the end of the log are always
+// executed, because they remove entries that conflict with the leader's, or a log that the leader's
+// snapshot replaces. All others are compactions and are restricted, wherever they begin: a concurrent
+// one may have moved the start of the log.
 func (l retainingLog) DeleteRange(first, last uint64) error {
-	begin, end, err := raftstore.Bounds(l.WatchedLog)
+	end, err := l.LastIndex()
 	if err != nil {
 		return err
 	}
-	if first == begin && last < end {
+	if last < end {
 		last = l.n.snapshots.Deletable(last)
 		if last < first {
 			return nil
