@@ -46,3 +46,6 @@ func (x *Index) Last(log string) uint64 { return x.last(log) }
 
 // NewParser returns the function with which a Follower parses lines.
 func NewParser() func(line []byte, seq uint64) *Event { return new(Event).parseAt }
+
+// ScrubPass returns the segments that are reread on a day.
+var ScrubPass = scrubPass
