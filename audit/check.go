@@ -13,7 +13,7 @@ import (
 // is done. It returns a *BreakError or a read error for each bad file, and the number of files that
 // it has not read. Unlike Verify, it trusts the checksums of blocks and ignores missing files.
 func CheckFiles(ctx context.Context, dir string) (bad []error, unread int) {
-	files, err := listFiles(dir)
+	files, err := readFiles(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return []error{err}, 0
 	}

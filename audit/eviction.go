@@ -1,10 +1,6 @@
 package audit
 
-import (
-	"os"
-	"path/filepath"
-	"time"
-)
+import "time"
 
 // An Eviction warns that the size limit (Keep.Bytes) is deleting records that the retention period
 // (Keep.Age) would keep, or soon will.
@@ -42,13 +38,13 @@ func (l *Log) forecastEviction() {
 	if l.cfg.Keep.Age <= 0 || l.cfg.Keep.Bytes <= 0 || l.cfg.mirror {
 		return
 	}
-	files, err := listFiles(l.cfg.Dir)
-	if err != nil || len(files) == 0 { // maintain reports the error
+	s, err := currentListing(l.cfg.Dir)
+	if err != nil || len(s.files) == 0 { // maintain reports the error
 		return
 	}
 	now := l.cfg.Now()
-	e := &Eviction{Begun: now.Sub(l.evicted) < day, At: now, Oldest: files[0].created}
-	in, expected := measure(l.cfg.Dir, l.cfg.MaxFileBytes, files, now).exceeds(l.cfg.Keep, l.cfg.MaxFileBytes)
+	e := &Eviction{Begun: now.Sub(l.evicted) < day, At: now, Oldest: s.files[0].created}
+	in, expected := measure(s, l.cfg.MaxFileBytes, now).exceeds(l.cfg.Keep, l.cfg.MaxFileBytes)
 	if !expected && !e.Begun {
 		l.eviction.Store(nil)
 		return
@@ -73,25 +69,26 @@ type span struct {
 
 // measure reads the sizes of the files. A gzip file is assumed to have been full, and a file of
 // blocks to have the usual ratio.
-func measure(dir string, fileBytes int64, files []logFile, now time.Time) growth {
-	g := growth{ratio: usualRatio}
+func measure(of *listing, fileBytes int64, now time.Time) growth {
+	files := of.files
+	g := growth{ratio: usualRatio, spans: make([]span, 0, len(files))}
 	var compressed, uncompressed float64
-	for i, f := range files {
-		info, err := os.Stat(filepath.Join(dir, f.name))
-		if err != nil { // an operator may remove files
+	for i, size := range of.sizes() {
+		f := files[i]
+		if size == unknownSize {
 			continue
 		}
-		s := span{begun: now.Sub(f.created), bytes: float64(info.Size())}
-		g.stored += info.Size()
+		s := span{begun: now.Sub(f.created), bytes: float64(size)}
+		g.stored += size
 		if i+1 < len(files) {
 			s.ended = now.Sub(files[i+1].created)
 		}
 		if f.blocks {
 			s.bytes /= usualRatio
-			compressed, uncompressed = compressed+float64(info.Size()), uncompressed+s.bytes
+			compressed, uncompressed = compressed+float64(size), uncompressed+s.bytes
 		} else if f.compressed {
 			s.bytes = float64(fileBytes)
-			compressed, uncompressed = compressed+float64(info.Size()), uncompressed+s.bytes
+			compressed, uncompressed = compressed+float64(size), uncompressed+s.bytes
 		}
 		g.spans = append(g.spans, s)
 	}

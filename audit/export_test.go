@@ -67,3 +67,6 @@ func FixChecksums(data []byte) []byte {
 	}
 	return sealBlock(h, bytes.Clone(data)).data
 }
+
+// HasCachedListing reports whether the process remembers a directory's files.
+func HasCachedListing(dir string) bool { return cachedListing(dir) != nil }

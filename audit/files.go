@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -127,24 +126,6 @@ func parseLogFile(name string) (logFile, bool) {
 		return logFile{}, false
 	}
 	return logFile{name, first, created, compressed, blocks}, true
-}
-
-// listFiles returns the log's files in chain order, and ignores other names. If both a file and its
-// compressed form exist, the uncompressed file is used, because a power failure may have damaged
-// the other.
-func listFiles(dir string) ([]logFile, error) {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return nil, fmt.Errorf("listing audit directory: %w", err)
-	}
-	var files []logFile
-	for _, e := range entries {
-		if f, ok := parseLogFile(e.Name()); ok {
-			files = append(files, f)
-		}
-	}
-	slices.SortFunc(files, func(a, b logFile) int { return strings.Compare(a.name, b.name) })
-	return slices.CompactFunc(files, func(a, b logFile) bool { return a.plain() == b.plain() }), nil
 }
 
 // syncDir makes the names inside dir durable.

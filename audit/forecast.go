@@ -18,11 +18,11 @@ type Forecast struct {
 
 // ForecastSize estimates the growth of the log in dir from the names and sizes of its files.
 func ForecastSize(dir string, keep Keep, now time.Time) (Forecast, error) {
-	files, err := listFiles(dir)
+	s, err := currentListing(dir)
 	if err != nil {
 		return Forecast{}, err
 	}
-	g := measure(dir, defaultMaxFileBytes, files, now)
+	g := measure(s, defaultMaxFileBytes, now)
 	f := Forecast{Size: float64(g.stored), PerDay: g.rate() * g.ratio * day.Seconds(), Final: math.Inf(1)}
 	if keep.Age > 0 {
 		f.Final = untouched*defaultMaxFileBytes + g.rate()*g.ratio*keep.Age.Seconds()

@@ -160,13 +160,15 @@ func (f *memberFile) load() error {
 // moved. If it meets damage, it stays at the start.
 func (f *memberFile) seek(seq uint64) bool {
 	starts := members(f.file)
+	text := bufio.NewReaderSize(nil, maxLine)
 	low, high := 0, len(starts) // invariant: member low starts at or before seq
 	for high-low > 1 {
 		middle := low + (high-low)/2
 		if f.text.Reset(io.NewSectionReader(f.file, starts[middle], maxMember)) != nil {
 			return false
 		}
-		line, err := bufio.NewReaderSize(&f.text, maxLine).ReadSlice('\n')
+		text.Reset(&f.text)
+		line, err := text.ReadSlice('\n')
 		if err != nil {
 			return false
 		}

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -58,6 +59,9 @@ type inventory struct {
 	closed  map[string]fileSpan // by the file's name before compression
 	losses  []loss
 	failing bool // the last save failed
+
+	checked      *listing // what check has compared closed with; nil if closed has grown since
+	checkedSizes []int64
 
 	headChanged, closedChanged, lossesChanged bool // since they were saved
 }
@@ -144,6 +148,7 @@ func (v *inventory) add(finished []fileSpan) {
 		for _, s := range finished {
 			v.closed[s.plain()] = s
 			v.closedChanged = true
+			v.checked = nil
 		}
 	})
 }
@@ -151,23 +156,50 @@ func (v *inventory) add(finished []fileSpan) {
 // check compares the closed files with the directory. It must not run while files are compressed.
 func (v *inventory) check() {
 	v.update(func() {
-		for name, was := range v.closed {
-			now, present := was.find(v.dir)
-			v.closed[name] = now
-			if !present {
-				delete(v.closed, name)
-				v.addFileLoss(was)
-			}
-			v.closedChanged = v.closedChanged || !present || now != was
+		s, _ := currentListing(v.dir) // maintain reports the error
+		sizes := s.sizes()
+		if s == v.checked && v.isUnchanged(sizes) {
+			return
 		}
-		v.adoptFiles()
+		for _, was := range v.differing(s.files, sizes) {
+			v.checkFile(was)
+		}
+		v.adoptFiles(s.files)
+		v.checked = s
+		v.checkedSizes = sizes
 	})
+}
+
+// isUnchanged reports whether the closed files have the sizes of the last check.
+func (v *inventory) isUnchanged(sizes []int64) bool {
+	closed := max(0, len(sizes)-1)
+	return slices.Equal(sizes[:closed], v.checkedSizes[:closed])
+}
+
+// differing returns the closed files that are not listed with their known name and size.
+func (v *inventory) differing(files []logFile, sizes []int64) (spans []fileSpan) {
+	for _, was := range v.closed {
+		i := fileWith(files, was.First)
+		if i == len(files) || files[i].name != was.File || sizes[i] != was.Size {
+			spans = append(spans, was)
+		}
+	}
+	return spans
+}
+
+func (v *inventory) checkFile(was fileSpan) {
+	now, present := was.find(v.dir)
+	v.closed[was.plain()] = now
+	if !present {
+		delete(v.closed, was.plain())
+		v.addFileLoss(was)
+	}
+	v.closedChanged = v.closedChanged || !present || now != was
 }
 
 // adoptFiles adds the closed files that are not known yet. It removes empty ones, which another
 // program has left in place of the originals, and which this process may be unable to open.
-func (v *inventory) adoptFiles() {
-	files, _ := listFiles(v.dir) // maintain reports the error
+func (v *inventory) adoptFiles(files []logFile) {
 	for i, f := range files[:max(0, len(files)-1)] {
 		if v.closed[f.plain()].File == f.name {
 			continue

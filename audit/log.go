@@ -461,6 +461,7 @@ func (l *Log) Close() error {
 			l.inventory.setOpen(false)
 		}
 		l.metrics.unregister(l.cfg.Registerer)
+		forgetListing(l.cfg.Dir)
 	})
 	return l.closeErr
 }

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sort"
 	"strings"
 	"time"
 )
@@ -160,13 +161,9 @@ func (r *Reader) open() error {
 		if err != nil {
 			return err
 		}
-		i := 0
+		i := fileWith(files, r.after.Seq)
 		if r.file.name != "" {
 			i = r.following(files)
-		} else {
-			for i+1 < len(files) && files[i+1].first <= r.after.Seq {
-				i++
-			}
 		}
 		if i == len(files) {
 			return io.EOF
@@ -180,12 +177,12 @@ func (r *Reader) open() error {
 
 // following returns the index of the first file after the current one.
 func (r *Reader) following(files []logFile) int {
-	for i, f := range files {
-		if f.plain() > r.file.plain() {
-			return i
-		}
-	}
-	return len(files)
+	return sort.Search(len(files), func(i int) bool { return files[i].plain() > r.file.plain() })
+}
+
+// fileWith returns the index of the last file that starts at or before a line, or 0.
+func fileWith(files []logFile, seq uint64) int {
+	return max(0, sort.Search(len(files), func(i int) bool { return files[i].first > seq })-1)
 }
 
 // enter starts reading a file.
@@ -257,7 +254,7 @@ func (r *Reader) dirChanged() (bool, error) {
 		return false, nil
 	}
 	r.listed = info.ModTime()
-	if time.Since(r.listed) < time.Second { // another change could get the same modification time
+	if time.Since(r.listed) < settleTime {
 		r.listed = time.Time{}
 	}
 	return true, nil

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
-	"path/filepath"
 	"syscall"
 	"time"
 
@@ -62,7 +60,7 @@ func (l *Log) maintainFiles() {
 // maintain runs one round of maintenance. Files are compressed before any are deleted because of
 // the size limit.
 func (l *Log) maintain() error {
-	if err := durable.RemoveTemporary(l.cfg.Dir); err != nil { // left by a process that was killed
+	if err := l.removeTemporary(); err != nil {
 		return err
 	}
 	if err := l.deleteOldest(l.expired); err != nil {
@@ -85,11 +83,20 @@ func (l *Log) maintain() error {
 	return errors.Join(compressing, merging, l.freeSpace())
 }
 
+// removeTemporary removes the unfinished files of a process that was killed.
+func (l *Log) removeTemporary() error {
+	s, err := currentListing(l.cfg.Dir)
+	if err != nil || !s.hasTemporary {
+		return err
+	}
+	return durable.RemoveTemporary(l.cfg.Dir)
+}
+
 // expired returns how many of the oldest files contain only records older than Keep.Age. It reads them,
 // because a clock that was behind may have given the next file too early a name.
-func (l *Log) expired(files []logFile) int {
-	n := min(l.outdated(files), expireAtOnce)
-	for i, f := range files[:n] {
+func (l *Log) expired(s *listing) int {
+	n := min(l.outdated(s.files), expireAtOnce)
+	for i, f := range s.files[:n] {
 		if f.first > l.dated {
 			l.dated, l.datedUntil = f.first, l.newestRecord(f)
 		}
@@ -141,20 +148,17 @@ func (l *Log) outdated(files []logFile) (n int) {
 }
 
 // excess returns how many of the oldest files must be deleted to satisfy Keep.Bytes.
-func (l *Log) excess(files []logFile) (n int) {
+func (l *Log) excess(s *listing) (n int) {
 	if l.cfg.Keep.Bytes <= 0 {
 		return 0
 	}
 	var sum int64
-	sizes := make([]int64, len(files))
-	for i, f := range files {
-		if info, err := os.Stat(filepath.Join(l.cfg.Dir, f.name)); err == nil { // an operator may remove files
-			sizes[i] = info.Size()
-			sum += sizes[i]
-		}
+	sizes := s.sizes()
+	for _, size := range sizes {
+		sum += max(0, size)
 	}
-	for n+untouched < len(files) && sum > l.cfg.Keep.Bytes {
-		sum -= sizes[n]
+	for n+untouched < len(sizes) && sum > l.cfg.Keep.Bytes {
+		sum -= max(0, sizes[n])
 		n++
 	}
 	return n
@@ -162,12 +166,13 @@ func (l *Log) excess(files []logFile) (n int) {
 
 // compressFiles compresses the files that are due.
 func (l *Log) compressFiles() error {
-	files, err := listFiles(l.cfg.Dir)
+	s, err := currentListing(l.cfg.Dir)
 	if err != nil {
 		return err
 	}
 	var failed error
-	short := l.cfg.Room(l.cfg.Dir).Below(50) || l.excess(files) > 0
+	files := s.files
+	short := l.cfg.Room(l.cfg.Dir).Below(50) || l.excess(s) > 0
 	for i, f := range files[:max(0, len(files)-untouched)] {
 		if f.compressed || !short && l.cfg.Now().Sub(files[i+1].created) < plainFor {
 			continue
@@ -184,13 +189,18 @@ func (l *Log) compressFiles() error {
 }
 
 // deleteOldest deletes as many of the oldest files as count returns, except for held ones.
-func (l *Log) deleteOldest(count func(files []logFile) int) error {
-	files, err := listFiles(l.cfg.Dir)
+func (l *Log) deleteOldest(count func(*listing) int) error {
+	s, err := currentListing(l.cfg.Dir)
+	if err != nil || l.deletable(s, count) == 0 {
+		return err
+	}
+	s, err = readListing(l.cfg.Dir) // a deletion must not rest on a cached size
 	if err != nil {
 		return err
 	}
-	n := min(count(files), l.unheld(files))
+	files, n := s.files, l.deletable(s, count)
 	if n == 0 {
+		forgetListing(l.cfg.Dir)
 		return nil
 	}
 	if !l.cfg.mirror {
@@ -205,6 +215,14 @@ func (l *Log) deleteOldest(count func(files []logFile) int) error {
 	}
 	l.cfg.Logger.Info("audit: the oldest records were deleted", "dir", l.cfg.Dir, "files", n, "from", files[0].first, "to", files[n].first-1)
 	return nil
+}
+
+func (l *Log) deletable(s *listing, count func(*listing) int) int {
+	n := count(s)
+	if n == 0 {
+		return 0
+	}
+	return min(n, l.unheld(s.files))
 }
 
 // recordStart durably writes the retention record, which says that the log now starts with the file

@@ -64,7 +64,7 @@ func TestRecordsOutliveAnEarlyNameOfTheNextFile(t *testing.T) {
 		}
 	}
 	for _, want := range []int{1, 1, 2} {
-		if got := l.expired(files); got != want {
+		if got := l.expired(&listing{files: files}); got != want {
 			t.Errorf("on %v, %d files are deleted, want %d", now, got, want)
 		}
 		now = now.Add(15 * day)

@@ -61,7 +61,7 @@ func VerifyAfter(dir string, marks ...Mark) (sum Summary, err error) {
 }
 
 func verify(dir string, marks []Mark) (Summary, error) {
-	files, err := listFiles(dir)
+	files, err := readFiles(dir)
 	if err == nil && len(files) == 0 && slices.ContainsFunc(marks, func(m Mark) bool { return m.Seq > 0 }) {
 		err = &BreakError{File: dir, Reason: errCut}
 	}

@@ -40,7 +40,7 @@ func (x *Index) Suspect(log string, line uint64) {
 }
 
 // CheckFileEnds lets Index.Gaps find the files that were deleted or truncated before the index was opened.
-// It reads the last line of each closed file, once for each log.
+// It reads the end of each closed file, once for each log.
 func (x *Index) CheckFileEnds(ctx context.Context, logs []Log) {
 	for _, log := range logs {
 		if l := x.log(log.Name); l != nil {
@@ -50,10 +50,9 @@ func (x *Index) CheckFileEnds(ctx context.Context, logs []Log) {
 }
 
 func (l *logIndex) checkFileEnds(ctx context.Context) {
-	starts, _ := audit.FileStarts(l.Dir) // the log's follower reports the error
-	for i := 1; i < len(starts) && ctx.Err() == nil; i++ {
-		if !hasLine(l.Dir, starts[i]-1) {
-			l.suspect(starts[i] - 1)
+	for line := range audit.UnconfirmedEnds(ctx, l.Dir) {
+		if !hasLine(l.Dir, line) {
+			l.suspect(line)
 		}
 	}
 }
@@ -132,10 +131,8 @@ func (l *logIndex) updateSuspects() {
 	l.suspects.mu.Lock()
 	previous := l.suspects.starts
 	l.suspects.mu.Unlock()
-	for _, line := range previous {
-		if _, exists := slices.BinarySearch(starts, line); !exists && line > starts[0] && !hasLine(l.Dir, line) {
-			l.suspect(line)
-		}
+	if !slices.Equal(previous, starts) {
+		l.suspectRemoved(previous, starts)
 	}
 	l.suspects.mu.Lock()
 	l.suspects.starts = starts
@@ -143,6 +140,15 @@ func (l *logIndex) updateSuspects() {
 	for line := range l.suspectedLines() {
 		if line < starts[0] {
 			l.clearSuspect(line)
+		}
+	}
+}
+
+// suspectRemoved adds the first lines of the files that have disappeared, other than the oldest ones.
+func (l *logIndex) suspectRemoved(previous, starts []uint64) {
+	for _, line := range previous {
+		if _, exists := slices.BinarySearch(starts, line); !exists && line > starts[0] && !hasLine(l.Dir, line) {
+			l.suspect(line)
 		}
 	}
 }

@@ -170,6 +170,7 @@ func (l *Logs) diskNearlyFull() bool { return l.cfg.Room(l.cfg.Dir).Under(volume
 // remove deletes a copy.
 func (l *Logs) remove(name string) {
 	l.changeContact(name, func(c *contact) { c.current = time.Time{} })
+	delete(l.newestFiles, name)
 	err := l.closeCopy(name)
 	if err = errors.Join(err, os.RemoveAll(l.path(name))); err != nil {
 		l.cfg.Logger.Warn("audit: removing a copy of another node's log", "dir", l.path(name), "err", err)
@@ -180,13 +181,31 @@ func (l *Logs) remove(name string) {
 
 // written returns when a copy was last written, or the current time if that is unknown.
 func (l *Logs) written(name string) time.Time {
-	files, err := filepath.Glob(filepath.Join(l.path(name), "audit-*"))
-	if err != nil || len(files) == 0 {
-		return l.cfg.Now()
-	}
-	info, err := os.Stat(slices.Max(files))
+	info, err := os.Stat(l.newestFile(name))
 	if err != nil {
+		delete(l.newestFiles, name)
 		return l.cfg.Now()
 	}
 	return info.ModTime()
+}
+
+// A newestFile is the last file of a copy, as long as the copy has the same head.
+type newestFile struct {
+	head audit.Mark
+	path string
+}
+
+// newestFile returns the path of a copy's last file, or "". It lists the files only if the copy has changed.
+func (l *Logs) newestFile(name string) string {
+	head := l.head(name)
+	if known, ok := l.newestFiles[name]; ok && known.head == head {
+		return known.path
+	}
+	files, _ := filepath.Glob(filepath.Join(l.path(name), "audit-*")) // an odd directory name finds none
+	if len(files) == 0 {
+		return ""
+	}
+	path := slices.Max(files)
+	l.newestFiles[name] = newestFile{head, path}
+	return path
 }

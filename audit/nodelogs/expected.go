@@ -18,13 +18,14 @@ func (l *Logs) IsExpectedGap(node string, first, last uint64, ended time.Time) b
 	if l.cfg.RetentionTime().Sub(ended) >= l.cfg.Keep.Age {
 		return true
 	}
-	var size int64
+	var size float64
 	precedesCopy := false
 	for _, name := range l.names() {
 		if !strings.HasPrefix(name, node) {
 			continue
 		}
-		size += dirSize(l.path(name))
+		stored, _ := audit.ForecastSize(l.path(name), l.cfg.Keep, l.cfg.Now()) // the copy's maintenance reports the error
+		size += stored.Size
 		if oldest, _, _ := audit.Extent(l.path(name)); oldest != last+1 {
 			continue
 		}
@@ -34,16 +35,6 @@ func (l *Logs) IsExpectedGap(node string, first, last uint64, ended time.Time) b
 		precedesCopy = true
 	}
 	// Files can shrink after a deletion, when they are compressed or merged.
-	nearLimit := l.cfg.Keep.Bytes > 0 && 2*size+largestFile > l.cfg.Keep.Bytes
+	nearLimit := l.cfg.Keep.Bytes > 0 && 2*size+largestFile > float64(l.cfg.Keep.Bytes)
 	return precedesCopy && nearLimit
-}
-
-func dirSize(dir string) (size int64) {
-	entries, _ := os.ReadDir(dir) // the copy's maintenance reports the error
-	for _, entry := range entries {
-		if info, err := entry.Info(); err == nil {
-			size += info.Size()
-		}
-	}
-	return size
 }

@@ -70,6 +70,8 @@ type Logs struct {
 	contactsMu sync.Mutex
 	contacts   map[string]contact // guarded by contactsMu; by member
 
+	newestFiles map[string]newestFile // owned by exchange; by the name of the copy
+
 	feeds feeds
 	codec *codec
 }
@@ -104,7 +106,7 @@ func Open(cfg Config) (*Logs, error) {
 	if cfg.Blocks == nil {
 		cfg.Blocks = func() bool { return false }
 	}
-	l := &Logs{cfg: cfg, copies: map[string]*audit.Mirror{}, contacts: map[string]contact{}}
+	l := &Logs{cfg: cfg, copies: map[string]*audit.Mirror{}, contacts: map[string]contact{}, newestFiles: map[string]newestFile{}}
 	var err error
 	if l.codec, err = newCodec(); err != nil {
 		return nil, err

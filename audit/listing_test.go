@@ -1,0 +1,212 @@
+package audit_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kmsd/kmsd/audit"
+)
+
+// longAgo is before the start of virtual time.
+var longAgo = time.Date(1999, 1, 1, 0, 0, 0, 0, time.UTC)
+
+// cache makes a directory look unchanged for a long time, and has its listing and sizes cached.
+func cache(t *testing.T, dir string) {
+	t.Helper()
+	noError(t, os.Chtimes(dir, longAgo, longAgo))
+	_, err := audit.ForecastSize(dir, audit.Keep{}, time.Now())
+	noError(t, err)
+	if !audit.HasCachedListing(dir) {
+		t.Fatal("the listing is not cached")
+	}
+}
+
+// look lets an open log maintain its files.
+func look(after time.Duration) {
+	time.Sleep(after)
+	synctest.Wait()
+}
+
+// compressedLog returns an open log with 20 records in 10 files, of which 8 are compressed, and their paths.
+func compressedLog(t *testing.T, cfg audit.Config) (*audit.Log, []string) {
+	t.Helper()
+	cfg.Room = quiet(cfg.Dir, true).Room
+	l := open(t, cfg)
+	appendRecords(t, l, 0, 20)
+	look(oneLook)
+	paths, _ := filepath.Glob(filepath.Join(cfg.Dir, "audit-*.gz"))
+	if len(paths) != 8 {
+		t.Fatalf("%d files are compressed, want 8", len(paths))
+	}
+	cache(t, cfg.Dir)
+	look(oneLook)
+	return l, paths
+}
+
+func TestRecentlyChangedDirectoryIsNotCached(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		noError(t, os.Chtimes(dir, time.Now(), time.Now()))
+		for _, want := range []bool{false, false, true} {
+			_, _, err := audit.Extent(dir)
+			if got := audit.HasCachedListing(dir); got != want || err != nil {
+				t.Errorf("at %v, cached is %v, %v", time.Now(), got, err)
+			}
+			time.Sleep(500 * time.Millisecond)
+		}
+	})
+}
+
+// Replication, delivery and the index all use a Reader.
+func TestCachedListingHidesNothingFromReaders(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	l := open(t, quiet(dir, false))
+	appendRecords(t, l, 0, 6)
+	cache(t, dir)
+	following := audit.NewReader(dir, 0)
+	defer following.Close()
+	wantRead(t, following, numbered(0, 6))
+
+	appendRecords(t, l, 6, 10)
+	wantRead(t, following, numbered(6, 10))
+
+	paths := files(t, dir)
+	cache(t, dir)
+	noError(t, os.Remove(paths[0]))
+	if oldest, newest, err := audit.Extent(dir); oldest != 3 || newest != 9 {
+		t.Errorf("the files start at %d to %d, %v, want 3 to 9", oldest, newest, err)
+	}
+
+	cache(t, dir)
+	noError(t, os.Truncate(paths[2], 0))
+	again := audit.NewReader(dir, 0)
+	defer again.Close()
+	wantRead(t, again, "0>3 "+numbered(2, 4)+" 4>7 "+numbered(6, 10))
+}
+
+func TestCachedListingHidesNothingFromVerification(t *testing.T) {
+	t.Parallel()
+	for name, change := range map[string]func(path string) error{
+		"removed": os.Remove,
+		"damaged": func(path string) error { return os.Truncate(path, 100) },
+		"new": func(path string) error {
+			return os.Link(path, filepath.Join(filepath.Dir(path), "audit-00000000000000000099-20300101T000000Z.jsonl"))
+		},
+	} {
+		dir := newLog(t, 10, twoAFile)
+		cache(t, dir)
+		verify(t, dir, 10)
+		noError(t, change(files(t, dir)[2]), os.Chtimes(dir, longAgo, longAgo))
+		wantBroken(t, dir, name)
+		if bad, _ := audit.CheckFiles(t.Context(), dir); name != "removed" && len(bad) != 1 {
+			t.Errorf("%s: CheckFiles reports %v", name, bad)
+		}
+	}
+}
+
+// A program such as rsync restores the directory's modification time.
+func TestCachedListingNoticesAChangeWithTheOldTime(t *testing.T) {
+	t.Parallel()
+	dir := newLog(t, 10, twoAFile)
+	cache(t, dir)
+	noError(t, os.Remove(files(t, dir)[0]))
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); { // until the file system's clock ticks
+		noError(t, os.Chtimes(dir, longAgo, longAgo))
+		if oldest, _, _ := audit.Extent(dir); oldest == 3 {
+			return
+		}
+	}
+	t.Error("the removed file is still listed")
+}
+
+func TestCachedListingHidesNoMissingFile(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cfg := tracked(t)
+		l, compressed := compressedLog(t, cfg)
+		noError(t, os.Truncate(files(t, cfg.Dir)[0], 100))
+		look(oneLook)
+		wantMissing(t, l, "[17-18]")
+
+		noError(t, os.Truncate(compressed[3], 10))
+		look(10*time.Minute + oneLook)
+		wantMissing(t, l, "[7-8][17-18]")
+
+		noError(t, os.Remove(compressed[1]))
+		look(oneLook)
+		wantMissing(t, l, "[3-4][7-8][17-18]")
+	})
+}
+
+// limitedCopy returns an open copy with six files, which is less than a file below its size limit.
+func limitedCopy(t *testing.T, all [][]byte) (*audit.Mirror, string) {
+	t.Helper()
+	dir := blockCopy(t, 1, all[:12]...)
+	stored, err := audit.ForecastSize(dir, audit.Keep{}, time.Now())
+	noError(t, err)
+	cfg := quiet(dir, false)
+	cfg.MaxFileBytes = 1
+	cfg.Keep.Bytes = int64(stored.Size) + 100
+	m := openMirror(t, cfg)
+	cache(t, dir)
+	look(oneLook)
+	return m, dir
+}
+
+func TestCachedListingHidesNothingFromRetention(t *testing.T) {
+	t.Parallel()
+	all := lines(t, newLog(t, 14, 0))
+	grow := func(path string) error { return os.Truncate(path, int64(len(read(t, path))+200)) }
+	for name, tt := range map[string]struct {
+		change func(t *testing.T, m *audit.Mirror, paths []string)
+		oldest uint64
+	}{
+		"unchanged":  {func(*testing.T, *audit.Mirror, []string) {}, 1},
+		"new file":   {func(t *testing.T, m *audit.Mirror, _ []string) { mirrorBlocks(t, m, 2, all[12:]...) }, 3},
+		"grown file": {func(t *testing.T, _ *audit.Mirror, paths []string) { noError(t, grow(paths[5])) }, 3},
+		"grown and removed": {func(t *testing.T, _ *audit.Mirror, paths []string) {
+			noError(t, grow(paths[5]), os.Remove(paths[2]))
+		}, 1},
+		"grown and truncated": {func(t *testing.T, _ *audit.Mirror, paths []string) {
+			noError(t, grow(paths[5]), os.Truncate(paths[2], 1))
+		}, 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m, dir := limitedCopy(t, all)
+			tt.change(t, m, blockFiles(t, dir))
+			look(oneLook)
+			if got := filepath.Base(blockFiles(t, dir)[0])[:26]; got != fmt.Sprintf("audit-%020d", tt.oldest) {
+				t.Errorf("%s: the oldest file is %s, want that of line %d", name, got, tt.oldest)
+			}
+		})
+	}
+}
+
+func TestUnconfirmedEnds(t *testing.T) {
+	t.Parallel()
+	dir := blockCopy(t, 2500, lines(t, newLog(t, 60, 0))...)
+	paths := blockFiles(t, dir)
+	starts, err := audit.FileStarts(dir)
+	noError(t, err)
+	cache(t, dir)
+	if got := slices.Collect(audit.UnconfirmedEnds(t.Context(), dir)); got != nil || len(paths) < 7 {
+		t.Fatalf("%d intact files have the unconfirmed ends %v", len(paths), got)
+	}
+	truncated, damaged := read(t, paths[0]), read(t, paths[1])
+	damaged[len(damaged)-1]++
+	write(t, paths[0], truncated[:len(truncated)-1])
+	write(t, paths[1], damaged)
+	write(t, paths[2], nil)
+	noError(t, os.Remove(paths[5]))
+	want := []uint64{starts[1] - 1, starts[2] - 1, starts[3] - 1, starts[6] - 1}
+	if got := slices.Collect(audit.UnconfirmedEnds(t.Context(), dir)); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
