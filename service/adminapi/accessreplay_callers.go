@@ -15,9 +15,11 @@ import (
 )
 
 const (
-	// callerReplayTime limits a replay by caller, once the callers are known.
-	callerReplayTime = time.Second
-	maxUnchecked     = 200
+	// lastCallsTime limits the replay of one call of each group, which decides most policies.
+	// otherCallsTime limits the replay of the remaining calls, which rarely ends on a busy key.
+	lastCallsTime  = 5 * time.Second
+	otherCallsTime = time.Second
+	maxUnchecked   = 200
 )
 
 // A replayGroup is a group of calls, and the progress of its replay.
@@ -106,17 +108,19 @@ func compareSuccess(a, b *replayGroup) int {
 // replayGroups replays the last call of each group, and then the other calls of the groups that this
 // has not decided, the smallest group first.
 func replayGroups(ctx context.Context, replay *service.Replay, groups []*replayGroup) error {
-	ctx, cancel := context.WithTimeout(ctx, callerReplayTime)
+	lastCalls, cancel := context.WithTimeout(ctx, lastCallsTime)
 	defer cancel()
 	sortRareFirst(groups)
 	for _, g := range groups {
-		if err := g.replayLast(ctx, replay); err != nil {
+		if err := g.replayLast(lastCalls, replay); err != nil {
 			return err
 		}
 	}
+	otherCalls, cancel := context.WithTimeout(ctx, otherCallsTime)
+	defer cancel()
 	slices.SortStableFunc(groups, compareCalls)
 	for _, g := range groups {
-		if err := g.replayOthers(ctx, replay); err != nil {
+		if err := g.replayOthers(otherCalls, replay); err != nil {
 			return err
 		}
 	}

@@ -256,7 +256,7 @@ func slowEncrypt(delay time.Duration) *service.Row {
 	}.Row()
 }
 
-// The time suffices for four records: each caller's last one, the rest of the rare caller's, and one more.
+// The time suffices for four records after each caller's last one: the rest of the rare caller's, and three more.
 func TestReplayByCallerStopsAfterOneSecond(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -268,13 +268,34 @@ func TestReplayByCallerStopsAfterOneSecond(t *testing.T) {
 				s.MustAs(t, user, "Encrypt", encryptWith(key, obj{name: fmt.Sprint(i)}))
 			}
 		}
-		s.Service = s.NewServiceWith(func(cfg *service.Config) {
-			at := slices.IndexFunc(cfg.Rows, func(op *service.Row) bool { return op.Service == "kms" && op.Name == "Encrypt" })
-			cfg.Rows[at] = slowEncrypt(300 * time.Millisecond)
-		})
+		slowDownReplays(s)
 		byAddress := keyStatement("Deny", "*", "kms:Encrypt", `{"IpAddress":{"aws:SourceIp":"203.0.113.99"}}`)
 		got := replayByCaller(t, s, testkit.Other, key, delegation, byAddress)
-		wantSame(t, []int{got.Calls, got.Unchanged, got.UncheckedCalls}, []int{4, 4, 7})
-		wantSame(t, got.Unchecked, []admin.UncheckedCaller{{Principal: tenantIAM + "user/web", Operation: "Encrypt", Checked: 2, Calls: 9}})
+		wantSame(t, []int{got.Calls, got.Unchanged, got.UncheckedCalls}, []int{6, 6, 5})
+		wantSame(t, got.Unchecked, []admin.UncheckedCaller{{Principal: tenantIAM + "user/web", Operation: "Encrypt", Checked: 4, Calls: 9}})
+	})
+}
+
+// Five seconds suffice for the last calls of 17 callers.
+func TestReplayByCallerHasFiveSecondsForLastCalls(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := start(t)
+		key := tenantKey(t, s, delegation)
+		for i := range 20 {
+			user, _ := s.NewUser(t, tenant, fmt.Sprint("/app-", i), everything)
+			s.MustAs(t, user, "Encrypt", encryptWith(key, obj{"app": fmt.Sprint(i)}))
+		}
+		slowDownReplays(s)
+		byAddress := keyStatement("Deny", "*", "kms:Encrypt", `{"IpAddress":{"aws:SourceIp":"203.0.113.99"}}`)
+		got := replayByCaller(t, s, testkit.Other, key, delegation, byAddress)
+		wantSame(t, []int{got.Calls, got.UncheckedCalls}, []int{17, 3})
+	})
+}
+
+func slowDownReplays(s *testkit.Solo) {
+	s.Service = s.NewServiceWith(func(cfg *service.Config) {
+		at := slices.IndexFunc(cfg.Rows, func(op *service.Row) bool { return op.Service == "kms" && op.Name == "Encrypt" })
+		cfg.Rows[at] = slowEncrypt(300 * time.Millisecond)
 	})
 }
