@@ -17,7 +17,7 @@ CHECKS ?=
 # Tests have CI's build flags, so that both use the same compiled packages.
 TESTENV = . ./.ci/env &&
 
-.PHONY: build build-fips man release test check lint generate clients console console-test console-screenshots bench bench-server bench-report bench-scale bench-failover bench-sites drill docker-test kubelet-test scale simulate fuzz mutation vulncheck ci slow release-check
+.PHONY: build build-fips man release test check lint generate clients console console-test console-screenshots bench bench-server bench-report bench-scale bench-aged bench-failover bench-sites drill docker-test kubelet-test scale simulate fuzz mutation vulncheck ci slow release-check
 
 build: # a static binary, bin/kmsd, and bin/kmsd-pkcs11 for HSMs
 	mkdir -p bin
@@ -81,6 +81,9 @@ bench-report: # the main figures of docs/design/performance.md, and its chart: n
 
 bench-scale: build # how memory, start, rates and joins grow with the number of keys
 	$(GO) run ./bench/scale $(BENCHFLAGS)
+
+bench-aged: build # what a synthetic year of use costs a node; BENCHFLAGS=-help tells more
+	$(GO) run ./bench/aged $(BENCHFLAGS)
 
 bench-failover: # ten kills of the leader: gaps of reads, outage of writes, and what leases cost
 	cd test/integration && $(GO) test -count=1 -timeout 15m -tags failover -run '^TestFailover$$'

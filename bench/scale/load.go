@@ -1,101 +1,23 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
-	"errors"
-	"fmt"
-	"io"
 	"math"
-	"net/http"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-
-	"github.com/kmsd/kmsd/internal/test/testsign"
+	"github.com/kmsd/kmsd/bench/internal/node"
 )
 
-// A client calls one node as the benchmark's user.
-type client struct {
-	http *http.Client
-	url  string
-}
-
-func newClient(n *node) (*client, error) {
-	ca, err := os.ReadFile(n.authority())
-	if err != nil {
-		return nil, err
-	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(ca) {
-		return nil, errors.New("the API's authority has no certificate")
-	}
-	return &client{
-		http: &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool}, MaxIdleConnsPerHost: 64}},
-		url:  "https://" + n.api + "/",
-	}, nil
-}
-
-// A call is a signed request, which stays valid for a few minutes.
-type call struct {
-	header http.Header
-	body   []byte
-}
-
-func (c *client) sign(operation, body string) (call, error) {
-	req, err := http.NewRequest(http.MethodPost, c.url, nil)
-	if err != nil {
-		return call{}, err
-	}
-	req.Header.Set("Content-Type", "application/x-amz-json-1.1")
-	req.Header.Set("X-Amz-Target", "TrentService."+operation)
-	err = testsign.Sign(req, body, aws.Credentials{AccessKeyID: accessKeyID, SecretAccessKey: secretAccessKey}, "kms", region, time.Now())
-	return call{req.Header, []byte(body)}, err
-}
-
-// do sends a call and returns the response body.
-func (c *client) do(call call) ([]byte, error) {
-	req, err := http.NewRequest(http.MethodPost, c.url, bytes.NewReader(call.body))
-	if err != nil {
-		return nil, err
-	}
-	req.Header = call.header
-	resp, err := c.http.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close() //nolint:errcheck // it is read
-	text, err := io.ReadAll(resp.Body)
-	if err == nil && resp.StatusCode != http.StatusOK {
-		err = fmt.Errorf("%s: %s", resp.Status, text)
-	}
-	return text, err
-}
-
-// encryptOnce makes one Encrypt call.
-func (c *client) encryptOnce() error {
-	call, err := c.sign("Encrypt", encryption(0))
-	if err == nil {
-		_, err = c.do(call)
-	}
-	return err
-}
-
-// encryption returns an Encrypt request for the i-th key of the first account.
-func encryption(i int) string {
-	return fmt.Sprintf(`{"KeyId":%q,"Plaintext":"MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="}`, keyID(i*accounts))
-}
+// A client puts load on one node.
+type client struct{ *node.Client }
 
 // encryptions returns Encrypt requests for the given number of keys, all in the first account.
-func (c *client) encryptions(keys int) (calls []call, err error) {
+func (c client) encryptions(keys int) (calls []node.Call, err error) {
 	for i := range keys {
-		call, err := c.sign("Encrypt", encryption(i))
+		call, err := c.Sign("Encrypt", node.Encryption(i))
 		if err != nil {
 			return nil, err
 		}
@@ -123,12 +45,12 @@ func (l *load) quantile(q float64) time.Duration {
 }
 
 // run sends the calls round-robin over the given number of connections until ctx is done.
-func (c *client) run(ctx context.Context, connections int, calls []call) *load {
+func (c client) run(ctx context.Context, connections int, calls []node.Call) *load {
 	return c.runSome(ctx, connections, calls, math.MaxInt64)
 }
 
 // runSome is like run, but limits the number of calls.
-func (c *client) runSome(ctx context.Context, connections int, calls []call, most int64) *load {
+func (c client) runSome(ctx context.Context, connections int, calls []node.Call, most int64) *load {
 	var sent atomic.Int64
 	var mu sync.Mutex
 	var wg sync.WaitGroup
@@ -140,7 +62,7 @@ func (c *client) runSome(ctx context.Context, connections int, calls []call, mos
 			var last error
 			for n := i; ctx.Err() == nil && sent.Add(1) <= most; n++ {
 				began := time.Now()
-				if _, err := c.do(calls[n%len(calls)]); err != nil {
+				if _, err := c.Do(calls[n%len(calls)]); err != nil {
 					failed, last = failed+1, err
 					continue
 				}
@@ -161,7 +83,7 @@ func (c *client) runSome(ctx context.Context, connections int, calls []call, mos
 }
 
 // runFor is like run, but stops after d.
-func (c *client) runFor(d time.Duration, connections int, calls []call) *load {
+func (c client) runFor(d time.Duration, connections int, calls []node.Call) *load {
 	ctx, cancel := context.WithTimeout(context.Background(), d)
 	defer cancel()
 	return c.run(ctx, connections, calls)
@@ -169,9 +91,9 @@ func (c *client) runFor(d time.Duration, connections int, calls []call) *load {
 
 // encryptUntil encrypts over one connection until ctx is done. It works for any duration, although
 // a signature is only valid for five minutes.
-func (c *client) encryptUntil(ctx context.Context) (failed int, last error) {
+func (c client) encryptUntil(ctx context.Context) (failed int, last error) {
 	for ctx.Err() == nil {
-		calls, err := c.encryptions(compared / accounts)
+		calls, err := c.encryptions(compared / node.Accounts)
 		if err != nil {
 			return failed, err
 		}

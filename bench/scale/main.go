@@ -14,6 +14,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/kmsd/kmsd/bench/internal/node"
 )
 
 func main() {
@@ -41,8 +43,8 @@ func run(ctx context.Context, program, parent, picture string, sizes []string) (
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, small.stop()) }()
-	if _, err := small.answer(ctx); err != nil {
+	defer func() { err = errors.Join(err, small.Stop()) }()
+	if _, err := small.Start(ctx); err != nil {
 		return err
 	}
 	fmt.Println(tableHead())
@@ -67,19 +69,19 @@ func run(ctx context.Context, program, parent, picture string, sizes []string) (
 
 // found creates a cluster's first node with the given number of keys. It measures the memory that
 // the state uses and the duration of the node's first snapshot.
-func found(ctx context.Context, program, dir string, keys int) (*node, figures, error) {
+func found(ctx context.Context, program, dir string, keys int) (*node.Node, figures, error) {
 	f, before := figures{keys: keys}, liveHeap()
-	n, err := newNode(program, dir)
+	n, err := node.New(program, dir)
 	if err != nil {
 		return nil, f, err
 	}
-	state, keyring, err := build(keys)
+	state, keyring, err := node.Build(keys)
 	if err != nil {
 		return nil, f, err
 	}
 	f.heap = (liveHeap() - before) / 1e6
 	began := time.Now()
-	err = write(ctx, n, state, keyring)
+	err = n.Write(ctx, state, keyring)
 	f.snapshot = time.Since(began).Seconds()
 	return n, f, err
 }

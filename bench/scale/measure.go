@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
+	"github.com/kmsd/kmsd/bench/internal/node"
 )
 
 const (
@@ -29,60 +29,45 @@ const (
 
 // measure returns the figures for one state. If whole is set, it also waits for an automatic
 // snapshot, which takes minutes, and logs the read latency during it.
-func measure(ctx context.Context, small *node, program, dir string, keys int, whole bool) (f figures, err error) {
+func measure(ctx context.Context, small *node.Node, program, dir string, keys int, whole bool) (f figures, err error) {
 	n, f, err := found(ctx, program, dir, keys)
 	if err != nil {
 		return f, err
 	}
 	debug.FreeOSMemory() // release the state that was just written
-	defer func() { err = errors.Join(err, n.stop(), os.RemoveAll(dir)) }()
-	if _, err := n.answer(ctx); err != nil { // the first start creates files
+	defer func() { err = errors.Join(err, n.Stop(), os.RemoveAll(dir)) }()
+	if _, err := n.Start(ctx); err != nil { // the first start creates files
 		return f, err
 	}
-	if err := n.stop(); err != nil {
+	if err := n.Stop(); err != nil {
 		return f, err
 	}
-	start, err := n.answer(ctx)
+	start, err := n.Start(ctx)
 	if err != nil {
 		return f, err
 	}
-	f.start, f.effort = start.Seconds(), n.processor().Seconds()
-	if f.encrypt, err = n.compare(small, keys); err != nil {
+	f.start, f.effort = start.Seconds(), n.CPUTime().Seconds()
+	if f.encrypt, err = compare(n, small, keys); err != nil {
 		return f, err
 	}
-	lists, err := n.list()
+	lists, err := list(n)
 	if err != nil {
 		return f, err
 	}
 	f.list = milliseconds(lists)
 	if whole {
-		reads, err := n.readDuringSnapshot(ctx)
+		reads, err := readDuringSnapshot(ctx, n)
 		if err != nil {
 			return f, err
 		}
 		log.Printf("%d keys: 99.9 %% of reads while a snapshot was written (and before) took up to %s", keys, reads)
 	}
-	joined, err := n.grow(ctx, dir)
-	f.join, f.resident = joined.Seconds(), float64(n.mostResident())/1e6
+	joined, err := grow(ctx, n, dir)
+	f.join, f.resident = joined.Seconds(), float64(n.PeakResident())/1e6
 	return f, err
 }
 
 func milliseconds(d time.Duration) float64 { return d.Seconds() * 1000 }
-
-// answer starts the node and returns the time until its first response.
-func (n *node) answer(ctx context.Context) (time.Duration, error) {
-	began := time.Now()
-	if err := n.start(); err != nil {
-		return 0, err
-	}
-	c, err := newClient(n)
-	if err != nil {
-		return 0, err
-	}
-	n.client = c
-	err = launcher.Await(ctx, startLimit, 10*time.Millisecond, c.encryptOnce, n.process)
-	return time.Since(began), err
-}
 
 // compare returns the node's Encrypt throughput relative to another node's. In each round the nodes
 // run one after the other, and the order alternates. Both use the same number of keys. An extra
@@ -90,17 +75,17 @@ func (n *node) answer(ctx context.Context) (time.Duration, error) {
 //
 // All calls count, and the turns get longer as the state grows. A large heap is rarely collected,
 // so a median of short turns would omit the cost of garbage collection.
-func (n *node) compare(other *node, keys int) (float64, error) {
+func compare(n, other *node.Node, keys int) (float64, error) {
 	var sums [2]float64
 	for round := range 1 + rounds {
 		for turn := range 2 {
 			i := (round + turn) % 2
-			of := []*node{other, n}[i]
-			calls, err := of.client.encryptions(compared / accounts)
+			of := []*node.Node{other, n}[i]
+			calls, err := (client{of.Client}).encryptions(compared / node.Accounts)
 			if err != nil {
 				return 0, err
 			}
-			l := of.client.runFor(max(roundTime, time.Duration(keys)*turnForKey), connections, calls)
+			l := (client{of.Client}).runFor(max(roundTime, time.Duration(keys)*turnForKey), connections, calls)
 			if l.failed > 0 {
 				return 0, l.err
 			}
@@ -113,15 +98,15 @@ func (n *node) compare(other *node, keys int) (float64, error) {
 }
 
 // list returns the median latency of ListKeys over the first pages.
-func (n *node) list() (time.Duration, error) {
+func list(n *node.Node) (time.Duration, error) {
 	var took []time.Duration
 	for body := `{"Limit":100}`; len(took) < 50; {
-		call, err := n.client.sign("ListKeys", body)
+		call, err := n.Client.Sign("ListKeys", body)
 		if err != nil {
 			return 0, err
 		}
 		began := time.Now()
-		text, err := n.client.do(call)
+		text, err := n.Client.Do(call)
 		if err != nil {
 			return 0, err
 		}
@@ -140,21 +125,21 @@ func (n *node) list() (time.Duration, error) {
 
 // readDuringSnapshot returns the 99.9th percentile of read latency during a snapshot and just
 // before it.
-func (n *node) readDuringSnapshot(ctx context.Context) (string, error) {
-	create, err := n.client.sign("CreateKey", "{}")
+func readDuringSnapshot(ctx context.Context, n *node.Node) (string, error) {
+	create, err := n.Client.Sign("CreateKey", "{}")
 	if err != nil {
 		return "", err
 	}
-	if l := n.client.runSome(ctx, connections, []call{create}, written); l.failed > 0 {
+	if l := (client{n.Client}).runSome(ctx, connections, []node.Call{create}, written); l.failed > 0 {
 		return "", l.err
 	}
-	calls, err := n.client.encryptions(compared / accounts)
+	calls, err := (client{n.Client}).encryptions(compared / node.Accounts)
 	if err != nil {
 		return "", err
 	}
-	before := n.client.runFor(roundTime, 1, calls)
+	before := (client{n.Client}).runFor(roundTime, 1, calls)
 	limit := time.Now().Add(snapshotLimit)
-	for !n.writesSnapshot() {
+	for !writesSnapshot(n) {
 		if time.Now().After(limit) {
 			return "", errors.New("the node has not written a snapshot")
 		}
@@ -163,11 +148,11 @@ func (n *node) readDuringSnapshot(ctx context.Context) (string, error) {
 	reading, written := context.WithCancel(ctx)
 	go func() {
 		defer written()
-		for n.writesSnapshot() && time.Now().Before(limit) {
+		for writesSnapshot(n) && time.Now().Before(limit) {
 			time.Sleep(time.Millisecond)
 		}
 	}()
-	during := n.client.run(reading, 1, calls)
+	during := (client{n.Client}).run(reading, 1, calls)
 	if l := max(before.failed, during.failed); l > 0 {
 		return "", errors.Join(before.err, during.err)
 	}
@@ -175,43 +160,43 @@ func (n *node) readDuringSnapshot(ctx context.Context) (string, error) {
 }
 
 // writesSnapshot reports whether there is an unfinished snapshot.
-func (n *node) writesSnapshot() bool {
-	found, _ := filepath.Glob(filepath.Join(n.data, "raft", "snapshots", "*.tmp")) // the pattern is valid
+func writesSnapshot(n *node.Node) bool {
+	found, _ := filepath.Glob(filepath.Join(n.Data, "raft", "snapshots", "*.tmp")) // the pattern is valid
 	return len(found) > 0
 }
 
 // grow extends the cluster to four nodes while a client keeps reading. It returns the time from the
 // last node's join command to its first response.
-func (n *node) grow(ctx context.Context, dir string) (took time.Duration, err error) {
+func grow(ctx context.Context, n *node.Node, dir string) (took time.Duration, err error) {
 	reading, enough := context.WithCancel(ctx)
 	done := make(chan error)
 	go func() {
-		failed, last := n.client.encryptUntil(reading)
+		failed, last := (client{n.Client}).encryptUntil(reading)
 		if last != nil {
 			last = fmt.Errorf("%d reads failed meanwhile: %w", failed, last)
 		}
 		done <- last
 	}()
-	var others []*node
+	var others []*node.Node
 	defer func() {
 		enough()
 		err = errors.Join(err, <-done)
 		for _, other := range others {
-			err = errors.Join(err, other.stop())
+			err = errors.Join(err, other.Stop())
 		}
 	}()
 	for i := range 3 {
-		other, err := newNode(n.program, filepath.Join(dir, fmt.Sprint("node", i+2)))
+		other, err := node.New(n.Program, filepath.Join(dir, fmt.Sprint("node", i+2)))
 		if err != nil {
 			return 0, err
 		}
 		began := time.Now()
-		if err := other.join(ctx, n); err != nil {
+		if err := other.Join(ctx, n); err != nil {
 			return 0, err
 		}
 		joined := time.Since(began)
 		others = append(others, other)
-		started, err := other.answer(ctx)
+		started, err := other.Start(ctx)
 		if err != nil {
 			return 0, err
 		}

@@ -1,4 +1,6 @@
-package main
+// Package node runs kmsd processes on generated states, for the benchmarks. It listens only on
+// loopback, and is not part of the product.
+package node
 
 import (
 	"bytes"
@@ -19,17 +21,22 @@ import (
 // startLimit bounds the wait for a node's first response.
 const startLimit = 5 * time.Minute
 
-// A node is one "kmsd server" on loopback.
-type node struct {
-	program, dir, data, seal string // paths
-	cluster, api, metrics    string // addresses
-	process                  *launcher.Process
-	client                   *client // of the running process
+// A Node is one "kmsd server" on loopback.
+type Node struct {
+	Program, Data string // paths
+	// Settings are further environment variables, such as KMSD_AUDIT_KEEP=400d.
+	Settings []string
+	// Client calls the running process.
+	Client *Client
+
+	dir, seal             string // paths
+	cluster, api, metrics string // addresses
+	process               *launcher.Process
 }
 
-// newNode chooses a node's addresses and writes its configuration.
-func newNode(program, dir string) (*node, error) {
-	n := &node{program: program, dir: dir, data: filepath.Join(dir, "data"), seal: filepath.Join(dir, "seal.key")}
+// New chooses a node's addresses and writes its configuration.
+func New(program, dir string) (*Node, error) {
+	n := &Node{Program: program, dir: dir, Data: filepath.Join(dir, "data"), seal: filepath.Join(dir, "seal.key")}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
@@ -40,18 +47,18 @@ func newNode(program, dir string) (*node, error) {
 		}
 	}
 	text := fmt.Sprintf("data: %q\nseal: %q\nseal-on-same-disk: true\ndrain: 300ms\ncluster:\n  listen: %q\napi:\n  listen: [%q]\nmetrics:\n  listen: %q\n",
-		n.data, "file:"+n.seal, n.cluster, n.api, n.metrics)
+		n.Data, "file:"+n.seal, n.cluster, n.api, n.metrics)
 	return n, os.WriteFile(n.config(), []byte(text), 0o600)
 }
 
 // authority returns the path of the API's CA certificate.
-func (n *node) authority() string { return filepath.Join(n.dir, "api-ca.pem") }
+func (n *Node) authority() string { return filepath.Join(n.dir, "api-ca.pem") }
 
-func (n *node) config() string { return filepath.Join(n.dir, "kmsd.yaml") }
+func (n *Node) config() string { return filepath.Join(n.dir, "kmsd.yaml") }
 
-// run runs a kmsd command for the node and returns its output.
-func (n *node) run(ctx context.Context, args ...string) ([]byte, error) {
-	cmd := exec.CommandContext(ctx, n.program, args...)
+// Run runs a kmsd command for the node and returns its output.
+func (n *Node) Run(ctx context.Context, args ...string) ([]byte, error) {
+	cmd := exec.CommandContext(ctx, n.Program, args...)
 	cmd.Env = n.environment()
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
@@ -63,29 +70,40 @@ func (n *node) run(ctx context.Context, args ...string) ([]byte, error) {
 }
 
 // environment returns an environment without the settings of other clusters.
-func (n *node) environment() []string {
+func (n *Node) environment() []string {
 	env := []string{"KMSD_CONFIG=" + n.config(), "AWS_ACCESS_KEY_ID=" + rootAccessKeyID, "AWS_SECRET_ACCESS_KEY=" + rootSecretAccessKey, "AWS_EC2_METADATA_DISABLED=true"}
 	for _, v := range os.Environ() {
 		if !strings.HasPrefix(v, "KMSD_") && !strings.HasPrefix(v, "AWS_") {
 			env = append(env, v)
 		}
 	}
-	return env
+	return append(env, n.Settings...)
 }
 
-// start starts the process.
-func (n *node) start() error {
-	p := launcher.New(exec.Command(n.program, "server"))
+// Start starts the process, and returns the time until its first response.
+func (n *Node) Start(ctx context.Context) (took time.Duration, err error) {
+	began := time.Now()
+	p := launcher.New(exec.Command(n.Program, "server"))
 	p.Cmd.Env = n.environment()
 	if err := p.Start(); err != nil {
-		return err
+		return 0, err
 	}
 	n.process = p
-	return nil
+	if n.Client, err = newClient(n); err != nil {
+		return 0, err
+	}
+	err = launcher.Await(ctx, startLimit, 10*time.Millisecond, n.Client.encryptOnce, p)
+	return time.Since(began), err
 }
 
-// stop shuts the process down gracefully, if it is running.
-func (n *node) stop() error {
+// Kill ends the running process as a crash would.
+func (n *Node) Kill() {
+	n.process.Kill()
+	n.process = nil
+}
+
+// Stop shuts the process down gracefully, if it is running.
+func (n *Node) Stop() error {
 	if n.process == nil {
 		return nil
 	}
@@ -94,9 +112,9 @@ func (n *node) stop() error {
 	return err
 }
 
-// join adds the node to another node's cluster.
-func (n *node) join(ctx context.Context, of *node) error {
-	out, err := of.run(ctx, "token", "create", "--json")
+// Join adds the node to another node's cluster.
+func (n *Node) Join(ctx context.Context, of *Node) error {
+	out, err := of.Run(ctx, "token", "create", "--json")
 	if err != nil {
 		return err
 	}
@@ -104,7 +122,7 @@ func (n *node) join(ctx context.Context, of *node) error {
 	if err := json.Unmarshal(out, &made); err != nil {
 		return err
 	}
-	if _, err := n.run(ctx, "join", "--token", made.Token, of.cluster); err != nil {
+	if _, err := n.Run(ctx, "join", "--token", made.Token, of.cluster); err != nil {
 		return err
 	}
 	ca, err := os.ReadFile(of.authority())
@@ -114,16 +132,16 @@ func (n *node) join(ctx context.Context, of *node) error {
 	return os.WriteFile(n.authority(), ca, 0o600)
 }
 
-// mostResident returns the process's peak resident memory in bytes (proc(5): VmHWM).
-func (n *node) mostResident() (bytes int64) {
+// PeakResident returns the process's peak resident memory in bytes (proc(5): VmHWM).
+func (n *Node) PeakResident() (bytes int64) {
 	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.process.Cmd.Process.Pid)) // empty on other systems
 	_, rest, _ := strings.Cut(string(text), "VmHWM:")
 	_, _ = fmt.Sscan(rest, &bytes)
 	return bytes << 10
 }
 
-// processor returns the CPU time that the process has used.
-func (n *node) processor() time.Duration {
+// CPUTime returns the CPU time that the process has used.
+func (n *Node) CPUTime() time.Duration {
 	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.process.Cmd.Process.Pid)) // 0 if there is none
 	_, rest, _ := strings.Cut(string(text), ") ")
 	f := strings.Fields(rest)

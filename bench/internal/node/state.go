@@ -1,4 +1,4 @@
-package main
+package node
 
 import (
 	"context"
@@ -21,9 +21,9 @@ import (
 )
 
 const (
-	region = "us-east-1"
-	// accounts is the number of accounts. The keys are spread evenly over them.
-	accounts = 10
+	Region = "us-east-1"
+	// Accounts is the number of accounts. The keys are spread evenly over them.
+	Accounts = 10
 	// users is the number of users, unless there are fewer keys than that.
 	users = 10_000
 	// Every rotatedEvery-th key has three key materials, and every grantedEvery-th key has a grant.
@@ -37,7 +37,7 @@ const (
 const (
 	accessKeyID     = "AKIASCALEBENCHMARK00"
 	secretAccessKey = "the secret of a cluster that only this program uses"
-	userPolicy      = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["kms:*","iam:*"],"Resource":"*"}]}`
+	userPolicy      = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["kms:*","iam:*","sts:*","cloudtrail:*"],"Resource":"*"}]}`
 )
 
 // The operator's credential.
@@ -46,11 +46,11 @@ const (
 	rootSecretAccessKey = "another secret that only this program uses"
 )
 
-// accountID returns the ID of the i-th account.
-func accountID(i int) string { return fmt.Sprintf("%012d", 100_000_000_001+i%accounts) }
+// AccountID returns the ID of the i-th account.
+func AccountID(i int) string { return fmt.Sprintf("%012d", 100_000_000_001+i%Accounts) }
 
-// keyID returns the ID of the i-th key, which belongs to accountID(i).
-func keyID(i int) string {
+// KeyID returns the ID of the i-th key, which belongs to AccountID(i).
+func KeyID(i int) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "key %d", i))
 	sum[6], sum[8] = sum[6]&0x0f|0x40, sum[8]&0x3f|0x80
 	return fmt.Sprintf("%x-%x-%x-%x-%x", sum[:4], sum[4:6], sum[6:8], sum[8:10], sum[10:16])
@@ -74,8 +74,8 @@ type batch struct {
 	cmds    []fsm.Command
 }
 
-// build returns a state with the given number of keys, and the keyring that decrypts it.
-func build(keys int) (*fsm.Machine, *crypto.Keyring, error) {
+// Build returns a state with the given number of keys, and the keyring that decrypts it.
+func Build(keys int) (*fsm.Machine, *crypto.Keyring, error) {
 	b := &builder{machine: fsm.New(), now: time.Now().UnixMilli(), batches: make(chan batch, 2), applied: make(chan error, 1)}
 	b.keyring = crypto.NewKeyring(service.NewUUID(), crypto.NewRoot())
 	go func() { b.applied <- b.applyAll() }()
@@ -91,7 +91,7 @@ func (b *builder) make(keys int) error {
 	}
 	for i := range min(keys, users) {
 		if err := b.add(fsm.CreateIdentity{Identity: fsm.Identity{
-			ID: fmt.Sprintf("AIDA%017d", i), Kind: fsm.KindUser, Account: accountID(i), Name: fmt.Sprintf("user-%d", i), Path: "/", Created: b.now,
+			ID: fmt.Sprintf("AIDA%017d", i), Kind: fsm.KindUser, Account: AccountID(i), Name: fmt.Sprintf("user-%d", i), Path: "/", Created: b.now,
 		}}); err != nil {
 			return err
 		}
@@ -124,8 +124,8 @@ func (b *builder) begin() error {
 		Keyring: []fsm.KeyringTerm{{Term: 1, Wrapped: wrapped, Created: b.now}}, AccessKeys: []fsm.AccessKey{root},
 		Config: &fsm.Config{KeysPerRegion: fsm.MaxKeysPerRegion},
 	}
-	for i := range accounts {
-		g.Accounts = append(g.Accounts, fsm.Account{ID: accountID(i), Created: b.now, Status: fsm.StatusActive})
+	for i := range Accounts {
+		g.Accounts = append(g.Accounts, fsm.Account{ID: AccountID(i), Created: b.now, Status: fsm.StatusActive})
 	}
 	user, err := b.credential(accessKeyID, secretAccessKey)
 	if err != nil {
@@ -153,12 +153,12 @@ func (b *builder) begin() error {
 // credential returns an access key of the first account.
 func (b *builder) credential(id, secret string) (fsm.AccessKey, error) {
 	sealed, err := b.keyring.Seal(service.SecretPurpose, id, []byte(secret))
-	return fsm.AccessKey{ID: id, Account: accountID(0), Status: fsm.StatusActive, Created: b.now, SecretTerm: 1, Secret: sealed}, err
+	return fsm.AccessKey{ID: id, Account: AccountID(0), Status: fsm.StatusActive, Created: b.now, SecretTerm: 1, Secret: sealed}, err
 }
 
 // addKey creates the i-th key with an alias. Some keys also get more key materials and a grant.
 func (b *builder) addKey(i int) error {
-	account, id := accountID(i), keyID(i)
+	account, id := AccountID(i), KeyID(i)
 	material, err := b.material(id)
 	if err != nil {
 		return err
@@ -167,12 +167,12 @@ func (b *builder) addKey(i int) error {
 	cmds := []fsm.Args{
 		fsm.CreateKey{
 			Key: fsm.Key{
-				Account: account, Region: region, ID: id, Created: b.now, Spec: kms.SymmetricDefault, Usage: kms.EncryptDecrypt, Origin: kms.OriginKMS,
+				Account: account, Region: Region, ID: id, Created: b.now, Spec: kms.SymmetricDefault, Usage: kms.EncryptDecrypt, Origin: kms.OriginKMS,
 				Manager: kms.ManagerCustomer, State: kms.Enabled, PolicyHash: sha256.Sum256([]byte(policy)), CurrentMaterial: material.ID,
 			},
 			Material: material, Policy: policy,
 		},
-		fsm.CreateAlias{Account: account, Region: region, KeyID: id, Name: fmt.Sprintf("alias/service-%d", i)},
+		fsm.CreateAlias{Account: account, Region: Region, KeyID: id, Name: fmt.Sprintf("alias/service-%d", i)},
 	}
 	for range 2 {
 		if i%rotatedEvery != 0 {
@@ -181,13 +181,13 @@ func (b *builder) addKey(i int) error {
 		if material, err = b.material(id); err != nil {
 			return err
 		}
-		cmds = append(cmds, fsm.RotateKeyOnDemand{Account: account, Region: region, KeyID: id},
-			fsm.RotateKey{Account: account, Region: region, KeyID: id, Type: kms.RotationOnDemand, Due: b.now, Material: *material})
+		cmds = append(cmds, fsm.RotateKeyOnDemand{Account: account, Region: Region, KeyID: id},
+			fsm.RotateKey{Account: account, Region: Region, KeyID: id, Type: kms.RotationOnDemand, Due: b.now, Material: *material})
 	}
 	if i%grantedEvery == 1 {
 		sum := sha256.Sum256([]byte(id))
 		cmds = append(cmds, fsm.CreateGrant{Grant: fsm.Grant{
-			Account: account, Region: region, KeyID: id, ID: hex.EncodeToString(sum[:]), Created: b.now, Issuer: account,
+			Account: account, Region: Region, KeyID: id, ID: hex.EncodeToString(sum[:]), Created: b.now, Issuer: account,
 			Grantee: fmt.Sprintf("AIDA%017d", i%users), Operations: kms.GrantDecrypt,
 		}})
 	}
@@ -233,14 +233,14 @@ func (b *builder) applyAll() (err error) {
 	return err
 }
 
-// write creates the data directory of a cluster's first node from the state.
-func write(ctx context.Context, n *node, state *fsm.Machine, keyring *crypto.Keyring) error {
+// Write creates the data directory of a cluster's first node from the state.
+func (n *Node) Write(ctx context.Context, state *fsm.Machine, keyring *crypto.Keyring) error {
 	sealer, err := seal.CreateFile(n.seal)
 	if err != nil {
 		return err
 	}
 	_, err = cluster.InitRestored(ctx, cluster.RestoredConfig{
-		Node:  cluster.InitNode{DataDir: n.data, Seal: sealer, Advertise: n.cluster, APIAddress: n.api},
+		Node:  cluster.InitNode{DataDir: n.Data, Seal: sealer, Advertise: n.cluster, APIAddress: n.api},
 		State: state, Keyring: keyring, Now: time.Now(),
 		Announce: func(*cluster.InitResult) error {
 			return durable.WriteFile(n.authority(), apitls.EncodePEM(state.View().Authority().API.Cert))
