@@ -19,7 +19,7 @@ api:
   # The load balancers that are trusted to report client addresses.
   proxy-protocol: [10.0.0.10/32]
 
-# The leader writes a backup daily and within five minutes of each new key. Backups on a local
+# The leader writes a backup daily and within five minutes of each change. Backups on a local
 # disk are lost with the host, and "kmsd status" warns about them. Mount a network file system
 # here, or use a bucket: s3://BUCKET/PREFIX.
 backup:

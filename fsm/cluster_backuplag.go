@@ -1,6 +1,28 @@
 package fsm
 
-import "github.com/kmsd/kmsd/kms"
+import (
+	"slices"
+
+	"github.com/kmsd/kmsd/kms"
+)
+
+// ChangedSince reports whether a client or an operator may have changed the state after a log index.
+// A snapshot has no trace of deletions, so a state that was loaded from a later one counts as changed.
+func (s *Snapshot) ChangedSince(index uint64) bool {
+	r := s.root
+	last := max(r.floor, r.revoked)
+	for number, t := range r.tables {
+		if t != nil && collections[number].backup == extraBackup {
+			last = max(last, t.mod)
+		}
+	}
+	return last > index
+}
+
+// revokes reports whether a change from before to c ends sessions or changes who can decrypt backups.
+func (c *Cluster) revokes(before *Cluster) bool {
+	return c.SessionOffset != before.SessionOffset || !slices.Equal(c.BackupRecipients(), before.BackupRecipients())
+}
 
 // An UnbackedCounter counts the keys, key materials and values that a backup lacks. It caches the
 // count of each shard, so that a call reads only the shards that have changed since the previous call or

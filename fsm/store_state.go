@@ -23,6 +23,9 @@ type root struct {
 	settings *Config
 	// restored caches Cluster.Restored, because every read depends on it.
 	restored uint64
+	// revoked is the index of the last change to the sessions' epoch or the backup recipients. These
+	// share their record with bookkeeping. Like a deletion, it leaves no trace before floor.
+	revoked uint64
 	// staged holds the records of table staged, decoded into tables, or nil if there are none. Like
 	// the ordered indexes, it is derived and not written to snapshots.
 	staged *root
@@ -111,6 +114,9 @@ func (s *state) store(table uint8, index uint64, rec record, seeded []byte, at s
 		s.settings = rec
 	case *Cluster:
 		s.restored = rec.Restored
+		if before, ok := old.(*Cluster); ok && rec.revokes(before) {
+			s.revoked = index
+		}
 	case *stagedPart:
 		s.stage(rec)
 	}

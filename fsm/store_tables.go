@@ -69,62 +69,73 @@ type collection struct {
 	// clusterOwned is set for a table that belongs to the cluster and not to its accounts.
 	// RestoreState leaves such a table unchanged.
 	clusterOwned bool
+	// backup is the kind of backup that a change to the table calls for.
+	backup backupKind
 }
 
+type backupKind int
+
+const (
+	// extraBackup is for what clients and operators change.
+	extraBackup backupKind = iota
+	// regularBackup is for what reads, sign-ins and the cluster's own bookkeeping change.
+	regularBackup
+)
+
 // collections is indexed by table number. It is set in init, because its functions refer to
-// it.
+// it. The rows have no field names, so that a new one does not compile until it sets every field.
 var collections [tableCount]collection
 
 func init() {
 	collections = [tableCount]collection{
-		tableMeta:             {"meta", of[Cluster](), nil, true},
-		tableConfig:           {"config", of[Config](), nil, false},
-		tableNodes:            {"nodes", of[NodeRecord](), nodeIndexEntries, true},
-		tableKeyring:          {"keyring", of[KeyringTerm](), keyringIndexEntries, true},
-		tableAccounts:         {"accounts", of[Account](), accountIndexEntries, false},
-		tableAccessKeys:       {"accessKeys", of[AccessKey](), accessKeyIndexEntries, false},
-		tablePolicies:         {"policies", of[policy](), nil, false},
-		tableKeys:             {"keys", of[Key](), keyIndexEntries, false},
-		tableMaterials:        {"materials", of[Material](), materialIndexEntries, false},
-		tableTags:             {"tags", of[tagSet](), nil, false},
-		tableAliases:          {"aliases", of[Alias](), aliasIndexEntries, false},
-		tableOnce:             {"once", of[Once](), onceIndexEntries, false},
-		tableAudit:            {"pendingAudit", of[pendingAudit](), auditIndexEntries, true},
-		tableRemoved:          {"removed", of[RemovedNode](), nil, true},
-		tableJoinTokens:       {"joinTokens", of[JoinToken](), tokenIndexEntries, true},
-		tableAuthority:        {"ca", of[Authority](), nil, true},
-		tableGossipKeys:       {"gossipKeys", of[GossipKeys](), nil, true},
-		tableUsage:            {"usage", of[Usage](), nil, false},
-		tableErasures:         {"erasures", of[Erasure](), nil, true},
-		tableIdentities:       {"identities", of[Identity](), identityIndexEntries, false},
-		tableManagedPolicies:  {"managedPolicies", of[ManagedPolicy](), managedIndexEntries, false},
-		tableCredentialUses:   {"credentialUses", of[CredentialUse](), nil, false},
-		tableGrants:           {"grants", of[Grant](), grantIndexEntries, false},
-		tableStaged:           {"staged", of[stagedPart](), nil, true},
-		tableOpenIDProviders:  {"openIDProviders", of[OpenIDProvider](), openIDIndexEntries, false},
-		tableInstanceProfiles: {"instanceProfiles", of[InstanceProfile](), instanceProfileIndexEntries, false},
-		tableKeyStores:        {"keyStores", of[KeyStore](), keyStoreIndexEntries, false},
-		tableCustomStores:     {"customStores", of[CustomStore](), customStoreIndexEntries, false},
-		tableSAMLProviders:    {"samlProviders", of[SAMLProvider](), samlIndexEntries, false},
-		tableNotices:          {"restoreNotices", of[RestoreNotice](), noticeIndexEntries, true},
+		tableMeta:             {"meta", of[Cluster](), nil, true, regularBackup},
+		tableConfig:           {"config", of[Config](), nil, false, extraBackup},
+		tableNodes:            {"nodes", of[NodeRecord](), nodeIndexEntries, true, regularBackup},
+		tableKeyring:          {"keyring", of[KeyringTerm](), keyringIndexEntries, true, extraBackup},
+		tableAccounts:         {"accounts", of[Account](), accountIndexEntries, false, extraBackup},
+		tableAccessKeys:       {"accessKeys", of[AccessKey](), accessKeyIndexEntries, false, extraBackup},
+		tablePolicies:         {"policies", of[policy](), nil, false, extraBackup},
+		tableKeys:             {"keys", of[Key](), keyIndexEntries, false, extraBackup},
+		tableMaterials:        {"materials", of[Material](), materialIndexEntries, false, extraBackup},
+		tableTags:             {"tags", of[tagSet](), nil, false, extraBackup},
+		tableAliases:          {"aliases", of[Alias](), aliasIndexEntries, false, extraBackup},
+		tableOnce:             {"once", of[Once](), onceIndexEntries, false, regularBackup},
+		tableAudit:            {"pendingAudit", of[pendingAudit](), auditIndexEntries, true, regularBackup},
+		tableRemoved:          {"removed", of[RemovedNode](), nil, true, extraBackup},
+		tableJoinTokens:       {"joinTokens", of[JoinToken](), tokenIndexEntries, true, regularBackup},
+		tableAuthority:        {"ca", of[Authority](), nil, true, extraBackup},
+		tableGossipKeys:       {"gossipKeys", of[GossipKeys](), nil, true, regularBackup},
+		tableUsage:            {"usage", of[Usage](), nil, false, regularBackup},
+		tableErasures:         {"erasures", of[Erasure](), nil, true, regularBackup},
+		tableIdentities:       {"identities", of[Identity](), identityIndexEntries, false, extraBackup},
+		tableManagedPolicies:  {"managedPolicies", of[ManagedPolicy](), managedIndexEntries, false, extraBackup},
+		tableCredentialUses:   {"credentialUses", of[CredentialUse](), nil, false, regularBackup},
+		tableGrants:           {"grants", of[Grant](), grantIndexEntries, false, extraBackup},
+		tableStaged:           {"staged", of[stagedPart](), nil, true, regularBackup},
+		tableOpenIDProviders:  {"openIDProviders", of[OpenIDProvider](), openIDIndexEntries, false, extraBackup},
+		tableInstanceProfiles: {"instanceProfiles", of[InstanceProfile](), instanceProfileIndexEntries, false, extraBackup},
+		tableKeyStores:        {"keyStores", of[KeyStore](), keyStoreIndexEntries, false, extraBackup},
+		tableCustomStores:     {"customStores", of[CustomStore](), customStoreIndexEntries, false, extraBackup},
+		tableSAMLProviders:    {"samlProviders", of[SAMLProvider](), samlIndexEntries, false, extraBackup},
+		tableNotices:          {"restoreNotices", of[RestoreNotice](), noticeIndexEntries, true, regularBackup},
 
-		tableParameters:        {"parameters", of[Parameter](), parameterIndexEntries, false},
-		tableParameterVersions: {"parameterVersions", of[ParameterVersion](), nil, false},
-		tableParameterSettings: {"parameterSettings", of[ParameterSetting](), nil, false},
-		tableSecrets:           {"secrets", of[Secret](), secretIndexEntries, false},
-		tableSecretVersions:    {"secretVersions", of[SecretVersion](), secretVersionIndexEntries, false},
-		tableSecretAccess:      {"secretAccess", of[SecretAccess](), secretAccessIndexEntries, false},
-		tableConsoleLinks:      {"consoleLinks", of[ConsoleLink](), linkIndexEntries, true},
+		tableParameters:        {"parameters", of[Parameter](), parameterIndexEntries, false, extraBackup},
+		tableParameterVersions: {"parameterVersions", of[ParameterVersion](), nil, false, extraBackup},
+		tableParameterSettings: {"parameterSettings", of[ParameterSetting](), nil, false, extraBackup},
+		tableSecrets:           {"secrets", of[Secret](), secretIndexEntries, false, extraBackup},
+		tableSecretVersions:    {"secretVersions", of[SecretVersion](), secretVersionIndexEntries, false, extraBackup},
+		tableSecretAccess:      {"secretAccess", of[SecretAccess](), secretAccessIndexEntries, false, regularBackup},
+		tableConsoleLinks:      {"consoleLinks", of[ConsoleLink](), linkIndexEntries, true, regularBackup},
 
-		tableKMIPClients:   {"kmipClients", of[KMIPClient](), kmipClientIndexEntries, false},
-		tableKMIPAuthority: {"kmipAuthority", of[KMIPAuthority](), nil, false},
-		tableKMIPObjects:   {"kmipObjects", of[KMIPObject](), kmipObjectIndexEntries, false},
-		tableKMIPDestroyed: {"kmipDestroyed", of[destroyedKMIPObject](), destroyedKMIPIndexEntries, false},
+		tableKMIPClients:   {"kmipClients", of[KMIPClient](), kmipClientIndexEntries, false, extraBackup},
+		tableKMIPAuthority: {"kmipAuthority", of[KMIPAuthority](), nil, false, extraBackup},
+		tableKMIPObjects:   {"kmipObjects", of[KMIPObject](), kmipObjectIndexEntries, false, extraBackup},
+		tableKMIPDestroyed: {"kmipDestroyed", of[destroyedKMIPObject](), destroyedKMIPIndexEntries, false, extraBackup},
 
-		tableMarks: {"marks", of[Mark](), markIndexEntries, true},
+		tableMarks: {"marks", of[Mark](), markIndexEntries, true, regularBackup},
 
-		tableSubjectBlocks: {"subjectBlocks", of[SubjectBlock](), blockIndexEntries, false},
-		tableSignOn:        {"signOn", of[SignOn](), nil, false},
+		tableSubjectBlocks: {"subjectBlocks", of[SubjectBlock](), blockIndexEntries, false, extraBackup},
+		tableSignOn:        {"signOn", of[SignOn](), nil, false, extraBackup},
 	}
 }
 

@@ -29,8 +29,7 @@ type backupCoverage struct {
 	repeatedLoss atomic.Pointer[warning]
 
 	mu                 sync.Mutex
-	anywhere, offNodes unbackedTracker     // guarded by mu
-	automatic          fsm.UnbackedCounter // guarded by mu
+	anywhere, offNodes unbackedTracker // guarded by mu
 }
 
 // An unbackedTracker tracks the keys that are missing from one kind of backup.
@@ -90,12 +89,9 @@ func (n *Node) watchUnbacked(ctx context.Context) {
 	}
 }
 
-// targetLacksKeys reports whether an extra backup is needed. Manual backups do not replace it,
+// targetLacksChanges reports whether an extra backup is needed. Manual backups do not replace it,
 // because the cluster does not know what happens to them.
-func (n *Node) targetLacksKeys() bool {
-	c := &n.coverage
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func (n *Node) targetLacksChanges() bool {
 	state := n.cluster.State()
 	meta := state.View().Meta()
 	if meta == nil || meta.ClusterVersion < fsm.BackupCoverage {
@@ -103,11 +99,10 @@ func (n *Node) targetLacksKeys() bool {
 	}
 	marks := meta.Coverage()
 	mark := marks.Automatic
-	if target := c.target.Load(); target != nil && target.OffNodes && marks.OffNodes.Index < mark.Index {
+	if target := n.coverage.target.Load(); target != nil && target.OffNodes && marks.OffNodes.Index < mark.Index {
 		mark = marks.OffNodes // the last automatic backup went to a node's disk
 	}
-	keys, materials := c.automatic.Count(state, mark)
-	return keys+materials+c.automatic.CountValues(state, mark) > 0 || lacksRootKey(state, mark)
+	return state.ChangedSince(mark.Index)
 }
 
 // lacksRootKey reports whether the root key was rotated after a backup, which then cannot replace a lost seal.

@@ -23,7 +23,7 @@ const (
 	// strayListInterval lets the warning about another history's backups end soon after they are deleted.
 	strayListInterval = time.Minute
 	// The backoff after a failure grows from firstBackupRetry to maxBackupRetry: one lost request must
-	// not delay the backup of new keys for long, and a full disk must not be refilled constantly.
+	// not delay the backup of a change for long, and a full disk must not be refilled constantly.
 	firstBackupRetry = 30 * time.Second
 	maxBackupRetry   = 5 * time.Minute
 	// backupWriteTimeout is the timeout for writing one backup. A file that is still unfinished after
@@ -102,7 +102,7 @@ func (s *backupSchedule) check(ctx context.Context) {
 }
 
 func (s *backupSchedule) needsExtra() bool {
-	return s.n.targetLacksKeys() || s.watch.needsReplacement(s.n.cluster.State().View().Meta())
+	return s.n.targetLacksChanges() || s.watch.needsReplacement(s.n.cluster.State().View().Meta())
 }
 
 // lastRegularBackup returns the cluster's latest regular backup or, before the state records those, its

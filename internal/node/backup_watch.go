@@ -163,7 +163,7 @@ func (w *backupWatch) discount(ctx context.Context, n *Node, name string, cause 
 	}
 }
 
-// needsReplacement reports whether the leader must make a backup even if no key or value is new.
+// needsReplacement reports whether the leader must make a backup even if nothing has changed.
 func (w *backupWatch) needsReplacement(meta *fsm.Cluster) bool {
 	if meta == nil || meta.ClusterVersion < fsm.CheckedBackups {
 		return false
