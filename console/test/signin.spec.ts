@@ -13,6 +13,7 @@ test('an access key signs in, and a wrong secret does not', async ({ page, accou
 
   await enterKeys(page, { ...account.admin, secretAccessKey: 'wrong' });
   await expect(page.getByRole('alert')).toContainText('its secret or session token is wrong');
+  await expect(page.getByRole('alert')).toContainText('rewriting the Host header');
 
   await enterKeys(page, account.admin);
   await accountMenu(page).click();

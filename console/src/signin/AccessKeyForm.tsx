@@ -13,7 +13,9 @@ const plain = { autoComplete: false, spellcheck: false, disableBrowserAutocorrec
 
 function explained(error: Error): Error {
   if (!hasCode(error, 'InvalidClientTokenId', 'SignatureDoesNotMatch')) return error;
-  return new Error('The access key is unknown or inactive, or its secret or session token is wrong. Check each field.');
+  const advice = 'The access key is unknown or inactive, or its secret or session token is wrong. Check each field.';
+  if (!hasCode(error, 'SignatureDoesNotMatch')) return new Error(advice);
+  return new Error(`${advice} If they are right, a proxy may be rewriting the Host header.`);
 }
 
 export function AccessKeyForm({ primary }: { primary: boolean }) {

@@ -57,7 +57,8 @@ type Error struct {
 	// Advice is a line with the next step, if one is known.
 	Advice string
 
-	unreachable string // replaces the text of Err
+	unreachable    string // replaces the text of Err
+	wrongSignature bool
 }
 
 // Error returns a message for an operator.
@@ -72,6 +73,9 @@ func (e *Error) Error() string {
 		text = e.Code
 	case e.Code != "":
 		text = e.Code + ": " + text
+	}
+	if e.wrongSignature {
+		text += " " + kmsclient.HostAdvice
 	}
 	if e.Outcome == Unknown {
 		return "it is not known whether the command took effect: " + text
@@ -146,9 +150,11 @@ func (c *Client) send(ctx context.Context, r *transport.Request, out any) error 
 	return nil
 }
 
-// advise explains a denial, or a call that got no response.
+// advise explains a denial, a wrong signature, or a call that got no response.
 func (c *Client) advise(e *Error, cause error) {
 	e.Advice = kmsclient.DenialAdvice(e.Message, "")
+	badSignature := e.Code == kms.CodeInvalidSignature || e.Code == kms.CodeQuerySignatureDoesNotMatch
+	e.wrongSignature = badSignature && !transport.ClocksDiffer(cause)
 	all, unavailable := errors.AsType[*transport.UnavailableError](cause)
 	_, noResponse := errors.AsType[*url.Error](cause)
 	if !unavailable || !noResponse || errors.Is(cause, context.Canceled) {

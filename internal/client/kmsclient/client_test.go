@@ -162,6 +162,8 @@ func TestErrorsNameTheNextStep(t *testing.T) {
 		{"alias/a", "AccessDeniedException", denied, AccessDenied, "alias/a --account 111122223333 --region us-east-1"},
 		{testKey, "InvalidCiphertextException", "", InvalidCiphertext, "encryption context"},
 		{testKey, "UnrecognizedClientException", "", Misconfigured, "rejected the credentials"},
+		{testKey, "InvalidSignatureException", "", Misconfigured, "rewrites the Host header"},
+		{testKey, "SignatureDoesNotMatch", "", Misconfigured, "rewrites the Host header"},
 		{testKey, "NewException", "one\nline", Other, `NewException: one\nline`},
 		{"arn:aws:kms:example.com/:111122223333:key/k", "", "", Misconfigured, "not a Region"},
 	} {

@@ -148,13 +148,20 @@ func (r request) explainRefusal(code, message string) (Cause, string) {
 	return Other, fmt.Sprintf("KMS refused %s: %s: %s", r.action, quoted(code), message)
 }
 
+// HostAdvice names the cause of a wrong signature that a correct access key does not rule out.
+const HostAdvice = "If the access key is right, check that no proxy rewrites the Host header, which is signed."
+
 // credentialsAdvice returns the next step after rejected credentials. A new session corrects no signature.
 func (r request) credentialsAdvice(code string) string {
 	if r.signIn != "" && !strings.Contains(code, "Signature") {
 		return "Your session has ended, or is for another cluster. To sign in again: " + r.signIn +
 			"\nIf that is refused, ask an administrator to check kmsd user blocked."
 	}
-	return "Check the access key or profile, the endpoint, and this machine's clock. kmsd whoami shows where each setting comes from."
+	advice := "Check the access key or profile, the endpoint, and this machine's clock. kmsd whoami shows where each setting comes from."
+	if strings.Contains(code, "Signature") {
+		advice += "\n" + HostAdvice
+	}
+	return advice
 }
 
 var (
