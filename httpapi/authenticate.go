@@ -47,9 +47,7 @@ func (x *exchange) authenticate(ctx context.Context) (*caller, error) {
 	if err != nil {
 		return nil, settledRefusal(ctx, session, principal, err)
 	}
-	if x.conn.headerless.Load() { // unsigned health checks may omit the PROXY header, but signed calls should not
-		x.server.mismatches.warn(mismatchNoHeader, x.conn.RemoteAddr())
-	}
+	x.checkClientAddress()
 	region := sig.Region
 	if scope == apis.Global {
 		region = globalRegion

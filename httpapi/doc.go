@@ -38,7 +38,7 @@
 // timeouts permit. Larger requests from other clients are then refused. A new connection is still
 // accepted, and an ordinary call on it is served, because each connection has its own allowance
 // (see connections and memory). The attacker can also learn whether the node is ready and which
-// operations exist. X-Forwarded-For and similar headers are ignored. A PROXY header is trusted only
+// operations exist. X-Forwarded-For can only cause a warning. A PROXY header is trusted only
 // from the addresses in Config.ProxyCIDRs. An attacker at one of these can claim any client
 // address. That satisfies conditions on aws:SourceIp and misleads the audit log, but does not
 // authenticate a request.

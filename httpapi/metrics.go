@@ -61,7 +61,7 @@ func newMetrics(reg prometheus.Registerer, connections *connections, served *api
 		}),
 		proxied: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "kmsd_http_proxy_headers_total",
-			Help: "Connections from trusted addresses by their PROXY header: proxied names a client, local is the proxy's own, none has no header, refused has a header that is malformed, late, of version 1 or without a client.",
+			Help: "Connections from trusted addresses by their PROXY header: proxied names a client, local is the proxy's own, none has no header, refused has a header that is malformed, late or without a client.",
 		}, []string{"result"}),
 		codes: make(map[string]struct{}),
 	}

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"log/slog"
 	"net"
-	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -21,40 +21,43 @@ const (
 	mismatchNoHeader
 	mismatchHeader
 	mismatchPlain
+	mismatchForwarded
 	mismatches // the number of kinds
 )
 
 var mismatchTexts = [mismatches]string{
 	mismatchUntrustedProxy: "a connection began with a PROXY header and was refused: if this address is a load balancer's, add it to the setting",
-	mismatchNoHeader: "a call came without a PROXY header from an address that is configured as a load balancer: audit records show this address instead of the client's. " +
-		"Configure the load balancer to send version 2 headers, or remove the address from the setting",
-	mismatchHeader: "the PROXY header of a load balancer is refused: configure it to send version 2 headers with the client address",
+	mismatchNoHeader: "a call came without a PROXY header that names the client, from an address that is configured as a load balancer: policies and audit records see this address instead of the client's. " +
+		"Configure the load balancer to send the header, or remove the address from the setting",
+	mismatchHeader: "the PROXY header of a load balancer is refused: configure it to send the client address",
 	mismatchPlain:  "a connection was refused because it began with plain HTTP: this port requires TLS, so use https, also for health checks",
+	mismatchForwarded: "a call came through a proxy that names the client only in X-Forwarded-For, which is not trusted: policies and audit records see this address instead of the client's. " +
+		"Configure the proxy to send a PROXY header, and add its address to the setting",
 }
 
 // mismatchLog logs mismatches, rate-limited per kind. It is safe for concurrent use.
 type mismatchLog struct {
-	log *slog.Logger
+	log  *slog.Logger
+	last [mismatches]atomic.Pointer[loggedMismatch]
+}
 
-	mu   sync.Mutex
-	last [mismatches]time.Time // guarded by mu
+type loggedMismatch struct {
+	at   time.Time
+	host string
 }
 
 // warn logs a mismatch with peer. If this kind was logged recently, it only reads the clock.
 func (l *mismatchLog) warn(m mismatch, peer net.Addr, more ...any) {
-	now := time.Now()
-	l.mu.Lock()
-	due := l.last[m].IsZero() || now.Sub(l.last[m]) >= mismatchEvery
-	if due {
-		l.last[m] = now
-	}
-	l.mu.Unlock()
-	if !due {
+	last := l.last[m].Load()
+	if last != nil && time.Since(last.at) < mismatchEvery {
 		return
 	}
 	host, _, err := net.SplitHostPort(peer.String())
 	if err != nil {
 		host = peer.String()
+	}
+	if !l.last[m].CompareAndSwap(last, &loggedMismatch{time.Now(), host}) {
+		return // another connection logs it
 	}
 	if m != mismatchPlain {
 		more = append(more, "setting", "api.proxy-protocol")

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"io"
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -14,6 +15,11 @@ import (
 	"github.com/kmsd/kmsd/httpapi"
 )
 
+// forwardedFor adds the header to a request, as an HTTP proxy does.
+func forwardedFor(request, value string) string {
+	return strings.Replace(request, "\r\n", "\r\nX-Forwarded-For: "+value+"\r\n", 1)
+}
+
 // TestMismatches checks that the log names the address, and the setting where there is one,
 // when the other side uses a different protocol than the port. The clients see no more than a
 // failed handshake.
@@ -21,7 +27,8 @@ func TestMismatches(t *testing.T) {
 	t.Parallel()
 	cert := certificate(t)
 	call := signedKMS(t, "kms", "Encrypt", "{}")
-	const setting = "api.proxy-protocol"
+	const setting, foreignText = "api.proxy-protocol", "swordfish"
+	hidden := []string{"address=10.0.0.9", setting, "X-Forwarded-For"}
 	for _, c := range []struct {
 		name, trusted string
 		plain         bool     // the port speaks no TLS
@@ -33,7 +40,16 @@ func TestMismatches(t *testing.T) {
 		{"a header while none is named", "", false, client4, true, []string{"10.0.0.9", setting, "add it"}},
 		{"a header of version 1 from elsewhere", "", false, "PROXY TCP4 203.0.113.7 10.0.0.1 4711 9400\r\n", true, []string{"10.0.0.9", setting, "add it"}},
 		{"a header from elsewhere, plain", "", true, client4, false, []string{"10.0.0.9", setting, "add it"}},
-		{"version 1", "10.0.0.0/24", false, "PROXY TCP4 203.0.113.7 10.0.0.1 4711 9400\r\n", true, []string{"10.0.0.9", setting, "version 2"}},
+		{"no client", "10.0.0.0/24", false, "PROXY TCP4 0.0.0.0 10.0.0.1 4711 9400\r\n", true, []string{"10.0.0.9", setting, "send the client address"}},
+		{"a call behind UNKNOWN", "10.0.0.0/24", false, textUnknown, true, []string{"10.0.0.9", setting, "without a PROXY header"}},
+		{"X-Forwarded-For", "", true, forwardedFor(call, "203.0.113.7, 10.0.0.8"), false, hidden},
+		{"X-Forwarded-For with a port", "", true, forwardedFor(call, "[2001:db8::7]:4711"), false, hidden},
+		{"X-Forwarded-For with more text", "", true, forwardedFor(call, "203.0.113.7,"+foreignText), false, hidden},
+		{"X-Forwarded-For without an address", "", true, forwardedFor(call, foreignText), false, nil},
+		{"X-Forwarded-For of the proxy's host", "", true, forwardedFor(call, "10.0.0.9"), false, nil},
+		{"X-Forwarded-For behind a header", "10.0.0.0/24", true, textClient4 + forwardedFor(call, "192.0.2.1"), false, nil},
+		{"X-Forwarded-For with a wrong signature", "", true, forwardedFor(strings.Replace(call, "{}", "[]", 1), "203.0.113.7"), false, nil},
+		{"all well with version 1", "10.0.0.0/24", false, textClient4, true, nil},
 		{"no header", "10.0.0.0/24", false, "", true, []string{"10.0.0.9", setting, "without a PROXY header"}},
 		{"plain HTTP", "", false, call, false, []string{"10.0.0.9", "https"}},
 		{"plain HTTP behind a header", "10.0.0.0/24", false, client4 + call, false, []string{"203.0.113.7", "https"}},
@@ -88,6 +104,16 @@ func TestMismatches(t *testing.T) {
 				}
 				synctest.Wait()
 				got := strings.Split(strings.TrimSuffix(log.String(), "\n"), "\n")
+				if proxy, _ := s.HidingProxy(time.Hour); (proxy == "10.0.0.9") != slices.Equal(c.want, hidden) {
+					t.Errorf("the proxy that hides clients is %q", proxy)
+				}
+				time.Sleep(time.Hour + time.Second)
+				if proxy, ok := s.HidingProxy(time.Hour); ok {
+					t.Errorf("%s is still reported an hour later", proxy)
+				}
+				if strings.Contains(log.String(), foreignText) {
+					t.Errorf("logged the client's text: %q", got)
+				}
 				if len(c.want) == 0 {
 					if log.Len() > 0 {
 						t.Errorf("logged %q", got)

@@ -22,14 +22,11 @@ const (
 	proxyBuffer = 256
 )
 
-// These errors are the reasons for refusing a well-formed header.
-var (
-	errProxyVersion = errors.New("only version 2 of the PROXY protocol is supported")
-	errProxyAddress = errors.New("the PROXY header names no client address")
-)
+// errProxyAddress is the reason for refusing a well-formed header.
+var errProxyAddress = errors.New("the PROXY header names no client address")
 
-// proxyListener reads PROXY headers, version 2 ("The PROXY protocol", HAProxy, section
-// 2.2), on the connections that come from trusted addresses. Other connections pass
+// proxyListener reads PROXY headers of both versions ("The PROXY protocol", HAProxy, sections 2.1
+// and 2.2) on the connections that come from trusted addresses. Other connections pass
 // unchanged, so that a header on them is malformed TLS or HTTP.
 type proxyListener struct {
 	net.Listener
@@ -64,9 +61,9 @@ func within(trusted []netip.Prefix, peer net.Addr) bool {
 // the connection or its addresses. net/http does that in the connection's own goroutine, so a slow
 // proxy delays no other connection. The addresses then come from the header.
 //
-// The proxy may omit the header or send LOCAL, as load balancers do for their health checks. The
-// client is then the proxy itself. A header that is malformed, late, of version 1 or without an IP
-// address closes the connection.
+// The proxy may omit the header, or send LOCAL or version 1's UNKNOWN, as load balancers do for their
+// health checks. The client is then the proxy itself. A header that is malformed, late or without an
+// IP address closes the connection.
 //
 // The library's own connection type is not used, because it resumes reading in the middle of a
 // header when the rest of it arrives late.
@@ -87,10 +84,10 @@ func (c *proxiedConn) prepare() error {
 		var result string
 		c.header, result, c.err = c.readHeader()
 		c.headers.WithLabelValues(result).Inc()
-		if counted := connectionOf(c); counted != nil && result == labelNone {
+		if counted := connectionOf(c); counted != nil && c.header == nil {
 			counted.headerless.Store(true)
 		}
-		if errors.Is(c.err, errProxyVersion) || errors.Is(c.err, errProxyAddress) {
+		if errors.Is(c.err, errProxyAddress) {
 			c.log.warn(mismatchHeader, c.Conn.RemoteAddr(), "err", c.err)
 		}
 	})
@@ -124,9 +121,6 @@ func (c *proxiedConn) readHeader() (*proxyproto.Header, string, error) {
 // checkProxyHeader returns the reason for refusing a header, or nil. The transport that the client
 // used to reach the proxy does not matter.
 func checkProxyHeader(h *proxyproto.Header) error {
-	if h.Version != 2 {
-		return errProxyVersion
-	}
 	if h.Command.IsLocal() {
 		return nil
 	}

@@ -5,9 +5,11 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/binary"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/netip"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -27,7 +29,7 @@ const (
 // rules. It returns the result, the client's address and the bytes after the header.
 func referenceParse(b string) (verdict, client, rest string) {
 	if strings.HasPrefix(b, "PROXY") {
-		return broken, "", ""
+		return referenceParseText(b)
 	}
 	if !strings.HasPrefix(b, proxySignature) {
 		return absent, "", b
@@ -57,6 +59,34 @@ func referenceParse(b string) (verdict, client, rest string) {
 	return believed, netip.AddrPortFrom(ip, port).String(), rest
 }
 
+var (
+	unknownLine = regexp.MustCompile(`^PROXY UNKNOWN( .*)?\r$`)
+	tcpLine     = regexp.MustCompile(`^PROXY TCP([46]) ([\da-fA-F.:]+) ([\da-fA-F.:]+) (0|[1-9]\d*) (0|[1-9]\d*)\r$`)
+)
+
+// referenceParseText is referenceParse for section 2.1.
+func referenceParseText(b string) (verdict, client, rest string) {
+	line, rest, ended := strings.Cut(b, "\n")
+	if !ended || len(line) >= 107 {
+		return broken, "", ""
+	}
+	if unknownLine.MatchString(line) {
+		return skipped, "", rest
+	}
+	fields := tcpLine.FindStringSubmatch(line)
+	if fields == nil {
+		return broken, "", ""
+	}
+	format := map[string]string{"4": "%s:%s", "6": "[%s]:%s"}[fields[1]]
+	source, sourceErr := netip.ParseAddrPort(fmt.Sprintf(format, fields[2], fields[4]))
+	_, destinationErr := netip.ParseAddrPort(fmt.Sprintf(format, fields[3], fields[5]))
+	ip := source.Addr().Unmap()
+	if sourceErr != nil || destinationErr != nil || ip.IsUnspecified() || ip.IsMulticast() {
+		return broken, "", ""
+	}
+	return believed, netip.AddrPortFrom(ip, source.Port()).String(), rest
+}
+
 // extensions reports whether s is a sequence of type-length-value fields.
 func extensions(s string) bool {
 	for s != "" {
@@ -76,7 +106,10 @@ func addProxySeeds(f *testing.F) {
 	for _, header := range refusedHeaders() {
 		f.Add([]byte(header + "GET /livez HTTP/1.1\r\nHost: a\r\n\r\n"))
 	}
-	for _, header := range []string{"", client4, client6, proxyHeader(commandLocal, 0), proxyHeader(commandLocal, unixStream, "abc"), client4[:20], "P", "\r"} {
+	for _, header := range []string{
+		"", client4, client6, proxyHeader(commandLocal, 0), proxyHeader(commandLocal, unixStream, "abc"), client4[:20], "P", "\r",
+		textClient4, textClient6, textUnknown, textOfLength(107), textClient4[:20],
+	} {
 		f.Add([]byte(header + "GET /livez HTTP/1.1\r\nHost: a\r\n\r\n"))
 		f.Add([]byte(header + "\x16\x03\x01\x00\x05\x01\x00\x00\x01\x03"))
 	}

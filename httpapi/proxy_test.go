@@ -51,6 +51,18 @@ var (
 	client6 = proxyHeader(commandProxy, inet6, addresses("2001:db8::7", "2001:db8::1"))
 )
 
+// These are headers of version 1 (section 2.1).
+const (
+	textClient4 = "PROXY TCP4 203.0.113.7 10.0.0.1 8080 9400\r\n"
+	textClient6 = "PROXY TCP6 2001:db8::7 2001:db8::1 8080 9400\r\n"
+	textUnknown = "PROXY UNKNOWN\r\n"
+)
+
+// textOfLength returns a header of version 1 with n bytes. The limit is 107.
+func textOfLength(n int) string {
+	return "PROXY UNKNOWN " + strings.Repeat("f", n-len("PROXY UNKNOWN \r\n")) + "\r\n"
+}
+
 func prefixes(t testing.TB, values ...string) []netip.Prefix {
 	t.Helper()
 	var out []netip.Prefix
@@ -111,6 +123,12 @@ func TestProxyHeader(t *testing.T) {
 		{"LOCAL with a family", proxyHeader(commandLocal, inet), "127.0.0.1"},
 		{"LOCAL with addresses", proxyHeader(commandLocal, inet, addresses("203.0.113.7", "10.0.0.1")), "127.0.0.1"},
 		{"none", "", "127.0.0.1"},
+		{"version 1", textClient4, "203.0.113.7"},
+		{"version 1, IPv6", textClient6, "2001:db8::7"},
+		{"version 1, IPv4 in IPv6", "PROXY TCP6 ::ffff:203.0.113.7 ::ffff:10.0.0.1 8080 9400\r\n", "203.0.113.7"},
+		{"UNKNOWN", textUnknown, "127.0.0.1"},
+		{"UNKNOWN with addresses", "PROXY UNKNOWN 203.0.113.7 10.0.0.1 8080 9400\r\n", "127.0.0.1"},
+		{"UNKNOWN, longest", textOfLength(107), "127.0.0.1"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -132,9 +150,19 @@ func TestProxyHeader(t *testing.T) {
 func refusedHeaders() map[string]string {
 	cut := addresses("203.0.113.7", "10.0.0.1")
 	return map[string]string{
-		"version 1":            "PROXY TCP4 203.0.113.7 10.0.0.1 8080 9400\r\n",
-		"version 1, IPv6":      "PROXY TCP6 2001:db8::7 2001:db8::1 8080 9400\r\n",
-		"version 1, unknown":   "PROXY UNKNOWN\r\n",
+		"version 1, too long":  textOfLength(108),
+		"version 1, no CR":     strings.Replace(textClient4, "\r", "", 1),
+		"version 1, no port":   "PROXY TCP4 203.0.113.7 10.0.0.1 8080\r\n",
+		"version 1, bad port":  "PROXY TCP4 203.0.113.7 10.0.0.1 65536 9400\r\n",
+		"version 1, a name":    "PROXY TCP4 client.example 10.0.0.1 8080 9400\r\n",
+		"version 1, mixed":     "PROXY TCP4 2001:db8::7 10.0.0.1 8080 9400\r\n",
+		"version 1, a zone":    "PROXY TCP6 fe80::7%eth0 fe80::1 8080 9400\r\n",
+		"version 1, UDP":       "PROXY UDP4 203.0.113.7 10.0.0.1 8080 9400\r\n",
+		"version 1, 0.0.0.0":   "PROXY TCP4 0.0.0.0 10.0.0.1 8080 9400\r\n",
+		"version 1, twice":     textClient4 + textClient6,
+		"version 1, then 2":    textClient4 + client6,
+		"version 2, then 1":    client4 + textClient6,
+		"UNKNOWN, then 1":      textUnknown + textClient4,
 		"version 1, endless":   "PROXY " + strings.Repeat("a", 300),
 		"version 3":            proxyHeader(0x31, inet, cut),
 		"unknown command":      proxyHeader(0x22, inet, cut),
@@ -186,7 +214,10 @@ func checkRefused(header string) func(*testing.T, *fakeService, func(string) str
 func TestProxySpoofing(t *testing.T) {
 	t.Parallel()
 	headers := refusedHeaders()
-	for name, right := range map[string]string{"IPv4": client4, "IPv6": client6, "LOCAL": proxyHeader(commandLocal, 0)} {
+	for name, right := range map[string]string{
+		"IPv4": client4, "IPv6": client6, "LOCAL": proxyHeader(commandLocal, 0),
+		"version 1": textClient4, "version 1, IPv6": textClient6, "UNKNOWN": textUnknown,
+	} {
 		headers[name] = right
 	}
 	for trusted, configure := range map[string]func(*httpapi.Config){
@@ -287,7 +318,7 @@ func TestProxyMetric(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	f := newFakeService(t)
 	addr := start(t, f, trust(t, "127.0.0.1/32"), func(c *httpapi.Config) { c.Registerer = registry })
-	for _, header := range []string{client4, client6, proxyHeader(commandLocal, 0), "PROXY UNKNOWN\r\n", client4[:13] + "\xff", ""} {
+	for _, header := range []string{textClient4, client6, proxyHeader(commandLocal, 0), "PROXY TCP4\r\n", client4[:13] + "\xff", ""} {
 		conn := dial(t, addr)
 		_, _ = io.WriteString(conn, header+signedKMS(t, addr, "Encrypt", "{}"))
 		_, _ = bufio.NewReader(conn).ReadString('\n')

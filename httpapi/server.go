@@ -81,7 +81,7 @@ type Config struct {
 	StoreTimeout time.Duration
 	// Deprecated: Use StoreTimeout.
 	StorePatience time.Duration
-	// ProxyCIDRs are the addresses of load balancers whose version 2 PROXY headers are trusted. The
+	// ProxyCIDRs are the addresses of load balancers whose PROXY headers are trusted. The
 	// client address in audit records and policy conditions then comes from the header, which
 	// precedes TLS. Each address must belong to a proxy that writes a header on every connection;
 	// otherwise clients could write the header themselves. The ranges must not include client

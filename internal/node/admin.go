@@ -103,6 +103,7 @@ func (n adminNode) nodeStatus(ctx context.Context) *admin.GetStatusResponse {
 	out.Volumes = volumes
 	warn(out, volumeWarnings...)
 	warn(out, n.auditWarnings()...)
+	warn(out, n.proxyWarnings()...)
 	out.Lease = &admin.Lease{Mode: admin.LeasesOn, Remaining: s.Lease.Milliseconds()}
 	if s.LeasesOff {
 		out.Lease.Mode = admin.LeasesOff

@@ -34,7 +34,7 @@ var libraries = map[string][]string{
 	"github.com/hashicorp/memberlist":     {"cluster/gossip"},
 	"github.com/hashicorp/raft":           {"cluster", "cluster/internal/consensus", "cluster/internal/history", "cluster/peernet", "cluster/raftstore", "cluster/snapstore"},
 	"github.com/hashicorp/raft-boltdb/v2": {"cluster/raftstore"},
-	// The PROXY protocol, version 2, with which a load balancer reports the client's address. The
+	// The PROXY protocol, with which a load balancer reports the client's address. The
 	// library is small and fuzzed, bounds lengths before it allocates, and refuses address families
 	// that are not in the specification.
 	"github.com/pires/go-proxyproto":      {"httpapi"},
