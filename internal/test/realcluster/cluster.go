@@ -63,6 +63,8 @@ func Start(t testing.TB, size int, apiNames ...string) *Cluster {
 
 // Options apply to every node.
 type Options struct {
+	// Binary is a kmsd that the test has built already.
+	Binary   string
 	APINames []string
 	KMIP     bool
 	// Settings are further environment variables, such as KMSD_API_PROXY_PROTOCOL=127.0.0.2/32.
@@ -72,7 +74,10 @@ type Options struct {
 // StartWith is Start with more options.
 func StartWith(t testing.TB, size int, options Options) *Cluster {
 	t.Helper()
-	c := &Cluster{t: t, home: t.TempDir(), Binary: build(t)}
+	c := &Cluster{t: t, home: t.TempDir(), Binary: options.Binary}
+	if c.Binary == "" {
+		c.Binary = build(t)
+	}
 	first := c.addNode(options)
 	var created struct{ AccessKeyID, SecretAccessKey, APICAFile string }
 	c.decode(c.onNode(first, "init", "--json", "--account", Account), &created)
