@@ -18,6 +18,9 @@ type Action struct {
 // Here is the place of an action that runs where the advice was printed.
 const Here = "this machine"
 
+// RestartClients is part of each notice that sessions end, because SDKs keep a session until it nears its expiry.
+const RestartClients = "restart the clients that use a role session"
+
 // PrintActions prints the next step, in a form that can be pasted into a shell.
 func PrintActions(w io.Writer, actions ...Action) error {
 	var text strings.Builder

@@ -13,6 +13,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
@@ -116,7 +117,7 @@ func (r *RestoreResult) print(to io.Writer, recipients []string) error {
 	if r.KeepNewer {
 		fmt.Fprintln(w, "Keys that clients create until the restore takes effect are kept and disabled, too. New values are also kept.")
 	}
-	fmt.Fprintf(w, "All sessions will be revoked. The current state is saved in the undo file %s,\nwhich can be decrypted with the identity of %s.\n",
+	fmt.Fprintf(w, "All sessions will be revoked, so "+doctor.RestartClients+" afterward.\nThe current state is saved in the undo file %s,\nwhich can be decrypted with the identity of %s.\n",
 		r.UndoFile, strings.Join(recipients, " or "))
 	return w.Flush()
 }

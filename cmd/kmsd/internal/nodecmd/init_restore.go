@@ -97,16 +97,20 @@ func (r *restoreFlags) openBackup(ctx context.Context, std *cli.Streams, holdVer
 	if err != nil {
 		return nil, err
 	}
-	return b, prepareRestore(std, b, r.Rehearsal, holdVersion)
+	return b, r.prepareRestore(std, b, r.Rehearsal, holdVersion)
 }
 
-// prepareRestore checks that a backup can become the requested kind of cluster, and notes its origin.
-func prepareRestore(std *cli.Streams, b *backupfile.Backup, rehearsal, holdVersion bool) error {
+// prepareRestore checks that a backup can become the requested kind of cluster, says what clients
+// will lose, and notes the backup's origin.
+func (f apiCAFlag) prepareRestore(std *cli.Streams, b *backupfile.Backup, rehearsal, holdVersion bool) error {
 	if rehearsal && holdVersion && b.Header.ClusterVersion < fsm.CheckedBackups {
 		return fmt.Errorf("--rehearsal needs cluster version %d: unset cluster.hold-version for the copy", fsm.CheckedBackups)
 	}
 	if !rehearsal && b.Machine.View().Rehearsal() {
 		fmt.Fprintln(std.Err, "WARNING: this is a backup of a rehearsal, and has the changes made there. Without --rehearsal, the new cluster is a real one.")
+	}
+	if !rehearsal {
+		fmt.Fprintln(std.Err, f.describeLosses())
 	}
 	return noteOrigin(b, holdVersion)
 }

@@ -34,7 +34,7 @@ type Recover struct {
 // recoverFlags is embedded by the commands that recover a cluster.
 type recoverFlags struct {
 	apiCAFlag
-	TakeOver   bool   `help:"Take over from a lost site. Clients keep their CA and sessions, and the old members stop serving once they are in contact with this node. Do not use it after a compromise, or for a drill."`
+	TakeOver   bool   `help:"Take over from lost nodes or a lost site. Clients keep their CA and sessions, and the old members stop serving once they are in contact with this node. Do not use it after a compromise, or for a drill."`
 	StopBefore uint64 `placeholder:"INDEX" help:"Drop the log entry at which every node fails, and all later ones. The nodes' errors name its index."`
 	cli.Confirmation
 }
@@ -50,7 +50,8 @@ func (f *recoverFlags) agree(ctx context.Context, std *cli.Streams, backups *con
 	if f.TakeOver {
 		return f.Ask(std, describeTakeOver(s))
 	}
-	return f.Ask(std, describeSurvivor(s))
+	fmt.Fprintln(std.Err, f.describeLosses()) // also with --yes
+	return f.Ask(std, "To keep the CA and the sessions, answer no and add --take-over, but not after a compromise or in a drill.\n\n"+describeSurvivor(s))
 }
 
 func (f *recoverFlags) describeClients(caPlace string) string {
