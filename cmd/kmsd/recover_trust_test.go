@@ -70,7 +70,7 @@ func TestWipedNodeIsToldToRemoveItsPredecessor(t *testing.T) {
 			t.Fatalf("join: %+v", got)
 		}
 		wiped.serve()
-		n.examine().want("failed ports .*another node has replaced .*=> " + command).wantNone("failed ports.*ufw")
+		n.examine().want("failed ports .*another node has replaced .*=> "+command).wantNone("failed ports.*ufw").wantStep("remove", command)
 	})
 }
 

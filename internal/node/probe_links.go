@@ -35,7 +35,7 @@ func portResults(links []cluster.Link, status *cluster.Status) (results []doctor
 		to := fmt.Sprintf("%s (%s)", name, l.Address)
 		switch {
 		case l.Found.NodeID != "":
-			results = append(results, refusedLinkResult(&l, to, status))
+			results = append(results, refusedLinkResult(&l, to, status, links))
 		case handshakeTimedOut(l.TCP):
 			text := to + " accepts TCP connections, but the TLS handshake times out: the member hangs, or the MTU is wrong"
 			results = append(results, doctor.Ports.Fail(text, l.TCP, fixHandshake))
@@ -44,7 +44,11 @@ func portResults(links []cluster.Link, status *cluster.Status) (results []doctor
 			results = append(results, doctor.Labeled(result, doctor.KindUnreachable, l.NodeID))
 		case l.TCP != nil:
 			result := doctor.Ports.Fail("no TCP connection to "+to, l.TCP, doctor.FixUnreachable(l.Address, "tcp"))
-			results = append(results, doctor.Labeled(result, doctor.KindUnreachable, l.NodeID))
+			result = doctor.Labeled(result, doctor.KindUnreachable, l.NodeID)
+			if l.UDPTested { // it has answered
+				result = doctor.Blocked(result)
+			}
+			results = append(results, result)
 		case l.UDP != nil:
 			text := "UDP to " + to + " or back fails, so a change of its address can go unnoticed"
 			results = append(results, doctor.Ports.Warn(text, l.UDP, doctor.FixFirewall(l.Address, "udp")))

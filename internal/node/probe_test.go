@@ -61,17 +61,29 @@ func TestPortResults(t *testing.T) {
 	}
 }
 
+func TestMemberThatAnswersUDPIsNotToldToStart(t *testing.T) {
+	t.Parallel()
+	for answers, want := range map[bool]string{true: doctor.KindBlocked, false: doctor.KindUnreachable} {
+		got := portResults([]cluster.Link{{Address: "kms2:9500", TCP: errors.New("blocked"), UDPTested: answers}}, new(cluster.Status))[0]
+		if got.Kind != want || strings.Contains(got.Fix, doctor.FixStart) == answers || !strings.HasSuffix(got.Fix, "port 9500 proto tcp") {
+			t.Errorf("got %+v, want the kind %s", got, want)
+		}
+	}
+}
+
 func TestPortResultsOfRefusedHandshakes(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct{ cluster, node, leader, text, fix string }{
-		{"other", "x", "a", "another cluster", "kmsd remove-peer b"},
-		{"own", "x", "a", "has replaced", "kmsd remove-peer b"},
-		{"own", "b", "a", "Either node may have the newer data", "kmsd doctor"},
-		{"own", "b", "", "Either node may have the newer data", "kmsd doctor"},
+	for _, c := range []struct{ cluster, node, leader, kind, fix string }{
+		{"other", "x", "a", doctor.KindReplaced, "kmsd remove-peer b"},
+		{"own", "c", "a", doctor.KindReplaced, "kmsd remove-peer b"},
+		{"own", "a", "", doctor.KindReplaced, "kmsd remove-peer b"},
+		{"own", "recovered", "a", doctor.KindRefused, "kmsd doctor"},
+		{"own", "b", "a", doctor.KindRefused, "kmsd doctor"},
+		{"own", "b", "", doctor.KindRefused, "kmsd doctor"},
 	} {
 		link := cluster.Link{NodeID: "b", TCP: trust.ErrRefused, Found: trust.Identity{ClusterID: c.cluster, NodeID: c.node}}
-		got := portResults([]cluster.Link{link}, &cluster.Status{ClusterID: "own", NodeID: "a", LeaderID: c.leader})[0]
-		if got.Level != doctor.Failed || !strings.Contains(got.Text, c.text) || !strings.Contains(got.Fix, c.fix) {
+		got := portResults([]cluster.Link{link, {NodeID: "c"}}, &cluster.Status{ClusterID: "own", NodeID: "a", LeaderID: c.leader})[0]
+		if got.Level != doctor.Failed || got.Kind != c.kind || !strings.Contains(got.Fix, c.fix) {
 			t.Errorf("%+v: got %+v", c, got)
 		}
 	}

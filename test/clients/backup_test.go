@@ -8,7 +8,7 @@ import (
 )
 
 // TestBackup follows docs/operate/backup.md on the cluster that docs/operate/install.md creates.
-// Earlier ciphertexts must decrypt in both the restored and the recovered cluster.
+// Earlier ciphertexts must decrypt in both the restored and the recovered cluster, for a client that keeps its CA.
 func TestBackup(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
@@ -37,7 +37,6 @@ echo "$KEY"
 `))
 	opens := func(host string) {
 		t.Helper()
-		s.run(t, host, "the API CA", "sudo -u kmsd kmsd ca >kmsd-ca.pem\nscp kmsd-ca.pem admin.example.com:kmsd-ca.pem\n")
 		endpoint := "aws --endpoint-url https://" + host + ".example.com:9400 kms "
 		wantShown(t, s.run(t, "admin", "an earlier ciphertext", endpoint+"enable-key --key-id "+arn+"\n"+
 			endpoint+"decrypt --ciphertext-blob fileb://order.bin --query Plaintext --output text | base64 -d\n"), `an order$`)
@@ -51,7 +50,6 @@ echo "$KEY"
 	} {
 		s.shown[example] = here
 	}
-	s.run(t, "kms4", "the API CA", "sudo -u kmsd kmsd ca >kmsd-ca.pem\nscp kmsd-ca.pem admin.example.com:kmsd-ca.pem\n")
 	wantShown(t, d.run(t, s, "Restore a deleted key"), `was restored and is disabled`)
 	opens("kms4")
 

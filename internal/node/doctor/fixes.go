@@ -59,9 +59,19 @@ func FixFirewall(address, protocol string) string {
 	return "ssh NODE sudo ufw allow from OTHER-NODES to any port " + port
 }
 
+const startOr = "ssh NODE " + FixStart + "  # or: "
+
 // FixUnreachable returns the commands for a member that is either stopped or behind a firewall.
 func FixUnreachable(address, protocol string) string {
-	return "ssh NODE " + FixStart + "  # or: " + FixFirewall(address, protocol)
+	return startOr + FixFirewall(address, protocol)
+}
+
+// Blocked converts a result of KindUnreachable for a member that is known to run.
+func Blocked(r Result) Result {
+	r.Kind = KindBlocked
+	r.Text += ", although it runs"
+	r.Fix = strings.TrimPrefix(r.Fix, startOr)
+	return r
 }
 
 // FixRemovePeer returns the command that removes a member.

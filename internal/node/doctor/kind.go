@@ -32,12 +32,20 @@ const (
 	Retested              // a probe tests it again, and reports that result instead
 )
 
-// These are the kinds of results that are not warnings of the status. The first two have a member's ID as their subject.
+// These are the kinds of results about the link to a member, whose ID is their subject.
 const (
 	KindUnreachable = "unreachable"
+	KindBlocked     = "blocked"  // the member is unreachable, but is known to run
+	KindReplaced    = "replaced" // another member, or a node of another cluster, answers at its address
 	KindRefused     = "handshake-refused"
-	KindStarved     = "cpu-starved"
-	KindNotIssued   = "certificate-not-issued"
+)
+
+// These are the kinds of other results that are not warnings of the status.
+const (
+	KindStarved   = "cpu-starved"
+	KindNotIssued = "certificate-not-issued"
+	KindDataDir   = "data-directory-unusable"
+	KindSealed    = "awaits-shares"
 )
 
 // Kinds lists the kinds of warnings, in the order of the table.

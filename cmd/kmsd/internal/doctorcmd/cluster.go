@@ -26,6 +26,8 @@ type clusterState struct {
 	status  *admin.GetStatusResponse
 	members []admin.Member
 	probes  []admin.NodeProbe
+	// probeTime is how long the probe took. The members are listed after it.
+	probeTime time.Duration
 }
 
 // connect fetches the status of the node at --endpoint, or else of the local one.
@@ -34,9 +36,10 @@ func (e *examination) connect(ctx context.Context) error {
 	if err != nil {
 		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
 	}
+	e.cluster.client = client
 	status, err := client.Status(ctx)
 	if err == nil {
-		e.cluster = clusterState{client: client, status: status}
+		e.cluster.status = status
 	}
 	return err
 }
@@ -73,6 +76,9 @@ func isRefusal(err error) bool {
 // checkCluster makes every member check itself.
 func (e *examination) checkCluster(ctx context.Context) {
 	c := &e.cluster
+	began := time.Now()
+	probe, probeErr := c.client.Probe(ctx)
+	c.probeTime = time.Since(began)
 	list, err := c.client.Members(ctx)
 	if err == nil {
 		c.members = list.Members
@@ -86,14 +92,14 @@ func (e *examination) checkCluster(ctx context.Context) {
 	if len(c.status.OtherReleases) > 0 {
 		e.add(doctor.Cluster.Warn("the members run different releases", nil, fixUpgrade))
 	}
-	probe, err := c.client.Probe(ctx)
-	if err != nil {
-		e.add(doctor.Cluster.Skip("the members ran no checks, so only their status is shown", err, probeFix(err)))
+	if probeErr != nil {
+		e.add(doctor.Cluster.Skip("the members ran no checks, so only their status is shown", probeErr, probeFix(probeErr)))
 		e.addStatusOnly()
 		return
 	}
 	c.probes = probe.Nodes
-	for _, n := range probe.Nodes {
+	c.reviewLinks()
+	for _, n := range c.probes {
 		e.addProbe(&n)
 	}
 }
@@ -120,7 +126,7 @@ func clusterResult(s *admin.GetStatusResponse, members []admin.Member) doctor.Re
 	}
 	switch {
 	case s.Fenced:
-		return doctor.Cluster.Fail("another site has taken over from this cluster", nil, doctor.WarnFenced.Fix+"  # if the take-over was a mistake, use kmsd unfence instead")
+		return doctor.Cluster.Fail("a recovered node has taken over from this cluster", nil, doctor.WarnFenced.Fix+"  # if the take-over was a mistake, use kmsd unfence instead")
 	case s.Quorum == nil && has(doctor.WarnForkedNode):
 		return doctor.Cluster.Fail("this node is cut off, because its history has forked from the cluster's", nil, doctor.WarnForkedNode.Fix)
 	case s.Quorum == nil && !hasLeader(members) && has(doctor.WarnStateLost):
@@ -139,7 +145,8 @@ func quorumResult(q *admin.Quorum, members []admin.Member) doctor.Result {
 	hasUnhealthy := slices.ContainsFunc(members, func(m admin.Member) bool { return !m.Healthy })
 	switch {
 	case q == nil && hasLeader(members):
-		return doctor.Cluster.Fail("the leader answers, but does not reach this node", nil, fixIncoming)
+		result := doctor.Cluster.Fail("the leader answers, but does not reach this node", nil, fixIncoming)
+		return doctor.Labeled(result, doctor.KindBlocked, "")
 	case q == nil:
 		return doctor.Cluster.Fail("no leader answers, so the cluster may have lost its quorum", nil, fixQuorum)
 	case q.Healthy < q.Voters, q.FailureTolerance == 0 && hasUnhealthy:

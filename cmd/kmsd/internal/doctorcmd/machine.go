@@ -7,16 +7,18 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
+	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/node"
-	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/internal/volume"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // checkMachine checks this machine. A running node does most of that itself, with its own settings and
@@ -39,12 +41,24 @@ func (e *examination) checkMachine(ctx context.Context) error {
 	case stopped:
 		e.checkIdleMachine(ctx)
 	default: // it waits for its seal, or hangs
-		e.add(doctor.Node.Fail("the node is running, but does not serve", err, doctor.ShowLog))
+		e.state = stateNotServing
+		e.add(e.notServingResult(ctx, err))
 		stored := e.readStored()
 		e.checkSettings(ctx)
 		e.checkHost(ctx, stored)
 	}
 	return nil
+}
+
+// notServingResult asks a node that has refused to give its status whether it takes shares. An empty request changes nothing.
+func (e *examination) notServingResult(ctx context.Context, cause error) doctor.Result {
+	if _, hasAnswered := errors.AsType[*adminclient.Error](cause); hasAnswered {
+		if _, err := e.cluster.client.Unseal(ctx, new(admin.UnsealRequest)); err == nil {
+			result := doctor.Node.Fail("the node waits for shares of its seal, one from each holder", cause, e.host().AsRoot("unseal"))
+			return doctor.Labeled(result, doctor.KindSealed, "")
+		}
+	}
+	return doctor.Node.Fail("the node is running, but does not serve", cause, doctor.ShowLog)
 }
 
 // loadEnvironment gives the checks the credentials and variables with which the service reaches its seal and its buckets.
@@ -88,36 +102,67 @@ func stoppedResult(stored *cluster.Stored, dir string, unwritable error) doctor.
 			nil, doctor.WarnForkedNode.Fix)
 	}
 	if errors.Is(unwritable, syscall.EROFS) {
-		return doctor.Node.Fail("the node cannot start, because its data directory is on a read-only file system", nil, doctor.ShowMount(dir))
+		return dataDirFailure("the node cannot start, because its data directory is on a read-only file system", nil, doctor.ShowMount(dir))
 	}
 	return doctor.Node.Warn("the node is stopped", nil, doctor.FixStart)
+}
+
+func dataDirFailure(text string, cause error, fix string) doctor.Result {
+	return doctor.Labeled(doctor.Node.Fail(text, cause, fix), doctor.KindDataDir, "")
 }
 
 // readStored returns nil if the data directory contains no usable node, and reports why.
 func (e *examination) readStored() *cluster.Stored {
 	if missing := machine.MissingVolume(e.Config.Data); missing != "" {
-		e.add(doctor.Node.Fail("the data directory's volume is not mounted", nil, "sudo mount "+safetext.ShellQuote(missing)+" && "+doctor.FixStart))
+		e.add(dataDirFailure("the data directory's volume is not mounted", nil, "sudo mount "+safetext.ShellQuote(missing)+" && "+doctor.FixStart))
 		return nil
 	}
-	if config.CheckEmptyDir(e.Config.Data) == nil {
-		e.state = stateEmpty
-		e.add(doctor.Node.Skip("this machine has no node yet", nil, fixSetUp))
+	if isUnused(e.Config.Data) {
+		e.checkEmptyMachine()
 		return nil
 	}
 	if usable, err := cluster.HasSealedRoot(e.Config.Data); !usable {
-		e.add(doctor.Node.Warn("the data directory contains no member: a join, removal or recovery is not finished", err, doctor.ShowLog))
-		if stored, err := cluster.ReadStored(e.Config.Data); err == nil && stored.Removed {
-			e.state = stateRemoved
-			e.Config.Cluster.Peers = append(e.Config.Cluster.Peers, stored.Peers...)
-		}
+		e.checkNonMember(err)
 		return nil
 	}
 	stored, err := cluster.ReadStored(e.Config.Data)
 	if err != nil {
-		e.add(doctor.Node.Fail(node.UnusableFiles, err, node.RepairFiles(e.Config.Data, err)))
+		e.add(dataDirFailure(node.UnusableFiles, err, node.RepairFiles(e.Config.Data, err)))
 		return nil
 	}
 	return stored
+}
+
+// isUnused reports whether a directory is missing, or has only what a new file system has.
+func isUnused(dir string) bool {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	return !slices.ContainsFunc(entries, func(entry fs.DirEntry) bool { return entry.Name() != "lost+found" })
+}
+
+func (e *examination) checkEmptyMachine() {
+	if config := e.host().Config; config != "" && machine.Exists(machine.ClusterIDFile(config)) {
+		e.state = stateEmptied
+		e.add(doctor.Node.Fail("this machine has had a node, but its data directory is empty", nil, fixSetUp))
+		return
+	}
+	e.state = stateEmpty
+	e.add(doctor.Node.Skip("this machine has no node yet", nil, fixSetUp))
+}
+
+// checkNonMember checks a data directory that has files, but no member. cause may be nil.
+func (e *examination) checkNonMember(cause error) {
+	if _, err := cluster.IDOf(e.Config.Data); !errors.Is(err, cluster.ErrRemoved) {
+		e.add(doctor.Node.Warn("the data directory contains no member: a join or recovery is not finished", cause, doctor.ShowLog))
+		return
+	}
+	e.add(doctor.Node.Warn("this node has left its cluster, or was removed from it", nil, fixRetire))
+	if stored, err := cluster.ReadStored(e.Config.Data); err == nil && stored.Removed {
+		e.state = stateRemoved
+		e.Config.Cluster.Peers = append(e.Config.Cluster.Peers, stored.Peers...)
+	}
 }
 
 func (e *examination) checkHost(ctx context.Context, stored *cluster.Stored) {

@@ -29,7 +29,8 @@ const runAgain = "Then run kmsd doctor again."
 
 // rules are in the order of urgency. Each returns nil if it does not apply.
 var rules = []func(*situation) *Step{
-	sealDoesNotOpen, noNode, nodeIsStopped, twoClusters, noLeader, copyIsAhead, memberCannotFollow, otherFailure, keptCopyIsAhead, paused,
+	sealDoesNotOpen, noNode, nodeIsStopped, twoClusters, noLeader, copyIsAhead, addressIsShared, memberCannotFollow,
+	otherFailure, keptCopyIsAhead, paused, twoVoters,
 }
 
 // nextStep returns nil if nothing is urgent. It is a pure function.
@@ -56,7 +57,7 @@ func ofOutage(kinds ...*doctor.Kind) func(doctor.Result) bool {
 	return func(r doctor.Result) bool {
 		switch doctor.Check(r.Check) {
 		case doctor.Cluster, doctor.Ports:
-			return true
+			return !hasOwnFix(r)
 		case doctor.Certificates:
 			return r.Kind == doctor.KindNotIssued
 		case doctor.Node:
@@ -64,6 +65,12 @@ func ofOutage(kinds ...*doctor.Kind) func(doctor.Result) bool {
 		}
 		return hasKind(r) || (r.Level == doctor.Skipped && r.Check != string(doctor.Restore))
 	}
+}
+
+// hasOwnFix matches the failures of ports and links that no member's absence explains.
+func hasOwnFix(r doctor.Result) bool {
+	isOfPort := r.Check == string(doctor.Ports) && r.Level == doctor.Failed && r.Kind == ""
+	return isOfPort || r.Kind == doctor.KindBlocked
 }
 
 // starved explains failures by a lack of CPU time, which makes disks and connections appear to fail.
@@ -82,7 +89,7 @@ func starved(s *situation) *Step {
 		Notes:   []string{"Stop what competes with it, or raise its CPU limit. The cluster then recovers automatically."},
 		Actions: m.run(command),
 		explains: func(r doctor.Result) bool {
-			return isOutage(r) || r.Kind == doctor.KindStarved || r.Check == string(doctor.DiskSync)
+			return isOutage(r) || hasOwnFix(r) || r.Kind == doctor.KindStarved || r.Check == string(doctor.DiskSync)
 		},
 	}
 }

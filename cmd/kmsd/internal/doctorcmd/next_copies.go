@@ -17,6 +17,7 @@ import (
 const (
 	credentialsNote  = "First export an operator's AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_CA_BUNDLE with the CA of the cluster that the command calls."
 	podLoginNote     = "First log in inside the pod, with kmsd login --profile repair."
+	unfenceNote      = "If the take-over was a mistake, run kmsd unfence instead."
 	followComparison = "The comparison changes nothing, and prints the step after it."
 )
 
@@ -66,7 +67,10 @@ func twoClusters(s *situation) *Step {
 	if m, found := s.find(doctor.WarnSucceeded.ID); m != nil && answers(s.self) {
 		successor := s.member(found.Subject)
 		step := compareNode(s.self, successor.Peer, cause+successor.label()+" was recovered into a new one.")
-		if s.hasLeader {
+		if s.self.find(doctor.WarnFenced.ID) != nil {
+			step.Cause = successor.label() + " has taken over, and " + s.self.label() + " may have writes that it lacks."
+			step.Notes = append(step.Notes, unfenceNote)
+		} else if s.hasLeader {
 			step.Notes = append([]string{
 				"Keep the cluster that your clients use. If that is this one, skip the step below: stop " + successor.label() +
 					" instead, and run the comparison there, with" + endpointFlag(s.leader().Peer) + ".",
@@ -76,8 +80,8 @@ func twoClusters(s *situation) *Step {
 		return step
 	}
 	if m, _ := s.find(doctor.WarnFenced.ID); m != nil && answers(m) {
-		step := compareNode(m, doctor.Peer{Endpoint: "NEW-CLUSTER-URL"}, "Another site has taken over, and "+m.label()+" may have writes that it lacks.")
-		step.Notes = append(step.Notes, "If the take-over was a mistake, run kmsd unfence instead.")
+		step := compareNode(m, doctor.Peer{Endpoint: "NEW-CLUSTER-URL"}, "A recovered node has taken over, and "+m.label()+" may have writes that it lacks.")
+		step.Notes = append(step.Notes, unfenceNote)
 		return step
 	}
 	if m, found := s.find(doctor.WarnRival.ID); m != nil && answers(m) {
@@ -101,7 +105,7 @@ func copyIsAhead(s *situation) *Step {
 		cause := m.label() + " has writes that the cluster lacks, as after the other nodes' disks were restored. " +
 			"The cluster may have new writes too, and may accept credentials that were revoked only on " + m.label() + "."
 		switch {
-		case isSilent(m) && s.nodesGone:
+		case isReplaced(m), isSilent(m) && s.nodesGone:
 			continue
 		case !answers(m):
 			step := askThere(m, cause)

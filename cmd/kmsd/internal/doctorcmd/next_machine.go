@@ -2,9 +2,9 @@ package doctorcmd
 
 import (
 	"cmp"
-	"path/filepath"
 	"slices"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
 	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
@@ -74,32 +74,48 @@ func fromBackup(s *situation) string {
 
 // noNode never founds a cluster unless the operator says so, because the other nodes may be running.
 func noNode(s *situation) *Step {
-	if s.state != stateEmpty || (s.backupDir == "" && !s.nodesGone && !s.allGone) {
+	hadCluster := s.backupDir != "" || s.nodesGone || s.allGone
+	switch {
+	case s.state != stateEmptied && (s.state != stateEmpty || !hadCluster):
 		return nil
+	case s.allGone && s.contact.Address == "":
+		return restoreCluster(s)
 	}
 	m := s.self
-	if !s.allGone || s.contact.Address != "" {
-		join := m.host.Join(endpointFlag(s.contact), cmp.Or(s.contact.Address, "MEMBER:9500"))
-		if m.inPod() {
-			join = showPods
-		}
-		return &Step{
-			ID: "join", Cause: "This machine has no node, but a cluster has existed.",
-			Notes:   []string{"If another machine still has its node, follow kmsd doctor there until it serves. Then join it.", credentialsNote},
-			Actions: m.run(join), explains: ofOutage(),
-			Then: runAgain + " Only if no machine has a node any more, add --gone all.",
-		}
-	}
 	step := &Step{
-		ID: "restore-cluster", Cause: "All nodes are lost, so only the backups have the keys.",
-		Notes:    []string{"If the machines do not share backup.dir, first copy the others' backups here: the newest can be on any of them.", identityNote, newCANote},
-		explains: ofOutage(),
+		ID: "join", Cause: "This machine has no node, but a cluster has existed.",
+		Notes: []string{
+			"If its disk is only not mounted, mount it instead.",
+			"If another machine still has its node, follow kmsd doctor there until it serves. Then join it.", credentialsNote,
+		},
+		Actions:  m.run(m.host.Join(endpointFlag(s.contact), cmp.Or(s.contact.Address, "MEMBER:9500"))),
+		explains: ofOutage(), Then: runAgain + " Only if no machine has a node any more, add --gone all.",
 	}
-	formerID := filepath.Join(filepath.Dir(cmp.Or(m.host.Config, doctor.DefaultConfig)), "cluster-id")
-	step.Actions = m.run("sudo rm -f "+safetext.ShellWord(formerID), m.host.AsRoot("setup --init"+fromBackup(s)))
 	if m.inPod() {
-		step.Notes[0] = "Use the newest backup."
-		step.Actions = m.run("cat RECOVERY-FILE BACKUP | " + m.host.AsNode("kubernetes restore"))
+		step.Actions = m.run(showPods)
+	} else if s.contact.Address == "" {
+		step.Notes = append(step.Notes, "URL and MEMBER:9500 stand for that node's API and cluster address, which kmsd members lists there.")
+	}
+	return step
+}
+
+func restoreCluster(s *situation) *Step {
+	m := s.self
+	step := &Step{ID: "restore-cluster", Cause: "All nodes are lost, so only the backups have the keys.", explains: ofOutage()}
+	formerID := machine.ClusterIDFile(cmp.Or(m.host.Config, doctor.DefaultConfig))
+	step.Actions = m.run("sudo rm -f "+safetext.ShellWord(formerID), m.host.AsRoot("setup --init --keep-api-ca"+fromBackup(s)))
+	choice := "If the machines do not share backup.dir, first copy the others' backups here: the newest can be on any of them. " +
+		"If the command lists several, as after an earlier recovery, name the newest of the cluster that clients used last."
+	if m.inPod() {
+		choice = "Use the newest backup."
+		step.Actions = m.run("cat RECOVERY-FILE BACKUP | " + m.host.AsNode("kubernetes restore --keep-api-ca"))
+	}
+	step.Notes = []string{
+		switchOffNote,
+		"After a compromise or in a drill, omit --keep-api-ca, and give clients the new API CA, which kmsd ca prints. " +
+			"Also omit it if that CA was rotated after the backup.",
+		choice, identityNote,
+		"Afterward, " + doctor.RestartClients + ". " + addNodesNote,
 	}
 	return step
 }

@@ -3,20 +3,29 @@ package doctorcmd
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"slices"
 
 	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
-// This file has the rules for members that do not take part.
+// This file has the rules for a cluster without a leader.
 
-const newCANote = "Clients need the new API CA, which kmsd ca prints, unless you add --keep-api-ca. Add nodes afterward."
+const (
+	// switchOffNote begins the steps that keep the API CA, because clients then trust the old nodes too.
+	switchOffNote = "First switch the lost nodes off, and remove them from the load balancer and from the DNS names that clients use."
+	takeOverNote  = "After a compromise or in a drill, omit --take-over. Sessions then end, and clients need the new API CA, which kmsd ca prints."
+	addNodesNote  = "Add nodes to the cluster and to the load balancer until there are three."
+)
 
-func isSilent(m *member) bool  { return m.link == doctor.KindUnreachable }
-func refuses(m *member) bool   { return m.link == doctor.KindRefused }
-func answers(m *member) bool   { return m.facts != nil }
-func lostState(m *member) bool { return answers(m) && m.facts.LostState }
-func isForked(m *member) bool  { return m.find(doctor.WarnForkedNode.ID) != nil }
+func mayBeStopped(m *member) bool { return m.link == doctor.KindUnreachable }
+func isReplaced(m *member) bool   { return m.link == doctor.KindReplaced }
+func isSilent(m *member) bool     { return mayBeStopped(m) || isReplaced(m) }
+func refuses(m *member) bool      { return m.link == doctor.KindRefused }
+func answers(m *member) bool      { return m.facts != nil }
+func lostState(m *member) bool    { return answers(m) && m.facts.LostState }
+func isForked(m *member) bool     { return m.find(doctor.WarnForkedNode.ID) != nil }
 
 // mayVote also holds for a member that is slow, or runs an older release.
 func mayVote(m *member) bool { return !isSilent(m) && !lostState(m) }
@@ -51,12 +60,20 @@ func startSilent(s *situation, cause string) *Step {
 	if step := starved(s); step != nil {
 		return step
 	}
-	silent := s.where(isSilent)
-	return &Step{
-		ID: "start", Cause: cause, Actions: startMembers(silent), explains: ofOutage(),
+	step := &Step{
+		ID: "start", Cause: cause, Actions: startMembers(s.where(mayBeStopped)), explains: ofOutage(),
 		Notes: []string{"If a node does not start, run kmsd doctor there. If it runs, check the firewall for its cluster port, and set cluster.peers if addresses have changed."},
-		Then:  runAgain + " Only if the data of " + labels(silent) + " is lost for good, run kmsd doctor --gone nodes on " + s.self.label() + ".",
+		Then:  runAgain + " Only if the data of " + labels(s.where(isSilent)) + " is lost for good, run kmsd doctor --gone nodes on " + s.self.label() + ".",
 	}
+	if len(step.Actions) == 0 {
+		step.ID = "examine"
+		step.Notes = nil
+		step.Actions = s.self.run(s.self.host.AsNode("members"))
+	}
+	if replaced := s.where(isReplaced); len(replaced) > 0 {
+		step.Notes = append(step.Notes, "Another node answers at the address of "+labels(replaced)+". "+movedNote)
+	}
+	return step
 }
 
 func awaitLeader(s *situation) *Step {
@@ -81,7 +98,8 @@ func chooseByHand(s *situation) *Step {
 	unknown := s.where(func(m *member) bool { return !answers(m) && !isSilent(m) })
 	step := askThere(unknown[0], "The remaining nodes can never elect a leader, and it is not known what the disk of "+labels(unknown)+" has.")
 	step.Then = "If that names no node either, stop them all, run kmsd recover on each, and answer no. " +
-		"Recover the one with the highest term, and then the highest log entry. Compare the others afterward."
+		"Recover the one with the highest term, and then the highest log entry, with --take-over. " +
+		switchOffNote + " " + takeOverNote + " Compare the others afterward."
 	return step
 }
 
@@ -109,18 +127,16 @@ func recoverNewest(survivors []*member) *Step {
 	chosen := slices.MaxFunc(candidates, byFitness)
 	others := slices.DeleteFunc(slices.Clone(survivors), func(m *member) bool { return m == chosen })
 	step := recoverFrom(chosen, others, "The remaining nodes can never elect a leader.")
-	var notes []string
 	switch {
 	case !isNewest:
-		notes = append(notes, "No node's history is known to contain the others', so each may have the only copy of a key. Wipe none before its comparison is clean.")
+		step.Notes = append(step.Notes, "No node's history is known to contain the others', so each may have the only copy of a key. Wipe none before its comparison is clean.")
 	case len(others) > 0:
-		notes = append(notes, fmt.Sprintf("%s is the newest node: its history, up to entry %d, contains that of %s.", chosen.label(), chosen.facts.Position().Index, labels(others)))
+		step.Notes = append(step.Notes, fmt.Sprintf("%s is the newest node: its history, up to entry %d, contains that of %s.", chosen.label(), chosen.facts.Position().Index, labels(others)))
 	}
 	if backup := chosen.facts.BackupAhead; backup != "" {
-		notes = append(notes, "The backup "+backup+" has writes that "+chosen.label()+" lacks, perhaps revocations. "+
+		step.Notes = append(step.Notes, "The backup "+backup+" has writes that "+chosen.label()+" lacks, perhaps revocations. "+
 			"Keep clients away until they are back: once the node runs, kmsd doctor prints how.")
 	}
-	step.Notes = append(notes, step.Notes...)
 	return step
 }
 
@@ -138,20 +154,27 @@ func byFitness(a, b *member) int {
 func recoverFrom(m *member, others []*member, cause string) *Step {
 	step := &Step{
 		ID: "recover", Cause: cause, explains: ofOutage(doctor.WarnForkedNode, doctor.WarnForkedMember),
-		Notes: []string{"Writes that only the lost nodes had are lost. For a lost site, add --take-over.", newCANote},
+		Notes: []string{switchOffNote, takeOverNote, "Writes that only the lost nodes had are lost."},
 	}
 	if m.inPod() {
 		step.Actions = m.run(
 			`kubectl patch configmap RELEASE-cluster -p '{"data":{"paused":"true"}}'`,
 			"kubectl delete pods -l app.kubernetes.io/instance=RELEASE",
 			"until "+m.host.Fit(doctor.ShowLog)+" | grep paused; do sleep 1; done",
-			m.host.AsNode("kubernetes recover"))
+			m.host.AsNode("kubernetes recover --take-over"))
 		return step
 	}
 	for _, other := range others {
 		step.Actions = append(step.Actions, other.run(doctor.FixStop)...)
 	}
-	step.Actions = append(step.Actions, m.run(doctor.FixStop, m.host.AsNode("recover"), doctor.FixStart)...)
+	commands := []string{doctor.FixStop}
+	if move := moveEarlierRecovery(m); move != "" {
+		commands = append(commands, move)
+		step.Notes = append(step.Notes, "The state from before an earlier recovery is moved aside. Compare it with kmsd backup compare before you delete it.")
+	}
+	commands = append(commands, m.host.AsNode("recover --take-over"), doctor.FixStart)
+	step.Actions = append(step.Actions, m.run(commands...)...)
+	step.Notes = append(step.Notes, addNodesNote)
 	for _, other := range others {
 		step.Actions = append(step.Actions, other.run(compareData(other, m.Peer))...)
 	}
@@ -162,21 +185,14 @@ func recoverFrom(m *member, others []*member, cause string) *Step {
 	return step
 }
 
-// memberCannotFollow applies while the cluster has a leader.
-func memberCannotFollow(s *situation) *Step {
-	if out := s.where(refuses); len(out) > 0 {
-		return askThere(out[0], out[0].label()+" runs, but it and the cluster do not accept each other's certificates. It may have the newer data.")
+// moveEarlierRecovery returns the command that makes room for a second recovery, or "". Each
+// recovery gives the node another ID.
+func moveEarlierRecovery(m *member) string {
+	for _, r := range m.results {
+		if path.Base(r.Subject) == "before-recovery" {
+			aside := path.Dir(r.Subject) + "-before-" + m.ID
+			return "sudo mv " + safetext.ShellWord(r.Subject) + " " + safetext.ShellWord(aside)
+		}
 	}
-	silent := s.where(isSilent)
-	switch {
-	case len(silent) == 0:
-		return nil
-	case !s.nodesGone:
-		return startSilent(s, "There is no answer from "+labels(silent)+".")
-	}
-	return &Step{
-		ID: "remove", Cause: silent[0].label() + " is lost, and is still a member.",
-		Notes:   []string{"Add a new node afterward.", credentialsNote},
-		Actions: s.self.run(removePeer(s, silent[0])), explains: ofOutage(doctor.WarnForkedMember),
-	}
+	return ""
 }

@@ -2,6 +2,7 @@ package doctorcmd
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -57,6 +58,21 @@ func link(kind string, names ...string) event {
 
 func silent(names ...string) event { return link(doctor.KindUnreachable, names...) }
 
+func replaced(names ...string) event { return link(doctor.KindReplaced, names...) }
+
+func advertises(name, address string) event {
+	return func(s *situation) { s.member(name).Address = address }
+}
+
+func n2IsCalledN3(s *situation) {
+	s.member("n2").Name = "n3"
+	s.dropAmbiguousNames()
+}
+
+func lists(members ...admin.Member) event {
+	return func(s *situation) { s.listed = append(s.listed, members...) }
+}
+
 func finds(name string, r doctor.Result) event {
 	return func(s *situation) {
 		m := s.member(name)
@@ -92,11 +108,14 @@ func isPaused(s *situation) {
 }
 
 var (
-	sealFails = warns("n1", doctor.WarnSealFails, "")
-	n3Forked  = warns("n1", doctor.WarnForkedMember, "n3")
-	newBackup = warns("n2", doctor.WarnBackupAhead, "/backups/new")
-	noCPU     = finds("n1", doctor.Labeled(doctor.Node.Warn("starved", nil, "top"), doctor.KindStarved, ""))
-	fullDisk  = finds("n1", doctor.DiskSpace.Fail("the disk is full", nil, "du"))
+	sealFails  = warns("n1", doctor.WarnSealFails, "")
+	n3Forked   = warns("n1", doctor.WarnForkedMember, "n3")
+	newBackup  = warns("n2", doctor.WarnBackupAhead, "/backups/new")
+	noCPU      = finds("n1", doctor.Labeled(doctor.Node.Warn("starved", nil, "top"), doctor.KindStarved, ""))
+	wrongMTU   = finds("n1", doctor.Ports.Fail("the handshake times out", nil, "ping"))
+	firewall   = finds("n1", doctor.Blocked(unreachable("n2")))
+	twoOfThree = []admin.Member{{Role: admin.RoleLeader}, {Role: admin.RoleVoter}}
+	fullDisk   = finds("n1", doctor.DiskSpace.Fail("the disk is full", nil, "du"))
 )
 
 // stepCases has the step that each situation must get, and a pattern for its text.
@@ -114,27 +133,35 @@ var stepCases = map[string]struct {
 	"a new machine":             {[]event{idle(stateEmpty)}, "", ""},
 	"no node, but backups":      {[]event{idle(stateEmpty), hasBackups}, "join", "setup --join"},
 	"only some nodes are gone":  {[]event{idle(stateEmpty), hasBackups, nodesGone}, "join", "--gone all"},
-	"all nodes are gone":        {[]event{idle(stateEmpty), hasBackups, allGone}, "restore-cluster", "--init --from-backup /backups"},
+	"all nodes are gone":        {[]event{idle(stateEmpty), hasBackups, allGone}, "restore-cluster", "keys.First switch the lost nodes off.*compromise or in a drill, omit --keep-api-ca.*role session.*--init --keep-api-ca --from-backup /backups"},
+	"a replaced disk":           {[]event{idle(stateEmptied)}, "join", "kmsd members lists.*setup --join"},
 	"gone, but one answers":     {[]event{idle(stateEmpty), hasBackups, allGone, hasContact}, "join", "--join n2:9500"},
 	"a stopped node":            {[]event{idle(stateStopped), nodesGone}, "start", "systemctl start"},
 	"a node that cannot start":  {[]event{fullDisk, idle(stateStopped)}, "fix", "the disk is full"},
 	"an outdated node":          {[]event{idle(stateOutdated), hasContact, nodesGone}, "compare", "compare /data --endpoint https://n2"},
-	"an outdated sole survivor": {[]event{idle(stateOutdated), allGone}, "recover", "kmsd recover"},
+	"an outdated sole survivor": {[]event{idle(stateOutdated), allGone}, "recover", "kmsd recover --take-over"},
 	"a removed node":            {[]event{idle(stateRemoved), hasContact}, "compare", "compare /data"},
 
-	"an election":                  {[]event{leaderless, nodesGone}, "wait", ""},
-	"a starved CPU":                {[]event{leaderless, noCPU, silent("n2"), finds("n1", doctor.DiskSync.Fail("slow", nil, "df"))}, "free-cpu", "top"},
-	"two are silent":               {[]event{leaderless, silent("n2", "n3")}, "start", "on n2:.*on n3:"},
-	"two are gone":                 {[]event{leaderless, silent("n2", "n3"), nodesGone}, "recover", "kmsd recover --config /n1.yaml"},
-	"one is gone, two can elect":   {[]event{leaderless, silent("n3"), nodesGone}, "wait", ""},
-	"a survivor's disk is unknown": {[]event{leaderless, lost("n1", 1, 10), link("", "n2"), silent("n3"), nodesGone}, "examine", "on n2:"},
-	"one has lost state":           {[]event{leaderless, lost("n1", 1, 10)}, "wait", ""},
-	"two have lost state":          {[]event{leaderless, lost("n2", 2, 5), lost("n3", 1, 10)}, "trust-disk", "--trust-disk --config /n2.yaml"},
-	"lost state, one is silent":    {[]event{leaderless, lost("n1", 1, 10), silent("n3")}, "start", "on n3:"},
+	"an election":    {[]event{leaderless, nodesGone}, "wait", ""},
+	"a starved CPU":  {[]event{leaderless, noCPU, silent("n2"), finds("n1", doctor.DiskSync.Fail("slow", nil, "df"))}, "free-cpu", "top"},
+	"two are silent": {[]event{leaderless, silent("n2", "n3")}, "start", "on n2:.*on n3:"},
+	"two are gone":   {[]event{leaderless, silent("n2", "n3"), nodesGone}, "recover", "leader.First switch the lost nodes off.*compromise or in a drill, omit --take-over.*stop kmsd && +sudo -u kmsd kmsd recover --take-over --config /n1.yaml"},
+	"a second recovery": {[]event{leaderless, silent("n2", "n3"), nodesGone, warns("n1", doctor.WarnKeptCopy, "/data/before-recovery")},
+		"recover", "mv /data/before-recovery /data-before-n1 &&.*recover --take-over"},
+	"one is replaced, one is silent": {[]event{leaderless, replaced("n2"), silent("n3")}, "start", "address of n2.*Next, on n3: [^:]*data of n2 and n3"},
+	"two are replaced":               {[]event{leaderless, replaced("n2", "n3")}, "examine", "--gone nodes"},
+	"one is replaced, one is gone":   {[]event{leaderless, replaced("n2"), silent("n3"), nodesGone}, "recover", "recover --take-over"},
+	"no leader, and a wrong MTU":     {[]event{leaderless, link("", "n2", "n3"), wrongMTU}, "fix", "ping"},
+	"no leader, and a firewall":      {[]event{leaderless, link(doctor.KindBlocked, "n2", "n3"), firewall, nodesGone}, "fix", "ufw allow"},
+	"one is gone, two can elect":     {[]event{leaderless, silent("n3"), nodesGone}, "wait", ""},
+	"a survivor's disk is unknown":   {[]event{leaderless, lost("n1", 1, 10), link("", "n2"), silent("n3"), nodesGone}, "examine", "on n2:"},
+	"one has lost state":             {[]event{leaderless, lost("n1", 1, 10)}, "wait", ""},
+	"two have lost state":            {[]event{leaderless, lost("n2", 2, 5), lost("n3", 1, 10)}, "trust-disk", "--trust-disk --config /n2.yaml"},
+	"lost state, one is silent":      {[]event{leaderless, lost("n1", 1, 10), silent("n3")}, "start", "on n3:"},
 	"the other survivor is newer": {[]event{leaderless, lost("n1", 1, 10), continues("n2", 2, 20), silent("n3"), nodesGone},
-		"recover", "n2 is the newest.*recover --config /n2.yaml.*on n1: .*backup compare"},
+		"recover", "leader.First switch.*n2 is the newest.*recover --take-over --config /n2.yaml.*on n1: .*backup compare"},
 	"a higher index is not newer": {[]event{leaderless, lost("n1", 1, 90), continues("n1", 3, 90), continues("n2", 2, 20), silent("n3"), nodesGone},
-		"recover", "No node's history is known to contain.*recover --config /n2.yaml.*on n1: .*backup compare"},
+		"recover", "No node's history is known to contain.*recover --take-over --config /n2.yaml.*on n1: .*backup compare"},
 	"a backup is ahead of the survivor": {[]event{leaderless, silent("n2", "n3"), nodesGone, func(s *situation) { s.self.facts.BackupAhead = "/backups/new" }},
 		"recover", "/backups/new has writes that n1 lacks"},
 	"the others refuse this node": {[]event{leaderless, link(doctor.KindRefused, "n2", "n3"), nodesGone}, "compare", "not known which side.*--endpoint https://n2"},
@@ -152,9 +179,19 @@ var stepCases = map[string]struct {
 	"a former member is back":    {[]event{warns("n1", doctor.WarnTwoClusters, "old")}, "examine", "on old:"},
 	"a member was recovered":     {[]event{leaderless, silent("n2", "n3"), nodesGone, warns("n1", doctor.WarnSucceeded, "n2")}, "compare", "--endpoint https://n2"},
 
-	"a member is silent": {[]event{silent("n3")}, "start", "on n3:"},
-	"another failure":    {[]event{finds("n1", doctor.Node.Fail("not ready", nil, doctor.ShowLog)), fullDisk, isPaused}, "fix", "the disk is full.* du"},
-	"paused":             {[]event{isPaused}, "resume", "DeleteKey arn:key.*DeleteSecret arn:secret.*kmsd resume"},
+	"a member is silent":          {[]event{silent("n3")}, "start", "on n3:"},
+	"a member is replaced":        {[]event{replaced("n3")}, "remove", "remove-peer n3 --endpoint https://n1"},
+	"a forked member is replaced": {[]event{n3Forked, replaced("n3")}, "remove", "remove-peer n3"},
+	"a copied address":            {[]event{advertises("n1", "n2:9500"), advertises("n2", "n2:9500"), firewall}, "fix", "Correct cluster.advertise.*sudoedit /n1.yaml"},
+	"a name is used again":        {[]event{silent("n3"), advertises("n3", "old:9500"), n2IsCalledN3}, "start", "on old:9500:"},
+	"one voter":                   {[]event{lists(admin.Member{Role: admin.RoleLeader})}, "", ""},
+	"two voters":                  {[]event{lists(twoOfThree...), advertises("n1", "n1:9500")}, "add-node", "on the new machine: .*https://n1 . sudo kmsd setup --join n1:9500"},
+	"two voters and a non-voter":  {[]event{lists(twoOfThree...), lists(admin.Member{NonVoter: true})}, "add-node", ""},
+	"two voters and a candidate":  {[]event{lists(twoOfThree...), lists(admin.Member{Name: "n4"})}, "wait", "n4 becomes the third"},
+	"three voters":                {[]event{lists(twoOfThree...), lists(admin.Member{Role: admin.RoleVoter})}, "", ""},
+	"an unmounted volume":         {[]event{idle(stateUnknown), finds("n1", dataDirFailure("not mounted", nil, "mount")), fullDisk}, "fix", "not mounted"},
+	"another failure":             {[]event{finds("n1", doctor.Node.Fail("not ready", nil, doctor.ShowLog)), fullDisk, isPaused}, "fix", "the disk is full.* du"},
+	"paused":                      {[]event{isPaused}, "resume", "DeleteKey arn:key.*DeleteSecret arn:secret.*kmsd resume"},
 }
 
 func describeStep(step *Step) (id, text string) {
@@ -183,7 +220,7 @@ func TestNoStepExceedsTheLimits(t *testing.T) {
 			s := after(runs, c.events)
 			forbidden := `--yes|--force|-delete|rm -r|kmsd restore`
 			if !s.nodesGone && !s.allGone {
-				forbidden += `|--init|recover --config|kubernetes restore`
+				forbidden += `|--init|recover (--take-over )?--config|kubernetes restore`
 			}
 			if !s.sealGone {
 				forbidden += `|seal change|--reseal`
@@ -198,12 +235,22 @@ func TestNoStepExceedsTheLimits(t *testing.T) {
 	}
 }
 
+func TestPodsKeepTheirClients(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]string{"two are gone": "kubernetes recover --take-over", "all nodes are gone": "kubernetes restore --keep-api-ca"} {
+		step := nextStep(after(doctor.InPod, stepCases[name].events))
+		if _, text := describeStep(step); step.Notes[0] != switchOffNote || !strings.Contains(text, want) {
+			t.Errorf("%s: want %q in:\n%s", name, want, text)
+		}
+	}
+}
+
 func TestOnlySymptomsAreFolded(t *testing.T) {
 	t.Parallel()
-	s := after(doctor.InService, []event{leaderless, fullDisk, silent("n2", "n3")})
+	s := after(doctor.InService, []event{leaderless, fullDisk, wrongMTU, firewall, silent("n2", "n3")})
 	r := Report{Findings: s.findings}
 	r.conclude(s)
-	if !r.Findings[0].Symptom || r.Findings[1].Symptom {
+	if !r.Findings[0].Symptom || slices.ContainsFunc(r.Findings[1:], func(f Finding) bool { return f.Symptom }) {
 		t.Errorf("got %+v", r.Findings)
 	}
 }

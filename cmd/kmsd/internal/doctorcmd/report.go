@@ -68,6 +68,9 @@ func (r *Report) conclude(s *situation) {
 	for i := range r.Findings {
 		f := &r.Findings[i]
 		f.Symptom = r.Next != nil && f.Level != doctor.OK && r.Next.explains(f.Result)
+		if f.Fix == doctor.FixStart && s.state == stateNotServing {
+			f.Fix = doctor.RunHere + "  # once the node serves"
+		}
 		if f.Node == "" || s.self.host.Runs != doctor.InService {
 			f.Fix = s.self.host.Fit(f.Fix)
 		}

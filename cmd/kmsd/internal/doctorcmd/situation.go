@@ -18,10 +18,12 @@ type nodeState int
 const (
 	stateUnknown nodeState = iota
 	stateRunning
+	stateNotServing // it runs, but waits for its seal or hangs
 	stateStopped
 	stateOutdated // stopped, and restored from too old an image to start
 	stateRemoved  // stopped, and no longer a member
 	stateEmpty
+	stateEmptied // empty, but kmsd setup has created a node here
 )
 
 // A situation is everything from which the next step is chosen.
@@ -34,6 +36,8 @@ type situation struct {
 	self      *member
 	members   []*member
 	hasLeader bool
+	// listed are the members as the leader sees them, if there is one.
+	listed    []admin.Member
 	suspended *admin.Suspended
 	findings  []Finding
 
@@ -49,7 +53,7 @@ type member struct {
 	host    doctor.Host
 	facts   *doctor.Facts
 	results []doctor.Result
-	// link is doctor.KindUnreachable or doctor.KindRefused for a member that is out of contact, and otherwise empty.
+	// link is the kind of self's result about a member that is out of contact, and otherwise empty.
 	link string
 }
 
@@ -165,6 +169,9 @@ func (s *situation) addCluster(c *clusterState) {
 	s.state = stateRunning
 	s.suspended = c.status.Suspended
 	s.hasLeader = c.status.Quorum != nil || hasLeader(c.members)
+	if hasLeader(c.members) {
+		s.listed = c.members
+	}
 	for _, probe := range c.probes {
 		m := &member{Peer: doctor.Peer{ID: probe.MemberID, Name: probe.Name}, results: probe.Results}
 		if facts := new(doctor.Facts); json.Unmarshal(probe.Facts, facts) == nil {
@@ -183,6 +190,17 @@ func (s *situation) addCluster(c *clusterState) {
 		isHealthy := s.hasLeader && slices.ContainsFunc(c.members, func(listed admin.Member) bool { return listed.MemberID == m.ID && listed.Healthy })
 		if m.results == nil && (!isHealthy || c.status.Quorum == nil) {
 			m.link = s.linkTo(m)
+		}
+	}
+	s.dropAmbiguousNames()
+}
+
+// dropAmbiguousNames lets the address stand for a stopped member whose name a running one has too, as after its
+// machine has joined again at another address.
+func (s *situation) dropAmbiguousNames() {
+	for _, m := range s.where(mayBeStopped) {
+		if slices.ContainsFunc(s.where(answers), func(other *member) bool { return other.Name == m.Name }) {
+			m.Name = ""
 		}
 	}
 }

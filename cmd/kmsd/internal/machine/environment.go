@@ -10,6 +10,12 @@ import (
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
+// ClusterIDFile returns the path of the file in which kmsd setup records that this machine has had a node.
+// Without it, a lost or unmounted data volume would look like a new machine.
+func ClusterIDFile(configFile string) string {
+	return filepath.Join(filepath.Dir(configFile), "cluster-id")
+}
+
 // EnvironmentFile returns the path of the file that may hold the service's variables for the seal and
 // the buckets.
 func EnvironmentFile(configFile string) string {

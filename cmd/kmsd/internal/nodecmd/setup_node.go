@@ -106,7 +106,7 @@ func (s *setupRun) createNode(ctx context.Context) (err error) {
 }
 
 func (s *setupRun) recordCluster() error {
-	path := s.beside(clusterIDFile)
+	path := machine.ClusterIDFile(s.ConfigPath)
 	if text, err := os.ReadFile(path); err == nil && strings.TrimSpace(string(text)) == s.clusterID {
 		return nil
 	}

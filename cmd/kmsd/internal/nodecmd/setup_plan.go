@@ -14,10 +14,6 @@ import (
 	"github.com/kmsd/kmsd/internal/node/config"
 )
 
-// clusterIDFile, beside the configuration file, records that this machine has had a node. Without it,
-// --init could not tell a lost or unmounted data volume from a new machine.
-const clusterIDFile = "cluster-id"
-
 // plan completes and validates the flags, and asks for what is missing. It changes nothing.
 func (s *setupRun) plan(ctx context.Context) error {
 	if err := normalizeSettings(&s.Config); err != nil {
@@ -56,7 +52,7 @@ func (s *setupRun) chooseAction(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	switch marker := s.beside(clusterIDFile); {
+	switch marker := machine.ClusterIDFile(s.ConfigPath); {
 	case s.Init && joining:
 		return fmt.Errorf("--init: %s contains an interrupted join: continue it with --join, or empty the directory", s.Config.Data)
 	case s.Init && machine.Exists(marker):

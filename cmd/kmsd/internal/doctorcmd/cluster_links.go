@@ -1,0 +1,56 @@
+package doctorcmd
+
+import (
+	"encoding/json"
+	"slices"
+
+	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// reviewLinks corrects each member's results about its links with what the others know.
+func (c *clusterState) reviewLinks() {
+	running := map[string]bool{}
+	for _, probe := range c.probes {
+		running[probe.MemberID] = c.runs(&probe)
+	}
+	for i := range c.probes {
+		probe := &c.probes[i]
+		probe.Results = slices.DeleteFunc(probe.Results, c.isAboutRemoved)
+		for j, r := range probe.Results {
+			if r.Kind == doctor.KindUnreachable && running[r.Subject] {
+				probe.Results[j] = doctor.Blocked(r)
+			}
+		}
+	}
+}
+
+// isAboutRemoved matches the link to a node that the leader no longer lists. Members reuse their results
+// for some seconds after a removal.
+func (c *clusterState) isAboutRemoved(r doctor.Result) bool {
+	isLink := r.Kind == doctor.KindUnreachable || r.Kind == doctor.KindReplaced
+	isListed := slices.ContainsFunc(c.members, func(m admin.Member) bool { return m.MemberID == r.Subject })
+	return isLink && hasLeader(c.members) && !isListed
+}
+
+// runs reports whether a member has answered the probe, the leader or another member. One that has just
+// crashed is still listed as healthy, so the leader must have heard it since the probe began.
+func (c *clusterState) runs(probe *admin.NodeProbe) bool {
+	wasHeard := func(m admin.Member) bool {
+		return m.MemberID == probe.MemberID && m.LastContact != nil && *m.LastContact < c.probeTime.Milliseconds()
+	}
+	if probe.Problem == "" || (hasLeader(c.members) && slices.ContainsFunc(c.members, wasHeard)) {
+		return true
+	}
+	return slices.ContainsFunc(c.probes, func(other admin.NodeProbe) bool { return reaches(&other, probe.MemberID) })
+}
+
+// reaches reports whether a member has connected to another. A failure without a subject may concern any link.
+func reaches(from *admin.NodeProbe, id string) bool {
+	var facts doctor.Facts
+	_ = json.Unmarshal(from.Facts, &facts) // without them, it lists no member
+	isListed := slices.ContainsFunc(facts.Members, func(p doctor.Peer) bool { return p.ID == id })
+	return isListed && !slices.ContainsFunc(from.Results, func(r doctor.Result) bool {
+		return r.Check == string(doctor.Ports) && r.Level == doctor.Failed && (r.Subject == id || r.Subject == "")
+	})
+}
