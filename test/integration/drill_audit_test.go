@@ -31,7 +31,7 @@ func startAuditDrill(t *testing.T) *auditDrill {
 	d := &auditDrill{}
 	ca, cert, key := testkit.WriteServerCertificate(t, t.TempDir())
 	server := testaudit.ServeSyslog(t, cert, key, func(text string) { _, _ = d.syslog.Write([]byte(text)) })
-	d.deployment = startThree(t, true)
+	d.deployment = startDrill(t)
 	// Like the service's user, the nodes cannot open other users' files.
 	d.wrapper = []string{"/usr/bin/setpriv", "--bounding-set=-dac_override,-dac_read_search"}
 	for _, m := range d.members {
@@ -173,6 +173,7 @@ func TestDrillNoInodes(t *testing.T) {
 	m.configure()
 	f.readInit(m.run("init", "--json"))
 	startAll(m)
+	f.startApplication()
 	ledger := m.write(2)
 	clutter := filepath.Join(volume, "clutter")
 	err := os.Mkdir(clutter, 0o700)

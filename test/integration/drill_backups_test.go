@@ -46,7 +46,7 @@ func (f *deployment) rehearse(location string) *deployment {
 
 func TestDrillBackupsDeletedAndIdentityLost(t *testing.T) {
 	t.Parallel()
-	f, dir := startThree(t, true), t.TempDir()
+	f, dir := startDrill(t), t.TempDir()
 	ledger := f.leader().write(2)
 	f.restartWith("KMSD_BACKUP_DIR="+dir, "KMSD_BACKUP_WITHIN=1m")
 	f.awaitNothingUnbacked()
@@ -72,7 +72,7 @@ func TestDrillBackupsUnderOwnKey(t *testing.T) {
 	t.Parallel()
 	const location = "s3://" + bucket.Name + "/kmsd"
 	store := bucket.Serve(t)
-	f := startThree(t, true)
+	f := startDrill(t)
 	ledger := f.leader().write(2)
 	store.Encrypt(ledger[0].key, false)
 	f.restartWith(append(store.Env(), "KMSD_BACKUP_DIR="+location, "KMSD_BACKUP_WITHIN=1m")...)

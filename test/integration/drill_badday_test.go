@@ -4,6 +4,7 @@ package integration_test
 
 import (
 	"context"
+	"errors"
 	"os"
 	"strings"
 	"sync"
@@ -12,6 +13,8 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/kms"
+
+	"github.com/kmsd/kmsd/internal/node/doctor"
 )
 
 // A badDay is an accident that an operator repairs with nothing but the printed advice.
@@ -27,9 +30,9 @@ type badDay struct {
 // startBadDay starts three nodes. With backups, they share a backup.dir.
 func startBadDay(t *testing.T, backups bool) *badDay {
 	t.Parallel()
-	f := startThree(t, true)
+	f := startDrill(t)
 	d := &badDay{operator: operator{deployment: f}, n1: f.members[0], n2: f.members[1], n3: f.members[2]}
-	d.trustCAOf(d.n1)
+	d.prepare()
 	if backups {
 		d.backups = t.TempDir()
 		f.restartWith("KMSD_BACKUP_DIR="+d.backups, "KMSD_BACKUP_WITHIN=1m")
@@ -38,10 +41,6 @@ func startBadDay(t *testing.T, backups bool) *badDay {
 	d.ledger = d.n1.write(2)
 	f.checkDigests()
 	return d
-}
-
-func (d *badDay) rootKey() credential {
-	return credential{AccessKeyID: d.root.AccessKeyID, SecretAccessKey: d.root.SecretAccessKey}
 }
 
 // goOn makes the writes that the accident endangers.
@@ -72,6 +71,7 @@ func (d *badDay) wantRepaired(first *member, words ...string) {
 	if want := len(d.members) - len(d.lost); len(d.alive()) != want || d.memberCount() != want {
 		t.Fatalf("%d nodes run, and the cluster has %d members; want %d", len(d.alive()), d.memberCount(), want)
 	}
+	d.wantApplicationWorks()
 	d.wantLedger(d.ledger)
 	for _, m := range d.alive() {
 		_, err := d.kms(m, as(d.revoked)).ListKeys(t.Context(), &kms.ListKeysInput{})
@@ -181,7 +181,69 @@ func TestDrillDoctorQuorumLost(t *testing.T) {
 	d.goOn()
 	d.crashAll()
 	d.lose(d.n2, d.n3)
-	d.wantRepaired(d.n1, "--gone nodes", "recover", "resume")
+	d.wantRepaired(d.n1, "--gone nodes", "recover --take-over", "resume")
+	d.wantNoRestart()
+}
+
+// wantNoRestart checks that the application still has the session from before the accident.
+func (d *badDay) wantNoRestart() {
+	d.t.Helper()
+	if strings.Contains(d.saw, doctor.RestartClients) {
+		d.t.Error("the repair has ended the sessions")
+	}
+}
+
+// The two nodes have a quorum of their own, and are still in the load balancer.
+func TestDrillDoctorLostNodesReturn(t *testing.T) {
+	d := startBadDay(t, false)
+	d.goOn()
+	d.crashAll()
+	d.lose(d.n2, d.n3)
+	d.wantRepaired(d.n1, "recover --take-over")
+	d.ledger = append(d.ledger, d.n1.write(2)...)
+
+	d.gone, d.lost = "", nil
+	supervise("the old nodes to be fenced", isFenced, d.n2, d.n3)
+	isTurnedAway := func(err error) bool { return err != nil && strings.Count(err.Error(), "This node is fenced") == 2 }
+	for _, m := range []*member{d.n2, d.n3} {
+		d.application().await(m, "turn the application away", isTurnedAway)
+	}
+	d.application().await(d.n1, "serve the application", func(err error) bool { return err == nil })
+	supervise("the split to be reported", warns("two clusters are running"), d.members...)
+	d.wantRepaired(d.n1, "n2$ sudo kmsd doctor", "n3$ sudo kmsd doctor", "backup compare", "setup --join")
+	d.wantNoRestart()
+	d.awaitVoters(3)
+}
+
+// A node's disk is replaced by an empty one. Later another node's whole machine is replaced.
+func TestDrillDoctorReplacedDisk(t *testing.T) {
+	d := startBadDay(t, false)
+	d.goOn()
+	d.n2.crash()
+	must(t, "replacing the disk", 0, errors.Join(os.RemoveAll(d.n2.data), os.Mkdir(d.n2.data, 0o700)))
+	d.wantRepaired(d.n1, "n2$ sudo kmsd doctor", "setup --join", "remove-peer")
+	d.wantFailureTolerated(d.n1)
+
+	d.n3.crash()
+	d.lose(d.n3)
+	d.wantRepaired(d.n1, "--gone nodes", "n4$ kmsd token create")
+	d.wantFailureTolerated(d.n2)
+	if strings.Contains(d.saw, "although it runs") {
+		t.Error("kmsd doctor has blamed the firewall for a crash")
+	}
+	d.wantNoRestart()
+}
+
+// wantFailureTolerated checks that the others serve and write without a member, and starts that again.
+func (d *badDay) wantFailureTolerated(m *member) {
+	d.t.Helper()
+	if voters := d.voters(); voters != 3 {
+		d.t.Fatalf("kmsd doctor has no next step, but %d members vote", voters)
+	}
+	m.crash()
+	d.ledger = append(d.ledger, d.alive()[0].write(1)...)
+	d.wantApplicationWorks()
+	startAll(m)
 }
 
 func TestDrillDoctorSurvivorIsBehindItsBackup(t *testing.T) {
@@ -205,7 +267,8 @@ func TestDrillDoctorOneSurvivorIsOld(t *testing.T) {
 	d.n3.stop()
 	wantText(t, d.n1.run("recover").stderr, "member n3 at "+d.n3.cluster+" is ahead", "not confirmed")
 	d.start(d.n3)
-	d.wantRepaired(d.n1, "n3$ sudo -u kmsd kmsd recover", "setup --join")
+	d.wantRepaired(d.n1, "n3$ sudo -u kmsd kmsd recover --take-over", "setup --join")
+	d.wantNoRestart()
 }
 
 func TestDrillDoctorOnlyTheBackupIsLeft(t *testing.T) {
@@ -215,7 +278,7 @@ func TestDrillDoctorOnlyTheBackupIsLeft(t *testing.T) {
 	d.lose(d.n2, d.n3)
 	must(t, "deleting the data", 0, os.RemoveAll(d.n1.data))
 	d.gone = "all"
-	d.wantRepaired(d.n1, "--gone all", "--from-backup", "resume")
+	d.wantRepaired(d.n1, "--gone all", "--keep-api-ca --from-backup", "resume")
 }
 
 func TestDrillDoctorSealLost(t *testing.T) {
@@ -228,6 +291,7 @@ func TestDrillDoctorSealLost(t *testing.T) {
 	d.gone = "seal"
 	d.wantRepaired(d.n1, "--gone seal", "--from-backup")
 	d.restartWith()
+	d.wantApplicationWorks()
 	d.wantLedger(d.ledger)
 }
 
@@ -258,6 +322,7 @@ func TestDrillDoctorIsCalmDuringRestarts(t *testing.T) {
 		d.wantCalmAdvice("during a cold start", d.members...)
 	}
 	startAll(d.members...)
+	d.wantApplicationWorks()
 	d.wantLedger(d.ledger)
 }
 
@@ -279,4 +344,6 @@ func TestDrillDoctorNamesAStarvedCPU(t *testing.T) {
 	}
 	d.wantCalmAdvice("with little CPU time", d.members...)
 	d.n1.awaitOutput("gets too little CPU time", "doctor")
+	cancel()
+	d.wantApplicationWorks()
 }

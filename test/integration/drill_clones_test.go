@@ -7,7 +7,7 @@ import "testing"
 // Copies of two nodes boot where they can reach the cluster. The originals are restarted afterward.
 func TestDrillClones(t *testing.T) {
 	t.Parallel()
-	f := startThree(t, true)
+	f := startDrill(t)
 	leader := f.leader()
 	follower, third := f.followers(leader)[0], f.followers(leader)[1]
 	tr := f.startTraffic()

@@ -28,7 +28,7 @@ func (f *deployment) replaceSeals(backup string) {
 // TestDrillLostSeals loses every key file, and then the power. The only backup predates the ledger.
 func TestDrillLostSeals(t *testing.T) {
 	t.Parallel()
-	f := startThree(t, true)
+	f := startDrill(t)
 	backup := filepath.Join(f.dir, "old.backup")
 	f.ok(f.members[0].local("backup", "create", "-o", backup))
 	ledger := f.leader().write(3)
@@ -45,7 +45,7 @@ func TestDrillLostSeals(t *testing.T) {
 // TestDrillSelfSealedCluster overrides the refusal to seal every node under the cluster's own key, and cuts the power.
 func TestDrillSelfSealedCluster(t *testing.T) {
 	t.Parallel()
-	f := startThree(t, true)
+	f := startDrill(t)
 	backup := filepath.Join(f.dir, "old.backup")
 	f.ok(f.members[0].local("backup", "create", "-o", backup))
 	ledger := f.leader().write(3)
@@ -87,6 +87,7 @@ func TestDrillRunAsRoot(t *testing.T) {
 	}
 	const serviceUser = 54321
 	f := startOne(t)
+	f.startApplication()
 	m := f.members[0]
 	ledger := m.write(2)
 	shell := func(line string) string {
@@ -162,6 +163,7 @@ func TestDrillUnmountedDataVolume(t *testing.T) {
 		testhost.Lacks(t, "root and /etc/fstab")
 	}
 	f := startOne(t)
+	f.startApplication()
 	m := f.members[0]
 	ledger := m.write(2)
 	m.stop()

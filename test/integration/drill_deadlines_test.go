@@ -10,7 +10,7 @@ import (
 
 func TestDrillDeletedKeyInUse(t *testing.T) {
 	t.Parallel()
-	f := startThree(t, true)
+	f := startDrill(t)
 	leader := f.leader()
 	ledger := leader.write(1)
 	e := ledger[0]

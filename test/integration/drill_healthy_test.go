@@ -11,10 +11,11 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 )
 
-// wantRecovered ends every accident. The running members must serve the ledgers, and do what a healthy
-// cluster promises.
+// wantRecovered ends every accident. The running members must serve the application and the ledgers,
+// and do what a healthy cluster promises.
 func (f *deployment) wantRecovered(ledgers ...[]drillEntry) {
 	f.t.Helper()
+	f.wantApplicationWorks()
 	f.wantLedger(ledgers...)
 	ledger := slices.Concat(ledgers...)
 	members := f.alive()

@@ -10,7 +10,7 @@ import (
 // Of five nodes, the leader dies while another hangs. Then both return with older disks.
 func TestDrillFiveNodes(t *testing.T) {
 	t.Parallel()
-	f := startThree(t, true)
+	f := startDrill(t)
 	f.joinTwo()
 	f.awaitVoters(5)
 	leader := f.leader()
@@ -50,6 +50,7 @@ func TestDrillIPv6(t *testing.T) {
 		m.id = m.nodeID()
 	}
 	f.awaitVoters(3)
+	f.startApplication()
 	before := first.write(2)
 	f.leader().crash()
 	during := f.leader().write(2)

@@ -21,7 +21,7 @@ const comparisonInterval = 10 * time.Minute
 // lets nobody else into its memory.
 func TestDrillFlippedBitInTheLeader(t *testing.T) {
 	t.Parallel()
-	f := startThree(t, true)
+	f := startDrill(t)
 	leader, description := f.leader(), rand.Text()
 	followers := f.followers(leader)
 	made, err := f.kms(leader).CreateKey(t.Context(), &kms.CreateKeyInput{Description: &description})

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/node/doctor"
 )
 
 // An operator runs only what kmsd doctor and its commands print. It adds credentials and answers.
@@ -21,9 +23,11 @@ type operator struct {
 	lost []*member
 	// ran has the commands so far, and saw their output.
 	ran, saw string
+	// mustRestart is set once a command has said to restart the clients.
+	mustRestart bool
 }
 
-// standIns replace sudo, journalctl and kmsd setup. Like the real sudo, this one drops the credentials.
+// standIns replace sudo, kmsd setup and the system's tools. Like the real sudo, this one drops the credentials.
 const standIns = `set -o pipefail
 sudo() (
 	[[ $* == *--preserve-env=* ]] || unset AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_CA_BUNDLE
@@ -42,6 +46,8 @@ kmsd() {
 }
 journalctl() { :; }
 top() { :; }
+ssh() { :; }
+ping() { :; }
 `
 
 var (
@@ -50,14 +56,28 @@ var (
 	asksForRepeats = regexp.MustCompile(`[Rr]un the commands above`)
 )
 
-// repair follows the advice that begins on a machine, until kmsd doctor is clean on every machine.
-func (o *operator) repair(first *member) {
-	o.t.Helper()
+// prepare does what precedes any accident: the operator has a copy of the API CA, and kmsd setup has marked each machine.
+func (o *operator) prepare() {
 	o.t.Cleanup(func() {
 		if o.t.Failed() || testing.Verbose() {
 			o.t.Logf("the operator's screen:\n%s", regexp.MustCompile(`(?m)^ok .*\n`).ReplaceAllString(o.saw, ""))
 		}
 	})
+	copied := filepath.Join(o.dir, "kmsd-ca.pem")
+	copyDir(o.t, o.root.APICAFile, copied)
+	o.root.APICAFile = copied
+	for _, m := range o.members {
+		o.markMachine(m)
+	}
+}
+
+func (o *operator) markMachine(m *member) {
+	must(o.t, "writing cluster-id", 0, os.WriteFile(filepath.Join(m.dir, "cluster-id"), []byte(o.root.ClusterID+"\n"), 0o600))
+}
+
+// repair follows the advice that begins on a machine, until kmsd doctor is clean on every machine.
+func (o *operator) repair(first *member) {
+	o.t.Helper()
 	machines := append([]*member{first}, o.members...)
 	needsStep := func(m *member) bool { return !slices.Contains(o.lost, m) && !o.examine(m) }
 	for round := 0; slices.ContainsFunc(machines, needsStep); round++ {
@@ -65,6 +85,10 @@ func (o *operator) repair(first *member) {
 			o.t.Fatalf("kmsd doctor is not clean after:\n%s", o.ran)
 		}
 		time.Sleep(2 * time.Second)
+	}
+	if o.mustRestart {
+		o.mustRestart = false
+		o.application().signIn(o.alive()[0])
 	}
 	if strings.Contains(o.ran, "--yes") || strings.Contains(o.ran, "--force") {
 		o.t.Errorf("a command skips its question:\n%s", o.ran)
@@ -124,8 +148,11 @@ func (o *operator) repeat(m *member, out string) {
 }
 
 func (o *operator) machine(here *member, name string) *member {
-	if name == "this machine" {
+	switch name {
+	case "this machine":
 		return here
+	case "the new machine":
+		return o.newMember()
 	}
 	i := slices.IndexFunc(o.members, func(m *member) bool { return m.name == name || m.cluster == name })
 	if i < 0 || slices.Contains(o.lost, o.members[i]) {
@@ -136,6 +163,10 @@ func (o *operator) machine(here *member, name string) *member {
 
 // execute runs one command of a step, and what that prints. advice is the text that has the step.
 func (o *operator) execute(m *member, command, advice string) (ok bool) {
+	if strings.Contains(advice, "URL and MEMBER:9500 stand for") {
+		serving := o.alive()[0]
+		command = strings.NewReplacer("URL", "https://"+serving.api, "MEMBER:9500", serving.cluster).Replace(command)
+	}
 	switch {
 	case strings.HasPrefix(command, "sudo systemctl stop"):
 		if m.runs() {
@@ -143,11 +174,7 @@ func (o *operator) execute(m *member, command, advice string) (ok bool) {
 		}
 		return true
 	case strings.HasPrefix(command, "sudo systemctl start"):
-		o.start(m)
-		if !strings.Contains(command, "--no-block") {
-			startAll(m)
-		}
-		return true
+		return o.startService(m, command, advice)
 	case strings.Contains(command, "URL"):
 		o.t.Fatalf("the command is not complete: %s", command)
 	case strings.Contains(command, "-delete") && !strings.Contains(advice, "It can be discarded"):
@@ -157,10 +184,8 @@ func (o *operator) execute(m *member, command, advice string) (ok bool) {
 	if !ok && strings.Contains(out, "pass --recovery-identity") {
 		out, ok = o.shell(m, command+" --recovery-identity "+o.identity())
 	}
-	if ok && (strings.Contains(command, " recover --config") || strings.Contains(command, " setup --init")) {
-		o.trustCAOf(m)
-	}
 	if ok && strings.Contains(command, " setup ") {
+		o.markMachine(m)
 		startAll(m)
 		m.id = m.nodeID()
 	}
@@ -170,17 +195,27 @@ func (o *operator) execute(m *member, command, advice string) (ok bool) {
 	return ok
 }
 
-func (o *operator) start(m *member) {
-	supervise(m.name+" to run", func(m *member) bool { _, ok := m.tryStatus(); return ok }, m)
+// startService is systemctl start, which fails on an empty disk.
+func (o *operator) startService(m *member, command, advice string) (ok bool) {
+	if m.runs() && m.isReady() {
+		o.t.Errorf("the advice is to start %s, which serves:\n%s", m.name, advice)
+	}
+	if len(m.files("node.json")) == 0 {
+		m.launch()
+		m.exitsWith(codeNotConfigured)
+		wantText(o.t, advice, "If a node does not start, run kmsd doctor there")
+		o.examine(m)
+		return false
+	}
+	o.start(m)
+	if !strings.Contains(command, "--no-block") {
+		startAll(m)
+	}
+	return true
 }
 
-// trustCAOf gives the clients the API CA that a machine's node has made.
-func (o *operator) trustCAOf(m *member) {
-	ca, err := os.ReadFile(filepath.Join(m.data, filepath.Base(o.root.APICAFile)))
-	must(o.t, "reading the API CA", ca, err)
-	o.trusted.AppendCertsFromPEM(ca)
-	o.root.APICAFile = filepath.Join(o.dir, filepath.Base(o.root.APICAFile))
-	must(o.t, "copying the API CA", 0, os.WriteFile(o.root.APICAFile, ca, 0o600))
+func (o *operator) start(m *member) {
+	supervise(m.name+" to run", func(m *member) bool { _, ok := m.tryStatus(); return ok }, m)
 }
 
 // shell runs a command line on a machine, and answers yes. It returns the standard output, followed by the rest after a failure.
@@ -195,6 +230,9 @@ func (o *operator) shell(m *member, line string) (out string, ok bool) {
 	stdout, err := cmd.Output()
 	o.ran += m.name + "$ " + line + "\n"
 	o.saw += "\n" + m.name + "$ " + line + "\n" + stderr.String() + string(stdout)
+	if err == nil && strings.Contains(stderr.String()+string(stdout), doctor.RestartClients) {
+		o.mustRestart = true
+	}
 	if err != nil {
 		return string(stdout) + stderr.String(), false
 	}

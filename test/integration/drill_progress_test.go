@@ -42,6 +42,7 @@ func startLinked(t *testing.T, mtu string) *deployment {
 	f.readInit(first.run("init", "--json"))
 	first.launch()
 	first.awaitReady()
+	f.startApplication()
 	return f
 }
 
@@ -55,6 +56,7 @@ func (f *deployment) joinLinked() {
 		m.launch()
 		m.awaitReady()
 		m.id = m.nodeID()
+		f.application().balance(m.api)
 	}
 	f.awaitVoters(3)
 }
@@ -127,7 +129,7 @@ func TestDrillWrongMTU(t *testing.T) {
 }
 
 func TestDrillLeaderWithoutDescriptors(t *testing.T) {
-	f := startThree(t, true)
+	f := startDrill(t)
 	before := f.members[0].write(2)
 	leader := f.leader()
 	follower := f.followers(leader)[0]

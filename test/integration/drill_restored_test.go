@@ -26,7 +26,7 @@ type revertedPair struct {
 
 // revertTwo begins a term after it has taken the images, which the restored nodes then use again.
 func revertTwo(t *testing.T) *revertedPair {
-	f := startThree(t, true)
+	f := startDrill(t)
 	p := &revertedPair{deployment: f, intact: f.members[2], restored: f.members[:2], old: f.members[0].write(2)}
 	f.checkDigests()
 	images := takeImages(p.restored...)
@@ -133,7 +133,7 @@ func TestDrillRestoredNodesHaveCompacted(t *testing.T) {
 // After all nodes were restored, only an automatic backup has the newer keys. The log then passes its index.
 func TestDrillAllNodesRestored(t *testing.T) {
 	t.Parallel()
-	f, dir := startThree(t, true), t.TempDir()
+	f, dir := startDrill(t), t.TempDir()
 	for _, m := range f.members {
 		m.env = append(m.env, "KMSD_BACKUP_DIR="+dir, "KMSD_BACKUP_WITHIN=1m")
 		m.replace(binary)
@@ -191,7 +191,8 @@ func (f *deployment) awaitBackupOf(dir string, ledger []drillEntry) (found strin
 func TestDrillSoleVoterRestored(t *testing.T) {
 	t.Parallel()
 	f := startOne(t)
-	first, root := f.members[0], credential{AccessKeyID: f.root.AccessKeyID, SecretAccessKey: f.root.SecretAccessKey}
+	f.startApplication()
+	first, root := f.members[0], f.rootKey()
 	old := first.write(2)
 	revoked := first.user(root, "leaver", `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"kms:ListKeys","Resource":"*"}}`)
 	images := takeImages(first)
@@ -234,7 +235,7 @@ func (m *member) wantOutdated() {
 // A node is restored to before a rotation of the root key, after which it cannot resync.
 func TestDrillOutdatedNode(t *testing.T) {
 	t.Parallel()
-	f := startThree(t, true)
+	f := startDrill(t)
 	first, outdated := f.members[0], f.members[2]
 	ledger := first.write(2)
 	images := takeImages(outdated)

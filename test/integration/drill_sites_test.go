@@ -11,7 +11,7 @@ import (
 
 // startEastAndWest starts three voters in the east, and returns them with a non-voter in the west.
 func startEastAndWest(t *testing.T) (east *deployment, survivor *member) {
-	east = startThree(t, true)
+	east = startDrill(t)
 	return east, east.join(east.token(), "--non-voter", "--site", "west")
 }
 

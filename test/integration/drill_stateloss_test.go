@@ -17,7 +17,7 @@ func (m *member) loseJournal() {
 // A rolling restart continues as soon as a resynced node is ready, so it must vote by then.
 func TestDrillResyncedNodeVotesWhenReady(t *testing.T) {
 	t.Parallel()
-	f := startThree(t, true)
+	f := startDrill(t)
 	leader := f.leader()
 	damaged := f.followers(leader)[0]
 	ledger := leader.write(2)
@@ -32,7 +32,7 @@ func TestDrillResyncedNodeVotesWhenReady(t *testing.T) {
 // An operator deletes the marker of a node that has set its Raft files aside.
 func TestDrillFilesSetAsideOutliveTheirMarker(t *testing.T) {
 	t.Parallel()
-	f := startThree(t, true)
+	f := startDrill(t)
 	damaged := f.members[2]
 	ledger := damaged.write(2)
 	f.crashAll()

@@ -14,6 +14,7 @@ import (
 // cause it with real processes and apply the remedy.
 var shown = map[string][]string{
 	"A follower fails":                          {"TestCrashesUnderLoad", "TestRemovedMember"},
+	"A node's disk is replaced":                 {"TestDrillDoctorReplacedDisk"},
 	"The leader fails":                          {"TestCrashesUnderLoad", "TestFailover"},
 	"A follower is partitioned":                 {"isolate"},
 	"The leader is partitioned with a minority": {"split"},
