@@ -38,7 +38,7 @@ func (n *Node) handleHeartbeat(ctx context.Context, from string, b lease.Beat) l
 	counts := n.leaseNode.Take(b, term, trusted && leader == raft.ServerID(from), n.applied.Load(), n.reading())
 	if counts {
 		n.medianClock.note(b.Wall, n.clock.Boot())
-		n.stall.announced.Store(b.Index)
+		n.stall.noteHeartbeat(b.Index)
 		n.stepDowns.replaced.Store(true)
 		n.stale.contact.Store(int64(n.clock.Boot()))
 		n.publish(b)

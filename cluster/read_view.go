@@ -102,9 +102,13 @@ func isTransient(why error) bool {
 // hearsMajority reports whether this node has recently heard from a majority of the voters,
 // counting itself if it is a voter. If so, there is a leader or there will be one soon.
 func (n *Node) hearsMajority() bool {
+	now, timeout := n.clock.Boot(), peerContactTimeout
+	if n.lead.Load() != nil || now < time.Duration(n.ledUntil.Load())+peerContactTimeout {
+		timeout = lease.Silence // a leader hears its followers several times a second
+	}
 	voters, heard := n.raft.Voters(), 0
 	for _, id := range voters {
-		if id == n.id || n.port.HeardWithin(id, n.clock.Boot(), peerContactTimeout) {
+		if id == n.id || n.port.HeardWithin(id, now, timeout) {
 			heard++
 		}
 	}
@@ -138,15 +142,28 @@ func (n *Node) Ready() error {
 		return lost
 	}
 	if isTransient(why) {
+		if why != nil && n.stall.isStuck() { // a leader exists, so other nodes can serve
+			return fmt.Errorf("%w: it applies no log entries", errBehind)
+		}
 		now, until := n.clock.Boot(), time.Duration(n.servableUntil.Load())
 		if why == nil || now < until || (now < until+electionTimeout && n.hearsMajority()) {
 			return n.vote.check(n)
 		}
-		if n.stall.follows() && n.applied.Load() < n.stable.Load() {
+		if n.stall.isCatchingUp() {
 			return fmt.Errorf("%w: it is catching up", errBehind)
 		}
 	}
 	return why
+}
+
+// CannotServe reports whether clients should give up this node for another: it is not ready, and has no
+// lease. A node that serves stale reads, or is about to, keeps its clients, because it cannot know that
+// another node is current. CannotServe does not block.
+func (n *Node) CannotServe() bool {
+	if n.Fenced() != nil {
+		return true
+	}
+	return n.mayServe() != nil && n.Ready() != nil && !n.expectsStaleReads()
 }
 
 // Settle is the read barrier. It waits until index is stable, which means that no node can still

@@ -28,11 +28,12 @@ const (
 )
 
 // Forward executes a call on the leader, which may be this node. It returns the reply after this
-// node has applied the log entry that the reply depends on.
+// node has applied the log entry that the reply depends on, unless the node is stuck.
 //
 // While the outcome is unknown, Forward resends the same bytes, so Handlers.Execute must detect
-// retries. After ten seconds it returns kms.ErrUnavailable if no leader can have proposed anything,
-// and kms.ErrOutcomeUnknown otherwise. All other errors come from Execute.
+// retries. It gives up after ten seconds, or after four on a node that has no contact with a majority,
+// so that the client can try another. It then returns kms.ErrUnavailable if no leader can have proposed
+// anything, and kms.ErrOutcomeUnknown otherwise. All other errors come from Execute.
 func (n *Node) Forward(ctx context.Context, call []byte) ([]byte, error) {
 	ctx, cancel := n.withTimeout(ctx, forwardTimeout)
 	defer cancel()
@@ -41,14 +42,13 @@ func (n *Node) Forward(ctx context.Context, call []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%w: too many large writes are waiting", kms.ErrUnavailable)
 	}
 	defer leave()
+	began := n.clock.Boot()
 	var ambiguous, fresh bool
 	for {
 		reply, index, err := n.attempt(ctx, call, fresh)
 		switch {
 		case err == nil:
-			// The error can be ignored: the call has succeeded, and this node rejects reads while
-			// its state is behind.
-			_ = n.applied.Wait(ctx, index)
+			n.awaitOwnApply(ctx, index)
 			return reply, nil
 		case errors.Is(err, kms.ErrOutcomeUnknown):
 			ambiguous = true
@@ -57,11 +57,22 @@ func (n *Node) Forward(ctx context.Context, call []byte) ([]byte, error) {
 		}
 		n.metrics.retries.Inc()
 		fresh = errors.Is(err, errNoReply)
-		if !sleep.For(ctx, forwardRetryDelay) {
+		cutOff := n.clock.Boot()-began >= attemptTimeout && !n.hearsMajority()
+		if cutOff || !sleep.For(ctx, forwardRetryDelay) {
 			// Do not wrap err: the last attempt may have proposed nothing although an earlier one
 			// did.
 			return nil, fmt.Errorf("%w: %v", outcomeError(ambiguous), err)
 		}
+	}
+}
+
+// awaitOwnApply waits until this node has applied index, is stuck, or ctx is done. Giving up is safe: the call
+// has succeeded, and this node rejects reads while its state is behind.
+func (n *Node) awaitOwnApply(ctx context.Context, index uint64) {
+	for n.applied.Load() < index && ctx.Err() == nil && !n.stall.isStuck() {
+		waiting, cancel := context.WithTimeout(ctx, leasePollInterval)
+		_ = n.applied.Wait(waiting, index) // the loop checks again
+		cancel()
 	}
 }
 
