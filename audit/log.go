@@ -143,6 +143,7 @@ type Log struct {
 	breaks         atomic.Pointer[[]string] // see Breaks
 	write          stall
 	fsync          stall
+	batch          stall // all the steps of one commit
 
 	w       writer // owned by the writer's goroutine
 	current atomic.Pointer[segment]
@@ -386,6 +387,10 @@ func (l *Log) Healthy() error {
 		return nil
 	}
 }
+
+// Blocked returns how long the disk has kept the current records waiting, or 0 if none are being written.
+// It costs no I/O.
+func (l *Log) Blocked() time.Duration { return max(l.batch.duration(l), l.write.duration(l)) }
 
 // Head returns the sequence number (0 if none) and SHA-256 of the last line written. If they are
 // stored elsewhere, they can later prove that the log was not truncated before that line.

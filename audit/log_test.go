@@ -336,11 +336,18 @@ func TestWaitingRecordsShareOneWrite(t *testing.T) {
 		if err := <-results; !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("Append with a short deadline: %v", err)
 		}
+		if got := l.Blocked(); got.Round(time.Millisecond) != time.Second {
+			t.Errorf("blocked for %v, want 1s", got)
+		}
 		close(release)
 		for range 5 {
 			if err := <-results; err != nil {
 				t.Errorf("Append: %v", err)
 			}
+		}
+		synctest.Wait()
+		if l.Blocked() != 0 {
+			t.Errorf("blocked for %v after the writes", l.Blocked())
 		}
 		if got := disk.counted().writes - before; got != 2 {
 			t.Errorf("%d writes, want 2", got)

@@ -78,10 +78,12 @@ func (l *Log) commit(first *entry) {
 			break
 		}
 	}
+	began := l.batch.begin(l)
 	if l.cfg.Sync || time.Since(l.w.checked) >= checkFileEvery {
 		l.checkFile()
 	}
 	err := l.writeBatch()
+	l.batch.end(l, began)
 	for i, e := range l.w.batch {
 		e.done <- err
 		l.w.batch[i] = nil

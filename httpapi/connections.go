@@ -91,6 +91,27 @@ func (a *connections) search(now int64) {
 	a.candidates = slices.Clone(found[:min(len(found), 1+len(found)/searchShare)])
 }
 
+// closeIdle closes the connections that have carried a call and are now idle. Those of health checks
+// stay open.
+func (a *connections) closeIdle() {
+	for _, c := range a.idle() {
+		_ = c.Close() // the error is of no use here
+	}
+}
+
+func (a *connections) idle() (idle []*connection) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	now := time.Now()
+	for c := range a.open {
+		flushed := now.Sub(time.Unix(0, c.lastActive.Load())) > flushGrace
+		if c.lastCall.Load() != 0 && c.requests.Load() == 0 && flushed {
+			idle = append(idle, c)
+		}
+	}
+	return idle
+}
+
 func (a *connections) remove(c *connection) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -11,7 +11,9 @@ import (
 // which few calls do.
 type lazyTimeout struct {
 	context.Context
+	start    time.Time
 	deadline time.Time
+	shedder  *shedder // if set, it may cancel the call
 
 	mu       sync.Mutex
 	limit    context.Context    // guarded by mu; nil until first needed
@@ -20,7 +22,8 @@ type lazyTimeout struct {
 }
 
 func newLazyTimeout(request context.Context, limit time.Duration) *lazyTimeout {
-	return &lazyTimeout{Context: request, deadline: time.Now().Add(limit)}
+	now := time.Now()
+	return &lazyTimeout{Context: request, start: now, deadline: now.Add(limit)}
 }
 
 // end cancels the context and releases its resources.
@@ -40,6 +43,9 @@ func (p *lazyTimeout) limited() context.Context {
 		p.limit, p.cancel = context.WithDeadline(p.Context, p.deadline)
 		if p.canceled {
 			p.cancel()
+		}
+		if p.shedder != nil {
+			p.shedder.watch(p.limit, p.cancel, p.start)
 		}
 	}
 	return p.limit

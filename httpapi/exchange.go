@@ -24,6 +24,8 @@ type exchange struct {
 	body   []byte
 	route  route
 	sent   bool
+
+	isAWSCall bool
 }
 
 // These header values are shared by all responses. net/http only reads them.
@@ -91,7 +93,9 @@ func (x *exchange) serveCall() {
 	if !x.readBody() {
 		return
 	}
+	x.isAWSCall = true
 	ctx := newLazyTimeout(x.r.Context(), x.server.cfg.Timeout)
+	ctx.shedder = x.server.shedder
 	defer ctx.end()
 	out, err := x.run(ctx)
 	if err != nil {
@@ -181,6 +185,9 @@ func (x *exchange) fail(e *kms.Error) {
 // disconnected.
 func (x *exchange) write(status int, contentType []string, body []byte) {
 	x.reserveResponse(len(body))
+	if status >= http.StatusInternalServerError && x.r.URL.Path != readyPath {
+		x.shed()
+	}
 	h := x.w.Header()
 	h["Content-Type"] = contentType
 	h["Content-Length"] = []string{strconv.Itoa(len(body))}

@@ -6,6 +6,8 @@ import (
 	"time"
 )
 
+const readyPath = "/readyz"
+
 // readyTimeout bounds the readiness check. Load balancers poll about once a second.
 const readyTimeout = time.Second
 
@@ -28,6 +30,7 @@ func (x *exchange) serveReady() {
 	ctx, cancel := context.WithTimeout(x.r.Context(), readyTimeout)
 	defer cancel()
 	if err := x.server.cfg.Backend.Ready(ctx); err != nil {
+		x.server.shedder.check(x.start) // the balancer's delay counts from its first failed check
 		x.write(http.StatusServiceUnavailable, typeText, []byte(err.Error()))
 		return
 	}

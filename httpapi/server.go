@@ -100,6 +100,10 @@ type Config struct {
 	// percent. Behind a load balancer without the PROXY protocol all clients have one
 	// address. Default 50.
 	MaxShare int
+	// CannotServe reports whether clients should use another node. Failed requests then close their
+	// connections, and waiting calls are refused within about two seconds. It must not block, and must be
+	// false if the node is only overloaded. Default: never.
+	CannotServe func() bool
 	// Trace, if set, is called for each answered call whose client sent a trace context.
 	Trace func(*Traced)
 	// Timeout bounds one request from the last byte of its body to its response. Default 30 s.
@@ -134,6 +138,9 @@ func (c *Config) fillDefaults() {
 	if c.Regions == nil {
 		c.Regions = kms.ValidRegion
 	}
+	if c.CannotServe == nil {
+		c.CannotServe = func() bool { return false }
+	}
 	if c.MaxConnections <= 0 {
 		c.MaxConnections = 1000
 	}
@@ -159,6 +166,7 @@ type Server struct {
 	socket      *http.Server // for ServeAdmin
 	stores      *http.Server // for ServeStores
 	connections *connections // shared by Serve's listeners
+	shedder     *shedder
 	fastPath    *fastpath.Server
 	metrics     *metrics
 	mismatches  *mismatchLog
@@ -180,6 +188,7 @@ func newServing(served *apis.Catalog, cfg Config) (*Server, error) {
 		cfg: cfg, apis: served, connections: newConnections(cfg.MaxConnections, newMemory(cfg.MaxMemory, cfg.MaxShare)),
 		mismatches: &mismatchLog{log: cfg.Logger},
 	}
+	s.shedder = &shedder{cannotServe: cfg.CannotServe, connections: s.connections}
 	var err error
 	if s.metrics, err = newMetrics(cfg.Registerer, s.connections, served); err != nil {
 		return nil, err
@@ -262,7 +271,7 @@ func (s *Server) offerFastPath(w http.ResponseWriter, r *http.Request) {
 // handleRest adds the health checks and the handler for unknown routes.
 func (s *Server) handleRest(r *mux.Router) {
 	r.Handle("/livez", s.exchange((*exchange).serveLive)).Methods(http.MethodGet, http.MethodHead)
-	r.Handle("/readyz", s.exchange((*exchange).serveReady)).Methods(http.MethodGet, http.MethodHead)
+	r.Handle(readyPath, s.exchange((*exchange).serveReady)).Methods(http.MethodGet, http.MethodHead)
 	r.NotFoundHandler = s.exchange((*exchange).serveUnknown)
 	r.MethodNotAllowedHandler = r.NotFoundHandler
 }

@@ -43,6 +43,8 @@ type Config struct {
 	DrainTime time.Duration
 	// warnings are shown by kmsd status for as long as the node runs.
 	warnings []warning
+	// auditBlocked replaces audit.Log.Blocked in tests.
+	auditBlocked func() time.Duration
 
 	// Seal decrypts the root key.
 	Seal seal.Sealer

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"time"
+
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/iam/sigv4"
 	"github.com/kmsd/kmsd/service/adminapi"
@@ -13,3 +15,6 @@ func (n *Node) Verifier() *sigv4.Verifier           { return n.verifier }
 func (n *Node) EvictAllSecrets()                    { n.evictSecrets(nil) }
 func (n *Node) AdminBackend() adminapi.Node         { return n.adminBackend() }
 func (n *Node) MayDeleteAuditFiles() bool           { return n.auditEvent() != nil }
+func (n *Node) CannotServe() bool                   { return n.cannotServe() }
+
+func (c *Config) SetAuditBlocked(f func() time.Duration) { c.auditBlocked = f }

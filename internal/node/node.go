@@ -190,6 +190,9 @@ func (n *Node) openAuditLog(registry Registry) (err error) {
 	if err != nil {
 		return fmt.Errorf("opening the audit log: %w", err)
 	}
+	if cfg.auditBlocked == nil {
+		cfg.auditBlocked = n.auditLog.Blocked
+	}
 	return nil
 }
 

@@ -94,7 +94,8 @@ func (n *Node) openServers(registry Registry) (err error) {
 	cfg := &n.cfg
 	limits := cfg.Limits.forThisProcess()
 	api := httpapi.Config{
-		Backend:         httpapi.Wrap(n.service),
+		Backend:         apiBackend{httpapi.Wrap(n.service), n},
+		CannotServe:     n.cannotServe,
 		Admin:           httpapi.WrapAdmin(n.service),
 		Verifier:        n.verifier,
 		ProxyCIDRs:      cfg.TrustedProxies,
@@ -106,9 +107,6 @@ func (n *Node) openServers(registry Registry) (err error) {
 		Now:             cfg.now,
 		Logger:          cfg.Log,
 		Registerer:      n.traffic.observe(registry),
-	}
-	if cfg.Starting != nil {
-		api.Backend = startingBackend{api.Backend, cfg.Starting}
 	}
 	if api.Console, err = n.newConsole(); err != nil {
 		return err

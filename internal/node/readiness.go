@@ -7,8 +7,6 @@ import (
 	"net"
 	"net/http"
 	"time"
-
-	"github.com/kmsd/kmsd/httpapi"
 )
 
 const (
@@ -87,8 +85,8 @@ func (n *Node) watchReady(ctx context.Context) {
 
 // ready returns nil if the node can serve requests and has an API certificate.
 func (n *Node) ready(ctx context.Context) error {
-	if err := n.service.Ready(ctx); err != nil {
-		if n.service.ServesStale() {
+	if err := cmp.Or(n.service.Ready(ctx), n.checkAuditDisk()); err != nil {
+		if n.servesStale() {
 			return fmt.Errorf("serving only stale reads: %w", err)
 		}
 		return err
@@ -109,16 +107,6 @@ func withReadiness(metrics, api http.Handler) http.Handler {
 	mux.Handle("GET /metrics", metrics)
 	mux.Handle("GET /readyz", api)
 	return mux
-}
-
-// startingBackend applies Config.Starting to /readyz.
-type startingBackend struct {
-	httpapi.Backend
-	starting func() error
-}
-
-func (b startingBackend) Ready(ctx context.Context) error {
-	return cmp.Or(b.Backend.Ready(ctx), b.starting())
 }
 
 // Notify sends a state to the service manager (sd_notify(3)), if there is one. Errors are only logged,
