@@ -76,7 +76,7 @@ func (c *Client) callRoute(ctx context.Context, effect transport.Effect, path st
 		return err
 	}
 	m := message{service: service{name: "kmsd"}, Request: transport.Request{
-		Method: http.MethodPost, Path: path, Service: "kmsd", Effect: effect,
+		Method: http.MethodPost, Path: path, Service: "kmsd", Effect: effect, Costly: true,
 		Header: http.Header{"Content-Type": {"application/json"}}, Body: body,
 	}}
 	if effect == transport.DeduplicatedWrite {

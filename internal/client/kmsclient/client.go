@@ -12,12 +12,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"regexp"
 	"slices"
 	"sync"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/aws/arn"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 
 	"github.com/kmsd/kmsd/internal/client/transport"
@@ -50,15 +52,19 @@ func New(ctx context.Context, o Options) (*Client, error) {
 	}
 	c.api = kms.NewFromConfig(s.cfg, func(o *kms.Options) {
 		o.Retryer, o.RetryMaxAttempts = aws.NopRetryer{}, 0 // failover retries instead
+		if sdk, ok := o.HTTPClient.(*awshttp.BuildableClient); ok {
+			o.HTTPClient = withoutHTTP2(sdk)
+		}
 	})
-	c.endpoints = &transport.Endpoints{URLs: c.target.Endpoints}
-	if len(c.target.Endpoints) == 0 {
-		c.endpoints.URLs = []string{aws.ToString(c.api.Options().BaseEndpoint)}
+	urls := c.target.Endpoints
+	if len(urls) == 0 {
+		urls = []string{aws.ToString(c.api.Options().BaseEndpoint)}
 	}
+	c.endpoints = c.newEndpoints(urls...)
 	if o.NoAWS {
 		o.Endpoints = c.target.Endpoints
 	}
-	roles.use(s.cfg, o.Endpoints, c.endpoints)
+	roles.use(s.cfg, o.Endpoints, c.endpoints, c.api.Options().HTTPClient)
 	if c.target.CredentialsFrom == GitHubAudienceVariable {
 		s.cfg.Credentials = c.gitHubCredentials()
 	}
@@ -83,10 +89,20 @@ func (c *Client) InRegion(region string) *Client {
 	return &other
 }
 
+// newEndpoints lets reads be hedged against a lone URL, unless it is AWS's.
+func (c *Client) newEndpoints(urls ...string) *transport.Endpoints {
+	e := &transport.Endpoints{URLs: urls}
+	isAWS := urls[0] == "" || belongsToAWS(urls[0])
+	if pool, ok := c.api.Options().HTTPClient.(*http.Client); ok && !isAWS {
+		e.Reconnect = pool.CloseIdleConnections
+	}
+	return e
+}
+
 func (c *Client) endpointsOf(service string) *transport.Endpoints {
 	for _, e := range c.target.Services {
 		if e.Service == service {
-			return &transport.Endpoints{URLs: []string{e.URL}}
+			return c.newEndpoints(e.URL)
 		}
 	}
 	return c.endpoints

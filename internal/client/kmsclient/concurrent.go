@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 )
 
-// MaxReads is how many reads a command makes at once. They fit on one HTTP/2 connection, and into the queue of
-// a node with one CPU. It is too high for searches, and for operations with a low request quota.
+// MaxReads is how many reads a command makes at once. They fit into the queue of a node with one CPU. It
+// is too high for searches, and for operations with a low request quota.
 const MaxReads = 32
 
 // ReadEach calls read for up to limit items at once, and returns the results in the items' order. After a

@@ -21,6 +21,13 @@ iam:DetachUserPolicy iam:DetachRolePolicy iam:DeleteUserPolicy iam:DeleteRolePol
 secretsmanager:RotateSecret secretsmanager:CancelRotateSecret
 secretsmanager:DeleteSecret secretsmanager:UpdateSecretVersionStage ssm:DeleteParameter`)
 
+// costlyReads begin the names of the reads that can take seconds on a healthy node.
+var costlyReads = strings.Fields("Lookup Simulate GenerateDataKeyPair")
+
+func isCostly(operation string) bool {
+	return slices.ContainsFunc(costlyReads, func(verb string) bool { return strings.HasPrefix(operation, verb) })
+}
+
 func effectOf(action string, in Input) transport.Effect {
 	_, operation, _ := strings.Cut(action, ":")
 	switch {

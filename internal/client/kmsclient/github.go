@@ -41,8 +41,8 @@ func (c *Client) gitHubCredentials() aws.CredentialsProvider {
 	case endpoints.URLs[0] == "" || slices.ContainsFunc(endpoints.URLs, belongsToAWS):
 		return missingSetting("the token for " + GitHubAudienceVariable + " is never sent to AWS: set AWS_ENDPOINT_URL and AWS_ENDPOINT_URL_STS to kmsd's URL")
 	}
-	unsigned := sts.New(sts.Options{Region: c.Region(), HTTPClient: s.cfg.HTTPClient, AppID: s.cfg.AppID})
-	client := assumeRoleWithWebIdentity{&roleSessions{endpoints: endpoints}, unsigned}
+	unsigned := sts.New(sts.Options{Region: c.Region(), AppID: s.cfg.AppID})
+	client := assumeRoleWithWebIdentity{&roleSessions{endpoints: endpoints, client: c.api.Options().HTTPClient}, unsigned}
 	provider := stscreds.NewWebIdentityRoleProvider(client, role, gitHubJob{s.Options}, func(o *stscreds.WebIdentityRoleOptions) {
 		o.RoleSessionName = s.Getenv("AWS_ROLE_SESSION_NAME")
 	})

@@ -67,7 +67,7 @@ func encode(action string, in Input) (m message, err error) {
 	}
 	m.service = services[i]
 	m.Request = transport.Request{
-		Method: http.MethodPost, Path: "/", Service: name, Effect: effectOf(action, in),
+		Method: http.MethodPost, Path: "/", Service: name, Effect: effectOf(action, in), Costly: isCostly(operation),
 		Header: http.Header{"Amz-Sdk-Invocation-Id": {NewToken()}}, Body: []byte("{}"),
 	}
 	if m.version != "" {

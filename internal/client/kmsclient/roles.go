@@ -20,6 +20,7 @@ import (
 // endpoints, so these calls fail over too, and a token meant for kmsd does not go to AWS.
 type roleSessions struct {
 	endpoints *transport.Endpoints // nil to leave the calls to the AWS configuration
+	client    aws.HTTPClient       // of the endpoints
 	// general is AWS_ENDPOINT_URL or the profile's endpoint_url, if it applies to STS. The SDK creates the
 	// STS client for credentials before it reads that setting.
 	general *string
@@ -50,13 +51,17 @@ func renewLate(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = 10 * time.Seco
 
 // use sends STS calls to the endpoints that the user listed, unless they are AWS's, where STS has
 // other hosts, or the configuration names an endpoint specifically for STS.
-func (r *roleSessions) use(cfg aws.Config, listed []string, e *transport.Endpoints) {
+func (r *roleSessions) use(cfg aws.Config, listed []string, e *transport.Endpoints, client aws.HTTPClient) {
+	r.client = client
 	ownEndpoint := aws.ToString(sts.NewFromConfig(cfg).Options().BaseEndpoint) != aws.ToString(cfg.BaseEndpoint)
 	if len(listed) > 0 && !ownEndpoint && !slices.ContainsFunc(listed, belongsToAWS) {
 		r.endpoints = e
 	}
 	if !ownEndpoint && !belongsToAWS(aws.ToString(cfg.BaseEndpoint)) {
 		r.general = cfg.BaseEndpoint
+	}
+	if r.general != nil && *r.general == e.URLs[0] {
+		r.endpoints = e
 	}
 }
 
@@ -81,7 +86,7 @@ func callSTS[In, Out any](ctx context.Context, r *roleSessions, in *In, options 
 	}
 	return transport.Failover(ctx, r.endpoints, func(ctx context.Context, endpoint string) (*Out, error) {
 		return operation(ctx, in, append(slices.Clip(options), func(o *sts.Options) {
-			o.BaseEndpoint, o.HTTPClient = &endpoint, transport.Checked(o.HTTPClient)
+			o.BaseEndpoint, o.HTTPClient = &endpoint, transport.Checked(r.client)
 			o.Region = cmp.Or(o.Region, "us-east-1") // sessions are valid in every Region
 			o.Retryer, o.RetryMaxAttempts = aws.NopRetryer{}, 0
 		})...)

@@ -101,10 +101,7 @@ func loadSources(ctx context.Context, o Options, options []func(*config.LoadOpti
 			config.WithDefaultsMode(aws.DefaultsModeLegacy)) // the mode "auto" asks the metadata service
 	}
 	if o.Dial != nil {
-		client := awshttp.NewBuildableClient().WithTransportOptions(func(t *http.Transport) {
-			t.DialContext = o.Dial
-			t.MaxIdleConnsPerHost = MaxReads
-		})
+		client := awshttp.NewBuildableClient().WithTransportOptions(func(t *http.Transport) { t.DialContext = o.Dial })
 		options = append(options, config.WithHTTPClient(client))
 	}
 	if o.CABundle != "" {

@@ -34,9 +34,13 @@ type Endpoints struct {
 	URLs []string
 	// NoWait makes calls fail after one round, for callers that ask about one particular node.
 	NoWait bool
+	// Reconnect closes the client's idle connections, which must use HTTP/1.1. If it is set, a lone URL may be a
+	// load balancer's, and a quick read that gets no answer is sent again on another connection.
+	Reconnect func()
 
 	preferred atomic.Int32              // index of the last endpoint that answered
 	searched  atomic.Pointer[time.Time] // when no endpoint but a stale one last answered
+	swept     atomic.Pointer[time.Time] // when Reconnect was last called
 }
 
 // Current returns the endpoint that last answered, or else the first.
@@ -81,11 +85,12 @@ func mayPass(err error) bool {
 // A schedule says when a call's attempts start and end. A zero duration sets no limit.
 type schedule struct {
 	serial         bool          // attempts must never overlap
+	cheap          bool          // they may even overlap on one URL
 	hedge          time.Duration // until the next endpoint is tried as well
 	attempt, total time.Duration // timeouts
 }
 
-var quickRead = schedule{hedge: hedgeDelay, attempt: attemptTimeout, total: CallTimeout}
+var quickRead = schedule{cheap: true, hedge: hedgeDelay, attempt: attemptTimeout, total: CallTimeout}
 
 func (s schedule) hedgeTimer() <-chan time.Time {
 	if s.hedge == 0 {
@@ -111,6 +116,9 @@ func Failover[T any](ctx context.Context, e *Endpoints, attempt func(ctx context
 func failover[T any](parent context.Context, e *Endpoints, s schedule, attempt func(context.Context, string) (T, error)) (T, error) {
 	ctx, cancel := withTimeout(parent, s.total)
 	defer cancel()
+	if s.cheap && len(e.URLs) == 1 && e.Reconnect != nil {
+		attempt = hedged(e, attempt)
+	}
 	began := time.Now()
 	for round := 0; ; round++ {
 		out, err := tryAll(ctx, e, s, attempt)
@@ -134,7 +142,7 @@ func failover[T any](parent context.Context, e *Endpoints, s schedule, attempt f
 
 // An answer is the result of one attempt.
 type answer[T any] struct {
-	index int // of the endpoint
+	index int // of the endpoint, or of the hedge
 	out   T
 	err   error
 	stale bool // it is from a node that is cut off from its cluster
@@ -161,9 +169,7 @@ func tryAll[T any](ctx context.Context, e *Endpoints, s schedule, attempt func(c
 		running.Go(func() {
 			ctx, cancel := withTimeout(ctx, s.attempt)
 			defer cancel()
-			var stale atomic.Bool
-			out, err := attempt(context.WithValue(ctx, staleKey{}, &stale), e.URLs[index])
-			answers <- answer[T]{index, out, err, stale.Load()}
+			answers <- ask(ctx, index, e.URLs[index], attempt)
 		})
 	}
 	failure := &UnavailableError{URLs: e.URLs, Errs: slices.Repeat([]error{errNotTried}, len(e.URLs))}

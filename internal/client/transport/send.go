@@ -47,6 +47,8 @@ type Request struct {
 	DefaultURL string
 	// Timeout is set for a call that may be slow. Each endpoint gets this long before the next is tried.
 	Timeout time.Duration
+	// Costly is set for a read that takes long on a healthy node too. It is not hedged against the same URL.
+	Costly bool
 	// Output, if set, receives a response of any size. Only the context limits the transfer.
 	Output io.Writer
 	// NoRequestID accepts a success without a request ID, which a sealed node does not assign.
@@ -62,7 +64,9 @@ func (r *Request) schedule() schedule {
 	case r.Effect != Read:
 		return schedule{serial: true, attempt: attemptTimeout, total: CallTimeout}
 	}
-	return quickRead
+	read := quickRead
+	read.cheap = !r.Costly
+	return read
 }
 
 // Send returns the body of the first successful response. After an error, unknown reports whether a

@@ -16,9 +16,11 @@ const searchEvery = 5 * time.Second
 type staleKey struct{}
 
 // reportStale tells failover whether an attempt's response is stale.
-func reportStale(ctx context.Context, h http.Header) {
-	if stale, ok := ctx.Value(staleKey{}).(*atomic.Bool); ok {
-		stale.Store(h.Get(admin.StaleHeader) != "")
+func reportStale(ctx context.Context, h http.Header) { setStale(ctx, h.Get(admin.StaleHeader) != "") }
+
+func setStale(ctx context.Context, stale bool) {
+	if flag, ok := ctx.Value(staleKey{}).(*atomic.Bool); ok {
+		flag.Store(stale)
 	}
 }
 
