@@ -78,7 +78,7 @@ spec:
           # Succeeds while the node serves requests and votes, or serves stale reads while no pod leads.
           readinessProbe:
             httpGet: {path: /readyz, port: health}
-            periodSeconds: 2
+            periodSeconds: 1
             timeoutSeconds: 3
             failureThreshold: 2
           resources:
