@@ -85,8 +85,9 @@ bench-scale: build # how memory, start, rates and joins grow with the number of 
 bench-aged: build # what a synthetic year of use costs a node; BENCHFLAGS=-help tells more
 	$(GO) run ./bench/aged $(BENCHFLAGS)
 
-bench-failover: # ten kills of the leader: gaps of reads, outage of writes, and what leases cost
+bench-failover: # ten kills of the leader; then clients behind load balancers while a node is ill, which needs root
 	cd test/integration && $(GO) test -count=1 -timeout 15m -tags failover -run '^TestFailover$$'
+	bash .ci/run ill-node
 
 bench-sites: # the loss of a site or the quorum, with 80 ms between sites: needs root and iproute2
 	$(GO) test -count=3 -timeout 20m -tags netns,sites -v -run '^TestSiteLosses$$' ./test/integration
