@@ -27,10 +27,10 @@ func (x *exchange) serveReady() {
 		x.write(http.StatusOK, typeText, []byte("stale"))
 		return
 	}
+	x.server.shedder.check(x.start) // the balancer's delay counts from its first failed check
 	ctx, cancel := context.WithTimeout(x.r.Context(), readyTimeout)
 	defer cancel()
 	if err := x.server.cfg.Backend.Ready(ctx); err != nil {
-		x.server.shedder.check(x.start) // the balancer's delay counts from its first failed check
 		x.write(http.StatusServiceUnavailable, typeText, []byte(err.Error()))
 		return
 	}

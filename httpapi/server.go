@@ -101,7 +101,7 @@ type Config struct {
 	// address. Default 50.
 	MaxShare int
 	// CannotServe reports whether clients should use another node. Failed requests then close their
-	// connections, and waiting calls are refused within about two seconds. It must not block, and must be
+	// connections, and the contexts of waiting calls end within two seconds. It must not block, and must be
 	// false if the node is only overloaded. Default: never.
 	CannotServe func() bool
 	// Trace, if set, is called for each answered call whose client sent a trace context.

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kmsd/kmsd/internal/sys/sleep"
@@ -17,7 +18,7 @@ const (
 	refusalDelay = time.Second
 	// shedPoll is how often a waiting call checks whether the node can serve.
 	shedPoll = 100 * time.Millisecond
-	// outageGap is the time without a failed check after which the next one begins a new outage.
+	// outageGap is the time without any check after which a failed one begins a new outage.
 	outageGap = 5 * time.Second
 	// sweepEvery limits how often idle connections are closed, because that visits every connection.
 	sweepEvery = time.Second
@@ -29,6 +30,8 @@ type shedder struct {
 	cannotServe func() bool
 	connections *connections
 
+	failing atomic.Bool // the latest check has failed
+
 	mu          sync.Mutex // taken only while the node cannot serve
 	since, last time.Time  // guarded by mu; the first and the latest failed check of the current outage
 	swept       time.Time  // guarded by mu
@@ -38,12 +41,14 @@ type shedder struct {
 // waited long enough to be refused.
 func (s *shedder) check(start time.Time) (cannotServe, due bool) {
 	if !s.cannotServe() {
+		s.failing.Store(false)
 		return false, false
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
-	if now.Sub(s.last) > outageGap {
+	wasFailing := s.failing.Swap(true)
+	if !wasFailing || now.Sub(s.last) > outageGap {
 		s.since = now
 	}
 	s.last = now

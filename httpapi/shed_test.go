@@ -101,6 +101,20 @@ func TestLaterRefusalsAreQuicker(t *testing.T) {
 	})
 }
 
+func TestBriefOutagesDoNotAddUp(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n, l := startIll(t)
+		for _, at := range []time.Duration{time.Second, 4 * time.Second} {
+			time.AfterFunc(at, func() { n.cannotServe.Store(true) })
+			time.AfterFunc(at+250*time.Millisecond, func() { n.cannotServe.Store(false) })
+		}
+		if got := l.send(t, signedKMS(t, "kms", "Encrypt", "wait")); got.status != "HTTP/1.1 200 OK" {
+			t.Errorf("got %s", got.status)
+		}
+	})
+}
+
 func TestSheddingClosesIdleConnections(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
