@@ -22,7 +22,7 @@ secretsmanager:RotateSecret secretsmanager:CancelRotateSecret
 secretsmanager:DeleteSecret secretsmanager:UpdateSecretVersionStage ssm:DeleteParameter`)
 
 // costlyReads begin the names of the reads that can take seconds on a healthy node.
-var costlyReads = strings.Fields("Lookup Simulate GenerateDataKeyPair")
+var costlyReads = strings.Fields("Lookup Simulate GenerateDataKeyPair GetParametersForImport")
 
 func isCostly(operation string) bool {
 	return slices.ContainsFunc(costlyReads, func(verb string) bool { return strings.HasPrefix(operation, verb) })

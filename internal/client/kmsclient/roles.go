@@ -60,7 +60,7 @@ func (r *roleSessions) use(cfg aws.Config, listed []string, e *transport.Endpoin
 	if !ownEndpoint && !belongsToAWS(aws.ToString(cfg.BaseEndpoint)) {
 		r.general = cfg.BaseEndpoint
 	}
-	if r.general != nil && *r.general == e.URLs[0] {
+	if r.general != nil && slices.Equal(e.URLs, []string{*r.general}) {
 		r.endpoints = e
 	}
 }

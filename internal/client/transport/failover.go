@@ -41,6 +41,9 @@ type Endpoints struct {
 	preferred atomic.Int32              // index of the last endpoint that answered
 	searched  atomic.Pointer[time.Time] // when no endpoint but a stale one last answered
 	swept     atomic.Pointer[time.Time] // when Reconnect was last called
+
+	makeSlots  sync.Once
+	hedgeSlots chan struct{}
 }
 
 // Current returns the endpoint that last answered, or else the first.

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -39,6 +40,40 @@ func TestHedgesOfALoneURL(t *testing.T) {
 			}
 			if nodes.running != 0 {
 				t.Errorf("%v: %d attempts are still running", c.nodes, nodes.running)
+			}
+		})
+	}
+}
+
+// All calls leave a node that hangs. If every node is slow, only a few calls are hedged.
+func TestHedgesOfManyCalls(t *testing.T) {
+	t.Parallel()
+	const calls = 100
+	for _, c := range []struct {
+		first, hedge string
+		attempts     int
+	}{{"hung", "good", 2 * calls}, {"slow", "slow", calls + 2*hedgeBudget}} {
+		synctest.Test(t, func(t *testing.T) {
+			var nodes fakeNodes
+			e := &Endpoints{URLs: []string{"balancer"}, Reconnect: func() {}}
+			var all sync.WaitGroup
+			for range calls {
+				all.Go(func() {
+					var isHedge atomic.Bool
+					_, err := Failover(t.Context(), e, func(ctx context.Context, _ string) (string, error) {
+						if isHedge.Swap(true) {
+							return nodes.attempt(ctx, c.hedge)
+						}
+						return nodes.attempt(ctx, c.first)
+					})
+					if err != nil {
+						t.Error(err)
+					}
+				})
+			}
+			all.Wait()
+			if len(nodes.tried) != c.attempts {
+				t.Errorf("%s, then %s: %d attempts, want %d", c.first, c.hedge, len(nodes.tried), c.attempts)
 			}
 		})
 	}
