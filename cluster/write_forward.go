@@ -31,7 +31,7 @@ const (
 // node has applied the log entry that the reply depends on, unless the node is stuck.
 //
 // While the outcome is unknown, Forward resends the same bytes, so Handlers.Execute must detect
-// retries. It gives up after ten seconds, or after four on a node that has no contact with a majority,
+// retries. It gives up after ten seconds, or after four on a node that hears neither a leader nor a majority,
 // so that the client can try another. It then returns kms.ErrUnavailable if no leader can have proposed
 // anything, and kms.ErrOutcomeUnknown otherwise. All other errors come from Execute.
 func (n *Node) Forward(ctx context.Context, call []byte) ([]byte, error) {
@@ -57,8 +57,9 @@ func (n *Node) Forward(ctx context.Context, call []byte) ([]byte, error) {
 		}
 		n.metrics.retries.Inc()
 		fresh = errors.Is(err, errNoReply)
-		cutOff := n.clock.Boot()-began >= attemptTimeout && !n.hearsMajority()
-		if cutOff || !sleep.For(ctx, forwardRetryDelay) {
+		cutOff := !n.stall.follows() && !n.hearsMajority()
+		givesUp := cutOff && n.clock.Boot()-began >= attemptTimeout
+		if givesUp || !sleep.For(ctx, forwardRetryDelay) {
 			// Do not wrap err: the last attempt may have proposed nothing although an earlier one
 			// did.
 			return nil, fmt.Errorf("%w: %v", outcomeError(ambiguous), err)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/hashicorp/raft"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node"
@@ -30,6 +31,19 @@ type illCluster struct {
 
 	auditFails   atomic.Bool  // on all nodes
 	auditBlocked atomic.Int64 // likewise
+	logStalls    [3]atomic.Bool
+}
+
+type stallingLog struct {
+	raft.LogStore
+	stalls *atomic.Bool
+}
+
+func (l stallingLog) StoreLogs(logs []*raft.Log) error {
+	for l.stalls.Load() {
+		time.Sleep(100 * time.Millisecond)
+	}
+	return l.LogStore.StoreLogs(logs)
 }
 
 type failingTrail struct {
@@ -44,12 +58,19 @@ func (f failingTrail) Healthy() error {
 	return f.Trail.Healthy()
 }
 
-func startIllCluster(t *testing.T, size int, staleReads time.Duration) *illCluster {
+func startIllCluster(t *testing.T, size int, staleReads time.Duration, adjust ...func(*node.Config)) *illCluster {
 	c := &illCluster{t: t, network: memnet.New(1)}
+	started := 0
 	c.Cluster = testcluster.Start(t, testcluster.Options{
 		Size: size, Network: c.network,
 		AdjustNode: func(cfg *node.Config) {
 			cfg.SetAuditBlocked(func() time.Duration { return time.Duration(c.auditBlocked.Load()) })
+			stalls := &c.logStalls[started]
+			started++
+			cfg.Host.WrapLogStore = func(s raft.LogStore) raft.LogStore { return stallingLog{s, stalls} }
+			for _, f := range adjust {
+				f(cfg)
+			}
 		},
 		AdjustPipeline: func(cfg *service.Config) { cfg.Trail = failingTrail{cfg.Trail, &c.auditFails} },
 	})
@@ -159,13 +180,39 @@ func TestNodeThatCannotAuditSendsItsClientsAway(t *testing.T) {
 		if status, closed := c.call("CreateKey"); status != http.StatusServiceUnavailable || !closed {
 			t.Errorf("got %d, closed %v", status, closed)
 		}
-		c.auditFails.Store(false)
-		c.Ready()
-		for blocked, want := range map[time.Duration]bool{500 * time.Millisecond: true, time.Second: false} {
-			c.auditBlocked.Store(int64(blocked))
-			if c.isReady() != want || c.Nodes[0].Server.CannotServe() == want {
-				t.Errorf("with a disk that has blocked for %v: want ready to be %v", blocked, want)
-			}
+	})
+}
+
+// A node that hears its leader will serve no stale reads, so it has no reason to keep its clients.
+func TestStuckFollowerWithStaleReadsSendsItsClientsAway(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := startIllCluster(t, 3, time.Hour)
+		lead := c.Leader()
+		c.ill = (lead + 1) % 3
+		c.logStalls[c.ill].Store(true)
+		defer c.logStalls[c.ill].Store(false)
+		c.NewKey(lead)
+		if status, closed := c.call("ListKeys"); status != http.StatusServiceUnavailable || !closed {
+			t.Errorf("got %d, closed %v", status, closed)
 		}
 	})
+}
+
+func TestBlockedAuditDiskEndsReadiness(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		sync          bool
+		slow, stalled time.Duration
+	}{{false, 500 * time.Millisecond, time.Second}, {true, 1500 * time.Millisecond, 2 * time.Second}} {
+		synctest.Test(t, func(t *testing.T) {
+			c := startIllCluster(t, 1, 0, func(cfg *node.Config) { cfg.AuditSync = tt.sync })
+			for blocked, want := range map[time.Duration]bool{tt.slow: true, tt.stalled: false} {
+				c.auditBlocked.Store(int64(blocked))
+				if c.isReady() != want || c.Nodes[0].Server.CannotServe() == want {
+					t.Errorf("sync %v, blocked for %v: want ready to be %v", tt.sync, blocked, want)
+				}
+			}
+		})
+	}
 }
