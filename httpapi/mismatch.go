@@ -32,7 +32,7 @@ var mismatchTexts = [mismatches]string{
 	mismatchHeader: "the PROXY header of a load balancer is refused: configure it to send the client address",
 	mismatchPlain:  "a connection was refused because it began with plain HTTP: this port requires TLS, so use https, also for health checks",
 	mismatchForwarded: "a call came through a proxy that names the client only in X-Forwarded-For, which is not trusted: policies and audit records see this address instead of the client's. " +
-		"Configure the proxy to send a PROXY header, and add its address to the setting",
+		"If this is your load balancer, configure it to send a PROXY header, and add its address to the setting. Never add a client's address",
 }
 
 // mismatchLog logs mismatches, rate-limited per kind. It is safe for concurrent use.

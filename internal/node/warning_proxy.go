@@ -16,5 +16,5 @@ func (n *Node) proxyWarnings() []warning {
 	}
 	return []warning{doctor.WarnClientsHidden.New(doctor.WarnClientsHidden.Title + ": in the last hour, " + proxy +
 		" sent calls with X-Forwarded-For, which is not trusted, so aws:SourceIp and the audit log have the proxy's address. " +
-		"Configure it to send a PROXY header, and list it in api.proxy-protocol")}
+		"If this is your load balancer, configure it to send a PROXY header, and list it in api.proxy-protocol. Never list a client's address")}
 }
