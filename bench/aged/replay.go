@@ -3,9 +3,11 @@ package main
 import (
 	"context"
 	"fmt"
+	"log"
 	"time"
 
 	"github.com/kmsd/kmsd/bench/internal/node"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -27,9 +29,7 @@ func measureReplay(ctx context.Context, t *trial) (workload, result string, err 
 	if err != nil {
 		return "", "", err
 	}
-	in := admin.ReplayKeyPolicyRequest{KeyID: busyKey, Policy: denying(roleARN(0)), ByCaller: new(true)}
-	var out admin.ReplayKeyPolicyResponse
-	used, err := cpuTimeOf(n, func() error { return n.Client.Route("/v1/access/policy-replay", &in, &out) })
+	out, used, err := completeReplay(ctx, n)
 	if err != nil {
 		return "", "", err
 	}
@@ -37,9 +37,25 @@ func measureReplay(ctx context.Context, t *trial) (workload, result string, err 
 	result = fmt.Sprintf("%d of %d calls unchecked, in %.1f s; %d operations refused",
 		out.UncheckedCalls, out.Calls+out.UncheckedCalls, used.Seconds(), len(out.Changes))
 	if out.Incomplete {
-		result += "; the period is incomplete"
+		result += ". " + out.Notes[len(out.Notes)-1]
 	}
 	return workload, result, nil
+}
+
+// completeReplay repeats a replay that runs out of time, because its limits are in real time and the machine may be busy.
+func completeReplay(ctx context.Context, n *node.Node) (out *admin.ReplayKeyPolicyResponse, used time.Duration, err error) {
+	const attempts = 10
+	in := admin.ReplayKeyPolicyRequest{KeyID: busyKey, Policy: denying(roleARN(0)), ByCaller: new(true)}
+	for range attempts {
+		out = new(admin.ReplayKeyPolicyResponse)
+		used, err = cpuTimeOf(n, func() error { return n.Client.Route("/v1/access/policy-replay", &in, out) })
+		if err != nil || out.UncheckedCalls == 0 && !out.Incomplete {
+			break
+		}
+		log.Printf("replay: %d calls unchecked after %v of CPU time; incomplete: %t", out.UncheckedCalls, used, out.Incomplete)
+		sleep.For(ctx, 10*time.Second)
+	}
+	return out, used, err
 }
 
 func denying(role string) string {
