@@ -30,7 +30,7 @@ metrics:
   listen: 127.0.0.1:9600
 
 # Audit log retention. The size limit keeps the logs from filling the disks of all nodes at once.
-# 20GiB holds 400 days at 15 requests per second and requires a 100 GiB volume. For other sizes,
+# 20GiB holds 400 days at 8 requests per second and requires a 100 GiB volume. For other sizes,
 # see docs/operate/install.md.
 audit:
   keep: [400d, 20GiB]

@@ -48,6 +48,7 @@ persistence:
   storageClass: ""
 
 audit:
+  # 2GiB holds 400 days at 40 requests per minute, or three days at 100 per second.
   keep: [400d, 2GiB]
 
 tls:

@@ -151,9 +151,9 @@ func (s *setupRun) dataRoom() uint64 {
 }
 
 // auditSize returns the limit at which a node's audit log, its copies of the other nodes' logs and their
-// indexes leave 20 GiB of a volume free, or most of a small volume. It is at most 20 GiB.
+// indexes leave 20 GiB of a volume free, or most of a small volume. It is at most 40 GiB.
 func auditSize(volumeBytes uint64, nodes int) string {
-	const reserve, least, most = 20 << 10, 64, 20 << 10 // in MiB
+	const reserve, least, most = 20 << 10, 64, 40 << 10 // in MiB
 	size, logs := int64(volumeBytes>>20), int64(4)
 	if nodes == 5 {
 		logs = 7

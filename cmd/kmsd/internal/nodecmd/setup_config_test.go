@@ -14,7 +14,7 @@ func TestAuditSize(t *testing.T) {
 		volumeGiB uint64
 		nodes     int
 		want      string
-	}{{0, 3, "64MiB"}, {8, 3, "512MiB"}, {30, 3, "2GiB"}, {100, 3, "20GiB"}, {90, 5, "10GiB"}, {5000, 3, "20GiB"}} {
+	}{{0, 3, "64MiB"}, {8, 3, "512MiB"}, {30, 3, "2GiB"}, {100, 3, "20GiB"}, {90, 5, "10GiB"}, {5000, 3, "40GiB"}} {
 		if got := auditSize(c.volumeGiB<<30, c.nodes); got != c.want {
 			t.Errorf("%d GiB and %d nodes: got %s, want %s", c.volumeGiB, c.nodes, got, c.want)
 		}
