@@ -124,7 +124,9 @@ func nodeIsStopped(s *situation) *Step {
 	m := s.self
 	switch {
 	case s.state == stateOutdated && s.allGone && s.contact.Address == "":
-		return recoverFrom(m, nil, "This node's disk is old, but the other nodes are lost.")
+		step := recoverFrom(m, nil, "This node's disk is old, but the other nodes are lost.")
+		step.Notes = append(step.Notes, "Also omit --take-over if the API CA was rotated after this disk was copied.")
+		return step
 	case s.state == stateOutdated:
 		step := compareNode(m, s.contact, "This node's disk was restored from an old image, so it cannot start. It may also have writes that the cluster lacks.")
 		step.Then += " If the cluster has no leader, run kmsd doctor on a node that was not restored. Only if none is left, add --gone all here."

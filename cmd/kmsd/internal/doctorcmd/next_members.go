@@ -32,7 +32,11 @@ func memberCannotFollow(s *situation) *Step {
 	}
 	if replaced := s.where(isReplaced); len(replaced) > 0 {
 		cause := "Another node answers at the address of the member " + replaced[0].label() + ", as after its disk was replaced."
-		return removeMember(s, replaced[0], cause, movedNote)
+		step := removeMember(s, replaced[0], cause, movedNote)
+		if isAhead(s, replaced[0]) {
+			step.Notes = append(step.Notes, "That member had writes that the cluster lacks. If its disk still exists, compare it with kmsd backup compare.")
+		}
+		return step
 	}
 	silent := s.where(isSilent)
 	switch {

@@ -170,7 +170,8 @@ func recoverFrom(m *member, others []*member, cause string) *Step {
 	commands := []string{doctor.FixStop}
 	if move := moveEarlierRecovery(m); move != "" {
 		commands = append(commands, move)
-		step.Notes = append(step.Notes, "The state from before an earlier recovery is moved aside. Compare it with kmsd backup compare before you delete it.")
+		step.Notes = append(step.Notes, "The state from before an earlier recovery is moved beside the data directory. "+
+			"Choose another place if that disk has the seal. Compare the state with kmsd backup compare before you delete it.")
 	}
 	commands = append(commands, m.host.AsNode("recover --take-over"), doctor.FixStart)
 	step.Actions = append(step.Actions, m.run(commands...)...)

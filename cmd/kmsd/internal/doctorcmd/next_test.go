@@ -139,7 +139,7 @@ var stepCases = map[string]struct {
 	"a stopped node":            {[]event{idle(stateStopped), nodesGone}, "start", "systemctl start"},
 	"a node that cannot start":  {[]event{fullDisk, idle(stateStopped)}, "fix", "the disk is full"},
 	"an outdated node":          {[]event{idle(stateOutdated), hasContact, nodesGone}, "compare", "compare /data --endpoint https://n2"},
-	"an outdated sole survivor": {[]event{idle(stateOutdated), allGone}, "recover", "kmsd recover --take-over"},
+	"an outdated sole survivor": {[]event{idle(stateOutdated), allGone}, "recover", "CA was rotated.*kmsd recover --take-over"},
 	"a removed node":            {[]event{idle(stateRemoved), hasContact}, "compare", "compare /data"},
 
 	"an election":    {[]event{leaderless, nodesGone}, "wait", ""},
@@ -147,7 +147,7 @@ var stepCases = map[string]struct {
 	"two are silent": {[]event{leaderless, silent("n2", "n3")}, "start", "on n2:.*on n3:"},
 	"two are gone":   {[]event{leaderless, silent("n2", "n3"), nodesGone}, "recover", "leader.First switch the lost nodes off.*compromise or in a drill, omit --take-over.*stop kmsd && +sudo -u kmsd kmsd recover --take-over --config /n1.yaml"},
 	"a second recovery": {[]event{leaderless, silent("n2", "n3"), nodesGone, warns("n1", doctor.WarnKeptCopy, "/data/before-recovery")},
-		"recover", "mv /data/before-recovery /data-before-n1 &&.*recover --take-over"},
+		"recover", "has the seal.*mv /data/before-recovery /data-before-n1 &&.*recover --take-over"},
 	"one is replaced, one is silent": {[]event{leaderless, replaced("n2"), silent("n3")}, "start", "address of n2.*Next, on n3: [^:]*data of n2 and n3"},
 	"two are replaced":               {[]event{leaderless, replaced("n2", "n3")}, "examine", "--gone nodes"},
 	"one is replaced, one is gone":   {[]event{leaderless, replaced("n2"), silent("n3"), nodesGone}, "recover", "recover --take-over"},
@@ -181,7 +181,7 @@ var stepCases = map[string]struct {
 
 	"a member is silent":          {[]event{silent("n3")}, "start", "on n3:"},
 	"a member is replaced":        {[]event{replaced("n3")}, "remove", "remove-peer n3 --endpoint https://n1"},
-	"a forked member is replaced": {[]event{n3Forked, replaced("n3")}, "remove", "remove-peer n3"},
+	"a forked member is replaced": {[]event{n3Forked, replaced("n3")}, "remove", "writes that the cluster lacks.*remove-peer n3"},
 	"a copied address":            {[]event{advertises("n1", "n2:9500"), advertises("n2", "n2:9500"), firewall}, "fix", "Correct cluster.advertise.*sudoedit /n1.yaml"},
 	"a name is used again":        {[]event{silent("n3"), advertises("n3", "old:9500"), n2IsCalledN3}, "start", "on old:9500:"},
 	"one voter":                   {[]event{lists(admin.Member{Role: admin.RoleLeader})}, "", ""},
