@@ -31,7 +31,7 @@ const (
 )
 
 // ErrFenced is the reason why a fenced node does not serve.
-var ErrFenced = errors.New("this node is fenced, because another site has taken over")
+var ErrFenced = errors.New("this node is fenced, because a recovered node has taken over")
 
 // A fence holds a node's outage.Fence, which is stored in fileFence. The lock is held for changes.
 type fence struct {

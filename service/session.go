@@ -33,7 +33,7 @@ func (s *Service) Open(ctx context.Context) (*Session, error) {
 	return &Session{service: s, view: view}, nil
 }
 
-var errFenced = &kms.Error{Code: kms.CodeServiceUnavailable, Message: "This node is fenced, because another site has taken over. Nothing was done."}
+var errFenced = &kms.Error{Code: kms.CodeServiceUnavailable, Message: "This node is fenced, because a recovered node has taken over. Nothing was done."}
 
 func (s *Service) isFenced() bool { return s.fenced != nil && s.fenced() != nil }
 
