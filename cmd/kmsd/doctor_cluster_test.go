@@ -14,6 +14,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/sys/ownersocket"
 	"github.com/kmsd/kmsd/internal/test/memnet"
 	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testcluster"
@@ -40,7 +41,7 @@ func runExamined(t *testing.T, test func(*testing.T, *examinedCluster)) {
 			if names[c.DataDir] == "" {
 				names[c.DataDir] = fmt.Sprint("kms", len(names))
 			}
-			c.Name, c.AdminSocket = names[c.DataDir], filepath.Join(c.DataDir, node.SocketName)
+			c.Name, c.AdminSocket = names[c.DataDir], filepath.Join(c.DataDir, ownersocket.AdminName)
 			c.Host.DiskSpace = func() (free, total uint64) { return e.freeGiB.Load() << 30, 100 << 30 }
 			c.Host.WrapLogStore = wrapSlowLog(c.DataDir, &e.slowLog)
 		}})

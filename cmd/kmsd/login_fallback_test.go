@@ -9,7 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/sys/ownersocket"
 )
 
 func TestLoginServesANewShell(t *testing.T) {
@@ -102,7 +102,7 @@ func TestLoginDoesNotReplaceADevSocket(t *testing.T) {
 		n.wantPrinted(laptop.runWithInput(credential, "login", n.env["AWS_ENDPOINT_URL"], "--ca-bundle", n.created.CAFile), cli.ExitOK, "Saved")
 		p := laptop.process(io.Discard, io.Discard)
 		p.Stat = func(path string) (os.FileInfo, error) {
-			if path == "/var/lib/kmsd/"+node.SocketName {
+			if path == "/var/lib/kmsd/"+ownersocket.AdminName {
 				return os.Lstat(t.TempDir())
 			}
 			return laptop.stat(path)

@@ -14,7 +14,7 @@ import (
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/sys/ownersocket"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -361,7 +361,7 @@ func (n *testNode) leave() {
 	if code := n.stop(); code != cli.ExitOK {
 		n.t.Errorf("the server that left exited with %d", code)
 	}
-	for _, name := range []string{"seal", "tls", "raft", node.SocketName} {
+	for _, name := range []string{"seal", "tls", "raft", ownersocket.AdminName} {
 		if _, err := os.Stat(filepath.Join(n.data, name)); !os.IsNotExist(err) {
 			n.t.Errorf("%s is still there: %v", name, err)
 		}

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -13,6 +12,7 @@ import (
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
+	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -168,16 +168,8 @@ func coverageWarnings(c *config.Backup, target *config.BackupTarget, anywhere, o
 // DescribeKeyCount formats a count as "2 keys and 3 key materials". It names values only if there are any.
 func DescribeKeyCount(c admin.KeyCount) string {
 	if c.Values > 0 {
-		return Counted(c.Keys, "key") + ", " + Counted(c.KeyMaterials, "key material") + " and " +
-			Counted(c.Values, "secret, parameter or KMIP value")
+		return plural.Counted(c.Keys, "key") + ", " + plural.Counted(c.KeyMaterials, "key material") + " and " +
+			plural.Counted(c.Values, "secret, parameter or KMIP value")
 	}
-	return Counted(c.Keys, "key") + " and " + Counted(c.KeyMaterials, "key material")
-}
-
-// Counted formats a number followed by a noun, adding "s" for the plural.
-func Counted(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return strconv.Itoa(n) + " " + noun
+	return plural.Counted(c.Keys, "key") + " and " + plural.Counted(c.KeyMaterials, "key material")
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -110,7 +111,7 @@ func (r *backupRound) abandoned() []string {
 	}
 	return []string{fmt.Sprintf("%s has %s older than backup.keep, up to %s, from before a recovery or from another cluster "+
 		"with the same ID. They are not deleted automatically: run kmsd backup compare on them, and delete them when they are no longer needed",
-		r.cfg.Dir, Counted(len(r.foreign)-i, "backup"), r.names.name(r.foreign[i]))}
+		r.cfg.Dir, plural.Counted(len(r.foreign)-i, "backup"), r.names.name(r.foreign[i]))}
 }
 
 // withoutLastBeforeJump removes the last backup before an accepted jump from a list of expired ones, for
@@ -187,7 +188,7 @@ func verifyBackup(ctx context.Context, store config.BackupStore, name string) er
 func (r *backupRound) unusable() (out []string) {
 	if len(r.future) > 0 {
 		out = append(out, fmt.Sprintf("%s has %s dated in the future, such as %s. They do not expire: delete them when they are no longer needed",
-			r.cfg.Dir, Counted(len(r.future), "backup"), r.future[0]))
+			r.cfg.Dir, plural.Counted(len(r.future), "backup"), r.future[0]))
 	}
 	for _, name := range r.damaged {
 		out = append(out, fmt.Sprintf("the backup %s in %s is damaged, so an older one is kept: check the storage, and delete the file", name, r.cfg.Dir))

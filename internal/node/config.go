@@ -21,6 +21,7 @@ import (
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/sys/failpoint"
+	"github.com/kmsd/kmsd/internal/sys/ownersocket"
 	"github.com/kmsd/kmsd/internal/volume"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
@@ -174,9 +175,6 @@ func (c *Config) diskSpace(dir string) volume.Room {
 	return volume.MeasureWith(c.Host.DiskSpace, dir)
 }
 
-// SocketName is the name of the admin socket in the data directory.
-const SocketName = "admin.sock"
-
 // NewConfig turns validated settings into a node's configuration, and opens the seals and
 // files that they name. The caller adds the listeners and streams.
 func NewConfig(ctx context.Context, cfg *config.Config, log *slog.Logger) (Config, error) {
@@ -189,7 +187,7 @@ func NewConfig(ctx context.Context, cfg *config.Config, log *slog.Logger) (Confi
 		settings:        cfg,
 		XKS:             cfg.XKS,
 		KMIP:            cfg.KMIP,
-		AdminSocket:     filepath.Join(cfg.Data, SocketName),
+		AdminSocket:     filepath.Join(cfg.Data, ownersocket.AdminName),
 		ServeTLS:        true,
 		TLS:             cfg.TLS,
 		Limits:          APILimits{Connections: cfg.API.Connections, Memory: cfg.API.Memory, Share: cfg.API.AddressShare},

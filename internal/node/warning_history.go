@@ -14,6 +14,7 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
@@ -89,7 +90,7 @@ func (n *Node) strayBackupWarnings() []warning {
 		kind = doctor.WarnEarlierBackup // only kmsd doctor can tell whether the recovery has dropped them on purpose
 	}
 	text := fmt.Sprintf("%s: backup.dir has %s from a history that ended, so revocations may be undone. The newest is %s. kmsd doctor prints the next step",
-		kind.Title, Counted(len(stray), "backup"), stray[0])
+		kind.Title, plural.Counted(len(stray), "backup"), stray[0])
 	w := kind.About(stray[0], text)
 	if kind == doctor.WarnBackupAhead && strings.HasPrefix(stray[0], awss3.Scheme) {
 		w.Command = "aws s3 cp " + safetext.ShellQuote(stray[0]) + " PATH && " + kind.Fix

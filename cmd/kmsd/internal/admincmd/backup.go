@@ -12,8 +12,8 @@ import (
 	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/sys/durable"
+	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -68,19 +68,19 @@ func (c *backupCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return std.JSON(header)
 	}
 	_, err = fmt.Fprintf(std.Out, "%s contains %s in %s, as of %s.\n", c.Output,
-		describeContents(header), node.Counted(header.Accounts, "account"), header.Created.Format(time.RFC3339))
+		describeContents(header), plural.Counted(header.Accounts, "account"), header.Created.Format(time.RFC3339))
 	return err
 }
 
 func describeContents(h *backup.Header) string {
-	keys := node.Counted(h.Keys, "key")
+	keys := plural.Counted(h.Keys, "key")
 	if h.KMIPObjects > 0 {
-		keys += ", " + node.Counted(h.KMIPObjects, "KMIP object")
+		keys += ", " + plural.Counted(h.KMIPObjects, "KMIP object")
 	}
 	if h.Secrets+h.Parameters == 0 {
 		return keys
 	}
-	return keys + ", " + node.Counted(h.Secrets, "secret") + " and " + node.Counted(h.Parameters, "parameter")
+	return keys + ", " + plural.Counted(h.Secrets, "secret") + " and " + plural.Counted(h.Parameters, "parameter")
 }
 
 func readHeader(path string) (*backup.Header, error) {
@@ -174,7 +174,7 @@ func (c *backupVerifyCmd) Run(_ context.Context, std *cli.Streams) error {
 			rows = append(rows, []string{"  " + string(state), fmt.Sprint(n)})
 		}
 	}
-	materials, accessKeys := node.Counted(found.Materials, "key material"), node.Counted(found.AccessKeys, "access key")
+	materials, accessKeys := plural.Counted(found.Materials, "key material"), plural.Counted(found.AccessKeys, "access key")
 	rows = append(rows, []string{"Decrypted", fmt.Sprintf("all secrets (%s, %s)", materials, accessKeys)})
 	rows = append(rows, valueRows(found)...)
 	if err := std.Table(rows...); err != nil || found.List == nil {
@@ -192,10 +192,10 @@ func valueRows(found *backupfile.Contents) [][]string {
 	if found.KMIPObjects > 0 {
 		rows = append(rows, []string{"KMIP objects", fmt.Sprint(found.KMIPObjects)})
 	}
-	rows = append(rows, []string{"Readable", node.Counted(found.Values.Readable, "value")})
+	rows = append(rows, []string{"Readable", plural.Counted(found.Values.Readable, "value")})
 	if n := found.Values.Unchecked; n > 0 {
 		why := " whose key material was deleted or is in a custom key store (--json names them)"
-		rows = append(rows, []string{"Not checked", node.Counted(n, "value") + why})
+		rows = append(rows, []string{"Not checked", plural.Counted(n, "value") + why})
 	}
 	return rows
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -108,7 +108,7 @@ func printKeyNotes(w io.Writer, all *admin.ListKeyInventoryResponse) error {
 	var notes []string
 	for _, action := range slices.Sorted(maps.Keys(all.Unreadable)) {
 		notes = append(notes, fmt.Sprintf("%s is denied on %s, so the search, filters and order did not see what it returns.",
-			action, node.Counted(all.Unreadable[action], "key")))
+			action, plural.Counted(all.Unreadable[action], "key")))
 	}
 	if all.Partial {
 		notes = append(notes, "The keys were examined in batches, and are sorted only within each batch.")

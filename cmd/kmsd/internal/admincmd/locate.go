@@ -16,7 +16,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/sys/ownersocket"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
@@ -103,7 +103,7 @@ func (o *operator) fallbacks(std *cli.Streams, command string) (endpoint, login 
 		return !hasNode, true
 	case hasNode || !slices.Contains(localReads, command):
 		return false, false
-	case slices.Contains(accountReads, command) || !std.CanSee(filepath.Join(o.Data, node.SocketName)):
+	case slices.Contains(accountReads, command) || !std.CanSee(filepath.Join(o.Data, ownersocket.AdminName)):
 		return true, true
 	}
 	// A socket without a node is that of kmsd dev. A login must not redirect the scripts that call it.

@@ -15,7 +15,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/sys/ownersocket"
 	"github.com/kmsd/kmsd/internal/version"
 	"github.com/kmsd/kmsd/wire"
 )
@@ -58,7 +58,7 @@ func (o *operator) clientWithTimeout(std *cli.Streams, timeout time.Duration) (*
 	cfg := adminclient.Config{UserAgent: "kmsd/" + version.Current().Version, Timeout: timeout, Dial: std.Dial, Region: o.region}
 	cfg.Find = func(ctx context.Context) (*adminclient.Credentials, error) { return o.credentials(ctx, std) }
 	if !o.HasEndpoint() {
-		cfg.Socket = filepath.Join(o.Data, node.SocketName)
+		cfg.Socket = filepath.Join(o.Data, ownersocket.AdminName)
 		// In the container image, "kmsd dev" has its socket where any user can create it.
 		if dev := std.Getenv("KMSD_DEV_SOCKET"); dev != "" && o.Data == std.Getenv("KMSD_DATA") && std.Exists(dev) {
 			if _, err := os.Stat(filepath.Join(o.Data, "node.json")); err != nil {

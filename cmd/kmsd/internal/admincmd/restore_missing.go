@@ -15,9 +15,9 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
-	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/compare"
 	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -236,7 +236,7 @@ var errOtherValue = errors.New("the cluster has another value with the same vers
 
 func (r *RestoreMissingResult) print(to io.Writer, a *adviser) error {
 	w := a.listWriter(to)
-	w.printf("Restored: %s.\n", node.Counted(len(r.Resources), "resource"))
+	w.printf("Restored: %s.\n", plural.Counted(len(r.Resources), "resource"))
 	if len(r.Resources) > 0 {
 		w.printf("Restored customer managed keys are disabled, with the default policy. Existing keys and secrets keep their current material and version.\n")
 	}

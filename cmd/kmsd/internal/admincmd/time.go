@@ -10,7 +10,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -125,7 +125,7 @@ func (c *RepairTime) Run(ctx context.Context, std *cli.Streams) error {
 func describeRepair(r *admin.TimeRepair) string {
 	text := fmt.Sprintf("The cluster's time will change from %s to %s. If that is not the time, correct the clocks first.\n"+
 		"%s will change. Join tokens, console sign-in links and accounts' agreements will be dropped.",
-		r.ClusterTime.Format(time.RFC3339), r.ClockTime.Format(time.RFC3339), node.Counted(r.Records, "record"))
+		r.ClusterTime.Format(time.RFC3339), r.ClockTime.Format(time.RFC3339), plural.Counted(r.Records, "record"))
 	for _, c := range r.Changes {
 		dates := "expires " + c.Date.Format(time.RFC3339)
 		if !c.NewDate.IsZero() {

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
@@ -94,7 +94,7 @@ func (r *Report) print(std *cli.Streams, asJSON bool) error {
 			printf("%22s fix: %s\n", "", f.Fix)
 		}
 	}
-	printf("\n%d ok, %s, %d failed, %d skipped\n", r.OK, node.Counted(r.Warnings, "warning"), r.Failed, r.Skipped)
+	printf("\n%d ok, %s, %d failed, %d skipped\n", r.OK, plural.Counted(r.Warnings, "warning"), r.Failed, r.Skipped)
 	if r.Next == nil {
 		return w.Flush()
 	}
@@ -142,7 +142,7 @@ func (f *Finding) describe() string {
 func (r *Report) verdict(strict bool) error {
 	switch {
 	case r.Failed > 0:
-		return fmt.Errorf("%s failed", node.Counted(r.Failed, "check"))
+		return fmt.Errorf("%s failed", plural.Counted(r.Failed, "check"))
 	case strict && r.Warnings+r.Skipped > 0:
 		return errors.New("not every check has passed")
 	}

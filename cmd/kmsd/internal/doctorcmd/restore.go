@@ -14,6 +14,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/service/kmsapi"
 )
 
@@ -138,11 +139,11 @@ func (r *Restored) tryKeys(ctx context.Context, b *backupfile.Backup) error {
 
 func (r *Restored) results() []doctor.Result {
 	results := []doctor.Result{doctor.Restore.OK(fmt.Sprintf("the backup of %s restores, and %s, %s and %s work",
-		r.Created.UTC().Format(time.RFC3339), node.Counted(r.Keys, "key"),
-		node.Counted(r.Values, "stored value"), node.Counted(r.AccessKeys, "access key")))}
+		r.Created.UTC().Format(time.RFC3339), plural.Counted(r.Keys, "key"),
+		plural.Counted(r.Values, "stored value"), plural.Counted(r.AccessKeys, "access key")))}
 	skip := func(n int, noun, why, fix string) {
 		if n > 0 {
-			results = append(results, doctor.Restore.Skip(node.Counted(n, noun)+" "+why+" could not be tried", nil, fix))
+			results = append(results, doctor.Restore.Skip(plural.Counted(n, noun)+" "+why+" could not be tried", nil, fix))
 		}
 	}
 	skip(r.KeysInCustomStores, "key", "in custom key stores", showStores)

@@ -19,7 +19,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
@@ -40,7 +40,7 @@ type candidate struct {
 
 func (c candidate) String() string {
 	h := &c.header
-	return safetext.Line(fmt.Sprintf("%s (cluster %s, %s, log entry %d, %s)", c.name, h.ClusterID, h.Created.Format(time.RFC3339), h.Index, node.Counted(h.Keys, "key")))
+	return safetext.Line(fmt.Sprintf("%s (cluster %s, %s, log entry %d, %s)", c.name, h.ClusterID, h.Created.Format(time.RFC3339), h.Index, plural.Counted(h.Keys, "key")))
 }
 
 // series returns what the names of one history's automatic backups have in common, and the whole

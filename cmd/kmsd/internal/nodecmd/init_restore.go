@@ -19,6 +19,7 @@ import (
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/sys/durable"
+	"github.com/kmsd/kmsd/internal/text/plural"
 )
 
 // restoreFlags holds the flags with which "kmsd init" creates the cluster from a backup.
@@ -166,5 +167,5 @@ If the original cluster is still running, the two clusters are independent and w
 }
 
 func describeKeys(keys, accounts int) string {
-	return node.Counted(keys, "key") + " in " + node.Counted(accounts, "account")
+	return plural.Counted(keys, "key") + " in " + plural.Counted(accounts, "account")
 }

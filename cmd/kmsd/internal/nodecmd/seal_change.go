@@ -15,8 +15,8 @@ import (
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
-	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/sys/ownersocket"
 	"github.com/kmsd/kmsd/internal/version"
 )
 
@@ -159,7 +159,7 @@ func (c *sealChangeCmd) reseal(ctx context.Context, std *cli.Streams, targets co
 
 func socketClient(std *cli.Streams, dataDir string) (*adminclient.Client, error) {
 	return adminclient.New(adminclient.Config{
-		Socket: filepath.Join(dataDir, node.SocketName), Dial: std.Dial, UserAgent: "kmsd/" + version.Current().Version,
+		Socket: filepath.Join(dataDir, ownersocket.AdminName), Dial: std.Dial, UserAgent: "kmsd/" + version.Current().Version,
 	})
 }
 

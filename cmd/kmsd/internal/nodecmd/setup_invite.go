@@ -11,7 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
-	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/sys/ownersocket"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/internal/version"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -106,7 +106,7 @@ func (s *setupRun) runNode(ctx context.Context, sealer seal.Sealer) (stop func()
 
 func (s *setupRun) socketClient(credentials *adminclient.Credentials) (*adminclient.Client, error) {
 	return adminclient.New(adminclient.Config{
-		Socket: filepath.Join(s.Config.Data, node.SocketName), Credentials: credentials, Dial: s.std.Dial,
+		Socket: filepath.Join(s.Config.Data, ownersocket.AdminName), Credentials: credentials, Dial: s.std.Dial,
 		UserAgent: "kmsd/" + version.Current().Version,
 	})
 }

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cluster"
-	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -15,7 +15,7 @@ import (
 func (s *setupRun) report(state *nodeState) {
 	if state != nil {
 		s.say("The node is ready at https://%s. Its role is %s; the cluster has %s and %s.",
-			s.Config.API.Advertise, state.status.Role, node.Counted(len(state.members.Members), "member"), node.Counted(state.members.Quorum.Voters, "voter"))
+			s.Config.API.Advertise, state.status.Role, plural.Counted(len(state.members.Members), "member"), plural.Counted(state.members.Quorum.Voters, "voter"))
 	}
 	if !s.invited && (state == nil && s.Nodes > 1 || state != nil && len(state.members.Members) < s.Nodes) {
 		s.say("\nTo add a node, use a line that the first node printed. If none is left, run kmsd token create with the\n"+
