@@ -28,13 +28,3 @@ func (c *Client) SetSignOn(ctx context.Context, in admin.SetSignOnRequest) error
 func (c *Client) DeleteSignOn(ctx context.Context) error {
 	return c.do(ctx, call{method: http.MethodDelete, path: "/v1/sso", changes: true}, nil)
 }
-
-// OwnTeams returns the teams that admit an ID token. account may be empty. It needs no credentials.
-func (c *Client) OwnTeams(ctx context.Context, token, account string) (*admin.ListOwnTeamsResponse, error) {
-	in := map[string]string{"token": token} // the request's type would redact it
-	if account != "" {
-		in["accountId"] = account
-	}
-	out := new(admin.ListOwnTeamsResponse)
-	return out, c.do(ctx, call{method: http.MethodPost, path: "/v1/sso/teams", body: in, public: true}, out)
-}
