@@ -20,8 +20,6 @@ import (
 // adminNode adapts a Node to the admin API.
 type adminNode struct{ *Node }
 
-var _ adminapi.Node = adminNode{}
-
 const (
 	// roleTimeout is the timeout for asking the leader about this node's role.
 	roleTimeout = time.Second

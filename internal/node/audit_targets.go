@@ -13,7 +13,6 @@ import (
 
 	"github.com/kmsd/kmsd/delivery"
 	"github.com/kmsd/kmsd/internal/node/config"
-	"github.com/kmsd/kmsd/service"
 )
 
 const (
@@ -74,7 +73,7 @@ func (n *Node) startAuditSenders(ctx context.Context, registry prometheus.Regist
 
 // auditDestination returns the destination of the calls' audit records: the audit log, plus the targets
 // that must receive a record before the response is sent.
-func (n *Node) auditDestination() service.Trail {
+func (n *Node) auditDestination() syncedTrail {
 	var awaited []*delivery.Sender
 	for _, s := range n.senders {
 		if slices.Contains(n.cfg.AuditTargets.Await, s.Status().Name) {

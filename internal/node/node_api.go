@@ -10,7 +10,6 @@ import (
 	"github.com/kmsd/kmsd/internal/handlers/inventory"
 	"github.com/kmsd/kmsd/internal/node/operations"
 	"github.com/kmsd/kmsd/service"
-	"github.com/kmsd/kmsd/service/adminapi"
 	"github.com/kmsd/kmsd/service/kmsapi"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/xksclient"
@@ -49,7 +48,7 @@ func (n *Node) openPipeline(registry Registry) {
 	pipeline.StaleView, pipeline.Fenced = n.cluster.StaleView, n.cluster.Fenced
 	pipeline.WhileUnfenced = func(ctx context.Context, work func(context.Context)) { n.cluster.WhileFenced(ctx, false, work) }
 	pipeline.RefusesExpired = cluster.RefusesExpired
-	pipeline.Keys = n.cluster.Keyring()
+	pipeline.Keys = fullKeys(n.cluster.Keyring())
 	pipeline.Trail = n.auditDestination()
 	pipeline.Answer = providerKeys.Answer
 	pipeline.Roots = cfg.AttestationRoots
@@ -79,7 +78,7 @@ func (n *Node) injectedDial() func(context.Context, string) (net.Conn, error) {
 	return nil
 }
 
-func (n *Node) adminBackend() adminapi.Node {
+func (n *Node) adminBackend() fullAdminNode {
 	if isTestOnly(n.cfg.DataDir) {
 		return testOnlyNode{devNode{adminNode{n}}}
 	}
