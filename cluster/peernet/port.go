@@ -29,6 +29,9 @@ const (
 // ErrNoAddress is returned when no address of the node is known.
 var ErrNoAddress = errors.New("the node's address is not known")
 
+// ErrHandshake is returned, with the cause, when TCP has connected but the TLS handshake has failed.
+var ErrHandshake = errors.New("handshake")
+
 // Config configures a Port. All fields except Gossip are required. The functions must be safe for
 // concurrent use.
 type Config struct {
@@ -324,7 +327,7 @@ func (p *Port) dialAt(ctx context.Context, addr, nodeID, protocol string, share 
 	tc := tls.Client(directtcp.Wrap(raw), p.cfg.Credentials().Client(protocol, nodeID, p.cfg.Accept, p.cfg.Wall))
 	if err := tc.HandshakeContext(ctx); err != nil {
 		_ = raw.Close()
-		return nil, fmt.Errorf("handshake with %s: %w", nodeID, err)
+		return nil, fmt.Errorf("%w with %s: %w", ErrHandshake, nodeID, err)
 	}
 	return p.track(tc)
 }

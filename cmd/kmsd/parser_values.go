@@ -112,8 +112,5 @@ func adviseList(parsed *kong.Context, err error) error {
 	if kind == "" || !isDaily || strings.Contains(err.Error(), "\n") {
 		return err
 	}
-	if strings.Contains(err.Error(), "secret value") {
-		return fmt.Errorf("%w\nTo see its versions: kmsd secret history NAME", err)
-	}
 	return fmt.Errorf("%w\nTo check the name and the Region: kmsd %s list", err, kind)
 }

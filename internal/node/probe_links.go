@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/cluster/peernet"
 	"github.com/kmsd/kmsd/internal/node/doctor"
 )
 
@@ -67,7 +68,7 @@ func portResults(links []cluster.Link, status *cluster.Status) (results []doctor
 
 // handshakeTimedOut reports whether a link's test ran out of time after TCP had connected.
 func handshakeTimedOut(err error) bool {
-	return errors.Is(err, context.DeadlineExceeded) && strings.Contains(err.Error(), "handshake with ")
+	return errors.Is(err, context.DeadlineExceeded) && errors.Is(err, peernet.ErrHandshake)
 }
 
 // clockResult blames this node's clock only if it disagrees with more than half of the others. Unlike

@@ -40,6 +40,8 @@ type RestoreMissingResult struct {
 type RefusedResource struct {
 	ARN    string `json:"arn"`
 	Reason string `json:"reason"`
+
+	cause error
 }
 
 // restoreMissing adds the keys and values that only the source has.
@@ -66,7 +68,7 @@ func (c *Restore) restoreMissing(ctx context.Context, std *cli.Streams, o *opene
 			}
 			continue
 		}
-		r.Refused = append(r.Refused, RefusedResource{ARN: arn, Reason: err.Error()})
+		r.Refused = append(r.Refused, RefusedResource{ARN: arn, Reason: err.Error(), cause: err})
 		if stopsRestore(err) {
 			stopped = c.outcome(fmt.Errorf("%w\nThe restore has stopped. Repeat the command to continue it", err))
 			break
@@ -277,12 +279,17 @@ func (r *RestoreMissingResult) print(to io.Writer, a *adviser) error {
 
 // mayWorkLater is false for a conflict with the cluster's own writes, which the operator may prefer.
 func mayWorkLater(refused RefusedResource) bool {
-	isConflict := strings.Contains(refused.Reason, string(kms.CodeConflict)) || refused.Reason == errOtherValue.Error()
+	isConflict := hasConflictCode(refused.cause) || errors.Is(refused.cause, errOtherValue)
 	return !isConflict
 }
 
 func isParameterConflict(refused RefusedResource) bool {
-	return strings.Contains(refused.ARN, ":ssm:") && strings.Contains(refused.Reason, string(kms.CodeConflict))
+	return strings.Contains(refused.ARN, ":ssm:") && hasConflictCode(refused.cause)
+}
+
+func hasConflictCode(err error) bool {
+	refusal, ok := errors.AsType[*adminclient.Error](err)
+	return ok && refusal.Code == kms.CodeConflict
 }
 
 // noteRestoredKey enables a key only once it has its own policy again, because the default one may allow more.

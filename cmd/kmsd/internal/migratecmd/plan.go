@@ -38,6 +38,8 @@ type entry struct {
 	NotCopied []string `json:"notCopied,omitempty"`
 
 	origin tag
+	// cause is the error that Reason summarizes, if any.
+	cause error
 	// withHistory is set if all versions are written, and not only the current one.
 	withHistory bool
 	// outdated is set while an unfinished copy may serve an old version.
@@ -50,6 +52,7 @@ func (e *entry) writes() bool {
 
 func (e *entry) fail(status string, err error) {
 	e.Status, e.Versions, e.Reason = status, 0, summary(err)
+	e.cause = err
 }
 
 func (m *migration) plan(ctx context.Context) ([]*entry, error) {
@@ -78,7 +81,7 @@ func refuseCollisions(entries []*entry) {
 			name[1] = strings.TrimPrefix(e.Target, "/")
 		}
 		switch other := first[name]; {
-		case e.Status == statusSkipped || e.Reason == errDeletedInSource.Error():
+		case e.Status == statusSkipped || errors.Is(e.cause, errDeletedInSource):
 		case other == nil:
 			first[name] = e
 		default:

@@ -49,7 +49,11 @@ func getSecret(ctx context.Context, client *kmsclient.Client, name string, versi
 	} else if version != nil {
 		in["VersionId"] = version
 	}
-	if err := client.Call(ctx, "secretsmanager:GetSecretValue", in, &out); err != nil {
+	err := client.Call(ctx, "secretsmanager:GetSecretValue", in, &out)
+	if version != nil && kmsclient.Code(err) == secretNotFound {
+		err = fmt.Errorf("%w\nTo see its versions: kmsd secret history NAME", err)
+	}
+	if err != nil {
 		return stored{}, fmt.Errorf("reading the secret %q: %w", name, err)
 	}
 	return out.stored(), nil
