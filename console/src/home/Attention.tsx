@@ -8,7 +8,8 @@ import { useMemo, useState } from 'react';
 import type { May } from '../session/useMay';
 import { formatCount } from '../ui/format';
 import { RefreshButton } from '../ui/RefreshButton';
-import { checks, type Finding } from './checks';
+import type { Finding } from './check';
+import { checks } from './checks';
 import { useOutcomes, type Outcome } from './useOutcomes';
 import './home.css';
 

@@ -9,29 +9,8 @@ import type { Session } from '../session/context';
 import { defaultRegion } from '../session/regions';
 import { href } from '../shell/router';
 import { formatRelative } from '../ui/format';
+import type { Check, CheckResult } from './check';
 import { deadlines } from './deadlines';
-
-export interface Finding {
-  text: string;
-  /** The text and the target of the link that leads to the fix. */
-  fix: string;
-  href: string;
-}
-
-export interface CheckResult {
-  findings: Finding[];
-  /** Why there may be more. */
-  partial?: string | false;
-}
-
-export interface Check {
-  title: string;
-  needs: string;
-  /** What holds if a complete check finds nothing. */
-  fine: string;
-  /** With ownOnly, it leaves out the secrets and parameters that the user cannot read. */
-  run: (session: Session, signal: AbortSignal, ownOnly: boolean) => Promise<CheckResult>;
-}
 
 const daysFromNow = (days: number) => Math.floor(serverNow() / 1000) + days * 86_400;
 const isBefore = (time: string | undefined, days: number) => Date.parse(time ?? '') < daysFromNow(days) * 1000;

@@ -3,7 +3,7 @@ import { secretHref } from '../secrets/api';
 import { permitted, type AccessCheck } from '../session/permitted';
 import { href } from '../shell/router';
 import { formatCount, formatRelative } from '../ui/format';
-import type { Check, Finding } from './checks';
+import type { Check, Finding } from './check';
 
 type Kind =
   | 'key_deletion'

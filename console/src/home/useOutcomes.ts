@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'react';
 import { toError } from '../api/errors';
 import { useSession } from '../session/context';
-import type { Check, CheckResult } from './checks';
+import type { Check, CheckResult } from './check';
 
 /** A check that is still running has neither a result nor an error. */
 export interface Outcome {
