@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
@@ -63,7 +64,7 @@ type largeAccount struct {
 // newLargeAccount fills the account of a machine's credentials. It gets as many applications as users, a team for
 // every ten users, and a prefix for every 100 secrets.
 func newLargeAccount(tb testing.TB, m *machine, keys, secrets, users int) *largeAccount {
-	var remote cli.Remote
+	var remote target.Remote
 	remote.CABundle = m.env["AWS_CA_BUNDLE"]
 	client, err := remote.Connect(tb.Context(), cli.NewStreams(m.process(io.Discard, io.Discard)))
 	if err != nil {

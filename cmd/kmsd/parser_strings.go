@@ -47,7 +47,7 @@ func stringsMapper() kong.MapperFunc {
 	registry := kong.NewRegistry().RegisterDefaults().RegisterKind(reflect.String, kong.MapperFunc(decodeString))
 	standard := registry.ForType(reflect.TypeFor[[]string]())
 	return func(ctx *kong.DecodeContext, target reflect.Value) error {
-		if ctx.Value.Name == "endpoint" && ctx.Value.Tag.Vars["endpointAdds"] == "" { // see cli.ClientServer
+		if ctx.Value.Name == "endpoint" && ctx.Value.Tag.Vars["endpointAdds"] == "" { // see target.ClientServer
 			target.SetZero()
 		}
 		text, found := peekNonUTF8(ctx)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
@@ -26,7 +27,7 @@ func newServedNode(t *testing.T, flags ...string) *servedNode {
 // api returns a client with the current variables.
 func (n *servedNode) api() *kmsclient.Client {
 	n.t.Helper()
-	var remote cli.Remote
+	var remote target.Remote
 	remote.CABundle = n.env["AWS_CA_BUNDLE"]
 	client, err := remote.Connect(n.t.Context(), cli.NewStreams(n.process(io.Discard, io.Discard)))
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/kms"
@@ -14,8 +15,8 @@ import (
 // Console is "kmsd console". It never uses the admin socket, whose caller is no principal that a
 // browser could sign calls as.
 type Console struct {
-	cli.Server `set:"endpointHelp=URL of a node or load balancer, as the browser reaches it. Default: AWS_ENDPOINT_URL or the profile's endpoint_url. Credentials of any account work."`
-	Region     string `help:"The Region that the console starts in. Default: AWS_REGION or the profile's region."`
+	target.Server `set:"endpointHelp=URL of a node or load balancer, as the browser reaches it. Default: AWS_ENDPOINT_URL or the profile's endpoint_url. Credentials of any account work."`
+	Region        string `help:"The Region that the console starts in. Default: AWS_REGION or the profile's region."`
 	cli.Format
 }
 

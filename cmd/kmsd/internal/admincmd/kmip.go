@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -31,8 +32,8 @@ type kmipClientCmds struct {
 
 // tenant is embedded by the commands that any account can run. They find the cluster as AWS's tools do.
 type tenant struct {
-	cli.Server `set:"endpointHelp=URL of a node. Default: AWS_ENDPOINT_URL or the profile's endpoint_url."`
-	JSON       bool `help:"Print JSON."`
+	target.Server `set:"endpointHelp=URL of a node. Default: AWS_ENDPOINT_URL or the profile's endpoint_url."`
+	JSON          bool `help:"Print JSON."`
 }
 
 // connect returns a client that signs for region, or for the configured one if that is empty. The

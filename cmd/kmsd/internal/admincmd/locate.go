@@ -14,6 +14,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/sys/ownersocket"
@@ -115,7 +116,7 @@ func (o *operator) resolve(std *cli.Streams) (_ *kmsclient.Client, err error) {
 	if o.resolved == nil {
 		options := o.Options(o.region)
 		options.UseLogin = o.useLogin
-		o.resolved, err = std.Resolve(context.Background(), options)
+		o.resolved, err = target.Resolve(context.Background(), std, options)
 	}
 	return o.resolved, err
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/sys/ownersocket"
@@ -23,9 +24,9 @@ import (
 // operator is embedded by the commands that call a running node.
 type operator struct {
 	cli.ConfigFile
-	Data       string `env:"KMSD_DATA" default:"/var/lib/kmsd" help:"Data directory of the local node. The command connects to the admin socket in it."`
-	cli.Server `set:"endpointHelp=Connect to a node at this URL instead of the admin socket, for example https://kms.example.com:9400. Commands that manage the cluster need the operator account."`
-	JSON       bool `help:"Print JSON."`
+	Data          string `env:"KMSD_DATA" default:"/var/lib/kmsd" help:"Data directory of the local node. The command connects to the admin socket in it."`
+	target.Server `set:"endpointHelp=Connect to a node at this URL instead of the admin socket, for example https://kms.example.com:9400. Commands that manage the cluster need the operator account."`
+	JSON          bool `help:"Print JSON."`
 	// region is the Region that requests are signed for, where it matters.
 	region string
 	// anyAccount is set for the commands that act on the caller's own account.
@@ -47,7 +48,7 @@ func (o *operator) client(std *cli.Streams) (*adminclient.Client, error) {
 }
 
 // NewClient returns a client of the server's endpoints or, if it has none, of the node in data.
-func NewClient(std *cli.Streams, data string, server cli.Server, timeout time.Duration) (*adminclient.Client, error) {
+func NewClient(std *cli.Streams, data string, server target.Server, timeout time.Duration) (*adminclient.Client, error) {
 	o := operator{Data: data, Server: server}
 	return o.clientWithTimeout(std, timeout)
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
@@ -42,7 +43,7 @@ func TestSavedCertificates(t *testing.T) {
 		if _, err := (config.Certificate{TLS: c}).Load(); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
-		if _, err := (&operator{Server: cli.Server{Endpoint: []string{"https://a"}, CABundle: c.Cert}}).client(&cli.Streams{Getenv: os.Getenv}); err != nil {
+		if _, err := (&operator{Server: target.Server{Endpoint: []string{"https://a"}, CABundle: c.Cert}}).client(&cli.Streams{Getenv: os.Getenv}); err != nil {
 			t.Errorf("--ca-bundle, %s: %v", name, err)
 		}
 	}
@@ -56,7 +57,7 @@ func TestSavedCertificates(t *testing.T) {
 			t.Errorf("got %v, want %q", err, tt.want)
 		}
 	}
-	if _, err := (&operator{Server: cli.Server{Endpoint: []string{"https://a"}, CABundle: testtext.WriteBytes(t, der)}}).client(&cli.Streams{Getenv: os.Getenv}); err == nil || !strings.Contains(err.Error(), "it is binary") {
+	if _, err := (&operator{Server: target.Server{Endpoint: []string{"https://a"}, CABundle: testtext.WriteBytes(t, der)}}).client(&cli.Streams{Getenv: os.Getenv}); err == nil || !strings.Contains(err.Error(), "it is binary") {
 		t.Errorf("--ca-bundle, binary: %v", err)
 	}
 }

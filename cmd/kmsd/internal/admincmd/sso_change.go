@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/iam"
 	"github.com/kmsd/kmsd/internal/apis/teamclaims"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
@@ -44,7 +45,7 @@ func (o *operator) beginSignOnChange(ctx context.Context, std *cli.Streams) (*si
 func (o *operator) suggestEndpoint(ctx context.Context, std *cli.Streams) string {
 	options := o.Options(o.region)
 	options.UseLogin = true
-	client, err := std.Resolve(ctx, options)
+	client, err := target.Resolve(ctx, std, options)
 	if err != nil || len(client.Target().Endpoints) == 0 {
 		return "Run kmsd login URL, and add: --endpoint URL --profile " + kmsclient.LoginProfile
 	}

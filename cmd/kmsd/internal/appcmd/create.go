@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 )
 
 type createCmd struct {
@@ -17,7 +18,7 @@ type createCmd struct {
 	EnvFileFlag
 	DryRun bool `help:"Print the policy, and change nothing."`
 	cli.Format
-	cli.Remote
+	target.Remote
 }
 
 func (c *createCmd) Run(ctx context.Context, std *cli.Streams) error {

@@ -6,12 +6,13 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 )
 
 type deleteCmd struct {
 	Name string `arg:"" help:"The application."`
 	cli.Confirmation
-	cli.Remote
+	target.Remote
 }
 
 func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {

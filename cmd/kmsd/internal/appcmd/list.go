@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
@@ -16,7 +17,7 @@ const maxIAMPage = 1000
 
 type listCmd struct {
 	cli.Format
-	cli.Remote
+	target.Remote
 }
 
 type summary struct {
@@ -54,7 +55,7 @@ func (c *listCmd) Run(ctx context.Context, std *cli.Streams) error {
 func cell(list []string) string { return cmp.Or(strings.Join(list, ", "), "-") }
 
 // list connects, and returns the whole family in the order of its names.
-func (f *family) list(ctx context.Context, std *cli.Streams, remote *cli.Remote) ([]*identity, error) {
+func (f *family) list(ctx context.Context, std *cli.Streams, remote *target.Remote) ([]*identity, error) {
 	s, err := f.connect(ctx, std, remote)
 	if err != nil {
 		return nil, err

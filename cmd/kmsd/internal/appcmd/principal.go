@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
@@ -129,7 +130,7 @@ func (s *session) find(ctx context.Context, name string) (*identity, error) {
 }
 
 // open connects, and returns an existing application, person or team.
-func (f *family) open(ctx context.Context, std *cli.Streams, remote *cli.Remote, name string) (*identity, error) {
+func (f *family) open(ctx context.Context, std *cli.Streams, remote *target.Remote, name string) (*identity, error) {
 	s, err := f.connect(ctx, std, remote)
 	if err != nil {
 		return nil, err

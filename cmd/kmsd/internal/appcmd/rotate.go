@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 )
 
 type rotateCmd struct {
@@ -20,7 +21,7 @@ type RotationFlags struct {
 	Cancel bool `xor:"step" help:"Delete the new access key and keep the old one, for example if you lost the new one."`
 	cli.Confirmation
 	cli.Format
-	cli.Remote
+	target.Remote
 
 	envFile *string // only applications have the flag
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/client/transport"
 	"github.com/kmsd/kmsd/internal/text/safetext"
@@ -31,7 +32,7 @@ type session struct {
 	nextReport time.Time
 }
 
-func (f *family) connect(ctx context.Context, std *cli.Streams, remote *cli.Remote) (*session, error) {
+func (f *family) connect(ctx context.Context, std *cli.Streams, remote *target.Remote) (*session, error) {
 	client, err := remote.Connect(ctx, std)
 	if err != nil {
 		return nil, err

@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 )
 
 type showCmd struct {
 	Name string `arg:"" help:"The application."`
 	cli.Format
-	cli.Remote
+	target.Remote
 }
 
 func (c *showCmd) Run(ctx context.Context, std *cli.Streams) error {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/apis/teamclaims"
 )
 
@@ -17,7 +18,7 @@ type teamCreate struct {
 	GroupFlags
 	DryRun bool `help:"Print the policies, and change nothing."`
 	cli.Format
-	cli.Remote
+	target.Remote
 }
 
 func (c *teamCreate) Run(ctx context.Context, std *cli.Streams) error {

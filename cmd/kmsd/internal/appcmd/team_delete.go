@@ -4,13 +4,14 @@ import (
 	"context"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 type teamDelete struct {
 	Name string `arg:"" help:"The team."`
 	cli.Confirmation
-	cli.Remote
+	target.Remote
 }
 
 func (c *teamDelete) Run(ctx context.Context, std *cli.Streams) error {

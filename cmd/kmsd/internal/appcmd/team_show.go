@@ -4,13 +4,14 @@ import (
 	"context"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/apis/teamclaims"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
 type teamList struct {
 	cli.Format
-	cli.Remote
+	target.Remote
 }
 
 type teamSummary struct {
@@ -49,7 +50,7 @@ func (c *teamList) Run(ctx context.Context, std *cli.Streams) error {
 type teamShow struct {
 	Name string `arg:"" help:"The team."`
 	cli.Format
-	cli.Remote
+	target.Remote
 }
 
 func (c *teamShow) Run(ctx context.Context, std *cli.Streams) error {

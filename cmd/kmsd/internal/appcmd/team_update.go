@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/apis/teamclaims"
 )
 
@@ -21,7 +22,7 @@ type teamUpdate struct {
 	RequireVerifiedEmail bool     `help:"Repair a team that admits unverified email addresses. Its provider, clients and addresses stay."`
 	DryRun               bool     `help:"Print the new policies, and change nothing."`
 	cli.Format
-	cli.Remote
+	target.Remote
 }
 
 func (c *teamUpdate) Run(ctx context.Context, std *cli.Streams) error {

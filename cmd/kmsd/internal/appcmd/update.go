@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 )
 
 type updateCmd struct {
@@ -16,7 +17,7 @@ type updateCmd struct {
 	RemoveBranch bool `help:"Stop requiring the branch that was given with --environment."`
 	DryRun       bool `help:"Print the new policy, and change nothing."`
 	cli.Format
-	cli.Remote
+	target.Remote
 }
 
 func (c *updateCmd) Run(ctx context.Context, std *cli.Streams) error {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/kms"
@@ -21,7 +22,7 @@ type userBlock struct {
 	DryRun bool `help:"Print who would be blocked and the report on them, and change nothing."`
 	cli.Confirmation
 	cli.Format
-	cli.Remote
+	target.Remote
 }
 
 // Run stores the blocks before any search that it does not need for them.

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 )
 
 type userCreate struct {
@@ -12,7 +13,7 @@ type userCreate struct {
 	NoRightsFlag
 	DryRun bool `help:"Print the policies that the user would have, and change nothing."`
 	cli.Format
-	cli.Remote
+	target.Remote
 }
 
 func (c *userCreate) Run(ctx context.Context, std *cli.Streams) error {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -14,7 +15,7 @@ type userDelete struct {
 	DryRun bool   `help:"Print the report on the user, and change nothing."`
 	cli.Confirmation
 	cli.Format
-	cli.Remote
+	target.Remote
 }
 
 // deleteAttempts limits how often a deletion starts again because the user has just got a key or a right.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -13,7 +14,7 @@ type userReport struct {
 	Person string `arg:"" help:"A user's name or unique ID, an email address, or a subject. A deleted user has only its unique ID."`
 	IssuerFlags
 	cli.Format
-	cli.Remote
+	target.Remote
 }
 
 func (c *userReport) Run(ctx context.Context, std *cli.Streams) error {

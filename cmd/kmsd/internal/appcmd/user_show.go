@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
@@ -49,7 +50,7 @@ func (d *userDetails) levels() (names []string) {
 
 type userList struct {
 	cli.Format
-	cli.Remote
+	target.Remote
 }
 
 func (c *userList) Run(ctx context.Context, std *cli.Streams) error {
@@ -128,7 +129,7 @@ func (s *session) isApplication(ctx context.Context, u entity) bool {
 type userShow struct {
 	Name string `arg:"" help:"The user."`
 	cli.Format
-	cli.Remote
+	target.Remote
 }
 
 func (c *userShow) Run(ctx context.Context, std *cli.Streams) error {

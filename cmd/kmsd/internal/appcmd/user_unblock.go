@@ -10,13 +10,14 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
 type userUnblock struct {
 	SubjectFlags
 	cli.Format
-	cli.Remote
+	target.Remote
 }
 
 func (c *userUnblock) Run(ctx context.Context, std *cli.Streams) error {
@@ -67,7 +68,7 @@ func (c *userUnblock) choose(ctx context.Context, s *session) (match, error) {
 
 type userBlocked struct {
 	cli.Format
-	cli.Remote
+	target.Remote
 }
 
 func (c *userBlocked) Run(ctx context.Context, std *cli.Streams) error {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 )
 
 type userUpdate struct {
@@ -15,7 +16,7 @@ type userUpdate struct {
 	RemoveAuditor bool     `xor:"auditor" help:"Undo --auditor."`
 	DryRun        bool     `help:"Print the policies that the user would have, and change nothing."`
 	cli.Format
-	cli.Remote
+	target.Remote
 }
 
 // Run needs no lock, because each right is added or removed by a call of its own.

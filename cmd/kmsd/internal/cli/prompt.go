@@ -28,8 +28,8 @@ func (s *Streams) Prompt(ctx context.Context, question string) (string, error) {
 	})
 }
 
-// mfaPrompt returns a function that asks for the code of an MFA device.
-func (s *Streams) mfaPrompt(ctx context.Context) func(device string) (string, error) {
+// MFAPrompt returns a function that asks for the code of an MFA device.
+func (s *Streams) MFAPrompt(ctx context.Context) func(device string) (string, error) {
 	return func(device string) (string, error) {
 		code, err := s.Prompt(ctx, "MFA code for "+device+": ")
 		if err != nil {

@@ -47,7 +47,7 @@ type Streams struct {
 	Network       Network
 	Clock         Clock
 	DiskSpace     func() (free, total uint64)
-	unsetenv      func(name string) error
+	Unsetenv      func(name string) error
 	stat          func(path string) (os.FileInfo, error)
 }
 
@@ -56,7 +56,7 @@ func NewStreams(p Process) *Streams {
 	return &Streams{
 		In: p.Stdin, Out: safetext.NewWriter(p.Stdout), Err: safetext.NewWriter(p.Stderr), Raw: p.Stdout, RawErr: p.Stderr, Environ: p.Environ,
 		Getenv: p.Getenv, LoadAWSConfig: p.LoadAWSConfig, NotifyHangup: p.NotifyHangup, Network: p.Network, Clock: p.Clock,
-		NotifyContext: p.NotifyContext, DiskSpace: p.DiskSpace, stat: p.Stat, unsetenv: p.Unsetenv,
+		NotifyContext: p.NotifyContext, DiskSpace: p.DiskSpace, stat: p.Stat, Unsetenv: p.Unsetenv,
 	}
 }
 

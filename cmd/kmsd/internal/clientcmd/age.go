@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/ageplugin"
 	"github.com/kmsd/kmsd/internal/client/envelope"
 )
@@ -74,12 +75,12 @@ func (c *AgeIdentity) Run(std *cli.Streams) error {
 // AgePlugin is "kmsd age plugin".
 type AgePlugin struct {
 	Phase string `arg:"" enum:"recipient-v1,identity-v1" help:"The protocol's state machine."`
-	Connection
+	target.Connection
 }
 
 // Run answers age on standard input and output.
 func (c *AgePlugin) Run(ctx context.Context, std *cli.Streams) error {
-	connect := func() (envelope.KMS, error) { return c.connectAsUser(ctx, std) }
+	connect := func() (envelope.KMS, error) { return c.ConnectAsUser(ctx, std) }
 	code, err := cli.Interruptible(ctx, func() (int, error) { return ageplugin.Serve(ctx, c.Phase, connect, std.In, std.Raw, std.Err) })
 	if err == nil && code != 0 {
 		return fmt.Errorf("the age plugin failed with code %d", code)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/envelope"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
@@ -17,7 +18,7 @@ type Decrypt struct {
 	Format1
 	RawFormat
 	FileStreams
-	Connection
+	target.Connection
 }
 
 // Validate checks the command line.
@@ -43,13 +44,13 @@ func (c *Decrypt) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	defer out.close()
 	if c.Raw {
-		return c.convertRaw(ctx, std, in, out, c.decryptRaw)
+		return convertRaw(ctx, std, &c.Connection, in, out, c.decryptRaw)
 	}
 	message, err := in.openMessage(ctx)
 	if err != nil {
 		return err
 	}
-	client, err := c.connectAsUser(ctx, std)
+	client, err := c.ConnectAsUser(ctx, std)
 	if err != nil {
 		return err
 	}

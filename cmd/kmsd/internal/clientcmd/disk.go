@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/luks"
 )
 
@@ -36,7 +37,7 @@ type DiskChange struct {
 	DiskDevice
 	DiskPassphrase
 	DiskCrypttab
-	Connection
+	target.Connection
 	cli.Format
 }
 
@@ -65,7 +66,7 @@ func (c *DiskEnroll) Run(ctx context.Context, std *cli.Streams) error {
 	if c.PassphraseFile != "" {
 		return &cli.ExitError{Code: cli.ExitUsage, Err: errors.New("a key file has no recovery passphrase: omit --name or --passphrase-file")}
 	}
-	client, err := c.connect(ctx, std)
+	client, err := c.ConnectAsMachine(ctx, std)
 	if err != nil {
 		return err
 	}
@@ -93,7 +94,7 @@ func (c *DiskRekey) Run(ctx context.Context, std *cli.Streams) error {
 // change runs enroll or rekey. If the volume is opened at boot, the new key must also come back from
 // the unlock service, whose credentials may differ from the caller's.
 func (c *DiskChange) change(ctx context.Context, std *cli.Streams, operation func(*luks.Volume) (luks.Result, error)) error {
-	client, err := c.connect(ctx, std)
+	client, err := c.ConnectAsMachine(ctx, std)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/client/luks"
 )
@@ -18,7 +19,7 @@ type DiskKey struct {
 	DiskDevice
 	Name string        `help:"DEVICE is a key file that kmsd disk enroll created with this name."`
 	Wait time.Duration `default:"0s" help:"Keep retrying for this long while KMS is unreachable."`
-	Connection
+	target.Connection
 }
 
 // Run writes the key to standard output.
@@ -26,7 +27,7 @@ func (c *DiskKey) Run(ctx context.Context, std *cli.Streams) error {
 	if isTerminalStream(std.Raw) {
 		return &cli.ExitError{Code: cli.ExitUsage, Err: errors.New("refusing to write a key to a terminal: pipe it into the program that needs it")}
 	}
-	client, err := c.connect(ctx, std)
+	client, err := c.ConnectAsMachine(ctx, std)
 	if err != nil {
 		return err
 	}
@@ -56,7 +57,7 @@ func reportWaiting(std *cli.Streams, volume string, wait time.Duration) func(err
 type DiskServe struct {
 	Wait time.Duration `env:"KMSD_DISK_WAIT" default:"2m" help:"Keep retrying for this long while KMS is unreachable."`
 	DiskCrypttab
-	Connection
+	target.Connection
 }
 
 // Run answers the connection on standard input.
@@ -77,7 +78,7 @@ func (c *DiskServe) Run(ctx context.Context, std *cli.Streams) error {
 }
 
 func (c *DiskServe) answer(ctx context.Context, std *cli.Streams, conn net.Conn, entry luks.Entry) error {
-	client, err := c.connect(ctx, std)
+	client, err := c.ConnectAsMachine(ctx, std)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/envelope"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/kms"
@@ -17,7 +18,7 @@ type Encrypt struct {
 	Context ContextEntries `placeholder:"KEY=VALUE" help:"Add an entry to the encryption context, which is authenticated but not secret. Repeatable."`
 	RawFormat
 	FileStreams
-	Connection
+	target.Connection
 }
 
 // Validate checks the command line.
@@ -46,9 +47,9 @@ func (c *Encrypt) Run(ctx context.Context, std *cli.Streams) error {
 		return &cli.ExitError{Code: cli.ExitUsage, Err: errors.New("encrypted output is binary, so it is not written to a terminal: use -o FILE, or redirect it")}
 	}
 	if c.Raw {
-		return c.convertRaw(ctx, std, in, out, c.encryptRaw)
+		return convertRaw(ctx, std, &c.Connection, in, out, c.encryptRaw)
 	}
-	client, err := c.connectAsUser(ctx, std)
+	client, err := c.ConnectAsUser(ctx, std)
 	if err != nil {
 		return err
 	}

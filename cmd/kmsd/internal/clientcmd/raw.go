@@ -11,6 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/keyfile"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/envelope"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/kms"
@@ -49,8 +50,8 @@ func (f *RawFormat) check(keys []string) error {
 type rawConversion func(context.Context, *kmsclient.Client, []byte) ([]byte, error)
 
 // convertRaw runs a command with --raw. The server sees the plaintext, so the endpoint never defaults to AWS.
-func (c *Connection) convertRaw(ctx context.Context, std *cli.Streams, in *fileInput, out fileOutput, convert rawConversion) error {
-	remote := cli.Remote{ClientServer: c.ClientServer, Region: c.Region}
+func convertRaw(ctx context.Context, std *cli.Streams, c *target.Connection, in *fileInput, out fileOutput, convert rawConversion) error {
+	remote := target.Remote{ClientServer: c.ClientServer, Region: c.Region}
 	client, err := remote.Connect(ctx, std)
 	if err != nil {
 		return err

@@ -16,6 +16,7 @@ import (
 	"syscall"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/envelope"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/text/safetext"
@@ -40,7 +41,7 @@ type Rewrap struct {
 	JSON            bool           `help:"Print a JSON object for each file."`
 	Format1
 	Progress
-	Connection
+	target.Connection
 }
 
 // rewrapResult is what --json prints for a file.
@@ -78,13 +79,13 @@ func (c *Rewrap) Validate() error {
 func (c *Rewrap) Run(ctx context.Context, std *cli.Streams) error {
 	ctx, stop := cancelOnHangup(ctx)
 	defer stop()
-	client, err := c.connectAsUser(ctx, std)
+	client, err := c.ConnectAsUser(ctx, std)
 	if err != nil {
 		return err
 	}
 	source := client
 	if c.FromProfile != nil {
-		if source, err = std.ResolveSource(ctx, client, *c.FromProfile, ""); err != nil {
+		if source, err = target.ResolveSource(ctx, std, client, *c.FromProfile, ""); err != nil {
 			return err
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/node/doctor"
@@ -23,9 +24,9 @@ import (
 
 // Doctor is "kmsd doctor".
 type Doctor struct {
-	ConfigFile string `name:"config" env:"KMSD_CONFIG" fallback:"/etc/kmsd/kmsd.yaml" placeholder:"FILE" help:"Read the node's settings from this YAML file. Default: /etc/kmsd/kmsd.yaml, if it is readable."`
-	cli.Server `set:"endpointHelp=Check the cluster at this URL instead of this machine. Default without a node or its settings: the selected profile's endpoint_url. Requests are signed with the operator account's credentials, as for kmsd status."`
-	Backup     string `placeholder:"FILE" help:"Prove that this backup restores, in memory. Requires --recovery-identity. Without --endpoint, nothing else is checked. Default with --recovery-identity: a new backup from --endpoint."`
+	ConfigFile    string `name:"config" env:"KMSD_CONFIG" fallback:"/etc/kmsd/kmsd.yaml" placeholder:"FILE" help:"Read the node's settings from this YAML file. Default: /etc/kmsd/kmsd.yaml, if it is readable."`
+	target.Server `set:"endpointHelp=Check the cluster at this URL instead of this machine. Default without a node or its settings: the selected profile's endpoint_url. Requests are signed with the operator account's credentials, as for kmsd status."`
+	Backup        string `placeholder:"FILE" help:"Prove that this backup restores, in memory. Requires --recovery-identity. Without --endpoint, nothing else is checked. Default with --recovery-identity: a new backup from --endpoint."`
 	backupfile.RecoveryFlags
 	Gone   []string `enum:"nodes,all,seal" placeholder:"nodes|all|seal" help:"Say what is lost for good: the nodes that do not answer, all nodes, or the seal that does not open. Without it, the advice is to bring them back."`
 	Bundle string   `placeholder:"FILE" help:"Also write a support bundle, a JSON file without secrets. The file must not exist."`

@@ -7,6 +7,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
@@ -24,7 +25,7 @@ func (c *Doctor) followProfile(ctx context.Context, std *cli.Streams, parsed *ko
 	if hasFlags || hasNode {
 		return nil
 	}
-	client, err := std.Resolve(ctx, c.Options(""))
+	client, err := target.Resolve(ctx, std, c.Options(""))
 	if err != nil && c.Profile != "" {
 		return err
 	} else if err != nil {

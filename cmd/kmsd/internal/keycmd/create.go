@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -23,7 +24,7 @@ type newKey struct {
 	Usage       string `placeholder:"USAGE" help:"For an RSA key, sign or encrypt. For an ECC key, sign or agreement. Default: sign. Other types have only one use."`
 	Description string `placeholder:"TEXT" help:"What the key is for."`
 	cli.Format
-	cli.Remote
+	target.Remote
 }
 
 func (c *newKey) alias() string { return kmsclient.KeyID(c.Name) }

@@ -10,6 +10,7 @@ import (
 	"maps"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -101,7 +102,7 @@ func partlyDone(done string, err error) error {
 type oneKey struct {
 	Key string `arg:"" help:"The key's name, alias, ID or ARN."`
 	cli.Format
-	cli.Remote
+	target.Remote
 }
 
 func (c *oneKey) open(ctx context.Context, std *cli.Streams) (*key, error) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -15,7 +16,7 @@ import (
 type Sign struct {
 	Key string `required:"" placeholder:"KEY" help:"The signing key's name, alias, ID or ARN."`
 	clientcmd.FileStreams
-	cli.Remote
+	target.Remote
 }
 
 // Run writes the signature.
@@ -44,7 +45,7 @@ type Verify struct {
 	PublicKey string `xor:"key" required:"" placeholder:"FILE" help:"Instead of --key, verify offline with this public key or certificate. The certificate itself is not checked."`
 	Signature string `required:"" placeholder:"FILE" help:"The signature from kmsd sign, OpenSSL or the AWS CLI: binary, hex or base64."`
 	cli.Format
-	cli.Remote
+	target.Remote
 }
 
 // Run fails unless the signature is valid.

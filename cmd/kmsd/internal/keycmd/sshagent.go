@@ -10,12 +10,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/alecthomas/kong"
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
 
-	"github.com/alecthomas/kong"
-
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/sys/ownersocket"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
@@ -24,7 +24,7 @@ import (
 type SSHAgent struct {
 	Key    []string `required:"" sep:"none" placeholder:"KEY" help:"A signing key's name, alias, ID or ARN. Repeatable."`
 	Socket string   `required:"" placeholder:"PATH" help:"The Unix socket to listen on, for SSH_AUTH_SOCK. Only this user and root can open it."`
-	cli.Remote
+	target.Remote
 }
 
 // Run serves until ctx is canceled.

@@ -7,12 +7,13 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 )
 
 // Whoami is "kmsd whoami".
 type Whoami struct {
 	cli.Format
-	cli.Remote
+	target.Remote
 }
 
 // A setting is a value and its source.

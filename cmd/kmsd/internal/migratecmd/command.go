@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
@@ -35,7 +36,7 @@ type options struct {
 	Wait         time.Duration `default:"2m" help:"How long to retry a call that is throttled or gets no answer."`
 	cli.Confirmation
 	cli.Format
-	cli.Remote
+	target.Remote
 }
 
 // open connects to the target, and checks the key.
@@ -78,7 +79,7 @@ func (c *awsCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	client, err := std.ResolveSource(ctx, m.target.client, c.FromProfile, c.FromRegion)
+	client, err := target.ResolveSource(ctx, std, m.target.client, c.FromProfile, c.FromRegion)
 	if err != nil {
 		return err
 	}

@@ -189,7 +189,7 @@ func TestEarlierUnfinishedCopyIsResumed(t *testing.T) {
 		r.put(source, "db", 2, 3)
 		first["KmsKeyId"] = "alias/shop"
 		first["Tags"] = []obj{{"Key": "kmsd:migration", "Value": "unfinished"}}
-		r.call(target, "secretsmanager:CreateSecret", first)
+		r.call(targetRegion, "secretsmanager:CreateSecret", first)
 		r.stop(3, quotaFull, fromAWS)
 		r.want("db", 3, 1)
 		r.migrate(0, fromAWS)
@@ -221,7 +221,7 @@ func TestAChangedPlanIsNotCarriedOut(t *testing.T) {
 	withRig(t, func(r *rig) {
 		r.put(source, "db", 1, 1)
 		r.stdin = confirmation(func() {
-			r.call(target, "secretsmanager:CreateSecret", obj{"Name": "db", "SecretString": "password9", "KmsKeyId": "alias/shop"})
+			r.call(targetRegion, "secretsmanager:CreateSecret", obj{"Name": "db", "SecretString": "password9", "KmsKeyId": "alias/shop"})
 		})
 		r.migrate(1, "aws --from-profile source --overwrite", "1 to create", "has changed since the plan")
 		r.want("db", 9, 1)

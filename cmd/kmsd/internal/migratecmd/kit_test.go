@@ -34,9 +34,9 @@ type obj = testkit.JSON
 const (
 	fromAWS = "aws --from-profile source --yes "
 	// The sides are Regions of one node.
-	source      = "eu-west-1"
-	otherSource = "eu-west-2"
-	target      = testkit.Region
+	source       = "eu-west-1"
+	otherSource  = "eu-west-2"
+	targetRegion = testkit.Region
 )
 
 // A rig runs the command in virtual time, on a simulated network, through a proxy to the node.
@@ -143,7 +143,7 @@ func (r *rig) runCommand(grammar any, args string) (int, string) {
 		},
 	})
 	parser := kong.Must(grammar, kong.BindTo(r.Context(), (*context.Context)(nil)))
-	command, err := parser.Parse(strings.Fields(args + " --profile source --region " + target + " --endpoint " + r.endpoint))
+	command, err := parser.Parse(strings.Fields(args + " --profile source --region " + targetRegion + " --endpoint " + r.endpoint))
 	r.check(err)
 	if err := command.Run(std); err != nil {
 		return cli.ExitCode(err), out.String() + err.Error()
@@ -208,18 +208,18 @@ func (r *rig) addTags(region, name string, n int) {
 // current returns what the target serves, or nil.
 func (r *rig) current(name string) any {
 	if isParameter(name) {
-		parameter, _ := r.call(target, "ssm:GetParameter", obj{"Name": name, "WithDecryption": true})["Parameter"].(obj)
+		parameter, _ := r.call(targetRegion, "ssm:GetParameter", obj{"Name": name, "WithDecryption": true})["Parameter"].(obj)
 		return parameter["Value"]
 	}
-	return r.call(target, "secretsmanager:GetSecretValue", obj{"SecretId": name})["SecretString"]
+	return r.call(targetRegion, "secretsmanager:GetSecretValue", obj{"SecretId": name})["SecretString"]
 }
 
 // versions leaves out the extra ones that serve a secret's current value during the copy.
 func (r *rig) versions(name string) int {
 	if isParameter(name) {
-		return int(r.call(target, "ssm:GetParameter", obj{"Name": name})["Parameter"].(obj)["Version"].(float64))
+		return int(r.call(targetRegion, "ssm:GetParameter", obj{"Name": name})["Parameter"].(obj)["Version"].(float64))
 	}
-	all := r.call(target, "secretsmanager:ListSecretVersionIds", obj{"SecretId": name, "IncludeDeprecated": true})["Versions"].([]any)
+	all := r.call(targetRegion, "secretsmanager:ListSecretVersionIds", obj{"SecretId": name, "IncludeDeprecated": true})["Versions"].([]any)
 	return len(slices.DeleteFunc(all, func(v any) bool { return strings.HasPrefix(v.(obj)["VersionId"].(string), "kmsd-migration-") }))
 }
 

@@ -35,8 +35,8 @@ func TestAnotherSourcesCopyIsNotOverwritten(t *testing.T) {
 
 func TestOverwriteNamesTheSourceOfAnEarlierCopy(t *testing.T) {
 	withRig(t, func(r *rig) {
-		r.call(target, "secretsmanager:CreateSecret", obj{"Name": "db", "SecretString": "password0", "KmsKeyId": "alias/shop"})
-		r.call(target, "ssm:PutParameter", obj{"Name": "/token", "Value": "password0", "Type": "SecureString", "KeyId": "alias/shop"})
+		r.call(targetRegion, "secretsmanager:CreateSecret", obj{"Name": "db", "SecretString": "password0", "KmsKeyId": "alias/shop"})
+		r.call(targetRegion, "ssm:PutParameter", obj{"Name": "/token", "Value": "password0", "Type": "SecureString", "KeyId": "alias/shop"})
 		for _, name := range names {
 			r.put(source, name, 1, 1)
 			r.put(otherSource, name, 9, 9)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/envelope"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/sys/harden"
@@ -30,7 +31,7 @@ type Run struct {
 	Wait            time.Duration `default:"30s" help:"How long to keep trying while the cluster is unavailable."`
 	environmentFlags
 	supervisorFlags
-	cli.Remote
+	target.Remote
 }
 
 // binding matches VAR=REF.

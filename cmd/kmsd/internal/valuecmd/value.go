@@ -17,6 +17,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/text/jsonobject"
 )
@@ -26,7 +27,7 @@ type input = kmsclient.Input
 // common is embedded by the commands of the groups secret and parameter.
 type common struct {
 	cli.Format
-	cli.Remote
+	target.Remote
 }
 
 // valueSource is embedded by the commands that store a value.

@@ -1,10 +1,9 @@
-package cli
+package target
 
 import (
-	"regexp"
-	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
@@ -28,7 +27,7 @@ func (s *Server) HasEndpoint() bool { return len(s.Endpoint) > 0 }
 
 // Flags returns what a printed command needs in order to reach the same cluster from the same shell. Each flag
 // begins with a space.
-func (s *Server) Flags(std *Streams) (flags string) {
+func (s *Server) Flags(std *cli.Streams) (flags string) {
 	add := func(flag, value, variable string) {
 		if value != "" && value != variable {
 			flags += " --" + flag + " " + safetext.ShellWord(value)
@@ -43,16 +42,4 @@ func (s *Server) Flags(std *Streams) (flags string) {
 // Options returns the settings of a client that never defaults to AWS.
 func (s *Server) Options(region string) kmsclient.Options {
 	return kmsclient.Options{Endpoints: s.Endpoint, Profile: s.Profile, Region: region, CABundle: s.CABundle, NoAWS: true}
-}
-
-// remedy matches a line that ends with a daily command.
-var remedy = regexp.MustCompile(`(^ *(To|If|Its|Create|First) [^:]*: |\b(See|[Rr]un): )kmsd (explain|key|secret|parameter|app|team|user|audit) .*[^.]$`)
-
-// WithTarget completes the command at the end of a line, so that it reaches the same cluster as this one.
-func (s *Streams) WithTarget(line string) string {
-	namesTarget := func(word string) bool { return word == "--endpoint" || word == "--profile" || word == "--" }
-	if !remedy.MatchString(line) || slices.ContainsFunc(strings.Fields(line), namesTarget) {
-		return line
-	}
-	return line + s.Target
 }

@@ -1,10 +1,11 @@
-package cli
+package target
 
 import (
 	"context"
 	"fmt"
 	"strings"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
@@ -16,26 +17,26 @@ type Remote struct {
 }
 
 // Connect returns the client. It sends no request.
-func (r *Remote) Connect(ctx context.Context, std *Streams) (*kmsclient.Client, error) {
+func (r *Remote) Connect(ctx context.Context, std *cli.Streams) (*kmsclient.Client, error) {
 	options := r.Options(r.Region)
 	options.UseLogin = true
-	client, err := std.Resolve(ctx, options)
+	client, err := Resolve(ctx, std, options)
 	if err != nil {
 		return nil, err
 	}
 	if err := client.Target().Check(); err != nil {
-		return nil, &ExitError{ExitUsage, err}
+		return nil, &cli.ExitError{Code: cli.ExitUsage, Err: err}
 	}
 	return client, nil
 }
 
 // Resolve completes a command's flags from its environment and the AWS configuration. All commands
 // find their endpoints, credentials, Region and CA here.
-func (s *Streams) Resolve(ctx context.Context, o kmsclient.Options) (*kmsclient.Client, error) {
-	o.LoadConfig, o.Getenv, o.Dial = s.LoadAWSConfig, s.Getenv, s.Dial
+func Resolve(ctx context.Context, std *cli.Streams, o kmsclient.Options) (*kmsclient.Client, error) {
+	o.LoadConfig, o.Getenv, o.Dial = std.LoadAWSConfig, std.Getenv, std.Dial
 	client, err := kmsclient.New(ctx, o)
 	if err != nil {
-		return nil, &ExitError{ExitUsage, err}
+		return nil, &cli.ExitError{Code: cli.ExitUsage, Err: err}
 	}
 	return client, nil
 }
@@ -49,22 +50,22 @@ AWS_SESSION_TOKEN AWS_ROLE_ARN AWS_WEB_IDENTITY_TOKEN_FILE`)
 // ResolveSource returns the client of a second service, which only a profile configures. It removes the
 // first service's variables from the process, where the SDK and a credential_process would prefer them.
 // The target must have an endpoint, or a migration from AWS could end at AWS.
-func (s *Streams) ResolveSource(ctx context.Context, target *kmsclient.Client, profile, region string) (*kmsclient.Client, error) {
+func ResolveSource(ctx context.Context, std *cli.Streams, target *kmsclient.Client, profile, region string) (*kmsclient.Client, error) {
 	if profile == "" {
-		return nil, Usagef("--from-profile is empty")
+		return nil, cli.Usagef("--from-profile is empty")
 	}
 	if err := target.Target().Check(); err != nil {
-		return nil, Usagef("the target: %w", err)
+		return nil, cli.Usagef("the target: %w", err)
 	}
 	if _, err := target.Credentials(ctx); err != nil {
 		return nil, fmt.Errorf("the target's credentials: %w", err)
 	}
 	for _, name := range targetVariables {
-		if err := s.unsetenv(name); err != nil {
+		if err := std.Unsetenv(name); err != nil {
 			return nil, err
 		}
 	}
-	source, err := s.Resolve(ctx, kmsclient.Options{Profile: profile, Region: region, MFACode: s.mfaPrompt(ctx)})
+	source, err := Resolve(ctx, std, kmsclient.Options{Profile: profile, Region: region, MFACode: std.MFAPrompt(ctx)})
 	if err == nil && len(source.Target().Endpoints) > 0 {
 		err = source.Target().Check()
 	}

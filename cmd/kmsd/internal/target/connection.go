@@ -1,4 +1,4 @@
-package clientcmd
+package target
 
 import (
 	"context"
@@ -10,18 +10,18 @@ import (
 
 // Connection is embedded by the commands that call KMS.
 type Connection struct {
-	cli.ClientServer `set:"endpointHelp=URL of a KMS node. Default: AWS_ENDPOINT_URL_KMS, AWS_ENDPOINT_URL or the profile's endpoint_url, otherwise AWS KMS."`
-	Region           string `help:"The Region of keys that are not named by ARN. Default: AWS_REGION or the profile's region, otherwise us-east-1 except on AWS."`
+	ClientServer `set:"endpointHelp=URL of a KMS node. Default: AWS_ENDPOINT_URL_KMS, AWS_ENDPOINT_URL or the profile's endpoint_url, otherwise AWS KMS."`
+	Region       string `help:"The Region of keys that are not named by ARN. Default: AWS_REGION or the profile's region, otherwise us-east-1 except on AWS."`
 }
 
-// connect returns the KMS client of a command that serves the machine, and must not depend on a person's
+// ConnectAsMachine returns the KMS client of a command that serves the machine, and must not depend on a person's
 // login. It sends no request.
-func (c *Connection) connect(ctx context.Context, std *cli.Streams) (*kmsclient.Client, error) {
+func (c *Connection) ConnectAsMachine(ctx context.Context, std *cli.Streams) (*kmsclient.Client, error) {
 	return c.resolve(ctx, std, false)
 }
 
-// connectAsUser is connect for daily commands, which fall back to the login.
-func (c *Connection) connectAsUser(ctx context.Context, std *cli.Streams) (*kmsclient.Client, error) {
+// ConnectAsUser is ConnectAsMachine for daily commands, which fall back to the login.
+func (c *Connection) ConnectAsUser(ctx context.Context, std *cli.Streams) (*kmsclient.Client, error) {
 	return c.resolve(ctx, std, true)
 }
 
@@ -29,7 +29,7 @@ func (c *Connection) resolve(ctx context.Context, std *cli.Streams, useLogin boo
 	options := c.Options(c.Region)
 	options.NoAWS = false
 	options.UseLogin = useLogin
-	client, err := std.Resolve(ctx, options)
+	client, err := Resolve(ctx, std, options)
 	if err == nil && len(client.Target().Endpoints) == 0 && len(client.Target().Services) > 0 {
 		fmt.Fprintln(std.Err, "kmsd: warning: only other services have an endpoint, so this calls AWS KMS: for kmsd, set AWS_ENDPOINT_URL_KMS")
 	}
