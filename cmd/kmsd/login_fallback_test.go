@@ -1,15 +1,12 @@
 package main
 
 import (
-	"io"
 	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
 
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/sys/ownersocket"
 )
 
 func TestLoginServesANewShell(t *testing.T) {
@@ -37,7 +34,7 @@ func TestLoginServesANewShell(t *testing.T) {
 		}
 		for _, line := range []string{"token create", "account create", "rotate-root", "config set throttle=off", "sso remove --yes", "key list --endpoint="} {
 			got := laptop.run(strings.Fields(line)...)
-			lacksTarget := strings.Contains(got.err, "--endpoint") || strings.Contains(got.err, "needs credentials")
+			lacksTarget := strings.Contains(got.err, "--endpoint") || strings.Contains(got.err, "credentials: set AWS_ACCESS_KEY_ID")
 			if got.code == cli.ExitOK || !lacksTarget {
 				t.Errorf("%s has used the login: %+v", line, got)
 			}
@@ -89,36 +86,6 @@ func TestLoginServesANewShell(t *testing.T) {
 		want(cli.ExitUsage, "no AWS credentials.*Endpoint +"+url, "whoami --profile kmsd")
 		if text, _ := os.ReadFile(secrets); string(text) != forAWS+"\n[kmsd]\n" {
 			t.Errorf("the credentials file has:\n%s", text)
-		}
-	})
-}
-
-func TestLoginDoesNotReplaceADevSocket(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		n := newServedNode(t)
-		laptop := n.newLaptop()
-		credential := n.created.AccessKeyID + " " + n.created.SecretAccessKey
-		n.wantPrinted(laptop.runWithInput(credential, "login", n.env["AWS_ENDPOINT_URL"], "--ca-bundle", n.created.CAFile), cli.ExitOK, "Saved")
-		p := laptop.process(io.Discard, io.Discard)
-		p.Stat = func(path string) (os.FileInfo, error) {
-			if path == "/var/lib/kmsd/"+ownersocket.AdminName {
-				return os.Lstat(t.TempDir())
-			}
-			return laptop.stat(path)
-		}
-		for line, wantRemote := range map[string]bool{
-			"status": false, "members": false, "ca": false, "kmip ca": false, "sso show": false,
-			"usage": true, "key list": true, "status --profile kmsd": true,
-		} {
-			args := strings.Fields(line)
-			parsed, err := parseArguments(parserFor(args, p), args)
-			mustWork(t, err)
-			mustWork(t, admincmd.Locate(cli.NewStreams(p), parsed))
-			command := parsed.Selected().Target.Addr().Interface().(interface{ HasEndpoint() bool })
-			if command.HasEndpoint() != wantRemote {
-				t.Errorf("%s: uses the login: %t, want %t", line, command.HasEndpoint(), wantRemote)
-			}
 		}
 	})
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/logincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/migratecmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/valuecmd"
 	"github.com/kmsd/kmsd/internal/sys/failpoint"
 	"github.com/kmsd/kmsd/internal/sys/harden"
@@ -130,14 +131,8 @@ func run(ctx context.Context, args []string, p cli.Process) (code int) {
 	}
 	command.BindTo(ctx, (*context.Context)(nil))
 	letServerParseAgain(command, args, p)
-	if server, ok := command.Selected().Target.Addr().Interface().(interface{ Flags(*cli.Streams) string }); ok {
-		std.Target = server.Flags(std)
-	}
 	defer std.Flush()
-	if err = admincmd.Locate(std, command); err == nil {
-		err = command.Run(std)
-	}
-	if err != nil {
+	if err := target.Run(ctx, std, command); err != nil {
 		std.PrintError(adviseList(command, nameRefusedFlag(command, err)))
 		return cli.ExitCode(err)
 	}

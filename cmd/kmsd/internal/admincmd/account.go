@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -24,9 +25,11 @@ type Account struct {
 
 // accountCreateCmd is "kmsd account create".
 type accountCreateCmd struct {
-	operator
+	target.Admin
 	AccountID string `placeholder:"ID" help:"The 12-digit account ID. Default: random."`
 }
+
+func (*accountCreateCmd) Reach() target.Reach { return target.Cluster | target.Changes }
 
 // Validate checks the format of the account ID.
 func (c *accountCreateCmd) Validate() error {
@@ -38,21 +41,21 @@ func (c *accountCreateCmd) Validate() error {
 
 // Run creates the account and prints its root credential.
 func (c *accountCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
 	key, err := client.CreateAccount(ctx, c.AccountID)
 	if err != nil {
-		return c.outcome(err)
+		return err
 	}
-	return c.credential(std, key)
+	return printCredential(std, &c.Format, key)
 }
 
-// credential prints the credential of a root user.
-func (o *operator) credential(std *cli.Streams, key *admin.RootCredential) error {
-	if o.JSON {
-		return o.answer(std, key)
+// printCredential prints the credential of a root user.
+func printCredential(std *cli.Streams, format *cli.Format, key *admin.RootCredential) error {
+	if format.JSON {
+		return format.Answer(std, key)
 	}
 	return std.Table(
 		[]string{"Account", key.AccountID}, []string{"Access key id", key.AccessKeyID},
@@ -61,20 +64,22 @@ func (o *operator) credential(std *cli.Streams, key *admin.RootCredential) error
 }
 
 // accountListCmd is "kmsd account list".
-type accountListCmd struct{ operator }
+type accountListCmd struct{ target.Admin }
+
+func (*accountListCmd) Reach() target.Reach { return target.Cluster }
 
 // Run prints the accounts.
 func (c *accountListCmd) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
 	out, err := client.Accounts(ctx)
 	if err != nil {
-		return c.outcome(err)
+		return err
 	}
 	if c.JSON {
-		return c.answer(std, out)
+		return c.Answer(std, out)
 	}
 	rows := [][]string{{"ACCOUNT", "STATUS", "CREATED"}}
 	for _, a := range out.Accounts {
@@ -98,14 +103,16 @@ func (n *namedAccount) Validate() error {
 
 // accountCloseCmd is "kmsd account close".
 type accountCloseCmd struct {
-	operator
+	target.Admin
 	cli.Confirmation
 	namedAccount
 }
 
+func (*accountCloseCmd) Reach() target.Reach { return target.Cluster | target.Changes }
+
 // Run closes an account.
 func (c *accountCloseCmd) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
@@ -114,36 +121,40 @@ func (c *accountCloseCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	if err := client.CloseAccount(ctx, c.ID); err != nil {
-		return c.outcome(err)
+		return err
 	}
-	return c.done(std, &admin.CloseAccountResponse{}, "Account "+c.ID+" is closed.")
+	return c.Done(std, &admin.CloseAccountResponse{}, "Account "+c.ID+" is closed.")
 }
 
 // accountResetRootCmd is "kmsd account reset-root".
 type accountResetRootCmd struct {
-	operator
+	target.Admin
 	cli.Confirmation
 	namedAccount
 }
 
+func (*accountResetRootCmd) Reach() target.Reach {
+	return target.Cluster | target.Changes | target.Unsigned
+}
+
 // Run resets the root credential of any account.
 func (c *accountResetRootCmd) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
-	return c.resetRoot(ctx, std, client, &c.Confirmation, c.ID)
+	return resetRoot(ctx, std, &c.Format, client, &c.Confirmation, c.ID)
 }
 
 // resetRoot asks for confirmation, replaces the access keys of an account's root user with a new
 // one, and prints it.
-func (o *operator) resetRoot(ctx context.Context, std *cli.Streams, client *adminclient.Client, confirmation *cli.Confirmation, account string) error {
+func resetRoot(ctx context.Context, std *cli.Streams, format *cli.Format, client *adminclient.Client, confirmation *cli.Confirmation, account string) error {
 	if err := confirmation.Ask(std, "All access keys of the root user of account "+account+" will be revoked immediately."); err != nil {
 		return err
 	}
 	key, err := client.ResetRootCredential(ctx, account)
 	if err != nil {
-		return o.outcome(err)
+		return err
 	}
-	return o.credential(std, key)
+	return printCredential(std, format, key)
 }

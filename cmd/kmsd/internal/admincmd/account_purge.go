@@ -5,24 +5,27 @@ import (
 	"fmt"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 )
 
 // accountPurgeCmd is "kmsd account purge".
 type accountPurgeCmd struct {
-	operator
+	target.Admin
 	cli.Confirmation
 	namedAccount
 }
 
+func (*accountPurgeCmd) Reach() target.Reach { return target.Cluster | target.Changes }
+
 // Run deletes a closed account's values.
 func (c *accountPurgeCmd) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
 	v, err := client.PreviewAccountPurge(ctx, c.ID)
 	if err != nil {
-		return c.outcome(err)
+		return err
 	}
 	values := fmt.Sprintf("The values of account %s (secrets: %d, parameters: %d, KMIP objects: %d, bytes: %d)",
 		c.ID, v.Secrets, v.Parameters, v.KMIPObjects, v.Bytes)
@@ -30,7 +33,7 @@ func (c *accountPurgeCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	if err := client.PurgeAccount(ctx, c.ID); err != nil {
-		return fmt.Errorf("the purge is incomplete, and continues if you run it again: %w", c.outcome(err))
+		return fmt.Errorf("the purge is incomplete, and continues if you run it again: %w", err)
 	}
-	return c.done(std, v, values+" are deleted.")
+	return c.Done(std, v, values+" are deleted.")
 }

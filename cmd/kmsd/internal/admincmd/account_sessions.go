@@ -4,18 +4,21 @@ import (
 	"context"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // revokeSessionsCmd is "kmsd account revoke-sessions".
 type revokeSessionsCmd struct {
-	operator
+	target.Admin
 	cli.Confirmation
 }
 
+func (*revokeSessionsCmd) Reach() target.Reach { return target.Cluster | target.Changes }
+
 // Run revokes the sessions of all accounts.
 func (c *revokeSessionsCmd) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
@@ -23,7 +26,7 @@ func (c *revokeSessionsCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	if err := client.RevokeSessions(ctx); err != nil {
-		return c.outcome(err)
+		return err
 	}
-	return c.done(std, &admin.RevokeSessionsResponse{}, "All sessions are revoked.")
+	return c.Done(std, &admin.RevokeSessionsResponse{}, "All sessions are revoked.")
 }

@@ -22,11 +22,10 @@ func (c *auditSearchCmd) chooseScope(ctx context.Context, std *cli.Streams) erro
 	if !c.HasEndpoint() || c.AllAccounts {
 		return nil
 	}
-	c.anyAccount = true
-	if client, err := c.client(std); err != nil || !client.Denied(ctx, "kmsd:SearchAudit") {
+	if client, err := c.Client(std); err != nil || !client.Denied(ctx, "kmsd:SearchAudit") {
 		return err
 	}
-	client, err := c.resolve(std)
+	client, err := c.Resolve(std)
 	if err != nil {
 		return err
 	}

@@ -71,7 +71,7 @@ func (c *auditSearchCmd) reportOtherMatches(ctx context.Context, std *cli.Stream
 	if name == "" || !c.HasEndpoint() || c.Account != "" {
 		return
 	}
-	client, err := c.resolve(std)
+	client, err := c.Resolve(std)
 	if err != nil {
 		return
 	}
@@ -97,13 +97,13 @@ func (c *auditSearchCmd) listValuesRead(ctx context.Context, std *cli.Streams) e
 	person := auditFilter{Dir: c.Dir, User: c.User, Issuer: c.Issuer, Subject: c.Subject, Email: c.Email}
 	switch {
 	case c.User+c.Subject+c.Email == "":
-		return usageError("--values-read needs --user, --subject or --email")
+		return cli.Usagef("--values-read needs --user, --subject or --email")
 	case c.auditFilter != person, c.Since != "", c.Until != "", c.AllAccounts:
-		return usageError("--values-read covers the whole audit log of your account, and takes no filter except the person")
+		return cli.Usagef("--values-read covers the whole audit log of your account, and takes no filter except the person")
 	case !c.HasEndpoint():
-		return usageError("--values-read cannot search a directory: name the cluster's URL with --endpoint or AWS_ENDPOINT_URL")
+		return cli.Usagef("--values-read cannot search a directory: name the cluster's URL with --endpoint or AWS_ENDPOINT_URL")
 	}
-	client, err := c.resolve(std)
+	client, err := c.Resolve(std)
 	if err != nil {
 		return err
 	}

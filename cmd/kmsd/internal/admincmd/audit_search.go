@@ -15,6 +15,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/node"
@@ -49,11 +50,13 @@ type auditSearchCmd struct {
 	Limit       int     `default:"100" placeholder:"N" help:"Maximum number of records to show; 0 shows all."`
 	AllAccounts bool    `help:"Fail if you may not see all accounts. Default: show your own then."`
 	ValuesRead  bool    `help:"List the secrets and parameters that the --user, --subject or --email read in your account, and whether they have changed since."`
-	operator
+	target.Admin
 	AuditDir string `env:"KMSD_AUDIT_DIR" placeholder:"DIR" help:"The directory to read if neither <dir> nor --endpoint is given. Default: the audit subdirectory of --data."`
 
 	own *accountSearch // set if the caller can search only its own account
 }
+
+func (*auditSearchCmd) Reach() target.Reach { return target.Account | target.Unsigned }
 
 // auditTailCmd is "kmsd audit tail".
 type auditTailCmd struct {
@@ -244,12 +247,12 @@ func (c *auditSearchCmd) pagesOfDir(ctx context.Context, std *cli.Streams, in *a
 }
 
 func (c *auditSearchCmd) pagesOfNode(ctx context.Context, std *cli.Streams, in *admin.SearchAuditRequest) (pager, error) {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	return func(limit int) (*admin.SearchAuditResponse, error) {
 		in.Limit = &limit
 		page, err := client.SearchAudit(ctx, in)
 		if err != nil {
-			return nil, c.outcome(err)
+			return nil, err
 		}
 		in.Marker = &page.NextMarker
 		return page, nil

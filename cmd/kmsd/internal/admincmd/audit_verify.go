@@ -15,6 +15,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -31,8 +32,12 @@ type auditVerifyCmd struct {
 	DigestKey []string `placeholder:"FILE" help:"The public key of audit.digest-key (DER or PEM), for verifying a bucket. Repeat the flag if that setting has changed."`
 	After     string   `placeholder:"RECORD:HASH" help:"The last record number and hash that an earlier run printed. Verification fails if the log has since been changed or truncated up to that record."`
 	Members   bool     `help:"Ask the node about the copies on other members, and fail if a record that any of them has was changed or truncated. The log is treated as the node's own, unless the directory is named after a member ID."`
-	operator
+	target.Admin
 	AuditDir string `env:"KMSD_AUDIT_DIR" placeholder:"DIR" help:"The directory to read if <dir> is not given. Default: the audit subdirectory of --data."`
+}
+
+func (*auditVerifyCmd) Reach() target.Reach {
+	return target.Cluster | target.Unsigned | target.StaysLocal
 }
 
 // AfterApply finds the directory as "kmsd audit search" does.
@@ -113,7 +118,7 @@ func (c *auditVerifyCmd) Run(ctx context.Context, std *cli.Streams) error {
 
 // copies asks the node which members have a copy of the log, and up to which record.
 func (c *auditVerifyCmd) copies(ctx context.Context, std *cli.Streams) (out comparison, err error) {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return out, err
 	}
@@ -123,13 +128,13 @@ func (c *auditVerifyCmd) copies(ctx context.Context, std *cli.Streams) (out comp
 	}
 	list, err := client.Members(ctx)
 	if err != nil {
-		return out, c.outcome(err)
+		return out, err
 	}
 	log := filepath.Base(dir)
 	if !slices.ContainsFunc(list.Members, func(m admin.Member) bool { return hasCopy(m, log) }) {
 		s, err := client.Status(ctx)
 		if err != nil {
-			return out, c.outcome(err)
+			return out, err
 		}
 		log = s.NodeID
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/internal/text/safetext"
@@ -29,15 +30,19 @@ type Backup struct {
 
 // backupCreateCmd is "kmsd backup".
 type backupCreateCmd struct {
-	operator
+	target.Admin
 	Output string `short:"o" required:"" placeholder:"FILE" help:"The file to write. It must not exist."`
+}
+
+func (*backupCreateCmd) Reach() target.Reach {
+	return target.Cluster | target.Changes | target.Unsigned
 }
 
 const unconfirmedWarning = "WARNING: %s is saved, but kmsd status may not count it. Run kmsd backup create again. The confirmation failed: %v"
 
 // Run fetches a backup. The file gets its name only when it is complete, and is confirmed after that.
 func (c *backupCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
@@ -50,7 +55,7 @@ func (c *backupCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	defer f.Abort()
 	if err := client.BackupToConfirm(ctx, f); err != nil {
-		return c.outcome(err)
+		return err
 	}
 	header, err := readHeader(f.Name())
 	if err == nil {
@@ -98,20 +103,22 @@ func readHeader(path string) (*backup.Header, error) {
 
 // backupRecipientsCmd is "kmsd backup recipients".
 type backupRecipientsCmd struct {
-	operator
+	target.Admin
 	cli.Confirmation
 	Recipients []string `arg:"" help:"The age public keys (age1…), as printed by age-keygen."`
 }
 
+func (*backupRecipientsCmd) Reach() target.Reach { return target.Cluster | target.Changes }
+
 // Run replaces the recipients.
 func (c *backupRecipientsCmd) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
 	s, err := client.Status(ctx)
 	if err != nil {
-		return c.outcome(err)
+		return err
 	}
 	what := "Future backups will be encrypted to these public keys:\n  " + strings.Join(c.Recipients, "\n  ")
 	if removed := slices.DeleteFunc(s.BackupRecipients, func(r string) bool { return slices.Contains(c.Recipients, r) }); len(removed) > 0 {
@@ -121,9 +128,9 @@ func (c *backupRecipientsCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	if err := client.SetBackupRecipients(ctx, &admin.SetBackupRecipientsRequest{Recipients: c.Recipients}); err != nil {
-		return c.outcome(err)
+		return err
 	}
-	return c.done(std, &admin.SetBackupRecipientsResponse{}, "Future backups will be encrypted to the new recipients. Existing backups are unchanged.")
+	return c.Done(std, &admin.SetBackupRecipientsResponse{}, "Future backups will be encrypted to the new recipients. Existing backups are unchanged.")
 }
 
 // backupVerifyCmd is "kmsd backup verify".

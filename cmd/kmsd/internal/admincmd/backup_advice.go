@@ -11,6 +11,7 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/compare"
 	"github.com/kmsd/kmsd/internal/node/config"
@@ -32,7 +33,7 @@ type adviser struct {
 	endpoint           string
 }
 
-func newAdviser(std *cli.Streams, op *operator, flags *backupfile.RecoveryFlags, settings *nodeSeal, s *source, live *backupfile.Backup) *adviser {
+func newAdviser(std *cli.Streams, op *target.Admin, flags *backupfile.RecoveryFlags, settings *nodeSeal, s *source, live *backupfile.Backup) *adviser {
 	a := &adviser{source: s, live: live, auditDir: settings.AuditDir, target: op.Flags(std)}
 	a.host = config.DescribeHost(doctor.RunsIn(std.Getenv), std.Getenv("KMSD_NAME"), op.Data, op.Config, settings.Seal)
 	a.onNode = op.Config != "" || a.host.Runs == doctor.InPod

@@ -12,6 +12,7 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node/compare"
 	"github.com/kmsd/kmsd/internal/node/doctor"
@@ -20,10 +21,14 @@ import (
 
 // backupCompareCmd is "kmsd backup compare".
 type backupCompareCmd struct {
-	operator
+	target.Admin
 	backupfile.RecoveryFlags
 	nodeSeal
 	Source string `arg:"" help:"A backup file, a directory of backups, a stopped node's data directory, or a copy that a node has kept in its data directory, such as raft.forgotten or before-recovery."`
+}
+
+func (*backupCompareCmd) Reach() target.Reach {
+	return target.Cluster | target.Unsigned | target.LocatesFiles
 }
 
 // CompareResult is the output of "kmsd backup compare --json".
@@ -50,7 +55,7 @@ func (c *backupCompareCmd) Validate() error {
 
 // Run prints what only the source has.
 func (c *backupCompareCmd) Run(ctx context.Context, std *cli.Streams) error {
-	o, err := newOpener(ctx, std, &c.operator, &c.RecoveryFlags, &c.nodeSeal)
+	o, err := newOpener(ctx, std, &c.Admin, &c.RecoveryFlags, &c.nodeSeal)
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -170,25 +171,28 @@ func rateOf(value any) (admin.Rate, error) {
 }
 
 // ConfigGet is "kmsd config get".
-type ConfigGet struct{ operator }
+type ConfigGet struct{ target.Admin }
+
+// Reach implements target.Command.
+func (*ConfigGet) Reach() target.Reach { return target.Cluster }
 
 // Run prints the cluster's settings.
 func (c *ConfigGet) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
 	s, err := client.Config(ctx)
 	if err != nil {
-		return c.outcome(err)
+		return err
 	}
-	return c.print(std, s)
+	return printSettings(std, &c.Format, s)
 }
 
-// print prints the settings. It lists only custom request rates, because AWS's are documented.
-func (o *operator) print(std *cli.Streams, s *admin.Settings) error {
-	if o.JSON {
-		return o.answer(std, s)
+// printSettings prints the settings. It lists only custom request rates, because AWS's are documented.
+func printSettings(std *cli.Streams, format *cli.Format, s *admin.Settings) error {
+	if format.JSON {
+		return format.Answer(std, s)
 	}
 	var rows [][]string
 	for _, setting := range ClusterSettings {
@@ -204,9 +208,12 @@ func (o *operator) print(std *cli.Streams, s *admin.Settings) error {
 
 // ConfigSet is "kmsd config set".
 type ConfigSet struct {
-	operator
+	target.Admin
 	Settings []string `arg:"" name:"setting" placeholder:"NAME=VALUE" help:"${settingsHelp}"`
 }
+
+// Reach implements target.Command.
+func (*ConfigSet) Reach() target.Reach { return target.Cluster | target.Changes }
 
 // SettingsHelp lists the settings for the help of "kmsd config set".
 func SettingsHelp() string {
@@ -223,15 +230,15 @@ func (c *ConfigSet) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
 	}
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
 	s, err := client.SetConfig(ctx, in)
 	if err != nil {
-		return c.outcome(err)
+		return err
 	}
-	return c.print(std, s)
+	return printSettings(std, &c.Format, s)
 }
 
 // parseSettings reads the arguments of "kmsd config set".

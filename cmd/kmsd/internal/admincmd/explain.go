@@ -11,24 +11,28 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // Explain is "kmsd explain".
 type Explain struct {
-	operator
+	target.Admin
 	Who       bool     `help:"List all principals that are allowed the action, with the statement or grant that allows it: kmsd explain --who kms:Decrypt alias/orders."`
 	Principal string   `arg:"" optional:"" help:"The caller: a user or role by name (ann, user/ann) or ARN, the ARN of a session, key store or root user, a unique ID, or a service (s3.amazonaws.com). A role means any of its sessions. A service calls on behalf of the key's account unless kms:CallerAccount is given."`
 	Action    string   `arg:"" optional:"" help:"The action, such as kms:Decrypt, iam:GetUser, sts:AssumeRole or kmsd:GetStatus. The service can be left out."`
 	Resource  string   `arg:"" optional:"" default:"*" help:"The resource, by name or ARN: a key (orders, alias/orders or its ID), a secret, a parameter, a role (role/deploy) or another IAM resource, or *."`
 	Account   string   `placeholder:"ID" help:"The account in which to look up names that are not ARNs. Default: the caller's account."`
-	Region    string   `env:"AWS_REGION,AWS_DEFAULT_REGION" default:"us-east-1" help:"The Region of aliases and keys that are not given as ARNs."`
+	Region    string   `env:"AWS_REGION,AWS_DEFAULT_REGION" default:"us-east-1" help:"The Region of aliases and keys that are not given as ARNs. The profile's region replaces the default."`
 	Context   []string `sep:"none" placeholder:"KEY=VALUE" help:"A condition key that the cluster cannot know, such as kms:EncryptionContext:app=orders or aws:SourceIp=10.0.0.1. Repeat the flag to give a key several values. A value given here overrides the cluster's own."`
 
 	SessionPolicy string `placeholder:"FILE" help:"File with the session policy of the role session or federated user."`
 	Grant         string `placeholder:"ID" help:"The grant that kms:RetireGrant would retire."`
 }
+
+// Reach implements target.Command.
+func (*Explain) Reach() target.Reach { return target.Account }
 
 // Help is the longer text of "kmsd explain --help".
 func (*Explain) Help() string {
@@ -51,7 +55,7 @@ func (c *Explain) Run(ctx context.Context, std *cli.Streams) error {
 		in.Account = &c.Account
 	}
 	if c.Resource != "*" && !strings.HasPrefix(c.Resource, "arn:") {
-		in.Region = &c.Region
+		in.Region = new(c.ResolveRegion(std, c.Region))
 	}
 	var err error
 	if in.Context, err = parseContext(c.Context); err != nil {
@@ -63,7 +67,7 @@ func (c *Explain) Run(ctx context.Context, std *cli.Streams) error {
 	if c.Who {
 		return c.listAllowed(ctx, std, in)
 	}
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
@@ -73,10 +77,10 @@ func (c *Explain) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	out, err := explain(ctx, in)
 	if err != nil {
-		return c.outcome(err)
+		return err
 	}
 	if c.JSON {
-		return c.answer(std, out)
+		return c.Answer(std, out)
 	}
 	return c.printExplanation(std, out)
 }

@@ -14,7 +14,7 @@ import (
 
 // listAllowed prints the principals that are allowed the action on the resource.
 func (c *Explain) listAllowed(ctx context.Context, std *cli.Streams, in *admin.ExplainRequest) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
@@ -26,10 +26,10 @@ func (c *Explain) listAllowed(ctx context.Context, std *cli.Streams, in *admin.E
 		Action: in.Action, Resource: in.Resource, Account: in.Account, Region: in.Region, Context: in.Context, GrantID: in.GrantID,
 	})
 	if err != nil {
-		return c.outcome(err)
+		return err
 	}
 	if c.JSON {
-		return c.answer(std, out)
+		return c.Answer(std, out)
 	}
 	defer pointToValues(std, out)
 	if len(out.Allowed) == 0 {

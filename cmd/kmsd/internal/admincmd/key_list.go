@@ -10,6 +10,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -25,9 +26,9 @@ type Key struct {
 
 // keyListCmd is "kmsd key list".
 type keyListCmd struct {
-	operator
+	target.Admin
 	Search      string   `arg:"" optional:"" help:"Only keys with this text in their ID, an alias or the description, in any case."`
-	Region      string   `env:"AWS_REGION,AWS_DEFAULT_REGION" default:"us-east-1" help:"The Region of the keys."`
+	Region      string   `env:"AWS_REGION,AWS_DEFAULT_REGION" default:"us-east-1" help:"The Region of the keys. The profile's region replaces the default."`
 	State       []string `placeholder:"STATE" help:"Only keys in one of these states, such as Enabled or PendingDeletion."`
 	Spec        []string `aliases:"type" placeholder:"SPEC" help:"Only keys of one of these types or key specs, such as aes, rsa or ECC_NIST_P256."`
 	Usage       []string `placeholder:"USAGE" help:"Only keys with one of these key usages, such as encrypt or sign."`
@@ -42,6 +43,8 @@ type keyListCmd struct {
 	Limit       int      `default:"0" placeholder:"N" help:"Maximum number of keys to show; 0 shows all."`
 }
 
+func (*keyListCmd) Reach() target.Reach { return target.Account }
+
 // Validate checks the flags that the node does not get as they are.
 func (c *keyListCmd) Validate() error {
 	if c.Limit < 0 {
@@ -52,21 +55,20 @@ func (c *keyListCmd) Validate() error {
 
 // Run prints the keys.
 func (c *keyListCmd) Run(ctx context.Context, std *cli.Streams, parsed *kong.Context) error {
-	c.region = c.Region
 	hasSort := slices.ContainsFunc(parsed.Path, func(p *kong.Path) bool { return p.Flag != nil && p.Flag.Name == "sort" })
 	if std.OnTerminal() && !c.JSON && !hasSort {
 		c.Sort = "alias"
 	}
-	client, err := c.client(std)
+	client, err := c.ClientIn(std, c.ResolveRegion(std, c.Region))
 	if err != nil {
 		return err
 	}
 	all, err := c.collect(ctx, client)
 	switch {
 	case err != nil:
-		return c.outcome(err)
+		return err
 	case c.JSON:
-		return c.answer(std, all)
+		return c.Answer(std, all)
 	}
 	rows := keyRows(all.Keys)
 	if std.OnTerminal() {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/kms"
@@ -24,22 +25,24 @@ const (
 
 // keyMoveValuesCmd is "kmsd key move-values".
 type keyMoveValuesCmd struct {
-	operator
+	target.Admin
 	Key    string  `arg:"" placeholder:"KEY" help:"The key that the values are under: its name, alias, ID or ARN."`
 	To     *string `placeholder:"KEY" help:"The key to move them to. Their readers need permission to use it. Default: the current material of the same key."`
-	Region string  `env:"AWS_REGION,AWS_DEFAULT_REGION" default:"us-east-1" help:"The Region of the values, unless the key is an ARN."`
+	Region string  `env:"AWS_REGION,AWS_DEFAULT_REGION" default:"us-east-1" help:"The Region of the values, unless the key is an ARN. The profile's region replaces the default."`
 }
+
+func (*keyMoveValuesCmd) Reach() target.Reach { return target.Account | target.Changes }
 
 // Run moves the values, and fails if any remain.
 func (c *keyMoveValuesCmd) Run(ctx context.Context, std *cli.Streams) error {
-	c.region, c.anyAccount = c.Region, true
+	region := c.ResolveRegion(std, c.Region)
 	if c.Key = kmsclient.KeyID(c.Key); c.To != nil {
 		*c.To = kmsclient.KeyID(*c.To)
 	}
 	if arn, ok := kms.ParseARN(c.Key); ok {
-		c.region = arn.Region
+		region = arn.Region
 	}
-	client, err := c.client(std)
+	client, err := c.ClientIn(std, region)
 	if err != nil {
 		return err
 	}
@@ -48,9 +51,9 @@ func (c *keyMoveValuesCmd) Run(ctx context.Context, std *cli.Streams) error {
 		before := total.Moved
 		switch err := c.pass(ctx, client, total); {
 		case err != nil && total.Moved > 0:
-			return fmt.Errorf("stopped after moving %d; run the command again to continue: %w", total.Moved, c.outcome(err))
+			return fmt.Errorf("stopped after moving %d; run the command again to continue: %w", total.Moved, err)
 		case err != nil:
-			return c.outcome(err)
+			return err
 		case total.Moved == before:
 			return c.report(std, total)
 		}
@@ -94,7 +97,7 @@ func (c *keyMoveValuesCmd) report(std *cli.Streams, total *admin.MoveValuesRespo
 	for _, left := range total.Left {
 		lines = append(lines, left.ARN+": "+left.Reason)
 	}
-	if err := c.done(std, total, lines...); err != nil || len(total.Left) == 0 {
+	if err := c.Done(std, total, lines...); err != nil || len(total.Left) == 0 {
 		return err
 	}
 	return &cli.ExitError{Code: cli.ExitRefused, Err: errors.New("some values could not be moved: do not disable or delete " + c.Key)}

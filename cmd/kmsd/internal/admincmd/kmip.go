@@ -11,7 +11,6 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -32,19 +31,8 @@ type kmipClientCmds struct {
 
 // tenant is embedded by the commands that any account can run. They find the cluster as AWS's tools do.
 type tenant struct {
-	target.Server `set:"endpointHelp=URL of a node. Default: AWS_ENDPOINT_URL or the profile's endpoint_url."`
-	JSON          bool `help:"Print JSON."`
-}
-
-// connect returns a client that signs for region, or for the configured one if that is empty. The
-// operator formats its responses and errors.
-func (t *tenant) connect(_ context.Context, std *cli.Streams, region string) (*operator, *adminclient.Client, error) {
-	o := &operator{Server: t.Server, JSON: t.JSON, region: region, anyAccount: true, useLogin: true}
-	if _, err := o.requireEndpoint(std); err != nil {
-		return nil, nil, err
-	}
-	client, err := o.client(std)
-	return o, client, err
+	target.AdminRemote `set:"endpointHelp=URL of a node. Default: AWS_ENDPOINT_URL or the profile's endpoint_url."`
+	cli.Format
 }
 
 const kmipNameRule = "1 to 64 letters, digits, periods, hyphens and underscores, starting with a letter or a digit"
@@ -66,16 +54,16 @@ type kmipListCmd struct{ tenant }
 
 // Run prints the clients, with a line for each key pair.
 func (c *kmipListCmd) Run(ctx context.Context, std *cli.Streams) error {
-	o, client, err := c.connect(ctx, std, "")
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
 	out, err := client.KMIPClients(ctx)
 	switch {
 	case err != nil:
-		return o.outcome(err)
+		return err
 	case c.JSON:
-		return o.answer(std, out)
+		return c.Answer(std, out)
 	}
 	rows := [][]string{{"NAME", "PRODUCT", "REGION", "GROUP", "ROLE", "EXPIRES", "FINGERPRINT"}}
 	for _, k := range out.Clients {
@@ -85,7 +73,7 @@ func (c *kmipListCmd) Run(ctx context.Context, std *cli.Streams) error {
 			first = make([]string, len(first))
 		}
 	}
-	std.ShowNames(ctx, o.resolved, rows, slices.Index(rows[0], "ROLE"))
+	std.ShowNames(ctx, c.Resolved(), rows, slices.Index(rows[0], "ROLE"))
 	return std.Table(rows...)
 }
 
@@ -102,7 +90,7 @@ func (c *kmipRevokeCmd) Validate() error { return c.check() }
 
 // Run revokes a client, or one of its key pairs.
 func (c *kmipRevokeCmd) Run(ctx context.Context, std *cli.Streams) error {
-	o, client, err := c.connect(ctx, std, "")
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
@@ -114,26 +102,28 @@ func (c *kmipRevokeCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	if err := client.RevokeKMIPClient(ctx, in); err != nil {
-		return o.outcome(err)
+		return err
 	}
-	return o.done(std, &admin.RevokeKMIPClientResponse{}, what+" was revoked.")
+	return c.Done(std, &admin.RevokeKMIPClientResponse{}, what+" was revoked.")
 }
 
 // kmipCACmd is "kmsd kmip ca".
-type kmipCACmd struct{ operator }
+type kmipCACmd struct{ target.Admin }
+
+func (*kmipCACmd) Reach() target.Reach { return target.Cluster | target.Unsigned }
 
 // Run prints the certificates.
 func (c *kmipCACmd) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
 	out, err := client.KMIPAuthority(ctx)
 	switch {
 	case err != nil:
-		return c.outcome(err)
+		return err
 	case c.JSON:
-		return c.answer(std, out)
+		return c.Answer(std, out)
 	}
 	_, err = io.WriteString(std.Out, out.CA)
 	return err
@@ -141,14 +131,18 @@ func (c *kmipCACmd) Run(ctx context.Context, std *cli.Streams) error {
 
 // kmipRotateCACmd is "kmsd kmip rotate-ca".
 type kmipRotateCACmd struct {
-	operator
+	target.Admin
 	cli.Confirmation
 	Finish bool `help:"Switch all nodes to certificates from the next KMIP CA. Clients that do not trust it yet can no longer connect."`
 }
 
+func (*kmipRotateCACmd) Reach() target.Reach {
+	return target.Cluster | target.Changes | target.Unsigned
+}
+
 // Run creates the next KMIP CA or, with --finish, activates it.
 func (c *kmipRotateCACmd) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
@@ -160,7 +154,7 @@ func (c *kmipRotateCACmd) Run(ctx context.Context, std *cli.Streams) error {
 		done = "The next KMIP CA is in use. kmsd kmip ca now prints only this CA."
 	}
 	if err := client.RotateKMIPAuthority(ctx, c.Finish); err != nil {
-		return c.outcome(err)
+		return err
 	}
-	return c.done(std, &admin.RotateAuthorityResponse{}, done)
+	return c.Done(std, &admin.RotateAuthorityResponse{}, done)
 }

@@ -57,13 +57,13 @@ func (c *kmipCreateCmd) Validate() error {
 // other two again. After any other failure they stay, and the same command continues with them.
 func (c *kmipCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	named, _ := kms.ParseARN(c.Key)
-	o, client, err := c.connect(ctx, std, cmp.Or(named.Region, c.Region))
+	client, err := c.ClientIn(std, cmp.Or(named.Region, c.Region))
 	if err != nil {
 		return err
 	}
 	keyARN, err := client.KeyARN(ctx, kmsclient.KeyID(c.Key))
 	if err != nil {
-		return o.outcome(err)
+		return err
 	}
 	key, _ := kms.ParseARN(keyARN)
 	in := &admin.CreateKMIPClientRequest{Name: c.Name, Key: keyARN, Role: c.Role, Product: &c.Product, Days: &c.Days}
@@ -73,16 +73,16 @@ func (c *kmipCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if in.CSR, err = c.newRequest(key.Account, c.Name); err != nil {
 		return err
 	}
-	out, err := c.create(ctx, client, o.resolved, in)
+	out, err := c.create(ctx, client, c.Resolved(), in)
 	if err != nil {
-		return o.outcome(c.abandon(c.Name, err))
+		return c.abandon(c.Name, err)
 	}
 	if err := c.save(c.Name, out); err != nil {
 		return err
 	}
 	settings := c.settings(ctx, std, client, client.Endpoint())
 	if c.JSON {
-		return o.answer(std, out)
+		return c.Answer(std, out)
 	}
 	return c.printSettings(std, settings, &out.Client)
 }

@@ -19,6 +19,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/kmip/kmipcert"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/internal/text/textfile"
@@ -104,7 +105,7 @@ func (f *kmipFiles) newRequest(account, name string) (string, error) {
 // resume returns the signing request for the key that a failed run has left for the same client.
 func (f *kmipFiles) resume(account, name string) (string, error) {
 	if f.CSR != "" || !f.isPending(name) {
-		return "", usageError(f.keyPath(name) + " exists: name another directory with --out")
+		return "", cli.Usagef("%s exists: name another directory with --out", f.keyPath(name))
 	}
 	key, err := f.savedKey(name)
 	if err != nil {
@@ -137,7 +138,7 @@ func readRequest(path string) (string, error) {
 			return string(pem.EncodeToMemory(block)), nil
 		}
 	}
-	return "", usageError("--csr: " + path + " contains no signing request in PEM")
+	return "", cli.Usagef("--csr: %s contains no signing request in PEM", path)
 }
 
 // abandon returns the error of a failed run. It removes a generated key if the cluster has refused the
@@ -162,7 +163,7 @@ func (f *kmipFiles) savedKey(name string) (crypto.Signer, error) {
 	parsed, _ := x509.ParsePKCS8PrivateKey(cmp.Or(block, new(pem.Block)).Bytes)
 	key, ok := parsed.(crypto.Signer)
 	if !ok {
-		return nil, usageError(f.keyPath(name) + " is not a PKCS #8 private key in PEM: name another directory with --out")
+		return nil, cli.Usagef("%s is not a PKCS #8 private key in PEM: name another directory with --out", f.keyPath(name))
 	}
 	return key, nil
 }

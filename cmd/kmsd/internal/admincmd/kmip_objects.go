@@ -27,15 +27,15 @@ type kmipObjectCreateCmd struct {
 
 // Run creates the object and prints its ID.
 func (c *kmipObjectCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
-	o, client, err := c.connect(ctx, std, "")
+	client, err := c.AdminRemote.Client(std)
 	if err != nil {
 		return err
 	}
 	out, err := client.CreateKMIPObject(ctx, &admin.CreateKMIPObjectRequest{Client: c.Client, Name: c.Name, Bits: &c.Bits})
 	if err != nil {
-		return o.outcome(err)
+		return err
 	}
-	return o.done(std, out, out.ID)
+	return c.Done(std, out, out.ID)
 }
 
 // kmipObjectListCmd is "kmsd kmip object list".
@@ -55,16 +55,16 @@ func (c *kmipObjectListCmd) Validate() error {
 
 // Run prints the objects. Their names come last, because clients choose how long they are.
 func (c *kmipObjectListCmd) Run(ctx context.Context, std *cli.Streams) error {
-	o, client, err := c.connect(ctx, std, "")
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
 	out, err := client.KMIPObjects(ctx, c.Group, c.Name)
 	switch {
 	case err != nil:
-		return o.outcome(err)
+		return err
 	case c.JSON:
-		return o.answer(std, out)
+		return c.Answer(std, out)
 	}
 	rows := [][]string{{"ID", "GROUP", "REGION", "TYPE", "ALGORITHM", "STATE", "CREATED", "NAMES"}}
 	for _, k := range out.Objects {

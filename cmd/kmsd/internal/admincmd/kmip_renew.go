@@ -31,17 +31,17 @@ func (c *kmipRenewCmd) Validate() error {
 
 // Run issues a certificate and saves it.
 func (c *kmipRenewCmd) Run(ctx context.Context, std *cli.Streams) error {
-	o, client, err := c.connect(ctx, std, "")
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
 	in, err := c.request(ctx, client)
 	if err != nil {
-		return o.outcome(err)
+		return err
 	}
 	out, err := client.RenewKMIPClient(ctx, in)
 	if err != nil {
-		return o.outcome(c.abandon(c.Name, err))
+		return c.abandon(c.Name, err)
 	}
 	if err := c.save(c.Name, out); err != nil {
 		return err
@@ -51,7 +51,7 @@ func (c *kmipRenewCmd) Run(ctx context.Context, std *cli.Streams) error {
 		done += " The older key pair is valid until " + all[0].Expires.Format(time.DateOnly) +
 			". When the client no longer uses it, run kmsd kmip client revoke " + c.Name + " --fingerprint " + all[0].Fingerprint
 	}
-	return o.done(std, out, done)
+	return c.Done(std, out, done)
 }
 
 func (c *kmipRenewCmd) request(ctx context.Context, client *adminclient.Client) (_ *admin.RenewKMIPClientRequest, err error) {

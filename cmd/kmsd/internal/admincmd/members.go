@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/text/safetext"
@@ -18,20 +19,23 @@ import (
 )
 
 // Members is "kmsd members".
-type Members struct{ operator }
+type Members struct{ target.Admin }
+
+// Reach implements target.Command.
+func (*Members) Reach() target.Reach { return target.Cluster | target.Unsigned }
 
 // Run prints the members.
 func (c *Members) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
 	out, err := client.Members(ctx)
 	if err != nil {
-		return c.outcome(err)
+		return err
 	}
 	if c.JSON {
-		return c.answer(std, out)
+		return c.Answer(std, out)
 	}
 	rows := [][]string{{"ID", "NAME", "ROLE", "HEALTHY", "ADDRESS", "API", "HEARD", "LAG", "LEASE", "VERSION", "RELEASE"}}
 	text := "\n"
@@ -104,21 +108,23 @@ const leaveTimeout = config.MaxDrain + 70*time.Second
 
 // Leave is "kmsd leave".
 type Leave struct {
-	operator
+	target.Admin
 	cli.Confirmation
 	Force bool `help:"Leave even if the remaining members would lose quorum, if this is the last member, or if its disk has writes that the cluster lacks. All keys may be lost."`
 }
 
+// Reach implements target.Command.
+func (*Leave) Reach() target.Reach { return target.Node | target.Changes | target.Unsigned }
+
 // Run makes the node leave its cluster.
 func (c *Leave) Run(ctx context.Context, std *cli.Streams) error {
-	c.oneNode = true
-	client, err := c.clientWithTimeout(std, leaveTimeout)
+	client, err := c.ClientWithTimeout(std, leaveTimeout)
 	if err != nil {
 		return err
 	}
 	s, err := client.Status(ctx)
 	if err != nil {
-		return c.outcome(err)
+		return err
 	}
 	what := fmt.Sprintf("Node %s will permanently leave cluster %s. Its keys and its Raft log will be erased, and the server will exit.", s.NodeID, s.ClusterID)
 	fmt.Fprint(std.Err, removalWarnings(ctx, client, s.NodeID))
@@ -127,26 +133,29 @@ func (c *Leave) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	// The ID ensures that no other node leaves if a load balancer routes this call elsewhere.
 	if err := client.Leave(ctx, &admin.LeaveClusterRequest{MemberID: &s.NodeID, Force: &c.Force}); err != nil {
-		return c.outcome(err)
+		return err
 	}
-	return c.done(std, &admin.LeaveClusterResponse{}, "Node "+s.NodeID+" has left the cluster.")
+	return c.Done(std, &admin.LeaveClusterResponse{}, "Node "+s.NodeID+" has left the cluster.")
 }
 
 // RemovePeer is "kmsd remove-peer".
 type RemovePeer struct {
-	operator
+	target.Admin
 	cli.Confirmation
 	ID    string `arg:"" help:"The member's ID, name or address, as shown by kmsd members."`
 	Force bool   `help:"Remove the member even if the remaining members would lose quorum. All keys may be lost."`
 }
 
+// Reach implements target.Command.
+func (*RemovePeer) Reach() target.Reach { return target.Cluster | target.Changes }
+
 // Run removes another member.
 func (c *RemovePeer) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
-	id, err := c.find(ctx, client, c.ID)
+	id, err := findMember(ctx, client, c.ID)
 	if err != nil {
 		return err
 	}
@@ -160,22 +169,22 @@ func (c *RemovePeer) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	if err := client.RemoveMember(ctx, id, c.Force); err != nil {
-		return c.outcome(err)
+		return err
 	}
-	return c.done(std, &admin.RemoveMemberResponse{}, "Member "+member+" was removed.")
+	return c.Done(std, &admin.RemoveMemberResponse{}, "Member "+member+" was removed.")
 }
 
 // memberID matches a member ID.
 var memberID = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 
-// find returns the ID of the member whose name or address, with or without the port, is text.
-func (o *operator) find(ctx context.Context, client *adminclient.Client, text string) (string, error) {
+// findMember returns the ID of the member whose name or address, with or without the port, is text.
+func findMember(ctx context.Context, client *adminclient.Client, text string) (string, error) {
 	if memberID.MatchString(text) {
 		return text, nil
 	}
 	list, err := client.Members(ctx)
 	if err != nil {
-		return "", o.outcome(err)
+		return "", err
 	}
 	var ids []string
 	for _, m := range list.Members {

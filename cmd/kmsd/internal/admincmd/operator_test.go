@@ -43,7 +43,7 @@ func TestSavedCertificates(t *testing.T) {
 		if _, err := (config.Certificate{TLS: c}).Load(); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
-		if _, err := (&operator{Server: target.Server{Endpoint: []string{"https://a"}, CABundle: c.Cert}}).client(&cli.Streams{Getenv: os.Getenv}); err != nil {
+		if _, err := target.NewClient(&cli.Streams{Getenv: os.Getenv}, "", target.Server{Endpoint: []string{"https://a"}, CABundle: c.Cert}, 0); err != nil {
 			t.Errorf("--ca-bundle, %s: %v", name, err)
 		}
 	}
@@ -57,7 +57,7 @@ func TestSavedCertificates(t *testing.T) {
 			t.Errorf("got %v, want %q", err, tt.want)
 		}
 	}
-	if _, err := (&operator{Server: target.Server{Endpoint: []string{"https://a"}, CABundle: testtext.WriteBytes(t, der)}}).client(&cli.Streams{Getenv: os.Getenv}); err == nil || !strings.Contains(err.Error(), "it is binary") {
+	if _, err := target.NewClient(&cli.Streams{Getenv: os.Getenv}, "", target.Server{Endpoint: []string{"https://a"}, CABundle: testtext.WriteBytes(t, der)}, 0); err == nil || !strings.Contains(err.Error(), "it is binary") {
 		t.Errorf("--ca-bundle, binary: %v", err)
 	}
 }

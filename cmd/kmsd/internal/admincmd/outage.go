@@ -3,40 +3,33 @@ package admincmd
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io/fs"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/wire"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// localNode is embedded by the commands that work only through the admin socket.
+// localNode is embedded by the commands that make one call on the admin socket.
 type localNode struct {
-	cli.ConfigFile
-	Data string `env:"KMSD_DATA" default:"/var/lib/kmsd" help:"Data directory of the local node. The command connects to the admin socket in it."`
-	JSON bool   `help:"Print JSON."`
+	target.Local
+	cli.Format
 }
 
 // run calls the node, and prints the response or its description.
 func (l *localNode) run(std *cli.Streams, call func(*adminclient.Client) (wire.Response, string, error)) error {
-	o := operator{Data: l.Data, JSON: l.JSON}
-	client, err := o.client(std)
+	client, err := l.Client(std)
 	if err != nil {
 		return err
 	}
 	response, text, err := call(client)
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED) {
-		return fmt.Errorf("no server is running in %s: start it, or specify its data directory with --data: %w", l.Data, err)
-	}
 	if err != nil {
-		return o.outcome(err)
+		return err
 	}
-	return o.done(std, response, text)
+	return l.Done(std, response, text)
 }
 
 // StaleReads is "kmsd stale-reads".

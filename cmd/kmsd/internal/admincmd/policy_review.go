@@ -10,6 +10,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
@@ -19,11 +20,13 @@ import (
 
 // policyReviewCmd is "kmsd policy review".
 type policyReviewCmd struct {
-	operator
+	target.Admin
 	Account string `placeholder:"ID" help:"List only what this account owns."`
 	Backup  string `placeholder:"FILE" help:"Review this backup instead of a running cluster, for example before an upgrade. Requires --recovery-identity. No node is contacted."`
 	backupfile.RecoveryFlags
 }
+
+func (*policyReviewCmd) Reach() target.Reach { return target.Account | target.Unsigned }
 
 // Validate checks the flags against each other.
 func (c *policyReviewCmd) Validate() error {
@@ -57,9 +60,9 @@ func (c *policyReviewCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return errors.New("the node runs an older release that cannot review policies: write a backup with kmsd backup create, " +
 			"then run kmsd policy review --backup FILE --recovery-identity FILE")
 	case err != nil:
-		return c.outcome(err)
+		return err
 	case c.JSON:
-		return c.answer(std, &admin.ListAccessFindingsResponse{Findings: findings})
+		return c.Answer(std, &admin.ListAccessFindingsResponse{Findings: findings})
 	}
 	return printFindings(std, findings)
 }
@@ -74,7 +77,7 @@ func printFindings(std *cli.Streams, findings []admin.AccessFinding) error {
 }
 
 func (c *policyReviewCmd) nodeSource(std *cli.Streams) (findingsSource, error) {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return nil, err
 	}

@@ -7,12 +7,13 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 )
 
 // Restore is "kmsd restore". The recovery identity never leaves this machine, and everything that is
 // sent is encrypted for the cluster.
 type Restore struct {
-	operator
+	target.Admin
 	backupfile.RecoveryFlags
 	cli.Confirmation
 	nodeSeal
@@ -26,6 +27,9 @@ type Restore struct {
 	Compromised      string   `placeholder:"yes|no" help:"Whether the KMIP object was compromised after the backup. Required if the cluster has no record of the object. A compromise that is on record always stays."`
 	WithoutOwner     bool     `help:"Restore a deleted key or resource of an account other than the operator account, even if that account has not run kmsd restore-agreement. The audit log records the override."`
 }
+
+// Reach implements target.Command.
+func (*Restore) Reach() target.Reach { return target.Cluster | target.Changes | target.LocatesFiles }
 
 // A selector names the one resource to restore.
 type selector string
@@ -67,7 +71,7 @@ func (c *Restore) Validate() error {
 
 // Run reads the backup and restores one key, one other resource, all that is missing or the whole cluster from it.
 func (c *Restore) Run(ctx context.Context, std *cli.Streams) error {
-	o, err := newOpener(ctx, std, &c.operator, &c.RecoveryFlags, &c.nodeSeal)
+	o, err := newOpener(ctx, std, &c.Admin, &c.RecoveryFlags, &c.nodeSeal)
 	if err != nil {
 		return err
 	}
@@ -79,8 +83,8 @@ func (c *Restore) Run(ctx context.Context, std *cli.Streams) error {
 	case c.Key != "":
 		return c.restoreKey(ctx, std, o)
 	case isDirectory(c.File) && (!c.KeepNewer || !cluster.HoldsState(c.File)):
-		return usageError(c.File + " is a directory. A rollback needs one backup file, or --keep-newer and a stopped node's directory; " +
-			"to restore parts of it, add --missing or --key")
+		return cli.Usagef("%s is a directory. A rollback needs one backup file, or --keep-newer and a stopped node's directory; "+
+			"to restore parts of it, add --missing or --key", c.File)
 	}
 	return c.restoreAll(ctx, std, o)
 }

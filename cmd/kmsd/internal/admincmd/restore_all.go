@@ -69,9 +69,9 @@ func (c *Restore) restoreAll(ctx context.Context, std *cli.Streams, o *opener) e
 	switch err := client.RestoreBackup(ctx, request); {
 	case errors.As(err, &failure) && failure.Outcome == adminclient.Refused && failure.Code == kms.CodeConflict:
 		// Only this answer proves that nothing happened: a proxy may send others after the restore.
-		return errors.Join(c.outcome(withRestoreAdvice(failure)), os.Remove(r.UndoFile))
+		return errors.Join(withRestoreAdvice(failure), os.Remove(r.UndoFile))
 	case err != nil:
-		return c.outcome(fmt.Errorf("%w\nkmsd status warns if the restore has taken effect. Until you know, keep the undo file %s", err, r.UndoFile))
+		return fmt.Errorf("%w\nkmsd status warns if the restore has taken effect. Until you know, keep the undo file %s", err, r.UndoFile)
 	case c.JSON:
 		return std.JSON(r)
 	}
@@ -101,7 +101,7 @@ func (c *Restore) undoDirectory() (string, error) {
 		return "", fmt.Errorf("--undo-dir: %w", err)
 	}
 	if isWithin(dir, owner) {
-		return "", usageError("the undo file would be deleted with " + owner + ": name a directory outside it with --undo-dir")
+		return "", cli.Usagef("the undo file would be deleted with %s: name a directory outside it with --undo-dir", owner)
 	}
 	return dir, nil
 }
@@ -141,7 +141,7 @@ func (c *Restore) saveUndoFile(ctx context.Context, client *adminclient.Client, 
 	}
 	defer f.Abort()
 	if err := client.Export(ctx, f); err != nil {
-		return nil, c.outcome(err)
+		return nil, err
 	}
 	saved, err := os.Open(f.Name())
 	if err != nil {
@@ -177,7 +177,7 @@ func (c *Restore) prepare(ctx context.Context, std *cli.Streams, client *admincl
 	id := service.NewUUID()
 	parts, err := stageBackup(ctx, client, b, id, live.Header.ClusterVersion)
 	if err != nil {
-		return nil, c.outcome(fmt.Errorf("%w\nNothing was restored", err))
+		return nil, fmt.Errorf("%w\nNothing was restored", err)
 	}
 	digest := fsm.DigestChanges(r.Changes)
 	return &admin.RestoreBackupRequest{

@@ -13,6 +13,7 @@ import (
 	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/text/safetext"
@@ -22,15 +23,15 @@ import (
 // restoreKey restores one deleted key, or the material that an existing one has lost.
 func (c *Restore) restoreKey(ctx context.Context, std *cli.Streams, o *opener) error {
 	wanted := string(c.Key)
-	if alias := kmsclient.KeyID(wanted); alias != wanted && bareName().MatchString(alias) {
+	if alias := kmsclient.KeyID(wanted); alias != wanted && target.BareName().MatchString(alias) {
 		account, err := operatorAccount(ctx, o.client)
 		if err != nil {
-			return c.outcome(err)
+			return err
 		}
-		wanted = "arn:aws:kms:" + c.ownRegion(std) + ":" + account + ":" + alias
+		wanted = "arn:aws:kms:" + c.ResolveRegion(std, "") + ":" + account + ":" + alias
 	}
 	if _, isARN := kms.ParseARN(wanted); !isARN && !kms.ValidKeyID(wanted) && !strings.HasPrefix(wanted, "alias/") {
-		return usageError("--key must be the ARN or id of a key, or an alias such as alias/orders")
+		return cli.Usagef("--key must be the ARN or id of a key, or an alias such as alias/orders")
 	}
 	t, key, err := c.openKey(ctx, std, o, wanted)
 	if err != nil {
@@ -40,13 +41,13 @@ func (c *Restore) restoreKey(ctx context.Context, std *cli.Streams, o *opener) e
 	out, err := t.sendKey(ctx, kept)
 	switch {
 	case err != nil:
-		return c.outcome(err)
+		return err
 	case out.AddedMaterials > 0:
-		return c.done(std, out, fmt.Sprintf("%s has its lost key material again (%d added). Its state and policy are unchanged.", out.KeyARN, out.AddedMaterials))
+		return c.Done(std, out, fmt.Sprintf("%s has its lost key material again (%d added). Its state and policy are unchanged.", out.KeyARN, out.AddedMaterials))
 	case kept.Service != "":
-		return c.done(std, out, out.KeyARN+" was restored. It is an AWS managed key, so it is enabled.")
+		return c.Done(std, out, out.KeyARN+" was restored. It is an AWS managed key, so it is enabled.")
 	}
-	return c.done(std, out, out.KeyARN+" was restored and is disabled. An administrator of its account can enable it and set its key policy. "+
+	return c.Done(std, out, out.KeyARN+" was restored and is disabled. An administrator of its account can enable it and set its key policy. "+
 		"It has no alias: kmsd key alias gives it one.")
 }
 

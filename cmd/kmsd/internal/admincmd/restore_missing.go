@@ -70,7 +70,7 @@ func (c *Restore) restoreMissing(ctx context.Context, std *cli.Streams, o *opene
 		}
 		r.Refused = append(r.Refused, RefusedResource{ARN: arn, Reason: err.Error(), cause: err})
 		if stopsRestore(err) {
-			stopped = c.outcome(fmt.Errorf("%w\nThe restore has stopped. Repeat the command to continue it", err))
+			stopped = fmt.Errorf("%w\nThe restore has stopped. Repeat the command to continue it", err)
 			break
 		}
 	}
@@ -127,7 +127,7 @@ func (c *Restore) confirmMissing(ctx context.Context, std *cli.Streams, t *trans
 	case answer == "all" && offersAll:
 		return true, nil
 	}
-	return false, usageError("not confirmed, nothing was done: answer yes, or pass --yes")
+	return false, cli.Usagef("not confirmed, nothing was done: answer yes, or pass --yes")
 }
 
 // printAgreements prints the commands with which the accounts give the consent that is still needed.

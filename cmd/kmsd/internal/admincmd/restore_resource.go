@@ -34,21 +34,21 @@ func (c *Restore) restoreResource(ctx context.Context, std *cli.Streams, o *open
 		return err
 	}
 	if c.Compromised != "" && steps[0].KMIPObject == nil {
-		return usageError("--compromised applies only to KMIP objects")
+		return cli.Usagef("--compromised applies only to KMIP objects")
 	}
 	r, err := t.sendSteps(ctx, steps)
 	switch {
 	case err != nil && r.Restored+r.Present > 0:
-		return c.outcome(fmt.Errorf("%w\nThe cluster has %d of the backup's %d versions. Repeat the command to add the others",
-			err, r.Restored+r.Present, len(steps)))
+		return fmt.Errorf("%w\nThe cluster has %d of the backup's %d versions. Repeat the command to add the others",
+			err, r.Restored+r.Present, len(steps))
 	case err != nil:
-		return c.outcome(err)
+		return err
 	case r.Restored == 0:
 		return &cli.ExitError{Code: cli.ExitRefused, Err: fmt.Errorf("%s exists, and has every value that the backup has", r.ARN)}
 	case c.JSON:
 		return std.JSON(r)
 	}
-	return c.done(std, nil, r.summary(&steps[0])...)
+	return c.Done(std, nil, r.summary(&steps[0])...)
 }
 
 func (r *RestoreResourceResult) summary(first *fsm.KeptValue) []string {

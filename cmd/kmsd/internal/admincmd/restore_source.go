@@ -13,6 +13,7 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
@@ -35,9 +36,9 @@ type opener struct {
 	adviser func(s *source, live *backupfile.Backup) *adviser
 }
 
-func newOpener(ctx context.Context, std *cli.Streams, op *operator, flags *backupfile.RecoveryFlags, node *nodeSeal) (o *opener, err error) {
+func newOpener(ctx context.Context, std *cli.Streams, op *target.Admin, flags *backupfile.RecoveryFlags, node *nodeSeal) (o *opener, err error) {
 	o = new(opener)
-	if o.client, err = op.client(std); err != nil {
+	if o.client, err = op.Client(std); err != nil {
 		return nil, err
 	}
 	if o.keys, err = flags.Keys(); err != nil {
@@ -46,13 +47,13 @@ func newOpener(ctx context.Context, std *cli.Streams, op *operator, flags *backu
 	o.export = sync.OnceValues(func() ([]byte, error) {
 		var file bytes.Buffer
 		err := o.client.Export(ctx, &file)
-		return file.Bytes(), op.outcome(err)
+		return file.Bytes(), err
 	})
 	o.adviser = func(s *source, live *backupfile.Backup) *adviser { return newAdviser(std, op, flags, node, s, live) }
 	o.live = sync.OnceValues(o.readExport)
 	o.seal = sync.OnceValues(func() (seal.Sealer, error) {
 		if node.Seal == "" {
-			return nil, usageError("the node's seal is needed to read its files: add --config with the node's configuration")
+			return nil, cli.Usagef("the node's seal is needed to read its files: add --config with the node's configuration")
 		}
 		return node.openSeal(ctx, std, op.Data)
 	})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/sys/failpoint"
 	"github.com/kmsd/kmsd/kms"
@@ -17,18 +18,21 @@ import (
 )
 
 // RotateRoot is "kmsd rotate-root".
-type RotateRoot struct{ operator }
+type RotateRoot struct{ target.Admin }
+
+// Reach implements target.Command.
+func (*RotateRoot) Reach() target.Reach { return target.Cluster | target.Changes | target.Unsigned }
 
 // Run starts the rotation of the root key.
 func (c *RotateRoot) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
 	if err := client.RotateRootKey(ctx); err != nil {
-		return c.outcome(err)
+		return err
 	}
-	return c.done(std, &admin.RotateRootKeyResponse{}, "The root key is being replaced. kmsd status shows the progress and the nodes that have not finished.")
+	return c.Done(std, &admin.RotateRootKeyResponse{}, "The root key is being replaced. kmsd status shows the progress and the nodes that have not finished.")
 }
 
 func rootText(r *admin.RootKeyRotation) string {
@@ -42,9 +46,12 @@ func rootText(r *admin.RootKeyRotation) string {
 
 // RotateRecovery is "kmsd rotate-recovery".
 type RotateRecovery struct {
-	operator
+	target.Admin
 	cli.Confirmation
 }
+
+// Reach implements target.Command.
+func (*RotateRecovery) Reach() target.Reach { return target.Cluster | target.Changes }
 
 // RotateRecoveryResult is the output of "kmsd rotate-recovery".
 type RotateRecoveryResult struct {
@@ -58,7 +65,7 @@ var recoveryPrinted = failpoint.New("recovery identity printed")
 // Run prints the new identity before the cluster uses it: in the other order, a crash or a failed
 // write would leave backups encrypted to an identity that nobody has.
 func (c *RotateRecovery) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
@@ -87,7 +94,7 @@ func (c *RotateRecovery) Run(ctx context.Context, std *cli.Streams) error {
 		if e, ok := errors.AsType[*adminclient.Error](err); ok && e.Outcome == adminclient.Refused {
 			advice = "Discard the identity that was printed: backups are still encrypted to the old one"
 		}
-		return fmt.Errorf("%w. %s", c.outcome(err), advice)
+		return fmt.Errorf("%w. %s", err, advice)
 	}
 	if c.JSON {
 		return nil
@@ -112,5 +119,5 @@ func (c *RotateRecovery) checkPermission(ctx context.Context, client *adminclien
 			e.Outcome = adminclient.Failed // this call cannot have changed anything
 		}
 	}
-	return c.outcome(err)
+	return err
 }

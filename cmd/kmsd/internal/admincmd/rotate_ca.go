@@ -4,20 +4,24 @@ import (
 	"context"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // RotateCA is "kmsd rotate-ca". It takes two runs, because only the operator knows when all
 // clients trust the next CA.
 type RotateCA struct {
-	operator
+	target.Admin
 	cli.Confirmation
 	Finish bool `help:"Switch all nodes to certificates from the next API CA. Clients that do not trust it yet can no longer connect."`
 }
 
+// Reach implements target.Command.
+func (*RotateCA) Reach() target.Reach { return target.Cluster | target.Changes | target.Unsigned }
+
 // Run creates the next API CA or, with --finish, activates it.
 func (c *RotateCA) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
@@ -29,7 +33,7 @@ func (c *RotateCA) Run(ctx context.Context, std *cli.Streams) error {
 		done = "The next API CA is in use. kmsd ca now prints only this CA."
 	}
 	if err := client.RotateAuthority(ctx, c.Finish); err != nil {
-		return c.outcome(err)
+		return err
 	}
-	return c.done(std, &admin.RotateAuthorityResponse{}, done)
+	return c.Done(std, &admin.RotateAuthorityResponse{}, done)
 }

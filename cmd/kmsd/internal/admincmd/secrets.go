@@ -8,23 +8,10 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
-	"github.com/kmsd/kmsd/wire"
 	"github.com/kmsd/kmsd/wire/admin"
 )
-
-// done reports success: it prints the response with --json, and the lines otherwise.
-func (o *operator) done(std *cli.Streams, r wire.Response, lines ...string) error {
-	if o.JSON {
-		return o.answer(std, r)
-	}
-	for _, line := range lines {
-		if err := std.Printf("%s\n", line); err != nil {
-			return err
-		}
-	}
-	return nil
-}
 
 // RootCredential groups the commands on the operator account's root credential.
 type RootCredential struct {
@@ -33,21 +20,23 @@ type RootCredential struct {
 
 // rootResetCmd is "kmsd root-credential reset".
 type rootResetCmd struct {
-	operator
+	target.Admin
 	cli.Confirmation
 }
 
+func (*rootResetCmd) Reach() target.Reach { return target.Cluster | target.Changes | target.Unsigned }
+
 // Run resets the credential and prints the new one.
 func (c *rootResetCmd) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
 	account, err := operatorAccount(ctx, client)
 	if err != nil {
-		return c.outcome(err)
+		return err
 	}
-	return c.resetRoot(ctx, std, client, &c.Confirmation, account)
+	return resetRoot(ctx, std, &c.Format, client, &c.Confirmation, account)
 }
 
 // operatorAccount asks the node for the operator account.
@@ -64,25 +53,28 @@ func operatorAccount(ctx context.Context, client *adminclient.Client) (string, e
 
 // CA is "kmsd ca".
 type CA struct {
-	operator
+	target.Admin
 	Fingerprint bool `help:"Print the SHA-256 fingerprint of each certificate instead, for kmsd login."`
 }
 
+// Reach implements target.Command.
+func (*CA) Reach() target.Reach { return target.Cluster | target.Unsigned }
+
 // Run prints the certificate that clients trust.
 func (c *CA) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
 	text, err := client.Authority(ctx)
 	if err != nil {
-		return c.outcome(err)
+		return err
 	}
 	if c.Fingerprint {
 		return c.printFingerprints(std, text)
 	}
 	if c.JSON {
-		return c.answer(std, &admin.GetAuthorityResponse{Certificate: text})
+		return c.Answer(std, &admin.GetAuthorityResponse{Certificate: text})
 	}
 	_, err = io.WriteString(std.Out, text)
 	return err

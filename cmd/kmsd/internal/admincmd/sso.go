@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -20,20 +21,22 @@ type SSO struct {
 
 // ssoShowCmd is "kmsd sso show".
 type ssoShowCmd struct {
-	operator
+	target.Admin
 }
+
+func (*ssoShowCmd) Reach() target.Reach { return target.Cluster | target.Unsigned }
 
 // Run prints the settings that the node publishes.
 func (c *ssoShowCmd) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
 	settings, err := readSignOn(ctx, client)
 	if err != nil {
-		return c.outcome(err)
+		return err
 	}
-	return c.done(std, settings, describeSignOn(settings)...)
+	return c.Done(std, settings, describeSignOn(settings)...)
 }
 
 func readSignOn(ctx context.Context, client *adminclient.Client) (*admin.GetSignOnResponse, error) {
@@ -76,13 +79,15 @@ func describeSignOn(settings *admin.GetSignOnResponse) []string {
 
 // ssoRemoveCmd is "kmsd sso remove".
 type ssoRemoveCmd struct {
-	operator
+	target.Admin
 	cli.Confirmation
 }
 
+func (*ssoRemoveCmd) Reach() target.Reach { return target.Cluster | target.Changes | target.NeedsURL }
+
 // Run removes the clients from the IAM provider, and then the stored settings.
 func (c *ssoRemoveCmd) Run(ctx context.Context, std *cli.Streams) error {
-	change, err := c.beginSignOnChange(ctx, std)
+	change, err := beginSignOnChange(ctx, std, &c.Admin)
 	if err != nil {
 		return err
 	}

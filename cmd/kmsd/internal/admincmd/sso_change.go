@@ -3,6 +3,7 @@ package admincmd
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -21,7 +22,7 @@ import (
 
 // A signOnChange is one run of "kmsd sso setup" or "kmsd sso remove".
 type signOnChange struct {
-	command *operator
+	command *target.Admin
 	std     *cli.Streams
 	cluster *adminclient.Client
 	before  *admin.GetSignOnResponse
@@ -29,31 +30,16 @@ type signOnChange struct {
 	steps, notes []string
 }
 
-func (o *operator) beginSignOnChange(ctx context.Context, std *cli.Streams) (*signOnChange, error) {
+func beginSignOnChange(ctx context.Context, std *cli.Streams, o *target.Admin) (*signOnChange, error) {
 	if !o.HasEndpoint() { // the admin socket does not serve IAM
-		return nil, cli.Usagef("this command needs the cluster's URL and credentials of the operator account, also on a node\n%s", o.suggestEndpoint(ctx, std))
+		return nil, cli.Usagef("this command needs the cluster's URL and credentials of the operator account, also on a node\n%s", o.SuggestEndpoint(ctx, std))
 	}
-	client, err := o.client(std)
+	client, err := o.Client(std)
 	if err != nil {
 		return nil, err
 	}
 	before, err := readSignOn(ctx, client)
-	return &signOnChange{command: o, std: std, cluster: client, before: before}, o.outcome(err)
-}
-
-// suggestEndpoint names the flags that select the cluster of the user's other commands.
-func (o *operator) suggestEndpoint(ctx context.Context, std *cli.Streams) string {
-	options := o.Options(o.region)
-	options.UseLogin = true
-	client, err := target.Resolve(ctx, std, options)
-	if err != nil || len(client.Target().Endpoints) == 0 {
-		return "Run kmsd login URL, and add: --endpoint URL --profile " + kmsclient.LoginProfile
-	}
-	flags := "--endpoint " + safetext.ShellWord(client.Target().Endpoints[0])
-	if client.Target().Login == kmsclient.LoginUsed {
-		flags += " --profile " + kmsclient.LoginProfile
-	}
-	return "For the cluster that your other commands use, add: " + flags
+	return &signOnChange{command: o, std: std, cluster: client, before: before}, err
 }
 
 func (c *signOnChange) note(format string, args ...any) {
@@ -63,13 +49,15 @@ func (c *signOnChange) note(format string, args ...any) {
 // failed adds the writes so far to an error.
 func (c *signOnChange) failed(err error) error {
 	if len(c.steps) == 0 {
-		return c.command.outcome(err)
+		return err
 	}
-	code := cli.ExitCode(c.command.outcome(err))
-	if code == cli.ExitRefused { // which would mean that nothing was done
-		code = cli.ExitFailed
+	err = fmt.Errorf("%w\nDone so far: %s. Repeat the command to finish", err, strings.Join(c.steps, ", "))
+	failure, called := errors.AsType[*adminclient.Error](err)
+	isRefusal := (called && failure.Outcome == adminclient.Refused) || cli.ExitCode(err) == cli.ExitRefused
+	if isRefusal { // its exit code would mean that nothing was done
+		return &cli.ExitError{Code: cli.ExitFailed, Err: err}
 	}
-	return &cli.ExitError{Code: code, Err: fmt.Errorf("%w\nDone so far: %s. Repeat the command to finish", err, strings.Join(c.steps, ", "))}
+	return err
 }
 
 // report prints the settings that are now active, and the notes.
@@ -81,7 +69,7 @@ func (c *signOnChange) report(ctx context.Context) error {
 	if after.Active != nil {
 		c.noteOutdatedTeams(ctx, after.Active)
 	}
-	if err := c.command.done(c.std, after, describeSignOn(after)...); err != nil {
+	if err := c.command.Done(c.std, after, describeSignOn(after)...); err != nil {
 		return err
 	}
 	for _, note := range c.notes {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/apis/teamclaims"
 	"github.com/kmsd/kmsd/internal/handlers/signon"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -15,7 +16,7 @@ import (
 
 // ssoSetupCmd is "kmsd sso setup".
 type ssoSetupCmd struct {
-	operator
+	target.Admin
 	cli.Confirmation
 	Issuer      string   `required:"" placeholder:"URL" help:"The provider's issuer URL, exactly as in its tokens."`
 	Client      string   `required:"" placeholder:"ID" help:"ID of a public client with PKCE at the provider. Register one for each cluster."`
@@ -25,6 +26,8 @@ type ssoSetupCmd struct {
 	Origin      []string `placeholder:"URL" help:"Further origins that the console may connect to. That of the token endpoint is added automatically, unless the keys are from oidc.keys."`
 	IssuerCA    string   `name:"issuer-ca" placeholder:"FILE" help:"PEM file with the CA of the provider's certificate, if the nodes do not trust it."`
 }
+
+func (*ssoSetupCmd) Reach() target.Reach { return target.Cluster | target.Changes | target.NeedsURL }
 
 // Run checks that the cluster gets the provider's keys, registers the provider and stores the settings. The
 // settings come last, so that a repeated command still finds the previous clients.
@@ -36,13 +39,13 @@ func (c *ssoSetupCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	change, err := c.beginSignOnChange(ctx, std)
+	change, err := beginSignOnChange(ctx, std, &c.Admin)
 	if err != nil {
 		return err
 	}
 	found, err := change.cluster.CheckSignOn(ctx, admin.CheckSignOnRequest{Issuer: c.Issuer, CA: ca})
 	if err != nil {
-		return c.outcome(err)
+		return err
 	}
 	if found.Problem != "" {
 		return fmt.Errorf("nothing was changed, because the cluster cannot get the keys of %s: %s", c.Issuer, found.Problem)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/volume"
@@ -19,21 +20,23 @@ import (
 
 // Status is "kmsd status". Its exit code reports whether the node is ready, so that it can be used
 // as a health check.
-type Status struct{ operator }
+type Status struct{ target.Admin }
+
+// Reach implements target.Command.
+func (*Status) Reach() target.Reach { return target.Node | target.Unsigned }
 
 // Run prints the state of the node.
 func (c *Status) Run(ctx context.Context, std *cli.Streams) error {
-	c.oneNode = true
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
 	s, err := client.Status(ctx)
 	if err != nil {
-		return c.outcome(err)
+		return err
 	}
 	if c.JSON {
-		err = c.answer(std, s)
+		err = c.Answer(std, s)
 	} else {
 		err = std.Table(statusRows(s)...)
 	}

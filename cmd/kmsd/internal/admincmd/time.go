@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -16,23 +17,26 @@ import (
 
 // Resume is "kmsd resume".
 type Resume struct {
-	operator
+	target.Admin
 	cli.Confirmation
 }
+
+// Reach implements target.Command.
+func (*Resume) Reach() target.Reach { return target.Cluster | target.Changes | target.Unsigned }
 
 // Run lists the overdue actions and, after confirmation, resumes key deletion, expiration and
 // rotation.
 func (c *Resume) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
 	s, err := client.Status(ctx)
 	if err != nil {
-		return c.outcome(err)
+		return err
 	}
 	if s.Suspended == nil {
-		return c.done(std, &admin.ResumeDueResponse{}, "Nothing is suspended.")
+		return c.Done(std, &admin.ResumeDueResponse{}, "Nothing is suspended.")
 	}
 	if err := showAndAsk(std, &c.Confirmation, describeSuspended(s.Suspended)); err != nil {
 		return err
@@ -42,9 +46,9 @@ func (c *Resume) Run(ctx context.Context, std *cli.Streams) error {
 		in.Previewed = new(int(s.Suspended.ClockTime.UnixMilli()))
 	}
 	if err := client.ResumePreviewed(ctx, &in); err != nil {
-		return c.outcome(err)
+		return err
 	}
-	return c.done(std, &admin.ResumeDueResponse{}, "Key deletion, expiration and rotation have resumed.")
+	return c.Done(std, &admin.ResumeDueResponse{}, "Key deletion, expiration and rotation have resumed.")
 }
 
 // showAndAsk prints the preview also with --yes, because it is the only sign that the clocks are wrong.
@@ -98,28 +102,31 @@ func describeSuspended(s *admin.Suspended) string {
 
 // RepairTime is "kmsd repair-time".
 type RepairTime struct {
-	operator
+	target.Admin
 	cli.Confirmation
 }
 
+// Reach implements target.Command.
+func (*RepairTime) Reach() target.Reach { return target.Cluster | target.Changes | target.Unsigned }
+
 // Run lists the changes and, after confirmation, sets the cluster's time to that of the clocks.
 func (c *RepairTime) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
 	preview, err := client.PreviewTimeRepair(ctx)
 	if err != nil {
-		return c.outcome(err)
+		return err
 	}
 	if err := showAndAsk(std, &c.Confirmation, describeRepair(preview)); err != nil {
 		return err
 	}
 	out, err := client.RepairTime(ctx, &admin.RepairTimeRequest{Previewed: new(int(preview.ClockTime.UnixMilli()))})
 	if err != nil {
-		return c.outcome(err)
+		return err
 	}
-	return c.done(std, out, "The cluster's time is now "+out.ClockTime.Format(time.RFC3339)+".")
+	return c.Done(std, out, "The cluster's time is now "+out.ClockTime.Format(time.RFC3339)+".")
 }
 
 func describeRepair(r *admin.TimeRepair) string {

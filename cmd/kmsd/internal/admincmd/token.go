@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -22,11 +23,13 @@ type Token struct {
 
 // tokenCreateCmd is "kmsd token create".
 type tokenCreateCmd struct {
-	operator
+	target.Admin
 	TTL  time.Duration `default:"1h" help:"How long the token is valid, from 1s to 24h."`
 	Uses int           `default:"1" help:"How many nodes can join with the token, from 1 to 100."`
 	CIDR []string      `placeholder:"CIDR" help:"Networks from which nodes can join with the token. Default: any network."`
 }
+
+func (*tokenCreateCmd) Reach() target.Reach { return target.Cluster | target.Changes }
 
 // Validate applies the same limits as the cluster.
 func (c *tokenCreateCmd) Validate() error {
@@ -41,17 +44,17 @@ func (c *tokenCreateCmd) Validate() error {
 
 // Run creates a token. Only the token goes to standard output.
 func (c *tokenCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
 	ttl := int(c.TTL / time.Second)
 	token, err := client.CreateJoinToken(ctx, &admin.CreateJoinTokenRequest{TTLSeconds: &ttl, Uses: &c.Uses, CIDRs: c.CIDR})
 	if err != nil {
-		return c.outcome(err)
+		return err
 	}
 	if c.JSON {
-		return c.answer(std, token)
+		return c.Answer(std, token)
 	}
 	if _, err := io.WriteString(std.Out, string(token.Token)+"\n"); err != nil {
 		return err
@@ -62,20 +65,22 @@ func (c *tokenCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 }
 
 // tokenListCmd is "kmsd token list".
-type tokenListCmd struct{ operator }
+type tokenListCmd struct{ target.Admin }
+
+func (*tokenListCmd) Reach() target.Reach { return target.Cluster }
 
 // Run prints the tokens.
 func (c *tokenListCmd) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
 	out, err := client.JoinTokens(ctx)
 	if err != nil {
-		return c.outcome(err)
+		return err
 	}
 	if c.JSON {
-		return c.answer(std, out)
+		return c.Answer(std, out)
 	}
 	rows := [][]string{{"ID", "EXPIRES", "USES", "NETWORKS", "MADE BY"}}
 	for _, t := range out.Tokens {
@@ -90,10 +95,12 @@ func (c *tokenListCmd) Run(ctx context.Context, std *cli.Streams) error {
 
 // tokenRevokeCmd is "kmsd token revoke".
 type tokenRevokeCmd struct {
-	operator
+	target.Admin
 	cli.Confirmation
 	ID string `arg:"" help:"The token's ID, as shown by kmsd token list."`
 }
+
+func (*tokenRevokeCmd) Reach() target.Reach { return target.Cluster | target.Changes }
 
 // Validate rejects a complete token, whose secret would end up in the audit log.
 func (c *tokenRevokeCmd) Validate() error {
@@ -105,7 +112,7 @@ func (c *tokenRevokeCmd) Validate() error {
 
 // Run revokes a token.
 func (c *tokenRevokeCmd) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
@@ -113,7 +120,7 @@ func (c *tokenRevokeCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	if err := client.RevokeJoinToken(ctx, c.ID); err != nil {
-		return c.outcome(err)
+		return err
 	}
-	return c.done(std, &admin.RevokeJoinTokenResponse{}, "Token "+c.ID+" was revoked.")
+	return c.Done(std, &admin.RevokeJoinTokenResponse{}, "Token "+c.ID+" was revoked.")
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/crypto/seal/shamir"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/node/config"
@@ -15,16 +16,14 @@ import (
 
 // Unseal is "kmsd unseal". It sends shares only to the node on this machine.
 type Unseal struct {
-	cli.ConfigFile
-	Data  string `env:"KMSD_DATA" default:"/var/lib/kmsd" help:"Data directory of the local node. The command connects to the admin socket in it."`
-	Reset bool   `help:"Discard the shares that the node has received so far, instead of submitting one."`
-	JSON  bool   `help:"Print JSON."`
+	target.Local
+	Reset bool `help:"Discard the shares that the node has received so far, instead of submitting one."`
+	cli.Format
 }
 
 // Run submits one share to the node.
 func (c *Unseal) Run(ctx context.Context, std *cli.Streams) error {
-	o := &operator{Data: c.Data, JSON: c.JSON}
-	client, err := o.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
@@ -44,10 +43,10 @@ func (c *Unseal) Run(ctx context.Context, std *cli.Streams) error {
 		return &cli.ExitError{Code: cli.ExitRefused, Err: errors.New("the node is already unsealed and needs no shares")}
 	}
 	if err != nil {
-		return o.outcome(err)
+		return err
 	}
 	if c.JSON {
-		return o.answer(std, out)
+		return c.Answer(std, out)
 	}
 	_, err = fmt.Fprintln(std.Out, describeSets(out))
 	return err

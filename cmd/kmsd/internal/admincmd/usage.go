@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/usage"
@@ -16,12 +17,15 @@ import (
 
 // Usage is "kmsd usage".
 type Usage struct {
-	operator
+	target.Admin
 	AllAccounts bool   `help:"Fail if you may not see all accounts. Default: show your own then."`
 	Month       string `placeholder:"YYYY-MM" help:"The month to report, in UTC. Default: the current month."`
 	Keys        bool   `help:"Show usage per key instead of per account."`
 	CSV         bool   `name:"csv" help:"Print CSV with one line per key."`
 }
+
+// Reach implements target.Command.
+func (*Usage) Reach() target.Reach { return target.Account | target.Unsigned }
 
 // Validate checks the month.
 func (c *Usage) Validate() error {
@@ -36,11 +40,10 @@ func (c *Usage) Validate() error {
 
 // Run prints what the accounts have used.
 func (c *Usage) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
-	c.anyAccount = true
 	report := client.Usage
 	if c.HasEndpoint() && !c.AllAccounts && client.Denied(ctx, "kmsd:GetUsage") {
 		report = client.AccountUsage
@@ -65,9 +68,9 @@ func (c *Usage) Run(ctx context.Context, std *cli.Streams) error {
 	})
 	switch {
 	case err != nil:
-		return c.outcome(err)
+		return err
 	case c.JSON:
-		return c.answer(std, &all)
+		return c.Answer(std, &all)
 	case c.CSV:
 		return reportMissing(std.Err, "Not counted", all.Missing)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -56,10 +57,12 @@ func (c *keyStoreRules) request(name string) *admin.KeyStoreRules {
 
 // xksCreateCmd is "kmsd xks create".
 type xksCreateCmd struct {
-	operator
+	target.Admin
 	keyStoreName
 	keyStoreRules
 }
+
+func (*xksCreateCmd) Reach() target.Reach { return target.Cluster | target.Changes }
 
 // Validate checks the name and that at least one key is given.
 func (c *xksCreateCmd) Validate() error {
@@ -71,24 +74,24 @@ func (c *xksCreateCmd) Validate() error {
 
 // Run creates a key store.
 func (c *xksCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
-	if err := c.resolveKeys(ctx, std, c.keys()...); err != nil {
+	if err := c.ResolveKeys(ctx, std, c.keys()...); err != nil {
 		return err
 	}
 	out, err := client.CreateKeyStore(ctx, (*admin.CreateKeyStoreRequest)(c.request(c.Name)))
 	if err != nil {
-		return c.outcome(err)
+		return err
 	}
-	return c.storeCredential(std, out)
+	return printStoreCredential(std, &c.Format, out)
 }
 
-// storeCredential prints the credential of a key store.
-func (o *operator) storeCredential(std *cli.Streams, out *admin.KeyStoreCredential) error {
-	if o.JSON {
-		return o.answer(std, out)
+// printStoreCredential prints the credential of a key store.
+func printStoreCredential(std *cli.Streams, format *cli.Format, out *admin.KeyStoreCredential) error {
+	if format.JSON {
+		return format.Answer(std, out)
 	}
 	return std.Table(
 		[]string{"URI path prefix", out.URIPathPrefix}, []string{"Access key id", out.AccessKeyID},
@@ -97,20 +100,22 @@ func (o *operator) storeCredential(std *cli.Streams, out *admin.KeyStoreCredenti
 }
 
 // xksListCmd is "kmsd xks list".
-type xksListCmd struct{ operator }
+type xksListCmd struct{ target.Admin }
+
+func (*xksListCmd) Reach() target.Reach { return target.Cluster }
 
 // Run prints the key stores.
 func (c *xksListCmd) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
 	out, err := client.KeyStores(ctx)
 	if err != nil {
-		return c.outcome(err)
+		return err
 	}
 	if c.JSON {
-		return c.answer(std, out)
+		return c.Answer(std, out)
 	}
 	rows := [][]string{{"NAME", "KEYS", "FOR", "CREDENTIAL", "LAST USED"}}
 	for _, s := range out.KeyStores {
@@ -148,43 +153,47 @@ func rulesOf(s *admin.KeyStore) (out []string) {
 
 // xksSetCmd is "kmsd xks set".
 type xksSetCmd struct {
-	operator
+	target.Admin
 	keyStoreName
 	keyStoreRules
 }
+
+func (*xksSetCmd) Reach() target.Reach { return target.Cluster | target.Changes }
 
 // Validate checks the name.
 func (c *xksSetCmd) Validate() error { return c.check() }
 
 // Run changes the rules of a key store.
 func (c *xksSetCmd) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
-	if err := c.resolveKeys(ctx, std, c.keys()...); err != nil {
+	if err := c.ResolveKeys(ctx, std, c.keys()...); err != nil {
 		return err
 	}
 	if err := client.SetKeyStore(ctx, (*admin.SetKeyStoreRequest)(c.request(c.Name))); err != nil {
-		return c.outcome(err)
+		return err
 	}
-	return c.done(std, &admin.SetKeyStoreResponse{}, "The key store "+c.Name+" was updated.")
+	return c.Done(std, &admin.SetKeyStoreResponse{}, "The key store "+c.Name+" was updated.")
 }
 
 // xksRotateCmd is "kmsd xks rotate".
 type xksRotateCmd struct {
-	operator
+	target.Admin
 	cli.Confirmation
 	keyStoreName
 	Finish bool `help:"Revoke the old credential. This is refused until AWS KMS has used the new one."`
 }
+
+func (*xksRotateCmd) Reach() target.Reach { return target.Cluster | target.Changes }
 
 // Validate checks the name.
 func (c *xksRotateCmd) Validate() error { return c.check() }
 
 // Run creates a new credential or, with --finish, revokes the old one.
 func (c *xksRotateCmd) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
@@ -196,26 +205,28 @@ func (c *xksRotateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	out, err := client.RotateKeyStore(ctx, c.Name, c.Finish)
 	switch {
 	case err != nil:
-		return c.outcome(err)
+		return err
 	case c.Finish:
-		return c.done(std, out, "Only the credential "+out.AccessKeyID+" is valid.")
+		return c.Done(std, out, "Only the credential "+out.AccessKeyID+" is valid.")
 	}
-	return c.storeCredential(std, out)
+	return printStoreCredential(std, &c.Format, out)
 }
 
 // xksDeleteCmd is "kmsd xks delete".
 type xksDeleteCmd struct {
-	operator
+	target.Admin
 	cli.Confirmation
 	keyStoreName
 }
+
+func (*xksDeleteCmd) Reach() target.Reach { return target.Cluster | target.Changes }
 
 // Validate checks the name.
 func (c *xksDeleteCmd) Validate() error { return c.check() }
 
 // Run deletes a key store.
 func (c *xksDeleteCmd) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.client(std)
+	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
@@ -223,7 +234,7 @@ func (c *xksDeleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	if err := client.DeleteKeyStore(ctx, c.Name); err != nil {
-		return c.outcome(err)
+		return err
 	}
-	return c.done(std, &admin.DeleteKeyStoreResponse{}, "The key store "+c.Name+" was deleted.")
+	return c.Done(std, &admin.DeleteKeyStoreResponse{}, "The key store "+c.Name+" was deleted.")
 }

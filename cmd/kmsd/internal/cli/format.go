@@ -1,5 +1,12 @@
 package cli
 
+import (
+	"bytes"
+	"encoding/json"
+
+	"github.com/kmsd/kmsd/wire"
+)
+
 // Format is embedded by the commands that print data.
 type Format struct {
 	JSON bool `help:"Print JSON."`
@@ -27,4 +34,28 @@ func (f *Format) PrintValue(std *Streams, member, value string) error {
 		return std.JSON(map[string]string{member: value})
 	}
 	return std.Printf("%s\n", value)
+}
+
+// Answer prints a response as JSON.
+func (f *Format) Answer(std *Streams, r wire.Response) error {
+	var b bytes.Buffer
+	if err := json.Indent(&b, r.AppendJSON(nil), "", "  "); err != nil {
+		return err
+	}
+	b.WriteByte('\n')
+	_, err := std.Out.Write(b.Bytes())
+	return err
+}
+
+// Done reports success: it prints the response with --json, and the lines otherwise.
+func (f *Format) Done(std *Streams, r wire.Response, lines ...string) error {
+	if f.JSON {
+		return f.Answer(std, r)
+	}
+	for _, line := range lines {
+		if err := std.Printf("%s\n", line); err != nil {
+			return err
+		}
+	}
+	return nil
 }

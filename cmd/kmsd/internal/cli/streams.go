@@ -10,7 +10,6 @@ import (
 	"net"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"strings"
 	"syscall"
 
@@ -67,15 +66,6 @@ func (s *Streams) Exists(path string) bool {
 
 // CanSee reports whether a file exists where the user may see it.
 func (s *Streams) CanSee(path string) bool { return s.lookUp(path) == nil }
-
-// HasNode reports whether a node is set up in a data directory. That the directory exists is not enough:
-// the package also creates it on a workstation, where a user cannot see that it is empty.
-func (s *Streams) HasNode(dataDir string) bool {
-	if s.CanSee(filepath.Join(dataDir, "node.json")) {
-		return true
-	}
-	return s.Exists(dataDir) && s.Exists("/etc/kmsd/kmsd.yaml")
-}
 
 func (s *Streams) lookUp(path string) error {
 	stat := s.stat

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/kms"
@@ -32,7 +33,7 @@ type clusterState struct {
 
 // connect fetches the status of the node at --endpoint, or else of the local one.
 func (e *examination) connect(ctx context.Context) error {
-	client, err := admincmd.NewClient(e.std, e.Config.Data, e.Server, callTimeout)
+	client, err := target.NewClient(e.std, e.Config.Data, e.Server, callTimeout)
 	if err != nil {
 		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
 	}

@@ -36,6 +36,9 @@ type Doctor struct {
 	Config config.Config `embed:""`
 }
 
+// Reach implements target.Command.
+func (*Doctor) Reach() target.Reach { return target.Cluster | target.Unsigned }
+
 // Validate leaves the node's settings to the checks, because a machine may not have any yet.
 func (c *Doctor) Validate() error {
 	proves := len(c.RecoveryIdentity) > 0

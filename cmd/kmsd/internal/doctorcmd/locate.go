@@ -21,7 +21,7 @@ func (c *Doctor) followProfile(ctx context.Context, std *cli.Streams, parsed *ko
 		return nil
 	}
 	hasFlags := slices.ContainsFunc(parsed.Path, func(p *kong.Path) bool { return p.Flag != nil && !slices.Contains(neutralFlags, p.Flag.Name) })
-	hasNode := c.ConfigFile != "" || c.Config.Seal != "" || std.Getenv("KMSD_DATA") != "" || std.HasNode(c.Config.Data)
+	hasNode := c.ConfigFile != "" || c.Config.Seal != "" || std.Getenv("KMSD_DATA") != "" || target.HasNode(std, c.Config.Data)
 	if hasFlags || hasNode {
 		return nil
 	}

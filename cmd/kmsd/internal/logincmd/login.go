@@ -23,6 +23,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
@@ -42,6 +43,9 @@ type Login struct {
 	urls   []string
 	caFile string // the saved copy of the CA, if the profile needs one
 }
+
+// Reach implements target.Command.
+func (*Login) Reach() target.Reach { return target.Account }
 
 var (
 	profileName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^\w[\w.@+-]{0,63}$`) })

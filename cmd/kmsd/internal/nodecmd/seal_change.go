@@ -12,6 +12,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
@@ -34,6 +35,10 @@ type sealChangeCmd struct {
 
 	FromBackup []string `sep:"none" placeholder:"FILE|DIR|URL" help:"Replace the lost seal of a stopped node: take the root key from this backup, or from any in a directory or in s3://BUCKET/PREFIX. The node keeps its own, newer state. Requires --recovery-identity."`
 	backupfile.RecoveryFlags
+}
+
+func (*sealChangeCmd) Reach() target.Reach {
+	return target.Node | target.Changes | target.Unsigned | target.LocatesFiles
 }
 
 // Validate checks the rules that need more than one flag.

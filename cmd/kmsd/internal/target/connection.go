@@ -14,6 +14,9 @@ type Connection struct {
 	Region       string `help:"The Region of keys that are not named by ARN. Default: AWS_REGION or the profile's region, otherwise us-east-1 except on AWS."`
 }
 
+// Reach implements Command.
+func (*Connection) Reach() Reach { return Account }
+
 // ConnectAsMachine returns the KMS client of a command that serves the machine, and must not depend on a person's
 // login. It sends no request.
 func (c *Connection) ConnectAsMachine(ctx context.Context, std *cli.Streams) (*kmsclient.Client, error) {

@@ -16,6 +16,9 @@ type Remote struct {
 	Region       string `help:"The Region of what is not named by ARN. Default: AWS_REGION, the profile's region, or us-east-1."`
 }
 
+// Reach implements Command.
+func (*Remote) Reach() Reach { return Account }
+
 // Connect returns the client. It sends no request.
 func (r *Remote) Connect(ctx context.Context, std *cli.Streams) (*kmsclient.Client, error) {
 	options := r.Options(r.Region)

@@ -1,7 +1,6 @@
-package admincmd
+package target
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"regexp"
@@ -15,38 +14,30 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// bareName matches a key's name or alias.
-var bareName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\w/-]{1,256}$`) })
+// BareName matches a key's name or alias.
+var BareName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\w/-]{1,256}$`) })
 
-// resolveKeys replaces names and aliases in the caller's account and Region with key ARNs. Unlike
+// ResolveKeys replaces names and aliases in the caller's account and Region with key ARNs. Unlike
 // DescribeKey, the inventory is also on the admin socket, and has keys whose policy locks everyone out.
-func (o *operator) resolveKeys(ctx context.Context, std *cli.Streams, names ...*string) error {
+func (a *Admin) ResolveKeys(ctx context.Context, std *cli.Streams, names ...*string) error {
 	for _, name := range names {
 		alias := kmsclient.KeyID(*name)
-		if !bareName().MatchString(alias) || !strings.HasPrefix(alias, "alias/") {
+		if !BareName().MatchString(alias) || !strings.HasPrefix(alias, "alias/") {
 			continue
 		}
-		regional := *o
-		regional.region = o.ownRegion(std)
-		client, err := regional.client(std)
+		region := a.ResolveRegion(std, "")
+		client, err := a.ClientIn(std, region)
 		if err != nil {
 			return err
 		}
 		if *name, err = findAlias(ctx, client, alias); err != nil {
-			return o.outcome(err)
+			return err
 		}
 		if *name == "" {
-			return &cli.ExitError{Code: cli.ExitRefused, Err: fmt.Errorf("you see no %s in %s: name the key by its ARN", alias, regional.region)}
+			return &cli.ExitError{Code: cli.ExitRefused, Err: fmt.Errorf("you see no %s in %s: name the key by its ARN", alias, region)}
 		}
 	}
 	return nil
-}
-
-func (o *operator) ownRegion(std *cli.Streams) string {
-	if client, err := o.resolve(std); err == nil {
-		return client.Region()
-	}
-	return cmp.Or(std.Getenv("AWS_REGION"), kmsclient.DefaultRegion)
 }
 
 func findAlias(ctx context.Context, client *adminclient.Client, alias string) (keyARN string, err error) {

@@ -1,0 +1,78 @@
+package target
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"syscall"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/adminclient"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+)
+
+// An adminCommand embeds Admin, AdminRemote or Local.
+type adminCommand interface {
+	// prepare finds the target, and returns the Admin that calls it, also after an error.
+	prepare(context.Context, *cli.Streams, *kong.Context) (*Admin, error)
+}
+
+// Run runs the selected command. For a command that uses the admin API, it first finds the target, and
+// afterward gives the error of a call its exit code.
+func Run(ctx context.Context, std *cli.Streams, parsed *kong.Context) error {
+	if server, ok := selected(parsed).(interface{ Flags(*cli.Streams) string }); ok {
+		std.Target = server.Flags(std)
+	}
+	command, ok := selected(parsed).(adminCommand)
+	if !ok {
+		return parsed.Run(std)
+	}
+	admin, err := command.prepare(ctx, std, parsed)
+	if err == nil {
+		err = parsed.Run(std)
+	}
+	return admin.explain(err)
+}
+
+func selected(parsed *kong.Context) any { return parsed.Selected().Target.Addr().Interface() }
+
+// explain gives the error of a call its exit code, unless the command has chosen one.
+func (a *Admin) explain(err error) error {
+	_, decided := errors.AsType[*cli.ExitError](err)
+	failure, called := errors.AsType[*adminclient.Error](err)
+	switch {
+	case decided:
+		return err
+	case errors.Is(err, adminclient.ErrNoCredentials) && a.reach.Has(Account):
+		return cli.Usagef("this command needs your credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE")
+	case errors.Is(err, adminclient.ErrNoCredentials):
+		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
+	case !called:
+		return err
+	case failure.Outcome == adminclient.Refused:
+		return &cli.ExitError{Code: cli.ExitRefused, Err: err}
+	case failure.Outcome == adminclient.Unknown:
+		return &cli.ExitError{Code: cli.ExitUnknown, Err: err}
+	}
+	isStopped := errors.Is(failure, fs.ErrNotExist) || errors.Is(failure, syscall.ECONNREFUSED)
+	if isStopped && !a.HasEndpoint() {
+		return a.explainNoServer(err)
+	}
+	return err
+}
+
+func (a *Admin) explainNoServer(err error) error {
+	if a.socketOnly {
+		return fmt.Errorf("no server is running in %s: start it, or specify its data directory with --data: %w", a.Data, err)
+	}
+	if a.ignored != "" {
+		err = fmt.Errorf("%w\nCommands that change the cluster or name a local node ignore the endpoint from %s", err, a.ignored)
+	}
+	if a.loginUnused {
+		err = fmt.Errorf("%w\nFor the cluster that you logged in to, pass --profile %s", err, kmsclient.LoginProfile)
+	}
+	return fmt.Errorf("no server is running in %s: specify its data directory with --data, or a remote node with --endpoint: %w", a.Data, err)
+}
