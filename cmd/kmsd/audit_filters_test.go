@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/auditcmd"
 )
 
 var eventName = regexp.MustCompile(`"eventName":"(\w+)"`)
@@ -99,7 +99,7 @@ func TestSearchByOutcome(t *testing.T) {
 		})
 
 		var table strings.Builder
-		printer := admincmd.RecordPrinter{Out: &table, Table: true}
+		printer := auditcmd.RecordPrinter{Out: &table, Table: true}
 		if err := printer.Page(strings.Split(s.line(0, "", "audit search --secret seed").out, "\n")); err != nil {
 			t.Fatal(err)
 		}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/auditcmd"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -82,7 +82,7 @@ func TestAuditTableShowsAliases(t *testing.T) {
 		}
 		for _, aliases := range []map[string]string{page.Aliases, recorded} {
 			var table strings.Builder
-			err := (&admincmd.RecordPrinter{Out: &table, Table: true, Aliases: aliases}).Page(page.Records)
+			err := (&auditcmd.RecordPrinter{Out: &table, Table: true, Aliases: aliases}).Page(page.Records)
 			if rows := strings.Split(table.String(), "\n"); err != nil || !strings.HasSuffix(rows[1], "alias/shop") || !strings.Contains(rows[2], " key/") {
 				t.Errorf("got %v:\n%s", err, &table)
 			}

@@ -18,7 +18,7 @@ import (
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/auditcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/test/testtext"
@@ -138,7 +138,7 @@ func TestTextOfAccountsStaysText(t *testing.T) {
 		wantText(t, "backup verify", runCLI(t, "backup", "verify", after, "--list", "--recovery-identity", identity).out)
 		wantValue(t, "backup verify --json", runCLI(t, "backup", "verify", after, "--list", "--json", "--recovery-identity", identity).out, hostile)
 		var records bytes.Buffer
-		terminal := admincmd.RecordPrinter{Out: cli.NewStreams(cli.Process{Stdout: &records}).Out}
+		terminal := auditcmd.RecordPrinter{Out: cli.NewStreams(cli.Process{Stdout: &records}).Out}
 		if err := terminal.Page(strings.Split(runCLI(t, "audit", "search", "--data", n.data).out, "\n")); err != nil {
 			t.Fatal(err)
 		}
@@ -213,7 +213,7 @@ func TestTextOfRecordsStaysText(t *testing.T) {
 		t.Errorf("a pipe got %+v, want %s", got, record)
 	}
 	var table, lines bytes.Buffer
-	for _, p := range []admincmd.RecordPrinter{{Out: cli.NewStreams(cli.Process{Stdout: &table}).Out, Table: true}, {Out: cli.NewStreams(cli.Process{Stdout: &lines}).Out}} {
+	for _, p := range []auditcmd.RecordPrinter{{Out: cli.NewStreams(cli.Process{Stdout: &table}).Out, Table: true}, {Out: cli.NewStreams(cli.Process{Stdout: &lines}).Out}} {
 		if err := p.Page([]string{strings.TrimSpace(record)}); err != nil {
 			t.Fatal(err)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/appcmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/auditcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/doctorcmd"
@@ -80,7 +81,7 @@ type commandTree struct {
 	Unseal           admincmd.Unseal           `cmd:"" help:"Submit one share to a node that is waiting to be unsealed (seal shamir:…). The share is read from the terminal or from standard input." example:"kmsd unseal"`
 	CA               admincmd.CA               `cmd:"" name:"ca" help:"Print the API CA certificate, for use as AWS_CA_BUNDLE." example:"kmsd ca >kmsd-ca.pem"`
 	Config           configCmd                 `cmd:"" help:"Check a node's configuration, or read and change the cluster settings."`
-	Audit            admincmd.Audit            `cmd:"" help:"Search and verify the audit log."`
+	Audit            auditcmd.Audit            `cmd:"" help:"Search and verify the audit log."`
 	Explain          admincmd.Explain          `cmd:"" help:"Explain why a request is allowed or denied, and show the deciding or the nearest statement. The exit code is 0 in both cases." example:"kmsd explain ann Decrypt orders"`
 	Policy           admincmd.Policy           `cmd:"" help:"Check policies."`
 	Encrypt          clientcmd.Encrypt         `cmd:"" help:"Encrypt a file of any size under a KMS key, in the AWS Encryption SDK's format." example:"kmsd encrypt --key alias/app --context app=billing -o report.enc report.pdf"`

@@ -16,6 +16,7 @@ import (
 
 	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/auditcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
@@ -254,7 +255,7 @@ var printers = []struct {
 	{"kmsd config check", config.Config{}, nil},
 	{"kmsd audit search", json.RawMessage{}, nil}, // records, as the log has them
 	{"kmsd audit tail", json.RawMessage{}, nil},
-	{"kmsd audit verify", admincmd.AuditVerifyResult{}, nil},
+	{"kmsd audit verify", auditcmd.AuditVerifyResult{}, nil},
 }
 
 // detailAlways marks JSON fields that are present whenever their parent is.

@@ -2,6 +2,7 @@ package adminclient
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
 
@@ -61,4 +62,16 @@ func (c *Client) PurgeAccount(ctx context.Context, accountID string) error {
 // RevokeSessions invalidates the temporary credentials of all accounts.
 func (c *Client) RevokeSessions(ctx context.Context) error {
 	return c.do(ctx, call{method: http.MethodPost, path: "/v1/session-revocations", changes: true}, nil)
+}
+
+// OperatorAccount asks the node for the operator account.
+func (c *Client) OperatorAccount(ctx context.Context) (string, error) {
+	s, err := c.Status(ctx)
+	if err == nil && s.OperatorAccount == "" {
+		err = errors.New("the node does not know the operator account yet")
+	}
+	if err != nil {
+		return "", err
+	}
+	return s.OperatorAccount, nil
 }

@@ -27,20 +27,20 @@ type Key struct {
 // keyListCmd is "kmsd key list".
 type keyListCmd struct {
 	target.Admin
-	Search      string   `arg:"" optional:"" help:"Only keys with this text in their ID, an alias or the description, in any case."`
-	Region      string   `env:"AWS_REGION,AWS_DEFAULT_REGION" default:"us-east-1" help:"The Region of the keys. The profile's region replaces the default."`
-	State       []string `placeholder:"STATE" help:"Only keys in one of these states, such as Enabled or PendingDeletion."`
-	Spec        []string `aliases:"type" placeholder:"SPEC" help:"Only keys of one of these types or key specs, such as aes, rsa or ECC_NIST_P256."`
-	Usage       []string `placeholder:"USAGE" help:"Only keys with one of these key usages, such as encrypt or sign."`
-	Origin      []string `placeholder:"ORIGIN" help:"Only keys with one of these origins, such as imported."`
-	Manager     string   `placeholder:"CUSTOMER|AWS" help:"Only customer managed keys, or only AWS managed keys."`
-	MultiRegion *bool    `help:"Only multi-Region keys. With =false, only the others."`
-	Rotation    *bool    `help:"Only keys with automatic rotation. With =false, only the others."`
-	UnusedSince timeArg  `placeholder:"TIME" help:"Only keys with no cryptographic use since this time, such as 90d or 2026-12-01."`
-	Tag         []string `placeholder:"KEY[=VALUE]" sep:"none" help:"Only keys with this tag. Repeat the flag to require several."`
-	Sort        string   `default:"keyId" enum:"keyId,alias,description,state,keySpec,keyUsage,origin,created,lastUsed,nextRotation,deletionDate,tags" help:"The column to sort by: ${enum}. On a terminal, the default is alias."`
-	Descending  bool     `help:"Sort in descending order."`
-	Limit       int      `default:"0" placeholder:"N" help:"Maximum number of keys to show; 0 shows all."`
+	Search      string      `arg:"" optional:"" help:"Only keys with this text in their ID, an alias or the description, in any case."`
+	Region      string      `env:"AWS_REGION,AWS_DEFAULT_REGION" default:"us-east-1" help:"The Region of the keys. The profile's region replaces the default."`
+	State       []string    `placeholder:"STATE" help:"Only keys in one of these states, such as Enabled or PendingDeletion."`
+	Spec        []string    `aliases:"type" placeholder:"SPEC" help:"Only keys of one of these types or key specs, such as aes, rsa or ECC_NIST_P256."`
+	Usage       []string    `placeholder:"USAGE" help:"Only keys with one of these key usages, such as encrypt or sign."`
+	Origin      []string    `placeholder:"ORIGIN" help:"Only keys with one of these origins, such as imported."`
+	Manager     string      `placeholder:"CUSTOMER|AWS" help:"Only customer managed keys, or only AWS managed keys."`
+	MultiRegion *bool       `help:"Only multi-Region keys. With =false, only the others."`
+	Rotation    *bool       `help:"Only keys with automatic rotation. With =false, only the others."`
+	UnusedSince cli.TimeArg `placeholder:"TIME" help:"Only keys with no cryptographic use since this time, such as 90d or 2026-12-01."`
+	Tag         []string    `placeholder:"KEY[=VALUE]" sep:"none" help:"Only keys with this tag. Repeat the flag to require several."`
+	Sort        string      `default:"keyId" enum:"keyId,alias,description,state,keySpec,keyUsage,origin,created,lastUsed,nextRotation,deletionDate,tags" help:"The column to sort by: ${enum}. On a terminal, the default is alias."`
+	Descending  bool        `help:"Sort in descending order."`
+	Limit       int         `default:"0" placeholder:"N" help:"Maximum number of keys to show; 0 shows all."`
 }
 
 func (*keyListCmd) Reach() target.Reach { return target.Account }
@@ -96,7 +96,7 @@ func (c *keyListCmd) request() *admin.ListKeyInventoryRequest {
 		in.KeyManager = new(strings.ToUpper(c.Manager))
 	}
 	if c.UnusedSince != "" {
-		since, _ := c.UnusedSince.seconds(time.Now(), false) // Validate has checked it
+		since, _ := c.UnusedSince.Seconds(time.Now(), false) // Validate has checked it
 		in.UnusedSince = &since
 	}
 	return in

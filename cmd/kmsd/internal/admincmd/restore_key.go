@@ -24,7 +24,7 @@ import (
 func (c *Restore) restoreKey(ctx context.Context, std *cli.Streams, o *opener) error {
 	wanted := string(c.Key)
 	if alias := kmsclient.KeyID(wanted); alias != wanted && target.BareName().MatchString(alias) {
-		account, err := operatorAccount(ctx, o.client)
+		account, err := o.client.OperatorAccount(ctx)
 		if err != nil {
 			return err
 		}

@@ -3,7 +3,6 @@ package admincmd
 import (
 	"context"
 	"encoding/pem"
-	"errors"
 	"io"
 	"strings"
 
@@ -32,23 +31,11 @@ func (c *rootResetCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	account, err := operatorAccount(ctx, client)
+	account, err := client.OperatorAccount(ctx)
 	if err != nil {
 		return err
 	}
 	return resetRoot(ctx, std, &c.Format, client, &c.Confirmation, account)
-}
-
-// operatorAccount asks the node for the operator account.
-func operatorAccount(ctx context.Context, client *adminclient.Client) (string, error) {
-	s, err := client.Status(ctx)
-	if err == nil && s.OperatorAccount == "" {
-		err = errors.New("the node does not know the operator account yet")
-	}
-	if err != nil {
-		return "", err
-	}
-	return s.OperatorAccount, nil
 }
 
 // CA is "kmsd ca".

@@ -72,7 +72,7 @@ func (c *Usage) Run(ctx context.Context, std *cli.Streams) error {
 	case c.JSON:
 		return c.Answer(std, &all)
 	case c.CSV:
-		return reportMissing(std.Err, "Not counted", all.Missing)
+		return ReportMissing(std.Err, "Not counted", all.Missing)
 	}
 	if !c.Keys {
 		all.Usage = sums(all.Usage)
@@ -92,7 +92,7 @@ func (c *Usage) Run(ctx context.Context, std *cli.Streams) error {
 	if err := std.Table(rows...); err != nil {
 		return err
 	}
-	return reportMissing(std.Out, "Not counted", all.Missing)
+	return ReportMissing(std.Out, "Not counted", all.Missing)
 }
 
 // sums adds up the usage of each account.
@@ -141,8 +141,8 @@ func usageRow(u *admin.Usage, decimals int, secrets bool) []string {
 	return row
 }
 
-// reportMissing prints a line, prefixed with label, for each range of missing records.
-func reportMissing(w io.Writer, label string, missing []admin.MissingRecords) error {
+// ReportMissing prints a line, prefixed with label, for each range of missing records.
+func ReportMissing(w io.Writer, label string, missing []admin.MissingRecords) error {
 	for _, m := range missing {
 		if err := safetext.Fprintf(w, "%s: %s\n", label, describeMissing(&m)); err != nil {
 			return err

@@ -1,4 +1,4 @@
-package admincmd
+package auditcmd
 
 import (
 	"cmp"
@@ -14,6 +14,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
@@ -45,11 +46,11 @@ type auditFilter struct {
 // auditSearchCmd is "kmsd audit search".
 type auditSearchCmd struct {
 	auditFilter
-	Since       timeArg `placeholder:"TIME" help:"Only records from this time on: today, yesterday, a relative time such as -2h or -3d, 2026-12-01, or \"2026-12-01 15:04\". Times are in the local time zone."`
-	Until       timeArg `placeholder:"TIME" help:"Only records up to this time, in the same formats as --since. A date includes the whole day."`
-	Limit       int     `default:"100" placeholder:"N" help:"Maximum number of records to show; 0 shows all."`
-	AllAccounts bool    `help:"Fail if you may not see all accounts. Default: show your own then."`
-	ValuesRead  bool    `help:"List the secrets and parameters that the --user, --subject or --email read in your account, and whether they have changed since."`
+	Since       cli.TimeArg `placeholder:"TIME" help:"Only records from this time on: today, yesterday, a relative time such as -2h or -3d, 2026-12-01, or \"2026-12-01 15:04\". Times are in the local time zone."`
+	Until       cli.TimeArg `placeholder:"TIME" help:"Only records up to this time, in the same formats as --since. A date includes the whole day."`
+	Limit       int         `default:"100" placeholder:"N" help:"Maximum number of records to show; 0 shows all."`
+	AllAccounts bool        `help:"Fail if you may not see all accounts. Default: show your own then."`
+	ValuesRead  bool        `help:"List the secrets and parameters that the --user, --subject or --email read in your account, and whether they have changed since."`
 	target.Admin
 	AuditDir string `env:"KMSD_AUDIT_DIR" placeholder:"DIR" help:"The directory to read if neither <dir> nor --endpoint is given. Default: the audit subdirectory of --data."`
 
@@ -123,10 +124,10 @@ func (c *auditSearchCmd) Run(ctx context.Context, std *cli.Streams) error {
 	in := c.request()
 	var err error
 	now := time.Now()
-	if in.Since, err = c.Since.bound(now, false); err != nil {
+	if in.Since, err = bound(c.Since, now, false); err != nil {
 		return &cli.ExitError{Code: cli.ExitUsage, Err: fmt.Errorf("--since: %w", err)}
 	}
-	if in.Until, err = c.Until.bound(now, true); err != nil {
+	if in.Until, err = bound(c.Until, now, true); err != nil {
 		return &cli.ExitError{Code: cli.ExitUsage, Err: fmt.Errorf("--until: %w", err)}
 	}
 	if err := c.chooseScope(ctx, std); err != nil {
@@ -222,8 +223,8 @@ func (c *auditSearchCmd) pages(ctx context.Context, std *cli.Streams, in *admin.
 }
 
 // bound returns the time in the format of a request, or nil if it is not set.
-func (m timeArg) bound(now time.Time, end bool) (*int64, error) {
-	seconds, err := m.seconds(now, end)
+func bound(m cli.TimeArg, now time.Time, end bool) (*int64, error) {
+	seconds, err := m.Seconds(now, end)
 	if err != nil || m == "" {
 		return nil, err
 	}
@@ -289,7 +290,7 @@ func (c *auditSearchCmd) print(std *cli.Streams, next pager) (printed int, err e
 			return printed, err
 		}
 	}
-	return printed, reportMissing(std.Err, "Not searched", missing)
+	return printed, admincmd.ReportMissing(std.Err, "Not searched", missing)
 }
 
 // Run prints the latest records, and then follows new ones.

@@ -1,4 +1,4 @@
-package admincmd
+package auditcmd
 
 import (
 	"bytes"
@@ -89,13 +89,13 @@ func TestTimeArguments(t *testing.T) {
 		{"2026-01-31 15:04:05", false, "2026-01-31 15:04:05"},
 		{"2026-01-31T15:04:05Z", false, "2026-01-31 16:04:05"},
 	} {
-		got, err := timeArg(c.text).seconds(now, c.end)
+		got, err := cli.TimeArg(c.text).Seconds(now, c.end)
 		if text := time.Unix(got, 0).In(zone).Format(time.DateTime); err != nil || text != c.want {
 			t.Errorf("%s: got %s, %v, want %s", c.text, text, err, c.want)
 		}
 	}
 	for _, wrong := range []string{"-", "-x", "--2h", "-1", "2026-13-01", "tomorrow"} {
-		if _, err := timeArg(wrong).seconds(now, false); err == nil {
+		if _, err := cli.TimeArg(wrong).Seconds(now, false); err == nil {
 			t.Errorf("%q is taken for a time", wrong)
 		}
 	}

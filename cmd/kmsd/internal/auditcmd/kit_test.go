@@ -1,4 +1,4 @@
-package admincmd
+package auditcmd
 
 type writerFunc func([]byte)
 

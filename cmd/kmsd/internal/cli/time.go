@@ -1,4 +1,4 @@
-package admincmd
+package cli
 
 import (
 	"fmt"
@@ -7,35 +7,33 @@ import (
 	"time"
 
 	"github.com/alecthomas/kong"
-
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 )
 
-// A timeArg is a time as typed on the command line: yesterday, -2h, 2026-12-01.
-type timeArg string
+// A TimeArg is a time as typed on the command line: yesterday, -2h, 2026-12-01.
+type TimeArg string
 
 // ago matches a relative time such as -2h, which kong would parse as a flag.
 var ago = regexp.MustCompile(`^-\d`)
 
 // Decode implements kong.MapperValue.
-func (m *timeArg) Decode(ctx *kong.DecodeContext) error {
+func (m *TimeArg) Decode(ctx *kong.DecodeContext) error {
 	if text, ok := ctx.Scan.Peek().Value.(string); ok && ago.MatchString(text) {
 		ctx.Scan.Pop()
-		*m = timeArg(text)
+		*m = TimeArg(text)
 		return nil
 	}
 	return ctx.Scan.PopValueInto("time", m)
 }
 
 // Validate is called by kong, which adds the flag's name to the error.
-func (m timeArg) Validate() error {
-	_, err := m.seconds(time.Now(), false)
+func (m TimeArg) Validate() error {
+	_, err := m.Seconds(time.Now(), false)
 	return err
 }
 
-// seconds returns the Unix time, or 0 if m is empty. If end is set, a date means the last second of
+// Seconds returns the Unix time, or 0 if m is empty. If end is set, a date means the last second of
 // that day.
-func (m timeArg) seconds(now time.Time, end bool) (int64, error) {
+func (m TimeArg) Seconds(now time.Time, end bool) (int64, error) {
 	text := string(m)
 	day := func(year int, month time.Month, day int) int64 {
 		if end {
@@ -54,7 +52,7 @@ func (m timeArg) seconds(now time.Time, end bool) (int64, error) {
 		return day(now.Year(), now.Month(), now.Day()-1), nil
 	}
 	before := strings.TrimPrefix(text, "-")
-	if days, ok := cli.ParseDays(before); ok {
+	if days, ok := ParseDays(before); ok {
 		return now.AddDate(0, 0, -days).Unix(), nil
 	}
 	if d, err := time.ParseDuration(before); err == nil && d >= 0 {
