@@ -17,6 +17,7 @@ import (
 	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/auditcmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
@@ -235,13 +236,13 @@ var printers = []struct {
 	{"kmsd init", nodecmd.InitResult{}, nil},
 	{"kmsd join", nodecmd.JoinResult{}, nil},
 	{"kmsd backup create", backup.Header{}, nil},
-	{"kmsd backup compare", admincmd.CompareResult{}, nil},
+	{"kmsd backup compare", backupcmd.CompareResult{}, nil},
 	{"kmsd backup verify", backupfile.Contents{}, nil},
 	{"kmsd recover", nodecmd.RecoverResult{}, nil},
-	{"kmsd restore", admincmd.RestoreResourceResult{}, nil},
+	{"kmsd restore", backupcmd.RestoreResourceResult{}, nil},
 	{"kmsd restore", "RestoreKey", nil},
-	{"kmsd restore", admincmd.RestoreMissingResult{}, nil},
-	{"kmsd restore", admincmd.RestoreResult{}, nil}, // without --key
+	{"kmsd restore", backupcmd.RestoreMissingResult{}, nil},
+	{"kmsd restore", backupcmd.RestoreResult{}, nil}, // without --key
 	{"kmsd seal change", nodecmd.SealChangeResult{}, nil},
 	{"kmsd unseal", admin.UnsealResponse{}, nil},
 	{"kmsd inspect", clientcmd.InspectResult{}, nil},
