@@ -20,6 +20,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/doctorcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/earlygc"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/keycmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/kmipcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/logincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/migratecmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
@@ -65,7 +66,7 @@ type commandTree struct {
 	User             appcmd.User                `cmd:"" help:"Give people access, and end it when they leave."`
 	Team             appcmd.Team                `cmd:"" help:"Give teams of people access to keys, secrets and parameters."`
 	XKS              admincmd.XKS               `cmd:"" name:"xks" help:"Manage the external key stores (XKS) through which AWS KMS uses keys of this cluster."`
-	KMIP             admincmd.KMIP              `cmd:"" name:"kmip" help:"Manage the clients and objects of the KMIP listener, from which databases, storage systems and hypervisors get their keys."`
+	KMIP             kmipcmd.KMIP               `cmd:"" name:"kmip" help:"Manage the clients and objects of the KMIP listener, from which databases, storage systems and hypervisors get their keys."`
 	Usage            admincmd.Usage             `cmd:"" help:"Show each account's usage and cost for a month, in key-months and requests as on the AWS KMS price list." example:"kmsd usage --month 2026-12"`
 	Backup           backupcmd.Backup           `cmd:"" help:"Create, verify and compare backups of the whole cluster."`
 	Restore          backupcmd.Restore          `cmd:"" help:"Roll the running cluster back to a backup, after listing the changes and saving an undo file. With --key, restore only a key's lost material or one deleted key, which comes back disabled, with a key policy that names only its account. With --resource, restore only one secret, parameter or KMIP object. With --missing, add all keys and values that the cluster lacks, and remove nothing." example:"kmsd restore kmsd.backup --key arn:aws:kms:us-east-1:123456789012:key/1234abcd-12ab-34cd-56ef-1234567890ab --recovery-identity recovery.txt"`

@@ -1,4 +1,4 @@
-package admincmd
+package kmipcmd
 
 import (
 	_ "embed"
@@ -12,7 +12,7 @@ import (
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
-//go:embed kmip_products.txt
+//go:embed products.txt
 var kmipProducts string
 
 // kmipSettings are the values in a product's settings.
