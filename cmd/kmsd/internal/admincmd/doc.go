@@ -1,6 +1,6 @@
-// Package admincmd implements the operator's commands. Most of them call the admin API of a running
-// node, through its socket or an endpoint; others read audit logs, backups or policies from files.
+// Package admincmd implements the operator's commands on members, accounts, settings and the cluster's
+// own keys. They call the admin API of a running node, through its socket or an endpoint.
 //
-// Trust: a node or a file that an attacker controls can make a command print false information,
+// Trust: a node that an attacker controls can make a command print false information,
 // but not control the terminal, because output passes through cli.Streams.
 package admincmd

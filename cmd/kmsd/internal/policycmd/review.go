@@ -1,4 +1,4 @@
-package admincmd
+package policycmd
 
 import (
 	"cmp"
