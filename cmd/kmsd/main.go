@@ -52,7 +52,7 @@ type commandTree struct {
 	RemovePeer       admincmd.RemovePeer        `cmd:"" help:"Permanently remove a dead member from the cluster." example:"kmsd remove-peer MEMBER-ID --endpoint https://kms.example.com"`
 	RootCredential   admincmd.RootCredential    `cmd:"" help:"Replace the operator account's root credential."`
 	Account          admincmd.Account           `cmd:"" help:"Create, list and close accounts, and replace their root credentials."`
-	Key              keyCmd                     `cmd:"" help:"Create, list, rotate, disable and delete keys."`
+	Key              keycmd.Commands            `cmd:"" help:"Create, list, rotate, disable and delete keys."`
 	Secret           valuecmd.Secret            `cmd:"" help:"Store, read and roll back secrets."`
 	Parameter        valuecmd.Parameter         `cmd:"" help:"Store and read parameters."`
 	Run              valuecmd.Run               `cmd:"" help:"Start a program with secrets as variables or as files in memory. Nothing starts if a value is missing or empty." example:"kmsd run --secret shop/env -- ./server"`

@@ -1,4 +1,4 @@
-package admincmd
+package keycmd
 
 import (
 	"context"
@@ -14,15 +14,6 @@ import (
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/wire/admin"
 )
-
-// Key groups the commands on an account's keys.
-type Key struct {
-	List           keyListCmd           `cmd:"" help:"List the keys of your own account, which can be any account, with their aliases, state, type, last use, next rotation, deletion date and tags. A terminal gets the main columns, and those that you search or sort by. Each column and filter needs the permission of the KMS operation that returns it." example:"kmsd key list --endpoint https://kms.example.com --state Enabled --unused-since 90d --sort lastUsed"`
-	MoveValues     keyMoveValuesCmd     `cmd:"" help:"Move all versions of your own account's secrets, parameters and KMIP objects from a key to another key, or to its current material. It uses your own permissions, is safe to repeat, and fails if any value remains." example:"kmsd key move-values alias/old --to alias/new --endpoint https://kms.example.com"`
-	RotateManaged  keyRotateManagedCmd  `cmd:"" help:"As an operator, give AWS managed keys such as alias/aws/secretsmanager new material now, in all Regions. Their old ciphertexts stay readable." example:"kmsd key rotate-managed --endpoint https://kms.example.com"`
-	ResetAgreement keyResetAgreementCmd `cmd:"" help:"As the root user of a key's account, allow the operators to run kmsd key reset-policy on it once, within three days." example:"kmsd key reset-agreement arn:aws:kms:us-east-1:222233334444:key/1234abcd-12ab-34cd-56ef-1234567890ab --endpoint https://kms.example.com"`
-	ResetPolicy    keyResetPolicyCmd    `cmd:"" help:"As an operator, give a customer managed key the default policy. The root user of its account must first run kmsd key reset-agreement." example:"kmsd key reset-policy arn:aws:kms:us-east-1:222233334444:key/1234abcd-12ab-34cd-56ef-1234567890ab --endpoint https://kms.example.com"`
-}
 
 // keyListCmd is "kmsd key list".
 type keyListCmd struct {

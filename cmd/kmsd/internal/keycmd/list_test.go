@@ -1,4 +1,4 @@
-package admincmd
+package keycmd
 
 import (
 	"strings"
