@@ -149,9 +149,9 @@ func (s *sources) target(ctx context.Context) Target {
 	for _, service := range services {
 		switch url, from := s.endpoint(ctx, service.id); {
 		case url == "":
-		case t.Endpoints == nil && (service.name == "kms" || s.NoAWS && service.storesValues && !belongsToAWS(url)):
+		case len(t.Endpoints) == 0 && (service.name == "kms" || s.NoAWS && service.storesValues && !belongsToAWS(url)):
 			t.Endpoints, t.EndpointsFrom = s.withOtherNodes(url), from // a node serves all services
-		case t.Endpoints == nil || url != t.Endpoints[0]:
+		case len(t.Endpoints) == 0 || url != t.Endpoints[0]:
 			t.Services = append(t.Services, ServiceEndpoint{service.name, url, from})
 		}
 	}
