@@ -83,14 +83,17 @@ func hasArgument(parsed *kong.Context) bool {
 // AfterApply decides where to search. A directory on the command line takes precedence over the
 // environment and the configuration file.
 func (c *auditSearchCmd) AfterApply(parsed *kong.Context) error {
-	hasDir := hasArgument(parsed)
-	hasEndpoint := slices.ContainsFunc(parsed.Path, func(p *kong.Path) bool { return p.Flag != nil && p.Flag.Name == "endpoint" })
-	switch {
-	case hasDir && hasEndpoint && c.HasEndpoint():
+	typed := func(name string) bool {
+		return slices.ContainsFunc(parsed.Path, func(p *kong.Path) bool { return p.Flag != nil && p.Flag.Name == name && !p.Resolved })
+	}
+	hasDir := hasArgument(parsed) || (typed("audit-dir") && c.AuditDir != "")
+	if hasDir && typed("endpoint") && c.HasEndpoint() {
 		return errors.New("specify a directory or --endpoint, not both")
-	case hasDir:
+	}
+	if hasDir {
 		c.Endpoint = nil
-	default:
+	}
+	if !hasArgument(parsed) {
 		c.Dir = cmp.Or(c.AuditDir, filepath.Join(c.Data, "audit"))
 	}
 	return nil

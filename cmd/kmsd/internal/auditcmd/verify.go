@@ -34,15 +34,25 @@ type auditVerifyCmd struct {
 	Members   bool     `help:"Ask the node about the copies on other members, and fail if a record that any of them has was changed or truncated. The log is treated as the node's own, unless the directory is named after a member ID."`
 	target.Admin
 	AuditDir string `env:"KMSD_AUDIT_DIR" placeholder:"DIR" help:"The directory to read if <dir> is not given. Default: the audit subdirectory of --data."`
+
+	hasDir bool // <dir> was given
 }
 
-func (*auditVerifyCmd) Reach() target.Reach {
-	return target.Cluster | target.Unsigned | target.StaysLocal
+func (c *auditVerifyCmd) Reach() target.Reach {
+	reach := target.Cluster | target.Unsigned | target.StaysLocal
+	if !c.hasDir {
+		reach |= target.LocatesFiles
+	}
+	if !c.Members {
+		reach |= target.Offline
+	}
+	return reach
 }
 
 // AfterApply finds the directory as "kmsd audit search" does.
 func (c *auditVerifyCmd) AfterApply(parsed *kong.Context) error {
-	if !hasArgument(parsed) {
+	c.hasDir = hasArgument(parsed)
+	if !c.hasDir {
 		c.Dir = cmp.Or(c.AuditDir, filepath.Join(c.Data, "audit"))
 	}
 	return nil

@@ -53,7 +53,7 @@ func (c *Doctor) Validate() error {
 
 // Run runs the checks and prints their findings.
 func (c *Doctor) Run(ctx context.Context, std *cli.Streams, parsed *kong.Context) error {
-	if err := c.followProfile(ctx, std, parsed); err != nil {
+	if err := c.locate(ctx, std, parsed); err != nil {
 		return err
 	}
 	c.Config.SetEnvironment(settings.Environment(std))

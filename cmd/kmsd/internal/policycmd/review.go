@@ -26,7 +26,12 @@ type policyReviewCmd struct {
 	backupfile.RecoveryFlags
 }
 
-func (*policyReviewCmd) Reach() target.Reach { return target.Account | target.Unsigned }
+func (c *policyReviewCmd) Reach() target.Reach {
+	if c.Backup != "" {
+		return target.Account | target.Unsigned | target.Offline
+	}
+	return target.Account | target.Unsigned
+}
 
 // Validate checks the flags against each other.
 func (c *policyReviewCmd) Validate() error {

@@ -30,6 +30,8 @@ type Admin struct {
 	// useLogin is as in kmsclient.Options.
 	useLogin bool
 	resolved *kmsclient.Client
+	// dataNode is the result of DataNode.
+	dataNode string
 	// ignored names the source of an AWS endpoint that the command does not use.
 	ignored string
 	// loginUnused is set if --profile would direct the command at the cluster of the user's login.

@@ -33,14 +33,34 @@ func flagsOf(parsed *kong.Context) flagSet {
 	return s
 }
 
-func (a *Admin) prepare(_ context.Context, std *cli.Streams, parsed *kong.Context) (*Admin, error) {
+func (a *Admin) prepare(ctx context.Context, std *cli.Streams, parsed *kong.Context) (*Admin, error) {
 	a.reach = selected(parsed).(Command).Reach()
 	a.flags = flagsOf(parsed)
-	note, err := a.locate(std)
-	if note != "" {
-		return a, safetext.Fprintf(std.Err, "kmsd: %s\n", note)
+	if err := a.refuseUnusedEndpoint(); err != nil {
+		return a, err
 	}
-	return a, err
+	note, err := a.settleData(ctx, std)
+	if note == "" && err == nil {
+		note, err = a.locate(std)
+	}
+	if err == nil {
+		err = a.refuseUnusedProfile(ctx, std)
+	}
+	if err != nil {
+		return a, err
+	}
+	return a, printNote(std, note)
+}
+
+func printNote(std *cli.Streams, note string) error {
+	if note == "" {
+		return nil
+	}
+	return safetext.Fprintf(std.Err, "kmsd: %s\n", note)
+}
+
+func localNote(dataDir, endpointFrom string) string {
+	return "using the local node in " + dataDir + ", not the endpoint from " + endpointFrom + "; --endpoint selects another node"
 }
 
 // locate decides between the admin socket and the endpoint of the AWS configuration or the login. If it has
@@ -69,7 +89,7 @@ func (a *Admin) locate(std *cli.Streams) (note string, err error) {
 			return "using your login at " + a.Endpoint[0] + "; --data selects the local node", nil
 		}
 	case HasNode(std, a.Data):
-		return "using the local node in " + a.Data + ", not the endpoint from " + configured.EndpointsFrom + "; --endpoint selects another node", nil
+		return localNote(a.Data, configured.EndpointsFrom), nil
 	default:
 		a.ignored = configured.EndpointsFrom
 	}

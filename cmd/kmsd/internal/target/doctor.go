@@ -1,0 +1,42 @@
+package target
+
+import (
+	"context"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
+)
+
+// SettleData is for kmsd doctor, whose --data is one of a node's settings. It treats that flag and the
+// endpoint as an admin command that only reads does.
+func (s *Server) SettleData(ctx context.Context, std *cli.Streams, parsed *kong.Context, dataDir string) error {
+	a := Admin{Data: dataDir, Server: *s, reach: Cluster, flags: flagsOf(parsed)}
+	note, err := a.settleData(ctx, std)
+	if err != nil {
+		return err
+	}
+	s.Endpoint = a.Endpoint
+	return printNote(std, note)
+}
+
+// FollowProfile sets the endpoint of kmsd doctor to that of the selected profile, if it has one.
+func (s *Server) FollowProfile(ctx context.Context, std *cli.Streams) error {
+	client, err := Resolve(ctx, std, s.Options(""))
+	if err != nil && s.Profile != "" {
+		return err
+	} else if err != nil {
+		return nil // the machine's checks need no AWS configuration
+	}
+	configured := client.Target()
+	switch {
+	case client.UsesProfileEndpoint():
+		s.Endpoint = configured.Endpoints
+		return safetext.Fprintf(std.Err, "kmsd: checking the cluster of profile %s; for this machine, run: kmsd doctor --endpoint=\n", configured.Profile)
+	case configured.Login == kmsclient.LoginUnused:
+		return safetext.Fprintf(std.Err, "kmsd: checking this machine; for the cluster that you logged in to, run: kmsd doctor --profile %s\n", kmsclient.LoginProfile)
+	}
+	return nil
+}
