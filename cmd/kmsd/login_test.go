@@ -53,7 +53,7 @@ func TestLogin(t *testing.T) {
 		}
 
 		const from = ` +\(profile kmsd\)\n`
-		n.want(cli.ExitOK, `Endpoint +`+url+from+`Principal +\S+:root`+from+`Region +ap-south-1`+from+`CA +\S+kmsd-ca-kmsd.pem`+from, "", "whoami", "--profile", "kmsd")
+		n.want(cli.ExitOK, `Endpoint +`+url+from+`Principal +\S+:root`+from+`Region +ap-south-1`+from+`CA +\S+kmsd-ca-kmsd.pem`+from+`Admin reads +`+url+from+`Admin changes +\S+admin.sock +\(default\)\n`, "", "whoami", "--profile", "kmsd")
 		n.want(cli.ExitOK, `(?s)ID .*`, "", "members", "--profile", "kmsd")
 		n.env["AWS_PROFILE"] = "kmsd"
 		if err := n.api().Call(t.Context(), "kms:CreateKey", nil, nil); err != nil {

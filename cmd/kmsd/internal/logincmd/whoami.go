@@ -22,6 +22,15 @@ type setting struct {
 	From  string `json:"from"`
 }
 
+// adminRows show the targets of the commands that may prefer the local node.
+var adminRows = []struct {
+	label, name string
+	reach       target.Reach
+}{
+	{"Admin reads", "adminReads", target.Cluster | target.Unsigned},
+	{"Admin changes", "adminChanges", target.Cluster | target.Changes},
+}
+
 // Run prints the settings even if the cluster cannot be asked, because they usually show why.
 func (c *Whoami) Run(ctx context.Context, std *cli.Streams) error {
 	client, err := c.Connect(ctx, std)
@@ -42,6 +51,13 @@ func (c *Whoami) Run(ctx context.Context, std *cli.Streams) error {
 	add("Principal", "principal", caller.Arn, "unknown", t.CredentialsFrom)
 	add("Region", "region", t.Region, "", t.RegionFrom)
 	add("CA", "caBundle", t.CABundle, "the system's", t.CABundleFrom)
+	for _, row := range adminRows {
+		address, from, err := c.DescribeAdmin(std, row.reach)
+		if err != nil {
+			return err
+		}
+		add(row.label, row.name, address, "", from)
+	}
 	if c.JSON {
 		return errors.Join(err, std.JSON(settings))
 	}
