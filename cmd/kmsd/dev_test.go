@@ -29,7 +29,7 @@ func TestDevServesOperators(t *testing.T) {
 				t.Errorf("kmsd %s: code %d, %s", command.args, code, out)
 			}
 		}
-		for _, args := range [][]string{{"leave", "--yes"}, {"remove-peer", c.Nodes[0].Cluster().Status().NodeID, "--yes"}} {
+		for _, args := range [][]string{{"leave", c.Nodes[1].Cluster().Status().NodeID, "--yes"}, {"remove-peer", c.Nodes[0].Cluster().Status().NodeID, "--yes"}} {
 			if code, out := ask(args...); code != cli.ExitRefused || !strings.Contains(out, "cannot leave the cluster or be removed") {
 				t.Errorf("kmsd %s: code %d, %s", args, code, out)
 			}

@@ -238,7 +238,7 @@ var serverCommands = map[string][]commandRow{
 		{line: "root-credential reset --yes", before: renewRootKey, result: keyIsRevoked},
 	},
 	"members": {
-		{line: "leave --yes", before: addRunningMember, result: memberIsGone, noFailover: saysOneNode},
+		{line: "leave $MEMBER --yes", before: addRunningMember, result: memberIsGone, noFailover: saysOneNode},
 		{line: "remove-peer $MEMBER --yes", before: addDeadMember, result: memberIsGone},
 		{line: "audit verify --members $DATA/audit", before: addAuditCopy},
 	},

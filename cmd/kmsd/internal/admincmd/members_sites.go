@@ -1,13 +1,11 @@
 package admincmd
 
 import (
-	"context"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/kmsd/kmsd/cluster"
-	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -41,25 +39,20 @@ func describeCritical(sites []string) string {
 	return "losing site " + safetext.Line(strings.Join(sites, " or ")) + " would end the quorum"
 }
 
-// removalWarnings returns lines about the consequences of removing a member. The removal itself
-// reports a cluster that does not answer.
-func removalWarnings(ctx context.Context, client *adminclient.Client, id string) (text string) {
-	list, err := client.Members(ctx)
-	if err != nil {
-		return ""
-	}
-	if fork := doctor.ForkWarning(list.Members, id); fork != "" {
+// removalWarnings returns lines about the consequences of removing a member.
+func removalWarnings(members []admin.Member, id string) (text string) {
+	if fork := doctor.ForkWarning(members, id); fork != "" {
 		text += "Warning: " + safetext.Line(fork) + ".\nIf the comparison has printed this command, continue.\n"
 	}
 	var rest []cluster.MemberStatus
-	for _, m := range list.Members {
+	for _, m := range members {
 		if m.MemberID != id {
 			rest = append(rest, cluster.MemberStatus{Role: m.Role, Site: m.Site, Healthy: m.Healthy})
 		} else if !m.StaleUntil.IsZero() {
 			text += "Warning: if this member is still running, it may serve stale reads until " + m.StaleUntil.Format(time.RFC3339) + ".\n"
 		}
 	}
-	if critical := cluster.CriticalSites(rest); len(critical) > 0 && len(Sites(list.Members)) > 1 {
+	if critical := cluster.CriticalSites(rest); len(critical) > 0 && len(Sites(members)) > 1 {
 		text += "Warning: without this member, " + describeCritical(critical) + ".\n"
 	}
 	return text
