@@ -28,7 +28,7 @@ const (
 )
 
 // An agedLog is a synthetic log with the files and record numbers of many days. Only its recent records
-// exist. An older file has its first record, in a copy also its last, and the oldest file a whole block.
+// exist. An older file has its first record, in a copy also its last two, and the oldest file a whole block.
 type agedLog struct {
 	dir       string
 	isCopy    bool
@@ -120,7 +120,7 @@ func (l *agedLog) writeOld(first uint64, compressor *gzip.Writer) error {
 		headEnd = blockLines
 	}
 	if l.isCopy {
-		return l.write(first, ".zst", append(l.blocks(first, headEnd, blockLines), l.blocks(last, last+1, 1)...))
+		return l.write(first, ".zst", append(l.blocks(first, headEnd, blockLines), l.blocks(last-1, last+1, 2)...))
 	}
 	var content bytes.Buffer
 	compressor.Reset(&content)

@@ -12,10 +12,13 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
+// replayDays covers the 35 days that a replay reads.
+const replayDays = 40
+
 // measureReplay makes the call of kmsd key policy --set, for a policy that denies one of a key's callers.
 func measureReplay(ctx context.Context, t *trial) (workload, result string, err error) {
 	callers := t.scaled(200)
-	n, err := t.newAgedNode(ctx, t.scaled(400), callers)
+	n, err := t.newAgedNode(ctx, replayDays, callers)
 	if err != nil {
 		return "", "", err
 	}
