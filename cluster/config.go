@@ -99,6 +99,7 @@ type hooks struct {
 	goodbye         time.Duration // instead of goodbyeTimeout
 	replay          uint64        // instead of maxReplayEntries
 	purge           purgeHooks
+	logLimit        uint64 // instead of minLogLimit
 	// fsm wraps the state machine.
 	fsm func(raft.BatchingFSM) raft.BatchingFSM
 	// snapshot replaces the file of a snapshot that is being written.
@@ -174,6 +175,9 @@ func (h *hooks) setDefaults() {
 	if h.replay == 0 {
 		h.replay = maxReplayEntries
 	}
+	if h.logLimit == 0 {
+		h.logLimit = minLogLimit
+	}
 	if h.versions.newest == 0 {
 		h.versions = buildVersions
 	}
@@ -203,7 +207,7 @@ const (
 	raftCommit        = 50 * time.Millisecond // Raft tells followers of a commit up to twice this late; see raft_commits.go
 	raftBatch         = 256                   // entries
 	raftSnapInterval  = 60 * time.Second
-	raftSnapThreshold = 8192  // entries
+	raftSnapThreshold = 8192  // entries; raft_limit.go also counts bytes
 	raftTrailing      = 16384 // entries; more are kept while a snapshot is sent (package snapstore)
 	raftCache         = 1024  // entries
 )

@@ -54,8 +54,8 @@ type purger struct {
 	loggedReason string        // the last logged reason for postponing
 }
 
-// purgeLoop purges the disk whenever necessary. It starts once the node has caught up with a
-// leader.
+// purgeLoop purges the disk whenever necessary, and limits the size of the log. It starts once the
+// node has caught up with a leader.
 func (n *Node) purgeLoop() {
 	select {
 	case <-n.caughtUp:
@@ -65,6 +65,9 @@ func (n *Node) purgeLoop() {
 	p := newPurger(n)
 	tick := time.NewTicker(n.cfg.hooks.purge.poll)
 	defer tick.Stop()
+	limiter := newLogLimiter(p)
+	limitTick := time.NewTicker(n.raft.ReloadableConfig().SnapshotInterval)
+	defer limitTick.Stop()
 	for {
 		if err := p.check(n.ctx); err != nil && n.ctx.Err() == nil && !n.closing.Load() {
 			p.failed(err)
@@ -72,6 +75,8 @@ func (n *Node) purgeLoop() {
 		select {
 		case <-tick.C:
 		case <-n.erasures:
+		case <-limitTick.C:
+			limiter.run(n.ctx)
 		case <-n.ctx.Done():
 			return
 		}
@@ -218,6 +223,12 @@ func (p *purger) blockedBy(index uint64) error {
 	if lagging := n.lagging(index); lagging != "" && p.age() < n.cfg.hooks.purge.lagTimeout {
 		return fmt.Errorf("member %s still needs log entries that would be deleted", lagging)
 	}
+	return p.checkSpace()
+}
+
+// checkSpace returns an error if rewriting the files would leave the disk low on space.
+func (p *purger) checkSpace() error {
+	n := p.n
 	need, err := n.purgeSpace()
 	if err != nil {
 		return fmt.Errorf("measuring the files: %w", err)

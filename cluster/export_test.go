@@ -71,6 +71,12 @@ func (c *Config) SetPurge(look, every time.Duration) {
 	c.hooks.purge.poll, c.hooks.purge.every = look, every
 }
 
+// SetLogLimit sets the log's limit for a small state, and how often it is checked.
+func (c *Config) SetLogLimit(bytes uint64, every time.Duration) {
+	c.hooks.logLimit = bytes
+	c.SetTune(func(r *raft.Config) { r.SnapshotInterval = every })
+}
+
 // SetPurgeRetry sets how long a node waits after an attempt that failed.
 func (c *Config) SetPurgeRetry(d time.Duration) { c.hooks.purge.retry = d }
 

@@ -18,9 +18,8 @@ const damagedRetry = time.Minute
 
 // A retainingLog retains the entries after the oldest snapshot, even if Raft would delete them.
 //
-// The cost in disk space is one more snapshot interval of entries: 8,192 entries or two minutes of
-// writes, whichever is more. At 100 writes per second of 1 KiB each this is free, since Raft
-// retains 16,384 entries anyway. At 1,000 writes per second it is about 120 MB.
+// This costs disk space only under heavy writes, because the limits in entries and in bytes
+// (raft_limit.go) otherwise retain more than one interval between snapshots anyway.
 type retainingLog struct {
 	*raftstore.WatchedLog
 	n *Node

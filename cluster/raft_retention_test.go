@@ -4,6 +4,7 @@ import (
 	"io"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -112,11 +113,12 @@ func TestCompactionKeepsEntriesAfterTransfer(t *testing.T) {
 // The compaction of earlier releases could leave a gap before the snapshots.
 func TestLogWithGapStarts(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		c := newCluster(t, 3, all(stableLeader, purgeImmediately))
+		c := newCluster(t, 3, func(_ int, cfg *cluster.Config) { cfg.SetPurge(time.Second, time.Second) })
 		c.ready()
 		c.stop(2)
+		c.ready()
 		_, behind := c.logBounds(0)
-		c.appendBarriers(2*cluster.CompactBatch + 100)
+		c.appendBarriers(cluster.CompactBatch + 100)
 		var ids []string
 		for i := range 2 {
 			ids = append(ids, c.snapshot(i, 1)...)

@@ -4,5 +4,5 @@ package cluster
 
 // 32-bit platforms are rejected at compile time rather than later, when the log has grown. bbolt
 // maps the whole Raft log file into memory, which is limited to 2 GiB on those platforms, and the
-// log can hold 24,576 entries of up to 256 KiB each.
+// log of a large state exceeds that (raft_limit.go).
 const _ = kmsd_needs_a_64_bit_machine_as_ARCHITECTURE_md_explains

@@ -160,7 +160,7 @@ func (b *boltStore) StoreLogs(logs []*raft.Log) error {
 		stored := make([]*raft.Log, len(logs))
 		for i, log := range logs {
 			stored[i] = withTrailer(*log)
-			b.contents.addEntry(log.Index, stored[i].Extensions)
+			b.contents.addEntry(log.Index, stored[i].Extensions, len(log.Data))
 		}
 		return b.store.StoreLogs(stored)
 	})
@@ -171,6 +171,16 @@ func (b *boltStore) DeleteRange(first, last uint64) error {
 		b.contents.removeEntries(first, last)
 		return b.store.DeleteRange(first, last)
 	})
+}
+
+func (b *boltStore) beyond(limit uint64) uint64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	last, err := b.LastIndex()
+	if err != nil {
+		return 0
+	}
+	return b.contents.beyond(last, limit)
 }
 
 // Set appends the digest to the variables of an election, which has no time for more transactions.

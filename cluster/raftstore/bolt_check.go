@@ -18,7 +18,7 @@ func checkFile(path string) (*contents, error) {
 		return nil, err
 	}
 	defer f.Close()
-	c := &contents{txid: 1, vars: map[string][]byte{}, entries: map[uint64]uint32{}} // as bbolt initializes a file
+	c := &contents{txid: 1, vars: map[string][]byte{}, entries: map[uint64]entrySummary{}} // as bbolt initializes a file
 	info, err := f.Stat()
 	if err != nil || info.Size() == 0 {
 		return c, err
@@ -38,7 +38,7 @@ func (c *contents) visit(path []string, key, value []byte) error {
 	isIn := func(bucket string) bool { return len(path) == 1 && value != nil && path[0] == bucket }
 	switch {
 	case isIn(bucketLogs) && len(key) == 8:
-		c.addEntry(bigEndian.Uint64(key), value)
+		c.addEntry(bigEndian.Uint64(key), value, len(value))
 	case isIn(bucketVars):
 		c.addVariable(string(key), value)
 	case isIn(bucketFile) && len(value) == 8:

@@ -56,28 +56,46 @@ func stripTrailer(log *raft.Log) bool {
 type contents struct {
 	txid     uint64 // of the last transaction
 	vars     map[string][]byte
-	entries  map[uint64]uint32 // checksums, by index
+	entries  map[uint64]entrySummary // by index
 	entrySum uint32
 	fileID   []byte
 	stored   [][]byte // the digests that the file had when it was checked
 }
 
+// An entrySummary is the checksum of an entry, and its approximate size in bytes.
+type entrySummary struct{ sum, size uint32 }
+
 // addEntry takes the encoded entry, or a part with its trailer. Only the trailer counts if there is one,
 // so that damage to an entry that is no longer needed does not condemn the whole file.
-func (c *contents) addEntry(index uint64, encoded []byte) {
+func (c *contents) addEntry(index uint64, encoded []byte, size int) {
 	if at := bytes.LastIndex(encoded, []byte(sumMark)); at >= 4 {
 		encoded = encoded[at-4 : at]
 	}
 	sum := checksum(bigEndian.AppendUint64(nil, index), encoded)
-	c.entrySum += sum - c.entries[index]
-	c.entries[index] = sum
+	c.entrySum += sum - c.entries[index].sum
+	c.entries[index] = entrySummary{sum, uint32(size)}
 }
 
 func (c *contents) removeEntries(first, last uint64) {
-	for index, sum := range c.entries {
+	for index, entry := range c.entries {
 		if first <= index && index <= last {
-			c.entrySum -= sum
+			c.entrySum -= entry.sum
 			delete(c.entries, index)
+		}
+	}
+}
+
+// beyond returns the highest index from which the entries up to last exceed limit bytes, or 0. A gap
+// ends the search.
+func (c *contents) beyond(last, limit uint64) uint64 {
+	for index, size := last, uint64(0); ; index-- {
+		entry, ok := c.entries[index]
+		if !ok {
+			return 0
+		}
+		size += uint64(entry.size)
+		if size > limit {
+			return index
 		}
 	}
 }

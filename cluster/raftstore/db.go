@@ -246,6 +246,16 @@ func (s *DB) Used() (bytes uint64, err error) {
 	return bytes, err
 }
 
+// Beyond returns the newest index that lies before the last limit bytes of the log, or 0 if there is none.
+// It reads no entry, and does not count the few in the journal.
+func (s *DB) Beyond(limit uint64) (index uint64) {
+	_ = s.use(func(b *boltStore) error { // every other operation reports the error
+		index = b.beyond(limit)
+		return nil
+	})
+	return index
+}
+
 // HasVars reports whether Raft has ever used the file.
 func (s *DB) HasVars() bool {
 	s.mu.RLock()
