@@ -260,3 +260,15 @@ func (m *Machine) BreakAliasIndex(alias *Alias) {
 	entry := aliasIndexEntries(alias)[0]
 	m.state.indexes[entry.index].at(m.state.ownerSlot(entry)).recs = nil
 }
+
+// GrantsVisited returns how many grants FindGrant reads for a query, and whether it finds one.
+func (v *View) GrantsVisited(region, keyID, grantee string, q *GrantQuery) (visited int, found bool) {
+	o, _ := v.root.owned(grantsByGrantee, region, keyID, grantee)
+	g := newGrantSearch(q, func(from string, visit func(string, record) bool) {
+		o.tree.Ascend(from, func(key string, rec record) bool {
+			visited++
+			return visit(key, rec)
+		})
+	}).find()
+	return visited, g != nil
+}

@@ -345,7 +345,7 @@ func TestGrantsThatCannotBe(t *testing.T) {
 
 // meets is an independent implementation of matching a grant against a query.
 func meets(g fsm.Grant, q *fsm.GrantQuery) bool {
-	if q.Operations&^g.Operations != 0 || g.SourceARN != "" && g.SourceARN != q.Source {
+	if q.Operations&^g.Operations != 0 || g.SourceARN != "" && g.SourceARN != q.Source && !q.AnySource {
 		return false
 	}
 	asked := map[string]string{}
@@ -395,7 +395,7 @@ func TestFindGrant(t *testing.T) {
 		}
 		for range 60 {
 			q := &fsm.GrantQuery{Operations: kms.GrantOperations(1 + rng.IntN(7)), Source: sources[rng.IntN(3)],
-				Context: randomPairs(rng), Whole: rng.IntN(2) == 0, AnyContext: rng.IntN(4) == 0}
+				Context: randomPairs(rng), Whole: rng.IntN(2) == 0, AnyContext: rng.IntN(4) == 0, AnySource: rng.IntN(8) == 0}
 			got, ok := d.View().FindGrant(region, keyID(1), grantee, q)
 			if want := slices.ContainsFunc(all, func(g fsm.Grant) bool { return meets(g, q) }); ok != want || ok && !meets(*got, q) {
 				t.Fatalf("%+v: found %+v, want one %t of\n%+v", q, got, want, all)
@@ -407,6 +407,74 @@ func TestFindGrant(t *testing.T) {
 	}
 	if found < 1000 || found > 8500 {
 		t.Errorf("%d of 9000 queries found a grant: the test tests little", found)
+	}
+}
+
+// With many grants of the same operations, the search skips by their keys. Few of them match, so a wrong
+// skip would miss one.
+func TestFindGrantAmongSimilarOnes(t *testing.T) {
+	t.Parallel()
+	rng := rand.New(rand.NewPCG(8, 8))
+	context := func(size int) (out []fsm.ContextPair) {
+		for _, name := range rng.Perm(6)[:size] {
+			out = append(out, pairs(fmt.Sprint("name", name), fmt.Sprint(rng.IntN(4)))...)
+		}
+		fsm.SortContext(out)
+		return out
+	}
+	sources := []string{"", "arn:aws:s3:::one", "arn:aws:s3:::two"}
+	found := 0
+	for range 30 {
+		all := make([]fsm.Grant, 200)
+		for i := range all {
+			all[i] = grant(i, 1)
+			all[i].SourceARN, all[i].Context = sources[rng.IntN(3)], context(2+rng.IntN(3))
+			all[i].Constraint = []fsm.GrantConstraint{fsm.ContextEquals, fsm.ContextSubset}[rng.IntN(2)]
+			all[i].Issuer = []string{account, "444455556666"}[rng.IntN(2)]
+		}
+		d := started(t, nil)
+		d.BulkGrants(len(all), func(i int) fsm.Grant { return all[i] })
+		for range 100 {
+			q := &fsm.GrantQuery{Operations: kms.GrantDecrypt, Source: sources[rng.IntN(3)], Context: context(2 + rng.IntN(5)),
+				Whole: rng.IntN(2) == 0, AnySource: rng.IntN(8) == 0, Issuer: []string{"", account}[rng.IntN(2)]}
+			allows := func(g fsm.Grant) bool { return meets(g, q) && (q.Issuer == "" || g.Issuer == q.Issuer) }
+			got, ok := d.View().FindGrant(region, keyID(1), grantee, q)
+			if want := slices.ContainsFunc(all, allows); ok != want || ok && !allows(*got) {
+				t.Fatalf("%+v: found %+v, want one: %t", q, got, want)
+			}
+			if ok {
+				found++
+			}
+		}
+	}
+	if found < 500 || found > 2500 {
+		t.Errorf("%d of 3000 queries found a grant: the test tests little", found)
+	}
+}
+
+func TestFindGrantReadsFewGrants(t *testing.T) {
+	t.Parallel()
+	const grants = 5000
+	for name, context := range map[string]func(n string) []fsm.ContextPair{
+		"one shared pair":   func(n string) []fsm.ContextPair { return pairs("cluster", "prod", "volume", n) },
+		"many shared pairs": func(n string) []fsm.ContextPair { return pairs("a", "1", "b", "2", "c", "3", "d", "4", "volume", n) },
+		"every pair shared": func(n string) []fsm.ContextPair { return pairs("table", n[:2], "tenant", n[2:]) },
+		"unique names":      func(n string) []fsm.ContextPair { return pairs("cluster", "prod", "volume"+n, "yes") },
+		"ten sets of names": func(n string) []fsm.ContextPair { return pairs("cluster", "prod", "kind"+n[3:], n) },
+	} {
+		d := started(t, nil)
+		d.BulkGrants(grants, func(i int) fsm.Grant {
+			g := grant(i, 1)
+			g.Constraint, g.Context = fsm.ContextSubset, context(fmt.Sprintf("%04d", i))
+			return g
+		})
+		for i := 0; i < 2*grants; i += 97 {
+			q := &fsm.GrantQuery{Operations: kms.GrantDecrypt, Context: context(fmt.Sprintf("%04d", i)), Whole: true}
+			visited, found := d.View().GrantsVisited(region, keyID(1), grantee, q)
+			if most := 50 * len(q.Context); found != (i < grants) || visited > most {
+				t.Fatalf("%s, context %d: read %d grants, want at most %d; found: %t", name, i, visited, most, found)
+			}
+		}
 	}
 }
 
@@ -460,6 +528,16 @@ func BenchmarkFindGrant(b *testing.B) {
 				return g
 			}, fsm.GrantQuery{Operations: kms.GrantDecrypt}, true},
 			{"many kinds and pairs", manyKinds, fsm.GrantQuery{Operations: kms.GrantDecrypt, Context: manyPairs(2000), Whole: true}, false},
+			{"a shared pair", func(i int) fsm.Grant {
+				g := grant(i, 1)
+				g.Constraint, g.Context = fsm.ContextSubset, pairs("cluster", "prod", "volume", fmt.Sprint(i))
+				return g
+			}, fsm.GrantQuery{Operations: kms.GrantDecrypt, Context: pairs("cluster", "prod", "volume", fmt.Sprint(n-1)), Whole: true}, true},
+			{"nothing to skip", func(i int) fsm.Grant {
+				g := grant(i, 1)
+				g.Constraint, g.Context = fsm.ContextSubset, pairs(fmt.Sprintf("%04d", i%1000), "", fmt.Sprint(1000+i/1000), "", "x", fmt.Sprint(i))
+				return g
+			}, fsm.GrantQuery{Operations: kms.GrantDecrypt, Context: manyPairs(2000), Whole: true}, false},
 			{"other operations", func(i int) fsm.Grant { return grant(i, 1) }, fsm.GrantQuery{Operations: kms.GrantEncrypt, Whole: true}, false},
 		} {
 			b.Run(fmt.Sprintf("%s/%d", row.name, n), func(b *testing.B) {

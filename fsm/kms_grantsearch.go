@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 	"slices"
@@ -21,7 +22,7 @@ type GrantQuery struct {
 	Whole   bool
 	// AnyContext is set if constraints on the encryption context do not apply.
 	AnyContext bool
-	// AnySource is set, in addition to AnyContext, if source ARN constraints do not apply.
+	// AnySource is set if source ARN constraints do not apply.
 	AnySource bool
 	// Issuer is the account that must have created the grant; empty for any account.
 	Issuer string
@@ -49,14 +50,22 @@ func (g *Grant) matches(q *GrantQuery) bool {
 
 // The grants of one grantee on a key are sorted by their operations, then by the source ARN that
 // they require, then by their constraint on the encryption context. A search can therefore skip all
-// grants with the same operations at once, and visit only the key prefixes under which a matching
-// grant can be. It costs about as much with 50,000 grants as with one. Grants share a prefix only
-// if their constraints share one pair and differ in others, or if they differ in their issuer.
+// grants with the same operations at once, and all whose constraints begin with the same pairs and
+// require one that the call lacks. It costs about as much with 50,000 grants as with one, unless they
+// differ only in their issuer.
 //
-// A GranteeKey is operations (4 bytes, big-endian) ‖ hash of the source ‖ hash of the context
-// ‖ ID.
+// A GranteeKey is operations (4 bytes, big-endian) ‖ hash of the source ‖ requirements ‖ endOfContext
+// ‖ ID. The requirements are sorted, and each is the byte required ‖ a hash: of a pair for a subset
+// constraint, and of the whole context for an exact one.
+const (
+	endOfContext = "\x00"
+	required     = "\x01"
+	// afterRequired sorts after every requirement.
+	afterRequired   = "\x02"
+	requirementSize = len(required) + len(shortHash{})
+)
 
-// shortHash is the first 8 bytes of the hash of a source ARN or a constraint, or zero for none.
+// shortHash is the first 8 bytes of the hash of a source ARN or a requirement, or zero for none.
 // Grants are still compared in full, so a collision only costs time.
 type shortHash [8]byte
 
@@ -80,7 +89,31 @@ func sourceHash(arn string) shortHash {
 	return hashOf("source", arn)
 }
 
-func pairHash(p ContextPair) shortHash { return hashOf("pair", p.Name, p.Value) }
+// A requirement is a part of a GranteeKey. It is an array, so that a search allocates none.
+type requirement [requirementSize]byte
+
+func requirementOf(hash shortHash) (r requirement) {
+	copy(r[:], required)
+	copy(r[len(required):], hash[:])
+	return r
+}
+
+func (r requirement) compare(other requirement) int { return bytes.Compare(r[:], other[:]) }
+
+// requirementsOf returns the sorted requirements for each of the pairs, and for the whole context.
+func requirementsOf(pairs []ContextPair, each, whole bool) []requirement {
+	list := make([]requirement, 0, len(pairs)+1)
+	if each {
+		for _, p := range pairs {
+			list = append(list, requirementOf(hashOf("pair", p.Name, p.Value)))
+		}
+	}
+	if whole {
+		list = append(list, requirementOf(wholeContextHash(pairs)))
+	}
+	slices.SortFunc(list, requirement.compare)
+	return list
+}
 
 func wholeContextHash(pairs []ContextPair) shortHash {
 	parts := make([]string, 0, 2*len(pairs))
@@ -90,87 +123,67 @@ func wholeContextHash(pairs []ContextPair) shortHash {
 	return hashOf("whole", parts...)
 }
 
-// contextHash returns the hash of a grant's constraint. For a subset constraint, it is the hash of
-// one of its pairs, which every matching call must have.
-func (g *Grant) contextHash() (m shortHash) {
-	switch g.Constraint {
-	case ContextEquals:
-		return wholeContextHash(g.Context)
-	case ContextSubset:
-		for i, p := range g.Context {
-			if of := pairHash(p); i == 0 || string(of[:]) < string(m[:]) {
-				m = of
-			}
-		}
-	}
-	return m
-}
-
-// GranteeKey returns the grant's sort key among the grants of its grantee on the key.
+// GranteeKey returns the grant's sort key among the grants of its grantee on the key. Paging markers
+// contain it or depend on its order, so they must change whenever it does.
 func (g *Grant) GranteeKey() string {
-	source, context := sourceHash(g.SourceARN), g.contextHash()
-	return granteePrefix(g.Operations, source[:], context[:]) + g.ID
+	source := sourceHash(g.SourceARN)
+	key := []byte(granteePrefix(g.Operations, source[:]))
+	for _, r := range requirementsOf(g.Context, g.Constraint == ContextSubset, g.Constraint == ContextEquals) {
+		key = append(key, r[:]...)
+	}
+	return string(key) + endOfContext + g.ID
 }
 
-func granteePrefix(ops kms.GrantOperations, hashes ...[]byte) string {
-	b := binary.BigEndian.AppendUint32(make([]byte, 0, 4+2*len(shortHash{})), uint32(ops))
-	for _, m := range hashes {
-		b = append(b, m...)
-	}
-	return string(b)
-}
-
-// hashes returns the context hashes that a matching grant can have.
-func (q *GrantQuery) hashes() []shortHash {
-	hashes := append(make([]shortHash, 0, 2+len(q.Context)), shortHash{})
-	if q.Whole {
-		hashes = append(hashes, wholeContextHash(q.Context))
-	}
-	for _, p := range q.Context {
-		hashes = append(hashes, pairHash(p))
-	}
-	return hashes
+func granteePrefix(ops kms.GrantOperations, source []byte) string {
+	b := binary.BigEndian.AppendUint32(make([]byte, 0, 4+len(shortHash{})), uint32(ops))
+	return string(append(b, source...))
 }
 
 // FindGrant returns a grant of the grantee on the key that meets the query. If several do,
-// every node returns the same one. The grant is added to the read set.
+// every node of a release returns the same one. The grant is added to the read set.
 func (v *View) FindGrant(region, keyID, grantee string, q *GrantQuery) (*Grant, bool) {
 	o, mod := v.root.owned(grantsByGrantee, region, keyID, grantee)
 	v.raiseMaxIndex(mod)
 	if o == nil {
 		return nil, false
 	}
-	g := o.findGrant(q)
+	g := newGrantSearch(q, o.tree.Ascend).find()
 	if g == nil {
 		return nil, false
 	}
 	return v.Grant(g.Region, g.KeyID, g.ID)
 }
 
-// maxLinearScan is how many grants with unsuitable operations a search reads one by one before it
-// skips to the next set of operations.
+// maxLinearScan is how many unsuitable grants a search reads one by one before it seeks past them.
 const maxLinearScan = 8
 
-// findGrant scans the grants in order. If more grants have the same operations than there are
-// possible prefixes of a matching grant, it looks up those prefixes instead. The cost is therefore
-// never the number of grants, or of operation sets, multiplied by the number of context pairs.
-func (o *ordered) findGrant(q *GrantQuery) *Grant {
-	hashes := []shortHash{{}}
+// A grantSearch looks for a grant that meets a query, among those of one grantee.
+type grantSearch struct {
+	q      *GrantQuery
+	met    []requirement // those that the query meets, sorted
+	ascend func(from string, visit func(key string, rec record) bool)
+}
+
+func newGrantSearch(q *GrantQuery, ascend func(string, func(string, record) bool)) grantSearch {
+	s := grantSearch{q: q, ascend: ascend}
 	if !q.AnyContext {
-		hashes = q.hashes()
+		s.met = requirementsOf(q.Context, true, q.Whole)
 	}
-	sources := []shortHash{{}, sourceHash(q.Source)}
-	if q.Source == "" {
-		sources = sources[:1]
-	}
+	return s
+}
+
+// find scans the grants in order. If many have the same operations, it searches those by their keys
+// instead. No step returns to an earlier grant, so the cost is never the number of grants, or of
+// operation sets, multiplied by the number of context pairs.
+func (s grantSearch) find() *Grant {
 	var from kms.GrantOperations
 	for {
-		g, many := o.findFrom(from, len(sources)*len(hashes), q)
+		g, many := s.findFrom(from)
 		if g != nil || many == 0 {
 			return g
 		}
-		if many.Has(q.Operations) {
-			if g := o.findWith(many, sources, hashes, q); g != nil {
+		if many.Has(s.q.Operations) {
+			if g := s.findWith(many); g != nil {
 				return g
 			}
 		}
@@ -178,20 +191,20 @@ func (o *ordered) findGrant(q *GrantQuery) *Grant {
 	}
 }
 
-// findFrom scans the grants, starting at a set of operations, until one meets the query. If more
-// than most grants have the same operations, it stops and returns those operations.
-func (o *ordered) findFrom(from kms.GrantOperations, most int, q *GrantQuery) (found *Grant, many kms.GrantOperations) {
+// findFrom scans the grants, starting at a set of operations, until one meets the query. If so
+// many have the same operations that seeking costs less, it stops and returns those operations.
+func (s grantSearch) findFrom(from kms.GrantOperations) (found *Grant, many kms.GrantOperations) {
 	ops, seen := kms.GrantOperations(0), 0
-	o.tree.Ascend(granteePrefix(from), func(_ string, rec record) bool {
+	s.ascend(granteePrefix(from, nil), func(_ string, rec record) bool {
 		g := rec.(*Grant)
 		if g.Operations != ops {
 			ops, seen = g.Operations, 0
 		}
 		seen++
 		switch {
-		case seen > most, seen > maxLinearScan && !ops.Has(q.Operations):
+		case seen > maxLinearScan && (seen > len(s.met) || !ops.Has(s.q.Operations)):
 			many = ops
-		case g.matches(q):
+		case g.matches(s.q):
 			found = g
 		}
 		return found == nil && many == 0
@@ -200,35 +213,62 @@ func (o *ordered) findFrom(from kms.GrantOperations, most int, q *GrantQuery) (f
 }
 
 // findWith searches the grants that have exactly the operations ops.
-func (o *ordered) findWith(ops kms.GrantOperations, sources, hashes []shortHash, q *GrantQuery) *Grant {
-	if q.AnySource {
-		return o.findAt(granteePrefix(ops), q)
+func (s grantSearch) findWith(ops kms.GrantOperations) *Grant {
+	if s.q.AnySource {
+		return s.findAt(granteePrefix(ops, nil))
 	}
-	for _, source := range sources {
-		if q.AnyContext {
-			if g := o.findAt(granteePrefix(ops, source[:]), q); g != nil {
-				return g
-			}
-			continue
-		}
-		for _, m := range hashes {
-			if g := o.findAt(granteePrefix(ops, source[:], m[:]), q); g != nil {
-				return g
-			}
-		}
+	none := sourceHash("")
+	g := s.findAt(granteePrefix(ops, none[:]))
+	if g != nil || s.q.Source == "" {
+		return g
 	}
-	return nil
+	source := sourceHash(s.q.Source)
+	return s.findAt(granteePrefix(ops, source[:]))
 }
 
-func (o *ordered) findAt(prefix string, q *GrantQuery) (found *Grant) {
-	o.tree.Ascend(prefix, func(key string, rec record) bool {
+// findAt searches the grants whose keys have a prefix. Unless the query accepts any source, their
+// requirements must follow it. It steps over a few unsuitable grants, because that costs less than a seek.
+func (s grantSearch) findAt(prefix string) (found *Grant) {
+	next, stepped := prefix, 0
+	visit := func(key string, rec record) bool {
 		if !strings.HasPrefix(key, prefix) {
 			return false
 		}
-		if g := rec.(*Grant); g.matches(q) {
+		if key < next {
+			stepped++
+			return stepped <= maxLinearScan
+		}
+		stepped = 0
+		if g := rec.(*Grant); g.matches(s.q) {
 			found = g
+		} else if !s.q.AnyContext && !s.q.AnySource {
+			next = s.skip(key, len(prefix))
 		}
 		return found == nil
-	})
-	return found
+	}
+	for {
+		stepped = 0
+		s.ascend(next, visit)
+		if stepped <= maxLinearScan {
+			return found
+		}
+	}
+}
+
+// skip finds the first requirement in a key, from an offset on, that the query does not meet. It returns
+// the lowest later key whose requirements it may meet, or "" if it meets all of this key's.
+func (s grantSearch) skip(key string, at int) string {
+	for ; strings.HasPrefix(key[at:], required); at += requirementSize {
+		var r requirement
+		copy(r[:], key[at:])
+		i, isMet := slices.BinarySearchFunc(s.met, r, requirement.compare)
+		switch {
+		case isMet:
+		case i < len(s.met):
+			return key[:at] + string(s.met[i][:])
+		default:
+			return key[:at] + afterRequired
+		}
+	}
+	return ""
 }

@@ -17,10 +17,10 @@ import (
 //	accounts/<ID>/role/<name>
 //	services/<name>
 //	sessions/<role ID>:<name> or sessions/<ARN of a federated user>
-//	grants/<ID>
+//	grants/-<ID>
 //	stores/<name>
 //	named/<number>
-//	grantees/<grant ID>
+//	grantees/-<grant ID>
 //
 // Only confined questions have the last two, which replace other accounts and services.
 const (
@@ -32,6 +32,21 @@ const (
 	inNamed    = "named"
 	inGrantees = "grantees"
 )
+
+// beforeGrantID marks a position among grants. Each grantee is listed under its first grant by
+// fsm.Grant.GranteeKey, and earlier releases have another order. They take such a position for the start
+// of the section, because it sorts before every ID.
+const beforeGrantID = "-"
+
+// checkWhoMarker refuses an earlier release's position among grants, which could skip a grantee.
+func checkWhoMarker(after string) error {
+	section, position, _ := strings.Cut(after, "/")
+	amongGrants := section == inGrants || section == inGrantees
+	if amongGrants && !strings.HasPrefix(position, beforeGrantID) {
+		return &kms.Error{Code: kms.CodeInvalidMarker, Message: "The marker is damaged, or from an earlier release. Start again without a marker."}
+	}
+	return nil
+}
 
 // candidates iterates over the principals that could be allowed, starting after a marker. For a
 // position that has no such principal it yields the zero Principal, so that the position counts
@@ -188,6 +203,7 @@ func (w *whoQuery) eachGrantee(after string, yield yield, principal func(*fsm.Gr
 		return true
 	}
 	region, key := w.key()
+	after = strings.TrimPrefix(after, beforeGrantID)
 	for more := true; more; {
 		var list []*fsm.Grant
 		list, more = w.r.View.ListGrants(region, key, after, whoBatchSize)
@@ -199,7 +215,7 @@ func (w *whoQuery) eachGrantee(after string, yield yield, principal func(*fsm.Gr
 					p = kms.Principal{} // it is listed under another grant
 				}
 			}
-			if !yield(after, p) {
+			if !yield(beforeGrantID+after, p) {
 				return false
 			}
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/service"
 )
 
 // allowed returns who may do what the body asks for, over all pages: "name", or "name if …".
@@ -123,5 +124,27 @@ func TestAllowedPages(t *testing.T) {
 	first := s.Admin(t, testkit.Root, "ExplainAllowed", questionWith("", "kms:Decrypt", key, nil))
 	if list := first.Body["allowed"].([]any); len(list) > 501 || first.Body["nextMarker"] == nil {
 		t.Errorf("the first page has %d principals and the marker %v", len(list), first.Body["nextMarker"])
+	}
+}
+
+// An earlier release lists a grantee under another of its grants, so its position could skip one.
+func TestAllowedMarkersAmongGrants(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	s.NewIdentity(t, fsm.KindRole, testkit.Account, "deploy")
+	key := testkit.ARN(newKey(t, s))
+	const sessions = service.WhoPrincipals + 10
+	for i := range sessions {
+		grantee := fmt.Sprintf("arn:aws:sts::%s:assumed-role/deploy/job%d", testkit.Account, i)
+		s.Must(t, "CreateGrant", obj{"KeyId": key, "GranteePrincipal": grantee, "Operations": []string{"Decrypt"}})
+	}
+	names := allowed(t, s, "kms:Decrypt", key, nil)
+	if distinct := slices.Compact(slices.Sorted(slices.Values(names))); len(names) != 1+sessions || len(distinct) != len(names) {
+		t.Errorf("%d names, of which %d differ; want the root user and %d sessions", len(names), len(distinct), sessions)
+	}
+	for _, section := range []string{"grants/", "grantees/"} {
+		earlier := obj{"marker": section + strings.Repeat("8", 64)}
+		wantRefusal(t, s.Admin(t, testkit.Root, "ExplainAllowed", questionWith("", "kms:Decrypt", key, earlier)),
+			"InvalidMarkerException", "The marker is damaged, or from an earlier release. Start again without a marker.")
 	}
 }

@@ -126,6 +126,10 @@ func (a *api) createdGrant(r *service.Request, once *fsm.Once) (*wire.CreateGran
 	return a.grantResponse(r, key, once.IDs[1])
 }
 
+// granteeOrder binds a marker to the order of fsm.Grant.GranteeKey. Earlier releases have another order,
+// in which the same position would skip grants, so each refuses the other's markers.
+const granteeOrder = "\x00order 2"
+
 func listGrants(_ context.Context, r *service.Request, in *wire.ListGrantsRequest) (*wire.ListGrantsResponse, error) {
 	if err := forServices(r, "GranteeServicePrincipal", in.GranteeServicePrincipal); err != nil {
 		return nil, err
@@ -138,6 +142,9 @@ func listGrants(_ context.Context, r *service.Request, in *wire.ListGrantsReques
 		}
 	}
 	page := page{operation: "ListGrants", owner: key.Region + "/" + key.ID + "/" + id + "/" + grantee}
+	if grantee != "" {
+		page.owner += granteeOrder
+	}
 	after, err := page.after(in.Marker)
 	if err != nil {
 		return nil, err
