@@ -23,7 +23,9 @@ type row struct {
 }
 
 var rows = []row{
+	{name: "crash", measure: measureCrash},
 	{name: "audit", measure: measureAudit},
+	{name: "grants", measure: measureGrants},
 	{name: "replay", measure: measureReplay},
 	{name: "disk", measure: measureDisk, fullOnly: true},
 }
