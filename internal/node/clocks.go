@@ -83,7 +83,7 @@ func (n adminNode) addSuspended(out *admin.GetStatusResponse) {
 	switch {
 	case view.Suspended():
 		s.Since = time.UnixMilli(view.Meta().Suspended).UTC()
-		warn(out, doctor.WarnPaused.New("the cluster was restored from a backup, and key deletion, expiration and rotation have been suspended since "+
+		warn(out, doctor.WarnPaused.New("the cluster was restored or recovered, and key deletion, expiration and rotation have been suspended since "+
 			s.Since.Format(time.RFC3339)+": run kmsd resume to resume them"))
 	case !s.ClockJump:
 		return
