@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kmsd/kmsd/cluster/lease"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
@@ -18,9 +17,6 @@ const (
 	sampleEvery = time.Second
 	// reportStallAfter is how long work must wait without progress to count as a stall.
 	reportStallAfter = 5 * time.Second
-	// stuckAfter is how long a follower may apply nothing while heartbeats announce more. It is shorter than a
-	// lease, so that a stuck follower stops being ready as soon as its lease ends.
-	stuckAfter = lease.Length - 2*lease.Every
 )
 
 var errBehind = errors.New("this node is behind the leader")
@@ -48,13 +44,7 @@ type stallMeter struct {
 	last         atomic.Pointer[progressSample]
 	writes       writeMeter
 	lag          followerLag
-}
-
-// A followerLag measures for how long heartbeats have announced entries while the node applied none.
-type followerLag struct {
-	heard    time.Duration // guarded by Node.mu; boot time of the last heartbeat
-	applied  atomic.Uint64 // at that time
-	duration atomic.Int64
+	ledUntil     atomic.Int64 // boot time in ns at which its last term as leader ended
 }
 
 type progressSample struct {
@@ -114,39 +104,6 @@ func (m *stallMeter) isWaiting() bool {
 // isLastLeader reports whether this node leads, or has stepped down and knows no successor.
 func (m *stallMeter) isLastLeader() bool {
 	return m.n.lead.Load() != nil || (m.n.stepDowns.isRecent(m.n.clock.Boot()) && !m.follows())
-}
-
-// follows reports whether another node's lease heartbeats arrive.
-func (m *stallMeter) follows() bool {
-	silence := m.n.clock.Boot() - time.Duration(m.n.stale.contact.Load())
-	return m.n.lead.Load() == nil && silence < peerContactTimeout
-}
-
-// noteHeartbeat records the leader's applied index. The caller must hold Node.mu.
-func (m *stallMeter) noteHeartbeat(index uint64) {
-	now, applied := m.n.clock.Boot(), m.n.applied.Load()
-	wasWaiting := applied == m.lag.applied.Load() && applied < m.announced.Load()
-	if wasWaiting && applied < index {
-		// An election, or a pause of the whole process, counts as one late heartbeat.
-		m.lag.duration.Add(int64(min(now-m.lag.heard, heartbeatTimeout)))
-	} else {
-		m.lag.duration.Store(0)
-	}
-	m.lag.heard = now
-	m.lag.applied.Store(applied)
-	m.announced.Store(index)
-}
-
-// isStuck reports whether this node hears its leader but applies nothing, as with a stalled disk. A node that
-// only lags behind heavy writes is not stuck.
-func (m *stallMeter) isStuck() bool {
-	unchanged := m.lag.applied.Load() == m.n.applied.Load()
-	return unchanged && time.Duration(m.lag.duration.Load()) >= stuckAfter && m.follows()
-}
-
-// isCatchingUp reports whether this node hears its leader, and lacks acknowledged writes.
-func (m *stallMeter) isCatchingUp() bool {
-	return m.follows() && m.n.applied.Load() < m.n.stable.Load()
 }
 
 // duration returns how long the current stall has lasted, or 0.

@@ -143,7 +143,6 @@ type Node struct {
 	leases        atomic.Pointer[lease.Leases] // a copy of leaseNode's leases, for readers
 	leaseChanges  watermark                    // counts changes to leases
 	servableUntil atomic.Int64                 // boot time in ns until which this node can prove that reads are fresh
-	ledUntil      atomic.Int64                 // boot time in ns at which its last term as leader ended
 	readIndexes   readIndexQueue               // ReadIndex requests, used when there is no lease
 	stale         staleReads
 	damage        *damageWatch

@@ -54,7 +54,7 @@ func (n *Node) View(ctx context.Context) (*fsm.View, error) {
 				return n.machine.View(), nil
 			}
 		}
-		if ctx.Err() != nil || !isTransient(why) || n.clock.Boot()-began >= minorityTimeout && !n.hearsMajority() {
+		if ctx.Err() != nil || !isTransient(why) || n.clock.Boot()-began >= minorityTimeout && !n.stall.hearsMajority() {
 			n.metrics.unproved.Inc()
 			return nil, fmt.Errorf("%w: %w", kms.ErrUnavailable, why)
 		}
@@ -99,26 +99,6 @@ func isTransient(why error) bool {
 	return !errors.Is(why, errStopping) && !errors.Is(why, errLeaving) && !errors.Is(why, errFailed)
 }
 
-// hearsMajority reports whether this node has recently heard from a majority of the voters,
-// counting itself if it is a voter. If so, there is a leader or there will be one soon.
-func (n *Node) hearsMajority() bool {
-	now, timeout := n.clock.Boot(), peerContactTimeout
-	if n.lead.Load() != nil || now < time.Duration(n.ledUntil.Load())+peerContactTimeout {
-		timeout = lease.Silence // a leader hears its followers several times a second
-	}
-	voters, heard := n.raft.Voters(), 0
-	for _, id := range voters {
-		if id == n.id || n.port.HeardWithin(id, now, timeout) {
-			heard++
-		}
-	}
-	return 2*heard > len(voters)
-}
-
-// peerContactTimeout is how recent a member's last message must be to count as contact. Without a
-// leader, voters send each other a message once or twice a second.
-const peerContactTimeout = 2 * time.Second
-
 // Ready returns nil if requests should be routed to this node, and the reason otherwise. It does
 // not block. A node that could serve a few seconds ago and has contact with a majority counts as
 // ready: requests wait there for the next leader, and no other node could serve them sooner.
@@ -146,7 +126,7 @@ func (n *Node) Ready() error {
 			return fmt.Errorf("%w: it applies no log entries", errBehind)
 		}
 		now, until := n.clock.Boot(), time.Duration(n.servableUntil.Load())
-		if why == nil || now < until || (now < until+electionTimeout && n.hearsMajority()) {
+		if why == nil || now < until || (now < until+electionTimeout && n.stall.hearsMajority()) {
 			return n.vote.check(n)
 		}
 		if n.stall.isCatchingUp() {
@@ -163,7 +143,12 @@ func (n *Node) CannotServe() bool {
 	if n.Fenced() != nil {
 		return true
 	}
-	return n.mayServe() != nil && n.Ready() != nil && !n.expectsStaleReads()
+	if n.mayServe() == nil || n.Ready() == nil {
+		return false
+	}
+	hasLeader := n.stall.isStuck() || n.stall.isCatchingUp()
+	expectsStaleReads := !hasLeader && n.stale.current().Allows() && n.staleError() == nil
+	return !expectsStaleReads
 }
 
 // Settle is the read barrier. It waits until index is stable, which means that no node can still

@@ -40,12 +40,6 @@ func (n *Node) ServedState() *fsm.Snapshot {
 	return n.State()
 }
 
-// expectsStaleReads reports whether this node serves stale reads, or will if it stays without a leader.
-func (n *Node) expectsStaleReads() bool {
-	hasLeader := n.stall.isStuck() || n.stall.isCatchingUp()
-	return !hasLeader && n.stale.current().Allows() && n.staleError() == nil
-}
-
 func (n *Node) isCutOff() bool { return n.isCutOffFor(outage.StaleAfter) }
 
 // isCutOffFor reports whether this node knows no leader, and has had no proof or heartbeat for d.

@@ -48,7 +48,8 @@ func (n *Node) Forward(ctx context.Context, call []byte) ([]byte, error) {
 		reply, index, err := n.attempt(ctx, call, fresh)
 		switch {
 		case err == nil:
-			n.awaitOwnApply(ctx, index)
+			// Giving up is safe: the call has succeeded, and this node rejects reads while its state is behind.
+			n.stall.awaitApplied(ctx, index)
 			return reply, nil
 		case errors.Is(err, kms.ErrOutcomeUnknown):
 			ambiguous = true
@@ -57,23 +58,13 @@ func (n *Node) Forward(ctx context.Context, call []byte) ([]byte, error) {
 		}
 		n.metrics.retries.Inc()
 		fresh = errors.Is(err, errNoReply)
-		cutOff := !n.stall.follows() && !n.hearsMajority()
+		cutOff := !n.stall.follows() && !n.stall.hearsMajority()
 		givesUp := cutOff && n.clock.Boot()-began >= attemptTimeout
 		if givesUp || !sleep.For(ctx, forwardRetryDelay) {
 			// Do not wrap err: the last attempt may have proposed nothing although an earlier one
 			// did.
 			return nil, fmt.Errorf("%w: %v", outcomeError(ambiguous), err)
 		}
-	}
-}
-
-// awaitOwnApply waits until this node has applied index, is stuck, or ctx is done. Giving up is safe: the call
-// has succeeded, and this node rejects reads while its state is behind.
-func (n *Node) awaitOwnApply(ctx context.Context, index uint64) {
-	for n.applied.Load() < index && ctx.Err() == nil && !n.stall.isStuck() {
-		waiting, cancel := context.WithTimeout(ctx, leasePollInterval)
-		_ = n.applied.Wait(waiting, index) // the loop checks again
-		cancel()
 	}
 }
 

@@ -207,7 +207,7 @@ func (n *Node) endTerm(l *leadership) {
 	n.mu.Lock()
 	l.ended = true
 	l.timer.Stop()
-	n.ledUntil.Store(int64(n.clock.Boot()))
+	n.stall.ledUntil.Store(int64(n.clock.Boot()))
 	n.lead.Store(nil)
 	n.mu.Unlock()
 	n.log.Info("this node is no longer the leader", "term", l.term)
