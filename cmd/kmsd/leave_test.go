@@ -155,6 +155,8 @@ func TestDataAndEndpointMustAgree(t *testing.T) {
 			c.want(cli.ExitUsage, "KMSD_ENDPOINT leads to another node", "config set throttle=aws"+data)
 		}
 		c.want(cli.ExitUsage, "may lead to another node", "config set throttle=aws --data "+t.TempDir())
+		c.env["KMSD_ENDPOINT"] = peer
+		c.want(cli.ExitOK, `"name":"n1"`, "audit verify --members --json"+data) // n0's log, whichever node answers
 		c.env["KMSD_ENDPOINT"] = "https://" + c.nodes[0].freeAddr()
 		c.want(cli.ExitFailed, "may lead to another node", "config set throttle=aws"+data)
 		c.want(cli.ExitOK, "throttle +off", "config get"+data)
@@ -166,7 +168,9 @@ func TestDataAndEndpointMustAgree(t *testing.T) {
 		c.env["KMSD_DATA"] = c.nodes[0].data
 		c.want(cli.ExitOK, "using the local node", "rotate-ca --profile p")
 		c.want(cli.ExitUsage, "--profile names an endpoint", "leave --yes --profile p")
+		c.want(cli.ExitOK, "using the local node.*Name +n0", "status --profile p")
 		c.env["KMSD_DATA"] = stranger.data
 		c.want(cli.ExitUsage, "--profile names an endpoint", "rotate-ca --profile p")
+		c.want(cli.ExitUsage, "--profile names an endpoint", "members --profile p")
 	})
 }

@@ -182,6 +182,8 @@ func TestUnusedTargetsAreRefused(t *testing.T) {
 			"policy review --backup b --recovery-identity i" + endpoint: "--endpoint",
 			"audit verify --profile p":                                  "--profile",
 			"rotate-root --profile p":                                   "--profile",
+			"restore b --recovery-identity i --yes --profile p":         "--profile",
+			"leave --yes --data " + dir + endpoint:                      "--data",
 			"leave --yes --profile p":                                   "--profile",
 		} {
 			if call, got := runInSituation(t, "default KMSD_DATA="+dir+" node", line); call != "" || got.code != cli.ExitUsage || !strings.Contains(got.err, flag) {
@@ -197,16 +199,16 @@ func TestUnusedTargetsAreRefused(t *testing.T) {
 func TestWhoamiShowsWhatAdminCommandsCall(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		for situation, want := range map[string][2]string{
-			"login":                       {"http://login.invalid", localSocket},
-			"login node":                  {localSocket, localSocket},
-			awsVariable + " KMSD_DATA=/d": {"/d/admin.sock", "/d/admin.sock"},
-			kmsdVariable + " node":        {"http://kmsd.invalid", "http://kmsd.invalid"},
+		for situation, want := range map[string][3]string{
+			"login":                       {"http://login.invalid", "", localSocket},
+			"login node":                  {localSocket, "http://login.invalid", localSocket},
+			awsVariable + " KMSD_DATA=/d": {"/d/admin.sock", "", "/d/admin.sock"},
+			kmsdVariable + " node":        {"http://kmsd.invalid", "", "http://kmsd.invalid"},
 		} {
 			_, got := runInSituation(t, situation, "whoami --json")
-			var shown struct{ AdminReads, AdminChanges struct{ Value string } }
+			var shown struct{ AdminReads, AdminSignedReads, AdminChanges struct{ Value string } }
 			mustWork(t, json.Unmarshal([]byte(got.out), &shown))
-			if [2]string{shown.AdminReads.Value, shown.AdminChanges.Value} != want {
+			if [3]string{shown.AdminReads.Value, shown.AdminSignedReads.Value, shown.AdminChanges.Value} != want {
 				t.Errorf("%s: got %+v, want %q", situation, shown, want)
 			}
 		}

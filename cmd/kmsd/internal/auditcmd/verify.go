@@ -16,6 +16,7 @@ import (
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -142,17 +143,29 @@ func (c *auditVerifyCmd) copies(ctx context.Context, std *cli.Streams) (out comp
 	}
 	log := filepath.Base(dir)
 	if !slices.ContainsFunc(list.Members, func(m admin.Member) bool { return hasCopy(m, log) }) {
-		s, err := client.Status(ctx)
-		if err != nil {
+		if log, err = c.ownerOf(ctx, client, dir); err != nil {
 			return out, err
 		}
-		log = s.NodeID
 	}
 	out = compareWith(list.Members, log)
 	if len(out.copies) == 0 {
 		return out, errors.New("no other member has reported a copy of this log")
 	}
 	return out, nil
+}
+
+// ownerOf returns the ID of the node that has written the log in dir. It prefers the local node to the one
+// that answers, which a load balancer may have chosen.
+func (c *auditVerifyCmd) ownerOf(ctx context.Context, client *adminclient.Client, dir string) (string, error) {
+	ownDir, err := filepath.Abs(cmp.Or(c.AuditDir, filepath.Join(c.Data, "audit")))
+	if local := c.LocalNode(); err == nil && dir == ownDir && local != "" {
+		return local, nil
+	}
+	status, err := client.Status(ctx)
+	if err != nil {
+		return "", err
+	}
+	return status.NodeID, nil
 }
 
 // compareWith partitions the members by whether they have reported a copy of a node's log.

@@ -29,7 +29,13 @@ type Restore struct {
 }
 
 // Reach implements target.Command.
-func (*Restore) Reach() target.Reach { return target.Cluster | target.Changes | target.LocatesFiles }
+func (c *Restore) Reach() target.Reach {
+	reach := target.Cluster | target.Changes | target.LocatesFiles
+	if c.Key == "" && c.Resource == "" && !c.Missing { // a rollback
+		reach |= target.Unsigned
+	}
+	return reach
+}
 
 // A selector names the one resource to restore.
 type selector string

@@ -26,9 +26,11 @@ type setting struct {
 var adminRows = []struct {
 	label, name string
 	reach       target.Reach
+	ifDifferent bool // from the row before it
 }{
-	{"Admin reads", "adminReads", target.Cluster | target.Unsigned},
-	{"Admin changes", "adminChanges", target.Cluster | target.Changes},
+	{"Admin reads", "adminReads", target.Cluster | target.Unsigned, false},
+	{"Those that need credentials", "adminSignedReads", target.Cluster, true},
+	{"Admin changes", "adminChanges", target.Cluster | target.Changes, false},
 }
 
 // Run prints the settings even if the cluster cannot be asked, because they usually show why.
@@ -51,12 +53,16 @@ func (c *Whoami) Run(ctx context.Context, std *cli.Streams) error {
 	add("Principal", "principal", caller.Arn, "unknown", t.CredentialsFrom)
 	add("Region", "region", t.Region, "", t.RegionFrom)
 	add("CA", "caBundle", t.CABundle, "the system's", t.CABundleFrom)
+	previous := ""
 	for _, row := range adminRows {
 		address, from, err := c.DescribeAdmin(std, row.reach)
 		if err != nil {
 			return err
 		}
-		add(row.label, row.name, address, "", from)
+		if !row.ifDifferent || address != previous {
+			add(row.label, row.name, address, "", from)
+		}
+		previous = address
 	}
 	if c.JSON {
 		return errors.Join(err, std.JSON(settings))

@@ -26,10 +26,10 @@ func (a *Admin) refuseUnusedEndpoint() error {
 }
 
 // refuseUnusedProfile refuses a typed --profile whose endpoint and credentials would both be ignored, before
-// the command changes or verifies the local node in place of that cluster. The node's own cluster is harmless.
+// the command uses the local node in place of that cluster.
 func (a *Admin) refuseUnusedProfile(ctx context.Context, std *cli.Streams) error {
 	typed := a.flags.typed
-	ignoresProfile := a.reach.Has(Changes|Unsigned) || a.reach.Has(Offline|StaysLocal)
+	ignoresProfile := a.reach.Has(Unsigned) && (!a.reach.Has(Offline) || a.reach.Has(StaysLocal))
 	namesLocal := typed["data"] || typed["config"] || typed["dir"] || typed["audit-dir"]
 	if !ignoresProfile || namesLocal || a.Profile == "" || a.HasEndpoint() || !HasNode(std, a.Data) {
 		return nil
@@ -39,17 +39,32 @@ func (a *Admin) refuseUnusedProfile(ctx context.Context, std *cli.Streams) error
 		return err
 	}
 	url := client.Target().Endpoints[0]
-	if local, err := readIdentity(a.Data); err == nil {
-		remote, err := a.statusAt(ctx, std, url)
-		if err == nil && a.isSameTarget(local, remote) {
-			return nil
-		}
+	if a.isHarmlessProfile(ctx, std, url) {
+		return nil
 	}
 	advice := "For the local node, leave out --profile"
 	if !a.reach.Has(Offline) {
 		advice += ". For that endpoint, add: --endpoint " + safetext.ShellWord(url)
 	}
 	return cli.Usagef("--profile names an endpoint, but this command would use the local node in %s\n%s", a.Data, advice)
+}
+
+// isHarmlessProfile reports whether a profile's URL leads to the local node's cluster. A change or a
+// verification needs proof of that. A read does not, because it must work during an outage.
+func (a *Admin) isHarmlessProfile(ctx context.Context, std *cli.Streams, url string) bool {
+	needsProof := a.reach.Has(Changes) || a.reach.Has(Offline)
+	local, err := readIdentity(a.Data)
+	if err != nil {
+		return !needsProof
+	}
+	remote, err := a.statusAt(ctx, std, url)
+	switch {
+	case err != nil:
+		return !needsProof
+	case needsProof:
+		return a.isSameTarget(local, remote)
+	}
+	return remote.ClusterID == local.ClusterID
 }
 
 // settleData decides between a typed --data and an endpoint, and returns a note if it drops the endpoint.
@@ -89,6 +104,9 @@ func (a *Admin) requireSameNode(ctx context.Context, std *cli.Streams) error {
 // refuseOtherTarget refuses --data if a typed --endpoint is known to lead elsewhere. Otherwise it is harmless.
 func (a *Admin) refuseOtherTarget(ctx context.Context, std *cli.Streams) error {
 	local, err := readIdentity(a.Data)
+	if err != nil && a.reach.Has(Node|Changes) {
+		return cli.Usagef("--endpoint may lead to another node than --data: %w\nLeave out one of them", err)
+	}
 	if err != nil {
 		return nil // the flag names no node that this user could have meant
 	}
@@ -110,6 +128,12 @@ func (a *Admin) isSameTarget(local identity, remote *admin.GetStatusResponse) bo
 
 // DataNode returns the ID of the node that --data names in a command that calls an endpoint, or "".
 func (a *Admin) DataNode() string { return a.dataNode }
+
+// LocalNode returns the ID of the node in the data directory, or "" if that cannot be read.
+func (a *Admin) LocalNode() string {
+	local, _ := readIdentity(a.Data) // the ID is then empty
+	return local.NodeID
+}
 
 func (a *Admin) statusAt(ctx context.Context, std *cli.Streams, url string) (*admin.GetStatusResponse, error) {
 	one := *a

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"strings"
 	"syscall"
 
 	"github.com/alecthomas/kong"
@@ -47,7 +48,8 @@ func (a *Admin) explain(err error) error {
 	case decided:
 		return err
 	case errors.Is(err, adminclient.ErrNoCredentials) && a.reach.Has(Account):
-		return cli.Usagef("this command needs your credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE")
+		const own = "this command needs your credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE"
+		return cli.Usagef("%s", strings.Replace(err.Error(), adminclient.ErrNoCredentials.Error(), own, 1)) // not the operator's
 	case errors.Is(err, adminclient.ErrNoCredentials):
 		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
 	case !called:
