@@ -109,7 +109,7 @@ func TestLeaveErasesOnlyTheNodeThatWasMeant(t *testing.T) {
 			c.want(cli.ExitUsage, "load balancer could choose.*kmsd leave NAME", "leave --yes"+shared)
 		}
 		c.want(cli.ExitRefused, `no member has .* "n9"`, "leave n9 --yes"+shared)
-		c.want(cli.ExitRefused, "No node has left", "leave n2 --yes --endpoint "+url(1))
+		c.want(cli.ExitRefused, "No node has left.* lead to n2 at", "leave n2 --yes --endpoint "+url(1))
 		c.want(cli.ExitUsage, "is not the node in", "leave n2 --yes"+data(1))
 		c.want(cli.ExitUsage, "--endpoint leads to another node, n1", "leave --yes --endpoint "+url(1)+data(2))
 		c.want(cli.ExitUsage, "Node n2 at "+c.nodes[2].clusterAddr+".*not confirmed", "leave n2"+shared)

@@ -48,7 +48,7 @@ type commandTree struct {
 	Doctor           doctorcmd.Doctor           `cmd:"" help:"Check this machine or a cluster, and show the fix for each finding. With the recovery identity, also prove that a backup restores. The exit code is 1 if a check fails." example:"kmsd doctor --endpoint https://kms.example.com"`
 	Members          admincmd.Members           `cmd:"" help:"List the members of the cluster." example:"kmsd members --endpoint https://kms.example.com"`
 	Token            admincmd.Token             `cmd:"" help:"Create, list and revoke join tokens."`
-	Leave            admincmd.Leave             `cmd:"" help:"Permanently remove a running node from the cluster and erase its keys. A node that is only stopped remains a member." example:"kmsd leave kms3 --endpoint https://kms.example.com"`
+	Leave            admincmd.Leave             `cmd:"" help:"Permanently remove a running node from the cluster and erase its keys. A node that is only stopped remains a member." example:"kmsd leave kms3 --endpoint https://kms3.example.com:9400"`
 	RemovePeer       admincmd.RemovePeer        `cmd:"" help:"Permanently remove a dead member from the cluster." example:"kmsd remove-peer MEMBER-ID --endpoint https://kms.example.com"`
 	RootCredential   admincmd.RootCredential    `cmd:"" help:"Replace the operator account's root credential."`
 	Account          admincmd.Account           `cmd:"" help:"Create, list and close accounts, and replace their root credentials."`

@@ -61,7 +61,7 @@ func (c *Leave) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.Ask(std, what); err != nil {
 		return err
 	}
-	if err := c.leave(ctx, client, id); err != nil {
+	if err := c.leave(ctx, client, id, node); err != nil {
 		return err
 	}
 	return c.Done(std, &admin.LeaveClusterResponse{}, "Node "+node+" has left the cluster.")
@@ -113,7 +113,7 @@ func leadsOnlyTo(endpoint string, members []admin.Member, id string) bool {
 }
 
 // leave sends the call until it reaches the node. It carries the ID, so any other node refuses it as invalid.
-func (c *Leave) leave(ctx context.Context, client *adminclient.Client, id string) (err error) {
+func (c *Leave) leave(ctx context.Context, client *adminclient.Client, id, node string) (err error) {
 	for range leaveAttempts {
 		err = client.Leave(ctx, &admin.LeaveClusterRequest{MemberID: &id, Force: &c.Force})
 		refusal, ok := errors.AsType[*adminclient.Error](err)
@@ -121,5 +121,5 @@ func (c *Leave) leave(ctx context.Context, client *adminclient.Client, id string
 			return err
 		}
 	}
-	return fmt.Errorf("%w\nNo node has left. Pass the node's own URL as --endpoint, or run the command on the node", err)
+	return fmt.Errorf("%w\nNo node has left, because the endpoint did not lead to %s. Pass that node's own URL as --endpoint, or run the command there", err, node)
 }
