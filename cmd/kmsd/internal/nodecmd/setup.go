@@ -117,9 +117,6 @@ func (s *setupRun) apply(ctx context.Context) error {
 	return nil
 }
 
-// beside returns the path of a file in the configuration file's directory.
-func (s *setupRun) beside(name string) string { return filepath.Join(filepath.Dir(s.ConfigPath), name) }
-
 // say prints progress, whose loss does no harm.
 func (s *setupRun) say(format string, args ...any) { _ = s.std.Printf(format+"\n", args...) }
 
