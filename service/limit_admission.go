@@ -65,10 +65,13 @@ const (
 	operatorCalls     = 64
 	queuedOperator    = 256
 	queueTimeout      = time.Second
-	// Heavy work and searches take seconds, so a longer wait is worthwhile. The timeout is shorter
+	// Heavy work takes seconds, so a longer wait is worthwhile. The timeout is shorter
 	// than the cluster's timeout for one attempt of a write, so that a queued attempt still gets a
 	// response.
 	heavyQueueTimeout = 3 * time.Second
+	// searchQueueTimeout outlasts the longest search, so that one call cannot make another account's
+	// fail. That is a replay, which looks for callers for up to five seconds and replays for up to six.
+	searchQueueTimeout = 12 * time.Second
 )
 
 func newPools(cpus int64) pools {
@@ -78,7 +81,7 @@ func newPools(cpus int64) pools {
 		rsa:      newPool(half, cpus*queuedRSAPerCPU, queueTimeout),
 		spare:    newSparePool(cpus - half),
 		heavy:    newPool(max(1, cpus/4), cpus*queuedHeavyPerCPU, heavyQueueTimeout),
-		search:   newFairPool(max(1, cpus/4), cpus*queuedHeavyPerCPU, heavyQueueTimeout),
+		search:   newFairPool(max(1, cpus/4), cpus*queuedHeavyPerCPU, searchQueueTimeout),
 		identity: newPool(max(1, cpus/4), cpus*queuedRSAPerCPU, queueTimeout),
 		write:    newPool(writes, queuedWrites, queueTimeout),
 		operator: newPool(operatorCalls, queuedOperator, queueTimeout),

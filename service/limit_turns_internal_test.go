@@ -21,7 +21,9 @@ type searchers struct {
 }
 
 // start begins a search that takes a quarter of a second, and returns once it runs, waits or has failed.
-func (s *searchers) start(account string) {
+func (s *searchers) start(account string) { s.startFor(account, 250*time.Millisecond) }
+
+func (s *searchers) startFor(account string, duration time.Duration) {
 	s.wg.Go(func() {
 		r := &Request{Call: &Call{Principal: kms.Principal{Account: account}}}
 		defer r.release()
@@ -30,7 +32,7 @@ func (s *searchers) start(account string) {
 			return
 		}
 		s.note(&s.served, account)
-		time.Sleep(250 * time.Millisecond)
+		time.Sleep(duration)
 	})
 	synctest.Wait()
 }
@@ -60,6 +62,22 @@ func TestOneAccountCannotStarveOthersOfSearches(t *testing.T) {
 		}
 		if p.running.Load() != 0 || p.waiting.Load() != 0 || len(p.turns.slots) != 0 || len(p.turns.accounts) != 0 {
 			t.Errorf("the idle pool has %d running, %d waiting and %d accounts", p.running.Load(), p.waiting.Load(), len(p.turns.accounts))
+		}
+	})
+}
+
+func TestSearchWaitsForAnotherAccountsReplay(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const longestReplay = 11 * time.Second
+		s := &searchers{pools: newPools(2)}
+		for range 3 {
+			s.startFor("replaying", longestReplay)
+		}
+		s.start("other")
+		s.wg.Wait()
+		if want := []string{"replaying", "other", "replaying"}; !slices.Equal(s.served, want) || !slices.Equal(s.throttled, want[:1]) {
+			t.Errorf("served %v and throttled %v, want %v and the third replay", s.served, s.throttled, want)
 		}
 	})
 }

@@ -17,6 +17,7 @@ import (
 const (
 	// lastCallsTime limits the replay of one call of each group, which decides most policies.
 	// otherCallsTime limits the replay of the remaining calls, which rarely ends on a busy key.
+	// Other accounts' searches may wait for both, so searchQueueTimeout in package service must be longer.
 	lastCallsTime  = 5 * time.Second
 	otherCallsTime = time.Second
 	maxUnchecked   = 200
