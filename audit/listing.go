@@ -16,7 +16,7 @@ import (
 // A year's log has tens of thousands of files, and every Reader and every round of maintenance needs
 // their names. So the process keeps a directory's listing until the directory changes.
 const (
-	// settleTime is how long after a change another one could get the same modification time.
+	// settleTime is how long after a change another one could get the same timestamps.
 	settleTime = time.Second
 	// maxListingAge bounds the time until a compressed file's size is read again. Truncating a file
 	// does not change its directory.
@@ -45,6 +45,14 @@ type dirVersion struct {
 	modified, changed unix.Timespec
 }
 
+// isSettled reports whether any later change will give the directory another version. A change time far
+// in the future dates from before the clock was set back.
+func (v dirVersion) isSettled(now time.Time) bool {
+	sinceModified := now.Sub(time.Unix(v.modified.Unix()))
+	sinceChanged := now.Sub(time.Unix(v.changed.Unix()))
+	return min(sinceModified, sinceChanged.Abs()) >= settleTime
+}
+
 var listings = struct {
 	sync.Mutex
 	byDir map[string]*listing
@@ -69,8 +77,7 @@ func currentListing(dir string) (*listing, error) {
 		return s, nil
 	}
 	s, err := readListing(dir)
-	settled := now.Sub(time.Unix(info.Mtim.Unix())) >= settleTime
-	if err == nil && settled {
+	if err == nil && version.isSettled(now) {
 		s.version = version
 		s.read = now
 		cacheListing(s)

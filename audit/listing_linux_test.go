@@ -48,20 +48,22 @@ func TestIdleLogListsItsFilesEveryTenMinutes(t *testing.T) {
 
 func TestReadersShareOneListing(t *testing.T) {
 	t.Parallel()
-	dir := newLog(t, 20, twoAFile)
-	cache(t, dir)
-	listings, opens := countOpens(t, dir, func() {
-		for after := uint64(1); after < 20; after += 2 {
-			r := audit.NewReader(dir, after)
-			if _, seq, err := r.Next(); seq != after+1 {
-				t.Errorf("got line %d, %v, want %d", seq, err, after+1)
+	synctest.Test(t, func(t *testing.T) {
+		dir := newLog(t, 20, twoAFile)
+		cache(t, dir)
+		listings, opens := countOpens(t, dir, func() {
+			for after := uint64(1); after < 20; after += 2 {
+				r := audit.NewReader(dir, after)
+				if _, seq, err := r.Next(); seq != after+1 {
+					t.Errorf("got line %d, %v, want %d", seq, err, after+1)
+				}
+				noError(t, r.Close())
 			}
-			noError(t, r.Close())
+		})
+		if listings != 0 || opens != 10 {
+			t.Errorf("got %d listings and %d opened files, want 0 and 10", listings, opens)
 		}
 	})
-	if listings != 0 || opens != 10 {
-		t.Errorf("got %d listings and %d opened files, want 0 and 10", listings, opens)
-	}
 }
 
 func TestUnconfirmedEndsOpensEachClosedFileOnce(t *testing.T) {

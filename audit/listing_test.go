@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/kmsd/kmsd/audit"
 )
 
@@ -16,6 +18,7 @@ import (
 var longAgo = time.Date(1999, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // cache makes a directory look unchanged for a long time, and has its listing and sizes cached.
+// It needs virtual time, which is far from the directory's change time.
 func cache(t *testing.T, dir string) {
 	t.Helper()
 	noError(t, os.Chtimes(dir, longAgo, longAgo))
@@ -50,80 +53,98 @@ func compressedLog(t *testing.T, cfg audit.Config) (*audit.Log, []string) {
 
 func TestRecentlyChangedDirectoryIsNotCached(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		dir := t.TempDir()
-		noError(t, os.Chtimes(dir, time.Now(), time.Now()))
-		for _, want := range []bool{false, false, true} {
-			_, _, err := audit.Extent(dir)
-			if got := audit.HasCachedListing(dir); got != want || err != nil {
-				t.Errorf("at %v, cached is %v, %v", time.Now(), got, err)
+	for _, timeIsRestored := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			dir := t.TempDir()
+			noError(t, os.Chtimes(dir, time.Now(), time.Now()))
+			if timeIsRestored {
+				time.Sleep(time.Until(changeTime(t, dir)))
 			}
-			time.Sleep(500 * time.Millisecond)
-		}
-	})
+			for _, want := range []bool{false, false, true} {
+				_, _, err := audit.Extent(dir)
+				if got := audit.HasCachedListing(dir); got != want || err != nil {
+					t.Errorf("at %v, cached is %v, %v", time.Now(), got, err)
+				}
+				time.Sleep(500 * time.Millisecond)
+			}
+		})
+	}
 }
 
 // Replication, delivery and the index all use a Reader.
 func TestCachedListingHidesNothingFromReaders(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	l := open(t, quiet(dir, false))
-	appendRecords(t, l, 0, 6)
-	cache(t, dir)
-	following := audit.NewReader(dir, 0)
-	defer following.Close()
-	wantRead(t, following, numbered(0, 6))
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		l := open(t, quiet(dir, false))
+		appendRecords(t, l, 0, 6)
+		cache(t, dir)
+		following := audit.NewReader(dir, 0)
+		defer following.Close()
+		wantRead(t, following, numbered(0, 6))
 
-	appendRecords(t, l, 6, 10)
-	wantRead(t, following, numbered(6, 10))
+		appendRecords(t, l, 6, 10)
+		wantRead(t, following, numbered(6, 10))
 
-	paths := files(t, dir)
-	cache(t, dir)
-	noError(t, os.Remove(paths[0]))
-	if oldest, newest, err := audit.Extent(dir); oldest != 3 || newest != 9 {
-		t.Errorf("the files start at %d to %d, %v, want 3 to 9", oldest, newest, err)
-	}
+		paths := files(t, dir)
+		cache(t, dir)
+		noError(t, os.Remove(paths[0]))
+		if oldest, newest, err := audit.Extent(dir); oldest != 3 || newest != 9 {
+			t.Errorf("the files start at %d to %d, %v, want 3 to 9", oldest, newest, err)
+		}
 
-	cache(t, dir)
-	noError(t, os.Truncate(paths[2], 0))
-	again := audit.NewReader(dir, 0)
-	defer again.Close()
-	wantRead(t, again, "0>3 "+numbered(2, 4)+" 4>7 "+numbered(6, 10))
+		cache(t, dir)
+		noError(t, os.Truncate(paths[2], 0))
+		again := audit.NewReader(dir, 0)
+		defer again.Close()
+		wantRead(t, again, "0>3 "+numbered(2, 4)+" 4>7 "+numbered(6, 10))
+	})
 }
 
 func TestCachedListingHidesNothingFromVerification(t *testing.T) {
 	t.Parallel()
-	for name, change := range map[string]func(path string) error{
-		"removed": os.Remove,
-		"damaged": func(path string) error { return os.Truncate(path, 100) },
-		"new": func(path string) error {
-			return os.Link(path, filepath.Join(filepath.Dir(path), "audit-00000000000000000099-20300101T000000Z.jsonl"))
-		},
-	} {
-		dir := newLog(t, 10, twoAFile)
-		cache(t, dir)
-		verify(t, dir, 10)
-		noError(t, change(files(t, dir)[2]), os.Chtimes(dir, longAgo, longAgo))
-		wantBroken(t, dir, name)
-		if bad, _ := audit.CheckFiles(t.Context(), dir); name != "removed" && len(bad) != 1 {
-			t.Errorf("%s: CheckFiles reports %v", name, bad)
+	synctest.Test(t, func(t *testing.T) {
+		for name, change := range map[string]func(path string) error{
+			"removed": os.Remove,
+			"damaged": func(path string) error { return os.Truncate(path, 100) },
+			"new": func(path string) error {
+				return os.Link(path, filepath.Join(filepath.Dir(path), "audit-00000000000000000099-20300101T000000Z.jsonl"))
+			},
+		} {
+			dir := newLog(t, 10, twoAFile)
+			cache(t, dir)
+			verify(t, dir, 10)
+			noError(t, change(files(t, dir)[2]), os.Chtimes(dir, longAgo, longAgo))
+			wantBroken(t, dir, name)
+			if bad, _ := audit.CheckFiles(t.Context(), dir); name != "removed" && len(bad) != 1 {
+				t.Errorf("%s: CheckFiles reports %v", name, bad)
+			}
 		}
-	}
+	})
 }
 
 // A program such as rsync restores the directory's modification time.
 func TestCachedListingNoticesAChangeWithTheOldTime(t *testing.T) {
 	t.Parallel()
-	dir := newLog(t, 10, twoAFile)
-	cache(t, dir)
-	noError(t, os.Remove(files(t, dir)[0]))
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); { // until the file system's clock ticks
-		noError(t, os.Chtimes(dir, longAgo, longAgo))
-		if oldest, _, _ := audit.Extent(dir); oldest == 3 {
-			return
+	synctest.Test(t, func(t *testing.T) {
+		dir := newLog(t, 10, twoAFile)
+		cache(t, dir)
+		cached := changeTime(t, dir)
+		noError(t, os.Remove(files(t, dir)[0]), os.Chtimes(dir, longAgo, longAgo))
+		for changeTime(t, dir).Equal(cached) { // until the file system's clock ticks
+			noError(t, os.Chtimes(dir, longAgo, longAgo))
 		}
-	}
-	t.Error("the removed file is still listed")
+		if oldest, _, err := audit.Extent(dir); oldest != 3 {
+			t.Errorf("the files start at %d, %v, want 3", oldest, err)
+		}
+	})
+}
+
+func changeTime(t *testing.T, path string) time.Time {
+	t.Helper()
+	var info unix.Stat_t
+	noError(t, unix.Stat(path, &info))
+	return time.Unix(info.Ctim.Unix())
 }
 
 func TestCachedListingHidesNoMissingFile(t *testing.T) {
@@ -136,6 +157,12 @@ func TestCachedListingHidesNoMissingFile(t *testing.T) {
 		wantMissing(t, l, "[17-18]")
 
 		noError(t, os.Truncate(compressed[3], 10))
+		if bad, _ := audit.CheckFiles(t.Context(), cfg.Dir); len(bad) != 2 {
+			t.Errorf("CheckFiles reports %v, want both truncated files", bad)
+		}
+		reader := audit.NewReader(cfg.Dir, 4)
+		defer reader.Close()
+		wantRead(t, reader, numbered(4, 6)+" 6>9 "+numbered(8, 16)+" 16>19 "+numbered(18, 20)) // the cached size hides nothing
 		look(10*time.Minute + oneLook)
 		wantMissing(t, l, "[7-8][17-18]")
 
@@ -191,22 +218,24 @@ func TestCachedListingHidesNothingFromRetention(t *testing.T) {
 
 func TestUnconfirmedEnds(t *testing.T) {
 	t.Parallel()
-	dir := blockCopy(t, 2500, lines(t, newLog(t, 60, 0))...)
-	paths := blockFiles(t, dir)
-	starts, err := audit.FileStarts(dir)
-	noError(t, err)
-	cache(t, dir)
-	if got := slices.Collect(audit.UnconfirmedEnds(t.Context(), dir)); got != nil || len(paths) < 7 {
-		t.Fatalf("%d intact files have the unconfirmed ends %v", len(paths), got)
-	}
-	truncated, damaged := read(t, paths[0]), read(t, paths[1])
-	damaged[len(damaged)-1]++
-	write(t, paths[0], truncated[:len(truncated)-1])
-	write(t, paths[1], damaged)
-	write(t, paths[2], nil)
-	noError(t, os.Remove(paths[5]))
-	want := []uint64{starts[1] - 1, starts[2] - 1, starts[3] - 1, starts[6] - 1}
-	if got := slices.Collect(audit.UnconfirmedEnds(t.Context(), dir)); !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		dir := blockCopy(t, 2500, lines(t, newLog(t, 60, 0))...)
+		paths := blockFiles(t, dir)
+		starts, err := audit.FileStarts(dir)
+		noError(t, err)
+		cache(t, dir)
+		if got := slices.Collect(audit.UnconfirmedEnds(t.Context(), dir)); got != nil || len(paths) < 7 {
+			t.Fatalf("%d intact files have the unconfirmed ends %v", len(paths), got)
+		}
+		truncated, damaged := read(t, paths[0]), read(t, paths[1])
+		damaged[len(damaged)-1]++
+		write(t, paths[0], truncated[:len(truncated)-1])
+		write(t, paths[1], damaged)
+		write(t, paths[2], nil)
+		noError(t, os.Remove(paths[5]))
+		want := []uint64{starts[1] - 1, starts[2] - 1, starts[3] - 1, starts[6] - 1}
+		if got := slices.Collect(audit.UnconfirmedEnds(t.Context(), dir)); !slices.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	})
 }
