@@ -321,6 +321,34 @@ func TestRecordsOfNodesThatAreGone(t *testing.T) {
 	})
 }
 
+func TestCopyOfAFormerMemberExpiresWithItsNewestFile(t *testing.T) {
+	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
+	runOnce(t, func(t *testing.T, c *cluster) {
+		c.version8.Store(true)
+		a, b, behind := c.start("a", dirs[0]), c.start("b", dirs[1], "a"), c.start("c", dirs[2], "a")
+		a.write(t, "A1")
+		<-time.After(time.Second)
+		c.stop(behind)
+		a.write(t, "A2")
+		<-time.After(time.Second)
+		c.stop(a)
+		c.stop(b)
+		c.version8.Store(false) // blocks go into a new file
+		behind = c.start("c", dirs[2], "b")
+		<-time.After(time.Minute)
+		older := oneFile(t, filepath.Join(behind.dir, "nodes", a.id))
+
+		b = c.start("b", dirs[1], "c")
+		<-time.After(time.Minute)
+		c.stop(b)
+		if err := os.Chtimes(older, time.Time{}, time.Now().Add(-nodelogs.Lookback)); err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(time.Minute)
+		behind.wantCopy(t, a.id, "A1 A2")
+	})
+}
+
 // A new copy gets the latest records immediately, and older ones later. Both parts continue when
 // the log is truncated.
 func TestThePastComesLater(t *testing.T) {
