@@ -24,7 +24,7 @@ const (
 	purgePollInterval = 30 * time.Second
 	// purgeRetry is the delay after a failed attempt.
 	purgeRetry = 10 * time.Minute
-	// purgeLagTimeout is how long the leader retains entries that a member does not have yet. A
+	// purgeLagTimeout is how long the leader's purge waits for a member that lacks entries. A
 	// member that returns later receives a snapshot.
 	purgeLagTimeout = 12 * time.Hour
 	// PurgeLimit is the maximum time until destroyed secrets are purged from the disk of every

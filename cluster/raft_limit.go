@@ -31,7 +31,8 @@ func newLogLimiter(p *purger) *logLimiter {
 	return &logLimiter{purger: p, period: p.hour(p.n.clock.Wall())}
 }
 
-// run enforces the limit once. The next run repeats whatever has failed.
+// run enforces the limit once. The next run repeats a failed snapshot or compaction. A failed
+// rewrite waits for the next hour.
 func (l *logLimiter) run(ctx context.Context) {
 	n := l.n
 	err := l.enforce(ctx)

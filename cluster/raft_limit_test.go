@@ -34,6 +34,18 @@ func countSnapshots(count *atomic.Int64) func(int, *cluster.Config) {
 	}
 }
 
+// failSnapshots makes the nodes' snapshots fail while full is set.
+func failSnapshots(full *atomic.Bool) func(int, *cluster.Config) {
+	return func(_ int, cfg *cluster.Config) {
+		cfg.SetSnapshotFile(func(f *os.File) snapstore.File {
+			if full.Load() {
+				return failingFile{f, "write", new(atomic.Bool)}
+			}
+			return f
+		})
+	}
+}
+
 // writeLarge writes bytes to the log, pausing for the limit's check after each sixteenth of the limit. id
 // returns each key's ID. A repeated ID does not make the state larger.
 func (c *testCluster) writeLarge(bytes int, id func() string) {
@@ -120,14 +132,7 @@ func TestLogIsLimitedInBytes(t *testing.T) {
 func TestLimitedLogReachesTheOlderSnapshot(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		var full atomic.Bool
-		c := newCluster(t, 1, all(smallLogLimit, func(_ int, cfg *cluster.Config) {
-			cfg.SetSnapshotFile(func(f *os.File) snapstore.File {
-				if full.Load() {
-					return failingFile{f, "write", new(atomic.Bool)}
-				}
-				return f
-			})
-		}))
+		c := newCluster(t, 1, all(smallLogLimit, failSnapshots(&full)))
 		c.ready()
 		ids := append(c.snapshot(0, 1), c.snapshot(0, 1)...)
 		full.Store(true)
@@ -143,6 +148,31 @@ func TestLimitedLogReachesTheOlderSnapshot(t *testing.T) {
 		c.wantKeys(ids)
 		time.Sleep(3 * limitEvery)
 		c.wantLogAtLimit(0)
+	})
+}
+
+// The whole log stands in for the second snapshot, and a file that it fills is not oversized.
+func TestLogWithOneSnapshotIsNeitherCutNorRewritten(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		var clock steppedClock
+		var full atomic.Bool
+		c := newCluster(t, 1, all(smallLogLimit, failSnapshots(&full), func(_ int, cfg *cluster.Config) {
+			cfg.Clock = &clock
+			cfg.SetPurgeStep(func(step string) error {
+				t.Errorf("raft.db is being rewritten: %s", step)
+				return nil
+			})
+		}))
+		c.ready()
+		c.snapshot(0, 1)
+		full.Store(true)
+		c.writeLarge(logLimit*5/2, sameKeyID)
+		clock.ahead.Add(int64(time.Hour))
+		time.Sleep(5 * limitEvery)
+		if list := c.snapshotsOf(0); len(list) != 1 {
+			t.Fatalf("got %d snapshots, want 1", len(list))
+		}
+		c.wantLogFrom(0, 1)
 	})
 }
 
