@@ -1,5 +1,7 @@
 package trail
 
+import "time"
+
 // SetBlockLines makes blocks of so many lines, so that small logs have many.
 func (x *Index) SetBlockLines(n uint64) { x.blockLines = n }
 
@@ -47,5 +49,16 @@ func (x *Index) Last(log string) uint64 { return x.last(log) }
 // NewParser returns the function with which a Follower parses lines.
 func NewParser() func(line []byte, seq uint64) *Event { return new(Event).parseAt }
 
-// ScrubPass returns the segments that are reread on a day.
-var ScrubPass = scrubPass
+// DueForScrub returns the segments that a round rereads in a log of 400 days. unread says how long ago each was read.
+func DueForScrub(unread []time.Duration) (numbers []uint64) {
+	now := time.Now()
+	finished := make([]segmentInfo, len(unread))
+	for i := range finished {
+		age := 400 * scrubEvery / time.Duration(len(unread)) * time.Duration(len(unread)-i)
+		finished[i] = segmentInfo{number: uint64(i), times: span{last: now.Add(-age).Unix()}, notes: &segmentNotes{lastRead: now.Add(-unread[i])}}
+	}
+	for _, k := range dueForScrub(finished, now) {
+		numbers = append(numbers, k.number)
+	}
+	return numbers
+}

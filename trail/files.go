@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 )
 
 // A segment file's name consists of the segment's number and the times of its first and last
@@ -38,7 +39,7 @@ func (l *logIndex) list() (list []segmentInfo) {
 			}
 			continue
 		}
-		var k segmentInfo
+		k := segmentInfo{notes: new(segmentNotes)}
 		if n, _ := fmt.Sscanf(entry.Name(), segmentName, &k.number, &k.times.first, &k.times.last); n == 3 && k.name() == entry.Name() {
 			k.examine(filepath.Join(l.files, entry.Name()))
 			list = append(list, k)
@@ -55,6 +56,9 @@ func (k *segmentInfo) examine(path string) {
 		return
 	}
 	defer f.Close()
+	if info, err := f.Stat(); err == nil {
+		k.notes.lastRead = info.ModTime()
+	}
 	_, err = readTimes(f, k.number)
 	k.stored = err == nil
 	d, err := readDirectory(f, k.number)
@@ -65,7 +69,7 @@ func (k *segmentInfo) examine(path string) {
 // store records a finished segment and writes its file. Nothing is synced, because a page lost in a
 // crash is detected when it is read. l.mu must be held.
 func (l *logIndex) store(s *segment) {
-	k := segmentInfo{number: s.number, times: noTime}
+	k := segmentInfo{number: s.number, times: noTime, notes: &segmentNotes{lastRead: time.Now()}}
 	for _, t := range s.times {
 		k.times.add(t)
 	}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/kmsd/kmsd/audit"
 )
@@ -16,7 +17,7 @@ import (
 // An Index finds events in logs. It is a Consumer, and events that it has received can be found
 // immediately. Older events are found too, but slowly until Run has indexed them.
 //
-// For each log it keeps half a MiB and a table of callers in memory, plus 48 bytes for every 65,536
+// For each log it keeps half a MiB and a table of callers in memory, plus 100 bytes for every 65,536
 // lines. The rest is stored in a file for every 65,536 lines, of half a MiB plus its table. The files
 // are derived entirely from the logs: deleting them loses nothing, and a damaged one is rebuilt.
 type Index struct {
@@ -51,8 +52,9 @@ type logIndex struct {
 	searching chan struct{}
 	gapLogged sync.Once
 	suspects  suspects
-	scrub     scrub
 	owner     atomic.Pointer[Owner] // nil unless the log is a copy
+
+	firstScrub, liveScrubDue time.Time // used only by Run
 
 	mu   sync.Mutex
 	live *segment // guarded by mu: the segment that events are added to
@@ -75,6 +77,13 @@ type segmentInfo struct {
 	// hasTable is set if the file has a table of callers, and skipped is what that lacks.
 	hasTable bool
 	skipped  lineGap
+	notes    *segmentNotes
+}
+
+// segmentNotes are what the Index learns about a finished segment later. A rebuilt segment gets new ones.
+type segmentNotes struct {
+	lastRead       time.Time   // when all of its lines were read; only Run changes it
+	noAliasChanges atomic.Bool // see aliasChanges
 }
 
 func (k segmentInfo) compare(number uint64) int { return cmp.Compare(k.number, number) }

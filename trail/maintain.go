@@ -74,7 +74,7 @@ func (l *logIndex) maintain(ctx context.Context) {
 	l.drop(oldest)
 	l.dropOutdated(l.firstLine())
 	l.updateSuspects()
-	l.scrubNext(oldest)
+	l.scrub(ctx)
 	for ctx.Err() == nil {
 		number, ok := l.missing(oldest)
 		if !ok {

@@ -1,57 +1,85 @@
 package trail
 
-import "time"
+import (
+	"context"
+	"os"
+	"slices"
+	"time"
 
+	"github.com/kmsd/kmsd/internal/sys/sleep"
+)
+
+// A scrub rereads a log to find the damage that no search has met. The modification time of a segment's
+// file says when its lines were last read, so neither a restart nor downtime makes it miss its turn.
 const (
 	// firstScrubAfter keeps a scrub from competing with the start of a node.
 	firstScrubAfter = time.Hour
 	scrubEvery      = 24 * time.Hour
-	// A pass reads the newest segments, and a bounded number of the older ones, which take turns.
+	// The newest segments are read daily. The period of the others is such that about scrubOlder are due each day.
 	scrubNewest = 64
-	scrubOlder  = 256
+	scrubOlder  = 128
+	// Other nodes keep their copies for up to copyLifetime. Until then, the period is at most maxCopiedPeriod.
+	copyLifetime    = 90 * 24 * time.Hour
+	maxCopiedPeriod = 30 * 24 * time.Hour
+	// A round of Run reads one segment, and another for every scrubPerRound that the log has. It thus
+	// gets through any log in less than half of maxCopiedPeriod.
+	scrubPerRound = 1 << 14
 )
 
-// A scrub is a pass over a log, from its newest segment to its oldest. It finds the damage that no search has met.
-type scrub struct {
-	due  time.Time // when the next pass may begin
-	left []uint64  // the segments that are still to be read
-}
-
-// scrubNext reads at most one segment, and notes its unreadable lines. Only Run may call it.
-func (l *logIndex) scrubNext(oldest uint64) {
-	s := &l.scrub
+// scrub reads some of the segments that are due, and notes their unreadable lines. Only Run may call it.
+func (l *logIndex) scrub(ctx context.Context) {
 	now := time.Now()
-	if s.due.IsZero() {
-		s.due = now.Add(firstScrubAfter)
+	if l.liveScrubDue.IsZero() {
+		l.firstScrub = now.Add(firstScrubAfter)
+		l.liveScrubDue = l.firstScrub
 	}
-	if len(s.left) == 0 || s.left[0] < oldest {
-		if now.Before(s.due) {
+	if now.Before(l.firstScrub) {
+		return
+	}
+	l.mu.Lock()
+	live, finished := l.live.number, l.finished
+	l.mu.Unlock()
+	if !now.Before(l.liveScrubDue) {
+		l.liveScrubDue = now.Add(scrubEvery)
+		l.reread(ctx, live)
+	}
+	for _, k := range dueForScrub(finished, now) {
+		if ctx.Err() != nil {
 			return
 		}
-		s.due = now.Add(scrubEvery)
-		l.mu.Lock()
-		newest := max(l.live.number, oldest)
-		l.mu.Unlock()
-		s.left = scrubPass(oldest, newest, uint64(now.Unix()/(24*hour)))
+		l.reread(ctx, k.number)
+		k.notes.lastRead = now
+		if path, stored := l.path(k.number); stored {
+			_ = os.Chtimes(path, time.Time{}, now) // otherwise the segment is due again after a restart
+		}
 	}
-	l.lines(l.start(s.left[0]), segmentBlocks*l.blockLines, func(*Event) {})
-	s.left = s.left[1:]
 }
 
-// scrubPass returns the segments to read on a day, newest first. The date decides whose turn it is, so
-// that a restart changes nothing. The period is a power of two, so that it rarely changes as the log grows.
-func scrubPass(oldest, newest, day uint64) (numbers []uint64) {
-	count := newest - oldest + 1
-	period := uint64(1)
-	for count > scrubNewest+period*scrubOlder {
-		period *= 2
+func (l *logIndex) reread(ctx context.Context, number uint64) {
+	began := time.Now()
+	l.lines(l.start(number), segmentBlocks*l.blockLines, func(*Event) {})
+	sleep.For(ctx, pauseRatio*time.Since(began))
+}
+
+// dueForScrub returns the segments to read in one round, newest first.
+func dueForScrub(finished []segmentInfo, now time.Time) (due []segmentInfo) {
+	older := len(finished) - scrubNewest
+	olderPeriod := time.Duration((older+scrubOlder-1)/scrubOlder) * scrubEvery
+	copiedSince := now.Add(-copyLifetime).Unix()
+	for i, k := range slices.Backward(finished) {
+		period := olderPeriod
+		if i >= older {
+			period = scrubEvery
+		} else if k.times.last >= copiedSince {
+			period = min(period, maxCopiedPeriod)
+		}
+		unread := now.Sub(k.notes.lastRead)
+		if unread >= period || unread < -clockSteps*time.Second {
+			due = append(due, k)
+		}
+		if len(due) > len(finished)/scrubPerRound {
+			break
+		}
 	}
-	for age := range min(count, scrubNewest) {
-		numbers = append(numbers, newest-age)
-	}
-	firstTurn := scrubNewest + (newest-scrubNewest-day)%period
-	for age := firstTurn; age < count; age += period {
-		numbers = append(numbers, newest-age)
-	}
-	return numbers
+	return due
 }

@@ -1,32 +1,87 @@
 package trail_test
 
 import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/kmsd/kmsd/trail"
 )
 
-func TestScrubReadsEverySegmentWithBoundedDailyWork(t *testing.T) {
+const oneDay = 24 * time.Hour
+
+func TestScrubPeriods(t *testing.T) {
 	t.Parallel()
-	for _, tt := range []struct{ oldest, newest, days uint64 }{{0, 0, 1}, {0, 64, 1}, {7, 326, 1}, {0, 320, 2}, {100, 4054, 16}, {0, 17_577, 128}} {
-		reads := map[uint64]uint64{}
-		for day := range tt.days {
-			pass := trail.ScrubPass(tt.oldest, tt.newest, 20_000+day)
-			if len(pass) > 320 {
-				t.Errorf("%+v: a pass has %d segments", tt, len(pass))
-			}
-			for _, number := range pass {
-				reads[number]++
-			}
+	for name, tt := range map[string]struct {
+		segments, number int
+		period           time.Duration
+	}{
+		"a tiny log":          {1, 0, oneDay},
+		"a small log":         {192, 0, oneDay},
+		"a larger log":        {193, 0, 2 * oneDay},
+		"among the newest":    {17_600, 17_536, oneDay},
+		"after the newest":    {17_600, 17_535, 30 * oneDay},
+		"89 days old":         {17_600, 311 * 44, 30 * oneDay},
+		"91 days old":         {17_600, 309 * 44, 137 * oneDay},
+		"a very large log":    {176_000, 311 * 440, 30 * oneDay},
+		"the clock went back": {17_600, 0, -time.Hour},
+	} {
+		unread := make([]time.Duration, tt.segments)
+		unread[tt.number] = max(0, tt.period-time.Minute)
+		if due := trail.DueForScrub(unread); due != nil {
+			t.Errorf("%s: %v are due too early", name, due)
 		}
-		for number := tt.oldest; number <= tt.newest; number++ {
-			want := uint64(1)
-			if number+64 > tt.newest {
-				want = tt.days
-			}
-			if reads[number] != want {
-				t.Fatalf("%+v: segment %d is read %d times, want %d", tt, number, reads[number], want)
-			}
+		unread[tt.number] = tt.period
+		if due := trail.DueForScrub(unread); !slices.Equal(due, []uint64{uint64(tt.number)}) {
+			t.Errorf("%s: %v are due after %v, want %d", name, due, tt.period, tt.number)
 		}
 	}
+}
+
+func TestScrubCatchesUpAtAPaceThatFitsTheLog(t *testing.T) {
+	t.Parallel()
+	for segments, want := range map[int][]uint64{4000: {3999}, 40_000: {39_999, 39_998, 39_997}} {
+		if due := trail.DueForScrub(slices.Repeat([]time.Duration{400 * oneDay}, segments)); !slices.Equal(due, want) {
+			t.Errorf("%d segments: a round reads %v, want %v", segments, due, want)
+		}
+	}
+}
+
+// runFor starts the index, and lets it maintain the log for a time.
+func (g *gappyLog) runFor(duration time.Duration) {
+	g.start()
+	ctx, cancel := context.WithTimeout(g.t.Context(), duration)
+	defer cancel()
+	g.index.Run(ctx)
+}
+
+func TestScrubContinuesAfterARestart(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g := newGappyLog(t, "a")
+		g.start()
+		files, _ := filepath.Glob(filepath.Join(g.Dir, trail.IndexDir, "a", "*.idx"))
+		for _, path := range files { // files have the machine's time
+			if err := os.Chtimes(path, time.Time{}, time.Now()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		g.write(1, 7)
+		g.write(81, 90)
+		g.runFor(2 * time.Hour)
+		g.want()
+
+		time.Sleep(3 * oneDay)
+		const oneRound = time.Hour + time.Second
+		g.runFor(oneRound)
+		g.want()
+		g.runFor(oneRound)
+		g.want(gapOf(90, 90))
+		g.runFor(oneRound)
+		g.want(gapOf(7, 7), gapOf(90, 90))
+	})
 }

@@ -88,6 +88,7 @@ func (x *Index) search(ctx context.Context, q *Query, visit func(*Event)) (Page,
 		return Page{}, err
 	}
 	s := &search{Query: q, top: q.To, shown: map[string]bool{}, visit: visit}
+	s.onlyAliasChanges = slices.ContainsFunc(q.Conditions, requiresAliasChange)
 	if s.top == 0 {
 		s.top = math.MaxInt64
 	}
@@ -133,6 +134,8 @@ type search struct {
 	shown map[string]bool
 	// visit, if set, receives the events instead of the page.
 	visit func(*Event)
+	// onlyAliasChanges is set if no other events can match.
+	onlyAliasChanges bool
 }
 
 // A part is a segment of a log, or a block of one.
@@ -144,6 +147,7 @@ type part struct {
 	// before is set if the earlier segments, back to oldest, are not indexed.
 	before bool
 	oldest uint64
+	notes  *segmentNotes // nil unless it is a whole, finished segment
 }
 
 const whole = -1
@@ -188,7 +192,9 @@ func (s *search) begin(l *logIndex) {
 	bound := always
 	for _, k := range slices.Backward(list) {
 		s.pushUnknown(l, k.number+1, next, bound)
-		s.push(part{log: l, number: k.number, block: whole}, k.times)
+		if !s.onlyAliasChanges || !k.notes.noAliasChanges.Load() {
+			s.push(part{log: l, number: k.number, block: whole, notes: k.notes}, k.times)
+		}
 		next, bound = k.number, olderThan(k.times)
 	}
 	s.pushUnknown(l, oldest, next, bound)
@@ -293,13 +299,18 @@ func (s *search) look(p *part) (times [segmentBlocks]span, blocks uint64, ok boo
 	if times, err = readTimes(f, p.number); err != nil {
 		return times, 0, false
 	}
-	blocks = s.blocks(func(number int) *page {
+	pageOfFile := func(number int) *page {
 		content, failed := readPage(f, number)
 		if failed != nil {
 			err = failed
 		}
 		return &content
-	})
+	}
+	if s.onlyAliasChanges && p.notes != nil && aliasChanges.blocks(pageOfFile) == 0 && err == nil {
+		p.notes.noAliasChanges.Store(true)
+		return times, 0, true
+	}
+	blocks = s.blocks(pageOfFile)
 	return times, blocks, err == nil
 }
 
@@ -311,19 +322,23 @@ func (s *search) lookInto(g *segment) uint64 {
 func (s *search) blocks(page func(number int) *page) uint64 {
 	all := ^uint64(0)
 	for _, c := range s.Conditions {
-		var some uint64
-		for _, stored := range c.indexed() {
-			for _, value := range stored.Values {
-				at := slotOf(stored.Attribute, []byte(value))
-				some |= page(at.page).blocks(at)
-			}
-		}
-		all &= some
+		all &= c.blocks(page)
 		if all == 0 {
 			break
 		}
 	}
 	return all
+}
+
+// blocks returns the blocks in which the condition may match.
+func (c *Condition) blocks(page func(number int) *page) (some uint64) {
+	for _, stored := range c.indexed() {
+		for _, value := range stored.Values {
+			at := slotOf(stored.Attribute, []byte(value))
+			some |= page(at.page).blocks(at)
+		}
+	}
+	return some
 }
 
 // read scans one block of a log for matching events.

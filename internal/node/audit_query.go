@@ -110,10 +110,6 @@ func resolveOperation(ctx context.Context, search SearchFunc, text string) (name
 	return name, known, err
 }
 
-// aliasEvents are the events that can have an alias as a resource. A search of all records for the alias
-// alone would read hundreds of blocks of a year's logs, which the index selects by chance.
-var aliasEvents = []string{"CreateAlias", "UpdateAlias", "DeleteAlias", "RestoreBackup"}
-
 // resolveKey returns the resource names to search for a key. For an alias, these include the keys
 // that records mention together with the alias, and the key that it currently points to.
 func resolveKey(ctx context.Context, search SearchFunc, view *fsm.View, name string, account *string) (names []string, known bool, err error) {
@@ -122,7 +118,7 @@ func resolveKey(ctx context.Context, search SearchFunc, view *fsm.View, name str
 		return names, true, nil
 	}
 	q := &trail.Query{Limit: admin.MaxSearchAuditLimit, Conditions: []trail.Condition{{Attribute: trail.ResourceName, Values: []string{name}}}}
-	auditquery.Require(q, trail.EventName, aliasEvents...)
+	auditquery.RequireAliasChange(q)
 	if account != nil && !strings.HasPrefix(name, "arn:") {
 		q.Conditions = append(q.Conditions, trail.Condition{Attribute: trail.Account, Values: []string{*account}})
 	}

@@ -59,6 +59,7 @@ func (a *aliases) formerKeys(ctx context.Context, name string, since int64) (key
 		q.From = 0
 	}
 	auditquery.Require(q, trail.ResourceName, name)
+	auditquery.RequireAliasChange(q)
 	auditquery.Require(q, trail.Refused, "false")
 	page, err := a.search(ctx, q)
 	var e trail.Event

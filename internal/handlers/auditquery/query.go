@@ -96,6 +96,12 @@ func Require(q *trail.Query, a trail.Attribute, values ...string) {
 	q.Conditions = append(q.Conditions, trail.Condition{Attribute: a, Values: values})
 }
 
+// RequireAliasChange limits a query to the events that can have an alias as a resource. The index skips
+// most of its files for these. For an alias alone it would open them all, and select hundreds of blocks by chance.
+func RequireAliasChange(q *trail.Query) {
+	Require(q, trail.EventName, "CreateAlias", "UpdateAlias", "DeleteAlias", "RestoreBackup")
+}
+
 // IsAlias reports whether a key is given as an alias name with its prefix, or as an alias ARN.
 func IsAlias(key string) bool {
 	return strings.HasPrefix(key[strings.LastIndexByte(key, ':')+1:], kms.AliasPrefix)
