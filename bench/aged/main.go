@@ -25,6 +25,7 @@ type row struct {
 var rows = []row{
 	{name: "crash", measure: measureCrash},
 	{name: "audit", measure: measureAudit},
+	{name: "reread", measure: measureReread, fullOnly: true},
 	{name: "grants", measure: measureGrants},
 	{name: "replay", measure: measureReplay},
 	{name: "disk", measure: measureDisk, fullOnly: true},
