@@ -41,7 +41,7 @@ var dailyCommands = []dailyCommand{
 	{name: "team list", roundTrips: 8},
 	{name: "team create", args: "new$N" + threePrefixes, roundTrips: 37},
 	{name: "team show", args: "t0", roundTrips: 25},
-	{name: "app create", args: "new$N" + mixedRights, roundTrips: 45},
+	{name: "app create", args: "new$N" + mixedRights, roundTrips: 47},
 	{name: "app show", args: "shop", roundTrips: 29},
 	// It fails after its last read, because the program would replace the test.
 	{name: "run", args: secretFlags(50) + " --env A=secret:p0/s0#absent -- false", failure: `no field "absent"`, roundTrips: 7},

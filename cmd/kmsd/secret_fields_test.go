@@ -8,7 +8,6 @@ import (
 	"net/http/httptest"
 	"regexp"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -34,13 +33,20 @@ func (s *appSite) followSecretHint(r result, lead string, patterns ...string) {
 	s.line(0, "", line, patterns...)
 }
 
-// beforeCall returns a flag with which a command lets f run before its nth call.
+// beforeCall returns a flag with which a command lets f run before its nth call. A read that the
+// command sends again in the meantime is the same call, and waits too.
 func (s *appSite) beforeCall(n int, f func()) string {
-	var calls atomic.Int32
+	turn := make(chan struct{}, 1) // a mutex would stop virtual time
+	calls := map[string]bool{}
 	return " --endpoint " + s.proxyThrough(func(_ string, node http.Handler, w http.ResponseWriter, r *http.Request) {
-		if int(calls.Add(1)) == n {
+		turn <- struct{}{}
+		id := r.Header.Get("Amz-Sdk-Invocation-Id")
+		isNew := !calls[id]
+		calls[id] = true
+		if isNew && len(calls) == n {
 			f()
 		}
+		<-turn
 		node.ServeHTTP(w, r)
 	})
 }

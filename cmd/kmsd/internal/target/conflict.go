@@ -104,7 +104,7 @@ func (a *Admin) requireSameNode(ctx context.Context, std *cli.Streams) error {
 // refuseOtherTarget refuses --data if a typed --endpoint is known to lead elsewhere. Otherwise it is harmless.
 func (a *Admin) refuseOtherTarget(ctx context.Context, std *cli.Streams) error {
 	local, err := readIdentity(a.Data)
-	if err != nil && a.reach.Has(Node|Changes) {
+	if err != nil && a.reach.Has(Node|Changes) && len(a.Endpoint) == 1 { // connect refuses several
 		return cli.Usagef("--endpoint may lead to another node than --data: %w\nLeave out one of them", err)
 	}
 	if err != nil {
