@@ -18,6 +18,7 @@ type lazyTimeout struct {
 	mu       sync.Mutex
 	limit    context.Context    // guarded by mu; nil until first needed
 	cancel   context.CancelFunc // guarded by mu; cancels limit
+	watch    *time.Timer        // guarded by mu; the shedder's first check
 	canceled bool               // guarded by mu
 }
 
@@ -34,6 +35,9 @@ func (p *lazyTimeout) end() {
 	if p.cancel != nil {
 		p.cancel()
 	}
+	if p.watch != nil {
+		p.watch.Stop()
+	}
 }
 
 func (p *lazyTimeout) limited() context.Context {
@@ -45,7 +49,7 @@ func (p *lazyTimeout) limited() context.Context {
 			p.cancel()
 		}
 		if p.shedder != nil {
-			p.shedder.watch(p.limit, p.cancel, p.start)
+			p.watch = p.shedder.watch(p.limit, p.cancel, p.start)
 		}
 	}
 	return p.limit

@@ -56,9 +56,9 @@ func (s *shedder) check(start time.Time) (cannotServe, due bool) {
 }
 
 // watch cancels a waiting call once it is due to be refused. Otherwise it could wait for a stalled disk until
-// its timeout. It stops when ctx is done.
-func (s *shedder) watch(ctx context.Context, cancel context.CancelFunc, start time.Time) {
-	time.AfterFunc(shedPoll, func() {
+// its timeout. It stops when ctx is done. Stopping the returned timer saves a quick call the first check.
+func (s *shedder) watch(ctx context.Context, cancel context.CancelFunc, start time.Time) *time.Timer {
+	return time.AfterFunc(shedPoll, func() {
 		if ctx.Err() != nil {
 			return
 		}
