@@ -36,6 +36,8 @@ const (
 	callEvery      = 200 * time.Millisecond
 	writeEvery     = 25 // calls
 	pluginTimeout  = 3 * time.Second
+	// sdkTimeout makes a write that hangs fail before the observation ends.
+	sdkTimeout = 12 * time.Second
 )
 
 // A loggedCall is also a line of testdata/reader.py.
@@ -148,6 +150,8 @@ func (c *illCluster) sdkCall(url string) illCall {
 		o.Retryer = retry.NewStandard()
 	})
 	return func(ctx context.Context, isWrite bool) (err error) {
+		ctx, cancel := context.WithTimeout(ctx, sdkTimeout)
+		defer cancel()
 		if isWrite {
 			_, err = client.UpdateKeyDescription(ctx, &kms.UpdateKeyDescriptionInput{KeyId: &c.writtenKey, Description: aws.String(time.Now().String())})
 		} else {

@@ -10,7 +10,7 @@ import (
 )
 
 // faultLength is how long clients are observed while a node is ill.
-const faultLength = 15 * time.Second
+const faultLength = 20 * time.Second
 
 // An illGoal is what docs/reference/nodes.md promises for a route.
 type illGoal struct {
