@@ -56,11 +56,11 @@ func (c *Whoami) Run(ctx context.Context, std *cli.Streams) error {
 	previous := ""
 	for _, row := range adminRows {
 		address, from, err := c.DescribeAdmin(std, row.reach)
-		if err != nil {
-			return err
+		if err != nil { // most admin commands lack the --region that has made the profile usable
+			from = "they cannot read the profile"
 		}
 		if !row.ifDifferent || address != previous {
-			add(row.label, row.name, address, "", from)
+			add(row.label, row.name, address, "none", from)
 		}
 		previous = address
 	}
