@@ -43,6 +43,31 @@ func TestRollbackToANodesDirectory(t *testing.T) {
 	})
 }
 
+// After a rollback, a comparison could no longer list the revocations of the newer backup.
+func TestNoRollbackIsAdvisedWhileABackupIsNewerThanTheSource(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		backups := t.TempDir()
+		makeBackups := func() {
+			n.stop()
+			n.serve("--backup-dir", backups, "--backup-within=1m")
+			time.Sleep(time.Minute)
+		}
+		makeBackups()
+		revert := n.image()
+		n.newKey()
+		n.stop()
+		beforeBackup := filepath.Join(n.dir, "before-backup")
+		n.copyData(beforeBackup)
+		n.serve()
+		makeBackups()
+		afterBackup := revert()
+		makeBackups()
+
+		n.expect(cli.ExitFailed, n.withKeys("backup", "compare", beforeBackup), "kmsd restore "+beforeBackup+" --missing")
+		n.expect(cli.ExitFailed, n.withKeys("backup", "compare", afterBackup), "kmsd restore "+afterBackup+" --keep-newer")
+	})
+}
+
 func TestRestoreMissingShowsRevocationsBeforeItAsks(t *testing.T) {
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		dir, _, revoked := n.loseWrites()

@@ -128,10 +128,7 @@ func (n *forkNode) rotateRoot() {
 func (n *forkNode) image() (revert func() string) {
 	image, newer := filepath.Join(n.dir, "image"), filepath.Join(n.dir, "newer")
 	n.stop()
-	n.check(os.CopyFS(image, os.DirFS(n.data)))
-	n.check(filepath.WalkDir(image, func(path string, entry fs.DirEntry, _ error) error {
-		return os.Chmod(path, map[bool]fs.FileMode{true: 0o700, false: 0o600}[entry.IsDir()])
-	}))
+	n.copyData(image)
 	n.serve()
 	return func() string {
 		n.stop()
@@ -140,6 +137,13 @@ func (n *forkNode) image() (revert func() string) {
 		n.serve()
 		return newer
 	}
+}
+
+func (n *forkNode) copyData(dir string) {
+	n.check(os.CopyFS(dir, os.DirFS(n.data)))
+	n.check(filepath.WalkDir(dir, func(path string, entry fs.DirEntry, _ error) error {
+		return os.Chmod(path, map[bool]fs.FileMode{true: 0o700, false: 0o600}[entry.IsDir()])
+	}))
 }
 
 func (n *forkNode) check(err error) {

@@ -20,6 +20,9 @@ func TestRestoredNodes(t *testing.T) {
 	}
 	restartTwoNodes(t, s, "cp -a /var/lib/kmsd image\n")
 	install.run(t, s, "Store the first secret")
+	// If the others outlived kms3, they could make a backup that is newer than it, which rules out a rollback.
+	s.hosts["kms1"].units["kmsd"].kill()
+	s.hosts["kms2"].units["kmsd"].kill()
 	s.run(t, "kms3", "the outage", "systemctl stop kmsd\n")
 	restartTwoNodes(t, s, "rm -r /var/lib/kmsd\nmv image /var/lib/kmsd\n")
 	s.refuses(t, "admin", "kmsd secret get orders/db", `orders/db|ResourceNotFound`)
