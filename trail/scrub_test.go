@@ -42,6 +42,28 @@ func TestScrubPeriods(t *testing.T) {
 	}
 }
 
+// The performance page calculates the cost of rereading from these counts.
+func TestScrubReadsASegmentFiveTimesIn400Days(t *testing.T) {
+	t.Parallel()
+	const perDay = 44
+	const segments = 400 * perDay
+	var days []int
+	unread := make([]time.Duration, segments)
+	lastRead := 0
+	for day := 1; day < 400; day++ {
+		number := segments - day*perDay
+		unread[number] = time.Duration(day-lastRead) * oneDay
+		if trail.DueForScrub(unread) != nil {
+			days = append(days, day)
+			lastRead = day
+		}
+		unread[number] = 0
+	}
+	if want := []int{1, 31, 61, 198, 335}; !slices.Equal(days, want) {
+		t.Errorf("a segment is read on the days %v, want %v", days, want)
+	}
+}
+
 func TestScrubCatchesUpAtAPaceThatFitsTheLog(t *testing.T) {
 	t.Parallel()
 	for segments, want := range map[int][]uint64{4000: {3999}, 40_000: {39_999, 39_998, 39_997}} {
