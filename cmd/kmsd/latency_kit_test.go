@@ -61,8 +61,8 @@ type largeAccount struct {
 	runs    int
 }
 
-// newLargeAccount fills the account of a machine's credentials. It gets as many applications as users, a team for
-// every ten users, and a prefix for every 100 secrets.
+// newLargeAccount fills the account of a machine's credentials. It gets as many applications as users, each with
+// an access key, a team for every ten users, and a prefix for every 100 secrets.
 func newLargeAccount(tb testing.TB, m *machine, keys, secrets, users int) *largeAccount {
 	var remote target.Remote
 	remote.CABundle = m.env["AWS_CA_BUNDLE"]
@@ -95,6 +95,7 @@ func (a *largeAccount) addIdentities(users int) {
 			name := fmt.Sprint(family, i)
 			return appInput{"UserName": name, "Path": "/kmsd-" + family + "/", "Tags": []appInput{{"Key": "kmsd:" + family, "Value": name}}}
 		})
+		a.create(users, "iam:CreateAccessKey", func(i int) appInput { return appInput{"UserName": fmt.Sprint(family, i)} })
 	}
 	for i := range users / 10 {
 		a.prepare(fmt.Sprint("team create t", i, threePrefixes))
