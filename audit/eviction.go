@@ -25,7 +25,7 @@ const (
 
 // Eviction reports whether Keep.Bytes deletes records that Keep.Age would keep, or will within 30 days
 // if the log grows as in the last week. It reports false unless both bounds are set. It costs no I/O:
-// the log updates the forecast every ten seconds.
+// the log updates the forecast every ten seconds, or with each new listing if it has many files.
 func (l *Log) Eviction() (Eviction, bool) {
 	if e := l.eviction.Load(); e != nil {
 		return *e, true
@@ -38,10 +38,14 @@ func (l *Log) forecastEviction() {
 	if l.cfg.Keep.Age <= 0 || l.cfg.Keep.Bytes <= 0 || l.cfg.mirror {
 		return
 	}
-	s, err := currentListing(l.cfg.Dir)
+	s, err := l.settledListing()
 	if err != nil || len(s.files) == 0 { // maintain reports the error
 		return
 	}
+	if s.isLarge() && s == l.forecasted {
+		return
+	}
+	l.forecasted = s
 	now := l.cfg.Now()
 	e := &Eviction{Begun: now.Sub(l.evicted) < day, At: now, Oldest: s.files[0].created}
 	in, expected := measure(s, l.cfg.MaxFileBytes, now).exceeds(l.cfg.Keep, l.cfg.MaxFileBytes)

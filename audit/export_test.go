@@ -70,3 +70,9 @@ func FixChecksums(data []byte) []byte {
 
 // HasCachedListing reports whether the process remembers a directory's files.
 func HasCachedListing(dir string) bool { return cachedListing(dir) != nil }
+
+// ListForMaintenance lists a directory as each step of a log's maintenance does.
+func ListForMaintenance(dir string) error {
+	_, err := (&Log{cfg: Config{Dir: dir}}).settledListing()
+	return err
+}

@@ -23,6 +23,8 @@ const (
 	maxListingAge = 10 * time.Minute
 	// maxListings bounds the cache. A node has one log and at most 100 copies.
 	maxListings = 128
+	// manyFiles is the number of files from which examining all of them takes noticeable time.
+	manyFiles = 1000
 )
 
 // A listing is the content of a log's directory. It is shared, and must not be modified.
@@ -84,6 +86,19 @@ func currentListing(dir string) (*listing, error) {
 	}
 	return s, err
 }
+
+// settledListing is currentListing for maintenance. After a change to a large directory it waits until
+// the listing can be cached, so that the steps of a round do not each read the sizes of all files.
+func (l *Log) settledListing() (*listing, error) {
+	s, err := currentListing(l.cfg.Dir)
+	isCached := !s.read.IsZero()
+	if err != nil || isCached || !s.isLarge() || !l.sleep(settleTime) {
+		return s, err
+	}
+	return currentListing(l.cfg.Dir)
+}
+
+func (s *listing) isLarge() bool { return len(s.files) >= manyFiles }
 
 func cachedListing(dir string) *listing {
 	listings.Lock()

@@ -239,3 +239,18 @@ func TestUnconfirmedEnds(t *testing.T) {
 		}
 	})
 }
+
+func TestRoundAfterAChangeCachesALargeListing(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		for i := range 1000 {
+			write(t, filepath.Join(dir, fmt.Sprintf("audit-%020d-19990101T000000Z.jsonl.gz", i+1)), nil)
+		}
+		noError(t, os.Chtimes(dir, time.Now(), time.Now()))
+		noError(t, audit.ListForMaintenance(dir))
+		if !audit.HasCachedListing(dir) {
+			t.Error("the listing is not cached, so every step would read all sizes")
+		}
+	})
+}

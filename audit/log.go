@@ -139,6 +139,7 @@ type Log struct {
 	datedUntil     time.Time                // owned by maintainFiles: the time of its newest record
 	merged         uint64                   // owned by maintainFiles: the first line of the last file that mergeFiles has handled
 	evicted        time.Time                // owned by maintainFiles: when Keep.Bytes last deleted files
+	forecasted     *listing                 // owned by maintainFiles: what eviction is based on
 	eviction       atomic.Pointer[Eviction] // nil: none is expected
 	breaks         atomic.Pointer[[]string] // see Breaks
 	write          stall

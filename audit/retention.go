@@ -166,7 +166,7 @@ func (l *Log) excess(s *listing) (n int) {
 
 // compressFiles compresses the files that are due.
 func (l *Log) compressFiles() error {
-	s, err := currentListing(l.cfg.Dir)
+	s, err := l.settledListing()
 	if err != nil {
 		return err
 	}
@@ -190,7 +190,7 @@ func (l *Log) compressFiles() error {
 
 // deleteOldest deletes as many of the oldest files as count returns, except for held ones.
 func (l *Log) deleteOldest(count func(*listing) int) error {
-	s, err := currentListing(l.cfg.Dir)
+	s, err := l.settledListing()
 	if err != nil || l.deletable(s, count) == 0 {
 		return err
 	}
