@@ -7,6 +7,8 @@ import (
 	"encoding/binary"
 	"io"
 	"os"
+
+	fastgzip "github.com/klauspost/compress/gzip"
 )
 
 // A compressed file is a series of gzip members, each of which starts at a line and holds about
@@ -116,8 +118,8 @@ func (f logFile) openIntact(dir string) (io.ReadCloser, error) {
 // data decompresses to plausible lines. After errBlock, reading continues with the next member.
 type memberFile struct {
 	file   *os.File
-	offset int64 // of the next member
-	text   gzip.Reader
+	offset int64           // of the next member
+	text   fastgzip.Reader // twice as fast as the standard library's
 	unread bytes.Buffer
 }
 

@@ -113,6 +113,18 @@ func (r *Reader) expectContinuation(line []byte) {
 	}
 }
 
+// Checksummed reports whether the line that Next returned last has passed the checksum of its compressed file.
+func (r *Reader) Checksummed() bool {
+	if r.lines == nil {
+		return false
+	}
+	switch r.lines.in.(type) {
+	case *memberFile, *blockFile:
+		return true
+	}
+	return false
+}
+
 // Mark returns the line that Next returned last, for ResumeReader. Call it before Next is called
 // again; it costs a hash of the line.
 func (r *Reader) Mark() Mark {

@@ -304,6 +304,7 @@ func (l *logIndex) fill(s *segment, count uint64) {
 }
 
 // lines calls see for the events of up to count lines that follow after, and notes the unreadable ones.
+// If see is nil, lines that a checksum protects are not parsed.
 func (l *logIndex) lines(after, count uint64, see func(*Event)) {
 	in := audit.NewReader(l.Dir, after)
 	defer in.Close()
@@ -322,11 +323,14 @@ func (l *logIndex) lines(after, count uint64, see func(*Event)) {
 		if err != nil || seq > after+count {
 			return
 		}
-		if e := event.parseAt(line, seq); e != nil {
-			see(e)
-		} else {
-			l.suspect(seq)
-		}
 		next = seq + 1
+		if see == nil && in.Checksummed() {
+			continue
+		}
+		if e := event.parseAt(line, seq); e == nil {
+			l.suspect(seq)
+		} else if see != nil {
+			see(e)
+		}
 	}
 }

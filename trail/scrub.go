@@ -41,13 +41,13 @@ func (l *logIndex) scrub(ctx context.Context) {
 	l.mu.Unlock()
 	if !now.Before(l.liveScrubDue) {
 		l.liveScrubDue = now.Add(scrubEvery)
-		l.reread(ctx, live)
+		l.reread(ctx, live, false)
 	}
 	for _, k := range dueForScrub(finished, now) {
 		if ctx.Err() != nil {
 			return
 		}
-		l.reread(ctx, k.number)
+		l.reread(ctx, k.number, k.wasReread())
 		k.notes.lastRead = now
 		if path, stored := l.path(k.number); stored {
 			_ = os.Chtimes(path, time.Time{}, now) // otherwise the segment is due again after a restart
@@ -55,9 +55,19 @@ func (l *logIndex) scrub(ctx context.Context) {
 	}
 }
 
-func (l *logIndex) reread(ctx context.Context, number uint64) {
+// wasReread reports whether a segment's lines were read after their first day, which is when files are compressed.
+func (k segmentInfo) wasReread() bool {
+	return k.notes.lastRead.Sub(time.Unix(k.times.last, 0)) >= scrubEvery
+}
+
+// reread reads a segment. Checksums spare parsing, which is half of the work, but they miss damage from before the compression.
+func (l *logIndex) reread(ctx context.Context, number uint64, trustChecksums bool) {
+	see := func(*Event) {}
+	if trustChecksums {
+		see = nil
+	}
 	began := time.Now()
-	l.lines(l.start(number), segmentBlocks*l.blockLines, func(*Event) {})
+	l.lines(l.start(number), segmentBlocks*l.blockLines, see)
 	sleep.For(ctx, pauseRatio*time.Since(began))
 }
 

@@ -1,7 +1,11 @@
 package trail_test
 
 import (
+	"bytes"
+	"compress/gzip"
 	"context"
+	"encoding/binary"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -105,5 +109,49 @@ func TestScrubContinuesAfterARestart(t *testing.T) {
 		g.want(gapOf(90, 90))
 		g.runFor(oneRound)
 		g.want(gapOf(7, 7), gapOf(90, 90))
+	})
+}
+
+// compress replaces a file with a gzip member in the format of package audit, and returns that.
+func (g *gappyLog) compress(first uint64) []byte {
+	text, readErr := os.ReadFile(g.path(first))
+	var member bytes.Buffer
+	w := gzip.NewWriter(&member)
+	w.Extra = append([]byte("KM\x08\x00"), make([]byte, 8)...)
+	_, writeErr := w.Write(text)
+	closeErr := w.Close()
+	binary.LittleEndian.PutUint64(member.Bytes()[16:], uint64(member.Len()))
+	if err := errors.Join(readErr, writeErr, closeErr); err != nil {
+		g.t.Fatal(err)
+	}
+	g.writeCompressed(first, member.Bytes())
+	g.remove(first)
+	return member.Bytes()
+}
+
+func (g *gappyLog) writeCompressed(first uint64, member []byte) {
+	if err := os.WriteFile(g.path(first)+".gz", member, 0o600); err != nil {
+		g.t.Fatal(err)
+	}
+}
+
+func TestScrubFindsDamageFromBeforeAndAfterCompression(t *testing.T) {
+	t.Parallel()
+	withGappyLog(t, func(g *gappyLog) {
+		time.Sleep(time.Until(time.Unix(began+200, 0)))
+		g.start()
+		go g.index.Run(g.t.Context())
+		time.Sleep(2 * time.Hour)
+		g.write(1, 7)
+		g.compress(1)
+		member := g.compress(41)
+		time.Sleep(oneDay)
+		g.want(gapOf(7, 7))
+
+		member[len(member)/2]++
+		g.writeCompressed(41, member)
+		g.write(121, 131)
+		time.Sleep(oneDay)
+		g.want(gapOf(7, 7), gapOf(41, 80), gapOf(131, 131))
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -82,6 +83,21 @@ func appendRecord(out, line []byte, at time.Time) []byte {
 func (l *agedLog) blocks(first, end, size uint64) (out []byte) {
 	for ; first < end; first += size {
 		out = append(out, audit.MakeBlock(l.lines(first, min(first+size, end))).Bytes()...)
+	}
+	return out
+}
+
+// members returns lines as gzip members of about 1 MiB, each with its length in the header, as in package audit.
+func (l *agedLog) members(first, end uint64) (out []byte) {
+	const memberLines, lengthOffset = 512, 16
+	for ; first < end; first += memberLines {
+		var member bytes.Buffer
+		compressor := gzip.NewWriter(&member)
+		compressor.Extra = append([]byte("KM\x08\x00"), make([]byte, 8)...)
+		_, _ = compressor.Write(l.lines(first, min(first+memberLines, end))) // a Buffer does not fail
+		_ = compressor.Close()
+		binary.LittleEndian.PutUint64(member.Bytes()[lengthOffset:], uint64(member.Len()))
+		out = append(out, member.Bytes()...)
 	}
 	return out
 }

@@ -1,9 +1,8 @@
 package main
 
 import (
-	"bytes"
-	"compress/gzip"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -12,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/trail"
 )
 
@@ -32,43 +32,57 @@ func measureReread(ctx context.Context, t *trial) (workload, result string, err 
 	}
 	l := &agedLog{fileLines: ownFileLines, records: records, rare: records[0]}
 	l.span(1)
-	plain := l.lines(1, segmentLines+1)
-	var compressed bytes.Buffer
-	compressor := gzip.NewWriter(&compressed)
-	_, _ = compressor.Write(plain) // a Buffer does not fail
-	_ = compressor.Close()
-	forms := map[string][]byte{"": plain, ".gz": compressed.Bytes(), ".zst": l.blocks(1, segmentLines+1, blockLines)}
-	seconds := map[string]float64{}
+	forms := map[string][]byte{".gz": l.members(1, segmentLines+1), ".zst": l.blocks(1, segmentLines+1, blockLines)}
+	parsing, checking := map[string]float64{}, map[string]float64{}
 	for suffix, content := range forms {
 		l.dir = filepath.Join(t.dir, "log"+suffix)
-		if err := os.Mkdir(l.dir, 0o700); err != nil {
+		if err := errors.Join(os.Mkdir(l.dir, 0o700), l.write(1, suffix, content)); err != nil {
 			return "", "", err
 		}
-		if err := l.write(1, suffix, content); err != nil {
+		if parsing[suffix], err = timeToRead(func() int { return parseLines(ctx, l.dir) }); err != nil {
 			return "", "", err
 		}
-		if seconds[suffix], err = timeToRead(ctx, l.dir); err != nil {
+		if checking[suffix], err = timeToRead(func() int { return checkLines(l.dir) }); err != nil {
 			return "", "", err
 		}
 	}
-	workload = fmt.Sprintf("rereading %d records", segmentLines)
-	result = fmt.Sprintf("%.2f s, %.2f s compressed, %.2f s in a copy", seconds[""], seconds[".gz"], seconds[".zst"])
+	// In 400 days, a node parses each segment once. It then checks its own four times, and two copies twice.
+	perSegment := parsing[".gz"] + 4*checking[".gz"] + 2*(parsing[".zst"]+2*checking[".zst"])
+	share := perSegment * linesPerDay / segmentLines / (24 * 3600)
+	workload = fmt.Sprintf("rereading %d records, with parsing and without", segmentLines)
+	result = fmt.Sprintf("%.2f and %.2f s compressed, %.2f and %.2f s in a copy; after 400 days, %.2f%% of a core",
+		parsing[".gz"], checking[".gz"], parsing[".zst"], checking[".zst"], 100*share)
 	return workload, result, nil
 }
 
-// timeToRead returns the mean CPU seconds for parsing a log of one segment.
-func timeToRead(ctx context.Context, dir string) (float64, error) {
+// timeToRead returns the mean CPU seconds for reading a log of one segment. read returns the number of its records.
+func timeToRead(read func() int) (float64, error) {
 	const rounds = 5
-	var events eventCount
-	log := trail.Log{Dir: dir, Wait: func(context.Context, uint64) error { return io.EOF }}
 	before := ownCPUTime()
 	for range rounds {
-		trail.NewFollower(slog.Default(), &events).Follow(ctx, log)
-	}
-	if events != rounds*segmentLines {
-		return 0, fmt.Errorf("%d of %d records were read", events, rounds*segmentLines)
+		if count := read(); count != segmentLines {
+			return 0, fmt.Errorf("%d of %d records were read", count, segmentLines)
+		}
 	}
 	return (ownCPUTime() - before).Seconds() / rounds, nil
+}
+
+func parseLines(ctx context.Context, dir string) int {
+	var events eventCount
+	log := trail.Log{Dir: dir, Wait: func(context.Context, uint64) error { return io.EOF }}
+	trail.NewFollower(slog.Default(), &events).Follow(ctx, log)
+	return int(events)
+}
+
+func checkLines(dir string) (count int) {
+	in := audit.NewReader(dir, 0)
+	defer in.Close()
+	for {
+		if _, _, err := in.Next(); err != nil || !in.Checksummed() {
+			return count
+		}
+		count++
+	}
 }
 
 type eventCount int
