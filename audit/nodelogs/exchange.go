@@ -2,7 +2,6 @@ package nodelogs
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -65,20 +64,18 @@ func (l *Logs) listCopies() []copyInfo {
 func (l *Logs) syncFrom(ctx context.Context, member string) error {
 	brief, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	answer, err := l.send(brief, member, &request{List: true})
-	if err != nil {
-		return err
-	}
-	var list []copyInfo
-	if err := json.Unmarshal(answer, &list); err != nil {
-		return err
-	}
-	for _, h := range list {
-		if !isCopy(h.Log) || !l.needs(h) || len(l.names()) >= maxCopies {
+	offers, err := l.askOffers(brief, member)
+	for _, h := range offers {
+		if !l.needs(h) || len(l.names()) >= maxCopies {
 			continue
 		}
-		if broken := l.fetch(ctx, member, h.Log); broken {
-			err = errors.Join(err, l.fetchAcrossDamage(ctx, member, h))
+		failure := l.fetch(ctx, member, h.Log)
+		if errors.Is(failure, audit.ErrOtherLog) {
+			failure = l.fetchAcrossDamage(ctx, member, h)
+			err = errors.Join(err, failure)
+		}
+		if failure == nil { // any lines that are still absent have expired or are damaged
+			l.dropOffer(member, h)
 		}
 	}
 	return err
@@ -87,15 +84,20 @@ func (l *Logs) syncFrom(ctx context.Context, member string) error {
 // needs reports whether this node should fetch a copy from another member: its own copy is shorter,
 // and it cannot reach the node that wrote the log.
 func (l *Logs) needs(h copyInfo) bool {
-	if node, _, ok := strings.Cut(h.Log, backfillMark); ok && l.head(h.Log).Seq == 0 && len(l.backfills(node)) > 0 {
-		return false // this node has its own backfill
-	}
 	c, isMember := l.contact(h.Log)
 	if !isMember && slices.Contains(l.cfg.Others(), h.Log) {
 		return false // its follower is about to start, and would take the fetched lines for damage
 	}
 	if h.Log == l.cfg.Self || isMember && l.cfg.Now().Sub(c.at) < unreachableAfter {
 		return false
+	}
+	return l.lacks(h)
+}
+
+// lacks reports whether another member's copy has lines that this node does not.
+func (l *Logs) lacks(h copyInfo) bool {
+	if node, _, ok := strings.Cut(h.Log, backfillMark); ok && l.head(h.Log).Seq == 0 && len(l.backfills(node)) > 0 {
+		return false // this node has its own backfill
 	}
 	return l.head(h.Log).Seq < h.Last
 }
@@ -109,14 +111,14 @@ func isCopy(name string) bool {
 // idLength is the length of a node's ID, a UUID.
 const idLength = 36
 
-// fetch gets the lines of a copy that a member has and this node lacks. It reports whether it
-// stopped at lines that break the chain.
-func (l *Logs) fetch(ctx context.Context, member, name string) (broken bool) {
+// fetch gets the lines of a copy that a member has and this node lacks. It returns audit.ErrOtherLog if
+// it stopped at lines that break the chain.
+func (l *Logs) fetch(ctx context.Context, member, name string) error {
 	err := l.fetchAll(ctx, member, name)
 	if err != nil && ctx.Err() == nil && !errors.Is(err, audit.ErrNoSpace) {
 		l.cfg.Logger.Warn("audit: getting a copy of another node's log", "log", name, "from", member, "err", err)
 	}
-	return errors.Is(err, audit.ErrOtherLog)
+	return err
 }
 
 func (l *Logs) fetchAll(ctx context.Context, member, name string) error {

@@ -126,10 +126,11 @@ func (f *follower) next(ctx context.Context) (time.Duration, error) {
 }
 
 // ask requests the member's next lines. An idle member holds that response back, so if the member
-// was not reachable before, it first gets a request that it answers immediately.
+// was not reachable before, it first gets a request that it answers immediately. The member thus lags
+// until its offers are known.
 func (f *follower) ask(ctx context.Context) (*response, error) {
 	if !f.reached {
-		if _, err := f.l.send(ctx, f.member, &request{List: true}); err != nil {
+		if _, err := f.l.askOffers(ctx, f.member); err != nil {
 			f.failedReads = 0
 			return nil, err
 		}
@@ -393,7 +394,7 @@ func (l *Logs) reportLost(ctx context.Context, member, kept string, first, last 
 func (f *follower) fillGap(ctx context.Context, first, head audit.Mark) (*audit.Mirror, error) {
 	for _, other := range f.l.cfg.Others() {
 		if other != f.member {
-			f.l.fetch(ctx, other, f.member)
+			_ = f.l.fetch(ctx, other, f.member) // it logs a failure
 		}
 	}
 	if reached := f.l.head(f.member); reached.Seq+1 < first.Seq {

@@ -62,7 +62,7 @@ func (l *Logs) fetchAcrossDamage(ctx context.Context, member string, h copyInfo)
 	}
 	for _, other := range l.cfg.Others() {
 		if other != member {
-			l.fetch(ctx, other, h.Log)
+			_ = l.fetch(ctx, other, h.Log) // it logs a failure
 		}
 	}
 	_, err := l.copyBetween(ctx, member, h.Log, h.Log, 0, h.Last+1)

@@ -87,6 +87,8 @@ type contact struct {
 	current time.Time
 	// busyUntil is until when only a sample of the member's blocks is checked.
 	busyUntil time.Time
+	// offers are the copies in the member's last list that this node has yet to fetch. The slice is never modified.
+	offers []copyInfo
 }
 
 // nodesDir is the directory of the copies below that of the log.

@@ -114,6 +114,7 @@ func (n *Node) missingRecords(view *fsm.View) (out []admin.MissingRecords) {
 		}
 		out = append(out, r)
 	}
+	out = append(out, n.unfetchedLogs()...)
 	for _, lost := range n.auditLog.Missing() {
 		if lost.Consumer == "" {
 			n.index.Suspect(n.cluster.ID(), lost.Last)
@@ -125,6 +126,14 @@ func (n *Node) missingRecords(view *fsm.View) (out []admin.MissingRecords) {
 			r.From = new(time.Unix(h.From, 0).UTC())
 		}
 		out = append(out, r)
+	}
+	return out
+}
+
+// unfetchedLogs lists the logs of former members that this node is still copying from the others.
+func (n *Node) unfetchedLogs() (out []admin.MissingRecords) {
+	for _, id := range n.logCopies.Unfetched() {
+		out = append(out, admin.MissingRecords{NodeID: id})
 	}
 	return out
 }

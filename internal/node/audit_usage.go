@@ -101,6 +101,9 @@ func (n *Node) usagePage(ctx context.Context, account string, in *admin.GetUsage
 	if err != nil {
 		return nil, usageUnavailable(err)
 	}
+	if marker == "" {
+		page.Missing = append(page.Missing, n.unfetchedLogs()...)
+	}
 	return page, nil
 }
 
