@@ -21,7 +21,12 @@ type CallGroup struct {
 }
 
 // Principal names the caller by an ARN, the name of a service, or the ID of another account.
-func (g *CallGroup) Principal() string { return cmp.Or(g.ARN, g.InvokedBy, g.Account, g.CallerType) }
+func (g *CallGroup) Principal() string {
+	if g.CallerType == "AWSAccount" { // also if a service made the call for that account
+		return g.Account
+	}
+	return cmp.Or(g.ARN, g.InvokedBy, g.Account, g.CallerType)
+}
 
 // appendGroup encodes the group of a call on a resource. A policy replay decides a whole group from
 // one record, so it depends on every one of these fields.
