@@ -106,7 +106,7 @@ func TestUserDeleteNamesSessionsFromAnotherPath(t *testing.T) {
 		s.do("iam:UpdateUser", appInput{"UserName": "bob", "NewPath": "/"}, nil)
 		s.as(bob, func() { chained = s.chainedSession() })
 		s.do("iam:UpdateUser", appInput{"UserName": "bob", "NewPath": "/kmsd-user/"}, nil)
-		s.kmsd(0, "user delete bob --yes", "had another path", "AssumeRole", "role/chained")
+		s.kmsd(0, "user delete bob --yes", "not under the path /kmsd-user/ when they began", "AssumeRole", "role/chained")
 		s.wantWorking(true, chained)
 		s.kmsd(0, "account revoke-sessions --yes --endpoint "+s.env["AWS_ENDPOINT_URL"])
 		s.wantWorking(false, chained)

@@ -23,6 +23,7 @@ func (a api) departureRow() *service.Row {
 		Params: func(in *admin.GetDepartureReportRequest, p *audit.Params) {
 			auditquery.RecordPerson(new(personOf(in)), p)
 			p.OptString("userArn", in.UserARN)
+			p.OptString("identity", in.Identity)
 		},
 		Read: a.departureReport,
 	}.Row()
@@ -40,6 +41,8 @@ type departure struct {
 	at        reportPosition
 	out       admin.GetDepartureReportResponse
 	maySearch func(region string) bool
+	// identity is set instead of who in the report on a team or an application.
+	identity *identity
 }
 
 // A reportPosition is the content of a marker.
@@ -60,6 +63,9 @@ var reportParts = []func(*departure, context.Context) (done bool, err error){
 }
 
 func (a api) departureReport(ctx context.Context, r *service.Request, in *admin.GetDepartureReportRequest) (*admin.GetDepartureReportResponse, error) {
+	if in.Identity != nil {
+		return identityReport(ctx, r, in)
+	}
 	isUser := in.User != nil && kms.IsUserID(*in.User) && in.Issuer == nil && in.Subject == nil
 	isSubject := in.User == nil && in.UserARN == nil && in.Issuer != nil && in.Subject != nil
 	switch {

@@ -34,11 +34,13 @@ type resource struct {
 var resourceKinds = []struct {
 	service, operation string
 	examine            func(x *examiner, region, after string) iter.Seq2[string, resource]
+	// needsRepair is set if a resource of the kind can stop working for others.
+	needsRepair bool
 }{
-	{"kms", "ListKeys", (*examiner).keys},
-	{"secretsmanager", "ListSecrets", (*examiner).secrets},
-	{"ssm", "DescribeParameters", (*examiner).parameters},
-	{"iam", "ListRoles", (*examiner).roles},
+	{"kms", "ListKeys", (*examiner).keys, true},
+	{"secretsmanager", "ListSecrets", (*examiner).secrets, true},
+	{"ssm", "DescribeParameters", (*examiner).parameters, false},
+	{"iam", "ListRoles", (*examiner).roles, false},
 }
 
 // dependents lists what stops working or stops applying without the person, according to the current state.
@@ -70,6 +72,9 @@ func (d *departure) dependents(ctx context.Context) (done bool, err error) {
 func (x *examiner) resources(yield func(reportPosition, resource) bool) {
 	start := x.at
 	for i, kind := range resourceKinds {
+		if x.identity != nil && !kind.needsRepair {
+			continue
+		}
 		mayList := x.mayList(kind.service, kind.operation)
 		for _, region := range x.regions(kind.service) {
 			at := start
@@ -145,6 +150,9 @@ func (x *examiner) keyEffects(key *fsm.Key) (effects []string) {
 	if x.visible(explains || x.r.May("kms:GetKeyPolicy", key.ARN())) {
 		effects = x.keyPolicyEffects(key)
 	}
+	if x.identity != nil {
+		return effects
+	}
 	hasGrant := func(grantee string) bool {
 		grants, _ := x.r.View.ListGranteeGrants(key.Region, key.ID, grantee, "", 1)
 		return len(grants) > 0
@@ -166,9 +174,12 @@ func (x *examiner) secrets(region, after string) iter.Seq2[string, resource] {
 			if position == after {
 				continue
 			}
-			found := x.withPolicy(s.ARN(), "secretsmanager:GetResourcePolicy", s.PolicyHash)
-			if x.who.User != nil && x.visible(x.maySearch(region)) && rotatesAs(s, *x.who.User) { // the log says who scheduled it
-				found.effects = append(found.effects, effectRotation)
+			found := resource{arn: s.ARN()}
+			if x.identity == nil {
+				found = x.withPolicy(s.ARN(), "secretsmanager:GetResourcePolicy", s.PolicyHash)
+			}
+			if x.who.Subject == nil && x.visible(x.maySearch(region)) { // the log says who scheduled it
+				found.effects = append(found.effects, x.rotationEffects(s)...)
 			}
 			if !yield(position, found) {
 				return
@@ -177,9 +188,18 @@ func (x *examiner) secrets(region, after string) iter.Seq2[string, resource] {
 	}
 }
 
-func rotatesAs(s *fsm.Secret, userID string) bool {
+func (x *examiner) rotationEffects(s *fsm.Secret) []string {
 	rotates := s.Rotation != nil && s.Rotation.Enabled && s.Primary == "" && s.Deleted == 0
-	return rotates && service.DelegatedBy(s.Rotation.Caller) == userID
+	if !rotates {
+		return nil
+	}
+	switch caller := service.DelegatedBy(s.Rotation.Caller); {
+	case x.hasID(caller):
+		return []string{effectRotation}
+	case x.isMember(caller):
+		return []string{effectMemberRotation}
+	}
+	return nil
 }
 
 func (x *examiner) parameters(region, after string) iter.Seq2[string, resource] {

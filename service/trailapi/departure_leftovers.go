@@ -72,8 +72,8 @@ func sortedValues[T any](byKey map[string]T) (values []T) {
 	return values
 }
 
-// remedy returns what ends the effect of a call, or "" if nothing remains. Whether an access key or a grant
-// still exists is no secret from the caller, who can search for its deletion.
+// remedy returns what ends the effect of a call, or "" if nothing remains. Whether an access key, a grant or a
+// scheduled deletion still exists is no secret from the caller, who can search for its end.
 func (d *departure) remedy(c *call) string {
 	switch string(c.Name) {
 	case "AssumeRole":
@@ -93,12 +93,30 @@ func (d *departure) remedy(c *call) string {
 				return ""
 			}
 		}
+	case "ScheduleKeyDeletion", "DeleteSecret":
+		if !d.isPendingDeletion(c) {
+			return ""
+		}
 	case "CreateKey":
 		if c.request != nil && c.request["policy"] == nil {
 			return ""
 		}
 	}
 	return remedies[string(c.Name)]
+}
+
+// isPendingDeletion reports whether the key or secret of a call can still be saved from its deletion.
+func (d *departure) isPendingDeletion(c *call) bool {
+	arn, isOwn := d.ownResource(c)
+	switch {
+	case !isOwn:
+		return arn.Account != "" // the state of another account's secret is unknown
+	case arn.Service == "kms":
+		key, exists := d.r.View.Key(arn.Region, path.Base(arn.Resource))
+		return exists && (key.State == kms.PendingDeletion || key.State == kms.PendingReplicaDeletion)
+	}
+	s, exists := d.r.View.Secret(arn.Account, arn.Region, secretName(string(c.Resources[0].ARN)))
+	return exists && s.ARN() == string(c.Resources[0].ARN) && s.Deleted != 0
 }
 
 // ownResource returns the first resource of a call, if it belongs to the caller's account.

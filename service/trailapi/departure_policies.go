@@ -7,6 +7,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
+	"github.com/kmsd/kmsd/internal/handlers/keyshare"
 	"github.com/kmsd/kmsd/internal/text/policytext"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/trail"
@@ -17,6 +18,9 @@ const (
 	effectRotation = "The built-in rotation acts with their rights, and fails without them. Schedule it again with kmsd secret rotate"
 	effectLockout  = "Nobody else can change the key's policy. Have them share the key with another administrator. " +
 		"Afterward, it takes kmsd key reset-agreement and kmsd key reset-policy"
+	effectMemberRotation = "The built-in rotation acts with a member's rights, and fails if those come only from the team. " +
+		"Schedule it again with kmsd secret rotate"
+	effectShare     = "The key's share with them ends. Share it with a successor if nobody else has that access"
 	effectGrant     = "Their grants on the key stop working. Check that no program relies on them"
 	effectAllow     = "The policy gives them access, which ends. Remove them from it, and name a successor if nobody else has that access"
 	effectDeny      = "A Deny in the policy names them. It does not apply to a new user of the same name"
@@ -55,6 +59,8 @@ func (x *examiner) policyEffects(hash [32]byte) []string {
 				effects = append(effects, effectCondition)
 			case s.Denies():
 				effects = append(effects, effectDeny)
+			case keyshare.IsShare(s):
+				effects = append(effects, effectShare)
 			default:
 				effects = append(effects, effectAllow)
 			}
@@ -95,35 +101,66 @@ func (x *examiner) isPerson(element string) func(value string) bool {
 }
 
 func (x *examiner) keyPolicyEffects(key *fsm.Key) []string {
-	effects := x.policyEffects(key.PolicyHash)
-	if len(effects) > 0 && x.isOnlyAdministrator(key) {
+	var effects []string
+	if x.identity == nil {
+		effects = x.policyEffects(key.PolicyHash)
+	}
+	if x.isOnlyAdministrator(key) {
 		return []string{effectLockout}
 	}
 	return slices.Clone(effects)
 }
 
+// ids returns the unique IDs that end with the deletion. A subject has none.
+func (x *examiner) ids() []string {
+	switch {
+	case x.identity != nil && x.identity.group != "":
+		return []string{x.identity.id, x.identity.group}
+	case x.identity != nil:
+		return []string{x.identity.id}
+	case x.who.User != nil:
+		return []string{*x.who.User}
+	}
+	return nil
+}
+
+func (x *examiner) hasID(id string) bool { return slices.Contains(x.ids(), id) }
+
 // isOnlyAdministrator reports whether a key's policy allows kms:PutKeyPolicy to no other principal that exists.
 // A lockout through conditions is left to effectCondition.
 func (x *examiner) isOnlyAdministrator(key *fsm.Key) bool {
 	text, _ := x.r.View.PolicyText(key.PolicyHash)
+	if !slices.ContainsFunc(x.ids(), func(id string) bool { return strings.Contains(text, id) }) {
+		return false
+	}
 	policy, err := iam.Parse(text, iam.KeyPolicy)
 	if err != nil {
 		return false
 	}
-	isPerson := x.isPerson(policytext.Principals)
-	isOther := func(principal string) bool {
-		return !isPerson(principal) && service.KnownPrincipal(x.r.View, principal)
+	leaves := func(principal string) bool {
+		id, _, _ := strings.Cut(principal, ":") // a role's sessions end with it
+		return x.hasID(id)
 	}
+	isOther := func(principal string) bool { return !leaves(principal) && x.exists(principal) }
 	administers := false
 	for i, s := range policytext.Statements(text) {
 		if s.Denies() || len(policy.CoveredActions(i, key.ARN(), []string{"kms:PutKeyPolicy"})) == 0 {
 			continue
 		}
-		principals := s.Sets[policytext.Principals]
+		principals := keyshare.Admitted(s)
 		if len(principals) == 0 || slices.ContainsFunc(principals, isOther) {
 			return false
 		}
-		administers = administers || slices.ContainsFunc(principals, isPerson)
+		administers = administers || slices.ContainsFunc(principals, leaves)
 	}
 	return administers
+}
+
+// exists reports whether a principal or a group in a stored policy has not been deleted.
+func (x *examiner) exists(name string) bool {
+	if strings.HasPrefix(name, "AGPA") {
+		_, exists := x.r.View.Identity(name)
+		return exists
+	}
+	return service.KnownPrincipal(x.r.View, name)
 }

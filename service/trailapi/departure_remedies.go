@@ -1,12 +1,18 @@
 package trailapi
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/kmsd/kmsd/kms"
+)
 
 // remedies maps the operations that leave something behind to what ends it.
 var remedies = func() map[string]string {
 	byOperation := map[string]string{}
 	for remedy, operations := range map[string]string{
 		"Replace these with kmsd app rotate or kmsd user rotate, then --finish. For other users, use aws iam delete-access-key": "CreateAccessKey",
+		"These keys are pending deletion. To keep one, run kmsd key undelete":                                                   "ScheduleKeyDeletion",
+		"These secrets are pending deletion. To keep one, run kmsd secret undelete":                                             "DeleteSecret",
 		"Run kmsd account reset-root":                   "CreateAccount ResetRootCredential",
 		"Run kmsd token revoke, and check kmsd members": "CreateJoinToken",
 		"Run kmsd kmip client revoke":                   "CreateKMIPClient RenewKMIPClient",
@@ -41,6 +47,6 @@ secretId resourceArn tokenId webIdentityTokenId url issuer subject openIDConnect
 // These remedies depend on more than the operation.
 const (
 	remedyOlderSession = "An operator runs kmsd account revoke-sessions"
-	remedyOtherPath    = "These sessions began while the user had another path. " + remedyOlderSession
+	remedyOtherPath    = "These sessions outlive the user, who was not under the path " + kms.PeoplePath + " when they began. " + remedyOlderSession
 	remedyOwnRotation  = "Check the rotation. If it uses the built-in function, it fails without them"
 )

@@ -8,7 +8,7 @@ import (
 )
 
 // GetDepartureReportRequest is POST /v1/people/report. It lists what remains to be done in the caller's account
-// when a person leaves, before or after their access has ended. It needs User, or Issuer and Subject.
+// when a person leaves, before or after their access has ended. It needs User, or Issuer and Subject, or Identity.
 type GetDepartureReportRequest struct {
 	// User is an IAM user's unique ID.
 	User *string `json:"user,omitempty"`
@@ -16,7 +16,10 @@ type GetDepartureReportRequest struct {
 	UserARN *string `json:"userArn,omitempty"`
 	Issuer  *string `json:"issuer,omitempty"`
 	Subject *string `json:"subject,omitempty"`
-	Marker  *string `json:"marker,omitempty"`
+	// Identity is the unique ID of an existing user or role, such as an application's. A team's role stands for the
+	// whole team. The report then has only the Dependents that need a repair before it is deleted.
+	Identity *string `json:"identity,omitempty"`
+	Marker   *string `json:"marker,omitempty"`
 }
 
 // GetDepartureReportResponse is a page of the report. An item can appear on several pages, and a page may
@@ -84,12 +87,14 @@ func (v *GetDepartureReportRequest) Decode(body []byte) error {
 			c.OptionalText("userArn", v.UserARN, &ruleSearchText)
 			c.OptionalText("issuer", v.Issuer, &ruleSearchText)
 			c.OptionalText("subject", v.Subject, &ruleSearchText)
+			c.OptionalText("identity", v.Identity, &ruleSearchText)
 			c.OptionalText("marker", v.Marker, &rulePersonMarker)
 		},
 		member{"user", func(r *wire.Reader) { v.User = r.OptionalText() }},
 		member{"userArn", func(r *wire.Reader) { v.UserARN = r.OptionalText() }},
 		member{"issuer", func(r *wire.Reader) { v.Issuer = r.OptionalText() }},
 		member{"subject", func(r *wire.Reader) { v.Subject = r.OptionalText() }},
+		member{"identity", func(r *wire.Reader) { v.Identity = r.OptionalText() }},
 		member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }},
 	))
 }

@@ -59,8 +59,8 @@ const (
 	MatchVerified = "verified"
 	// MatchUnverified means that the subject gave the name to a session.
 	MatchUnverified = "unverified"
-	// MatchSimilar does not have the name, but may be the same person. It shares the part before the @, or the
-	// address or session name of a subject that has the name.
+	// MatchSimilar does not have the name, but may be the same person. Its subject differs only in case, or it shares
+	// the part before the @, or the address or session name of a subject that has the name.
 	MatchSimilar = "similar"
 )
 

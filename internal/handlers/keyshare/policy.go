@@ -42,6 +42,20 @@ func shapeOf(sid string) (shape, bool) {
 	return s, slices.Contains(allLevels, s.level) && s.sid() == sid
 }
 
+// IsShare reports whether a statement has the Sid of a share.
+func IsShare(s policytext.Statement) bool {
+	_, ok := shapeOf(s.Sid)
+	return ok
+}
+
+// Admitted returns the groups to whose members a statement is limited, or else its principals.
+func Admitted(s policytext.Statement) []string {
+	if groups := s.Sets[groupsCondition]; groups != nil && slices.Contains(s.Sets[policytext.Principals], "*") {
+		return groups
+	}
+	return s.Sets[policytext.Principals]
+}
+
 // render returns the statement, or "" if it has no holders.
 func (s shape) render(key *fsm.Key, holders []string) string {
 	list, _ := json.Marshal(holders) // strings can always be encoded

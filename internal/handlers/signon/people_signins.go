@@ -94,7 +94,7 @@ func (s *signIns) query() *trail.Query {
 	auditquery.Require(q, trail.EventName, "AssumeRoleWithWebIdentity", "AssumeRoleWithSAML")
 	switch s.Step {
 	case stepVerified:
-		auditquery.Require(q, trail.Principal, s.name, trail.EmailValue(s.name))
+		auditquery.Require(q, trail.Principal, s.name, trail.EmailValue(s.name), strings.ToUpper(s.name))
 	case stepSpelled:
 		spellings := append([]string{strings.ToLower(s.sessionNames[0])}, s.sessionNames...)
 		for _, found := range s.Found {
@@ -140,10 +140,12 @@ func (s *signIns) match(seen *admin.PersonMatch) string {
 		return admin.MatchSubject
 	case hasAddress(s.name):
 		return admin.MatchVerified
+	case seen.SessionName != "" && named(s.sessionNames[0]):
+		return admin.MatchUnverified
+	case strings.EqualFold(seen.Subject, s.name):
+		return admin.MatchSimilar
 	case seen.SessionName == "":
 		return ""
-	case named(s.sessionNames[0]):
-		return admin.MatchUnverified
 	case sharesLocalPart, slices.ContainsFunc(s.sessionNames, named), slices.ContainsFunc(s.sessionNames, hasAddress):
 		return admin.MatchSimilar
 	}

@@ -1,0 +1,64 @@
+package trailapi
+
+import (
+	"context"
+	"slices"
+
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/handlers/pagetoken"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// An identity is a user or role that is about to be deleted, by its unique ID. A team also has the group of its
+// local members.
+type identity struct{ id, group string }
+
+// identityReport returns a page of the keys that only an identity administers, and of the rotations that act
+// with its rights. It searches no log.
+func identityReport(ctx context.Context, r *service.Request, in *admin.GetDepartureReportRequest) (*admin.GetDepartureReportResponse, error) {
+	if personOf(in) != (admin.PersonFilter{}) || in.UserARN != nil {
+		return nil, refusal(kms.CodeValidation, "A report is either on a person or on an identity.")
+	}
+	d := &departure{r: r, maySearch: searchableRegions(r)}
+	if !d.findIdentity(*in.Identity) {
+		return nil, refusal(kms.CodeNotFound, "The account has no user or role with that unique ID that you may read.")
+	}
+	markers := pagetoken.For("GetDepartureReport", r.Principal.Account, *in.Identity)
+	if !markers.Unmarshal(in.Marker, &d.at) {
+		return nil, errMarker
+	}
+	done, err := d.dependents(ctx)
+	if !done {
+		d.out.NextMarker = markers.Marshal(d.at)
+	}
+	return &d.out, err
+}
+
+// findIdentity sets d.identity. It reports false unless the caller may read all of it.
+func (d *departure) findIdentity(id string) bool {
+	found, ok := d.r.View.Identity(id)
+	if !ok || found.Account != d.r.Principal.Account {
+		return false
+	}
+	d.identity = &identity{id: id}
+	if found.Kind != fsm.KindRole {
+		return found.Kind == fsm.KindUser && d.r.May("iam:GetUser", found.ARN())
+	}
+	group, hasGroup := d.r.View.IdentityNamed(found.Account, fsm.KindGroup, found.Name)
+	if hasGroup && found.Path == kms.TeamPath && group.Path == kms.TeamPath {
+		d.identity.group = group.ID
+		return d.r.May("iam:GetRole", found.ARN()) && d.r.May("iam:GetGroup", group.ARN())
+	}
+	return d.r.May("iam:GetRole", found.ARN())
+}
+
+// isMember reports whether the report is on a team, and a unique ID is that of a local member.
+func (d *departure) isMember(id string) bool {
+	if d.identity == nil {
+		return false
+	}
+	user, ok := d.r.View.Identity(id)
+	return ok && slices.Contains(user.Groups, d.identity.group)
+}
