@@ -131,7 +131,8 @@ func TestAuditorsSearchRunsOnTheNode(t *testing.T) {
 			if got := s.wantEvents("--limit 1 --key "+s.key, "Encrypt "); strings.Contains(got.err, "Not searched") {
 				t.Errorf("a search by key is marked as partial: %s", got.err)
 			}
-			s.wantEvents("--until -100d", "")
+			s.line(3, "", "audit search --until -100d", "nothing was searched.*An operator with kmsd:SearchAudit")
+			s.wantEvents("--since -100d --until -89d", "")
 			s.line(3, "", "audit search --operation Decrpt", "no operation")
 			s.line(3, "", "audit search --key alias/shpo", "shpo")
 		})

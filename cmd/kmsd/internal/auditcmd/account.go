@@ -51,6 +51,9 @@ func (c *auditSearchCmd) chooseScope(ctx context.Context, std *cli.Streams) erro
 // accountHistory is how far back an account can search.
 const accountHistory = 90 * 24 * time.Hour
 
+var errBeyondHistory = &cli.ExitError{Code: cli.ExitRefused, Err: errors.New("nothing was searched, because the period ended more than 90 days ago. " +
+	"An operator with kmsd:SearchAudit can run this search, on each node")}
+
 // An accountSearch searches the caller's own events, through the route that the console uses.
 type accountSearch struct {
 	client   *kmsclient.Client
@@ -64,7 +67,7 @@ type accountSearch struct {
 func (s *accountSearch) pages(ctx context.Context, request *admin.SearchAuditRequest) (pager, error) {
 	in := auditquery.Filters(request)
 	if in.Until != nil && *in.Until < time.Now().Add(-accountHistory).Unix() {
-		return func(int) (*admin.SearchAuditResponse, error) { return new(admin.SearchAuditResponse), nil }, nil
+		return nil, errBeyondHistory
 	}
 	if in.Operation != nil {
 		name, known := node.SpellOperation(*in.Operation)

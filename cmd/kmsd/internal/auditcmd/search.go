@@ -14,6 +14,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
@@ -55,6 +56,8 @@ type auditSearchCmd struct {
 	AuditDir string `env:"KMSD_AUDIT_DIR" placeholder:"DIR" help:"The directory to read if neither <dir> nor --endpoint is given. Default: the audit subdirectory of --data."`
 
 	own *accountSearch // set if the caller can search only its own account
+	// lacksRecords is set once an operator's search has named records that the node lacks.
+	lacksRecords bool
 }
 
 func (*auditSearchCmd) Reach() target.Reach { return target.Account | target.Unsigned }
@@ -145,6 +148,9 @@ func (c *auditSearchCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err == nil && c.own != nil {
 		c.own.reportGaps(std.Err)
 	}
+	if err == nil && printed == 0 && c.endsBeforeRecords(ctx, std, in.Until) {
+		return errBeforeRecords
+	}
 	switch {
 	case refusalCode(err) == kms.CodeNotFound && kmsclient.KeyID(c.Key) != c.Key: // a bare name may also be a mistyped ID
 		_, err = fmt.Fprintf(std.Err, "No audit record mentions the key %q.\n", c.Key)
@@ -155,6 +161,23 @@ func (c *auditSearchCmd) Run(ctx context.Context, std *cli.Streams) error {
 		c.reportOtherMatches(ctx, std)
 	}
 	return err
+}
+
+var errBeforeRecords = errors.New("the node has no record of that period, or of any earlier time. An operator can search the other nodes, " +
+	"and the bucket or syslog server to which the log is exported")
+
+// endsBeforeRecords reports whether the node lacks records of the period that was searched, and has none up to its end.
+func (c *auditSearchCmd) endsBeforeRecords(ctx context.Context, std *cli.Streams, until *int64) bool {
+	lacksRecords := c.lacksRecords || (c.own != nil && c.own.lacksRecords)
+	if !c.HasEndpoint() {
+		oldest, _, _ := audit.Extent(c.Dir) // the search has read the directory
+		lacksRecords = oldest > 1
+	}
+	if until == nil || !lacksRecords {
+		return false
+	}
+	next, err := c.pages(ctx, std, &admin.SearchAuditRequest{Until: until})
+	return err == nil && next.isEmpty()
 }
 
 // unknownName is the error for an unknown alias or operation, printed without its code.
@@ -286,6 +309,7 @@ func (c *auditSearchCmd) print(std *cli.Streams, next pager) (printed int, err e
 		more = page.NextMarker != ""
 		if len(page.Missing) > 0 {
 			missing = page.Missing
+			c.lacksRecords = true
 		}
 	}
 	if more {
