@@ -115,6 +115,31 @@ func TestAppUpdateKeepsTheBranch(t *testing.T) {
 	})
 }
 
+func TestAppUpdateNamesADroppedEnvironment(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		const warning = "drops the environment production with its protection rules"
+		made := s.app(0, "create ci --key shop --branch main"+inProduction)
+		admitsPlainJob := func() (admitted bool) {
+			s.asJob(made, gitHubIssuer, "repo:o/r:ref:refs/heads/release", "refs/heads/release", func() { admitted = s.run("whoami").code == 0 })
+			return admitted
+		}
+		for _, flags := range []string{"--branch release" + inProduction, "--branch release --github o/r --environment staging", "--remove-branch", "--key shop"} {
+			s.wantAbsent(s.app(0, "update ci "+flags), "drops")
+		}
+		s.app(0, "update ci --subject "+productionSubject+":workflow:deploy")
+		s.app(0, "update ci --dry-run --subject repo:o/r:pull_request", warning)
+		s.app(0, "update ci --branch main"+inProduction)
+		s.app(0, "update ci --github o/r --branch release --dry-run", warning)
+		if admitsPlainJob() {
+			t.Error("a job without an environment was admitted without a warning")
+		}
+		s.app(0, "update ci --github o/r --branch release", warning, "--github, --environment and --branch")
+		if !admitsPlainJob() {
+			t.Error("the warning was wrong")
+		}
+	})
+}
+
 func TestAppCreateNeedsNoPermissionToProbe(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		const create = "create ci --key shop --github o/r --branch main"

@@ -27,3 +27,25 @@ func TestCommandsThatAskOnlyOnATerminal(t *testing.T) {
 		}
 	}
 }
+
+func TestAppUpdateAsksBeforeItDropsAnEnvironment(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.app(0, "create ci --key shop --branch main"+inProduction)
+		for _, c := range []struct {
+			flags, typed, subject string
+			code                  int
+		}{
+			{inProduction, "no\n", productionSubject, cli.ExitOK},
+			{" --github o/r", "no\n", productionSubject, cli.ExitUsage},
+			{" --github o/r", "yes\n", "repo:o/r:ref:refs/heads/release", cli.ExitOK},
+		} {
+			var out testtext.Buffer
+			p := s.process(&out, &out)
+			p.Stdin = (&setupHost{testNode: s.testNode}).terminalWith(c.typed)
+			if code := run(t.Context(), strings.Fields("app update ci --branch release"+c.flags), p); code != c.code {
+				t.Errorf("%+v: got exit code %d and %s", c, code, out.Bytes())
+			}
+			s.app(0, "show ci", c.subject)
+		}
+	})
+}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -71,5 +72,17 @@ func TestTerminalsGetNamesAndPipesGetARNs(t *testing.T) {
 		s.kmsd(0, "app show shop", s.key)
 		s.asUserDenied(`["kms:DescribeKey","kms:GetKeyLastUsage"]`, func() { s.onScreen("key list", `\nshop +\(denied\)\n`) })
 		s.asUserDenied(`["kms:ListAliases"]`, func() { s.onScreen("app show shop", `Key +`+path.Base(s.key)) })
+	})
+}
+
+func TestListsShowCredentialsOnATerminal(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.wantWorking(true, s.kmsd(0, "user create bob --auditor"))
+		time.Sleep(time.Second)
+		s.all(0, "user rotate bob", "app create shop --key shop", "app create ci --key shop --github octo-org/orders --branch main")
+		s.do("iam:CreateUser", appInput{"UserName": "eve", "Path": "/kmsd-user/", "Tags": []appInput{{"Key": "kmsd:user", "Value": "eve"}}}, nil)
+		s.onScreen("user list", `ACCESS KEY +LAST USED\nbob .* auditor +0 days old +2000-01-01\n +0 days old +never\neve .* none +-\n$`)
+		s.onScreen("app list", `\nci +role .*/main +- +never\nshop +user .* 0 days old +never\n$`)
+		s.asUserDenied(`["iam:GetCredentialReport"]`, func() { s.onScreen("user list", `\nbob .* unknown +unknown\n`) })
 	})
 }

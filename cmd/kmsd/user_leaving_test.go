@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"net/http"
+	"path"
 	"regexp"
 	"strings"
 	"testing"
@@ -96,6 +97,59 @@ func TestUnverifiedAddressIsOnlyListed(t *testing.T) {
 		s.follow(got, "user block", "--yes")
 		s.wantWorking(false, lee)
 		s.kmsd(0, "audit search --subject opaque --refused", "DescribeKey", "UnrecognizedClient")
+	})
+}
+
+func TestBlockOfASubjectInAnotherCaseFails(t *testing.T) {
+	withPeople(t, func(t *testing.T, s *appSite) {
+		lee := s.signInAs("7f3a-bb20", "lee@example.com", true)
+		got := s.kmsd(1, "user block 7F3A-BB20 --yes", "the block is stored", "kmsd user block 7f3a-bb20")
+		s.wantWorking(true, lee)
+		s.wantWorking(false, s.signInAs("7F3A-BB20", "other@example.com", true))
+		s.follow(got, "user block", "--yes")
+		s.wantWorking(false, lee)
+		s.kmsd(0, "user block 7F3A-BB20 --yes")
+
+		twin := s.signInAs("Ab", "ann@example.com", true)
+		s.signInAs("aB", "abe@example.com", true)
+		s.kmsd(0, "user block aB --yes", "kmsd user block Ab")
+		s.wantWorking(true, twin)
+	})
+}
+
+func TestBlockSaysThatItCoversOneAccount(t *testing.T) {
+	withPeople(t, func(t *testing.T, s *appSite) {
+		s.kmsd(0, "user block u1 --yes", "covers only the account "+s.account)
+		s.wantWorking(false, s.signInAs("u1", "carol@example.com", true))
+		s.useNewAccount()
+		s.kmsd(0, "team create shop --key shop --group a --audience kmsd --issuer "+firstIssuer)
+		s.wantWorking(true, s.signInAs("u1", "carol@example.com", true))
+	})
+}
+
+func TestReportNamesPendingDeletions(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		kept := s.newKey("kept", appInput{})
+		s.newSecret("doomed", "")
+		s.newSecret("saved", "")
+		s.as(s.kmsd(0, "user create bob --admin"), func() {
+			s.all(0, "key delete shop --yes", "key delete kept --yes", "secret delete doomed --yes", "secret delete saved --yes")
+		})
+		s.all(0, "key undelete kept", "secret undelete saved")
+		got := s.kmsd(0, "user delete bob --yes", "kmsd key undelete", path.Base(s.key), "kmsd secret undelete", "doomed")
+		s.wantAbsent(got, path.Base(kept), "saved")
+		s.all(0, "key undelete shop", "secret undelete doomed")
+		s.wantAbsent(s.kmsd(0, "user report "+regexp.MustCompile(`AIDA\w+`).FindString(got.err)), "pending deletion")
+	})
+}
+
+func TestReportNeedsNoStepForAShare(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		bob := s.kmsd(0, "user create bob --no-rights")
+		s.kmsd(0, "key share shop --user bob")
+		s.wantWorking(true, bob)
+		s.wantAbsent(s.kmsd(0, "user delete bob --yes", "share with them ends", s.key), "Remove them")
+		s.wantWorking(false, bob, s.kmsd(0, "user create bob --no-rights"))
 	})
 }
 

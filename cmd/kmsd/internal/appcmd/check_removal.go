@@ -33,8 +33,7 @@ func (c *checker) keyRemovals(ctx context.Context, kept rights) {
 			}
 		}
 		if err != nil && kmsclient.Code(err) != kms.CodeNotFound { // a deleted key gives no access
-			cause, _, _ := strings.Cut(err.Error(), "\n")
-			c.warn("could not check whether access to %s remains (%s). Its administrator can, with kmsd key unshare", key, cause)
+			c.warn("could not check whether access to %s remains (%s). Its administrator can, with kmsd key unshare", key, firstLine(err))
 		}
 	}
 }

@@ -34,6 +34,7 @@ func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
+	a.warnOfDependents(ctx)
 	question := "This deletes " + a.Arn + ". The application loses its access at once."
 	for _, k := range keys {
 		question += "\nAccess key " + k.String()

@@ -103,7 +103,7 @@ const searchFailed = "Credentials and grants that they created are not ended, an
 func (d *departure) search(ctx context.Context) (err error) {
 	var pages []admin.GetDepartureReportResponse
 	for _, m := range d.who {
-		more, failed := d.s.reportPages(ctx, m)
+		more, failed := d.s.reportPages(ctx, reportOn(m))
 		pages = append(pages, more...)
 		err = cmp.Or(err, failed)
 	}
@@ -118,7 +118,7 @@ func (d *departure) search(ctx context.Context) (err error) {
 	return err
 }
 
-func (s *session) reportPages(ctx context.Context, m match) (pages []admin.GetDepartureReportResponse, err error) {
+func reportOn(m match) admin.GetDepartureReportRequest {
 	in := admin.GetDepartureReportRequest{Issuer: &m.Issuer, Subject: &m.Subject}
 	if m.User != "" {
 		in = admin.GetDepartureReportRequest{User: &m.User}
@@ -126,6 +126,10 @@ func (s *session) reportPages(ctx context.Context, m match) (pages []admin.GetDe
 	if m.ARN != "" {
 		in.UserARN = &m.ARN
 	}
+	return in
+}
+
+func (s *session) reportPages(ctx context.Context, in admin.GetDepartureReportRequest) (pages []admin.GetDepartureReportResponse, err error) {
 	for in.Marker == nil || *in.Marker != "" {
 		var page admin.GetDepartureReportResponse
 		sleep.For(ctx, time.Until(s.nextReport))

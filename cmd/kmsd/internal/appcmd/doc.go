@@ -10,7 +10,7 @@ package appcmd
 // App is the group of commands.
 type App struct {
 	Create createCmd `cmd:"" help:"Give an application access to keys, secrets and parameters. It prints the application's variables, with a new access key. A pod or CI job gets a role instead." example:"kmsd app create shop --key shop --secret shop/env"`
-	List   listCmd   `cmd:"" help:"List the applications." example:"kmsd app list"`
+	List   listCmd   `cmd:"" help:"List the applications. A terminal and --json also get the age and last use of their credentials." example:"kmsd app list"`
 	Show   showCmd   `cmd:"" help:"Show an application's rights and credentials. It also checks whether another policy refuses the application." example:"kmsd app show shop"`
 	Update updateCmd `cmd:"" help:"Add or remove rights of an application. It can also change which pod or CI job may assume its role." example:"kmsd app update shop --parameter-path /shop --remove-secret shop/env"`
 	Rotate rotateCmd `cmd:"" help:"Print a new access key for an application. The old one works until you run this again with --finish." example:"kmsd app rotate shop"`

@@ -32,35 +32,50 @@ func (a *identity) summary() summary {
 	return summary{Name: a.name(), Type: strings.ToLower(a.kind), ARN: a.Arn, Created: a.CreateDate, Trust: a.trust()}
 }
 
+type listedApp struct {
+	summary
+	Credentials []credential `json:"credentials,omitzero"`
+}
+
 func (c *listCmd) Run(ctx context.Context, std *cli.Streams) error {
-	all, err := apps.list(ctx, std, &c.Remote)
+	s, all, err := apps.list(ctx, std, &c.Remote)
 	if err != nil {
 		return err
 	}
-	summaries := []summary{}
+	credentials := s.listCredentials(ctx, all, c.Format)
+	listed := []listedApp{}
 	rows := [][]string{{"NAME", "TYPE", "CREATED", "SUBJECT"}}
 	for _, a := range all {
-		s := a.summary()
+		app := listedApp{a.summary(), credentials[a.Arn]}
 		subject := "-"
-		if s.Trust != nil {
-			subject = s.Trust.Subject
+		if app.Trust != nil {
+			subject = app.Trust.Subject
 		}
-		summaries = append(summaries, s)
-		rows = append(rows, []string{s.Name, s.Type, s.Created.Format(time.RFC3339), subject})
+		listed = append(listed, app)
+		rows = append(rows, []string{app.Name, app.Type, s.listedTime(app.Created), subject})
 	}
-	return c.List(std, summaries, rows)
+	return c.List(std, listed, credentials.addColumns(std, rows, func(i int) string { return listed[i].ARN }))
+}
+
+// listedTime is only a date on a terminal, which needs the room for credentials.
+func (s *session) listedTime(t time.Time) string {
+	if s.std.OnTerminal() {
+		return t.Format(time.DateOnly)
+	}
+	return t.Format(time.RFC3339)
 }
 
 // cell returns a list as one cell of a table.
 func cell(list []string) string { return cmp.Or(strings.Join(list, ", "), "-") }
 
 // list connects, and returns the whole family in the order of its names.
-func (f *family) list(ctx context.Context, std *cli.Streams, remote *target.Remote) ([]*identity, error) {
+func (f *family) list(ctx context.Context, std *cli.Streams, remote *target.Remote) (*session, []*identity, error) {
 	s, err := f.connect(ctx, std, remote)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return s.identities(ctx)
+	all, err := s.identities(ctx)
+	return s, all, err
 }
 
 func (s *session) identities(ctx context.Context) (all []*identity, err error) {

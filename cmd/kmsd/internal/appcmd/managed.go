@@ -9,7 +9,6 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/wire/admin"
 )
 
 const (
@@ -23,7 +22,7 @@ type PolicyFlag struct {
 }
 
 // findPolicies returns the ARNs.
-func (f *PolicyFlag) findPolicies(ctx context.Context, s *session) (arns []string, err error) {
+func (f *PolicyFlag) findPolicies(ctx context.Context, s *session, team string) (arns []string, err error) {
 	for _, name := range f.Policy {
 		arn, err := s.findPolicy(ctx, name)
 		if err != nil {
@@ -34,7 +33,7 @@ func (f *PolicyFlag) findPolicies(ctx context.Context, s *session) (arns []strin
 		}
 		arns = append(arns, arn)
 	}
-	s.warnOfAdministrator(ctx, arns)
+	s.warnOfAdministrator(ctx, team, arns)
 	return sortedSet(arns), nil
 }
 
@@ -78,17 +77,15 @@ func (p *storedPolicy) others() []string {
 	return without(sortedSet(slices.Concat(p.attachments[role], p.attachments[group])), []string{p.arn})
 }
 
-// warnOfAdministrator says how far AdministratorAccess reaches, if it is among the policies.
-func (s *session) warnOfAdministrator(ctx context.Context, policies []string) {
-	if !slices.Contains(policies, adminPolicy) {
-		return
+// policyText returns the default version of a managed policy.
+func (s *session) policyText(ctx context.Context, arn string) (string, error) {
+	var out struct {
+		Version  string `xml:"Policy>DefaultVersionId"`
+		Document string `xml:"PolicyVersion>Document"`
 	}
-	const reach = "the operator account, an administrator can reach every key of the cluster, in all accounts."
-	var e admin.ExplainResponse
-	question := &admin.ExplainRequest{Principal: "arn:aws:iam::" + s.account + ":root", Action: "kmsd:GetBackup", Resource: "*"}
-	if err := s.Query(ctx, "/v1/access/explain", question, &e); err != nil {
-		s.note("If %s is %s", s.account, reach)
-	} else if e.Allowed {
-		s.note("Because %s is %s", s.account, reach)
+	if err := s.Call(ctx, "iam:GetPolicy", input{"PolicyArn": arn}, &out); err != nil {
+		return "", err
 	}
+	err := s.Call(ctx, "iam:GetPolicyVersion", input{"PolicyArn": arn, "VersionId": out.Version}, &out)
+	return unescape(out.Document), err
 }

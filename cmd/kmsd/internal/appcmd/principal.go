@@ -24,8 +24,9 @@ const (
 // An entity is a user, role, group or managed policy, as IAM returns it.
 type entity struct {
 	UserName, RoleName, GroupName string
-	UserId, Path, Arn             string
+	UserId, RoleId, Path, Arn     string
 	CreateDate                    time.Time
+	RoleLastUsed                  time.Time   `xml:"RoleLastUsed>LastUsedDate"`
 	Tags                          []storedTag `xml:"Tags>member"`
 	AssumeRolePolicyDocument      string
 }

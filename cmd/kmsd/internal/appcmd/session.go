@@ -49,6 +49,12 @@ func (s *session) note(format string, args ...any) {
 func denied(err error) bool  { return strings.HasPrefix(kmsclient.Code(err), "AccessDenied") }
 func missing(err error) bool { return kmsclient.Code(err) == "NoSuchEntity" }
 
+// firstLine leaves out the advice that follows an error.
+func firstLine(err error) string {
+	line, _, _ := strings.Cut(err.Error(), "\n")
+	return line
+}
+
 // lacksRoute reports whether the node is of an earlier release. Its answer to an unknown GET has no error code.
 func lacksRoute(err error) bool {
 	code := kmsclient.Code(err)

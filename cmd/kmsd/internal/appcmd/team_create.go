@@ -62,7 +62,7 @@ func (c *teamCreate) plan(ctx context.Context, s *session) (plan teamPlan, err e
 	if err := c.addTo(ctx, s, &plan.rights); err != nil {
 		return plan, err
 	}
-	plan.managed, err = c.findPolicies(ctx, s)
+	plan.managed, err = c.findPolicies(ctx, s, c.Name)
 	if err != nil {
 		return plan, err
 	}

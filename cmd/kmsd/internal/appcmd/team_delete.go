@@ -38,6 +38,7 @@ func (c *teamDelete) Run(ctx context.Context, std *cli.Streams) error {
 	if a.includesCaller(members) && len(p.others()) > 0 {
 		return errOwnTeam(c.Name)
 	}
+	a.warnOfDependents(ctx)
 	own, _ := a.signOn()
 	question := "This deletes the team " + a.name() + ". Its members lose its rights at once."
 	if err := c.Ask(std, question+"\nUsers: "+cell(userNames(members))+"\nGroups: "+safetext.Line(cell(own.Groups))); err != nil {

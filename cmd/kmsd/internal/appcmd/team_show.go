@@ -27,7 +27,7 @@ func (a *identity) teamSummary(ctx context.Context) (teamSummary, error) {
 }
 
 func (c *teamList) Run(ctx context.Context, std *cli.Streams) error {
-	all, err := teams.list(ctx, std, &c.Remote)
+	_, all, err := teams.list(ctx, std, &c.Remote)
 	if err != nil {
 		return err
 	}

@@ -111,7 +111,7 @@ func (c *teamUpdate) plan(ctx context.Context, a *identity, p *storedPolicy) (pl
 	if err != nil {
 		return plan, err
 	}
-	added, err := c.findPolicies(ctx, a.session)
+	added, err := c.findPolicies(ctx, a.session, a.name())
 	if err != nil {
 		return plan, err
 	}

@@ -9,7 +9,9 @@ import (
 // The subject of a GitHub job names its environment if it has one, and otherwise its branch.
 var (
 	environmentSubject = regexp.MustCompile(`^repo:[^:]+:environment:[^:]+$`)
-	branchSubject      = regexp.MustCompile(`^repo:[^:]+:ref:([^:]+)$`)
+	// environmentName also matches a subject that the repository has customized.
+	environmentName = regexp.MustCompile(`^repo:[^:]+:(?:.*:)?environment:([^:]+)`)
+	branchSubject   = regexp.MustCompile(`^repo:[^:]+:ref:([^:]+)$`)
 )
 
 // ref returns --branch as the tokens spell it.
@@ -27,6 +29,30 @@ func (t trust) branch() string {
 		return t.Ref
 	}
 	return cmp.Or(t.Ref, match[1])
+}
+
+// environment returns the only environment whose jobs may assume the role, or "".
+func (t trust) environment() string {
+	match := environmentName.FindStringSubmatch(t.Subject)
+	if match == nil {
+		return ""
+	}
+	return strings.ReplaceAll(match[1], "%3A", ":")
+}
+
+// drops says what a role no longer requires of a job after a change to next, or returns "". Both may be nil.
+func (t *trust) drops(next *trust) string {
+	if t == nil || next == nil {
+		return ""
+	}
+	var dropped []string
+	if t.environment() != "" && next.environment() == "" {
+		dropped = append(dropped, "the environment "+t.environment()+" with its protection rules")
+	}
+	if t.branch() != "" && next.branch() == "" {
+		dropped = append(dropped, "the branch "+t.branch())
+	}
+	return strings.Join(dropped, " and ")
 }
 
 func (t trust) admitsEveryBranch() bool {

@@ -16,6 +16,7 @@ type updateCmd struct {
 	TrustFlags
 	RemoveBranch bool `help:"Stop requiring the branch that was given with --environment."`
 	DryRun       bool `help:"Print the new policy, and change nothing."`
+	cli.Confirmation
 	cli.Format
 	target.Remote
 }
@@ -31,7 +32,31 @@ func (c *updateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if c.DryRun {
 		return c.update(ctx, a)
 	}
+	if err := c.confirmTrust(a); err != nil {
+		return err
+	}
 	return a.updateAndShow(ctx, func(ctx context.Context) error { return c.update(ctx, a) }, func() error { return a.show(ctx, c.JSON) })
+}
+
+// confirmTrust asks on a terminal before the role stops requiring an environment or a branch. It runs before
+// the lock, which would expire while it waits.
+func (c *updateCmd) confirmTrust(a *identity) error {
+	t, _ := c.newTrust(a) // update reports the error
+	if dropped := c.dropped(a, t); dropped != "" {
+		return c.AskOnTerminal(a.std, "This drops "+dropped+". To keep it, pass "+allGitHubFlags+".")
+	}
+	return nil
+}
+
+const allGitHubFlags = "--github, --environment and --branch"
+
+// dropped returns what a change of the trust policy drops without a flag that says so.
+func (c *updateCmd) dropped(a *identity, t *trust) string {
+	old := a.trust()
+	if old != nil && c.RemoveBranch {
+		old.Ref = ""
+	}
+	return old.drops(t)
 }
 
 func (a *identity) updateAndShow(ctx context.Context, update change, show func() error) error {
@@ -64,6 +89,9 @@ func (c *updateCmd) update(ctx context.Context, a *identity) error {
 	if r.empty() && !r.generates(p.text) && !c.NoRights {
 		return cli.Usagef("no rights would remain: pass --no-rights, or use kmsd app delete %s", c.Name)
 	}
+	if dropped := c.dropped(a, t); dropped != "" { // earlier releases accept this change, so scripts may rely on it
+		a.note("Warning: this drops %s. To keep it, repeat the command with %s.", dropped, allGitHubFlags)
+	}
 	if c.DryRun {
 		return a.printPolicies(r, t, c.JSON)
 	}
@@ -93,12 +121,12 @@ func (c *updateCmd) newTrust(a *identity) (*trust, error) {
 		return nil, fmt.Errorf("without the lock, keeping a part of the trust policy could undo another command's revocation. "+
 			"Nothing was changed. Name the subject, the issuer and the audience, which are now %q, %q and %q", old.Subject, old.Issuer, old.Audience)
 	default:
-		return c.changeTrust(a.session, *old)
+		return c.changeTrust(*old)
 	}
 }
 
 // changeTrust applies the flags. A new subject does not inherit the ref, which may be stale without the lock.
-func (c *updateCmd) changeTrust(s *session, old trust) (*trust, error) {
+func (c *updateCmd) changeTrust(old trust) (*trust, error) {
 	if c.RemoveBranch {
 		old.Ref = ""
 	}
@@ -113,9 +141,7 @@ func (c *updateCmd) changeTrust(s *session, old trust) (*trust, error) {
 	case c.RemoveBranch && t.branch() != "":
 		return nil, cli.Usagef("the role would still require %s: --remove-branch needs an environment, and no --branch", t.branch())
 	case old.Ref != "" && t.branch() == "":
-		return nil, cli.Usagef("the role would no longer require the branch %s: name it with --github and --branch, or pass --remove-branch", old.Ref)
-	case old.branch() != "" && t.branch() == "": // earlier releases accept this change
-		s.note("Warning: this drops the branch %s. To keep it, repeat the command with --github and --branch.", old.branch())
+		return nil, cli.Usagef("the role would no longer require the branch %s: keep it with %s, or pass --remove-branch", old.Ref, allGitHubFlags)
 	}
 	return t, nil
 }

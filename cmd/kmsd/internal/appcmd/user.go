@@ -14,7 +14,7 @@ import (
 // User is the group of commands.
 type User struct {
 	Create  userCreate  `cmd:"" help:"Give a person an access key. It prints their variables, which kmsd login can save." example:"kmsd user create bob --team shop"`
-	List    userList    `cmd:"" help:"List the local users. People who use single sign-on are not stored." example:"kmsd user list"`
+	List    userList    `cmd:"" help:"List the local users. A terminal and --json also get the age and last use of their access keys. People who use single sign-on are not stored." example:"kmsd user list"`
 	Show    userShow    `cmd:"" help:"Show a user's teams and access keys." example:"kmsd user show bob"`
 	Update  userUpdate  `cmd:"" help:"Change a user's teams or rights." example:"kmsd user update bob --team billing --remove-team shop"`
 	Rotate  userRotate  `cmd:"" help:"Print a new access key for a user. The old one works until you run this again with --finish." example:"kmsd user rotate bob"`
@@ -130,17 +130,11 @@ func (s *session) printUserPolicies(ctx context.Context, additions []string) err
 	}
 	documents := map[string]json.RawMessage{}
 	for _, arn := range policies {
-		var out struct {
-			Version  string `xml:"Policy>DefaultVersionId"`
-			Document string `xml:"PolicyVersion>Document"`
-		}
-		if err := s.Call(ctx, "iam:GetPolicy", input{"PolicyArn": arn}, &out); err != nil {
+		text, err := s.policyText(ctx, arn)
+		if err != nil {
 			return err
 		}
-		if err := s.Call(ctx, "iam:GetPolicyVersion", input{"PolicyArn": arn, "VersionId": out.Version}, &out); err != nil {
-			return err
-		}
-		documents[arn] = json.RawMessage(unescape(out.Document))
+		documents[arn] = json.RawMessage(text)
 	}
 	return s.std.JSON(documents)
 }

@@ -36,7 +36,7 @@ func (c *userBlock) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	if c.DryRun {
-		cli.ListMatches(std, "This would block:", who, func(match) string { return "" })
+		cli.ListMatches(std, "This would block, in the account "+s.account+" only:", who, func(match) string { return "" })
 		return c.departure(ctx, s, who).preview(ctx, c.JSON)
 	}
 	if err := c.Ask(std, c.question(who)); err != nil {
@@ -123,6 +123,9 @@ func (c *userBlock) block(ctx context.Context, s *session, who []match) (failed 
 		blocked++
 		who[i].Issuer = stored.Issuer
 		s.note("Blocked the subject %s of %s. Its sign-ins and sessions are refused, except any named below.", m.Subject, stored.Issuer)
+	}
+	if blocked > 0 {
+		s.note("A block covers only the account %s. Repeat it in any other account that trusts the provider.", s.account)
 	}
 	switch {
 	case failed != nil && blocked > 0:

@@ -32,7 +32,7 @@ func (c *userCreate) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	s.warnOfAdministrator(ctx, wanted)
+	s.warnOfAdministrator(ctx, c.Name, wanted)
 	if c.DryRun {
 		return s.printUserPolicies(ctx, wanted)
 	}

@@ -3,7 +3,6 @@ package appcmd
 import (
 	"context"
 	"strings"
-	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
@@ -53,12 +52,13 @@ type userList struct {
 	target.Remote
 }
 
+type listedUser struct {
+	*userDetails
+	Credentials []credential `json:"credentials,omitzero"`
+}
+
 func (c *userList) Run(ctx context.Context, std *cli.Streams) error {
-	s, err := people.connect(ctx, std, &c.Remote)
-	if err != nil {
-		return err
-	}
-	all, err := s.identities(ctx)
+	s, all, err := people.list(ctx, std, &c.Remote)
 	if err != nil {
 		return err
 	}
@@ -66,12 +66,16 @@ func (c *userList) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
+	credentials := s.listCredentials(ctx, all, c.Format)
+	listed := []listedUser{}
 	rows := [][]string{{"NAME", "CREATED", "TEAMS", "OTHER RIGHTS"}}
 	for _, d := range users {
-		rows = append(rows, []string{d.Name, d.Created.Format(time.RFC3339), cell(d.Teams), cell(append(d.levels(), d.Additions...))})
+		listed = append(listed, listedUser{d, credentials[d.ARN]})
+		rows = append(rows, []string{d.Name, s.listedTime(d.Created), cell(d.Teams), cell(append(d.levels(), d.Additions...))})
 	}
 	std.ShowNames(ctx, s.Client, rows, len(rows[0])-1)
-	if err := c.List(std, users, rows); err != nil {
+	rows = credentials.addColumns(std, rows, func(i int) string { return listed[i].ARN })
+	if err := c.List(std, listed, rows); err != nil {
 		return err
 	}
 	if err := s.noteOtherUsers(ctx, all); err != nil {

@@ -3,6 +3,7 @@ package appcmd
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
@@ -53,7 +54,7 @@ func (c *userUpdate) Run(ctx context.Context, std *cli.Streams) error {
 	for _, arn := range without(removed, held) {
 		a.nothingToRemove(arn)
 	}
-	a.warnOfAdministrator(ctx, added)
+	a.warnOfAdministrator(ctx, a.name(), added)
 	if c.DryRun {
 		return a.printUserPolicies(ctx, next)
 	}
@@ -64,7 +65,7 @@ func (c *userUpdate) Run(ctx context.Context, std *cli.Streams) error {
 		a.note(assumedRolesRemain)
 	}
 	if c.RemoveAdmin || c.Auditor {
-		a.warnOfAdminGroups(ctx, next)
+		a.warnIfStillAdministrator(ctx, next)
 	}
 	return a.withProgress(a.showUser(ctx, c.JSON))
 }
@@ -84,15 +85,10 @@ func (a *identity) changeRights(ctx context.Context, removed, added []string) er
 	return a.give(ctx, added)
 }
 
-// warnOfAdminGroups names the groups through which the user is still an administrator.
-func (a *identity) warnOfAdminGroups(ctx context.Context, additions []string) {
+// warnIfStillAdministrator names the groups and managed policies through which the user is still an administrator.
+func (a *identity) warnIfStillAdministrator(ctx context.Context, additions []string) {
 	for _, arn := range additions {
-		if !isGroup(arn) {
-			continue
-		}
-		if policies, err := a.groupPolicies(ctx, arn); err != nil {
-			a.note("Warning: could not check the rights of %s: %v", arn, err)
-		} else if slices.Contains(policies, adminPolicy) {
+		if !strings.HasPrefix(arn, inlinePolicy) && a.routeToEveryRight(ctx, a.name(), arn) != "" {
 			a.note("Warning: %s is still an administrator through %s. For a team, pass --remove-team.", a.name(), arn)
 		}
 	}
