@@ -36,8 +36,8 @@ type dailyCommand struct {
 }
 
 var dailyCommands = []dailyCommand{
-	{name: "user list", roundTrips: 18},
-	{name: "app list", roundTrips: 10},
+	{name: "user list", args: "--json", roundTrips: 19},
+	{name: "app list", args: "--json", roundTrips: 11},
 	{name: "team list", roundTrips: 8},
 	{name: "team create", args: "new$N" + threePrefixes, roundTrips: 37},
 	{name: "team show", args: "t0", roundTrips: 25},
