@@ -17,12 +17,14 @@ type ListKeyDependentsResponse struct {
 	NextMarker string         `json:"nextMarker,omitempty"`
 }
 
-// A KeyDependent has a version that is encrypted under the key.
+// A KeyDependent has a version that is encrypted under the key, or will get one at its next write.
 type KeyDependent struct {
 	Name string `json:"name"`
 	ARN  string `json:"arn"`
 	// Current is set if its current version is one of those.
 	Current bool `json:"current,omitempty"`
+	// OnlyNext is set if it has no such version yet, as after its alias has moved to the key.
+	OnlyNext bool `json:"onlyNext,omitempty"`
 }
 
 var (

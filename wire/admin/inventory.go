@@ -83,7 +83,9 @@ type InventoryKey struct {
 	NextRotation    time.Time `json:"nextRotation,omitzero"`
 	// Tags requires kms:ListResourceTags.
 	Tags []InventoryTag `json:"tags,omitempty"`
-	// Denied lists those of the five actions that the caller is denied on this key.
+	// LastRotation requires kms:ListKeyRotations.
+	LastRotation time.Time `json:"lastRotation,omitzero"`
+	// Denied lists those of the six actions that the caller is denied on this key.
 	Denied []string `json:"denied,omitempty"`
 }
 
@@ -113,7 +115,7 @@ var (
 	ruleInventoryTags    = wire.ListRule{Max: 10, Element: &wire.TextRule{Min: 1, Max: 128 + len("=") + 256}}
 	ruleInventorySort    = wire.TextRule{Values: []string{
 		"keyId", "alias", "description", "state", "keySpec", "keyUsage", "origin", "created", "lastUsed", "nextRotation",
-		"deletionDate", "tags", "validTo",
+		"deletionDate", "tags", "validTo", "lastRotation",
 	}}
 	ruleInventoryLimit  = wire.IntRule{Min: 1, Max: MaxInventoryLimit}
 	ruleInventoryMarker = wire.TextRule{Min: 1, Max: 1024}

@@ -89,7 +89,19 @@ func keyInRegion(r *service.Request, keyID string) (key string, ok bool) {
 	return keyID, kms.ValidKeyID(id) && keyID == kms.KeyARN(r.Region, arn.Account, id)
 }
 
+// keyMatcher returns a function that reports whether a stored identifier, such as an alias, names the key today.
+func keyMatcher(r *service.Request, key string) func(keyID string) bool {
+	matches := map[string]bool{"": false}
+	return func(keyID string) bool {
+		if _, known := matches[keyID]; !known {
+			matches[keyID] = r.KMS(r.Principal.Account, r.Region).KeyARN(keyID) == key
+		}
+		return matches[keyID]
+	}
+}
+
 func examineSecrets(r *service.Request, key, after string) iter.Seq2[string, candidate] {
+	namesKey := keyMatcher(r, key)
 	return func(yield func(string, candidate) bool) {
 		for position, s := range r.View.Secrets(r.Principal.Account, r.Region, fsm.SecretsByName, after, false) {
 			var c candidate
@@ -97,6 +109,9 @@ func examineSecrets(r *service.Request, key, after string) iter.Seq2[string, can
 				if c.versions++; slices.ContainsFunc(v.Keys, func(k fsm.WrappedKey) bool { return k.KeyARN == key }) {
 					c.Name, c.ARN, c.Current = s.Name, s.ARN(), c.Current || s.Holder("AWSCURRENT") == v.ID
 				}
+			}
+			if c.ARN == "" && namesKey(cmp.Or(s.KeyID, kms.ManagedAliasPrefix+"secretsmanager")) {
+				c.Name, c.ARN, c.OnlyNext = s.Name, s.ARN(), true
 			}
 			if position != after && !yield(position, c) {
 				return
@@ -106,6 +121,7 @@ func examineSecrets(r *service.Request, key, after string) iter.Seq2[string, can
 }
 
 func examineParameters(r *service.Request, key, after string) iter.Seq2[string, candidate] {
+	namesKey := keyMatcher(r, key)
 	return func(yield func(string, candidate) bool) {
 		for p := range r.View.Parameters(r.Principal.Account, r.Region, "", after) {
 			var c candidate
@@ -114,6 +130,9 @@ func examineParameters(r *service.Request, key, after string) iter.Seq2[string, 
 				if v, ok := r.View.ParameterVersion(p, number); ok && v.KeyARN == key {
 					c.Name, c.ARN, c.Current = p.Name, p.ARN(), c.Current || number == p.Latest
 				}
+			}
+			if v, ok := r.View.ParameterVersion(p, p.Latest); ok && c.ARN == "" && namesKey(v.KeyID) {
+				c.Name, c.ARN, c.OnlyNext = p.Name, p.ARN(), true
 			}
 			if !yield(p.Path, c) {
 				return

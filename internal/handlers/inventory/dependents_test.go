@@ -42,6 +42,16 @@ func TestDependentsFollowVersionsAndNotAliases(t *testing.T) {
 			got[d.Name] = d.Current
 		}
 		wantSame(t, "the second page of "+kind, got, map[string]bool{"v1000": true, "v1001": false})
+
+		onlyNext := map[string]bool{}
+		for in = (obj{"keyId": next, "kind": kind}); in["marker"] != ""; {
+			page := list(testkit.Root)
+			for _, d := range page.Dependents {
+				onlyNext[d.Name] = d.OnlyNext
+			}
+			in["marker"] = page.NextMarker
+		}
+		wantSame(t, kind+" that follow the alias", []bool{onlyNext["v1000"], onlyNext["v1001"], onlyNext["w"]}, []bool{true, false, false})
 	}
 }
 

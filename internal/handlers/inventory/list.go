@@ -99,12 +99,13 @@ func (k *reader) row() admin.InventoryKey {
 	m, _ := k.metadata()
 	used, operation, _ := k.lastUse()
 	rotation, _ := k.nextRotation()
+	rotated, _ := k.lastRotation()
 	row := admin.InventoryKey{
 		KeyID: k.id, KeyARN: kms.KeyARN(k.r.Region, k.r.Principal.Account, k.id), Aliases: slices.Clone(aliases),
 		Description: m.description, State: m.state, KeySpec: m.spec, KeyUsage: m.usage, Origin: m.origin, KeyManager: m.manager,
 		MultiRegion: m.multiRegion, Created: timeOf(m.created), DeletionDate: timeOf(m.deletion), ValidTo: timeOf(m.validTo),
 		LastUsed: timeOf(used), LastOperation: operation, RotationEnabled: rotation != 0, NextRotation: timeOf(rotation),
-		Tags: k.sortedTags(),
+		LastRotation: timeOf(rotated), Tags: k.sortedTags(),
 	}
 	for s, denied := range k.denied {
 		if denied {

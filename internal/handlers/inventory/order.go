@@ -46,6 +46,10 @@ var columns = map[string]column{
 		next, _ := k.nextRotation()
 		return value{time: next}
 	},
+	"lastRotation": func(k *reader) value {
+		last, _ := k.lastRotation()
+		return value{time: last}
+	},
 	"tags": firstTag,
 }
 

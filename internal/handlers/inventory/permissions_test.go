@@ -8,9 +8,10 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/kms"
 )
 
-var columnOperations = []string{"ListAliases", "DescribeKey", "GetKeyLastUsage", "GetKeyRotationStatus", "ListResourceTags"}
+var columnOperations = []string{"ListAliases", "DescribeKey", "GetKeyLastUsage", "GetKeyRotationStatus", "ListResourceTags", "ListKeyRotations"}
 
 // A column is denied exactly if the API denies the operation that returns it.
 func TestColumnsAreDeniedAsInTheAPI(t *testing.T) {
@@ -103,7 +104,7 @@ func TestUnreadableFactsChangeNothing(t *testing.T) {
 		{"search": "text1"}, {"search": "alias/text2"}, {"states": []string{"Disabled"}}, {"rotationEnabled": true},
 		{"rotationEnabled": false}, {"unusedSince": 2}, {"tags": []string{"team=text0"}}, {"search": keyID(7)},
 	}
-	for _, column := range []string{"alias", "description", "state", "lastUsed", "nextRotation", "tags"} {
+	for _, column := range []string{"alias", "description", "state", "lastUsed", "nextRotation", "lastRotation", "tags"} {
 		queries = append(queries, obj{"sort": column}, obj{"sort": column, "descending": true, "search": "t"})
 	}
 	for _, hidden := range columnOperations {
@@ -137,6 +138,11 @@ func startWithHidden(t *testing.T, hidden string, seed uint64) (*testkit.Solo, t
 		s.Apply(t, newUse(keyID(i), int64(1+fact("GetKeyLastUsage"))))
 		if n := fact("GetKeyRotationStatus"); n > 0 {
 			s.Must(t, "EnableKeyRotation", obj{"KeyId": keyID(i), "RotationPeriodInDays": 100 * n})
+		}
+		if fact("ListKeyRotations") == 0 {
+			s.Must(t, "RotateKeyOnDemand", obj{"KeyId": keyID(i)})
+			key := newKey(keyID(i), "", "").Key
+			testkit.Rotate(t, s, &key, s.Now().UnixMilli(), kms.RotationOnDemand)
 		}
 		if fact("DescribeKey") == 0 {
 			s.Must(t, "DisableKey", obj{"KeyId": keyID(i)})

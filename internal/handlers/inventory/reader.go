@@ -18,11 +18,12 @@ const (
 	getKeyLastUsage
 	getKeyRotationStatus
 	listResourceTags
+	listKeyRotations
 	sourceCount
 )
 
 var operations = [sourceCount]string{
-	"ListAliases", "DescribeKey", "GetKeyLastUsage", "GetKeyRotationStatus", "ListResourceTags",
+	"ListAliases", "DescribeKey", "GetKeyLastUsage", "GetKeyRotationStatus", "ListResourceTags", "ListKeyRotations",
 }
 
 func (s source) action() string { return "kms:" + operations[s] }
@@ -169,6 +170,19 @@ func (k *reader) nextRotation() (time int64, ok bool) {
 		return 0, true
 	}
 	return k.r.View.Primary(&k.key).NextRotation, true
+}
+
+// lastRotation returns 0 for a key that has its first material.
+func (k *reader) lastRotation() (time int64, ok bool) {
+	if !k.may(listKeyRotations) {
+		return 0, false
+	}
+	k.work += 2 * workLookup
+	key, _ := k.r.View.Key(k.r.Region, k.id) // the block's copy lacks the ID of its material
+	if m, found := k.r.View.Material(key.MaterialOwner(), key.CurrentMaterial); found {
+		return m.Rotated, true
+	}
+	return 0, true
 }
 
 func (k *reader) tags() (tags []fsm.Tag, ok bool) {
