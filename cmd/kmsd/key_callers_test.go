@@ -40,9 +40,9 @@ func TestKeyDisableDoesNotWaitForCallers(t *testing.T) {
 			s.line(0, "", "key show shop", "State +Disabled")
 			<-r.Context().Done()
 		})
-		s.line(0, "", "key disable shop --yes --endpoint "+hanging, `Callers +may be incomplete: .* within 3s`, "shop is disabled")
+		s.line(0, "", "key disable shop --yes --endpoint "+hanging, `Not checked +callers .* within 3s`, "shop is disabled")
 		s.behindOlderRelease("/v1/key-activity")
-		s.line(0, "", "key disable shop --yes", `Callers +may be incomplete`, "shop is disabled")
+		s.line(0, "", "key disable shop --yes", `Not checked +callers`, "shop is disabled")
 	})
 }
 

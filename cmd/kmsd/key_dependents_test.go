@@ -40,13 +40,14 @@ func TestKeyDependentsAfterItsAliasHasMoved(t *testing.T) {
 			s.line(2, "no", "key disable "+s.key, exact)
 			s.line(2, "no", "key delete "+s.key, exact)
 		})
-		partial := []string{`Secrets +direct\n +may be incomplete: older versions`, `Parameters +/direct\n +may be incomplete: older versions`}
+		partial := []string{`Secrets +direct\nParameters +/direct\n`, `Not checked .*the rest of secrets, the rest of parameters`}
 		s.asUserWith("lister", []string{"kms:DescribeKey", "kms:DisableKey", "secretsmanager:*", "ssm:*"}, func() {
-			s.line(0, "", "key show "+s.key, append(partial, "kms:ListKeys")...)
+			s.line(0, "", "key show "+s.key, partial...)
+			s.line(0, "", "key show --json "+s.key, "older versions .*kms:ListKeys")
 			s.line(0, "", "key disable --yes "+s.key, partial...)
 		})
 		for _, user := range []string{"admin", "lister"} {
-			s.wantEvents("--principal "+user, `((List|Describe|Disable|GetKey|GetCaller)\w+ )+`)
+			s.wantEvents("--principal "+user, `((List|Describe|Disable|GetKey|GetCaller|ExplainAccess)\w+ )+`)
 		}
 		s.behindOlderRelease("/v1/key-dependents")
 		s.line(0, "", "key show "+s.key, partial...)

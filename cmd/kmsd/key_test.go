@@ -52,7 +52,7 @@ func TestKeyLifecycle(t *testing.T) {
 		s.line(0, "", "key show shop", append(dependents, "every 90 days")...)
 		s.line(0, "", "key show other --json", `"description": "mine"`, `"kmipObjects": \{\s+"items": \[\]\s+\}`)
 		s.as(s.app(0, "create reader --key shop"), func() {
-			s.line(0, "", "key show shop", `Callers.*may be incomplete`, `Secrets +may be`, `Parameters +may be`, `objects +may be`, "Rotation +unknown")
+			s.line(0, "", "key show shop", `Not checked .* rotation, .*callers, secrets, parameters, KMIP objects`)
 			s.line(3, "", "key disable shop --yes", "kmsd explain")
 		})
 		s.line(2, "no", "key disable shop", dependents...)

@@ -11,8 +11,13 @@ import (
 )
 
 // Allowed lists who is allowed an action on a resource of the caller's account.
-func (c *Client) Allowed(ctx context.Context, action, resource string) (all []admin.AllowedPrincipal, err error) {
-	in := admin.ExplainAllowedRequest{Action: action, Resource: resource}
+func (c *Client) Allowed(ctx context.Context, action, resource string) ([]admin.AllowedPrincipal, error) {
+	return c.AllowedWith(ctx, action, resource, nil)
+}
+
+// AllowedWith is like Allowed, for calls with given values of condition keys.
+func (c *Client) AllowedWith(ctx context.Context, action, resource string, values map[string][]string) (all []admin.AllowedPrincipal, err error) {
+	in := admin.ExplainAllowedRequest{Action: action, Resource: resource, Context: values}
 	for {
 		var page admin.ExplainAllowedResponse
 		if err := c.Query(ctx, "/v1/access/who", &in, &page); err != nil {

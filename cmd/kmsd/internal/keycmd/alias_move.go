@@ -3,31 +3,25 @@ package keycmd
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/callers"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/kms"
-	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // aliasMove is what --json prints after an alias has moved.
 type aliasMove struct {
 	metadata
-	Previous string                  `json:"previousKey"`
-	Losses   partialList[accessLoss] `json:"losesAccess"`
-}
-
-// An accessLoss has the actions that a principal is allowed on the old key, but not on the new one.
-type accessLoss struct {
-	Principal string   `json:"principal"`
-	Actions   []string `json:"actions"`
-}
-
-func (l accessLoss) String() string {
-	return l.Principal + " (" + strings.ReplaceAll(strings.Join(l.Actions, ", "), "kms:", "") + ")"
+	Previous string   `json:"previousKey"`
+	Old      *details `json:"previousKeyDetails"`
+	losses
+	// OldKey has those whose rights to the old key test the alias.
+	OldKey losses `json:"onPreviousKey"`
+	// Followers store the alias, so their next versions go under the new key.
+	Followers partialList[string] `json:"storeTheAlias"`
 }
 
 // move points an existing alias to the key. It copies no rights.
@@ -44,8 +38,8 @@ func (c *aliasCmd) move(ctx context.Context, std *cli.Streams, k *key, alias str
 	if err := checkMove(ctx, alias, old, k); err != nil {
 		return err
 	}
-	result := aliasMove{k.metadata, old.ARN, lostAccess(ctx, old, k)}
-	if err := std.ErrTable(result.rows(alias, old)...); err != nil {
+	result := previewMove(ctx, alias, old, k)
+	if err := std.ErrTable(result.rows(std, alias)...); err != nil {
 		return err
 	}
 	if err := c.Ask(std, "Everything that uses "+alias+" gets the new key."); err != nil {
@@ -85,63 +79,53 @@ func checkMove(ctx context.Context, alias string, old, next *key) error {
 	return nil
 }
 
-// lostAccess lists who may use the old key in a way that the new one does not allow.
-func lostAccess(ctx context.Context, old, next *key) partialList[accessLoss] {
-	losses := partialList[accessLoss]{Items: []accessLoss{}}
-	actions := map[string][]string{}
-	for _, action := range kms.UseActions(old.Usage, old.Spec.Asymmetric()) {
-		before, err := old.client.Allowed(ctx, action, old.ARN)
-		if losses.failed(err) {
-			break
-		}
-		after, err := next.client.Allowed(ctx, action, next.ARN)
-		if losses.failed(err) {
-			break
-		}
-		for _, principal := range noLongerAllowed(before, after) {
-			actions[principal] = append(actions[principal], action)
-		}
-	}
-	for _, principal := range slices.Sorted(maps.Keys(actions)) {
-		losses.Items = append(losses.Items, accessLoss{principal, slices.Compact(actions[principal])})
-	}
-	return losses
+// previewMove finds the consequences of a move.
+func previewMove(ctx context.Context, alias string, old, next *key) *aliasMove {
+	d := old.details(ctx, callers.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, callers.Timeout)
+	defer cancel()
+	m := &aliasMove{metadata: next.metadata, Previous: old.ARN, Old: d, OldKey: d.lossesWithout(ctx, alias)}
+	aliases, err := next.aliases(ctx)
+	m.losses = d.compare(ctx, d.narrowUses(ctx, false), next.ARN, append(aliases, alias))
+	m.Certain.failed(err)
+	m.Followers = d.valuesStoring(ctx, alias)
+	return m
 }
 
-// noLongerAllowed returns the principals that the second list lacks, or has only with other condition keys.
-func noLongerAllowed(before, after []admin.AllowedPrincipal) (arns []string) {
-	conditions := map[admin.PrincipalSeen][]string{}
-	for _, who := range after {
-		conditions[who.Principal] = who.If
-	}
-	for _, who := range before {
-		keys, listed := conditions[who.Principal]
-		if !listed || (len(keys) > 0 && !slices.Equal(keys, who.If)) {
-			arns = append(arns, who.Principal.ARN)
-		}
-	}
-	return arns
-}
-
-// rows describes the consequences of the move.
-func (m *aliasMove) rows(alias string, old *key) [][]string {
-	rows := [][]string{{"Old key", old.ARN}, {"New key", m.ARN}}
+// rows describes the old key's use, and the consequences of the move.
+func (m *aliasMove) rows(std *cli.Streams, alias string) [][]string {
+	old := m.Old
+	t := old.newTable(std.ErrOnTerminal())
+	t.add("Old key", old.ARN)
+	old.addUse(t)
+	t.add("New key", m.ARN)
 	if old.Spec != m.Spec {
-		rows = append(rows, []string{"Type", fmt.Sprintf("changes from %s to %s", old.Spec, m.Spec)})
+		t.add("Type", fmt.Sprintf("changes from %s to %s", old.Spec, m.Spec))
 	}
-	rows = append(rows, m.Losses.rows("Loses access")...)
-	rows = append(rows, []string{"Rights", "stay with the old key; kmsd key show lists its shares, which kmsd key share can give at the same levels"})
-	rows = append(rows, []string{"", "only IAM rights that test the alias move with it, and end for the old key"})
+	m.losses.addTo(t, "access", shareAdvice(m.ARN))
+	if m.OldKey.any() {
+		m.OldKey.addTo(t, "the old key", "their rights test "+alias+": "+shareAdvice(old.ARN))
+	}
+	t.addIfAny("Store the name", m.Followers)
+	if len(m.Followers.Items) > 0 {
+		t.add("", "their next versions go under the new key")
+	}
+	m.addOlderData(t, alias, std.Target)
+	return t.finish()
+}
+
+func (m *aliasMove) addOlderData(t *table, alias, target string) {
+	old := m.Old
 	switch {
-	case old.Spec == kms.SymmetricDefault:
-		return append(rows, [][]string{
-			{"Older data", "still needs the old key; decrypting it fails if the call names " + alias},
-			{"Secrets", "that name " + alias + " use the new key from their next version"},
-			{"To move values", "kmsd key move-values " + old.ARN + " --to " + m.ARN},
-			{"To move files", "kmsd rewrap --from-key " + old.ARN + " --key " + m.ARN + " FILE..."},
-		}...)
 	case old.Usage == kms.SignVerify || old.Usage == kms.GenerateVerifyMac:
-		return append(rows, []string{"Older signatures", "verify only with the old key, and are invalid with " + alias})
+		t.add("Older signatures", "verify only with the old key, and are invalid with "+alias)
+	case old.Spec != kms.SymmetricDefault:
+		t.add("Older data", "still needs the old key, as does everyone who has its public key")
+	case old.mayProtectData():
+		t.add("Older data", "still needs the old key; decrypting it fails if the call names "+alias)
+		t.add("To move files", "kmsd rewrap --from-key "+old.ARN+" --key "+m.ARN+target+" FILE...")
 	}
-	return append(rows, []string{"Older data", "still needs the old key, as does everyone who has its public key"})
+	if old.mayHaveValues() {
+		t.add("To move values", "kmsd key move-values "+old.ARN+" --to "+m.ARN+target)
+	}
 }

@@ -1,8 +1,10 @@
 package keycmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/kmsd/kmsd/internal/client/callers"
@@ -39,7 +41,7 @@ type callerList struct {
 }
 
 func (k *key) findCallers(ctx context.Context, timeout time.Duration) callerList {
-	list := callerList{partialList[caller]{Items: []caller{}}, "Callers"}
+	list := callerList{emptyList[caller](), "Callers"}
 	out, err := callers.Find(ctx, k.client, k.ARN, timeout)
 	if list.failed(err) {
 		return list
@@ -54,9 +56,8 @@ func (k *key) findCallers(ctx context.Context, timeout time.Duration) callerList
 	return list
 }
 
-// rows lists every successful caller, because the rarest is the one that people forget.
-func (l *callerList) rows() [][]string {
-	var successful, failed []caller
+// split omits the callers that only made lookups.
+func (l *callerList) split() (successful, failed []caller) {
 	for _, c := range l.Items {
 		if calls, succeeded := c.uses(); succeeded {
 			successful = append(successful, c)
@@ -64,6 +65,21 @@ func (l *callerList) rows() [][]string {
 			failed = append(failed, c)
 		}
 	}
-	shown := partialList[caller]{Items: append(successful, failed...), Incomplete: l.Incomplete}
-	return shown.rowsUpTo(max(len(successful), maxShown), l.label)
+	return successful, failed
+}
+
+// maxCallersOnScreen limits the callers on a terminal, where each takes a line.
+const maxCallersOnScreen = 3
+
+// addTo never omits the rarest successful caller, which is the one that people forget.
+func (l *callerList) addTo(t *table) {
+	successful, failed := l.split()
+	limit := max(len(successful), maxShown)
+	if t.terminal {
+		limit = maxCallersOnScreen
+	}
+	if len(successful) > limit {
+		slices.SortStableFunc(successful, func(a, b caller) int { return cmp.Compare(a.Calls, b.Calls) })
+	}
+	t.addLines(l.label, t.named(texts(append(successful, failed...))), limit, l.gap)
 }

@@ -7,91 +7,136 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
+// A valueList has the names of secrets, parameters or KMIP objects.
+type valueList struct {
+	partialList[string]
+	arns []string
+}
+
+func (l *valueList) add(name, arn string) {
+	l.Items = append(l.Items, name)
+	l.arns = append(l.arns, arn)
+}
+
+// A valueSearch adds the values whose key has a matching identifier.
+type valueSearch func(ctx context.Context, list *valueList, matches func(keyID string) bool)
+
 // findValues lists what the caller's account stores under the key. If the node does not say, it shows what the
 // list operations do, marked as incomplete.
 func (d *details) findValues(ctx context.Context) {
+	d.Secrets.Items, d.Parameters.Items, d.Objects.Items = []string{}, []string{}, []string{}
+	if d.Spec != kms.SymmetricDefault {
+		return
+	}
 	keyID := d.ARN
 	arn, _ := kms.ParseARN(d.ARN)
 	if caller, err := d.client.Caller(ctx); err == nil && caller.Account == arn.Account {
 		keyID = d.ID // earlier releases accept no ARN
 	}
-	find := func(kind string, list *partialList[string], fallback func(context.Context)) {
-		names, err := d.dependents(ctx, keyID, kind)
-		list.Items = append(list.Items, names...)
-		if err != nil {
-			fallback(ctx)
+	isNamed := func(id string) bool { return id == d.ARN || id == d.ID || d.isAlias(id, d.Aliases.Items) }
+	find := func(kind string, list *valueList, fallback valueSearch) {
+		if err := d.dependents(ctx, keyID, kind, list); err != nil {
+			*list = valueList{partialList: emptyList[string]()}
+			fallback(ctx, list, isNamed)
 			list.failed(fmt.Errorf("older versions and values stored through a former alias were not checked: %w", err))
 		}
 	}
-	find("secrets", &d.Secrets, d.listSecrets)
-	find("parameters", &d.Parameters, d.listParameters)
+	var lookups sync.WaitGroup
+	lookups.Go(func() { find("secrets", &d.Secrets, d.listSecrets) })
+	lookups.Go(func() { find("parameters", &d.Parameters, d.listParameters) })
 	find("kmipObjects", &d.Objects, d.listObjects)
+	lookups.Wait()
 	slices.Sort(d.Secrets.Items)
 }
 
-func (d *details) dependents(ctx context.Context, keyID, kind string) (names []string, err error) {
+func (k *key) dependents(ctx context.Context, keyID, kind string, list *valueList) error {
 	in := admin.ListKeyDependentsRequest{KeyID: keyID, Kind: kind}
 	for {
 		var page admin.ListKeyDependentsResponse
-		if err := d.client.Query(ctx, "/v1/key-dependents", &in, &page); err != nil {
-			return nil, err
+		if err := k.client.Query(ctx, "/v1/key-dependents", &in, &page); err != nil {
+			return err
 		}
 		for _, dependent := range page.Dependents {
-			names = append(names, dependent.Name)
+			list.add(dependent.Name, dependent.ARN)
 		}
 		if page.NextMarker == "" {
-			return names, nil
+			return nil
 		}
 		in.Marker = &page.NextMarker
 	}
 }
 
-// isNamed reports whether an identifier names the key today.
-func (d *details) isNamed(id string) bool {
-	return id == d.ARN || id == d.ID || slices.Contains(d.Aliases.Items, strings.TrimPrefix(id, strings.TrimSuffix(d.ARN, "key/"+d.ID)))
+func (d *details) mayHaveValues() bool {
+	return d.Secrets.mayHaveItems() || d.Parameters.mayHaveItems() || d.Objects.mayHaveItems()
 }
 
-func (d *details) listSecrets(ctx context.Context) {
+// isAlias reports whether an identifier is one of some aliases in the key's account and Region, or its ARN.
+func (k *key) isAlias(id string, aliases []string) bool {
+	return slices.Contains(aliases, strings.TrimPrefix(id, strings.TrimSuffix(k.ARN, "key/"+k.ID)))
+}
+
+// valuesStoring lists the secrets and parameters that name the key of their next version by one of the aliases.
+// KMIP clients and key stores have ARNs.
+func (k *key) valuesStoring(ctx context.Context, aliases ...string) partialList[string] {
+	all := emptyList[string]()
+	if k.Spec != kms.SymmetricDefault {
+		return all
+	}
+	find := func(kind string, search valueSearch) {
+		var list valueList
+		search(ctx, &list, func(id string) bool { return k.isAlias(id, aliases) })
+		for _, name := range list.Items {
+			all.Items = append(all.Items, kind+" "+name)
+		}
+		all.gap = cmp.Or(all.gap, list.gap)
+	}
+	find("secret", k.listSecrets)
+	find("parameter", k.listParameters)
+	return all
+}
+
+func (k *key) listSecrets(ctx context.Context, list *valueList, matches func(string) bool) {
 	type secrets struct {
-		SecretList []struct{ Name, KmsKeyId string }
+		SecretList []struct{ Name, ARN, KmsKeyId string }
 	}
-	for page, err := range kmsclient.Pages[secrets](ctx, d.client, "secretsmanager:ListSecrets", input{"IncludePlannedDeletion": true, "MaxResults": 100}) {
-		d.Secrets.failed(err)
+	for page, err := range kmsclient.Pages[secrets](ctx, k.client, "secretsmanager:ListSecrets", input{"IncludePlannedDeletion": true, "MaxResults": 100}) {
+		list.failed(err)
 		for _, s := range page.SecretList {
-			if d.isNamed(cmp.Or(s.KmsKeyId, "alias/aws/secretsmanager")) {
-				d.Secrets.Items = append(d.Secrets.Items, s.Name)
+			if matches(cmp.Or(s.KmsKeyId, "alias/aws/secretsmanager")) {
+				list.add(s.Name, s.ARN)
 			}
 		}
 	}
 }
 
-func (d *details) listParameters(ctx context.Context) {
+func (k *key) listParameters(ctx context.Context, list *valueList, matches func(string) bool) {
 	type parameters struct {
-		Parameters []struct{ Name, KeyId string }
+		Parameters []struct{ Name, ARN, KeyId string }
 	}
-	for page, err := range kmsclient.Pages[parameters](ctx, d.client, "ssm:DescribeParameters", input{"MaxResults": 50}) {
-		d.Parameters.failed(err)
+	for page, err := range kmsclient.Pages[parameters](ctx, k.client, "ssm:DescribeParameters", input{"MaxResults": 50}) {
+		list.failed(err)
 		for _, p := range page.Parameters {
-			if d.isNamed(p.KeyId) {
-				d.Parameters.Items = append(d.Parameters.Items, p.Name)
+			if matches(p.KeyId) {
+				list.add(p.Name, p.ARN)
 			}
 		}
 	}
 }
 
-func (d *details) listObjects(ctx context.Context) {
+func (k *key) listObjects(ctx context.Context, list *valueList, matches func(string) bool) {
 	for query := ""; ; {
 		var page admin.ListKMIPObjectsResponse
-		d.Objects.failed(d.client.Query(ctx, "/v1/kmip/objects"+query, nil, &page))
+		list.failed(k.client.Query(ctx, "/v1/kmip/objects"+query, nil, &page))
 		for _, o := range page.Objects {
-			if o.Key == d.ARN {
-				d.Objects.Items = append(d.Objects.Items, o.Group+"/"+cmp.Or(cmp.Or(o.Names...), o.ID))
+			if matches(o.Key) {
+				list.Items = append(list.Items, o.Group+"/"+cmp.Or(cmp.Or(o.Names...), o.ID))
 			}
 		}
 		if page.NextMarker == "" {

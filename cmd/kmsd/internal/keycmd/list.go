@@ -29,7 +29,7 @@ type keyListCmd struct {
 	Rotation    *bool       `help:"Only keys with automatic rotation. With =false, only the others."`
 	UnusedSince cli.TimeArg `placeholder:"TIME" help:"Only keys with no cryptographic use since this time, such as 90d or 2026-12-01."`
 	Tag         []string    `placeholder:"KEY[=VALUE]" sep:"none" help:"Only keys with this tag. Repeat the flag to require several."`
-	Sort        string      `default:"keyId" enum:"keyId,alias,description,state,keySpec,keyUsage,origin,created,lastUsed,nextRotation,deletionDate,tags" help:"The column to sort by: ${enum}. On a terminal, the default is alias."`
+	Sort        string      `default:"keyId" enum:"keyId,alias,description,state,keySpec,keyUsage,origin,created,lastUsed,lastRotation,nextRotation,deletionDate,tags" help:"The column to sort by: ${enum}. On a terminal, the default is alias. In a pipe, lastRotation also adds that column."`
 	Descending  bool        `help:"Sort in descending order."`
 	Limit       int         `default:"0" placeholder:"N" help:"Maximum number of keys to show; 0 shows all."`
 }
@@ -61,7 +61,7 @@ func (c *keyListCmd) Run(ctx context.Context, std *cli.Streams, parsed *kong.Con
 	case c.JSON:
 		return c.Answer(std, all)
 	}
-	rows := keyRows(all.Keys)
+	rows := c.pipedRows(all.Keys)
 	if std.OnTerminal() {
 		rows = c.terminalRows(all.Keys)
 	}

@@ -15,10 +15,17 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-func keyRows(keys []admin.InventoryKey) [][]string {
-	rows := [][]string{{"KEY ID", "ALIASES", "STATE", "SPEC", "USAGE", "LAST USED", "NEXT ROTATION", "DELETION", "TAGS", "DESCRIPTION"}}
+// pipedRows keeps the columns that scripts know, unless --sort asks for the last rotation.
+func (c *keyListCmd) pipedRows(keys []admin.InventoryKey) [][]string {
+	rows := [][]string{{"KEY ID", "ALIASES", "STATE", "SPEC", "USAGE", "LAST USED", "LAST ROTATED", "NEXT ROTATION", "DELETION", "TAGS", "DESCRIPTION"}}
 	for i := range keys {
 		rows = append(rows, keyRow(&keys[i]))
+	}
+	if c.Sort != "lastRotation" {
+		column := slices.Index(rows[0], "LAST ROTATED")
+		for i, row := range rows {
+			rows[i] = slices.Delete(row, column, column+1)
+		}
 	}
 	return rows
 }
@@ -33,7 +40,8 @@ func keyRow(k *admin.InventoryKey) []string {
 	described := func(text string) string { return cell("kms:DescribeKey", text) }
 	return []string{
 		k.KeyID, cell("kms:ListAliases", strings.Join(k.Aliases, ",")), described(k.State), described(k.KeySpec), described(k.KeyUsage),
-		cell("kms:GetKeyLastUsage", cmp.Or(dateOf(k.LastUsed), "never")), cell("kms:GetKeyRotationStatus", dateOf(k.NextRotation)),
+		cell("kms:GetKeyLastUsage", cmp.Or(dateOf(k.LastUsed), "never")), cell("kms:ListKeyRotations", dateOf(k.LastRotation)),
+		cell("kms:GetKeyRotationStatus", dateOf(k.NextRotation)),
 		described(dateOf(k.DeletionDate)), cell("kms:ListResourceTags", strings.Join(tagsOf(k), ",")), described(k.Description),
 	}
 }
@@ -60,6 +68,7 @@ func (c *keyListCmd) terminalColumns(k *admin.InventoryKey) []keyColumn {
 		{true, "TYPE", describe, cli.KeyType(k.KeySpec, k.KeyUsage)},
 		{true, "STATE", describe, state},
 		{true, "LAST USED", "kms:GetKeyLastUsage", cmp.Or(dateOf(k.LastUsed), "never")},
+		{true, "LAST ROTATED", "kms:ListKeyRotations", dateOf(k.LastRotation)},
 		{c.Sort == "nextRotation" || c.Rotation != nil, "NEXT ROTATION", "kms:GetKeyRotationStatus", dateOf(k.NextRotation)},
 		{c.Sort == "origin" || len(c.Origin) > 0, "ORIGIN", describe, cli.KeyWord(k.Origin)},
 		{c.Sort == "created", "CREATED", describe, dateOf(k.Created)},

@@ -29,7 +29,7 @@ func TestEachBatchOfKeysCountsOnce(t *testing.T) {
 func TestDeniedColumnsOfAKey(t *testing.T) {
 	t.Parallel()
 	row := keyRow(&admin.InventoryKey{KeyID: "id", Denied: []string{"kms:GetKeyLastUsage", "kms:ListResourceTags"}})
-	if got, want := strings.Join(row, " "), "id - - - - (denied) - - (denied) -"; got != want {
+	if got, want := strings.Join(row, " "), "id - - - - (denied) - - - (denied) -"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

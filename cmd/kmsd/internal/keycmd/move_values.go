@@ -27,8 +27,9 @@ const (
 type keyMoveValuesCmd struct {
 	target.Admin
 	Key    string  `arg:"" placeholder:"KEY" help:"The key that the values are under: its name, alias, ID or ARN."`
-	To     *string `placeholder:"KEY" help:"The key to move them to. Their readers need permission to use it. Default: the current material of the same key."`
+	To     *string `placeholder:"KEY" help:"The key to move them to. The command names who would lose access to them, and asks first on a terminal. Default: the current material of the same key."`
 	Region string  `env:"AWS_REGION,AWS_DEFAULT_REGION" default:"us-east-1" help:"The Region of the values, unless the key is an ARN. The profile's region replaces the default."`
+	cli.Confirmation
 }
 
 func (*keyMoveValuesCmd) Reach() target.Reach { return target.Account | target.Changes }
@@ -45,6 +46,11 @@ func (c *keyMoveValuesCmd) Run(ctx context.Context, std *cli.Streams) error {
 	client, err := c.ClientIn(std, region)
 	if err != nil {
 		return err
+	}
+	if c.To != nil {
+		if err := c.confirm(ctx, std, region); err != nil {
+			return err
+		}
 	}
 	total := new(admin.MoveValuesResponse)
 	for range movePasses {

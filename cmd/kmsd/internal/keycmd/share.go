@@ -203,7 +203,7 @@ type share struct {
 func (s share) String() string { return fmt.Sprintf("%s %s (%s)", s.Kind, s.Name, levelText(s.Level)) }
 
 func (k *key) shares(ctx context.Context) partialList[share] {
-	list := partialList[share]{Items: []share{}}
+	list := emptyList[share]()
 	out, err := k.client.Shares(ctx, k.ARN)
 	if !list.failed(err) && len(out.Edited) > 0 {
 		list.Incomplete = "these statements were edited by other means: " + strings.Join(out.Edited, ", ")

@@ -27,11 +27,7 @@ func (c *stopCmd) stop(ctx context.Context, std *cli.Streams, k *key, effect str
 	}
 	d := k.details(ctx, timeout)
 	if !c.Yes || !c.JSON {
-		rows := d.rows()
-		if std.ErrOnTerminal() {
-			d.showNames(rows)
-		}
-		if err := std.ErrTable(rows...); err != nil {
+		if err := std.ErrTable(d.rows(std.ErrOnTerminal())...); err != nil {
 			return nil, err
 		}
 	}

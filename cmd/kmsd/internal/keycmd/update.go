@@ -3,7 +3,6 @@ package keycmd
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -17,8 +16,9 @@ type updateCmd struct {
 	Description *string                  `placeholder:"TEXT" help:"What the key is for. An empty text removes the description."`
 	Tag         clientcmd.ContextEntries `placeholder:"KEY=VALUE" help:"Add a tag, or change its value. Repeatable."`
 	RemoveTag   []string                 `sep:"none" placeholder:"KEY" help:"Remove a tag. Repeatable."`
-	RemoveAlias []string                 `sep:"none" placeholder:"NAME" help:"Remove one of this key's names. Whatever uses that name stops working. Repeatable."`
+	RemoveAlias []string                 `sep:"none" placeholder:"NAME" help:"Remove one of this key's names. Whatever uses that name stops working: the command names the stored values among them, and asks first on a terminal. Repeatable."`
 	oneKey
+	cli.Confirmation
 }
 
 // An updateStep is one call of kmsd key update.
@@ -89,25 +89,4 @@ func (c *updateCmd) keySteps(k *key) (steps []updateStep) {
 		steps = append(steps, updateStep{"set the description", "kms:UpdateKeyDescription", input{"KeyId": k.ARN, "Description": *c.Description}})
 	}
 	return steps
-}
-
-// aliasSteps checks that each alias names this key, because DeleteAlias takes no key.
-func (c *updateCmd) aliasSteps(ctx context.Context, std *cli.Streams, k *key) (steps []updateStep, err error) {
-	seen := map[string]bool{}
-	for _, name := range c.RemoveAlias {
-		alias := kmsclient.KeyID(name)
-		named, err := describe(ctx, k.client, alias)
-		switch {
-		case kmsclient.CauseOf(err) == kmsclient.KeyNotFound:
-			fmt.Fprintf(std.Err, "kmsd: warning: %s does not exist\n", alias)
-		case err != nil:
-			return nil, err
-		case named.ARN != k.ARN:
-			return nil, refusef("%s names another key, %s, so nothing was changed", alias, named.ARN)
-		case !seen[alias]:
-			steps = append(steps, updateStep{"removed " + alias, "kms:DeleteAlias", input{"AliasName": alias}})
-		}
-		seen[alias] = true
-	}
-	return steps, nil
 }

@@ -1,0 +1,88 @@
+package keycmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/callers"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+)
+
+// aliasSteps returns the confirmed removals of aliases.
+func (c *updateCmd) aliasSteps(ctx context.Context, std *cli.Streams, k *key) (steps []updateStep, err error) {
+	aliases, err := k.ownAliases(ctx, std, c.RemoveAlias)
+	if err != nil || len(aliases) == 0 {
+		return nil, err
+	}
+	if err := c.confirmRemoval(ctx, std, k, aliases); err != nil {
+		return nil, err
+	}
+	aliases, err = k.ownAliases(ctx, std, aliases) // one may have moved while the question was open
+	for _, alias := range aliases {
+		steps = append(steps, updateStep{"removed " + alias, "kms:DeleteAlias", input{"AliasName": alias}})
+	}
+	return steps, err
+}
+
+// ownAliases returns the aliases that exist. It checks that each names this key, because DeleteAlias takes no key.
+func (k *key) ownAliases(ctx context.Context, std *cli.Streams, names []string) (aliases []string, err error) {
+	for _, name := range names {
+		alias := kmsclient.KeyID(name)
+		named, err := describe(ctx, k.client, alias)
+		switch {
+		case kmsclient.CauseOf(err) == kmsclient.KeyNotFound:
+			fmt.Fprintf(std.Err, "kmsd: warning: %s does not exist\n", alias)
+		case err != nil:
+			return nil, err
+		case named.ARN != k.ARN:
+			return nil, refusef("%s names another key, %s, so nothing was changed", alias, named.ARN)
+		case !slices.Contains(aliases, alias):
+			aliases = append(aliases, alias)
+		}
+	}
+	return aliases, nil
+}
+
+// confirmRemoval names the values that store the aliases, and those whose rights test them.
+func (c *updateCmd) confirmRemoval(ctx context.Context, std *cli.Streams, k *key, aliases []string) error {
+	d := k.details(ctx, callers.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, callers.Timeout)
+	defer cancel()
+	values := k.valuesStoring(ctx, aliases...)
+	lost := d.lossesWithout(ctx, aliases...)
+
+	t := k.newTable(std.ErrOnTerminal())
+	t.add("Key", k.ARN)
+	if t.terminal {
+		t.addList("Store the name", values.Items, values.gap)
+	} else {
+		t.addLines("Store the name", values.Items, len(values.Items), values.gap)
+	}
+	d.addRepair(t, values.Items, aliases, std.Target)
+	lost.addTo(t, "access", "their rights test the name: "+shareAdvice(k.ARN))
+	if d.mayHaveForeignValues() {
+		t.unlisted = append(t.unlisted, "other accounts' values that store the name")
+	}
+	effect := "Whatever uses " + strings.Join(aliases, " or ") + " stops working."
+	return askOrWarn(std, &c.Confirmation, t, effect, values.mayHaveItems() || lost.any() || len(t.unlisted) > 0)
+}
+
+// addRepair says how to give values another name of the key.
+func (d *details) addRepair(t *table, values, removed []string, target string) {
+	if len(values) == 0 {
+		return
+	}
+	t.add("", "they stay readable, but writing them fails, or uses the next key that gets the name")
+	name := d.ARN
+	if i := slices.IndexFunc(d.Aliases.Items, func(alias string) bool { return !slices.Contains(removed, alias) }); i >= 0 {
+		name = d.Aliases.Items[i]
+	}
+	for _, kind := range []string{"secret", "parameter"} {
+		if slices.ContainsFunc(values, func(value string) bool { return strings.HasPrefix(value, kind+" ") }) {
+			t.add("To repair each", fmt.Sprintf("kmsd %s get NAME%s | kmsd %[1]s put NAME --key %[3]s%[2]s", kind, target, name))
+		}
+	}
+}

@@ -1,0 +1,113 @@
+package keycmd
+
+import (
+	"context"
+	"maps"
+	"reflect"
+	"slices"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// losses are the rights that a change ends.
+type losses struct {
+	Certain partialList[right] `json:"losesAccess"`
+	// Possible depends on another account's policies, on conditions, or on values that were not checked.
+	Possible []right `json:"mayLoseAccess"`
+}
+
+func (l *losses) any() bool { return l.Certain.mayHaveItems() || len(l.Possible) > 0 }
+
+// lossesWithout finds those whose rights to the key test aliases that it is about to lose.
+func (d *details) lossesWithout(ctx context.Context, aliases ...string) losses {
+	if d.Aliases.failure != "" {
+		return losses{Certain: partialList[right]{Items: []right{}, gap: d.Aliases.gap}, Possible: []right{}}
+	}
+	remaining := slices.DeleteFunc(slices.Clone(d.Aliases.Items), func(name string) bool { return slices.Contains(aliases, name) })
+	return d.compare(ctx, d.narrowUses(ctx, false), d.ARN, remaining)
+}
+
+// compare asks for each use whether a key would allow it too. Unless aliases is nil, it replaces that key's aliases.
+func (d *details) compare(ctx context.Context, uses useList, keyARN string, aliases []string) losses {
+	before := slices.DeleteFunc(slices.Clone(uses.all), func(u use) bool { return len(u.allowed) == 0 })
+	var questions []question
+	for _, u := range before {
+		values := map[string][]string{}
+		maps.Copy(values, u.values)
+		if aliases != nil {
+			values["kms:ResourceAliases"] = aliases
+		}
+		questions = append(questions, question{u.action, keyARN, values})
+	}
+	if uses.gap.failed(d.access.ask(ctx, questions)) {
+		before = nil
+	}
+	certain, possible := rightsByPrincipal{}, rightsByPrincipal{}
+	valuesMatter := false
+	for i, u := range before {
+		after := byPrincipal(d.access.answer(questions[i]))
+		for _, who := range u.allowed {
+			then, listed := after[who.Principal]
+			lost := !listed || (len(then.If) > 0 && !slices.Equal(then.If, who.If))
+			doubtful := keyARN != d.ARN && mayDiffer(who, then)
+			switch {
+			case lost && !u.unconfirmed:
+				certain.add(who, u)
+			case lost || doubtful:
+				possible.add(who, u)
+			}
+			dependsOnValue := keyARN != d.ARN && len(then.If) > 0
+			valuesMatter = valuesMatter || (u.unconfirmed && (lost || dependsOnValue))
+		}
+	}
+	maps.DeleteFunc(possible, func(principal string, _ right) bool { return certain[principal].Principal != "" })
+	return losses{partialList[right]{certain.sorted(), uses.gapIf(valuesMatter)}, possible.sorted()}
+}
+
+// mayDiffer reports whether a principal that two keys list can still be allowed a call on only one of them.
+func mayDiffer(before, after admin.AllowedPrincipal) bool {
+	sameRule := before.GrantID == after.GrantID && reflect.DeepEqual(before.Statement, after.Statement)
+	return isOtherAccount(before) || (len(after.If) > 0 && !sameRule)
+}
+
+// addTo adds who loses something, and how to prevent that. A pipe gets every name.
+func (l *losses) addTo(t *table, what, repair string) {
+	add := func(label string, rights []right, g gap) {
+		lines := t.named(texts(rights))
+		if t.terminal {
+			lines = inOneLine(lines, maxShown)
+		}
+		t.addLines(label, lines, len(lines), g)
+	}
+	if l.Certain.mayHaveItems() || len(l.Possible) == 0 {
+		add("Loses "+what, l.Certain.Items, l.Certain.gap)
+	}
+	if len(l.Possible) > 0 {
+		add("May lose "+what, l.Possible, gap{})
+	}
+	if len(l.Certain.Items)+len(l.Possible) > 0 {
+		t.add("To keep it", repair)
+	}
+}
+
+func shareAdvice(keyARN string) string {
+	return "allow this key in their policies, or run kmsd key share " + keyARN
+}
+
+// askOrWarn confirms a change that scripts make without --yes. A terminal gets the table and a question. Everyone
+// else gets the table only as a warning, if the change may break something.
+func askOrWarn(std *cli.Streams, c *cli.Confirmation, t *table, effect string, mayBreak bool) error {
+	if c.Yes || !std.Interactive() {
+		if mayBreak { // the change does not depend on standard error
+			_ = safetext.Fprintf(std.Err, "kmsd: warning: %s\n", effect)
+			_ = std.ErrTable(t.finish()...)
+		}
+		return nil
+	}
+	if err := std.ErrTable(t.finish()...); err != nil {
+		return err
+	}
+	return c.Ask(std, safetext.Line(effect))
+}
