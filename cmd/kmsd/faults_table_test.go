@@ -68,7 +68,10 @@ var serverCommands = map[string][]commandRow{
 		{line: "key public signer"},
 		{line: "key update $N --tag a=b --description done", before: steps(stepKey), result: shows(askKey, `"Description":"done"`), partial: saysProgress},
 		{line: "key policy shop"},
-		{line: "key alias shop $N --move --yes", before: steps(stepKey+" --description old", "key alias $N $N-old"), result: lacks(askKey, `"Description":"old"`)},
+		{
+			line:   "key alias $N-new $N --move --yes",
+			before: steps(stepKey+" --description old", "key alias $N $N-old", "key create $N-new"), result: lacks(askKey, `"Description":"old"`),
+		},
 		{line: "encrypt --raw --key shop $DIR/text"},
 		{line: "key rotate shop"},
 		{line: "key enable shop"},

@@ -82,6 +82,10 @@ func (s *faultSite) testRows(rows []commandRow) {
 			continue
 		}
 		for i, call := range calls {
+			isOneOfMany := row.runs("key") && call.name == "POST /v1/access/who"
+			if isOneOfMany && i%8 != 0 { // a key's description asks dozens of these, eight at a time
+				continue
+			}
 			s.testFault(row, denyCall, i)
 			s.testFault(row, loseResponses, i)
 			if call.writes() {

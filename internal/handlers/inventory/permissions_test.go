@@ -8,7 +8,6 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/kms"
 )
 
 var columnOperations = []string{"ListAliases", "DescribeKey", "GetKeyLastUsage", "GetKeyRotationStatus", "ListResourceTags", "ListKeyRotations"}
@@ -141,8 +140,9 @@ func startWithHidden(t *testing.T, hidden string, seed uint64) (*testkit.Solo, t
 		}
 		if fact("ListKeyRotations") == 0 {
 			s.Must(t, "RotateKeyOnDemand", obj{"KeyId": keyID(i)})
-			key := newKey(keyID(i), "", "").Key
-			testkit.Rotate(t, s, &key, s.Now().UnixMilli(), kms.RotationOnDemand)
+			key, _ := s.Machine.View().Key(testkit.Region, keyID(i))
+			due, kind, _ := key.DueRotation()
+			testkit.Rotate(t, s, key, due, kind)
 		}
 		if fact("DescribeKey") == 0 {
 			s.Must(t, "DisableKey", obj{"KeyId": keyID(i)})

@@ -47,9 +47,9 @@ func (d *details) findUsers(ctx context.Context) {
 	list, pending := d.splitUses(onlyHolders)
 	found := rightsByPrincipal{}
 	found.addUsers(list.all)
-	for {
+	for batch := 1; ; batch = min(2*batch, questionsAtOnce) {
 		pending = slices.DeleteFunc(pending, func(u valueUse) bool { return !found.lacks(u.use) })
-		next := pending[:min(len(pending), questionsAtOnce)]
+		next := pending[:min(len(pending), batch)]
 		confirmed, err := d.confirmUses(ctx, next, onlyHolders)
 		if len(next) == 0 || list.gap.failed(err) {
 			break
