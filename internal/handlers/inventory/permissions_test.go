@@ -140,9 +140,6 @@ func startWithHidden(t *testing.T, hidden string, seed uint64) (*testkit.Solo, t
 		}
 		if fact("ListKeyRotations") == 0 {
 			s.Must(t, "RotateKeyOnDemand", obj{"KeyId": keyID(i)})
-			key, _ := s.Machine.View().Key(testkit.Region, keyID(i))
-			due, kind, _ := key.DueRotation()
-			testkit.Rotate(t, s, key, due, kind)
 		}
 		if fact("DescribeKey") == 0 {
 			s.Must(t, "DisableKey", obj{"KeyId": keyID(i)})
