@@ -140,3 +140,13 @@ test('the start page leaves out "not found", and leads to a failed rotation', as
   await check.getByRole('link', { name: 'See why' }).click();
   await expect(eventNames(page).last()).toHaveText('RotationFailed');
 });
+
+test('a period that is wholly out of reach is refused', async ({ page, account }) => {
+  const daysAgo = (days: number) => new Date(Date.now() - days * 86_400_000).toISOString();
+  await signIn(page, account.admin, `/audit?period=${daysAgo(180)}/${daysAgo(91)}`);
+  await expect(page.getByRole('alert')).toContainText(/Nothing was searched.*An operator with kmsd:SearchAudit/);
+  await expect(page.getByText('No events match')).toHaveCount(0);
+  await visit(page, `/audit?period=${daysAgo(180)}/${daysAgo(89)}`);
+  await expect(page.getByText(/^No (events )?match/)).toBeVisible();
+  await expect(page.getByText('Nothing was searched')).toHaveCount(0);
+});

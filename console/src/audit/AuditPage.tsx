@@ -1,5 +1,6 @@
 import Checkbox from '@cloudscape-design/components/checkbox';
 import { useCallback } from 'react';
+import { serverNow } from '../api/clock';
 import { useSession } from '../session/context';
 import { defaultRegion } from '../session/regions';
 import { useQuery } from '../shell/router';
@@ -34,6 +35,10 @@ const shown = {
   refused: 'Refused, failed or not found',
   succeeded: 'Succeeded',
 };
+
+const historySeconds = 90 * 86_400;
+const beyondHistory =
+  'Nothing was searched, because the period ended more than 90 days ago. An operator with kmsd:SearchAudit can run this search, on each node.';
 
 function inputOf(query: URLSearchParams) {
   const { key, secret, resource, user, accessKey, event, eventId, source, type } = textsOf(fields, query);
@@ -111,6 +116,8 @@ export default function AuditPage() {
   const [query, setQuery] = useQuery();
   const start = useCallback((): Search => {
     const input = inputOf(query);
+    if (input.until !== undefined && input.until < serverNow() / 1000 - historySeconds)
+      return () => Promise.reject(new Error(beyondHistory));
     return (paging, signal) => searchEvents(client, { ...input, ...paging }, { signal });
   }, [client, query]);
   const search = useEvents(start);
