@@ -76,9 +76,9 @@ test('a key shows its use, and who would miss it', async ({ page, account, clust
 test('a key is rotated and replicated', async ({ page, account, balancer }) => {
   const { KeyId } = await createKey(account.admin, 'sessions', { MultiRegion: true });
   await signIn(page, account.admin, `/keys/${KeyId}?tab=rotation`);
-  await expect(page.getByText('Never', { exact: true })).toBeVisible();
+  await expect(page.getByRole('main')).toContainText('Last usedNeverLast rotatedNever');
   await button(page, 'Disable').click();
-  await expect(page.getByText('No use of the key has been recorded.')).toBeVisible();
+  await expect(page.getByRole('dialog')).toContainText(/Last usedNever.*Not listed: files/); // a replica may have used it
   await submit(page, 'Cancel');
 
   await button(page, 'Rotate automatically').click();
@@ -187,6 +187,10 @@ test('a signing key shows its public key and its grants', async ({ page, account
   await expect(page.getByRole('group', { name: 'Public key in PEM format' })).toContainText(pem);
   await review(page, 'key-public');
 
+  await button(page, 'Disable').click();
+  await expect(rows(page.getByRole('dialog'), 'Callers')).toContainText([/administrator.*GetPublicKey/]);
+  await submit(page, 'Cancel');
+
   await openTab(page, 'Grants');
   await expect(rows(page, 'Grants')).toHaveText([/releases.*release-pipeline.*Sign/]);
   await review(page, 'key-grants');
@@ -202,13 +206,16 @@ test('a key offers only what a user may do', async ({ page, account, balancer })
   const user = await account.createUser('on-call', ['kms:DescribeKey', 'kms:DisableKey']);
   await signIn(page, user, `/keys/${KeyId}?tab=names`);
   await expect(page.getByRole('tab')).toHaveText(['What depends on it', 'Aliases and tags', 'Rotation']);
-  await expect(page.getByText('No permission')).toHaveCount(4);
+  await expect(page.getByText('No permission')).toHaveCount(5);
   await expect(page.getByRole('button', { name: /^(Actions|Add alias|Edit tags)$/ })).toHaveCount(0);
   await review(page, 'key-few-rights');
 
   await button(page, 'Disable').click();
-  await expect(page.getByText('It is not known who uses this key')).toBeVisible();
-  await expect(page.getByText('It is not known what depends on this key')).toBeVisible();
+  await expect(page.getByRole('dialog')).toContainText(
+    'Not checked: last use, last rotation, grants, who can use it, callers, secrets, parameters, KMIP objects (no permission)',
+  );
+  await expect(page.getByRole('dialog')).not.toContainText(/None|Never|Nobody|No secret|no use/);
+  await review(page, 'key-disable-few-rights');
   await submit(page, 'Disable key');
   await expect(page.getByText('Disabled', { exact: true })).toBeVisible();
   await expect(button(page, 'Enable')).toHaveCount(0);

@@ -150,7 +150,7 @@ test('an alias moves to an enabled key, if the old key keeps a name', async ({ p
   await expect(dialog).toContainText('That key is not enabled');
   await expect(button(dialog, 'Move alias')).toBeDisabled();
   await enter(page, 'New key', 'shop-next');
-  await expect(dialog).toContainText(/lack rights to the new one.*bob/);
+  await expect(dialog).toContainText(/Loses access.*bob/);
   await review(page, 'key-alias-move');
   await submit(page, 'Move alias');
   expect((await describeKey(admin, 'alias/shop')).KeyId).toBe(next.KeyId);

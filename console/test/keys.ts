@@ -4,6 +4,7 @@ import type { KeyMetadata } from '../src/keys/api';
 import { expect, policy, type Account, type User } from './harness';
 import type { Cluster } from './harness/cluster';
 import { run } from './harness/programs';
+import { shared } from './harness/shared';
 
 export interface Role {
   arn: string;
@@ -97,7 +98,8 @@ export async function shownCommand(scope: Page | Locator, label = 'AWS CLI comma
 /** Runs commands that the console shows in a POSIX shell, with Debian's AWS CLI if there are several. */
 export async function runInShell(cluster: Cluster, user: User, script: string): Promise<string> {
   const env = { ...cluster.environment(user), LC_ALL: 'C.UTF-8', PATH: `/usr/bin:${process.env.PATH ?? ''}` };
-  return (await run('/bin/sh', ['-ec', script], { env })).stdout;
+  const kmsd = 'kmsd() { "$0" "$@"; }';
+  return (await run('/bin/sh', ['-ec', `${kmsd}\n${script}`, shared().binary], { env })).stdout;
 }
 
 /** Replaces the text in the policy editor by keyboard. */

@@ -1,17 +1,9 @@
 import { hasCode, isDenied, toError } from '../api/errors';
-import { maxPolicyLength, type Rights } from '../iam/rights';
+import { keyKind, maxPolicyLength, type Rights } from '../iam/rights';
 import type { KeyMetadata } from '../keys/api';
 import { keyReference } from '../keys/links';
 import type { Session } from '../session/context';
 import { wordsOf, type FormTexts } from './fields';
-
-const kindsByUsage: Record<string, string> = {
-  ENCRYPT_DECRYPT: 'AsymmetricEncryptionKeys',
-  SIGN_VERIFY: 'SigningKeys',
-  GENERATE_VERIFY_MAC: 'HMACKeys',
-  KEY_AGREEMENT: 'KeyAgreementKeys',
-  ENCAPSULATE_DECAPSULATE: 'EncapsulationKeys',
-};
 
 function arnOf({ region, identity }: Session, service: string, prefix: string, name: string): string {
   return name.startsWith('arn:') ? name : `arn:aws:${service}:${region}:${identity.account}:${prefix}${name}`;
@@ -21,10 +13,7 @@ async function findKey(session: Session, name: string): Promise<[arn: string, ki
   const KeyId = keyReference(name);
   try {
     const { KeyMetadata: key } = await session.client.kms<{ KeyMetadata: KeyMetadata }>('DescribeKey', { KeyId });
-    return [
-      key.Arn,
-      key.KeySpec === 'SYMMETRIC_DEFAULT' ? 'SymmetricKeys' : (kindsByUsage[key.KeyUsage] ?? 'KeysOfUnknownType'),
-    ];
+    return [key.Arn, keyKind(key)];
   } catch (error) {
     const arn = arnOf(session, 'kms', 'key/', KeyId);
     if (!isDenied(error)) throw error;

@@ -40,6 +40,18 @@ const operations: Record<string, string> = {
   KeyAgreementKeys: 'DeriveSharedSecret GetPublicKey',
 };
 
+const kindsByUsage: Record<string, string> = {
+  ENCRYPT_DECRYPT: 'AsymmetricEncryptionKeys',
+  SIGN_VERIFY: 'SigningKeys',
+  GENERATE_VERIFY_MAC: 'HMACKeys',
+  KEY_AGREEMENT: 'KeyAgreementKeys',
+  ENCAPSULATE_DECAPSULATE: 'EncapsulationKeys',
+};
+
+export function keyKind({ KeySpec, KeyUsage }: { KeySpec: string; KeyUsage: string }): string {
+  return KeySpec === 'SYMMETRIC_DEFAULT' ? 'SymmetricKeys' : (kindsByUsage[KeyUsage] ?? 'KeysOfUnknownType');
+}
+
 const sortedSet = (list: string[]) => [...new Set(list)].sort();
 
 /** A key of unknown type gets all of them, because KMS refuses the actions of other types. */

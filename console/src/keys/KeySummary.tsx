@@ -42,7 +42,7 @@ function StateNotice({ metadata: { KeyState, DeletionDate, PendingDeletionWindow
 
 const noticed = ['PendingDeletion', 'PendingReplicaDeletion', 'PendingImport', 'Unavailable'];
 
-function lastUse({ usage }: Key) {
+export function lastUsed({ usage }: Key) {
   if (!usage) return <NoPermission action="kms:GetKeyLastUsage" />;
   if (!usage.KeyLastUsage.Timestamp) return 'Never';
   return (
@@ -50,6 +50,12 @@ function lastUse({ usage }: Key) {
       <Time value={usage.KeyLastUsage.Timestamp} relative /> ({usage.KeyLastUsage.Operation})
     </>
   );
+}
+
+export function lastRotated({ rotations }: Key) {
+  if (!rotations) return <NoPermission action="kms:ListKeyRotations" />;
+  const last = rotations.at(-1)?.RotationDate;
+  return last ? <Time value={last} relative /> : 'Never';
 }
 
 export function nextRotation({ metadata, rotation }: Key) {
@@ -86,7 +92,8 @@ export function KeySummary({ subject }: { subject: Key }) {
   const items = [
     { label: 'State', value: <KeyState state={metadata.KeyState} /> },
     { label: 'Type', value: `${typeOf(metadata).label}, ${specName(metadata.KeySpec)}` },
-    { label: 'Last use', value: lastUse(subject) },
+    { label: 'Last used', value: lastUsed(subject) },
+    ...(rotates(metadata) ? [{ label: 'Last rotated', value: lastRotated(subject) }] : []),
     { label: 'Next rotation', value: nextRotation(subject) },
     { label: 'Created', value: formatDate(metadata.CreationDate) },
     { label: 'Origin', value: material(metadata) },
@@ -98,7 +105,7 @@ export function KeySummary({ subject }: { subject: Key }) {
       {noticed.includes(metadata.KeyState) && <StateNotice metadata={metadata} />}
       <Container>
         <SpaceBetween size="m">
-          <KeyValuePairs columns={4} minColumnWidth={140} items={items} />
+          <KeyValuePairs columns={3} minColumnWidth={140} items={items} />
           <KeyValuePairs items={[{ label: 'ARN', value: copy }]} />
         </SpaceBetween>
       </Container>

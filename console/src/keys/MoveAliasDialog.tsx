@@ -1,40 +1,26 @@
 import Alert from '@cloudscape-design/components/alert';
+import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useState } from 'react';
 import type { Client } from '../api/client';
-import { whoMay, type Allowed } from '../policy/access';
-import { Lines } from '../policy/Lines';
-import { PrincipalName } from '../policy/PrincipalName';
 import { useSession } from '../session/context';
-import { permitted } from '../session/permitted';
 import { kmsdCli } from '../ui/cli';
 import { Code } from '../ui/Code';
+import { Loading } from '../ui/Loaded';
 import { useLoad } from '../ui/useLoad';
 import { usePaused } from '../ui/usePaused';
 import { KeyInput } from '../values/KeyField';
 import { ActionDialog, type DialogProps } from './ActionDialog';
+import { AboutKey, AliasValues, Losers } from './aliasEffects';
 import { describeKey, type KeyMetadata } from './api';
+import { mayProtectData, mayServeOtherAccounts } from './DependentTable';
 import { specName, symmetric, typeOf } from './kinds';
-import { pendingDeletion } from './useKey';
 import { keyReference } from './links';
+import { lossesOfMove, type Losses } from './losses';
+import { NotChecked } from './NotChecked';
+import { useImpact, type Impact } from './useImpact';
+import { pendingDeletion } from './useKey';
 
 type Props = DialogProps & { alias: string };
-
-const maxListed = 20;
-
-/** Returns who is allowed some use of one key but not of the other, or undefined if the user may not ask. */
-async function leftBehind(client: Client, from: KeyMetadata, to: KeyMetadata, signal: AbortSignal) {
-  const keys = [from.Arn, to.Arn];
-  const explainable = await permitted(client, keys, (resource) => ({ action: 'kmsd:ExplainAccess', resource }), signal);
-  if (explainable.length < keys.length) return undefined;
-  const arns = new Set<string>();
-  for (const { value } of typeOf(from).actions) {
-    const [before = [], after = []] = await Promise.all(keys.map((key) => whoMay(client, value, key, signal)));
-    const conditions = new Map(after.map((row) => [row.principal.arn, row.if ?? []]));
-    const keeps = (row: Allowed) => conditions.get(row.principal.arn)?.every((name) => row.if?.includes(name));
-    for (const row of before.filter((each) => !keeps(each))) arns.add(row.principal.arn);
-  }
-  return [...arns];
-}
 
 async function loadTarget(client: Client, from: KeyMetadata, name: string, signal?: AbortSignal) {
   const key = await describeKey(client, keyReference(name), { signal });
@@ -43,77 +29,80 @@ async function loadTarget(client: Client, from: KeyMetadata, name: string, signa
   return key;
 }
 
-function LeftBehind({ arns }: { arns?: string[] }) {
-  if (!arns) {
-    return (
-      <Alert type="warning" header="It is not known who would lose access">
-        The keys could not be compared. That needs kmsd:ExplainAccess on both.
-      </Alert>
-    );
-  }
-  if (arns.length === 0) return <Alert>Everyone who is listed as a user of this key can also use the new one.</Alert>;
+function LostAccess({ losses: { lost, doubtful, byAlias, unchecked }, from }: { losses: Losses; from: KeyMetadata }) {
+  const harmless = lost.length + doubtful.length + unchecked.length === 0;
   return (
-    <Alert type="warning" header="These can use this key, but lack rights to the new one">
-      <Lines
-        items={arns.slice(0, maxListed).map((arn) => (
-          <PrincipalName inline arn={arn} />
-        ))}
-      />
-      {arns.length > maxListed && `There are ${arns.length - maxListed} more. `}
-      Share the new key with them first.
-    </Alert>
+    <SpaceBetween size="s">
+      {harmless && <Alert>Everyone who can use this key can also use the new one.</Alert>}
+      <Losers header="Loses access" rights={lost} metadata={from}>
+        No rights are copied. Give them the use of the new key first.
+      </Losers>
+      <Losers header="May lose access" rights={doubtful} metadata={from}>
+        Their use of the new key depends on their own account&apos;s policies, or on other conditions.
+      </Losers>
+      <Losers header="Loses the old key" rights={byAlias} metadata={from}>
+        Their rights test the alias, and move with it. Share this key with them if they need old data.
+      </Losers>
+    </SpaceBetween>
   );
 }
 
-function Consequences({ from, alias }: { from: KeyMetadata; alias: string }) {
+function OldData({ impact, alias }: { impact: Impact; alias: string }) {
   const { region } = useSession();
+  const { subject, stored } = impact;
+  const from = subject.metadata;
+  if (typeOf(from) === symmetric && !mayProtectData(impact)) return null;
+  const mayHaveValues = stored && stored.items.length + stored.unchecked.length > 0;
   const commands = [
-    kmsdCli(['key', 'move-values', from.KeyId], { to: alias, region }),
+    mayHaveValues && kmsdCli(['key', 'move-values', from.KeyId], { to: alias, region }),
     kmsdCli(['rewrap', 'FILE...'], { 'from-key': from.KeyId, key: alias, region }),
   ];
   return (
     <div>
-      No rights are copied to the new key. Only IAM rights that test the alias move with it, and end for the old key.{' '}
       {from.KeyUsage.includes('VERIFY')
         ? 'Verifying by this alias will call old signatures and MACs invalid, so verify those with the old key.'
-        : 'Old data still needs the old key, and a call that names this alias will fail to decrypt it.'}
+        : 'Old data still needs the old key, and a call that names this alias will fail to decrypt it.'}{' '}
+      {mayServeOtherAccounts(impact) && "Other accounts' values that store the alias are not listed. "}
       {typeOf(from) === symmetric && (
         <>
-          <p>
-            Secrets that name the alias use the new key for their next version. To move old values and files afterward:
-          </p>
-          <Code text={commands.join('\n')} label="Commands that move old data" />
+          To move old data afterward:
+          <Code text={commands.filter(Boolean).join('\n')} label="Commands that move old data" />
         </>
       )}
     </div>
   );
 }
 
-export function MoveAliasDialog({ subject: { metadata: from, aliases }, alias, onClose }: Props) {
-  const { client, region } = useSession();
+const titled = (alias: string) => ({ title: `Move ${alias} to another key`, submit: 'Move alias' });
+
+function LastNameDialog({ subject, alias, onClose }: Props) {
+  const { region } = useSession();
+  const command = kmsdCli(['key', 'alias', subject.metadata.KeyId, `${alias}-old`], { region });
+  return (
+    <ActionDialog {...titled(alias)} calls={[]} command={command} blocked="Add another alias first." onClose={onClose}>
+      <Alert type="warning" header="This is the key's last name">
+        Old data and signatures will still need this key. Add another alias first, such as {alias}-old.
+      </Alert>
+    </ActionDialog>
+  );
+}
+
+function MoveDialog({ subject, alias, onClose }: Props) {
+  const { client } = useSession();
+  const from = subject.metadata;
+  const impact = useImpact(subject, alias);
+  const { named, rights } = impact;
   const [typed, setTyped] = useState('');
   const name = usePaused(typed.trim());
   const { data, error } = useLoad(
     async (signal) => {
-      if (!name) return undefined;
+      if (!name || !rights) return undefined;
       const key = await loadTarget(client, from, name, signal);
-      return { key, behind: await leftBehind(client, from, key, signal).catch(() => undefined) };
+      return { key, losses: await lossesOfMove(client, subject, alias, key, rights, signal) };
     },
-    [client, from, name],
+    [client, subject, from, alias, name, rights],
   );
   const target = name === typed.trim() ? data : undefined;
-  const props = { title: `Move ${alias} to another key`, submit: 'Move alias', onClose };
-  // A key that is pending deletion can get no other name.
-  if (aliases?.length === 1 && !pendingDeletion(from.KeyState)) {
-    const command = kmsdCli(['key', 'alias', from.KeyId, `${alias}-old`], { region });
-    return (
-      <ActionDialog {...props} calls={[]} command={command} blocked="Add another alias first.">
-        <Alert type="warning" header="This is the key's last name">
-          Old data and signatures will still need this key. Add another alias first, such as {alias}-old.
-        </Alert>
-      </ActionDialog>
-    );
-  }
   // UpdateAlias has no precondition, and accepts a disabled key.
   const before = async () => {
     const { Arn } = await describeKey(client, alias);
@@ -122,7 +111,8 @@ export function MoveAliasDialog({ subject: { metadata: from, aliases }, alias, o
   };
   return (
     <ActionDialog
-      {...props}
+      {...titled(alias)}
+      onClose={onClose}
       size="large"
       done={`${alias} now refers to ${name}. Keep this key for old data and signatures.`}
       before={before}
@@ -142,8 +132,21 @@ export function MoveAliasDialog({ subject: { metadata: from, aliases }, alias, o
           The algorithm changes from {specName(from.KeySpec)} to {specName(target.key.KeySpec)}.
         </Alert>
       )}
-      {target && <LeftBehind arns={target.behind} />}
-      <Consequences from={from} alias={alias} />
+      {name && !data && !error && <Loading what="who loses access" />}
+      {target && <LostAccess losses={target.losses} from={from} />}
+      <NotChecked unchecked={[...(named?.unchecked ?? []), ...(target?.losses.unchecked ?? [])]} />
+      <AliasValues header="These follow the alias" values={named?.items}>
+        They use the new key from their next version.
+      </AliasValues>
+      <OldData impact={impact} alias={alias} />
+      <AboutKey impact={impact} />
     </ActionDialog>
   );
+}
+
+export function MoveAliasDialog(props: Props) {
+  const { metadata, aliases } = props.subject;
+  // A key that is pending deletion can get no other name.
+  const isLastName = aliases?.length === 1 && !pendingDeletion(metadata.KeyState);
+  return isLastName ? <LastNameDialog {...props} /> : <MoveDialog {...props} />;
 }

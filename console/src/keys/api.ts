@@ -31,6 +31,13 @@ export interface RotationStatus {
   OnDemandRotationStartDate?: number;
 }
 
+export interface Rotation {
+  RotationDate?: number;
+  RotationType?: string;
+  KeyMaterialId?: string;
+  KeyMaterialState?: string;
+}
+
 export interface LastUsage {
   /** Is empty for a key that was never used. */
   KeyLastUsage: { Operation?: string; Timestamp?: number };
@@ -57,6 +64,16 @@ export function listAll<Item>(client: Client, { operation, input }: Call, member
     const page = await client.kms<Record<string, unknown>>(operation, { ...input, Marker }, { signal });
     return { items: (page[member] ?? []) as Item[], next: page.NextMarker as string | undefined };
   });
+}
+
+export async function listAliases(client: Client, KeyId: string, signal: AbortSignal): Promise<string[]> {
+  const entries = await listAll<{ AliasName: string }>(
+    client,
+    { operation: 'ListAliases', input: { KeyId } },
+    'Aliases',
+    signal,
+  );
+  return entries.map(({ AliasName }) => AliasName);
 }
 
 export async function describeKey(client: Client, KeyId: string, options?: CallOptions): Promise<KeyMetadata> {

@@ -1,8 +1,11 @@
 import type { Client } from '../api/client';
-import { toError } from '../api/errors';
+import { describeCall, type ParameterMetadata } from '../parameters/api';
+import { listCall, type SecretMetadata } from '../secrets/api';
 import { formatRelative } from '../ui/format';
-import { gaps, type Activity } from './activity';
-import { allowedActions } from './api';
+import { readAll } from '../values/api';
+import type { Activity } from './activity';
+import { allowedActions, type KeyMetadata } from './api';
+import { joinLists, tryList, type PartialList } from './unchecked';
 
 export interface Dependent {
   kind: string;
@@ -11,70 +14,98 @@ export interface Dependent {
   detail: string;
 }
 
-export interface DependentList {
-  items: Dependent[];
-  /** A sentence for each reason why the list may be incomplete. */
-  unknown: string[];
+interface Entry {
+  name: string;
+  arn: string;
+  current?: boolean;
+  onlyNext?: boolean;
 }
 
-interface Output {
-  dependents: { name: string; arn: string; current?: boolean }[];
-  nextMarker?: string;
-}
-
-const kinds = [
-  { kind: 'secrets', label: 'Secret', action: 'secretsmanager:ListSecrets' },
-  { kind: 'parameters', label: 'Parameter', action: 'ssm:DescribeParameters' },
-  { kind: 'kmipObjects', label: 'KMIP object', action: 'kmsd:ListKMIPObjects' },
-];
+const secrets = { kind: 'secrets', label: 'Secret', what: 'secrets', action: 'secretsmanager:ListSecrets' };
+const parameters = { kind: 'parameters', label: 'Parameter', what: 'parameters', action: 'ssm:DescribeParameters' };
+const objects = { kind: 'kmipObjects', label: 'KMIP object', what: 'KMIP objects', action: 'kmsd:ListKMIPObjects' };
+const kinds = [secrets, parameters, objects];
 
 const maxPages = 20;
 
-/** Lists the values that the account stores under a key. */
-export async function storedUnder(client: Client, keyId: string, signal: AbortSignal): Promise<DependentList> {
-  const allowed = await allowedActions(
-    client,
-    [{ action: 'kms:ListKeys' }, ...kinds.map(({ action }) => ({ action }))],
-    signal,
-  );
-  const found: DependentList = { items: [], unknown: [] };
-  for (const { kind, label, action } of kinds) {
-    try {
-      const lacking = ['kms:ListKeys', action].filter((each) => !allowed.has(each));
-      if (lacking.length > 0) throw new Error(`that needs ${lacking.join(' and ')}.`);
-      let marker: string | undefined;
-      for (let pages = 0; pages === 0 || marker; pages++) {
-        if (pages === maxPages) throw new Error('there are too many.');
-        const page = await client.admin<Output>('POST', '/v1/key-dependents', { keyId, kind, marker }, { signal });
-        found.items.push(
-          ...page.dependents.map(({ current, ...names }) => ({
-            ...names,
-            kind: label,
-            detail: current ? 'Its current value' : 'Other versions only',
-          })),
-        );
-        marker = page.nextMarker;
-      }
-    } catch (error) {
-      found.unknown.push(`${label}s were not all checked: ${toError(error).message}`);
-    }
-  }
-  return found;
+/** If the question fails, every list is tried, and reports its own error. */
+function allowedLists(client: Client, signal: AbortSignal): Promise<Set<string>> {
+  const actions = ['kms:ListKeys', ...kinds.map(({ action }) => action)];
+  const checks = actions.map((action) => ({ action }));
+  return allowedActions(client, checks, signal).catch(() => new Set(actions));
 }
 
-export function workloadsOf(activity?: Activity): DependentList {
-  if (!activity)
-    return {
-      items: [],
-      unknown: ['Volumes and Kubernetes clusters were not checked: the audit log could not be read.'],
-    };
-  return {
-    items: (activity.workloads ?? []).map(({ kind, name, lastCall }) => ({
-      ...(kind === 'volume'
-        ? { kind: 'Volume', name }
-        : { kind: 'Kubernetes cluster', name: name.replace(/^arn:([^:]*:){4}/, ''), arn: name }),
-      detail: `Last call ${formatRelative(lastCall)}`,
-    })),
-    unknown: gaps({ ...activity, moreCallers: activity.moreWorkloads }),
-  };
+function detailOf({ current, onlyNext }: Entry): string {
+  if (current) return 'Its current value';
+  return onlyNext ? 'Its next version' : 'Other versions only';
+}
+
+async function readDependents(client: Client, keyId: string, kind: string, signal: AbortSignal): Promise<Entry[]> {
+  const entries: Entry[] = [];
+  let marker: string | undefined;
+  for (let pages = 0; pages === 0 || marker; pages++) {
+    if (pages === maxPages) throw new Error('too many');
+    type Output = { dependents: Entry[]; nextMarker?: string };
+    const page = await client.admin<Output>('POST', '/v1/key-dependents', { keyId, kind, marker }, { signal });
+    entries.push(...page.dependents);
+    marker = page.nextMarker;
+  }
+  return entries;
+}
+
+/** Lists the values that the account stores under a key. Only symmetric keys have any. */
+export async function storedUnder(
+  client: Client,
+  key: KeyMetadata,
+  signal: AbortSignal,
+): Promise<PartialList<Dependent>> {
+  if (key.KeySpec !== 'SYMMETRIC_DEFAULT') return joinLists([]);
+  const allowed = await allowedLists(client, signal);
+  const lists = kinds.map(({ kind, label, what, action }) =>
+    tryList(what, allowed.has('kms:ListKeys') && allowed.has(action), async () => {
+      const entries = await readDependents(client, key.KeyId, kind, signal);
+      return entries.map((entry) => ({ kind: label, name: entry.name, arn: entry.arn, detail: detailOf(entry) }));
+    }),
+  );
+  return joinLists(await Promise.all(lists));
+}
+
+/** Lists the values that store an alias of the key, by its name or ARN. They look it up for each new version. */
+export async function storingAlias(
+  client: Client,
+  key: KeyMetadata,
+  alias: string,
+  signal: AbortSignal,
+): Promise<PartialList<Dependent>> {
+  if (key.KeySpec !== 'SYMMETRIC_DEFAULT') return joinLists([]);
+  const allowed = await allowedLists(client, signal);
+  const names = [alias, key.Arn.replace(`key/${key.KeyId}`, alias)];
+  const find = ({ label, what, action }: typeof secrets, read: () => Promise<(SecretMetadata | ParameterMetadata)[]>) =>
+    tryList(what, allowed.has(action), async () => {
+      const values = (await read()).map((value) => ({
+        kind: label,
+        name: value.Name,
+        arn: value.ARN,
+        detail: storedKey(value),
+      }));
+      return values.filter(({ detail }) => names.includes(detail));
+    });
+  const lists = [
+    find(secrets, () => readAll<SecretMetadata>(client, listCall({ deleted: true }), signal)),
+    find(parameters, () => readAll<ParameterMetadata>(client, describeCall([]), signal)),
+  ];
+  return joinLists(await Promise.all(lists));
+}
+
+function storedKey(value: SecretMetadata | ParameterMetadata): string {
+  return ('Type' in value ? value.KeyId : value.KmsKeyId) ?? '';
+}
+
+export function workloadsOf(activity?: Activity): Dependent[] {
+  return (activity?.workloads ?? []).map(({ kind, name, lastCall }) => ({
+    ...(kind === 'volume'
+      ? { kind: 'Volume', name }
+      : { kind: 'Kubernetes cluster', name: name.replace(/^arn:([^:]*:){4}/, ''), arn: name }),
+    detail: `Last call ${formatRelative(lastCall)}`,
+  }));
 }

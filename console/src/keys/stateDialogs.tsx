@@ -3,9 +3,9 @@ import { useState } from 'react';
 import { serverNow } from '../api/clock';
 import { formatDate } from '../ui/format';
 import { ActionDialog, type DialogProps } from './ActionDialog';
-import { useImpact } from './DependentTable';
 import { daysError, DaysField, descriptionError, DescriptionField, waitingPeriods } from './fields';
-import { RecentUse } from './RecentUse';
+import { KeyDescription } from './KeyDescription';
+import { useImpact } from './useImpact';
 import { WorkingReplicas } from './WorkingReplicas';
 
 const checking = 'The console is still checking what depends on the key.';
@@ -25,7 +25,7 @@ export function DisableDialog({ subject, onClose }: DialogProps) {
     >
       <div>The key stops working on every node at once. You can enable it again at any time.</div>
       <WorkingReplicas metadata={subject.metadata} />
-      <RecentUse impact={impact} />
+      <KeyDescription impact={impact} warns />
     </ActionDialog>
   );
 }
@@ -71,7 +71,7 @@ export function DeleteDialog({ subject, onClose }: DialogProps) {
         {hasReplicas && ' The waiting period starts when its replicas have been deleted.'}
       </div>
       <WorkingReplicas metadata={subject.metadata} />
-      <RecentUse impact={impact} />
+      <KeyDescription impact={impact} warns />
       <DaysField label="Waiting period" range={waitingPeriods} value={days} onChange={setDays} />
       <Checkbox checked={confirmed} onChange={({ detail }) => setConfirmed(detail.checked)}>
         I understand that whatever depends on this key is lost when it is destroyed.

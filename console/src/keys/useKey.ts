@@ -3,7 +3,8 @@ import type { Client } from '../api/client';
 import { isDenied } from '../api/errors';
 import { useSession } from '../session/context';
 import { useLoad, type Load } from '../ui/useLoad';
-import { allowedActions, describeKey, listAll, type KeyMetadata, type LastUsage, type RotationStatus } from './api';
+import { allowedActions, describeKey, listAliases, listAll } from './api';
+import type { KeyMetadata, LastUsage, Rotation, RotationStatus } from './api';
 import { rotates } from './kinds';
 import { aliasName } from './links';
 
@@ -55,6 +56,8 @@ export interface Key {
   name: string;
   aliases?: string[];
   rotation?: RotationStatus;
+  /** The oldest first. */
+  rotations?: Rotation[];
   usage?: LastUsage;
   /** Reports whether the user is allowed an action, and the key's kind and state permit it. */
   offers: (action: KeyAction) => boolean;
@@ -85,16 +88,17 @@ async function loadKey(client: Client, keyId: string, signal: AbortSignal): Prom
   const input = { KeyId: metadata.Arn };
   const read = <Output>(operation: string, call = () => client.kms<Output>(operation, input, { signal })) =>
     offered.has(`kms:${operation}`) ? call().catch(absentIfDenied) : undefined;
-  const [entries, rotation, usage] = await Promise.all([
-    read('ListAliases', () =>
-      listAll<{ AliasName: string }>(client, { operation: 'ListAliases', input }, 'Aliases', signal),
-    ),
+  const [aliases, rotation, usage] = await Promise.all([
+    read('ListAliases', () => listAliases(client, metadata.Arn, signal)),
     read<RotationStatus>('GetKeyRotationStatus'),
     read<LastUsage>('GetKeyLastUsage'),
   ]);
-  const aliases = entries?.map(({ AliasName }) => AliasName);
+  // This follows the status, so that it includes a rotation that has just ended.
+  const rotations = await read('ListKeyRotations', () =>
+    listAll<Rotation>(client, { operation: 'ListKeyRotations', input }, 'Rotations', signal),
+  );
   const name = aliases?.[0] ? aliasName(aliases[0]) : metadata.KeyId;
-  return { metadata, name, aliases, rotation, usage, offers: (action) => offered.has(action) };
+  return { metadata, name, aliases, rotation, rotations, usage, offers: (action) => offered.has(action) };
 }
 
 const pollMs = 1000;

@@ -129,7 +129,8 @@ export function WhoCanUse({ resource, noun, actions, policy }: Props) {
   );
   const nobody = (
     <Empty title="Nobody">
-      No policy or grant allows {action} on this {noun}.
+      No policy or grant allows {action} on this {noun}
+      {noun === 'key' && ' as a direct call'}.
     </Empty>
   );
   return (

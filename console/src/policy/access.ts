@@ -53,10 +53,21 @@ export interface Question {
   context?: Record<string, string[]>;
 }
 
-export function whoMay(client: Client, action: string, resource: string, signal: AbortSignal): Promise<Allowed[]> {
+export function whoMay(
+  client: Client,
+  action: string,
+  resource: string,
+  signal: AbortSignal,
+  context?: Record<string, string[] | undefined>,
+): Promise<Allowed[]> {
   return allPages(async (marker) => {
     type Output = { allowed?: Allowed[]; nextMarker?: string };
-    const page = await client.admin<Output>('POST', '/v1/access/who', { action, resource, marker }, { signal });
+    const page = await client.admin<Output>(
+      'POST',
+      '/v1/access/who',
+      { action, resource, context, marker },
+      { signal },
+    );
     return { items: page.allowed ?? [], next: page.nextMarker };
   });
 }

@@ -1,14 +1,22 @@
 import Alert from '@cloudscape-design/components/alert';
+import Header from '@cloudscape-design/components/header';
 import Link from '@cloudscape-design/components/link';
 import SpaceBetween from '@cloudscape-design/components/space-between';
+import Table, { type TableProps } from '@cloudscape-design/components/table';
 import { useState } from 'react';
+import { PrincipalName } from '../../policy/PrincipalName';
 import { WhoCanUse } from '../../policy/WhoCanUse';
 import { useSession } from '../../session/context';
+import { Loading } from '../../ui/Loaded';
 import { useLoad } from '../../ui/useLoad';
+import { useLongList } from '../../ui/useLongList';
 import { getPolicy } from '../api';
+import { holdersOf, type Holder } from '../Holders';
 import { managementActions, typeOf } from '../kinds';
 import { keyHref } from '../links';
+import { NotChecked } from '../NotChecked';
 import { Shares } from '../shares/Shares';
+import { useReach } from '../useImpact';
 import type { Key, KeyProps } from '../useKey';
 
 function Everyone({ subject: { metadata, offers } }: { subject: Key }) {
@@ -24,23 +32,64 @@ function Everyone({ subject: { metadata, offers } }: { subject: Key }) {
   );
 }
 
+const title = 'Who can use it through a service?';
+
+const columns: TableProps.ColumnDefinition<Holder>[] = [
+  {
+    header: 'Principal',
+    isRowHeader: true,
+    minWidth: 200,
+    cell: ({ arn, kind }) => <PrincipalName arn={arn} kind={kind} />,
+  },
+  { header: 'Through', cell: ({ through }) => through.join(', ') },
+  { header: 'Operations', cell: ({ operations }) => operations.join(', ') },
+  { header: 'When', cell: ({ conditional }) => (conditional ? 'Under conditions' : 'Always') },
+];
+
+function ThroughServices({ subject }: { subject: Key }) {
+  const { rights } = useReach(subject);
+  const holders = holdersOf(rights?.items ?? []).filter(({ through }) => through.length > 0);
+  const list = useLongList(holders, { noun: 'readers', pageSize: 10, textOf: ({ arn }) => arn });
+  if (!rights) return <Loading what="who can use the key through a service" />;
+  const header = (
+    <Header
+      counter={`(${holders.length})`}
+      description="They also need the right to a secret, parameter or KMIP object."
+    >
+      {title}
+    </Header>
+  );
+  return (
+    <SpaceBetween size="s">
+      {holders.length > 0 && (
+        <Table header={header} wrapLines ariaLabels={{ tableLabel: title }} columnDefinitions={columns} {...list} />
+      )}
+      <NotChecked unchecked={rights.unchecked} />
+    </SpaceBetween>
+  );
+}
+
 export function AccessTab({ subject }: KeyProps) {
   const { metadata, offers } = subject;
+  const managed = metadata.KeyManager !== 'CUSTOMER';
+  const explains = offers('kmsd:ExplainAccess');
   const [changes, setChanges] = useState(0);
   return (
     <SpaceBetween size="l">
-      {offers('kms:GetKeyPolicy') && metadata.KeyManager === 'CUSTOMER' && (
+      {offers('kms:GetKeyPolicy') && !managed && (
         <Shares subject={subject} reload={() => setChanges((count) => count + 1)} />
       )}
-      {offers('kmsd:ExplainAccess') ? (
+      {explains ? (
         <Everyone key={changes} subject={subject} />
       ) : (
         <Alert>To see everyone who can use this key, ask for kmsd:ExplainAccess.</Alert>
       )}
-      {metadata.KeySpec === 'SYMMETRIC_DEFAULT' && (
+      {explains && !managed && metadata.KeySpec === 'SYMMETRIC_DEFAULT' && (
+        <ThroughServices key={`services ${changes}`} subject={subject} />
+      )}
+      {managed && (
         <Alert>
-          Those who use this key only by reading a secret or parameter are not listed here. See “Who can read it” for
-          each of{' '}
+          This key&apos;s service uses it for everyone who may read one of its values. See “Who can read it” for each of{' '}
           <Link variant="primary" href={keyHref(metadata.KeyId, { tab: 'dependents' })}>
             the secrets and parameters under this key
           </Link>

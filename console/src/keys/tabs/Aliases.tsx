@@ -5,6 +5,7 @@ import Table, { type TableProps } from '@cloudscape-design/components/table';
 import { useState } from 'react';
 import { Empty } from '../../ui/Empty';
 import { ActionDialog, type DialogProps } from '../ActionDialog';
+import { DeleteAliasDialog } from '../DeleteAliasDialog';
 import { aliasError, AliasField, fullAlias } from '../fields';
 import { MoveAliasDialog } from '../MoveAliasDialog';
 import { useDialog } from '../useDialog';
@@ -28,26 +29,9 @@ function AddDialog({ subject, onClose }: DialogProps) {
   );
 }
 
-function DeleteDialog({ alias, onClose }: DialogProps & { alias: string }) {
-  const calls = [{ operation: 'DeleteAlias', input: { AliasName: alias } }];
-  return (
-    <ActionDialog
-      title={`Delete ${alias}?`}
-      submit="Delete alias"
-      done={`${alias} is deleted.`}
-      calls={calls}
-      onClose={onClose}
-    >
-      <div>
-        Applications that use this alias will fail, and policies that test for it will no longer match. The key stays.
-      </div>
-    </ActionDialog>
-  );
-}
-
 const rowActions = [
   { id: 'kms:UpdateAlias', text: 'Move', Dialog: MoveAliasDialog },
-  { id: 'kms:DeleteAlias', text: 'Delete', Dialog: DeleteDialog },
+  { id: 'kms:DeleteAlias', text: 'Delete', Dialog: DeleteAliasDialog },
 ] as const;
 
 export function Aliases(props: KeyProps) {

@@ -5,24 +5,14 @@ import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import Table, { type TableProps } from '@cloudscape-design/components/table';
-import { useSession } from '../../session/context';
 import { Empty } from '../../ui/Empty';
-import { ErrorAlert } from '../../ui/ErrorAlert';
 import { Time } from '../../ui/Time';
-import { useLoad } from '../../ui/useLoad';
-import { listAll } from '../api';
+import type { Rotation } from '../api';
 import { nextRotation } from '../KeySummary';
 import { NoPermission } from '../NoPermission';
 import { RotateDialog, ScheduleDialog, StopRotationDialog } from '../rotationDialogs';
 import { useDialog } from '../useDialog';
 import type { Key, KeyProps } from '../useKey';
-
-interface Rotation {
-  RotationDate?: number;
-  RotationType?: string;
-  KeyMaterialId?: string;
-  KeyMaterialState?: string;
-}
 
 const columns: TableProps.ColumnDefinition<Rotation>[] = [
   { header: 'Time', isRowHeader: true, cell: ({ RotationDate }) => <Time value={RotationDate} /> },
@@ -37,28 +27,14 @@ const columns: TableProps.ColumnDefinition<Rotation>[] = [
   },
 ];
 
-function History({ subject }: { subject: Key }) {
-  const { client } = useSession();
-  const { data, error, loading, reload } = useLoad(
-    (signal) =>
-      listAll<Rotation>(
-        client,
-        { operation: 'ListKeyRotations', input: { KeyId: subject.metadata.Arn } },
-        'Rotations',
-        signal,
-      ),
-    [client, subject], // A reloaded key may have rotated.
-  );
-  const none = <Empty title="No rotations yet">The key still uses its first material.</Empty>;
+function History({ rotations }: { rotations: Rotation[] }) {
   return (
     <Table
-      header={<Header counter={data && `(${data.length})`}>Past rotations</Header>}
+      header={<Header counter={`(${rotations.length})`}>Past rotations</Header>}
       ariaLabels={{ tableLabel: 'Past rotations' }}
       columnDefinitions={columns}
-      items={data?.toReversed() ?? []}
-      loading={loading}
-      loadingText="Loading rotations"
-      empty={error ? <ErrorAlert error={error} what="the rotations" onRetry={reload} /> : none}
+      items={rotations.toReversed()}
+      empty={<Empty title="No rotations yet">The key still uses its first material.</Empty>}
     />
   );
 }
@@ -78,7 +54,7 @@ function description({ metadata: { KeyState, MultiRegionConfiguration: related }
 
 export function RotationTab(props: KeyProps) {
   const { subject } = props;
-  const { rotation, offers } = subject;
+  const { rotation, rotations, offers } = subject;
   const [dialog, open] = useDialog(props);
   const actions = (
     <SpaceBetween direction="horizontal" size="xs">
@@ -115,7 +91,7 @@ export function RotationTab(props: KeyProps) {
         <KeyValuePairs columns={4} minColumnWidth={140} items={items} />
         {dialog}
       </Container>
-      {offers('kms:ListKeyRotations') && <History subject={subject} />}
+      {rotations && <History rotations={rotations} />}
     </SpaceBetween>
   );
 }

@@ -32,6 +32,7 @@ function summary({ operations = [] }: Activity): string {
 
 function Calls({ activity, view }: { activity: Activity; view: string }) {
   const caveats = gaps(activity);
+  const none = caveats.length > 0 ? 'No use in the records that could be searched' : 'No use in this period';
   const Numbers = view === 'chart' ? UseChart : UseTable;
   return (
     <SpaceBetween size="s">
@@ -39,7 +40,7 @@ function Calls({ activity, view }: { activity: Activity; view: string }) {
       {activity.operations?.length ? (
         <Numbers activity={activity} />
       ) : (
-        <Empty title="No use in this period">Choose a longer period, or include management calls.</Empty>
+        <Empty title={none}>Choose a longer period, or include management calls.</Empty>
       )}
     </SpaceBetween>
   );

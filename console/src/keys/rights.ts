@@ -1,0 +1,122 @@
+import type { Client } from '../api/client';
+import { keyActions, keyKind } from '../iam/rights';
+import { whoMay, type Allowed } from '../policy/access';
+import { counted } from '../policy/words';
+import type { KeyMetadata } from './api';
+import type { Dependent } from './dependents';
+import { failed, forbidden, type PartialList, type Unchecked } from './unchecked';
+import type { Key } from './useKey';
+
+/** One way to use a key. */
+export interface Use {
+  action: string;
+  /** What a service makes the call for, such as "secrets". It is absent for a direct call. */
+  through?: string;
+  context?: Record<string, string[]>;
+}
+
+/** A principal that is allowed a use. */
+export interface Right extends Allowed {
+  use: Use;
+}
+
+const services = [
+  { name: 'secretsmanager', through: 'secrets', operations: ['Decrypt', 'GenerateDataKey'], valueKey: 'SecretARN' },
+  {
+    name: 'ssm',
+    through: 'parameters',
+    operations: ['Decrypt', 'Encrypt', 'GenerateDataKey'],
+    valueKey: 'PARAMETER_ARN',
+  },
+  { name: 'kmip', through: 'KMIP', operations: ['Decrypt', 'GenerateDataKey'] },
+];
+
+const maxValues = 20;
+const callsAtOnce = 4;
+
+export function directActions(key: KeyMetadata): string[] {
+  return keyActions(keyKind(key)).filter((action) => action !== 'kms:DescribeKey');
+}
+
+function serviceUses({ KeySpec }: KeyMetadata, region: string): Use[] {
+  if (KeySpec !== 'SYMMETRIC_DEFAULT') return [];
+  return services.flatMap(({ name, through, operations }) => {
+    const context = { 'kms:ViaService': [`${name}.${region}.amazonaws.com`], 'aws:ViaAWSService': ['true'] };
+    return operations.map((operation) => ({ action: `kms:${operation}`, through, context }));
+  });
+}
+
+/** Asks who is allowed each use. With `aliases`, it asks as if the key had those. */
+export async function rightsTo(client: Client, arn: string, uses: Use[], signal: AbortSignal, aliases?: string[]) {
+  const ask = async (use: Use): Promise<Right[]> => {
+    const context = { ...use.context, 'kms:ResourceAliases': aliases };
+    return (await whoMay(client, use.action, arn, signal, context)).map((allowed) => ({ ...allowed, use }));
+  };
+  const rights: Right[][] = [];
+  for (let start = 0; start < uses.length; start += callsAtOnce)
+    rights.push(...(await Promise.all(uses.slice(start, start + callsAtOnce).map(ask))));
+  return rights.flat();
+}
+
+export const usesOf = (rights: Right[]) => [...new Set(rights.map(({ use }) => use))];
+
+const serviceOf = (use: Use) => services.find(({ through }) => through === use.through);
+
+/** Such a right, like an application's to its secrets, applies only if one of those values is under the key. */
+function dependsOnValue(right: Right): boolean {
+  const testsContext = right.if?.some((name) => name.startsWith('kms:encryptioncontext')) ?? false;
+  // Another account's values are not known.
+  return testsContext && !right.external && serviceOf(right.use)?.valueKey !== undefined;
+}
+
+/** Narrows a use to one value. It returns nothing if the value belongs to another service. */
+function forValue(use: Use, arn: string): Use[] {
+  const { name, valueKey } = serviceOf(use) ?? {};
+  if (!valueKey || arn.split(':')[2] !== name) return [];
+  return [{ ...use, context: { ...use.context, [`kms:EncryptionContext:${valueKey}`]: [arn] } }];
+}
+
+async function readRights(
+  client: Client,
+  key: KeyMetadata,
+  values: PartialList<Dependent>,
+  signal: AbortSignal,
+): Promise<PartialList<Right>> {
+  const uses = [...directActions(key).map((action) => ({ action })), ...serviceUses(key, client.region)];
+  const general = await rightsTo(client, key.Arn, uses, signal);
+  const open = usesOf(general.filter(dependsOnValue));
+  const arns = new Set(values.items.map(({ arn = '' }) => arn));
+  const usesByValue = Array.from(arns, (arn) => open.flatMap((use) => forValue(use, arn))).filter(
+    (each) => each.length > 0,
+  );
+  const specific = await rightsTo(client, key.Arn, usesByValue.slice(0, maxValues).flat(), signal);
+
+  const unchecked: Unchecked[] = values.unchecked
+    .filter(({ what }) => open.some(({ through }) => through === what))
+    .map(({ what, why }) => ({ what: `the readers of ${what}`, why }));
+  if (usesByValue.length > maxValues) {
+    const rest = counted(usesByValue.length - maxValues, 'more value');
+    unchecked.push({ what: `the readers of ${rest}`, why: `the limit is ${maxValues}` });
+  }
+  return { items: [...general.filter((right) => !dependsOnValue(right)), ...specific], unchecked };
+}
+
+export const whoCanUse = 'who can use it';
+
+/** Finds who can use a key, directly or through a service, as kmsd key show does. The first values are checked. */
+export async function findRights(
+  client: Client,
+  { metadata, offers }: Key,
+  values: PartialList<Dependent>,
+  signal: AbortSignal,
+): Promise<PartialList<Right>> {
+  if (!offers('kmsd:ExplainAccess')) return { items: [], unchecked: [forbidden(whoCanUse)] };
+  try {
+    return await readRights(client, metadata, values, signal);
+  } catch (error) {
+    return { items: [], unchecked: [failed(whoCanUse, error)] };
+  }
+}
+
+export const isOtherAccount = ({ external, principal }: Allowed) =>
+  Boolean(external) && principal.type !== 'AWSService';
