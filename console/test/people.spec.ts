@@ -3,7 +3,7 @@ import { isCredentialRejected, isDenied } from '../src/api/errors';
 import { searchEvents } from '../src/audit/search';
 import { expect, policy, review, signIn, skipTime, test, visit, type User } from './harness';
 import type { Keys } from './harness/cluster';
-import { button, choose, createKey, createRole, rows, shownCommand, submit } from './keys';
+import { allow, button, choose, createKey, createRole, rows, shownCommand, storedPolicy, submit } from './keys';
 import { callers, expectAbsent, valueCalls } from './values';
 
 function keysIn(variables: string): Keys {
@@ -197,6 +197,40 @@ test("a removal spares what others made, and waits for a command's lock", async 
   await expect(rows(page, 'teams')).toHaveText([/^admins/]);
   expect(await bobIsDenied()).toBe(true);
   expect((await iam('GetAccountAuthorizationDetails', {})).text()).not.toContain('team-shop');
+});
+
+test("a team's removal names the key and the rotation that need the team", async ({ page, cluster, account }) => {
+  const { id, admin } = account;
+  const KeyId = (await createKey(admin, 'vault')).Arn;
+  await cluster.kmsd(admin, 'team', 'create', 'pay', '--policy=AdministratorAccess');
+  await cluster.kmsd(admin, 'team', 'create', 'idle', '--no-rights');
+  const bob = keysIn(await cluster.kmsd(admin, 'user', 'create', 'bob', '--team=pay'));
+  await cluster.kmsd(admin, 'key', 'share', KeyId, '--team=pay', '--admin');
+  const { Statement: shares } = await storedPolicy(admin, KeyId);
+  const Policy = policy(
+    allow('Read', id, ['kms:DescribeKey', 'kms:GetKeyPolicy', 'kms:ListGrants']),
+    ...shares.slice(1),
+  );
+  await admin.client.kms('PutKeyPolicy', { KeyId, Policy, BypassPolicyLockoutSafetyCheck: true });
+  await admin.client.json('secretsmanager', 'CreateSecret', { Name: 'db', SecretString: 'x' });
+  await cluster.kmsd(bob, 'secret', 'rotate', 'db', '--every=30d');
+  const dialog = page.getByRole('dialog');
+
+  await signIn(page, admin, '/teams');
+  await button(page, 'Remove idle').click();
+  await expect(dialog).toContainText('Its members lose its rights');
+  await expect(page.locator('[data-loading]')).toHaveCount(0);
+  await expect(dialog).not.toContainText(/depend on the team|Not checked/);
+  await submit(page, 'Cancel');
+  await button(page, 'Remove pay').click();
+  await expect(dialog.getByRole('listitem')).toContainText([/^key\/.*Nobody else can change/, /^secret:db.*rotation/]);
+  await review(page, 'team-remove');
+
+  await signIn(page, await account.createUser('manager', ['iam:*']), '/teams');
+  await button(page, 'Remove pay').click();
+  await expect(dialog).toContainText(/Not checked: keys that only the team administers.*\(no permission\)/);
+  await submit(page, 'Remove team');
+  await expect(rows(page, 'teams')).toHaveText([/^idle/]);
 });
 
 test('a creation without the lock stops for a namesake, and can be continued', async ({ page, account }) => {

@@ -8,7 +8,7 @@ import { useSession } from '../session/context';
 import { kmsdCli } from '../ui/cli';
 import { Loading } from '../ui/Loaded';
 import { useLoad } from '../ui/useLoad';
-import { useBlock } from './blocks';
+import { blockScope, useBlock } from './blocks';
 import { ChangeDialog } from './ChangeDialog';
 import { departureHref } from './departure';
 import { awaitCopies, findPerson, idOf, userCommand, type Found, type Lookup, type Match } from './lookup';
@@ -93,6 +93,7 @@ function NameForm({
 }
 
 export function BlockPersonDialog({ onClose }: { onClose: () => void }) {
+  const { account } = useSession().identity;
   const [form, setForm] = useState(blank);
   const [asked, setAsked] = useState<Lookup>();
   const [choices, setChoices] = useState<Record<string, boolean>>({});
@@ -120,7 +121,9 @@ export function BlockPersonDialog({ onClose }: { onClose: () => void }) {
       change={() => block(selected)}
       onClose={onClose}
     >
-      <div>This ends the sessions of someone who uses single sign-on, and refuses new sign-ins.</div>
+      <div>
+        This ends the sessions of someone who uses single sign-on, and refuses new sign-ins. {blockScope(account)}
+      </div>
       <NameForm form={form} onChange={edit} onFind={() => setAsked(lookup)} />
       {found && !searching && <div role="status">{advice(candidates)}</div>}
       {candidates.map((match) => (

@@ -1,14 +1,56 @@
 import Alert from '@cloudscape-design/components/alert';
 import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
+import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useState } from 'react';
 import type { Entity } from '../iam/api';
 import { teamName } from '../iam/layout';
 import { memberFacts } from '../iam/members';
+import { NotChecked } from '../keys/NotChecked';
+import { failed, forbidden } from '../keys/unchecked';
+import { Lines } from '../policy/Lines';
 import { useSession } from '../session/context';
+import { useMay } from '../session/useMay';
 import { kmsdCli } from '../ui/cli';
+import { visible } from '../ui/format';
+import { Loading } from '../ui/Loaded';
 import { useNotify } from '../ui/notifications';
+import { ResourceLink } from '../ui/ResourceLink';
+import { useLoad } from '../ui/useLoad';
 import { ChangeDialog } from './ChangeDialog';
+import { Caveats } from './matches';
 import { removeTeam } from './removal';
+import { readDependents } from './report';
+
+const reportAction = 'cloudtrail:LookupEvents';
+const checked = 'keys that only the team administers, and rotations that act with its rights';
+
+/** It does not hold up the removal, which may be urgent. */
+function Dependents({ role }: { role: Entity }) {
+  const { client } = useSession();
+  const may = useMay([reportAction]);
+  const allowed = may(reportAction);
+  const { data, error, loading } = useLoad(
+    async (signal) => (allowed ? readDependents(client, role.id, signal) : undefined),
+    [client, role.id, allowed],
+  );
+  if (may.loading || loading) return <Loading what="what depends on the team" />;
+  if (!data) return <NotChecked unchecked={[error ? failed(checked, error) : forbidden(checked)]} />;
+  const lines = data.dependents.map(({ arn, effect }) => (
+    <>
+      <ResourceLink arn={arn} />: {visible(effect)}
+    </>
+  ));
+  return (
+    <SpaceBetween size="m">
+      {lines.length > 0 && (
+        <Alert type="warning" header="These depend on the team">
+          <Lines items={lines} />
+        </Alert>
+      )}
+      <Caveats header="Not checked" items={data.notChecked} />
+    </SpaceBetween>
+  );
+}
 
 export function RemoveTeamDialog({ role, onClose }: { role: Entity; onClose: () => void }) {
   const session = useSession();
@@ -33,6 +75,7 @@ export function RemoveTeamDialog({ role, onClose }: { role: Entity; onClose: () 
         that they created, and their sessions of other roles.
       </div>
       <KeyValuePairs columns={2} items={memberFacts(role)} />
+      <Dependents role={role} />
       {status && <Alert>{status}</Alert>}
     </ChangeDialog>
   );

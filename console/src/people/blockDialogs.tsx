@@ -1,6 +1,6 @@
 import { useSession } from '../session/context';
 import { visible } from '../ui/format';
-import { blocksRoute, useBlock, type Block } from './blocks';
+import { blockScope, blocksRoute, useBlock, type Block } from './blocks';
 import { ChangeDialog } from './ChangeDialog';
 import { departureHref, type Departure } from './departure';
 import { userCommand, type Match } from './lookup';
@@ -14,6 +14,7 @@ interface Props {
 }
 
 export function BlockMatchDialog({ match, departure, onClose }: Props) {
+  const { account } = useSession().identity;
   const block = useBlock(departure);
   return (
     <ChangeDialog
@@ -25,7 +26,7 @@ export function BlockMatchDialog({ match, departure, onClose }: Props) {
       onClose={onClose}
     >
       <MatchText match={match} />
-      <div>This ends its sessions, and refuses new sign-ins.</div>
+      <div>This ends its sessions, and refuses new sign-ins. {blockScope(account)}</div>
     </ChangeDialog>
   );
 }

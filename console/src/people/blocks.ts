@@ -42,14 +42,19 @@ async function blockAll(client: Client, subjects: Match[]): Promise<Block[]> {
   throw new Error(`Blocked only ${blocks.map(nameOf).join(', ')}. ${error.message}`);
 }
 
+export function blockScope(account: string): string {
+  return `A block covers only the account ${account}. Repeat it in any other account that trusts the provider.`;
+}
+
 /** Returns a function that blocks subjects, adds them to a report and opens it. */
 export function useBlock(departure: Departure) {
-  const { client } = useSession();
+  const { client, identity } = useSession();
   const notify = useNotify();
   return async (subjects: Match[]) => {
     const blocks = await blockAll(client, subjects);
     const noun = blocks.length === 1 ? 'subject' : 'subjects';
-    notify('info', `Blocked the ${noun} ${blocks.map(nameOf).join(', ')}. Check below for access that remains.`);
+    const done = `Blocked the ${noun} ${blocks.map(nameOf).join(', ')}.`;
+    notify('info', `${done} ${blockScope(identity.account)} Check below for access that remains.`);
     navigate(departureHref(departure, blocks));
   };
 }

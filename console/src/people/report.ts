@@ -1,4 +1,5 @@
 import type { Client } from '../api/client';
+import { allPages } from '../api/pages';
 import { takeTurn } from '../audit/search';
 import { awaitCopies, type Who } from './lookup';
 
@@ -42,6 +43,16 @@ export async function readReport(client: Client, who: Who[], add: (page: ReportP
   const failures: unknown[] = [];
   for (const each of who) await read(each).catch((error: unknown) => failures.push(error));
   if (failures.length > 0) throw failures[0];
+}
+
+/** Returns what depends on a role, given by its unique ID, or on the local members of its team. */
+export async function readDependents(client: Client, identity: string, signal: AbortSignal) {
+  const pages = await allPages(async (marker) => {
+    await takeTurn();
+    const page = await client.admin<ReportPage>('POST', '/v1/people/report', { identity, marker }, { signal });
+    return { items: [page], next: page.nextMarker };
+  });
+  return mergePages(pages);
 }
 
 /** Among the states of several reads, the first in this list applies. */
