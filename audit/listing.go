@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -20,7 +21,7 @@ const (
 	settleTime = time.Second
 	// maxListingAge bounds the time until a compressed file's size is read again. Truncating a file
 	// does not change its directory.
-	maxListingAge = 10 * time.Minute
+	maxListingAge = time.Hour
 	// maxListings bounds the cache. A node has one log and at most 100 copies.
 	maxListings = 128
 	// manyFiles is the number of files from which examining all of them takes noticeable time.
@@ -36,8 +37,28 @@ type listing struct {
 	hasTemporary bool
 
 	version    dirVersion
-	read       time.Time
+	read       time.Time // when the oldest of its sizes may have been read
+	isCached   bool
 	firstSizes func() []int64 // of files, when they were first needed
+	// known passes sizes on to the directory's next listing.
+	known atomic.Pointer[knownSizes]
+}
+
+// knownSizes are the sizes of closed files.
+type knownSizes struct {
+	files []logFile
+	sizes []int64
+}
+
+// of returns the size of a compressed file, or unknownSize.
+func (k *knownSizes) of(f logFile) int64 {
+	if k == nil || !f.compressed {
+		return unknownSize
+	}
+	if i := fileWith(k.files, f.first); i < len(k.files) && k.files[i].name == f.name {
+		return k.sizes[i]
+	}
+	return unknownSize
 }
 
 // A dirVersion changes when a directory gains or loses a name, or is replaced. The change time reveals
@@ -75,24 +96,30 @@ func currentListing(dir string) (*listing, error) {
 		return readListing(dir)
 	}
 	version := dirVersion{uint64(info.Dev), info.Ino, info.Mtim, info.Ctim}
-	if s := cachedListing(dir); s != nil && s.version == version && now.Sub(s.read).Abs() < maxListingAge {
-		return s, nil
+	previous := cachedListing(dir)
+	isRecent := previous != nil && now.Sub(previous.read).Abs() < maxListingAge
+	if isRecent && previous.version == version {
+		return previous, nil
 	}
 	s, err := readListing(dir)
+	s.version = version
+	s.read = now
+	if isRecent && s.isLarge() {
+		s.read = previous.read
+		s.known.Store(previous.known.Load())
+	}
 	if err == nil && version.isSettled(now) {
-		s.version = version
-		s.read = now
+		s.isCached = true
 		cacheListing(s)
 	}
 	return s, err
 }
 
 // settledListing is currentListing for maintenance. After a change to a large directory it waits until
-// the listing can be cached, so that the steps of a round do not each read the sizes of all files.
+// the listing can be cached, so that the steps of a round do not each read it.
 func (l *Log) settledListing() (*listing, error) {
 	s, err := currentListing(l.cfg.Dir)
-	isCached := !s.read.IsZero()
-	if err != nil || isCached || !s.isLarge() || !l.sleep(settleTime) {
+	if err != nil || s.isCached || !s.isLarge() || !l.sleep(settleTime) {
 		return s, err
 	}
 	return currentListing(l.cfg.Dir)
@@ -159,7 +186,7 @@ func readNames(dir string) ([]string, error) {
 // unknownSize is the size of a file that cannot be examined, usually because it was just removed.
 const unknownSize = -1
 
-// sizes returns the size of each file in bytes. Those of closed, compressed files are as old as the listing.
+// sizes returns the size of each file in bytes. Those of closed, compressed files are up to maxListingAge old.
 func (s *listing) sizes() []int64 {
 	sizes := slices.Clone(s.firstSizes())
 	for i, f := range s.files {
@@ -172,9 +199,14 @@ func (s *listing) sizes() []int64 {
 
 func (s *listing) readSizes() []int64 {
 	sizes := make([]int64, len(s.files))
+	known := s.known.Load()
 	for i, f := range s.files {
-		sizes[i] = s.readSize(f)
+		if sizes[i] = known.of(f); sizes[i] == unknownSize {
+			sizes[i] = s.readSize(f)
+		}
 	}
+	closed := max(0, len(sizes)-untouched)
+	s.known.Store(&knownSizes{s.files[:closed], sizes[:closed]})
 	return sizes
 }
 

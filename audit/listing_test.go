@@ -163,7 +163,7 @@ func TestCachedListingHidesNoMissingFile(t *testing.T) {
 		reader := audit.NewReader(cfg.Dir, 4)
 		defer reader.Close()
 		wantRead(t, reader, numbered(4, 6)+" 6>9 "+numbered(8, 16)+" 16>19 "+numbered(18, 20)) // the cached size hides nothing
-		look(10*time.Minute + oneLook)
+		look(time.Hour + oneLook)
 		wantMissing(t, l, "[7-8][17-18]")
 
 		noError(t, os.Remove(compressed[1]))
@@ -240,17 +240,45 @@ func TestUnconfirmedEnds(t *testing.T) {
 	})
 }
 
+// largeDirectory returns the paths of 1,100 compressed files of one byte each.
+func largeDirectory(t *testing.T, dir string) (paths []string) {
+	for i := range 1100 {
+		paths = append(paths, filepath.Join(dir, fmt.Sprintf("audit-%020d-19990101T000000Z.jsonl.gz", i+1)))
+		write(t, paths[i], []byte("x"))
+	}
+	return paths
+}
+
 func TestRoundAfterAChangeCachesALargeListing(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
-		for i := range 1000 {
-			write(t, filepath.Join(dir, fmt.Sprintf("audit-%020d-19990101T000000Z.jsonl.gz", i+1)), nil)
-		}
+		largeDirectory(t, dir)
 		noError(t, os.Chtimes(dir, time.Now(), time.Now()))
 		noError(t, audit.ListForMaintenance(dir))
 		if !audit.HasCachedListing(dir) {
-			t.Error("the listing is not cached, so every step would read all sizes")
+			t.Error("the listing is not cached, so every step would read the directory")
 		}
+	})
+}
+
+func TestLargeDirectorysSizesAreReadOnceAnHour(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		paths := largeDirectory(t, dir)
+		wantSizeAfterRemoving := func(path string, want float64) {
+			t.Helper()
+			noError(t, os.Remove(path), os.Chtimes(dir, time.Now(), time.Now()))
+			time.Sleep(25 * time.Minute)
+			if got, err := audit.ForecastSize(dir, audit.Keep{}, time.Now()); got.Size != want || err != nil {
+				t.Errorf("the size is %v, %v, want %v", got.Size, err, want)
+			}
+		}
+		cache(t, dir)
+		noError(t, os.Truncate(paths[500], 0), os.Truncate(paths[1098], 101))
+		wantSizeAfterRemoving(paths[0], 1199)
+		wantSizeAfterRemoving(paths[1], 1198)
+		wantSizeAfterRemoving(paths[2], 1196)
 	})
 }
