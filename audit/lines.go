@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"time"
 )
 
 // readAhead is the size of each read, in bytes.
@@ -19,6 +20,8 @@ type lines struct {
 	start  int
 	expect uint64 // the sequence number that the next line should have; 0 if it is unknown
 	closed bool   // another file follows, so no crash has left anything in this one
+
+	checksummed time.Time // see Reader.ChecksummedBefore
 }
 
 // next returns the next line without its newline, valid until the next call. It returns io.EOF if

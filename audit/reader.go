@@ -113,16 +113,34 @@ func (r *Reader) expectContinuation(line []byte) {
 	}
 }
 
-// Checksummed reports whether the line that Next returned last has passed the checksum of its compressed file.
-func (r *Reader) Checksummed() bool {
-	if r.lines == nil {
+// ChecksummedBefore reports whether the line that Next returned last has passed the checksum of a compressed
+// file that was last modified before t.
+func (r *Reader) ChecksummedBefore(t time.Time) bool {
+	if r.lines == nil || t.IsZero() {
 		return false
 	}
-	switch r.lines.in.(type) {
-	case *memberFile, *blockFile:
-		return true
+	if r.lines.checksummed.IsZero() {
+		r.lines.checksummed = checksumTime(r.lines.in)
 	}
-	return false
+	return !r.lines.checksummed.IsZero() && r.lines.checksummed.Before(t)
+}
+
+// checksumTime returns the modification time of a file whose lines have checksums, or else the zero time.
+func checksumTime(in io.Reader) time.Time {
+	var file *os.File
+	switch in := in.(type) {
+	case *memberFile:
+		file = in.file
+	case *blockFile:
+		file = in.file
+	default:
+		return time.Time{}
+	}
+	info, err := file.Stat()
+	if err != nil {
+		return time.Time{}
+	}
+	return info.ModTime()
 }
 
 // Mark returns the line that Next returned last, for ResumeReader. Call it before Next is called

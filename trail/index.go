@@ -304,8 +304,12 @@ func (l *logIndex) fill(s *segment, count uint64) {
 }
 
 // lines calls see for the events of up to count lines that follow after, and notes the unreadable ones.
-// If see is nil, lines that a checksum protects are not parsed.
 func (l *logIndex) lines(after, count uint64, see func(*Event)) {
+	l.linesChangedSince(time.Time{}, after, count, see)
+}
+
+// linesChangedSince is like lines, but does not parse those that a checksum shows to be unchanged since t.
+func (l *logIndex) linesChangedSince(t time.Time, after, count uint64, see func(*Event)) {
 	in := audit.NewReader(l.Dir, after)
 	defer in.Close()
 	var event Event
@@ -324,12 +328,12 @@ func (l *logIndex) lines(after, count uint64, see func(*Event)) {
 			return
 		}
 		next = seq + 1
-		if see == nil && in.Checksummed() {
+		if in.ChecksummedBefore(t) {
 			continue
 		}
 		if e := event.parseAt(line, seq); e == nil {
 			l.suspect(seq)
-		} else if see != nil {
+		} else {
 			see(e)
 		}
 	}

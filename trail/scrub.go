@@ -41,13 +41,13 @@ func (l *logIndex) scrub(ctx context.Context) {
 	l.mu.Unlock()
 	if !now.Before(l.liveScrubDue) {
 		l.liveScrubDue = now.Add(scrubEvery)
-		l.reread(ctx, live, false)
+		l.reread(ctx, live, time.Time{})
 	}
 	for _, k := range dueForScrub(finished, now) {
 		if ctx.Err() != nil {
 			return
 		}
-		l.reread(ctx, k.number, k.wasReread())
+		l.reread(ctx, k.number, k.notes.lastRead)
 		k.notes.lastRead = now
 		if path, stored := l.path(k.number); stored {
 			_ = os.Chtimes(path, time.Time{}, now) // otherwise the segment is due again after a restart
@@ -55,19 +55,10 @@ func (l *logIndex) scrub(ctx context.Context) {
 	}
 }
 
-// wasReread reports whether a segment's lines were read after their first day, which is when files are compressed.
-func (k segmentInfo) wasReread() bool {
-	return k.notes.lastRead.Sub(time.Unix(k.times.last, 0)) >= scrubEvery
-}
-
-// reread reads a segment. Checksums spare parsing, which is half of the work, but they miss damage from before the compression.
-func (l *logIndex) reread(ctx context.Context, number uint64, trustChecksums bool) {
-	see := func(*Event) {}
-	if trustChecksums {
-		see = nil
-	}
+// reread reads a segment. Where a checksum is older than the last reading, it spares parsing, which is half of the work.
+func (l *logIndex) reread(ctx context.Context, number uint64, lastRead time.Time) {
 	began := time.Now()
-	l.lines(l.start(number), segmentBlocks*l.blockLines, see)
+	l.linesChangedSince(lastRead, l.start(number), segmentBlocks*l.blockLines, func(*Event) {})
 	sleep.For(ctx, pauseRatio*time.Since(began))
 }
 

@@ -124,13 +124,14 @@ func (g *gappyLog) compress(first uint64) []byte {
 	if err := errors.Join(readErr, writeErr, closeErr); err != nil {
 		g.t.Fatal(err)
 	}
-	g.writeCompressed(first, member.Bytes())
+	g.writeCompressed(first, member.Bytes(), time.Now())
 	g.remove(first)
 	return member.Bytes()
 }
 
-func (g *gappyLog) writeCompressed(first uint64, member []byte) {
-	if err := os.WriteFile(g.path(first)+".gz", member, 0o600); err != nil {
+func (g *gappyLog) writeCompressed(first uint64, member []byte, modified time.Time) {
+	path := g.path(first) + ".gz"
+	if err := errors.Join(os.WriteFile(path, member, 0o600), os.Chtimes(path, modified, modified)); err != nil {
 		g.t.Fatal(err)
 	}
 }
@@ -141,15 +142,16 @@ func TestScrubFindsDamageFromBeforeAndAfterCompression(t *testing.T) {
 		time.Sleep(time.Until(time.Unix(began+200, 0)))
 		g.start()
 		go g.index.Run(g.t.Context())
-		time.Sleep(2 * time.Hour)
+		time.Sleep(3*oneDay + 2*time.Hour)
 		g.write(1, 7)
 		g.compress(1)
+		compressed := time.Now()
 		member := g.compress(41)
 		time.Sleep(oneDay)
 		g.want(gapOf(7, 7))
 
 		member[len(member)/2]++
-		g.writeCompressed(41, member)
+		g.writeCompressed(41, member, compressed)
 		g.write(121, 131)
 		time.Sleep(oneDay)
 		g.want(gapOf(7, 7), gapOf(41, 80), gapOf(131, 131))

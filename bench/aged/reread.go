@@ -46,8 +46,9 @@ func measureReread(ctx context.Context, t *trial) (workload, result string, err 
 			return "", "", err
 		}
 	}
-	// In 400 days, a node parses each segment once. It then checks its own four times, and two copies twice.
-	perSegment := parsing[".gz"] + 4*checking[".gz"] + 2*(parsing[".zst"]+2*checking[".zst"])
+	// In 400 days, a node reads its own segments five times, and two copies three times. At most, it parses its own
+	// twice and each copy once.
+	perSegment := 2*parsing[".gz"] + 3*checking[".gz"] + 2*(parsing[".zst"]+2*checking[".zst"])
 	share := perSegment * linesPerDay / segmentLines / (24 * 3600)
 	workload = fmt.Sprintf("rereading %d records, with parsing and without", segmentLines)
 	result = fmt.Sprintf("%.2f and %.2f s compressed, %.2f and %.2f s in a copy; after 400 days, %.2f%% of a core",
@@ -75,10 +76,11 @@ func parseLines(ctx context.Context, dir string) int {
 }
 
 func checkLines(dir string) (count int) {
+	now := time.Now()
 	in := audit.NewReader(dir, 0)
 	defer in.Close()
 	for {
-		if _, _, err := in.Next(); err != nil || !in.Checksummed() {
+		if _, _, err := in.Next(); err != nil || !in.ChecksummedBefore(now) {
 			return count
 		}
 		count++
