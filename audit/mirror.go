@@ -228,7 +228,7 @@ func (l *Log) freeSpace() error {
 		if err != nil || len(files) < 2 {
 			return err
 		}
-		if err := l.deleteOldest(func(*listing) int { return 1 }); err != nil {
+		if err := l.deleteOldestNow(func(*listing) int { return 1 }); err != nil {
 			return err
 		}
 	}

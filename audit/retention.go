@@ -194,7 +194,12 @@ func (l *Log) deleteOldest(count func(*listing) int) error {
 	if err != nil || l.deletable(s, count) == 0 {
 		return err
 	}
-	s, err = readListing(l.cfg.Dir) // a deletion must not rest on a cached size
+	return l.deleteOldestNow(count)
+}
+
+// deleteOldestNow is deleteOldest for a caller that expects a deletion.
+func (l *Log) deleteOldestNow(count func(*listing) int) error {
+	s, err := readListing(l.cfg.Dir) // a deletion must not rest on a cached size
 	if err != nil {
 		return err
 	}
