@@ -1,8 +1,14 @@
 package trail
 
 import (
+	"bytes"
+	"cmp"
 	"context"
+	"errors"
 	"iter"
+	"slices"
+
+	"github.com/kmsd/kmsd/audit"
 )
 
 // A location says where some records of one segment are.
@@ -40,12 +46,47 @@ func (g *GroupRecords) Add(r CallerRow) {
 }
 
 // Last returns the group's last record, or nil if it cannot be read.
-func (g *GroupRecords) Last() *Event {
-	e, ok := eventAfter(g.last.log.Dir, g.last.lastSeq-1)
-	if !ok || e.Seq != g.last.lastSeq || !g.contains(&e) {
-		return nil
+func (g *GroupRecords) Last() *Event { return LastRecords(context.Background(), []*GroupRecords{g})[g] }
+
+// LastRecords returns the last record of each group that can be read until ctx is done. Records that are close
+// to each other share a read, because finding one in a compressed file costs as much as reading hundreds.
+func LastRecords(ctx context.Context, groups []*GroupRecords) map[*GroupRecords]*Event {
+	const near = 256 // lines
+	inLogOrder := func(a, b *GroupRecords) int {
+		return cmp.Or(cmp.Compare(a.last.log.Dir, b.last.log.Dir), cmp.Compare(a.last.lastSeq, b.last.lastSeq))
 	}
-	return &e
+	found := map[*GroupRecords]*Event{}
+	for rest := slices.SortedFunc(slices.Values(groups), inLogOrder); len(rest) > 0 && ctx.Err() == nil; {
+		n := 1
+		for n < len(rest) && rest[n].last.log == rest[0].last.log && rest[n].last.lastSeq-rest[n-1].last.lastSeq <= near {
+			n++
+		}
+		readLast(rest[:n], found)
+		rest = rest[n:]
+	}
+	return found
+}
+
+// readLast reads the last records of groups in one pass. They must be in one log, and in its order.
+func readLast(groups []*GroupRecords, found map[*GroupRecords]*Event) {
+	after := groups[0].last.lastSeq - 1
+	in := audit.NewReader(groups[0].last.log.Dir, after)
+	defer in.Close()
+	for len(groups) > 0 {
+		line, seq, err := in.Next()
+		if gap, isGap := errors.AsType[*audit.GapError](err); isGap && gap.First > after {
+			continue
+		}
+		if err != nil {
+			return
+		}
+		for ; len(groups) > 0 && groups[0].last.lastSeq <= seq; groups = groups[1:] {
+			g := groups[0]
+			if e := new(Event).parseAt(bytes.Clone(line), seq); e != nil && seq == g.last.lastSeq && g.contains(e) {
+				found[g] = e
+			}
+		}
+	}
 }
 
 // Others yields all records but the last, until ctx is done. It begins with the newer segments.

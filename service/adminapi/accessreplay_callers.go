@@ -21,6 +21,8 @@ const (
 	lastCallsTime  = 5 * time.Second
 	otherCallsTime = time.Second
 	maxUnchecked   = 200
+	// lastCallsAtOnce is how many groups' last calls are read together. Within such a batch, rare callers do not come first.
+	lastCallsAtOnce = 64
 )
 
 // A replayGroup is a group of calls, and the progress of its replay.
@@ -112,8 +114,8 @@ func replayGroups(ctx context.Context, replay *service.Replay, groups []*replayG
 	lastCalls, cancel := context.WithTimeout(ctx, lastCallsTime)
 	defer cancel()
 	sortRareFirst(groups)
-	for _, g := range groups {
-		if err := g.replayLast(lastCalls, replay); err != nil {
+	for batch := range slices.Chunk(groups, lastCallsAtOnce) {
+		if err := replayLast(lastCalls, replay, batch); err != nil {
 			return err
 		}
 	}
@@ -128,12 +130,16 @@ func replayGroups(ctx context.Context, replay *service.Replay, groups []*replayG
 	return nil
 }
 
-func (g *replayGroup) replayLast(ctx context.Context, replay *service.Replay) (err error) {
-	if ctx.Err() != nil {
-		return nil
+func replayLast(ctx context.Context, replay *service.Replay, groups []*replayGroup) (err error) {
+	var records []*trail.GroupRecords
+	for _, g := range groups {
+		records = append(records, g.GroupRecords)
 	}
-	if e := g.Last(); e != nil {
-		g.checked, err = replay.AddGroup(e.Line, time.Unix(e.Time, 0).UTC(), g.Calls)
+	last := trail.LastRecords(ctx, records)
+	for _, g := range groups {
+		if e := last[g.GroupRecords]; e != nil && err == nil && ctx.Err() == nil {
+			g.checked, err = replay.AddGroup(e.Line, time.Unix(e.Time, 0).UTC(), g.Calls)
+		}
 	}
 	return err
 }
