@@ -25,6 +25,8 @@ type secretPut struct {
 	valueSource
 	fieldFlags
 	oneSecret
+	// binary is set if the value is the current SecretBinary, which must stay one even if it is valid text.
+	binary bool
 }
 
 // Run adds no version for an unchanged value, so that a repeated command keeps the version to roll back to.
@@ -54,10 +56,11 @@ func (c *secretPut) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil && kmsclient.Code(err) == "" { // a writer need not be allowed to read
 		return err
 	}
-	if bytes.Equal(current.data, value) && c.hasKey(ctx, client, current) {
-		warnOfReplicas(ctx, std, client, current.ARN)
-		return c.Report(std, current, "%s already has this value, as version %s.", current.Name, current.Version)
+	unchanged := bytes.Equal(current.data, value)
+	if unchanged && c.hasKey(ctx, client, current) {
+		return c.keepVersion(ctx, std, client, current)
 	}
+	c.binary = unchanged && current.binary
 	seemsNew := kmsclient.Code(err) == secretNotFound
 	unreadable := err != nil && !seemsNew
 	response, created, err := c.write(ctx, client, value, seemsNew)
@@ -103,17 +106,27 @@ func encodeFields(fields map[string]string) []byte {
 	return bytes.TrimSpace(text.Bytes())
 }
 
-// hasKey reports whether --key would change nothing: it is the secret's key, and alone opens the current version.
+// hasKey reports whether --key needs no new version, because it alone opens the current one.
 func (c *secretPut) hasKey(ctx context.Context, client *kmsclient.Client, current stored) bool {
 	if c.Key == nil {
 		return true
 	}
-	var secret struct{ KmsKeyId string }
-	described := client.Call(ctx, "secretsmanager:DescribeSecret", input{"SecretId": current.ARN}, &secret)
 	key, resolved := client.KeyARN(ctx, *c.Key)
 	versions, listed := versionsOf(ctx, client, current.ARN)
-	return errors.Join(described, resolved, listed) == nil && secret.KmsKeyId == kmsclient.KeyID(*c.Key) &&
-		slices.Equal(findVersion(versions, current.Version).Keys, []string{key})
+	return errors.Join(resolved, listed) == nil && slices.Equal(findVersion(versions, current.Version).Keys, []string{key})
+}
+
+// keepVersion changes at most the name by which the secret refers to its key.
+func (c *secretPut) keepVersion(ctx context.Context, std *cli.Streams, client *kmsclient.Client, current stored) error {
+	secret := warnOfReplicas(ctx, std, client, current.ARN)
+	if c.Key == nil || (secret != nil && secret.Key == kmsclient.KeyID(*c.Key)) {
+		return c.Report(std, current, "%s already has this value, as version %s.", current.Name, current.Version)
+	}
+	in := input{"SecretId": current.ARN, "KmsKeyId": kmsclient.KeyID(*c.Key), "ClientRequestToken": kmsclient.NewToken()}
+	if err := client.Call(ctx, "secretsmanager:UpdateSecret", in, nil); err != nil {
+		return err
+	}
+	return c.Report(std, current, "%s now names its key %s, and keeps version %s.", current.Name, *c.Key, current.Version)
 }
 
 // write changes the value and the key in one call.
@@ -141,7 +154,7 @@ func (c *secretPut) write(ctx context.Context, client *kmsclient.Client, value [
 // request returns the input of a call that stores a value. nameMember is the member that names the secret.
 func (c *secretPut) request(nameMember string, value []byte) input {
 	in := input{nameMember: c.Name, "ClientRequestToken": kmsclient.NewToken()}
-	if utf8.Valid(value) {
+	if utf8.Valid(value) && !c.binary {
 		in["SecretString"] = string(value)
 	} else {
 		in["SecretBinary"] = value
