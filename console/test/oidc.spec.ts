@@ -136,6 +136,12 @@ test("a group's member chooses a team, is named in the audit log, and is blocked
   await button(page, `Unblock ${carol}`).click();
   await submit(page, 'Unblock');
   await button(page, 'Block a person').click();
+  await name.fill(carol.toUpperCase());
+  await expect(page.getByRole('dialog')).toContainText(`A block covers only the account ${operatorAccount}`);
+  await submit(page, 'Block');
+  await expect(page.getByRole('alert').filter({ hasText: 'still have access' })).toContainText(carol);
+  await visit(page, '/users');
+  await button(page, 'Block a person').click();
   await name.fill('misspelled');
   await submit(page, 'Block');
   await expect(page.getByText('has no call by this subject').first()).toBeVisible();
