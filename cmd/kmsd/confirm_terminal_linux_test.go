@@ -39,9 +39,9 @@ func TestAppUpdateAsksBeforeItDropsAnEnvironment(t *testing.T) {
 			{" --github o/r", "no\n", productionSubject, cli.ExitUsage},
 			{" --github o/r", "yes\n", "repo:o/r:ref:refs/heads/release", cli.ExitOK},
 		} {
-			var out testtext.Buffer
-			p := s.process(&out, &out)
-			p.Stdin = (&setupHost{testNode: s.testNode}).terminalWith(c.typed)
+			out := &screen{terminal: (&setupHost{testNode: s.testNode}).terminalWith(c.typed)}
+			p := s.process(out, out)
+			p.Stdin = out.terminal
 			if code := run(t.Context(), strings.Fields("app update ci --branch release"+c.flags), p); code != c.code {
 				t.Errorf("%+v: got exit code %d and %s", c, code, out.Bytes())
 			}

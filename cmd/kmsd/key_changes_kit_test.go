@@ -81,6 +81,7 @@ func newBusyKey(s *appSite) *busyKey {
 		return allowStatement(action, s.key, "StringEquals", "kms:ViaService", service+"."+testRegion+".amazonaws.com")
 	}
 	k.addUser("reader", allowStatement("secretsmanager:GetSecretValue", "*"), via("secretsmanager", "kms:Decrypt"))
+	k.addUser("relayed", allowStatement("secretsmanager:GetSecretValue", "*"), allowStatement("kms:Decrypt", s.key, "Bool", "aws:ViaAWSService", "true"))
 	k.addUser("writer", allowStatement("secretsmanager:PutSecretValue", "*"), via("secretsmanager", "kms:GenerateDataKey"))
 	k.addUser("pathreader", allowStatement("ssm:GetParametersByPath", "arn:aws:ssm:*:*:parameter/shop"), via("ssm", "kms:Decrypt"))
 	k.addUser("pathwriter", allowStatement("ssm:PutParameter", "*"), via("ssm", "kms:Encrypt"))

@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	everyHolder = "byalias direct grantee pathreader pathwriter reader secretapp shared tenant writer"
+	everyHolder = "byalias direct grantee pathreader pathwriter reader relayed secretapp shared tenant writer"
 	// tiedToOldKey lacks the application whose right to a secret covers any key that delegates to IAM.
-	tiedToOldKey = "byalias direct grantee pathreader pathwriter reader shared tenant writer"
+	tiedToOldKey = "byalias direct grantee pathreader pathwriter reader relayed shared tenant writer"
 )
 
 var keyChanges = []struct {
@@ -28,8 +28,8 @@ var keyChanges = []struct {
 	{line: "key delete shop --yes", fail: everyHolder, named: everyHolder},
 	{line: "key alias next shop --move --yes", fail: tiedToOldKey, named: tiedToOldKey},
 	{line: "key alias closed shop --move --yes", fail: everyHolder, named: everyHolder},
-	{line: "key move-values shop --to next", fail: "pathreader pathwriter reader writer", named: "pathreader pathwriter reader writer"},
-	{line: "key move-values shop --to closed", fail: "pathreader pathwriter reader secretapp writer", named: "pathreader pathwriter reader secretapp writer"},
+	{line: "key move-values shop --to next", fail: "pathreader pathwriter reader relayed writer", named: "pathreader pathwriter reader relayed writer"},
+	{line: "key move-values shop --to closed", fail: "pathreader pathwriter reader relayed secretapp writer", named: "pathreader pathwriter reader relayed secretapp writer"},
 	{
 		line: "key update old --remove-alias shop", fail: "byalias direct grantee pathwriter shared tenant writer", named: "byalias",
 		caveats: map[string]string{
@@ -98,6 +98,37 @@ func TestRepairOfValuesThatStoreARemovedAlias(t *testing.T) {
 		s.asUserDenied(`["ssm:*"]`, func() {
 			s.line(0, "", "key update store --remove-alias store", `Not checked +the rest of the values that store the name \(no permission\)`)
 		})
+	})
+}
+
+func TestRemovingAnAliasNamesThoseWhoMustCallByIt(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.do("iam:CreateUser", appInput{"UserName": "ana"}, nil)
+		policy := policyOf(allowStatement("kms:Encrypt", "*", "StringEquals", "kms:RequestAlias", "alias/shop"))
+		s.do("iam:PutUserPolicy", appInput{"UserName": "ana", "PolicyName": "p", "PolicyDocument": policy}, nil)
+		s.line(0, "", "key update shop --remove-alias shop", `May lose access +\S+/ana `)
+	})
+}
+
+func TestRepairKeepsASecretsTypeAndVersions(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.newSecret("pem", "alias/shop")
+		s.do("secretsmanager:PutSecretValue", appInput{"SecretId": "pem", "SecretBinary": []byte("text"), "ClientRequestToken": strings.Repeat("b", 32)}, nil)
+		wantBinary := func() {
+			t.Helper()
+			var got struct{ SecretBinary []byte }
+			if s.do("secretsmanager:GetSecretValue", appInput{"SecretId": "pem"}, &got); string(got.SecretBinary) != "text" {
+				t.Errorf("SecretBinary is %q", got.SecretBinary)
+			}
+		}
+		s.all(0, "key alias shop store", "key create next")
+		s.line(0, "", "key update "+s.key+" --remove-alias shop", `\| kmsd secret put NAME --key alias/store --region `+testRegion)
+		s.line(0, "text", "secret put pem --key store", "keeps version bbb")
+		wantBinary()
+		s.line(0, "", "secret get pem --version AWSPREVIOUS", "^v$")
+		s.line(0, "text", "secret put pem --key store", "already has this value")
+		s.line(0, "text", "secret put pem --key next", "Stored")
+		wantBinary()
 	})
 }
 

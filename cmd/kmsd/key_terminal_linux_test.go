@@ -15,9 +15,9 @@ func TestRenamingAndMovingValuesAskOnATerminal(t *testing.T) {
 		s.all(0, "key alias shop old", "key create next")
 		typing := func(answer, line string, want int) {
 			t.Helper()
-			var out testtext.Buffer
-			p := s.process(&out, &out)
-			p.Stdin = s.newSetupHost().terminalWith(answer + "\n")
+			out := &screen{terminal: s.newSetupHost().terminalWith(answer + "\n")}
+			p := s.process(out, out)
+			p.Stdin = out.terminal
 			code := run(t.Context(), strings.Fields(line+" --endpoint "+s.env["AWS_ENDPOINT_URL"]), p)
 			asked := strings.Contains(string(out.Bytes()), "Continue?")
 			if code != want || asked == strings.HasSuffix(line, "--yes") {
@@ -31,6 +31,19 @@ func TestRenamingAndMovingValuesAskOnATerminal(t *testing.T) {
 		s.line(0, "", "key show shop", "Secrets +none")
 		typing("no", "key update old --remove-alias shop --yes", cli.ExitOK)
 		s.line(3, "", "key show shop")
+	})
+}
+
+func TestAScriptThatCapturesStandardErrorGetsNoQuestion(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.newSecret("db", "alias/shop")
+		var out testtext.Buffer
+		p := s.process(&out, &out)
+		p.Stdin = s.newSetupHost().terminalWith("no\n")
+		code := run(t.Context(), strings.Fields("key update shop --remove-alias shop"), p)
+		if code != cli.ExitOK || !strings.Contains(string(out.Bytes()), "warning: Whatever uses alias/shop") {
+			t.Errorf("got exit code %d and:\n%s", code, out.Bytes())
+		}
 	})
 }
 

@@ -15,6 +15,15 @@ func (c *Client) Allowed(ctx context.Context, action, resource string) ([]admin.
 	return c.AllowedWith(ctx, action, resource, nil)
 }
 
+// Via returns the condition keys of a call that a service makes to a key on behalf of its caller.
+func Via(service, region string) map[string][]string {
+	principal := []string{service + kms.ServiceSuffix}
+	return map[string][]string{
+		"kms:ViaService": {service + "." + region + kms.ServiceSuffix}, "aws:ViaAWSService": {"true"},
+		"aws:CalledVia": principal, "aws:CalledViaFirst": principal, "aws:CalledViaLast": principal,
+	}
+}
+
 // AllowedWith is like Allowed, for calls with given values of condition keys.
 func (c *Client) AllowedWith(ctx context.Context, action, resource string, values map[string][]string) (all []admin.AllowedPrincipal, err error) {
 	in := admin.ExplainAllowedRequest{Action: action, Resource: resource, Context: values}

@@ -233,13 +233,12 @@ func (c *checker) replicas(ctx context.Context, secret, region string) error {
 
 // version checks a version of a secret, which any one of its keys can decrypt.
 func (c *checker) version(ctx context.Context, secret, id string, keys []string) error {
-	const service = "secretsmanager.amazonaws.com"
+	arn, _ := kms.ParseARN(secret)
+	values := kmsclient.Via(arn.Service, arn.Region)
+	values["kms:EncryptionContext:SecretARN"] = []string{secret}
+	values["kms:EncryptionContext:SecretVersionId"] = []string{id}
 	for i, key := range keys {
-		e, err := c.explain(ctx, "kms:Decrypt", key, map[string][]string{
-			"kms:ViaService": {viaService(secret)}, "aws:ViaAWSService": {"true"},
-			"aws:CalledVia": {service}, "aws:CalledViaFirst": {service}, "aws:CalledViaLast": {service},
-			"kms:EncryptionContext:SecretARN": {secret}, "kms:EncryptionContext:SecretVersionId": {id},
-		})
+		e, err := c.explain(ctx, "kms:Decrypt", key, values)
 		if err != nil || e.Allowed {
 			return err
 		}

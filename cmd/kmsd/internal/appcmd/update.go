@@ -42,8 +42,8 @@ func (c *updateCmd) Run(ctx context.Context, std *cli.Streams) error {
 // the lock, which would expire while it waits.
 func (c *updateCmd) confirmTrust(a *identity) error {
 	t, _ := c.newTrust(a) // update reports the error
-	if dropped := c.dropped(a, t); dropped != "" {
-		return c.AskOnTerminal(a.std, "This drops "+dropped+". To keep it, pass "+allGitHubFlags+".")
+	if dropped := c.dropped(a, t); dropped != "" && a.std.Attended() {
+		return c.Ask(a.std, "This drops "+dropped+". To keep it, pass "+allGitHubFlags+".")
 	}
 	return nil
 }

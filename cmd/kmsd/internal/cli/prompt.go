@@ -17,6 +17,10 @@ func (s *Streams) Interactive() bool {
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
+// Attended reports whether somebody would see a question and can answer it. A script that was started
+// from a terminal has its standard input, but often captures standard error.
+func (s *Streams) Attended() bool { return s.Interactive() && s.ErrOnTerminal() }
+
 // Prompt asks for a line. The end of the input is an empty answer.
 func (s *Streams) Prompt(ctx context.Context, question string) (string, error) {
 	if _, err := fmt.Fprint(s.Err, question); err != nil {

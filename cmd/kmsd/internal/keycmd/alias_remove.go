@@ -56,12 +56,12 @@ func (c *updateCmd) confirmRemoval(ctx context.Context, std *cli.Streams, k *key
 
 	t := k.newTable(std.ErrOnTerminal())
 	t.add("Key", k.ARN)
-	if t.terminal {
-		t.addList("Store the name", values.Items, values.gap)
-	} else {
-		t.addLines("Store the name", values.Items, len(values.Items), values.gap)
+	t.addLines("Store the name", values.Items, len(values.Items), values.gap)
+	target := std.Target
+	if c.Region != "" || strings.HasPrefix(c.Key, "arn:") {
+		target += " --region " + k.client.Region()
 	}
-	d.addRepair(t, values.Items, aliases, std.Target)
+	d.addRepair(t, values.Items, aliases, target)
 	lost.addTo(t, "access", "their rights test the name: "+shareAdvice(k.ARN))
 	if d.mayHaveForeignValues() {
 		t.unlisted = append(t.unlisted, "other accounts' values that store the name")

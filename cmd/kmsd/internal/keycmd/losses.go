@@ -51,7 +51,10 @@ func (d *details) compare(ctx context.Context, uses useList, keyARN string, alia
 		for _, who := range u.allowed {
 			then, listed := after[who.Principal]
 			lost := !listed || (len(then.If) > 0 && !slices.Equal(then.If, who.If))
-			doubtful := keyARN != d.ARN && mayDiffer(who, then)
+			doubtful := mayDiffer(who, then)
+			if keyARN == d.ARN {
+				doubtful = slices.Contains(who.If, "kms:requestalias")
+			}
 			switch {
 			case lost && !u.unconfirmed:
 				certain.add(who, u)
@@ -93,13 +96,13 @@ func (l *losses) addTo(t *table, what, repair string) {
 }
 
 func shareAdvice(keyARN string) string {
-	return "allow this key in their policies, or run kmsd key share " + keyARN
+	return "allow this key in their policies, or let them use it directly: kmsd key share " + keyARN + " --app NAME"
 }
 
 // askOrWarn confirms a change that scripts make without --yes. A terminal gets the table and a question. Everyone
 // else gets the table only as a warning, if the change may break something.
 func askOrWarn(std *cli.Streams, c *cli.Confirmation, t *table, effect string, mayBreak bool) error {
-	if c.Yes || !std.Interactive() {
+	if c.Yes || !std.Attended() {
 		if mayBreak { // the change does not depend on standard error
 			_ = safetext.Fprintf(std.Err, "kmsd: warning: %s\n", effect)
 			_ = std.ErrTable(t.finish()...)

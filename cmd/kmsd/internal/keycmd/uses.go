@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -80,7 +81,7 @@ func (d *details) findGeneralUses(ctx context.Context) (list useList) {
 	}
 	if d.Spec == kms.SymmetricDefault {
 		for _, r := range routes {
-			via := map[string][]string{"kms:ViaService": {r.service + "." + d.client.Region() + kms.ServiceSuffix}}
+			via := kmsclient.Via(r.service, d.client.Region())
 			uses = append(uses, use{question: question{r.keyAction, d.ARN, via}, route: r})
 		}
 	}
