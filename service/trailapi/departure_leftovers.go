@@ -180,7 +180,7 @@ func (c *call) identify() string {
 	}
 	var parts []string
 	for _, name := range identifiers {
-		if text := c.text(name); text != "" {
+		if text := c.text(name); text != "" && !slices.Contains(parts, text) {
 			parts = append(parts, text)
 		}
 	}
