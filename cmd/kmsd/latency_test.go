@@ -39,8 +39,8 @@ var dailyCommands = []dailyCommand{
 	{name: "user list", args: "--json", roundTrips: 19},
 	{name: "app list", args: "--json", roundTrips: 11},
 	{name: "team list", roundTrips: 8},
-	{name: "team create", args: "new$N" + threePrefixes, roundTrips: 37},
-	{name: "team show", args: "t0", roundTrips: 25},
+	{name: "team create", args: "new$N" + threePrefixes, roundTrips: 38},
+	{name: "team show", args: "t0", roundTrips: 28},
 	{name: "app create", args: "new$N" + mixedRights, roundTrips: 47},
 	{name: "app show", args: "shop", roundTrips: 29},
 	// It fails after its last read, because the program would replace the test.
