@@ -49,6 +49,7 @@ func TestAScriptThatCapturesStandardErrorGetsNoQuestion(t *testing.T) {
 
 func TestDescriptionOfABusyKeyFitsOneScreen(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.onScreen("key show shop", `\nStored values +none\n`)
 		for i := range 8 {
 			name := fmt.Sprint("name", i)
 			s.newSecret(name, s.key)

@@ -35,7 +35,9 @@ func (d *details) rows(terminal bool) [][]string {
 	if len(d.Replicas.Items) > 0 {
 		t.addList("Replicas", texts(d.Replicas.Items), d.Replicas.gap)
 	}
-	t.addList("Tags", texts(d.Tags.Items), d.Tags.gap)
+	if d.Tags.mayHaveItems() || !terminal {
+		t.addList("Tags", texts(d.Tags.Items), d.Tags.gap)
+	}
 	t.addList("Shares", texts(d.Shares.Items), d.Shares.gap)
 	d.addUse(t)
 	return t.finish()
@@ -63,15 +65,25 @@ func (d *details) addUse(t *table) {
 	t.addList("Can use", t.named(texts(d.Users.Items)), d.Users.gap)
 	t.addFact("Grants", d.Grants.String(), d.Grants.gap)
 	d.Callers.addTo(t)
-	if d.Spec == kms.SymmetricDefault || !t.terminal {
-		t.addList("Secrets", d.Secrets.Items, d.Secrets.gap)
-		t.addList("Parameters", d.Parameters.Items, d.Parameters.gap)
-		t.addList("KMIP objects", d.Objects.Items, d.Objects.gap)
-	}
+	d.addValues(t)
 	if d.mayHaveForeignValues() {
 		t.unlisted = append(t.unlisted, "other accounts' values")
 	}
 	if d.mayProtectData() {
 		t.unlisted = append(t.unlisted, "files, disks or databases under this key")
 	}
+}
+
+// addValues saves lines on a terminal, so that the description and a question fit one screen.
+func (d *details) addValues(t *table) {
+	add := t.addIfAny
+	switch {
+	case !t.terminal:
+		add = func(label string, list partialList[string]) { t.addList(label, list.Items, list.gap) }
+	case d.Spec == kms.SymmetricDefault && !d.mayHaveValues():
+		t.add("Stored values", "none")
+	}
+	add("Secrets", d.Secrets.partialList)
+	add("Parameters", d.Parameters.partialList)
+	add("KMIP objects", d.Objects.partialList)
 }
