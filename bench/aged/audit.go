@@ -13,7 +13,7 @@ import (
 const (
 	// startTime includes the check of the copies' files, which begins after 30 seconds.
 	startTime = time.Minute
-	// idleSeconds includes the expiry of a file in each log, and of the cached listings.
+	// idleSeconds includes the expiry of a file in each log.
 	idleSeconds = 600
 	searches    = 20
 )
