@@ -61,17 +61,38 @@ const misusedGroupIDs = "kmsd:PrincipalGroupIds can be used only in an Allow sta
 // key, and so do all callers on the nodes of earlier releases.
 func checkGroupIDs(kind Kind) check {
 	permitted := operator{family: familyString, set: forAnyValue}
-	asVariable := func(p pattern) bool {
-		return slices.ContainsFunc(p.vars, func(v variable) bool { return v.key == groupIDsKey })
-	}
 	return func(_ *clause, s *statement) error {
 		misused := func(c condition) bool {
 			failsClosed := kind == KeyPolicy && !s.deny && c.operator == permitted
-			return (c.key == groupIDsKey && !failsClosed) || slices.ContainsFunc(c.texts, asVariable)
+			return c.key == groupIDsKey && !failsClosed
 		}
-		if slices.ContainsFunc(s.conditions, misused) || slices.ContainsFunc(s.resources, asVariable) {
+		if slices.ContainsFunc(s.conditions, misused) || s.hasVariable(groupIDsKey) {
 			return malformed(misusedGroupIDs)
 		}
 		return nil
 	}
+}
+
+const signedByAccessKey = "kmsd:signedbyaccesskey"
+
+const misusedAccessKeyFlag = "kmsd:SignedByAccessKey can be used only in an Allow statement, with Bool and the value true."
+
+// checkAccessKeyFlag refuses every use of kmsd:SignedByAccessKey that could fail open. Sessions lack the
+// key, and so do all callers on the nodes of earlier releases.
+func checkAccessKeyFlag(_ *clause, s *statement) error {
+	misused := func(c condition) bool {
+		return c.key == signedByAccessKey && (s.deny || c.operator != operator{family: familyBool} || c.others.has(false))
+	}
+	if slices.ContainsFunc(s.conditions, misused) || s.hasVariable(signedByAccessKey) {
+		return malformed(misusedAccessKeyFlag)
+	}
+	return nil
+}
+
+func (s *statement) hasVariable(key string) bool {
+	inPattern := func(p pattern) bool {
+		return slices.ContainsFunc(p.vars, func(v variable) bool { return v.key == key })
+	}
+	inCondition := func(c condition) bool { return slices.ContainsFunc(c.texts, inPattern) }
+	return slices.ContainsFunc(s.conditions, inCondition) || slices.ContainsFunc(s.resources, inPattern)
 }

@@ -74,10 +74,10 @@ func Parse(text string, kind Kind) (*Policy, error) { return parse(text, kind, c
 // policies stored by earlier versions can contain: an empty principal in a key policy, a federated
 // principal in a trust policy that is not an identity provider, a condition key of more than 256
 // characters and, except in a session policy, a value of an ARN operator that is not an ARN, and an
-// irregular condition on kms:PutKeyPolicy. It restricts kmsd:PrincipalGroupIds. A key policy must also pass
+// irregular condition on kms:PutKeyPolicy. It restricts kmsd's own condition keys. A key policy must also pass
 // CheckKeyConditions.
 func ParseNew(text string, kind Kind) (*Policy, error) {
-	all := slices.Concat(checks[kind], []check{checkKeyLengths, checkGroupIDs(kind)})
+	all := slices.Concat(checks[kind], []check{checkKeyLengths, checkGroupIDs(kind), checkAccessKeyFlag})
 	if kind != SessionPolicy {
 		all = append(all, checkConditionARNs, checkKeyControl(kind))
 	}

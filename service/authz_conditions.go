@@ -74,8 +74,11 @@ func (c *conditions) query() *fsm.GrantQuery {
 }
 
 func (c *conditions) values(name string) []string {
-	if name == groupIDsKey {
+	switch name {
+	case groupIDsKey:
 		return c.r.groupIDs()
+	case accessKeyFlag:
+		return c.r.signedByAccessKey()
 	}
 	service, rest, _ := strings.Cut(name, ":")
 	switch service {

@@ -56,6 +56,19 @@ func policyHolder(p *kms.Principal) string {
 	return ""
 }
 
+// accessKeyFlag lets a policy withhold a right from all sessions, including those of the console.
+const accessKeyFlag = "kmsd:signedbyaccesskey"
+
+// signedByAccessKey has no value for a session, or for a call that a service makes on a user's behalf.
+func (r *Request) signedByAccessKey() []string {
+	p := &r.Principal
+	hasAccessKeys := p.Type == kms.PrincipalUser || p.Type == kms.PrincipalRoot
+	if !hasAccessKeys || p.Session != nil || p.AccessKeyID == "" || r.parent != nil {
+		return nil
+	}
+	return []string{"true"}
+}
+
 // groupIDsKey lets a key policy name the local members of a team.
 const groupIDsKey = "kmsd:principalgroupids"
 

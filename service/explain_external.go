@@ -59,7 +59,7 @@ func unknownOfStandIn(c *conditions, name string) ([]string, bool) {
 func isPrincipalKey(name string) bool {
 	return strings.HasPrefix(name, "aws:principaltag/") || isClaimKey(name) || slices.Contains([]string{
 		"aws:principalarn", "aws:principaltype", "aws:userid", "aws:username", "aws:sourceidentity", "aws:tokenissuetime",
-		"aws:multifactorauthpresent", "aws:federatedprovider", groupIDsKey,
+		"aws:multifactorauthpresent", "aws:federatedprovider", groupIDsKey, accessKeyFlag,
 	}, name)
 }
 
