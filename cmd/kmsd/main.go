@@ -39,7 +39,7 @@ type commandTree struct {
 	Join             nodecmd.Join               `cmd:"" help:"Add this node to an existing cluster. Run it once, before kmsd server." example:"kmsd join --config /etc/kmsd/kmsd.yaml --token kmsd1.EXAMPLE kms1.example.com:9500"`
 	Server           nodecmd.Server             `cmd:"" help:"Run a node that was set up with kmsd init or kmsd join." example:"kmsd server --config /etc/kmsd/kmsd.yaml"`
 	Kubernetes       nodecmd.Kubernetes         `cmd:"" help:"Install and run a cluster with the Helm chart."`
-	Login            logincmd.Login             `cmd:"" help:"Save a cluster's URL, its CA and your credential as an AWS profile. With --sso, you sign in at the identity provider. Otherwise an access key comes from the terminal, standard input or the environment." example:"kmsd login https://kms.example.com"`
+	Login            logincmd.Login             `cmd:"" help:"Save a cluster's URL, its CA and your credential as an AWS profile. With --sso, you sign in at the identity provider. Otherwise an invitation or an access key comes from the terminal, standard input or the environment." example:"kmsd login https://kms.example.com"`
 	Logout           logincmd.Logout            `cmd:"" help:"Delete the sign-in or the access key that kmsd login has saved. The profile keeps its URL and CA." example:"kmsd logout"`
 	Credentials      logincmd.Credentials       `cmd:"" help:"Print the session of kmsd login --sso as JSON, and renew it when needed. AWS's tools run this as the profile's credential_process." example:"kmsd credentials --profile kmsd"`
 	Whoami           logincmd.Whoami            `cmd:"" help:"Show the endpoint, principal and Region in use, what admin commands would call, and where each came from." example:"kmsd whoami"`

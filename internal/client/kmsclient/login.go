@@ -74,16 +74,21 @@ func (f ProfileFiles) EndpointsFile(profile string) string {
 	return filepath.Join(f.LoginDir(profile), "endpoints")
 }
 
-// withOtherNodes returns all URLs of the profile's login if url is the first of them, and otherwise only url.
-func (s *sources) withOtherNodes(url string) []string {
-	if url == s.profile.BaseEndpoint {
-		text, _ := os.ReadFile(FindProfileFiles(s.Getenv).EndpointsFile(s.profileName())) // most profiles have none
-		urls := strings.Fields(string(text))
-		if len(urls) > 0 && urls[0] == url {
-			return urls
-		}
+// Endpoints returns all URLs of a profile's login if url is the first of them, and otherwise only url.
+func (f ProfileFiles) Endpoints(profile, url string) []string {
+	text, _ := os.ReadFile(f.EndpointsFile(profile)) // most profiles have none
+	if urls := strings.Fields(string(text)); len(urls) > 0 && urls[0] == url {
+		return urls
 	}
 	return []string{url}
+}
+
+// withOtherNodes is Endpoints for a URL that may come from elsewhere than the profile.
+func (s *sources) withOtherNodes(url string) []string {
+	if url != s.profile.BaseEndpoint {
+		return []string{url}
+	}
+	return FindProfileFiles(s.Getenv).Endpoints(s.profileName(), url)
 }
 
 // SignInFile is the file in LoginDir that holds a single sign-on.

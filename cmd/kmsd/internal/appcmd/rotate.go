@@ -53,6 +53,9 @@ func (c *RotationFlags) begin(ctx context.Context, a *identity) error {
 		return err
 	}
 	defer file.close()
+	if err := a.cancelInvitation(ctx); err != nil {
+		return err
+	}
 	keys, err := a.deleteAbandonedKeys(ctx)
 	if err != nil {
 		return err
@@ -90,7 +93,7 @@ func (c *RotationFlags) end(ctx context.Context, a *identity) error {
 	case keep.Abandoned && c.Finish:
 		return fmt.Errorf("the new access key is not usable: repeat %s rotate %s first", a.command, a.name())
 	case !keep.Abandoned && (!drop.Old || keep.ID != a.tag(newKeyTag)):
-		return fmt.Errorf("the access keys %s and %s are not from one rotation: delete one with aws iam delete-access-key", drop, keep)
+		return fmt.Errorf("the access keys %s and %s are not from one rotation: delete one with aws iam delete-access-key%s", drop, keep, a.theftAdvice())
 	case c.Cancel:
 		drop, keep = keep, drop
 	}
@@ -110,7 +113,7 @@ func (c *RotationFlags) end(ctx context.Context, a *identity) error {
 func (c *RotationFlags) alreadyEnded(a *identity, keys []accessKey) error {
 	hasNewKey := a.tag(issuingTag) == "" && len(keys) == 1 && keys[0].ID == a.tag(newKeyTag)
 	if c.Finish && !hasNewKey {
-		return fmt.Errorf("%[1]s has no new access key: run %[2]s rotate %[1]s first", a.name(), a.command)
+		return fmt.Errorf("%[1]s has no new access key: run %[2]s rotate %[1]s first%[3]s", a.name(), a.command, a.theftAdvice())
 	}
 	a.note("No rotation of %s is in progress, so no access key was deleted.", a.name())
 	return nil

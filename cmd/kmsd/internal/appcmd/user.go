@@ -13,7 +13,7 @@ import (
 
 // User is the group of commands.
 type User struct {
-	Create  userCreate  `cmd:"" help:"Give a person an access key. It prints their variables, which kmsd login can save." example:"kmsd user create bob --team shop"`
+	Create  userCreate  `cmd:"" help:"Give a person access. It prints an invitation or their variables, which kmsd login can save." example:"kmsd user create bob --team shop --invite"`
 	List    userList    `cmd:"" help:"List the local users. A terminal and --json also get the age and last use of their access keys. People who use single sign-on are not stored." example:"kmsd user list"`
 	Show    userShow    `cmd:"" help:"Show a user's teams and access keys." example:"kmsd user show bob"`
 	Update  userUpdate  `cmd:"" help:"Change a user's teams or rights." example:"kmsd user update bob --team billing --remove-team shop"`
@@ -26,12 +26,20 @@ type User struct {
 }
 
 type userRotate struct {
-	Name string `arg:"" help:"The user."`
+	Name   string `arg:"" help:"The user."`
+	Invite bool   `xor:"step" help:"End all of the user's access keys now, and print an invitation."`
 	RotationFlags
 }
 
 func (c *userRotate) Run(ctx context.Context, std *cli.Streams) error {
-	return c.rotate(ctx, std, people, c.Name)
+	if !c.Invite {
+		return c.rotate(ctx, std, people, c.Name)
+	}
+	a, err := people.open(ctx, std, &c.Remote, c.Name)
+	if err != nil {
+		return err
+	}
+	return c.reinvite(ctx, a)
 }
 
 // MemberFlags name a user's rights.

@@ -11,6 +11,7 @@ type userCreate struct {
 	Name string `arg:"" help:"The name of the person's IAM user."`
 	MemberFlags
 	NoRightsFlag
+	Invite bool `help:"Print an invitation instead of a permanent access key. It works once, within seven days, and the person can then replace their own key."`
 	DryRun bool `help:"Print the policies that the user would have, and change nothing."`
 	cli.Format
 	target.Remote
@@ -33,6 +34,9 @@ func (c *userCreate) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	s.warnOfAdministrator(ctx, c.Name, wanted)
+	if c.Invite && c.Admin {
+		s.note("Warning: whoever intercepts the invitation is an administrator, and accepting it ends nothing that they have created.")
+	}
 	if c.DryRun {
 		return s.printUserPolicies(ctx, wanted)
 	}
@@ -51,7 +55,10 @@ func (c *userCreate) complete(ctx context.Context, a *identity, wanted []string)
 	if err != nil {
 		return a.incomplete(c.Name, err)
 	}
-	if len(without(held, wanted)) > 0 {
+	if c.Invite {
+		held = without(held, []string{inlinePolicy + personPolicyName})
+	}
+	if len(without(held, wanted)) > 0 || (!c.Invite && a.invitationState() != "") {
 		return a.otherSettings(c.Name)
 	}
 	if err := a.requireNoKey(ctx); err != nil {
@@ -60,5 +67,11 @@ func (c *userCreate) complete(ctx context.Context, a *identity, wanted []string)
 	if err := a.give(ctx, without(wanted, held)); err != nil {
 		return a.incomplete(c.Name, err)
 	}
-	return a.issueFirstKey(ctx, output{json: c.JSON})
+	if !c.Invite {
+		return a.issueFirstKey(ctx, output{json: c.JSON})
+	}
+	if err := a.invite(ctx, c.JSON); err != nil {
+		return a.incomplete(c.Name, err)
+	}
+	return nil
 }

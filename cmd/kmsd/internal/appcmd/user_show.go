@@ -17,6 +17,8 @@ type userDetails struct {
 	// Additions are the policies and groups that the user got by other means.
 	Additions  []string    `json:"additions"`
 	AccessKeys []accessKey `json:"accessKeys,omitempty"`
+	// Status is "invited" or "expired" until the user has accepted an invitation.
+	Status string `json:"status,omitempty"`
 }
 
 func (a *identity) userDetails(held []string) userDetails {
@@ -150,6 +152,7 @@ func (a *identity) showUser(ctx context.Context, asJSON bool) error {
 		return err
 	}
 	d := a.userDetails(held)
+	d.Status = a.invitationState()
 	d.AccessKeys, err = a.accessKeys(ctx)
 	if err != nil {
 		return err
@@ -158,6 +161,9 @@ func (a *identity) showUser(ctx context.Context, asJSON bool) error {
 		return a.std.JSON(d)
 	}
 	t := d.table()
+	if d.Status != "" {
+		t.add("Status", d.Status)
+	}
 	t.add("Rights", d.levels()...)
 	t.add("Team", d.Teams...)
 	t.add("Also has", d.Additions...)

@@ -6,7 +6,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/invitation"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
@@ -16,10 +18,15 @@ type output struct {
 	json     bool
 	file     *envFile // if not nil, it gets the variables, and they are not printed
 	warnings []string
+	// invitation, if not nil, is completed with the access key, and printed instead of the variables.
+	invitation *invitation.Invitation
 }
 
 // deliver adds the connection's variables to those of a credential, and prints or saves them in one write.
 func (o output) deliver(a *identity, credential map[string]string) error {
+	if o.invitation != nil {
+		return o.printInvitation(a, credential)
+	}
 	variables, err := a.connectionVariables()
 	if err != nil {
 		return err
@@ -52,6 +59,21 @@ func (o output) print(a *identity, variables map[string]string) error {
 		}{a.summary(), variables, o.warnings})
 	}
 	_, err := io.WriteString(a.std.Out, exports(variables))
+	return err
+}
+
+func (o output) printInvitation(a *identity, credential map[string]string) error {
+	i := *o.invitation
+	i.AccessKeyID = credential["AWS_ACCESS_KEY_ID"]
+	i.SecretAccessKey = credential["AWS_SECRET_ACCESS_KEY"]
+	if o.json {
+		return a.std.JSON(struct {
+			summary
+			Invitation string    `json:"invitation"`
+			Expires    time.Time `json:"expires"`
+		}{a.summary(), i.Word(), i.Expires})
+	}
+	_, err := io.WriteString(a.std.Out, i.Word()+"\n")
 	return err
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/invitation"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
@@ -24,16 +25,29 @@ var (
 	keyText = regexp.MustCompile(`^[\w+/=.-]+$`)
 )
 
-// readAccessKey asks on the terminal or reads standard input. If a terminal or /dev/null gives nothing, it
-// takes the environment's access key. An empty pipe may be a command that has failed.
-func readAccessKey(ctx context.Context, std *cli.Streams) (aws.Credentials, error) {
-	key := aws.Credentials{
+// readInput reads an access key or an invitation, from the terminal or from standard input.
+func (c *Login) readInput(ctx context.Context, std *cli.Streams) (err error) {
+	c.input, err = readText(ctx, std, environmentKey(std).HasKeys())
+	if err != nil {
+		return err
+	}
+	c.invitation, err = invitation.Parse(c.input)
+	if err != nil {
+		return cli.Usagef("%w", err)
+	}
+	return nil
+}
+
+func environmentKey(std *cli.Streams) aws.Credentials {
+	return aws.Credentials{
 		AccessKeyID: std.Getenv("AWS_ACCESS_KEY_ID"), SecretAccessKey: std.Getenv("AWS_SECRET_ACCESS_KEY"), SessionToken: std.Getenv("AWS_SESSION_TOKEN"),
 	}
-	text, err := readInput(ctx, std, key.HasKeys())
-	if err != nil {
-		return key, err
-	}
+}
+
+// accessKeyOf takes the environment's access key if a terminal or /dev/null has given nothing. An empty
+// pipe may be a command that has failed.
+func accessKeyOf(std *cli.Streams, text string) (aws.Credentials, error) {
+	key := environmentKey(std)
 	if strings.HasPrefix(text, "-----") && strings.Contains(text, "\n|") {
 		return key, cli.Usagef("this is a table of the AWS CLI: use --output json, or pass the ID and the secret on two lines")
 	}
@@ -53,7 +67,7 @@ func isDevice(in io.Reader) bool {
 	return err == nil && info.Mode()&os.ModeDevice != 0
 }
 
-func readInput(ctx context.Context, std *cli.Streams, hasDefault bool) (string, error) {
+func readText(ctx context.Context, std *cli.Streams, hasDefault bool) (string, error) {
 	if !std.Interactive() {
 		text, err := std.ReadFile(ctx, "-", maxInput)
 		return textfile.Decode(text), err
@@ -63,8 +77,8 @@ func readInput(ctx context.Context, std *cli.Streams, hasDefault bool) (string, 
 		question = "Access key ID (empty for AWS_ACCESS_KEY_ID): "
 	}
 	id, err := std.Prompt(ctx, question)
-	if err != nil || id == "" {
-		return "", err
+	if err != nil || id == "" || strings.Contains(id, invitation.Prefix) {
+		return id, err
 	}
 	secret, err := std.PromptHidden(ctx, "Secret access key: ")
 	return id + "\n" + string(secret), err

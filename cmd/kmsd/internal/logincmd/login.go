@@ -10,7 +10,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -23,25 +22,31 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/invitation"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 )
 
 // Login is "kmsd login".
 type Login struct {
-	URL         string `arg:"" name:"url" help:"URL of a node or load balancer. With several, separated by commas, kmsd fails over and AWS's tools use the first."`
+	URL         string `arg:"" optional:"" name:"url" help:"URL of a node or load balancer. With several, separated by commas, kmsd fails over and AWS's tools use the first."`
 	Profile     string `default:"kmsd" placeholder:"NAME" help:"The profile to write; by default kmsd, which daily commands use if nothing else names an endpoint or a credential."`
 	Region      string `help:"The profile's Region. Default: its current one, AWS_REGION, or us-east-1."`
 	CABundle    string `name:"ca-bundle" env:"AWS_CA_BUNDLE" placeholder:"FILE" help:"PEM file with the cluster's CA certificate. The profile gets a copy."`
 	Fingerprint string `placeholder:"HEX" help:"Trust the cluster's CA only if it has this SHA-256 fingerprint, which kmsd ca --fingerprint prints on a node. Default: ask on the terminal, even with --yes."`
+	Rotate      bool   `help:"Replace the profile's access key with a new one, and delete the old one. It needs no URL."`
 	ssoFlags
 	cli.Confirmation
 	cli.Format
 
 	urls   []string
 	caFile string // the saved copy of the CA, if the profile needs one
+	// input is standard input, which is read first unless it is a terminal: an invitation vouches for the CA.
+	input      string
+	hasInput   bool
+	invitation *invitation.Invitation
+	saved      aws.Credentials // what --rotate replaces
 }
 
 // Reach implements target.Command.
@@ -54,9 +59,20 @@ var (
 
 // Validate refuses what would not stay one value in a profile.
 func (c *Login) Validate() error {
-	if c.URL == "" {
-		return nil // kong reports it
+	switch {
+	case c.Rotate && (c.URL != "" || c.SSO):
+		return errors.New("--rotate uses the profile's cluster and access key, so it takes neither a URL nor --sso")
+	case !profileName().MatchString(c.Profile):
+		return errors.New("--profile takes up to 64 letters, digits and the characters _.@+-")
+	case c.Rotate:
+		return nil
+	case c.URL == "":
+		return errors.New(`expected "<url>"`)
 	}
+	return c.parseURLs()
+}
+
+func (c *Login) parseURLs() error {
 	c.urls = strings.Split(c.URL, ",")
 	for i, url := range c.urls {
 		c.urls[i] = strings.TrimSuffix(url, "/")
@@ -67,10 +83,7 @@ func (c *Login) Validate() error {
 			return errors.New("the URLs must not mix http:// and https://")
 		}
 	}
-	switch {
-	case !profileName().MatchString(c.Profile):
-		return errors.New("--profile takes up to 64 letters, digits and the characters _.@+-")
-	case c.Fingerprint != "" && !c.usesTLS():
+	if c.Fingerprint != "" && !c.usesTLS() {
 		return errors.New("--fingerprint needs a URL that starts with https://")
 	}
 	return c.ssoFlags.check(c.urls)
@@ -84,7 +97,10 @@ func (c *Login) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	c.Region = cmp.Or(c.Region, current.Region, std.Getenv("AWS_REGION"), kmsclient.DefaultRegion)
+	if err := c.readCredential(ctx, std, current); err != nil {
+		return err
+	}
+	c.Region = cmp.Or(c.Region, current.Region, c.invitedRegion(), std.Getenv("AWS_REGION"), kmsclient.DefaultRegion)
 	if c.SSO && !kms.ValidRegion(c.Region) { // with an access key, the signed call checks it
 		return cli.Usagef("%.64q is not a Region's name", c.Region)
 	}
@@ -93,19 +109,67 @@ func (c *Login) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	logIn := c.withAccessKey
-	if c.SSO {
+	switch {
+	case c.SSO:
 		logIn = c.withProvider
+	case c.Rotate:
+		logIn = c.withNewKey
 	}
 	principal, err := logIn(ctx, std, ca)
 	if err != nil {
 		return err
 	}
+	if !c.SSO {
+		if _, err := endSignIn(ctx, std, c.Profile); err != nil {
+			return err
+		}
+	}
 	return c.report(ctx, std, principal)
+}
+
+// readCredential reads what needs no question.
+func (c *Login) readCredential(ctx context.Context, std *cli.Streams, current config.SharedConfig) error {
+	switch {
+	case c.Rotate:
+		return c.useProfile(std, current)
+	case c.SSO || std.Interactive():
+		return nil
+	}
+	c.hasInput = true
+	return c.readInput(ctx, std)
+}
+
+// useProfile selects the cluster and the access key of --rotate.
+func (c *Login) useProfile(std *cli.Streams, current config.SharedConfig) error {
+	if current.BaseEndpoint == "" || !current.Credentials.HasKeys() {
+		return cli.Usagef("the profile %s has no access key from kmsd login. Single sign-on needs no rotation, and --profile selects another", c.Profile)
+	}
+	c.saved = current.Credentials
+	c.URL = strings.Join(kmsclient.FindProfileFiles(std.Getenv).Endpoints(c.Profile, current.BaseEndpoint), ",")
+	if err := c.parseURLs(); err != nil {
+		return cli.Usagef("the profile %s: %w", c.Profile, err)
+	}
+	return nil
+}
+
+func (c *Login) invitedRegion() string {
+	if c.invitation == nil {
+		return ""
+	}
+	return c.invitation.Region
 }
 
 // withAccessKey saves a profile with an access key, and returns the ARN of its owner.
 func (c *Login) withAccessKey(ctx context.Context, std *cli.Streams, ca []byte) (principal string, err error) {
-	key, err := readAccessKey(ctx, std)
+	if !c.hasInput {
+		if err := c.readInput(ctx, std); err != nil {
+			return "", err
+		}
+	}
+	if c.invitation != nil {
+		return c.withInvitation(ctx, std, ca)
+	}
+	key, err := accessKeyOf(std, c.input)
 	if err != nil {
 		return "", err
 	}
@@ -113,14 +177,10 @@ func (c *Login) withAccessKey(ctx context.Context, std *cli.Streams, ca []byte) 
 	if err != nil {
 		return "", err
 	}
-	if err := c.confirmReplacement(ctx, std, key); err != nil {
+	if err := c.confirmReplacement(ctx, std, key, caller.Arn); err != nil {
 		return "", err
 	}
-	if err := c.save(std, ca, key, ""); err != nil {
-		return "", fmt.Errorf("saving the profile: %w", err)
-	}
-	_, err = endSignIn(ctx, std, c.Profile)
-	return caller.Arn, err
+	return caller.Arn, c.saveKey(std, ca, key, caller.Arn)
 }
 
 // currentProfile returns the settings that a login keeps. It replaces a profile that the SDK cannot read,
@@ -140,40 +200,21 @@ func (c *Login) currentProfile(ctx context.Context, std *cli.Streams) (config.Sh
 	return profile, nil
 }
 
-// identify uses nothing of the current AWS configuration.
 func (c *Login) identify(ctx context.Context, std *cli.Streams, ca []byte, key aws.Credentials) (kmsclient.Caller, error) {
-	cfg := aws.Config{Region: c.Region, Credentials: credentials.StaticCredentialsProvider{Value: key}, HTTPClient: httpClient(std, ca)}
-	client, err := kmsclient.New(ctx, kmsclient.Options{
-		Endpoints: c.urls, NoAWS: true,
-		LoadConfig: func(context.Context, ...func(*config.LoadOptions) error) (aws.Config, error) { return cfg, nil },
-	})
+	client, err := c.client(ctx, std, ca, key)
 	if err != nil {
 		return kmsclient.Caller{}, err
 	}
 	return client.Caller(ctx)
 }
 
-// confirmReplacement asks before another endpoint or credential is lost: the profile may have the only copy.
-func (c *Login) confirmReplacement(ctx context.Context, std *cli.Streams, key aws.Credentials) error {
-	settings, secrets, err := openProfile(std, c.Profile)
-	if err != nil {
-		return err
-	}
-	alone := []kmsclient.ProfileFiles{{Credentials: secrets.path}, {Config: settings.path}} // one file may hide the other's key
-	for i, f := range []*sharedFile{secrets, settings} {
-		old, _ := alone[i].Read(ctx, c.Profile) // an unreadable profile differs in everything
-		differs := map[string]bool{
-			"endpoint_url":      old.BaseEndpoint != c.urls[0],
-			"aws_access_key_id": c.SSO || old.Credentials.AccessKeyID != key.AccessKeyID,
-		}
-		for _, line := range f.lines {
-			ownProcess := line.name == "credential_process" && strings.HasSuffix(old.CredentialProcess, processArguments(old.BaseEndpoint, c.Profile))
-			if line.ours && !ownProcess && (differs[line.name] || conflicting.MatchString(line.name)) {
-				return c.Ask(std, safetext.Line(fmt.Sprintf("The profile %s exists, and will lose its %s in %s. To keep it, name another with --profile.", c.Profile, line.name, f.path)))
-			}
-		}
-	}
-	return nil
+// client uses nothing of the current AWS configuration.
+func (c *Login) client(ctx context.Context, std *cli.Streams, ca []byte, key aws.Credentials) (*kmsclient.Client, error) {
+	cfg := aws.Config{Region: c.Region, Credentials: credentials.StaticCredentialsProvider{Value: key}, HTTPClient: httpClient(std, ca)}
+	return kmsclient.New(ctx, kmsclient.Options{
+		Endpoints: c.urls, NoAWS: true,
+		LoadConfig: func(context.Context, ...func(*config.LoadOptions) error) (aws.Config, error) { return cfg, nil },
+	})
 }
 
 // save writes a profile with an access key or a credential_process. The endpoint comes first, so that an

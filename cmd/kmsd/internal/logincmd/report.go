@@ -26,6 +26,10 @@ func (c *Login) report(ctx context.Context, std *cli.Streams, principal string) 
 	if c.JSON {
 		return std.JSON(map[string]string{"profile": c.Profile, "endpoint": c.urls[0], "region": c.Region, "principal": principal})
 	}
+	if c.Rotate {
+		fmt.Fprintf(std.Err, "Replaced the access key of %s in the profile %s. Other copies of the old one no longer work.\n", safetext.Line(principal), c.Profile)
+		return nil
+	}
 	fmt.Fprintf(std.Err, "Saved the profile %s for %s.\n", c.Profile, safetext.Line(principal))
 	fmt.Fprintln(std.Err, c.whoUsesProfile(ctx, std))
 	fmt.Fprintln(std.Err, "To select it for all commands, and to keep AWS's tools and SDKs from calling Amazon, run:")

@@ -71,7 +71,7 @@ func (c *Login) withProvider(ctx context.Context, std *cli.Streams, ca []byte) (
 	if err := c.pinProvider(ctx, std, s, settings); err != nil {
 		return "", err
 	}
-	if err := c.confirmReplacement(ctx, std, aws.Credentials{}); err != nil {
+	if err := c.confirmReplacement(ctx, std, aws.Credentials{}, ""); err != nil {
 		return "", err
 	}
 	first, err := c.negotiate(ctx, std, &s.Provider, c.scopes(settings.Scopes, s.Provider.Discovery.Scopes))

@@ -7,6 +7,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -70,6 +71,12 @@ func (c *Login) confirmCA(ctx context.Context, std *cli.Streams) ([]byte, error)
 
 func (c *Login) confirm(ctx context.Context, std *cli.Streams, fingerprint string) (err error) {
 	answer := c.Fingerprint
+	if answer == "" && c.invitation != nil && len(c.invitation.Fingerprints) > 0 {
+		if slices.Contains(c.invitation.Fingerprints, fingerprint) {
+			return nil
+		}
+		return fmt.Errorf("nothing was saved: the server's CA has the fingerprint %s, which is not the invitation's. Check the URL", fingerprint)
+	}
 	if answer == "" {
 		text := "the server's CA is unknown. Its SHA-256 fingerprint is\n" + fingerprint + "\nCompare it with what kmsd ca --fingerprint prints on a node"
 		if !std.Interactive() {

@@ -8,6 +8,8 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/kms"
 )
 
 // Whoami is "kmsd whoami".
@@ -51,6 +53,11 @@ func (c *Whoami) Run(ctx context.Context, std *cli.Streams) error {
 		add("Endpoint of "+e.Service, e.Service+"Endpoint", e.URL, "", e.From)
 	}
 	add("Principal", "principal", caller.Arn, "unknown", t.CredentialsFrom)
+	if c.JSON || std.OnTerminal() {
+		if teams := teamsOf(ctx, client, caller.Arn); len(teams) > 0 {
+			add("Teams", "teams", strings.Join(teams, ", "), "", "the cluster")
+		}
+	}
 	add("Region", "region", t.Region, "", t.RegionFrom)
 	add("CA", "caBundle", t.CABundle, "the system's", t.CABundleFrom)
 	previous := ""
@@ -68,4 +75,22 @@ func (c *Whoami) Run(ctx context.Context, std *cli.Streams) error {
 		return errors.Join(err, std.JSON(settings))
 	}
 	return errors.Join(err, std.Table(rows...))
+}
+
+// teamsOf returns the teams of a local user who may read them.
+func teamsOf(ctx context.Context, client *kmsclient.Client, principal string) (teams []string) {
+	_, name, isPerson := strings.Cut(principal, ":user"+kms.PeoplePath)
+	if !isPerson {
+		return nil
+	}
+	var out struct {
+		ARNs []string `xml:"Groups>member>Arn"`
+	}
+	_ = client.Call(ctx, "iam:ListGroupsForUser", kmsclient.Input{"UserName": name}, &out) // only invited users and administrators may
+	for _, arn := range out.ARNs {
+		if _, team, isTeam := strings.Cut(arn, ":group"+kms.TeamPath+kms.TeamPrefix); isTeam {
+			teams = append(teams, team)
+		}
+	}
+	return teams
 }
