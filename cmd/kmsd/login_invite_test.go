@@ -24,7 +24,7 @@ func TestInvitationWorksOnce(t *testing.T) {
 		bob.mustAccept()
 		bob.wantOnlySavedKey()
 		s.wantWorking(false, bob.invitedKey())
-		bob.wantPrinted(bob.run("whoami", "--json"), 0, `"region": \{\s*"value": "`+testRegion+`".*"teams": \{\s*"value": "shop"`)
+		bob.wantPrinted(bob.run("whoami", "--json"), 0, `"region": \{\s*"value": "`+testRegion)
 		bob.wantPrinted(bob.run("key", "list"), 0, "alias/shop")
 
 		bob.wantPrinted(bob.onAnotherLaptop().accept(), cli.ExitRefused, "If you did not use it, tell your administrator")
@@ -49,7 +49,12 @@ func TestInvitationVouchesOnlyForItsCAAndUser(t *testing.T) {
 			}
 		}
 		bob.wantPrinted(bob.runWithInput(bob.word[:80], "login", bob.url), cli.ExitUsage, "incomplete or damaged")
-		bob.mustAccept()
+		s.wantAbsent(bob.wantPrinted(bob.run("login", bob.url, bob.word), cli.ExitUsage, "login URL < FILE"), bob.word[20:40])
+		s.as(bob.invitedKey(), func() {
+			mustWork(t, s.api().Call(t.Context(), "iam:CreateAccessKey", appInput{"UserName": "bob"}, nil))
+		})
+		bob.wantPrinted(bob.accept(), cli.ExitOK, "was used to create the access key AKIA.*tell your administrator")
+		bob.wantOnlySavedKey()
 	})
 }
 
@@ -72,7 +77,9 @@ func TestInvitationExpires(t *testing.T) {
 
 		bob.wantPrinted(bob.accept(), cli.ExitRefused, "has expired.*kmsd user rotate bob --invite")
 		s.wantWorking(false, bob.invitedKey())
-		s.as(bob.invitedKey(), func() { s.wantDenied("iam:UntagUser", appInput{"UserName": "bob", "TagKeys": []string{invitation.Tag}}) })
+		s.as(bob.invitedKey(), func() {
+			s.wantDenied("iam:UntagUser", appInput{"UserName": "bob", "TagKeys": []string{invitation.Tag}})
+		})
 		s.kmsd(0, "user show bob", "expired")
 		eve.wantOnlySavedKey()
 
@@ -88,6 +95,9 @@ func TestLoginRotate(t *testing.T) {
 		bob.wantPrinted(bob.run("login", "--rotate"), cli.ExitUsage, "has no access key")
 		bob.mustAccept()
 		old := bob.savedKey()
+		bob.env["AWS_PROFILE"] = "prod"
+		bob.wantPrinted(bob.run("login", "--rotate"), cli.ExitUsage, "AWS_PROFILE selects")
+		bob.env["AWS_PROFILE"] = "kmsd"
 		bob.wantPrinted(bob.run("login", "--rotate"), 0, "Replaced the access key")
 		bob.wantOnlySavedKey()
 		s.wantWorking(false, old)
@@ -232,6 +242,16 @@ func TestANewInvitationEndsAThiefWhoKeepsSwapping(t *testing.T) {
 		bob.word = string(out.Bytes())
 		bob.mustAccept()
 		bob.wantOnlySavedKey()
+	})
+}
+
+func TestRotateRepairsAnInterruptedInvitation(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		old := s.kmsd(0, "user create ada --admin")
+		s.asUserDenied(`["iam:CreateAccessKey", "iam:ListAccessKeys"]`, func() { s.kmsd(cli.ExitRefused, "user rotate ada --invite --yes", "Repeat") })
+		s.wantWorking(false, old)
+		s.wantWorking(true, s.kmsd(0, "user rotate ada"))
+		s.wantWorking(false, old)
 	})
 }
 

@@ -22,3 +22,11 @@ func TestSSOLoginAsksOnATerminal(t *testing.T) {
 		s.wantPrinted(login("yes\nyes\nbank\n"), cli.ExitOK, `fingerprint.*Issuer.*Team for this profile \(bank, shop\).*team-bank/`)
 	})
 }
+
+func TestWhoamiNamesAnInvitedPersonsTeams(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		bob := s.invite("bob")
+		bob.mustAccept()
+		bob.onScreen("whoami", `\nTeams +shop\s`)
+	})
+}

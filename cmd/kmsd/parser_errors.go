@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/invitation"
 )
 
 // storesValue lists the commands to which users may pass a secret as an argument by mistake.
@@ -23,6 +25,9 @@ var (
 // describeParseError adds advice to the error about a word that the parser does not accept, and removes
 // a word that may be a secret.
 func describeParseError(err error) error {
+	if strings.Contains(err.Error(), invitation.Prefix) {
+		return errors.New("an invitation is secret, so it is no argument: run kmsd login URL < FILE")
+	}
 	failed, ok := errors.AsType[*kong.ParseError](err)
 	if !ok || failed.Context == nil || failed.Context.Error == nil {
 		return err

@@ -41,6 +41,10 @@ func (a *identity) putPersonPolicy(ctx context.Context, d document) error {
 	return a.call(ctx, "iam:PutUserPolicy", input{"PolicyName": personPolicyName, "PolicyDocument": d.String()}, nil)
 }
 
+func (a *identity) tagAsInvited(ctx context.Context, expires time.Time) error {
+	return a.call(ctx, "iam:TagUser", input{"Tags": []input{tag(invitation.Tag, expires.Format(time.RFC3339))}}, nil)
+}
+
 // invite prints an invitation for a user who has no access key.
 func (a *identity) invite(ctx context.Context, asJSON bool) error {
 	expires := time.Now().Add(invitation.Lifetime).UTC().Truncate(time.Second)
@@ -48,7 +52,7 @@ func (a *identity) invite(ctx context.Context, asJSON bool) error {
 	if err != nil {
 		return err
 	}
-	if err := a.call(ctx, "iam:TagUser", input{"Tags": []input{tag(invitation.Tag, expires.Format(time.RFC3339))}}, nil); err != nil {
+	if err := a.tagAsInvited(ctx, expires); err != nil {
 		return err
 	}
 	if err := a.putPersonPolicy(ctx, personPolicy(a.Arn, expires)); err != nil {
@@ -109,6 +113,8 @@ func (a *identity) revokeKeys(ctx context.Context) error {
 	if err := a.putPersonPolicy(ctx, document{Version: policyVersion, Statement: []statement{denyAll("Revoking")}}); err != nil {
 		return err
 	}
+	// After an interruption, the tag makes kmsd user rotate repair the policy. A failure must not delay the deletion.
+	_ = a.tagAsInvited(ctx, time.Now().UTC())
 	for range deleteAttempts {
 		if err := a.deleteAllKeys(ctx); err != nil {
 			return err

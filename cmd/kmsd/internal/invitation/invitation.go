@@ -49,7 +49,10 @@ func Parse(text string) (*Invitation, error) {
 	if !found {
 		return nil, nil
 	}
-	decoded, err := base64.RawURLEncoding.DecodeString(strings.Trim(encoded, "`\"'"))
+	if end := strings.IndexAny(encoded, "`\"'"); end >= 0 {
+		encoded = encoded[:end]
+	}
+	decoded, err := base64.RawURLEncoding.DecodeString(encoded)
 	i := new(Invitation)
 	if err != nil || json.Unmarshal(decoded, i) != nil || i.User == "" || i.AccessKeyID == "" || i.SecretAccessKey == "" {
 		return nil, errDamaged

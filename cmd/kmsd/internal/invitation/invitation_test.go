@@ -18,7 +18,7 @@ var sample = invitation.Invitation{
 func TestParse(t *testing.T) {
 	t.Parallel()
 	word := sample.Word()
-	for _, text := range []string{word, word + "\r\n", "Here it is: `" + word + "`", word[:60] + "\n  " + word[60:]} {
+	for _, text := range []string{word, word + "\r\n", "Here it is: `" + word + "`", word[:60] + "\n  " + word[60:], `{"invitation": "` + word + `", "a": 1}`} {
 		if got, err := invitation.Parse(text); err != nil || !reflect.DeepEqual(got, &sample) {
 			t.Errorf("%q: got %v, %v", text, got, err)
 		}

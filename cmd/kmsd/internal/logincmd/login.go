@@ -141,6 +141,9 @@ func (c *Login) readCredential(ctx context.Context, std *cli.Streams, current co
 
 // useProfile selects the cluster and the access key of --rotate.
 func (c *Login) useProfile(std *cli.Streams, current config.SharedConfig) error {
+	if selected := std.Getenv("AWS_PROFILE"); c.Profile == kmsclient.LoginProfile && cmp.Or(selected, c.Profile) != c.Profile {
+		return cli.Usagef("AWS_PROFILE selects the profile %.64q: name it with --profile, or unset the variable to rotate the key of %s", selected, c.Profile)
+	}
 	if current.BaseEndpoint == "" || !current.Credentials.HasKeys() {
 		return cli.Usagef("the profile %s has no access key from kmsd login. Single sign-on needs no rotation, and --profile selects another", c.Profile)
 	}

@@ -35,19 +35,25 @@ func (c *Login) confirmReplacement(ctx context.Context, std *cli.Streams, key aw
 	return nil
 }
 
-// ask uses the controlling terminal if standard input has brought the credential.
 func (c *Login) ask(std *cli.Streams, question string) error {
-	if c.Yes || !c.hasInput || !std.ErrOnTerminal() {
-		return c.Ask(std, question)
+	terminal, release := c.terminal(std)
+	defer release()
+	return c.Ask(terminal, question)
+}
+
+// terminal returns the streams for a question. If standard input has brought the credential, they read
+// from the controlling terminal.
+func (c *Login) terminal(std *cli.Streams) (_ *cli.Streams, release func()) {
+	if !c.hasInput || !std.ErrOnTerminal() {
+		return std, func() {}
 	}
-	terminal, err := os.Open("/dev/tty")
+	keyboard, err := os.Open("/dev/tty")
 	if err != nil {
-		return c.Ask(std, question) // it names --yes
+		return std, func() {}
 	}
-	defer terminal.Close()
-	onTerminal := *std
-	onTerminal.In = terminal
-	return c.Ask(&onTerminal, question)
+	terminal := *std
+	terminal.In = keyboard
+	return &terminal, func() { _ = keyboard.Close() } // it was only read
 }
 
 // saveKey first records whose key it is. An interruption therefore leaves no saved key without that record.

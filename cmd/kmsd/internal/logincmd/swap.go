@@ -12,6 +12,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/invitation"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -103,6 +104,9 @@ func (s *swap) confirmOtherKeys(ctx context.Context, client *kmsclient.Client) (
 		if id == s.old.AccessKeyID {
 			continue
 		}
+		if s.invitation != nil {
+			fmt.Fprintf(s.std.Err, "kmsd: warning: the invitation was used to create the access key %s. Unless an interrupted login of yours did that, tell your administrator.\n", safetext.Line(id))
+		}
 		if err := s.confirmIfUsed(ctx, client, id); err != nil {
 			return nil, err
 		}
@@ -180,7 +184,7 @@ func (s *swap) explainDenial(err error) error {
 	command := "kmsd user rotate " + path.Base(s.user)
 	switch {
 	case s.invitation == nil:
-		err = fmt.Errorf("you may not replace your own access key. Ask an administrator to run: %s --invite", command)
+		err = fmt.Errorf("you may not replace your own access key. Unless the cluster is being upgraded, ask an administrator to run: %s --invite", command)
 	case time.Now().After(s.invitation.Expires):
 		err = fmt.Errorf("the invitation has expired. Ask an administrator to run: %s --invite", command)
 	default:

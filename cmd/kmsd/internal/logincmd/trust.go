@@ -79,10 +79,12 @@ func (c *Login) confirm(ctx context.Context, std *cli.Streams, fingerprint strin
 	}
 	if answer == "" {
 		text := "the server's CA is unknown. Its SHA-256 fingerprint is\n" + fingerprint + "\nCompare it with what kmsd ca --fingerprint prints on a node"
-		if !std.Interactive() {
+		terminal, release := c.terminal(std)
+		defer release()
+		if !terminal.Interactive() {
 			return cli.Usagef("%s, and pass that with --fingerprint.", text)
 		}
-		answer, err = std.Prompt(ctx, "kmsd: "+text+".\nType yes if they are the same: ")
+		answer, err = terminal.Prompt(ctx, "kmsd: "+text+".\nType yes if they are the same: ")
 		if err != nil || answer == "yes" {
 			return err
 		}

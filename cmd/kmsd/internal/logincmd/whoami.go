@@ -53,7 +53,7 @@ func (c *Whoami) Run(ctx context.Context, std *cli.Streams) error {
 		add("Endpoint of "+e.Service, e.Service+"Endpoint", e.URL, "", e.From)
 	}
 	add("Principal", "principal", caller.Arn, "unknown", t.CredentialsFrom)
-	if c.JSON || std.OnTerminal() {
+	if !c.JSON && std.OnTerminal() { // a refused lookup is recorded, which a script would repeat
 		if teams := teamsOf(ctx, client, caller.Arn); len(teams) > 0 {
 			add("Teams", "teams", strings.Join(teams, ", "), "", "the cluster")
 		}
