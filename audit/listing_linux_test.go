@@ -34,13 +34,13 @@ func countOpens(t *testing.T, dir string, work func()) (listings, opens int) {
 	return listings, opens
 }
 
-func TestIdleLogListsItsFilesEveryTenMinutes(t *testing.T) {
+func TestIdleLogListsItsFilesEveryHour(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cfg := tracked(t)
 		cfg.Keep = audit.Keep{Age: 400 * 24 * time.Hour, Bytes: 1 << 30}
 		compressedLog(t, cfg)
-		if listings, opens := countOpens(t, cfg.Dir, func() { look(30 * time.Minute) }); listings != 3 || opens != 0 {
+		if listings, opens := countOpens(t, cfg.Dir, func() { look(3 * time.Hour) }); listings != 3 || opens != 0 {
 			t.Errorf("got %d listings and %d opened files, want 3 and 0", listings, opens)
 		}
 	})
