@@ -14,7 +14,7 @@ var valueForms = map[family]string{
 
 // explainConditionValue gives a more precise reason for a fault that was found in a value of a Condition.
 func explainConditionValue(condition value, f *Fault) {
-	if message := f.Refusal.Message; message == lenientCondition || message == misusedGroupIDs || message == misusedAccessKeyFlag {
+	if message := f.Refusal.Message; message == lenientCondition || message == misusedGroupIDs || message == misusedFlag {
 		f.Reason = "" // the value is well-formed
 		return
 	}

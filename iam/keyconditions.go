@@ -73,18 +73,19 @@ func checkGroupIDs(kind Kind) check {
 	}
 }
 
-const signedByAccessKey = "kmsd:signedbyaccesskey"
+// flagKeys are the condition keys of kmsd that are either true or absent.
+var flagKeys = []string{"kmsd:signedbyaccesskey", "kmsd:appshare"}
 
-const misusedAccessKeyFlag = "kmsd:SignedByAccessKey can be used only in an Allow statement, with Bool and the value true."
+const misusedFlag = "kmsd:SignedByAccessKey and kmsd:AppShare can be used only in an Allow statement, with Bool and the value true."
 
-// checkAccessKeyFlag refuses every use of kmsd:SignedByAccessKey that could fail open. Sessions lack the
-// key, and so do all callers on the nodes of earlier releases.
-func checkAccessKeyFlag(_ *clause, s *statement) error {
+// checkFlags refuses every use of flagKeys that could fail open. The nodes of earlier releases lack them.
+func checkFlags(_ *clause, s *statement) error {
 	misused := func(c condition) bool {
-		return c.key == signedByAccessKey && (s.deny || c.operator != operator{family: familyBool} || c.others.has(false))
+		failsClosed := !s.deny && c.operator == operator{family: familyBool} && !c.others.has(false)
+		return slices.Contains(flagKeys, c.key) && !failsClosed
 	}
-	if slices.ContainsFunc(s.conditions, misused) || s.hasVariable(signedByAccessKey) {
-		return malformed(misusedAccessKeyFlag)
+	if slices.ContainsFunc(s.conditions, misused) || slices.ContainsFunc(flagKeys, s.hasVariable) {
+		return malformed(misusedFlag)
 	}
 	return nil
 }

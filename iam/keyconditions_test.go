@@ -62,22 +62,23 @@ func TestGroupIDsCannotFailOpen(t *testing.T) {
 	}
 }
 
-func TestAccessKeyFlagCannotFailOpen(t *testing.T) {
+func TestFlagsCannotFailOpen(t *testing.T) {
 	t.Parallel()
-	const permitted = `"Bool":{"kmsd:SignedByAccessKey":"true"}`
-	conditions := []string{
-		permitted, `"Bool":{"kmsd:SignedByAccessKey":["true","false"]}`, `"StringNotEquals":{"aws:userid":"${kmsd:SignedByAccessKey}"}`,
-	}
+	const permitted = `"Bool":{"FLAG":"true"}`
+	conditions := []string{permitted, `"Bool":{"FLAG":["true","false"]}`, `"StringNotEquals":{"aws:userid":"${FLAG}"}`}
 	for _, operator := range strings.Fields("BoolIfExists ForAllValues:Bool Null StringEquals StringNotEquals") {
 		conditions = append(conditions, strings.Replace(permitted, "Bool", operator, 1))
 	}
-	for _, effect := range []string{"Allow", "Deny"} {
-		for _, condition := range conditions {
-			text := oneStatement(fmt.Sprintf(`"Effect":%q,"Action":"iam:CreateAccessKey","Resource":"*","Condition":{%s}`, effect, condition))
-			_, err := iam.ParseNew(text, iam.IdentityPolicy)
-			accepted := effect == "Allow" && condition == permitted
-			if accepted != (err == nil) || (err != nil && !strings.Contains(err.Error(), "kmsd:SignedByAccessKey")) {
-				t.Errorf("%s: got %v", text, err)
+	for _, flag := range []string{"kmsd:SignedByAccessKey", "kmsd:AppShare"} {
+		for _, effect := range []string{"Allow", "Deny"} {
+			for _, condition := range conditions {
+				text := oneStatement(fmt.Sprintf(`"Effect":%q,"Action":"iam:CreateAccessKey","Resource":"*","Condition":{%s}`, effect, condition))
+				text = strings.Replace(text, "FLAG", flag, 1)
+				_, err := iam.ParseNew(text, iam.IdentityPolicy)
+				accepted := effect == "Allow" && condition == permitted
+				if accepted != (err == nil) || (err != nil && !strings.Contains(err.Error(), flag)) {
+					t.Errorf("%s: got %v", text, err)
+				}
 			}
 		}
 	}

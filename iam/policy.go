@@ -77,7 +77,7 @@ func Parse(text string, kind Kind) (*Policy, error) { return parse(text, kind, c
 // irregular condition on kms:PutKeyPolicy. It restricts kmsd's own condition keys. A key policy must also pass
 // CheckKeyConditions.
 func ParseNew(text string, kind Kind) (*Policy, error) {
-	all := slices.Concat(checks[kind], []check{checkKeyLengths, checkGroupIDs(kind), checkAccessKeyFlag})
+	all := slices.Concat(checks[kind], []check{checkKeyLengths, checkGroupIDs(kind), checkFlags})
 	if kind != SessionPolicy {
 		all = append(all, checkConditionARNs, checkKeyControl(kind))
 	}

@@ -79,6 +79,11 @@ func (c *conditions) values(name string) []string {
 		return c.r.groupIDs()
 	case accessKeyFlag:
 		return c.r.signedByAccessKey()
+	case appShareFlag:
+		if c.key != nil { // elsewhere, the claims of a token are parameters too
+			return c.fromParams(name)
+		}
+		return nil
 	}
 	service, rest, _ := strings.Cut(name, ":")
 	switch service {
@@ -127,6 +132,11 @@ func (c *conditions) values(name string) []string {
 	}
 	return nil
 }
+
+// appShareFlag is true if a call changes a key's policy only by sharing the key with applications.
+const appShareFlag = "kmsd:appshare"
+
+func (c *conditions) changesKeyPolicy() bool { return c.rule != nil && c.rule.Action == putKeyPolicy }
 
 // ofService returns the values of a service's own condition key. They come from the parameters, or
 // from the resource if it belongs to that service.

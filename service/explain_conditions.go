@@ -134,6 +134,9 @@ func (c *conditions) possibleInRealCall(name string) bool {
 	if c.r.Principal.Type == kms.PrincipalKeyStore {
 		return slices.Contains([]string{"aws:sourceip", "aws:useragent", "aws:referer", "aws:securetransport"}, name)
 	}
+	if name == appShareFlag {
+		return c.changesKeyPolicy()
+	}
 	service, rest, _ := strings.Cut(name, ":")
 	if tag, _, ok := strings.Cut(rest, "/"); ok && service == "aws" {
 		return tag == "requesttag" || tag == "principaltag" && c.r.Principal.Session != nil

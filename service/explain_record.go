@@ -52,6 +52,12 @@ func parseRecord(line []byte) (*recorded, error) {
 
 func (rec *recorded) denied() bool { return rec.ErrorCode == "AccessDenied" }
 
+// changesShares reports whether a record of PutKeyPolicy stands for ChangeKeyShares.
+func (rec *recorded) changesShares() bool {
+	var parameters struct{ Share json.RawMessage }
+	return json.Unmarshal(rec.RequestParameters, &parameters) == nil && parameters.Share != nil
+}
+
 // isCall reports whether the record is of a call that was authorized, and not of something that kmsd
 // did by itself.
 func (rec *recorded) isCall() bool {

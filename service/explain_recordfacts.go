@@ -88,6 +88,8 @@ func (f *recordedFacts) lacksOfRequest(c *conditions, name string) bool {
 		return f.op.takesRecipient && (f.rec.ErrorCode != "" || f.rec.AdditionalEventData.Recipient != nil)
 	case name == "kms:trailingdayswithoutkeyusage":
 		return c.rule != nil && c.rule.DaysUnused
+	case name == appShareFlag:
+		return c.changesKeyPolicy() && f.rec.changesShares()
 	case name == "kms:reencryptonsamekey":
 		return f.reencrypts() && len(f.rec.keys()) < 2
 	case f.op.Store:

@@ -128,6 +128,8 @@ func (c *conditions) isParameterKey(name string) bool {
 		return c.rule != nil && (c.rule.retires != nil || c.rule.granted != nil && c.rule.Action != describeKey)
 	case slices.Contains([]string{"kms:policyname", "kms:grantisforawsresource"}, name): // no parameter changes them
 		return false
+	case name == appShareFlag:
+		return c.changesKeyPolicy()
 	case name == "kms:requestalias":
 		return c.rule != nil && c.rule.Aliases && c.key != nil && c.key.Alias == ""
 	case c.fromParams(name) != nil:

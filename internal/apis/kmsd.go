@@ -6,5 +6,5 @@ import "github.com/kmsd/kmsd/wire/admin"
 // operation descriptors of service/adminapi.
 var Kmsd = &Service{
 	Name: admin.ServiceName, Title: "kmsd", Scope: AnyRegion, Protocol: Admin,
-	ConditionKeys: []string{"PrincipalGroupIds"}, MultivaluedKeys: []string{"PrincipalGroupIds"},
+	ConditionKeys: []string{"AppShare", "PrincipalGroupIds", "SignedByAccessKey"}, MultivaluedKeys: []string{"PrincipalGroupIds"},
 }

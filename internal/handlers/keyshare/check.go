@@ -62,6 +62,7 @@ func checkShares(ctx context.Context, r *service.Request, in *admin.CheckKeyShar
 	if next == "" && len(keys) > 1 {
 		next = keys[1].Region + "/"
 	}
+	c.referToAdministrator(r)
 	out := &admin.CheckKeySharesResponse{Findings: c.findings}
 	out.Confirmed = !slices.ContainsFunc(c.findings, func(f admin.ShareFinding) bool { return !f.Note })
 	if next != "" {

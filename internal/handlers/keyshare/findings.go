@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
@@ -134,5 +135,24 @@ func (c *checker) noteNextSteps() {
 	if c.isHandwritten() {
 		c.note("handwritten", "In that case, use --key with kmsd app update or kmsd team update.",
 			"The key policy has handwritten statements. If a tool such as Terraform manages it, its next run removes all shares.")
+	}
+}
+
+// referToAdministrator rewords the remedies for a caller who may share the key only with applications.
+func (c *checker) referToAdministrator(r *service.Request) {
+	onlyApps := c.access != nil && c.access.Explains && !r.May(putKeyPolicy, c.key.ARN())
+	if !onlyApps || r.May("iam:ListRoles", "*") { // an auditor knows whom to ask
+		return
+	}
+	for i, f := range c.findings {
+		endsOwnShare := strings.HasPrefix(f.Remedy, "kmsd key unshare "+c.key.ARN()+" --app ") && !strings.HasSuffix(f.Remedy, " --admin")
+		mayRun := endsOwnShare || strings.HasPrefix(f.Remedy, "kmsd key show ")
+		switch {
+		case mayRun || f.Remedy == "":
+		case strings.HasPrefix(f.Remedy, "kmsd "):
+			c.findings[i].Remedy = "An administrator can run: " + f.Remedy
+		default:
+			c.findings[i].Remedy = "For an administrator: " + f.Remedy
+		}
 	}
 }

@@ -1,8 +1,9 @@
 // Package keyshare implements the admin API's operations that share a key. A share is a statement of the key
 // policy that only this package composes. See DESIGN.md.
 //
-// Trust: a caller who may change shares could store the same policy with PutKeyPolicy. The check tells such a
-// caller what the account's principals may do with the key. Of other accounts, only their existence is disclosed.
+// Trust: a caller who may change shares could store the same policy with PutKeyPolicy, unless kmsd:AppShare limits
+// it to applications. The check tells such a caller what the account's principals may do with the key. Of other
+// accounts, only their existence is disclosed.
 package keyshare
 
 import (
@@ -10,6 +11,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
@@ -29,13 +31,15 @@ func Rows() []*service.Row {
 	return []*service.Row{
 		service.Op[admin.ListKeySharesRequest, admin.ListKeySharesResponse]{
 			Traits: service.Traits{Service: admin.ServiceName, Name: "ListKeyShares", Quota: "GetKeyPolicy"},
-			Keys:   onPolicy(service.KeyTraits{Action: getKeyPolicy}, func(in *admin.ListKeySharesRequest) string { return in.KeyID }),
+			Keys: onPolicy(service.KeyTraits{Action: getKeyPolicy}, func(in *admin.ListKeySharesRequest) *admin.ChangeKeySharesRequest {
+				return &admin.ChangeKeySharesRequest{KeyID: in.KeyID}
+			}),
 			Params: func(in *admin.ListKeySharesRequest, p *audit.Params) { p.String("keyId", in.KeyID) },
 			Read:   listShares,
 		}.Row(),
 		service.Op[admin.ChangeKeySharesRequest, admin.ChangeKeySharesResponse]{
 			Traits: service.Traits{Service: admin.ServiceName, Name: "ChangeKeyShares", Quota: "PutKeyPolicy", AuditedAs: "PutKeyPolicy", Once: true},
-			Keys:   onPolicy(service.KeyTraits{Action: putKeyPolicy}, func(in *admin.ChangeKeySharesRequest) string { return in.KeyID }),
+			Keys:   onPolicy(service.KeyTraits{Action: putKeyPolicy}, func(in *admin.ChangeKeySharesRequest) *admin.ChangeKeySharesRequest { return in }),
 			Params: func(in *admin.ChangeKeySharesRequest, p *audit.Params) {
 				changeParams(in, p)
 				p.String("policyName", policyName)
@@ -48,7 +52,9 @@ func Rows() []*service.Row {
 		}.Row(),
 		service.Op[admin.CheckKeySharesRequest, admin.CheckKeySharesResponse]{
 			Traits: service.Traits{Service: admin.ServiceName, Name: "CheckKeyShares", Quota: "GetKeyPolicy"},
-			Keys:   onPolicy(service.KeyTraits{Action: putKeyPolicy, OrExplain: true}, func(in *admin.CheckKeySharesRequest) string { return in.KeyID }),
+			Keys: onPolicy(service.KeyTraits{Action: putKeyPolicy, OrExplain: true}, func(in *admin.CheckKeySharesRequest) *admin.ChangeKeySharesRequest {
+				return &in.ChangeKeySharesRequest
+			}),
 			Params: func(in *admin.CheckKeySharesRequest, p *audit.Params) { changeParams(&in.ChangeKeySharesRequest, p) },
 			Read:   checkShares,
 		}.Row(),
@@ -56,15 +62,29 @@ func Rows() []*service.Row {
 }
 
 // onPolicy returns the key rule of KMS's operations on a key policy.
-func onPolicy[In any](traits service.KeyTraits, id func(*In) string) []service.KeyRule[In] {
+func onPolicy[In any](traits service.KeyTraits, change func(*In) *admin.ChangeKeySharesRequest) []service.KeyRule[In] {
 	traits.States = service.AnyState
-	conditions := func(_ *In, key string) []string {
-		if key != "kms:policyname" {
-			return nil
+	conditions := func(in *In, key string) []string {
+		switch {
+		case key == "kms:policyname":
+			return []string{policyName}
+		case key == "kmsd:appshare" && isAppShare(change(in)):
+			return []string{"true"}
 		}
-		return []string{policyName}
+		return nil
 	}
+	id := func(in *In) string { return change(in).KeyID }
 	return []service.KeyRule[In]{{KeyTraits: traits, ID: id, Conditions: conditions}}
+}
+
+// isAppShare reports whether a change gives nobody the key's administration, and names only applications. An ARN
+// does not count, because it can be a person's.
+func isAppShare(in *admin.ChangeKeySharesRequest) bool {
+	mayBeOther := func(who admin.ShareHolder) bool {
+		return who.Kind != admin.HolderApp || strings.Contains(who.Name, ":")
+	}
+	isAdmin := in.Level != nil && *in.Level == admin.LevelAdmin
+	return !isAdmin && len(in.Who) > 0 && !slices.ContainsFunc(in.Who, mayBeOther)
 }
 
 func changeParams(in *admin.ChangeKeySharesRequest, p *audit.Params) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/iam"
+	"github.com/kmsd/kmsd/internal/apis/ownership"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
@@ -91,9 +92,15 @@ func (c *checker) byIAMPolicy(who caller, a *service.Allowed) reason {
 	update := "kmsd " + owner.Kind + " update " + safetext.ShellWord(owner.Name)
 	isTeam := owner.Kind == admin.HolderTeam && owner.principal != ""
 	isGenerated := (isTeam || identity.Path == kms.AppPath) && strings.Contains(name, ":policy"+identity.Path)
+	prefix, isOwned := ownership.OfPolicy(name)
+	if isOwned {
+		why.source = "the prefix " + prefix.Name + ", which " + owner.String() + " owns"
+	}
 	switch {
 	case isTeam && who.holder.Kind == admin.HolderUser:
 		why.remedy = leaveTeam(who.holder, owner)
+	case isOwned:
+		why.remedy = "kmsd key update " + c.key.ARN() + " --remove-tag " + ownership.Tag
 	case isGenerated:
 		why.remedy = update + " --remove-key " + c.key.ARN()
 	case isTeam && strings.HasPrefix(name, "arn:"):
