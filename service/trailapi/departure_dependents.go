@@ -151,6 +151,9 @@ func (x *examiner) keyEffects(key *fsm.Key) (effects []string) {
 		effects = x.keyPolicyEffects(key)
 	}
 	if x.identity != nil {
+		if len(x.identity.owns) > 0 && x.visible(explains || x.r.May("kms:ListResourceTags", key.ARN())) && x.ownsKey(key) {
+			effects = append(effects, effectOwned)
+		}
 		return effects
 	}
 	hasGrant := func(grantee string) bool {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/apis/ownership"
 	"github.com/kmsd/kmsd/internal/handlers/pagetoken"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
@@ -13,10 +14,13 @@ import (
 
 // An identity is a user or role that is about to be deleted, by its unique ID. A team also has the group of its
 // local members.
-type identity struct{ id, group string }
+type identity struct {
+	id, group string
+	owns      []ownership.Prefix
+}
 
-// identityReport returns a page of the keys that only an identity administers, and of the rotations that act
-// with its rights. It searches no log.
+// identityReport returns a page of the keys that an identity owns or alone administers, and of the rotations that
+// act with its rights. It searches no log.
 func identityReport(ctx context.Context, r *service.Request, in *admin.GetDepartureReportRequest) (*admin.GetDepartureReportResponse, error) {
 	if personOf(in) != (admin.PersonFilter{}) || in.UserARN != nil {
 		return nil, refusal(kms.CodeValidation, "A report is either on a person or on an identity.")
@@ -46,12 +50,34 @@ func (d *departure) findIdentity(id string) bool {
 	if found.Kind != fsm.KindRole {
 		return found.Kind == fsm.KindUser && d.r.May("iam:GetUser", found.ARN())
 	}
+	d.identity.owns = d.prefixesOf(found)
 	group, hasGroup := d.r.View.IdentityNamed(found.Account, fsm.KindGroup, found.Name)
 	if hasGroup && found.Path == kms.TeamPath && group.Path == kms.TeamPath {
 		d.identity.group = group.ID
 		return d.r.May("iam:GetRole", found.ARN()) && d.r.May("iam:GetGroup", group.ARN())
 	}
 	return d.r.May("iam:GetRole", found.ARN())
+}
+
+// prefixesOf returns what a role owns, if the caller may list its policies.
+func (d *departure) prefixesOf(role *fsm.Identity) (owned []ownership.Prefix) {
+	if !d.r.May("iam:ListAttachedRolePolicies", role.ARN()) {
+		return nil
+	}
+	for _, arn := range role.Attached {
+		if prefix, ok := ownership.OfPolicy(arn); ok {
+			owned = append(owned, prefix)
+		}
+	}
+	return owned
+}
+
+// ownsKey reports whether the report is on a team that owns a key.
+func (d *departure) ownsKey(key *fsm.Key) bool {
+	covers := func(tag fsm.Tag) bool {
+		return ownership.IsTag(tag.Key) && slices.ContainsFunc(d.identity.owns, func(p ownership.Prefix) bool { return p.Covers(key.Region, tag.Value) })
+	}
+	return slices.ContainsFunc(d.r.View.Tags(key.Region, key.ID), covers)
 }
 
 // isMember reports whether the report is on a team, and a unique ID is that of a local member.

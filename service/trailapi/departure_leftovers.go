@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kmsd/kmsd/internal/apis/ownership"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -95,6 +96,14 @@ func (d *departure) remedy(c *call) string {
 		}
 	case "ScheduleKeyDeletion", "DeleteSecret":
 		if !d.isPendingDeletion(c) {
+			return ""
+		}
+	case "PutKeyPolicy":
+		if share, isShare := c.request["share"].(map[string]any); isShare && share["remove"] != true {
+			return remedyShare
+		}
+	case "TagResource": // this tag hands a key to a team
+		if !strings.Contains(strings.ToLower(string(c.Parameters)), `"`+ownership.Tag+`"`) {
 			return ""
 		}
 	case "CreateKey":

@@ -20,6 +20,8 @@ const (
 		"Afterward, it takes kmsd key reset-agreement and kmsd key reset-policy"
 	effectMemberRotation = "The built-in rotation acts with a member's rights, and fails if those come only from the team. " +
 		"Schedule it again with kmsd secret rotate"
+	effectOwned = "It owns these keys, which go back to the administrators and keep their shares. " +
+		"To hand them to another team, run kmsd team update TEAM --own PREFIX/ afterward"
 	effectShare     = "The key's share with them ends. Share it with a successor if nobody else has that access"
 	effectGrant     = "Their grants on the key stop working. Check that no program relies on them"
 	effectAllow     = "The policy gives them access, which ends. Remove them from it, and name a successor if nobody else has that access"

@@ -30,7 +30,7 @@ var remedies = func() map[string]string {
 		"Check who can assume the role":                                        "CreateRole UpdateAssumeRolePolicy",
 		"Check the identity provider": "SetSignOn UnblockSubject CreateOpenIDConnectProvider AddClientIDToOpenIDConnectProvider " +
 			"UpdateOpenIDConnectProviderThumbprint CreateSAMLProvider UpdateSAMLProvider",
-		"Check who got the rights": "CreateKey PutKeyPolicy PutResourcePolicy AddUserToGroup CreatePolicyVersion SetDefaultPolicyVersion " +
+		"Check who got the rights": "CreateKey PutKeyPolicy TagResource PutResourcePolicy AddUserToGroup CreatePolicyVersion SetDefaultPolicyVersion " +
 			"AttachUserPolicy AttachGroupPolicy AttachRolePolicy PutUserPolicy PutGroupPolicy PutRolePolicy",
 	} {
 		for operation := range strings.FieldsSeq(operations) {
@@ -48,5 +48,6 @@ secretId resourceArn tokenId webIdentityTokenId url issuer subject openIDConnect
 const (
 	remedyOlderSession = "An operator runs kmsd account revoke-sessions"
 	remedyOtherPath    = "These sessions outlive the user, who was not under the path " + kms.PeoplePath + " when they began. " + remedyOlderSession
+	remedyShare        = "Their shares of these keys stay. Check each with kmsd key show, and end one with kmsd key unshare"
 	remedyOwnRotation  = "Check the rotation. If it uses the built-in function, it fails without them"
 )
