@@ -99,7 +99,7 @@ func (c *Client) exchange(ctx context.Context, r request, m message, outs ...any
 	}
 	if targets.URLs[0] == "" {
 		if m.DefaultURL, err = m.awsEndpoint(ctx, r.region); err != nil {
-			return &Error{Misconfigured, quoted(err.Error()), err}
+			return &Error{Cause: Misconfigured, message: quoted(err.Error()), err: err}
 		}
 	}
 	m.Header.Set("User-Agent", "kmsd")

@@ -2,12 +2,15 @@ package kmsclient
 
 import (
 	"errors"
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/aws/smithy-go"
 
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/kms"
 )
 
 // denial finds the principal, the action and the resource in the text of a denial. IAM writes some resources
@@ -20,37 +23,107 @@ func isKeyDenial(err error) bool {
 	return ok && api.ErrorMessage() == "Access to KMS is not allowed"
 }
 
-// DenialAdvice returns a line with the kmsd explain command for the text of a denial, or "" for another text.
-func DenialAdvice(message, region string) string {
-	return request{region: region}.denialAdvice(message)
+// A Denial is a call that a policy of a kmsd cluster has refused. Its fields are untrusted text.
+type Denial struct {
+	Principal, Action string
+	// Resource is as kmsd explain takes it, or "". Region qualifies one that is no ARN.
+	Resource, Region string
+	// Context is the call's encryption context.
+	Context map[string]string
+	// Explicit is set for a Deny, and MayNotExist if the node does not say whether the resource exists.
+	Explicit, MayNotExist bool
+	// ByKey is set if the key of a secret or a parameter has refused the call. Action and Resource are the value's.
+	ByKey bool
 }
 
-func (r request) denialAdvice(message string) string {
-	principal, action, resource := r.caller, r.service+":"+r.action, r.key
-	if match := denial.FindStringSubmatch(message); match != nil {
-		principal, action, resource = match[1], match[2], deniedResource(match[3])
+// ParseDenial returns nil unless a message is a denial by a policy.
+func ParseDenial(message string) *Denial { return request{}.parseDenial(message) }
+
+func (r request) parseDenial(message string) *Denial {
+	d := &Denial{
+		Principal: r.caller, Action: r.service + ":" + r.action, Resource: r.key, Region: r.region, Context: r.context,
+		Explicit: strings.Contains(message, " with an explicit "), MayNotExist: strings.Contains(message, "the resource does not exist"),
 	}
+	match := denial.FindStringSubmatch(message)
+	if match != nil {
+		d.Principal, d.Action, d.Resource = match[1], match[2], deniedResource(match[3])
+	}
+	d.ByKey = match == nil
 	switch {
-	case principal == "":
+	case d.Principal == "":
+		return nil
+	case r.service == "ssm" && strings.HasPrefix(d.Action, "kms:") && r.key != "": // only the parameter gives the call's context
+		d.ByKey = true
+		d.Action = "ssm:" + r.action
+		d.Resource = r.key
+	case (r.service == "kms" || r.service == "") && d.Resource == "":
+		d.Resource = r.key
+	}
+	return d
+}
+
+// DenialAdvice returns the next steps for the text of a denial, or "" for another text.
+func DenialAdvice(message, region string) string {
+	return request{region: region}.parseDenial(message).advice()
+}
+
+// advice ends with the command, so that a script can find it. d may be nil.
+func (d *Denial) advice() string {
+	switch {
+	case d == nil:
 		return ""
-	case strings.HasPrefix(action, "kmsd:Explain"):
+	case d.isOfExplain():
+		return d.Remedy()
+	}
+	return strings.TrimSpace(d.Remedy() + "\nTo see why: " + d.ExplainCommand())
+}
+
+func (d *Denial) isOfExplain() bool { return strings.HasPrefix(d.Action, "kmsd:Explain") }
+
+// Remedy says what to ask an administrator, or is "" if only ExplainCommand can tell.
+func (d *Denial) Remedy() string {
+	isPerson := strings.Contains(d.Principal, ":user"+kms.PeoplePath) || strings.Contains(d.Principal, ":assumed-role/"+kms.TeamPrefix)
+	switch {
+	case d.isOfExplain():
 		return "Ask an administrator of your account to run this command."
-	case r.service == "ssm" && strings.HasPrefix(action, "kms:") && r.key != "": // only the parameter gives the call's context
-		action, resource = "ssm:"+r.action, r.key
-	case r.service == "kms" && resource == "":
-		resource = r.key
+	case !isPerson || d.Explicit:
+	case d.Action == "kms:ListKeys":
+		return "An administrator can allow that with: kmsd team update TEAM --list-keys"
+	case d.Action == "kms:CreateKey":
+		return "Members can create, but not import, keys under their team's prefix, such as pay/orders. " +
+			"An administrator gives a team one with: kmsd team update TEAM --own PREFIX/"
 	}
-	words := []string{principal, action}
-	if resource != "" {
-		words = append(words, resource)
+	return ""
+}
+
+// maxExplainedPairs limits the encryption context in a printed command.
+const maxExplainedPairs = 10
+
+// ExplainCommand returns the command that shows the reason.
+func (d *Denial) ExplainCommand() string {
+	words := []string{d.Principal, d.Action}
+	if d.Resource != "" {
+		words = append(words, d.Resource)
 	}
-	if resource != "" && r.region != "" && r.service != "iam" && !strings.HasPrefix(resource, "arn:") {
-		words = append(words, "--region", r.region)
+	if d.Resource != "" && d.Region != "" && !strings.HasPrefix(d.Action, "iam:") && !strings.HasPrefix(d.Resource, "arn:") {
+		words = append(words, "--region", d.Region)
 	}
+	return "kmsd explain " + shellWords(append(words, contextFlags(d.Context)...))
+}
+
+func contextFlags(context map[string]string) (words []string) {
+	names := slices.Sorted(maps.Keys(context))
+	for _, name := range names[:min(len(names), maxExplainedPairs)] {
+		words = append(words, "--context", "kms:EncryptionContext:"+name+"="+context[name])
+	}
+	return words
+}
+
+func shellWords(words []string) string {
 	for i, word := range words {
 		words[i] = safetext.ShellWord(quoted(word))
 	}
-	return "To see why: kmsd explain " + strings.Join(words, " ")
+	return strings.Join(words, " ")
 }
 
 // deniedResource returns a denial's resource as kmsd explain takes it, or "" if it names no single one.

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -43,7 +42,9 @@ const (
 
 // Error is a failed call. Its text names the cause and the next step, with foreign text escaped.
 type Error struct {
-	Cause   Cause
+	Cause Cause
+	// Denial is set if a policy of a kmsd cluster has refused the call.
+	Denial  *Denial
 	message string
 	err     error
 }
@@ -94,22 +95,28 @@ func quoted(text string) string {
 
 func (r request) explain(err error) *Error {
 	if errors.Is(err, context.Canceled) {
-		return &Error{Other, "the call to KMS was canceled", context.Canceled}
+		return &Error{Cause: Other, message: "the call to KMS was canceled", err: context.Canceled}
 	}
 	if unavailable, ok := errors.AsType[*transport.UnavailableError](err); ok {
 		return explainUnavailable("KMS", unavailable)
 	}
 	api, ok := errors.AsType[smithy.APIError](err)
 	if !ok {
-		return &Error{Other, "calling KMS: " + quoted(err.Error()), err}
+		return &Error{Cause: Other, message: "calling KMS: " + quoted(err.Error()), err: err}
 	}
 	explain := r.explainRefusal
 	if r.service != "" {
 		explain = r.explainCall
 	}
 	cause, message := explain(api.ErrorCode(), quoted(api.ErrorMessage()))
-	return &Error{cause, message, err}
+	e := &Error{Cause: cause, message: message, err: err}
+	if cause == AccessDenied && r.callsKmsd() {
+		e.Denial = r.parseDenial(quoted(api.ErrorMessage()))
+	}
+	return e
 }
+
+func (r request) callsKmsd() bool { return r.endpoint != "" && !belongsToAWS(r.endpoint) }
 
 func (r request) explainRefusal(code, message string) (Cause, string) {
 	key := quoted(cmp.Or(r.key, "KEY"))
@@ -118,7 +125,7 @@ func (r request) explainRefusal(code, message string) (Cause, string) {
 		subject = "the ciphertext's key"
 	}
 	command := func(own, ofAWS string) string {
-		if r.endpoint != "" && !belongsToAWS(r.endpoint) {
+		if r.callsKmsd() {
 			return "kmsd key " + own + " " + safetext.ShellWord(cmp.Or(keyARN.FindString(message), key))
 		}
 		return "aws kms " + ofAWS + " --region " + r.region + " --key-id " + cmp.Or(keyARN.FindString(key+" "+message), "KEY")
@@ -134,7 +141,7 @@ func (r request) explainRefusal(code, message string) (Cause, string) {
 	case "NotFoundException":
 		return KeyNotFound, subject + " does not exist in " + r.region + "\nCheck the name, the Region, the account and the endpoint. A deleted key cannot decrypt anything."
 	case "AccessDeniedException":
-		if r.endpoint == "" || belongsToAWS(r.endpoint) {
+		if !r.callsKmsd() {
 			return AccessDenied, "no permission: " + message
 		}
 		return AccessDenied, "no permission: " + message + "\nA kmsd operator can see why: " + r.explainCommand(message)
@@ -182,11 +189,7 @@ func (r request) explainCommand(message string) string {
 	if parts := strings.Split(principal, ":"); !strings.HasPrefix(key, "arn:") && len(parts) > 4 {
 		words = append(words, "--account", parts[4], "--region", r.region)
 	}
-	const maxPairs = 10
-	names := slices.Sorted(maps.Keys(r.context))
-	for _, name := range names[:min(len(names), maxPairs)] {
-		words = append(words, "--context", "kms:EncryptionContext:"+name+"="+r.context[name])
-	}
+	words = append(words, contextFlags(r.context)...)
 	if endpoint, err := url.Parse(r.endpoint); err == nil && endpoint.Host != "" {
 		endpoint.User = nil // the AWS configuration may have a password here
 		words = append(words, "--endpoint", endpoint.String())
@@ -194,14 +197,11 @@ func (r request) explainCommand(message string) string {
 	if r.caBundle != "" {
 		words = append(words, "--ca-bundle", r.caBundle)
 	}
-	for i, word := range words {
-		words[i] = safetext.ShellWord(quoted(word))
-	}
-	return strings.Join(words, " ")
+	return shellWords(words)
 }
 
 func explainUnavailable(service string, err *transport.UnavailableError) *Error {
-	return &Error{Unavailable, service + " is unavailable: " + err.Describe(reason) + "\n" + UnavailableAdvice(err), err}
+	return &Error{Cause: Unavailable, message: service + " is unavailable: " + err.Describe(reason) + "\n" + UnavailableAdvice(err), err: err}
 }
 
 // UnavailableAdvice returns the next step after no endpoint has answered.
@@ -244,19 +244,19 @@ func (t Target) explainCredentials(err error) *Error {
 		return explained
 	}
 	if errors.Is(err, context.Canceled) {
-		return &Error{Other, "the search for credentials was canceled", context.Canceled}
+		return &Error{Cause: Other, message: "the search for credentials was canceled", err: context.Canceled}
 	}
 	if unavailable, ok := errors.AsType[*transport.UnavailableError](err); ok {
 		return explainUnavailable("STS, which issues the profile's credentials,", unavailable)
 	}
 	if errors.Is(err, errNoSession) {
-		return &Error{Misconfigured, "no AWS credentials: " + err.Error(), err}
+		return &Error{Cause: Misconfigured, message: "no AWS credentials: " + err.Error(), err: err}
 	}
 	cause := Misconfigured
 	if _, network := errors.AsType[*net.OpError](err); network || errors.Is(err, context.DeadlineExceeded) {
 		cause = Unavailable // the credentials come from a service that may be reachable later
 	}
-	return &Error{cause, "no AWS credentials: " + reason(err) + "\n" + t.credentialsAdvice(err), err}
+	return &Error{Cause: cause, message: "no AWS credentials: " + reason(err) + "\n" + t.credentialsAdvice(err), err: err}
 }
 
 // credentialsAdvice does not recommend an access key to a pod or CI job whose token was refused.

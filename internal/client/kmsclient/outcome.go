@@ -66,7 +66,7 @@ func Code(err error) string {
 func (r request) explainCall(code, message string) (Cause, string) {
 	switch code {
 	case "AccessDeniedException", "AccessDenied":
-		return AccessDenied, strings.TrimSpace("no permission: " + message + "\n" + r.denialAdvice(message))
+		return AccessDenied, strings.TrimSpace("no permission: " + message + "\n" + r.parseDenial(message).advice())
 	case "DisabledException", "KMSInvalidStateException", "NotFoundException":
 		if r.service == "kms" && r.key != "" {
 			return r.explainRefusal(code, message)

@@ -42,6 +42,9 @@ type Process struct {
 	Stat      func(path string) (os.FileInfo, error)
 }
 
+// A Runner runs a command line in this process, and returns its exit code.
+type Runner func(ctx context.Context, args []string, p Process) int
+
 // Network carries TCP connections, and those to the admin socket, whose address is its path.
 type Network interface {
 	Listen(address string) (net.Listener, error)

@@ -35,6 +35,8 @@ type Streams struct {
 	Target string
 	// Interrupt ends the wait for a confirmation, unless it is nil.
 	Interrupt context.Context
+	// Run runs another of the program's commands.
+	Run Runner
 	// Getenv returns an environment variable.
 	Getenv func(name string) string
 	// LoadAWSConfig returns the AWS SDK's configuration, like its LoadDefaultConfig.
@@ -121,13 +123,16 @@ func (s *Streams) Printf(format string, args ...any) error {
 }
 
 // PrintError prints an error without credentials. A node's message stays on one line, and further
-// lines are indented, so that none can pass for other output.
+// lines are indented, so that none can pass for other output. A terminal gets a denial in plain words.
 func (s *Streams) PrintError(err error) {
 	if errors.Is(err, errSilent) {
 		return
 	}
 	text := err.Error()
-	if answer, ok := errors.AsType[*adminclient.Error](err); ok {
+	answer, isAnswer := errors.AsType[*adminclient.Error](err)
+	if short, isDenial := shortenDenial(err); isDenial && s.ErrOnTerminal() {
+		text = short
+	} else if isAnswer {
 		text = strings.Replace(text, answer.Error(), safetext.Line(answer.Error()), 1)
 		if answer.Advice != "" {
 			text += "\n" + answer.Advice

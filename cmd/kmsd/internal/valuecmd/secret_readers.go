@@ -26,6 +26,8 @@ type recentReaders struct {
 	Incomplete string `json:"readersIncomplete,omitempty"`
 	// LastDay comes from the secret itself, so it needs no access to the audit log.
 	LastDay kmsclient.Time `json:"lastAccessedDate,omitzero"`
+
+	denied bool
 }
 
 func findReaders(ctx context.Context, client *kmsclient.Client, name string, timeout time.Duration) recentReaders {
@@ -39,6 +41,7 @@ func findReaders(ctx context.Context, client *kmsclient.Client, name string, tim
 	if describeErr != nil && len(r.Readers) == 0 { // only the full ARN finds them
 		err = describeErr
 	}
+	r.denied = kmsclient.CauseOf(err) == kmsclient.AccessDenied
 	if err != nil {
 		r.Incomplete, _, _ = strings.Cut(err.Error(), "\n")
 	}
@@ -98,7 +101,9 @@ func (r recentReaders) print(ctx context.Context, std *cli.Streams, client *kmsc
 	case r.Incomplete == "":
 		fmt.Fprintf(std.Err, "The audit log has no read of the secret in the last %d days.\n", callers.Days)
 	}
-	if r.Incomplete != "" {
+	if r.denied && std.ErrOnTerminal() {
+		fmt.Fprintln(std.Err, "Its readers are not listed, because you may not search the audit log.")
+	} else if r.Incomplete != "" {
 		warnf(std, "could not list all readers: %s\nAn auditor can run: kmsd audit search --operation GetSecretValue --secret NAME", r.Incomplete)
 	}
 }
