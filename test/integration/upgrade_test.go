@@ -63,6 +63,9 @@ func TestUpgrade(t *testing.T) {
 			if p.commit == "26ab42d" {
 				t.Run("shares", func(t *testing.T) { sharesAmong(t, program) })
 			}
+			if p.commit == "1352f74a" {
+				t.Run("self-service", func(t *testing.T) { selfServiceAmong(t, program) })
+			}
 			if p.version >= 5 {
 				t.Run("held", func(t *testing.T) { heldUpgradeFrom(t, p, program) })
 			}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/internal/apis/ownership"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -59,7 +60,8 @@ func (s *session) routeToEveryRight(ctx context.Context, holder, arn string) (ro
 		return path.Base(adminPolicy)
 	}
 	for _, policy := range policies {
-		isHarmless := policy == auditorPolicy || strings.Contains(policy, ":policy"+teams.path)
+		_, isPrefix := ownership.OfPolicy(policy)
+		isHarmless := isPrefix || policy == auditorPolicy || strings.Contains(policy, ":policy"+teams.path)
 		if !isHarmless && route == "" && err == nil {
 			route, err = s.allowedEscalation(ctx, holder, policy)
 		}

@@ -13,8 +13,8 @@ import (
 // dependentsTimeout keeps a slow check from delaying a revocation.
 const dependentsTimeout = 5 * time.Second
 
-// warnOfDependents names the keys that only an application or team administers, and the rotations that act with
-// its rights.
+// warnOfDependents names the keys that an application or team owns or alone administers, and the rotations that
+// act with its rights.
 func (a *identity) warnOfDependents(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, dependentsTimeout)
 	defer cancel()

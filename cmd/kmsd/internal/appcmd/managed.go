@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/apis/ownership"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
@@ -30,6 +31,9 @@ func (f *PolicyFlag) findPolicies(ctx context.Context, s *session, team string) 
 		}
 		if strings.Contains(arn, ":policy"+apps.path) || strings.Contains(arn, ":policy"+teams.path) {
 			return nil, cli.Usagef("--policy %s belongs to an application or team: name its rights instead", name)
+		}
+		if prefix, isOwn := ownership.OfPolicy(arn); isOwn {
+			return nil, cli.Usagef("--policy %s stands for a prefix: use --own %s", name, prefix.Name)
 		}
 		arns = append(arns, arn)
 	}

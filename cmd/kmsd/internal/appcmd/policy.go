@@ -23,6 +23,8 @@ type rights struct {
 	// ReadParameters and WriteParameters have the ARNs of single parameters, and prefixes that end in anyBelow.
 	ReadParameters  []string `json:"readParameters,omitempty"`
 	WriteParameters []string `json:"writeParameters,omitempty"`
+	// ListsKeys lets a team find the keys that are shared with it. Any entry in Keys does that too.
+	ListsKeys bool `json:"listsKeys,omitempty"`
 
 	forPeople bool
 }
@@ -54,6 +56,7 @@ const (
 	readParameters  = "ReadParameters"
 	writeParameters = "WriteParameters"
 	peopleLists     = "People"
+	findKeys        = "FindKeys"
 )
 
 // keyActions has the actions that use each type of key.
@@ -108,6 +111,13 @@ func (r rights) policy() document {
 		return r.basicPolicy()
 	}
 	return d
+}
+
+// hasRoomToListKeys reports whether ListsKeys would displace nothing from the policy.
+func (r rights) hasRoomToListKeys() bool {
+	r.ListsKeys = false
+	const statementSize = 100
+	return len(r.policy().String())+statementSize <= maxPolicy
 }
 
 // referencePath is where Parameter Store serves the secrets of Secrets Manager.
@@ -170,6 +180,8 @@ func rightsOf(text string) (rights, bool) {
 				r.WriteParameters = append(r.WriteParameters, arn)
 			case s.Sid == peopleLists:
 				r.forPeople = true
+			case s.Sid == findKeys:
+				r.ListsKeys = true
 			case s.Sid == readPaths && !strings.HasSuffix(arn, anyBelow):
 				r.Paths = append(r.Paths, arn)
 			}

@@ -56,7 +56,7 @@ func TestGoldenTeamPolicies(t *testing.T) {
 		Rights                                                                 rights
 		SignOn                                                                 signOn
 		AppPolicy, TeamPolicy, EmptyTeamPolicy, TrustPolicy, ClosedTrustPolicy json.RawMessage
-		EmailTrustPolicy                                                       json.RawMessage
+		EmailTrustPolicy, NewTeamPolicy                                        json.RawMessage
 	}
 	text, err := os.ReadFile("testdata/teams.json")
 	if err != nil {
@@ -69,6 +69,7 @@ func TestGoldenTeamPolicies(t *testing.T) {
 	team.forPeople = true
 	for want, r := range map[string]rights{
 		string(golden.AppPolicy): golden.Rights, string(golden.TeamPolicy): team, string(golden.EmptyTeamPolicy): {forPeople: true},
+		string(golden.NewTeamPolicy): {Keys: team.Keys, ListsKeys: true, forPeople: true},
 	} {
 		if _, recognized := rightsOf(want); !recognized || !r.policy().equals(want) {
 			t.Errorf("got %s, and recognized is %t", r.policy(), recognized)

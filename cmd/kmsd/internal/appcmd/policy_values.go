@@ -52,8 +52,10 @@ func (r rights) valueStatements() (list []statement) {
 // browsingStatements allows the lists and details that people need. The last statement is never empty,
 // so that every team has a policy.
 func (r rights) browsingStatements() []statement {
-	var lists []string
-	if len(r.Keys) > 0 {
+	var lists, allKeys []string
+	if r.ListsKeys {
+		allKeys = []string{"*"}
+	} else if len(r.Keys) > 0 {
 		lists = append(lists, "kms:ListAliases", "kms:ListKeys")
 	}
 	if len(r.allSecrets()) > 0 {
@@ -65,6 +67,7 @@ func (r rights) browsingStatements() []statement {
 	return []statement{
 		allow("SecretDetails", r.allSecrets(), "secretsmanager:GetResourcePolicy", "secretsmanager:ListSecretVersionIds"),
 		allow("ParameterDetails", r.allParameters(), "ssm:GetParameterHistory", "ssm:GetResourcePolicies", "ssm:ListTagsForResource"),
+		allow(findKeys, allKeys, "kms:ListAliases", "kms:ListKeys"),
 		allow(peopleLists, []string{"*"}, append(lists, "sts:GetCallerIdentity")...),
 	}
 }

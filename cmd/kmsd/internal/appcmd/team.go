@@ -11,7 +11,7 @@ import (
 
 // Team is the group of commands.
 type Team struct {
-	Create teamCreate `cmd:"" help:"Create a set of rights for people. Its members are local users, groups at the identity provider, or both." example:"kmsd team create shop --write-secrets staging/ --read-secrets shared/"`
+	Create teamCreate `cmd:"" help:"Create a set of rights for people. Its members are local users, groups at the identity provider, or both." example:"kmsd team create pay --own pay/ --read-secrets shared/"`
 	List   teamList   `cmd:"" help:"List the teams and their members." example:"kmsd team list"`
 	Show   teamShow   `cmd:"" help:"Show a team's rights and members. It also checks whether another policy refuses the team." example:"kmsd team show shop"`
 	Update teamUpdate `cmd:"" help:"Add or remove rights and groups of a team. For local members, use kmsd user update." example:"kmsd team update shop --group shop-developers"`
@@ -78,7 +78,8 @@ func userNames(users []entity) []string {
 
 // A teamPlan is the state that a command gives a team.
 type teamPlan struct {
-	rights  rights
+	rights rights
+	// managed includes the policies of prefixes.
 	managed []string
 	// added are the managed policies that an update names. It attaches no others, even if only one holder has them.
 	added []string
@@ -89,6 +90,13 @@ type teamPlan struct {
 // printPlan is the output of --dry-run.
 func (s *session) printPlan(plan teamPlan) error {
 	out := map[string]any{"policy": plan.rights.policy(), "managedPolicies": append([]string{}, plan.managed...)}
+	if owned := prefixes(plan.managed); len(owned) > 0 {
+		documents := map[string]document{}
+		for _, p := range owned {
+			documents[p.PolicyARN(s.account)] = ownPolicy(s.account, p)
+		}
+		out["prefixPolicies"] = documents
+	}
 	if plan.signOn != nil {
 		out["trustPolicy"] = plan.signOn.policy(s.account)
 		if warning := plan.signOn.claimWarning(); warning != "" {
@@ -100,13 +108,13 @@ func (s *session) printPlan(plan teamPlan) error {
 
 // putRights detaches managed policies first, so that a later failure does not prevent that.
 func (a *identity) putRights(ctx context.Context, p *storedPolicy, plan teamPlan) error {
-	if err := a.detach(ctx, p, without(p.others(), plan.managed)...); err != nil {
+	if err := a.detachManaged(ctx, p, without(p.others(), plan.managed)); err != nil {
 		return err
 	}
 	if err := a.putPolicy(ctx, p, plan.rights.policy()); err != nil {
 		return err
 	}
-	return a.attach(ctx, p, plan.added...)
+	return a.attachManaged(ctx, p, plan.added)
 }
 
 func without(list, removed []string) []string {

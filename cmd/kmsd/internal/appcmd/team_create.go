@@ -12,6 +12,7 @@ import (
 
 type teamCreate struct {
 	Name string `arg:"" help:"The name of the team. Its IAM role and group are named team-NAME."`
+	OwnFlag
 	RightsFlags
 	NoRightsFlag
 	PolicyFlag
@@ -22,8 +23,8 @@ type teamCreate struct {
 }
 
 func (c *teamCreate) Run(ctx context.Context, std *cli.Streams) error {
-	if c.empty() && len(c.Policy) == 0 && !c.NoRights {
-		return cli.Usagef("name what the team may use, for example with --key, --read-secrets, --write-secrets or --policy, or pass --no-rights")
+	if c.empty() && len(c.Policy)+len(c.Own) == 0 && !c.NoRights {
+		return cli.Usagef("name what the team may use, for example with --own, --key, --read-secrets, --write-secrets or --policy, or pass --no-rights")
 	}
 	if err := cmp.Or(teams.checkName(c.Name), c.checkGroups()); err != nil {
 		return err
@@ -39,6 +40,7 @@ func (c *teamCreate) Run(ctx context.Context, std *cli.Streams) error {
 	if plan.signOn.admitsByEmail() {
 		s.note("Warning: %s", teamclaims.VerificationWarning)
 	}
+	c.reportGains(ctx, s)
 	if c.DryRun {
 		return s.printPlan(plan)
 	}
@@ -49,10 +51,8 @@ func (c *teamCreate) Run(ctx context.Context, std *cli.Streams) error {
 	if err := a.withLock(ctx, func(ctx context.Context) error { return a.completeTeam(ctx, plan) }); err != nil {
 		return s.withProgress(err)
 	}
-	s.note("Created the team %[1]s. Add members with kmsd user create NAME --team %[1]s, or kmsd team update %[1]s --group GROUP.", c.Name)
-	if !plan.rights.empty() {
-		s.note("Members can also list the names of what they cannot use.")
-	}
+	s.note("Created the team %[1]s. Add members with kmsd user create NAME --team %[1]s --invite, or kmsd team update %[1]s --group GROUP.", c.Name)
+	s.note("Members can also list the names of what they cannot use.")
 	return s.withProgress(a.showTeam(ctx, c.JSON))
 }
 
@@ -62,8 +62,17 @@ func (c *teamCreate) plan(ctx context.Context, s *session) (plan teamPlan, err e
 	if err := c.addTo(ctx, s, &plan.rights); err != nil {
 		return plan, err
 	}
-	plan.managed, err = c.findPolicies(ctx, s, c.Name)
+	plan.rights.ListsKeys = plan.rights.hasRoomToListKeys()
+	managed, err := c.findPolicies(ctx, s, c.Name)
 	if err != nil {
+		return plan, err
+	}
+	owned, err := c.findPrefixes(ctx, s, c.Name)
+	if err != nil {
+		return plan, err
+	}
+	plan.managed = sortedSet(append(managed, owned...))
+	if err := c.checkRoom(plan.managed); err != nil {
 		return plan, err
 	}
 	plan.signOn, err = c.addGroups(ctx, s, signOn{})
@@ -101,6 +110,9 @@ func (a *identity) completeTeam(ctx context.Context, plan teamPlan) error {
 	if err != nil {
 		return a.incomplete(a.name(), err)
 	}
+	if stored, generated := rightsOf(p.text); generated { // a stored team gains no right
+		plan.rights.ListsKeys = stored.ListsKeys
+	}
 	sameTrust := plan.signOn.generates(unescape(a.AssumeRolePolicyDocument), a.account)
 	sameRights := plan.rights.generates(p.text) && slices.Equal(p.others(), plan.managed)
 	hasMore := len(without(p.others(), plan.managed)) > 0
@@ -111,7 +123,7 @@ func (a *identity) completeTeam(ctx context.Context, plan teamPlan) error {
 		a.group, err = a.principal(ctx, "Create", group, a.name(), input{"Path": a.path})
 	}
 	if err == nil {
-		err = a.attach(ctx, p, plan.managed...)
+		err = a.attachManaged(ctx, p, plan.managed)
 	}
 	if err == nil {
 		err = a.putPolicy(ctx, p, plan.rights.policy())

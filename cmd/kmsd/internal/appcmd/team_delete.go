@@ -35,7 +35,8 @@ func (c *teamDelete) Run(ctx context.Context, std *cli.Streams) error {
 	if len(additions) > 0 {
 		return a.hasAdditions(additions)
 	}
-	if a.includesCaller(members) && len(p.others()) > 0 {
+	hasPolicies := len(withoutPrefixes(p.others())) > 0
+	if a.includesCaller(members) && hasPolicies {
 		return errOwnTeam(c.Name)
 	}
 	a.warnOfDependents(ctx)
@@ -48,7 +49,7 @@ func (c *teamDelete) Run(ctx context.Context, std *cli.Streams) error {
 		return a.partlyDeleted(err)
 	}
 	a.note("Deleted the team %s.", a.name())
-	if len(p.others()) > 0 {
+	if hasPolicies {
 		a.note(assumedRolesRemain)
 	}
 	return nil
@@ -60,7 +61,7 @@ func (a *identity) deleteTeam(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := a.detach(ctx, p, p.others()...); err != nil {
+	if err := a.detachManaged(ctx, p, p.others()); err != nil {
 		return err
 	}
 	if err := a.deletePolicy(ctx, p); err != nil {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/apis/ownership"
 	"github.com/kmsd/kmsd/internal/apis/teamclaims"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
@@ -64,9 +65,10 @@ func (c *teamShow) Run(ctx context.Context, std *cli.Streams) error {
 type teamDetails struct {
 	teamSummary
 	rights
-	Policies  []string `json:"managedPolicies,omitempty"`
-	Additions []string `json:"additions,omitempty"`
-	Warnings  []string `json:"warnings,omitempty"`
+	Owns      []ownership.Prefix `json:"owns,omitempty"`
+	Policies  []string           `json:"managedPolicies,omitempty"`
+	Additions []string           `json:"additions,omitempty"`
+	Warnings  []string           `json:"warnings,omitempty"`
 }
 
 func (a *identity) showTeam(ctx context.Context, asJSON bool) error {
@@ -87,11 +89,14 @@ func (a *identity) showTeam(ctx context.Context, asJSON bool) error {
 	c.keyRemovals(ctx, r)
 	c.groups(ctx)
 	if asJSON {
-		return a.std.JSON(teamDetails{s, r, p.others(), additions, c.warnings})
+		return a.std.JSON(teamDetails{s, r, prefixes(p.others()), withoutPrefixes(p.others()), additions, c.warnings})
 	}
 	t := s.table()
+	for _, owned := range prefixes(p.others()) {
+		t.add("Owns", a.prefixName(owned))
+	}
 	t.addRights(r)
-	t.add("Policy", p.others()...)
+	t.add("Policy", withoutPrefixes(p.others())...)
 	t.add("Also has", additions...)
 	t.add("User", s.Users...)
 	for _, name := range s.Groups {

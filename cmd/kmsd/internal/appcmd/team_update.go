@@ -13,10 +13,13 @@ import (
 
 type teamUpdate struct {
 	Name string `arg:"" help:"The team."`
+	OwnFlag
 	RightsFlags
+	ListKeys bool `help:"Let its members list the names of all keys, so that they find those that are shared with them. New teams can."`
 	PolicyFlag
 	GroupFlags
 	RemovalFlags
+	RemoveOwn            []string `sep:"none" placeholder:"PREFIX/" help:"A prefix that it no longer owns in this Region. Its keys and values stay."`
 	RemovePolicy         []string `sep:"none" placeholder:"NAME" help:"A managed policy that it loses."`
 	RemoveGroup          []string `sep:"none" placeholder:"NAME" help:"A group whose members may no longer sign in to the team."`
 	RequireVerifiedEmail bool     `help:"Repair a team that admits unverified email addresses. Its provider, clients and addresses stay."`
@@ -39,11 +42,16 @@ func (c *teamUpdate) Run(ctx context.Context, std *cli.Streams) error {
 	if c.DryRun {
 		return c.update(ctx, a)
 	}
-	return a.updateAndShow(ctx, func(ctx context.Context) error { return c.update(ctx, a) }, func() error { return a.showTeam(ctx, c.JSON) })
+	show := func() error {
+		c.reportGains(ctx, a.session) // it could outlast the lock
+		return a.showTeam(ctx, c.JSON)
+	}
+	return a.updateAndShow(ctx, func(ctx context.Context) error { return c.update(ctx, a) }, show)
 }
 
 func (c *teamUpdate) keepsRightsAndGroups() bool {
-	return c.empty() && c.removesNothing() && len(slices.Concat(c.Policy, c.Group, c.RemovePolicy, c.RemoveGroup)) == 0
+	return c.empty() && c.removesNothing() && !c.ListKeys &&
+		len(slices.Concat(c.Own, c.Policy, c.Group, c.RemoveOwn, c.RemovePolicy, c.RemoveGroup)) == 0
 }
 
 // repair changes only the trust policy, so it also works if the team's rights were edited by other means.
@@ -70,10 +78,12 @@ func (c *teamUpdate) update(ctx context.Context, a *identity) error {
 	if err != nil {
 		return err
 	}
+	a.warnOfOwned(prefixes(plan.managed), &c.RemovalFlags)
 	if c.DryRun {
+		c.reportGains(ctx, a.session)
 		return a.printPlan(plan)
 	}
-	detached := without(p.others(), plan.managed)
+	detached := withoutPrefixes(without(p.others(), plan.managed))
 	if slices.Contains(detached, adminPolicy) && a.includesCaller(members) {
 		return errOwnTeam(c.Name)
 	}
@@ -111,11 +121,23 @@ func (c *teamUpdate) plan(ctx context.Context, a *identity, p *storedPolicy) (pl
 	if err != nil {
 		return plan, err
 	}
+	if c.ListKeys && !plan.rights.ListsKeys && !plan.rights.hasRoomToListKeys() {
+		return plan, cli.Usagef("the team's policy has no room for --list-keys: keep several values in one secret, or under one prefix")
+	}
+	plan.rights.ListsKeys = plan.rights.ListsKeys || c.ListKeys
 	added, err := c.findPolicies(ctx, a.session, a.name())
 	if err != nil {
 		return plan, err
 	}
-	kept := p.others()
+	owned, err := c.findPrefixes(ctx, a.session, a.name())
+	if err != nil {
+		return plan, err
+	}
+	added = append(added, owned...)
+	kept, err := a.removePrefixes(p.others(), c.RemoveOwn)
+	if err != nil {
+		return plan, err
+	}
 	for _, name := range c.RemovePolicy {
 		removed := named(p.others(), name)
 		if len(removed) == 0 {
@@ -125,6 +147,9 @@ func (c *teamUpdate) plan(ctx context.Context, a *identity, p *storedPolicy) (pl
 	}
 	plan.added = added
 	plan.managed = sortedSet(append(kept, added...))
+	if err := c.checkRoom(plan.managed); err != nil {
+		return plan, err
+	}
 	plan.signOn, err = c.newSignOn(ctx, a)
 	return plan, err
 }

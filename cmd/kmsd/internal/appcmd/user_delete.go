@@ -74,7 +74,7 @@ func (a *identity) deleteUser(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if others := a.userDetails(held).Additions; len(others) > 0 {
+	if others := without(a.userDetails(held).Additions, []string{inlinePolicy + personPolicyName}); len(others) > 0 {
 		a.note("The user also loses: %s.", cell(others))
 	}
 	if err := a.takeAway(ctx, held); err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/pem"
 	"fmt"
+	"regexp"
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -29,7 +30,7 @@ func personPolicy(userARN string, expires time.Time) document {
 		"DateGreaterThan": {"aws:CurrentTime": {expires.Format(time.RFC3339)}},
 	}
 	return document{Version: policyVersion, Statement: []statement{
-		ownKeys, accept, expiry, allow("OwnTeams", self, "iam:ListGroupsForUser"), allow("FindKeys", []string{"*"}, "kms:ListAliases", "kms:ListKeys"),
+		ownKeys, accept, expiry, allow("OwnTeams", self, "iam:ListGroupsForUser"), allow(findKeys, []string{"*"}, "kms:ListAliases", "kms:ListKeys"),
 	}}
 }
 
@@ -40,6 +41,19 @@ func denyAll(sid string) statement {
 func (a *identity) putPersonPolicy(ctx context.Context, d document) error {
 	return a.call(ctx, "iam:PutUserPolicy", input{"PolicyName": personPolicyName, "PolicyDocument": d.String()}, nil)
 }
+
+// hasPersonPolicy reports whether the inline policy is known to be personPolicy, with any expiry.
+func (a *identity) hasPersonPolicy(ctx context.Context) bool {
+	var out struct{ PolicyDocument string }
+	if a.call(ctx, "iam:GetUserPolicy", input{"PolicyName": personPolicyName}, &out) != nil {
+		return false
+	}
+	text := unescape(out.PolicyDocument)
+	expires, _ := time.Parse(time.RFC3339, policyTime.FindString(text))
+	return personPolicy(a.Arn, expires).equals(text)
+}
+
+var policyTime = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:]+Z`)
 
 func (a *identity) tagAsInvited(ctx context.Context, expires time.Time) error {
 	return a.call(ctx, "iam:TagUser", input{"Tags": []input{tag(invitation.Tag, expires.Format(time.RFC3339))}}, nil)

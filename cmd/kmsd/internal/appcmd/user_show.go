@@ -2,6 +2,7 @@ package appcmd
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -36,6 +37,17 @@ func (a *identity) userDetails(held []string) userDetails {
 		}
 	}
 	return d
+}
+
+// readUser does not count the policy of an invitation as an addition, unless it was edited.
+func (a *identity) readUser(ctx context.Context) (userDetails, error) {
+	held, err := a.additions(ctx)
+	if slices.Contains(held, inlinePolicy+personPolicyName) && a.hasPersonPolicy(ctx) {
+		held = without(held, []string{inlinePolicy + personPolicyName})
+	}
+	d := a.userDetails(held)
+	d.Status = a.invitationState()
+	return d, err
 }
 
 // levels returns the rights that the user has without a team.
@@ -73,7 +85,11 @@ func (c *userList) Run(ctx context.Context, std *cli.Streams) error {
 	rows := [][]string{{"NAME", "CREATED", "TEAMS", "OTHER RIGHTS"}}
 	for _, d := range users {
 		listed = append(listed, listedUser{d, credentials[d.ARN]})
-		rows = append(rows, []string{d.Name, s.listedTime(d.Created), cell(d.Teams), cell(append(d.levels(), d.Additions...))})
+		name := d.Name
+		if d.Status != "" && std.OnTerminal() {
+			name += " (" + d.Status + ")"
+		}
+		rows = append(rows, []string{name, s.listedTime(d.Created), cell(d.Teams), cell(append(d.levels(), d.Additions...))})
 	}
 	std.ShowNames(ctx, s.Client, rows, len(rows[0])-1)
 	rows = credentials.addColumns(std, rows, func(i int) string { return listed[i].ARN })
@@ -89,11 +105,11 @@ func (c *userList) Run(ctx context.Context, std *cli.Streams) error {
 // readUsers leaves out those who were deleted meanwhile.
 func readUsers(ctx context.Context, all []*identity) ([]*userDetails, error) {
 	users, err := kmsclient.ReadEach(kmsclient.MaxReads, all, func(a *identity) (*userDetails, error) {
-		held, err := a.additions(ctx)
+		d, err := a.readUser(ctx)
 		if missing(err) {
 			return nil, nil
 		}
-		return new(a.userDetails(held)), err
+		return &d, err
 	})
 	return withoutNil(users), err
 }
@@ -147,12 +163,10 @@ func (c *userShow) Run(ctx context.Context, std *cli.Streams) error {
 }
 
 func (a *identity) showUser(ctx context.Context, asJSON bool) error {
-	held, err := a.additions(ctx)
+	d, err := a.readUser(ctx)
 	if err != nil {
 		return err
 	}
-	d := a.userDetails(held)
-	d.Status = a.invitationState()
 	d.AccessKeys, err = a.accessKeys(ctx)
 	if err != nil {
 		return err

@@ -44,6 +44,7 @@ func (c *aliasCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
+	k.readOwner(ctx).warn(std)
 	return c.Report(std, k.metadata, "%s names the key %s.", alias, k.ARN)
 }
 

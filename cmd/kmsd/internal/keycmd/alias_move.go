@@ -55,6 +55,8 @@ func (c *aliasCmd) move(ctx context.Context, std *cli.Streams, k *key, alias str
 	if err := k.client.Call(ctx, "kms:UpdateAlias", input{"AliasName": alias, "TargetKeyId": k.ARN}, nil); err != nil {
 		return err
 	}
+	old.readOwner(ctx).warn(std)
+	k.readOwner(ctx).warn(std)
 	return c.Report(std, result, "%s now names the key %s.", alias, k.ARN)
 }
 

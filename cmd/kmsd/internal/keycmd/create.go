@@ -11,6 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/apis/ownership"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -19,12 +20,15 @@ var aliasName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile
 
 // newKey is embedded by the commands that create a key.
 type newKey struct {
-	Name        string `arg:"" help:"The key's name: letters, digits and the characters /_-."`
+	Name        string `arg:"" help:"The key's name: letters, digits and the characters /_-. A team that owns a prefix of it gets the key."`
 	Type        string `aliases:"spec" placeholder:"TYPE" help:"encryption (AES-256), signing (P-256), hmac, rsa (3072 bits), ed25519, or a key spec such as RSA_4096. Default: encryption, or the type of an imported private key."`
 	Usage       string `placeholder:"USAGE" help:"For an RSA key, sign or encrypt. For an ECC key, sign or agreement. Default: sign. Other types have only one use."`
 	Description string `placeholder:"TEXT" help:"What the key is for."`
 	cli.Format
 	target.Remote
+
+	// untagged is set if the key was created without the tag of its directory, because that was denied.
+	untagged bool
 }
 
 func (c *newKey) alias() string { return kmsclient.KeyID(c.Name) }
@@ -75,13 +79,14 @@ func (c *createCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	if !isNew {
-		return c.report(std, k, "%s already exists: %s")
+		return c.report(ctx, std, k, "%s already exists: %s")
 	}
-	return c.report(std, k, "Created %s: %s")
+	return c.report(ctx, std, k, "Created %s: %s")
 }
 
 // report prints a format with the alias and the ARN. A terminal also gets the kind of key.
-func (c *newKey) report(std *cli.Streams, k *key, format string) error {
+func (c *newKey) report(ctx context.Context, std *cli.Streams, k *key, format string) error {
+	defer c.announceOwner(ctx, std, k)
 	err := c.Report(std, k.metadata, format, c.alias(), k.ARN)
 	if err != nil || c.JSON || !std.OnTerminal() {
 		return err
@@ -91,6 +96,43 @@ func (c *newKey) report(std *cli.Streams, k *key, format string) error {
 		advice = " For an RSA key that encrypts, create one with --usage encrypt."
 	}
 	return std.Printf("Type: %s.%s\n", cli.KeyType(k.Spec, k.Usage), advice)
+}
+
+// tags returns those of a new key. They give it to the team that owns its directory.
+func (c *newKey) tags() []tag {
+	if directory := ownership.Directory(c.alias()); directory != "" {
+		return []tag{{ownership.Tag, directory}}
+	}
+	return nil
+}
+
+func (c *newKey) announceOwner(ctx context.Context, std *cli.Streams, k *key) {
+	if c.tags() == nil {
+		return
+	}
+	o := k.readOwner(ctx)
+	if o == nil && !c.untagged { // the tags are unreadable
+		o = k.findOwner(ctx, c.tags(), nil)
+		o.Notes = nil
+	}
+	if c.untagged || o.Tag == "" {
+		fmt.Fprintf(std.Err, "No team owns the key, because it lacks the tag %s.\n", ownership.Tag)
+	}
+	o.announce(std)
+}
+
+// createKey tries again without the tags if they are denied.
+func (c *newKey) createKey(ctx context.Context, client *kmsclient.Client, origin string) (*key, error) {
+	in := input{"KeySpec": c.spec(), "KeyUsage": c.usage(), "Origin": origin, "Description": c.marker()}
+	if tags := c.tags(); tags != nil {
+		in["Tags"] = []input{{"TagKey": tags[0].Key, "TagValue": tags[0].Value}}
+		if k, err := fetchKey(ctx, client, "CreateKey", in); kmsclient.CauseOf(err) != kmsclient.AccessDenied {
+			return k, err
+		}
+		delete(in, "Tags")
+		c.untagged = true
+	}
+	return fetchKey(ctx, client, "CreateKey", in)
 }
 
 // ensure returns the key with the alias, after creating whatever is missing.
@@ -126,7 +168,7 @@ func (c *newKey) ensure(ctx context.Context, client *kmsclient.Client, origin st
 func (c *newKey) create(ctx context.Context, client *kmsclient.Client, origin string) (k *key, isNew bool, err error) {
 	k, err = c.findUnfinished(ctx, client, origin)
 	if err == nil && k == nil {
-		k, err = fetchKey(ctx, client, "CreateKey", input{"KeySpec": c.spec(), "KeyUsage": c.usage(), "Origin": origin, "Description": c.marker()})
+		k, err = c.createKey(ctx, client, origin)
 	}
 	if kmsclient.Code(err) == kms.CodeValidation && c.Usage != "" {
 		return nil, false, refusef("--usage %q does not apply to a key of type %s\n"+

@@ -18,6 +18,7 @@ type details struct {
 	LastRotation event                `json:"lastRotation"`
 	LastUse      event                `json:"lastUse"`
 	Tags         partialList[tag]     `json:"tags"`
+	Owner        *owner               `json:"owner,omitempty"`
 	Replicas     partialList[replica] `json:"replicas"`
 	Shares       partialList[share]   `json:"shares"`
 	Users        partialList[user]    `json:"canUse"`
@@ -41,12 +42,20 @@ func (k *key) details(ctx context.Context, timeout time.Duration) *details {
 	var lookups sync.WaitGroup
 	lookups.Go(func() { d.Callers = k.findCallers(ctx, timeout) })
 	lookups.Go(func() { d.Shares = k.shares(ctx) })
-	for _, find := range []func(context.Context){d.findTags, d.findReplicas, d.findRotations, d.findLastUse, d.countGrants} {
+	for _, find := range []func(context.Context){d.findReplicas, d.findRotations, d.findLastUse, d.countGrants} {
 		lookups.Go(func() { find(ctx) })
 	}
+	findAliases := sync.OnceFunc(func() { d.findAliases(ctx) })
+	lookups.Go(func() {
+		d.findTags(ctx)
+		findAliases()
+		if d.Tags.failure == "" {
+			d.Owner = k.findOwner(ctx, d.Tags.Items, d.Aliases.Items)
+		}
+	})
 	var values sync.WaitGroup
 	values.Go(func() {
-		d.findAliases(ctx)
+		findAliases()
 		d.findValues(ctx)
 	})
 	d.generalUses = d.findGeneralUses(ctx)

@@ -41,7 +41,7 @@ func (c *importCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	if !isNew {
-		plain, err := k.hasDefaultAccess(ctx)
+		plain, err := k.hasDefaultAccess(ctx, c.tags())
 		if err == nil && !plain {
 			err = c.Ask(std, c.alias()+" exists, and may have a policy, grants or tags that let others use your material.")
 		}
@@ -61,7 +61,7 @@ func (c *importCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return c.reportState(ctx, std, k)
 	}
 	k.State = "Enabled"
-	return c.report(std, k, "Imported %s: %s")
+	return c.report(ctx, std, k, "Imported %s: %s")
 }
 
 // reportState reads an existing key again, because one that was rotated works only when it has all its materials.
@@ -73,7 +73,7 @@ func (c *importCmd) reportState(ctx context.Context, std *cli.Streams, k *key) e
 	if k.State == "PendingImport" {
 		return c.Report(std, k.metadata, "Imported %s: %s\nIts state is still PendingImport. To use it, import its other materials too.", c.alias(), k.ARN)
 	}
-	return c.report(std, k, "Imported %s: %s")
+	return c.report(ctx, std, k, "Imported %s: %s")
 }
 
 // expiration returns the import options that keep the expiration of material that the key still has.

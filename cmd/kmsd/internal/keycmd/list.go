@@ -44,11 +44,16 @@ func (c *keyListCmd) Validate() error {
 	return nil
 }
 
+var allStates = strings.Fields("Creating Enabled Disabled PendingDeletion PendingImport PendingReplicaDeletion Unavailable Updating")
+
 // Run prints the keys.
 func (c *keyListCmd) Run(ctx context.Context, std *cli.Streams, parsed *kong.Context) error {
 	hasSort := slices.ContainsFunc(parsed.Path, func(p *kong.Path) bool { return p.Flag != nil && p.Flag.Name == "sort" })
 	if std.OnTerminal() && !c.JSON && !hasSort {
 		c.Sort = "alias"
+	}
+	if std.OnTerminal() && !c.JSON && len(c.State) == 0 {
+		c.State = allStates // a key that the caller may not describe has none of them
 	}
 	client, err := c.ClientIn(std, c.ResolveRegion(std, c.Region))
 	if err != nil {
@@ -68,7 +73,7 @@ func (c *keyListCmd) Run(ctx context.Context, std *cli.Streams, parsed *kong.Con
 	if err := std.Table(rows...); err != nil {
 		return err
 	}
-	return printKeyNotes(std.Err, all)
+	return printKeyNotes(std.Err, all, std.OnTerminal())
 }
 
 func (c *keyListCmd) request() *admin.ListKeyInventoryRequest {

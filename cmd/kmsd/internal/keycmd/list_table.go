@@ -113,8 +113,12 @@ func dateOf(t time.Time) string {
 }
 
 // printKeyNotes says why the list may not be what the flags asked for.
-func printKeyNotes(w io.Writer, all *admin.ListKeyInventoryResponse) error {
+func printKeyNotes(w io.Writer, all *admin.ListKeyInventoryResponse, terminal bool) error {
 	var notes []string
+	if hidden := all.Unreadable["kms:DescribeKey"]; hidden > 0 && terminal {
+		notes = append(notes, "Not shown: "+plural.Counted(hidden, "key")+" that you may not see. --json lists their names.")
+		maps.DeleteFunc(all.Unreadable, func(_ string, keys int) bool { return keys <= hidden })
+	}
 	for _, action := range slices.Sorted(maps.Keys(all.Unreadable)) {
 		notes = append(notes, fmt.Sprintf("%s is denied on %s, so the search, filters and order did not see what it returns.",
 			action, plural.Counted(all.Unreadable[action], "key")))

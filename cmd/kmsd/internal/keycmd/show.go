@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/apis/ownership"
 	"github.com/kmsd/kmsd/internal/client/callers"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -27,6 +29,7 @@ func (d *details) rows(terminal bool) [][]string {
 	t := d.newTable(terminal)
 	t.add("Key", d.ARN)
 	t.addList("Aliases", t.named(d.Aliases.Items), d.Aliases.gap)
+	d.Owner.addTo(t)
 	d.addMetadata(t)
 	t.addFact("Rotation", d.Rotation.String(), d.rotationGap)
 	if d.canRotate() {
@@ -35,9 +38,7 @@ func (d *details) rows(terminal bool) [][]string {
 	if len(d.Replicas.Items) > 0 {
 		t.addList("Replicas", texts(d.Replicas.Items), d.Replicas.gap)
 	}
-	if d.Tags.mayHaveItems() || !terminal {
-		t.addList("Tags", texts(d.Tags.Items), d.Tags.gap)
-	}
+	d.addTags(t)
 	t.addList("Shares", texts(d.Shares.Items), d.Shares.gap)
 	d.addUse(t)
 	return t.finish()
@@ -56,6 +57,17 @@ func (d *details) addMetadata(t *table) {
 		if row[1] != "-" {
 			t.add(row[0], row[1])
 		}
+	}
+}
+
+// addTags leaves out on a terminal what the owner's row says.
+func (d *details) addTags(t *table) {
+	tags := d.Tags
+	if t.terminal && d.Owner.String() != "" {
+		tags.Items = slices.DeleteFunc(slices.Clone(tags.Items), func(t tag) bool { return t.Key == ownership.Tag })
+	}
+	if tags.mayHaveItems() || !t.terminal {
+		t.addList("Tags", texts(tags.Items), tags.gap)
 	}
 }
 

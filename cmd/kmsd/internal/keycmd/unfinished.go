@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"slices"
 
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/kms"
@@ -32,7 +33,7 @@ func (c *newKey) findUnfinished(ctx context.Context, client *kmsclient.Client, o
 			if found.Description != c.marker() || len(found.Aliases)+len(found.Denied) > 0 || !found.LastUsed.IsZero() {
 				continue
 			}
-			switch plain, err := (&key{metadata: metadata{ARN: found.KeyARN}, client: client}).hasDefaultAccess(ctx); {
+			switch plain, err := (&key{metadata: metadata{ARN: found.KeyARN}, client: client}).hasDefaultAccess(ctx, c.tags()); {
 			case err != nil:
 				return nil, err
 			case plain:
@@ -44,19 +45,22 @@ func (c *newKey) findUnfinished(ctx context.Context, client *kmsclient.Client, o
 	return nil, nil
 }
 
-// hasDefaultAccess reports whether the key is known to have the default policy, no grants and no tags.
+// hasDefaultAccess reports whether the key is known to have the default policy, no grants, and no tags
+// other than those of a new key.
 // A grant or a tag can allow changing the policy, and the reverse, so the policy is read twice.
-func (k *key) hasDefaultAccess(ctx context.Context) (bool, error) {
+func (k *key) hasDefaultAccess(ctx context.Context, newTags []tag) (bool, error) {
 	var out struct {
-		Policy       string
-		Grants, Tags []struct{}
+		Policy string
+		Grants []struct{}
+		Tags   []tag
 	}
 	for _, operation := range []string{"GetKeyPolicy", "ListGrants", "ListResourceTags", "GetKeyPolicy"} {
 		if err := k.call(ctx, operation, nil, &out); err != nil || !k.isDefault(out.Policy) {
 			return false, unlessRefused(err)
 		}
 	}
-	return len(out.Grants)+len(out.Tags) == 0, nil
+	hasOtherTags := len(out.Tags) > 0 && !slices.Equal(out.Tags, newTags)
+	return len(out.Grants) == 0 && !hasOtherTags, nil
 }
 
 func (k *key) isDefault(policy string) bool {

@@ -9,12 +9,13 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
+	"github.com/kmsd/kmsd/internal/apis/ownership"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
 type updateCmd struct {
 	Description *string                  `placeholder:"TEXT" help:"What the key is for. An empty text removes the description."`
-	Tag         clientcmd.ContextEntries `placeholder:"KEY=VALUE" help:"Add a tag, or change its value. Repeatable."`
+	Tag         clientcmd.ContextEntries `placeholder:"KEY=VALUE" help:"Add a tag, or change its value. kmsd:prefix=PREFIX/ hands the key to the team that owns that prefix. Repeatable."`
 	RemoveTag   []string                 `sep:"none" placeholder:"KEY" help:"Remove a tag. Repeatable."`
 	RemoveAlias []string                 `sep:"none" placeholder:"NAME" help:"Remove one of this key's names. Whatever uses that name stops working: the command names the stored values among them, and asks first on a terminal. Repeatable."`
 	oneKey
@@ -43,6 +44,9 @@ func (c *updateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	var done []string
 	for _, step := range append(c.keySteps(k), removals...) {
 		err := k.client.Call(ctx, step.action, step.in, nil)
+		if c.handsOver() && step.action == "kms:TagResource" {
+			err = handOverAdvice(err)
+		}
 		if err != nil && len(done) > 0 {
 			return partlyDone(strings.Join(done, ", "), err)
 		}
@@ -54,7 +58,16 @@ func (c *updateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if c.Description != nil {
 		k.Description = *c.Description
 	}
+	if c.handsOver() {
+		k.readOwner(ctx).announce(std)
+	} else if len(removals) > 0 {
+		k.readOwner(ctx).warn(std)
+	}
 	return c.Report(std, k.metadata, "Key %s: %s.", k.ARN, cmp.Or(strings.Join(done, ", "), "nothing to change"))
+}
+
+func (c *updateCmd) handsOver() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(c.Tag)), ownership.IsTag)
 }
 
 func (c *updateCmd) checkFlags() error {

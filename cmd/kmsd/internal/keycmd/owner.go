@@ -1,0 +1,140 @@
+package keycmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/apis/ownership"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
+)
+
+// An owner says which team owns a key, as far as the caller may read that.
+type owner struct {
+	// Tag is the value of ownership.Tag, or "".
+	Tag string `json:"prefix"`
+	// Owners is empty if there are none, or if the lookup has failed.
+	Owners []string `json:"owners"`
+	// Notes say where the key's names suggest another owner.
+	Notes []string `json:"notes,omitempty"`
+	gap
+}
+
+// findOwner returns nil if neither the tag nor a name could give the key an owner.
+func (k *key) findOwner(ctx context.Context, tags []tag, aliases []string) *owner {
+	o := &owner{Owners: []string{}}
+	if i := slices.IndexFunc(tags, func(t tag) bool { return ownership.IsTag(t.Key) }); i >= 0 {
+		o.Tag = tags[i].Value
+	}
+	names := slices.DeleteFunc(slices.Clone(aliases), func(alias string) bool { return ownership.Directory(alias) == "" })
+	if k.managedByAWS || (o.Tag == "" && len(names) == 0) {
+		return nil
+	}
+	region := k.client.Region()
+	hasName := func(p ownership.Prefix) func(alias string) bool {
+		return func(alias string) bool { return p.Covers(region, ownership.Directory(alias)) }
+	}
+	related, err := cli.FindOwners(ctx, k.client, func(p ownership.Prefix) bool {
+		return p.Covers(region, o.Tag) || slices.ContainsFunc(names, hasName(p))
+	})
+	if o.failed(err) {
+		o.Notes = k.compareWithTag(o.Tag, names)
+		return o
+	}
+	isNamedForOwner := false
+	for _, r := range related {
+		if r.Prefix.Covers(region, o.Tag) && !slices.Contains(o.Owners, r.Name) {
+			o.Owners = append(o.Owners, r.Name)
+		}
+	}
+	for _, r := range related {
+		switch i := slices.IndexFunc(names, hasName(r.Prefix)); {
+		case i < 0:
+		case slices.Contains(o.Owners, r.Name):
+			isNamedForOwner = true
+		default:
+			o.Notes = append(o.Notes, fmt.Sprintf("The name %s is under the prefix of %s, which does not own the key. To hand it over: %s",
+				cli.KeyName(names[i]), r.Name, cli.HandOverCommand(k.ARN, names[i])))
+		}
+	}
+	if len(o.Owners) > 0 && !isNamedForOwner && len(o.Notes) == 0 {
+		o.Notes = []string{fmt.Sprintf("No name of the key shows that %s owns it. To take it back: kmsd key update %s --remove-tag %s",
+			o.Owners[0], k.ARN, ownership.Tag)}
+	}
+	return o
+}
+
+// compareWithTag returns the notes for a caller who may not read the teams.
+func (k *key) compareWithTag(tag string, aliases []string) (notes []string) {
+	for _, alias := range aliases {
+		directory := ownership.Directory(alias)
+		if tag != "" && !strings.HasPrefix(directory, tag) && !strings.HasPrefix(tag, directory) {
+			notes = append(notes, fmt.Sprintf("The name %s is not under %s, which decides the owner. An administrator can change that with: %s",
+				cli.KeyName(alias), tag, cli.HandOverCommand(k.ARN, alias)))
+		}
+	}
+	return notes
+}
+
+// String returns "" if no team owns the key.
+func (o *owner) String() string {
+	switch {
+	case o == nil || o.Tag == "":
+		return ""
+	case o.failure != "":
+		return "the team that owns " + o.Tag + ", if any"
+	}
+	return strings.Join(o.Owners, ", ")
+}
+
+func (o *owner) addTo(t *table) {
+	if o == nil || (o.String() == "" && len(o.Notes) == 0) {
+		return
+	}
+	t.add("Owner", cmp.Or(o.String(), "no team"))
+	for _, note := range o.Notes {
+		t.add("", note)
+	}
+}
+
+// readOwner looks up the tags and the aliases too. It returns nil if it cannot read the tags.
+func (k *key) readOwner(ctx context.Context) *owner {
+	d := &details{key: k}
+	d.findTags(ctx)
+	if d.Tags.failure != "" {
+		return nil
+	}
+	d.findAliases(ctx)
+	return k.findOwner(ctx, d.Tags.Items, d.Aliases.Items)
+}
+
+// announce tells whoever has just given a key to a team. o may be nil.
+func (o *owner) announce(std *cli.Streams) {
+	if o.String() != "" {
+		_ = safetext.Fprintf(std.Err, "Owner: %s. Its members can use, share and delete the key.\n", o.String()) // the change is made
+	}
+	o.warn(std)
+}
+
+// warn says where the key's names and its tag disagree. o may be nil.
+func (o *owner) warn(std *cli.Streams) {
+	if o == nil {
+		return
+	}
+	for _, note := range o.Notes {
+		_ = safetext.Fprintf(std.Err, "%s%s\n", note, std.Target) // the change is made
+	}
+}
+
+// handOverAdvice completes the refusal of a hand-over, which a team's own policy denies to its members.
+func handOverAdvice(err error) error {
+	if e, ok := errors.AsType[*kmsclient.Error](err); ok && e.Denial != nil && e.Denial.Explicit {
+		return fmt.Errorf("%w\nNo member of a team can hand it a key. Ask an administrator outside the team, or leave it briefly if you are one", err)
+	}
+	return err
+}
