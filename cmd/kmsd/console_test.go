@@ -153,8 +153,8 @@ func TestDemoOnKeptData(t *testing.T) {
 			d := m.runDev("--nodes", "1", "--demo", "--data", data)
 			page := useLink(t, &http.Client{Transport: m.transport()}, string(d.log.Bytes()), d.endpoint)
 			keys, err := page.ListKeys(t.Context(), &awskms.ListKeysInput{})
-			if err != nil || len(keys.Keys) != 13 {
-				t.Fatalf("got %+v, %v; want 11 sample keys and 2 AWS managed keys", keys, err)
+			if err != nil || len(keys.Keys) != 16 {
+				t.Fatalf("got %+v, %v; want 14 sample keys and 2 AWS managed keys", keys, err)
 			}
 			key, err := page.DescribeKey(t.Context(), &awskms.DescribeKeyInput{KeyId: aws.String("alias/payments")})
 			if err == nil {
@@ -163,6 +163,10 @@ func TestDemoOnKeptData(t *testing.T) {
 			objects := m.run("kmip", "object", "list", "--endpoint", d.endpoint, "--group=storage-gateway")
 			if n := strings.Count(objects.out, "SymmetricKey"); n != 3 {
 				t.Errorf("got %d sample KMIP objects, want 3: %s", n, objects.err)
+			}
+			shown := m.run("key", "show", "prod/pay/orders", "--endpoint", d.endpoint)
+			if !strings.Contains(shown.out, "team pay") || !strings.Contains(shown.out, "app storefront (only encrypt)") {
+				t.Errorf("got %+v, want an owner and a share", shown)
 			}
 			denied := m.run("audit", "search", "--endpoint", d.endpoint, "--limit=0", "--json")
 			if n := strings.Count(denied.out, `"AccessDenied"`); err != nil || n != 8 {

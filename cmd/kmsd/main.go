@@ -120,6 +120,7 @@ func run(ctx context.Context, args []string, p cli.Process) (code int) {
 	}
 	std := cli.NewStreams(p)
 	std.Interrupt = ctx
+	std.Run = run
 	defer func() {
 		if r := recover(); r != nil {
 			if r != errHelp {

@@ -1,5 +1,5 @@
-// Package demo fills a development cluster with sample users, roles, keys, secrets, parameters,
-// KMIP objects and calls, through its API. Samples that already exist are left as they are.
+// Package demo fills a development cluster with sample teams, people, applications, keys, secrets,
+// parameters, KMIP objects and calls, through its API. Samples that already exist are left as they are.
 //
 // Trust: it calls only the cluster that its own process runs, and trusts the responses.
 package demo
@@ -11,6 +11,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
@@ -20,12 +21,14 @@ type Config struct {
 	// AccessKeyID and SecretAccessKey are the account's root credential.
 	AccessKeyID, SecretAccessKey string
 	Dial                         func(ctx context.Context, network, address string) (net.Conn, error)
+	Run                          cli.Runner
 }
 
 // filler is one run of Fill.
 type filler struct {
 	account string
 	root    client
+	run     cli.Runner
 	// found is set once a sample turns out to exist. Its owner may have changed it since, so no
 	// sample calls are made.
 	found bool
@@ -37,6 +40,7 @@ var steps = []func(*filler, context.Context) error{
 	(*filler).addKeys,
 	(*filler).addValues,
 	(*filler).addKMIP,
+	(*filler).addCompany,
 	(*filler).makeCalls,
 }
 
@@ -44,7 +48,7 @@ var steps = []func(*filler, context.Context) error{
 func Fill(ctx context.Context, cfg Config) error {
 	transport := &http.Transport{DialContext: cfg.Dial}
 	defer transport.CloseIdleConnections()
-	f := &filler{account: cfg.Account, root: client{kmsclient.Static{
+	f := &filler{account: cfg.Account, run: cfg.Run, root: client{kmsclient.Static{
 		Transport: transport, Endpoint: cfg.Endpoint, Region: cfg.Region, UserAgent: "kmsd-demo",
 		Credentials: aws.Credentials{AccessKeyID: cfg.AccessKeyID, SecretAccessKey: cfg.SecretAccessKey},
 	}}}

@@ -28,7 +28,7 @@ type Dev struct {
 	Data     string `placeholder:"DIR" help:"Store the cluster's data in this directory. Without it, all data is discarded when the process exits."`
 	Account  string `default:"123456789012" help:"The 12-digit account ID."`
 	Region   string `default:"us-east-1" help:"The Region in the printed environment variables. All Regions are served."`
-	Demo     bool   `help:"Add sample users, roles, keys and calls, so that the console has something to show. Samples that exist are left unchanged."`
+	Demo     bool   `help:"Add sample teams, people, applications, keys and calls, so that the console has something to show. Samples that exist are left unchanged."`
 	Seed     string `placeholder:"FILE" help:"Create the users, roles, keys, aliases, secrets and parameters of this YAML file, with the same IDs and key material in every run. Those that exist are left unchanged."`
 	EnvFile  string `placeholder:"FILE" help:"Write the printed environment variables to this file when the cluster is ready."`
 	JSON     bool   `help:"Print the environment variables as a JSON object."`

@@ -18,7 +18,7 @@ func (d *Dev) fill(ctx context.Context, c *node.DevCluster, std *cli.Streams) er
 	}
 	err := demo.Fill(ctx, demo.Config{
 		Endpoint: c.Endpoint(0), Account: d.Account, Region: d.Region,
-		AccessKeyID: c.Root.ID, SecretAccessKey: c.Root.Secret, Dial: std.Dial,
+		AccessKeyID: c.Root.ID, SecretAccessKey: c.Root.Secret, Dial: std.Dial, Run: std.Run,
 	})
 	if err != nil {
 		return fmt.Errorf("adding the sample data: %w", err)
