@@ -31,6 +31,7 @@ test('the navigation offers only what the user may do', async ({ page, account, 
 
   await signIn(page, account.admin);
   await expect(navigation(page).last()).toHaveText('Usage and cost');
+  await expect(navigation(page).filter({ hasText: 'Clients' })).toHaveCount(0);
   await signIn(page, operator);
   await expect(navigation(page).last()).toHaveText('Usage of all accounts');
 });

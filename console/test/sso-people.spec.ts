@@ -5,6 +5,7 @@ import { expect, test, type Page } from '@playwright/test';
 import { accountMenu } from './harness';
 import { ClusterNode, freePort } from './harness/node';
 import { shared, type Shared } from './harness/shared';
+import { button, submit } from './keys';
 import { enterName, Laptop } from './sso/laptop';
 import { clientId, startOidcProvider } from './sso/provider';
 
@@ -108,6 +109,24 @@ test('the console signs in through the provider, and shows a developer their sec
   await page.getByRole('link', { name: 'staging/mail' }).click();
   await page.getByRole('button', { name: 'Show value' }).click();
   await expect(page.getByText('value of staging/mail')).toBeVisible();
+});
+
+test("a member who uses single sign-on makes their team's key in a shell, and shares it in the console", async ({
+  page,
+}) => {
+  await administer('kmsd team update shop --own shop/');
+  await administer('kmsd app create checkout --no-rights');
+  await laptop('gus').shell('kmsd key create shop/orders');
+  await expect(laptop('gus').shell('kmsd key create orders')).rejects.toThrow('no permission');
+  await openConsole(page, 'gus');
+  await page.getByRole('link', { name: 'Keys', exact: true }).click();
+  await page.getByRole('link', { name: 'shop/orders' }).click();
+  await page.getByRole('tab', { name: 'Who can use it' }).click();
+  await button(page, 'Share').click();
+  await page.getByRole('dialog').getByLabel('Application').fill('checkout');
+  await submit(page, 'Share');
+  await expect(page.getByText('The share of checkout is saved, and in effect')).toBeVisible();
+  expect(await laptop('bob').shell('kmsd key show shop/orders')).toContain('app checkout');
 });
 
 test('the console lets someone in two teams choose', async ({ page }) => {

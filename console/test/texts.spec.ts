@@ -3,6 +3,7 @@ import { expect, test } from '@playwright/test';
 import {
   appPolicy,
   rightsOf,
+  newTeamPolicy,
   teamPolicy,
   teamTrustPolicy,
   trustPolicy,
@@ -55,11 +56,13 @@ test('the policies are those of kmsd team create', () => {
     readFileSync('../cmd/kmsd/internal/appcmd/testdata/teams.json', 'utf8'),
   ) as Golden;
   expect(rightsOf(teamPolicy(rights))?.keys).toEqual(rights.keys);
+  expect(rightsOf(teamPolicy({ ...rights, listsKeys: true }))?.listsKeys).toBe(true);
   expect(rightsOf(teamPolicy(rights).replace('kms:ListKeys', 'kms:*'))).toBeUndefined();
   const generated = {
     appPolicy: appPolicy(rights),
     teamPolicy: teamPolicy(rights),
     emptyTeamPolicy: teamPolicy({ keys: {}, secrets: [], parameterPaths: [] }),
+    newTeamPolicy: newTeamPolicy({ keys: rights.keys, secrets: [], parameterPaths: [] }),
     trustPolicy: teamTrustPolicy(signOn, account),
     emailTrustPolicy: teamTrustPolicy({ ...signOn, claim: 'Email', groups: ['ada@example.com'] }, account),
     closedTrustPolicy: teamTrustPolicy({ ...signOn, groups: [] }, account),

@@ -27,7 +27,11 @@ interface Props {
 }
 
 function commonFacts(entity: Xml) {
-  const tags = entity.list('Tags').map((tag) => `${tag.text('Key')} = ${tag.text('Value')}`);
+  const isBookkeeping = (tag: Xml) => /^kmsd:(app|user|team)\b/.test(tag.text('Key'));
+  const tags = entity
+    .list('Tags')
+    .filter((tag) => !isBookkeeping(tag))
+    .map((tag) => `${tag.text('Key')} = ${tag.text('Value')}`);
   const arn = (
     <CopyToClipboard
       variant="inline"

@@ -5,10 +5,11 @@ import { formatPolicy } from '../policy/document';
 import type { PageProps } from '../shell/router';
 import { Code } from '../ui/Code';
 import { Time } from '../ui/Time';
-import { entityOf } from './api';
+import { entityOf, type Entity } from './api';
 import { EntityPage } from './EntityPage';
 import { pathOf } from './layout';
 import { memberFacts } from './members';
+import { teamTrustPolicy } from './rights';
 
 function facts(role: Xml) {
   const lastUsed = role.child('RoleLastUsed').text('LastUsedDate');
@@ -24,14 +25,21 @@ function facts(role: Xml) {
   ];
 }
 
+/** Nobody can assume the role of a team without groups at an identity provider. */
+function isLocalTeam({ path, trust }: Entity): boolean {
+  return path === pathOf('team') && JSON.stringify(JSON.parse(trust)) === teamTrustPolicy(undefined, '');
+}
+
 export default function RolePage({ params: { name = '' } }: PageProps) {
   return (
     <EntityPage kind="Role" name={name} facts={facts}>
-      {(role) => (
-        <Container header={<Header description="Who can assume this role.">Trust policy</Header>}>
-          <Code text={formatPolicy(decodeURIComponent(role.text('AssumeRolePolicyDocument')))} label="Trust policy" />
-        </Container>
-      )}
+      {(role) =>
+        !isLocalTeam(entityOf('Role', role)) && (
+          <Container header={<Header description="Who can assume this role.">Trust policy</Header>}>
+            <Code text={formatPolicy(decodeURIComponent(role.text('AssumeRolePolicyDocument')))} label="Trust policy" />
+          </Container>
+        )
+      }
     </EntityPage>
   );
 }

@@ -3,6 +3,7 @@ import { permitted } from '../session/permitted';
 import { useLoad } from '../ui/useLoad';
 import { listAll, type Entity } from './api';
 import { LoadedCell } from './columns';
+import { prefixOf } from './ownership';
 import { admitsUnverified, trustedClaims } from './trust';
 
 /** Names the groups at the identity provider that a team's role admits. */
@@ -27,8 +28,26 @@ export function Members({ role }: { role: Entity }) {
   return <LoadedCell state={members}>{members.data?.map((user) => user.text('UserName')).join(', ')}</LoadedCell>;
 }
 
+/** Names the prefixes that a team owns. */
+export function Prefixes({ role }: { role: Entity }) {
+  const { client, region } = useSession();
+  const policies = useLoad(
+    async (signal) => {
+      const check = () => ({ action: 'iam:ListAttachedRolePolicies', resource: role.arn });
+      if ((await permitted(client, [role.arn], check, signal)).length === 0) return undefined;
+      return listAll(client, 'ListAttachedRolePolicies', 'AttachedPolicies', { RoleName: role.name }, signal);
+    },
+    [client, role.arn, role.name],
+  );
+  const names = policies.data
+    ?.flatMap((policy) => prefixOf(policy.text('PolicyArn')) ?? [])
+    .map((prefix) => (prefix.region === region ? prefix.name : `${prefix.name} in ${prefix.region}`));
+  return <LoadedCell state={policies}>{names?.join(', ')}</LoadedCell>;
+}
+
 export function memberFacts(role: Entity) {
   return [
+    { label: 'Owns', value: <Prefixes role={role} /> },
     { label: 'People', value: <Members role={role} /> },
     { label: 'Groups at the identity provider', value: providerGroups(role) || '–' },
   ];

@@ -2,6 +2,7 @@ import type { Client } from '../api/client';
 import { isDenied } from '../api/errors';
 import { awsCli } from '../ui/cli';
 import { listAll, type Kind } from './api';
+import { prefixOf } from './ownership';
 
 /** A policy that applies to a user or role. Its document is read when it is shown. */
 export interface PolicyEntry {
@@ -39,7 +40,9 @@ export function managed(client: Client, arn: string, origin: string): PolicyEntr
       command: awsCli('iam', 'GetPolicyVersion', input),
     };
   };
-  return { name: arn.split('/').pop() ?? arn, origin, read };
+  const prefix = prefixOf(arn);
+  const purpose = prefix ? `: owns ${prefix.name} in ${prefix.region}` : '';
+  return { name: arn.split('/').pop() ?? arn, origin: origin + purpose, read };
 }
 
 /** Lists the policies of a user, a role or a group. A user's include those of its groups. */

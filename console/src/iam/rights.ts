@@ -8,6 +8,8 @@ export interface Rights {
   writeSecrets?: string[];
   readParameters?: string[];
   writeParameters?: string[];
+  /** Lets a team find the keys that are shared with it. Any entry in keys does that too. */
+  listsKeys?: boolean;
 }
 
 /** The tokens that may assume a team's role. */
@@ -154,8 +156,9 @@ export function appPolicy(rights: Rights): string {
 
 /** Adds the lists and details that people need. */
 export function teamPolicy(rights: Rights): string {
+  const keyLists = ['kms:ListAliases', 'kms:ListKeys'];
   const lists = [
-    ...(Object.keys(rights.keys).length > 0 ? ['kms:ListAliases', 'kms:ListKeys'] : []),
+    ...(Object.keys(rights.keys).length > 0 && !rights.listsKeys ? keyLists : []),
     ...(allSecrets(rights).length > 0 ? ['secretsmanager:ListSecrets'] : []),
     ...(allParameters(rights).length > 0 ? ['ssm:DescribeParameters'] : []),
   ];
@@ -166,8 +169,15 @@ export function teamPolicy(rights: Rights): string {
       allParameters(rights),
       onParameters('GetParameterHistory GetResourcePolicies ListTagsForResource'),
     ),
+    allow('FindKeys', rights.listsKeys ? ['*'] : [], keyLists),
     allow('People', ['*'], [...lists, 'sts:GetCallerIdentity']),
   ]);
+}
+
+/** Returns the policy of a new team, which lists keys if that displaces nothing. */
+export function newTeamPolicy(rights: Rights): string {
+  const statementSize = 100;
+  return teamPolicy({ ...rights, listsKeys: teamPolicy(rights).length + statementSize <= maxPolicyLength });
 }
 
 /** IAM spells an issuer without the scheme and its default port. */
@@ -227,6 +237,7 @@ export function rightsOf(text: string): Rights | undefined {
     writeSecrets: resources('WriteSecrets'),
     readParameters: resources('ReadParameters'),
     writeParameters: resources('WriteParameters'),
+    listsKeys: resources('FindKeys').length > 0,
   };
   return [appPolicy(rights), teamPolicy(rights)].includes(JSON.stringify(document)) ? rights : undefined;
 }

@@ -36,8 +36,8 @@ export default function EditPolicyPage({ params: { keyId = '' } }: PageProps) {
       parents={[keysCrumb, parent]}
     >
       <LoadedKey state={state}>
-        {({ metadata, offers }) =>
-          offers('kms:GetKeyPolicy') && offers('kms:PutKeyPolicy') ? (
+        {({ metadata, offers, sharesOnlyWithApps }) =>
+          offers('kms:GetKeyPolicy') && offers('kms:PutKeyPolicy') && !sharesOnlyWithApps ? (
             <StoredPolicy metadata={metadata} />
           ) : (
             <Alert type="warning" header="You do not have permission to edit this policy">

@@ -18,9 +18,12 @@ import { RefreshButton } from '../ui/RefreshButton';
 import './keys.css';
 import { filters, inventoryQuery, listCommand, listKeys, type Inventory, type KeyRow } from './inventory';
 import { KeyFilters } from './KeyFilters';
+import { keyStates } from './KeyState';
 import { defaultColumns, listColumns } from './listColumns';
 import { usePage } from './usePage';
 
+/** A key that the user may not describe matches none of them. */
+const allStates = Object.keys(keyStates);
 const pageSizes = [25, 50, 100];
 const filterNames = ['search', 'tag', ...filters.map(({ name }) => name)];
 
@@ -32,7 +35,8 @@ function useInventory(parameters: URLSearchParams, limit: number) {
   // A marker is valid only for the same query, so a query that depends on the time must not be rebuilt.
   const query = useMemo(() => inventoryQuery(new URLSearchParams(selection)), [selection]);
   const read = useCallback(
-    (marker: string | undefined, signal: AbortSignal) => listKeys(client, { ...query, limit, marker }, signal),
+    (marker: string | undefined, signal: AbortSignal) =>
+      listKeys(client, { states: allStates, ...query, limit, marker }, signal),
     [client, query, limit],
   );
   const page = Math.max(Number.parseInt(parameters.get('page') ?? '', 10) || 1, 1);
@@ -41,11 +45,13 @@ function useInventory(parameters: URLSearchParams, limit: number) {
 
 function Limits({ inventory, filtered }: { inventory: Inventory; filtered: boolean }) {
   const { partial, examined, keyCount, unreadable = {} } = inventory;
-  // Without a filter no key is hidden, and the cells say what cannot be read.
-  const lacking = filtered ? Object.entries(unreadable) : [];
-  if (!partial && lacking.length === 0) return null;
+  const hidden = unreadable['kms:DescribeKey'] ?? 0;
+  // Without a filter, the cells say what else cannot be read.
+  const lacking = filtered ? Object.entries(unreadable).filter(([, count]) => count > hidden) : [];
+  if (!partial && hidden + lacking.length === 0) return null;
   return (
     <Alert>
+      {hidden > 0 && <div>Not shown: {counted(hidden, 'key')} that you may not see.</div>}
       {partial && (
         <div>
           The count and the order cover {formatCount(examined)} of {formatCount(keyCount)} keys. Later pages cover the

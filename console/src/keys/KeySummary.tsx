@@ -3,13 +3,17 @@ import Container from '@cloudscape-design/components/container';
 import CopyToClipboard from '@cloudscape-design/components/copy-to-clipboard';
 import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import SpaceBetween from '@cloudscape-design/components/space-between';
+import { prefixTag } from '../iam/ownership';
 import { useSession } from '../session/context';
+import { kmsdCli } from '../ui/cli';
+import { Code } from '../ui/Code';
 import { formatDate, formatRelative, formatTime } from '../ui/format';
 import { Time } from '../ui/Time';
 import type { KeyMetadata } from './api';
 import { KeyState } from './KeyState';
 import { originName, rotates, specName, typeOf } from './kinds';
 import { NoPermission } from './NoPermission';
+import { useOwnership, type Ownership } from './owner';
 import type { Key } from './useKey';
 
 function StateNotice({ metadata: { KeyState, DeletionDate, PendingDeletionWindowInDays } }: { metadata: KeyMetadata }) {
@@ -76,9 +80,30 @@ function regions({ MultiRegionConfiguration: related }: KeyMetadata, own: string
   );
 }
 
+function OwnerNotice({ subject, mismatch }: { subject: Key; mismatch: NonNullable<Ownership['mismatch']> }) {
+  const { region } = useSession();
+  const { text, handOver } = mismatch;
+  const change = handOver ? { tag: `${prefixTag}=${handOver}` } : { 'remove-tag': prefixTag };
+  const purpose = handOver ? 'hand it over' : 'take it back';
+  return (
+    <Alert>
+      {text} {subject.offers('kms:UntagResource') ? `To ${purpose}:` : `An administrator can ${purpose}:`}
+      <Code
+        text={kmsdCli(['key', 'update', subject.metadata.KeyId], { ...change, region })}
+        label="Suggested command"
+      />
+    </Alert>
+  );
+}
+
 export function KeySummary({ subject }: { subject: Key }) {
   const { metadata } = subject;
   const { region } = useSession();
+  const { owner, mismatch } = useOwnership(
+    subject.prefix ?? '',
+    subject.prefix === undefined ? [] : (subject.aliases ?? []),
+  );
+  const manager = metadata.KeyManager === 'AWS' ? 'A service (AWS managed)' : 'This account';
   const copy = (
     <CopyToClipboard
       variant="inline"
@@ -98,11 +123,12 @@ export function KeySummary({ subject }: { subject: Key }) {
     { label: 'Created', value: formatDate(metadata.CreationDate) },
     { label: 'Origin', value: material(metadata) },
     { label: metadata.MultiRegionConfiguration ? 'Regions' : 'Region', value: regions(metadata, region) },
-    { label: 'Managed by', value: metadata.KeyManager === 'AWS' ? 'A service (AWS managed)' : 'This account' },
+    owner ? { label: 'Owner', value: owner } : { label: 'Managed by', value: manager },
   ];
   return (
     <SpaceBetween size="l">
       {noticed.includes(metadata.KeyState) && <StateNotice metadata={metadata} />}
+      {mismatch && <OwnerNotice subject={subject} mismatch={mismatch} />}
       <Container>
         <SpaceBetween size="m">
           <KeyValuePairs columns={3} minColumnWidth={140} items={items} />

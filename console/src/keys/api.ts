@@ -90,13 +90,15 @@ export async function getPolicy(client: Client, KeyId: string, signal?: AbortSig
   return Policy;
 }
 
-/** Returns the actions that are not certain to be denied. */
-export async function allowedActions(
-  client: Client,
-  checks: { action: string; resource?: string }[],
-  signal?: AbortSignal,
-) {
+interface Check {
+  action: string;
+  resource?: string;
+}
+
+/** Returns for each action that is not certain to be denied whether it is certain to be allowed. */
+export async function allowedActions(client: Client, checks: Check[], signal?: AbortSignal) {
   type Output = { results: { action: string; decision: string }[] };
   const { results } = await client.admin<Output>('POST', '/v1/access/check', { checks }, { signal });
-  return new Set(results.filter(({ decision }) => decision !== 'denied').map(({ action }) => action));
+  const possible = results.filter(({ decision }) => decision !== 'denied');
+  return new Map(possible.map(({ action, decision }) => [action, decision === 'allowed']));
 }

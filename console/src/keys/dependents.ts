@@ -32,7 +32,10 @@ const maxPages = 20;
 function allowedLists(client: Client, signal: AbortSignal): Promise<Set<string>> {
   const actions = ['kms:ListKeys', ...kinds.map(({ action }) => action)];
   const checks = actions.map((action) => ({ action }));
-  return allowedActions(client, checks, signal).catch(() => new Set(actions));
+  return allowedActions(client, checks, signal).then(
+    (allowed) => new Set(allowed.keys()),
+    () => new Set(actions),
+  );
 }
 
 function detailOf({ current, onlyNext }: Entry): string {

@@ -53,11 +53,16 @@ export function aliasError(typed: string): string | undefined {
   return /^[\w/-]+$/.test(name) ? undefined : 'Use only letters, digits, hyphens, underscores and slashes.';
 }
 
-export function AliasField({ value, onChange, error }: Props<string> & { error?: string }) {
+export function AliasField({
+  value,
+  onChange,
+  error,
+  description,
+}: Props<string> & { error?: string; description?: string }) {
   return (
     <FormField
       label="Alias"
-      description="The name by which people and applications refer to the key."
+      description={description ?? 'The name by which people and applications refer to the key.'}
       constraintText="Letters, digits, hyphens, underscores and slashes."
       errorText={error}
     >

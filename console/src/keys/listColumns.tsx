@@ -35,7 +35,7 @@ function name({ keyId, aliases = [], description, denied = [] }: KeyRow) {
   return (
     <WithDetail detail={detail}>
       <span className="wrap">
-        {denied.includes('kms:DescribeKey') ? text : <Link href={keyHref(keyId)}>{text}</Link>}
+        <Link href={keyHref(keyId)}>{text}</Link>
       </span>
       {others.length > 0 && <Box variant="small">&nbsp;and {others.length} more</Box>}
     </WithDetail>
@@ -96,12 +96,12 @@ function column(id: string, header: string, minWidth: number, cell: (row: KeyRow
 export const listColumns = [
   column('alias', 'Alias', 220, name),
   column('keyId', 'Key ID', 320, ({ keyId }) => keyId),
-  column('state', 'State', 130, ({ state = '' }) => <KeyState state={state} />, 'kms:DescribeKey'),
-  column('keySpec', 'Type', 190, type, 'kms:DescribeKey'),
+  column('state', 'State', 130, ({ state = '' }) => <KeyState state={state} />),
+  column('keySpec', 'Type', 190, type),
   column('lastUsed', 'Last use', 130, lastUse, 'kms:GetKeyLastUsage'),
   column('nextRotation', 'Next rotation', 150, rotation, 'kms:GetKeyRotationStatus'),
-  column('deletionDate', 'Deletion date', 150, ({ deletionDate }) => date(deletionDate), 'kms:DescribeKey'),
-  column('created', 'Created', 150, ({ created }) => date(created), 'kms:DescribeKey'),
+  column('deletionDate', 'Deletion date', 150, ({ deletionDate }) => date(deletionDate)),
+  column('created', 'Created', 150, ({ created }) => date(created)),
   column('tags', 'Tags', 180, tags, 'kms:ListResourceTags'),
 ];
 

@@ -4,9 +4,10 @@ import { isDenied } from '../api/errors';
 import { useSession } from '../session/context';
 import { useLoad, type Load } from '../ui/useLoad';
 import { allowedActions, describeKey, listAliases, listAll } from './api';
-import type { KeyMetadata, LastUsage, Rotation, RotationStatus } from './api';
+import type { KeyMetadata, LastUsage, Rotation, RotationStatus, Tag } from './api';
 import { rotates } from './kinds';
 import { aliasName } from './links';
+import { prefixTagOf } from './owner';
 
 export const pendingDeletion = (state: string) => state === 'PendingDeletion' || state === 'PendingReplicaDeletion';
 const always = () => true;
@@ -59,6 +60,10 @@ export interface Key {
   /** The oldest first. */
   rotations?: Rotation[];
   usage?: LastUsage;
+  /** The tag that decides which team owns the key. It is empty if there is none. */
+  prefix?: string;
+  /** Is set for a member of that team, who can share the key with applications but not edit its policy. */
+  sharesOnlyWithApps: boolean;
   /** Reports whether the user is allowed an action, and the key's kind and state permit it. */
   offers: (action: KeyAction) => boolean;
 }
@@ -69,7 +74,7 @@ export interface KeyProps {
   reload: () => void;
 }
 
-function offeredActions(client: Client, key: KeyMetadata, signal: AbortSignal): Promise<Set<string>> {
+function offeredActions(client: Client, key: KeyMetadata, signal: AbortSignal): Promise<Map<string, boolean>> {
   const checks = Object.entries(actions)
     .filter(([, possible]) => possible(key))
     .map(([action]) => ({ action, resource: accountActions.includes(action) ? undefined : key.Arn }));
@@ -88,17 +93,22 @@ async function loadKey(client: Client, keyId: string, signal: AbortSignal): Prom
   const input = { KeyId: metadata.Arn };
   const read = <Output>(operation: string, call = () => client.kms<Output>(operation, input, { signal })) =>
     offered.has(`kms:${operation}`) ? call().catch(absentIfDenied) : undefined;
-  const [aliases, rotation, usage] = await Promise.all([
+  const [aliases, rotation, usage, tags] = await Promise.all([
     read('ListAliases', () => listAliases(client, metadata.Arn, signal)),
     read<RotationStatus>('GetKeyRotationStatus'),
     read<LastUsage>('GetKeyLastUsage'),
+    read('ListResourceTags', () => listAll<Tag>(client, { operation: 'ListResourceTags', input }, 'Tags', signal)),
   ]);
   // This follows the status, so that it includes a rotation that has just ended.
   const rotations = await read('ListKeyRotations', () =>
     listAll<Rotation>(client, { operation: 'ListKeyRotations', input }, 'Rotations', signal),
   );
   const name = aliases?.[0] ? aliasName(aliases[0]) : metadata.KeyId;
-  return { metadata, name, aliases, rotation, rotations, usage, offers: (action) => offered.has(action) };
+  const prefix = tags && prefixTagOf(tags);
+  const sharesOnlyWithApps =
+    Boolean(prefix) && offered.get('kms:PutKeyPolicy') === false && !offered.has('kms:UntagResource');
+  const offers = (action: KeyAction) => offered.has(action);
+  return { metadata, name, aliases, rotation, rotations, usage, prefix, sharesOnlyWithApps, offers };
 }
 
 const pollMs = 1000;

@@ -22,7 +22,7 @@ import { removeTeam } from './removal';
 import { readDependents } from './report';
 
 const reportAction = 'cloudtrail:LookupEvents';
-const checked = 'keys that only the team administers, and rotations that act with its rights';
+const checked = 'keys that the team owns or alone administers, and rotations that act with its rights';
 
 /** It does not hold up the removal, which may be urgent. */
 function Dependents({ role }: { role: Entity }) {

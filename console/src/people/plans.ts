@@ -3,7 +3,7 @@ import { requireFree, type Plan } from '../apps/plan';
 import { checkSize, findRights } from '../apps/lookup';
 import { iamCall, unlessMissing } from '../iam/api';
 import { marks, ownPolicy, pathOf, teamEntity } from '../iam/layout';
-import { describeRights, isEmailClaim, teamPolicy, teamTrustPolicy, type SignOn } from '../iam/rights';
+import { describeRights, isEmailClaim, newTeamPolicy, teamTrustPolicy, type SignOn } from '../iam/rights';
 import { loadConfig } from '../session/config';
 import type { Session } from '../session/context';
 
@@ -68,7 +68,7 @@ export async function planTeam(session: Session, form: FormTexts, provider?: Pro
   await requireFree(session.client, 'team', name, { GetRole: role, GetGroup: group, GetPolicy: { PolicyArn } });
 
   const rights = await findRights(session, form);
-  const PolicyDocument = checkSize(teamPolicy(rights));
+  const PolicyDocument = checkSize(newTeamPolicy(rights));
   const groups = linesOf(form.group);
   const trust = teamTrustPolicy(provider && { ...provider, groups }, account);
   const claimWarning = groups.length > 0 ? provider?.warning : undefined;

@@ -3,6 +3,7 @@ import { hasCode } from '../api/errors';
 import { currentTags, entityOf, iamCall, listAll, tagsOf, unlessMissing, type Entity, type Kind } from '../iam/api';
 import { ownPolicy, pathOf, teamName, type Owner } from '../iam/layout';
 import { Lock } from '../iam/lock';
+import { prefixOf } from '../iam/ownership';
 import type { Call } from '../keys/api';
 import type { Session } from '../session/context';
 
@@ -110,7 +111,7 @@ async function teamDeletion({ client, identity }: Session, { name }: Entity, sig
   const attached = policies.flatMap(({ managed }) => managed);
   const ownUses = attached.filter((arn) => arn === PolicyArn).length;
   const isMember = identity.arn.includes(`:assumed-role/${name}/`) || members.some(({ arn }) => arn === identity.arn);
-  if (isMember && attached.length > ownUses)
+  if (isMember && attached.filter((arn) => !prefixOf(arn)).length > ownUses)
     throw new Error('You belong to this team, and could lose your rights halfway. Ask another administrator.');
   return [
     ...policies.flatMap(({ detach }) => detach),

@@ -3,6 +3,7 @@ import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import Table, { type TableProps } from '@cloudscape-design/components/table';
 import type { ReactNode } from 'react';
 import { Empty } from '../ui/Empty';
+import { shareOf } from './access';
 import { list, statementsOf, type Principals, type Statement } from './document';
 import { Lines } from './Lines';
 import { PrincipalName } from './PrincipalName';
@@ -46,7 +47,11 @@ const columns: TableProps.ColumnDefinition<Statement & { number: number; who: Re
     header: 'Statement',
     isRowHeader: true,
     minWidth: 240,
-    cell: ({ Sid, number }) => <span className="wrap">{Sid || `Statement ${number}`}</span>,
+    cell: ({ Sid, number }) => (
+      <span className="wrap">
+        {shareOf(Sid) ? `Share: ${shareOf(Sid)?.level ?? ''}` : Sid || `Statement ${number}`}
+      </span>
+    ),
   },
   {
     header: 'Effect',

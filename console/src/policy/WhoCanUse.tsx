@@ -13,7 +13,7 @@ import { ErrorAlert } from '../ui/ErrorAlert';
 import { formatCount } from '../ui/format';
 import { useLoad } from '../ui/useLoad';
 import { useLongList } from '../ui/useLongList';
-import { policyName, statementName, whoMay, type Allowed } from './access';
+import { sourceName, whoMay, type Allowed } from './access';
 import { ExplainDialog } from './ExplainDialog';
 import { PrincipalInput } from './PrincipalInput';
 import { describePrincipal, PrincipalName } from './PrincipalName';
@@ -34,10 +34,17 @@ interface Props {
   actions: [ActionOption, ...ActionOption[]];
   /** The resource's policy, from which the statements that allow other accounts are shown. */
   policy?: string;
+  teamsWith?: TeamsWith;
 }
 
-function source({ statement, grantId }: Pick<Allowed, 'statement' | 'grantId'>): string | undefined {
-  if (statement) return `${statementName(statement)} in ${policyName(statement)}`;
+/** Returns the teams with which the resource is shared at some level. */
+type TeamsWith = (level: string) => string[];
+
+function source(
+  { statement, grantId }: Pick<Allowed, 'statement' | 'grantId'>,
+  teamsWith?: TeamsWith,
+): string | undefined {
+  if (statement) return sourceName(statement, teamsWith);
   return grantId && `grant ${grantId.slice(0, 12)}…`;
 }
 
@@ -45,12 +52,12 @@ function textOf(row: Allowed): string {
   return [row.principal.arn, source(row), row.grantId].join(' ');
 }
 
-function Reason({ row }: { row: Allowed }) {
+function Reason({ row, teamsWith }: { row: Allowed; teamsWith?: TeamsWith }) {
   const fallback = row.principal.type === 'Root' ? 'being the root user' : 'its key store';
   const forKey = row.key && source(row.key);
   return (
     <span className="wrap">
-      {source(row) ?? fallback}
+      {source(row, teamsWith) ?? fallback}
       {forKey && (
         <Box variant="small" display="block">
           For the KMS key: {forKey}
@@ -74,7 +81,11 @@ function When({ row }: { row: Allowed }) {
   );
 }
 
-function columns(account: string, onExplain: (row: Allowed) => void): TableProps.ColumnDefinition<Allowed>[] {
+function columns(
+  account: string,
+  onExplain: (row: Allowed) => void,
+  teamsWith?: TeamsWith,
+): TableProps.ColumnDefinition<Allowed>[] {
   const name = ({ principal, external }: Allowed) => (
     <PrincipalName arn={principal.arn} kind={principal.type === 'Root' && !external ? 'Root user' : undefined} />
   );
@@ -90,13 +101,13 @@ function columns(account: string, onExplain: (row: Allowed) => void): TableProps
   return [
     { header: 'Principal', cell: name, isRowHeader: true, minWidth: 200 },
     { header: 'When', cell: (row) => <When row={row} />, minWidth: 200 },
-    { header: 'Allowed by', cell: (row) => <Reason row={row} />, minWidth: 240 },
+    { header: 'Allowed by', cell: (row) => <Reason row={row} teamsWith={teamsWith} />, minWidth: 240 },
     { header: 'Details', cell: why, minWidth: 100 },
   ];
 }
 
 /** Lists who may perform an action on a resource, and explains the decision for any principal. */
-export function WhoCanUse({ resource, noun, actions, policy }: Props) {
+export function WhoCanUse({ resource, noun, actions, policy, teamsWith }: Props) {
   const { client, identity } = useSession();
   const principals = usePrincipals();
   const [chosen, setChosen] = useState<string>();
@@ -149,7 +160,11 @@ export function WhoCanUse({ resource, noun, actions, policy }: Props) {
         }
         wrapLines
         ariaLabels={{ tableLabel: title }}
-        columnDefinitions={columns(identity.account, (row) => setAsked({ principal: row.principal.arn, allowed: row }))}
+        columnDefinitions={columns(
+          identity.account,
+          (row) => setAsked({ principal: row.principal.arn, allowed: row }),
+          teamsWith,
+        )}
         loading={who.loading}
         loadingText="Evaluating policies and grants"
         empty={who.error ? <ErrorAlert error={who.error} what="who has access" onRetry={who.reload} /> : nobody}

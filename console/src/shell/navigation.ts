@@ -1,7 +1,9 @@
 import type { SideNavigationProps } from '@cloudscape-design/components/side-navigation';
 import { routes, type Route } from '../routes';
-import { useMay } from '../session/useMay';
-import { href } from './router';
+import { useSession } from '../session/context';
+import { useMay, type May } from '../session/useMay';
+import { useLoad } from '../ui/useLoad';
+import { href, useLocation } from './router';
 
 type Entry = NonNullable<Route['nav']> & { path: string };
 
@@ -13,10 +15,35 @@ export function sectionOf(path: string): string {
   return entries.find((entry) => `${path}/`.startsWith(`${entry.path}/`))?.path ?? '/';
 }
 
+/** KMIP's pages are listed once the account has a client or an object, and while one of them is open. */
+function useShowsKmip(may: May): boolean {
+  const { client } = useSession();
+  const isOpen = useLocation().path.startsWith('/kmip/');
+  const mayList = may('kmsd:ListKMIPClients') && may('kmsd:ListKMIPObjects');
+  const { data: isUsed, error } = useLoad(
+    async (signal) => {
+      const hasAny = async (kind: string) => {
+        const page = await client.admin<Record<string, unknown[] | undefined>>(
+          'GET',
+          `/v1/kmip/${kind}`,
+          {},
+          { signal },
+        );
+        return Boolean(page[kind]?.length);
+      };
+      return mayList && ((await hasAny('clients')) || hasAny('objects'));
+    },
+    [client, mayList],
+  );
+  return isOpen || !mayList || error !== undefined || isUsed === true;
+}
+
 /** Returns the navigation entries that the user may open. */
 export function useOffered(): { offered: Entry[]; loading: boolean } {
   const may = useMay(actions);
-  return { offered: entries.filter(({ needs }) => needs.some((action) => may(action))), loading: may.loading };
+  const showsKmip = useShowsKmip(may);
+  const offered = entries.filter(({ section, needs }) => needs.some(may) && (section !== 'KMIP' || showsKmip));
+  return { offered, loading: may.loading };
 }
 
 export function navigationItems(offered: Entry[]): SideNavigationProps.Item[] {

@@ -1,7 +1,7 @@
 import Alert from '@cloudscape-design/components/alert';
 import Button from '@cloudscape-design/components/button';
 import { useState } from 'react';
-import { useMay } from '../../session/useMay';
+import { useMay, useMayOnNew } from '../../session/useMay';
 import { ErrorAlert } from '../../ui/ErrorAlert';
 import { Loading } from '../../ui/Loaded';
 import { Page } from '../../ui/Page';
@@ -13,14 +13,18 @@ import { useCreation } from './useCreation';
 
 export default function CreateKeyPage() {
   const may = useMay(['kms:CreateKey']);
-  const [plan, setPlan] = useState(defaultPlan);
+  const onNew = useMayOnNew(['kmsd:ExplainAccess', 'kms:UntagResource', 'kms:CreateGrant']);
+  const [chosen, setPlan] = useState(defaultPlan);
+  // Among those who create keys, only the owners of a prefix have this set of rights.
+  const asMember = onNew('kmsd:ExplainAccess') && !onNew('kms:UntagResource') && !onNew('kms:CreateGrant');
+  const plan = { ...chosen, asMember };
   const { run, running, error, unfinished, unanswered } = useCreation();
   const change = (changes: Partial<Plan>) => setPlan((previous) => ({ ...previous, ...changes }));
   const props = { plan, change, running };
   const submit = () => run(plan);
 
   function instead() {
-    if (may.loading) return <Loading what="your permissions" />;
+    if (may.loading || onNew.loading) return <Loading what="your permissions" />;
     if (unfinished) return <FinishSetup {...props} unfinished={unfinished} onRetry={submit} />;
     if (unanswered) {
       return (

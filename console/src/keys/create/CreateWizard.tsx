@@ -22,11 +22,18 @@ interface Props extends StepProps {
 }
 
 /** Returns why CreateAlias would fail, as far as that can be known before the key exists. */
-async function aliasObstacle({ client, identity, region }: Session, alias: string): Promise<string | undefined> {
+async function aliasObstacle(
+  { client, identity, region }: Session,
+  alias: string,
+  asMember?: boolean,
+): Promise<string | undefined> {
+  if (!alias) return 'Enter a name under a prefix that your team owns.';
   const resource = `arn:aws:kms:${region}:${identity.account}:${alias}`;
   const allowed = await allowedActions(client, [{ action: 'kms:CreateAlias', resource }, { action: 'kms:ListKeys' }]);
   if (!allowed.has('kms:CreateAlias'))
-    return 'You lack kms:CreateAlias for this alias. Choose another, or leave it empty.';
+    return asMember
+      ? 'This name is not under a prefix that your team owns.'
+      : 'You lack kms:CreateAlias for this alias. Choose another, or leave it empty.';
   const found = allowed.has('kms:ListKeys') ? await listKeys(client, { search: alias, sort: 'alias' }) : undefined;
   return found?.keys.some(({ aliases }) => aliases?.includes(alias))
     ? 'Another key in this Region has this alias.'
@@ -46,8 +53,8 @@ export function CreateWizard({ plan, change, running, failure, onSubmit }: Props
 
   const move = useAction(async (wanted: number) => {
     const invalid = errors.slice(0, wanted).findIndex(Boolean);
-    const leavesName = invalid < 0 && alias !== '' && step <= nameStep && wanted > nameStep;
-    const message = leavesName ? await aliasObstacle(session, alias).catch(() => undefined) : undefined;
+    const leavesName = invalid < 0 && (alias !== '' || plan.asMember) && step <= nameStep && wanted > nameStep;
+    const message = leavesName ? await aliasObstacle(session, alias, plan.asMember).catch(() => undefined) : undefined;
     setObstacle({ alias, message });
     if (invalid >= 0) setStep(invalid);
     else setStep(message ? nameStep : wanted);
@@ -57,7 +64,9 @@ export function CreateWizard({ plan, change, running, failure, onSubmit }: Props
   const steps: WizardProps.Step[] = [
     { title: 'Choose the type', content: <TypeStep {...props} /> },
     { title: 'Name the key', content: <NameStep {...props} aliasError={aliasProblem} /> },
-    { title: 'Choose who has access', isOptional: true, content: <AccessStep {...props} /> },
+    ...(plan.asMember
+      ? []
+      : [{ title: 'Choose who has access', isOptional: true, content: <AccessStep {...props} /> }]),
     {
       title: 'Review and create',
       content: (

@@ -4,6 +4,7 @@ import Container from '@cloudscape-design/components/container';
 import Header from '@cloudscape-design/components/header';
 import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import SpaceBetween from '@cloudscape-design/components/space-between';
+import { directoryOf, prefixTag } from '../../iam/ownership';
 import { KeyPolicyEditor } from '../../policy/KeyPolicyEditor';
 import { Lines } from '../../policy/Lines';
 import { describePrincipal } from '../../policy/PrincipalName';
@@ -13,12 +14,23 @@ import { awsCli, kmsdCli } from '../../ui/cli';
 import { CliCommand } from '../../ui/CliCommand';
 import { filledTags, fullAlias } from '../fields';
 import { specName } from '../kinds';
+import { prefixTagOf, useOwnership } from '../owner';
 import { shareCommand } from '../shares/api';
-import { createCall, kindOf, policyOf, setupCalls, shareChanges, willRotate, type Plan, type StepProps } from './plan';
+import {
+  createCall,
+  kindOf,
+  ownerTags,
+  policyOf,
+  setupCalls,
+  shareChanges,
+  willRotate,
+  type Plan,
+  type StepProps,
+} from './plan';
 
 /** Returns a shell script that passes the new key's ID to the later commands. */
 function script(plan: Plan, account: string, region: string): string {
-  const { operation, input } = createCall(plan, account);
+  const { operation, input } = createCall(plan);
   const placeholder = crypto.randomUUID();
   const create = `KEY=$(${awsCli('kms', operation, input, region)} --query KeyMetadata.KeyId --output text)`;
   const setup = setupCalls(plan, placeholder).map((call) => awsCli('kms', call.operation, call.input, region));
@@ -40,13 +52,15 @@ function Policy({ plan, change }: StepProps) {
     <SpaceBetween size="s">
       <Alert action={<Button onClick={() => change({ editedPolicy: undefined })}>Discard edits</Button>}>
         The key's users and administrators are added to this policy after the key is created.
+        {directoryOf(plan.alias) &&
+          ` No team owns a key whose policy you edit here, because it gets no tag ${prefixTag}.`}
       </Alert>
       <KeyPolicyEditor kind={kindOf(plan)} value={policy} onChange={(editedPolicy) => change({ editedPolicy })} />
     </SpaceBetween>
   );
 }
 
-/** kmsd key create makes only a named key in one Region, with the default policy and no tags. */
+/** kmsd key create makes only a named key in one Region, with the default policy and only the tag of its name. */
 function kmsdScript(plan: Plan, account: string, region: string): string | undefined {
   const hasTags = filledTags(plan.tags).length > 0;
   if (!plan.alias.trim() || hasTags || plan.multiRegion || plan.editedPolicy !== undefined) return undefined;
@@ -67,12 +81,8 @@ export function ReviewStep({ plan, change }: StepProps) {
   const { identity, region } = useSession();
   const own = kmsdScript(plan, identity.account, region);
   const names = (arns: string[]) => <Lines items={arns.map((arn) => describePrincipal(arn, identity.account).name)} />;
-  const items = [
-    { label: 'Alias', value: <span className="wrap">{plan.alias.trim() ? fullAlias(plan.alias) : '–'}</span> },
-    { label: 'Type', value: `${plan.type.label}, ${specName(plan.spec)}` },
-    { label: 'Region', value: plan.multiRegion ? `${region}, multi-Region` : region },
-    { label: 'Description', value: <span className="wrap">{plan.description || '–'}</span> },
-    { label: 'Automatic rotation', value: willRotate(plan) ? `Every ${plan.rotationDays} days` : 'Off' },
+  const { owner } = useOwnership(prefixTagOf([...filledTags(plan.tags), ...ownerTags(plan)]), []);
+  const access = [
     {
       label: 'Tags',
       value: <Lines items={filledTags(plan.tags).map(({ TagKey, TagValue }) => `${TagKey}=${TagValue}`)} />,
@@ -80,12 +90,21 @@ export function ReviewStep({ plan, change }: StepProps) {
     { label: 'Key users', value: names(plan.holders.use) },
     { label: 'Key administrators', value: names(plan.holders.admin) },
   ];
+  const items = [
+    { label: 'Alias', value: <span className="wrap">{plan.alias.trim() ? fullAlias(plan.alias) : '–'}</span> },
+    { label: 'Type', value: `${plan.type.label}, ${specName(plan.spec)}` },
+    { label: 'Region', value: plan.multiRegion ? `${region}, multi-Region` : region },
+    { label: 'Description', value: <span className="wrap">{plan.description || '–'}</span> },
+    { label: 'Automatic rotation', value: willRotate(plan) ? `Every ${plan.rotationDays} days` : 'Off' },
+    ...(owner ? [{ label: 'Owner', value: owner }] : []),
+    ...(plan.asMember ? [] : access),
+  ];
   return (
     <SpaceBetween size="l">
       <Container>
         <KeyValuePairs columns={3} items={items} />
       </Container>
-      <Policy plan={plan} change={change} />
+      {!plan.asMember && <Policy plan={plan} change={change} />}
       <div>
         {own && <CliCommand command={own} />} <CliCommand command={script(plan, identity.account, region)} />
       </div>

@@ -1,8 +1,10 @@
+import { directoryOf, prefixTag } from '../../iam/ownership';
 import { withinSizeLimit } from '../../policy/document';
 import { defaultKeyPolicy, type KeyKind } from '../../policy/templates';
 import type { Call, Tag } from '../api';
 import { filledTags, fullAlias } from '../fields';
 import { symmetric, type KeyType } from '../kinds';
+import { prefixTagOf } from '../owner';
 import { defaultRotationDays, enableRotation } from '../rotationDialogs';
 import { holderOf, type ShareChange } from '../shares/api';
 
@@ -24,6 +26,8 @@ export interface Plan {
   holders: Record<PlannedLevel, string[]>;
   /** The policy as the user has edited it. Without it, the key gets the default policy. */
   editedPolicy?: string;
+  /** Is set for someone who creates keys only under the prefix of a team. */
+  asMember?: boolean;
 }
 
 export interface StepProps {
@@ -55,14 +59,21 @@ export function willRotate({ type, rotate }: Plan): boolean {
   return type === symmetric && rotate;
 }
 
-export function createCall(plan: Plan, account: string): Call {
-  const tags = filledTags(plan.tags);
+/** Returns the tag that the key's name gives it. A team could not use a key whose policy ignores IAM's policies. */
+export function ownerTags({ alias, tags, editedPolicy }: Plan): Tag[] {
+  const TagValue = directoryOf(fullAlias(alias));
+  const applies = TagValue !== '' && editedPolicy === undefined && !prefixTagOf(filledTags(tags));
+  return applies ? [{ TagKey: prefixTag, TagValue }] : [];
+}
+
+export function createCall(plan: Plan, further = ownerTags(plan)): Call {
+  const tags = [...filledTags(plan.tags), ...further];
   const input = {
     ...kindOf(plan),
     Description: plan.description || undefined,
     MultiRegion: plan.multiRegion || undefined,
     Tags: tags.length > 0 ? tags : undefined,
-    Policy: withinSizeLimit(policyOf(plan, account)),
+    Policy: plan.editedPolicy === undefined ? undefined : withinSizeLimit(plan.editedPolicy),
   };
   return { operation: 'CreateKey', input };
 }

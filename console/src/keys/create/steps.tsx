@@ -62,17 +62,21 @@ export function TypeStep({ plan, change }: StepProps) {
             onChange={(rotationDays) => change({ rotationDays })}
           />
         )}
-        <Checkbox
-          checked={plan.multiRegion}
-          description="The key can have replicas in other Regions. This cannot be changed later."
-          onChange={({ detail }) => change({ multiRegion: detail.checked })}
-        >
-          Multi-Region key
-        </Checkbox>
+        {!plan.asMember && (
+          <Checkbox
+            checked={plan.multiRegion}
+            description="The key can have replicas in other Regions. This cannot be changed later."
+            onChange={({ detail }) => change({ multiRegion: detail.checked })}
+          >
+            Multi-Region key
+          </Checkbox>
+        )}
       </SpaceBetween>
     </Container>
   );
 }
+
+const memberAdvice = 'Begin with a prefix that your team owns, as in pay/orders.';
 
 export function NameStep({ plan, change, aliasError }: StepProps & { aliasError?: string }) {
   const may = useMayOnNew(['kms:CreateAlias', 'kms:TagResource']);
@@ -82,13 +86,18 @@ export function NameStep({ plan, change, aliasError }: StepProps & { aliasError?
       <Container>
         <SpaceBetween size="l">
           {may('kms:CreateAlias') && (
-            <AliasField value={plan.alias} error={aliasError} onChange={(alias) => change({ alias })} />
+            <AliasField
+              value={plan.alias}
+              error={aliasError}
+              description={plan.asMember ? memberAdvice : undefined}
+              onChange={(alias) => change({ alias })}
+            />
           )}
           <DescriptionField value={plan.description} onChange={(description) => change({ description })} />
         </SpaceBetween>
       </Container>
 
-      {may('kms:TagResource') && (
+      {may('kms:TagResource') && !plan.asMember && (
         <Container header={<Header description="Tags help to find keys, and IAM policies can test them.">Tags</Header>}>
           <TagsField value={plan.tags} onChange={(tags) => change({ tags })} />
         </Container>

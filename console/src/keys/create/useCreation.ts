@@ -1,5 +1,5 @@
 import { useRef, useState } from 'react';
-import { isUnavailable, toError } from '../../api/errors';
+import { isDenied, isUnavailable, toError } from '../../api/errors';
 import { useSession } from '../../session/context';
 import { navigate } from '../../shell/router';
 import { useNotify } from '../../ui/notifications';
@@ -7,7 +7,7 @@ import { useAction } from '../../ui/useAction';
 import type { Call, KeyMetadata } from '../api';
 import { keyHref } from '../links';
 import { changeShares, checkShares, type ShareChange } from '../shares/api';
-import { createCall, setupCalls, shareChanges, type Plan } from './plan';
+import { createCall, ownerTags, setupCalls, shareChanges, type Plan } from './plan';
 
 /** A key that exists, and the calls of its setup that failed. */
 export interface Unfinished {
@@ -36,7 +36,17 @@ export function useCreation() {
         'Too much time has passed to retry safely. Look for the key in the key list before you start again.',
       );
     }
-    const call = unanswered ?? createCall(plan, identity.account);
+    try {
+      return await send(unanswered ?? createCall(plan));
+    } catch (error) {
+      if (unanswered || !isDenied(error) || ownerTags(plan).length === 0) throw error;
+      const keyId = await send(createCall(plan, []));
+      notify('warning', 'No team owns the key, because you may not tag it.');
+      return keyId;
+    }
+  }
+
+  async function send(call: Call): Promise<string> {
     try {
       const output = await client.kms<{ KeyMetadata: KeyMetadata }>(call.operation, call.input, { invocationId });
       return output.KeyMetadata.KeyId;

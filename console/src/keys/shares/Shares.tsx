@@ -40,7 +40,7 @@ const columns: TableProps.ColumnDefinition<Row>[] = [
   { header: 'May', cell: ({ levels }) => levels.map((level) => levelNames[level]).join(', ') },
 ];
 
-export function Shares({ subject: { metadata, offers }, reload }: KeyProps) {
+export function Shares({ subject: { metadata, offers, sharesOnlyWithApps: onlyApps }, reload }: KeyProps) {
   const { client } = useSession();
   const state = useLoad((signal) => listShares(client, metadata.Arn, signal), [client, metadata.Arn]);
   const [change, setChange] = useState<ShareChange>();
@@ -62,23 +62,34 @@ export function Shares({ subject: { metadata, offers }, reload }: KeyProps) {
   const rows = byHolder(data?.shares);
   const list = useLongList(rows, { noun: 'shares', pageSize: 10, textOf: ({ holder }) => holder.name });
   const editable = offers('kms:PutKeyPolicy');
+  const usable = (levels: Level[]) => levels.filter((level) => !onlyApps || level !== 'admin');
+  const mayRemove = ({ kind, name }: Holder) => !onlyApps || (kind === 'app' && !name.includes(':'));
   const props = { keyId: metadata.KeyId, onChanged: setChange };
 
   const share = editable && data && (
-    <Button onClick={() => open((onClose) => <ShareDialog {...props} levels={data.levels} onClose={onClose} />)}>
+    <Button
+      onClick={() =>
+        open((onClose) => <ShareDialog {...props} levels={usable(data.levels)} onlyApps={onlyApps} onClose={onClose} />)
+      }
+    >
       Share
     </Button>
   );
-  const remove = (row: Row) => (
-    <Button
-      variant="inline-link"
-      wrapText={false}
-      ariaLabel={`Remove ${row.holder.kind} ${row.holder.name}`}
-      onClick={() => open((onClose) => <RemoveDialog {...props} {...row} onClose={onClose} />)}
-    >
-      Remove
-    </Button>
-  );
+  const remove = (row: Row) =>
+    mayRemove(row.holder) && (
+      <Button
+        variant="inline-link"
+        wrapText={false}
+        ariaLabel={`Remove ${row.holder.kind} ${row.holder.name}`}
+        onClick={() =>
+          open((onClose) => (
+            <RemoveDialog {...props} holder={row.holder} levels={usable(row.levels)} onClose={onClose} />
+          ))
+        }
+      >
+        Remove
+      </Button>
+    );
   const description = 'IAM policies, grants and other statements of the key policy can also give access.';
   return (
     <div>

@@ -24,6 +24,11 @@ const descriptions: Partial<Record<Level, string>> = {
   admin: 'Change, disable and delete this key, and share it with anyone, including themselves.',
 };
 
+const applicationField = {
+  label: 'Application',
+  description: 'To share with a person or a team, ask an administrator.',
+};
+
 /** Returns the props with which an ActionDialog makes a change. */
 function useChange(change: ShareChange, onChanged: Props['onChanged']) {
   const { client, region } = useSession();
@@ -34,7 +39,7 @@ function useChange(change: ShareChange, onChanged: Props['onChanged']) {
   return { before, calls: [], command: change.who.length > 0 ? shareCommand(change, region) : undefined };
 }
 
-export function ShareDialog({ keyId, levels, onChanged, onClose }: Props) {
+export function ShareDialog({ keyId, levels, onlyApps, onChanged, onClose }: Props & { onlyApps: boolean }) {
   const { account } = useSession().identity;
   const principals = usePrincipals();
   const [kind, setKind] = useState<Holder['kind']>('app');
@@ -53,13 +58,18 @@ export function ShareDialog({ keyId, levels, onChanged, onClose }: Props) {
       blocked={name ? undefined : 'Enter whom to share it with.'}
       onClose={onClose}
     >
-      <Choice
-        label="Share with"
-        options={holderKinds}
-        value={kind}
-        onChange={(value) => setKind(value as Holder['kind'])}
-      />
-      <FormField label={kind === 'account' ? 'Account ID' : 'Name or ARN'} stretch>
+      {!onlyApps && (
+        <Choice
+          label="Share with"
+          options={holderKinds}
+          value={kind}
+          onChange={(value) => setKind(value as Holder['kind'])}
+        />
+      )}
+      <FormField
+        {...(onlyApps ? applicationField : { label: kind === 'account' ? 'Account ID' : 'Name or ARN' })}
+        stretch
+      >
         <Autosuggest
           value={typed}
           options={suggestions.slice(0, maxSuggestions).map((holder) => ({ value: holder.name }))}
@@ -70,7 +80,7 @@ export function ShareDialog({ keyId, levels, onChanged, onClose }: Props) {
       </FormField>
       <FormField
         label="They may"
-        description="A level of use replaces the one they have. Administration is separate."
+        description={`A level of use replaces the one they have.${onlyApps ? '' : ' Administration is separate.'}`}
         stretch
       >
         <RadioGroup

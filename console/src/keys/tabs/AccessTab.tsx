@@ -15,6 +15,7 @@ import { holdersOf, type Holder } from '../Holders';
 import { managementActions, typeOf } from '../kinds';
 import { keyHref } from '../links';
 import { NotChecked } from '../NotChecked';
+import { listShares } from '../shares/api';
 import { Shares } from '../shares/Shares';
 import { useReach } from '../useImpact';
 import type { Key, KeyProps } from '../useKey';
@@ -26,9 +27,24 @@ function Everyone({ subject: { metadata, offers } }: { subject: Key }) {
     async (signal) => (readable ? getPolicy(client, metadata.Arn, signal) : undefined),
     [client, metadata.Arn, readable],
   );
+  const hasTeams = policy.data?.includes('kmsd:PrincipalGroupIds');
+  const shared = useLoad(
+    async (signal) => (hasTeams ? listShares(client, metadata.Arn, signal) : undefined),
+    [client, metadata.Arn, hasTeams],
+  );
+  const teamsWith = (wanted: string) =>
+    (shared.data?.shares ?? [])
+      .filter(({ kind, level }) => kind === 'team' && level === wanted)
+      .map(({ name }) => name);
   const { actions } = typeOf(metadata);
   return (
-    <WhoCanUse resource={metadata.Arn} noun="key" actions={[...actions, ...managementActions]} policy={policy.data} />
+    <WhoCanUse
+      resource={metadata.Arn}
+      noun="key"
+      actions={[...actions, ...managementActions]}
+      policy={policy.data}
+      teamsWith={teamsWith}
+    />
   );
 }
 

@@ -21,7 +21,7 @@ const views = [
   { id: 'json', text: 'JSON' },
 ];
 
-export function PolicyTab({ subject: { metadata, offers } }: KeyProps) {
+export function PolicyTab({ subject: { metadata, offers, sharesOnlyWithApps } }: KeyProps) {
   const { client } = useSession();
   const [view, setView] = useState('table');
   const policy = useLoad((signal) => getPolicy(client, metadata.Arn, signal), [client, metadata.Arn]);
@@ -39,7 +39,9 @@ export function PolicyTab({ subject: { metadata, offers } }: KeyProps) {
         selectedId={view}
         onChange={({ detail }) => setView(detail.selectedId)}
       />
-      {offers('kms:PutKeyPolicy') && <Button href={`${keyHref(metadata.KeyId)}/policy`}>Edit policy</Button>}
+      {offers('kms:PutKeyPolicy') && !sharesOnlyWithApps && (
+        <Button href={`${keyHref(metadata.KeyId)}/policy`}>Edit policy</Button>
+      )}
     </SpaceBetween>
   );
   return (
